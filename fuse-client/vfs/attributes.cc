@@ -77,18 +77,21 @@ Task<Outcome<std::pair<Attr, DataVersion>>> Client::askAttributes(InodeId ino) {
 Task<Outcome<Attr>> Client::getattrNow(InodeId ino, For purpose, int32_t tid) {
   auto found = files_.find(ino);
   kj::Own<File> file;
-  KJ_DEFER(if (file.get() != nullptr)-- file->asking);
+  KJ_DEFER(if (file.get() != nullptr) file->told.getattrEnds());
   if (found != files_.end()) {
     file = kj::addRef(*found->second);
-    ++file->asking;
+    file->told.getattrBegins();
     co_await file->pages->done(Which::WRITES);  // V1
   }
-  kj::Own<TellingUse> standstill;
+  kj::Own<LeaseUse> standstill;
   for (uint32_t tries = 0;; ++tries) {
     if (tries == kStaleTries && file.get() != nullptr && !options_.readOnly) {
       // Others change it faster than it can be told: under the lease it stands still.
       auto use = co_await exclusive(kj::addRef(*file));
-      if (use.ok()) standstill = kj::heap<TellingUse>(kj::mv(*use), kj::addRef(*file));
+      if (use.ok()) {
+        standstill = kj::mv(*use);
+        standstill->tells();
+      }
     }
     while (endDrops_ > 0) co_await endDropped_.next();  // S3
     if (purpose == For::READ && file.get() != nullptr && knowsAttributes(*file)) {
@@ -127,7 +130,7 @@ void Client::noteAttributes(const Attr& told) {
   accesses_.seen(told);
   KJ_IF_MAYBE(file, findFile(told.ino)) {
     file->attr = told;
-    file->attrSequence = file->sequence;
+    file->attrSequence = file->lease->sequence();
   }
 }
 
@@ -136,10 +139,10 @@ Task<Outcome<Attr>> Client::deliver(Attr attr, DataVersion version, uint64_t ask
   auto found = files_.find(attr.ino);
   if (attr.kind != schema::Kind::FILE || found == files_.end()) co_return kj::mv(attr);
   auto file = kj::addRef(*found->second);
-  auto sequence = file->sequence;
+  auto sequence = file->lease->sequence();
   co_await file->pages->done(Which::EARLY);  // size and times are not known before
   // Held when it was asked and not any more: the answer may be older than our own publish.
-  if (!file->held() && file->droppedAt > asked) co_return Errno::STALE;
+  if (file->lease->droppedAfter(asked)) co_return Errno::STALE;
   if (file->blockBytes == 0) file->blockBytes = attr.blockBytes;
   auto end = file->contents.map.size();
   if (purpose != For::OWN) {
@@ -151,7 +154,7 @@ Task<Outcome<Attr>> Client::deliver(Attr attr, DataVersion version, uint64_t ask
       if (err != Errno::OK) co_return err;
     }
   }
-  if (file->sequence != sequence)
+  if (file->lease->sequence() != sequence)
     co_return Errno::STALE;  // size and times are no longer known here
   if (file->held()) {
     // Not what has come since: of that the kernel may not know yet.
@@ -163,13 +166,13 @@ Task<Outcome<Attr>> Client::deliver(Attr attr, DataVersion version, uint64_t ask
 }
 
 bool Client::knowsAttributes(const File& file) {
-  return file.held() && !file.leaving() && file.attrSequence == file.sequence && names_.leaseValid();
+  return file.held() && !file.lease->leaving() && file.attrSequence == file.lease->sequence() && names_.leaseValid();
 }
 
 Task<Errno> Client::dropBefore(kj::Own<File> file, const Attr& attr, DataVersion version,
                                For purpose) {
   auto size = file->held() ? file->contents.map.size() : attr.size;
-  if (file->telling) {
+  if (file->told.telling()) {
     if (purpose == For::LISTING) co_return Errno::STALE;
     bool told = co_await toldByAnother(kj::addRef(*file), purpose);
     if (!told) co_return Errno::OK;
@@ -181,20 +184,20 @@ Task<Errno> Client::dropBefore(kj::Own<File> file, const Attr& attr, DataVersion
     auto err = co_await tellGrowth(kj::addRef(*file), size, version, purpose);
     co_return err;
   }
-  auto sequence = file->sequence;
+  auto sequence = file->lease->sequence();
   auto& pages = *file->pages;
   bool other = !file->held() && !(pages.version() == version);
-  if (pages.mayBe() && (other || pages.unsure()) && !(told.any && told.sure)) {
+  if (pages.mayBe() && (other || pages.unsure()) && !(told.known() && told.sure())) {
     co_await answersTaken(kj::addRef(*file));
-    if (file->sequence != sequence) co_return Errno::STALE;
+    if (file->lease->sequence() != sequence) co_return Errno::STALE;
   }
   bool drop = pages.mayBe() && (other || pages.mixed() || pages.unsure());
-  bool shrunk = told.any && size < told.size;
+  bool shrunk = told.known() && size < told.size();
   bool unsure =
-      shrunk || (file->held() ? !(told.sure && told.size >= size) : !file->handles.empty() && !told.any);
+      shrunk || (file->held() ? !(told.sure() && told.size() >= size) : !file->handles.empty() && !told.known());
   if (drop) pages.dropBefore(file->held() ? file->contents.mtime : attr.mtime, unsure);
   if (drop || file->held() || !pages.present()) pages.are(version);
-  if (!file->held()) noteTold(*file, size, told.any && !shrunk && (told.sure || drop));
+  if (!file->held()) noteTold(*file, size, told.known() && !shrunk && (told.sure() || drop));
   co_await pages.dropped();
   co_return Errno::OK;
 }
@@ -314,9 +317,9 @@ Task<Outcome<Attr>> Client::setattrNow(InodeId ino, SetAttr set, bool openForWri
 bool Client::kernelKnowsSize(const File& file) {
   // By its own writes, the early ones too, and holds no pages that an answer would have to drop.
   // What others have made longer it has to be told in another way (V7).
-  bool grown = file.told.any && file.told.size < file.contents.publishedSize;
-  bool rests = file.pages->rest() && !file.telling;
-  return file.held() && !file.leaving() && rests && !grown && file.pages->allAnswered();
+  bool grown = file.told.known() && file.told.size() < file.contents.publishedSize;
+  bool rests = file.pages->rest() && !file.told.telling();
+  return file.held() && !file.lease->leaving() && rests && !grown && file.pages->allAnswered();
 }
 
 Task<Outcome<Attr>> Client::attributesAfter(Applied applied, InodeId ino, uint64_t asked) {
@@ -338,9 +341,9 @@ Task<Outcome<Attr>> Client::attributesAfter(Applied applied, InodeId ino, uint64
   bool moved = false;
   if (found != files_.end()) {
     auto file = kj::addRef(*found->second);
-    auto sequence = file->sequence;
+    auto sequence = file->lease->sequence();
     co_await file->pages->done(Which::WRITES);  // V1
-    moved = file->sequence != sequence;
+    moved = file->lease->sequence() != sequence;
   }
   KJ_IF_MAYBE(response, applied.response) {
     // None: another session has the file.
@@ -389,7 +392,7 @@ Task<Outcome<Attr>> Client::resizeNow(kj::Own<File> file, SetAttr set, bool open
       if (set.to.size > file->contents.map.size()) grownFrom = file->contents.map.size();
       file->pages->mayBeWholeTo(kj::min(set.to.size, file->contents.map.size()));
       file->contents.resized(set.to.size);
-      file->told.size = kj::min(file->told.size, set.to.size);
+      file->told.cutTo(set.to.size);
       KJ_IF_MAYBE(response, applied.response) {
         if (response->hasAttr()) {
           auto attr = response->getAttr();

@@ -95,7 +95,7 @@ uint64_t Client::timeoutMs(Attr& attr) {
     bool own = false, asks = (attr.mode & (kSetUid | kSetGid)) != 0;  // a write takes them away here
     asks |= attr.kind == schema::Kind::SYMLINK && accesses_.due(attr.ino);
     KJ_IF_MAYBE(file, findFile(attr.ino)) {
-      own = file->held() && !file->recalled;
+      own = file->held() && !file->lease->recalled();
       asks |= !file->handles.empty() && accesses_.due(attr.ino);
     }
     auto& memory = names_.memory();
@@ -172,7 +172,7 @@ std::string Client::describe() {
   std::string recalled;
   for (auto& [ino, file] : files_) {
     if (file->dirty() || !file->pages->idle()) ++dirty;
-    if (file->recalled) recalled += (recalled.empty() ? "" : ",") + std::to_string(ino.value);
+    if (file->lease->recalled()) recalled += (recalled.empty() ? "" : ",") + std::to_string(ino.value);
   }
   auto& stores = storage_.counts();
   return "{\"name\":" + names_.describe() + ",\"stores\":{\"calls\":" + std::to_string(stores.calls) +

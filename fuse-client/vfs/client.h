@@ -398,8 +398,6 @@ class Client final : public Vfs, private NameEvents, private kj::TaskSet::ErrorH
   Task<Errno> storeEnd(kj::Own<File> file, uint64_t size);
   Task<Outcome<kj::Array<kj::byte>>> lastByte(kj::Own<File> file, uint64_t size);
   // STALE: the file has another size by now.
-  void noteOwnEnd(File& file, uint64_t end, int32_t tid = 0);
-  // The kernel makes the file so long itself when it has the answer.
   void noteOwnWrite(File& file, const WriteHow& how, uint64_t kernelEnd);
   // Of a WRITE that the kernel takes to end at kernelEnd. REQUIRES: the lease is kept.
   void noteTold(File& file, uint64_t size, bool sure);

@@ -33,7 +33,7 @@ Task<bool> Client::isProgramsCut(kj::Own<File> file, uint64_t size, int32_t tid)
     if (now != Truncating::UNSEEN) co_return now == Truncating::YES;
   }
   // The kernel cuts to the size that it was told.
-  co_return file->told.any && file->told.size != size;
+  co_return file->told.known() && file->told.size() != size;
 }
 
 Task<Outcome<Attr>> Client::cutAfterWrite(kj::Own<File> file, kj::Own<DirectCall> call, SetAttr set,

@@ -38,7 +38,7 @@ kj::Maybe<Attr> Client::standing(InodeId ino) {
   auto attr = attrOf(kept);
   KJ_IF_MAYBE(file, findFile(ino)) {
     auto& pages = *file->pages;
-    bool rests = pages.idle() && pages.rest() && !file->telling;
+    bool rests = pages.idle() && pages.rest() && !file->told.telling();
     bool same = file->held() ? kernelKnowsSize(*file) : file->handles.empty() && pages.version() == fromWire(kept.getDataVersion());
     if (!rests || !same) return nullptr;
     if (file->held()) {

@@ -43,7 +43,7 @@ kj::Promise<Outcome<uint64_t>> Client::copyRange(FileHandle from, uint64_t fromO
       copy->durable = (target->flags & (O_SYNC | O_DSYNC)) != 0;
       kj::Promise<Result> work = copyNow(kj::mv(copy));
       return soft(work.then([this, toOffset, file = kj::addRef(*target->file)](Result&& done) mutable {
-        if (done.ok() && *done > 0) noteOwnEnd(*file, toOffset + *done);
+        if (done.ok() && *done > 0) file->told.grownHere(toOffset + *done, 0, nowMs());
         return kj::mv(done);
       }));
     }
@@ -107,10 +107,10 @@ Task<Outcome<Client::BothLeases>> Client::exclusiveBoth(kj::Own<File> from, kj::
   for (uint32_t tries = 0; tries < kBothTries; ++tries) {
     auto first = co_await exclusive(kj::addRef(*from));
     if (!first.ok()) co_return first.err();
-    bool second = same || (to->held() && !to->recalled && names_.leaseValid());
+    bool second = same || (to->held() && !to->lease->recalled() && names_.leaseValid());
     if (second) {
       both.from = kj::mv(*first);
-      if (!same) both.to = kj::heap<LeaseUse>(kj::addRef(*to));
+      if (!same) both.to = to->lease->use();
       co_return kj::mv(both);
     }
     *first = nullptr;  // not while the other is waited for
@@ -197,7 +197,7 @@ Task<Outcome<uint64_t>> Client::cloneHeld(kj::Own<File> from, uint64_t fromOffse
         clone.setSize(size);
         toWire(mtime, clone.initMtime());
       },
-      to->leaseEra);
+      to->lease->era());
   if (!leases.good()) co_return Errno::IO;
   if (applied.err != Errno::OK) co_return applied.err;
   to->contents.map.clone(from->contents.map, fromFirst, count, toFirst, size);

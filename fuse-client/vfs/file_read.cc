@@ -71,18 +71,18 @@ Task<Outcome<kj::Array<kj::byte>>> Client::readNow(kj::Own<File> file, uint64_t 
     DataVersion version;
     kj::Own<LeaseUse> use;
     // What is written here is not at the name server before the recall is done.
-    while (file->held() && file->leaving()) co_await file->changed.next();
-    if (file->held() && !file->leaving()) {
+    while (file->held() && file->lease->leaving()) co_await file->lease->next();
+    if (file->held() && !file->lease->leaving()) {
       co_await names_.whenValid();
-      if (!file->held() || file->leaving()) continue;
-      use = kj::heap<LeaseUse>(kj::addRef(*file));
+      if (!file->held() || file->lease->leaving()) continue;
+      use = file->lease->use();
       uint64_t blockBytes = file->contents.map.blockBytes();
       auto err = co_await ensureRows(kj::addRef(*file), offset / blockBytes,
                                      (offset + bytes - 1) / blockBytes);
       if (!use->good()) continue;
       if (err != Errno::OK) co_return err;
       slices = file->contents.map.slices(offset, bytes);
-      view = file->leaseView;
+      view = file->lease->view();
       version = file->pages->version();
     } else {
       if (file->blockBytes == 0) {

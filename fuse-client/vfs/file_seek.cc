@@ -48,9 +48,9 @@ Task<Outcome<kj::Maybe<uint64_t>>> Client::seekNow(kj::Own<File> file, uint64_t 
 Task<Outcome<kj::Maybe<uint64_t>>> Client::seekOnce(kj::Own<File> file, uint64_t offset, bool data,
                                                     bool* passesHole) {
   // What is written here is not at the name server before the recall is done.
-  while (file->held() && (file->recalled || !names_.leaseValid())) {
-    if (file->recalled) {
-      co_await file->changed.next();
+  while (file->held() && (file->lease->recalled() || !names_.leaseValid())) {
+    if (file->lease->recalled()) {
+      co_await file->lease->next();
     } else {
       co_await names_.whenValid();
     }
@@ -60,8 +60,8 @@ Task<Outcome<kj::Maybe<uint64_t>>> Client::seekOnce(kj::Own<File> file, uint64_t
     co_return kj::mv(asked);
   }
   if (offset >= file->contents.map.size()) co_return kj::Maybe<uint64_t>(nullptr);
-  LeaseUse use(kj::addRef(*file));
-  auto found = co_await seekUnits(file->contents.map, offset, data, file->leaseView);
+  LeaseUse use(*file->lease);
+  auto found = co_await seekUnits(file->contents.map, offset, data, file->lease->view());
   if (!use.good()) co_return Errno::IO;
   if (!found.ok()) co_return found.err();
   *passesHole = true;

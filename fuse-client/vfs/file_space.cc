@@ -54,7 +54,7 @@ kj::Promise<Errno> Client::fallocate(FileHandle handle, SpaceChange change, uint
         fallocateNow(kj::addRef(*file), change, range, keepSize, kj::mv(asker));
     auto end = keepSize || change == SpaceChange::PUNCH ? 0 : range.second;
     return soft(work.then([this, durable, end, file = kj::mv(file)](Errno err) mutable {
-      if (err == Errno::OK) noteOwnEnd(*file, end);
+      if (err == Errno::OK) file->told.grownHere(end, 0, nowMs());
       if (err != Errno::OK || !durable) return kj::Promise<Errno>(err);
       return publish(kj::mv(file));
     }));
@@ -66,15 +66,15 @@ void Growth::goesOn(File& file) {
   ++file.changes;
   if (sequence == 0) {
     before = file.contents.map.size();
-    sequence = file.sequence;
+    sequence = file.lease->sequence();
   } else {
-    alone = alone && file.sequence == sequence && file.changes == changes + 1;
+    alone = alone && file.lease->sequence() == sequence && file.changes == changes + 1;
   }
   changes = file.changes;
 }
 
 bool Growth::mayBeUndone(const File& file) const {
-  return sequence != 0 && alone && file.sequence == sequence && file.changes == changes;
+  return sequence != 0 && alone && file.lease->sequence() == sequence && file.changes == changes;
 }
 
 Task<Errno> Client::fallocateNow(kj::Own<File> file, SpaceChange change, Range range, bool keepSize,
@@ -324,7 +324,7 @@ Task<Errno> Client::punchRows(kj::Own<File> file, uint64_t first, uint64_t end,
   if (err != Errno::OK) co_return err;
   if (!use.good()) co_return Errno::IO;
   auto ino = file->ino;
-  auto era = file->leaseEra;
+  auto era = file->lease->era();
   auto mtime = file->contents.mtime;
   for (bool more = true; more;) {
     auto applied = co_await names_.apply(

@@ -3,23 +3,24 @@
 //
 // Thread: the loop's. Owner: Client::files_; coroutines keep references of their own.
 // Invariants:
-//   1. With sequence != 0 the session holds `exclusive`, and map, mtime are the truth about the file.
+//   1. While the lease is held, `contents` is the truth about the file.
 //   2. Nothing is dirty without the lease.
 //   3. A recall is answered when no LeaseUse is left and nothing is dirty.
 
 #include "common/outcome.h"
 #include "fuse-client/remote/storage_client.h"
 #include "fuse-client/vfs/contents.h"
+#include "fuse-client/vfs/file_lease.h"
 #include "fuse-client/vfs/kernel_pages.h"
+#include "fuse-client/vfs/kernel_size.h"
+#include "fuse-client/vfs/known_xattrs.h"
 
 #include <kj/refcount.h>
 
-#include <list>
 #include <set>
 
 namespace dfs {
 
-class LeaseUse;
 struct File;
 
 struct RowsAnswer : public kj::Refcounted {
@@ -69,22 +70,8 @@ struct File : public kj::Refcounted {
   File(InodeId id, KernelSide& kernel) : ino(id), pages(kj::refcounted<KernelPages>(kernel, id)) {}
   const InodeId ino;
 
-  // --- the lease (G)
-  uint64_t sequence = 0;  // of the grant; 0: none
-  uint64_t answered = 0;  // the highest sequence given up: grants up to it are ignored (G1)
-  uint64_t leaseEra = 0;
-  uint64_t droppedAt = 0;  // Client::leasesDropped_ when it was given back last
-  uint64_t leaseView = 0;  // no older view is used for its blocks (G3)
-  bool recalled = false;   // being given back: no new use but for the rest of an append
-  uint32_t mustTell = 0;   // TellingUses
-  uint64_t recalledAtMs = 0;
-  uint32_t restsAwaited = 0;  // appends whose rest may be on its way (awaitRest)
-  uint64_t appends = 0;       // that have come
-  bool acquiring = false;
-  uint32_t uses = 0;
-  std::list<kj::Own<kj::PromiseFulfiller<Outcome<kj::Own<LeaseUse>>>>> waiters;
-  bool held() const { return sequence != 0; }
-  bool leaving() const { return recalled && mustTell == 0; }
+  kj::Own<FileLease> lease = kj::refcounted<FileLease>();
+  bool held() const { return lease->held(); }
 
   uint32_t blockBytes = 0;  // never changes; 0: not known yet
 
@@ -96,13 +83,9 @@ struct File : public kj::Refcounted {
   bool synced = false;  // by a program, at some time: it counts on what it does with the file's name next
   bool dirty() const { return contents.dirty(); }
 
-  // --- extended attributes: right under the lease, for another session's change recalls it
-  bool xattrs = true;           // it has some
-  bool capability = true;       // security.capability may be among them
-  uint32_t xattrsChanging = 0;  // commands of this mount on their way
-  uint64_t xattrChanges = 0;    // such commands so far: an answer asked for before one is none
-  bool lacksXattrs() const { return held() && !xattrs && xattrsChanging == 0; }
-  bool lacksCapability() const { return held() && (!xattrs || !capability) && xattrsChanging == 0; }
+  KnownXattrs xattrs;
+  bool lacksXattrs() const { return held() && xattrs.none(); }
+  bool lacksCapability() const { return held() && xattrs.noCapability(); }
 
   // --- work
   FifoLock ops;            // writes share it; truncation and appends are alone
@@ -118,7 +101,9 @@ struct File : public kj::Refcounted {
   kj::Own<DirectCall> direct;  // the last one
   kj::Own<RowsBatch> nextRows;
   uint64_t lastUsedMs = 0;
-  Signal changed;
+  uint64_t appends = 0;       // that have come
+  uint32_t restsAwaited = 0;  // appends whose rest may be on its way (awaitRest)
+  Signal appended;
 
   // --- open files
   std::set<uint64_t> handles;  // the descriptors that are open
@@ -127,49 +112,7 @@ struct File : public kj::Refcounted {
 
   // --- what the kernel has of it
   kj::Own<KernelPages> pages;
-  struct Told {
-    // The size that the kernel was told last, while the file was open.
-    uint64_t size = 0;
-    bool any = false;
-    bool sure = false;  // it is known not to take the file to be shorter
-    uint64_t atMs = 0;
-    int32_t grownBy = 0;  // the thread whose call has made the file longer last; 0: not known
-    uint64_t grownMs = 0;  // when that was answered; 0: the kernel is known to have taken it
-  } told;
-  bool telling = false;  // one at a time: Client::tellGrowth, tellOwnEnd
-  uint32_t asking = 0;   // GETATTRs under way
-};
-
-class LeaseUse {
-  // Keeps the lease from being given back.
- public:
-  explicit LeaseUse(kj::Own<File> file) : file_(kj::mv(file)), era_(file_->leaseEra) {
-    ++file_->uses;
-  }
-  KJ_DISALLOW_COPY(LeaseUse);
-  ~LeaseUse() noexcept(false) {
-    if (--file_->uses == 0) file_->changed.wake();
-  }
-  bool good() const { return file_->held() && file_->leaseEra == era_; }
-  // False: the session ended meanwhile.
-
- private:
-  kj::Own<File> file_;
-  const uint64_t era_;
-};
-
-class TellingUse {
-  // Of who tells the kernel attributes, and may wait for READs and WRITEs under way: those go on though the lease is recalled.
- public:
-  TellingUse(kj::Own<LeaseUse> use, kj::Own<File> file) : use_(kj::mv(use)), file_(kj::mv(file)) {
-    ++file_->mustTell;
-  }
-  KJ_DISALLOW_COPY(TellingUse);
-  ~TellingUse() noexcept(false) { --file_->mustTell; }
-
- private:
-  kj::Own<LeaseUse> use_;
-  kj::Own<File> file_;
+  KernelSize told;
 };
 
 }  // namespace dfs

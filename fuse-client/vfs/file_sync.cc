@@ -24,11 +24,11 @@ Task<Errno> Client::publishNow(kj::Own<File> file, bool lock) {
   kj::Own<FifoLock::Hold> hold;
   if (lock) hold = co_await file->publishing.alone();
   if (!file->held() || !file->dirty()) co_return Errno::OK;
-  LeaseUse use(kj::addRef(*file));  // while its bytes are synced it may look clean
-  auto era = file->leaseEra;
+  LeaseUse use(*file->lease);  // while its bytes are synced it may look clean
+  auto era = file->lease->era();
   // What is published was there before the sync began: later writes are the next one's.
   auto err = co_await publishRows(kj::addRef(*file));
-  if (file->leaseEra != era || !file->held()) co_return Errno::IO;
+  if (file->lease->era() != era || !file->held()) co_return Errno::IO;
   file->contents.dirtySinceMs = file->dirty() ? nowMs() : 0;
   co_return err;
 }
@@ -37,12 +37,12 @@ Task<Errno> Client::syncStamps(kj::Own<File> file) {
   auto stamps = kj::mv(file->contents.uncovered);
   file->contents.uncovered.clear();
   if (stamps.empty()) co_return Errno::OK;
-  auto era = file->leaseEra;
+  auto era = file->lease->era();
   std::set<ChainId> chains;
   for (auto& stamp : stamps) chains.insert(stamp.chain);
   std::vector<ChainId> list(chains.begin(), chains.end());
   auto synced = co_await storage_.sync(kj::mv(list));
-  if (file->leaseEra != era || !file->held()) co_return Errno::IO;
+  if (file->lease->era() != era || !file->held()) co_return Errno::IO;
   if (!synced.ok()) {
     file->contents.uncovered.merge(stamps);
     co_return synced.err();
@@ -64,9 +64,9 @@ Task<Errno> Client::publishRows(kj::Own<File> file) {
     uint64_t index;
     FileRow row;
   };
-  auto era = file->leaseEra;
+  auto era = file->lease->era();
   co_await accesses_.known(file->ino);  // what was read before this has an earlier time
-  if (file->leaseEra != era || !file->held()) co_return Errno::IO;
+  if (file->lease->era() != era || !file->held()) co_return Errno::IO;
   auto blockBytes = file->contents.map.blockBytes();
   std::vector<One> rows;
   for (auto index : file->contents.map.dirty()) rows.push_back({index, file->contents.map.rows().at(index)});
@@ -75,7 +75,7 @@ Task<Errno> Client::publishRows(kj::Own<File> file) {
   bool setMtime = file->contents.mtimeDirty;
   bool written = std::exchange(file->contents.dataDirty, false);
   auto err = co_await syncStamps(kj::addRef(*file));
-  if (file->leaseEra != era || !file->held()) co_return Errno::IO;
+  if (file->lease->era() != era || !file->held()) co_return Errno::IO;
   if (err != Errno::OK) {
     file->contents.dataDirty = file->contents.dataDirty || written;
     co_return err;
@@ -111,7 +111,7 @@ Task<Errno> Client::publishRows(kj::Own<File> file) {
           }
         },
         era);
-    if (file->leaseEra != era || !file->held()) co_return Errno::IO;
+    if (file->lease->era() != era || !file->held()) co_return Errno::IO;
     if (applied.err != Errno::OK) {
       file->contents.dataDirty = file->contents.dataDirty || written;
       KJ_LOG(WARNING, "a file could not be published", file->ino, nameOf(applied.err));
@@ -149,7 +149,7 @@ kj::Promise<Errno> Client::fsync(InodeId ino, bool dataOnly, FileHandle handle) 
 Task<Errno> Client::saveBytes(kj::Own<File> file) {
   auto hold = co_await file->publishing.alone();
   if (!file->held()) co_return Errno::OK;  // given back meanwhile, with all that was written synced
-  LeaseUse use(kj::addRef(*file));
+  LeaseUse use(*file->lease);
   co_return co_await syncStamps(kj::addRef(*file));
 }
 

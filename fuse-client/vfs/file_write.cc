@@ -127,12 +127,12 @@ Task<Outcome<uint32_t>> Client::writeNow(Writing& writing, KernelPages::Request&
   if (writing.how.append) {
     // Behind writes that are answered it may go at once, and together with them. Else the end of the file is where nobody else is
     // writing. What waits for a recall comes after the rest of an append.
-    bool goesOn = writing.mayEarly && !file->recalled;
-    auto which = file->recalled ? Which::SERVED : goesOn ? Which::UNANSWERED : Which::WRITES;
+    bool goesOn = writing.mayEarly && !file->lease->recalled();
+    auto which = file->lease->recalled() ? Which::SERVED : goesOn ? Which::UNANSWERED : Which::WRITES;
     co_await file->pages->done(which, 0, KernelPages::kNoEnd, request.id());
     hold = co_await (goesOn ? file->ops.shared() : aloneAt(*file));
     ++file->appends;
-    file->changed.wake();
+    file->appended.wake();
   } else {
     // Overlapping ones in order of arrival, also where nobody waits for the earlier one any more (C6).
     co_await file->pages->done(Which::WRITES, offset, offset + writing.data.size(),
@@ -191,7 +191,7 @@ Task<Outcome<uint32_t>> Client::writeNow(Writing& writing, KernelPages::Request&
                                  : (writing.offset + asked) % kernelPageBytes() == 0;
   if (writing.how.append && mayBeCut) {
     // Before it is answered, early perhaps.
-    tasks_.add(awaitRest(kj::heap<LeaseUse>(kj::addRef(*file)), kj::addRef(*file), request.id(),
+    tasks_.add(awaitRest(file->lease->use(), kj::addRef(*file), request.id(),
                          writing.how.tid));
   }
   noteModified(*file);
@@ -202,7 +202,7 @@ Task<Outcome<uint32_t>> Client::writeNow(Writing& writing, KernelPages::Request&
       reply.give(asked);
     });
   }
-  bool waits = !file->recalled && place != nullptr && names_.delays() && asked <= kTogetherBytesMax;
+  bool waits = !file->lease->recalled() && place != nullptr && names_.delays() && asked <= kTogetherBytesMax;
   if (!reply.given()) hurries = WriteWindow::kHurried;
   auto done = waits ? co_await writeTogether(kj::addRef(*file), offset, bytes, hurries)
                     : co_await writePieces(kj::addRef(*file), offset, bytes, *use);
@@ -263,7 +263,7 @@ Task<Outcome<uint32_t>> Client::writeTogether(kj::Own<File> file, uint64_t offse
 }
 
 Task<Outcome<uint32_t>> Client::departWith(kj::Own<File> file, kj::Own<Together> all, uint64_t hurries) {
-  LeaseUse use(kj::addRef(*file));
+  LeaseUse use(*file->lease);
   co_await window_.departure(hurries);
   // While the one before it is on its way, what goes on where this ends still joins it.
   { auto turn = co_await blockLock(*file, all->offset / file->contents.map.blockBytes()).alone(); }
@@ -368,7 +368,7 @@ void Client::noteModified(File& file) {
 Task<Errno> Client::copyOld(kj::Own<File> file, FileRow old, BlockId to, const LeaseUse& use) {
   for (uint32_t at = 0; at < old.end; at += kWriteBytesMax) {
     auto bytes = kj::min(old.end - at, kWriteBytesMax);
-    auto data = co_await storage_.read(old.block, at, bytes, file->leaseView);
+    auto data = co_await storage_.read(old.block, at, bytes, file->lease->view());
     if (!data.ok()) co_return data.err() == Errno::NO_BLOCK ? Errno::IO : data.err();
     if (data->size() != bytes || !use.good()) co_return Errno::IO;
     auto written = co_await storage_.write(to, at, *data, file->contents.map.blockBytes());

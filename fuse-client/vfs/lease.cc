@@ -24,19 +24,15 @@ constexpr uint32_t kPublishTries = 10;       // of a recall, when the name serve
 Task<Outcome<kj::Own<LeaseUse>>> Client::exclusive(kj::Own<File> file, bool append) {
   for (;;) {
     file->lastUsedMs = nowMs();
-    bool rest = append && file->restsAwaited > 0 && nowMs() < file->recalledAtMs + kRestsMsMax;
-    if (file->held() && (!file->leaving() || rest)) {
-      if (names_.leaseValid()) co_return kj::heap<LeaseUse>(kj::mv(file));
+    bool rest = append && file->restsAwaited > 0 && nowMs() < file->lease->recalledAtMs() + kRestsMsMax;
+    if (file->held() && (!file->lease->leaving() || rest)) {
+      if (names_.leaseValid()) co_return file->lease->use();
       co_await names_.whenValid();
       continue;
     }
-    auto pair = kj::newPromiseAndFulfiller<Outcome<kj::Own<LeaseUse>>>();
-    file->waiters.push_back(kj::mv(pair.fulfiller));
-    if (!file->acquiring && !file->recalled) {
-      file->acquiring = true;
-      tasks_.add(acquire(kj::addRef(*file)));
-    }
-    auto use = co_await kj::mv(pair.promise);
+    auto granted = file->lease->awaitUse();
+    wakeWaiters(*file);
+    auto use = co_await kj::mv(granted);
     co_return kj::mv(use);
   }
 }
@@ -56,7 +52,7 @@ Task<void> Client::awaitRest(kj::Own<LeaseUse> use, kj::Own<File> file, uint64_t
   auto seen = file->appends;
   ++file->restsAwaited;
   KJ_DEFER(--file->restsAwaited);
-  auto next = [&file]() { return file->changed.next().exclusiveJoin(file->pages->next()); };
+  auto next = [&file]() { return file->lease->next().exclusiveJoin(file->pages->next()); };
   while (!file->pages->isAnswered(request) && use->good()) co_await next();
   uint64_t ranNs = 0;
   KJ_IF_MAYBE(callers, callers_) {
@@ -66,7 +62,7 @@ Task<void> Client::awaitRest(kj::Own<LeaseUse> use, kj::Own<File> file, uint64_t
   auto until = from + kRestMs;
   while (nowMs() < until && file->appends == seen && use->good()) {
     auto late = env_.clock.timer().afterDelay((until - nowMs()) * kj::MILLISECONDS);
-    co_await late.exclusiveJoin(file->changed.next());
+    co_await late.exclusiveJoin(file->lease->next()).exclusiveJoin(file->appended.next());
     // On a busy machine it may not have had a processor yet.
     if (nowMs() >= until && nowMs() < from + kRestsMsMax && mayBeInCall(tid, ranNs)) {
       until = nowMs() + kRestTickMs;
@@ -80,7 +76,7 @@ Task<void> Client::acquire(kj::Own<File> file) {
   while (!file->held()) {
     auto ino = file->ino.value;
     auto era = names_.era();
-    auto changes = file->xattrChanges;
+    auto mark = file->xattrs.mark();
     co_await names_.owned().handOver(file->ino);
     auto change = names_.memory().begin(file->ino);  // for others from the answer on, and here
     auto tried = co_await attempt(kj::Promise<capnp::Response<schema::Session::AcquireResults>>(
@@ -100,45 +96,29 @@ Task<void> Client::acquire(kj::Own<File> file) {
     if (err != Errno::OK) break;
     if (names_.era() != era) continue;  // granted to a session that has ended since
     auto grant = answer.getGrant();
-    if (grant.getSequence() <= file->answered) {
+    if (!file->lease->mayTake(grant.getSequence())) {
       co_await backoff.wait();  // overtaken by its own recall (G1)
       continue;
     }
     install(*file, grant, answer.getAttr());
-    names_.acknowledge(file->ino, file->sequence, false);
-    if (file->xattrChanges != changes) file->xattrs = true;
+    names_.acknowledge(file->ino, file->lease->sequence(), false);
+    file->xattrs.told(answer.getAttr().getXattrs(), mark);
     file->contents.map.reset(answer.getAttr().getSize(), answer.getAttr().getBlockBytes(),
                     answer.getRowsComplete());
     for (auto row : answer.getRows()) {
       file->contents.map.put(row.getIndex(), {BlockId(row.getBlock()), row.getEnd(), row.getShared()});
     }
   }
-  file->acquiring = false;
-  if (err != Errno::OK) {
-    auto refused = kj::mv(file->waiters);
-    file->waiters.clear();
-    for (auto& waiter : refused) waiter->fulfill(err);
-    co_return;
-  }
-  // All who waited have their use before a recall can come (G5).
-  auto served = kj::mv(file->waiters);
-  file->waiters.clear();
-  for (auto& waiter : served) {
-    if (waiter->isWaiting()) waiter->fulfill(kj::heap<LeaseUse>(kj::addRef(*file)));
-  }
+  file->lease->endAsking(err);
 }
 
 void Client::install(File& file, schema::Grant::Reader grant, schema::Attr::Reader attr) {
   if (grant.hasNow()) names_.clock().told(fromWire(grant.getNow()));
-  file.sequence = grant.getSequence();
-  file.leaseEra = names_.era();
-  file.leaseView = grant.getView();
-  file.recalled = false;
+  file.lease->take(grant.getSequence(), names_.era(), grant.getView());
   file.contents.take(attr);
-  if (file.told.size != attr.getSize()) file.told.sure = false;
+  file.told.leasedWith(attr.getSize());
   file.mode = attr.getMode();
-  file.xattrs = attr.getXattrs();
-  file.capability = true;
+  file.xattrs.told(attr.getXattrs(), file.xattrs.mark());
   if (attr.getBlockBytes() != 0) file.blockBytes = attr.getBlockBytes();
   file.lastUsedMs = nowMs();
   file.pages->leased(fromWire(attr.getDataVersion()));
@@ -148,13 +128,13 @@ void Client::decline(InodeId ino, uint64_t sequence) {
   // A grant that nobody here wants goes back at once: unacknowledged it would be recalled only after
   // a whole period. What the same grant is used for already (by an acquire that overtook) stays.
   KJ_IF_MAYBE(file, findFile(ino)) {
-    if (file->held() && file->sequence == sequence) return;
+    if (file->held() && file->lease->sequence() == sequence) return;
   }
   recall(ino, sequence);
 }
 
 bool Client::holds(InodeId ino) {
-  KJ_IF_MAYBE(file, findFile(ino)) return file->held() && !file->recalled;
+  KJ_IF_MAYBE(file, findFile(ino)) return file->held() && !file->lease->recalled();
   return false;
 }
 
@@ -164,20 +144,19 @@ void Client::moved(InodeId ino) {
 
 void Client::recall(InodeId ino, uint64_t sequence) {
   KJ_IF_MAYBE(file, findFile(ino)) {
-    if (file->held() && file->sequence == sequence) {
-      if (!file->recalled) tasks_.add(giveBack(kj::addRef(*file)));
+    if (file->held() && file->lease->sequence() == sequence) {
+      if (!file->lease->recalled()) tasks_.add(giveBack(kj::addRef(*file)));
       return;
     }
-    if (file->sequence < sequence && file->answered < sequence) file->answered = sequence;
+    if (file->lease->sequence() < sequence) file->lease->giveUp(sequence);
   }
   tasks_.add(sendRelease(ino, sequence));
 }
 
 Task<void> Client::giveBack(kj::Own<File> file) {
-  file->recalled = true;
-  file->recalledAtMs = nowMs();
-  auto era = file->leaseEra;
-  auto sequence = file->sequence;
+  file->lease->beginRecall(nowMs());
+  auto era = file->lease->era();
+  auto sequence = file->lease->sequence();
   auto signs = kj::Promise<void>(sayReleasing(kj::addRef(*file))).eagerlyEvaluate(nullptr);
   Backoff backoff(env_, 50, 1000);
   window_.hurry();
@@ -186,10 +165,10 @@ Task<void> Client::giveBack(kj::Own<File> file) {
   co_await names_.memory().kernelAsksAll();
   co_await kernelAsksFor(file->ino);
   for (uint32_t tries = 1;; ++tries) {
-    while (file->uses > 0 && file->leaseEra == era) co_await file->changed.next();
-    if (file->leaseEra != era || !file->dirty()) break;
+    while (file->lease->used() && file->lease->era() == era) co_await file->lease->next();
+    if (file->lease->era() != era || !file->dirty()) break;
     auto err = co_await publish(kj::addRef(*file));
-    if (file->leaseEra != era) break;
+    if (file->lease->era() != era) break;
     if (err == Errno::OK) continue;
     if (tries >= kPublishTries) {
       loseData(*file, "the name server does not take it");
@@ -199,17 +178,15 @@ Task<void> Client::giveBack(kj::Own<File> file) {
   }
   signs = nullptr;
   // Without a wait since it was found clean.
-  if (file->leaseEra == era) {
+  if (file->lease->era() == era) {
     bool pages = file->pages->present();
     dropLease(*file);
-    file->answered = kj::max(file->answered, sequence);
+    file->lease->giveUp(sequence);
     if (pages) co_await dropForRecall(kj::addRef(*file));
-    file->recalled = false;
-    file->changed.wake();
+    file->lease->endRecall();
     co_await sendRelease(file->ino, sequence);
   }
-  file->recalled = false;
-  file->changed.wake();
+  file->lease->endRecall();
   wakeWaiters(*file);
 }
 
@@ -233,27 +210,22 @@ Task<void> Client::requestComes(kj::Own<File> file) {
 
 void Client::wakeWaiters(File& file) {
   // What came during a recall asks for the lease anew.
-  while (!file.waiters.empty() && !file.waiters.front()->isWaiting()) file.waiters.pop_front();
-  if (file.waiters.empty() || file.acquiring || file.recalled) return;
-  file.acquiring = true;
-  tasks_.add(acquire(kj::addRef(file)));
+  if (file.lease->beginAsking()) tasks_.add(acquire(kj::addRef(file)));
 }
 
 void Client::dropLease(File& file) {
-  file.sequence = 0;
-  file.droppedAt = ++leasesDropped_;
   file.pages->outdate();  // a block read under this grant is thrown away (G3)
   file.contents.forget();
-  file.changed.wake();
+  file.lease->drop(++leasesDropped_);
 }
 
 Task<void> Client::sayReleasing(kj::Own<File> file) {
   for (;;) {
     co_await env_.clock.timer().afterDelay(kRecallSignMs * kj::MILLISECONDS);
     auto ino = file->ino.value;
-    auto sequence = file->sequence;
+    auto sequence = file->lease->sequence();
     auto waitsFor = storage_.waitsFor();
-    if (waitsFor.empty() && file->uses > 0) waitsFor = "work on the file";
+    if (waitsFor.empty() && file->lease->used()) waitsFor = "work on the file";
     auto sent = kj::Promise<capnp::Response<schema::Session::ReleasingResults>>(
         names_.ask<schema::Session::ReleasingResults>(
             [ino, sequence, waitsFor](schema::Session::Client& session) {
@@ -288,7 +260,7 @@ Task<void> Client::sendRelease(InodeId ino, uint64_t sequence) {
 std::vector<NameEvents::Claim> Client::claims() {
   std::vector<Claim> result;
   for (auto& [ino, file] : files_) {
-    if (file->held()) result.push_back({ino, file->sequence, inodes_.inUse(ino)});
+    if (file->held()) result.push_back({ino, file->lease->sequence(), inodes_.inUse(ino)});
   }
   for (auto ino : inodes_.pinned()) {
     auto found = files_.find(ino);
@@ -302,13 +274,13 @@ std::vector<InodeId> Client::stillUsed(std::vector<InodeId> inos) {
   for (auto ino : inos) {
     bool mine = inodes_.inUse(ino);
     KJ_IF_MAYBE(file, findFile(ino)) {
-      bool working = !file->handles.empty() || file->uses > 0 || file->acquiring || file->recalled ||
+      bool working = !file->handles.empty() || file->lease->busy() ||
                      !file->publishing.idle() || !file->pages->idle();
       mine = mine || working;
       // Removed, closed and forgotten: the lease alone would keep its space. Nobody can ask for what was not published; the
       // name server takes the lease with this answer.
       if (!mine && file->held()) {
-        file->answered = kj::max(file->answered, file->sequence);
+        file->lease->giveUp(file->lease->sequence());
         dropLease(*file);
       }
     }
@@ -333,7 +305,7 @@ Task<Errno> Client::ensureRows(kj::Own<File> file, uint64_t first, uint64_t last
     auto from = group * kRowsPerAnswerMax;
     if (file->contents.map.groupKnown(group)) continue;
     if (!file->held()) co_return Errno::IO;
-    auto sequence = file->sequence;
+    auto sequence = file->lease->sequence();
     auto cuts = file->contents.map.cuts();
     auto ino = file->ino.value;
     auto answer = co_await names_.ask<schema::Session::RowsResults>(
@@ -345,7 +317,7 @@ Task<Errno> Client::ensureRows(kj::Own<File> file, uint64_t first, uint64_t last
           return request;
         });
     if (answer.getErr() != Errno::OK) co_return answer.getErr();
-    if (file->sequence != sequence) co_return Errno::IO;
+    if (file->lease->sequence() != sequence) co_return Errno::IO;
     if (file->contents.map.groupKnown(group)) continue;
     if (file->contents.map.cuts() != cuts) {
       --group;  // asked before a truncation: once more
@@ -374,7 +346,7 @@ Task<void> Client::tick() {
       if (due && file.publishing.idle()) {
         tasks_.add(publish(kj::addRef(file)).ignoreResult());  // errors are sticky in the file
       }
-      bool quiet = file.uses == 0 && file.waiters.empty() && !file.acquiring && !file.recalled &&
+      bool quiet = !file.lease->busy() && !file.lease->awaited() &&
                    file.pages->idle() && !file.dirty() && !file.pages->dropping() &&
                    file.publishing.idle() && file.ops.idle();
       if (quiet && file.held() && now >= file.lastUsedMs + idleMs) {
@@ -382,7 +354,7 @@ Task<void> Client::tick() {
           tasks_.add(giveBack(kj::addRef(file)));
         } else {
           // With many others in one call, and its pages stay.
-          names_.owned().keep(file.ino, file.sequence);
+          names_.owned().keep(file.ino, file.lease->sequence());
           dropLease(file);
         }
       } else if (tight && quiet && !file.held() && file.handles.empty() && file.pages->present() && now >= file.lastUsedMs + idleMs &&

@@ -149,7 +149,7 @@ void Client::forget(InodeId ino, uint64_t lookups) {
   accesses_.forget(ino);
   KJ_IF_MAYBE(file, findFile(ino)) {
     file->pages->gone();
-    file->told = File::Told();
+    file->told.forget();
   }
   if (!inodes_.unpin(ino) || kernel_.closing) return;
   unpins_.insert(ino);
@@ -271,11 +271,11 @@ Task<Outcome<Vfs::Created>> Client::createNow(InodeId parent, std::string name, 
       Counted counted(*this, attr);
       auto file = fileOf(attr.ino);
       auto grant = response.getGrant();
-      bool ours = grant.getSequence() > file->answered && !file->held() &&
+      bool ours = file->lease->mayTake(grant.getSequence()) && !file->held() &&
                   applied.era == names_.era() && grant.getLease() == schema::Lease::EXCLUSIVE;
       if (ours) {
         install(*file, grant, response.getAttr());
-        names_.acknowledge(file->ino, file->sequence, true);
+        names_.acknowledge(file->ino, file->lease->sequence(), true);
         file->contents.map.reset(attr.size, attr.blockBytes, attr.size == 0);
       }
       lostCreates_.erase(caller.tid);

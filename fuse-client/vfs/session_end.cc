@@ -10,11 +10,8 @@ void Client::sessionEnded() {
   locks_.sessionEnded();
   for (auto& [ino, file] : files_) {
     if (file->dirty()) loseData(*file, "the session ended before it was synced");
-    if (file->held()) {
-      dropLease(*file);
-      file->leaseEra = names_.era();
-    }
-    file->answered = 0;
+    file->lease->sessionEnded(names_.era());
+    if (file->held()) dropLease(*file);
     if (file->pages->present()) {
       // The first GETATTR of the new session waits for all of these.
       ++endDrops_;
@@ -23,7 +20,6 @@ void Client::sessionEnded() {
         endDropped_.wake();
       })));
     }
-    file->changed.wake();
     wakeWaiters(*file);
   }
 }

@@ -6,54 +6,29 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kAnswerTakenMs = 20;  // until a program that was told something goes by it, on a busy machine too
-constexpr uint64_t kOwnEndTakenMs = 1'000;  // the same of a WRITE: nobody waits for this one, and a crowded machine may take as long
 constexpr uint64_t kStorePatienceMs = 1'000;
-
-class Telling {
-  // Who stores a file's end in the kernel's pages; one at a time.
- public:
-  explicit Telling(kj::Own<File> file) : file_(kj::mv(file)) { file_->telling = true; }
-  ~Telling() noexcept(false) {
-    file_->telling = false;
-    file_->changed.wake();
-  }
-  KJ_DISALLOW_COPY(Telling);
-
- private:
-  kj::Own<File> file_;
-};
 
 }  // namespace
 
 void Client::noteTold(File& file, uint64_t size, bool sure) {
   // Who opens the file asks again before he reads.
   if (file.handles.empty()) {
-    file.told = {};
-    return;
+    file.told.forget();
+  } else {
+    file.told.told(size, sure, nowMs());
   }
-  file.told.size = size;
-  file.told.any = true;
-  file.told.sure = sure;
-  file.told.atMs = nowMs();
-}
-
-void Client::noteOwnEnd(File& file, uint64_t end, int32_t tid) {
-  if (file.told.size >= end) return;
-  if (file.told.any) file.told.size = end;
-  file.told.grownBy = tid;
-  file.told.grownMs = nowMs();
 }
 
 bool Client::mustTellGrowth(const File& file, uint64_t size) const {
   // Only what lies behind the end that the kernel knows is ever stored: no program has put anything there through a mapping.
   // Of a file just opened that is not known: the answer does, but amid a WRITE it would be passed over.
-  bool known = file.told.any || file.pages->any(Which::WRITES);
-  return kernel_.caches != nullptr && !file.handles.empty() && known && size > file.told.size;
+  bool known = file.told.known() || file.pages->any(Which::WRITES);
+  return kernel_.caches != nullptr && !file.handles.empty() && known && size > file.told.size();
 }
 
 Task<void> Client::answersTaken(kj::Own<File> file) {
   // One program takes what it was told before it asks again; of several it is not known who was told.
-  auto untaken = file->told.atMs + kAnswerTakenMs;
+  auto untaken = file->told.toldAtMs() + kAnswerTakenMs;
   if (file->handles.size() > 1 && nowMs() < untaken) {
     co_await env_.clock.timer().afterDelay((untaken - nowMs()) * kj::MILLISECONDS);
   }
@@ -64,38 +39,35 @@ Task<Errno> Client::tellGrowth(kj::Own<File> file, uint64_t size, DataVersion ve
   // The kernel takes the attributes of an answer only if since it asked for them it has not been told of others, by another answer
   // or a drop of ours, and no WRITE has ended. Where several programs are at the file one of them would go by a size that is over.
   // What is stored in its cache makes the file longer for it whatever else is on its way.
-  Telling telling(kj::addRef(*file));
-  auto sequence = file->sequence;
-  if (!file->told.sure) co_await answersTaken(kj::addRef(*file));
-  if (file->sequence != sequence) co_return Errno::STALE;
+  auto telling = file->told.beginTelling();
+  auto sequence = file->lease->sequence();
+  if (!file->told.sure()) co_await answersTaken(kj::addRef(*file));
+  if (file->lease->sequence() != sequence) co_return Errno::STALE;
   if (file->pages->mayBe()) tasks_.add(file->pages->drop());
   file->pages->are(version);
   co_await file->pages->dropped();
   auto err = co_await storeEndFor(purpose, kj::addRef(*file), size);
-  if (file->sequence != sequence) co_return Errno::STALE;
+  if (file->lease->sequence() != sequence) co_return Errno::STALE;
   if (err == Errno::OK) {
     noteTold(*file, size, true);
-    file->told.grownMs = 0;
+    file->told.takeGrowth();
   }
   // If it could not be had the next answer tries again.
   co_return err == Errno::STALE ? err : Errno::OK;
 }
 
 bool Client::mayMissOwnEnd(const File& file, int32_t tid) {
-  // Who made it longer knows that; for others it is so when that thread has run again and taken its answer.
-  auto& told = file.told;
-  bool taken = told.grownMs == 0 || told.grownBy == tid || nowMs() >= told.grownMs + kOwnEndTakenMs;
-  return kernel_.caches != nullptr && tid != 0 && !file.handles.empty() && !taken;
+  return kernel_.caches != nullptr && !file.handles.empty() && file.told.mayMissGrowth(tid, nowMs());
 }
 
 Task<Errno> Client::tellOwnEnd(kj::Own<File> file, uint64_t size, For purpose) {
   // Until then the kernel passes attributes over: the caller would be told an end up to which he could not read.
-  while (file->telling) co_await file->changed.next();
-  auto grownMs = std::exchange(file->told.grownMs, 0);
+  while (file->told.telling()) co_await file->told.tellingEnded();
+  auto grownMs = file->told.takeGrowth();
   if (grownMs == 0 || size == 0) co_return Errno::OK;
-  Telling telling(kj::addRef(*file));
+  auto telling = file->told.beginTelling();
   auto err = co_await storeEndFor(purpose, kj::addRef(*file), size);
-  if (err != Errno::OK && file->told.grownMs == 0) file->told.grownMs = grownMs;
+  if (err != Errno::OK) file->told.returnGrowth(grownMs);
   co_return err == Errno::STALE ? err : Errno::OK;
 }
 
@@ -113,9 +85,9 @@ Task<bool> Client::toldByAnother(kj::Own<File> file, For purpose) {
   bool over = false;
   auto late = env_.clock.timer().afterDelay(kStorePatienceMs * kj::MILLISECONDS).fork();
   auto mark = late.addBranch().then([&over]() { over = true; }).eagerlyEvaluate(nullptr);
-  while (file->telling) {
+  while (file->told.telling()) {
     if (over && purpose != For::READ) co_return false;
-    auto next = over ? file->changed.next() : file->changed.next().exclusiveJoin(late.addBranch());
+    auto next = over ? file->told.tellingEnded() : file->told.tellingEnded().exclusiveJoin(late.addBranch());
     co_await kj::mv(next);
   }
   co_return true;
@@ -123,13 +95,13 @@ Task<bool> Client::toldByAnother(kj::Own<File> file, For purpose) {
 
 Task<Errno> Client::storeEnd(kj::Own<File> file, uint64_t size) {
   auto last = size - 1;
-  auto sequence = file->sequence;
+  auto sequence = file->lease->sequence();
   auto before = file->pages->begun();
   // A READ under way has its pages locked, and the drop has left out those from where the file ended before.
-  while (file->pages->locked(file->told.size, size, before)) co_await file->pages->next();
+  while (file->pages->locked(file->told.size(), size, before)) co_await file->pages->next();
   auto drops = file->pages->drops();
   auto data = co_await lastByte(kj::addRef(*file), size);
-  if (file->pages->drops() != drops || file->sequence != sequence) co_return Errno::STALE;
+  if (file->pages->drops() != drops || file->lease->sequence() != sequence) co_return Errno::STALE;
   // A byte that is lost must not keep programs from what lies before it. A zero in its place is seen by nobody: the kernel asks for the
   // page, unless it takes it for all of it.
   bool lost = data.err() == Errno::NO_BLOCK || data.err() == Errno::IO;
@@ -146,13 +118,13 @@ Task<Outcome<kj::Array<kj::byte>>> Client::lastByte(kj::Own<File> file, uint64_t
   std::vector<ReadSlice> slices;
   uint64_t view = 0;
   if (file->held()) {
-    if (file->leaving()) co_return Errno::STALE;
-    use = kj::heap<LeaseUse>(kj::addRef(*file));
+    if (file->lease->leaving()) co_return Errno::STALE;
+    use = file->lease->use();
     auto err = co_await ensureRows(kj::addRef(*file), index, index);
     if (err != Errno::OK) co_return err;
     if (!use->good() || file->contents.map.size() < size) co_return Errno::STALE;
     slices = file->contents.map.slices(last, 1);
-    view = file->leaseView;
+    view = file->lease->view();
   } else {
     auto rows = co_await rowsOf(*file, index, index + 1);
     if (rows->err != Errno::OK) co_return rows->err;
@@ -166,10 +138,10 @@ Task<Outcome<kj::Array<kj::byte>>> Client::lastByte(kj::Own<File> file, uint64_t
 
 void Client::noteOwnWrite(File& file, const WriteHow& how, uint64_t kernelEnd) {
   // An append's bytes it has put where it knew the end, which others may have moved: then the next answer tells the growth.
-  bool passedOver = !file.told.any && file.asking > 0;
-  noteOwnEnd(file, kernelEnd, how.tid);
+  bool passedOver = file.told.firstAnswerUnderWay();
+  file.told.grownHere(kernelEnd, how.tid, nowMs());
   if (how.append || passedOver || kernelEnd >= file.contents.map.size()) {
-    noteTold(file, kj::max(file.told.size, kernelEnd), true);
+    noteTold(file, kj::max(file.told.size(), kernelEnd), true);
   }
 }
 

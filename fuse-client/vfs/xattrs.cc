@@ -52,42 +52,37 @@ kj::Promise<Errno> Client::removexattr(InodeId ino, std::string name, Caller cal
 Task<Errno> Client::changeXattr(InodeId ino, Fill fill) {
   auto file = inodes_.kind(ino) == schema::Kind::FILE ? kj::Maybe<kj::Own<File>>(fileOf(ino))
                                                       : kj::Maybe<kj::Own<File>>();
-  uint64_t number = 0;
-  KJ_IF_MAYBE(f, file) {
-    number = ++(*f)->xattrChanges;
-    ++(*f)->xattrsChanging;
-  }
+  uint64_t mark = 0;
+  KJ_IF_MAYBE(f, file) mark = (*f)->xattrs.beginChange();
   auto applied = co_await names_.apply(kj::mv(fill));
   // Of this change it only notes that it has to ask: an earlier answer that a program takes now would count again.
   co_await kernelAsksFor(ino);
   KJ_IF_MAYBE(f, file) {
     auto& state = **f;
-    --state.xattrsChanging;
-    ++state.xattrChanges;
+    state.xattrs.endChange();
     if (applied.err != Errno::OK) co_return applied.err;
-    bool alone = state.xattrsChanging == 0 && state.xattrChanges == number + 1;
-    state.xattrs = true;
-    state.capability = true;
+    bool some = true;
     KJ_IF_MAYBE(response, applied.response) {
       auto attr = response->getAttr();
       bool told = attr.getIno() == ino.value && state.held();
       if (told) state.mode = attr.getMode();
-      if (told && alone) state.xattrs = attr.getXattrs();
+      some = !told || attr.getXattrs();
     }
+    state.xattrs.changed(some, mark);
   }
   co_return applied.err;
 }
 
 Task<Errno> Client::dropCapability(kj::Own<File> file, const LeaseUse& use) {
-  auto changes = file->xattrChanges;
+  auto mark = file->xattrs.mark();
   auto value = co_await getxattrNow(file->ino, std::string(kCapabilityName));
   if (value.ok()) {
     auto err = co_await removexattr(file->ino, std::string(kCapabilityName), Caller());
     if (err != Errno::OK && err != Errno::NO_DATA) co_return err;
   } else if (value.err() != Errno::NO_DATA) {
     co_return value.err();
-  } else if (file->xattrChanges == changes && use.good()) {
-    file->capability = false;
+  } else if (use.good()) {
+    file->xattrs.toldNoCapability(mark);
   }
   co_return use.good() ? Errno::OK : Errno::IO;
 }
