@@ -1,6 +1,7 @@
 #include "common/lmdb_kv.h"
 
 #include "common/disk_shares.h"
+#include "common/forwarding_kv.h"
 #include "common/overlay_kv.h"
 #include "common/worker_pool.h"
 
@@ -85,16 +86,20 @@ class LmdbBacking final : public KvBacking {
   // changes what it is made of, and keeps its environment. There is a second one for a while when the first could not write its
   // meta page for want of room: LMDB does not use it again.
  public:
-  explicit LmdbBacking(kj::StringPtr path)
-      : path_(kj::str(path)), directory_(nameOf(path)), writer_(1, "dfs-store") {
-    KJ_REQUIRE(mkdir(path.cStr(), 0700) == 0 || errno == EEXIST,
+  LmdbBacking(kj::StringPtr path, bool readOnly)
+      : path_(kj::str(path)),
+        directory_(nameOf(path)),
+        access_(readOnly ? MDB_RDONLY : 0),
+        writer_(1, "dfs-store") {
+    KJ_REQUIRE(readOnly || mkdir(path.cStr(), 0700) == 0 || errno == EEXIST,
                "a store's directory cannot be made", directory_, strerror(errno));
     openEnvironment();
+    reader_ = snapshot();
+    committed_ = mdb_txn_id(reader_.get());
+    if (readOnly) return;
     // LMDB syncs its file, but not the names that lead to it.
     syncNames(path);
     syncNames(kj::str(path, "/.."));
-    reader_ = snapshot();
-    committed_ = mdb_txn_id(reader_.get());
     holdRoom();
   }
   KJ_DISALLOW_COPY(LmdbBacking);
@@ -172,7 +177,8 @@ class LmdbBacking final : public KvBacking {
       check(mdb_env_create(&environment_->env), "opening", directory_);
       check(mdb_env_set_maxdbs(env(), kKvTablesMax), "opening", directory_);
       check(mdb_env_set_mapsize(env(), bytes), "opening", directory_);
-      int rc = mdb_env_open(env(), path_.cStr(), MDB_NOTLS | MDB_NORDAHEAD | MDB_NOLOCK, 0600);
+      int rc =
+          mdb_env_open(env(), path_.cStr(), MDB_NOTLS | MDB_NORDAHEAD | MDB_NOLOCK | access_, 0600);
       if (rc == 0) break;
       if (rc != ENOMEM || bytes / 4 < kMapBytesLeast) check(rc, "opening", directory_);
     }
@@ -193,7 +199,7 @@ class LmdbBacking final : public KvBacking {
 
   void makeTables() {
     MDB_txn* txn;
-    check(mdb_txn_begin(env(), nullptr, 0, &txn), "opening", directory_);
+    check(mdb_txn_begin(env(), nullptr, access_, &txn), "opening", directory_);
     int rc = 0;
     for (uint8_t t = 0; t < kKvTablesMax && rc == 0; ++t) {
       char name[8];
@@ -299,20 +305,31 @@ class LmdbBacking final : public KvBacking {
 
   const kj::String path_;
   const kj::String directory_;  // as people know it
-  uint64_t heldTo_ = 0;  // the end of what is allocated of the file; the writer's once it runs
-  bool refused_ = false;                      // the last commit, for want of room; the writer's
+  const unsigned access_;
+  uint64_t heldTo_ = 0;   // the end of what is allocated of the file; the writer's once it runs
+  bool refused_ = false;  // the last commit, for want of room; the writer's
   std::shared_ptr<Environment> environment_;  // the writer's once it runs
   Snapshot reader_;
   Snapshot next_;           // for renew()
   uint64_t committed_ = 0;  // the number of the last transaction
-  WorkerPool writer_;  // goes first: it may be at work in the environment
+  WorkerPool writer_;       // goes first: it may be at work in the environment
+};
+
+class NeverCommitted final : public ForwardingKv {
+ public:
+  using ForwardingKv::ForwardingKv;
+  kj::Promise<Errno> commit() override { return Errno::OK; }
 };
 
 }  // namespace
 
+kj::Own<Kv> readLmdbKv(kj::StringPtr directory) {
+  return kj::heap<NeverCommitted>(newOverlayKv(kj::heap<LmdbBacking>(directory, true)));
+}
+
 kj::Promise<kj::Own<Kv>> openLmdbKv(kj::StringPtr directory) {
   // Blocks for some milliseconds, once, before anybody is served.
-  return kj::evalNow([&]() { return newOverlayKv(kj::heap<LmdbBacking>(directory)); });
+  return kj::evalNow([&]() { return newOverlayKv(kj::heap<LmdbBacking>(directory, false)); });
 }
 
 }  // namespace dfs

@@ -14,4 +14,7 @@ namespace dfs {
 kj::Promise<kj::Own<Kv>> openLmdbKv(kj::StringPtr directory);
 // Makes the directory if it is not there. Throws with a sentence if it cannot be opened. Once per directory and process.
 
+kj::Own<Kv> readLmdbKv(kj::StringPtr directory);
+// Changes nothing there: what is written stays in memory, whatever commit() says.
+
 }  // namespace dfs

@@ -14,16 +14,21 @@
 namespace dfs {
 
 inline constexpr uint32_t kNameStoreFormat = 2;  // nameserver/meta/upgrade.cc has what each is
-inline constexpr uint32_t kIntentLogFormat = 3;  // of a storage daemon, with its index; 1 had slots of 4 MiB alone, 2 no bytes in the log
-inline constexpr uint32_t kSessionVersion = 1;   // NameServer.attach, and all calls of a session
-inline constexpr uint32_t kRegistryVersion = 1;  // Registry.register, and all that daemons and the name server say to each other
+inline constexpr uint32_t kIntentLogFormat = 3;
+// Of a storage daemon, with its index; 1 had slots of 4 MiB alone, 2 no bytes in the log.
+inline constexpr uint32_t kDumpFormat = 1;      // rpc-schema/dump.capnp
+inline constexpr uint32_t kSessionVersion = 1;  // NameServer.attach, and all calls of a session
+inline constexpr uint32_t kRegistryVersion = 1;
+// Registry.register, and all that daemons and the name server say to each other.
 
 constexpr uint32_t versionOr1(uint32_t told) {
   return told == 0 ? 1 : told;
 }
 
-inline kj::String tooNew(kj::StringPtr what, uint32_t version, uint32_t known, kj::StringPtr advice) {
-  return kj::str(what, " is of version ", version, ", and this program knows versions up to ", known, ": ", advice);
+inline kj::String tooNew(kj::StringPtr what, uint32_t version, uint32_t known,
+                         kj::StringPtr advice) {
+  return kj::str(what, " is of version ", version, ", and this program knows versions up to ",
+                 known, ": ", advice);
 }
 
 }  // namespace dfs

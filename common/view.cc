@@ -110,6 +110,8 @@ NodeInfo fromWire(schema::Node::Reader r) {
   node.name = text(r.getName());
   node.http = text(r.getHttp());
   node.since = r.getSince();
+  node.zone = text(r.getZone());
+  node.role = {r.getDuty(), r.getDutySince(), r.getDutyBytes(), r.getMaintainedUntil()};
   return node;
 }
 
@@ -124,6 +126,11 @@ void toWire(const NodeInfo& node, schema::Node::Builder b) {
   b.setName(node.name.c_str());
   b.setHttp(node.http.c_str());
   b.setSince(node.since);
+  b.setZone(node.zone.c_str());
+  b.setDuty(node.role.duty);
+  b.setDutySince(node.role.sinceSec);
+  b.setDutyBytes(node.role.bytes);
+  b.setMaintainedUntil(node.role.maintainedUntilSec);
 }
 
 View fromWire(schema::View::Reader r) {

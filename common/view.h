@@ -16,6 +16,7 @@
 
 namespace dfs {
 
+using schema::Duty;
 using schema::MemberState;
 
 struct ChainMember {
@@ -45,6 +46,15 @@ struct ChainInfo {
   kj::Maybe<MemberState> stateOf(NodeId node) const;  // null: not a member
 };
 
+struct NodeRole {
+  // What the cluster has decided about a store; the rest of its record it says itself. As in schema::Node.
+  Duty duty = Duty::NORMAL;
+  int64_t sinceSec = 0;
+  uint64_t bytes = 0;
+  int64_t maintainedUntilSec = 0;
+  bool operator==(const NodeRole&) const = default;
+};
+
 struct NodeInfo {
   NodeId id;
   Uuid uuid;
@@ -55,6 +65,8 @@ struct NodeInfo {
   std::string name;
   std::string http;
   uint64_t since = 0;
+  std::string zone = {};
+  NodeRole role = {};
   bool operator==(const NodeInfo&) const = default;
 };
 
@@ -64,6 +76,7 @@ struct View {
   std::map<NodeId, NodeInfo> nodes;
   std::map<ChainId, ChainInfo> chains;
   std::set<SessionId> sessions;
+  std::set<Uuid> removed;  // stores that are refused; only the name server knows them
 
   const ChainInfo* chain(ChainId id) const;  // null: none
   const NodeInfo* node(NodeId id) const;     // null: none

@@ -6,6 +6,8 @@
 #include "common/log.h"
 #include "common/process.h"
 #include "common/real_env.h"
+#include "common/time_text.h"
+#include "nameserver/backup/directory.h"
 #include "nameserver/server.h"
 
 #include <cstdio>
@@ -21,6 +23,8 @@ struct Flags {
   std::string replicas = "auto";
   uint64_t nodesExpected = 1;
   uint64_t replaceAfterSec = ClusterOptions().replaceAfterMs / 1000;
+  std::string backupEvery = "1h";
+  uint64_t backupsKept = BackupOptions().kept;
   uint64_t rootUid = 0;
   uint64_t rootGid = 0;
   bool durableNames = false;
@@ -38,6 +42,11 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
   s.number(f.nodesExpected, "nodes-expected", "N", "Chains are made when so many stores are in");
   s.number(f.replaceAfterSec, "replace-after", "SECONDS",
            "A store that is away for so long gets its copies made anew on others; 0: never");
+  s.text(f.backupEvery, "backup-every", "TIME",
+         "How often the names are backed up, as 15m or 1h; 0: never");
+  s.text(f.server.backups.directory, "backup-dir", "DIR",
+         "Backups lie there too, beside those on the stores");
+  s.number(f.backupsKept, "backups-kept", "N", "In each place");
   s.list(f.server.listen, "listen", "ADDR", "HOST:PORT or unix:PATH (127.0.0.1:7400)");
   s.list(f.server.advertise, "advertise", "ADDR",
          "What others are told to call, if that is another address");
@@ -68,6 +77,11 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
     }
     f.server.replicas = static_cast<uint8_t>(n);
   }
+  auto every = parseDuration(f.backupEvery);
+  if (!every) return usage("--backup-every takes a time, as 90s, 15m, 1h or 1d; 0: never");
+  if (f.backupsKept == 0 || f.backupsKept > 1000) return usage("--backups-kept takes 1 to 1000");
+  f.server.backups.everySec = *every;
+  f.server.backups.kept = static_cast<uint32_t>(f.backupsKept);
   f.server.nodesExpected = static_cast<uint32_t>(f.nodesExpected);
   f.server.replaceAfterMs = kj::min(f.replaceAfterSec, uint64_t(1) << 40) * 1000;
   f.server.delaysNames = !f.durableNames;
@@ -89,6 +103,11 @@ int run(Flags& f) {
              "reaches it can do everything",
              address.c_str());
     }
+  }
+  std::optional<BackupDirectory> backups;
+  if (!f.server.backups.directory.empty()) {
+    backups.emplace(f.server.backups.directory);
+    f.server.backups.openDirectory = [&backups]() { return backups->open(); };
   }
   kj::Own<NameServer> server;
   StatusPages pages{[&server]() { return server->statusJson(); },

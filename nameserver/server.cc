@@ -11,15 +11,18 @@ namespace dfs {
 
 struct NameServer::Leader {
   // In this order: each uses those above it.
-  Leader(Env& env, Kv& kv, Queries& queries, RaftReplicator& replicator,
+  Leader(Env& env, ScannedKv& kv, Queries& queries, RaftReplicator& replicator,
          const NameServerOptions& options, std::function<std::vector<std::string>()> addresses)
-      : cluster(newCluster(env, queries, replicator, ClusterOptions{options.nodesExpected, options.replaceAfterMs})),
+      : cluster(newCluster(env, queries, replicator,
+                           ClusterOptions{options.nodesExpected, options.replaceAfterMs})),
         sessions(env, queries, replicator, *cluster),
-        admin(env, kv, queries, replicator, *cluster, sessions,
+        backups(env, kv, *cluster, options.backups),
+        admin(env, kv, queries, replicator, *cluster, sessions, backups,
               AdminOptions{options.id, options.http, kj::mv(addresses)}) {}
 
   kj::Own<Cluster> cluster;
   Sessions sessions;
+  Backups backups;
   Admin admin;
 };
 
@@ -94,10 +97,12 @@ Task<void> NameServer::open() {
   } else {
     KJ_REQUIRE(votes != nullptr,
                "there is no cluster in this data directory; --create makes one "
-               "(if there should be one, look whether its disk is mounted)");
+               "(if there should be one, look whether its disk is mounted; if that is lost, `dfs "
+               "load` restores a backup)");
   }
   votes = nullptr;
-  kv_ = co_await env_.disk.openKv("store");
+  auto store = co_await env_.disk.openKv("store");
+  kv_ = kj::heap<ScannedKv>(kj::mv(store));
   machine_ = kj::heap<StateMachine>(*kv_);
   applier_ = kj::heap<StateMachineApplier>(*machine_);
   queries_ = kj::heap<Queries>(*kv_);
@@ -112,6 +117,7 @@ Task<void> NameServer::open() {
   KJ_REQUIRE(queries_->cluster() != nullptr,
              "the creation of this cluster did not get to its end: empty the data directory and "
              "use --create again");
+  if (queries_->mustLeap()) co_await leapAhead(0);
   co_await serve();
   run_ = kj::Promise<void>(run()).eagerlyEvaluate(
       [this](kj::Exception&& e) { failFulfiller_->reject(kj::mv(e)); });
@@ -152,8 +158,11 @@ Task<void> NameServer::leapAhead(uint32_t seen) {
   // Clients may hold leases of the lost part of the history, which this server cannot know. They are over by then; a crash before the leap
   // leaves an older name server that is told again.
   auto leap = kj::max(seen, queries_->lastLeap().number) + 1;
-  KJ_LOG(WARNING, "this name server was put back from an older copy of its data: what was made or changed after that copy is not in the "
-                  "tree. All sessions end, and it goes on with numbers that were never used", leap);
+  KJ_LOG(WARNING,
+         "this name server was put back from an older copy of its data: what was made or changed "
+         "after that copy is not in the "
+         "tree. All sessions end, and it goes on with numbers that were never used",
+         leap);
   co_await env_.clock.timer().afterDelay(kSessionPeriodMs * kj::MILLISECONDS);
   auto command = kj::heap<capnp::MallocMessageBuilder>();
   auto root = command->initRoot<schema::Command>();
@@ -161,9 +170,11 @@ Task<void> NameServer::leapAhead(uint32_t seen) {
   root.getDo().setLeapAhead(leap);
   auto message = co_await replicator_->propose(kj::mv(command));
   auto err = message->getRoot<schema::Outcome>().getErr();
-  KJ_REQUIRE(err == Errno::OK,
-             "this name server was put back from an older copy once too often: there are no numbers "
-             "left that were never used. Make a new cluster and copy the files to it", leap);
+  KJ_REQUIRE(
+      err == Errno::OK,
+      "this name server was put back from an older copy once too often: there are no numbers "
+      "left that were never used. Make a new cluster and copy the files to it",
+      leap);
 }
 
 Task<void> NameServer::serve() {

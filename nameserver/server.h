@@ -28,6 +28,7 @@ struct NameServerOptions {
   std::string http;  // where its status pages are; for the status object only
   uint32_t nodesExpected = 1;
   uint64_t replaceAfterMs = ClusterOptions().replaceAfterMs;
+  BackupOptions backups = {};
   bool create = false;
   // Of the cluster that `create` makes:
   uint8_t replicas = 0;  // 0: auto
@@ -74,7 +75,7 @@ class NameServer {
   Env& env_;
   const NameServerOptions options_;
   uint64_t connections_ = 0;
-  kj::Own<Kv> kv_;
+  kj::Own<ScannedKv> kv_;
   kj::Own<StateMachine> machine_;
   kj::Own<StateMachineApplier> applier_;
   kj::Own<Queries> queries_;

@@ -47,4 +47,14 @@ interface Admin {
   # By name or uuid: the disk that it served last with is lost for good. Chains that wait for it go on with
   # the newest that is left, an older disk of that store among it. NO_ENT: there is no such store;
   # INVAL: no chain waits for it.
+  order @10 (node :UInt32, order :Order, seconds :UInt64, force :Bool, planOnly :Bool) -> (err :T.Errno, text :Text);
+  # A person's word about a store. text: what follows from it, or why not. BUSY: it would cost data or service, and needs `force`.
+  enum Order { drain @0; cancelDrain @1; remove @2; maintain @3; endMaintenance @4; giveUpDisk @5; }
+  discard @11 (blocks :List(UInt64), kept :Bool) -> ();
+  # Those of them are deleted that nothing names; those from before a leap (N6) only with `kept`. At most kBlocksPerReclaimMax.
+  dump @12 () -> (dump :Dump);
+  interface Dump { next @0 () -> (data :Data); }
+  # A backup of the names (dump.capnp) in pieces; an empty one is the end.
+  backUp @13 () -> (err :T.Errno, text :Text);
+  # The regular backup, now. text: where it lies, or why nowhere.
 }

@@ -18,7 +18,7 @@ interface NameDoor {
 interface Registry {
   register @0 (node :T.Node, cluster :T.Uuid, space :Space, since :UInt64, control :NodeControl,
                diskSaw :List(UInt64), untouched :Bool,
-               version :UInt32, heard :T.Moment)
+               version :UInt32, heard :T.Moment, holds :List(UInt32))
       -> (err :T.Errno, id :UInt32, registration :Registration, cluster :T.Uuid, why :Text,
           version :UInt32, moment :T.Moment);
   # Each start of a daemon, and each new connection. A store that belongs to no cluster yet has a
@@ -30,6 +30,7 @@ interface Registry {
   # chain has its last whole copy on the newer one.
   # untouched: the store was stopped cleanly and has neither served nor been brought up since (C5).
   # version, heard: as in NameServer.attach, of what daemons and name servers say to each other.
+  # holds: the chains of which it has blocks (H6). Absent: an older daemon, which sends no Report either.
   view @1 (known :UInt64) -> (err :T.Errno, view :T.View);
   # Answered when newer than `known`; at once for 0.
   newStore @2 (name :Text, host :Text, word :Text) -> (err :T.Errno);
@@ -46,7 +47,7 @@ struct Space {
 
 interface Registration {
   beat @0 (sequence :UInt64, viewInstalled :UInt64, viewSettled :UInt64, space :Space,
-           synced :List(SyncedChain), broken :Text, bad :List(BadBlock))
+           synced :List(SyncedChain), broken :Text, bad :List(BadBlock), report :Report)
       -> (err :T.Errno, leaseMs :UInt32, view :UInt64, index :UInt64);
   # Every 200 ms. The daemon counts its right to serve from when it sent the one that was answered
   # (C4). viewSettled: the newest view at which every session that had ended by then has no
@@ -54,7 +55,21 @@ interface Registration {
   # serve, in that epoch. broken: why the store is out of service, or empty.
   # bad: blocks whose copy here does not match its sums, at most 1024; absent: as told last
   # in this registration, or none.
+  # report: once a second; absent: as told last.
   # STALE: register anew.
+  struct Report {
+    held @0 :List(Held);          # absent: still being counted, or as told last
+    unreached @1 :List(UInt32);   # nodes that are online and do not answer it (H4)
+    blocks @2 :UInt64;
+    scrubPeriod @3 :UInt64;       # seconds; 0: it does not scrub by itself
+    scrubBegan @4 :Int64;         # this round; times are seconds since 1970, 0: never
+    scrubRead @5 :UInt64;         # blocks of this round
+    scrubEnded @6 :Int64;         # the last whole round
+    scrubHurried @7 :Bool;        # a person has asked for this round
+    mended @8 :UInt64;            # bad copies replaced since the daemon started
+    mendedAt @9 :Int64;           # the last of them
+  }
+  struct Held { chain @0 :UInt32; bytes @1 :UInt64; }
   struct SyncedChain { chain @0 :UInt32; epoch @1 :UInt64; }
   struct BadBlock {
     block @0 :UInt64;
@@ -67,6 +82,10 @@ interface NodeControl {
   # Freed by the name server; absent ones count as removed. Idempotent.
   inventory @1 (above :UInt64, blocksMax :UInt32) -> (blocks :List(UInt64), atEnd :Bool);
   # Every block that lies here, in order (R3).
+  backups @2 () -> (names :List(Text));
+  # The whole backups of the names that lie here (common/backup_shelf.h).
+  keepBackup @3 (name :Text, offset :UInt64, data :Data, kept :UInt32) -> (err :T.Errno);
+  # The next piece of one; offset 0 begins it. No data: it is whole, and all but the newest `kept` go.
 }
 
 interface RaftPeer {

@@ -153,4 +153,8 @@ interface StoreAdmin {
   # All blocks of the store, in order, for `dfs fsck`.
   verify @2 (block :UInt64) -> (err :T.Errno);
   # Reads it from the disk and compares it with its sums.
+  scrub @3 () -> ();
+  # A round of the scrub begins now, and goes as fast as clients let it.
+  mend @4 (block :UInt64, from :UInt32) -> (err :T.Errno);
+  # Takes the copy of that node, unless it is older than the one here. WRONG_EPOCH: one of the two does not serve its chain.
 }

@@ -160,6 +160,17 @@ struct Chain {
   # Order: serving ones first, head first; then at most one syncing; then the others.
 }
 
+enum Duty {
+  # What is wanted of a store (H3).
+  normal @0;
+  filling @1;      # new, or was replaced: it takes chains of others until it has its share
+  draining @2;     # its chains go to others, and it gets none
+  superseded @3;   # a new store has begun in its place
+  # These stand in no view.
+  forgotten @4;    # it was superseded and is in no chain; it may come again, as a new one
+  removed @5;      # by a person: it is refused
+}
+
 struct Node {
   id @0 :UInt32;         # from 1
   uuid @1 :Uuid;         # of its store
@@ -170,6 +181,11 @@ struct Node {
   name @6 :Text;         # as people call it: store2
   http @7 :Text;         # HOST:PORT of its endpoints, or empty
   since @8 :UInt64;      # of the store's memory at its last registration (Y8)
+  zone @9 :Text;         # failure domain above the host; empty: its host is one
+  duty @10 :Duty;
+  dutySince @11 :Int64;  # seconds since 1970
+  dutyBytes @12 :UInt64; # what it held when its drain began
+  maintainedUntil @13 :Int64;  # seconds since 1970: it is not replaced before
 }
 
 struct View {

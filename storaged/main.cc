@@ -30,7 +30,9 @@ struct Options {
   std::string http;
   std::string name = "store1";
   std::string host;
+  std::string zone;
   uint64_t scrubDays = 14;
+  uint64_t repairShare = dfs::StorageOptions().repairPercent;
   dfs::LogOptions log;
 };
 
@@ -47,7 +49,12 @@ kj::Maybe<int> readSettings(Options& o, int argc, char** argv) {
   settings.text(o.http, "http", "ADDR", "status pages and metrics; none if empty");
   settings.text(o.name, "name", "NAME", "as people call this store");
   settings.text(o.host, "host", "HOST", "failure domain: no two copies on one (the host's name)");
-  settings.number(o.scrubDays, "scrub-days", "N", "every block is read again within so many days; 0: never");
+  settings.text(o.zone, "zone", "ZONE",
+                "failure domain above the host, a rack or a room: no two copies in one");
+  settings.number(o.repairShare, "repair-share", "PERCENT",
+                  "of the time that copying and scrubbing get while clients are at work");
+  settings.number(o.scrubDays, "scrub-days", "N",
+                  "every block is read again within so many days; 0: never");
   settings.text(o.log.level, "log-level", "LEVEL", "debug, info, warning or error");
   settings.text(o.log.file, "log-file", "FILE", "instead of stderr");
   settings.examples("  dfs-storaged --data /srv/dfs/store1 --nameserver 127.0.0.1:7400\n");
@@ -56,6 +63,10 @@ kj::Maybe<int> readSettings(Options& o, int argc, char** argv) {
   }
   if (o.data.empty() || o.nameserver.empty()) {
     std::cerr << "dfs-storaged: --data and --nameserver are needed; see --help\n";
+    return dfs::kExitUsage;
+  }
+  if (o.repairShare == 0 || o.repairShare > 100 || o.scrubDays > 3650) {
+    std::cerr << "dfs-storaged: --repair-share takes 1 to 100, --scrub-days 0 to 3650\n";
     return dfs::kExitUsage;
   }
   for (auto& address : o.advertise) {
@@ -126,6 +137,9 @@ int serve(Options& o) {
   dfs::StorageOptions options{o.name, o.host, o.listen, o.advertise, o.nameserver, o.http, [&o]() {
                                 return dfs::storesOnDisk(o.data);
                               }};
+  options.scrubSec = o.scrubDays * 86'400;
+  options.repairPercent = static_cast<uint32_t>(o.repairShare);
+  options.zone = o.zone;
   dfs::StorageServer server(real.env, kj::mv(options));
   kj::Own<dfs::HttpServer> http;
   if (!o.http.empty()) {

@@ -5,7 +5,7 @@
 #include "common/name_text.h"
 #include "common/retry.h"
 #include "common/wire.h"
-#include "storaged/chain/scrub.h"
+#include "storaged/chain/links.h"
 #include "storaged/service/control.h"
 #include "storaged/service/heartbeat.h"
 #include "storaged/service/starts.h"
@@ -69,6 +69,7 @@ struct StorageServer::Impl final : private kj::TaskSet::ErrorHandler {
   bool nothingOpen();
   void fail(kj::Exception e);
   void taskFailed(kj::Exception&& e) override { fail(kj::mv(e)); }
+  void report(schema::Registration::Report::Builder b);
   nlohmann::ordered_json scrubJson();
   std::string statusJson();
   std::string metrics();
@@ -87,12 +88,17 @@ struct StorageServer::Impl final : private kj::TaskSet::ErrorHandler {
   BlockTurns turns;
   Admission admission{kAdmissionBytesMax, kAdmissionWaitersMax};
   AccessCounts counts;
+  RepairPace pace{env.clock, options.repairPercent,
+                  [this]() { return counts.reads + updates->writesSeen(); }};
+  BackupShelf backups{env.disk, kStoreBackups};
   kj::Own<Peers> peers;
+  kj::Own<Links> links;
   kj::Own<Forward> forward;
   kj::Own<BadBlocks> bad;
   kj::Own<Updates> updates;
   kj::Own<Resync> resync;
   kj::Own<Scrub> scrub;
+  kj::Own<Strays> strays;
   kj::Own<AccessParts> parts;
   kj::Own<Calls> calls = kj::refcounted<Calls>();
   kj::Own<Heartbeat> heartbeat;
@@ -128,9 +134,12 @@ Task<void> StorageServer::Impl::start() {
   bad = kj::heap<BadBlocks>(env, keeper, *store, *forward, turns);
   co_await bad->load();
   updates = kj::heap<Updates>(env, keeper, *store, *forward, turns, *bad);
-  resync = kj::heap<Resync>(env, keeper, *store, *forward, *peers, turns, *bad);
-  parts = kj::heap<AccessParts>(
-      AccessParts{env, keeper, *store, *updates, *resync, turns, admission, counts, *bad});
+  resync = kj::heap<Resync>(env, keeper, *store, *forward, *peers, turns, *bad, pace);
+  scrub = kj::heap<Scrub>(env, *store, turns, *bad, pace, options.scrubSec);
+  strays = kj::heap<Strays>(env, keeper, *store, turns);
+  links = kj::heap<Links>(env, keeper, *peers);
+  parts = kj::heap<AccessParts>(AccessParts{env, keeper, *store, *updates, *resync, turns,
+                                            admission, counts, *bad, *scrub, *strays, backups});
   schema::StoreAdmin::Client admin = kj::heap<AdminAccess>(
       *parts, kj::addRef(*calls), kj::Function<std::string()>([this]() { return statusJson(); }));
 
@@ -150,6 +159,8 @@ Task<void> StorageServer::Impl::start() {
   a.start = started;
   a.name = options.name;
   a.host = options.host;
+  a.zone = options.zone;
+  a.report = [this](schema::Registration::Report::Builder b) { report(b); };
   a.http = options.http;
   a.nameservers = options.nameserver;
   a.sharers = options.sharers;
@@ -160,8 +171,6 @@ Task<void> StorageServer::Impl::start() {
   schema::NodeControl::Client control = kj::heap<Control>(*parts, kj::addRef(*calls));
   heartbeat = kj::heap<Heartbeat>(env, kj::mv(a), keeper, *store, *updates, *resync, *bad,
                                   kj::mv(control), kj::mv(adopt));
-  scrub = kj::heap<Scrub>(env, *store, turns, *bad, options.scrubSec,
-                          [this]() { return counts.reads + counts.writes; });
   scrub->start();
   tasks->add(watchStore());
   tasks->add(watchRegistry());
@@ -216,6 +225,8 @@ Task<void> StorageServer::Impl::stop() {
   keeper.loseRight();
   tasks = nullptr;
   heartbeat = nullptr;
+  links = nullptr;
+  strays = nullptr;
   scrub = nullptr;
   resync = nullptr;
   updates = nullptr;
@@ -229,11 +240,29 @@ Task<void> StorageServer::Impl::stop() {
   }
 }
 
+void StorageServer::Impl::report(schema::Registration::Report::Builder b) {
+  auto nodes = links->unreached();
+  auto unreached = b.initUnreached(static_cast<uint32_t>(nodes.size()));
+  for (uint32_t i = 0; i < nodes.size(); ++i)
+    unreached.set(i, static_cast<uint32_t>(nodes[i].value));
+  b.setBlocks(store->blockCount());
+  b.setScrubPeriod(options.scrubSec);
+  b.setScrubBegan(scrub->progress().beganSec);
+  b.setScrubRead(scrub->progress().read);
+  b.setScrubEnded(scrub->progress().endedSec);
+  b.setScrubHurried(scrub->hurried());
+  b.setMended(bad->repairedBlocks());
+  b.setMendedAt(bad->repairedAtSec());
+}
+
 nlohmann::ordered_json StorageServer::Impl::scrubJson() {
   // Times in seconds since 1970; 0: never yet.
   Scrub::Progress p;
   if (scrub.get() != nullptr) p = scrub->progress();
-  return {{"periodSec", options.scrubSec}, {"began", p.beganSec}, {"blocksRead", p.read}, {"lastEnded", p.endedSec}};
+  return {{"periodSec", options.scrubSec},
+          {"began", p.beganSec},
+          {"blocksRead", p.read},
+          {"lastEnded", p.endedSec}};
 }
 
 std::string StorageServer::Impl::statusJson() {
@@ -300,7 +329,8 @@ std::string StorageServer::Impl::metrics() {
   w.counter("dfs_store_resync_skipped_total", "Blocks that were equal.", resync->skippedBlocks());
   w.counter("dfs_store_repaired_total", "Bad copies replaced.", bad->repairedBlocks());
   if (scrub.get() != nullptr) {
-    w.counter("dfs_store_scrubbed_total", "Blocks read again to see whether they are whole.", scrub->readBlocks());
+    w.counter("dfs_store_scrubbed_total", "Blocks read again to see whether they are whole.",
+              scrub->readBlocks());
   }
   w.gauge("dfs_store_bad_blocks", "Copies here that do not match their sums.",
           static_cast<double>(bad->all().size()));

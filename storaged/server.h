@@ -23,6 +23,9 @@ struct StorageOptions {
   std::string http;                     // HOST:PORT to announce, or empty
   std::function<uint32_t()> sharers;    // how many stores lie on its disk; none: it alone
   uint64_t scrubSec = 14 * 86'400;      // within which every block is read again; 0: never
+  uint32_t repairPercent =
+      25;                 // of the time that copying and scrubbing get while clients are at work
+  std::string zone = {};  // failure domain above the host
 };
 
 struct StoreSeam {

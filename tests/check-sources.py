@@ -16,8 +16,9 @@ ALLOWED = {
     'nameserver/raft': ['nameserver/meta'],
     'nameserver/cluster': ['nameserver/raft', 'nameserver/meta'],
     'nameserver/session': ['nameserver/cluster', 'nameserver/raft', 'nameserver/meta'],
-    'nameserver/admin': ['nameserver/session', 'nameserver/cluster', 'nameserver/raft', 'nameserver/meta'],
-    'nameserver': ['nameserver/admin', 'nameserver/session', 'nameserver/cluster', 'nameserver/raft', 'nameserver/meta'],
+    'nameserver/backup': ['nameserver/cluster', 'nameserver/raft', 'nameserver/meta'],
+    'nameserver/admin': ['nameserver/backup', 'nameserver/session', 'nameserver/cluster', 'nameserver/raft', 'nameserver/meta'],
+    'nameserver': ['nameserver/admin', 'nameserver/backup', 'nameserver/session', 'nameserver/cluster', 'nameserver/raft', 'nameserver/meta'],
     'storaged/block': [],
     'storaged/chain': ['storaged/block'],
     'storaged/service': ['storaged/chain', 'storaged/block'],
@@ -29,7 +30,9 @@ ALLOWED = {
     'tools/dev': [],
     # Without a mount files are read and written by what a mount itself uses.
     'tools/transfer': ['tools/dev', 'fuse-client/vfs', 'fuse-client/remote'],
-    'tools/dfs': ['tools/transfer', 'tools/dev', 'fuse-client/vfs', 'fuse-client/remote'],
+    # With nothing running, disks are read by what the daemons themselves use.
+    'tools/rescue': ['tools/dev', 'nameserver/backup', 'nameserver/raft', 'nameserver/meta', 'storaged/block'],
+    'tools/dfs': ['tools/rescue', 'tools/transfer', 'tools/dev', 'fuse-client/vfs', 'fuse-client/remote'],
     'tools/bench': ['fuse-client/vfs', 'fuse-client/remote'],
 }
 

@@ -17,6 +17,12 @@ Bytes bytesOf(const std::string& text) {
 
 }  // namespace
 
+Admin& Admin::Link::get() {
+  if (admin == nullptr)
+    kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the name server stops"));
+  return *admin;
+}
+
 class Admin::Server final : public schema::Admin::Server {
  public:
   explicit Server(kj::Own<Link> link) : link_(kj::mv(link)) {}
@@ -39,27 +45,29 @@ class Admin::Server final : public schema::Admin::Server {
   DFS_FORWARD(settle, Settle)
   DFS_FORWARD(locks, Locks)
   DFS_FORWARD(giveUpDisk, GiveUpDisk)
+  DFS_FORWARD(order, Order)
+  DFS_FORWARD(discard, Discard)
+  DFS_FORWARD(dump, Dump)
+  DFS_FORWARD(backUp, BackUp)
 #undef DFS_FORWARD
 
  private:
   Admin& admin() {
-    if (link_->admin == nullptr) {
-      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the name server stops"));
-    }
-    return *link_->admin;
+    return link_->get();
   }
 
   kj::Own<Link> link_;
 };
 
-Admin::Admin(Env& env, Kv& kv, Queries& queries, Replicator& replicator, Cluster& cluster,
-             Sessions& sessions, AdminOptions options)
+Admin::Admin(Env& env, ScannedKv& kv, Queries& queries, Replicator& replicator, Cluster& cluster,
+             Sessions& sessions, Backups& backups, AdminOptions options)
     : env_(env),
       kv_(kv),
       queries_(queries),
       replicator_(replicator),
       cluster_(cluster),
       sessions_(sessions),
+      backups_(backups),
       options_(kj::mv(options)),
       link_(kj::refcounted<Link>(*this)) {}
 
@@ -217,21 +225,6 @@ Task<void> Admin::locks(Ctx<schema::Admin::LocksParams, schema::Admin::LocksResu
     list[i].setWaiting(report.waiting);
     list[i].setSinceMs(wallMs - std::min(wallMs, env_.clock.bootMs() - report.sinceMs));
   }
-}
-
-Task<void> Admin::giveUpDisk(
-    Ctx<schema::Admin::GiveUpDiskParams, schema::Admin::GiveUpDiskResults> context) {
-  std::string name = context.getParams().getStore().cStr();
-  std::vector<NodeId> meant;
-  for (auto& [id, node] : cluster_.view().nodes) {
-    if (node.name == name || name == toString(node.uuid).cStr()) meant.push_back(id);
-  }
-  auto err = Errno::NO_ENT;
-  for (auto node : meant) {
-    // Two may have one name: what is in service is not touched.
-    if (err != Errno::OK) err = co_await cluster_.giveUpDisk(node);
-  }
-  context.getResults().setErr(err);
 }
 
 }  // namespace dfs

@@ -5,7 +5,7 @@
 
 #include "common/env.h"
 #include "common/task.h"
-#include "nameserver/cluster/cluster.h"
+#include "nameserver/backup/backups.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/replicator.h"
 #include "nameserver/session/sessions.h"
@@ -28,8 +28,8 @@ struct AdminOptions {
 
 class Admin {
  public:
-  Admin(Env& env, Kv& kv, Queries& queries, Replicator& replicator, Cluster& cluster,
-        Sessions& sessions, AdminOptions options);
+  Admin(Env& env, ScannedKv& kv, Queries& queries, Replicator& replicator, Cluster& cluster,
+        Sessions& sessions, Backups& backups, AdminOptions options);
   ~Admin() noexcept(false);
   KJ_DISALLOW_COPY(Admin);
 
@@ -40,8 +40,10 @@ class Admin {
 
  private:
   class Server;
+  class Dump;
   struct Link final : public kj::Refcounted {
     explicit Link(Admin& target) : admin(&target) {}
+    Admin& get();  // throws once it is gone
     Admin* admin;
   };
   template <typename P, typename R> using Ctx = capnp::CallContext<P, R>;
@@ -59,14 +61,21 @@ class Admin {
   Task<void> locks(Ctx<schema::Admin::LocksParams, schema::Admin::LocksResults> context);
   Task<void> giveUpDisk(
       Ctx<schema::Admin::GiveUpDiskParams, schema::Admin::GiveUpDiskResults> context);
+  Task<void> order(Ctx<schema::Admin::OrderParams, schema::Admin::OrderResults> context);
+  Task<void> discard(Ctx<schema::Admin::DiscardParams, schema::Admin::DiscardResults> context);
+  Task<void> dump(Ctx<schema::Admin::DumpParams, schema::Admin::DumpResults> context);
+  Task<void> backUp(Ctx<schema::Admin::BackUpParams, schema::Admin::BackUpResults> context);
 
   Env& env_;
-  Kv& kv_;
+  ScannedKv& kv_;
   Queries& queries_;
   Replicator& replicator_;
   Cluster& cluster_;
   Sessions& sessions_;
+  Backups& backups_;
   const AdminOptions options_;
+  std::map<std::string, uint64_t> firstSaidMs_;  // of the sentences that name no time of their own
+  std::map<const Dump*, kj::Own<DumpWriter>> dumps_;
   kj::Own<Link> link_;
   kj::Canceler calls_;
 };

@@ -4,13 +4,12 @@
 #include "common/config.h"
 #include "common/metrics.h"
 #include "common/name_text.h"
+#include "common/time_text.h"
 #include "nameserver/admin/admin.h"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <cstdio>
-#include <ctime>
 
 namespace dfs {
 namespace {
@@ -20,21 +19,15 @@ using Json = nlohmann::ordered_json;
 constexpr size_t kSessionsShown = 1000;
 constexpr size_t kStoresShown = 4096;
 
-std::string isoTime(const Time& time) {
-  time_t sec = time.sec;
-  struct tm parts {};
-  if (gmtime_r(&sec, &parts) == nullptr) return "";
-  char text[32];
-  snprintf(text, sizeof text, "%04d-%02d-%02dT%02d:%02d:%02dZ", parts.tm_year + 1900,
-           parts.tm_mon + 1, parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec);
-  return text;
-}
-
 std::string sinceText(Env& env, uint64_t sinceMs) {
   auto time = env.clock.wallTime();
   auto now = env.clock.bootMs();
   if (sinceMs < now) time.sec -= static_cast<int64_t>((now - sinceMs) / 1000);
-  return isoTime(time);
+  return isoTime(time.sec);
+}
+
+Json timeJson(int64_t sec) {
+  return sec == 0 ? Json() : Json(isoTime(sec));
 }
 
 const char* nameOfState(schema::MemberState state) {
@@ -72,6 +65,51 @@ ChainCounts countChains(const View& view) {
   return counts;
 }
 
+const char* dutyOf(const NodeInfo& node, bool inChains) {
+  switch (node.role.duty) {
+    case Duty::DRAINING:
+      return inChains ? "draining" : "drained";
+    case Duty::FILLING:
+      return node.online ? "filling" : inChains ? "lost" : "replaced";
+    case Duty::SUPERSEDED:
+      return "lost";
+    default:
+      return "normal";
+  }
+}
+
+Json movingJson(const NodeInfo& node, const std::optional<Progress>& moving) {
+  if (!moving) return nullptr;
+  auto& work = moving->work();
+  auto whole = node.role.bytes;
+  auto left = moving->secondsLeft();
+  return {{"chains", work.chains},
+          {"bytes", work.bytes},
+          {"percent", whole == 0 ? Json()
+                                 : Json(std::min<uint64_t>(
+                                       99, (whole - std::min(whole, work.bytes)) * 100 / whole))},
+          {"secondsLeft", left ? Json(*left) : Json()},
+          {"stuckChains", work.stuck},
+          {"reason", wordsOf(work.why).reason},
+          {"text", moving->text()}};
+}
+
+Json scrubJson(const ScrubReport& scrub) {
+  return {{"periodSec", scrub.periodSec}, {"began", timeJson(scrub.beganSec)},
+          {"blocksRead", scrub.read},     {"blocks", scrub.blocks},
+          {"hurried", scrub.hurried},     {"lastEnded", timeJson(scrub.endedSec)},
+          {"mended", scrub.mended}};
+}
+
+Json backupJson(const Backups& backups) {
+  auto& status = backups.status();
+  return {{"everySec", backups.options().everySec},
+          {"newest", status.newest ? Json(status.newest->text()) : Json()},
+          {"time", timeJson(status.newest ? status.newest->beganSec : 0)},
+          {"places", status.places},
+          {"trouble", status.trouble}};
+}
+
 Json storesJson(const View& view, Cluster& cluster) {
   std::map<NodeId, std::map<std::string, uint64_t>> members;
   for (auto& [id, chain] : view.chains) {
@@ -84,6 +122,7 @@ Json storesJson(const View& view, Cluster& cluster) {
     if (stores.size() == kStoresShown) break;
     NodeStatus status{};
     if (nodes.count(id) != 0) status = nodes[id];
+    auto duty = dutyOf(node, members.count(id) != 0);
     Json chains;
     for (auto name : {"serving", "syncing", "waiting", "offline", "lastServing"}) {
       chains[name] = members[id][name];
@@ -104,7 +143,13 @@ Json storesJson(const View& view, Cluster& cluster) {
                       {"badBlocks", status.bad.size()},
                       {"viewInstalled", status.viewInstalled},
                       {"viewSettled", status.viewSettled},
-                      {"chains", chains}});
+                      {"chains", chains},
+                      {"zone", node.zone},
+                      {"duty", duty},
+                      {"maintainedUntil", timeJson(node.role.maintainedUntilSec)},
+                      {"heldBytes", status.heldBytes},
+                      {"moving", movingJson(node, status.moving)},
+                      {"scrub", scrubJson(status.scrub)}});
   }
   return stores;
 }
@@ -165,10 +210,12 @@ void putBack(Env& env, Queries& queries, std::vector<HealthSentence>& all) {
   if (leap.number == 0 || ago > kToldMs) return;
   all.push_back({false, "NAMES_PUT_BACK",
                  "the name server was put back from an older copy of its data",
-                 "what was made or changed after that copy is not in the tree; the stores keep the bytes of it, which takes room",
+                 "what was made or changed after that copy is not in the tree; the stores keep the "
+                 "bytes of it, which takes room",
                  "everything else goes on; this is said for a week",
-                 "make what is missing again, or take it from a backup; `dfs fsck` counts what is kept, and names files whose bytes were removed "
-                 "meanwhile",
+                 "make what is missing again, or take it from a backup; `dfs fsck` counts what is "
+                 "kept, and names files whose bytes were removed "
+                 "meanwhile; `dfs fsck --repair --discard-kept` gives the room back",
                  env.clock.bootMs() - std::min(env.clock.bootMs(), ago)});
 }
 
@@ -178,14 +225,20 @@ std::vector<HealthSentence> Admin::health() {
   auto sentences = cluster_.health();
   for (auto& s : sessions_.health()) sentences.push_back(s);
   putBack(env_, queries_, sentences);
+  backups_.addHealth(sentences);
   auto log = replicator_.status();
   if (log.full) {
     sentences.push_back({true, "NAMES_FULL",
                          "the disk of the name server " + options_.id +
                              " is full: " + std::to_string(log.freeBytes >> 20) + " MiB are free",
                          "no file can be made", "removals go on",
-                         "free some space on that disk: other files may take it",
-                         env_.clock.bootMs()});
+                         "free some space on that disk: other files may take it", 0});
+  }
+  auto before = std::exchange(firstSaidMs_, {});
+  for (auto& s : sentences) {
+    if (s.sinceMs != 0 || s.sinceSec != 0) continue;
+    auto about = s.code + s.what.substr(0, s.what.find(' '));  // the first word names the store
+    s.sinceMs = firstSaidMs_[about] = before.emplace(about, env_.clock.bootMs()).first->second;
   }
   return sentences;
 }
@@ -193,15 +246,16 @@ std::vector<HealthSentence> Admin::health() {
 std::string Admin::statusJson() {
   auto& view = cluster_.view();
   auto sentences = health();
-  Json issues = Json::array();
+  Json issues = Json::array(), notices = Json::array();
   bool critical = false;
   for (auto& s : sentences) {
     critical = critical || s.critical;
-    issues.push_back({{"code", s.code},
+    auto& listed = s.notice ? notices : issues;
+    listed.push_back({{"code", s.code},
                       {"critical", s.critical},
                       {"what", s.what},
                       {"effect", s.effect},
-                      {"since", sinceText(env_, s.sinceMs)},
+                      {"since", s.sinceSec != 0 ? isoTime(s.sinceSec) : sinceText(env_, s.sinceMs)},
                       {"doing", s.doing},
                       {"advice", s.advice}});
   }
@@ -225,7 +279,8 @@ std::string Admin::statusJson() {
                   {{"state", issues.empty() ? "ok"
                              : critical     ? "critical"
                                             : "warn"},
-                   {"issues", issues}}},
+                   {"issues", issues},
+                   {"notices", notices}}},
                  {"nameservers", Json::array({{{"id", options_.id},
                                                {"leading", log.leading},
                                                {"term", log.term},
@@ -249,6 +304,7 @@ std::string Admin::statusJson() {
                    {"reclaimBlocks", counts.reclaimBlocks},
                    {"badBlocks", bad},
                    {"lostBlocks", lost}}},
+                 {"backup", backupJson(backups_)},
                  {"recalls", recallsJson(env_, sessions_)}};
   return dumped(kj::mv(status), 2) + "\n";
 }
@@ -285,7 +341,23 @@ std::string Admin::metrics() {
   gauge("dfs_nameserver_recalls", "Recalls that somebody waits for", sessions_.recalls().size());
   gauge("dfs_nameserver_unclaimed_sessions", "Sessions that the first phase waits for",
         sessions_.phaseOneWaits());
-  gauge("dfs_nameserver_issues", "Sentences in the health report", health().size());
+  auto sentences = health();
+  gauge("dfs_nameserver_issues", "Troubles in the health report",
+        std::count_if(sentences.begin(), sentences.end(), [](auto& s) { return !s.notice; }));
+  uint64_t moving = 0, mended = 0;
+  for (auto& node : cluster_.nodes()) {
+    moving += node.moving ? node.moving->work().bytes : 0;
+    mended += node.scrub.mended;
+  }
+  gauge("dfs_nameserver_moving_bytes",
+        "Still to be copied for stores that are lost, drained or new", moving);
+  gauge("dfs_nameserver_mended_blocks",
+        "Bad copies that the stores have replaced since their starts", mended);
+  auto& backup = backups_.status();
+  gauge("dfs_nameserver_backup_time_seconds", "Of the newest backup of the names, since 1970",
+        backup.newest ? backup.newest->beganSec : 0);
+  gauge("dfs_nameserver_backup_places", "That have it", backup.places.size());
+  gauge("dfs_nameserver_backup_bytes", "Of the last backup that this server wrote", backup.bytes);
   out.counter("dfs_nameserver_calls_total", "Calls of clients", c.calls);
   out.counter("dfs_nameserver_commands_total", "Commands of clients", c.commands);
   out.counter("dfs_nameserver_grants_total", "Exclusive leases granted", c.grants);

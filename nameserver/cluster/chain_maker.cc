@@ -2,6 +2,7 @@
 
 #include "common/limits.h"
 #include "common/moment.h"
+#include "nameserver/cluster/spread.h"
 
 #include <kj/debug.h>
 #include <algorithm>
@@ -22,17 +23,12 @@ uint64_t mixed(uint64_t x) {
 class Maker {
  public:
   Maker(const View& view, const std::vector<NodeId>& usable, const ChainPlan& plan, uint64_t seed)
-      : view_(view),
+      : spread_(view),
         plan_(plan),
         seed_(seed),
         nodes_(usable),
         lastId_(firstAfter(leapOf(view.version, kVersionBits), kChainBits)) {
-    std::set<std::string> hosts;
-    for (auto node : nodes_) {
-      used_[node] = 0;
-      hosts.insert(hostOf(node));
-    }
-    spreadHosts_ = hosts.size() >= plan.members;
+    for (auto node : nodes_) used_[node] = 0;
     for (auto& [id, chain] : view.chains) {
       lastId_ = std::max(lastId_, id.value);
       if (inPlan(chain, plan)) count(chain);
@@ -42,7 +38,8 @@ class Maker {
   bool needed() const {
     uint64_t places = 0;
     for (auto& [node, count] : used_) places += count;
-    return places < nodes_.size() * kChainsPerNode && std::any_of(nodes_.begin(), nodes_.end(),
+    return places < nodes_.size() * kChainsPerNode &&
+           std::any_of(nodes_.begin(), nodes_.end(),
                        [&](NodeId n) { return used_.at(n) < kChainsPerNode / 2; });
   }
 
@@ -59,10 +56,6 @@ class Maker {
   }
 
  private:
-  std::string hostOf(NodeId node) const {
-    auto info = view_.node(node);
-    return info == nullptr ? std::string() : info->host;
-  }
   uint64_t tie(NodeId node) const { return mixed(seed_ ^ mixed(lastId_ << 32 ^ node.value)); }
   uint64_t pairs(NodeId a, NodeId b) const {
     auto found = pairs_.find(std::minmax(a, b));
@@ -81,16 +74,14 @@ class Maker {
 
   kj::Maybe<NodeId> partner(const std::vector<NodeId>& chosen) const {
     kj::Maybe<NodeId> best;
-    std::tuple<uint64_t, uint64_t, uint64_t> bestScore;
+    std::tuple<uint32_t, uint64_t, uint64_t, uint64_t> bestScore;
     for (auto node : nodes_) {
+      if (std::find(chosen.begin(), chosen.end(), node) != chosen.end()) continue;
       uint64_t together = 0;
-      bool fits = true;
-      for (auto c : chosen) {
-        fits = fits && c != node && (!spreadHosts_ || hostOf(c) != hostOf(node));
-        together += pairs(c, node);
-      }
-      if (!fits) continue;
-      auto score = std::tuple(together, used_.at(node), tie(node));
+      for (auto c : chosen) together += pairs(c, node);
+      auto with = chosen;
+      with.push_back(node);
+      auto score = std::tuple(spread_.lack(with, with.size()), together, used_.at(node), tie(node));
       if (best == nullptr || score < bestScore) {
         best = node;
         bestScore = score;
@@ -114,14 +105,13 @@ class Maker {
     return chain;
   }
 
-  const View& view_;
+  const Spread spread_;
   const ChainPlan plan_;
   const uint64_t seed_;
   const std::vector<NodeId> nodes_;
   std::map<NodeId, uint64_t> used_;
   std::map<NodeId, uint64_t> heads_;
   std::map<std::pair<NodeId, NodeId>, uint64_t> pairs_;
-  bool spreadHosts_;
   uint64_t lastId_;
 };
 
@@ -133,7 +123,8 @@ ChainPlan planFor(const View& view, uint8_t wantedReplicas) {
   auto members = std::min<size_t>(wanted, std::max<size_t>(1, view.nodes.size()));
   for (auto& [id, chain] : view.chains) {
     // While one takes the place of another there is one more.
-    if (chain.replicas == wanted) members = std::max(members, std::min<size_t>(chain.members.size(), wanted));
+    if (chain.replicas == wanted)
+      members = std::max(members, std::min<size_t>(chain.members.size(), wanted));
   }
   return {static_cast<uint8_t>(wanted), static_cast<uint32_t>(members)};
 }

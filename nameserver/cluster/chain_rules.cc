@@ -25,6 +25,7 @@ class Step {
     bool moved = judgeChosen();
     moved |= judgeServing();
     moved |= chooseFirst();
+    moved |= partNeighbours();
     judgeOthers(moved);
     startSyncing();
     return finish(before);
@@ -32,7 +33,7 @@ class Step {
 
  private:
   const MemberReport& report(NodeId node) const {
-    static constexpr MemberReport kUnknown;
+    static const MemberReport kUnknown;
     auto found = reports_.find(node);
     return found == reports_.end() ? kUnknown : found->second;
   }
@@ -134,6 +135,27 @@ class Step {
     return false;
   }
 
+  bool apart(NodeId a, NodeId b) const { return report(a).apart.count(b) != 0; }
+
+  bool partNeighbours() {
+    // True if one that served waits now. It is the one that is apart from more: a store that reaches nobody must not put all others out.
+    ChainMember* before = nullptr;
+    for (auto& m : next_.members) {
+      if (m.state != MemberState::SERVING && (m.state != MemberState::SYNCING || before == nullptr))
+        continue;
+      bool cut = before != nullptr && apart(before->node, m.node) &&
+                 presence(*before) == Presence::ALIVE && presence(m) == Presence::ALIVE;
+      if (cut) {
+        bool served = m.state == MemberState::SERVING;
+        retire(served && report(before->node).apart.size() > report(m.node).apart.size() ? *before
+                                                                                         : m);
+        return served;
+      }
+      before = &m;
+    }
+    return false;
+  }
+
   void judgeOthers(bool servingMoved) {
     bool served = any(MemberState::SERVING);
     uint64_t tailServedFrom = 0;
@@ -168,7 +190,9 @@ class Step {
   void startSyncing() {
     if (!any(MemberState::SERVING) || any(MemberState::SYNCING)) return;
     for (auto& m : next_.members) {
-      if (m.state != MemberState::WAITING || !here(presence(m))) continue;
+      if (m.state != MemberState::WAITING || !here(presence(m)) ||
+          apart(next_.tail().orDefault(NodeId()), m.node))
+        continue;
       m.state = MemberState::SYNCING;
       return;
     }
@@ -201,6 +225,33 @@ ChainInfo withAllThatIsLeft(const ChainInfo& chain) {
   auto next = chain;
   if (chain.servingCount() != 0) return next;
   for (auto& m : next.members) m = {m.node, MemberState::LAST_SERVING, 0};
+  next.epoch += 1;
+  return next;
+}
+
+ChainInfo withoutMember(const ChainInfo& chain, NodeId node) {
+  auto next = chain;
+  std::erase_if(next.members, [node](auto& m) { return m.node == node; });
+  bool whole = false;
+  for (auto& m : next.members) {
+    if (m.state == MemberState::SYNCING && chain.servingCount() == 0)
+      m.state = MemberState::LAST_SERVING;  // invariant 5
+    whole = whole || m.state == MemberState::SERVING || m.state == MemberState::LAST_SERVING;
+  }
+  if (!whole) return withAllThatIsLeft(next);
+  next.epoch += 1;
+  return next;
+}
+
+ChainInfo withForgottenCopy(const ChainInfo& chain, NodeId node) {
+  auto next = chain;
+  if (chain.stateOf(node) == nullptr) next.members.push_back({node});
+  for (auto& m : next.members) {
+    if (m.state == MemberState::SYNCING && chain.servingCount() != 0)
+      m.state = MemberState::WAITING;
+    bool out = m.state == MemberState::WAITING || m.state == MemberState::OFFLINE;
+    if (!out || m.node == node) m = {m.node, MemberState::LAST_SERVING, 0};
+  }
   next.epoch += 1;
   return next;
 }

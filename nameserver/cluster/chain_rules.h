@@ -12,6 +12,7 @@
 //   4. No member is SERVING when all that served are known to have restarted or gone.
 //   5. A SYNCING member beside LAST_SERVING ones is the chosen one of them: it compares what it has
 //      with theirs before it serves, and is one of them again if it goes.
+//   6. Of two neighbours that are alive and apart one waits, and is not brought up behind one from which it is apart.
 //
 // Why one whole member is enough after all have restarted (C5): what was published had been synced
 // on each of them (Y1), and what was not is kept by its writers, whom Y3 tells to write it again.
@@ -38,7 +39,8 @@ struct MemberReport {
   bool canCompare = false;    // a daemon that knows invariant 5
   bool untouched =
       false;  // stopped cleanly, and has what it had then: equal to others of which that is true
-  uint64_t incarnation = 0;  // grows with each start
+  uint64_t incarnation = 0;     // grows with each start
+  std::set<NodeId> apart = {};  // stores that it does not reach, or they it (H4)
 };
 
 using ChainReports = std::map<NodeId, MemberReport>;
@@ -46,6 +48,13 @@ using ChainReports = std::map<NodeId, MemberReport>;
 ChainInfo withAllThatIsLeft(const ChainInfo& chain);
 // A person has given up what served last: each member may serve with what it has, the newest of it.
 // The same if somebody serves.
+
+ChainInfo withoutMember(const ChainInfo& chain, NodeId node);
+// A person has removed that store. If it had the last whole copy: as withAllThatIsLeft().
+
+ChainInfo withForgottenCopy(const ChainInfo& chain, NodeId node);
+// That store has blocks of it from a history that the name server has lost (H6): the chain stops, and goes on when the store has been
+// compared with those that have served.
 
 ChainInfo nextChain(const ChainInfo& chain, const ChainReports& reports);
 // The same if nothing changes, else with epoch + 1. A member without a report is UNKNOWN.

@@ -15,7 +15,8 @@ ClusterParts::ClusterParts(Env& env, kj::Own<ClusterState> state, Replicator& re
       confirm_(replicator),
       membership_(env, *state_, proposer_, book_, options),
       reclaim_(env, *state_, proposer_, book_, membership_),
-      leash_(kj::refcounted<Leash>(Leash::Ends{membership_, book_, confirm_, *state_, witnesses_})) {}
+      leash_(
+          kj::refcounted<Leash>(Leash::Ends{membership_, book_, confirm_, *state_, witnesses_})) {}
 
 ClusterParts::~ClusterParts() noexcept(false) {
   leash_->cut();
@@ -30,7 +31,14 @@ Space ClusterParts::space() {
 }
 
 std::vector<HealthSentence> ClusterParts::health() {
-  return clusterHealth(view(), book_, membership_.plan(), membership_.looks(), options_);
+  return clusterHealth({view(), book_, membership_.plan(), membership_.looks(), membership_.moves(),
+                        options_, env_.clock.wallTime().sec});
+}
+
+kj::Maybe<schema::NodeControl::Client> ClusterParts::control(NodeId node) {
+  auto info = membership_.view().node(node);
+  if (info == nullptr || !book_.usable(*info)) return nullptr;
+  return book_.heard(node).control;
 }
 
 std::vector<NodeStatus> ClusterParts::nodes() {
@@ -48,7 +56,12 @@ std::vector<NodeStatus> ClusterParts::nodes() {
       status.viewSettled = heard->viewSettled;
       status.broken = heard->broken;
       status.bad = heard->bad;
+      status.full = heard->space.full();
+      status.scrub = heard->scrub;
+      for (auto& [chain, bytes] : heard->held) status.heldBytes += bytes;
     }
+    auto& moves = membership_.moves().ofStore;
+    if (moves.count(id) != 0) status.moving = moves.at(id);
     all.push_back(kj::mv(status));
   }
   return all;
@@ -56,7 +69,8 @@ std::vector<NodeStatus> ClusterParts::nodes() {
 
 kj::Own<Cluster> newCluster(Env& env, Queries& queries, Replicator& replicator,
                             ClusterOptions options) {
-  return kj::heap<ClusterParts>(env, kj::heap<QueriesState>(queries, replicator), replicator, options);
+  return kj::heap<ClusterParts>(env, kj::heap<QueriesState>(queries, replicator), replicator,
+                                options);
 }
 
 }  // namespace dfs

@@ -14,6 +14,7 @@
 #include "common/address.h"
 #include "common/env.h"
 #include "common/view.h"
+#include "nameserver/cluster/progress.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/replicator.h"
 
@@ -24,18 +25,47 @@ namespace dfs {
 struct ClusterOptions {
   uint32_t nodesExpected = 1;
   // The first chains are made when so many daemons are in: then all of them get their share (N5).
-  uint64_t replaceAfterMs = 60'000;  // a store that is away for so long gets its copies made anew on others (C12); 0: never
+  uint64_t replaceAfterMs = 60'000;
+  // A store that is away for so long gets its copies made anew on others (H2); 0: never.
 };
 
 struct HealthSentence {
   // What `dfs status` prints of one trouble.
-  bool critical;       // data or service unavailable, not only less redundant
-  std::string code;    // stable: "STORE_DOWN"
-  std::string what;    // "store2 is silent"
-  std::string effect;  // "73 of 150 chains have one copy; all data available"
-  std::string doing;   // what happens next by itself
-  std::string advice;  // what a person can do
-  uint64_t sinceMs;    // bootMs
+  bool critical;        // data or service unavailable, not only less redundant
+  std::string code;     // stable: "STORE_DOWN"
+  std::string what;     // "store2 is silent"
+  std::string effect;   // "73 of 150 chains have one copy; all data available"
+  std::string doing;    // what happens next by itself
+  std::string advice;   // what a person can do
+  uint64_t sinceMs;     // bootMs; 0: when this server first said it
+  bool notice = false;  // no trouble: the cluster says what it is at
+  int64_t sinceSec = 0;
+  // Of the clock on the wall, in place of sinceMs: for what may have begun before this machine started.
+};
+
+struct NodeOrder {
+  // As in Admin.order.
+  NodeId node;
+  schema::Admin::Order what;
+  uint64_t seconds = 0;
+  bool force = false;
+  bool planOnly = false;
+};
+
+struct OrderAnswer {
+  Errno err;
+  std::string text;
+};
+
+struct ScrubReport {
+  // As in Registration.Report.
+  uint64_t blocks = 0, periodSec = 0;
+  int64_t beganSec = 0;
+  uint64_t read = 0;
+  int64_t endedSec = 0;
+  bool hurried = false;
+  uint64_t mended = 0;
+  int64_t mendedAtSec = 0;
 };
 
 struct Space {
@@ -54,6 +84,10 @@ struct NodeStatus {
   std::string broken;
   std::map<BlockId, bool>
       bad;  // copies there that do not match their sums; whether no other is good
+  bool full;
+  uint64_t heldBytes;
+  ScrubReport scrub;
+  std::optional<Progress> moving;  // Healing::ofStore
 };
 
 class Cluster {
@@ -93,9 +127,11 @@ class Cluster {
   virtual Space space() = 0;
   virtual std::vector<HealthSentence> health() = 0;
   virtual std::vector<NodeStatus> nodes() = 0;
-  virtual kj::Promise<Errno> giveUpDisk(NodeId node) = 0;
-  // A person's word that the disk which served last is lost for good: chains that wait for it go on with
-  // the newest that is left. INVAL: none waits for it.
+  virtual kj::Maybe<schema::NodeControl::Client> control(NodeId node) = 0;
+  // Null: it is not in service.
+  virtual kj::Promise<OrderAnswer> order(NodeOrder order) = 0;
+  virtual kj::Promise<void> discard(std::vector<BlockId> blocks,
+                                    bool kept) = 0;  // as Admin.discard
   virtual void pauseReclaim(
       bool pause) = 0;  // S5: while the first phase lasts nothing is reclaimed or collected
 };

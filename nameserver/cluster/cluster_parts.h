@@ -44,7 +44,11 @@ class ClusterParts final : public Cluster {
   Space space() override;
   std::vector<HealthSentence> health() override;
   std::vector<NodeStatus> nodes() override;
-  kj::Promise<Errno> giveUpDisk(NodeId node) override { return membership_.giveUpDisk(node); }
+  kj::Maybe<schema::NodeControl::Client> control(NodeId node) override;
+  kj::Promise<OrderAnswer> order(NodeOrder order) override { return membership_.order(order); }
+  kj::Promise<void> discard(std::vector<BlockId> blocks, bool kept) override {
+    return reclaim_.discard(kj::mv(blocks), kept);
+  }
   void pauseReclaim(bool pause) override { reclaim_.pause(pause); }
 
  private:

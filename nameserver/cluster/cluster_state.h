@@ -15,7 +15,7 @@ class ClusterState {
   virtual ~ClusterState() noexcept(false) {}
   virtual kj::Maybe<ClusterInfo> cluster() = 0;
   virtual bool knows(const Moment& heard) = 0;  // N6
-  virtual Moment moment() = 0;  // the last that may be told: it is on the disk
+  virtual Moment moment() = 0;                  // the last that may be told: it is on the disk
   virtual uint64_t viewVersion() = 0;
   virtual View view() = 0;
   virtual std::vector<SessionId> endedSessions() = 0;
@@ -26,13 +26,14 @@ class ClusterState {
   virtual bool isUnnamed(BlockId block) = 0;
   // Handed out once by this cluster, named by nobody and not being reclaimed; not from before a leap.
   virtual bool mayBeOrphan(BlockId block) = 0;  // and in no session's range
-  virtual bool fromBeforeLeap(BlockId block) = 0;
-  // What a name server that was put back has forgotten may name it, or have moved its chain.
+  virtual bool isKept(BlockId block) = 0;
+  // Named by nobody, and from before a leap: a file that the name server has forgotten may have had it.
 };
 
 class QueriesState final : public ClusterState {
  public:
-  QueriesState(Queries& queries, Replicator& replicator) : queries_(queries), replicator_(replicator) {}
+  QueriesState(Queries& queries, Replicator& replicator)
+      : queries_(queries), replicator_(replicator) {}
 
   kj::Maybe<ClusterInfo> cluster() override { return queries_.cluster(); }
   bool knows(const Moment& heard) override { return queries_.knows(heard); }
@@ -54,7 +55,9 @@ class QueriesState final : public ClusterState {
   std::vector<Queries::ReclaimBlock> reclaims(BlockId above, uint32_t blocksMax) override {
     return queries_.reclaims(above, blocksMax);
   }
-  bool fromBeforeLeap(BlockId block) override { return queries_.fromBeforeLeap(block); }
+  bool isKept(BlockId block) override {
+    return queries_.fromBeforeLeap(block) && !queries_.isNamed(block);
+  }
   bool mayBeOrphan(BlockId block) override {
     return queries_.handedOutTo(block) == nullptr && isUnnamed(block);
   }

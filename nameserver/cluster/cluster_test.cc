@@ -29,7 +29,7 @@ TEST(Cluster, ASilentDaemonLeavesItsChainsAndComesBackThroughSyncing) {
   EXPECT_TRUE(t.cluster->health().empty());
 }
 
-TEST(Cluster, C12AStoreThatIsAwayForTooLongIsReplacedAndDoesNoHarmWhenItReturns) {
+TEST(Cluster, H2AStoreThatIsAwayForTooLongIsReplacedAndDoesNoHarmWhenItReturns) {
   TestCluster t(3);
   t.state.replicas = 2;
   for (uint64_t n : {1, 2, 3}) t.enroll(n);

@@ -1,179 +1,374 @@
 #include "nameserver/cluster/healing.h"
 
+#include "common/limits.h"
+#include "nameserver/cluster/spread.h"
+
+#include <kj/debug.h>
+
 #include <algorithm>
 #include <tuple>
 
 namespace dfs {
 namespace {
 
-bool isComing(const ChainMember& m) {
-  return m.state == MemberState::SYNCING || m.state == MemberState::WAITING;
+constexpr double kUneven = 0.10;
+// Of its room: by so much a store may be fuller or emptier than all are together.
+constexpr uint64_t kSpareBytes = uint64_t(32)
+                                 << 20;  // left to a store that takes a chain without need
+constexpr size_t kMembersMax = size_t(2) * kReplicasMax;
+
+using Nodes = std::vector<NodeId>;
+
+bool serves(const ChainMember& m) {
+  return m.state == MemberState::SERVING;
 }
+
+template <typename Is> Nodes membersOf(const ChainInfo& chain, Is is) {
+  Nodes nodes;
+  for (auto& m : chain.members) {
+    if (is(m)) nodes.push_back(m.node);
+  }
+  return nodes;
+}
+
+Nodes with(Nodes nodes, NodeId node) {
+  nodes.push_back(node);
+  return nodes;
+}
+
+Nodes without(Nodes nodes, NodeId node) {
+  std::erase(nodes, node);
+  return nodes;
+}
+
+struct Store {
+  // As it will be when all that is under way is done.
+  const StoreLook& look;
+  Duty duty;
+  double capacity;  // bytes: what it holds and what it can still take
+  uint64_t load = 0;
+  uint64_t places = 0;
+  uint64_t comingBytes = 0;
+  size_t coming[2] = {};  // chains, by whether they lack a copy
+
+  bool takes() const { return look.alive && duty != Duty::DRAINING; }
+  bool full() const { return look.alive && look.room < kBlockBytes; }
+  double fill(double moreBytes = 0) const {
+    return (static_cast<double>(load) + moreBytes) / capacity;
+  }
+};
 
 class Healer {
  public:
-  Healer(const View& view, const StoreLooks& stores) : view_(view), stores_(stores) {
-    std::set<std::string> hosts;
-    for (auto& [id, node] : view.nodes) hosts.insert(node.host);
-    spreadHosts_ = hosts.size() >= 2;
+  Healer(const View& view, const StoreLooks& looks, uint8_t replicas) : view_(view), spread_(view) {
+    for (auto& [id, look] : looks) {
+      stores_.emplace(id, Store{look, view.nodes.at(id).role.duty,
+                                static_cast<double>(look.heldBytes() + look.room + 1)});
+      counted_ = counted_ && (look.counted || !look.alive);
+    }
     for (auto& [id, chain] : view.chains) {
-      for (auto& m : chain.members) used_[m.node] += 1;
-      places_ += chain.members.size();
-      underWay_ += underWay(chain);
+      auto& next = chains_.emplace_back(chain);
+      if (chain.servingCount() != 0) next.replicas = std::max(next.replicas, replicas);
+      for (auto& m : chain.members) enter(next, m);
     }
-    for (auto& [id, store] : stores) usable_ += store.usable;
   }
 
-  bool underWay(const ChainInfo& chain) const {
-    // Somebody is brought up in another one's place.
-    bool extra = chain.members.size() > chain.replicas;
-    return std::any_of(chain.members.begin(), chain.members.end(), isComing) &&
-           (extra || std::any_of(chain.members.begin(), chain.members.end(), [&](auto& m) { return look(m.node).lost; }));
-  }
-
-  bool forget(ChainInfo& chain) {
-    // Who serves is enough, but for one that comes in because it has little to do. When that serves the busiest one leaves.
-    if (chain.servingCount() < chain.replicas) return false;
-    auto before = chain.members.size();
-    std::erase_if(chain.members, [&](auto& m) {
-      return m.state != MemberState::SERVING && !(look(m.node).usable && hasLittle(m.node, 1)) && leaves(m.node);
-    });
-    if (chain.servingCount() > chain.replicas) {
-      auto busiest = busiestOf(chain);
-      std::erase_if(chain.members, [&](auto& m) { return m.node == busiest && leaves(m.node); });
+  Healing run() {
+    for (auto& chain : chains_) letGo(chain);
+    for (auto& chain : chains_) expectLeaver(chain);
+    for (bool lacking : {true, false}) {
+      for (auto& chain : chains_) {
+        if (lacks(chain) == lacking) replace(chain);
+      }
     }
-    return chain.members.size() != before;
+    findMean();
+    for (auto& chain : chains_) {
+      if (counted_ && atRest(chain) && !spreadOut(chain)) evenOut(chain);
+    }
+    for (auto& chain : chains_) tally(chain);
+    tallyFilling();
+    for (auto& chain : chains_) {
+      if (chain == view_.chains.at(chain.id)) continue;
+      chain.epoch += 1;
+      result_.changed.push_back(kj::mv(chain));
+    }
+    return kj::mv(result_);
   }
 
-  bool lacks(const ChainInfo& chain) const {
-    // A copy, for a member that is lost, and nobody is on the way to take its place.
-    auto stands = [&](auto& m) { return !look(m.node).lost; };
-    auto standing = std::count_if(chain.members.begin(), chain.members.end(), stands);
-    bool all = standing == static_cast<ptrdiff_t>(chain.members.size());
-    return chain.servingCount() != 0 && !all && standing < chain.replicas;
+ private:
+  // --- how things stand
+
+  Store& store(NodeId node) { return stores_.at(node); }
+  static bool lacks(const ChainInfo& chain) { return chain.servingCount() < chain.replicas; }
+
+  uint64_t bytesOf(const ChainInfo& chain) {
+    uint64_t most = 0;
+    for (auto& m : chain.members) {
+      if (serves(m) || m.state == MemberState::LAST_SERVING)
+        most = std::max(most, store(m.node).look.heldOf(chain.id));
+    }
+    return most;
   }
 
-  kj::Maybe<NodeId> inPlaceOfLost(const ChainInfo& chain) const {
-    return leastUsed(chain, [&](auto& m) { return look(m.node).lost; }, [](NodeId) { return true; });
+  uint64_t missingAt(const ChainInfo& chain, NodeId node) {
+    auto bytes = bytesOf(chain);
+    return bytes - std::min(bytes, store(node).look.heldOf(chain.id));
   }
 
-  kj::Maybe<NodeId> withLittleToDo(const ChainInfo& chain) const {
-    // Who may take a place in a chain that lacks nothing.
-    if (chain.servingCount() != chain.replicas || chain.members.size() != chain.replicas) return nullptr;
-    auto busiest = busiestOf(chain);
-    return leastUsed(chain, [&](auto& m) { return m.node == busiest; }, [&](NodeId id) { return hasLittle(id, 0); });
+  bool hopeless(const ChainInfo& chain, const ChainMember& m) {
+    // It does not serve, and waiting will not bring it up.
+    if (serves(m)) return false;
+    auto& s = store(m.node);
+    auto apart = s.look.apart.find(chain.tail().orDefault(NodeId()));
+    return s.look.lost || s.full() || (apart != s.look.apart.end() && apart->second);
   }
 
-  bool add(ChainInfo& chain, kj::Maybe<NodeId> node) {
-    KJ_IF_MAYBE(id, node) {
-      chain.members.push_back({*id, MemberState::WAITING, 0});
-      used_[*id] += 1;
-      ++underWay_;
-      return true;
+  bool stays(const ChainInfo& chain, const ChainMember& m) {
+    return !hopeless(chain, m) && store(m.node).duty != Duty::DRAINING;
+  }
+  bool comes(const ChainInfo& chain, const ChainMember& m) {
+    return !serves(m) && store(m.node).look.alive && stays(chain, m);
+  }
+  bool badAt(const ChainInfo& chain, NodeId node) {
+    return store(node).look.bad.count(chain.id) != 0;
+  }
+
+  Obstacle atSource(const ChainInfo& chain) {
+    if (chain.servingCount() == 0) return Obstacle::NOT_SERVED;
+    return badAt(chain, KJ_ASSERT_NONNULL(chain.tail())) ? Obstacle::BAD_BLOCKS : Obstacle::NONE;
+  }
+
+  bool atRest(const ChainInfo& chain) {
+    auto well = [&](auto& m) {
+      return serves(m) && store(m.node).takes() && !badAt(chain, m.node);
+    };
+    return chain.members.size() == chain.replicas &&
+           std::all_of(chain.members.begin(), chain.members.end(), well);
+  }
+
+  void enter(const ChainInfo& chain, const ChainMember& m) {
+    auto& s = store(m.node);
+    s.load += bytesOf(chain);
+    s.places += 1;
+    if (!comes(chain, m) || atSource(chain) != Obstacle::NONE) return;
+    s.comingBytes += missingAt(chain, m.node);
+    s.coming[lacks(chain)] += s.look.apart.count(KJ_ASSERT_NONNULL(chain.tail())) == 0;
+  }
+
+  void leave(const ChainInfo& chain, NodeId node) {
+    auto& s = store(node);
+    s.load -= std::min(s.load, bytesOf(chain));
+    s.places -= 1;
+  }
+
+  void findMean() {
+    double load = 0, capacity = 1;
+    for (auto& [id, s] : stores_) {
+      if (!s.takes()) continue;
+      load += static_cast<double>(s.load);
+      capacity += s.capacity;
+    }
+    mean_ = load / capacity;
+    for (auto& [id, s] : stores_) anyWants_ = anyWants_ || wants(s);
+  }
+  bool wants(const Store& s) const {
+    return s.takes() && (s.duty == Duty::FILLING || s.fill() < mean_ - kUneven);
+  }
+  bool overfull(const Store& s) const { return s.full() || s.fill() > mean_ + kUneven; }
+
+  // --- members go
+
+  bool anyApart(const Nodes& nodes) {
+    for (auto one : nodes) {
+      for (auto other : nodes) {
+        if (store(one).look.apart.count(other) != 0) return true;
+      }
     }
     return false;
   }
 
-  bool mayBegin() const { return underWay_ < kChainsHealedAtOnce; }
-
- private:
-  const StoreLook& look(NodeId node) const {
-    static const StoreLook kUnknown;
-    auto found = stores_.find(node);
-    return found == stores_.end() ? kUnknown : found->second;
-  }
-  std::string hostOf(NodeId node) const {
-    auto info = view_.node(node);
-    return info == nullptr ? std::string() : info->host;
-  }
-  uint64_t used(NodeId node) const {
-    auto found = used_.find(node);
-    return found == used_.end() ? 0 : found->second;
-  }
-
-  bool hasLittle(NodeId node, uint64_t without) const {
-    // Less than half of its share, apart from so many chains.
-    return (used(node) - without) * 2 * usable_ < places_;
-  }
-
-  bool leaves(NodeId node) {
-    used_[node] -= 1;
-    return true;
-  }
-
-  NodeId busiestOf(const ChainInfo& chain) const {
-    // Of those that serve; first one that lies on another one's host.
-    auto rank = [&](const ChainMember& m) {
-      auto beside = std::count_if(chain.members.begin(), chain.members.end(),
-                                  [&](auto& other) { return hostOf(other.node) == hostOf(m.node); });
-      return std::tuple(m.state == MemberState::SERVING, spreadHosts_ && beside > 1, used(m.node), m.node);
+  NodeId leaver(const ChainInfo& chain, const Nodes& all) {
+    // Of those that serve, the one that `all` can best do without.
+    bool empty = bytesOf(chain) == 0;
+    auto rank = [&](NodeId node) {
+      auto& s = store(node);
+      return std::tuple(!anyApart(without(all, node)), s.duty == Duty::DRAINING,
+                        -int64_t(spread_.lack(without(all, node), chain.replicas)),
+                        s.duty != Duty::FILLING, empty ? 0 : s.fill(), s.places, node);
     };
-    return std::max_element(chain.members.begin(), chain.members.end(),
-                            [&](auto& a, auto& b) { return rank(a) < rank(b); })
-        ->node;
+    auto serving = membersOf(chain, serves);
+    return *std::max_element(serving.begin(), serving.end(),
+                             [&](NodeId a, NodeId b) { return rank(a) < rank(b); });
   }
 
-  template <typename Leaves, typename Fits>
-  kj::Maybe<NodeId> leastUsed(const ChainInfo& chain, Leaves leavesSoon, Fits fits) const {
-    kj::Maybe<NodeId> best;
-    std::pair<uint64_t, NodeId> bestScore;
-    for (auto& [id, store] : stores_) {
-      bool may = store.usable && chain.stateOf(id) == nullptr && store.clearing.count(chain.id) == 0 && fits(id);
-      for (auto& m : chain.members) {
-        may = may && (!spreadHosts_ || leavesSoon(m) || hostOf(m.node) != hostOf(id));
-      }
-      std::pair score(used(id), id);
-      if (!may || (best != nullptr && bestScore < score)) continue;
-      best = id;
-      bestScore = score;
+  void letGo(ChainInfo& chain) {
+    if (chain.members.size() <= chain.replicas || lacks(chain)) return;
+    auto sound = membersOf(chain, [&](auto& m) {
+      return serves(m) && store(m.node).look.alive && !badAt(chain, m.node);
+    });
+    auto going = membersOf(chain, [&](auto& m) { return !serves(m) && !comes(chain, m); });
+    going.push_back(leaver(chain, membersOf(chain, serves)));
+    for (auto node : going) {
+      if (without(sound, node).size() < chain.replicas) continue;
+      leave(chain, node);
+      std::erase_if(chain.members, [node](auto& m) { return m.node == node; });
+    }
+  }
+
+  void expectLeaver(const ChainInfo& chain) {
+    if (chain.members.size() <= chain.replicas || lacks(chain)) return;
+    leave(chain, leaver(chain, membersOf(chain, [](auto&) { return true; })));
+  }
+
+  // --- members come
+
+  struct Choice {
+    NodeId node;
+    Obstacle why = Obstacle::NO_STORE;  // there is none
+  };
+
+  template <typename Fits> Choice emptiest(const ChainInfo& chain, uint64_t spareBytes, Fits fits) {
+    Choice best;
+    auto bytes = bytesOf(chain);
+    auto score = [bytes](const Store& s) {
+      return std::pair(bytes == 0 ? 0 : s.fill(static_cast<double>(bytes)), s.places);
+    };
+    for (auto& [id, s] : stores_) {
+      if (!s.takes() || chain.stateOf(id) != nullptr) continue;
+      auto apart = [&look = s.look](auto& m) { return serves(m) && look.apart.count(m.node) != 0; };
+      auto why = Obstacle::NONE;
+      if (s.look.room < s.comingBytes + missingAt(chain, id) + spareBytes) why = Obstacle::NO_ROOM;
+      if (std::any_of(chain.members.begin(), chain.members.end(), apart)) why = Obstacle::APART;
+      if (!fits(id)) why = Obstacle::SPREAD;
+      best.why = std::max(best.why, why);
+      if (why == Obstacle::NONE && (!best.node || score(s) < score(store(best.node))))
+        best.node = id;
     }
     return best;
   }
 
+  bool add(ChainInfo& chain, NodeId node) {
+    // True also if it has to wait for its turn.
+    if (!node) return false;
+    if (store(node).coming[lacks(chain)] >= kChainsComingMax || chain.members.size() >= kMembersMax)
+      return true;
+    chain.members.push_back({node, MemberState::WAITING, 0});
+    enter(chain, chain.members.back());
+    expectLeaver(chain);
+    return true;
+  }
+
+  void replace(ChainInfo& chain) {
+    if (chain.servingCount() == 0 || atRest(chain)) return;
+    auto staying = membersOf(chain, [&](auto& m) { return stays(chain, m); });
+    if (staying.size() < chain.replicas) {
+      auto lack = spread_.lack(staying, chain.replicas);
+      auto choice = emptiest(chain, kBlockBytes, [&](NodeId id) {
+        return spread_.lack(with(staying, id), chain.replicas) <= lack;
+      });
+      if (!add(chain, choice.node)) untaken_[chain.id] = choice.why;
+    }
+    // One member is brought up at a time, and one without room would have its turn for ever.
+    auto syncing = std::find_if(chain.members.begin(), chain.members.end(),
+                                [](auto& m) { return m.state == MemberState::SYNCING; });
+    auto next = std::find_if(chain.members.begin(), chain.members.end(), [&](auto& m) {
+      return m.state == MemberState::WAITING && comes(chain, m) && store(m.node).look.apart.empty();
+    });
+    if (syncing != chain.members.end() && next != chain.members.end() && hopeless(chain, *syncing))
+      std::swap(syncing->node, next->node);
+  }
+
+  bool spreadOut(ChainInfo& chain) {
+    auto members = membersOf(chain, serves);
+    auto lack = spread_.lack(members, chain.replicas);
+    if (lack == 0) return false;
+    auto better = [&](NodeId id) {
+      auto all = with(members, id);
+      return spread_.lack(without(all, leaver(chain, all)), chain.replicas) < lack;
+    };
+    return add(chain, emptiest(chain, kSpareBytes, better).node);
+  }
+
+  void evenOut(ChainInfo& chain) {
+    auto members = membersOf(chain, serves);
+    if (!anyWants_ && std::none_of(members.begin(), members.end(),
+                                   [&](NodeId id) { return overfull(store(id)); }))
+      return;
+    auto lack = spread_.lack(members, chain.replicas);
+    auto bytes = static_cast<double>(bytesOf(chain));
+    auto evens = [&](NodeId id) {
+      auto all = with(members, id);
+      auto giver = leaver(chain, all);
+      auto &from = store(giver), &to = store(id);
+      if (spread_.lack(without(all, giver), chain.replicas) > lack) return false;
+      if (from.duty == Duty::FILLING && to.duty != Duty::FILLING)
+        return false;  // the taker would be the one to leave
+      // New blocks come with places in chains, also in empty ones.
+      if (bytes == 0)
+        return to.duty == Duty::FILLING && to.places < kChainsPerNode &&
+               to.places + 1 < from.places;
+      return (wants(to) || overfull(from)) && to.fill(bytes) <= from.fill(-bytes);
+    };
+    add(chain, emptiest(chain, kSpareBytes, evens).node);
+  }
+
+  // --- what is left to do
+
+  void tally(const ChainInfo& chain) {
+    if (atRest(chain)) return;
+    auto coming = membersOf(chain, [&](auto& m) { return comes(chain, m); });
+    auto bytes = coming.empty() ? bytesOf(chain) : missingAt(chain, coming[0]);
+    auto why = atSource(chain);
+    if (why == Obstacle::NONE && coming.empty()) {
+      auto awaited = membersOf(chain, [&](auto& m) { return !serves(m) && stays(chain, m); });
+      why = untaken_.count(chain.id) != 0 ? untaken_[chain.id]
+            : awaited.empty()             ? Obstacle::NONE
+                                          : Obstacle::OTHERS_AWAY;
+    }
+    bool told = false;
+    auto count = [&](Work& work) {
+      work = {work.chains + 1, work.bytes + bytes, work.stuck + (why != Obstacle::NONE),
+              std::max(work.why, why)};
+      told = true;
+    };
+    for (auto& m : chain.members) {
+      auto& s = store(m.node);
+      if (s.look.lost || s.duty == Duty::DRAINING || (s.duty == Duty::FILLING && comes(chain, m)))
+        count(result_.ofStore[m.node]);
+    }
+    if (chain.members.size() < chain.replicas) count(result_.lacking);
+    if (!told && !coming.empty() && !lacks(chain)) count(result_.evening);
+    if (why == Obstacle::OTHERS_AWAY) othersAway_ = true;
+    if (why == Obstacle::NONE) underWay_ = true;
+  }
+
+  void tallyFilling() {
+    // A store has its share when nothing more comes to it, though all chains could give.
+    for (auto& [id, s] : stores_) {
+      if (s.duty != Duty::FILLING || !s.look.alive || (counted_ && !underWay_ && !othersAway_))
+        continue;
+      auto& work = result_.ofStore[id];
+      work.bytes += static_cast<uint64_t>(std::max(0.0, (mean_ - s.fill()) * s.capacity));
+      if (work.chains == 0 && othersAway_) work.why = Obstacle::OTHERS_AWAY;
+    }
+  }
+
   const View& view_;
-  const StoreLooks& stores_;
-  std::map<NodeId, uint64_t> used_;  // in how many chains each is
-  uint64_t places_ = 0;              // in all chains
-  uint64_t usable_ = 0;
-  size_t underWay_ = 0;
-  bool spreadHosts_;
+  const Spread spread_;
+  std::map<NodeId, Store> stores_;
+  std::vector<ChainInfo> chains_;
+  std::map<ChainId, Obstacle> untaken_;  // they need a member, and no store can be one
+  double mean_ = 0;                      // how full the stores are together
+  bool anyWants_ = false;
+  bool counted_ = true;
+  bool underWay_ = false, othersAway_ = false;  // of some chain
+  Healing result_;
 };
 
 }  // namespace
 
-std::vector<ChainInfo> healedChains(const View& view, const StoreLooks& stores) {
-  Healer healer(view, stores);
-  std::map<ChainId, ChainInfo> changed;
-  for (auto& [id, chain] : view.chains) {
-    auto next = chain;
-    if (healer.forget(next)) changed[id] = kj::mv(next);
-  }
-  for (auto& [id, chain] : view.chains) {
-    auto next = chain;
-    bool lacks = healer.mayBegin() && changed.count(id) == 0 && healer.lacks(chain);
-    if (lacks && healer.add(next, healer.inPlaceOfLost(chain))) changed[id] = kj::mv(next);
-  }
-  for (auto& [id, chain] : view.chains) {
-    auto next = chain;
-    bool free = healer.mayBegin() && changed.count(id) == 0;
-    if (free && healer.add(next, healer.withLittleToDo(chain))) changed[id] = kj::mv(next);
-  }
-  std::vector<ChainInfo> all;
-  for (auto& [id, chain] : changed) {
-    chain.epoch += 1;
-    all.push_back(kj::mv(chain));
-  }
-  return all;
-}
-
-size_t copiesToMake(const View& view, const StoreLooks& stores, NodeId lost) {
-  Healer healer(view, stores);
-  size_t count = 0;
-  for (auto& [id, chain] : view.chains) {
-    if (chain.stateOf(lost) == nullptr) continue;
-    count += healer.underWay(chain) || (healer.lacks(chain) && healer.inPlaceOfLost(chain) != nullptr);
-  }
-  return count;
+Healing heal(const View& view, const StoreLooks& stores, uint8_t replicas) {
+  return Healer(view, stores, replicas).run();
 }
 
 }  // namespace dfs

@@ -1,31 +1,51 @@
 #pragma once
-// Which chains get a member in place of one that has been away for too long, or of a busy one for a store that has little to do; and
-// which forget a member that they need no longer. A pure function of the view and of what is known of the stores.
+// Which chains get another member, and which let one go (H1 to H3). A pure function of the view and of what is known of the stores: no
+// move is remembered anywhere, so each goes on under whichever name server leads.
+//
+// A chain gets a member, in this order: for a copy that it lacks; in place of one that is drained; to spread its copies; to even out how
+// full the stores are.
 //
 // Invariants:
-//   1. Only chains that serve change. A member is forgotten only when as many others serve as there are to be copies: what it holds
-//      lies on the disks of those.
+//   1. Only chains that serve change. A member goes only when as many others serve, and are alive, as there are to be copies.
 //   2. A new member begins as WAITING: it serves when it has been brought up, as any other (chain_rules).
-//   3. No two copies come to lie on one host as long as the view knows two.
-//   4. At most kChainsHealedAtOnce are brought up in place of others: clients' writes go on meanwhile.
+//   3. No move brings copies closer together (spread.h).
+//   4. A move that evens out leaves the giver at least as full as the taker, so nothing moves back.
+//   5. A store gets kChainsComingMax chains at a time that lack a copy, and as many others. A chain that is stuck takes no such place.
 
-#include "common/view.h"
+#include "nameserver/cluster/store_look.h"
 
 namespace dfs {
 
-inline constexpr size_t kChainsHealedAtOnce = 8;
+inline constexpr size_t kChainsComingMax = 8;
 
-struct StoreLook {
-  bool usable = false;  // alive, with room
-  bool lost = false;    // away for so long that its copies are made anew
-  std::set<ChainId> clearing = {};  // blocks of these are just being deleted there: it cannot become a member
+enum class Obstacle {
+  // Of the first four, a later one is a store that came closer to taking the chain.
+  NONE,
+  NO_STORE,  // every store that is in service has the chain already
+  SPREAD,    // the others lie on the host, or in the zone, of another copy
+  APART,     // or do not reach its members
+  NO_ROOM,
+  NOT_SERVED,  // nobody has it to give
+  BAD_BLOCKS,
+  OTHERS_AWAY,
 };
-using StoreLooks = std::map<NodeId, StoreLook>;
 
-std::vector<ChainInfo> healedChains(const View& view, const StoreLooks& stores);
-// Those that change, each with its next epoch.
+struct Work {
+  // What is still to be copied for one reason.
+  size_t chains = 0;
+  uint64_t bytes = 0;
+  size_t stuck = 0;  // of these chains
+  Obstacle why = Obstacle::NONE;
+};
 
-size_t copiesToMake(const View& view, const StoreLooks& stores, NodeId lost);
-// Of its chains, those that lack a copy because it is away and can get one.
+struct Healing {
+  std::vector<ChainInfo> changed;  // each with its next epoch
+  std::map<NodeId, Work> ofStore;  // away from one that is lost or drained; to one that is filling
+  Work lacking;                    // of chains with too few members
+  Work evening;                    // all else that is under way
+};
+
+Healing heal(const View& view, const StoreLooks& stores, uint8_t replicas);
+// replicas: chains that were made for fewer copies get so many.
 
 }  // namespace dfs

@@ -1,6 +1,10 @@
-// Method: single chains of two copies on small clusters, one step at a time.
+// Method: chains of two copies on small clusters; one step at a time, or until nothing moves, where who comes in serves with the next step.
 
 #include "nameserver/cluster/healing.h"
+
+#include "nameserver/cluster/progress.h"
+#include "nameserver/cluster/spread.h"
+#include "tests/sim/world/sim_random.h"
 
 #include <gtest/gtest.h>
 
@@ -11,43 +15,70 @@ constexpr auto SERVING = MemberState::SERVING;
 constexpr auto SYNCING = MemberState::SYNCING;
 constexpr auto WAITING = MemberState::WAITING;
 constexpr auto OFFLINE = MemberState::OFFLINE;
-
-std::string wordOf(MemberState state) {
-  return state == SERVING ? "se" : state == SYNCING ? "sy" : state == WAITING ? "wa" : "of";
-}
+constexpr uint64_t kGib = uint64_t(1) << 30;
 
 struct World {
   View view;
   StoreLooks stores;
 
-  explicit World(std::vector<std::string> hosts) {
+  explicit World(const std::string& hosts,
+                 const std::string& zones = "") {  // a letter for each store
     for (size_t i = 1; i <= hosts.size(); ++i) {
-      NodeInfo node;
-      node.id = NodeId(i);
-      node.host = hosts[i - 1];
-      view.nodes[node.id] = node;
-      stores[node.id] = {true, false};
+      node(i).id = NodeId(i);
+      node(i).host = hosts.substr(i - 1, 1);
+      if (!zones.empty()) node(i).zone = zones.substr(i - 1, 1);
+      store(i) = {.alive = true, .counted = true, .room = 1000 * kGib};
     }
   }
-  void lose(uint64_t node) { stores[NodeId(node)] = {false, true}; }
-  void chain(uint64_t id, const std::vector<std::pair<uint64_t, MemberState>>& members) {
+  NodeInfo& node(uint64_t id) { return view.nodes[NodeId(id)]; }
+  StoreLook& store(uint64_t id) { return stores[NodeId(id)]; }
+  void lose(uint64_t id) { store(id) = {.gone = true, .lost = true}; }
+  void chain(uint64_t id, const std::vector<std::pair<uint64_t, MemberState>>& members,
+             uint64_t bytes = 0) {
     ChainInfo chain{ChainId(id), 7, 2, {}};
-    for (auto& [node, state] : members) chain.members.push_back({NodeId(node), state, state == SERVING ? 1u : 0u});
+    for (auto& [member, state] : members)
+      chain.members.push_back({NodeId(member), state, state == SERVING ? 1u : 0u});
+    put(chain, bytes);
+  }
+  void put(const ChainInfo& chain, uint64_t bytes) {
     view.chains[chain.id] = chain;
+    for (auto& [id, look] : stores) {
+      look.room += look.heldOf(chain.id);
+      look.held[chain.id] = chain.stateOf(id).orDefault(OFFLINE) == SERVING ? bytes : 0;
+      ASSERT_GE(look.room, look.held[chain.id]);
+      look.room -= look.held[chain.id];
+    }
   }
   std::string next() {
-    // As "1s 3w": the members of all chains that change, and their states.
+    // As "1se 3wa ": the members of all chains that change, and their states.
     std::string text;
-    for (auto& chain : healedChains(view, stores)) {
+    for (auto& chain : heal(view, stores, 2).changed) {
       EXPECT_EQ(chain.epoch, 8u);
-      for (auto& m : chain.members) text += std::to_string(m.node.value) + wordOf(m.state) + " ";
+      for (auto& m : chain.members)
+        text += std::to_string(m.node.value) + std::string(kj::str(m.state).cStr(), 2) + " ";
     }
     return text;
+  }
+  Obstacle why(uint64_t id) { return heal(view, stores, 2).ofStore[NodeId(id)].why; }
+  size_t settle() {
+    // How many chains were copied.
+    size_t copied = 0;
+    for (int steps = 0; steps < 500; ++steps) {
+      auto changed = heal(view, stores, 2).changed;
+      if (changed.empty()) return copied;
+      for (auto& chain : changed) {
+        EXPECT_GE(chain.servingCount(), 2u);
+        for (auto& m : chain.members) copied += std::exchange(m.state, SERVING) != SERVING;
+        put(chain, stores[chain.members[0].node].heldOf(chain.id));
+      }
+    }
+    ADD_FAILURE() << "it never comes to rest";
+    return copied;
   }
 };
 
 TEST(Healing, AStoreThatIsLostGetsAnotherInItsPlaceAndIsForgottenWhenThatServes) {
-  World w({"a", "b", "c"});
+  World w("abc");
   w.chain(1, {{1, SERVING}, {2, OFFLINE}});
   EXPECT_EQ(w.next(), "");
   w.lose(2);
@@ -56,70 +87,105 @@ TEST(Healing, AStoreThatIsLostGetsAnotherInItsPlaceAndIsForgottenWhenThatServes)
   EXPECT_EQ(w.next(), "");
   w.chain(1, {{1, SERVING}, {3, SERVING}, {2, OFFLINE}});
   EXPECT_EQ(w.next(), "1se 3se ");
+  w.store(3).alive = false;
+  EXPECT_EQ(w.next(), "");
 }
 
 TEST(Healing, WhoeverIsBackBeforeIsNotForgottenBeforeAsManyServe) {
-  World w({"a", "b", "c"});
+  World w("abc");
   w.chain(1, {{1, SERVING}, {3, SYNCING}, {2, WAITING}});
   EXPECT_EQ(w.next(), "");
+  w.store(3).room = 0;
+  EXPECT_EQ(w.next(), "1se 2sy 3wa ");
   w.chain(1, {{3, OFFLINE}, {2, WAITING}, {1, MemberState::LAST_SERVING}});
   w.lose(3);
-  EXPECT_EQ(w.next(), "");  // nobody serves: nothing is decided
+  EXPECT_EQ(w.next(), "");
+  EXPECT_EQ(w.why(3), Obstacle::NOT_SERVED);
 }
 
-TEST(Healing, NoTwoCopiesComeToLieOnOneHostWhereThereAreTwo) {
-  World w({"a", "b", "a", "b"});
-  w.chain(1, {{1, SERVING}, {2, OFFLINE}});
-  w.lose(2);
-  EXPECT_EQ(w.next(), "1se 2of 4wa ");
-  w.lose(4);
-  EXPECT_EQ(w.next(), "");
-  World same({"a", "a", "a"});
+TEST(Healing, NoTwoCopiesComeToLieOnOneHostOrInOneZoneWhereThereAreTwo) {
+  for (auto w : {World("abab"), World("abcd", "xyxy")}) {
+    w.chain(1, {{1, SERVING}, {2, OFFLINE}}, kGib);
+    w.lose(2);
+    EXPECT_EQ(w.next(), "1se 2of 4wa ");
+    w.store(4).room = kGib / 2;
+    EXPECT_EQ(w.why(2), Obstacle::NO_ROOM);
+    w.lose(4);
+    EXPECT_EQ(w.next(), "");
+    EXPECT_EQ(w.why(2), Obstacle::SPREAD);
+  }
+  World same("aaa");
   same.chain(1, {{1, SERVING}, {2, OFFLINE}});
   same.lose(2);
   EXPECT_EQ(same.next(), "1se 2of 3wa ");
 }
 
-TEST(Healing, AStoreWithLittleToDoGetsPlacesOfTheBusiestUntilItHasHalfOfItsShare) {
-  // Method: who comes in serves with the next step. No chain ever serves with fewer copies, or with two on one host in the end.
-  World w({"a", "b", "c", "a"});
-  for (uint64_t id = 1; id <= 60; ++id) w.chain(id, {{1 + id % 3, SERVING}, {1 + (id + 1) % 3, SERVING}});
-  int steps = 0;
-  for (;; ++steps) {
-    ASSERT_LT(steps, 100);
-    auto changed = healedChains(w.view, w.stores);
-    if (changed.empty()) break;
-    EXPECT_LE(changed.size(), 2 * kChainsHealedAtOnce);
-    for (auto& chain : changed) {
-      EXPECT_GE(chain.servingCount(), 2u);
-      for (auto& m : chain.members) m = {m.node, SERVING, 1};
-      w.view.chains[chain.id] = chain;
-    }
-  }
-  std::map<uint64_t, int> used;
-  for (auto& [id, chain] : w.view.chains) {
-    ASSERT_EQ(chain.members.size(), 2u);
-    EXPECT_NE(w.view.node(chain.members[0].node)->host, w.view.node(chain.members[1].node)->host);
-    for (auto& m : chain.members) ++used[m.node.value];
-  }
-  EXPECT_GE(used[4], 15);
-  EXPECT_LE(used[4], 20);
-  EXPECT_GT(steps, 1);
+TEST(Healing, ThreeCopiesOnTwoHostsAreMadeAnewToo) {
+  World w("aabb");
+  w.chain(1, {{1, SERVING}, {3, SERVING}, {2, OFFLINE}});
+  w.view.chains[ChainId(1)].replicas = 3;
+  w.lose(2);
+  EXPECT_EQ(w.next(), "1se 3se 2of 4wa ");
 }
 
 TEST(Healing, AFewChainsAtATimeSpreadOverTheOthers) {
-  World w({"a", "b", "c", "d"});
-  for (uint64_t id = 1; id <= 20; ++id) w.chain(id, {{1, SERVING}, {2, OFFLINE}});
+  World w("abcd");
+  for (uint64_t id = 1; id <= 20; ++id) w.chain(id, {{1, SERVING}, {2, OFFLINE}}, kGib);
   w.lose(2);
-  std::map<NodeId, int> added;
-  auto changed = healedChains(w.view, w.stores);
-  for (auto& chain : changed) ++added[chain.members.back().node];
-  EXPECT_EQ(changed.size(), kChainsHealedAtOnce);
-  EXPECT_EQ(added[NodeId(3)], added[NodeId(4)]);
-  EXPECT_EQ(copiesToMake(w.view, w.stores, NodeId(2)), 20u);
-  w.stores[NodeId(3)].clearing = {ChainId(1)};
-  w.stores[NodeId(4)].usable = false;
-  for (auto& chain : healedChains(w.view, w.stores)) EXPECT_NE(chain.id, ChainId(1));
+  std::map<NodeId, size_t> added;
+  auto healing = heal(w.view, w.stores, 2);
+  for (auto& chain : healing.changed) ++added[chain.members.back().node];
+  EXPECT_EQ(added[NodeId(3)], kChainsComingMax);
+  EXPECT_EQ(added[NodeId(4)], kChainsComingMax);
+  EXPECT_EQ(healing.ofStore[NodeId(2)].bytes, 20 * kGib);
+}
+
+TEST(Healing, ANewStoreGetsItsShareAndNothingElseMoves) {
+  World w("abcd");
+  for (uint64_t id = 1; id <= 150; ++id)
+    w.chain(id, {{1 + id % 3, SERVING}, {1 + (id + 1) % 3, SERVING}}, kGib);
+  EXPECT_EQ(w.settle(), 0u);  // none is much fuller than another
+  w.node(4).role.duty = Duty::FILLING;
+  auto copied = w.settle();
+  EXPECT_EQ(copied * kGib, w.store(4).heldBytes());
+  for (uint64_t id = 1; id <= 4; ++id) EXPECT_NEAR(double(w.store(id).heldBytes()) / kGib, 75, 2);
+  EXPECT_TRUE(heal(w.view, w.stores, 2).ofStore.empty());
+}
+
+TEST(Healing, AnyClusterComesToRestWithItsCopiesApart) {
+  for (uint64_t seed = 1; seed <= 200; ++seed) {
+    SCOPED_TRACE(seed);
+    SimRandom random(seed);
+    auto count = random.between(3, 8);
+    std::string hosts, zones;
+    for (uint64_t i = 0; i < count; ++i) hosts += "abcd"[random.below(4)];
+    for (auto host : hosts) zones += host < 'c' ? 'x' : 'y';
+    World w(hosts, random.chance(50) ? zones : "");
+    for (uint64_t id = 1; id <= count; ++id) {
+      w.store(id).room = random.between(330, 1500) * kGib;
+      if (random.chance(30)) w.node(id).role.duty = Duty::FILLING;
+    }
+    if (random.chance(50)) w.node(1).role.duty = Duty::DRAINING;
+    constexpr uint64_t kChains = 40;
+    for (uint64_t id = 1; id <= kChains; ++id)
+      w.chain(id, {{1 + id % 3, SERVING}, {1 + (id + 1) % 3, SERVING}}, random.below(9) * kGib);
+    EXPECT_LE(w.settle(), 3 * kChains);
+    for (auto& [id, chain] : w.view.chains) {
+      ASSERT_EQ(chain.members.size(), 2u);
+      EXPECT_EQ(Spread(w.view).lack(chain.pathFrom(chain.members[0].node), 2), 0u);
+      for (auto& m : chain.members) EXPECT_NE(w.node(m.node.value).role.duty, Duty::DRAINING);
+    }
+  }
+}
+
+TEST(Healing, TheTimeLeftLeavesOutAStandstill) {
+  Progress progress;
+  progress.see({4, 4 * kGib, 4, Obstacle::NO_ROOM}, 1'000);
+  EXPECT_EQ(progress.text(), "4.0 GiB to go; nothing moves: the other stores have no room");
+  progress.see({4, 4 * kGib}, 1'000'000);
+  progress.see({3, 3 * kGib}, 1'060'000);
+  EXPECT_EQ(progress.text(), "3.0 GiB to go, about 3 min left");
+  EXPECT_EQ(progress.sinceMs(), 1'000u);
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 #include "nameserver/cluster/health.h"
 
+#include "common/time_text.h"
+
 #include <algorithm>
 
 namespace dfs {
@@ -7,7 +9,7 @@ namespace {
 
 struct Effect {
   size_t chains = 0;
-  size_t fewer = 0;    // serve with fewer copies than members
+  size_t fewer = 0;    // serve with fewer copies than wanted
   size_t waiting = 0;  // serve nobody
 };
 
@@ -17,7 +19,7 @@ Effect effectOf(const View& view, NodeId node) {
     if (chain.stateOf(node) == nullptr) continue;
     effect.chains += 1;
     effect.waiting += chain.servingCount() == 0;
-    effect.fewer += chain.servingCount() != 0 && chain.servingCount() < chain.members.size();
+    effect.fewer += chain.servingCount() != 0 && chain.servingCount() < chain.replicas;
   }
   return effect;
 }
@@ -33,24 +35,46 @@ std::string effectText(const Effect& e) {
   return text.empty() ? "all data available" : text + "; all data available";
 }
 
-std::string healingText(const View& view, const NodeBook& book, const NodeInfo& node,
-                        StoreLooks looks, const ClusterOptions& options) {
+void addReplacement(HealthSentence& s, const HealthFacts& f, const NodeInfo& node) {
   // What becomes of the copies of a store that is away, unless it comes back before.
-  if (options.replaceAfterMs == 0) return "";
-  auto& look = looks[node.id];
-  auto gone = book.goneMs(node.id);
-  auto waits = look.lost || gone >= options.replaceAfterMs ? 0 : options.replaceAfterMs - gone;
-  look.lost = true;
-  auto chains = std::to_string(copiesToMake(view, looks, node.id));
-  if (chains == "0") return "; no other store can take its copies";
-  if (waits != 0) return "; if it is not back in " + std::to_string(waits / 1000 + 1) + " s other stores get its copies";
-  return "; other stores are getting its copies: " + chains + " chains to go";
+  auto moving = f.moves.ofStore.find(node.id);
+  if (moving != f.moves.ofStore.end()) {
+    auto& progress = moving->second;
+    if (node.role.duty == Duty::SUPERSEDED) {
+      s.what = "the former " + node.name + " is lost";
+      s.doing = "a new store has begun in its place";
+      s.advice = wordsOf(progress.work().why).advice;
+    } else if (progress.work().stuck != 0 && progress.work().why != Obstacle::NOT_SERVED) {
+      s.advice += std::string("; or ") + wordsOf(progress.work().why).advice;
+    }
+    s.doing += (progress.stands() ? "; its copies are to be made anew: "
+                                  : "; other stores are getting its copies: ") +
+               progress.text();
+  } else if (node.role.maintainedUntilSec != 0) {
+    s.doing +=
+        "; it is in maintenance, and not replaced before " + isoTime(node.role.maintainedUntilSec);
+  } else if (f.options.replaceAfterMs != 0) {
+    auto then = f.looks;
+    then[node.id].lost = true;
+    auto work = heal(f.view, then, 0).ofStore[node.id];
+    auto waits =
+        f.options.replaceAfterMs - std::min(f.options.replaceAfterMs, f.book.goneMs(node.id));
+    if (work.stuck == work.chains) {
+      s.doing += std::string("; it cannot be replaced: ") + wordsOf(work.why).reason;
+      return;
+    }
+    s.doing +=
+        "; if it is not back in " + durationText(waits / 1000 + 1) + " other stores get its copies";
+    s.advice += "; to wait longer for it: dfs node maintain " + node.name + " --for 1h";
+  }
 }
 
-void outOfService(std::vector<HealthSentence>& all, const View& view, const NodeBook& book,
-                  const NodeInfo& node, const StoreLooks& looks, const ClusterOptions& options) {
+void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const NodeInfo& node) {
+  auto& view = f.view;
+  auto& book = f.book;
   auto heard = book.find(node.id);
   auto effect = effectOf(view, node.id);
+  if (effect.chains == 0 && node.role.duty == Duty::DRAINING) return;
   uint64_t since = book.nowMs() - book.silentMs(node.id);
   HealthSentence s;
   s.critical = effect.waiting != 0;
@@ -76,9 +100,10 @@ void outOfService(std::vector<HealthSentence>& all, const View& view, const Node
     s.advice = "start dfs-storaged on " + node.host + ", or look at the network to it";
   }
   if (effect.chains != 0) {
-    s.doing += healingText(view, book, node, looks, options);
+    addReplacement(s, f, node);
   } else {
     s.doing = "other stores have its copies; when it is back it takes part again";
+    s.advice += "; if it is gone for good: dfs node remove " + node.name + " --yes";
   }
   s.sinceMs = since;
   all.push_back(kj::mv(s));
@@ -116,6 +141,7 @@ void inService(std::vector<HealthSentence>& all, const View& view, const NodeBoo
                const NodeInfo& node) {
   size_t toGo = 0;
   for (auto& [id, chain] : view.chains) {
+    if (chain.servingCount() >= chain.replicas) continue;  // it only moves
     KJ_IF_MAYBE(state, chain.stateOf(node.id)) {
       toGo += *state == MemberState::SYNCING || *state == MemberState::WAITING;
     }
@@ -123,8 +149,7 @@ void inService(std::vector<HealthSentence>& all, const View& view, const NodeBoo
   if (toGo != 0) {
     all.push_back({false, "STORE_SYNCING",
                    node.name + " is being brought up: " + std::to_string(toGo) + " chains to go",
-                   effectText(effectOf(view, node.id)), "it catches up by itself", "wait",
-                   book.nowMs()});
+                   effectText(effectOf(view, node.id)), "it catches up by itself", "wait", 0});
   }
   auto heard = book.find(node.id);
   if (heard != nullptr && heard->registration != 0 && heard->space.full()) {
@@ -132,8 +157,9 @@ void inService(std::vector<HealthSentence>& all, const View& view, const NodeBoo
                    node.name + " is full: " + std::to_string(heard->space.free >> 20) +
                        " MiB are free, all of them reserved",
                    "writes to its chains that need room are refused",
-                   "freed blocks are deleted without delay",
-                   "remove files, or add a storage daemon", book.nowMs()});
+                   "it serves reads and removals; freed blocks are deleted without delay, and its "
+                   "data moves to stores that have room",
+                   "remove files, or add a storage daemon", heard->fullSinceMs});
   }
 }
 
@@ -206,29 +232,39 @@ void badBlocks(std::vector<HealthSentence>& all, const View& view, const NodeBoo
          lost.sinceMs});
   }
   if (!bad.blocks.empty()) {
-    all.push_back({false, "BLOCKS_BAD",
+    bool alone = std::any_of(bad.blocks.begin(), bad.blocks.end(), [&](BlockId block) {
+      auto chain = view.chain(block.chain());
+      return chain != nullptr && chain->servingCount() < 2;
+    });
+    all.push_back({alone, "BLOCKS_BAD",
                    blocksText(bad.blocks.size(), "has a copy that does not match its sums",
                               "have a copy that does not match its sums") +
                        " (" + bad.stores + ")",
-                   "reads take the other copies", "the bad copies are replaced by good ones",
+                   alone ? "reads of some fail until the stores with their other copies are back"
+                         : "reads take the other copies",
+                   "the bad copies are replaced by good ones",
                    "look at the disk of that store if it happens again", bad.sinceMs});
   }
 }
 
 }  // namespace
 
-std::vector<HealthSentence> clusterHealth(const View& view, const NodeBook& book,
-                                          const ChainPlan& plan, const StoreLooks& looks,
-                                          const ClusterOptions& options) {
+std::vector<HealthSentence> clusterHealth(const HealthFacts& facts) {
+  auto& view = facts.view;
+  auto& book = facts.book;
+  auto& plan = facts.plan;
   std::vector<HealthSentence> all;
   waitingChains(all, view, book);
   badBlocks(all, view, book);
   for (auto& [id, node] : view.nodes) {
     auto presence = book.presence(node);
     if (presence != Presence::ALIVE && waitsForItsDisk(all, view, book, node)) continue;
+    // A person has said that it is lost: who waits for "ok" after changing a disk must not hear it before the copies are made.
+    if (presence == Presence::UNKNOWN && node.role.duty == Duty::SUPERSEDED)
+      presence = Presence::GONE;
     switch (presence) {
       case Presence::GONE:
-        outOfService(all, view, book, node, looks, options);
+        outOfService(all, facts, node);
         break;
       case Presence::UNKNOWN:
         unheard(all, view, book, node);
@@ -238,9 +274,10 @@ std::vector<HealthSentence> clusterHealth(const View& view, const NodeBook& book
         break;
     }
   }
+  upkeep(all, facts);
   bool none = view.chains.empty();
   if (plan.members < plan.replicas || none) {
-    auto wanted = std::max<size_t>(plan.replicas, none ? options.nodesExpected : 0);
+    auto wanted = std::max<size_t>(plan.replicas, none ? facts.options.nodesExpected : 0);
     all.push_back({none, "FEW_STORES",
                    std::to_string(view.nodes.size()) + " storage daemons have registered, " +
                        std::to_string(wanted) + " are wanted",

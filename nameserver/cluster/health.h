@@ -1,17 +1,27 @@
 #pragma once
-// What is not as it should be, in sentences. Pure.
+// What is not as it should be, and what the cluster is at, in sentences. Pure.
 
 #include "nameserver/cluster/chain_maker.h"
-#include "nameserver/cluster/cluster.h"
-#include "nameserver/cluster/healing.h"
 #include "nameserver/cluster/node_book.h"
 
 namespace dfs {
 
-std::vector<HealthSentence> clusterHealth(const View& view, const NodeBook& book,
-                                          const ChainPlan& plan, const StoreLooks& looks,
-                                          const ClusterOptions& options);
+struct HealthFacts {
+  const View& view;
+  const NodeBook& book;
+  ChainPlan plan;
+  StoreLooks looks;
+  const Moves& moves;
+  const ClusterOptions& options;
+  int64_t nowSec;  // of the clock on the wall
+};
+
+std::vector<HealthSentence> clusterHealth(const HealthFacts& facts);
 // STORE_DOWN, STORE_EMPTY, STORE_DISK_OLDER, STORE_BROKEN, STORE_UNHEARD, STORE_SYNCING, STORE_FULL,
-// BLOCKS_LOST, BLOCKS_BAD, CHAINS_WAITING, FEW_STORES.
+// BLOCKS_LOST, BLOCKS_BAD, CHAINS_WAITING, FEW_STORES; and those of upkeep().
+
+void upkeep(std::vector<HealthSentence>& all, const HealthFacts& facts);
+// STORES_APART, CHAINS_SHORT, SCRUB_LATE; STORE_DRAINING, a notice while it gets on; and the notices STORE_DRAINED, STORE_FILLING,
+// STORE_MAINTAINED, STORE_NEARLY_FULL, DATA_MOVING, SCRUB_RUNNING, BLOCKS_MENDED.
 
 }  // namespace dfs

@@ -9,6 +9,8 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kTickMs = 100;
+constexpr uint64_t kHealMs = 1'000;
+// How long stores are away, and how full, changes without an event.
 constexpr size_t kChainsPerCommand = 1000;  // some 150 bytes each: below kEntryBytesMax
 static_assert(kChainsPerCommand * 250 <= kEntryBytesMax);
 
@@ -149,13 +151,6 @@ kj::Promise<Enrolled> Membership::enroll(NodeInfo node, Uuid cluster, StoreSpace
   return kj::mv(paf.promise);
 }
 
-kj::Promise<Errno> Membership::giveUpDisk(NodeId node) {
-  auto paf = kj::newPromiseAndFulfiller<Errno>();
-  givingUp_.push_back({node, kj::mv(paf.fulfiller)});
-  kick();
-  return kj::mv(paf.promise);
-}
-
 // --- the loop ---
 
 Task<void> Membership::run() {
@@ -194,10 +189,10 @@ void Membership::stepFailed(kj::Exception&& e) {
         KJ_EXCEPTION(DISCONNECTED, "the registration could not be written; register again"));
   }
   enrolling_.clear();
-  for (auto& one : givingUp_) {
+  for (auto& one : orders_) {
     one.done->reject(KJ_EXCEPTION(DISCONNECTED, "it could not be written; say it again"));
   }
-  givingUp_.clear();
+  orders_.clear();
   dirty_ = true;
 }
 
@@ -207,17 +202,15 @@ Task<void> Membership::step() {
   for (auto& e : enrolling_) admitOrRefuse(e);
   std::map<NodeId, Presence> now;
   for (auto& [id, node] : view_.nodes) now[id] = book_.presence(node);
-  std::set<NodeId> lost;
-  for (auto& [id, look] : looks()) {
-    if (look.lost) lost.insert(id);
+  if (!dirty_ && now == seen_) {
+    if (book_.nowMs() >= healedMs_ + kHealMs) co_await healChains();
+    co_return;
   }
-  if (!dirty_ && now == seen_ && lost == lost_) co_return;
   dirty_ = false;
   seen_ = kj::mv(now);
-  lost_ = kj::mv(lost);
 
   noteLost();
-  co_await giveUpDisks();
+  co_await followOrders();
   co_await enrollNewStores();
   co_await moveChains();
   co_await writeNodes();
@@ -254,6 +247,12 @@ void Membership::refuse(Enrolling& e, Errno err, std::string why) {
 
 void Membership::admitOrRefuse(Enrolling& e) {
   if (e.refused) return;
+  if (view_.removed.count(e.node.uuid) != 0) {
+    return refuse(
+        e, Errno::INVAL,
+        e.node.name +
+            " was removed from this cluster; to use its disk for a new store, empty its directory");
+  }
   for (auto& other : enrolling_) {
     // Of two for one store the newer start counts, or the call that came last.
     if (&other == &e || other.refused || other.node.uuid != e.node.uuid) continue;
@@ -284,65 +283,29 @@ void Membership::admitOrRefuse(Enrolling& e) {
   book_.foundOlderDisk(known->id);
 }
 
-std::vector<ChainInfo> Membership::waitingFor(NodeId node) const {
-  std::vector<ChainInfo> chains;
-  for (auto& [id, chain] : view_.chains) {
-    auto state = chain.stateOf(node).orDefault(MemberState::OFFLINE);
-    if (state == MemberState::LAST_SERVING) chains.push_back(chain);
-  }
-  return chains;
-}
-
-Task<void> Membership::giveUpDisks() {
-  while (!givingUp_.empty()) {
-    auto one = kj::mv(givingUp_.front());
-    givingUp_.erase(givingUp_.begin());
-    auto known = view_.nodes.find(one.node);
-    auto chains = waitingFor(one.node);
-    bool gone = known != view_.nodes.end() && seen_[one.node] == Presence::GONE;
-    if (!gone || chains.empty()) {
-      one.done->fulfill(Errno::INVAL);
-      continue;
-    }
-    auto heard = book_.find(one.node);
-    bool olderIsThere = heard != nullptr && book_.hasOlderDisk(*heard);
-    KJ_LOG(WARNING, "the last disk of a store is given up", known->second.name, chains.size());
-    // Its next registration is taken as it is.
-    auto node = known->second;
-    node.incarnation = node.since = 0;
-    auto err = co_await putNode(node);
-    for (auto& chain : chains) chain = withAllThatIsLeft(chain);
-    if (err == Errno::OK) err = co_await putChains(kj::mv(chains));
-    viewMayHaveChanged();
-    for (auto& e : enrolling_) {
-      if (e.node.uuid == node.uuid) e.olderDisk = false;
-    }
-    if (olderIsThere) {
-      book_.awaited(one.node);
-      seen_[one.node] = Presence::UNKNOWN;
-    }
-    one.done->fulfill(kj::mv(err));
-  }
-}
-
 Task<void> Membership::enrollNewStores() {
   // Unknown stores get their numbers; they are in no chain yet.
   std::vector<NodeInfo> fresh;
   for (auto& e : enrolling_) {
-    if (!e.taken || e.refused || byUuid(view_, e.node.uuid) != nullptr) continue;
+    if (!e.taken || e.refused || byUuid(view_, e.node.uuid) != nullptr ||
+        view_.removed.count(e.node.uuid) != 0)
+      continue;
     auto node = e.node;
     node.id = NodeId();
     node.online = true;
+    node.role =
+        view_.chains.empty() ? NodeRole() : NodeRole{Duty::FILLING, env_.clock.wallTime().sec};
     fresh.push_back(kj::mv(node));
   }
   for (auto& node : fresh) {
+    co_await supersede(node);
     auto err = co_await putNode(node);
     if (err != Errno::OK) KJ_LOG(WARNING, "a new store was refused", node.name, nameOf(err));
   }
   viewMayHaveChanged();
 }
 
-ChainReports Membership::reportsFor(const ChainInfo& chain) {
+ChainReports Membership::reportsFor(const ChainInfo& chain, const StoreLooks& stores) {
   ChainReports reports;
   for (auto& m : chain.members) {
     auto node = view_.node(m.node);
@@ -351,6 +314,7 @@ ChainReports Membership::reportsFor(const ChainInfo& chain) {
     report.incarnation = node->incarnation;
     auto known = seen_.find(m.node);
     report.presence = known == seen_.end() ? Presence::UNKNOWN : known->second;
+    for (auto& [other, forLong] : stores.at(m.node).apart) report.apart.insert(other);
     auto heard = book_.find(m.node);
     if (heard != nullptr) {
       auto ask = heard->asks.find(chain.id);
@@ -363,9 +327,11 @@ ChainReports Membership::reportsFor(const ChainInfo& chain) {
       bool sinceChanged = e.node.since != node->since;
       bool restarted = e.node.incarnation != node->incarnation || sinceChanged;
       if (restarted) {
-        report = {Presence::RESTARTED, sinceChanged, false, !e.disk.saw.empty(), e.disk.untouched,
-                  e.node.incarnation};
+        report = {Presence::RESTARTED, sinceChanged,     false,
+                  !e.disk.saw.empty(), e.disk.untouched, e.node.incarnation};
       }
+      if (!restarted && !e.disk.forgotten.empty())
+        report.presence = Presence::UNKNOWN;  // whatever it was: it is waited for
       if (e.olderDisk) report = {Presence::GONE};
     }
     reports[m.node] = report;
@@ -375,8 +341,16 @@ ChainReports Membership::reportsFor(const ChainInfo& chain) {
 
 Task<void> Membership::moveChains() {
   std::vector<ChainInfo> moved;
+  auto stores = looks();
   for (auto& [id, chain] : view_.chains) {
-    auto next = nextChain(chain, reportsFor(chain));
+    auto next = chain;
+    for (auto& e : enrolling_) {
+      auto node = e.taken && !e.refused && e.disk.forgotten.count(id) != 0
+                      ? byUuid(view_, e.node.uuid)
+                      : nullptr;
+      if (node != nullptr && !e.olderDisk) next = withForgottenCopy(next, node->id);
+    }
+    next = nextChain(next, reportsFor(next, stores));
     if (next.epoch != chain.epoch) moved.push_back(kj::mv(next));
   }
   if (!moved.empty()) {
@@ -426,10 +400,10 @@ Task<void> Membership::finishEnrolling() {
       continue;
     }
     auto known = byUuid(view_, e.node.uuid);
-    if (e.olderDisk && !waitingFor(known->id).empty()) {
+    if (e.olderDisk && !chainsWaitingFor(view_, known->id).empty()) {
       refuse(e, Errno::REFUSED,
              "the disk of " + known->name + " is older than the one that served last, and " +
-                 std::to_string(waitingFor(known->id).size()) +
+                 std::to_string(chainsWaitingFor(view_, known->id).size()) +
                  " chains wait for what that one has; `dfs status` says what to do");
       enrolling_.pop_front();
       continue;
@@ -444,6 +418,7 @@ Task<void> Membership::finishEnrolling() {
     } else {
       auto node = e.node;
       node.id = known->id;
+      node.role = known->role;
       node.online = true;
       if (node != *known) {
         answer.err = co_await putNode(node);
@@ -468,38 +443,17 @@ Task<void> Membership::finishEnrolling() {
 void Membership::noteDisk(NodeId node, const DiskReport& disk) {
   auto& heard = book_.heard(node);
   heard.canCompare = !disk.saw.empty();
+  heard.counting = disk.reports;
   if (!disk.untouched) return;
-  for (auto& chain : waitingFor(node)) heard.untouched.insert(chain.id);
+  for (auto& chain : chainsWaitingFor(view_, node)) heard.untouched.insert(chain.id);
 }
 
 std::vector<NodeId> Membership::usableNodes() const {
   std::vector<NodeId> usable;
   for (auto& [id, node] : view_.nodes) {
-    if (book_.usable(node)) usable.push_back(id);
+    if (book_.usable(node) && node.role.duty != Duty::DRAINING) usable.push_back(id);
   }
   return usable;
-}
-
-StoreLooks Membership::looks() const {
-  StoreLooks stores;
-  for (auto& [id, node] : view_.nodes) {
-    auto heard = book_.find(id);
-    if (heard == nullptr) continue;
-    bool gone = book_.presence(node) == Presence::GONE;
-    bool lost = gone && options_.replaceAfterMs != 0 && book_.goneMs(id) >= options_.replaceAfterMs;
-    stores[id] = {book_.usable(node) && !heard->space.full(), lost, heard->clearing};
-  }
-  return stores;
-}
-
-Task<void> Membership::healChains() {
-  auto chains = healedChains(view_, looks());
-  if (chains.empty()) co_return;
-  KJ_LOG(INFO, "chains go on with other stores in place of one that is away", chains.size());
-  auto err = co_await putChains(kj::mv(chains));
-  KJ_REQUIRE(err == Errno::OK, "chains could not be given other stores", nameOf(err));
-  dirty_ = true;  // the new members are to be brought up
-  viewMayHaveChanged();
 }
 
 Task<void> Membership::makeChains() {

@@ -12,8 +12,8 @@
 #include "nameserver/cluster/chain_maker.h"
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/cluster/cluster_state.h"
-#include "nameserver/cluster/healing.h"
 #include "nameserver/cluster/node_book.h"
+#include "nameserver/cluster/orders.h"
 #include "nameserver/cluster/proposer.h"
 
 #include <algorithm>
@@ -33,6 +33,9 @@ struct DiskReport {
   // What a registering daemon says of its disk: schema::Registry.
   std::vector<uint64_t> saw;
   bool untouched = false;
+  bool reports = false;  // its beats will tell what it holds
+  std::set<ChainId>
+      forgotten;  // what it has of these is from before the last leap, and was not compared since (H6)
 
   bool olderThan(uint64_t incarnation) const {  // than the disk on which that one has started
     return !saw.empty() && saw[0] < incarnation &&
@@ -68,12 +71,11 @@ class Membership final : private kj::TaskSet::ErrorHandler {
   kj::Promise<void> whenReady();
   ChainPlan plan();
   StoreLooks looks() const;
+  const Moves& moves() const { return moves_; }
 
   kj::Promise<Enrolled> enroll(NodeInfo node, Uuid cluster, StoreSpace space, DiskReport disk,
                                schema::NodeControl::Client control);
-  kj::Promise<Errno> giveUpDisk(NodeId node);
-  // A person says that the disk which served last is lost: chains that wait for it go on with what is
-  // left. INVAL: none does.
+  kj::Promise<OrderAnswer> order(NodeOrder order);
   void beaten(NodeId node, bool news);
   // A beat was noted in the book; news: something in it may move a chain.
   void kick();  // a step now instead of at the next tick
@@ -89,34 +91,38 @@ class Membership final : private kj::TaskSet::ErrorHandler {
     bool refused = false;
     bool olderDisk = false;  // C11
   };
-  struct GivingUp {
-    NodeId node;
-    kj::Own<kj::PromiseFulfiller<Errno>> done;
+  struct Ordered {
+    NodeOrder order;
+    kj::Own<kj::PromiseFulfiller<OrderAnswer>> done;
   };
 
   Task<void> run();
   Task<void> step();
-  Task<void> giveUpDisks();
   Task<void> enrollNewStores();
   Task<void> moveChains();
   Task<void> writeNodes();
   Task<void> finishEnrolling();
-  Task<void> healChains();
   Task<void> makeChains();
   Task<Errno> putChains(std::vector<ChainInfo> chains);
   Task<Errno> putNode(NodeInfo node);
   void stepFailed(kj::Exception&& e);
   void admitOrRefuse(Enrolling& e);
   void refuse(Enrolling& e, Errno err, std::string why);
-  std::vector<ChainInfo> waitingFor(NodeId node) const;
-  // Chains that nobody serves and whose last whole copy is on that store's disk, as far as is known.
   void noteLost();
   void noteDisk(NodeId node, const DiskReport& disk);
-  ChainReports reportsFor(const ChainInfo& chain);
+  ChainReports reportsFor(const ChainInfo& chain, const StoreLooks& stores);
   std::vector<NodeId> usableNodes() const;
   void checkFences();
   void checkReady();
   void taskFailed(kj::Exception&& exception) override;
+
+  // membership_duties.cc
+  Task<void> followOrders();
+  Task<Errno> carryOut(Verdict verdict);
+  void takeDiskAsItIs(NodeId node);
+  Task<void> supersede(NodeInfo by);
+  Task<void> healChains();
+  NodeRole nextRole(const NodeInfo& node, const StoreLook& look);
 
   Env& env_;
   ClusterState& state_;
@@ -125,11 +131,12 @@ class Membership final : private kj::TaskSet::ErrorHandler {
   const ClusterOptions options_;
   View view_;
   std::map<NodeId, Presence> seen_;  // what the last whole step knew
-  std::set<NodeId> lost_;            // likewise
+  Moves moves_;
+  uint64_t healedMs_ = 0;  // when healChains() ran last
   bool dirty_ = true;
   bool ready_ = false;
   std::list<Enrolling> enrolling_;  // at most kNodesMax
-  std::vector<GivingUp> givingUp_;  // each by a person
+  std::list<Ordered> orders_;       // each by a person
   Waiters viewWaiters_;
   Waiters fenceWaiters_;
   Waiters readyWaiters_;

@@ -7,6 +7,8 @@ constexpr uint64_t kInDoubtMs = 1'000;
 // A daemon that missed so many beats is not taken for a witness that its chain is well.
 constexpr uint64_t kToldMs = 10'000;
 // Who waits for its disk, or is sent away with an older one, says so every few seconds.
+constexpr uint64_t kAllHaveAskedMs = 2'500;
+// Stores ask each other in rounds of their own (storaged/chain/links.h): the first report alone does not tell whose fault a cut is.
 constexpr uint64_t kLeaseOverMs = kNodeLeaseMs * (1000 + kDriftPerMille) / 1000 + kLeaseMarginMs;
 static_assert(kInDoubtMs >= 4 * kBeatMs && kLeaseOverMs > kInDoubtMs);
 
@@ -47,6 +49,21 @@ uint64_t NodeBook::goneMs(NodeId node) const {
   return heard == nullptr || heard->silentSinceMs == 0 ? 0 : clock_.bootMs() - heard->silentSinceMs;
 }
 
+std::map<NodeId, std::map<NodeId, uint64_t>> NodeBook::apart(const View& view) const {
+  std::map<NodeId, std::map<NodeId, uint64_t>> all;
+  bool allHeard = false;
+  auto alive = [&](NodeId id) { return view.node(id) != nullptr && usable(*view.node(id)); };
+  for (auto& [id, heard] : heard_) {
+    for (auto& [other, sinceMs] : heard.unreached) {
+      if (id == other || !alive(id) || !alive(other)) continue;
+      all[id][other] = all[other][id] = sinceMs;
+      allHeard = allHeard || nowMs() >= sinceMs + kAllHaveAskedMs;
+    }
+  }
+  if (!allHeard) all.clear();
+  return all;
+}
+
 kj::Maybe<const std::string&> NodeBook::emptyWord(NodeId node) const {
   auto found = empty_.find(node);
   if (found == empty_.end() || clock_.bootMs() - found->second.toldMs > kToldMs) return nullptr;
@@ -59,7 +76,7 @@ uint64_t NodeBook::admit(NodeId node, const StoreSpace& space,
   heard = Heard();
   heard.registration = ++lastRegistration_;
   heard.connected = true;
-  heard.lastBeatMs = clock_.bootMs();
+  heard.lastBeatMs = heard.fullSinceMs = clock_.bootMs();
   heard.space = space;
   heard.control = kj::mv(control);
   return heard.registration;

@@ -11,6 +11,7 @@
 #include "common/env.h"
 #include "common/limits.h"
 #include "nameserver/cluster/chain_rules.h"
+#include "nameserver/cluster/cluster.h"
 #include "nameserver/cluster/standstill.h"
 
 #include <rpc-schema/cluster.capnp.h>
@@ -43,11 +44,15 @@ struct Heard {
   std::map<BlockId, bool>
       bad;  // copies there that do not match their sums; whether no other is good
   uint64_t badSinceMs = 0;
-  std::map<ChainId, uint64_t> asks;  // chains for which it asks to serve, in that epoch
-  bool canCompare = false;           // MemberReport
-  std::set<ChainId> untouched;       // chains in which it stands as it was stopped cleanly
-  std::set<ChainId> clearing;        // it was no member of these, and blocks of them are being deleted there
-  uint64_t olderDiskMs = 0;          // when it came last with an older disk and was sent away
+  std::map<ChainId, uint64_t> asks;      // chains for which it asks to serve, in that epoch
+  bool canCompare = false;               // MemberReport
+  std::set<ChainId> untouched;           // chains in which it stands as it was stopped cleanly
+  std::map<ChainId, uint64_t> held;      // bytes
+  bool counting = false;                 // `held` is yet to come
+  std::map<NodeId, uint64_t> unreached;  // since when
+  ScrubReport scrub;
+  uint64_t fullSinceMs = 0;
+  uint64_t olderDiskMs = 0;  // when it came last with an older disk and was sent away
   kj::Maybe<schema::NodeControl::Client> control;
 };
 
@@ -60,6 +65,8 @@ class NodeBook {
   bool usable(const NodeInfo& node) const;  // alive, with a store in order
   uint64_t silentMs(NodeId node) const;     // since its last beat, or since this server's start
   uint64_t goneMs(NodeId node) const;       // since it was heard in order; 0: it was not found GONE
+  std::map<NodeId, std::map<NodeId, uint64_t>> apart(const View& view) const;
+  // Of stores that are alive: those that each does not reach, or they it, and since when.
   void stoodStill() { deafUntilMs_ = nowMs() + kHearAgainMs; }
   // This process (SIGSTOP, a suspended machine): nobody was heard, so nobody is gone for that yet.
   uint64_t startMs() const { return startMs_; }

@@ -92,47 +92,36 @@ Task<void> Reclaim::orphansOf(NodeId node) {
   while (more && !paused_) {
     auto answer = co_await inventory(node, above);
 
-    Blocks again, strays;
+    Blocks again;
     for (auto number : answer.getBlocks()) {
       KJ_REQUIRE(number > above, "a daemon's inventory is out of order", node, number);
       above = number;
       BlockId block(number);
-      bool stray = isStray(node, block);
-      if (!stray && !state_.mayBeOrphan(block)) continue;
-      if (before.count(block) != 0) (stray ? strays : again).push_back(block);
+      if (!state_.mayBeOrphan(block)) continue;
+      if (before.count(block) != 0) again.push_back(block);
       if (suspects.size() < kSuspectsMax) suspects.insert(block);
     }
     more = !answer.getAtEnd() && answer.getBlocks().size() != 0;
     if (!again.empty()) co_await proposeOrphans(kj::mv(again));
-    if (!strays.empty()) co_await removeStrays(node, kj::mv(strays));
   }
   suspects_[node] = kj::mv(suspects);
 }
 
-bool Reclaim::isStray(NodeId node, BlockId block) {
-  auto chain = members_.view().chain(block.chain());
-  return chain != nullptr && chain->stateOf(node) == nullptr && chain->servingCount() != 0 &&
-         chain->servingCount() >= chain->replicas && !state_.fromBeforeLeap(block);
-}
-
-Task<void> Reclaim::removeStrays(NodeId node, Blocks blocks) {
-  // Until the store has answered it becomes no member of these chains: it could be brought up with a block that goes then.
-  Blocks still;
-  std::map<BlockId, uint32_t> left;
+Task<void> Reclaim::discard(Blocks blocks, bool kept) {
+  Blocks orphans, old;
   for (auto block : blocks) {
-    if (!isStray(node, block) || still.size() == kBlocksPerReclaimMax) continue;
-    book_.heard(node).clearing.insert(block.chain());
-    still.push_back(block);
-    left[block] = 1;
+    if (state_.mayBeOrphan(block)) orphans.push_back(block);
+    if (kept && state_.isKept(block)) old.push_back(block);
   }
-  if (still.empty()) co_return;
-  bool answered = false;
-  auto removed = kj::Promise<void>(removeAt(node, still, &left)).then([&answered]() { answered = true; });
-  auto done = guarded(kj::mv(removed), "removal of what a store need no longer have");
-  co_await kj::mv(done);
-  if (!answered) co_return;  // it may still come to it; its next registration begins anew
-  for (auto block : still) book_.heard(node).clearing.erase(block.chain());
-  KJ_LOG(INFO, "a store has lost what its chains have elsewhere", node, still.size());
+  co_await proposeOrphans(kj::mv(orphans));
+  if (old.empty()) co_return;
+  co_await proposer_.settled();  // a removal that a power cut takes back would need them
+  // On every store: their chains may be forgotten too.
+  std::map<BlockId, uint32_t> uncounted;
+  kj::Vector<kj::Promise<void>> calls;
+  for (auto& [id, node] : members_.view().nodes)
+    calls.add(guarded(removeAt(id, old, &uncounted), "removal of kept blocks"));
+  co_await kj::joinPromises(calls.releaseAsArray());
 }
 
 Task<void> Reclaim::proposeOrphans(Blocks blocks) {

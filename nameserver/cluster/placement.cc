@@ -24,6 +24,15 @@ bool roomOf(const NodeBook& book, const ChainInfo& chain, uint64_t& room) {
   return true;
 }
 
+std::map<NodeId, uint64_t> placesOf(const View& view) {
+  // In how many chains each store is.
+  std::map<NodeId, uint64_t> places;
+  for (auto& [id, chain] : view.chains) {
+    for (auto& m : chain.members) places[m.node] += 1;
+  }
+  return places;
+}
+
 Places share(std::vector<Candidate>& chosen, uint32_t blocks) {
   double total = 0;
   for (auto& c : chosen) total += static_cast<double>(c.room);
@@ -77,7 +86,9 @@ Outcome<Places> placeBlocks(const View& view, const NodeBook& book, const ChainP
 
 Space totalSpace(const View& view, const NodeBook& book, const ChainPlan& plan) {
   Space space{0, 0, true};
+  auto places = placesOf(view);
   for (auto& [id, node] : view.nodes) {
+    if (!places.empty() && places.count(id) == 0) continue;  // replaced or drained
     auto heard = book.find(id);
     if (heard == nullptr) {
       bool expected = node.online && book.nowMs() - book.startMs() < kSpaceSettleMs;

@@ -23,6 +23,7 @@ class Reclaim final : private kj::TaskSet::ErrorHandler {
   KJ_DISALLOW_COPY(Reclaim);
 
   void pause(bool pause) { paused_ = pause; }
+  Task<void> discard(std::vector<BlockId> blocks, bool kept);  // as Admin.discard
 
  private:
   using Blocks = std::vector<BlockId>;
@@ -40,7 +41,8 @@ class Reclaim final : private kj::TaskSet::ErrorHandler {
   Task<void> deleteFreed();
   bool due(BlockId block);
   bool allHere(const ChainInfo& chain);
-  bool isOut(const ChainMember& member);  // it has to be brought up before it serves again, and is not there
+  bool isOut(const ChainMember&
+                 member);  // it has to be brought up before it serves again, and is not there
   Task<void> removeEverywhere(Blocks blocks);
   Task<void> removeAt(NodeId node, Blocks blocks, std::map<BlockId, uint32_t>* missing);
 
@@ -48,9 +50,6 @@ class Reclaim final : private kj::TaskSet::ErrorHandler {
   Task<void> orphansOf(NodeId node);
   using Inventory = capnp::Response<schema::NodeControl::InventoryResults>;
   kj::Promise<Inventory> inventory(NodeId node, uint64_t above);
-  bool isStray(NodeId node, BlockId block);
-  // Its chain has gone on without that store, and has all its copies as far as anybody can know.
-  Task<void> removeStrays(NodeId node, Blocks blocks);
   Task<void> unnamedAt(NodeId node, std::vector<std::pair<BlockId, BlockId>> ranges,
                        std::set<BlockId>* unnamed);
   Task<void> proposeOrphans(Blocks blocks);

@@ -46,23 +46,18 @@ TEST(Reclaim, AStoreThatIsAwayKeepsNoSpaceOnTheOthers) {
   EXPECT_FALSE(t.daemons[2].blocks.empty());  // it loses that when it is brought up
 }
 
-TEST(Reclaim, AStoreLosesWhatItsChainsHaveElsewhere) {
-  TestCluster t(3);
-  t.state.replicas = 2;
-  for (uint64_t n : {1, 2, 3}) t.enroll(n);
-  t.run(1000);
-  BlockId theirs, others, old;
-  for (auto& [id, chain] : t.state.now.chains) {
-    bool member = chain.stateOf(NodeId(t.daemons[3].id)) != nullptr;
-    (member ? theirs : others) = BlockId(id, 5);
-    if (!member) old = BlockId(id, 6);
-  }
-  t.state.old = {old};  // it may lie nowhere else: the chain may have moved on after this name server's copy was made
-  t.daemons[3].blocks = {theirs.value, others.value, old.value};
-  t.run(kNodesSettleMs + 2000);
-  EXPECT_EQ(t.daemons[3].blocks.size(), 3u);  // two rounds have to see it
-  t.run(600'000);
-  EXPECT_EQ(t.daemons[3].blocks, (std::set<uint64_t>{theirs.value, old.value}));
+TEST(Reclaim, WhatIsKeptFromBeforeALeapGoesOnlyByAPersonsWord) {
+  TestCluster t;
+  t.enroll(1);
+  BlockId named(ChainId(1), 5), orphan(ChainId(1), 6), kept(ChainId(9999), 1);
+  t.state.lost = {orphan};
+  t.state.old = {kept};
+  t.daemons[1].blocks = {named.value, kept.value};
+  t.cluster->discard({named, orphan, kept}, false).wait(t.world.scope);
+  EXPECT_EQ(t.state.orphansDeleted, std::vector<uint64_t>{orphan.value});
+  EXPECT_EQ(t.daemons[1].blocks.size(), 2u);
+  t.cluster->discard({named, kept}, true).wait(t.world.scope);
+  EXPECT_EQ(t.daemons[1].blocks, std::set<uint64_t>{named.value});
 }
 
 TEST(Reclaim, WhatAnEndedSessionNeverNamedGoesOnceItIsFenced) {

@@ -22,6 +22,24 @@ void noteBad(Heard& heard, capnp::List<schema::Registration::BadBlock>::Reader t
   }
 }
 
+bool noteReport(Heard& heard, schema::Registration::Report::Reader told) {
+  // True: it is apart from some store, or was until now.
+  heard.scrub = {told.getBlocks(),    told.getScrubPeriod(), told.getScrubBegan(),
+                 told.getScrubRead(), told.getScrubEnded(),  told.getScrubHurried(),
+                 told.getMended(),    told.getMendedAt()};
+  if (told.hasHeld()) {
+    heard.counting = false;
+    heard.held.clear();
+    for (auto held : told.getHeld()) heard.held[ChainId(held.getChain())] = held.getBytes();
+  }
+  auto before = std::exchange(heard.unreached, {});
+  for (auto number : told.getUnreached()) {
+    auto known = before.find(NodeId(number));
+    heard.unreached[NodeId(number)] = known == before.end() ? heard.lastBeatMs : known->second;
+  }
+  return !heard.unreached.empty() || !before.empty();
+}
+
 bool onlyItCalls(const std::vector<std::string>& addresses) {
   auto means = [](const std::string& address) { return meansTheCaller(address.c_str()); };
   return !addresses.empty() && std::all_of(addresses.begin(), addresses.end(), means);
@@ -50,7 +68,7 @@ class RegistrationServer final : public schema::Registration::Server {
       if (heard == nullptr) return Errno::STALE;
       auto node = ends->membership.view().node(node_);
       bool wasGone = node == nullptr || ends->book.presence(*node) == Presence::GONE;
-      if (wasGone && heard->broken.empty()) {
+      if (node == nullptr || (wasGone && heard->broken.empty())) {
         ends->membership.kick();
         return Errno::STALE;
       }
@@ -67,9 +85,11 @@ class RegistrationServer final : public schema::Registration::Server {
       heard->lastBeatMs = ends->book.nowMs();
       heard->viewInstalled = params.getViewInstalled();
       heard->viewSettled = params.getViewSettled();
+      if (!heard->space.full()) heard->fullSinceMs = heard->lastBeatMs;
       heard->space = fromWire(params.getSpace());
       heard->broken = kj::mv(broken);
       if (params.hasBad()) noteBad(*heard, params.getBad(), heard->lastBeatMs);
+      if (params.hasReport()) news = noteReport(*heard, params.getReport()) || news;
       heard->asks = kj::mv(asks);
       ends->membership.beaten(node_, news);
       return Errno::OK;
@@ -136,11 +156,13 @@ class RegistryServer final : public schema::Registry::Server {
     if (version > kRegistryVersion) {
       refused.err = Errno::REFUSED;
       refused.why = tooNew("what this storage daemon says to a name server", version,
-                           kRegistryVersion, "install the newer dfs-nameserver first").cStr();
+                           kRegistryVersion, "install the newer dfs-nameserver first")
+                        .cStr();
     } else if (ours && !ends.witnesses.admits(fromWire(params.getHeard()))) {
       refused.err = Errno::AGAIN;
-      refused.why = "this name server was put back from an older copy of its data: it leaps ahead "
-                    "of all that was seen since, and then lets everybody in";
+      refused.why =
+          "this name server was put back from an older copy of its data: it leaps ahead "
+          "of all that was seen since, and then lets everybody in";
     } else if (caller_ == Origin::ELSEWHERE && onlyItCalls(node.addresses)) {
       refused.err = Errno::INVAL;
       refused.why = node.name + " on " + node.host +
@@ -169,7 +191,13 @@ class RegistryServer final : public schema::Registry::Server {
       }
       DiskReport disk;
       for (auto incarnation : params.getDiskSaw()) disk.saw.push_back(incarnation);
-      disk.untouched = params.getUntouched();
+      disk.reports = params.hasHolds();
+      bool beforeLeap = params.getHeard().getLeap() < ends->state.moment().leap;
+      disk.untouched = params.getUntouched() &&
+                       !beforeLeap;  // others may have gone on without it in the lost history
+      if (beforeLeap) {
+        for (auto chain : params.getHolds()) disk.forgotten.insert(ChainId(chain));
+      }
       return ends->membership.enroll(kj::mv(node), fromWire(params.getCluster()),
                                      fromWire(params.getSpace()), kj::mv(disk),
                                      params.getControl());

@@ -56,7 +56,7 @@ struct FakeState final : public ClusterState, public Replicator {
     return some;
   }
   bool mayBeOrphan(BlockId block) override { return lost.count(block) != 0; }
-  bool fromBeforeLeap(BlockId block) override { return old.count(block) != 0; }
+  bool isKept(BlockId block) override { return old.count(block) != 0; }
 
   kj::Promise<OutcomeMessage> propose(CommandMessage message, Durable = Durable::NOW) override {
     auto out = kj::heap<capnp::MallocMessageBuilder>();
@@ -129,7 +129,7 @@ struct BorrowedState final : public ClusterState {
     return s.reclaims(a, n);
   }
   bool mayBeOrphan(BlockId b) override { return s.mayBeOrphan(b); }
-  bool fromBeforeLeap(BlockId b) override { return s.fromBeforeLeap(b); }
+  bool isKept(BlockId b) override { return s.isKept(b); }
   FakeState& s;
 };
 

@@ -21,7 +21,8 @@ bool wellFormed(schema::Node::Reader r) {
     if (address.size() > kNodeTextBytesMax) return false;
   }
   return r.getHost().size() <= kNodeTextBytesMax && r.getName().size() <= kNodeTextBytesMax &&
-         r.getHttp().size() <= kNodeTextBytesMax;
+         r.getHttp().size() <= kNodeTextBytesMax && r.getZone().size() <= kNodeTextBytesMax &&
+         r.getDuty() <= Duty::REMOVED;
 }
 
 kj::Maybe<NodeId> nodeOfStore(Store& store, const Uuid& uuid) {

@@ -7,6 +7,7 @@
 #include "common/moment.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/queries.h"
+#include "nameserver/meta/state_machine.h"
 
 #include <capnp/message.h>
 
@@ -18,6 +19,10 @@ namespace {
 
 std::vector<uint64_t> terms(Store& store) {
   return store.keysAbove(Table::TERM, 0, kTermsKept + 1);
+}
+
+Key<1> loadedKey() {
+  return key(static_cast<uint64_t>(MetaKey::LOADED));
 }
 
 void endAllSessions(Context& c) {
@@ -75,6 +80,7 @@ Errno applyLeapAhead(Context& c, uint32_t leap) {
   // Blocks of each chain go on by the leap alone (allot.cc), chains by the view's version (chain_maker).
   for (auto term : terms(c.store)) c.store.erase(Table::TERM, key(term));  // just read
   c.store.putMeta(MetaKey::HISTORY, HistoryRecord{0, 0, leap, c.nowMs()});
+  c.store.erase(Table::META, loadedKey());  // if it is there
   return Errno::OK;
 }
 
@@ -82,6 +88,16 @@ Errno applyLeapAhead(Context& c, uint32_t leap) {
 
 using meta::key;
 using meta::Table;
+
+void markLoaded(Kv& kv) {
+  meta::Store store(kv);
+  store.putMeta(meta::MetaKey::APPLIED, meta::AppliedRecord());
+  store.put(Table::META, meta::loadedKey(), meta::encodeMark());
+}
+
+bool Queries::mustLeap() {
+  return meta::Store(kv_).has(Table::META, meta::loadedKey());
+}
 
 Moment Queries::moment() {
   meta::Store store(kv_);
@@ -93,7 +109,8 @@ bool Queries::knows(const Moment& heard) {
   meta::Store store(kv_);
   auto leap = store.history().leap;
   if (heard.name == 0) return true;
-  if (heard.leap != leap) return heard.leap < leap;  // every number since is above what it can have seen
+  if (heard.leap != leap)
+    return heard.leap < leap;  // every number since is above what it can have seen
   KJ_IF_MAYBE(value, store.get(Table::TERM, key(heard.term))) {
     if (meta::TermRecord::decode(*value).name != heard.name) return false;
     auto next = store.from(Table::TERM, key(heard.term + 1));

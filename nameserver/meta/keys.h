@@ -44,7 +44,14 @@ inline KvTable kvTable(Table table) {
   return static_cast<KvTable>(table);
 }
 
-enum class MetaKey : uint64_t { CLUSTER = 1, APPLIED = 2, COUNTS = 3, NEXT = 4, HISTORY = 5 };
+enum class MetaKey : uint64_t {
+  CLUSTER = 1,
+  APPLIED = 2,
+  COUNTS = 3,
+  NEXT = 4,
+  HISTORY = 5,
+  LOADED = 6
+};
 enum class RangeKind : uint64_t { INODES = 0, BLOCKS = 1 };
 
 template <size_t numbers> struct Key {

@@ -33,7 +33,8 @@ struct InodeAttr {
   uint32_t blockBytes = 0;
   InodeId parent;       // of a directory
   bool xattrs = false;  // it has extended attributes
-  bool settled = true;  // false: `allocated` changes without a command of a client, for its rows are being given back
+  bool settled = true;
+  // False: `allocated` changes without a command of a client, for its rows are being given back.
 };
 
 void toWire(const InodeAttr& attr, schema::Attr::Builder b);
@@ -105,6 +106,7 @@ class Queries {
     uint64_t ms = 0;      // of the clock on the wall
   };
   Leap lastLeap();
+  bool mustLeap();  // it was loaded from a backup and has not leapt since
 
   uint64_t viewVersion();
   View view();

@@ -43,7 +43,12 @@ View Queries::view() {
   }
   for (auto cursor = store.from(Table::NODE, key(0)); cursor->valid(); cursor->next()) {
     NodeId id(keyNumber(cursor->key(), 0));
-    view.nodes.emplace(id, meta::decodeNode(id, cursor->value()));
+    auto node = meta::decodeNode(id, cursor->value());
+    if (node.role.duty == Duty::REMOVED) {
+      view.removed.insert(node.uuid);
+    } else if (node.role.duty != Duty::FORGOTTEN) {
+      view.nodes.emplace(id, kj::mv(node));
+    }
   }
   for (auto cursor = store.from(Table::CHAIN, key(0)); cursor->valid(); cursor->next()) {
     ChainId id(keyNumber(cursor->key(), 0));

@@ -8,6 +8,7 @@ namespace dfs::meta {
 namespace {
 
 constexpr uint8_t kVersion = 1;
+constexpr uint8_t kNodeWithRole = 2;
 
 class Writer {
  public:
@@ -431,16 +432,24 @@ bool isUnnamedMark(Bytes value) {
 }
 
 RecordBytes encodeNode(const NodeInfo& node) {
-  Writer w;
+  bool plain = node.zone.empty() && node.role == NodeRole();
+  Writer w(plain ? kVersion : kNodeWithRole);
   w.u64(node.uuid.high).u64(node.uuid.low).u64(node.incarnation).u64(node.since);
   w.u8(node.online ? 1 : 0).text(node.host).text(node.name).text(node.http);
   w.u16(static_cast<uint16_t>(node.addresses.size()));
   for (auto& address : node.addresses) w.text(address);
+  if (plain) return w.done();
+  auto& role = node.role;
+  w.text(node.zone)
+      .u8(static_cast<uint8_t>(role.duty))
+      .u64(static_cast<uint64_t>(role.sinceSec))
+      .u64(role.bytes);
+  w.u64(static_cast<uint64_t>(role.maintainedUntilSec));
   return w.done();
 }
 
 NodeInfo decodeNode(NodeId id, Bytes value) {
-  Reader r(value);
+  Reader r(value, kNodeWithRole);
   NodeInfo node;
   node.id = id;
   node.uuid.high = r.u64();
@@ -453,6 +462,11 @@ NodeInfo decodeNode(NodeId id, Bytes value) {
   node.http = r.text();
   auto addresses = r.u16();
   for (uint16_t i = 0; i < addresses; ++i) node.addresses.push_back(r.text());
+  if (value[0] == kNodeWithRole) {
+    node.zone = r.text();
+    node.role = {static_cast<Duty>(r.u8()), static_cast<int64_t>(r.u64()), r.u64(),
+                 static_cast<int64_t>(r.u64())};
+  }
   r.end();
   return node;
 }

@@ -89,7 +89,8 @@ TEST(Records, HaveTheBytesOfVersionOne) {
   EXPECT_EQ(hex(ClusterRecord{{1, 2}, 3, 4, true}.encode()),
             "0201000000000000000200000000000000030400000001");
   EXPECT_EQ(hex(HistoryRecord{1, 2, 3, 4}.encode()),
-            "010100000000000000020000000000000003000000" "0400000000000000");
+            "010100000000000000020000000000000003000000"
+            "0400000000000000");
   EXPECT_EQ(hex(TermRecord{1, 2}.encode()), "0101000000000000000200000000000000");
   EXPECT_EQ(hex(AppliedRecord{1, 2}.encode()), "0101000000000000000200000000000000");
   EXPECT_EQ(hex(NextRecord{1, 2, 3}.encode()),
@@ -117,6 +118,14 @@ TEST(Records, NodesAndChainsComeBackAsTheyWere) {
   EXPECT_EQ(hex(bytes),
             "010100000000000000020000000000000003000000000000000400000000000000"
             "0101006801006e0100770200010061010062");
+  EXPECT_EQ(decodeNode(NodeId(1), Bytes(bytes.data(), bytes.size())), node);
+  node.zone = "z";
+  node.role = {Duty::DRAINING, 5, 6, 7};
+  bytes = encodeNode(node);
+  EXPECT_EQ(hex(bytes),
+            "020100000000000000020000000000000003000000000000000400000000000000"
+            "0101006801006e0100770200010061010062"
+            "01007a02050000000000000006000000000000000700000000000000");
   EXPECT_EQ(decodeNode(NodeId(1), Bytes(bytes.data(), bytes.size())), node);
   ChainInfo chain{ChainId(1), 2, 3, {{NodeId(4), MemberState::SYNCING, 5}}};
   bytes = encodeChain(chain);

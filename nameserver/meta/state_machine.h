@@ -44,4 +44,7 @@ class StateMachine {
   uint64_t appliedTerm_;
 };
 
+void markLoaded(Kv& kv);
+// The store holds a backup: it goes with an empty log from now on, and leaps before it serves (N6).
+
 }  // namespace dfs

@@ -2,8 +2,8 @@
 // Sessions and leases over the real state machine, with a replicator that applies at once (or when the test lets it), a cluster
 // that settles when the test says so, and virtual time.
 
-#include "nameserver/session/sessions.h"
 #include "nameserver/meta/test_kv.h"
+#include "nameserver/session/sessions.h"
 #include "tests/sim/world/world.h"
 
 #include <gtest/gtest.h>
@@ -16,7 +16,8 @@ class FakeReplicator final : public Replicator {
  public:
   explicit FakeReplicator(Kv& kv) : machine_(kv) {}
 
-  kj::Promise<OutcomeMessage> propose(CommandMessage command, Durable when = Durable::NOW) override {
+  kj::Promise<OutcomeMessage> propose(CommandMessage command,
+                                      Durable when = Durable::NOW) override {
     later = when != Durable::NOW;
     if (!held) return applyNow(*command);
     auto pair = kj::newPromiseAndFulfiller<OutcomeMessage>();
@@ -92,7 +93,9 @@ class FakeCluster final : public Cluster {
   Space space() override { return {1000, 900, true}; }
   std::vector<HealthSentence> health() override { return {}; }
   std::vector<NodeStatus> nodes() override { return {}; }
-  kj::Promise<Errno> giveUpDisk(NodeId) override { return Errno::INVAL; }
+  kj::Maybe<schema::NodeControl::Client> control(NodeId) override { return nullptr; }
+  kj::Promise<OrderAnswer> order(NodeOrder) override { return kj::NEVER_DONE; }
+  kj::Promise<void> discard(std::vector<BlockId>, bool) override { return kj::NEVER_DONE; }
   void pauseReclaim(bool pause) override { paused = pause; }
 
   kj::Own<Gate> fence = kj::heap<Gate>();

@@ -47,6 +47,16 @@ Nothing here authenticates anybody: keep the ports inside a network that you tru
 	A store that is away for so long (60) gets its copies made anew on others, if there are more stores than copies; 0: never. It may come back
 	at any time.
 
+*--backup-every* _TIME_
+	How often the names are backed up (1h), as _90s_, _15m_ or _1d_; 0: never. A backup goes to _backups/_ of three stores that lie far
+	apart. The first is made a minute after the start.
+
+*--backup-dir* _DIR_
+	Backups lie there too. It should be on another disk, and cannot be on DFS.
+
+*--backups-kept* _N_
+	In each place (3).
+
 *--listen* _ADDR_[,...]
 	_HOST:PORT_ or _unix:PATH_ (127.0.0.1:7400). _0.0.0.0_ means all addresses of this machine, whose own name
 	may be loopback: Debian's /etc/hosts makes it 127.0.1.1.
@@ -71,10 +81,16 @@ Nothing here authenticates anybody: keep the ports inside a network that you tru
 
 # RESTORING ITS DATA
 
-If its disk is lost, put the newest copy of _DIR_ in place, made while the name server was stopped, and start it. Clients and stores tell
-it that the copy is old. It then waits for about 10 seconds, ends all sessions and goes on with numbers that were never used: mounts go
-on by themselves, and what they had not synced is lost (EIO). Files that were made after the copy are not in the tree; the stores keep
-their bytes. *dfs status* says so for a week, and *dfs fsck* counts them.
+If its disk is lost, make _DIR_ anew from the directory of a store, from *--backup-dir*, or from a file of *dfs dump*, and start it:
+
+	dfs load /srv/dfs/store --data _DIR_ --yes
+
+A copy of _DIR_ that was made while the name server was stopped does as well: clients and stores tell it that the copy is old.
+
+It waits for about 10 seconds, ends all sessions and goes on with numbers that were never used: mounts go on by themselves, and what they
+had not synced is lost (EIO). Files that were made after the backup are not in the tree; the stores keep their bytes until
+*dfs fsck --repair --discard-kept*. *dfs status* says so for a week, and *dfs fsck* counts them. Files that were removed after the backup are back
+without their bytes, and *dfs fsck* names them.
 
 # STATUS PAGES
 

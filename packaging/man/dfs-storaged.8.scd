@@ -11,7 +11,8 @@ dfs-storaged - keep blocks of a DFS cluster
 # DESCRIPTION
 
 A storage daemon keeps blocks below one directory, which belongs to it alone. It registers at the name server, which puts it into
-chains with others: the members of a chain hold the same blocks. One that was away is brought up block by block.
+chains with others: the members of a chain hold the same blocks. One that was away is brought up block by block; a new one takes
+its share of what is there.
 
 In an empty directory a new store begins, unless the cluster misses the store of this name on this host: its disk may not be mounted
 yet. Then the daemon says so in its log, as *dfs status* does, and goes on by itself when the disk is there. If that disk is lost, say
@@ -55,9 +56,15 @@ Nothing here authenticates anybody: keep the ports inside a network that you tru
 *--host* _HOST_
 	Its failure domain: no two copies of a block lie on one. By default the host's name.
 
+*--zone* _ZONE_
+	The failure domain above the host, a rack or a room: no two copies lie in one, where there are enough zones.
+
+*--repair-share* _PERCENT_
+	Of the time that copying to other stores and scrubbing get while clients are at work (25). Otherwise they get all of it.
+
 *--scrub-days* _N_
 	Every block is read again within so many days (14), slower while clients are served, and a copy that has gone bad is replaced by a good
-	one; 0: never.
+	one. When one is found, all others are read at once. 0: never.
 
 *--log-level* _LEVEL_
 	*debug*, *info*, *warning* or *error*.

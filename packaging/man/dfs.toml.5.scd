@@ -17,13 +17,13 @@ A list is an array of strings, or one string with commas.
 
 # NAME.TOML
 
-*data*, *replicas*, *http*, *id*, *log_level*, *log_file*
+*data*, *replicas*, *http*, *id*, *backup_every*, *backup_dir*, *log_level*, *log_file*
 	Strings.
 
 *listen*, *advertise*
 	Lists.
 
-*nodes_expected*, *root_uid*, *root_gid*
+*nodes_expected*, *replace_after*, *backups_kept*, *root_uid*, *root_gid*
 	Numbers.
 
 *create*, *durable_names*
@@ -31,11 +31,14 @@ A list is an array of strings, or one string with commas.
 
 # STORE.TOML
 
-*data*, *http*, *name*, *host*, *log_level*, *log_file*
+*data*, *http*, *name*, *host*, *zone*, *log_level*, *log_file*
 	Strings.
 
 *nameserver*, *listen*, *advertise*
 	Lists.
+
+*scrub_days*, *repair_share*
+	Numbers.
 
 # CLIENT.TOML
 

@@ -26,6 +26,7 @@
 #include <kj/array.h>
 #include <kj/async.h>
 
+#include <map>
 #include <vector>
 
 namespace dfs {
@@ -64,6 +65,8 @@ struct BlockPiece {
   kj::Array<uint64_t> sums;  // of what is in `data`, as in schema::Update
 };
 
+using ChainBytes = std::map<ChainId, uint64_t>;
+
 class BlockInstall {
   // A whole block that arrives in pieces and replaces what is here when it is finished; dropped
   // before: it never was.
@@ -95,7 +98,7 @@ class BlockStore {
   // A doubtful block has been compared, or there is nobody to compare with: sums are made anew from
   // what lies there. The caller keeps the block's turn until it resolves; dropping it stops nothing.
   virtual kj::Promise<Outcome<BlockPiece>> read(BlockId block, uint32_t offset, uint32_t bytes) = 0;
-  // NO_BLOCK, CORRUPT, IO. Shorter than asked at `length`.
+  // NO_BLOCK, CORRUPT (also where the disk cannot read it), IO. Shorter than asked at `length`.
   virtual Outcome<kj::Array<kj::byte>> filled(BlockId block) = 0;
   // One bit for each unit of a block, lowest first: whether it holds more than zeros. NO_BLOCK, IO.
   virtual kj::Promise<Errno> sync() = 0;
@@ -114,12 +117,14 @@ class BlockStore {
   virtual uint64_t digest(BlockId block) = 0;
   // Of its sums and length: equal for equal bytes.
   virtual kj::Promise<Errno> verify(BlockId block) = 0;
-  // Reads all of it from the disk.
+  // Reads all of it from the disk, past the page cache.
   virtual uint64_t since() = 0;  // Y8
   virtual SpaceInfo space() = 0;
   virtual uint64_t reserveBytes() = 0;  // below this much free, reserve() and apply() of what needs
                                         // room say NO_SPACE
   virtual uint64_t blockCount() = 0;
+  virtual kj::Maybe<ChainBytes> held() = 0;
+  // The lengths of each chain's blocks, in whole units. Null for a while after a start: they are being counted.
   virtual kj::Promise<void> broken() = 0;
   // Throws with the reason (a sentence) when the store goes out of service.
   virtual kj::Promise<void> close() = 0;

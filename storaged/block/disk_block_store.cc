@@ -55,6 +55,19 @@ void DiskBlockStore::put(BlockId block, const BlockRecord& r) {
   }
 }
 
+void DiskBlockStore::noteLength(BlockId block, uint32_t lengthBefore, uint32_t length) {
+  if (block >= countedBelow_) return;
+  auto whole = [](uint64_t bytes) { return (bytes + kUnitBytes - 1) / kUnitBytes * kUnitBytes; };
+  auto& bytes = held_[block.chain()];
+  bytes = bytes + whole(length) - whole(lengthBefore);
+  if (bytes == 0) held_.erase(block.chain());
+}
+
+kj::Maybe<ChainBytes> DiskBlockStore::held() {
+  if (countedBelow_ != kAllCounted) return nullptr;
+  return held_;
+}
+
 Group DiskBlockStore::group(BlockId block, uint32_t number) {
   auto found = index_->get(kSumTable, bytesOf(sumKey(block, number)));
   KJ_IF_MAYBE(bytes, found) return decodeGroup(*bytes);
@@ -135,7 +148,7 @@ kj::Promise<Outcome<BlockPiece>> DiskBlockStore::read(BlockId block, uint32_t of
 }
 
 Task<Outcome<BlockPiece>> DiskBlockStore::readUntilStable(BlockId block, uint32_t offset,
-                                                          uint32_t bytes) {
+                                                          uint32_t bytes, Segments::From source) {
   // A read beside an update of the same block may meet bytes whose sums are not yet, or no longer, those of the index: then it is
   // made again. Only what is wrong while nothing changes is corrupt.
   if (offset >= kBlockBytes) co_return Errno::INVAL;
@@ -145,7 +158,7 @@ Task<Outcome<BlockPiece>> DiskBlockStore::readUntilStable(BlockId block, uint32_
     if (found == nullptr) co_return Errno::NO_BLOCK;
     auto before = KJ_ASSERT_NONNULL(found);
     bool busy = updating_.count(block) != 0;
-    auto piece = co_await readOnce(block, before, offset, bytes);
+    auto piece = co_await readOnce(block, before, offset, bytes, source);
     if (piece.ok() || piece.err() != Errno::CORRUPT) co_return kj::mv(piece);
     auto now = record(block);
     bool same = false;
@@ -159,7 +172,7 @@ Task<Outcome<BlockPiece>> DiskBlockStore::readUntilStable(BlockId block, uint32_
 }
 
 Task<Outcome<BlockPiece>> DiskBlockStore::readOnce(BlockId block, BlockRecord r, uint32_t offset,
-                                                   uint32_t bytes) {
+                                                   uint32_t bytes, Segments::From source) {
   BlockPiece piece;
   if (offset >= r.length || bytes == 0) co_return kj::mv(piece);
   uint32_t end = kj::min(r.length, offset + kj::min(bytes, kBlockBytes - offset));
@@ -173,8 +186,9 @@ Task<Outcome<BlockPiece>> DiskBlockStore::readOnce(BlockId block, BlockRecord r,
   while (high > low && expected[high - 1] == 0) --high;
   if (low < high) {
     auto part = buffer.slice(size_t(low) * kUnitBytes, size_t(high) * kUnitBytes);
-    auto n = co_await segments_.read(r.slot, (first + low) * kUnitBytes, part);
-    if (!n.ok()) co_return n.err() == Errno::IO ? Errno::IO : fail(n.err(), "reading");
+    auto n = co_await segments_.read(r.slot, (first + low) * kUnitBytes, part, source);
+    // A sector that cannot be read makes a bad copy like any other: it is replaced, in another place.
+    if (!n.ok()) co_return n.err() == Errno::IO ? Errno::CORRUPT : fail(n.err(), "reading");
     memset(part.begin() + *n, 0, part.size() - *n);
   }
   for (uint32_t i = 0; i < count; ++i) {
@@ -213,7 +227,7 @@ Task<Errno> DiskBlockStore::verifyAll(BlockId block) {
   if (found == nullptr) co_return Errno::NO_BLOCK;
   uint32_t length = KJ_ASSERT_NONNULL(found).length;
   for (uint32_t at = 0; at < length; at += kReadBytesMax) {
-    auto piece = co_await readUntilStable(block, at, kReadBytesMax);
+    auto piece = co_await readUntilStable(block, at, kReadBytesMax, Segments::From::DISK);
     if (!piece.ok()) co_return piece.err();
   }
   co_return Errno::OK;

@@ -51,12 +51,14 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   SpaceInfo space() override;
   uint64_t reserveBytes() override { return reserveBytes_; }
   uint64_t blockCount() override { return blockCount_; }
+  kj::Maybe<ChainBytes> held() override;
   kj::Promise<void> broken() override { return broken_.addBranch(); }
   kj::Promise<void> close() override;
 
  private:
   friend class DiskInstall;
   struct Replay;
+  static constexpr BlockId kAllCounted{UINT64_MAX};
 
   struct Recent {
     // A block that was updated since the last sync that covers it.
@@ -73,13 +75,15 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   // disk_block_store.cc
   kj::Maybe<BlockRecord> record(BlockId block);
   void put(BlockId block, const BlockRecord& record);
+  void noteLength(BlockId block, uint32_t lengthBefore, uint32_t length);
   Group group(BlockId block, uint32_t number);
   std::vector<uint64_t> sums(BlockId block, uint32_t firstUnit, uint32_t count);
   void putSums(BlockId block, uint32_t firstUnit, kj::ArrayPtr<const uint64_t> sums);
   void eraseSums(BlockId block, uint32_t firstUnit);
   Task<Outcome<BlockPiece>> readOnce(BlockId block, BlockRecord record, uint32_t offset,
-                                     uint32_t bytes);
-  Task<Outcome<BlockPiece>> readUntilStable(BlockId block, uint32_t offset, uint32_t bytes);
+                                     uint32_t bytes, Segments::From source);
+  Task<Outcome<BlockPiece>> readUntilStable(BlockId block, uint32_t offset, uint32_t bytes,
+                                            Segments::From source = Segments::From::ANYWHERE);
   Task<Errno> verifyAll(BlockId block);
   Errno fail(Errno err, const char* what);  // W5: out of service; returns IO
   void taskFailed(kj::Exception&& e) override;
@@ -133,16 +137,18 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   uint64_t reserveBytes_ = 0;
   uint64_t logBytes_ = 0;
   uint64_t blockCount_ = 0;
+  ChainBytes held_;
+  BlockId countedBelow_;  // held_ is of the blocks below it
   std::set<BlockId> uncertain_;
   std::map<BlockId, uint64_t> reserved_;
   uint64_t reservedBytes_ = 0;
   uint64_t refusedUntilMs_ = 0;  // full until then: a quota shows only to who writes
 
-  uint64_t sequence_ = 0;            // of the last intent that was made
-  std::set<uint64_t> underWay_;      // intents that are made and not yet applied
-  uint64_t dataSynced_ = 0;          // the data of all intents up to it is on the disk, in its place
-  uint64_t logSynced_ = 0;           // all intents up to it are
-  uint64_t synced_ = 0;              // both are, the data perhaps in the log alone
+  uint64_t sequence_ = 0;        // of the last intent that was made
+  std::set<uint64_t> underWay_;  // intents that are made and not yet applied
+  uint64_t dataSynced_ = 0;      // the data of all intents up to it is on the disk, in its place
+  uint64_t logSynced_ = 0;       // all intents up to it are
+  uint64_t synced_ = 0;          // both are, the data perhaps in the log alone
   uint64_t syncStartedThrough_ = 0;  // appliedThrough() when the last sync began
   std::map<BlockId, Recent> recent_;
 

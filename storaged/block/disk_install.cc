@@ -21,8 +21,9 @@ class DiskInstall final : public BlockInstall {
 
   kj::Promise<Errno> write(uint32_t offset, Bytes data,
                            kj::ArrayPtr<const uint64_t> sums) override {
-    if (offset % kUnitBytes != 0 || offset < next_ || data.size() == 0 || offset >= bytesIn(slot_) ||
-        data.size() > bytesIn(slot_) - offset || sums.size() != unitsTouched(offset, data.size())) {
+    if (offset % kUnitBytes != 0 || offset < next_ || data.size() == 0 ||
+        offset >= bytesIn(slot_) || data.size() > bytesIn(slot_) - offset ||
+        sums.size() != unitsTouched(offset, data.size())) {
       return Errno::INVAL;
     }
     return writeNow(offset, data, sums);
@@ -81,8 +82,10 @@ class DiskInstall final : public BlockInstall {
     auto old = store_.record(block_);
     KJ_IF_MAYBE(o, old) {
       store_.segments_.free(o->slot, o->length);
+      store_.noteLength(block_, o->length, length);
     } else {
       ++store_.blockCount_;
+      store_.noteLength(block_, 0, length);
     }
     store_.eraseSums(block_, 0);
     store_.putSums(block_, 0, kj::arrayPtr(sums_.data(), sums_.size()));

@@ -80,7 +80,7 @@ struct DiskBlockStore::Replay {
     std::vector<uint64_t> sums;  // what may lie there, oldest first; 0: nothing
     bool based =
         false;  // the first of them is known to have been there: what was before counts no more
-    bool check = false;  // bytes of the last may not have reached the disk
+    bool check = false;            // bytes of the last may not have reached the disk
     const Intent* kept = nullptr;  // has those of one of them
     bool restore = false;          // they are to be written again
   };
@@ -94,7 +94,8 @@ struct DiskBlockStore::Replay {
       exists = true;
       record = *b;
     }
-    for (auto* intent : intents) step(*intent, intent->sequence > trusted, intent->sequence <= settled);
+    for (auto* intent : intents)
+      step(*intent, intent->sequence > trusted, intent->sequence <= settled);
   }
 
  private:
@@ -243,7 +244,8 @@ Task<void> DiskBlockStore::start() {
       });
       if (doubtful && torn != list.rend()) {
         // But not what a sync has kept of that.
-        auto kept = std::remove_if(std::prev(torn.base()), list.end(), [](const Intent* i) { return i->kind != IntentKind::BYTES; });
+        auto kept = std::remove_if(std::prev(torn.base()), list.end(),
+                                   [](const Intent* i) { return i->kind != IntentKind::BYTES; });
         list.erase(kept, list.end());
         settled = false;
       }
@@ -315,9 +317,11 @@ Task<void> DiskBlockStore::restore(uint64_t slot, uint32_t unit, Bytes bytes) {
   auto whole = kj::heapArray<kj::byte>(kUnitBytes);
   memcpy(whole.begin(), bytes.begin(), bytes.size());
   memset(whole.begin() + bytes.size(), 0, whole.size() - bytes.size());
-  auto written = ballast_.insist([&]() -> kj::Promise<Errno> { return segments_.write(slot, unit * kUnitBytes, whole); });
+  auto written = ballast_.insist(
+      [&]() -> kj::Promise<Errno> { return segments_.write(slot, unit * kUnitBytes, whole); });
   auto err = co_await kj::mv(written);
-  KJ_REQUIRE(err == Errno::OK, "what the intent log has of a block cannot be written to its place", nameOf(err));
+  KJ_REQUIRE(err == Errno::OK, "what the intent log has of a block cannot be written to its place",
+             nameOf(err));
 }
 
 void DiskBlockStore::surveyNow() {
@@ -333,13 +337,17 @@ void DiskBlockStore::surveyNow() {
 
 Task<void> DiskBlockStore::markSlots() {
   // Piece by piece, while the store serves.
-  BlockId next(0);
   for (uint32_t left = 0; left == 0;) {
     left = kRecordsAtOnce;
-    for (auto c = index_->from(kRecordTable, bytesOf(recordKey(next))); c->valid() && left > 0; c->next(), --left) {
-      segments_.markUsed(decodeRecord(c->value()).slot);
-      next = BlockId(blockOfKey(c->key()).value + 1);
+    for (auto c = index_->from(kRecordTable, bytesOf(recordKey(countedBelow_)));
+         c->valid() && left > 0; c->next(), --left) {
+      auto block = blockOfKey(c->key());
+      auto r = decodeRecord(c->value());
+      segments_.markUsed(r.slot);
+      countedBelow_ = BlockId(block.value + 1);
+      noteLength(block, 0, r.length);
     }
+    if (left != 0) countedBelow_ = kAllCounted;
     co_await env_.clock.timer().afterDelay(1 * kj::MILLISECONDS);
   }
   segments_.allMarked();

@@ -26,6 +26,7 @@ uint32_t unitsUpTo(uint32_t bytes) {
 struct DiskBlockStore::Edit {
   // A write, as the units that it changes.
   BlockRecord record;  // after it
+  uint32_t lengthBefore = 0;
   bool creates = false;
   bool overwrites = false;        // touches units that have bytes: then the intent goes first
   bool grows = false;             // touches units that have none
@@ -56,7 +57,8 @@ Task<Outcome<kj::Array<kj::byte>>> DiskBlockStore::oldUnit(uint64_t slot, uint32
     co_return kj::mv(bytes);
   }
   auto n = co_await segments_.read(slot, start, bytes);
-  if (!n.ok()) co_return fail(n.err(), "reading before a write");
+  if (!n.ok())
+    co_return n.err() == Errno::IO ? Errno::CORRUPT : fail(n.err(), "reading before a write");
   if (*n != bytes.size() || checksum(bytes) != sum) co_return Errno::CORRUPT;
   if (clearFrom < start + kUnitBytes)
     memset(bytes.begin() + (clearFrom - start), 0, kUnitBytes - (clearFrom - start));
@@ -99,7 +101,7 @@ Task<Errno> DiskBlockStore::planEdit(Edit& edit, const BlockWrite& write) {
     edit.sums.back() = checksum(edit.tail);
   }
 
-  uint32_t length = edit.record.length;
+  uint32_t length = edit.lengthBefore = edit.record.length;
   if (write.clearFrom < length) {
     edit.clearFirst = unitsUpTo(write.clearFrom);
     if (edit.clearFirst < unitsUpTo(length)) {
@@ -224,10 +226,11 @@ Intent DiskBlockStore::intentOf(const Edit& edit, BlockId block) {
 }
 
 void DiskBlockStore::putEdit(const Edit& edit, const BlockWrite& write) {
+  noteLength(write.block, edit.lengthBefore, edit.record.length);
   KJ_IF_MAYBE(slot, edit.movedFrom) {
     eraseSums(write.block, 0);
     putSums(write.block, 0, kj::arrayPtr(edit.sums.data(), edit.sums.size()));
-    segments_.free(*slot, KJ_ASSERT_NONNULL(record(write.block)).length);
+    segments_.free(*slot, edit.lengthBefore);
     put(write.block, edit.record);
     recent_.erase(write.block);
     return;
@@ -369,6 +372,7 @@ Task<Errno> DiskBlockStore::eraseNow(BlockId block) {
   changedSinceCheckpoint_ = true;
   uncertain_.erase(block);
   --blockCount_;
+  noteLength(block, old.length, 0);
   applied(*sequence, block, false);
   segments_.free(old.slot, old.length);
   if (shortOfRoom()) wantCheckpoint();

@@ -222,13 +222,15 @@ Task<Errno> Segments::write(uint64_t slot, uint32_t offset, Bytes data) {
   co_return err;
 }
 
-Task<Outcome<size_t>> Segments::read(uint64_t slot, uint32_t offset, kj::ArrayPtr<kj::byte> into) {
+Task<Outcome<size_t>> Segments::read(uint64_t slot, uint32_t offset, kj::ArrayPtr<kj::byte> into,
+                                     From source) {
   auto segment = segmentOf(slot);
   auto err = co_await open(segment);
   if (err != Errno::OK) co_return err;
   auto& file = *files_[segment].file;
   auto at = fileOffset(slot, offset);
-  bool once = into.size() >= kLargeBytes && !readOnce_.again(pieceOf(slot, offset));
+  bool once = source == From::DISK ||
+              (into.size() >= kLargeBytes && !readOnce_.again(pieceOf(slot, offset)));
   auto work = once ? file.readLarge(at, into) : file.read(at, into);
   auto n = co_await kj::mv(work);
   co_return n;

@@ -63,7 +63,9 @@ class Segments {
   // So that writes there do not meet NO_SPACE.
 
   Task<Errno> write(uint64_t slot, uint32_t offset, Bytes data);
-  Task<Outcome<size_t>> read(uint64_t slot, uint32_t offset, kj::ArrayPtr<kj::byte> into);
+  enum class From { ANYWHERE, DISK };
+  Task<Outcome<size_t>> read(uint64_t slot, uint32_t offset, kj::ArrayPtr<kj::byte> into,
+                             From source = From::ANYWHERE);
   // The page cache keeps what is read in small pieces, and large ones that are read a second time.
 
   Task<Errno> sync();

@@ -53,10 +53,34 @@ void BadBlocks::forget(BlockId block) {
   if (bad_.erase(block) != 0) ++changes_;
 }
 
+void BadBlocks::repaired(BlockId block) {
+  ++repaired_;
+  repairedAtSec_ = env_.clock.wallTime().sec;
+  forget(block);
+}
+
+Task<Errno> BadBlocks::takeFrom(NodeId node, BlockId block) {
+  auto turn = co_await turns_.exclusive(block);
+  bool bothServe =
+      keeper_.serves(block.chain()) && node != keeper_.self() &&
+      keeper_.view().chain(block.chain())->stateOf(node).orDefault(MemberState::OFFLINE) ==
+          MemberState::SERVING;
+  if (!bothServe) co_return Errno::WRONG_EPOCH;
+  BlockVersion here;
+  KJ_IF_MAYBE(stored, store_.find(block)) here = stored->at;
+  auto err = co_await forward_.installFrom(node, block, here, true);
+  if (err == Errno::OK) err = co_await store_.sync();
+  if (err == Errno::OK) repaired(block);
+  co_return err;
+}
+
 void BadBlocks::found(BlockId block) {
   KJ_IF_MAYBE(stored, store_.find(block)) {
     auto known = bad_.find(block);
-    if (known == bad_.end()) note(block, {stored->at, false});
+    if (known == bad_.end()) {
+      note(block, {stored->at, false});
+      found_.wake();
+    }
     if (mending_.insert(block).second) tasks_.add(mend(block, stored->at));
   }
 }
@@ -77,8 +101,7 @@ Task<void> BadBlocks::mend(BlockId block, BlockVersion at) {
   bool allAsked = others->size() + 1 == chain->members.size();
   auto err = co_await forward_.repair(block, kj::mv(others), at, true);
   if (err == Errno::OK) {
-    ++repaired_;
-    forget(block);
+    repaired(block);
     co_return;
   }
   Bad now{at, allAsked && err == Errno::NO_BLOCK};
@@ -99,7 +122,11 @@ Task<void> BadBlocks::tend() {
       if (store_.find(block) == nullptr) gone.push_back(block);
     }
     for (auto block : gone) forget(block);
-    if (!bad_.empty()) co_await tendNext();
+    // Where one could be mended the others probably can.
+    for (size_t before = SIZE_MAX; !bad_.empty() && bad_.size() < before;) {
+      before = bad_.size();
+      co_await tendNext();
+    }
   }
   tending_ = false;
 }

@@ -10,6 +10,7 @@
 // member has a good copy, " lost". Written as bad-blocks.new, synced, renamed; what a crash loses of it costs no data, and an entry
 // that is no longer true is looked at like any other.
 
+#include "common/waiting.h"
 #include "storaged/chain/block_turns.h"
 #include "storaged/chain/forward.h"
 
@@ -32,16 +33,22 @@ class BadBlocks final : private kj::TaskSet::ErrorHandler {
 
   void found(BlockId block);
   // It did not match. Whoever calls may hold its turn.
+  kj::Promise<void> nextFound() { return found_.next(); }  // one that was not known
+
+  Task<Errno> takeFrom(NodeId node, BlockId block);
+  // As StoreAdmin.mend.
 
   bool stillBad(BlockId block) const;  // and not written to since
   const std::map<BlockId, Bad>& all() const { return bad_; }
   size_t lost() const;
   uint64_t changes() const { return changes_; }  // grows with each
   uint64_t repairedBlocks() const { return repaired_; }
+  int64_t repairedAtSec() const { return repairedAtSec_; }  // the last one, since 1970
 
  private:
   void note(BlockId block, Bad now);
   void forget(BlockId block);
+  void repaired(BlockId block);
   Task<void> mend(BlockId block, BlockVersion at);
   Task<void> tend();
   Task<void> tendNext();
@@ -57,9 +64,11 @@ class BadBlocks final : private kj::TaskSet::ErrorHandler {
 
   std::map<BlockId, Bad> bad_;
   std::set<BlockId> mending_;
+  Signal found_;
   BlockId last_;  // that was looked at again
   bool tending_ = false;
   uint64_t changes_ = 0, saved_ = 0, repaired_ = 0;
+  int64_t repairedAtSec_ = 0;
   kj::TaskSet tasks_;
 };
 

@@ -53,7 +53,9 @@ class MemoryBlockStore final : public BlockStore {
   }
   void unreserve(BlockId block) override { disk_->reserved.erase(block); }
   kj::Promise<Errno> apply(BlockWrite write) override {
-    auto done = env_.clock.timer().afterDelay(disk_->applyMs * kj::MILLISECONDS).then([this]() { return delay(); });
+    auto done = env_.clock.timer().afterDelay(disk_->applyMs * kj::MILLISECONDS).then([this]() {
+      return delay();
+    });
     return done.then([this, write]() -> Errno {
       if (disk_->failed) return Errno::IO;
       disk_->reserved.erase(write.block);
@@ -175,6 +177,11 @@ class MemoryBlockStore final : public BlockStore {
   }
   uint64_t reserveBytes() override { return 0; }
   uint64_t blockCount() override { return disk_->blocks.size(); }
+  kj::Maybe<ChainBytes> held() override {
+    ChainBytes all;
+    for (auto& [id, block] : disk_->blocks) all[id.chain()] += block.state.length;
+    return all;
+  }
   kj::Promise<void> broken() override { return kj::NEVER_DONE; }
   kj::Promise<void> close() override { return kj::READY_NOW; }
 

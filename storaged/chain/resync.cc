@@ -4,9 +4,14 @@
 #include "common/retry.h"
 
 namespace dfs {
+namespace {
+
+constexpr uint32_t kTriesPerWarning = 600;
+
+}  // namespace
 
 Resync::Resync(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& forward, Peers& peers,
-               BlockTurns& turns, BadBlocks& bad)
+               BlockTurns& turns, BadBlocks& bad, RepairPace& pace)
     : env_(env),
       keeper_(keeper),
       store_(store),
@@ -14,6 +19,7 @@ Resync::Resync(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& forward
       peers_(peers),
       turns_(turns),
       bad_(bad),
+      pace_(pace),
       tasks_(*this) {
   keeper_.onInstall([this]() { viewChanged(); });
 }
@@ -44,7 +50,6 @@ void Resync::viewChanged() {
     it = over ? synced_.erase(it) : std::next(it);
   }
   for (auto& entry : keeper_.view().chains) {
-    if (running_.size() >= kResyncChainsAtOnce) break;  // the next one starts when one ends
     auto id = entry.first;
     KJ_IF_MAYBE(goal, goalOf(id)) {
       if (running_.count(id) != 0) continue;  // looks at the epoch itself
@@ -66,8 +71,9 @@ Task<void> Resync::run(ChainId chain, Goal goal) {
     goal = now;
     running_[chain] = goal;
     if (keeper_.serves(chain)) {
-      KJ_LOG(INFO, "bringing up a member of a chain", chain, goal.successor, goal.epoch);
-      kj::Promise<Errno> raw = walk(chain, goal);
+      if (tries == 0)
+        KJ_LOG(INFO, "bringing up a member of a chain", chain, goal.successor, goal.epoch);
+      kj::Promise<Errno> raw = walkInTurn(chain, goal);
       auto walked = raw.then([](Errno e) { return e; },
                              [this, goal](kj::Exception&& e) {
                                if (!mayRetry(e)) KJ_LOG(WARNING, "a resync broke off", e);
@@ -81,7 +87,7 @@ Task<void> Resync::run(ChainId chain, Goal goal) {
         co_await keeper_.moved(chain, goal.epoch);
         continue;
       }
-      if (err != Errno::WRONG_EPOCH && err != Errno::AGAIN) {
+      if (err != Errno::WRONG_EPOCH && err != Errno::AGAIN && tries % kTriesPerWarning == 0) {
         KJ_LOG(WARNING, "a member cannot be brought up, trying again", chain, goal.successor, err);
       }
     }
@@ -90,7 +96,18 @@ Task<void> Resync::run(ChainId chain, Goal goal) {
     co_await kj::mv(either);
   }
   running_.erase(chain);
-  viewChanged();  // others may wait for this place
+}
+
+Task<Errno> Resync::walkInTurn(ChainId chain, Goal goal) {
+  auto next = co_await nextToWalk_.alone();
+  while (walking_ >= kResyncChainsAtOnce) co_await walkEnded_.next();
+  next = nullptr;
+  ++walking_;
+  KJ_DEFER({
+    --walking_;
+    walkEnded_.wake();
+  });
+  co_return co_await walk(chain, goal);
 }
 
 Task<Errno> Resync::walk(ChainId chain, Goal goal) {
@@ -128,6 +145,7 @@ Task<Errno> Resync::walk(ChainId chain, Goal goal) {
       if (err != Errno::OK) co_return err;
     }
     for (size_t i = 0; i < differ.size(); i += kResyncBlocksAtOnce) {
+      co_await pace_.turn();
       auto sends = kj::heapArrayBuilder<kj::Promise<Errno>>(
           kj::min(size_t(kResyncBlocksAtOnce), differ.size() - i));
       for (size_t j = i; j < differ.size() && j < i + kResyncBlocksAtOnce; ++j) {
@@ -185,6 +203,7 @@ Task<Errno> Resync::sendBlock(BlockId block, Goal goal) {
   } else {
     co_return Errno::OK;  // removed meanwhile
   }
+  if (bad_.stillBad(block)) co_return Errno::CORRUPT;
   auto err = co_await forward_.whole(goal.successor, goal.epoch, block);
   if (err == Errno::CORRUPT) {
     KJ_LOG(ERROR, "a block that a new member needs is bad here", block);

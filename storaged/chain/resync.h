@@ -15,8 +15,9 @@
 //
 // Thread: the loop's. Owner: Server. Invariants:
 //   1. One resync per chain, for its present epoch and successor.
-//   2. At most kResyncChainsAtOnce * kResyncBlocksAtOnce pieces are in flight.
+//   2. At most kResyncChainsAtOnce * kResyncBlocksAtOnce pieces are in flight. A chain that cannot be brought up keeps no other waiting.
 
+#include "storaged/chain/repair_pace.h"
 #include "storaged/chain/update.h"
 
 namespace dfs {
@@ -24,7 +25,7 @@ namespace dfs {
 class Resync final : private kj::TaskSet::ErrorHandler {
  public:
   Resync(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& forward, Peers& peers,
-         BlockTurns& turns, BadBlocks& bad);
+         BlockTurns& turns, BadBlocks& bad, RepairPace& pace);
   KJ_DISALLOW_COPY(Resync);
 
   Task<Errno> syncedHere(At at, ChainId chain);
@@ -51,6 +52,7 @@ class Resync final : private kj::TaskSet::ErrorHandler {
   void viewChanged();
   kj::Maybe<Goal> goalOf(ChainId chain);
   Task<void> run(ChainId chain, Goal goal);
+  Task<Errno> walkInTurn(ChainId chain, Goal goal);
   Task<Errno> walk(ChainId chain, Goal goal);
   Task<Page> inventory(ChainId chain, Goal goal, BlockId above);
   Task<Errno> sendBlock(BlockId block, Goal goal);
@@ -74,8 +76,12 @@ class Resync final : private kj::TaskSet::ErrorHandler {
   Peers& peers_;
   BlockTurns& turns_;
   BadBlocks& bad_;
+  RepairPace& pace_;
 
   std::map<ChainId, Goal> running_;
+  uint32_t walking_ = 0;  // of these
+  FifoLock nextToWalk_;
+  Signal walkEnded_;
   std::set<ChainId> recovering_;
   std::map<ChainId, uint64_t> synced_;  // epoch in which the chain is complete and durable here
   uint64_t installed_ = 0, skipped_ = 0;

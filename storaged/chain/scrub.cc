@@ -7,21 +7,18 @@ namespace dfs {
 namespace {
 
 constexpr const char* kName = "scrub";
-constexpr uint64_t kLookMs = 1'000;         // between looks at what clients do
-constexpr uint64_t kBusyRequests = 20;      // of theirs in that time
-constexpr uint64_t kPoliteLooks = 600;      // then this block's turn has come
 constexpr uint64_t kSaveMs = 60'000;
 
 }  // namespace
 
-Scrub::Scrub(Env& env, BlockStore& store, BlockTurns& turns, BadBlocks& bad, uint64_t periodSec,
-             kj::Function<uint64_t()> served)
+Scrub::Scrub(Env& env, BlockStore& store, BlockTurns& turns, BadBlocks& bad, RepairPace& pace,
+             uint64_t periodSec)
     : env_(env),
       store_(store),
       turns_(turns),
       bad_(bad),
+      pace_(pace),
       periodSec_(periodSec),
-      served_(kj::mv(served)),
       tasks_(*this) {}
 
 void Scrub::taskFailed(kj::Exception&& e) {
@@ -29,54 +26,72 @@ void Scrub::taskFailed(kj::Exception&& e) {
 }
 
 void Scrub::start() {
-  if (periodSec_ != 0) tasks_.add(run());
+  tasks_.add(run());
+}
+
+void Scrub::hurry() {
+  progress_ = {env_.clock.wallTime().sec, BlockId(), 0, progress_.endedSec};
+  hurried_ = true;
+  asked_.wake();
 }
 
 Task<void> Scrub::run() {
   co_await load();
+  co_await save();  // else a store that is started often would always be at the beginning
+  if (periodSec_ != 0) tasks_.add(followFinds());
   for (;;) {
     co_await pause();
     auto next = store_.list(progress_.last, 1);
-    if (next.empty()) {
+    if (!next.empty()) co_await check(next[0]);
+    bool ends = store_.list(progress_.last, 1).empty();
+    if (ends) {
       auto now = env_.clock.wallTime().sec;
       if (progress_.read != 0) KJ_LOG(INFO, "all blocks have been read again", progress_.read);
       progress_ = {now, BlockId(), 0, now};
-    } else {
-      auto block = progress_.last = next[0];
-      auto turn = co_await turns_.shared(block);
-      auto err = co_await store_.verify(block);
-      turn = nullptr;
-      if (err == Errno::CORRUPT) {
-        KJ_LOG(ERROR, "a block no longer matches its sums", block);
-        bad_.found(block);
-      }
-      ++progress_.read;
-      ++read_;
+      hurried_ = false;
     }
-    if (next.empty() || env_.clock.bootMs() >= savedMs_ + kSaveMs) co_await save();
+    if (ends || env_.clock.bootMs() >= savedMs_ + kSaveMs) co_await save();
   }
 }
 
-uint64_t Scrub::pauseMs() {
+Task<void> Scrub::followFinds() {
+  for (;;) {
+    co_await bad_.nextFound();
+    if (!hurried_) hurry();
+  }
+}
+
+Task<void> Scrub::check(BlockId block) {
+  progress_.last = block;
+  ++progress_.read;
+  ++read_;
+  auto turn = co_await turns_.shared(block);
+  auto err = co_await store_.verify(block);
+  if (err != Errno::CORRUPT) co_return;
+  KJ_LOG(ERROR, "a block no longer matches its sums", block);
+  bad_.found(block);
+}
+
+uint64_t Scrub::aheadMs() {
   // A tenth of the period is left for what comes in between.
-  auto passed = kj::max<int64_t>(0, env_.clock.wallTime().sec - progress_.beganSec);
-  auto left = static_cast<int64_t>(periodSec_ * 9 / 10) - passed;
-  auto blocks = store_.blockCount() > progress_.read ? store_.blockCount() - progress_.read : 1;
-  return left <= 0 ? 0 : static_cast<uint64_t>(left) * 1000 / blocks;
+  auto now = env_.clock.wallTime();
+  progress_.beganSec = kj::min(progress_.beganSec, now.sec);  // the clock was set back
+  auto passedMs = static_cast<uint64_t>(now.sec - progress_.beganSec) * 1000 + now.nsec / 1'000'000;
+  auto next = progress_.read + 1;
+  auto part = static_cast<double>(next) / static_cast<double>(kj::max(store_.blockCount(), next));
+  auto dueMs = static_cast<uint64_t>(part * static_cast<double>(periodSec_ * 900));
+  return dueMs - kj::min(dueMs, passedMs);
 }
 
 Task<void> Scrub::pause() {
-  auto since = env_.clock.bootMs();
-  uint64_t ms = 0;
-  for (auto now = since; ms = pauseMs(), now < since + ms; now = env_.clock.bootMs()) {
+  while (!hurried_ && periodSec_ == 0) co_await asked_.next();
+  while (!hurried_ && aheadMs() > 0) {
     // Looked at again meanwhile: many new blocks may have come.
-    co_await env_.clock.timer().afterDelay(kj::min(since + ms - now, periodSec_ * 10) * kj::MILLISECONDS);
+    auto due =
+        env_.clock.timer().afterDelay(kj::min(aheadMs(), periodSec_ * 10) * kj::MILLISECONDS);
+    co_await due.exclusiveJoin(asked_.next());
   }
-  for (uint64_t looks = 0; ms >= 2 * kLookMs && looks < kPoliteLooks; ++looks) {
-    auto before = served_();
-    co_await env_.clock.timer().afterDelay(kLookMs * kj::MILLISECONDS);
-    if (served_() - before < kBusyRequests) co_return;
-  }
+  co_await pace_.turn();
 }
 
 Task<void> Scrub::load() {
@@ -84,11 +99,12 @@ Task<void> Scrub::load() {
   char text[128] = {};
   auto opened = co_await env_.disk.open(kName, OpenMode::MUST_EXIST);
   if (!opened.ok()) co_return;
-  auto got = co_await (*opened)->read(0, kj::arrayPtr(reinterpret_cast<kj::byte*>(text), sizeof text - 1));
+  auto got =
+      co_await (*opened)->read(0, kj::arrayPtr(reinterpret_cast<kj::byte*>(text), sizeof text - 1));
   Progress was;
   uint64_t last = 0;
-  bool whole = got.ok() && sscanf(text, "%" SCNd64 " %" SCNu64 " %" SCNu64 " %" SCNd64 " end", &was.beganSec, &last,
-                                  &was.read, &was.endedSec) == 4;
+  bool whole = got.ok() && sscanf(text, "%" SCNd64 " %" SCNu64 " %" SCNu64 " %" SCNd64 " end",
+                                  &was.beganSec, &last, &was.read, &was.endedSec) == 4;
   if (!whole || was.beganSec > progress_.beganSec) co_return;
   was.last = BlockId(last);
   progress_ = was;
@@ -97,8 +113,8 @@ Task<void> Scrub::load() {
 Task<void> Scrub::save() {
   savedMs_ = env_.clock.bootMs();
   char text[128];
-  snprintf(text, sizeof text, "%20" PRId64 " %20" PRIu64 " %20" PRIu64 " %20" PRId64 " end\n", progress_.beganSec,
-           progress_.last.value, progress_.read, progress_.endedSec);
+  snprintf(text, sizeof text, "%20" PRId64 " %20" PRIu64 " %20" PRIu64 " %20" PRId64 " end\n",
+           progress_.beganSec, progress_.last.value, progress_.read, progress_.endedSec);
   auto opened = co_await env_.disk.open(kName, OpenMode::CREATE);
   if (opened.ok()) (void)co_await (*opened)->write(0, kj::StringPtr(text).asBytes());
 }

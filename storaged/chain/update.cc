@@ -53,6 +53,7 @@ bool Updates::roomy() const {
 // --- the head ---
 
 kj::Promise<WriteAnswer> Updates::write(At at, kj::Own<Payload> payload) {
+  ++writesSeen_;
   auto request = payload->request;
   switch (windows_.place(request, payload->windowFrom)) {
     case RequestWindows::Place::BELOW:
@@ -246,7 +247,8 @@ Task<void> Updates::finish(BlockId block, kj::Maybe<kj::Own<Payload>> payload, B
     }
     early = nullptr;
     if (!begun)
-      sent = sendOn(KJ_ASSERT_NONNULL(next), kj::mv(bytes), block, {epoch, version, baseEpoch, false});
+      sent =
+          sendOn(KJ_ASSERT_NONNULL(next), kj::mv(bytes), block, {epoch, version, baseEpoch, false});
     auto moved = keeper_.moved(id, epoch).then([]() { return Errno::WRONG_EPOCH; });
     auto err = co_await sent.exclusiveJoin(kj::mv(moved));
     if (err == Errno::OK) break;
@@ -287,6 +289,7 @@ Task<Errno> Updates::sendOn(NodeId next, kj::Maybe<kj::Own<Payload>> payload, Bl
 
 kj::Promise<RoomAnswer> Updates::apply(At at, kj::Own<Payload> payload, BlockVersion version,
                                        uint64_t baseEpoch) {
+  ++writesSeen_;
   kj::Promise<RoomAnswer> work = applyOne(at, kj::mv(payload), version, baseEpoch);
   return work;
 }

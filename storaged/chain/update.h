@@ -73,6 +73,7 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   // This member and all after it have kRoomyBytes free, as last heard in that epoch.
   size_t pendingCount() const { return pending_.size(); }
   uint64_t committedCount() const { return committed_; }
+  uint64_t writesSeen() const { return writesSeen_; }  // of clients, at any place in a chain
   uint64_t wholeBlockCount() const { return wholeBlocks_; }
 
  private:
@@ -105,7 +106,8 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   kj::Maybe<EarlySend> sendEarly(Payload& payload, BlockVersion version, uint64_t baseEpoch);
   Task<void> finish(BlockId block, kj::Maybe<kj::Own<Payload>> payload, BlockVersion version,
                     uint64_t baseEpoch, RequestId request, kj::Maybe<EarlySend> early);
-  Task<Errno> sendOn(NodeId next, kj::Maybe<kj::Own<Payload>> payload, BlockId block, Forward::Step step);
+  Task<Errno> sendOn(NodeId next, kj::Maybe<kj::Own<Payload>> payload, BlockId block,
+                     Forward::Step step);
   void viewChanged();
   void noteFresh(BlockId block, BlockVersion at);
   bool overtaken(BlockId block, BlockVersion at);
@@ -124,8 +126,8 @@ class Updates final : private kj::TaskSet::ErrorHandler {
     uint64_t epoch;
     uint64_t untilMs;
   };
-  std::map<ChainId, Room> roomAfter_;    // where all members after us said so, in that epoch
-  std::map<ChainId, uint64_t> epochs_;   // as of the last view, to see chains move
+  std::map<ChainId, Room> roomAfter_;   // where all members after us said so, in that epoch
+  std::map<ChainId, uint64_t> epochs_;  // as of the last view, to see chains move
   std::map<ChainId, std::set<BlockId>> reserved_;  // and not applied yet
   std::map<BlockId, kj::Own<Incoming>> incoming_;
   std::map<ChainId, std::map<BlockId, BlockVersion>> fresh_;
@@ -134,7 +136,8 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   uint64_t committed_ = 0;
   uint64_t wholeBlocks_ = 0;
   RequestWindows windows_;  // holds running updates, so it goes before what they use
-  kj::TaskSet tasks_;       // last: what runs uses the rest
+  uint64_t writesSeen_ = 0;
+  kj::TaskSet tasks_;  // last: what runs uses the rest
 };
 
 class Updates::Pending {

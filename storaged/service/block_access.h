@@ -6,7 +6,10 @@
 // unknown outcome are exceptions of a type that says whether to repeat. The right to serve is
 // compared once more at each reply (C4).
 
+#include "common/backup_shelf.h"
 #include "storaged/chain/resync.h"
+#include "storaged/chain/scrub.h"
+#include "storaged/chain/strays.h"
 #include "storaged/chain/update.h"
 #include "storaged/service/admission.h"
 #include "storaged/service/calls.h"
@@ -31,6 +34,9 @@ struct AccessParts {
   Admission& admission;
   AccessCounts& counts;
   BadBlocks& bad;
+  Scrub& scrub;
+  Strays& strays;
+  BackupShelf& backups;
 };
 
 class BlockAccess final : public schema::StorageDaemon::Server {

@@ -35,19 +35,22 @@ Errno checkApply(schema::Apply::Reader apply, Payload& p) {
   return sumsMatch(p.offset, p.data, p.sums.asPtr()) ? Errno::OK : Errno::CORRUPT;
 }
 
-kj::Promise<RoomAnswer> applyOne(AccessParts& parts, schema::Apply::Reader apply, kj::Own<Kept> kept) {
+kj::Promise<RoomAnswer> applyOne(AccessParts& parts, schema::Apply::Reader apply,
+                                 kj::Own<Kept> kept) {
   auto payload = payloadOf(apply.getUpdate(), kj::mv(kept));
   auto refusal = checkApply(apply, *payload);
   if (refusal != Errno::OK) return RoomAnswer{refusal, false};
   BlockVersion version{apply.getEpoch(), apply.getVersion()};
-  return parts.updates.apply(fromWire(apply.getAt()), kj::mv(payload), version, apply.getBaseEpoch());
+  return parts.updates.apply(fromWire(apply.getAt()), kj::mv(payload), version,
+                             apply.getBaseEpoch());
 }
 
 void answerApply(AccessParts& parts, schema::Apply::Reader apply, RoomAnswer answer,
                  schema::Applied::Builder results) {
   results.setErr(answer.err);
   results.setRoomy(answer.roomy);
-  if (answer.err == Errno::OK) stampSelf(parts, BlockId(apply.getUpdate().getBlock()).chain(), results);
+  if (answer.err == Errno::OK)
+    stampSelf(parts, BlockId(apply.getUpdate().getBlock()).chain(), results);
 }
 
 Task<void> applyAlone(AccessParts* parts, ApplyContext context) {
@@ -66,7 +69,8 @@ Task<void> applySmallAll(AccessParts* parts, ApplySmallContext context) {
   auto answers = co_await kj::joinPromises(works.finish());
   auto results = context.getResults(capnp::MessageSize{uint64_t(updates.size()) * 16 + 32, 0});
   auto applied = results.initApplied(updates.size());
-  for (uint32_t i = 0; i < updates.size(); ++i) answerApply(*parts, updates[i], answers[i], applied[i]);
+  for (uint32_t i = 0; i < updates.size(); ++i)
+    answerApply(*parts, updates[i], answers[i], applied[i]);
 }
 
 Task<void> installOne(AccessParts* parts, InstallContext context) {
@@ -111,6 +115,7 @@ Task<void> inventoryOne(AccessParts* parts, InventoryContext context) {
   auto at = fromWire(params.getAt());
   ChainId chain(params.getChain());
   auto err = co_await parts->keeper.caughtUp(at);
+  co_await parts->strays.quiet();
   if (err == Errno::OK) err = parts->keeper.admitsReplica(at, chain);
   auto max = params.getBlocksMax();
   if (max == 0 || max > kInventoryBlocksMax) err = Errno::INVAL;
@@ -239,10 +244,12 @@ void describe(BlockStore& store, BlockId block, const StoredBlock& stored,
 }
 
 kj::Promise<void> BlockReplica::apply(ApplyContext context) {
-  return calls_->run([this, context]() -> kj::Promise<void> { return applyAlone(&parts_, context); });
+  return calls_->run(
+      [this, context]() -> kj::Promise<void> { return applyAlone(&parts_, context); });
 }
 kj::Promise<void> BlockReplica::applySmall(ApplySmallContext context) {
-  return calls_->run([this, context]() -> kj::Promise<void> { return applySmallAll(&parts_, context); });
+  return calls_->run(
+      [this, context]() -> kj::Promise<void> { return applySmallAll(&parts_, context); });
 }
 kj::Promise<void> BlockReplica::install(InstallContext context) {
   return calls_->run(

@@ -38,6 +38,10 @@ Task<void> verifyOne(AccessParts* parts, VerifyContext context) {
   context.getResults().setErr(err);
 }
 
+template <typename Context> kj::Promise<void> answer(Context context, kj::Promise<Errno> work) {
+  return work.then([context](Errno err) mutable { context.getResults().setErr(err); });
+}
+
 struct Page {
   std::vector<BlockId> blocks;
   bool atEnd;
@@ -67,6 +71,41 @@ kj::Promise<void> Control::inventory(InventoryContext context) {
     auto blocks = results.initBlocks(static_cast<uint32_t>(all.size()));
     for (uint32_t i = 0; i < all.size(); ++i) blocks.set(i, all[i].value);
     return kj::READY_NOW;
+  });
+}
+
+kj::Promise<void> Control::backups(BackupsContext context) {
+  return calls_->run([this, context]() {
+    kj::Promise<std::vector<BackupName>> listed = parts_.backups.list();
+    return listed.then([context = context](const std::vector<BackupName>& all) mutable {
+      auto names = context.getResults().initNames(static_cast<uint32_t>(all.size()));
+      for (uint32_t i = 0; i < all.size(); ++i) names.set(i, all[i].text());
+    });
+  });
+}
+
+kj::Promise<void> Control::keepBackup(KeepBackupContext context) {
+  return calls_->run([this, context]() mutable {
+    auto params = context.getParams();
+    auto name = BackupName::parse(params.getName());
+    if (!name) return answer(context, Errno::INVAL);
+    return answer(
+        context, parts_.backups.put(*name, params.getOffset(), params.getData(), params.getKept()));
+  });
+}
+
+kj::Promise<void> AdminAccess::scrub(ScrubContext) {
+  return calls_->run([this]() -> kj::Promise<void> {
+    parts_.scrub.hurry();
+    return kj::READY_NOW;
+  });
+}
+
+kj::Promise<void> AdminAccess::mend(MendContext context) {
+  return calls_->run([this, context]() mutable {
+    auto params = context.getParams();
+    return answer(context,
+                  parts_.bad.takeFrom(NodeId(params.getFrom()), BlockId(params.getBlock())));
   });
 }
 

@@ -15,6 +15,8 @@ class Control final : public schema::NodeControl::Server {
 
   kj::Promise<void> remove(RemoveContext context) override;
   kj::Promise<void> inventory(InventoryContext context) override;
+  kj::Promise<void> backups(BackupsContext context) override;
+  kj::Promise<void> keepBackup(KeepBackupContext context) override;
 
  private:
   AccessParts& parts_;
@@ -29,6 +31,8 @@ class AdminAccess final : public schema::StoreAdmin::Server {
   kj::Promise<void> status(StatusContext context) override;
   kj::Promise<void> blocks(BlocksContext context) override;
   kj::Promise<void> verify(VerifyContext context) override;
+  kj::Promise<void> scrub(ScrubContext context) override;
+  kj::Promise<void> mend(MendContext context) override;
 
  private:
   AccessParts& parts_;

@@ -2,14 +2,16 @@
 
 #include "common/limits.h"
 #include "common/versions.h"
+#include "storaged/chain/strays.h"
 
 #include <algorithm>
 
 namespace dfs {
 namespace {
 
-constexpr uint64_t kAnswerMs = 1'000;    // a beat without an answer by then is lost
-constexpr uint64_t kCountMs = 2'000;     // after which those on the same disk are counted again
+constexpr uint64_t kAnswerMs = 1'000;  // a beat without an answer by then is lost
+constexpr uint64_t kCountMs = 2'000;   // after which those on the same disk are counted again
+constexpr uint64_t kReportMs = 1'000;
 constexpr uint64_t kRememberMs = 3'000;  // what was heard is on the disk soon after
 constexpr uint64_t kRegisterMs = 5'000;  // it is put into the log before it is answered
 
@@ -74,6 +76,8 @@ Task<void> Heartbeat::run() {
   tasks_.add(remember());
   for (;;) {
     badTold_ = 0;  // as when nothing has ever been bad
+    reportAtMs_ = 0;
+    heldTold_.reset();
     kj::Promise<bool> registering = registerAnew();
     auto tried =
         unlessFails(withTimeout(env_, kRegisterMs, kj::mv(registering)), [this](kj::Exception&& e) {
@@ -121,6 +125,22 @@ void Heartbeat::fill(schema::Space::Builder b) {
   b.setReserve(store_.reserveBytes() / sharers_);
 }
 
+void Heartbeat::fill(schema::Registration::Report::Builder b) {
+  reportAtMs_ = env_.clock.bootMs() + kReportMs;
+  announcement_.report(b);
+  auto counted = store_.held();
+  KJ_IF_MAYBE(held, counted) {
+    if (heldTold_ == *held) return;
+    auto list = b.initHeld(static_cast<uint32_t>(held->size()));
+    uint32_t i = 0;
+    for (auto& [chain, bytes] : *held) {
+      list[i].setChain(static_cast<uint32_t>(chain.value));
+      list[i++].setBytes(bytes);
+    }
+    heldTold_ = kj::mv(*held);
+  }
+}
+
 Task<bool> Heartbeat::registerAnew() {
   auto door = co_await peer_.connected();
   auto registry = door.castAs<schema::NameDoor>().registryRequest().send().getRegistry();
@@ -128,6 +148,7 @@ Task<bool> Heartbeat::registerAnew() {
   auto node = req.initNode();
   toWire(announcement_.identity.store, node.initUuid());
   node.setHost(announcement_.host);
+  node.setZone(announcement_.zone);
   node.setName(announcement_.name);
   node.setHttp(announcement_.http);
   node.setIncarnation(announcement_.start.incarnation);
@@ -148,6 +169,9 @@ Task<bool> Heartbeat::registerAnew() {
                    store_.uncertain().empty());
   req.setVersion(kRegistryVersion);
   toWire(heard_, req.initHeard());
+  auto chains = chainsOn(store_);
+  auto holds = req.initHolds(static_cast<uint32_t>(chains.size()));
+  for (uint32_t i = 0; i < chains.size(); ++i) holds.set(i, static_cast<uint32_t>(chains[i].value));
   auto answer = co_await req.send();
   auto err = answer.getErr();
   if (err == Errno::WRONG_CLUSTER) {
@@ -176,6 +200,7 @@ Task<bool> Heartbeat::registerAnew() {
     }
     co_return false;
   }
+  if (answer.getMoment().getLeap() != heard_.leap) announcement_.start.wasClean = false;  // H6
   if (answer.hasMoment()) heard_ = fromWire(answer.getMoment());
   auto cluster = fromWire(answer.getCluster());
   auto id = NodeId(answer.getId());
@@ -250,6 +275,7 @@ Task<bool> Heartbeat::beat() {
     synced[i].setEpoch(asks[i].second);
   }
   req.setBroken(broken_);
+  if (sentMs >= reportAtMs_) fill(req.initReport());
   auto badNow = bad_.changes();
   if (badNow != badTold_) {
     auto list = req.initBad(static_cast<uint32_t>(bad_.all().size()));

@@ -21,6 +21,7 @@
 #include <rpc-schema/cluster.capnp.h>
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,10 +32,12 @@ struct Announcement {
   StoreStart start;
   std::string name;
   std::string host;
+  std::string zone;
   std::string http;
   std::vector<std::string> addresses;  // best first
   std::vector<std::string> nameservers;
   std::function<uint32_t()> sharers;  // how many stores lie on this disk; none: this one alone
+  std::function<void(schema::Registration::Report::Builder)> report;  // all but what is held
 };
 
 class Heartbeat final : private kj::TaskSet::ErrorHandler {
@@ -68,6 +71,7 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
   Task<void> settle();
   Task<void> remember();
   void fill(schema::Space::Builder b);
+  void fill(schema::Registration::Report::Builder b);
   void trouble(kj::StringPtr what, const kj::Exception& e);
   void nextNameserver();
   void taskFailed(kj::Exception&& e) override;
@@ -94,6 +98,8 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
   bool hadRight_ = false;
   uint64_t sequence_ = 0;
   uint64_t badTold_ = 0;  // the change of `bad_` up to which this registration has heard
+  uint64_t reportAtMs_ = 0;
+  std::optional<ChainBytes> heldTold_;  // to this registration
   uint64_t settled_ = 0;
   Moment heard_;  // the last that a name server has told (N6)
   std::string broken_;

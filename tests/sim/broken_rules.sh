@@ -1,7 +1,7 @@
 #!/bin/bash
 # Breaks a rule of the protocol in a copy of the sources, and looks whether the simulator notices: tests/sim/broken_rules.sh [RULE...]
 #
-# SEEDS=N: how many seeds each gets (300). Ends with 1 if a broken rule was not noticed. The first run builds all of the simulator.
+# Each gets the histories of healing, then SEEDS=N seeds (300). Ends with 1 if a broken rule was not noticed. The first run builds all of the simulator.
 set -uo pipefail
 export LC_ALL=C.UTF-8
 cd "$(dirname "$0")/../.." || exit 1
@@ -19,6 +19,12 @@ C4-the-right-to-serve	storaged/chain/view_keeper.cc	return env_.clock.bootMs() <
 C9-behind-an-update	storaged/service/block_access.cc	  auto turn = co_await parts->turns.shared(block);|
 R1-ends	fuse-client/vfs/block_map.cc	if (to > plan.old.end) plan.clearFrom = plan.old.end;|
 B2-intent-first	storaged/block/disk_update.cc	err = co_await log_.sync();|err = Errno::OK;
+Y6-whole-before-it-serves	nameserver/cluster/healing.cc	{node, MemberState::WAITING, 0}|{node, lacks(chain) ? MemberState::WAITING : MemberState::SERVING, 0}
+H2-forgotten-last	nameserver/cluster/healing.cc	if (without(sound, node).size() < chain.replicas) continue;|
+H2-only-strays-go	storaged/chain/strays.cc	chain->stateOf(keeper_.self()) == nullptr|keeper_.stateIn(id) != MemberState::SERVING
+H4-stores-that-are-apart	nameserver/cluster/chain_rules.cc	if (cut) {|if (false) {
+H5-scrub	storaged/chain/scrub.cc	bad_.found(block);|
+H6-a-restore-finds-what-has-moved	nameserver/cluster/membership.cc	next = withForgottenCopy(next, node->id);|{}
 R
 }
 
@@ -41,14 +47,15 @@ P
     tail -20 "$log"
     exit 1
   fi
-  seed=
-  for ((first = 1; first <= ${SEEDS:-300} && !${#seed}; first += 20)); do
+  "$copy/build/tests/dfs_sim_test" --gtest_filter='HealingHistories.*' --gtest_fail_fast > "$log" 2>&1
+  by=$(grep -a -m1 '^\[  FAILED' "$log" | grep -o 'HealingHistories[.A-Za-z0-9]*')
+  for ((first = 1; first <= ${SEEDS:-300} && !${#by}; first += 20)); do
     DFS_SIM_FIRST=$first DFS_SIM_SEEDS=20 "$copy/build/tests/dfs_sim_test" --gtest_filter='Simulator.Promises*' > "$log" 2>&1
-    seed=$(grep -a -o -m1 'DFS_SIM_SEED=[0-9]*' "$log" | cut -d= -f2)
+    by=$(grep -a -o -m1 'DFS_SIM_SEED=[0-9]*' "$log")
   done
-  if [ -n "$seed" ]; then
+  if [ -n "$by" ]; then
     noticed=$((noticed + 1))
-    echo "$rule: noticed with seed $seed"
+    echo "$rule: noticed by $by"
   else
     missed+=("$rule")
     echo "$rule: NOT NOTICED"

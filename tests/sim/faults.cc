@@ -18,12 +18,19 @@ enum FaultKind : uint8_t {
   kLoseAnswers,
   kRollBack,
   kLoseStore,
+  kLoseDisk,
+  kAddStore,
+  kDrain,
+  kPartStores,
+  kRot,
   kFaultKinds
 };
 constexpr const char* kNames[] = {"kill-names", "power-names", "kill-store", "power-store",
                                   "kill-all",   "power-all",   "cut-link",   "kill-client",
                                   "cut-client", "slow-disk",   "full-disk",  "lose-answers",
-                                  "roll-back",  "lose-store"};
+                                  "roll-back",  "lose-store",  "lose-disk",  "add-store",
+                                  "drain",      "part-stores", "rot"};
+constexpr uint32_t kStoresMax = 5;
 constexpr uint64_t kSettledNs = 30'000'000'000;
 constexpr uint64_t kMovedOnNs = 4'000'000'000;  // until chains have gone on without a store
 
@@ -98,6 +105,10 @@ void Faults::heal() {
   }
   cluster_.world.network.healAll();
   cluster_.startAll();
+  for (auto i : drained_) {
+    for (int tries = 0; tries < 100 && !order(i, schema::Admin::Order::CANCEL_DRAIN); ++tries)
+      cluster_.pass(200);
+  }
 }
 
 void Faults::one() {
@@ -107,7 +118,8 @@ void Faults::one() {
   }
   if (kinds.empty() || random_.chance(40)) return;
   auto kind = kinds[random_.below(kinds.size())];
-  bool ofStores = kind != kKillNames && kind != kCutNamesPower && kind != kKillClient && kind != kIsolateClient;
+  bool ofStores =
+      kind != kKillNames && kind != kCutNamesPower && kind != kKillClient && kind != kIsolateClient;
   // A store has lost its memory. Were the others gone too before their chains know that, it might be the one to go on, without what was
   // not synced: the writers would be told.
   if (ofStores && cluster_.world.time.nowNs() < memoryLostNs_ + kMovedOnNs) return;
@@ -142,6 +154,16 @@ void Faults::one() {
       return rollBack();
     case kLoseStore:
       return loseStore();
+    case kLoseDisk:
+      return loseDisk();
+    case kAddStore:
+      return addStore();
+    case kDrain:
+      return drain();
+    case kPartStores:
+      return partStores();
+    case kRot:
+      return rot();
   }
 }
 
@@ -348,6 +370,71 @@ void Faults::rollBack() {
   }
   calm();
   for (uint32_t s = 0; s < cluster_.stores(); ++s) noteStore(s);
+}
+
+void Faults::loseDisk() {
+  // For good, where every chain has another copy. A new store begins there, before or after the others have made up for it.
+  auto i = static_cast<uint32_t>(random_.below(cluster_.stores()));
+  if (!calm()) return;
+  journal_.note("the disk of " + cluster_.storeName(i) + " is lost");
+  noteStore(i);
+  cluster_.loseDisk(i);
+  memoryLostNs_ = cluster_.world.time.nowNs();
+  later(random_.between(1500, 15'000), [this, i]() {
+    noteStore(i);
+    cluster_.startStore(i);
+  });
+}
+
+void Faults::addStore() {
+  if (cluster_.stores() < kStoresMax && away_.empty())
+    journal_.note(cluster_.storeName(cluster_.addStore()) + " is added");
+}
+
+bool Faults::order(uint32_t store, schema::Admin::Order what) {
+  auto answer = kj::Promise<Errno>(cluster_.order(store, what)).catch_([](kj::Exception&&) {
+    return Errno::AGAIN;
+  });
+  return cluster_.within(200, kj::mv(answer)).orDefault(Errno::AGAIN) == Errno::OK;
+}
+
+void Faults::drain() {
+  auto i = static_cast<uint32_t>(random_.below(cluster_.stores()));
+  auto ms = random_.between(500, 20'000);
+  journal_.note(cluster_.storeName(i) + " is drained for " + std::to_string(ms));
+  drained_.insert(i);
+  order(i, schema::Admin::Order::DRAIN);
+  later(ms, [this, i]() { order(i, schema::Admin::Order::CANCEL_DRAIN); });
+}
+
+void Faults::partStores() {
+  // One from another, or from all others, for so long that their chains go on without one of them.
+  auto one = static_cast<uint32_t>(random_.below(cluster_.stores()));
+  auto other = static_cast<uint32_t>(random_.below(cluster_.stores()));
+  auto ms = random_.between(8'000, 25'000);
+  for (uint32_t i = 0; i < cluster_.stores(); ++i) {
+    if (i == one || (i != other && other != one)) continue;
+    auto from = cluster_.storeName(one), to = cluster_.storeName(i);
+    journal_.note("cut " + from + " -> " + to + " for " + std::to_string(ms));
+    cluster_.world.network.cut(from, to);
+    for (auto s : {one, i}) noteStore(s);
+    later(ms, [this, from, to, one, i]() {
+      for (auto s : {one, i}) noteStore(s);
+      cluster_.world.network.heal(from, to);
+    });
+  }
+}
+
+void Faults::rot() {
+  // Nothing is lost by that while the other copies are there: so nothing else goes on until it has been found.
+  auto i = static_cast<uint32_t>(random_.below(cluster_.stores()));
+  if (!calm()) return;
+  journal_.note("the disk of " + cluster_.storeName(i) + " rots");
+  cluster_.rot(i, random_);
+  passing(random_.between(0, 3000));
+  quiet(cluster_.scrub(i));
+  passing(5000);
+  calm();
 }
 
 void Faults::fullDisk() {

@@ -16,7 +16,7 @@ class Faults {
   Faults(SimCluster& cluster, Workload& workload, Journal& journal);
 
   void rage(uint64_t ms);  // faults come and go for so long
-  void heal();             // everything runs, nothing is cut, full or slow; waits for nothing
+  void heal();             // everything runs, nothing is cut, full, slow or drained
   std::string kinds() const;
   bool diskWentBack() const { return diskWentBack_; }  // of a store, to an earlier state
 
@@ -40,13 +40,21 @@ class Faults {
   void slowDisk();
   void fullDisk();
   void rollBack();
-  bool calm();  // waits until no fault is left, a minute at most
+  void loseDisk();
+  void addStore();
+  void drain();
+  void partStores();
+  void rot();
+  bool order(uint32_t store,
+             schema::Admin::Order what);  // false: it is not known to have been taken
+  bool calm();                            // waits until no fault is left, a minute at most
 
   SimCluster& cluster_;
   Workload& workload_;
   Journal& journal_;
   SimRandom random_;
   std::vector<bool> on_;
+  std::set<uint32_t> drained_;  // perhaps
   bool diskWentBack_ = false;
   uint64_t memoryLostNs_ = 0;  // of a store, by a power cut
   std::multimap<uint64_t, Step> due_;

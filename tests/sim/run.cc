@@ -57,15 +57,15 @@ void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faul
   }
   if (stopIf()) return;
   KJ_IF_MAYBE(view, cluster.view()) {
-    if (leapOf(view->version, kVersionBits) != 0) journal.fail("the name server took itself for an older one");
+    if (leapOf(view->version, kVersionBits) != 0)
+      journal.fail("the name server took itself for an older one");
   }
   work.finalCheck();
   expectNoContradiction(cluster, journal);
   if (stopIf()) return;
   auto problems = cluster.fsck();
-  if (!problems.empty() && (faults.diskWentBack() || cluster.shape().stores > cluster.shape().replicas)) {
-    // Blocks that it had deleted are back, or a store that others have replaced has its old ones, until the search for orphans has come
-    // by twice.
+  if (!problems.empty() && faults.diskWentBack()) {
+    // Blocks that it had deleted are back, until the search for orphans has come by twice.
     cluster.pass(kOrphansMs);
     problems = cluster.fsck();
   }
@@ -104,8 +104,8 @@ RunResult runSeed(uint64_t seed) {
     result.about = std::string(model ? "model" : "shared") + ", " + std::to_string(shape.stores) +
                    " stores, " + std::to_string(shape.replicas) + " copies, " +
                    std::to_string(shape.clients) + " clients, blocks of " +
-                   std::to_string(shape.blockBytes) + (shape.delaysNames ? ", names delayed" : "") + "; " +
-                   faults.kinds();
+                   std::to_string(shape.blockBytes) + (shape.delaysNames ? ", names delayed" : "") +
+                   "; " + faults.kinds();
     history(cluster, *work, journal, faults, rageMs);
   });
   if (journal.failed()) {

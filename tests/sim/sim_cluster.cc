@@ -3,6 +3,7 @@
 #include "common/limits.h"
 
 #include <rpc-schema/cluster.capnp.h>
+#include <rpc-schema/storage.capnp.h>
 
 namespace dfs {
 namespace {
@@ -99,6 +100,7 @@ void SimCluster::startStore(uint32_t i) {
   o.host = storeName(i);
   o.listen = {storeName(i) + ":7401"};
   o.nameserver = {"names:7400"};
+  o.scrubSec = shape_.scrubSec;
   s.server = kj::heap<StorageServer>(s.process->env, o);
   watch(s, storeName(i));
 }
@@ -171,6 +173,33 @@ void SimCluster::powerCutAll() {
   for (uint32_t i = 0; i < shape_.clients; ++i) killClient(i);
   powerCutNames();
   for (uint32_t i = 0; i < shape_.stores; ++i) powerCutStore(i);
+}
+
+uint32_t SimCluster::addStore() {
+  auto i = shape_.stores++;
+  stores_.emplace_back();
+  world.machine(storeName(i)).disk.setCapacity(shape_.storeDiskBytes);
+  startStore(i);
+  return i;
+}
+
+void SimCluster::loseDisk(uint32_t i) {
+  powerCutStore(i);
+  world.machine(storeName(i)).disk.putBack(world.machine("new disk").disk.copy());
+}
+
+void SimCluster::rot(uint32_t i, SimRandom& random) {
+  // Near the beginnings of the first slots of each size.
+  auto& disk = world.machine(storeName(i)).disk;
+  for (auto& path : disk.files()) {
+    auto name = path.find("/segments/");
+    if (name == std::string::npos) continue;
+    uint64_t slotBytes = path.find("k-") == std::string::npos
+                             ? kBlockBytes
+                             : std::stoul(path.substr(name + 10)) << 10;
+    for (uint64_t slot = 0; slot < 16; ++slot)
+      disk.flipBit(path, slot * slotBytes + random.below(kUnitBytes), 3);
+  }
 }
 
 void SimCluster::tend() {
@@ -247,35 +276,66 @@ bool SimCluster::done(uint64_t ms, kj::Promise<void> promise) {
 
 // --- questions from outside ---
 
-Task<kj::Own<Connection>> SimCluster::dialNames() {
+Task<kj::Own<Connection>> SimCluster::dialTo(std::string address) {
   auto addresses = kj::heapArrayBuilder<kj::String>(1);
-  addresses.add(kj::str("names:7400"));
+  addresses.add(kj::str(address));
   auto list = addresses.finish();
   auto connection = co_await dial(admin_->env, list, 1000);
   co_return kj::mv(connection);
 }
 
 Task<View> SimCluster::askView() {
-  auto connection = co_await dialNames();
+  auto connection = co_await dialTo();
   auto door = connection->bootstrap().castAs<schema::NameDoor>();
   auto answer = co_await door.adminRequest().send().getAdmin().viewRequest().send();
   co_return fromWire(answer.getView());
 }
 
 Task<std::string> SimCluster::status() {
-  auto connection = co_await dialNames();
+  auto connection = co_await dialTo();
   auto door = connection->bootstrap().castAs<schema::NameDoor>();
   auto answer = co_await door.adminRequest().send().getAdmin().statusRequest().send();
   co_return std::string(answer.getJson().cStr());
 }
 
 Task<Errno> SimCluster::giveUpDisk(std::string store) {
-  auto connection = co_await dialNames();
+  auto connection = co_await dialTo();
   auto door = connection->bootstrap().castAs<schema::NameDoor>();
   auto request = door.adminRequest().send().getAdmin().giveUpDiskRequest();
   request.setStore(store.c_str());
   auto answer = co_await request.send();
   co_return answer.getErr();
+}
+
+Task<Errno> SimCluster::order(uint32_t store, schema::Admin::Order what, uint64_t seconds,
+                              bool force) {
+  auto known = co_await askView();
+  auto connection = co_await dialTo();
+  auto request = connection->bootstrap()
+                     .castAs<schema::NameDoor>()
+                     .adminRequest()
+                     .send()
+                     .getAdmin()
+                     .orderRequest();
+  for (auto& [id, node] : known.nodes) {
+    if (node.name == storeName(store)) request.setNode(static_cast<uint32_t>(id.value));
+  }
+  request.setOrder(what);
+  request.setSeconds(seconds);
+  request.setForce(force);
+  auto answer = co_await request.send();
+  co_return answer.getErr();
+}
+
+Task<void> SimCluster::scrub(uint32_t store) {
+  auto connection = co_await dialTo(storeName(store) + ":7401");
+  co_await connection->bootstrap()
+      .castAs<schema::StoreDoor>()
+      .adminRequest()
+      .send()
+      .getAdmin()
+      .scrubRequest()
+      .send();
 }
 
 kj::Maybe<View> SimCluster::view() {
@@ -292,15 +352,19 @@ std::string SimCluster::trouble() {
   }
   for (uint32_t i = 0; i < shape_.stores; ++i) {
     if (!stores_[i].started || !stores_[i].server->ready()) return storeName(i) + " is not ready";
+    if (store(i).statusJson().find("\"badBlocks\":0,") == std::string::npos)
+      return storeName(i) + " has bad copies";
   }
   KJ_IF_MAYBE(v, view()) {
     if (v->nodes.size() != shape_.stores) return "stores are missing in the view";
     for (auto& [id, node] : v->nodes) {
       if (!node.online) return node.name + " is offline";
+      if (node.role.duty == Duty::FILLING) return node.name + " has not got its share";
     }
     if (v->chains.empty()) return "there are no chains";
     for (auto& [id, chain] : v->chains) {
-      if (chain.servingCount() != chain.members.size()) {
+      if (chain.servingCount() != chain.members.size() ||
+          chain.members.size() != kj::min(uint32_t(chain.replicas), shape_.stores)) {
         return "chain " + std::to_string(id.value) + " is not whole";
       }
     }
@@ -319,7 +383,7 @@ bool SimCluster::waitHealthy(uint64_t ms) {
 }
 
 Task<void> SimCluster::askCheck(std::vector<std::string>& problems) {
-  auto connection = co_await dialNames();
+  auto connection = co_await dialTo();
   auto door = connection->bootstrap().castAs<schema::NameDoor>();
   auto admin = door.adminRequest().send().getAdmin();
   auto settled = co_await admin.settleRequest().send();
@@ -336,7 +400,7 @@ Task<void> SimCluster::askCheck(std::vector<std::string>& problems) {
 }
 
 Task<void> SimCluster::askNamed(std::map<uint64_t, schema::Admin::Use>& named) {
-  auto connection = co_await dialNames();
+  auto connection = co_await dialTo();
   auto door = connection->bootstrap().castAs<schema::NameDoor>();
   auto admin = door.adminRequest().send().getAdmin();
   for (uint64_t above = 0;;) {
@@ -362,12 +426,21 @@ std::vector<std::string> SimCluster::fsck() {
   std::map<NodeId, uint32_t> storeOf;
   for (auto& [id, node] : v.nodes) {
     for (uint32_t i = 0; i < shape_.stores; ++i) {
-      if (node.name == storeName(i)) storeOf[id] = i;
+      if (node.name == storeName(i) && storeRuns(i)) storeOf[id] = i;
     }
   }
   std::set<uint64_t> lying;
   for (uint32_t i = 0; i < shape_.stores; ++i) {
-    for (auto block : store(i).store().list(BlockId(), UINT32_MAX)) lying.insert(block.value);
+    if (!storeRuns(i)) continue;
+    auto& blocks = store(i).store();
+    ChainBytes held;
+    for (auto block : blocks.list(BlockId(), UINT32_MAX)) {
+      lying.insert(block.value);
+      held[block.chain()] +=
+          (KJ_ASSERT_NONNULL(blocks.find(block)).length + kUnitBytes - 1) / kUnitBytes * kUnitBytes;
+    }
+    if (KJ_ASSERT_NONNULL(blocks.held()) != held)
+      problems.push_back(storeName(i) + " has miscounted what it holds");
   }
   for (auto& [block, use] : named) {
     if (use == schema::Admin::Use::ROW && lying.count(block) == 0) {
@@ -387,6 +460,11 @@ std::vector<std::string> SimCluster::fsck() {
       problems.push_back("block without a chain: " + std::to_string(value));
       continue;
     }
+    for (auto& [id, i] : storeOf) {
+      bool stray = chain->stateOf(id) == nullptr && store(i).store().find(block) != nullptr;
+      if (stray)
+        problems.push_back("block " + std::to_string(value) + " is left on " + storeName(i));
+    }
     std::string first;
     for (auto& member : chain->members) {
       auto& blocks = store(storeOf[member.node]).store();
@@ -405,9 +483,7 @@ std::vector<std::string> SimCluster::fsck() {
       if (copy != first && kept) {
         problems.push_back("copies of block " + std::to_string(value) + " differ: " + first +
                            " / " + copy);
-      } else if (kept && ((copy == "absent" && use->second == schema::Admin::Use::ROW) ||
-                          copy.find("unsound") != std::string::npos)) {
-        // What a client had been given and no file names may lie on a store that its chain has left, and nowhere else.
+      } else if (kept && (copy == "absent" || copy.find("unsound") != std::string::npos)) {
         problems.push_back("block " + std::to_string(value) + ": " + copy);
       }
     }

@@ -16,6 +16,7 @@
 
 #include <rpc-schema/admin.capnp.h>
 
+#include <deque>
 #include <vector>
 
 namespace dfs {
@@ -28,6 +29,7 @@ struct SimShape {
   uint64_t storeDiskBytes = uint64_t(1) << 40;
   bool delaysNames = false;
   uint64_t replaceAfterMs = ClusterOptions().replaceAfterMs;
+  uint64_t scrubSec = StorageOptions().scrubSec;
 };
 
 struct SimClient {
@@ -65,6 +67,9 @@ class SimCluster {
   void powerCutNames();  // kills and takes what was not synced; starts nothing
   void powerCutStore(uint32_t i);
   void powerCutAll();  // every machine, the clients' too
+  uint32_t addStore();
+  void loseDisk(uint32_t i);                // kills; the next start begins a new store
+  void rot(uint32_t i, SimRandom& random);  // bits turn in its blocks
 
   bool namesRun() const { return names_.server.get() != nullptr; }
   bool storeRuns(uint32_t i) const { return stores_[i].server.get() != nullptr; }
@@ -91,9 +96,13 @@ class SimCluster {
   kj::Maybe<View> view();                     // null: no answer within a second
   Task<std::string> status();                 // the name server's, as JSON
   Task<Errno> giveUpDisk(std::string store);  // as `dfs give-up-disk`
+  Task<Errno> order(uint32_t store, schema::Admin::Order what, uint64_t seconds = 0,
+                    bool force = false);  // as `dfs node`
+  Task<void> scrub(uint32_t store);       // as `dfs scrub start`
+  Task<kj::Own<Connection>> dialTo(std::string address = "names:7400");
   std::vector<std::string> fsck();
   // The name server's check, copies of every block on the serving members, blocks that nobody
-  // names.
+  // names or that their chain has left.
 
   void expectEnds(bool on) { endsExpected_ = on; }
   std::vector<std::string> unexpectedEnds;
@@ -111,16 +120,15 @@ class SimCluster {
   template <typename S> void watch(Daemon<S>& daemon, std::string name);
   template <typename S> static void drop(Daemon<S>& daemon);
   void tend();
-  Task<kj::Own<Connection>> dialNames();
   Task<View> askView();
   Task<void> askCheck(std::vector<std::string>& problems);
   Task<void> askNamed(std::map<uint64_t, schema::Admin::Use>& named);
 
-  const SimShape shape_;
+  SimShape shape_;
   bool endsExpected_ = false;
   kj::Own<SimProcess> admin_;
   Daemon<NameServer> names_;
-  std::vector<Daemon<StorageServer>> stores_;
+  std::deque<Daemon<StorageServer>> stores_;
   std::vector<SimClient> clients_;
 };
 

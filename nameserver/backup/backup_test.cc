@@ -1,0 +1,114 @@
+// Method: stores that are maps; a shelf on a simulated disk.
+
+#include "common/backup_shelf.h"
+#include "common/time_text.h"
+#include "nameserver/backup/dump.h"
+#include "nameserver/meta/store.h"
+#include "nameserver/meta/test_kv.h"
+#include "tests/sim/world/world.h"
+
+#include <gtest/gtest.h>
+
+namespace dfs {
+namespace {
+
+struct World {
+  explicit World(uint64_t seed = 1) : sim(seed) {
+    meta::Store(kv).putMeta(meta::MetaKey::CLUSTER, meta::ClusterRecord{{1, 2}, 2, 4096});
+  }
+
+  void change(int times) {
+    for (int i = 0; i < times; ++i) {
+      auto table = static_cast<KvTable>(sim.random.between(1, 4));
+      auto key = meta::key(sim.random.below(300));
+      if (sim.random.chance(30)) {
+        kv.erase(table, key);
+      } else {
+        kv.put(table, key, meta::bytesOf(std::string(sim.random.below(8000), 'x')));
+      }
+    }
+  }
+  std::string refusalOf(const std::string& dump, Kv* into = nullptr) {
+    kj::ArrayInputStream in(meta::bytesOf(dump));
+    auto failure = kj::runCatchingExceptions([&]() { readDump(in, into).wait(sim.scope); });
+    KJ_IF_MAYBE(e, failure) return e->getDescription().cStr();
+    return "";
+  }
+
+  SimWorld sim;
+  kj::Own<SimProcess> process = sim.machine("m").process("/data");
+  TestKv inner;
+  ScannedKv kv{kj::Own<Kv>(&inner, kj::NullDisposer::instance)};
+};
+
+TEST(Backup, IsTheStoreOfOneMomentWhateverIsWrittenMeanwhile) {
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
+    World w(seed);
+    w.change(2000);
+    DumpWriter writer(w.kv, w.process->env.clock);
+    std::string dump;
+    uint64_t atItsEnd = 0, pieces = 0;
+    for (auto piece = writer.next(); piece.size() != 0; piece = writer.next(), ++pieces) {
+      dump += meta::textOf(piece);
+      atItsEnd = w.inner.digest();
+      w.change(100);
+    }
+    EXPECT_GT(pieces, 4u);
+    TestKv copy;
+    EXPECT_EQ(w.refusalOf(dump, &copy), "");
+    EXPECT_EQ(copy.digest(), atItsEnd);
+  }
+}
+
+TEST(Backup, ThatNobodyReadsTakesBoundedMemory) {
+  World w;
+  w.change(2000);
+  DumpWriter writer(w.kv, w.process->env.clock);
+  writer.next();
+  std::string value(size_t(1) << 20, 'x');
+  for (size_t bytes = 0; bytes <= KvScan::kChangeBytesMax; bytes += value.size())
+    w.kv.put(KvTable(1), meta::key(0), meta::bytesOf(value));
+  EXPECT_FALSE(writer.behind());
+  EXPECT_ANY_THROW(writer.next());
+}
+
+TEST(Backup, IsRefusedWhereverItIsCutOrDamaged) {
+  World w;
+  auto dump = meta::textOf(DumpWriter(w.kv, w.process->env.clock).next());
+  ASSERT_EQ(w.refusalOf(dump), "");
+  for (size_t at = 0; at < dump.size(); ++at) {
+    auto damaged = dump;
+    damaged[at] ^= 0x10;
+    for (auto& bad : {damaged, dump.substr(0, at)})
+      EXPECT_NE(w.refusalOf(bad).find("backup"), std::string::npos) << at;
+  }
+}
+
+TEST(Backup, AShelfKeepsTheNewestWholeOnesOfEachCluster) {
+  World w;
+  BackupShelf shelf(w.process->env.disk, "backups");
+  auto put = [&](BackupName name, uint64_t offset, std::string_view data) {
+    return shelf.put(name, offset, meta::bytesOf(data), 2).wait(w.sim.scope);
+  };
+  BackupName foreign{1, 0, 1, 0}, clockAhead{2, 0, 5, 4'000'000'000}, later{2, 0, 9, 1000},
+      restored{2, 1, 3, 2000}, begun{2, 1, 4, 3000};
+  for (auto name : {foreign, clockAhead, later, restored}) {
+    ASSERT_EQ(put(name, 0, "abc"), Errno::OK);
+    ASSERT_EQ(put(name, 3, ""), Errno::OK);
+  }
+  EXPECT_EQ(put(begun, 0, "abc"), Errno::OK);
+  EXPECT_EQ(put(begun, 6, ""), Errno::STALE);
+  EXPECT_EQ(shelf.list().wait(w.sim.scope), (std::vector{foreign, later, restored}));
+  EXPECT_EQ(later.text(), "names-00000002-000-000000000009-19700101T001640Z.dump");
+  EXPECT_FALSE(BackupName::parse(later.text() + "/../../identity"));
+}
+
+TEST(Backup, ItsPeriodIsATimeAsPeopleTypeIt) {
+  EXPECT_EQ(parseDuration("90"), 90u);
+  EXPECT_EQ(parseDuration("1d1h30m5s"), 91'805u);
+  for (auto wrong : {"", "h", "-1h", "1h30", "1.5h", "1w", "99999d", "99999999999s"})
+    EXPECT_FALSE(parseDuration(wrong)) << wrong;
+}
+
+}  // namespace
+}  // namespace dfs

@@ -1,0 +1,258 @@
+#include "nameserver/backup/backups.h"
+
+#include "common/limits.h"
+#include "common/retry.h"
+#include "common/sentence.h"
+#include "common/time_text.h"
+#include "nameserver/cluster/spread.h"
+
+#include <algorithm>
+#include <cstring>
+
+namespace dfs {
+
+class Backups::Place {
+ public:
+  explicit Place(std::string called) : name(kj::mv(called)) {}
+  virtual ~Place() noexcept(false) {}
+  virtual Task<std::vector<BackupName>> list() = 0;
+  virtual Task<Errno> put(BackupName backup, uint64_t offset, Bytes data,
+                          uint32_t kept) = 0;  // as BackupShelf
+  const std::string name;
+};
+
+namespace {
+
+constexpr size_t kStores = 3;
+constexpr uint64_t kLookSec = 60;
+constexpr uint64_t kAnswerMs = 20'000;
+constexpr uint64_t kRestPerWork = 2;
+// The loop belongs to clients for so many times as long as a piece took.
+
+class OnStore final : public Backups::Place {
+ public:
+  OnStore(Env& env, const std::string& store, schema::NodeControl::Client control)
+      : Place(store), env_(env), control_(kj::mv(control)) {}
+
+  Task<std::vector<BackupName>> list() override {
+    auto answer = co_await ask(control_.backupsRequest().send());
+    std::vector<BackupName> all;
+    for (auto text : answer.getNames()) {
+      if (auto backup = BackupName::parse(text)) all.push_back(*backup);
+    }
+    co_return kj::mv(all);
+  }
+
+  Task<Errno> put(BackupName backup, uint64_t offset, Bytes data, uint32_t kept) override {
+    auto request = control_.keepBackupRequest();
+    request.setName(backup.text());
+    request.setOffset(offset);
+    request.setData(data);
+    request.setKept(kept);
+    auto answer = co_await ask(request.send());
+    co_return answer.getErr();
+  }
+
+ private:
+  template <typename T> kj::Promise<capnp::Response<T>> ask(capnp::RemotePromise<T> answer) {
+    return withTimeout<capnp::Response<T>>(env_, kAnswerMs, kj::mv(answer));
+  }
+  Env& env_;
+  schema::NodeControl::Client control_;
+};
+
+class InDirectory final : public Backups::Place {
+ public:
+  explicit InDirectory(const BackupOptions& options)
+      : Place(options.directory), options_(options) {}
+
+  Task<std::vector<BackupName>> list() override {
+    co_await open();
+    co_return co_await shelf_->list();
+  }
+
+  Task<Errno> put(BackupName backup, uint64_t offset, Bytes data, uint32_t kept) override {
+    if (offset == 0) co_await open();
+    co_return co_await shelf_->put(backup, offset, data, kept);
+  }
+
+ private:
+  Task<void> open() {
+    auto disk = co_await options_.openDirectory();
+    auto shelf = kj::heap<BackupShelf>(*disk, "");
+    shelf_ = shelf.attach(kj::mv(disk));
+  }
+  const BackupOptions& options_;
+  kj::Own<BackupShelf> shelf_;
+};
+
+kj::Promise<std::string> troubleOf(kj::Promise<Errno> put) {
+  return put.then(
+      [](Errno err) -> std::string { return err == Errno::OK ? "" : strerror(toHost(err)); },
+      [](kj::Exception&& e) -> std::string {
+        return errnoOf(e) == Errno::NOT_SUP ? "it runs an older DFS, which keeps no backups"
+                                            : sentenceOf(e);
+      });
+}
+
+}  // namespace
+
+Backups::Backups(Env& env, ScannedKv& kv, Cluster& cluster, BackupOptions options)
+    : env_(env),
+      kv_(kv),
+      queries_(kv),
+      cluster_(cluster),
+      options_(kj::mv(options)),
+      running_(kj::Promise<void>(run()).eagerlyEvaluate([this](kj::Exception&& e) {
+        KJ_LOG(ERROR, "no more backups are made until the next start", e);
+        status_.trouble = sentenceOf(e);
+      })) {}
+
+Task<void> Backups::run() {
+  co_await cluster_.whenReady();
+  co_await cluster_.witnessed();  // names that were put back leap first
+  co_await look();
+  auto every = static_cast<int64_t>(options_.everySec);
+  auto lookSec = every == 0 ? kLookSec : kj::min(kLookSec, options_.everySec);
+  for (;;) {
+    co_await env_.clock.timer().afterDelay(lookSec * kj::SECONDS);
+    co_await look();
+    auto& newest = status_.newest;
+    bool fresh = newest && newest->leap == queries_.lastLeap().number &&
+                 std::abs(env_.clock.wallTime().sec - newest->beganSec) < every;
+    if (every != 0 && !fresh && env_.clock.bootMs() >= retryMs_) co_await backUp();
+  }
+}
+
+Task<void> Backups::look() {
+  auto turn = co_await turn_.alone();
+  auto ours = BackupName::clusterOf(cluster_.view().cluster);
+  std::map<BackupName, std::vector<std::string>> found;
+  auto places = placesOn(storesInService());
+  for (auto& place : places) {
+    auto listed = co_await attempt(kj::Promise<std::vector<BackupName>>(place->list()));
+    KJ_IF_MAYBE(names, listed.value) {
+      for (auto& name : *names) {
+        if (name.cluster == ours) found[name].push_back(place->name);
+      }
+    }
+  }
+  status_.newest.reset();
+  status_.places.clear();
+  if (!found.empty()) std::tie(status_.newest, status_.places) = *found.rbegin();
+}
+
+std::vector<NodeId> Backups::storesInService() {
+  std::vector<NodeId> stores;
+  for (auto& [id, node] : cluster_.view().nodes) {
+    if (cluster_.control(id) != nullptr) stores.push_back(id);
+  }
+  return stores;
+}
+
+std::vector<NodeId> Backups::chooseStores() {
+  // The same ones each time, as far as they are there: only a store that gets a backup deletes its older ones.
+  auto left = storesInService();
+  auto& view = cluster_.view();
+  Spread spread(view);
+  std::set<NodeId> full;
+  for (auto& node : cluster_.nodes()) {
+    if (node.full) full.insert(node.id);
+  }
+  std::vector<NodeId> chosen;
+  auto rank = [&](NodeId id) {
+    auto with = chosen;
+    with.push_back(id);
+    return std::tuple(view.nodes.at(id).role.duty == Duty::DRAINING, full.count(id),
+                      spread.lack(with, with.size()), id);
+  };
+  while (chosen.size() < kStores && !left.empty()) {
+    auto best = std::min_element(left.begin(), left.end(),
+                                 [&](NodeId a, NodeId b) { return rank(a) < rank(b); });
+    chosen.push_back(*best);
+    left.erase(best);
+  }
+  return chosen;
+}
+
+Backups::Places Backups::placesOn(const std::vector<NodeId>& stores) {
+  Places places;
+  for (auto id : stores) {
+    auto control = cluster_.control(id);
+    KJ_IF_MAYBE(c, control)
+      places.push_back(kj::heap<OnStore>(env_, cluster_.view().nodes.at(id).name, *c));
+  }
+  if (options_.openDirectory) places.push_back(kj::heap<InDirectory>(options_));
+  return places;
+}
+
+Task<bool> Backups::backUp() {
+  auto turn = co_await turn_.alone();
+  auto moment = cluster_.moment();
+  BackupName name{BackupName::clusterOf(cluster_.view().cluster), moment.leap, moment.index,
+                  env_.clock.wallTime().sec};
+  auto places = placesOn(chooseStores());
+  BackupStatus made{name, {}, places.empty() ? "no store is in service" : ""};
+  auto beganMs = env_.clock.bootMs();
+  auto failure = co_await attempt(kj::Promise<void>(write(name, places, made)));
+  KJ_IF_MAYBE(e, failure) {
+    made.trouble = sentenceOf(*e);
+    places.clear();
+  }
+  made.tookMs = env_.clock.bootMs() - beganMs;
+  if (!made.trouble.empty())
+    KJ_LOG(WARNING, "a backup of the names could not be written", made.trouble);
+  status_.trouble = made.trouble;
+  if (places.empty()) {
+    retryMs_ = env_.clock.bootMs() + 10 * made.tookMs;
+    co_return false;
+  }
+  for (auto& place : places) made.places.push_back(place->name);
+  KJ_LOG(INFO, "the names are backed up", name.text(), made.bytes, made.tookMs);
+  status_ = kj::mv(made);
+  co_return true;
+}
+
+Task<void> Backups::write(BackupName name, Places& places, BackupStatus& made) {
+  DumpWriter writer(kv_, env_.clock);
+  while (!places.empty()) {
+    auto beganMs = env_.clock.bootMs();
+    auto piece = writer.next();
+    auto restMs = writer.behind() ? 0 : kRestPerWork * (env_.clock.bootMs() - beganMs);
+    auto puts = kj::heapArrayBuilder<kj::Promise<std::string>>(places.size());
+    for (auto& place : places)
+      puts.add(troubleOf(place->put(name, made.bytes, piece, options_.kept)));
+    auto troubles = co_await kj::joinPromises(puts.finish());
+    auto asked = std::exchange(places, {});
+    for (size_t i = 0; i < asked.size(); ++i) {
+      if (troubles[i].empty()) {
+        places.push_back(kj::mv(asked[i]));
+      } else {
+        made.trouble += (made.trouble.empty() ? "" : "; ") + asked[i]->name + ": " + troubles[i];
+      }
+    }
+    if (piece.size() == 0) break;
+    made.bytes += piece.size();
+    co_await env_.clock.timer().afterDelay(restMs * kj::MILLISECONDS);
+  }
+}
+
+void Backups::addHealth(std::vector<HealthSentence>& all) const {
+  if (status_.trouble.empty()) return;
+  auto& newest = status_.newest;
+  auto& places = status_.places;
+  // One store that misses one backup is no trouble, nor is a miss that the next try may make up for.
+  bool inDirectory = options_.directory.empty() ||
+                     std::find(places.begin(), places.end(), options_.directory) != places.end();
+  bool recent = newest && env_.clock.wallTime().sec - newest->beganSec <
+                              2 * static_cast<int64_t>(options_.everySec);
+  all.push_back({false, "BACKUP_FAILED",
+                 "the last backup of the names could not be written: " + status_.trouble,
+                 newest ? "the newest that is there is of " + isoTime(newest->beganSec)
+                        : "there is none: the names lie on the name server's disk alone",
+                 options_.everySec == 0 ? "none is made unasked"
+                                        : "it is tried again when the next one is due",
+                 "mend that, then: dfs dump --to-stores", 0, inDirectory && recent});
+}
+
+}  // namespace dfs

@@ -1,0 +1,66 @@
+#pragma once
+// The regular backup of the names (H7): to three stores that lie far apart, and to a directory that the administrator names.
+//
+// When one is due it learns from what lies in these places, so nothing is kept over a restart, and a backup that went with its stores is
+// made again.
+//
+// Thread: the loop's. Owner: Server, while it leads. Invariants: one is written at a time; a place that fails keeps it from no other.
+
+#include "common/backup_shelf.h"
+#include "nameserver/backup/dump.h"
+#include "nameserver/cluster/cluster.h"
+
+#include <functional>
+
+namespace dfs {
+
+struct BackupOptions {
+  uint64_t everySec = 3'600;   // 0: only when a person asks
+  uint32_t kept = 3;           // in each place
+  std::string directory = {};  // for people; empty: there is none
+  std::function<kj::Promise<kj::Own<Disk>>()> openDirectory = {};
+  // For each use: its disk may be mounted later. Throws a sentence.
+};
+
+struct BackupStatus {
+  std::optional<BackupName> newest;
+  std::vector<std::string> places;  // that have it
+  std::string trouble;              // of the last try
+  uint64_t bytes = 0, tookMs = 0;   // of the last one that this server wrote
+};
+
+class Backups {
+ public:
+  Backups(Env& env, ScannedKv& kv, Cluster& cluster, BackupOptions options);
+  KJ_DISALLOW_COPY(Backups);
+
+  Task<bool> backUp();  // false: it lies nowhere
+  const BackupOptions& options() const { return options_; }
+  const BackupStatus& status() const { return status_; }
+  void addHealth(std::vector<HealthSentence>& all) const;  // BACKUP_FAILED
+
+  class Place;
+
+ private:
+  using Places = std::vector<kj::Own<Place>>;
+
+  Task<void> run();
+  Task<void> look();
+  Places placesOn(const std::vector<NodeId>& stores);  // and the directory
+  std::vector<NodeId> storesInService();
+  std::vector<NodeId> chooseStores();
+  Task<void> write(BackupName name, Places& places,
+                   BackupStatus& made);  // leaves the places that have it
+
+  Env& env_;
+  ScannedKv& kv_;
+  Queries queries_;
+  Cluster& cluster_;
+  const BackupOptions options_;
+  BackupStatus status_;
+  uint64_t retryMs_ = 0;  // bootMs: not before, after one that lies nowhere
+  FifoLock turn_;
+  kj::Promise<void> running_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,164 @@
+#include "nameserver/backup/dump.h"
+
+#include "common/checksum.h"
+#include "common/versions.h"
+#include "nameserver/meta/queries.h"
+#include "nameserver/meta/store.h"
+#include "nameserver/raft/raft_replicator.h"
+
+#include <capnp/serialize-packed.h>
+
+namespace dfs {
+namespace {
+
+using Piece = schema::DumpPiece;
+
+constexpr std::string_view kMagic = "DFSNAMES";
+constexpr size_t kLengthBytes = 4, kSumBytes = 8;
+constexpr size_t kPieceBytes = size_t(512) << 10;
+constexpr size_t kCommitBytes = size_t(16) << 20;
+
+void addNumber(kj::Vector<kj::byte>& out, uint64_t number, size_t bytes) {
+  for (size_t i = 0; i < bytes; ++i) out.add(static_cast<kj::byte>(number >> (8 * i)));
+}
+
+class Frames {
+ public:
+  explicit Frames(kj::InputStream& in) : in_(in) {
+    char magic[kMagic.size()];
+    offset_ = in_.tryRead(magic, sizeof magic, sizeof magic);
+    KJ_REQUIRE(std::string_view(magic, offset_).compare(kMagic) == 0,
+               "this is no backup of the names of a DFS cluster");
+  }
+
+  kj::Array<kj::byte> next() {
+    auto at = offset_;
+    auto length = number(kLengthBytes);
+    auto sum = number(kSumBytes);
+    auto body = take(length <= kFrameBytesMax ? length : 0);
+    sum_ = checksum(body, sum_);
+    if (sum_ != sum)
+      KJ_FAIL_REQUIRE(kj::str("this backup is damaged behind byte ", at, "; take another one"));
+    return body;
+  }
+
+ private:
+  kj::Array<kj::byte> take(size_t bytes) {
+    auto all = kj::heapArray<kj::byte>(bytes);
+    auto got = in_.tryRead(all.begin(), bytes, bytes);
+    offset_ += got;
+    if (got != bytes)
+      KJ_FAIL_REQUIRE(
+          kj::str("this backup is cut off after ", offset_, " bytes; take another one"));
+    return all;
+  }
+  uint64_t number(size_t bytes) {
+    auto all = take(bytes);
+    uint64_t value = 0;
+    while (bytes-- > 0) value = value << 8 | all[bytes];
+    return value;
+  }
+
+  kj::InputStream& in_;
+  uint64_t offset_ = 0, sum_ = 0;
+};
+
+bool readPiece(Bytes body, DumpInfo& info, Kv* into) {
+  // False: it was the last.
+  kj::ArrayInputStream bytes(body);
+  capnp::PackedMessageReader message(bytes);
+  auto piece = message.getRoot<Piece>();
+  if (piece.isHead()) {
+    auto format = piece.getHead().getFormat();
+    if (format > kDumpFormat)
+      KJ_FAIL_REQUIRE(tooNew("this backup", format, kDumpFormat, "install the DFS that wrote it"));
+    info.cluster = fromWire(piece.getHead().getCluster());
+  } else if (piece.isEnd()) {
+    info.timeSec = piece.getEnd().getTime();
+    info.inodes = piece.getEnd().getInodes();
+  } else if (piece.isRecords() && into != nullptr) {
+    for (auto record : piece.getRecords()) {
+      auto table = static_cast<KvTable>(record.getTable());
+      if (record.getErased()) {
+        into->erase(table, record.getKey());
+      } else {
+        into->put(table, record.getKey(), record.getValue());
+      }
+    }
+  }
+  return !piece.isEnd();
+}
+
+Task<void> commit(Kv& kv) {
+  auto err = co_await kv.commit();
+  if (err != Errno::OK) KJ_FAIL_REQUIRE("the disk has no room for the names");
+}
+
+}  // namespace
+
+template <typename Fill> void DumpWriter::frame(kj::Vector<kj::byte>& out, Fill fill) {
+  capnp::MallocMessageBuilder message(kPieceBytes / sizeof(capnp::word));
+  fill(message.initRoot<Piece>());
+  kj::VectorOutputStream packed;
+  capnp::writePackedMessage(packed, message);
+  sum_ = checksum(packed.getArray(), sum_);
+  addNumber(out, packed.getArray().size(), kLengthBytes);
+  addNumber(out, sum_, kSumBytes);
+  out.addAll(packed.getArray());
+}
+
+kj::Array<kj::byte> DumpWriter::next() {
+  if (scan_.ended()) return nullptr;
+  kj::Vector<kj::byte> out;
+  Queries queries(kv_);
+  if (!std::exchange(begun_, true)) {
+    out.addAll(meta::bytesOf(kMagic));
+    frame(out, [&](Piece::Builder piece) {
+      auto head = piece.initHead();
+      head.setFormat(kDumpFormat);
+      toWire(KJ_ASSERT_NONNULL(queries.cluster()).uuid, head.initCluster());
+    });
+  }
+  auto records = scan_.next(kPieceBytes);
+  frame(out, [&](Piece::Builder piece) {
+    auto list = piece.initRecords(static_cast<uint32_t>(records.size()));
+    for (uint32_t i = 0; i < records.size(); ++i) {
+      auto to = list[i];
+      to.setTable(records[i].table);
+      to.setKey(meta::bytesOf(records[i].key));
+      to.setErased(!records[i].value);
+      if (records[i].value) to.setValue(meta::bytesOf(*records[i].value));
+    }
+  });
+  if (scan_.ended()) {
+    frame(out, [&](Piece::Builder piece) {
+      auto end = piece.initEnd();
+      end.setTime(clock_.wallTime().sec);
+      end.setInodes(queries.counts().inodes);
+    });
+  }
+  return out.releaseAsArray();
+}
+
+Task<DumpInfo> readDump(kj::InputStream& in, Kv* into) {
+  Frames frames(in);
+  DumpInfo info;
+  for (bool more = true; more;) {
+    more = readPiece(frames.next(), info, into);
+    if (into != nullptr && (!more || into->uncommittedBytes() >= kCommitBytes))
+      co_await commit(*into);
+  }
+  co_return info;
+}
+
+Task<DumpInfo> loadNames(Env& env, kj::InputStream& in) {
+  auto kv = co_await env.disk.openKv("store");
+  auto info = co_await readDump(in, kv.get());
+  StateMachine upgraded(*kv);
+  markLoaded(*kv);
+  co_await commit(*kv);
+  co_await createLog(env, fitted({}, env.disk.space()->totalBytes));
+  co_return info;
+}
+
+}  // namespace dfs

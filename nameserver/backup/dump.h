@@ -1,0 +1,46 @@
+#pragma once
+// The bytes of a backup of the names (rpc-schema/dump.capnp): made of a store that serves, and read into an empty one.
+//
+// Thread: the loop's. What each is given outlives it.
+
+#include "common/env.h"
+#include "common/task.h"
+#include "nameserver/backup/scanned_kv.h"
+
+#include <kj/io.h>
+#include <kj/vector.h>
+#include <rpc-schema/dump.capnp.h>
+
+namespace dfs {
+
+struct DumpInfo {
+  Uuid cluster;
+  int64_t timeSec = 0;  // it holds the names of this moment
+  uint64_t inodes = 0;
+};
+
+class DumpWriter {
+ public:
+  DumpWriter(ScannedKv& kv, Clock& clock) : kv_(kv), clock_(clock), scan_(kv) {}
+
+  kj::Array<kj::byte> next();
+  // The work of about a millisecond, less than kWriteBytesMax. Empty: that was all. Throws as KvScan::next().
+  bool behind() const { return scan_.behind(); }  // changes wait: the next piece should not
+
+ private:
+  template <typename Fill> void frame(kj::Vector<kj::byte>& out, Fill fill);
+
+  ScannedKv& kv_;
+  Clock& clock_;
+  KvScan scan_;
+  bool begun_ = false;
+  uint64_t sum_ = 0;
+};
+
+Task<DumpInfo> readDump(kj::InputStream& in, Kv* into);
+// `into` is committed; null: the backup is only checked. Throws with a sentence if it is damaged, cut, too new, or no backup.
+
+Task<DumpInfo> loadNames(Env& env, kj::InputStream& in);
+// Makes a name server's data of it. The log comes last: without it no name server starts there. REQUIRES: env.disk is empty.
+
+}  // namespace dfs

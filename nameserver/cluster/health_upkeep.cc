@@ -1,0 +1,130 @@
+// The sentences about what the cluster does to keep itself whole: moves, maintenance, scrub.
+
+#include "common/size_text.h"
+#include "common/time_text.h"
+#include "nameserver/cluster/health.h"
+
+#include <algorithm>
+
+namespace dfs {
+namespace {
+
+using Sentences = std::vector<HealthSentence>;
+
+constexpr int64_t kMendedToldSec = int64_t(7) * 86'400;
+constexpr uint64_t kNearlyFullShare = 10;  // less than one part of so many is free
+constexpr const char* kAllCopies = "no copy goes before the new one serves";
+
+HealthSentence notice(const char* code, std::string what, std::string effect, std::string doing,
+                      std::string advice, int64_t sinceSec) {
+  return {false,          code, kj::mv(what), kj::mv(effect), kj::mv(doing),
+          kj::mv(advice), 0,    true,         sinceSec};
+}
+
+void duty(Sentences& all, const HealthFacts& f, const NodeInfo& node) {
+  auto& role = node.role;
+  auto found = f.moves.ofStore.find(node.id);
+  auto progress = found == f.moves.ofStore.end() ? Progress() : found->second;
+  std::string advice = wordsOf(progress.work().why).advice;
+  auto member = [&](auto& entry) { return entry.second.stateOf(node.id) != nullptr; };
+  if (role.duty == Duty::DRAINING &&
+      std::none_of(f.view.chains.begin(), f.view.chains.end(), member)) {
+    all.push_back(notice("STORE_DRAINED", node.name + " is drained",
+                         "it holds nothing that is needed", "it gets no new data",
+                         "dfs node remove " + node.name + " --yes", role.sinceSec));
+  } else if (role.duty == Duty::DRAINING) {
+    all.push_back(notice(
+        "STORE_DRAINING", node.name + " is being drained", kAllCopies, progress.text(),
+        advice + "; to take it back: dfs node drain " + node.name + " --cancel", role.sinceSec));
+    all.back().notice = !progress.stands();
+  } else if (role.duty == Duty::FILLING && f.looks.at(node.id).alive) {
+    all.push_back(notice("STORE_FILLING", node.name + " takes its share of the data", kAllCopies,
+                         progress.text(), advice, role.sinceSec));
+  }
+  if (role.maintainedUntilSec != 0) {
+    all.push_back(notice("STORE_MAINTAINED", node.name + " is in maintenance",
+                         "while it is away its chains have a copy less",
+                         "it is not replaced before " + isoTime(role.maintainedUntilSec),
+                         "when the work is done: dfs node maintain " + node.name + " --end", 0));
+  }
+}
+
+void disk(Sentences& all, const HealthFacts& f, const NodeInfo& node, const Heard& heard) {
+  auto& scrub = heard.scrub;
+  auto read = std::to_string(scrub.read) + " of " +
+              std::to_string(std::max(scrub.read, scrub.blocks)) + " blocks are read";
+  if (scrub.hurried) {
+    all.push_back(notice("SCRUB_RUNNING", node.name + " reads all its blocks again",
+                         "bad copies are replaced as they are found", read, "dfs scrub status",
+                         scrub.beganSec));
+  } else if (scrub.periodSec != 0 && scrub.beganSec != 0 &&
+             f.nowSec - scrub.beganSec > static_cast<int64_t>(scrub.periodSec)) {
+    all.push_back(notice(
+        "SCRUB_LATE",
+        node.name + " has not read all its blocks within " + durationText(scrub.periodSec),
+        "a bad copy stays unnoticed for longer", "it reads as fast as clients let it: " + read,
+        "if that comes again, raise its --repair-share or --scrub-days", scrub.beganSec));
+    all.back().notice = false;
+  }
+  if (scrub.mended != 0 && f.nowSec - scrub.mendedAtSec < kMendedToldSec) {
+    all.push_back(notice(
+        "BLOCKS_MENDED",
+        node.name + " has replaced " + std::to_string(scrub.mended) + " bad copies by good ones",
+        "nothing was lost by these",
+        "this is said for a week after the last one, or until the store is started again",
+        "look at its disk on " + node.host + "; if more come: dfs node drain " + node.name,
+        scrub.mendedAtSec));
+  }
+  if (!heard.space.full() && heard.space.free < heard.space.total / kNearlyFullShare) {
+    all.push_back(notice(
+        "STORE_NEARLY_FULL",
+        node.name + " has room for " + sizeText(static_cast<double>(heard.space.usable())),
+        "none yet", "it gets fewer new blocks, and its data moves to stores that are much emptier",
+        "remove files, or add a store", 0));
+  }
+}
+
+void apart(Sentences& all, const HealthFacts& f) {
+  std::string doing = "it catches up when the way is open again";
+  if (f.options.replaceAfterMs != 0) {
+    doing += "; after " + durationText(f.options.replaceAfterMs / 1000) +
+             " another store takes its place, where there is one";
+  }
+  for (auto& [id, others] : f.book.apart(f.view)) {
+    for (auto& [other, sinceMs] : others) {
+      auto &one = f.view.nodes.at(id), &two = f.view.nodes.at(other);
+      if (std::pair(two.name, other) < std::pair(one.name, id)) continue;
+      all.push_back({false, "STORES_APART",
+                     one.name + " and " + two.name + " cannot reach each other",
+                     "chains that have both go on without one of them; all data available", doing,
+                     "look at the network between " + one.host + " and " + two.host +
+                         ", and at the addresses that they announce",
+                     sinceMs});
+    }
+  }
+}
+
+}  // namespace
+
+void upkeep(Sentences& all, const HealthFacts& f) {
+  apart(all, f);
+  for (auto& [id, node] : f.view.nodes) {
+    duty(all, f, node);
+    if (f.looks.at(id).alive) disk(all, f, node, *f.book.find(id));
+  }
+  auto &lacking = f.moves.lacking, &evening = f.moves.evening;
+  if (lacking.work().chains != 0 && f.plan.members == f.plan.replicas) {
+    all.push_back({false, "CHAINS_SHORT",
+                   std::to_string(lacking.work().chains) + " chains have too few members",
+                   "their blocks have fewer copies than wanted", lacking.text(),
+                   wordsOf(lacking.work().why).advice, lacking.sinceMs()});
+  }
+  if (evening.work().chains != 0) {
+    all.push_back({false, "DATA_MOVING",
+                   "data moves to emptier stores, or to other hosts and zones", kAllCopies,
+                   std::to_string(evening.work().chains) + " chains are under way",
+                   wordsOf(evening.work().why).advice, evening.sinceMs(), true});
+  }
+}
+
+}  // namespace dfs

@@ -1,0 +1,123 @@
+// The half of Membership that decides where copies lie: people's orders, the duties of stores, and the chains that follow from them.
+
+#include "nameserver/cluster/membership.h"
+
+namespace dfs {
+
+StoreLooks Membership::looks() const {
+  StoreLooks stores;
+  auto tooLong = [this](uint64_t ms) {
+    return options_.replaceAfterMs != 0 && ms >= options_.replaceAfterMs;
+  };
+  for (auto& [id, node] : view_.nodes) {
+    auto& look = stores[id];
+    look.alive = book_.usable(node);
+    look.gone = book_.presence(node) == Presence::GONE;
+    bool maintained = node.role.maintainedUntilSec != 0;
+    look.lost = look.gone &&
+                (node.role.duty == Duty::SUPERSEDED || (tooLong(book_.goneMs(id)) && !maintained));
+    auto heard = book_.find(id);
+    if (heard == nullptr) continue;
+    look.counted = !heard->counting;
+    look.room = heard->space.usable();
+    look.held = heard->held;
+    for (auto& [block, lost] : heard->bad) look.bad.insert(block.chain());
+  }
+  for (auto& [id, others] : book_.apart(view_)) {
+    for (auto& [other, sinceMs] : others)
+      stores[id].apart[other] = tooLong(book_.nowMs() - sinceMs);
+  }
+  return stores;
+}
+
+kj::Promise<OrderAnswer> Membership::order(NodeOrder order) {
+  auto paf = kj::newPromiseAndFulfiller<OrderAnswer>();
+  orders_.push_back({order, kj::mv(paf.fulfiller)});
+  kick();
+  return kj::mv(paf.promise);
+}
+
+Task<void> Membership::followOrders() {
+  for (; !orders_.empty(); orders_.pop_front()) {
+    auto order = orders_.front().order;
+    auto verdict = judge(order, view_, looks(), env_.clock.wallTime().sec);
+    auto answer = verdict.answer;
+    if (verdict.node && !order.planOnly) {
+      KJ_LOG(WARNING, "by a person's order", answer.text);
+      auto err = co_await carryOut(kj::mv(verdict));
+      KJ_REQUIRE(err == Errno::OK, "an order could not be written", nameOf(err));
+      if (order.what == schema::Admin::Order::GIVE_UP_DISK) takeDiskAsItIs(order.node);
+      moves_.see(heal(view_, looks(), plan().replicas),
+                 book_.nowMs());  // who asks next sees what follows from it
+    }
+    orders_.front().done->fulfill(kj::mv(answer));
+  }
+}
+
+Task<Errno> Membership::carryOut(Verdict verdict) {
+  // No chain may name a node that has left the view. Otherwise the record goes first: it alone lets no chain go on.
+  bool leaves = verdict.node->role.duty == Duty::REMOVED;
+  auto err = Errno::OK;
+  if (!leaves) err = co_await putNode(*verdict.node);
+  if (err == Errno::OK) err = co_await putChains(kj::mv(verdict.chains));
+  if (err == Errno::OK && leaves) err = co_await putNode(*verdict.node);
+  viewMayHaveChanged();
+  co_return err;
+}
+
+void Membership::takeDiskAsItIs(NodeId node) {
+  for (auto& e : enrolling_) {
+    if (e.node.uuid == view_.nodes.at(node).uuid) e.olderDisk = false;
+  }
+  if (!book_.hasOlderDisk(book_.heard(node))) return;
+  book_.awaited(node);
+  seen_[node] = Presence::UNKNOWN;
+}
+
+Task<void> Membership::supersede(NodeInfo by) {
+  // A new store begins beside one of its name and host that is away only by a person's word that this is lost (N1).
+  std::vector<NodeInfo> before;
+  for (auto& [id, node] : view_.nodes) {
+    if (node.name == by.name && node.host == by.host && !book_.usable(node)) before.push_back(node);
+  }
+  for (auto& node : before) {
+    node.role = {Duty::SUPERSEDED, env_.clock.wallTime().sec};
+    (void)co_await putNode(node);  // else it is replaced like any other
+  }
+}
+
+NodeRole Membership::nextRole(const NodeInfo& node, const StoreLook& look) {
+  auto role = node.role;
+  auto now = env_.clock.wallTime().sec;
+  if (role.maintainedUntilSec <= now) role.maintainedUntilSec = 0;
+  bool work = moves_.ofStore.count(node.id) != 0;
+  auto becomes = [&](Duty duty) {
+    return NodeRole{duty, duty == Duty::NORMAL ? 0 : now, 0, role.maintainedUntilSec};
+  };
+  if (role.duty == Duty::NORMAL && look.lost) return becomes(Duty::FILLING);  // should it come back
+  if (role.duty == Duty::FILLING && look.alive && !work) return becomes(Duty::NORMAL);
+  if (role.duty == Duty::SUPERSEDED && look.alive) return becomes(Duty::FILLING);
+  if (role.duty == Duty::SUPERSEDED && look.lost && !work) return becomes(Duty::FORGOTTEN);
+  return role;
+}
+
+Task<void> Membership::healChains() {
+  healedMs_ = book_.nowMs();
+  auto stores = looks();
+  auto healing = heal(view_, stores, plan().replicas);
+  moves_.see(healing, healedMs_);
+  std::vector<NodeInfo> nodes;
+  for (auto& [id, node] : view_.nodes) {
+    auto role = nextRole(node, stores.at(id));
+    if (role != node.role) nodes.emplace_back(node).role = role;
+  }
+  if (!healing.changed.empty()) KJ_LOG(INFO, "chains get or lose a member", healing.changed.size());
+  auto err = co_await putChains(kj::mv(healing.changed));
+  for (auto& node : nodes) {
+    if (err == Errno::OK) err = co_await putNode(node);
+  }
+  KJ_REQUIRE(err == Errno::OK, "chains could not be given other stores", nameOf(err));
+  viewMayHaveChanged();
+}
+
+}  // namespace dfs

@@ -1,0 +1,161 @@
+#include "nameserver/cluster/orders.h"
+
+#include "common/size_text.h"
+#include "common/time_text.h"
+#include "nameserver/cluster/chain_rules.h"
+#include "nameserver/cluster/progress.h"
+
+#include <algorithm>
+
+namespace dfs {
+namespace {
+
+using Order = schema::Admin::Order;
+
+constexpr uint64_t kMaintenanceSecMax = uint64_t(30) * 86'400;
+
+struct Judge {
+  const NodeOrder& order;
+  const View& view;
+  const StoreLooks& stores;
+  int64_t nowSec;
+  NodeInfo node;
+
+  Verdict granted(std::string text, std::vector<ChainInfo> chains = {}) const {
+    return {{Errno::OK, kj::mv(text)}, kj::mv(chains), node};
+  }
+  Verdict unchanged(const std::string& text) const { return {{Errno::OK, node.name + text}}; }
+
+  size_t lastCopies() const {
+    // Chains of which it may have what no store in service has.
+    size_t count = 0;
+    for (auto& [id, chain] : view.chains) {
+      auto other = [&, of = id](const ChainMember& m) {
+        auto& look = stores.at(m.node);
+        return m.node != node.id && m.state == MemberState::SERVING && look.alive &&
+               look.bad.count(of) == 0;
+      };
+      count += chain.stateOf(node.id) != nullptr &&
+               std::none_of(chain.members.begin(), chain.members.end(), other);
+    }
+    return count;
+  }
+
+  Verdict drain() {
+    if (node.role.duty == Duty::DRAINING) return unchanged(" is being drained already");
+    node.role.duty = Duty::DRAINING;
+    node.role.sinceSec = nowSec;
+    auto then = view;
+    then.nodes[node.id] = node;
+    auto work = heal(then, stores, 0).ofStore[node.id];
+    node.role.bytes = work.bytes;
+    auto text = sizeText(static_cast<double>(work.bytes)) + " in " + std::to_string(work.chains) +
+                " chains move from " + node.name +
+                " to other stores; it serves them until they have arrived";
+    if (work.stuck != 0)
+      text += ". " + std::to_string(work.stuck) +
+              " chains cannot move yet: " + wordsOf(work.why).reason;
+    return granted(text);
+  }
+
+  Verdict cancelDrain() {
+    if (node.role.duty != Duty::DRAINING) return unchanged(" is not being drained");
+    node.role = {Duty::FILLING, nowSec, 0, node.role.maintainedUntilSec};
+    return granted(node.name + " stays, and takes its share again");
+  }
+
+  Verdict maintain() {
+    if (order.seconds == 0 || order.seconds > kMaintenanceSecMax) {
+      return {
+          {Errno::INVAL,
+           "maintenance lasts from a second to 30 days; drain a store that is away for longer"}};
+    }
+    auto last = stores.at(node.id).alive ? lastCopies() : 0;
+    if (last != 0 && !order.force) {
+      return {{Errno::BUSY, node.name + " alone serves " + std::to_string(last) +
+                                " chains: their files would wait while it is away"}};
+    }
+    node.role.maintainedUntilSec = nowSec + static_cast<int64_t>(order.seconds);
+    return granted(node.name + " may be away until " + isoTime(node.role.maintainedUntilSec) +
+                   " without being replaced");
+  }
+
+  Verdict endMaintenance() {
+    if (node.role.maintainedUntilSec == 0) return unchanged(" is not in maintenance");
+    node.role.maintainedUntilSec = 0;
+    return granted("the maintenance of " + node.name + " is over");
+  }
+
+  Verdict remove() {
+    auto last = lastCopies();
+    if (last != 0 && !order.force) {
+      return {{Errno::BUSY, node.name + " holds the last copy of " + std::to_string(last) +
+                                " chains: drain it first, or start the other stores of these"}};
+    }
+    auto heir = std::find_if(stores.begin(), stores.end(),
+                             [&](auto& s) { return s.first != node.id && s.second.alive; });
+    std::vector<ChainInfo> chains;
+    for (auto& [id, chain] : view.chains) {
+      if (chain.stateOf(node.id) == nullptr) continue;
+      auto& next = chains.emplace_back(withoutMember(chain, node.id));
+      if (!next.members.empty()) continue;
+      if (heir == stores.end())
+        return {{Errno::INVAL, "no other store is in service: start one first"}};
+      // So that reads fail instead of waiting.
+      next.members.push_back({heir->first, MemberState::LAST_SERVING, 0});
+    }
+    node.role = {Duty::REMOVED, nowSec};
+    node.online = false;
+    auto text = node.name + " leaves the cluster for good; ";
+    text += chains.empty() ? "it holds nothing that is needed"
+                           : std::to_string(chains.size()) +
+                                 " chains have a copy less until other stores have made it anew";
+    if (last != 0) text += "; what only it has of " + std::to_string(last) + " chains is lost";
+    return granted(text, kj::mv(chains));
+  }
+
+  Verdict giveUpDisk() {
+    auto chains = chainsWaitingFor(view, node.id);
+    if (!stores.at(node.id).gone || chains.empty())
+      return {{Errno::INVAL, "no data waits for the disk of " + node.name}};
+    for (auto& chain : chains) chain = withAllThatIsLeft(chain);
+    node.incarnation = node.since = 0;  // its next registration is taken as it is
+    return granted("the last disk of " + node.name + " is given up", kj::mv(chains));
+  }
+};
+
+}  // namespace
+
+std::vector<ChainInfo> chainsWaitingFor(const View& view, NodeId node) {
+  std::vector<ChainInfo> chains;
+  for (auto& [id, chain] : view.chains) {
+    if (chain.stateOf(node).orDefault(MemberState::OFFLINE) == MemberState::LAST_SERVING)
+      chains.push_back(chain);
+  }
+  return chains;
+}
+
+Verdict judge(const NodeOrder& order, const View& view, const StoreLooks& stores, int64_t nowSec) {
+  auto node = view.node(order.node);
+  if (node == nullptr) return {{Errno::NO_ENT, "there is no such store"}};
+  Judge of{order, view, stores, nowSec, *node};
+  switch (order.what) {
+    case Order::DRAIN:
+      return of.drain();
+    case Order::CANCEL_DRAIN:
+      return of.cancelDrain();
+    case Order::REMOVE:
+      return of.remove();
+    case Order::MAINTAIN:
+      return of.maintain();
+    case Order::END_MAINTENANCE:
+      return of.endMaintenance();
+    case Order::GIVE_UP_DISK:
+      return of.giveUpDisk();
+    default:
+      return {{Errno::NOT_SUP,
+               "this name server does not know that order: install the newer dfs-nameserver"}};
+  }
+}
+
+}  // namespace dfs

@@ -1,0 +1,66 @@
+#include "nameserver/cluster/progress.h"
+
+#include "common/size_text.h"
+#include "common/time_text.h"
+
+namespace dfs {
+
+void Progress::see(const Work& work, uint64_t nowMs) {
+  if (work_.chains == 0 && work_.bytes == 0) sinceMs_ = nowMs;
+  if (sinceMs_ == nowMs || stands() || work.bytes > fromBytes_) {
+    fromMs_ = nowMs;
+    fromBytes_ = work.bytes;
+  }
+  work_ = work;
+  seenMs_ = nowMs;
+}
+
+std::optional<uint64_t> Progress::secondsLeft() const {
+  if (work_.why != Obstacle::NONE || work_.bytes == fromBytes_) return std::nullopt;
+  auto msPerByte =
+      static_cast<double>(seenMs_ - fromMs_) / static_cast<double>(fromBytes_ - work_.bytes);
+  return static_cast<uint64_t>(msPerByte * static_cast<double>(work_.bytes) / 1000) + 1;
+}
+
+std::string Progress::text() const {
+  auto text = sizeText(static_cast<double>(work_.bytes)) + " to go";
+  if (auto left = secondsLeft()) text += ", about " + durationText(*left) + " left";
+  if (work_.why == Obstacle::NONE) return text;
+  return text +
+         (stands() ? "; nothing moves: "
+                   : "; " + std::to_string(work_.stuck) + " chains cannot move: ") +
+         wordsOf(work_.why).reason;
+}
+
+void Moves::see(const Healing& healing, uint64_t nowMs) {
+  std::erase_if(ofStore, [&](auto& entry) { return healing.ofStore.count(entry.first) == 0; });
+  for (auto& [node, work] : healing.ofStore) ofStore[node].see(work, nowMs);
+  lacking.see(healing.lacking, nowMs);
+  evening.see(healing.evening, nowMs);
+}
+
+ObstacleWords wordsOf(Obstacle obstacle) {
+  switch (obstacle) {
+    case Obstacle::NO_STORE:
+      return {"no other store can take a copy", "add a store"};
+    case Obstacle::SPREAD:
+      return {"the other stores lie on the host, or in the zone, of another copy",
+              "add a store on another host, or in another zone"};
+    case Obstacle::APART:
+      return {"the other stores cannot reach those that have the data",
+              "look at the network between the stores"};
+    case Obstacle::NO_ROOM:
+      return {"the other stores have no room", "remove files, or add a store"};
+    case Obstacle::NOT_SERVED:
+      return {"no store that has the data is in service", "start the stores that are away"};
+    case Obstacle::BAD_BLOCKS:
+      return {"some blocks have no good copy to take",
+              "`dfs fsck` names their files: restore or remove them"};
+    case Obstacle::OTHERS_AWAY:
+      return {"another store is away", "start it, or wait until it is replaced"};
+    default:
+      return {"", "wait"};
+  }
+}
+
+}  // namespace dfs

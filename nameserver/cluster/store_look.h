@@ -1,0 +1,31 @@
+#pragma once
+// What decisions about chains go by of a store, beside the view: values, taken from the NodeBook at one moment.
+
+#include "common/view.h"
+
+namespace dfs {
+
+struct StoreLook {
+  bool alive = false;
+  bool gone = false;                      // neither: in doubt
+  bool lost = false;                      // away for so long that its copies are made anew
+  bool counted = false;                   // `held` is known
+  uint64_t room = 0;                      // bytes that it can still take
+  std::map<ChainId, uint64_t> held = {};  // bytes
+  std::set<ChainId> bad = {};             // chains of which it has a bad copy
+  std::map<NodeId, bool> apart = {};
+  // Stores that it does not reach, or they it; whether for as long as makes a store lost.
+
+  uint64_t heldOf(ChainId chain) const {
+    auto found = held.find(chain);
+    return found == held.end() ? 0 : found->second;
+  }
+  uint64_t heldBytes() const {
+    uint64_t sum = 0;
+    for (auto& [chain, bytes] : held) sum += bytes;
+    return sum;
+  }
+};
+using StoreLooks = std::map<NodeId, StoreLook>;  // of every node of the view
+
+}  // namespace dfs

@@ -1,0 +1,36 @@
+#include "storaged/chain/repair_pace.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kPeriodMs = 4'000;
+constexpr uint64_t kLookMs = 500;
+constexpr uint64_t kBusyPerSec = 10;    // requests
+constexpr uint64_t kBusyForMs = 2'000;  // clients that repairs have slowed down are still there
+
+}  // namespace
+
+bool RepairPace::clientsAtWork() {
+  auto now = clock_.bootMs();
+  auto passed = now - lookedMs_;
+  if (passed >= kLookMs) {
+    auto served = served_();
+    // What they did long ago says nothing; so a short repair is over before it is slowed down.
+    if (passed < kPeriodMs && (served - seen_) * 1000 >= kBusyPerSec * passed)
+      busyUntilMs_ = now + kBusyForMs;
+    lookedMs_ = now;
+    seen_ = served;
+  }
+  return now < busyUntilMs_;
+}
+
+Task<void> RepairPace::turn() {
+  while (clientsAtWork()) {
+    auto wall = clock_.wallTime();
+    auto at = (static_cast<uint64_t>(wall.sec) * 1000 + wall.nsec / 1'000'000) % kPeriodMs;
+    if (at * 100 < kPeriodMs * percent_) co_return;
+    co_await clock_.timer().afterDelay(kj::min(kPeriodMs - at, kLookMs) * kj::MILLISECONDS);
+  }
+}
+
+}  // namespace dfs

@@ -1,0 +1,34 @@
+#pragma once
+// When copying and scrubbing may use this store (H5): always while clients leave it alone, else in the first part of every four seconds.
+//
+// The parts go by the clock on the wall, so that they fall together on all stores: a client's write passes several.
+//
+// Thread: the loop's. Owner: Server.
+
+#include "common/env.h"
+#include "common/task.h"
+
+#include <kj/function.h>
+
+namespace dfs {
+
+class RepairPace {
+ public:
+  RepairPace(Clock& clock, uint32_t percent, kj::Function<uint64_t()> served)
+      : clock_(clock), percent_(percent), served_(kj::mv(served)) {}
+  // percent: of the time, 1 to 100. served: requests of clients so far.
+  KJ_DISALLOW_COPY(RepairPace);
+
+  Task<void> turn();  // before each block
+
+ private:
+  bool clientsAtWork();
+
+  Clock& clock_;
+  const uint32_t percent_;
+  kj::Function<uint64_t()> served_;
+  uint64_t lookedMs_ = 0, seen_ = 0;  // bootMs; what `served` said then
+  uint64_t busyUntilMs_ = 0;
+};
+
+}  // namespace dfs

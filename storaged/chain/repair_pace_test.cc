@@ -1,0 +1,33 @@
+#include "storaged/chain/repair_pace.h"
+
+#include "tests/sim/world/world.h"
+
+#include <gtest/gtest.h>
+
+namespace dfs {
+namespace {
+
+double shareOfRepairs(uint32_t percent, uint64_t requestsPerSec) {
+  constexpr uint64_t kBlocks = 1000, kBlockMs = 20;
+  SimWorld world(1);
+  auto process = world.machine("store").process("/data");
+  auto& clock = process->env.clock;
+  auto began = clock.bootMs();
+  RepairPace pace(clock, percent,
+                  [&]() { return (clock.bootMs() - began) * requestsPerSec / 1000; });
+  for (uint64_t i = 0; i < kBlocks; ++i) {
+    pace.turn().wait(world.scope);
+    world.pass(kBlockMs);
+  }
+  return 100.0 * kBlocks * kBlockMs / static_cast<double>(clock.bootMs() - began);
+}
+
+TEST(RepairPace, RepairsGetTheirShareBesideClientsAndAllTheTimeWithoutThem) {
+  EXPECT_NEAR(shareOfRepairs(25, 500), 25, 3);
+  EXPECT_NEAR(shareOfRepairs(60, 500), 60, 4);
+  EXPECT_NEAR(shareOfRepairs(100, 500), 100, 1);
+  EXPECT_NEAR(shareOfRepairs(25, 2), 100, 1);
+}
+
+}  // namespace
+}  // namespace dfs

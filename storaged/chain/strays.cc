@@ -1,0 +1,66 @@
+#include "storaged/chain/strays.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kRoundMs = 4'000;
+static_assert(kRoundMs > kNodeSilentMs,
+              "a member that had just died when this one left is known to be gone a round later");
+constexpr uint32_t kBlocksAtOnce = 64;  // then clients have their turn
+
+}  // namespace
+
+std::vector<ChainId> chainsOn(BlockStore& store) {
+  std::vector<ChainId> chains;
+  for (BlockId above; above.value != UINT64_MAX;) {
+    auto next = store.list(above, 1);
+    if (next.empty()) break;
+    chains.push_back(next[0].chain());
+    above = BlockId(BlockId(ChainId(chains.back().value + 1), 0).value - 1);
+  }
+  return chains;
+}
+
+Strays::Strays(Env& env, ViewKeeper& keeper, BlockStore& store, BlockTurns& turns)
+    : env_(env),
+      keeper_(keeper),
+      store_(store),
+      turns_(turns),
+      running_(kj::Promise<void>(run()).eagerlyEvaluate([](kj::Exception&& e) {
+        KJ_LOG(ERROR, "what has moved to other stores stays here until the next start", e);
+      })) {}
+
+bool Strays::isStray(ChainId id) const {
+  auto chain = keeper_.view().chain(id);
+  return keeper_.mayServe() && chain != nullptr && chain->stateOf(keeper_.self()) == nullptr &&
+         chain->servingCount() >= kj::max<size_t>(chain->replicas, 1);
+}
+
+Task<void> Strays::run() {
+  for (;;) {
+    auto chains = chainsOn(store_);
+    std::erase_if(chains, [this](ChainId chain) { return !isStray(chain); });
+    co_await env_.clock.timer().afterDelay(kRoundMs * kj::MILLISECONDS);
+    for (auto chain : chains) co_await erase(chain);
+    if (!chains.empty()) (void)co_await store_.sync();  // a store that fails says so itself
+  }
+}
+
+Task<void> Strays::erase(ChainId chain) {
+  for (BlockId above(chain, 0);;) {
+    auto blocks = store_.list(above, kBlocksAtOnce);
+    if (blocks.empty()) co_return;
+    for (auto block : blocks) {
+      above = block;
+      auto hold = co_await erasing_.alone();
+      if (block.chain() != chain || !isStray(chain)) co_return;
+      auto turn = turns_.tryExclusive(block);
+      if (turn == nullptr) continue;  // in the next round
+      auto err = co_await store_.erase(block);
+      if (err != Errno::OK) co_return;
+    }
+    co_await env_.clock.timer().afterDelay(1 * kj::MILLISECONDS);
+  }
+}
+
+}  // namespace dfs

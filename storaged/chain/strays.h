@@ -1,0 +1,37 @@
+#pragma once
+// Deletes what lies here of chains that have gone on without this store (H2).
+//
+// Thread: the loop's. Owner: Server. Invariants:
+//   1. A block goes only while the view is fresh, knows its chain, and has all its copies served elsewhere. Blocks of a chain that
+//      the view does not know stay: the name server may have been put back (N6).
+//   2. Once this store is a member again and quiet() has resolved, no more of that chain goes.
+
+#include "storaged/block/block_store.h"
+#include "storaged/chain/block_turns.h"
+#include "storaged/chain/view_keeper.h"
+
+namespace dfs {
+
+std::vector<ChainId> chainsOn(BlockStore& store);  // of which it has blocks
+
+class Strays {
+ public:
+  Strays(Env& env, ViewKeeper& keeper, BlockStore& store, BlockTurns& turns);
+  KJ_DISALLOW_COPY(Strays);
+
+  kj::Promise<void> quiet() { return erasing_.shared().ignoreResult(); }
+
+ private:
+  Task<void> run();
+  bool isStray(ChainId chain) const;
+  Task<void> erase(ChainId chain);
+
+  Env& env_;
+  ViewKeeper& keeper_;
+  BlockStore& store_;
+  BlockTurns& turns_;
+  FifoLock erasing_;
+  kj::Promise<void> running_;
+};
+
+}  // namespace dfs
