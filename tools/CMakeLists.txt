@@ -1,6 +1,7 @@
 dfs_library(dfs_dev dev dfs_common)
 dfs_library(dfs_transfer transfer dfs_dev dfs_vfs)
-dfs_library(dfs_tool dfs dfs_transfer)
+dfs_library(dfs_rescue rescue dfs_dev dfs_backup dfs_block)
+dfs_library(dfs_tool dfs dfs_transfer dfs_rescue)
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/dfs/main.cc)
   add_executable(dfs dfs/main.cc)
   target_link_libraries(dfs PRIVATE dfs_tool)

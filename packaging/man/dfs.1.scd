@@ -30,7 +30,7 @@ These are common to the verbs that ask a cluster:
 # DFS STATUS [PATH]
 
 Health and stores, in sentences: what is wrong (*CRITICAL*: data or service is not there; else *WARN*), what it means, what is being
-done and what you can do.
+done and what you can do. A *NOTE* tells of work that is no trouble, such as a drain; it leaves the health ok.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
@@ -58,8 +58,19 @@ root. What has not been synced yet is not shown.
 
 # DFS FSCK [PATH]
 
-Compares names, lists of blocks and what the daemons hold. It changes nothing, and reads no file: of damaged copies it tells those that
-a read has found. What many blocks have in common is told once, with their number.
+Compares names, lists of blocks and what the daemons hold. Without *--repair* it changes nothing, and reads no file: of damaged copies
+it tells those that a read or a scrub has found. What many blocks have in common is told once, with their number. Exit codes as
+*fsck*(8): *0* no errors, *1* errors were corrected, *4* errors, *8* the check failed.
+
+*--repair*
+	Read every copy, make bad, missing and differing ones anew from the newest good one, and delete blocks that nothing names. A file
+	with a block of which no good copy is left is named, and stays.
+
+*-y*, *--yes*
+	Do it. Without this *--repair* shows its plan.
+
+*--discard-kept*
+	With *--repair*: also delete the blocks of files that went when the names were restored. *dfs rescue* can copy them out before.
 
 *-v*, *--verbose*
 	Each block with its file.
@@ -69,6 +80,79 @@ a read has found. What many blocks have in common is told once, with their numbe
 
 *--json*
 	One object for programs.
+
+# DFS NODE
+
+The stores. _STORE_ is a name, a number or a uuid; a path inside a mount may follow. A new store needs no command.
+
+*dfs node ls* [_STORE_] [*--json*]
+	What each holds and what it is at: what is left to move, for how long, and the reason if nothing moves.
+
+*dfs node drain* _STORE_ [*--cancel*]
+	Move its data to other stores while it serves. That goes on across restarts. *--cancel*: it stays, and takes its share again.
+
+*dfs node remove* _STORE_ [*--force*]
+	Take it out of the cluster for good; its disk is refused from then on. Copies that it still had are made anew. Refused (exit code 8)
+	while it holds a last copy, which *--force* gives up.
+
+*dfs node maintain* _STORE_ [*--for* _TIME_ | *--end*] [*--force*]
+	It may be away for so long (1h; 30d at most) without being replaced. Refused (8) without *--force* if files would wait for it.
+
+*-y*, *--yes*
+	Do it. Without this *drain* and *remove* show their plan.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS SCRUB
+
+Each store reads all its blocks within its period (*dfs-storaged*(8)), and replaces bad copies by good ones.
+
+*dfs scrub status* [_STORE_] [*--json*]
+	How far each is, how many copies it has mended since its start, and how many are still bad.
+
+*dfs scrub start* [_STORE_]
+	A round now, as fast as clients let it.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS DUMP FILE [PATH]
+
+Writes a backup of the names to _FILE_, or to standard output (*-*), while the cluster serves: names, attributes and lists of blocks as of
+one moment. The contents of files stay on the stores.
+
+*--to-stores*
+	Instead of _FILE_: make the regular backup (*dfs-nameserver*(8)) now.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS LOAD BACKUP...
+
+Makes a name server's directory out of a backup: a file, or the newest whole one in directories of stores or of backups.
+*dfs-nameserver*(8) says what happens when it is started there.
+
+*--data* _DIR_
+	For the name server; empty, or not there yet.
+
+*-y*, *--yes*
+	Do it. Without this the backup is only checked.
+
+# DFS RESCUE
+
+Copies all files out of the disks of a cluster that does not run, with owners, modes, times, links and extended attributes. The disks are
+only read, and may be mounted read-only. Of each block the newest copy is taken, and a bad part of it from another. Files that are not
+whole are named, have zeros there, and make the exit code 3. Blocks that the names do not know become files in _dfs-loose-blocks_.
+
+*--data* _DIR_...
+	The directories of the stores, and that of the name server. Without the latter the newest backup on the stores is taken.
+
+*--backup* _FILE_
+	Take the names from this backup.
+
+*--to* _DIR_
+	Where the files go; empty, or not there yet.
 
 # DFS STATS PATH
 
@@ -201,8 +285,8 @@ b"".join(bytes([ord(c) - 0xEF00]) if 0xEF80 <= ord(c) <= 0xEFFF else c.encode() 
 
 # EXIT STATUS
 
-*0* ok, *1* failed, *2* usage, *3* partial: some entries failed, *4* not found, *5* denied, *6* the cluster is unreachable, *7* timeout. A command that
-a signal ends dies of it. No command waits for ever while servers are away.
+*0* ok, *1* failed, *2* usage, *3* partial: some entries failed, *4* not found, *5* denied, *6* the cluster is unreachable, *7* timeout, *8* refused
+without *--force*. A command that a signal ends dies of it. No command waits for ever while servers are away.
 
 # SEE ALSO
 

@@ -29,3 +29,14 @@ for cluster in "$old"/*.tar.zst; do
   until_true 30 sh -c "'$DFS' fsck '$ROOT/m' | grep -q ' 0 errors, 0 warnings'" || { "$DFS" fsck "$ROOT/m"; fail "$(basename "$data"): fsck is not clean"; }
   "$DFS" umount "$ROOT/m"
 done
+
+for backup in "$old"/*.dump; do
+  say "$(basename "$backup"): its files, out of the disks as they were released"
+  disks=$ROOT/$(basename "$backup")
+  mkdir "$disks"
+  tar --zstd -xf "${backup%.dump}.tar.zst" -C "$disks"
+  "$DFS_MOUNT" "$ROOT/m" --data "$disks.rescued" # a local disk does not take all its attributes
+  "$DFS" rescue --data "$disks"/store* --backup "$backup" --to "$ROOT/m"
+  same "${backup%.dump}.manifest" "after a rescue"
+  "$DFS" umount "$ROOT/m"
+done

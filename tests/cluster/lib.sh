@@ -69,3 +69,13 @@ fsck_clean() {
   out=$("$DFS" fsck --root "$ROOT/c") || { echo "$out"; fail "fsck found errors"; }
   case $out in *" 0 errors, 0 warnings"*) ;; *) echo "$out"; fail "fsck is not clean" ;; esac
 }
+ask() { "$DFS" "$@" --root "$ROOT/c"; }
+status_has() { grep -q "$1" <<< "$(ask status)"; }
+member() { # KIND FIELD: of the first of the cluster's nameservers, stores or mounts
+  python3 -c "import json, sys; print(json.load(open(sys.argv[1]))['$1'][0]['$2'])" "$ROOT/c/cluster.json"
+}
+ends_with() { # CODE WORDS COMMAND...: its exit code, and what it says
+  local code=0
+  "${@:3}" > "$ROOT/said" 2>&1 || code=$?
+  { [ "$code" = "$1" ] && grep -q -- "$2" "$ROOT/said"; } || fail "${*:3}: $code, not $1 and '$2': $(cat "$ROOT/said")"
+}

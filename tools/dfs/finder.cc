@@ -102,6 +102,24 @@ std::vector<std::string> findNameservers(const Where& where) {
               "of a dev cluster, or set nameserver in /etc/dfs/client.toml");
 }
 
+NodeInfo storeCalled(const View& view, const std::string& word) {
+  std::vector<NodeInfo> meant;
+  std::string list;
+  for (auto& [id, node] : view.nodes) {
+    std::string uuid = toString(node.uuid).cStr();
+    if (word != node.name && word != uuid && word != std::to_string(id.value)) continue;
+    meant.push_back(node);
+    list += (list.empty() ? "" : ", ") + uuid + " (on " + node.host +
+            (node.online ? ")" : ", offline)");
+  }
+  if (meant.empty())
+    failCommand(kExitNotFound, "there is no store \"" + word + "\"; `dfs node ls` lists them");
+  if (meant.size() > 1)
+    failCommand(kExitUsage,
+                "several stores are called \"" + word + "\"; name one by its uuid: " + list);
+  return meant[0];
+}
+
 CLI::App* addClusterOptions(Tool& tool, CLI::App* verb, bool withPath) {
   verb->add_option("--root", tool.where.root, "A cluster of `dfs dev up`: its directory")
       ->type_name("DIR");

@@ -6,7 +6,7 @@
 #include "common/moment.h"
 #include "common/name_text.h"
 #include "tools/dev/command_failure.h"
-#include "tools/dfs/verb.h"
+#include "tools/dfs/fsck_repair.h"
 
 #include <kj/debug.h>
 #include <nlohmann/json.hpp>
@@ -23,6 +23,7 @@ using Json = nlohmann::json;
 
 // fsck(8)
 constexpr int kFsckOk = 0;
+constexpr int kFsckCorrected = 1;
 constexpr int kFsckErrorsLeft = 4;
 constexpr int kFsckFailed = 8;
 constexpr int kRounds = 3;
@@ -43,6 +44,7 @@ struct Copy {
 struct Output {
   bool json = false;
   bool verbose = false;
+  bool repair = false, yes = false, discardKept = false;
 };
 
 struct Named {
@@ -92,7 +94,12 @@ std::map<BlockId, Copy> listStore(ClusterClient& cluster, const NodeInfo& node) 
 Picture look(ClusterClient& cluster) {
   Picture picture;
   picture.view = cluster.view();
+  std::set<NodeId> members;
+  for (auto& [id, chain] : picture.view.chains) {
+    for (auto& m : chain.members) members.insert(m.node);
+  }
   for (auto& entry : picture.view.nodes) {
+    if (!entry.second.online && members.count(entry.first) == 0) continue;  // replaced, or drained
     auto failed = kj::runCatchingExceptions(
         [&]() { picture.stores[entry.first] = listStore(cluster, entry.second); });
     if (failed != nullptr) picture.silent.insert(entry.first);
@@ -208,13 +215,17 @@ void compareNamed(const Picture& picture, Problems& problems) {
   }
 }
 
-void compareStores(const Picture& picture, Problems& problems) {
+std::set<BlockId> compareStores(const Picture& picture, Problems& problems) {
+  // Returns the blocks that are kept (N6).
   auto leap = leapOf(picture.view.version, kVersionBits);
   std::set<BlockId> kept;
   for (auto& [id, blocks] : picture.stores) {
     auto node = picture.view.node(id);
     for (auto& [block, copy] : blocks) {
       if (picture.named.count(block) != 0) continue;
+      auto chain = picture.view.chain(block.chain());
+      if (chain != nullptr && chain->stateOf(id) == nullptr)
+        continue;  // it has moved on, and the store deletes what is left
       if (leapOf(block.sequence(), kSequenceBits) < leap) {
         kept.insert(block);
         continue;
@@ -222,12 +233,15 @@ void compareStores(const Picture& picture, Problems& problems) {
       auto key = "dangling" + std::to_string(block.value) + "@" + std::to_string(id.value);
       // Of a store that was away when its writer ended; the name server looks for such blocks now and then.
       problems[key] = {false, "lies on " + node->name + " and nothing names it: it will be deleted",
-                       "lie on " + node->name + " and nothing names them: they will be deleted", block};
+                       "lie on " + node->name + " and nothing names them: they will be deleted",
+                       block};
     }
   }
-  if (kept.empty()) return;
+  if (kept.empty()) return kept;
   problems["kept"] = {false, std::to_string(kept.size()) +
-                                 " blocks are kept of files that went when the name server was put back from an older copy"};
+                                 " blocks are kept of files that went when the name server was put "
+                                 "back from an older copy"};
+  return kept;
 }
 
 Problems checkNames(ClusterClient& cluster, uint64_t& inodes, uint64_t& rows) {
@@ -283,10 +297,20 @@ void print(ClusterClient& cluster, const Problems& problems, bool verbose) {
   }
 }
 
-int report(ClusterClient& cluster, const Problems& problems, const Picture& picture,
-           uint64_t inodes, uint64_t rows, const Output& output) {
-  size_t errors = 0;
-  for (auto& [key, p] : problems) errors += p.error;
+struct Checked {
+  Problems problems;
+  Picture picture;
+  std::set<BlockId> kept;
+  uint64_t inodes = 0, rows = 0;
+
+  size_t errors() const {
+    return std::count_if(problems.begin(), problems.end(), [](auto& p) { return p.second.error; });
+  }
+};
+
+int report(ClusterClient& cluster, const Checked& checked, const Output& output) {
+  auto& [problems, picture, kept, inodes, rows] = checked;
+  size_t errors = checked.errors();
   size_t warnings = problems.size() - errors;
   if (output.json) {
     Json all = {{"schema", 1},      {"inodes", inodes},     {"rows", rows},
@@ -303,19 +327,17 @@ int report(ClusterClient& cluster, const Problems& problems, const Picture& pict
   return errors > 0 ? kFsckErrorsLeft : kFsckOk;
 }
 
-int run(const Where& where, const Output& output) {
-  ClusterClient cluster(where);
+Checked check(ClusterClient& cluster) {
   auto settled = cluster.ask(cluster.admin().settleRequest().send());
   KJ_REQUIRE(settled.getErr() == Errno::OK,
              "clients could not publish what they have written; `dfs status` says why");
-  Problems problems;
-  Picture picture;
-  uint64_t inodes = 0, rows = 0;
+  Checked checked;
+  auto& [problems, picture, kept, inodes, rows] = checked;
   for (int round = 0; round < kRounds; ++round) {
     picture = look(cluster);
     auto found = checkNames(cluster, inodes, rows);
     compareNamed(picture, found);
-    compareStores(picture, found);
+    kept = compareStores(picture, found);
     for (auto id : picture.silent) {
       auto node = picture.view.node(id);
       found["silent" + std::to_string(id.value)] = {
@@ -333,7 +355,56 @@ int run(const Where& where, const Output& output) {
           .afterDelay(kRoundPauseMs * kj::MILLISECONDS)
           .wait(cluster.scope());
   }
-  return report(cluster, problems, picture, inodes, rows, output);
+  return checked;
+}
+
+void planCopies(const Picture& picture, BlockId block, Repairs& repairs) {
+  // Every serving member gets the newest copy that matches its sums; of equally new ones that of the first in the chain.
+  auto chain = picture.view.chain(block.chain());
+  if (chain == nullptr) return;
+  std::map<NodeId, const Copy*> good;
+  NodeId best;
+  auto age = [&](NodeId id) { return std::pair(good[id]->epoch, good[id]->version); };
+  for (auto& m : chain->members) {
+    auto store = picture.stores.find(m.node);
+    if (m.state != MemberState::SERVING || store == picture.stores.end()) continue;
+    auto copy = store->second.find(block);
+    good[m.node] = copy == store->second.end() || copy->second.bad ? nullptr : &copy->second;
+    if (good[m.node] != nullptr && (!best || age(m.node) > age(best))) best = m.node;
+  }
+  for (auto& [id, copy] : good) {
+    if (best && (copy == nullptr || !copy->sameAs(*good[best]))) repairs.copies[{block, id}] = best;
+  }
+}
+
+Repairs planRepairs(const Checked& checked, bool discardKept) {
+  Repairs repairs;
+  for (auto& [key, p] : checked.problems) {
+    if (p.ino != 0) planCopies(checked.picture, p.block, repairs);
+    if (p.ino == 0 && p.block != BlockId()) repairs.unnamed.insert(p.block);
+  }
+  if (discardKept) repairs.kept = checked.kept;
+  return repairs;
+}
+
+int run(const Where& where, const Output& output) {
+  ClusterClient cluster(where);
+  auto& out = output.json ? std::cerr : std::cout;
+  if (output.repair && output.yes)
+    out << readAllCopies(cluster) << " copies were found bad when all were read\n";
+  auto checked = check(cluster);
+  if (!output.repair) return report(cluster, checked, output);
+  auto repairs = planRepairs(checked, output.discardKept);
+  if (!output.yes) {
+    auto code = report(cluster, checked, output);
+    out << "plan: every copy is read, and bad ones are replaced; " << repairs.text() << "\n"
+        << kPlanOnly;
+    return code;
+  }
+  out << repairs.text() << "\n";
+  repair(cluster, checked.picture.view, repairs);
+  auto code = report(cluster, check(cluster), output);
+  return code == kFsckOk && checked.errors() != 0 ? kFsckCorrected : code;
 }
 
 }  // namespace
@@ -346,10 +417,20 @@ void addFsck(Tool& tool) {
       true);
   verb->add_flag("--json", output->json, "One object for programs");
   verb->add_flag("-v,--verbose", output->verbose, "Each block and its file, not only how many");
+  auto repairing =
+      verb->add_flag("--repair", output->repair,
+                     "Read every copy, make bad and missing ones anew, delete what nothing names");
+  verb->add_flag("-y,--yes", output->yes, "Do it; without this only the plan is shown")
+      ->needs(repairing);
+  verb->add_flag("--discard-kept", output->discardKept,
+                 "Also delete the blocks that are kept since the names were restored")
+      ->needs(repairing);
   verb->footer(
-      "Reads only; the cluster goes on working. A missing copy is a warning, and so is a "
+      "Reads only, without --repair; the cluster goes on working. A missing copy is a warning, and "
+      "so is a "
       "block that nothing names; lost or differing data is an error.\n"
-      "Exit codes as fsck(8): 0 no errors, 4 errors, 8 the check itself failed.\nExample:\n  dfs "
+      "Exit codes as fsck(8): 0 no errors, 1 errors were corrected, 4 errors, 8 the check itself "
+      "failed.\nExample:\n  dfs "
       "fsck /mnt/dfs");
   verb->callback([&tool, output]() {
     tool.action = [&tool, output]() {

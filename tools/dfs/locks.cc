@@ -2,6 +2,7 @@
 
 #include "common/file_lock.h"
 #include "common/name_text.h"
+#include "common/time_text.h"
 #include "tools/dev/command_failure.h"
 #include "tools/dfs/verb.h"
 
@@ -19,11 +20,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 std::string timeText(uint64_t ms) {
-  auto sec = static_cast<time_t>(ms / 1000);
-  struct tm parts {};
-  char text[32] = "";
-  if (gmtime_r(&sec, &parts) != nullptr) strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &parts);
-  return text;
+  return isoTime(static_cast<int64_t>(ms / 1000));
 }
 
 std::string rangeText(const Json& lock) {

@@ -75,7 +75,7 @@ int run(int argc, char** argv) {
       "A cluster is found by --root, --nameserver, a path inside a mount, or nameserver in "
       "/etc/dfs/client.toml.\n"
       "Exit codes: 0 ok, 1 failed, 2 usage, 3 partial, 4 not found, 5 denied, 6 unreachable, 7 "
-      "timeout.\n"
+      "timeout, 8 refused without --force.\n"
       "`dfs VERB --help` says more.");
   Tool tool{app, {}, {}};
   addStatus(tool);
@@ -89,6 +89,9 @@ int run(int argc, char** argv) {
   addLocks(tool);
   addUmount(tool);
   addGiveUpDisk(tool);
+  addNode(tool);
+  addScrub(tool);
+  addBackup(tool);
   addDev(tool);
   addVersion(tool);
   try {

@@ -1,6 +1,7 @@
 #include "common/name_text.h"
 #include "common/sentence.h"
 #include "common/size_text.h"
+#include "common/time_text.h"
 #include "tools/dfs/verb.h"
 
 #include <kj/debug.h>
@@ -39,14 +40,26 @@ void printStores(const Json& status) {
                      sizeText(static_cast<double>(number(s, "totalBytes"))) + " free"
               << "serves " << number(chains, "serving") << " chains";
     if (auto syncing = number(chains, "syncing")) std::cout << ", catching up on " << syncing;
+    if (auto duty = text(s, "duty", "normal"); duty != "normal") std::cout << ", " << duty;
     std::cout << "\n";
   }
 }
 
-void printIssues(const Json& issues) {
+void printBackup(const Json& backup) {
+  std::cout << "backup   "
+            << (backup["time"].is_string() ? "of the names at " + text(backup, "time")
+                                           : "none of the names yet");
+  const char* between = " on ";
+  for (auto& place : backup["places"])
+    std::cout << std::exchange(between, ", ") << shown(place.get<std::string>());
+  auto every = number(backup, "everySec");
+  std::cout << (every == 0 ? "; none is made unasked" : "; every " + durationText(every)) << "\n";
+}
+
+void printIssues(const Json& issues, const char* level) {
   for (auto& i : issues) {
     std::cout << "\n"
-              << (i.value("critical", false) ? "CRITICAL" : "WARN") << "  " << text(i, "code")
+              << (i.value("critical", false) ? "CRITICAL" : level) << "  " << text(i, "code")
               << "  " << text(i, "what", "");
     if (i.contains("since") && i["since"].is_string())
       std::cout << " (since " << i["since"].get<std::string>() << ")";
@@ -81,10 +94,12 @@ void print(const Json& status) {
             << " waiting\n"
             << "data     " << number(counts, "inodes") << " inodes, "
             << number(counts, "reclaimBlocks") << " freed blocks to delete\n"
-            << "clients  " << status.value("sessions", Json::array()).size() << "\n"
-            << "stores\n";
+            << "clients  " << status.value("sessions", Json::array()).size() << "\n";
+  if (status.contains("backup")) printBackup(status["backup"]);
+  std::cout << "stores\n";
   printStores(status);
-  printIssues(issues);
+  printIssues(issues, "WARN");
+  printIssues(health.value("notices", Json::array()), "NOTE");
 }
 
 }  // namespace

@@ -2,7 +2,8 @@
 // What the verbs of `dfs` share: the command's frame, and how they find and reach a cluster.
 //
 // Thread: main's. Each verb is one file that adds itself to the command line with add...(); the chosen one's action runs after
-// parsing and returns the exit code (dfs(1): 0 ok, 1 failed, 2 usage, 3 partial, 4 not found, 5 denied, 6 unreachable, 7 timeout).
+// parsing and returns the exit code (dfs(1): 0 ok, 1 failed, 2 usage, 3 partial, 4 not found, 5 denied, 6 unreachable, 7 timeout,
+// 8 unsafe).
 
 #include "common/config.h"
 #include "common/env.h"
@@ -46,6 +47,9 @@ void addWhy(Tool& tool);
 void addLocks(Tool& tool);
 void addUmount(Tool& tool);
 void addGiveUpDisk(Tool& tool);
+void addNode(Tool& tool);
+void addScrub(Tool& tool);
+void addBackup(Tool& tool);
 void addDev(Tool& tool);
 
 CLI::App* addClusterOptions(Tool& tool, CLI::App* verb, bool withPath);
@@ -55,6 +59,11 @@ std::vector<std::string> findNameservers(const Where& where);
 // Throws with a sentence that says how to name one. Asks no mount anything: its servers may be away.
 
 const char* wordOf(MemberState state);  // of a store in a chain: it is "catching up"
+
+NodeInfo storeCalled(const View& view, const std::string& word);
+// By its name, uuid or number. Throws (not found, usage) unless that means exactly one.
+
+inline constexpr const char* kPlanOnly = "nothing is changed yet: say it again with --yes\n";
 
 std::string placeOf(const std::string& path);
 // The path as the kernel names it, up to the mount of DFS that it lies in. Throws (not found) if it is in none.

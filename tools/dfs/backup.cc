@@ -1,0 +1,145 @@
+// dfs dump, load and rescue: a backup of the names, and the ways back.
+
+#include "common/name_text.h"
+#include "common/size_text.h"
+#include "tools/dev/command_failure.h"
+#include "tools/dfs/verb.h"
+#include "tools/rescue/rescue.h"
+#include "tools/transfer/local.h"
+
+#include <unistd.h>
+
+#include <filesystem>
+#include <iostream>
+
+namespace dfs {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr uint64_t kSettleMs = 15'000;
+
+struct Asked {
+  std::string file, directory;
+  std::vector<std::string> sources;
+  bool toStores = false, yes = false;
+};
+
+void settle(ClusterClient& cluster) {
+  // What mounts have written comes in too. A cluster in trouble needs its backup most, so not at any price.
+  auto late = cluster.env().clock.timer().afterDelay(kSettleMs * kj::MILLISECONDS).then([]() {
+    std::cerr
+        << "dfs: some mount cannot save what it has written; the backup is made without that\n";
+  });
+  cluster.admin()
+      .settleRequest()
+      .send()
+      .ignoreResult()
+      .exclusiveJoin(kj::mv(late))
+      .wait(cluster.scope());
+}
+
+int dumpToStores(ClusterClient& cluster) {
+  settle(cluster);
+  // It takes as long as there are names, so it is waited for as long as the name server answers.
+  auto made = cluster.admin().backUpRequest().send();
+  while (!made.poll(cluster.scope())) {
+    cluster.env().clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS).wait(cluster.scope());
+    cluster.ask(cluster.admin().resolveRequest().send());
+  }
+  auto answer = made.wait(cluster.scope());
+  if (answer.getErr() != Errno::OK) failCommand(kExitFailed, answer.getText());
+  std::cout << shown(answer.getText().cStr()) << "\n";
+  return kExitOk;
+}
+
+int dumpToFile(ClusterClient& cluster, const std::string& given) {
+  bool stream = given == "-" || (fs::exists(given) && !fs::is_regular_file(given));
+  auto path = stream ? fs::path(given) : fs::weakly_canonical(fs::absolute(given));
+  auto part = stream ? fs::path()
+                     : path.parent_path() / partName(path.filename(), cluster.env().random.next());
+  WorkerPool pool(1, "dfs-dump");
+  LocalTarget target(pool, path, part, false, 0600);
+  KJ_DEFER(unlink(part.c_str()));
+  settle(cluster);
+  auto dump = cluster.ask(cluster.admin().dumpRequest().send()).getDump();
+  uint64_t bytes = 0;
+  for (;;) {
+    auto answer = cluster.ask(dump.nextRequest().send());
+    auto piece = answer.getData();
+    if (piece.size() == 0) break;
+    target.write(bytes, kj::heapArray<kj::byte>(piece)).wait(cluster.scope());
+    bytes += piece.size();
+  }
+  if (stream) return kExitOk;
+  target.finish(bytes, {}, false, false).wait(cluster.scope());
+  saveNames(pool, path.parent_path()).wait(cluster.scope());
+  std::cout << "the names are in " << shown(given) << " (" << sizeText(static_cast<double>(bytes))
+            << ")\n";
+  return kExitOk;
+}
+
+int dump(Where where, Asked asked) {
+  if (asked.toStores && where.path.empty() && where.root.empty() && where.nameservers.empty())
+    std::swap(where.path, asked.file);
+  if (asked.toStores != asked.file.empty())
+    failCommand(kExitUsage, "name either a file for the backup, or --to-stores");
+  if (asked.file == "-" && isatty(STDOUT_FILENO) != 0)
+    failCommand(kExitUsage, "a backup is not for a terminal: name a file, or use a pipe");
+  ClusterClient cluster(where);
+  return asked.toStores ? dumpToStores(cluster) : dumpToFile(cluster, asked.file);
+}
+
+int load(const Asked& asked) {
+  auto code = loadBackup(asked.sources, asked.directory, !asked.yes);
+  if (!asked.yes) std::cout << kPlanOnly;
+  return code;
+}
+
+}  // namespace
+
+void addBackup(Tool& tool) {
+  auto asked = std::make_shared<Asked>();
+  auto verb = tool.app.add_subcommand("dump", "Back up the names, while the cluster serves");
+  verb->add_option("file", asked->file, "Where to; - is standard output")->type_name("FILE");
+  addClusterOptions(tool, verb, true);
+  verb->add_flag("--to-stores", asked->toStores,
+                 "The regular backup, now: to the stores and the name server's --backup-dir");
+  verb->footer(
+      "Names, attributes and block lists; the contents of files stay on the stores.\nExample:\n  "
+      "dfs dump names.dump /mnt/dfs");
+  verb->callback(
+      [&tool, asked]() { tool.action = [&tool, asked]() { return dump(tool.where, *asked); }; });
+
+  verb = tool.app.add_subcommand("load", "Make a name server's directory out of a backup");
+  verb->add_option("backup", asked->sources,
+                   "A file; or directories of stores or of backups: the newest there")
+      ->required();
+  verb->add_option("--data", asked->directory, "For the name server; empty, or not there yet")
+      ->required()
+      ->type_name("DIR");
+  verb->add_flag("-y,--yes", asked->yes, "Do it; without this the backup is only checked");
+  verb->footer("Example:\n  dfs load /srv/dfs/store --data /var/lib/dfs/name --yes");
+  verb->callback([&tool, asked]() { tool.action = [asked]() { return load(*asked); }; });
+
+  verb = tool.app.add_subcommand("rescue",
+                                 "Copy all files out of a cluster's disks, with nothing running");
+  verb->add_option("--data", asked->sources,
+                   "Directories of the stores and of the name server; they are only read")
+      ->required()
+      ->type_name("DIR");
+  verb->add_option("--backup", asked->file, "Take the names from this backup")->type_name("FILE");
+  verb->add_option("--to", asked->directory, "Where the files go; empty, or not there yet")
+      ->required()
+      ->type_name("DIR");
+  verb->footer(
+      "Without a name server's directory or --backup, the newest backup on the stores is taken. "
+      "Exit code 3: something is not whole.\n"
+      "Example:\n  dfs rescue --data /var/lib/dfs/name /disk1/store /disk2/store --to "
+      "/big/rescued");
+  verb->callback([&tool, asked]() {
+    tool.action = [asked]() { return rescueFiles(asked->sources, asked->file, asked->directory); };
+  });
+}
+
+}  // namespace dfs

@@ -1,0 +1,23 @@
+#pragma once
+// What `dfs fsck --repair` has the servers do. They judge each step again themselves, so a plan that has become old does no harm.
+//
+// Thread: main's.
+
+#include "tools/dfs/verb.h"
+
+namespace dfs {
+
+struct Repairs {
+  std::map<std::pair<BlockId, NodeId>, NodeId> copies;  // a block, on that store, from that one
+  std::set<BlockId> unnamed, kept;                      // to be deleted
+
+  std::string text() const;
+};
+
+uint64_t readAllCopies(ClusterClient& cluster);
+// On all stores at once. How many are bad; their stores replace them. A store that does not answer is named on stderr.
+
+void repair(ClusterClient& cluster, const View& view, const Repairs& repairs);
+// What could not be done the next check finds again.
+
+}  // namespace dfs

@@ -1,0 +1,152 @@
+// dfs node: the stores of a cluster; to drain, remove and maintain one.
+
+#include "common/name_text.h"
+#include "common/size_text.h"
+#include "common/time_text.h"
+#include "tools/dev/command_failure.h"
+#include "tools/dfs/store_table.h"
+
+#include <iostream>
+
+namespace dfs {
+namespace {
+
+using Json = nlohmann::json;
+using Order = schema::Admin::Order;
+
+struct Asked {
+  std::string store;
+  std::string time = "1h";
+  bool yes = false, force = false, back = false, json = false;
+};
+
+void printTable(std::vector<Cells> rows) {
+  auto columns = [](const std::string& cell) -> size_t {
+    return std::count_if(cell.begin(), cell.end(), [](char c) { return (c & 0xc0) != 0x80; });
+  };
+  std::vector<size_t> widths(rows[0].size());
+  for (auto& row : rows) {
+    for (size_t i = 0; i < row.size(); ++i) {
+      row[i] = row[i].empty() ? "-" : shown(row[i]);
+      widths[i] = std::max(widths[i], columns(row[i]));
+    }
+  }
+  for (auto& row : rows) {
+    for (size_t i = 0; i + 1 < row.size(); ++i)
+      std::cout << row[i] << std::string(widths[i] - columns(row[i]) + 2, ' ');
+    std::cout << row.back() << "\n";
+  }
+}
+
+Json storesOf(const Where& where, const std::string& only) {
+  ClusterClient cluster(where, kGlanceMs);
+  auto status = Json::parse(cluster.ask(cluster.admin().statusRequest().send()).getJson().cStr());
+  if (!status.contains("backup"))
+    failCommand(kExitFailed, "this name server is too old for that; `dfs status` lists its stores");
+  auto id = only.empty() ? NodeId() : storeCalled(cluster.view(), only).id;
+  auto stores = Json::array();
+  for (auto& store : status["stores"]) {
+    if (!id || store["id"] == id.value) stores.push_back(store);
+  }
+  return stores;
+}
+
+Cells nodeRow(const Json& store) {
+  std::string doing = store["duty"] == "normal" ? "" : store["duty"].get<std::string>();
+  if (auto& moving = store["moving"]; !moving.is_null()) {
+    if (!moving["percent"].is_null()) doing += ", " + moving["percent"].dump() + "%";
+    doing += ": " + moving["text"].get<std::string>();
+  }
+  if (auto& until = store["maintainedUntil"]; !until.is_null()) {
+    doing += (doing.empty() ? "" : "; ") + ("in maintenance until " + until.get<std::string>());
+  }
+  return {store["name"],
+          store["id"].dump(),
+          store["host"],
+          store["zone"],
+          store["state"],
+          sizeText(store["heldBytes"]),
+          sizeText(store["freeBytes"]),
+          store["chains"]["serving"].dump(),
+          doing};
+}
+
+int give(const Where& where, const Asked& asked, Order order) {
+  auto seconds = parseDuration(asked.time);
+  if (!seconds) failCommand(kExitUsage, "--for takes a time, as 90s, 15m, 1h or 2d");
+  bool planOnly = !asked.yes && (order == Order::DRAIN || order == Order::REMOVE);
+  ClusterClient cluster(where);
+  auto request = cluster.admin().orderRequest();
+  request.setNode(static_cast<uint32_t>(storeCalled(cluster.view(), asked.store).id.value));
+  request.setOrder(order);
+  request.setSeconds(*seconds);
+  request.setForce(asked.force);
+  request.setPlanOnly(planOnly);
+  auto answer = cluster.ask(request.send());
+  std::string text = answer.getText();
+  if (answer.getErr() == Errno::BUSY) failCommand(kExitUnsafe, text + "; refused without --force");
+  if (answer.getErr() != Errno::OK) failCommand(kExitFailed, text);
+  std::cout << (planOnly ? "plan: " : "") << shown(text) << "\n" << (planOnly ? kPlanOnly : "");
+  return kExitOk;
+}
+
+}  // namespace
+
+void listStores(Tool& tool, CLI::App* verb, const Cells& heads, Cells (*rowOf)(const Json& store)) {
+  auto asked = std::make_shared<Asked>();
+  addClusterOptions(tool, verb, false);
+  verb->add_option("store", asked->store,
+                   "Only this one; or, with a slash, a path inside a mount of the cluster");
+  verb->add_flag("--json", asked->json, "One object for programs");
+  auto action = [&tool, asked, heads, rowOf]() {
+    if (asked->store.find('/') != std::string::npos)
+      tool.where.path = std::exchange(asked->store, "");
+    auto stores = storesOf(tool.where, asked->store);
+    if (asked->json) {
+      std::cout << Json{{"schema", 1}, {"stores", stores}}.dump() << "\n";
+      return kExitOk;
+    }
+    std::vector<Cells> rows{heads};
+    for (auto& store : stores) rows.push_back(rowOf(store));
+    printTable(kj::mv(rows));
+    return kExitOk;
+  };
+  verb->callback([&tool, action]() { tool.action = action; });
+}
+
+void addNode(Tool& tool) {
+  auto node = tool.app.add_subcommand("node", "The stores: list, drain, remove or maintain them");
+  node->require_subcommand(1);
+  node->footer(
+      "A new store needs no command: start dfs-storaged, and it takes its share.\nExample:\n"
+      "  dfs node drain store4 --yes; dfs node ls; dfs node remove store4 --yes");
+  listStores(tool, node->add_subcommand("ls", "What each store holds and what it is at"),
+             {"NAME", "ID", "HOST", "ZONE", "STATE", "HOLDS", "FREE", "CHAINS", "DOING"}, nodeRow);
+
+  auto asked = std::make_shared<Asked>();
+  auto add = [&](const char* name, const char* help, Order order, Order back) {
+    auto verb = node->add_subcommand(name, help);
+    verb->add_option("store", asked->store, "Its name, number or uuid")->required();
+    verb->add_flag("-y,--yes", asked->yes,
+                   order == Order::MAINTAIN ? "Not needed here"
+                                            : "Do it; without this only the plan is shown");
+    verb->callback([&tool, asked, order, back]() {
+      tool.action = [&tool, asked, order, back]() {
+        return give(tool.where, *asked, asked->back ? back : order);
+      };
+    });
+    return addClusterOptions(tool, verb, true);
+  };
+  add("drain", "Move all data off a store, while it serves", Order::DRAIN, Order::CANCEL_DRAIN)
+      ->add_flag("--cancel", asked->back, "Take it back");
+  add("remove", "Take a store out of the cluster for good", Order::REMOVE, Order::REMOVE)
+      ->add_flag("--force", asked->force, "Also if it holds a last copy, which is lost then");
+  auto maintain = add("maintain", "Let a store be away for a while without being replaced",
+                      Order::MAINTAIN, Order::END_MAINTENANCE);
+  auto time =
+      maintain->add_option("--for", asked->time, "How long, as 15m or 2d (1h)")->type_name("TIME");
+  maintain->add_flag("--end", asked->back, "The work is done")->excludes(time);
+  maintain->add_flag("--force", asked->force, "Also if files would wait while it is away");
+}
+
+}  // namespace dfs

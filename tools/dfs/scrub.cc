@@ -1,0 +1,70 @@
+// dfs scrub: how far the stores are with reading their blocks again, and a round at once.
+
+#include "common/name_text.h"
+#include "common/time_text.h"
+#include "tools/dev/command_failure.h"
+#include "tools/dfs/store_table.h"
+
+#include <iostream>
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kReportedMs = 1'500;
+// Until the name server has heard of it, so that `dfs scrub status` shows this round.
+
+Cells scrubRow(const nlohmann::json& store) {
+  auto& scrub = store["scrub"];
+  std::string pace = scrub["periodSec"] == 0 ? "off" : "within " + durationText(scrub["periodSec"]);
+  if (scrub["hurried"] == true) pace = "running now";
+  if (store["state"] != "online") pace = store["state"];
+  return {store["name"],
+          pace,
+          scrub["blocksRead"].dump() + " of " + scrub["blocks"].dump(),
+          scrub["lastEnded"].is_null() ? "never" : scrub["lastEnded"].get<std::string>(),
+          scrub["mended"].dump(),
+          store["badBlocks"].dump()};
+}
+
+int start(Where where, std::string store) {
+  if (store.find('/') != std::string::npos) where.path = std::exchange(store, "");
+  ClusterClient cluster(where);
+  auto view = cluster.view();
+  auto only = store.empty() ? NodeId() : storeCalled(view, store).id;
+  size_t begun = 0, failed = 0;
+  for (auto& entry : view.nodes) {
+    auto& node = entry.second;
+    if (only && node.id != only) continue;
+    auto failure = kj::runCatchingExceptions([&]() {
+      if (!node.online) failCommand(kExitUnreachable, "it is offline");
+      cluster.ask(cluster.store(node).adminRequest().send().getAdmin().scrubRequest().send());
+      std::cout << shown(node.name) << " reads all its blocks again\n";
+    });
+    KJ_IF_MAYBE(e, failure)
+      std::cerr << "dfs: " << shown(node.name) << ": " << sentenceOfFailure(*e) << "\n";
+    ++(failure == nullptr ? begun : failed);
+  }
+  cluster.env().clock.timer().afterDelay(kReportedMs * kj::MILLISECONDS).wait(cluster.scope());
+  return failed == 0 ? kExitOk : begun == 0 ? kExitUnreachable : kExitPartial;
+}
+
+}  // namespace
+
+void addScrub(Tool& tool) {
+  auto scrub =
+      tool.app.add_subcommand("scrub", "Stores read their blocks again, and replace bad copies");
+  scrub->require_subcommand(1);
+  scrub->footer(
+      "Each store does so by itself within its --scrub-days.\nExample:\n  dfs scrub start store2; "
+      "dfs scrub status");
+  listStores(tool, scrub->add_subcommand("status", "How far each store is, and what it has found"),
+             {"NAME", "ROUND", "BLOCKS READ", "LAST ROUND ENDED", "MENDED", "STILL BAD"}, scrubRow);
+  auto store = std::make_shared<std::string>();
+  auto verb = scrub->add_subcommand("start", "A round now, as fast as clients let it");
+  verb->add_option("store", *store, "Only this one");
+  addClusterOptions(tool, verb, true);
+  verb->callback(
+      [&tool, store]() { tool.action = [&tool, store]() { return start(tool.where, *store); }; });
+}
+
+}  // namespace dfs

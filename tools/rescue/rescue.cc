@@ -1,0 +1,166 @@
+#include "tools/rescue/rescue.h"
+
+#include "common/config.h"
+#include "common/lmdb_kv.h"
+#include "common/name_text.h"
+#include "common/real_env.h"
+#include "common/size_text.h"
+#include "nameserver/raft/raft_replicator.h"
+#include "tools/dev/command_failure.h"
+#include "tools/rescue/backup_files.h"
+#include "tools/rescue/tree_writer.h"
+#include "tools/rescue/untouched_directory.h"
+
+#include <sys/stat.h>
+
+#include <filesystem>
+#include <iostream>
+#include <list>
+
+namespace dfs {
+namespace {
+
+namespace fs = std::filesystem;
+
+Task<void> replayLog(Env& env, Kv& kv, StateMachine& machine) {
+  StateMachineApplier applier(machine);
+  auto replicator = co_await RaftReplicator::open(
+      env, kv, applier, fitted({}, env.disk.space()->totalBytes), nullptr);
+  while (!replicator->leading()) co_await replicator->nextTerm();
+  co_await replicator->confirm();
+}
+
+class Rescue {
+ public:
+  int run(const std::vector<std::string>& paths, std::string backup, const std::string& to) {
+    requireEmptyDirectory(to);
+    for (auto& path : paths) {
+      if (backup.empty() && fs::is_regular_file(path)) {
+        backup = path;
+      } else {
+        add(path, to);
+      }
+    }
+    if (clusters_.empty())
+      failCommand(kExitNotFound, "none of these directories holds a store that can be read");
+    if (backup.empty() && nameServer_ != nullptr) readNameServer();
+    if (names_.get() == nullptr) readBackup(backup.empty() ? storePaths_ : std::vector{backup}, to);
+    auto view = Queries(*names_).view();
+    for (auto& [path, cluster] : clusters_) {
+      if (cluster && cluster != view.cluster)
+        failCommand(kExitUsage, path + " is a store of another cluster than the names are of");
+    }
+    if (current_) blocks_.judgeBy(kj::mv(view));
+    makeTarget(to);
+    auto done = TreeWriter(*names_, blocks_, to).write(!current_);
+    if (done.looseBlocks != 0) {
+      std::cout << done.looseBlocks
+                << " blocks hold bytes that these names do not know; each is a file in "
+                << shown(to + "/" + done.looseIn) << "\n";
+    }
+    troubles_ += done.troubles;
+    std::cout << done.entries << " files and directories, "
+              << sizeText(static_cast<double>(done.bytes)) << ", are in " << shown(to)
+              << (troubles_ == 0 ? "" : "; what is not whole is named above") << "\n";
+    return troubles_ == 0 ? kExitOk : kExitPartial;
+  }
+
+ private:
+  template <typename Work> bool works(const std::string& otherwise, Work work) {
+    auto failure = kj::runCatchingExceptions(work);
+    KJ_IF_MAYBE(e, failure)
+      std::cerr << "dfs: " << shown(otherwise) << ": " << sentenceOfFailure(*e) << "\n";
+    return failure == nullptr;
+  }
+
+  static void makeTarget(const std::string& to) {
+    fs::create_directories(to);
+    (void)chmod(to.c_str(), 0700);  // nobody gets in while owners and modes are being set
+  }
+
+  void add(const std::string& path, const std::string& to) {
+    auto& directory = directories_.emplace_back(host_.env, path);
+    if (*fs::relative(fs::absolute(to), path).begin() != "..")
+      failCommand(kExitUsage, to + " lies in " + path + ", which must not change");
+    if (directory.has("identity") || directory.has("segments")) {
+      storePaths_.push_back(path);
+      works(path + " is left out",
+            [&]() { clusters_.emplace(path, blocks_.add(directory.env())); });
+    } else if (!directory.has("vote") && !directory.has("store/data.mdb")) {
+      std::cerr << "dfs: " << shown(path)
+                << " is left out: it is the directory neither of a store nor of a name server\n";
+    } else if (std::exchange(nameServer_, &directory) != nullptr) {
+      failCommand(kExitUsage, "two of these directories are a name server's: name one");
+    }
+  }
+
+  void readNameServer() {
+    auto& env = nameServer_->env();
+    auto& path = nameServer_->path();
+    works("the names in " + path + " cannot be read, so a backup is looked for", [&]() {
+      auto kv = env.disk.openKv("store").wait(io_.waitScope);
+      StateMachine machine(*kv);
+      bool whole = works("the last second of changes in " + path + " may be missing",
+                         [&]() { replayLog(env, *kv, machine).wait(io_.waitScope); });
+      if (Queries(*kv).cluster() == nullptr) KJ_FAIL_REQUIRE("they are of no cluster");
+      current_ = whole && !Queries(*kv).mustLeap();
+      names_ = kj::mv(kv);
+      std::cout << "names from " << shown(path) << "\n";
+    });
+    troubles_ += !current_;
+  }
+
+  void readBackup(const std::vector<std::string>& paths, const std::string& to) {
+    auto backup = findBackup(paths, io_.waitScope);
+    std::cout << "names from " << backup.text() << "\n";
+    // They may be more than memory holds: a store beside the files, which has a name only until it is open.
+    makeTarget(to);
+    auto scratch = to + "/.dfs-names";
+    names_ = openLmdbKv(scratch.c_str()).wait(io_.waitScope);
+    fs::remove_all(scratch);
+    auto in = backup.open();
+    readDump(in, names_.get()).wait(io_.waitScope);
+    StateMachine upgraded(*names_);
+  }
+
+  kj::AsyncIoContext io_ = kj::setupAsyncIo();
+  RealEnv host_{io_, {"", "", 1}};
+  std::list<UntouchedDirectory> directories_;
+  UntouchedDirectory* nameServer_ = nullptr;
+  std::vector<std::string> storePaths_;
+  std::map<std::string, Uuid> clusters_;  // of the stores that could be opened
+  FoundBlocks blocks_{io_.waitScope};
+  kj::Own<Kv> names_;
+  bool current_ = false;  // they are the last that the cluster had
+  uint64_t troubles_ = 0;
+};
+
+}  // namespace
+
+int rescueFiles(const std::vector<std::string>& directories, const std::string& backup,
+                const std::string& to) {
+  return Rescue().run(directories, backup, to);
+}
+
+int loadBackup(const std::vector<std::string>& from, const std::string& data, bool planOnly) {
+  auto io = kj::setupAsyncIo();
+  requireEmptyDirectory(data);
+  auto backup = findBackup(from, io.waitScope);
+  std::cout << backup.text() << "\n"
+            << "what was made, renamed or removed since is not in these names; the stores keep the "
+               "blocks of it\n";
+  if (planOnly) return kExitOk;
+  RealEnv real(io, {data, "", 1});
+  requireEmptyDirectory(data);  // now that it is ours
+  KJ_ON_SCOPE_FAILURE({
+    std::error_code ignored;
+    for (auto made : {"vote", "log", "store"}) fs::remove_all(fs::path(data) / made, ignored);
+  });
+  auto in = backup.open();
+  loadNames(real.env, in).wait(io.waitScope);
+  std::cout << "loaded into " << shown(data)
+            << "; start dfs-nameserver there, without --create, at the address that it had\n";
+  return kExitOk;
+}
+
+}  // namespace dfs
