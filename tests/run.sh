@@ -16,20 +16,19 @@ what=${1:-all}
 filter=${2:-}
 source=$(cd "$(dirname "$0")/.." && pwd)
 cd "$source" || exit 1
-passed=0 failed=0 broken=()
+results=$(mktemp -d)
+trap 'rm -rf "$results"' EXIT
 
-check() { # NAME COMMAND...
-  local name=$1 start=$SECONDS
-  shift
-  printf '\n=== %s\n' "$name"
-  if "$@"; then
-    passed=$((passed + 1))
-    printf -- '--- passed: %s (%s s)\n' "$name" $((SECONDS - start))
-  else
-    failed=$((failed + 1))
-    broken+=("$name")
-    printf -- '--- FAILED: %s (%s s)\n' "$name" $((SECONDS - start))
-  fi
+check() { # NAME COMMAND...: what it says comes when it ends
+  local name=$1 start=$SECONDS word=passed
+  "${@:2}" > "$results/$name.log" 2>&1 < /dev/null || word=FAILED
+  {
+    flock 9
+    echo "$word $name" >&9
+    printf '\n=== %s\n' "$name"
+    cat "$results/$name.log"
+    printf -- '--- %s: %s (%s s)\n' "$word" "$name" $((SECONDS - start))
+  } 9>> "$results/all"
 }
 
 build() { # PRESET TARGET...
@@ -43,38 +42,16 @@ build() { # PRESET TARGET...
   }
 }
 
-side_by_side() { # stdin: NAME TAB COMMAND, one a line. As many at a time as there are cores; what each says comes when it ends
-  local results name command code
-  results=$(mktemp -d)
+side_by_side() ( # stdin: NAME TAB COMMAND, one a line. As many at a time as there are cores
+  any=
   while IFS=$'\t' read -r name command; do
     while [ "$(jobs -rp | wc -l)" -ge "$(nproc)" ]; do wait -n; done
-    (
-      start=$SECONDS code=0
-      eval "$command" > "$results/$name.log" 2>&1 < /dev/null || code=$?
-      echo "$code" > "$results/$name.code"
-      exec 9> "$results/lock"
-      flock 9
-      printf '\n=== %s\n' "$name"
-      cat "$results/$name.log"
-      word=passed
-      [ "$code" -eq 0 ] || word=FAILED
-      printf -- '--- %s: %s (%s s)\n' "$word" "$name" $((SECONDS - start))
-    ) &
+    check "$name" eval "$command" &
+    any=yes
   done
   wait
-  for code in "$results"/*.code; do
-    if [ ! -e "$code" ]; then
-      failed=$((failed + 1))
-      broken+=("nothing was there to run")
-    elif [ "$(cat "$code")" = 0 ]; then
-      passed=$((passed + 1))
-    else
-      failed=$((failed + 1))
-      broken+=("$(basename "$code" .code)")
-    fi
-  done
-  rm -rf "$results"
-}
+  [ -n "$any" ] || check "nothing was there to run" false
+)
 
 unit_tests() { # PRESET: every test program of that build but the simulator's long run
   find "build/$1" -name '*_test' -type f -perm -u+x ! -name dfs_sim_test | sort | while read -r program; do
@@ -150,9 +127,14 @@ case $what in
     simulator asan 4
     check "build release" build release dfs_sim_test "${cluster_parts[@]}"
     check "man pages" python3 tests/check-man.py build/release
-    check "linters on new files" tests/lint.sh build/release
-    simulator release "${SEEDS:-300}"
+    # Real clusters mostly wait: what only computes takes the time that they leave.
+    (
+      chrt --idle --pid 0 "$BASHPID"
+      simulator release "${SEEDS:-300}"
+      check "linters on new files" tests/lint.sh build/release
+    ) &
     cluster_tests tests/cluster 900
+    wait $! || check "the simulator and the linters came to their end" false
     ;;
   *)
     sed -n '2,12p' "$0" >&2
@@ -161,6 +143,7 @@ case $what in
 esac
 
 echo
-for name in "${broken[@]}"; do echo "failed: $name"; done
-echo "$passed passed, $failed failed"
+sed -n 's/^FAILED/failed:/p' "$results/all"
+failed=$(grep -c ^FAILED "$results/all")
+echo "$(grep -c ^passed "$results/all") passed, $failed failed"
 [ "$failed" -eq 0 ]
