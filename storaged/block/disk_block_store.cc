@@ -11,14 +11,6 @@ namespace {
 
 constexpr uint32_t kReadTries = 1000;  // while updates of the block come in between
 
-uint64_t zeroUnitSum() {
-  static const uint64_t sum = [] {
-    kj::byte zeros[kUnitBytes] = {};
-    return checksum(kj::arrayPtr(zeros, sizeof zeros));
-  }();
-  return sum;
-}
-
 }  // namespace
 
 DiskBlockStore::DiskBlockStore(Env& env, kj::Own<Kv> index, kj::Own<SinceCell> cell)

@@ -8,6 +8,8 @@
 
 #include <kj/debug.h>
 
+#include <algorithm>
+
 namespace dfs::block {
 
 class DiskInstall final : public BlockInstall {
@@ -39,11 +41,16 @@ class DiskInstall final : public BlockInstall {
     uint32_t first = offset / kUnitBytes;
     uint32_t end = offset + static_cast<uint32_t>(data.size());
     if (sums_.size() < first + sums.size()) sums_.resize(first + sums.size(), 0);
-    std::copy(sums.begin(), sums.end(), sums_.begin() + first);
+    // Holes arrive as zeros. They stay holes: a sparse file must not fill the disk of its new copy.
+    auto kept = sums_.begin() + first;
+    std::replace_copy(sums.begin(), sums.end(), kept, zeroUnitSum(), uint64_t(0));
     size_t rest = data.size() % kUnitBytes;
-    auto whole = data.slice(0, data.size() - rest);
-    if (whole.size() > 0) {
-      auto err = co_await store_.segments_.write(slot_, offset, whole);
+    uint32_t whole = static_cast<uint32_t>(data.size() / kUnitBytes);
+    for (uint32_t from = 0, to = 0; from < whole; from = ++to) {
+      while (to < whole && sums_[first + to] != 0) ++to;
+      if (to == from) continue;
+      auto run = data.slice(from * kUnitBytes, to * kUnitBytes);
+      auto err = co_await store_.segments_.write(slot_, offset + from * kUnitBytes, run);
       if (err != Errno::OK) co_return taken(err);
     }
     if (rest > 0) {

@@ -134,8 +134,9 @@ Meta decodeMeta(Bytes bytes) {
   auto version = r.get<uint64_t>();
   if (version > kIntentLogFormat) {
     kj::throwFatalException(KJ_EXCEPTION(
-        FAILED, tooNew("this block store", static_cast<uint32_t>(version), kIntentLogFormat,
-                       "start the dfs-storaged that used it last, or a newer one; nothing was changed")));
+        FAILED,
+        tooNew("this block store", static_cast<uint32_t>(version), kIntentLogFormat,
+               "start the dfs-storaged that used it last, or a newer one; nothing was changed")));
   }
   return meta;
 }
@@ -190,6 +191,14 @@ std::string encode(const Intent& intent, uint64_t log) {
   auto all = head.finish() + text;
   all.resize(padded(all.size()), 0);
   return all;
+}
+
+uint64_t zeroUnitSum() {
+  static const uint64_t sum = [] {
+    kj::byte zeros[kUnitBytes] = {};
+    return checksum(kj::arrayPtr(zeros, sizeof zeros));
+  }();
+  return sum;
 }
 
 bool looksLikeIntent(const kj::byte* bytes) {

@@ -26,6 +26,8 @@ inline constexpr uint32_t kGroupsPerBlock = kUnitsPerBlock / kUnitsPerGroup;
 using Group =
     std::array<uint64_t, kUnitsPerGroup>;  // 0: the unit was never written and reads as zeros
 
+uint64_t zeroUnitSum();  // of a unit that was written and holds zeros
+
 inline constexpr uint64_t kTornSum = 1;
 // In place of a unit's sum: a crash left bytes of no known state there. Until the block is replaced or
 // accepted the unit cannot be read.
@@ -68,7 +70,8 @@ struct Intent {
   uint64_t dataSynced =
       0;  // known at the time of writing: the data of all intents up to it is on the disk,
   uint64_t logSynced = 0;  // and all intents up to this one are
-  uint64_t settled = 0;    // all up to this one outlives a power cut: its data is on the disk, or in BYTES
+  uint64_t settled =
+      0;  // all up to this one outlives a power cut: its data is on the disk, or in BYTES
   IntentKind kind = IntentKind::NONE;
   BlockId block;
   BlockRecord record;  // after this intent

@@ -8,6 +8,7 @@ of() { # STORE EXPRESSION: about `s`, the store in `dfs node ls`
 }
 head -c 80000000 /dev/urandom > "$ROOT/big"
 cp -r "$ROOT/big" /usr/include/linux "$M1/"
+for block in $(seq 50); do echo | dd of="$M1/sparse" bs=1 seek=$((block * 4194304 - 1)) conv=notrunc status=none; done
 "$DFS" sync "$M1" > /dev/null
 
 say "plans and refusals"
@@ -29,6 +30,7 @@ say "a store in another zone gets a copy of everything"
   --nameserver "$(member nameservers address)" --log-file "$ROOT/c/log/store3.log" &
 until_true 20 status_has store3 || fail "it does not join"
 until_true 90 of store3 's["duty"] == "normal" and s["heldBytes"] > 84e6' || fail "$(ask node ls)"
+[ "$(du -sm "$ROOT/c/store3/segments" | cut -f1)" -lt 150 ] || fail "holes were filled: $(du -sm "$ROOT"/c/store?/segments)"
 of store3 's["scrub"]["periodSec"] == 3 * 86400' || fail "--scrub-days: $(ask scrub status)"
 
 say "a drain across a restart"
