@@ -49,6 +49,7 @@ touch "$ROOT/stop"
 wait $first || fail "the first mount saw an error"
 wait $second || fail "the second mount saw an error"
 fsck_clean
+ask scrub start
 ask node remove store2 --yes
 until_true 20 healthy || fail "not healthy without it"
 

@@ -34,7 +34,9 @@ int start(Where where, std::string store) {
   size_t begun = 0, failed = 0;
   for (auto& entry : view.nodes) {
     auto& node = entry.second;
-    if (only && node.id != only) continue;
+    auto member = [&](auto& chain) { return chain.second.stateOf(node.id) != nullptr; };
+    if (only ? node.id != only : std::none_of(view.chains.begin(), view.chains.end(), member))
+      continue;
     auto failure = kj::runCatchingExceptions([&]() {
       if (!node.online) failCommand(kExitUnreachable, "it is offline");
       cluster.ask(cluster.store(node).adminRequest().send().getAdmin().scrubRequest().send());
