@@ -1,6 +1,7 @@
 #!/bin/bash
-# README's cluster on three machines, word by word, where /etc/hosts gives each machine's own name 127.0.1.1, as Debian does; and a store
-# that nobody on another machine could call is refused, with a sentence on both sides. Each machine is a set of namespaces of its own.
+# README's cluster on three machines, word by word, where /etc/hosts gives each machine's own name 127.0.1.1, as Debian does; two
+# of them that are cut apart stop no writes; and a store that nobody on another machine could call is refused, with a sentence on both sides.
+# Each machine is a set of namespaces of its own.
 . "$(dirname "$0")/lib.sh"
 extra_cleanup() { # who is 1 there takes all others along
   cat "$ROOT"/host?/pid 2> /dev/null | xargs -r kill -9
@@ -80,6 +81,15 @@ on host2 "$(readme 'mount -t dfs host1:7400:/home')"
 on host2 "touch /home/somebody"
 on host3 "ls /mnt/dfs/home" | grep -qx somebody || fail "/home on host2 is not the cluster's"
 on host3 "dfs put /etc/hostname host1:7400:/put && dfs get host1:7400:/put - | cmp - /etc/hostname"
+
+say "two machines lose each other"
+on host2 "ip route replace blackhole 10.77.0.3/32"
+on host1 "timeout 40 sh -c 'cp -r /usr/include/linux/netfilter /mnt/dfs/ && dfs sync /mnt/dfs'" || fail "writes stand still"
+apart() { grep -q "host2 and host3 cannot reach each other" <<< "$(on host1 "dfs status /mnt/dfs")"; }
+until_true 20 apart || fail "$(on host1 "dfs status /mnt/dfs")"
+on host2 "ip route replace 10.77.0.3/32 dev to3 src 10.77.0.2"
+until_true 60 quiet_health 2> /dev/null || fail "$(on host3 "dfs status /mnt/dfs")"
+on host3 "diff -r /usr/include/linux/netfilter /mnt/dfs/netfilter"
 
 say "a store that only its own machine can call"
 refused() { # MACHINE ARGUMENT...
