@@ -117,6 +117,16 @@ TEST(HealingHistories, H2AStoreThatReturnsAfterItWasReplacedServesNothingOld) {
   c.expectAll("later");
 }
 
+TEST(HealingHistories, H2ASlowMoveCostsNoCopyOnEitherSide) {
+  Healed c;
+  for (uint32_t i : {1, 2}) c.diskOf(i).setDelayUs(5, 60, 5'000'000, 5'000'000);
+  ASSERT_EQ(c.tell(0, Order::DRAIN), Errno::OK);
+  EXPECT_FALSE(c.soon([&]() { return !c.says("\"degraded\": 0"); }));
+  for (uint32_t i : {1, 2}) c.diskOf(i).setDelayUs(5, 60, 100, 3000);
+  ASSERT_TRUE(c.saysSoon("STORE_DRAINED"));
+  c.expectClean();
+}
+
 TEST(HealingHistories, H2ABlockWithoutAGoodCopyHoldsUpNoOtherChain) {
   Healed c;
   c.rot(0, c.world.random);
