@@ -22,7 +22,7 @@ struct BackupName {
   uint32_t leap = 0;
   uint64_t index = 0;  // of the log
   int64_t beganSec = 0;
-  auto operator<=>(const BackupName&) const = default;
+  auto operator<=>(const BackupName&) const = default;  // NOLINT(modernize-use-nullptr)
 
   static uint32_t clusterOf(const Uuid& uuid) { return static_cast<uint32_t>(uuid.high >> 32); }
   static std::optional<BackupName> parse(const std::string& text);

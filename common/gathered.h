@@ -57,6 +57,7 @@ template <typename To, typename One, typename Answer> class Gathered final : pri
     std::erase_if(questions, [](Question& q) { return !q.answer->isWaiting(); });
     if (questions.size() > 1) {
       std::vector<One*> ones;
+      ones.reserve(questions.size());
       for (auto& q : questions) ones.push_back(&q.one);
       auto tried = co_await attempt(together_(to, kj::mv(ones)));
       kj::Exception failure = kj::mv(tried.failure).orDefault(

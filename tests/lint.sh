@@ -26,6 +26,21 @@ for file in "${new[@]}"; do
   esac
 done
 
+tidy() { # FILE...: as one source, for nearly all the time goes into the libraries' headers; in halves where their own names collide
+  local others=("${@:2}") said
+  said=$(clang-tidy --quiet -p "$build" --header-filter=. "--line-filter=[${lines#,}]" --extra-arg=-w \
+    "${others[@]/#/--extra-arg=-include$PWD/}" "$1" 2> /dev/null) && return 0
+  if [ $# -gt 1 ] && [[ $said == *clang-diagnostic-error* ]]; then
+    tidy "${@:1:$#/2}" && tidy "${@:$#/2+1}"
+  else
+    echo "${said:-clang-tidy has failed on $*}"
+    return 1
+  fi
+}
+by_target() { # stdin: sources. Those of a folder on one line, its tests on another
+  awk '{ key = $0; sub(/[^\/]*$/, "", key); key = key ($0 ~ /_test.cc$/); of[key] = of[key] " " $0 } END { for (key in of) print of[key] }'
+}
+
 bad=0
 if [ ${#scripts[@]} -gt 0 ]; then shellcheck -S warning -x -P SCRIPTDIR:tests/cluster "${scripts[@]}" || bad=1; fi
 if [ ${#python[@]} -gt 0 ]; then flake8 --max-line-length 140 "${python[@]}" || bad=1; fi
@@ -33,8 +48,9 @@ if [ ${#typed[@]} -gt 0 ]; then mypy --ignore-missing-imports "${typed[@]}" || b
 if [ ${#sources[@]} -gt 0 ]; then
   # What it finds in a new header counts, in an older one not.
   lines=$(printf ',{"name":"%s"}' "${headers[@]}")
-  printf '%s\0' "${sources[@]}" |
-    xargs -0 -n 4 -P "$(nproc)" clang-tidy --quiet -p "$build" "--line-filter=[${lines#,}]" 2> /dev/null || bad=1
+  export -f tidy
+  export build lines
+  printf '%s\n' "${sources[@]}" | by_target | xargs -L 1 -P "$(nproc)" bash -c 'tidy "$@"' tidy || bad=1
 fi
 echo "${#new[@]} new files looked at"
 exit $bad

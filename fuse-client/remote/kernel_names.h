@@ -31,7 +31,7 @@ class KernelNames : private kj::TaskSet::ErrorHandler {
   struct Name {
     InodeId directory;
     std::string name;
-    auto operator<=>(const Name&) const = default;
+    auto operator<=>(const Name&) const = default;  // NOLINT(modernize-use-nullptr)
   };
   using End = kj::Function<kj::Promise<void>(InodeId directory, std::vector<std::string> names)>;
   // From when it resolves the kernel asks for them. It may hang.

@@ -287,7 +287,7 @@ struct TestCluster {
     }
     return !state.now.chains.empty();
   }
-  bool says(std::string code) {
+  bool says(const std::string& code) {
     for (auto& s : cluster->health()) {
       if (s.code == code) return true;
     }
