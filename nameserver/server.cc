@@ -55,7 +55,9 @@ class NameServer::Door final : public schema::NameDoor::Server {
  private:
   Leader& leader() {
     if (server_.leader_.get() == nullptr) {
-      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "this name server does not lead"));
+      kj::throwFatalException(
+          KJ_EXCEPTION(DISCONNECTED,
+                       "this name server does not lead yet; after a restore that takes some 10 s"));
     }
     return *server_.leader_;
   }

@@ -361,6 +361,8 @@ Task<Outcome<WriteStamp>> StorageClient::writeLoop(BlockId block, uint32_t offse
       case Errno::NO_SPACE:
         noteFull(block.chain());
         co_return Errno::NO_SPACE;
+      case Errno::NO_BLOCK:  // H6
+        co_return Errno::IO;
       default:
         // A disk that fails takes its daemon out of the chain; the next view says so.
         KJ_LOG(WARNING, "a write was refused", block, node, nameOf(answer.err));

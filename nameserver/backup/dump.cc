@@ -37,8 +37,9 @@ class Frames {
     auto sum = number(kSumBytes);
     auto body = take(length <= kFrameBytesMax ? length : 0);
     sum_ = checksum(body, sum_);
-    if (sum_ != sum)
+    if (sum_ != sum) {
       KJ_FAIL_REQUIRE(kj::str("this backup is damaged behind byte ", at, "; take another one"));
+    }
     return body;
   }
 
@@ -47,9 +48,10 @@ class Frames {
     auto all = kj::heapArray<kj::byte>(bytes);
     auto got = in_.tryRead(all.begin(), bytes, bytes);
     offset_ += got;
-    if (got != bytes)
+    if (got != bytes) {
       KJ_FAIL_REQUIRE(
           kj::str("this backup is cut off after ", offset_, " bytes; take another one"));
+    }
     return all;
   }
   uint64_t number(size_t bytes) {
@@ -70,8 +72,9 @@ bool readPiece(Bytes body, DumpInfo& info, Kv* into) {
   auto piece = message.getRoot<Piece>();
   if (piece.isHead()) {
     auto format = piece.getHead().getFormat();
-    if (format > kDumpFormat)
+    if (format > kDumpFormat) {
       KJ_FAIL_REQUIRE(tooNew("this backup", format, kDumpFormat, "install the DFS that wrote it"));
+    }
     info.cluster = fromWire(piece.getHead().getCluster());
   } else if (piece.isEnd()) {
     info.timeSec = piece.getEnd().getTime();
@@ -91,7 +94,9 @@ bool readPiece(Bytes body, DumpInfo& info, Kv* into) {
 
 Task<void> commit(Kv& kv) {
   auto err = co_await kv.commit();
-  if (err != Errno::OK) KJ_FAIL_REQUIRE("the disk has no room for the names");
+  if (err != Errno::OK) {
+    KJ_FAIL_REQUIRE("the disk has no room for the names");
+  }
 }
 
 }  // namespace

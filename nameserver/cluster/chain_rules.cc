@@ -1,5 +1,7 @@
 #include "nameserver/cluster/chain_rules.h"
 
+#include "nameserver/meta/may_be_behind.h"
+
 #include <algorithm>
 #include <tuple>
 
@@ -8,6 +10,10 @@ namespace {
 
 bool here(Presence presence) {
   return presence == Presence::ALIVE || presence == Presence::RESTARTED;
+}
+
+bool behind(const ChainMember& m) {
+  return m.servedFrom == kMayBeBehind;
 }
 
 class Step {
@@ -51,7 +57,8 @@ class Step {
 
   void forgetLostMemory() {
     for (auto& m : next_.members) {
-      if (presence(m) == Presence::RESTARTED && report(m.node).sinceChanged) m.servedFrom = 0;
+      if (presence(m) == Presence::RESTARTED && report(m.node).sinceChanged && !behind(m))
+        m.servedFrom = 0;
     }
   }
 
@@ -76,11 +83,23 @@ class Step {
     return true;
   }
 
+  template <typename Is> bool anyLastHere(Is is) const {
+    return std::any_of(next_.members.begin(), next_.members.end(), [&](auto& m) {
+      return m.state == MemberState::LAST_SERVING && here(presence(m)) && is(m);
+    });
+  }
+
+  bool givesWay(const ChainMember& chosen) const {
+    if (behind(chosen) && !anyLastHere([](auto& m) { return !behind(m); })) return true;
+    return report(chosen.node).lacksRoom &&
+           anyLastHere([this](auto& m) { return !report(m.node).lacksRoom; });
+  }
+
   bool judgeChosen() {
     // True if it serves now.
     for (auto& m : next_.members) {
       if (m.node != chosen_) continue;
-      if (presence(m) == Presence::GONE || presence(m) == Presence::RESTARTED) {
+      if (presence(m) == Presence::GONE || presence(m) == Presence::RESTARTED || givesWay(m)) {
         m.state = MemberState::LAST_SERVING;
         chosen_ = NodeId();
       } else if (presence(m) == Presence::ALIVE && report(m.node).asksToServe) {
@@ -107,9 +126,9 @@ class Step {
       if (presence(m) == Presence::UNKNOWN) return false;  // invariant 3: not too early
       if (here(presence(m))) back.push_back(&m);
     }
-    if (back.empty()) return false;
     auto all = [&](auto is) { return std::all_of(back.begin(), back.end(), is); };
-    if (all([&](auto m) { return report(m->node).untouched; })) {
+    if (all([](auto m) { return behind(*m); })) return false;
+    if (all([&](auto m) { return report(m->node).untouched && !behind(*m); })) {
       for (auto& m : next_.members) {
         if (m.state == MemberState::LAST_SERVING && !here(presence(m))) retire(m);
       }
@@ -119,11 +138,14 @@ class Step {
     // Who has served longest covers most of what is not yet synced (Y3); 0 has lost its memory. Of equals one that has not been away: the
     // others are out of service until they are brought up, and who has just failed may fail again.
     auto rank = [&](const ChainMember* x) {
-      return std::tuple(x->servedFrom - 1, report(x->node).incarnation, x->node);
+      auto& of = report(x->node);
+      return std::tuple(behind(*x) ? UINT64_MAX : x->servedFrom - 1, behind(*x) && !of.canCompare,
+                        of.lacksRoom, of.incarnation, x->node);
     };
     auto& first = **std::min_element(back.begin(), back.end(),
                                      [&](auto a, auto b) { return rank(a) < rank(b); });
-    if (first.servedFrom != 0 || back.size() == 1 || !report(first.node).canCompare) {
+    if ((first.servedFrom != 0 && !behind(first)) || back.size() == 1 ||
+        !report(first.node).canCompare) {
       serveWithout(first);
       return true;
     }
@@ -209,7 +231,8 @@ class Step {
     if (!restarted && next_ == before) return before;
     next_.epoch = before.epoch + 1;
     for (auto& m : next_.members) {
-      if (m.state == MemberState::SERVING && m.servedFrom == 0) m.servedFrom = next_.epoch;
+      if (m.state == MemberState::SERVING && (m.servedFrom == 0 || behind(m)))
+        m.servedFrom = next_.epoch;
     }
     return kj::mv(next_);
   }
@@ -236,7 +259,8 @@ ChainInfo withoutMember(const ChainInfo& chain, NodeId node) {
   for (auto& m : next.members) {
     if (m.state == MemberState::SYNCING && chain.servingCount() == 0)
       m.state = MemberState::LAST_SERVING;  // invariant 5
-    whole = whole || m.state == MemberState::SERVING || m.state == MemberState::LAST_SERVING;
+    whole = whole || m.state == MemberState::SERVING ||
+            (m.state == MemberState::LAST_SERVING && !behind(m));
   }
   if (!whole) return withAllThatIsLeft(next);
   next.epoch += 1;
@@ -245,12 +269,12 @@ ChainInfo withoutMember(const ChainInfo& chain, NodeId node) {
 
 ChainInfo withForgottenCopy(const ChainInfo& chain, NodeId node) {
   auto next = chain;
-  if (chain.stateOf(node) == nullptr) next.members.push_back({node});
+  if (chain.stateOf(node) == nullptr) next.members.push_back({node, MemberState::OFFLINE});
   for (auto& m : next.members) {
     if (m.state == MemberState::SYNCING && chain.servingCount() != 0)
       m.state = MemberState::WAITING;
     bool out = m.state == MemberState::WAITING || m.state == MemberState::OFFLINE;
-    if (!out || m.node == node) m = {m.node, MemberState::LAST_SERVING, 0};
+    if (!out || m.node == node) m = toBeCompared(chain, m);
   }
   next.epoch += 1;
   return next;

@@ -8,7 +8,7 @@
 //   3. LAST_SERVING members are exactly those that served together when service ended. Nothing was
 //      acknowledged after that, for an acknowledgement needs each of them; so each is whole, and the
 //      chain goes on with any one of them and with nobody else. They and SERVING ones never stand
-//      side by side.
+//      side by side. After a restore others are among them, which do not count as whole (may_be_behind.h).
 //   4. No member is SERVING when all that served are known to have restarted or gone.
 //   5. A SYNCING member beside LAST_SERVING ones is the chosen one of them: it compares what it has
 //      with theirs before it serves, and is one of them again if it goes.
@@ -41,6 +41,7 @@ struct MemberReport {
       false;  // stopped cleanly, and has what it had then: equal to others of which that is true
   uint64_t incarnation = 0;     // grows with each start
   std::set<NodeId> apart = {};  // stores that it does not reach, or they it (H4)
+  bool lacksRoom = false;       // for what another member has more of this chain
 };
 
 using ChainReports = std::map<NodeId, MemberReport>;

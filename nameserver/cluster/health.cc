@@ -1,6 +1,7 @@
 #include "nameserver/cluster/health.h"
 
 #include "common/time_text.h"
+#include "nameserver/meta/may_be_behind.h"
 
 #include <algorithm>
 
@@ -170,7 +171,8 @@ void waitingChains(std::vector<HealthSentence>& all, const View& view, const Nod
     if (chain.servingCount() != 0) continue;
     waiting += 1;
     for (auto& m : chain.members) {
-      if (m.state == MemberState::LAST_SERVING) awaited.insert(m.node);
+      if (m.state == MemberState::LAST_SERVING && m.servedFrom != kMayBeBehind)
+        awaited.insert(m.node);
     }
   }
   if (waiting == 0) return;
@@ -188,7 +190,8 @@ void waitingChains(std::vector<HealthSentence>& all, const View& view, const Nod
                  "reads and writes of their blocks wait",
                  "they go on when one of those that served last is back: " + names,
                  "start these daemons with their data; nothing older is used instead before `dfs "
-                 "give-up-disk NAME` says that it is lost",
+                 "give-up-disk NAME` says that it is lost, or `dfs node remove NAME --force` that "
+                 "it never comes back",
                  since});
 }
 

@@ -203,7 +203,11 @@ Task<void> Membership::step() {
   std::map<NodeId, Presence> now;
   for (auto& [id, node] : view_.nodes) now[id] = book_.presence(node);
   if (!dirty_ && now == seen_) {
-    if (book_.nowMs() >= healedMs_ + kHealMs) co_await healChains();
+    if (book_.nowMs() < healedMs_ + kHealMs) co_return;
+    // Who is to serve first depends on room too.
+    dirty_ = std::any_of(view_.chains.begin(), view_.chains.end(),
+                         [](auto& chain) { return chain.second.servingCount() == 0; });
+    co_await healChains();
     co_return;
   }
   dirty_ = false;
@@ -212,6 +216,7 @@ Task<void> Membership::step() {
   noteLost();
   co_await followOrders();
   co_await enrollNewStores();
+  co_await adoptChains();
   co_await moveChains();
   co_await writeNodes();
   co_await finishEnrolling();
@@ -307,6 +312,10 @@ Task<void> Membership::enrollNewStores() {
 
 ChainReports Membership::reportsFor(const ChainInfo& chain, const StoreLooks& stores) {
   ChainReports reports;
+  uint64_t most = 0;
+  for (auto& m : chain.members) {
+    if (stores.at(m.node).alive) most = std::max(most, stores.at(m.node).heldOf(chain.id));
+  }
   for (auto& m : chain.members) {
     auto node = view_.node(m.node);
     if (node == nullptr) continue;
@@ -314,7 +323,10 @@ ChainReports Membership::reportsFor(const ChainInfo& chain, const StoreLooks& st
     report.incarnation = node->incarnation;
     auto known = seen_.find(m.node);
     report.presence = known == seen_.end() ? Presence::UNKNOWN : known->second;
-    for (auto& [other, forLong] : stores.at(m.node).apart) report.apart.insert(other);
+    auto& look = stores.at(m.node);
+    for (auto& [other, forLong] : look.apart) report.apart.insert(other);
+    report.lacksRoom = look.counted && look.heldOf(chain.id) < most &&
+                       look.heldOf(chain.id) + look.room < most + kBlockBytes;
     auto heard = book_.find(m.node);
     if (heard != nullptr) {
       auto ask = heard->asks.find(chain.id);

@@ -34,8 +34,8 @@ struct DiskReport {
   std::vector<uint64_t> saw;
   bool untouched = false;
   bool reports = false;  // its beats will tell what it holds
-  std::set<ChainId>
-      forgotten;  // what it has of these is from before the last leap, and was not compared since (H6)
+  std::set<ChainId> forgotten;
+  // What it has of these is from before the last leap, and was not compared since (H6).
 
   bool olderThan(uint64_t incarnation) const {  // than the disk on which that one has started
     return !saw.empty() && saw[0] < incarnation &&
@@ -69,6 +69,7 @@ class Membership final : private kj::TaskSet::ErrorHandler {
   std::string unsettledBecause(uint64_t version);
   bool ready() const { return ready_; }
   kj::Promise<void> whenReady();
+  std::vector<NodeId> awayNamesakes(const std::string& name, const std::string& host) const;
   ChainPlan plan();
   StoreLooks looks() const;
   const Moves& moves() const { return moves_; }
@@ -99,6 +100,7 @@ class Membership final : private kj::TaskSet::ErrorHandler {
   Task<void> run();
   Task<void> step();
   Task<void> enrollNewStores();
+  Task<void> adoptChains();
   Task<void> moveChains();
   Task<void> writeNodes();
   Task<void> finishEnrolling();

@@ -2,6 +2,8 @@
 
 #include "nameserver/cluster/membership.h"
 
+#include "common/moment.h"
+
 namespace dfs {
 
 StoreLooks Membership::looks() const {
@@ -47,8 +49,8 @@ Task<void> Membership::followOrders() {
       auto err = co_await carryOut(kj::mv(verdict));
       KJ_REQUIRE(err == Errno::OK, "an order could not be written", nameOf(err));
       if (order.what == schema::Admin::Order::GIVE_UP_DISK) takeDiskAsItIs(order.node);
-      moves_.see(heal(view_, looks(), plan().replicas),
-                 book_.nowMs());  // who asks next sees what follows from it
+      // Who asks next sees what follows from it.
+      moves_.see(heal(view_, looks(), plan().replicas), book_.nowMs());
     }
     orders_.front().done->fulfill(kj::mv(answer));
   }
@@ -76,14 +78,43 @@ void Membership::takeDiskAsItIs(NodeId node) {
 
 Task<void> Membership::supersede(NodeInfo by) {
   // A new store begins beside one of its name and host that is away only by a person's word that this is lost (N1).
-  std::vector<NodeInfo> before;
+  // Of several it does not say which.
+  auto away = awayNamesakes(by.name, by.host);
+  if (away.size() != 1) co_return;
+  auto node = view_.nodes.at(away[0]);
+  node.role = {Duty::SUPERSEDED, env_.clock.wallTime().sec};
+  (void)co_await putNode(node);  // else it is replaced like any other
+}
+
+std::vector<NodeId> Membership::awayNamesakes(const std::string& name,
+                                              const std::string& host) const {
+  std::vector<NodeId> away;
   for (auto& [id, node] : view_.nodes) {
-    if (node.name == by.name && node.host == by.host && !book_.usable(node)) before.push_back(node);
+    bool missed = !book_.usable(node) && node.role.duty != Duty::SUPERSEDED;
+    if (missed && node.name == name && node.host == host) away.push_back(id);
   }
-  for (auto& node : before) {
-    node.role = {Duty::SUPERSEDED, env_.clock.wallTime().sec};
-    (void)co_await putNode(node);  // else it is replaced like any other
+  return away;
+}
+
+Task<void> Membership::adoptChains() {
+  // Those that were made after the backup: their blocks are kept (N6), so they must be mended and moved like others.
+  std::map<ChainId, ChainInfo> found;
+  auto epoch = firstAfter(leapOf(view_.version, kVersionBits), kVersionBits);
+  for (auto& e : enrolling_) {
+    for (auto& [id, node] : view_.nodes) {
+      if (!e.taken || e.refused || e.olderDisk || node.uuid != e.node.uuid) continue;
+      for (auto chain : e.disk.forgotten) {
+        if (view_.chain(chain) == nullptr)
+          found[chain] = {chain, epoch, plan().replicas, {{id, MemberState::LAST_SERVING, 0}}};
+      }
+    }
   }
+  std::vector<ChainInfo> chains;
+  chains.reserve(found.size());
+  for (auto& entry : found) chains.push_back(kj::mv(entry.second));
+  auto err = co_await putChains(kj::mv(chains));
+  if (err != Errno::OK) KJ_LOG(WARNING, "chains that only a store knows were refused", nameOf(err));
+  viewMayHaveChanged();
 }
 
 NodeRole Membership::nextRole(const NodeInfo& node, const StoreLook& look) {

@@ -210,12 +210,9 @@ class RegistryServer final : public schema::Registry::Server {
   Errno mayBegin(kj::StringPtr name, kj::StringPtr host, kj::StringPtr word) {
     if (word.size() > kWordBytesMax) return Errno::INVAL;
     KJ_IF_MAYBE(ends, leash_->ends()) {
-      const NodeInfo* known = nullptr;
-      for (auto& [id, node] : ends->membership.view().nodes) {
-        if (name == node.name.c_str() && host == node.host.c_str()) known = &node;
-      }
-      if (known == nullptr || ends->book.presence(*known) == Presence::ALIVE) return Errno::OK;
-      ends->book.foundEmpty(known->id, word.cStr());
+      auto away = ends->membership.awayNamesakes(name, host);
+      if (away.empty()) return Errno::OK;
+      ends->book.foundEmpty(away.back(), word.cStr());
       return Errno::EXIST;
     }
     return Errno::NOT_LEADER;

@@ -66,6 +66,11 @@ TEST(Registry, AStoreBeginsOnlyWhereNoneIsMissing) {
   EXPECT_EQ(t.enroll(1), Errno::OK);
   t.run(1000);
   EXPECT_FALSE(t.says("STORE_EMPTY"));
+  t.daemons[3].host = "host1";
+  t.enroll(3);
+  t.daemons[1].running = false;
+  t.run(kNodeSilentMs + 1000);
+  EXPECT_EQ(mayBegin("host1", "host1"), Errno::EXIST);  // though a namesake is at work
 }
 
 TEST(Registry, RefusesADaemonThatSpeaksANewerVersion) {

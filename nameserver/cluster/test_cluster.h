@@ -161,7 +161,7 @@ struct Daemon {
   std::vector<uint64_t> diskSaw;
   uint64_t since = 77;
   uint64_t clusterHigh = 0;
-  std::string address;
+  std::string address, host;
   uint64_t freeMib = 1000;
   std::string broken;
   kj::Maybe<std::map<uint64_t, bool>>
@@ -199,7 +199,7 @@ struct TestCluster {
     auto request = cluster->registry(Origin::HERE).registerRequest();
     auto node = request.initNode();
     node.initUuid().setLow(d.uuid);
-    node.setHost("host" + std::to_string(n));
+    node.setHost(d.host.empty() ? "host" + std::to_string(n) : d.host);
     node.initAddresses(1).set(0, d.address.c_str());
     node.setIncarnation(d.incarnation);
     request.initCluster().setHigh(d.clusterHigh);

@@ -5,6 +5,7 @@
 
 #include "common/limits.h"
 #include "common/moment.h"
+#include "nameserver/meta/may_be_behind.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/state_machine.h"
@@ -40,7 +41,8 @@ void leapChains(Store& store, uint32_t leap) {
   for (auto id : store.keysAbove(Table::CHAIN, 0, UINT32_MAX)) {
     auto chain = decodeChain(ChainId(id), KJ_ASSERT_NONNULL(store.get(Table::CHAIN, key(id))));
     chain.epoch = std::max(chain.epoch + 1, firstAfter(leap, kVersionBits));
-    for (auto& m : chain.members) m = {m.node, MemberState::LAST_SERVING, 0};
+    auto before = chain;
+    for (auto& m : chain.members) m = toBeCompared(before, m);
     store.put(Table::CHAIN, key(id), encodeChain(chain));
   }
 }

@@ -92,6 +92,11 @@ had not synced is lost (EIO). Files that were made after the backup are not in t
 *dfs fsck --repair --discard-kept*. *dfs status* says so for a week, and *dfs fsck* counts them. Files that were removed after the backup are back
 without their bytes, and *dfs fsck* names them.
 
+Start all stores, also those that came after the backup: files whose blocks have moved there give EIO until then. Stores that were
+removed after the backup are waited for again, until *dfs node remove --force*.
+
+Backups are not read again by themselves. *dfs load* without *--yes* checks one.
+
 # STATUS PAGES
 
 Over HTTP: /status (JSON), /healthz, /readyz and /metrics (Prometheus).

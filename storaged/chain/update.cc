@@ -1,6 +1,7 @@
 #include "storaged/chain/update.h"
 
 #include "common/limits.h"
+#include "common/moment.h"
 
 namespace dfs {
 namespace {
@@ -130,6 +131,10 @@ Task<WriteAnswer> Updates::writeOnce(At at, kj::Own<Payload> payload) {
       if (err != Errno::OK) co_return WriteAnswer{err, 0};
     }
   }
+  // No session can have been given that number anew. Its bytes may lie on a store that is still away, and would lose against these (H6).
+  bool beforeLeap =
+      leapOf(block.sequence(), kSequenceBits) < leapOf(keeper_.view().version, kVersionBits);
+  if (beforeLeap && store_.find(block) == nullptr) co_return WriteAnswer{Errno::NO_BLOCK, 0};
   refusal = co_await makeRoom(at, kj::addRef(*payload));
   if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
   // Asked after the waits: session and epoch may have ended meanwhile.

@@ -182,7 +182,8 @@ Task<bool> Heartbeat::registerAnew() {
     co_return false;
   }
   if (err == Errno::INVAL && refused_.fulfiller->isWaiting()) {
-    refused_.fulfiller->reject(KJ_EXCEPTION(FAILED, answer.getWhy()));
+    refused_.fulfiller->reject(
+        kj::Exception(kj::Exception::Type::FAILED, __FILE__, __LINE__, kj::str(answer.getWhy())));
   }
   if (err != Errno::OK) {
     std::string why = answer.getWhy().cStr();

@@ -304,11 +304,62 @@ TEST(HealingHistories, H6ARestoreFindsWhatHasMovedSinceItsBackup) {
     ASSERT_TRUE(c.soon([&]() { return c.blocksOn(0) + c.blocksOn(1) == 0; }));
     for (uint32_t i = 2; late && i < 4; ++i) c.stopStore(i);
     c.restore(backup);
+    if (late) {
+      auto file = c.open(0, "0");
+      auto written = c.write(0, file, "f");
+      EXPECT_TRUE(written == Errno::IO || c.get(c.vfs(0).fsync(kRootInode, false)) == Errno::IO);
+    }
     c.startAll();
     ASSERT_TRUE(c.waitHealthy(120'000)) << c.trouble();
     c.expectAll("first");
     c.expectClean();
   }
+}
+
+TEST(HealingHistories, H6AStoreThatIsBehindTheBackupDoesNotServeAlone) {
+  for (bool comesBack : {true, false}) {
+    Healed c({.stores = 2, .clients = 2, .replicas = 2});
+    c.killStore(1);
+    c.saveAll("later");
+    c.pass(70'000);
+    c.killStore(0);
+    c.restore(c.backupOn(0));
+    c.startStore(1);
+    c.pass(30'000);
+    EXPECT_EQ(c.places(1, true), 0u);
+    if (comesBack) c.startStore(0);
+    if (!comesBack) ASSERT_EQ(c.tell(0, Order::REMOVE, 0, true), Errno::OK);
+    c.expectAll(comesBack ? "later" : "first");
+  }
+}
+
+TEST(HealingHistories, H6AFormerMemberWithoutRoomHoldsUpNoRestore) {
+  Healed c({.stores = 1, .clients = 2, .replicas = 1, .storeDiskBytes = uint64_t(1) << 30});
+  c.pass(70'000);
+  c.addStore();
+  ASSERT_EQ(c.tell(0, Order::DRAIN), Errno::OK);
+  ASSERT_TRUE(c.soon([&]() { return c.blocksOn(0) == 0; }));
+  c.diskOf(0).setCapacity(c.diskOf(0).usedBytes());
+  c.restore(c.backupOn(0));
+  c.expectAll("first");
+}
+
+TEST(HealingHistories, H6BlocksThatAreKeptMoveWithADrain) {
+  Healed c({.stores = 1, .clients = 2, .replicas = 1});
+  c.pass(70'000);
+  c.addStore();
+  ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
+  c.killClient(0);  // the next one gets numbers in the new chains
+  c.startAll();
+  ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
+  for (int i = 0; i < Healed::kFiles; ++i) {
+    auto made = c.makeWritten(("new" + std::to_string(i)).c_str(), "kept");
+    EXPECT_FALSE(c.lossTold(made));
+  }
+  c.restore(c.backupOn(0));
+  ASSERT_EQ(c.tell(1, Order::DRAIN), Errno::OK);
+  ASSERT_TRUE(c.saysSoon("STORE_DRAINED"));
+  EXPECT_EQ(c.blocksOn(0), 2u * Healed::kFiles);
 }
 
 TEST(HealingHistories, H6StoresThatWereStoppedAtDifferentTimesAreComparedAfterARestore) {
