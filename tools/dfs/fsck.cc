@@ -35,6 +35,7 @@ struct Copy {
   bool committed = false;
   uint64_t digest = 0;
   bool bad = false;  // does not match its sums
+  uint32_t length = 0;
   bool sameAs(const Copy& other) const {
     return epoch == other.epoch && version == other.version && committed == other.committed &&
            digest == other.digest;
@@ -51,6 +52,7 @@ struct Named {
   uint64_t ino;
   uint64_t index;
   schema::Admin::Use use;
+  uint32_t end;
 };
 
 struct Picture {
@@ -83,8 +85,8 @@ std::map<BlockId, Copy> listStore(ClusterClient& cluster, const NodeInfo& node) 
     auto answer = cluster.ask(request.send());
     for (auto b : answer.getBlocks()) {
       above = b.getBlock();
-      blocks[BlockId(above)] = {b.getEpoch(), b.getVersion(), b.getCommitted(), b.getDigest(),
-                                b.getBad()};
+      blocks[BlockId(above)] = {b.getEpoch(),  b.getVersion(), b.getCommitted(),
+                                b.getDigest(), b.getBad(),     b.getLength()};
     }
     atEnd = answer.getAtEnd() || answer.getBlocks().size() == 0;
   }
@@ -112,11 +114,10 @@ Picture look(ClusterClient& cluster) {
     auto answer = cluster.ask(request.send());
     for (auto b : answer.getBlocks()) {
       above = b.getBlock();
+      Named named{b.getIno(), b.getIndex(), b.getUse(), b.getEnd()};
       // A row's word outweighs that of the range which the block was handed out from.
-      auto [it, fresh] =
-          picture.named.try_emplace(BlockId(above), Named{b.getIno(), b.getIndex(), b.getUse()});
-      if (!fresh && b.getUse() == schema::Admin::Use::ROW)
-        it->second = {b.getIno(), b.getIndex(), b.getUse()};
+      auto [it, fresh] = picture.named.try_emplace(BlockId(above), named);
+      if (!fresh && b.getUse() == schema::Admin::Use::ROW) it->second = named;
     }
     atEnd = answer.getAtEnd() || answer.getBlocks().size() == 0;
   }
@@ -138,6 +139,9 @@ struct Copies {
   uint32_t whole = 0, bad = 0;
   std::set<std::string> badOn, lacking, away;  // stores; of those that are away with the reason
   bool differ = false;
+  bool hope = false;  // one that is away may have a good one
+  uint32_t longest = 0;
+  std::string versions;  // they move while it is being written
 };
 
 std::string listed(const std::set<std::string>& words) {
@@ -155,18 +159,22 @@ Copies copiesOf(const Picture& picture, BlockId block, const ChainInfo& chain) {
     auto store = picture.stores.find(m.node);
     if (store == picture.stores.end()) {
       copies.away.insert(name + " does not answer");
-      continue;
-    }
-    if (m.state != MemberState::SERVING) {
-      copies.away.insert(name + " is " + wordOf(m.state));
+      copies.hope = true;
       continue;
     }
     auto copy = store->second.find(block);
+    if (m.state != MemberState::SERVING) {
+      copies.away.insert(name + " is " + wordOf(m.state));
+      copies.hope = copies.hope || (copy != store->second.end() && !copy->second.bad);
+      continue;
+    }
     if (copy == store->second.end()) {
       copies.lacking.insert(name);
       continue;
     }
     ++copies.whole;
+    copies.longest = std::max(copies.longest, copy->second.length);
+    copies.versions += std::to_string(copy->second.version) + " ";
     copies.bad += copy->second.bad;
     if (copy->second.bad) copies.badOn.insert(name);
     if (first == nullptr) first = &copy->second;
@@ -178,7 +186,7 @@ Copies copiesOf(const Picture& picture, BlockId block, const ChainInfo& chain) {
 void compareNamed(const Picture& picture, Problems& problems) {
   for (auto& [block, named] : picture.named) {
     if (named.use != schema::Admin::Use::ROW) continue;
-    auto say = [&, id = block, file = named](const char* kind, bool error, std::string one,
+    auto say = [&, id = block, file = named](const std::string& kind, bool error, std::string one,
                                              std::string many) {
       problems[kind + std::to_string(id.value)] = {error, kj::mv(one), kj::mv(many),
                                                    id,    file.ino,    file.index};
@@ -196,7 +204,7 @@ void compareNamed(const Picture& picture, Problems& problems) {
     } else if (copies.whole == 0) {
       say("away", false, "cannot be checked: no store that has it serves (" + away + ")",
           "cannot be checked: no store that has them serves (" + away + ")");
-    } else if (copies.bad == copies.whole && away.empty()) {
+    } else if (copies.bad == copies.whole && !copies.hope) {
       auto on = " matches its sums (" + listed(copies.badOn) + ")";
       say("lost", true, "is lost: no copy of it" + on, "are lost: no copy of them" + on);
     } else if (copies.bad > 0) {
@@ -211,7 +219,12 @@ void compareNamed(const Picture& picture, Problems& problems) {
                 " copies" + (away.empty() ? "" : ": " + away);
       say("few", false, "has" + of, "have" + of);
     }
-    if (copies.differ) say("differ", true, "has copies that differ", "have copies that differ");
+    if (copies.whole != 0 && copies.longest < named.end) {
+      say("short" + copies.versions, true, "is shorter than its file says",
+          "are shorter than their files say");
+    }
+    if (copies.differ)
+      say("differ" + copies.versions, true, "has copies that differ", "have copies that differ");
   }
 }
 
@@ -222,11 +235,16 @@ std::set<BlockId> compareStores(const Picture& picture, Problems& problems) {
   for (auto& [id, blocks] : picture.stores) {
     auto node = picture.view.node(id);
     for (auto& [block, copy] : blocks) {
-      if (picture.named.count(block) != 0) continue;
+      bool beforeLeap = leapOf(block.sequence(), kSequenceBits) < leap;
+      auto named = picture.named.find(block);
+      // Whoever was given its number before the leap has ended with that.
+      if (named != picture.named.end() &&
+          !(beforeLeap && named->second.use == schema::Admin::Use::HANDED_OUT))
+        continue;
       auto chain = picture.view.chain(block.chain());
       if (chain != nullptr && chain->stateOf(id) == nullptr)
         continue;  // it has moved on, and the store deletes what is left
-      if (leapOf(block.sequence(), kSequenceBits) < leap) {
+      if (beforeLeap) {
         kept.insert(block);
         continue;
       }
