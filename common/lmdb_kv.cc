@@ -109,7 +109,7 @@ class LmdbBacking final : public KvBacking {
     MDB_val value;
     int rc = mdb_get(reader_.get(), tableOf(reader_, table), &k, &value);
     if (rc == MDB_NOTFOUND) return nullptr;
-    check(rc, "reading", directory_);
+    checkRead(rc);
     return bytesOf(value);
   }
 
@@ -156,7 +156,7 @@ class LmdbBacking final : public KvBacking {
    private:
     void take(int rc) {
       valid_ = rc == 0;
-      if (rc != MDB_NOTFOUND) check(rc, "reading", store_.directory_);
+      if (rc != MDB_NOTFOUND) store_.checkRead(rc);
     }
     LmdbBacking& store_;
     MDB_cursor* cursor_;
@@ -169,6 +169,15 @@ class LmdbBacking final : public KvBacking {
     return snapshot.get_deleter().of->tables[table];
   }
   MDB_env* env() { return environment_->env; }
+
+  void checkRead(int rc) {
+    if (rc != 0 && access_ == MDB_RDONLY) {
+      // After one bad page LMDB refuses all others of that transaction. Nobody writes here, so the next one has the same pages.
+      mdb_txn_reset(reader_.get());
+      check(mdb_txn_renew(reader_.get()), "reading", directory_);
+    }
+    check(rc, "reading", directory_);
+  }
 
   void openEnvironment() {
     // Less address space is left under some limits and sanitizers.
@@ -208,6 +217,7 @@ class LmdbBacking final : public KvBacking {
     }
     if (rc != 0) {
       mdb_txn_abort(txn);
+      if (rc == EACCES) rc = MDB_CORRUPTED;  // a table is missing where none may be made
       check(rc, "opening", directory_);
     }
     check(mdb_txn_commit(txn), "opening", directory_);

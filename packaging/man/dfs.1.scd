@@ -60,7 +60,8 @@ root. What has not been synced yet is not shown.
 
 Compares names, lists of blocks and what the daemons hold. Without *--repair* it changes nothing, and reads no file: of damaged copies
 it tells those that a read or a scrub has found. What many blocks have in common is told once, with their number. Exit codes as
-*fsck*(8): *0* no errors, *1* errors were corrected, *4* errors, *8* the check failed.
+*fsck*(8): *0* no errors, *1* errors were corrected, *4* errors, *8* the check failed. A bad or missing copy beside a good one is a
+warning, no error.
 
 *--repair*
 	Read every copy, make bad, missing and differing ones anew from the newest good one, and delete blocks that nothing names. A file
@@ -130,7 +131,7 @@ one moment. The contents of files stay on the stores.
 
 # DFS LOAD BACKUP...
 
-Makes a name server's directory out of a backup: a file, or the newest whole one in directories of stores or of backups.
+Makes a name server's directory out of a backup: the newest whole one of these files, or in these directories of stores or of backups.
 *dfs-nameserver*(8) says what happens when it is started there.
 
 *--data* _DIR_

@@ -46,6 +46,15 @@ BackupFile findBackup(const std::vector<std::string>& paths, kj::WaitScope& scop
   if (paths.size() == 1 && !fs::is_directory(paths[0])) return checked(paths[0], scope);
   std::multimap<BackupName, std::string, std::greater<>> found;
   for (fs::path path : paths) {
+    if (!fs::exists(path)) failCommand(kExitNotFound, path.string() + " is not there");
+    if (!fs::is_directory(path)) {
+      auto name = BackupName::parse(path.filename());
+      if (!name)
+        failCommand(kExitUsage, "the name of " + path.string() +
+                                    " does not tell how new it is: name one file alone");
+      found.emplace(*name, path);
+      continue;
+    }
     if (fs::is_directory(path / kStoreBackups)) path /= kStoreBackups;
     for (auto& entry : fs::directory_iterator(path)) {
       if (auto name = BackupName::parse(entry.path().filename()))

@@ -1,23 +1,35 @@
 #include "tools/rescue/found_blocks.h"
 
+#include "nameserver/meta/may_be_behind.h"
+
 #include <algorithm>
 
 namespace dfs {
 
 Uuid FoundBlocks::add(Env& store) {
+  // Its blocks are as good without that file, only nobody knows whether it has served.
+  if (kj::runCatchingExceptions([&]() { readIdentity(store).wait(scope_); }) != nullptr) {
+    writeIdentity(store, {{store.random.next(), 1}, {}}).wait(scope_);
+  }
   auto opened = openBlockStore(store).wait(scope_);
   auto identity = KJ_ASSERT_NONNULL(readIdentity(store).wait(scope_));
   stores_.emplace_back(identity.store, kj::mv(opened));
   return identity.cluster;
 }
 
+void FoundBlocks::judgeBy(View view, bool isLast) {
+  view_ = kj::mv(view);
+  viewIsLast_ = isLast;
+}
+
 bool FoundBlocks::served(const Uuid& store, ChainId id) const {
   auto chain = view_.chain(id);
-  return chain == nullptr ||
-         std::any_of(chain->members.begin(), chain->members.end(), [&](auto& m) {
-           return view_.nodes.at(m.node).uuid == store &&
-                  (m.state == MemberState::SERVING || m.state == MemberState::LAST_SERVING);
-         });
+  if (chain == nullptr) return true;
+  for (auto& m : chain->members) {
+    if (view_.nodes.at(m.node).uuid == store)
+      return toBeCompared(*chain, m).servedFrom != kMayBeBehind;
+  }
+  return !viewIsLast_;
 }
 
 std::vector<FoundBlocks::Copy> FoundBlocks::copiesOf(BlockId block) {

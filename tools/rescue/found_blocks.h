@@ -10,7 +10,7 @@ namespace dfs {
 
 struct FoundBlock {
   std::vector<kj::byte> bytes;  // zeros where nothing could be read
-  enum Doubt { NONE, MAY_BE_OLDER, DAMAGED, MISSING } doubt = NONE;  // the worst
+  enum Doubt { NONE, MAY_BE_OLDER, SHORT, DAMAGED, MISSING } doubt = NONE;  // the worst
 };
 
 class FoundBlocks {
@@ -18,9 +18,8 @@ class FoundBlocks {
   explicit FoundBlocks(kj::WaitScope& scope) : scope_(scope) {}
 
   Uuid add(Env& store);  // its cluster. Throws with a sentence if it cannot be opened
-  void judgeBy(View view) {
-    view_ = kj::mv(view);
-  }  // the last one: a copy on a store that did not serve in it may be older
+  void judgeBy(View view, bool isLast);
+  // A copy on a store that did not serve in it may be older. Unless it is the last one, a chain may have moved to any other store since.
 
   FoundBlock read(BlockId block, uint32_t bytesMax);
   uint32_t lengthOf(BlockId block);
@@ -40,6 +39,7 @@ class FoundBlocks {
   kj::WaitScope& scope_;
   std::vector<std::pair<Uuid, kj::Own<BlockStore>>> stores_;
   View view_;
+  bool viewIsLast_ = false;
 };
 
 }  // namespace dfs

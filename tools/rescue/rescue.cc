@@ -50,7 +50,7 @@ class Rescue {
       if (cluster && cluster != view.cluster)
         failCommand(kExitUsage, path + " is a store of another cluster than the names are of");
     }
-    if (current_) blocks_.judgeBy(kj::mv(view));
+    blocks_.judgeBy(kj::mv(view), current_);
     makeTarget(to);
     auto done = TreeWriter(*names_, blocks_, to).write(!current_);
     if (done.looseBlocks != 0) {
@@ -59,6 +59,10 @@ class Rescue {
                 << shown(to + "/" + done.looseIn) << "\n";
     }
     troubles_ += done.troubles;
+    if (current_ && done.troubles != 0) {
+      std::cout << "where the names are damaged a backup may have more: leave out "
+                << shown(nameServer_->path()) << "\n";
+    }
     std::cout << done.entries << " files and directories, "
               << sizeText(static_cast<double>(done.bytes)) << ", are in " << shown(to)
               << (troubles_ == 0 ? "" : "; what is not whole is named above") << "\n";
@@ -102,7 +106,9 @@ class Rescue {
       StateMachine machine(*kv);
       bool whole = works("the last second of changes in " + path + " may be missing",
                          [&]() { replayLog(env, *kv, machine).wait(io_.waitScope); });
-      if (Queries(*kv).cluster() == nullptr) KJ_FAIL_REQUIRE("they are of no cluster");
+      if (!Queries(*kv).view().cluster) {
+        KJ_FAIL_REQUIRE("they are of no cluster");
+      }
       current_ = whole && !Queries(*kv).mustLeap();
       names_ = kj::mv(kv);
       std::cout << "names from " << shown(path) << "\n";

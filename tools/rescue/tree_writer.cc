@@ -37,6 +37,7 @@ const char* wordsOf(FoundBlock::Doubt doubt) {
   if (doubt == FoundBlock::MISSING) return "on none of these stores: zeros stand there";
   if (doubt == FoundBlock::DAMAGED)
     return "damaged in every copy: zeros stand for the bad 4 KiB pieces";
+  if (doubt == FoundBlock::SHORT) return "shorter than the names say: zeros stand for the rest";
   return "from a copy that may have missed the last writes";
 }
 
@@ -126,6 +127,7 @@ void TreeWriter::writeFile(const Entry& entry, const InodeAttr& attr) {
       auto offset = row.index * attr.blockBytes;
       auto found = blocks_.read(row.block, row.end);
       writeBytes(file, offset, found.bytes);
+      if (found.bytes.size() < row.end) found.doubt = std::max(found.doubt, FoundBlock::SHORT);
       if (found.doubt != FoundBlock::NONE)
         doubts.try_emplace(found.doubt, offset, 0).first->second.second += 1;
     }
