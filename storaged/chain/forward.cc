@@ -19,15 +19,9 @@ Forward::Forward(Env& env, ViewKeeper& keeper, Peers& peers, BlockStore& store)
       keeper_(keeper),
       peers_(peers),
       store_(store),
-      small_(kWriteBytesMax,
-             [this](const std::vector<NodeId>& path, Update& update) -> kj::Promise<RoomAnswer> {
-               return sendUpdate(path.front(), {kj::addRef(*update.payload), update.step});
-             },
-             [this](const std::vector<NodeId>& path, std::vector<Update*> all) -> kj::Promise<std::vector<RoomAnswer>> {
-               std::vector<Update> updates;
-               for (auto update : all) updates.push_back({kj::addRef(*update->payload), update->step});
-               return sendSmall(path.front(), kj::mv(updates));
-             }) {}
+      small_(
+          kWriteBytesMax, [this](auto&, Update& update) { return sendAlone(update); },
+          [this](auto&, const std::vector<Update*>& all) { return sendSmall(all); }) {}
 
 StoredBlock fromWire(schema::BlockState::Reader r) {
   StoredBlock s;
@@ -56,14 +50,7 @@ void Forward::fillAt(schema::At::Builder b, uint64_t epoch) const {
 }
 
 Task<RoomAnswer> Forward::update(NodeId to, kj::Own<Payload> payload, Step step) {
-  kj::Promise<RoomAnswer> sent = nullptr;
-  auto bytes = payload->data.size();
-  if (step.first && bytes <= kSmallWriteBytes) {
-    auto path = keeper_.view().chain(payload->block.chain())->pathFrom(to);
-    sent = small_.ask(path, {kj::mv(payload), step}, bytes);
-  } else {
-    sent = sendUpdate(to, {kj::mv(payload), step});
-  }
+  kj::Promise<RoomAnswer> sent = sendUpdate(to, kj::mv(payload), step);
   auto answer = co_await bounded(to, kForwardTryMs, kj::mv(sent), silentAnswer());
   co_return answer;
 }
@@ -77,26 +64,38 @@ void Forward::fill(schema::Apply::Builder b, const Update& update) const {
   b.setBaseEpoch(step.baseEpoch);
 }
 
-Task<RoomAnswer> Forward::sendUpdate(NodeId to, Update update) {
+Task<RoomAnswer> Forward::sendUpdate(NodeId to, kj::Own<Payload> payload, Step step) {
+  auto bytes = payload->data.size();
+  bool gathers = step.first && bytes <= kSmallWriteBytes;
+  std::vector<NodeId> path;
+  if (gathers) path = keeper_.view().chain(payload->block.chain())->pathFrom(to);
+  // Before it is gathered: a wait after that would outlast whoever gives up meanwhile.
   auto replica = co_await peers_.replica(to);
-  auto req = replica.applyRequest(capnp::MessageSize{update.payload->data.size() / 8 + 600, 0});
-  fill(req, update);
-  auto answer = co_await req.send();
-  co_return RoomAnswer{answer.getErr(), answer.getRoomy()};
+  Update update{kj::mv(replica), payload.get(), step};
+  auto sent = gathers ? small_.ask(path, kj::mv(update), bytes) : sendAlone(update);
+  co_return co_await kj::mv(sent);
 }
 
-Task<std::vector<RoomAnswer>> Forward::sendSmall(NodeId to, std::vector<Update> updates) {
-  auto replica = co_await peers_.replica(to);
+kj::Promise<RoomAnswer> Forward::sendAlone(Update& update) {
+  auto req =
+      update.replica.applyRequest(capnp::MessageSize{update.payload->data.size() / 8 + 600, 0});
+  fill(req, update);
+  return req.send().then([](auto&& answer) {
+    return RoomAnswer{answer.getErr(), answer.getRoomy()};
+  });
+}
+
+kj::Promise<std::vector<RoomAnswer>> Forward::sendSmall(const std::vector<Update*>& updates) {
   uint64_t words = 100;
-  for (auto& update : updates) words += update.payload->data.size() / 8 + 100;
-  auto req = replica.applySmallRequest(capnp::MessageSize{words, 0});
+  for (auto update : updates) words += update->payload->data.size() / 8 + 100;
+  auto req = updates[0]->replica.applySmallRequest(capnp::MessageSize{words, 0});
   auto list = req.initUpdates(static_cast<uint32_t>(updates.size()));
-  for (uint32_t i = 0; i < updates.size(); ++i) fill(list[i], updates[i]);
-  updates.clear();
-  auto answer = co_await req.send();
-  std::vector<RoomAnswer> all;
-  for (auto one : answer.getApplied()) all.push_back({one.getErr(), one.getRoomy()});
-  co_return kj::mv(all);
+  for (uint32_t i = 0; i < updates.size(); ++i) fill(list[i], *updates[i]);
+  return req.send().then([](auto&& answer) {
+    std::vector<RoomAnswer> all;
+    for (auto one : answer.getApplied()) all.push_back({one.getErr(), one.getRoomy()});
+    return all;
+  });
 }
 
 Task<Errno> Forward::whole(NodeId to, uint64_t epoch, BlockId block) {

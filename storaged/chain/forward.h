@@ -68,11 +68,13 @@ class Forward {
 
  private:
   struct Update {
-    kj::Own<Payload> payload;
+    schema::BlockReplica::Client replica;
+    const Payload* payload;  // its bytes live only as long as somebody waits for the answer
     Step step;
   };
-  Task<RoomAnswer> sendUpdate(NodeId to, Update update);
-  Task<std::vector<RoomAnswer>> sendSmall(NodeId to, std::vector<Update> updates);
+  Task<RoomAnswer> sendUpdate(NodeId to, kj::Own<Payload> payload, Step step);
+  kj::Promise<RoomAnswer> sendAlone(Update& update);
+  kj::Promise<std::vector<RoomAnswer>> sendSmall(const std::vector<Update*>& updates);
   void fill(schema::Apply::Builder b, const Update& update) const;
   Task<Errno> sendWhole(NodeId to, uint64_t epoch, BlockId block);
   Task<RoomAnswer> sendReserve(NodeId to, uint64_t epoch, BlockId block, uint32_t offset,
@@ -87,7 +89,8 @@ class Forward {
   ViewKeeper& keeper_;
   Peers& peers_;
   BlockStore& store_;
-  Gathered<std::vector<NodeId>, Update, RoomAnswer> small_;  // to: the members that they pass, the next one first
+  Gathered<std::vector<NodeId>, Update, RoomAnswer>
+      small_;  // to: the members that they pass, the next one first
 };
 
 }  // namespace dfs
