@@ -34,8 +34,15 @@ StoreLooks Membership::looks() const {
 
 kj::Promise<OrderAnswer> Membership::order(NodeOrder order) {
   auto paf = kj::newPromiseAndFulfiller<OrderAnswer>();
-  orders_.push_back({order, kj::mv(paf.fulfiller)});
-  kick();
+  // Only a store that is heard after the order counts for a copy: it may have died a moment ago.
+  bool countsCopies =
+      order.what == schema::Admin::Order::REMOVE || order.what == schema::Admin::Order::MAINTAIN;
+  auto heard =
+      env_.clock.timer().afterDelay((countsCopies ? kInDoubtMs + kBeatMs : 0) * kj::MILLISECONDS);
+  tasks_.add(heard.then([this, order, done = kj::mv(paf.fulfiller)]() mutable {
+    orders_.push_back({order, kj::mv(done)});
+    kick();
+  }));
   return kj::mv(paf.promise);
 }
 

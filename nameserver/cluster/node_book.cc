@@ -3,8 +3,6 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kInDoubtMs = 1'000;
-// A daemon that missed so many beats is not taken for a witness that its chain is well.
 constexpr uint64_t kToldMs = 10'000;
 // Who waits for its disk, or is sent away with an older one, says so every few seconds.
 constexpr uint64_t kAllHaveAskedMs = 2'500;

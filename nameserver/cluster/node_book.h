@@ -18,6 +18,9 @@
 
 namespace dfs {
 
+inline constexpr uint64_t kInDoubtMs = 1'000;
+// A daemon that missed so many beats is not taken for a witness that its chain is well.
+
 struct StoreSpace {
   uint64_t total = 0;
   uint64_t free = 0;

@@ -181,6 +181,12 @@ TEST(HealingHistories, H3ALastCopyIsRemovedOnlyByForce) {
   c.expectAll("first");
 }
 
+TEST(HealingHistories, H3AStoreThatHasJustFallenSilentCountsForNoCopy) {
+  Healed c({.stores = 2, .clients = 2, .replicas = 2});
+  c.world.network.cut("store2", "names");
+  EXPECT_EQ(c.tell(0, Order::REMOVE), Errno::BUSY);
+}
+
 TEST(HealingHistories, H3AStoreInMaintenanceIsWaitedForUntilItsTimeIsOver) {
   Healed c;
   auto places = c.places(1);
