@@ -240,6 +240,7 @@ void Faults::cutLink() {
   // Without a store a client goes by way of another; without the name server its session ends.
   bool names = a == 0 || b == 0;
   auto ms = client && names ? random_.between(50, 2500) : random_.between(50, 9000);
+  noteCut(ms);
   journal_.note("cut " + from + (both ? " <-> " : " -> ") + to + " for " + std::to_string(ms));
   for (uint32_t i = 0; i < cluster_.stores(); ++i) {
     if (cluster_.storeName(i) == from || cluster_.storeName(i) == to) noteStore(i);
@@ -329,10 +330,15 @@ void Faults::slowDisk() {
   later(random_.between(500, 8000), [&disk]() { disk.setDelayUs(5, 60, 100, 3000); });
 }
 
+void Faults::noteCut(uint64_t ms) {
+  cutsToldNs_ = std::max(cutsToldNs_, cluster_.world.time.nowNs() + ms * 1'000'000 + kMovedOnNs);
+}
+
 bool Faults::calm() {
   for (int i = 0; i < 600 && !journal_.failed(); ++i) {
     passing(100);
-    if (due_.empty() && cluster_.trouble().empty()) return true;
+    if (due_.empty() && cluster_.world.time.nowNs() >= cutsToldNs_ && cluster_.trouble().empty())
+      return true;
   }
   return false;
 }
@@ -412,6 +418,7 @@ void Faults::partStores() {
   auto one = static_cast<uint32_t>(random_.below(cluster_.stores()));
   auto other = static_cast<uint32_t>(random_.below(cluster_.stores()));
   auto ms = random_.between(8'000, 25'000);
+  noteCut(ms);
   for (uint32_t i = 0; i < cluster_.stores(); ++i) {
     if (i == one || (i != other && other != one)) continue;
     auto from = cluster_.storeName(one), to = cluster_.storeName(i);

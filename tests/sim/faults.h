@@ -47,7 +47,8 @@ class Faults {
   void rot();
   bool order(uint32_t store,
              schema::Admin::Order what);  // false: it is not known to have been taken
-  bool calm();                            // waits until no fault is left, a minute at most
+  void noteCut(uint64_t ms);
+  bool calm();  // waits until no fault is left, a minute at most
 
   SimCluster& cluster_;
   Workload& workload_;
@@ -55,6 +56,8 @@ class Faults {
   SimRandom random_;
   std::vector<bool> on_;
   std::set<uint32_t> drained_;  // perhaps
+  uint64_t cutsToldNs_ =
+      0;  // until then a cut that is over may still put a store out of its chains
   bool diskWentBack_ = false;
   uint64_t memoryLostNs_ = 0;  // of a store, by a power cut
   std::multimap<uint64_t, Step> due_;
