@@ -335,7 +335,7 @@ TEST(Client, WhereTheEndOfAGrownFileIsLostItsAttributesAreToldAllTheSame) {
   w.cluster.inodes[w.made.attr.ino.value].rows[0].block = BlockId(ChainId(1), 9999);
   EXPECT_EQ(w.world.wait(w.b.vfs->getattrToRead(w.made.attr.ino, w.handle))->size, 8u);
   EXPECT_EQ(w.size(), 8u);
-  EXPECT_EQ(w.b.kernel.stored, "");
+  EXPECT_EQ(w.b.kernel.stored, std::string(1, '\0'));  // a part of a page, which no program sees
 }
 
 TEST(Client, TheAnswerToAChangeOfTheSizeWaitsForNothingThatTheKernelStoresOrDrops) {
