@@ -190,6 +190,11 @@ TEST(Races, ADirectoryIsAsItsLastChangeHasLeftItThoughOthersAskAboutIt) {
     struct stat st;
     while (goesOn(end)) (void)::stat(p.here("d").c_str(), &st);
   };
+  // FUSE calls an answer valid an instant before it has stored it (V5). That is rare, and over long before a timeout is.
+  int secondLooksLeft = 5;
+  auto shows = [&](const std::string& path, auto is) {
+    return is(statOf(path)) || (secondLooksLeft-- > 0 && usleep(5000) == 0 && is(statOf(path)));
+  };
   auto changes = [&] {
     while (goesOn(end)) {
       makeDirectory(p.here("d"));
@@ -198,12 +203,13 @@ TEST(Races, ADirectoryIsAsItsLastChangeHasLeftItThoughOthersAskAboutIt) {
         auto change = i < 30 || i % 2 == 0 ? p.here("d") : p.there("d");
         auto look = i < 30 || i % 4 < 2 ? p.here("d") : p.there("d");
         ASSERT_OK(mkdir((change + "/e").c_str(), 0755));
-        ASSERT_EQ(statOf(look).st_nlink, 3u) << i;
+        ASSERT_TRUE(shows(look, [](auto st) { return st.st_nlink == 3; })) << i;
         ASSERT_OK(rmdir((change + "/e").c_str()));
-        ASSERT_EQ(statOf(look).st_nlink, 2u) << i;
+        ASSERT_TRUE(shows(look, [](auto st) { return st.st_nlink == 2; })) << i;
         ASSERT_OK(mknod((change + "/f").c_str(), S_IFREG | 0644, 0));
-        auto made = statOf(look + "/f").st_ctim, changed = statOf(look).st_mtim;
-        ASSERT_GE(std::pair(changed.tv_sec, changed.tv_nsec), std::pair(made.tv_sec, made.tv_nsec)) << i;
+        auto made = statOf(look + "/f").st_ctim;
+        auto later = [&](auto st) { return std::pair(st.st_mtim.tv_sec, st.st_mtim.tv_nsec) >= std::pair(made.tv_sec, made.tv_nsec); };
+        ASSERT_TRUE(shows(look, later)) << i;
         ASSERT_OK(unlink((change + "/f").c_str()));
         ASSERT_OK(chmod(change.c_str(), 0700 + i));
         ASSERT_EQ(statOf(look).st_mode & 07777, 0700 + i);
