@@ -104,6 +104,9 @@ An ordinary user may not mount by fstab's *user* unless the mount point is his o
 *umount*(8) calls *umount.fuse.dfs*, which is *dfs umount*: it returns when everything is saved, or at once if the same is still mounted
 elsewhere (a bind mount, a container).
 
+Given an absolute path, *umount*(8) may ask the kernel for the type alone, and then finds no helper: it returns at once, while the mount's
+process saves what is left. *dfs umount* always waits.
+
 # EXPORTING BY NFS
 
 A mount may be exported again. The kernel's server wants a number for it in *exports*(5), which must stay:
