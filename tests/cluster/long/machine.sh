@@ -85,8 +85,8 @@ T
 chmod +x "$first/init"
 (cd "$first" && find . | busybox cpio -o -H newc 2> /dev/null | gzip -1) > "$d/first.gz"
 
-accel=tcg,thread=multi
-[ ! -w /dev/kvm ] || accel=kvm
+# Not KVM unless asked (ACCEL=kvm): inside a virtual machine /dev/kvm may be there, and its guests never start.
+accel=${ACCEL:-tcg,thread=multi}
 timeout "$seconds" qemu-system-x86_64 -accel "$accel" -cpu max -smp 2 -m 3072 -display none -serial stdio -monitor none \
   -no-reboot -nic none -kernel "$kernel/boot/vmlinuz-$version" -initrd "$d/first.gz" \
   -append "console=ttyS0 quiet panic=-1 mitigations=off systemd.show_status=0" \
