@@ -30,4 +30,12 @@ inline Time steady(const Time& last, const Time& now) {
   return farAhead(last, now) ? now : std::max(last, now);
 }
 
+constexpr uint64_t nanosOf(const Time& time) {
+  // Since 1970; 0 before.
+  return time.sec < 0 ? 0 : static_cast<uint64_t>(time.sec) * 1'000'000'000 + time.nsec;
+}
+constexpr Time timeOfNanos(uint64_t ns) {
+  return {static_cast<int64_t>(ns / 1'000'000'000), static_cast<uint32_t>(ns % 1'000'000'000)};
+}
+
 }  // namespace dfs

@@ -88,6 +88,15 @@ inline constexpr uint32_t kInodesPerReapMax = 512;
 inline constexpr uint32_t kBlocksPerReclaimMax = 4096;
 inline constexpr uint32_t kInventoryBlocksMax = 4096;
 
+// The past.
+inline constexpr uint32_t kKeepDays = 7;  // of a new cluster
+inline constexpr uint32_t kKeepDaysMax = 3660;
+inline constexpr uint32_t kKeepMinAgeSec = 60;  // what has stood for less is not kept, unless told
+inline constexpr uint32_t kKeepRulesMax = 4096;
+inline constexpr uint32_t kPastPerCommandMax = 1024;
+inline constexpr uint32_t kVersionsPerAnswerMax = 256;
+inline constexpr uint32_t kVersionRowsMax = 1u << 18;  // a larger file that is cut leaves no version
+
 // Chains.
 inline constexpr uint32_t kChainsPerNode = 100;  // for each replica count (N5)
 inline constexpr uint32_t kReplicasMax = 7;

@@ -28,7 +28,8 @@ inline void toWire(const Moment& m, schema::Moment::Builder b) {
 }
 
 inline constexpr unsigned kLeapBits = 7;
-inline constexpr uint32_t kLeapsMax = (1u << kLeapBits) - 1;
+inline constexpr uint32_t kLeapsMax = (1u << kLeapBits) - 2;
+// The inode numbers of the one above are a client's own, for what it shows of the past.
 
 // How many bits a number has in all. Without the leap's there must be room for what one cluster uses in its life.
 inline constexpr unsigned kInodeBits = 48;

@@ -47,8 +47,27 @@ struct Command {
     beginTerm @25 :BeginTerm;
     leapAhead @26 :UInt32;       # to that leap: see meta/history.cc
     accessed @27 :List(Access);  # times of reading, as setattr.access; kAccessesPerCommandMax
+    # the past (P)
+    setKeeping @28 :SetKeeping;
+    expire @29 :Expire;
+    purge @30 :List(PastId);     # at most kPastPerCommandMax
   }
 }
+
+struct SetKeeping {
+  # By the directory's owner. The first one raises the store's format, and is the right of who owns the root.
+  directory @0 :UInt64;
+  days @1 :UInt32;           # 0: nothing is kept
+  minAge @2 :UInt32;         # seconds: what has stood for less is not kept
+  inherit @3 :Bool;          # it has no rule of its own any more
+}
+
+struct Expire {
+  # Drops up to kPastPerCommandMax entries of the past. outcome.count: how many.
+  bytes @0 :UInt64;          # 0: those whose days are over; else the oldest, until files of that size have gone
+}
+
+struct PastId { ino @0 :UInt64; until @1 :UInt64; }
 
 struct Access {
   ino @0 :UInt64;            # nothing happens if it is gone
@@ -63,6 +82,7 @@ struct CreateCluster {
   replicas @4 :UInt8;        # wanted copies; 0 means auto: 2 once two daemons are registered
   blockBytes @5 :UInt32;
   delaysNames @6 :Bool;      # names are on the disk soon after the answer, or with fsync, unless a mount wants it otherwise
+  keepDays @7 :UInt32;       # of the past, from the root down; 0: the cluster has none
 }
 
 struct Create {
@@ -159,7 +179,7 @@ struct Clone {
   # Rows [fromFirst, fromFirst + count) of one file become rows of another (or of the same one,
   # elsewhere) by reference, in place of those that stand there; absent ones become holes (G7). Both
   # have equal blockBytes. The sender has published both and holds `to` exclusively; no other session
-  # holds `from`. At most kRowsPerTrim rows.
+  # holds `from`, which may be an inode that only the past has. At most kRowsPerTrim rows.
   from @0 :UInt64;
   fromFirst @1 :UInt64;
   count @2 :UInt64;

@@ -166,6 +166,43 @@ interface Session {
     command @0 :C.Command;
     grant @1 :UInt64;    # with a create: `exclusive` on the new inode, by this number; 0: none
   }
+
+  # The past (P). Its times are nanoseconds since 1970 by the cluster's clock. Older name servers know none of these calls.
+
+  lookupAt @24 (directory :UInt64, name :Data, at :UInt64, firstRow :UInt64, rowCount :UInt32, xattrs :Bool)
+      -> (err :T.Errno, attr :T.Attr, isKept :Bool, target :Data, rows :List(T.Row), view :UInt64, xattrs :List(Xattr));
+  # What the name stood for then. Recalls that file from anybody, the sender too. attr.ino: what has these contents now; isKept: only the
+  # past has that, so it does not change. An empty name: the directory itself, NO_ENT unless its past reaches back to `at`.
+  struct Xattr { name @0 :Data; value @1 :Data; }
+  readdirAt @25 (directory :UInt64, at :UInt64, cookie :UInt64, entriesMax :UInt32)
+      -> (err :T.Errno, entries :List(DirEntry), next :UInt64);
+  # next: the cookie to go on from, also where no entry came; 0: the end.
+  versions @26 (scope :PastScope) -> (err :T.Errno, entries :List(PastEntry));
+  # Of that path, newest first; kVersionsPerAnswerMax.
+  deleted @27 (scope :PastScope, recursive :Bool, cursor :Data) -> (err :T.Errno, entries :List(PastEntry), next :Data);
+  # Names at and below that path which are gone. One bounded piece; an empty `next`: the last.
+  purge @28 (scope :PastScope, cursor :Data) -> (err :T.Errno, purged :UInt64, denied :UInt64, next :Data);
+  # Forgets deleted files and old versions there; in pieces likewise. denied: those of other owners.
+  keeping @29 (directory :UInt64, credentials :T.Credentials, set :C.SetKeeping)
+      -> (err :T.Errno, days :UInt32, minAge :UInt32, inherited :Bool, since :UInt64);
+  # The rule that holds there, after `set` if that is given. since: how far its past reaches back.
+}
+
+struct PastScope {
+  directory @0 :UInt64;
+  path @1 :Data;         # from there, "a/b"; it may lead through directories that are gone
+  credentials @2 :T.Credentials;
+  before @3 :UInt64;     # only what ended earlier; 0: all
+}
+
+struct PastEntry {
+  path @0 :Data;         # from the scope's directory
+  directory @1 :UInt64;  # in which its last name stood
+  attr @2 :T.Attr;
+  since @3 :UInt64;
+  until @4 :UInt64;      # 0: it stands
+  ending @5 :T.Ending;
+  by @6 :UInt32;         # uid of who ended it
 }
 
 struct FileLock {
@@ -188,6 +225,7 @@ struct Statfs {
   inodesFree @3 :UInt64;
   blockBytes @4 :UInt32;
   nameBytesMax @5 :UInt32;
+  bytesPast @6 :UInt64;  # at most so much of what is used gives way when room is needed
 }
 
 interface Callback {

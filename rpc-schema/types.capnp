@@ -63,6 +63,8 @@ enum Errno {
 
 enum Kind { none @0; file @1; directory @2; symlink @3; fifo @4; socket @5; charDevice @6; blockDevice @7; }
 
+enum Ending { none @0; deleted @1; replaced @2; overwritten @3; moved @4; }  # of a name or a version
+
 struct Time {
   sec @0 :Int64;     # since 1970, UTC
   nsec @1 :UInt32;   # below 10^9

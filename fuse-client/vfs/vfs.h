@@ -20,6 +20,7 @@
 #include "common/view.h"
 
 #include <kj/async.h>
+#include <kj/debug.h>
 
 #include <atomic>
 #include <string>
@@ -72,6 +73,7 @@ struct Listing {
 struct FsStat {
   uint64_t bytes, bytesFree, inodes, inodesFree;
   uint32_t blockBytes, nameBytesMax;
+  uint64_t bytesPast = 0;  // at most so much of what is used gives way when room is needed
 };
 
 struct WriteHow {
@@ -156,6 +158,8 @@ struct VfsOptions {
 
 using FileHandle = uint64_t;  // an open file; never 0
 using DirHandle = uint64_t;
+
+class Past;
 
 class Vfs {
  public:
@@ -287,6 +291,9 @@ class Vfs {
   // With "." and ".."; empty: the end. A Listing that the caller does not pass on is given back
   // with forget().
   virtual void releasedir(DirHandle handle) = 0;
+
+  virtual Past& past() { KJ_UNIMPLEMENTED("this file system has no past"); }
+  // What newVfs() makes has one, and shows it as DIR/.snap/TIME to all calls above (past.h).
 
   // --- the mount
   virtual void setKernel(KernelCaches& kernel) = 0;

@@ -67,6 +67,10 @@ Errno dispatch(Context& c, schema::Command::Reader command, Answer& out) {
       return applyAccessed(c, what.getAccessed());
     case Do::LEAP_AHEAD:
       return applyLeapAhead(c, what.getLeapAhead());
+    case Do::SET_KEEPING:
+    case Do::EXPIRE:
+    case Do::PURGE:
+      break;
   }
   KJ_FAIL_REQUIRE("the log holds a command that this version does not know",
                   (unsigned)what.which());

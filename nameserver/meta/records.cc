@@ -316,7 +316,7 @@ RangeRecord RangeRecord::decode(Bytes value) {
 }
 
 RecordBytes ClusterRecord::encode() const {
-  return Writer(kNameStoreFormat)
+  return Writer(kNameStoreFormatWithoutPast)
       .u64(uuid.high)
       .u64(uuid.low)
       .u8(replicas)

@@ -3,6 +3,8 @@
 //   1: as first released. Early ones have BLOCK keyed by the block alone, as long as one row at most could name it.
 //   2: has a history (history.cc). A program that does not know of leaps would hand out numbers twice after one, and delete blocks that
 //      are kept.
+//   3: keeps a past (past.h), whose files a program that does not know of it would take for damage. No start makes it so, only a command:
+//      until then the program from before can be started again.
 //
 // A crash leaves the old form, or the new one: nothing is committed in between, and each step may be done again.
 
@@ -39,7 +41,7 @@ void upgrade(Store& store) {
         FAILED, tooNew("the data of this name server", format, kNameStoreFormat,
                        "start the dfs-nameserver that used it last, or a newer one; nothing was changed")));
   }
-  if (format == kNameStoreFormat) return;
+  if (format >= kNameStoreFormatWithoutPast) return;
   rekeyBlocks(store);
   store.putMeta(MetaKey::CLUSTER, KJ_ASSERT_NONNULL(store.cluster()));
 }

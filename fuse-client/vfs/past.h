@@ -1,0 +1,73 @@
+#pragma once
+// What was deleted and overwritten, beyond what POSIX can ask. To read it, look up `.snap` in a directory and a time there
+// (common/time_text.h): that is the directory as it was, read-only. NO_ENT: its past does not reach that time.
+//
+// Thread: the loop's. Owner: the Vfs.
+// Calls wait and may be given up as the Vfs's own. The name server checks the caller's rights from `directory` down; how he got there is
+// not its matter. NOT_SUP: it is of a version that has no past.
+
+#include "fuse-client/vfs/vfs.h"
+
+namespace dfs {
+
+inline constexpr const char* kSnapName = ".snap";
+
+struct PastScope {
+  InodeId directory;  // one that is there
+  std::string
+      path;  // from it, "a/b" or empty, without dots and symbolic links; it need not be there any more
+  Caller caller;
+  Time before = {};  // only what ended earlier; zero: all
+};
+
+struct PastEntry {
+  std::string path;   // from the scope's directory
+  InodeId directory;  // in which its last name stood
+  Attr attr;          // does not count
+  Time since, until;  // until: zero while it stands
+  Time at;            // when to read it: a whole second where one lies between these
+  schema::Ending ending = schema::Ending::NONE;  // NONE: it stands
+  uint32_t by = 0;                               // uid of who ended it
+};
+
+struct KeepRule {
+  uint32_t days = 0;       // 0: nothing is kept; at most kKeepDaysMax
+  uint32_t minAgeSec = 0;  // what has stood for less is not kept
+  bool inherited = false;  // from a directory above
+  Time since = {};         // how far the past reaches back
+};
+
+class Past {
+ public:
+  virtual ~Past() noexcept(false) = default;
+
+  virtual kj::Promise<Outcome<std::vector<PastEntry>>> versions(PastScope scope) = 0;
+  // All that the path has stood for, newest first, what stands included. NO_ENT: nothing.
+
+  struct Page {
+    std::vector<PastEntry> entries;  // in no order
+    std::string next;                // the cursor of the next page; empty: this is the last
+  };
+  virtual kj::Promise<Outcome<Page>> deleted(PastScope scope, bool recursive,
+                                             std::string cursor) = 0;
+  // The trash: names at and below the path that are gone, each with what it stood for last. Not recursive: those in the directory itself.
+
+  struct Purged {
+    uint64_t purged = 0;
+    uint64_t denied = 0;  // belong to others
+  };
+  virtual kj::Promise<Outcome<Purged>> purge(PastScope scope) = 0;
+  // Forgets the caller's deleted files and old versions at and below the path; root's: everybody's.
+
+  virtual kj::Promise<Outcome<KeepRule>> keeping(InodeId directory) = 0;
+  virtual kj::Promise<Outcome<KeepRule>> keep(InodeId directory, KeepRule rule, Caller caller) = 0;
+  // Answers what holds then. rule.inherited: its own rule goes (INVAL at the cluster's root). PERM: not its owner; or the cluster has no
+  // past yet, and only the owner of its root may begin one. NO_SPACE: kKeepRulesMax.
+
+  virtual kj::Promise<Outcome<Attr>> reach(PastEntry entry) = 0;
+  // As a lookup below `.snap`: counts.
+  virtual InodeId origin(InodeId ino) = 0;
+  // Of what was looked up in the past: the inode that has its contents now. Hard links have one, and what has not changed has itself.
+};
+
+}  // namespace dfs
