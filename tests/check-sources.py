@@ -29,10 +29,11 @@ ALLOWED = {
     'fuse-client': ['fuse-client/fuse', 'fuse-client/vfs', 'fuse-client/remote'],
     'tools/dev': [],
     # Without a mount files are read and written by what a mount itself uses.
-    'tools/transfer': ['tools/dev', 'fuse-client/vfs', 'fuse-client/remote'],
+    'tools/tree': ['fuse-client/vfs'],
+    'tools/transfer': ['tools/tree', 'tools/dev', 'fuse-client/vfs', 'fuse-client/remote'],
     # With nothing running, disks are read by what the daemons themselves use.
     'tools/rescue': ['tools/dev', 'nameserver/backup', 'nameserver/raft', 'nameserver/meta', 'storaged/block'],
-    'tools/dfs': ['tools/rescue', 'tools/transfer', 'tools/dev', 'fuse-client/vfs', 'fuse-client/remote'],
+    'tools/dfs': ['tools/rescue', 'tools/transfer', 'tools/tree', 'tools/dev', 'fuse-client/vfs', 'fuse-client/remote'],
     'tools/bench': ['fuse-client/vfs', 'fuse-client/remote'],
 }
 

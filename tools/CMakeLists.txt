@@ -1,5 +1,6 @@
 dfs_library(dfs_dev dev dfs_common)
-dfs_library(dfs_transfer transfer dfs_dev dfs_vfs)
+dfs_library(dfs_tree tree dfs_vfs)
+dfs_library(dfs_transfer transfer dfs_dev dfs_tree)
 dfs_library(dfs_rescue rescue dfs_dev dfs_backup dfs_block)
 dfs_library(dfs_tool dfs dfs_transfer dfs_rescue)
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/dfs/main.cc)

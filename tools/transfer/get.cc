@@ -5,7 +5,9 @@
 #include "common/limits.h"
 #include "common/sentence.h"
 #include "tools/dev/command_failure.h"
-#include "tools/transfer/rights.h"
+#include "tools/tree/directory_reader.h"
+#include "tools/tree/new_file.h"
+#include "tools/tree/rights.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -72,33 +74,33 @@ std::string directoryOf(const std::string& path) {
 }  // namespace
 
 Task<void> Get::all(std::string path, std::string local) {
-  auto found = co_await remote_.find(path);
-  KJ_IF_MAYBE(attr, found) {
-    if (attr->kind == schema::Kind::DIRECTORY) {
-      if (!options_.recursive) {
-        failCommand(kExitUsage, path + " is a directory; -r copies it with all that is in it");
-      }
-      if (local == "-") failCommand(kExitUsage, "a directory does not go to standard output");
-      while (local.size() > 1 && local.ends_with("/")) local.pop_back();
-      co_await tree(kj::mv(*attr), path, local);
-      co_return;
+  auto found = co_await remote_.must(remote_.tree().findAt(path, options_.at), path);
+  if (found.isDirectory()) {
+    if (!options_.recursive) {
+      failCommand(kExitUsage, path + " is a directory; -r copies it with all that is in it");
     }
-    if (attr->kind != schema::Kind::FILE) {
-      failCommand(kExitFailed, path + ": neither file nor directory");
-    }
-    auto name = baseName(path);
-    if (local != "-" && (isDirectory(local) || local.ends_with("/"))) {
-      local += (local.ends_with("/") ? "" : "/") + name;
-    }
-    bool stream = isStream(local);
-    if (!stream) local = behindLinks(local);
-    progress_.name(name);
-    progress_.expect(attr->size);
-    co_await one(kj::mv(*attr), path, local, stream);
-    if (!stream) co_await saveNames(remote_.files(), directoryOf(local));
+    if (local == "-") failCommand(kExitUsage, "a directory does not go to standard output");
+    while (local.size() > 1 && local.ends_with("/")) local.pop_back();
+    co_await tree(found, path, local);
     co_return;
   }
-  failErrno(path, Errno::NO_ENT);
+  if (!found.isFile()) failCommand(kExitFailed, path + ": neither file nor directory");
+  auto name = baseName(path);
+  if (local != "-" && (isDirectory(local) || local.ends_with("/"))) {
+    local += (local.ends_with("/") ? "" : "/") + name;
+  }
+  bool stream = isStream(local);
+  if (!stream) local = behindLinks(local);
+  progress_.name(name);
+  progress_.expect(found->size);
+  co_await one(*found, path, local, stream);
+  if (!stream) co_await saveNames(remote_.files(), directoryOf(local));
+}
+
+Task<void> Get::print(HeldInode file, std::string path) {
+  if (file.isDirectory()) failErrno(path, Errno::IS_DIR);
+  if (!file.isFile()) failCommand(kExitFailed, path + ": neither file nor directory");
+  co_await one(*file, path, "-", true);
 }
 
 Task<void> Get::one(Attr attr, std::string path, std::string local, bool stream) {
@@ -173,15 +175,13 @@ Task<void> Get::pieces(Receiving& r) {
 
 // --- directories ---
 
-Task<void> Get::tree(Attr top, std::string path, std::string local) {
-  std::vector<Entry> entries;
-  co_await list(top, "", entries);
-  entries.insert(entries.begin(), Entry{"", top});
+Task<void> Get::tree(HeldInode top, std::string path, std::string local) {
+  auto entries = co_await list(top, path);
   for (auto& entry : entries) {
-    if (entry.attr.kind == schema::Kind::FILE) progress_.expect(entry.attr.size);
-    if (entry.attr.kind != schema::Kind::DIRECTORY) continue;
+    if (entry.inode->kind == schema::Kind::FILE) progress_.expect(entry.inode->size);
+    if (entry.inode->kind != schema::Kind::DIRECTORY) continue;
     auto made = entry.path.empty() ? local : local + "/" + entry.path;
-    co_await makeDirectory(entry.attr, entry.path, made);
+    co_await makeDirectory(*entry.inode, entry.path, made);
   }
   size_t next = 0;
   auto workers = kj::heapArrayBuilder<kj::Promise<void>>(kFilesAtOnce);
@@ -189,10 +189,10 @@ Task<void> Get::tree(Attr top, std::string path, std::string local) {
   co_await kj::joinPromises(workers.finish());
   // Last, for what is made in a directory moves its times; and from the bottom.
   for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry) {
-    if (entry->attr.kind != schema::Kind::DIRECTORY) continue;
+    if (entry->inode->kind != schema::Kind::DIRECTORY) continue;
     auto directory = local + "/" + entry->path;
     co_await saveNames(remote_.files(), directory);
-    if (options_.preserve) co_await setLike(entry->attr, entry->path, directory);
+    if (options_.preserve) co_await setLike(*entry->inode, entry->path, directory);
   }
   co_await saveNames(remote_.files(), directoryOf(local));
 }
@@ -218,51 +218,30 @@ Task<void> Get::setLike(Attr directory, std::string path, std::string local) {
   progress_.say("dfs: " + local + ": " + strerror(errno));
 }
 
-Task<void> Get::list(Attr directory, std::string path, std::vector<Entry>& entries) {
-  // A directory before what is in it; `entries` is the list of those that are still to be listed, too.
-  auto& vfs = remote_.vfs();
-  entries.clear();
-  size_t at = 0;
-  for (auto now = directory;;) {
-    co_await remote_.demand(now, 5, "/" + path);
-    auto handle = co_await remote_.answered(vfs.opendir(now.ino));
-    if (!handle.ok()) failErrno("/" + path, handle.err());
-    KJ_DEFER(vfs.releasedir(*handle));
-    for (uint64_t cookie = 0;;) {
-      auto page = co_await remote_.answered(
-          vfs.readdir(now.ino, *handle, cookie, kDirEntriesPerAnswerMax, true));
-      if (!page.ok()) failErrno("/" + path, page.err());
-      if (page->empty()) break;
-      for (auto& one : *page) {
-        cookie = one.cookie;
-        if (one.name == "." || one.name == "..") continue;
-        Entry entry{path + one.name, {}};
-        KJ_IF_MAYBE(attr, one.attr) {
-          entry.attr = kj::mv(*attr);
-        } else {
-          auto found = co_await remote_.answered(vfs.lookup(now.ino, one.name));
-          if (found.err() == Errno::NO_ENT) continue;  // it went meanwhile
-          if (!found.ok()) failErrno("/" + entry.path, found.err());
-          entry.attr = kj::mv(*found);
-        }
-        entries.push_back(kj::mv(entry));
-      }
+Task<std::vector<Get::Entry>> Get::list(HeldInode top, std::string path) {
+  // A directory before what is in it, so those that are still to be listed lie ahead.
+  std::vector<Entry> entries;
+  entries.push_back({"", top});
+  for (size_t at = 0; at < entries.size(); ++at) {
+    if (!entries[at].inode.isDirectory()) continue;
+    auto inside = at == 0 ? "" : entries[at].path + "/";
+    DirectoryReader reader(remote_.tree(), entries[at].inode);
+    for (;;) {
+      auto page = co_await remote_.must(reader.next(kDirEntriesPerAnswerMax), path + "/" + inside);
+      if (page.empty()) break;
+      for (auto& one : page) entries.push_back({inside + one.name, kj::mv(one.inode)});
     }
-    while (at < entries.size() && entries[at].attr.kind != schema::Kind::DIRECTORY) ++at;
-    if (at == entries.size()) co_return;
-    now = entries[at].attr;
-    path = entries[at].path + "/";
-    ++at;
   }
+  co_return kj::mv(entries);
 }
 
 Task<void> Get::worker(std::string local, std::vector<Entry>& entries, size_t& next) {
   while (next < entries.size()) {
     auto& entry = entries[next++];
-    if (entry.attr.kind == schema::Kind::DIRECTORY) continue;
+    if (entry.inode->kind == schema::Kind::DIRECTORY) continue;
     progress_.name(entry.path);
     auto failure = co_await attempt(kj::Promise<void>(entryTo(entry, local + "/" + entry.path)));
-    remote_.vfs().forget(entry.attr.ino, 1);
+    entry.inode = HeldInode(remote_.vfs(), *entry.inode, 0);  // the Vfs may forget it
     KJ_IF_MAYBE(e, failure) {
       ++failed_;
       sayOrEnd(kj::mv(*e), progress_, next, entries.size());
@@ -271,14 +250,14 @@ Task<void> Get::worker(std::string local, std::vector<Entry>& entries, size_t& n
 }
 
 Task<void> Get::entryTo(const Entry& entry, std::string local) {
-  if (entry.attr.kind == schema::Kind::FILE) {
-    co_await one(entry.attr, entry.path, local, false);
+  if (entry.inode->kind == schema::Kind::FILE) {
+    co_await one(*entry.inode, entry.path, local, false);
     co_return;
   }
-  if (entry.attr.kind != schema::Kind::SYMLINK) {
+  if (entry.inode->kind != schema::Kind::SYMLINK) {
     failCommand(kExitPartial, entry.path + ": neither file, directory nor symbolic link; left out");
   }
-  auto target = co_await remote_.answered(remote_.vfs().readlink(entry.attr.ino));
+  auto target = co_await remote_.answered(remote_.vfs().readlink(entry.inode->ino));
   if (!target.ok()) failErrno(entry.path, target.err());
   auto part = directoryOf(local) + partName(baseName(local), remote_.env().random.next());
   bool made =

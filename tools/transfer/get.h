@@ -25,6 +25,7 @@ class Get {
   Task<void> all(std::string path, std::string local);
   // path: from the cluster's root; a directory's contents become those of `local`. local: a file, a
   // directory that takes the file under its own name, or "-".
+  Task<void> print(HeldInode file, std::string path);  // to standard output; path: for a person
   uint64_t failed() const {
     return failed_;
   }  // of a directory: what could not be copied, and was said
@@ -32,7 +33,7 @@ class Get {
  private:
   struct Entry {
     std::string path;  // from the top
-    Attr attr;         // looked up
+    HeldInode inode;
   };
   struct Receiving {
     LocalTarget& target;
@@ -51,10 +52,10 @@ class Get {
   Task<void> receive(Receiving& receiving);
   Task<void> lane(Receiving& receiving);
   Task<void> pieces(Receiving& receiving);
-  Task<void> tree(Attr top, std::string path, std::string local);
+  Task<void> tree(HeldInode top, std::string path, std::string local);
   Task<void> makeDirectory(Attr like, std::string path, std::string local);
   Task<void> setLike(Attr directory, std::string path, std::string local);
-  Task<void> list(Attr directory, std::string path, std::vector<Entry>& entries);
+  Task<std::vector<Entry>> list(HeldInode top, std::string path);
   Task<void> worker(std::string local, std::vector<Entry>& entries, size_t& next);
   Task<void> entryTo(const Entry& entry, std::string local);
 

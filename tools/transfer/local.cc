@@ -21,7 +21,6 @@
 namespace dfs {
 namespace {
 
-constexpr size_t kNameKept = 200;  // of a name in the name of its part
 constexpr int kSliceMs = 200;      // a thread waits for a stream no longer at a time
 
 [[noreturn]] void failWith(const std::string& path, int reason) {
@@ -101,12 +100,6 @@ std::string baseName(const std::string& path) {
   auto name = path.substr(start == std::string::npos ? 0 : start + 1,
                           end - (start == std::string::npos ? 0 : start + 1) + 1);
   return name == "." || name == ".." ? "" : name;
-}
-
-std::string partName(const std::string& name, uint64_t mark) {
-  char number[17];
-  snprintf(number, sizeof number, "%016llx", static_cast<unsigned long long>(mark));
-  return "." + name.substr(0, kNameKept) + "." + number + ".dfs-part";
 }
 
 LocalSource::LocalSource(WorkerPool& pool, const std::string& path) : pool_(pool), path_(path) {

@@ -83,9 +83,6 @@ Acl accessListOf(const std::string& path);  // empty: it has none
 uint32_t groupFor(const std::string& directory);
 // To which group belongs what this user makes in it.
 
-std::string partName(const std::string& name, uint64_t mark);
-// What is not whole yet is called so: hidden, at most 255 bytes, another for each mark.
-
 std::string baseName(const std::string& path);
 // The last part of a path; "" of "/" and "..".
 

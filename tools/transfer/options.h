@@ -2,6 +2,7 @@
 // How files are copied, and how much of that is under way.
 
 #include <cstdint>
+#include <string>
 
 namespace dfs {
 
@@ -9,6 +10,7 @@ struct TransferOptions {
   bool recursive = false;
   bool preserve = false;  // modes and times
   bool resume = false;
+  std::string at;  // of get: a name in `.snap`; empty: the present
   bool times() const {
     return preserve || resume;
   }  // it is by them that resume knows what is there

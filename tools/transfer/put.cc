@@ -4,7 +4,8 @@
 #include "common/config.h"
 #include "common/limits.h"
 #include "tools/dev/command_failure.h"
-#include "tools/transfer/rights.h"
+#include "tools/tree/new_file.h"
+#include "tools/tree/rights.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -4,6 +4,7 @@
 #include "common/sentence.h"
 #include "tools/dev/command_failure.h"
 #include "tools/transfer/put.h"
+#include "tools/tree/new_file.h"
 
 #include <errno.h>
 #include <kj/debug.h>

@@ -5,8 +5,6 @@
 #include "common/retry.h"
 #include "common/sentence.h"
 #include "common/wire.h"
-#include "common/xattr.h"
-#include "fuse-client/vfs/permits.h"
 #include "tools/dev/command_failure.h"
 
 #include <signal.h>
@@ -15,9 +13,7 @@
 
 #include <algorithm>
 #include <cstring>
-#include <deque>
 #include <iostream>
-#include <sstream>
 
 namespace dfs {
 namespace {
@@ -28,7 +24,6 @@ constexpr uint64_t kSilenceMs = 45'000;  // of one call
 constexpr uint64_t kCleanMs = 5'000;     // for removing what is temporary
 constexpr uint64_t kSaveMs = 60'000;     // at the end
 constexpr uint32_t kFileThreads = 4;
-constexpr uint32_t kSymlinksMax = 40;  // as the kernel
 
 kj::AsyncIoContext makeLoop() {
   // Before any thread is there.
@@ -47,15 +42,6 @@ Caller self() {
   caller.umask = umask(0);
   umask(caller.umask);
   return caller;
-}
-
-std::deque<std::string> partsOf(const std::string& path) {
-  std::deque<std::string> parts;
-  std::istringstream stream(path);
-  for (std::string part; std::getline(stream, part, '/');) {
-    if (!part.empty() && part != ".") parts.push_back(part);
-  }
-  return parts;
 }
 
 kj::Promise<void> silence(Env& env, uint64_t limitMs) {
@@ -81,6 +67,11 @@ kj::Promise<void> silence(Env& env, uint64_t limitMs) {
 }  // namespace
 
 void failErrno(const std::string& path, Errno err) {
+  if (err == Errno::X_DEV) {
+    failCommand(kExitNotFound, path +
+                                   ": a symbolic link on the way is absolute or leaves the tree; "
+                                   "it can be followed only inside a mount");
+  }
   int number = toHost(err);
   failCommand(exitCodeOf(number), path + ": " + strerror(number));
 }
@@ -114,6 +105,8 @@ Remote::Remote(const std::vector<std::string>& nameservers, const std::string& s
     auto door = dial(env(), addresses, kDialMs).then([](kj::Own<Connection>&&) {});
     door.exclusiveJoin(silence(env(), kDialMs)).wait(io_.waitScope);
     vfs_ = newVfs(env(), options);
+    host_ = kj::heap<TreeHost>(env(), *vfs_);
+    tree_ = kj::heap<Tree>(*host_, caller_);
     auto attached = vfs_->attach().exclusiveJoin(silence(env(), kAttachMs));
     auto interrupted = endSignal(io_.unixEventPort).then([](int number) { endBy(number); });
     attached.exclusiveJoin(kj::mv(interrupted)).wait(io_.waitScope);
@@ -167,62 +160,27 @@ Task<void> Remote::removeTemporaries() {
     auto err = co_await answered(vfs_->unlink(directory, name, caller_));
     KJ_REQUIRE(err == Errno::OK || err == Errno::NO_ENT, "unlink", nameOf(err));
   }
+  co_await host_->idle();
 }
 
 Task<Acl> Remote::accessList(Attr attr, std::string path) {
-  if (!attr.xattrs) co_return Acl();
-  auto value = co_await answered(vfs_->getxattr(attr.ino, std::string(kAccessAclName)));
-  if (value.err() == Errno::NO_DATA) co_return Acl();
-  if (!value.ok()) failErrno(path, value.err());
-  auto acl = Acl::parse(*value);
-  if (!acl.ok()) failErrno(path, acl.err());
-  co_return kj::mv(*acl);
+  return must(tree().accessList(attr), kj::mv(path));
 }
 
 Task<void> Remote::demand(Attr attr, uint32_t want, std::string path) {
-  auto acl = co_await accessList(attr, path);
-  if (!permits(attr, acl, caller_, want)) failErrno(path, Errno::ACCESS);
+  return must(tree().may(attr, want), kj::mv(path));
+}
+
+Task<void> Remote::must(kj::Promise<Errno> asked, std::string path) {
+  auto err = co_await answered(kj::mv(asked));
+  if (err != Errno::OK) failErrno(path, err);
 }
 
 Task<kj::Maybe<Attr>> Remote::find(std::string path) {
-  auto root = co_await answered(vfs_->getattr(vfs_->root()));
-  if (!root.ok()) failErrno("/", root.err());
-  std::vector<Attr> way = {*root};
-  auto parts = partsOf(path);
-  uint32_t links = 0;
-  while (!parts.empty()) {
-    auto name = parts.front();
-    parts.pop_front();
-    auto directory = way.back();
-    if (directory.kind != schema::Kind::DIRECTORY) failErrno(path, Errno::NOT_DIR);
-    co_await demand(directory, 1, path);
-    if (name == "..") {
-      if (way.size() > 1) way.pop_back();
-      continue;
-    }
-    auto found = co_await answered(vfs_->lookup(directory.ino, name));
-    if (found.err() == Errno::NO_ENT && parts.empty()) co_return nullptr;
-    if (!found.ok()) failErrno(path, found.err());
-    if (found->kind != schema::Kind::SYMLINK) {
-      way.push_back(*found);
-      continue;
-    }
-    // As the kernel has it (fs.protected_symlinks): where everybody may put a link, another user's leads nowhere.
-    bool shared = (directory.mode & 01002) == 01002;
-    if (shared && found->uid != caller_.uid && found->uid != directory.uid) {
-      failErrno(path, Errno::ACCESS);
-    }
-    auto target = co_await answered(vfs_->readlink(found->ino));
-    if (!target.ok()) failErrno(path, target.err());
-    if (++links > kSymlinksMax) failErrno(path, Errno::LOOP);
-    if (target->starts_with("/")) {
-      failCommand(kExitNotFound, path + ": " + name + " is a symbolic link to " + *target +
-                                     ", which says where it leads only inside a mount");
-    }
-    auto more = partsOf(*target);
-    parts.insert(parts.begin(), more.begin(), more.end());
-  }
-  co_return kj::Maybe<Attr>(way.back());
+  auto spot = co_await must(tree().locate(path, LastLink::FOLLOW), path);
+  if (!spot.inode) co_return nullptr;
+  found_.push_back(*spot.inode);
+  co_return kj::Maybe<Attr>(**spot.inode);
 }
 
 Task<Attr> Remote::directory(std::string path) {

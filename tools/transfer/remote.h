@@ -3,14 +3,14 @@
 //
 // Thread: main's, which also runs the loop. Owner: the command.
 // Invariants:
-//   1. What the command may see and change is what the same user could through a mount: no kernel
-//      stands between, so modes and access lists are checked here.
+//   1. What the command may see and change is what the same user could through a mount (tools/tree).
 //   2. Names in `temporaries` are removed when the command ends, however that comes but by SIGKILL.
 
 #include "common/acl.h"
 #include "common/real_env.h"
 #include "fuse-client/vfs/vfs.h"
 #include "tools/transfer/progress.h"
+#include "tools/tree/tree.h"
 
 #include <kj/async-io.h>
 
@@ -41,6 +41,7 @@ class Remote {
 
   Env& env() { return real_.env; }
   Vfs& vfs() { return *vfs_; }
+  Tree& tree() { return *tree_; }
   WorkerPool& files() { return pool_; }  // for calls on this machine's files
   const Caller& caller() const { return caller_; }
 
@@ -62,6 +63,17 @@ class Remote {
     co_return kj::mv(result);
   }
 
+  template <typename T> Task<T> must(kj::Promise<Outcome<T>> asked, std::string path) {
+    // Throws what is wrong, as said of that path.
+    auto result = co_await answered(kj::mv(asked));
+    if (!result.ok()) failErrno(path, result.err());
+    co_return kj::mv(*result);
+  }
+  template <typename T> Task<T> must(Task<Outcome<T>> asked, std::string path) {
+    return must(kj::Promise<Outcome<T>>(kj::mv(asked)), kj::mv(path));
+  }
+  Task<void> must(kj::Promise<Errno> asked, std::string path);
+
   std::set<std::pair<InodeId, std::string>> temporaries;  // directory and name
   std::set<std::string> localTemporaries;                 // the same on this machine
 
@@ -78,6 +90,9 @@ class Remote {
   std::string names_;  // the name servers, for a person
   Caller caller_;
   kj::Own<Vfs> vfs_;
+  kj::Own<TreeHost> host_;
+  kj::Own<Tree> tree_;
+  std::vector<HeldInode> found_;
 };
 
 }  // namespace dfs

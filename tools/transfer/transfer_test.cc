@@ -1,7 +1,8 @@
 #include "common/size_text.h"
 #include "tools/transfer/local.h"
 #include "tools/transfer/progress.h"
-#include "tools/transfer/rights.h"
+#include "tools/tree/new_file.h"
+#include "tools/tree/rights.h"
 
 #include <gtest/gtest.h>
 

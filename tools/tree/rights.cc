@@ -1,4 +1,4 @@
-#include "tools/transfer/rights.h"
+#include "tools/tree/rights.h"
 
 #include <sys/stat.h>
 

@@ -1,0 +1,48 @@
+#pragma once
+// The steps of copying and restoring.
+//
+// Thread: the loop's. Owner: the work; it outlives its promises, and what it is given outlives it.
+
+#include "common/waiting.h"
+#include "tools/tree/descent.h"
+
+#include <map>
+
+namespace dfs {
+
+class Copier {
+ public:
+  Copier(Tree& tree, CopyOptions options, Descent& descent, TreeObserver& observer)
+      : tree_(tree), vfs_(tree.vfs()), options_(options), descent_(descent), observer_(observer) {}
+
+  Task<Errno> any(HeldInode from, Spot to, std::string path);
+  // What fails below `from` is noted in the descent.
+  Task<Outcome<HeldInode>> emptyDirectory(Attr from, Spot to);
+  // Its maker may fill it, whatever the mode of `from`, until settle().
+  Task<Errno> settle(Attr from, Attr made);
+
+ private:
+  struct Links {
+    FifoLock turn;
+    InodeId copy;
+  };
+
+  Task<Errno> into(HeldInode target, TreeEntry entry, std::string path);
+  Task<Errno> directory(HeldInode from, Spot to, std::string path);
+  Task<Errno> fileOrLink(HeldInode from, Spot to);
+  Task<Outcome<Attr>> file(HeldInode from, Spot to);
+  Task<Errno> contents(OpenFile& from, OpenFile& to);
+  Task<Errno> special(HeldInode from, Spot to);
+  Task<Outcome<uint32_t>> permissions(Attr from, Attr parent);
+  InodeId identity(const Attr& from);
+  IfTaken ifTaken(const Spot& to) const;
+
+  Tree& tree_;
+  Vfs& vfs_;
+  const CopyOptions options_;
+  Descent& descent_;
+  TreeObserver& observer_;
+  std::map<InodeId, Links> links_;  // by identity()
+};
+
+}  // namespace dfs

@@ -1,0 +1,21 @@
+#pragma once
+// What a new inode takes over from another, beside contents.
+//
+// Thread: the loop's. The tree outlives the promise.
+
+#include "tools/tree/tree.h"
+
+namespace dfs {
+
+Task<Errno> copyUserAttributes(Tree& tree, Attr from, Attr to);
+// The extended attributes user.*. REQUIRES: the user may read `from`.
+
+Task<Errno> preserve(Tree& tree, Attr from, Attr to);
+// As cp -p: owner and group where the user may give them, times, mode and access lists. If the group
+// is another, the mode is narrowed instead (rights.h).
+
+Task<Errno> succeed(Tree& tree, Attr old, InodeId ino);
+// All that writing in place would have left of the old file: with root's rights, for it gives the
+// new one away. REQUIRES: the user may write `old`.
+
+}  // namespace dfs
