@@ -28,6 +28,7 @@ ALLOWED = {
     'fuse-client/fuse': ['fuse-client/vfs'],
     'fuse-client': ['fuse-client/fuse', 'fuse-client/vfs', 'fuse-client/remote'],
     'tools/dev': [],
+    'tools/gateway/page': [],
     # Without a mount files are read and written by what a mount itself uses.
     'tools/tree': ['fuse-client/vfs'],
     'tools/transfer': ['tools/tree', 'tools/dev', 'fuse-client/vfs', 'fuse-client/remote'],

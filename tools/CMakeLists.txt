@@ -1,4 +1,5 @@
 dfs_library(dfs_dev dev dfs_common)
+add_subdirectory(gateway/page)
 dfs_library(dfs_tree tree dfs_vfs)
 dfs_library(dfs_transfer transfer dfs_dev dfs_tree)
 dfs_library(dfs_rescue rescue dfs_dev dfs_backup dfs_block)

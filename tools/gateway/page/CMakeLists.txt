@@ -1,0 +1,15 @@
+# The files of assets/ become the rows of a table in assets.cc. Changing one runs this again.
+file(GLOB assets CONFIGURE_DEPENDS assets/*.css assets/*.js assets/*.svg)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${assets})
+set(rows "")
+foreach(asset ${assets})
+  get_filename_component(name ${asset} NAME)
+  file(READ ${asset} text)
+  file(SHA1 ${asset} sum)
+  string(APPEND rows "{\"${name}\", \"\\\"${sum}\\\"\", R\"asset(${text})asset\"},\n")
+endforeach()
+file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/page_assets.new "${rows}")
+configure_file(${CMAKE_CURRENT_BINARY_DIR}/page_assets.new page_assets.inc COPYONLY)
+
+dfs_library(dfs_page . dfs_common)
+target_include_directories(dfs_page PRIVATE ${CMAKE_CURRENT_BINARY_DIR})

@@ -1,0 +1,93 @@
+// What buttons and forms do where scripts run. Browsing, uploading and restoring also work without.
+
+import { request, unless } from './requests.js';
+import { acceptUploads } from './upload.js';
+import { enhance, isFolder, keepFresh, nameOf, refresh } from './view.js';
+import { askName, choose, say } from './widgets.js';
+
+const chooser = document.querySelector('#upload input');
+const pathOf = (row) => location.pathname + row.dataset.name + (isFolder(row) ? '/' : '');
+const taken = (name) => new Error(`${name} is there already. Choose another name.`);
+
+function encodeRenamed(name, row) {
+  // Bytes of the old name that are shown as \xHH stay those bytes.
+  return encodeURIComponent(name).replace(/%5Cx([0-9a-f]{2})/g, (text, hex) => {
+    const wasByte = nameOf(row).includes(`\\x${hex}`) && !row.dataset.name.includes(text);
+    return wasByte ? `%${hex}` : text;
+  });
+}
+
+// Each resolves to what is said of its success, or to nothing if it has changed nothing.
+const actions = {
+  async upload() {
+    chooser.click();
+  },
+
+  async folder() {
+    const name = await askName('New folder', 'Create');
+    if (!name) return '';
+    if (!await unless(405, request('MKCOL', `${location.pathname}${encodeURIComponent(name)}/`))) throw taken(name);
+    return `Created ${name}.`;
+  },
+
+  async rename(row) {
+    const name = await askName(`Rename ${nameOf(row)}`, 'Rename', nameOf(row));
+    if (!name || name === nameOf(row)) return '';
+    const headers = { Destination: location.origin + location.pathname + encodeRenamed(name, row), Overwrite: 'F' };
+    if (!await unless(412, request('MOVE', pathOf(row), { headers }))) throw taken(name);
+    return `Renamed to ${name}.`;
+  },
+
+  async delete(row) {
+    const text = `${isFolder(row) ? 'Everything in it is deleted too. ' : ''}What is kept can be restored under "Deleted files".`;
+    if (!await choose(`Delete ${nameOf(row)}?`, text, ['Delete'], 'critical')) return '';
+    say('Deleting…', '');
+    await request('DELETE', pathOf(row));
+    return `Deleted ${nameOf(row)}.`;
+  },
+};
+
+async function restore(form) {
+  const path = form.getAttribute('action');
+  const overwrites = path.includes('&at=');
+  if (overwrites && !await choose('Restore this version?', 'It takes the place of what is there now.', ['Restore'])) return '';
+  const button = form.querySelector('button');
+  button.disabled = true;
+  say('Restoring…', '');
+  await request('POST', path).finally(() => { button.disabled = false; });
+  return 'Restored.';
+}
+
+async function perform(action) {
+  say('');
+  try {
+    const success = await action();
+    if (!success) return;
+    await refresh();
+    say(success);
+  } catch (failure) {
+    say(failure.message, 'critical');
+  }
+}
+
+document.addEventListener('click', (event) => {
+  const button = event.target.closest('[data-do]');
+  if (button) perform(() => actions[button.dataset.do](button.closest('tr')));
+});
+
+document.addEventListener('submit', (event) => {
+  const form = event.target;
+  if (form.matches('.restore')) {
+    event.preventDefault();
+    perform(() => restore(form));
+  } else if (form.matches('#travel')) {
+    // The field has no zone, and the gateway's may not be the reader's.
+    event.preventDefault();
+    location.search = `?at=${encodeURIComponent(new Date(form.elements.at.value).toISOString())}`;
+  }
+});
+
+enhance(document);
+if (chooser) acceptUploads(chooser);
+if (document.querySelector('[data-live]')) keepFresh();
+document.documentElement.classList.add('js');

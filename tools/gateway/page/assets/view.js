@@ -1,0 +1,77 @@
+// The part of a page that changes. The gateway makes it; here it is sorted, put into local time and fetched anew.
+
+import { parsePage, request } from './requests.js';
+import { element, say } from './widgets.js';
+
+const LIVE_MS = 3000;
+const PATIENCE_MS = 40000; // longer than the gateway waits for the cluster
+const times = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+const names = new Intl.Collator(undefined, { numeric: true });
+let order = { key: 'name', sign: 1 };
+let refreshes = 0;
+
+export const nameOf = (row) => row.querySelector('bdi').textContent;
+export const isFolder = (row) => row.cells[0].classList.contains('folder');
+
+function sort(table) {
+  const { key, sign } = order;
+  const body = table.tBodies[0];
+  const rows = [...body.rows].map((row) => (
+    { row, folder: isFolder(row), name: nameOf(row), number: key === 'name' ? 0 : Number(row.dataset[key]) }));
+  rows.sort((a, b) => b.folder - a.folder || sign * (a.number - b.number || names.compare(a.name, b.name)));
+  body.replaceChildren();
+  for (const { row } of rows) body.append(row);
+  for (const head of table.querySelectorAll('[data-sort]')) {
+    const direction = sign > 0 ? 'ascending' : 'descending';
+    head.setAttribute('aria-sort', head.dataset.sort === key ? direction : 'none');
+  }
+}
+
+function makeSortable(table) {
+  for (const head of table.querySelectorAll('[data-sort]')) {
+    const key = head.dataset.sort;
+    const onclick = () => {
+      order = { key, sign: order.key === key ? -order.sign : 1 };
+      sort(table);
+    };
+    head.replaceChildren(element('button', { onclick }, head.textContent));
+  }
+  sort(table);
+}
+
+export function enhance(part) {
+  for (const time of part.querySelectorAll('time')) {
+    const date = new Date(time.dateTime);
+    if (!Number.isNaN(date.getTime())) time.textContent = times.format(date);
+  }
+  part.querySelectorAll('#listing').forEach(makeSortable);
+}
+
+export async function refresh() {
+  const mine = ++refreshes;
+  const headers = { Accept: 'text/html', 'Cache-Control': 'no-cache' };
+  const page = parsePage(await request('GET', location.pathname + location.search, { headers, timeoutMs: PATIENCE_MS }));
+  if (mine !== refreshes) return;
+  const view = document.querySelector('#view');
+  const fresh = document.adoptNode(page.querySelector('#view'));
+  enhance(fresh);
+  if (fresh.isEqualNode(view)) return;
+  const hadFocus = view.contains(document.activeElement);
+  view.replaceWith(fresh);
+  if (hadFocus) fresh.querySelector('button, a[href]')?.focus({ preventScroll: true });
+}
+
+export async function keepFresh() {
+  for (;;) {
+    await new Promise((resolve) => setTimeout(resolve, LIVE_MS));
+    if (document.hidden || !getSelection().isCollapsed) continue; // somebody may be copying a command
+    try {
+      await refresh();
+      say('');
+    } catch (failure) {
+      const health = document.querySelector('#health');
+      Object.assign(health, { className: 'banner critical', textContent: 'No answer: what follows is out of date' });
+      say(failure.message, 'critical');
+    }
+  }
+}

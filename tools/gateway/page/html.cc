@@ -1,0 +1,158 @@
+#include "tools/gateway/page/html.h"
+
+#include "common/size_text.h"
+#include "common/split.h"
+
+#include <kj/debug.h>
+
+namespace dfs::page {
+namespace {
+
+constexpr const char* kBegin = R"(<!doctype html>
+<html lang="en"><head><meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>{} · DFS</title>
+<link rel="icon" href="/.dfs/logo.svg"><link rel="stylesheet" href="/.dfs/page.css">
+<script type="module" src="/.dfs/page.js"></script></head>
+<body><svg hidden><defs>
+<path id="i-folder" d="M3 5h6l2 3h10v11H3z"/>
+<path id="i-file" d="M6 3h8l5 5v13H6zM14 3v5h5"/>
+<path id="i-link" d="M5 20v-6a5 5 0 0 1 5-5h9M15 5l4 4-4 4"/>
+<path id="i-download" d="M12 4v11M7 11l5 5 5-5M5 20h14"/>
+<path id="i-upload" d="M12 16V5M7 9l5-5 5 5M5 20h14"/>
+<path id="i-clock" d="M12 4a8 8 0 1 0 0 16 8 8 0 0 0 0-16M12 8v4l3 2"/>
+<path id="i-rename" d="M4 20l1-5L16 4l4 4L9 19zM13 7l4 4"/>
+<path id="i-delete" d="M4 7h16M9 7V4h6v3M6 7l1 13h10l1-13"/>
+<path id="i-restore" d="M8 4L4 8l4 4M4 8h10a6 6 0 0 1 0 12H8"/>
+</defs></svg>
+<header><a class="brand" href="/"><img src="/.dfs/logo.svg" alt="" width="26" height="26">DFS</a>
+<nav aria-label="Sections">{}</nav><span class="user">{}</span></header>
+<main><p id="message" role="status"></p>
+)";
+
+Html tab(const char* url, const char* label, bool current) {
+  return html(R"(<a href="{}" aria-current="{}">{}</a>)", url, current ? "true" : "false", label);
+}
+
+const char* headlineOf(unsigned httpStatus) {
+  switch (httpStatus) {
+    case 401:
+      return "Please log in";
+    case 403:
+      return "Not allowed";
+    case 404:
+      return "Not found";
+    case 503:
+      return "The cluster does not answer";
+    case 507:
+      return "No space left";
+    default:
+      return "That did not work";
+  }
+}
+
+}  // namespace
+
+Html Html::fill(Literal pattern, std::initializer_list<Html> parts) {
+  Html out;
+  std::string_view rest = pattern.text;
+  for (auto& part : parts) {
+    auto gap = rest.find("{}");
+    KJ_ASSERT(gap != std::string_view::npos, "more parts than gaps", pattern.text);
+    out.markup_.append(rest.substr(0, gap)).append(part.markup_);
+    rest.remove_prefix(gap + 2);
+  }
+  out.markup_.append(rest);
+  return out;
+}
+
+std::string urlOf(const std::string& path, bool directory, const std::string& at) {
+  std::string url;  // never "//", which would name another host
+  for (auto& name : split(path, '/')) url += "/" + escapeUrl(name);
+  if (directory || url.empty()) url += "/";
+  return at.empty() ? url : url + "?at=" + escapeUrl(at);
+}
+
+std::string counted(uint64_t number, const char* one, const char* many) {
+  return std::to_string(number) + " " + (number == 1 ? one : many);
+}
+
+Html icon(const char* name) {
+  return html(R"(<svg viewBox="0 0 24 24" aria-hidden="true"><use href="#i-{}"/></svg>)", name);
+}
+
+Html moment(const std::string& iso) {
+  auto middle = iso.find('T');
+  if (middle == std::string::npos || !iso.ends_with("Z")) return iso;
+  return html(R"(<time datetime="{}">{} {} UTC</time>)", iso, iso.substr(0, middle),
+              iso.substr(middle + 1, iso.size() - middle - 2));
+}
+
+Html nameCell(const Entry& entry, const std::string& url) {
+  auto kind = entry.kind == Kind::DIRECTORY ? "folder"
+              : entry.kind == Kind::SYMLINK ? "link"
+                                            : "file";
+  auto target = url.empty() ? Html() : html(R"( href="{}")", url);
+  return html(R"(<th scope="row" class="name {}"><a{}>{}<bdi>{}</bdi></a></th>)", kind, target,
+              icon(kind), entry.name);
+}
+
+Html sizeCell(const Entry& entry) {
+  auto text = entry.kind == Kind::FILE        ? sizeText(static_cast<double>(entry.bytes))
+              : entry.kind == Kind::DIRECTORY ? "Folder"
+              : entry.kind == Kind::SYMLINK   ? "Link"
+                                              : "Special";
+  return html(R"(<td class="size">{}</td>)", text);
+}
+
+Html downloadLink(const std::string& url, const std::string& what) {
+  return html(
+      R"(<a class="icon" href="{}" download title="Download" aria-label="Download {}">{}</a>)", url,
+      what, icon("download"));
+}
+
+Html restoreForm(const std::string& path, const std::string& at, const std::string& what) {
+  auto url = urlOf(path, false) + "?restore" + (at.empty() ? "" : "&at=" + escapeUrl(at));
+  return html(R"(<form class="restore" method="post" action="{}">)"
+              R"(<button aria-label="Restore {}">{}Restore</button></form>)",
+              url, what, icon("restore"));
+}
+
+Html crumbs(const Context& context, bool directory) {
+  auto items = html(R"(<li><a href="{}">All files</a></li>)", urlOf("/", true, context.at));
+  auto names = split(context.path, '/');
+  std::string way;
+  for (auto& name : names) {
+    way += "/" + name;
+    auto url = urlOf(way, directory || &name != &names.back(), context.at);
+    items += html(R"(<li><a href="{}"><bdi>{}</bdi></a></li>)", url, name);
+  }
+  return html(R"(<nav class="crumbs" aria-label="Path"><ol>{}</ol></nav>)", items);
+}
+
+Html pageBegin(const Context& context, const std::string& title, Section section) {
+  auto tabs = tab("/", "Files", section == Section::FILES);
+  if (context.seesStatus) tabs += tab("/.dfs/", "Status", section == Section::STATUS);
+  return html(kBegin, title, tabs, context.user);
+}
+
+Html pageEnd() {
+  return html("</main></body></html>\n");
+}
+
+std::string error(const Context& context, unsigned httpStatus, std::string_view sentence) {
+  auto out = pageBegin(context, headlineOf(httpStatus));
+  auto path = context.path.substr(0, context.path.find_last_not_of('/') + 1);
+  auto parent = urlOf(path.substr(0, path.rfind('/') + 1), true);
+  auto links = html(R"(<a class="button" href="/">All files</a>)");
+  if (httpStatus == 404) {
+    links += html(R"( <a class="button" href="{}?deleted">Look among deleted files</a>)", parent);
+  }
+  out += html(R"(<section class="card error"><p class="quiet">Error {}</p><h1>{}</h1>)"
+              R"(<p id="reason">{}</p><p>{}</p></section>{})",
+              std::to_string(httpStatus), headlineOf(httpStatus), std::string(sentence), links,
+              pageEnd());
+  return out.markup();
+}
+
+}  // namespace dfs::page

@@ -1,0 +1,58 @@
+#pragma once
+// Markup as a type, and the pieces that all pages share.
+//
+// Thread: any; values only.
+// Invariant: a string gets into Html only escaped. Markup comes from literals alone.
+
+#include "tools/gateway/page/escape.h"
+#include "tools/gateway/page/page.h"
+
+#include <initializer_list>
+
+namespace dfs::page {
+
+class Html {
+ public:
+  struct Literal {
+    consteval Literal(const char* literal) : text(literal) {}
+    const char* text;
+  };
+
+  Html() = default;
+  Html(const std::string& text) : markup_(escapeHtml(text)) {}
+  Html(const char* text) : markup_(escapeHtml(text)) {}
+
+  static Html fill(Literal pattern, std::initializer_list<Html> parts);
+  Html& operator+=(const Html& more) {
+    markup_ += more.markup_;
+    return *this;
+  }
+  const std::string& markup() const { return markup_; }
+  bool empty() const { return markup_.empty(); }
+
+ private:
+  std::string markup_;
+};
+
+template <typename... Parts> Html html(Html::Literal pattern, const Parts&... parts) {
+  // Each {} stands for the next part.
+  return Html::fill(pattern, {Html(parts)...});
+}
+
+std::string urlOf(const std::string& path, bool directory, const std::string& at = "");
+std::string counted(uint64_t number, const char* one, const char* many);  // "1 file", "2 files"
+
+Html icon(const char* name);
+Html moment(const std::string& iso);  // scripts turn it into the reader's time
+Html nameCell(const Entry& entry, const std::string& url);  // url: empty for no link
+Html sizeCell(const Entry& entry);
+Html downloadLink(const std::string& url, const std::string& what);
+Html restoreForm(const std::string& path, const std::string& at, const std::string& what);
+// at: empty for what lies in the trash.
+Html crumbs(const Context& context, bool directory);
+
+enum class Section { FILES, STATUS };
+Html pageBegin(const Context& context, const std::string& title, Section section = Section::FILES);
+Html pageEnd();
+
+}  // namespace dfs::page

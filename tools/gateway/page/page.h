@@ -1,0 +1,83 @@
+#pragma once
+// The gateway's pages: pure functions from plain data to HTML in UTF-8, and the files they load.
+//
+// Thread: any; values only. Every string that comes in is raw bytes and is escaped here.
+//
+// The routes that the pages rely on. TIME is what the caller gave as `at`, URL-escaped.
+//   GET /dir/, GET /file, both with ?at=TIME    a listing, the contents; /dir redirects to /dir/
+//   GET /file?versions, GET /dir/?deleted       versions(), deleted()
+//   GET /.dfs/, GET /.dfs/NAME                  status(), asset()
+// Forms, which work without scripts. If the request accepts text/html, success is 303 to the
+// directory and failure is error().
+//   POST /dir/                                  multipart, each file in a field "file"
+//   POST /path?restore&at=TIME                  a version; without a body
+//   POST /path?restore                          out of the trash
+// Scripts accept text/plain, take any 2xx for success and show the body of anything else.
+//   HEAD /file
+//   PUT /file                                   with If-None-Match: * first; 412 if it is there
+//   DELETE /path                                a directory with all that is in it
+//   MKCOL /dir/                                 405 if it is there
+//   MOVE /path                                  Destination, Overwrite: F; 412 if that is there
+//   POST /path?restore, with and without at
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace dfs::page {
+
+inline constexpr const char* kContentType = "text/html; charset=utf-8";
+inline constexpr const char* kContentSecurityPolicy =
+    "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; "
+    "connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
+
+struct Context {
+  std::string user;        // who is logged in; empty: nobody
+  std::string path = "/";  // what the page is about, from the user's root
+  std::string at = "";     // of a listing out of the past; empty: the present
+  bool writable = false;   // changes are offered
+  bool seesStatus = true;  // the status page is offered
+};
+
+enum class Kind { FILE, DIRECTORY, SYMLINK, OTHER };
+
+struct Entry {
+  std::string name;
+  Kind kind = Kind::FILE;
+  uint64_t bytes = 0;
+  int64_t modified = 0;  // seconds since 1970, as all times here
+};
+
+// A listing is its head, any number of rows() and its foot.
+std::string listingHead(const Context& context);
+std::string listingRows(const Context& context, std::vector<Entry> entries);
+// Sorted among themselves, directories first: give some thousands at once. Scripts sort the whole.
+std::string listingFoot(const Context& context, uint64_t entries, std::string_view failure = "");
+// entries: in all. failure: a sentence, if the listing broke off.
+
+struct PastEntry {
+  Entry entry;
+  std::string at;       // a TIME at which it was there; empty: it is the present version
+  int64_t until = 0;    // when it was replaced or deleted
+  std::string by = "";  // who did that; empty: not known
+};
+
+std::string versions(const Context& file, const std::vector<PastEntry>& newestFirst);
+std::string deleted(const Context& directory, const std::vector<PastEntry>& newestFirst,
+                    bool more = false);  // more: these are not all
+
+std::string status(const Context& context, const std::string& json);  // of Admin.status
+std::string error(const Context& context, unsigned httpStatus, std::string_view sentence);
+
+struct Asset {
+  std::string_view contentType;
+  std::string_view bytes;  // static
+  std::string_view etag;   // with its quotes
+};
+
+std::optional<Asset> asset(std::string_view name);
+// "page.css". They hold no secret and are served without a login: the page of a 401 needs them.
+
+}  // namespace dfs::page

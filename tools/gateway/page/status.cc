@@ -1,0 +1,215 @@
+// The page of the cluster's state. A member that the name server leaves out counts as empty.
+
+#include "common/name_text.h"
+#include "common/size_text.h"
+#include "common/time_text.h"
+#include "tools/gateway/page/html.h"
+
+#include <nlohmann/json.hpp>
+
+namespace dfs::page {
+namespace {
+
+class Value {
+  // A part of the status, which may be missing or of another type.
+ public:
+  explicit Value(const nlohmann::json* json) : json_(json) {}
+
+  Value operator[](const char* key) const {
+    return Value(json_ && json_->contains(key) ? &json_->at(key) : nullptr);
+  }
+  bool isThere() const { return json_ && !json_->is_null(); }
+  bool isTrue() const { return json_ && json_->is_boolean() && json_->get<bool>(); }
+  uint64_t number() const { return json_ && json_->is_number() ? json_->get<uint64_t>() : 0; }
+  std::string digits() const { return std::to_string(number()); }
+  std::string bytes() const { return sizeText(static_cast<double>(number())); }
+  std::string text() const { return json_ && json_->is_string() ? json_->get<std::string>() : ""; }
+  std::vector<Value> items() const {
+    std::vector<Value> all;
+    if (!json_ || !json_->is_array()) return all;
+    for (auto& item : *json_) all.emplace_back(&item);
+    return all;
+  }
+
+ private:
+  const nlohmann::json* json_;
+};
+
+Html withCommands(const std::string& sentence) {
+  // They stand between backticks.
+  Html out;
+  bool command = false;
+  for (size_t at = 0; at < sentence.size(); command = !command) {
+    auto end = std::min(sentence.find('`', at), sentence.size());
+    auto piece = sentence.substr(at, end - at);
+    out += command ? html("<code>{}</code>", piece) : Html(piece);
+    at = end + 1;
+  }
+  return out;
+}
+
+Html issueCard(Value issue, const char* level, const char* label) {
+  Html details;
+  for (auto [key, term] :
+       {std::pair{"effect", "Effect"}, {"doing", "Under way"}, {"advice", "You can"}}) {
+    auto told = issue[key].text();
+    if (!told.empty()) details += html("<dt>{}</dt><dd>{}</dd>", term, withCommands(told));
+  }
+  return html(R"(<article class="card issue"><h2><span class="badge {}">{}</span> {}</h2>)"
+              "<dl>{}<dt>Since</dt><dd>{}</dd></dl></article>",
+              level, label, withCommands(issue["what"].text()), details,
+              moment(issue["since"].text()));
+}
+
+Html healthPart(Value health) {
+  auto state = health["state"].text();
+  auto headline = state == "ok"     ? "The cluster is healthy"
+                  : state == "warn" ? "The cluster works, but needs attention"
+                                    : "Some data or service is not available";
+  auto out = html(R"(<h1 id="health" class="banner {}">{}</h1>)", state, headline);
+  for (auto issue : health["issues"].items()) {
+    out += issue["critical"].isTrue() ? issueCard(issue, "critical", "Critical")
+                                      : issueCard(issue, "warn", "Warning");
+  }
+  for (auto notice : health["notices"].items()) out += issueCard(notice, "", "Note");
+  return out;
+}
+
+Html spaceBar(Value all, Value free) {
+  if (all.number() == 0) return {};
+  auto used = all.number() - std::min(all.number(), free.number());
+  return html(R"(<progress class="{}" aria-label="Space in use" max="{}" value="{}"></progress>)",
+              free.number() < all.number() / 10 ? "critical" : "", all.digits(),
+              std::to_string(used));
+}
+
+Html tile(const char* title, const std::string& figure, const Html& below) {
+  return html(
+      R"(<section class="card"><h2>{}</h2><strong>{}</strong><p class="quiet">{}</p></section>)",
+      title, figure, below);
+}
+
+Html tiles(Value all) {
+  auto space = all["space"], backup = all["backup"];
+  auto stores = all["stores"].items();
+  size_t online = 0;
+  for (auto store : stores) online += store["state"].text() == "online";
+  auto out =
+      tile("Free space", space["bytesFree"].bytes(),
+           html("of {}{}", space["bytes"].bytes(), spaceBar(space["bytes"], space["bytesFree"])));
+  out += tile(
+      "Stores online", std::to_string(online) + " of " + std::to_string(stores.size()),
+      "for " + counted(all["cluster"]["replicas"].number(), "copy", "copies") + " of each block");
+  out += tile("Files and folders", all["counts"]["inodes"].digits(),
+              "served to " + counted(all["sessions"].items().size(), "client", "clients"));
+  bool saved = backup["time"].isThere();
+  out += tile("Backup of the names",
+              saved ? counted(backup["places"].items().size(), "copy", "copies") : "None yet",
+              moment(backup["time"].text()));
+  return html(R"(<div class="tiles">{}</div>)", out);
+}
+
+Html repairsOf(Value store) {
+  Html out;
+  auto name = store["name"].text();
+  if (auto moving = store["moving"]; moving.isThere()) {
+    out += html(
+        R"(<li>{} is {}: {}<progress aria-label="Moved" max="100" value="{}"></progress></li>)",
+        name, store["duty"].text(), withCommands(moving["text"].text()),
+        moving["percent"].digits());
+  }
+  if (auto chains = store["chains"]["syncing"].number()) {
+    out += html("<li>{} is catching up on {}.</li>", name, counted(chains, "chain", "chains"));
+  }
+  if (auto bad = store["badBlocks"].number()) {
+    out += html("<li>{} has {} to replace.</li>", name, counted(bad, "bad copy", "bad copies"));
+  }
+  if (auto scrub = store["scrub"]; scrub["hurried"].isTrue()) {
+    out += html("<li>{} is checking its blocks: {} of {}.</li>", name, scrub["blocksRead"].digits(),
+                scrub["blocks"].digits());
+  }
+  return out;
+}
+
+Html repairsPart(Value all) {
+  Html items;
+  auto chains = all["chains"];
+  for (auto [key, words] :
+       {std::pair{"degraded", "with too few copies"}, {"waiting", "waiting for a store"}}) {
+    if (chains[key].number() == 0) continue;
+    items += html("<li>Chains of blocks {}: {} of {}.</li>", words, chains[key].digits(),
+                  chains["total"].digits());
+  }
+  for (auto store : all["stores"].items()) items += repairsOf(store);
+  if (items.empty()) items = html("<li>Nothing is being repaired or moved.</li>");
+  return html(R"(<h2>Repairs</h2><ul id="repairs" class="card">{}</ul>)", items);
+}
+
+using Row = std::vector<Html>;
+
+Html table(const char* title, const Row& heads, const std::vector<Row>& rows) {
+  // Each cell names its column too, for screens that are too narrow for columns.
+  Html head, body;
+  for (auto& one : heads) head += html(R"(<th scope="col">{}</th>)", one);
+  for (auto& row : rows) {
+    auto cells = html(R"(<th scope="row">{}</th>)", row[0]);
+    for (size_t i = 1; i < row.size(); ++i) {
+      cells += html(R"(<td data-label="{}"><span>{}</span></td>)", heads[i], row[i]);
+    }
+    body += html("<tr>{}</tr>\n", cells);
+  }
+  return html(R"(<h2>{}</h2><table class="card facts" aria-label="{}"><thead><tr>{}</tr></thead>)"
+              "<tbody>{}</tbody></table>",
+              title, title, head, body);
+}
+
+Html badge(const char* level, const std::string& word) {
+  return html(R"(<span class="badge {}">{}</span> )", level, word);
+}
+
+Html storesPart(Value stores) {
+  std::vector<Row> rows;
+  for (auto store : stores.items()) {
+    auto state = store["state"].text(), zone = store["zone"].text();
+    auto badges = badge(state == "online" ? "ok" : "critical", state);
+    if (store["duty"].text() != "normal") badges += badge("", store["duty"].text());
+    if (store["maintainedUntil"].isThere()) badges += badge("", "in maintenance");
+    auto all = store["totalBytes"], free = store["freeBytes"];
+    rows.push_back({store["name"].text(), badges,
+                    store["host"].text() + (zone.empty() ? "" : " in " + zone),
+                    store["heldBytes"].bytes(),
+                    html("{} of {}{}", free.bytes(), all.bytes(), spaceBar(all, free))});
+  }
+  return table("Stores", {"Store", "State", "Host", "Holds", "Free"}, rows);
+}
+
+Html clientsPart(Value sessions) {
+  std::vector<Row> rows;
+  for (auto client : sessions.items()) {
+    auto state = client["state"].text();
+    auto silence = "silent for " + durationText(client["silentMs"].number() / 1000);
+    rows.push_back({client["what"].text(),
+                    client["attached"].isTrue() ? badge(state == "live" ? "ok" : "", state)
+                                                : badge("warn", silence),
+                    client["host"].text(), client["leases"].digits(), client["locks"].digits()});
+  }
+  return table("Clients", {"Client", "State", "Host", "Leases", "Locks"}, rows);
+}
+
+}  // namespace
+
+std::string status(const Context& context, const std::string& json) {
+  auto object = parsed(json);
+  Value all(&object);
+  if (!all["health"].isThere()) {
+    return error(context, 502, "The name server's status cannot be read. Try `dfs status`.");
+  }
+  return html(
+             R"({}<div id="view" data-live>{}{}{}{}{}<p class="quiet">DFS {} · cluster {}</p></div>{})",
+             pageBegin(context, "Status", Section::STATUS), healthPart(all["health"]), tiles(all),
+             repairsPart(all), storesPart(all["stores"]), clientsPart(all["sessions"]),
+             all["version"].text(), all["cluster"]["uuid"].text(), pageEnd())
+      .markup();
+}
+
+}  // namespace dfs::page
