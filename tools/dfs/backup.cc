@@ -6,6 +6,7 @@
 #include "tools/dfs/verb.h"
 #include "tools/rescue/rescue.h"
 #include "tools/transfer/local.h"
+#include "tools/tree/new_file.h"
 
 #include <unistd.h>
 
