@@ -1,16 +1,12 @@
 #include "common/http.h"
 
-#include <arpa/inet.h>
+#include "common/http_socket.h"
+
 #include <kj/debug.h>
-#include <kj/io.h>
 #include <microhttpd.h>
-#include <netdb.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include <cstdlib>
-#include <cstring>
 
 namespace dfs {
 namespace {
@@ -18,70 +14,12 @@ namespace {
 constexpr unsigned kConnectionsMax = 64;
 constexpr unsigned kIdleSeconds = 30;
 
-kj::AutoCloseFd listenUnix(const std::string& path) {
-  sockaddr_un addr{};
-  KJ_REQUIRE(path.size() < sizeof addr.sun_path,
-             "the path of a Unix socket is too long; use a shorter directory", path);
-  addr.sun_family = AF_UNIX;
-  memcpy(addr.sun_path, path.c_str(), path.size() + 1);
-  int fd;
-  KJ_SYSCALL(fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  kj::AutoCloseFd own(fd);
-  unlink(
-      path.c_str());  // what a crash left; a live owner holds its data directory's lock, not this
-  KJ_SYSCALL(bind(own, reinterpret_cast<sockaddr*>(&addr), sizeof addr), "cannot listen for HTTP",
-             path);
-  KJ_SYSCALL(listen(own, 64));
-  return own;
-}
-
-kj::AutoCloseFd listenTcp(const std::string& host, const std::string& port) {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = AI_PASSIVE | AI_NUMERICHOST | AI_NUMERICSERV;
-  addrinfo* found = nullptr;
-  int rc = getaddrinfo(host.c_str(), port.c_str(), &hints, &found);
-  KJ_REQUIRE(rc == 0, "an HTTP address is a numeric host and a port, like 127.0.0.1:7480", host,
-             port);
-  KJ_DEFER(freeaddrinfo(found));
-  int fd;
-  KJ_SYSCALL(fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  kj::AutoCloseFd own(fd);
-  int one = 1;
-  KJ_SYSCALL(setsockopt(own, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one));
-  KJ_SYSCALL(bind(own, found->ai_addr, found->ai_addrlen), "cannot listen for HTTP", host, port);
-  KJ_SYSCALL(listen(own, 64));
-  return own;
-}
-
-kj::String portOf(int fd, const std::string& host) {
-  sockaddr_storage addr{};
-  socklen_t size = sizeof addr;
-  KJ_SYSCALL(getsockname(fd, reinterpret_cast<sockaddr*>(&addr), &size));
-  uint16_t port = addr.ss_family == AF_INET6 ? reinterpret_cast<sockaddr_in6*>(&addr)->sin6_port
-                                             : reinterpret_cast<sockaddr_in*>(&addr)->sin_port;
-  return kj::str(host, ":", ntohs(port));
-}
-
 class MicroHttpd final : public HttpServer {
  public:
   MicroHttpd(kj::UnixEventPort& port, kj::Timer& timer, kj::StringPtr address, HttpPages pages)
       : timer_(timer), pages_(kj::mv(pages)) {
-    std::string text = address.cStr();
-    kj::AutoCloseFd fd;
-    if (text.starts_with("unix:")) {
-      fd = listenUnix(text.substr(5));
-      address_ = kj::str(address);
-    } else {
-      auto colon = text.rfind(':');
-      KJ_REQUIRE(colon != std::string::npos, "an HTTP address needs a port, like 127.0.0.1:7480",
-                 text);
-      auto host = text.substr(0, colon);
-      auto plain =
-          host.starts_with("[") && host.ends_with("]") ? host.substr(1, host.size() - 2) : host;
-      fd = listenTcp(plain, text.substr(colon + 1));
-      address_ = portOf(fd, host);
-    }
+    auto [fd, bound] = listenForHttp(address);
+    address_ = kj::mv(bound);
     daemon_ = MHD_start_daemon(MHD_USE_EPOLL, 0, nullptr, nullptr, &answer, this,
                                MHD_OPTION_LISTEN_SOCKET, fd.release(), MHD_OPTION_CONNECTION_LIMIT,
                                kConnectionsMax, MHD_OPTION_CONNECTION_TIMEOUT, kIdleSeconds,
