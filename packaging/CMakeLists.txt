@@ -22,7 +22,7 @@ else()
   message(STATUS "There is no scdoc: man pages are not made (packaging/install-deps.sh installs it)")
 endif()
 
-install(FILES examples/fstab examples/client.toml examples/name.toml examples/store.toml
+install(FILES examples/fstab examples/client.toml examples/http.toml examples/name.toml examples/store.toml
         DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 
 configure_file(system.cmake.in system.cmake @ONLY)

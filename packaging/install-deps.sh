@@ -7,10 +7,10 @@ packages=(
   # to build
   clang lld cmake ninja-build pkg-config make libc6-dev
   capnproto libcapnp-dev libfuse3-dev liblmdb-dev libxxhash-dev libspdlog-dev libmicrohttpd-dev libjemalloc-dev
-  scdoc
+  libexpat1-dev libgnutls28-dev scdoc
   libcli11-dev nlohmann-json3-dev libtomlplusplus-dev libgtest-dev libraft-dev
   # to run
-  fuse3
+  fuse3 media-types
   # for the tests that come with a build
   libclang-rt-dev git rsync sqlite3 tar attr acl strace libcap2-bin python3 procps e2fsprogs mount util-linux iproute2 curl
 )
@@ -18,6 +18,7 @@ case ${1:-} in
   "") ;;
   --tests | --long)
     packages+=(ed fio vim postgresql nfs-ganesha nfs-ganesha-vfs libnfs-utils strace btrfs-progs zstd clang-tidy flake8 mypy shellcheck)
+    packages+=(litmus davfs2 rclone haproxy openssl)
     [ "$1" = --tests ] || packages+=(qemu-system-x86 busybox-static kmod systemd)
     ;;
   *)
@@ -56,6 +57,12 @@ case " ${missing[*]} " in
     for unit in nfs-ganesha.service nfs-ganesha-lock.service nfs-ganesha-config.service rpcbind.service rpcbind.socket; do
       [ -e "/lib/systemd/system/$unit" ] || [ -e "/etc/systemd/system/$unit" ] || ln -sfn /dev/null "/etc/systemd/system/$unit"
     done
+    ;;
+esac
+case " ${missing[*]} " in
+  *" haproxy "*) # likewise
+    mkdir -p /etc/systemd/system
+    [ -e /etc/systemd/system/haproxy.service ] || ln -sfn /dev/null /etc/systemd/system/haproxy.service
     ;;
 esac
 export DEBIAN_FRONTEND=noninteractive

@@ -10,6 +10,7 @@ import sys
 
 PAGES = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'packaging', 'man')
 PROGRAMS = {
+    'dfs-http.8': 'tools/dfs-http',
     'dfs-mount.8': 'fuse-client/dfs-mount',
     'dfs-nameserver.8': 'nameserver/dfs-nameserver',
     'dfs-storaged.8': 'storaged/dfs-storaged',

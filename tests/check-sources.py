@@ -29,6 +29,10 @@ ALLOWED = {
     'fuse-client': ['fuse-client/fuse', 'fuse-client/vfs', 'fuse-client/remote'],
     'tools/dev': [],
     'tools/gateway/page': [],
+    'tools/gateway/http': ['tools/gateway/page'],
+    'tools/gateway/state': ['tools/gateway/http', 'tools/tree', 'fuse-client/vfs'],
+    'tools/gateway/routes': ['tools/gateway/state', 'tools/gateway/http', 'tools/gateway/page', 'tools/tree', 'fuse-client/vfs'],
+    'tools/gateway': ['tools/gateway/routes', 'tools/gateway/state', 'tools/gateway/http', 'tools/dev', 'fuse-client/vfs'],
     # Without a mount files are read and written by what a mount itself uses.
     'tools/tree': ['fuse-client/vfs'],
     'tools/transfer': ['tools/tree', 'tools/dev', 'fuse-client/vfs', 'fuse-client/remote'],
@@ -43,7 +47,8 @@ WRAPPED = {
     'raft.h': ['nameserver/raft/raft_core.c'],
     'lmdb.h': ['common/lmdb_kv.cc'],
     'fuse_lowlevel.h': None,  # fuse-client/fuse only, see below
-    'microhttpd.h': ['common/http.cc'],
+    'microhttpd.h': ['common/http.cc', 'tools/gateway/http/exchange.h'],
+    'expat.h': ['tools/gateway/http/xml.cc'],
 }
 
 # Chance is handed in: these stand only where the host is wrapped, and in programs' mains.

@@ -79,7 +79,7 @@ simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 in pieces
 }
 
 # What the clusters of the tests are made of, and what is run on them.
-cluster_parts=(dfs-nameserver dfs-storaged dfs-mount dfs man dfs_posix_tests dfs_posix_differential)
+cluster_parts=(dfs-nameserver dfs-storaged dfs-mount dfs dfs-http man dfs_posix_tests dfs_posix_differential)
 
 cluster_tests() { # FOLDER SECONDS: of each script
   local script

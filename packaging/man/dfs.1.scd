@@ -247,6 +247,33 @@ service, or nothing waits for it, nothing is changed.
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
+# DFS SERVE
+
+*dfs serve http* [_PATH_] [_OPTIONS_]
+	Serves the cluster over HTTP and WebDAV until a signal ends it. This runs *dfs-http*(8), whose page explains the options:
+	*--root*, *--nameserver*, *--listen*, *--cert*, *--key*, *--proxy*, *--anonymous*, *--anonymous-path*, *--anonymous-read-only*,
+	*--umask*, *--keep-uploads*, *--patience*, *--connections*, *--access-log*, *--log-level*, *--log-file*, *--config*, *--version*.
+
+# DFS TOKEN
+
+A token lets its holder use every gateway of the cluster (*dfs-http*(8)) as one user, never as root. Root manages all tokens. The owner
+of the cluster's root directory manages those of that same user.
+
+*dfs token create* _USER_ [_PATH_] [*--path* _DIR_] [*--read-only*] [*--for* _TIME_]
+	Prints a new token, this once: the cluster keeps only its hash. _USER_ is a user of this machine, with the groups that it has now,
+	or _UID_:_GID_[,_GID_...]. The token sees one directory as /: _DIR_, counted from the cluster's root; else _PATH_, in a mount;
+	else the whole cluster. With *--for* it expires after a time like 12h or 90d.
+
+*dfs token ls* [_PATH_] [*--json*]
+	The id, user, rights, dates and directory of each.
+
+*dfs token revoke* _ID_ [_PATH_]
+	Once this returns no gateway accepts the token, and uploads under way fail. Downloads under way go on to their end. The token
+	itself may stand for _ID_.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
 # DFS DEV
 
 A cluster of real processes on this machine, to try and to test. Each verb takes *--root* _DIR_, where everything of it lies.

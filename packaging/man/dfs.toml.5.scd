@@ -7,7 +7,7 @@ dfs.toml - settings of the programs of DFS
 # DESCRIPTION
 
 Each program reads one TOML file, if it is there: *dfs-nameserver*(8) /etc/dfs/name.toml, *dfs-storaged*(8) /etc/dfs/store.toml,
-*dfs-mount*(8) and *dfs*(1) /etc/dfs/client.toml. *--config* names another.
+*dfs-http*(8) /etc/dfs/http.toml, *dfs-mount*(8) and *dfs*(1) /etc/dfs/client.toml. *--config* names another.
 
 A setting of the command line, *--log-level*, is the key *log_level* in the file and *DFS_LOG_LEVEL* in the environment. The
 command line wins over the environment, the environment over the file, the file over the default. A key that is not known is an error
@@ -52,6 +52,20 @@ A list is an array of strings, or one string with commas.
 	Numbers.
 
 *foreground*
+	True or false.
+
+# HTTP.TOML
+
+*listen*, *cert*, *key*, *root*, *anonymous*, *anonymous_path*, *umask*, *keep_uploads*, *log_level*, *log_file*
+	Strings.
+
+*nameserver*, *proxy*
+	Lists.
+
+*patience*, *connections*
+	Numbers.
+
+*anonymous_read_only*, *access_log*
 	True or false.
 
 # EXAMPLES

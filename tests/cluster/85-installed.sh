@@ -12,9 +12,9 @@ for program in fuse-client/dfs-mount nameserver/dfs-nameserver storaged/dfs-stor
 done
 DESTDIR=$ROOT/system cmake --install "$ROOT/build" > "$ROOT/out" 2>&1 || fail "$(tail "$ROOT/out")"
 cd "$ROOT/system"
-for file in usr/local/bin/{dfs,dfs-mount,dfs-nameserver,dfs-storaged} usr/local/share/man/man1/dfs.1 usr/local/share/man/man5/dfs.toml.5 \
-  usr/local/share/man/man8/{dfs-mount,mount.dfs,dfs-nameserver,dfs-storaged}.8 etc/systemd/system/dfs-{nameserver,storaged}.service \
-  usr/local/share/doc/dfs/examples/{fstab,client.toml,name.toml,store.toml}; do
+for file in usr/local/bin/{dfs,dfs-http,dfs-mount,dfs-nameserver,dfs-storaged} usr/local/share/man/man1/dfs.1 usr/local/share/man/man5/dfs.toml.5 \
+  usr/local/share/man/man8/{dfs-http,dfs-mount,mount.dfs,dfs-nameserver,dfs-storaged}.8 etc/systemd/system/dfs-{http,nameserver,storaged}.service \
+  usr/local/share/doc/dfs/examples/{fstab,client.toml,http.toml,name.toml,store.toml}; do
   [ -s "$file" ] || fail "not installed: $file"
 done
 for helper in mount.dfs mount.fuse.dfs umount.dfs umount.fuse.dfs; do

@@ -92,6 +92,7 @@ int run(int argc, char** argv) {
   addNode(tool);
   addScrub(tool);
   addBackup(tool);
+  addServe(tool);
   addDev(tool);
   addVersion(tool);
   try {

@@ -10,6 +10,7 @@
 #include "common/limits.h"
 #include "common/view.h"
 #include "common/wire.h"
+#include "tools/dev/finder.h"
 
 #include <kj/async-io.h>
 #include <kj/debug.h>
@@ -22,13 +23,6 @@
 #include <vector>
 
 namespace dfs {
-
-struct Where {
-  // How a cluster is named, in order of precedence: --root, --nameserver, a path inside a mount, the configuration.
-  std::string root;
-  std::vector<std::string> nameservers;
-  std::string path;
-};
 
 struct Tool {
   CLI::App& app;
@@ -50,13 +44,12 @@ void addGiveUpDisk(Tool& tool);
 void addNode(Tool& tool);
 void addScrub(Tool& tool);
 void addBackup(Tool& tool);
+void addServe(Tool& tool);
+void addToken(Tool& tool);
 void addDev(Tool& tool);
 
 CLI::App* addClusterOptions(Tool& tool, CLI::App* verb, bool withPath);
 // --root, --nameserver and, withPath, a path inside a mount as an optional argument.
-
-std::vector<std::string> findNameservers(const Where& where);
-// Throws with a sentence that says how to name one. Asks no mount anything: its servers may be away.
 
 const char* wordOf(MemberState state);  // of a store in a chain: it is "catching up"
 
@@ -64,9 +57,6 @@ NodeInfo storeCalled(const View& view, const std::string& word);
 // By its name, uuid or number. Throws (not found, usage) unless that means exactly one.
 
 inline constexpr const char* kPlanOnly = "nothing is changed yet: say it again with --yes\n";
-
-std::string placeOf(const std::string& path);
-// The path as the kernel names it, up to the mount of DFS that it lies in. Throws (not found) if it is in none.
 
 inline constexpr uint64_t kAnswerMs = 30'000;  // how long a command waits for one answer
 inline constexpr uint64_t kGlanceMs =

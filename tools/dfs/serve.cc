@@ -1,0 +1,35 @@
+// dfs serve http: becomes dfs-http, which reads the options itself.
+
+#include "common/launch.h"
+#include "tools/dev/command_failure.h"
+#include "tools/dfs/verb.h"
+
+#include <unistd.h>
+
+#include <cstring>
+
+namespace dfs {
+namespace {
+
+int become(const char* name, std::vector<std::string> arguments) {
+  auto program = programBeside(name);
+  std::vector<char*> argv = {program.data()};
+  for (auto& argument : arguments) argv.push_back(argument.data());
+  argv.push_back(nullptr);
+  execv(program.c_str(), argv.data());
+  failCommand(kExitFailed, program + " cannot be started: " + strerror(errno));
+}
+
+}  // namespace
+
+void addServe(Tool& tool) {
+  auto verb = tool.app.add_subcommand("serve", "Serve a cluster's files by another protocol");
+  verb->require_subcommand(1);
+  auto http = verb->add_subcommand("http", "HTTP and WebDAV: for curl, browsers, file managers");
+  http->prefix_command()->set_help_flag();
+  http->callback([&tool, http]() {
+    tool.action = [http]() { return become("dfs-http", http->remaining()); };
+  });
+}
+
+}  // namespace dfs

@@ -1,0 +1,68 @@
+#include "tools/gateway/cluster_watch.h"
+
+#include "common/retry.h"
+#include "tools/gateway/http/refusal.h"
+
+#include <rpc-schema/cluster.capnp.h>
+
+namespace dfs::gateway {
+namespace {
+
+constexpr uint64_t kAskEveryMs = 1'000;
+constexpr uint64_t kAwayAfterMs = 3'000;
+constexpr uint64_t kStatusMs = 5'000;
+
+[[noreturn]] void refuseAway() {
+  refuse(503, "the cluster's name server does not answer; try again. `dfs status` says more");
+}
+
+}  // namespace
+
+ClusterWatch::ClusterWatch(Env& env, Vfs& vfs, const std::vector<std::string>& nameservers,
+                           uint64_t patienceMs)
+    : env_(env),
+      vfs_(vfs),
+      patienceMs_(patienceMs),
+      admin_(env, textsOf(nameservers)),
+      heardMs_(env.clock.bootMs()) {}
+
+Task<void> ClusterWatch::run() {
+  co_await vfs_.attach();
+  attached_ = true;
+  for (bool there = true;;) {
+    auto answer = co_await vfs_.statfs();
+    if (answer.ok() && !there) KJ_LOG(INFO, "the name server answers again");
+    if (!answer.ok() && there) KJ_LOG(WARNING, "the name server does not answer; requests get 503");
+    there = answer.ok();
+    if (there) heardMs_ = env_.clock.bootMs();
+    heard_.wake();
+    co_await env_.clock.timer().afterDelay(kAskEveryMs * kj::MILLISECONDS);
+  }
+}
+
+bool ClusterWatch::ready() const {
+  return attached_ && env_.clock.bootMs() - heardMs_ < kAwayAfterMs;
+}
+
+Task<void> ClusterWatch::whenReady() {
+  while (!ready()) {
+    auto awayMs = env_.clock.bootMs() - heardMs_;
+    if (awayMs >= patienceMs_) refuseAway();
+    auto over = env_.clock.timer().afterDelay((patienceMs_ - awayMs) * kj::MILLISECONDS);
+    co_await heard_.next().exclusiveJoin(kj::mv(over));
+  }
+}
+
+Task<std::string> ClusterWatch::status() {
+  auto asked = admin_.connected().then([](capnp::Capability::Client door) {
+    auto admin = door.castAs<schema::NameDoor>().adminRequest().send().getAdmin();
+    return admin.statusRequest().send().then(
+        [](auto&& answer) { return std::string(answer.getJson().cStr()); });
+  });
+  auto answer = co_await attempt(withTimeout(env_, kStatusMs, kj::mv(asked)));
+  KJ_IF_MAYBE(json, answer.value) co_return kj::mv(*json);
+  admin_.disconnect();
+  refuseAway();
+}
+
+}  // namespace dfs::gateway

@@ -1,0 +1,35 @@
+#pragma once
+// Whether the cluster is there, and what it says of itself.
+//
+// Thread: the loop's. Owner: the gateway; the Vfs outlives it.
+
+#include "common/peer.h"
+#include "common/task.h"
+#include "common/waiting.h"
+#include "fuse-client/vfs/vfs.h"
+
+namespace dfs::gateway {
+
+class ClusterWatch {
+ public:
+  ClusterWatch(Env& env, Vfs& vfs, const std::vector<std::string>& nameservers,
+               uint64_t patienceMs);
+
+  Task<void> run();  // attaches, then asks each second for ever. Throws if the cluster refuses
+  bool attached() const { return attached_; }
+  bool ready() const;  // the name server has answered within the last seconds
+  Task<void> whenReady();
+  // Refuses (503) once the name server has been away for longer than the patience.
+  Task<std::string> status();  // of Admin.status; refuses (503) within seconds
+
+ private:
+  Env& env_;
+  Vfs& vfs_;
+  const uint64_t patienceMs_;
+  Peer admin_;
+  bool attached_ = false;
+  uint64_t heardMs_;  // or when this began
+  Signal heard_;
+};
+
+}  // namespace dfs::gateway

@@ -1,0 +1,58 @@
+
+#include "tools/gateway/door.h"
+#include "tools/gateway/http/refusal.h"
+#include "tools/gateway/routes/json.h"
+
+#include <gtest/gtest.h>
+
+namespace dfs::gateway {
+namespace {
+
+std::string outcomeOf(const Door& door, const char* peer, const Query& fields) {
+  Request request;
+  request.method = "PUT";
+  request.peer = peer;
+  for (auto& [name, value] : fields) request.fields.add(name, value);
+  std::string secret;
+  KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { secret = secretOf(request, door); })) {
+    return std::to_string(refusalIn(*e).value().status);
+  }
+  return secret;
+}
+
+TEST(GatewayDoor, TakesNoTokenInTheClearFromAfar) {
+  Query basic{{"Authorization", "basic dTpzOnQ="}};
+  for (auto peer : {"127.0.0.1", "::1", ""}) EXPECT_EQ(outcomeOf({}, peer, basic), "s:t");
+  EXPECT_EQ(outcomeOf({}, "192.0.2.1", basic), "403");
+  EXPECT_EQ(outcomeOf({}, "192.0.2.1", {}), "403");  // a 401 would ask for it
+  EXPECT_EQ(outcomeOf({true, false, false, {}}, "192.0.2.1", basic), "s:t");
+  EXPECT_EQ(outcomeOf({false, false, false, {"192.0.2.1"}}, "192.0.2.1", basic), "s:t");
+  for (auto value : {"", "Bearer", "Basic !", "Basic dTo=", "Digest dTpzOnQ="}) {
+    EXPECT_EQ(outcomeOf({}, "::1", {{"Authorization", value}}), "401") << value;
+  }
+}
+
+TEST(GatewayDoor, KeepsOtherSitesOut) {
+  Door open{false, true, true, {}};
+  EXPECT_EQ(outcomeOf(open, "::1", {{"Host", "localhost:1"}, {"Origin", "http://localhost:1"}}),
+            "");
+  EXPECT_EQ(outcomeOf(open, "::1", {{"Host", "localhost:1"}, {"Origin", "http://localhost:2"}}),
+            "403");
+  EXPECT_EQ(outcomeOf(open, "::1", {{"Origin", "null"}}), "403");
+  EXPECT_EQ(outcomeOf(open, "::1", {{"Sec-Fetch-Site", "same-site"}}), "403");
+  EXPECT_EQ(outcomeOf(open, "::1", {{"Host", "127.0.0.1.example:1"}}), "403");
+}
+
+TEST(GatewayStatus, TellsNoPaths) {
+  auto told = publicStatus(R"({"later": "secret", "recalls": [{"path": "secret"}],
+      "sessions": [{"host": "client1", "what": "secret"}], "health": {"issues": [
+      {"code": "RECALL_WAITING", "what": "secret"}, {"what": "cannot write /a secret"}]}})",
+                           true);
+  EXPECT_EQ(told.find("secret"), told.npos) << told;
+  EXPECT_NE(told.find("client1"), told.npos);
+  EXPECT_EQ(publicStatus(told, false).find("client1"), told.npos);
+}
+
+}  // namespace
+
+}  // namespace dfs::gateway

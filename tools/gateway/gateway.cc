@@ -1,0 +1,197 @@
+#include "tools/gateway/gateway.h"
+
+#include "common/address.h"
+#include "common/metrics.h"
+#include "common/time_text.h"
+#include "tools/gateway/door.h"
+#include "tools/gateway/router.h"
+#include "tools/gateway/state/tokens.h"
+#include "tools/gateway/state/uploads.h"
+
+#include <algorithm>
+
+namespace dfs::gateway {
+namespace {
+
+constexpr uint64_t kVfsMemoryBytes = 128u << 20;
+constexpr uint64_t kTidySecMax = 600;
+
+VfsOptions vfsOptionsOf(const GatewayOptions& options) {
+  VfsOptions vfs;
+  vfs.nameservers = options.nameservers;
+  vfs.host = options.host;
+  vfs.what = "dfs-http " + options.server.address;
+  vfs.softTimeoutMs = options.patienceMs;
+  vfs.accessTimes = AccessTimes::NEVER;
+  vfs.memoryBytes = kVfsMemoryBytes;
+  return vfs;
+}
+
+Door doorOf(const GatewayOptions& options) {
+  return {!options.server.certificate.empty(), isLoopback(options.server.address.c_str()),
+          options.anonymous.has_value(), options.proxies};
+}
+
+std::string timeAskedFor(const Target& target, Time now) {
+  auto given = target.query.find("at");
+  if (given == target.query.end()) return "";
+  auto time = parseTimeOrAge(given->second, now);
+  if (!time) refuse(400, std::string("write the time after at= as ") + kTimeForms);
+  return exactTime(*time);
+}
+
+Response assetResponse(const Request& request, const page::Asset& asset) {
+  bool known = request.fields["if-none-match"] == asset.etag;
+  Response response(known ? 304 : 200, std::string(asset.contentType), std::string(asset.bytes));
+  response.add("ETag", std::string(asset.etag));
+  return response;
+}
+
+Refusal refusalFor(const kj::Exception& failure) {
+  if (auto refusal = refusalIn(failure)) return *refusal;
+  KJ_LOG(ERROR, "a request failed", failure);
+  if (failure.getType() != kj::Exception::Type::FAILED) return refusalOf(errnoOf(failure));
+  return {500, "the gateway has failed; its log says more"};
+}
+
+class RunningGateway final : public Gateway {
+ public:
+  RunningGateway(Env& env, kj::UnixEventPort& port, GatewayOptions options)
+      : env_(env),
+        options_(kj::mv(options)),
+        server_(newServer(port, env.clock.timer(), options_.server,
+                          [this](Request& request) { return handle(request); })) {}
+
+  std::string url() override {
+    std::string address = server_->address().cStr();
+    if (address.starts_with("unix:")) return address;
+    return (door_.tls ? "https://" : "http://") + address + "/";
+  }
+  kj::Promise<void> run() override {
+    return kj::Promise<void>(cluster_.run()).exclusiveJoin(keepTidy());
+  }
+  kj::Promise<void> drain() override { return server_->drain(); }
+  kj::Promise<void> stop() override {
+    server_ = nullptr;
+    if (!cluster_.attached()) return kj::READY_NOW;
+    return host_.idle().then([this]() { return vfs_->detach(); });
+  }
+
+ private:
+  Task<Response> handle(Request& request) {
+    auto& clock = kj::systemPreciseMonotonicClock();
+    auto began = clock.now();
+    page::Context context;
+    auto refused = [&](kj::Exception&& failure) {
+      return refusalResponse(request, context, refusalFor(failure));
+    };
+    auto response =
+        co_await kj::Promise<Response>(answer(request, context)).catch_(kj::mv(refused));
+    addCommonFields(request, response);
+    ++answers_[response.status];
+    waits_.record((clock.now() - began) / kj::MICROSECONDS);
+    if (options_.accessLog) {
+      auto line = request.peer + " " + (context.user.empty() ? "-" : context.user) + " " +
+                  std::to_string(response.status) + " " + request.method + " " + request.url;
+      KJ_LOG(INFO, "request", line.c_str());
+    }
+    co_return response;
+  }
+
+  Task<Response> answer(Request& request, page::Context& context) {
+    if (request.method == "OPTIONS") co_return capabilities();
+    auto target = parseTarget(request.url);
+    if (auto open = answerAnybody(request, target)) co_return kj::mv(*open);
+    auto call = co_await logIn(request, kj::mv(target));
+    context = call->pageContext();
+    auto response = co_await route(*call, cluster_);
+    if (response.stream.get() != nullptr) response.stream = response.stream.attach(kj::mv(call));
+    co_return response;
+  }
+
+  std::optional<Response> answerAnybody(const Request& request, const Target& target) {
+    // Without asking the cluster. For who is logged in, /metrics is a file like any other.
+    auto& names = target.names;
+    if (request.method != "GET" && request.method != "HEAD") return {};
+    bool own = names.size() == 2 && names[0] == kStateName;
+    bool top = names.size() == 1 && !target.endsInSlash && !request.fields.has("authorization");
+    if ((own || top) && isProbe(names.back())) return probe(names.back());
+    if (auto asset = own ? page::asset(names[1]) : std::nullopt)
+      return assetResponse(request, *asset);
+    return {};
+  }
+
+  Task<kj::Own<Call>> logIn(Request& request, Target target) {
+    auto secret = secretOf(request, door_);
+    co_await cluster_.whenReady();
+    auto identity = options_.anonymous;
+    if (!secret.empty()) identity = co_await findToken(state_, secret);
+    if (!identity) refuse(401, "this token is unknown, revoked or expired; ask for a new one");
+    identity->caller.umask = options_.umask;
+    Tree tree(host_, identity->caller);
+    if (!identity->subtree.empty()) tree = co_await must(tree.below(pathOf(identity->subtree)));
+    auto at = timeAskedFor(target, env_.clock.wallTime());
+    co_return kj::heap(Call{services_, request, kj::mv(target), kj::mv(*identity), kj::mv(secret),
+                            kj::mv(tree), kj::mv(at)});
+  }
+
+  Response probe(const std::string& name) {
+    if (name == "metrics") return {200, "text/plain; version=0.0.4", metrics()};
+    if (name == "healthz") return {200, kTextType, "ok\n"};
+    if (cluster_.ready()) return {200, kTextType, "ready\n"};
+    return {503, kTextType, "not ready: the cluster's name server does not answer\n"};
+  }
+
+  std::string metrics() {
+    MetricsWriter out;
+    for (auto [status, count] : answers_) {
+      out.counter("dfs_http_requests_total", "Requests that were answered", count,
+                  MetricsWriter::label("status", std::to_string(status)));
+    }
+    out.histogram("dfs_http_answer_seconds", "From a request's header to the answer's", waits_);
+    out.counter("dfs_http_sent_bytes_total", "Read from files", services_.bytesSent);
+    out.counter("dfs_http_received_bytes_total", "Written to files", services_.bytesReceived);
+    out.gauge("dfs_http_connections", "Open connections", double(server_->connections()));
+    out.gauge("dfs_http_buffer_bytes", "Pieces of bodies under way", double(buffers_.used()));
+    out.gauge("dfs_http_ready", "1 while the name server answers", cluster_.ready() ? 1 : 0);
+    return out.finish();
+  }
+
+  Task<void> tidy() {
+    co_await cluster_.whenReady();
+    co_await removeUploadsBefore(state_, state_.nowSec() - int64_t(options_.uploadLifeSec));
+    co_await state_.prepare();
+  }
+
+  Task<void> keepTidy() {
+    auto everySec = std::clamp<uint64_t>(options_.uploadLifeSec / 2, 1, kTidySecMax);
+    for (;;) {
+      auto failure = co_await attempt(kj::Promise<void>(tidy()));
+      KJ_IF_MAYBE(e, failure) KJ_LOG(WARNING, "cannot look after /.dfs", e->getDescription());
+      co_await env_.clock.timer().afterDelay(everySec * kj::SECONDS);
+    }
+  }
+
+  Env& env_;
+  const GatewayOptions options_;
+  const Door door_ = doorOf(options_);
+  const MediaTypes types_{options_.mediaTypes};
+  Buffers buffers_;
+  kj::Own<Vfs> vfs_ = newVfs(env_, vfsOptionsOf(options_));
+  TreeHost host_{env_, *vfs_};
+  ClusterWatch cluster_{env_, *vfs_, options_.nameservers, options_.patienceMs};
+  State state_{host_};
+  DavLocks locks_{state_};
+  Services services_{state_, locks_, buffers_, types_, options_.patienceMs, options_.uploadLifeSec};
+  std::map<unsigned, uint64_t> answers_;  // by status
+  Histogram waits_;
+  kj::Own<Server> server_;
+};
+
+}  // namespace
+
+kj::Own<Gateway> newGateway(Env& env, kj::UnixEventPort& port, GatewayOptions options) {
+  return kj::heap<RunningGateway>(env, port, kj::mv(options));
+}
+
+}  // namespace dfs::gateway

@@ -1,0 +1,46 @@
+#include "tools/gateway/http/errors.h"
+
+#include <cstring>
+
+namespace dfs::gateway {
+
+Refusal refusalOf(Errno err) {
+  switch (err) {
+    case Errno::NO_ENT:
+    case Errno::NOT_DIR:
+    case Errno::STALE:
+      return {404, "there is no such file or directory"};
+    case Errno::ACCESS:
+    case Errno::PERM:
+      return {403, "permission denied; ask the owner for the right"};
+    case Errno::RO_FS:
+      return {403, "the past cannot be changed; restore it or copy it"};
+    case Errno::X_DEV:
+      return {403, "a symbolic link on this path is absolute, or leads out of what you may see"};
+    case Errno::INVAL:
+      return {403, "that cannot be done with this kind of file, or in this place"};
+    case Errno::IS_DIR:
+      return {405, "this is a directory; name a file in it"};
+    case Errno::NAME_TOO_LONG:
+      return {414, "a name or a path is too long"};
+    case Errno::TOO_LARGE:
+      return {413, "no file can be so large"};
+    case Errno::NO_SPACE:
+      return {507, "the cluster is full; remove something, or add a store"};
+    case Errno::NOT_SUP:
+      return {501, "the cluster's name server is too old for this; upgrade it"};
+    case Errno::IO:
+      return {503,
+              "the cluster does not answer, or cannot reach the data; try again. `dfs status` says "
+              "what is wrong"};
+    default:
+      return {409, strerror(toHost(err))};
+  }
+}
+
+void refuse(Errno err) {
+  auto refusal = refusalOf(err);
+  refuse(refusal.status, refusal.sentence);
+}
+
+}  // namespace dfs::gateway

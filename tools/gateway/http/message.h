@@ -1,0 +1,67 @@
+#pragma once
+// Requests and responses, as handlers see them. Bodies of any size pass in pieces.
+//
+// Thread: the loop's.
+
+#include "tools/gateway/http/fields.h"
+
+#include <kj/async.h>
+
+namespace dfs::gateway {
+
+class Input {
+  // Bytes from a client. They are taken from the socket only while somebody reads.
+ public:
+  virtual kj::Promise<size_t> read(kj::ArrayPtr<kj::byte> into) = 0;
+  // Waits for at least one byte; 0 is the end. Refuses (400) if the body broke off, after all that
+  // had arrived was read. REQUIRES: one call at a time; `into` is not empty.
+};
+
+class Output {
+  // Bytes for a client.
+ public:
+  virtual ~Output() noexcept(false) {}
+  virtual kj::Promise<kj::Array<kj::byte>> next() = 0;
+  // Called when the piece before has gone out. Empty: the end. A failure cuts the connection, so
+  // that nobody takes a part for the whole.
+};
+
+inline constexpr unsigned kIdleSec = 60;
+
+struct Request {
+  std::string method;
+  std::string url;  // as it was sent
+  Fields fields;
+  std::string peer;                // a numeric host; empty on a Unix socket
+  std::optional<uint64_t> length;  // of the body; nothing: it comes in chunks
+  Input* body = nullptr;
+  unsigned silenceSec = kIdleSec;  // then the body counts as broken off; a handler may lower it
+};
+
+struct Response {
+  explicit Response(unsigned code) : status(code) {}
+  Response(unsigned code, std::string type, std::string body = "")
+      : status(code), text(kj::mv(body)) {
+    add("Content-Type", kj::mv(type));
+  }
+  void add(const char* name, std::string value) { fields.emplace_back(name, kj::mv(value)); }
+
+  unsigned status;
+  std::vector<std::pair<const char*, std::string>> fields;
+  std::string text;                // the body, unless there is a stream
+  kj::Own<Output> stream;          // is not asked in the answer to a HEAD
+  std::optional<uint64_t> length;  // of the stream, if it is known
+};
+
+inline constexpr const char* kTextType = "text/plain; charset=utf-8";
+inline constexpr const char* kHtmlType = "text/html; charset=utf-8";
+inline constexpr const char* kXmlType = "application/xml; charset=utf-8";
+inline constexpr const char* kJsonType = "application/json";
+
+std::string statusLine(unsigned status);  // "HTTP/1.1 404 Not Found"
+
+inline kj::Array<kj::byte> copyOf(std::string_view text) {
+  return kj::heapArray(reinterpret_cast<const kj::byte*>(text.data()), text.size());
+}
+
+}  // namespace dfs::gateway

@@ -1,0 +1,39 @@
+#pragma once
+// Small XML documents with namespaces, as WebDAV sends them. The only user of expat.
+//
+// Thread: any; values only.
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace dfs::gateway {
+
+struct XmlName {
+  std::string space;
+  std::string local;
+  bool operator==(const XmlName&) const = default;
+  bool isDav(std::string_view name) const { return space == "DAV:" && local == name; }
+};
+
+struct XmlElement {
+  XmlName name;
+  std::vector<std::pair<XmlName, std::string>> attributes = {};
+  std::string text = {};  // before the first child
+  std::vector<XmlElement> children = {};
+  std::string tail = {};  // the parent's text after this element
+
+  const XmlElement* davChild(std::string_view local) const;  // the first; null if there is none
+};
+
+inline constexpr size_t kXmlBytesMax = 64u << 10;
+
+std::optional<XmlElement> parseXml(std::string_view document);
+// Nothing if it is not well-formed, has a DOCTYPE, is nested deeper than 32, or would take more
+// than 512 KiB of memory.
+
+std::string xmlOf(const XmlElement& element);   // declares its namespaces, so it may stand anywhere
+std::string xmlEscaped(std::string_view utf8);  // for text and attributes
+
+}  // namespace dfs::gateway

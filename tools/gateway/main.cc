@@ -1,0 +1,193 @@
+// dfs-http: serves the files of a cluster over HTTP and WebDAV.
+//
+// Thread: main's, which runs the loop. Flags: --help.
+
+#include "common/address.h"
+#include "common/config.h"
+#include "common/log.h"
+#include "common/process.h"
+#include "common/real_env.h"
+#include "common/retry.h"
+#include "common/time_text.h"
+#include "common/waiting.h"
+#include "tools/dev/command_failure.h"
+#include "tools/dev/finder.h"
+#include "tools/gateway/gateway.h"
+#include "tools/gateway/http/refusal.h"
+
+#include <arpa/inet.h>
+#include <unistd.h>
+
+#include <cstring>
+#include <fstream>
+#include <iostream>
+#include <sstream>
+
+namespace dfs::gateway {
+namespace {
+
+constexpr uint64_t kDrainMs = 20'000;
+constexpr uint64_t kDetachMs = 5'000;
+
+struct Flags {
+  Where where;
+  std::string listen = "127.0.0.1:7470";
+  std::string cert;
+  std::string key;
+  std::vector<std::string> proxies;
+  std::string anonymous;
+  std::string anonymousPath;
+  bool anonymousReadOnly = false;
+  std::string umask = "022";
+  std::string keepUploads = "24h";
+  uint64_t patienceSec = 20;
+  uint64_t connections = 1500;
+  bool accessLog = false;
+  LogOptions log{"info", "", "http"};
+};
+
+kj::Maybe<int> readFlags(Flags& f, int argc, char** argv) {
+  Settings s("dfs-http", "Serves the files of a DFS cluster over HTTP and WebDAV.",
+             "/etc/dfs/http.toml");
+  s.positional(f.where.path, "path", "a path inside a mount of the cluster", false);
+  s.list(f.where.nameservers, "nameserver", "ADDR", "a name server: HOST:PORT or unix:/path");
+  s.text(f.where.root, "root", "DIR", "a cluster of `dfs dev up`: its directory");
+  s.text(f.listen, "listen", "ADDR", "IP:PORT or unix:/path");
+  s.text(f.cert, "cert", "FILE", "speak TLS with this certificate chain (PEM)");
+  s.text(f.key, "key", "FILE", "its private key, unless that is in the same file");
+  s.list(f.proxies, "proxy", "IP", "a machine that ends TLS and may send tokens over plain HTTP");
+  s.text(f.anonymous, "anonymous", "USER", "serve requests without a token as this user");
+  s.text(f.anonymousPath, "anonymous-path", "DIR", "show them only this directory of the cluster");
+  s.flag(f.anonymousReadOnly, "anonymous-read-only", "let them change nothing");
+  s.text(f.umask, "umask", "OCTAL", "of new files and directories");
+  s.text(f.keepUploads, "keep-uploads", "TIME", "how long a broken upload can be resumed");
+  s.number(f.patienceSec, "patience", "SECONDS", "how long a request waits for the cluster");
+  s.number(f.connections, "connections", "N", "how many are served at once");
+  s.flag(f.accessLog, "access-log", "log each request");
+  s.text(f.log.level, "log-level", "LEVEL", "debug, info, warning or error");
+  s.text(f.log.file, "log-file", "FILE", "instead of stderr");
+  s.examples(
+      "  dfs serve http /mnt/dfs &\n"
+      "  token=$(dfs token create alice /mnt/dfs/home/alice)\n"
+      "  curl -u :$token -T report.pdf http://127.0.0.1:7470/\n");
+  return s.parse(argc, argv);
+}
+
+void demand(bool holds, const std::string& sentence) {
+  if (!holds) failCommand(kExitUsage, sentence);
+}
+
+std::string contentsOf(const std::string& path) {
+  std::ostringstream text;
+  text << std::ifstream(path).rdbuf();
+  return text.str();
+}
+
+std::string pemFile(const std::string& path) {
+  if (access(path.c_str(), R_OK) != 0) failCommand(kExitUsage, path + ": " + strerror(errno));
+  auto text = contentsOf(path);
+  demand(text.find("-----BEGIN") != text.npos, path + " is not a PEM file");
+  return text;
+}
+
+std::string numericHost(const std::string& given) {
+  int family = given.find(':') == given.npos ? AF_INET : AF_INET6;
+  in6_addr number;
+  char text[INET6_ADDRSTRLEN];
+  demand(inet_pton(family, given.c_str(), &number) == 1,
+         "--proxy takes an IP address without a port, not " + given);
+  return inet_ntop(family, &number, text, sizeof text);
+}
+
+ServerOptions serverOptionsOf(const Flags& f) {
+  demand(f.connections >= 1 && f.connections <= 100'000, "--connections takes 1 to 100000");
+  demand(f.key.empty() || !f.cert.empty(), "--key needs --cert");
+  ServerOptions server{f.listen, "", "", static_cast<unsigned>(f.connections)};
+  if (f.cert.empty()) return server;
+  server.certificate = pemFile(f.cert);
+  server.key = pemFile(f.key.empty() ? f.cert : f.key);
+  return server;
+}
+
+std::optional<Identity> anonymousOf(const Flags& f) {
+  if (f.anonymous.empty()) {
+    demand(f.anonymousPath.empty() && !f.anonymousReadOnly, "name the user too: --anonymous USER");
+    return {};
+  }
+  auto identity = identityOf(f.anonymous);
+  identity.subtree = subtreeOf(f.anonymousPath.empty() ? pathInCluster(f.where) : f.anonymousPath);
+  identity.readOnly = f.anonymousReadOnly;
+  return identity;
+}
+
+GatewayOptions optionsOf(Flags f) {
+  GatewayOptions options;
+  demand(f.patienceSec >= 1 && f.patienceSec <= 3600, "--patience takes 1 to 3600 seconds");
+  options.patienceMs = f.patienceSec * 1000;
+  options.uploadLifeSec = parseDuration(f.keepUploads).value_or(0);
+  demand(options.uploadLifeSec > 0, "--keep-uploads takes a time like 12h or 7d");
+  demand(!f.umask.empty() && f.umask.size() <= 4 &&
+             f.umask.find_first_not_of("01234567") == f.umask.npos,
+         "--umask takes an octal number like 027");
+  options.umask = std::stoul(f.umask, nullptr, 8) & 0777;
+  for (auto& proxy : f.proxies) options.proxies.push_back(numericHost(proxy));
+  options.server = serverOptionsOf(f);
+  options.anonymous = anonymousOf(f);
+  options.accessLog = f.accessLog;
+  options.mediaTypes = contentsOf("/etc/mime.types");
+  if (!f.where.path.empty()) f.where.nameservers.clear();  // those of the configuration
+  options.nameservers = findNameservers(f.where);
+  char host[256] = {};
+  KJ_SYSCALL(gethostname(host, sizeof host - 1));
+  options.host = host;
+  return options;
+}
+
+void warnOfReach(const GatewayOptions& options) {
+  if (isLoopback(options.server.address.c_str())) return;
+  if (options.anonymous) {
+    KJ_LOG(WARNING, "whoever reaches this gateway acts as a user", options.anonymous->user.c_str());
+  } else if (options.server.certificate.empty() && options.proxies.empty()) {
+    KJ_LOG(WARNING, "without --cert or --proxy, only this machine can log in");
+  }
+}
+
+int serve(GatewayOptions options) {
+  warnOfReach(options);
+  auto io = kj::setupAsyncIo();
+  RealEnv real(io, {"", "", 1});
+  auto& timer = real.env.clock.timer();
+  auto gateway = newGateway(real.env, io.unixEventPort, kj::mv(options));
+  std::cout << "serving " << gateway->url() << '\n' << std::flush;
+  auto drained = endSignal(io.unixEventPort).then([&](int signal) {
+    KJ_LOG(INFO, "stopping", signal);
+    return gateway->drain()
+        .exclusiveJoin(timer.afterDelay(kDrainMs * kj::MILLISECONDS))
+        .exclusiveJoin(endSignalAgain(io.unixEventPort, timer).ignoreResult());
+  });
+  gateway->run().exclusiveJoin(kj::mv(drained)).wait(io.waitScope);
+  auto failure = attempt(withTimeout(real.env, kDetachMs, gateway->stop())).wait(io.waitScope);
+  KJ_IF_MAYBE(e, failure) KJ_LOG(WARNING, "the session is left to end by itself", *e);
+  return kExitOk;
+}
+
+int run(int argc, char** argv) {
+  Flags flags;
+  KJ_IF_MAYBE(code, readFlags(flags, argc, argv)) return *code;
+  GatewayOptions options;
+  KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { options = optionsOf(flags); })) {
+    auto refusal = refusalIn(*e);
+    std::cerr << "dfs-http: " << (refusal ? refusal->sentence : sentenceOfFailure(*e)) << "\n";
+    return refusal ? kExitUsage : exitCodeOf(*e);
+  }
+  return runLogged("dfs-http", flags.log, [&options]() { return serve(kj::mv(options)); });
+}
+
+}  // namespace
+
+}  // namespace dfs::gateway
+
+int main(int argc, char** argv) {
+  dfs::prepareProcess();
+  return dfs::gateway::run(argc, argv);
+}

@@ -1,0 +1,125 @@
+#include "tools/gateway/router.h"
+
+#include "common/name_text.h"
+#include "tools/gateway/door.h"
+#include "tools/gateway/routes/json.h"
+#include "tools/gateway/routes/routes.h"
+
+#include <algorithm>
+
+namespace dfs::gateway {
+namespace {
+
+constexpr const char* kAllowed =
+    "OPTIONS, GET, HEAD, PUT, POST, DELETE, MKCOL, COPY, MOVE, PROPFIND, PROPPATCH, LOCK, UNLOCK";
+
+Task<Response> routeGet(Call& call) {
+  if (call.asks("versions")) co_return co_await getVersions(call);
+  if (call.asks("deleted")) co_return co_await getDeleted(call);
+  auto inode = co_await call.find();
+  if (inode.isDirectory()) co_return co_await getListing(call, inode);
+  if (call.target.endsInSlash) refuse(Errno::NOT_DIR);
+  co_return co_await getFile(call, inode);
+}
+
+Task<Response> routePost(Call& call) {
+  if (call.asks("restore")) return postRestore(call);
+  if (call.request.fields.has("tus-resumable")) return beginUpload(call);
+  if (mainValueOf(call.field("content-type")) == "multipart/form-data") return postForm(call);
+  return putFile(call);
+}
+
+Task<Response> getStatus(Call& call, ClusterWatch& cluster) {
+  auto whole = co_await cluster.status();
+  auto json = publicStatus(whole, call.identity.subtree.empty());
+  if (call.target.names.size() > 1) co_return Response(200, kJsonType, json);
+  auto context = call.pageContext();
+  context.path = "/";
+  co_return Response(200, kHtmlType, page::status(context, json));
+}
+
+Task<Response> routeOwn(Call& call, ClusterWatch& cluster) {
+  auto& names = call.target.names;
+  auto& method = call.request.method;
+  if (names.size() == 3 && names[1] == "uploads") return continueUpload(call, names[2]);
+  if (!onlyReads(method)) refuse(403, "the gateway uses the name /.dfs itself; choose another");
+  bool isStatus = names.size() == 1 || (names.size() == 2 && names[1] == "status");
+  if (!isStatus || method == "PROPFIND") refuse(Errno::NO_ENT);
+  return getStatus(call, cluster);
+}
+
+void checkChange(const Call& call) {
+  if (call.identity.readOnly) {
+    refuse(call.secret.empty() ? 401 : 403, "you may only read here; use a token that may write");
+  }
+  // DELETE /f?at=... must not remove the present file.
+  if (call.request.method == "POST" && call.asks("restore")) return;
+  for (auto key : {"at", "versions", "deleted", "restore"}) {
+    if (call.asks(key)) refuse(Errno::RO_FS);
+  }
+}
+
+constexpr std::pair<std::string_view, Task<Response> (*)(Call&)> kRoutes[] = {
+    {"GET", routeGet},
+    {"HEAD", routeGet},
+    {"PUT", putFile},
+    {"POST", routePost},
+    {"DELETE", removeName},
+    {"MKCOL", makeDirectory},
+    {"COPY", copyName},
+    {"MOVE", moveName},
+    {"PROPFIND", findProperties},
+    {"PROPPATCH", patchProperties},
+    {"LOCK", lockName},
+    {"UNLOCK", unlockName}};
+
+void addUnlessThere(Response& response, const char* name, const char* value) {
+  auto isIt = [name](auto& field) { return std::string_view(field.first) == name; };
+  if (std::none_of(response.fields.begin(), response.fields.end(), isIt)) response.add(name, value);
+}
+
+}  // namespace
+
+Task<Response> route(Call& call, ClusterWatch& cluster) {
+  if (!onlyReads(call.request.method)) checkChange(call);
+  if (isWithin(call.target.names, {kStateName})) return routeOwn(call, cluster);
+  for (auto [method, answer] : kRoutes) {
+    if (method == call.request.method) return answer(call);
+  }
+  refuse(405, std::string("the methods are ") + kAllowed);
+}
+
+Response capabilities() {
+  Response response(200);
+  response.add("Allow", kAllowed);
+  response.add("DAV", "1, 2");
+  response.add("MS-Author-Via", "DAV");
+  response.add("Tus-Version", kTusVersion);
+  response.add("Tus-Extension", "creation,expiration,termination");
+  return response;
+}
+
+Response refusalResponse(const Request& request, const page::Context& context,
+                         const Refusal& refusal) {
+  auto& [status, sentence] = refusal;
+  if (wantsHtml(request)) return {status, kHtmlType, page::error(context, status, sentence)};
+  if (request.fields["accept"].starts_with(kJsonType))
+    return {status, kJsonType, jsonError(status, sentence)};
+  return {status, kTextType, shown(sentence) + "\n"};
+}
+
+void addCommonFields(const Request& request, Response& response) {
+  response.add("X-Content-Type-Options", "nosniff");
+  response.add("Vary", "Accept");
+  addUnlessThere(response, "Cache-Control", "private, no-cache");
+  addUnlessThere(response, "Content-Security-Policy", page::kContentSecurityPolicy);
+  if (response.status == 401) response.add("WWW-Authenticate", "Basic realm=\"DFS\"");
+  if (response.status == 405) response.add("Allow", kAllowed);
+  if (response.status == 503) response.add("Retry-After", "5");
+  if (request.fields.has("tus-resumable")) {
+    response.add("Tus-Resumable", kTusVersion);
+    if (response.status == 412) response.add("Tus-Version", kTusVersion);
+  }
+}
+
+}  // namespace dfs::gateway

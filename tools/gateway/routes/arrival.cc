@@ -1,0 +1,64 @@
+#include "tools/gateway/routes/arrival.h"
+
+#include "tools/gateway/routes/guard.h"
+#include "tools/gateway/state/tokens.h"
+#include "tools/tree/new_file.h"
+
+namespace dfs::gateway {
+namespace {
+
+constexpr unsigned kCommitTries = 8;
+
+std::optional<Time> mtimeOf(const Call& call) {
+  auto text = call.field("x-oc-mtime");
+  if (text.empty()) return {};
+  bool negative = text.starts_with('-');
+  text.remove_prefix(negative ? 1 : 0);
+  auto seconds = parseNumber(takeUntil(text, '.'));
+  if (!seconds) refuse(400, "X-OC-Mtime must be seconds since 1970");
+  return Time{static_cast<int64_t>(*seconds) * (negative ? -1 : 1), 0};
+}
+
+Task<void> checkWrite(Call& call, Names names, Spot spot) {
+  if (spot.inode && !spot.inode->isFile())
+    refuse(spot.inode->isDirectory() ? Errno::IS_DIR : Errno::INVAL);
+  co_await checkConditions(call, names, spot);
+  co_await checkDavLocks(call, names, spot.inode ? Change::CONTENTS : Change::NAME);
+}
+
+Task<void> checkToken(Call& call) {
+  if (call.secret.empty()) co_return;
+  auto identity = co_await findToken(call.services.state, call.secret);
+  if (!identity) refuse(401, "the token was revoked or has expired during the upload");
+}
+
+}  // namespace
+
+Task<OpenFile> admit(Call& call, Names names) {
+  mtimeOf(call);
+  auto spot = co_await call.place(names, LastLink::FOLLOW);
+  co_await checkWrite(call, kj::mv(names), spot);
+  co_return co_await must(beginFile(call.tree, spot));
+}
+
+Task<Arrived> commit(Call& call, Names names, OpenFile& file) {
+  co_await checkToken(call);
+  for (unsigned tries = 0; tries < kCommitTries; ++tries) {
+    auto spot = co_await call.place(names, LastLink::FOLLOW);
+    std::optional<Turn> turn;
+    if (spot.inode) {
+      co_await must(file.sync());  // first, so that the turn is short
+      auto taken = co_await call.turn({subjectOf(spot)});
+      turn.emplace(kj::mv(taken));
+      spot = co_await call.again(spot);
+      co_await checkProgramLocks(call, spot);
+    }
+    co_await checkWrite(call, names, spot);
+    Finishing how{spot.inode ? IfTaken::OVERWRITE : IfTaken::REFUSE, mtimeOf(call)};
+    auto named = co_await finishFile(call.tree, file, spot, how);
+    if (named.err() != Errno::EXIST) co_return Arrived{must(kj::mv(named)), spot.inode.has_value()};
+  }
+  refuse(409, "others keep making and removing this name; try again");
+}
+
+}  // namespace dfs::gateway

@@ -1,0 +1,24 @@
+#pragma once
+// How every kind of upload begins and ends.
+//
+// Thread: the loop's. Errors: refusals.
+// Invariants:
+//   1. Token, conditions and locks are checked before the body is taken, and again when the file
+//      gets its name.
+//   2. Of requests that race under one If-Match, or If-None-Match: *, one wins, whichever gateways
+//      they use: a free name is taken by link(), and a taken one is replaced under its turn.
+
+#include "tools/gateway/routes/call.h"
+
+namespace dfs::gateway {
+
+Task<OpenFile> admit(Call& call, Names names);  // the file to write, without a name
+
+struct Arrived {
+  Attr attr;
+  bool replaced;
+};
+Task<Arrived> commit(Call& call, Names names, OpenFile& file);
+// Contents and name are on disk. X-OC-Mtime gives the time. REQUIRES: its writes were answered.
+
+}  // namespace dfs::gateway

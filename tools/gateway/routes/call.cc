@@ -1,0 +1,86 @@
+#include "tools/gateway/routes/call.h"
+
+namespace dfs::gateway {
+namespace {
+
+void refuseReserved(const Call& call, const Names& names, const Spot& spot) {
+  // The second case is reached through a symbolic link.
+  if ((!names.empty() && call.isReserved(names.front())) ||
+      (spot.directory->ino == kRootInode && spot.name == kStateName)) {
+    refuse(403, "the gateway uses this name itself; choose another");
+  }
+}
+
+}  // namespace
+
+bool Call::isReserved(const std::string& nameAtTheTop) const {
+  return nameAtTheTop == kStateName || (secret.empty() && isProbe(nameAtTheTop));
+}
+
+page::Context Call::pageContext() const {
+  return {identity.user, pathOf(target.names), at, !identity.readOnly};
+}
+
+kj::Promise<HeldInode> Call::find() {
+  return must(tree.findAt(pathOf(target.names), at));
+}
+
+Task<Spot> Call::existing(Names names, LastLink last) {
+  auto spot = co_await must(tree.locate(pathOf(names), last));
+  refuseReserved(*this, names, spot);
+  if (!spot.inode) refuse(Errno::NO_ENT);
+  co_return spot;
+}
+
+Task<Spot> Call::place(Names names, LastLink last) {
+  auto located = co_await tree.locate(pathOf(names), last);
+  if (located.err() == Errno::NO_ENT || located.err() == Errno::NOT_DIR) {
+    refuse(409, "the directory for this name is not there; make it first, with MKCOL");
+  }
+  auto spot = must(kj::mv(located));
+  refuseReserved(*this, names, spot);
+  co_return spot;
+}
+
+kj::Promise<Spot> Call::again(const Spot& spot) {
+  if (spot.name.empty()) return kj::cp(spot);
+  return must(tree.spotIn(spot.directory, spot.name));
+}
+
+Task<Turn> Call::turn(std::vector<std::string> subjects) {
+  return takeTurn(services.state, kj::mv(subjects), services.patienceMs);
+}
+
+bool isProbe(std::string_view name) {
+  return name == "healthz" || name == "readyz" || name == "metrics";
+}
+
+bool wantsHtml(const Request& request) {
+  for (auto item : itemsOf(request.fields["accept"])) {
+    auto type = mainValueOf(item);
+    if (type == kJsonType || type == "text/html") return type != kJsonType;
+  }
+  return false;
+}
+
+Validators validatorsOf(const Attr& attr) {
+  auto ns = static_cast<uint64_t>(attr.mtime.sec) * 1'000'000'000 + attr.mtime.nsec;
+  auto etag = kj::str('"', kj::hex(attr.ino.value), '-', kj::hex(attr.size), '-', kj::hex(ns), '"');
+  return {etag.cStr(), attr.mtime.sec};
+}
+
+page::Entry entryOf(std::string name, const Attr& attr) {
+  auto kind = page::Kind::OTHER;
+  if (attr.kind == schema::Kind::FILE) kind = page::Kind::FILE;
+  if (attr.kind == schema::Kind::DIRECTORY) kind = page::Kind::DIRECTORY;
+  if (attr.kind == schema::Kind::SYMLINK) kind = page::Kind::SYMLINK;
+  return {kj::mv(name), kind, attr.size, attr.mtime.sec};
+}
+
+Response redirect(unsigned status, std::string url) {
+  Response response(status);
+  response.add("Location", kj::mv(url));
+  return response;
+}
+
+}  // namespace dfs::gateway

@@ -1,0 +1,39 @@
+#include "tools/gateway/routes/directory_output.h"
+
+#include "tools/tree/new_file.h"
+
+namespace dfs::gateway {
+
+Task<Response> DirectoryOutput::answer(Response head, kj::Own<DirectoryOutput> rest) {
+  co_await rest->fill();
+  rest->text_.insert(0, std::exchange(head.text, ""));
+  if (rest->ended_) {
+    head.text = kj::mv(rest->text_);
+  } else {
+    head.stream = kj::mv(rest);
+  }
+  co_return kj::mv(head);
+}
+
+kj::Promise<kj::Array<kj::byte>> DirectoryOutput::next() {
+  return kj::Promise<void>(fill()).then([this]() { return copyOf(std::exchange(text_, "")); });
+}
+
+Task<void> DirectoryOutput::fill() {
+  while (!ended_ && text_.size() < kSmallPieceBytes) {
+    if (unwritten_.empty()) unwritten_ = co_await must(reader_.next());
+    if (unwritten_.empty()) {
+      text_ += foot();
+      ended_ = true;
+      break;
+    }
+    auto one = kj::mv(unwritten_.back());
+    unwritten_.pop_back();
+    if (isPartName(one.name) || (call_.target.names.empty() && call_.isReserved(one.name)))
+      continue;
+    auto text = co_await entry(one);
+    text_ += text;
+  }
+}
+
+}  // namespace dfs::gateway

@@ -1,0 +1,36 @@
+#pragma once
+// From a client into a file, with several writes under way while the next piece arrives.
+//
+// Thread: the loop's. Owner: the route; call, input and file outlive it. Errors: refusals.
+
+#include "tools/gateway/routes/call.h"
+
+#include <deque>
+
+namespace dfs::gateway {
+
+class FileWriter {
+ public:
+  FileWriter(Call& call, Input& input, OpenFile& file, uint64_t offset, uint64_t endMax);
+  // endMax: an input that would make the file longer is refused (413).
+
+  Task<bool> step();    // takes one piece. False: the input has ended, or broke off
+  Task<void> flush();   // all before offset() is written, though not synced
+  void requireWhole();  // throws why the input broke off, if it did
+  uint64_t offset() const { return offset_; }
+
+ private:
+  Task<size_t> fill(kj::ArrayPtr<kj::byte> piece);
+  Task<void> leaveUnderWay(size_t writes);
+
+  Services& services_;
+  Input& input_;
+  OpenFile& file_;
+  Pace pace_;
+  uint64_t offset_;
+  const uint64_t endMax_;
+  kj::Maybe<kj::Exception> break_;
+  std::deque<kj::Promise<Errno>> writes_;
+};
+
+}  // namespace dfs::gateway

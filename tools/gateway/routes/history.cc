@@ -1,0 +1,98 @@
+// Versions of a name, what was deleted in a directory, and bringing either back.
+
+#include "tools/tree/history.h"
+#include "common/time_text.h"
+#include "tools/gateway/routes/first_failure.h"
+#include "tools/gateway/routes/guard.h"
+#include "tools/gateway/routes/json.h"
+#include "tools/gateway/routes/routes.h"
+
+namespace dfs::gateway {
+namespace {
+
+constexpr size_t kPastEntriesMax = 5000;
+
+class PastList {
+  // In the form that the request accepts.
+ public:
+  explicit PastList(const Call& call) : call_(call), html_(wantsHtml(call.request)) {}
+
+  void add(const Names& names, const PastEntry& entry) {
+    if (!html_) {
+      json_ += (json_.empty() ? "" : ",") + jsonEntry(names, entry);
+      return;
+    }
+    auto& row = rows_.emplace_back();
+    row.entry = entryOf(names.empty() ? "/" : names.back(), entry.attr);
+    if (entry.ending == schema::Ending::NONE) return;
+    row.at = exactTime(entry.at);
+    row.until = entry.until.sec;
+    // To ask the machine's user database might stop the loop.
+    auto& self = call_.identity;
+    row.by = entry.by == self.caller.uid ? self.user : "uid " + std::to_string(entry.by);
+  }
+
+  Response asVersions(bool more) const {
+    return html_ ? Response(200, kHtmlType, page::versions(call_.pageContext(), rows_))
+                 : asJson(more);
+  }
+  Response asDeleted(bool more) const {
+    return html_ ? Response(200, kHtmlType, page::deleted(call_.pageContext(), rows_, more))
+                 : asJson(more);
+  }
+
+ private:
+  Response asJson(bool more) const {
+    return {200, kJsonType,
+            jsonHead(call_.target.names) + json_ + (more ? kJsonFootOfPart : kJsonFoot)};
+  }
+
+  const Call& call_;
+  const bool html_;
+  std::string json_;
+  std::vector<page::PastEntry> rows_;
+};
+
+}  // namespace
+
+Task<Response> getVersions(Call& call) {
+  auto versions = co_await must(versionsOf(call.tree, pathOf(call.target.names)));
+  bool more = versions.size() > kPastEntriesMax;
+  if (more) versions.resize(kPastEntriesMax);
+  PastList list(call);
+  for (auto& version : versions) list.add(call.target.names, version);
+  co_return list.asVersions(more);
+}
+
+Task<Response> getDeleted(Call& call) {
+  auto& names = call.target.names;
+  auto trash = co_await must(trashOf(call.tree, pathOf(names), false, kPastEntriesMax));
+  PastList list(call);
+  for (auto& item : trash.items) {
+    if (!item.path.empty()) list.add(joined(names, {item.path.substr(1)}), item.entry);
+  }
+  co_return list.asDeleted(trash.more);
+}
+
+Task<Response> postRestore(Call& call) {
+  auto names = call.target.names;
+  auto spot = co_await call.tree.locate(pathOf(names), LastLink::KEEP);
+  std::optional<Turn> turn;
+  if (spot.err() != Errno::NO_ENT) {  // else its directory is gone too
+    must(spot.err());
+    auto taken = co_await call.turn({subjectOf(*spot)});
+    turn.emplace(kj::mv(taken));
+    auto now = co_await call.again(*spot);
+    co_await checkConditions(call, names, now);
+    co_await checkProgramLocks(call, now);
+  }
+  co_await checkDavLocks(call, names, Change::NAME);
+  FirstFailure failure(names);
+  auto err = co_await restore(call.tree, pathOf(names), Restoring{call.at}, failure);
+  failure.refuseUnlessOk(err);
+  if (!wantsHtml(call.request)) co_return Response(204);
+  if (!names.empty()) names.pop_back();
+  co_return redirect(303, urlOf(names, true));
+}
+
+}  // namespace dfs::gateway

@@ -1,0 +1,102 @@
+#include "tools/gateway/routes/json.h"
+
+#include "common/name_text.h"
+#include "common/time_text.h"
+#include "tools/gateway/routes/call.h"
+
+#include <nlohmann/json.hpp>
+
+namespace dfs::gateway {
+namespace {
+
+using Json = nlohmann::json;
+
+const char* typeOf(schema::Kind kind) {
+  if (kind == schema::Kind::FILE) return "file";
+  if (kind == schema::Kind::DIRECTORY) return "directory";
+  return kind == schema::Kind::SYMLINK ? "symlink" : "other";
+}
+
+Json described(const Names& names, const Attr& attr) {
+  char mode[8];
+  snprintf(mode, sizeof mode, "%04o", attr.mode & 07777);
+  return {{"name", names.empty() ? "" : names.back()},
+          {"url", urlOf(names, attr.kind == schema::Kind::DIRECTORY)},
+          {"type", typeOf(attr.kind)},
+          {"size", attr.size},
+          {"modified", exactTime(attr.mtime)},
+          {"mode", mode},
+          {"uid", attr.uid},
+          {"gid", attr.gid},
+          {"etag", validatorsOf(attr).etag}};
+}
+
+Json only(const Json& object, std::initializer_list<const char*> keys) {
+  auto kept = Json::object();
+  for (auto key : keys) {
+    if (object.contains(key)) kept[key] = object[key];
+  }
+  return kept;
+}
+
+void hidePaths(Json& sentence) {
+  // These name files and mount points, or quote the error of a server's disk after a colon.
+  std::string code = sentence.value("code", ""), what = sentence.value("what", "");
+  if (code == "RECALL_WAITING") what = "a client has not given back a file";
+  if (code == "SESSION_SILENT") what = "a client is silent";
+  if (code == "SESSION_ENDING") what = "the session of a client is being ended";
+  sentence["what"] = what;
+  for (auto& part : sentence) {
+    if (!part.is_string()) continue;
+    auto& text = part.get_ref<std::string&>();
+    auto path = std::min(text.find(" /"), text.find(":/"));
+    if (path != text.npos) text = text.substr(0, path) + " ...";
+  }
+}
+
+}  // namespace
+
+std::string jsonHead(const Names& names) {
+  return R"({"schema":1,"path":)" + dumped(Json(pathOf(names))) + R"(,"entries":[)";
+}
+
+std::string jsonEntry(const Names& names, const Attr& attr) {
+  return "\n" + dumped(described(names, attr));
+}
+
+std::string jsonEntry(const Names& names, const PastEntry& entry) {
+  auto json = described(names, entry.attr);
+  bool stands = entry.ending == schema::Ending::NONE;
+  json["since"] = exactTime(entry.since);
+  json["at"] = stands ? Json() : Json(exactTime(entry.at));
+  json["until"] = stands ? Json() : Json(exactTime(entry.until));
+  json["by"] = stands ? Json() : Json(entry.by);
+  if (!stands) json["url"].get_ref<std::string&>() += "?at=" + exactTime(entry.at);
+  return "\n" + dumped(kj::mv(json));
+}
+
+std::string jsonError(unsigned status, const std::string& sentence) {
+  return dumped(Json{{"status", status}, {"error", sentence}}) + "\n";
+}
+
+std::string publicStatus(const std::string& adminStatus, bool withClients) {
+  auto status =
+      only(parsed(adminStatus), {"schema", "version", "cluster", "ready", "health", "nameservers",
+                                 "stores", "chains", "space", "sessions", "counts", "backup"});
+  for (auto& sentence : status["health"]["issues"]) hidePaths(sentence);
+  for (auto& sentence : status["health"]["notices"]) hidePaths(sentence);
+  for (auto& server : status["nameservers"]) server = only(server, {"id", "leading"});
+  for (auto& store : status["stores"]) {
+    store = only(store, {"id", "name", "host", "zone", "state", "duty", "silentMs", "totalBytes",
+                         "freeBytes", "heldBytes", "badBlocks", "chains", "maintainedUntil",
+                         "moving", "scrub"});
+  }
+  if (!withClients) status["sessions"] = Json::array();
+  for (auto& session : status["sessions"])
+    session = only(session, {"host", "state", "attached", "silentMs", "leases", "locks"});
+  status["cluster"] = only(status["cluster"], {"replicas", "blockBytes", "names"});
+  status["backup"] = only(status["backup"], {"everySec", "time"});
+  return dumped(kj::mv(status), 2) + "\n";
+}
+
+}  // namespace dfs::gateway

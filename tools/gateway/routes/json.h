@@ -1,0 +1,24 @@
+#pragma once
+// All JSON that the gateway writes. Names are bytes, as common/name_text.h has them in JSON.
+//
+// Thread: any; values only.
+
+#include "fuse-client/vfs/past.h"
+#include "tools/gateway/http/target.h"
+
+namespace dfs::gateway {
+
+// A list is jsonHead(), entries with commas between them, and kJsonFoot.
+std::string jsonHead(const Names& names);
+std::string jsonEntry(const Names& names, const Attr& attr);
+std::string jsonEntry(const Names& names, const PastEntry& entry);
+inline constexpr const char* kJsonFoot = "\n]}\n";
+inline constexpr const char* kJsonFootOfPart = "\n],\"more\":true}\n";
+
+std::string jsonError(unsigned status, const std::string& sentence);
+
+std::string publicStatus(const std::string& adminStatus, bool withClients);
+// What a user may know of it: no paths, no addresses, and no field that is not named here.
+// withClients: also on which machines the clients are.
+
+}  // namespace dfs::gateway

@@ -1,0 +1,155 @@
+// MKCOL, DELETE, MOVE and COPY. Each is on disk before it is answered.
+
+#include "tools/gateway/routes/first_failure.h"
+#include "tools/gateway/routes/guard.h"
+#include "tools/gateway/routes/routes.h"
+#include "tools/tree/recursive.h"
+
+namespace dfs::gateway {
+namespace {
+
+void refuseTop(const Names& names) {
+  if (names.empty()) refuse(403, "the top directory cannot be removed, moved or replaced");
+}
+
+bool goesDeep(const Call& call, bool mayBeFlat) {
+  auto depth = lowered(call.field("depth"));
+  if (depth.empty() || depth == "infinity") return true;
+  if (depth != "0" || !mayBeFlat) refuse(400, "this method does not take that Depth; leave it out");
+  return false;
+}
+
+Task<void> checkRemoval(Call& call, Spot spot) {
+  refuseTop(call.target.names);
+  if (!spot.inode) refuse(Errno::NO_ENT);
+  goesDeep(call, !spot.inode->isDirectory());
+  co_await checkConditions(call, call.target.names, spot);
+  co_await checkDavLocks(call, call.target.names, Change::NAME);
+  co_await checkProgramLocks(call, spot);
+}
+
+Task<void> removeAll(Call& call, Names names, Spot spot) {
+  co_await must(call.tree.may(*spot.directory, kToWrite));  // or it would only be emptied
+  FirstFailure failure(names);
+  auto err = co_await removeTree(call.tree, spot, failure);
+  failure.refuseUnlessOk(err);
+  co_await call.services.locks.removeWithin(call.inCluster(names));
+}
+
+Names destinationOf(const Call& call) {
+  if (call.field("destination").empty()) refuse(400, "say where to in the header Destination");
+  auto names = parseTarget(call.field("destination")).names;
+  refuseTop(names);
+  return names;
+}
+
+bool mayOverwrite(const Call& call) {
+  auto word = lowered(call.field("overwrite"));
+  if (!word.empty() && word != "t" && word != "f") refuse(400, "Overwrite must be T or F");
+  return word != "f";
+}
+
+[[noreturn]] void refuseTaken() {
+  refuse(412, "the destination is there already; choose another name, or send Overwrite: T");
+}
+
+Task<void> refuseInside(Call& call, HeldInode directory, HeldInode outer) {
+  // By inodes: with symbolic links the paths do not tell.
+  while (outer.isDirectory() && directory->ino != kRootInode) {
+    if (directory->ino == outer->ino) refuse(403, "source and destination lie inside each other");
+    directory = co_await must(hold(call.tree.host(), call.tree.vfs().lookup(directory->ino, "..")));
+  }
+}
+
+bool mustBeCleared(const Spot& from, const Spot& to) {
+  // Only a file takes the place of a file in one step.
+  return to.inode && (from.inode->isDirectory() || to.inode->isDirectory());
+}
+
+Task<void> checkDestination(Call& call, Spot from, Names names, Spot to) {
+  if (to.inode && (*to.inode)->ino == (*from.inode)->ino)
+    refuse(403, "source and destination are the same");
+  if (to.inode && !mayOverwrite(call)) refuseTaken();
+  co_await checkDavLocks(call, kj::mv(names), Change::NAME);
+  co_await checkProgramLocks(call, to);
+  if (!mustBeCleared(from, to)) co_return;
+  co_await refuseInside(call, from.directory, *to.inode);
+  co_await refuseInside(call, to.directory, *from.inode);
+}
+
+}  // namespace
+
+Task<Response> makeDirectory(Call& call) {
+  kj::byte first;
+  auto bodyBytes = co_await call.request.body->read(kj::arrayPtr(&first, 1));
+  if (bodyBytes > 0) refuse(415, "send MKCOL without a body");
+  auto& names = call.target.names;
+  auto spot = co_await call.place(names, LastLink::KEEP);
+  co_await checkConditions(call, names, spot);
+  if (!spot.inode) co_await checkDavLocks(call, names, Change::NAME);
+  auto made = co_await call.tree.makeDirectory(spot);
+  if (made.err() == Errno::EXIST) refuse(405, "something has this name already");
+  co_await must(call.tree.sync(must(kj::mv(made))));
+  co_return redirect(201, urlOf(names, true));
+}
+
+Task<Response> removeName(Call& call) {
+  auto spot = co_await call.existing(call.target.names, LastLink::KEEP);
+  auto turn = co_await call.turn({subjectOf(spot)});
+  spot = co_await call.again(spot);
+  co_await checkRemoval(call, spot);
+  co_await removeAll(call, call.target.names, spot);
+  co_await call.services.state.sync();
+  co_return Response(204);
+}
+
+Task<Response> moveName(Call& call) {
+  auto names = destinationOf(call);
+  auto from = co_await call.existing(call.target.names, LastLink::KEEP);
+  auto to = co_await call.place(names, LastLink::KEEP);
+  auto turn = co_await call.turn({subjectOf(from), subjectOf(to)});
+  from = co_await call.again(from);
+  to = co_await call.again(to);
+  co_await checkRemoval(call, from);
+  co_await checkDestination(call, from, names, to);
+  // The first try finds missing rights before anything is removed.
+  auto err = co_await call.tree.move(from, to, mayOverwrite(call));
+  bool inTheWay = err == Errno::NOT_EMPTY || err == Errno::IS_DIR || err == Errno::NOT_DIR;
+  if (inTheWay && mustBeCleared(from, to)) {
+    co_await removeAll(call, names, to);
+    err = co_await call.tree.move(from, to, true);
+  }
+  if (err == Errno::EXIST) refuseTaken();
+  must(err);
+  co_await call.services.locks.removeWithin(call.inCluster(call.target.names));
+  co_await call.services.state.sync();
+  co_return Response(to.inode ? 204 : 201);
+}
+
+Task<Response> copyName(Call& call) {
+  auto names = destinationOf(call);
+  CopyOptions options;
+  options.contents = goesDeep(call, true);
+  options.attributes = true;
+  options.ifTaken = mayOverwrite(call) ? IfTaken::OVERWRITE : IfTaken::REFUSE;
+  auto from = co_await call.existing(call.target.names, LastLink::FOLLOW);
+  if ((*from.inode)->ino == kRootInode) refuse(403, "the top cannot be copied into itself");
+  co_await must(call.tree.may(**from.inode, kToRead));
+  auto to = co_await call.place(names, LastLink::KEEP);
+  auto turn = co_await call.turn({subjectOf(to)});
+  to = co_await call.again(to);
+  co_await checkConditions(call, call.target.names, from);
+  co_await checkDestination(call, from, names, to);
+  Response response(to.inode ? 204 : 201);
+  if (mustBeCleared(from, to)) {
+    co_await removeAll(call, names, to);
+    to.inode.reset();
+  }
+  FirstFailure failure(call.target.names);
+  auto err = co_await copyTree(call.tree, *from.inode, to, options, failure);
+  if (err == Errno::EXIST) refuseTaken();
+  failure.refuseUnlessOk(err);
+  co_return response;
+}
+
+}  // namespace dfs::gateway

@@ -1,0 +1,41 @@
+#pragma once
+// What answers each kind of request; dfs-http(8) lists them.
+//
+// Thread: the loop's. The call outlives the promise and the response's stream. Errors: refusals.
+// REQUIRES: a route that changes something is not called for an identity that may only read.
+
+#include "tools/gateway/routes/call.h"
+
+namespace dfs::gateway {
+
+// download.cc, listing.cc
+Task<Response> getFile(Call& call, HeldInode inode);
+Task<Response> getListing(Call& call, HeldInode directory);
+
+// upload.cc
+Task<Response> putFile(Call& call);
+Task<Response> postForm(Call& call);
+
+// resumable.cc
+inline constexpr const char* kTusVersion = "1.0.0";
+Task<Response> beginUpload(Call& call);
+Task<Response> continueUpload(Call& call, std::string id);  // HEAD, PATCH, DELETE
+
+// names.cc
+Task<Response> makeDirectory(Call& call);
+Task<Response> removeName(Call& call);
+Task<Response> moveName(Call& call);
+Task<Response> copyName(Call& call);
+
+// propfind.cc, proppatch.cc, locking.cc
+Task<Response> findProperties(Call& call);
+Task<Response> patchProperties(Call& call);
+Task<Response> lockName(Call& call);
+Task<Response> unlockName(Call& call);
+
+// history.cc
+Task<Response> getVersions(Call& call);
+Task<Response> getDeleted(Call& call);
+Task<Response> postRestore(Call& call);
+
+}  // namespace dfs::gateway

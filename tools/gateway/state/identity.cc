@@ -1,0 +1,73 @@
+#include "tools/gateway/state/identity.h"
+
+#include "common/split.h"
+#include "tools/gateway/http/fields.h"
+#include "tools/gateway/http/refusal.h"
+
+#include <grp.h>
+#include <pwd.h>
+
+namespace dfs::gateway {
+namespace {
+
+std::optional<Caller> parseIds(std::string_view text) {
+  auto uid = parseNumber(takeUntil(text, ':'));
+  Caller caller;
+  for (auto item : itemsOf(text)) {
+    auto gid = parseNumber(item);
+    if (!gid || *gid >= UINT32_MAX) return {};
+    caller.groups.push_back(static_cast<uint32_t>(*gid));
+  }
+  if (!uid || *uid >= UINT32_MAX || caller.groups.empty()) return {};
+  caller.uid = static_cast<uint32_t>(*uid);
+  caller.gid = caller.groups.front();
+  return caller;
+}
+
+std::optional<Caller> lookUpUser(const std::string& name) {
+  const passwd* entry = getpwnam(name.c_str());
+  if (entry == nullptr) return {};
+  Caller caller{entry->pw_uid, entry->pw_gid, std::vector<uint32_t>(kGroupsMax)};
+  int count = kGroupsMax;
+  if (getgrouplist(name.c_str(), caller.gid, caller.groups.data(), &count) < 0) return {};
+  caller.groups.resize(count);
+  return caller;
+}
+
+}  // namespace
+
+Identity identityOf(const std::string& user) {
+  auto caller = user.find(':') == user.npos ? lookUpUser(user) : parseIds(user);
+  if (!caller)
+    refuse(400, "this machine has no user \"" + user + "\"; name one, or give UID:GID[,GID...]");
+  if (caller->uid == 0)
+    refuse(400, "nobody acts as root over HTTP; name another user, and give that one a directory");
+  return {user, *caller};
+}
+
+Names subtreeOf(const std::string& path) {
+  auto names = split(path, '/');
+  for (auto& name : names) checkName(name);
+  return names;
+}
+
+Query valuesOf(const Identity& identity) {
+  auto& caller = identity.caller;
+  auto ids = std::to_string(caller.uid) + ":" + std::to_string(caller.gid);
+  for (auto gid : caller.groups) {
+    if (gid != caller.gid) ids += "," + std::to_string(gid);
+  }
+  return {{"v", "1"},
+          {"user", identity.user},
+          {"ids", ids},
+          {"path", pathOf(identity.subtree)},
+          {"may", identity.readOnly ? "read" : "write"}};
+}
+
+std::optional<Identity> identityIn(Query values) {
+  auto caller = parseIds(values["ids"]);
+  if (values["v"] != "1" || !caller || caller->uid == 0 || values["path"].empty()) return {};
+  return Identity{values["user"], *caller, split(values["path"], '/'), values["may"] != "write"};
+}
+
+}  // namespace dfs::gateway

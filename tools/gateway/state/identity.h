@@ -1,0 +1,27 @@
+#pragma once
+// As whom a request acts, and how far it reaches.
+//
+// Thread: any; identityOf() may block on the machine's user database.
+
+#include "fuse-client/vfs/vfs.h"
+#include "tools/gateway/http/target.h"
+
+#include <optional>
+
+namespace dfs::gateway {
+
+struct Identity {
+  std::string user;    // for people
+  Caller caller;       // never uid 0
+  Names subtree = {};  // what it sees as "/"
+  bool readOnly = false;
+};
+
+Identity identityOf(const std::string& user);
+// A user of this machine with its groups, or "UID:GID[,GID...]". Refuses others, and root (400).
+Names subtreeOf(const std::string& path);  // refuses dots (400)
+
+Query valuesOf(const Identity& identity);
+std::optional<Identity> identityIn(Query values);  // nothing: damaged, or of a later version
+
+}  // namespace dfs::gateway

@@ -1,0 +1,100 @@
+#include "tools/gateway/state/state.h"
+
+#include "fuse-client/vfs/past.h"
+#include "tools/tree/new_file.h"
+
+namespace dfs::gateway {
+
+Task<HeldInode> State::own(HeldInode parent, std::string name, schema::Kind kind) {
+  auto& vfs = tree_.vfs();
+  auto found = co_await hold(tree_.host(), vfs.lookup(parent->ino, name));
+  if (found.err() == Errno::NO_ENT) {
+    uint32_t mode = kind == schema::Kind::DIRECTORY ? 0700 : 0600;
+    found = co_await hold(tree_.host(), vfs.mknod(parent->ino, name, kind, mode, 0, Caller()));
+  }
+  if (found.err() == Errno::EXIST)
+    found = co_await hold(tree_.host(), vfs.lookup(parent->ino, name));
+  auto inode = must(kj::mv(found));
+  if (inode->kind != kind || inode->uid != 0 || (inode->mode & 077) != 0) {
+    refuse(500,
+           "/.dfs in the cluster is not root's alone, so no token in it can be trusted; remove it "
+           "on a mount and create the tokens again");
+  }
+  co_return inode;
+}
+
+Task<HeldInode> State::top() {
+  auto root = co_await must(tree_.vfs().getattr(kRootInode));
+  co_return co_await own(HeldInode(tree_.vfs(), root, 0), kStateName, schema::Kind::DIRECTORY);
+}
+
+Task<HeldInode> State::shelf(Shelf which) {
+  static constexpr const char* kNames[] = {"tokens", "locks", "uploads", "turns"};
+  auto kind = which == Shelf::TURNS ? schema::Kind::FILE : schema::Kind::DIRECTORY;
+  auto parent = co_await top();
+  co_return co_await own(parent, kNames[static_cast<int>(which)], kind);
+}
+
+Task<Spot> State::spot(Shelf which, std::string name) {
+  auto directory = co_await shelf(which);
+  co_return co_await must(tree_.spotIn(directory, kj::mv(name)));
+}
+
+Task<void> State::prepare() {
+  for (auto which : {Shelf::TOKENS, Shelf::LOCKS, Shelf::UPLOADS, Shelf::TURNS})
+    co_await shelf(which);
+  auto directory = co_await top();
+  auto& past = tree_.vfs().past();
+  auto rule = co_await past.keeping(directory->ino);
+  // A rule in a cluster without a past would begin one.
+  if (rule.ok() && rule->days > 0) co_await must(past.keep(directory->ino, KeepRule(), Caller()));
+}
+
+Task<std::optional<Query>> State::read(Shelf which, std::string name) {
+  for (;;) {
+    auto found = co_await spot(which, name);
+    if (!found.inode || !found.inode->isSymlink() || (*found.inode)->uid != 0)
+      co_return std::nullopt;
+    auto text = co_await tree_.vfs().readlink((*found.inode)->ino);
+    if (text.err() != Errno::STALE) co_return parseQuery(must(kj::mv(text)));
+  }
+}
+
+Task<std::vector<Record>> State::readAll(Shelf which) {
+  auto directory = co_await shelf(which);
+  DirectoryReader reader(tree_, directory);
+  std::vector<Record> records;
+  for (;;) {
+    auto entries = co_await must(reader.next());
+    if (entries.empty()) co_return records;
+    for (auto& entry : entries) {
+      auto values = co_await read(which, entry.name);
+      if (values && !isPartName(entry.name)) records.push_back({entry.name, kj::mv(*values)});
+    }
+  }
+}
+
+Task<void> State::write(Shelf which, Record record) {
+  auto text = queryText(record.values);
+  if (text.size() > kTargetBytesMax)
+    refuse(413,
+           "a token or a lock has room for 4 KiB; use a shorter path, owner or list of groups");
+  auto place = co_await spot(which, record.name);
+  auto make = [&](const std::string& name) {
+    return tree_.vfs().symlink(place.directory->ino, name, text, Caller());
+  };
+  co_await must(makeInPlace(tree_, place, make));
+}
+
+Task<void> State::erase(Shelf which, std::string name) {
+  auto place = co_await spot(which, kj::mv(name));
+  auto err = co_await tree_.remove(place);
+  if (err != Errno::NO_ENT) must(err);
+}
+
+Task<void> State::sync() {
+  auto directory = co_await top();
+  co_await must(tree_.sync(directory));
+}
+
+}  // namespace dfs::gateway

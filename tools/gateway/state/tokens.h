@@ -1,0 +1,29 @@
+#pragma once
+// Secrets that stand for an identity. The cluster keeps only their SHA-256.
+//
+// Thread: the loop's. Errors: refusals.
+// Invariant: nothing is cached here, so once revokeToken() has resolved no gateway finds the token.
+
+#include "tools/gateway/state/identity.h"
+#include "tools/gateway/state/state.h"
+
+namespace dfs::gateway {
+
+struct Token {
+  std::string hash;
+  Identity identity;
+  int64_t created = 0;  // seconds since 1970
+  int64_t expires = 0;  // 0: never
+};
+
+inline std::string tokenId(const std::string& hash) {  // by which people name one
+  return hash.substr(0, 12);
+}
+
+Task<std::string> createToken(State& state, Identity identity, uint64_t lifeSec);
+// Returns the secret: "dfs_" and 160 random bits. lifeSec 0: for ever.
+Task<std::optional<Identity>> findToken(State& state, std::string secret);  // unless it has expired
+Task<std::vector<Token>> listTokens(State& state);                          // oldest first
+Task<void> revokeToken(State& state, std::string hash);
+
+}  // namespace dfs::gateway
