@@ -28,6 +28,7 @@ struct Flags {
   uint64_t rootUid = 0;
   uint64_t rootGid = 0;
   bool durableNames = false;
+  uint64_t keepDays = kKeepDays;
 };
 
 kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
@@ -39,6 +40,7 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
   s.text(f.replicas, "replicas", "N|auto", "Copies of everything in a new cluster");
   s.flag(f.durableNames, "durable-names",
          "In a new cluster: what is made, removed or renamed is on the disk when the call returns");
+  s.number(f.keepDays, "keep-days", "N", "In a new cluster: for how long deleted and overwritten files are kept");
   s.number(f.nodesExpected, "nodes-expected", "N", "Chains are made when so many stores are in");
   s.number(f.replaceAfterSec, "replace-after", "SECONDS",
            "A store that is away for so long gets its copies made anew on others; 0: never");
@@ -80,6 +82,8 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
   auto every = parseDuration(f.backupEvery);
   if (!every) return usage("--backup-every takes a time, as 90s, 15m, 1h or 1d; 0: never");
   if (f.backupsKept == 0 || f.backupsKept > 1000) return usage("--backups-kept takes 1 to 1000");
+  if (f.keepDays > kKeepDaysMax) return usage("--keep-days takes 0 to 3660");
+  f.server.keepDays = static_cast<uint32_t>(f.keepDays);
   f.server.backups.everySec = *every;
   f.server.backups.kept = static_cast<uint32_t>(f.backupsKept);
   f.server.nodesExpected = static_cast<uint32_t>(f.nodesExpected);

@@ -138,6 +138,7 @@ Task<void> NameServer::makeCluster() {
   create.setReplicas(options_.replicas);
   create.setBlockBytes(options_.blockBytes);
   create.setDelaysNames(options_.delaysNames);
+  create.setKeepDays(options_.keepDays);
   auto message = co_await replicator_->propose(kj::mv(command));
   auto err = message->getRoot<schema::Outcome>().getErr();
   KJ_REQUIRE(err == Errno::OK, "the cluster cannot be made", nameOf(err));

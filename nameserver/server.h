@@ -37,6 +37,7 @@ struct NameServerOptions {
   uint32_t rootMode = 0755;
   uint32_t blockBytes = kBlockBytes;
   bool delaysNames = false;
+  uint32_t keepDays = kKeepDays;
   ReplicatorOptions log = {};
 };
 

@@ -1,6 +1,7 @@
 #include "nameserver/admin/admin.h"
 
 #include "common/limits.h"
+#include "nameserver/meta/past_queries.h"
 
 #include <algorithm>
 
@@ -180,7 +181,11 @@ Task<void> Admin::namedBlocks(
 Task<void> Admin::paths(Ctx<schema::Admin::PathsParams, schema::Admin::PathsResults> context) {
   co_await replicator_.confirm();
   auto results = context.getResults();
-  auto paths = queries_.paths(InodeId(context.getParams().getIno()));
+  InodeId ino(context.getParams().getIno());
+  auto paths = queries_.paths(ino);
+  if (queries_.past().isKept(ino)) {
+    paths = std::vector{queries_.past().lastPath(ino) + " (deleted, or an old version: `dfs trash purge` drops it)"};
+  }
   results.setErr(paths.err());
   if (!paths.ok()) co_return;
   auto count = static_cast<unsigned>(std::min<size_t>(paths->size(), 256));  // a frame has a bound

@@ -6,6 +6,7 @@
 #include "common/name_text.h"
 #include "common/time_text.h"
 #include "nameserver/admin/admin.h"
+#include "nameserver/meta/past_queries.h"
 
 #include <nlohmann/json.hpp>
 
@@ -108,6 +109,16 @@ Json backupJson(const Backups& backups) {
           {"time", timeJson(status.newest ? status.newest->beganSec : 0)},
           {"places", status.places},
           {"trouble", status.trouble}};
+}
+
+Json pastJson(PastQueries past) {
+  auto sums = past.sums();
+  auto root = past.rule(kRootInode);
+  return {{"begun", sums.rules != 0},
+          {"days", root.ok() ? root->days : 0},
+          {"rules", sums.rules},
+          {"entries", sums.entries},
+          {"bytes", sums.bytes}};
 }
 
 Json storesJson(const View& view, Cluster& cluster) {
@@ -304,6 +315,7 @@ std::string Admin::statusJson() {
                    {"reclaimBlocks", counts.reclaimBlocks},
                    {"badBlocks", bad},
                    {"lostBlocks", lost}}},
+                 {"past", pastJson(queries_.past())},
                  {"backup", backupJson(backups_)},
                  {"recalls", recallsJson(env_, sessions_)}};
   return dumped(kj::mv(status), 2) + "\n";
@@ -327,6 +339,9 @@ std::string Admin::metrics() {
   gauge("dfs_nameserver_inodes", "Inodes", counts.inodes);
   gauge("dfs_nameserver_orphans", "Removed inodes that somebody may still use", counts.orphans);
   gauge("dfs_nameserver_reclaim_blocks", "Freed blocks not yet deleted", counts.reclaimBlocks);
+  auto past = queries_.past().sums();
+  gauge("dfs_nameserver_past_entries", "Names and versions that the past keeps", past.entries);
+  gauge("dfs_nameserver_past_bytes", "Bytes of deleted files and old versions", past.bytes);
   gauge("dfs_nameserver_chains", "Chains", chains.total);
   gauge("dfs_nameserver_chains_degraded", "Chains that lack a copy", chains.degraded);
   gauge("dfs_nameserver_chains_waiting", "Chains that nobody serves", chains.waiting);

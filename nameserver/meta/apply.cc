@@ -68,9 +68,11 @@ Errno dispatch(Context& c, schema::Command::Reader command, Answer& out) {
     case Do::LEAP_AHEAD:
       return applyLeapAhead(c, what.getLeapAhead());
     case Do::SET_KEEPING:
+      return applySetKeeping(c, what.getSetKeeping());
     case Do::EXPIRE:
+      return applyExpire(c, what.getExpire(), out);
     case Do::PURGE:
-      break;
+      return applyPurge(c, what.getPurge(), out);
   }
   KJ_FAIL_REQUIRE("the log holds a command that this version does not know",
                   (unsigned)what.which());

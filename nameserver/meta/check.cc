@@ -8,6 +8,7 @@
 
 #include "common/limits.h"
 #include "nameserver/meta/context.h"
+#include "nameserver/meta/past.h"
 #include "nameserver/meta/queries.h"
 
 namespace dfs {
@@ -29,6 +30,9 @@ enum class Phase : uint8_t {
   RANGES,
   OWNED,
   ANSWERS,
+  PAST,
+  PAST_LINKS,
+  EXPIRY,
   TOTALS,
   DONE
 };
@@ -38,6 +42,7 @@ struct State {
   uint64_t applied = 0;
   bool moved = false;  // commands were applied since the check began
   uint64_t inodes = 0, orphans = 0, reclaims = 0;
+  uint64_t pastRecords = 0, pastBytes = 0;
   uint64_t group = 0;  // the inode that `sum` is of; 0: none
   uint64_t sum = 0;
   bool mixed = false;  // commands were applied within this group
@@ -57,12 +62,12 @@ std::string State::encode() const {
   std::string s;
   s.push_back(static_cast<char>(phase));
   s.push_back(static_cast<char>((moved ? 1 : 0) | (mixed ? 2 : 0)));
-  for (auto v : {applied, inodes, orphans, reclaims, group, sum}) putBig(s, v);
+  for (auto v : {applied, inodes, orphans, reclaims, group, sum, pastRecords, pastBytes}) putBig(s, v);
   return s + after;
 }
 
 State State::decode(Bytes cursor) {
-  constexpr size_t fixed = 2 + 6 * 8;
+  constexpr size_t fixed = 2 + 8 * 8;
   KJ_REQUIRE(cursor.size() >= fixed && cursor[0] <= static_cast<uint8_t>(Phase::DONE),
              "not a cursor of a check");
   State s;
@@ -76,6 +81,8 @@ State State::decode(Bytes cursor) {
   s.reclaims = keyNumber(numbers, 3);
   s.group = keyNumber(numbers, 4);
   s.sum = keyNumber(numbers, 5);
+  s.pastRecords = keyNumber(numbers, 6);
+  s.pastBytes = keyNumber(numbers, 7);
   auto after = cursor.slice(fixed, cursor.size());
   s.after.assign(reinterpret_cast<const char*>(after.begin()), after.size());
   return s;
@@ -122,6 +129,7 @@ class Checker {
   void reclaimRecord(Bytes k);
   void rangeRecord(Bytes k, Bytes value);
   void ownedRecord(Bytes k);
+  void pastRecord(const PastItem& item);
   void totals();
   Table table() const;
 
@@ -156,6 +164,12 @@ Table Checker::table() const {
       return Table::OWNED;
     case Phase::ANSWERS:
       return Table::ANSWER;
+    case Phase::PAST:
+      return Table::PAST;
+    case Phase::PAST_LINKS:
+      return Table::PAST_LINK;
+    case Phase::EXPIRY:
+      return Table::EXPIRY;
     case Phase::TOTALS:
     case Phase::DONE:
       break;
@@ -166,7 +180,7 @@ Table Checker::table() const {
 void Checker::finish() {
   // The sum over the records of one inode is complete.
   if (s_.group == 0 || s_.mixed) return;
-  KJ_IF_MAYBE(inode, store_.inode(InodeId(s_.group))) {
+  KJ_IF_MAYBE(inode, store_.anyInode(InodeId(s_.group))) {
     if (s_.phase == Phase::LINKS) {
       auto names = inode->directory() ? 1 : inode->nlink;
       if (s_.sum != names) {
@@ -188,9 +202,14 @@ void Checker::finish() {
 void Checker::inodeRecord(Bytes k, Bytes value) {
   InodeId ino(keyNumber(k, 0));
   auto inode = Inode::decode(ino, value);
-  s_.inodes += 1;
-  step_.inodes += 1;
-  if (store_.isOrphan(ino) != (inode.nlink == 0)) {
+  if (inode.kept) {
+    s_.pastBytes += inode.allocated;
+    if (inode.nlink != 0 || !holderOf(store_, ino)) problem("inode ", ino, " is kept for no entry of the past");
+  } else {
+    s_.inodes += 1;
+    step_.inodes += 1;
+  }
+  if (store_.isOrphan(ino) != (inode.nlink == 0 && !inode.kept)) {
     problem("inode ", ino, " has ", inode.nlink, " links and ",
             inode.nlink == 0 ? "is no" : "is an", " orphan");
   }
@@ -289,7 +308,7 @@ void Checker::rowRecord(Bytes k, Bytes value) {
       return;
     }
   }
-  KJ_IF_MAYBE(file, store_.inode(ino)) {
+  KJ_IF_MAYBE(file, store_.anyInode(ino)) {
     if (file->kind != Kind::FILE) {
       problem("inode ", ino, " has rows and is no file");
     } else if (row.end == 0 || row.end > file->blockBytes ||
@@ -326,7 +345,7 @@ void Checker::xattrRecord(Bytes k, Bytes value) {
   InodeId ino(keyNumber(k, 0));
   auto cookie = keyNumber(k, 1);
   begin(ino.value);
-  auto inode = store_.inode(ino);
+  auto inode = store_.anyInode(ino);
   if (inode == nullptr) {
     bool dying = false;
     KJ_IF_MAYBE(trim, store_.trim(ino)) dying = trim->freed;
@@ -381,6 +400,14 @@ void Checker::ownedRecord(Bytes k) {
   if (!known) problem("a range of session ", keyNumber(k, 0), ", which is forgotten");
 }
 
+void Checker::pastRecord(const PastItem& item) {
+  // Records of the other two tables that belong to none show in the totals.
+  bool whole = store_.has(Table::PAST_LINK, key(item.ino.value, ~item.until)) &&
+               store_.has(Table::EXPIRY, key(item.queue.value, item.until, item.ino.value));
+  if (!whole) problem("an entry of the past of ", item.of, " lacks a part");
+  if (!store_.has(Table::INODE, key(item.ino.value))) problem("the past holds inode ", item.ino, ", which is gone");
+}
+
 void Checker::record(Bytes k, Bytes value) {
   switch (s_.phase) {
     case Phase::INODES:
@@ -412,6 +439,13 @@ void Checker::record(Bytes k, Bytes value) {
         problem("an answer for session ", keyNumber(k, 0), ", which has ended");
       }
       return;
+    case Phase::PAST:
+      pastRecord(PastItem::decode(k, value));
+      [[fallthrough]];
+    case Phase::PAST_LINKS:
+    case Phase::EXPIRY:
+      s_.pastRecords += 1;
+      return;
     case Phase::TOTALS:
     case Phase::DONE:
       break;
@@ -421,6 +455,8 @@ void Checker::record(Bytes k, Bytes value) {
 
 void Checker::totals() {
   if (s_.moved) return;
+  auto past = store_.past();
+  if (3 * past.entries != s_.pastRecords || past.bytes != s_.pastBytes) problem("the past is not what its sums say");
   auto c = store_.counts();
   if (c.inodes != s_.inodes) problem(s_.inodes, " inodes are there, ", c.inodes, " counted");
   if (c.orphans != s_.orphans) problem(s_.orphans, " orphans are there, ", c.orphans, " counted");

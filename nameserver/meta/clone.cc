@@ -46,7 +46,7 @@ void cloneRow(Context& c, const Inode& from, IndexedRow source, Inode& to, uint6
 }  // namespace
 
 Errno applyClone(Context& c, schema::Clone::Reader r, Answer& out) {
-  auto from = c.store.inode(InodeId(r.getFrom()));
+  auto from = c.store.anyInode(InodeId(r.getFrom()));
   auto maybeTo = c.store.inode(InodeId(r.getTo()));
   if (from == nullptr || maybeTo == nullptr) return Errno::STALE;
   auto& source = KJ_ASSERT_NONNULL(from);

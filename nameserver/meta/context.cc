@@ -10,7 +10,7 @@ namespace dfs::meta {
 
 bool Caller::may(const Inode& inode, uint32_t want) const {
   if (has(Capability::DAC_OVERRIDE)) return true;
-  if (want == kMaySearch && has(Capability::DAC_READ_SEARCH)) return true;
+  if ((want & kMayWrite) == 0 && has(Capability::DAC_READ_SEARCH)) return true;
   return permits(
       {inode.mode, inode.uid, inode.gid}, store.accessAcl(inode.ino), uid,
       [this](uint32_t group) { return in(group); }, want);

@@ -13,6 +13,7 @@
 
 namespace dfs::meta {
 
+inline constexpr uint32_t kMayRead = 4;
 inline constexpr uint32_t kMayWrite = 2;
 inline constexpr uint32_t kMaySearch = 1;
 
@@ -32,6 +33,7 @@ struct Context {
   Caller caller;
   Time now;
   SessionId client;
+  uint64_t pastTime = 0;  // of this command, once it has needed one (past.h)
 
   uint64_t nowMs() const { return static_cast<uint64_t>(now.sec) * 1000 + now.nsec / 1'000'000; }
 };

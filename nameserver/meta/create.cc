@@ -108,6 +108,7 @@ Errno applyCreateCluster(Context& c, schema::CreateCluster::Reader r) {
     return Errno::INVAL;
   }
   if (r.getReplicas() > kReplicasMax || !fromWire(r.getUuid())) return Errno::INVAL;
+  if (r.getKeepDays() > kKeepDaysMax) return Errno::INVAL;
 
   c.store.putMeta(MetaKey::CLUSTER,
                   ClusterRecord{fromWire(r.getUuid()), r.getReplicas(), blockBytes, r.getDelaysNames()});
@@ -122,6 +123,7 @@ Errno applyCreateCluster(Context& c, schema::CreateCluster::Reader r) {
   root.parent = kRootInode;
   root.atime = root.mtime = root.ctime = root.btime = c.now;
   c.store.addInode(root);
+  if (r.getKeepDays() != 0) beginPast(c, r.getKeepDays(), kKeepMinAgeSec);
   return Errno::OK;
 }
 
@@ -149,8 +151,8 @@ Errno applyCreate(Context& c, schema::Create::Reader r, Answer& out) {
 
   useInodeNumber(c.store, *ino);
   addNew(c, r, *ino, *parent);
-  c.store.putName(
-      parent->ino, *cookie,
+  beginName(
+      c, parent->ino, *cookie,
       {*ino, r.getKind(), std::string(reinterpret_cast<const char*>(name.begin()), name.size())});
   if (directory) parent->nlink += 1;
   stampModify(*parent, c.now);

@@ -36,8 +36,12 @@ enum class Table : uint8_t {
   OWNED = 17,        // session, RangeKind, last: the ranges of a session
   XATTR = 18,        // ino, cookie of the attribute's name; ino, 0: the sums over them
   TERM = 19,         // term: who led when, since the last leap
+  PAST = 20,         // directory, cookie, until: a name that has ended; file, 0, until: its contents
+  PAST_LINK = 21,    // ino, ~until: an entry of PAST that holds it, newest first
+  EXPIRY = 22,       // directory of a rule, until, ino: the entries under it, oldest first
+  KEEP = 23,         // directory: its rule
 };
-inline constexpr uint8_t kTables = 20;
+inline constexpr uint8_t kTables = 24;
 static_assert(kTables <= kKvTablesMax);
 
 inline KvTable kvTable(Table table) {
@@ -50,7 +54,8 @@ enum class MetaKey : uint64_t {
   COUNTS = 3,
   NEXT = 4,
   HISTORY = 5,
-  LOADED = 6
+  LOADED = 6,
+  PAST = 7
 };
 enum class RangeKind : uint64_t { INODES = 0, BLOCKS = 1 };
 
@@ -99,7 +104,7 @@ inline uint64_t keyNumber(Bytes key, size_t i) {
 // stand for "." and "..", so the hash is never 0.
 
 inline constexpr uint64_t kTiebreaks = 128;
-inline constexpr uint64_t kCookieHead = 0;  // of extended attributes: where no name stands
+inline constexpr uint64_t kCookieHead = 0;  // of extended attributes and of the past: where no name stands
 inline constexpr uint64_t kCookieDot = 1;
 inline constexpr uint64_t kCookieDotDot = 2;
 

@@ -26,9 +26,7 @@ Errno applyLink(Context& c, schema::Link::Reader r, Answer& out) {
     inode->nlink += 1;
     stampChange(*inode, c.now);
     c.store.putInode(*inode);
-    c.store.putName(parent->ino, *cookie,
-                    {inode->ino, inode->kind,
-                     std::string(reinterpret_cast<const char*>(name.begin()), name.size())});
+    beginName(c, parent->ino, *cookie, {inode->ino, inode->kind, textOf(name)});
     stampModify(*parent, c.now);
     c.store.putInode(*parent);
     out.ino = inode->ino;

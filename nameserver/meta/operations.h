@@ -43,8 +43,22 @@ Errno applyClone(Context& c, schema::Clone::Reader r, Answer& out);
 // reap.cc
 void cutRows(Context& c, Inode& file, uint64_t size);
 // Of a file that becomes shorter: ends and rows; the caller writes the inode.
+void freeInode(Context& c, const Inode& inode);  // REQUIRES: it is no orphan any more
 Errno applyReap(Context& c, schema::Reap::Reader r);
 Errno applyTrim(Context& c, schema::Trim::Reader r, Answer& out);
+// past_keep.cc
+void beginName(Context& c, InodeId directory, uint64_t cookie, Dirent entry);
+// Since now, unless the entry says otherwise.
+uint64_t endName(Context& c, InodeId directory, uint64_t cookie, const Inode& named, schema::Ending how);
+// Into the past, if that keeps it. Returns since when a file that replaces it counts as standing (P2); 0: now.
+void keepContents(Context& c, Inode& file);
+// Before it is cut to nothing; the caller writes the inode.
+void beginPast(Context& c, uint32_t days, uint32_t minAgeSec);  // with the root's rule
+Outcome<bool> checkKeeping(Context& c, schema::SetKeeping::Reader r);  // false: there is no past, and it begins none
+Errno applySetKeeping(Context& c, schema::SetKeeping::Reader r);
+// past_expire.cc
+Errno applyExpire(Context& c, schema::Expire::Reader r, Answer& out);
+Errno applyPurge(Context& c, capnp::List<schema::PastId>::Reader ids, Answer& out);
 // orphan_blocks.cc
 Errno applyReclaimed(Context& c, schema::Reclaimed::Reader r, Answer& out);
 Errno applyDeleteOrphans(Context& c, capnp::List<uint64_t>::Reader blocks, Answer& out);

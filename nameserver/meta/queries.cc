@@ -5,6 +5,7 @@
 
 #include "common/limits.h"
 #include "nameserver/meta/context.h"
+#include "nameserver/meta/past_queries.h"
 
 #include <algorithm>
 
@@ -23,28 +24,6 @@ constexpr size_t kPathsMax = 64;          // names of one inode that paths() giv
 constexpr uint32_t kPathStepsMax = 8192;  // directories that it walks through, for all of them
 constexpr uint32_t kReadDirMax = 65536;
 constexpr uint32_t kParentsMax = 1024;  // directories from which isBelow() goes up
-
-InodeAttr attrOf(Store& store, const Inode& i) {
-  InodeAttr a;
-  a.ino = i.ino;
-  a.kind = i.kind;
-  a.mode = i.mode;
-  a.uid = i.uid;
-  a.gid = i.gid;
-  a.nlink = i.nlink;
-  a.rdev = i.rdev;
-  a.size = i.size;
-  a.allocated = i.allocated;
-  a.atime = i.atime;
-  a.mtime = i.mtime;
-  a.ctime = i.ctime;
-  a.btime = i.btime;
-  a.blockBytes = i.blockBytes;
-  a.parent = i.parent;
-  a.xattrs = store.hasXattrs(i.ino);
-  a.settled = !i.trimming;
-  return a;
-}
 
 Outcome<Inode> inodeOf(Store& store, InodeId ino) {
   KJ_IF_MAYBE(inode, store.inode(ino)) {
@@ -81,6 +60,28 @@ std::string pathOf(Store& store, InodeId directory, std::string name, uint32_t& 
 }
 
 }  // namespace
+
+InodeAttr attrOf(Store& store, const Inode& i) {
+  InodeAttr a;
+  a.ino = i.ino;
+  a.kind = i.kind;
+  a.mode = i.mode;
+  a.uid = i.uid;
+  a.gid = i.gid;
+  a.nlink = i.nlink;
+  a.rdev = i.rdev;
+  a.size = i.size;
+  a.allocated = i.allocated;
+  a.atime = i.atime;
+  a.mtime = i.mtime;
+  a.ctime = i.ctime;
+  a.btime = i.btime;
+  a.blockBytes = i.blockBytes;
+  a.parent = i.parent;
+  a.xattrs = store.hasXattrs(i.ino);
+  a.settled = !i.trimming;
+  return a;
+}
 
 void toWire(const InodeAttr& a, schema::Attr::Builder b) {
   b.setIno(a.ino.value);
@@ -180,8 +181,9 @@ Outcome<std::vector<RowInfo>> Queries::rows(InodeId ino, uint64_t first, uint64_
                                             uint32_t rowsMax) {
   // Dead rows that wait for trim are passed over; they are at most `count`.
   Store store(kv_);
-  auto inode = inodeOf(store, ino);
-  if (!inode.ok()) return inode.err();
+  auto any = store.anyInode(ino);
+  if (any == nullptr) return Errno::STALE;
+  auto* inode = &KJ_ASSERT_NONNULL(any);
   std::vector<RowInfo> rows;
   if (inode->kind != Kind::FILE) return rows;
   meta::TrimRecord trim;
@@ -269,6 +271,10 @@ std::vector<InodeId> Queries::trims(InodeId above, uint32_t inosMax) {
   std::vector<InodeId> inos;
   for (auto k : Store(kv_).keysAbove(Table::TRIM, above.value, inosMax)) inos.emplace_back(k);
   return inos;
+}
+
+PastQueries Queries::past() {
+  return PastQueries(kv_);
 }
 
 Counts Queries::counts() {

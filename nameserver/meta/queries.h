@@ -19,6 +19,12 @@
 
 namespace dfs {
 
+namespace meta {
+class Store;
+struct Inode;
+}  // namespace meta
+class PastQueries;
+
 struct InodeAttr {
   InodeId ino;
   schema::Kind kind = schema::Kind::NONE;
@@ -37,6 +43,7 @@ struct InodeAttr {
   // False: `allocated` changes without a command of a client, for its rows are being given back.
 };
 
+InodeAttr attrOf(meta::Store& store, const meta::Inode& inode);
 void toWire(const InodeAttr& attr, schema::Attr::Builder b);
 // All but dataVersion, which the session layer knows.
 
@@ -92,6 +99,7 @@ class Queries {
   Outcome<std::string> getxattr(InodeId ino, std::string_view name);  // NO_DATA, STALE
   Outcome<std::vector<std::string>> listxattr(InodeId ino);           // STALE
   Outcome<std::vector<RowInfo>> rows(InodeId ino, uint64_t first, uint64_t count, uint32_t rowsMax);
+  // Also of what only the past has, which is STALE to all other questions here.
   Outcome<std::vector<std::string>> paths(InodeId ino);  // "/a/b"; none for an orphan. STALE
 
   bool isBelow(InodeId ino, InodeId directory);
@@ -129,6 +137,7 @@ class Queries {
   };
   std::vector<ReclaimBlock> reclaims(BlockId above, uint32_t blocksMax);
   Counts counts();
+  PastQueries past();
 
   struct NamedBlock {
     BlockId block;

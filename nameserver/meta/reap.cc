@@ -13,6 +13,7 @@
 
 #include "common/limits.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/past.h"
 
 #include <algorithm>
 
@@ -89,9 +90,11 @@ bool eraseXattrs(Store& store, InodeId ino, size_t max) {
   return all;
 }
 
+}  // namespace
+
 void freeInode(Context& c, const Inode& inode) {
-  c.store.eraseOrphan(inode.ino);
-  c.store.eraseInode(inode.ino);
+  c.store.eraseInode(inode);
+  if (inode.directory()) eraseRule(c.store, inode.ino);
   auto batch = batchFrom(c.store, inode.ino, 0, kRowsAtReap);
   auto xattrs = c.store.xattrSums(inode.ino).count;
   if (batch.more || xattrs > kRowsAtReap) {
@@ -108,8 +111,6 @@ void freeInode(Context& c, const Inode& inode) {
               inode.ino);
   }
 }
-
-}  // namespace
 
 void cutRows(Context& c, Inode& file, uint64_t size) {
   TrimRecord trim;
@@ -140,7 +141,9 @@ Errno applyReap(Context& c, schema::Reap::Reader r) {
   for (auto number : r.getInos()) {
     InodeId ino(number);
     if (!c.store.isOrphan(ino)) continue;  // reaped before
-    freeInode(c, KJ_ASSERT_NONNULL(c.store.inode(ino), "an orphan without an inode"));
+    auto inode = KJ_ASSERT_NONNULL(c.store.inode(ino), "an orphan without an inode");
+    c.store.eraseOrphan(ino);
+    holderOf(c.store, ino) ? c.store.keepInode(kj::mv(inode)) : freeInode(c, inode);
   }
   return Errno::OK;
 }
@@ -151,7 +154,7 @@ Errno applyTrim(Context& c, schema::Trim::Reader r, Answer& out) {
   if (maybeTrim == nullptr) return Errno::OK;  // done before
   auto& trim = KJ_ASSERT_NONNULL(maybeTrim);
   auto max = r.getRowsMax() == 0 ? kRowsPerTrim : std::min(r.getRowsMax(), kRowsPerTrim);
-  auto maybeFile = c.store.inode(ino);
+  auto maybeFile = c.store.anyInode(ino);
   KJ_ASSERT((maybeFile == nullptr) == trim.freed, "a trim that fits no inode", ino);
 
   auto batch = batchFrom(c.store, ino, trim.next, max);
@@ -168,6 +171,7 @@ Errno applyTrim(Context& c, schema::Trim::Reader r, Answer& out) {
   KJ_IF_MAYBE(file, maybeFile) {
     if (!batch.more) trim.cuts.clear();
     file->allocated -= bytes;
+    if (file->kept) c.store.changePast([bytes](PastSums& sums) { sums.bytes -= bytes; });
     putTrim(c.store, *file, trim);
     c.store.putInode(*file);
   } else if (more) {

@@ -3,105 +3,29 @@
 #include "nameserver/meta/records.h"
 
 #include "common/versions.h"
+#include "nameserver/meta/record_bytes.h"
 
 namespace dfs::meta {
 namespace {
 
-constexpr uint8_t kVersion = 1;
 constexpr uint8_t kNodeWithRole = 2;
-
-class Writer {
- public:
-  explicit Writer(uint8_t version = kVersion) {
-    bytes_.reserve(160);
-    u8(version);
-  }
-  Writer& u8(uint8_t v) { return number(v, 1); }
-  Writer& u16(uint16_t v) { return number(v, 2); }
-  Writer& u32(uint32_t v) { return number(v, 4); }
-  Writer& u64(uint64_t v) { return number(v, 8); }
-  Writer& time(const Time& t) { return u64(static_cast<uint64_t>(t.sec)).u32(t.nsec); }
-  Writer& text(const std::string& s) {
-    KJ_REQUIRE(s.size() <= 0xffff, "a text is too long for a record", s.size());
-    u16(static_cast<uint16_t>(s.size()));
-    bytes_.insert(bytes_.end(), s.begin(), s.end());
-    return *this;
-  }
-  Writer& longText(const std::string& s) {
-    u32(static_cast<uint32_t>(s.size()));
-    bytes_.insert(bytes_.end(), s.begin(), s.end());
-    return *this;
-  }
-  RecordBytes done() { return kj::mv(bytes_); }
-
- private:
-  Writer& number(uint64_t v, int size) {
-    for (int i = 0; i < size; ++i) {
-      bytes_.push_back(static_cast<kj::byte>(v));
-      v >>= 8;
-    }
-    return *this;
-  }
-  RecordBytes bytes_;
-};
-
-class Reader {
- public:
-  explicit Reader(Bytes bytes, uint8_t newest = kVersion) : left_(bytes) {
-    auto version = u8();
-    KJ_REQUIRE(version >= kVersion && version <= newest, "a record of an unknown version", version);
-  }
-  uint8_t u8() { return static_cast<uint8_t>(number(1)); }
-  uint16_t u16() { return static_cast<uint16_t>(number(2)); }
-  uint32_t u32() { return static_cast<uint32_t>(number(4)); }
-  uint64_t u64() { return number(8); }
-  Time time() {
-    auto sec = static_cast<int64_t>(u64());
-    return Time{sec, u32()};
-  }
-  std::string text() { return textOf(u16()); }
-  std::string longText() { return textOf(u32()); }
-  Kind kind() {
-    auto v = u8();
-    KJ_REQUIRE(v <= static_cast<uint8_t>(Kind::BLOCK_DEVICE), "a record with an unknown kind", v);
-    return static_cast<Kind>(v);
-  }
-  bool atEnd() const { return left_.size() == 0; }
-  void end() { KJ_REQUIRE(left_.size() == 0, "a record is too long", left_.size()); }
-
- private:
-  std::string textOf(size_t size) {
-    auto bytes = take(size);
-    return std::string(reinterpret_cast<const char*>(bytes.begin()), bytes.size());
-  }
-  Bytes take(size_t size) {
-    KJ_REQUIRE(left_.size() >= size, "a record is too short", left_.size(), size);
-    auto bytes = left_.slice(0, size);
-    left_ = left_.slice(size, left_.size());
-    return bytes;
-  }
-  uint64_t number(size_t size) {
-    auto bytes = take(size);
-    uint64_t v = 0;
-    for (size_t i = size; i-- > 0;) v = v << 8 | bytes[i];
-    return v;
-  }
-  Bytes left_;
-};
+constexpr uint8_t kWithPast = 2;  // of inodes and entries
 
 }  // namespace
 
 RecordBytes Inode::encode() const {
-  Writer w;
+  bool withPast = kept || contentsSince != 0;
+  Writer w(withPast ? kWithPast : kVersion);
   w.u8(static_cast<uint8_t>(kind)).u8(mtimeSet ? 1 : 0).u8(trimming ? 1 : 0);
   w.u32(mode).u32(uid).u32(gid).u32(nlink).u32(blockBytes).u32(cuts);
   w.u64(rdev).u64(size).u64(allocated).u64(parent.value);
   w.time(atime).time(mtime).time(ctime).time(btime).text(target);
+  if (withPast) w.u8(kept ? 1 : 0).u64(contentsSince);
   return w.done();
 }
 
 Inode Inode::decode(InodeId ino, Bytes value) {
-  Reader r(value);
+  Reader r(value, kWithPast);
   Inode i;
   i.ino = ino;
   i.kind = r.kind();
@@ -122,20 +46,28 @@ Inode Inode::decode(InodeId ino, Bytes value) {
   i.ctime = r.time();
   i.btime = r.time();
   i.target = r.text();
+  if (value[0] == kWithPast) {
+    i.kept = r.u8() != 0;
+    i.contentsSince = r.u64();
+  }
   r.end();
   return i;
 }
 
 RecordBytes Dirent::encode() const {
-  return Writer().u64(ino.value).u8(static_cast<uint8_t>(kind)).text(name).done();
+  Writer w(since != 0 ? kWithPast : kVersion);
+  w.u64(ino.value).u8(static_cast<uint8_t>(kind)).text(name);
+  if (since != 0) w.u64(since);
+  return w.done();
 }
 
 Dirent Dirent::decode(Bytes value) {
-  Reader r(value);
+  Reader r(value, kWithPast);
   Dirent d;
   d.ino = InodeId(r.u64());
   d.kind = r.kind();
   d.name = r.text();
+  if (value[0] == kWithPast) d.since = r.u64();
   r.end();
   return d;
 }
@@ -316,7 +248,7 @@ RangeRecord RangeRecord::decode(Bytes value) {
 }
 
 RecordBytes ClusterRecord::encode() const {
-  return Writer(kNameStoreFormatWithoutPast)
+  return Writer(hasPast ? kNameStoreFormat : kNameStoreFormatWithoutPast)
       .u64(uuid.high)
       .u64(uuid.low)
       .u8(replicas)
@@ -333,6 +265,7 @@ ClusterRecord ClusterRecord::decode(Bytes value) {
   c.replicas = r.u8();
   c.blockBytes = r.u32();
   if (!r.atEnd()) c.delaysNames = r.u8() != 0;  // made without it
+  c.hasPast = formatOf(value) > kNameStoreFormatWithoutPast;
   r.end();
   return c;
 }

@@ -34,6 +34,9 @@ struct Inode : InodeState {
   InodeId parent;          // of a directory; the root's is the root
   Time btime;
   std::string target;  // of a symlink
+  // Version 2, where either is set:
+  bool kept = false;           // only the past has it
+  uint64_t contentsSince = 0;  // when its last version ended; see past.h for such times
 
   bool directory() const { return kind == Kind::DIRECTORY; }
   RecordBytes encode() const;
@@ -44,6 +47,7 @@ struct Dirent {
   InodeId ino;
   Kind kind = Kind::NONE;
   std::string name;
+  uint64_t since = 0;  // version 2; 0: from before the cluster had a past
 
   RecordBytes encode() const;
   static Dirent decode(Bytes value);
@@ -165,6 +169,7 @@ struct ClusterRecord {
   uint8_t replicas = 0;
   uint32_t blockBytes = 0;
   bool delaysNames = false;  // not in version 1
+  bool hasPast = false;      // it is of version 3
 
   RecordBytes encode() const;
   static ClusterRecord decode(Bytes value);
@@ -216,6 +221,48 @@ struct TermRecord {
 
   RecordBytes encode() const;
   static TermRecord decode(Bytes value);
+};
+
+struct PastRecord {
+  // What a name stood for, or what a file contained.
+  InodeId ino;
+  std::string name;  // empty: contents
+  uint64_t since = 0;
+  schema::Ending ending = schema::Ending::NONE;
+  uint32_t by = 0;  // uid
+  InodeId queue;    // in EXPIRY
+
+  RecordBytes encode() const;
+  static PastRecord decode(Bytes value);
+};
+
+struct PastLinkRecord {
+  InodeId of;  // the directory, or the file
+  uint64_t cookie = 0;
+
+  RecordBytes encode() const;
+  static PastLinkRecord decode(Bytes value);
+};
+
+struct KeepRecord {
+  uint32_t days = 0;
+  uint32_t minAgeSec = 0;
+  uint64_t wholeSince = 0;  // what ended later has not expired
+
+  RecordBytes encode() const;
+  static KeepRecord decode(Bytes value);
+};
+
+struct PastSums {
+  uint64_t last = 0;       // time that was given
+  uint64_t corrected = 0;  // when `last` was set back, for a wrong clock had given it
+  uint64_t crowded = 0;    // when entries last went early, for lack of room
+  uint64_t entries = 0;
+  uint64_t bytes = 0;  // allocated by kept inodes; others may share them
+  uint32_t rules = 0;  // 0: the cluster has no past
+
+  RecordBytes encode() const;
+  static PastSums decode(Bytes value);
 };
 
 RecordBytes encodeNumber(uint64_t number);  // SEQUENCE

@@ -73,14 +73,15 @@ Errno checkRights(Context& c, Ends& e, bool exchange) {
 }
 
 void move(Context& c, Ends& e, Bytes toName, Answer& out) {
-  c.store.eraseName(e.from().ino, e.fromCookie, e.source.ino);
+  endName(c, e.from().ino, e.fromCookie, e.source, schema::Ending::MOVED);
   if (e.source.directory()) e.from().nlink -= 1;
+  uint64_t since = 0;
   KJ_IF_MAYBE(target, e.target) {
-    c.store.eraseName(e.to().ino, e.toCookie, target->ino);
+    since = endName(c, e.to().ino, e.toCookie, *target, schema::Ending::REPLACED);
     if (target->directory()) e.to().nlink -= 1;
     dropName(c, *target, out);
   }
-  c.store.putName(e.to().ino, e.toCookie, {e.source.ino, e.source.kind, text(toName)});
+  beginName(c, e.to().ino, e.toCookie, {e.source.ino, e.source.kind, text(toName), since});
   if (e.source.directory()) {
     e.to().nlink += 1;
     e.source.parent = e.to().ino;
@@ -94,14 +95,14 @@ void leaveWhiteout(Context& c, Ends& e, InodeId ino, Bytes fromName) {
   useInodeNumber(c.store, ino);
   auto whiteout = whiteoutIn(c, ino, e.from());
   c.store.addInode(whiteout);
-  c.store.putName(e.from().ino, e.fromCookie, {ino, whiteout.kind, text(fromName)});
+  beginName(c, e.from().ino, e.fromCookie, {ino, whiteout.kind, text(fromName)});
 }
 
 void exchangeNames(Context& c, Ends& e, Inode& target, Bytes fromName, Bytes toName) {
-  c.store.eraseName(e.from().ino, e.fromCookie, e.source.ino);
-  c.store.eraseName(e.to().ino, e.toCookie, target.ino);
-  c.store.putName(e.to().ino, e.toCookie, {e.source.ino, e.source.kind, text(toName)});
-  c.store.putName(e.from().ino, e.fromCookie, {target.ino, target.kind, text(fromName)});
+  endName(c, e.from().ino, e.fromCookie, e.source, schema::Ending::MOVED);
+  endName(c, e.to().ino, e.toCookie, target, schema::Ending::MOVED);
+  beginName(c, e.to().ino, e.toCookie, {e.source.ino, e.source.kind, text(toName)});
+  beginName(c, e.from().ino, e.fromCookie, {target.ino, target.kind, text(fromName)});
   if (e.source.directory()) {
     e.from().nlink -= 1;
     e.to().nlink += 1;

@@ -145,6 +145,7 @@ Errno applySetattr(Context& c, schema::Setattr::Reader r, Answer& out) {
     if (refusal != Errno::OK) return refusal;
 
     auto set = r.getSet();
+    if (set.getSize() && r.getSize() == 0) keepContents(c, *inode);
     setModeAndOwner(c.caller, r, inode->directory(), *inode);
     followRights(c, *inode, r);
     if (set.getSize()) {

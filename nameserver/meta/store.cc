@@ -50,6 +50,10 @@ HistoryRecord Store::history() {
   return metaRecord<HistoryRecord>(*this, MetaKey::HISTORY);
 }
 
+PastSums Store::past() {
+  return metaRecord<PastSums>(*this, MetaKey::PAST);
+}
+
 void Store::moveView() {
   auto n = next();
   n.view += 1;
@@ -59,6 +63,14 @@ void Store::moveView() {
 // --- inodes ---
 
 kj::Maybe<Inode> Store::inode(InodeId ino) {
+  auto found = anyInode(ino);
+  KJ_IF_MAYBE(one, found) {
+    if (one->kept) found = nullptr;
+  }
+  return found;
+}
+
+kj::Maybe<Inode> Store::anyInode(InodeId ino) {
   KJ_IF_MAYBE(value, get(Table::INODE, key(ino.value))) {
     return Inode::decode(ino, *value);
   }
@@ -75,8 +87,16 @@ void Store::addInode(const Inode& inode) {
   changeCounts([](CountsRecord& c) { c.inodes += 1; });
 }
 
-void Store::eraseInode(InodeId ino) {
-  KJ_ASSERT(erase(Table::INODE, key(ino.value)), "an inode is freed twice", ino);
+void Store::keepInode(Inode inode) {
+  inode.kept = true;
+  putInode(inode);
+  changeCounts([](CountsRecord& c) { c.inodes -= 1; });
+  changePast([&](PastSums& sums) { sums.bytes += inode.allocated; });
+}
+
+void Store::eraseInode(const Inode& inode) {
+  KJ_ASSERT(erase(Table::INODE, key(inode.ino.value)), "an inode is freed twice", inode.ino);
+  if (inode.kept) return changePast([&](PastSums& sums) { sums.bytes -= inode.allocated; });
   changeCounts([](CountsRecord& c) { c.inodes -= 1; });
 }
 

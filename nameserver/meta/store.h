@@ -49,6 +49,7 @@ class Store {
   CountsRecord counts();
   NextRecord next();
   HistoryRecord history();
+  PastSums past();
   template <typename Record> void putMeta(MetaKey k, const Record& record) {
     put(Table::META, key(static_cast<uint64_t>(k)), record.encode());
   }
@@ -57,13 +58,20 @@ class Store {
     change(c);
     putMeta(MetaKey::COUNTS, c);
   }
+  template <typename Change> void changePast(Change&& change) {
+    auto sums = past();
+    change(sums);
+    putMeta(MetaKey::PAST, sums);
+  }
   void moveView();
 
   // --- inodes ---
   kj::Maybe<Inode> inode(InodeId ino);
+  kj::Maybe<Inode> anyInode(InodeId ino);  // also one that only the past has
   void putInode(const Inode& inode);  // one that is there
   void addInode(const Inode& inode);  // one that is not
-  void eraseInode(InodeId ino);
+  void keepInode(Inode inode);        // one that is there goes to the past
+  void eraseInode(const Inode& inode);
   void addOrphan(InodeId ino, bool unnamed = false);
   // unnamed: it never had a name, and may still get one.
   void eraseOrphan(InodeId ino);

@@ -33,7 +33,7 @@ Errno applyUnlink(Context& c, schema::Unlink::Reader r, Answer& out) {
     if (!r.getDirectory() && victim.directory()) return Errno::IS_DIR;
     if (victim.directory() && !c.store.emptyDirectory(victim.ino)) return Errno::NOT_EMPTY;
 
-    c.store.eraseName(parent->ino, found->cookie, victim.ino);
+    endName(c, parent->ino, found->cookie, victim, schema::Ending::DELETED);
     if (victim.directory()) parent->nlink -= 1;
     stampModify(*parent, c.now);
     c.store.putInode(*parent);

@@ -24,6 +24,11 @@ class DataVersions {
     kept.count = ++counter_;
   }
   void created(InodeId ino, SessionId session) { keep(ino).lastHolder = session; }
+  bool wasGrantedTo(InodeId ino, SessionId session) const {
+    // To change its bytes, last of all, and not so long ago that it is forgotten.
+    auto found = kept_.find(ino);
+    return found != kept_.end() && found->second.lastHolder == session;
+  }
 
   void beginChange(InodeId ino) { changing_[ino] += 1; }
   void endChange(InodeId ino) {

@@ -1,6 +1,7 @@
 #include "nameserver/session/needs.h"
 
 #include "common/limits.h"
+#include "nameserver/meta/past_queries.h"
 
 namespace dfs {
 namespace {
@@ -107,7 +108,9 @@ Needs needsOf(Queries& queries, schema::Command::Reader command) {
       // Both held, so that it never waits for anybody: two that copy crosswise would for ever (G9).
       InodeId from(what.getClone().getFrom());
       needs.contents = InodeId(what.getClone().getTo());
-      needs.free = needs.held = {from, needs.contents};
+      needs.held = {needs.contents};
+      if (!queries.past().isKept(from)) needs.held.insert(from);  // else nobody can change it
+      needs.free = needs.held;
       break;
     }
     default:

@@ -5,6 +5,7 @@
 
 #include "common/limits.h"
 #include "common/retry.h"
+#include "nameserver/meta/past_queries.h"
 #include "nameserver/session/session_server.h"
 
 namespace dfs {
@@ -20,6 +21,18 @@ bool Sessions::pinned(InodeId ino) {
   for (auto& [id, live] : live_) {
     if (live->pins.count(ino) != 0) return true;
   }
+  return false;
+}
+
+bool Sessions::isSavedForPast(InodeId ino) {
+  // Its writer would throw away what he has not saved, and the past wants that too. Other orphans do not wait for the recall.
+  if (auto known = savedForPast_.find(ino); known != savedForPast_.end()) {
+    return known->second && savedForPast_.erase(ino) != 0;
+  }
+  auto holder = leases_.holder(ino);
+  if (!holder || !versions_.wasGrantedTo(ino, holder) || !queries_.past().holds(ino)) return true;
+  savedForPast_[ino] = false;
+  tasks_.add(kj::Promise<void>(settleOne(ino)).then([this, ino]() { savedForPast_[ino] = true; }));
   return false;
 }
 
@@ -42,7 +55,7 @@ Task<bool> Sessions::reapSome() {
   reapCursor_ = atEnd ? InodeId() : looked.back();
   std::vector<InodeId> candidates, asked;
   for (auto ino : looked) {
-    if (!pinned(ino)) candidates.push_back(ino);
+    if (!pinned(ino) && isSavedForPast(ino)) candidates.push_back(ino);
   }
   // Who has made one without a name and does not know of it yet would say that it does not use it.
   auto unheard = queries_.unheardOf(candidates);

@@ -12,11 +12,6 @@ constexpr uint32_t kIdsPerAllotMax = 4096;
 constexpr uint64_t kInodesMax = uint64_t(1) << 40;
 constexpr uint32_t kTriesMax = 64;  // of a question whose answer changes while it waits
 
-template <typename Results> void putRows(const std::vector<RowInfo>& rows, Results results) {
-  auto list = results.initRows(static_cast<unsigned>(rows.size()));
-  for (unsigned i = 0; i < rows.size(); ++i) toWire(rows[i], list[i]);
-}
-
 }  // namespace
 
 bool Sessions::deniedTo(CallOrigin caller, InodeId ino) {
@@ -393,6 +388,7 @@ Task<void> Sessions::statfs(
   auto stat = results.initStat();
   stat.setBytes(space.bytes);
   stat.setBytesFree(space.bytesFree);
+  stat.setBytesPast(expiry_.bytesThatGiveWay());
   stat.setInodes(kInodesMax);
   stat.setInodesFree(kInodesMax - std::min(kInodesMax, counts.inodes));
   stat.setNameBytesMax(kNameBytesMax);

@@ -7,6 +7,11 @@
 
 namespace dfs {
 
+template <typename Results> void putRows(const std::vector<RowInfo>& rows, Results results) {
+  auto list = results.initRows(static_cast<unsigned>(rows.size()));
+  for (unsigned i = 0; i < rows.size(); ++i) toWire(rows[i], list[i]);
+}
+
 class Sessions::CallCount {
  public:
   CallCount(Sessions& sessions, SessionId id, uint32_t Live::*count)
@@ -76,6 +81,12 @@ class Sessions::SessionServer final : public schema::Session::Server {
   DFS_FORWARD(getxattr, Getxattr, getxattr)
   DFS_FORWARD(listxattr, Listxattr, listxattr)
   DFS_FORWARD(sync, Sync, sync)
+  DFS_FORWARD(lookupAt, LookupAt, lookupAt)
+  DFS_FORWARD(readdirAt, ReaddirAt, readdirAt)
+  DFS_FORWARD(versions, Versions, versions)
+  DFS_FORWARD(deleted, Deleted, deleted)
+  DFS_FORWARD(purge, Purge, purge)
+  DFS_FORWARD(keeping, Keeping, keeping)
 #undef DFS_FORWARD
   kj::Promise<void> lock(LockContext context) override {
     return sessions().call(caller_, &Sessions::lock, context, &Live::lockCalls,

@@ -31,6 +31,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       watches_(env, [this](SessionId id, uint64_t count,
                            const std::vector<InodeId>& inos) { return sendDrop(id, count, inos); }),
       versions_(term_),
+      expiry_(env, queries, replicator, cluster),
       attaches_(term_ << 32),
       failed_(nullptr),
       tasks_(*this) {
@@ -46,6 +47,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
   tasks_.add(tickForever());
   tasks_.add(tellView());
   tasks_.add(reapForever());
+  tasks_.add(serving_.wait().then([this]() -> kj::Promise<void> { return expiry_.run(); }));
 }
 
 Sessions::~Sessions() noexcept(false) {
@@ -483,98 +485,6 @@ Task<void> Sessions::proposeOwn(CommandMessage command, kj::StringPtr what) {
   auto outcome = co_await replicator_.propose(kj::mv(command));
   auto err = outcome->getRoot<schema::Outcome>().getErr();
   KJ_REQUIRE(err == Errno::OK, "the name server's own command was refused", what, nameOf(err));
-}
-
-// --- for people ---
-
-std::vector<SessionStatus> Sessions::status() {
-  std::vector<SessionStatus> all;
-  for (auto& [id, live] : live_) {
-    all.push_back({id, live->host, live->what, now() - live->heardMs, live->callback != nullptr,
-                   live->claimed->isOpen(), live->ending, leases_.heldCount(id), live->pins.size(),
-                   locks_.locksOf(id)});
-  }
-  return all;
-}
-
-std::vector<RecallReport> Sessions::recalls() {
-  constexpr size_t kReportsMax = 100;
-  std::vector<RecallReport> all;
-  for (auto& recall : leases_.recalls()) {
-    if (all.size() == kReportsMax) break;
-    RecallReport report;
-    report.recall = recall;
-    auto paths = queries_.paths(recall.ino);
-    if (paths.ok() && !paths->empty()) report.path = (*paths)[0];
-    auto live = find(recall.holder);
-    if (live != nullptr) {
-      report.host = live->host;
-      if (live->endedVersion != 0) report.fencing = cluster_.unsettledBecause(live->endedVersion);
-    }
-    all.push_back(kj::mv(report));
-  }
-  return all;
-}
-
-std::vector<HealthSentence> Sessions::health() {
-  constexpr uint64_t kRecallPatienceMs = 5'000;
-  std::vector<HealthSentence> all;
-  for (auto& r : recalls()) {
-    if (now() - r.recall.sinceMs < kRecallPatienceMs) continue;
-    auto file = r.path.empty() ? "inode " + std::to_string(r.recall.ino.value) : r.path;
-    auto waits = !r.fencing.empty()          ? r.fencing
-                 : r.recall.waitsFor.empty() ? std::string("its answer")
-                                             : r.recall.waitsFor;
-    all.push_back({false, "RECALL_WAITING",
-                   "the client on " + r.host + " has not given back " + file,
-                   std::to_string(r.recall.waiters) + " requests for it wait", "waits for " + waits,
-                   "look at that client and at what it waits for; a client that says nothing for " +
-                       std::to_string(kSessionLeaseMs / 1000) + " s is ended by itself",
-                   r.recall.sinceMs});
-  }
-  struct Silent {
-    uint32_t clients = 0;
-    uint64_t sinceMs = 0;
-    std::string what;
-  };
-  std::map<std::string, Silent> silentOn;
-  for (auto& [id, live] : live_) {
-    // As after each unmount for a moment.
-    if (live->ending && now() - live->heardMs < kRecallPatienceMs) continue;
-    if (live->ending && live->endedVersion != 0) {
-      all.push_back({false, "SESSION_ENDING", "the session of " + live->host + " is being fenced",
-                     "what it held is not given to others yet",
-                     cluster_.unsettledBecause(live->endedVersion), "none needed", live->heardMs});
-    } else if (silent(*live)) {
-      auto& on = silentOn[live->host];
-      if (on.clients++ == 0 || live->heardMs < on.sinceMs) on.sinceMs = live->heardMs;
-      on.what = live->what;
-    }
-  }
-  for (auto& [host, silent] : silentOn) {
-    bool one = silent.clients == 1;
-    all.push_back({false, "SESSION_SILENT",
-                   one ? "the client on " + host + " is silent: " + silent.what : std::to_string(silent.clients) + " clients on " + host + " are silent",
-                   "what they have not synced is at risk as soon as others need it",
-                   "they may come back; each is ended when somebody needs what it holds, or after an hour",
-                   "nothing if they were killed; else look at that machine and its network", silent.sinceMs});
-  }
-  if (!serving() && unclaimed_.empty()) {
-    auto awaited = cluster_.unsettledBecause(queries_.viewVersion());
-    all.push_back({true, "STORES_AWAITED",
-                   "storage daemons that were in service have not come back since the start",
-                   "requests wait", awaited.empty() ? "they go on in a moment" : awaited,
-                   "none needed", startMs_});
-  } else if (!serving()) {
-    all.push_back(
-        {true, "SESSIONS_CLAIMING",
-         std::to_string(unclaimed_.size()) + " clients have not come back since the start",
-         "requests wait",
-         "those that stay away are ended after " + std::to_string(kSessionPeriodMs / 1000) +
-             " s if somebody waits",
-         "none needed", startMs_});
-  }
-  return all;
 }
 
 Task<void> Sessions::settleOne(InodeId ino) {

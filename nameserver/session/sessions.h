@@ -16,6 +16,7 @@
 #include "common/env.h"
 #include "common/task.h"
 #include "nameserver/cluster/cluster.h"
+#include "nameserver/cluster/expiry.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/replicator.h"
 #include "nameserver/session/data_versions.h"
@@ -179,7 +180,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   bool delaysNames(schema::Names wanted);
   Task<Errno> startSession(SessionId id, std::string host, std::string what);
 
-  // session_calls.cc, apply_call.cc, ordered_call.cc, lock_calls.cc: the methods of a session
+  // session_calls.cc, apply_call.cc, ordered_call.cc, lock_calls.cc, past_calls.cc: the methods of a session
   template <typename P, typename R> using Ctx = capnp::CallContext<P, R>;
 #define DFS_SESSION_CALL(method, Name) \
   Task<void> method(CallOrigin caller, \
@@ -208,6 +209,12 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   DFS_SESSION_CALL(testLock, TestLock);
   DFS_SESSION_CALL(cancelLock, CancelLock);
   DFS_SESSION_CALL(sync, Sync);
+  DFS_SESSION_CALL(lookupAt, LookupAt);
+  DFS_SESSION_CALL(readdirAt, ReaddirAt);
+  DFS_SESSION_CALL(versions, Versions);
+  DFS_SESSION_CALL(deleted, Deleted);
+  DFS_SESSION_CALL(purge, Purge);
+  DFS_SESSION_CALL(keeping, Keeping);
 #undef DFS_SESSION_CALL
   kj::Promise<void> admitted(CallOrigin caller);
   // Past the first phase, and past the session's own claims.
@@ -252,6 +259,9 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   void endSilentLockers();
   void endIfSilent(SessionId id);
 
+  // past_calls.cc
+  Task<void> settleNamesBelow(CallOrigin caller, InodeId directory);
+
   // reaper.cc: removed inodes
   Task<void> reapForever();
   Task<bool> reapSome();
@@ -260,6 +270,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   Task<bool> askAll(std::vector<InodeId> inos, std::set<InodeId>* keep);
   Task<bool> askOne(SessionId id, std::vector<InodeId> inos, std::set<InodeId>* keep);
   bool pinned(InodeId ino);
+  bool isSavedForPast(InodeId ino);
 
   uint64_t now() {
     return env_.clock.bootMs();
@@ -279,6 +290,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   std::map<uint64_t, LockWait*> lockWaits_;                          // by number in the table
   std::map<std::pair<SessionId, uint64_t>, LockWait*> lockTickets_;  // by the client's
   DataVersions versions_;
+  Expiry expiry_;
   Gate serving_;
   Counters counters_;
   uint64_t attaches_;
@@ -290,6 +302,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   std::set<NameKey> namesInFlight_;
   kj::Own<Gate> nameFreed_ = kj::heap<Gate>();
   InodeId reapCursor_;
+  std::map<InodeId, bool> savedForPast_;  // orphans that are recalled; whether that is done
   std::map<SessionId, uint64_t> silentCallbacks_;  // asked in vain: not before that time again
 
   kj::Own<kj::PromiseFulfiller<void>> failFulfiller_;

@@ -56,6 +56,19 @@ void printBackup(const Json& backup) {
   std::cout << (every == 0 ? "; none is made unasked" : "; every " + durationText(every)) << "\n";
 }
 
+void printPast(const Json& past) {
+  std::cout << "past     ";
+  if (!past.value("begun", false)) {
+    std::cout << "not kept; `dfs keep MOUNTPOINT --days 7` begins it (older versions of DFS then refuse this cluster)\n";
+    return;
+  }
+  auto days = number(past, "days");
+  std::cout << "kept for " << days << (days == 1 ? " day" : " days");
+  if (number(past, "rules") > 1) std::cout << " where directories say nothing else";
+  std::cout << ": " << number(past, "entries") << " names and versions, "
+            << sizeText(static_cast<double>(number(past, "bytes"))) << "\n";
+}
+
 void printIssues(const Json& issues, const char* level) {
   for (auto& i : issues) {
     std::cout << "\n"
@@ -95,6 +108,7 @@ void print(const Json& status) {
             << "data     " << number(counts, "inodes") << " inodes, "
             << number(counts, "reclaimBlocks") << " freed blocks to delete\n"
             << "clients  " << status.value("sessions", Json::array()).size() << "\n";
+  if (status.contains("past")) printPast(status["past"]);
   if (status.contains("backup")) printBackup(status["backup"]);
   std::cout << "stores\n";
   printStores(status);

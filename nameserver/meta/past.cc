@@ -1,0 +1,91 @@
+#include "nameserver/meta/past.h"
+
+namespace dfs::meta {
+
+PastItem PastItem::decode(Bytes key, Bytes value) {
+  return {PastRecord::decode(value), InodeId(keyNumber(key, 0)), keyNumber(key, 1),
+          keyNumber(key, 2)};
+}
+
+PastItem PastItem::standing(InodeId directory, uint64_t cookie, Dirent entry) {
+  return {{entry.ino, kj::mv(entry.name), entry.since, schema::Ending::NONE, 0, {}},
+          directory,
+          cookie,
+          0};
+}
+
+void addPast(Store& store, const PastItem& item) {
+  store.put(Table::PAST, key(item.of.value, item.cookie, item.until), item.encode());
+  store.put(Table::PAST_LINK, key(item.ino.value, ~item.until),
+            PastLinkRecord{item.of, item.cookie}.encode());
+  store.put(Table::EXPIRY, key(item.queue.value, item.until, item.ino.value), encodeMark());
+  store.changePast([](PastSums& sums) { sums.entries += 1; });
+}
+
+void erasePast(Store& store, const PastItem& item) {
+  bool whole = store.erase(Table::PAST, key(item.of.value, item.cookie, item.until)) &&
+               store.erase(Table::PAST_LINK, key(item.ino.value, ~item.until)) &&
+               store.erase(Table::EXPIRY, key(item.queue.value, item.until, item.ino.value));
+  KJ_ASSERT(whole, "an entry of the past lacks a part", item.of, item.ino, item.until);
+  store.changePast([](PastSums& sums) { sums.entries -= 1; });
+}
+
+std::optional<PastItem> firstPast(Store& store, InodeId of, uint64_t cookie, uint64_t until) {
+  auto cursor = store.from(Table::PAST, key(of.value, cookie, until));
+  if (!cursor->valid() || keyNumber(cursor->key(), 0) != of.value) return std::nullopt;
+  return PastItem::decode(cursor->key(), cursor->value());
+}
+
+std::optional<PastItem> holderOf(Store& store, InodeId ino, uint64_t until) {
+  auto cursor = store.from(Table::PAST_LINK, key(ino.value, ~until));
+  if (!cursor->valid() || keyNumber(cursor->key(), 0) != ino.value) return std::nullopt;
+  auto link = PastLinkRecord::decode(cursor->value());
+  auto k = key(link.of.value, link.cookie, ~keyNumber(cursor->key(), 1));
+  return PastItem::decode(
+      k, KJ_REQUIRE_NONNULL(store.get(Table::PAST, k), "a link without its entry", ino));
+}
+
+std::optional<PastItem> placeOf(Store& store, InodeId ino) {
+  auto cursor = store.from(Table::LINK, key(ino.value, 0, 0));
+  if (!cursor->valid() || keyNumber(cursor->key(), 0) != ino.value) return holderOf(store, ino);
+  InodeId directory(keyNumber(cursor->key(), 1));
+  auto cookie = keyNumber(cursor->key(), 2);
+  auto entry = KJ_REQUIRE_NONNULL(store.get(Table::DIRENT, key(directory.value, cookie)),
+                                  "a link without its entry", ino);
+  return PastItem::standing(directory, cookie, Dirent::decode(entry));
+}
+
+Inode heldInode(Store& store, InodeId ino) {
+  return KJ_REQUIRE_NONNULL(store.anyInode(ino), "an entry without an inode", ino);
+}
+
+Rule ruleOf(Store& store, InodeId directory) {
+  if (store.past().rules <= 1) directory = kRootInode;  // as in most clusters: no walk
+  for (;;) {
+    KJ_IF_MAYBE(value, store.get(Table::KEEP, key(directory.value))) {
+      return {KeepRecord::decode(*value), directory};
+    }
+    if (directory == kRootInode) return {{}, directory};
+    auto inode = store.anyInode(directory);
+    directory = kRootInode;
+    KJ_IF_MAYBE(one, inode) directory = one->parent;
+  }
+}
+
+Rule ruleOfContents(Store& store, InodeId file) {
+  auto place = placeOf(store, file);
+  return place ? ruleOf(store, place->of) : Rule();
+}
+
+void putRule(Store& store, const Rule& rule) {
+  auto k = key(rule.directory.value);
+  if (!store.has(Table::KEEP, k)) store.changePast([](PastSums& sums) { sums.rules += 1; });
+  store.put(Table::KEEP, k, rule.encode());
+}
+
+void eraseRule(Store& store, InodeId directory) {
+  if (!store.erase(Table::KEEP, key(directory.value))) return;
+  store.changePast([](PastSums& sums) { sums.rules -= 1; });
+}
+
+}  // namespace dfs::meta

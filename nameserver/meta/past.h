@@ -1,0 +1,58 @@
+#pragma once
+// The tables of the past (P in ARCHITECTURE.md): what names stood for and files contained, and the rules of how long that is kept.
+//
+// Thread: the loop's. Functions of the store alone; results are copies.
+// Times are nanoseconds since 1970 by the cluster's clock. Each command has a later one than the command before (P3), and an entry
+// stands for [since, until).
+// Invariants:
+//   1. An entry is a PAST, a PAST_LINK and an EXPIRY; all three are written here.
+//   2. The inode that an entry holds is there. A kept inode has an entry, no name, and is no orphan.
+//   3. The directory or file that an entry is of may be gone: then nobody finds it, and it expires.
+
+#include "nameserver/meta/store.h"
+
+#include <optional>
+
+namespace dfs::meta {
+
+inline constexpr uint64_t kNanosPerSec = 1'000'000'000;
+
+struct PastItem : PastRecord {
+  // An entry with its key.
+  InodeId of;           // the directory, or the file
+  uint64_t cookie = 0;  // kCookieHead: contents
+  uint64_t until = 0;   // 0: no entry, but a name that stands
+
+  static PastItem decode(Bytes key, Bytes value);
+  static PastItem standing(InodeId directory, uint64_t cookie, Dirent entry);
+};
+
+void addPast(Store& store, const PastItem& item);
+void erasePast(Store& store, const PastItem& item);  // its inode is the caller's matter
+
+std::optional<PastItem> firstPast(Store& store, InodeId of, uint64_t cookie = 0,
+                                  uint64_t until = 0);
+// Of that directory or file, at or behind that key.
+std::optional<PastItem> holderOf(Store& store, InodeId ino, uint64_t until = UINT64_MAX);
+// The newest entry that holds the inode and has ended by then.
+std::optional<PastItem> placeOf(Store& store, InodeId ino);
+// A name of the inode, or else the last that it had.
+Inode heldInode(Store& store, InodeId ino);  // REQUIRES: a name or an entry holds it
+
+inline uint64_t trusted(const PastSums& sums, uint64_t since) {
+  // In place of what a wrong clock gave: when that was noticed.
+  return since > sums.last ? sums.corrected : since;
+}
+
+struct Rule : KeepRecord {
+  InodeId directory;  // that has it
+};
+Rule ruleOf(Store& store, InodeId directory);
+// Its own, or the nearest above; the root's if it is gone. Of 0 days in a cluster without a past.
+Rule ruleOfContents(Store& store, InodeId file);
+void putRule(Store& store, const Rule& rule);
+void eraseRule(Store& store, InodeId directory);  // there or not
+
+bool expiryIsDue(Store& store, uint64_t now);  // an `expire` of that time would do something
+
+}  // namespace dfs::meta

@@ -1,0 +1,128 @@
+// How entries leave the past: when their days are over, for lack of room, or at a person's word (P4).
+//
+// Each rule has a queue of entries by age. So a change of its days holds for all of them at once, and the oldest entry of all is at the
+// head of one of few queues.
+
+#include "common/file_time.h"
+#include "nameserver/meta/operations.h"
+#include "nameserver/meta/past.h"
+
+#include <set>
+
+namespace dfs::meta {
+namespace {
+
+struct Head {
+  uint64_t until;
+  InodeId ino;
+  InodeId queue;
+  auto operator<=>(const Head&) const = default;
+};
+
+class Queues {
+  // The entries that are to go, oldest first. early: all are.
+ public:
+  Queues(Store& store, uint64_t now, bool early)
+      : store_(store), sums_(store.past()), now_(now), early_(early) {
+    for (auto head = from(InodeId(), 0); head; head = from(InodeId(head->queue.value + 1), 0))
+      look(head->queue);
+  }
+
+  bool empty() const { return heads_.empty(); }
+  Head take() { return heads_.extract(heads_.begin()).value(); }
+
+  void look(InodeId queue) {
+    // What a wrong clock has dated ahead stands at the end, and may be older than all before it.
+    for (uint64_t until : {uint64_t(0), sums_.last + 1}) {
+      auto head = from(queue, until);
+      if (head && head->queue == queue && isOver(queue, head->until)) heads_.insert(*head);
+    }
+  }
+
+  bool isOver(InodeId queue, uint64_t until) {
+    constexpr uint64_t kNanosPerDay = 86'400 * kNanosPerSec;
+    return early_ || trusted(sums_, until) + ruleOf(store_, queue).days * kNanosPerDay <= now_;
+  }
+
+ private:
+  std::optional<Head> from(InodeId queue, uint64_t until) {
+    auto cursor = store_.from(Table::EXPIRY, key(queue.value, until, 0));
+    if (!cursor->valid()) return std::nullopt;
+    auto k = cursor->key();
+    return Head{keyNumber(k, 1), InodeId(keyNumber(k, 2)), InodeId(keyNumber(k, 0))};
+  }
+
+  Store& store_;
+  const PastSums sums_;
+  const uint64_t now_;
+  const bool early_;
+  std::set<Head> heads_;
+};
+
+bool clockWasWrong(Store& store, uint64_t now) {
+  return farAhead(timeOfNanos(store.past().last), timeOfNanos(now));
+}
+
+void drop(Context& c, const PastItem& item) {
+  erasePast(c.store, item);
+  auto inode = heldInode(c.store, item.ino);
+  if (inode.kept && !holderOf(c.store, item.ino)) freeInode(c, inode);
+}
+
+InodeId longerQueue(Store& store, Queues& queues, const PastItem& item, const Rule& rule) {
+  // That of the rule which holds there by now, or of what is found only by way of this name. 0: none.
+  if (rule.directory && !queues.isOver(rule.directory, item.until)) return rule.directory;
+  auto within = firstPast(store, item.ino);
+  bool isTheWay = within && placeOf(store, item.ino).value().until == item.until;
+  return isTheWay && !queues.isOver(within->queue, item.until) ? within->queue : InodeId();
+}
+
+void expireOne(Context& c, Queues& queues, PastItem item) {
+  auto rule =
+      item.cookie == kCookieHead ? ruleOfContents(c.store, item.of) : ruleOf(c.store, item.of);
+  if (auto longer = longerQueue(c.store, queues, item, rule)) {
+    erasePast(c.store, item);
+    item.queue = longer;
+    return addPast(c.store, item);
+  }
+  auto sums = c.store.past();
+  rule.wholeSince = std::max(trusted(sums, rule.wholeSince), trusted(sums, item.until));
+  if (rule.directory) putRule(c.store, rule);
+  drop(c, item);
+}
+
+}  // namespace
+
+bool expiryIsDue(Store& store, uint64_t now) {
+  return clockWasWrong(store, now) || !Queues(store, now, false).empty();
+}
+
+Errno applyExpire(Context& c, schema::Expire::Reader r, Answer& out) {
+  auto now = nanosOf(c.now);
+  if (clockWasWrong(c.store, now))
+    c.store.changePast([now](PastSums& sums) { sums.last = sums.corrected = now; });
+  bool early = r.getBytes() != 0;
+  auto before = c.store.past().bytes;
+  for (Queues queues(c.store, now, early); !queues.empty() && out.count < kPastPerCommandMax;
+       ++out.count) {
+    if (early && before - c.store.past().bytes >= r.getBytes()) break;
+    auto head = queues.take();
+    expireOne(c, queues, holderOf(c.store, head.ino, head.until).value());
+    queues.look(head.queue);
+  }
+  if (early && out.count != 0) c.store.changePast([now](PastSums& sums) { sums.crowded = now; });
+  return Errno::OK;
+}
+
+Errno applyPurge(Context& c, capnp::List<schema::PastId>::Reader ids, Answer& out) {
+  if (ids.size() > kPastPerCommandMax) return Errno::INVAL;
+  for (auto id : ids) {
+    auto item = holderOf(c.store, InodeId(id.getIno()), id.getUntil());
+    if (!item || item->until != id.getUntil()) continue;  // gone before
+    drop(c, *item);
+    out.count += 1;
+  }
+  return Errno::OK;
+}
+
+}  // namespace dfs::meta

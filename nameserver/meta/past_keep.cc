@@ -1,0 +1,147 @@
+// What goes into the past, and the rules that say so (P1, P2).
+
+#include "common/file_time.h"
+#include "nameserver/meta/operations.h"
+#include "nameserver/meta/past.h"
+
+namespace dfs::meta {
+namespace {
+
+using schema::Ending;
+
+uint64_t timeOf(Context& c) {
+  // 0: the cluster has no past.
+  if (c.pastTime != 0) return c.pastTime;
+  auto sums = c.store.past();
+  if (sums.rules == 0) return 0;
+  c.pastTime = sums.last = std::max(sums.last + 1, nanosOf(c.now));
+  c.store.putMeta(MetaKey::PAST, sums);
+  return c.pastTime;
+}
+
+bool hasStood(Context& c, const Rule& rule, uint64_t since) {
+  auto now = timeOf(c);
+  return rule.days != 0 && now - trusted(c.store.past(), since) >= rule.minAgeSec * kNanosPerSec;
+}
+
+bool isFree(Store& store, const PastItem& item) {
+  // A time comes twice only where a clock was set back.
+  if (store.past().corrected == 0) return true;
+  return !store.has(Table::PAST, key(item.of.value, item.cookie, item.until)) &&
+         !store.has(Table::PAST_LINK, key(item.ino.value, ~item.until));
+}
+
+bool isWorthKeeping(Context& c, const Rule& rule, const PastItem& item, const Inode& named) {
+  if (hasStood(c, rule, item.since)) return true;
+  bool lastName = item.ending != Ending::MOVED && (named.directory() || named.nlink == 1);
+  if (!lastName) return false;
+  if (hasStood(c, rule, nanosOf(named.btime))) return true;                 // under another name
+  if (named.directory()) return firstPast(c.store, named.ino).has_value();  // it leads to these
+  // The last state of a document that was saved a moment before.
+  return rule.days != 0 && item.ending == Ending::DELETED &&
+         c.store.has(Table::PAST, key(item.of.value, item.cookie, item.since));
+}
+
+Inode takeContents(Context& c, Inode& file, const std::vector<IndexedRow>& rows, InodeId ino) {
+  // A new inode as the file is now, to which its rows move.
+  Inode version = file;
+  version.ino = ino;
+  version.nlink = 0;
+  version.trimming = false;
+  version.allocated = 0;
+  for (auto& [index, row] : rows) {
+    if (deadRow(c.store, file, index, row)) continue;
+    c.store.putRow(ino, index, row);
+    c.store.eraseRow(file.ino, index, row.block, c.nowMs());
+    version.allocated += row.end;
+  }
+  file.allocated -= version.allocated;
+  for (auto& name : c.store.xattrNames(file.ino)) {
+    auto value = KJ_ASSERT_NONNULL(c.store.xattr(file.ino, name));
+    KJ_ASSERT(c.store.putXattr(ino, name, kj::mv(value)) == Errno::OK);
+  }
+  useInodeNumber(c.store, ino);
+  c.store.addInode(version);
+  return version;
+}
+
+}  // namespace
+
+Outcome<bool> checkKeeping(Context& c, schema::SetKeeping::Reader r) {
+  auto directory = searchDirectory(c, InodeId(r.getDirectory()));
+  if (!directory.ok()) return directory.err();
+  if (r.getDays() > kKeepDaysMax || (r.getInherit() && directory->ino == kRootInode))
+    return Errno::INVAL;
+  auto rules = c.store.past().rules;
+  if (!c.caller.owns(*directory)) return Errno::PERM;
+  if (rules == 0 && !c.caller.owns(heldInode(c.store, kRootInode))) return Errno::PERM;
+  bool isNew = !r.getInherit() && !c.store.has(Table::KEEP, key(r.getDirectory()));
+  if (isNew && rules >= kKeepRulesMax) return Errno::NO_SPACE;
+  return rules != 0 || (isNew && r.getDays() != 0);
+}
+
+void beginName(Context& c, InodeId directory, uint64_t cookie, Dirent entry) {
+  if (entry.since == 0) entry.since = timeOf(c);
+  c.store.putName(directory, cookie, entry);
+}
+
+uint64_t endName(Context& c, InodeId directory, uint64_t cookie, const Inode& named, Ending how) {
+  auto entry =
+      Dirent::decode(KJ_ASSERT_NONNULL(c.store.get(Table::DIRENT, key(directory.value, cookie))));
+  c.store.eraseName(directory, cookie, named.ino);
+  auto now = timeOf(c);
+  if (now == 0) return 0;
+  auto rule = ruleOf(c.store, directory);
+  auto since = trusted(c.store.past(), entry.since);
+  PastItem item{{named.ino, kj::mv(entry.name), since, how, c.caller.uid, rule.directory},
+                directory,
+                cookie,
+                now};
+  if (!isWorthKeeping(c, rule, item, named)) return rule.days == 0 || named.directory() ? 0 : since;
+  if (isFree(c.store, item)) addPast(c.store, item);
+  return 0;
+}
+
+void keepContents(Context& c, Inode& file) {
+  auto now = timeOf(c);
+  if (now == 0) return;
+  auto rule = ruleOfContents(c.store, file.ino);
+  auto since = trusted(c.store.past(), file.contentsSince);
+  if (rule.days != 0 && !hasStood(c, rule, since != 0 ? since : nanosOf(file.btime))) return;
+  file.contentsSince = now;
+  auto ino = checkInodeNumber(c, InodeId());
+  if (rule.days == 0 || !ino.ok()) return;
+  auto rows = rowsIn(c.store, file.ino, 0, UINT64_MAX, kVersionRowsMax + 1);
+  PastItem item{{*ino, "", since, Ending::OVERWRITTEN, c.caller.uid, rule.directory},
+                file.ino,
+                kCookieHead,
+                now};
+  if (rows.size() > kVersionRowsMax || !isFree(c.store, item)) return;
+  c.store.keepInode(takeContents(c, file, rows, *ino));
+  addPast(c.store, item);
+}
+
+void beginPast(Context& c, uint32_t days, uint32_t minAgeSec) {
+  auto cluster = KJ_ASSERT_NONNULL(c.store.cluster());
+  cluster.hasPast = true;
+  c.store.putMeta(MetaKey::CLUSTER, cluster);
+  putRule(c.store, {{days, minAgeSec, nanosOf(c.now)}, kRootInode});
+  timeOf(c);
+}
+
+Errno applySetKeeping(Context& c, schema::SetKeeping::Reader r) {
+  auto changes = checkKeeping(c, r);
+  if (!changes.ok() || !*changes) return changes.err();
+  InodeId directory(r.getDirectory());
+  if (r.getInherit()) {
+    eraseRule(c.store, directory);
+    return Errno::OK;
+  }
+  if (c.store.past().rules == 0) beginPast(c, 0, kKeepMinAgeSec);
+  auto before = ruleOf(c.store, directory);
+  auto wholeSince = before.days == 0 ? timeOf(c) : before.wholeSince;
+  putRule(c.store, {{r.getDays(), r.getMinAge(), wholeSince}, directory});
+  return Errno::OK;
+}
+
+}  // namespace dfs::meta

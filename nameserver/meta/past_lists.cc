@@ -1,0 +1,305 @@
+// The past by path: the versions of one, and what is deleted below one.
+//
+// A directory that is gone still has the path of its last name, and one that was made there since continues it. So a name is in the
+// trash for as long as its path names nothing, and a restored copy takes it out.
+
+#include "common/file_time.h"
+#include "common/split.h"
+#include "nameserver/meta/context.h"
+#include "nameserver/meta/past_queries.h"
+#include "nameserver/meta/past_rights.h"
+
+#include <map>
+#include <utility>
+
+namespace dfs {
+namespace meta {
+namespace {
+
+constexpr uint32_t kDepthMax = 2048;
+constexpr size_t kPathBytesMax = 4096;       // of a scope
+constexpr uint32_t kEntriesPerPiece = 4096;  // that are looked at
+constexpr size_t kBytesPerPiece = 512 << 10;
+constexpr size_t kDirectoriesOfAPathMax = 1024;
+
+std::string joined(const std::string& path, const std::string& name) {
+  return path.empty() ? name : path + "/" + name;
+}
+
+std::vector<std::string> namesTo(Store& store, InodeId ino) {
+  // From the root.
+  std::vector<std::string> names;
+  for (auto place = placeOf(store, ino); place && names.size() < kDepthMax;
+       place = placeOf(store, place->of)) {
+    if (!place->name.empty()) names.push_back(place->name);
+  }
+  return {names.rbegin(), names.rend()};
+}
+
+void eachOfName(Store& store, InodeId directory, const std::string& name,
+                kj::FunctionParam<void(const PastItem&)> visit) {
+  auto first = firstCookie(bytesOf(name));
+  for (auto cursor = store.from(Table::PAST, key(directory.value, first)); cursor->valid();
+       cursor->next()) {
+    auto item = PastItem::decode(cursor->key(), cursor->value());
+    if (item.of != directory || item.cookie >= first + kTiebreaks) break;
+    if (item.name == name) visit(item);
+  }
+  KJ_IF_MAYBE(found, store.findName(directory, bytesOf(name))) {
+    found->entry.since = trusted(store.past(), found->entry.since);
+    visit(PastItem::standing(directory, found->cookie, kj::mv(found->entry)));
+  }
+}
+
+uint64_t endOf(const PastItem& item) {
+  return item.until == 0 ? UINT64_MAX : item.until;
+}
+
+void eachVersion(Store& store, const PastItem& name,
+                 kj::FunctionParam<void(PastItem, InodeId contents)> visit) {
+  // What the file contained while it had that name, oldest first.
+  auto part = name;
+  for (auto cursor = store.from(Table::PAST, key(name.ino.value, kCookieHead, name.since + 1));
+       cursor->valid(); cursor->next()) {
+    auto version = PastItem::decode(cursor->key(), cursor->value());
+    if (version.of != name.ino || version.cookie != kCookieHead || version.since >= endOf(name))
+      break;
+    const auto& ends = version.until < endOf(name) ? version : name;
+    part.since = std::max(name.since, version.since);
+    std::tie(part.until, part.ending, part.by) = std::tie(ends.until, ends.ending, ends.by);
+    visit(part, version.ino);
+  }
+  part = name;
+  part.since =
+      std::max(name.since, trusted(store.past(), heldInode(store, name.ino).contentsSince));
+  if (part.since < endOf(name)) visit(part, name.ino);
+}
+
+PastVersion described(Store& store, std::string path, PastItem item, InodeId contents) {
+  auto inode = heldInode(store, contents);
+  inode.mode = modeInThePast(store, item, inode);
+  if (item.since == 0) item.since = std::min(nanosOf(inode.btime), endOf(item) - 1);
+  return {kj::mv(path), kj::mv(item), attrOf(store, inode)};
+}
+
+class Scope {
+  // Where directories lie as seen from a PastScope, and what its caller may do in them.
+ public:
+  struct Where {
+    bool placed = false;              // there is a way to it from the root
+    std::optional<std::string> path;  // none: it is not below the scope's directory
+    InodeId today;                    // the directory that has this path now
+    bool reached = false;             // the caller may search it, and all on the way
+    bool listed = false;              // and may know the names in it
+  };
+
+  Scope(Store& store, schema::PastScope::Reader r)
+      : caller{rightsOf(r.getCredentials()), store},
+        top(r.getDirectory()),
+        path(textOf(r.getPath())),
+        store_(store),
+        before_(r.getBefore()) {}
+
+  Errno check() {
+    if (path.size() > kPathBytesMax) return Errno::NAME_TOO_LONG;
+    Context c{store_, caller, {}, {}};
+    return searchDirectory(c, top).err();
+  }
+  bool isEarlyEnough(const PastItem& item) const { return before_ == 0 || endOf(item) < before_; }
+  bool covers(const std::string& other) const {
+    return path.empty() || other == path || other.starts_with(path + "/");
+  }
+
+  const Where& where(InodeId directory) {
+    std::vector<PastItem> way;
+    for (auto at = directory; known_.emplace(at, Where()).second && way.size() < kDepthMax;
+         at = way.back().of) {
+      auto place = placeOf(store_, at);
+      if (at == kRootInode)
+        known_[at] = entered({true, std::nullopt, at, true, true}, heldInode(store_, at));
+      if (!place) break;
+      way.push_back(kj::mv(*place));
+    }
+    for (auto step = way.rbegin(); step != way.rend(); ++step)
+      known_[step->ino] = below(known_[step->of], *step);
+    return known_[directory];
+  }
+
+  const Caller caller;
+  const InodeId top;
+  const std::string path;
+
+ private:
+  Where below(Where w, const PastItem& name) {
+    if (w.path) w.path = joined(*w.path, name.name);
+    auto successor = store_.findName(std::exchange(w.today, InodeId()), bytesOf(name.name));
+    KJ_IF_MAYBE(found, successor) {
+      if (found->entry.kind == Kind::DIRECTORY) w.today = found->entry.ino;
+    }
+    return entered(kj::mv(w), heldInode(store_, name.ino));
+  }
+
+  Where entered(Where w, const Inode& directory) {
+    if (w.today == top) w.path = "";
+    if (!w.path && directory.nlink != 0) return w;  // his way to the top is the caller's matter
+    auto may = [&](uint32_t want) {
+      bool continued = w.today && w.today != directory.ino && !caller.owns(directory);
+      return caller.may(directory, want) &&
+             (!continued || caller.may(heldInode(store_, w.today), want));
+    };
+    bool isKnown =
+        w.listed || caller.owns(directory) || (w.path && (path + "/").starts_with(*w.path + "/"));
+    w.reached = w.reached && may(kMaySearch);
+    w.listed = w.reached && isKnown && may(kMayRead);
+    return w;
+  }
+
+  Store& store_;
+  const uint64_t before_;
+  std::map<InodeId, Where> known_;
+};
+
+Outcome<std::set<InodeId>> directoriesAt(Store& store, Scope& scope,
+                                         const std::vector<std::string>& names) {
+  // The one that has this path from the root, and those that had it last.
+  std::set<InodeId> all{kRootInode};
+  for (auto& name : names) {
+    auto lack = Errno::NO_ENT;
+    for (auto parent : std::exchange(all, {})) {
+      eachOfName(store, parent, name, [&](const PastItem& item) {
+        if (!heldInode(store, item.ino).directory() ||
+            placeOf(store, item.ino).value().until != item.until)
+          return;
+        lack = Errno::ACCESS;
+        if (scope.where(item.ino).reached) all.insert(item.ino);
+        if (all.size() > kDirectoriesOfAPathMax) all.erase(all.begin());
+      });
+    }
+    if (all.empty()) return lack;
+  }
+  return all;
+}
+
+enum class Next { ENTRY, DIRECTORY, PIECE };  // PIECE: which begins with this entry again
+
+std::string scan(Store& store, Bytes cursor, kj::FunctionParam<Next(const PastItem&)> visit) {
+  // One piece of all entries; returns the cursor of the next.
+  auto at = cursor.size() == sizeof(Key<3>) ? store.from(Table::PAST, cursor)
+                                            : store.from(Table::PAST, key(0));
+  for (uint32_t i = 0; i < kEntriesPerPiece && at->valid(); ++i) {
+    auto item = PastItem::decode(at->key(), at->value());
+    auto next = visit(item);
+    if (next == Next::PIECE) break;
+    if (next == Next::ENTRY) {
+      at->next();
+    } else {
+      at = store.from(Table::PAST, key(item.of.value + 1));
+    }
+  }
+  return at->valid() ? textOf(at->key()) : "";
+}
+
+bool isTrash(Store& store, const PastItem& item, InodeId today) {
+  auto later = firstPast(store, item.of, item.cookie, item.until + 1);
+  if (later && later->name == item.name) return false;
+  if (store.findName(today, bytesOf(item.name)) != nullptr) return false;
+  // What was moved is found where it went, unless nothing is kept there.
+  return item.ending != schema::Ending::MOVED ||
+         placeOf(store, item.ino).value().until == item.until;
+}
+
+Next takeToPurge(Store& store, const PastItem& item, bool withOlder, PastPiece& piece) {
+  // Its older names go first: they would put it back into the trash.
+  auto older = withOlder ? holderOf(store, item.ino, item.until - 1) : std::nullopt;
+  for (; piece.found.size() < kPastPerCommandMax;
+       older = holderOf(store, item.ino, older->until - 1)) {
+    piece.found.push_back({"", older.value_or(item), {}});
+    if (!older) return Next::ENTRY;
+  }
+  return Next::PIECE;
+}
+
+}  // namespace
+}  // namespace meta
+
+Outcome<std::vector<PastVersion>> PastQueries::versions(schema::PastScope::Reader r) {
+  meta::Scope scope(store_, r);
+  if (auto refusal = scope.check(); refusal != Errno::OK) return refusal;
+  auto names = meta::namesTo(store_, scope.top);
+  for (auto& name : split(scope.path, '/')) names.push_back(name);
+  if (names.empty()) return Errno::IS_DIR;
+  auto directories = meta::directoriesAt(store_, scope, {names.begin(), names.end() - 1});
+  if (!directories.ok()) return directories.err();
+  std::multimap<uint64_t, std::pair<meta::PastItem, InodeId>> newest;
+  auto take = [&](const meta::PastItem& item, InodeId contents) {
+    if (scope.isEarlyEnough(item)) newest.emplace(meta::endOf(item), std::pair(item, contents));
+    if (newest.size() > kVersionsPerAnswerMax) newest.erase(newest.begin());
+  };
+  for (auto directory : *directories) {
+    meta::eachOfName(store_, directory, names.back(),
+                     [&](const meta::PastItem& name) { meta::eachVersion(store_, name, take); });
+  }
+  std::vector<PastVersion> all;
+  for (auto one = newest.rbegin(); one != newest.rend(); ++one) {
+    all.push_back(meta::described(store_, scope.path, one->second.first, one->second.second));
+  }
+  return all;
+}
+
+Outcome<PastPiece> PastQueries::deleted(schema::PastScope::Reader r, bool recursive, Bytes cursor) {
+  meta::Scope scope(store_, r);
+  if (auto refusal = scope.check(); refusal != Errno::OK) return refusal;
+  PastPiece piece;
+  size_t bytes = 0;
+  piece.next = meta::scan(store_, cursor, [&](const meta::PastItem& item) {
+    if (bytes > meta::kBytesPerPiece) return meta::Next::PIECE;
+    if (item.cookie == meta::kCookieHead) return meta::Next::DIRECTORY;
+    auto& where = scope.where(item.of);
+    if (!where.path || !where.reached || (!recursive && *where.path != scope.path))
+      return meta::Next::DIRECTORY;
+    auto path = meta::joined(*where.path, item.name);
+    bool wanted =
+        (where.listed ? scope.covers(path) : path == scope.path) && scope.isEarlyEnough(item);
+    if (!wanted || !meta::isTrash(store_, item, where.today)) return meta::Next::ENTRY;
+    std::optional<std::pair<meta::PastItem, InodeId>> last;
+    meta::eachVersion(store_, item, [&](const meta::PastItem& part, InodeId contents) {
+      last.emplace(part, contents);
+    });
+    bytes += path.size() + sizeof(PastVersion);
+    if (last)
+      piece.found.push_back(meta::described(store_, kj::mv(path), last->first, last->second));
+    return meta::Next::ENTRY;
+  });
+  return piece;
+}
+
+Outcome<PastPiece> PastQueries::purgeable(schema::PastScope::Reader r, Bytes cursor) {
+  meta::Scope scope(store_, r);
+  if (auto refusal = scope.check(); refusal != Errno::OK) return refusal;
+  PastPiece piece;
+  piece.next = meta::scan(store_, cursor, [&](const meta::PastItem& item) {
+    auto name = item.cookie == meta::kCookieHead ? meta::placeOf(store_, item.of) : item;
+    // An earlier piece may have taken the way to it.
+    if (!name || !scope.where(name->of).placed)
+      return meta::takeToPurge(store_, item, false, piece);
+    auto& where = scope.where(name->of);
+    if (!where.path || !where.reached) return meta::Next::DIRECTORY;
+    if (!scope.covers(meta::joined(*where.path, name->name)) || !scope.isEarlyEnough(item))
+      return meta::Next::ENTRY;
+    bool isLast = meta::placeOf(store_, item.ino).value().until == item.until;
+    if (item.ending == schema::Ending::MOVED && !isLast) return meta::Next::ENTRY;
+    if (scope.caller.owns(meta::heldInode(store_, item.ino)))
+      return meta::takeToPurge(store_, item, isLast, piece);
+    piece.denied += 1;
+    return meta::Next::ENTRY;
+  });
+  return piece;
+}
+
+std::string PastQueries::lastPath(InodeId ino) {
+  std::string path;
+  for (auto& name : meta::namesTo(store_, ino)) path += "/" + name;
+  return path;
+}
+
+}  // namespace dfs

@@ -1,0 +1,137 @@
+// A tree at one time: the names that stood then, and for each file the contents that it had.
+
+#include "nameserver/meta/past_queries.h"
+
+#include "common/file_time.h"
+#include "nameserver/meta/operations.h"
+#include "nameserver/meta/past_rights.h"
+
+namespace dfs {
+namespace meta {
+namespace {
+
+constexpr uint32_t kCookiesPerListing = 4096;  // that are looked at, whether they stood then or not
+
+uint64_t nextCookie(Store& store, InodeId directory, uint64_t first) {
+  // Of today or of the past; UINT64_MAX: none.
+  uint64_t least = UINT64_MAX;
+  for (auto table : {Table::DIRENT, Table::PAST}) {
+    auto cursor = store.from(table, key(directory.value, first));
+    if (cursor->valid() && keyNumber(cursor->key(), 0) == directory.value)
+      least = std::min(least, keyNumber(cursor->key(), 1));
+  }
+  return least;
+}
+
+std::optional<PastItem> entryAt(Store& store, InodeId of, uint64_t cookie, uint64_t at) {
+  auto item = firstPast(store, of, cookie, at + 1);
+  if (!item || item->cookie != cookie || item->since > at) return std::nullopt;
+  return item;
+}
+
+std::optional<PastItem> nameAt(Store& store, InodeId directory, uint64_t cookie, uint64_t at) {
+  KJ_IF_MAYBE(value, store.get(Table::DIRENT, key(directory.value, cookie))) {
+    auto entry = Dirent::decode(*value);
+    if (trusted(store.past(), entry.since) <= at)
+      return PastItem::standing(directory, cookie, kj::mv(entry));
+  }
+  return entryAt(store, directory, cookie, at);
+}
+
+Outcome<PastInode> inodeAt(Store& store, const PastItem& name, uint64_t at) {
+  auto inode = heldInode(store, name.ino);
+  if (trusted(store.past(), inode.contentsSince) > at) {
+    auto version = entryAt(store, name.ino, kCookieHead, at);
+    if (!version) return Errno::NO_ENT;
+    inode = heldInode(store, version->ino);
+  }
+  inode.mode = modeInThePast(store, name, inode);
+  return PastInode{attrOf(store, inode), inode.kept, inode.target};
+}
+
+Outcome<Inode> anyDirectory(Store& store, InodeId ino) {
+  KJ_IF_MAYBE(inode, store.anyInode(ino)) {
+    if (!inode->directory()) return Errno::NOT_DIR;
+    return kj::mv(*inode);
+  }
+  return Errno::STALE;
+}
+
+bool reachesBack(Store& store, const Inode& directory, uint64_t at) {
+  // People name whole seconds.
+  auto rule = ruleOf(store, directory.ino);
+  auto sums = store.past();
+  auto first = std::max(trusted(sums, rule.wholeSince), trusted(sums, nanosOf(directory.btime)));
+  return rule.days != 0 && at / kNanosPerSec >= first / kNanosPerSec;
+}
+
+}  // namespace
+}  // namespace meta
+
+Outcome<meta::Rule> PastQueries::rule(InodeId directory) {
+  auto inode = meta::anyDirectory(store_, directory);
+  if (!inode.ok()) return inode.err();
+  auto found = meta::ruleOf(store_, directory);
+  found.wholeSince = meta::trusted(sums(), found.wholeSince);
+  if (sums().rules == 0) found.minAgeSec = kKeepMinAgeSec;
+  return found;
+}
+
+Outcome<bool> PastQueries::wouldChange(schema::Credentials::Reader by,
+                                       schema::SetKeeping::Reader set) {
+  if (by.totalSize().wordCount * sizeof(capnp::word) > kEntryBytesMax / 2) return Errno::INVAL;
+  meta::Context c{store_, {rightsOf(by), store_}, {}, {}};
+  return meta::checkKeeping(c, set);
+}
+
+Outcome<PastInode> PastQueries::lookupAt(InodeId directory, Bytes name, uint64_t at) {
+  auto parent = meta::anyDirectory(store_, directory);
+  if (!parent.ok()) return parent.err();
+  if (name.size() > kNameBytesMax) return Errno::NAME_TOO_LONG;
+  if (name.size() == 0) {
+    if (!meta::reachesBack(store_, *parent, at)) return Errno::NO_ENT;
+    return PastInode{attrOf(store_, *parent), parent->kept, ""};
+  }
+  auto first = meta::firstCookie(name);
+  for (auto cookie = first; cookie < first + meta::kTiebreaks;
+       cookie = meta::nextCookie(store_, directory, cookie + 1)) {
+    auto stood = meta::nameAt(store_, directory, cookie, at);
+    if (stood && meta::bytesOf(stood->name) == name) return meta::inodeAt(store_, *stood, at);
+  }
+  return Errno::NO_ENT;
+}
+
+Outcome<PastListing> PastQueries::readdirAt(InodeId directory, uint64_t at, uint64_t cookie,
+                                            uint32_t entriesMax) {
+  auto parent = meta::anyDirectory(store_, directory);
+  if (!parent.ok()) return parent.err();
+  PastListing listing;
+  for (uint32_t i = 0; i < meta::kCookiesPerListing && listing.entries.size() < entriesMax; ++i) {
+    if (cookie != UINT64_MAX) cookie = meta::nextCookie(store_, directory, cookie + 1);
+    if (cookie == UINT64_MAX) return listing;
+    auto stood = meta::nameAt(store_, directory, cookie, at);
+    if (!stood) continue;
+    auto inode = meta::inodeAt(store_, *stood, at);
+    if (inode.ok()) listing.entries.push_back({stood->name, cookie, kj::mv(*inode)});
+  }
+  listing.next = cookie;
+  return listing;
+}
+
+std::vector<meta::XattrRecord> PastQueries::xattrs(const PastInode& inode) {
+  std::vector<meta::XattrRecord> all;
+  auto ino = inode.attr.ino;
+  for (auto& name : store_.xattrNames(ino)) {
+    if (name == kAccessAclName) {
+      auto acl = store_.accessAcl(ino);
+      acl.chmod(inode.attr.mode);
+      auto bytes = acl.encode();
+      all.push_back({name, {bytes.begin(), bytes.end()}});
+    } else if (name != kCapabilityName) {  // as set-id bits
+      all.push_back({name, KJ_ASSERT_NONNULL(store_.xattr(ino, name))});
+    }
+  }
+  return all;
+}
+
+}  // namespace dfs

@@ -1,0 +1,68 @@
+#pragma once
+// Questions about the past, with its times (past.h). namespace.capnp says what the calls of the same names answer.
+//
+// Thread: the loop's. Owner: a local. As in Queries, results are copies and linearizability is the caller's work.
+
+#include "nameserver/meta/past.h"
+#include "nameserver/meta/queries.h"
+
+namespace dfs {
+
+struct PastInode {
+  InodeAttr
+      attr;  // of the inode that has these contents; its mode is what today's rights leave (P5)
+  bool kept = false;
+  std::string target;
+};
+
+struct PastListing {
+  struct Entry {
+    std::string name;
+    uint64_t cookie;
+    PastInode inode;
+  };
+  std::vector<Entry> entries;
+  uint64_t next = 0;
+};
+
+struct PastVersion {
+  std::string path;
+  meta::PastItem item;  // of its name, with the times and the ending of this version
+  InodeAttr attr;
+};
+
+struct PastPiece {
+  std::vector<PastVersion> found;
+  uint64_t denied = 0;
+  std::string next;
+};
+
+class PastQueries {
+ public:
+  explicit PastQueries(Kv& kv) : store_(kv) {}
+
+  meta::PastSums sums() { return store_.past(); }
+  Outcome<meta::Rule> rule(InodeId directory);  // STALE, NOT_DIR
+  Outcome<bool> wouldChange(schema::Credentials::Reader by, schema::SetKeeping::Reader set);
+  bool expiryIsDue(uint64_t now) { return meta::expiryIsDue(store_, now); }
+  bool holds(InodeId ino) { return meta::holderOf(store_, ino).has_value(); }
+  bool isKept(InodeId ino) { return store_.inode(ino) == nullptr && holds(ino); }
+
+  // past_queries.cc: a tree at one time
+  Outcome<PastInode> lookupAt(InodeId directory, Bytes name, uint64_t at);
+  Outcome<PastListing> readdirAt(InodeId directory, uint64_t at, uint64_t cookie,
+                                 uint32_t entriesMax);
+  std::vector<meta::XattrRecord> xattrs(const PastInode& inode);
+
+  // past_lists.cc: across times, by path
+  Outcome<std::vector<PastVersion>> versions(schema::PastScope::Reader scope);
+  Outcome<PastPiece> deleted(schema::PastScope::Reader scope, bool recursive, Bytes cursor);
+  Outcome<PastPiece> purgeable(schema::PastScope::Reader scope, Bytes cursor);
+  // At most kPastPerCommandMax, with nothing but their items.
+  std::string lastPath(InodeId ino);  // of what only the past has, for people; empty: none
+
+ private:
+  meta::Store store_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,54 @@
+// The bytes of the past's records. Persisted; past_test.cc holds golden bytes of each.
+
+#include "nameserver/meta/record_bytes.h"
+
+namespace dfs::meta {
+
+RecordBytes PastRecord::encode() const {
+  Writer w;
+  w.u64(ino.value).text(name).u64(since).u8(static_cast<uint8_t>(ending)).u32(by).u64(queue.value);
+  return w.done();
+}
+
+PastRecord PastRecord::decode(Bytes value) {
+  Reader r(value);
+  PastRecord record{InodeId(r.u64()), r.text(),        r.u64(), static_cast<schema::Ending>(r.u8()),
+                    r.u32(),          InodeId(r.u64())};
+  r.end();
+  return record;
+}
+
+RecordBytes PastLinkRecord::encode() const {
+  return Writer().u64(of.value).u64(cookie).done();
+}
+
+PastLinkRecord PastLinkRecord::decode(Bytes value) {
+  Reader r(value);
+  PastLinkRecord link{InodeId(r.u64()), r.u64()};
+  r.end();
+  return link;
+}
+
+RecordBytes KeepRecord::encode() const {
+  return Writer().u32(days).u32(minAgeSec).u64(wholeSince).done();
+}
+
+KeepRecord KeepRecord::decode(Bytes value) {
+  Reader r(value);
+  KeepRecord rule{r.u32(), r.u32(), r.u64()};
+  r.end();
+  return rule;
+}
+
+RecordBytes PastSums::encode() const {
+  return Writer().u64(last).u64(corrected).u64(crowded).u64(entries).u64(bytes).u32(rules).done();
+}
+
+PastSums PastSums::decode(Bytes value) {
+  Reader r(value);
+  PastSums sums{r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), r.u32()};
+  r.end();
+  return sums;
+}
+
+}  // namespace dfs::meta

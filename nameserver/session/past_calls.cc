@@ -1,0 +1,211 @@
+// The methods of a session that concern the past. Clients remember nothing of it, so there are no watches here.
+
+#include "common/split.h"
+#include "nameserver/meta/past_queries.h"
+#include "nameserver/session/session_server.h"
+
+namespace dfs {
+namespace {
+
+using Session = schema::Session;
+
+template <typename Results> void putEntries(const std::vector<PastVersion>& all, Results results) {
+  auto list = results.initEntries(static_cast<unsigned>(all.size()));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    auto& [path, item, attr] = all[i];
+    list[i].setPath(meta::bytesOf(path));
+    list[i].setDirectory(item.of.value);
+    toWire(attr, list[i].initAttr());
+    list[i].setSince(item.since);
+    list[i].setUntil(item.until);
+    list[i].setEnding(item.ending);
+    list[i].setBy(item.by);
+  }
+}
+
+void putXattrs(const std::vector<meta::XattrRecord>& all,
+               Session::LookupAtResults::Builder results) {
+  auto list = results.initXattrs(static_cast<unsigned>(all.size()));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    list[i].setName(meta::bytesOf(all[i].name));
+    list[i].setValue(meta::bytesOf(all[i].value));
+  }
+}
+
+SessionId whoMayHold(const InodeAttr& attr, CallOrigin caller) {
+  // While it is told. The caller's names come before his question (D3); his bytes do not.
+  return attr.kind == schema::Kind::FILE ? SessionId() : caller.session;
+}
+
+}  // namespace
+
+Task<void> Sessions::lookupAt(CallOrigin caller,
+                              Ctx<Session::LookupAtParams, Session::LookupAtResults> context) {
+  auto params = context.getParams();
+  InodeId directory(params.getDirectory());
+  auto look = [&]() {
+    return queries_.past().lookupAt(directory, params.getName(), params.getAt());
+  };
+  co_await admitted(caller);
+  auto hold = co_await leases_.use(directory, caller.session);
+  co_await replicator_.confirm();
+  auto found = look();
+  if (found.ok() && leases_.holder(found->attr.ino)) {
+    hold = nullptr;
+    hold = co_await leases_.use(found->attr.ino, whoMayHold(found->attr, caller));
+    co_await replicator_.confirm();
+    found = look();
+  }
+  auto results = context.getResults();
+  results.setErr(found.err());
+  if (!found.ok()) co_return;
+  toWire(found->attr, results.initAttr());
+  results.setIsKept(found->kept);
+  results.setTarget(meta::bytesOf(found->target));
+  results.setView(queries_.viewVersion());
+  if (auto count = params.getRowCount()) {
+    putRows(*queries_.rows(found->attr.ino, params.getFirstRow(), count, kRowsPerAnswerMax),
+            results);
+  }
+  if (params.getXattrs()) putXattrs(queries_.past().xattrs(*found), results);
+}
+
+Task<void> Sessions::readdirAt(CallOrigin caller,
+                               Ctx<Session::ReaddirAtParams, Session::ReaddirAtResults> context) {
+  auto params = context.getParams();
+  InodeId directory(params.getDirectory());
+  co_await admitted(caller);
+  auto hold = co_await leases_.use(directory, caller.session);
+  co_await replicator_.confirm();
+  auto max = std::clamp(params.getEntriesMax(), 1u, kDirEntriesPerAnswerMax);
+  auto listing = queries_.past().readdirAt(directory, params.getAt(), params.getCookie(), max);
+  auto results = context.getResults();
+  results.setErr(listing.err());
+  if (!listing.ok()) co_return;
+  results.setNext(listing->next);
+  auto list = results.initEntries(static_cast<unsigned>(listing->entries.size()));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    auto& [name, cookie, inode] = listing->entries[i];
+    list[i].setName(meta::bytesOf(name));
+    list[i].setKind(inode.attr.kind);
+    list[i].setCookie(cookie);
+    if (!leases_.holder(inode.attr.ino)) toWire(inode.attr, list[i].initAttr());  // G10
+  }
+}
+
+Task<void> Sessions::settleNamesBelow(CallOrigin caller, InodeId directory) {
+  // Mounts that own directories there may have removals that they have not sent yet (D3).
+  kj::Vector<kj::Promise<void>> recalled;
+  for (auto ino : leases_.allHeld(InodeId(), leases_.size())) {
+    auto attr = queries_.getattr(ino);
+    bool isOwned = attr.ok() && attr->kind == schema::Kind::DIRECTORY &&
+                   leases_.heldByOther(ino, caller.session);
+    if (isOwned && (ino == directory || queries_.isBelow(ino, directory)))
+      recalled.add(settleOne(ino));
+  }
+  co_await kj::joinPromises(recalled.releaseAsArray());
+}
+
+Task<void> Sessions::versions(CallOrigin caller,
+                              Ctx<Session::VersionsParams, Session::VersionsResults> context) {
+  auto scope = context.getParams().getScope();
+  co_await admitted(caller);
+  auto names = split(meta::textOf(scope.getPath()), '/');
+  InodeId at(scope.getDirectory());
+  for (size_t i = 0; at; ++i) {  // along the path, as far as it is there
+    co_await settleOne(at);
+    if (i == names.size()) break;
+    auto found = queries_.lookup(at, meta::bytesOf(names[i]));
+    at = found.ok() ? found->ino : InodeId();
+  }
+  co_await replicator_.confirm();
+  auto all = queries_.past().versions(scope);
+  auto results = context.getResults();
+  results.setErr(all.err());
+  if (all.ok()) putEntries(*all, results);
+}
+
+Task<void> Sessions::deleted(CallOrigin caller,
+                             Ctx<Session::DeletedParams, Session::DeletedResults> context) {
+  auto params = context.getParams();
+  auto look = [&]() {
+    return queries_.past().deleted(params.getScope(), params.getRecursive(), params.getCursor());
+  };
+  co_await admitted(caller);
+  if (params.getCursor().size() == 0)
+    co_await settleNamesBelow(caller, InodeId(params.getScope().getDirectory()));
+  co_await replicator_.confirm();
+  auto piece = look();
+  kj::Vector<kj::Promise<void>> sizes;
+  for (size_t i = 0; piece.ok() && i < piece->found.size(); ++i) {
+    if (auto ino = piece->found[i].attr.ino; leases_.holder(ino)) sizes.add(settleOne(ino));
+  }
+  if (!sizes.empty()) {
+    co_await kj::joinPromises(sizes.releaseAsArray());
+    piece = look();
+  }
+  auto results = context.getResults();
+  results.setErr(piece.err());
+  if (!piece.ok()) co_return;
+  putEntries(piece->found, results);
+  results.setNext(meta::bytesOf(piece->next));
+}
+
+Task<void> Sessions::purge(CallOrigin caller,
+                           Ctx<Session::PurgeParams, Session::PurgeResults> context) {
+  auto params = context.getParams();
+  co_await admitted(caller);
+  if (params.getCursor().size() == 0)
+    co_await settleNamesBelow(caller, InodeId(params.getScope().getDirectory()));
+  co_await replicator_.confirm();
+  auto piece = queries_.past().purgeable(params.getScope(), params.getCursor());
+  auto results = context.getResults();
+  results.setErr(piece.err());
+  if (!piece.ok()) co_return;
+  results.setDenied(piece->denied);
+  results.setNext(meta::bytesOf(piece->next));
+  if (piece->found.empty()) co_return;
+  auto command = stamper_.own();
+  auto ids = command->getRoot<schema::Command>().getDo().initPurge(
+      static_cast<unsigned>(piece->found.size()));
+  for (unsigned i = 0; i < ids.size(); ++i) {
+    ids[i].setIno(piece->found[i].item.ino.value);
+    ids[i].setUntil(piece->found[i].item.until);
+  }
+  auto outcome = co_await replicator_.propose(kj::mv(command));
+  results.setErr(outcome->getRoot<schema::Outcome>().getErr());
+  results.setPurged(outcome->getRoot<schema::Outcome>().getCount());
+}
+
+Task<void> Sessions::keeping(CallOrigin caller,
+                             Ctx<Session::KeepingParams, Session::KeepingResults> context) {
+  auto params = context.getParams();
+  auto results = context.getResults();
+  InodeId directory(params.getDirectory());
+  co_await admitted(caller);
+  if (params.hasSet())
+    co_await settleNamesBelow(caller, directory);  // they fall under the old rule
+  co_await replicator_.confirm();
+  // The program from before could not read this command in its log, so only one that does something gets there.
+  auto changes = params.hasSet()
+                     ? queries_.past().wouldChange(params.getCredentials(), params.getSet())
+                     : Outcome<bool>(false);
+  results.setErr(changes.err());
+  if (changes.ok() && *changes) {
+    auto command = stamper_.own();
+    command->getRoot<schema::Command>().setCredentials(params.getCredentials());
+    command->getRoot<schema::Command>().getDo().setSetKeeping(params.getSet());
+    auto outcome = co_await replicator_.propose(kj::mv(command));
+    results.setErr(outcome->getRoot<schema::Outcome>().getErr());
+  }
+  if (results.getErr() != Errno::OK) co_return;
+  auto rule = queries_.past().rule(directory);
+  results.setErr(rule.err());
+  if (!rule.ok()) co_return;
+  results.setDays(rule->days);
+  results.setMinAge(rule->minAgeSec);
+  results.setInherited(rule->directory != directory);
+  results.setSince(rule->days == 0 ? 0 : rule->wholeSince);
+}
+
+}  // namespace dfs
