@@ -421,13 +421,14 @@ kj::Promise<Outcome<FsStat>> Client::statfs() {
   return soft(kj::Promise<Outcome<FsStat>>(statfsNow()));
 }
 
-Task<Outcome<FsStat>> Client::statfsNow() {
+Task<Outcome<FsStat>> Client::statfsNow(Order order) {
   auto answer = co_await names_.ask<schema::Session::StatfsResults>(
-      [](schema::Session::Client& session) { return session.statfsRequest(); });
+      [](schema::Session::Client& session) { return session.statfsRequest(); }, order);
   if (answer.getErr() != Errno::OK) co_return answer.getErr();
   auto stat = answer.getStat();
   co_return FsStat{stat.getBytes(),      stat.getBytesFree(),  stat.getInodes(),
-                   stat.getInodesFree(), stat.getBlockBytes(), stat.getNameBytesMax()};
+                   stat.getInodesFree(), stat.getBlockBytes(), stat.getNameBytesMax(),
+                   stat.getBytesPast()};
 }
 
 }  // namespace dfs

@@ -3,6 +3,7 @@
 #include "fuse-client/vfs/client.h"
 
 #include "common/inode_rules.h"
+#include "fuse-client/vfs/wire_forms.h"
 
 #include <fcntl.h>
 
@@ -312,35 +313,14 @@ kj::Promise<Outcome<FileLock>> Client::testLock(FileHandle handle, FileLock lock
 }
 
 void Client::fillCredentials(schema::Command::Builder command, const Caller& caller) {
-  auto to = command.initCredentials();
-  to.setUid(caller.uid);
-  to.setGid(caller.gid);
-  to.setCapabilities(caller.capabilities);
-  auto count = kj::min(caller.groups.size(), kGroupsMax);
-  auto groups = to.initGroups(count);
-  for (size_t i = 0; i < count; ++i) groups.set(i, caller.groups[i]);
+  toWire(caller, command.initCredentials());
 }
 
 Attr Client::attrOf(schema::Attr::Reader r) {
-  Attr a;
-  a.ino = InodeId(r.getIno());
-  a.kind = r.getKind();
-  a.mode = r.getMode();
-  a.uid = r.getUid();
-  a.gid = r.getGid();
-  a.nlink = r.getNlink();
-  a.rdev = r.getRdev();
-  a.size = r.getSize();
-  a.allocated = r.getAllocated();
-  a.atime = fromWire(r.getAtime());
-  a.mtime = fromWire(r.getMtime());
-  a.ctime = fromWire(r.getCtime());
-  names_.clock().seenChange(a.ctime);
-  timeoutsOf(a.kind).seen(r);
-  a.btime = fromWire(r.getBtime());
-  a.blockBytes = r.getBlockBytes();
-  a.xattrs = r.getXattrs();
-  return a;
+  auto attr = fromWire(r);
+  names_.clock().seenChange(attr.ctime);
+  timeoutsOf(attr.kind).seen(r);
+  return attr;
 }
 
 }  // namespace dfs

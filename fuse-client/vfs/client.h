@@ -23,7 +23,7 @@
 
 namespace dfs {
 
-class Client final : public Vfs, private NameEvents, private kj::TaskSet::ErrorHandler {
+class Client : public Vfs, private NameEvents, private kj::TaskSet::ErrorHandler {
  public:
   Client(Env& env, VfsOptions options);
   ~Client() noexcept(false);
@@ -96,6 +96,21 @@ class Client final : public Vfs, private NameEvents, private kj::TaskSet::ErrorH
   kj::Promise<void> detach() override;
   std::string describe() override;
 
+ protected:  // for what adds the past (with_past.cc)
+  NameClient& names() { return names_; }
+  template <typename T> kj::Promise<T> soft(kj::Promise<T> work) {
+    if (options_.softTimeoutMs == 0) return kj::mv(work);
+    auto late =
+        env_.clock.timer().afterDelay(options_.softTimeoutMs * kj::MILLISECONDS).then([]() -> T {
+          return Errno::IO;
+        });
+    return work.exclusiveJoin(kj::mv(late));
+  }
+  Task<Outcome<kj::Array<kj::byte>>> readSlices(std::vector<ReadSlice> slices, uint64_t viewMin);
+  kj::Promise<Outcome<uint64_t>> cloneKept(InodeId from, BlockMap rows, uint64_t fromOffset, FileHandle to,
+                                           uint64_t toOffset, uint64_t bytes, kj::Maybe<Caller> unprivileged);
+  // As copyRange(), of an inode that only the past has. 0: nothing here can go by reference.
+
  private:
   struct Handle {
     kj::Own<File> file;
@@ -129,14 +144,6 @@ class Client final : public Vfs, private NameEvents, private kj::TaskSet::ErrorH
       KJ_IF_MAYBE(failure, tried.failure) f->reject(kj::mv(*failure));
     }));
     return kj::mv(pair.promise);
-  }
-  template <typename T> kj::Promise<T> soft(kj::Promise<T> work) {
-    if (options_.softTimeoutMs == 0) return kj::mv(work);
-    auto late =
-        env_.clock.timer().afterDelay(options_.softTimeoutMs * kj::MILLISECONDS).then([]() -> T {
-          return Errno::IO;
-        });
-    return work.exclusiveJoin(kj::mv(late));
   }
   kj::Maybe<File&> findFile(InodeId ino);
   KernelTimeouts& timeoutsOf(schema::Kind kind) {
@@ -214,7 +221,7 @@ class Client final : public Vfs, private NameEvents, private kj::TaskSet::ErrorH
   // undoes: AGAIN if somebody else has changed the file meanwhile.
   static void fillSetattr(schema::Command::Builder command, InodeId ino, const SetAttr& set,
                           bool openForWrite, const Caller& caller);
-  Task<Outcome<FsStat>> statfsNow();
+  Task<Outcome<FsStat>> statfsNow(Order order = Order::AFTER_ALL);
   Task<Outcome<Attr>> deliver(Attr attr, DataVersion version, uint64_t asked,
                               For purpose = For::STAT, int32_t tid = 0);
   // What the kernel is told: with what is only known here, and after old pages are gone. `asked`:
@@ -252,7 +259,6 @@ class Client final : public Vfs, private NameEvents, private kj::TaskSet::ErrorH
   // --- file_read.cc
   Task<Outcome<kj::Array<kj::byte>>> readNow(kj::Own<File> file, uint64_t offset, uint32_t bytes);
   Task<Outcome<kj::Array<kj::byte>>> readUnheld(InodeId ino, uint64_t offset, std::vector<ReadSlice> slices, uint64_t viewMin);
-  Task<Outcome<kj::Array<kj::byte>>> readSlices(std::vector<ReadSlice> slices, uint64_t viewMin);
   kj::Promise<kj::Own<RowsAnswer>> rowsOf(File& file, uint64_t first, uint64_t end);
   Task<void> sendRows(kj::Own<File> file, kj::Own<RowsBatch> batch);
 
@@ -290,6 +296,8 @@ class Client final : public Vfs, private NameEvents, private kj::TaskSet::ErrorH
   Task<Errno> writeLocked(kj::Own<File> file, uint64_t index, uint32_t from,
                           kj::ArrayPtr<const kj::byte> data, const LeaseUse& use, Old old);
   // REQUIRES: the block's lock; its row is known.
+  Task<bool> pastGivesWay();
+  // On full disks: true, after a pause, if room is being made (P4).
   void noteWritten(File& file);
   void noteModified(File& file);
   // Once for each call, before it is answered: what its program does next has a later time.
@@ -362,6 +370,7 @@ class Client final : public Vfs, private NameEvents, private kj::TaskSet::ErrorH
   Task<Outcome<uint64_t>> copyBytes(Copy& copy, uint64_t bytes);
   Task<Outcome<uint64_t>> cloneNow(kj::Own<File> from, uint64_t fromOffset, kj::Own<File> to,
                                    uint64_t toOffset, uint64_t bytes, Asker asker);
+  Task<Outcome<uint64_t>> cloneKeptNow(kj::Own<Copy> copy);
   Task<Outcome<uint64_t>> cloneHeld(kj::Own<File> from, uint64_t fromOffset, kj::Own<File> to,
                                     uint64_t toOffset, uint64_t bytes, const BothLeases& leases);
 

@@ -158,6 +158,38 @@ Task<Outcome<uint64_t>> Client::cloneNow(kj::Own<File> from, uint64_t fromOffset
   co_return kj::mv(done);
 }
 
+kj::Promise<Outcome<uint64_t>> Client::cloneKept(InodeId from, BlockMap rows, uint64_t fromOffset, FileHandle to,
+                                                 uint64_t toOffset, uint64_t bytes, kj::Maybe<Caller> unprivileged) {
+  using Result = Outcome<uint64_t>;
+  KJ_IF_MAYBE(target, findHandle(to)) {
+    if (locks_.lost(to)) return Result(Errno::IO);
+    if (fromOffset % rows.blockBytes() != 0 || toOffset % rows.blockBytes() != 0) return Result(0u);
+    auto source = kj::refcounted<File>(from, kernel_);  // known to nobody else
+    source->contents.map = kj::mv(rows);
+    Asker asker{kj::mv(unprivileged), locks_.eraOf(to)};
+    Copy copy{kj::mv(source), fromOffset, kj::addRef(*target->file), toOffset, bytes, kj::mv(asker), false};
+    return detached<Result>(cloneKeptNow(kj::heap(kj::mv(copy))));
+  }
+  return Result(Errno::INVAL);
+}
+
+Task<Outcome<uint64_t>> Client::cloneKeptNow(kj::Own<Copy> copy) {
+  auto& to = *copy->to;
+  co_await to.pages->done(Which::WRITES);
+  auto use = co_await exclusive(kj::addRef(to));
+  if (!use.ok()) co_return use.err();
+  BothLeases leases{kj::mv(*use), {}};  // the source needs none
+  auto ops = co_await aloneAt(to);
+  auto publishing = co_await to.publishing.alone();
+  if (!leases.good() || !mayStill(copy->asker)) co_return Errno::IO;
+  to.beginChange();
+  auto err = co_await killSetIdOf(kj::addRef(to), copy->asker.unprivileged, *leases.from);
+  if (err != Errno::OK) co_return err;
+  auto done = co_await cloneHeld(kj::mv(copy->from), copy->fromOffset, kj::addRef(to), copy->toOffset, copy->bytes, leases);
+  if (done.ok() && *done > 0) to.told.grownHere(copy->toOffset + *done, 0, nowMs());
+  co_return kj::mv(done);
+}
+
 Task<Outcome<uint64_t>> Client::cloneHeld(kj::Own<File> from, uint64_t fromOffset, kj::Own<File> to,
                                           uint64_t toOffset, uint64_t bytes,
                                           const BothLeases& leases) {

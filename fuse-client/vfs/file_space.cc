@@ -92,7 +92,7 @@ Task<Errno> Client::fallocateNow(kj::Own<File> file, SpaceChange change, Range r
     auto stat = co_await statfsNow();
     if (!stat.ok()) co_return stat.err();
     bool heard = stat->bytes != 0;  // of any store since the name server's start
-    if (heard && bytes - attr->allocated > stat->bytesFree) co_return Errno::NO_SPACE;
+    if (heard && bytes - attr->allocated > stat->bytesFree + stat->bytesPast) co_return Errno::NO_SPACE;
   }
   if (change == SpaceChange::ZERO) {
     auto blockBytes = uint64_t(attr->blockBytes);

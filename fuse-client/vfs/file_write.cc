@@ -14,6 +14,7 @@ namespace {
 constexpr uint32_t kSetIdBits = 06000;
 constexpr uint32_t kTogetherBytesMax = 64u << 10;  // of a write that goes with others
 constexpr uint32_t kRefusalsMax = 4;  // by full chains, until a write is told
+constexpr uint32_t kWaitsForRoomMax = 30'000 / kBeatMs;
 
 }  // namespace
 
@@ -307,6 +308,13 @@ Task<Errno> Client::writeBlock(kj::Own<File> file, uint64_t index, uint32_t from
   co_return err;
 }
 
+Task<bool> Client::pastGivesWay() {
+  auto stat = co_await statfsNow(Order::ANY);
+  if (!stat.ok() || stat->bytesPast == 0) co_return false;
+  co_await env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);
+  co_return true;
+}
+
 Task<Errno> Client::writeLocked(kj::Own<File> file, uint64_t index, uint32_t from,
                                 kj::ArrayPtr<const kj::byte> data, const LeaseUse& use, Old old) {
   auto to = from + static_cast<uint32_t>(data.size());
@@ -320,16 +328,19 @@ Task<Errno> Client::writeLocked(kj::Own<File> file, uint64_t index, uint32_t fro
   // Not after a loss that has brought the block before it back.
   auto stands = [&]() { return file->contents.map.blockOf(index) == plan.old.block; };
   kj::Maybe<ChainId> notOn;
-  for (uint32_t refusals = 0;;) {
+  for (uint32_t refusals = 0, waits = 0;;) {
+    auto err = Errno::OK;
     if (fresh) {
       auto place = co_await ranges_.next(file->ino, notOn);
-      if (!place.ok()) co_return place.err();
-      block = place->block;
-      batch = place->batch;
-      plan.clearFrom = keeps && to > plan.old.end ? plan.old.end : file->contents.map.blockBytes();
+      err = place.err();
+      if (place.ok()) {
+        block = place->block;
+        batch = place->batch;
+        plan.clearFrom = keeps && to > plan.old.end ? plan.old.end : file->contents.map.blockBytes();
+      }
     }
-    auto err = Errno::OK;
-    if (fresh && keeps) err = co_await copyOld(kj::addRef(*file), plan.old, block, use);
+    bool placed = err == Errno::OK;
+    if (placed && fresh && keeps) err = co_await copyOld(kj::addRef(*file), plan.old, block, use);
     if (!use.good() || !stands()) co_return Errno::IO;
     if (err == Errno::OK) {
       auto written = co_await storage_.write(block, from, data, plan.clearFrom);
@@ -340,7 +351,11 @@ Task<Errno> Client::writeLocked(kj::Own<File> file, uint64_t index, uint32_t fro
       }
       err = written.err();
     }
-    if (err != Errno::NO_SPACE || ++refusals == kRefusalsMax) co_return err;
+    if (err != Errno::NO_SPACE) co_return err;
+    if (!placed || ++refusals >= kRefusalsMax) {
+      bool again = co_await pastGivesWay();
+      if (!again || ++waits == kWaitsForRoomMax) co_return err;
+    }
     // That chain is full; others may not be. What stands in the block moves there with it.
     if (fresh) ranges_.refused(batch);
     notOn = block.chain();

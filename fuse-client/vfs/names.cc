@@ -1,6 +1,7 @@
 // Names: each operation is one question or one command, sent at once.
 
 #include "fuse-client/vfs/client.h"
+#include "fuse-client/vfs/wire_forms.h"
 #include "fuse-client/vfs/permits.h"
 
 #include <fcntl.h>
@@ -15,10 +16,6 @@ constexpr uint32_t kExchange = 2;
 constexpr uint32_t kWhiteout = 4;
 constexpr size_t kLostCreatesMax = 1024;
 constexpr uint32_t kCreateTries = 10;
-
-capnp::Data::Reader bytesOf(const std::string& text) {
-  return capnp::Data::Reader(reinterpret_cast<const kj::byte*>(text.data()), text.size());
-}
 
 bool mayOpen(const Attr& attr, const Acl& acl, int flags, const Caller& caller) {
   // What the kernel checks after a LOOKUP and not after a CREATE (G8).
@@ -64,7 +61,7 @@ Task<Client::Found> Client::findName(InodeId parent, std::string name, bool save
       [parent, name, saved, &question](schema::Session::Client& session) {
         auto request = session.lookupRequest();
         request.setParent(parent.value);
-        request.setName(bytesOf(name));
+        request.setName(dataOf(name));
         request.setSaved(saved);
         request.setOwn(question.wants());
         return request;
@@ -135,7 +132,7 @@ Task<Outcome<Attr>> Client::reachParent(InodeId directory) {
       [directory](schema::Session::Client& session) {
         auto request = session.lookupRequest();
         request.setParent(directory.value);
-        request.setName(bytesOf(".."));
+        request.setName(dataOf(".."));
         return request;
       });
   if (answer.getErr() != Errno::OK) co_return answer.getErr();
@@ -209,7 +206,7 @@ kj::Promise<Outcome<Attr>> Client::mknod(InodeId parent, std::string name, schem
       kj::mv(caller), [parent, name, kind, mode, umask, rdev](schema::Command::Builder command) {
         auto create = command.getDo().initCreate();
         create.setParent(parent.value);
-        create.setName(bytesOf(name));
+        create.setName(dataOf(name));
         create.setKind(kind);
         create.setMode(mode & 07777);
         create.setUmask(umask);
@@ -233,10 +230,10 @@ kj::Promise<Outcome<Attr>> Client::symlink(InodeId parent, std::string name, std
       makeNow(kj::mv(caller), [parent, name, target](schema::Command::Builder command) {
         auto create = command.getDo().initCreate();
         create.setParent(parent.value);
-        create.setName(bytesOf(name));
+        create.setName(dataOf(name));
         create.setKind(schema::Kind::SYMLINK);
         create.setMode(0777);
-        create.setTarget(bytesOf(target));
+        create.setTarget(dataOf(target));
       })));
 }
 
@@ -258,7 +255,7 @@ Task<Outcome<Vfs::Created>> Client::createNow(InodeId parent, std::string name, 
           fillCredentials(command, caller);
           auto create = command.getDo().initCreate();
           create.setParent(parent.value);
-          create.setName(bytesOf(name));
+          create.setName(dataOf(name));
           create.setKind(schema::Kind::FILE);
           create.setMode(mode);
           create.setUnnamed(name.empty());
@@ -345,7 +342,7 @@ Task<Outcome<Attr>> Client::linkNow(InodeId ino, InodeId parent, std::string nam
         auto link = command.getDo().initLink();
         link.setIno(ino.value);
         link.setParent(parent.value);
-        link.setName(bytesOf(name));
+        link.setName(dataOf(name));
       });
   co_return kj::mv(made);
 }
@@ -371,7 +368,7 @@ kj::Promise<Errno> Client::removeName(InodeId parent, std::string name, bool dir
         fillCredentials(command, caller);
         auto unlink = command.getDo().initUnlink();
         unlink.setParent(parent.value);
-        unlink.setName(bytesOf(name));
+        unlink.setName(dataOf(name));
         unlink.setDirectory(directory);
       })));
 }
@@ -400,7 +397,7 @@ Task<Errno> Client::publishNamed(InodeId parent, std::string name) {
         [parent, name](schema::Session::Client& session) {
           auto request = session.lookupRequest();
           request.setParent(parent.value);
-          request.setName(bytesOf(name));
+          request.setName(dataOf(name));
           return request;
         });
     // An error of the lookup is the rename's to find.
@@ -437,9 +434,9 @@ Task<Errno> Client::sendRename(InodeId fromParent, std::string fromName, InodeId
         fillCredentials(command, caller);
         auto rename = command.getDo().initRename();
         rename.setFromParent(fromParent.value);
-        rename.setFromName(bytesOf(fromName));
+        rename.setFromName(dataOf(fromName));
         rename.setToParent(toParent.value);
-        rename.setToName(bytesOf(toName));
+        rename.setToName(dataOf(toName));
         rename.setNoReplace((flags & kNoReplace) != 0);
         rename.setExchange((flags & kExchange) != 0);
         rename.setWhiteout((flags & kWhiteout) != 0);

@@ -1,0 +1,105 @@
+#include "fuse-client/vfs/past_lists.h"
+
+#include "common/file_time.h"
+#include "common/touched.h"
+#include "fuse-client/vfs/past_tree.h"
+#include "fuse-client/vfs/wire_forms.h"
+
+namespace dfs {
+namespace {
+
+using Session = schema::Session;
+
+void putScope(const PastScope& scope, schema::PastScope::Builder to) {
+  to.setDirectory(scope.directory.value);
+  to.setPath(dataOf(scope.path));
+  toWire(scope.caller, to.initCredentials());
+  to.setBefore(nanosOf(scope.before));
+}
+
+Time timeToRead(uint64_t since, uint64_t last) {
+  // As late as may be, and with as few digits.
+  uint64_t unit = 1'000'000'000;
+  while (unit > 1 && last - last % unit < since) unit /= 10;
+  return timeOfNanos(std::max(since, last - last % unit));
+}
+
+void takeEntries(NameClient& names, capnp::List<schema::PastEntry>::Reader told,
+                 std::vector<PastEntry>& all) {
+  for (auto one : told) {
+    auto last = one.getUntil() != 0 ? one.getUntil() - 1 : nanosOf(names.clock().wallTime());
+    all.push_back({textOf(one.getPath()), InodeId(one.getDirectory()), fromWire(one.getAttr()),
+                   timeOfNanos(one.getSince()), timeOfNanos(one.getUntil()),
+                   timeToRead(one.getSince(), last), one.getEnding(), one.getBy()});
+  }
+}
+
+}  // namespace
+
+Task<Outcome<std::vector<PastEntry>>> askVersions(NameClient& names, PastScope scope) {
+  std::vector<PastEntry> all;
+  for (bool more = true; more;) {
+    if (!all.empty()) scope.before = all.back().until;
+    auto answer =
+        co_await askOfPast<Session::VersionsResults>(names, [&](Session::Client& session) {
+          auto request = session.versionsRequest();
+          putScope(scope, request.initScope());
+          return request;
+        });
+    if (!answer.ok()) co_return answer.err();
+    takeEntries(names, answer->getEntries(), all);
+    more = answer->getEntries().size() == kVersionsPerAnswerMax;
+  }
+  if (all.empty()) co_return Errno::NO_ENT;
+  co_return kj::mv(all);
+}
+
+Task<Outcome<Past::Page>> askDeleted(NameClient& names, PastScope scope, bool recursive,
+                                     std::string cursor) {
+  auto answer = co_await askOfPast<Session::DeletedResults>(names, [&](Session::Client& session) {
+    auto request = session.deletedRequest();
+    putScope(scope, request.initScope());
+    request.setRecursive(recursive);
+    request.setCursor(dataOf(cursor));
+    return request;
+  });
+  if (!answer.ok()) co_return answer.err();
+  Past::Page page{{}, textOf(answer->getNext())};
+  takeEntries(names, answer->getEntries(), page.entries);
+  co_return kj::mv(page);
+}
+
+Task<Outcome<std::string>> purgePiece(NameClient& names, PastScope scope, std::string cursor,
+                                      Past::Purged* sum) {
+  auto answer = co_await askOfPast<Session::PurgeResults>(names, [&](Session::Client& session) {
+    auto request = session.purgeRequest();
+    putScope(scope, request.initScope());
+    request.setCursor(dataOf(cursor));
+    return request;
+  });
+  if (!answer.ok()) co_return answer.err();
+  sum->purged += answer->getPurged();
+  sum->denied += answer->getDenied();
+  co_return textOf(answer->getNext());
+}
+
+Task<Outcome<KeepRule>> askKeeping(NameClient& names, InodeId directory,
+                                   std::optional<KeepRule> set, Caller caller) {
+  auto answer = co_await askOfPast<Session::KeepingResults>(names, [&](Session::Client& session) {
+    auto request = session.keepingRequest();
+    request.setDirectory(directory.value);
+    toWire(caller, request.initCredentials());
+    if (!set) return request;
+    auto to = request.initSet();
+    to.setDirectory(directory.value);
+    to.setDays(set->days);
+    to.setMinAge(set->minAgeSec);
+    to.setInherit(set->inherited);
+    return request;
+  });
+  if (!answer.ok()) co_return answer.err();
+  co_return KeepRule{answer->getDays(), answer->getMinAge(), answer->getInherited(),
+                     timeOfNanos(answer->getSince())};
+}
+
+}  // namespace dfs

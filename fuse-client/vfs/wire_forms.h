@@ -1,0 +1,44 @@
+#pragma once
+// Names, callers and attributes of vfs.h to and from the wire.
+//
+// Thread: any.
+
+#include "common/limits.h"
+#include "fuse-client/vfs/vfs.h"
+
+namespace dfs {
+
+inline capnp::Data::Reader dataOf(const std::string& text) {
+  return {reinterpret_cast<const kj::byte*>(text.data()), text.size()};
+}
+
+inline void toWire(const Caller& caller, schema::Credentials::Builder to) {
+  to.setUid(caller.uid);
+  to.setGid(caller.gid);
+  to.setCapabilities(caller.capabilities);
+  auto count = kj::min(caller.groups.size(), kGroupsMax);
+  auto groups = to.initGroups(count);
+  for (size_t i = 0; i < count; ++i) groups.set(i, caller.groups[i]);
+}
+
+inline Attr fromWire(schema::Attr::Reader r) {
+  Attr a;
+  a.ino = InodeId(r.getIno());
+  a.kind = r.getKind();
+  a.mode = r.getMode();
+  a.uid = r.getUid();
+  a.gid = r.getGid();
+  a.nlink = r.getNlink();
+  a.rdev = r.getRdev();
+  a.size = r.getSize();
+  a.allocated = r.getAllocated();
+  a.atime = fromWire(r.getAtime());
+  a.mtime = fromWire(r.getMtime());
+  a.ctime = fromWire(r.getCtime());
+  a.btime = fromWire(r.getBtime());
+  a.blockBytes = r.getBlockBytes();
+  a.xattrs = r.getXattrs();
+  return a;
+}
+
+}  // namespace dfs
