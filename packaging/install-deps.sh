@@ -19,6 +19,7 @@ case ${1:-} in
   --tests | --long)
     packages+=(ed fio vim postgresql nfs-ganesha nfs-ganesha-vfs libnfs-utils strace btrfs-progs zstd clang-tidy flake8 mypy shellcheck)
     packages+=(litmus davfs2 rclone haproxy openssl)
+    packages+=(chromium chromium-driver python3-selenium)
     [ "$1" = --tests ] || packages+=(qemu-system-x86 busybox-static kmod systemd)
     ;;
   *)

@@ -36,9 +36,10 @@ ALLOWED = {
     # Without a mount files are read and written by what a mount itself uses.
     'tools/tree': ['fuse-client/vfs'],
     'tools/transfer': ['tools/tree', 'tools/dev', 'fuse-client/vfs', 'fuse-client/remote'],
+    'tools/files': ['tools/transfer', 'tools/tree', 'tools/dev', 'fuse-client/vfs'],
     # With nothing running, disks are read by what the daemons themselves use.
     'tools/rescue': ['tools/dev', 'nameserver/backup', 'nameserver/raft', 'nameserver/meta', 'storaged/block'],
-    'tools/dfs': ['tools/rescue', 'tools/transfer', 'tools/tree', 'tools/dev', 'fuse-client/vfs', 'fuse-client/remote'],
+    'tools/dfs': ['tools/rescue', 'tools/files', 'tools/transfer', 'tools/tree', 'tools/dev', 'fuse-client/vfs', 'fuse-client/remote'],
     'tools/bench': ['fuse-client/vfs', 'fuse-client/remote'],
 }
 

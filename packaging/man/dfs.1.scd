@@ -226,6 +226,216 @@ Copies a file or a directory (*-r*) of a cluster to this machine, or to standard
 *-r*, *--recursive*; *-p*, *--preserve*; *--resume*; *-q*, *--quiet*
 	As with *dfs put*.
 
+*--at* _TIME_
+	As it was then (see *THE PAST*).
+
+# FILES WITHOUT A MOUNT
+
+The verbs from *ls* to *keep* take places as *dfs put* does, several at once, all in one cluster. They act with the rights that you would
+have through a mount. Symbolic links that are absolute or lead out of the tree are not followed. If one place or entry fails the others are
+still tried: the exit code is 3 if some went well, else that of the first failure.
+
+Bytes of a name that are not UTF-8 or not visible are printed as \\xHH. *--json* prints {"schema":1,"entries":[...]} with one entry a line
+and times in UTC; there a byte that is not UTF-8 is the character U+EF00 plus that byte. Other times are local unless they end in Z.
+
+# DFS LS [PLACE...]
+
+Lists directories by name. Without a place: the working directory if it is in a mount, else the cluster's root.
+
+*-l*, *--long*; *-H*, *--human-readable*
+	With mode, links, owner, group, size and time; with sizes like 1.5 GiB.
+
+*-a*, *--all*
+	Also names that begin with a dot.
+
+*-R*, *--recursive*; *-d*, *--directory*
+	Also all directories below; only the directory itself.
+
+*-t*; *-S*
+	Newest first; largest first.
+
+*--at* _TIME_
+	As it was then.
+
+*--json*
+	For programs: all names, with their attributes.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS CAT PLACE...
+
+Writes files to standard output.
+
+*--at* _TIME_
+	As they were then.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS INFO PLACE...
+
+Kind, size, rights, times, access list and the names of extended attributes. A symbolic link is described itself.
+
+*--at* _TIME_; *--json*
+	As it was then; for programs.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS CP SOURCE... TARGET
+
+Copies within a cluster. A target that is a directory takes the sources under their own names. Files of 256 KiB and more share their
+blocks with the source, so the copy takes no room until one of the two is written. Each file appears whole or not at all. One that is
+overwritten keeps its owner, mode, access list and attributes; its other hard links keep the old contents. Directories that are there
+already keep their rights.
+
+*-r*, *-R*, *--recursive*
+	Directories with all that is in them, down to 512 levels. Symbolic links are copied as links.
+
+*-p*, *--preserve*
+	Times, modes, access lists, attributes of users and hard links become those of the source; owner and group where you may give them.
+
+*-a*, *--archive*
+	Both of these.
+
+*-f*, *--force*
+	Put a new file in the place of one that is there, even if you may not write that. Nothing of the old one stays.
+
+*-n*, *--no-clobber*
+	Replace nothing.
+
+*-T*, *--no-target-directory*
+	_TARGET_ is the new name, even if it is a directory.
+
+*--at* _TIME_
+	The sources as they were then.
+
+*-q*, *--quiet*; *-v*, *--verbose*
+	No progress on a terminal; name each entry on stderr.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS MV SOURCE... TARGET
+
+Renames, or moves into a directory, each source in one step.
+
+*-n*, *--no-clobber*; *-T*, *--no-target-directory*; *-q*, *--quiet*; *-v*, *--verbose*
+	As with *dfs cp*.
+
+*-f*, *--force*
+	Has no effect: it never asks.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS RM PLACE...
+
+Removes files, and symbolic links themselves. It refuses the root, "." and "..".
+
+*-r*, *-R*, *--recursive*; *-d*, *--dir*
+	Also directories with all that is in them, down to 512 levels; also empty directories.
+
+*-f*, *--force*
+	What is not there is no error.
+
+*-q*, *--quiet*; *-v*, *--verbose*
+	As with *dfs cp*.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS MKDIR PLACE...
+
+Makes directories.
+
+*-p*, *--parents*
+	Those above it too. One that is there is no error.
+
+*-m*, *--mode* _MODE_
+	In octal, whatever the umask.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# THE PAST
+
+What is deleted, replaced by a rename, or emptied and written anew is kept: for 7 days, unless *dfs keep* says otherwise. Two things are
+not kept: what is changed in place (appends, databases, disk images), and what has stood for less than a minute. When space runs short,
+the oldest goes early.
+
+_TIME_ is 2026-01-31, 2026-01-31T12:00 or "2026-01-31 12:00:30.25" in local time, the same with Z or +01:00, @SECONDS since 1970, or an
+age like 90s, 2h or 3d by this machine's clock. In a mount, _DIR_/.snap/_TIME_ is the directory as it was, read-only; ages do not work
+there.
+
+Restoring is copying out of the past, and needs no root: you must be allowed to read what was, and to write where it goes. What comes
+back has its times, mode, access list and attributes, but files lose set-id bits. It belongs to you, or to its old owner if root restores.
+
+# DFS TRASH
+
+*dfs trash ls* [_PLACE_...] [*-R* | *--recursive*]
+	What was deleted at and below a place, newest first. A deleted tree is one line, but with *-R* or *--json*.
+
+*dfs trash restore* _PLACE_... [*--to* _PLACE_] [*--all*]
+	Brings back a deleted file or tree, and the deleted directories above it; of a directory that is there, what was deleted in it.
+	It takes the last run of deletions there that had no pause of over a minute, or with *--all* all that is kept. Nothing is overwritten.
+
+*dfs trash purge* _PLACE_... [*--before* _TIME_] [*-y* | *--yes*]
+	Gives up your deleted files *and old versions* at and below a place for good; as root, everybody's. Without *--yes* it shows its plan.
+
+*-q*, *--quiet*; *-v*, *--verbose*; *--json*
+	As with *dfs restore*.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS LOG PLACE...
+
+The versions of a file, newest first, also of a deleted one. The first column is the _TIME_ by which to read or restore each.
+
+*--json*
+	For programs.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS RESTORE PLACE...
+
+Brings a file or a whole tree back as it was. Files that have not changed are left alone, and what has been added since stays. A file
+that is overwritten keeps today's rights, and its contents are kept as a version like any other: if they have stood long enough.
+
+*--at* _TIME_
+	As it was then. Required.
+
+*--to* _PLACE_
+	Under this new name instead: exactly the tree of that time.
+
+*-q*, *--quiet*; *-v*, *--verbose*; *--json*
+	No progress and no summary; name each entry on stderr; for programs.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS KEEP DIR...
+
+Shows what is kept in a directory and below. With options its owner sets that.
+
+*--days* _N_
+	For so long, 3660 at most. 0 keeps nothing.
+
+*--min-age* _DURATION_
+	What has stood for less is not kept. 0s keeps everything, temporary files too.
+
+*--inherit*
+	Drop the directory's own rule: that of the one above holds.
+
+*--json*
+	For programs.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
 # DFS SYNC PATH
 
 Saves everything that was written through the mount in which _PATH_ lies. *sync*(1) does not reach a FUSE file system.

@@ -11,6 +11,10 @@
 
 namespace dfs {
 
+inline constexpr const char* kPlanOnly = "nothing is changed yet: say it again with --yes\n";
+
+inline constexpr int kExitUnread = 141;  // the reader of a pipe has gone: what SIGPIPE gives
+
 [[noreturn]] void failCommand(int exitCode, const std::string& sentence);
 
 std::string sentenceOfFailure(const kj::Exception& exception);

@@ -91,11 +91,15 @@ std::string placeOf(const std::string& path) {
   failCommand(kExitNotFound, "no DFS is mounted at " + path);
 }
 
+std::vector<std::string> configuredNameservers() {
+  return checked(fromConfig());
+}
+
 std::vector<std::string> findNameservers(const Where& where) {
   if (!where.root.empty()) return fromRoot(where.root);
   if (!where.nameservers.empty()) return checked(where.nameservers);
   if (!where.path.empty()) return noteOf(where.path).nameservers;
-  auto configured = checked(fromConfig());
+  auto configured = configuredNameservers();
   if (!configured.empty()) return configured;
   auto here = mountNoteOf(".");
   KJ_IF_MAYBE(note, here) return note->nameservers;

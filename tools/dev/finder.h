@@ -17,6 +17,7 @@ struct Where {
 
 std::vector<std::string> findNameservers(const Where& where);
 // Throws with a sentence that says how to name one.
+std::vector<std::string> configuredNameservers();  // by the environment or client.toml; may be none
 
 std::string placeOf(const std::string& path);
 // The path as the kernel names it, up to the mount of DFS that it lies in. Throws (not found) if it is in none.

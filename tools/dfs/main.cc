@@ -83,6 +83,8 @@ int run(int argc, char** argv) {
   addWhere(tool);
   addFsck(tool);
   addTransfer(tool);
+  addFiles(tool);
+  addPast(tool);
   addSync(tool);
   addStats(tool);
   addWhy(tool);

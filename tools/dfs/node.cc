@@ -20,24 +20,6 @@ struct Asked {
   bool yes = false, force = false, back = false, json = false;
 };
 
-void printTable(std::vector<Cells> rows) {
-  auto columns = [](const std::string& cell) -> size_t {
-    return std::count_if(cell.begin(), cell.end(), [](char c) { return (c & 0xc0) != 0x80; });
-  };
-  std::vector<size_t> widths(rows[0].size());
-  for (auto& row : rows) {
-    for (size_t i = 0; i < row.size(); ++i) {
-      row[i] = row[i].empty() ? "-" : shown(row[i]);
-      widths[i] = std::max(widths[i], columns(row[i]));
-    }
-  }
-  for (auto& row : rows) {
-    for (size_t i = 0; i + 1 < row.size(); ++i)
-      std::cout << row[i] << std::string(widths[i] - columns(row[i]) + 2, ' ');
-    std::cout << row.back() << "\n";
-  }
-}
-
 Json storesOf(const Where& where, const std::string& only) {
   ClusterClient cluster(where, kGlanceMs);
   auto status = Json::parse(cluster.ask(cluster.admin().statusRequest().send()).getJson().cStr());
@@ -108,7 +90,7 @@ void listStores(Tool& tool, CLI::App* verb, const Cells& heads, Cells (*rowOf)(c
     }
     std::vector<Cells> rows{heads};
     for (auto& store : stores) rows.push_back(rowOf(store));
-    printTable(kj::mv(rows));
+    std::cout << tableText(kj::mv(rows));
     return kExitOk;
   };
   verb->callback([&tool, action]() { tool.action = action; });

@@ -2,6 +2,7 @@
 #include "common/sentence.h"
 #include "common/size_text.h"
 #include "common/time_text.h"
+#include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
 
 #include <kj/debug.h>
@@ -116,7 +117,18 @@ void print(const Json& status) {
   printIssues(health.value("notices", Json::array()), "NOTE");
 }
 
+Json identityOf(const Place& place) {
+  // With the addresses: a cluster that was loaded from another's backup has its uuid.
+  ClusterClient cluster({"", place.nameservers, ""}, kGlanceMs);
+  auto status = Json::parse(cluster.ask(cluster.admin().statusRequest().send()).getJson().cStr());
+  return Json::array({status["cluster"]["uuid"], status["nameservers"][0]["addresses"]});
+}
+
 }  // namespace
+
+bool inOneCluster(const Place& a, const Place& b) {
+  return a.nameservers == b.nameservers || identityOf(a) == identityOf(b);
+}
 
 void addStatus(Tool& tool) {
   auto json = std::make_shared<bool>(false);

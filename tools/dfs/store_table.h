@@ -4,12 +4,11 @@
 // Thread: main's.
 
 #include "tools/dfs/verb.h"
+#include "tools/files/report.h"
 
 #include <nlohmann/json.hpp>
 
 namespace dfs {
-
-using Cells = std::vector<std::string>;
 
 void listStores(Tool& tool, CLI::App* verb, const Cells& heads,
                 Cells (*rowOf)(const nlohmann::json& store));

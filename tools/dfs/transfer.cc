@@ -1,18 +1,12 @@
 // dfs put and dfs get: files between this machine and a cluster, without a mount.
 
-#include "common/cluster_source.h"
-#include "common/mount_note.h"
-#include "common/mounts.h"
+#include "common/time_text.h"
 #include "tools/dev/command_failure.h"
+#include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
 #include "tools/transfer/get.h"
 #include "tools/transfer/put.h"
 
-#include <errno.h>
-#include <sys/sysmacros.h>
-#include <unistd.h>
-
-#include <cstring>
 #include <iostream>
 #include <memory>
 
@@ -25,62 +19,6 @@ struct Arguments {
   TransferOptions options;
   bool quiet = false;
 };
-
-struct Place {
-  std::vector<std::string> nameservers;
-  std::string path;    // below `subdir`
-  std::string subdir;  // of a mount: where it begins in the cluster
-};
-
-void refuseAsTheMount(const MountLine& mount, const std::string& given, bool change) {
-  // What its user could not reach through the mount he does not reach beside it.
-  auto above = mount.point.substr(0, mount.point.rfind('/') + 1);
-  if (access(above.c_str(), X_OK) != 0) {
-    failCommand(exitCodeOf(errno), given + ": " + strerror(errno));
-  }
-  auto options = "," + mount.options + ",";
-  if (change && (mount.readOnly || options.find(",ro,") != std::string::npos)) {
-    failCommand(kExitDenied, given +
-                                 " is in a mount that is read-only; name the file "
-                                 "HOST:PORT:/PATH, or mount it again with `-o remount,rw`");
-  }
-}
-
-kj::Maybe<Place> inMount(const std::string& given, bool change) {
-  auto path = mountPath(given);
-  auto mount = dfsMountHolding(path);
-  KJ_IF_MAYBE(m, mount) {
-    refuseAsTheMount(*m, given, change);
-    auto note = mountNoteAt(makedev(m->major, m->minor));
-    KJ_IF_MAYBE(n, note) {
-      auto inside = path.substr(m->point == "/" ? 0 : m->point.size());
-      if (given.ends_with("/")) inside += "/";
-      return Place{n->nameservers, inside, n->subdir + m->root};
-    }
-    failCommand(kExitUsage, "the mount of " + given +
-                                " does not say to you which cluster it is of; name the file "
-                                "HOST:PORT:/PATH");
-  }
-  return nullptr;
-}
-
-Place placeIn(const Where& where, const std::string& given, bool change) {
-  if (looksLikeSource(given)) {
-    auto source = parseClusterSource(given);
-    return {source.nameservers, source.path, ""};
-  }
-  if (where.root.empty() && where.nameservers.empty()) {
-    auto mounted = inMount(given, change);
-    KJ_IF_MAYBE(place, mounted) return kj::mv(*place);
-    if (!given.starts_with("/")) {
-      failCommand(kExitUsage, given +
-                                  " is no place in a cluster: that is HOST:PORT:/PATH, a path "
-                                  "inside a mount, or with --nameserver or --root a path from "
-                                  "the cluster's root");
-    }
-  }
-  return {findNameservers(where), given, ""};
-}
 
 int ended(uint64_t failed) {
   if (failed == 0) return kExitOk;
@@ -101,7 +39,8 @@ int put(const Where& where, const Arguments& a) {
   return ended(work.failed());
 }
 
-int get(const Where& where, const Arguments& a) {
+int get(const Where& where, Arguments a) {
+  if (!a.options.at.empty()) a.options.at = exactTime(timeCalled(a.options.at));
   if (a.to == "-" && (a.options.resume || a.options.preserve)) {
     failCommand(kExitUsage, "standard output cannot be resumed, and keeps no mode and time");
   }
@@ -124,8 +63,7 @@ void addOptions(Tool& tool, CLI::App* verb, std::shared_ptr<Arguments> a) {
                  "and pass over files of the same size and time; keeps times");
   verb->add_flag("-q,--quiet", a->quiet, "Show no progress");
   verb->footer(
-      "A place in a cluster is HOST:PORT:/PATH, a path inside a mount, or, with --nameserver,\n"
-      "--root or nameserver in /etc/dfs/client.toml, a path from the cluster's root.\n"
+      std::string(kPlaceForms) +
       "A file appears under its name when all of it is there, never half.\n"
       "Examples:\n"
       "  dfs put big.iso host1:7400:/iso/           dfs get host1:7400:/iso/big.iso .\n"
@@ -147,6 +85,8 @@ void addTransfer(Tool& tool) {
   verb->add_option("source", b->from, "A file or directory of the cluster")->required();
   verb->add_option("target", b->to, "Where it is to be here; - is standard output")->required();
   addOptions(tool, verb, b);
+  verb->add_option("--at", b->options.at, "As it was then: 2026-01-31T12:00, or an age like 2h")
+      ->type_name("TIME");
   verb->callback([&tool, b]() { tool.action = [&tool, b]() { return get(tool.where, *b); }; });
 }
 

@@ -35,6 +35,8 @@ void addHealth(Tool& tool);
 void addWhere(Tool& tool);
 void addFsck(Tool& tool);
 void addTransfer(Tool& tool);
+void addFiles(Tool& tool);
+void addPast(Tool& tool);
 void addSync(Tool& tool);
 void addStats(Tool& tool);
 void addWhy(Tool& tool);
@@ -55,8 +57,6 @@ const char* wordOf(MemberState state);  // of a store in a chain: it is "catchin
 
 NodeInfo storeCalled(const View& view, const std::string& word);
 // By its name, uuid or number. Throws (not found, usage) unless that means exactly one.
-
-inline constexpr const char* kPlanOnly = "nothing is changed yet: say it again with --yes\n";
 
 inline constexpr uint64_t kAnswerMs = 30'000;  // how long a command waits for one answer
 inline constexpr uint64_t kGlanceMs =

@@ -74,7 +74,7 @@ std::string directoryOf(const std::string& path) {
 }  // namespace
 
 Task<void> Get::all(std::string path, std::string local) {
-  auto found = co_await remote_.must(remote_.tree().findAt(path, options_.at), path);
+  auto found = co_await remote_.findAt(path, options_.at, LastLink::FOLLOW, path);
   if (found.isDirectory()) {
     if (!options_.recursive) {
       failCommand(kExitUsage, path + " is a directory; -r copies it with all that is in it");

@@ -188,6 +188,7 @@ LocalTarget::LocalTarget(WorkerPool& pool, const std::string& path, const std::s
 }
 
 void LocalTarget::fail(int reason) const {
+  if (reason == EPIPE) failCommand(kExitUnread, path_ + ": nobody reads it any more");
   failWith(path_, reason);
 }
 

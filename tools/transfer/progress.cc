@@ -3,6 +3,7 @@
 #include "common/name_text.h"
 #include "common/size_text.h"
 
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <iomanip>
@@ -14,6 +15,13 @@ namespace {
 
 constexpr uint64_t kEveryMs = 250;
 constexpr const char* kClearLine = "\r\033[K";
+constexpr size_t kBarColumns = 20;
+constexpr size_t kUsualColumns = 80;
+
+size_t terminalColumns() {
+  winsize size{};
+  return ioctl(2, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : kUsualColumns;
+}
 
 }  // namespace
 
@@ -34,13 +42,28 @@ std::string progressLine(const std::string& name, uint64_t done, uint64_t total,
   return out.str();
 }
 
+std::string progressBar(uint64_t done, uint64_t total) {
+  auto share = static_cast<double>(std::min(done, total)) / static_cast<double>(total);
+  auto filled = static_cast<size_t>(share * kBarColumns);
+  return "[" + std::string(filled, '=') + std::string(kBarColumns - filled, ' ') + "]";
+}
+
+std::string lastColumns(const std::string& text, size_t columns) {
+  // No character takes more columns than bytes.
+  if (text.size() <= columns) return text;
+  if (columns < 3) return "";
+  auto from = text.size() - (columns - 3);
+  while (from < text.size() && (text[from] & 0xc0) == 0x80) ++from;
+  return "..." + text.substr(from);
+}
+
 Progress::Progress(Env& env, bool wanted)
     : env_(env), shown_(wanted && isatty(2) == 1), beganMs_(env.clock.bootMs()) {
   if (shown_) showing_ = kj::Promise<void>(show()).eagerlyEvaluate(nullptr);
 }
 
 Progress::~Progress() noexcept(false) {
-  if (!shown_ || moved_ + done_ == 0) return;
+  if (!shown_ || cleared_ || (done_ == 0 && !drawn_)) return;
   draw();
   std::cerr << std::endl;
 }
@@ -55,8 +78,18 @@ Task<void> Progress::show() {
 void Progress::draw() {
   drawn_ = true;
   auto elapsed = env_.clock.bootMs() - beganMs_;
-  std::cerr << kClearLine << progressLine(shown(name_), done_, total_, moved_, elapsed)
-            << std::flush;
+  cleared_ = false;
+  auto line = shown(name_);
+  if (entries_ > 1) line += "  " + std::to_string(entries_) + " entries";
+  if (total_ > 0) line += "  " + progressBar(done_, total_);
+  if (total_ + done_ > 0) line = progressLine(line, done_, total_, moved_, elapsed);
+  // A line that wraps cannot be rewritten.
+  std::cerr << kClearLine << lastColumns(line, terminalColumns() - 1) << std::flush;
+}
+
+void Progress::clear() {
+  if (drawn_) std::cerr << kClearLine << std::flush;
+  cleared_ = true;
 }
 
 void Progress::say(const std::string& line) {

@@ -15,6 +15,10 @@ std::string progressLine(const std::string& name, uint64_t done, uint64_t total,
                          uint64_t elapsedMs);
 // done: of `total` (0: not known); moved: of that by this run, which is what the rate counts.
 
+std::string progressBar(uint64_t done, uint64_t total);  // "[=====     ]"; REQUIRES: total > 0
+std::string lastColumns(const std::string& text, size_t columns);
+// As much of its end as fits for certain, behind "..." if that is not all. REQUIRES: UTF-8.
+
 class Progress {
  public:
   Progress(Env& env, bool wanted);
@@ -26,6 +30,8 @@ class Progress {
   void expect(uint64_t bytes) { total_ += bytes; }
   void moved(uint64_t bytes) { done_ += bytes, moved_ += bytes; }
   void skipped(uint64_t bytes) { done_ += bytes; }  // was there already
+  void entryDone() { ++entries_; }
+  void clear();  // takes the line away, for other output
   void say(const std::string& line);
   // A line of its own on stderr, whether there is a terminal or not.
 
@@ -37,8 +43,8 @@ class Progress {
   const bool shown_;
   const uint64_t beganMs_;
   std::string name_;
-  uint64_t total_ = 0, done_ = 0, moved_ = 0;
-  bool drawn_ = false;
+  uint64_t total_ = 0, done_ = 0, moved_ = 0, entries_ = 0;
+  bool drawn_ = false, cleared_ = false;
   kj::Promise<void> showing_ = nullptr;
 };
 

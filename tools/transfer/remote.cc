@@ -76,6 +76,18 @@ void failErrno(const std::string& path, Errno err) {
   failCommand(exitCodeOf(number), path + ": " + strerror(number));
 }
 
+void failPast(const std::string& path, const std::string& at, Errno err) {
+  if (err == Errno::NOT_SUP) {
+    failCommand(kExitFailed,
+                path + ": the name server is of a version that keeps no past; upgrade it");
+  }
+  if (err != Errno::NO_ENT) failErrno(path, err);
+  auto what = at.empty() ? ": nothing deleted is kept there" : ": nothing of it is kept from " + at;
+  failCommand(kExitNotFound, path + what +
+                                 "; `dfs log` lists versions, `dfs trash ls` what was deleted, and "
+                                 "`dfs keep` says what is kept");
+}
+
 void sayOrEnd(kj::Exception&& failure, Progress& progress, size_t& next, size_t entries) {
   auto code = exitCodeOf(failure);
   if (code == kExitUnreachable || code == kExitTimeout) {
@@ -151,7 +163,10 @@ void Remote::run(kj::Promise<void> work) {
     (void)ended;  // the first failure is the one to tell; the session ends by itself
   }
   if (number != 0) endBy(number);
-  KJ_IF_MAYBE(e, failed) kj::throwFatalException(kj::mv(*e));
+  KJ_IF_MAYBE(e, failed) {
+    if (exitCodeOf(*e) == kExitUnread) endBy(SIGPIPE);
+    kj::throwFatalException(kj::mv(*e));
+  }
   withTimeout(env(), kSaveMs, vfs_->detach()).wait(io_.waitScope);
 }
 
@@ -181,6 +196,14 @@ Task<kj::Maybe<Attr>> Remote::find(std::string path) {
   if (!spot.inode) co_return nullptr;
   found_.push_back(*spot.inode);
   co_return kj::Maybe<Attr>(**spot.inode);
+}
+
+Task<HeldInode> Remote::findAt(std::string path, std::string at, LastLink last,
+                               std::string called) {
+  auto found = co_await answered<Outcome<HeldInode>>(tree().findAt(path, at, last));
+  if (found.ok()) co_return kj::mv(*found);
+  if (at.empty()) failErrno(called, found.err());
+  failPast(called, at, found.err());
 }
 
 Task<Attr> Remote::directory(std::string path) {

@@ -24,6 +24,9 @@ namespace dfs {
 [[noreturn]] void failErrno(const std::string& path, Errno err);
 // The command ends with the code of that error, and says it about that path.
 
+[[noreturn]] void failPast(const std::string& path, const std::string& at, Errno err);
+// The same, with what to do if the past lacks something. at: may be empty.
+
 void sayOrEnd(kj::Exception&& failure, Progress& progress, size_t& next, size_t entries);
 // Of one entry among many: says what is wrong with it. Throws what is wrong with the cluster, and no
 // further one is begun.
@@ -50,6 +53,8 @@ class Remote {
   // there. Throws what a walk meets: not found, denied, no directory.
   Task<Attr> directory(std::string path);
   // The same for what must be there and be a directory that can be changed.
+  Task<HeldInode> findAt(std::string path, std::string at, LastLink last, std::string called);
+  // As Tree::findAt(). Throws what is wrong, as said of `called`.
 
   Task<Acl> accessList(Attr attr, std::string path);  // empty: it has none
   Task<void> demand(Attr attr, uint32_t want, std::string path);

@@ -48,6 +48,13 @@ TEST(TransferProgress, SaysHowFarAndHowFast) {
   EXPECT_EQ(sizeText(1536), "1.5 KiB");
 }
 
+TEST(TransferProgress, FitsTheTerminal) {
+  EXPECT_EQ(progressBar(1, 4), "[=====               ]");
+  EXPECT_EQ(progressBar(9, 4), "[====================]");
+  EXPECT_EQ(lastColumns("short", 5), "short");
+  EXPECT_EQ(lastColumns("ääää", 6), "...ä");
+}
+
 TEST(TransferRights, NobodyMayMoreWithACopyThanWithItsSource) {
   using Tag = Acl::Tag;
   constexpr uint32_t kStaff = 50, kOther = 60;

@@ -1,0 +1,222 @@
+"""A person's way through the gateway's page, in Chromium: page.py URL TOKEN ROOT DFS. What it does is checked in a mount."""
+import os
+import shutil
+import subprocess
+import sys
+import time
+from pathlib import Path
+from urllib.parse import quote
+
+from selenium import webdriver
+from selenium.common.exceptions import NoSuchElementException, StaleElementReferenceException
+from selenium.webdriver.chrome.service import Service
+from selenium.webdriver.common.by import By
+from selenium.webdriver.support.ui import WebDriverWait
+
+URL, TOKEN, ROOT, DFS = sys.argv[1], sys.argv[2], Path(sys.argv[3]), sys.argv[4]
+FOLDER, LOCAL, DOWNLOADS = ROOT / 'c/mount1/Projects', ROOT / 'local', ROOT / 'downloads'
+ODD = '<img src=x> "a" & \'b\' %2F #?:*|\\ ü.txt'
+
+
+class Browser(webdriver.Chrome):
+    def __init__(self):
+        options = webdriver.ChromeOptions()
+        options.binary_location = shutil.which('chromium')
+        for flag in ('headless', 'disable-gpu', 'disable-quic', 'no-first-run', 'disable-background-networking', 'disable-sync',
+                     'disable-component-update', 'disable-dev-shm-usage', 'no-proxy-server', 'window-size=1200,800',
+                     'host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1', f'user-data-dir={ROOT}/browser'):
+            options.add_argument('--' + flag)
+        if os.geteuid() == 0:
+            options.add_argument('--no-sandbox')
+        options.set_capability('goog:loggingPrefs', {'browser': 'SEVERE'})
+        super().__init__(service=Service(shutil.which('chromedriver')), options=options)
+        self.tell('Browser.setDownloadBehavior', behavior='allow', downloadPath=str(DOWNLOADS))
+
+    def tell(self, command, **parameters):
+        self.execute_cdp_cmd(command, parameters)
+
+    def until(self, holds):
+        return WebDriverWait(self, 30, 0.05, (NoSuchElementException, StaleElementReferenceException)).until(lambda _: holds())
+
+    def find(self, selector):
+        return self.until(lambda: self.find_element(By.CSS_SELECTOR, selector))
+
+    def shows(self, text, selector='#message'):
+        self.until(lambda: text in self.find(selector).text)
+
+    def press(self, selector):
+        self.find(selector).click()
+
+    def in_row(self, name, selector):
+        self.press(f'tr[data-name="{quote(name, safe="")}"] {selector}')
+
+    def answer(self, choice, name=None):
+        if name:
+            self.find('dialog input').send_keys(name)
+        self.press(f'dialog button[value="{choice}"]')
+
+    def names(self):
+        return [one.text for one in self.find_elements(By.CSS_SELECTOR, 'tbody bdi')]
+
+    def drop(self, *paths):
+        data = {'items': [], 'files': [str(path) for path in paths], 'dragOperationsMask': 1}
+        for step in ('dragEnter', 'dragOver', 'drop'):
+            self.tell('Input.dispatchDragEvent', type=step, x=300, y=300, data=data)
+
+    def look(self, name):
+        """Nothing sticks out at a phone's width."""
+        shots = os.environ.get('DFS_SHOTS')
+        for form, width in (('phone', 360), ('wide', 1200)):
+            self.tell('Emulation.setDeviceMetricsOverride', width=width, height=900, deviceScaleFactor=1, mobile=False)
+            for scheme in ('dark', 'light') if shots else ():
+                self.tell('Emulation.setEmulatedMedia', features=[{'name': 'prefers-color-scheme', 'value': scheme}])
+                self.save_screenshot(f'{shots}/{name}-{form}-{scheme}.png')
+            assert self.execute_script('return document.documentElement.scrollWidth') <= width, name
+
+
+def local(name, contents):
+    path = LOCAL / name
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(contents)
+    return path
+
+
+def logs_in_and_makes_a_folder(b):
+    b.get(URL.replace('//', f'//nobody:{TOKEN}@'))
+    b.shows('nobody', '.user')
+    for said in ('Created Projects', 'there already'):
+        b.press('[data-do=folder]')
+        b.answer('Create', 'Projects')
+        b.shows(said)
+    b.in_row('Projects', 'a')
+    b.shows('This folder is empty', '#view')
+
+
+def uploads_and_downloads(b):
+    big = local('survey.bin', os.urandom(5_000_001))
+    local('photos/2026/a.jpg', b'picture')
+    b.drop(big, LOCAL / 'photos', local(ODD, b'odd'), local('notes.txt', b'first'))
+    b.shows('Uploaded 4 files')
+    subprocess.run(['diff', '-r', LOCAL, FOLDER], check=True)
+    assert b.names() == ['photos', ODD, 'notes.txt', 'survey.bin'], b.names()
+    b.in_row(big.name, '[download]')
+    b.until(lambda: (DOWNLOADS / big.name).exists() and (DOWNLOADS / big.name).read_bytes() == big.read_bytes())
+    for _ in range(2):
+        b.press('[data-sort=bytes] button')
+    assert b.names()[1] == big.name
+
+
+def shows_progress_and_cancels(b):
+    b.set_network_conditions(latency=0, download_throughput=10**8, upload_throughput=200_000)
+    b.drop(local('slow.bin', bytes(10_000_000)))
+    b.until(lambda: 0 < b.find('#uploads progress').get_property('position') < 1)
+    b.look('files')
+    b.press('#uploads button')
+    b.shows('Uploaded 0 of 1')
+    b.delete_network_conditions()
+    assert not (FOLDER / 'slow.bin').exists()
+
+
+def renames_odd_names(b):
+    (FOLDER / os.fsdecode(b'raw.\n\xff')).write_bytes(b'raw')
+    b.refresh()
+    b.in_row(b'raw.\n\xff', '[data-do=rename]')
+    b.look('rename')
+    b.answer('Rename', 'bytes')  # what stands before the ending is selected
+    b.shows('Renamed to bytes.\\x0a\\xff')
+    assert (FOLDER / os.fsdecode(b'bytes.\n\xff')).exists()
+    for name, said in (('notes', 'there already'), ('<b>100%', 'Renamed to <b>100%.txt')):
+        b.in_row(ODD, '[data-do=rename]')
+        b.answer('Rename', name)
+        b.shows(said)
+    assert (FOLDER / '<b>100%.txt').read_bytes() == b'odd'
+
+
+def replaces_and_restores_a_version(b):
+    b.find('#upload input').send_keys(str(local('notes.txt', b'second')))
+    b.answer('Replace')
+    b.shows('Uploaded 1 file')
+    assert (FOLDER / 'notes.txt').read_bytes() == b'second'
+    b.in_row('notes.txt', '[title=Versions]')
+    b.press('.restore button')
+    b.answer('Restore')
+    b.shows('Restored')
+    b.look('versions')
+    assert (FOLDER / 'notes.txt').read_bytes() == b'first'
+
+
+def deletes_and_restores(b):
+    second = int(time.time()) + 1
+    b.get(URL + '/Projects/')
+    b.until(lambda: time.time() > second)
+    for name in ('photos', '<b>100%.txt'):
+        b.in_row(name, '[data-do=delete]')
+        b.answer('Delete')
+        b.shows('Deleted ' + name)
+        assert not (FOLDER / name).exists()
+    b.press('summary')
+    b.execute_script('arguments[0].value = arguments[1]', b.find('#travel input'), time.strftime('%FT%T', time.localtime(second)))
+    b.press('#travel button')
+    b.shows('as it was', '.banner')
+    b.shows('photos', '#view')
+    b.look('past')
+    b.press('a[href$="?deleted"]')
+    b.shows('Deleted files', 'h1')
+    b.look('deleted')
+    b.press('[aria-label="Restore photos"]')
+    b.shows('Restored')
+    assert (FOLDER / 'photos/2026/a.jpg').read_bytes() == b'picture'
+
+
+def works_without_scripts(b):
+    b.tell('Emulation.setScriptExecutionDisabled', value=True)
+    b.get(URL + '/Projects/?deleted')
+    b.press('.restore button')
+    b.shows('<b>100%.txt', '#listing')
+    assert not b.find('[data-do=folder]').is_displayed()
+    b.in_row('photos', 'a')
+    b.shows('photos', '.crumbs')
+    b.find('#upload input').send_keys(str(local('plain.txt', b'plain')))
+    b.press('#upload button')
+    b.shows('plain.txt', '#listing')
+    b.look('no-scripts')
+    b.tell('Emulation.setScriptExecutionDisabled', value=False)
+
+
+def says_what_is_wrong(b):
+    (FOLDER / 'theirs').mkdir(0o755)
+    b.get(URL + '/Projects/theirs/')
+    b.drop(LOCAL / 'plain.txt')
+    b.shows('plain.txt was not uploaded', '#uploads')
+    b.get(URL + '/Projects/none')
+    b.shows('Not found', 'h1')
+    b.look('error')
+
+
+def tells_of_a_store_that_stops(b):
+    b.get(URL + '/.dfs/')
+    b.shows('healthy', '#health')
+    b.shows('mount1', '[aria-label=Clients]')
+    subprocess.run([DFS, 'dev', 'kill', '--root', ROOT / 'c', 'store2'], check=True)
+    b.shows('store2', '.issue')
+    b.shows('too few copies', '#repairs')
+    b.look('status')
+
+
+def main():
+    with Browser() as b:
+        for step in (logs_in_and_makes_a_folder, uploads_and_downloads, shows_progress_and_cancels, renames_odd_names,
+                     replaces_and_restores_a_version, deletes_and_restores, works_without_scripts, says_what_is_wrong,
+                     tells_of_a_store_that_stops):
+            print(time.strftime('%T'), step.__name__.replace('_', ' '), flush=True)
+            try:
+                step(b)
+            except Exception:
+                print('the page says:', b.find('body').text, b.get_log('browser'))
+                raise
+            complaints = [line for line in b.get_log('browser') if line['source'] != 'network']
+            assert not complaints, complaints
+
+
+if __name__ == '__main__':
+    main()

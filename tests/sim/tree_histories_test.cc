@@ -1,0 +1,119 @@
+// tools/tree on a whole cluster: what no command can bring about at will.
+
+#include "tests/sim/history.h"
+#include "tools/tree/directory_reader.h"
+#include "tools/tree/history.h"
+
+namespace dfs {
+namespace {
+
+Task<Errno> uploadTo(Tree& tree, std::string path, std::string text, IfTaken ifTaken) {
+  auto to = co_await tree.locate(path, LastLink::FOLLOW);
+  auto file = co_await beginFile(tree, *to);
+  co_await file->write(0, kj::heapArray(kj::StringPtr(text.c_str()).asBytes()));
+  Finishing how{.ifTaken = ifTaken};
+  auto done = co_await finishFile(tree, *file, *to, how);
+  co_return done.err();
+}
+
+struct TreeHistory : History {
+  template <typename T> T end(Task<T> task) { return get<T>(kj::mv(task)); }
+  Spot spot(const char* path) { return *end(tree.locate(path, LastLink::KEEP)); }
+
+  Task<Errno> upload(std::string path, std::string text, IfTaken ifTaken = IfTaken::OVERWRITE) {
+    return uploadTo(tree, kj::mv(path), kj::mv(text), ifTaken);
+  }
+
+  std::string contents(const char* path) {
+    auto file = end(tree.open(*end(tree.find(path)), O_RDONLY));
+    return read(0, file->handle());
+  }
+
+  bool endsWithin(uint32_t microseconds, kj::Promise<Errno> work) {
+    // Else it is dropped.
+    auto dropped = host.env().clock.timer().afterDelay(microseconds * kj::MICROSECONDS);
+    return get(
+        work.then([](Errno) { return true; }).exclusiveJoin(dropped.then([]() { return false; })));
+  }
+
+  TreeHost host{client(0).process->env, vfs(0)};
+  Tree tree{host, {}};
+  TreeObserver nobody;
+};
+
+TEST(TreeHistories, ACopyThatIsDroppedAtAnyMomentLeavesNothingBehind) {
+  TreeHistory h;
+  for (auto path : {"from", "to"}) ASSERT_TRUE(h.end(h.tree.makeDirectories(path)).ok());
+  ASSERT_EQ(h.end(h.upload("from/f", "new")), Errno::OK);
+  uint32_t drops = 0;
+  for (bool ended = false; !ended; ++drops) {
+    ASSERT_EQ(h.end(h.upload("to/f", "old")), Errno::OK);
+    ended = h.endsWithin(drops * 100,
+                         copyTree(h.tree, *h.spot("from").inode, h.spot("to"), {}, h.nobody));
+    ASSERT_TRUE(h.done(10'000, h.host.idle()));
+    auto text = h.contents("to/f");
+    ASSERT_TRUE(text == "new" || (text == "old" && !ended)) << text;
+    DirectoryReader reader(h.tree, *h.spot("to").inode);
+    ASSERT_EQ(h.end(reader.next())->size(), 1u);
+    ASSERT_NE(h.vfs(0).describe().find("\"handles\":0"), std::string::npos);
+  }
+  EXPECT_GT(drops, 10u);
+  // What is removed and still looked up stays an orphan.
+  for (auto path : {"from", "to"})
+    ASSERT_EQ(h.end(removeTree(h.tree, h.spot(path), h.nobody)), Errno::OK);
+  h.pass(120'000);
+  EXPECT_NE(h.end(h.status()).find("\"orphans\": 0"), std::string::npos);
+}
+
+TEST(TreeHistories, OfTwoFilesForOneFreeNameOneIsRefusedOrOverwritten) {
+  TreeHistory h;
+  for (auto [path, ifTaken] : {std::pair{"f", IfTaken::REFUSE}, {"g", IfTaken::OVERWRITE}}) {
+    auto one = h.upload(path, "one", ifTaken), two = h.upload(path, "two", ifTaken);
+    std::multiset<Errno> answers = {h.end(kj::mv(one)), h.end(kj::mv(two))};
+    EXPECT_EQ(answers,
+              std::multiset({Errno::OK, ifTaken == IfTaken::REFUSE ? Errno::EXIST : Errno::OK}));
+  }
+}
+
+TEST(TreeHistories, AFinishedFileOutlastsAPowerCut) {
+  History h({.stores = 2, .clients = 1, .replicas = 2, .delaysNames = true});
+  {
+    TreeHost host(h.client(0).process->env, h.vfs(0));
+    Tree tree(host, {});
+    for (auto text : {"old", "new"})
+      ASSERT_EQ(h.get<Errno>(uploadTo(tree, "f", text, IfTaken::OVERWRITE)), Errno::OK);
+  }
+  h.restartAfterPowerCut();
+  EXPECT_EQ(h.read(0, h.open(0, "f")), "new");
+}
+
+TEST(TreeHistories, NothingAboveTheRootIsReached) {
+  TreeHistory h;
+  auto home = *h.end(h.tree.makeDirectories("home"));
+  ASSERT_EQ(h.end(h.upload("above", "x")), Errno::OK);
+  ASSERT_TRUE(h.get(h.vfs(0).symlink(home->ino, "up", "../above", {})).ok());
+  auto inner = *h.end(h.tree.below("home"));
+  EXPECT_EQ(h.contents("home/up"), "x");
+  EXPECT_EQ(h.end(inner.find("up")).err(), Errno::X_DEV);
+  EXPECT_EQ(h.end(inner.find("../above")).err(), Errno::NO_ENT);
+  EXPECT_EQ(h.end(inner.findAt("above", "../..")).err(), Errno::INVAL);
+}
+
+TEST(TreeHistories, ADirectoryComesBackWithoutWhatWasDeletedLongBefore) {
+  TreeHistory h;
+  ASSERT_TRUE(h.get(h.vfs(0).past().keep(kRootInode, {.days = 1}, {})).ok());
+  ASSERT_TRUE(h.end(h.tree.makeDirectories("d")).ok());
+  for (auto path : {"d/early", "d/late"}) ASSERT_EQ(h.end(h.upload(path, path)), Errno::OK);
+  for (auto path : {"d/early", "d"}) {
+    h.pass(2000 * kBurstGapSec);
+    ASSERT_EQ(h.end(removeTree(h.tree, h.spot(path), h.nobody)), Errno::OK);
+  }
+  ASSERT_EQ(h.end(restore(h.tree, "d", {.to = "all", .all = true}, h.nobody)), Errno::OK);
+  EXPECT_EQ(h.contents("all/early"), "d/early");
+  ASSERT_EQ(h.end(restore(h.tree, "d", {}, h.nobody)), Errno::OK);
+  EXPECT_EQ(h.contents("d/late"), "d/late");
+  EXPECT_FALSE(h.spot("d/early").inode);
+}
+
+}  // namespace
+}  // namespace dfs

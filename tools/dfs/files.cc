@@ -1,0 +1,260 @@
+// The command lines of the verbs on files and on their past. tools/files does their work.
+
+#include "tools/files/files.h"
+
+#include "common/time_text.h"
+#include "tools/dev/command_failure.h"
+#include "tools/dfs/place.h"
+#include "tools/dfs/verb.h"
+
+#include <memory>
+
+namespace dfs {
+namespace {
+
+enum class Effect { READS, COPIES, CHANGES };  // COPIES: only the target changes, if there is one
+
+struct FileVerb : FileOptions {
+  CLI::App* line = nullptr;
+  FileStep step = nullptr;
+  Effect effect = Effect::READS;
+  bool lastIsTarget = false;
+  std::vector<std::string> paths;
+  std::string to, beforeText, modeText, minAgeText;
+
+  void flag(const char* names, bool& value, const char* help) {
+    line->add_flag(names, value, help);
+  }
+  CLI::Option* option(const char* names, std::string& value, const char* type, const char* help) {
+    // An unset variable in a script must not mean "everything", or "in its own place".
+    auto filled = [](const std::string& text) { return text.empty() ? "it is empty" : ""; };
+    return line->add_option(names, value, help)->type_name(type)->check(filled);
+  }
+  CLI::Option* operands(const char* help) {
+    return line->add_option("path", paths, help)->type_name("PLACE");
+  }
+  CLI::Option* offerAt() {
+    return option("--at", at, "TIME", "As it was then: 2026-01-31T12:00, or an age like 2h");
+  }
+  void offerJson() { flag("--json", json, "One object for programs"); }
+  void offerProgress() {
+    quiet = false;
+    flag("-q,--quiet", quiet, "Show no progress");
+    flag("-v,--verbose", verbose, "Name each entry, on stderr");
+  }
+};
+
+void readValues(FileVerb& verb) {
+  if (!verb.at.empty()) verb.at = exactTime(timeCalled(verb.at));
+  if (!verb.beforeText.empty())
+    verb.before = std::max(timeCalled(verb.beforeText), Time{0, 1});  // zero means all
+  if (!verb.modeText.empty()) {
+    if (verb.modeText.size() > 4 ||
+        verb.modeText.find_first_not_of("01234567") != std::string::npos) {
+      failCommand(kExitUsage, verb.modeText + " is no mode; write it in octal, like 750");
+    }
+    verb.mode = std::stoul(verb.modeText, nullptr, 8);
+  }
+  if (!verb.minAgeText.empty()) {
+    verb.minAgeSec = parseDuration(verb.minAgeText);
+    if (!verb.minAgeSec)
+      failCommand(kExitUsage, verb.minAgeText + " is no duration; write it like 0s, 15m or 2h");
+  }
+  if (verb.setsRule()) verb.effect = Effect::CHANGES;
+}
+
+std::vector<Operand> inOneTree(const std::vector<std::string>& words, std::vector<Place>& places) {
+  // That of the first place from then on: of their mount if they share it, else the cluster's.
+  auto& first = places.front();
+  bool oneMount =
+      std::all_of(places.begin(), places.end(), [&](auto& p) { return p.subdir == first.subdir; });
+  std::vector<Operand> operands;
+  for (size_t i = 0; i < places.size(); ++i) {
+    if (i > 0 && !inOneCluster(places[i - 1], places[i])) {
+      failCommand(kExitUsage,
+                  words[0] + " and " + words[i] +
+                      " lie in different clusters; `dfs get` and `dfs put` copy between them");
+    }
+    auto path = oneMount ? places[i].path : places[i].subdir + "/" + places[i].path;
+    // The root of a mount and "." have no name of their own, wherever they lead.
+    if (baseName(words[i]).empty() || baseName(places[i].path).empty()) path += "/.";
+    operands.push_back({words[i], path});
+  }
+  if (!oneMount) first.subdir.clear();
+  return operands;
+}
+
+int runVerb(const Where& where, FileVerb& verb) {
+  readValues(verb);
+  auto words = verb.paths;
+  if (words.empty()) words.push_back(defaultPlace(where));
+  if (verb.lastIsTarget && words.size() < 2) failCommand(kExitUsage, "name the target, too");
+  if (!verb.to.empty() && words.size() > 1)
+    failCommand(kExitUsage, "--to is for one path at a time");
+  if (!verb.to.empty()) words.push_back(verb.to);
+  bool hasTarget = verb.lastIsTarget || !verb.to.empty();
+  std::vector<Place> places;
+  for (auto& word : words) {
+    bool onlyRead = verb.effect == Effect::READS ||
+                    (verb.effect == Effect::COPIES && hasTarget && &word != &words.back());
+    places.push_back(placeIn(where, word, !onlyRead));
+  }
+  auto operands = inOneTree(words, places);
+  if (hasTarget) {
+    verb.target = operands.back();
+    operands.pop_back();
+  }
+  Remote remote(places[0].nameservers, places[0].subdir, ("dfs " + verb.line->get_name()).c_str());
+  Job job(remote, kj::mv(operands), !verb.quiet);
+  auto step = [&](const Operand& operand) { return verb.step(job, verb, operand); };
+  remote.run(job.each(step, verb.json));
+  return job.exitCode();
+}
+
+FileVerb& addVerb(Tool& tool, CLI::App* line, FileStep step, Effect effect, const char* example) {
+  auto verb = std::make_shared<FileVerb>();
+  verb->line = addClusterOptions(tool, line, false);
+  verb->step = step;
+  verb->effect = effect;
+  verb->quiet = true;
+  line->footer(std::string(kPlaceForms) + "Example:\n  " + example);
+  line->callback(
+      [&tool, verb]() { tool.action = [&tool, verb]() { return runVerb(tool.where, *verb); }; });
+  return *verb;
+}
+
+void addReading(Tool& tool) {
+  auto& ls = addVerb(tool, tool.app.add_subcommand("ls", "List directories, without a mount"),
+                     listFiles, Effect::READS, "dfs ls -l host1:7400:/home --at 2h");
+  ls.operands("Directories or files");
+  ls.flag("-l,--long", ls.longForm, "With mode, owner, size and time");
+  ls.flag("-a,--all", ls.all, "Also names that begin with a dot");
+  ls.flag("-R,--recursive", ls.recursive, "Also all directories below");
+  ls.flag("-d,--directory", ls.itself, "A directory itself, not what is in it");
+  ls.flag("-H,--human-readable", ls.human, "Sizes like 1.5 GiB");
+  ls.flag("-t", ls.byTime, "Newest first");
+  ls.flag("-S", ls.bySize, "Largest first");
+  ls.offerAt();
+  ls.offerJson();
+
+  auto& cat = addVerb(tool, tool.app.add_subcommand("cat", "Print files, without a mount"),
+                      printFile, Effect::READS, "dfs cat host1:7400:/notes.txt");
+  cat.operands("Files")->required();
+  cat.offerAt();
+
+  auto& info =
+      addVerb(tool, tool.app.add_subcommand("info", "The attributes of files, without a mount"),
+              describeFile, Effect::READS, "dfs info host1:7400:/iso/big.iso");
+  info.operands("Files or directories")->required();
+  info.offerAt();
+  info.offerJson();
+}
+
+void offerTarget(FileVerb& verb) {
+  verb.operands("The sources, then the target")->required();
+  verb.lastIsTarget = true;
+  verb.flag("-f,--force", verb.force, "Replace a file even if it may not be written");
+  verb.flag("-n,--no-clobber", verb.noClobber, "Replace nothing");
+  verb.flag("-T,--no-target-directory", verb.exactTarget,
+            "The target is the new name, even if it is a directory");
+  verb.offerProgress();
+}
+
+void addChanging(Tool& tool) {
+  auto& cp = addVerb(
+      tool, tool.app.add_subcommand("cp", "Copy files within a cluster, sharing their blocks"),
+      copyFile, Effect::COPIES, "dfs cp -rp host1:7400:/data host1:7400:/data.copy");
+  offerTarget(cp);
+  cp.flag("-r,-R,--recursive", cp.recursive, "Directories with all that is in them");
+  cp.flag("-p,--preserve", cp.preserve,
+          "Keep times, modes, access lists, attributes, hard links, and owners if allowed");
+  cp.line->add_flag_callback(
+      "-a,--archive", [&cp]() { cp.recursive = cp.preserve = true; }, "As -rp");
+  cp.offerAt();
+
+  offerTarget(addVerb(tool, tool.app.add_subcommand("mv", "Move or rename files, without a mount"),
+                      moveFile, Effect::CHANGES,
+                      "dfs mv --nameserver host1:7400 /in/a /in/b /done"));
+
+  auto& rm = addVerb(tool, tool.app.add_subcommand("rm", "Remove files, without a mount"),
+                     removeFile, Effect::CHANGES, "dfs rm -r host1:7400:/scratch/run7");
+  rm.operands("What is to go")->required();
+  rm.flag("-r,-R,--recursive", rm.recursive, "Directories with all that is in them");
+  rm.flag("-d,--dir", rm.emptyDirectories, "Empty directories");
+  rm.flag("-f,--force", rm.force, "What is not there is no error");
+  rm.offerProgress();
+
+  auto& mk = addVerb(tool, tool.app.add_subcommand("mkdir", "Make directories, without a mount"),
+                     makeDirectory, Effect::CHANGES, "dfs mkdir -p host1:7400:/projects/new");
+  mk.operands("The new directories")->required();
+  mk.flag("-p,--parents", mk.parents, "Those above it too; one that is there is no error");
+  mk.option("-m,--mode", mk.modeText, "MODE", "In octal, whatever the umask");
+}
+
+void offerRestoring(FileVerb& verb) {
+  verb.operands("Files or directories, by the paths that they had")->required();
+  verb.option("--to", verb.to, "PLACE", "Under this new name instead");
+  verb.offerProgress();
+  verb.offerJson();
+}
+
+void addTrash(Tool& tool) {
+  auto trash = tool.app.add_subcommand("trash", "List, restore and purge deleted files");
+  trash->require_subcommand(1);
+  auto& ls = addVerb(tool, trash->add_subcommand("ls", "What was deleted, newest first"), listTrash,
+                     Effect::READS, "dfs trash ls /mnt/dfs/home/ann");
+  ls.operands("At and below these paths");
+  ls.flag("-R,--recursive", ls.recursive, "A line for each entry of a deleted directory");
+  ls.offerJson();
+
+  auto& back =
+      addVerb(tool, trash->add_subcommand("restore", "Bring deleted files and directories back"),
+              restoreFile, Effect::COPIES, "dfs trash restore /mnt/dfs/home/ann/thesis");
+  offerRestoring(back);
+  back.flag("--all", back.all, "All that is kept there, not only what was deleted last");
+
+  auto& purge = addVerb(
+      tool, trash->add_subcommand("purge", "Give up deleted files and old versions for good"),
+      purgeTrash, Effect::CHANGES, "dfs trash purge /mnt/dfs/scratch --before 2d --yes");
+  purge.operands("At and below these paths")->required();
+  purge.option("--before", purge.beforeText, "TIME",
+               "Only what was deleted or overwritten earlier");
+  purge.flag("-y,--yes", purge.yes, "Do it; without this the plan is shown");
+  purge.offerJson();
+}
+
+}  // namespace
+
+void addFiles(Tool& tool) {
+  addReading(tool);
+  addChanging(tool);
+}
+
+void addPast(Tool& tool) {
+  addTrash(tool);
+  auto& log = addVerb(tool, tool.app.add_subcommand("log", "The versions of a file"), listVersions,
+                      Effect::READS, "dfs log /mnt/dfs/notes.txt");
+  log.operands("Files, also deleted ones")->required();
+  log.offerJson();
+
+  auto& back =
+      addVerb(tool, tool.app.add_subcommand("restore", "Bring a file or a tree back as it was"),
+              restoreFile, Effect::COPIES,
+              "dfs restore /mnt/dfs/notes.txt --at 2h --to /mnt/dfs/notes.old");
+  offerRestoring(back);
+  back.offerAt()->required();
+
+  auto& keep = addVerb(
+      tool, tool.app.add_subcommand("keep", "Show or set how long the past of a directory is kept"),
+      keepPast, Effect::READS, "dfs keep /mnt/dfs/home --days 30");
+  keep.operands("Directories")->required();
+  auto days = keep.line->add_option_function<uint32_t>(
+      "--days", [&keep](uint32_t n) { keep.days = n; }, "For so long; 0 keeps nothing");
+  days->check(CLI::Range(0u, kKeepDaysMax));
+  auto age =
+      keep.option("--min-age", keep.minAgeText, "DURATION", "What has stood for less is not kept");
+  keep.line->add_flag("--inherit", keep.inherit, "As the directory above")->excludes(days, age);
+  keep.offerJson();
+}
+
+}  // namespace dfs

@@ -1,0 +1,88 @@
+#include "tools/dfs/place.h"
+
+#include "common/cluster_source.h"
+#include "common/config.h"
+#include "common/mount_note.h"
+#include "common/mounts.h"
+#include "common/time_text.h"
+#include "tools/dev/command_failure.h"
+
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <ctime>
+
+namespace dfs {
+namespace {
+
+void refuseAsTheMount(const MountLine& mount, const std::string& given, bool change) {
+  // What its user could not reach through the mount he does not reach beside it.
+  auto above = mount.point.substr(0, mount.point.rfind('/') + 1);
+  if (access(above.c_str(), X_OK) != 0) {
+    failCommand(exitCodeOf(errno), given + ": " + strerror(errno));
+  }
+  auto options = "," + mount.options + ",";
+  if (change && (mount.readOnly || options.find(",ro,") != std::string::npos)) {
+    failCommand(kExitDenied, given +
+                                 " is in a mount that is read-only; name the file "
+                                 "HOST:PORT:/PATH, or mount it again with `-o remount,rw`");
+  }
+}
+
+kj::Maybe<Place> inMount(const std::string& given, bool change) {
+  auto path = mountPath(given);
+  auto mount = dfsMountHolding(path);
+  KJ_IF_MAYBE(m, mount) {
+    refuseAsTheMount(*m, given, change);
+    auto note = mountNoteAt(makedev(m->major, m->minor));
+    KJ_IF_MAYBE(n, note) {
+      auto inside = path.substr(m->point == "/" ? 0 : m->point.size());
+      if (given.ends_with("/")) inside += "/";
+      return Place{n->nameservers, inside, n->subdir + m->root};
+    }
+    failCommand(kExitUsage, "the mount of " + given +
+                                " does not say to you which cluster it is of; name the file "
+                                "HOST:PORT:/PATH");
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+Place placeIn(const Where& where, const std::string& given, bool change) {
+  if (given.empty()) failCommand(kExitUsage, "an empty word is no place in a cluster");
+  if (looksLikeSource(given)) {
+    auto source = parseClusterSource(given);
+    if (!source.wrong.empty()) failCommand(kExitUsage, source.wrong);
+    return {source.nameservers, source.path, ""};
+  }
+  if (where.root.empty() && where.nameservers.empty()) {
+    auto mounted = inMount(given, change);
+    KJ_IF_MAYBE(place, mounted) return kj::mv(*place);
+    // Not the cluster of the working directory: there, /tmp/x is meant to be this machine's.
+    if (!given.starts_with("/") || configuredNameservers().empty()) {
+      failCommand(kExitUsage, given +
+                                  " is no place in a cluster: that is HOST:PORT:/PATH, a path "
+                                  "inside a mount, or with --nameserver or --root a path from "
+                                  "the cluster's root");
+    }
+  }
+  return {findNameservers(where), given, ""};
+}
+
+std::string defaultPlace(const Where& where) {
+  bool named = !where.root.empty() || !where.nameservers.empty();
+  return !named && dfsMountHolding(mountPath(".")) != nullptr ? "." : "/";
+}
+
+Time timeCalled(const std::string& word) {
+  timespec now{};
+  clock_gettime(CLOCK_REALTIME, &now);
+  auto time = parseTimeOrAge(word, {now.tv_sec, static_cast<uint32_t>(now.tv_nsec)});
+  if (!time) failCommand(kExitUsage, word + " is no time; write " + kTimeForms);
+  return *time;
+}
+
+}  // namespace dfs

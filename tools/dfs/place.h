@@ -1,0 +1,29 @@
+#pragma once
+// Places in a cluster, and times, as people name them on a command line. No mount is asked anything.
+//
+// Thread: main's.
+
+#include "common/ids.h"
+#include "tools/dev/finder.h"
+
+namespace dfs {
+
+struct Place {
+  std::vector<std::string> nameservers;
+  std::string path;    // below `subdir`
+  std::string subdir;  // of a mount: where it begins in the cluster
+};
+
+inline constexpr const char* kPlaceForms =
+    "A place in a cluster is HOST:PORT:/PATH, a path inside a mount, or, with --nameserver,\n"
+    "--root or nameserver in /etc/dfs/client.toml, a path from the cluster's root.\n";
+
+Place placeIn(const Where& where, const std::string& given, bool change);
+// Throws (usage, denied) if it is none of kPlaceForms, or is to be changed in a read-only mount.
+std::string defaultPlace(const Where& where);  // "." inside a mount, else the cluster's root
+Time timeCalled(const std::string& word);      // throws (usage) unless it is one of kTimeForms
+
+bool inOneCluster(const Place& a, const Place& b);
+// Asks both if they name it differently. REQUIRES: this thread has no loop yet. Defined in status.cc.
+
+}  // namespace dfs

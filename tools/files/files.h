@@ -1,0 +1,49 @@
+#pragma once
+// The verbs on files and on their past, each for one operand. dfs(1) says what each does.
+//
+// Thread: the loop's. The job and the options outlive the promise.
+// Errors: told to the job, or thrown as failCommand() does.
+
+#include "tools/files/job.h"
+
+namespace dfs {
+
+struct FileOptions {
+  // A verb looks at those that it offers.
+  bool json = false, quiet = false, verbose = false;
+  bool recursive = false, all = false;
+  std::string at;  // a name in `.snap`; empty: the present, and for restore the trash
+
+  bool longForm = false, human = false, itself = false, byTime = false, bySize = false;  // ls
+  bool force = false, emptyDirectories = false;                                          // rm
+  bool noClobber = false, exactTarget = false, preserve = false;                         // mv, cp
+  bool parents = false;                                                                  // mkdir
+  std::optional<uint32_t> mode;
+
+  std::optional<Operand> target;  // mv, cp, restore
+  bool yes = false;               // purge
+  Time before;
+  bool inherit = false;  // keep
+  std::optional<uint32_t> days, minAgeSec;
+
+  bool setsRule() const { return inherit || days || minAgeSec; }
+};
+
+using FileStep = Task<void> (*)(Job& job, const FileOptions& options, Operand operand);
+
+Task<void> listFiles(Job& job, const FileOptions& options, Operand operand);
+Task<void> describeFile(Job& job, const FileOptions& options, Operand operand);
+Task<void> printFile(Job& job, const FileOptions& options, Operand operand);
+
+Task<void> removeFile(Job& job, const FileOptions& options, Operand operand);
+Task<void> moveFile(Job& job, const FileOptions& options, Operand operand);
+Task<void> copyFile(Job& job, const FileOptions& options, Operand operand);
+Task<void> makeDirectory(Job& job, const FileOptions& options, Operand operand);
+
+Task<void> listVersions(Job& job, const FileOptions& options, Operand operand);
+Task<void> listTrash(Job& job, const FileOptions& options, Operand operand);
+Task<void> restoreFile(Job& job, const FileOptions& options, Operand operand);
+Task<void> purgeTrash(Job& job, const FileOptions& options, Operand operand);
+Task<void> keepPast(Job& job, const FileOptions& options, Operand operand);
+
+}  // namespace dfs

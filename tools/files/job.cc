@@ -1,0 +1,85 @@
+#include "tools/files/job.h"
+
+#include "common/config.h"
+#include "tools/dev/command_failure.h"
+
+#include <cstring>
+
+namespace dfs {
+
+Operand Operand::below(const std::string& inner) const {
+  auto join = [&inner](const std::string& top) {
+    return top + inner.substr(top.ends_with("/") && !inner.empty() ? 1 : 0);
+  };
+  return {join(given), join(path)};
+}
+
+Job::Job(Remote& remote, std::vector<Operand> operands, bool showsProgress)
+    : remote_(remote), operands_(kj::mv(operands)), progress_(remote.env(), showsProgress) {}
+
+Task<void> Job::each(Step step, bool json) {
+  for (auto& operand : operands_) {
+    auto before = failures_;
+    co_await tolerate(step(operand));
+    if (failures_ == before) succeeded();
+  }
+  if (json) co_await print(records_.end());
+}
+
+Task<void> Job::tolerate(kj::Promise<void> part) {
+  auto failure = co_await attempt(kj::mv(part));
+  KJ_IF_MAYBE(e, failure) {
+    auto code = exitCodeOf(*e);
+    if (outputBroken_ || code == kExitUnread || code == kExitUnreachable || code == kExitTimeout) {
+      kj::throwFatalException(kj::mv(*e));
+    }
+    failed(code, sentenceOfFailure(*e));
+  }
+}
+
+Task<void> Job::print(std::string text) {
+  if (text.empty()) co_return;
+  progress_.clear();
+  printed_ = true;
+  outputBroken_ = true;  // unless this comes to its end
+  LocalTarget output(remote_.files(), "-", "", false, 0);
+  co_await output.write(0, kj::heapArray(kj::arrayPtr(text.c_str(), text.size()).asBytes()));
+  outputBroken_ = false;
+}
+
+void Job::failed(int exitCode, const std::string& sentence) {
+  if (failures_++ == 0) firstCode_ = exitCode;
+  progress_.say("dfs: " + sentence);
+}
+
+int Job::exitCode() const {
+  return failures_ > 0 && succeeded_ ? kExitPartial : firstCode_;
+}
+
+Task<Errno> Tally::watch(kj::Promise<Errno> work) {
+  co_await job_.remote().answered(kj::mv(work));
+  co_return ofTop_;
+}
+
+void Tally::begins(const std::string& path, const Attr& attr) {
+  job_.progress().name(top_.below(path).given);
+}
+
+void Tally::done(const std::string& path) {
+  ++entries_;
+  job_.succeeded();
+  job_.progress().entryDone();
+  if (word_ != nullptr) job_.progress().say(std::string(word_) + " " + top_.below(path).given);
+}
+
+void Tally::failed(const std::string& path, Errno err) {
+  if (path.empty()) {
+    ofTop_ = err;
+  } else if (err == Errno::EXIST) {
+    job_.progress().say("dfs: " + top_.below(path).given + ": the name is taken; passed over");
+  } else {
+    job_.failed(exitCodeOf(toHost(err)), top_.below(path).given + ": " + strerror(toHost(err)));
+  }
+}
+
+}  // namespace dfs

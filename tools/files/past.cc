@@ -1,0 +1,222 @@
+// dfs log, trash, restore and keep.
+
+#include "common/config.h"
+#include "common/name_text.h"
+#include "common/size_text.h"
+#include "common/time_text.h"
+#include "tools/dev/command_failure.h"
+#include "tools/files/files.h"
+#include "tools/tree/history.h"
+
+namespace dfs {
+namespace {
+
+template <typename T> Task<T> ofPast(Job& job, kj::Promise<Outcome<T>> asked, Operand operand) {
+  auto result = co_await job.remote().answered(kj::mv(asked));
+  if (!result.ok()) failPast(operand.given, "", result.err());
+  co_return kj::mv(*result);
+}
+
+const char* endingWord(schema::Ending ending) {
+  switch (ending) {
+    case schema::Ending::NONE:
+      return "current";
+    case schema::Ending::DELETED:
+      return "deleted";
+    case schema::Ending::OVERWRITTEN:
+      return "overwritten";
+    case schema::Ending::MOVED:
+      return "moved";
+    default:
+      return "replaced";
+  }
+}
+
+std::string pastRecord(Job& job, const PastEntry& entry, const Operand& place) {
+  JsonRecord record;
+  record.text("path", place.given).attributes(entry.attr).moment("at", entry.at);
+  record.moment("since", entry.since)
+      .moment("until", entry.until)
+      .text("state", endingWord(entry.ending));
+  if (entry.ending != schema::Ending::NONE) record.number("by", entry.by);
+  return job.records().next(record);
+}
+
+struct Folded {
+  uint64_t entries = 0;  // below it
+  uint64_t bytes = 0;
+};
+
+std::map<std::string, Folded> fold(const Trash& trash, bool intoDirectories) {
+  // By the paths that get a line. The directory that was asked for is not folded.
+  std::set<std::string> directories;
+  for (auto& [path, entry] : trash.items) {
+    if (intoDirectories && entry.attr.kind == schema::Kind::DIRECTORY) directories.insert(path);
+  }
+  std::map<std::string, Folded> lines;
+  for (auto& [path, entry] : trash.items) {
+    auto end = path.find('/', 1);
+    while (end != std::string::npos && !directories.contains(path.substr(0, end)))
+      end = path.find('/', end + 1);
+    auto& line = lines[path.substr(0, end)];
+    line.entries += end != std::string::npos;
+    if (entry.attr.kind == schema::Kind::FILE) line.bytes += entry.attr.size;
+  }
+  return lines;
+}
+
+std::string trashTable(Job& job, const Trash& trash, const Operand& operand, bool folded) {
+  auto lines = fold(trash, folded);
+  std::vector<Cells> rows = {{"DELETED", "BY", "SIZE", "PATH"}};
+  for (auto& [path, entry] : trash.items) {
+    auto line = lines.find(path);
+    if (line == lines.end()) continue;
+    auto [entries, bytes] = line->second;
+    bool directory = entry.attr.kind == schema::Kind::DIRECTORY;
+    auto name = operand.below(directory ? path + "/" : path).given;
+    if (entries > 0) name += "  (" + entriesText(entries) + ")";
+    auto size = directory && entries == 0 ? "" : sizeText(static_cast<double>(bytes));
+    rows.push_back({localTime(entry.until), job.owners().user(entry.by), size, name});
+  }
+  return job.paragraph() + tableText(kj::mv(rows), 2);
+}
+
+std::string ruleText(const KeepRule& rule) {
+  std::string whose = rule.inherited ? " (inherited)" : "";
+  if (rule.days == 0) return "nothing is kept" + whose + "; `dfs keep DIR --days 7` begins to";
+  auto text = "what is deleted or overwritten is kept for " + std::to_string(rule.days) +
+              (rule.days == 1 ? " day" : " days");
+  if (rule.minAgeSec > 0) text += " if it stood for at least " + durationText(rule.minAgeSec);
+  return text + whose + "; the past reaches back to " + localTime(rule.since);
+}
+
+Task<KeepRule> changeRule(Job& job, const FileOptions& options, Operand operand, InodeId directory,
+                          KeepRule rule) {
+  if (rule.days == 0) rule = {kKeepDays, kKeepMinAgeSec};
+  rule = {options.days.value_or(rule.days), options.minAgeSec.value_or(rule.minAgeSec),
+          options.inherit};
+  auto set = co_await job.remote().answered(
+      job.tree().vfs().past().keep(directory, rule, job.tree().caller()));
+  if (set.ok()) co_return kj::mv(*set);
+  if (set.err() == Errno::PERM) {
+    failCommand(kExitDenied, operand.given +
+                                 ": only its owner sets what is kept; in a cluster that keeps "
+                                 "nothing yet, only the owner of the root");
+  }
+  if (set.err() == Errno::INVAL && options.inherit) {
+    failCommand(kExitUsage,
+                operand.given + ": the root inherits from nowhere; --days 0 keeps nothing");
+  }
+  if (set.err() == Errno::NO_SPACE) {
+    failCommand(
+        kExitFailed,
+        operand.given +
+            ": there is no room for another rule; --inherit drops that of another directory");
+  }
+  failPast(operand.given, "", set.err());
+}
+
+}  // namespace
+
+Task<void> listVersions(Job& job, const FileOptions& options, Operand operand) {
+  auto versions =
+      co_await ofPast<std::vector<PastEntry>>(job, versionsOf(job.tree(), operand.path), operand);
+  std::string text;
+  if (options.json) {
+    for (auto& one : versions) text += pastRecord(job, one, operand);
+    co_return co_await job.print(text);
+  }
+  std::vector<Cells> rows = {{"AT", "SIZE", "MODIFIED", "STATE"}};
+  for (auto& one : versions) {
+    std::string state = endingWord(one.ending);
+    bool stands = one.ending == schema::Ending::NONE;
+    if (!stands) state += " " + localTime(one.until) + " by " + job.owners().user(one.by);
+    auto size = one.attr.kind == schema::Kind::FILE ? sizeText(static_cast<double>(one.attr.size))
+                                                    : kindWord(one.attr.kind);
+    rows.push_back({stands ? "now" : exactTime(one.at), size, localTime(one.attr.mtime), state});
+  }
+  if (job.operands() > 1) text = job.paragraph() + shown(operand.given) + ":\n";
+  co_await job.print(text + tableText(kj::mv(rows), 1));
+}
+
+Task<void> listTrash(Job& job, const FileOptions& options, Operand operand) {
+  auto trash = co_await ofPast<Trash>(job, trashOf(job.tree(), operand.path, true), operand);
+  std::string text;
+  if (options.json) {
+    for (auto& item : trash.items) text += pastRecord(job, item.entry, operand.below(item.path));
+  } else if (trash.items.empty()) {
+    job.progress().say(operand.given +
+                       ": nothing is in the trash; `dfs keep DIR` says what is kept");
+  } else {
+    text = trashTable(job, trash, operand, !options.recursive);
+  }
+  co_await job.print(kj::mv(text));
+}
+
+Task<void> restoreFile(Job& job, const FileOptions& options, Operand operand) {
+  auto place = options.target.value_or(operand);
+  Restoring how{.at = options.at, .all = options.all};
+  if (options.target) {
+    how.to = "/" + place.path;
+    auto spot = co_await job.remote().must(job.tree().locate(how.to, LastLink::KEEP), place.given);
+    if (spot.inode)
+      failCommand(kExitFailed, place.given + " is there already; --to takes a new name");
+  }
+  Tally tally(job, place, options.verbose ? "restored" : nullptr);
+  auto err = co_await tally.watch(restore(job.tree(), operand.path, how, tally));
+  if (err == Errno::EXIST || err == Errno::IS_DIR || err == Errno::NOT_DIR) {
+    failCommand(
+        kExitFailed,
+        place.given +
+            ": something else is in its place; move that away, or restore --to another name");
+  }
+  if (err != Errno::OK) failPast(operand.given, options.at, err);
+  auto record = JsonRecord().text("path", place.given).number("restored", tally.entries());
+  if (options.json) co_return co_await job.print(job.records().next(record));
+  auto text = shown(place.given) + ": " + entriesText(tally.entries()) + " restored";
+  if (tally.entries() == 0 && job.exitCode() == kExitOk) {
+    text += "; nothing that is kept differs (what is written in place leaves no version)";
+  }
+  if (!options.quiet) co_await job.print(text + "\n");
+}
+
+Task<void> purgeTrash(Job& job, const FileOptions& options, Operand operand) {
+  auto record = JsonRecord().text("path", operand.given);
+  auto text = shown(operand.given) + ": ";
+  if (options.yes) {
+    auto done = co_await ofPast<Past::Purged>(
+        job, purgePast(job.tree(), operand.path, options.before), operand);
+    record.number("purged", done.purged).number("denied", done.denied);
+    text += entriesText(done.purged) + " purged\n";
+    if (done.purged > 0) job.succeeded();
+    if (done.denied > 0) {
+      job.failed(kExitDenied, operand.given + ": " + entriesText(done.denied) +
+                                  " of others left; their owners or root can purge them");
+    }
+  } else {
+    auto trash = co_await ofPast<Trash>(job, trashOf(job.tree(), operand.path, true), operand);
+    uint64_t due = 0;
+    for (auto& item : trash.items)
+      due += options.before == Time() || item.entry.until < options.before;
+    record.number("purged", 0).number("inTrash", due);
+    text += "up to " + entriesText(due) +
+            " in the trash, and old versions, would be gone for good\n" + kPlanOnly;
+  }
+  if (options.json) text = job.records().next(record);
+  co_await job.print(text);
+}
+
+Task<void> keepPast(Job& job, const FileOptions& options, Operand operand) {
+  auto directory = co_await job.remote().must(job.tree().find(operand.path + "/"), operand.given);
+  auto rule = co_await ofPast(job, job.tree().vfs().past().keeping(directory->ino), operand);
+  if (options.setsRule()) rule = co_await changeRule(job, options, operand, directory->ino, rule);
+  if (!options.json)
+    co_return co_await job.print(shown(operand.given) + ": " + ruleText(rule) + "\n");
+  auto record = JsonRecord().text("path", operand.given).number("days", rule.days);
+  record.number("minAgeSec", rule.minAgeSec)
+      .flag("inherited", rule.inherited)
+      .moment("since", rule.since);
+  co_await job.print(job.records().next(record));
+}
+
+}  // namespace dfs

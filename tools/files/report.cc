@@ -1,0 +1,135 @@
+#include "tools/files/report.h"
+
+#include "common/name_text.h"
+#include "common/time_text.h"
+
+#include <grp.h>
+#include <pwd.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <ctime>
+
+namespace dfs {
+namespace {
+
+constexpr const char* kListBegin = R"({"schema":1,"entries":[)";
+
+struct KindName {
+  const char* word;
+  char letter;
+};
+
+KindName kindName(schema::Kind kind) {
+  // In the order of the schema.
+  constexpr KindName kNames[] = {{"unknown", '?'},     {"file", '-'},        {"directory", 'd'},
+                                 {"symlink", 'l'},     {"fifo", 'p'},        {"socket", 's'},
+                                 {"char-device", 'c'}, {"block-device", 'b'}};
+  auto index = static_cast<size_t>(kind);
+  return kNames[index < std::size(kNames) ? index : 0];
+}
+
+size_t columnsOf(const std::string& cell) {
+  return std::count_if(cell.begin(), cell.end(), [](char c) { return (c & 0xc0) != 0x80; });
+}
+
+}  // namespace
+
+std::string tableText(std::vector<Cells> rows, size_t numbers) {
+  std::vector<size_t> widths;
+  for (auto& row : rows) {
+    widths.resize(std::max(widths.size(), row.size()));
+    for (size_t i = 0; i < row.size(); ++i) {
+      row[i] = row[i].empty() ? "-" : shown(row[i]);
+      widths[i] = std::max(widths[i], columnsOf(row[i]));
+    }
+  }
+  std::string text;
+  for (auto& row : rows) {
+    for (size_t i = 0; i + 1 < row.size(); ++i) {
+      std::string gap(widths[i] - columnsOf(row[i]), ' ');
+      text += (i == numbers ? gap + row[i] : row[i] + gap) + "  ";
+    }
+    text += row.back() + "\n";
+  }
+  return text;
+}
+
+const char* kindWord(schema::Kind kind) {
+  return kindName(kind).word;
+}
+
+std::string modeText(const Attr& attr) {
+  std::string text(1, kindName(attr.kind).letter);
+  for (int who = 2; who >= 0; --who) {
+    auto bits = attr.mode >> (3 * who);
+    bool special = (attr.mode >> (9 + who) & 1) != 0;
+    const char* last = !special ? "-x" : who == 0 ? "Tt" : "Ss";
+    text += {(bits & 4) != 0 ? 'r' : '-', (bits & 2) != 0 ? 'w' : '-', last[bits & 1]};
+  }
+  return text;
+}
+
+std::string octalMode(const Attr& attr) {
+  char text[8];
+  snprintf(text, sizeof text, "%04o", attr.mode & 07777);
+  return text;
+}
+
+std::string localTime(Time time) {
+  time_t seconds = time.sec;
+  tm parts{};
+  char text[64];
+  if (localtime_r(&seconds, &parts) == nullptr) return "@" + std::to_string(time.sec);
+  return {text, strftime(text, sizeof text, "%F %T", &parts)};
+}
+
+std::string entriesText(uint64_t count) {
+  return std::to_string(count) + (count == 1 ? " entry" : " entries");
+}
+
+const std::string& OwnerNames::user(uint32_t uid) {
+  auto& name = users_[uid];
+  if (!name.empty()) return name;
+  auto* known = getpwuid(uid);
+  return name = known != nullptr ? known->pw_name : std::to_string(uid);
+}
+
+const std::string& OwnerNames::group(uint32_t gid) {
+  auto& name = groups_[gid];
+  if (!name.empty()) return name;
+  auto* known = getgrgid(gid);
+  return name = known != nullptr ? known->gr_name : std::to_string(gid);
+}
+
+JsonRecord& JsonRecord::add(const char* key, const std::string& json) {
+  members_.append(members_.empty() ? "\"" : ",\"").append(key).append("\":").append(json);
+  return *this;
+}
+
+JsonRecord& JsonRecord::text(const char* key, const std::string& value) {
+  return add(key, dumped(nlohmann::json(value)));
+}
+
+JsonRecord& JsonRecord::texts(const char* key, const std::vector<std::string>& values) {
+  return add(key, dumped(nlohmann::json(values)));
+}
+
+JsonRecord& JsonRecord::moment(const char* key, Time value) {
+  return value == Time() ? add(key, "null") : text(key, exactTime(value));
+}
+
+JsonRecord& JsonRecord::attributes(const Attr& attr) {
+  text("kind", kindWord(attr.kind)).number("bytes", attr.size).text("mode", octalMode(attr));
+  return number("uid", attr.uid).number("gid", attr.gid).text("modified", exactTime(attr.mtime));
+}
+
+std::string JsonList::next(const JsonRecord& record) {
+  return (std::exchange(begun_, true) ? "," : kListBegin) + ("\n" + record.json());
+}
+
+std::string JsonList::end() const {
+  return std::string(begun_ ? "\n" : kListBegin) + "]}\n";
+}
+
+}  // namespace dfs

@@ -1,0 +1,61 @@
+#pragma once
+// What the verbs on files print: tables for people and JSON for programs.
+//
+// Thread: main's. Strings come in as bytes and leave as common/name_text.h has it.
+
+#include "fuse-client/vfs/vfs.h"
+
+#include <map>
+#include <string>
+#include <vector>
+
+namespace dfs {
+
+using Cells = std::vector<std::string>;
+
+std::string tableText(std::vector<Cells> rows, size_t numbers = SIZE_MAX);
+// In columns; that of `numbers` is flush right. An empty cell is "-".
+
+const char* kindWord(schema::Kind kind);  // "file", "directory", "symlink", ...
+std::string modeText(const Attr& attr);   // "drwxr-xr-x"
+std::string octalMode(const Attr& attr);  // "0755"
+std::string localTime(Time time);         // "2026-01-31 12:00:00", which parseTime() reads
+std::string entriesText(uint64_t count);  // "1 entry"
+
+class OwnerNames {
+  // As this machine knows them, else the numbers. Each is looked up once.
+ public:
+  const std::string& user(uint32_t uid);
+  const std::string& group(uint32_t gid);
+
+ private:
+  std::map<uint32_t, std::string> users_, groups_;
+};
+
+class JsonRecord {
+  // An object whose members stand in the order in which they were added.
+ public:
+  JsonRecord& text(const char* key, const std::string& value);
+  JsonRecord& texts(const char* key, const std::vector<std::string>& values);
+  JsonRecord& number(const char* key, uint64_t value) { return add(key, std::to_string(value)); }
+  JsonRecord& flag(const char* key, bool value) { return add(key, value ? "true" : "false"); }
+  JsonRecord& moment(const char* key, Time value);  // zero: null
+  JsonRecord& attributes(const Attr& attr);
+  std::string json() const { return "{" + members_ + "}"; }
+
+ private:
+  JsonRecord& add(const char* key, const std::string& json);
+  std::string members_;
+};
+
+class JsonList {
+  // {"schema":1,"entries":[...]} in pieces, a record to a line.
+ public:
+  std::string next(const JsonRecord& record);
+  std::string end() const;
+
+ private:
+  bool begun_ = false;
+};
+
+}  // namespace dfs
