@@ -95,6 +95,7 @@ int run(int argc, char** argv) {
   addScrub(tool);
   addBackup(tool);
   addServe(tool);
+  addToken(tool);
   addDev(tool);
   addVersion(tool);
   try {

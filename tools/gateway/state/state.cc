@@ -46,7 +46,6 @@ Task<void> State::prepare() {
   auto directory = co_await top();
   auto& past = tree_.vfs().past();
   auto rule = co_await past.keeping(directory->ino);
-  // A rule in a cluster without a past would begin one.
   if (rule.ok() && rule->days > 0) co_await must(past.keep(directory->ino, KeepRule(), Caller()));
 }
 

@@ -26,6 +26,7 @@ Task<std::string> createToken(State& state, Identity identity, uint64_t lifeSec)
   record.values["created"] = std::to_string(state.nowSec());
   record.values["expires"] = std::to_string(lifeSec == 0 ? 0 : state.nowSec() + lifeSec);
 
+  co_await state.prepare();
   co_await state.write(Shelf::TOKENS, kj::mv(record));
   co_await state.sync();
   co_return secret;

@@ -1,0 +1,162 @@
+// dfs token create|ls|revoke: who may use the gateways of a cluster.
+
+#include "common/name_text.h"
+#include "common/time_text.h"
+#include "tools/dev/command_failure.h"
+#include "tools/dfs/verb.h"
+#include "tools/files/report.h"
+#include "tools/gateway/state/secrets.h"
+#include "tools/gateway/state/tokens.h"
+#include "tools/transfer/remote.h"
+
+#include <nlohmann/json.hpp>
+
+#include <iostream>
+
+namespace dfs::gateway {
+namespace {
+
+struct TokenArguments {
+  std::string word;  // the user, or the token
+  std::string subtree;
+  std::string life;
+  bool readOnly = false;
+  bool json = false;
+};
+
+using TokenWork = Task<void> (*)(State& state, const Caller& self, const TokenArguments& a);
+
+bool isOwnedBy(const Identity& identity, const Caller& self) {
+  return self.uid == 0 || identity.caller.uid == self.uid;
+}
+
+Task<void> createOne(State& state, const Caller& self, const TokenArguments& a) {
+  auto lifeSec = parseDuration(a.life).value_or(0);
+  if (lifeSec == 0 && !a.life.empty())
+    failCommand(kExitUsage, "--for takes a time like 12h or 90d");
+  auto identity = identityOf(a.word);
+  if (!isOwnedBy(identity, self))
+    failCommand(kExitDenied, "only root makes tokens for other users");
+  if (self.uid != 0) identity.caller = self;  // with no group that it does not have
+  identity.subtree = subtreeOf(a.subtree);
+  identity.readOnly = a.readOnly;
+  auto path = pathOf(identity.subtree);
+  Tree tree(state.tree().host(), identity.caller);
+  auto top = co_await tree.find(path + "/");
+  if (!top.ok()) failErrno(path + " in the cluster, for " + a.word, top.err());
+  auto writes = co_await tree.may(**top, kToWrite);
+  auto secret = co_await createToken(state, identity, lifeSec);
+  std::cout << secret << "\n";
+  if (writes != Errno::OK && !a.readOnly) {
+    std::cerr << "dfs: " << shown(a.word) << " may not write in " << shown(path)
+              << " itself; chown or chmod on a mount changes that\n";
+  }
+}
+
+nlohmann::ordered_json jsonOf(const Token& token) {
+  auto& who = token.identity;
+  nlohmann::ordered_json json = {{"id", tokenId(token.hash)},
+                                 {"user", who.user},
+                                 {"uid", who.caller.uid},
+                                 {"groups", who.caller.groups},
+                                 {"path", pathOf(who.subtree)},
+                                 {"readOnly", who.readOnly},
+                                 {"created", isoTime(token.created)},
+                                 {"expires", nullptr}};
+  if (token.expires != 0) json["expires"] = isoTime(token.expires);
+  return json;
+}
+
+Task<void> listAll(State& state, const Caller& self, const TokenArguments& a) {
+  auto tokens = co_await listTokens(state);
+  auto list = nlohmann::ordered_json::array();
+  std::vector<Cells> rows = {{"ID", "USER", "MAY", "CREATED", "EXPIRES", "PATH"}};
+  for (auto& token : tokens) {
+    auto& who = token.identity;
+    if (!isOwnedBy(who, self)) continue;
+    list.push_back(jsonOf(token));
+    rows.push_back({tokenId(token.hash), who.user, who.readOnly ? "read" : "write",
+                    isoTime(token.created), token.expires == 0 ? "never" : isoTime(token.expires),
+                    pathOf(who.subtree)});
+  }
+  if (a.json) {
+    std::cout << dumped(nlohmann::ordered_json{{"schema", 1}, {"tokens", list}}, 2) << "\n";
+  } else {
+    std::cout << tableText(kj::mv(rows));
+  }
+}
+
+Task<void> revokeOne(State& state, const Caller& self, const TokenArguments& a) {
+  auto tokens = co_await listTokens(state);
+  for (auto& token : tokens) {
+    bool meant = tokenId(token.hash) == a.word || token.hash == sha256Hex(a.word);
+    if (!meant || !isOwnedBy(token.identity, self)) continue;
+    co_await revokeToken(state, token.hash);
+    std::cout << "revoked " << tokenId(token.hash) << " of " << shown(token.identity.user) << "\n";
+    co_return;
+  }
+  failCommand(kExitNotFound, "there is no such token; `dfs token ls` lists their ids");
+}
+
+Task<void> asKeeper(Remote& remote, TokenWork work, TokenArguments a) {
+  auto& self = remote.caller();
+  auto root = co_await must(remote.vfs().getattr(kRootInode));
+  if (self.uid != 0 && self.uid != root.uid) {
+    failCommand(kExitDenied,
+                "tokens are kept by root, and by the owner of the cluster's root directory; ask "
+                "one of them");
+  }
+  State state(remote.tree().host());
+  co_await work(state, self, a);
+}
+
+int perform(const Where& where, TokenWork work, TokenArguments a) {
+  if (a.subtree.empty()) a.subtree = pathInCluster(where);
+  Remote remote(findNameservers(where), "", "dfs token");
+  remote.run(kj::Promise<void>(asKeeper(remote, work, kj::mv(a))).catch_([](kj::Exception&& e) {
+    auto refusal = refusalIn(e);
+    if (!refusal) kj::throwFatalException(kj::mv(e));
+    auto status = refusal->status;
+    failCommand(status == 400   ? kExitUsage
+                : status == 503 ? kExitTimeout
+                                : kExitFailed,
+                refusal->sentence);
+  }));
+  return kExitOk;
+}
+
+}  // namespace
+}  // namespace dfs::gateway
+
+void dfs::addToken(Tool& tool) {
+  auto a = std::make_shared<gateway::TokenArguments>();
+  auto does = [&tool, a](CLI::App* verb, gateway::TokenWork work) {
+    addClusterOptions(tool, verb, false);
+    verb->add_option("mount", tool.where.path, "A path inside a mount of the cluster")
+        ->type_name("PATH");
+    verb->callback([&tool, a, work]() {
+      tool.action = [&tool, a, work]() { return gateway::perform(tool.where, work, *a); };
+    });
+  };
+  auto token = tool.app.add_subcommand("token", "Who may use `dfs serve http`");
+  token->require_subcommand(1);
+
+  auto create = token->add_subcommand("create", "Make a token and print it, this once");
+  create->add_option("user", a->word, "A user of this machine, or UID:GID[,GID...]")->required();
+  create
+      ->add_option("--path", a->subtree,
+                   "The directory of the cluster that it sees as /; without this, the one that "
+                   "PATH names, or all")
+      ->type_name("DIR");
+  create->add_flag("--read-only", a->readOnly, "It may change nothing");
+  create->add_option("--for", a->life, "It expires after so long: 12h, 90d")->type_name("TIME");
+  does(create, gateway::createOne);
+
+  auto list = token->add_subcommand("ls", "List the tokens, without their secrets");
+  list->add_flag("--json", a->json, "One object for programs");
+  does(list, gateway::listAll);
+
+  auto revoke = token->add_subcommand("revoke", "End a token on all gateways at once");
+  revoke->add_option("id", a->word, "As `dfs token ls` shows it, or the token itself")->required();
+  does(revoke, gateway::revokeOne);
+}
