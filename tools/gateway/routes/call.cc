@@ -1,5 +1,7 @@
 #include "tools/gateway/routes/call.h"
 
+#include "fuse-client/vfs/past.h"
+
 namespace dfs::gateway {
 namespace {
 
@@ -19,6 +21,11 @@ bool Call::isReserved(const std::string& nameAtTheTop) const {
 
 page::Context Call::pageContext() const {
   return {identity.user, pathOf(target.names), at, !identity.readOnly};
+}
+
+Attr Call::told(Attr attr) const {
+  attr.ino = tree.vfs().past().origin(attr.ino);
+  return attr;
 }
 
 kj::Promise<HeldInode> Call::find() {

@@ -40,6 +40,7 @@ struct Call {
   Names inCluster(const Names& names) const { return joined(identity.subtree, names); }
   bool isReserved(const std::string& nameAtTheTop) const;  // its URL is the gateway's own
   page::Context pageContext() const;
+  Attr told(Attr attr) const;  // out of the past too with a number that all gateways agree on
   Pace pace() const { return {services.buffers, tree.host().env().clock}; }
 
   kj::Promise<HeldInode> find();                    // the target, to be read

@@ -1,6 +1,5 @@
 // GET and HEAD of a file.
 
-#include "fuse-client/vfs/past.h"
 #include "tools/gateway/page/escape.h"
 #include "tools/gateway/routes/routes.h"
 #include "tools/gateway/state/secrets.h"
@@ -128,8 +127,7 @@ Task<void> giveBody(Response& response, kj::Own<FileOutput> output) {
 
 Task<Response> getFile(Call& call, HeldInode inode) {
   auto file = co_await must(call.tree.open(inode, O_RDONLY));
-  Attr attr = *inode;
-  if (!call.at.empty()) attr.ino = call.tree.vfs().past().origin(attr.ino);  // as on every gateway
+  auto attr = call.told(*inode);
   auto current = validatorsOf(attr);
   auto verdict = judge(call.request.fields, current, true);
   if (verdict == Verdict::FAILED) refuse(412, "the file has changed; fetch it without a condition");

@@ -17,11 +17,12 @@ const char* typeOf(schema::Kind kind) {
   return kind == schema::Kind::SYMLINK ? "symlink" : "other";
 }
 
-Json described(const Names& names, const Attr& attr) {
+Json described(const Names& names, const Attr& attr, const std::string& at) {
+  auto url = urlOf(names, attr.kind == schema::Kind::DIRECTORY) + (at.empty() ? "" : "?at=" + at);
   char mode[8];
   snprintf(mode, sizeof mode, "%04o", attr.mode & 07777);
   return {{"name", names.empty() ? "" : names.back()},
-          {"url", urlOf(names, attr.kind == schema::Kind::DIRECTORY)},
+          {"url", url},
           {"type", typeOf(attr.kind)},
           {"size", attr.size},
           {"modified", exactTime(attr.mtime)},
@@ -60,18 +61,17 @@ std::string jsonHead(const Names& names) {
   return R"({"schema":1,"path":)" + dumped(Json(pathOf(names))) + R"(,"entries":[)";
 }
 
-std::string jsonEntry(const Names& names, const Attr& attr) {
-  return "\n" + dumped(described(names, attr));
+std::string jsonEntry(const Names& names, const Attr& attr, const std::string& at) {
+  return "\n" + dumped(described(names, attr, at));
 }
 
 std::string jsonEntry(const Names& names, const PastEntry& entry) {
-  auto json = described(names, entry.attr);
   bool stands = entry.ending == schema::Ending::NONE;
+  auto json = described(names, entry.attr, stands ? "" : exactTime(entry.at));
   json["since"] = exactTime(entry.since);
   json["at"] = stands ? Json() : Json(exactTime(entry.at));
   json["until"] = stands ? Json() : Json(exactTime(entry.until));
   json["by"] = stands ? Json() : Json(entry.by);
-  if (!stands) json["url"].get_ref<std::string&>() += "?at=" + exactTime(entry.at);
   return "\n" + dumped(kj::mv(json));
 }
 

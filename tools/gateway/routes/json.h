@@ -10,7 +10,7 @@ namespace dfs::gateway {
 
 // A list is jsonHead(), entries with commas between them, and kJsonFoot.
 std::string jsonHead(const Names& names);
-std::string jsonEntry(const Names& names, const Attr& attr);
+std::string jsonEntry(const Names& names, const Attr& attr, const std::string& at = "");
 std::string jsonEntry(const Names& names, const PastEntry& entry);
 inline constexpr const char* kJsonFoot = "\n]}\n";
 inline constexpr const char* kJsonFootOfPart = "\n],\"more\":true}\n";

@@ -16,7 +16,7 @@ class JsonListing final : public DirectoryOutput {
  private:
   Task<std::string> entry(TreeEntry& one) override {
     co_return std::exchange(comma_, ",") +
-        jsonEntry(joined(call_.target.names, {one.name}), *one.inode);
+        jsonEntry(joined(call_.target.names, {one.name}), call_.told(*one.inode), call_.at);
   }
   std::string foot() override { return kJsonFoot; }
 

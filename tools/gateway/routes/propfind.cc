@@ -61,7 +61,7 @@ Written liveProperties(const Call& call, const Inquiry& inquiry, const Names& na
   add("resourcetype", inode.isDirectory() ? "<D:collection/>" : "");
   add("creationdate", isoTime(inode->btime.sec));
   add("getlastmodified", httpDate(inode->mtime.sec));
-  add("getetag", validatorsOf(*inode).etag);
+  add("getetag", validatorsOf(call.told(*inode)).etag);
   if (!inode.isDirectory()) {
     add("getcontentlength", std::to_string(inode->size));
     add("getcontenttype", xmlEscaped(call.services.types.of(names.back())));
