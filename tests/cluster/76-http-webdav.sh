@@ -44,12 +44,13 @@ test ! -e "$D/rclone"
 say davfs2
 chmod 755 "$ROOT"
 mkdir dav
-install -d -g davfs2 -m 775 cache
-printf '%s\n' "cache_dir $ROOT/cache" 'delay_upload 0' 'buf_size 64' > davfs2.conf
-cp -r tree "$D/there"
-mount -t davfs "$URL/" "$ROOT/dav" -o "conf=$ROOT/davfs2.conf,username=anybody" <<< "$TOKEN" > /dev/null
-diff -r tree dav/there
-cp -a tree dav/copy
-diff -r tree dav/copy
-umount dav > /dev/null
+through_davfs() { # COMMAND...: on a new mount with an empty cache, so that all it reads comes from the gateway
+  install -d -g davfs2 -m 775 "cache-$1"
+  printf '%s\n' "cache_dir $ROOT/cache-$1" 'delay_upload 0' 'buf_size 64' > davfs2.conf
+  mount -t davfs "$URL/" "$ROOT/dav" -o "conf=$ROOT/davfs2.conf,username=anybody" <<< "$TOKEN" > /dev/null
+  "$@"
+  umount dav > /dev/null
+}
+through_davfs cp -a tree dav/copy
 diff -r tree "$D/copy"
+through_davfs diff -r tree dav/copy
