@@ -62,6 +62,11 @@ void Faults::passing(uint64_t ms) {
   auto end = cluster_.world.time.nowNs() + ms * 1'000'000;
   while (cluster_.world.time.nowNs() < end && !journal_.failed()) {
     cluster_.pass(20);
+    if (!cluster_.namesRun()) {
+      // No chain moves without it, and after its start it waits for stores that are away (C5).
+      namesJudgeNs_ = cluster_.world.time.nowNs() + kNodesSettleMs * 1'000'000;
+      if (cluster_.world.time.nowNs() < movedOnNs_) noteLostMemory();
+    }
     while (!due_.empty() && due_.begin()->first <= cluster_.world.time.nowNs()) {
       auto step = kj::mv(due_.begin()->second);
       due_.erase(due_.begin());
@@ -122,7 +127,7 @@ void Faults::one() {
       kind != kKillNames && kind != kCutNamesPower && kind != kKillClient && kind != kIsolateClient;
   // A store has lost its memory. Were the others gone too before their chains know that, it might be the one to go on, without what was
   // not synced: the writers would be told.
-  if (ofStores && cluster_.world.time.nowNs() < memoryLostNs_ + kMovedOnNs) return;
+  if (ofStores && cluster_.world.time.nowNs() < movedOnNs_) return;
   switch (kind) {
     case kKillNames:
     case kCutNamesPower: {
@@ -189,7 +194,7 @@ void Faults::killStore(bool power) {
                 (loss ? ", which may cost data" : ""));
   noteStore(i);
   power ? cluster_.powerCutStore(i) : cluster_.killStore(i);
-  if (power) memoryLostNs_ = cluster_.world.time.nowNs();
+  if (power) noteLostMemory();
   if (loss) workload_.storeLoss();
   later(random_.chance(50) ? random_.between(0, 1500) : random_.between(1500, 9000), [this, i]() {
     noteStore(i);
@@ -330,6 +335,10 @@ void Faults::slowDisk() {
   later(random_.between(500, 8000), [&disk]() { disk.setDelayUs(5, 60, 100, 3000); });
 }
 
+void Faults::noteLostMemory() {
+  movedOnNs_ = std::max(cluster_.world.time.nowNs(), namesJudgeNs_) + kMovedOnNs;
+}
+
 void Faults::noteCut(uint64_t ms) {
   cutsToldNs_ = std::max(cutsToldNs_, cluster_.world.time.nowNs() + ms * 1'000'000 + kMovedOnNs);
 }
@@ -385,7 +394,7 @@ void Faults::loseDisk() {
   journal_.note("the disk of " + cluster_.storeName(i) + " is lost");
   noteStore(i);
   cluster_.loseDisk(i);
-  memoryLostNs_ = cluster_.world.time.nowNs();
+  noteLostMemory();
   later(random_.between(1500, 15'000), [this, i]() {
     noteStore(i);
     cluster_.startStore(i);

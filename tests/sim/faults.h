@@ -47,6 +47,7 @@ class Faults {
   void rot();
   bool order(uint32_t store,
              schema::Admin::Order what);  // false: it is not known to have been taken
+  void noteLostMemory();
   void noteCut(uint64_t ms);
   bool calm();  // waits until no fault is left, a minute at most
 
@@ -59,7 +60,8 @@ class Faults {
   uint64_t cutsToldNs_ =
       0;  // until then a cut that is over may still put a store out of its chains
   bool diskWentBack_ = false;
-  uint64_t memoryLostNs_ = 0;  // of a store, by a power cut
+  uint64_t namesJudgeNs_ = 0;  // from then on the name server takes silent stores for gone
+  uint64_t movedOnNs_ = 0;     // by then chains have left a store that lost its memory
   std::multimap<uint64_t, Step> due_;
   std::map<uint32_t, uint64_t> troubledNs_;  // when a store was last not all right
   std::map<uint32_t, uint64_t> away_;        // clients that are lost at the moment

@@ -400,5 +400,26 @@ TEST(Histories, N1ANameServerThatFindsItsDirectoryEmptyRefuses) {
   EXPECT_NE(kj::runCatchingExceptions([&]() { c.done(5000, server.start()); }), nullptr);
 }
 
+TEST(Histories, APowerCutAndThenTheOtherCopysDeathWhileNoChainCouldMoveIsTold) {
+  // As in seed 9615. The store that has lost its memory is the only one left to go on.
+  History c;
+  auto synced = c.makeWritten("synced", "stays");
+  ASSERT_FALSE(c.lossTold(synced));
+  auto unsynced = c.makeWritten("unsynced", "may go");
+  c.pass(100);
+  c.powerCutStore(1);
+  c.killNames();
+  c.startNames();
+  c.pass(2000);
+  c.killStore(0);
+  c.pass(4000);
+  c.startStore(1);
+  EXPECT_TRUE(c.lossTold(unsynced));
+  EXPECT_EQ(c.read(1, c.open(1, "synced")), "stays");
+  c.startStore(0);
+  ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
+  EXPECT_EQ(c.fsck(), std::vector<std::string>());
+}
+
 }  // namespace
 }  // namespace dfs
