@@ -40,6 +40,9 @@ Nothing here authenticates anybody: keep the ports inside a network that you tru
 	In a new cluster: what is made, removed or renamed is on the disk when the call returns. Without it that happens within a second, or with
 	*fsync*(2), as on a local disk: a power cut of this machine takes the last names with it, but nothing that was synced.
 
+*--keep-days* _N_
+	In a new cluster: for how long deleted and overwritten files are kept (7); see *dfs-past*(7). *dfs keep* changes it later.
+
 *--nodes-expected* _N_
 	Chains are made when so many stores are in.
 
