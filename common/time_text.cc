@@ -50,10 +50,11 @@ Time scanSeconds(Scanner& in) {
 }
 
 std::optional<int> scanZone(Scanner& in) {
-  // Seconds east of Greenwich. A query of a URL turns "+" into a space.
+  // Seconds east of Greenwich. stat(1) puts a space before the sign, and the query of a URL one in place of "+".
+  bool space = in.take(" ");
   if (in.take("Zz")) return 0;
   bool west = in.take("-");
-  if (!west && !in.take("+ ")) return std::nullopt;
+  if (!west && !in.take("+") && !space) return std::nullopt;
   int minutes = in.number(2, 23) * 60;
   if (in.take(":") || in.atDigit()) minutes += in.number(2, 59);
   return (west ? -minutes : minutes) * 60;

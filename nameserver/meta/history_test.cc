@@ -133,12 +133,12 @@ TEST(Formats, AStoreOfTheFirstOneIsConvertedAtTheStart) {
 
 TEST(Formats, AStoreOfANewerOneIsRefusedAndLeftAsItIs) {
   World w;
-  setFormat(w.kv, 3);
+  setFormat(w.kv, 4);
   auto digest = w.kv.digest();
   KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { StateMachine next(w.kv); })) {
     std::string why = e->getDescription().cStr();
-    EXPECT_NE(why.find("version 3"), std::string::npos) << why;
-    EXPECT_NE(why.find("up to 2"), std::string::npos) << why;
+    EXPECT_NE(why.find("version 4"), std::string::npos) << why;
+    EXPECT_NE(why.find("up to 3"), std::string::npos) << why;
   } else {
     ADD_FAILURE() << "it was opened";
   }

@@ -1,4 +1,4 @@
-// The bytes of the past's records. Persisted; past_test.cc holds golden bytes of each.
+// The bytes of the past's records. Persisted; records_test.cc holds golden bytes of each.
 
 #include "nameserver/meta/record_bytes.h"
 

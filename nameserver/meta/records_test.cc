@@ -167,5 +167,21 @@ TEST(Keys, CookiesOfNamesStayAboveTheDotsAndBelow63Bits) {
   }
 }
 
+TEST(Records, OfThePast) {
+  auto kept = sampleInode();
+  kept.kept = true;
+  kept.contentsSince = 5;
+  auto bytes = kept.encode();
+  EXPECT_EQ(hex(bytes), "02" + hex(sampleInode().encode()).substr(2) + "010500000000000000");
+  EXPECT_EQ(Inode::decode(kept.ino, Bytes(bytes.data(), bytes.size())).encode(), bytes);
+  EXPECT_EQ(again(Dirent{InodeId(2), Kind::FILE, "a", 3}), "020200000000000000010100610300000000000000");
+  EXPECT_EQ(again(PastRecord{InodeId(2), "a", 3, schema::Ending::MOVED, 5, InodeId(6)}),
+            "010200000000000000010061030000000000000004050000000600000000000000");
+  EXPECT_EQ(again(PastLinkRecord{InodeId(2), 3}), "0102000000000000000300000000000000");
+  EXPECT_EQ(again(KeepRecord{2, 3, 4}), "0102000000030000000400000000000000");
+  EXPECT_EQ(again(PastSums{2, 3, 4, 5, 6, 7}),
+            "010200000000000000030000000000000004000000000000000500000000000000060000000000000007000000");
+}
+
 }  // namespace
 }  // namespace dfs::meta

@@ -1,6 +1,7 @@
 #include "tests/sim/run.h"
 
 #include "common/moment.h"
+#include "fuse-client/vfs/past.h"
 #include "tests/sim/faults.h"
 
 namespace dfs {
@@ -99,6 +100,10 @@ RunResult runSeed(uint64_t seed) {
   kj::Own<Workload> work;
   auto failure = kj::runCatchingExceptions([&]() {
     cluster.create();
+    if (seed % 2 == 0) {  // in others little gets old enough for the past
+      auto kept = cluster.within(10'000, cluster.client(0).vfs->past().keep(kRootInode, {1, 0}, {}));
+      KJ_REQUIRE(KJ_REQUIRE_NONNULL(kept).ok());
+    }
     work = model ? newModelWorkload(cluster, journal) : newSharedWorkload(cluster, journal);
     Faults faults(cluster, *work, journal);
     result.about = std::string(model ? "model" : "shared") + ", " + std::to_string(shape.stores) +

@@ -1,0 +1,50 @@
+#!/bin/bash
+# What the past costs: milliseconds to overwrite, replace and remove files in a cluster without one, and in one that keeps every change.
+#
+#   tests/bench/past.sh [BUILD]
+#
+# FILES=N of 4 KiB (10000; a tenth of them is overwritten and replaced). ROUNDS=N (5). Each time ends when the name server has everything
+# on its disk. Needs root, and a machine on which nothing else runs.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+dfs=$(realpath "${1:-build/release}")/tools/dfs
+files=${FILES:-10000}
+work=$(mktemp -d /tmp/dfs-bench.XXXXXX)
+mount=$work/c/mount1
+trap '"$dfs" dev down --root "$work/c" > /dev/null 2>&1 || true; rm -rf "$work"' EXIT
+
+timed() { # COMMAND...
+  local start
+  start=$(date +%s%N)
+  "$@"
+  sync "$mount"
+  printf '%10d' $((($(date +%s%N) - start) / 1000000))
+}
+write() { # COUNT SUFFIX: under the name with that suffix first
+  /usr/bin/python3 - "$mount/d" "$@" << 'END'
+import os, sys
+top, count, suffix = sys.argv[1:]
+for i in range(int(count)):
+    with open(f'{top}/{i}{suffix}', 'wb') as file:
+        file.write(os.urandom(4096))
+    if suffix:
+        os.rename(file.name, f'{top}/{i}')
+END
+}
+
+printf '%10s' create overwrite replace remove past
+echo
+for _ in $(seq "${ROUNDS:-5}"); do
+  for days in 0 7; do
+    DFS_KEEP_DAYS=$days "$dfs" dev up --root "$work/c" --stores 2 --mounts 1 --replicas 2 > /dev/null
+    "$dfs" keep "$mount" --days "$days" --min-age 0s > /dev/null
+    mkdir "$mount/d"
+    timed write "$files" ''
+    timed write $((files / 10)) ''
+    timed write $((files / 10)) '~'
+    timed rm -r "$mount/d"
+    "$dfs" status --root "$work/c" | sed -n 's/^past\([^;]*\).*/\1/p'
+    "$dfs" dev down --root "$work/c" > /dev/null
+    rm -r "$work/c"
+  done
+done
