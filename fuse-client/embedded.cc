@@ -103,6 +103,17 @@ pid_t startKeeper(const std::string& data, kj::AutoCloseFd lock) {
   return pid;
 }
 
+void letUnusedKeeperStop(const std::string& data) {
+  // It looks for its users five times a second. Who unmounts, upgrades and mounts again must not get the old daemons.
+  constexpr uint32_t kNoticedMs = 1'000;
+  auto turn = openLock(data + "/start.lock");
+  KJ_SYSCALL(flock(turn, LOCK_EX));
+  auto isFree = [&data](const char* name) { return flock(openLock(data + name), LOCK_EX | LOCK_NB) == 0; };
+  for (uint32_t waited = 0; waited < kNoticedMs && !isFree("/keeper.lock") && isFree("/users.lock"); waited += kLookEveryMs) {
+    usleep(kLookEveryMs * 1000);
+  }
+}
+
 std::string textOf(const std::string& path) {
   std::ifstream file(path);
   return std::string((std::istreambuf_iterator<char>(file)), {});
@@ -131,6 +142,7 @@ EmbeddedCluster joinEmbedded(const EmbeddedOptions& options) {
 
   EmbeddedCluster cluster;
   cluster.user = openLock(data + "/users.lock");
+  letUnusedKeeperStop(data);
   KJ_SYSCALL(flock(cluster.user, LOCK_SH));  // waits while a keeper is stopping
   cluster.nameserver = "unix:" + run + "/name1.sock";
   auto failure = run + "/failed";

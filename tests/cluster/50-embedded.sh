@@ -26,6 +26,12 @@ say "found again"
 "$DFS_MOUNT" "$ROOT/m1" --data "$data" --log-file "$ROOT/m1.log" > /dev/null
 [ "$(cat "$ROOT/m1/f")" = hello ]
 
+say "mounted again at once: the daemons are new ones, as an upgrade needs it"
+before=$(pgrep -f -- "dfs-nameserver --data $data/")
+"$DFS" umount "$ROOT/m1"
+"$DFS_MOUNT" "$ROOT/m1" --data "$data" --log-file "$ROOT/m1.log" > /dev/null
+[ "$(pgrep -f -- "dfs-nameserver --data $data/")" != "$before" ] || fail "the old name server goes on"
+
 say "a killed mount: the cluster ends, the next start cleans up"
 pkill -9 -f -- "dfs-mount $ROOT/m1" || fail "no process to kill"
 until_true 20 gone || fail "$(pgrep -af -- "$data/")"
