@@ -370,7 +370,8 @@ age like 90s, 2h or 3d by this machine's clock. In a mount, _DIR_/.snap/_TIME_ i
 there.
 
 Restoring is copying out of the past, and needs no root: you must be allowed to read what was, and to write where it goes. What comes
-back has its times, mode, access list and attributes, but files lose set-id bits. It belongs to you, or to its old owner if root restores.
+back has its mode, access list and attributes; files have their times too, and lose set-id bits. It belongs to you, or to its old owner
+if root restores.
 
 # DFS TRASH
 

@@ -76,6 +76,8 @@ ends_with 0 '/home/t/  (309 entries)$' owner trash ls "$C/home"
 ends_with 0 't/a "<%2F>\\x0a\\xff$' "$DFS" trash ls -R
 same "$(as 7 trash ls -R "$C/home" | grep -c leaf)" 0
 ends_with 5 denied as 7 cat "$C/home/t/big" --at "$moment"
+mkdir -m 777 ../open
+ends_with 5 denied as 7 trash restore "$C/home/t" --to "$C/open/t"
 owner trash restore "$C/home/t" --to "$C/home/t3"
 same "$(facts t3)" "$whole"
 owner trash restore "$C/home/t/sub/deep/leaf"

@@ -196,7 +196,7 @@ def says_what_is_wrong(b):
 def tells_of_a_store_that_stops(b):
     b.get(URL + '/.dfs/')
     b.shows('healthy', '#health')
-    b.shows('mount1', '[aria-label=Clients]')
+    b.shows('live', '[aria-label=Clients]')
     subprocess.run([DFS, 'dev', 'kill', '--root', ROOT / 'c', 'store2'], check=True)
     b.shows('store2', '.issue')
     b.shows('too few copies', '#repairs')

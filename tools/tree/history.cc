@@ -11,6 +11,7 @@ namespace {
 Task<Outcome<PastScope>> scopeOf(Tree& tree, std::string path, bool fromAbove) {
   // From the deepest directory that is there. fromAbove: which is not the path itself.
   auto names = split(path, '/');
+  std::erase(names, ".");
   std::string rest;
   for (;; fromAbove = false) {
     std::string way = "/";
@@ -22,7 +23,7 @@ Task<Outcome<PastScope>> scopeOf(Tree& tree, std::string path, bool fromAbove) {
       if (!gone || names.empty()) co_return found.err();
     }
     if (names.back() == "..") co_return Errno::NO_ENT;
-    if (names.back() != ".") rest.insert(0, names.back() + (rest.empty() ? "" : "/"));
+    rest.insert(0, names.back() + (rest.empty() ? "" : "/"));
     names.pop_back();
   }
 }

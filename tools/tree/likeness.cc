@@ -63,7 +63,9 @@ Task<Outcome<Attr>> giveOwners(Tree& tree, Attr from, Attr to) {
 }  // namespace
 
 Task<Errno> copyUserAttributes(Tree& tree, Attr from, Attr to) {
-  return copyAttributes(tree, from, to, isOfUsers);
+  auto err = co_await tree.may(from, kToRead);
+  if (err != Errno::OK) co_return err == Errno::ACCESS ? Errno::OK : err;
+  co_return co_await copyAttributes(tree, from, to, isOfUsers);
 }
 
 Task<Errno> preserve(Tree& tree, Attr from, Attr to) {

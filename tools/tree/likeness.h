@@ -8,7 +8,7 @@
 namespace dfs {
 
 Task<Errno> copyUserAttributes(Tree& tree, Attr from, Attr to);
-// The extended attributes user.*. REQUIRES: the user may read `from`.
+// The extended attributes user.*, if the user may read `from`.
 
 Task<Errno> preserve(Tree& tree, Attr from, Attr to);
 // As cp -p: owner and group where the user may give them, times, mode and access lists. If the group

@@ -73,6 +73,8 @@ Task<Outcome<HeldInode>> Restorer::revive(std::string source, Spot spot, std::st
   if (last == versions->end()) co_return Errno::NOT_DIR;
   auto like = co_await hold(tree_.host(), tree_.vfs().past().reach(*last));
   if (!like.ok()) co_return like.err();
+  auto err = co_await tree_.may(**like, kToSearch);
+  if (err != Errno::OK) co_return err;
   auto made = co_await copier_.emptyDirectory(**like, spot);
   if (made.ok()) made_.push_back({path, *like, *made});
   co_return kj::mv(made);

@@ -7,6 +7,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
+
 namespace dfs::page {
 namespace {
 
@@ -100,12 +102,10 @@ Html tiles(Value all) {
   out += tile(
       "Stores online", std::to_string(online) + " of " + std::to_string(stores.size()),
       "for " + counted(all["cluster"]["replicas"].number(), "copy", "copies") + " of each block");
-  out += tile("Files and folders", all["counts"]["inodes"].digits(),
-              "served to " + counted(all["sessions"].items().size(), "client", "clients"));
+  out +=
+      tile("Files and folders", all["counts"]["inodes"].digits(), "with those kept from the past");
   bool saved = backup["time"].isThere();
-  out += tile("Backup of the names",
-              saved ? counted(backup["places"].items().size(), "copy", "copies") : "None yet",
-              moment(backup["time"].text()));
+  out += tile("Backup of the names", saved ? "Made" : "None yet", moment(backup["time"].text()));
   return html(R"(<div class="tiles">{}</div>)", out);
 }
 
@@ -178,9 +178,11 @@ Html storesPart(Value stores) {
     rows.push_back({store["name"].text(), badges,
                     store["host"].text() + (zone.empty() ? "" : " in " + zone),
                     store["heldBytes"].bytes(),
-                    html("{} of {}{}", free.bytes(), all.bytes(), spaceBar(all, free))});
+                    html("{} free of {}{}", free.bytes(), all.bytes(), spaceBar(all, free))});
   }
-  return table("Stores", {"Store", "State", "Host", "Holds", "Free"}, rows);
+  std::sort(rows.begin(), rows.end(),
+            [](auto& a, auto& b) { return a[0].markup() < b[0].markup(); });
+  return table("Stores", {"Store", "State", "Host", "Holds", "Space"}, rows);
 }
 
 Html clientsPart(Value sessions) {
@@ -188,12 +190,13 @@ Html clientsPart(Value sessions) {
   for (auto client : sessions.items()) {
     auto state = client["state"].text();
     auto silence = "silent for " + durationText(client["silentMs"].number() / 1000);
-    rows.push_back({client["what"].text(),
+    rows.push_back({client["host"].text() + " " + client["what"].text(),
                     client["attached"].isTrue() ? badge(state == "live" ? "ok" : "", state)
                                                 : badge("warn", silence),
-                    client["host"].text(), client["leases"].digits(), client["locks"].digits()});
+                    client["leases"].digits(), client["locks"].digits()});
   }
-  return table("Clients", {"Client", "State", "Host", "Leases", "Locks"}, rows);
+  if (rows.empty()) return {};  // this reader is not told of them
+  return table("Clients", {"Client", "State", "Leases", "Locks"}, rows);
 }
 
 }  // namespace
@@ -204,11 +207,10 @@ std::string status(const Context& context, const std::string& json) {
   if (!all["health"].isThere()) {
     return error(context, 502, "The name server's status cannot be read. Try `dfs status`.");
   }
-  return html(
-             R"({}<div id="view" data-live>{}{}{}{}{}<p class="quiet">DFS {} · cluster {}</p></div>{})",
-             pageBegin(context, "Status", Section::STATUS), healthPart(all["health"]), tiles(all),
-             repairsPart(all), storesPart(all["stores"]), clientsPart(all["sessions"]),
-             all["version"].text(), all["cluster"]["uuid"].text(), pageEnd())
+  return html(R"({}<div id="view" data-live>{}{}{}{}{}<p class="quiet">DFS {}</p></div>{})",
+              pageBegin(context, "Status", Section::STATUS), healthPart(all["health"]), tiles(all),
+              repairsPart(all), storesPart(all["stores"]), clientsPart(all["sessions"]),
+              all["version"].text(), pageEnd())
       .markup();
 }
 

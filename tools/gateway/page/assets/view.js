@@ -5,7 +5,8 @@ import { element, say } from './widgets.js';
 
 const LIVE_MS = 3000;
 const PATIENCE_MS = 40000; // longer than the gateway waits for the cluster
-const times = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+const minutes = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' });
+const seconds = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
 const names = new Intl.Collator(undefined, { numeric: true });
 let order = { key: 'name', sign: 1 };
 let refreshes = 0;
@@ -42,7 +43,7 @@ function makeSortable(table) {
 export function enhance(part) {
   for (const time of part.querySelectorAll('time')) {
     const date = new Date(time.dateTime);
-    if (!Number.isNaN(date.getTime())) time.textContent = times.format(date);
+    if (!Number.isNaN(date.getTime())) time.textContent = (time.closest('#listing') ? minutes : seconds).format(date);
   }
   part.querySelectorAll('#listing').forEach(makeSortable);
 }
