@@ -81,7 +81,7 @@ ends_with 5 denied as 7 trash restore "$C/home/t" --to "$C/open/t"
 owner trash restore "$C/home/t" --to "$C/home/t3"
 same "$(facts t3)" "$whole"
 owner trash restore "$C/home/t/sub/deep/leaf"
-same "$(find t | xargs)" "t t/sub t/sub/deep t/sub/deep/leaf"
+same "$(find t | paste -sd ' ')" "t t/sub t/sub/deep t/sub/deep/leaf"
 owner trash restore "$C/home/t"
 same "$(facts t)" "$whole"
 ends_with 0 "nothing is in the trash" "$DFS" trash ls

@@ -133,7 +133,7 @@ Task<void> listVersions(Job& job, const FileOptions& options, Operand operand) {
     if (!stands) state += " " + localTime(one.until) + " by " + job.owners().user(one.by);
     auto size = one.attr.kind == schema::Kind::FILE ? sizeText(static_cast<double>(one.attr.size))
                                                     : kindWord(one.attr.kind);
-    rows.push_back({stands ? "now" : exactTime(one.at), size, localTime(one.attr.mtime), state});
+    rows.push_back({exactTime(one.at), size, localTime(one.attr.mtime), state});
   }
   if (job.operands() > 1) text = job.paragraph() + shown(operand.given) + ":\n";
   co_await job.print(text + tableText(kj::mv(rows), 1));

@@ -70,7 +70,7 @@ class HeldInode {
  private:
   struct Shared : kj::Refcounted {
     Shared(Vfs& v, InodeId i, uint64_t n) : vfs(v), ino(i), lookups(n) {}
-    ~Shared() noexcept(false);
+    ~Shared() noexcept(false) override;
     Vfs& vfs;
     const InodeId ino;
     const uint64_t lookups;

@@ -30,8 +30,8 @@ Task<Outcome<Past::Purged>> purgePast(Tree& tree, std::string path, Time before 
 inline constexpr int64_t kBurstGapSec = 60;
 
 struct Restoring {
-  std::string at = "";  // a name in `.snap`; empty: out of the trash
-  std::string to = "";  // another path for it; empty: its own
+  std::string at = {};  // a name in `.snap`; empty: out of the trash
+  std::string to = {};  // another path for it; empty: its own
   bool all = false;     // of the trash: not only the last burst of deletions (kBurstGapSec)
 };
 

@@ -31,7 +31,7 @@ enum class IfTaken {
 struct Finishing {
   IfTaken ifTaken = IfTaken::OVERWRITE;
   std::optional<Time> mtime = std::nullopt;
-  std::string part = "";  // its name in the spot's directory, if Tree::create() gave it one
+  std::string part = {};  // its name in the spot's directory, if Tree::create() gave it one
   bool durable = true;    // the name is on disk too before the answer; the contents always are
 };
 

@@ -36,7 +36,7 @@ inline constexpr const char* kContentSecurityPolicy =
 struct Context {
   std::string user;        // who is logged in; empty: nobody
   std::string path = "/";  // what the page is about, from the user's root
-  std::string at = "";     // of a listing out of the past; empty: the present
+  std::string at = {};     // of a listing out of the past; empty: the present
   bool writable = false;   // changes are offered
   bool seesStatus = true;  // the status page is offered
 };
@@ -61,7 +61,7 @@ struct PastEntry {
   Entry entry;
   std::string at;       // a TIME at which it was there; empty: it is the present version
   int64_t until = 0;    // when it was replaced or deleted
-  std::string by = "";  // who did that; empty: not known
+  std::string by = {};  // who did that; empty: not known
 };
 
 std::string versions(const Context& file, const std::vector<PastEntry>& newestFirst);
