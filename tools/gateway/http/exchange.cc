@@ -2,9 +2,9 @@
 
 #include "tools/gateway/http/refusal.h"
 
+#include <arpa/inet.h>
 #include <gnutls/gnutls.h>
 #include <kj/debug.h>
-#include <netdb.h>
 #include <poll.h>
 
 #include <cstring>
@@ -22,9 +22,11 @@ std::string peerOf(MHD_Connection* connection) {
   auto info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
   const sockaddr* address = info == nullptr ? nullptr : info->client_addr;
   if (address == nullptr || address->sa_family == AF_UNIX) return "";
-  char host[NI_MAXHOST] = "?";
-  auto size = address->sa_family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
-  getnameinfo(address, size, host, sizeof host, nullptr, 0, NI_NUMERICHOST);
+  const void* number = &reinterpret_cast<const sockaddr_in*>(address)->sin_addr;
+  if (address->sa_family == AF_INET6)
+    number = &reinterpret_cast<const sockaddr_in6*>(address)->sin6_addr;
+  char host[INET6_ADDRSTRLEN] = "?";
+  inet_ntop(address->sa_family, number, host, sizeof host);
   std::string text = host;
   return text.starts_with("::ffff:") && text.find('.') != text.npos ? text.substr(7) : text;
 }
