@@ -47,7 +47,9 @@ Task<Arrived> commit(Call& call, Names names, OpenFile& file) {
     auto spot = co_await call.place(names, LastLink::FOLLOW);
     std::optional<Turn> turn;
     if (spot.inode) {
-      co_await must(file.sync());  // first, so that the turn is short
+      // A long sync must not hold the turn; a short one is not worth doing twice.
+      bool large = call.request.length.value_or(kFileBytesMax) > kLargePieceBytes;
+      if (large) co_await must(file.sync());
       auto taken = co_await call.turn({subjectOf(spot)});
       turn.emplace(kj::mv(taken));
       spot = co_await call.again(spot);
