@@ -75,7 +75,7 @@ for server; do
   measure large
   [ "$server" != nginx-sync ] || chattr +S +D "$ROOT/c/parts" "$ROOT/c/www/d"
   measure small
-  large | cmp - "$ROOT/large"
+  http /large | cmp - "$ROOT/large"
   http "/d/$files" | cmp - "$ROOT/small"
   kill "$server_pid" && wait "$server_pid"
   server_pid=
