@@ -7,7 +7,7 @@ source=$(realpath "$here/../..")
 cmake -S "$source" -B "$ROOT/build" -G Ninja -DDFS_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr/local > "$ROOT/out" 2>&1 || fail "$(tail "$ROOT/out")"
 cmake --build "$ROOT/build" --target man > /dev/null
 # As if it were built there.
-for program in fuse-client/dfs-mount nameserver/dfs-nameserver storaged/dfs-storaged tools/dfs; do
+for program in fuse-client/dfs-mount nameserver/dfs-nameserver storaged/dfs-storaged tools/dfs tools/dfs-http; do
   cp "$DFS_BUILD/$program" "$ROOT/build/$program"
 done
 DESTDIR=$ROOT/system cmake --install "$ROOT/build" > "$ROOT/out" 2>&1 || fail "$(tail "$ROOT/out")"
