@@ -7,6 +7,7 @@
 //
 // Thread: any.
 
+#include <kj/exception.h>
 #include <kj/string.h>
 
 #include <cstdint>
@@ -30,6 +31,12 @@ inline kj::String tooNew(kj::StringPtr what, uint32_t version, uint32_t known,
                          kj::StringPtr advice) {
   return kj::str(what, " is of version ", version, ", and this program knows versions up to ",
                  known, ": ", advice);
+}
+
+[[noreturn]] inline void refuseTooNew(kj::StringPtr what, uint32_t version, uint32_t known,
+                                      kj::StringPtr advice) {
+  kj::throwFatalException(kj::Exception(kj::Exception::Type::FAILED, __FILE__, __LINE__,
+                                        tooNew(what, version, known, advice)));
 }
 
 }  // namespace dfs

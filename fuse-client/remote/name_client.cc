@@ -219,9 +219,8 @@ Task<bool> NameClient::attachOnce() {
              "the name server belongs to another cluster than before", toString(cluster));
   auto version = versionOr1(answer.getVersion());
   if (version > kSessionVersion) {
-    kj::throwFatalException(
-        KJ_EXCEPTION(FAILED, tooNew("what this name server says to clients", version,
-                                    kSessionVersion, "install the newer dfs-mount")));
+    refuseTooNew("what this name server says to clients", version,
+                 kSessionVersion, "install the newer dfs-mount");
   }
   cluster_ = cluster;
   if (answer.hasMoment()) heard_ = term_ = fromWire(answer.getMoment());

@@ -73,7 +73,7 @@ bool readPiece(Bytes body, DumpInfo& info, Kv* into) {
   if (piece.isHead()) {
     auto format = piece.getHead().getFormat();
     if (format > kDumpFormat) {
-      KJ_FAIL_REQUIRE(tooNew("this backup", format, kDumpFormat, "install the DFS that wrote it"));
+      refuseTooNew("this backup", format, kDumpFormat, "install the DFS that wrote it");
     }
     info.cluster = fromWire(piece.getHead().getCluster());
   } else if (piece.isEnd()) {

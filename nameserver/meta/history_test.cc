@@ -137,7 +137,7 @@ TEST(Formats, AStoreOfANewerOneIsRefusedAndLeftAsItIs) {
   auto digest = w.kv.digest();
   KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { StateMachine next(w.kv); })) {
     std::string why = e->getDescription().cStr();
-    EXPECT_NE(why.find("version 4"), std::string::npos) << why;
+    EXPECT_TRUE(why.starts_with("the data of this name server is of version 4")) << why;
     EXPECT_NE(why.find("up to 3"), std::string::npos) << why;
   } else {
     ADD_FAILURE() << "it was opened";

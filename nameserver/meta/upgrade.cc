@@ -37,9 +37,8 @@ void upgrade(Store& store) {
     format = ClusterRecord::formatOf(*value);
   }
   if (format > kNameStoreFormat) {
-    kj::throwFatalException(KJ_EXCEPTION(
-        FAILED, tooNew("the data of this name server", format, kNameStoreFormat,
-                       "start the dfs-nameserver that used it last, or a newer one; nothing was changed")));
+    refuseTooNew("the data of this name server", format, kNameStoreFormat,
+                 "start the dfs-nameserver that used it last, or a newer one; nothing was changed");
   }
   if (format >= kNameStoreFormatWithoutPast) return;
   rekeyBlocks(store);

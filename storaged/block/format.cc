@@ -133,10 +133,8 @@ Meta decodeMeta(Bytes bytes) {
   meta.sequence = r.get<uint64_t>();
   auto version = r.get<uint64_t>();
   if (version > kIntentLogFormat) {
-    kj::throwFatalException(KJ_EXCEPTION(
-        FAILED,
-        tooNew("this block store", static_cast<uint32_t>(version), kIntentLogFormat,
-               "start the dfs-storaged that used it last, or a newer one; nothing was changed")));
+    refuseTooNew("this block store", static_cast<uint32_t>(version), kIntentLogFormat,
+                 "start the dfs-storaged that used it last, or a newer one; nothing was changed");
   }
   return meta;
 }
