@@ -19,6 +19,18 @@ constexpr uint64_t kTickMs = 500;
 constexpr uint64_t kPublishEarlyMs = 1'000;  // so that kPublishAfterMs holds with the work included
 constexpr uint32_t kPublishTries = 10;       // of a recall, when the name server refuses
 
+Task<void> discard(NameClient* names, std::vector<BlockId> blocks) {
+  // Else they take room until the session ends (R3), as with an older name server, which refuses this. It passes over named ones.
+  auto era = names->era();
+  for (size_t first = 0; first < blocks.size(); first += kBlocksPerReclaimMax) {
+    auto fill = [&](schema::Command::Builder command) {
+      auto list = command.getDo().initDeleteOrphans(std::min<size_t>(blocks.size() - first, kBlocksPerReclaimMax));
+      for (uint32_t i = 0; i < list.size(); ++i) list.set(i, blocks[first + i].value);
+    };
+    co_await names->apply(kj::mv(fill), era);
+  }
+}
+
 }  // namespace
 
 Task<Outcome<kj::Own<LeaseUse>>> Client::exclusive(kj::Own<File> file, bool append) {
@@ -271,6 +283,7 @@ std::vector<NameEvents::Claim> Client::claims() {
 
 std::vector<InodeId> Client::stillUsed(std::vector<InodeId> inos) {
   std::vector<InodeId> used;
+  std::vector<BlockId> unpublished;
   for (auto ino : inos) {
     bool mine = inodes_.inUse(ino);
     KJ_IF_MAYBE(file, findFile(ino)) {
@@ -280,6 +293,7 @@ std::vector<InodeId> Client::stillUsed(std::vector<InodeId> inos) {
       // Removed, closed and forgotten: the lease alone would keep its space. Nobody can ask for what was not published; the
       // name server takes the lease with this answer.
       if (!mine && file->held()) {
+        for (auto index : file->contents.map.dirty()) unpublished.push_back(file->contents.map.blockOf(index));
         file->lease->giveUp(file->lease->sequence());
         dropLease(*file);
       }
@@ -296,6 +310,7 @@ std::vector<InodeId> Client::stillUsed(std::vector<InodeId> inos) {
       KJ_IF_MAYBE(known, inodes_.nameOf(ino)) tasks_.add(kernel->dropName(known->directory, known->name));
     }
   }
+  if (!unpublished.empty()) tasks_.add(discard(&names_, kj::mv(unpublished)));
   return used;
 }
 

@@ -20,7 +20,8 @@ Errno applyDeleteOrphans(Context& c, capnp::List<uint64_t>::Reader blocks, Answe
     if (c.store.fromBeforeLeap(block)) continue;  // perhaps of a file that this history has lost
     if (c.store.isNamed(block)) continue;         // somebody's
     KJ_IF_MAYBE(owner, c.store.handedOutTo(block)) {
-      if (!c.store.has(Table::ENDED, key(owner->value))) continue;  // perhaps soon somebody's
+      bool givenUp = (c.client && *owner == c.client) || c.store.has(Table::ENDED, key(owner->value));
+      if (!givenUp) continue;  // perhaps soon somebody's
     }
     if (c.store.has(Table::RECLAIM, key(block.value))) continue;
     c.store.addReclaim(block, c.nowMs());

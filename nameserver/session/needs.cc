@@ -33,6 +33,7 @@ bool namespaceCommand(Do::Which which) {
     case Do::CLONE:
     case Do::SETXATTR:
     case Do::ACCESSED:
+    case Do::DELETE_ORPHANS:
       return true;
     default:
       return false;

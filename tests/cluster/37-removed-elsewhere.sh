@@ -22,4 +22,7 @@ until_true 30 freed 8 $((before + 4)) || fail "there are $(inodes) inodes, $befo
 [ "$(wc -c <&7)" = 1048576 ] || fail "an open file is not whole"
 exec 7<&-
 until_true 30 freed 2 "$before" || fail "closed: there are $(inodes) inodes, $before before, and $(used) MiB"
+head -c 40M /dev/zero > "$M1/never-synced"
+rm "$M1/never-synced"
+until_true 30 freed 2 "$before" || fail "a file that was removed before it was saved keeps $(used) MiB"
 fsck_clean

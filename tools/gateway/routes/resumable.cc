@@ -2,7 +2,6 @@
 // The offset reaches the length only when the file has its name: clients take that for success.
 
 #include "tools/gateway/routes/arrival.h"
-#include "tools/gateway/routes/draft.h"
 #include "tools/gateway/routes/file_writer.h"
 #include "tools/gateway/routes/routes.h"
 #include "tools/gateway/state/uploads.h"
@@ -97,17 +96,15 @@ Task<void> append(Call& call, Upload& upload, Turn& turn) {
   auto& state = call.services.state;
   call.request.silenceSec = kPatchSilenceSec;
   auto file = co_await must(state.tree().open(*upload.part, O_RDWR));
-  Draft draft(call.tree.host(), kj::mv(file));
-  FileWriter writer(call, *call.request.body, draft.file(), upload.offset, upload.length);
+  FileWriter writer(call, *call.request.body, file, upload.offset, upload.length);
   for (bool more = true; more;) {
     more = co_await writer.step();
     co_await must(call.tree.vfs().flush(turn.handle()));  // fails if the turn was lost (S3)
     bool due = state.nowSec() - upload.touched >= kCheckpointSec;
-    if (due || !more) co_await checkpoint(call, upload, draft.file(), writer);
+    if (due || !more) co_await checkpoint(call, upload, file, writer);
   }
-  draft.saved();
   writer.requireWhole();
-  if (writer.offset() == upload.length) co_await finishUpload(call, upload, draft.file());
+  if (writer.offset() == upload.length) co_await finishUpload(call, upload, file);
 }
 
 }  // namespace

@@ -2,7 +2,6 @@
 
 #include "tools/gateway/http/multipart.h"
 #include "tools/gateway/routes/arrival.h"
-#include "tools/gateway/routes/draft.h"
 #include "tools/gateway/routes/file_writer.h"
 #include "tools/gateway/routes/json.h"
 #include "tools/gateway/routes/routes.h"
@@ -22,14 +21,11 @@ void refuseOddBody(const Call& call) {
 
 Task<Arrived> receive(Call& call, Names names, Input& input) {
   auto file = co_await admit(call, names);
-  Draft draft(call.tree.host(), kj::mv(file));
-  FileWriter writer(call, input, draft.file(), 0, call.request.length.value_or(kFileBytesMax));
+  FileWriter writer(call, input, file, 0, call.request.length.value_or(kFileBytesMax));
   for (bool more = true; more;) more = co_await writer.step();
   writer.requireWhole();
   co_await writer.flush();
-  auto arrived = co_await commit(call, kj::mv(names), draft.file());
-  draft.saved();
-  co_return arrived;
+  co_return co_await commit(call, kj::mv(names), file);
 }
 
 }  // namespace
