@@ -6,6 +6,8 @@ dfs_library(dfs_files files dfs_transfer)
 dfs_library(dfs_rescue rescue dfs_dev dfs_backup dfs_block)
 add_subdirectory(gateway)
 dfs_library(dfs_tool dfs dfs_files dfs_rescue dfs_gateway_state)
+# As one source, for each would spend a quarter of a minute on the same CLI11 and JSON. So names must differ between its files.
+set_target_properties(dfs_tool PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/dfs/main.cc)
   add_executable(dfs dfs/main.cc)
   target_link_libraries(dfs PRIVATE dfs_tool)

@@ -20,7 +20,7 @@ namespace fs = std::filesystem;
 
 constexpr uint64_t kSettleMs = 15'000;
 
-struct Asked {
+struct BackupRequest {
   std::string file, directory;
   std::vector<std::string> sources;
   bool toStores = false, yes = false;
@@ -80,7 +80,7 @@ int dumpToFile(ClusterClient& cluster, const std::string& given) {
   return kExitOk;
 }
 
-int dump(Where where, Asked asked) {
+int dump(Where where, BackupRequest asked) {
   if (asked.toStores && where.path.empty() && where.root.empty() && where.nameservers.empty())
     std::swap(where.path, asked.file);
   if (asked.toStores != asked.file.empty())
@@ -91,7 +91,7 @@ int dump(Where where, Asked asked) {
   return asked.toStores ? dumpToStores(cluster) : dumpToFile(cluster, asked.file);
 }
 
-int load(const Asked& asked) {
+int load(const BackupRequest& asked) {
   auto code = loadBackup(asked.sources, asked.directory, !asked.yes);
   if (!asked.yes) std::cout << kPlanOnly;
   return code;
@@ -100,7 +100,7 @@ int load(const Asked& asked) {
 }  // namespace
 
 void addBackup(Tool& tool) {
-  auto asked = std::make_shared<Asked>();
+  auto asked = std::make_shared<BackupRequest>();
   auto verb = tool.app.add_subcommand("dump", "Back up the names, while the cluster serves");
   verb->add_option("file", asked->file, "Where to; - is standard output")->type_name("FILE");
   addClusterOptions(tool, verb, true);

@@ -124,7 +124,7 @@ Picture look(ClusterClient& cluster) {
   return picture;
 }
 
-std::string nameOf(ClusterClient& cluster, uint64_t ino) {
+std::string pathOfInode(ClusterClient& cluster, uint64_t ino) {
   auto request = cluster.admin().pathsRequest();
   request.setIno(ino);
   auto answer = cluster.ask(request.send());
@@ -293,7 +293,7 @@ std::string textOf(ClusterClient& cluster, const Problem& p) {
   if (p.block == BlockId()) return p.one;
   auto text = "block " + std::to_string(p.block.value);
   if (p.ino != 0)
-    text += " of " + nameOf(cluster, p.ino) + " (piece " + std::to_string(p.index) + ")";
+    text += " of " + pathOfInode(cluster, p.ino) + " (piece " + std::to_string(p.index) + ")";
   return text + " " + p.one;
 }
 

@@ -17,20 +17,20 @@
 namespace dfs {
 namespace {
 
-using Json = nlohmann::ordered_json;
+using OrderedJson = nlohmann::ordered_json;
 
 std::string timeText(uint64_t ms) {
   return isoTime(static_cast<int64_t>(ms / 1000));
 }
 
-std::string rangeText(const Json& lock) {
+std::string rangeText(const OrderedJson& lock) {
   auto start = lock["start"].get<uint64_t>();
   if (lock["end"].is_null()) return start == 0 ? "all" : std::to_string(start) + "-";
   return std::to_string(start) + "-" + std::to_string(lock["end"].get<uint64_t>());
 }
 
-Json jsonOf(schema::Admin::Lock::Reader lock, const std::string& path) {
-  Json end = nullptr;  // to the end of the file, however far
+OrderedJson jsonOf(schema::Admin::Lock::Reader lock, const std::string& path) {
+  OrderedJson end = nullptr;  // to the end of the file, however far
   if (lock.getEnd() < kLockEnd) end = lock.getEnd();
   return {{"ino", lock.getIno()},
           {"path", path},
@@ -45,9 +45,9 @@ Json jsonOf(schema::Admin::Lock::Reader lock, const std::string& path) {
           {"since", timeText(lock.getSinceMs())}};
 }
 
-Json allLocks(ClusterClient& cluster, uint64_t only) {
+OrderedJson allLocks(ClusterClient& cluster, uint64_t only) {
   // only: an inode; 0: all.
-  auto all = Json::array();
+  auto all = OrderedJson::array();
   uint64_t above = only == 0 ? 0 : only - 1;
   for (;;) {
     auto request = cluster.admin().locksRequest();
@@ -64,7 +64,7 @@ Json allLocks(ClusterClient& cluster, uint64_t only) {
   }
 }
 
-void print(const Json& locks) {
+void printLocks(const OrderedJson& locks) {
   if (locks.empty()) {
     std::cout << "no file is locked\n";
     return;
@@ -86,7 +86,7 @@ void print(const Json& locks) {
   }
 }
 
-uint64_t inodeOf(ClusterClient& cluster, const Where& where) {
+uint64_t lockedInode(ClusterClient& cluster, const Where& where) {
   // 0: of a directory, or none was named: everything. REQUIRES: the cluster answers, or stat() may not.
   if (where.path.empty()) return 0;
   if (where.root.empty() && where.nameservers.empty()) {
@@ -116,11 +116,11 @@ void addLocks(Tool& tool) {
   verb->callback([&tool, json]() {
     tool.action = [&tool, json]() {
       ClusterClient cluster(tool.where, kGlanceMs);
-      auto locks = allLocks(cluster, inodeOf(cluster, tool.where));
+      auto locks = allLocks(cluster, lockedInode(cluster, tool.where));
       if (*json) {
-        std::cout << dumped(Json{{"schema", 1}, {"locks", locks}}) << "\n";
+        std::cout << dumped(OrderedJson{{"schema", 1}, {"locks", locks}}) << "\n";
       } else {
-        print(locks);
+        printLocks(locks);
       }
       return kExitOk;
     };

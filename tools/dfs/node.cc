@@ -14,7 +14,7 @@ namespace {
 using Json = nlohmann::json;
 using Order = schema::Admin::Order;
 
-struct Asked {
+struct NodeRequest {
   std::string store;
   std::string time = "1h";
   bool yes = false, force = false, back = false, json = false;
@@ -53,7 +53,7 @@ Cells nodeRow(const Json& store) {
           doing};
 }
 
-int give(const Where& where, const Asked& asked, Order order) {
+int give(const Where& where, const NodeRequest& asked, Order order) {
   auto seconds = parseDuration(asked.time);
   if (!seconds) failCommand(kExitUsage, "--for takes a time, as 90s, 15m, 1h or 2d");
   bool planOnly = !asked.yes && (order == Order::DRAIN || order == Order::REMOVE);
@@ -75,7 +75,7 @@ int give(const Where& where, const Asked& asked, Order order) {
 }  // namespace
 
 void listStores(Tool& tool, CLI::App* verb, const Cells& heads, Cells (*rowOf)(const Json& store)) {
-  auto asked = std::make_shared<Asked>();
+  auto asked = std::make_shared<NodeRequest>();
   addClusterOptions(tool, verb, false);
   verb->add_option("store", asked->store,
                    "Only this one; or, with a slash, a path inside a mount of the cluster");
@@ -105,7 +105,7 @@ void addNode(Tool& tool) {
   listStores(tool, node->add_subcommand("ls", "What each store holds and what it is at"),
              {"NAME", "ID", "HOST", "ZONE", "STATE", "HOLDS", "FREE", "CHAINS", "DOING"}, nodeRow);
 
-  auto asked = std::make_shared<Asked>();
+  auto asked = std::make_shared<NodeRequest>();
   auto add = [&](const char* name, const char* help, Order order, Order back) {
     auto verb = node->add_subcommand(name, help);
     verb->add_option("store", asked->store, "Its name, number or uuid")->required();

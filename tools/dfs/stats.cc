@@ -16,14 +16,14 @@
 namespace dfs {
 namespace {
 
-using Json = nlohmann::ordered_json;
+using OrderedJson = nlohmann::ordered_json;
 
 constexpr uint32_t kHeadEvery = 20;  // lines
 
 struct Sums {
   double requests = 0, memory = 0, names = 0, stores = 0, read = 0, written = 0;
 
-  explicit Sums(const Json& all) {
+  explicit Sums(const OrderedJson& all) {
     auto& client = all.at("client");
     requests = all.at("requests").value("all", 0.0);
     memory = client.at("name").value("fromMemory", 0.0);
@@ -34,7 +34,7 @@ struct Sums {
   }
 };
 
-std::string waitsFor(const Json& all) {
+std::string waitsFor(const OrderedJson& all) {
   auto& client = all.at("client");
   if (!client.at("name").value("attached", true)) return "the name server";
   return shown(client.value("waitsFor", ""));
@@ -59,13 +59,13 @@ int run(const std::string& path, uint64_t count, bool json) {
     }
     return kExitOk;
   }
-  Sums before(Json::parse(statisticsOf(point)));
+  Sums before(OrderedJson::parse(statisticsOf(point)));
   for (uint64_t i = 0; std::cout && (count == 0 || i < count); ++i) {
     if (i % kHeadEvery == 0) {
       std::cout << " requests   memory    names   stores       read    written  waits for" << std::endl;
     }
     sleep(1);
-    auto all = Json::parse(statisticsOf(point));
+    auto all = OrderedJson::parse(statisticsOf(point));
     Sums now(all);
     print(now, before, waitsFor(all));
     before = now;

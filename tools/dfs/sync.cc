@@ -17,7 +17,7 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kSayMs = 5'000;  // then a person wants to know what this waits for
+constexpr uint64_t kSayWaitMs = 5'000;  // then a person wants to know what this waits for
 
 int syncMount(const std::string& point) {
   // The kernel's dirty pages of mappings, then what the mount itself has not synced.
@@ -31,11 +31,11 @@ int run(const std::string& path) {
   auto mount = dfsMountHolding(placeOf(path));
   auto point = KJ_ASSERT_NONNULL(mount).point;
   Aside saving([&point]() { return std::to_string(syncMount(point)); });
-  auto saved = saving.within(kSayMs);
+  auto saved = saving.within(kSayWaitMs);
   if (saved == nullptr) {
     std::cerr << "dfs: waiting for " << point << "; `dfs status` says whether servers are away"
               << std::endl;
-    saved = saving.within(kAnswerMs - kSayMs);
+    saved = saving.within(kAnswerMs - kSayWaitMs);
   }
   if (saved == nullptr) {
     failCommand(kExitTimeout, "not everything written at " + point + " is saved yet; `dfs status " +

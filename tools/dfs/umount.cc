@@ -59,7 +59,7 @@ int awaitEnd(const ProcessId& process) {
   return kExitOk;
 }
 
-int run(const std::string& given, bool lazy) {
+int unmount(const std::string& given, bool lazy) {
   // Nothing here asks the mount: this is for when its servers are away, too.
   auto path = given.empty() ? given : mountPath(given);
   auto there = mountedAt(path);
@@ -89,7 +89,7 @@ void addUmount(Tool& tool) {
       "The last mount of an embedded cluster stops it; the data stays.\nExample:\n  dfs umount "
       "/mnt/dfs");
   verb->callback(
-      [&tool, path, lazy]() { tool.action = [path, lazy]() { return run(*path, *lazy); }; });
+      [&tool, path, lazy]() { tool.action = [path, lazy]() { return unmount(*path, *lazy); }; });
 }
 
 }  // namespace dfs

@@ -27,7 +27,7 @@
 namespace dfs {
 namespace {
 
-using Json = nlohmann::ordered_json;
+using OrderedJson = nlohmann::ordered_json;
 
 constexpr uint64_t kLookMs = 10;  // at each mount in turn
 
@@ -57,7 +57,7 @@ class Cluster {
       Where where;
       where.path = mountpoint;
       client_ = kj::heap<ClusterClient>(where, kGlanceMs);
-      status_ = Json::parse(client_->ask(client_->admin().statusRequest().send()).getJson().cStr());
+      status_ = OrderedJson::parse(client_->ask(client_->admin().statusRequest().send()).getJson().cStr());
       view_ = client_->view();
     });
     KJ_IF_MAYBE(e, failed) {
@@ -82,7 +82,7 @@ class Cluster {
 
   std::string holder(uint64_t ino, const std::vector<std::string>& paths) const {
     // Who is asked to give back what the call is about, or a name in that directory.
-    auto concerns = [&](const Json& recall) {
+    auto concerns = [&](const OrderedJson& recall) {
       if (recall.at("ino") == ino) return true;
       auto path = recall.at("path").get<std::string>();
       return std::any_of(paths.begin(), paths.end(), [&path](auto& above) { return path.starts_with(above == "/" ? above : above + "/"); });
@@ -126,12 +126,12 @@ class Cluster {
 
  private:
   kj::Own<ClusterClient> client_;
-  Json status_;
+  OrderedJson status_;
   View view_;
   std::string trouble_;
 };
 
-std::string reasonOf(const Json& call, const Json& client, Cluster& cluster, const std::vector<std::string>& paths) {
+std::string reasonOf(const OrderedJson& call, const OrderedJson& client, Cluster& cluster, const std::vector<std::string>& paths) {
   if (!client.at("name").at("attached").get<bool>() || !cluster.answers()) {
     auto why = cluster.answers() ? client.at("name").value("trouble", "") : cluster.trouble();
     return "the name server" + (why.empty() ? "" : ": " + why);
@@ -166,7 +166,7 @@ std::vector<std::string> inMount(const std::vector<std::string>& paths, const Mo
 struct Asked {
   std::string place;             // in a mount; empty: a process was named
   std::set<int32_t> threads;
-  bool means(const Json& call, const std::vector<std::string>& paths) const {
+  bool means(const OrderedJson& call, const std::vector<std::string>& paths) const {
     if (place.empty()) return threads.count(call.at("thread")) != 0;
     return std::any_of(paths.begin(), paths.end(), [this](auto& path) {
       return path == place || path.starts_with(place + "/") || place.starts_with(path + "/");
@@ -174,9 +174,9 @@ struct Asked {
   }
 };
 
-Json callsIn(const MountLine& mount, const Json& statistics, const Asked& asked) {
-  auto all = Json::array();
-  auto waiting = statistics.value("waiting", Json::array());
+OrderedJson callsIn(const MountLine& mount, const OrderedJson& statistics, const Asked& asked) {
+  auto all = OrderedJson::array();
+  auto waiting = statistics.value("waiting", OrderedJson::array());
   if (waiting.empty()) return all;
   Cluster cluster(mount.point);
   for (auto& call : waiting) {
@@ -205,7 +205,7 @@ std::set<int32_t> threadsOf(const std::string& pid) {
   return all;
 }
 
-void print(const Json& calls) {
+void print(const OrderedJson& calls) {
   if (calls.empty()) std::cout << "no call waits there\n";
   for (auto& call : calls) {
     auto pid = call.at("pid").get<int32_t>();
@@ -218,9 +218,9 @@ void print(const Json& calls) {
   }
 }
 
-Json waitingCalls(const std::vector<MountLine>& mounts, const Asked& asked) {
+OrderedJson waitingCalls(const std::vector<MountLine>& mounts, const Asked& asked) {
   // All are asked at once. Who has found the calls of a process does not wait for a mount that is stopped.
-  auto calls = Json::array();
+  auto calls = OrderedJson::array();
   std::vector<std::unique_ptr<MountStatistics>> asking;
   asking.reserve(mounts.size());
   for (auto& mount : mounts) asking.push_back(std::make_unique<MountStatistics>(mount.point));
@@ -231,7 +231,7 @@ Json waitingCalls(const std::vector<MountLine>& mounts, const Asked& asked) {
       auto failed = kj::runCatchingExceptions([&]() {
         auto answer = asking[i]->within(kLookMs);
         KJ_IF_MAYBE(text, answer) {
-          for (auto& call : callsIn(mounts[i], Json::parse(*text), asked)) calls.push_back(call);
+          for (auto& call : callsIn(mounts[i], OrderedJson::parse(*text), asked)) calls.push_back(call);
         } else if (waited >= kGlanceMs) {
           asking[i]->failSilent();
         } else {
@@ -265,7 +265,7 @@ int run(const std::string& what, bool json) {
   }
   auto calls = waitingCalls(mounts, asked);
   if (json) {
-    std::cout << dumped(Json{{"schema", 1}, {"calls", calls}}) << "\n";
+    std::cout << dumped(OrderedJson{{"schema", 1}, {"calls", calls}}) << "\n";
   } else {
     print(calls);
   }
