@@ -1,5 +1,6 @@
 #include "common/config.h"
 
+#include "common/address.h"
 #include "common/name_text.h"
 #include "common/split.h"
 
@@ -10,9 +11,11 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
+#include <iomanip>
 #include <iostream>
 #include <memory>
 #include <sstream>
+#include <utility>
 
 #ifndef DFS_VERSION
 #error "DFS_VERSION is defined by CMake"
@@ -34,6 +37,7 @@ struct Setting {
   std::string given;  // what the command line said
   std::vector<std::string> givenList;
   bool givenFlag = false;
+  std::string origin;  // of its value; empty: the default
 };
 
 std::string fileKey(std::string name) {
@@ -67,7 +71,8 @@ bool parseBool(const std::string& text, const std::string& where) {
   throw BadSetting{where + " must be true or false, not \"" + text + "\""};
 }
 
-void assignText(const Setting& s, const std::string& text, const std::string& where) {
+void assignText(Setting& s, const std::string& text, const std::string& where) {
+  s.origin = where;
   switch (s.kind) {
     case Kind::TEXT:
       *static_cast<std::string*>(s.into) = text;
@@ -84,7 +89,8 @@ void assignText(const Setting& s, const std::string& text, const std::string& wh
   }
 }
 
-void assignToml(const Setting& s, const toml::node& node, const std::string& where) {
+void assignToml(Setting& s, const toml::node& node, const std::string& where) {
+  s.origin = where;
   if (s.kind == Kind::LIST && node.is_array()) {
     std::vector<std::string> items;
     for (auto& item : *node.as_array()) {
@@ -102,6 +108,38 @@ void assignToml(const Setting& s, const toml::node& node, const std::string& whe
     const char* wanted[] = {"a string", "a string or a list of strings", "a whole number",
                             "true or false"};
     throw BadSetting{where + " must be " + wanted[static_cast<int>(s.kind)]};
+  }
+}
+
+std::vector<std::string> textsIn(const Setting& s) {
+  if (s.kind == Kind::LIST) return *static_cast<std::vector<std::string>*>(s.into);
+  if (s.kind == Kind::TEXT) return {*static_cast<std::string*>(s.into)};
+  return {};
+}
+
+std::string tomlLine(const Setting& s) {
+  std::ostringstream line;
+  line << fileKey(s.name) << (s.kind == Kind::LIST ? " = [" : " = ");
+  if (s.kind == Kind::NUMBER) line << *static_cast<uint64_t*>(s.into);
+  if (s.kind == Kind::FLAG) line << std::boolalpha << *static_cast<bool*>(s.into);
+  const char* between = "";
+  for (auto& text : textsIn(s)) {
+    line << std::exchange(between, ", ")
+         << toml::toml_formatter(toml::value(text), toml::format_flags::allow_unicode_strings);
+  }
+  return line.str() + (s.kind == Kind::LIST ? "]" : "");
+}
+
+void checkAhead(const Setting& s) {
+  // What a program would notice only when it comes to use it.
+  for (auto& text : textsIn(s)) {
+    bool isAddress = s.valueName == "ADDR" || s.valueName == "HOST:PORT";
+    if (isAddress && !text.empty() && !text.ends_with(":0")) {
+      KJ_IF_MAYBE(why, wrongAddress(text.c_str())) throw BadSetting{s.origin + ": " + why->cStr()};
+    }
+    if (s.valueName == "LEVEL" && text != "debug" && text != "info" && text != "warning" && text != "error") {
+      throw BadSetting{s.origin + " must be debug, info, warning or error"};
+    }
   }
 }
 
@@ -141,6 +179,8 @@ struct Settings::Impl {
   std::string program;
   std::string file;
   std::string defaultFile;
+  std::string mode;                    // of --settings
+  std::vector<CLI::Option*> required;  // unless there is one
   std::vector<std::unique_ptr<Setting>> settings;
 
   void add(Kind kind, void* into, const char* name, const char* valueName, const char* help) {
@@ -188,7 +228,7 @@ struct Settings::Impl {
     for (auto& s : settings) known.push_back(fileKey(s->name));
     for (auto&& [key, node] : table) {
       std::string word(key.str());
-      auto where = path + ": " + word;
+      auto where = path + ", line " + std::to_string(node.source().begin.line) + ": " + word;
       auto found = std::find(known.begin(), known.end(), word);
       if (found == known.end()) {
         auto near = nearest(word, known);
@@ -209,6 +249,7 @@ struct Settings::Impl {
   void readFlags() {
     for (auto& s : settings) {
       if (s->option->count() == 0) continue;
+      s->origin = "--" + s->name;
       if (s->kind == Kind::FLAG) {
         *static_cast<bool*>(s->into) = s->givenFlag;
       } else if (s->kind == Kind::LIST) {
@@ -220,6 +261,21 @@ struct Settings::Impl {
       } else {
         assignText(*s, s->given, "--" + s->name);
       }
+    }
+  }
+
+  void show() {
+    for (auto& s : settings) {
+      auto origin = s->origin.empty() ? "default" : s->origin.substr(0, s->origin.rfind(": "));
+      std::cout << std::left << std::setw(40) << tomlLine(*s) << " # " << shown(origin) << "\n";
+    }
+  }
+
+  void sample() {
+    // What the command line has said is in force there.
+    std::cout << "# Settings of " << program << "(8); see dfs.toml(5). Behind # stands the default.\n";
+    for (auto& s : settings) {
+      std::cout << "\n# " << s->help << "\n" << (s->origin.empty() ? "#" : "") << tomlLine(*s) << "\n";
     }
   }
 };
@@ -234,6 +290,8 @@ Settings::Settings(std::string program, std::string about, std::string defaultFi
       "Settings from this TOML file" +
       (defaultFile.empty() ? std::string() : " (default " + defaultFile + ", if it is there)");
   impl_->app.add_option("--config", impl_->file, help)->type_name("FILE");
+  impl_->app.add_option("--settings", impl_->mode, "Check or print the settings, and end: see `dfs config`")
+      ->check(CLI::IsMember({"check", "show", "sample"}));
 }
 Settings::~Settings() = default;
 
@@ -252,7 +310,7 @@ void Settings::flag(bool& into, const char* name, const char* help) {
 }
 void Settings::positional(std::string& into, const char* name, const char* help, bool required) {
   auto option = impl_->app.add_option(name, into, help);
-  if (required) option->required();
+  if (required) impl_->required.push_back(option);
 }
 void Settings::shortName(const char* name, char letter) {
   for (auto& s : impl_->settings) {
@@ -263,14 +321,29 @@ void Settings::examples(std::string text) {
   impl_->app.footer(text);
 }
 
+bool Settings::onlyChecks() const {
+  return impl_->mode == "check";
+}
+
 kj::Maybe<int> Settings::parse(int argc, char** argv) {
   impl_->declare();
   try {
     impl_->app.parse(argc, argv);
-    impl_->readFile();
-    impl_->readEnvironment();
+    auto& mode = impl_->mode;
+    for (auto option : impl_->required) {
+      if (mode.empty() && option->count() == 0) throw CLI::RequiredError(option->get_name());
+    }
+    if (mode != "sample") {
+      impl_->readFile();
+      impl_->readEnvironment();
+    }
     impl_->readFlags();
-    return nullptr;
+    for (auto& s : impl_->settings) {
+      if (onlyChecks()) checkAhead(*s);
+    }
+    if (mode.empty() || onlyChecks()) return nullptr;
+    mode == "show" ? impl_->show() : impl_->sample();
+    return kExitOk;
   } catch (const CLI::ParseError& e) {
     // Help and version come this way too.
     if (e.get_exit_code() == 0) return impl_->app.exit(e);

@@ -29,7 +29,7 @@ inline constexpr int kExitTimeout = 7;
 inline constexpr int kExitUnsafe = 8;
 
 const char* versionText();
-// "0.1.0"
+// "0.2.0", or what a package calls it
 
 class Settings {
  public:
@@ -51,7 +51,9 @@ class Settings {
 
   kj::Maybe<int> parse(int argc, char** argv);
   // Null: go on. Otherwise the program ends with that code; help, version or the error have been
-  // printed.
+  // printed; or the settings, as `--settings show` and `--settings sample` ask.
+  bool onlyChecks() const;
+  // `--settings check`: the program judges what it was told, and ends without doing anything.
 
  private:
   struct Impl;

@@ -1,5 +1,7 @@
 #include "common/real_env.h"
 
+#include "common/data_owner.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <kj/debug.h>
@@ -23,8 +25,7 @@ constexpr uint64_t rotl(uint64_t x, int k) {
 }
 
 std::string memoryDirectory(const std::string& given) {
-  if (!given.empty()) return given;
-  return geteuid() == 0 ? "/run/dfs" : "/dev/shm/dfs-" + std::to_string(geteuid());
+  return given.empty() ? memoryDirectoryOfThisUser() : given;
 }
 
 std::string makeDirectory(const std::string& directory) {

@@ -177,7 +177,7 @@ struct Shape {
   uint64_t rootGid = getgid();
 };
 
-kj::Maybe<int> readSettings(Arguments& a, Shape& shape, int argc, char** argv) {
+kj::Maybe<int> readSettings(Arguments& a, Shape& shape, bool& onlyChecks, int argc, char** argv) {
   Settings settings("dfs-mount", "Mounts a DFS cluster as a directory", "/etc/dfs/client.toml");
   settings.positional(a.mount.mountpoint, "MOUNTPOINT", "A directory", true);
   settings.list(a.mount.nameservers, "nameserver", "HOST:PORT",
@@ -213,7 +213,9 @@ kj::Maybe<int> readSettings(Arguments& a, Shape& shape, int argc, char** argv) {
       "  dfs umount /mnt/dfs                            unmount and wait until all is saved\n"
       "It returns 0 when the mount answers; otherwise it says why and leaves nothing behind.\n"
       "Exit codes: 0 mounted, 2 usage, 32 not mounted (as mount(8) has it).");
-  return settings.parse(argc, argv);
+  auto ended = settings.parse(argc, argv);
+  onlyChecks = settings.onlyChecks();
+  return ended;
 }
 
 kj::Maybe<kj::String> complete(Arguments& a, Shape shape) {
@@ -242,13 +244,15 @@ int run(Arguments& a, const std::string& program, int argc, char** argv) {
   a.log.who = "mount";
   a.embedded.data = defaultData();
   Shape shape;
-  auto ended = readSettings(a, shape, argc, argv);
+  bool onlyChecks = false;
+  auto ended = readSettings(a, shape, onlyChecks, argc, argv);
   KJ_IF_MAYBE(code, ended) return *code == kExitUsage ? usage : *code;
   auto wrong = complete(a, shape);
   KJ_IF_MAYBE(why, wrong) {
     std::cerr << program << ": " << shown(why->cStr()) << "\n";
     return usage;
   }
+  if (onlyChecks) return kExitOk;
   int code = kMountFailed;
   KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { code = runMount(a, program); })) {
     std::cerr << program << ": " << sentenceOf(*e) << "\n";

@@ -2,6 +2,7 @@
 
 #include "common/address.h"
 #include "common/config.h"
+#include "common/data_owner.h"
 #include "common/http.h"
 #include "common/log.h"
 #include "common/process.h"
@@ -11,6 +12,7 @@
 #include "nameserver/server.h"
 
 #include <cstdio>
+#include <unistd.h>
 
 namespace dfs {
 namespace {
@@ -27,16 +29,19 @@ struct Flags {
   uint64_t backupsKept = BackupOptions().kept;
   uint64_t rootUid = 0;
   uint64_t rootGid = 0;
+  std::string user;
+  bool createOnly = false;
   bool durableNames = false;
   uint64_t keepDays = kKeepDays;
 };
 
 kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
-  f.server.listen.clear();
   Settings s("dfs-nameserver", "Keeps the names of a DFS cluster, its sessions and its view.",
              "/etc/dfs/name.toml");
   s.text(f.data, "data", "DIR", "Where it keeps everything");
+  s.text(f.user, "user", "NAME", kUserHelp);
   s.flag(f.server.create, "create", "Make a new cluster in DIR, which holds none");
+  s.flag(f.createOnly, "create-only", "Make a new cluster in DIR, and end");
   s.text(f.replicas, "replicas", "N|auto", "Copies of everything in a new cluster");
   s.flag(f.durableNames, "durable-names",
          "In a new cluster: what is made, removed or renamed is on the disk when the call returns");
@@ -92,14 +97,36 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
   f.server.rootUid = static_cast<uint32_t>(f.rootUid);
   f.server.rootGid = static_cast<uint32_t>(f.rootGid);
   f.log.who = f.server.id;
+  f.server.create |= f.createOnly;
+  if (s.onlyChecks()) return kExitOk;
   return nullptr;
 }
 
+void becomeOwner(const Flags& f) {
+  makeWayTo(f.data);
+  // An empty directory may be the mount point of a disk that is missing.
+  if (!f.server.create && access((f.data + "/vote").c_str(), F_OK) != 0) return;
+  auto addresses = f.server.listen;
+  addresses.push_back(f.http);
+  becomeOwnerOfData({f.user, f.data, "vote", f.log.file, addresses});
+}
+
+int createOnly(const Flags& f, Env& env, kj::WaitScope& scope) {
+  auto options = f.server;
+  options.listen.clear();
+  NameServer server(env, options);
+  server.start().wait(scope);
+  server.stop().wait(scope);
+  return kExitOk;
+}
+
 int run(Flags& f) {
+  becomeOwner(f);
   auto io = kj::setupAsyncIo();
   RealEnvOptions envOptions;
   envOptions.directory = f.data;
   RealEnv real(io, envOptions);
+  if (f.createOnly) return createOnly(f, real.env, io.waitScope);
   for (auto& address : f.server.listen) {
     if (!isLoopback(address.c_str())) {
       KJ_LOG(WARNING,

@@ -4,6 +4,7 @@
 
 #include "common/address.h"
 #include "common/config.h"
+#include "common/data_owner.h"
 #include "common/http.h"
 #include "common/launch.h"
 #include "common/log.h"
@@ -24,8 +25,9 @@ namespace {
 
 struct Options {
   std::string data;
+  std::string user;
   std::vector<std::string> nameserver;
-  std::vector<std::string> listen;
+  std::vector<std::string> listen = {"127.0.0.1:7410"};
   std::vector<std::string> advertise;
   std::string http;
   std::string name = "store1";
@@ -41,6 +43,7 @@ kj::Maybe<int> readSettings(Options& o, int argc, char** argv) {
                          "Keeps the blocks of a DFS cluster on this machine's disk.",
                          "/etc/dfs/store.toml");
   settings.text(o.data, "data", "DIR", "where blocks lie");
+  settings.text(o.user, "user", "NAME", dfs::kUserHelp);
   settings.list(o.nameserver, "nameserver", "ADDR", "a name server: HOST:PORT or unix:/path");
   settings.list(o.listen, "listen", "ADDR",
                 "where clients and other stores reach this one (127.0.0.1:7410)");
@@ -83,6 +86,7 @@ kj::Maybe<int> readSettings(Options& o, int argc, char** argv) {
     o.host = name;
   }
   o.log.who = o.name;
+  if (settings.onlyChecks()) return dfs::kExitOk;
   return nullptr;
 }
 
@@ -91,13 +95,24 @@ dfs::Task<kj::Own<dfs::RealEnv>> enter(kj::AsyncIoContext* io, Options* o) {
   // the directory anew.
   auto said = dfs::NewStore::MAY_BEGIN;
   for (;;) {
+    dfs::makeWayTo(o->data);
     dfs::RealEnvOptions place;
     place.directory = o->data;
     auto real = kj::heap<dfs::RealEnv>(*io, place);
     std::string word = "touch " + o->data + "/" + dfs::kNewStoreWord;
     dfs::NewStoreQuestion question{o->name, o->host, word, o->nameserver};
     auto answer = co_await dfs::mayBeginStore(real->env, kj::mv(question));
-    if (answer == dfs::NewStore::MAY_BEGIN) co_return kj::mv(real);
+    if (answer == dfs::NewStore::MAY_BEGIN) {
+      // Only now is it known whose disk this is.
+      auto addresses = o->listen;
+      addresses.insert(addresses.end(), o->nameserver.begin(), o->nameserver.end());
+      addresses.push_back(o->http);
+      auto before = geteuid();
+      dfs::becomeOwnerOfData({o->user, o->data, "identity", o->log.file, addresses});
+      if (geteuid() == before) co_return kj::mv(real);
+      real = nullptr;
+      co_return kj::heap<dfs::RealEnv>(*io, place);
+    }
     if (answer != said && answer == dfs::NewStore::IS_KNOWN) {
       KJ_LOG(ERROR,
              "the data directory is empty, but the cluster knows a store by this name on this "

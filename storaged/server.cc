@@ -1,5 +1,6 @@
 #include "storaged/server.h"
 
+#include "common/config.h"
 #include "common/checksum.h"
 #include "common/metrics.h"
 #include "common/name_text.h"
@@ -285,6 +286,7 @@ std::string StorageServer::Impl::statusJson() {
                                        {"incarnation", started.incarnation},
                                        {"registered", open && heartbeat->registered()},
                                        {"mayServe", keeper.mayServe()},
+                                       {"version", versionText()},
                                        {"view", keeper.view().version},
                                        {"viewSettled", open ? heartbeat->settledView() : 0},
                                        {"broken", broken},

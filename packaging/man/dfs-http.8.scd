@@ -36,6 +36,9 @@ gateways can stand behind a balancer, without sticky sessions. SIGTERM gives the
 *--config* _FILE_
 	Instead of /etc/dfs/http.toml; see *dfs.toml*(5).
 
+*--settings* check|show|sample
+	Check the settings, print them with their origins, or print a commented file, and end. *dfs config* asks this way.
+
 *--nameserver* _ADDR_
 	HOST:PORT or unix:/path.
 

@@ -29,6 +29,9 @@ daemons on this machine, made at the first mount, stopped after the last one; th
 *--config* _FILE_
 	Settings from this TOML file instead of /etc/dfs/client.toml; see *dfs.toml*(5).
 
+*--settings* check|show|sample
+	Check the settings, print them with their origins, or print a commented file, and end. *dfs config* asks this way.
+
 *--nameserver* _HOST:PORT_[,...]
 	The name servers of the cluster. _unix:/PATH_ names a socket. May be repeated.
 

@@ -27,11 +27,20 @@ Nothing here authenticates anybody: keep the ports inside a network that you tru
 *--config* _FILE_
 	Settings from this TOML file instead of /etc/dfs/name.toml; see *dfs.toml*(5).
 
+*--settings* check|show|sample
+	Check the settings, print them with their origins, or print a commented file, and end. *dfs config* asks this way.
+
+*--user* _NAME_
+	As whom it runs when root starts it; see USERS in *dfs.toml*(5).
+
 *--data* _DIR_
 	Where it keeps everything.
 
 *--create*
 	Make a new cluster in _DIR_, which holds none.
+
+*--create-only*
+	The same, and end: for a name server that its unit starts.
 
 *--replicas* _N_|auto
 	Copies of everything in a new cluster.

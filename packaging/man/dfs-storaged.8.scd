@@ -33,6 +33,12 @@ Nothing here authenticates anybody: keep the ports inside a network that you tru
 *--config* _FILE_
 	Settings from this TOML file instead of /etc/dfs/store.toml; see *dfs.toml*(5).
 
+*--settings* check|show|sample
+	Check the settings, print them with their origins, or print a commented file, and end. *dfs config* asks this way.
+
+*--user* _NAME_
+	As whom it runs when root starts it; see USERS in *dfs.toml*(5).
+
 *--data* _DIR_
 	Where blocks lie.
 

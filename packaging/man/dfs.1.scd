@@ -463,7 +463,7 @@ service, or nothing waits for it, nothing is changed.
 *dfs serve http* [_PATH_] [_OPTIONS_]
 	Serves the cluster over HTTP and WebDAV until a signal ends it. This runs *dfs-http*(8), whose page explains the options:
 	*--root*, *--nameserver*, *--listen*, *--cert*, *--key*, *--proxy*, *--anonymous*, *--anonymous-path*, *--anonymous-read-only*,
-	*--umask*, *--keep-uploads*, *--patience*, *--connections*, *--access-log*, *--log-level*, *--log-file*, *--config*, *--version*.
+	*--umask*, *--keep-uploads*, *--patience*, *--connections*, *--access-log*, *--log-level*, *--log-file*, *--config*, *--settings*, *--version*.
 
 # DFS TOKEN
 
@@ -504,6 +504,19 @@ A cluster of real processes on this machine, to try and to test. Each verb takes
 
 *dfs dev start* [*--new*] _ID_
 	Run one again that has ended. *--new*: a store whose data is lost begins as a new one.
+
+# DFS CONFIG
+
+The settings of this machine (*dfs.toml*(5)). _ROLE_ is *name*, *store*, *client* or *http*; *--file* _FILE_ stands for its file in /etc/dfs.
+
+*dfs config check* [_ROLE_]
+	Whether each program would take its file, with the environment as it is. Exit code 2 if not. Nothing is started.
+
+*dfs config show* [_ROLE_]
+	Each value, and where it comes from: the default, a line of the file, or a variable.
+
+*dfs config init* _ROLE_ [_KEY_=_VALUE_...]
+	Writes a file that explains every setting, with these in force. One that is there is replaced only with *--force*; *--file -* prints it.
 
 # DFS VERSION
 

@@ -15,23 +15,37 @@ that names the nearest one; so is a value of the wrong type.
 
 A list is an array of strings, or one string with commas.
 
+*dfs config init* writes a commented file, *dfs config check* tries one, and *dfs config show* says where each value comes from.
+
+# USERS
+
+A name server or store that root starts with *user* gives up root before it listens. The units say *--user dfs*.
+
+Data that exists is served as its owner, so an upgrade changes nothing about it. To move it from root to *dfs*, stop the daemon and run
+*chown -R dfs:* _DIR_. Data of *dfs* is served as *dfs* without the setting too.
+
+New data belongs to the user that is named. It stays root's, with a warning in the log, if there is no such user, if a directory above it is closed
+to that user, or if the daemon is told a Unix socket or a port below 1024.
+
+That user must be able to write in *backup_dir*, and beside *log_file* if old logs are to be kept.
+
 # NAME.TOML
 
-*data*, *replicas*, *http*, *id*, *backup_every*, *backup_dir*, *log_level*, *log_file*
+*data*, *user*, *replicas*, *http*, *id*, *backup_every*, *backup_dir*, *log_level*, *log_file*
 	Strings.
 
 *listen*, *advertise*
 	Lists.
 
-*nodes_expected*, *replace_after*, *backups_kept*, *root_uid*, *root_gid*
+*nodes_expected*, *replace_after*, *backups_kept*, *keep_days*, *root_uid*, *root_gid*
 	Numbers.
 
-*create*, *durable_names*
+*create*, *create_only*, *durable_names*
 	True or false; better left to the command line, for a cluster is made once.
 
 # STORE.TOML
 
-*data*, *http*, *name*, *host*, *zone*, *log_level*, *log_file*
+*data*, *user*, *http*, *name*, *host*, *zone*, *log_level*, *log_file*
 	Strings.
 
 *nameserver*, *listen*, *advertise*

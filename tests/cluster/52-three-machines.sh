@@ -12,13 +12,15 @@ for program in fuse-client/dfs-mount nameserver/dfs-nameserver storaged/dfs-stor
   ln -s "$(realpath "$DFS_BUILD/$program")" "$ROOT/programs/"
 done
 ln -s "$ROOT/programs/dfs-mount" "$ROOT/helpers/mount.dfs"
+printf '#!/bin/sh\nexec "$3"\n' > "$ROOT/programs/systemctl" # enable --now DAEMON, in the foreground
+chmod +x "$ROOT/programs/systemctl"
 
 on() { # MACHINE COMMAND: as typed there
   nsenter -t "$(cat "$ROOT/$1/pid")" -n -m -u -p -- env PATH="$ROOT/programs:$PATH" bash -c "$2"
 }
 machine() { # NUMBER: host1, host2 ... at 10.77.0.1 ...
   local name=host$1 d=$ROOT/host$1 other
-  mkdir -p "$d"/{lib,srv,mnt,home,log}
+  mkdir -p "$d"/{lib,srv,mnt,home,log,etc/dfs}
   {
     printf '127.0.0.1\tlocalhost\n127.0.1.1\t%s.example.org\t%s\n' "$name" "$name"
     for other in 1 2 3; do [ "$other" = "$1" ] || printf '10.77.0.%s\thost%s\n' "$other" "$other"; done
@@ -29,6 +31,8 @@ machine() { # NUMBER: host1, host2 ... at 10.77.0.1 ...
     set -e
     hostname $name
     ip link set lo up
+    mount -t overlay overlay -o 'lowerdir=$d/etc:/etc' /etc
+    mount -t tmpfs tmpfs /etc/dfs
     mount --bind '$d/hosts' /etc/hosts
     mount -t tmpfs tmpfs /run
     mount --bind '$d/log' /var/log
@@ -65,8 +69,9 @@ cable 2 3
 [ "$(on host1 'getent hosts host1')" = "127.0.1.1       host1.example.org host1" ] || fail "the hosts file is not used"
 
 say "the guide"
-on host1 "$(readme dfs-nameserver)" > "$ROOT/name.out" 2>&1 &
-for n in 1 2 3; do on host$n "$(readme dfs-storaged)" > "$ROOT/store$n.out" 2>&1 & done
+on host1 "$(readme 'init name') && $(readme create-only)"
+on host1 "$(readme 'now dfs-nameserver')" > "$ROOT/name.out" 2>&1 &
+for n in 1 2 3; do on host$n "$(readme 'init store') && $(readme 'now dfs-storaged')" > "$ROOT/store$n.out" 2>&1 & done
 for n in 1 2 3; do
   on host$n "$(readme 'mkdir -p /mnt/dfs$')"
   on host$n "$(readme dfs-mount)" || fail "no mount on host$n: $(cat "$ROOT/name.out" "$ROOT/store$n.out")"

@@ -96,6 +96,7 @@ int run(int argc, char** argv) {
   addBackup(tool);
   addServe(tool);
   addToken(tool);
+  addConfig(tool);
   addDev(tool);
   addVersion(tool);
   try {

@@ -2,6 +2,7 @@
 #include "common/sentence.h"
 #include "common/size_text.h"
 #include "common/time_text.h"
+#include "tools/dfs/older_daemons.h"
 #include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
 
@@ -135,17 +136,18 @@ void addStatus(Tool& tool) {
   auto verb = addClusterOptions(
       tool, tool.app.add_subcommand("status", "How the cluster is, in sentences"), true);
   verb->add_flag("--json", *json,
-                 "One object for programs, the same as /status of the name server");
+                 "One object for programs, as /status of the name server");
   verb->footer("Example:\n  dfs status /mnt/dfs\n  dfs status --nameserver host1:7400 --json");
   verb->callback([&tool, json]() {
     tool.action = [&tool, json]() {
       ClusterClient cluster(tool.where, kGlanceMs);
       auto answer = cluster.ask(cluster.admin().statusRequest().send());
-      std::string text(answer.getJson().cStr());
+      auto status = Json::parse(answer.getJson().cStr());
+      noteOlderDaemons(cluster, status);
       if (*json) {
-        std::cout << text << "\n";
+        std::cout << status.dump(2) << "\n";
       } else {
-        print(Json::parse(text));
+        print(status);
       }
       return kExitOk;
     };

@@ -48,6 +48,7 @@ void addScrub(Tool& tool);
 void addBackup(Tool& tool);
 void addServe(Tool& tool);
 void addToken(Tool& tool);
+void addConfig(Tool& tool);
 void addDev(Tool& tool);
 
 CLI::App* addClusterOptions(Tool& tool, CLI::App* verb, bool withPath);

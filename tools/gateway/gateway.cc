@@ -1,6 +1,7 @@
 #include "tools/gateway/gateway.h"
 
 #include "common/address.h"
+#include "common/config.h"
 #include "common/metrics.h"
 #include "common/time_text.h"
 #include "tools/gateway/door.h"
@@ -20,7 +21,7 @@ VfsOptions vfsOptionsOf(const GatewayOptions& options) {
   VfsOptions vfs;
   vfs.nameservers = options.nameservers;
   vfs.host = options.host;
-  vfs.what = "dfs-http " + options.server.address;
+  vfs.what = "dfs-http " + options.server.address + ", version " + versionText();
   vfs.softTimeoutMs = options.patienceMs;
   vfs.accessTimes = AccessTimes::NEVER;
   vfs.memoryBytes = kVfsMemoryBytes;

@@ -43,6 +43,7 @@ struct Flags {
   uint64_t patienceSec = 20;
   uint64_t connections = 1500;
   bool accessLog = false;
+  bool onlyChecks = false;
   LogOptions log{"info", "", "http"};
 };
 
@@ -70,7 +71,9 @@ kj::Maybe<int> readFlags(Flags& f, int argc, char** argv) {
       "  dfs serve http /mnt/dfs &\n"
       "  token=$(dfs token create alice /mnt/dfs/home/alice)\n"
       "  curl -u :$token -T report.pdf http://127.0.0.1:7470/\n");
-  return s.parse(argc, argv);
+  auto ended = s.parse(argc, argv);
+  f.onlyChecks = s.onlyChecks();
+  return ended;
 }
 
 void demand(bool holds, const std::string& sentence) {
@@ -180,6 +183,7 @@ int run(int argc, char** argv) {
     std::cerr << "dfs-http: " << (refusal ? refusal->sentence : sentenceOfFailure(*e)) << "\n";
     return refusal ? kExitUsage : exitCodeOf(*e);
   }
+  if (flags.onlyChecks) return kExitOk;
   return runLogged("dfs-http", flags.log, [&options]() { return serve(kj::mv(options)); });
 }
 

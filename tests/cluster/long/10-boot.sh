@@ -1,7 +1,7 @@
 #!/bin/bash
-# A machine with systemd that keeps a cluster and has /home on it: the units come up although an address is late, and come up again while
+# A machine with systemd that keeps a cluster and has /home on it: the units come up, as their own user, although an address is late, and come up again while
 # /home is mounted; README's line of fstab mounts at the first use; and what programs wrote right before a shutdown is there after the next
-# boot, through fstab's mount and through one that was made by hand in a login session.
+# boot, through fstab's mounts (with and without automount) and through one that was made by hand in a login session.
 . "$(dirname "$0")/../lib.sh"
 cmake=$(realpath "$DFS_BUILD")
 d=$ROOT/machine
@@ -17,6 +17,7 @@ grep -E '^host1:7400:/home .*x-systemd.automount' "$here/../../README.md" > "$d/
 printf 'data = "/data/name"\nlisten = "host1:7400"\nlog_file = "/data/name.log"\n' > "$d/etc/dfs/name.toml"
 printf 'data = "/data/store"\nname = "host1"\nnameserver = "host1:7400"\nlisten = "192.0.2.1:7410"\nlog_file = "/data/store.log"\n' \
   > "$d/etc/dfs/store.toml"
+echo 'nameserver = "host1:7400"' > "$d/etc/dfs/http.toml"
 
 cat > "$d/etc/common" <<'T'
 export PATH=/usr/local/bin:/usr/local/sbin:/usr/bin:/usr/sbin DFS_NAMESERVER=host1:7400
@@ -24,6 +25,10 @@ check() { # CLAIM COMMAND...
   local claim=$1 start=$SECONDS
   shift
   if "$@"; then echo "passed: $claim ($((SECONDS - start)) s)"; else echo "FAILED: $claim ($((SECONDS - start)) s)"; fi
+}
+runs_as() { # USER UNIT...
+  local unit
+  for unit in "${@:2}"; do [ "$(ps -o user= -p "$(systemctl show --value -p MainPID "$unit")")" = "$1" ] || return 1; done
 }
 healthy() { for _ in $(seq 90); do [ "$(timeout 10 dfs health 2>&1)" = ok ] && return; sleep 1; done; timeout 10 dfs status; return 1; }
 T
@@ -37,17 +42,19 @@ boot() { # CLAIM...: of /etc/boot-test
 say "the first boot"
 cat > "$d/etc/boot-test" <<'T'
 . /etc/common
-dfs-nameserver --create --replicas 1 & made=$!
-until [ -n "$(timeout 5 dfs status --json 2> /dev/null)" ]; do sleep 1; done
-kill $made
-wait $made
-systemctl enable --now dfs-nameserver dfs-storaged
+systemd-sysusers dfs.conf
+dfs-nameserver --create-only --user dfs --replicas 1
+systemctl enable --now dfs-nameserver dfs-storaged dfs-http
 sleep 25
 ip address add 192.0.2.1/32 dev lo
 check "a store whose address comes late serves" healthy
 mkdir /mnt/all /mnt/hand
 dfs-mount /mnt/all
-mkdir /mnt/all/home
+mkdir /mnt/all/home /mnt/all/plain
+mkdir -m 777 /mnt/all/web
+check "the daemons have given up root" runs_as dfs dfs-nameserver dfs-storaged dfs-http
+check "the gateway takes a file" curl -fsS --retry 20 -u ":$(dfs token create nobody /mnt/all/web)" -T /etc/hostname http://127.0.0.1:7470/
+systemd-analyze security | grep dfs-
 umount /mnt/all
 check "an automount mounts at the first use" timeout 60 touch /home/first
 check "it is the cluster's" eval 'findmnt -n /home | grep -q fuse.dfs'
@@ -60,9 +67,10 @@ check "both are written" test -s /home/f -a -s /mnt/hand/h
 systemctl poweroff
 T
 boot "a store whose address comes late serves" "an automount mounts at the first use" "it is the cluster's" \
-  "the name server starts again while /home is on DFS" "both are written"
+  "the name server starts again while /home is on DFS" "both are written" "the daemons have given up root" "the gateway takes a file"
 
 say "the second boot"
+echo "host1:7400:/plain /mnt/plain dfs _netdev 0 0" >> "$d/etc/fstab"
 sed -i 's/192.0.2.1/host1/' "$d/etc/dfs/store.toml"
 mkdir -p "$d/etc/systemd/system/multi-user.target.wants"
 for unit in dfs-nameserver dfs-storaged; do ln -s "../$unit.service" "$d/etc/systemd/system/multi-user.target.wants/"; done
@@ -73,6 +81,21 @@ check "what was written through fstab's mount was saved" grep -x "by fstab" /hom
 mkdir /mnt/all
 dfs-mount /mnt/all
 check "what was written through a session's mount was saved" grep -x "by hand" /mnt/all/h
+check "fstab mounts at boot without an automount" findmnt -t fuse.dfs /mnt/plain
+systemctl stop dfs-storaged
+chown -R root: /data/store
+systemctl start dfs-storaged
+check "root's data is served as root" eval 'healthy && runs_as root dfs-storaged'
+head -c 3M /dev/urandom | tee /data/written > /mnt/plain/p
 systemctl poweroff
 T
-boot "all comes up by itself" "what was written through fstab's mount was saved" "what was written through a session's mount was saved"
+boot "all comes up by itself" "what was written through fstab's mount was saved" "what was written through a session's mount was saved" \
+  "fstab mounts at boot without an automount" "root's data is served as root"
+
+say "the third boot"
+cat > "$d/etc/boot-test" <<'T'
+. /etc/common
+check "what was written through that mount was saved" cmp /data/written /mnt/plain/p
+systemctl poweroff
+T
+boot "what was written through that mount was saved"

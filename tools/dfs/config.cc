@@ -1,0 +1,169 @@
+// dfs config: checks, shows and writes the files in /etc/dfs. Each program knows its own settings, and is asked by --settings.
+
+#include "common/launch.h"
+#include "common/name_text.h"
+#include "common/whole_file.h"
+#include "tools/dev/command_failure.h"
+#include "tools/dfs/verb.h"
+
+#include <kj/io.h>
+#include <spawn.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cstring>
+#include <filesystem>
+#include <iostream>
+
+namespace dfs {
+namespace {
+
+struct Role {
+  std::string name;
+  const char* program;
+  std::map<std::string, std::string> usual;  // what a new file says unless told otherwise
+};
+
+std::vector<Role> allRoles() {
+  return {{"name", "dfs-nameserver", {{"data", "/var/lib/dfs/name"}, {"user", "dfs"}}},
+          {"store",
+           "dfs-storaged",
+           {{"data", "/srv/dfs/store"}, {"user", "dfs"}, {"nameserver", "127.0.0.1:7400"}}},
+          {"client", "dfs-mount", {}},
+          {"http", "dfs-http", {{"nameserver", "127.0.0.1:7400"}}}};
+}
+
+struct ConfigRequest {
+  std::string role;  // empty: all
+  std::string file;
+  std::vector<std::string> values;
+  bool force = false;
+
+  std::string fileOf(const Role& of) const {
+    return file.empty() ? "/etc/dfs/" + of.name + ".toml" : file;
+  }
+  std::vector<Role> roles() const {
+    if (role.empty() && !file.empty())
+      failCommand(kExitUsage, "say whose file that is: name, store, client or http");
+    auto all = allRoles();
+    std::erase_if(all, [this](const Role& one) { return !role.empty() && one.name != role; });
+    return all;
+  }
+};
+
+bool askProgram(const Role& role, const char* mode, std::vector<std::string> arguments,
+                int output = STDOUT_FILENO) {
+  // False: it has said what is wrong.
+  arguments.insert(arguments.begin(), {programBeside(role.program), "--settings", mode});
+  std::vector<char*> argv(arguments.size() + 1);
+  for (size_t i = 0; i < arguments.size(); ++i) argv[i] = arguments[i].data();
+  posix_spawn_file_actions_t actions;
+  posix_spawn_file_actions_init(&actions);
+  KJ_DEFER(posix_spawn_file_actions_destroy(&actions));
+  posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
+  std::cout.flush();
+  pid_t pid = 0;
+  int status = posix_spawn(&pid, argv[0], &actions, nullptr, argv.data(), environ);
+  if (status != 0)
+    failCommand(kExitFailed, arguments[0] + " cannot be started: " + strerror(status));
+  KJ_SYSCALL(waitpid(pid, &status, 0));
+  return status == 0;
+}
+
+int checkConfig(const ConfigRequest& request) {
+  int code = kExitOk;
+  for (auto& role : request.roles()) {
+    auto file = request.fileOf(role);
+    bool there = std::filesystem::exists(file);
+    if (!there && !request.role.empty())
+      failCommand(kExitNotFound,
+                  file + " is not there; `dfs config init " + role.name + "` writes it");
+    bool good = !there || askProgram(role, "check", {"--config", file});
+    std::cout << shown(file) << (!there ? ": not there\n" : good ? ": ok\n" : ": wrong\n");
+    if (!good) code = kExitUsage;
+  }
+  return code;
+}
+
+int showConfig(const ConfigRequest& request) {
+  int code = kExitOk;
+  std::vector<std::string> arguments;
+  if (!request.file.empty()) arguments = {"--config", request.file};
+  for (auto& role : request.roles()) {
+    std::cout << "# " << role.program << ", " << shown(request.fileOf(role)) << "\n";
+    if (!askProgram(role, "show", arguments)) code = kExitUsage;
+    if (request.role.empty()) std::cout << "\n";
+  }
+  return code;
+}
+
+std::vector<std::string> flagsOf(const Role& role, const std::vector<std::string>& given) {
+  auto values = role.usual;
+  for (auto& word : given) {
+    auto equals = word.find('=');
+    auto key = word.substr(0, equals);
+    bool isSetting = !key.empty() && key != "help" && key != "version" && equals != word.npos;
+    if (!isSetting) failCommand(kExitUsage, "a setting is KEY=VALUE, not " + word);
+    std::replace(key.begin(), key.end(), '_', '-');
+    values[key] = word.substr(equals + 1);
+  }
+  std::vector<std::string> flags{"--config", "/dev/null"};
+  for (auto& [key, value] : values) {
+    if (!value.empty()) flags.emplace_back(kj::str("--", key, "=", value).cStr());
+  }
+  return flags;
+}
+
+int initConfig(const ConfigRequest& request) {
+  auto role = request.roles().at(0);
+  auto flags = flagsOf(role, request.values);
+  if (!askProgram(role, "check", flags)) return kExitUsage;
+  if (request.file == "-") return askProgram(role, "sample", flags) ? kExitOk : kExitFailed;
+  auto file = std::filesystem::absolute(request.fileOf(role));
+  if (std::filesystem::exists(file) && !request.force) {
+    failCommand(kExitUnsafe,
+                file.string() + " is there already; edit it, or replace it with --force");
+  }
+  std::filesystem::create_directories(file.parent_path());
+  if (access(file.parent_path().c_str(), W_OK) != 0) {
+    failCommand(kExitDenied,
+                file.string() + " cannot be written; run this as root, or print it with --file -");
+  }
+  kj::AutoCloseFd text(memfd_create("sample", MFD_CLOEXEC));
+  if (!askProgram(role, "sample", flags, text)) return kExitFailed;
+  KJ_SYSCALL(lseek(text, 0, SEEK_SET));
+  replaceFile(file, kj::FdInputStream(text.get()).readAllText().cStr());
+  std::cout << shown(file.string()) << " is written\n";
+  return kExitOk;
+}
+
+}  // namespace
+
+void addConfig(Tool& tool) {
+  auto request = std::make_shared<ConfigRequest>();
+  auto verb = tool.app.add_subcommand("config", "Check, show or write the settings in /etc/dfs");
+  verb->require_subcommand(1);
+  verb->footer(
+      "Examples:\n  dfs config init store nameserver=host1:7400 listen=0.0.0.0:7410\n  dfs config "
+      "check\n  dfs config show store");
+  auto add = [&](const char* name, const char* help, int (*action)(const ConfigRequest&)) {
+    auto sub = verb->add_subcommand(name, help);
+    sub->add_option("role", request->role, "Whose settings")
+        ->check(CLI::IsMember({"name", "store", "client", "http"}));
+    sub->add_option("--file", request->file, "Instead of /etc/dfs/ROLE.toml")->type_name("FILE");
+    sub->callback([&tool, request, action]() {
+      tool.action = [request, action]() { return action(*request); };
+    });
+    return sub;
+  };
+  add("check", "Whether the programs would take their settings", checkConfig);
+  add("show", "Each value, and where it comes from", showConfig);
+  auto init =
+      add("init", "Write a file that explains every setting; --file - prints it", initConfig);
+  init->get_option("role")->required();
+  init->add_option("settings", request->values, "What is to be in force")->type_name("KEY=VALUE");
+  init->add_flag("--force", request->force, "Replace a file that is there");
+}
+
+}  // namespace dfs
