@@ -1,4 +1,4 @@
-# What is installed beside the programs: man pages, units, examples, and the names by which mount(8) and umount(8) call us.
+# What is installed beside the programs: man pages, units, completions, examples, and the names by which mount(8) and umount(8) call us.
 include(GNUInstallDirs)
 
 find_program(DFS_SCDOC scdoc)
@@ -24,6 +24,9 @@ endif()
 
 install(FILES examples/fstab examples/client.toml examples/http.toml examples/name.toml examples/store.toml
         DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
+install(FILES systemd/dfs.sysusers DESTINATION lib/sysusers.d RENAME dfs.conf)
+install(FILES systemd/dfs.tmpfiles DESTINATION lib/tmpfiles.d RENAME dfs.conf)
+install(PROGRAMS completion/complete DESTINATION ${CMAKE_INSTALL_DATADIR}/dfs)
 
 configure_file(system.cmake.in system.cmake @ONLY)
 install(SCRIPT ${CMAKE_CURRENT_BINARY_DIR}/system.cmake)

@@ -1,29 +1,33 @@
 #!/bin/bash
 # Installs what DFS needs to be built and run, with apt-get, on Debian 12 and 13; with --tests also the programs that are run on
-# mounts by tests/cluster; with --long those of tests/cluster/long besides. Run as root. Does nothing if all of it is there.
+# mounts by tests/cluster; with --long those of tests/cluster/long besides; with --package only what deb.sh needs.
+# Run as root. Does nothing if all of it is there.
 set -euo pipefail
 
-packages=(
-  # to build
+to_build=(
   clang lld cmake ninja-build pkg-config make libc6-dev
   capnproto libcapnp-dev libfuse3-dev liblmdb-dev libxxhash-dev libspdlog-dev libmicrohttpd-dev libjemalloc-dev
   libexpat1-dev libgnutls28-dev scdoc
-  libcli11-dev nlohmann-json3-dev libtomlplusplus-dev libgtest-dev libraft-dev
+  libcli11-dev nlohmann-json3-dev libtomlplusplus-dev libraft-dev
+)
+packages=(
+  "${to_build[@]}"
   # to run
   fuse3 media-types
   # for the tests that come with a build
-  libclang-rt-dev git rsync sqlite3 tar attr acl strace libcap2-bin python3 procps e2fsprogs mount util-linux iproute2 curl
+  libgtest-dev libclang-rt-dev git rsync sqlite3 tar attr acl strace libcap2-bin python3 procps e2fsprogs mount util-linux iproute2 curl
 )
 case ${1:-} in
   "") ;;
+  --package) packages=("${to_build[@]}" build-essential debhelper) ;;
   --tests | --long)
     packages+=(ed fio vim postgresql nfs-ganesha nfs-ganesha-vfs libnfs-utils strace btrfs-progs zstd clang-tidy flake8 mypy shellcheck)
-    packages+=(litmus davfs2 rclone haproxy openssl)
+    packages+=(litmus davfs2 rclone haproxy openssl bash-completion zsh fish)
     packages+=(chromium chromium-driver python3-selenium)
     [ "$1" = --tests ] || packages+=(qemu-system-x86 busybox-static kmod systemd)
     ;;
   *)
-    echo "usage: install-deps.sh [--tests|--long]" >&2
+    echo "usage: install-deps.sh [--tests|--long|--package]" >&2
     exit 2
     ;;
 esac

@@ -24,17 +24,25 @@ step=starting
 say() { step=$*; printf '\n== %s\n' "$*"; }
 trap 'echo "$0: stopped: \"$step\" failed (its own message is above)" >&2' ERR
 
-say "installing what DFS needs"
-"$source/packaging/install-deps.sh"
+if [ -x /usr/bin/dfs-mount ] && [ ! -e /usr/local/bin/dfs-mount ]; then
+  say "using the installed package, which a build in /usr/local would hide (packaging/deb.sh builds a newer one)"
+  programs=/usr/bin
+else
+  say "installing what DFS needs"
+  "$source/packaging/install-deps.sh"
 
-say "building (some minutes the first time)"
-build=$source/build/quickstart
-cmake -S "$source" -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DDFS_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr/local > /dev/null
-cmake --build "$build"
-if [ -n "${SUDO_UID:-}" ]; then chown -R "$SUDO_UID:${SUDO_GID:-$SUDO_UID}" "$source/build"; fi
+  say "building (some minutes the first time)"
+  build=$source/build/quickstart
+  cmake -S "$source" -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DDFS_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr/local > /dev/null
+  cmake --build "$build"
+  if [ -n "${SUDO_UID:-}" ]; then chown -R "$SUDO_UID:${SUDO_GID:-$SUDO_UID}" "$source/build"; fi
 
-say "installing the programs to /usr/local"
-cmake --install "$build" > /dev/null
+  say "installing the programs to /usr/local"
+  cmake --install "$build" > /dev/null
+  if command -v systemd-sysusers > /dev/null; then systemd-sysusers dfs.conf; fi # the user that the units name
+  if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
+  programs=/usr/local/bin
+fi
 
 say "mounting"
 mkdir -p "$mountpoint" 2>/dev/null || true
@@ -42,7 +50,7 @@ if findmnt -n -t fuse.dfs --mountpoint "$mountpoint" > /dev/null 2>&1 && stat "$
   echo "$mountpoint is mounted already"
 else
   [ -e /dev/fuse ] || modprobe fuse || true
-  /usr/local/bin/dfs-mount "$mountpoint" --data "$data" --root-uid "${SUDO_UID:-0}" --root-gid "${SUDO_GID:-0}"
+  "$programs/dfs-mount" "$mountpoint" --data "$data" --root-uid "${SUDO_UID:-0}" --root-gid "${SUDO_GID:-0}"
 fi
 
 cat <<TEXT

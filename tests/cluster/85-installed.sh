@@ -1,6 +1,6 @@
 #!/bin/bash
 # What `cmake --install` installs: programs, man pages that tell of every option and of no other, units, examples, and the names by which
-# mount(8) and umount(8) call them.
+# mount(8) and umount(8) call them. Below another prefix a cluster works, and bash, zsh and fish complete what is typed.
 . "$(dirname "$0")/lib.sh"
 python3 "$here/../check-man.py" "$DFS_BUILD"
 source=$(realpath "$here/../..")
@@ -14,7 +14,7 @@ DESTDIR=$ROOT/system cmake --install "$ROOT/build" > "$ROOT/out" 2>&1 || fail "$
 cd "$ROOT/system"
 for file in usr/local/bin/{dfs,dfs-http,dfs-mount,dfs-nameserver,dfs-storaged} usr/local/share/man/man1/dfs.1 usr/local/share/man/man5/dfs.toml.5 \
   usr/local/share/man/man8/{dfs-http,dfs-mount,mount.dfs,dfs-nameserver,dfs-storaged}.8 etc/systemd/system/dfs-{http,nameserver,storaged}.service \
-  usr/local/share/doc/dfs/examples/{fstab,client.toml,http.toml,name.toml,store.toml}; do
+  usr/local/lib/{sysusers,tmpfiles}.d/dfs.conf usr/local/share/doc/dfs/examples/{fstab,client.toml,http.toml,name.toml,store.toml}; do
   [ -s "$file" ] || fail "not installed: $file"
 done
 for helper in mount.dfs mount.fuse.dfs umount.dfs umount.fuse.dfs; do
@@ -22,12 +22,12 @@ for helper in mount.dfs mount.fuse.dfs umount.dfs umount.fuse.dfs; do
 done
 [ "$(readlink usr/sbin/mount.dfs)" = /usr/local/bin/dfs-mount ]
 [ "$(readlink usr/sbin/umount.fuse.dfs)" = /usr/local/bin/dfs ]
-grep -qx 'ExecStart=/usr/local/bin/dfs-storaged' etc/systemd/system/dfs-storaged.service || fail "the unit names another program"
+grep -qx 'ExecStart=/usr/local/bin/dfs-storaged --user dfs' etc/systemd/system/dfs-storaged.service || fail "the unit names another program"
 # Another prefix, given at the installation: all lies below it, and names what lies there.
 find /etc/systemd/system /usr/sbin -name '*dfs*' -printf '%p %T@\n' | sort > "$ROOT/before"
 cmake --install "$ROOT/build" --prefix "$ROOT/prefix" > "$ROOT/out" 2>&1 || fail "$(tail "$ROOT/out")"
 find /etc/systemd/system /usr/sbin -name '*dfs*' -printf '%p %T@\n' | sort | cmp - "$ROOT/before" || fail "something lies outside of the prefix"
-grep -qx "ExecStart=$ROOT/prefix/bin/dfs-nameserver" "$ROOT/prefix/lib/systemd/system/dfs-nameserver.service" || fail "the unit names another program"
+grep -qx "ExecStart=$ROOT/prefix/bin/dfs-nameserver --user dfs" "$ROOT/prefix/lib/systemd/system/dfs-nameserver.service" || fail "the unit names another program"
 [ "$("$ROOT/prefix/sbin/mount.dfs" --version)" = "$("$DFS_MOUNT" --version)" ]
 for page in usr/local/share/man/man*/*; do
   [ -z "$(man -l --warnings "$page" 2>&1 > /dev/null)" ] || fail "$page: $(man -l --warnings "$page" 2>&1 > /dev/null | head -3)"
@@ -39,3 +39,23 @@ grep -v '^#' usr/local/share/doc/dfs/examples/fstab | while read -r what _ _ opt
   ln -sf "$(realpath "$DFS_MOUNT")" "$ROOT/mount.dfs"
   "$ROOT/mount.dfs" "$what" "$ROOT/m" -f -o "$options" || fail "the example: $options"
 done
+
+say "DESTDIR and a prefix"
+DESTDIR=$ROOT/stage cmake --install "$ROOT/build" --prefix /opt/dfs > /dev/null
+[ -z "$(find "$ROOT/stage" ! -type d ! -path "$ROOT/stage/opt/dfs/*")" ] || fail "something lies outside of the prefix"
+diff <(find "$ROOT/stage" ! -type d -printf '/%P\n' | sort) <(sort "$ROOT/build/install_manifest.txt") || fail "the manifest is wrong"
+! grep -rIE --exclude-dir=man "$ROOT|/usr/local|@[a-z]+@" "$ROOT/stage" || fail "these name a wrong place"
+[ "$(readlink "$ROOT/stage/opt/dfs/sbin/mount.dfs")" = /opt/dfs/bin/dfs-mount ]
+
+say "a cluster from the prefix"
+DFS=$ROOT/prefix/bin/dfs
+up --stores 2 --mounts 1
+[ "$(pgrep -cf "^$ROOT/prefix/bin/dfs-(nameserver|storaged) ")" = 3 ] || fail "other programs run: $(pgrep -af "$ROOT/")"
+"$ROOT/prefix/sbin/mount.dfs" "$(member nameservers address)" "$ROOT/m" -o "log_file=$ROOT/mount.log"
+echo hello > "$ROOT/m/f"
+"$ROOT/prefix/sbin/umount.dfs" "$ROOT/m"
+[ "$(cat "$M1/f")" = hello ] || fail "the file is not there"
+fsck_clean
+
+say "completion"
+python3 "$here/completion.py" "$ROOT/prefix"
