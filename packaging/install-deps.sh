@@ -23,6 +23,11 @@ case ${1:-} in
   --tests | --long)
     packages+=(ed fio vim postgresql nfs-ganesha nfs-ganesha-vfs libnfs-utils strace btrfs-progs zstd clang-tidy flake8 mypy shellcheck)
     packages+=(litmus davfs2 rclone haproxy openssl bash-completion zsh fish)
+    packages+=(python3-kubernetes python3-yaml)
+    if ! command -v kubectl > /dev/null; then
+      if grep -q '^12' /etc/debian_version; then packages+=(kubernetes-client); else packages+=(kubectl); fi
+    fi
+    [ "$1" = --tests ] || packages+=(mmdebstrap podman podman-compose runc netavark aardvark-dns iptables nftables)
     packages+=(chromium chromium-driver python3-selenium)
     [ "$1" = --tests ] || packages+=(qemu-system-x86 busybox-static kmod systemd)
     ;;

@@ -1,0 +1,83 @@
+#!/bin/bash
+# packaging/compose.yaml makes a cluster that loses nothing when containers are killed, replaced or taken down, or a volume is lost.
+. "$(dirname "$0")/podman_lib.sh"
+
+compose() { quietly on_host podman-compose -p dfs -f "$packaging/compose.yaml" "$@"; }
+client() { podman exec dfs_client_1 bash -ec "cd /mnt/dfs; $1"; }
+all_is_there() {
+  local service
+  for service in nameserver store1 store2 store3 gateway client; do eventually podman healthcheck run "dfs_${service}_1"; done
+  whole dfs_client_1
+  read_all
+}
+read_all() { client 'while read -r sum f; do [ "$(dd if="$f" iflag=direct bs=1M status=none | md5sum)" = "$sum  -" ]; done < sums'; }
+write() { client "for i in {1..8}; do head -c 3M /dev/urandom > $1.\$i; done; md5sum $1.* >> sums; dfs sync ."; }
+hold_unsaved() { # FILE: a program has written it, and has neither synced nor closed it
+  quietly podman exec -d dfs_client_1 bash -c "exec > /mnt/dfs/$1; printf %0999999d 7; : > /tmp/$1; exec sleep 999"
+  until_true 30 client "test -e /tmp/$1"
+}
+
+say "the image says what is in it, and nothing about this machine"
+ends_with 0 'image.version:[0-9]' podman inspect --format '{{.Config.Labels}}' localhost/dfs
+ends_with 0 ^libfuse3 podman run --rm --network none localhost/dfs cat /usr/share/dfs/packages
+quietly podman run --rm --network none localhost/dfs sh -c '! find /etc/apt /var/lib/apt/lists /var/log -type f -size +0 | grep .'
+[ "$(podman inspect --format '{{.Size}}' localhost/dfs)" -lt 130000000 ] || fail "the image has grown"
+
+say "up"
+compose up -d
+eventually podman healthcheck run dfs_client_1
+write first
+all_is_there
+
+say "only the gateway is published, on loopback, and it wants a token"
+[ "$(podman ps --format '{{.Ports}}' | grep .)" = '127.0.0.1:7470->7470/tcp' ] || fail "published: $(podman ps)"
+token=$(client 'install -d -o 1000 -g 1000 web; dfs token create 1000:1000 --path /web')
+put() { echo hello | on_host curl --noproxy '*' -sS -m 60 -w '%{http_code}' -T - "$@" http://127.0.0.1:7470/greeting; }
+ends_with 0 401 put
+ends_with 0 201 put -u ":$token"
+ends_with 0 hello client 'cat web/greeting'
+
+say "a store is killed, and replaced by a container with another address"
+old=$(address_of dfs_store2_1)
+quietly podman rm --force --time 0 dfs_store2_1
+read_all
+write second
+compose up -d store2
+[ "$(address_of dfs_store2_1)" != "$old" ] || fail "the address is the same"
+all_is_there
+
+say "another store is lost with its volume"
+quietly podman rm --force --time 0 dfs_store1_1
+quietly podman volume rm dfs_store1
+read_all
+compose up -d store1
+eventually log_has dfs_store1_1 new-store
+ends_with 1 'nobody answers' podman exec dfs_store1_1 dfs-container ready 7481
+podman exec dfs_store1_1 touch /data/store/new-store
+all_is_there
+
+say "down saves what is open, and so does stopping the servers first"
+hold_unsaved open1
+compose down
+[ -z "$(podman ps --all --quiet)" ] || fail "containers are left"
+compose up -d
+all_is_there
+hold_unsaved open2
+quietly podman kill --signal TERM dfs_{nameserver,store1,store2,store3}_1
+quietly podman stop dfs_{client,gateway}_1
+compose down
+compose up -d
+all_is_there
+client 'for f in open1 open2; do printf %0999999d 7 | cmp - $f; done'
+
+say "a name server whose volume is lost makes no new cluster, and comes back from its backup"
+quietly client 'dfs dump --to-stores'
+compose down
+quietly podman volume rm dfs_names
+compose up -d
+eventually log_has dfs_nameserver_1 'names are gone'
+podman exec dfs_nameserver_1 dfs-container load /backups
+ends_with 1 'holds a cluster already' podman exec dfs_nameserver_1 dfs-container create
+eventually podman healthcheck run dfs_client_1
+read_all
+ends_with 0 ' 0 errors' client 'dfs fsck'
