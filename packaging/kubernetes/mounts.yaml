@@ -1,0 +1,38 @@
+# Each pod has its node's systemd mount the cluster. The mount stays when the pod is updated, evicted or killed.
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: dfs-mount
+spec:
+  selector:
+    matchLabels: {app.kubernetes.io/name: dfs-mount}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: dfs-mount}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false # the programs read variables named DFS_* as settings
+      hostPID: true
+      nodeSelector: {kubernetes.io/os: linux}
+      containers:
+        - name: mount
+          image: dfs
+          imagePullPolicy: IfNotPresent
+          command: [dfs-node-mount, run]
+          args: ["--option=nosuid,nodev"]
+          env:
+            - {name: DFS_NAMESERVER, value: "dfs-nameserver:7400"}
+            - {name: NODE_MOUNTPOINT, value: /mnt/dfs}
+            - {name: NODE_PROGRAMS, value: /opt/dfs-node}
+          readinessProbe:
+            exec:
+              command: [dfs-node-mount, ready]
+            timeoutSeconds: 8
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+          volumeMounts: [{name: programs, mountPath: /opt/dfs-node}]
+          securityContext:
+            privileged: true
+      volumes:
+        - name: programs
+          hostPath: {path: /opt/dfs-node, type: DirectoryOrCreate}

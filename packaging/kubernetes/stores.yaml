@@ -1,0 +1,99 @@
+apiVersion: v1
+kind: Service
+metadata:
+  name: dfs-store
+spec:
+  clusterIP: None
+  selector: {app.kubernetes.io/name: dfs-store}
+  publishNotReadyAddresses: true
+  ports:
+    - {name: dfs, port: 7410}
+    - {name: status, port: 7481}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: dfs-store
+spec:
+  serviceName: dfs-store
+  replicas: 3
+  podManagementPolicy: Parallel # after an outage a store may need the others to get ready
+  minReadySeconds: 20
+  selector:
+    matchLabels: {app.kubernetes.io/name: dfs-store}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: dfs-store}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false # the programs read variables named DFS_* as settings
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: dfs-store}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 7400
+        runAsGroup: 7400
+        fsGroup: 7400
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: store
+          image: dfs
+          imagePullPolicy: IfNotPresent
+          command: [dfs-storaged]
+          args:
+            - --data=/data/store
+            - --name=$(POD_NAME)
+            - --host=$(NODE_NAME)
+            - --listen=0.0.0.0:7410
+            - --advertise=$(POD_IP):7410 # nodes do not know the names of the cluster's DNS
+            - --http=0.0.0.0:7481
+          env:
+            - {name: DFS_NAMESERVER, value: "dfs-nameserver:7400"}
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+            - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+          ports:
+            - {name: dfs, containerPort: 7410}
+            - {name: status, containerPort: 7481}
+          startupProbe: # a day: on an empty volume it has no pages while it waits for the name server or for a person
+            httpGet: {path: /healthz, port: status}
+            periodSeconds: 5
+            failureThreshold: 17280
+          livenessProbe:
+            httpGet: {path: /healthz, port: status}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe: # updates and drains take the next store only when this one has caught up
+            exec:
+              command: [dfs-container, caught-up, "7481"]
+            periodSeconds: 5
+            timeoutSeconds: 8
+            successThreshold: 2
+          resources:
+            requests: {cpu: 250m, memory: 512Mi}
+          volumeMounts: [{name: data, mountPath: /data}]
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 100Gi}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: dfs-store
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: dfs-store}

@@ -1,0 +1,18 @@
+#!/bin/bash
+# The Kubernetes manifests pass kubectl kustomize and fit the API's published models; that check refuses what does not fit.
+. "$(dirname "$0")/lib.sh"
+
+render() { KUBECONFIG=/dev/null kubectl kustomize "$here/../../packaging/$1"; }
+{ render kubernetes; echo ---; render kubernetes/example; } > "$ROOT/all.yaml"
+python3 "$here/manifests.py" < "$ROOT/all.yaml"
+
+refused() { # SED-SCRIPT WORDS...
+  local words
+  sed "$1" "$ROOT/all.yaml" | ends_with 1 faults python3 "$here/manifests.py"
+  for words in "${@:2}"; do grep -q "$words" "$ROOT/said" || fail "'$words' is not among: $(cat "$ROOT/said")"; done
+}
+refused 's/replicas: 3/replicas: "3"/; s/hostPID: true/hostPID: 1/; s/- "7481"/- 7481/; s/fieldPath:/path:/; s,policy/v1,policy/v2,' \
+  "replicas: '3' is not of type int" 'hostPID: 1 is not of type bool' '7481 is not of type str' 'unknown field path' \
+  'field_path.*must not be' 'unknown kind policy/v2'
+refused 's/(POD_IP)/(IP)/; s/port: status/port: pages/; 0,/name: tls/s//name: keys/; 0,/io.name: dfs-store/s//io\/name: other/' \
+  'no variable IP' 'no port pages' 'no volume keys' 'selects no pod'

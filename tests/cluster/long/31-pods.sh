@@ -1,0 +1,121 @@
+#!/bin/bash
+# The containers of packaging/kubernetes, with their own commands, users and probes, form a cluster, and a node's mount outlives its pod.
+# podman stands in for the kubelet. The node is a container with systemd that has neither DFS's libraries nor the cluster's DNS.
+. "$(dirname "$0")/podman_lib.sh"
+
+net=10.99.0
+render() { KUBECONFIG=/dev/null kubectl kustomize "$packaging/$1"; }
+{ render kubernetes; echo ---; render kubernetes/example; } > "$ROOT/all.yaml"
+quietly podman network create --disable-dns --subnet $net.0/24 pods
+
+pod() { # CONTAINER POD ADDRESS [PODMAN-OPTION...]
+  local words
+  mapfile -t words < <(python3 "$here/long/pod.py" "$1" run "$2" "node-of-$2" "$net.$3" < "$ROOT/all.yaml")
+  quietly podman run -d --name "$2" --hostname "$2" --network pods --ip "$net.$3" --add-host dfs-nameserver:$net.2 "${@:4}" "${words[@]}"
+}
+passes() { # CONTAINER POD PROBE...
+  local probe words
+  for probe in "${@:3}"; do
+    mapfile -t words < <(python3 "$here/long/pod.py" "$1" "${probe}Probe" "$2" - "$(address_of "$2")" < "$ROOT/all.yaml")
+    eventually on_host "${words[@]}"
+  done
+}
+claim() { # NAME: as a new ext4 volume with fsGroup looks
+  install -d -m 2775 -g 7400 "$ROOT/$1" "$ROOT/$1/lost+found"
+  echo "--volume=$ROOT/$1:/data"
+}
+delete() { quietly podman rm --force --time 0 "$@"; }
+node() { podman exec node "$@"; }
+store() { pod store "store-$1" "$2" "$(claim "store-$1")"; }
+mounter() { pod mount mounter 30 --pid container:node -v "$ROOT/programs:/opt/dfs-node"; }
+mount_pid() { node systemctl show --value -p MainPID dfs-node-mount; }
+read_back() { [ "$(node dd if=/mnt/dfs/file iflag=direct bs=1M status=none | md5sum)" = "$(md5sum < "$ROOT/file")" ]; }
+lines() { node grep -c writer /mnt/dfs/example/log; }
+more_than() { [ "$(lines)" -gt "$1" ]; }
+name_server() { # CLAIM ARGUMENT...: on a new volume, after that command of dfs-container
+  local same=--mac-address=02:00:00:00:00:02 # or the others call the last one for half a minute
+  pod setup setup 2 "$(claim "$1")" $same < /dev/null
+  eventually log_has setup 'holds no cluster' < /dev/null
+  quietly podman exec -i setup dfs-container "${@:2}"
+  [ "$(podman wait setup)" = 0 ] || fail "the init container failed"
+  delete setup
+  pod nameserver nameserver 2 "$(claim "$1")" $same
+  passes nameserver nameserver startup liveness readiness
+}
+start_node() {
+  local programs=(/lib/systemd/systemd /bin/{systemctl,systemd-run,test,mkdir,timeout,stat,dd,grep}) root=$ROOT/node
+  [ ! -e /lib/systemd/systemd-executor ] || programs+=(/usr/lib/systemd/systemd-executor)
+  mkdir -p "$root"/{etc/systemd/system,usr/bin,usr/lib} "$ROOT"/{programs,mnt}
+  ln -s usr/bin usr/lib "$root"
+  { printf '%s\n' "${programs[@]}"; ldd "${programs[@]}" | grep -oP '\s\K/\S+'; } | sort -u | xargs -I{} install -D {} "$root{}"
+  cp /etc/os-release "$root/etc"
+  echo '[Unit]' | tee "$root"/etc/systemd/system/{default,sysinit}.target > /dev/null
+  mount -t tmpfs --make-shared mnt "$ROOT/mnt"
+  quietly podman run -d -t --name node --network pods --ip $net.100 --systemd always --cap-add SYS_ADMIN --device /dev/fuse \
+    --security-opt apparmor=unconfined -v "$ROOT/programs:/opt/dfs-node" -v "$ROOT/mnt:/mnt:rshared" --rootfs "$root" /lib/systemd/systemd
+  eventually node systemctl is-system-running
+}
+
+say "all pods wait until a person creates the cluster"
+start_node
+mounter
+for i in 0 1 2; do store $i 1$i; done
+mkdir "$ROOT/tls"
+quietly openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=dfs-gateway -keyout "$ROOT/tls/tls.key" -out "$ROOT/tls/tls.crt"
+chmod -R a+rX "$ROOT/tls"
+pod gateway gateway 20 -v "$ROOT/tls:/tls:ro"
+passes gateway gateway liveness
+ends_with 1 'not mounted' podman exec mounter dfs-node-mount ready
+name_server names create --replicas 2 < /dev/null
+for i in 0 1 2; do passes store store-$i startup liveness readiness; done
+passes gateway gateway readiness
+passes mount mounter readiness
+ends_with 0 node-of-store-1 podman exec nameserver dfs node ls
+
+say "the node, the gateway and the example see one tree"
+head -c 40M /dev/urandom > "$ROOT/file"
+podman exec -i node dd of=/mnt/dfs/file bs=1M conv=fsync status=none < "$ROOT/file"
+token=$(podman exec mounter dfs token create 1000:1000 --read-only)
+on_host curl --noproxy '*' -fksS -u ":$token" https://$net.20:7470/file | cmp - "$ROOT/file"
+podman exec mounter dfs mkdir /example
+pod writer writer 40 -v "$ROOT/mnt/dfs/example:/shared"
+passes writer writer liveness
+eventually more_than 0
+
+say "the mount is in no cgroup of its pod and outlives it; a pod with other options leaves it alone"
+pid=$(mount_pid)
+ends_with 1 '^0$' node grep -c "$(podman inspect --format '{{.Id}}' mounter)" "/proc/$pid/cgroup"
+ends_with 1 '^0$' node grep -c ' /usr/' "/proc/$pid/maps"
+delete mounter
+eventually more_than "$(lines)"
+read_back
+sed -i s/nosuid,nodev/noatime/ "$ROOT/all.yaml"
+mounter
+eventually log_has mounter 'noatime.*drain the node'
+[ "$(mount_pid)" = "$pid" ] || fail "the mount was started anew"
+
+say "two stores come back with each other's addresses"
+quietly podman stop store-0 store-1
+delete store-0 store-1
+store 0 11
+store 1 10
+read_back
+for i in 0 1; do passes store store-$i readiness; done
+delete writer
+node dd if=/dev/zero of=/mnt/dfs/zeros bs=1M count=20 conv=fsync status=none
+whole nameserver
+
+say "a mount that is killed or stopped comes back"
+other_mount() { [ "$(mount_pid)" != "$pid" ] && read_back; }
+node systemctl kill --kill-who=main --signal KILL dfs-node-mount
+eventually other_mount
+pid=$(mount_pid)
+node systemctl stop dfs-node-mount
+eventually other_mount
+eventually log_has mounter 'mounted: .*noatime'
+
+say "the name server's volume is lost: the names come back from a store, and the mount goes on"
+quietly podman exec nameserver dfs dump --to-stores
+delete nameserver
+podman exec store-0 tar -c -C /data/store backups | name_server new-names load -
+eventually read_back

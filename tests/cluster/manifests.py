@@ -1,0 +1,76 @@
+"""Checks Kubernetes objects on standard input against the API's published models, and against each other.
+
+Exit code 1 with a line for each fault.
+"""
+import re
+import sys
+
+import yaml
+from kubernetes.client import models
+
+API_OF = {'Namespace': 'v1', 'Service': 'v1', 'DaemonSet': 'apps/v1', 'Deployment': 'apps/v1', 'StatefulSet': 'apps/v1',
+          'PodDisruptionBudget': 'policy/v1', 'NetworkPolicy': 'networking.k8s.io/v1'}
+SCALARS = {'str': [str], 'int': [int], 'bool': [bool], 'object': [int, str]}  # the models call IntOrString an object
+
+
+def type_faults(value, kind, path):
+    if type(value) not in SCALARS.get(kind, [list if kind.startswith('list[') else dict]):
+        yield f'{path}: {value!r} is not of type {kind}'
+    elif match := re.fullmatch(r'list\[(.*)\]|dict\(str, (.*)\)', kind):
+        for key, item in enumerate(value) if match[1] else value.items():
+            yield from type_faults(item, match[1] or match[2], f'{path}[{key}]')
+    elif kind not in SCALARS:
+        model = getattr(models, kind)
+        attribute_of = {field: attribute for attribute, field in model.attribute_map.items()}
+        for field, item in value.items():
+            if field in attribute_of:
+                yield from type_faults(item, model.openapi_types[attribute_of[field]], f'{path}.{field}')
+            else:
+                yield f'{path}: unknown field {field}'
+        try:
+            model(**{attribute: value.get(field) for field, attribute in attribute_of.items()})
+        except ValueError as missing:
+            yield f'{path}: {missing}'
+
+
+def model_faults(objects):
+    for item in objects:
+        if API_OF.get(item['kind']) == item['apiVersion']:
+            yield from type_faults(item, 'V1' + item['kind'], f"{item['kind']}/{item['metadata']['name']}")
+        else:
+            yield f"unknown kind {item['apiVersion']} {item['kind']}"
+
+
+def pod_faults(spec):
+    pod = spec['template']['spec']
+    volumes = [v['name'] for v in pod.get('volumes', [])] + [c['metadata']['name'] for c in spec.get('volumeClaimTemplates', [])]
+    for c in pod.get('initContainers', []) + pod['containers']:
+        for what, used, known in [
+            ('volume', [m['name'] for m in c.get('volumeMounts', [])], volumes),
+            ('variable', re.findall(r'\$\((\w+)\)', str(c.get('args'))), [e['name'] for e in c.get('env', [])]),
+            ('port', [c[key]['httpGet']['port'] for key in c if key.endswith('Probe') and 'httpGet' in c[key]],
+             [p['name'] for p in c.get('ports', [])]),
+        ]:
+            yield from (f"container {c['name']} has no {what} {name}" for name in used if name not in known)
+
+
+def reference_faults(objects):
+    workloads = [item['spec'] for item in objects if 'template' in item.get('spec', {})]
+    for spec in workloads:
+        yield from pod_faults(spec)
+    for item in objects:
+        spec = item.get('spec', {})
+        selector = spec.get('selector', spec.get('podSelector', {}))
+        if not any(selector.get('matchLabels', selector).items() <= w['template']['metadata']['labels'].items() for w in workloads):
+            yield f"{item['kind']}/{item['metadata']['name']} selects no pod"
+
+
+def main():
+    objects = list(yaml.safe_load_all(sys.stdin))
+    faults = list(model_faults(objects)) or list(reference_faults(objects))
+    print(*faults, f'{len(objects)} objects, {len(faults)} faults', sep='\n')
+    return 1 if faults or not objects else 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())
