@@ -4,7 +4,10 @@
 #include "common/task.h"
 
 #include <kj/debug.h>
+#include <rpc-schema/storage.capnp.h>
 
+#include <algorithm>
+#include <cstring>
 #include <deque>
 
 namespace dfs {
@@ -15,6 +18,20 @@ constexpr uint64_t kDialMs = 3000;
 constexpr size_t kSweepAtLeast = 16;
 
 using Waiter = kj::Own<kj::PromiseFulfiller<capnp::Capability::Client>>;
+
+kj::Promise<void> checkStore(Connection& connection, Uuid wanted) {
+  // By its status, which stores of every version tell.
+  auto admin = connection.bootstrap().castAs<schema::StoreDoor>().adminRequest().send().getAdmin();
+  return admin.statusRequest().send().then(
+      [wanted](auto answer) {
+        bool isIt = strstr(answer.getJson().cStr(), toString(wanted).cStr()) != nullptr;
+        KJ_REQUIRE(isIt, "another store answers at its address");
+      },
+      [](kj::Exception&& e) {
+        if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) kj::throwFatalException(kj::mv(e));
+      });
+}
+
 }  // namespace
 
 struct Peer::Impl {
@@ -39,6 +56,9 @@ struct Peer::Impl {
       bool connected = false;
       try {
         auto connection = co_await dial(env, addresses, kDialMs);
+        if (store) co_await withTimeout(env, kDialMs, checkStore(*connection, store));
+        bool stands = std::count(addresses.begin(), addresses.end(), connection->address()) != 0;
+        KJ_REQUIRE(stands, "it has another address by now");
         take(kj::mv(connection));
         connected = true;
       } catch (const kj::Exception& e) {
@@ -108,6 +128,7 @@ struct Peer::Impl {
 
   Env& env;
   kj::Array<kj::String> addresses;
+  Uuid store;  // zero: whoever answers
   Backoff backoff;
   kj::String lastError = kj::str("");
   uint64_t number = 0;
@@ -146,6 +167,10 @@ void Peer::setAddresses(kj::Array<kj::String> addresses) {
   }
   impl_->addresses = kj::mv(addresses);
   if (!kept) impl_->retire();
+}
+
+void Peer::demandStore(Uuid store) {
+  impl_->store = store;
 }
 
 void Peer::disconnect() {

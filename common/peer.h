@@ -6,6 +6,7 @@
 // the waiting. Retrying what was in flight is the caller's work (retry.h): only it knows whether
 // that is right.
 
+#include "common/ids.h"
 #include "common/wire.h"
 
 namespace dfs {
@@ -26,6 +27,9 @@ class Peer {
   // still good.
   void setAddresses(kj::Array<kj::String> addresses);
   // For the next dialing; ends the connection if its address is not among them.
+  void demandStore(Uuid store);
+  // From the next dialing on, no other store is taken for the peer: containers get each other's addresses, and a name may lead to
+  // the old one for a while.
   void disconnect();
   // For a peer that answers nothing: the next connected() dials anew.
   kj::StringPtr lastError() const;

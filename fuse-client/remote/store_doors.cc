@@ -58,6 +58,10 @@ StoreDoors::Entry& StoreDoors::entry(NodeId node) {
     found->bulk.setAddresses(textsOf(addresses));
     found->control.setAddresses(textsOf(addresses));
   }
+  if (info != nullptr) {
+    found->bulk.demandStore(info->uuid);
+    found->control.demandStore(info->uuid);
+  }
   return *found;
 }
 

@@ -22,6 +22,7 @@ Task<schema::StoreDoor::Client> Peers::door(NodeId node) {
   if (e.peer.get() == nullptr) {
     e.addresses = info->addresses;
     e.peer = kj::heap<Peer>(env_, textsOf(info->addresses));
+    e.peer->demandStore(info->uuid);
   }
   auto root = co_await e.peer->connected();
   co_return root.castAs<schema::StoreDoor>();
