@@ -5,7 +5,22 @@ namespace {
 
 constexpr uint32_t kUnwantedMax = 4;  // answers with nothing else, then there is no room elsewhere
 
+Task<void> sendDiscard(NameClient* names, std::vector<BlockId> blocks) {
+  auto era = names->era();
+  for (size_t first = 0; first < blocks.size(); first += kBlocksPerReclaimMax) {
+    auto fill = [&](schema::Command::Builder command) {
+      auto list = command.getDo().initDeleteOrphans(std::min<size_t>(blocks.size() - first, kBlocksPerReclaimMax));
+      for (uint32_t i = 0; i < list.size(); ++i) list.set(i, blocks[first + i].value);
+    };
+    co_await names->apply(kj::mv(fill), era);
+  }
+}
+
 }  // namespace
+
+void Ranges::discard(std::vector<BlockId> blocks) {
+  if (!blocks.empty()) names_.background(sendDiscard(&names_, kj::mv(blocks)));
+}
 
 kj::Promise<Outcome<Ranges::Fresh>> Ranges::next(InodeId file, kj::Maybe<ChainId> notOn) {
   return take(file, notOn);

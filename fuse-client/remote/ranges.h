@@ -26,6 +26,9 @@ class Ranges {
   void refused(uint64_t batch);
   // A chain of that batch is full, and others may be whose ids came then or before: these are dropped, and the
   // name server is asked where there is room now.
+  void discard(std::vector<BlockId> blocks);
+  // Written, and never to be published: the name server deletes those that no row names. Else they would take room until the session
+  // ends (R3), as they do with an older one.
 
  private:
   struct Range {

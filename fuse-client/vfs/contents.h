@@ -22,6 +22,7 @@ struct Contents {
   bool dataDirty = false;  // written since the last publish, rows and size perhaps unchanged
   uint64_t dirtySinceMs = 0;
   std::set<WriteStamp> uncovered;
+  std::vector<BlockId> left;  // by rows that moved before they were published; needed until that is done (Y10)
   bool saved = false;  // an fsync has brought name, rows and size to the name server's disk, and only publishing has changed them since
 
   bool dirty() const {

@@ -70,6 +70,7 @@ Task<Errno> Client::publishRows(kj::Own<File> file) {
   auto blockBytes = file->contents.map.blockBytes();
   std::vector<One> rows;
   for (auto index : file->contents.map.dirty()) rows.push_back({index, file->contents.map.rows().at(index)});
+  auto left = file->contents.left;
   auto size = file->contents.map.size();
   auto mtime = file->contents.mtime;
   bool setMtime = file->contents.mtimeDirty;
@@ -128,6 +129,8 @@ Task<Errno> Client::publishRows(kj::Own<File> file) {
     }
     from = end;
   } while (from < rows.size());
+  for (auto block : left) std::erase(file->contents.left, block);
+  ranges_.discard(kj::mv(left));
   if (file->contents.mtime == mtime) {
     file->contents.mtimeDirty = false;
     if (setMtime && !(published == mtime)) {

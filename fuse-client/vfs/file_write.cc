@@ -324,6 +324,7 @@ Task<Errno> Client::writeLocked(kj::Own<File> file, uint64_t index, uint32_t fro
   bool covers = from == 0 && to >= plan.old.end;
   bool keeps = plan.old.end > 0 && old == Old::KEPT && !covers;
   if (!fresh && old == Old::CLEARED) plan.clearFrom = 0;
+  const auto inPlace = plan;
   uint64_t batch = 0;
   // Not after a loss that has brought the block before it back.
   auto stands = [&]() { return file->contents.map.blockOf(index) == plan.old.block; };
@@ -352,15 +353,22 @@ Task<Errno> Client::writeLocked(kj::Own<File> file, uint64_t index, uint32_t fro
       err = written.err();
     }
     if (err != Errno::NO_SPACE) co_return err;
-    if (!placed || ++refusals >= kRefusalsMax) {
-      bool again = co_await pastGivesWay();
-      if (!again || ++waits == kWaitsForRoomMax) co_return err;
-    }
     // That chain is full; others may not be. What stands in the block moves there with it.
+    if (fresh && placed && keeps) ranges_.discard({block});
     if (fresh) ranges_.refused(batch);
     notOn = block.chain();
     fresh = true;
+    if (placed && ++refusals < kRefusalsMax) continue;
+    bool again = co_await pastGivesWay();
+    if (!again || ++waits == kWaitsForRoomMax) co_return err;
+    // In place is tried first again: a move needs the room twice.
+    plan = inPlace;
+    block = plan.block;
+    fresh = block.value == 0;
+    notOn = nullptr;
+    refusals = 0;
   }
+  if (fresh && plan.block.value != 0) file->contents.left.push_back(plan.block);
   if (fresh) file->contents.map.replaced(index);
   // A copy of what was there has all of the old bytes.
   if (fresh && keeps) file->contents.map.written(index, block, plan.old.end);

@@ -19,18 +19,6 @@ constexpr uint64_t kTickMs = 500;
 constexpr uint64_t kPublishEarlyMs = 1'000;  // so that kPublishAfterMs holds with the work included
 constexpr uint32_t kPublishTries = 10;       // of a recall, when the name server refuses
 
-Task<void> discard(NameClient* names, std::vector<BlockId> blocks) {
-  // Else they take room until the session ends (R3), as with an older name server, which refuses this. It passes over named ones.
-  auto era = names->era();
-  for (size_t first = 0; first < blocks.size(); first += kBlocksPerReclaimMax) {
-    auto fill = [&](schema::Command::Builder command) {
-      auto list = command.getDo().initDeleteOrphans(std::min<size_t>(blocks.size() - first, kBlocksPerReclaimMax));
-      for (uint32_t i = 0; i < list.size(); ++i) list.set(i, blocks[first + i].value);
-    };
-    co_await names->apply(kj::mv(fill), era);
-  }
-}
-
 }  // namespace
 
 Task<Outcome<kj::Own<LeaseUse>>> Client::exclusive(kj::Own<File> file, bool append) {
@@ -294,6 +282,7 @@ std::vector<InodeId> Client::stillUsed(std::vector<InodeId> inos) {
       // name server takes the lease with this answer.
       if (!mine && file->held()) {
         for (auto index : file->contents.map.dirty()) unpublished.push_back(file->contents.map.blockOf(index));
+        for (auto block : file->contents.left) unpublished.push_back(block);
         file->lease->giveUp(file->lease->sequence());
         dropLease(*file);
       }
@@ -310,7 +299,7 @@ std::vector<InodeId> Client::stillUsed(std::vector<InodeId> inos) {
       KJ_IF_MAYBE(known, inodes_.nameOf(ino)) tasks_.add(kernel->dropName(known->directory, known->name));
     }
   }
-  if (!unpublished.empty()) tasks_.add(discard(&names_, kj::mv(unpublished)));
+  ranges_.discard(kj::mv(unpublished));
   return used;
 }
 
