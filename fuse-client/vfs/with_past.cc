@@ -233,14 +233,21 @@ Task<Outcome<uint64_t>> WithPast::copyPast(InodeId from, uint64_t fromOffset, Fi
 }
 
 Task<Outcome<Past::Purged>> WithPast::purgeAll(PastScope scope) {
-  Purged sum;
-  std::string cursor;
-  do {
-    auto next = co_await softly(purgePiece(names(), scope, cursor, &sum));
-    if (!next.ok()) co_return next.err();
-    cursor = kj::mv(*next);
-  } while (!cursor.empty());
-  co_return sum;
+  // A deleted directory goes in the pass after what was in it.
+  uint64_t purged = 0;
+  for (;;) {
+    Purged pass;
+    std::string cursor;
+    do {
+      auto next = co_await softly(purgePiece(names(), scope, cursor, &pass));
+      if (!next.ok()) co_return next.err();
+      cursor = kj::mv(*next);
+    } while (!cursor.empty());
+    if (pass.purged == 0) co_return Purged{purged, pass.denied};
+    purged += pass.purged;
+    // Others may go on deleting. Our clock may lag a little.
+    if (scope.before == Time()) scope.before = {names().clock().wallTime().sec + 2, 0};
+  }
 }
 
 }  // namespace

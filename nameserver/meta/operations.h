@@ -49,7 +49,8 @@ Errno applyTrim(Context& c, schema::Trim::Reader r, Answer& out);
 // past_keep.cc
 void beginName(Context& c, InodeId directory, uint64_t cookie, Dirent entry);
 // Since now, unless the entry says otherwise.
-uint64_t endName(Context& c, InodeId directory, uint64_t cookie, const Inode& named, schema::Ending how);
+uint64_t endName(Context& c, InodeId directory, uint64_t cookie, const Inode& named, schema::Ending how,
+                 const Inode* successor = nullptr);
 // Into the past, if that keeps it. Returns since when a file that replaces it counts as standing (P2); 0: now.
 void keepContents(Context& c, Inode& file);
 // Before it is cut to nothing; the caller writes the inode.

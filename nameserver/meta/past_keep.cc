@@ -31,15 +31,29 @@ bool isFree(Store& store, const PastItem& item) {
          !store.has(Table::PAST_LINK, key(item.ino.value, ~item.until));
 }
 
-bool isWorthKeeping(Context& c, const Rule& rule, const PastItem& item, const Inode& named) {
+bool continuesDocument(Context& c, const Rule& rule, const PastItem& item) {
+  // It came in the place of a version that is kept, as editors save: then its last state is wanted too, and one each minute.
+  auto from = item.since - std::min(item.since, rule.minAgeSec * kNanosPerSec);
+  auto before = firstPast(c.store, item.of, item.cookie, from);
+  if (rule.days == 0 || !before || before->cookie != item.cookie ||
+      before->ending == Ending::DELETED)
+    return false;
+  auto later = firstPast(c.store, item.of, item.cookie, before->until + 1);
+  if (later && later->cookie == item.cookie) before = later;
+  return before->ending != Ending::DELETED &&
+         (item.ending == Ending::DELETED || hasStood(c, rule, before->until));
+}
+
+bool isWorthKeeping(Context& c, const Rule& rule, const PastItem& item, const Inode& named,
+                    const Inode* successor) {
   if (hasStood(c, rule, item.since)) return true;
   bool lastName = item.ending != Ending::MOVED && (named.directory() || named.nlink == 1);
-  if (!lastName) return false;
-  if (hasStood(c, rule, nanosOf(named.btime))) return true;                 // under another name
-  if (named.directory()) return firstPast(c.store, named.ino).has_value();  // it leads to these
-  // The last state of a document that was saved a moment before.
-  return rule.days != 0 && item.ending == Ending::DELETED &&
-         c.store.has(Table::PAST, key(item.of.value, item.cookie, item.since));
+  if (lastName && hasStood(c, rule, nanosOf(named.btime))) return true;  // under another name
+  if (named.directory())
+    return lastName && firstPast(c.store, named.ino).has_value();  // it leads to these
+  // A restore must not cost what was saved a moment ago.
+  bool isSetBack = successor != nullptr && successor->mtimeSet && successor->mtime < named.mtime;
+  return (isSetBack && rule.days != 0) || continuesDocument(c, rule, item);
 }
 
 Inode takeContents(Context& c, Inode& file, const std::vector<IndexedRow>& rows, InodeId ino) {
@@ -85,7 +99,8 @@ void beginName(Context& c, InodeId directory, uint64_t cookie, Dirent entry) {
   c.store.putName(directory, cookie, entry);
 }
 
-uint64_t endName(Context& c, InodeId directory, uint64_t cookie, const Inode& named, Ending how) {
+uint64_t endName(Context& c, InodeId directory, uint64_t cookie, const Inode& named, Ending how,
+                 const Inode* successor) {
   auto entry =
       Dirent::decode(KJ_ASSERT_NONNULL(c.store.get(Table::DIRENT, key(directory.value, cookie))));
   c.store.eraseName(directory, cookie, named.ino);
@@ -97,7 +112,8 @@ uint64_t endName(Context& c, InodeId directory, uint64_t cookie, const Inode& na
                 directory,
                 cookie,
                 now};
-  if (!isWorthKeeping(c, rule, item, named)) return rule.days == 0 || named.directory() ? 0 : since;
+  if (!isWorthKeeping(c, rule, item, named, successor))
+    return rule.days == 0 || named.directory() ? 0 : since;
   if (isFree(c.store, item)) addPast(c.store, item);
   return 0;
 }

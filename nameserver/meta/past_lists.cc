@@ -86,7 +86,6 @@ class Scope {
   // Where directories lie as seen from a PastScope, and what its caller may do in them.
  public:
   struct Where {
-    bool placed = false;              // there is a way to it from the root
     std::optional<std::string> path;  // none: it is not below the scope's directory
     InodeId today;                    // the directory that has this path now
     bool reached = false;             // the caller may search it, and all on the way
@@ -116,7 +115,7 @@ class Scope {
          at = way.back().of) {
       auto place = placeOf(store_, at);
       if (at == kRootInode)
-        known_[at] = entered({true, std::nullopt, at, true, true}, heldInode(store_, at));
+        known_[at] = entered({std::nullopt, at, true, true}, heldInode(store_, at));
       if (!place) break;
       way.push_back(kj::mv(*place));
     }
@@ -279,16 +278,18 @@ Outcome<PastPiece> PastQueries::purgeable(schema::PastScope::Reader r, Bytes cur
   PastPiece piece;
   piece.next = meta::scan(store_, cursor, [&](const meta::PastItem& item) {
     auto name = item.cookie == meta::kCookieHead ? meta::placeOf(store_, item.of) : item;
-    // An earlier piece may have taken the way to it.
-    if (!name || !scope.where(name->of).placed)
-      return meta::takeToPurge(store_, item, false, piece);
+    if (!name) return meta::Next::DIRECTORY;
     auto& where = scope.where(name->of);
     if (!where.path || !where.reached) return meta::Next::DIRECTORY;
-    if (!scope.covers(meta::joined(*where.path, name->name)) || !scope.isEarlyEnough(item))
-      return meta::Next::ENTRY;
+    auto path = meta::joined(*where.path, name->name);
+    if (!scope.covers(path) || !scope.isEarlyEnough(item)) return meta::Next::ENTRY;
     bool isLast = meta::placeOf(store_, item.ino).value().until == item.until;
-    if (item.ending == schema::Ending::MOVED && !isLast) return meta::Next::ENTRY;
-    if (scope.caller.owns(meta::heldInode(store_, item.ino)))
+    bool movedOn = item.ending == schema::Ending::MOVED && !isLast;
+    bool mereMove = movedOn && where.today == item.of && path != scope.path;
+    // What is the way to other entries stays as long as they do: the next pass may take it.
+    if (mereMove || (isLast && meta::firstPast(store_, item.ino))) return meta::Next::ENTRY;
+    auto owns = [&](InodeId ino) { return scope.caller.owns(meta::heldInode(store_, ino)); };
+    if (owns(item.ino) || (movedOn && owns(item.of)))
       return meta::takeToPurge(store_, item, isLast, piece);
     piece.denied += 1;
     return meta::Next::ENTRY;

@@ -57,14 +57,6 @@ Outcome<Inode> anyDirectory(Store& store, InodeId ino) {
   return Errno::STALE;
 }
 
-bool reachesBack(Store& store, const Inode& directory, uint64_t at) {
-  // People name whole seconds.
-  auto rule = ruleOf(store, directory.ino);
-  auto sums = store.past();
-  auto first = std::max(trusted(sums, rule.wholeSince), trusted(sums, nanosOf(directory.btime)));
-  return rule.days != 0 && at / kNanosPerSec >= first / kNanosPerSec;
-}
-
 }  // namespace
 }  // namespace meta
 
@@ -72,7 +64,8 @@ Outcome<meta::Rule> PastQueries::rule(InodeId directory) {
   auto inode = meta::anyDirectory(store_, directory);
   if (!inode.ok()) return inode.err();
   auto found = meta::ruleOf(store_, directory);
-  found.wholeSince = meta::trusted(sums(), found.wholeSince);
+  found.wholeSince = std::max(meta::trusted(sums(), found.wholeSince),
+                              meta::trusted(sums(), nanosOf(inode->btime)));
   if (sums().rules == 0) found.minAgeSec = kKeepMinAgeSec;
   return found;
 }
@@ -89,7 +82,10 @@ Outcome<PastInode> PastQueries::lookupAt(InodeId directory, Bytes name, uint64_t
   if (!parent.ok()) return parent.err();
   if (name.size() > kNameBytesMax) return Errno::NAME_TOO_LONG;
   if (name.size() == 0) {
-    if (!meta::reachesBack(store_, *parent, at)) return Errno::NO_ENT;
+    // People name whole seconds.
+    auto holds = *rule(directory);
+    if (holds.days == 0 || at / meta::kNanosPerSec < holds.wholeSince / meta::kNanosPerSec)
+      return Errno::NO_ENT;
     return PastInode{attrOf(store_, *parent), parent->kept, ""};
   }
   auto first = meta::firstCookie(name);

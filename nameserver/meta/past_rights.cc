@@ -8,6 +8,7 @@ namespace dfs::meta {
 namespace {
 
 constexpr uint32_t kGroupAndOthers = 011;  // times a right
+constexpr int kSuccessorsMax = 64;         // that have had the name since, and are looked at
 
 uint32_t withheld(Store& store, const Inode& today, const Inode& from, uint32_t rights) {
   // Those of the rights, as bits of a mode, that `today` may deny to somebody of the group or the others of `from`.
@@ -58,6 +59,11 @@ uint32_t modeInThePast(Store& store, const PastItem& name, const Inode& contents
   if (name.until != 0) {
     KJ_IF_MAYBE(today, store.findName(name.of, bytesOf(name.name)))
       closed |= withheldBy(store, today->entry.ino, contents);
+    auto later = firstPast(store, name.of, name.cookie, name.until + 1);
+    for (int i = 0; i < kSuccessorsMax && later && later->name == name.name; ++i) {
+      closed |= withheldBy(store, later->ino, contents);
+      later = firstPast(store, name.of, name.cookie, later->until + 1);
+    }
     if (wasPutAway(store, name)) closed = 077;
   }
   // An access list whose mask is empty is not looked at: whom it names would count among the others.

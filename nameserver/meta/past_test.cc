@@ -85,6 +85,7 @@ struct PastWorld : TestWorld {
     return sizes;
   }
   void purge(const std::string& path) {
+    auto before = q.past().sums().entries;
     PastPiece piece;
     do {
       piece = *q.past().purgeable(scope(path, kTop), bytesOf(piece.next));
@@ -96,6 +97,7 @@ struct PastWorld : TestWorld {
         }
       });
     } while (!piece.next.empty());
+    if (q.past().sums().entries < before) purge(path);
   }
 
   std::string blocksOf(InodeId ino) {
@@ -210,6 +212,36 @@ TEST(Past, AFileThatIsSavedAllTheTimeHasAVersionEachMinute) {
   }
 }
 
+TEST(Past, AnEditorThatMovesTheOldFileAsideLeavesVersionsToo) {
+  PastWorld w;
+  w.file(kTop, "doc", 1);
+  w.pass(60);
+  for (uint32_t size = 2; size <= 9; ++size) {
+    w.rename(kTop, "doc", kTop, "doc~");
+    w.file(kTop, "doc", size);
+    w.unlink(kTop, "doc~");
+    w.pass(21);
+  }
+  for (int again = 0; again < 3; ++again) {
+    w.unlink(kTop, "doc");
+    w.file(kTop, "doc", 10);
+  }
+  EXPECT_EQ(w.log("doc"), "10 9 7 4 1 ");
+}
+
+TEST(Past, APurgeLeavesTheWayToWhatIsAnothers) {
+  PastWorld w(7, 0);
+  w.chmod(kTop, 0777);
+  auto shared = w.mkdir(kTop, "shared").ino;
+  w.file(shared, "roots", 1);
+  w.chown(shared, 5, 5);
+  w.uid = 5;
+  w.unlink(shared, "roots");
+  w.rmdir(kTop, "shared");
+  w.purge("");
+  EXPECT_EQ(w.trash(), (Names{"shared", "shared/roots"}));
+}
+
 TEST(Past, ANameLeavesTheTrashWhenItsPathIsThereAgain) {
   PastWorld w;
   auto d = w.mkdir(kTop, "d").ino;
@@ -289,6 +321,8 @@ TEST(Past, NeitherTodaysRightsNorThoseOfThenAreWidened) {
   for (auto name : {"closed", "opened", "replaced", "hidden"})
     EXPECT_EQ(w.modeAt(name, when), 0600u) << name;
   EXPECT_EQ(w.modeAt("moved", when), 0644u);
+  w.unlink(kTop, "replaced");
+  EXPECT_EQ(w.modeAt("replaced", when), 0600u);
 }
 
 TEST(Past, AUserSeesWhatHeCouldAndPurgesWhatIsHis) {

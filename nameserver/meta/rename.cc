@@ -77,7 +77,7 @@ void move(Context& c, Ends& e, Bytes toName, Answer& out) {
   if (e.source.directory()) e.from().nlink -= 1;
   uint64_t since = 0;
   KJ_IF_MAYBE(target, e.target) {
-    since = endName(c, e.to().ino, e.toCookie, *target, schema::Ending::REPLACED);
+    since = endName(c, e.to().ino, e.toCookie, *target, schema::Ending::REPLACED, &e.source);
     if (target->directory()) e.to().nlink -= 1;
     dropName(c, *target, out);
   }

@@ -37,6 +37,13 @@ SessionId whoMayHold(const InodeAttr& attr, CallOrigin caller) {
   return attr.kind == schema::Kind::FILE ? SessionId() : caller.session;
 }
 
+kj::Promise<void> saved(Sessions& sessions, const std::vector<PastVersion>& all) {
+  // Whoever has just written and removed a file may know its size alone.
+  auto each = kj::heapArrayBuilder<kj::Promise<void>>(all.size());
+  for (auto& one : all) each.add(sessions.settleOne(one.attr.ino));
+  return kj::joinPromises(each.finish());
+}
+
 }  // namespace
 
 Task<void> Sessions::lookupAt(CallOrigin caller,
@@ -120,6 +127,8 @@ Task<void> Sessions::versions(CallOrigin caller,
   }
   co_await replicator_.confirm();
   auto all = queries_.past().versions(scope);
+  if (all.ok()) co_await saved(*this, *all);
+  all = queries_.past().versions(scope);
   auto results = context.getResults();
   results.setErr(all.err());
   if (all.ok()) putEntries(*all, results);
@@ -136,12 +145,8 @@ Task<void> Sessions::deleted(CallOrigin caller,
     co_await settleNamesBelow(caller, InodeId(params.getScope().getDirectory()));
   co_await replicator_.confirm();
   auto piece = look();
-  kj::Vector<kj::Promise<void>> sizes;
-  for (size_t i = 0; piece.ok() && i < piece->found.size(); ++i) {
-    if (auto ino = piece->found[i].attr.ino; leases_.holder(ino)) sizes.add(settleOne(ino));
-  }
-  if (!sizes.empty()) {
-    co_await kj::joinPromises(sizes.releaseAsArray());
+  if (piece.ok() && !piece->found.empty()) {
+    co_await saved(*this, piece->found);
     piece = look();
   }
   auto results = context.getResults();

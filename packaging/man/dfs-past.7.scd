@@ -27,8 +27,9 @@ A name that is removed, moved or replaced by a rename, and the contents of a fil
 *Writing in place makes no version.* What is appended to a file or written into it, as logs and databases do, shows in its past too, back to
 its last version. So do changes of mode, owner, times and extended attributes.
 
-*What stood for less than a minute is not kept*, so temporary files cost nothing. A file that is saved more often has a version for each minute,
-and the times in between read as the next version. *dfs keep* _DIR_ *--min-age 0s* keeps everything.
+*What stood for less than a minute is not kept*, so temporary files cost nothing. A tree that comes out of the trash lacks such files; *dfs restore --at*
+gives it as it was before them. A file that is saved more often has a version for each minute, and the times in between read as the next
+version, or as no file. *dfs keep* _DIR_ *--min-age 0s* keeps everything.
 
 Cutting a file that holds more than 1 TiB leaves no version; removing it does.
 
@@ -40,7 +41,7 @@ mount's process, the same followed by *Z* or *+01:00*, or *@* and seconds since 
 A time that the past of _DIR_ does not reach is "No such file or directory"; *dfs keep* _DIR_ says how far it reaches. A directory further down that
 keeps less shows what is left of it. Hard links appear as separate files.
 
-No listing shows *.snap*, so *find*, *du* and backups pass it by. Nothing of that name can be made where a past is kept; what is there already
+No listing shows *.snap*, so *find*, *du* and backups pass it by. Nothing of that name can be made through this version where a past is kept; what is there already
 stays, and hides the past of that one directory.
 
 # RIGHTS
@@ -49,7 +50,11 @@ An old file has the owner and mode that it had last. Its group and others lose w
 has its name now, or in the directory that it was moved to. So *chmod 600* closes old versions too, and *chmod 644* opens none. Set-id bits and
 capabilities of files are neither shown nor restored.
 
-A directory's owner sets its rule. A file's owner purges it; purging a deleted directory takes all that was in it.
+A directory's past goes with it. *Purge a directory before you open it to others*: they can read what was deleted there, where its own
+mode lets them. Nothing is restored into a directory that is more open than the deleted one of that path.
+
+A file's owner purges it. A directory's owner sets its rule. Lowering the days of a rule drops what is older at once; a new rule with fewer days
+leaves what was deleted before to the rule above.
 
 # ROOM
 

@@ -145,6 +145,7 @@ Makes a name server's directory out of a backup: the newest whole one of these f
 Copies all files out of the disks of a cluster that does not run, with owners, modes, times, links and extended attributes. The disks are
 only read, and may be mounted read-only. Of each block the newest copy is taken, and a bad part of it from another. Files that are not
 whole are named, have zeros there, and make the exit code 3. Blocks that the names do not know become files in _dfs-loose-blocks_.
+Deleted files and old versions are left out.
 
 *--data* _DIR_...
 	The directories of the stores, and that of the name server. Without the latter the newest backup on the stores is taken.
@@ -404,7 +405,7 @@ The versions of a file, newest first, also of a deleted one. The first column is
 # DFS RESTORE PLACE...
 
 Brings a file or a whole tree back as it was. Files that have not changed are left alone, and what has been added since stays. A file
-that is overwritten keeps today's rights, and its contents are kept as a version like any other: if they have stood long enough.
+that is overwritten keeps today's rights if it has the same owner, and its newer contents are kept as a version.
 
 *--at* _TIME_
 	As it was then. Required.

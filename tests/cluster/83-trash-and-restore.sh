@@ -98,5 +98,32 @@ owner trash purge "$C/home" --yes
 ends_with 4 "nothing deleted" "$DFS" trash restore old
 same "$("$DFS" log --json f | field state)" current
 same "$(facts t)" "$whole"
+
+say "a restore gives nothing away, and costs nothing"
+mkdir -m 700 private
+(umask 077 && echo secret | tee key private/key > linked)
+ln linked also
+moment=$(now)
+rm -r key private
+echo other > linked
+install -o 7 /dev/null key
+install -d -o 7 private
+"$DFS" restore key --at "$moment"
+same "$(stat -c '%u %a' key)" "0 600"
+for how in "trash restore private" "trash restore private/key" "restore private --at $moment"; do
+  read -ra words <<< "$how"
+  ends_with 5 "more open" "$DFS" "${words[@]}"
+done
+rmdir private
+"$DFS" restore . --at "$moment"
+same "$(stat -c %h linked) $(cat also)" "2 secret"
+"$DFS" keep . --days 30
+ask keep / --days 0
+moment=$(now)
+sed -i s/secret/work/ key
+"$DFS" keep . --min-age 1h
+saved=$(now)
+"$DFS" restore key --at "$moment"
+same "$(cat key) $("$DFS" cat key --at "$saved")" "secret work"
 cd /
 fsck_clean

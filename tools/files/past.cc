@@ -90,6 +90,16 @@ std::string ruleText(const KeepRule& rule) {
   return text + whose + "; the past reaches back to " + localTime(rule.since);
 }
 
+Task<std::string> caveatOfTree(Job& job, std::string path) {
+  auto directory = co_await job.tree().find(path + "/");
+  if (!directory.ok()) co_return "";
+  auto rule = co_await job.tree().vfs().past().keeping((*directory)->ino);
+  if (!rule.ok() || rule->minAgeSec == 0) co_return "";
+  co_return "\nFiles made in the last " + durationText(rule->minAgeSec) +
+      " before the deletion were not kept. `dfs restore --at TIME --to NEW` gives the tree from "
+      "before them.";
+}
+
 Task<KeepRule> changeRule(Job& job, const FileOptions& options, Operand operand, InodeId directory,
                           KeepRule rule) {
   if (rule.days == 0) rule = {kKeepDays, kKeepMinAgeSec};
@@ -164,6 +174,11 @@ Task<void> restoreFile(Job& job, const FileOptions& options, Operand operand) {
   }
   Tally tally(job, place, options.verbose ? "restored" : nullptr);
   auto err = co_await tally.watch(restore(job.tree(), operand.path, how, tally));
+  if (!options.target && (err == Errno::PERM || job.exitCode() == kExitDenied)) {
+    job.progress().say(
+        "nothing comes back into a directory that is more open than the deleted one, or another "
+        "user's; --to takes another place");
+  }
   if (err == Errno::EXIST || err == Errno::IS_DIR || err == Errno::NOT_DIR) {
     failCommand(
         kExitFailed,
@@ -176,6 +191,10 @@ Task<void> restoreFile(Job& job, const FileOptions& options, Operand operand) {
   auto text = shown(place.given) + ": " + entriesText(tally.entries()) + " restored";
   if (tally.entries() == 0 && job.exitCode() == kExitOk) {
     text += "; nothing that is kept differs (what is written in place leaves no version)";
+  }
+  if (options.at.empty() && tally.entries() > 1) {
+    auto caveat = co_await caveatOfTree(job, place.path);
+    text += caveat;
   }
   if (!options.quiet) co_await job.print(text + "\n");
 }

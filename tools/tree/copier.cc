@@ -26,13 +26,19 @@ InodeId Copier::identity(const Attr& from) {
   return options_.restores ? vfs_.past().origin(from.ino) : from.ino;
 }
 
-IfTaken Copier::ifTaken(const Spot& to) const {
-  // A user's own read-only file is not in the way of its earlier version.
+IfTaken Copier::ifTaken(const Attr& from, const Spot& to) const {
+  // A user's own read-only file is not in the way of its earlier version; another owner's rights are not for these contents.
   if (!options_.restores || options_.ifTaken != IfTaken::OVERWRITE || !to.inode)
     return options_.ifTaken;
   auto& old = **to.inode;
   bool ownReadOnly = old.uid == tree_.caller().uid && (old.mode & S_IWUSR) == 0;
-  return ownReadOnly ? IfTaken::DISPLACE : IfTaken::OVERWRITE;
+  return ownReadOnly || old.uid != from.uid ? IfTaken::DISPLACE : IfTaken::OVERWRITE;
+}
+
+bool Copier::wouldExpose(const Attr& old, const Attr& today) const {
+  bool wasPublic = (old.mode & 05) == 05;
+  bool isAnothers = today.uid != old.uid && today.uid != tree_.caller().uid;
+  return !wasPublic && (isAnothers || (today.mode & ~old.mode & 055) != 0);
 }
 
 Task<Errno> Copier::any(HeldInode from, Spot to, std::string path) {
@@ -43,6 +49,8 @@ Task<Errno> Copier::any(HeldInode from, Spot to, std::string path) {
     bool merges = from.isDirectory() && to.inode->isDirectory();
     if (!merges && options_.ifTaken == IfTaken::REFUSE) co_return Errno::EXIST;
     if (!merges && from.isDirectory()) co_return Errno::NOT_DIR;
+    if (merges && options_.restores && !unchanged && wouldExpose(*from, **to.inode))
+      co_return Errno::PERM;
   }
   observer_.begins(path, *from);
   auto work = from.isDirectory() ? directory(from, to, path)
@@ -121,11 +129,13 @@ Task<Errno> Copier::fileOrLink(HeldInode from, Spot to) {
   // Of a deleted file nobody knows how many names it had.
   bool mayBeLinked = options_.restores || (options_.preserve && from->nlink > 1);
   Links single;
-  auto& links = mayBeLinked && !to.inode ? links_[identity(*from)] : single;
+  auto& links = mayBeLinked && (options_.restores || !to.inode) ? links_[identity(*from)] : single;
   auto turn = co_await links.turn.alone();
   if (links.copy) {
-    auto linking = vfs_.link(links.copy, to.directory->ino, to.name, tree_.caller());
-    auto linked = co_await hold(tree_.host(), kj::mv(linking));
+    auto link = [&](const std::string& name) {
+      return vfs_.link(links.copy, to.directory->ino, name, tree_.caller());
+    };
+    auto linked = co_await makeInPlace(tree_, to, link);
     if (linked.ok()) observer_.copied(from->size);
     co_return linked.err();
   }
@@ -139,12 +149,12 @@ Task<Outcome<Attr>> Copier::file(HeldInode from, Spot to) {
   if (!source.ok()) co_return source.err();
   auto mode = co_await permissions(*from, *to.directory);
   if (!mode.ok()) co_return mode.err();
-  auto target = co_await beginFile(tree_, to, *mode | S_IWUSR, ifTaken(to));
+  auto target = co_await beginFile(tree_, to, *mode | S_IWUSR, ifTaken(*from, to));
   if (!target.ok()) co_return target.err();
   auto err = co_await contents(*source, *target);
   if (err == Errno::OK) err = co_await settle(*from, *target->inode());
   if (err != Errno::OK) co_return err;
-  Finishing how{.ifTaken = ifTaken(to), .durable = false};
+  Finishing how{.ifTaken = ifTaken(*from, to), .durable = false};
   bool likeSource = options_.preserve && !options_.restores;  // what is restored has today's rights
   if (likeSource && how.ifTaken == IfTaken::OVERWRITE) how.ifTaken = IfTaken::DISPLACE;
   co_return co_await finishFile(tree_, *target, to, how);

@@ -20,6 +20,8 @@ class Copier {
   Task<Outcome<HeldInode>> emptyDirectory(Attr from, Spot to);
   // Its maker may fill it, whatever the mode of `from`, until settle().
   Task<Errno> settle(Attr from, Attr made);
+  bool wouldExpose(const Attr& old, const Attr& today) const;
+  // What was in a deleted directory, if it came back into the one that has its path today.
 
  private:
   struct Links {
@@ -35,7 +37,7 @@ class Copier {
   Task<Errno> special(HeldInode from, Spot to);
   Task<Outcome<uint32_t>> permissions(Attr from, Attr parent);
   InodeId identity(const Attr& from);
-  IfTaken ifTaken(const Spot& to) const;
+  IfTaken ifTaken(const Attr& from, const Spot& to) const;
 
   Tree& tree_;
   Vfs& vfs_;

@@ -1,6 +1,7 @@
 // Restoring is copying out of the past. What `rm -r` has taken went piece by piece, so it is put
 // together from the entries of the trash rather than read at one moment.
 
+#include "common/time_text.h"
 #include "tools/tree/copier.h"
 #include "tools/tree/history.h"
 
@@ -52,6 +53,11 @@ class Restorer {
   Task<Outcome<Spot>> spotFor(std::string path);
   Task<Outcome<HeldInode>> directoryFor(std::string path);
   Task<Outcome<HeldInode>> revive(std::string source, Spot spot, std::string path);
+  Task<Errno> mayEnter(std::string source, Attr today);
+  bool heldSome(const PastEntry& entry) const {
+    return entry.attr.kind == schema::Kind::DIRECTORY && entry.ending == schema::Ending::DELETED &&
+           entry.until >= oldest_;
+  }
 
   Tree& tree_;
   const Restoring how_;
@@ -60,17 +66,21 @@ class Restorer {
   Descent descent_;
   Copier copier_;
   std::map<std::string, HeldInode> directories_;
+  Time oldest_;  // what comes back was there then, or later
   FifoLock makingWay_;
   std::vector<Made> made_;  // parents first
 };
 
 Task<Outcome<HeldInode>> Restorer::revive(std::string source, Spot spot, std::string path) {
-  // An empty directory like the last one that was at `source`.
+  // An empty directory like the last one that was at `source`, or the most closed of several that are merged.
   auto versions = co_await versionsOf(tree_, source);
   if (!versions.ok()) co_return versions.err();
   auto last = std::find_if(versions->begin(), versions->end(),
                            [](auto& one) { return one.attr.kind == schema::Kind::DIRECTORY; });
   if (last == versions->end()) co_return Errno::NOT_DIR;
+  for (auto one = last; one != versions->end(); ++one) {
+    if (heldSome(*one) && copier_.wouldExpose(one->attr, last->attr)) last = one;
+  }
   auto like = co_await hold(tree_.host(), tree_.vfs().past().reach(*last));
   if (!like.ok()) co_return like.err();
   auto err = co_await tree_.may(**like, kToSearch);
@@ -80,13 +90,28 @@ Task<Outcome<HeldInode>> Restorer::revive(std::string source, Spot spot, std::st
   co_return kj::mv(made);
 }
 
+Task<Errno> Restorer::mayEnter(std::string source, Attr today) {
+  if (today.ino == tree_.vfs().root() || today.ctime < oldest_)
+    co_return Errno::OK;  // it stood there then
+  auto versions = co_await versionsOf(tree_, source);
+  if (!versions.ok()) co_return versions.err() == Errno::NO_ENT ? Errno::OK : versions.err();
+  for (auto& one : *versions) {
+    if (heldSome(one) && copier_.wouldExpose(one.attr, today)) co_return Errno::PERM;
+  }
+  co_return Errno::OK;
+}
+
 Task<Outcome<Spot>> Restorer::topSpot() {
   // Above its own place, what is missing comes back too.
   auto end = how_.to.empty() ? to_.find('/', 1) : std::string::npos;
   for (; end != std::string::npos; end = to_.find('/', end + 1)) {
     auto spot = co_await tree_.locate(to_.substr(0, end), LastLink::KEEP);
     if (!spot.ok()) co_return spot.err();
-    if (spot->inode) continue;
+    if (spot->inode) {
+      auto err = co_await mayEnter(to_.substr(0, end), **spot->inode);
+      if (err != Errno::OK) co_return err;
+      continue;
+    }
     auto made = co_await revive(to_.substr(0, end), *spot, "");
     if (!made.ok()) co_return made.err();
   }
@@ -112,6 +137,9 @@ Task<Outcome<HeldInode>> Restorer::directoryFor(std::string path) {
     if (!made.ok()) co_return made.err();
     spot->inode = *made;
     observer_.done(path);
+  } else {
+    auto err = co_await mayEnter(from_ + path, **spot->inode);
+    if (err != Errno::OK) co_return err;
   }
   if (!spot->inode->isDirectory()) co_return Errno::NOT_DIR;
   co_return directories_.emplace(path, *spot->inode).first->second;
@@ -146,6 +174,7 @@ Task<Errno> Restorer::outOfTrash() {
   auto& items = trash->items;
   if (items.empty()) co_return Errno::NO_ENT;
   if (!how_.all) keepLastBurst(items);
+  oldest_ = items.back().entry.until;
   std::sort(items.begin(), items.end(), [](auto& a, auto& b) { return a.path > b.path; });
   auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(Descent::kLanes);
   for (uint32_t i = 0; i < Descent::kLanes; ++i) lanes.add(lane(items));
@@ -156,6 +185,7 @@ Task<Errno> Restorer::outOfTrash() {
 Task<Errno> Restorer::asItWas() {
   auto from = co_await tree_.findAt(from_, how_.at, LastLink::KEEP);
   if (!from.ok()) co_return from.err();
+  oldest_ = parseTime(how_.at).value_or(Time());
   auto spot = co_await topSpot();
   if (!spot.ok()) co_return spot.err();
   co_return co_await copier_.any(*from, *spot, "");

@@ -120,8 +120,12 @@ Task<Outcome<HeldInode>> Tree::findAt(std::string path, std::string time, LastLi
   if (!isName(time)) co_return Errno::INVAL;
   for (size_t cut = 0;;) {
     auto then = co_await below(path.substr(0, cut) + "/" + kSnapName + "/" + time);
-    if (!then.ok()) co_return then.err() == Errno::NOT_DIR ? Errno::NO_ENT : then.err();
-    auto found = co_await then->find(path.substr(cut), last);
+    Outcome<HeldInode> found = Errno::NO_ENT;  // a directory further down may keep more
+    if (then.ok()) {
+      found = co_await then->find(path.substr(cut), last);
+    } else if (then.err() != Errno::NOT_DIR) {
+      found = then.err();
+    }
     if (found.err() != Errno::NO_ENT || cut == path.size()) co_return kj::mv(found);
     cut = kj::min(path.find('/', cut + 1), path.size());
   }
