@@ -25,7 +25,7 @@ def run(pod, container, fields):
     yield from (f'--cap-drop={name}' for name in security.get('capabilities', {}).get('drop', []))
     yield f"--user={security.get('runAsUser', 0)}:{security.get('runAsGroup', 0)}"
     if security.get('readOnlyRootFilesystem'):
-        yield from ['--read-only', '--read-only-tmpfs=false']
+        yield from ['--read-only', '--read-only-tmpfs=false', '--tmpfs=/dev/shm:mode=1777']  # every pod has that
     if security.get('privileged'):
         yield '--privileged'
     yield container['image']
