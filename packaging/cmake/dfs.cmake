@@ -13,6 +13,9 @@ if(NOT RAFT_VERSION VERSION_EQUAL "0.22.1")
   message(FATAL_ERROR "DFS needs libraft 0.22.1 and found ${RAFT_VERSION}: older versions lose entries. "
                       "packaging/install-deps.sh installs it (on Debian 12 from bookworm-backports).")
 endif()
+# Statically, so that the programs run on a Debian 12 without backports. Its core, which is all that is used, needs no other library.
+find_library(DFS_RAFT_ARCHIVE libraft.a HINTS ${RAFT_LIBRARY_DIRS} REQUIRED)
+set_target_properties(PkgConfig::RAFT PROPERTIES INTERFACE_LINK_LIBRARIES ${DFS_RAFT_ARCHIVE})
 
 find_program(DFS_CCACHE ccache)
 if(DFS_CCACHE)
