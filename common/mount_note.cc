@@ -100,8 +100,22 @@ void removeMountNote(uint64_t device, int32_t pid) {
   auto file = fileOf(ownDirectory(), device);
   KJ_IF_MAYBE(note, noteIn(file)) {
     std::error_code ec;  // best effort, as the writing
-    if (note->pid == pid) fs::remove(file, ec);
+    if (note->pid != pid) return;
+    if (geteuid() == 0) fs::remove(deputySocket(device), ec);
+    fs::remove(file, ec);
   }
+}
+
+std::string deputySocket(uint64_t device) {
+  return "/run/dfs/mounts/" + std::to_string(device) + ".sock";
+}
+
+bool areClosedSockets(const std::vector<std::string>& nameservers) {
+  for (auto& name : nameservers) {
+    if (!name.starts_with("unix:") || access(name.c_str() + 5, W_OK) == 0 || errno != EACCES)
+      return false;
+  }
+  return !nameservers.empty();
 }
 
 kj::Maybe<MountNote> mountNoteOf(const std::string& path) {

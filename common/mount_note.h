@@ -30,4 +30,9 @@ kj::Maybe<MountNote> mountNoteOf(const std::string& path);
 // Of the mount in which `path` lies. Asks the kernel only, never the mount: its servers may be away.
 kj::Maybe<MountNote> mountNoteAt(uint64_t device);
 
+std::string deputySocket(
+    uint64_t device);  // beside the note of a mount of root's, and removed with it
+bool areClosedSockets(
+    const std::vector<std::string>& nameservers);  // Unix ones, denied to this user
+
 }  // namespace dfs

@@ -6,6 +6,7 @@
 #include "common/mounts.h"
 #include "common/retry.h"
 #include "common/waiting.h"
+#include "fuse-client/deputies.h"
 #include "fuse-client/mount_pages.h"
 
 #include <errno.h>
@@ -136,9 +137,15 @@ Task<void> Mount::start() {
     device_ = makedev(m->major, m->minor);
     auto words = options_.words;
     if (options_.readOnly) words.push_back("ro");
-    writeMountNote({device_, options_.mountpoint, options_.nameservers, getpid(), options_.subdir,
-                    kj::mv(words)});
+    MountNote note{device_,  options_.mountpoint, options_.nameservers,
+                   getpid(), options_.subdir,     kj::mv(words)};
+    writeMountNote(note);
     noted_ = true;
+    if (geteuid() == 0 && options_.allowOther && note.nameservers.front().starts_with("unix:")) {
+      auto failed = kj::runCatchingExceptions(
+          [&]() { deputies_ = kj::heap<Deputies>(note, vfs_->root().value); });
+      KJ_IF_MAYBE(e, failed) KJ_LOG(WARNING, "only root can use dfs on this mount", *e);
+    }
   }
 }
 

@@ -35,6 +35,8 @@ struct MountOptions {
   uint64_t attachMsMax = 30'000;  // how long a cluster may take to answer before mounting fails
 };
 
+class Deputies;
+
 class Mount {
  public:
   Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options);
@@ -61,6 +63,7 @@ class Mount {
   FuseChannel channel_;
   kj::Own<Invalidator> invalidator_;
   kj::Promise<void> ending_ = nullptr;  // answers what comes while finish() saves
+  kj::Own<Deputies> deputies_;          // null unless users need them
   uint64_t device_ = 0;
   bool noted_ = false;
 };

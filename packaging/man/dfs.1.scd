@@ -374,6 +374,10 @@ Restoring is copying out of the past, and needs no root: you must be allowed to 
 back has its mode, access list and attributes; files have their times too, and lose set-id bits. It belongs to you, or to its old owner
 if root restores.
 
+The sockets of an embedded or dev cluster that root has started are closed to other users. Given paths inside one mount, the mount runs
+*trash*, *log*, *restore*, *keep*, *ls*, *cat* and *info* for them, with their rights and without showing progress: 8 at a time for a
+user, 32 in all. Other verbs that ask the cluster need root there.
+
 # DFS TRASH
 
 *dfs trash ls* [_PLACE_...] [*-R* | *--recursive*]

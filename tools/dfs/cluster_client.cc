@@ -4,6 +4,7 @@
 
 #include "common/real_env.h"
 #include "common/sentence.h"
+#include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
 
 #include <kj/debug.h>
@@ -52,6 +53,7 @@ struct ClusterClient::Impl {
   }
 
   kj::Own<Connection> connect(const std::vector<std::string>& to, const std::string& who) {
+    refuseClosedSockets(to);
     auto addresses = textsOf(to);
     kj::Maybe<kj::Own<Connection>> made;
     auto wholeMs = patienceMs(kConnectMs);

@@ -2,10 +2,12 @@
 
 #include "tools/files/files.h"
 
+#include "common/mount_note.h"
 #include "common/time_text.h"
 #include "tools/dev/command_failure.h"
 #include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
+#include "tools/files/deputy.h"
 
 #include <memory>
 
@@ -84,6 +86,13 @@ std::vector<Operand> inOneTree(const std::vector<std::string>& words, std::vecto
   return operands;
 }
 
+bool needsDeputy(const FileVerb& verb, const std::vector<Place>& places) {
+  auto& first = places.front();
+  auto inFirst = [&](auto& p) { return p.device == first.device && p.bound == first.bound; };
+  return isErrand(verb.step) && first.device != 0 && std::ranges::all_of(places, inFirst) &&
+         areClosedSockets(first.nameservers);
+}
+
 int runVerb(const Where& where, FileVerb& verb) {
   readValues(verb);
   auto words = verb.paths;
@@ -100,10 +109,16 @@ int runVerb(const Where& where, FileVerb& verb) {
     places.push_back(placeIn(where, word, !onlyRead));
   }
   auto operands = inOneTree(words, places);
+  bool byDeputy = needsDeputy(verb, places);
+  if (byDeputy) {
+    for (auto& operand : operands) operand.path.insert(0, places[0].bound);
+  }
   if (hasTarget) {
     verb.target = operands.back();
     operands.pop_back();
   }
+  if (byDeputy) return askDeputy(places[0].device, verb.step, verb, kj::mv(operands));
+  refuseClosedSockets(places[0].nameservers);
   Remote remote(places[0].nameservers, places[0].subdir, ("dfs " + verb.line->get_name()).c_str());
   Job job(remote, kj::mv(operands), !verb.quiet);
   auto step = [&](const Operand& operand) { return verb.step(job, verb, operand); };

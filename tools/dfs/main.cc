@@ -5,6 +5,7 @@
 #include "common/process.h"
 #include "tools/dev/command_failure.h"
 #include "tools/dfs/verb.h"
+#include "tools/files/deputy.h"
 
 #include <kj/debug.h>
 #include <unistd.h>
@@ -155,5 +156,8 @@ int main(int argc, char** argv) {
   dfs::prepareCommand();
   dfs::Log log({"error", "", "dfs"});
   if (argc > 0 && dfs::isUmountHelper(argv[0])) return dfs::runUmountHelper(argc, argv);
+  if (argc == 4 && std::string_view(argv[1]) == "--deputy") {
+    return dfs::serveAsDeputy(strtoull(argv[2], nullptr, 10), strtoull(argv[3], nullptr, 10));
+  }
   return dfs::run(argc, argv);
 }

@@ -40,7 +40,7 @@ kj::Maybe<Place> inMount(const std::string& given, bool change) {
     KJ_IF_MAYBE(n, note) {
       auto inside = path.substr(m->point == "/" ? 0 : m->point.size());
       if (given.ends_with("/")) inside += "/";
-      return Place{n->nameservers, inside, n->subdir + m->root};
+      return Place{n->nameservers, inside, n->subdir + m->root, n->device, m->root};
     }
     failCommand(kExitUsage, "the mount of " + given +
                                 " does not say to you which cluster it is of; name the file "
@@ -75,6 +75,13 @@ Place placeIn(const Where& where, const std::string& given, bool change) {
 std::string defaultPlace(const Where& where) {
   bool named = !where.root.empty() || !where.nameservers.empty();
   return !named && dfsMountHolding(mountPath(".")) != nullptr ? "." : "/";
+}
+
+void refuseClosedSockets(const std::vector<std::string>& nameservers) {
+  if (!areClosedSockets(nameservers)) return;
+  failCommand(kExitDenied,
+              "this needs root here: the cluster's sockets are closed to you. With paths inside "
+              "one mount, trash, log, restore, keep, ls, cat and info do not");
 }
 
 Time timeCalled(const std::string& word) {

@@ -12,6 +12,8 @@ struct Place {
   std::vector<std::string> nameservers;
   std::string path;    // below `subdir`
   std::string subdir;  // of a mount: where it begins in the cluster
+  uint64_t device = 0;     // of that mount; 0: it was not named by one
+  std::string bound = {};  // of a bind mount: where it begins in the original
 };
 
 inline constexpr const char* kPlaceForms =
@@ -22,6 +24,8 @@ Place placeIn(const Where& where, const std::string& given, bool change);
 // Throws (usage, denied) if it is none of kPlaceForms, or is to be changed in a read-only mount.
 std::string defaultPlace(const Where& where);  // "." inside a mount, else the cluster's root
 Time timeCalled(const std::string& word);      // throws (usage) unless it is one of kTimeForms
+
+void refuseClosedSockets(const std::vector<std::string>& nameservers);  // throws (denied)
 
 bool inOneCluster(const Place& a, const Place& b);
 // Asks both if they name it differently. REQUIRES: this thread has no loop yet. Defined in status.cc.

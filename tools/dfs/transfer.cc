@@ -32,6 +32,7 @@ int put(const Where& where, const Arguments& a) {
     failCommand(kExitUsage, "standard input cannot be resumed, and has no mode and time to keep");
   }
   auto place = placeIn(where, a.to, true);
+  refuseClosedSockets(place.nameservers);
   Remote remote(place.nameservers, place.subdir, "dfs put");
   Progress progress(remote.env(), !a.quiet);
   Put work(remote, progress, a.options);
@@ -45,6 +46,7 @@ int get(const Where& where, Arguments a) {
     failCommand(kExitUsage, "standard output cannot be resumed, and keeps no mode and time");
   }
   auto place = placeIn(where, a.from, false);
+  refuseClosedSockets(place.nameservers);
   Remote remote(place.nameservers, place.subdir, "dfs get");
   Progress progress(remote.env(), !a.quiet);
   Get work(remote, progress, a.options);

@@ -1,0 +1,36 @@
+#pragma once
+// The socket at which ordinary users ask a mount of root's for a deputy (tools/files/deputy.h).
+//
+// Thread: one of its own, so that no user holds up the loop. Owner: the Mount.
+// Invariants:
+//   1. Nothing that a user sends is read in this process.
+//   2. Deputies are bounded in number, for each user too. They end with this object, which does not
+//      wait for them.
+
+#include "common/mount_note.h"
+
+#include <kj/io.h>
+#include <kj/thread.h>
+#include <sys/types.h>
+
+#include <map>
+
+namespace dfs {
+
+class Deputies {
+ public:
+  Deputies(const MountNote& note, uint64_t rootInode);
+  // Throws if it cannot listen. REQUIRES: the note is written; the socket is removed with it.
+  ~Deputies() noexcept(false);
+
+ private:
+  void serve();
+  void admit(int connection);
+
+  const std::string device_, rootInode_;
+  kj::AutoCloseFd listener_;
+  std::map<pid_t, uid_t> running_;
+  kj::Own<kj::Thread> thread_;
+};
+
+}  // namespace dfs

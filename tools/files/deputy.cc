@@ -1,0 +1,157 @@
+#include "tools/files/deputy.h"
+
+#include "common/config.h"
+#include "common/mount_note.h"
+#include "common/mounts.h"
+#include "common/process.h"
+#include "fuse-client/vfs/permits.h"
+#include "tools/dev/command_failure.h"
+
+#include <fcntl.h>
+#include <grp.h>
+#include <poll.h>
+#include <sys/fsuid.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include <climits>
+#include <cstring>
+#include <iostream>
+#include <thread>
+
+namespace dfs {
+namespace {
+
+constexpr int kConnection = STDIN_FILENO;
+constexpr size_t kErrandBytesMax = 1 << 20;
+constexpr int kUnreadErrorBytes = 1 << 20;
+constexpr unsigned kErrandSec = 10;  // to send it
+constexpr unsigned kCleanSec = 15;   // to end in good order
+
+kj::AutoCloseFd pipeFrom(int output) {
+  int ends[2];
+  KJ_SYSCALL(pipe(ends));
+  kj::AutoCloseFd readEnd(ends[0]), writeEnd(ends[1]);
+  KJ_SYSCALL(dup2(writeEnd, output));
+  return readEnd;
+}
+
+void sendOutputs() {
+  auto output = pipeFrom(STDOUT_FILENO), errors = pipeFrom(STDERR_FILENO);
+  // The loop writes errors itself. Who does not read them loses them, and stalls no session.
+  KJ_SYSCALL(fcntl(STDERR_FILENO, F_SETFL, O_NONBLOCK));
+  (void)fcntl(STDERR_FILENO, F_SETPIPE_SZ, kUnreadErrorBytes);
+  int fds[] = {output, errors};
+  char byte = 0;
+  iovec data{&byte, 1};
+  alignas(cmsghdr) char control[CMSG_SPACE(sizeof fds)] = {};
+  msghdr message{nullptr, 0, &data, 1, control, sizeof control, 0};
+  auto header = CMSG_FIRSTHDR(&message);
+  header->cmsg_len = CMSG_LEN(sizeof fds);
+  header->cmsg_level = SOL_SOCKET;
+  header->cmsg_type = SCM_RIGHTS;
+  memcpy(CMSG_DATA(header), fds, sizeof fds);
+  KJ_SYSCALL(sendmsg(kConnection, &message, MSG_NOSIGNAL));
+}
+
+void becomePeer() {
+  // The effective ids, by which Remote goes. The real and saved ones stay root's (invariant 2).
+  ucred peer{};
+  socklen_t size = sizeof peer;
+  KJ_SYSCALL(getsockopt(kConnection, SOL_SOCKET, SO_PEERCRED, &peer, &size));
+  std::vector<gid_t> groups(NGROUPS_MAX);
+  size = NGROUPS_MAX * sizeof(gid_t);
+  KJ_SYSCALL(getsockopt(kConnection, SOL_SOCKET, SO_PEERGROUPS, groups.data(), &size));
+  KJ_SYSCALL(setgroups(size / sizeof(gid_t), groups.data()));
+  KJ_SYSCALL(setresgid(0, peer.gid, 0));
+  KJ_SYSCALL(setresuid(0, peer.uid, 0));
+}
+
+MountLine reachMount(const MountNote& note) {
+  // The rights of its root are the tree's to check: to ask the mount might be to wait for ever.
+  auto above = note.path.substr(0, note.path.rfind('/') + 1) + ".";
+  struct stat st {};
+  if (stat(above.c_str(), &st) != 0) failCommand(kExitDenied, note.path + ": " + strerror(errno));
+  auto found = mountedAt(note.path);
+  KJ_IF_MAYBE(mount, found) {
+    if (makedev(mount->major, mount->minor) == note.device && mount->root.empty()) return *mount;
+  }
+  failCommand(kExitDenied, "this needs root here: the mount is no longer at " + note.path);
+}
+
+Errand readErrand() {
+  alarm(kErrandSec);
+  std::string bytes(kErrandBytesMax, '\0');
+  bytes.resize(kj::FdInputStream(kConnection).tryRead(bytes.data(), bytes.size(), bytes.size()));
+  alarm(0);
+  if (bytes.size() == kErrandBytesMax) failCommand(kExitUsage, "name fewer paths at a time");
+  return decodeErrand(bytes);
+}
+
+void endWithPeer() {
+  heedEndSignals();  // or the thread would take them
+  std::thread([]() {
+    pollfd hangUp{kConnection, 0, 0};
+    while (poll(&hangUp, 1, -1) < 1) continue;
+    alarm(kCleanSec);
+    kill(getpid(), SIGINT);
+  }).detach();
+}
+
+Task<void> work(Job& job, const Errand& errand, std::string point, InodeId mounted) {
+  auto root = co_await job.remote().must(job.tree().find("/"), point);
+  if (root->ino != mounted) {
+    failCommand(kExitDenied, "the directory that " + point + " shows was moved; mount it again");
+  }
+  co_await job.remote().demand(*root, kToSearch, point);
+  auto step = [&](const Operand& operand) { return errand.step(job, errand.options, operand); };
+  co_await job.each(step, errand.options.json);
+}
+
+int runErrand(uint64_t device, uint64_t rootInode) {
+  auto found =
+      mountNoteAt(device);  // before becomePeer(), after which the user's notes would count
+  auto& note = KJ_REQUIRE_NONNULL(found, "the mount has ended");
+  becomePeer();
+  reachMount(note);
+  setfsuid(0);                                  // opens the cluster's sockets
+  KJ_SYSCALL(prctl(PR_SET_PDEATHSIG, SIGINT));  // a change of ids would clear it
+  KJ_REQUIRE(getppid() == note.pid, "the mount has ended");
+
+  auto errand = readErrand();
+  auto mount = reachMount(note);  // as it is by now
+  if (errand.changes() && (mount.readOnly || !mount.options.starts_with("rw"))) {
+    failCommand(kExitDenied, note.path + " is a mount that is read-only");
+  }
+  umask(errand.umask);
+  if (!errand.zone.empty()) setenv("TZ", errand.zone.c_str(), 1);
+  tzset();
+  endWithPeer();
+  Remote remote(note.nameservers, note.subdir, kj::str("dfs for user ", geteuid()).cStr());
+  Job job(remote, kj::mv(errand.operands), false);
+  remote.run(work(job, errand, note.path, InodeId(rootInode)));
+  return job.exitCode();
+}
+
+}  // namespace
+
+int serveAsDeputy(uint64_t device, uint64_t rootInode) {
+  letEndSignalsEnd();  // the mount has blocked them
+  int code = kExitFailed;
+  auto failed = kj::runCatchingExceptions([&]() {
+    sendOutputs();
+    code = runErrand(device, rootInode);
+  });
+  KJ_IF_MAYBE(e, failed) {
+    std::cerr << "dfs: " << sentenceOfFailure(*e) << "\n";
+    code = exitCodeOf(*e);
+  }
+  auto byte = static_cast<uint8_t>(code);
+  (void)send(kConnection, &byte, 1, MSG_NOSIGNAL);  // the user may be gone
+  return code;
+}
+
+}  // namespace dfs

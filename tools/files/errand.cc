@@ -1,0 +1,106 @@
+#include "tools/files/errand.h"
+
+#include "common/config.h"
+#include "tools/dev/command_failure.h"
+
+#include <algorithm>
+#include <charconv>
+
+namespace dfs {
+namespace {
+
+constexpr const char* kForm = "errand 1";  // changes with kSteps and eachField()
+constexpr FileStep kSteps[] = {listFiles, describeFile, printFile,  listVersions,
+                               listTrash, restoreFile,  purgeTrash, keepPast};
+
+void expect(bool holds) {
+  if (!holds)
+    failCommand(kExitUsage,
+                "the mount does not understand this; use the dfs that is installed with it");
+}
+
+struct FieldWriter {
+  std::string bytes;
+
+  void field(const std::string& text) { bytes += text + '\0'; }
+  void field(std::integral auto number) { field(std::to_string(number)); }
+  void field(const Operand& operand) { fields(operand.given, operand.path); }
+  template <typename T> void field(const std::optional<T>& value) {
+    field(value.has_value());
+    if (value) field(*value);
+  }
+  void fields(const auto&... all) { (field(all), ...); }
+};
+
+struct FieldReader {
+  std::string_view rest;
+
+  template <typename T> T next() {
+    T value{};
+    field(value);
+    return value;
+  }
+  void field(std::string& text) {
+    auto end = rest.find('\0');
+    expect(end != rest.npos);
+    text = rest.substr(0, end);
+    rest.remove_prefix(end + 1);
+  }
+  void field(std::integral auto& number) {
+    auto text = next<std::string>();
+    auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    expect(error == std::errc() && *end == '\0');
+  }
+  void field(bool& flag) { flag = next<int>() != 0; }
+  void field(Operand& operand) { fields(operand.given, operand.path); }
+  template <typename T> void field(std::optional<T>& value) {
+    if (next<bool>()) value = next<T>();
+  }
+  void fields(auto&... all) { (field(all), ...); }
+};
+
+void eachField(auto& coder, Errand& errand) {
+  auto& o = errand.options;
+  coder.fields(errand.umask, errand.zone, o.json, o.quiet, o.verbose, o.recursive, o.all, o.at,
+               o.longForm, o.human, o.itself, o.byTime, o.bySize, o.target, o.yes, o.before.sec,
+               o.before.nsec, o.inherit, o.days, o.minAgeSec);
+}
+
+bool namesFile(const std::string& zone) {
+  return zone.starts_with('/') || zone.starts_with(':') || zone.find("..") != zone.npos;
+}
+
+}  // namespace
+
+bool Errand::changes() const {
+  return step == restoreFile || step == purgeTrash || options.setsRule();
+}
+
+bool isErrand(FileStep step) {
+  return std::ranges::count(kSteps, step) > 0;
+}
+
+std::string encodeErrand(Errand errand) {
+  FieldWriter out;
+  out.fields(std::string(kForm), std::ranges::find(kSteps, errand.step) - kSteps);
+  eachField(out, errand);
+  out.field(errand.operands.size());
+  for (auto& operand : errand.operands) out.field(operand);
+  return out.bytes;
+}
+
+Errand decodeErrand(const std::string& bytes) {
+  FieldReader in{bytes};
+  expect(in.next<std::string>() == kForm);
+  auto step = in.next<size_t>();
+  expect(step < std::size(kSteps));
+  Errand errand;
+  errand.step = kSteps[step];
+  eachField(in, errand);
+  for (auto n = in.next<size_t>(); n > 0; --n) errand.operands.push_back(in.next<Operand>());
+  expect(in.rest.empty() && errand.options.days.value_or(0) <= kKeepDaysMax);
+  if (namesFile(errand.zone)) errand.zone.clear();
+  return errand;
+}
+
+}  // namespace dfs
