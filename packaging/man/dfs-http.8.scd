@@ -97,7 +97,8 @@ POST /dir/
 	Stores each file of a multipart form. If one fails, those before it stay.
 
 MKCOL, DELETE, MOVE, COPY, PROPFIND, PROPPATCH, LOCK, UNLOCK
-	WebDAV classes 1 and 2. DELETE removes a directory with all that is in it.
+	WebDAV classes 1 and 2. DELETE removes a directory with all that is in it. So do MOVE and COPY with a directory at the Destination,
+	before they begin, unless Overwrite: F is sent; a COPY that fails later does not put it back. A Destination on another host gets 502.
 
 GET /path?at=_TIME_, GET /file?versions, GET /dir/?deleted
 	The past. _TIME_ is like 2026-01-31T12:00Z, or an age like 2h. The two lists have 5000 entries at most.
@@ -136,10 +137,16 @@ seconds is closed. Files are limited by space alone. PROPFIND of a directory nee
 A WebDAV lock lasts an hour at most unless it is refreshed. It binds the clients of all gateways that use that path, but no program
 on a mount. A file that such a program has locked cannot be replaced, moved or removed by its name (423).
 
+An ETag stands for inode, size and modification time, so it misses a write in place after which the time is set back. A download
+during which a program on a mount writes in place may hold both old and new bytes.
+
+The path of a token's directory, or of *--anonymous-path*, must hold no symbolic link (403).
+
 Symbolic links are followed while they are relative and stay inside the token's directory. PROPFIND lists links to files as files, and
 leaves out links to directories and special files. Reading does not move access times.
 
-The name .dfs cannot be used in the top directory; without a token, neither can healthz, readyz and metrics.
+The name .dfs cannot be used in the top directory; without a token, neither can healthz, readyz and metrics. Names like
+._NAME_.dfs-part mark unfinished files: they are not listed and cannot be made.
 
 # EXAMPLES
 

@@ -16,9 +16,8 @@ grep -a summary litmus.out
 same "$(grep -ac ' 0 failed' litmus.out)" 5
 
 say "locks between gateways"
-lockinfo='<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype></lockinfo>'
 expect 201 /d -X MKCOL
-expect 201 /d/f -X LOCK -d "$lockinfo"
+expect 201 /d/f -X LOCK -d "$LOCKINFO"
 lock=$(field lock-token)
 URL=$second expect 423 /d/f -X PUT -d text
 URL=$second expect 423 /d -X DELETE

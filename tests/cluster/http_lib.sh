@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2034
 # What the tests of the gateway share. Source it after lib.sh.
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
+LOCKINFO='<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype></lockinfo>'
 
 extra_cleanup() { disown -a; } # or the shell reports each gateway that is killed at the end
 

@@ -129,8 +129,7 @@ class RunningGateway final : public Gateway {
     if (!secret.empty()) identity = co_await findToken(state_, secret);
     if (!identity) refuse(401, "this token is unknown, revoked or expired; ask for a new one");
     identity->caller.umask = options_.umask;
-    Tree tree(host_, identity->caller);
-    if (!identity->subtree.empty()) tree = co_await must(tree.below(pathOf(identity->subtree)));
+    auto tree = co_await treeOf(host_, *identity);
     auto at = timeAskedFor(target, env_.clock.wallTime());
     co_return kj::heap(Call{services_, request, kj::mv(target), kj::mv(*identity), kj::mv(secret),
                             kj::mv(tree), kj::mv(at)});

@@ -26,6 +26,10 @@ Task<Response> routePost(Call& call) {
   if (call.asks("restore")) return postRestore(call);
   if (call.request.fields.has("tus-resumable")) return beginUpload(call);
   if (mainValueOf(call.field("content-type")) == "multipart/form-data") return postForm(call);
+  // A ?restore that is misspelt or left out must not empty the file.
+  if (!call.target.query.empty()) refuse(400, "POST takes ?restore, or a body and no query");
+  if (call.request.length == 0 && !call.request.fields.has("content-length"))
+    refuse(411, "send the file as the body, or add ?restore");
   return putFile(call);
 }
 

@@ -10,7 +10,6 @@ namespace dfs::gateway {
 namespace {
 
 constexpr const char* kDateForm = "%a, %d %b %Y %H:%M:%S GMT";
-constexpr int64_t kEndOf9999 = 253'402'300'799;
 
 }  // namespace
 

@@ -12,6 +12,8 @@
 
 namespace dfs::gateway {
 
+inline constexpr int64_t kEndOf9999 = 253'402'300'799;  // the last second that a date can say
+
 class Fields {
   // Of a request. Names are asked for in lower case.
  public:

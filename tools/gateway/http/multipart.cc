@@ -41,9 +41,19 @@ Task<void> Multipart::fetch() {
   end_ += bytes;
 }
 
+Task<void> Multipart::checkBoundary() {
+  auto rest = [this]() { return unread().substr(delimiter_.size()); };
+  while (!rest().starts_with("--") && rest().find('\n') == std::string_view::npos) co_await fetch();
+  auto line = rest();
+  if (line.starts_with("--")) line.remove_prefix(2);
+  if (!trimmed(takeUntil(line, '\n')).empty())
+    refuse(400, "the form's boundary occurs in its contents; choose another one");
+}
+
 Task<size_t> Multipart::contentBytes() {
   while (unread().size() < delimiter_.size()) co_await fetch();
   auto at = unread().find(delimiter_);
+  if (at == 0) co_await checkBoundary();
   co_return at != std::string_view::npos ? at : unread().size() - delimiter_.size() + 1;
 }
 
@@ -58,14 +68,11 @@ kj::Promise<size_t> Multipart::read(kj::ArrayPtr<kj::byte> into) {
 Task<std::optional<Fields>> Multipart::nextPart() {
   for (size_t skipped = 1; skipped > 0; from_ += skipped) skipped = co_await contentBytes();
   from_ += delimiter_.size();
-  while (unread().size() < 2) co_await fetch();
   if (unread().starts_with("--")) co_return std::nullopt;
   while (unread().find("\r\n\r\n") == std::string_view::npos) co_await fetch();
   auto header = unread().substr(0, unread().find("\r\n\r\n"));
   from_ += header.size() + 4;
-  if (!trimmed(takeUntil(header, '\n')).empty()) {
-    refuse(400, "the form's boundary occurs in its contents; choose another one");
-  }
+  takeUntil(header, '\n');
   Fields fields;
   while (!header.empty()) {
     auto value = takeUntil(header, '\n');

@@ -20,6 +20,7 @@ class Multipart final : public Input {
  private:
   std::string_view unread() const { return {buffer_.begin() + from_, end_ - from_}; }
   Task<void> fetch();
+  Task<void> checkBoundary();   // with which the unread bytes begin
   Task<size_t> contentBytes();  // how many of the unread bytes are the part's; 0 at its end
   Task<std::optional<Fields>> nextPart();
 

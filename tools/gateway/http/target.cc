@@ -27,6 +27,11 @@ std::string_view withoutHost(std::string_view url) {
   return url.substr(std::min(url.find_first_of("/?", 2), url.size()));
 }
 
+std::string hostNameOf(std::string_view authority) {
+  if (authority.find('@') != authority.npos) takeUntil(authority, '@');
+  return lowered(takeUntil(authority, authority.starts_with('[') ? ']' : ':'));
+}
+
 }  // namespace
 
 Target parseTarget(std::string_view url) {
@@ -39,6 +44,12 @@ Target parseTarget(std::string_view url) {
     if (!part.empty()) checkName(target.names.emplace_back(percentDecoded(part)));
   }
   return target;
+}
+
+bool isOnHost(std::string_view url, std::string_view host) {
+  url.remove_suffix(withoutHost(url).size());
+  if (url.empty() || host.empty()) return true;
+  return hostNameOf(url.substr(url.rfind('/') + 1)) == hostNameOf(host);
 }
 
 Query parseQuery(std::string_view text) {

@@ -28,7 +28,6 @@
 
 namespace dfs::page {
 
-inline constexpr const char* kContentType = "text/html; charset=utf-8";
 inline constexpr const char* kContentSecurityPolicy =
     "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; "
     "connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";

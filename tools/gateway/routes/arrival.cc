@@ -15,7 +15,7 @@ std::optional<Time> mtimeOf(const Call& call) {
   bool negative = text.starts_with('-');
   text.remove_prefix(negative ? 1 : 0);
   auto seconds = parseNumber(takeUntil(text, '.'));
-  if (!seconds) refuse(400, "X-OC-Mtime must be seconds since 1970");
+  if (!seconds || *seconds > kEndOf9999) refuse(400, "X-OC-Mtime must be seconds since 1970");
   return Time{static_cast<int64_t>(*seconds) * (negative ? -1 : 1), 0};
 }
 

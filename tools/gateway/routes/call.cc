@@ -1,6 +1,7 @@
 #include "tools/gateway/routes/call.h"
 
 #include "fuse-client/vfs/past.h"
+#include "tools/tree/new_file.h"
 
 namespace dfs::gateway {
 namespace {
@@ -28,13 +29,19 @@ Attr Call::told(Attr attr) const {
   return attr;
 }
 
+bool Call::isPast(const Spot& spot) const {
+  auto& attr = spot.inode ? **spot.inode : *spot.directory;
+  return told(attr).ino != attr.ino;
+}
+
 kj::Promise<HeldInode> Call::find() {
   return must(tree.findAt(pathOf(target.names), at));
 }
 
-Task<Spot> Call::existing(Names names, LastLink last) {
-  auto spot = co_await must(tree.locate(pathOf(names), last));
-  refuseReserved(*this, names, spot);
+Task<Spot> Call::existing(LastLink last) {
+  auto path = pathOf(target.names) + (target.endsInSlash ? "/" : "");
+  auto spot = co_await must(tree.locate(path, last));
+  refuseReserved(*this, target.names, spot);
   if (!spot.inode) refuse(Errno::NO_ENT);
   co_return spot;
 }
@@ -46,6 +53,8 @@ Task<Spot> Call::place(Names names, LastLink last) {
   }
   auto spot = must(kj::mv(located));
   refuseReserved(*this, names, spot);
+  if (isPast(spot)) refuse(Errno::RO_FS);
+  if (isPartName(spot.name)) refuse(403, "such a name marks an unfinished file; choose another");
   co_return spot;
 }
 

@@ -41,11 +41,12 @@ struct Call {
   bool isReserved(const std::string& nameAtTheTop) const;  // its URL is the gateway's own
   page::Context pageContext() const;
   Attr told(Attr attr) const;  // out of the past too with a number that all gateways agree on
+  bool isPast(const Spot& spot) const;  // .snap, or below it
   Pace pace() const { return {services.buffers, tree.host().env().clock}; }
 
-  kj::Promise<HeldInode> find();                    // the target, to be read
-  Task<Spot> existing(Names names, LastLink last);  // to be changed. 404
-  Task<Spot> place(Names names, LastLink last);  // the same, but it may be free. 409: no directory
+  kj::Promise<HeldInode> find();                 // the target, to be read
+  Task<Spot> existing(LastLink last);            // the target, to be changed or copied. 404
+  Task<Spot> place(Names names, LastLink last);  // to be changed or made. 409: no directory
   kj::Promise<Spot> again(const Spot& spot);     // looked up anew
   Task<Turn> turn(std::vector<std::string> subjects);
 };

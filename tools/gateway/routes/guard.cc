@@ -17,7 +17,7 @@ Task<bool> listHolds(Call& call, const IfList& list, Names names) {
     auto named = [&](const DavLock& lock) {
       return lock.covers(path) && lock.token() == term.value;
     };
-    bool is = term.isEtag ? found.ok() && validatorsOf(**found).etag == term.value
+    bool is = term.isEtag ? found.ok() && validatorsOf(call.told(**found)).etag == term.value
                           : std::any_of(locks.begin(), locks.end(), named);
     if (is == term.negated) co_return false;
   }
@@ -44,7 +44,7 @@ bool submits(const Call& call, const DavLock& lock) {
 
 Task<void> checkConditions(Call& call, Names names, Spot spot) {
   std::optional<Validators> current;
-  if (spot.inode) current = validatorsOf(**spot.inode);
+  if (spot.inode) current = validatorsOf(call.told(**spot.inode));
   if (judge(call.request.fields, current, false) != Verdict::GO_ON) {
     refuse(412, current ? "something else is there than the request expects; look at it again"
                         : "the request expects a file that is not there");

@@ -63,6 +63,7 @@ Task<Response> refreshLock(Call& call) {
 }
 
 Task<void> mayLock(Call& call, Spot spot) {
+  if (!spot.inode && call.target.endsInSlash) refuse(405, "make the directory first, with MKCOL");
   auto inode = spot.inode.value_or(spot.directory);
   co_await must(call.tree.may(*inode, kToWrite));
   // Else anybody could hold up all users of a directory like /tmp.

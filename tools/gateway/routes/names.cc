@@ -22,6 +22,7 @@ bool goesDeep(const Call& call, bool mayBeFlat) {
 Task<void> checkRemoval(Call& call, Spot spot) {
   refuseTop(call.target.names);
   if (!spot.inode) refuse(Errno::NO_ENT);
+  if (call.isPast(spot)) refuse(Errno::RO_FS);
   goesDeep(call, !spot.inode->isDirectory());
   co_await checkConditions(call, call.target.names, spot);
   co_await checkDavLocks(call, call.target.names, Change::NAME);
@@ -37,8 +38,12 @@ Task<void> removeAll(Call& call, Names names, Spot spot) {
 }
 
 Names destinationOf(const Call& call) {
-  if (call.field("destination").empty()) refuse(400, "say where to in the header Destination");
-  auto names = parseTarget(call.field("destination")).names;
+  auto url = call.field("destination");
+  if (url.empty()) refuse(400, "say where to in the header Destination");
+  if (!isOnHost(url, call.field("host")))
+    refuse(502, "the Destination is on another host, or a proxy has changed the Host header");
+  if (url.find('?') != url.npos) refuse(400, "a Destination has no query; write a ? as %3F");
+  auto names = parseTarget(url).names;
   refuseTop(names);
   return names;
 }
@@ -66,13 +71,29 @@ bool mustBeCleared(const Spot& from, const Spot& to) {
   return to.inode && (from.inode->isDirectory() || to.inode->isDirectory());
 }
 
-Task<void> checkDestination(Call& call, Spot from, Names names, Spot to) {
+void refuseSame(const Spot& from, const Spot& to) {
   if (to.inode && (*to.inode)->ino == (*from.inode)->ino)
     refuse(403, "source and destination are the same");
+}
+
+Task<void> protectLinkTarget(Call& call, Spot to) {
+  // Clients see a link as the file that it leads to, and expect that to outlast the move.
+  auto real = co_await call.tree.locate(pathOf(call.target.names), LastLink::FOLLOW);
+  if (real.err() == Errno::IO) refuse(Errno::IO);
+  if (!real.ok() || !real->inode || call.isPast(*real)) co_return;
+  refuseSame(*real, to);
+  co_await refuseInside(call, real->directory, *to.inode);
+}
+
+Task<void> checkDestination(Call& call, Spot from, Names names, Spot to) {
+  refuseSame(from, to);
   if (to.inode && !mayOverwrite(call)) refuseTaken();
   co_await checkDavLocks(call, kj::mv(names), Change::NAME);
   co_await checkProgramLocks(call, to);
+  if (to.inode && from.inode->isSymlink()) co_await protectLinkTarget(call, to);
   if (!mustBeCleared(from, to)) co_return;
+  // What is cleared away may be the source itself, and too young to be kept.
+  if (call.isPast(from)) refuse(409, "copy this to a free name, or use POST with ?restore");
   co_await refuseInside(call, from.directory, *to.inode);
   co_await refuseInside(call, to.directory, *from.inode);
 }
@@ -94,7 +115,7 @@ Task<Response> makeDirectory(Call& call) {
 }
 
 Task<Response> removeName(Call& call) {
-  auto spot = co_await call.existing(call.target.names, LastLink::KEEP);
+  auto spot = co_await call.existing(LastLink::KEEP);
   auto turn = co_await call.turn({subjectOf(spot)});
   spot = co_await call.again(spot);
   co_await checkRemoval(call, spot);
@@ -105,7 +126,7 @@ Task<Response> removeName(Call& call) {
 
 Task<Response> moveName(Call& call) {
   auto names = destinationOf(call);
-  auto from = co_await call.existing(call.target.names, LastLink::KEEP);
+  auto from = co_await call.existing(LastLink::KEEP);
   auto to = co_await call.place(names, LastLink::KEEP);
   auto turn = co_await call.turn({subjectOf(from), subjectOf(to)});
   from = co_await call.again(from);
@@ -132,9 +153,10 @@ Task<Response> copyName(Call& call) {
   options.contents = goesDeep(call, true);
   options.attributes = true;
   options.ifTaken = mayOverwrite(call) ? IfTaken::OVERWRITE : IfTaken::REFUSE;
-  auto from = co_await call.existing(call.target.names, LastLink::FOLLOW);
+  auto from = co_await call.existing(LastLink::FOLLOW);
   if ((*from.inode)->ino == kRootInode) refuse(403, "the top cannot be copied into itself");
-  co_await must(call.tree.may(**from.inode, kToRead));
+  if (!from.inode->isFile() && !from.inode->isDirectory()) refuse(Errno::INVAL);
+  co_await must(call.tree.may(**from.inode, from.inode->isFile() ? kToRead : kToRead | kToSearch));
   auto to = co_await call.place(names, LastLink::KEEP);
   auto turn = co_await call.turn({subjectOf(to)});
   to = co_await call.again(to);

@@ -33,9 +33,9 @@ Task<Response> patchProperties(Call& call) {
   auto update = co_await readXml(call, "propertyupdate");
   if (!update) refuse(400, "send a propertyupdate as the body");
   auto& names = call.target.names;
-  auto spot = co_await call.existing(names, LastLink::FOLLOW);
+  auto spot = co_await call.existing(LastLink::FOLLOW);
   auto turn = co_await call.turn({subjectOf(spot)});
-  spot = co_await call.existing(names, LastLink::FOLLOW);
+  spot = co_await call.existing(LastLink::FOLLOW);
   auto& inode = *spot.inode;
   co_await must(call.tree.may(*inode, kToRead | kToWrite));
   co_await checkConditions(call, names, spot);

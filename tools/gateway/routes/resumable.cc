@@ -14,8 +14,8 @@ namespace {
 constexpr int64_t kCheckpointSec = 2;  // of an upload a killed gateway loses so much, and a piece
 constexpr unsigned kPatchSilenceSec = 15;  // then the turn is free for the client's next connection
 constexpr size_t kKeptFieldBytesMax = 4096;
-constexpr const char* kKeptFields[] = {"upload-metadata", "if-match", "if-none-match",
-                                       "if-unmodified-since", "x-oc-mtime"};
+constexpr const char* kKeptFields[] = {
+    "upload-metadata", "if", "if-match", "if-none-match", "if-unmodified-since", "x-oc-mtime"};
 
 void checkTusVersion(const Call& call) {
   if (call.field("tus-resumable") != kTusVersion) refuse(412, "send Tus-Resumable: 1.0.0");

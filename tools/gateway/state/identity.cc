@@ -1,6 +1,7 @@
 #include "tools/gateway/state/identity.h"
 
 #include "common/split.h"
+#include "tools/gateway/http/errors.h"
 #include "tools/gateway/http/fields.h"
 #include "tools/gateway/http/refusal.h"
 
@@ -49,6 +50,19 @@ Names subtreeOf(const std::string& path) {
   auto names = split(path, '/');
   for (auto& name : names) checkName(name);
   return names;
+}
+
+Task<Tree> treeOf(TreeHost& host, const Identity& identity) {
+  Tree tree(host, identity.caller);
+  for (auto& name : identity.subtree) {
+    auto named = co_await must(tree.find(name, LastLink::KEEP));
+    if (named.isSymlink())
+      refuse(403, "the path of the directory to serve holds a symbolic link; name its real path");
+    tree = co_await must(tree.below(name));
+    auto entered = co_await must(tree.find("/"));
+    if (entered->ino != named->ino) refuse(503, "your directory was just replaced; try again");
+  }
+  co_return tree;
 }
 
 Query valuesOf(const Identity& identity) {

@@ -1,10 +1,10 @@
 #pragma once
 // As whom a request acts, and how far it reaches.
 //
-// Thread: any; identityOf() may block on the machine's user database.
+// Thread: any, but the loop's for treeOf(); identityOf() may block on the machine's user database.
 
-#include "fuse-client/vfs/vfs.h"
 #include "tools/gateway/http/target.h"
+#include "tools/tree/tree.h"
 
 #include <optional>
 
@@ -20,6 +20,10 @@ struct Identity {
 Identity identityOf(const std::string& user);
 // A user of this machine with its groups, or "UID:GID[,GID...]". Refuses others, and root (400).
 Names subtreeOf(const std::string& path);  // refuses dots (400)
+
+Task<Tree> treeOf(TreeHost& host, const Identity& identity);
+// Refuses a symbolic link on the way to the subtree (403): whoever put it there would choose what
+// the identity sees.
 
 Query valuesOf(const Identity& identity);
 std::optional<Identity> identityIn(Query values);  // nothing: damaged, or of a later version

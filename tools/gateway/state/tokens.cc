@@ -21,6 +21,7 @@ std::optional<Token> tokenIn(Record record) {
 }  // namespace
 
 Task<std::string> createToken(State& state, Identity identity, uint64_t lifeSec) {
+  co_await treeOf(state.tree().host(), identity);
   auto secret = "dfs_" + randomHex(kSecretBytes);
   Record record{sha256Hex(secret), valuesOf(identity)};
   record.values["created"] = std::to_string(state.nowSec());
