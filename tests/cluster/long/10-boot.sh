@@ -34,8 +34,8 @@ healthy() { for _ in $(seq 90); do [ "$(timeout 10 dfs health 2>&1)" = ok ] && r
 T
 boot() { # CLAIM...: of /etc/boot-test
   local claim
-  nice "$here/long/machine.sh" "$d" 900 > "$ROOT/boot.log" 2>&1 || { tail -n 60 "$ROOT/boot.log"; fail "the machine did not go off by itself"; }
-  grep -aE '^(passed|FAILED):' "$ROOT/boot.log" || true
+  "$here/long/machine.sh" "$d" 900 > "$ROOT/boot.log" 2>&1 || { tail -n 60 "$ROOT/boot.log"; fail "the machine did not go off by itself"; }
+  grep -aE '^(passed:|FAILED:|dfs-.*service)' "$ROOT/boot.log" || true
   for claim; do grep -aqF "passed: $claim" "$ROOT/boot.log" || { tail -n 60 "$ROOT/boot.log"; fail "$claim"; }; done
 }
 

@@ -89,7 +89,7 @@ chmod +x "$first/init"
 accel=${ACCEL:-tcg,thread=multi}
 timeout "$seconds" qemu-system-x86_64 -accel "$accel" -cpu max -smp 2 -m 3072 -display none -serial stdio -monitor none \
   -no-reboot -nic none -kernel "$kernel/boot/vmlinuz-$version" -initrd "$d/first.gz" \
-  -append "console=ttyS0 quiet panic=-1 mitigations=off systemd.show_status=0" \
+  -append "console=ttyS0 quiet panic=-1 no_timer_check mitigations=off systemd.show_status=0" \
   -drive "file=$d/disk,format=raw,if=virtio" \
   -virtfs local,path=/usr,mount_tag=usr,security_model=none,readonly=on,multidevs=remap \
   -virtfs "local,path=$d/usr,mount_tag=over,security_model=none,readonly=on,multidevs=remap" < /dev/null
