@@ -75,6 +75,10 @@ void writeMountNote(const MountNote& note) {
   auto written = kj::runCatchingExceptions(
       [&]() { replaceFile(fileOf(directory, note.device), dumped(json) + "\n"); });
   (void)written;  // best effort
+  if (geteuid() != 0) return;
+  // Every user of the mount needs it, whatever root's umask is.
+  for (auto& path : {directory + "/..", directory}) chmod(path.c_str(), 0755);
+  chmod(fileOf(directory, note.device).c_str(), 0644);
 }
 
 kj::Maybe<MountNote> mountNoteAt(uint64_t device) {

@@ -7,7 +7,7 @@ cd "$ROOT"
 cp "$DFS" dfs
 as() { setpriv --reuid "$1" --regid "$1" --clear-groups "${@:2}"; }
 owner() { as 65534 ./dfs "$@"; }
-embed() { mkdir -p "$1" && "$DFS_MOUNT" "$ROOT/$1" --data "$ROOT/data" --log-file "$ROOT/mounts.log" "${@:2}" > /dev/null; }
+embed() { mkdir -p "$1" && (umask 077 && "$DFS_MOUNT" "$ROOT/$1" --data "$ROOT/data" --log-file "$ROOT/mounts.log" "${@:2}") > /dev/null; }
 socket_of() { echo "/run/dfs/mounts/$(stat -c %d "$1").sock"; }
 raw() { # SOCKET FIELD...: what `dfs` would not send
   as 65534 python3 -c '

@@ -10,8 +10,8 @@ namespace dfs {
 
 struct Place {
   std::vector<std::string> nameservers;
-  std::string path;    // below `subdir`
-  std::string subdir;  // of a mount: where it begins in the cluster
+  std::string path;        // below `subdir`
+  std::string subdir;      // of a mount: where it begins in the cluster
   uint64_t device = 0;     // of that mount; 0: it was not named by one
   std::string bound = {};  // of a bind mount: where it begins in the original
 };

@@ -91,10 +91,11 @@ Task<Outcome<HeldInode>> Restorer::revive(std::string source, Spot spot, std::st
 }
 
 Task<Errno> Restorer::mayEnter(std::string source, Attr today) {
-  if (today.ino == tree_.vfs().root() || today.ctime < oldest_)
-    co_return Errno::OK;  // it stood there then
+  if (today.ctime < oldest_) co_return Errno::OK;  // it stood there then
   auto versions = co_await versionsOf(tree_, source);
-  if (!versions.ok()) co_return versions.err() == Errno::NO_ENT ? Errno::OK : versions.err();
+  // The root has none, nor has a path with "..".
+  if (versions.err() == Errno::IS_DIR || versions.err() == Errno::NO_ENT) co_return Errno::OK;
+  if (!versions.ok()) co_return versions.err();
   for (auto& one : *versions) {
     if (heldSome(one) && copier_.wouldExpose(one.attr, today)) co_return Errno::PERM;
   }
