@@ -51,6 +51,10 @@ std::string obstacle(const DaemonPlace& place, std::optional<Owner> user) {
       return address + " may need root";
   }
   if (!reaches(*user, place.directory)) return "a directory above the data is closed to that user";
+  std::error_code toldLater;
+  for (auto& entry : std::filesystem::directory_iterator(place.directory, toldLater)) {
+    if (entry.path().filename() != "lost+found") return "other files lie in the data directory";
+  }
   // Others get to the files through a mount, where their rights count.
   bool given = chmod(place.directory.c_str(), 0700) == 0 &&
                chown(place.directory.c_str(), user->uid, user->gid) == 0;
@@ -63,7 +67,16 @@ std::optional<Owner> ownerOf(const DaemonPlace& place) {
     // Files that root would add are of no use to the daemon that its unit starts next.
     bool wanted = st.st_uid != 0 && (!place.user.empty() ||
                                      userCalled(kPackageUser).value_or(Owner()).uid == st.st_uid);
-    return wanted ? std::optional(Owner{st.st_uid, st.st_gid}) : std::nullopt;
+    if (st.st_uid == 0 && !place.user.empty() && place.user != "root") {
+      KJ_LOG(WARNING, "the data is root's, so this daemon stays root; see USERS in dfs.toml(5)");
+    }
+    if (!wanted) return std::nullopt;
+    Owner owner{st.st_uid, st.st_gid};
+    KJ_REQUIRE(
+        reaches(owner, place.directory),
+        "a directory above the data is closed to the data's owner; open it, or move the data",
+        place.directory);
+    return owner;
   }
   if (place.user.empty()) return std::nullopt;
   makeWayTo(place.directory);

@@ -33,10 +33,14 @@ void layOut(const EmbeddedOptions& options) {
   // one would be garbage (N1).
   auto& data = options.data;
   if (fs::exists(data + "/embedded.json")) return;
+  KJ_REQUIRE(!fs::exists(data + "/name"),
+             "a name server keeps its data in this directory; mount its cluster with --nameserver HOST:PORT, or name another "
+             "directory for an embedded one with --data",
+             data.c_str());
   KJ_REQUIRE(!fs::exists(data) || fs::exists(data + "/creating"),
              "the data directory exists but holds no cluster. If a disk belongs there, mount it "
              "first; to make a new cluster "
-             "there, remove the directory, or name another with --data",
+             "there, rmdir it if it is empty, or name another with --data",
              data.c_str());
   if (fs::exists(data + "/creating")) return;
   // Under another name first, so that it never exists without the mark. Of two that do this at once one renames.

@@ -50,7 +50,8 @@ if findmnt -n -t fuse.dfs --mountpoint "$mountpoint" > /dev/null 2>&1 && stat "$
   echo "$mountpoint is mounted already"
 else
   [ -e /dev/fuse ] || modprobe fuse || true
-  "$programs/dfs-mount" "$mountpoint" --data "$data" --root-uid "${SUDO_UID:-0}" --root-gid "${SUDO_GID:-0}"
+  # Not the cluster that this machine's settings may name.
+  DFS_NAMESERVER='' "$programs/dfs-mount" "$mountpoint" --data "$data" --root-uid "${SUDO_UID:-0}" --root-gid "${SUDO_GID:-0}"
 fi
 
 cat <<TEXT

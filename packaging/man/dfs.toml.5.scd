@@ -19,12 +19,14 @@ A list is an array of strings, or one string with commas.
 
 # USERS
 
-A name server or store that root starts with *user* gives up root before it listens. The units say *--user dfs*.
+A name server or store that root starts with *user* gives up root before it listens. The units say *--user dfs*, which wins over
+the file: another user needs a drop-in with its own *ExecStart*.
 
-Data that exists is served as its owner, so an upgrade changes nothing about it. To move it from root to *dfs*, stop the daemon and run
+Data that exists is served as its owner, so an upgrade changes nothing about it. To move it from root to *dfs*, as after *dfs load*, stop the daemon and run
 *chown -R dfs:* _DIR_. Data of *dfs* is served as *dfs* without the setting too.
 
-New data belongs to the user that is named. It stays root's, with a warning in the log, if there is no such user, if a directory above it is closed
+New data belongs to the user that is named. It stays root's, with a warning in the log, if there is no such user, if other files lie in
+the directory, if a directory above it is closed
 to that user, or if the daemon is told a Unix socket or a port below 1024.
 
 That user must be able to write in *backup_dir*, and beside *log_file* if old logs are to be kept.

@@ -11,7 +11,9 @@ odd=$'a "b" \\ c\nlisten = "0.0.0.0:1"'
 config init name data="$ROOT/lib/name" user=nobody listen="$host:7400" http="$host:7480" log_file="$ROOT/name.log"
 config init store data="$ROOT/srv/store" user=nobody nameserver="$host:7400" listen="$host:7410" log_file="$ROOT/store.log"
 config init client subdir="/$odd" option=noatime,soft
-config init http
+(umask 077 && config init http)
+[ "$(stat -c %a "$ROOT/http.toml")" = 644 ] || fail "the gateway's user cannot read its settings"
+ends_with 2 twice config init http proxy=::1 proxy=::2
 python3 -c 'import sys, tomllib; assert tomllib.load(open(sys.argv[1], "rb")) == {"subdir": sys.argv[2], "option": ["noatime", "soft"]}' \
   "$ROOT/client.toml" "/$odd"
 for role in name store client http; do
@@ -65,3 +67,10 @@ for owner in 4242 0; do
 done
 mkdir -m 700 "$ROOT/closed"
 ends_with 0 "kept as root.*closed to that user" "$names" --data "$ROOT/closed/name" --user nobody --create-only
+chown -R nobody "$ROOT/closed/name"
+ends_with 1 "closed to the data's owner" "$names" --data "$ROOT/closed/name" --user nobody
+mkdir -p "$ROOT/disk/other"
+ends_with 0 "kept as root.*other files" "$names" --data "$ROOT/disk" --user nobody --create-only
+[ "$(stat -c %u "$ROOT/disk")" = 0 ] || fail "a directory with others' files was given away"
+mkdir "$ROOT/m"
+ends_with 32 "--nameserver" "$DFS_MOUNT" "$ROOT/m" --data "$ROOT/lib"

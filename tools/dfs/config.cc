@@ -9,12 +9,14 @@
 #include <kj/io.h>
 #include <spawn.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <cstring>
 #include <filesystem>
 #include <iostream>
+#include <set>
 
 namespace dfs {
 namespace {
@@ -26,7 +28,10 @@ struct Role {
 };
 
 std::vector<Role> allRoles() {
-  return {{"name", "dfs-nameserver", {{"data", "/var/lib/dfs/name"}, {"user", "dfs"}}},
+  // Not inside an embedded cluster, which somebody may delete as a trial.
+  auto names =
+      access("/var/lib/dfs/embedded.json", F_OK) == 0 ? "/var/lib/dfs-name" : "/var/lib/dfs/name";
+  return {{"name", "dfs-nameserver", {{"data", names}, {"user", "dfs"}}},
           {"store",
            "dfs-storaged",
            {{"data", "/srv/dfs/store"}, {"user", "dfs"}, {"nameserver", "127.0.0.1:7400"}}},
@@ -100,13 +105,18 @@ int showConfig(const ConfigRequest& request) {
 
 std::vector<std::string> flagsOf(const Role& role, const std::vector<std::string>& given) {
   auto values = role.usual;
+  std::set<std::string> seen;
   for (auto& word : given) {
     auto equals = word.find('=');
     auto key = word.substr(0, equals);
     bool isSetting = !key.empty() && key != "help" && key != "version" && equals != word.npos;
     if (!isSetting) failCommand(kExitUsage, "a setting is KEY=VALUE, not " + word);
     std::replace(key.begin(), key.end(), '_', '-');
-    values[key] = word.substr(equals + 1);
+    if (!seen.insert(key).second) failCommand(kExitUsage, key + " is given twice; a list is A,B");
+    if (key.starts_with("create"))
+      failCommand(kExitUsage, "a cluster is made once, by dfs-nameserver --create-only");
+    auto& value = values[key] = word.substr(equals + 1);
+    if (key == "data" && !value.empty()) value = std::filesystem::absolute(value);
   }
   std::vector<std::string> flags{"--config", "/dev/null"};
   for (auto& [key, value] : values) {
@@ -120,11 +130,12 @@ int initConfig(const ConfigRequest& request) {
   auto flags = flagsOf(role, request.values);
   if (!askProgram(role, "check", flags)) return kExitUsage;
   if (request.file == "-") return askProgram(role, "sample", flags) ? kExitOk : kExitFailed;
-  auto file = std::filesystem::absolute(request.fileOf(role));
+  auto file = std::filesystem::weakly_canonical(std::filesystem::absolute(request.fileOf(role)));
   if (std::filesystem::exists(file) && !request.force) {
     failCommand(kExitUnsafe,
                 file.string() + " is there already; edit it, or replace it with --force");
   }
+  umask(022);  // daemons and users read it, and it holds no secret
   std::filesystem::create_directories(file.parent_path());
   if (access(file.parent_path().c_str(), W_OK) != 0) {
     failCommand(kExitDenied,
