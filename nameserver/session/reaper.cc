@@ -25,14 +25,18 @@ bool Sessions::pinned(InodeId ino) {
 }
 
 bool Sessions::isSavedForPast(InodeId ino) {
-  // Its writer would throw away what he has not saved, and the past wants that too. Other orphans do not wait for the recall.
+  // Its writer would throw away what he has not saved, and the past wants that too. Other orphans do not wait for him.
   if (auto known = savedForPast_.find(ino); known != savedForPast_.end()) {
     return known->second && savedForPast_.erase(ino) != 0;
   }
   auto holder = leases_.holder(ino);
   if (!holder || !versions_.wasGrantedTo(ino, holder) || !queries_.past().holds(ino)) return true;
   savedForPast_[ino] = false;
-  tasks_.add(kj::Promise<void>(settleOne(ino)).then([this, ino]() { savedForPast_[ino] = true; }));
+  // He saves by himself soon (Y4), and a recall would double the cost of a removal. But where room is short others wait for it.
+  auto space = cluster_.space();
+  auto saved = space.bytesFree < kRoomyBytes ? kj::Promise<void>(settleOne(ino))
+                                             : env_.clock.timer().afterDelay((kPublishAfterMs + kLookMs) * kj::MILLISECONDS);
+  tasks_.add(saved.then([this, ino]() { savedForPast_[ino] = true; }));
   return false;
 }
 

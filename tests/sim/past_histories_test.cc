@@ -39,7 +39,7 @@ struct WithTrash : History {
 TEST(PastHistories, WhatWasNotSavedBeforeItsRemovalIsKeptAndSurvivesAPowerCut) {
   WithTrash c;
   c.remove(c.makeWritten("f", "last words"), "f");
-  c.pass(3000);
+  c.pass(8000);
   c.restartAfterPowerCut();
   c.pass(30'000);
   EXPECT_EQ(c.read(1, c.openDeleted()), "last words");
@@ -49,7 +49,7 @@ TEST(PastHistories, WhatWasNotSavedBeforeItsRemovalIsKeptAndSurvivesAPowerCut) {
 TEST(PastHistories, ACopyOutOfThePastSharesItsBlocksAndOutlivesIt) {
   WithTrash c;
   c.remove(c.makeWritten("f", "old text"), "f");
-  c.pass(3000);
+  c.pass(8000);
   auto old = c.openDeleted();
   auto changed = c.make(1, "changed").opened.handle, same = c.make(1, "same").opened.handle;
   for (auto copy : {changed, same})
@@ -85,7 +85,7 @@ TEST(PastHistories, AWriterGetsTheRoomOfTheOldestTrashAndNoMore) {
 TEST(PastHistories, AClockThatJumpsAheadForAWhileTakesNothingButDaysDo) {
   WithTrash c;
   c.remove(c.makeWritten("f", "text"), "f");
-  c.pass(3000);
+  c.pass(8000);
   auto& offset = c.machineOf("names").clock.wallOffsetSec;
   for (int64_t days : {400, 0}) {
     offset = days * 86'400;
