@@ -89,8 +89,8 @@ function(dfs_test name)
   target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
   # dfs_world: virtual time, simulated network and disks for every unit test.
   target_link_libraries(${name} PRIVATE dfs_world GTest::gtest GTest::gtest_main)
-  if(DFS_SANITIZE AND NOT name STREQUAL dfs_sim_test)
-    # To optimise these takes longer than to run them. The first one compiles the headers for all.
+  if(DFS_SANITIZE AND NOT name MATCHES "^dfs_(sim|meta|block)_test$")
+    # To optimise the others takes longer than to run them. The first one compiles the headers for all.
     target_compile_options(${name} PRIVATE -O0)
     if(name STREQUAL dfs_common_test)
       get_target_property(headers dfs_schema PRECOMPILE_HEADERS)
