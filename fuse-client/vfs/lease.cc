@@ -340,6 +340,8 @@ Task<void> Client::tick() {
   for (;;) {
     co_await env_.clock.timer().afterDelay(kTickMs * kj::MILLISECONDS);
     auto now = nowMs();
+    // What was pinned only for work under way gets no FORGET any more. The name server asks again.
+    for (auto ino : std::set(inodes_.pinned())) forget(ino, 0);
     bool tight = files_.size() > options_.memoryBytes / 4 / kBytesPerFile;
     uint32_t drops = 0;
     auto idleMs = tight ? kTightReleaseMs : kIdleReleaseMs;

@@ -142,13 +142,14 @@ Task<Outcome<Attr>> Client::reachParent(InodeId directory) {
 }
 
 void Client::forget(InodeId ino, uint64_t lookups) {
-  if (!inodes_.forget(ino, lookups)) return;
-  accesses_.forget(ino);
-  KJ_IF_MAYBE(file, findFile(ino)) {
-    file->pages->gone();
-    file->told.forget();
+  if (inodes_.forget(ino, lookups)) {
+    accesses_.forget(ino);
+    KJ_IF_MAYBE(file, findFile(ino)) {
+      file->pages->gone();
+      file->told.forget();
+    }
   }
-  if (!inodes_.unpin(ino) || kernel_.closing) return;
+  if (inodes_.inUse(ino) || !inodes_.unpin(ino) || kernel_.closing) return;
   unpins_.insert(ino);
   if (unpinning_) return;
   unpinning_ = true;
@@ -161,7 +162,7 @@ Task<void> Client::sendUnpins() {
     co_await env_.clock.timer().afterDelay(50 * kj::MILLISECONDS);
     std::vector<InodeId> inos;
     for (auto i = unpins_.begin(); i != unpins_.end() && inos.size() < kClaimsPerCallMax;) {
-      if (!inodes_.inUse(*i)) inos.push_back(*i);
+      inos.push_back(*i);  // also if it is in use again: the name server asks before it frees one
       i = unpins_.erase(i);
     }
     if (inos.empty()) continue;

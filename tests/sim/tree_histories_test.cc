@@ -62,7 +62,8 @@ TEST(TreeHistories, ACopyThatIsDroppedAtAnyMomentLeavesNothingBehind) {
   for (auto path : {"from", "to"})
     ASSERT_EQ(h.end(removeTree(h.tree, h.spot(path), h.nobody)), Errno::OK);
   h.pass(120'000);
-  EXPECT_NE(h.end(h.status()).find("\"orphans\": 0"), std::string::npos);
+  auto status = h.end(h.status());
+  EXPECT_NE(status.find("\"orphans\": 0"), std::string::npos) << status << h.vfs(0).describe();
 }
 
 TEST(TreeHistories, OfTwoFilesForOneFreeNameOneIsRefusedOrOverwritten) {
