@@ -152,7 +152,7 @@ Task<void> Watches::drop(SessionId id, std::vector<InodeId> inos) {
   auto over = env_.clock.timer().afterDelay((until > now ? until - now : 0) * kj::MILLISECONDS);
   auto any = answered.exclusiveJoin(kj::mv(over)).exclusiveJoin(watcher->attachedAgain.next());
   co_await kj::mv(any);
-  if (watcher->attaches != attach) co_return;
+  if (watcher->attaches != attach || find(id) == nullptr) co_return;  // or tick() was first
   for (auto ino : inos) {
     if (watcher->inodes.erase(ino.value) != 0) remove(id, ino.value);
   }

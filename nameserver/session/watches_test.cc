@@ -132,5 +132,17 @@ TEST(Watches, WhoRemembersTooMuchBeginsAnew) {
   EXPECT_TRUE(c.watches.mayKeep(kA, kFile));
 }
 
+TEST(Watches, ADeadClientMayBeForgottenWhileADropWaitsForIt) {
+  Clients c;
+  c.answers = false;
+  ASSERT_TRUE(c.watches.mayKeep(kA, kFile));
+  c.watches.ended(kA, false);
+  auto change = c.watches.begin({{kFile, "", false}}, kB);
+  auto ticked = c.process->env.clock.timer().afterDelay(500 * kj::MILLISECONDS).then([&c]() { c.watches.tick(); }).eagerlyEvaluate(nullptr);
+  c.watches.died(kA);
+  c.world.wait(change->forgotten());
+  EXPECT_EQ(c.told.size(), 1u);
+}
+
 }  // namespace
 }  // namespace dfs
