@@ -1,5 +1,6 @@
 #include "storaged/service/starts.h"
 
+#include "common/ballast.h"
 #include "common/checksum.h"
 
 #include <kj/debug.h>
@@ -64,7 +65,13 @@ Task<StoreStart> beginStart(Env* env) {
   auto wall = env->clock.wallTime();
   uint64_t now = static_cast<uint64_t>(wall.sec) * 1000 + wall.nsec / 1'000'000;
   start.incarnation = kj::max(last + 1, now);
-  auto err = co_await put(env, start.incarnation, withThis(start), false);
+  auto write = [env, &start]() -> kj::Promise<Errno> { return put(env, start.incarnation, withThis(start), false); };
+  auto err = co_await write();
+  if (err == Errno::NO_SPACE) {  // btrfs needs room to overwrite so small a file (R5)
+    Ballast ballast(*env);
+    co_await ballast.hold();
+    err = co_await ballast.insist(kj::mv(write));
+  }
   KJ_REQUIRE(err == Errno::OK, "cannot write the file `incarnation`", err);
   err = co_await env->disk.syncDirectory("");
   KJ_REQUIRE(err == Errno::OK, "cannot sync the data directory", err);
