@@ -8,6 +8,7 @@
 #include "nameserver/meta/past.h"
 
 #include <set>
+#include <tuple>
 
 namespace dfs::meta {
 namespace {
@@ -16,7 +17,9 @@ struct Head {
   uint64_t until;
   InodeId ino;
   InodeId queue;
-  auto operator<=>(const Head&) const = default;
+  bool operator<(const Head& other) const {
+    return std::tie(until, ino) < std::tie(other.until, other.ino);
+  }
 };
 
 class Queues {
