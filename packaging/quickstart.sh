@@ -39,8 +39,9 @@ else
 
   say "installing the programs to /usr/local"
   cmake --install "$build" > /dev/null
-  if command -v systemd-sysusers > /dev/null; then systemd-sysusers dfs.conf; fi # the user that the units name
-  if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
+  # For the units alone: the mount below needs neither.
+  if command -v systemd-sysusers > /dev/null; then systemd-sysusers dfs.conf || true; fi
+  if [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi
   programs=/usr/local/bin
 fi
 

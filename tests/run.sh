@@ -63,12 +63,14 @@ unit_tests() { # PRESET: every test program of that build but the simulator's lo
 simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 in pieces
   # Large pages make it a sixth faster: it fills and drops much memory.
   local pieces piece each first program="MALLOC_CONF=thp:always timeout 2400 build/$1/tests/dfs_sim_test --gtest_brief=1"
+  local left_out='Simulator.Promises*'
+  [ "$1" != asan ] || left_out='Simulator.*' # whole seeds by name: the release build runs them ten times as fast
   pieces=$(nproc)
   each=$((($2 + pieces - 1) / pieces))
   {
     for ((piece = 0; piece < pieces; ++piece)); do
-      printf '%s simulator, histories %s\tGTEST_TOTAL_SHARDS=%s GTEST_SHARD_INDEX=%s %s --gtest_filter=-Simulator.Promises*\n' \
-        "$1" $((piece + 1)) "$pieces" "$piece" "$program"
+      printf '%s simulator, histories %s\tGTEST_TOTAL_SHARDS=%s GTEST_SHARD_INDEX=%s %s --gtest_filter=-%s\n' \
+        "$1" $((piece + 1)) "$pieces" "$piece" "$program" "$left_out"
     done
     for ((first = 1; first <= $2; first += each)); do
       printf '%s simulator, %s seeds from %s\tDFS_SIM_FIRST=%s DFS_SIM_SEEDS=%s %s --gtest_filter=Simulator.Promises*\n' \
