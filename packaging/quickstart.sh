@@ -60,8 +60,8 @@ cat <<TEXT
 $mountpoint is a file system with two copies of every byte.
 
   try it      cp -a /usr/include $mountpoint/ && diff -r --no-dereference /usr/include $mountpoint/include
-  look        dfs status $mountpoint          dfs where $mountpoint/include/stdio.h
-  check       dfs fsck $mountpoint
+  look        sudo dfs status $mountpoint     sudo dfs where $mountpoint/include/stdio.h
+  check       sudo dfs fsck $mountpoint
   stop        sudo dfs umount $mountpoint     (the data stays; run this script again to mount it)
   data        $data
   logs        $data/log and /var/log/dfs
