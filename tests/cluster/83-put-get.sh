@@ -18,6 +18,8 @@ chmod 640 small
 touch -d '2020-02-02 02:02:02.123456789' small
 mkdir "$M1/d"
 
+(cd "$M1" && echo text | "$DFS" put - /by-cwd && [ "$("$DFS" get /by-cwd -)" = text ] && rm by-cwd) || fail "the working directory's cluster"
+
 say "there and back, by each way to name a place"
 "$DFS" put big "$ns:/d/big"
 cmp big "$M1/d/big"

@@ -1,6 +1,7 @@
 // dfs put and dfs get: files between this machine and a cluster, without a mount.
 
 #include "common/time_text.h"
+#include "common/mounts.h"
 #include "tools/dev/command_failure.h"
 #include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
@@ -12,6 +13,13 @@
 
 namespace dfs {
 namespace {
+
+Place farEnd(const Where& where, const std::string& given, bool change) {
+  // This side of put and get is never a local file, so the working directory's cluster may be meant too.
+  bool fromRoot = given.starts_with("/") && where.root.empty() && where.nameservers.empty() &&
+                  dfsMountHolding(mountPath(given)) == nullptr;
+  return placeIn(fromRoot ? Where{"", findNameservers(where), ""} : where, given, change);
+}
 
 struct Arguments {
   std::string from;
@@ -31,7 +39,7 @@ int put(const Where& where, const Arguments& a) {
   if (a.from == "-" && (a.options.resume || a.options.preserve)) {
     failCommand(kExitUsage, "standard input cannot be resumed, and has no mode and time to keep");
   }
-  auto place = placeIn(where, a.to, true);
+  auto place = farEnd(where, a.to, true);
   refuseClosedSockets(place.nameservers);
   Remote remote(place.nameservers, place.subdir, "dfs put");
   Progress progress(remote.env(), !a.quiet);
@@ -45,7 +53,7 @@ int get(const Where& where, Arguments a) {
   if (a.to == "-" && (a.options.resume || a.options.preserve)) {
     failCommand(kExitUsage, "standard output cannot be resumed, and keeps no mode and time");
   }
-  auto place = placeIn(where, a.from, false);
+  auto place = farEnd(where, a.from, false);
   refuseClosedSockets(place.nameservers);
   Remote remote(place.nameservers, place.subdir, "dfs get");
   Progress progress(remote.env(), !a.quiet);
