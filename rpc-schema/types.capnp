@@ -118,6 +118,7 @@ struct Attr {
   dataVersion @13 :DataVersion;
   blockBytes @14 :UInt32;  # of this file
   xattrs @15 :Bool;        # it has extended attributes; lists of access rights (ACLs) are such too
+  mtimeSet @16 :Bool;      # a program chose the mtime, so it does not identify the last write
 }
 
 struct Row {

@@ -26,6 +26,7 @@ InodeState stateOf(schema::Attr::Reader attr) {
   state.gid = attr.getGid();
   state.atime = fromWire(attr.getAtime());
   state.mtime = fromWire(attr.getMtime());
+  state.mtimeSet = attr.getMtimeSet();
   state.ctime = fromWire(attr.getCtime());
   return state;
 }
@@ -36,6 +37,7 @@ void put(const InodeState& state, schema::Attr::Builder attr) {
   attr.setGid(state.gid);
   toWire(state.atime, attr.initAtime());
   toWire(state.mtime, attr.initMtime());
+  attr.setMtimeSet(state.mtimeSet);
   toWire(state.ctime, attr.initCtime());
 }
 

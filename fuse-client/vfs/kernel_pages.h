@@ -20,15 +20,6 @@
 
 namespace dfs {
 
-struct DataVersion {
-  uint64_t term = 0;
-  uint64_t count = 0;
-  bool operator==(const DataVersion&) const = default;
-};
-inline DataVersion fromWire(schema::DataVersion::Reader r) {
-  return {r.getTerm(), r.getCount()};
-}
-
 uint64_t kernelPageBytes();
 uint64_t pageStart(uint64_t offset);
 uint64_t pageEnd(uint64_t end);

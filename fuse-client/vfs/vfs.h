@@ -28,6 +28,16 @@
 
 namespace dfs {
 
+struct DataVersion {
+  // Equal versions of a file have equal bytes (V7); different ones may too. Zero: unknown.
+  uint64_t term = 0;
+  uint64_t count = 0;
+  bool operator==(const DataVersion&) const = default;
+};
+inline DataVersion fromWire(schema::DataVersion::Reader r) {
+  return {r.getTerm(), r.getCount()};
+}
+
 struct Attr {
   InodeId ino;
   schema::Kind kind = schema::Kind::NONE;
@@ -41,6 +51,9 @@ struct Attr {
   Time atime, mtime, ctime, btime;
   uint32_t blockBytes = 0;
   bool xattrs = false;  // it has extended attributes
+  // These two leave out writes that this client has not published yet.
+  bool mtimeSet = false;  // a program chose the mtime, so it does not identify the last write
+  DataVersion dataVersion = {};
 };
 
 struct Caller {

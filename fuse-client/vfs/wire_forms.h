@@ -38,6 +38,8 @@ inline Attr fromWire(schema::Attr::Reader r) {
   a.btime = fromWire(r.getBtime());
   a.blockBytes = r.getBlockBytes();
   a.xattrs = r.getXattrs();
+  a.mtimeSet = r.getMtimeSet();
+  a.dataVersion = fromWire(r.getDataVersion());
   return a;
 }
 

@@ -74,6 +74,7 @@ InodeAttr attrOf(Store& store, const Inode& i) {
   a.allocated = i.allocated;
   a.atime = i.atime;
   a.mtime = i.mtime;
+  a.mtimeSet = i.mtimeSet;
   a.ctime = i.ctime;
   a.btime = i.btime;
   a.blockBytes = i.blockBytes;
@@ -95,6 +96,7 @@ void toWire(const InodeAttr& a, schema::Attr::Builder b) {
   b.setAllocated(a.allocated);
   toWire(a.atime, b.initAtime());
   toWire(a.mtime, b.initMtime());
+  b.setMtimeSet(a.mtimeSet);
   toWire(a.ctime, b.initCtime());
   toWire(a.btime, b.initBtime());
   b.setBlockBytes(a.blockBytes);

@@ -39,6 +39,7 @@ struct InodeAttr {
   uint32_t blockBytes = 0;
   InodeId parent;       // of a directory
   bool xattrs = false;  // it has extended attributes
+  bool mtimeSet = false;
   bool settled = true;
   // False: `allocated` changes without a command of a client, for its rows are being given back.
 };

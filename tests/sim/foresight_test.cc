@@ -19,7 +19,7 @@ std::string textOf(schema::Attr::Reader a) {
   return kj::str("ino ", a.getIno(), " kind ", static_cast<int>(a.getKind()), " mode ", a.getMode(), " owner ", a.getUid(), ":",
                  a.getGid(), " links ", a.getNlink(), " size ", a.getSize(), " allocated ", a.getAllocated(), " blocks of ",
                  a.getBlockBytes(), " xattrs ", a.getXattrs(), " a ", time(a.getAtime()), " m ", time(a.getMtime()), " c ",
-                 time(a.getCtime()), " b ", time(a.getBtime()))
+                 time(a.getCtime()), " b ", time(a.getBtime()), " mtime set ", a.getMtimeSet())
       .cStr();
 }
 
