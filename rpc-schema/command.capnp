@@ -97,6 +97,7 @@ struct Create {
   target @6 :Data;           # of a symlink, 1..4095 bytes
   umask @7 :UInt32;          # taken off `mode`, unless the parent has a default ACL
   unnamed @8 :Bool;          # O_TMPFILE: an orphan from the start; `name` is empty
+  replayed @9 :Bool;         # `ino` was allotted to an earlier session of the sender (D5); no lease comes with it
 }
 
 struct Link { ino @0 :UInt64; parent @1 :UInt64; name @2 :Data; }

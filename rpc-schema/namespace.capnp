@@ -186,6 +186,13 @@ interface Session {
   keeping @29 (directory :UInt64, credentials :T.Credentials, set :C.SetKeeping)
       -> (err :T.Errno, days :UInt32, minAge :UInt32, inherited :Bool, since :UInt64);
   # The rule that holds there, after `set` if that is given. since: how far its past reaches back.
+
+  lastUse @30 (ino :UInt64, sessions :List(UInt64), locked :List(UInt64))
+      -> (err :T.Errno, path :Data, writer :Writer, lockPassed :Bool);
+  # For a client that recovers the work of its ended `sessions` (S8). Recalls nothing; what the calling session did is ignored.
+  # path: one of the inode's, empty if it has none. writer: who changed its contents last. lockPassed: another session has locked one of
+  # the files in `locked` since, or may have. Older name servers do not know this call.
+  enum Writer { unknown @0; caller @1; other @2; }
 }
 
 struct PastScope {
