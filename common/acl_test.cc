@@ -12,10 +12,10 @@ namespace dfs {
 namespace {
 
 using Tag = Acl::Tag;
-using Bytes = std::vector<kj::byte>;
+using AclBytes = std::vector<kj::byte>;
 
-Bytes listOf(const std::vector<Acl::Entry>& entries) {
-  Bytes bytes{2, 0, 0, 0};
+AclBytes listOf(const std::vector<Acl::Entry>& entries) {
+  AclBytes bytes{2, 0, 0, 0};
   auto put = [&](uint32_t v, int size) {
     for (int i = 0; i < size; ++i, v >>= 8) bytes.push_back(static_cast<kj::byte>(v));
   };
@@ -27,7 +27,7 @@ Bytes listOf(const std::vector<Acl::Entry>& entries) {
   return bytes;
 }
 
-Outcome<Acl> parse(const Bytes& bytes) {
+Outcome<Acl> parse(const AclBytes& bytes) {
   return Acl::parse(kj::arrayPtr(bytes.data(), bytes.size()));
 }
 

@@ -9,7 +9,7 @@
 namespace dfs {
 namespace {
 
-struct World {
+struct BatchWorld {
   kj::EventLoop loop;
   kj::WaitScope scope{loop};
   std::string calls;  // as they came: the place, then what was asked
@@ -38,7 +38,7 @@ struct World {
 };
 
 TEST(Gathered, WhatIsAskedInOneTurnGoesInOneCallToEachPlaceAndEachHearsItsAnswer) {
-  World w;
+  BatchWorld w;
   auto a1 = w.ask("a", 1), b = w.ask("b", 2), a2 = w.ask("a", 3);
   EXPECT_EQ(w.calls, "");
   EXPECT_EQ(a2.wait(w.scope), 6);
@@ -49,14 +49,14 @@ TEST(Gathered, WhatIsAskedInOneTurnGoesInOneCallToEachPlaceAndEachHearsItsAnswer
 }
 
 TEST(Gathered, ACallTakesNoMoreThanItsBytes) {
-  World w;
+  BatchWorld w;
   auto one = w.ask("a", 1, 6), two = w.ask("a", 2, 4), three = w.ask("a", 3, 1);
   EXPECT_EQ(one.wait(w.scope) + two.wait(w.scope) + three.wait(w.scope), 12);
   EXPECT_EQ(w.calls, "a1,2, a3 ");
 }
 
 TEST(Gathered, WhoeverHasGivenUpIsNotAskedFor) {
-  World w;
+  BatchWorld w;
   auto one = w.ask("a", 1), three = w.ask("a", 3);
   { auto dropped = w.ask("a", 2); }
   EXPECT_EQ(one.wait(w.scope) + three.wait(w.scope), 8);
@@ -64,7 +64,7 @@ TEST(Gathered, WhoeverHasGivenUpIsNotAskedFor) {
 }
 
 TEST(Gathered, AnOlderPeerIsAskedOneByOneAndAFailureIsToldToAll) {
-  World w;
+  BatchWorld w;
   w.older = true;
   auto one = w.ask("a", 1), two = w.ask("a", 2);
   EXPECT_EQ(one.wait(w.scope) + two.wait(w.scope), 6);

@@ -14,6 +14,7 @@ namespace dfs {
 
 inline constexpr uint32_t kSetUid = 04000;
 inline constexpr uint32_t kSetGid = 02000;
+inline constexpr uint32_t kSetIdBits = kSetUid | kSetGid;
 inline constexpr uint32_t kSticky = 01000;
 inline constexpr uint32_t kGroupExec = 00010;
 inline constexpr uint32_t kModeBits = 07777;

@@ -17,7 +17,7 @@
 namespace dfs {
 namespace {
 
-struct World {
+struct LaunchWorld {
   TestFolder folder;
   const std::string& directory = folder.path;
 
@@ -57,7 +57,7 @@ TEST(Launch, AProgramThatDoesNotExistThrowsWithItsName) {
 }
 
 TEST(Launch, AChildHasNoDescriptorsOfOursAndASessionOfItsOwn) {
-  World w;
+  LaunchWorld w;
   int ends[2];
   ASSERT_EQ(pipe(ends), 0);  // not close-on-exec
   auto child =
@@ -71,7 +71,7 @@ TEST(Launch, AChildHasNoDescriptorsOfOursAndASessionOfItsOwn) {
 }
 
 TEST(Launch, StoppingAsksFirstAndKillsWhoDoesNotGo) {
-  World w;
+  LaunchWorld w;
   auto polite = w.shell("trap 'echo bye; exit 0' TERM; echo ready; while :; do sleep 0.01; done");
   w.waitForOutput("ready");
   EXPECT_TRUE(isAlive(polite));
@@ -86,7 +86,7 @@ TEST(Launch, StoppingAsksFirstAndKillsWhoDoesNotGo) {
 }
 
 TEST(Launch, StoppingWhatIsNotThatProcessTouchesNobody) {
-  World w;
+  LaunchWorld w;
   auto child = w.shell("echo up; exec sleep 1000");
   w.waitForOutput("up");
   auto finished = w.shell("exit 0");
@@ -107,14 +107,14 @@ TEST(Launch, SocketsOfALongDataDirectoryLieWhereTheirNamesFit) {
 }
 
 TEST(Launch, AQuestionOverHttpWithoutAnAnswerIsEmpty) {
-  World w;
+  LaunchWorld w;
   EXPECT_EQ(quickGet("unix:" + w.directory + "/none", "/status", 100), "");
   EXPECT_EQ(quickGet("no port", "/status", 100), "");
   EXPECT_FALSE(takesConnections("unix:" + w.directory + "/none"));
 }
 
 TEST(Launch, WhyAProgramEndedIsWhatItSaidLastInThisRun) {
-  World w;
+  LaunchWorld w;
   auto file = w.directory + "/output";
   std::ofstream(file) << "dfs-storaged: an old reason\n";
   auto from = sizeOf(file);

@@ -14,7 +14,7 @@
 namespace dfs {
 namespace {
 
-constexpr size_t kFileBytesMax = 16 << 20;
+constexpr size_t kLogBytesMax = 16 << 20;
 constexpr size_t kFilesMax = 4;
 
 spdlog::level::level_enum levelOf(kj::LogSeverity severity) {
@@ -49,7 +49,7 @@ Log::Log(const LogOptions& options) {
     sink = std::make_shared<spdlog::sinks::stderr_sink_mt>();
   } else {
     try {
-      sink = std::make_shared<spdlog::sinks::rotating_file_sink_mt>(options.file, kFileBytesMax,
+      sink = std::make_shared<spdlog::sinks::rotating_file_sink_mt>(options.file, kLogBytesMax,
                                                                     kFilesMax);
     } catch (const spdlog::spdlog_ex& e) {
       KJ_FAIL_REQUIRE("the log file cannot be opened", options.file, e.what());

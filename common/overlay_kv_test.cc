@@ -85,7 +85,7 @@ class ByHand final : public KvBacking {
   std::array<std::map<std::string, std::string>, kKvTablesMax> snapshot_;
 };
 
-struct World {
+struct KvWorld {
   kj::AsyncIoContext io = kj::setupAsyncIo();
   ByHand::Disk disk;
   TestFolder folder;
@@ -109,7 +109,7 @@ std::string get(Kv& kv, const std::string& key) {
 
 TEST(OverlayKv, DoesAsAMapOverABackingInMemory) {
   for (uint32_t seed = 1; seed <= 20; ++seed) {
-    World world;
+    KvWorld world;
     world.disk.atOnce = true;
     kvDoesAsAMap([&]() { return world.byHand(); }, world.io.waitScope, seed, 2000);
   }
@@ -117,13 +117,13 @@ TEST(OverlayKv, DoesAsAMapOverABackingInMemory) {
 
 TEST(OverlayKv, DoesAsAMapOverLmdb) {
   for (uint32_t seed = 1; seed <= 3; ++seed) {
-    World world;
+    KvWorld world;
     kvDoesAsAMap([&]() { return world.lmdb(); }, world.io.waitScope, seed, 1500);
   }
 }
 
 TEST(OverlayKv, OneCommitIsUnderWayAndTheWaitingOnesBecomeOne) {
-  World world;
+  KvWorld world;
   auto kv = world.byHand();
   put(*kv, "a", "1");
   auto first = kv->commit();
@@ -146,7 +146,7 @@ TEST(OverlayKv, OneCommitIsUnderWayAndTheWaitingOnesBecomeOne) {
 }
 
 TEST(OverlayKv, BytesAndCursorsOutliveCommitsThatResolveMeanwhile) {
-  World world;
+  KvWorld world;
   auto kv = world.byHand();
   put(*kv, "a", "1");
   put(*kv, "b", "2");
@@ -171,7 +171,7 @@ TEST(OverlayKv, BytesAndCursorsOutliveCommitsThatResolveMeanwhile) {
 }
 
 TEST(OverlayKv, AfterAFailedCommitNothingIsCommitted) {
-  World world;
+  KvWorld world;
   auto kv = world.byHand();
   put(*kv, "a", "1");
   auto first = kv->commit();
@@ -187,7 +187,7 @@ TEST(OverlayKv, AfterAFailedCommitNothingIsCommitted) {
 }
 
 TEST(OverlayKv, AFullDiskLeavesAllToTheNextCommit) {
-  World world;
+  KvWorld world;
   auto kv = world.byHand();
   put(*kv, "a", "1");
   auto first = kv->commit();
@@ -213,7 +213,7 @@ TEST(OverlayKv, AFullDiskLeavesAllToTheNextCommit) {
 }
 
 TEST(OverlayKv, ARetriedCommitHoldsNothingThatCameSince) {
-  World world;
+  KvWorld world;
   auto kv = world.byHand();
   put(*kv, "a", "1");
   auto first = kv->commit();
@@ -228,7 +228,7 @@ TEST(OverlayKv, ARetriedCommitHoldsNothingThatCameSince) {
 
 TEST(OverlayKv, LmdbGoesOnWhenAFullDiskHasRoomAgain) {
   if (geteuid() != 0) GTEST_SKIP() << "a small disk is mounted as root only";
-  World world;
+  KvWorld world;
   auto path = world.folder.path + "/small";
   ASSERT_EQ(mkdir(path.c_str(), 0700), 0);
   if (mount("dfs-test", path.c_str(), "tmpfs", 0, "size=8m") != 0) GTEST_SKIP() << "no mounts here";
@@ -261,7 +261,7 @@ TEST(OverlayKv, LmdbGoesOnWhenAFullDiskHasRoomAgain) {
 }
 
 TEST(OverlayKv, ADamagedOrMisplacedValueThrows) {
-  World world;
+  KvWorld world;
   world.disk.atOnce = true;
   auto kv = world.byHand();
   put(*kv, "a", "value");
@@ -286,7 +286,7 @@ TEST(OverlayKv, ADamagedOrMisplacedValueThrows) {
 }
 
 TEST(OverlayKv, KeysOfABadLengthAreRefused) {
-  World world;
+  KvWorld world;
   auto kv = world.byHand();
   EXPECT_THROW(put(*kv, "", "x"), kj::Exception);
   EXPECT_THROW(put(*kv, std::string(kKvKeyBytesMax + 1, 'k'), "x"), kj::Exception);

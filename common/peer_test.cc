@@ -13,7 +13,7 @@
 namespace dfs {
 namespace {
 
-class Service final : public schema::Admin::Server {
+class PeerService final : public schema::Admin::Server {
  protected:
   kj::Promise<void> status(StatusContext) override { return kj::READY_NOW; }
   kj::Promise<void> settle(SettleContext) override { return kj::NEVER_DONE; }
@@ -67,7 +67,7 @@ struct PeerWorld {
   }
   void start(kj::StringPtr address = "server:1") {
     server = serveRpc(serverProcess->env, address, [](Origin) -> capnp::Capability::Client {
-               return kj::heap<Service>();
+               return kj::heap<PeerService>();
              }).wait(sim.scope);
   }
   void call() {

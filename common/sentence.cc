@@ -8,12 +8,12 @@
 namespace dfs {
 namespace {
 
-constexpr size_t kNone = std::string::npos;
+constexpr size_t kNotFound = std::string::npos;
 constexpr const char* kRemote = "remote exception: ";
 constexpr const char* kExpected = "expected ";
 
 size_t endOfCode(const std::string& text, const std::string& until) {
-  // The first `until` outside brackets and quotes, as C++ has them; kNone if there is none.
+  // The first `until` outside brackets and quotes, as C++ has them; kNotFound if there is none.
   int depth = 0;
   char quote = 0;
   for (size_t i = 0; i < text.size(); ++i) {
@@ -33,7 +33,7 @@ size_t endOfCode(const std::string& text, const std::string& until) {
     if (c == '(' || c == '[' || c == '{') ++depth;
     if (c == ')' || c == ']' || c == '}') --depth;
   }
-  return kNone;
+  return kNotFound;
 }
 
 bool isExpression(const std::string& text) {
@@ -44,16 +44,16 @@ bool isExpression(const std::string& text) {
   if (!isalpha(static_cast<unsigned char>(first)) && first != '_' && first != '(' && first != '*') {
     return false;
   }
-  return endOfCode(text, " ") == kNone && endOfCode(text, ",") == kNone;
+  return endOfCode(text, " ") == kNotFound && endOfCode(text, ",") == kNotFound;
 }
 
 std::string withoutCall(const std::string& text) {
   // "fd = open(path.c_str(), flags): No such file" becomes "open: No such file".
   auto colon = endOfCode(text, ": ");
-  if (colon == kNone || colon == 0 || text[colon - 1] != ')') return text;
+  if (colon == kNotFound || colon == 0 || text[colon - 1] != ')') return text;
   auto call = text.substr(0, colon);
   auto assigned = endOfCode(call, " = ");
-  if (assigned != kNone) call = call.substr(assigned + 3);
+  if (assigned != kNotFound) call = call.substr(assigned + 3);
   auto open = call.find('(');
   auto name = call.substr(0, open);
   while (name.starts_with(":")) name = name.substr(1);
@@ -65,10 +65,11 @@ size_t endOfOrigin(const std::string& text) {
   // Of an exception as KJ writes it out: "common/wire.cc:12: failed: " before its description, and "FILE:LINE: context: ..." in
   // lines of their own before that. 0: there is none.
   auto colon = text.find(": ");
-  if (colon == kNone || colon == 0 || !isdigit(static_cast<unsigned char>(text[colon - 1])))
+  if (colon == kNotFound || colon == 0 || !isdigit(static_cast<unsigned char>(text[colon - 1])))
     return 0;
   auto place = text.substr(0, colon);
-  if (place.find(' ') != kNone || place.find('.') == kNone || place.find(':') == kNone) return 0;
+  if (place.find(' ') != kNotFound || place.find('.') == kNotFound || place.find(':') == kNotFound)
+    return 0;
   for (std::string type : {"failed", "overloaded", "disconnected", "unimplemented"}) {  // KJ's names for its types of exceptions
     auto end = colon + 2 + type.size();
     if (text.compare(colon + 2, type.size(), type) != 0) continue;
@@ -76,20 +77,20 @@ size_t endOfOrigin(const std::string& text) {
     if (end == text.size()) return end;
   }
   auto line = text.find('\n');
-  return line != kNone && text.compare(colon + 2, 9, "context: ") == 0 ? line + 1 : 0;
+  return line != kNotFound && text.compare(colon + 2, 9, "context: ") == 0 ? line + 1 : 0;
 }
 
 std::string withoutStacks(std::string text) {
-  for (size_t at; (at = text.find("\nstack: ")) != kNone;) {
+  for (size_t at; (at = text.find("\nstack: ")) != kNotFound;) {
     auto end = text.find("; ", at);
-    text.erase(at, end == kNone ? kNone : end - at);
+    text.erase(at, end == kNotFound ? kNotFound : end - at);
   }
   return text;
 }
 
 bool needsName(const std::string& text) {
   return text == "true" || text == "false" ||
-         (!text.empty() && text.find_first_not_of("0123456789.-") == kNone);
+         (!text.empty() && text.find_first_not_of("0123456789.-") == kNotFound);
 }
 
 std::string wordsOf(std::string expression) {
@@ -98,7 +99,7 @@ std::string wordsOf(std::string expression) {
     if (expression.ends_with(end)) expression.resize(expression.size() - std::string(end).size());
   }
   auto last = expression.find_last_of(".>:*&(");
-  if (last != kNone) expression = expression.substr(last + 1);
+  if (last != kNotFound) expression = expression.substr(last + 1);
   if (expression.size() > 1 && expression[0] == 'k' &&
       isupper(static_cast<unsigned char>(expression[1]))) {
     expression = expression.substr(1);
@@ -118,22 +119,22 @@ std::string read(std::string text, bool namesNumbers) {
   if (text.starts_with(kExpected)) {
     auto at = endOfCode(text, "; ");
     // Without a sentence it is a bug's report, and then the condition is all there is to tell.
-    if (at == kNone) return text;
+    if (at == kNotFound) return text;
     text = text.substr(at + 2);
   }
   std::string sentence;
   bool values = false;
   for (size_t from = 0; from < text.size();) {
     auto end = text.find("; ", from);
-    auto part = text.substr(from, end == kNone ? kNone : end - from);
+    auto part = text.substr(from, end == kNotFound ? kNotFound : end - from);
     auto equals = endOfCode(part, " = ");
-    bool value = equals != kNone && isExpression(part.substr(0, equals));
+    bool value = equals != kNotFound && isExpression(part.substr(0, equals));
     // All that follows a written out exception is its own.
     if (value && endOfOrigin(text.substr(from + equals + 3)) != 0) {
       part = text.substr(from);
-      end = kNone;
+      end = kNotFound;
     }
-    from = end == kNone ? text.size() : end + 2;
+    from = end == kNotFound ? text.size() : end + 2;
     if (sentence.empty()) {
       // A log may have been given a value alone.
       sentence = namesNumbers && value ? read(part.substr(equals + 3), true) : withoutCall(part);

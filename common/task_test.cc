@@ -11,7 +11,7 @@
 namespace dfs {
 namespace {
 
-struct World {
+struct TaskWorld {
   kj::EventLoop loop;
   kj::WaitScope scope{loop};
   std::string trace;
@@ -52,7 +52,7 @@ Task<void> note(std::string& trace, kj::Promise<void> first) {
 }
 
 TEST(Task, RunsAtOnceUpToItsFirstWaitAndThenOnlyFromTheLoop) {
-  World w;
+  TaskWorld w;
   auto paf = kj::newPromiseAndFulfiller<void>();
   kj::Promise<void> task = note(w.trace, kj::mv(paf.promise));
   EXPECT_EQ(w.trace, "a");
@@ -70,7 +70,7 @@ Task<kj::String> pieces(kj::Promise<kj::String> a, Task<int> b, kj::Promise<kj::
   co_return kj::str(x, y, *z);
 }
 TEST(Task, AwaitsPromisesAndTasksOfAllKindsOfResults) {
-  World w;
+  TaskWorld w;
   auto late = kj::evalLater([]() { return kj::str("x"); });
   auto task = pieces(kj::mv(late), plus(kj::evalLater([]() { return 1; }), 2), kj::heap<int>(4));
   EXPECT_STREQ(kj::mv(task).wait(w.scope).cStr(), "x34");
@@ -83,7 +83,7 @@ Task<void> holds(std::string& trace, Mark parameter, kj::Promise<void> forEver) 
   trace += "never";
 }
 TEST(Task, CancellingDropsTheAwaitedPromiseThenLocalsNewestFirstThenParameters) {
-  World w;
+  TaskWorld w;
   {
     kj::Promise<void> never = kj::NEVER_DONE;
     kj::Promise<void> task = holds(w.trace, Mark(w.trace, '3'), never.attach(Mark(w.trace, '0')));
@@ -107,7 +107,7 @@ Task<int> catches(kj::Promise<int> p) {
   co_return value;
 }
 TEST(Task, WhatTheBodyThrowsBreaksThePromiseAndCanBeCaughtByAnother) {
-  World w;
+  TaskWorld w;
   EXPECT_THROW(throwsAfter(kj::READY_NOW).wait(w.scope), kj::Exception);
   EXPECT_THROW(throwsAfter(kj::evalLater([]() {})).wait(w.scope), kj::Exception);
   EXPECT_EQ(catches(throwsAfter(kj::evalLater([]() {}))).wait(w.scope), 7);
@@ -123,7 +123,7 @@ Task<int> endsBadly(std::string& trace, kj::Promise<void> wait) {
   co_return 1;
 }
 TEST(Task, ADestructorThatThrowsBreaksThePromiseAndIsOnlyLoggedDuringCancellation) {
-  World w;
+  TaskWorld w;
   EXPECT_THROW(endsBadly(w.trace, kj::evalLater([]() {})).wait(w.scope), kj::Exception);
   EXPECT_EQ(w.trace, "xo");
   w.trace.clear();
@@ -140,7 +140,7 @@ struct Errors final : public kj::TaskSet::ErrorHandler {
   std::vector<std::string> failures;
 };
 TEST(Task, FitsTaskSetsForksAndJoins) {
-  World w;
+  TaskWorld w;
   Errors errors;
   kj::TaskSet tasks(errors);
   tasks.add(note(w.trace, kj::evalLater([]() {})));
@@ -173,12 +173,12 @@ Task<int> depth(int levels) {
   co_return below + 1;
 }
 TEST(Task, TenThousandTasksDeepRun) {
-  World w;
+  TaskWorld w;
   EXPECT_EQ(depth(10'000).wait(w.scope), 10'000);
 }
 TEST(Task, AThousandTasksDeepAreCancelled) {
   // Each level of destruction takes about a kilobyte of stack, more under sanitizers.
-  World w;
+  TaskWorld w;
   { kj::Promise<int> cancelled = depth(1'000); }
   kj::Promise<int> cancelledLate = depth(1'000);
   kj::evalLater([]() {}).wait(w.scope);
@@ -197,7 +197,7 @@ Task<uint64_t> million() {
   co_return sum;
 }
 TEST(Task, AMillionWaitsInOneLoopTakeNoStack) {
-  World w;
+  TaskWorld w;
   EXPECT_EQ(million().wait(w.scope), 499'999'500'000u);
 }
 
@@ -209,7 +209,7 @@ TEST(TaskDeathTest, ATaskThatDropsItsOwnPromiseIsABugThatEndsTheProcess) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_DEATH(
       {
-        World w;
+        TaskWorld w;
         kj::Maybe<kj::Promise<void>> self;
         self = kj::Promise<void>(dropsItself(self));
         w.turn();

@@ -240,7 +240,7 @@ class Service final : public schema::Admin::Server {
   Facts& facts_;
 };
 
-struct World {
+struct WireWorld {
   SimWorld sim{7};
   Service::Facts facts;
   kj::Own<SimProcess> serverProcess = sim.machine("server").process("/data");
@@ -268,7 +268,7 @@ struct World {
 };
 
 TEST(Wire, CallsOfAMebibyteGoBothWays) {
-  World w;
+  WireWorld w;
   EXPECT_STREQ(w.connection->address().cStr(), "server:1");
   for (size_t bytes : {size_t(0), size_t(1), size_t(1) << 20, (size_t(2) << 20) - 4096}) {
     EXPECT_EQ(w.resolve(bytes), bytes);
@@ -278,14 +278,14 @@ TEST(Wire, CallsOfAMebibyteGoBothWays) {
 }
 
 TEST(Wire, AFullAnswerMayBeLookedAtAgainAndAgain) {
-  World w;
+  WireWorld w;
   w.facts.answerBytes = (size_t(2) << 20) - 4096;
   auto answer = w.admin.statusRequest().send().wait(w.sim.scope);
   for (int i = 0; i < 50; ++i) ASSERT_EQ(answer.getJson().size(), w.facts.answerBytes) << i;
 }
 
 TEST(Wire, WhatIsTooLargeForAFrameFailsItsCallAndNothingElse) {
-  World w;
+  WireWorld w;
   EXPECT_THROW(w.resolve(2 << 20), kj::Exception);
   EXPECT_EQ(w.resolve(1), 1u);
   w.facts.answerBytes = 3 << 20;
@@ -294,14 +294,14 @@ TEST(Wire, WhatIsTooLargeForAFrameFailsItsCallAndNothingElse) {
 }
 
 TEST(Wire, AServerThatThrowsAnswersAndLives) {
-  World w;
+  WireWorld w;
   EXPECT_THROW(w.resolve(4), kj::Exception);
   EXPECT_EQ(w.resolve(5), 5u);
   EXPECT_EQ(w.server->connectionCount(), 1u);
 }
 
 TEST(Wire, TheEndOfAConnectionFailsItsCallsAndIsForgotten) {
-  World w;
+  WireWorld w;
   auto hanging = w.admin.settleRequest().send();
   w.resolve(1);
   ASSERT_TRUE(w.facts.held != nullptr);
@@ -325,7 +325,7 @@ TEST(Wire, TheEndOfAConnectionFailsItsCallsAndIsForgotten) {
 }
 
 TEST(Wire, AStrangerLosesItsConnectionAndOthersKeepTheirs) {
-  World w;
+  WireWorld w;
   auto stranger = w.clientProcess->env.network.connect("server:1").wait(w.sim.scope);
   w.sim.pass(1);
   EXPECT_EQ(w.server->connectionCount(), 2u);
@@ -338,7 +338,7 @@ TEST(Wire, AStrangerLosesItsConnectionAndOthersKeepTheirs) {
 
 TEST(Wire, DialingTakesItsTimeForEachAddressAndSaysAllReasons) {
   // A cut machine answers nothing; the next address is tried after the given time.
-  World w;
+  WireWorld w;
   w.sim.network.cut("client", "silent");
   kj::String addresses[] = {kj::str("silent:1"), kj::str("server:1")};
   uint64_t before = w.clientProcess->env.clock.bootMs();
@@ -392,7 +392,7 @@ class Scarce final : public Network {
 };
 
 TEST(Wire, AServerThatIsOutOfDescriptorsAcceptsAgainLaterWithoutSpinning) {
-  World w;
+  WireWorld w;
   w.server = nullptr;
   Scarce scarce(w.serverProcess->env.network);
   auto& e = w.serverProcess->env;

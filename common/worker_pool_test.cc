@@ -38,12 +38,12 @@ struct Gate {
   }
 };
 
-struct World {
+struct PoolWorld {
   kj::AsyncIoContext io = kj::setupAsyncIo();
 };
 
 TEST(WorkerPool, ResultsAndExceptionsComeBackToTheLoop) {
-  World w;
+  PoolWorld w;
   WorkerPool pool(3, "test");
   std::vector<kj::Promise<int>> results;
   for (int i = 0; i < 500; ++i) results.push_back(pool.run([i]() { return i * i; }));
@@ -57,7 +57,7 @@ TEST(WorkerPool, ResultsAndExceptionsComeBackToTheLoop) {
 }
 
 TEST(WorkerPool, JobsOverlapOnItsThreadsAndNoMore) {
-  World w;
+  PoolWorld w;
   WorkerPool pool(2, "test");
   Gate gate;
   std::vector<kj::Promise<void>> jobs;
@@ -72,7 +72,7 @@ TEST(WorkerPool, JobsOverlapOnItsThreadsAndNoMore) {
 }
 
 TEST(WorkerPool, ADroppedJobThatWaitsNeverRunsAndOneAtWorkIsWaitedFor) {
-  World w;
+  PoolWorld w;
   WorkerPool pool(1, "test");
   Gate gate;
   std::atomic<bool> done = false;
@@ -96,7 +96,7 @@ TEST(WorkerPool, ADroppedJobThatWaitsNeverRunsAndOneAtWorkIsWaitedFor) {
 }
 
 TEST(WorkerPool, AnUnreadResultMayBeDroppedBeforeAndAfterItIsDelivered) {
-  World w;
+  PoolWorld w;
   WorkerPool pool(1, "test");
   auto done = pool.run([]() { return 1; });
   pool.run([]() {}).wait(w.io.waitScope);  // so `done` has been delivered
@@ -108,7 +108,7 @@ TEST(WorkerPool, AnUnreadResultMayBeDroppedBeforeAndAfterItIsDelivered) {
 
 TEST(WorkerPool, PromisesMayOutliveThePool) {
   // Those that were not delivered fail, those that were keep their result.
-  World w;
+  PoolWorld w;
   auto pool = kj::heap<WorkerPool>(1, "test");
   auto delivered = pool->run([]() { return 1; });
   auto dropped = pool->run([]() { return 2; });
@@ -128,7 +128,7 @@ TEST(WorkerPool, PromisesMayOutliveThePool) {
 }
 
 TEST(WorkerPool, DetachedJobsRunAndTheirErrorsGoNoFurther) {
-  World w;
+  PoolWorld w;
   WorkerPool pool(1, "test");
   std::atomic<int> ran = 0;
   for (int i = 0; i < 10; ++i) {
@@ -142,7 +142,7 @@ TEST(WorkerPool, DetachedJobsRunAndTheirErrorsGoNoFurther) {
 }
 
 TEST(WorkerPool, RandomDropsLeaveEachJobRunOnceOrNotAtAll) {
-  World w;
+  PoolWorld w;
   std::atomic<int> ran = 0;
   int awaited = 0;
   {

@@ -27,7 +27,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr uint32_t kStartMsMax = 50'000;
+constexpr uint32_t kReadyMsMax = 50'000;
 constexpr uint32_t kStopMs = 15'000;
 constexpr uint32_t kAgainMsLeast =
     100;  // before a daemon that died is started again; doubles up to
@@ -198,7 +198,7 @@ class Keeper {
   }
 
   void awaitReady() {
-    auto until = nowMs() + kStartMsMax;
+    auto until = nowMs() + kReadyMsMax;
     for (std::string why; !(why = whyNotServing("unix:" + run_ + "/name1.http")).empty();) {
       for (auto& d : daemons_) {
         KJ_REQUIRE(isAlive(d.process), "a daemon ended at its start", d.name.c_str(),

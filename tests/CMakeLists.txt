@@ -15,6 +15,8 @@ file(GLOB posix_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/posix/*_test
 add_executable(dfs_posix_tests EXCLUDE_FROM_ALL posix/place.cc ${posix_tests})
 target_include_directories(dfs_posix_tests PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_options(dfs_posix_tests PRIVATE -O0) # their time goes into the file system
+target_precompile_headers(dfs_posix_tests PRIVATE posix/place.h)
+set_target_properties(dfs_posix_tests PROPERTIES UNITY_BUILD OFF) # their helpers have the same names
 target_link_libraries(dfs_posix_tests PRIVATE GTest::gtest GTest::gtest_main Threads::Threads)
 
 # The same random operations on a local disk and on DFS.

@@ -7,7 +7,7 @@
 namespace dfs {
 namespace {
 
-constexpr InodeId kHere(5), kThere(6), kFile(7);
+constexpr InodeId kHere(5), kThere(6), kChild(7);
 constexpr uint64_t kRight = UINT64_MAX;
 
 struct Naming {
@@ -26,7 +26,7 @@ struct Naming {
     });
   }
   uint64_t give(InodeId directory, const char* name) {
-    auto ms = names.give({directory, name}, kFile, true, kRight);
+    auto ms = names.give({directory, name}, kChild, true, kRight);
     names.written(0);
     return ms;
   }
@@ -57,13 +57,13 @@ TEST(KernelNames, EndWithAChangeOfWhatTheyStandFor) {
   Naming n;
   n.give(kHere, "a");
   n.give(kThere, "b");
-  n.msOfDrop(kFile);
+  n.msOfDrop(kChild);
   EXPECT_EQ(n.ended, (std::vector<std::string>{"a", "b"}));
 }
 
 TEST(KernelNames, AreShortWhereTheDirectoryHasAnotherNumber) {
   Naming n;
-  EXPECT_EQ(n.names.give({kHere, "a"}, kFile, false, kRight), KernelNames::kShortMs);
+  EXPECT_EQ(n.names.give({kHere, "a"}, kChild, false, kRight), KernelNames::kShortMs);
   n.names.written(0);
   EXPECT_GE(n.msOfDrop(kHere), KernelNames::kOverMs - 1);
   EXPECT_TRUE(n.ended.empty());
@@ -72,7 +72,7 @@ TEST(KernelNames, AreShortWhereTheDirectoryHasAnotherNumber) {
 TEST(KernelNames, AreEndedUnderTheNameThatTheyHaveNow) {
   Naming n;
   n.give(kHere, "a");
-  n.names.moved(kHere, {kThere, "b"}, kFile);
+  n.names.moved(kHere, {kThere, "b"}, kChild);
   n.msOfDrop(kThere);
   EXPECT_EQ(n.ended, std::vector<std::string>{"b"});
   // Nobody would tell of a change there.

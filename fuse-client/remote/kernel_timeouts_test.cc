@@ -8,8 +8,8 @@
 namespace dfs {
 namespace {
 
-constexpr InodeId kDirectory(5);
-constexpr uint64_t kRight = UINT64_MAX;
+constexpr InodeId kParent(5);
+constexpr uint64_t kValidUntil = UINT64_MAX;
 
 struct Telling {
   SimWorld world{1};
@@ -20,12 +20,12 @@ struct Telling {
   int drops = 0;
 
   Telling() {
-    attr.setIno(kDirectory.value);
+    attr.setIno(kParent.value);
     attr.setMode(0755);
     pass(1);
   }
   void pass(uint64_t ms) { process->env.clock.timer().afterDelay(ms * kj::MILLISECONDS).wait(world.scope); }
-  uint64_t give(uint64_t right = kRight) { return timeouts.give(attr.asReader(), right); }
+  uint64_t give(uint64_t right = kValidUntil) { return timeouts.give(attr.asReader(), right); }
   void giveAfterAMoment() {
     give();
     pass(KernelTimeouts::kStillMs + 5);  // clocks drift
@@ -43,13 +43,13 @@ TEST(KernelTimeouts, AreGivenWhereTheKernelHasHadTheRightsForAMoment) {
   t.giveAfterAMoment();
   EXPECT_EQ(t.give(t.process->env.clock.bootMs() + KernelTimeouts::kDirectoryMs), 0u) << "past the right to answer from memory";
 
-  t.timeouts.end(kDirectory);
+  t.timeouts.end(kParent);
   EXPECT_EQ(t.drops, 1);
   EXPECT_FALSE(t.timeouts.ending());
   t.attr.setNlink(3);
   EXPECT_EQ(t.give(), KernelTimeouts::kDirectoryMs) << "times and counts may change";
 
-  t.timeouts.end(kDirectory);
+  t.timeouts.end(kParent);
   t.attr.setMode(0700);
   t.timeouts.seen(t.attr.asReader());
   t.attr.setMode(0755);
@@ -59,9 +59,9 @@ TEST(KernelTimeouts, AreGivenWhereTheKernelHasHadTheRightsForAMoment) {
 TEST(KernelTimeouts, AreGivenAtOnceWhereTheKernelNeverHadOtherRights) {
   Telling t;
   t.timeouts.endBy([](InodeId) -> kj::Maybe<kj::Promise<bool>> { return nullptr; });
-  t.timeouts.hasOnly(kDirectory, 0755, 0, 0);
+  t.timeouts.hasOnly(kParent, 0755, 0, 0);
   EXPECT_EQ(t.give(), KernelTimeouts::kDirectoryMs);
-  t.timeouts.hasOnly(kDirectory, 0700, 0, 0);
+  t.timeouts.hasOnly(kParent, 0700, 0, 0);
   EXPECT_EQ(t.give(), 0u) << "another answer tells of others";
 }
 
@@ -69,7 +69,7 @@ TEST(KernelTimeouts, EndOnlyWhenTheKernelKnowsTheDirectory) {
   Telling t;
   t.timeouts.endBy([&t](InodeId) { return kj::Promise<bool>(++t.drops == 3); });
   t.giveAfterAMoment();
-  t.timeouts.end(kDirectory);
+  t.timeouts.end(kParent);
   auto ended = t.timeouts.ended();
   EXPECT_FALSE(ended.poll(t.world.scope));
   ended.wait(t.world.scope);
@@ -81,7 +81,7 @@ TEST(KernelTimeouts, AreOverByThemselvesWhereTheKernelDoesNotAnswer) {
   t.timeouts.endBy([](InodeId) { return kj::Promise<bool>(kj::NEVER_DONE); });
   t.giveAfterAMoment();
   auto from = t.process->env.clock.bootMs();
-  t.timeouts.end(kDirectory);
+  t.timeouts.end(kParent);
   t.timeouts.ended().wait(t.world.scope);
   EXPECT_GE(t.process->env.clock.bootMs() - from, KernelTimeouts::kDirectoryMs + KernelTimeouts::kLateMs);
 }
@@ -94,9 +94,9 @@ TEST(KernelTimeouts, WhoWaitsWhenTheyGoIsNotWoken) {
   {
     KernelTimeouts timeouts(process->env.clock, KernelTimeouts::kFileMs);
     timeouts.endBy([](InodeId) -> kj::Maybe<kj::Promise<bool>> { return kj::Promise<bool>(kj::NEVER_DONE); });
-    timeouts.hasOnly(kDirectory, 0755, 0, 0);
-    ASSERT_GT(timeouts.give(kDirectory, 0755, 0, 0, kRight), 0u);
-    timeouts.end(kDirectory);
+    timeouts.hasOnly(kParent, 0755, 0, 0);
+    ASSERT_GT(timeouts.give(kParent, 0755, 0, 0, kValidUntil), 0u);
+    timeouts.end(kParent);
     waiting = timeouts.ended().then([&woken]() { woken = true; }, [](kj::Exception&&) {}).eagerlyEvaluate(nullptr);
   }
   world.pass(10);

@@ -7,7 +7,7 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kTogetherMs = 500;
+constexpr uint64_t kBatchMs = 500;
 constexpr int64_t kOldSec = 24 * 3600;
 
 }  // namespace
@@ -52,7 +52,7 @@ Task<void> Accesses::tellAll() {
   KJ_DEFER(running_ = false; untold_.clear(); order_.clear(); told_.wake());
   while (!untold_.empty()) {
     if (asked_ == 0 && untold_.size() < kAccessesPerCommandMax) {
-      auto together = clock_.timer().afterDelay(kTogetherMs * kj::MILLISECONDS);
+      auto together = clock_.timer().afterDelay(kBatchMs * kj::MILLISECONDS);
       co_await together.exclusiveJoin(wanted_.next());
     }
     co_await tellSome();

@@ -10,7 +10,7 @@
 namespace dfs {
 namespace {
 
-constexpr uint32_t kRefusalsMax = 3;  // under the own lease, where nobody else can say more
+constexpr uint32_t kReadRefusalsMax = 3;  // under the own lease, where nobody else can say more
 constexpr uint64_t kRowsRemembered = 64;
 
 kj::Own<RowsAnswer> rowsIn(schema::Session::RowsResults::Reader answer, uint32_t blockBytes) {
@@ -102,7 +102,7 @@ Task<Outcome<kj::Array<kj::byte>>> Client::readNow(kj::Own<File> file, uint64_t 
     for (auto& slice : slices) {
       again = again || (slice.stored > 0 && refused.count(slice.block) != 0);
     }
-    if (again && (use.get() == nullptr || ++refusals >= kRefusalsMax)) {
+    if (again && (use.get() == nullptr || ++refusals >= kReadRefusalsMax)) {
       KJ_LOG(ERROR, "a block of a file is gone", file->ino, offset);
       co_return Errno::IO;
     }

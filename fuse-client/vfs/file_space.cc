@@ -5,6 +5,7 @@
 // Work goes in pieces, each with a lease and locks of its own, so that a large request holds up
 // neither a recall nor another writer, and ends where it is when its caller is killed.
 
+#include "common/inode_rules.h"
 #include "fuse-client/vfs/client.h"
 
 #include <fcntl.h>
@@ -15,7 +16,6 @@ namespace {
 
 constexpr uint64_t kBlocksPerPiece = 8;  // allocated at once
 constexpr uint64_t kBlocksPerZero = 64;
-constexpr uint32_t kSetIdBits = 06000;
 
 struct Part {
   // What a range of the file is of one block.

@@ -3,6 +3,7 @@
 // done its Request says so to whoever must see it, and an error is told by flush and fsync.
 
 #include "common/file_time.h"
+#include "common/inode_rules.h"
 #include "fuse-client/vfs/client.h"
 
 #include <fcntl.h>
@@ -11,7 +12,6 @@
 namespace dfs {
 namespace {
 
-constexpr uint32_t kSetIdBits = 06000;
 constexpr uint32_t kTogetherBytesMax = 64u << 10;  // of a write that goes with others
 constexpr uint32_t kRefusalsMax = 4;  // by full chains, until a write is told
 constexpr uint32_t kWaitsForRoomMax = 30'000 / kBeatMs;

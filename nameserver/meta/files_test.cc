@@ -8,7 +8,6 @@ namespace {
 
 using schema::Kind;
 using Setattr = schema::Setattr::Builder;
-constexpr uint64_t kB = TestWorld::kTestBlockBytes;
 
 std::vector<RowInfo> rowsOf(uint64_t firstIndex, uint64_t firstBlock, uint64_t count) {
   std::vector<RowInfo> rows;

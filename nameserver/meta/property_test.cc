@@ -318,7 +318,6 @@ TEST(Property, CutsAndTrimsLeaveJustTheRowsOfTheModel) {
   auto f = w.create(1, "f").ino;
   std::mt19937_64 random(11);
   std::map<uint64_t, uint64_t> model;
-  constexpr uint64_t kB = TestWorld::kTestBlockBytes;
   uint64_t size = 0;
   for (int i = 0; i < 150; ++i) {
     auto what = random() % 4;

@@ -11,7 +11,6 @@ namespace dfs {
 namespace {
 
 using schema::Kind;
-constexpr uint64_t kB = TestWorld::kTestBlockBytes;
 
 struct SpaceWorld : TestWorld {
   SpaceWorld() { storage(); }

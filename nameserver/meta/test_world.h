@@ -316,4 +316,6 @@ struct TestWorld {
   }
 };
 
+inline constexpr uint64_t kB = TestWorld::kTestBlockBytes;
+
 }  // namespace dfs

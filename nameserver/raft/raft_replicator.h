@@ -180,7 +180,6 @@ class RaftReplicator final : public Replicator {
   uint64_t leadTerm_ = 0;      // 0: does not lead
   uint64_t ownTermIndex_ = 0;  // an applied entry of that term, or 0
   bool stopping_ = false;
-  bool idle_ = false;
   kj::Maybe<kj::Exception> failure_;
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> wakeUp_;
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> quiet_;  // stop() waits for the tail

@@ -3,6 +3,7 @@
 // A command is proposed when all that it needs is free and no other command in flight touches its
 // names: so what its names stand for at apply is what was looked at here (G6).
 
+#include "common/inode_rules.h"
 #include "common/xattr.h"
 #include "nameserver/session/session_server.h"
 
@@ -60,7 +61,6 @@ bool isOfNames(Queries& queries, schema::Command::Reader command) {
       return std::string_view(reinterpret_cast<const char*>(what.getSetxattr().getName().begin()),
                               what.getSetxattr().getName().size()) != kCapabilityName;
     case Do::SETATTR: {
-      constexpr uint32_t kSetIdBits = 06000;
       auto r = what.getSetattr();
       auto attr = queries.getattr(InodeId(r.getIno()));
       return !r.getSet().getSize() && attr.ok() && (attr->mode & kSetIdBits) == 0;

@@ -260,7 +260,7 @@ TEST(LockTable, DoesWhatTheModelDoesInRandomHistories) {
 
 const SessionId kA(1), kB(2), kC(3);
 
-struct World {
+struct TableWorld {
   LockTable table;
   uint64_t nowMs = 0;
   LockTable::Asked ask(SessionId session, FileLock lock, bool wait = false) {
@@ -275,7 +275,7 @@ struct World {
 };
 
 TEST(LockTable, RangesAreSplitAndJoinedUpToTheLastByte) {
-  World w;
+  TableWorld w;
   EXPECT_EQ(w.ask(kA, lockOf(1, kWrite, 0, kLockEnd)).err, Errno::OK);
   EXPECT_EQ(w.ask(kA, lockOf(1, kNone, 10, 19)).err, Errno::OK);
   EXPECT_EQ(w.table.locksOf(kA), 2u);
@@ -292,7 +292,7 @@ TEST(LockTable, RangesAreSplitAndJoinedUpToTheLastByte) {
 }
 
 TEST(LockTable, WhoWritesIsNotStarvedByReadersAndNobodyWaitsForEverForFairness) {
-  World w;
+  TableWorld w;
   EXPECT_EQ(w.ask(kA, flockOf(1, kRead)).err, Errno::OK);
   auto writer = w.ask(kB, flockOf(1, kWrite), true);
   EXPECT_EQ(writer.err, Errno::AGAIN);
@@ -318,7 +318,7 @@ TEST(LockTable, WhoWritesIsNotStarvedByReadersAndNobodyWaitsForEverForFairness) 
 }
 
 TEST(LockTable, AFlockThatIsToBecomeStrongerIsGivenUpFirst) {
-  World w;
+  TableWorld w;
   w.ask(kA, flockOf(1, kRead));
   w.ask(kB, flockOf(1, kRead));
   EXPECT_EQ(w.ask(kA, flockOf(1, kWrite)).err, Errno::AGAIN);
@@ -328,7 +328,7 @@ TEST(LockTable, AFlockThatIsToBecomeStrongerIsGivenUpFirst) {
 }
 
 TEST(LockTable, ACircleIsRefusedAlsoOverFilesAndSessionsAndThreads) {
-  World w;
+  TableWorld w;
   w.ask(kA, lockOf(1, kWrite, 0, 0));
   auto other = lockOf(1, kWrite, 0, 0);
   other.ino = InodeId(9);
@@ -353,7 +353,7 @@ TEST(LockTable, ACircleIsRefusedAlsoOverFilesAndSessionsAndThreads) {
 
 TEST(LockTable, AGrantThatClosesACircleEndsTheWaitThatCompletesIt) {
   // A waits for what B has; B has two threads, and one of them gets what A holds up.
-  World w;
+  TableWorld w;
   w.ask(kC, lockOf(3, kWrite, 0, 0));
   w.ask(kA, lockOf(1, kWrite, 5, 5));
   auto thread = w.ask(kB, lockOf(2, kWrite, 0, 0), true);  // behind C
@@ -369,7 +369,7 @@ TEST(LockTable, AGrantThatClosesACircleEndsTheWaitThatCompletesIt) {
 }
 
 TEST(LockTable, ClaimsAreTakenWholeOrNotAtAll) {
-  World w;
+  TableWorld w;
   EXPECT_TRUE(w.table.claim(kA, {lockOf(1, kWrite, 0, 9), flockOf(2, kRead)}, true, 0));
   EXPECT_TRUE(w.table.claim(kB, {flockOf(2, kRead)}, true, 0));
   EXPECT_FALSE(w.table.claim(kC, {flockOf(1, kRead), lockOf(1, kRead, 9, 9)}, true, 0));
@@ -388,7 +388,7 @@ TEST(LockTable, ClaimsAreTakenWholeOrNotAtAll) {
 }
 
 TEST(LockTable, ABoundOfLocksIsKeptByThoseThatGrow) {
-  World w;
+  TableWorld w;
   for (uint64_t i = 0; i + 2 <= kLocksPerSessionMax; ++i) {
     ASSERT_EQ(w.ask(kA, lockOf(1, kRead, i * 4, i * 4 + 2)).err, Errno::OK);
   }
@@ -400,7 +400,7 @@ TEST(LockTable, ABoundOfLocksIsKeptByThoseThatGrow) {
 }
 
 TEST(LockTable, TheFirstThatIsInTheWayIsNamed) {
-  World w;
+  TableWorld w;
   w.ask(kA, lockOf(1, kRead, 30, 39));
   w.ask(kB, lockOf(1, kRead, 10, 19));
   EXPECT_EQ(w.table.blocker(kC, lockOf(1, kRead)), nullptr);

@@ -10,7 +10,7 @@ namespace {
 
 constexpr uint32_t kIdsPerAllotMax = 4096;
 constexpr uint64_t kInodesMax = uint64_t(1) << 40;
-constexpr uint32_t kTriesMax = 64;  // of a question whose answer changes while it waits
+constexpr uint32_t kQueryTriesMax = 64;  // of a question whose answer changes while it waits
 
 }  // namespace
 
@@ -85,7 +85,7 @@ Task<void> Sessions::lookup(
   auto results = context.getResults();
   co_await admitted(caller);
   kj::Own<LeaseTable::Hold> hold;
-  for (uint32_t tries = 0; tries < kTriesMax; ++tries) {
+  for (uint32_t tries = 0; tries < kQueryTriesMax; ++tries) {
     auto names = co_await leases_.use(parent, caller.session);
     co_await replicator_.confirm();
     if (deniedTo(caller, parent)) {

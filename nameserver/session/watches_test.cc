@@ -8,7 +8,7 @@
 namespace dfs {
 namespace {
 
-constexpr SessionId kA(1), kB(2);
+constexpr SessionId kFirst(1), kSecond(2);
 constexpr InodeId kFile(10), kDirectory(11);
 
 struct Clients {
@@ -27,8 +27,8 @@ struct Clients {
                   }};
 
   Clients() {
-    watches.attached(kA, 1);
-    watches.attached(kB, 1);
+    watches.attached(kFirst, 1);
+    watches.attached(kSecond, 1);
   }
   kj::Own<Watches::Change> change(InodeId ino, SessionId by) { return watches.begin({{ino, "", false}}, by); }
   uint64_t waitedMs(kj::Own<Watches::Change> made) {
@@ -40,106 +40,106 @@ struct Clients {
 
 TEST(Watches, WhoWasToldForgetsFirstAndWhoChangesItDoesSoItself) {
   Clients c;
-  EXPECT_FALSE(c.change(kFile, kA)->waits());
-  EXPECT_TRUE(c.watches.mayKeep(kA, kFile));
-  EXPECT_TRUE(c.watches.mayKeep(kB, kFile));
+  EXPECT_FALSE(c.change(kFile, kFirst)->waits());
+  EXPECT_TRUE(c.watches.mayKeep(kFirst, kFile));
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
   c.answers = false;
-  auto change = c.change(kFile, kA);
+  auto change = c.change(kFile, kFirst);
   auto forgotten = change->forgotten().eagerlyEvaluate(nullptr);
   EXPECT_FALSE(forgotten.poll(c.world.scope));
-  EXPECT_FALSE(c.watches.mayKeep(kA, kFile));
+  EXPECT_FALSE(c.watches.mayKeep(kFirst, kFile));
   ASSERT_EQ(c.told.size(), 1u);
-  EXPECT_EQ(c.told[0].first, kB);
+  EXPECT_EQ(c.told[0].first, kSecond);
   c.silent[0]->fulfill();
   EXPECT_TRUE(forgotten.poll(c.world.scope));
-  EXPECT_FALSE(c.watches.mayKeep(kB, kFile));
+  EXPECT_FALSE(c.watches.mayKeep(kSecond, kFile));
   change = nullptr;
-  EXPECT_TRUE(c.watches.mayKeep(kB, kFile));
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
 }
 
 TEST(Watches, ASilentClientIsWaitedForAsLongAsItMayRemember) {
   Clients c;
-  EXPECT_TRUE(c.watches.mayKeep(kB, kFile));
-  EXPECT_TRUE(c.watches.mayKeep(kB, kDirectory));
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kDirectory));
   c.answers = false;
   c.world.pass(1000);
-  auto waited = c.waitedMs(c.change(kFile, kA));
+  auto waited = c.waitedMs(c.change(kFile, kFirst));
   EXPECT_GE(waited, kMemoryMs - 1000);
   EXPECT_LE(waited, kMemoryMs);
-  EXPECT_EQ(c.waitedMs(c.change(kDirectory, kA)), 0u);
+  EXPECT_EQ(c.waitedMs(c.change(kDirectory, kFirst)), 0u);
   // It has been told to forget everything; what it is told from now on counts from its next renewal.
   c.world.pass(10);
   EXPECT_TRUE(c.told.back().second.empty());
-  EXPECT_TRUE(c.watches.mayKeep(kB, kFile));
-  c.watches.renewed(kB);
-  EXPECT_GE(c.waitedMs(c.change(kFile, kA)), kMemoryMs);
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
+  c.watches.renewed(kSecond);
+  EXPECT_GE(c.waitedMs(c.change(kFile, kFirst)), kMemoryMs);
 }
 
 TEST(Watches, OfADeadClientOnlyItsKernelIsWaitedFor) {
   Clients c;
-  EXPECT_TRUE(c.watches.mayKeep(kA, kFile));
-  EXPECT_TRUE(c.watches.mayKeep(kA, kDirectory));
+  EXPECT_TRUE(c.watches.mayKeep(kFirst, kFile));
+  EXPECT_TRUE(c.watches.mayKeep(kFirst, kDirectory));
   c.answers = false;
-  auto before = c.change(kFile, kB);
-  c.watches.died(kA);
+  auto before = c.change(kFile, kSecond);
+  c.watches.died(kFirst);
   EXPECT_LE(c.waitedMs(kj::mv(before)), 500u);
-  EXPECT_LE(c.waitedMs(c.change(kDirectory, kB)), 1u);
+  EXPECT_LE(c.waitedMs(c.change(kDirectory, kSecond)), 1u);
 }
 
 TEST(Watches, WhoAttachesAgainHasForgottenAll) {
   Clients c;
-  EXPECT_TRUE(c.watches.mayKeep(kB, kFile));
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
   c.answers = false;
-  auto change = c.change(kFile, kA);
+  auto change = c.change(kFile, kFirst);
   auto forgotten = change->forgotten().eagerlyEvaluate(nullptr);
-  c.watches.attached(kB, 2);
+  c.watches.attached(kSecond, 2);
   EXPECT_TRUE(forgotten.poll(c.world.scope));
   EXPECT_EQ(c.watches.size(), 0u);
-  EXPECT_TRUE(c.watches.overtaken(kB, 1));
-  EXPECT_FALSE(c.watches.overtaken(kB, 3));
-  c.watches.attached(kB, 0);
-  EXPECT_FALSE(c.watches.mayKeep(kB, kDirectory));
+  EXPECT_TRUE(c.watches.overtaken(kSecond, 1));
+  EXPECT_FALSE(c.watches.overtaken(kSecond, 3));
+  c.watches.attached(kSecond, 0);
+  EXPECT_FALSE(c.watches.mayKeep(kSecond, kDirectory));
 }
 
 TEST(Watches, WhoHasUnmountedIsNotWaitedFor) {
   Clients c;
-  EXPECT_TRUE(c.watches.mayKeep(kB, kFile));
-  c.watches.ended(kB, true);
-  EXPECT_FALSE(c.change(kFile, kA)->waits());
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
+  c.watches.ended(kSecond, true);
+  EXPECT_FALSE(c.change(kFile, kFirst)->waits());
   // Another end says nothing of what its client still tells.
-  EXPECT_TRUE(c.watches.mayKeep(kA, kFile));
+  EXPECT_TRUE(c.watches.mayKeep(kFirst, kFile));
   c.answers = false;
-  c.watches.ended(kA, false);
-  EXPECT_GE(c.waitedMs(c.change(kFile, kB)), kMemoryMs);
+  c.watches.ended(kFirst, false);
+  EXPECT_GE(c.waitedMs(c.change(kFile, kSecond)), kMemoryMs);
 }
 
 TEST(Watches, AnInodeThatTheSenderDidNotExpectIsToldToItToo) {
   Clients c;
-  EXPECT_TRUE(c.watches.mayKeep(kA, kFile));
-  EXPECT_FALSE(c.watches.begin({{kFile, "", true}}, kA, {kFile})->waits());
-  EXPECT_TRUE(c.watches.begin({{kFile, "", true}}, kA)->waits());
+  EXPECT_TRUE(c.watches.mayKeep(kFirst, kFile));
+  EXPECT_FALSE(c.watches.begin({{kFile, "", true}}, kFirst, {kFile})->waits());
+  EXPECT_TRUE(c.watches.begin({{kFile, "", true}}, kFirst)->waits());
   EXPECT_EQ(c.told.size(), 1u);
 }
 
 TEST(Watches, WhoRemembersTooMuchBeginsAnew) {
   Clients c;
-  for (uint64_t i = 1; i <= kWatchesMax; ++i) ASSERT_TRUE(c.watches.mayKeep(kA, InodeId(i)));
-  EXPECT_FALSE(c.watches.mayKeep(kA, InodeId(kWatchesMax + 1)));
+  for (uint64_t i = 1; i <= kWatchesMax; ++i) ASSERT_TRUE(c.watches.mayKeep(kFirst, InodeId(i)));
+  EXPECT_FALSE(c.watches.mayKeep(kFirst, InodeId(kWatchesMax + 1)));
   c.world.pass(10);
   ASSERT_EQ(c.told.size(), 1u);
   EXPECT_TRUE(c.told[0].second.empty());
   EXPECT_EQ(c.watches.size(), 0u);
-  EXPECT_TRUE(c.watches.mayKeep(kA, kFile));
+  EXPECT_TRUE(c.watches.mayKeep(kFirst, kFile));
 }
 
 TEST(Watches, ADeadClientMayBeForgottenWhileADropWaitsForIt) {
   Clients c;
   c.answers = false;
-  ASSERT_TRUE(c.watches.mayKeep(kA, kFile));
-  c.watches.ended(kA, false);
-  auto change = c.watches.begin({{kFile, "", false}}, kB);
+  ASSERT_TRUE(c.watches.mayKeep(kFirst, kFile));
+  c.watches.ended(kFirst, false);
+  auto change = c.watches.begin({{kFile, "", false}}, kSecond);
   auto ticked = c.process->env.clock.timer().afterDelay(500 * kj::MILLISECONDS).then([&c]() { c.watches.tick(); }).eagerlyEvaluate(nullptr);
-  c.watches.died(kA);
+  c.watches.died(kFirst);
   c.world.wait(change->forgotten());
   EXPECT_EQ(c.told.size(), 1u);
 }

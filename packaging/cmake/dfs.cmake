@@ -8,6 +8,7 @@ pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(SPDLOG REQUIRED IMPORTED_TARGET spdlog)
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 pkg_check_modules(LMDB REQUIRED IMPORTED_TARGET lmdb)
+pkg_check_modules(TOML REQUIRED IMPORTED_TARGET tomlplusplus)
 pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft)
 if(NOT RAFT_VERSION VERSION_EQUAL "0.22.1")
   message(FATAL_ERROR "DFS needs libraft 0.22.1 and found ${RAFT_VERSION}: older versions lose entries. "
@@ -31,13 +32,13 @@ add_compile_options(-Wall -Wextra -Wshadow -Wno-unused-parameter -D_FILE_OFFSET_
 if(DFS_WARNINGS_AS_ERRORS)
   add_compile_options(-Werror)
 endif()
-set(CMAKE_CXX_FLAGS_DEBUG "-O1 -g1")
+set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g1")
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
 set(CMAKE_CXX_FLAGS_RELEASE "-O2")
 set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g1")
 if(DFS_SANITIZE)
   # Without the checks before every access through a pointer: they cost a third of the build, and what they find mostly crashes.
-  add_compile_options(-fsanitize=${DFS_SANITIZE} -fno-sanitize-recover=undefined -fno-sanitize=null,alignment,vptr)
+  add_compile_options(-O1 -fsanitize=${DFS_SANITIZE} -fno-sanitize-recover=undefined -fno-sanitize=null,alignment,vptr)
   add_link_options(-fsanitize=${DFS_SANITIZE})
 else()
   # A quarter of all processor time on small files went into the C library's malloc.
@@ -45,12 +46,14 @@ else()
   link_libraries(PkgConfig::JEMALLOC)
 endif()
 
-# dfs_common_headers(NAME): in a build for tests with sanitizers what nearly every file includes is compiled once, which saves a sixth of its
-# time. Not in others: there each file still has to name what it needs.
-function(dfs_common_headers name)
-  if(DFS_SANITIZE)
-    target_precompile_headers(${name} REUSE_FROM dfs_schema)
-  endif()
+# Most compile time goes into library headers and their templates. So these are precompiled, and the sources of a folder are compiled
+# together: file-local names must be unique within a folder. -DCMAKE_UNITY_BUILD=OFF compiles each file alone, for tools that need that.
+option(CMAKE_UNITY_BUILD "Compile the sources of a folder together" ON)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+
+# dfs_compile_alone(SOURCE OPTION...): for a source that needs compiler options of its own.
+function(dfs_compile_alone source)
+  set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS "${ARGN}" SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
 # dfs_library(NAME FOLDER DEPENDENCY...): all sources of a folder but main.cc and tests; and, with tests, the program
@@ -73,13 +76,21 @@ function(dfs_library name folder)
   target_include_directories(${name} ${scope} ${CMAKE_SOURCE_DIR})
   target_link_libraries(${name} ${scope} ${ARGN})
   if(sources)
-    dfs_common_headers(${name})
-    set_source_files_properties(${c_sources} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+    target_precompile_headers(${name} REUSE_FROM dfs_schema)
+    dfs_compile_alone("${c_sources}")
   endif()
   if(DFS_TESTS AND tests)
     dfs_test(${name}_test ${tests})
     target_link_libraries(${name}_test PRIVATE ${name})
   endif()
+endfunction()
+
+# dfs_program(NAME MAIN LIBRARY...): a program that is installed.
+function(dfs_program name main)
+  add_executable(${name} ${main})
+  target_link_libraries(${name} PRIVATE ${ARGN})
+  target_precompile_headers(${name} REUSE_FROM dfs_schema)
+  install(TARGETS ${name})
 endfunction()
 
 # dfs_test(NAME SOURCE...): a GoogleTest program that ctest runs. The target dfs_tests is all of them.
@@ -99,7 +110,7 @@ function(dfs_test name)
       target_precompile_headers(${name} REUSE_FROM dfs_common_test)
     endif()
   else()
-    dfs_common_headers(${name})
+    target_precompile_headers(${name} REUSE_FROM dfs_schema)
   endif()
   add_test(NAME ${name} COMMAND ${name})
   if(NOT TARGET dfs_tests)

@@ -5,7 +5,7 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kRoundMs = 2'000;
+constexpr uint64_t kProbeMs = 2'000;
 constexpr uint32_t kRoundsUntilTold = 2;
 constexpr uint32_t kRoundsUntilEnded = 3;  // the connection for data
 
@@ -47,13 +47,13 @@ kj::Promise<bool> Links::answers(NodeId node) {
   kj::Promise<schema::StoreDoor::Client> door = own_.door(node);
   auto asked = door.then(
       [](schema::StoreDoor::Client opened) { return opened.adminRequest().send().ignoreResult(); });
-  return withTimeout(env_, kRoundMs, kj::mv(asked))
+  return withTimeout(env_, kProbeMs, kj::mv(asked))
       .then([]() { return true; }, [](kj::Exception&&) { return false; });
 }
 
 Task<void> Links::run() {
   for (;;) {
-    auto over = env_.clock.timer().afterDelay(kRoundMs * kj::MILLISECONDS);
+    auto over = env_.clock.timer().afterDelay(kProbeMs * kj::MILLISECONDS);
     auto lives = toAsk();
     auto asked = kj::heapArrayBuilder<kj::Promise<bool>>(lives.size());
     for (auto& life : lives) asked.add(answers(life.first));

@@ -6,7 +6,7 @@
 namespace dfs {
 namespace {
 
-constexpr const char* kName = "scrub";
+constexpr const char* kScrubFile = "scrub";
 constexpr uint64_t kSaveMs = 60'000;
 
 }  // namespace
@@ -97,7 +97,7 @@ Task<void> Scrub::pause() {
 Task<void> Scrub::load() {
   progress_.beganSec = env_.clock.wallTime().sec;
   char text[128] = {};
-  auto opened = co_await env_.disk.open(kName, OpenMode::MUST_EXIST);
+  auto opened = co_await env_.disk.open(kScrubFile, OpenMode::MUST_EXIST);
   if (!opened.ok()) co_return;
   auto got =
       co_await (*opened)->read(0, kj::arrayPtr(reinterpret_cast<kj::byte*>(text), sizeof text - 1));
@@ -115,7 +115,7 @@ Task<void> Scrub::save() {
   char text[128];
   snprintf(text, sizeof text, "%20" PRId64 " %20" PRIu64 " %20" PRIu64 " %20" PRId64 " end\n",
            progress_.beganSec, progress_.last.value, progress_.read, progress_.endedSec);
-  auto opened = co_await env_.disk.open(kName, OpenMode::CREATE);
+  auto opened = co_await env_.disk.open(kScrubFile, OpenMode::CREATE);
   if (opened.ok()) (void)co_await (*opened)->write(0, kj::StringPtr(text).asBytes());
 }
 

@@ -5,12 +5,12 @@
 namespace dfs {
 namespace {
 
-using RemoveContext =
+using FreeContext =
     capnp::CallContext<schema::NodeControl::RemoveParams, schema::NodeControl::RemoveResults>;
 using VerifyContext =
     capnp::CallContext<schema::StoreAdmin::VerifyParams, schema::StoreAdmin::VerifyResults>;
 
-Task<void> removeFreed(AccessParts* parts, RemoveContext context) {
+Task<void> removeFreed(AccessParts* parts, FreeContext context) {
   auto list = context.getParams().getBlocks();
   KJ_REQUIRE(list.size() <= kBlocksPerReclaimMax, "too many blocks in one removal");
   std::vector<BlockId> gone;

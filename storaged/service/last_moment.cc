@@ -5,7 +5,7 @@
 namespace dfs {
 namespace {
 
-constexpr const char* kName = "moment";
+constexpr const char* kMomentFile = "moment";
 constexpr uint64_t kMagic = 0x544e4d4f4d534644;
 constexpr size_t kNumbers = 6;
 
@@ -26,7 +26,7 @@ struct Encoded {
 }  // namespace
 
 Task<Moment> readMoment(Env* env) {
-  auto opened = co_await env->disk.open(kName, OpenMode::MUST_EXIST);
+  auto opened = co_await env->disk.open(kMomentFile, OpenMode::MUST_EXIST);
   if (!opened.ok()) co_return Moment();
   Encoded e{};
   auto n = co_await (*opened)->read(0, e.all());
@@ -36,7 +36,7 @@ Task<Moment> readMoment(Env* env) {
 }
 
 Task<Errno> writeMoment(Env* env, Moment moment) {
-  auto opened = co_await env->disk.open(kName, OpenMode::CREATE);
+  auto opened = co_await env->disk.open(kMomentFile, OpenMode::CREATE);
   if (!opened.ok()) co_return opened.err();
   Encoded e{};
   e.set(0, kMagic);

@@ -8,7 +8,7 @@
 namespace dfs {
 namespace {
 
-struct Cluster : History {
+struct FileCluster : History {
   using History::History;
   kj::Promise<Outcome<Vfs::Created>> making(const char* name, int flags = O_RDWR | O_CREAT) {
     return vfs(0).create(kRootInode, name, 0644, flags, {}).eagerlyEvaluate(nullptr);
@@ -25,7 +25,7 @@ struct Cluster : History {
 };
 
 TEST(FileHistories, G4AnUnnamedFileWhoseMakerHasNotHeardOfItIsKept) {
-  Cluster c;
+  FileCluster c;
   c.world.network.cut("names", c.clientName(0));
   auto making = c.making("", O_RDWR | O_TMPFILE);
   c.pass(500);
@@ -40,7 +40,7 @@ TEST(FileHistories, G4AnUnnamedFileWhoseMakerHasNotHeardOfItIsKept) {
 }
 
 TEST(FileHistories, G4AnUnnamedFileWhoseMakerHasGoneBeforeTheAnswerIsFreed) {
-  Cluster c;
+  FileCluster c;
   auto before = c.inodesFree();
   c.world.network.cut("names", c.clientName(0));
   auto making = c.making("", O_RDWR | O_TMPFILE);
@@ -56,7 +56,7 @@ TEST(FileHistories, G4AnUnnamedFileWhoseMakerHasGoneBeforeTheAnswerIsFreed) {
 }
 
 TEST(FileHistories, G4AnUnnamedFileThatGetsANameIsThereForThoseWhoDidNotKnowIt) {
-  Cluster c;
+  FileCluster c;
   auto made = c.get(c.making("", O_RDWR | O_TMPFILE));
   ASSERT_TRUE(made.ok());
   EXPECT_EQ(c.write(0, made->opened.handle, "kept"), Errno::OK);
@@ -69,7 +69,7 @@ TEST(FileHistories, G4AnUnnamedFileThatGetsANameIsThereForThoseWhoDidNotKnowIt) 
 }
 
 TEST(FileHistories, G4AnUnnamedFileGoesWithItsLastDescriptorAlsoAfterARestart) {
-  Cluster c;
+  FileCluster c;
   auto before = c.inodesFree();
   auto made = c.get(c.making("", O_RDWR | O_TMPFILE));
   ASSERT_TRUE(made.ok());
@@ -88,7 +88,7 @@ TEST(FileHistories, G4AnUnnamedFileGoesWithItsLastDescriptorAlsoAfterARestart) {
 
 TEST(FileHistories, S6ACreateIsAnsweredOnceItIsDoneThoughOthersWriteToTheFileByThen) {
   // The answer was lost with the connection, and another client gets the file before it is asked for again.
-  Cluster c;
+  FileCluster c;
   c.world.network.cut("names", c.clientName(0));
   auto making = c.making("f", O_RDWR | O_CREAT | O_EXCL);
   c.pass(500);
@@ -107,7 +107,7 @@ TEST(FileHistories, S6ACreateIsAnsweredOnceItIsDoneThoughOthersWriteToTheFileByT
 }
 
 TEST(FileHistories, X1WhatFailsWhenItIsDoneTwiceIsDoneOnceThoughItsAnswerWasLost) {
-  Cluster c;
+  FileCluster c;
   for (auto name : {"moved", "gone", "linked"}) c.make(0, name);
   auto ino = c.make(0, "f").attr.ino;
   auto linked = c.get(c.vfs(0).lookup(kRootInode, "linked"))->ino;
@@ -133,12 +133,12 @@ TEST(FileHistories, X1WhatFailsWhenItIsDoneTwiceIsDoneOnceThoughItsAnswerWasLost
   EXPECT_EQ(c.fsck(), std::vector<std::string>());
 }
 
-struct CopyWorld : Cluster {
+struct CopyWorld : FileCluster {
   // One client changes a file all the time, in sixteen places of eight blocks; another one copies it.
   static constexpr uint32_t kBlock = 16 * 4096, kPlaces = 16;
   using State = std::array<uint64_t, kPlaces>;  // what stands there; 0: nothing
 
-  CopyWorld() : Cluster({.stores = 2, .clients = 2, .replicas = 2, .blockBytes = kBlock}) {
+  CopyWorld() : FileCluster({.stores = 2, .clients = 2, .replicas = 2, .blockBytes = kBlock}) {
     source = make(0, "source").attr.ino;
     copy = make(0, "copy").opened.handle;
     SetAttr set;
@@ -289,7 +289,7 @@ TEST(FileHistories, V7WhatIsLostAtTheEndHidesNothingThatLiesBeforeIt) {
 
 TEST(FileHistories, Y4AnFsyncWhoseFileAnotherClientWantsMeanwhileIsGood) {
   for (bool dataOnly : {false, true}) {
-    Cluster c;
+    FileCluster c;
     auto made = c.makeWritten("f", "first");
     EXPECT_EQ(c.get(c.vfs(0).fsync(made.attr.ino, false)), Errno::OK);
     auto other = c.open(1, "f");

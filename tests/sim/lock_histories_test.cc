@@ -13,8 +13,8 @@ constexpr auto kRead = LockKind::READ;
 constexpr auto kWrite = LockKind::WRITE;
 constexpr auto kNone = LockKind::NONE;
 
-struct Cluster : SimCluster {
-  explicit Cluster(uint32_t clients = 2)
+struct LockCluster : SimCluster {
+  explicit LockCluster(uint32_t clients = 2)
       : SimCluster(7, {.stores = 2, .clients = clients, .replicas = 2}) {
     create();
     auto made = get(vfs(0).create(kRootInode, "f", 0644, O_RDWR | O_CREAT, {}));
@@ -67,7 +67,7 @@ struct Cluster : SimCluster {
 };
 
 TEST(LockHistories, S1TheLocksOfAKilledClientPassOnAtTheEndOfItsSession) {
-  Cluster c;
+  LockCluster c;
   EXPECT_EQ(c.lock(0, kWrite), Errno::OK);
   EXPECT_EQ(c.write(0, "mine"), Errno::OK);
   EXPECT_EQ(c.get(c.vfs(0).fsync(kRootInode, false)), Errno::OK);
@@ -80,7 +80,7 @@ TEST(LockHistories, S1TheLocksOfAKilledClientPassOnAtTheEndOfItsSession) {
 }
 
 TEST(LockHistories, AKilledWaiterLeavesTheQueue) {
-  Cluster c(3);
+  LockCluster c(3);
   EXPECT_EQ(c.lock(0, kWrite), Errno::OK);
   auto first = c.wait(1, kWrite);
   EXPECT_TRUE(c.waits(first, 500));
@@ -93,7 +93,7 @@ TEST(LockHistories, AKilledWaiterLeavesTheQueue) {
 }
 
 TEST(LockHistories, S5LocksAndWaitsSurviveRestartsOfTheNameServer) {
-  Cluster c;
+  LockCluster c;
   EXPECT_EQ(c.lock(0, kWrite), Errno::OK);
   auto waiting = c.wait(1, kRead);
   for (int round = 0; round < 3; ++round) {
@@ -115,7 +115,7 @@ TEST(LockHistories, S5LocksAndWaitsSurviveRestartsOfTheNameServer) {
 }
 
 TEST(LockHistories, S5NobodyIsGivenALockBeforeItsHolderHasClaimedIt) {
-  Cluster c;
+  LockCluster c;
   EXPECT_EQ(c.lock(0, kWrite), Errno::OK);
   c.killNames();
   c.isolate(c.clientName(0));
@@ -130,7 +130,7 @@ TEST(LockHistories, S5NobodyIsGivenALockBeforeItsHolderHasClaimedIt) {
 }
 
 TEST(LockHistories, S5AnUnlockWhileTheNameServerIsAwayCounts) {
-  Cluster c;
+  LockCluster c;
   EXPECT_EQ(c.lock(0, kWrite), Errno::OK);
   c.killNames();
   c.pass(8000);
@@ -142,7 +142,7 @@ TEST(LockHistories, S5AnUnlockWhileTheNameServerIsAwayCounts) {
 }
 
 TEST(LockHistories, S3WhoWasCutOffWhileOthersWantedItsLockIsToldAndHarmsNobody) {
-  Cluster c;
+  LockCluster c;
   EXPECT_EQ(c.lock(0, kWrite), Errno::OK);
   EXPECT_EQ(c.write(0, "old"), Errno::OK);
   EXPECT_EQ(c.get(c.vfs(0).fsync(kRootInode, false)), Errno::OK);
@@ -169,7 +169,7 @@ TEST(LockHistories, S3WhoWasCutOffWhileOthersWantedItsLockIsToldAndHarmsNobody) 
 }
 
 TEST(LockHistories, S3NothingOfAFileIsChangedThroughADescriptorThatHasLostItsLocks) {
-  Cluster c;
+  LockCluster c;
   auto other = c.get(c.vfs(0).create(kRootInode, "g", 0644, O_RDWR | O_CREAT, {}))->opened.handle;
   EXPECT_EQ(c.lock(0, kWrite), Errno::OK);
   c.isolate(c.clientName(0));
@@ -196,7 +196,7 @@ TEST(LockHistories, S3NothingOfAFileIsChangedThroughADescriptorThatHasLostItsLoc
 }
 
 TEST(LockHistories, S3WhatWasAskedUnderALockIsNotDoneByTheNextSession) {
-  Cluster c;
+  LockCluster c;
   auto other = c.get(c.vfs(0).create(kRootInode, "g", 0644, O_RDWR | O_CREAT, {}))->opened.handle;
   EXPECT_EQ(c.lock(0, kWrite), Errno::OK);
   EXPECT_EQ(c.write(0, "0123456789"), Errno::OK);
@@ -225,7 +225,7 @@ TEST(LockHistories, S3WhatWasAskedUnderALockIsNotDoneByTheNextSession) {
 }
 
 TEST(LockHistories, S2ALinkThatIsDownForElevenSecondsCostsNoLockThatNobodyWanted) {
-  Cluster c;
+  LockCluster c;
   EXPECT_EQ(c.lock(0, kWrite), Errno::OK);
   c.isolate(c.clientName(0));
   c.pass(11'000);

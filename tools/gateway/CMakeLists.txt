@@ -5,11 +5,7 @@ dfs_library(dfs_http http dfs_page dfs_common PkgConfig::EXPAT PkgConfig::GNUTLS
 dfs_library(dfs_gateway_state state dfs_http dfs_tree)
 dfs_library(dfs_routes routes dfs_gateway_state)
 dfs_library(dfs_gateway . dfs_routes)
-# Small sources with the same large headers: compiled together they take a fraction of the time.
-set_target_properties(dfs_http dfs_gateway_state dfs_routes dfs_gateway PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 10)
 
-add_executable(dfs-http main.cc)
-target_link_libraries(dfs-http PRIVATE dfs_gateway dfs_dev)
+dfs_program(dfs-http main.cc dfs_gateway dfs_dev)
 # Beside dfs, which starts it.
 set_target_properties(dfs-http PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tools)
-install(TARGETS dfs-http)
