@@ -14,7 +14,8 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kNameStoreFormat = 3;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormat = 4;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormatWithoutGrace = 3;
 inline constexpr uint32_t kNameStoreFormatWithoutPast = 2;  // until a person says `dfs keep`
 inline constexpr uint32_t kIntentLogFormat = 3;
 // Of a storage daemon, with its index; 1 had slots of 4 MiB alone, 2 no bytes in the log.

@@ -184,6 +184,8 @@ kj::Maybe<int> readSettings(Arguments& a, Shape& shape, bool& onlyChecks, int ar
                 "A name server of the cluster. None: an embedded cluster on this machine");
   settings.text(a.mount.subdir, "subdir", "PATH",
                 "Mount this directory of the cluster; nothing above it can be reached");
+  settings.text(a.mount.snapName, "snapdir", "NAME",
+                "The hidden directory that shows history; none: do not show it");
   settings.text(a.mount.http, "http", "ADDR", "Status pages and metrics of this mount, say 127.0.0.1:7490; none if empty");
   settings.text(a.embedded.data, "data", "DIR", "Embedded cluster: where its data lies");
   settings.number(shape.stores, "stores", "N", "Embedded cluster: storage daemons of a new one");

@@ -61,7 +61,8 @@ VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sess
   return {
       options.nameservers, host,           options.mountpoint,  options.softTimeoutMs,
       options.readOnly,    options.subdir, options.accessTimes, options.accessTimesOfDirectories,
-      kernelAtLeast(6, 6), options.names,  options.memoryBytes, sessionAt};
+      kernelAtLeast(6, 6), options.names,  options.memoryBytes, sessionAt,
+      options.snapName};
 }
 
 }  // namespace

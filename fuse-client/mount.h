@@ -33,6 +33,7 @@ struct MountOptions {
   std::string http;  // status pages; none if empty
   uint64_t memoryBytes = kMountMemory;
   uint64_t attachMsMax = 30'000;  // how long a cluster may take to answer before mounting fails
+  std::string snapName = kSnapName;  // empty: history is not shown
 };
 
 class Deputies;

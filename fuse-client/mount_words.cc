@@ -132,12 +132,16 @@ const std::map<std::string, Valued>& valuedWords() {
          r.a.mount.nameservers.push_back(value);
        }},
       {"subdir", [](Reading& r, const std::string& value) { r.a.mount.subdir = value; }},
+      {"snapdir", [](Reading& r, const std::string& value) { r.a.mount.snapName = value; }},
       {"http", [](Reading& r, const std::string& value) { r.a.mount.http = value; }},
       {"mem",
        [](Reading& r, const std::string& value) {
          auto bytes = bytesOf(value).orDefault(0);
          r.a.mount.memoryBytes = bytes;
-         if (bytes < kMemoryMin) r.wrong = kj::str("mem is how much memory the mount may take, 16M or more, like mem=256M, not \"", value.c_str(), "\"");
+         if (bytes < kMemoryMin)
+           r.wrong = kj::str(
+               "mem is how much memory the mount may take, 16M or more, like mem=256M, not \"",
+               value.c_str(), "\"");
        }},
       {"data", [](Reading& r, const std::string& value) { r.a.embedded.data = value; }},
       {"log_file", [](Reading& r, const std::string& value) { r.a.log.file = value; }},
@@ -188,6 +192,7 @@ std::vector<std::string> lasting(const MountOptions& m) {
   if (!m.accessTimesOfDirectories) words.push_back("nodiratime");
   if (m.memoryBytes != kMountMemory) words.push_back("mem=" + std::to_string(m.memoryBytes));
   if (!m.http.empty()) words.push_back("http=" + m.http);
+  if (m.snapName != kSnapName) words.push_back("snapdir=" + m.snapName);
   for (auto& option : m.fuseOptions) {
     if (!isFlagOfTheMount(option)) words.push_back(option);
   }
@@ -212,6 +217,13 @@ kj::Maybe<kj::String> takeWords(Arguments& a) {
   if (!m.subdir.empty() && m.subdir[0] != '/') {
     return kj::str("subdir is a path from the cluster's root, like subdir=/home, not \"",
                    m.subdir.c_str(), "\"");
+  }
+  auto& snap = m.snapName;
+  if (snap == "none") snap.clear();
+  if (snap == "." || snap == ".." || snap.size() > kNameBytesMax ||
+      snap.find('/') != std::string::npos) {
+    return kj::str("snapdir is a file name, like snapdir=.history, or none; not \"", snap.c_str(),
+                   "\"");
   }
   m.words = lasting(m);
   return nullptr;

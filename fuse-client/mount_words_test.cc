@@ -69,8 +69,8 @@ TEST(MountWords, AnUnknownOneNamesTheNearest) {
   EXPECT_NE(wrongWith({"noatmie"}).find("did you mean \"noatime\"?"), std::string::npos);
   EXPECT_NE(wrongWith({"subdirs=/x"}).find("did you mean \"subdir\"?"), std::string::npos);
   EXPECT_NE(wrongWith({"zzzzzzzz"}).find("mount.dfs(8)"), std::string::npos);
-  for (auto word :
-       {"mem=1M", "mem=x", "mem=", "timeo=0", "timeo=", "timeo=-1", "timeo=5x", "subdir=a", "nameserver=h", "timeo", "ro=1"}) {
+  for (auto word : {"mem=1M", "mem=x", "mem=", "timeo=0", "timeo=", "timeo=-1", "timeo=5x",
+                    "subdir=a", "snapdir=a/b", "snapdir=..", "nameserver=h", "timeo", "ro=1"}) {
     EXPECT_NE(wrongWith({word}), "") << word;
   }
   Arguments a;

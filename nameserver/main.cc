@@ -33,6 +33,7 @@ struct Flags {
   bool createOnly = false;
   bool durableNames = false;
   uint64_t keepDays = kKeepDays;
+  std::string keepGrace = "1h";
 };
 
 kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
@@ -46,6 +47,7 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
   s.flag(f.durableNames, "durable-names",
          "In a new cluster: what is made, removed or renamed is on the disk when the call returns");
   s.number(f.keepDays, "keep-days", "N", "In a new cluster: for how long deleted and overwritten files are kept");
+  s.text(f.keepGrace, "keep-grace", "TIME", "How long short-lived files and versions are kept");
   s.number(f.nodesExpected, "nodes-expected", "N", "Chains are made when so many stores are in");
   s.number(f.replaceAfterSec, "replace-after", "SECONDS",
            "A store that is away for so long gets its copies made anew on others; 0: never");
@@ -88,6 +90,9 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
   if (!every) return usage("--backup-every takes a time, as 90s, 15m, 1h or 1d; 0: never");
   if (f.backupsKept == 0 || f.backupsKept > 1000) return usage("--backups-kept takes 1 to 1000");
   if (f.keepDays > kKeepDaysMax) return usage("--keep-days takes 0 to 3660");
+  auto grace = parseDuration(f.keepGrace).value_or(0);
+  if (grace < 1 || grace > 86'400) return usage("--keep-grace takes a time from 1s to 1d");
+  f.server.keepGraceSec = static_cast<uint32_t>(grace);
   f.server.keepDays = static_cast<uint32_t>(f.keepDays);
   f.server.backups.everySec = *every;
   f.server.backups.kept = static_cast<uint32_t>(f.backupsKept);

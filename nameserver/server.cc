@@ -152,6 +152,7 @@ Task<void> NameServer::beginTerm() {
   auto begin = root.getDo().initBeginTerm();
   begin.setTerm(replicator_->term());
   begin.setName(env_.random.next() | 1);
+  begin.setGraceSec(options_.keepGraceSec);
   auto message = co_await replicator_->propose(kj::mv(command));
   auto err = message->getRoot<schema::Outcome>().getErr();
   KJ_REQUIRE(err == Errno::OK, "the term of this name server cannot begin", nameOf(err));

@@ -29,6 +29,7 @@ struct NameServerOptions {
   uint32_t nodesExpected = 1;
   uint64_t replaceAfterMs = ClusterOptions().replaceAfterMs;
   BackupOptions backups = {};
+  uint32_t keepGraceSec = 3'600;  // how long short-lived files are kept (P2); not 0
   bool create = false;
   // Of the cluster that `create` makes:
   uint8_t replicas = 0;  // 0: auto

@@ -58,7 +58,7 @@ struct SetKeeping {
   # By the directory's owner. The first one raises the store's format, and is the right of who owns the root.
   directory @0 :UInt64;
   days @1 :UInt32;           # 0: nothing is kept
-  minAge @2 :UInt32;         # seconds: what has stood for less is not kept
+  minAge @2 :UInt32;         # seconds: what existed for less is kept only for the grace period
   inherit @3 :Bool;          # it has no rule of its own any more
 }
 
@@ -215,8 +215,9 @@ struct PutChains {
   chains @0 :List(T.Chain);  # new, or changed: each with an epoch above the one that stands
 }
 
-struct BeginTerm { term @0 :UInt64; name @1 :UInt64; }
-# The first command of each leader: from here on the history is his (N6).
+struct BeginTerm { term @0 :UInt64; name @1 :UInt64; graceSec @2 :UInt32; }
+# The first command of each leader: from here on the history is his (N6). graceSec: how long short-lived files are kept (P2); 0 in the logs
+# of releases that dropped them at once.
 
 struct Outcome {
   # The answer to a command: stored until acknowledged (S6: never attributes, never a lease).

@@ -169,12 +169,13 @@ interface Session {
 
   # The past (P). Its times are nanoseconds since 1970 by the cluster's clock. Older name servers know none of these calls.
 
-  lookupAt @24 (directory :UInt64, name :Data, at :UInt64, firstRow :UInt64, rowCount :UInt32, xattrs :Bool)
+  lookupAt @24 (directory :UInt64, name :Data, at :UInt64, firstRow :UInt64, rowCount :UInt32, xattrs :Bool, root :UInt64)
       -> (err :T.Errno, attr :T.Attr, isKept :Bool, target :Data, rows :List(T.Row), view :UInt64, xattrs :List(Xattr));
   # What the name stood for then. Recalls that file from anybody, the sender too. attr.ino: what has these contents now; isKept: only the
   # past has that, so it does not change. An empty name: the directory itself, NO_ENT unless its past reaches back to `at`.
+  # root: the directory to which the reader is confined; a file that was last written outside it is NO_ENT (P6). 0: `directory`.
   struct Xattr { name @0 :Data; value @1 :Data; }
-  readdirAt @25 (directory :UInt64, at :UInt64, cookie :UInt64, entriesMax :UInt32)
+  readdirAt @25 (directory :UInt64, at :UInt64, cookie :UInt64, entriesMax :UInt32, root :UInt64)
       -> (err :T.Errno, entries :List(DirEntry), next :UInt64);
   # next: the cookie to go on from, also where no entry came; 0: the end.
   versions @26 (scope :PastScope) -> (err :T.Errno, entries :List(PastEntry));
@@ -200,6 +201,7 @@ struct PastScope {
   path @1 :Data;         # from there, "a/b"; it may lead through directories that are gone
   credentials @2 :T.Credentials;
   before @3 :UInt64;     # only what ended earlier; 0: all
+  root @4 :UInt64;       # as of lookupAt()
 }
 
 struct PastEntry {
@@ -210,6 +212,8 @@ struct PastEntry {
   until @4 :UInt64;      # 0: it stands
   ending @5 :T.Ending;
   by @6 :UInt32;         # uid of who ended it
+  process @7 :UInt32;    # that ended it; compare for equality only. 0: unknown
+  temporary @8 :Bool;    # that process had created the name less than a minute before
 }
 
 struct FileLock {

@@ -92,6 +92,7 @@ struct Credentials {
   gid @1 :UInt32;
   groups @2 :List(UInt32);   # supplementary groups; at most kGroupsMax
   capabilities @3 :UInt64;   # effective ones, by Linux's numbers; of uid 0 they are not told: he has all
+  process @4 :UInt32;        # tells the programs of one client apart, for the trash; grants nothing. 0: unknown
 }
 
 struct DataVersion {

@@ -87,6 +87,17 @@ CallerRights ProcCallerStatus::rights(int32_t tid) {
   return rights;
 }
 
+uint32_t ProcCallerStatus::process(int32_t tid) {
+  constexpr size_t kCachedMax = 1024;
+  if (processes_.size() >= kCachedMax) processes_.clear();
+  auto [cached, isNew] = processes_.try_emplace(tid, 0);
+  std::string text;
+  if (isNew && tid != 0 && readStatus(tid, text)) {
+    if (auto id = field(text, "Tgid")) cached->second = strtoul(id, nullptr, 10);
+  }
+  return cached->second;
+}
+
 kj::Maybe<ThreadState> ProcCallerStatus::thread(int32_t tid) {
   std::string text;
   if (tid == 0 || !readStatus(tid, text)) return nullptr;

@@ -6,6 +6,7 @@
 #include "fuse-client/vfs/vfs.h"
 
 #include <cstdint>
+#include <unordered_map>
 #include <vector>
 
 namespace dfs {
@@ -20,6 +21,8 @@ class CallerStatus : public Callers {
   // That, or the thread is gone, or on its way out: the kernel closes its files, and hears of no further signal. True for tid 0 (a
   // caller of another pid namespace): its signals cannot be seen, and one that cannot be killed would be worse than one that is
   // interrupted.
+  virtual uint32_t process(int32_t tid) { return static_cast<uint32_t>(tid); }
+  // The thread's process id. A hint: it may be that of an earlier thread with this number.
 };
 
 class ProcCallerStatus final : public CallerStatus {
@@ -31,6 +34,10 @@ class ProcCallerStatus final : public CallerStatus {
   CallerRights rights(int32_t tid) override;
   kj::Maybe<ThreadState> thread(int32_t tid) override;
   Truncating truncating(int32_t tid) override;
+  uint32_t process(int32_t tid) override;
+
+ private:
+  std::unordered_map<int32_t, uint32_t> processes_;  // a cache, by thread
 };
 
 }  // namespace dfs

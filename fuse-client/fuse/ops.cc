@@ -313,6 +313,7 @@ Caller FuseOps::callerOf(const Request& r, bool withRights) {
   caller.gid = context.gid;
   caller.tid = context.pid;
   caller.umask = context.umask;
+  if (withRights) caller.process = callers_.process(context.pid);
   // Root needs none: nothing is decided by its groups but set-gid bits that it may keep.
   if (withRights && context.uid != 0) {
     auto rights = callers_.rights(context.pid);

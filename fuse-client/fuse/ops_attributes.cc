@@ -68,7 +68,7 @@ mode_t modeOf(const Attr& attr) {
 
 struct stat toStat(const Attr& attr) {
   struct stat st {};
-  st.st_ino = attr.ino.value;
+  st.st_ino = attr.shownIno != 0 ? attr.shownIno : attr.ino.value;
   st.st_mode = modeOf(attr);
   st.st_nlink = attr.nlink;
   st.st_uid = attr.uid;

@@ -37,7 +37,7 @@ Task<void> FuseOps::readdir(Request& r, fuse_ino_t node, DirHandle handle, uint6
   for (auto& entry : *listed) {
     fuse_entry_param e{};
     // Without an inode number the kernel takes the entry as a name only.
-    e.attr.st_ino = entry.ino.value;
+    e.attr.st_ino = entry.shownIno != 0 ? entry.shownIno : entry.ino.value;
     e.attr.st_mode = typeBits(entry.kind);
     bool counted = false;
     KJ_IF_MAYBE(attr, entry.attr) {

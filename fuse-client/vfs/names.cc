@@ -1,8 +1,9 @@
 // Names: each operation is one question or one command, sent at once.
 
+#include "common/file_time.h"
 #include "fuse-client/vfs/client.h"
-#include "fuse-client/vfs/wire_forms.h"
 #include "fuse-client/vfs/permits.h"
+#include "fuse-client/vfs/wire_forms.h"
 
 #include <fcntl.h>
 
@@ -24,6 +25,14 @@ bool mayOpen(const Attr& attr, const Acl& acl, int flags, const Caller& caller) 
   if (access != O_WRONLY) want |= 4;
   if (access != O_RDONLY) want |= 2;
   return permits(attr, acl, caller, want);
+}
+
+void advancePast(ClusterClock& clock, const Applied& applied) {
+  // The clock lags, and a write that follows the end of a name must get a later time (P6).
+  KJ_IF_MAYBE(answer, applied.response) {
+    auto changed = fromWire(answer->getParent().getCtime());
+    clock.seenChange(laterThan(changed, changed));
+  }
 }
 
 }  // namespace
@@ -350,6 +359,7 @@ Task<Outcome<Attr>> Client::linkNow(InodeId ino, InodeId parent, std::string nam
 
 Task<Errno> Client::changeNow(Fill fill) {
   auto applied = co_await names_.apply(kj::mv(fill));
+  advancePast(names_.clock(), applied);
   co_return applied.err;
 }
 
@@ -442,6 +452,7 @@ Task<Errno> Client::sendRename(InodeId fromParent, std::string fromName, InodeId
         rename.setExchange((flags & kExchange) != 0);
         rename.setWhiteout((flags & kWhiteout) != 0);
       });
+  advancePast(names_.clock(), applied);
   auto& memory = names_.memory();
   auto tell = [this, &memory](InodeId from, InodeId to, const std::string& name) {
     auto ino = memory.named(to, name);

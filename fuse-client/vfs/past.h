@@ -10,8 +10,6 @@
 
 namespace dfs {
 
-inline constexpr const char* kSnapName = ".snap";
-
 struct PastScope {
   InodeId directory;  // one that is there
   std::string

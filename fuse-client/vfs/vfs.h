@@ -54,6 +54,7 @@ struct Attr {
   // These two leave out writes that this client has not published yet.
   bool mtimeSet = false;  // a program chose the mtime, so it does not identify the last write
   DataVersion dataVersion = {};
+  uint64_t shownIno = 0;  // st_ino, where that is not `ino`
 };
 
 struct Caller {
@@ -63,6 +64,7 @@ struct Caller {
   uint64_t capabilities = 0;
   int32_t tid = 0;  // of the calling thread on this host; 0: unknown
   uint32_t umask = 0;
+  uint32_t process = 0;  // the same for all threads of a program; 0: unknown
 
   bool has(Capability wanted) const { return holds(uid, capabilities, wanted); }
 };
@@ -81,6 +83,7 @@ struct Listing {
   schema::Kind kind;
   uint64_t cookie;       // where the next readdir goes on
   kj::Maybe<Attr> attr;  // counts, except for "." and ".."
+  uint64_t shownIno = 0;  // as in Attr
 };
 
 struct FsStat {
@@ -153,6 +156,8 @@ enum class AccessTimes { RELATIME, NEVER, STRICT };
 // When reading moves a file's access time: if it is not past the last change or a day old, never, or
 // each time.
 
+inline constexpr const char* kSnapName = ".snap";
+
 struct VfsOptions {
   std::vector<std::string> nameservers;  // "HOST:PORT" or "unix:/path"
   std::string host;                      // for `dfs status`
@@ -167,6 +172,7 @@ struct VfsOptions {
   schema::Names names = schema::Names::AS_THE_CLUSTER;  // when what changes of them is on the disk
   uint64_t memoryBytes = kMountMemory;  // half for names and attributes, a quarter for files; the rest is for READs and WRITEs
   std::atomic<uint64_t>* sessionAt = nullptr;  // as of NameClientOptions
+  std::string snapName = kSnapName;            // under which history is shown; empty: it is not
 };
 
 using FileHandle = uint64_t;  // an open file; never 0

@@ -16,6 +16,7 @@ inline void toWire(const Caller& caller, schema::Credentials::Builder to) {
   to.setUid(caller.uid);
   to.setGid(caller.gid);
   to.setCapabilities(caller.capabilities);
+  to.setProcess(caller.process);
   auto count = kj::min(caller.groups.size(), kGroupsMax);
   auto groups = to.initGroups(count);
   for (size_t i = 0; i < count; ++i) groups.set(i, caller.groups[i]);

@@ -91,7 +91,8 @@ Answer execute(Store& store, schema::Command::Reader command) {
     Context c{store,
               {rightsOf(credentials), store},
               now,
-              SessionId(command.getRequest().getClient())};
+              SessionId(command.getRequest().getClient()),
+              credentials.getProcess()};
     auto err = dispatch(c, command, out);
     if (err != Errno::OK) out = Answer();
     out.err = err;

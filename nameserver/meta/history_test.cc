@@ -133,11 +133,11 @@ TEST(Formats, AStoreOfTheFirstOneIsConvertedAtTheStart) {
 
 TEST(Formats, AStoreOfANewerOneIsRefusedAndLeftAsItIs) {
   World w;
-  setFormat(w.kv, 4);
+  setFormat(w.kv, 5);
   auto digest = w.kv.digest();
   KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { StateMachine next(w.kv); })) {
     std::string why = e->getDescription().cStr();
-    EXPECT_TRUE(why.starts_with("the data of this name server is of version 4")) << why;
+    EXPECT_TRUE(why.starts_with("the data of this name server is of version 5")) << why;
     EXPECT_NE(why.find("up to 3"), std::string::npos) << why;
   } else {
     ADD_FAILURE() << "it was opened";

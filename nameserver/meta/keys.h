@@ -36,12 +36,13 @@ enum class Table : uint8_t {
   OWNED = 17,        // session, RangeKind, last: the ranges of a session
   XATTR = 18,        // ino, cookie of the attribute's name; ino, 0: the sums over them
   TERM = 19,         // term: who led when, since the last leap
-  PAST = 20,         // directory, cookie, until: a name that has ended; file, 0, until: its contents
-  PAST_LINK = 21,    // ino, ~until: an entry of PAST that holds it, newest first
-  EXPIRY = 22,       // directory of a rule, until, ino: the entries under it, oldest first
-  KEEP = 23,         // directory: its rule
+  PAST = 20,       // directory, cookie, until: a name that has ended; file, 0, until: its contents
+  PAST_LINK = 21,  // ino, ~until: an entry of PAST that holds it, newest first
+  EXPIRY = 22,     // directory of a rule, until, ino: the entries under it, oldest first
+  KEEP = 23,       // directory: its rule
+  REMOVAL = 24,    // process, until, ino: an entry of PAST for a long-lived name that it deleted
 };
-inline constexpr uint8_t kTables = 24;
+inline constexpr uint8_t kTables = 25;
 static_assert(kTables <= kKvTablesMax);
 
 inline KvTable kvTable(Table table) {
@@ -55,7 +56,8 @@ enum class MetaKey : uint64_t {
   NEXT = 4,
   HISTORY = 5,
   LOADED = 6,
-  PAST = 7
+  PAST = 7,
+  GRACE = 8
 };
 enum class RangeKind : uint64_t { INODES = 0, BLOCKS = 1 };
 

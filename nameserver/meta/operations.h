@@ -54,6 +54,9 @@ uint64_t endName(Context& c, InodeId directory, uint64_t cookie, const Inode& na
 // Into the past, if that keeps it. Returns since when a file that replaces it counts as standing (P2); 0: now.
 void keepContents(Context& c, Inode& file);
 // Before it is cut to nothing; the caller writes the inode.
+void noteTouch(Context& c, Inode& inode);  // before its mtime or a user attribute is set
+void noteChown(Context& c, Inode& inode, uint32_t uid);         // before it gets that owner
+void setGrace(Store& store, uint32_t graceSec);                 // 0: nothing changes
 void beginPast(Context& c, uint32_t days, uint32_t minAgeSec);  // with the root's rule
 Outcome<bool> checkKeeping(Context& c, schema::SetKeeping::Reader r);  // false: there is no past, and it begins none
 Errno applySetKeeping(Context& c, schema::SetKeeping::Reader r);

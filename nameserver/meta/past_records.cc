@@ -3,17 +3,29 @@
 #include "nameserver/meta/record_bytes.h"
 
 namespace dfs::meta {
+namespace {
+
+constexpr uint8_t kPastWithProcess = 2;
+
+}  // namespace
 
 RecordBytes PastRecord::encode() const {
-  Writer w;
+  bool extended = process != 0 || temporary || shortLived;
+  Writer w(extended ? kPastWithProcess : kVersion);
   w.u64(ino.value).text(name).u64(since).u8(static_cast<uint8_t>(ending)).u32(by).u64(queue.value);
+  if (extended) w.u32(process).u8(temporary).u8(shortLived);
   return w.done();
 }
 
 PastRecord PastRecord::decode(Bytes value) {
-  Reader r(value);
+  Reader r(value, kPastWithProcess);
   PastRecord record{InodeId(r.u64()), r.text(),        r.u64(), static_cast<schema::Ending>(r.u8()),
                     r.u32(),          InodeId(r.u64())};
+  if (value[0] == kPastWithProcess) {
+    record.process = r.u32();
+    record.temporary = r.u8() != 0;
+    record.shortLived = r.u8() != 0;
+  }
   r.end();
   return record;
 }

@@ -10,22 +10,25 @@ namespace {
 
 constexpr uint8_t kNodeWithRole = 2;
 constexpr uint8_t kWithPast = 2;  // of inodes and entries
+constexpr uint8_t kWithGrace = 3;
 
 }  // namespace
 
 RecordBytes Inode::encode() const {
-  bool withPast = kept || contentsSince != 0;
-  Writer w(withPast ? kWithPast : kVersion);
+  bool withGrace = touched != 0 || formerUid != 0;
+  bool withPast = withGrace || kept || contentsSince != 0;
+  Writer w(withGrace ? kWithGrace : withPast ? kWithPast : kVersion);
   w.u8(static_cast<uint8_t>(kind)).u8(mtimeSet ? 1 : 0).u8(trimming ? 1 : 0);
   w.u32(mode).u32(uid).u32(gid).u32(nlink).u32(blockBytes).u32(cuts);
   w.u64(rdev).u64(size).u64(allocated).u64(parent.value);
   w.time(atime).time(mtime).time(ctime).time(btime).text(target);
   if (withPast) w.u8(kept ? 1 : 0).u64(contentsSince);
+  if (withGrace) w.u64(touched).u32(formerUid);
   return w.done();
 }
 
 Inode Inode::decode(InodeId ino, Bytes value) {
-  Reader r(value, kWithPast);
+  Reader r(value, kWithGrace);
   Inode i;
   i.ino = ino;
   i.kind = r.kind();
@@ -46,28 +49,34 @@ Inode Inode::decode(InodeId ino, Bytes value) {
   i.ctime = r.time();
   i.btime = r.time();
   i.target = r.text();
-  if (value[0] == kWithPast) {
+  if (value[0] >= kWithPast) {
     i.kept = r.u8() != 0;
     i.contentsSince = r.u64();
+  }
+  if (value[0] >= kWithGrace) {
+    i.touched = r.u64();
+    i.formerUid = r.u32();
   }
   r.end();
   return i;
 }
 
 RecordBytes Dirent::encode() const {
-  Writer w(since != 0 ? kWithPast : kVersion);
+  Writer w(process != 0 ? kWithGrace : since != 0 ? kWithPast : kVersion);
   w.u64(ino.value).u8(static_cast<uint8_t>(kind)).text(name);
-  if (since != 0) w.u64(since);
+  if (since != 0 || process != 0) w.u64(since);
+  if (process != 0) w.u32(process);
   return w.done();
 }
 
 Dirent Dirent::decode(Bytes value) {
-  Reader r(value, kWithPast);
+  Reader r(value, kWithGrace);
   Dirent d;
   d.ino = InodeId(r.u64());
   d.kind = r.kind();
   d.name = r.text();
-  if (value[0] == kWithPast) d.since = r.u64();
+  if (value[0] >= kWithPast) d.since = r.u64();
+  if (value[0] >= kWithGrace) d.process = r.u32();
   r.end();
   return d;
 }
@@ -248,7 +257,8 @@ RangeRecord RangeRecord::decode(Bytes value) {
 }
 
 RecordBytes ClusterRecord::encode() const {
-  return Writer(hasPast ? kNameStoreFormat : kNameStoreFormatWithoutPast)
+  auto withPast = hasGrace ? kNameStoreFormat : kNameStoreFormatWithoutGrace;
+  return Writer(hasPast ? withPast : kNameStoreFormatWithoutPast)
       .u64(uuid.high)
       .u64(uuid.low)
       .u8(replicas)
@@ -266,6 +276,7 @@ ClusterRecord ClusterRecord::decode(Bytes value) {
   c.blockBytes = r.u32();
   if (!r.atEnd()) c.delaysNames = r.u8() != 0;  // made without it
   c.hasPast = formatOf(value) > kNameStoreFormatWithoutPast;
+  c.hasGrace = formatOf(value) > kNameStoreFormatWithoutGrace;
   r.end();
   return c;
 }

@@ -37,6 +37,9 @@ struct Inode : InodeState {
   // Version 2, where either is set:
   bool kept = false;           // only the past has it
   uint64_t contentsSince = 0;  // when its last version ended; see past.h for such times
+  // Version 3, where either is set:
+  uint64_t touched = 0;    // when its mtime or a user attribute was last set (P6)
+  uint32_t formerUid = 0;  // the owner before the last chown (P5); root does not count
 
   bool directory() const { return kind == Kind::DIRECTORY; }
   RecordBytes encode() const;
@@ -48,6 +51,7 @@ struct Dirent {
   Kind kind = Kind::NONE;
   std::string name;
   uint64_t since = 0;  // version 2; 0: from before the cluster had a past
+  uint32_t process = 0;  // version 3: that created the name; 0: unknown
 
   RecordBytes encode() const;
   static Dirent decode(Bytes value);
@@ -169,7 +173,8 @@ struct ClusterRecord {
   uint8_t replicas = 0;
   uint32_t blockBytes = 0;
   bool delaysNames = false;  // not in version 1
-  bool hasPast = false;      // it is of version 3
+  bool hasPast = false;      // it is of version 3 or later
+  bool hasGrace = false;     // of version 4
 
   RecordBytes encode() const;
   static ClusterRecord decode(Bytes value);
@@ -231,6 +236,10 @@ struct PastRecord {
   schema::Ending ending = schema::Ending::NONE;
   uint32_t by = 0;  // uid
   InodeId queue;    // in EXPIRY
+  // Version 2, where any is set:
+  uint32_t process = 0;     // that ended it; 0: unknown
+  bool temporary = false;   // that process had created the name less than a minute before
+  bool shortLived = false;  // it began in a grace queue
 
   RecordBytes encode() const;
   static PastRecord decode(Bytes value);
