@@ -43,6 +43,8 @@ struct Space {
   total @0 :UInt64;
   free @1 :UInt64;
   reserve @2 :UInt64;    # below this much free it takes nothing that needs room
+  sharers @3 :UInt32;    # the sizes above are those of the disk divided by this; 0: 1
+  disk @4 :UInt64;       # equal for stores that draw on the same free space; 0: unknown
 }
 
 interface Registration {
@@ -68,6 +70,7 @@ interface Registration {
     scrubHurried @7 :Bool;        # a person has asked for this round
     mended @8 :UInt64;            # bad copies replaced since the daemon started
     mendedAt @9 :Int64;           # the last of them
+    diskProbesUs @10 :List(UInt32);  # how long the last few small writes with a sync took
   }
   struct Held { chain @0 :UInt32; bytes @1 :UInt64; }
   struct SyncedChain { chain @0 :UInt32; epoch @1 :UInt64; }

@@ -213,6 +213,7 @@ struct Allot {
 
 struct PutChains {
   chains @0 :List(T.Chain);  # new, or changed: each with an epoch above the one that stands
+  replicas @1 :UInt8;        # the cluster's replica count from now on, and `chains` may be empty; 0: unchanged
 }
 
 struct BeginTerm { term @0 :UInt64; name @1 :UInt64; graceSec @2 :UInt32; }

@@ -107,10 +107,11 @@ interface BlockReplica {
   # when it is forwarded again after the chain has moved (C2).
 
   install @1 (at :At, state :BlockState, offset :UInt32, data :Data, sums :List(UInt64), last :Bool,
-              request :T.RequestId, requestVersion :UInt64)
-      -> (err :T.Errno, stamps :List(Stamp));
+              request :T.RequestId, requestVersion :UInt64, hole :UInt32)
+      -> (err :T.Errno, stamps :List(Stamp), acceptsHoles :Bool);
   # A whole block in pieces, in order; it replaces what is here with `last`. request: the update that
   # is part of these bytes, if any, so that its repeat is known.
+  # hole: bytes of zeros left out between the previous piece and `offset`; only after an answer with acceptsHoles.
 
   inventory @2 (at :At, chain :UInt32, above :UInt64, blocksMax :UInt32)
       -> (err :T.Errno, blocks :List(BlockState), atEnd :Bool);
