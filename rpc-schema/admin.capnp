@@ -58,4 +58,15 @@ interface Admin {
   # A backup of the names (dump.capnp) in pieces; an empty one is the end.
   backUp @13 () -> (err :T.Errno, text :Text);
   # The regular backup, now. text: where it lies, or why nowhere.
+  blockUses @14 (after :BlockUse) -> (uses :List(BlockUse));
+  # The next rows in order of block, inode and index, so a shared block comes once for each file. Empty: the end.
+  struct BlockUse {
+    block @0 :UInt64;
+    ino @1 :UInt64;
+    index @2 :UInt64;
+    end @3 :UInt32;
+    user @4 :User;
+    backupEpoch @5 :UInt64;  # the block's chain entered this epoch as the loaded backup began (H8); 0: none
+  }
+  enum User { file @0; history @1; nobody @2; }
 }

@@ -85,10 +85,13 @@ interface NodeControl {
   # Freed by the name server; absent ones count as removed. Idempotent.
   inventory @1 (above :UInt64, blocksMax :UInt32) -> (blocks :List(UInt64), atEnd :Bool);
   # Every block that lies here, in order (R3).
-  backups @2 () -> (names :List(Text));
-  # The whole backups of the names that lie here (common/backup_shelf.h).
+  backups @2 () -> (names :List(Text), damaged :Bool);
+  # The whole backups of the names that lie here (common/backup_shelf.h). damaged: a scrub has set one aside since the last was written.
   keepBackup @3 (name :Text, offset :UInt64, data :Data, kept :UInt32) -> (err :T.Errno);
   # The next piece of one; offset 0 begins it. No data: it is whole, and all but the newest `kept` go.
+  intact @4 (blocks :List(UInt64)) -> (err :T.Errno, bytes :List(UInt32));
+  # For each of at most kInventoryBlocksMax blocks, its length up to the first lost unit; 0 if it is not here.
+  # WRONG_EPOCH: this store does not serve the chain of one of them.
 }
 
 interface RaftPeer {

@@ -30,6 +30,7 @@ struct Update {
   request @4 :T.RequestId;   # of its own numbering per session, not the name server's
   windowFrom @5 :UInt64;     # the client has answers to all its block requests below this (C6)
   clearFrom @6 :UInt32;      # bytes at or past this mean nothing until written (R1); block size: no clearing
+  validEnd @7 :UInt32;       # the row's end before this write: what the block lacks below it is lost, not zeros (B5). 0: new, or not told
 }
 
 struct Write {
@@ -61,12 +62,13 @@ struct Applied {
 }
 
 interface StorageDaemon {
-  read @0 (at :At, block :UInt64, offset :UInt32, bytes :UInt32, map :Bool)
-      -> (err :T.Errno, data :Data, sums :List(UInt64), filled :Data);
+  read @0 (at :At, block :UInt64, offset :UInt32, bytes :UInt32, map :Bool, validEnd :UInt32)
+      -> (err :T.Errno, data :Data, sums :List(UInt64), filled :Data, lost :Data);
   # At most kReadBytesMax. Shorter data than asked for: the rest of the block was never written; the
   # caller's row says whether zeros are right (R1). sums as in Update, of what is sent. CORRUPT: this
   # copy is bad, ask another; NO_BLOCK (C9). map: instead of data, `filled`: one bit for each
   # unit of the block, lowest first: whether it holds more than zeros. Without it (an older daemon) all of them may.
+  # What the block lacks below validEnd (0: its length) counts as filled. lost, with map: one bit for each unit that no replica can read (B5).
 
   write @1 Write -> Written;
   # To the head of the chain; REFUSED elsewhere never happens: WRONG_EPOCH. Answered when every
@@ -96,6 +98,7 @@ struct BlockState {
   length @4 :UInt32;
   digest @5 :UInt64;     # of its unit sums, for comparing copies
   bad @6 :Bool;          # known not to match its sums; only in StoreAdmin.blocks
+  intact @7 :UInt32;     # with bad: the bytes before its first unit for which no good replica was found
 }
 
 interface BlockReplica {
@@ -112,6 +115,7 @@ interface BlockReplica {
   # A whole block in pieces, in order; it replaces what is here with `last`. request: the update that
   # is part of these bytes, if any, so that its repeat is known.
   # hole: bytes of zeros left out between the previous piece and `offset`; only after an answer with acceptsHoles.
+  # A lost unit comes as zeros with kLostSum (B5); older daemons refuse that as CORRUPT.
 
   inventory @2 (at :At, chain :UInt32, above :UInt64, blocksMax :UInt32)
       -> (err :T.Errno, blocks :List(BlockState), atEnd :Bool);
@@ -120,10 +124,11 @@ interface BlockReplica {
   remove @3 (at :At, blocks :List(UInt64)) -> (err :T.Errno);
   # The predecessor has found that these are not in the chain.
 
-  fetch @4 (at :At, block :UInt64, offset :UInt32, bytes :UInt32, asItLies :Bool)
-      -> (err :T.Errno, state :BlockState, data :Data, sums :List(UInt64));
+  fetch @4 (at :At, block :UInt64, offset :UInt32, bytes :UInt32, asItLies :Bool, salvage :Bool)
+      -> (err :T.Errno, state :BlockState, data :Data, sums :List(UInt64), expected :List(UInt64));
   # A piece of a copy, for repair of a bad one: install only if `state` still stands (C7). asItLies: nobody has it whole; a copy that an
   # outage has left in doubt is accepted first (B4). CORRUPT otherwise.
+  # salvage: waits for no update, and unreadable units come as in install; `expected` has the stored sum of each unit.
 
   synced @5 (at :At, chain :UInt32) -> (err :T.Errno);
   # All of the chain has been sent in this epoch: make it durable (Y6) and tell the name server that

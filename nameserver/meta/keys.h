@@ -57,7 +57,8 @@ enum class MetaKey : uint64_t {
   HISTORY = 5,
   LOADED = 6,
   PAST = 7,
-  GRACE = 8
+  GRACE = 8,
+  BACKUP_EPOCH = 9  // followed by a chain
 };
 enum class RangeKind : uint64_t { INODES = 0, BLOCKS = 1 };
 
