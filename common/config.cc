@@ -321,6 +321,11 @@ void Settings::examples(std::string text) {
   impl_->app.footer(text);
 }
 
+bool Settings::given(const char* name) const {
+  return std::any_of(impl_->settings.begin(), impl_->settings.end(),
+                     [name](auto& s) { return s->name == name && !s->origin.empty(); });
+}
+
 bool Settings::onlyChecks() const {
   return impl_->mode == "check";
 }

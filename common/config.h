@@ -52,6 +52,7 @@ class Settings {
   kj::Maybe<int> parse(int argc, char** argv);
   // Null: go on. Otherwise the program ends with that code; help, version or the error have been
   // printed; or the settings, as `--settings show` and `--settings sample` ask.
+  bool given(const char* name) const;  // after parse(): it was set, even if to its default
   bool onlyChecks() const;
   // `--settings check`: the program judges what it was told, and ends without doing anything.
 
