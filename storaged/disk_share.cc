@@ -1,14 +1,20 @@
 #include "storaged/disk_share.h"
 
+#include "common/checksum.h"
+
 #include <fcntl.h>
 #include <kj/io.h>
+#include <kj/string.h>
+#include <linux/fs.h>
 #include <linux/openat2.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
+#include <fstream>
 
 namespace dfs {
 namespace {
@@ -45,6 +51,17 @@ uint32_t storesOnDisk(const std::string& data) {
     if (isStore(parent, next->path().filename())) ++count;
   }
   return std::max(1u, count);
+}
+
+uint64_t diskIdOf(const std::string& data) {
+  std::string boot;
+  std::ifstream("/proc/sys/kernel/random/boot_id") >> boot;
+  kj::AutoCloseFd directory(open(data.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  struct stat status {};
+  if (boot.empty() || fstat(directory, &status) != 0) return 0;
+  fsxattr attributes{};
+  (void)ioctl(directory, FS_IOC_FSGETXATTR, &attributes);  // fails where there are no projects
+  return checksum(kj::str(boot.c_str(), ' ', status.st_dev, ' ', attributes.fsx_projid).asBytes());
 }
 
 }  // namespace dfs

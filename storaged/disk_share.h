@@ -13,4 +13,8 @@ uint32_t storesOnDisk(const std::string& data);
 // Stores whose data directories stand side by side on one file system, this one included, as those of an embedded cluster. 1 if
 // nothing can be said.
 
+uint64_t diskIdOf(const std::string& data);
+// Equal for directories that draw on the same free space: one file system, or one project quota of it, under one running kernel, also
+// across containers. 0: unknown.
+
 }  // namespace dfs

@@ -18,6 +18,7 @@ namespace {
 
 constexpr uint64_t kDiskAskedMs = 5'000;
 constexpr uint64_t kDiskSilentMs = 20'000;
+constexpr size_t kDiskProbesKept = 3;
 constexpr uint64_t kViaMs = 3'000;  // for a connection with the daemon that is asked for
 
 class Door final : public schema::StoreDoor::Server {
@@ -81,6 +82,7 @@ struct StorageServer::Impl final : private kj::TaskSet::ErrorHandler {
   StoreIdentity identity;
   StoreStart started;
   std::string broken;
+  std::vector<uint32_t> diskProbesUs;  // of watchDisk(), oldest first
   kj::PromiseFulfillerPair<void> failed = kj::newPromiseAndFulfiller<void>();
 
   // Destroyed from the last to the first: first who calls us, then who works, then the store.
@@ -165,6 +167,7 @@ Task<void> StorageServer::Impl::start() {
   a.http = options.http;
   a.nameservers = options.nameserver;
   a.sharers = options.sharers;
+  a.diskId = options.diskId;
   auto adopt = [this](Uuid cluster) -> kj::Promise<void> {
     identity.cluster = cluster;
     return seam.writeIdentity(env, identity);
@@ -198,11 +201,14 @@ Task<void> StorageServer::Impl::watchDisk() {
       file = kj::mv(*opened);
     }
     // What fails is noticed where it is needed; here only an answer counts.
+    auto began = env.clock.timer().now();
     auto answer =
         file->write(0, kText).then([&](Errno) { return file->sync(); }).ignoreResult().fork();
     auto late = env.clock.timer().afterDelay(kDiskSilentMs * kj::MILLISECONDS);
     bool answered = false;
     co_await answer.addBranch().then([&]() { answered = true; }).exclusiveJoin(kj::mv(late));
+    if (diskProbesUs.size() == kDiskProbesKept) diskProbesUs.erase(diskProbesUs.begin());
+    diskProbesUs.push_back((env.clock.timer().now() - began) / kj::MICROSECONDS);
     if (answered) continue;
     fail(KJ_EXCEPTION(FAILED, "the disk does not answer: this store is out of service",
                       kDiskSilentMs));
@@ -254,6 +260,7 @@ void StorageServer::Impl::report(schema::Registration::Report::Builder b) {
   b.setScrubHurried(scrub->hurried());
   b.setMended(bad->repairedBlocks());
   b.setMendedAt(bad->repairedAtSec());
+  b.setDiskProbesUs(kj::arrayPtr(diskProbesUs.data(), diskProbesUs.size()));
 }
 
 nlohmann::ordered_json StorageServer::Impl::scrubJson() {

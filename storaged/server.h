@@ -26,6 +26,7 @@ struct StorageOptions {
   uint32_t repairPercent =
       25;                 // of the time that copying and scrubbing get while clients are at work
   std::string zone = {};  // failure domain above the host
+  uint64_t diskId = 0;    // diskIdOf(); 0: unknown
 };
 
 struct StoreSeam {

@@ -124,7 +124,7 @@ class BlockStore {
                                         // room say NO_SPACE
   virtual uint64_t blockCount() = 0;
   virtual kj::Maybe<ChainBytes> held() = 0;
-  // The lengths of each chain's blocks, in whole units. Null for a while after a start: they are being counted.
+  // Bytes of each chain's written units; holes do not count. Null while the index of an older release is being counted.
   virtual kj::Promise<void> broken() = 0;
   // Throws with the reason (a sentence) when the store goes out of service.
   virtual kj::Promise<void> close() = 0;

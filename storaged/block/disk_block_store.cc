@@ -47,19 +47,6 @@ void DiskBlockStore::put(BlockId block, const BlockRecord& r) {
   }
 }
 
-void DiskBlockStore::noteLength(BlockId block, uint32_t lengthBefore, uint32_t length) {
-  if (block >= countedBelow_) return;
-  auto whole = [](uint64_t bytes) { return (bytes + kUnitBytes - 1) / kUnitBytes * kUnitBytes; };
-  auto& bytes = held_[block.chain()];
-  bytes = bytes + whole(length) - whole(lengthBefore);
-  if (bytes == 0) held_.erase(block.chain());
-}
-
-kj::Maybe<ChainBytes> DiskBlockStore::held() {
-  if (countedBelow_ != kAllCounted) return nullptr;
-  return held_;
-}
-
 Group DiskBlockStore::group(BlockId block, uint32_t number) {
   auto found = index_->get(kSumTable, bytesOf(sumKey(block, number)));
   KJ_IF_MAYBE(bytes, found) return decodeGroup(*bytes);
@@ -83,18 +70,21 @@ void DiskBlockStore::putSums(BlockId block, uint32_t firstUnit, kj::ArrayPtr<con
   uint32_t end = firstUnit + static_cast<uint32_t>(sums.size());
   for (uint32_t unit = firstUnit; unit < end;) {
     uint32_t number = unit / kUnitsPerGroup;
-    bool whole = unit % kUnitsPerGroup == 0 && end - unit >= kUnitsPerGroup;
-    auto g = whole ? Group{} : group(block, number);
+    auto g = group(block, number);
+    int64_t added = 0;
     do {
+      added += occupiesDisk(sums[unit - firstUnit]) - occupiesDisk(g[unit % kUnitsPerGroup]);
       g[unit % kUnitsPerGroup] = sums[unit - firstUnit];
       ++unit;
     } while (unit < end && unit % kUnitsPerGroup != 0);
+    addUsage(block, added * kUnitBytes);
     index_->put(kSumTable, bytesOf(sumKey(block, number)), bytesOf(encode(g)));
   }
 }
 
 void DiskBlockStore::eraseSums(BlockId block, uint32_t firstUnit) {
   // Of all units from there on.
+  addUsage(block, -int64_t(storedBytes(block, firstUnit)));
   uint32_t number = firstUnit / kUnitsPerGroup;
   if (firstUnit % kUnitsPerGroup != 0) {
     auto g = group(block, number);

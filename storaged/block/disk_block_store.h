@@ -75,7 +75,6 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   // disk_block_store.cc
   kj::Maybe<BlockRecord> record(BlockId block);
   void put(BlockId block, const BlockRecord& record);
-  void noteLength(BlockId block, uint32_t lengthBefore, uint32_t length);
   Group group(BlockId block, uint32_t number);
   std::vector<uint64_t> sums(BlockId block, uint32_t firstUnit, uint32_t count);
   void putSums(BlockId block, uint32_t firstUnit, kj::ArrayPtr<const uint64_t> sums);
@@ -106,6 +105,13 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   Task<void> acceptNow(BlockId block);
   Task<Errno> eraseNow(BlockId block);
   bool mayHoldSynced(BlockId block);
+
+  // disk_usage.cc
+  uint32_t storedBytes(BlockId block, uint32_t firstUnit = 0);
+  void addUsage(BlockId block, int64_t bytes);
+  void loadUsage(uint64_t log);
+  void putUsage();
+  Task<void> countUsage();
 
   // disk_room.cc
   bool roomFor(uint64_t bytes);

@@ -144,6 +144,7 @@ void DiskBlockStore::putMeta() {
               bytesOf(encode(Meta{log_.number(), sequence_})));
   index_->put(kMetaTable, bytesOf(std::string("survey")),
               bytesOf(encode(Survey{blockCount_, segments_.ends(), uncertain()})));
+  putUsage();
 }
 
 void DiskBlockStore::wantCheckpoint() {

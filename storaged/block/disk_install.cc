@@ -88,11 +88,9 @@ class DiskInstall final : public BlockInstall {
     finished_ = true;
     auto old = store_.record(block_);
     KJ_IF_MAYBE(o, old) {
-      store_.segments_.free(o->slot, o->length);
-      store_.noteLength(block_, o->length, length);
+      store_.segments_.free(o->slot, store_.storedBytes(block_));
     } else {
       ++store_.blockCount_;
-      store_.noteLength(block_, 0, length);
     }
     store_.eraseSums(block_, 0);
     store_.putSums(block_, 0, kj::arrayPtr(sums_.data(), sums_.size()));

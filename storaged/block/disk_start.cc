@@ -259,6 +259,7 @@ Task<void> DiskBlockStore::start() {
   }
 
   // All is trusted: now it may be written down.
+  loadUsage(meta.log);
   auto surveyed = index_->get(kMetaTable, bytesOf(std::string("survey")));
   KJ_IF_MAYBE(bytes, surveyed) {
     auto survey = decodeSurvey(*bytes);
@@ -311,6 +312,7 @@ Task<void> DiskBlockStore::start() {
   co_await ballast_.hold();
   tasks_.add(keepCheckpoints());
   tasks_.add(markSlots());
+  tasks_.add(countUsage());
 }
 
 Task<void> DiskBlockStore::restore(uint64_t slot, uint32_t unit, Bytes bytes) {
@@ -337,17 +339,14 @@ void DiskBlockStore::surveyNow() {
 
 Task<void> DiskBlockStore::markSlots() {
   // Piece by piece, while the store serves.
+  BlockId next;
   for (uint32_t left = 0; left == 0;) {
     left = kRecordsAtOnce;
-    for (auto c = index_->from(kRecordTable, bytesOf(recordKey(countedBelow_)));
-         c->valid() && left > 0; c->next(), --left) {
-      auto block = blockOfKey(c->key());
-      auto r = decodeRecord(c->value());
-      segments_.markUsed(r.slot);
-      countedBelow_ = BlockId(block.value + 1);
-      noteLength(block, 0, r.length);
+    for (auto c = index_->from(kRecordTable, bytesOf(recordKey(next))); c->valid() && left > 0;
+         c->next(), --left) {
+      segments_.markUsed(decodeRecord(c->value()).slot);
+      next = BlockId(blockOfKey(c->key()).value + 1);
     }
-    if (left != 0) countedBelow_ = kAllCounted;
     co_await env_.clock.timer().afterDelay(1 * kj::MILLISECONDS);
   }
   segments_.allMarked();

@@ -153,7 +153,14 @@ Task<Errno> DiskBlockStore::moveEdit(Edit& edit, const BlockWrite& write) {
   auto n = co_await segments_.read(old.slot, 0, bytes);
   if (!n.ok()) co_return fail(n.err(), "reading a block that moves");
   memset(bytes.begin() + *n, 0, bytes.size() - *n);
-  co_return co_await segments_.write(edit.record.slot, 0, bytes);
+  for (uint32_t from = 0, to = 0; from < stays; from = ++to) {  // holes stay holes
+    while (to < stays && occupiesDisk(edit.sums[to])) ++to;
+    if (to == from) continue;
+    auto run = bytes.slice(from * kUnitBytes, to * kUnitBytes);
+    auto err = co_await segments_.write(edit.record.slot, from * kUnitBytes, run);
+    if (err != Errno::OK) co_return err;
+  }
+  co_return Errno::OK;
 }
 
 Task<Errno> DiskBlockStore::writeUnits(const Edit& edit, uint32_t offset, Bytes data) {
@@ -226,7 +233,6 @@ Intent DiskBlockStore::intentOf(const Edit& edit, BlockId block) {
 }
 
 void DiskBlockStore::putEdit(const Edit& edit, const BlockWrite& write) {
-  noteLength(write.block, edit.lengthBefore, edit.record.length);
   KJ_IF_MAYBE(slot, edit.movedFrom) {
     eraseSums(write.block, 0);
     putSums(write.block, 0, kj::arrayPtr(edit.sums.data(), edit.sums.size()));
@@ -367,14 +373,14 @@ Task<Errno> DiskBlockStore::eraseNow(BlockId block) {
   intent.record = old;
   auto sequence = co_await appendIntent(kj::mv(intent));
   if (!sequence.ok()) co_return sequence.err();
+  auto stored = storedBytes(block);
   eraseSums(block, 0);
   index_->erase(kRecordTable, bytesOf(recordKey(block)));
   changedSinceCheckpoint_ = true;
   uncertain_.erase(block);
   --blockCount_;
-  noteLength(block, old.length, 0);
   applied(*sequence, block, false);
-  segments_.free(old.slot, old.length);
+  segments_.free(old.slot, stored);
   if (shortOfRoom()) wantCheckpoint();
   co_return Errno::OK;
 }

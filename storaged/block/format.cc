@@ -158,6 +158,23 @@ Survey decodeSurvey(Bytes bytes) {
   return survey;
 }
 
+std::string encode(const Usage& usage) {
+  Writer w;
+  w.put(usage.log);
+  for (auto& [chain, bytes] : usage.held) w.put(chain.value).put(bytes);
+  return w.finish();
+}
+
+Usage decodeUsage(Bytes bytes) {
+  Reader r(bytes);
+  Usage usage{r.get<uint64_t>(), {}};
+  while (!r.atEnd()) {
+    ChainId chain(r.get<uint64_t>());
+    usage.held[chain] = r.get<uint64_t>();
+  }
+  return usage;
+}
+
 std::string recordKey(BlockId block) {
   return bigEndian(block.value);
 }

@@ -18,7 +18,7 @@ namespace dfs::block {
 
 inline constexpr KvTable kRecordTable{0};  // block -> BlockRecord
 inline constexpr KvTable kSumTable{1};     // block, group of kUnitsPerGroup units -> their sums
-inline constexpr KvTable kMetaTable{2};    // "meta" -> Meta, "survey" -> Survey
+inline constexpr KvTable kMetaTable{2};    // "meta" -> Meta, "survey" -> Survey, "usage" -> Usage
 
 inline constexpr uint32_t kUnitsPerBlock = kBlockBytes / kUnitBytes;
 inline constexpr uint32_t kGroupsPerBlock = kUnitsPerBlock / kUnitsPerGroup;
@@ -31,6 +31,10 @@ uint64_t zeroUnitSum();  // of a unit that was written and holds zeros
 inline constexpr uint64_t kTornSum = 1;
 // In place of a unit's sum: a crash left bytes of no known state there. Until the block is replaced or
 // accepted the unit cannot be read.
+
+constexpr bool occupiesDisk(uint64_t unitSum) {
+  return unitSum != 0;
+}
 
 struct BlockRecord {
   uint64_t slot = 0;
@@ -50,6 +54,11 @@ struct Survey {  // of the whole index, so that a start need not read it
   uint64_t blocks = 0;
   std::array<uint64_t, kSlotBytes.size()> ends{};  // Segments::ends()
   std::vector<BlockId> uncertain;                  // uncommitted, or doubtful
+};
+
+struct Usage {
+  uint64_t log = 0;  // valid only if equal to Meta::log: older releases do not update this record
+  ChainBytes held;
 };
 
 enum class IntentKind : uint8_t {
@@ -89,6 +98,8 @@ std::string encode(const Meta& meta);
 Meta decodeMeta(Bytes bytes);
 std::string encode(const Survey& survey);
 Survey decodeSurvey(Bytes bytes);
+std::string encode(const Usage& usage);
+Usage decodeUsage(Bytes bytes);
 
 std::string recordKey(BlockId block);
 BlockId blockOfKey(Bytes key);

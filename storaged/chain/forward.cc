@@ -2,11 +2,13 @@
 
 #include "common/checksum.h"
 #include "common/retry.h"
+#include "common/sparse.h"
 
 namespace dfs {
 namespace {
 
 constexpr uint32_t kHeldBlocksMax = 512;  // in one answer
+constexpr uint32_t kSkippedHoleBytesMin = 128u << 10;  // fewer zeros cost less than another call
 
 RoomAnswer silentAnswer() {
   return {Errno::AGAIN, false};
@@ -112,8 +114,12 @@ Task<Errno> Forward::sendWhole(NodeId to, uint64_t epoch, BlockId block) {
   } else {
     co_return Errno::NO_BLOCK;
   }
+  auto filled = store_.filled(block);
+  if (!filled.ok()) co_return filled.err();
   for (uint32_t offset = 0;;) {
-    uint32_t bytes = kj::min(kReadBytesMax, stored.length - offset);
+    auto extent = nextDataExtent(*filled, offset, stored.length, kSkippedHoleBytesMin);
+    uint32_t hole = extent.offset - offset, bytes = extent.bytes;
+    offset = extent.offset;
     auto piece = co_await store_.read(block, offset, bytes);
     if (!piece.ok()) co_return piece.err();
     if (piece->data.size() != bytes) co_return Errno::IO;
@@ -126,6 +132,7 @@ Task<Errno> Forward::sendWhole(NodeId to, uint64_t epoch, BlockId block) {
     state.setCommitted(stored.committed);
     state.setLength(stored.length);
     req.setOffset(offset);
+    req.setHole(hole);
     req.setData(piece->data);
     auto sums = req.initSums(piece->sums.size());
     for (uint32_t i = 0; i < piece->sums.size(); ++i) sums.set(i, piece->sums[i]);
@@ -136,6 +143,7 @@ Task<Errno> Forward::sendWhole(NodeId to, uint64_t epoch, BlockId block) {
     req.setRequestVersion(stored.at.version);
     auto answer = co_await req.send();
     if (answer.getErr() != Errno::OK || last) co_return answer.getErr();
+    if (!answer.getAcceptsHoles()) *filled = nullptr;  // an older daemon gets the zeros too
   }
 }
 

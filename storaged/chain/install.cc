@@ -29,9 +29,9 @@ Task<Errno> Updates::installPiece(At at, kj::Own<InstallPiece> piece) {
   if (it == incoming_.end()) co_return Errno::STALE;
   auto incoming = kj::addRef(*it->second);
   bool fits = incoming->epoch == at.epoch && incoming->at == piece->state.at &&
-              incoming->next == piece->offset;
+              uint64_t(incoming->next) + piece->hole == piece->offset;
   if (!fits) co_return Errno::STALE;
-  incoming->next += static_cast<uint32_t>(piece->data.size());
+  incoming->next = piece->offset + static_cast<uint32_t>(piece->data.size());
   if (piece->data.size() > 0) {
     auto err = co_await KJ_ASSERT_NONNULL(incoming->install)
                    ->write(piece->offset, piece->data, piece->sums);

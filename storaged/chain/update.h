@@ -35,6 +35,7 @@ struct InstallPiece {
   BlockId block;
   StoredBlock state;  // committed, doubtful: unused
   uint32_t offset = 0;
+  uint32_t hole = 0;  // bytes of zeros between the previous piece and this one
   Bytes data;
   kj::Array<uint64_t> sums;
   bool last = false;

@@ -84,6 +84,7 @@ Task<void> installOne(AccessParts* parts, InstallContext context) {
   piece->state.length = state.getLength();
   piece->state.request = fromWire(params.getRequest());
   piece->offset = params.getOffset();
+  piece->hole = params.getHole();
   piece->data = params.getData();
   auto sums = params.getSums();
   piece->sums = kj::heapArray<uint64_t>(sums.size());
@@ -106,6 +107,7 @@ Task<void> installOne(AccessParts* parts, InstallContext context) {
     co_return;
   }
   auto err = co_await parts->updates.install(at, kj::mv(piece));
+  results.setAcceptsHoles(true);
   results.setErr(err);
   if (err == Errno::OK) stampSelf(*parts, block.chain(), results);
 }

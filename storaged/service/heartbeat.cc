@@ -123,6 +123,8 @@ void Heartbeat::fill(schema::Space::Builder b) {
   b.setTotal(space.totalBytes / sharers_);
   b.setFree(space.freeBytes / sharers_);
   b.setReserve(store_.reserveBytes() / sharers_);
+  b.setSharers(sharers_);
+  b.setDisk(announcement_.diskId);
 }
 
 void Heartbeat::fill(schema::Registration::Report::Builder b) {

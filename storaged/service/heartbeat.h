@@ -37,6 +37,7 @@ struct Announcement {
   std::vector<std::string> addresses;  // best first
   std::vector<std::string> nameservers;
   std::function<uint32_t()> sharers;  // how many stores lie on this disk; none: this one alone
+  uint64_t diskId = 0;                // diskIdOf()
   std::function<void(schema::Registration::Report::Builder)> report;  // all but what is held
 };
 
