@@ -70,7 +70,7 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> StorageClient::filled(BlockId block, u
   return readLoop({block, 0, kUnitsPerBlock / 8, true}, viewMin);
 }
 
-std::vector<NodeId> StorageClient::readOrder(const ChainInfo& chain, BlockId block) {
+std::vector<NodeId> StorageClient::readOrder(const ChainInfo& chain, Reading what) {
   // A daemon on this host first; otherwise blocks spread over the members.
   std::vector<NodeId> local, others;
   for (auto& member : chain.members) {
@@ -80,18 +80,24 @@ std::vector<NodeId> StorageClient::readOrder(const ChainInfo& chain, BlockId blo
     bool isLocal = !info->addresses.empty() && info->addresses[0].rfind("unix:", 0) == 0;
     (isLocal ? local : others).push_back(member.node);
   }
-  uint64_t hash = block.value * 0x9E3779B97F4A7C15u >> 32;
+  uint64_t hash = what.block.value * 0x9E3779B97F4A7C15u >> 32;
   for (auto* list : {&local, &others}) {
     if (!list->empty())
       std::rotate(list->begin(), list->begin() + hash % list->size(), list->end());
   }
   local.insert(local.end(), others.begin(), others.end());
+  KJ_IF_MAYBE(slow, latency_.demoteSlow(local, env_.clock.bootMs())) {
+    kj::Promise<Outcome<kj::Array<kj::byte>>> probe = readFrom(*slow, what, chain.epoch, kReadPatienceMs);
+    tasks_.add(attempt(kj::mv(probe)).ignoreResult());
+  }
   return local;
 }
 
 Task<Outcome<kj::Array<kj::byte>>> StorageClient::readFrom(NodeId node, Reading what,
                                                            uint64_t epoch, uint64_t timeoutMs) {
   bool bulk = what.bytes > kSmallBytes;
+  auto beganMs = env_.clock.bootMs();
+  KJ_DEFER(latency_.record(node, beganMs, env_.clock.bootMs()));
   ++counts_.calls;
   auto client = co_await withTimeout(env_, timeoutMs, doors_.storage(node, bulk));
   auto request = client.readRequest();
@@ -140,7 +146,7 @@ Task<Outcome<kj::Array<kj::byte>>> StorageClient::readLoop(Reading what, uint64_
     std::vector<NodeId> order;
     uint64_t epoch = 0;
     if (chain != nullptr) {
-      order = readOrder(*chain, block);
+      order = readOrder(*chain, what);
       epoch = chain->epoch;
     }
     size_t absent = 0, bad = 0;
@@ -202,7 +208,7 @@ Task<kj::Array<kj::Array<kj::byte>>> StorageClient::readSmallAll(std::vector<Sma
     auto block = all.blocks[i].block;
     auto chain = names_.view().chain(block.chain());
     if (chain == nullptr) continue;
-    auto order = readOrder(*chain, block);
+    auto order = readOrder(*chain, {block, 0, all.blocks[i].bytes});
     if (!order.empty()) perNode[order[0]].push_back(i);
   }
   auto calls = kj::heapArrayBuilder<kj::Promise<void>>(perNode.size());
@@ -216,6 +222,8 @@ Task<kj::Array<kj::Array<kj::byte>>> StorageClient::readSmallAll(std::vector<Sma
 
 Task<void> StorageClient::readSmallFrom(NodeId node, SmallRead& all, std::vector<size_t> which) {
   // A reference: readSmallAll() awaits this.
+  auto beganMs = env_.clock.bootMs();
+  KJ_DEFER(latency_.record(node, beganMs, env_.clock.bootMs()));
   ++counts_.calls;
   auto client = co_await withTimeout(env_, kReadPatienceMs, doors_.storage(node, true));
   auto request = client.readSmallRequest();

@@ -12,6 +12,7 @@
 #include "common/checksum.h"
 #include "common/gathered.h"
 #include "fuse-client/remote/name_client.h"
+#include "fuse-client/remote/read_latency.h"
 #include "fuse-client/remote/request_window.h"
 #include "fuse-client/remote/store_doors.h"
 
@@ -135,7 +136,8 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
   Task<void> runSyncs(NodeId node, Syncing& syncing);
   Task<SyncOne> syncCall(NodeId node, std::map<ChainId, uint64_t> chains);
 
-  std::vector<NodeId> readOrder(const ChainInfo& chain, BlockId block);
+  std::vector<NodeId> readOrder(const ChainInfo& chain, Reading what);
+  // Slow stores last; now and then it probes one of them with the same read.
   void fillAt(schema::At::Builder at, uint64_t epoch);
   Task<void> recover(Errno err, uint64_t viewSeen);
   // After WRONG_EPOCH or NOT_LIVE: until there is a reason to try again.
@@ -152,6 +154,7 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
   Gathered<std::vector<NodeId>, Writing, WriteAnswer> small_;  // to: the members that they pass, the head first
   std::multiset<ChainId> waiting_;
   std::map<NodeId, uint64_t> roomyUntilMs_;  // 0: it has said the opposite
+  ReadLatency latency_;
   Counts counts_;
   kj::TaskSet tasks_;
 };
