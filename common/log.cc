@@ -65,6 +65,8 @@ Log::Log(const LogOptions& options) {
 Log::~Log() noexcept(false) {}
 
 void Log::logMessage(kj::LogSeverity severity, const char* file, int line, int, kj::String&& text) {
+  // Cap'n Proto reports each connection that this process closes on purpose as a failure.
+  if (severity == kj::LogSeverity::INFO && strstr(text.cStr(), "RpcSystem was destroyed") != nullptr) return;
   const char* name = strrchr(file, '/');
   logger_->log(levelOf(severity), "{} ({}:{})", logSentence(text),
                name == nullptr ? file : name + 1, line);
