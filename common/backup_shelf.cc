@@ -1,16 +1,19 @@
 #include "common/backup_shelf.h"
 
+#include "common/backup_format.h"
 #include "common/disk_shares.h"
 #include "common/time_text.h"
 
 #include <algorithm>
 #include <cinttypes>
 #include <cstdio>
+#include <cstring>
 #include <ctime>
 
 namespace dfs {
 namespace {
 
+constexpr const char* kDamagedSuffix = ".damaged";
 constexpr uint64_t kUnsyncedBytesMax = uint64_t(16) << 20;
 // More would hold up the syncs of others on this disk.
 
@@ -37,15 +40,38 @@ std::optional<BackupName> BackupName::parse(const std::string& text) {
   return name;
 }
 
-Task<std::vector<BackupName>> BackupShelf::list() {
-  std::vector<BackupName> all;
+Task<BackupShelf::Contents> BackupShelf::contents() {
+  Contents all;
   auto files = co_await disk_.list(directory_.c_str());
   if (!files.ok()) co_return kj::mv(all);
   for (auto& file : *files) {
-    if (auto name = BackupName::parse(file.cStr())) all.push_back(*name);
+    bool damaged = file.endsWith(kDamagedSuffix);
+    std::string text(file.cStr(), file.size() - (damaged ? strlen(kDamagedSuffix) : 0));
+    if (auto name = BackupName::parse(text)) (damaged ? all.damaged : all.whole).push_back(*name);
   }
-  std::sort(all.begin(), all.end());
+  std::sort(all.whole.begin(), all.whole.end());
+  std::sort(all.damaged.begin(), all.damaged.end());
   co_return kj::mv(all);
+}
+
+Task<std::vector<BackupName>> BackupShelf::list() {
+  auto all = co_await contents();
+  co_return kj::mv(all.whole);
+}
+
+Task<void> BackupShelf::verify(uint32_t cluster) {
+  auto names = co_await list();
+  for (auto& name : names) {
+    if (cluster != 0 && name.cluster != cluster) continue;
+    auto path = pathOf(name.text());
+    auto opened = co_await disk_.open(path.c_str(), OpenMode::MUST_EXIST);
+    if (!opened.ok()) continue;  // a newer one has replaced it
+    bool intact = co_await backup_format::isIntact(kj::mv(*opened));
+    if (intact) continue;
+    KJ_LOG(ERROR, "a metadata backup is damaged", path);
+    auto aside = path + kDamagedSuffix;
+    (void)co_await disk_.rename(path.c_str(), aside.c_str());  // or at the next verification
+  }
 }
 
 Task<Errno> BackupShelf::put(BackupName name, uint64_t offset, Bytes data, uint32_t kept) {
@@ -101,7 +127,12 @@ Task<Errno> BackupShelf::finish(uint32_t kept) {
   if (err == Errno::OK) err = co_await disk_.rename(partPath_.c_str(), path.c_str());
   if (err == Errno::OK) err = co_await disk_.syncDirectory(directory_.c_str());
   if (err != Errno::OK) co_return err;
-  auto others = co_await list();
+  auto all = co_await contents();
+  for (auto& damaged : all.damaged) {
+    path = pathOf(damaged.text()) + kDamagedSuffix;
+    if (damaged.cluster == name_.cluster) (void)co_await disk_.remove(path.c_str());
+  }
+  auto& others = all.whole;
   std::erase_if(others,
                 [this](auto& other) { return other.cluster != name_.cluster || other == name_; });
   for (size_t i = 0; i + kept <= others.size(); ++i) {

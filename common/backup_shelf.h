@@ -4,6 +4,7 @@
 // Thread: the loop's. Owner: the server; the Disk outlives it. Invariants:
 //   1. A file has the name of a backup only when all of it is on the disk.
 //   2. Older ones go only after that, and only those of the same cluster. Other files are left alone.
+//   3. One that fails verification is renamed to NAME.damaged, and deleted when the next one is whole.
 
 #include "common/env.h"
 #include "common/task.h"
@@ -34,7 +35,12 @@ class BackupShelf {
   BackupShelf(Disk& disk, std::string directory) : disk_(disk), directory_(kj::mv(directory)) {}
   KJ_DISALLOW_COPY(BackupShelf);
 
-  Task<std::vector<BackupName>> list();  // the oldest first
+  struct Contents {
+    std::vector<BackupName> whole, damaged;  // the oldest first
+  };
+  Task<Contents> contents();
+  Task<std::vector<BackupName>> list();     // the whole ones
+  Task<void> verify(uint32_t cluster = 0);  // reads those of that cluster; 0: all
   Task<Errno> put(BackupName name, uint64_t offset, Bytes data, uint32_t kept);
   // As NodeControl.keepBackup. NO_SPACE: it would take room that a store needs; STALE: this is not the next piece. After an error what
   // was begun is gone. REQUIRES: `data` outlives it.

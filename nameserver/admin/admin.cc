@@ -29,19 +29,17 @@ class Admin::Server final : public schema::Admin::Server {
   explicit Server(kj::Own<Link> link) : link_(kj::mv(link)) {}
 
  protected:
-  kj::Promise<void> status(StatusContext context) override {
-    context.getResults().setJson(admin().statusJson().c_str());
-    return kj::READY_NOW;
-  }
 #define DFS_FORWARD(rpc, Name)                              \
   kj::Promise<void> rpc(Name##Context context) override {   \
     return admin().calls_.wrap<void>(admin().rpc(context)); \
   }
+  DFS_FORWARD(status, Status)
   DFS_FORWARD(view, View)
   DFS_FORWARD(resolve, Resolve)
   DFS_FORWARD(rows, Rows)
   DFS_FORWARD(check, Check)
   DFS_FORWARD(namedBlocks, NamedBlocks)
+  DFS_FORWARD(blockUses, BlockUses)
   DFS_FORWARD(paths, Paths)
   DFS_FORWARD(settle, Settle)
   DFS_FORWARD(locks, Locks)
@@ -70,6 +68,7 @@ Admin::Admin(Env& env, ScannedKv& kv, Queries& queries, Replicator& replicator, 
       sessions_(sessions),
       backups_(backups),
       options_(kj::mv(options)),
+      damage_(env, kv, cluster),
       link_(kj::refcounted<Link>(*this)) {}
 
 Admin::~Admin() noexcept(false) {
@@ -79,6 +78,11 @@ Admin::~Admin() noexcept(false) {
 
 schema::Admin::Client Admin::client() {
   return kj::heap<Server>(kj::addRef(*link_));
+}
+
+Task<void> Admin::status(Ctx<schema::Admin::StatusParams, schema::Admin::StatusResults> context) {
+  co_await damage_.catchUp();
+  context.getResults().setJson(statusJson().c_str());
 }
 
 Task<void> Admin::view(Ctx<schema::Admin::ViewParams, schema::Admin::ViewResults> context) {
@@ -175,6 +179,24 @@ Task<void> Admin::namedBlocks(
     list[i].setIndex(all[i].index);
     list[i].setEnd(all[i].end);
     list[i].setUse(all[i].use);
+  }
+}
+
+Task<void> Admin::blockUses(
+    Ctx<schema::Admin::BlockUsesParams, schema::Admin::BlockUsesResults> context) {
+  co_await replicator_.confirm();
+  auto after = context.getParams().getAfter();
+  auto uses =
+      dfs::blockUses(kv_, {BlockId(after.getBlock()), InodeId(after.getIno()), after.getIndex()},
+                     kInventoryBlocksMax);
+  auto list = context.getResults().initUses(static_cast<unsigned>(uses.size()));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    list[i].setBlock(uses[i].block.value);
+    list[i].setIno(uses[i].ino.value);
+    list[i].setIndex(uses[i].index);
+    list[i].setEnd(uses[i].end);
+    list[i].setUser(userOf(kv_, uses[i]));
+    list[i].setBackupEpoch(backupEpoch(kv_, uses[i].block.chain()));
   }
 }
 

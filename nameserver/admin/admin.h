@@ -5,6 +5,7 @@
 
 #include "common/env.h"
 #include "common/task.h"
+#include "nameserver/admin/damage_audit.h"
 #include "nameserver/backup/backups.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/replicator.h"
@@ -49,6 +50,7 @@ class Admin {
   template <typename P, typename R> using Ctx = capnp::CallContext<P, R>;
 
   std::vector<HealthSentence> health();
+  Task<void> status(Ctx<schema::Admin::StatusParams, schema::Admin::StatusResults> context);
   Task<void> view(Ctx<schema::Admin::ViewParams, schema::Admin::ViewResults> context);
   Task<Outcome<InodeAttr>> resolvePath(Bytes path);
   Task<void> resolve(Ctx<schema::Admin::ResolveParams, schema::Admin::ResolveResults> context);
@@ -56,6 +58,8 @@ class Admin {
   Task<void> check(Ctx<schema::Admin::CheckParams, schema::Admin::CheckResults> context);
   Task<void> namedBlocks(
       Ctx<schema::Admin::NamedBlocksParams, schema::Admin::NamedBlocksResults> context);
+  Task<void> blockUses(
+      Ctx<schema::Admin::BlockUsesParams, schema::Admin::BlockUsesResults> context);
   Task<void> paths(Ctx<schema::Admin::PathsParams, schema::Admin::PathsResults> context);
   Task<void> settle(Ctx<schema::Admin::SettleParams, schema::Admin::SettleResults> context);
   Task<void> locks(Ctx<schema::Admin::LocksParams, schema::Admin::LocksResults> context);
@@ -74,6 +78,7 @@ class Admin {
   Sessions& sessions_;
   Backups& backups_;
   const AdminOptions options_;
+  DamageAudit damage_;
   std::map<std::string, uint64_t> firstSaidMs_;  // of the sentences that name no time of their own
   std::map<const Dump*, kj::Own<DumpWriter>> dumps_;
   kj::Own<Link> link_;

@@ -13,8 +13,8 @@ constexpr size_t kDumpsMax = 4;  // at once; each may hold KvScan::kChangeBytesM
 class Admin::Dump final : public schema::Admin::Dump::Server {
   // Its writer belongs to Admin: a connection may outlive the store.
  public:
-  explicit Dump(Admin& admin) : link_(kj::addRef(*admin.link_)) {
-    admin.dumps_[this] = kj::heap<DumpWriter>(admin.kv_, admin.env_.clock);
+  Dump(Admin& admin, ChainEpochs epochs) : link_(kj::addRef(*admin.link_)) {
+    admin.dumps_[this] = kj::heap<DumpWriter>(admin.kv_, admin.env_.clock, kj::mv(epochs));
   }
   ~Dump() noexcept(false) {
     if (link_->admin != nullptr) link_->admin->dumps_.erase(this);
@@ -70,9 +70,10 @@ Task<void> Admin::discard(
 
 Task<void> Admin::dump(Ctx<schema::Admin::DumpParams, schema::Admin::DumpResults> context) {
   co_await replicator_.confirm();
+  auto epochs = co_await backups_.markBeginning();
   if (dumps_.size() >= kDumpsMax)
     KJ_FAIL_REQUIRE("four dumps are being taken already; wait for one of them");
-  context.getResults().setDump(kj::heap<Dump>(*this));
+  context.getResults().setDump(kj::heap<Dump>(*this, kj::mv(epochs)));
 }
 
 Task<void> Admin::backUp(Ctx<schema::Admin::BackUpParams, schema::Admin::BackUpResults> context) {

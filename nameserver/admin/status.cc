@@ -225,7 +225,7 @@ void putBack(Env& env, Queries& queries, std::vector<HealthSentence>& all) {
                  "bytes of it, which takes room",
                  "everything else goes on; this is said for a week",
                  "make what is missing again, or take it from a backup; `dfs fsck` counts what is "
-                 "kept, and names files whose bytes were removed "
+                 "kept, and names files whose bytes were removed or modified "
                  "meanwhile; `dfs fsck --repair --discard-kept` gives the room back",
                  env.clock.bootMs() - std::min(env.clock.bootMs(), ago)});
 }
@@ -237,6 +237,7 @@ std::vector<HealthSentence> Admin::health() {
   for (auto& s : sessions_.health()) sentences.push_back(s);
   putBack(env_, queries_, sentences);
   backups_.addHealth(sentences);
+  damage_.amendHealth(sentences);
   auto log = replicator_.status();
   if (log.full) {
     sentences.push_back({true, "NAMES_FULL",
@@ -313,6 +314,7 @@ std::string Admin::statusJson() {
                   {{"inodes", counts.inodes},
                    {"orphans", counts.orphans},
                    {"reclaimBlocks", counts.reclaimBlocks},
+                   {"damagedFiles", damage_.damagedFiles()},
                    {"badBlocks", bad},
                    {"lostBlocks", lost}}},
                  {"past", pastJson(queries_.past())},
@@ -346,6 +348,8 @@ std::string Admin::metrics() {
   gauge("dfs_nameserver_chains_degraded", "Chains that lack a copy", chains.degraded);
   gauge("dfs_nameserver_chains_waiting", "Chains that nobody serves", chains.waiting);
   auto [bad, lost] = badBlocks(cluster_);
+  gauge("dfs_nameserver_damaged_files", "Files with data that has no readable replica",
+        damage_.damagedFiles());
   gauge("dfs_nameserver_bad_blocks", "Blocks with a copy that does not match its sums", bad);
   gauge("dfs_nameserver_lost_blocks", "Blocks without a copy that matches its sums", lost);
   gauge("dfs_nameserver_space_bytes", "Room for user data", space.bytes);

@@ -15,7 +15,11 @@ class Backups::Place {
  public:
   explicit Place(std::string called) : name(kj::mv(called)) {}
   virtual ~Place() noexcept(false) {}
-  virtual Task<std::vector<BackupName>> list() = 0;
+  struct Listing {
+    std::vector<BackupName> whole;
+    bool damaged = false;
+  };
+  virtual Task<Listing> list(uint32_t cluster, bool verify) = 0;
   virtual Task<Errno> put(BackupName backup, uint64_t offset, Bytes data,
                           uint32_t kept) = 0;  // as BackupShelf
   const std::string name;
@@ -26,6 +30,8 @@ namespace {
 constexpr size_t kStores = 3;
 constexpr uint64_t kLookSec = 60;
 constexpr uint64_t kAnswerMs = 20'000;
+constexpr uint64_t kMarkMs =
+    2'000;  // for each of two steps: a cluster in trouble needs its backup most
 constexpr uint64_t kRestPerWork = 2;
 // The loop belongs to clients for so many times as long as a piece took.
 
@@ -34,11 +40,11 @@ class OnStore final : public Backups::Place {
   OnStore(Env& env, const std::string& store, schema::NodeControl::Client control)
       : Place(store), env_(env), control_(kj::mv(control)) {}
 
-  Task<std::vector<BackupName>> list() override {
+  Task<Listing> list(uint32_t, bool) override {
     auto answer = co_await ask(control_.backupsRequest().send());
-    std::vector<BackupName> all;
+    Listing all{{}, answer.getDamaged()};
     for (auto text : answer.getNames()) {
-      if (auto backup = BackupName::parse(text)) all.push_back(*backup);
+      if (auto backup = BackupName::parse(text)) all.whole.push_back(*backup);
     }
     co_return kj::mv(all);
   }
@@ -66,9 +72,12 @@ class InDirectory final : public Backups::Place {
   explicit InDirectory(const BackupOptions& options)
       : Place(options.directory), options_(options) {}
 
-  Task<std::vector<BackupName>> list() override {
+  Task<Listing> list(uint32_t cluster, bool verify) override {
     co_await open();
-    co_return co_await shelf_->list();
+    if (verify) co_await shelf_->verify(cluster);
+    auto all = co_await shelf_->contents();
+    std::erase_if(all.damaged, [cluster](auto& one) { return one.cluster != cluster; });
+    co_return Listing{kj::mv(all.whole), !all.damaged.empty()};
   }
 
   Task<Errno> put(BackupName backup, uint64_t offset, Bytes data, uint32_t kept) override {
@@ -111,28 +120,48 @@ Backups::Backups(Env& env, ScannedKv& kv, Cluster& cluster, BackupOptions option
 Task<void> Backups::run() {
   co_await cluster_.whenReady();
   co_await cluster_.witnessed();  // names that were put back leap first
-  co_await look();
+  bool damaged = co_await look(false);
   auto every = static_cast<int64_t>(options_.everySec);
   auto lookSec = every == 0 ? kLookSec : kj::min(kLookSec, options_.everySec);
+  auto firstMs = env_.clock.bootMs() + lookSec * 1000;
   for (;;) {
-    co_await env_.clock.timer().afterDelay(lookSec * kj::SECONDS);
-    co_await look();
+    bool scrubbed = false;
+    for (uint64_t sec = 0; sec < lookSec && !scrubbed; ++sec) {
+      co_await env_.clock.timer().afterDelay(kj::SECONDS);
+      scrubbed = scrubEnded();
+    }
+    bool found = co_await look(scrubbed);
+    damaged = damaged || found;
     auto& newest = status_.newest;
     bool fresh = newest && newest->leap == queries_.lastLeap().number &&
                  std::abs(env_.clock.wallTime().sec - newest->beganSec) < every;
-    if (every != 0 && !fresh && env_.clock.bootMs() >= retryMs_) co_await backUp();
+    bool due = damaged || (!fresh && env_.clock.bootMs() >= firstMs);
+    if (every == 0 || !due || env_.clock.bootMs() < retryMs_) continue;
+    damaged = false;
+    co_await backUp();
   }
 }
 
-Task<void> Backups::look() {
+bool Backups::scrubEnded() {
+  bool ended = false;
+  for (auto& node : cluster_.nodes()) {
+    auto sec = node.scrub.endedSec;
+    if (std::exchange(scrubEndedSec_[node.id], sec) != sec) ended = true;
+  }
+  return ended;
+}
+
+Task<bool> Backups::look(bool verify) {
   auto turn = co_await turn_.alone();
   auto ours = BackupName::clusterOf(cluster_.view().cluster);
   std::map<BackupName, std::vector<std::string>> found;
   auto places = placesOn(storesInService());
+  std::set<std::string> damaged;
   for (auto& place : places) {
-    auto listed = co_await attempt(kj::Promise<std::vector<BackupName>>(place->list()));
-    KJ_IF_MAYBE(names, listed.value) {
-      for (auto& name : *names) {
+    auto listed = co_await attempt(kj::Promise<Place::Listing>(place->list(ours, verify)));
+    KJ_IF_MAYBE(listing, listed.value) {
+      if (listing->damaged) damaged.insert(place->name);
+      for (auto& name : listing->whole) {
         if (name.cluster == ours) found[name].push_back(place->name);
       }
     }
@@ -140,6 +169,9 @@ Task<void> Backups::look() {
   status_.newest.reset();
   status_.places.clear();
   if (!found.empty()) std::tie(status_.newest, status_.places) = *found.rbegin();
+  bool known = std::includes(damaged_.begin(), damaged_.end(), damaged.begin(), damaged.end());
+  damaged_ = kj::mv(damaged);
+  co_return !known;
 }
 
 std::vector<NodeId> Backups::storesInService() {
@@ -172,6 +204,9 @@ std::vector<NodeId> Backups::chooseStores() {
     chosen.push_back(*best);
     left.erase(best);
   }
+  for (auto id : left) {
+    if (damaged_.count(view.nodes.at(id).name) != 0) chosen.push_back(id);
+  }
   return chosen;
 }
 
@@ -184,6 +219,16 @@ Backups::Places Backups::placesOn(const std::vector<NodeId>& stores) {
   }
   if (options_.openDirectory) places.push_back(kj::heap<InDirectory>(options_));
   return places;
+}
+
+Task<ChainEpochs> Backups::markBeginning() {
+  ChainEpochs epochs;
+  auto failure = co_await attempt(withTimeout(env_, kMarkMs, cluster_.advanceEpochs()));
+  if (failure != nullptr) co_return kj::mv(epochs);
+  for (auto& [id, chain] : cluster_.view().chains) epochs[id] = chain.epoch;
+  // A store takes writes in the old epoch until it has the new view or its lease ends.
+  co_await attempt(withTimeout(env_, kMarkMs, cluster_.settled(cluster_.view().version)));
+  co_return kj::mv(epochs);
 }
 
 Task<bool> Backups::backUp() {
@@ -207,14 +252,18 @@ Task<bool> Backups::backUp() {
     retryMs_ = env_.clock.bootMs() + 10 * made.tookMs;
     co_return false;
   }
-  for (auto& place : places) made.places.push_back(place->name);
+  for (auto& place : places) {
+    made.places.push_back(place->name);
+    damaged_.erase(place->name);
+  }
   KJ_LOG(INFO, "the names are backed up", name.text(), made.bytes, made.tookMs);
   status_ = kj::mv(made);
   co_return true;
 }
 
 Task<void> Backups::write(BackupName name, Places& places, BackupStatus& made) {
-  DumpWriter writer(kv_, env_.clock);
+  auto epochs = co_await markBeginning();
+  DumpWriter writer(kv_, env_.clock, kj::mv(epochs));
   while (!places.empty()) {
     auto beganMs = env_.clock.bootMs();
     auto piece = writer.next();
@@ -238,8 +287,18 @@ Task<void> Backups::write(BackupName name, Places& places, BackupStatus& made) {
 }
 
 void Backups::addHealth(std::vector<HealthSentence>& all) const {
-  if (status_.trouble.empty()) return;
   auto& newest = status_.newest;
+  if (!damaged_.empty()) {
+    std::vector<std::string> where(damaged_.begin(), damaged_.end());
+    all.push_back(
+        {false, "BACKUP_DAMAGED",
+         std::string("a metadata backup is damaged on ") + kj::strArray(where, ", ").cStr(),
+         newest ? "the newest intact one is of " + isoTime(newest->beganSec)
+                : "no intact backup is left",
+         options_.everySec == 0 ? "automatic backups are off" : "the next backup replaces it",
+         "check the disks there, then: dfs dump --to-stores", 0});
+  }
+  if (status_.trouble.empty()) return;
   auto& places = status_.places;
   // One store that misses one backup is no trouble, nor is a miss that the next try may make up for.
   bool inDirectory = options_.directory.empty() ||

@@ -2,7 +2,7 @@
 // The regular backup of the names (H7): to three stores that lie far apart, and to a directory that the administrator names.
 //
 // When one is due it learns from what lies in these places, so nothing is kept over a restart, and a backup that went with its stores is
-// made again.
+// made again. So is one that a scrub finds damaged; the directory is verified whenever a store ends a scrub.
 //
 // Thread: the loop's. Owner: Server, while it leads. Invariants: one is written at a time; a place that fails keeps it from no other.
 
@@ -35,9 +35,11 @@ class Backups {
   KJ_DISALLOW_COPY(Backups);
 
   Task<bool> backUp();  // false: it lies nowhere
+  Task<ChainEpochs> markBeginning();
+  // Of a backup: later writes carry these epochs or higher ones (H7). Empty if that takes too long.
   const BackupOptions& options() const { return options_; }
   const BackupStatus& status() const { return status_; }
-  void addHealth(std::vector<HealthSentence>& all) const;  // BACKUP_FAILED
+  void addHealth(std::vector<HealthSentence>& all) const;  // BACKUP_FAILED, BACKUP_DAMAGED
 
   class Place;
 
@@ -45,7 +47,8 @@ class Backups {
   using Places = std::vector<kj::Own<Place>>;
 
   Task<void> run();
-  Task<void> look();
+  Task<bool> look(bool verify);                        // true: a place has newly reported damage
+  bool scrubEnded();                                   // on some store, since the last call
   Places placesOn(const std::vector<NodeId>& stores);  // and the directory
   std::vector<NodeId> storesInService();
   std::vector<NodeId> chooseStores();
@@ -58,6 +61,8 @@ class Backups {
   Cluster& cluster_;
   const BackupOptions options_;
   BackupStatus status_;
+  std::set<std::string> damaged_;  // places
+  std::map<NodeId, int64_t> scrubEndedSec_;
   uint64_t retryMs_ = 0;  // bootMs: not before, after one that lies nowhere
   FifoLock turn_;
   kj::Promise<void> running_;

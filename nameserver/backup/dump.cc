@@ -1,5 +1,6 @@
 #include "nameserver/backup/dump.h"
 
+#include "common/backup_format.h"
 #include "common/checksum.h"
 #include "common/versions.h"
 #include "nameserver/meta/queries.h"
@@ -12,9 +13,8 @@ namespace dfs {
 namespace {
 
 using Piece = schema::DumpPiece;
+using namespace backup_format;
 
-constexpr std::string_view kMagic = "DFSNAMES";
-constexpr size_t kLengthBytes = 4, kSumBytes = 8;
 constexpr size_t kPieceBytes = size_t(512) << 10;
 constexpr size_t kCommitBytes = size_t(16) << 20;
 
@@ -54,12 +54,7 @@ class Frames {
     }
     return all;
   }
-  uint64_t number(size_t bytes) {
-    auto all = take(bytes);
-    uint64_t value = 0;
-    while (bytes-- > 0) value = value << 8 | all[bytes];
-    return value;
-  }
+  uint64_t number(size_t bytes) { return numberOf(take(bytes)); }
 
   kj::InputStream& in_;
   uint64_t offset_ = 0, sum_ = 0;
@@ -76,6 +71,8 @@ bool readPiece(Bytes body, DumpInfo& info, Kv* into) {
       refuseTooNew("this backup", format, kDumpFormat, "install the DFS that wrote it");
     }
     info.cluster = fromWire(piece.getHead().getCluster());
+    for (auto one : piece.getHead().getEpochs())
+      info.epochs[ChainId(one.getChain())] = one.getEpoch();
   } else if (piece.isEnd()) {
     info.timeSec = piece.getEnd().getTime();
     info.inodes = piece.getEnd().getInodes();
@@ -122,6 +119,13 @@ kj::Array<kj::byte> DumpWriter::next() {
       auto head = piece.initHead();
       head.setFormat(kDumpFormat);
       toWire(KJ_ASSERT_NONNULL(queries.cluster()).uuid, head.initCluster());
+      if (epochs_.empty()) return;
+      auto list = head.initEpochs(static_cast<uint32_t>(epochs_.size()));
+      uint32_t i = 0;
+      for (auto& [chain, epoch] : epochs_) {
+        list[i].setChain(static_cast<uint32_t>(chain.value));
+        list[i++].setEpoch(epoch);
+      }
     });
   }
   auto records = scan_.next(kPieceBytes);
@@ -161,6 +165,7 @@ Task<DumpInfo> loadNames(Env& env, kj::InputStream& in) {
   auto info = co_await readDump(in, kv.get());
   StateMachine upgraded(*kv);
   markLoaded(*kv);
+  setBackupEpochs(*kv, info.epochs);
   co_await commit(*kv);
   co_await createLog(env, fitted({}, env.disk.space()->totalBytes));
   co_return info;

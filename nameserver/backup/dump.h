@@ -6,6 +6,7 @@
 #include "common/env.h"
 #include "common/task.h"
 #include "nameserver/backup/scanned_kv.h"
+#include "nameserver/meta/block_uses.h"
 
 #include <kj/io.h>
 #include <kj/vector.h>
@@ -17,11 +18,13 @@ struct DumpInfo {
   Uuid cluster;
   int64_t timeSec = 0;  // it holds the names of this moment
   uint64_t inodes = 0;
+  ChainEpochs epochs = {};  // as it began (H7); empty: unknown
 };
 
 class DumpWriter {
  public:
-  DumpWriter(ScannedKv& kv, Clock& clock) : kv_(kv), clock_(clock), scan_(kv) {}
+  DumpWriter(ScannedKv& kv, Clock& clock, ChainEpochs epochs = {})
+      : kv_(kv), clock_(clock), epochs_(kj::mv(epochs)), scan_(kv) {}
 
   kj::Array<kj::byte> next();
   // The work of about a millisecond, less than kWriteBytesMax. Empty: that was all. Throws as KvScan::next().
@@ -32,6 +35,7 @@ class DumpWriter {
 
   ScannedKv& kv_;
   Clock& clock_;
+  const ChainEpochs epochs_;
   KvScan scan_;
   bool begun_ = false;
   uint64_t sum_ = 0;

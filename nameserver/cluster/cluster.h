@@ -130,6 +130,8 @@ class Cluster {
   virtual kj::Maybe<schema::NodeControl::Client> control(NodeId node) = 0;
   // Null: it is not in service.
   virtual kj::Promise<OrderAnswer> order(NodeOrder order) = 0;
+  virtual kj::Promise<void> advanceEpochs() = 0;
+  // Resolves when no chain of view() is in an epoch in which it took writes before the call (H7).
   virtual kj::Promise<void> discard(std::vector<BlockId> blocks,
                                     bool kept) = 0;  // as Admin.discard
   virtual void pauseReclaim(

@@ -46,6 +46,7 @@ class ClusterParts final : public Cluster {
   std::vector<NodeStatus> nodes() override;
   kj::Maybe<schema::NodeControl::Client> control(NodeId node) override;
   kj::Promise<OrderAnswer> order(NodeOrder order) override { return membership_.order(order); }
+  kj::Promise<void> advanceEpochs() override { return membership_.advanceEpochs(); }
   kj::Promise<void> discard(std::vector<BlockId> blocks, bool kept) override {
     return reclaim_.discard(kj::mv(blocks), kept);
   }

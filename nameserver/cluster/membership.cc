@@ -220,6 +220,7 @@ Task<void> Membership::step() {
   co_await moveChains();
   co_await writeNodes();
   co_await finishEnrolling();
+  co_await writeEpochs();
   co_await makeChains();
   co_await healChains();
 

@@ -77,6 +77,7 @@ class Membership final : private kj::TaskSet::ErrorHandler {
   kj::Promise<Enrolled> enroll(NodeInfo node, Uuid cluster, StoreSpace space, DiskReport disk,
                                schema::NodeControl::Client control);
   kj::Promise<OrderAnswer> order(NodeOrder order);
+  kj::Promise<void> advanceEpochs();
   void beaten(NodeId node, bool news);
   // A beat was noted in the book; news: something in it may move a chain.
   void kick();  // a step now instead of at the next tick
@@ -120,6 +121,7 @@ class Membership final : private kj::TaskSet::ErrorHandler {
 
   // membership_duties.cc
   Task<void> followOrders();
+  Task<void> writeEpochs();
   Task<Errno> carryOut(Verdict verdict);
   void takeDiskAsItIs(NodeId node);
   Task<void> supersede(NodeInfo by);
@@ -142,6 +144,8 @@ class Membership final : private kj::TaskSet::ErrorHandler {
   Waiters viewWaiters_;
   Waiters fenceWaiters_;
   Waiters readyWaiters_;
+  Waiters epochWaiters_;
+  uint64_t epochRequests_ = 0;
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> kick_;
   kj::TaskSet tasks_;
 };

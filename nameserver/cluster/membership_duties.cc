@@ -23,7 +23,9 @@ StoreLooks Membership::looks() const {
     look.counted = !heard->counting;
     look.room = heard->space.usable();
     look.held = heard->held;
-    for (auto& [block, lost] : heard->bad) look.bad.insert(block.chain());
+    for (auto& [block, lost] : heard->bad) {
+      if (!lost) look.bad.insert(block.chain());  // no member needs to stay for a lost one
+    }
   }
   for (auto& [id, others] : book_.apart(view_)) {
     for (auto& [other, sinceMs] : others)
@@ -72,6 +74,25 @@ Task<Errno> Membership::carryOut(Verdict verdict) {
   if (err == Errno::OK && leaves) err = co_await putNode(*verdict.node);
   viewMayHaveChanged();
   co_return err;
+}
+
+kj::Promise<void> Membership::advanceEpochs() {
+  kick();
+  return epochWaiters_.wait(++epochRequests_);
+}
+
+Task<void> Membership::writeEpochs() {
+  epochWaiters_.forgetCancelled();
+  if (epochWaiters_.empty()) co_return;
+  auto requests = epochRequests_;
+  viewMayHaveChanged();
+  std::vector<ChainInfo> chains;
+  for (auto& [id, chain] : view_.chains) {
+    if (chain.servingCount() != 0) chains.emplace_back(chain).epoch += 1;
+  }
+  auto err = co_await putChains(kj::mv(chains));
+  viewMayHaveChanged();
+  if (err == Errno::OK) epochWaiters_.reached(requests);
 }
 
 void Membership::takeDiskAsItIs(NodeId node) {

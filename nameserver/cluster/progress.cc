@@ -55,7 +55,7 @@ ObstacleWords wordsOf(Obstacle obstacle) {
       return {"no store that has the data is in service", "start the stores that are away"};
     case Obstacle::BAD_BLOCKS:
       return {"some blocks have no good copy to take",
-              "`dfs fsck` names their files: restore or remove them"};
+              "start the stores that may have one; if they are gone for good: `dfs node remove`"};
     case Obstacle::OTHERS_AWAY:
       return {"another store is away", "start it, or wait until it is replaced"};
     default:

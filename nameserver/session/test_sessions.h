@@ -95,6 +95,7 @@ class FakeCluster final : public Cluster {
   std::vector<NodeStatus> nodes() override { return {}; }
   kj::Maybe<schema::NodeControl::Client> control(NodeId) override { return nullptr; }
   kj::Promise<OrderAnswer> order(NodeOrder) override { return kj::NEVER_DONE; }
+  kj::Promise<void> advanceEpochs() override { return kj::NEVER_DONE; }
   kj::Promise<void> discard(std::vector<BlockId>, bool) override { return kj::NEVER_DONE; }
   void pauseReclaim(bool pause) override { paused = pause; }
 

@@ -1,0 +1,58 @@
+#include "nameserver/meta/block_uses.h"
+
+#include "nameserver/meta/operations.h"
+#include "nameserver/meta/record_bytes.h"
+
+namespace dfs {
+namespace {
+
+meta::Key<2> backupEpochKey(ChainId chain) {
+  return meta::key(static_cast<uint64_t>(meta::MetaKey::BACKUP_EPOCH), chain.value);
+}
+
+}  // namespace
+
+std::vector<BlockUse> blockUses(Kv& kv, const BlockUse& after, uint32_t usesMax, ChainId only) {
+  meta::Store store(kv);
+  std::vector<BlockUse> uses;
+  auto cursor = store.from(meta::Table::BLOCK,
+                           meta::key(after.block.value, after.ino.value, after.index + 1));
+  for (; cursor->valid() && uses.size() < usesMax; cursor->next()) {
+    auto k = cursor->key();
+    BlockUse use{BlockId(meta::keyNumber(k, 0)), InodeId(meta::keyNumber(k, 1)),
+                 meta::keyNumber(k, 2)};
+    if (only && use.block.chain() != only) break;
+    use.end = store.row(use.ino, use.index).orDefault(meta::RowRecord()).end;
+    uses.push_back(use);
+  }
+  return uses;
+}
+
+BlockUser userOf(Kv& kv, const BlockUse& use, uint32_t fromByte) {
+  meta::Store store(kv);
+  auto row = store.row(use.ino, use.index).orDefault(meta::RowRecord());
+  if (row.block != use.block || row.end <= fromByte) return BlockUser::NOBODY;
+  auto inode = store.anyInode(use.ino);
+  KJ_IF_MAYBE(file, inode) {
+    if (meta::deadRow(store, *file, use.index, row)) return BlockUser::NOBODY;
+    return file->kept || file->nlink == 0 ? BlockUser::HISTORY : BlockUser::FILE;
+  }
+  return BlockUser::NOBODY;
+}
+
+void setBackupEpochs(Kv& kv, const ChainEpochs& epochs) {
+  auto view = Queries(kv).view();
+  for (auto& [id, chain] : view.chains) {
+    auto found = epochs.find(id);
+    auto epoch = found == epochs.end() ? chain.epoch + 1 : found->second;
+    meta::Store(kv).put(meta::Table::META, backupEpochKey(id), meta::Writer().u64(epoch).done());
+  }
+}
+
+uint64_t backupEpoch(Kv& kv, ChainId chain) {
+  auto found = meta::Store(kv).get(meta::Table::META, backupEpochKey(chain));
+  KJ_IF_MAYBE(value, found) return meta::Reader(*value).u64();
+  return 0;
+}
+
+}  // namespace dfs

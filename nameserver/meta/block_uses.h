@@ -1,0 +1,38 @@
+#pragma once
+// Which files use which blocks, and which of these blocks were written after a loaded backup (H7).
+//
+// Thread: the loop's. Results are copies. PERSISTED: the records of MetaKey::BACKUP_EPOCH, which only
+// loading a backup writes.
+
+#include "nameserver/meta/queries.h"
+
+namespace dfs {
+
+struct BlockUse {
+  // A row of a file.
+  BlockId block;
+  InodeId ino = {};
+  uint64_t index = 0;
+  uint32_t end = 0;
+};
+using BlockUser = schema::Admin::User;
+
+std::vector<BlockUse> blockUses(Kv& kv, const BlockUse& after, uint32_t usesMax,
+                                ChainId only = ChainId());
+// The next ones in order of block, inode and index. With `only`, they stop at the end of that chain.
+
+BlockUser userOf(Kv& kv, const BlockUse& use, uint32_t fromByte = 0);
+// Who needs the block's bytes from that offset on through this row, as it is now.
+
+using ChainEpochs = std::map<ChainId, uint64_t>;
+
+void setBackupEpochs(Kv& kv, const ChainEpochs& epochs);
+// Replaces those of an earlier load. A chain without an entry gets the epoch after its current one.
+uint64_t backupEpoch(Kv& kv, ChainId chain);  // 0: no loaded backup had this chain
+
+inline bool writtenAfterBackup(BlockId block, uint64_t blockEpoch, uint64_t epochOfBackup) {
+  bool inBackup = leapOf(block.sequence(), kSequenceBits) <= leapOf(epochOfBackup, kVersionBits);
+  return epochOfBackup != 0 && inBackup && blockEpoch >= epochOfBackup;
+}
+
+}  // namespace dfs
