@@ -1,10 +1,10 @@
 #include "fuse-client/deputies.h"
 
+#include "common/descriptors.h"
 #include "common/launch.h"
 
 #include <kj/debug.h>
 #include <poll.h>
-#include <spawn.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -12,30 +12,30 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <fstream>
+#include <sstream>
 
 namespace dfs {
 namespace {
 
-constexpr size_t kDeputiesMax = 32;
+constexpr size_t kDeputiesMax = 128;
+constexpr size_t kDeputiesSharedMax = 32;  // beyond these, only a user's first is started
 constexpr int kDeputiesOfUserMax = 8;
 constexpr int kReapMs = 1'000;
-constexpr int kPauseMs =
-    10;  // after each connection: a flood, or a lack of descriptors, takes no core
-
-pid_t spawnWithInput(const char* const* argv, int input) {
-  // Not launch(): a fork would make all of the mount's memory copy-on-write.
-  posix_spawn_file_actions_t actions;
-  KJ_REQUIRE(posix_spawn_file_actions_init(&actions) == 0);
-  KJ_DEFER(posix_spawn_file_actions_destroy(&actions));
-  KJ_REQUIRE(posix_spawn_file_actions_adddup2(&actions, input, 0) == 0);
-  KJ_REQUIRE(posix_spawn_file_actions_addclosefrom_np(&actions, 3) == 0);
-  pid_t pid = 0;
-  int error = posix_spawn(&pid, argv[0], &actions, nullptr, const_cast<char**>(argv), environ);
-  if (error != 0) KJ_FAIL_SYSCALL("posix_spawn", error, argv[0]);
-  return pid;
-}
+constexpr int kPauseMs = 10;  // between rounds: a lack of descriptors takes no core
 
 }  // namespace
+
+std::string accountOf(uid_t uid, std::istream& subordinateIds) {
+  for (std::string line; std::getline(subordinateIds, line);) {
+    std::replace(line.begin(), line.end(), ':', ' ');
+    std::string owner;
+    uint64_t first = 0, count = 0;
+    std::istringstream(line) >> owner >> first >> count;
+    if (uid >= first && uid - first < count) return owner;
+  }
+  return std::to_string(uid);
+}
 
 Deputies::Deputies(const MountNote& note, uint64_t rootInode)
     : device_(std::to_string(note.device)),
@@ -47,7 +47,7 @@ Deputies::Deputies(const MountNote& note, uint64_t rootInode)
   unlink(address.sun_path);  // of a mount that was killed
   KJ_SYSCALL(bind(listener_, reinterpret_cast<sockaddr*>(&address), sizeof address));
   KJ_SYSCALL(chmod(address.sun_path, 0666));
-  KJ_SYSCALL(listen(listener_, kDeputiesMax));
+  KJ_SYSCALL(listen(listener_, SOMAXCONN));
   thread_ = kj::heap<kj::Thread>([this]() { serve(); });
 }
 
@@ -61,12 +61,18 @@ void Deputies::serve() {
     poll(&event, 1, running_.empty() ? -1 : kReapMs);
     if (event.revents & POLLHUP) return;
     std::erase_if(running_, [](auto& one) { return waitpid(one.first, nullptr, WNOHANG) != 0; });
-    kj::AutoCloseFd connection(accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC));
-    if (connection.get() >= 0) {
-      auto failed = kj::runCatchingExceptions([&]() { admit(connection); });
-      KJ_IF_MAYBE(e, failed) KJ_LOG(WARNING, "a user's command cannot be started", *e);
-    }
+    admitWaiting();
     usleep(kPauseMs * 1000);
+  }
+}
+
+void Deputies::admitWaiting() {
+  // The whole queue, or one user's refused connections would keep it full.
+  for (int i = 0; i < SOMAXCONN; ++i) {
+    kj::AutoCloseFd connection(accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC));
+    if (connection.get() < 0) return;
+    auto failed = kj::runCatchingExceptions([&]() { admit(connection); });
+    KJ_IF_MAYBE(e, failed) KJ_LOG(WARNING, "a user's command cannot be started", *e);
   }
 }
 
@@ -74,11 +80,13 @@ void Deputies::admit(int connection) {
   ucred peer{};
   socklen_t size = sizeof peer;
   KJ_SYSCALL(getsockopt(connection, SOL_SOCKET, SO_PEERCRED, &peer, &size));
-  auto ofUser = std::ranges::count_if(running_, [&](auto& one) { return one.second == peer.uid; });
-  if (running_.size() >= kDeputiesMax || ofUser >= kDeputiesOfUserMax) return;
-  auto program = programBeside("dfs");
-  const char* argv[] = {program.c_str(), "--deputy", device_.c_str(), rootInode_.c_str(), nullptr};
-  running_[spawnWithInput(argv, connection)] = peer.uid;
+  std::ifstream subordinateIds("/etc/subuid");
+  auto account = accountOf(peer.uid, subordinateIds);
+  auto ofUser = std::ranges::count_if(running_, [&](auto& one) { return one.second == account; });
+  auto limit = ofUser == 0 ? kDeputiesMax : kDeputiesSharedMax;
+  if (running_.size() >= limit || ofUser >= kDeputiesOfUserMax) return;
+  auto pid = spawnWithInput({programBeside("dfs"), "--deputy", device_, rootInode_}, connection);
+  running_[pid] = account;
 }
 
 }  // namespace dfs

@@ -4,8 +4,8 @@
 // Thread: one of its own, so that no user holds up the loop. Owner: the Mount.
 // Invariants:
 //   1. Nothing that a user sends is read in this process.
-//   2. Deputies are bounded in number, for each user too. They end with this object, which does not
-//      wait for them.
+//   2. Deputies are bounded in number, and most slots are reserved for users who have none.
+//   3. They end with this object, which does not wait for them.
 
 #include "common/mount_note.h"
 
@@ -13,9 +13,13 @@
 #include <kj/thread.h>
 #include <sys/types.h>
 
+#include <istream>
 #include <map>
 
 namespace dfs {
+
+std::string accountOf(uid_t uid, std::istream& subordinateIds);
+// Who is charged for that uid's deputies: the owner of its range in subuid(5), else the uid itself.
 
 class Deputies {
  public:
@@ -25,11 +29,12 @@ class Deputies {
 
  private:
   void serve();
+  void admitWaiting();
   void admit(int connection);
 
   const std::string device_, rootInode_;
   kj::AutoCloseFd listener_;
-  std::map<pid_t, uid_t> running_;
+  std::map<pid_t, std::string> running_;  // with their accounts
   kj::Own<kj::Thread> thread_;
 };
 

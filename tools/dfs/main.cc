@@ -159,5 +159,8 @@ int main(int argc, char** argv) {
   if (argc == 4 && std::string_view(argv[1]) == "--deputy") {
     return dfs::serveAsDeputy(strtoull(argv[2], nullptr, 10), strtoull(argv[3], nullptr, 10));
   }
+  if (argc > 1 && std::string_view(argv[1]) == "--connector") {
+    return dfs::serveAsConnector({argv + 2, argv + argc});
+  }
   return dfs::run(argc, argv);
 }

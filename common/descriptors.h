@@ -1,0 +1,25 @@
+#pragma once
+// Handing file descriptors to other processes: over a Unix socket, or to a child.
+//
+// Thread: any; the calls block.
+
+#include <kj/io.h>
+#include <sys/types.h>
+
+#include <string>
+#include <vector>
+
+namespace dfs {
+
+kj::AutoCloseFd connectUnix(const std::string& path, int flags = 0);
+// A stream socket; flags: SOCK_NONBLOCK. -1 if nobody answers.
+
+bool sendDescriptors(int socket, const std::vector<int>& fds);
+// One byte with up to two of them. False: the peer is gone.
+std::vector<kj::AutoCloseFd> receiveDescriptors(int socket);  // none also if the peer is gone
+
+pid_t spawnWithInput(const std::vector<std::string>& argv, int input);
+// The child has that as standard input, and no descriptor above 2. Unlike launch() it does not fork,
+// which would make all memory copy-on-write. Throws if it cannot be started.
+
+}  // namespace dfs

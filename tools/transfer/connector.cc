@@ -1,0 +1,115 @@
+#include "tools/transfer/connector.h"
+
+#include "common/config.h"
+#include "common/descriptors.h"
+#include "common/launch.h"
+#include "common/real_env.h"
+#include "common/retry.h"
+#include "common/sentence.h"
+#include "common/task.h"
+#include "common/view.h"
+#include "common/waiting.h"
+#include "common/wire.h"
+#include "tools/dev/command_failure.h"
+
+#include <rpc-schema/cluster.capnp.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kViewMs = 5'000;
+constexpr std::string_view kUnixPrefix = "unix:";
+
+Task<View> fetchView(Env& env, kj::Array<kj::String> nameservers) {
+  auto connection = co_await dial(env, nameservers, kViewMs);
+  auto admin = connection->bootstrap().castAs<schema::NameDoor>().adminRequest().send().getAdmin();
+  auto answer = co_await admin.viewRequest().send();
+  co_return fromWire(answer.getView());
+}
+
+std::vector<std::string> socketsOfCluster(const std::vector<std::string>& nameservers) {
+  auto io = kj::setupAsyncIo();
+  RealEnv real(io, {"", "", 1});
+  auto asked = withTimeout<View>(real.env, kViewMs, fetchView(real.env, textsOf(nameservers)));
+  auto view = attempt(kj::mv(asked)).wait(io.waitScope);
+  KJ_IF_MAYBE(e, view.failure) {
+    failCommand(kExitUnreachable,
+                "the cluster's name server cannot be reached (" + sentenceOf(*e) + ")");
+  }
+  std::vector<std::string> paths;
+  auto add = [&paths](const std::vector<std::string>& addresses) {
+    for (auto& address : addresses) {
+      if (address.starts_with(kUnixPrefix)) paths.push_back(address.substr(kUnixPrefix.size()));
+    }
+  };
+  add(nameservers);
+  for (auto& [id, node] : KJ_ASSERT_NONNULL(view.value).nodes) add(node.addresses);
+  return paths;
+}
+
+}  // namespace
+
+class Connector::Dialer final : public Network {
+ public:
+  Dialer(Connector& connector, kj::AsyncIoContext& io)
+      : connector_(connector), io_(io), direct_(newRealNetwork(io)) {}
+
+  kj::Promise<kj::Own<kj::AsyncIoStream>> connect(kj::StringPtr address) override {
+    auto& paths = connector_.paths_;
+    if (!address.startsWith("unix:")) return direct_->connect(address);
+    size_t index =
+        std::find(paths.begin(), paths.end(), address.cStr() + kUnixPrefix.size()) - paths.begin();
+    // This blocks, briefly: the child waits for nobody else.
+    KJ_SYSCALL(send(connector_.channel_, &index, sizeof index, MSG_NOSIGNAL));
+    auto sockets = receiveDescriptors(connector_.channel_);
+    if (sockets.empty()) return KJ_EXCEPTION(DISCONNECTED, "nobody answers", address);
+    return io_.lowLevelProvider->wrapSocketFd(kj::mv(sockets[0]));
+  }
+  kj::Promise<kj::Own<Listener>> listen(kj::StringPtr address) override {
+    return direct_->listen(address);
+  }
+
+ private:
+  Connector& connector_;
+  kj::AsyncIoContext& io_;
+  kj::Own<Network> direct_;
+};
+
+Connector::Connector(const std::vector<std::string>& nameservers)
+    : paths_(socketsOfCluster(nameservers)) {
+  int ends[2];
+  KJ_SYSCALL(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends));
+  channel_ = kj::AutoCloseFd(ends[0]);
+  kj::AutoCloseFd theirs(ends[1]);
+  std::vector<std::string> argv = {programBeside("dfs"), "--connector"};
+  argv.insert(argv.end(), paths_.begin(), paths_.end());
+  child_ = spawnWithInput(argv, theirs);
+}
+
+Connector::~Connector() noexcept(false) {
+  channel_ = nullptr;
+  waitpid(child_, nullptr, 0);
+}
+
+kj::Own<Network> Connector::network(kj::AsyncIoContext& io) {
+  return kj::heap<Dialer>(*this, io);
+}
+
+int serveAsConnector(const std::vector<std::string>& paths) {
+  size_t index = 0;
+  while (read(STDIN_FILENO, &index, sizeof index) == sizeof index) {
+    auto socket =
+        index < paths.size() ? connectUnix(paths[index], SOCK_NONBLOCK) : kj::AutoCloseFd();
+    std::vector<int> answer;
+    if (socket.get() >= 0) answer.push_back(socket);
+    if (!sendDescriptors(STDIN_FILENO, answer)) break;
+  }
+  return kExitOk;
+}
+
+}  // namespace dfs

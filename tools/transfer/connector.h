@@ -1,0 +1,39 @@
+#pragma once
+// Lets a process that has given up root reach a cluster whose Unix sockets are root's alone. A child,
+// `dfs --connector PATH...`, stays root and hands it connected sockets.
+//
+// Thread: main's. Owner: the deputy; it outlives the networks that it makes.
+// Invariants:
+//   1. The paths are fixed when the child starts. All that it ever reads is an index into them.
+//   2. The child ends with this object, or with this process.
+
+#include "common/env.h"
+
+#include <kj/async-io.h>
+#include <sys/types.h>
+
+#include <string>
+#include <vector>
+
+namespace dfs {
+
+class Connector {
+ public:
+  explicit Connector(const std::vector<std::string>& nameservers);
+  // Asks them for the stores' addresses; throws (unreachable). REQUIRES: this thread has no event loop.
+  ~Connector() noexcept(false);
+  KJ_DISALLOW_COPY(Connector);
+
+  kj::Own<Network> network(kj::AsyncIoContext& io);  // other addresses are dialed directly
+
+ private:
+  class Dialer;
+
+  std::vector<std::string> paths_;
+  kj::AutoCloseFd channel_;
+  pid_t child_ = 0;
+};
+
+int serveAsConnector(const std::vector<std::string>& paths);  // the channel is standard input
+
+}  // namespace dfs
