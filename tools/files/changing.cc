@@ -98,7 +98,7 @@ Task<void> copyFile(Job& job, const FileOptions& options, Operand operand) {
   last = from.isSymlink() ? LastLink::KEEP : LastLink::FOLLOW;
   auto to = co_await destinationOf(job, options, operand, from.isDirectory(), last);
   CopyOptions how{.preserve = options.preserve};
-  if (options.force) how.ifTaken = IfTaken::DISPLACE;
+  if (options.force) how.ifTaken = IfTaken::FORCE;
   if (options.noClobber) how.ifTaken = IfTaken::REFUSE;
   if (!options.recursive) job.progress().expect(from->size);
   Tally tally(job, operand, options.verbose ? "copied" : nullptr);

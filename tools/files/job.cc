@@ -3,8 +3,6 @@
 #include "common/config.h"
 #include "tools/dev/command_failure.h"
 
-#include <cstring>
-
 namespace dfs {
 
 Operand Operand::below(const std::string& inner) const {
@@ -78,7 +76,7 @@ void Tally::failed(const std::string& path, Errno err) {
   } else if (err == Errno::EXIST) {
     job_.progress().say("dfs: " + top_.below(path).given + ": the name is taken; passed over");
   } else {
-    job_.failed(exitCodeOf(toHost(err)), top_.below(path).given + ": " + strerror(toHost(err)));
+    job_.failed(exitCodeOf(toHost(err)), top_.below(path).given + ": " + errorText(err));
   }
 }
 

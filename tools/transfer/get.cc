@@ -5,7 +5,6 @@
 #include "common/limits.h"
 #include "common/sentence.h"
 #include "tools/dev/command_failure.h"
-#include "tools/tree/directory_reader.h"
 #include "tools/tree/new_file.h"
 #include "tools/tree/rights.h"
 
@@ -22,8 +21,7 @@ namespace {
 
 uint64_t markOf(const Attr& attr) {
   // The same for the same version of a file: what was received of another one is of no use.
-  auto text = kj::str(attr.ino.value, ' ', attr.size, ' ', attr.mtime.sec, ' ', attr.mtime.nsec);
-  return checksum(text.asBytes());
+  return checksum(kj::StringPtr(versionTag(attr).c_str()).asBytes());
 }
 
 Guarded guarded(const Attr& attr) {
@@ -93,23 +91,33 @@ Task<void> Get::all(std::string path, std::string local) {
   if (!stream) local = behindLinks(local);
   progress_.name(name);
   progress_.expect(found->size);
-  co_await one(*found, path, local, stream);
+  co_await one(found, path, local, stream);
   if (!stream) co_await saveNames(remote_.files(), directoryOf(local));
 }
 
 Task<void> Get::print(HeldInode file, std::string path) {
   if (file.isDirectory()) failErrno(path, Errno::IS_DIR);
   if (!file.isFile()) failCommand(kExitFailed, path + ": neither file nor directory");
-  co_await one(*file, path, "-", true);
+  co_await one(file, path, "-", true);
 }
 
-Task<void> Get::one(Attr attr, std::string path, std::string local, bool stream) {
-  auto& vfs = remote_.vfs();
+Task<void> Get::one(HeldInode file, std::string path, std::string local, bool stream) {
+  for (uint32_t tries = 0; tries < kVersionTries; ++tries) {
+    bool done = co_await oneVersion(file, path, local, stream);
+    if (done) co_return;
+    file = co_await remote_.must(remote_.tree().refreshed(file), path);
+  }
+  failErrno(path, kFileChanged);
+}
+
+Task<bool> Get::oneVersion(HeldInode file, std::string path, std::string local, bool stream) {
+  auto& attr = *file;
   bool resume = options_.resume && !stream;
-  co_await remote_.demand(attr, 4, path);
+  auto opened = co_await remote_.must(remote_.tree().open(file, O_RDONLY), path);
+  VersionReader reader(remote_.vfs(), kj::mv(opened));
   if (resume && isThere(local, attr)) {
     progress_.skipped(attr.size);
-    co_return;
+    co_return true;
   }
   auto mark = resume ? markOf(attr) : remote_.env().random.next();
   auto part = stream ? "" : directoryOf(local) + partName(baseName(local), mark);
@@ -118,21 +126,20 @@ Task<void> Get::one(Attr attr, std::string path, std::string local, bool stream)
   auto group = groupFor(directoryOf(local));
   LocalTarget target(remote_.files(), local, part, resume,
                      permissionsOfCopy(guarded(attr), acl, group));
-  auto opened = co_await remote_.answered(vfs.open(attr.ino, O_RDONLY, remote_.caller()));
-  if (!opened.ok()) failErrno(path, opened.err());
   auto from = kj::min(target.size(), attr.size);
   from -= from % kReadBytesMax;
   progress_.skipped(from);
-  Receiving receiving{target, opened->handle, path, from, attr.size};
+  Receiving receiving{target, reader, path, from};
   co_await receive(receiving);
-  auto err = co_await remote_.answered(vfs.release(opened->handle));
-  if (err != Errno::OK) failErrno(path, err);
-  if (receiving.end < attr.size) {
-    failCommand(kExitFailed, path + " became shorter while it was read; repeat it");
+  if (receiving.outdated) {
+    if (stream && receiving.turn > 0) failErrno(path, kFileChanged);
+    if (!stream) unlink(part.c_str());
+    co_return false;
   }
   auto info = infoOf(attr, modeOfCopy(guarded(attr), acl, remote_.caller().uid, group));
   co_await target.finish(attr.size, info, options_.preserve, options_.times());
   remote_.localTemporaries.erase(part);
+  co_return true;
 }
 
 Task<void> Get::receive(Receiving& receiving) {
@@ -152,22 +159,22 @@ Task<void> Get::lane(Receiving& receiving) {
 }
 
 Task<void> Get::pieces(Receiving& r) {
-  while (!r.stop && r.next < r.end) {
+  while (!r.stop && r.next < r.reader.size()) {
     auto at = r.next;
     auto mine = r.asked++;
-    auto bytes = static_cast<uint32_t>(kj::min(r.end - at, uint64_t(kReadBytesMax)));
+    auto bytes = static_cast<uint32_t>(kj::min(r.reader.size() - at, uint64_t(kReadBytesMax)));
     r.next += bytes;
-    auto data = co_await remote_.answered(remote_.vfs().read(r.handle, at, bytes));
-    if (!data.ok()) failErrno(r.path, data.err());
+    auto data = co_await remote_.answered<Outcome<kj::Array<kj::byte>>>(r.reader.read(at, bytes));
+    if (data.err() == kFileChanged) {
+      r.outdated = r.stop = true;
+      r.changed.wake();
+    } else if (!data.ok()) {
+      failErrno(r.path, data.err());
+    }
     while (!r.stop && r.turn != mine) co_await r.changed.next();
     if (r.stop) co_return;
-    auto got = data->size();
-    if (got < bytes) {
-      r.end = at + got;
-      r.stop = true;
-    }
-    if (got > 0) co_await r.target.write(at, kj::mv(*data));
-    progress_.moved(got);
+    co_await r.target.write(at, kj::mv(*data));
+    progress_.moved(bytes);
     ++r.turn;
     r.changed.wake();
   }
@@ -176,24 +183,16 @@ Task<void> Get::pieces(Receiving& r) {
 // --- directories ---
 
 Task<void> Get::tree(HeldInode top, std::string path, std::string local) {
-  auto entries = co_await list(top, path);
-  for (auto& entry : entries) {
-    if (entry.inode->kind == schema::Kind::FILE) progress_.expect(entry.inode->size);
-    if (entry.inode->kind != schema::Kind::DIRECTORY) continue;
-    auto made = entry.path.empty() ? local : local + "/" + entry.path;
-    co_await makeDirectory(*entry.inode, entry.path, made);
+  from_ = path.substr(0, path.find_last_not_of('/') + 1);
+  to_ = local;
+  co_await remote_.demand(*top, kToRead | kToSearch, path);
+  TreeObserver nobody;
+  if (progress_.isShown()) {
+    Descent measuring(remote_.tree(), nobody, 1);
+    co_await remote_.answered<Errno>(measure(measuring, top, ""));
   }
-  size_t next = 0;
-  auto workers = kj::heapArrayBuilder<kj::Promise<void>>(kFilesAtOnce);
-  for (uint32_t i = 0; i < kFilesAtOnce; ++i) workers.add(worker(local, entries, next));
-  co_await kj::joinPromises(workers.finish());
-  // Last, for what is made in a directory moves its times; and from the bottom.
-  for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry) {
-    if (entry->inode->kind != schema::Kind::DIRECTORY) continue;
-    auto directory = local + "/" + entry->path;
-    co_await saveNames(remote_.files(), directory);
-    if (options_.preserve) co_await setLike(*entry->inode, entry->path, directory);
-  }
+  Descent descent(remote_.tree(), nobody, kFilesAtOnce);
+  co_await directory(descent, top, "");
   co_await saveNames(remote_.files(), directoryOf(local));
 }
 
@@ -218,50 +217,54 @@ Task<void> Get::setLike(Attr directory, std::string path, std::string local) {
   progress_.say("dfs: " + local + ": " + strerror(errno));
 }
 
-Task<std::vector<Get::Entry>> Get::list(HeldInode top, std::string path) {
-  // A directory before what is in it, so those that are still to be listed lie ahead.
-  std::vector<Entry> entries;
-  entries.push_back({"", top});
-  for (size_t at = 0; at < entries.size(); ++at) {
-    if (!entries[at].inode.isDirectory()) continue;
-    auto inside = at == 0 ? "" : entries[at].path + "/";
-    DirectoryReader reader(remote_.tree(), entries[at].inode);
-    for (;;) {
-      auto page = co_await remote_.must(reader.next(kDirEntriesPerAnswerMax), path + "/" + inside);
-      if (page.empty()) break;
-      for (auto& one : page) entries.push_back({inside + one.name, kj::mv(one.inode)});
-    }
-  }
-  co_return kj::mv(entries);
+Task<Errno> Get::measure(Descent& descent, HeldInode inode, std::string inner) {
+  if (inode.isFile()) progress_.expect(inode->size);
+  if (!inode.isDirectory()) co_return Errno::OK;
+  auto each = [this, &descent](const TreeEntry& entry, const std::string& path) {
+    return measure(descent, entry.inode, path);
+  };
+  co_return co_await descent.through(inode, inner, each);
 }
 
-Task<void> Get::worker(std::string local, std::vector<Entry>& entries, size_t& next) {
-  while (next < entries.size()) {
-    auto& entry = entries[next++];
-    if (entry.inode->kind == schema::Kind::DIRECTORY) continue;
-    progress_.name(entry.path);
-    auto failure = co_await attempt(kj::Promise<void>(entryTo(entry, local + "/" + entry.path)));
-    entry.inode = HeldInode(remote_.vfs(), *entry.inode, 0);  // the Vfs may forget it
-    KJ_IF_MAYBE(e, failure) {
-      ++failed_;
-      sayOrEnd(kj::mv(*e), progress_, next, entries.size());
-    }
-  }
+Task<void> Get::directory(Descent& descent, HeldInode inode, std::string inner) {
+  auto path = from_ + inner + "/", local = to_ + inner;
+  co_await makeDirectory(*inode, path, local);
+  auto each = [this, &descent](const TreeEntry& entry, const std::string& below) {
+    return visit(descent, entry.inode, below);
+  };
+  auto err = co_await remote_.answered<Errno>(descent.through(inode, inner, each));
+  KJ_IF_MAYBE(e, fatal_) kj::throwFatalException(kj::cp(*e));
+  if (err != Errno::OK) failErrno(path, err);
+  co_await saveNames(remote_.files(), local);
+  // Last, for what is made in a directory moves its times.
+  if (options_.preserve) co_await setLike(*inode, path, local);
 }
 
-Task<void> Get::entryTo(const Entry& entry, std::string local) {
-  if (entry.inode->kind == schema::Kind::FILE) {
-    co_await one(*entry.inode, entry.path, local, false);
-    co_return;
+Task<Errno> Get::visit(Descent& descent, HeldInode inode, std::string inner) {
+  progress_.name(inner.substr(1));
+  auto failure = co_await attempt(kj::Promise<void>(entryTo(descent, inode, inner)));
+  KJ_IF_MAYBE(e, failure) {
+    if (endsTransfer(*e)) {
+      fatal_ = kj::mv(*e);
+      co_return Errno::IO;
+    }
+    ++failed_;
+    progress_.say("dfs: " + sentenceOfFailure(*e));
   }
-  if (entry.inode->kind != schema::Kind::SYMLINK) {
-    failCommand(kExitPartial, entry.path + ": neither file, directory nor symbolic link; left out");
+  co_return Errno::OK;
+}
+
+Task<void> Get::entryTo(Descent& descent, HeldInode inode, std::string inner) {
+  auto path = from_ + inner, local = to_ + inner;
+  if (inode.isDirectory()) co_return co_await directory(descent, inode, inner);
+  if (inode.isFile()) co_return co_await one(inode, path, local, false);
+  if (!inode.isSymlink()) {
+    failCommand(kExitPartial, path + ": neither file, directory nor symbolic link; left out");
   }
-  auto target = co_await remote_.answered(remote_.vfs().readlink(entry.inode->ino));
-  if (!target.ok()) failErrno(entry.path, target.err());
+  auto target = co_await remote_.must(remote_.vfs().readlink(inode->ino), path);
   auto part = directoryOf(local) + partName(baseName(local), remote_.env().random.next());
   bool made =
-      ::symlink(target->c_str(), part.c_str()) == 0 && rename(part.c_str(), local.c_str()) == 0;
+      ::symlink(target.c_str(), part.c_str()) == 0 && rename(part.c_str(), local.c_str()) == 0;
   if (made) co_return;
   int reason = errno;
   unlink(part.c_str());

@@ -5,14 +5,16 @@
 // Invariants:
 //   1. Under its final name a file is whole: it is written under another one, in order, synced, renamed.
 //   2. At most kPieces reads of a file and kFilesAtOnce files are under way.
+//   3. All bytes of a file are of one version of it.
 
 #include "tools/transfer/local.h"
 #include "tools/transfer/options.h"
 #include "tools/transfer/progress.h"
 #include "tools/transfer/remote.h"
+#include "tools/tree/descent.h"
+#include "tools/tree/version_reader.h"
 
 #include <string>
-#include <vector>
 
 namespace dfs {
 
@@ -31,38 +33,40 @@ class Get {
   }  // of a directory: what could not be copied, and was said
 
  private:
-  struct Entry {
-    std::string path;  // from the top
-    HeldInode inode;
-  };
   struct Receiving {
     LocalTarget& target;
-    FileHandle handle;
+    VersionReader& reader;
     std::string path;   // for a person
     uint64_t next;      // to be asked for
-    uint64_t end;       // of the file
     uint64_t turn = 0;  // whose bytes are written next, of those that were asked for
     uint64_t asked = 0;
     Signal changed{};
     bool stop = false;
+    bool outdated = false;  // the file has changed
     kj::Maybe<kj::Exception> failure = nullptr;
   };
 
-  Task<void> one(Attr attr, std::string path, std::string local, bool stream);
+  Task<void> one(HeldInode file, std::string path, std::string local, bool stream);
+  Task<bool> oneVersion(HeldInode file, std::string path, std::string local, bool stream);
+  // False: the file has changed, and nothing of it was delivered.
   Task<void> receive(Receiving& receiving);
   Task<void> lane(Receiving& receiving);
   Task<void> pieces(Receiving& receiving);
   Task<void> tree(HeldInode top, std::string path, std::string local);
   Task<void> makeDirectory(Attr like, std::string path, std::string local);
   Task<void> setLike(Attr directory, std::string path, std::string local);
-  Task<std::vector<Entry>> list(HeldInode top, std::string path);
-  Task<void> worker(std::string local, std::vector<Entry>& entries, size_t& next);
-  Task<void> entryTo(const Entry& entry, std::string local);
+  // inner: "" or "/a/b", from the top of the tree.
+  Task<Errno> measure(Descent& descent, HeldInode inode, std::string inner);
+  Task<Errno> visit(Descent& descent, HeldInode inode, std::string inner);
+  Task<void> entryTo(Descent& descent, HeldInode inode, std::string inner);
+  Task<void> directory(Descent& descent, HeldInode inode, std::string inner);
 
   Remote& remote_;
   Progress& progress_;
   const TransferOptions options_;
   uint64_t failed_ = 0;
+  std::string from_, to_;           // the tops of a tree
+  kj::Maybe<kj::Exception> fatal_;  // what has ended the walk
 };
 
 }  // namespace dfs

@@ -5,6 +5,7 @@
 #include "common/whole_file.h"
 #include "common/xattr.h"
 #include "tools/dev/command_failure.h"
+#include "tools/transfer/local_rights.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -118,8 +119,12 @@ LocalSource::LocalSource(WorkerPool& pool, const std::string& path) : pool_(pool
 bool LocalSource::changed() const {
   struct stat now {};
   if (!isFile() || fstat(file_, &now) != 0) return false;
-  return now.st_size != st_.st_size || now.st_mtim.tv_sec != st_.st_mtim.tv_sec ||
-         now.st_mtim.tv_nsec != st_.st_mtim.tv_nsec;
+  auto differ = [](timespec a, timespec b) {
+    return a.tv_sec != b.tv_sec || a.tv_nsec != b.tv_nsec;
+  };
+  // The ctime shows a write after which the mtime was set back, but moves with the links too.
+  return now.st_size != st_.st_size || differ(now.st_mtim, st_.st_mtim) ||
+         (differ(now.st_ctim, st_.st_ctim) && now.st_nlink == st_.st_nlink);
 }
 
 Task<kj::Array<kj::byte>> LocalSource::read(uint64_t offset, size_t bytes) {
@@ -174,6 +179,10 @@ LocalTarget::LocalTarget(WorkerPool& pool, const std::string& path, const std::s
     if (path != "-" && fcntl(fd, F_SETFL, 0) != 0) fail(errno);
     return;
   }
+  if (auto old = regularFileAt(path)) {
+    if (int reason = mayReplaceLocal(path, *old)) fail(reason);
+    mode = 0600;  // until it inherits the old file's
+  }
   int flags = O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW | (resume ? 0 : O_EXCL);
   int fd = open(temporary_.c_str(), flags, mode);
   if (fd < 0) fail(errno);
@@ -206,16 +215,31 @@ Task<void> LocalTarget::write(uint64_t offset, kj::Array<kj::byte> bytes) {
   if (reason != 0) fail(reason);
 }
 
+int LocalTarget::giveName(const struct stat& like, bool mode, bool times) const {
+  timespec both[2] = {like.st_atim, like.st_mtim};
+  if (times && futimens(file_, both) != 0) return errno;
+  auto wanted = mode ? std::optional<uint32_t>(like.st_mode & 07777) : std::nullopt;
+  if (auto old = regularFileAt(path_)) {
+    int reason = inheritLocalRights(file_, path_, *old, wanted);
+    if (reason == EPERM) {
+      if (int failed = overwriteLocal(file_, path_)) return failed;
+      // Only its owner may do these.
+      if (mode) (void)fchmodat(AT_FDCWD, path_.c_str(), *wanted & 0777, AT_SYMLINK_NOFOLLOW);
+      if (times) (void)utimensat(AT_FDCWD, path_.c_str(), both, AT_SYMLINK_NOFOLLOW);
+      return unlink(temporary_.c_str()) == 0 ? 0 : errno;
+    }
+    if (reason != 0) return reason;
+  } else if (mode && fchmod(file_, *wanted) != 0) {
+    return errno;
+  }
+  return fsync(file_) == 0 && rename(temporary_.c_str(), path_.c_str()) == 0 ? 0 : errno;
+}
+
 Task<void> LocalTarget::finish(uint64_t size, struct stat like, bool mode, bool times) {
   if (temporary_.empty()) co_return;
   int fd = file_;
   auto reason = co_await pool_.run([this, fd, size, like, mode, times]() {
-    timespec both[2] = {like.st_atim, like.st_mtim};
-    bool done = ftruncate(fd, static_cast<off_t>(size)) == 0 &&
-                (!mode || fchmod(fd, like.st_mode & 07777) == 0) &&
-                (!times || futimens(fd, both) == 0) && fsync(fd) == 0 &&
-                rename(temporary_.c_str(), path_.c_str()) == 0;
-    return done ? 0 : errno;
+    return ftruncate(fd, static_cast<off_t>(size)) == 0 ? giveName(like, mode, times) : errno;
   });
   if (reason != 0) fail(reason);
 }

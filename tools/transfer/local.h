@@ -38,7 +38,7 @@ class LocalSource {
 
   bool isFile() const { return S_ISREG(st_.st_mode); }
   const struct stat& info() const { return st_; }
-  bool changed() const;  // since it was opened: a file's size or time
+  bool changed() const;  // since it was opened: a file's contents may have
   const std::string& path() const { return path_; }
 
  private:
@@ -53,6 +53,8 @@ class LocalSource {
 
 class LocalTarget {
   // Becomes `path` when it is whole. Until then it has another name in the same directory.
+  // A file that it replaces keeps its rights (local_rights.h); where only writing in place can keep
+  // them, it is copied into that file at the end.
  public:
   LocalTarget(WorkerPool& pool, const std::string& path, const std::string& temporary, bool resume,
               mode_t mode);
@@ -67,6 +69,7 @@ class LocalTarget {
 
  private:
   [[noreturn]] void fail(int reason) const;
+  int giveName(const struct stat& like, bool mode, bool times) const;  // blocks; 0 or the errno
 
   WorkerPool& pool_;
   const std::string path_;

@@ -26,6 +26,7 @@ class Progress {
   ~Progress() noexcept(false);
   KJ_DISALLOW_COPY(Progress);
 
+  bool isShown() const { return shown_; }
   void name(const std::string& name) { name_ = name; }  // what is being moved
   void expect(uint64_t bytes) { total_ += bytes; }
   void moved(uint64_t bytes) { done_ += bytes, moved_ += bytes; }

@@ -6,6 +6,7 @@
 #include "tools/dev/command_failure.h"
 #include "tools/tree/new_file.h"
 #include "tools/tree/rights.h"
+#include "tools/tree/version_reader.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -28,16 +29,16 @@ Time timeOf(const timespec& t) {
 
 uint64_t markOf(const struct stat& info) {
   // The same for the same version of a file: what was sent of another one is of no use.
-  auto text = kj::str(info.st_size, ' ', info.st_mtim.tv_sec, ' ', info.st_mtim.tv_nsec);
+  auto text = kj::str(info.st_size, ' ', info.st_mtim.tv_sec, ' ', info.st_mtim.tv_nsec, ' ',
+                      info.st_ctim.tv_sec, ' ', info.st_ctim.tv_nsec);
   return checksum(text.asBytes());
 }
 
-std::pair<std::string, std::string> splitPath(const std::string& path) {
-  // Directory and last name.
-  auto name = baseName(path);
-  auto end = path.find_last_not_of('/');
-  auto slash = end == std::string::npos ? std::string::npos : path.rfind('/', end);
-  return {slash == std::string::npos ? "/" : path.substr(0, slash + 1), name};
+bool isThere(const Spot& to, const struct stat& info) {
+  // By size and time, as rsync has it.
+  return to.inode && to.inode->isFile() &&
+         (*to.inode)->size == static_cast<uint64_t>(info.st_size) &&
+         (*to.inode)->mtime == timeOf(info.st_mtim);
 }
 
 }  // namespace
@@ -60,90 +61,67 @@ Task<void> Put::all(std::string local, std::string path) {
 }
 
 Task<void> Put::fileTo(std::string local, std::string path) {
-  auto found = co_await remote_.find(path);
-  auto [parent, name] = splitPath(path);
-  auto directory = parent;
-  KJ_IF_MAYBE(attr, found) {
-    if (attr->kind == schema::Kind::DIRECTORY) {
-      if (local == "-") failErrno(path, Errno::IS_DIR);
-      directory = path;
-      name = baseName(local);
-    }
-  } else if (path.ends_with("/")) {
-    failErrno(path, Errno::NO_ENT);
+  auto& tree = remote_.tree();
+  auto to = co_await remote_.must(tree.locate(path, LastLink::FOLLOW), path);
+  if (!to.inode && path.ends_with("/")) failErrno(path, Errno::NO_ENT);
+  if (to.inode && to.inode->isDirectory()) {
+    if (local == "-") failErrno(path, Errno::IS_DIR);
+    path += (path.ends_with("/") ? "" : "/") + baseName(local);
+    to = co_await remote_.must(tree.locate(path, LastLink::FOLLOW), path);
   }
-  if (name.empty()) failCommand(kExitUsage, "name the file in the cluster, too");
-  auto to = co_await remote_.directory(directory);
-  progress_.name(name);
-  co_await one(to, name, local);
+  // As with cp(1), a dangling link creates no file elsewhere.
+  if (!to.inode) to = co_await remote_.must(tree.locate(path, LastLink::KEEP), path);
+  progress_.name(to.name);
+  co_await one(to, path, local);
 }
 
-Task<bool> Put::isThere(InodeId directory, std::string name, const struct stat* info) {
-  // By size and time, as rsync has it.
-  auto found = co_await remote_.answered(remote_.vfs().lookup(directory, name));
-  if (!found.ok()) co_return false;
-  bool same = found->kind == schema::Kind::FILE &&
-              found->size == static_cast<uint64_t>(info->st_size) &&
-              found->mtime == timeOf(info->st_mtim);
-  remote_.vfs().forget(found->ino, 1);
-  if (found->kind == schema::Kind::DIRECTORY) failErrno(name, Errno::IS_DIR);
-  co_return same;
-}
-
-Task<void> Put::one(Attr into, std::string name, std::string local) {
+Task<void> Put::one(Spot to, std::string path, std::string local) {
   LocalSource source(remote_.files(), local);
-  auto directory = into.ino;
-  auto& vfs = remote_.vfs();
   bool resume = options_.resume && source.isFile();
-  if (resume) {
-    auto there = co_await isThere(directory, name, &source.info());
-    if (there) {
-      progress_.skipped(static_cast<uint64_t>(source.info().st_size));
-      co_return;
-    }
+  if (resume && isThere(to, source.info())) {
+    progress_.skipped(static_cast<uint64_t>(source.info().st_size));
+    co_return;
   }
-  auto part = partName(name, resume ? markOf(source.info()) : remote_.env().random.next());
-  auto rights = source.isFile() ? rightsOf(local, source.info(), into) : Rights{0666, 0666};
-  if (!resume) remote_.temporaries.insert({directory, part});
-  auto made = co_await openPart(directory, part, rights.permissions, resume);
-  auto ino = made.attr.ino;
-  Sending sending{source, made.opened.handle, local, made.attr.size};
-  if (made.attr.size > 0) {
-    auto from = co_await alreadySent(sending, made.attr.size);
+  auto part = partName(to.name, resume ? markOf(source.info()) : remote_.env().random.next());
+  Finishing how{.ifTaken = IfTaken::UPDATE, .part = part, .durable = false};
+  co_await remote_.demand(*to.directory, kToWrite | kToSearch, path);
+  co_await remote_.must(mayTake(remote_.tree(), to, how.ifTaken), path);
+  auto rights =
+      source.isFile() ? rightsOf(local, source.info(), *to.directory) : Rights{0666, 0666};
+  if (options_.preserve && source.isFile()) how.mode = rights.mode;
+  if (to.inode && to.inode->isFile()) rights = {0600, 0600};  // until it inherits the old file's
+  if (!resume) remote_.temporaries.insert({to.directory->ino, part});
+  auto file = co_await openPart(to.directory, part, rights.permissions, path);
+  Sending sending{source, file, local, file.inode()->size};
+  if (sending.written > 0) {
+    auto from = co_await alreadySent(sending, sending.written);
     source.seek(from);
     progress_.skipped(from);
   }
-  co_await send(sending, ino);
-  auto err = co_await remote_.answered(vfs.fsync(ino, false));
-  if (err != Errno::OK) failErrno(local, err);
-  err = co_await remote_.answered(vfs.release(made.opened.handle));
-  if (err != Errno::OK) failErrno(local, err);
+  co_await send(sending);
   if (source.changed()) {
-    if (resume) failCommand(kExitFailed, local + " changed while it was read; repeat it");
-    progress_.say("dfs: " + local + " changed while it was read");
+    remote_.temporaries.insert({to.directory->ino, part});  // nothing can resume it
+    failErrno(local, kFileChanged);
   }
   if (options_.times() && source.isFile()) {
-    co_await setLike(ino, local, source.info(), rights.mode);
+    co_await setLike(file.inode()->ino, path, source.info(), rights.mode);
   }
-  err =
-      co_await remote_.answered(vfs.rename(directory, part, directory, name, 0, remote_.caller()));
-  if (err != Errno::OK) failErrno(local, err);
-  if (!resume) remote_.temporaries.erase({directory, part});
-  vfs.forget(ino, 1);
+  co_await remote_.must(finishFile(remote_.tree(), file, to, how), path);
+  remote_.temporaries.erase({to.directory->ino, part});
 }
 
-Task<Vfs::Created> Put::openPart(InodeId directory, std::string part, uint32_t mode, bool resume) {
-  auto& vfs = remote_.vfs();
-  auto made = co_await remote_.answered(
-      vfs.create(directory, part, mode, O_RDWR | O_CREAT | O_EXCL, remote_.caller()));
+Task<OpenFile> Put::openPart(HeldInode directory, std::string part, uint32_t mode,
+                             std::string path) {
+  auto& tree = remote_.tree();
+  auto made = co_await remote_.answered(tree.create(directory, part, mode));
   if (made.ok()) co_return kj::mv(*made);
-  if (!resume || made.err() != Errno::EXIST) failErrno(part, made.err());
-  auto found = co_await remote_.answered(vfs.lookup(directory, part));
-  if (!found.ok()) failErrno(part, found.err());
-  co_await remote_.demand(*found, 6, part);
-  auto opened = co_await remote_.answered(vfs.open(found->ino, O_RDWR, remote_.caller()));
-  if (!opened.ok()) failErrno(part, opened.err());
-  co_return Vfs::Created{*found, *opened};
+  if (made.err() != Errno::EXIST) failErrno(path, made.err());
+  auto left = co_await remote_.must(tree.spotIn(directory, part), part);
+  if (!left.inode) failErrno(part, Errno::NO_ENT);
+  if ((*left.inode)->uid != remote_.caller().uid || (*left.inode)->nlink != 1) {
+    failCommand(kExitDenied, path + ": " + part + " beside it is not yours alone; remove it");
+  }
+  co_return co_await remote_.must(tree.open(*left.inode, O_RDWR), part);
 }
 
 Task<uint64_t> Put::alreadySent(Sending& sending, uint64_t size) {
@@ -154,7 +132,7 @@ Task<uint64_t> Put::alreadySent(Sending& sending, uint64_t size) {
   for (bool same = true; same && at < size;) {
     auto bytes = static_cast<uint32_t>(kj::min(size - at, uint64_t(kWriteBytesMax)));
     auto here = co_await sending.source.read(at, bytes);
-    auto there = co_await remote_.answered(remote_.vfs().read(sending.handle, at, bytes));
+    auto there = co_await remote_.answered(sending.file.read(at, bytes));
     if (!there.ok()) failErrno(sending.path, there.err());
     same = here.size() == bytes && there->size() == bytes &&
            memcmp(here.begin(), there->begin(), bytes) == 0;
@@ -163,7 +141,7 @@ Task<uint64_t> Put::alreadySent(Sending& sending, uint64_t size) {
   co_return at - at % kWriteBytesMax;
 }
 
-Task<void> Put::send(Sending& sending, InodeId ino) {
+Task<void> Put::send(Sending& sending) {
   auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(kPieces);
   for (uint32_t i = 0; i < kPieces; ++i) lanes.add(lane(sending));
   co_await kj::joinPromises(lanes.finish());
@@ -173,9 +151,9 @@ Task<void> Put::send(Sending& sending, InodeId ino) {
   SetAttr set;
   set.size = true;
   set.to.size = sending.end;
-  auto cut =
-      co_await remote_.answered(remote_.vfs().setattr(ino, set, sending.handle, remote_.caller()));
-  if (!cut.ok()) failErrno(sending.path, cut.err());
+  auto cut = remote_.vfs().setattr(sending.file.inode()->ino, set, sending.file.handle(),
+                                   remote_.caller());
+  co_await remote_.must(kj::mv(cut), sending.path);
 }
 
 Task<void> Put::lane(Sending& sending) {
@@ -194,11 +172,7 @@ Task<void> Put::pieces(Sending& sending) {
       sending.end = chunk.offset;
       co_return;
     }
-    auto written = co_await remote_.answered(remote_.vfs().write(
-        sending.handle, chunk.offset, kj::mv(chunk.bytes), WriteHow(), nullptr));
-    if (!written.ok()) failErrno(sending.path, written.err());
-    // So much was room for.
-    if (*written < bytes) failErrno(sending.path, Errno::NO_SPACE);
+    co_await remote_.must(sending.file.write(chunk.offset, kj::mv(chunk.bytes)), sending.path);
     sending.written = kj::max(sending.written, chunk.offset + bytes);
     progress_.moved(bytes);
   }
@@ -206,7 +180,7 @@ Task<void> Put::pieces(Sending& sending) {
 
 Put::Rights Put::rightsOf(const std::string& local, const struct stat& info, const Attr& into) {
   Guarded source{info.st_mode & 07777, info.st_uid, info.st_gid};
-  auto acl = accessListOf(local);
+  auto acl = accessListOf(local == "-" ? "/proc/self/fd/0" : local);
   auto& caller = remote_.caller();
   auto group = (into.mode & S_ISGID) != 0 ? into.gid : caller.gid;
   auto mode = S_ISDIR(info.st_mode)  // whose set-id bits give nobody anything

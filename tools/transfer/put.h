@@ -3,7 +3,7 @@
 //
 // Thread: the loop's. Owner: the command. Outlives the promise of all().
 // Invariants:
-//   1. Under its final name a file is whole: it is written under another one, synced, renamed.
+//   1. Under its final name a file is whole: it is written under another one, and named by finishFile().
 //   2. At most kPieces writes of a file and kFilesAtOnce files are under way.
 
 #include "tools/transfer/local.h"
@@ -38,7 +38,7 @@ class Put {
   };
   struct Sending {
     LocalSource& source;
-    FileHandle handle;
+    OpenFile& file;
     std::string path;      // for a person
     uint64_t written = 0;  // up to where there is anything
     uint64_t end = 0;      // of the source
@@ -53,25 +53,24 @@ class Put {
 
   Task<void> fileTo(std::string local, std::string path);
   Rights rightsOf(const std::string& local, const struct stat& info, const Attr& into);
-  Task<void> one(Attr into, std::string name, std::string local);
-  Task<bool> isThere(InodeId directory, std::string name, const struct stat* info);
-  Task<Vfs::Created> openPart(InodeId directory, std::string part, uint32_t mode, bool resume);
+  Task<void> one(Spot to, std::string path, std::string local);  // path: of `to`, for a person
+  Task<OpenFile> openPart(HeldInode directory, std::string part, uint32_t mode, std::string path);
   Task<uint64_t> alreadySent(Sending& sending, uint64_t size);
-  Task<void> send(Sending& sending, InodeId ino);
+  Task<void> send(Sending& sending);
   Task<void> lane(Sending& sending);
   Task<void> pieces(Sending& sending);
   Task<void> setLike(InodeId ino, std::string path, struct stat info, uint32_t mode);
   Task<void> tree(std::string local, std::string path);
-  Task<Attr> makeDirectory(InodeId parent, std::string name, std::string path, uint32_t mode);
+  Task<HeldInode> makeDirectory(Spot to, std::string path, uint32_t mode);
   Task<void> worker(std::string local, std::vector<Entry>& entries, size_t& next);
-  Task<void> entryTo(Attr into, std::string local, const Entry& entry);
-  Task<void> link(InodeId directory, std::string name, std::string target);
+  Task<Spot> spotOf(const Entry& entry);
+  Task<void> entryTo(std::string local, const Entry& entry);
   std::vector<Entry> walk(const std::string& top);
 
   Remote& remote_;
   Progress& progress_;
   const TransferOptions options_;
-  std::map<std::string, Attr> directories_;  // by path from the top
+  std::map<std::string, HeldInode> directories_;  // by path from the top
   uint64_t failed_ = 0;
 };
 

@@ -58,27 +58,18 @@ Task<void> Put::tree(std::string local, std::string path) {
     int reason = errno;
     failCommand(exitCodeOf(reason), local + ": " + strerror(reason));
   }
-  auto found = co_await remote_.find(path);
-  KJ_IF_MAYBE(attr, found) {
-    directories_[""] = *attr;
-    if (attr->kind != schema::Kind::DIRECTORY) failErrno(path, Errno::NOT_DIR);
-    co_await remote_.demand(*attr, 3, path);
-  } else {
-    auto parent = path.substr(0, path.rfind(baseName(path)));
-    auto above = co_await remote_.directory(parent);
-    auto rights = rightsOf(local, info, above);
-    auto made = co_await makeDirectory(above.ino, baseName(path), path, rights.permissions);
-    directories_[""] = made;
-  }
+  auto to = co_await remote_.must(remote_.tree().locate(path, LastLink::FOLLOW), path);
+  if (!to.inode) to = co_await remote_.must(remote_.tree().locate(path, LastLink::KEEP), path);
+  auto top = co_await makeDirectory(to, path, rightsOf(local, info, *to.directory).permissions);
+  directories_.emplace("", top);
   for (auto& entry : entries) {
     if (S_ISREG(entry.info.st_mode)) progress_.expect(static_cast<uint64_t>(entry.info.st_size));
     if (!S_ISDIR(entry.info.st_mode)) continue;
     // A walk names a directory before what is in it.
-    auto parent = directories_.at(parentOf(entry.path));
-    auto rights = rightsOf(local + "/" + entry.path, entry.info, parent);
-    auto made =
-        co_await makeDirectory(parent.ino, baseName(entry.path), entry.path, rights.permissions);
-    directories_[entry.path] = made;
+    auto spot = co_await spotOf(entry);
+    auto rights = rightsOf(local + "/" + entry.path, entry.info, *spot.directory);
+    auto made = co_await makeDirectory(spot, entry.path, rights.permissions);
+    directories_.emplace(entry.path, made);
   }
   size_t next = 0;
   auto workers = kj::heapArrayBuilder<kj::Promise<void>>(kFilesAtOnce);
@@ -88,26 +79,27 @@ Task<void> Put::tree(std::string local, std::string path) {
   // Last, for what is made in a directory moves its times; and from the bottom.
   for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry) {
     if (!S_ISDIR(entry->info.st_mode)) continue;
-    auto made = directories_.at(entry->path);
+    auto made = *directories_.at(entry->path);
     auto rights = rightsOf(local + "/" + entry->path, entry->info, made);
     co_await setLike(made.ino, entry->path, entry->info, rights.mode);
   }
-  auto top = directories_.at("");
-  auto rights = rightsOf(local, info, top);
-  co_await setLike(top.ino, path, info, rights.mode);
+  co_await setLike(top->ino, path, info, rightsOf(local, info, *top).mode);
 }
 
-Task<Attr> Put::makeDirectory(InodeId parent, std::string name, std::string path, uint32_t mode) {
-  auto& vfs = remote_.vfs();
+Task<Spot> Put::spotOf(const Entry& entry) {
+  auto& directory = directories_.at(parentOf(entry.path));
+  return remote_.must(remote_.tree().spotIn(directory, baseName(entry.path)), entry.path);
+}
+
+Task<HeldInode> Put::makeDirectory(Spot to, std::string path, uint32_t mode) {
   // Its owner must be able to fill it.
-  auto made = co_await remote_.answered(vfs.mkdir(parent, name, mode | 0700, remote_.caller()));
+  auto made = co_await remote_.answered(remote_.tree().makeDirectory(to, mode | 0700));
   if (made.ok()) co_return kj::mv(*made);
   if (made.err() != Errno::EXIST) failErrno(path, made.err());
-  auto found = co_await remote_.answered(vfs.lookup(parent, name));
-  if (!found.ok()) failErrno(path, found.err());
-  if (found->kind != schema::Kind::DIRECTORY) failErrno(path, Errno::NOT_DIR);
-  co_await remote_.demand(*found, 3, path);
-  co_return kj::mv(*found);
+  if (!to.inode) to = co_await remote_.must(remote_.tree().spotIn(to.directory, to.name), path);
+  if (!to.inode || !to.inode->isDirectory()) failErrno(path, Errno::NOT_DIR);
+  co_await remote_.demand(**to.inode, kToWrite | kToSearch, path);
+  co_return kj::mv(*to.inode);
 }
 
 Task<void> Put::worker(std::string local, std::vector<Entry>& entries, size_t& next) {
@@ -116,37 +108,28 @@ Task<void> Put::worker(std::string local, std::vector<Entry>& entries, size_t& n
     if (S_ISDIR(entry.info.st_mode)) continue;
     progress_.name(entry.path);
     auto path = local + "/" + entry.path;
-    auto directory = directories_.at(parentOf(entry.path));
-    auto failure = co_await attempt(kj::Promise<void>(entryTo(directory, path, entry)));
+    auto failure = co_await attempt(kj::Promise<void>(entryTo(path, entry)));
     KJ_IF_MAYBE(e, failure) {
+      if (endsTransfer(*e)) {
+        next = entries.size();
+        kj::throwFatalException(kj::mv(*e));
+      }
       ++failed_;
-      sayOrEnd(kj::mv(*e), progress_, next, entries.size());
+      progress_.say("dfs: " + sentenceOfFailure(*e));
     }
   }
 }
 
-Task<void> Put::entryTo(Attr into, std::string local, const Entry& entry) {
-  auto name = baseName(entry.path);
-  if (S_ISREG(entry.info.st_mode)) {
-    co_await one(into, name, local);
-  } else if (S_ISLNK(entry.info.st_mode)) {
-    co_await link(into.ino, name, entry.target);
-  } else {
+Task<void> Put::entryTo(std::string local, const Entry& entry) {
+  auto to = co_await spotOf(entry);
+  if (S_ISREG(entry.info.st_mode)) co_return co_await one(to, entry.path, local);
+  if (!S_ISLNK(entry.info.st_mode)) {
     failCommand(kExitPartial, local + ": neither file, directory nor symbolic link; left out");
   }
-}
-
-Task<void> Put::link(InodeId directory, std::string name, std::string target) {
-  auto& vfs = remote_.vfs();
-  auto part = partName(name, remote_.env().random.next());
-  remote_.temporaries.insert({directory, part});
-  auto made = co_await remote_.answered(vfs.symlink(directory, part, target, remote_.caller()));
-  if (!made.ok()) failErrno(name, made.err());
-  auto err =
-      co_await remote_.answered(vfs.rename(directory, part, directory, name, 0, remote_.caller()));
-  if (err != Errno::OK) failErrno(name, err);
-  remote_.temporaries.erase({directory, part});
-  vfs.forget(made->ino, 1);
+  auto link = [this, &to, &entry](const std::string& name) {
+    return remote_.vfs().symlink(to.directory->ino, name, entry.target, remote_.caller());
+  };
+  co_await remote_.must(makeInPlace(remote_.tree(), to, link), entry.path);
 }
 
 }  // namespace dfs

@@ -6,6 +6,7 @@
 #include "common/sentence.h"
 #include "common/wire.h"
 #include "tools/dev/command_failure.h"
+#include "tools/tree/version_reader.h"
 
 #include <signal.h>
 #include <sys/stat.h>
@@ -66,14 +67,18 @@ kj::Promise<void> silence(Env& env, uint64_t limitMs) {
 
 }  // namespace
 
+const char* errorText(Errno err) {
+  return err == kFileChanged ? "the file changed while it was read; try again"
+                             : strerror(toHost(err));
+}
+
 void failErrno(const std::string& path, Errno err) {
   if (err == Errno::X_DEV) {
     failCommand(kExitNotFound, path +
                                    ": a symbolic link on the way is absolute or leaves the tree; "
                                    "it can be followed only inside a mount");
   }
-  int number = toHost(err);
-  failCommand(exitCodeOf(number), path + ": " + strerror(number));
+  failCommand(exitCodeOf(toHost(err)), path + ": " + errorText(err));
 }
 
 void failPast(const std::string& path, const std::string& at, Errno err) {
@@ -88,18 +93,20 @@ void failPast(const std::string& path, const std::string& at, Errno err) {
                                  "`dfs keep` says what is kept");
 }
 
-void sayOrEnd(kj::Exception&& failure, Progress& progress, size_t& next, size_t entries) {
+bool endsTransfer(const kj::Exception& failure) {
   auto code = exitCodeOf(failure);
-  if (code == kExitUnreachable || code == kExitTimeout) {
-    next = entries;
-    kj::throwFatalException(kj::mv(failure));
-  }
-  progress.say("dfs: " + sentenceOfFailure(failure));
+  return code == kExitUnreachable || code == kExitTimeout;
 }
 
 Remote::Remote(const std::vector<std::string>& nameservers, const std::string& subdir,
-               const char* what)
-    : io_(makeLoop()), real_(io_, {"", "", 1}), pool_(kFileThreads, "files"), caller_(self()) {
+               const char* what, Connector* connector)
+    : io_(makeLoop()),
+      real_(io_, {"", "", 1}),
+      network_(connector != nullptr ? connector->network(io_) : kj::Own<Network>()),
+      env_{real_.env.clock, real_.env.random, connector != nullptr ? *network_ : real_.env.network,
+           real_.env.disk},
+      pool_(kFileThreads, "files"),
+      caller_(self()) {
   for (auto& n : nameservers) names_ += (names_.empty() ? "" : ", ") + n;
   char host[256] = "?";
   gethostname(host, sizeof host - 1);
@@ -191,29 +198,12 @@ Task<void> Remote::must(kj::Promise<Errno> asked, std::string path) {
   if (err != Errno::OK) failErrno(path, err);
 }
 
-Task<kj::Maybe<Attr>> Remote::find(std::string path) {
-  auto spot = co_await must(tree().locate(path, LastLink::FOLLOW), path);
-  if (!spot.inode) co_return nullptr;
-  found_.push_back(*spot.inode);
-  co_return kj::Maybe<Attr>(**spot.inode);
-}
-
 Task<HeldInode> Remote::findAt(std::string path, std::string at, LastLink last,
                                std::string called) {
   auto found = co_await answered<Outcome<HeldInode>>(tree().findAt(path, at, last));
   if (found.ok()) co_return kj::mv(*found);
   if (at.empty()) failErrno(called, found.err());
   failPast(called, at, found.err());
-}
-
-Task<Attr> Remote::directory(std::string path) {
-  auto found = co_await find(path);
-  KJ_IF_MAYBE(attr, found) {
-    if (attr->kind != schema::Kind::DIRECTORY) failErrno(path, Errno::NOT_DIR);
-    co_await demand(*attr, 3, path);
-    co_return kj::mv(*attr);
-  }
-  failErrno(path, Errno::NO_ENT);
 }
 
 }  // namespace dfs

@@ -9,6 +9,7 @@
 #include "common/acl.h"
 #include "common/real_env.h"
 #include "fuse-client/vfs/vfs.h"
+#include "tools/transfer/connector.h"
 #include "tools/transfer/progress.h"
 #include "tools/tree/tree.h"
 
@@ -21,20 +22,23 @@
 
 namespace dfs {
 
+const char* errorText(Errno err);  // for a person
+
 [[noreturn]] void failErrno(const std::string& path, Errno err);
 // The command ends with the code of that error, and says it about that path.
 
 [[noreturn]] void failPast(const std::string& path, const std::string& at, Errno err);
 // The same, with what to do if the past lacks something. at: may be empty.
 
-void sayOrEnd(kj::Exception&& failure, Progress& progress, size_t& next, size_t entries);
-// Of one entry among many: says what is wrong with it. Throws what is wrong with the cluster, and no
-// further one is begun.
+bool endsTransfer(const kj::Exception& failure);
+// It is about the cluster, not about one entry among many.
 
 class Remote {
  public:
-  Remote(const std::vector<std::string>& nameservers, const std::string& subdir, const char* what);
+  Remote(const std::vector<std::string>& nameservers, const std::string& subdir, const char* what,
+         Connector* connector = nullptr);
   // Attached. subdir: where the tree begins, as a mount's (empty: at the cluster's root). Throws (unreachable) with a sentence if nobody answers in time. `what`: for `dfs status`.
+  // connector: if given, it opens the Unix sockets, and outlives this.
   ~Remote() noexcept(false);
   KJ_DISALLOW_COPY(Remote);
 
@@ -42,17 +46,12 @@ class Remote {
   // To its end, and saves everything. Throws what it throws. endSignals() end the process as
   // they do by default, after what is temporary has been removed.
 
-  Env& env() { return real_.env; }
+  Env& env() { return env_; }
   Vfs& vfs() { return *vfs_; }
   Tree& tree() { return *tree_; }
   WorkerPool& files() { return pool_; }  // for calls on this machine's files
   const Caller& caller() const { return caller_; }
 
-  Task<kj::Maybe<Attr>> find(std::string path);
-  // Of what that path names, symbolic links followed; it stays looked up. Null: the last name is not
-  // there. Throws what a walk meets: not found, denied, no directory.
-  Task<Attr> directory(std::string path);
-  // The same for what must be there and be a directory that can be changed.
   Task<HeldInode> findAt(std::string path, std::string at, LastLink last, std::string called);
   // As Tree::findAt(). Throws what is wrong, as said of `called`.
 
@@ -91,13 +90,14 @@ class Remote {
 
   kj::AsyncIoContext io_;
   RealEnv real_;
+  kj::Own<Network> network_;  // null without a connector
+  Env env_;
   WorkerPool pool_;
   std::string names_;  // the name servers, for a person
   Caller caller_;
   kj::Own<Vfs> vfs_;
   kj::Own<TreeHost> host_;
   kj::Own<Tree> tree_;
-  std::vector<HeldInode> found_;
 };
 
 }  // namespace dfs

@@ -3,6 +3,7 @@
 #include "tools/transfer/progress.h"
 #include "tools/tree/new_file.h"
 #include "tools/tree/rights.h"
+#include "tools/tree/version_reader.h"
 
 #include <gtest/gtest.h>
 
@@ -86,6 +87,28 @@ TEST(TransferRights, ASetIdBitStaysWithItsOwner) {
   EXPECT_EQ(modeOfCopy(source, Acl(), 0, 2), 02755u);
   EXPECT_EQ(modeOfCopy(source, Acl(), 0, 0), 0755u);
   EXPECT_EQ(modeOfCopy({01640, 1, 2}, Acl(), 0, 0), 01640u);
+}
+
+TEST(TransferRights, AReplacementGetsNoSetIdBitOfAnotherOwner) {
+  EXPECT_EQ(modeOfSuccessor({06750, 1, 2}, std::nullopt, 1, 2), 0750u);
+  EXPECT_EQ(modeOfSuccessor({0600, 1, 2}, 06755, 1, 2), 06755u);
+  EXPECT_EQ(modeOfSuccessor({0600, 1, 2}, 06755, 0, 2), 02755u);
+}
+
+TEST(TransferVersions, ARestoredMtimeHidesNoWrite) {
+  Attr before;
+  before.mtimeSet = true;
+  before.dataVersion = {1, 1};
+  auto renamed = before, restarted = before, written = before;
+  renamed.ctime = written.ctime = {5, 0};
+  restarted.dataVersion = written.dataVersion = {2, 1};
+  EXPECT_TRUE(haveSameContents(before, renamed));
+  EXPECT_TRUE(haveSameContents(before, restarted));
+  EXPECT_FALSE(haveSameContents(before, written));
+  EXPECT_EQ(versionTag(before), versionTag(restarted));
+  EXPECT_NE(versionTag(before), versionTag(written));
+  before.dataVersion = written.dataVersion = {};
+  EXPECT_FALSE(haveSameContents(before, written));
 }
 
 }  // namespace

@@ -8,31 +8,24 @@
 #include <sys/stat.h>
 
 namespace dfs {
-namespace {
 
-Task<Errno> refuseInside(Tree& tree, HeldInode top, HeldInode directory) {
-  while (directory->ino != top->ino) {
-    if (directory->ino == tree.vfs().root()) co_return Errno::OK;
-    auto parent = co_await hold(tree.host(), tree.vfs().lookup(directory->ino, ".."));
-    if (!parent.ok() || (*parent)->ino == directory->ino) co_return parent.err();
-    directory = *parent;
-  }
-  co_return Errno::INVAL;
+bool Copier::Links::keepRightsOf(const Attr& old) const {
+  if (old.ino == replaced || old.kind != schema::Kind::FILE) return true;
+  return old.uid == copy.uid && old.gid == copy.gid && old.mode == copy.mode && !old.xattrs &&
+         !copy.xattrs;
 }
-
-}  // namespace
 
 InodeId Copier::identity(const Attr& from) {
   return options_.restores ? vfs_.past().origin(from.ino) : from.ino;
 }
 
 IfTaken Copier::ifTaken(const Attr& from, const Spot& to) const {
-  // A user's own read-only file is not in the way of its earlier version; another owner's rights are not for these contents.
   if (!options_.restores || options_.ifTaken != IfTaken::OVERWRITE || !to.inode)
     return options_.ifTaken;
   auto& old = **to.inode;
-  bool ownReadOnly = old.uid == tree_.caller().uid && (old.mode & S_IWUSR) == 0;
-  return ownReadOnly || old.uid != from.uid ? IfTaken::DISPLACE : IfTaken::OVERWRITE;
+  // Another user who has put a file of his own under this name must not get these contents.
+  bool isAnothers = old.uid != from.uid && old.btime != from.btime;
+  return isAnothers ? IfTaken::DISPLACE : IfTaken::UPDATE;
 }
 
 bool Copier::wouldExpose(const Attr& old, const Attr& today) const {
@@ -113,12 +106,10 @@ Task<Errno> Copier::directory(HeldInode from, Spot to, std::string path) {
   co_return co_await settle(*from, **to.inode);
 }
 
-Task<Errno> Copier::contents(OpenFile& from, OpenFile& to) {
-  // Up to the size that it had: a file that grows all the time has no end.
-  auto size = from.inode()->size;
-  for (uint64_t at = 0; at < size;) {
-    auto bytes = co_await vfs_.copyRange(from.handle(), at, to.handle(), at, size - at, nullptr);
-    if (!bytes.ok() || *bytes == 0) co_return bytes.err();
+Task<Errno> Copier::contents(VersionReader& from, OpenFile& to) {
+  for (uint64_t at = 0; at < from.size();) {
+    auto bytes = co_await from.copyTo(to, at);
+    if (!bytes.ok()) co_return bytes.err();
     at += *bytes;
     observer_.copied(*bytes);
   }
@@ -131,16 +122,26 @@ Task<Errno> Copier::fileOrLink(HeldInode from, Spot to) {
   Links single;
   auto& links = mayBeLinked && (options_.restores || !to.inode) ? links_[identity(*from)] : single;
   auto turn = co_await links.turn.alone();
-  if (links.copy) {
+  if (links.copy.ino && (!to.inode || links.keepRightsOf(**to.inode))) {
+    auto err = co_await mayTake(tree_, to, ifTaken(*from, to));
+    if (err != Errno::OK) co_return err;
     auto link = [&](const std::string& name) {
-      return vfs_.link(links.copy, to.directory->ino, name, tree_.caller());
+      return vfs_.link(links.copy.ino, to.directory->ino, name, tree_.caller());
     };
     auto linked = co_await makeInPlace(tree_, to, link);
     if (linked.ok()) observer_.copied(from->size);
     co_return linked.err();
   }
   auto made = co_await file(from, to);
-  if (made.ok()) links.copy = made->ino;
+  for (uint32_t tries = 1; made.err() == kFileChanged && tries < kVersionTries; ++tries) {
+    auto newer = co_await tree_.refreshed(from);
+    if (!newer.ok()) co_return newer.err();
+    made = co_await file(*newer, to);
+  }
+  if (made.ok() && !links.copy.ino) {
+    links.copy = *made;
+    if (to.inode) links.replaced = (*to.inode)->ino;
+  }
   co_return made.err();
 }
 
@@ -151,12 +152,16 @@ Task<Outcome<Attr>> Copier::file(HeldInode from, Spot to) {
   if (!mode.ok()) co_return mode.err();
   auto target = co_await beginFile(tree_, to, *mode | S_IWUSR, ifTaken(*from, to));
   if (!target.ok()) co_return target.err();
-  auto err = co_await contents(*source, *target);
+  VersionReader reader(vfs_, kj::mv(*source));
+  auto err = co_await contents(reader, *target);
   if (err == Errno::OK) err = co_await settle(*from, *target->inode());
   if (err != Errno::OK) co_return err;
   Finishing how{.ifTaken = ifTaken(*from, to), .durable = false};
   bool likeSource = options_.preserve && !options_.restores;  // what is restored has today's rights
-  if (likeSource && how.ifTaken == IfTaken::OVERWRITE) how.ifTaken = IfTaken::DISPLACE;
+  auto uid = tree_.caller().uid;
+  bool mayChangeRights = to.inode && (uid == 0 || uid == (*to.inode)->uid);
+  if (likeSource && mayChangeRights && how.ifTaken != IfTaken::REFUSE)
+    how.ifTaken = IfTaken::DISPLACE;
   co_return co_await finishFile(tree_, *target, to, how);
 }
 
@@ -180,7 +185,10 @@ Task<Errno> copyTree(Tree& tree, HeldInode from, Spot to, CopyOptions options,
   Descent descent(tree, observer);
   Copier copier(tree, options, descent, observer);
   auto err = Errno::OK;
-  if (from.isDirectory() && options.contents) err = co_await refuseInside(tree, from, to.directory);
+  if (from.isDirectory() && options.contents) {
+    auto inside = co_await tree.isInside(to.directory, from);
+    err = inside.ok() && *inside ? Errno::INVAL : inside.err();
+  }
   if (err == Errno::OK) err = co_await copier.any(from, to, "");
   if (err == Errno::OK) err = co_await tree.sync(to.directory);
   descent.note("", err);

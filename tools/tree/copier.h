@@ -5,6 +5,7 @@
 
 #include "common/waiting.h"
 #include "tools/tree/descent.h"
+#include "tools/tree/version_reader.h"
 
 #include <map>
 
@@ -26,14 +27,16 @@ class Copier {
  private:
   struct Links {
     FifoLock turn;
-    InodeId copy;
+    Attr copy;
+    InodeId replaced;                          // by the copy
+    bool keepRightsOf(const Attr& old) const;  // whether a link to the copy may replace that
   };
 
   Task<Errno> into(HeldInode target, TreeEntry entry, std::string path);
   Task<Errno> directory(HeldInode from, Spot to, std::string path);
   Task<Errno> fileOrLink(HeldInode from, Spot to);
   Task<Outcome<Attr>> file(HeldInode from, Spot to);
-  Task<Errno> contents(OpenFile& from, OpenFile& to);
+  Task<Errno> contents(VersionReader& from, OpenFile& to);
   Task<Errno> special(HeldInode from, Spot to);
   Task<Outcome<uint32_t>> permissions(Attr from, Attr parent);
   InodeId identity(const Attr& from);

@@ -32,8 +32,8 @@ Task<Errno> Descent::through(HeldInode directory, std::string path, Visit visit)
       auto& list = entry.inode.isDirectory() ? directories : others;
       list.push_back(kj::mv(entry));
     }
-    auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(kLanes);
-    for (uint32_t i = 0; i < kLanes; ++i) lanes.add(lane(others, path, visit));
+    auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(lanes_);
+    for (uint32_t i = 0; i < lanes_; ++i) lanes.add(lane(others, path, visit));
     co_await kj::joinPromises(lanes.finish());
     co_await lane(directories, path, visit);
   }

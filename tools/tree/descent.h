@@ -13,7 +13,8 @@ class Descent {
   static constexpr uint32_t kLanes = 32;
   using Visit = kj::Function<kj::Promise<Errno>(const TreeEntry& entry, const std::string& path)>;
 
-  Descent(Tree& tree, TreeObserver& observer) : tree_(tree), observer_(observer) {}
+  Descent(Tree& tree, TreeObserver& observer, uint32_t lanes = kLanes)
+      : tree_(tree), observer_(observer), lanes_(lanes) {}
 
   Task<Errno> through(HeldInode directory, std::string path, Visit visit);
   // Visits each entry and notes how that ends: directories one by one, others several at a time.
@@ -29,6 +30,7 @@ class Descent {
 
   Tree& tree_;
   TreeObserver& observer_;
+  const uint32_t lanes_;
   Errno first_ = Errno::OK;
   uint64_t errors_ = 0;
   bool ended_ = false;

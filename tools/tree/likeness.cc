@@ -22,6 +22,10 @@ bool outlastsWrites(const std::string& name) {
   return name != kCapabilityName;
 }
 
+bool outlastsNewMode(const std::string& name) {
+  return outlastsWrites(name) && !isList(name);
+}
+
 Task<Errno> copyAttributes(Tree& tree, Attr from, Attr to, Choice chosen) {
   if (!from.xattrs) co_return Errno::OK;
   auto names = co_await tree.vfs().listxattr(from.ino, tree.caller());
@@ -91,7 +95,7 @@ Task<Errno> preserve(Tree& tree, Attr from, Attr to) {
   co_return done.err();
 }
 
-Task<Errno> succeed(Tree& tree, Attr old, InodeId ino) {
+Task<Errno> succeed(Tree& tree, Attr old, InodeId ino, std::optional<uint32_t> mode) {
   auto now = co_await tree.vfs().getattr(ino);
   if (!now.ok()) co_return now.err();
   auto& successor = *now;
@@ -99,11 +103,12 @@ Task<Errno> succeed(Tree& tree, Attr old, InodeId ino) {
   auto owned = co_await giveOwners(ofRoot, old, successor);
   auto err = owned.err();
   if (err == Errno::OK) err = co_await dropLists(ofRoot, successor);
-  if (err == Errno::OK) err = co_await copyAttributes(ofRoot, old, successor, outlastsWrites);
+  Choice kept = mode ? outlastsNewMode : outlastsWrites;
+  if (err == Errno::OK) err = co_await copyAttributes(ofRoot, old, successor, kept);
   SetAttr set;
   set.mode = true;
-  set.to.mode = old.mode & ~uint32_t(S_ISUID | S_ISGID);
-  if (err != Errno::OK || set.to.mode == successor.mode) co_return err;
+  set.to.mode = modeOfSuccessor({old.mode, old.uid, old.gid}, mode, successor.uid, successor.gid);
+  if (err != Errno::OK || set.to.mode == owned->mode) co_return err;
   auto done = co_await tree.vfs().setattr(successor.ino, set, nullptr, ofRoot.caller());
   co_return done.err();
 }

@@ -13,16 +13,25 @@ constexpr size_t kNameKept = 200;  // of a name in the name of its part
 constexpr const char* kPartEnding = ".dfs-part";
 constexpr uint32_t kNamingTries = 8;
 
-Task<Errno> mayTake(Tree& tree, Spot spot, IfTaken ifTaken) {
-  if (!spot.inode) co_return Errno::OK;
+bool mayChmod(const Caller& caller, const Attr& file) {
+  return caller.uid == 0 || caller.uid == file.uid;
+}
+
+Task<Outcome<bool>> inheritsRights(Tree& tree, Spot spot, IfTaken ifTaken) {
+  // Whether the new file gets those of an old one. Errors: as mayTake().
+  if (!spot.inode) co_return false;
   auto& old = *spot.inode;
   if (ifTaken == IfTaken::REFUSE) co_return Errno::EXIST;
   if (old.isDirectory()) co_return Errno::IS_DIR;
   auto uid = tree.caller().uid;
   bool sticky = (spot.directory->mode & S_ISVTX) != 0;
   if (sticky && uid != 0 && uid != old->uid && uid != spot.directory->uid) co_return Errno::PERM;
-  if (ifTaken == IfTaken::DISPLACE || !old.isFile()) co_return Errno::OK;
-  co_return co_await tree.may(*old, kToWrite);
+  if (ifTaken == IfTaken::DISPLACE || !old.isFile()) co_return false;
+  if (ifTaken != IfTaken::OVERWRITE && mayChmod(tree.caller(), *old)) co_return true;
+  auto err = co_await tree.may(*old, kToWrite);
+  if (err == Errno::ACCESS && ifTaken == IfTaken::FORCE) co_return false;
+  if (err != Errno::OK) co_return err;
+  co_return true;
 }
 
 Task<Outcome<HeldInode>> renamePart(Tree tree, Spot part, Spot spot,
@@ -40,10 +49,13 @@ Task<Outcome<HeldInode>> renamePart(Tree tree, Spot part, Spot spot,
 
 Task<Errno> giveName(Tree& tree, HeldInode file, Spot spot, Finishing how) {
   // EXIST also if the name was free and is not any more.
-  auto err = co_await mayTake(tree, spot, how.ifTaken);
-  bool inherits = how.ifTaken == IfTaken::OVERWRITE && spot.inode && spot.inode->isFile();
-  if (err == Errno::OK && inherits) err = co_await succeed(tree, **spot.inode, file->ino);
-  if (err != Errno::OK) co_return err;
+  auto inherits = co_await inheritsRights(tree, spot, how.ifTaken);
+  if (!inherits.ok()) co_return inherits.err();
+  if (*inherits) {
+    if (!mayChmod(tree.caller(), **spot.inode)) how.mode.reset();
+    auto err = co_await succeed(tree, **spot.inode, file->ino, how.mode);
+    if (err != Errno::OK) co_return err;
+  }
   if (!how.part.empty()) {
     Spot part{spot.directory, how.part, file};
     co_return co_await tree.move(part, spot, spot.inode.has_value());
@@ -73,6 +85,11 @@ kj::Promise<Outcome<HeldInode>> makeInPlace(Tree& tree, const Spot& spot, MakeNa
   if (!spot.inode) return hold(tree.host(), make(spot.name));
   Spot part{spot.directory, partName(spot.name, tree.host().env().random.next()), std::nullopt};
   return tree.host().toTheEnd<Outcome<HeldInode>>(renamePart(tree, part, spot, make(part.name)));
+}
+
+Task<Errno> mayTake(Tree& tree, Spot spot, IfTaken ifTaken) {
+  auto inherits = co_await inheritsRights(tree, spot, ifTaken);
+  co_return inherits.err();
 }
 
 Task<Outcome<OpenFile>> beginFile(Tree& tree, Spot spot, uint32_t mode, IfTaken ifTaken) {

@@ -25,6 +25,8 @@ bool isPartName(std::string_view name);
 enum class IfTaken {
   REFUSE,     // EXIST
   OVERWRITE,  // invariant 2
+  UPDATE,     // the same, but its owner needs no right to write it
+  FORCE,      // UPDATE where that is allowed, else DISPLACE
   DISPLACE    // as rename(2) does: nothing of the old file is asked or kept
 };
 
@@ -33,7 +35,12 @@ struct Finishing {
   std::optional<Time> mtime = std::nullopt;
   std::string part = {};  // its name in the spot's directory, if Tree::create() gave it one
   bool durable = true;    // the name is on disk too before the answer; the contents always are
+  std::optional<uint32_t> mode = std::nullopt;
+  // Instead of the old file's mode and access list, if the user could change these.
 };
+
+Task<Errno> mayTake(Tree& tree, Spot spot, IfTaken ifTaken);
+// What finishFile() would refuse because of what has the name now: EXIST, ACCESS, PERM, IS_DIR.
 
 Task<Outcome<OpenFile>> beginFile(Tree& tree, Spot spot, uint32_t mode = 0666,
                                   IfTaken ifTaken = IfTaken::OVERWRITE);

@@ -36,6 +36,7 @@ struct CopyOptions {
 Task<Errno> copyTree(Tree& tree, HeldInode from, Spot to, CopyOptions options,
                      TreeObserver& observer);
 // A file, link or directory, also out of the past. Files share their blocks with the source, and
-// each is whole or not there. Names are on disk at the end. INVAL: onto or into itself.
+// each is one whole version or not there. Names are on disk at the end. INVAL: onto or into itself.
+// kFileChanged: others kept writing to the source.
 
 }  // namespace dfs

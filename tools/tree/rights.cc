@@ -26,4 +26,10 @@ uint32_t modeOfCopy(const Guarded& source, const Acl& acl, uint32_t uid, uint32_
   return mode;
 }
 
+uint32_t modeOfSuccessor(const Guarded& old, std::optional<uint32_t> wanted, uint32_t uid,
+                         uint32_t gid) {
+  if (!wanted) return old.mode & 01777;
+  return modeOfCopy({*wanted, uid, gid}, Acl(), old.uid, old.gid);
+}
+
 }  // namespace dfs

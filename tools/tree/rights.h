@@ -8,6 +8,7 @@
 #include "common/acl.h"
 
 #include <cstdint>
+#include <optional>
 
 namespace dfs {
 
@@ -17,5 +18,10 @@ uint32_t permissionsOfCopy(const Guarded& source, const Acl& acl, uint32_t gid);
 uint32_t modeOfCopy(const Guarded& source, const Acl& acl, uint32_t uid, uint32_t gid);
 // For who wants the source's mode (-p), whichever group it is for: all of it, less what an access list takes back and the set-id
 // bits of another owner or group.
+
+uint32_t modeOfSuccessor(const Guarded& old, std::optional<uint32_t> wanted, uint32_t uid,
+                         uint32_t gid);
+// Of a file that was made as `uid` and `gid` and now takes the place, owner and group of `old`: the
+// old mode without set-id bits, as after a write; or `wanted` (-p), less those of an id that changes.
 
 }  // namespace dfs

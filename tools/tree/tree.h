@@ -35,6 +35,8 @@ class Tree {
   // Its root is that of the Vfs, which is attached.
   Task<Outcome<Tree>> below(std::string path);
   // The same user's tree whose root is that directory.
+  void hideHistory() { hidesHistory_ = true; }
+  // From now on no name leads from the present into the past. This does not restrict history.h.
 
   TreeHost& host() const { return *host_; }
   Vfs& vfs() const { return host_->vfs(); }
@@ -51,6 +53,10 @@ class Tree {
   // in a directory that has been moved to this path since. An empty time: the present.
   Task<Outcome<Spot>> spotIn(HeldInode directory, std::string name);
   // One step; a link is not followed. INVAL: empty, "." or "..", or with "/" or NUL.
+  Task<Outcome<HeldInode>> refreshed(HeldInode inode);  // with its current attributes
+  Task<Outcome<bool>> isInside(HeldInode directory, HeldInode top);
+  // Whether it is `top` or lies below it. By inodes: with symbolic links, paths do not tell.
+  bool isPast(const Attr& attr) const;  // a virtual `.snap`, or below one
 
   // --- rights
   Task<Outcome<Acl>> accessList(Attr attr);   // empty: it has none
@@ -77,6 +83,7 @@ class Tree {
   TreeHost* host_;
   Caller caller_;
   std::optional<HeldInode> root_;  // none: that of the Vfs
+  bool hidesHistory_ = false;
 };
 
 }  // namespace dfs

@@ -58,7 +58,30 @@ Task<Outcome<Spot>> Tree::spotIn(HeldInode directory, std::string name) {
   auto found = co_await hold(host(), vfs().lookup(directory->ino, name));
   if (found.err() == Errno::NO_ENT) co_return Spot{directory, name, std::nullopt};
   if (!found.ok()) co_return found.err();
+  if (hidesHistory_ && isPast(**found) && !isPast(*directory))
+    co_return Spot{directory, name, std::nullopt};
   co_return Spot{directory, name, *found};
+}
+
+Task<Outcome<HeldInode>> Tree::refreshed(HeldInode inode) {
+  auto attr = co_await vfs().getattr(inode->ino);
+  if (!attr.ok()) co_return attr.err();
+  co_return inode.with(*attr);
+}
+
+Task<Outcome<bool>> Tree::isInside(HeldInode directory, HeldInode top) {
+  while (directory->ino != top->ino) {
+    if (!top.isDirectory() || directory->ino == vfs().root()) co_return false;
+    auto parent = co_await hold(host(), vfs().lookup(directory->ino, ".."));
+    if (!parent.ok()) co_return parent.err();
+    if ((*parent)->ino == directory->ino) co_return false;
+    directory = *parent;
+  }
+  co_return true;
+}
+
+bool Tree::isPast(const Attr& attr) const {
+  return vfs().past().origin(attr.ino) != attr.ino;
 }
 
 Task<Errno> Tree::follow(Walk& walk, Spot link) {
