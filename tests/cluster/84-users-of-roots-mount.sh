@@ -87,6 +87,25 @@ truncate -s 100M m/big
 owner cat m/big | head -c 1 > /dev/null || true
 until_true 20 deputies 0 || fail "a deputy is left"
 
+say "deputies wait for requests without root; some busy users leave room for the next"
+for uid in 11 12 13 14; do
+  as $uid python3 -c '
+import os, socket, sys, time
+held = [socket.socket(socket.AF_UNIX) for _ in range(8)]
+for s in held:
+    s.connect(sys.argv[1])
+while not os.path.exists("enough"):
+    time.sleep(0.1)' "$socket" "$ROOT/" &
+done
+until_true 9 deputies 32 || fail "they have not begun"
+pid=$(pgrep -nf -- "$pattern")
+until_true 9 grep -q '^CapPrm:.0*$' "/proc/$pid/status" || fail "a deputy keeps capabilities"
+! grep '^[UG]id:.*\<0\>' "/proc/$pid/status" || fail "a deputy can become root again"
+! as "$(awk '/^Uid/ {print $3}' "/proc/$pid/status")" kill -0 "$pid" 2> /dev/null || fail "its user could stop it"
+ends_with 0 outside as 7 ./dfs ls m
+touch enough
+until_true 20 deputies 0 || fail "a deputy is left"
+
 say "users who do not read hold up neither others nor unmounting"
 for _ in $(seq 8); do owner cat m/big 2> /dev/null | { until_true 90 test ! -e dfs; } & done
 until_true 20 deputies 8 || fail "they have not begun"

@@ -1,6 +1,7 @@
 #include "tools/files/deputy.h"
 
 #include "common/config.h"
+#include "common/descriptors.h"
 #include "common/mount_note.h"
 #include "common/mounts.h"
 #include "common/process.h"
@@ -9,11 +10,12 @@
 
 #include <fcntl.h>
 #include <grp.h>
+#include <linux/capability.h>
 #include <poll.h>
-#include <sys/fsuid.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
@@ -30,6 +32,7 @@ constexpr size_t kErrandBytesMax = 1 << 20;
 constexpr int kUnreadErrorBytes = 1 << 20;
 constexpr unsigned kErrandSec = 10;  // to send it
 constexpr unsigned kCleanSec = 15;   // to end in good order
+constexpr uid_t kNoUser = 65535;     // the -1 of 16-bit ids, which no account has
 
 kj::AutoCloseFd pipeFrom(int output) {
   int ends[2];
@@ -44,21 +47,12 @@ void sendOutputs() {
   // The loop writes errors itself. Who does not read them loses them, and stalls no session.
   KJ_SYSCALL(fcntl(STDERR_FILENO, F_SETFL, O_NONBLOCK));
   (void)fcntl(STDERR_FILENO, F_SETPIPE_SZ, kUnreadErrorBytes);
-  int fds[] = {output, errors};
-  char byte = 0;
-  iovec data{&byte, 1};
-  alignas(cmsghdr) char control[CMSG_SPACE(sizeof fds)] = {};
-  msghdr message{nullptr, 0, &data, 1, control, sizeof control, 0};
-  auto header = CMSG_FIRSTHDR(&message);
-  header->cmsg_len = CMSG_LEN(sizeof fds);
-  header->cmsg_level = SOL_SOCKET;
-  header->cmsg_type = SCM_RIGHTS;
-  memcpy(CMSG_DATA(header), fds, sizeof fds);
-  KJ_SYSCALL(sendmsg(kConnection, &message, MSG_NOSIGNAL));
+  KJ_REQUIRE(sendDescriptors(kConnection, {output, errors}), "the user has gone");
 }
 
 void becomePeer() {
-  // The effective ids, by which Remote goes. The real and saved ones stay root's (invariant 2).
+  // Remote goes by the effective ids. If the real or saved uid were the user's too, he could stop this
+  // process while it holds leases that others wait for (invariant 2).
   ucred peer{};
   socklen_t size = sizeof peer;
   KJ_SYSCALL(getsockopt(kConnection, SOL_SOCKET, SO_PEERCRED, &peer, &size));
@@ -66,8 +60,16 @@ void becomePeer() {
   size = NGROUPS_MAX * sizeof(gid_t);
   KJ_SYSCALL(getsockopt(kConnection, SOL_SOCKET, SO_PEERGROUPS, groups.data(), &size));
   KJ_SYSCALL(setgroups(size / sizeof(gid_t), groups.data()));
-  KJ_SYSCALL(setresgid(0, peer.gid, 0));
-  KJ_SYSCALL(setresuid(0, peer.uid, 0));
+  KJ_SYSCALL(setresgid(peer.gid, peer.gid, peer.gid));
+  if (setresuid(kNoUser, peer.uid, kNoUser) != 0) {  // a user namespace may not map it
+    KJ_SYSCALL(setresuid(peer.uid, peer.uid, peer.uid));
+  }
+  KJ_SYSCALL(prctl(PR_SET_DUMPABLE, 0));
+  KJ_SYSCALL(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0));
+  // Inherited securebits can make capabilities survive a change of ids.
+  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+  __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {};
+  KJ_SYSCALL(syscall(SYS_capset, &header, none));
 }
 
 MountLine reachMount(const MountNote& note) {
@@ -115,9 +117,9 @@ int runErrand(uint64_t device, uint64_t rootInode) {
   auto found =
       mountNoteAt(device);  // before becomePeer(), after which the user's notes would count
   auto& note = KJ_REQUIRE_NONNULL(found, "the mount has ended");
+  Connector connector(note.nameservers);
   becomePeer();
   reachMount(note);
-  setfsuid(0);                                  // opens the cluster's sockets
   KJ_SYSCALL(prctl(PR_SET_PDEATHSIG, SIGINT));  // a change of ids would clear it
   KJ_REQUIRE(getppid() == note.pid, "the mount has ended");
 
@@ -130,7 +132,8 @@ int runErrand(uint64_t device, uint64_t rootInode) {
   if (!errand.zone.empty()) setenv("TZ", errand.zone.c_str(), 1);
   tzset();
   endWithPeer();
-  Remote remote(note.nameservers, note.subdir, kj::str("dfs for user ", geteuid()).cStr());
+  Remote remote(note.nameservers, note.subdir, kj::str("dfs for user ", geteuid()).cStr(),
+                &connector);
   Job job(remote, kj::mv(errand.operands), false);
   remote.run(work(job, errand, note.path, InodeId(rootInode)));
   return job.exitCode();

@@ -8,6 +8,7 @@
 //   1. Who the user is, the kernel says; which tree it is and whether it may change, the mount.
 //   2. It takes no descriptor from the user, who can neither signal nor trace it.
 //   3. It ends when the user or the mount goes away.
+//   4. It has given up root for good before it reads the first byte from the user.
 
 #include "tools/files/errand.h"
 

@@ -1,6 +1,7 @@
 // The user's side of deputy.h.
 
 #include "common/config.h"
+#include "common/descriptors.h"
 #include "common/mount_note.h"
 #include "tools/dev/command_failure.h"
 #include "tools/files/deputy.h"
@@ -9,22 +10,16 @@
 #include <signal.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
-
-#include <array>
-#include <cstring>
 
 namespace dfs {
 namespace {
 
-using Outputs = std::array<kj::AutoCloseFd, 2>;
+using Outputs = std::vector<kj::AutoCloseFd>;
 
 kj::AutoCloseFd connectToMount(uint64_t device) {
-  kj::AutoCloseFd connection(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  sockaddr_un address{AF_UNIX, {}};
-  deputySocket(device).copy(address.sun_path, sizeof address.sun_path - 1);
-  if (connect(connection, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0) {
+  auto connection = connectUnix(deputySocket(device));
+  if (connection.get() < 0) {
     failCommand(kExitDenied,
                 "this needs root here: the mount takes no commands of users; it may be dead, or of "
                 "an older version");
@@ -33,18 +28,12 @@ kj::AutoCloseFd connectToMount(uint64_t device) {
 }
 
 Outputs receiveOutputs(int connection) {
-  int fds[2];
-  char byte;
-  iovec data{&byte, 1};
-  alignas(cmsghdr) char control[CMSG_SPACE(sizeof fds)] = {};
-  msghdr message{nullptr, 0, &data, 1, control, sizeof control, 0};
-  auto header = recvmsg(connection, &message, 0) == 1 ? CMSG_FIRSTHDR(&message) : nullptr;
-  if (header == nullptr || header->cmsg_len != CMSG_LEN(sizeof fds)) {
+  auto outputs = receiveDescriptors(connection);
+  if (outputs.size() != 2) {
     failCommand(kExitUnreachable,
                 "the mount runs too many commands, or its log says why it starts none; try again");
   }
-  memcpy(fds, CMSG_DATA(header), sizeof fds);
-  return {kj::AutoCloseFd(fds[0]), kj::AutoCloseFd(fds[1])};
+  return outputs;
 }
 
 void sendErrand(int connection, std::string_view bytes) {
