@@ -49,19 +49,23 @@ gateways can stand behind a balancer, without sticky sessions. SIGTERM gives the
 	IP:PORT or unix:/path (127.0.0.1:7470). Port 0 picks a free one.
 
 *--cert* _FILE_, *--key* _FILE_
-	Speak TLS 1.2 or later with this certificate chain and key, both PEM. They are read at the start.
+	Speak TLS 1.2 or later with this certificate chain and key, both PEM. SIGHUP reads them again for new connections;
+	if they cannot be used, the log says why and the old ones stay. SIGHUP never ends the gateway.
 
 *--proxy* _IP_
 	A machine that ends TLS for this gateway. It must pass URLs and the Host header on unchanged. May be repeated.
 
 *--anonymous* _USER_
-	Serve requests without a token as this user, or as _UID_:_GID_. Never root.
+	Serve requests without a token as this user, or as _UID_:_GID_. Never root. An empty Bearer, as Office sends it, is no token.
 
 *--anonymous-path* _DIR_
 	Such requests see only this directory of the cluster. The default is the one that _PATH_ names, or else all.
 
 *--anonymous-read-only*
 	They may change nothing.
+
+*--anonymous-history*
+	They may see old versions and deleted files, also from before the directory was served.
 
 *--umask* _OCTAL_
 	Of new files and directories (022).
@@ -73,7 +77,9 @@ gateways can stand behind a balancer, without sticky sessions. SIGTERM gives the
 	How long a request waits for a server of the cluster before it gets 503 (20).
 
 *--connections* _N_
-	How many are served at once (1500). Others wait.
+	How many are served at once (1500). Others wait, and idle connections are closed to make room for them. One user's requests may take
+	three quarters of what other users leave; further ones get 429. Anonymous visitors count as one user, whose share is divided among
+	their addresses in the same way.
 
 *--access-log*
 	Log the address, user, status, method and URL of each request.
@@ -84,10 +90,12 @@ gateways can stand behind a balancer, without sticky sessions. SIGTERM gives the
 # REQUESTS
 
 GET or HEAD /file
-	With ranges and conditions.
+	With ranges and conditions. The body is one version of the file. If a program writes to the file meanwhile, even at its end, the
+	connection is cut short of Content-Length, or the answer is 409. Renaming, removing or replacing it by PUT disturbs no download.
 
 GET /dir/
-	A page if text/html is accepted, else JSON in no order.
+	All entries as JSON, in no order. If text/html is accepted, a page of 1000 with links to the others, sorted by
+	?sort=name|bytes|modified and &order=asc|desc. Each page takes a pass over the whole directory.
 
 PUT or POST /file
 	Stores the body; the directory must be there. If-None-Match: \* refuses to replace, If-Match replaces only that version, and
@@ -99,9 +107,13 @@ POST /dir/
 MKCOL, DELETE, MOVE, COPY, PROPFIND, PROPPATCH, LOCK, UNLOCK
 	WebDAV classes 1 and 2. DELETE removes a directory with all that is in it. So do MOVE and COPY with a directory at the Destination,
 	before they begin, unless Overwrite: F is sent; a COPY that fails later does not put it back. A Destination on another host gets 502.
+	If some members cannot be removed or copied, the answer is 207 and lists about 1000 of them at most; *curl -f* takes that for success.
+	Setting the property Win32LastModifiedTime sets the modification time.
 
 GET /path?at=_TIME_, GET /file?versions, GET /dir/?deleted
 	The past. _TIME_ is like 2026-01-31T12:00Z, or an age like 2h. The two lists have 5000 entries at most.
+	Tokens made with *--no-history*, and visitors without *--anonymous-history*, get 403 for these and for ?restore, and 404 for
+	.snap/_TIME_.
 
 POST /path?restore&at=_TIME_
 	Brings that version back; without a time, what was deleted.
@@ -137,8 +149,9 @@ seconds is closed. Files are limited by space alone. PROPFIND of a directory nee
 A WebDAV lock lasts an hour at most unless it is refreshed. It binds the clients of all gateways that use that path, but no program
 on a mount. A file that such a program has locked cannot be replaced, moved or removed by its name (423).
 
-An ETag stands for inode, size and modification time, so it misses a write in place after which the time is set back. A download
-during which a program on a mount writes in place may hold both old and new bytes.
+An ETag changes with the contents. Where a program has set the modification time (*cp -p*, X-OC-Mtime), it also changes with the file's
+name, mode or properties, and If-Range needs the ETag instead of a date. A download that falls between two writes of a program gets
+the file as it is at that moment, which may be unfinished.
 
 The path of a token's directory, or of *--anonymous-path*, must hold no symbolic link (403).
 

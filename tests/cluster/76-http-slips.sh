@@ -56,3 +56,26 @@ tus=(-H 'Tus-Resumable: 1.0.0')
 expect 201 /b -X POST "${tus[@]}" -H 'Upload-Length: 3' -H "If: ($(field lock-token))"
 expect 204 "$(field location)" -X PATCH "${tus[@]}" -H 'Upload-Offset: 0' -H 'Content-Type: application/offset+octet-stream' -d new
 same "$(cat "$D/b")" new
+
+say "what fails in part names its members"
+partly() { expect 207 "${@:2}" && body_has "<D:href>$1</D:href><D:status>HTTP/1.1 403"; }
+install -d -o 1500 "$D/part" "$D/whole"
+mkdir "$D/part/roots" && touch "$D/part/free" && install -m 600 /dev/null "$D/part/roots/a b"
+partly /part/roots/a%20b /part -X COPY -H 'Destination: /half'
+test -e "$D/half/free"
+partly /part/roots/a%20b /part -X DELETE
+test ! -e "$D/part/free"
+for method in COPY MOVE; do partly /part/roots/a%20b /whole -X $method -H 'Destination: /part'; done
+test -d "$D/whole"
+expect 403 /part/roots/a%20b -X DELETE
+
+say "the date that Windows sets is the mtime"
+win32() { echo "<prop><Win32LastModifiedTime xmlns='urn:schemas-microsoft-com:'>$1</Win32LastModifiedTime></prop>"; }
+dates() { expect 207 "$2" -X PROPPATCH -d "<propertyupdate xmlns='DAV:'><set>$(win32 "$3")</set></propertyupdate>" && body_has "1.1 $1"; }
+for file in shared part/roots/shared; do install -m 666 /dev/null "$D/$file"; done
+dates 200 /shared 'Fri, 02 Jan 1970 00:00:00 GMT'
+dates 403 /part/roots/shared 'Fri, 02 Jan 1970 00:00:00 GMT'
+dates 409 /shared yesterday
+same "$(stat -c %Y "$D/shared")" 86400
+touch -d 2020-05-15 "$D/shared"
+expect 207 /shared -X PROPFIND -d "<propfind xmlns='DAV:'>$(win32 '')</propfind>" && body_has 'May 2020'

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """What curl cannot ask of a gateway: http_clients.py CHECK URL ARGUMENT, with TOKEN in the environment."""
+import html
 import http.client
 import json
 import os
+import re
 import resource
 import socket
 import sys
@@ -67,8 +69,12 @@ def listing(url, home):
     for name in many:
         os.mknod(f'{home}/many/{name}')
     assert listed(url, '/many/') == [name.encode() for name in many]
-    page = ask(url, 'GET', '/many/', headers={'Accept': 'text/html'})
-    assert page.chunked and all(name.encode() in page.body for name in many[::10])
+    pages, links = [], ['/many/']
+    while links:
+        page = ask(url, 'GET', html.unescape(links[0]), headers={'Accept': 'text/html'}).body.decode()
+        pages.append(re.findall('data-name="(.*?)"', page))
+        links = re.findall('rel="next" href="(.*?)"', page)
+    assert pages == [many[:1000], many[1000:2000], many[2000:]]
 
 
 def broken(url, home):
@@ -142,5 +148,18 @@ def slow(url, pid):
         time.sleep(0.2)
 
 
+def crowd(url, other_token):
+    """One user opens more connections than the gateway's 20, in each way that holds one; another user is still served."""
+    place = urlsplit(url)
+    for hold in (lambda: socket.create_connection((place.hostname, place.port)), lambda: begin(url, 'GET /big'),
+                 lambda: begin(url, 'PUT /slow', 'Content-Length: 99', body='x')):
+        held = [hold() for _ in range(30)]
+        began = time.monotonic()
+        assert ask(url, 'GET', '/', headers={'Authorization': 'Bearer ' + other_token}).status == 200
+        assert time.monotonic() - began < 12, 'served only when the others timed out'
+        for s in held:
+            s.close()
+
+
 if __name__ == '__main__':
-    {check.__name__: check for check in (names, listing, broken, malformed, races, slow)}[sys.argv[1]](*sys.argv[2:])
+    {check.__name__: check for check in (names, listing, broken, malformed, races, slow, crowd)}[sys.argv[1]](*sys.argv[2:])

@@ -183,6 +183,21 @@ def works_without_scripts(b):
     b.tell('Emulation.setScriptExecutionDisabled', value=False)
 
 
+def pages_through_a_large_folder(b):
+    (FOLDER / 'many').mkdir()
+    for i in range(1, 1011):
+        (FOLDER / f'many/photo {i}').write_bytes(b'largest' if i == 1005 else b'')
+    b.get(URL + '/Projects/many/')
+    b.shows('1 to 1000 of 1010', '.pages')
+    b.press('[rel=next]')
+    b.shows('1001 to 1010', '.pages')
+    assert b.names() == [f'photo {i}' for i in range(1001, 1011)], b.names()
+    b.look('pages')
+    for order in ('none', 'ascending'):
+        b.press(f'[data-sort=bytes][aria-sort={order}] a')
+    b.shows('photo 1005', 'tbody bdi')
+
+
 def says_what_is_wrong(b):
     (FOLDER / 'theirs').mkdir(0o755)
     b.get(URL + '/Projects/theirs/')
@@ -207,7 +222,7 @@ def main():
     with Browser() as b:
         for step in (logs_in_and_makes_a_folder, uploads_and_downloads, shows_progress_and_cancels, renames_odd_names,
                      replaces_and_restores_a_version, deletes_and_restores, works_without_scripts, says_what_is_wrong,
-                     tells_of_a_store_that_stops):
+                     pages_through_a_large_folder, tells_of_a_store_that_stops):
             print(time.strftime('%T'), step.__name__.replace('_', ' '), flush=True)
             try:
                 step(b)

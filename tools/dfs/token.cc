@@ -21,6 +21,7 @@ struct TokenArguments {
   std::string subtree;
   std::string life;
   bool readOnly = false;
+  bool noHistory = false;
   bool json = false;
 };
 
@@ -40,6 +41,7 @@ Task<void> createOne(State& state, const Caller& self, const TokenArguments& a) 
   if (self.uid != 0) identity.caller = self;  // with no group that it does not have
   identity.subtree = subtreeOf(a.subtree);
   identity.readOnly = a.readOnly;
+  identity.history = !a.noHistory;
   auto path = pathOf(identity.subtree);
   Tree tree(state.tree().host(), identity.caller);
   auto top = co_await tree.find(path + "/");
@@ -55,13 +57,10 @@ Task<void> createOne(State& state, const Caller& self, const TokenArguments& a) 
 
 nlohmann::ordered_json jsonOf(const Token& token) {
   auto& who = token.identity;
-  nlohmann::ordered_json json = {{"id", tokenId(token.hash)},
-                                 {"user", who.user},
-                                 {"uid", who.caller.uid},
-                                 {"groups", who.caller.groups},
-                                 {"path", pathOf(who.subtree)},
-                                 {"readOnly", who.readOnly},
-                                 {"created", isoTime(token.created)},
+  nlohmann::ordered_json json = {{"id", tokenId(token.hash)},   {"user", who.user},
+                                 {"uid", who.caller.uid},       {"groups", who.caller.groups},
+                                 {"path", pathOf(who.subtree)}, {"readOnly", who.readOnly},
+                                 {"history", who.history},      {"created", isoTime(token.created)},
                                  {"expires", nullptr}};
   if (token.expires != 0) json["expires"] = isoTime(token.expires);
   return json;
@@ -75,9 +74,9 @@ Task<void> listAll(State& state, const Caller& self, const TokenArguments& a) {
     auto& who = token.identity;
     if (!isOwnedBy(who, self)) continue;
     list.push_back(jsonOf(token));
-    rows.push_back({tokenId(token.hash), who.user, who.readOnly ? "read" : "write",
-                    isoTime(token.created), token.expires == 0 ? "never" : isoTime(token.expires),
-                    pathOf(who.subtree)});
+    auto may = std::string(who.readOnly ? "read" : "write") + (who.history ? "" : ",no-history");
+    rows.push_back({tokenId(token.hash), who.user, may, isoTime(token.created),
+                    token.expires == 0 ? "never" : isoTime(token.expires), pathOf(who.subtree)});
   }
   if (a.json) {
     std::cout << dumped(nlohmann::ordered_json{{"schema", 1}, {"tokens", list}}, 2) << "\n";
@@ -149,6 +148,8 @@ void dfs::addToken(Tool& tool) {
                    "PATH names, or all")
       ->type_name("DIR");
   create->add_flag("--read-only", a->readOnly, "It may change nothing");
+  create->add_flag("--no-history", a->noHistory,
+                   "It cannot see or restore old versions and deleted files");
   create->add_option("--for", a->life, "It expires after so long: 12h, 90d")->type_name("TIME");
   does(create, gateway::createOne);
 

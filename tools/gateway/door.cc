@@ -46,7 +46,10 @@ std::string secretOf(const Request& request, const Door& door) {
   auto& peer = request.peer;
   bool shielded =
       door.tls || peer.empty() || std::count(door.proxies.begin(), door.proxies.end(), peer) > 0;
-  if (door.anonymous && !request.fields.has("authorization")) {
+  // Microsoft Office sends a Bearer without a token, to learn how it might log in.
+  bool logsIn = request.fields.has("authorization") &&
+                lowered(trimmed(request.fields["authorization"])) != "bearer";
+  if (door.anonymous && !logsIn) {
     if (door.loopback && !shielded && mayBeRebound(request.fields["host"])) {
       refuse(403, "call this gateway localhost or by its number, or start it with --proxy " + peer);
     }

@@ -43,6 +43,26 @@ TEST(GatewayDoor, KeepsOtherSitesOut) {
   EXPECT_EQ(outcomeOf(open, "::1", {{"Host", "127.0.0.1.example:1"}}), "403");
 }
 
+TEST(GatewayDoor, TakesAnEmptyBearerForNoLogin) {
+  Door open{false, true, true, {}};
+  EXPECT_EQ(outcomeOf(open, "::1", {{"Authorization", "Bearer "}}), "");
+  EXPECT_EQ(outcomeOf(open, "::1", {{"Authorization", "Bearer x"}}), "x");
+}
+
+TEST(GatewayShares, EachAccountLeavesRoomForTheNext) {
+  FairShare share(100);
+  std::vector<kj::Own<FairShare::Slot>> slots;
+  auto takeAll = [&](const char* account) {
+    while (kj::runCatchingExceptions([&]() { slots.push_back(share.take(account)); }) == nullptr) {
+    }
+    return slots.back()->heldByAccount();
+  };
+  EXPECT_EQ(takeAll("a"), 75u);
+  EXPECT_EQ(takeAll("b"), 18u);
+  slots.clear();
+  EXPECT_EQ(takeAll("b"), 75u);
+}
+
 TEST(GatewayStatus, TellsNoPaths) {
   auto told = publicStatus(R"({"later": "secret", "recalls": [{"path": "secret"}],
       "sessions": [{"host": "client1", "what": "secret"}], "health": {"issues": [

@@ -68,6 +68,9 @@ class RunningGateway final : public Gateway {
     if (address.starts_with("unix:")) return address;
     return (door_.tls ? "https://" : "http://") + address + "/";
   }
+  void useCertificate(const std::string& chain, const std::string& key) override {
+    server_->useCertificate(chain, key);
+  }
   kj::Promise<void> run() override {
     return kj::Promise<void>(cluster_.run()).exclusiveJoin(keepTidy());
   }
@@ -128,11 +131,19 @@ class RunningGateway final : public Gateway {
     auto identity = options_.anonymous;
     if (!secret.empty()) identity = co_await findToken(state_, secret);
     if (!identity) refuse(401, "this token is unknown, revoked or expired; ask for a new one");
+    request.slot = secret.empty() ? visitorSlot(request.peer)
+                                  : users_.take(std::to_string(identity->caller.uid));
     identity->caller.umask = options_.umask;
     auto tree = co_await treeOf(host_, *identity);
     auto at = timeAskedFor(target, env_.clock.wallTime());
     co_return kj::heap(Call{services_, request, kj::mv(target), kj::mv(*identity), kj::mv(secret),
                             kj::mv(tree), kj::mv(at)});
+  }
+
+  kj::Own<FairShare::Slot> visitorSlot(const std::string& peer) {
+    // All visitors together count as one user, whose share is divided by address.
+    auto ofAll = users_.take("anonymous");
+    return visitors_.take(peer).attach(kj::mv(ofAll));
   }
 
   Response probe(const std::string& name) {
@@ -177,6 +188,8 @@ class RunningGateway final : public Gateway {
   const Door door_ = doorOf(options_);
   const MediaTypes types_{options_.mediaTypes};
   Buffers buffers_;
+  FairShare users_{options_.server.connectionsMax};
+  FairShare visitors_{FairShare::shareOf(options_.server.connectionsMax)};
   kj::Own<Vfs> vfs_ = newVfs(env_, vfsOptionsOf(options_));
   TreeHost host_{env_, *vfs_};
   ClusterWatch cluster_{env_, *vfs_, options_.nameservers, options_.patienceMs};

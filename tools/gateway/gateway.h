@@ -26,6 +26,8 @@ class Gateway {
  public:
   virtual ~Gateway() noexcept(false) {}
   virtual std::string url() = 0;
+  virtual void useCertificate(const std::string& chain,
+                              const std::string& key) = 0;  // as of Server
   virtual kj::Promise<void> run() = 0;    // never resolves; throws if the cluster refuses it
   virtual kj::Promise<void> drain() = 0;  // as of Server; run() goes on meanwhile
   virtual kj::Promise<void> stop() = 0;   // cuts what is left and ends the session; after run()

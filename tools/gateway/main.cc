@@ -38,6 +38,7 @@ struct Flags {
   std::string anonymous;
   std::string anonymousPath;
   bool anonymousReadOnly = false;
+  bool anonymousHistory = false;
   std::string umask = "022";
   std::string keepUploads = "24h";
   uint64_t patienceSec = 20;
@@ -60,6 +61,7 @@ kj::Maybe<int> readFlags(Flags& f, int argc, char** argv) {
   s.text(f.anonymous, "anonymous", "USER", "serve requests without a token as this user");
   s.text(f.anonymousPath, "anonymous-path", "DIR", "show them only this directory of the cluster");
   s.flag(f.anonymousReadOnly, "anonymous-read-only", "let them change nothing");
+  s.flag(f.anonymousHistory, "anonymous-history", "show them old versions and deleted files too");
   s.text(f.umask, "umask", "OCTAL", "of new files and directories");
   s.text(f.keepUploads, "keep-uploads", "TIME", "how long a broken upload can be resumed");
   s.number(f.patienceSec, "patience", "SECONDS", "how long a request waits for the cluster");
@@ -114,12 +116,14 @@ ServerOptions serverOptionsOf(const Flags& f) {
 
 std::optional<Identity> anonymousOf(const Flags& f) {
   if (f.anonymous.empty()) {
-    demand(f.anonymousPath.empty() && !f.anonymousReadOnly, "name the user too: --anonymous USER");
+    demand(f.anonymousPath.empty() && !f.anonymousReadOnly && !f.anonymousHistory,
+           "name the user too: --anonymous USER");
     return {};
   }
   auto identity = identityOf(f.anonymous);
   identity.subtree = subtreeOf(f.anonymousPath.empty() ? pathInCluster(f.where) : f.anonymousPath);
   identity.readOnly = f.anonymousReadOnly;
+  identity.history = f.anonymousHistory;
   return identity;
 }
 
@@ -155,19 +159,47 @@ void warnOfReach(const GatewayOptions& options) {
   }
 }
 
-int serve(GatewayOptions options) {
+void reloadCertificate(Gateway& gateway, const Flags& flags) {
+  if (flags.cert.empty()) return;
+  auto failure = kj::runCatchingExceptions([&]() {
+    auto files = serverOptionsOf(flags);
+    gateway.useCertificate(files.certificate, files.key);
+    KJ_LOG(INFO, "certificate reloaded", flags.cert.c_str());
+  });
+  KJ_IF_MAYBE(e, failure) {
+    auto reason = sentenceOfFailure(*e);
+    KJ_LOG(ERROR, "cannot reload the certificate; the old one stays in use", reason.c_str());
+  }
+}
+
+Task<void> askedToEndAgain(kj::UnixEventPort& port, kj::Timer& timer) {
+  int signal = co_await endSignalAgain(port, timer);
+  while (signal == SIGHUP) signal = co_await endSignal(port);
+}
+
+Task<void> followSignals(kj::UnixEventPort& port, kj::Timer& timer, Gateway& gateway,
+                         const Flags& flags) {
+  // Resolves when the gateway was asked to end and has drained.
+  int signal = co_await endSignal(port);
+  while (signal == SIGHUP) {
+    reloadCertificate(gateway, flags);
+    signal = co_await endSignal(port);
+  }
+  KJ_LOG(INFO, "stopping", signal);
+  co_await gateway.drain()
+      .exclusiveJoin(timer.afterDelay(kDrainMs * kj::MILLISECONDS))
+      .exclusiveJoin(askedToEndAgain(port, timer));
+}
+
+int serve(GatewayOptions options, const Flags& flags) {
+  kj::UnixEventPort::captureSignal(SIGHUP);  // also under nohup(1)
   warnOfReach(options);
   auto io = kj::setupAsyncIo();
   RealEnv real(io, {"", "", 1});
   auto& timer = real.env.clock.timer();
   auto gateway = newGateway(real.env, io.unixEventPort, kj::mv(options));
   std::cout << "serving " << gateway->url() << '\n' << std::flush;
-  auto drained = endSignal(io.unixEventPort).then([&](int signal) {
-    KJ_LOG(INFO, "stopping", signal);
-    return gateway->drain()
-        .exclusiveJoin(timer.afterDelay(kDrainMs * kj::MILLISECONDS))
-        .exclusiveJoin(endSignalAgain(io.unixEventPort, timer).ignoreResult());
-  });
+  kj::Promise<void> drained = followSignals(io.unixEventPort, timer, *gateway, flags);
   gateway->run().exclusiveJoin(kj::mv(drained)).wait(io.waitScope);
   auto failure = attempt(withTimeout(real.env, kDetachMs, gateway->stop())).wait(io.waitScope);
   KJ_IF_MAYBE(e, failure) KJ_LOG(WARNING, "the session is left to end by itself", *e);
@@ -184,7 +216,7 @@ int run(int argc, char** argv) {
     return refusal ? kExitUsage : exitCodeOf(*e);
   }
   if (flags.onlyChecks) return kExitOk;
-  return runLogged("dfs-http", flags.log, [&options]() { return serve(kj::mv(options)); });
+  return runLogged("dfs-http", flags.log, [&]() { return serve(kj::mv(options), flags); });
 }
 
 }  // namespace

@@ -52,15 +52,24 @@ Task<Response> routeOwn(Call& call, ClusterWatch& cluster) {
   return getStatus(call, cluster);
 }
 
+bool asksForHistory(const Call& call) {
+  return call.asks("at") || call.asks("versions") || call.asks("deleted") || call.asks("restore");
+}
+
+void checkHistory(const Call& call) {
+  if (call.identity.history || !asksForHistory(call)) return;
+  refuse(403, call.secret.empty()
+                  ? "history needs a token here, or a gateway started with --anonymous-history"
+                  : "this token was made with --no-history; use another");
+}
+
 void checkChange(const Call& call) {
   if (call.identity.readOnly) {
     refuse(call.secret.empty() ? 401 : 403, "you may only read here; use a token that may write");
   }
   // DELETE /f?at=... must not remove the present file.
   if (call.request.method == "POST" && call.asks("restore")) return;
-  for (auto key : {"at", "versions", "deleted", "restore"}) {
-    if (call.asks(key)) refuse(Errno::RO_FS);
-  }
+  if (asksForHistory(call)) refuse(Errno::RO_FS);
 }
 
 constexpr std::pair<std::string_view, Task<Response> (*)(Call&)> kRoutes[] = {
@@ -86,6 +95,7 @@ void addUnlessThere(Response& response, const char* name, const char* value) {
 
 Task<Response> route(Call& call, ClusterWatch& cluster) {
   if (!onlyReads(call.request.method)) checkChange(call);
+  checkHistory(call);
   if (isWithin(call.target.names, {kStateName})) return routeOwn(call, cluster);
   for (auto [method, answer] : kRoutes) {
     if (method == call.request.method) return answer(call);
@@ -119,7 +129,7 @@ void addCommonFields(const Request& request, Response& response) {
   addUnlessThere(response, "Content-Security-Policy", page::kContentSecurityPolicy);
   if (response.status == 401) response.add("WWW-Authenticate", "Basic realm=\"DFS\"");
   if (response.status == 405) response.add("Allow", kAllowed);
-  if (response.status == 503) response.add("Retry-After", "5");
+  if (response.status == 503 || response.status == 429) response.add("Retry-After", "5");
   if (request.fields.has("tus-resumable")) {
     response.add("Tus-Resumable", kTusVersion);
     if (response.status == 412) response.add("Tus-Version", kTusVersion);

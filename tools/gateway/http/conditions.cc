@@ -71,7 +71,8 @@ std::optional<std::vector<ByteRange>> rangesOf(const Fields& fields, const Valid
   auto list = fields["range"];
   if (lowered(takeUntil(list, '=')) != "bytes") return {};
   auto only = fields["if-range"];
-  if (!only.empty() && only != current.etag && parseHttpDate(only) != current.modified) return {};
+  bool sameDate = !current.dateIsWeak && parseHttpDate(only) == current.modified;
+  if (!only.empty() && only != current.etag && !sameDate) return {};
   auto items = itemsOf(list);
   if (items.empty() || items.size() > kRangesMax) return {};
   std::vector<ByteRange> ranges;

@@ -10,6 +10,7 @@ namespace dfs::gateway {
 struct Validators {
   std::string etag;  // with its quotes
   int64_t modified;  // seconds since 1970
+  bool dateIsWeak = false;  // other contents may have had the same date
 };
 
 enum class Verdict { GO_ON, NOT_MODIFIED, FAILED };

@@ -21,6 +21,8 @@ Refusal refusalOf(Errno err) {
       return {403, "that cannot be done with this kind of file, or in this place"};
     case Errno::IS_DIR:
       return {405, "this is a directory; name a file in it"};
+    case Errno::AGAIN:
+      return {409, "the file changed while it was read; try again"};
     case Errno::NAME_TOO_LONG:
       return {414, "a name or a path is too long"};
     case Errno::TOO_LARGE:

@@ -18,6 +18,8 @@ constexpr uint64_t kSendBytes = 128u << 10;
 constexpr unsigned kInterruptSec = 2;  // so long the rest of a refused body may delay the answer
 constexpr unsigned kLingerSec = 30;    // so long it is read: to close may destroy the answer
 
+}  // namespace
+
 std::string peerOf(MHD_Connection* connection) {
   auto info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
   const sockaddr* address = info == nullptr ? nullptr : info->client_addr;
@@ -30,8 +32,6 @@ std::string peerOf(MHD_Connection* connection) {
   std::string text = host;
   return text.starts_with("::ffff:") && text.find('.') != text.npos ? text.substr(7) : text;
 }
-
-}  // namespace
 
 int socketOf(MHD_Connection* connection) {
   return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;

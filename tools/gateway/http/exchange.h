@@ -25,6 +25,7 @@ class Exchange final : public kj::Refcounted, private Input {
   MHD_Result proceed(const char* data, size_t& bytes);  // leaves in `bytes` what it has not taken
   void tick();                                          // each second
   void resume();
+  bool isExpendable() const { return response_ && request_.slot.get() == nullptr; }
   void ended();  // the connection is no longer this request's
 
  private:
@@ -63,5 +64,6 @@ class Exchange final : public kj::Refcounted, private Input {
 };
 
 int socketOf(MHD_Connection* connection);
+std::string peerOf(MHD_Connection* connection);  // as Request::peer
 
 }  // namespace dfs::gateway

@@ -3,6 +3,7 @@
 //
 // Thread: the loop's.
 
+#include "tools/gateway/http/fair_share.h"
 #include "tools/gateway/http/fields.h"
 
 #include <kj/async.h>
@@ -36,6 +37,8 @@ struct Request {
   std::optional<uint64_t> length;  // of the body; nothing: it comes in chunks
   Input* body = nullptr;
   unsigned silenceSec = kIdleSec;  // then the body counts as broken off; a handler may lower it
+  kj::Own<FairShare::Slot> slot;
+  // Set by the handler. Once a request without one is answered, a full server may close its connection.
 };
 
 struct Response {

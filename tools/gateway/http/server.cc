@@ -2,11 +2,13 @@
 
 #include "common/http_socket.h"
 #include "common/task.h"
+#include "tools/gateway/http/certificate.h"
 #include "tools/gateway/http/exchange.h"
 #include "tools/gateway/http/refusal.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -16,6 +18,7 @@ namespace dfs::gateway {
 namespace {
 
 constexpr unsigned kHeaderSec = 15;
+constexpr auto kCrowdedPatience = 500 * kj::MILLISECONDS;  // for a header, while others wait
 constexpr size_t kConnectionBytes = 128u << 10;  // the library's: the header, and one recv(2)
 constexpr int kUnsentBytes = 256 << 10;          // that the kernel holds for a slow client
 constexpr const char* kTlsPriorities = "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1";
@@ -31,6 +34,7 @@ class LoopServer final : public Server, private kj::TaskSet::ErrorHandler {
  public:
   LoopServer(kj::UnixEventPort& port, kj::Timer& timer, ServerOptions options, Handler handler)
       : timer_(timer), options_(kj::mv(options)), handler_(kj::mv(handler)) {
+    if (!options_.certificate.empty()) useCertificate(options_.certificate, options_.key);
     auto socket = listenForHttp(options_.address.c_str());
     address_ = kj::mv(socket.address);
     // Connections inherit it. A Unix socket refuses it, and needs none.
@@ -41,6 +45,7 @@ class LoopServer final : public Server, private kj::TaskSet::ErrorHandler {
     tasks_ = kj::heap<kj::TaskSet>(static_cast<ErrorHandler&>(*this));
     tasks_->add(run());
     tasks_->add(keepTime());
+    tasks_->add(keepRoom());
   }
 
   ~LoopServer() noexcept(false) override {
@@ -54,6 +59,9 @@ class LoopServer final : public Server, private kj::TaskSet::ErrorHandler {
 
   kj::StringPtr address() override { return address_; }
   size_t connections() override { return links_.size(); }
+  void useCertificate(const std::string& chain, const std::string& key) override {
+    certificate_ = kj::refcounted<Certificate>(chain, key);
+  }
   kj::Promise<void> drain() override {
     close(MHD_quiesce_daemon(daemon_));
     if (address_.startsWith("unix:")) unlink(address_.slice(5).cStr());
@@ -66,6 +74,8 @@ class LoopServer final : public Server, private kj::TaskSet::ErrorHandler {
   struct Link {
     unsigned leftSec = kHeaderSec;  // until a whole header must be there
     std::string url;
+    kj::TimePoint idleSince = kj::origin<kj::TimePoint>();
+    kj::Own<Certificate> certificate;
     kj::Own<Exchange> exchange;
     bool busy() const { return exchange.get() != nullptr; }
   };
@@ -89,15 +99,14 @@ class LoopServer final : public Server, private kj::TaskSet::ErrorHandler {
                                items.data(), MHD_OPTION_NOTIFY_CONNECTION, &onConnection, this,
                                MHD_OPTION_URI_LOG_CALLBACK, &onUrl, this,
                                MHD_OPTION_NOTIFY_COMPLETED, &onEnd, this, MHD_OPTION_END);
-    KJ_REQUIRE(daemon_ != nullptr || options_.certificate.empty(),
-               "TLS does not start: certificate and key must be PEM files that belong together, "
-               "the key without a password");
     KJ_REQUIRE(daemon_ != nullptr, "the HTTP server does not start", address_);
   }
 
   Task<void> run() {
     for (;;) {
+      bool wasFull = isFull();
       MHD_run(daemon_);
+      if (wasFull && !isFull()) MHD_run(daemon_);  // only its next run listens again
       MHD_UNSIGNED_LONG_LONG ms = kIdleSec * 1000;
       MHD_get_timeout(daemon_, &ms);
       // A delay of 0 lets the loop look at its other sockets first.
@@ -121,6 +130,44 @@ class LoopServer final : public Server, private kj::TaskSet::ErrorHandler {
     }
   }
 
+  bool isFull() const { return links_.size() >= options_.connectionsMax; }
+  bool othersWait() {
+    pollfd listener{MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_LISTEN_FD)->listen_fd, POLLIN, 0};
+    return poll(&listener, 1, 0) > 0;
+  }
+
+  Task<void> keepRoom() {
+    for (;;) {
+      if (!isFull()) co_await filled_.next();
+      co_await timer_.afterDelay(kCrowdedPatience / 5);
+      if (isFull() && othersWait()) closeIdleOfOnePeer();
+    }
+  }
+
+  void closeIdleOfOnePeer() {
+    // Of the one that has the most.
+    std::map<std::string, std::vector<MHD_Connection*>> idle;
+    for (auto& [connection, link] : links_) {
+      if (!link.busy() || link.exchange->isExpendable())
+        idle[peerOf(connection)].push_back(connection);
+    }
+    auto fewer = [](auto& a, auto& b) { return a.second.size() < b.second.size(); };
+    auto most = std::max_element(idle.begin(), idle.end(), fewer);
+    if (most == idle.end()) return;
+    for (auto connection : most->second) {
+      if (timer_.now() - links_[connection].idleSince >= kCrowdedPatience)
+        shutdown(socketOf(connection), SHUT_RDWR);
+    }
+  }
+
+  void opened(MHD_Connection* connection) {
+    auto& link = links_[connection];
+    link.idleSince = timer_.now();
+    if (auto tls = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION))
+      link.certificate = certificate_->presentIn(static_cast<gnutls_session_t>(tls->tls_session));
+    if (isFull()) filled_.wake();
+  }
+
   Task<void> untilIdle() {
     while (std::any_of(links_.begin(), links_.end(), [](auto& one) { return one.second.busy(); })) {
       co_await timer_.afterDelay(20 * kj::MILLISECONDS);
@@ -134,7 +181,7 @@ class LoopServer final : public Server, private kj::TaskSet::ErrorHandler {
     });
     auto answered = handled.catch_([](kj::Exception&& e) { return responseTo(kj::mv(e)); });
     auto response = co_await kj::mv(answered);
-    if (draining_) response.add("Connection", "close");
+    if (draining_ || (isFull() && othersWait())) response.add("Connection", "close");
     exchange->respond(kj::mv(response));
   }
 
@@ -148,7 +195,7 @@ class LoopServer final : public Server, private kj::TaskSet::ErrorHandler {
   static void onConnection(void* self, MHD_Connection* connection, void**,
                            MHD_ConnectionNotificationCode code) {
     if (code == MHD_CONNECTION_NOTIFY_STARTED) {
-      of(self).links_.try_emplace(connection);
+      of(self).opened(connection);
     } else {
       onEnd(self, connection, nullptr, MHD_REQUEST_TERMINATED_WITH_ERROR);
       of(self).links_.erase(connection);
@@ -180,6 +227,7 @@ class LoopServer final : public Server, private kj::TaskSet::ErrorHandler {
     if (link.busy()) link.exchange->ended();
     link.exchange = nullptr;
     link.leftSec = kIdleSec;
+    link.idleSince = of(self).timer_.now();
   }
 
   kj::Timer& timer_;
@@ -187,7 +235,8 @@ class LoopServer final : public Server, private kj::TaskSet::ErrorHandler {
   Handler handler_;
   kj::String address_;
   bool draining_ = false;
-  Signal resumed_;
+  kj::Own<Certificate> certificate_;
+  Signal resumed_, filled_;
   std::unordered_map<MHD_Connection*, Link> links_;
   MHD_Daemon* daemon_ = nullptr;
   kj::Own<Observer> observer_;

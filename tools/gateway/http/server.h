@@ -6,6 +6,7 @@
 //   1. A handler runs to its end, also if its client goes away. The Request lives that long.
 //   2. No handler sees a request whose length two servers could read differently.
 //   3. A connection takes a fixed amount of memory here, however slow either side is.
+//   4. Connections that hold no slot (Request::slot) cannot keep new ones out.
 
 #include "tools/gateway/http/message.h"
 
@@ -29,6 +30,8 @@ class Server {
   virtual ~Server() noexcept(false) {}
   virtual kj::StringPtr address() = 0;  // with the port that was chosen
   virtual size_t connections() = 0;
+  virtual void useCertificate(const std::string& chain, const std::string& key) = 0;
+  // For new connections. Throws with a sentence, and keeps the old one. REQUIRES: it speaks TLS.
   virtual kj::Promise<void> drain() = 0;
   // Takes no more connections; resolves when no request is under way.
 };

@@ -145,7 +145,7 @@ std::string error(const Context& context, unsigned httpStatus, std::string_view 
   auto path = context.path.substr(0, context.path.find_last_not_of('/') + 1);
   auto parent = urlOf(path.substr(0, path.rfind('/') + 1), true);
   auto links = html(R"(<a class="button" href="/">All files</a>)");
-  if (httpStatus == 404) {
+  if (httpStatus == 404 && context.seesHistory) {
     links += html(R"( <a class="button" href="{}?deleted">Look among deleted files</a>)", parent);
   }
   out += html(R"(<section class="card error"><p class="quiet">Error {}</p><h1>{}</h1>)"

@@ -2,10 +2,7 @@
 
 #include "common/time_text.h"
 #include "tools/gateway/page/html.h"
-
-#include <strings.h>
-
-#include <algorithm>
+#include "tools/gateway/page/pager.h"
 
 namespace dfs::page {
 namespace {
@@ -26,9 +23,7 @@ constexpr const char* kWaysBack = R"(
 
 constexpr const char* kTableBegin = R"(
 <ul id="uploads" class="card" aria-label="Uploads"></ul>
-<div id="view"><table class="card files" id="listing"><thead><tr>
-<th scope="col" data-sort="name">Name</th><th scope="col" class="size" data-sort="bytes">Size</th>
-<th scope="col" data-sort="modified">Modified</th>
+<div id="view">{}<table class="card files" id="listing"><thead><tr>{}{}{}
 <th scope="col"><span class="unseen">Actions</span></th></tr></thead><tbody>
 )";
 
@@ -36,10 +31,41 @@ bool offersChanges(const Context& context) {
   return context.writable && context.at.empty();
 }
 
-bool comesFirst(const Entry& a, const Entry& b) {
-  if ((a.kind == Kind::DIRECTORY) != (b.kind == Kind::DIRECTORY)) return a.kind == Kind::DIRECTORY;
-  int order = strcasecmp(a.name.c_str(), b.name.c_str());
-  return order != 0 ? order < 0 : a.name < b.name;
+std::string pageUrl(const Context& context, const Paging& paging) {
+  return urlOf(context.path, true, context.at) + (context.at.empty() ? "?" : "&") + paging.query();
+}
+
+Html columnHead(const Context& context, const Paging& now, const std::string& key,
+                const char* label) {
+  auto order = now.sort != key ? "none" : now.descending ? "descending" : "ascending";
+  return html(
+      R"(<th scope="col" class="{}" data-sort="{}" aria-sort="{}"><a href="{}">{}</a></th>)",
+      key == "bytes" ? "size" : "", key, order,
+      pageUrl(context, {key, now.sort == key && !now.descending}), label);
+}
+
+Html pageLinks(const Context& context, const ListingPage& page) {
+  if (page.isWhole()) return {};
+  auto link = [&](bool offered, const char* rel, const char* label, bool backwards,
+                  const std::optional<Entry>& cursor) {
+    if (!offered) return html(R"(<span class="button" aria-disabled="true">{}</span>)", label);
+    auto url = pageUrl(context, {page.paging.sort, page.paging.descending, backwards, cursor});
+    return html(R"(<a class="button" rel="{}" href="{}">{}</a>)", rel, url, label);
+  };
+  auto end = page.before + page.entries.size();
+  std::optional<Entry> first, last;
+  Html shown = "None";
+  if (!page.entries.empty()) {
+    first = page.entries.front();
+    last = page.entries.back();
+    shown = html("{} to {}", std::to_string(page.before + 1), std::to_string(end));
+  }
+  return html(
+      R"(<nav class="pages" aria-label="Pages"><span class="quiet">{} of {}</span>{}{}{}{}</nav>)",
+      shown, std::to_string(page.total), link(page.before > 0, "first", "First", false, {}),
+      link(page.before > 0, "prev", "Previous", true, first),
+      link(end < page.total, "next", "Next", false, last),
+      link(end < page.total, "last", "Last", true, {}));
 }
 
 Html actionButton(const char* action, const char* label, const std::string& name) {
@@ -48,12 +74,14 @@ Html actionButton(const char* action, const char* label, const std::string& name
       action, label, label, name, icon(action));
 }
 
-Html entryRow(const Context& context, const Entry& entry) {
+}  // namespace
+
+std::string listingRow(const Context& context, const Entry& entry) {
   auto path = context.path + "/" + entry.name;
   auto url = urlOf(path, entry.kind == Kind::DIRECTORY, context.at);
   Html actions;
-  if (entry.kind == Kind::FILE) {
-    actions += downloadLink(url, entry.name);
+  if (entry.kind == Kind::FILE) actions += downloadLink(url, entry.name);
+  if (entry.kind == Kind::FILE && context.seesHistory) {
     actions += html(R"(<a class="icon" href="{}?versions" title="Versions" )"
                     R"(aria-label="Versions of {}">{}</a>)",
                     urlOf(path, false), entry.name, icon("clock"));
@@ -68,12 +96,11 @@ Html entryRow(const Context& context, const Entry& entry) {
               "<td class=\"actions\">{}</td></tr>\n",
               escapeUrl(entry.name), std::to_string(entry.bytes), std::to_string(entry.modified),
               nameCell(entry, entry.kind == Kind::OTHER ? "" : url), sizeCell(entry),
-              moment(isoTime(entry.modified)), actions);
+              moment(isoTime(entry.modified)), actions)
+      .markup();
 }
 
-}  // namespace
-
-std::string listingHead(const Context& context) {
+std::string listingHead(const Context& context, const ListingPage& page) {
   auto here = urlOf(context.path, true);
   auto out = pageBegin(context, context.path);
   out += html(R"(<h1 class="unseen">Files in {}</h1>{})", context.path, crumbs(context, true));
@@ -84,28 +111,22 @@ std::string listingHead(const Context& context) {
   }
   auto tools =
       offersChanges(context) ? html(kChanges, here, icon("upload"), icon("folder")) : Html();
-  tools += html(kWaysBack, here, icon("delete"), icon("clock"), here);
-  out += html(R"(<div class="tools">{}</div>{})", tools, html(kTableBegin));
+  if (context.seesHistory) tools += html(kWaysBack, here, icon("delete"), icon("clock"), here);
+  out += html(R"(<div class="tools">{}</div>)", tools);
+  out +=
+      html(kTableBegin, pageLinks(context, page), columnHead(context, page.paging, "name", "Name"),
+           columnHead(context, page.paging, "bytes", "Size"),
+           columnHead(context, page.paging, "modified", "Modified"));
   return out.markup();
 }
 
-std::string listingRows(const Context& context, std::vector<Entry> entries) {
-  std::sort(entries.begin(), entries.end(), comesFirst);
-  Html out;
-  for (auto& entry : entries) out += entryRow(context, entry);
-  return out.markup();
-}
-
-std::string listingFoot(const Context& context, uint64_t entries, std::string_view failure) {
-  auto count = entries == 0 ? "This folder is empty" : counted(entries, "entry", "entries");
+std::string listingFoot(const Context& context, const ListingPage& page) {
+  auto count = page.total == 0 ? "This folder is empty" : counted(page.total, "entry", "entries");
   auto hint =
       html(R"( <span class="scripted wide">Drop files or folders here to upload them.</span>)");
-  auto last =
-      failure.empty()
-          ? html(R"(<p class="quiet">{}.{}</p>)", count, offersChanges(context) ? hint : Html())
-          : html(R"(<p class="banner critical" role="alert">This list is not complete: {}</p>)",
-                 std::string(failure));
-  return html("</tbody></table>{}</div>{}", last, pageEnd()).markup();
+  return html(R"(</tbody></table>{}<p class="quiet">{}.{}</p></div>{})", pageLinks(context, page),
+              count, offersChanges(context) ? hint : Html(), pageEnd())
+      .markup();
 }
 
 }  // namespace dfs::page

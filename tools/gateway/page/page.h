@@ -5,6 +5,7 @@
 //
 // The routes that the pages rely on. TIME is what the caller gave as `at`, URL-escaped.
 //   GET /dir/, GET /file, both with ?at=TIME    a listing, the contents; /dir redirects to /dir/
+//   GET /dir/?sort=...                          another page or order of it (pager.h)
 //   GET /file?versions, GET /dir/?deleted       versions(), deleted()
 //   GET /.dfs/, GET /.dfs/NAME                  status(), asset()
 // Forms, which work without scripts. If the request accepts text/html, success is 303 to the
@@ -37,6 +38,7 @@ struct Context {
   std::string path = "/";  // what the page is about, from the user's root
   std::string at = {};     // of a listing out of the past; empty: the present
   bool writable = false;   // changes are offered
+  bool seesHistory = false;  // versions, deleted files and earlier times are offered
   bool seesStatus = true;  // the status page is offered
 };
 
@@ -49,12 +51,11 @@ struct Entry {
   int64_t modified = 0;  // seconds since 1970, as all times here
 };
 
-// A listing is its head, any number of rows() and its foot.
-std::string listingHead(const Context& context);
-std::string listingRows(const Context& context, std::vector<Entry> entries);
-// Sorted among themselves, directories first: give some thousands at once. Scripts sort the whole.
-std::string listingFoot(const Context& context, uint64_t entries, std::string_view failure = "");
-// entries: in all. failure: a sentence, if the listing broke off.
+// A listing is its head, a row for each entry of the page, and its foot.
+struct ListingPage;
+std::string listingHead(const Context& context, const ListingPage& page);
+std::string listingRow(const Context& context, const Entry& entry);
+std::string listingFoot(const Context& context, const ListingPage& page);
 
 struct PastEntry {
   Entry entry;

@@ -1,6 +1,7 @@
 #include "tools/gateway/page/page.h"
 
 #include "tools/gateway/page/escape.h"
+#include "tools/gateway/page/pager.h"
 
 #include <gtest/gtest.h>
 
@@ -19,12 +20,13 @@ TEST(Page, UrlsAreExactAndTextIsReadable) {
 
 TEST(Page, NoStringBecomesMarkup) {
   std::string odd = "\"><blink>{}\xff";
-  Context context{odd, "//" + odd, odd, true};
+  Context context{odd, "//" + odd, odd, true, true};
+  ListingPage middle{{}, {{odd}}, 1, 3};
   std::vector<PastEntry> past = {{{odd}, odd, 1, odd}};
   auto json = R"({"health": {"state": "<blink>", "issues": [{"what": "`<blink>"}]},
                   "stores": [{"name": "<blink>"}], "sessions": [{"what": "<blink>"}]})";
-  for (auto& text : {listingHead(context), listingRows(context, {{odd}}),
-                     listingFoot(context, 1, odd), versions(context, past), deleted(context, past),
+  for (auto& text : {listingHead(context, middle) + listingFoot(context, middle),
+                     listingRow(context, {odd}), versions(context, past), deleted(context, past),
                      error(context, 404, odd), status(context, json)}) {
     EXPECT_TRUE(has(text, "&lt;blink&gt;")) << text;
     for (auto never : {"<blink", "\xff", "\"//"}) EXPECT_FALSE(has(text, never)) << text;
@@ -33,14 +35,40 @@ TEST(Page, NoStringBecomesMarkup) {
 
 TEST(Page, WhoMayNotWriteIsOfferedNoChange) {
   Context reader{"ann"};
-  auto text = listingHead(reader) + listingRows(reader, {{"f"}}) + deleted(reader, {{{"f"}, "@1"}});
+  auto text =
+      listingHead(reader, {}) + listingRow(reader, {"f"}) + deleted(reader, {{{"f"}, "@1"}});
   EXPECT_FALSE(has(text, "data-do"));
   EXPECT_FALSE(has(text, "method=\"post\""));
 }
 
-TEST(Page, AListThatBrokeOffIsNotCalledEmpty) {
-  EXPECT_TRUE(has(listingFoot({}, 0), "is empty"));
-  EXPECT_FALSE(has(listingFoot({}, 0, "no answer"), "is empty"));
+TEST(Page, HistoryIsOfferedOnlyToWhoHasIt) {
+  for (bool history : {false, true}) {
+    Context context{"ann", "/", "", true, history};
+    auto text = listingHead(context, {}) + listingRow(context, {"f"}) + error(context, 404, "");
+    for (auto way : {"?deleted", "?versions", "travel"}) EXPECT_EQ(has(text, way), history) << way;
+  }
+}
+
+std::string pageAt(const std::map<std::string, std::string>& query) {
+  Pager pager(Paging::parse(query).value(), 3);
+  for (std::string name : {"a10", "B", "a9", "a09", "c", "b"})
+    pager.add({name, Kind::FILE, name.size()});
+  pager.add({"z", Kind::DIRECTORY});
+  auto page = pager.finish();
+  auto text = std::to_string(page.before) + ":";
+  for (auto& entry : page.entries) text += " " + entry.name;
+  return text;
+}
+
+TEST(Page, PagesFollowEachOtherInBothDirections) {
+  EXPECT_EQ(pageAt({}), "0: z a09 a9");
+  EXPECT_EQ(pageAt({{"after", "f0/a9"}}), "3: a10 B b");
+  EXPECT_EQ(pageAt({{"after", "f0/been removed"}}), "6: c");
+  EXPECT_EQ(pageAt({{"after", "f0/c"}}), "7:");
+  EXPECT_EQ(pageAt({{"before", ""}}), "4: B b c");
+  EXPECT_EQ(pageAt({{"before", "f0/B"}}), "1: a09 a9 a10");
+  EXPECT_EQ(pageAt({{"sort", "bytes"}, {"order", "desc"}, {"after", "f3/a10"}}), "2: a09 a9 c");
+  for (auto key : {"sort", "order", "after", "before"}) EXPECT_FALSE(Paging::parse({{key, "f1"}}));
 }
 
 TEST(Page, AStatusOfAnotherShapeIsNotCalledHealthy) {

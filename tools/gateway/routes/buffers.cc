@@ -10,9 +10,10 @@ constexpr uint64_t kFastMs = 1000;
 
 }  // namespace
 
-Pace::Pace(Buffers& buffers, Clock& clock)
+Pace::Pace(Buffers& buffers, Clock& clock, size_t requestsOfUser)
     : buffers_(buffers), clock_(clock), sinceMs_(clock.bootMs()) {
-  if (buffers.used() > kBufferBytesMax) refuse(503, "the gateway is overloaded; try again");
+  if (buffers.used() > kBufferBytesMax && requestsOfUser > kRequestsAlwaysServed)
+    refuse(503, "the gateway is overloaded; try again");
 }
 
 bool Pace::roomy() const {

@@ -13,7 +13,8 @@ inline constexpr size_t kSmallPieceBytes = 64u << 10;
 inline constexpr size_t kLargePieceBytes = kWriteBytesMax;
 inline constexpr size_t kPiecesUnderWay = 4;  // of one transfer
 inline constexpr size_t kLargePiecesBytesMax = 96u << 20;
-inline constexpr size_t kBufferBytesMax = 256u << 20;  // then new transfers are refused
+inline constexpr size_t kBufferBytesMax = 256u << 20;  // then new transfers are refused,
+inline constexpr size_t kRequestsAlwaysServed = 8;     // except to users with so few requests
 static_assert(kLargePieceBytes <= kReadBytesMax);
 
 struct Buffers {
@@ -37,7 +38,8 @@ class Share {
 class Pace {
   // The pieces of one transfer.
  public:
-  Pace(Buffers& buffers, Clock& clock);  // refuses (503) above kBufferBytesMax
+  Pace(Buffers& buffers, Clock& clock,
+       size_t requestsOfUser);  // refuses (503) above kBufferBytesMax
 
   bool roomy() const;  // it may have large pieces, and several
   kj::Own<Share> take(uint64_t offset, uint64_t bytesLeft);

@@ -2,6 +2,7 @@
 
 #include "fuse-client/vfs/past.h"
 #include "tools/tree/new_file.h"
+#include "tools/tree/version_reader.h"
 
 namespace dfs::gateway {
 namespace {
@@ -20,8 +21,12 @@ bool Call::isReserved(const std::string& nameAtTheTop) const {
   return nameAtTheTop == kStateName || (secret.empty() && isProbe(nameAtTheTop));
 }
 
+bool Call::lists(const std::string& name) const {
+  return !isPartName(name) && !(target.names.empty() && isReserved(name));
+}
+
 page::Context Call::pageContext() const {
-  return {identity.user, pathOf(target.names), at, !identity.readOnly};
+  return {identity.user, pathOf(target.names), at, !identity.readOnly, identity.history};
 }
 
 Attr Call::told(Attr attr) const {
@@ -30,8 +35,7 @@ Attr Call::told(Attr attr) const {
 }
 
 bool Call::isPast(const Spot& spot) const {
-  auto& attr = spot.inode ? **spot.inode : *spot.directory;
-  return told(attr).ino != attr.ino;
+  return tree.isPast(spot.inode ? **spot.inode : *spot.directory);
 }
 
 kj::Promise<HeldInode> Call::find() {
@@ -80,9 +84,7 @@ bool wantsHtml(const Request& request) {
 }
 
 Validators validatorsOf(const Attr& attr) {
-  auto ns = static_cast<uint64_t>(attr.mtime.sec) * 1'000'000'000 + attr.mtime.nsec;
-  auto etag = kj::str('"', kj::hex(attr.ino.value), '-', kj::hex(attr.size), '-', kj::hex(ns), '"');
-  return {etag.cStr(), attr.mtime.sec};
+  return {'"' + versionTag(attr) + '"', attr.mtime.sec, attr.mtimeSet};
 }
 
 page::Entry entryOf(std::string name, const Attr& attr) {

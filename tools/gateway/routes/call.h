@@ -39,10 +39,13 @@ struct Call {
   bool asks(const char* key) const { return target.query.contains(key); }
   Names inCluster(const Names& names) const { return joined(identity.subtree, names); }
   bool isReserved(const std::string& nameAtTheTop) const;  // its URL is the gateway's own
+  bool lists(const std::string& name) const;  // in the target: neither reserved nor unfinished
   page::Context pageContext() const;
   Attr told(Attr attr) const;  // out of the past too with a number that all gateways agree on
   bool isPast(const Spot& spot) const;  // .snap, or below it
-  Pace pace() const { return {services.buffers, tree.host().env().clock}; }
+  Pace pace() const {
+    return {services.buffers, tree.host().env().clock, request.slot->heldByAccount()};
+  }
 
   kj::Promise<HeldInode> find();                 // the target, to be read
   Task<Spot> existing(LastLink last);            // the target, to be changed or copied. 404

@@ -67,6 +67,10 @@ bool isLive(const XmlName& name) {
                      [&name](auto live) { return name.isDav(live); });
 }
 
+bool isWin32Mtime(const XmlName& name) {
+  return name.space == "urn:schemas-microsoft-com:" && name.local == "Win32LastModifiedTime";
+}
+
 Task<Properties> readProperties(Call& call, Attr attr) {
   if (!attr.xattrs) co_return Properties();
   auto err = co_await call.tree.may(attr, kToRead);
@@ -77,7 +81,9 @@ Task<Properties> readProperties(Call& call, Attr attr) {
   // A user of a mount may have put anything there.
   auto document = parseXml({value->asChars().begin(), value->size()});
   if (!document) co_return Properties();
-  std::erase_if(document->children, [](auto& property) { return isLive(property.name); });
+  std::erase_if(document->children, [](auto& property) {
+    return isLive(property.name) || isWin32Mtime(property.name);
+  });
   co_return kj::mv(document->children);
 }
 

@@ -18,6 +18,7 @@ std::string davResponse(const Names& names, bool directory, const std::string& p
 std::string activeLock(const Call& call, const DavLock& lock);
 
 bool isLive(const XmlName& name);  // the gateway computes it; nobody sets it
+bool isWin32Mtime(const XmlName& name);  // by which Windows sets the mtime; it is never stored
 
 using Properties = std::vector<XmlElement>;
 Task<Properties> readProperties(Call& call, Attr attr);  // none for who may not read the inode

@@ -1,7 +1,5 @@
 #include "tools/gateway/routes/directory_output.h"
 
-#include "tools/tree/new_file.h"
-
 namespace dfs::gateway {
 
 Task<Response> DirectoryOutput::answer(Response head, kj::Own<DirectoryOutput> rest) {
@@ -29,8 +27,7 @@ Task<void> DirectoryOutput::fill() {
     }
     auto one = kj::mv(unwritten_.back());
     unwritten_.pop_back();
-    if (isPartName(one.name) || (call_.target.names.empty() && call_.isReserved(one.name)))
-      continue;
+    if (!call_.lists(one.name)) continue;
     auto text = co_await entry(one);
     text_ += text;
   }

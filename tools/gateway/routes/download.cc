@@ -1,8 +1,10 @@
-// GET and HEAD of a file.
+// GET and HEAD of a file. A body is of the version that its ETag names, or is cut off.
 
+#include "common/waiting.h"
 #include "tools/gateway/page/escape.h"
 #include "tools/gateway/routes/routes.h"
 #include "tools/gateway/state/secrets.h"
+#include "tools/tree/version_reader.h"
 
 #include <fcntl.h>
 
@@ -23,7 +25,7 @@ class FileOutput final : public Output {
   FileOutput(Call& call, OpenFile file, std::deque<Section> sections)
       : services_(call.services),
         pace_(call.pace()),
-        file_(kj::mv(file)),
+        file_(call.tree.vfs(), kj::mv(file)),
         left_(kj::mv(sections)) {}
 
   Task<void> begin() {
@@ -56,17 +58,16 @@ class FileOutput final : public Output {
     auto share = pace_.take(range.from, range.end - range.from);
     auto read = must(file_.read(range.from, static_cast<uint32_t>(share->bytes)));
     range.from += share->bytes;
-    auto check = [this, share = kj::mv(share)](kj::Array<kj::byte> bytes) mutable {
-      if (bytes.size() < share->bytes) refuse(409, "the file was cut while it was read; try again");
+    auto count = [this, share = kj::mv(share)](kj::Array<kj::byte> bytes) mutable {
       services_.bytesSent += bytes.size();
       return bytes.attach(kj::mv(share));
     };
-    ahead_.push_back(read.then(kj::mv(check)).eagerlyEvaluate(nullptr));
+    ahead_.push_back(read.then(kj::mv(count)).eagerlyEvaluate(nullptr));
   }
 
   Services& services_;
   Pace pace_;
-  OpenFile file_;
+  VersionReader file_;
   std::deque<Section> left_;
   std::deque<kj::Promise<kj::Array<kj::byte>>> ahead_;
   size_t lastBytes_ = 0;
@@ -123,9 +124,7 @@ Task<void> giveBody(Response& response, kj::Own<FileOutput> output) {
   }
 }
 
-}  // namespace
-
-Task<Response> getFile(Call& call, HeldInode inode) {
+Task<Response> getVersion(Call& call, HeldInode inode) {
   auto file = co_await must(call.tree.open(inode, O_RDONLY));
   auto attr = call.told(*inode);
   auto current = validatorsOf(attr);
@@ -149,6 +148,21 @@ Task<Response> getFile(Call& call, HeldInode inode) {
     response.stream = kj::mv(output);
   }
   co_return response;
+}
+
+}  // namespace
+
+Task<Response> getFile(Call& call, HeldInode inode) {
+  // Until the header is sent, a file that has changed can be read anew.
+  for (uint32_t tries = 1;; ++tries) {
+    auto tried = co_await attempt<Response>(getVersion(call, inode));
+    KJ_IF_MAYBE(response, tried.value) co_return kj::mv(*response);
+    auto& failure = KJ_ASSERT_NONNULL(tried.failure);
+    auto refusal = refusalIn(failure);
+    bool changed = refusal && refusal->status == refusalOf(kFileChanged).status;
+    if (!changed || tries == kVersionTries) kj::throwFatalException(kj::mv(failure));
+    inode = co_await must(call.tree.refreshed(inode));
+  }
 }
 
 }  // namespace dfs::gateway

@@ -2,10 +2,10 @@
 
 #include "tools/tree/history.h"
 #include "common/time_text.h"
-#include "tools/gateway/routes/first_failure.h"
 #include "tools/gateway/routes/guard.h"
 #include "tools/gateway/routes/json.h"
 #include "tools/gateway/routes/routes.h"
+#include "tools/gateway/routes/tree_failures.h"
 
 namespace dfs::gateway {
 namespace {
@@ -87,7 +87,7 @@ Task<Response> postRestore(Call& call) {
     co_await checkProgramLocks(call, now);
   }
   co_await checkDavLocks(call, names, Change::NAME);
-  FirstFailure failure(names);
+  TreeFailures failure(names);
   auto err = co_await restore(call.tree, pathOf(names), Restoring{call.at}, failure);
   failure.refuseUnlessOk(err);
   if (!wantsHtml(call.request)) co_return Response(204);

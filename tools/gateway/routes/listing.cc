@@ -1,13 +1,12 @@
 // GET of a directory: a page for browsers, JSON for all others.
 
+#include "tools/gateway/page/pager.h"
 #include "tools/gateway/routes/directory_output.h"
 #include "tools/gateway/routes/json.h"
 #include "tools/gateway/routes/routes.h"
 
 namespace dfs::gateway {
 namespace {
-
-constexpr size_t kRowBytes = 512;  // about what an entry takes on a page
 
 class JsonListing final : public DirectoryOutput {
  public:
@@ -23,26 +22,45 @@ class JsonListing final : public DirectoryOutput {
   const char* comma_ = "";
 };
 
-class HtmlListing final : public DirectoryOutput {
-  // Sorts as many entries at a time as it was given memory for.
+class HtmlListing final : public Output {
+  // Made as the client takes it: a row is ten times as large as its entry.
  public:
-  using DirectoryOutput::DirectoryOutput;
+  HtmlListing(page::Context context, page::ListingPage page)
+      : context_(kj::mv(context)), page_(kj::mv(page)) {}
+
+  kj::Promise<kj::Array<kj::byte>> next() override {
+    auto text = row_ == 0 ? page::listingHead(context_, page_) : "";
+    auto rows = page_.entries.size();
+    do {
+      if (row_ < rows) text += page::listingRow(context_, page_.entries[row_]);
+      if (row_ == rows) text += page::listingFoot(context_, page_);
+    } while (++row_ <= rows && text.size() < kSmallPieceBytes);
+    return copyOf(text);
+  }
 
  private:
-  Task<std::string> entry(TreeEntry& one) override {
-    ++count_;
-    gathered_.push_back(entryOf(kj::mv(one.name), *one.inode));
-    co_return gathered_.size() < share_->bytes / kRowBytes ? "" : rows();
-  }
-  std::string foot() override { return rows() + page::listingFoot(call_.pageContext(), count_); }
-  std::string rows() {
-    return page::listingRows(call_.pageContext(), std::exchange(gathered_, {}));
-  }
-
-  kj::Own<Share> share_ = call_.pace().take(0, kLargePieceBytes);
-  std::vector<page::Entry> gathered_;
-  uint64_t count_ = 0;
+  const page::Context context_;
+  const page::ListingPage page_;
+  size_t row_ = 0;
 };
+
+Task<page::ListingPage> pickPage(Call& call, HeldInode directory) {
+  // The cluster lists by hash, so each page takes a pass over the whole directory.
+  auto paging = page::Paging::parse(call.target.query);
+  if (!paging)
+    refuse(400,
+           "use sort=name, bytes or modified, order=asc or desc, and after or before as the page's "
+           "links have them");
+  page::Pager pager(*paging);
+  DirectoryReader reader(call.tree, kj::mv(directory));
+  for (;;) {
+    auto entries = co_await must(reader.next());
+    if (entries.empty()) co_return pager.finish();
+    for (auto& one : entries) {
+      if (call.lists(one.name)) pager.add(entryOf(kj::mv(one.name), *one.inode));
+    }
+  }
+}
 
 }  // namespace
 
@@ -57,9 +75,10 @@ Task<Response> getListing(Call& call, HeldInode directory) {
     auto query = target.query.empty() ? "" : "?" + queryText(target.query);
     co_return redirect(302, urlOf(target.names, true) + query);
   }
-  Response head(200, kHtmlType, page::listingHead(call.pageContext()));
-  co_return co_await DirectoryOutput::answer(kj::mv(head),
-                                             kj::heap<HtmlListing>(call, kj::mv(directory)));
+  auto picked = co_await pickPage(call, kj::mv(directory));
+  Response response(200, kHtmlType);
+  response.stream = kj::heap<HtmlListing>(call.pageContext(), kj::mv(picked));
+  co_return response;
 }
 
 }  // namespace dfs::gateway

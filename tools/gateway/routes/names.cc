@@ -1,8 +1,8 @@
 // MKCOL, DELETE, MOVE and COPY. Each is on disk before it is answered.
 
-#include "tools/gateway/routes/first_failure.h"
 #include "tools/gateway/routes/guard.h"
 #include "tools/gateway/routes/routes.h"
+#include "tools/gateway/routes/tree_failures.h"
 #include "tools/tree/recursive.h"
 
 namespace dfs::gateway {
@@ -29,12 +29,29 @@ Task<void> checkRemoval(Call& call, Spot spot) {
   co_await checkProgramLocks(call, spot);
 }
 
-Task<void> removeAll(Call& call, Names names, Spot spot) {
+Task<void> unlockRemoved(Call& call, Names names) {
+  auto top = call.inCluster(names);
+  auto locks = co_await call.services.locks.around(top);
+  for (auto& lock : locks) {
+    if (!isWithin(lock.path, top)) continue;
+    auto found = co_await call.services.state.tree().find(pathOf(lock.path), LastLink::KEEP);
+    if (found.err() == Errno::NO_ENT) co_await call.services.locks.remove(lock);
+  }
+}
+
+Task<std::optional<Response>> removeAll(Call& call, Names names, Spot spot) {
+  // The answer to the request, if some members are left.
   co_await must(call.tree.may(*spot.directory, kToWrite));  // or it would only be emptied
-  FirstFailure failure(names);
-  auto err = co_await removeTree(call.tree, spot, failure);
-  failure.refuseUnlessOk(err);
-  co_await call.services.locks.removeWithin(call.inCluster(names));
+  TreeFailures failures(names);
+  auto err = co_await removeTree(call.tree, spot, failures);
+  auto partial = failures.multistatus(err);
+  if (partial) {
+    co_await unlockRemoved(call, names);
+    co_await call.services.state.sync();
+  } else {
+    co_await call.services.locks.removeWithin(call.inCluster(names));
+  }
+  co_return kj::mv(partial);
 }
 
 Names destinationOf(const Call& call) {
@@ -59,11 +76,8 @@ bool mayOverwrite(const Call& call) {
 }
 
 Task<void> refuseInside(Call& call, HeldInode directory, HeldInode outer) {
-  // By inodes: with symbolic links the paths do not tell.
-  while (outer.isDirectory() && directory->ino != kRootInode) {
-    if (directory->ino == outer->ino) refuse(403, "source and destination lie inside each other");
-    directory = co_await must(hold(call.tree.host(), call.tree.vfs().lookup(directory->ino, "..")));
-  }
+  bool inside = co_await must(call.tree.isInside(directory, outer));
+  if (inside) refuse(403, "source and destination lie inside each other");
 }
 
 bool mustBeCleared(const Spot& from, const Spot& to) {
@@ -119,7 +133,8 @@ Task<Response> removeName(Call& call) {
   auto turn = co_await call.turn({subjectOf(spot)});
   spot = co_await call.again(spot);
   co_await checkRemoval(call, spot);
-  co_await removeAll(call, call.target.names, spot);
+  auto partial = co_await removeAll(call, call.target.names, spot);
+  if (partial) co_return kj::mv(*partial);
   co_await call.services.state.sync();
   co_return Response(204);
 }
@@ -137,7 +152,8 @@ Task<Response> moveName(Call& call) {
   auto err = co_await call.tree.move(from, to, mayOverwrite(call));
   bool inTheWay = err == Errno::NOT_EMPTY || err == Errno::IS_DIR || err == Errno::NOT_DIR;
   if (inTheWay && mustBeCleared(from, to)) {
-    co_await removeAll(call, names, to);
+    auto partial = co_await removeAll(call, names, to);
+    if (partial) co_return kj::mv(*partial);
     err = co_await call.tree.move(from, to, true);
   }
   if (err == Errno::EXIST) refuseTaken();
@@ -164,14 +180,14 @@ Task<Response> copyName(Call& call) {
   co_await checkDestination(call, from, names, to);
   Response response(to.inode ? 204 : 201);
   if (mustBeCleared(from, to)) {
-    co_await removeAll(call, names, to);
+    auto partial = co_await removeAll(call, names, to);
+    if (partial) co_return kj::mv(*partial);
     to.inode.reset();
   }
-  FirstFailure failure(call.target.names);
-  auto err = co_await copyTree(call.tree, *from.inode, to, options, failure);
+  TreeFailures failures(call.target.names, names);
+  auto err = co_await copyTree(call.tree, *from.inode, to, options, failures);
   if (err == Errno::EXIST) refuseTaken();
-  failure.refuseUnlessOk(err);
-  co_return response;
+  co_return failures.multistatus(err).value_or(kj::mv(response));
 }
 
 }  // namespace dfs::gateway

@@ -76,6 +76,9 @@ Written liveProperties(const Call& call, const Inquiry& inquiry, const Names& na
   }
   add("lockdiscovery", active);
   add("supportedlock", kSupportedLocks);
+  for (auto& name : inquiry.chosen) {
+    if (isWin32Mtime(name)) all.emplace_back(name, xmlOf({name, {}, httpDate(inode->mtime.sec)}));
+  }
   return all;
 }
 

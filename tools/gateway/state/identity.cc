@@ -62,6 +62,7 @@ Task<Tree> treeOf(TreeHost& host, const Identity& identity) {
     auto entered = co_await must(tree.find("/"));
     if (entered->ino != named->ino) refuse(503, "your directory was just replaced; try again");
   }
+  if (!identity.history) tree.hideHistory();
   co_return tree;
 }
 
@@ -71,7 +72,9 @@ Query valuesOf(const Identity& identity) {
   for (auto gid : caller.groups) {
     if (gid != caller.gid) ids += "," + std::to_string(gid);
   }
-  return {{"v", "1"},
+  // A gateway that knows only version 1 would show the history, so it must refuse such a token.
+  return {{"v", identity.history ? "1" : "2"},
+          {"history", identity.history ? "yes" : "no"},
           {"user", identity.user},
           {"ids", ids},
           {"path", pathOf(identity.subtree)},
@@ -80,8 +83,10 @@ Query valuesOf(const Identity& identity) {
 
 std::optional<Identity> identityIn(Query values) {
   auto caller = parseIds(values["ids"]);
-  if (values["v"] != "1" || !caller || caller->uid == 0 || values["path"].empty()) return {};
-  return Identity{values["user"], *caller, split(values["path"], '/'), values["may"] != "write"};
+  bool known = values["v"] == "1" || values["v"] == "2";
+  if (!known || !caller || caller->uid == 0 || values["path"].empty()) return {};
+  return Identity{values["user"], *caller, split(values["path"], '/'), values["may"] != "write",
+                  values["v"] == "1" || values["history"] == "yes"};
 }
 
 }  // namespace dfs::gateway

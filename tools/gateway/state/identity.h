@@ -15,6 +15,7 @@ struct Identity {
   Caller caller;       // never uid 0
   Names subtree = {};  // what it sees as "/"
   bool readOnly = false;
+  bool history = true;  // it may see and restore old versions and deleted files
 };
 
 Identity identityOf(const std::string& user);

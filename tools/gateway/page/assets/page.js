@@ -39,7 +39,8 @@ const actions = {
   },
 
   async delete(row) {
-    const text = `${isFolder(row) ? 'Everything in it is deleted too. ' : ''}What is kept can be restored under "Deleted files".`;
+    const undo = document.querySelector('#travel') ? 'What is kept can be restored under "Deleted files".' : 'You cannot undo this here.';
+    const text = `${isFolder(row) ? 'Everything in it is deleted too. ' : ''}${undo}`;
     if (!await choose(`Delete ${nameOf(row)}?`, text, ['Delete'], 'critical')) return '';
     say('Deleting…', '');
     await request('DELETE', pathOf(row));

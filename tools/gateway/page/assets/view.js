@@ -8,7 +8,8 @@ const PATIENCE_MS = 40000; // longer than the gateway waits for the cluster
 const minutes = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' });
 const seconds = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
 const names = new Intl.Collator(undefined, { numeric: true });
-let order = { key: 'name', sign: 1 };
+const query = new URLSearchParams(location.search);
+let order = { key: query.get('sort') ?? 'name', sign: query.get('order') === 'desc' ? -1 : 1 };
 let refreshes = 0;
 
 export const nameOf = (row) => row.querySelector('bdi').textContent;
@@ -45,7 +46,8 @@ export function enhance(part) {
     const date = new Date(time.dateTime);
     if (!Number.isNaN(date.getTime())) time.textContent = (time.closest('#listing') ? minutes : seconds).format(date);
   }
-  part.querySelectorAll('#listing').forEach(makeSortable);
+  // Only the gateway can sort a folder that has several pages.
+  if (!part.querySelector('.pages')) part.querySelectorAll('#listing').forEach(makeSortable);
 }
 
 export async function refresh() {

@@ -1,0 +1,37 @@
+#include "tools/gateway/routes/tree_failures.h"
+
+#include "common/split.h"
+#include "tools/gateway/routes/dav.h"
+#include "tools/tree/version_reader.h"
+
+namespace dfs::gateway {
+
+void TreeFailures::failed(const std::string& path, Errno err) {
+  constexpr size_t kMembersMax = 1000;
+  if (path.empty()) return;
+  if (members_.size() > kMembersMax) members_.pop_back();
+  auto& top = err == Errno::ACCESS || err == kFileChanged ? source_ : target_;
+  members_.push_back({joined(top, split(path, '/')), err});
+}
+
+void TreeFailures::refuseUnlessOk(Errno result) const {
+  if (result == Errno::OK || members_.empty()) return must(result);
+  auto refusal = refusalOf(result);
+  refuse(refusal.status,
+         "only a part was done; " + pathOf(members_.front().names) + ": " + refusal.sentence);
+}
+
+std::optional<Response> TreeFailures::multistatus(Errno result) const {
+  if (result == Errno::OK) return {};
+  if (members_.empty() || result == Errno::IO) refuseUnlessOk(result);
+  auto xml = davOpening("multistatus");
+  for (auto& [names, err] : members_) {
+    auto [status, sentence] = refusalOf(err);
+    xml += davResponse(
+        names, false,
+        davTag("status", statusLine(status)) + davTag("responsedescription", xmlEscaped(sentence)));
+  }
+  return Response(207, kXmlType, xml + kMultistatusEnd);
+}
+
+}  // namespace dfs::gateway
