@@ -1,7 +1,9 @@
 #include "common/real_env.h"
 
 #include "common/address.h"
+#include "common/resolver.h"
 #include "common/task.h"
+#include "common/waiting.h"
 
 #include <errno.h>
 #include <kj/debug.h>
@@ -83,7 +85,21 @@ class RealListener final : public Listener {
   kj::String address_;
 };
 
+Task<kj::Own<kj::AsyncIoStream>> connectToAny(kj::Network& network, Resolver& resolver,
+                                              std::string address) {
+  auto numbers = co_await resolver.resolve(address);
+  kj::Maybe<kj::Exception> failure;
+  for (auto& number : numbers) {
+    auto place = co_await network.parseAddress(number);
+    auto tried = co_await attempt(place->connect());
+    KJ_IF_MAYBE(stream, tried.value) co_return kj::mv(*stream);
+    failure = kj::mv(tried.failure);
+  }
+  kj::throwFatalException(kj::mv(KJ_ASSERT_NONNULL(failure)));
+}
+
 Task<kj::Own<Listener>> listenTcp(kj::Network& network, kj::String address) {
+  // KJ looks names up here and may block: nothing is served yet.
   auto colon = KJ_REQUIRE_NONNULL(address.findLast(':'), "an address needs a port", address);
   auto place = co_await network.parseAddress(address);
   if (isOwnNameOnDebian(address, place->toString())) {
@@ -112,16 +128,14 @@ Task<kj::Own<Listener>> listenTcp(kj::Network& network, kj::String address) {
 
 class RealNetwork final : public Network {
  public:
-  explicit RealNetwork(kj::AsyncIoContext& io) : io_(io), network_(io.provider->getNetwork()) {}
+  explicit RealNetwork(kj::AsyncIoContext& io)
+      : io_(io), network_(io.provider->getNetwork()), resolver_(*io.lowLevelProvider) {}
 
   kj::Promise<kj::Own<kj::AsyncIoStream>> connect(kj::StringPtr address) override {
     bool unix = isUnix(address);
     if (unix) unixAddress(address.slice(5));
-    return network_.parseAddress(address)
-        .then([](kj::Own<kj::NetworkAddress> a) {
-          auto connected = a->connect();
-          return connected.attach(kj::mv(a));
-        })
+    return kj::Promise<kj::Own<kj::AsyncIoStream>>(
+               connectToAny(network_, resolver_, address.cStr()))
         .then([unix](kj::Own<kj::AsyncIoStream> stream) {
           if (!unix) tune(*stream);
           return stream;
@@ -155,6 +169,7 @@ class RealNetwork final : public Network {
  private:
   kj::AsyncIoContext& io_;
   kj::Network& network_;
+  Resolver resolver_;
 };
 
 }  // namespace
