@@ -7,6 +7,7 @@
 #include "common/log.h"
 #include "common/process.h"
 #include "common/real_env.h"
+#include "common/service_manager.h"
 #include "common/time_text.h"
 #include "nameserver/backup/directory.h"
 #include "nameserver/server.h"
@@ -158,6 +159,7 @@ int run(Flags& f) {
   auto signal =
       started.exclusiveJoin(ended.then([](int number) { return number; })).wait(io.waitScope);
   if (signal == 0) {
+    notifyStarted("listening");
     auto failed = server->failed().then([]() { return 0; });
     signal = failed.exclusiveJoin(endSignal(io.unixEventPort)).wait(io.waitScope);
     KJ_LOG(INFO, "stopping", signal);

@@ -10,6 +10,7 @@
 #include "common/log.h"
 #include "common/process.h"
 #include "common/real_env.h"
+#include "common/service_manager.h"
 #include "common/task.h"
 #include "storaged/disk_share.h"
 #include "storaged/new_store.h"
@@ -124,6 +125,7 @@ dfs::Task<kj::Own<dfs::RealEnv>> enter(kj::AsyncIoContext* io, Options* o) {
           WARNING,
           "the data directory is empty, and no name server says whether a store may begin there");
     }
+    if (answer != said) dfs::notifyStarted("waiting: the data directory is empty, see the log");
     said = answer;
     real = nullptr;
     co_await io->provider->getTimer().afterDelay(1 * kj::SECONDS);
@@ -166,6 +168,7 @@ int serve(Options& o) {
   }
   auto ended = dfs::endSignal(io.unixEventPort);
   server.start().wait(io.waitScope);
+  dfs::notifyStarted("listening");
   // A failed store stays up to say so; only a signal ends the process.
   int failed = dfs::kExitOk;
   auto watch = server.failed()

@@ -78,6 +78,20 @@ Nothing here authenticates anybody: keep the ports inside a network that you tru
 *--log-file* _FILE_
 	Instead of stderr.
 
+# SEVERAL DISKS
+
+Run one daemon per disk, each with its own name and port. The unit *dfs-storaged@*_DISK_ reads /etc/dfs/store-_DISK_.toml, and starts after
+/srv/dfs/_DISK_ is mounted:
+
+```
+dfs config init store --file /etc/dfs/store-b.toml \\
+    data=/srv/dfs/b/store name=host2-b \\
+    listen=0.0.0.0:7411 nameserver=host1:7400
+systemctl enable --now dfs-storaged@b
+```
+
+The daemons of one machine share its *--host*, so replicas still go to different machines.
+
 # STATUS PAGES
 
 Over HTTP, where *--http* says: /status (JSON), /healthz, /readyz and /metrics (Prometheus).

@@ -94,7 +94,7 @@ option = ["noatime"]
 # /etc/dfs/store.toml
 data = "/srv/dfs/store"
 nameserver = "n1:7400"
-listen = "host2:7410"
+listen = "0.0.0.0:7410"
 name = "store2"
 ```
 

@@ -23,6 +23,9 @@ done
 [ "$(readlink usr/sbin/mount.dfs)" = /usr/local/bin/dfs-mount ]
 [ "$(readlink usr/sbin/umount.fuse.dfs)" = /usr/local/bin/dfs ]
 grep -qx 'ExecStart=/usr/local/bin/dfs-storaged --user dfs' etc/systemd/system/dfs-storaged.service || fail "the unit names another program"
+grep -qx 'ExecStart=/usr/local/bin/dfs-storaged --user dfs --config /etc/dfs/store-%i.toml' etc/systemd/system/dfs-storaged@.service ||
+  fail "no unit for further disks"
+! grep -h '^listen' usr/local/share/doc/dfs/examples/*.toml | grep -v '"0.0.0.0:' || fail "on Debian a machine's own name is loopback"
 # Another prefix, given at the installation: all lies below it, and names what lies there.
 find /etc/systemd/system /usr/sbin -name '*dfs*' -printf '%p %T@\n' | sort > "$ROOT/before"
 cmake --install "$ROOT/build" --prefix "$ROOT/prefix" > "$ROOT/out" 2>&1 || fail "$(tail "$ROOT/out")"

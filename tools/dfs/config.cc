@@ -25,6 +25,7 @@ struct Role {
   std::string name;
   const char* program;
   std::map<std::string, std::string> usual;  // what a new file says unless told otherwise
+  std::string instance = {};                 // the file of a dfs-storaged@ unit
 };
 
 std::vector<Role> allRoles() {
@@ -46,6 +47,7 @@ struct ConfigRequest {
   bool force = false;
 
   std::string fileOf(const Role& of) const {
+    if (!of.instance.empty()) return of.instance;
     return file.empty() ? "/etc/dfs/" + of.name + ".toml" : file;
   }
   std::vector<Role> roles() const {
@@ -53,6 +55,18 @@ struct ConfigRequest {
       failCommand(kExitUsage, "say whose file that is: name, store, client or http");
     auto all = allRoles();
     std::erase_if(all, [this](const Role& one) { return !role.empty() && one.name != role; });
+    return all;
+  }
+  std::vector<Role> rolesAndInstances() const {
+    if (!role.empty()) return roles();
+    std::set<std::string> files;
+    std::error_code ec;
+    for (auto& entry : std::filesystem::directory_iterator("/etc/dfs", ec)) {
+      auto name = entry.path().filename().string();
+      if (name.starts_with("store-") && name.ends_with(".toml")) files.insert(entry.path());
+    }
+    auto all = roles();
+    for (auto& one : files) all.push_back({"store", "dfs-storaged", {}, one});
     return all;
   }
 };
@@ -78,7 +92,7 @@ bool askProgram(const Role& role, const char* mode, std::vector<std::string> arg
 
 int checkConfig(const ConfigRequest& request) {
   int code = kExitOk;
-  for (auto& role : request.roles()) {
+  for (auto& role : request.rolesAndInstances()) {
     auto file = request.fileOf(role);
     bool there = std::filesystem::exists(file);
     if (!there && !request.role.empty())
