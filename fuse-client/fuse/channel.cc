@@ -76,8 +76,8 @@ FuseChannel::~FuseChannel() noexcept(false) {
   observer_ = nullptr;
   if (!mountpoint_.empty()) {
     // Closes the descriptor and detaches; but not if the connection was cut before (umount -f, an abort
-    // through /sys), and then a dead mount would stay.
-    fuse_session_unmount(session_);
+    // through /sys), and then a dead mount would stay. libfuse goes by the path: once we are detached it would unmount whatever is there now.
+    if (line_ == nullptr || isOurs()) fuse_session_unmount(session_);
     if (isOurs()) detachMount(mountpoint_, true);
   }
   fuse_session_destroy(session_);

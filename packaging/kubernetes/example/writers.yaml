@@ -24,5 +24,5 @@ spec:
           volumeMounts: [{name: shared, mountPath: /shared}]
       volumes:
         - name: shared
-          # Always "Directory", and below the mount point: then the pod waits for the mount and never writes to the node's own disk.
+          # Always "Directory", and below the mount point: then no container starts while DFS is not mounted.
           hostPath: {path: /mnt/dfs/example, type: Directory}

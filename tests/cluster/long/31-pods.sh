@@ -43,7 +43,7 @@ name_server() { # CLAIM ARGUMENT...: on a new volume, after that command of dfs-
   passes nameserver nameserver startup liveness readiness
 }
 start_node() {
-  local programs=(/lib/systemd/systemd /bin/{systemctl,systemd-run,test,mkdir,timeout,stat,dd,grep}) root=$ROOT/node
+  local programs=(/lib/systemd/systemd /bin/{systemctl,systemd-run,test,mkdir,timeout,stat,dd,grep,mount,umount,unshare,sh,chattr}) root=$ROOT/node
   [ ! -e /lib/systemd/systemd-executor ] || programs+=(/usr/lib/systemd/systemd-executor)
   mkdir -p "$root"/{etc/systemd/system,usr/bin,usr/lib} "$ROOT"/{programs,mnt}
   ln -s usr/bin usr/lib "$root"
@@ -66,6 +66,8 @@ chmod -R a+rX "$ROOT/tls"
 pod gateway gateway 20 -v "$ROOT/tls:/tls:ro"
 passes gateway gateway liveness
 ends_with 1 'not mounted' podman exec mounter dfs-node-mount ready
+eventually node grep -q dfs-guard /proc/1/mountinfo
+ends_with 1 Read-only node mkdir /mnt/dfs/example
 name_server names create --replicas 2 < /dev/null
 for i in 0 1 2; do passes store store-$i startup liveness readiness; done
 passes gateway gateway readiness
