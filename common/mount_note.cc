@@ -4,7 +4,9 @@
 #include "common/name_text.h"
 #include "common/whole_file.h"
 
+#include <fcntl.h>
 #include <kj/exception.h>
+#include <kj/io.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
@@ -12,33 +14,39 @@
 
 #include <cstdio>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 
 namespace dfs {
 namespace {
 
 namespace fs = std::filesystem;
 
+constexpr size_t kNoteBytesMax = 64 << 10;
+
+std::string directoryOfUser(uint32_t uid) {
+  return uid == 0 ? "/run/dfs/mounts" : "/tmp/dfs-mounts-" + std::to_string(uid);
+}
+
 std::string ownDirectory() {
-  if (geteuid() == 0) return "/run/dfs/mounts";
-  return "/tmp/dfs-mounts-" + std::to_string(geteuid());
+  return directoryOfUser(geteuid());
 }
 
 std::string fileOf(const std::string& directory, uint64_t device) {
   return directory + "/" + std::to_string(device) + ".json";
 }
 
-bool isTrusted(const std::string& directory) {
+bool isTrusted(const std::string& directory, uint32_t uid = geteuid()) {
   // Anybody may make a directory below /tmp; what another user writes there names no cluster of ours.
   struct stat st {};
   return lstat(directory.c_str(), &st) == 0 && S_ISDIR(st.st_mode) &&
-         (st.st_uid == geteuid() || st.st_uid == 0) && (st.st_mode & 022) == 0;
+         (st.st_uid == uid || st.st_uid == 0) && (st.st_mode & 022) == 0;
 }
 
 kj::Maybe<MountNote> noteIn(const std::string& path) {
-  std::ifstream file(path);
-  auto json = parsed({std::istreambuf_iterator<char>(file), {}});
+  // Root reads those of other users too: no link, no FIFO, no endless file.
+  kj::AutoCloseFd file(open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+  std::string text(kNoteBytesMax, 0);
+  text.resize(std::max<ssize_t>(0, pread(file, text.data(), text.size(), 0)));
+  auto json = parsed(text);
   if (!json.is_object()) return nullptr;
   auto place = json.find("path"), pid = json.find("pid"), names = json.find("nameservers");
   if (place == json.end() || !place->is_string()) return nullptr;
@@ -98,6 +106,13 @@ kj::Maybe<MountNote> mountNoteAt(uint64_t device) {
     }
   }
   return last;
+}
+
+int32_t notedMountProcess(uint64_t device, uint32_t owner) {
+  auto directory = directoryOfUser(owner);
+  if (!isTrusted(directory, owner)) return 0;
+  KJ_IF_MAYBE(note, noteIn(fileOf(directory, device))) return note->pid;
+  return 0;
 }
 
 void removeMountNote(uint64_t device, int32_t pid) {

@@ -29,6 +29,8 @@ void removeMountNote(uint64_t device, int32_t pid);
 kj::Maybe<MountNote> mountNoteOf(const std::string& path);
 // Of the mount in which `path` lies. Asks the kernel only, never the mount: its servers may be away.
 kj::Maybe<MountNote> mountNoteAt(uint64_t device);
+int32_t notedMountProcess(uint64_t device, uint32_t owner);
+// The pid in the note of that user's mount; 0 without a note. A mount removes its note only after it has saved everything.
 
 std::string deputySocket(
     uint64_t device);  // beside the note of a mount of root's, and removed with it

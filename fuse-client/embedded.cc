@@ -107,13 +107,19 @@ pid_t startKeeper(const std::string& data, kj::AutoCloseFd lock) {
   return pid;
 }
 
+bool isFree(const std::string& lock, int mode = LOCK_EX) {
+  kj::AutoCloseFd fd(open(lock.c_str(), O_RDWR | O_CLOEXEC));
+  return fd.get() < 0 || flock(fd, mode | LOCK_NB) == 0;
+}
+
 void letUnusedKeeperStop(const std::string& data) {
   // It looks for its users five times a second. Who unmounts, upgrades and mounts again must not get the old daemons.
-  constexpr uint32_t kNoticedMs = 1'000;
   auto turn = openLock(data + "/start.lock");
   KJ_SYSCALL(flock(turn, LOCK_EX));
-  auto isFree = [&data](const char* name) { return flock(openLock(data + name), LOCK_EX | LOCK_NB) == 0; };
-  for (uint32_t waited = 0; waited < kNoticedMs && !isFree("/keeper.lock") && isFree("/users.lock"); waited += kLookEveryMs) {
+  for (uint32_t waited = 0; waited < kStartMsMax && !isFree(data + "/keeper.lock");
+       waited += kLookEveryMs) {
+    bool used = !isFree(data + "/users.lock") && isFree(data + "/users.lock", LOCK_SH);
+    if (used) return;
     usleep(kLookEveryMs * 1000);
   }
 }
@@ -145,6 +151,7 @@ EmbeddedCluster joinEmbedded(const EmbeddedOptions& options) {
   KJ_SYSCALL(chmod(run.c_str(), 0700));
 
   EmbeddedCluster cluster;
+  cluster.data = data;
   cluster.user = openLock(data + "/users.lock");
   letUnusedKeeperStop(data);
   KJ_SYSCALL(flock(cluster.user, LOCK_SH));  // waits while a keeper is stopping
@@ -182,6 +189,12 @@ EmbeddedCluster joinEmbedded(const EmbeddedOptions& options) {
   }
   KJ_FAIL_REQUIRE("the embedded cluster did not come up within a minute; its logs say why",
                   (data + "/log").c_str());
+}
+
+void leaveEmbedded(EmbeddedCluster cluster) {
+  if (cluster.user == nullptr) return;
+  cluster.user = nullptr;
+  if (access(cluster.data.c_str(), W_OK) == 0) letUnusedKeeperStop(cluster.data);
 }
 
 }  // namespace dfs

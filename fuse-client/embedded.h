@@ -31,6 +31,7 @@ struct EmbeddedOptions {
 
 struct EmbeddedCluster {
   kj::AutoCloseFd user;    // keep it open as long as the cluster is used
+  std::string data;
   std::string nameserver;  // "unix:..."
   std::string sentence;    // for the person who mounts
 };
@@ -38,6 +39,9 @@ struct EmbeddedCluster {
 EmbeddedCluster joinEmbedded(const EmbeddedOptions& options);
 // Joins the running cluster of that data directory, or starts it, or makes it where the directory does not exist. Returns when it
 // serves. Throws with a sentence that says why not and what to do; then nothing that it started is left.
+
+void leaveEmbedded(EmbeddedCluster cluster);
+// If this was its last user, returns when the daemons have ended and the data directory no longer changes.
 
 int keepEmbedded(const std::string& data, int lockFd);
 // The keeper's main(), in a process of its own that has inherited the lock.

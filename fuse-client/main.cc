@@ -108,7 +108,9 @@ int runMount(Arguments& a, const std::string& program) {
   }
   if (a.foreground) {
     Log log(a.log);
-    return serveMount(a.mount, Report(program));
+    int code = serveMount(a.mount, Report(program));
+    leaveEmbedded(kj::mv(cluster));
+    return code;
   }
   if (a.log.file.empty()) a.log.file = defaultLogFile(a.mount.mountpoint);
   int ends[2];
@@ -136,6 +138,7 @@ int runMount(Arguments& a, const std::string& program) {
                 KJ_SYSCALL(chdir("/"));
                 Log log(a.log);
                 code = serveMount(a.mount, kj::mv(report));
+                leaveEmbedded(kj::mv(cluster));
               })) {
     report.send(sentenceOf(*e));
   }

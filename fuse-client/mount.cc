@@ -103,7 +103,8 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options)
 }
 
 Mount::~Mount() noexcept(false) {
-  if (noted_) removeMountNote(device_, getpid());
+  // A note that outlives its process tells `dfs umount` that data may be lost.
+  if (saved_) removeMountNote(device_, getpid());
   // What still waits is answered, and so is all that comes until the invalidator has ended: the kernel
   // may hold it up for one of these. Then the Vfs goes, whose drops the invalidator was to make.
   ending_ = nullptr;
@@ -141,7 +142,6 @@ Task<void> Mount::start() {
     MountNote note{device_,  options_.mountpoint, options_.nameservers,
                    getpid(), options_.subdir,     kj::mv(words)};
     writeMountNote(note);
-    noted_ = true;
     if (geteuid() == 0 && options_.allowOther && note.nameservers.front().starts_with("unix:")) {
       auto failed = kj::runCatchingExceptions(
           [&]() { deputies_ = kj::heap<Deputies>(note, vfs_->root().value); });
@@ -170,6 +170,9 @@ Task<void> Mount::finish() {
       [](kj::Exception&& e) { KJ_LOG(ERROR, "the FUSE channel has failed", e); });
   auto saved = vfs_->detach();
   co_await kj::mv(saved);
+  auto err = ops_.takeUnreportedSyncError();
+  KJ_REQUIRE(err == Errno::OK, "some files could not be saved", nameOf(err));
+  saved_ = true;
 }
 
 }  // namespace dfs

@@ -66,7 +66,7 @@ class Mount {
   kj::Promise<void> ending_ = nullptr;  // answers what comes while finish() saves
   kj::Own<Deputies> deputies_;          // null unless users need them
   uint64_t device_ = 0;
-  bool noted_ = false;
+  bool saved_ = false;  // finish() has succeeded
 };
 
 void cleanDeadMount(const std::string& mountpoint);

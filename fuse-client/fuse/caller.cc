@@ -68,6 +68,11 @@ bool ProcCallerStatus::dying(int32_t tid) {
          (files != nullptr && strtoull(files, nullptr, 10) == 0);
 }
 
+bool ProcCallerStatus::isUmount(int32_t tid) {
+  std::string text;
+  return tid != 0 && readStatus(tid, text) && text.starts_with("Name:\tumount\n");
+}
+
 CallerRights ProcCallerStatus::rights(int32_t tid) {
   CallerRights rights;
   std::string text;

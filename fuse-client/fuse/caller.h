@@ -21,6 +21,8 @@ class CallerStatus : public Callers {
   // That, or the thread is gone, or on its way out: the kernel closes its files, and hears of no further signal. True for tid 0 (a
   // caller of another pid namespace): its signals cannot be seen, and one that cannot be killed would be worse than one that is
   // interrupted.
+  virtual bool isUmount(int32_t tid) { return false; }
+  // The program is umount(8).
   virtual uint32_t process(int32_t tid) { return static_cast<uint32_t>(tid); }
   // The thread's process id. A hint: it may be that of an earlier thread with this number.
 };
@@ -31,6 +33,7 @@ class ProcCallerStatus final : public CallerStatus {
   bool killed(int32_t tid) override;
   bool gone(int32_t tid) override;
   bool dying(int32_t tid) override;
+  bool isUmount(int32_t tid) override;
   CallerRights rights(int32_t tid) override;
   kj::Maybe<ThreadState> thread(int32_t tid) override;
   Truncating truncating(int32_t tid) override;

@@ -22,6 +22,8 @@ class FuseOps {
 
   static const fuse_lowlevel_ops& table();
   // Its userdata is a FuseOps.
+  Errno takeUnreportedSyncError() { return std::exchange(unreportedSyncError_, Errno::OK); }
+  // Of the sync before an unmount (statfs), whose caller ignores errors. The next fsync of the root takes it too.
 
   // The work behind each operation, by file: ops_names.cc, ops_attributes.cc, ops_file.cc, ops_directory.cc, ops_locks.cc,
   // ops_xattrs.cc.
@@ -119,6 +121,7 @@ class FuseOps {
   SeenAttributes seen_;
   DirectoryPlaces places_;
   Errors errors_;
+  Errno unreportedSyncError_ = Errno::OK;
   Serving serving_;
 };
 

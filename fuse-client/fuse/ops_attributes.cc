@@ -137,6 +137,14 @@ Task<void> FuseOps::setattr(Request& r, InodeId ino, SetAttr set, kj::Maybe<File
 }
 
 Task<void> FuseOps::statfs(Request& r) {
+  if (serving_.callers.isUmount(r.context().pid)) {
+    // The kernel never announces an unmount. This request does: umount(8) asks for the type of an absolute path, and would call no
+    // helper for "fuse". After an error it reads the mount table instead, and finds ours if that is installed.
+    auto err = co_await vfs_.fsync(vfs_.root(), false);
+    if (err != Errno::OK) unreportedSyncError_ = err;
+    r.error(Errno::NOT_SUP);
+    co_return;
+  }
   auto stat = co_await vfs_.statfs();
   if (!stat.ok()) {
     r.error(stat.err());

@@ -87,6 +87,7 @@ Task<void> FuseOps::release(Request& r, FileHandle handle) {
 
 Task<void> FuseOps::fsync(Request& r, InodeId ino, bool dataOnly, FileHandle handle) {
   auto err = co_await vfs_.fsync(ino, dataOnly, handle);
+  if (err == Errno::OK && ino == vfs_.root()) err = takeUnreportedSyncError();
   r.error(err);
 }
 

@@ -76,8 +76,8 @@ him. Devices and set-id bits have no effect in such a mount.
 
 # THE END OF A MOUNT
 
-*umount*(8) and *dfs umount* unmount; both wait until everything is saved (*umount* if DFS is installed where it looks for
-helpers, /sbin). While programs use the mount they refuse; *umount -l* detaches it at once, and its process goes on until
+*umount*(8) and *dfs umount* unmount; both wait until everything is saved (UNMOUNTING in *mount.dfs*(8)), and until an embedded
+cluster has stopped. While programs use the mount they refuse; *umount -l* detaches it at once, and its process goes on until
 the last file is closed. What is still mounted elsewhere, as a bind mount or in a container, goes on, and nothing is waited for.
 
 SIGTERM, SIGHUP, SIGINT, SIGQUIT and SIGPWR to the process do as *umount -l*, with 10 seconds for the programs that use it: so the end of

@@ -448,7 +448,8 @@ Saves everything that was written through the mount in which _PATH_ lies. *sync*
 
 # DFS UMOUNT MOUNTPOINT
 
-Unmounts, and waits until everything is saved, unless the same is still mounted elsewhere (a bind mount, a container). The last mount of an embedded cluster stops it; the data stays.
+Unmounts, and waits until everything is saved, unless the same is still mounted elsewhere (a bind mount, a container). The last mount of an embedded cluster stops it and waits for its daemons; the data stays.
+Exit code 1 if something could not be saved.
 
 *--lazy*
 	Detach it now although programs use it; it ends when they are done.
@@ -515,7 +516,8 @@ A cluster of real processes on this machine, to try and to test. Each verb takes
 The settings of this machine (*dfs.toml*(5)). _ROLE_ is *name*, *store*, *client* or *http*; *--file* _FILE_ stands for its file in /etc/dfs.
 
 *dfs config check* [_ROLE_]
-	Whether each program would take its file, with the environment as it is. Exit code 2 if not. Nothing is started.
+	Whether each program would take its file, with the environment as it is. Exit code 2 if not. Nothing is started. Without a role also the
+	files of *dfs-storaged@* units.
 
 *dfs config show* [_ROLE_]
 	Each value, and where it comes from: the default, a line of the file, or a variable.

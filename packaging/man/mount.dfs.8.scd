@@ -104,8 +104,11 @@ An ordinary user may not mount by fstab's *user* unless the mount point is his o
 *umount*(8) calls *umount.fuse.dfs*, which is *dfs umount*: it returns when everything is saved, or at once if the same is still mounted
 elsewhere (a bind mount, a container).
 
-Given an absolute path, *umount*(8) may ask the kernel for the type alone, and then finds no helper: it returns at once, while the mount's
-process saves what is left. *dfs umount* always waits.
+It fails if something could not be saved. *umount -l* waits too if nothing uses the mount, but for three seconds at most. Given an absolute
+path, *umount* waits even where the helper is not installed. systemd waits when it stops a mount unit.
+
+Linux does not tell a FUSE file system of an unmount beforehand. So *fusermount3 -u*, *umount -f* and a direct *umount*(2) return at once, while the
+mount's process saves what is left. Run *dfs sync* before them if the machine may lose power right afterwards.
 
 # EXPORTING BY NFS
 

@@ -132,7 +132,7 @@ findmnt -n -o SOURCE,FSTYPE "$A" | grep -q "^$ns:/top/sub *fuse.dfs" || fail "$(
 findmnt -n -o SOURCE "$B" | grep -q "^$ns,$ns:/top" || fail "$(findmnt "$B")"
 [ "$(code mnt "$ns:/top" "$B")" = 32 ]
 says "mounted there already"
-(cd "$ROOT" && umount b) # with an absolute path umount(8) may call no helper
+umount "$B"
 gone "$B" || fail "umount returned before all was saved: $(pgrep -af -- "$B"; grep -F " $B " /proc/self/mountinfo)"
 
 say "a mount that another file system covers is in nobody's way"

@@ -42,12 +42,17 @@ bool isStillMounted(const MountLine& mount) {
   return isMountedAnywhere(mount);
 }
 
-int awaitEnd(const ProcessId& process) {
+int32_t processOf(const MountLine& mount) {
+  return notedMountProcess(makedev(mount.major, mount.minor), mount.owner);
+}
+
+int awaitEnd(const MountLine& mount, const ProcessId& process, bool lazy) {
   // The mount's process publishes what is left and ends its session: then nothing waits for it at the next start.
   for (uint32_t waited = 0; isAlive(process); waited += kLookEveryMs) {
     if (waited == kSayMs) {
       std::cerr << "dfs: unmounted; its process " << process.pid
                 << " still saves what was written, and goes on if you interrupt this" << std::endl;
+      if (lazy) return kExitOk;
     }
     if (waited > kEndMs) {
       std::cerr << "dfs: unmounted, but its process " << process.pid
@@ -55,6 +60,10 @@ int awaitEnd(const ProcessId& process) {
       return kExitTimeout;
     }
     usleep(kLookEveryMs * 1000);
+  }
+  if (processOf(mount) == process.pid) {
+    failCommand(kExitFailed,
+                mount.point + " is unmounted, but not everything was saved; see the mount's log");
   }
   return kExitOk;
 }
@@ -65,13 +74,13 @@ int unmount(const std::string& given, bool lazy) {
   auto there = mountedAt(path);
   KJ_IF_MAYBE(mount, there) {
     if (mount->isDfs()) {
-      auto note = mountNoteAt(makedev(mount->major, mount->minor));
-      ProcessId process;
-      KJ_IF_MAYBE(n, note) process = {n->pid, bornAt(n->pid)};
+      auto pid = processOf(*mount);
+      ProcessId process{pid, bornAt(pid)};
+      bool served = isAlive(process);
       int reason = detachMount(path, lazy);
       if (reason != 0) refuse(path, reason);
       // Who else has it mounted, as a bind mount or in a container, keeps its process.
-      return lazy || isStillMounted(*mount) ? kExitOk : awaitEnd(process);
+      return !served || isStillMounted(*mount) ? kExitOk : awaitEnd(*mount, process, lazy);
     }
   }
   failCommand(kExitNotFound, "no DFS is mounted at " + (path.empty() ? "\"\"" : path));
