@@ -32,9 +32,9 @@ else
   "$source/packaging/install-deps.sh"
 
   say "building (some minutes the first time)"
-  build=$source/build/quickstart
-  cmake -S "$source" -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DDFS_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr/local > /dev/null
-  cmake --build "$build"
+  build=$source/build/release # tests/run.sh reuses it
+  cmake -S "$source" --preset release -DCMAKE_INSTALL_PREFIX=/usr/local > /dev/null
+  cmake --build "$build" --target dfs_programs man
   if [ -n "${SUDO_UID:-}" ]; then chown -R "$SUDO_UID:${SUDO_GID:-$SUDO_UID}" "$source/build"; fi
 
   say "installing the programs to /usr/local"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # clang-tidy, flake8, shellcheck and mypy on the files that have come since linters run here (older ones are left as they are).
 #
-#   tests/lint.sh BUILD-FOLDER    of a build, for its compile_commands.json
+#   tests/lint.sh BUILD-FOLDER    of a build, for its generated headers
 set -uo pipefail
 since=189463b
 build=$(realpath "${1:?usage: tests/lint.sh BUILD-FOLDER}")
@@ -48,6 +48,10 @@ if [ ${#typed[@]} -gt 0 ]; then mypy --ignore-missing-imports "${typed[@]}" || b
 if [ ${#sources[@]} -gt 0 ]; then
   # What it finds in a new header counts, in an older one not.
   lines=$(printf ',{"name":"%s"}' "${headers[@]}")
+  # clang-tidy needs a compile command for each file.
+  cmake -S . -B "$build/lint" -G Ninja -DCMAKE_UNITY_BUILD=OFF -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON > /dev/null || exit 1
+  cp -r "$build/generated" "$build/lint/"
+  build=$build/lint
   export -f tidy
   export build lines
   printf '%s\n' "${sources[@]}" | by_target | xargs -L 1 -P "$(nproc)" bash -c 'tidy "$@"' tidy || bad=1

@@ -40,12 +40,13 @@ build() { # PRESET TARGET...
     grep -E 'error|FAILED' -A3 "$log" | head -60
     return 1
   }
+  ! grep -A3 'warning:' "$log" # the release build is the quickstart's too, so it has no -Werror
 }
 
-side_by_side() ( # stdin: NAME TAB COMMAND, one a line. As many at a time as there are cores
+side_by_side() ( # [JOBS]. stdin: NAME TAB COMMAND, one a line. So many at a time, or one per core
   any=
   while IFS=$'\t' read -r name command; do
-    while [ "$(jobs -rp | wc -l)" -ge "$(nproc)" ]; do wait -n; done
+    while [ "$(jobs -rp | wc -l)" -ge "${1:-$(nproc)}" ]; do wait -n; done
     check "$name" eval "$command" &
     any=yes
   done
@@ -81,16 +82,16 @@ simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 in pieces
 }
 
 # What the clusters of the tests are made of, and what is run on them.
-cluster_parts=(dfs-nameserver dfs-storaged dfs-mount dfs dfs-http man dfs_posix_tests dfs_posix_differential)
+cluster_parts=(dfs_programs man dfs_posix_tests dfs_posix_differential)
 
-cluster_tests() { # FOLDER SECONDS: of each script
+cluster_tests() { # FOLDER SECONDS-FOR-EACH [JOBS]. They mostly wait, so more run than there are cores
   local script
   export DFS_BUILD=$source/build/release
   for script in "$1"/[0-9]*.sh; do
     case $script in *"$filter"*) ;; *) continue ;; esac
     printf '%s\ttimeout -k 30 %s %s\n' "$(basename "$script" .sh)" "$2" "$script"
   done > build/cluster.tests
-  side_by_side < build/cluster.tests
+  side_by_side "${3:-$(($(nproc) + 2))}" < build/cluster.tests
 }
 
 if [ "$(id -u)" -eq 0 ]; then
@@ -101,9 +102,10 @@ check "sources" python3 tests/check-sources.py
 
 case $what in
   quick)
-    check "build debug" build debug
-    unit_tests debug
-    simulator debug "${SEEDS:-30}"
+    check "build asan" build asan dfs_tests
+    unit_tests asan
+    check "build release" build release dfs_sim_test
+    simulator release "${SEEDS:-30}"
     ;;
   cluster)
     check "build release" build release "${cluster_parts[@]}"
@@ -121,22 +123,26 @@ case $what in
     ;;
   long)
     check "build release" build release "${cluster_parts[@]}"
-    cluster_tests tests/cluster/long 3600
+    cluster_tests tests/cluster/long 3600 "$(nproc)"
     ;;
   all)
-    check "build asan" build asan dfs_tests
-    unit_tests asan
-    simulator asan 4
-    check "build release" build release dfs_sim_test "${cluster_parts[@]}"
+    check "build release" build release "${cluster_parts[@]}"
     check "man pages" python3 tests/check-man.py build/release
     # Real clusters mostly wait: what only computes takes the time that they leave.
     (
       chrt --idle --pid 0 "$BASHPID"
-      simulator release "${SEEDS:-300}"
-      check "linters on new files" tests/lint.sh build/release
+      check "build simulator" build release dfs_sim_test &
+      check "build asan" build asan dfs_tests
+      wait
+      check "linters on new files" tests/lint.sh build/release &
+      simulator release "${SEEDS:-300}" &
+      simulator asan 4
+      wait
     ) &
+    computing=$!
     cluster_tests tests/cluster 900
-    wait $! || check "the simulator and the linters came to their end" false
+    wait $computing || check "the simulator and the linters came to their end" false
+    unit_tests asan # some use real timers, so not at idle priority
     ;;
   *)
     sed -n '2,12p' "$0" >&2

@@ -51,6 +51,16 @@ endif()
 option(CMAKE_UNITY_BUILD "Compile the sources of a folder together" ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
+# Such a unit takes up to 1.5 GiB to compile: no more at once than there are cores and memory for.
+cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
+cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+math(EXPR compilers "${memory_mib} / 2048 + 1")
+if(compilers GREATER cores)
+  set(compilers ${cores})
+endif()
+set_property(GLOBAL PROPERTY JOB_POOLS compilers=${compilers})
+set(CMAKE_JOB_POOL_COMPILE compilers)
+
 # dfs_compile_alone(SOURCE OPTION...): for a source that needs compiler options of its own.
 function(dfs_compile_alone source)
   set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS "${ARGN}" SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
@@ -85,11 +95,13 @@ function(dfs_library name folder)
   endif()
 endfunction()
 
-# dfs_program(NAME MAIN LIBRARY...): a program that is installed.
+# dfs_program(NAME MAIN LIBRARY...): a program that is installed. The target dfs_programs is all of them.
+add_custom_target(dfs_programs)
 function(dfs_program name main)
   add_executable(${name} ${main})
   target_link_libraries(${name} PRIVATE ${ARGN})
   target_precompile_headers(${name} REUSE_FROM dfs_schema)
+  add_dependencies(dfs_programs ${name})
   install(TARGETS ${name})
 endfunction()
 
