@@ -195,7 +195,10 @@ Copies a file, a directory (*-r*) or standard input (*-*) into a cluster, withou
 *mount.dfs*(8), a path inside a mount, or otherwise a path from the cluster's root. A directory takes a file under its own name. With
 *-r* the target becomes a directory that holds what the source holds.
 
-Nobody may do more with a copy than with its source: where the source has an access list, or belongs to another group, the copy's mode
+A file that is replaced keeps its owner, group, mode, access list and extended attributes, but not its set-id bits; you must own it or
+be allowed to write it. A source that changes while it is read is not copied, and the command fails.
+
+Nobody may do more with a new copy than with its source: where the source has an access list, or belongs to another group, the copy's mode
 says less. What a mount would refuse its user is refused here too; absolute symbolic links are not followed.
 
 A file appears under its name when all of it is there and on the disks of its copies, never half. What is under way has a hidden name that
@@ -209,10 +212,11 @@ ends in _.dfs-part_ beside it, and is removed if the command fails or is interru
 
 *-p*, *--preserve*
 	Modes and times become those of the source, but for set-id bits of another owner and what an access list takes back.
+	A file that is replaced keeps its owner and group; unless it is yours or you are root, its mode and access list too.
 
 *--resume*
-	Keep what was copied if the command is interrupted, and go on from there when it is repeated, if the source has still the same size
-	and time; the end of what is there is compared first. Files that are there with the same size and time are passed over. Keeps times.
+	Keep what was copied if the command is interrupted, and go on from there when it is repeated, if the source has not
+	changed; the end of what is there is compared first. Files that are there with the same size and time are passed over. Keeps times.
 
 *-q*, *--quiet*
 	No progress. It is shown on a terminal only.
@@ -220,6 +224,10 @@ ends in _.dfs-part_ beside it, and is removed if the command fails or is interru
 # DFS GET SOURCE TARGET
 
 Copies a file or a directory (*-r*) of a cluster to this machine, or to standard output (*-*). All as with *dfs put*.
+
+Each copy is one version of its source. If that is written to meanwhile, even at its end, the copy starts over, and fails after four
+tries or if a part has gone to standard output already. Where you cannot give a new file the owner or group of the one it replaces, the
+finished download is copied into that file in place; this last step is not atomic.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
@@ -266,7 +274,7 @@ Lists directories by name. Without a place: the working directory if it is in a 
 
 # DFS CAT PLACE...
 
-Writes files to standard output.
+Writes files to standard output. If a file is written to meanwhile, its output ends early and the command fails.
 
 *--at* _TIME_
 	As they were then.
@@ -287,9 +295,9 @@ Kind, size, rights, times, access list and the names of extended attributes. A s
 # DFS CP SOURCE... TARGET
 
 Copies within a cluster. A target that is a directory takes the sources under their own names. Files of 256 KiB and more share their
-blocks with the source, so the copy takes no room until one of the two is written. Each file appears whole or not at all. One that is
-overwritten keeps its owner, mode, access list and attributes; its other hard links keep the old contents. Directories that are there
-already keep their rights.
+blocks with the source, so the copy takes no room until one of the two is written. Each file appears as one whole version or not
+at all; one that is written to during four tries fails. One that is overwritten keeps its owner, mode, access list and attributes;
+its other hard links keep the old contents. Directories that are there already keep their rights.
 
 *-r*, *-R*, *--recursive*
 	Directories with all that is in them, down to 512 levels. Symbolic links are copied as links.
@@ -301,7 +309,7 @@ already keep their rights.
 	Both of these.
 
 *-f*, *--force*
-	Put a new file in the place of one that is there, even if you may not write that. Nothing of the old one stays.
+	Replace a file even if you may not write it. If it is not yours either, nothing of it stays.
 
 *-n*, *--no-clobber*
 	Replace nothing.
@@ -376,7 +384,8 @@ if root restores.
 
 The sockets of an embedded or dev cluster that root has started are closed to other users. Given paths inside one mount, the mount runs
 *trash*, *log*, *restore*, *keep*, *ls*, *cat* and *info* for them, with their rights and without showing progress: 8 at a time for a
-user, 32 in all. Other verbs that ask the cluster need root there.
+user. Once 32 run, only users who have none get one, up to 128. A range of *subuid*(5) counts as one user.
+Other verbs that ask the cluster need root there.
 
 # DFS TRASH
 
@@ -409,7 +418,7 @@ The versions of a file, newest first, also of a deleted one. The first column is
 # DFS RESTORE PLACE...
 
 Brings a file or a whole tree back as it was. Files that have not changed are left alone, and what has been added since stays. A file
-that is overwritten keeps today's rights if it has the same owner, and its newer contents are kept as a version.
+that is overwritten keeps today's rights, unless it is another file of another owner, and its newer contents are kept as a version.
 
 *--at* _TIME_
 	As it was then. Required.
@@ -469,6 +478,7 @@ service, or nothing waits for it, nothing is changed.
 *dfs serve http* [_PATH_] [_OPTIONS_]
 	Serves the cluster over HTTP and WebDAV until a signal ends it. This runs *dfs-http*(8), whose page explains the options:
 	*--root*, *--nameserver*, *--listen*, *--cert*, *--key*, *--proxy*, *--anonymous*, *--anonymous-path*, *--anonymous-read-only*,
+	*--anonymous-history*,
 	*--umask*, *--keep-uploads*, *--patience*, *--connections*, *--access-log*, *--log-level*, *--log-file*, *--config*, *--settings*, *--version*.
 
 # DFS TOKEN
@@ -476,10 +486,11 @@ service, or nothing waits for it, nothing is changed.
 A token lets its holder use every gateway of the cluster (*dfs-http*(8)) as one user, never as root. Root manages all tokens. The owner
 of the cluster's root directory manages those of that same user.
 
-*dfs token create* _USER_ [_PATH_] [*--path* _DIR_] [*--read-only*] [*--for* _TIME_]
+*dfs token create* _USER_ [_PATH_] [*--path* _DIR_] [*--read-only*] [*--no-history*] [*--for* _TIME_]
 	Prints a new token, this once: the cluster keeps only its hash. _USER_ is a user of this machine, with the groups that it has now,
 	or _UID_:_GID_[,_GID_...]. The token sees one directory as /: _DIR_, counted from the cluster's root; else _PATH_, in a mount;
-	else the whole cluster. With *--for* it expires after a time like 12h or 90d.
+	else the whole cluster. With *--for* it expires after a time like 12h or 90d. With *--no-history* it can neither see nor
+	restore old versions and deleted files; gateways older than this option refuse such a token.
 
 *dfs token ls* [_PATH_] [*--json*]
 	The id, user, rights, dates and directory of each.

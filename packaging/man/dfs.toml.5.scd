@@ -81,7 +81,7 @@ That user must be able to write in *backup_dir*, and beside *log_file* if old lo
 *patience*, *connections*
 	Numbers.
 
-*anonymous_read_only*, *access_log*
+*anonymous_read_only*, *anonymous_history*, *access_log*
 	True or false.
 
 # EXAMPLES
