@@ -59,6 +59,7 @@ Errno applyBeginTerm(Context& c, schema::BeginTerm::Reader r) {
   c.store.putMeta(MetaKey::HISTORY, history);
   c.store.put(Table::TERM, key(history.term),
               TermRecord{history.name, c.store.applied().index + 1}.encode());
+  setGrace(c.store, r.getGraceSec());
   // A power cut may have taken inodes that clients know: no other gets their numbers.
   auto next = c.store.next();
   next.inode += kInodesPassedOver;

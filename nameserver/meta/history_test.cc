@@ -138,7 +138,7 @@ TEST(Formats, AStoreOfANewerOneIsRefusedAndLeftAsItIs) {
   KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { StateMachine next(w.kv); })) {
     std::string why = e->getDescription().cStr();
     EXPECT_TRUE(why.starts_with("the data of this name server is of version 5")) << why;
-    EXPECT_NE(why.find("up to 3"), std::string::npos) << why;
+    EXPECT_NE(why.find("up to 4"), std::string::npos) << why;
   } else {
     ADD_FAILURE() << "it was opened";
   }

@@ -1,6 +1,15 @@
 #include "nameserver/meta/past.h"
 
 namespace dfs::meta {
+namespace {
+
+std::optional<Key<3>> removalKey(const PastItem& item) {
+  if (item.process == 0 || item.shortLived || item.ending != schema::Ending::DELETED)
+    return std::nullopt;
+  return key(item.process, item.until, item.ino.value);
+}
+
+}  // namespace
 
 PastItem PastItem::decode(Bytes key, Bytes value) {
   return {PastRecord::decode(value), InodeId(keyNumber(key, 0)), keyNumber(key, 1),
@@ -19,6 +28,7 @@ void addPast(Store& store, const PastItem& item) {
   store.put(Table::PAST_LINK, key(item.ino.value, ~item.until),
             PastLinkRecord{item.of, item.cookie}.encode());
   store.put(Table::EXPIRY, key(item.queue.value, item.until, item.ino.value), encodeMark());
+  if (auto k = removalKey(item)) store.put(Table::REMOVAL, *k, encodeMark());
   store.changePast([](PastSums& sums) { sums.entries += 1; });
 }
 
@@ -26,6 +36,7 @@ void erasePast(Store& store, const PastItem& item) {
   bool whole = store.erase(Table::PAST, key(item.of.value, item.cookie, item.until)) &&
                store.erase(Table::PAST_LINK, key(item.ino.value, ~item.until)) &&
                store.erase(Table::EXPIRY, key(item.queue.value, item.until, item.ino.value));
+  if (auto k = removalKey(item)) whole = whole && store.erase(Table::REMOVAL, *k);
   KJ_ASSERT(whole, "an entry of the past lacks a part", item.of, item.ino, item.until);
   store.changePast([](PastSums& sums) { sums.entries -= 1; });
 }
@@ -53,6 +64,31 @@ std::optional<PastItem> placeOf(Store& store, InodeId ino) {
   auto entry = KJ_REQUIRE_NONNULL(store.get(Table::DIRENT, key(directory.value, cookie)),
                                   "a link without its entry", ino);
   return PastItem::standing(directory, cookie, Dirent::decode(entry));
+}
+
+std::optional<PastItem> successorOf(Store& store, const PastItem& item) {
+  if (item.until == 0) return std::nullopt;
+  auto later = firstPast(store, item.of, item.cookie, item.until + 1);
+  if (later && later->name == item.name) return later;
+  KJ_IF_MAYBE(found, store.findName(item.of, bytesOf(item.name))) {
+    return PastItem::standing(item.of, found->cookie, kj::mv(found->entry));
+  }
+  return std::nullopt;
+}
+
+void eachOfName(Store& store, InodeId directory, const std::string& name,
+                kj::FunctionParam<void(const PastItem&)> visit) {
+  auto first = firstCookie(bytesOf(name));
+  for (auto cursor = store.from(Table::PAST, key(directory.value, first)); cursor->valid();
+       cursor->next()) {
+    auto item = PastItem::decode(cursor->key(), cursor->value());
+    if (item.of != directory || item.cookie >= first + kTiebreaks) break;
+    if (item.name == name) visit(item);
+  }
+  KJ_IF_MAYBE(found, store.findName(directory, bytesOf(name))) {
+    found->entry.since = trusted(store.past(), found->entry.since);
+    visit(PastItem::standing(directory, found->cookie, kj::mv(found->entry)));
+  }
 }
 
 Inode heldInode(Store& store, InodeId ino) {
@@ -86,6 +122,13 @@ void putRule(Store& store, const Rule& rule) {
 void eraseRule(Store& store, InodeId directory) {
   if (!store.erase(Table::KEEP, key(directory.value))) return;
   store.changePast([](PastSums& sums) { sums.rules -= 1; });
+}
+
+uint64_t graceNanos(Store& store) {
+  KJ_IF_MAYBE(value, store.get(Table::META, key(static_cast<uint64_t>(MetaKey::GRACE)))) {
+    return decodeNumber(*value) * kNanosPerSec;
+  }
+  return 0;
 }
 
 }  // namespace dfs::meta

@@ -1,11 +1,11 @@
 // How entries leave the past: when their days are over, for lack of room, or at a person's word (P4).
 //
 // Each rule has a queue of entries by age. So a change of its days holds for all of them at once, and the oldest entry of all is at the
-// head of one of few queues.
+// head of one of few queues. Short-lived entries wait in a second queue of their rule until the grace period ends (P2).
 
 #include "common/file_time.h"
 #include "nameserver/meta/operations.h"
-#include "nameserver/meta/past.h"
+#include "nameserver/meta/past_thin.h"
 
 #include <set>
 #include <tuple>
@@ -18,12 +18,13 @@ struct Head {
   InodeId ino;
   InodeId queue;
   bool operator<(const Head& other) const {
-    return std::tie(until, ino) < std::tie(other.until, other.ino);
+    return std::tuple(queue.value < kGraceQueue, until, ino) <
+           std::tuple(other.queue.value < kGraceQueue, other.until, other.ino);
   }
 };
 
 class Queues {
-  // The entries that are to go, oldest first. early: all are.
+  // The entries that are to go: those in their grace period, then the others, each oldest first. early: all are.
  public:
   Queues(Store& store, uint64_t now, bool early)
       : store_(store), sums_(store.past()), now_(now), early_(early) {
@@ -44,7 +45,10 @@ class Queues {
 
   bool isOver(InodeId queue, uint64_t until) {
     constexpr uint64_t kNanosPerDay = 86'400 * kNanosPerSec;
-    return early_ || trusted(sums_, until) + ruleOf(store_, queue).days * kNanosPerDay <= now_;
+    if (early_) return true;
+    auto kept = ruleOf(store_, InodeId(queue.value % kGraceQueue)).days * kNanosPerDay;
+    if (queue.value >= kGraceQueue) kept = std::min(kept, graceNanos(store_));
+    return trusted(sums_, until) + kept <= now_;
   }
 
  private:
@@ -80,14 +84,26 @@ InodeId longerQueue(Store& store, Queues& queues, const PastItem& item, const Ru
   return isTheWay && !queues.isOver(within->queue, item.until) ? within->queue : InodeId();
 }
 
-void expireOne(Context& c, Queues& queues, PastItem item) {
+void requeue(Store& store, PastItem item, InodeId queue) {
+  erasePast(store, item);
+  item.queue = queue;
+  addPast(store, item);
+}
+
+void endGrace(Context& c, Queues& queues, const PastItem& item, const Rule& rule) {
+  if (outlastsGrace(c.store, rule, item)) {
+    requeue(c.store, item, rule.directory);
+    return queues.look(rule.directory);
+  }
+  if (rule.days != 0) closeGap(c.store, item);
+  drop(c, item);
+}
+
+void expireOne(Context& c, Queues& queues, const PastItem& item) {
   auto rule =
       item.cookie == kCookieHead ? ruleOfContents(c.store, item.of) : ruleOf(c.store, item.of);
-  if (auto longer = longerQueue(c.store, queues, item, rule)) {
-    erasePast(c.store, item);
-    item.queue = longer;
-    return addPast(c.store, item);
-  }
+  if (item.inGrace()) return endGrace(c, queues, item, rule);
+  if (auto longer = longerQueue(c.store, queues, item, rule)) return requeue(c.store, item, longer);
   auto sums = c.store.past();
   rule.wholeSince = std::max(trusted(sums, rule.wholeSince), trusted(sums, item.until));
   if (rule.directory) putRule(c.store, rule);
@@ -106,14 +122,16 @@ Errno applyExpire(Context& c, schema::Expire::Reader r, Answer& out) {
     c.store.changePast([now](PastSums& sums) { sums.last = sums.corrected = now; });
   bool early = r.getBytes() != 0;
   auto before = c.store.past().bytes;
+  bool crowded = false;
   for (Queues queues(c.store, now, early); !queues.empty() && out.count < kPastPerCommandMax;
        ++out.count) {
     if (early && before - c.store.past().bytes >= r.getBytes()) break;
     auto head = queues.take();
+    crowded = crowded || (early && head.queue.value < kGraceQueue);
     expireOne(c, queues, holderOf(c.store, head.ino, head.until).value());
     queues.look(head.queue);
   }
-  if (early && out.count != 0) c.store.changePast([now](PastSums& sums) { sums.crowded = now; });
+  if (crowded) c.store.changePast([now](PastSums& sums) { sums.crowded = now; });
   return Errno::OK;
 }
 

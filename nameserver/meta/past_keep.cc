@@ -2,7 +2,7 @@
 
 #include "common/file_time.h"
 #include "nameserver/meta/operations.h"
-#include "nameserver/meta/past.h"
+#include "nameserver/meta/past_thin.h"
 
 namespace dfs::meta {
 namespace {
@@ -21,7 +21,7 @@ uint64_t timeOf(Context& c) {
 
 bool hasStood(Context& c, const Rule& rule, uint64_t since) {
   auto now = timeOf(c);
-  return rule.days != 0 && now - trusted(c.store.past(), since) >= rule.minAgeSec * kNanosPerSec;
+  return rule.isLongLived(trusted(c.store.past(), since), now);
 }
 
 bool isFree(Store& store, const PastItem& item) {
@@ -31,29 +31,52 @@ bool isFree(Store& store, const PastItem& item) {
          !store.has(Table::PAST_LINK, key(item.ino.value, ~item.until));
 }
 
-bool continuesDocument(Context& c, const Rule& rule, const PastItem& item) {
-  // It came in the place of a version that is kept, as editors save: then its last state is wanted too, and one each minute.
-  auto from = item.since - std::min(item.since, rule.minAgeSec * kNanosPerSec);
-  auto before = firstPast(c.store, item.of, item.cookie, from);
-  if (rule.days == 0 || !before || before->cookie != item.cookie ||
-      before->ending == Ending::DELETED)
-    return false;
-  auto later = firstPast(c.store, item.of, item.cookie, before->until + 1);
-  if (later && later->cookie == item.cookie) before = later;
-  return before->ending != Ending::DELETED &&
-         (item.ending == Ending::DELETED || hasStood(c, rule, before->until));
+bool hasGrace(Context& c) {
+  return graceNanos(c.store) != 0 && c.store.past().rules != 0;
+}
+
+uint32_t processOf(Context& c) {
+  // Across all clients.
+  if (c.process == 0 || graceNanos(c.store) == 0) return 0;
+  return static_cast<uint32_t>(checksum(key(c.client.value, c.process))) | 1;
+}
+
+void putInGrace(PastItem& item) {
+  item.shortLived = true;
+  item.queue.value += kGraceQueue;
 }
 
 bool isWorthKeeping(Context& c, const Rule& rule, const PastItem& item, const Inode& named,
                     const Inode* successor) {
+  // With a grace period, what depends on other entries is decided at its end.
   if (hasStood(c, rule, item.since)) return true;
   bool lastName = item.ending != Ending::MOVED && (named.directory() || named.nlink == 1);
   if (lastName && hasStood(c, rule, nanosOf(named.btime))) return true;  // under another name
+  bool decidesNow = rule.days == 0 || graceNanos(c.store) == 0;
   if (named.directory())
-    return lastName && firstPast(c.store, named.ino).has_value();  // it leads to these
+    return decidesNow && lastName && firstPast(c.store, named.ino);  // it leads to these
   // A restore must not cost what was saved a moment ago.
   bool isSetBack = successor != nullptr && successor->mtimeSet && successor->mtime < named.mtime;
-  return (isSetBack && rule.days != 0) || continuesDocument(c, rule, item);
+  return (isSetBack && rule.days != 0) || (decidesNow && continuesDocument(c.store, rule, item));
+}
+
+bool hasRoomForRule(Context& c) {
+  // Beyond the shared limit there is a reserve for each user's first few rules, and one for root.
+  constexpr uint32_t kPerUserMax = 256, kPerUserReserved = 16;
+  auto rules = c.store.past().rules;
+  if (!hasGrace(c)) return rules < kKeepRulesMax;
+  if (c.caller.uid == 0) return rules < 3 * kKeepRulesMax;
+  uint32_t own = 0;
+  for (auto directory : c.store.keysAbove(Table::KEEP, 0, rules))
+    own += heldInode(c.store, InodeId(directory)).uid == c.caller.uid;
+  return own < kPerUserMax && rules < (own < kPerUserReserved ? 2 : 1) * kKeepRulesMax;
+}
+
+void raiseFormat(Store& store) {
+  auto cluster = KJ_ASSERT_NONNULL(store.cluster());
+  cluster.hasPast = true;
+  cluster.hasGrace = graceNanos(store) != 0;
+  store.putMeta(MetaKey::CLUSTER, cluster);
 }
 
 Inode takeContents(Context& c, Inode& file, const std::vector<IndexedRow>& rows, InodeId ino) {
@@ -90,12 +113,13 @@ Outcome<bool> checkKeeping(Context& c, schema::SetKeeping::Reader r) {
   if (!c.caller.owns(*directory)) return Errno::PERM;
   if (rules == 0 && !c.caller.owns(heldInode(c.store, kRootInode))) return Errno::PERM;
   bool isNew = !r.getInherit() && !c.store.has(Table::KEEP, key(r.getDirectory()));
-  if (isNew && rules >= kKeepRulesMax) return Errno::NO_SPACE;
+  if (isNew && !hasRoomForRule(c)) return Errno::NO_SPACE;
   return rules != 0 || (isNew && r.getDays() != 0);
 }
 
 void beginName(Context& c, InodeId directory, uint64_t cookie, Dirent entry) {
   if (entry.since == 0) entry.since = timeOf(c);
+  if (entry.since != 0) entry.process = processOf(c);
   c.store.putName(directory, cookie, entry);
 }
 
@@ -112,8 +136,14 @@ uint64_t endName(Context& c, InodeId directory, uint64_t cookie, const Inode& na
                 directory,
                 cookie,
                 now};
-  if (!isWorthKeeping(c, rule, item, named, successor))
-    return rule.days == 0 || named.directory() ? 0 : since;
+  item.process = processOf(c);
+  item.temporary =
+      item.process != 0 && item.process == entry.process && now - since < kOneActionNanos;
+  if (!isWorthKeeping(c, rule, item, named, successor)) {
+    if (rule.days == 0) return 0;
+    if (graceNanos(c.store) == 0) return named.directory() ? 0 : since;
+    putInGrace(item);
+  }
   if (isFree(c.store, item)) addPast(c.store, item);
   return 0;
 }
@@ -123,7 +153,8 @@ void keepContents(Context& c, Inode& file) {
   if (now == 0) return;
   auto rule = ruleOfContents(c.store, file.ino);
   auto since = trusted(c.store.past(), file.contentsSince);
-  if (rule.days != 0 && !hasStood(c, rule, since != 0 ? since : nanosOf(file.btime))) return;
+  bool isShort = rule.days != 0 && !hasStood(c, rule, since != 0 ? since : nanosOf(file.btime));
+  if (isShort && (!hasGrace(c) || file.size == 0 || file.nlink == 0)) return;
   file.contentsSince = now;
   auto ino = checkInodeNumber(c, InodeId());
   if (rule.days == 0 || !ino.ok()) return;
@@ -133,14 +164,27 @@ void keepContents(Context& c, Inode& file) {
                 kCookieHead,
                 now};
   if (rows.size() > kVersionRowsMax || !isFree(c.store, item)) return;
+  if (isShort) putInGrace(item);
   c.store.keepInode(takeContents(c, file, rows, *ino));
   addPast(c.store, item);
 }
 
+void noteTouch(Context& c, Inode& inode) {
+  if (inode.kind == Kind::FILE && hasGrace(c)) inode.touched = nanosOf(c.now);
+}
+
+void noteChown(Context& c, Inode& inode, uint32_t uid) {
+  if (inode.uid != uid && inode.uid != 0 && hasGrace(c)) inode.formerUid = inode.uid;
+}
+
+void setGrace(Store& store, uint32_t graceSec) {
+  if (graceSec == 0) return;
+  store.put(Table::META, key(static_cast<uint64_t>(MetaKey::GRACE)), encodeNumber(graceSec));
+  if (store.past().rules != 0) raiseFormat(store);
+}
+
 void beginPast(Context& c, uint32_t days, uint32_t minAgeSec) {
-  auto cluster = KJ_ASSERT_NONNULL(c.store.cluster());
-  cluster.hasPast = true;
-  c.store.putMeta(MetaKey::CLUSTER, cluster);
+  raiseFormat(c.store);
   putRule(c.store, {{days, minAgeSec, nanosOf(c.now)}, kRootInode});
   timeOf(c);
 }

@@ -6,6 +6,7 @@
 #include "common/file_time.h"
 #include "common/split.h"
 #include "nameserver/meta/context.h"
+#include "nameserver/meta/past_lineage.h"
 #include "nameserver/meta/past_queries.h"
 #include "nameserver/meta/past_rights.h"
 
@@ -36,25 +37,6 @@ std::vector<std::string> namesTo(Store& store, InodeId ino) {
   return {names.rbegin(), names.rend()};
 }
 
-void eachOfName(Store& store, InodeId directory, const std::string& name,
-                kj::FunctionParam<void(const PastItem&)> visit) {
-  auto first = firstCookie(bytesOf(name));
-  for (auto cursor = store.from(Table::PAST, key(directory.value, first)); cursor->valid();
-       cursor->next()) {
-    auto item = PastItem::decode(cursor->key(), cursor->value());
-    if (item.of != directory || item.cookie >= first + kTiebreaks) break;
-    if (item.name == name) visit(item);
-  }
-  KJ_IF_MAYBE(found, store.findName(directory, bytesOf(name))) {
-    found->entry.since = trusted(store.past(), found->entry.since);
-    visit(PastItem::standing(directory, found->cookie, kj::mv(found->entry)));
-  }
-}
-
-uint64_t endOf(const PastItem& item) {
-  return item.until == 0 ? UINT64_MAX : item.until;
-}
-
 void eachVersion(Store& store, const PastItem& name,
                  kj::FunctionParam<void(PastItem, InodeId contents)> visit) {
   // What the file contained while it had that name, oldest first.
@@ -75,9 +57,15 @@ void eachVersion(Store& store, const PastItem& name,
   if (part.since < endOf(name)) visit(part, name.ino);
 }
 
-PastVersion described(Store& store, std::string path, PastItem item, InodeId contents) {
+PastVersion described(Store& store, std::string path, PastItem item, InodeId contents,
+                      InodeId root) {
   auto inode = heldInode(store, contents);
-  inode.mode = modeInThePast(store, item, inode);
+  auto mode = modeInThePast(store, item, inode, endOf(item) - 1, root ? root : item.of);
+  inode.mode = mode.value_or(0);
+  if (!mode) {  // still listed, so that a restore reports it
+    inode.size = inode.allocated = 0;
+    inode.atime = inode.mtime = inode.ctime = timeOfNanos(item.until);
+  }
   if (item.since == 0) item.since = std::min(nanosOf(inode.btime), endOf(item) - 1);
   return {kj::mv(path), kj::mv(item), attrOf(store, inode)};
 }
@@ -179,6 +167,38 @@ Outcome<std::set<InodeId>> directoriesAt(Store& store, Scope& scope,
   return all;
 }
 
+std::vector<std::string> namesOfScope(Store& store, const Scope& scope) {
+  auto names = namesTo(store, scope.top);
+  for (auto& name : split(scope.path, '/')) names.push_back(name);
+  return names;
+}
+
+PastPiece purgeableOfDocument(Store& store, Scope& scope) {
+  // Of the file at the scope's path, under whatever names. `denied` counts those under other names.
+  PastPiece piece;
+  if (scope.path.empty()) return piece;
+  auto names = namesOfScope(store, scope);
+  if (names.empty()) return piece;
+  auto directories = directoriesAt(store, scope, {names.begin(), names.end() - 1});
+  if (!directories.ok()) return piece;
+  std::set<std::pair<InodeId, uint64_t>> seen;
+  for (auto directory : *directories) {
+    eachEntryOfDocument(store, directory, names.back(), [&](const PastItem& item) {
+      if (piece.found.size() == kPastPerCommandMax) return false;
+      if (!scope.isEarlyEnough(item) || !seen.emplace(item.ino, item.until).second) return true;
+      auto owns = [&](InodeId ino) { return scope.caller.owns(heldInode(store, ino)); };
+      bool underThisName = item.name.empty() || (item.of == directory && item.name == names.back());
+      if (owns(item.ino) || (item.cookie == kCookieHead && owns(item.of))) {
+        piece.found.push_back({"", item, {}});
+      } else if (!underThisName) {
+        piece.denied += 1;
+      }
+      return true;
+    });
+  }
+  return piece;
+}
+
 enum class Next { ENTRY, DIRECTORY, PIECE };  // PIECE: which begins with this entry again
 
 std::string scan(Store& store, Bytes cursor, kj::FunctionParam<Next(const PastItem&)> visit) {
@@ -224,8 +244,7 @@ Next takeToPurge(Store& store, const PastItem& item, bool withOlder, PastPiece& 
 Outcome<std::vector<PastVersion>> PastQueries::versions(schema::PastScope::Reader r) {
   meta::Scope scope(store_, r);
   if (auto refusal = scope.check(); refusal != Errno::OK) return refusal;
-  auto names = meta::namesTo(store_, scope.top);
-  for (auto& name : split(scope.path, '/')) names.push_back(name);
+  auto names = meta::namesOfScope(store_, scope);
   if (names.empty()) return Errno::IS_DIR;
   auto directories = meta::directoriesAt(store_, scope, {names.begin(), names.end() - 1});
   if (!directories.ok()) return directories.err();
@@ -240,7 +259,8 @@ Outcome<std::vector<PastVersion>> PastQueries::versions(schema::PastScope::Reade
   }
   std::vector<PastVersion> all;
   for (auto one = newest.rbegin(); one != newest.rend(); ++one) {
-    all.push_back(meta::described(store_, scope.path, one->second.first, one->second.second));
+    all.push_back(meta::described(store_, scope.path, one->second.first, one->second.second,
+                                  InodeId(r.getRoot())));
   }
   return all;
 }
@@ -266,7 +286,8 @@ Outcome<PastPiece> PastQueries::deleted(schema::PastScope::Reader r, bool recurs
     });
     bytes += path.size() + sizeof(PastVersion);
     if (last)
-      piece.found.push_back(meta::described(store_, kj::mv(path), last->first, last->second));
+      piece.found.push_back(
+          meta::described(store_, kj::mv(path), last->first, last->second, InodeId(r.getRoot())));
     return meta::Next::ENTRY;
   });
   return piece;
@@ -276,6 +297,9 @@ Outcome<PastPiece> PastQueries::purgeable(schema::PastScope::Reader r, Bytes cur
   meta::Scope scope(store_, r);
   if (auto refusal = scope.check(); refusal != Errno::OK) return refusal;
   PastPiece piece;
+  if (cursor.size() != sizeof(meta::Key<3>)) piece = meta::purgeableOfDocument(store_, scope);
+  // The scan begins when nothing of that is left.
+  if (!piece.found.empty()) return PastPiece{kj::mv(piece.found), 0, "again"};
   piece.next = meta::scan(store_, cursor, [&](const meta::PastItem& item) {
     auto name = item.cookie == meta::kCookieHead ? meta::placeOf(store_, item.of) : item;
     if (!name) return meta::Next::DIRECTORY;

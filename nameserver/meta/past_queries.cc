@@ -38,14 +38,16 @@ std::optional<PastItem> nameAt(Store& store, InodeId directory, uint64_t cookie,
   return entryAt(store, directory, cookie, at);
 }
 
-Outcome<PastInode> inodeAt(Store& store, const PastItem& name, uint64_t at) {
+Outcome<PastInode> inodeAt(Store& store, const PastItem& name, uint64_t at, InodeId root) {
   auto inode = heldInode(store, name.ino);
   if (trusted(store.past(), inode.contentsSince) > at) {
     auto version = entryAt(store, name.ino, kCookieHead, at);
     if (!version) return Errno::NO_ENT;
     inode = heldInode(store, version->ino);
   }
-  inode.mode = modeInThePast(store, name, inode);
+  auto mode = modeInThePast(store, name, inode, at, root ? root : name.of);
+  if (!mode) return Errno::NO_ENT;
+  inode.mode = *mode;
   return PastInode{attrOf(store, inode), inode.kept, inode.target};
 }
 
@@ -77,7 +79,7 @@ Outcome<bool> PastQueries::wouldChange(schema::Credentials::Reader by,
   return meta::checkKeeping(c, set);
 }
 
-Outcome<PastInode> PastQueries::lookupAt(InodeId directory, Bytes name, uint64_t at) {
+Outcome<PastInode> PastQueries::lookupAt(InodeId directory, Bytes name, uint64_t at, InodeId root) {
   auto parent = meta::anyDirectory(store_, directory);
   if (!parent.ok()) return parent.err();
   if (name.size() > kNameBytesMax) return Errno::NAME_TOO_LONG;
@@ -92,13 +94,13 @@ Outcome<PastInode> PastQueries::lookupAt(InodeId directory, Bytes name, uint64_t
   for (auto cookie = first; cookie < first + meta::kTiebreaks;
        cookie = meta::nextCookie(store_, directory, cookie + 1)) {
     auto stood = meta::nameAt(store_, directory, cookie, at);
-    if (stood && meta::bytesOf(stood->name) == name) return meta::inodeAt(store_, *stood, at);
+    if (stood && meta::bytesOf(stood->name) == name) return meta::inodeAt(store_, *stood, at, root);
   }
   return Errno::NO_ENT;
 }
 
 Outcome<PastListing> PastQueries::readdirAt(InodeId directory, uint64_t at, uint64_t cookie,
-                                            uint32_t entriesMax) {
+                                            uint32_t entriesMax, InodeId root) {
   auto parent = meta::anyDirectory(store_, directory);
   if (!parent.ok()) return parent.err();
   PastListing listing;
@@ -107,7 +109,7 @@ Outcome<PastListing> PastQueries::readdirAt(InodeId directory, uint64_t at, uint
     if (cookie == UINT64_MAX) return listing;
     auto stood = meta::nameAt(store_, directory, cookie, at);
     if (!stood) continue;
-    auto inode = meta::inodeAt(store_, *stood, at);
+    auto inode = meta::inodeAt(store_, *stood, at, root);
     if (inode.ok()) listing.entries.push_back({stood->name, cookie, kj::mv(*inode)});
   }
   listing.next = cookie;

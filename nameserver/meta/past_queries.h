@@ -49,9 +49,9 @@ class PastQueries {
   bool isKept(InodeId ino) { return store_.inode(ino) == nullptr && holds(ino); }
 
   // past_queries.cc: a tree at one time
-  Outcome<PastInode> lookupAt(InodeId directory, Bytes name, uint64_t at);
+  Outcome<PastInode> lookupAt(InodeId directory, Bytes name, uint64_t at, InodeId root = {});
   Outcome<PastListing> readdirAt(InodeId directory, uint64_t at, uint64_t cookie,
-                                 uint32_t entriesMax);
+                                 uint32_t entriesMax, InodeId root = {});
   std::vector<meta::XattrRecord> xattrs(const PastInode& inode);
 
   // past_lists.cc: across times, by path

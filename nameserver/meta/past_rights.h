@@ -1,5 +1,6 @@
 #pragma once
-// Today's rights close the past too (P5).
+// What a reader may see of the past: today's rights apply to it (P5), and it does not follow a file
+// out of the reader's tree (P6).
 //
 // Thread: the loop's. A function of the store.
 
@@ -7,8 +8,11 @@
 
 namespace dfs::meta {
 
-uint32_t modeInThePast(Store& store, const PastItem& name, const Inode& contents);
-// The mode of what that name stood for, less what its group and others may not do today: with that file, with what has the name now, or
-// in the directories that it was moved into. Files lose their set-id bits, or old programs with known holes would keep their power.
+std::optional<uint32_t> modeInThePast(Store& store, const PastItem& name, const Inode& contents,
+                                      uint64_t at, InodeId root);
+// The mode of what that name stood for at that time, less what is denied today: by that file, by its
+// later versions, or by the directories that these were moved into. Files lose their set-id bits, or
+// old programs with known holes would keep their power.
+// None: it was written in place since, and these contents never were below `root`.
 
 }  // namespace dfs::meta

@@ -167,6 +167,21 @@ TEST(Keys, CookiesOfNamesStayAboveTheDotsAndBelow63Bits) {
   }
 }
 
+TEST(Records, OfAPastWithAGracePeriod) {
+  auto inode = sampleInode();
+  inode.touched = 5;
+  inode.formerUid = 6;
+  auto bytes = inode.encode();
+  EXPECT_EQ(hex(bytes), "03" + hex(sampleInode().encode()).substr(2) +
+                            "000000000000000000050000000000000006000000");
+  EXPECT_EQ(Inode::decode(inode.ino, Bytes(bytes.data(), bytes.size())).encode(), bytes);
+  EXPECT_EQ(again(Dirent{InodeId(2), Kind::FILE, "a", 3, 4}),
+            "03020000000000000001010061030000000000000004000000");
+  EXPECT_EQ(
+      again(PastRecord{InodeId(2), "a", 3, schema::Ending::MOVED, 5, InodeId(6), 7, false, true}),
+      "020200000000000000010061030000000000000004050000000600000000000000070000000001");
+}
+
 TEST(Records, OfThePast) {
   auto kept = sampleInode();
   kept.kept = true;

@@ -146,6 +146,8 @@ Errno applySetattr(Context& c, schema::Setattr::Reader r, Answer& out) {
 
     auto set = r.getSet();
     if (set.getSize() && r.getSize() == 0) keepContents(c, *inode);
+    if (set.getMtime()) noteTouch(c, *inode);
+    if (set.getUid()) noteChown(c, *inode, r.getUid());
     setModeAndOwner(c.caller, r, inode->directory(), *inode);
     followRights(c, *inode, r);
     if (set.getSize()) {

@@ -48,6 +48,7 @@ struct TestWorld {
   uint32_t uid = 0, gid = 0;
   std::vector<uint32_t> groups;
   uint32_t umask = 0;
+  uint32_t process = 0;
 
   bool watch = true;  // compare the store before and after each refusal (slow if it is large)
 
@@ -65,6 +66,7 @@ struct TestWorld {
     auto creds = c.initCredentials();
     creds.setUid(uid);
     creds.setGid(gid);
+    creds.setProcess(process);
     auto list = creds.initGroups(static_cast<uint32_t>(groups.size()));
     for (uint32_t i = 0; i < groups.size(); ++i) list.set(i, groups[i]);
     toWire(now, c.initTime());

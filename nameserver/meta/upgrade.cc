@@ -5,6 +5,8 @@
 //      are kept.
 //   3: keeps a past (past.h), whose files a program that does not know of it would take for damage. No start makes it so, only a command:
 //      until then the program from before can be started again.
+//   4: its past has a grace period, and records of newer versions. A program that does not know of it would apply the log differently.
+//      The first term of a name server that has one makes format 3 so.
 //
 // A crash leaves the old form, or the new one: nothing is committed in between, and each step may be done again.
 

@@ -92,6 +92,7 @@ Errno applySetxattr(Context& c, schema::Setxattr::Reader r, Answer& out) {
     bool acl = *space == XattrSpace::ACCESS_ACL || *space == XattrSpace::DEFAULT_ACL;
     refusal = acl ? changeAcl(c, *inode, name, r) : change(c, *inode, name, r);
     if (refusal != Errno::OK) return refusal;
+    if (*space == XattrSpace::USER && !r.getRemove()) noteTouch(c, *inode);
     c.store.putInode(*inode);
     out.ino = inode->ino;
     return Errno::OK;

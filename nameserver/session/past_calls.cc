@@ -20,6 +20,8 @@ template <typename Results> void putEntries(const std::vector<PastVersion>& all,
     list[i].setUntil(item.until);
     list[i].setEnding(item.ending);
     list[i].setBy(item.by);
+    list[i].setProcess(item.process);
+    list[i].setTemporary(item.temporary);
   }
 }
 
@@ -51,7 +53,8 @@ Task<void> Sessions::lookupAt(CallOrigin caller,
   auto params = context.getParams();
   InodeId directory(params.getDirectory());
   auto look = [&]() {
-    return queries_.past().lookupAt(directory, params.getName(), params.getAt());
+    return queries_.past().lookupAt(directory, params.getName(), params.getAt(),
+                                    InodeId(params.getRoot()));
   };
   co_await admitted(caller);
   auto hold = co_await leases_.use(directory, caller.session);
@@ -85,7 +88,8 @@ Task<void> Sessions::readdirAt(CallOrigin caller,
   auto hold = co_await leases_.use(directory, caller.session);
   co_await replicator_.confirm();
   auto max = std::clamp(params.getEntriesMax(), 1u, kDirEntriesPerAnswerMax);
-  auto listing = queries_.past().readdirAt(directory, params.getAt(), params.getCookie(), max);
+  auto listing = queries_.past().readdirAt(directory, params.getAt(), params.getCookie(), max,
+                                           InodeId(params.getRoot()));
   auto results = context.getResults();
   results.setErr(listing.err());
   if (!listing.ok()) co_return;
@@ -94,6 +98,7 @@ Task<void> Sessions::readdirAt(CallOrigin caller,
   for (unsigned i = 0; i < list.size(); ++i) {
     auto& [name, cookie, inode] = listing->entries[i];
     list[i].setName(meta::bytesOf(name));
+    list[i].setIno(inode.attr.ino.value);
     list[i].setKind(inode.attr.kind);
     list[i].setCookie(cookie);
     if (!leases_.holder(inode.attr.ino)) toWire(inode.attr, list[i].initAttr());  // G10
