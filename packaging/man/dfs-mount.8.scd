@@ -35,6 +35,9 @@ daemons on this machine, made at the first mount, stopped after the last one; th
 *--nameserver* _HOST:PORT_[,...]
 	The name servers of the cluster. _unix:/PATH_ names a socket. May be repeated.
 
+*--snapdir* _NAME_
+	The hidden directory that shows history (_.snap_); *none*: do not show it. See *dfs-past*(7).
+
 *--subdir* _PATH_
 	Mount this directory of the cluster. It is the root of the mount: its _.._ is itself, and nothing above can be reached.
 	It must be there, and no symbolic link may stand in the path.

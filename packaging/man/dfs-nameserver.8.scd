@@ -49,6 +49,9 @@ Nothing here authenticates anybody: keep the ports inside a network that you tru
 	In a new cluster: what is made, removed or renamed is on the disk when the call returns. Without it that happens within a second, or with
 	*fsync*(2), as on a local disk: a power cut of this machine takes the last names with it, but nothing that was synced.
 
+*--keep-grace* _TIME_
+	How long short-lived files and versions are kept before they are thinned (1h); from 1s to 1d.
+
 *--keep-days* _N_
 	In a new cluster: for how long deleted and overwritten files are kept (7); see *dfs-past*(7). *dfs keep* changes it later.
 

@@ -370,9 +370,9 @@ Makes directories.
 
 # THE PAST
 
-What is deleted, replaced by a rename, or emptied and written anew is kept: for 7 days, unless *dfs keep* says otherwise. Two things are
-not kept: what is changed in place (appends, databases, disk images), and what has stood for less than a minute. When space runs short,
-the oldest goes early.
+What is deleted, replaced by a rename, or emptied and written anew is kept: for 7 days, unless *dfs keep* says otherwise. What is changed
+in place (appends, databases, disk images) leaves no version, and what existed for less than a minute is thinned after an hour. When space
+runs short, the oldest goes early.
 
 _TIME_ is 2026-01-31, 2026-01-31T12:00 or "2026-01-31 12:00:30.25" in local time, the same with Z or +01:00, @SECONDS since 1970, or an
 age like 90s, 2h or 3d by this machine's clock. In a mount, _DIR_/.snap/_TIME_ is the directory as it was, read-only; ages do not work
@@ -394,10 +394,12 @@ Other verbs that ask the cluster need root there.
 
 *dfs trash restore* _PLACE_... [*--to* _PLACE_] [*--all*]
 	Brings back a deleted file or tree, and the deleted directories above it; of a directory that is there, what was deleted in it.
-	It takes the last run of deletions there that had no pause of over a minute, or with *--all* all that is kept. Nothing is overwritten.
+	A tree comes back as it was when deleted; otherwise it takes the last run of deletions without a pause of over a minute (*dfs-past*(7)).
+	*--all* takes all that is kept. Nothing is overwritten.
 
 *dfs trash purge* _PLACE_... [*--before* _TIME_] [*-y* | *--yes*]
 	Gives up your deleted files *and old versions* at and below a place for good; as root, everybody's. Without *--yes* it shows its plan.
+	Purging a file covers its earlier names too, and the deleted backup and swap files of editors.
 
 *-q*, *--quiet*; *-v*, *--verbose*; *--json*
 	As with *dfs restore*.
@@ -440,7 +442,7 @@ Shows what is kept in a directory and below. With options its owner sets that.
 	For so long, 3660 at most. 0 keeps nothing.
 
 *--min-age* _DURATION_
-	What has stood for less is not kept. 0s keeps everything, temporary files too.
+	What existed for less is kept only for the grace period, an hour. 0s keeps everything, temporary files too.
 
 *--inherit*
 	Drop the directory's own rule: that of the one above holds.

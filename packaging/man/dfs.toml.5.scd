@@ -33,7 +33,7 @@ That user must be able to write in *backup_dir*, and beside *log_file* if old lo
 
 # NAME.TOML
 
-*data*, *user*, *replicas*, *http*, *id*, *backup_every*, *backup_dir*, *log_level*, *log_file*
+*data*, *user*, *replicas*, *http*, *id*, *keep_grace*, *backup_every*, *backup_dir*, *log_level*, *log_file*
 	Strings.
 
 *listen*, *advertise*
@@ -58,7 +58,7 @@ That user must be able to write in *backup_dir*, and beside *log_file* if old lo
 
 # CLIENT.TOML
 
-*subdir*, *http*, *data*, *log_level*, *log_file*
+*subdir*, *snapdir*, *http*, *data*, *log_level*, *log_file*
 	Strings.
 
 *nameserver*, *option*
