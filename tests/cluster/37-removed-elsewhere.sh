@@ -2,7 +2,7 @@
 # What one mount removes takes no room any more though another one has looked at it, and knows it still; only what a program there has open
 # stays until that has closed it.
 . "$(dirname "$0")/lib.sh"
-up --stores 2 --mounts 2 --replicas 2
+DFS_KEEP_GRACE=1s up --stores 2 --mounts 2 --replicas 2
 used() { du -sm "$ROOT/c/store1/segments" | cut -f 1; }
 inodes() { "$DFS" status --root "$ROOT/c" | awk '$1 == "data" { print $2 }'; }
 before=$(inodes)

@@ -2,7 +2,7 @@
 # One of three stores is lost for good under tar, git and sqlite on two mounts: no error, removals free space, and all gets two copies again
 # without a command, so that another one may be lost too. A new disk in its place gets them as well.
 . "$(dirname "$0")/lib.sh"
-DFS_REPLACE_AFTER=20 up --stores 3 --mounts 2 --replicas 2
+DFS_KEEP_GRACE=1s DFS_REPLACE_AFTER=20 up --stores 3 --mounts 2 --replicas 2
 used() { du -sm "$ROOT"/c/store[13]/segments | awk '{ sum += $1 } END { print sum }'; }
 work() { # DIRECTORY: until it is told to stop; the number of rounds is left in $ROOT
   local round=0

@@ -30,7 +30,7 @@ truncate -s 3G "$ROOT/image"
 mkfs.ext4 -q -m 0 "$ROOT/image"
 mkdir "$ROOT/c"
 mount -o loop "$ROOT/image" "$ROOT/c"
-up --stores 2 --mounts 1 --replicas 2
+DFS_KEEP_GRACE=1s up --stores 2 --mounts 1 --replicas 2
 ns=$(python3 -c "import json; print(json.load(open('$ROOT/c/cluster.json'))['nameservers'][0]['address'])")
 mkdir -p "$M1/top/sub/deep" "$ROOT/a" "$ROOT/b"
 echo inside > "$M1/top/sub/f"
