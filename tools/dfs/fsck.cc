@@ -7,6 +7,7 @@
 #include "common/name_text.h"
 #include "tools/dev/command_failure.h"
 #include "tools/dfs/fsck_repair.h"
+#include "tools/rescue/changed_files.h"
 
 #include <kj/debug.h>
 #include <nlohmann/json.hpp>
@@ -36,6 +37,7 @@ struct Copy {
   uint64_t digest = 0;
   bool bad = false;  // does not match its sums
   uint32_t length = 0;
+  uint32_t intact = 0;  // of a bad one: bytes before the first unit that cannot be repaired
   bool sameAs(const Copy& other) const {
     return epoch == other.epoch && version == other.version && committed == other.committed &&
            digest == other.digest;
@@ -55,11 +57,18 @@ struct Named {
   uint32_t end;
 };
 
+struct UsedBlock {
+  BlockUse row;
+  BlockUser user = BlockUser::FILE;
+  uint64_t backupEpoch = 0;
+};
+
 struct Picture {
   // One look at the whole cluster.
   View view;
   std::map<NodeId, std::map<BlockId, Copy>> stores;  // of those that answered
   std::map<BlockId, Named> named;
+  std::vector<UsedBlock> used;
   std::set<NodeId> silent;
 };
 
@@ -71,6 +80,7 @@ struct Problem {
   BlockId block = {};
   uint64_t ino = 0;  // of the file that names it; 0: none
   uint64_t index = 0;
+  bool note = false;  // a loss in history alone: neither error nor warning
 };
 using Problems = std::map<std::string, Problem>;  // by a stable key, so that rounds can be compared
 
@@ -85,12 +95,31 @@ std::map<BlockId, Copy> listStore(ClusterClient& cluster, const NodeInfo& node) 
     auto answer = cluster.ask(request.send());
     for (auto b : answer.getBlocks()) {
       above = b.getBlock();
-      blocks[BlockId(above)] = {b.getEpoch(),  b.getVersion(), b.getCommitted(),
-                                b.getDigest(), b.getBad(),     b.getLength()};
+      blocks[BlockId(above)] = {b.getEpoch(), b.getVersion(), b.getCommitted(), b.getDigest(),
+                                b.getBad(),   b.getLength(),  b.getIntact()};
     }
     atEnd = answer.getAtEnd() || answer.getBlocks().size() == 0;
   }
   return blocks;
+}
+
+std::vector<UsedBlock> listUses(ClusterClient& cluster) {
+  std::vector<UsedBlock> used;
+  for (;;) {
+    auto request = cluster.admin().blockUsesRequest();
+    if (!used.empty()) {
+      request.getAfter().setBlock(used.back().row.block.value);
+      request.getAfter().setIno(used.back().row.ino.value);
+      request.getAfter().setIndex(used.back().row.index);
+    }
+    auto answer = cluster.ask(request.send());
+    auto uses = answer.getUses();
+    if (uses.size() == 0) return used;
+    for (auto u : uses)
+      used.push_back({{BlockId(u.getBlock()), InodeId(u.getIno()), u.getIndex(), u.getEnd()},
+                      u.getUser(),
+                      u.getBackupEpoch()});
+  }
 }
 
 Picture look(ClusterClient& cluster) {
@@ -121,6 +150,15 @@ Picture look(ClusterClient& cluster) {
     }
     atEnd = answer.getAtEnd() || answer.getBlocks().size() == 0;
   }
+  auto failure = kj::runCatchingExceptions([&]() { picture.used = listUses(cluster); });
+  KJ_IF_MAYBE(e, failure) {
+    if (errnoOf(*e) != Errno::NOT_SUP) kj::throwFatalException(kj::mv(*e));
+    // An older name server tells one row for each block.
+    for (auto& [block, one] : picture.named) {
+      if (one.use == schema::Admin::Use::ROW)
+        picture.used.push_back({{block, InodeId(one.ino), one.index, one.end}});
+    }
+  }
   return picture;
 }
 
@@ -140,7 +178,8 @@ struct Copies {
   std::set<std::string> badOn, lacking, away;  // stores; of those that are away with the reason
   bool differ = false;
   bool hope = false;  // one that is away may have a good one
-  uint32_t longest = 0;
+  uint32_t longest = 0, intact = 0;  // bytes, of the best
+  uint64_t epoch = 0;                // of the last write
   std::string versions;  // they move while it is being written
 };
 
@@ -176,7 +215,12 @@ Copies copiesOf(const Picture& picture, BlockId block, const ChainInfo& chain) {
     copies.longest = std::max(copies.longest, copy->second.length);
     copies.versions += std::to_string(copy->second.version) + " ";
     copies.bad += copy->second.bad;
-    if (copy->second.bad) copies.badOn.insert(name);
+    copies.epoch = std::max(copies.epoch, copy->second.epoch);
+    copies.intact = std::max(copies.intact, copy->second.bad ? copy->second.intact : kBlockBytes);
+    if (copy->second.bad) {
+      copies.badOn.insert(name);
+      continue;  // the marks of lost units change its digest
+    }
     if (first == nullptr) first = &copy->second;
     copies.differ = copies.differ || !first->sameAs(copy->second);
   }
@@ -184,12 +228,17 @@ Copies copiesOf(const Picture& picture, BlockId block, const ChainInfo& chain) {
 }
 
 void compareNamed(const Picture& picture, Problems& problems) {
-  for (auto& [block, named] : picture.named) {
-    if (named.use != schema::Admin::Use::ROW) continue;
-    auto say = [&, id = block, file = named](const std::string& kind, bool error, std::string one,
-                                             std::string many) {
-      problems[kind + std::to_string(id.value)] = {error, kj::mv(one), kj::mv(many),
-                                                   id,    file.ino,    file.index};
+  for (auto& used : picture.used) {
+    if (used.user == BlockUser::NOBODY) continue;
+    auto& named = used.row;
+    auto block = named.block;
+    auto say = [&](const std::string& kind, bool error, std::string one, std::string many) {
+      // An error is told for each file that shares the block.
+      auto key =
+          kind + std::to_string(block.value) + (error ? "/" + std::to_string(named.ino.value) : "");
+      bool note = error && used.user == BlockUser::HISTORY && !kind.starts_with("differ");
+      problems[key] = {error && !note,  kj::mv(one), kj::mv(many), block,
+                       named.ino.value, named.index, note};
     };
     auto chain = picture.view.chain(block.chain());
     if (chain == nullptr) {
@@ -199,15 +248,16 @@ void compareNamed(const Picture& picture, Problems& problems) {
     }
     auto copies = copiesOf(picture, block, *chain);
     auto away = listed(copies.away);
+    bool cutOff = named.end <= copies.intact && copies.intact < kBlockBytes;  // what is lost
     if (copies.whole == 0 && away.empty()) {
       say("lost", true, "is lost: no store has it", "are lost: no store has them");
     } else if (copies.whole == 0) {
       say("away", false, "cannot be checked: no store that has it serves (" + away + ")",
           "cannot be checked: no store that has them serves (" + away + ")");
-    } else if (copies.bad == copies.whole && !copies.hope) {
+    } else if (copies.intact < named.end && !copies.hope) {
       auto on = " matches its sums (" + listed(copies.badOn) + ")";
       say("lost", true, "is lost: no copy of it" + on, "are lost: no copy of them" + on);
-    } else if (copies.bad > 0) {
+    } else if (copies.bad > 0 && !cutOff) {
       auto on = " a copy that does not match its sums and is being replaced (" +
                 listed(copies.badOn) + ")";
       say("bad", false, "has" + on, "have" + on);
@@ -225,6 +275,19 @@ void compareNamed(const Picture& picture, Problems& problems) {
     }
     if (copies.differ)
       say("differ" + copies.versions, true, "has copies that differ", "have copies that differ");
+  }
+}
+
+void findModified(const Picture& picture, Problems& problems) {
+  // Between the backup that was loaded and its loading (H7).
+  auto loadedAt = firstAfter(leapOf(picture.view.version, kVersionBits), kVersionBits);
+  for (auto& [row, user, epochOfBackup] : picture.used) {
+    auto chain = picture.view.chain(row.block.chain());
+    if (epochOfBackup == 0 || user != BlockUser::FILE || chain == nullptr) continue;
+    auto epoch = copiesOf(picture, row.block, *chain).epoch;
+    if (epoch < loadedAt && writtenAfterBackup(row.block, epoch, epochOfBackup))
+      problems["modified" + std::to_string(row.ino.value)] = {false, kModifiedInPlace, "",
+                                                              BlockId(), row.ino.value};
   }
 }
 
@@ -290,7 +353,7 @@ void keepRepeated(Problems& before, const Problems& now) {
 }
 
 std::string textOf(ClusterClient& cluster, const Problem& p) {
-  if (p.block == BlockId()) return p.one;
+  if (p.block == BlockId()) return p.ino == 0 ? p.one : pathOfInode(cluster, p.ino) + ": " + p.one;
   auto text = "block " + std::to_string(p.block.value);
   if (p.ino != 0)
     text += " of " + pathOfInode(cluster, p.ino) + " (piece " + std::to_string(p.index) + ")";
@@ -299,12 +362,14 @@ std::string textOf(ClusterClient& cluster, const Problem& p) {
 
 void print(ClusterClient& cluster, const Problems& problems, bool verbose) {
   // Thousands of blocks may have one cause, which a person needs to read once.
-  std::map<std::pair<bool, std::string>, std::vector<const Problem*>> causes;  // warnings first
+  std::map<std::pair<int, std::string>, std::vector<const Problem*>> causes;  // the gravest last
   for (auto& [key, p] : problems)
-    causes[{p.error, p.block == BlockId() ? p.one : p.many}].push_back(&p);
+    causes[{p.note ? -1 : int(p.error), p.block == BlockId() ? p.one : p.many}].push_back(&p);
   for (auto& [cause, all] : causes) {
-    std::string severity = cause.first ? "error: " : "warning: ";
-    bool each = verbose || all.size() == 1;
+    std::string severity = all[0]->error  ? "error: "
+                           : all[0]->note ? "note, history only: "
+                                          : "warning: ";
+    bool each = verbose || all.size() == 1 || all[0]->block == BlockId();
     if (!each) {
       std::cout << severity << all.size() << " blocks " << shown(cause.second)
                 << (all[0]->ino == 0 ? "" : "; --verbose names their files") << "\n";
@@ -329,13 +394,21 @@ struct Checked {
 int report(ClusterClient& cluster, const Checked& checked, const Output& output) {
   auto& [problems, picture, kept, inodes, rows] = checked;
   size_t errors = checked.errors();
-  size_t warnings = problems.size() - errors;
+  size_t warnings =
+      std::count_if(problems.begin(), problems.end(), [](auto& p) { return !p.second.note; }) -
+      errors;
   if (output.json) {
     Json all = {{"schema", 1},      {"inodes", inodes},     {"rows", rows},
                 {"errors", errors}, {"warnings", warnings}, {"problems", Json::array()}};
-    for (auto& [key, p] : problems)
-      all["problems"].push_back(
-          {{"severity", p.error ? "error" : "warning"}, {"text", textOf(cluster, p)}});
+    all["notes"] = Json::array();
+    for (auto& [key, p] : problems) {
+      auto text = textOf(cluster, p);
+      if (p.note) {
+        all["notes"].push_back(text);
+      } else {
+        all["problems"].push_back({{"severity", p.error ? "error" : "warning"}, {"text", text}});
+      }
+    }
     std::cout << dumped(all) << "\n";
   } else {
     print(cluster, problems, output.verbose);
@@ -355,6 +428,7 @@ Checked check(ClusterClient& cluster) {
     picture = look(cluster);
     auto found = checkNames(cluster, inodes, rows);
     compareNamed(picture, found);
+    findModified(picture, found);
     kept = compareStores(picture, found);
     for (auto id : picture.silent) {
       auto node = picture.view.node(id);

@@ -49,9 +49,13 @@ std::vector<FoundBlocks::Copy> FoundBlocks::copiesOf(BlockId block) {
   return copies;
 }
 
-uint32_t FoundBlocks::lengthOf(BlockId block) {
+bool FoundBlocks::has(const Uuid& store) const {
+  return std::any_of(stores_.begin(), stores_.end(), [&](auto& one) { return one.first == store; });
+}
+
+StoredBlock FoundBlocks::newest(BlockId block) {
   auto copies = copiesOf(block);
-  return copies.empty() ? 0 : copies[0].state.length;
+  return copies.empty() ? StoredBlock() : copies[0].state;
 }
 
 kj::Maybe<BlockId> FoundBlocks::after(BlockId block) {

@@ -22,7 +22,8 @@ class FoundBlocks {
   // A copy on a store that did not serve in it may be older. Unless it is the last one, a chain may have moved to any other store since.
 
   FoundBlock read(BlockId block, uint32_t bytesMax);
-  uint32_t lengthOf(BlockId block);
+  StoredBlock newest(BlockId block);  // all zero if there is none
+  bool has(const Uuid& store) const;
   kj::Maybe<BlockId> after(BlockId block);  // the next that any store has
 
  private:

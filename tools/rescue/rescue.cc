@@ -8,6 +8,7 @@
 #include "nameserver/raft/raft_replicator.h"
 #include "tools/dev/command_failure.h"
 #include "tools/rescue/backup_files.h"
+#include "tools/rescue/changed_files.h"
 #include "tools/rescue/tree_writer.h"
 #include "tools/rescue/untouched_directory.h"
 
@@ -21,6 +22,9 @@ namespace dfs {
 namespace {
 
 namespace fs = std::filesystem;
+
+constexpr const char* kChangesUnknown =
+    "this backup does not record when it began: files modified in place since may go unnoticed\n";
 
 Task<void> replayLog(Env& env, Kv& kv, StateMachine& machine) {
   StateMachineApplier applier(machine);
@@ -127,6 +131,8 @@ class Rescue {
     auto in = backup.open();
     readDump(in, names_.get()).wait(io_.waitScope);
     StateMachine upgraded(*names_);
+    setBackupEpochs(*names_, backup.info.epochs);
+    if (backup.info.epochs.empty()) std::cout << kChangesUnknown;
   }
 
   kj::AsyncIoContext io_ = kj::setupAsyncIo();
@@ -164,6 +170,17 @@ int loadBackup(const std::vector<std::string>& from, const std::string& data, bo
   });
   auto in = backup.open();
   loadNames(real.env, in).wait(io.waitScope);
+  auto failure = kj::runCatchingExceptions([&]() {
+    if (backup.info.epochs.empty()) {
+      std::cout << kChangesUnknown;
+    } else {
+      listChangedFiles(real.env, io.waitScope, *real.env.disk.openKv("store").wait(io.waitScope),
+                       from);
+    }
+  });
+  KJ_IF_MAYBE(e, failure)
+    std::cerr << "dfs: run `dfs fsck` to list the files modified since: " << sentenceOfFailure(*e)
+              << "\n";
   std::cout << "loaded into " << shown(data)
             << "; start dfs-nameserver there, without --create, at the address that it had\n";
   return kExitOk;

@@ -3,6 +3,7 @@
 #include "common/config.h"
 #include "common/name_text.h"
 #include "tools/dev/command_failure.h"
+#include "tools/rescue/changed_files.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -44,7 +45,7 @@ const char* wordsOf(FoundBlock::Doubt doubt) {
 }  // namespace
 
 TreeWriter::TreeWriter(Kv& names, FoundBlocks& blocks, const std::string& to)
-    : names_(names), blocks_(blocks), root_(must(open(to.c_str(), kDirectory))) {}
+    : kv_(names), names_(names), blocks_(blocks), root_(must(open(to.c_str(), kDirectory))) {}
 
 int TreeWriter::must(int result) {
   if (result >= 0) return result;
@@ -67,6 +68,7 @@ template <typename Work> void TreeWriter::attempt(const std::string& path, Work 
 }
 
 Rescued TreeWriter::write(bool namesAreOld) {
+  if (!namesAreOld) loadedAt_ = firstAfter(names_.lastLeap().number, kVersionBits);
   attempt("", [&]() { writeEntries(root_, kRootInode, ""); });
   attempt("", [&]() { writeLooseBlocks(namesAreOld); });
   attempt("", [&]() { writeAttributes({root_, ".", ""}, known(names_.getattr(kRootInode))); });
@@ -119,6 +121,7 @@ void TreeWriter::writeFile(const Entry& entry, const InodeAttr& attr) {
   kj::AutoCloseFd file(must(openat(entry.directory, entry.name.c_str(), kNewFile, 0600)));
   std::map<FoundBlock::Doubt, std::pair<uint64_t, uint64_t>>
       doubts;  // the first byte, and how many blocks
+  bool modified = false;
   for (uint64_t next = 0;;) {
     auto rows = known(names_.rows(attr.ino, next, UINT64_MAX, kRowsPerAnswerMax));
     if (rows.empty()) break;
@@ -127,12 +130,17 @@ void TreeWriter::writeFile(const Entry& entry, const InodeAttr& attr) {
       auto offset = row.index * attr.blockBytes;
       auto found = blocks_.read(row.block, row.end);
       writeBytes(file, offset, found.bytes);
+      auto epoch = blocks_.newest(row.block).at.epoch;
+      modified =
+          modified || (epoch < loadedAt_ &&
+                       writtenAfterBackup(row.block, epoch, backupEpoch(kv_, row.block.chain())));
       if (found.bytes.size() < row.end) found.doubt = std::max(found.doubt, FoundBlock::SHORT);
       if (found.doubt != FoundBlock::NONE)
         doubts.try_emplace(found.doubt, offset, 0).first->second.second += 1;
     }
   }
   must(ftruncate(file, static_cast<off_t>(attr.size)));
+  if (modified) trouble(entry.path, kModifiedInPlace);
   for (auto& [doubt, where] : doubts) {
     auto blocks = where.second == 1 ? "the block at byte "
                                     : std::to_string(where.second) + " blocks from byte ";
@@ -182,7 +190,7 @@ void TreeWriter::writeLooseBlocks(bool namesAreOld) {
     auto named = names_.namedBlocks(BlockId(block.value - 1), 1);
     if (!named.empty() && named[0].block == block) {
       bool grown = namesAreOld && named[0].use == schema::Admin::Use::ROW &&
-                   blocks_.lengthOf(block) > named[0].end;
+                   blocks_.newest(block).length > named[0].end;
       if (!grown) continue;
     }
     if (done_.looseBlocks++ == 0) {

@@ -44,8 +44,10 @@ class TreeWriter {
   int must(int result);  // of a system call
   void trouble(const std::string& path, const std::string& sentence);
 
+  Kv& kv_;
   Queries names_;
   FoundBlocks& blocks_;
+  uint64_t loadedAt_ = UINT64_MAX;  // the first epoch after these names were loaded from a backup
   bool full_ = false;
   kj::AutoCloseFd root_;
   std::map<InodeId, std::string> linked_;  // files with several names: the first

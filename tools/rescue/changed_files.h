@@ -1,0 +1,22 @@
+#pragma once
+// Lists the files of a loaded backup whose blocks were written after it (H7).
+//
+// Thread: main's, outside the loop.
+
+#include "common/env.h"
+#include "nameserver/meta/block_uses.h"
+
+#include <string>
+#include <vector>
+
+namespace dfs {
+
+inline constexpr const char* kModifiedInPlace =
+    "modified in place since the backup: it may mix old and new contents";
+
+void listChangedFiles(Env& env, kj::WaitScope& scope, Kv& names,
+                      const std::vector<std::string>& paths);
+// On stdout. Reads those of `paths` that are directories of stopped stores, asks the other stores at
+// the addresses in the backup, and names those that it could not check. Changes nothing.
+
+}  // namespace dfs
