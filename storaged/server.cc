@@ -138,7 +138,7 @@ Task<void> StorageServer::Impl::start() {
   co_await bad->load();
   updates = kj::heap<Updates>(env, keeper, *store, *forward, turns, *bad);
   resync = kj::heap<Resync>(env, keeper, *store, *forward, *peers, turns, *bad, pace);
-  scrub = kj::heap<Scrub>(env, *store, turns, *bad, pace, options.scrubSec);
+  scrub = kj::heap<Scrub>(env, *store, turns, *bad, pace, backups, options.scrubSec);
   strays = kj::heap<Strays>(env, keeper, *store, turns);
   links = kj::heap<Links>(env, keeper, *peers);
   parts = kj::heap<AccessParts>(AccessParts{env, keeper, *store, *updates, *resync, turns,
@@ -277,11 +277,13 @@ std::string StorageServer::Impl::statusJson() {
   bool open = heartbeat.get() != nullptr;
   SpaceInfo space{0, 0};
   if (open) space = store->space();
-  size_t serving = 0, syncing = 0, head = 0;
+  size_t serving = 0, syncing = 0, waiting = 0, head = 0;
   for (auto& c : keeper.view().chains) {
     auto state = keeper.stateIn(c.first);
     serving += state == MemberState::SERVING;
     syncing += state == MemberState::SYNCING;
+    waiting += c.second.stateOf(keeper.self()) != nullptr && state != MemberState::SERVING &&
+               state != MemberState::SYNCING;
     head += c.second.head().orDefault(NodeId()) == keeper.self() && keeper.self();
   }
   return dumped(nlohmann::ordered_json{{"schema", 1},
@@ -307,6 +309,7 @@ std::string StorageServer::Impl::statusJson() {
                                        {"chains",
                                         {{"serving", serving},
                                          {"syncing", syncing},
+                                         {"waiting", waiting},
                                          {"head", head},
                                          {"recovering", keeper.recovering().size()},
                                          {"bringingUp", open ? resync->running() : 0}}},
@@ -363,7 +366,7 @@ kj::Promise<void> StorageServer::start() {
 }
 bool StorageServer::ready() {
   return impl_->heartbeat.get() != nullptr && impl_->heartbeat->registered() &&
-         impl_->keeper.mayServe() && impl_->broken.empty();
+         impl_->keeper.mayServe() && impl_->keeper.caughtUpWithChains() && impl_->broken.empty();
 }
 std::string StorageServer::statusJson() {
   return impl_->statusJson();

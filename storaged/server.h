@@ -47,7 +47,7 @@ class StorageServer {
   // Opens the store, listens, and begins to register. Throws with a sentence. The identity is made
   // at the first start in an empty directory; the cluster is taken over at the first registration.
   bool ready();
-  // Registered, with the right to serve.
+  // Registered, with the right to serve, and no chain lacks a replica because this store waits or resyncs.
   std::string statusJson();
   std::string metrics();
   kj::Promise<void> failed();

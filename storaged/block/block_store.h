@@ -31,6 +31,10 @@
 
 namespace dfs {
 
+inline constexpr uint64_t kLostSum = 2;
+// In place of a unit's sum, stored and between stores: no replica has its bytes (B5). It reads as
+// CORRUPT until it is overwritten or cleared.
+
 struct BlockVersion {
   uint64_t epoch = 0;    // of the chain at the block's last update
   uint64_t version = 0;  // counts its updates; 0: there is none
@@ -58,6 +62,8 @@ struct BlockWrite {
   uint32_t clearFrom = kBlockBytes;
   // Bytes from here on mean nothing: those of them below `offset` become zeros, whole units without
   // touching the disk (R1). Equal to the block size: no clearing.
+  uint32_t lostFirst = 0, lostEnd = 0;
+  // These units become lost. REQUIRES: they lie below the write's, with no bytes to keep in between.
 };
 
 struct BlockPiece {
@@ -74,7 +80,7 @@ class BlockInstall {
   virtual ~BlockInstall() noexcept(false) {}
   virtual kj::Promise<Errno> write(uint32_t offset, Bytes data,
                                    kj::ArrayPtr<const uint64_t> sums) = 0;
-  // In order, without overlap. A gap reads as zeros.
+  // In order, without overlap. A gap reads as zeros. A unit with kLostSum becomes lost.
   virtual kj::Promise<Errno> finish(BlockVersion at, bool committed, uint32_t length,
                                     RequestId request) = 0;
 };
@@ -114,6 +120,8 @@ class BlockStore {
   // In order; all chains.
   virtual std::vector<BlockId> uncertain() = 0;
   // Those that are uncommitted or doubtful: after a start, what chain/ has to look at.
+  virtual std::vector<uint64_t> sums(BlockId block, uint32_t firstUnit, uint32_t count) = 0;
+  // As stored: of whole units, padded with zeros. 0: a hole.
   virtual uint64_t digest(BlockId block) = 0;
   // Of its sums and length: equal for equal bytes.
   virtual kj::Promise<Errno> verify(BlockId block) = 0;

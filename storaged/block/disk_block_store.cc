@@ -6,6 +6,8 @@
 
 #include <kj/debug.h>
 
+#include <algorithm>
+
 namespace dfs::block {
 namespace {
 
@@ -161,6 +163,8 @@ Task<Outcome<BlockPiece>> DiskBlockStore::readOnce(BlockId block, BlockRecord r,
   uint32_t first = offset / kUnitBytes;
   uint32_t count = (end - 1) / kUnitBytes - first + 1;
   auto expected = sums(block, first, count);
+  if (std::find(expected.begin(), expected.end(), kLostSum) != expected.end())
+    co_return Errno::CORRUPT;
   auto buffer = alignedBytes(size_t(count) * kUnitBytes);
   // One read over all units that have bytes; what was never written is not asked of the disk.
   uint32_t low = 0, high = count;

@@ -45,6 +45,7 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   kj::Promise<Errno> erase(BlockId block) override;
   std::vector<BlockId> list(BlockId above, uint32_t blocksMax) override;
   std::vector<BlockId> uncertain() override;
+  std::vector<uint64_t> sums(BlockId block, uint32_t firstUnit, uint32_t count) override;
   uint64_t digest(BlockId block) override;
   kj::Promise<Errno> verify(BlockId block) override;
   uint64_t since() override { return cell_->since(); }
@@ -76,7 +77,6 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   kj::Maybe<BlockRecord> record(BlockId block);
   void put(BlockId block, const BlockRecord& record);
   Group group(BlockId block, uint32_t number);
-  std::vector<uint64_t> sums(BlockId block, uint32_t firstUnit, uint32_t count);
   void putSums(BlockId block, uint32_t firstUnit, kj::ArrayPtr<const uint64_t> sums);
   void eraseSums(BlockId block, uint32_t firstUnit);
   Task<Outcome<BlockPiece>> readOnce(BlockId block, BlockRecord record, uint32_t offset,

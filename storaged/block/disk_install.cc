@@ -47,13 +47,13 @@ class DiskInstall final : public BlockInstall {
     size_t rest = data.size() % kUnitBytes;
     uint32_t whole = static_cast<uint32_t>(data.size() / kUnitBytes);
     for (uint32_t from = 0, to = 0; from < whole; from = ++to) {
-      while (to < whole && sums_[first + to] != 0) ++to;
+      while (to < whole && sums_[first + to] != 0 && sums_[first + to] != kLostSum) ++to;
       if (to == from) continue;
       auto run = data.slice(from * kUnitBytes, to * kUnitBytes);
       auto err = co_await store_.segments_.write(slot_, offset + from * kUnitBytes, run);
       if (err != Errno::OK) co_return taken(err);
     }
-    if (rest > 0) {
+    if (rest > 0 && sums.back() != kLostSum) {
       // The last unit of the block: what follows are zeros.
       auto unit = kj::heapArray<kj::byte>(kUnitBytes);
       memset(unit.begin(), 0, unit.size());

@@ -13,7 +13,8 @@ uint64_t DiskBlockStore::bytesWanted(BlockId block, uint32_t offset, size_t byte
   if (offset + bytes > bytesIn(r.slot))
     return (uint64_t(unitsTouched(0, r.length)) + count) * kUnitBytes;  // it moves
   uint64_t wanted = 0;
-  for (auto sum : sums(block, offset / kUnitBytes, count)) wanted += sum == 0 ? kUnitBytes : 0;
+  for (auto sum : sums(block, offset / kUnitBytes, count))
+    wanted += sum == 0 || sum == kLostSum ? kUnitBytes : 0;
   return wanted;
 }
 

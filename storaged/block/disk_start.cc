@@ -211,7 +211,7 @@ Task<void> DiskBlockStore::start() {
       if (!replay.exists) break;
       auto unit = kj::heapArray<kj::byte>(kUnitBytes);
       for (auto& [number, u] : replay.units) {
-        if (!u.check || u.sums.back() == 0) continue;
+        if (!u.check || u.sums.back() == 0 || u.sums.back() == kLostSum) continue;
         auto n = co_await segments_.read(replay.record.slot, number * kUnitBytes, unit);
         KJ_REQUIRE(n.ok(), "a block cannot be read", block.value, nameOf(n.err()));
         memset(unit.begin() + *n, 0, kUnitBytes - *n);
@@ -228,6 +228,8 @@ Task<void> DiskBlockStore::start() {
           earlier.insert(earlier.begin(), hadBase && !replay.wiped ? sums(block, number, 1)[0] : 0);
         if (std::find(earlier.begin(), earlier.end(), sum) != earlier.end()) {
           u.sums.back() = sum;
+        } else if (u.kept == nullptr && std::count(earlier.begin(), earlier.end(), kLostSum) != 0) {
+          u.sums.back() = kLostSum;  // what lies there may be another block's
         } else if (std::find(earlier.begin(), earlier.end(), uint64_t(0)) != earlier.end()) {
           u.sums.back() = 0;
         } else if (u.kept != nullptr) {

@@ -41,6 +41,8 @@ struct DiskBlockStore::Edit {
   uint64_t clearSum = 0;
   uint32_t clearFirst =
       kUnitsPerBlock;  // units from here on that the write does not touch are gone
+  uint32_t lostFirst = 0;
+  std::vector<uint64_t> lostSums;  // of the units from there on that become lost
 };
 
 kj::Promise<Errno> DiskBlockStore::apply(BlockWrite write) {
@@ -83,8 +85,15 @@ Task<Errno> DiskBlockStore::planEdit(Edit& edit, const BlockWrite& write) {
   uint32_t lastUnit = edit.firstUnit + edit.count - 1;
   bool partHead = write.offset % kUnitBytes != 0 || end < (edit.firstUnit + 1) * kUnitBytes;
   bool partTail = end % kUnitBytes != 0 && lastUnit != edit.firstUnit;
+  // An edge unit of which nothing stays is not read: it may be lost.
+  auto keptSum = [&](uint32_t unit, uint64_t sum) -> uint64_t {
+    return write.offset <= unit * kUnitBytes && write.clearFrom <= end ? 0 : sum;
+  };
+  edit.lostFirst = write.lostFirst;
+  edit.lostSums.assign(write.lostEnd - write.lostFirst, kLostSum);
   if (partHead) {
-    auto unit = co_await oldUnit(slot, edit.firstUnit, old.front(), write.clearFrom);
+    auto unit = co_await oldUnit(slot, edit.firstUnit, keptSum(edit.firstUnit, old.front()),
+                                 write.clearFrom);
     if (!unit.ok()) co_return unit.err();
     edit.head = kj::mv(*unit);
     uint32_t at = write.offset % kUnitBytes;
@@ -93,7 +102,7 @@ Task<Errno> DiskBlockStore::planEdit(Edit& edit, const BlockWrite& write) {
     edit.sums.front() = checksum(edit.head);
   }
   if (partTail) {
-    auto unit = co_await oldUnit(slot, lastUnit, old.back(), write.clearFrom);
+    auto unit = co_await oldUnit(slot, lastUnit, keptSum(lastUnit, old.back()), write.clearFrom);
     if (!unit.ok()) co_return unit.err();
     edit.tail = kj::mv(*unit);
     size_t n = end % kUnitBytes;
@@ -109,7 +118,7 @@ Task<Errno> DiskBlockStore::planEdit(Edit& edit, const BlockWrite& write) {
       for (auto sum : gone) edit.clears = edit.clears || sum != 0;
     }
     uint32_t unit = write.clearFrom / kUnitBytes;
-    if (write.clearFrom % kUnitBytes != 0 && unit < edit.firstUnit) {
+    if (write.clearFrom % kUnitBytes != 0 && unit < edit.firstUnit && edit.lostSums.empty()) {
       auto sum = sums(write.block, unit, 1)[0];
       auto bytes = co_await oldUnit(slot, unit, sum, write.clearFrom);
       if (!bytes.ok()) co_return bytes.err();
@@ -124,7 +133,7 @@ Task<Errno> DiskBlockStore::planEdit(Edit& edit, const BlockWrite& write) {
   }
   for (auto sum : old) {
     edit.overwrites = edit.overwrites || sum != 0;
-    edit.grows = edit.grows || sum == 0;
+    edit.grows = edit.grows || sum == 0 || sum == kLostSum;
   }
   edit.record.at = write.at;
   edit.record.length = kj::max(length, end);
@@ -143,6 +152,7 @@ Task<Errno> DiskBlockStore::moveEdit(Edit& edit, const BlockWrite& write) {
   KJ_IF_MAYBE(unit, edit.clearUnit) {
     all[*unit] = edit.clearSum;
   }
+  std::copy(edit.lostSums.begin(), edit.lostSums.end(), all.begin() + edit.lostFirst);
   std::copy(edit.sums.begin(), edit.sums.end(), all.begin() + edit.firstUnit);
   edit.sums = kj::mv(all);
   edit.movedFrom = old.slot;
@@ -229,6 +239,11 @@ Intent DiskBlockStore::intentOf(const Edit& edit, BlockId block) {
     intent.sums.insert(intent.sums.begin(), edit.firstUnit - *unit, 0);
     intent.sums.front() = edit.clearSum;
   }
+  if (!edit.lostSums.empty()) {
+    intent.firstUnit = edit.lostFirst;
+    intent.sums.insert(intent.sums.begin(), edit.firstUnit - edit.lostFirst, 0);
+    std::copy(edit.lostSums.begin(), edit.lostSums.end(), intent.sums.begin());
+  }
   return intent;
 }
 
@@ -245,6 +260,7 @@ void DiskBlockStore::putEdit(const Edit& edit, const BlockWrite& write) {
   KJ_IF_MAYBE(unit, edit.clearUnit) {
     putSums(write.block, *unit, kj::arrayPtr(&edit.clearSum, 1));
   }
+  putSums(write.block, edit.lostFirst, kj::arrayPtr(edit.lostSums.data(), edit.lostSums.size()));
   putSums(write.block, edit.firstUnit, kj::arrayPtr(edit.sums.data(), edit.sums.size()));
   put(write.block, edit.record);
   if (edit.creates) ++blockCount_;

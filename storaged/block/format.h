@@ -33,7 +33,7 @@ inline constexpr uint64_t kTornSum = 1;
 // accepted the unit cannot be read.
 
 constexpr bool occupiesDisk(uint64_t unitSum) {
-  return unitSum != 0;
+  return unitSum != 0 && unitSum != kLostSum;
 }
 
 struct BlockRecord {

@@ -1,5 +1,6 @@
 #include "storaged/chain/bad_blocks.h"
 
+#include "common/checksum.h"
 #include "common/limits.h"
 
 #include <algorithm>
@@ -12,6 +13,7 @@ constexpr const char* kName = "bad-blocks";
 constexpr const char* kNewName = "bad-blocks.new";
 constexpr const char* kLost = "lost";
 constexpr size_t kListBytesMax = kBadBlocksMax * 32;
+constexpr uint64_t kLostRetryMs = 1'000;  // reads of a lost block cause no more repairs than that
 constexpr uint64_t kTendMs =
     2'000;  // between looks at one of them: others may have a good copy again
 
@@ -19,18 +21,30 @@ constexpr uint64_t kTendMs =
 
 BadBlocks::BadBlocks(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& forward,
                      BlockTurns& turns)
-    : env_(env), keeper_(keeper), store_(store), forward_(forward), turns_(turns), tasks_(*this) {}
+    : env_(env),
+      keeper_(keeper),
+      store_(store),
+      forward_(forward),
+      turns_(turns),
+      units_(keeper, store, forward),
+      tasks_(*this) {}
 
 void BadBlocks::taskFailed(kj::Exception&& e) {
   KJ_LOG(ERROR, "work on bad copies ended", e);
   tending_ = false;
 }
 
-bool BadBlocks::stillBad(BlockId block) const {
+uint32_t BadBlocks::Bad::intactBytes() const {
+  uint32_t unit = 0;
+  while (unit < kUnitsPerBlock && !left[unit]) ++unit;
+  return unit * kUnitBytes;
+}
+
+const BadBlocks::Bad* BadBlocks::stillBad(BlockId block) const {
   auto known = bad_.find(block);
-  if (known == bad_.end()) return false;
-  KJ_IF_MAYBE(stored, store_.find(block)) return stored->at == known->second.at;
-  return false;
+  if (known == bad_.end()) return nullptr;
+  bool same = store_.find(block).orDefault(StoredBlock()).at == known->second.at;
+  return same ? &known->second : nullptr;
 }
 
 size_t BadBlocks::lost() const {
@@ -38,12 +52,11 @@ size_t BadBlocks::lost() const {
       std::count_if(bad_.begin(), bad_.end(), [](auto& entry) { return entry.second.lost; }));
 }
 
-void BadBlocks::note(BlockId block, Bad now) {
+void BadBlocks::note(BlockId block, const Bad& now) {
   auto known = bad_.find(block);
   if (known == bad_.end() && bad_.size() >= kBadBlocksMax) return;
-  if (known != bad_.end() && known->second == now) return;
+  if (known == bad_.end() || known->second.lost != now.lost) ++changes_;
   bad_[block] = now;
-  ++changes_;
   if (tending_) return;
   tending_ = true;
   tasks_.add(tend());
@@ -81,7 +94,18 @@ void BadBlocks::found(BlockId block) {
       note(block, {stored->at, false});
       found_.wake();
     }
+    auto bad = stillBad(block);
+    if (bad != nullptr && bad->lost && bad->triedMs &&
+        env_.clock.bootMs() < *bad->triedMs + kLostRetryMs)
+      return;
     if (mending_.insert(block).second) tasks_.add(mend(block, stored->at));
+  }
+}
+
+void BadBlocks::holdsLostUnits(BlockId block) {
+  KJ_IF_MAYBE(stored, store_.find(block)) {
+    auto sums = store_.sums(block, 0, unitsTouched(0, stored->length));
+    note(block, {stored->at, true, lostIn(0, kj::arrayPtr(sums.data(), sums.size()))});
   }
 }
 
@@ -90,54 +114,73 @@ Task<void> BadBlocks::mend(BlockId block, BlockVersion at) {
   KJ_DEFER(mending_.erase(block));
   bool still = false;
   KJ_IF_MAYBE(s, store_.find(block)) still = s->at == at;
-  auto chain = keeper_.view().chain(block.chain());
-  if (!still || chain == nullptr || !keeper_.serves(block.chain())) co_return;
-  auto others = kj::heap<std::vector<NodeId>>();
-  for (auto& m : chain->members) {
-    // Whatever its state: a copy that is not older and matches its sums is what this one was.
-    auto node = keeper_.view().node(m.node);
-    if (node != nullptr && node->online && m.node != keeper_.self()) others->push_back(m.node);
-  }
-  bool allAsked = others->size() + 1 == chain->members.size();
-  auto err = co_await forward_.repair(block, kj::mv(others), at, true);
-  if (err == Errno::OK) {
+  if (still && keeper_.serves(block.chain())) co_await repairInTurn(block);
+}
+
+Task<Repaired> BadBlocks::repairInTurn(BlockId block) {
+  auto result = co_await units_.repair(block);
+  if (result.whole()) {
+    KJ_LOG(INFO, "repaired a bad replica of a block", block);
     repaired(block);
-    co_return;
+    co_return result;
   }
-  Bad now{at, allAsked && err == Errno::NO_BLOCK};
   auto known = bad_.find(block);
-  if (now.lost && (known == bad_.end() || !known->second.lost)) {
-    KJ_LOG(ERROR, "a bad copy of a block cannot be replaced: no other member has a good one",
-           block);
-  }
-  note(block, now);
+  bool wasLost = known != bad_.end() && known->second.lost;
+  // A member that had nothing to offer is not waited for when it becomes unreachable.
+  bool nothingNew = wasLost && result.left.any() && (result.left & ~known->second.left).none();
+  if (nothingNew && result.err != Errno::NO_SPACE) result.lost = true;
+  if (result.lost && !wasLost)
+    KJ_LOG(ERROR, "units of a block are lost: no replica has them", block, result.left.count());
+  KJ_IF_MAYBE(stored, store_.find(block))
+    note(block, {stored->at, result.lost, result.left, env_.clock.bootMs()});
+  co_return result;
+}
+
+Task<Errno> BadBlocks::takeInTurn(NodeId from, BlockId block, BlockVersion atLeast) {
+  auto result = co_await units_.take(from, block, atLeast);
+  if (result.err == Errno::OK && result.left.any()) holdsLostUnits(block);
+  co_return result.err;
+}
+
+kj::Promise<Repaired> BadBlocks::repair(BlockId block) {
+  if (bad_.count(block) == 0) found_.wake();
+  auto work = kj::Promise<Repaired>(takeTurnAndRepair(block)).fork();
+  tasks_.add(work.addBranch().ignoreResult());
+  return work.addBranch();
+}
+
+Task<Repaired> BadBlocks::takeTurnAndRepair(BlockId block) {
+  auto turn = co_await turns_.exclusive(block);
+  if (!keeper_.serves(block.chain())) co_return Repaired{Errno::WRONG_EPOCH};
+  co_return co_await repairInTurn(block);
 }
 
 Task<void> BadBlocks::tend() {
   while (!bad_.empty() || saved_ != changes_) {
     if (saved_ != changes_) co_await save();
     co_await env_.clock.timer().afterDelay(kTendMs * kj::MILLISECONDS);
-    std::vector<BlockId> gone;
+    std::vector<BlockId> news;
     for (auto& [block, bad] : bad_) {
-      if (store_.find(block) == nullptr) gone.push_back(block);
+      bool untried = !bad.triedMs || stillBad(block) == nullptr;
+      if (store_.find(block) == nullptr || (untried && keeper_.serves(block.chain())))
+        news.push_back(block);
     }
-    for (auto block : gone) forget(block);
-    // Where one could be mended the others probably can.
-    for (size_t before = SIZE_MAX; !bad_.empty() && bad_.size() < before;) {
-      before = bad_.size();
-      co_await tendNext();
+    for (auto block : news) co_await recheck(block);
+    // Where the state of one changes, that of the others probably does.
+    for (auto before = changes_ - 1; !bad_.empty() && changes_ != before;) {
+      before = changes_;
+      auto next = bad_.upper_bound(last_);
+      last_ = (next == bad_.end() ? bad_.begin() : next)->first;
+      co_await recheck(last_);
     }
   }
   tending_ = false;
 }
 
-Task<void> BadBlocks::tendNext() {
-  auto next = bad_.upper_bound(last_);
-  if (next == bad_.end()) next = bad_.begin();
-  auto block = last_ = next->first;
+Task<void> BadBlocks::recheck(BlockId block) {
   auto err = co_await verify(block);
   if (err != Errno::CORRUPT) {
-    forget(block);  // it was written to since, or the disk gives the right bytes again
+    forget(block);  // it was deleted or written to since, or the disk gives the right bytes again
     co_return;
   }
   KJ_IF_MAYBE(stored, store_.find(block)) {
@@ -186,7 +229,8 @@ Task<void> BadBlocks::load() {
     uint64_t id = 0;
     std::string lost;
     words >> id >> lost;
-    KJ_IF_MAYBE(stored, store_.find(BlockId(id))) note(BlockId(id), {stored->at, lost == kLost});
+    KJ_IF_MAYBE(stored, store_.find(BlockId(id)))
+      note(BlockId(id), {stored->at, lost == kLost, ~UnitSet()});
   }
 }
 

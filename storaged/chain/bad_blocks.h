@@ -1,5 +1,5 @@
 #pragma once
-// Copies here that do not match their sums: replaced by another member's if one has a good one, and told until then.
+// Copies here that do not match their sums: repaired from the other members' units, and told until then.
 //
 // Thread: the loop's. Owner: Server; outlives who reports here. Invariants:
 //   1. Nothing is forgotten but what has become good or was deleted, up to kBadBlocksMax; what is found beyond that is found again
@@ -12,7 +12,9 @@
 
 #include "common/waiting.h"
 #include "storaged/chain/block_turns.h"
-#include "storaged/chain/forward.h"
+#include "storaged/chain/unit_repair.h"
+
+#include <optional>
 
 namespace dfs {
 
@@ -22,8 +24,11 @@ class BadBlocks final : private kj::TaskSet::ErrorHandler {
  public:
   struct Bad {
     BlockVersion at;
-    bool lost = false;  // every other member was asked, and none has a good one
-    bool operator==(const Bad&) const = default;
+    bool lost = false;                     // no member has a good replica of `left`
+    UnitSet left = {};                     // what the last repair could not find
+    std::optional<uint64_t> triedMs = {};  // when that was
+
+    uint32_t intactBytes() const;  // before the first of `left`
   };
 
   BadBlocks(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& forward, BlockTurns& turns);
@@ -35,10 +40,17 @@ class BadBlocks final : private kj::TaskSet::ErrorHandler {
   // It did not match. Whoever calls may hold its turn.
   kj::Promise<void> nextFound() { return found_.next(); }  // one that was not known
 
+  void holdsLostUnits(BlockId block);  // as found(), where the disk is not to blame
+
+  Task<Repaired> repairInTurn(BlockId block);
+  Task<Errno> takeInTurn(NodeId from, BlockId block, BlockVersion atLeast);
+  // As UnitRepair's, with its requirements; the outcome is noted here.
+  kj::Promise<Repaired> repair(BlockId block);  // takes the turn itself, and may be cancelled
+
   Task<Errno> takeFrom(NodeId node, BlockId block);
   // As StoreAdmin.mend.
 
-  bool stillBad(BlockId block) const;  // and not written to since
+  const Bad* stillBad(BlockId block) const;  // null also if it was written to since
   const std::map<BlockId, Bad>& all() const { return bad_; }
   size_t lost() const;
   uint64_t changes() const { return changes_; }  // grows with each
@@ -46,12 +58,13 @@ class BadBlocks final : private kj::TaskSet::ErrorHandler {
   int64_t repairedAtSec() const { return repairedAtSec_; }  // the last one, since 1970
 
  private:
-  void note(BlockId block, Bad now);
+  void note(BlockId block, const Bad& now);
   void forget(BlockId block);
   void repaired(BlockId block);
   Task<void> mend(BlockId block, BlockVersion at);
   Task<void> tend();
-  Task<void> tendNext();
+  Task<Repaired> takeTurnAndRepair(BlockId block);
+  Task<void> recheck(BlockId block);
   Task<Errno> verify(BlockId block);
   Task<void> save();
   void taskFailed(kj::Exception&& e) override;
@@ -61,6 +74,7 @@ class BadBlocks final : private kj::TaskSet::ErrorHandler {
   BlockStore& store_;
   Forward& forward_;
   BlockTurns& turns_;
+  UnitRepair units_;
 
   std::map<BlockId, Bad> bad_;
   std::set<BlockId> mending_;

@@ -100,13 +100,13 @@ kj::Promise<std::vector<RoomAnswer>> Forward::sendSmall(const std::vector<Update
   });
 }
 
-Task<Errno> Forward::whole(NodeId to, uint64_t epoch, BlockId block) {
-  kj::Promise<Errno> sent = sendWhole(to, epoch, block);
+Task<Errno> Forward::whole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost) {
+  kj::Promise<Errno> sent = sendWhole(to, epoch, block, lost);
   auto answer = co_await bounded(to, 3 * kForwardTryMs, kj::mv(sent), Errno::AGAIN);
   co_return answer;
 }
 
-Task<Errno> Forward::sendWhole(NodeId to, uint64_t epoch, BlockId block) {
+Task<Errno> Forward::sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost) {
   auto replica = co_await peers_.replica(to);
   StoredBlock stored;
   KJ_IF_MAYBE(s, store_.find(block)) {
@@ -120,8 +120,9 @@ Task<Errno> Forward::sendWhole(NodeId to, uint64_t epoch, BlockId block) {
     auto extent = nextDataExtent(*filled, offset, stored.length, kSkippedHoleBytesMin);
     uint32_t hole = extent.offset - offset, bytes = extent.bytes;
     offset = extent.offset;
-    auto piece = co_await store_.read(block, offset, bytes);
+    auto piece = co_await salvage(store_, block, offset, bytes);
     if (!piece.ok()) co_return piece.err();
+    if ((lostIn(offset, piece->sums) & ~lost).any()) co_return Errno::CORRUPT;
     if (piece->data.size() != bytes) co_return Errno::IO;
     auto req = replica.installRequest(capnp::MessageSize{bytes / 8 + 600, 0});
     fillAt(req.initAt(), epoch);
@@ -168,24 +169,25 @@ Task<RoomAnswer> Forward::sendReserve(NodeId to, uint64_t epoch, BlockId block, 
 }
 
 Task<FetchedPiece> Forward::fetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
-                                  bool asItLies) {
+                                  Fetch how) {
   FetchedPiece silent;
   silent.err = Errno::AGAIN;
-  kj::Promise<FetchedPiece> sent = sendFetch(from, block, offset, bytes, asItLies);
+  kj::Promise<FetchedPiece> sent = sendFetch(from, block, offset, bytes, how);
   auto bound = bounded(from, kFetchTryMs, kj::mv(sent), kj::mv(silent));
   auto answer = co_await kj::mv(bound);
   co_return kj::mv(answer);
 }
 
 Task<FetchedPiece> Forward::sendFetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
-                                      bool asItLies) {
+                                      Fetch how) {
   auto replica = co_await peers_.replica(from);
   auto req = replica.fetchRequest();
   fillAt(req.initAt(), keeper_.epochOf(block.chain()));
   req.setBlock(block.value);
   req.setOffset(offset);
   req.setBytes(bytes);
-  req.setAsItLies(asItLies);
+  req.setAsItLies(how == Fetch::AS_IT_LIES);
+  req.setSalvage(how == Fetch::SALVAGE);
   auto answer = co_await req.send();
   FetchedPiece piece;
   piece.err = answer.getErr();
@@ -193,14 +195,13 @@ Task<FetchedPiece> Forward::sendFetch(NodeId from, BlockId block, uint32_t offse
   piece.state = fromWire(answer.getState());
   auto data = answer.getData();
   auto sums = answer.getSums();
-  if (data.size() > bytes || piece.state.length > kBlockBytes ||
-      (data.size() > 0 && !sumsMatch(offset, data, sums))) {
-    piece.err = Errno::CORRUPT;
-    co_return kj::mv(piece);
-  }
   piece.data = kj::heapArray<kj::byte>(data);
   piece.sums = kj::heapArray<uint64_t>(sums.size());
   for (uint32_t i = 0; i < sums.size(); ++i) piece.sums[i] = sums[i];
+  for (auto sum : answer.getExpected()) piece.expected.push_back(sum);
+  if (data.size() > bytes || piece.state.length > kBlockBytes ||
+      !sumsMatchOrLost(offset, data, piece.sums))
+    piece.err = how == Fetch::SALVAGE ? Errno::AGAIN : Errno::CORRUPT;
   co_return kj::mv(piece);
 }
 
@@ -244,14 +245,13 @@ Task<Errno> Forward::installFrom(NodeId from, BlockId block, BlockVersion atLeas
                                  bool asItLies) {
   kj::Maybe<kj::Own<BlockInstall>> install;
   StoredBlock first;
+  auto how = asItLies ? Fetch::AS_IT_LIES : Fetch::VERIFIED;
   for (uint32_t offset = 0;;) {
-    auto piece = co_await fetch(from, block, offset, kReadBytesMax, asItLies);
+    auto piece = co_await fetch(from, block, offset, kReadBytesMax, how);
     if (piece.err != Errno::OK) co_return piece.err;
     if (install == nullptr) {
       first = piece.state;
-      bool older = first.at.epoch != atLeast.epoch ? first.at.epoch < atLeast.epoch
-                                                   : first.at.version < atLeast.version;
-      if (older) co_return Errno::STALE;
+      if (older(first.at, atLeast)) co_return Errno::STALE;
       auto opened = co_await store_.install(block, first.length);
       if (!opened.ok()) co_return opened.err();
       install = kj::mv(*opened);

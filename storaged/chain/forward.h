@@ -10,6 +10,7 @@
 #include "storaged/block/block_store.h"
 #include "storaged/chain/payload.h"
 #include "storaged/chain/peers.h"
+#include "storaged/chain/salvage.h"
 
 namespace dfs {
 
@@ -29,7 +30,14 @@ struct FetchedPiece {
   StoredBlock state;
   kj::Array<kj::byte> data;
   kj::Array<uint64_t> sums;
+  std::vector<uint64_t> expected;
 };
+
+enum class Fetch { VERIFIED, AS_IT_LIES, SALVAGE };  // see BlockReplica.fetch
+
+inline bool older(BlockVersion a, BlockVersion b) {
+  return a.epoch != b.epoch ? a.epoch < b.epoch : a.version < b.version;
+}
 
 StoredBlock fromWire(schema::BlockState::Reader r);
 
@@ -46,13 +54,14 @@ class Forward {
   };
   Task<RoomAnswer> update(NodeId to, kj::Own<Payload> payload, Step step);
   // NO_BLOCK, STALE: the successor needs the whole block. AGAIN after kForwardTryMs.
-  Task<Errno> whole(NodeId to, uint64_t epoch, BlockId block);
-  // The block as it lies here. REQUIRES: the caller has the block's exclusive turn.
+  Task<Errno> whole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost);
+  // The block as it lies here. CORRUPT: a unit that is not among `lost` cannot be read.
+  // REQUIRES: the caller has the block's exclusive turn.
   Task<RoomAnswer> reserve(NodeId to, uint64_t epoch, BlockId block, uint32_t offset,
                            uint32_t bytes, uint32_t clearFrom);
   Task<FetchedPiece> fetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
-                           bool asItLies = false);
-  // Its sums have been compared. AGAIN after kFetchTryMs. asItLies: see BlockReplica.fetch.
+                           Fetch how = Fetch::VERIFIED);
+  // Its sums have been compared. AGAIN after kFetchTryMs.
   Task<HeldBlocks> held(NodeId by, BlockId above);
   // The next blocks that lie there, of all chains, in order. AGAIN after kFetchTryMs.
   Task<Errno> installFrom(NodeId from, BlockId block, BlockVersion atLeast, bool committed,
@@ -76,11 +85,11 @@ class Forward {
   kj::Promise<RoomAnswer> sendAlone(Update& update);
   kj::Promise<std::vector<RoomAnswer>> sendSmall(const std::vector<Update*>& updates);
   void fill(schema::Apply::Builder b, const Update& update) const;
-  Task<Errno> sendWhole(NodeId to, uint64_t epoch, BlockId block);
+  Task<Errno> sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost);
   Task<RoomAnswer> sendReserve(NodeId to, uint64_t epoch, BlockId block, uint32_t offset,
                                uint32_t bytes, uint32_t clearFrom);
   Task<FetchedPiece> sendFetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
-                               bool asItLies);
+                               Fetch how);
   Task<HeldBlocks> askHeld(NodeId by, BlockId above);
   template <typename T>
   kj::Promise<T> bounded(NodeId peer, uint64_t ms, kj::Promise<T> promise, T silent);

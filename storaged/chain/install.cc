@@ -32,6 +32,7 @@ Task<Errno> Updates::installPiece(At at, kj::Own<InstallPiece> piece) {
               uint64_t(incoming->next) + piece->hole == piece->offset;
   if (!fits) co_return Errno::STALE;
   incoming->next = piece->offset + static_cast<uint32_t>(piece->data.size());
+  incoming->lostUnits = incoming->lostUnits || lostIn(piece->offset, piece->sums).any();
   if (piece->data.size() > 0) {
     auto err = co_await KJ_ASSERT_NONNULL(incoming->install)
                    ->write(piece->offset, piece->data, piece->sums);
@@ -62,6 +63,7 @@ Task<Errno> Updates::finishInstall(At at, kj::Own<InstallPiece> piece, kj::Own<I
                  ->finish(state.at, false, state.length, state.request);
   if (err != Errno::OK) co_return err;
   noteFresh(block, state.at);
+  if (incoming->lostUnits) bad_.holdsLostUnits(block);
   co_await finish(block, nullptr, state.at, 0, state.request, nullptr);
   co_return Errno::OK;
 }

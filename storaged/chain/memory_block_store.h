@@ -75,6 +75,7 @@ class MemoryBlockStore final : public BlockStore {
       for (size_t i = 0; i < write.data.size(); ++i) {
         b.bytes[write.offset + i] = static_cast<char>(write.data[i]);
       }
+      b.bad = b.bad || write.lostEnd != 0;
       b.state.at = write.at;
       b.state.committed = false;
       b.state.request = write.request;
@@ -161,6 +162,12 @@ class MemoryBlockStore final : public BlockStore {
     }
     return all;
   }
+  std::vector<uint64_t> sums(BlockId block, uint32_t firstUnit, uint32_t count) override {
+    auto bytes = disk_->blocks.at(block).bytes;
+    bytes.resize(size_t(firstUnit + count) * kUnitBytes);
+    auto all = unitSums(0, Bytes(reinterpret_cast<const kj::byte*>(bytes.data()), bytes.size()));
+    return {all.begin() + firstUnit, all.end()};
+  }
   uint64_t digest(BlockId block) override {
     auto& b = disk_->blocks.at(block);
     return checksum(Bytes(reinterpret_cast<const kj::byte*>(b.bytes.data()), b.bytes.size()));
@@ -191,6 +198,7 @@ class MemoryBlockStore final : public BlockStore {
     Install(MemoryBlockStore& store, BlockId block) : store_(store), block_(block) {}
     kj::Promise<Errno> write(uint32_t offset, Bytes data,
                              kj::ArrayPtr<const uint64_t> sums) override {
+      for (auto sum : sums) lost_ = lost_ || sum == kLostSum;
       bytes_.resize(offset);
       bytes_.append(reinterpret_cast<const char*>(data.begin()), data.size());
       return store_.soon(Errno::OK);
@@ -202,7 +210,7 @@ class MemoryBlockStore final : public BlockStore {
       b.bytes = bytes_;
       b.state = {at, committed, false, length, request};
       b.synced = false;
-      b.bad = false;
+      b.bad = lost_;
       ++store_.disk_->applies;
       return store_.soon(Errno::OK);
     }
@@ -211,6 +219,7 @@ class MemoryBlockStore final : public BlockStore {
     MemoryBlockStore& store_;
     const BlockId block_;
     std::string bytes_;
+    bool lost_ = false;
   };
 
   kj::Promise<void> delay() {

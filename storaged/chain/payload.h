@@ -6,6 +6,7 @@
 
 #include "common/ids.h"
 #include "common/kv.h"
+#include "common/limits.h"
 
 #include <rpc-schema/storage.capnp.h>
 
@@ -33,6 +34,7 @@ struct Payload : kj::Refcounted {
   RequestId request;
   uint64_t windowFrom = 0;
   uint32_t clearFrom = 0;
+  uint32_t validEnd = 0;  // only at the head
   kj::Own<Kept> kept;
 };
 
@@ -47,6 +49,9 @@ inline kj::Own<Payload> payloadOf(schema::Update::Reader r, kj::Own<Kept> kept) 
   p->request = fromWire(r.getRequest());
   p->windowFrom = r.getWindowFrom();
   p->clearFrom = r.getClearFrom();
+  // Older clients name the row's end only in a write that goes beyond it.
+  bool extends = p->clearFrom < p->offset + p->data.size();
+  p->validEnd = extends ? p->clearFrom : kj::min(r.getValidEnd(), kBlockBytes);
   p->kept = kj::mv(kept);
   return p;
 }

@@ -196,6 +196,18 @@ Task<Resync::Page> Resync::inventory(ChainId chain, Goal goal, BlockId above) {
 }
 
 Task<Errno> Resync::sendBlock(BlockId block, Goal goal) {
+  auto bad = bad_.stillBad(block);
+  if (bad != nullptr && bad->triedMs && !bad->lost)
+    co_return Errno::CORRUPT;  // BadBlocks tries again
+  auto err = co_await sendInTurn(block, goal, UnitSet());
+  if (err != Errno::CORRUPT) co_return err;
+  auto repaired = co_await bad_.repair(block);
+  if (repaired.err != Errno::OK || (repaired.left.any() && !repaired.lost))
+    co_return Errno::CORRUPT;
+  co_return co_await sendInTurn(block, goal, repaired.left);
+}
+
+Task<Errno> Resync::sendInTurn(BlockId block, Goal goal, UnitSet lost) {
   auto turn = co_await turns_.exclusive(block);
   if (keeper_.epochOf(block.chain()) != goal.epoch) co_return Errno::WRONG_EPOCH;
   KJ_IF_MAYBE(stored, store_.find(block)) {
@@ -203,13 +215,8 @@ Task<Errno> Resync::sendBlock(BlockId block, Goal goal) {
   } else {
     co_return Errno::OK;  // removed meanwhile
   }
-  if (bad_.stillBad(block)) co_return Errno::CORRUPT;
-  auto err = co_await forward_.whole(goal.successor, goal.epoch, block);
-  if (err == Errno::CORRUPT) {
-    KJ_LOG(ERROR, "a block that a new member needs is bad here", block);
-    bad_.found(block);
-  }
-  ++installed_;
+  auto err = co_await forward_.whole(goal.successor, goal.epoch, block, lost);
+  installed_ += err == Errno::OK;
   co_return err;
 }
 
@@ -308,7 +315,7 @@ Task<Errno> Resync::takeNewer(ChainId chain, std::set<NodeId>* ahead) {
 Task<Errno> Resync::takeNewerFrom(ChainId chain, NodeId other, bool asItLies,
                                   std::set<NodeId>* ahead) {
   // One that is not let in lists its blocks too, perhaps those of an older disk: it would be waited for, and it for this chain (C11).
-  auto letIn = co_await forward_.fetch(other, BlockId(chain, 0), 0, 1, false);
+  auto letIn = co_await forward_.fetch(other, BlockId(chain, 0), 0, 1);
   if (letIn.err == Errno::AGAIN) co_return letIn.err;
   uint64_t taken = 0;
   bool left = false;
@@ -340,6 +347,8 @@ Task<Errno> Resync::takeBlock(BlockId block, BlockVersion at, NodeId from, bool 
   auto turn = co_await turns_.exclusive(block);
   if (!newerThan(block, at)) co_return Errno::OK;
   auto err = co_await forward_.installFrom(from, block, at, true, asItLies);
+  // The older bytes here must not stand in for newer ones that are damaged.
+  if (err == Errno::CORRUPT && asItLies) err = co_await bad_.takeInTurn(from, block, at);
   switch (err) {
     case Errno::CORRUPT:
       if (!asItLies) co_return err;

@@ -7,6 +7,7 @@
 // Each other one is sent whole under its exclusive turn, so that it is in order with live writes;
 // what we do not have is removed there. Then `synced`: the successor syncs its disk and asks to
 // serve (Y6). A new epoch starts it over, which is cheap: what is equal is skipped.
+// A block that is bad here is repaired first, also from the successor; its lost units go as such (B5).
 //
 // Recovery: a chain's first member after an outage commits what it has; a doubtful block is taken
 // from another registered member that has a whole copy not older, or accepted as it lies (B4). If all
@@ -56,6 +57,7 @@ class Resync final : private kj::TaskSet::ErrorHandler {
   Task<Errno> walk(ChainId chain, Goal goal);
   Task<Page> inventory(ChainId chain, Goal goal, BlockId above);
   Task<Errno> sendBlock(BlockId block, Goal goal);
+  Task<Errno> sendInTurn(BlockId block, Goal goal, UnitSet lost);
   Task<Errno> removeThere(ChainId chain, Goal goal, kj::Array<BlockId> extras);
   Task<Errno> sayDone(ChainId chain, Goal goal);
   bool same(BlockId block, const Page& theirs);

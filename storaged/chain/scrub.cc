@@ -12,12 +12,13 @@ constexpr uint64_t kSaveMs = 60'000;
 }  // namespace
 
 Scrub::Scrub(Env& env, BlockStore& store, BlockTurns& turns, BadBlocks& bad, RepairPace& pace,
-             uint64_t periodSec)
+             BackupShelf& backups, uint64_t periodSec)
     : env_(env),
       store_(store),
       turns_(turns),
       bad_(bad),
       pace_(pace),
+      backups_(backups),
       periodSec_(periodSec),
       tasks_(*this) {}
 
@@ -43,6 +44,10 @@ Task<void> Scrub::run() {
     co_await pause();
     auto next = store_.list(progress_.last, 1);
     if (!next.empty()) co_await check(next[0]);
+    if (store_.list(progress_.last, 1).empty()) {
+      auto failure = co_await attempt(kj::Promise<void>(backups_.verify()));
+      KJ_IF_MAYBE(e, failure) KJ_LOG(WARNING, "the metadata backups cannot be verified", *e);
+    }
     bool ends = store_.list(progress_.last, 1).empty();
     if (ends) {
       auto now = env_.clock.wallTime().sec;

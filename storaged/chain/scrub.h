@@ -2,12 +2,13 @@
 // Reads every block of this store again within a period, so that a copy that has gone bad is found while another one is good.
 //
 // It goes through the blocks in order of id, at an even pace, and lets clients go first (repair_pace). What it finds is
-// bad_blocks' matter; bad copies seldom come alone, so the first one makes it hurry.
+// bad_blocks' matter; bad copies seldom come alone, so the first one makes it hurry. A round ends with the metadata backups.
 // Where it stands is in the file `scrub`, text: when the round began (seconds), the last block, how many were read,
 // when the last whole round ended. A crash may tear it: then the round begins anew.
 //
 // Thread: the loop's. Owner: Server. Invariant: one block is read at a time.
 
+#include "common/backup_shelf.h"
 #include "storaged/chain/bad_blocks.h"
 #include "storaged/chain/repair_pace.h"
 
@@ -23,7 +24,7 @@ class Scrub final : private kj::TaskSet::ErrorHandler {
   };
 
   Scrub(Env& env, BlockStore& store, BlockTurns& turns, BadBlocks& bad, RepairPace& pace,
-        uint64_t periodSec);
+        BackupShelf& backups, uint64_t periodSec);
   // periodSec 0: only when a person asks.
   KJ_DISALLOW_COPY(Scrub);
 
@@ -48,6 +49,7 @@ class Scrub final : private kj::TaskSet::ErrorHandler {
   BlockTurns& turns_;
   BadBlocks& bad_;
   RepairPace& pace_;
+  BackupShelf& backups_;
   const uint64_t periodSec_;
   bool hurried_ = false;
   Signal asked_;

@@ -114,8 +114,10 @@ Task<WriteAnswer> Updates::writeOnce(At at, kj::Own<Payload> payload) {
   if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
 
   BlockVersion base;
+  uint32_t length = 0;
   KJ_IF_MAYBE(stored, store_.find(block)) {
     base = stored->at;
+    length = stored->length;
     if (stored->request == request) {
       // Done before the chain moved, or before this process started.
       if (!stored->committed) {
@@ -131,22 +133,38 @@ Task<WriteAnswer> Updates::writeOnce(At at, kj::Own<Payload> payload) {
       if (err != Errno::OK) co_return WriteAnswer{err, 0};
     }
   }
+  if (length < payload->validEnd) {
+    refusal = co_await takeLonger(block);
+    if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
+    auto now = store_.find(block).orDefault(StoredBlock());
+    base = now.at;
+    length = now.length;
+  }
   // No session can have been given that number anew. Its bytes may lie on a store that is still away, and would lose against these (H6).
   bool beforeLeap =
       leapOf(block.sequence(), kSequenceBits) < leapOf(keeper_.view().version, kVersionBits);
   if (beforeLeap && store_.find(block) == nullptr) co_return WriteAnswer{Errno::NO_BLOCK, 0};
+  BlockVersion next{at.epoch, base.version + 1};
+  auto write = writeOf(*payload, next);
+  if (!markGap(write, length, payload->validEnd)) co_return WriteAnswer{Errno::NO_BLOCK, 0};
   refusal = co_await makeRoom(at, kj::addRef(*payload));
   if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
   // Asked after the waits: session and epoch may have ended meanwhile.
   refusal = keeper_.admitsHead(at, block.chain());
   if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
 
-  BlockVersion next{at.epoch, base.version + 1};
   Pending pending(*this, block, request);
-  auto early = sendEarly(*payload, next, base.epoch);
-  auto err = co_await applyHere(kj::addRef(*payload), next);
+  kj::Maybe<EarlySend> early;
+  if (write.lostEnd == 0) early = sendEarly(*payload, next, base.epoch);
+  auto err = co_await store_.apply(write);
+  reserved_[block.chain()].erase(block);
+  if (err == Errno::CORRUPT) err = co_await repairAndApply(write, payload->validEnd);
   if (err != Errno::OK) co_return WriteAnswer{err, 0};
-  co_await finish(block, kj::mv(payload), next, base.epoch, request, kj::mv(early));
+  if (write.lostEnd != 0) bad_.holdsLostUnits(block);
+  // If more was done here than the update says, the others get the whole block.
+  kj::Maybe<kj::Own<Payload>> update;
+  if (write.lostEnd == 0 && write.clearFrom == payload->clearFrom) update = kj::mv(payload);
+  co_await finish(block, kj::mv(update), next, base.epoch, request, kj::mv(early));
   co_return WriteAnswer{Errno::OK, next.version};
 }
 
@@ -184,31 +202,6 @@ Task<Errno> Updates::makeRoom(At at, kj::Own<Payload> payload) {
   co_return Errno::OK;
 }
 
-Task<Errno> Updates::applyHere(kj::Own<Payload> payload, BlockVersion version) {
-  auto write = writeOf(*payload, version);
-  auto err = co_await store_.apply(kj::mv(write));
-  reserved_[payload->block.chain()].erase(payload->block);
-  if (err != Errno::CORRUPT) co_return err;
-  // It touches a part of a unit whose old bytes are bad: another member's copy, then once more.
-  BlockVersion base;
-  KJ_IF_MAYBE(stored, store_.find(payload->block)) base = stored->at;
-  auto others = kj::heap<std::vector<NodeId>>();
-  if (auto chain = keeper_.view().chain(payload->block.chain())) {
-    for (auto& m : chain->members) {
-      bool has = m.state == MemberState::SERVING && m.node != keeper_.self();
-      if (has) others->push_back(m.node);
-    }
-  }
-  auto mended = co_await forward_.repair(payload->block, kj::mv(others), base, true);
-  if (mended != Errno::OK) {
-    bad_.found(payload->block);
-    co_return Errno::CORRUPT;
-  }
-  auto again = writeOf(*payload, version);
-  auto second = co_await store_.apply(kj::mv(again));
-  co_return second;
-}
-
 // --- all members ---
 
 kj::Maybe<Updates::EarlySend> Updates::sendEarly(Payload& payload, BlockVersion version,
@@ -223,7 +216,7 @@ kj::Maybe<Updates::EarlySend> Updates::sendEarly(Payload& payload, BlockVersion 
   if (next == nullptr) return nullptr;
   auto epoch = keeper_.epochOf(id);
   kj::Promise<Errno> sent = sendOn(KJ_ASSERT_NONNULL(next), kj::addRef(payload), payload.block,
-                                   {epoch, version, baseEpoch, true});
+                                   {epoch, version, baseEpoch, true}, UnitSet());
   return EarlySend{epoch, sent.eagerlyEvaluate(nullptr)};
 }
 
@@ -231,6 +224,7 @@ Task<void> Updates::finish(BlockId block, kj::Maybe<kj::Own<Payload>> payload, B
                            uint64_t baseEpoch, RequestId request, kj::Maybe<EarlySend> early) {
   auto id = block.chain();
   bool served = keeper_.stateIn(id) == MemberState::SERVING;
+  UnitSet unreadable;
   for (uint32_t tries = 0;; ++tries) {
     auto state = keeper_.stateIn(id);
     bool lost = state != MemberState::SERVING && state != MemberState::SYNCING;
@@ -252,11 +246,16 @@ Task<void> Updates::finish(BlockId block, kj::Maybe<kj::Own<Payload>> payload, B
     }
     early = nullptr;
     if (!begun)
-      sent =
-          sendOn(KJ_ASSERT_NONNULL(next), kj::mv(bytes), block, {epoch, version, baseEpoch, false});
+      sent = sendOn(KJ_ASSERT_NONNULL(next), kj::mv(bytes), block,
+                    {epoch, version, baseEpoch, false}, unreadable);
     auto moved = keeper_.moved(id, epoch).then([]() { return Errno::WRONG_EPOCH; });
     auto err = co_await sent.exclusiveJoin(kj::mv(moved));
     if (err == Errno::OK) break;
+    if (err == Errno::CORRUPT) {
+      auto repaired = co_await bad_.repairInTurn(block);
+      if (repaired.err == Errno::OK && std::exchange(unreadable, repaired.left) != repaired.left)
+        continue;
+    }
     // The successor needs the whole block, which has the update in it only now.
     bool lacks = begun && (err == Errno::NO_BLOCK || err == Errno::STALE);
     if (lacks) payload = nullptr;
@@ -274,7 +273,7 @@ Task<void> Updates::finish(BlockId block, kj::Maybe<kj::Own<Payload>> payload, B
 }
 
 Task<Errno> Updates::sendOn(NodeId next, kj::Maybe<kj::Own<Payload>> payload, BlockId block,
-                            Forward::Step step) {
+                            Forward::Step step, UnitSet lost) {
   bool syncing =
       keeper_.view().chain(block.chain())->stateOf(next).orDefault(MemberState::OFFLINE) ==
       MemberState::SYNCING;
@@ -288,7 +287,7 @@ Task<Errno> Updates::sendOn(NodeId next, kj::Maybe<kj::Own<Payload>> payload, Bl
     if (!lacks || step.first) co_return answer.err;
   }
   ++wholeBlocks_;
-  auto err = co_await forward_.whole(next, step.epoch, block);
+  auto err = co_await forward_.whole(next, step.epoch, block, lost);
   co_return err;
 }
 

@@ -42,10 +42,6 @@ struct InstallPiece {
   kj::Own<Kept> kept;  // the bytes
 };
 
-inline bool older(BlockVersion a, BlockVersion b) {
-  return a.epoch != b.epoch ? a.epoch < b.epoch : a.version < b.version;
-}
-
 class Updates final : private kj::TaskSet::ErrorHandler {
  public:
   Updates(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& forward, BlockTurns& turns,
@@ -56,7 +52,8 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   kj::Promise<WriteAnswer> write(At at, kj::Own<Payload> payload);
   // At the head. REQUIRES: sums compared, fields within bounds, room in memory. Refusals: WRONG_EPOCH,
   // NOT_LIVE, WRONG_CLUSTER, NO_SPACE: nothing is done; STALE: below the window; CORRUPT: its old
-  // bytes are bad on every member. DISCONNECTED is thrown if the outcome is unknown: repeat it.
+  // bytes cannot be repaired yet; NO_BLOCK: it would keep lost bytes in a unit that it writes (B5).
+  // DISCONNECTED is thrown if the outcome is unknown: repeat it.
   kj::Promise<RoomAnswer> apply(At at, kj::Own<Payload> payload, BlockVersion version,
                                 uint64_t baseEpoch);
   kj::Promise<RoomAnswer> reserve(At at, BlockId block, uint32_t offset, uint32_t bytes,
@@ -83,6 +80,7 @@ class Updates final : private kj::TaskSet::ErrorHandler {
     uint64_t epoch = 0;  // of the chain
     BlockVersion at;
     uint32_t next = 0;
+    bool lostUnits = false;
     kj::Maybe<kj::Own<BlockInstall>> install;
   };
   class Pending;  // an entry of pending_, for as long as it lives
@@ -98,7 +96,12 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   Task<Errno> finishInstall(At at, kj::Own<InstallPiece> piece, kj::Own<Incoming> incoming);
   Task<Errno> removeAll(At at, kj::Array<BlockId> blocks);
   Task<Errno> makeRoom(At at, kj::Own<Payload> payload);
-  Task<Errno> applyHere(kj::Own<Payload> payload, BlockVersion version);
+
+  // update_loss.cc, at the head and in the block's turn. The references live in writeOnce().
+  Task<Errno> takeLonger(BlockId block);  // from a serving member that has more of it
+  static bool markGap(BlockWrite& write, uint32_t length, uint32_t validEnd);  // false: refused
+  Task<Errno> repairAndApply(BlockWrite& write, uint32_t validEnd);
+
   struct EarlySend {
     // An update is forwarded while it is applied here, where that is right: its first try, made in that epoch.
     uint64_t epoch;
@@ -108,7 +111,7 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   Task<void> finish(BlockId block, kj::Maybe<kj::Own<Payload>> payload, BlockVersion version,
                     uint64_t baseEpoch, RequestId request, kj::Maybe<EarlySend> early);
   Task<Errno> sendOn(NodeId next, kj::Maybe<kj::Own<Payload>> payload, BlockId block,
-                     Forward::Step step);
+                     Forward::Step step, UnitSet lost);
   void viewChanged();
   void noteFresh(BlockId block, BlockVersion at);
   bool overtaken(BlockId block, BlockVersion at);

@@ -82,6 +82,15 @@ bool ViewKeeper::owesNothing() const {
   return true;
 }
 
+bool ViewKeeper::caughtUpWithChains() const {
+  if (!knowsUs() || !recovering_.empty()) return false;
+  for (auto& [id, chain] : view_.chains) {
+    bool needed = chain.stateOf(self_) != nullptr && chain.servingCount() < chain.replicas;
+    if (needed && !serves(id)) return false;
+  }
+  return true;
+}
+
 MemberState ViewKeeper::stateIn(ChainId chain) const {
   return dfs::stateIn(view_, self_, chain);
 }

@@ -77,6 +77,9 @@ class ViewKeeper {
   // that served last (C5).
   void recovered(ChainId chain);
 
+  bool caughtUpWithChains() const;
+  // It serves each of its chains, except those that have all their replicas without it.
+
   bool untouched() const { return untouched_; }
   // Since this start no chain has been served here, nor brought up.
   bool owesNothing() const;

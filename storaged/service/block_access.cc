@@ -137,7 +137,18 @@ kj::Promise<Outcome<BlockPiece>> readPiece(AccessParts* parts,
   if (!p.getMap()) return parts->store.read(block, p.getOffset(), p.getBytes());
   auto bits = parts->store.filled(block);
   if (!bits.ok()) return Outcome<BlockPiece>(bits.err());
+  // Missing bytes are no hole: a program that skips holes must get their error.
+  auto length = parts->store.find(block).orDefault(StoredBlock()).length;
+  auto unit = length < p.getValidEnd() ? length / kUnitBytes : unitsTouched(0, length);
+  for (; unit < kUnitsPerBlock; ++unit) (*bits)[unit / 8] |= 1 << unit % 8;
   return Outcome<BlockPiece>(BlockPiece{kj::mv(*bits), nullptr});
+}
+
+void tellLostUnits(const BadBlocks::Bad* bad, schema::StorageDaemon::ReadResults::Builder results) {
+  if (bad == nullptr || !bad->lost || !bad->triedMs) return;
+  auto bits = results.initLost(kUnitsPerBlock / 8);
+  for (uint32_t unit = 0; unit < kUnitsPerBlock; ++unit)
+    bits[unit / 8] |= int(bad->left[unit]) << unit % 8;
 }
 
 void foundCorrupt(AccessParts& parts, BlockId block) {
@@ -195,6 +206,7 @@ Task<void> readOne(AccessParts* parts, ReadContext context) {
       context.getResults(capnp::MessageSize{bytes.data.size() / 8 + bytes.sums.size() + 32, 0});
   if (params.getMap()) {
     results.setFilled(bytes.data);
+    tellLostUnits(parts->bad.stillBad(block), results);
   } else {
     results.setData(bytes.data);
   }

@@ -100,9 +100,7 @@ Task<void> installOne(AccessParts* parts, InstallContext context) {
     results.setErr(Errno::INVAL);
     co_return;
   }
-  bool whole =
-      piece->data.size() == 0 || sumsMatch(piece->offset, piece->data, piece->sums.asPtr());
-  if (!whole) {
+  if (!sumsMatchOrLost(piece->offset, piece->data, piece->sums)) {
     results.setErr(Errno::CORRUPT);
     co_return;
   }
@@ -163,6 +161,27 @@ Task<void> acceptDoubtful(AccessParts* parts, BlockId block) {
   if (doubtful) co_await parts->store.accept(block);
 }
 
+Task<void> salvageOne(AccessParts* parts, FetchContext context) {
+  // Without the block's turn: this member may hold it while it waits for the one that asks.
+  auto params = context.getParams();
+  BlockId block(params.getBlock());
+  auto stored = parts->store.find(block).orDefault(StoredBlock());
+  auto piece = co_await salvage(parts->store, block, params.getOffset(), params.getBytes());
+  bool changed = parts->store.find(block).orDefault(StoredBlock()).at != stored.at;
+  auto results = context.getResults();
+  results.setErr(changed ? Errno::AGAIN : piece.err());
+  if (changed || !piece.ok()) co_return;
+  describe(parts->store, block, stored, results.initState());
+  results.setData(piece->data);
+  results.setSums(piece->sums.asPtr());
+  auto expected = parts->store.sums(block, params.getOffset() / kUnitBytes, piece->sums.size());
+  results.setExpected(kj::arrayPtr(expected.data(), expected.size()));
+  // Only once, or two members would keep each other repairing.
+  bool news = parts->bad.all().count(block) == 0 && parts->bad.all().size() < kBadBlocksMax;
+  if (news && !stored.doubtful && lostIn(params.getOffset(), piece->sums).any())
+    parts->bad.found(block);
+}
+
 Task<void> fetchOne(AccessParts* parts, FetchContext context) {
   // For repair and recovery. Any copy is shown as it is: the asker judges by its state. So neither
   // epoch nor right is asked for, only the cluster.
@@ -174,8 +193,12 @@ Task<void> fetchOne(AccessParts* parts, FetchContext context) {
   if (at.cluster != cluster.low) err = cluster ? Errno::WRONG_CLUSTER : Errno::AGAIN;
   if (params.getBytes() == 0 || params.getBytes() > kReadBytesMax) err = Errno::INVAL;
   if (params.getOffset() > kBlockBytes) err = Errno::INVAL;
+  if (err == Errno::OK && params.getSalvage()) {
+    co_await salvageOne(parts, context);
+    co_return;
+  }
   // Without its turn: this member may have that to ask the asker the same.
-  if (err == Errno::OK && parts->bad.stillBad(block)) err = Errno::CORRUPT;
+  if (err == Errno::OK && parts->bad.stillBad(block) != nullptr) err = Errno::CORRUPT;
   if (err != Errno::OK) {
     context.getResults().setErr(err);
     co_return;

@@ -34,7 +34,12 @@ Task<void> verifyOne(AccessParts* parts, VerifyContext context) {
   BlockId block(context.getParams().getBlock());
   auto turn = co_await parts->turns.shared(block);
   auto err = co_await parts->store.verify(block);
-  if (err == Errno::CORRUPT) parts->bad.found(block);
+  if (err == Errno::CORRUPT) {
+    parts->bad.found(block);
+    turn = nullptr;
+    turn =
+        co_await parts->turns.shared(block);  // behind the repair, whose outcome fsck asks for next
+  }
   context.getResults().setErr(err);
 }
 
@@ -74,10 +79,29 @@ kj::Promise<void> Control::inventory(InventoryContext context) {
   });
 }
 
+kj::Promise<void> Control::intact(IntactContext context) {
+  return calls_->run([this, context]() mutable -> kj::Promise<void> {
+    auto blocks = context.getParams().getBlocks();
+    if (blocks.size() > kInventoryBlocksMax) return answer(context, Errno::INVAL);
+    auto bytes = context.getResults().initBytes(blocks.size());
+    for (uint32_t i = 0; i < blocks.size(); ++i) {
+      BlockId block(blocks[i]);
+      if (!parts_.keeper.serves(block.chain())) return answer(context, Errno::WRONG_EPOCH);
+      auto length = parts_.store.find(block).orDefault(StoredBlock()).length;
+      auto bad = parts_.bad.all().find(block);
+      bool lost = bad != parts_.bad.all().end() && bad->second.lost;
+      bytes.set(i, lost ? std::min(length, bad->second.intactBytes()) : length);
+    }
+    return kj::READY_NOW;
+  });
+}
+
 kj::Promise<void> Control::backups(BackupsContext context) {
   return calls_->run([this, context]() {
-    kj::Promise<std::vector<BackupName>> listed = parts_.backups.list();
-    return listed.then([context = context](const std::vector<BackupName>& all) mutable {
+    kj::Promise<BackupShelf::Contents> listed = parts_.backups.contents();
+    return listed.then([context = context](const BackupShelf::Contents& found) mutable {
+      auto& all = found.whole;
+      context.getResults().setDamaged(!found.damaged.empty());
       auto names = context.getResults().initNames(static_cast<uint32_t>(all.size()));
       for (uint32_t i = 0; i < all.size(); ++i) names.set(i, all[i].text());
     });
@@ -127,7 +151,10 @@ kj::Promise<void> AdminAccess::blocks(BlocksContext context) {
     for (uint32_t i = 0; i < all.size(); ++i) {
       KJ_IF_MAYBE(stored, parts_.store.find(all[i])) {
         describe(parts_.store, all[i], *stored, blocks[i]);
-        blocks[i].setBad(parts_.bad.all().count(all[i]) != 0);
+        auto bad = parts_.bad.all().find(all[i]);
+        if (bad == parts_.bad.all().end()) continue;
+        blocks[i].setBad(true);
+        blocks[i].setIntact(bad->second.intactBytes());
       }
     }
     return kj::READY_NOW;
