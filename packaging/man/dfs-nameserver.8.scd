@@ -110,7 +110,11 @@ without their bytes, and *dfs fsck* names them.
 Start all stores, also those that came after the backup: files whose blocks have moved there give EIO until then. Stores that were
 removed after the backup are waited for again, until *dfs node remove --force*.
 
-Backups are not read again by themselves. *dfs load* without *--yes* checks one.
+Files that were modified in place after the backup may mix old and new contents; *dfs load* and *dfs fsck* list them. A block that is missing
+after a load accepts no partial write, because it may be on a store that comes late: replace or truncate its file.
+
+Each scrub verifies the backups. A damaged one is renamed to _NAME.damaged_ and a new one is made, unless *--backup-every* is 0; health
+warns until then. *dfs load* without *--yes* checks one.
 
 # STATUS PAGES
 

@@ -94,7 +94,8 @@ The daemons of one machine share its *--host*, so replicas still go to different
 
 # STATUS PAGES
 
-Over HTTP, where *--http* says: /status (JSON), /healthz, /readyz and /metrics (Prometheus).
+Over HTTP, where *--http* says: /status (JSON), /healthz, /readyz and /metrics (Prometheus). /readyz answers 503 while a chain lacks a
+replica because this store still waits or resyncs. After an outage it may need other stores for that, so start them in parallel.
 
 # SIGNALS
 

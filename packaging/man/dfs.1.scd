@@ -63,6 +63,13 @@ it tells those that a read or a scrub has found. What many blocks have in common
 *fsck*(8): *0* no errors, *1* errors were corrected, *4* errors, *8* the check failed. A bad or missing copy beside a good one is a
 warning, no error.
 
+Lost bytes read as EIO until they are overwritten or cut off, and health is critical (FILES_DAMAGED) while a file has any. Overwrite them in
+whole, aligned units of 4 KiB, or replace the file: a write that shares a unit with bytes that stay lost fails with EIO, as most appends do.
+A loss that affects only deleted files or old versions is a note, not an error.
+
+After *dfs load*, each file that was modified in place since the backup is a warning, until these blocks are written again or the file is
+replaced.
+
 *--repair*
 	Read every copy, make bad, missing and differing ones anew from the newest good one, and delete blocks that nothing names. A file
 	with a block of which no good copy is left is named, and stays.
@@ -107,7 +114,8 @@ The stores. _STORE_ is a name, a number or a uuid; a path inside a mount may fol
 
 # DFS SCRUB
 
-Each store reads all its blocks within its period (*dfs-storaged*(8)), and replaces bad copies by good ones.
+Each store reads all its blocks within its period (*dfs-storaged*(8)), and repairs bad replicas in units of 4 KiB. Each round also verifies
+the metadata backups.
 
 *dfs scrub status* [_STORE_] [*--json*]
 	How far each is, how many copies it has mended since its start, and how many are still bad.
@@ -134,6 +142,10 @@ one moment. The contents of files stay on the stores.
 Makes a name server's directory out of a backup: the newest whole one of these files, or in these directories of stores or of backups.
 *dfs-nameserver*(8) says what happens when it is started there.
 
+Files that were modified in place since the backup began may mix old and new contents. With *--yes* they are listed, from the directories
+of stopped stores among _BACKUP_ and from running stores, which are called at their addresses in the backup. *dfs fsck* lists all of them
+once the cluster runs. Backups made by older releases lack the information for this.
+
 *--data* _DIR_
 	For the name server; empty, or not there yet.
 
@@ -145,7 +157,7 @@ Makes a name server's directory out of a backup: the newest whole one of these f
 Copies all files out of the disks of a cluster that does not run, with owners, modes, times, links and extended attributes. The disks are
 only read, and may be mounted read-only. Of each block the newest copy is taken, and a bad part of it from another. Files that are not
 whole are named, have zeros there, and make the exit code 3. Blocks that the names do not know become files in _dfs-loose-blocks_.
-Deleted files and old versions are left out.
+Deleted files and old versions are left out. With metadata from a backup, files that were modified in place since are named too (exit code 3).
 
 *--data* _DIR_...
 	The directories of the stores, and that of the name server. Without the latter the newest backup on the stores is taken.
