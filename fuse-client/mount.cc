@@ -58,11 +58,13 @@ bool kernelAtLeast(int major, int minor) {
 VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sessionAt) {
   char host[256] = "?";
   gethostname(host, sizeof host - 1);
-  return {
-      options.nameservers, host,           options.mountpoint,  options.softTimeoutMs,
-      options.readOnly,    options.subdir, options.accessTimes, options.accessTimesOfDirectories,
-      kernelAtLeast(6, 6), options.names,  options.memoryBytes, sessionAt,
-      options.snapName};
+  return {options.nameservers,   host,
+          options.mountpoint,    options.softTimeoutMs,
+          options.readOnly,      options.subdir,
+          options.accessTimes,   options.accessTimesOfDirectories,
+          kernelAtLeast(6, 6),   options.names,
+          options.memoryBytes,   sessionAt,
+          /*recoversWork=*/true, options.snapName};
 }
 
 }  // namespace

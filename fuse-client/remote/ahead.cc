@@ -29,6 +29,9 @@ struct Ahead::Command {
   size_t bytes = 0;
   InodeId made;
   uint64_t grant = 0;
+  uint64_t atMs = 0;
+  InodeId subject;  // with `mode`, as in MetadataReplay::Step
+  uint32_t mode = 0;
 
   schema::Command::Builder root() { return message->getRoot<schema::Command>(); }
 };
@@ -46,8 +49,24 @@ void Ahead::began(bool possible) {
   room_ = false;  // the next renewal says it
 }
 
-void Ahead::sessionEnded() {
-  if (!queue_.empty()) {
+uint64_t Ahead::oldestMs() const {
+  return queue_.empty() ? env_.clock.bootMs() : queue_.front()->atMs;
+}
+
+Task<void> Ahead::replay(kj::Own<MetadataReplay> work) {
+  replaying_ = true;
+  bool complete = false;
+  KJ_DEFER(lost_ |= !complete; replaying_ = false; moved_.wake());
+  complete = co_await work->run();
+}
+
+void Ahead::sessionEnded(kj::Maybe<WorkOrigin> origin) {
+  if (!queue_.empty() && origin != nullptr) {
+    std::vector<MetadataReplay::Step> steps;
+    for (auto& one : queue_) steps.push_back({kj::mv(one->message), one->subject, one->mode});
+    names_.background(
+        replay(kj::heap<MetadataReplay>(names_, kj::mv(steps), kj::mv(KJ_ASSERT_NONNULL(origin)))));
+  } else if (!queue_.empty()) {
     KJ_LOG(ERROR, "the last changes of names are lost with their session", queue_.size());
     lost_ = true;
   }
@@ -63,7 +82,8 @@ void Ahead::sessionEnded() {
 // --- answering ---
 
 bool Ahead::mayAnswer() {
-  return possible_ && room_ && queue_.size() < kOrderedMax && names_.leaseValid() && names_.mayRequest();
+  return possible_ && room_ && !replaying_ && queue_.size() < kOrderedMax && names_.leaseValid() &&
+         names_.mayRequest();
 }
 
 kj::Maybe<Applied> Ahead::answer(kj::Own<capnp::MallocMessageBuilder>& message) {
@@ -108,6 +128,9 @@ kj::Maybe<Applied> Ahead::answer(kj::Own<capnp::MallocMessageBuilder>& message) 
       }
       ++made_[one->made];
     }
+    one->atMs = env_.clock.bootMs();
+    one->subject = InodeId(answer.getAttr().getIno());
+    one->mode = answer.getAttr().getMode();
     one->request = names_.newRequest();
     toWire(one->request->id(), command.initRequest());
     one->change = names_.memory().begin(command.asReader(), true);
@@ -133,10 +156,10 @@ void Ahead::hurry() {
 }
 
 kj::Promise<void> Ahead::caughtUp() {
-  if (queue_.empty()) return kj::READY_NOW;
+  if (empty()) return kj::READY_NOW;
   hurry();
   auto wait = [](Ahead& self, uint64_t until) -> Task<void> {
-    while (self.done_ < until) co_await self.moved_.next();
+    while (self.done_ < until || self.replaying_) co_await self.moved_.next();
   };
   return wait(*this, added_);
 }

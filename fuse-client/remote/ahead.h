@@ -6,12 +6,13 @@
 // Invariants:
 //   1. What rests on them comes after them: every other question and command of this mount, and the release of a lease.
 //   2. None is older than kAheadMs when it is sent, if the name server answers.
-//   3. A session's end takes those that it has not been answered about; who asks for durable names hears of it, once.
+//   3. What a session leaves unanswered is replayed by the next. If some of it conflicts, who asks for durable names hears of it, once.
 
 #include "common/env.h"
 #include "common/task.h"
 #include "common/waiting.h"
 #include "fuse-client/remote/foresight.h"
+#include "fuse-client/remote/metadata_replay.h"
 #include "fuse-client/remote/owned.h"
 
 #include <deque>
@@ -32,15 +33,16 @@ class Ahead {
 
   void began(bool possible);  // an attach was answered; possible: the name server takes such commands
   void room(bool there) { room_ = there; }
-  void sessionEnded();
+  void sessionEnded(kj::Maybe<WorkOrigin> origin);  // of what is queued; null: that is lost
+  uint64_t oldestMs() const;  // bootMs of the first command that is queued; now if there is none
 
   bool isPossible() const { return possible_; }
   kj::Maybe<Applied> answer(kj::Own<capnp::MallocMessageBuilder>& command);
   // Takes the command if its outcome is known.
-  bool empty() const { return queue_.empty(); }
+  bool empty() const { return queue_.empty() && !replaying_; }
   void hurry();  // what waits is sent at once
   kj::Promise<void> caughtUp();
-  // The name server has applied all that was answered by now, or the session has ended.
+  // The name server has applied all that was answered by now, or it is lost.
   bool isNew(InodeId ino) const { return made_.count(ino) != 0; }
   // The name server may not know it yet.
   bool takeLost() { return std::exchange(lost_, false); }
@@ -59,6 +61,7 @@ class Ahead {
   void refused(size_t count, kj::StringPtr why);
   void answered(size_t count);  // the oldest ones
   Task<void> fetchNumbers();
+  Task<void> replay(kj::Own<MetadataReplay> work);
 
   Env& env_;
   NameClient& names_;
@@ -75,6 +78,7 @@ class Ahead {
   uint64_t added_ = 0, done_ = 0;  // commands so far
   std::map<InodeId, uint32_t> made_;  // by commands in the queue
   bool lost_ = false;
+  bool replaying_ = false;  // the queue stays empty meanwhile
   uint64_t answers_ = 0;
   uint64_t contradicted_ = 0;
 

@@ -53,6 +53,12 @@ kj::Promise<Applied> NameClient::apply(kj::Function<void(schema::Command::Builde
   return send(kj::mv(message), onlyEra);
 }
 
+kj::Promise<Applied> NameClient::applyReplayed(schema::Command::Reader command) {
+  auto message = kj::heap<capnp::MallocMessageBuilder>(kCommandWords);
+  message->setRoot(command);
+  return send(kj::mv(message), era_, Order::ANY);
+}
+
 kj::Maybe<kj::Promise<Applied>> NameClient::answerAhead(kj::Own<capnp::MallocMessageBuilder>& message) {
   auto known = ahead_.answer(message);
   KJ_IF_MAYBE(answer, known) {
@@ -62,19 +68,20 @@ kj::Maybe<kj::Promise<Applied>> NameClient::answerAhead(kj::Own<capnp::MallocMes
   return nullptr;
 }
 
-kj::Promise<Applied> NameClient::send(kj::Own<capnp::MallocMessageBuilder> message, kj::Maybe<uint64_t> onlyEra) {
+kj::Promise<Applied> NameClient::send(kj::Own<capnp::MallocMessageBuilder> message,
+                                      kj::Maybe<uint64_t> onlyEra, Order order) {
   auto command = message->getRoot<schema::Command>();
   // From now on nothing is answered ahead that this touches.
   auto change = memory_.begin(command.asReader());
   auto pair = kj::newPromiseAndFulfiller<Applied>();
-  tasks_.add(mutate(kj::mv(message), kj::mv(change), onlyEra, kj::mv(pair.fulfiller)));
+  tasks_.add(mutate(kj::mv(message), kj::mv(change), onlyEra, order, kj::mv(pair.fulfiller)));
   return kj::mv(pair.promise);
 }
 
-Task<void> NameClient::mutate(kj::Own<capnp::MallocMessageBuilder> message, kj::Own<Memory::Change> change,
-                              kj::Maybe<uint64_t> onlyEra,
-                              kj::Own<kj::PromiseFulfiller<Applied>> fulfiller) {
-  co_await ahead_.caughtUp();
+Task<void> NameClient::mutate(kj::Own<capnp::MallocMessageBuilder> message,
+                              kj::Own<Memory::Change> change, kj::Maybe<uint64_t> onlyEra,
+                              Order order, kj::Own<kj::PromiseFulfiller<Applied>> fulfiller) {
+  if (order == Order::AFTER_ALL) co_await ahead_.caughtUp();
   co_await whenAttached();
   while (!mayRequest()) co_await window_.opens();
   if (!fulfiller->isWaiting()) co_return;  // given up before it was sent: it never happened
@@ -89,7 +96,7 @@ Task<void> NameClient::mutate(kj::Own<capnp::MallocMessageBuilder> message, kj::
   auto forgot = change->forgot();
   if (memory_.kernelMayNotAsk()) co_await memory_.kernelAsks();
   auto granted = takesGranted_ ? std::exchange(grants_, {}) : std::vector<Grant>();
-  Owned::Question question(owned_, ahead_.isPossible());
+  Owned::Question question(owned_, ahead_.isPossible() && order == Order::AFTER_ALL);
 
   Backoff backoff(env_, kFirstBackoffMs, kLastBackoffMs);
   bool mayHaveHappened = false;

@@ -140,6 +140,7 @@ void NameClient::followHint(kj::StringPtr leader) {
 
 void NameClient::sessionHasEnded(kj::StringPtr how) {
   KJ_LOG(WARNING, "the session has ended; going on with a new one", how, session_);
+  auto ended = session_;
   ++era_;
   setSession(randomId(env_));
   fresh_ = true;
@@ -150,9 +151,9 @@ void NameClient::sessionHasEnded(kj::StringPtr how) {
   window_.beginAnew();
   grants_.clear();
   owned_.sessionEnded();
-  ahead_.sessionEnded();
   capability_ = nullptr;
-  events_.sessionEnded();
+  ahead_.sessionEnded(events_.originOfWork(ended, ahead_.oldestMs()));
+  events_.sessionEnded(ended);
   viewChanged_.wake();
   changed_.wake();
 }

@@ -56,7 +56,9 @@ class NameEvents {
   // Exclusively, and nobody waits for it.
   virtual void moved(InodeId ino) = 0;
   // What was told of its attributes may be over.
-  virtual void sessionEnded() = 0;
+  virtual kj::Maybe<WorkOrigin> originOfWork(SessionId session, uint64_t sinceMs) = 0;
+  // Of what was done since that bootMs. Null: this client does not recover the work of ended sessions.
+  virtual void sessionEnded(SessionId session) = 0;
   // S3. Called before anything is asked under the new session.
 };
 
@@ -157,6 +159,8 @@ class NameClient final : private kj::TaskSet::ErrorHandler {
                              kj::Maybe<uint64_t> onlyEra = nullptr);
   // One mutation, exactly once. Dropping the promise does not stop what has been sent. onlyEra: what
   // rests on a lease must not be sent by the session after (IO). Some are answered before they are sent (D).
+  kj::Promise<Applied> applyReplayed(schema::Command::Reader command);
+  // The same for a step of a replay, which all other mutations wait for. IO if the session ends first.
 
   class Request {
     // A number by which the name server knows a mutation for ever, until it is answered.
@@ -226,10 +230,12 @@ class NameClient final : private kj::TaskSet::ErrorHandler {
   kj::Promise<void> leaves(uint64_t number);
   // Resolves when that attach is not the one that counts any more.
   Task<kj::Maybe<Errno>> lockOnce(FileLock lock, bool wait, uint64_t ticket);
-  kj::Promise<Applied> send(kj::Own<capnp::MallocMessageBuilder> message, kj::Maybe<uint64_t> onlyEra);
+  kj::Promise<Applied> send(kj::Own<capnp::MallocMessageBuilder> message,
+                            kj::Maybe<uint64_t> onlyEra, Order order = Order::AFTER_ALL);
   kj::Maybe<kj::Promise<Applied>> answerAhead(kj::Own<capnp::MallocMessageBuilder>& message);
   Task<void> mutate(kj::Own<capnp::MallocMessageBuilder> message, kj::Own<Memory::Change> change,
-                    kj::Maybe<uint64_t> onlyEra, kj::Own<kj::PromiseFulfiller<Applied>> fulfiller);
+                    kj::Maybe<uint64_t> onlyEra, Order order,
+                    kj::Own<kj::PromiseFulfiller<Applied>> fulfiller);
   void takeGrant(schema::Session::ApplyResults::Reader answer, bool isWanted);
   Task<void> sendGrantsLater();
   Task<void> sendGrant(Grant grant);

@@ -141,6 +141,10 @@ Task<Outcome<Attr>> Client::deliver(Attr attr, DataVersion version, uint64_t ask
   auto file = kj::addRef(*found->second);
   auto sequence = file->lease->sequence();
   co_await file->pages->done(Which::EARLY);  // size and times are not known before
+  if (file->recovering) {
+    if (purpose != For::LISTING) co_await file->recovered();
+    co_return Errno::STALE;
+  }
   // Held when it was asked and not any more: the answer may be older than our own publish.
   if (file->lease->droppedAfter(asked)) co_return Errno::STALE;
   if (file->blockBytes == 0) file->blockBytes = attr.blockBytes;
@@ -232,7 +236,7 @@ kj::Promise<Outcome<Attr>> Client::setattr(InodeId ino, SetAttr set, kj::Maybe<F
   if (set.size && set.to.size > kFileBytesMax) return Outcome<Attr>(Errno::TOO_LARGE);
   bool openForWrite = false;
   KJ_IF_MAYBE(number, handle) {
-    if (set.size && locks_.lost(*number)) return Outcome<Attr>(Errno::IO);
+    if (set.size && writeRefusal(*number) != Errno::OK) return Outcome<Attr>(writeRefusal(*number));
     if (set.size) set.onlyEra = locks_.eraOf(*number);
     KJ_IF_MAYBE(h, findHandle(*number)) {
       openForWrite = (h->flags & O_ACCMODE) != O_RDONLY;
@@ -267,6 +271,9 @@ Task<Outcome<Attr>> Client::maybeBeforeWrite(InodeId ino, SetAttr set, Caller ca
 
 Task<Outcome<Attr>> Client::setattrNow(InodeId ino, SetAttr set, bool openForWrite, Caller caller) {
   co_await accesses_.known(ino);  // what was read before this has an earlier time
+  KJ_IF_MAYBE(file, findFile(ino)) {
+    if (file->recovering) co_await file->recovered();
+  }
   auto found = files_.find(ino);
   // Not with a size: then the kernel writes nothing back before it has the answer.
   bool times = (set.mtime || set.mtimeNow) && !set.size;
@@ -299,7 +306,7 @@ Task<Outcome<Attr>> Client::setattrNow(InodeId ino, SetAttr set, bool openForWri
   KJ_IF_MAYBE(file, findFile(ino)) {
     KJ_IF_MAYBE(response, applied.response) {
       if (file->held() && response->hasAttr()) {
-        file->mode = response->getAttr().getMode();
+        file->takeRights(response->getAttr());
         // Without a use: the lease has come meanwhile, with older ones.
         if (use.get() != nullptr || (times && !file->contents.mtimeDirty)) {
           file->contents.takeTimes(response->getAttr());
@@ -318,7 +325,7 @@ bool Client::kernelKnowsSize(const File& file) {
   // By its own writes, the early ones too, and holds no pages that an answer would have to drop.
   // What others have made longer it has to be told in another way (V7).
   bool grown = file.told.known() && file.told.size() < file.contents.publishedSize;
-  bool rests = file.pages->rest() && !file.told.telling();
+  bool rests = file.pages->rest() && !file.told.telling() && !file.recovering;
   return file.held() && !file.lease->leaving() && rests && !grown && file.pages->allAnswered();
 }
 
@@ -393,11 +400,12 @@ Task<Outcome<Attr>> Client::resizeNow(kj::Own<File> file, SetAttr set, bool open
       file->pages->mayBeWholeTo(kj::min(set.to.size, file->contents.map.size()));
       file->contents.resized(set.to.size);
       file->told.cutTo(set.to.size);
+      if (set.to.size == 0) file->errors.discarded();
       KJ_IF_MAYBE(response, applied.response) {
         if (response->hasAttr()) {
           auto attr = response->getAttr();
           file->contents.changed(attr);
-          file->mode = attr.getMode();
+          file->takeRights(attr);
           file->pages->are(fromWire(attr.getDataVersion()));
         }
       }

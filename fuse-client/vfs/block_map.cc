@@ -84,6 +84,12 @@ void BlockMap::lost(const std::set<ChainId>& chains) {
   }
 }
 
+std::map<uint64_t, FileRow> BlockMap::rowsBeforeReplacement() const {
+  auto rows = replaced_;
+  rows.insert(rows_.begin(), rows_.end());
+  return rows;
+}
+
 BlockId BlockMap::blockOf(uint64_t index) const {
   auto found = rows_.find(index);
   return found == rows_.end() ? BlockId() : found->second.block;

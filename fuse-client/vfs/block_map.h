@@ -91,6 +91,8 @@ class BlockMap {
   bool complete() const { return complete_; }
 
   const std::map<uint64_t, FileRow>& rows() const { return rows_; }
+  std::map<uint64_t, FileRow> rowsBeforeReplacement() const;
+  // With the published block wherever an unpublished one has taken its place.
   const std::set<uint64_t>& dirty() const { return dirty_; }
   void clean(uint64_t index, const FileRow& published);
   // Unless it has changed again.

@@ -147,7 +147,7 @@ Task<void> Client::findRoot() {
 }
 
 kj::Promise<void> Client::syncAll() {
-  return detached<Errno>(syncFiles()).then([](Errno err) {
+  return detached<Errno>(syncFiles(false)).then([](Errno err) {
     KJ_REQUIRE(err == Errno::OK, "some files could not be saved", nameOf(err));
   });
 }
@@ -172,7 +172,7 @@ std::string Client::describe() {
   uint64_t dirty = 0;
   std::string recalled;
   for (auto& [ino, file] : files_) {
-    if (file->dirty() || !file->pages->idle()) ++dirty;
+    if (file->dirty() || file->recovering || !file->pages->idle()) ++dirty;
     if (file->lease->recalled()) recalled += (recalled.empty() ? "" : ",") + std::to_string(ino.value);
   }
   auto& stores = storage_.counts();
@@ -210,11 +210,15 @@ Vfs::Opened Client::newHandle(kj::Own<File> file, int flags) {
   bool direct = options_.directAppends && appends;
   Opened opened{nextHandle_++, !file->pages->mixed(), direct};
   Handle handle{kj::mv(file), flags, names_.era(), direct};
-  // An error that nobody was there to be told goes to the next who opens the file.
-  handle.error = std::exchange(handle.file->unseen, Errno::OK);
   handle.file->handles.insert(opened.handle);
   handles_.emplace(opened.handle, kj::mv(handle));
   return opened;
+}
+
+Errno Client::writeRefusal(FileHandle handle) {
+  if (locks_.lost(handle)) return Errno::IO;
+  KJ_IF_MAYBE(h, findHandle(handle)) return h->file->errors.of(handle);
+  return Errno::OK;
 }
 
 kj::Promise<void> Client::kernelAsksFor(InodeId file) {
@@ -247,7 +251,7 @@ kj::Promise<Outcome<Vfs::Opened>> Client::open(InodeId ino, int flags, Caller ca
 kj::Promise<Errno> Client::release(FileHandle handle) {
   KJ_IF_MAYBE(h, findHandle(handle)) {
     h->file->handles.erase(handle);
-    if (h->error != Errno::OK && h->file->handles.empty()) h->file->unseen = h->error;
+    h->file->errors.released(handle);
     handles_.erase(handle);
     return locks_.release(handle).then([]() { return Errno::OK; });
   }
@@ -264,11 +268,13 @@ Task<Errno> Client::flushNow(FileHandle handle, uint64_t lockOwner) {
   KJ_IF_MAYBE(open, findHandle(handle)) {
     // Before anything is waited for: the caller may be dying, and then nobody stays to do it later.
     unlocked = locks_.close(open->file->ino, lockOwner);
-    if (!names_.delays()) co_await open->file->pages->done(Which::EARLY);
+    auto file = kj::addRef(*open->file);
+    if (!names_.delays()) co_await file->pages->done(Which::EARLY);
+    if (file->recovering) co_await file->recovered();
   }
   co_await kj::mv(unlocked);
   KJ_IF_MAYBE(h, findHandle(handle)) {
-    auto err = std::exchange(h->error, Errno::OK);
+    auto err = h->file->errors.report(handle);
     if (lost && err == Errno::OK) err = Errno::IO;
     co_return err;
   }

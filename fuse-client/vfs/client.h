@@ -11,13 +11,14 @@
 //   3. No attributes reach the caller before pages of another data version are gone (V7).
 
 #include "common/acl.h"
-#include "fuse-client/remote/ranges.h"
 #include "fuse-client/remote/contents_ahead.h"
+#include "fuse-client/remote/ranges.h"
 #include "fuse-client/remote/storage_client.h"
 #include "fuse-client/vfs/accesses.h"
 #include "fuse-client/vfs/file_state.h"
 #include "fuse-client/vfs/inode_map.h"
 #include "fuse-client/vfs/locks.h"
+#include "fuse-client/vfs/recovered_copy.h"
 #include "fuse-client/vfs/vfs.h"
 #include "fuse-client/vfs/write_window.h"
 
@@ -116,8 +117,7 @@ class Client : public Vfs, private NameEvents, private kj::TaskSet::ErrorHandler
     kj::Own<File> file;
     int flags;
     uint64_t era;
-    bool direct;              // Opened::direct
-    Errno error = Errno::OK;  // sticky, until this descriptor has been told
+    bool direct;  // Opened::direct
   };
   class Counted;  // a lookup that is taken back unless the caller gets it
   class Reply;    // what a writer is told, once
@@ -132,7 +132,8 @@ class Client : public Vfs, private NameEvents, private kj::TaskSet::ErrorHandler
   std::vector<InodeId> stillUsed(std::vector<InodeId> inos) override;
   bool holds(InodeId ino) override;
   void moved(InodeId ino) override;
-  void sessionEnded() override;
+  kj::Maybe<WorkOrigin> originOfWork(SessionId session, uint64_t sinceMs) override;
+  void sessionEnded(SessionId session) override;
   void taskFailed(kj::Exception&& exception) override;
 
   // --- helpers
@@ -154,6 +155,7 @@ class Client : public Vfs, private NameEvents, private kj::TaskSet::ErrorHandler
   kj::Own<File> fileOf(InodeId ino);  // made if need be
   kj::Maybe<Handle&> findHandle(FileHandle handle);
   Opened newHandle(kj::Own<File> file, int flags);
+  Errno writeRefusal(FileHandle handle);  // its locks are lost (S3), or earlier writes (Y11)
   Task<Errno> flushNow(FileHandle handle, uint64_t lockOwner);
   Task<Errno> lockedPages(kj::Own<File> file, kj::Promise<Errno> locked);
   uint64_t nowMs() { return env_.clock.bootMs(); }
@@ -183,6 +185,7 @@ class Client : public Vfs, private NameEvents, private kj::TaskSet::ErrorHandler
   Task<Outcome<Attr>> linkNow(InodeId ino, InodeId parent, std::string name, Caller caller);
   kj::Promise<Errno> removeName(InodeId parent, std::string name, bool directory, Caller caller);
   Task<Errno> changeNow(Fill fill);
+  void noteLinks(const Applied& applied);
   Task<Errno> renameNow(InodeId fromParent, std::string fromName, InodeId toParent,
                         std::string toName, uint32_t flags, Caller caller);
   Task<Errno> sendRename(InodeId fromParent, std::string fromName, InodeId toParent,
@@ -239,6 +242,8 @@ class Client : public Vfs, private NameEvents, private kj::TaskSet::ErrorHandler
 
   // --- lease.cc
   Task<Outcome<kj::Own<LeaseUse>>> exclusive(kj::Own<File> file, bool append = false);
+  Task<Outcome<kj::Own<LeaseUse>>> useLease(kj::Own<File> file, bool append);
+  // The same without waiting for a recovery.
   Task<void> awaitRest(kj::Own<LeaseUse> use, kj::Own<File> file, uint64_t request, int32_t tid);
   bool mayBeInCall(int32_t tid, uint64_t ranNs);
   // A thread that had run so long when its WRITE was answered: perhaps it has not gone on yet.
@@ -279,6 +284,9 @@ class Client : public Vfs, private NameEvents, private kj::TaskSet::ErrorHandler
     bool mayEarly;        // be answered before it is done
     bool direct = false;  // not from the kernel's pages
     kj::Own<Growth> growth;  // of a DirectCall
+    uint32_t losses = 0;     // of the file, when it was asked
+    uint64_t era = 0;        // in which it got its place in the file; 0: not yet
+    kj::Own<WriteJournal::Entry> entry;  // has the data from then on, if this client keeps journals
   };
   kj::Promise<Outcome<uint32_t>> startWrite(kj::Own<Writing> writing);
   Task<void> runWrite(kj::Own<Writing> writing, kj::Own<Reply> reply);
@@ -298,6 +306,8 @@ class Client : public Vfs, private NameEvents, private kj::TaskSet::ErrorHandler
   // REQUIRES: the block's lock; its row is known.
   Task<bool> pastGivesWay();
   // On full disks: true, after a pause, if room is being made (P4).
+  kj::Own<WriteJournal::Entry> journal(File& file, FileChange change);
+  void completeWrite(Writing& writing, uint32_t bytes);
   void noteWritten(File& file);
   void noteModified(File& file);
   // Once for each call, before it is answered: what its program does next has a later time.
@@ -334,6 +344,7 @@ class Client : public Vfs, private NameEvents, private kj::TaskSet::ErrorHandler
                             const LeaseUse& use);
   Task<Errno> killSetIdOf(kj::Own<File> file, const kj::Maybe<Caller>& unprivileged,
                           const LeaseUse& use);
+  void journalSpace(File& file, FileChange::Kind kind, uint64_t index, uint32_t from, uint32_t to);
   void noteApplied(File& file, Applied& applied);
 
   // --- file_seek.cc
@@ -378,16 +389,28 @@ class Client : public Vfs, private NameEvents, private kj::TaskSet::ErrorHandler
   kj::Promise<Errno> publish(kj::Own<File> file);
   // All that was answered before it is synced and published (Y1, Y4). Does nothing without the
   // lease.
+  Task<Errno> publishForName(kj::Own<File> file);
+  // Before it gets a name (O3): also across the end of a session, and fails for a loss that nobody has heard of.
   Task<Errno> publishAnswered(kj::Own<File> file);
   Task<Errno> publishNow(kj::Own<File> file, bool lock);
   Task<Errno> syncStamps(kj::Own<File> file);
   Task<Errno> publishRows(kj::Own<File> file);
   void loseData(File& file, kj::StringPtr why, Errno err = Errno::IO);
   Task<Errno> fsyncNow(InodeId ino, bool dataOnly);
+  Task<Errno> fsyncOnce(InodeId ino, bool dataOnly);
   Task<Errno> saveBytes(kj::Own<File> file);
   // Those in places that the name server knows.
   Task<Errno> syncAllNow();
-  Task<Errno> syncFiles();
+  Task<Errno> syncFiles(bool isFsync);  // else errors that were reported before do not count
+
+  // --- session_end.cc. References are to the frame of recover().
+  void fenceWalFiles();
+  UnsavedFile takeUnsaved(File& file, SessionId session);
+  Task<void> recover(kj::Own<File> file, UnsavedFile unsaved);
+  Task<Errno> commitUnsaved(kj::Own<File> file, UnsavedFile& unsaved);
+  // BUSY: others have modified or removed the file, or a lock has passed on.
+  Task<Errno> repeatChange(kj::Own<File> file, FileChange change, const LeaseUse& use);
+  Task<void> keepCopy(const UnsavedFile& unsaved);
 
   bool knowsAttributes(const File& file);
   // All but the time of access, without asking the name server.
@@ -417,6 +440,8 @@ class Client : public Vfs, private NameEvents, private kj::TaskSet::ErrorHandler
 
   InodeId root_ = kRootInode;
   InodeMap inodes_;
+  JournalBudget journalBudget_{options_.memoryBytes / 4};
+  FifoLock copying_;  // one recovered copy at a time
   std::map<InodeId, kj::Own<File>> files_;
   std::map<FileHandle, Handle> handles_;
   std::map<DirHandle, InodeId> directories_;
@@ -478,6 +503,7 @@ class Client::Reply : public kj::Refcounted {
  public:
   explicit Reply(kj::Own<kj::PromiseFulfiller<Outcome<uint32_t>>> to) : to_(kj::mv(to)) {}
   bool given() const { return given_; }
+  bool awaited() { return to_->isWaiting(); }
   void give(Outcome<uint32_t>&& result) {
     given_ = true;
     to_->fulfill(kj::mv(result));

@@ -79,8 +79,12 @@ TEST(Client, AnEndedSessionTellsEveryDescriptorAndServesOn) {
   w.a.kernel.held.wake();
   EXPECT_EQ(w.world.wait(kj::mv(asked)).err(), Errno::OK);
   EXPECT_EQ(w.world.wait(w.a.vfs->flush(made.opened.handle)), Errno::IO);
-  EXPECT_EQ(w.world.wait(w.a.vfs->fsync(made.attr.ino, false)), Errno::IO);  // the other's
+  EXPECT_EQ(w.world.wait(w.a.vfs->fsync(made.attr.ino, false)), Errno::IO);
   EXPECT_EQ(w.world.wait(w.a.vfs->flush(second)), Errno::IO);
+  for (auto handle : {made.opened.handle, second}) {
+    EXPECT_EQ(w.a.write(handle, 0, "new"), Errno::IO);
+    EXPECT_EQ(w.world.wait(w.a.vfs->fsync(made.attr.ino, false, handle)), Errno::IO);
+  }
   EXPECT_EQ(w.world.wait(w.a.vfs->flush(second)), Errno::OK);
   EXPECT_EQ(w.a.write(made.opened.handle, 0, "new"), Errno::OK);
   EXPECT_EQ(w.world.wait(w.a.vfs->fsync(made.attr.ino, false)), Errno::OK);
@@ -132,6 +136,7 @@ TEST(Client, ASyncCountsOnlyIfAMemberHasKeptTheWrite) {
   w.cluster.powerCut(1);
   EXPECT_EQ(w.world.wait(w.a.vfs->fsync(made.attr.ino, false)), Errno::IO);
   EXPECT_EQ(w.world.wait(w.a.vfs->flush(made.opened.handle)), Errno::IO);
+  EXPECT_EQ(w.world.wait(w.a.vfs->fsync(made.attr.ino, false, made.opened.handle)), Errno::IO);
   EXPECT_EQ(w.world.wait(w.a.vfs->fsync(made.attr.ino, false)), Errno::OK);
 }
 

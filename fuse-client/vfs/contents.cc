@@ -10,7 +10,7 @@ void Contents::take(schema::Attr::Reader attr) {
 }
 
 void Contents::takeTimes(schema::Attr::Reader attr) {
-  mtime = fromWire(attr.getMtime());
+  mtime = publishedMtime = fromWire(attr.getMtime());
   mtimeSet = mtime > fromWire(attr.getCtime());
   mtimeDirty = false;
 }

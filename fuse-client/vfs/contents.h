@@ -8,6 +8,7 @@
 #include "fuse-client/remote/storage_client.h"
 #include "fuse-client/vfs/block_map.h"
 #include "fuse-client/vfs/vfs.h"
+#include "fuse-client/vfs/write_journal.h"
 
 #include <set>
 
@@ -15,7 +16,11 @@ namespace dfs {
 
 struct Contents {
   BlockMap map;
+  WriteJournal journal;
   uint64_t publishedSize = 0;
+  Time publishedMtime;
+  uint64_t sentSize = 0;  // with sentMtime: of the last publish, whose answer may not have come
+  Time sentMtime;
   Time mtime;
   bool mtimeDirty = false;
   bool mtimeSet = false;   // by a program (it lies after the ctime): the next write's may be earlier

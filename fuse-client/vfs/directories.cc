@@ -28,7 +28,16 @@ kj::Promise<Outcome<std::vector<Listing>>> Client::readdir(InodeId ino, DirHandl
   if (entriesMax == 0) return Result(Errno::INVAL);
   if (cookie == 0) accesses_.accessed(ino);
   kj::Promise<Result> work = readdirNow(ino, cookie, entriesMax, attrs);
-  return soft(kj::mv(work));
+  return soft(work.then([this](Result&& list) {
+    if (!list.ok()) return kj::mv(list);
+    for (auto& one : *list) {
+      // The kernel will open and read these without asking again.
+      KJ_IF_MAYBE(attr, one.attr) {
+        if (!accesses_.pending(one.ino)) accesses_.seen(*attr);
+      }
+    }
+    return kj::mv(list);
+  }));
 }
 
 kj::Maybe<Attr> Client::standing(InodeId ino) {
@@ -38,7 +47,7 @@ kj::Maybe<Attr> Client::standing(InodeId ino) {
   auto attr = attrOf(kept);
   KJ_IF_MAYBE(file, findFile(ino)) {
     auto& pages = *file->pages;
-    bool rests = pages.idle() && pages.rest() && !file->told.telling();
+    bool rests = pages.idle() && pages.rest() && !file->told.telling() && !file->recovering;
     bool same = file->held() ? kernelKnowsSize(*file) : file->handles.empty() && pages.version() == fromWire(kept.getDataVersion());
     if (!rests || !same) return nullptr;
     if (file->held()) {

@@ -22,7 +22,8 @@ kj::Promise<Outcome<uint64_t>> Client::copyRange(FileHandle from, uint64_t fromO
   if (options_.readOnly) return Result(Errno::RO_FS);
   KJ_IF_MAYBE(source, findHandle(from)) {
     KJ_IF_MAYBE(target, findHandle(to)) {
-      if (locks_.lost(from) || locks_.lost(to)) return Result(Errno::IO);
+      if (locks_.lost(from)) return Result(Errno::IO);
+      if (auto err = writeRefusal(to); err != Errno::OK) return Result(err);
       if (fromOffset >= kFileBytesMax || bytes == 0) return Result(0u);
       bytes = kj::min(bytes, kFileBytesMax - fromOffset);
       if (toOffset >= kFileBytesMax) return Result(Errno::TOO_LARGE);
@@ -107,7 +108,8 @@ Task<Outcome<Client::BothLeases>> Client::exclusiveBoth(kj::Own<File> from, kj::
   for (uint32_t tries = 0; tries < kBothTries; ++tries) {
     auto first = co_await exclusive(kj::addRef(*from));
     if (!first.ok()) co_return first.err();
-    bool second = same || (to->held() && !to->lease->recalled() && names_.leaseValid());
+    bool second =
+        same || (to->held() && !to->recovering && !to->lease->recalled() && names_.leaseValid());
     if (second) {
       both.from = kj::mv(*first);
       if (!same) both.to = to->lease->use();
@@ -162,7 +164,7 @@ kj::Promise<Outcome<uint64_t>> Client::cloneKept(InodeId from, BlockMap rows, ui
                                                  uint64_t toOffset, uint64_t bytes, kj::Maybe<Caller> unprivileged) {
   using Result = Outcome<uint64_t>;
   KJ_IF_MAYBE(target, findHandle(to)) {
-    if (locks_.lost(to)) return Result(Errno::IO);
+    if (auto err = writeRefusal(to); err != Errno::OK) return Result(err);
     if (fromOffset % rows.blockBytes() != 0 || toOffset % rows.blockBytes() != 0) return Result(0u);
     auto source = kj::refcounted<File>(from, kernel_);  // known to nobody else
     source->contents.map = kj::mv(rows);

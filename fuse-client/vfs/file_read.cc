@@ -64,6 +64,7 @@ Task<Outcome<kj::Array<kj::byte>>> Client::readNow(kj::Own<File> file, uint64_t 
   std::set<BlockId> refused;
   uint32_t refusals = 0;
   for (;;) {
+    if (file->recovering) co_await file->recovered();
     auto drops = file->pages->drops();
     auto era = names_.era();
     std::vector<ReadSlice> slices;

@@ -48,8 +48,10 @@ Task<Outcome<kj::Maybe<uint64_t>>> Client::seekNow(kj::Own<File> file, uint64_t 
 Task<Outcome<kj::Maybe<uint64_t>>> Client::seekOnce(kj::Own<File> file, uint64_t offset, bool data,
                                                     bool* passesHole) {
   // What is written here is not at the name server before the recall is done.
-  while (file->held() && (file->lease->recalled() || !names_.leaseValid())) {
-    if (file->lease->recalled()) {
+  while (file->recovering || (file->held() && (file->lease->recalled() || !names_.leaseValid()))) {
+    if (file->recovering) {
+      co_await file->recovered();
+    } else if (file->lease->recalled()) {
       co_await file->lease->next();
     } else {
       co_await names_.whenValid();

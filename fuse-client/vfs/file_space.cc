@@ -45,7 +45,7 @@ kj::Promise<Errno> Client::fallocate(FileHandle handle, SpaceChange change, uint
   if (bytes == 0) return Errno::INVAL;
   if (bytes > kFileBytesMax || offset > kFileBytesMax - bytes) return Errno::TOO_LARGE;
   KJ_IF_MAYBE(h, findHandle(handle)) {
-    if (locks_.lost(handle)) return Errno::IO;
+    if (auto err = writeRefusal(handle); err != Errno::OK) return err;
     bool durable = (h->flags & (O_SYNC | O_DSYNC)) != 0;
     auto file = kj::addRef(*h->file);
     Range range{offset, offset + bytes};
@@ -151,6 +151,16 @@ void Client::noteApplied(File& file, Applied& applied) {
   file.lastUsedMs = nowMs();
 }
 
+void Client::journalSpace(File& file, FileChange::Kind kind, uint64_t index, uint32_t from,
+                          uint32_t to) {
+  // Of a change that is done.
+  if (!options_.recoversWork || !file.held() || from >= to) return;
+  auto entry =
+      journal(file, {kind, index * file.contents.map.blockBytes() + from, to - from, nullptr});
+  file.contents.journal.complete(*entry);
+  noteWritten(file);
+}
+
 // --- space ---
 
 Task<Errno> Client::allocateNow(kj::Own<File> file, Range range, bool keepSize, Asker asker,
@@ -211,6 +221,7 @@ Task<Errno> Client::allocateBlock(kj::Own<File> file, uint64_t index, uint32_t f
     auto data = zeros(kj::min(to - at, kWriteBytesMax - at % kWriteBytesMax));
     err = co_await writeLocked(kj::addRef(*file), index, at, data, use, Old::KEPT);
     if (err != Errno::OK) co_return err;
+    journalSpace(*file, FileChange::Kind::ALLOCATE, index, at, at + data.size());
   }
 }
 
@@ -243,6 +254,7 @@ Task<Errno> Client::zeroNow(kj::Own<File> file, Range range, Asker asker) {
                               *use);
     }
     if (err != Errno::OK) co_return err;
+    journalSpace(*file, FileChange::Kind::ZERO, part.index, part.from, kj::min(part.to, rowEnd));
   }
   noteModified(*file);
   co_return Errno::OK;
@@ -307,6 +319,7 @@ Task<Errno> Client::punchNow(kj::Own<File> file, Range range, Asker asker) {
       err = co_await zeroPart(kj::addRef(*file), index, part.from, part.to, *use);
       if (err != Errno::OK) co_return err;
     }
+    journalSpace(*file, FileChange::Kind::ZERO, index, part.from, kj::min(part.to, rowEnd));
     if (index == last) break;  // one block: once
   }
   auto row = file->contents.map.rows().lower_bound(first);

@@ -3,7 +3,7 @@
 //
 // Thread: the loop's. Owner: Client::files_; coroutines keep references of their own.
 // Invariants:
-//   1. While the lease is held, `contents` is the truth about the file.
+//   1. While the lease is held, `contents` is the truth about the file, unless it is `recovering`.
 //   2. Nothing is dirty without the lease.
 //   3. A recall is answered when no LeaseUse is left and nothing is dirty.
 
@@ -11,9 +11,11 @@
 #include "fuse-client/remote/storage_client.h"
 #include "fuse-client/vfs/contents.h"
 #include "fuse-client/vfs/file_lease.h"
+#include "fuse-client/vfs/inode_map.h"
 #include "fuse-client/vfs/kernel_pages.h"
 #include "fuse-client/vfs/kernel_size.h"
 #include "fuse-client/vfs/known_xattrs.h"
+#include "fuse-client/vfs/write_errors.h"
 
 #include <kj/refcount.h>
 
@@ -77,7 +79,12 @@ struct File : public kj::Refcounted {
 
   // --- the contents, under the lease
   Contents contents;
-  uint32_t mode = 0;
+  uint32_t mode = 0, uid = 0, gid = 0;
+  void takeRights(schema::Attr::Reader from) {
+    mode = from.getMode();
+    uid = from.getUid();
+    gid = from.getGid();
+  }
   Attr attr;  // as it was told last; while the lease is held nobody else changes more of it than the time of access
   uint64_t attrSequence = 0;  // of the lease under which that was; 0: this mount has changed it since
   bool synced = false;  // by a program, at some time: it counts on what it does with the file's name next
@@ -107,8 +114,20 @@ struct File : public kj::Refcounted {
 
   // --- open files
   std::set<uint64_t> handles;  // the descriptors that are open
-  Errno unseen = Errno::OK;  // an error that no descriptor was there to be told
+  WriteErrors errors;
   uint32_t losses = 0;       // of data that was not yet synced
+
+  // --- recovery of an ended session's writes (S8)
+  bool recovering = false;   // calls on the file wait meanwhile
+  uint64_t recoveryEra = 0;  // in which the last one began
+  Signal recoveryEnded;
+  kj::Promise<void> recovered() {
+    if (!recovering) return kj::READY_NOW;
+    return recoveryEnded.next().then(
+        [self = kj::addRef(*this)]() mutable { return self->recovered(); });
+  }
+  bool nameless = false;    // as this mount knew: its writes are not worth a copy
+  InodeMap::Name lastName;  // of a dirty file that the kernel has forgotten
 
   // --- what the kernel has of it
   kj::Own<KernelPages> pages;

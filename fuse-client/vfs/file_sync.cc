@@ -14,6 +14,19 @@ kj::Promise<Errno> Client::publish(kj::Own<File> file) {
   return detached(kj::mv(work));
 }
 
+Task<Errno> Client::publishForName(kj::Own<File> file) {
+  auto losses = file->losses;
+  auto err = Errno::OK;
+  for (uint64_t era = 0; era != names_.era();) {
+    era = names_.era();
+    co_await file->recovered();
+    err = co_await publish(kj::addRef(*file));
+  }
+  auto lost = file->errors.report();
+  if (err == Errno::OK) err = lost;
+  co_return err == Errno::OK&& losses != file->losses ? Errno::IO : err;
+}
+
 Task<Errno> Client::publishAnswered(kj::Own<File> file) {
   co_await file->pages->done(Which::EARLY);
   auto err = co_await publishNow(kj::mv(file), true);
@@ -52,7 +65,7 @@ Task<Errno> Client::syncStamps(kj::Own<File> file) {
     if (!covered(stamp, *synced)) lost.insert(stamp.chain);
   }
   if (lost.empty()) co_return Errno::OK;
-  // The bytes are no longer kept here, so they cannot be written again (Y3).
+  // Y3.
   file->contents.map.lost(lost);
   loseData(*file, "its storage daemons lost what they had not synced");
   // Once: whoever asks again gets what is left. A rename does not put it in a good file's place.
@@ -71,6 +84,7 @@ Task<Errno> Client::publishRows(kj::Own<File> file) {
   std::vector<One> rows;
   for (auto index : file->contents.map.dirty()) rows.push_back({index, file->contents.map.rows().at(index)});
   auto left = file->contents.left;
+  auto journaled = file->contents.journal.mark();
   auto size = file->contents.map.size();
   auto mtime = file->contents.mtime;
   bool setMtime = file->contents.mtimeDirty;
@@ -96,6 +110,8 @@ Task<Errno> Client::publishRows(kj::Own<File> file) {
     }
     auto ino = file->ino;
     ++file->publishes;
+    file->contents.sentSize = sizeNow;
+    file->contents.sentMtime = mtime;
     auto applied = co_await names_.apply(
         [ino, sizeNow, mtime, setMtime, piece](schema::Command::Builder command) {
           auto to = command.getDo().initPublish();
@@ -129,6 +145,8 @@ Task<Errno> Client::publishRows(kj::Own<File> file) {
     }
     from = end;
   } while (from < rows.size());
+  file->contents.publishedMtime = published;
+  file->contents.journal.trim(journaled);
   for (auto block : left) std::erase(file->contents.left, block);
   ranges_.discard(kj::mv(left));
   if (file->contents.mtime == mtime) {
@@ -144,7 +162,11 @@ Task<Errno> Client::publishRows(kj::Own<File> file) {
 
 kj::Promise<Errno> Client::fsync(InodeId ino, bool dataOnly, FileHandle handle) {
   kj::Promise<Errno> work = ino == root_ ? syncAllNow() : fsyncNow(ino, dataOnly);
-  return soft(detached(kj::mv(work))).then([this, handle](Errno err) {
+  return soft(detached(kj::mv(work))).then([this, ino, handle](Errno err) {
+    // Here, so that an fsync whose caller has gone clears nothing.
+    KJ_IF_MAYBE(file, findFile(ino)) {
+      if (auto lost = file->errors.takeForSync(handle); lost != Errno::OK) return lost;
+    }
     return err == Errno::OK && locks_.lost(handle) ? Errno::IO : err;
   });
 }
@@ -153,22 +175,38 @@ Task<Errno> Client::saveBytes(kj::Own<File> file) {
   auto hold = co_await file->publishing.alone();
   if (!file->held()) co_return Errno::OK;  // given back meanwhile, with all that was written synced
   LeaseUse use(*file->lease);
-  co_return co_await syncStamps(kj::addRef(*file));
+  auto& contents = file->contents;
+  bool inPlace = contents.map.dirty().empty() && contents.map.size() == contents.publishedSize;
+  auto journaled = contents.journal.mark();
+  auto err = co_await syncStamps(kj::addRef(*file));
+  if (err == Errno::OK && inPlace && use.good()) contents.journal.trim(journaled);
+  co_return err;
 }
 
 Task<Errno> Client::fsyncNow(InodeId ino, bool dataOnly) {
   if (inodes_.kind(ino) == schema::Kind::DIRECTORY) {
     co_return co_await names_.durable();
   }
+  for (;;) {
+    auto era = names_.era();
+    KJ_IF_MAYBE(file, findFile(ino)) co_await file->recovered();
+    auto err = co_await fsyncOnce(ino, dataOnly);
+    bool recovers = false;
+    KJ_IF_MAYBE(file, findFile(ino)) recovers = file->recoveryEra > era;
+    if (!recovers) co_return err;
+  }
+}
+
+Task<Errno> Client::fsyncOnce(InodeId ino, bool dataOnly) {
   auto found = files_.find(ino);
   if (found == files_.end() || !found->second->held()) {
     if (found != files_.end()) co_await found->second->pages->done(Which::WRITES);
     // Y4: the holder, if there is one, syncs and publishes before this is answered.
     auto attr = co_await askAttributes(ino);
     found = files_.find(ino);
-    // Gone with the session that had it: what it lost is told once.
+    // Gone with the session that had it: what it lost is in its write errors.
     bool over = attr.err() == Errno::STALE && found != files_.end() && found->second->handles.empty();
-    if (over) co_return std::exchange(found->second->unseen, Errno::OK);
+    if (over) co_return Errno::OK;
     if (!attr.ok()) co_return attr.err();
   }
   found = files_.find(ino);
@@ -190,27 +228,19 @@ Task<Errno> Client::fsyncNow(InodeId ino, bool dataOnly) {
     if (err == Errno::OK && (file->publishes == publishes || names_.inDoubt())) err = co_await names_.durable();
     file->contents.saved = err == Errno::OK && file->held();
   }
-  // Every descriptor that has not been told keeps the error; the call cannot say whose it is, so all
-  // see it until each has been told by close.
-  for (auto id : file->handles) {
-    if (handles_.at(id).error != Errno::OK) co_return handles_.at(id).error;
-  }
-  if (file->handles.empty() && file->unseen != Errno::OK) {
-    co_return std::exchange(file->unseen, Errno::OK);
-  }
   co_return err;
 }
 
 Task<Errno> Client::syncAllNow() {
-  auto files = co_await syncFiles();
+  auto files = co_await syncFiles(true);
   auto names = co_await names_.durable();
   co_return files == Errno::OK ? names : files;
 }
 
-Task<Errno> Client::syncFiles() {
+Task<Errno> Client::syncFiles(bool isFsync) {
   auto inos = std::vector<InodeId>();
   for (auto& [ino, file] : files_) {
-    if (file->dirty() || !file->pages->idle() || file->unseen != Errno::OK) {
+    if (file->dirty() || !file->pages->idle() || file->recovering) {
       inos.push_back(ino);
     }
   }
@@ -226,6 +256,10 @@ Task<Errno> Client::syncFiles() {
   auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(count);
   for (size_t i = 0; i < count; ++i) lanes.add(lane(*this, inos, next, result));
   co_await kj::joinPromises(lanes.finish());
+  for (auto& [ino, file] : files_) {
+    if (isFsync ? file->errors.any() : file->errors.unreported())
+      result = file->errors.takeForSync(0);
+  }
   co_return result;
 }
 

@@ -29,6 +29,8 @@ kj::Promise<Outcome<uint32_t>> Client::write(FileHandle handle, uint64_t offset,
     kj::Own<DirectPart> part;
     if (how.direct || h->direct) part = kj::heap<DirectPart>(*h->file, handle, how.tid);
     if (locks_.lost(handle)) return Result(Errno::IO);
+    // For write-back the kernel picks any handle of the file.
+    if (auto err = writeRefusal(handle); err != Errno::OK && !how.fromWriteback) return Result(err);
     bool old = h->era != names_.era();
     auto writing = kj::heap<Writing>();
     writing->file = kj::addRef(*h->file);
@@ -54,6 +56,7 @@ kj::Promise<Outcome<uint32_t>> Client::write(FileHandle handle, uint64_t offset,
 
 kj::Promise<Outcome<uint32_t>> Client::startWrite(kj::Own<Writing> writing) {
   auto pair = kj::newPromiseAndFulfiller<Outcome<uint32_t>>();
+  writing->losses = writing->file->losses;
   tasks_.add(runWrite(kj::mv(writing), kj::refcounted<Reply>(kj::mv(pair.fulfiller))));
   return kj::mv(pair.promise);
 }
@@ -63,8 +66,26 @@ Task<void> Client::runWrite(kj::Own<Writing> writing, kj::Own<Reply> reply) {
   KernelPages::Request request(kj::addRef(*writing->file->pages), writing->offset, writing->data.size(), true);
   written_.insert(writing->file->ino);
   writing->file->lastUsedMs = nowMs();
+  auto asked = static_cast<uint32_t>(writing->data.size());
+  auto era = names_.era();
   kj::Promise<Outcome<uint32_t>> work = writeNow(*writing, request, *reply);
   auto tried = co_await attempt(kj::mv(work));
+  if (tried.failure != nullptr) completeWrite(*writing, 0);
+  bool interrupted = false;  // by the end of the session
+  KJ_IF_MAYBE(result, tried.value) {
+    interrupted = options_.recoversWork && result->err() == Errno::IO &&
+                  kj::max(era, writing->era) != names_.era();
+  }
+  if (interrupted && writing->era != 0 && writing->entry->change.bytes == asked) {
+    // It is in the journal, and shares its fate.
+    if (reply->given()) co_return;
+    co_await writing->file->recovered();
+    if (writing->losses == writing->file->losses && mayStill(writing->asker))
+      tried.value = Outcome<uint32_t>(asked);
+  } else if (interrupted && writing->era == 0 && reply->awaited() && !writing->how.fromWriteback) {
+    tasks_.add(runWrite(kj::mv(writing), kj::mv(reply)));
+    co_return;
+  }
   if (!reply->given()) {
     KJ_IF_MAYBE(result, tried.value) reply->give(kj::mv(*result));
     KJ_IF_MAYBE(failure, tried.failure) reply->fail(kj::mv(*failure));
@@ -74,7 +95,7 @@ Task<void> Client::runWrite(kj::Own<Writing> writing, kj::Own<Reply> reply) {
   KJ_IF_MAYBE(failure, tried.failure) err = errnoOf(*failure);
   KJ_IF_MAYBE(result, tried.value) {
     err = result->err();
-    bool part = result->ok() && **result < writing->data.size();
+    bool part = result->ok() && **result < asked;
     if (part) err = Errno::IO;
   }
   if (err == Errno::OK) co_return;
@@ -141,6 +162,7 @@ Task<Outcome<uint32_t>> Client::writeNow(Writing& writing, KernelPages::Request&
     hold = co_await file->ops.shared();
   }
   if (!use->good() || !mayStill(writing.asker)) co_return Errno::IO;
+  if (writing.losses != file->losses && !writing.how.fromWriteback) co_return Errno::IO;  // Y11
   if (writing.growth.get() != nullptr) {
     writing.growth->goesOn(*file);
   } else {
@@ -195,9 +217,16 @@ Task<Outcome<uint32_t>> Client::writeNow(Writing& writing, KernelPages::Request&
     tasks_.add(awaitRest(file->lease->use(), kj::addRef(*file), request.id(),
                          writing.how.tid));
   }
+  if (!use->good()) co_return Errno::IO;
   noteModified(*file);
+  writing.era = names_.era();
+  if (options_.recoversWork) {
+    writing.entry = journal(*file, {FileChange::Kind::WRITE, offset,
+                                    static_cast<uint32_t>(bytes.size()), kj::mv(writing.data)});
+  }
+  bool throttled = journalBudget_.exceeded();
   kj::Maybe<kj::Own<WriteWindow::Place>> place;
-  if (writing.mayEarly && bytes.size() == asked && roomFor(*file, offset, asked)) {
+  if (writing.mayEarly && !throttled && bytes.size() == asked && roomFor(*file, offset, asked)) {
     place = kj::heap<WriteWindow::Place>(window_, asked, [&request, &reply, asked]() {
       request.answeredEarly();
       reply.give(asked);
@@ -207,13 +236,20 @@ Task<Outcome<uint32_t>> Client::writeNow(Writing& writing, KernelPages::Request&
   if (!reply.given()) hurries = WriteWindow::kHurried;
   auto done = waits ? co_await writeTogether(kj::addRef(*file), offset, bytes, hurries)
                     : co_await writePieces(kj::addRef(*file), offset, bytes, *use);
+  if (!use->good()) co_return Errno::IO;
+  completeWrite(writing, done.ok() ? *done : 0);
   if (!done.ok()) co_return done.err();
   if (!writing.how.fromWriteback) {
     noteOwnWrite(*file, writing.how, writing.offset + *done);
   }
   hold = nullptr;
-  if (writing.how.durable) {
+  if (throttled) {
+    auto turn = co_await file->publishing.alone();  // a publish that is under way may free enough
+  }
+  if (writing.how.durable || (throttled && journalBudget_.exceeded())) {
+    if (!use->good()) co_return Errno::IO;
     auto saved = co_await publish(kj::addRef(*file));
+    if (!use->good()) co_return Errno::IO;
     if (saved != Errno::OK) co_return saved;
   }
   bool cut = writing.how.fromWriteback && *done == bytes.size();
@@ -375,6 +411,25 @@ Task<Errno> Client::writeLocked(kj::Own<File> file, uint64_t index, uint32_t fro
   file->contents.map.written(index, block, to);
   noteWritten(*file);
   co_return Errno::OK;
+}
+
+kj::Own<WriteJournal::Entry> Client::journal(File& file, FileChange change) {
+  if (journalBudget_.takeFlushDue()) {
+    // In the background, so that writers seldom meet the limit.
+    for (auto& [ino, other] : files_) {
+      bool due = !other->contents.journal.empty() && other->publishing.idle() && !other->recovering;
+      if (due) tasks_.add(publish(kj::addRef(*other)).ignoreResult());
+    }
+  }
+  return file.contents.journal.add(journalBudget_, kj::mv(change), nowMs());
+}
+
+void Client::completeWrite(Writing& writing, uint32_t bytes) {
+  if (writing.entry.get() == nullptr || writing.era != names_.era() || !writing.file->held())
+    return;
+  writing.entry->change.bytes = bytes;
+  writing.file->contents.journal.complete(*writing.entry);
+  noteWritten(*writing.file);  // so that a publish follows and trims it
 }
 
 void Client::noteWritten(File& file) {

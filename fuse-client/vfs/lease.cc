@@ -23,6 +23,14 @@ constexpr uint32_t kPublishTries = 10;       // of a recall, when the name serve
 
 Task<Outcome<kj::Own<LeaseUse>>> Client::exclusive(kj::Own<File> file, bool append) {
   for (;;) {
+    if (file->recovering) co_await file->recovered();
+    auto use = co_await useLease(kj::addRef(*file), append);
+    if (!file->recovering) co_return kj::mv(use);
+  }
+}
+
+Task<Outcome<kj::Own<LeaseUse>>> Client::useLease(kj::Own<File> file, bool append) {
+  for (;;) {
     file->lastUsedMs = nowMs();
     bool rest = append && file->restsAwaited > 0 && nowMs() < file->lease->recalledAtMs() + kRestsMsMax;
     if (file->held() && (!file->lease->leaving() || rest)) {
@@ -117,7 +125,8 @@ void Client::install(File& file, schema::Grant::Reader grant, schema::Attr::Read
   file.lease->take(grant.getSequence(), names_.era(), grant.getView());
   file.contents.take(attr);
   file.told.leasedWith(attr.getSize());
-  file.mode = attr.getMode();
+  file.takeRights(attr);
+  if (!file.recovering) file.nameless = attr.getNlink() == 0;
   file.xattrs.told(attr.getXattrs(), file.xattrs.mark());
   if (attr.getBlockBytes() != 0) file.blockBytes = attr.getBlockBytes();
   file.lastUsedMs = nowMs();
@@ -275,7 +284,7 @@ std::vector<InodeId> Client::stillUsed(std::vector<InodeId> inos) {
   for (auto ino : inos) {
     bool mine = inodes_.inUse(ino);
     KJ_IF_MAYBE(file, findFile(ino)) {
-      bool working = !file->handles.empty() || file->lease->busy() ||
+      bool working = !file->handles.empty() || file->lease->busy() || file->recovering ||
                      !file->publishing.idle() || !file->pages->idle();
       mine = mine || working;
       // Removed, closed and forgotten: the lease alone would keep its space. Nobody can ask for what was not published; the
@@ -344,15 +353,18 @@ Task<void> Client::tick() {
     for (auto ino : std::set(inodes_.pinned())) forget(ino, 0);
     bool tight = files_.size() > options_.memoryBytes / 4 / kBytesPerFile;
     uint32_t drops = 0;
+    auto unsavedSinceMs = names_.ahead().oldestMs();
     auto idleMs = tight ? kTightReleaseMs : kIdleReleaseMs;
     for (auto i = files_.begin(); i != files_.end();) {
       auto& file = *i->second;
-      bool due = file.held() && file.dirty() &&
+      if (!file.contents.journal.empty())
+        unsavedSinceMs = kj::min(unsavedSinceMs, file.contents.journal.firstMs());
+      bool due = file.held() && !file.recovering && file.dirty() &&
                  now >= file.contents.dirtySinceMs + kPublishAfterMs - kPublishEarlyMs;
       if (due && file.publishing.idle()) {
         tasks_.add(publish(kj::addRef(file)).ignoreResult());  // errors are sticky in the file
       }
-      bool quiet = !file.lease->busy() && !file.lease->awaited() &&
+      bool quiet = !file.recovering && !file.lease->busy() && !file.lease->awaited() &&
                    file.pages->idle() && !file.dirty() && !file.pages->dropping() &&
                    file.publishing.idle() && file.ops.idle();
       if (quiet && file.held() && now >= file.lastUsedMs + idleMs) {
@@ -369,7 +381,7 @@ Task<void> Client::tick() {
       }
       bool known = inodes_.inUse(file.ino) && file.pages->present();
       bool gone = quiet && !file.held() && file.handles.empty() && !known && !file.isShared() &&
-                  file.unseen == Errno::OK;
+                  !file.errors.unreported() && !(file.errors.any() && inodes_.inUse(file.ino));
       if (gone) {
         written_.erase(file.ino);
         i = files_.erase(i);
@@ -377,6 +389,7 @@ Task<void> Client::tick() {
         ++i;
       }
     }
+    locks_.forgetReleasedBefore(unsavedSinceMs);
   }
 }
 

@@ -40,6 +40,7 @@ struct Locks::Holder : public kj::Refcounted {
   const Key key;
   LockRanges held;  // as far as this mount may rely on it
   LockRanges lost;
+  kj::Maybe<uint64_t> sinceMs;  // of its first lock in this session
   std::set<FileHandle> via;
   std::list<kj::Own<Operation>> ops;  // in the order in which they have to take effect
   Signal moved;                       // ops has
@@ -94,6 +95,10 @@ void Locks::forgetVia(Holder& holder) {
 
 void Locks::forget(Holder& holder) {
   if (!holder.held.empty() || !holder.lost.empty() || !holder.ops.empty()) return;
+  KJ_IF_MAYBE(since, holder.sinceMs) {
+    auto& period = released_.try_emplace(holder.key.ino, Period{*since, 0}).first->second;
+    period = {kj::min(period.fromMs, *since), env_.clock.bootMs()};
+  }
   forgetVia(holder);
   holders_.erase(holder.key);
 }
@@ -223,8 +228,25 @@ std::vector<FileLock> Locks::claims() const {
   return all;
 }
 
-void Locks::sessionEnded() {
+std::vector<InodeId> Locks::heldBetween(uint64_t fromMs, uint64_t toMs) const {
+  std::set<InodeId> inos;
   for (auto& [key, holder] : holders_) {
+    if (holder->sinceMs.orDefault(UINT64_MAX) <= toMs) inos.insert(key.ino);
+  }
+  for (auto& [ino, period] : released_) {
+    if (period.fromMs <= toMs && fromMs <= period.toMs) inos.insert(ino);
+  }
+  return {inos.begin(), inos.end()};
+}
+
+void Locks::forgetReleasedBefore(uint64_t ms) {
+  std::erase_if(released_, [ms](auto& one) { return one.second.toMs < ms; });
+}
+
+void Locks::sessionEnded() {
+  released_.clear();
+  for (auto& [key, holder] : holders_) {
+    holder->sinceMs = nullptr;
     if (holder->held.empty()) continue;
     for (auto& range : holder->held.all()) lose(*holder, range);
     holder->held = LockRanges();
@@ -327,6 +349,7 @@ Task<void> Locks::run(kj::Own<Holder> holder, kj::Own<Operation> op) {
     co_return;
   }
   holder->held.set(op->lock.span, op->lock.kind, op->lock.pid);
+  if (holder->sinceMs == nullptr) holder->sinceMs = env_.clock.bootMs();
   forgetLost(*holder, op->lock.span);
   noteVia(*holder, op->via);
   op->tell(Errno::OK);

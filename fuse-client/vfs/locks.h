@@ -40,6 +40,11 @@ class Locks {
   // What is asked through it rests on locks of the session of that era, and must not be done by a
   // later one; 0: it does not.
 
+  std::vector<InodeId> heldBetween(uint64_t fromMs, uint64_t toMs) const;
+  // Files on which this session may have held a lock at some time in that span of bootMs.
+  void forgetReleasedBefore(uint64_t ms);
+  // No span will begin earlier.
+
   std::vector<FileLock> claims() const;
   void sessionEnded();
   size_t size() const { return holders_.size(); }
@@ -77,6 +82,10 @@ class Locks {
   kj::TaskSet& tasks_;
   std::map<Key, kj::Own<Holder>> holders_;
   std::map<FileHandle, std::set<Key>> byHandle_;  // what was locked through it
+  struct Period {
+    uint64_t fromMs, toMs;
+  };
+  std::map<InodeId, Period> released_;
   size_t losers_ = 0;                             // holders that have lost something
 };
 

@@ -112,6 +112,7 @@ Task<Outcome<Attr>> Client::lookupNow(InodeId parent, std::string name, bool sav
     if (told.ok()) {
       counted.keep();
       accesses_.seen(*told);
+      inodes_.named(attr.ino, parent, name);
     }
     co_return kj::mv(told);
   }
@@ -151,6 +152,11 @@ Task<Outcome<Attr>> Client::reachParent(InodeId directory) {
 }
 
 void Client::forget(InodeId ino, uint64_t lookups) {
+  KJ_IF_MAYBE(file, findFile(ino)) {
+    KJ_IF_MAYBE(name, inodes_.nameOf(ino)) {
+      if (file->dirty()) file->lastName = *name;
+    }
+  }
   if (inodes_.forget(ino, lookups)) {
     accesses_.forget(ino);
     KJ_IF_MAYBE(file, findFile(ino)) {
@@ -193,6 +199,7 @@ Task<Outcome<Attr>> Client::makeNow(Caller caller, Fill fill) {
         fill(command);
       });
   if (applied.err != Errno::OK) co_return applied.err;
+  noteLinks(applied);
   auto response = kj::mv(KJ_ASSERT_NONNULL(applied.response));
   auto attr = attrOf(response.getAttr());
   auto grant = response.getGrant();
@@ -276,6 +283,7 @@ Task<Outcome<Vfs::Created>> Client::createNow(InodeId parent, std::string name, 
       auto attr = attrOf(response.getAttr());
       if (!attr.ino) co_return Errno::STALE;
       Counted counted(*this, attr);
+      inodes_.named(attr.ino, parent, name);
       auto file = fileOf(attr.ino);
       auto grant = response.getGrant();
       bool ours = file->lease->mayTake(grant.getSequence()) && !file->held() &&
@@ -344,7 +352,7 @@ kj::Promise<Outcome<Attr>> Client::link(InodeId ino, InodeId parent, std::string
 Task<Outcome<Attr>> Client::linkNow(InodeId ino, InodeId parent, std::string name, Caller caller) {
   auto found = files_.find(ino);
   if (found != files_.end()) {
-    auto err = co_await publish(kj::addRef(*found->second));  // O3
+    auto err = co_await publishForName(kj::addRef(*found->second));
     if (err != Errno::OK) co_return err;
   }
   auto made =
@@ -360,7 +368,17 @@ Task<Outcome<Attr>> Client::linkNow(InodeId ino, InodeId parent, std::string nam
 Task<Errno> Client::changeNow(Fill fill) {
   auto applied = co_await names_.apply(kj::mv(fill));
   advancePast(names_.clock(), applied);
+  noteLinks(applied);
   co_return applied.err;
+}
+
+void Client::noteLinks(const Applied& applied) {
+  KJ_IF_MAYBE(response, applied.response) {
+    KJ_IF_MAYBE(file, findFile(InodeId(response->getAttr().getIno()))) {
+      file->nameless = response->getAttr().getNlink() == 0;
+      if (file->nameless) file->errors.discarded();
+    }
+  }
 }
 
 kj::Promise<Errno> Client::unlink(InodeId parent, std::string name, Caller caller) {
@@ -399,7 +417,9 @@ Task<Errno> Client::publishNamed(InodeId parent, std::string name) {
   // O3: what takes the place of something else is synced and published first. Only if anything of this mount is not.
   std::erase_if(written_, [this](InodeId ino) {
     auto file = files_.find(ino);
-    return file == files_.end() || (!file->second->dirty() && !file->second->pages->any(Which::WRITES));
+    if (file == files_.end()) return true;
+    auto& f = *file->second;
+    return !f.dirty() && !f.pages->any(Which::WRITES) && !f.recovering && !f.errors.unreported();
   });
   if (written_.empty()) co_return Errno::OK;
   auto named = names_.memory().named(parent, name);
@@ -417,7 +437,7 @@ Task<Errno> Client::publishNamed(InodeId parent, std::string name) {
   }
   auto found = files_.find(KJ_ASSERT_NONNULL(named));
   if (found == files_.end()) co_return Errno::OK;
-  auto err = co_await publish(kj::addRef(*found->second));
+  auto err = co_await publishForName(kj::addRef(*found->second));
   co_return err;
 }
 
@@ -453,6 +473,8 @@ Task<Errno> Client::sendRename(InodeId fromParent, std::string fromName, InodeId
         rename.setWhiteout((flags & kWhiteout) != 0);
       });
   advancePast(names_.clock(), applied);
+  noteLinks(applied);
+  if (applied.err == Errno::OK) inodes_.named(moved.orDefault(InodeId()), toParent, toName);
   auto& memory = names_.memory();
   auto tell = [this, &memory](InodeId from, InodeId to, const std::string& name) {
     auto ino = memory.named(to, name);

@@ -170,8 +170,11 @@ struct VfsOptions {
   bool directAppends = false;
   // The kernel drops its pages of what is written past them (Linux 6.6): what only appends may go that way.
   schema::Names names = schema::Names::AS_THE_CLUSTER;  // when what changes of them is on the disk
-  uint64_t memoryBytes = kMountMemory;  // half for names and attributes, a quarter for files; the rest is for READs and WRITEs
+  uint64_t memoryBytes =
+      kMountMemory;  // half for names and attributes, a quarter for files; a quarter for unsynced writes
   std::atomic<uint64_t>* sessionAt = nullptr;  // as of NameClientOptions
+  bool recoversWork = false;
+  // What an ended session had not committed is repeated by the next (S8). Not for clients that sync before they report success.
   std::string snapName = kSnapName;            // under which history is shown; empty: it is not
 };
 
@@ -260,7 +263,7 @@ class Vfs {
   // O_TRUNC in flags truncates.
   virtual kj::Promise<Errno> release(FileHandle handle) = 0;
   virtual kj::Promise<Errno> flush(FileHandle handle, uint64_t lockOwner = 0) = 0;
-  // close(2): a sticky error (Y3, S3) is told here and by fsync. The POSIX locks of that owner on the file go, also if the answer is
+  // close(2): reports a write error, and leaves it (Y11). The POSIX locks of that owner on the file go, also if the answer is
   // not waited for: who is killed has closed too. The last close of an open file, release(), takes the others.
   virtual kj::Promise<Outcome<kj::Array<kj::byte>>> read(FileHandle handle, uint64_t offset,
                                                          uint32_t bytes) = 0;
@@ -272,7 +275,7 @@ class Vfs {
   // O_SYNC and O_DSYNC of the handle make it durable too.
   virtual kj::Promise<Errno> fsync(InodeId ino, bool dataOnly, FileHandle handle = 0) = 0;
   // Y4. Of a directory too; of root(): everything of this mount (Y5). handle: of the descriptor, if
-  // it is one of a file.
+  // it is one of a file: its write error is reported and cleared (Y11).
 
   // --- locks. A handle through which locks were taken that went with a session gets IO from read,
   // write, flush, fsync, fallocate, copyRange and a setattr of the size until they are taken anew or

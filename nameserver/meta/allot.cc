@@ -122,6 +122,16 @@ Outcome<InodeId> checkInodeNumber(Context& c, InodeId wanted) {
   return Errno::INVAL;
 }
 
+Outcome<InodeId> checkReplayedNumber(Store& store, InodeId wanted) {
+  if (!wanted || wanted.value >= store.next().inode) return Errno::INVAL;
+  if (store.anyInode(wanted) != nullptr || store.has(Table::TRIM, key(wanted.value)))
+    return Errno::INVAL;
+  KJ_IF_MAYBE(held, rangeOfInode(store, wanted)) {
+    if (!store.has(Table::ENDED, key(held->range.session.value))) return Errno::INVAL;
+  }
+  return wanted;
+}
+
 void useInodeNumber(Store& store, InodeId ino) {
   auto next = store.next();
   if (ino.value >= next.inode) {
@@ -129,7 +139,9 @@ void useInodeNumber(Store& store, InodeId ino) {
     store.putMeta(MetaKey::NEXT, next);
     return;
   }
-  auto held = KJ_ASSERT_NONNULL(rangeOfInode(store, ino), "an inode number out of nowhere", ino);
+  auto range = rangeOfInode(store, ino);
+  if (range == nullptr) return;  // replayed, and its session is forgotten
+  auto held = KJ_ASSERT_NONNULL(range);
   eraseRange(store, RangeKind::INODES, held.last, held.range.session);
   if (ino.value > held.range.first) {
     putRange(store, RangeKind::INODES, ino.value - 1, held.range);

@@ -144,7 +144,8 @@ Errno applyCreate(Context& c, schema::Create::Reader r, Answer& out) {
   if (device(r.getKind()) && !whiteout && !c.caller.has(Capability::MKNOD)) return Errno::PERM;
   bool directory = r.getKind() == Kind::DIRECTORY;
   if (directory && parent->nlink >= kDirectoryLinksMax) return Errno::MANY_LINKS;
-  auto ino = checkInodeNumber(c, InodeId(r.getIno()));
+  InodeId wanted(r.getIno());
+  auto ino = r.getReplayed() ? checkReplayedNumber(c.store, wanted) : checkInodeNumber(c, wanted);
   if (!ino.ok()) return ino.err();
   auto cookie = c.store.freeCookie(parent->ino, name);
   if (!cookie.ok()) return cookie.err();

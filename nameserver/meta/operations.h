@@ -75,8 +75,11 @@ Errno applyAllot(Context& c, schema::Allot::Reader r, Answer& out);
 Outcome<InodeId> checkInodeNumber(Context& c, InodeId wanted);
 // The number that a new inode gets: `wanted`, or the next one if that is 0. INVAL: it was used, is
 // another session's, or lies absurdly far above what was handed out.
+Outcome<InodeId> checkReplayedNumber(Store& store, InodeId wanted);
+// The same for a number that an ended session was given (D5). INVAL: it is in use, is a live
+// session's, or was never handed out.
 void useInodeNumber(Store& store, InodeId ino);
-// REQUIRES: checkInodeNumber gave it, nothing came between.
+// REQUIRES: one of these gave it, nothing came between.
 // cluster_view.cc
 Errno applyPutNode(Context& c, schema::Node::Reader r, Answer& out);
 Errno applyPutChains(Context& c, schema::PutChains::Reader r);

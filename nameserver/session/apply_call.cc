@@ -24,7 +24,7 @@ Concerned concernedBy(schema::Command::Reader command, InodeId outcome) {
   auto what = command.getDo();
   switch (what.which()) {
     case Do::CREATE:
-      return {outcome, InodeId(what.getCreate().getParent()), true};
+      return {outcome, InodeId(what.getCreate().getParent()), !what.getCreate().getReplayed()};
     case Do::LINK:
       return {InodeId(what.getLink().getIno()), InodeId(what.getLink().getParent())};
     case Do::UNLINK:
@@ -232,7 +232,10 @@ Task<void> Sessions::apply(
 
   counters_.commands += 1;
   namesInFlight_.insert(needs.names.begin(), needs.names.end());
-  if (needs.contents) versions_.beginChange(needs.contents);
+  if (needs.contents) {
+    versions_.beginChange(needs.contents);
+    writers_.note(needs.contents, caller.session);
+  }
   std::vector<InodeId> forgot;
   for (auto ino : context.getParams().getForgot()) forgot.push_back(InodeId(ino));
   auto touched = touchedBy(command.getDo(), [this](InodeId directory, capnp::Data::Reader name) {

@@ -5,6 +5,7 @@
 // is taken back.
 
 #include "nameserver/session/session_server.h"
+#include "nameserver/session/sqlite_wal.h"
 
 namespace dfs {
 
@@ -87,6 +88,12 @@ Task<void> Sessions::lock(CallOrigin caller,
     results.setErr(Errno::STALE);
     co_return;
   }
+  auto walUsers = otherWalUsers(queries_, locks_, caller.session, lock);
+  if (!walUsers.empty()) {
+    for (auto id : walUsers) endIfSilent(id);
+    results.setErr(Errno::AGAIN);
+    co_return;
+  }
   auto answer = locks_.ask(caller.session, lock, params.getWait(), now());
   tellLocks();
   auto err = answer.err;
@@ -99,6 +106,7 @@ Task<void> Sessions::lock(CallOrigin caller,
     for (auto id : locks_.inTheWay(caller.session, lock)) endIfSilent(id);
   }
   if (takes && err == Errno::OK) {
+    lockers_.note(lock.ino, caller.session);
     co_await replicator_.confirm();
     current(caller);
   }
@@ -155,6 +163,9 @@ bool Sessions::takeClaims(Live& live) {
   auto claims = kj::mv(live.claimingLocks);
   live.claimingLocks.clear();
   bool good = locks_.claim(live.id, claims, !serving(), now());
+  if (good && !serving()) {
+    for (auto& lock : claims) lockers_.note(lock.ino, live.id);
+  }
   tellLocks();
   return good;
 }

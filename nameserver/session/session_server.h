@@ -81,6 +81,7 @@ class Sessions::SessionServer final : public schema::Session::Server {
   DFS_FORWARD(getxattr, Getxattr, getxattr)
   DFS_FORWARD(listxattr, Listxattr, listxattr)
   DFS_FORWARD(sync, Sync, sync)
+  DFS_FORWARD(lastUse, LastUse, lastUse)
   DFS_FORWARD(lookupAt, LookupAt, lookupAt)
   DFS_FORWARD(readdirAt, ReaddirAt, readdirAt)
   DFS_FORWARD(versions, Versions, versions)

@@ -341,6 +341,10 @@ Task<void> Sessions::endOne(SessionId id, bool clean) {
   live.ended->open();
   watches_.ended(id, clean);
   co_await cluster_.settled(live.endedVersion);
+  for (auto ino : leases_.heldBy(id)) {
+    // It may have written in place without publishing.
+    if (!clean && versions_.wasGrantedTo(ino, id)) writers_.note(ino, id);
+  }
   leases_.endSession(id);
   locks_.endSession(id);
   tellLocks();

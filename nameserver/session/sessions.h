@@ -21,6 +21,7 @@
 #include "nameserver/raft/replicator.h"
 #include "nameserver/session/data_versions.h"
 #include "nameserver/session/gate.h"
+#include "nameserver/session/last_users.h"
 #include "nameserver/session/lease_table.h"
 #include "nameserver/session/lock_table.h"
 #include "nameserver/session/needs.h"
@@ -209,6 +210,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   DFS_SESSION_CALL(testLock, TestLock);
   DFS_SESSION_CALL(cancelLock, CancelLock);
   DFS_SESSION_CALL(sync, Sync);
+  DFS_SESSION_CALL(lastUse, LastUse);
   DFS_SESSION_CALL(lookupAt, LookupAt);
   DFS_SESSION_CALL(readdirAt, ReaddirAt);
   DFS_SESSION_CALL(versions, Versions);
@@ -290,6 +292,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   std::map<uint64_t, LockWait*> lockWaits_;                          // by number in the table
   std::map<std::pair<SessionId, uint64_t>, LockWait*> lockTickets_;  // by the client's
   DataVersions versions_;
+  LastUsers writers_, lockers_;
   Expiry expiry_;
   Gate serving_;
   Counters counters_;

@@ -23,7 +23,8 @@ class Stamper {
     message->setRoot(command);
     auto root = message->getRoot<schema::Command>();
     toWire(now(), root.initTime());
-    if (root.getDo().isCreate()) root.getDo().getCreate().setIno(0);
+    auto what = root.getDo();
+    if (what.isCreate() && !what.getCreate().getReplayed()) what.getCreate().setIno(0);
     return message;
   }
 

@@ -29,6 +29,17 @@ moves nodiratime yes no
 moves strictatime yes yes
 moves ro no no
 
+say "files that the mount knows from a listing alone"
+mkdir "$M1/listed"
+for i in $(seq 20); do echo "$i" > "$M1/listed/$i"; done
+touch -d '2001-01-01' "$M1"/listed/*
+mounted relatime
+ls -l "$ROOT/m/listed" > /dev/null # recalls them from the first mount
+mounted relatime
+cat "$ROOT"/m/listed/* > /dev/null
+"$DFS" umount "$ROOT/m" > /dev/null
+[ -z "$(find "$M1/listed" -type f -amin +60)" ] || fail "a read after a listing left the access time"
+
 say "strictatime tells reads that relatime does not"
 mounted strictatime
 touch -a -d '2200-01-01' "$M1/d/f"  # later than all others

@@ -8,7 +8,12 @@ namespace {
 struct Ahead : History {
   InodeId own;
 
-  Ahead() : History({.stores = 2, .clients = 2, .replicas = 2, .delaysNames = true}) {
+  explicit Ahead(bool recoversWork = true)
+      : History({.stores = 2,
+                 .clients = 2,
+                 .replicas = 2,
+                 .delaysNames = true,
+                 .recoversWork = recoversWork}) {
     own = directory(0, kRootInode, "own");
     pass(3000);  // the renewal that tells whether there is room
     (void)directory(0, own, "first");  // has the numbers of new inodes fetched
@@ -232,7 +237,7 @@ TEST(AheadHistories, AFileThatIsGivenBackGoesAfterWhatRestsOnIt) {
 }
 
 TEST(AheadHistories, WhoseSessionEndsIsToldOfWhatItLost) {
-  Ahead c;
+  Ahead c(/*recoversWork=*/false);
   c.isolate(c.clientName(0));
   auto names = c.makeSome("n", 5);
   auto waits = c.vfs(1).lookup(c.own, "n0").eagerlyEvaluate(nullptr);
@@ -246,7 +251,7 @@ TEST(AheadHistories, WhoseSessionEndsIsToldOfWhatItLost) {
 }
 
 TEST(AheadHistories, AFileThatIsGoneWithTheSessionHasNothingToSaveAnyMore) {
-  Ahead c;
+  Ahead c(/*recoversWork=*/false);
   auto made = c.get(c.vfs(0).create(c.own, "f", 0640, O_RDWR | O_CREAT, {}));
   ASSERT_TRUE(made.ok());
   c.pass(200);

@@ -230,7 +230,8 @@ TEST(Histories, C3AWriteOnAStalledLinkDoesNotCutInUnderTheNextHolder) {
 TEST(Histories, C3TheFenceOutlivesItsLeader) {
   // The name server ends a session and is killed before the head of its block's chain has heard of it.
   for (uint32_t head = 0; head < 2; ++head) {
-    Cluster c;
+    // A mount would repeat the write under a new lease (S8).
+    Cluster c({.stores = 2, .clients = 2, .replicas = 2, .recoversWork = false});
     c.pass(20'000);  // silence counts (C5)
     auto made = c.makeWritten("f", "first");
     EXPECT_EQ(c.get(c.vfs(0).fsync(made.attr.ino, false)), Errno::OK);

@@ -48,7 +48,7 @@ struct History : SimCluster {
   }
   bool lossTold(const Vfs::Created& made) {
     // By fsync or by close.
-    auto synced = get(vfs(0).fsync(made.attr.ino, false));
+    auto synced = get(vfs(0).fsync(made.attr.ino, false, made.opened.handle));
     auto flushed = get(vfs(0).flush(made.opened.handle));
     return synced != Errno::OK || flushed != Errno::OK;
   }

@@ -163,6 +163,7 @@ TEST(LockHistories, S3WhoWasCutOffWhileOthersWantedItsLockIsToldAndHarmsNobody) 
   // What was answered before its bytes were with the stores and is lost is told apart from that, once.
   auto flushed = c.get(c.vfs(0).flush(c.handles[0]));
   EXPECT_TRUE(flushed == Errno::IO || (flushed == Errno::OK && answered == Errno::IO));
+  EXPECT_EQ(c.get(c.vfs(0).fsync(c.ino, false, c.handles[0])), flushed);
   EXPECT_EQ(c.read(0), "new");
   EXPECT_EQ(c.write(0, "next"), Errno::OK);
   EXPECT_EQ(c.read(1), "next");

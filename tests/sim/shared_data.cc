@@ -78,6 +78,12 @@ Task<void> SharedWorkload::readPiece(uint32_t client, uint32_t id, uint32_t file
                   " was written");
   }
   bool others = piece.writes[seen].client != client && lost_[client] == 0;
+  // S8: a restarted name server does not know of an unpublished write, and a client that returns may repeat its earlier one over it.
+  for (size_t i = piece.firm; i < seen && piece.writes[seen].weak; ++i) {
+    auto& earlier = piece.writes[i];
+    if (earlier.weak && earlier.client != piece.writes[seen].client && lost_[earlier.client] > 0)
+      others = false;
+  }
   if (others && seen > piece.firm) piece.firm = seen;  // Y1
 }
 
@@ -96,7 +102,8 @@ Task<void> SharedWorkload::syncFile(uint32_t client, uint32_t id) {
   now_[id] = what;
   auto start = now();
   auto losses = everLosses();
-  auto err = co_await c.call(c.vfs->fsync(mounts_[client].inos[file], dataOnly));
+  auto err = co_await c.call(
+      c.vfs->fsync(mounts_[client].inos[file], dataOnly, mounts_[client].handles[file]));
   result(client, what, err, true);
   if (err != Errno::OK || losses != everLosses() || weakSince(client, start)) co_return;
   if (!dataOnly) allFirm(client, names, tokens);

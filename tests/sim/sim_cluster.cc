@@ -127,6 +127,7 @@ void SimCluster::startClient(uint32_t i) {
   o.nameservers = {"names:7400"};
   o.host = c.machine;
   o.what = "/mnt";
+  o.recoversWork = shape_.recoversWork;
   c.vfs = newVfs(c.process->env, o);
   c.vfs->setKernel(*c.kernel);
   c.attached = false;

@@ -30,6 +30,7 @@ struct SimShape {
   bool delaysNames = false;
   uint64_t replaceAfterMs = ClusterOptions().replaceAfterMs;
   uint64_t scrubSec = StorageOptions().scrubSec;
+  bool recoversWork = true;  // the clients are mounts; false: as the tools
 };
 
 struct SimClient {

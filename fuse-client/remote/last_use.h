@@ -1,0 +1,37 @@
+#pragma once
+// What other sessions did while this client was unreachable: it decides whether unfinished work may be committed (S8).
+//
+// Thread: the loop's.
+
+#include "common/ids.h"
+#include "common/task.h"
+
+#include <rpc-schema/namespace.capnp.h>
+
+#include <string>
+#include <vector>
+
+namespace dfs {
+
+class NameClient;
+
+struct WorkOrigin {
+  std::vector<SessionId> sessions;  // of this client, that did the work
+  std::vector<InodeId> locked;      // files on which the mount held a lock meanwhile
+};
+
+struct LastUse {
+  std::string path;  // from the cluster's root; empty: none is known
+  schema::Session::Writer writer = schema::Session::Writer::UNKNOWN;
+  bool lockPassed = false;  // or may have
+};
+
+Task<LastUse> askLastUse(NameClient& names, InodeId ino, WorkOrigin origin);
+// `names` outlives the task. Works with name servers that lack the call: then nothing is known.
+
+Task<std::string> pathForLog(NameClient& names, InodeId directory, std::string name);
+
+std::string recoveredName(const std::string& name, InodeId ino, const Time& now);
+// NAME.recovered-SECONDS-INODE, with NAME shortened to fit.
+
+}  // namespace dfs

@@ -1,0 +1,56 @@
+#pragma once
+// Who has yet to hear that acknowledged writes to one file were lost (Y11).
+//
+// Thread: the loop's. Owner: File.
+// Invariant: only an fsync clears the error of an open file. A close reports it too, but may be that of a child process.
+
+#include "fuse-client/vfs/vfs.h"
+
+#include <map>
+#include <set>
+#include <utility>
+
+namespace dfs {
+
+class WriteErrors {
+ public:
+  void record(Errno err, const std::set<FileHandle>& open) {
+    for (auto handle : open) ofHandles_[handle] = err;
+    ofFile_ = err;
+    reported_ = false;
+  }
+  void fence(const std::set<FileHandle>& open) {
+    // Nothing is lost, but these must not go on writing.
+    for (auto handle : open) ofHandles_[handle] = Errno::IO;
+  }
+  Errno of(FileHandle handle) const {
+    // What a write through it fails with. One that was opened after the loss may write.
+    auto found = ofHandles_.find(handle);
+    return found == ofHandles_.end() ? Errno::OK : found->second;
+  }
+  bool any() const { return ofFile_ != Errno::OK || !ofHandles_.empty(); }
+  bool unreported() const { return ofFile_ != Errno::OK && !reported_; }
+
+  Errno report(FileHandle handle = 0) {
+    // For other calls than fsync: the handle's own error, or one that nobody has heard of and no handle has.
+    auto err = ofHandles_.empty() && !reported_ ? ofFile_ : of(handle);
+    reported_ |= err != Errno::OK;
+    return err;
+  }
+  Errno takeForSync(FileHandle handle) {
+    // Handle 0 speaks for the file: it reports the errors of all handles, and leaves them.
+    auto own = handle == 0 && !ofHandles_.empty() ? ofHandles_.begin()->second : of(handle);
+    ofHandles_.erase(handle);
+    auto shared = std::exchange(ofFile_, Errno::OK);
+    return own != Errno::OK ? own : shared;
+  }
+  void released(FileHandle handle) { ofHandles_.erase(handle); }
+  void discarded() { ofFile_ = Errno::OK; }  // the contents, by a truncation to 0 or a removal
+
+ private:
+  std::map<FileHandle, Errno> ofHandles_;
+  Errno ofFile_ = Errno::OK;  // for the next fsync through any handle
+  bool reported_ = false;
+};
+
+}  // namespace dfs

@@ -1,0 +1,268 @@
+// Histories of a client that returns after its session has ended (S8, D5), and of write errors (Y11). Client 0 is the one that leaves.
+
+#include "tests/sim/history.h"
+
+namespace dfs {
+namespace {
+
+struct Returning : History {
+  InodeId home;  // owned by client 0
+
+  Returning() : History({.stores = 2, .clients = 2, .replicas = 2, .delaysNames = true}) {
+    home = get(vfs(0).mkdir(kRootInode, "home", 0755, {}))->ino;
+    pass(3000);
+    saved("first", "fetches inode numbers, and hears that the stores have room");
+  }
+  Vfs::Created written(const std::string& name, const std::string& text, uint32_t i = 0) {
+    auto made = *get(vfs(i).create(home, name, 0644, O_RDWR | O_CREAT, {}));
+    KJ_REQUIRE(write(i, made.opened.handle, text) == Errno::OK);
+    return made;
+  }
+  Vfs::Created saved(const std::string& name, const std::string& text) {
+    auto made = written(name, text);
+    KJ_REQUIRE(sync(made) == Errno::OK);
+    return made;
+  }
+  kj::Promise<Outcome<uint32_t>> appending(FileHandle handle, const std::string& text,
+                                           uint32_t i = 0) {
+    return vfs(i).write(handle, 0, kj::heapArray(kj::StringPtr(text.c_str()).asBytes()),
+                        {.append = true}, nullptr);
+  }
+  Errno append(const Vfs::Created& file, const std::string& text) {
+    return get(appending(file.opened.handle, text)).err();
+  }
+  Errno sync(const Vfs::Created& file) {
+    return get(vfs(0).fsync(file.attr.ino, false, file.opened.handle));
+  }
+  Errno flock(uint32_t i, FileHandle handle, LockKind kind) {
+    return get(
+        vfs(i).lock(handle, {InodeId(), 1, LockSpace::FLOCK, kind, {}}, true, kj::NEVER_DONE));
+  }
+  void chmod(uint32_t i, InodeId ino, uint32_t mode) {
+    SetAttr set;
+    set.mode = true;
+    set.to.mode = mode;
+    KJ_REQUIRE(get(vfs(i).setattr(ino, set, nullptr, {})).ok());
+  }
+
+  void leave() {
+    isolate(clientName(0));
+    KJ_REQUIRE(get(vfs(1).getattr(home)).ok());
+    pass(15'000);  // the blocks that it had not published are deleted
+  }
+  void comeBack() {
+    unisolate(clientName(0));
+    pass(15'000);
+  }
+
+  // As the other client sees it.
+  Outcome<Attr> look(const std::string& name) { return get(vfs(1).lookup(home, name)); }
+  FileHandle other(InodeId ino) { return get(vfs(1).open(ino, O_RDWR, {}))->handle; }
+  std::string text(Outcome<Attr> file) { return file.ok() ? read(1, other(file->ino)) : "absent"; }
+  std::string text(const std::string& name) { return text(look(name)); }
+  Outcome<Attr> copyOf(const std::string& name) {
+    auto list = get(vfs(1).readdir(home, *get(vfs(1).opendir(home)), 0, 100, false));
+    for (auto& entry : *list) {
+      if (entry.name.starts_with(name + ".recovered-")) return look(entry.name);
+    }
+    return Errno::NO_ENT;
+  }
+};
+
+TEST(RecoveryHistories, WritesThatNobodyOvertookAreCommitted) {
+  for (int variant = 0; variant < 4; ++variant) {
+    SCOPED_TRACE(variant);
+    Returning c;
+    auto log = c.saved("log", "one ");
+    auto table = c.saved("table", "aaaa");
+    auto paper = c.saved("paper", "the old text");
+    auto again = c.get(c.vfs(0).open(paper.attr.ino, O_RDWR | O_TRUNC, {}))->handle;
+    if (variant % 2 == 0) c.isolate(c.clientName(0));  // nothing of what follows is sent
+    EXPECT_EQ(c.write(0, again, "new"), Errno::OK);
+    EXPECT_EQ(c.append(log, "two "), Errno::OK);
+    EXPECT_EQ(c.write(0, table.opened.handle, "bb"), Errno::OK);
+    auto fresh = c.written("tmp", "fresh");
+    EXPECT_EQ(c.get(c.vfs(0).rename(c.home, "tmp", c.home, "fresh", 0, {})), Errno::OK);
+    c.chmod(0, fresh.attr.ino, 0600);
+    c.pass(2000);
+    c.leave();
+    EXPECT_EQ(c.text("log"), "one ");
+    c.chmod(1, log.attr.ino, 0640);
+    if (variant >= 2) {
+      c.killNames();  // it forgets who wrote last
+      c.startNames();
+    }
+    c.comeBack();
+    EXPECT_EQ(c.text("paper"), "new");
+    EXPECT_EQ(c.text("table"), "bbaa");
+    EXPECT_EQ(c.text("fresh"), "fresh");
+    EXPECT_EQ(c.look("fresh")->mode, 0600u);
+    EXPECT_EQ(c.look("fresh")->ino, fresh.attr.ino);
+    EXPECT_EQ(c.append(log, "three"), Errno::OK);
+    EXPECT_EQ(c.text("log"), "one two three");
+    EXPECT_EQ(c.get(c.vfs(0).fsync(kRootInode, false)), Errno::OK);
+    EXPECT_EQ(c.fsck(), std::vector<std::string>());
+  }
+}
+
+TEST(RecoveryHistories, CallsInProgressGoOnAndHappenOnce) {
+  Returning c;
+  c.saved("paper", "old");
+  auto log = c.saved("log", "0");
+  auto synced = c.written("synced", "text");
+  c.written("tmp", "new");
+  c.pass(2500);  // from now on writers wait for the stores
+  c.isolate(c.clientName(0));
+  auto first = c.appending(log.opened.handle, "1");
+  auto second = c.appending(log.opened.handle, "2");
+  auto syncing = c.vfs(0).fsync(synced.attr.ino, false, synced.opened.handle);
+  auto renaming = c.vfs(0).rename(c.home, "tmp", c.home, "paper", 0, {});
+  c.leave();
+  c.comeBack();
+  EXPECT_TRUE(c.get(kj::mv(first)).ok());
+  EXPECT_TRUE(c.get(kj::mv(second)).ok());
+  EXPECT_EQ(c.get(kj::mv(syncing)), Errno::OK);
+  EXPECT_EQ(c.get(kj::mv(renaming)), Errno::OK);
+  EXPECT_EQ(c.text("log") + c.text("synced") + c.text("paper"), "012textnew");
+}
+
+TEST(RecoveryHistories, HolesAndAllocationsKeepTheirOrder) {
+  Returning c;
+  auto file = c.written("f", "abcdef");
+  EXPECT_EQ(c.get(c.vfs(0).fallocate(file.opened.handle, SpaceChange::PUNCH, 1, 2, true, nullptr)),
+            Errno::OK);
+  EXPECT_EQ(
+      c.get(c.vfs(0).fallocate(file.opened.handle, SpaceChange::ALLOCATE, 0, 8, false, nullptr)),
+      Errno::OK);
+  EXPECT_EQ(c.write(0, file.opened.handle, "AB"), Errno::OK);
+  c.leave();
+  c.comeBack();
+  EXPECT_EQ(c.text("f"), std::string("AB\0def\0\0", 8));
+}
+
+TEST(RecoveryHistories, AConflictLeavesACopyAndAnErrorThatOnlyFsyncClears) {
+  Returning c;
+  auto log = c.saved("log", "one ");
+  EXPECT_EQ(c.append(log, "mine"), Errno::OK);
+  c.leave();
+  EXPECT_TRUE(c.get(c.appending(c.other(log.attr.ino), "theirs", 1)).ok());
+  c.chmod(1, log.attr.ino, 0660);
+  c.comeBack();
+  EXPECT_EQ(c.text("log"), "one theirs");
+  EXPECT_EQ(c.text(c.copyOf("log")), "one mine");
+  EXPECT_EQ(c.copyOf("log")->mode, 0640u);
+
+  auto handle = log.opened.handle;
+  for (int child = 0; child < 2; ++child) EXPECT_EQ(c.get(c.vfs(0).flush(handle)), Errno::IO);
+  auto later = c.get(c.vfs(0).open(log.attr.ino, O_RDWR, {}))->handle;
+  EXPECT_EQ(c.get(c.vfs(0).fsync(log.attr.ino, false, later)), Errno::IO);
+  EXPECT_EQ(c.append(log, "!"), Errno::IO);
+  EXPECT_EQ(c.get(c.vfs(0).fallocate(handle, SpaceChange::ALLOCATE, 0, 99, false, nullptr)),
+            Errno::IO);
+  EXPECT_EQ(c.sync(log), Errno::IO);
+  EXPECT_EQ(c.append(log, "!"), Errno::OK);
+  EXPECT_EQ(c.sync(log), Errno::OK);
+  EXPECT_EQ(c.get(c.vfs(0).flush(handle)), Errno::OK);
+}
+
+TEST(RecoveryHistories, AChangeThatKeepsSizeAndTimeIsAConflictToo) {
+  Returning c;
+  auto file = c.saved("f", "aaaa");
+  EXPECT_EQ(c.write(0, file.opened.handle, "bbbb"), Errno::OK);
+  c.leave();
+  SetAttr times;
+  times.mtime = true;
+  times.to = *c.look("f");
+  EXPECT_EQ(c.write(1, c.other(file.attr.ino), "cccc"), Errno::OK);
+  EXPECT_TRUE(c.get(c.vfs(1).setattr(file.attr.ino, times, nullptr, {})).ok());
+  c.comeBack();
+  EXPECT_EQ(c.text("f") + c.text(c.copyOf("f")), "ccccbbbb");
+}
+
+TEST(RecoveryHistories, UnsentNamesGiveWayToLaterWork) {
+  Returning c;
+  auto kept = c.saved("kept", "old");
+  EXPECT_TRUE(c.get(c.vfs(0).lookup(c.home, "kept")).ok());
+  c.isolate(c.clientName(0));
+  c.written("taken", "mine");
+  EXPECT_EQ(c.get(c.vfs(0).unlink(c.home, "kept", {})), Errno::OK);
+  c.leave();
+  c.written("taken", "theirs", 1);
+  EXPECT_EQ(c.write(1, c.other(kept.attr.ino), "new"), Errno::OK);
+  c.comeBack();
+  EXPECT_EQ(c.text("kept") + c.text("taken") + c.text(c.copyOf("taken")), "newtheirsmine");
+  EXPECT_EQ(c.copyOf("taken")->mode, 0600u);
+  EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::IO);
+  EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::OK);
+}
+
+TEST(RecoveryHistories, ACopyOutlivesItsDirectoryButNotItsWritersRemoval) {
+  Returning c;
+  c.written("f", "mine");
+  c.written("scratch", "unwanted");
+  EXPECT_EQ(c.get(c.vfs(0).unlink(c.home, "scratch", {})), Errno::OK);
+  c.pass(500);
+  c.leave();
+  for (auto name : {"f", "first"}) EXPECT_EQ(c.get(c.vfs(1).unlink(c.home, name, {})), Errno::OK);
+  EXPECT_EQ(c.get(c.vfs(1).rmdir(kRootInode, "home", {})), Errno::OK);
+  c.comeBack();
+  auto directory = c.get(c.vfs(1).lookup(kRootInode, "recovered-0"));
+  EXPECT_EQ(directory->mode, 0700u);
+  c.home = directory->ino;
+  EXPECT_EQ(c.text(c.copyOf("f")), "mine");
+  EXPECT_FALSE(c.copyOf("scratch").ok());
+}
+
+TEST(RecoveryHistories, WorkUnderALockAppearsOnlyIfTheLockHasNotPassedOn) {
+  for (int variant = 0; variant < 3; ++variant) {
+    SCOPED_TRACE(variant);
+    bool passes = variant > 0, released = variant == 2;
+    Returning c;
+    auto lock = c.saved("lock", "");
+    auto data = c.saved("data", "old ");
+    c.written("before", "unlocked");
+    c.pass(10);
+    EXPECT_EQ(c.flock(0, lock.opened.handle, LockKind::WRITE), Errno::OK);
+    EXPECT_EQ(c.append(data, "new"), Errno::OK);
+    if (!released) c.isolate(c.clientName(0));
+    c.written("result", "done");
+    if (released) {
+      EXPECT_EQ(c.flock(0, lock.opened.handle, LockKind::NONE), Errno::OK);
+    }
+    c.leave();
+    auto result = c.text("result");
+    if (passes) {
+      auto theirs = c.other(lock.attr.ino);
+      for (auto kind : {LockKind::WRITE, LockKind::NONE})
+        EXPECT_EQ(c.flock(1, theirs, kind), Errno::OK);
+    }
+    c.comeBack();
+    EXPECT_EQ(c.text("before"), "unlocked");
+    EXPECT_EQ(c.text("data"), passes ? "old " : "old new");
+    EXPECT_EQ(c.text("result"), passes ? result : "done");
+    EXPECT_EQ(c.text(c.copyOf("result")), passes ? "done" : "absent");
+    EXPECT_EQ(c.sync(data), passes ? Errno::IO : Errno::OK);
+  }
+}
+
+TEST(RecoveryHistories, AWalDatabasePassesOnWithTheSessionAndItsLogIsFenced) {
+  Returning c;
+  auto db = c.saved("db", "");
+  auto shm = c.saved("db-shm", "");
+  auto wal = c.saved("db-wal", "");
+  auto share = [&c](uint32_t i, FileHandle handle, LockSpan span) {
+    return c.get(c.vfs(i).lock(handle, {InodeId(), 1, LockSpace::POSIX, LockKind::READ, span},
+                               false, kj::NEVER_DONE));
+  };
+  EXPECT_EQ(share(0, db.opened.handle, {0x40000002, 0x400001ff}), Errno::OK);
+  EXPECT_EQ(share(0, shm.opened.handle, {128, 128}), Errno::OK);
+  EXPECT_EQ(share(1, c.other(db.attr.ino), {0x40000000, 0x40000000}), Errno::AGAIN);
+  EXPECT_EQ(share(1, c.other(shm.attr.ino), {128, 128}), Errno::AGAIN);
+  c.leave();
+  EXPECT_EQ(share(1, c.other(shm.attr.ino), {128, 128}), Errno::OK);
+  c.comeBack();
+  EXPECT_EQ(c.append(wal, "a late frame"), Errno::IO);
+}
+
+}  // namespace
+}  // namespace dfs
