@@ -80,7 +80,11 @@ void DiskBlockStore::putSums(BlockId block, uint32_t firstUnit, kj::ArrayPtr<con
       ++unit;
     } while (unit < end && unit % kUnitsPerGroup != 0);
     addUsage(block, added * kUnitBytes);
-    index_->put(kSumTable, bytesOf(sumKey(block, number)), bytesOf(encode(g)));
+    if (g == Group{}) {  // a hole takes no room in the index either
+      index_->erase(kSumTable, bytesOf(sumKey(block, number)));
+    } else {
+      index_->put(kSumTable, bytesOf(sumKey(block, number)), bytesOf(encode(g)));
+    }
   }
 }
 
