@@ -5,12 +5,12 @@
 #include "common/time_text.h"
 #include "tools/dev/command_failure.h"
 #include "tools/dfs/verb.h"
+#include "tools/files/report.h"
 
 #include <kj/debug.h>
 #include <sys/stat.h>
 #include <nlohmann/json.hpp>
 
-#include <iomanip>
 #include <iostream>
 #include <memory>
 
@@ -69,21 +69,15 @@ void printLocks(const OrderedJson& locks) {
     std::cout << "no file is locked\n";
     return;
   }
-  std::cout << std::left << std::setw(7) << "CALL" << std::setw(7) << "KIND" << std::setw(7)
-            << "STATE" << std::setw(22) << "RANGE" << std::setw(8) << "PID" << std::setw(22)
-            << "SINCE" << std::setw(24) << "MOUNT"
-            << "PATH\n";
+  std::vector<Cells> rows{{"CALL", "KIND", "STATE", "RANGE", "PID", "SINCE", "MOUNT", "PATH"}};
   for (auto& lock : locks) {
     auto path = lock["path"].get<std::string>();
     auto place = lock["host"].get<std::string>() + ":" + lock["mount"].get<std::string>();
     if (path.empty()) path = "(removed, inode " + std::to_string(lock["ino"].get<uint64_t>()) + ")";
-    std::cout << std::setw(7) << lock["call"].get<std::string>() << std::setw(7)
-              << lock["kind"].get<std::string>() << std::setw(7)
-              << (lock["waiting"].get<bool>() ? "waits" : "held") << std::setw(22)
-              << rangeText(lock) << std::setw(8) << lock["pid"].get<uint32_t>() << std::setw(22)
-              << lock["since"].get<std::string>() << std::setw(24) << shown(place) << shown(path)
-              << "\n";
+    rows.push_back({lock["call"], lock["kind"], lock["waiting"].get<bool>() ? "waits" : "held",
+                    rangeText(lock), lock["pid"].dump(), lock["since"], place, path});
   }
+  std::cout << tableText(kj::mv(rows));
 }
 
 uint64_t lockedInode(ClusterClient& cluster, const Where& where) {

@@ -41,11 +41,15 @@ std::string waitsFor(const OrderedJson& all) {
 }
 
 void print(const Sums& now, const Sums& before, const std::string& waits) {
-  std::cout << std::fixed << std::setprecision(0) << std::setw(9) << now.requests - before.requests
-            << std::setw(9) << now.memory - before.memory << std::setw(9) << now.names - before.names
-            << std::setw(9) << now.stores - before.stores << std::setw(11)
-            << sizeText(now.read - before.read) << std::setw(11) << sizeText(now.written - before.written)
-            << (waits.empty() ? "" : "  ") << waits << std::endl;
+  std::cout << std::fixed << std::setprecision(0);
+  for (auto count : {now.requests - before.requests, now.memory - before.memory,
+                     now.names - before.names, now.stores - before.stores}) {
+    std::cout << ' ' << std::setw(8) << count;
+  }
+  for (auto bytes : {now.read - before.read, now.written - before.written}) {
+    std::cout << ' ' << std::setw(10) << sizeText(bytes);
+  }
+  std::cout << (waits.empty() ? "" : "  ") << waits << std::endl;
 }
 
 int run(const std::string& path, uint64_t count, bool json) {
