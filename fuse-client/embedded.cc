@@ -1,6 +1,7 @@
 #include "fuse-client/embedded.h"
 
 #include "common/launch.h"
+#include "common/replica_setting.h"
 #include "common/whole_file.h"
 
 #include <fcntl.h>
@@ -62,7 +63,7 @@ nlohmann::json readShape(const EmbeddedOptions& options) {
   if (!file) {
     return {{"schema", 1},
             {"stores", options.stores},
-            {"replicas", options.replicas},
+            {"replicas", std::min(options.replicas, options.stores)},
             {"rootUid", options.rootUid},
             {"rootGid", options.rootGid}};
   }
@@ -75,10 +76,6 @@ nlohmann::json readShape(const EmbeddedOptions& options) {
       !options.storesGiven || shape["stores"] == options.stores,
       "this cluster has another number of stores, fixed when it was made; leave --stores out",
       shape["stores"].dump().c_str());
-  KJ_REQUIRE(
-      !options.replicasGiven || shape["replicas"] == options.replicas,
-      "this cluster keeps another number of copies, fixed when it was made; leave --replicas out",
-      shape["replicas"].dump().c_str());
   return shape;
 }
 
@@ -180,7 +177,11 @@ EmbeddedCluster joinEmbedded(const EmbeddedOptions& options) {
       KJ_FAIL_REQUIRE("the embedded cluster does not start", textOf(failure).c_str());
     }
     if (fs::exists(ready)) {
-      cluster.sentence = describe(data, readShape(chosen));
+      auto shape = readShape(chosen);
+      if (auto count = replicaCountAt("unix:" + run + "/name1.http")) shape["replicas"] = *count;
+      cluster.sentence = describe(data, shape);
+      if (options.replicasGiven)
+        cluster.warning = ignoredReplicasWarning(options.replicas, shape["replicas"]);
       return cluster;
     }
     KJ_REQUIRE(!ended, "the keeper of the embedded cluster has ended; its log may say why",

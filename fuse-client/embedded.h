@@ -34,6 +34,7 @@ struct EmbeddedCluster {
   std::string data;
   std::string nameserver;  // "unix:..."
   std::string sentence;    // for the person who mounts
+  std::string warning;     // about a setting that has no effect, or empty
 };
 
 EmbeddedCluster joinEmbedded(const EmbeddedOptions& options);

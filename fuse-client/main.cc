@@ -105,7 +105,12 @@ int runMount(Arguments& a, const std::string& program) {
     cluster = join(a.embedded);
     a.mount.nameservers = {cluster.nameserver};
     std::cout << shown(cluster.sentence) << std::endl;
+  } else if (a.embedded.replicasGiven) {
+    cluster.warning =
+        "--replicas is ignored: it applies only to a new embedded cluster. `dfs replicas` shows "
+        "and changes the count";
   }
+  if (!cluster.warning.empty()) std::cerr << program << ": warning: " << cluster.warning << "\n";
   if (a.foreground) {
     Log log(a.log);
     int code = serveMount(a.mount, Report(program));
@@ -220,6 +225,7 @@ kj::Maybe<int> readSettings(Arguments& a, Shape& shape, bool& onlyChecks, int ar
       "Exit codes: 0 mounted, 2 usage, 32 not mounted (as mount(8) has it).");
   auto ended = settings.parse(argc, argv);
   onlyChecks = settings.onlyChecks();
+  a.embedded.replicasGiven = settings.given("replicas");
   return ended;
 }
 
@@ -233,12 +239,9 @@ kj::Maybe<kj::String> complete(Arguments& a, Shape shape) {
   if (wrong != nullptr) return kj::mv(wrong);
   EmbeddedOptions defaults;
   auto& e = a.embedded;
-  // With one store there can be one copy.
-  if (shape.replicas == defaults.replicas) shape.replicas = std::min(shape.replicas, shape.stores);
   e.stores = static_cast<uint32_t>(shape.stores);
   e.replicas = static_cast<uint32_t>(shape.replicas);
   e.storesGiven = shape.stores != defaults.stores;
-  e.replicasGiven = shape.replicas != std::min<uint64_t>(defaults.replicas, shape.stores);
   e.rootUid = static_cast<uint32_t>(shape.rootUid);
   e.rootGid = static_cast<uint32_t>(shape.rootGid);
   return nullptr;

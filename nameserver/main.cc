@@ -44,7 +44,8 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
   s.text(f.user, "user", "NAME", kUserHelp);
   s.flag(f.server.create, "create", "Make a new cluster in DIR, which holds none");
   s.flag(f.createOnly, "create-only", "Make a new cluster in DIR, and end");
-  s.text(f.replicas, "replicas", "N|auto", "Copies of everything in a new cluster");
+  s.text(f.replicas, "replicas", "N|auto",
+         "Copies of everything in a new cluster; `dfs replicas` changes it later");
   s.flag(f.durableNames, "durable-names",
          "In a new cluster: what is made, removed or renamed is on the disk when the call returns");
   s.number(f.keepDays, "keep-days", "N", "In a new cluster: for how long deleted and overwritten files are kept");
@@ -87,6 +88,7 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
     }
     f.server.replicas = static_cast<uint8_t>(n);
   }
+  f.server.replicasGiven = s.given("replicas");
   auto every = parseDuration(f.backupEvery);
   if (!every) return usage("--backup-every takes a time, as 90s, 15m, 1h or 1d; 0: never");
   if (f.backupsKept == 0 || f.backupsKept > 1000) return usage("--backups-kept takes 1 to 1000");

@@ -1,6 +1,7 @@
 #include "nameserver/server.h"
 
 #include "common/name_text.h"
+#include "common/replica_setting.h"
 #include "nameserver/raft/vote_file.h"
 
 #include <rpc-schema/cluster.capnp.h>
@@ -119,6 +120,10 @@ Task<void> NameServer::open() {
   KJ_REQUIRE(queries_->cluster() != nullptr,
              "the creation of this cluster did not get to its end: empty the data directory and "
              "use --create again");
+  auto warning =
+      ignoredReplicasWarning(options_.replicas, KJ_ASSERT_NONNULL(queries_->cluster()).replicas);
+  if (options_.replicasGiven && !warning.empty())
+    KJ_LOG(WARNING, "a setting has no effect", warning);
   if (queries_->mustLeap()) co_await leapAhead(0);
   co_await serve();
   run_ = kj::Promise<void>(run()).eagerlyEvaluate(

@@ -33,6 +33,7 @@ struct NameServerOptions {
   bool create = false;
   // Of the cluster that `create` makes:
   uint8_t replicas = 0;  // 0: auto
+  bool replicasGiven = false;  // warn if an existing cluster has another count
   uint32_t rootUid = 0;
   uint32_t rootGid = 0;
   uint32_t rootMode = 0755;

@@ -157,6 +157,7 @@ int serve(Options& o) {
   options.scrubSec = o.scrubDays * 86'400;
   options.repairPercent = static_cast<uint32_t>(o.repairShare);
   options.zone = o.zone;
+  options.diskId = dfs::diskIdOf(o.data);
   dfs::StorageServer server(real.env, kj::mv(options));
   kj::Own<dfs::HttpServer> http;
   if (!o.http.empty()) {

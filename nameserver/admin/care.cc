@@ -50,8 +50,8 @@ Task<void> Admin::giveUpDisk(
 
 Task<void> Admin::order(Ctx<schema::Admin::OrderParams, schema::Admin::OrderResults> context) {
   auto params = context.getParams();
-  NodeOrder order{NodeId(params.getNode()), params.getOrder(), params.getSeconds(),
-                  params.getForce(), params.getPlanOnly()};
+  NodeOrder order{NodeId(params.getNode()), params.getOrder(),    params.getSeconds(),
+                  params.getForce(),        params.getPlanOnly(), params.getReplicas()};
   auto answer = co_await cluster_.order(order);
   context.getResults().setErr(answer.err);
   context.getResults().setText(answer.text);

@@ -6,11 +6,13 @@
 #include "common/name_text.h"
 #include "common/time_text.h"
 #include "nameserver/admin/admin.h"
+#include "nameserver/cluster/chain_maker.h"
 #include "nameserver/meta/past_queries.h"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <cmath>
 
 namespace dfs {
 namespace {
@@ -50,14 +52,16 @@ struct ChainCounts {
   size_t total = 0, full = 0, degraded = 0, waiting = 0;
 };
 
-ChainCounts countChains(const View& view) {
+ChainCounts countChains(const View& view, Queries& queries) {
+  uint8_t wanted = 0;  // chains follow a raised count a moment later
+  KJ_IF_MAYBE(cluster, queries.cluster()) wanted = cluster->replicas;
   ChainCounts counts;
   for (auto& [id, chain] : view.chains) {
     counts.total += 1;
     auto serving = chain.servingCount();
     if (serving == 0) {
       counts.waiting += 1;
-    } else if (serving < chain.replicas) {
+    } else if (serving < std::max(chain.replicas, wanted)) {
       counts.degraded += 1;
     } else {
       counts.full += 1;
@@ -100,6 +104,31 @@ Json scrubJson(const ScrubReport& scrub) {
           {"blocksRead", scrub.read},     {"blocks", scrub.blocks},
           {"hurried", scrub.hurried},     {"lastEnded", timeJson(scrub.endedSec)},
           {"mended", scrub.mended}};
+}
+
+Json latencyJson(const StoreLatency& latency) {
+  auto ms = [](const Latency& of) { return of.ms ? Json(std::round(*of.ms * 10) / 10) : Json(); };
+  return {
+      {"responseMs", ms(latency.response)}, {"diskMs", ms(latency.disk)}, {"slow", latency.slow()}};
+}
+
+void latencyMetrics(MetricsWriter& out, Cluster& cluster) {
+  auto nodes = cluster.nodes();
+  auto perStore = [&](const char* name, const char* help, double scale, auto valueOf) {
+    for (auto& node : nodes) {
+      std::optional<double> value = valueOf(node.latency);
+      if (!value) continue;
+      out.gauge(name, help, *value * scale,
+                MetricsWriter::label("store", cluster.view().nodes.at(node.id).name) + "," +
+                    MetricsWriter::label("id", std::to_string(node.id.value)));
+    }
+  };
+  perStore("dfs_nameserver_store_latency_seconds", "Mean delay of the store's recent heartbeats",
+           1e-3, [](auto& latency) { return latency.response.ms; });
+  perStore("dfs_nameserver_store_disk_latency_seconds", "Time of a small synced write on its disk",
+           1e-3, [](auto& latency) { return latency.disk.ms; });
+  perStore("dfs_nameserver_store_slow", "1 while it is much slower than the other stores", 1,
+           [](auto& latency) { return latency.slow() ? 1.0 : 0.0; });
 }
 
 Json backupJson(const Backups& backups) {
@@ -159,6 +188,7 @@ Json storesJson(const View& view, Cluster& cluster) {
                       {"duty", duty},
                       {"maintainedUntil", timeJson(node.role.maintainedUntilSec)},
                       {"heldBytes", status.heldBytes},
+                      {"latency", latencyJson(status.latency)},
                       {"moving", movingJson(node, status.moving)},
                       {"scrub", scrubJson(status.scrub)}});
   }
@@ -272,7 +302,7 @@ std::string Admin::statusJson() {
                       {"advice", s.advice}});
   }
   auto log = replicator_.status();
-  auto chains = countChains(view);
+  auto chains = countChains(view, queries_);
   auto counts = queries_.counts();
   auto [bad, lost] = badBlocks(cluster_);
   auto space = cluster_.space();
@@ -280,6 +310,7 @@ std::string Admin::statusJson() {
   KJ_IF_MAYBE(info, queries_.cluster()) {
     cluster = {{"uuid", toString(info->uuid).cStr()},
                {"replicas", info->replicas},
+               {"effectiveReplicas", planFor(view, info->replicas).replicas},
                {"blockBytes", info->blockBytes},
                {"names", info->delaysNames ? "delayed" : "durable"}};
   }
@@ -327,7 +358,7 @@ std::string Admin::metrics() {
   MetricsWriter out;
   auto log = replicator_.status();
   auto counts = queries_.counts();
-  auto chains = countChains(cluster_.view());
+  auto chains = countChains(cluster_.view(), queries_);
   auto space = cluster_.space();
   auto& c = sessions_.counters();
   auto gauge = [&out](const char* name, const char* help, uint64_t value) {
@@ -377,6 +408,7 @@ std::string Admin::metrics() {
         backup.newest ? backup.newest->beganSec : 0);
   gauge("dfs_nameserver_backup_places", "That have it", backup.places.size());
   gauge("dfs_nameserver_backup_bytes", "Of the last backup that this server wrote", backup.bytes);
+  latencyMetrics(out, cluster_);
   out.counter("dfs_nameserver_calls_total", "Calls of clients", c.calls);
   out.counter("dfs_nameserver_commands_total", "Commands of clients", c.commands);
   out.counter("dfs_nameserver_grants_total", "Exclusive leases granted", c.grants);

@@ -28,10 +28,11 @@ class Maker {
         seed_(seed),
         nodes_(usable),
         lastId_(firstAfter(leapOf(view.version, kVersionBits), kChainBits)) {
-    for (auto node : nodes_) used_[node] = 0;
+    for (auto node : nodes_) used_[node] = inAnyChain_[node] = 0;
     for (auto& [id, chain] : view.chains) {
       lastId_ = std::max(lastId_, id.value);
       if (inPlan(chain, plan)) count(chain);
+      for (auto& m : chain.members) inAnyChain_[m.node] += 1;
     }
   }
 
@@ -40,7 +41,7 @@ class Maker {
     for (auto& [node, count] : used_) places += count;
     return places < nodes_.size() * kChainsPerNode &&
            std::any_of(nodes_.begin(), nodes_.end(),
-                       [&](NodeId n) { return used_.at(n) < kChainsPerNode / 2; });
+                       [&](NodeId n) { return inAnyChain_.at(n) < kChainsPerNode / 2; });
   }
 
   std::vector<ChainInfo> make() {
@@ -110,6 +111,7 @@ class Maker {
   const uint64_t seed_;
   const std::vector<NodeId> nodes_;
   std::map<NodeId, uint64_t> used_;
+  std::map<NodeId, uint64_t> inAnyChain_;  // also those that healing has yet to fit to the plan
   std::map<NodeId, uint64_t> heads_;
   std::map<std::pair<NodeId, NodeId>, uint64_t> pairs_;
   uint64_t lastId_;

@@ -21,8 +21,8 @@ bool inPlan(const ChainInfo& chain, const ChainPlan& plan);
 
 std::vector<ChainInfo> missingChains(const View& view, const std::vector<NodeId>& usable,
                                      const ChainPlan& plan, uint64_t seed);
-// Made when one of the `usable` daemons is in fewer than half of kChainsPerNode chains of the plan, and all of them on
-// average in fewer (else it gets places in those that are there: healing.h): so many that each of them is in kChainsPerNode.
+// Made when one of the `usable` daemons is in fewer than half of kChainsPerNode chains, and all of them on
+// average in fewer than kChainsPerNode of the plan (else it gets places in those that are there: healing.h): so many that each of them is in kChainsPerNode.
 // Members as far apart as they can be (spread.h); pairs and heads spread evenly. Empty: nothing is missing, or too few daemons.
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #include "nameserver/cluster/cluster.h"
 
+#include "nameserver/cluster/capacity.h"
 #include "nameserver/cluster/cluster_parts.h"
 
 namespace dfs {
@@ -43,11 +44,13 @@ kj::Maybe<schema::NodeControl::Client> ClusterParts::control(NodeId node) {
 
 std::vector<NodeStatus> ClusterParts::nodes() {
   std::vector<NodeStatus> all;
+  auto latencies = book_.latencies(view());
   for (auto& [id, node] : view().nodes) {
     NodeStatus status{};
     status.id = id;
     status.beating = book_.usable(node);
     status.silentMs = book_.silentMs(id);
+    status.latency = latencies[id];
     auto heard = book_.find(id);
     if (heard != nullptr) {
       status.totalBytes = heard->space.total;

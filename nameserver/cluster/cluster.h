@@ -14,6 +14,7 @@
 #include "common/address.h"
 #include "common/env.h"
 #include "common/view.h"
+#include "nameserver/cluster/latency.h"
 #include "nameserver/cluster/progress.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/replicator.h"
@@ -50,6 +51,7 @@ struct NodeOrder {
   uint64_t seconds = 0;
   bool force = false;
   bool planOnly = false;
+  uint8_t replicas = 0;
 };
 
 struct OrderAnswer {
@@ -69,7 +71,7 @@ struct ScrubReport {
 };
 
 struct Space {
-  uint64_t bytes;  // of user data: capacity over copies
+  uint64_t bytes;  // of user data (capacity.h)
   uint64_t bytesFree;
   bool
       settled;  // false for kSpaceSettleMs after a start, until all daemons of the view have registered
@@ -88,6 +90,7 @@ struct NodeStatus {
   uint64_t heldBytes;
   ScrubReport scrub;
   std::optional<Progress> moving;  // Healing::ofStore
+  StoreLatency latency;
 };
 
 class Cluster {

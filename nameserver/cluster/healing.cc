@@ -60,7 +60,8 @@ struct Store {
 
 class Healer {
  public:
-  Healer(const View& view, const StoreLooks& looks, uint8_t replicas) : view_(view), spread_(view) {
+  Healer(const View& view, const StoreLooks& looks, uint8_t replicasMin, uint8_t replicasMax)
+      : view_(view), spread_(view) {
     for (auto& [id, look] : looks) {
       stores_.emplace(id, Store{look, view.nodes.at(id).role.duty,
                                 static_cast<double>(look.heldBytes() + look.room + 1)});
@@ -68,7 +69,8 @@ class Healer {
     }
     for (auto& [id, chain] : view.chains) {
       auto& next = chains_.emplace_back(chain);
-      if (chain.servingCount() != 0) next.replicas = std::max(next.replicas, replicas);
+      if (chain.servingCount() != 0)
+        next.replicas = std::clamp(next.replicas, replicasMin, replicasMax);
       for (auto& m : chain.members) enter(next, m);
     }
   }
@@ -367,8 +369,8 @@ class Healer {
 
 }  // namespace
 
-Healing heal(const View& view, const StoreLooks& stores, uint8_t replicas) {
-  return Healer(view, stores, replicas).run();
+Healing heal(const View& view, const StoreLooks& stores, uint8_t replicasMin, uint8_t replicasMax) {
+  return Healer(view, stores, replicasMin, replicasMax).run();
 }
 
 }  // namespace dfs

@@ -45,7 +45,8 @@ struct Healing {
   Work evening;                    // all else that is under way
 };
 
-Healing heal(const View& view, const StoreLooks& stores, uint8_t replicas);
-// replicas: chains that were made for fewer copies get so many.
+Healing heal(const View& view, const StoreLooks& stores, uint8_t replicasMin,
+             uint8_t replicasMax = UINT8_MAX);
+// The replica count of each serving chain is first brought within these bounds.
 
 }  // namespace dfs

@@ -128,6 +128,19 @@ TEST(Healing, ThreeCopiesOnTwoHostsAreMadeAnewToo) {
   EXPECT_EQ(w.next(), "1se 3se 2of 4wa ");
 }
 
+TEST(Healing, ALowerReplicaCountKeepsTheOnlyGoodCopy) {
+  for (uint64_t other : {1, 2}) {
+    for (bool dead : {false, true}) {
+      World w("ab");
+      w.chain(1, {{1, SERVING}, {2, SERVING}}, kGib);
+      EXPECT_EQ(heal(w.view, w.stores, 1, 1).changed.at(0).members.size(), 1u);
+      w.store(other).alive = !dead;
+      if (!dead) w.store(other).bad = {ChainId(1)};
+      EXPECT_TRUE(heal(w.view, w.stores, 1, 1).changed.at(0).stateOf(NodeId(3 - other)) != nullptr);
+    }
+  }
+}
+
 TEST(Healing, AFewChainsAtATimeSpreadOverTheOthers) {
   World w("abcd");
   for (uint64_t id = 1; id <= 20; ++id) w.chain(id, {{1, SERVING}, {2, OFFLINE}}, kGib);

@@ -104,10 +104,28 @@ void apart(Sentences& all, const HealthFacts& f) {
   }
 }
 
+void slowStores(Sentences& all, const HealthFacts& f) {
+  auto msText = [](double ms) { return std::to_string(static_cast<uint64_t>(ms) + 1) + " ms"; };
+  for (auto& [id, latency] : f.book.latencies(f.view)) {
+    if (!latency.slow()) continue;
+    auto& node = f.view.nodes.at(id);
+    bool isDisk = !latency.response.outlier;
+    auto& measure = isDisk ? latency.disk : latency.response;
+    all.push_back({false, "STORE_SLOW",
+                   node.name + " is slow: " + (isDisk ? "its disk syncs in " : "it responds in ") +
+                       msText(*measure.ms) + ", the others in " + msText(measure.othersMs),
+                   "writes to its chains wait for it", "clients read from the faster replica",
+                   (isDisk ? "check its disk on " : "check the load and the network of ") +
+                       node.host + "; to move its data away: dfs node drain " + node.name,
+                   0});
+  }
+}
+
 }  // namespace
 
 void upkeep(Sentences& all, const HealthFacts& f) {
   apart(all, f);
+  slowStores(all, f);
   for (auto& [id, node] : f.view.nodes) {
     duty(all, f, node);
     if (f.looks.at(id).alive) disk(all, f, node, *f.book.find(id));

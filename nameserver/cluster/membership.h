@@ -121,6 +121,8 @@ class Membership final : private kj::TaskSet::ErrorHandler {
 
   // membership_duties.cc
   Task<void> followOrders();
+  Task<OrderAnswer> setReplicas(NodeOrder order);
+  Healing planHealing(const StoreLooks& stores);
   Task<void> writeEpochs();
   Task<Errno> carryOut(Verdict verdict);
   void takeDiskAsItIs(NodeId node);

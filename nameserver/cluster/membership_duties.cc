@@ -51,6 +51,11 @@ kj::Promise<OrderAnswer> Membership::order(NodeOrder order) {
 Task<void> Membership::followOrders() {
   for (; !orders_.empty(); orders_.pop_front()) {
     auto order = orders_.front().order;
+    if (order.what == schema::Admin::Order::SET_REPLICAS) {
+      auto answer = co_await setReplicas(order);
+      orders_.front().done->fulfill(kj::mv(answer));
+      continue;
+    }
     auto verdict = judge(order, view_, looks(), env_.clock.wallTime().sec);
     auto answer = verdict.answer;
     if (verdict.node && !order.planOnly) {
@@ -59,10 +64,34 @@ Task<void> Membership::followOrders() {
       KJ_REQUIRE(err == Errno::OK, "an order could not be written", nameOf(err));
       if (order.what == schema::Admin::Order::GIVE_UP_DISK) takeDiskAsItIs(order.node);
       // Who asks next sees what follows from it.
-      moves_.see(heal(view_, looks(), plan().replicas), book_.nowMs());
+      moves_.see(planHealing(looks()), book_.nowMs());
     }
     orders_.front().done->fulfill(kj::mv(answer));
   }
+}
+
+Task<OrderAnswer> Membership::setReplicas(NodeOrder order) {
+  // Only the count is recorded. Healing fits the chains to it, also after a restart.
+  auto answer = judgeReplicas(order, view_, looks(), book_, plan().replicas);
+  if (answer.err != Errno::OK || order.planOnly) co_return answer;
+  KJ_LOG(WARNING, "by a person's order", answer.text);
+  auto message = proposer_.command();
+  message->getRoot<schema::Command>().getDo().initPutChains().setReplicas(order.replicas);
+  auto outcome = co_await proposer_.propose(kj::mv(message));
+  auto err = outcome->getRoot<schema::Outcome>().getErr();
+  KJ_REQUIRE(err == Errno::OK, "the replica count could not be written", nameOf(err));
+  viewMayHaveChanged();
+  // Health must not say "ok" between this answer and the first new replica.
+  moves_.see(planHealing(looks()), book_.nowMs());
+  co_return answer;
+}
+
+Healing Membership::planHealing(const StoreLooks& stores) {
+  auto replicas = plan().replicas;
+  KJ_IF_MAYBE(cluster, state_.cluster()) {
+    if (cluster->replicas != 0) return heal(view_, stores, replicas, replicas);
+  }
+  return heal(view_, stores, replicas);  // "auto" never lowers the count of a chain
 }
 
 Task<Errno> Membership::carryOut(Verdict verdict) {
@@ -163,7 +192,7 @@ NodeRole Membership::nextRole(const NodeInfo& node, const StoreLook& look) {
 Task<void> Membership::healChains() {
   healedMs_ = book_.nowMs();
   auto stores = looks();
-  auto healing = heal(view_, stores, plan().replicas);
+  auto healing = planHealing(stores);
   moves_.see(healing, healedMs_);
   std::vector<NodeInfo> nodes;
   for (auto& [id, node] : view_.nodes) {

@@ -62,6 +62,14 @@ std::map<NodeId, std::map<NodeId, uint64_t>> NodeBook::apart(const View& view) c
   return all;
 }
 
+std::map<NodeId, StoreLatency> NodeBook::latencies(const View& view) const {
+  std::map<NodeId, LatencySamples> samples;
+  for (auto& [id, node] : view.nodes) {
+    if (find(id) != nullptr && presence(node) != Presence::GONE) samples[id] = find(id)->latency;
+  }
+  return compareLatencies(samples);
+}
+
 kj::Maybe<const std::string&> NodeBook::emptyWord(NodeId node) const {
   auto found = empty_.find(node);
   if (found == empty_.end() || clock_.bootMs() - found->second.toldMs > kToldMs) return nullptr;
@@ -71,7 +79,7 @@ kj::Maybe<const std::string&> NodeBook::emptyWord(NodeId node) const {
 uint64_t NodeBook::admit(NodeId node, const StoreSpace& space,
                          schema::NodeControl::Client control) {
   auto& heard = heard_[node];
-  heard = Heard();
+  heard.latency = std::exchange(heard, Heard()).latency;
   heard.registration = ++lastRegistration_;
   heard.connected = true;
   heard.lastBeatMs = heard.fullSinceMs = clock_.bootMs();

@@ -12,6 +12,7 @@
 #include "common/limits.h"
 #include "nameserver/cluster/chain_rules.h"
 #include "nameserver/cluster/cluster.h"
+#include "nameserver/cluster/latency.h"
 #include "nameserver/cluster/standstill.h"
 
 #include <rpc-schema/cluster.capnp.h>
@@ -25,13 +26,15 @@ struct StoreSpace {
   uint64_t total = 0;
   uint64_t free = 0;
   uint64_t reserve = 0;
+  uint32_t sharers = 1;  // these two as in schema::Space
+  uint64_t disk = 0;
 
   uint64_t usable() const { return free > reserve ? free - reserve : 0; }
   bool full() const { return usable() < kBlockBytes; }  // gets no new blocks
   bool operator==(const StoreSpace&) const = default;
 };
 inline StoreSpace fromWire(schema::Space::Reader r) {
-  return {r.getTotal(), r.getFree(), r.getReserve()};
+  return {r.getTotal(), r.getFree(), r.getReserve(), kj::max(1u, r.getSharers()), r.getDisk()};
 }
 
 struct Heard {
@@ -54,6 +57,7 @@ struct Heard {
   bool counting = false;                 // `held` is yet to come
   std::map<NodeId, uint64_t> unreached;  // since when
   ScrubReport scrub;
+  LatencySamples latency;  // outlives a registration: a slow store often loses it
   uint64_t fullSinceMs = 0;
   uint64_t olderDiskMs = 0;  // when it came last with an older disk and was sent away
   kj::Maybe<schema::NodeControl::Client> control;
@@ -70,6 +74,7 @@ class NodeBook {
   uint64_t goneMs(NodeId node) const;       // since it was heard in order; 0: it was not found GONE
   std::map<NodeId, std::map<NodeId, uint64_t>> apart(const View& view) const;
   // Of stores that are alive: those that each does not reach, or they it, and since when.
+  std::map<NodeId, StoreLatency> latencies(const View& view) const;  // of those not GONE
   void stoodStill() { deafUntilMs_ = nowMs() + kHearAgainMs; }
   // This process (SIGSTOP, a suspended machine): nobody was heard, so nobody is gone for that yet.
   uint64_t startMs() const { return startMs_; }

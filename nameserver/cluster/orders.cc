@@ -2,6 +2,7 @@
 
 #include "common/size_text.h"
 #include "common/time_text.h"
+#include "nameserver/cluster/capacity.h"
 #include "nameserver/cluster/chain_rules.h"
 #include "nameserver/cluster/progress.h"
 
@@ -124,6 +125,27 @@ struct Judge {
   }
 };
 
+std::string shortageFor(uint8_t replicas, uint64_t dataBytes, const View& view,
+                        const StoreLooks& stores, const NodeBook& book) {
+  std::map<NodeId, StoreSpace> emptied;
+  for (auto& [id, look] : stores) {
+    auto heard = book.find(id);
+    if (look.gone || heard == nullptr || view.nodes.at(id).role.duty == Duty::DRAINING) continue;
+    auto& space = emptied[id] = heard->space;
+    space.free += look.heldBytes();
+  }
+  auto count = std::to_string(replicas);
+  if (emptied.size() < replicas) {
+    return count + " replicas need " + count + " stores in service, and the cluster has " +
+           std::to_string(emptied.size()) + ": add or start a store";
+  }
+  auto fits = usableSpace(view, emptied, replicas).bytesFree;
+  if (dataBytes <= fits) return "";
+  return "with " + count + " replicas the stores hold " + sizeText(static_cast<double>(fits)) +
+         ", and there is " + sizeText(static_cast<double>(dataBytes)) +
+         " of data: add a store, or remove files and purge the trash";
+}
+
 }  // namespace
 
 std::vector<ChainInfo> chainsWaitingFor(const View& view, NodeId node) {
@@ -133,6 +155,32 @@ std::vector<ChainInfo> chainsWaitingFor(const View& view, NodeId node) {
       chains.push_back(chain);
   }
   return chains;
+}
+
+OrderAnswer judgeReplicas(const NodeOrder& order, const View& view, const StoreLooks& stores,
+                          const NodeBook& book, uint8_t current) {
+  auto wanted = order.replicas;
+  if (wanted == 0 || wanted > kReplicasMax)
+    return {Errno::INVAL, "the replica count is from 1 to " + std::to_string(kReplicasMax)};
+  if (wanted == current) return {Errno::OK, "the replica count stays " + std::to_string(wanted)};
+  uint64_t dataBytes = 0;
+  for (auto& [id, chain] : view.chains) {
+    uint64_t most = 0;
+    for (auto& m : chain.members) most = std::max(most, stores.at(m.node).heldOf(id));
+    dataBytes += most;
+  }
+  auto text = "the replica count goes from " + std::to_string(current) + " to " +
+              std::to_string(wanted) + "; " +
+              sizeText(static_cast<double>(dataBytes) * std::abs(wanted - current));
+  if (wanted < current) {
+    text += " of surplus copies will be deleted";
+    if (wanted == 1) text += ". With one replica, any failed disk or damaged block loses data";
+    return {Errno::OK, text};
+  }
+  auto shortage = shortageFor(wanted, dataBytes, view, stores, book);
+  if (!shortage.empty() && !order.force) return {Errno::BUSY, shortage};
+  return {Errno::OK, text + " will be copied in the background; " +
+                         (shortage.empty() ? "`dfs status` shows the progress" : shortage)};
 }
 
 Verdict judge(const NodeOrder& order, const View& view, const StoreLooks& stores, int64_t nowSec) {

@@ -6,17 +6,23 @@
 namespace dfs {
 namespace {
 
+constexpr int kBalancingRounds = 16;
+
 struct Candidate {
   ChainId chain;
-  uint64_t room = 0;
+  double weight = 0;
   double order = 0;
 };
+
+bool takesWrites(const ChainMember& m) {
+  return m.state == MemberState::SERVING || m.state == MemberState::SYNCING;
+}
 
 bool roomOf(const NodeBook& book, const ChainInfo& chain, uint64_t& room) {
   // The least of those that have to take the bytes. False: one of them has not told yet.
   room = UINT64_MAX;
   for (auto& m : chain.members) {
-    if (m.state != MemberState::SERVING && m.state != MemberState::SYNCING) continue;
+    if (!takesWrites(m)) continue;
     auto heard = book.find(m.node);
     if (heard == nullptr || heard->registration == 0) return false;
     room = std::min(room, heard->space.usable());
@@ -24,23 +30,42 @@ bool roomOf(const NodeBook& book, const ChainInfo& chain, uint64_t& room) {
   return true;
 }
 
-std::map<NodeId, uint64_t> placesOf(const View& view) {
-  // In how many chains each store is.
-  std::map<NodeId, uint64_t> places;
-  for (auto& [id, chain] : view.chains) {
-    for (auto& m : chain.members) places[m.node] += 1;
+void balanceWeights(const View& view, const NodeBook& book, std::vector<Candidate>& candidates) {
+  // Iterative scaling toward weights that load each store in proportion to its room. Otherwise small stores would use each other up
+  // and leave a large one without partners.
+  struct Load {
+    double room = 0, weight = 0;
+  };
+  std::map<NodeId, Load> loads;
+  std::vector<std::vector<Load*>> members(candidates.size());
+  for (size_t i = 0; i < candidates.size(); ++i) {
+    for (auto& m : view.chains.at(candidates[i].chain).members) {
+      if (!takesWrites(m)) continue;
+      members[i].push_back(&loads[m.node]);
+      members[i].back()->room = static_cast<double>(book.find(m.node)->space.usable());
+    }
   }
-  return places;
+  for (int round = 0; round < kBalancingRounds; ++round) {
+    for (auto& [id, load] : loads) load.weight = 0;
+    for (size_t i = 0; i < candidates.size(); ++i) {
+      for (auto load : members[i]) load->weight += candidates[i].weight;
+    }
+    for (size_t i = 0; i < candidates.size(); ++i) {
+      double pressure = 0;
+      for (auto load : members[i]) pressure += load->weight / load->room;
+      candidates[i].weight *= static_cast<double>(members[i].size()) / pressure;
+    }
+  }
 }
 
 Places share(std::vector<Candidate>& chosen, uint32_t blocks) {
   double total = 0;
-  for (auto& c : chosen) total += static_cast<double>(c.room);
+  for (auto& c : chosen) total += c.weight;
   Places places;
   uint32_t given = 0;
   double upTo = 0;
   for (auto& c : chosen) {
-    upTo += static_cast<double>(c.room);
+    upTo += c.weight;
     auto target = static_cast<uint32_t>(std::llround(blocks * std::min(1.0, upTo / total)));
     if (target > given) places.push_back({c.chain, target - given});
     given = std::max(given, target);
@@ -69,37 +94,23 @@ Outcome<Places> placeBlocks(const View& view, const NodeBook& book, const ChainP
     if (!roomOf(book, chain, room)) continue;
     serving = true;
     if (room < kBlockBytes) continue;
-    // Efraimidis and Spirakis (2006): the smallest of -log(u) / weight are a weighted sample.
-    double u = (static_cast<double>(random.next() >> 11) + 1) / 9007199254740993.0;
-    Candidate candidate{id, room, -std::log(u) / static_cast<double>(room)};
+    Candidate candidate{id, static_cast<double>(room)};
     (chain.servingCount() == chain.members.size() ? whole : partial).push_back(candidate);
   }
   auto& from = whole.empty() ? partial : whole;
   if (from.empty()) return serving ? Errno::NO_SPACE : Errno::AGAIN;
 
+  balanceWeights(view, book, from);
+  for (auto& candidate : from) {
+    // Efraimidis and Spirakis (2006): the smallest of -log(u) / weight are a weighted sample.
+    double u = (static_cast<double>(random.next() >> 11) + 1) / 9007199254740993.0;
+    candidate.order = -std::log(u) / candidate.weight;
+  }
   std::sort(from.begin(), from.end(), [](auto& a, auto& b) {
     return std::pair(a.order, a.chain) < std::pair(b.order, b.chain);
   });
   from.resize(std::min<size_t>({from.size(), blocks, kRowsPerAnswerMax}));
   return share(from, blocks);
-}
-
-Space totalSpace(const View& view, const NodeBook& book, const ChainPlan& plan) {
-  Space space{0, 0, true};
-  auto places = placesOf(view);
-  for (auto& [id, node] : view.nodes) {
-    if (!places.empty() && places.count(id) == 0) continue;  // replaced or drained
-    auto heard = book.find(id);
-    if (heard == nullptr) {
-      bool expected = node.online && book.nowMs() - book.startMs() < kSpaceSettleMs;
-      if (expected) space.settled = false;
-      continue;
-    }
-    space.bytes += heard->space.total;
-    space.bytesFree += heard->space.usable();
-  }
-  auto copies = std::max<uint32_t>(1, plan.members);
-  return {space.bytes / copies, space.bytesFree / copies, space.settled};
 }
 
 }  // namespace dfs

@@ -27,6 +27,9 @@ bool noteReport(Heard& heard, schema::Registration::Report::Reader told) {
   heard.scrub = {told.getBlocks(),    told.getScrubPeriod(), told.getScrubBegan(),
                  told.getScrubRead(), told.getScrubEnded(),  told.getScrubHurried(),
                  told.getMended(),    told.getMendedAt()};
+  std::vector<uint32_t> probes;
+  for (auto us : told.getDiskProbesUs()) probes.push_back(us);
+  heard.latency.noteDiskProbes(kj::mv(probes));
   if (told.hasHeld()) {
     heard.counting = false;
     heard.held.clear();
@@ -83,6 +86,7 @@ class RegistrationServer final : public schema::Registration::Server {
         heard->outAt = 0;
       }
       heard->lastBeatMs = ends->book.nowMs();
+      heard->latency.noteHeartbeat(heard->lastBeatMs, node->incarnation);
       heard->viewInstalled = params.getViewInstalled();
       heard->viewSettled = params.getViewSettled();
       if (!heard->space.full()) heard->fullSinceMs = heard->lastBeatMs;

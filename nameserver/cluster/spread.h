@@ -16,6 +16,10 @@ class Spread {
   uint32_t lack(const std::vector<NodeId>& nodes, size_t copies) const;
   // How many hosts and zones these have too few, even if the rest of `copies` came to lie in the best places. 0: as it should be.
 
+  size_t hostOf(NodeId node) const { return of_.at(node)[0]; }
+  size_t zoneOf(NodeId node) const { return of_.at(node)[1]; }
+  // Numbers that are equal for the stores of one host, or of one zone.
+
  private:
   using Domains = std::array<size_t, 2>;  // host, zone
   std::map<NodeId, Domains> of_;

@@ -78,7 +78,9 @@ Errno applyPutNode(Context& c, schema::Node::Reader r, Answer& out) {
 }
 
 Errno applyPutChains(Context& c, schema::PutChains::Reader r) {
-  if (r.getChains().size() == 0 || r.getChains().size() > kChainsPerPutMax) return Errno::INVAL;
+  if (r.getChains().size() == 0 && r.getReplicas() == 0) return Errno::INVAL;
+  if (r.getChains().size() > kChainsPerPutMax || r.getReplicas() > kReplicasMax)
+    return Errno::INVAL;
   std::set<uint32_t> ids;
   for (auto chain : r.getChains()) {
     if (!wellFormed(c.store, chain)) return Errno::INVAL;
@@ -93,6 +95,12 @@ Errno applyPutChains(Context& c, schema::PutChains::Reader r) {
 
   for (auto chain : r.getChains()) {
     c.store.put(Table::CHAIN, key(chain.getId()), encodeChain(fromWire(chain)));
+  }
+  if (r.getReplicas() != 0) {
+    KJ_IF_MAYBE(cluster, c.store.cluster()) {
+      cluster->replicas = r.getReplicas();
+      c.store.putMeta(MetaKey::CLUSTER, *cluster);
+    }
   }
   c.store.moveView();
   return Errno::OK;

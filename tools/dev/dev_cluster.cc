@@ -5,6 +5,7 @@
 #include "common/mount_answers.h"
 #include "common/mounts.h"
 #include "common/name_text.h"
+#include "common/replica_setting.h"
 #include "common/serving.h"
 #include "common/whole_file.h"
 #include "tools/dev/command_failure.h"
@@ -176,11 +177,10 @@ void DevCluster::up(const DevShape& shape, bool shapeGiven) {
   if (!exists_) make(shape);
   if (shapeGiven) {
     KJ_REQUIRE(
-        cluster_["stores"].size() == shape.stores && cluster_["mounts"].size() == shape.mounts &&
-            cluster_["replicas"] == shape.replicas,
+        cluster_["stores"].size() == shape.stores && cluster_["mounts"].size() == shape.mounts,
         "the cluster in this directory has another shape, fixed when it was made; leave the "
         "numbers out",
-        cluster_["stores"].size(), cluster_["mounts"].size(), cluster_["replicas"].dump().c_str());
+        cluster_["stores"].size(), cluster_["mounts"].size());
   }
   fs::create_directories(root_ + "/log");
   fs::create_directories(run_);
@@ -199,6 +199,11 @@ void DevCluster::up(const DevShape& shape, bool shapeGiven) {
     if (!runs(m)) launchAny(m);
   }
   for (auto& m : cluster_["mounts"]) awaitMount(m);
+}
+
+uint32_t DevCluster::replicas() const {
+  return replicaCountAt(cluster_["nameservers"][0]["http"])
+      .value_or(cluster_["replicas"].get<uint32_t>());
 }
 
 bool DevCluster::runs(const Json& member) const {

@@ -35,6 +35,7 @@ class DevCluster {
   bool exists() const { return exists_; }
   void up(const DevShape& shape, bool shapeGiven);
   // Makes it, or starts again what does not run. Returns when every daemon is in and every mount answers.
+  uint32_t replicas() const;  // the current count; the initial one if the name server is down
   void down();
   void kill(const std::string& id);    // SIGKILL
   void stop(const std::string& id);    // SIGSTOP

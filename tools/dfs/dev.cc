@@ -1,3 +1,4 @@
+#include "common/replica_setting.h"
 #include "tools/dev/command_failure.h"
 #include "tools/dev/dev_cluster.h"
 #include "tools/dfs/verb.h"
@@ -74,12 +75,14 @@ void addDev(Tool& tool) {
                                "Copies of everything (default 2, or 1 with one store)");
   (void)names;
   up->callback([&tool, arguments, stores, mounts, copies]() {
-    bool given = stores->count() + mounts->count() + copies->count() > 0;
+    bool given = stores->count() + mounts->count() > 0;
     bool copiesGiven = copies->count() > 0;
     tool.action = [arguments, given, copiesGiven]() {
       if (!copiesGiven) arguments->shape.replicas = std::min(2u, arguments->shape.stores);
       DevCluster cluster(arguments->root);
       cluster.up(arguments->shape, given);
+      auto warning = ignoredReplicasWarning(arguments->shape.replicas, cluster.replicas());
+      if (copiesGiven && !warning.empty()) std::cerr << "dfs: warning: " << warning << "\n";
       std::cout << cluster.table();
       return kExitOk;
     };

@@ -93,6 +93,7 @@ int run(int argc, char** argv) {
   addUmount(tool);
   addGiveUpDisk(tool);
   addNode(tool);
+  addReplicas(tool);
   addScrub(tool);
   addBackup(tool);
   addServe(tool);

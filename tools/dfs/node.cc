@@ -64,15 +64,18 @@ int give(const Where& where, const NodeRequest& asked, Order order) {
   request.setSeconds(*seconds);
   request.setForce(asked.force);
   request.setPlanOnly(planOnly);
-  auto answer = cluster.ask(request.send());
+  return reportOrder(cluster.ask(request.send()), planOnly);
+}
+
+}  // namespace
+
+int reportOrder(schema::Admin::OrderResults::Reader answer, bool planOnly) {
   std::string text = answer.getText();
   if (answer.getErr() == Errno::BUSY) failCommand(kExitUnsafe, text + "; refused without --force");
   if (answer.getErr() != Errno::OK) failCommand(kExitFailed, text);
   std::cout << (planOnly ? "plan: " : "") << shown(text) << "\n" << (planOnly ? kPlanOnly : "");
   return kExitOk;
 }
-
-}  // namespace
 
 void listStores(Tool& tool, CLI::App* verb, const Cells& heads, Cells (*rowOf)(const Json& store)) {
   auto asked = std::make_shared<NodeRequest>();

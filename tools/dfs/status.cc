@@ -5,6 +5,7 @@
 #include "tools/dfs/older_daemons.h"
 #include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
+#include "tools/files/report.h"
 
 #include <kj/debug.h>
 #include <nlohmann/json.hpp>
@@ -33,18 +34,39 @@ std::string text(const Json& object, const char* key, const char* otherwise = "?
   return shown(object.value(key, otherwise));
 }
 
+std::string freeText(const Json& object, const char* free, const char* total) {
+  return sizeText(static_cast<double>(number(object, free))) + " of " +
+         sizeText(static_cast<double>(number(object, total))) + " free";
+}
+
+std::string latencyText(Json latency) {
+  if (!latency["responseMs"].is_number()) return "";
+  std::ostringstream out;
+  out << std::fixed << std::setprecision(1) << "latency " << latency["responseMs"].get<double>()
+      << " ms";
+  if (latency["diskMs"].is_number()) out << ", disk " << latency["diskMs"].get<double>() << " ms";
+  return out.str();
+}
+
 void printStores(const Json& status) {
+  std::vector<Cells> rows;
   for (auto& s : status.value("stores", Json::array())) {
-    auto chains = s.value("chains", Json::object());
-    std::cout << "  " << std::left << std::setw(10) << text(s, "name") << std::setw(10)
-              << text(s, "state") << std::setw(30)
-              << sizeText(static_cast<double>(number(s, "freeBytes"))) + " of " +
-                     sizeText(static_cast<double>(number(s, "totalBytes"))) + " free"
-              << "serves " << number(chains, "serving") << " chains";
-    if (auto syncing = number(chains, "syncing")) std::cout << ", catching up on " << syncing;
-    if (auto duty = text(s, "duty", "normal"); duty != "normal") std::cout << ", " << duty;
-    std::cout << "\n";
+    auto chains = s.value("chains", Json::object()), latency = s.value("latency", Json::object());
+    auto doing = "serves " + std::to_string(number(chains, "serving")) + " chains";
+    if (auto syncing = number(chains, "syncing"))
+      doing += ", catching up on " + std::to_string(syncing);
+    if (auto duty = text(s, "duty", "normal"); duty != "normal") doing += ", " + duty;
+    if (latency.value("slow", false)) doing += ", slow";
+    rows.push_back({"  " + s.value("name", "?"), s.value("state", "?"),
+                    freeText(s, "freeBytes", "totalBytes"), latencyText(latency), doing});
   }
+  std::cout << tableText(kj::mv(rows));
+}
+
+std::string replicasText(const Json& cluster) {
+  if (auto fixed = number(cluster, "replicas")) return std::to_string(fixed);
+  auto effective = number(cluster, "effectiveReplicas");
+  return effective == 0 ? "auto" : std::to_string(effective) + " (auto)";
 }
 
 void printBackup(const Json& backup) {
@@ -104,6 +126,9 @@ void print(const Json& status) {
               << ", term " << number(n, "term") << ", " << number(n, "applied")
               << " entries applied\n";
   }
+  std::cout << "replicas " << replicasText(cluster) << "\n"
+            << "space    " << freeText(status.value("space", Json::object()), "bytesFree", "bytes")
+            << " for files\n";
   std::cout << "chains   " << number(chains, "total") << ": " << number(chains, "full") << " full, "
             << number(chains, "degraded") << " with fewer copies, " << number(chains, "waiting")
             << " waiting\n"

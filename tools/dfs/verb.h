@@ -44,6 +44,7 @@ void addLocks(Tool& tool);
 void addUmount(Tool& tool);
 void addGiveUpDisk(Tool& tool);
 void addNode(Tool& tool);
+void addReplicas(Tool& tool);
 void addScrub(Tool& tool);
 void addBackup(Tool& tool);
 void addServe(Tool& tool);
@@ -58,6 +59,9 @@ const char* wordOf(MemberState state);  // of a store in a chain: it is "catchin
 
 NodeInfo storeCalled(const View& view, const std::string& word);
 // By its name, uuid or number. Throws (not found, usage) unless that means exactly one.
+
+int reportOrder(schema::Admin::OrderResults::Reader answer, bool planOnly);
+// Prints the answer and returns the exit code. Throws (unsafe, failed) if the order was refused.
 
 inline constexpr uint64_t kAnswerMs = 30'000;  // how long a command waits for one answer
 inline constexpr uint64_t kGlanceMs =

@@ -96,12 +96,13 @@ Html tiles(Value all) {
   auto stores = all["stores"].items();
   size_t online = 0;
   for (auto store : stores) online += store["state"].text() == "online";
+  auto replicas = all["cluster"]["replicas"].number();
+  if (replicas == 0) replicas = all["cluster"]["effectiveReplicas"].number();  // auto
   auto out =
       tile("Free space", space["bytesFree"].bytes(),
            html("of {}{}", space["bytes"].bytes(), spaceBar(space["bytes"], space["bytesFree"])));
-  out += tile(
-      "Stores online", std::to_string(online) + " of " + std::to_string(stores.size()),
-      "for " + counted(all["cluster"]["replicas"].number(), "copy", "copies") + " of each block");
+  out += tile("Stores online", std::to_string(online) + " of " + std::to_string(stores.size()),
+              "for " + counted(replicas, "copy", "copies") + " of each block");
   out +=
       tile("Files and folders", all["counts"]["inodes"].digits(), "with those kept from the past");
   bool saved = backup["time"].isThere();

@@ -94,7 +94,8 @@ std::string publicStatus(const std::string& adminStatus, bool withClients) {
   if (!withClients) status["sessions"] = Json::array();
   for (auto& session : status["sessions"])
     session = only(session, {"host", "state", "attached", "silentMs", "leases", "locks"});
-  status["cluster"] = only(status["cluster"], {"replicas", "blockBytes", "names"});
+  status["cluster"] =
+      only(status["cluster"], {"replicas", "effectiveReplicas", "blockBytes", "names"});
   status["backup"] = only(status["backup"], {"everySec", "time"});
   return dumped(kj::mv(status), 2) + "\n";
 }

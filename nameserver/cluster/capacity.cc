@@ -1,0 +1,82 @@
+#include "nameserver/cluster/capacity.h"
+
+#include "nameserver/cluster/spread.h"
+
+#include <algorithm>
+#include <numeric>
+
+namespace dfs {
+namespace {
+
+using BytesByDomain = std::map<uint64_t, uint64_t>;
+
+uint64_t bytesThatFit(const BytesByDomain& domains, size_t distinct) {
+  // With each byte in `distinct` of the domains. The n largest take at most n replicas, so the rest must hold the others.
+  std::vector<uint64_t> sizes;
+  sizes.reserve(domains.size());
+  for (auto& [domain, bytes] : domains) sizes.push_back(bytes);
+  std::sort(sizes.rbegin(), sizes.rend());
+  distinct = std::min(distinct, sizes.size());
+  auto rest = std::accumulate(sizes.begin(), sizes.end(), uint64_t(0));
+  auto fits = rest;
+  for (size_t n = 0; n < distinct; rest -= sizes[n++]) fits = std::min(fits, rest / (distinct - n));
+  return fits;
+}
+
+template <typename DomainOf>
+size_t fewestDomains(const View& view, size_t replicas, DomainOf domainOf) {
+  // A chain that could not spread out still takes blocks. Members that are yet to come are assumed to lie apart.
+  auto fewest = replicas;
+  for (auto& [id, chain] : view.chains) {
+    std::set<uint64_t> domains;
+    for (auto& m : chain.members) domains.insert(domainOf(m.node));
+    fewest = std::min(fewest, domains.size() + replicas - std::min(replicas, chain.members.size()));
+  }
+  return fewest;
+}
+
+}  // namespace
+
+Space usableSpace(const View& view, const std::map<NodeId, StoreSpace>& stores, size_t replicas) {
+  std::map<uint64_t, uint64_t> onDisk;
+  for (auto& [id, store] : stores) onDisk[store.disk] += 1;
+  Space space{UINT64_MAX, UINT64_MAX, true};
+  auto limitBy = [&](auto domainOf) {
+    BytesByDomain total, free;
+    for (auto& [id, store] : stores) {
+      // A store sees only the sharers that lie next to its directory.
+      auto sharers = store.disk == 0 ? store.sharers : onDisk[store.disk];
+      total[domainOf(id)] += store.total * store.sharers / sharers;
+      free[domainOf(id)] += store.full() ? 0 : store.usable() * store.sharers / sharers;
+    }
+    auto distinct = fewestDomains(view, replicas, domainOf);
+    space.bytes = std::min(space.bytes, bytesThatFit(total, distinct));
+    space.bytesFree = std::min(space.bytesFree, bytesThatFit(free, distinct));
+  };
+  Spread spread(view);
+  limitBy([](NodeId id) { return id.value; });
+  limitBy([&](NodeId id) { return spread.hostOf(id); });
+  limitBy([&](NodeId id) { return spread.zoneOf(id); });
+  return space;
+}
+
+Space totalSpace(const View& view, const NodeBook& book, const ChainPlan& plan) {
+  std::set<NodeId> members;
+  for (auto& [id, chain] : view.chains) {
+    for (auto& m : chain.members) members.insert(m.node);
+  }
+  bool settled = true;
+  std::map<NodeId, StoreSpace> stores;
+  for (auto& [id, node] : view.nodes) {
+    if (!members.empty() && members.count(id) == 0) continue;  // replaced or drained
+    auto heard = book.find(id);
+    if (heard != nullptr && heard->space.total != 0) stores[id] = heard->space;
+    if (heard == nullptr && node.online && book.nowMs() - book.startMs() < kSpaceSettleMs)
+      settled = false;
+  }
+  auto space = usableSpace(view, stores, plan.members);
+  space.settled = settled;
+  return space;
+}
+
+}  // namespace dfs

@@ -1,0 +1,96 @@
+// Method: stores of given sizes get the chains of a new cluster; what is promised is compared with what placement then fits in.
+
+#include "nameserver/cluster/capacity.h"
+
+#include "nameserver/cluster/orders.h"
+#include "nameserver/cluster/placement.h"
+#include "tests/sim/world/world.h"
+
+#include <gtest/gtest.h>
+
+namespace dfs {
+namespace {
+
+struct SizedStores {
+  SizedStores(uint8_t replicas, const std::vector<uint64_t>& blocks, const std::string& hosts,
+              const std::string& zones = "")  // a letter for each store
+      : plan{replicas, replicas} {
+    std::vector<NodeId> ids;
+    for (size_t i = 0; i < blocks.size(); ++i) {
+      ids.push_back(add(blocks[i], hosts.substr(i, 1)));
+      if (!zones.empty()) view.nodes[ids.back()].zone = zones.substr(i, 1);
+    }
+    for (auto& chain : missingChains(view, ids, plan, 1)) view.chains[chain.id] = chain;
+  }
+  NodeId add(uint64_t blocks, const std::string& host) {
+    NodeId id(view.nodes.size() + 1);
+    view.nodes[id].id = id;
+    view.nodes[id].host = host;
+    book.admit(id, {blocks * kBlockBytes, blocks * kBlockBytes}, nullptr);
+    return id;
+  }
+  uint64_t promised() { return totalSpace(view, book, plan).bytesFree / kBlockBytes; }
+  void expectFits(uint64_t blocks) {
+    EXPECT_EQ(promised(), blocks);
+    uint64_t placed = 0;
+    for (;; ++placed) {
+      auto places = placeBlocks(view, book, plan, process->env.random, 1);
+      if (!places.ok()) break;
+      for (auto& m : view.chains[places->front().first].members)
+        book.heard(m.node).space.free -= kBlockBytes;
+    }
+    EXPECT_LE(placed, blocks);
+    EXPECT_GE(placed, blocks * 9 / 10);  // the choice is random, and these disks are tiny
+    EXPECT_EQ(promised(), 0u);
+  }
+
+  SimWorld sim{1};
+  kj::Own<SimProcess> process = sim.machine("names").process("/name");
+  NodeBook book{process->env.clock};
+  View view;
+  ChainPlan plan;
+};
+
+TEST(Capacity, WhatIsPromisedFitsOnUnequalDisks) {
+  SizedStores(2, {100, 100, 100}, "aaa").expectFits(150);
+  SizedStores(2, {100, 100, 500}, "aaa").expectFits(200);
+  SizedStores(2, {100, 100, 200}, "abc").expectFits(200);
+  SizedStores(3, {50, 100, 400, 400}, "abcd").expectFits(150);
+  SizedStores(1, {20, 100}, "ab").expectFits(120);
+}
+
+TEST(Capacity, HostsAndZonesLimitIt) {
+  SizedStores(2, {100, 100, 100, 100}, "aaab").expectFits(100);
+  SizedStores(2, {100, 100, 100, 100}, "abcd", "xxxy").expectFits(100);
+  SizedStores(3, {90, 90, 90, 90}, "aabb").expectFits(120);
+}
+
+TEST(Capacity, ASmallSecondHostDoesNotHideChainsThatStayOnTheFirst) {
+  SizedStores stores(2, {100, 100}, "aa");
+  stores.view.chains.begin()->second.members[0].node = stores.add(10, "b");
+  EXPECT_EQ(stores.promised(), 105u);
+}
+
+TEST(Capacity, ASharedDiskCountsOnce) {
+  SizedStores stores(2, {60, 60, 120}, "aaa");  // the first two have noticed each other
+  for (uint64_t id : {1, 2}) stores.book.heard(NodeId(id)).space.sharers = 2;
+  for (uint64_t id : {1, 2, 3}) stores.book.heard(NodeId(id)).space.disk = 7;
+  EXPECT_EQ(stores.promised(), 60u);
+}
+
+TEST(Capacity, MoreReplicasAreRefusedIfTheyDoNotFit) {
+  SizedStores stores(1, {100, 10}, "ab");
+  auto& chain = stores.view.chains.begin()->second;
+  chain.members[0].node = NodeId(1);
+  auto raise = [&](uint64_t blocks, bool force) {
+    StoreLooks looks{{NodeId(1), {.held = {{chain.id, blocks * kBlockBytes}}}}, {NodeId(2), {}}};
+    NodeOrder order{{}, schema::Admin::Order::SET_REPLICAS, 0, force, false, 2};
+    return judgeReplicas(order, stores.view, looks, stores.book, 1).err;
+  };
+  EXPECT_EQ(raise(9, false), Errno::OK);
+  EXPECT_EQ(raise(11, false), Errno::BUSY);
+  EXPECT_EQ(raise(11, true), Errno::OK);
+}
+
+}  // namespace
+}  // namespace dfs

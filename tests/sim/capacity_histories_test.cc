@@ -1,0 +1,111 @@
+// H8, H9: sparse blocks heal, the replica count changes under faults, a disk becomes slow.
+
+#include "tests/sim/history.h"
+
+namespace dfs {
+namespace {
+
+struct ThinImage : History {
+  // A few bytes in the middle and at the end of each block.
+  static constexpr uint64_t kBlocks = 100;
+
+  explicit ThinImage(SimShape shape) : History(shape), file(make(0, "image")) { save("first"); }
+
+  static uint64_t offsetOf(uint64_t i) { return (i + 1) * (kBlockBytes / 2) - 100; }
+  void save(const char* text) {
+    for (uint64_t i = 0; i < 2 * kBlocks; ++i) {
+      auto data = kj::heapArray<kj::byte>(kj::str(text, i).asBytes());
+      ASSERT_TRUE(
+          get(vfs(0).write(file.opened.handle, offsetOf(i), kj::mv(data), {}, nullptr)).ok());
+    }
+    ASSERT_EQ(get(vfs(0).fsync(file.attr.ino, false)), Errno::OK);
+  }
+  void expect(const char* text) {
+    auto handle = open(1, "image");
+    for (uint64_t i = 0; i < 2 * kBlocks; ++i) {
+      auto wanted = std::string(kUnitBytes, '\0') + text + std::to_string(i);
+      auto got = get(vfs(1).read(handle, offsetOf(i) - kUnitBytes, wanted.size()));
+      ASSERT_TRUE(got.ok());
+      ASSERT_EQ(std::string(got->begin(), got->end()), wanted);
+    }
+  }
+  void setReplicas(uint8_t count) {
+    auto connection = get<kj::Own<Connection>>(dialTo());
+    auto door = connection->bootstrap().castAs<schema::NameDoor>();
+    auto request = door.adminRequest().send().getAdmin().orderRequest();
+    request.setOrder(schema::Admin::Order::SET_REPLICAS);
+    request.setReplicas(count);
+    ASSERT_EQ(get(request.send().then([](auto answer) { return answer.getErr(); })), Errno::OK);
+  }
+  bool reachesCopies(uint64_t count) {
+    auto reached = [&]() {
+      uint64_t bytes = 0;
+      for (uint32_t i = 0; i < stores(); ++i) {
+        if (!storeRuns(i)) continue;
+        auto held = store(i).store().held();
+        for (auto& chain : KJ_ASSERT_NONNULL(held)) bytes += chain.second;
+      }
+      return bytes == count * 2 * kBlocks * kUnitBytes;
+    };
+    for (int seconds = 0; seconds < 120; ++seconds) {
+      pass(1'000);
+      if (reached() && says("\"degraded\": 0")) return true;
+    }
+    return false;
+  }
+  bool says(const char* words) {
+    return get<std::string>(status()).find(words) != std::string::npos;
+  }
+
+  Vfs::Created file;
+};
+
+TEST(CapacityHistories, SparseBlocksHealAndStaySparse) {
+  ThinImage c({.stores = 3, .replicas = 2, .replaceAfterMs = 5'000});
+  c.killStore(1);
+  ASSERT_TRUE(c.reachesCopies(2));
+  c.killStore(0);
+  c.expect("first");
+}
+
+TEST(CapacityHistories, H9AChangeOfTheReplicaCountOutlastsPowerCuts) {
+  ThinImage c({.stores = 3, .replicas = 1});
+  auto chains = KJ_ASSERT_NONNULL(c.view()).chains.size();
+  for (uint8_t count : {3, 2}) {
+    c.setReplicas(count);
+    c.powerCutNames();
+    c.startNames();
+    auto text = count == 3 ? "raise" : "lower";
+    c.save(text);
+    c.powerCutStore(count - 1);
+    c.startAll();
+    ASSERT_TRUE(c.reachesCopies(count));
+    c.expect(text);
+  }
+  EXPECT_EQ(KJ_ASSERT_NONNULL(c.view()).chains.size(), chains);
+  EXPECT_EQ(c.fsck(), std::vector<std::string>());
+}
+
+TEST(CapacityHistories, H8ASlowDiskIsNamedAndAvoidedUntilItRecovers) {
+  ThinImage c({.stores = 2, .replicas = 2});
+  auto readsAtSlowStore = [&c]() {
+    auto total = [&c]() {
+      auto text = c.store(1).metrics();
+      return std::stoul(text.substr(text.find(' ', text.find("\ndfs_store_reads_total"))));
+    };
+    auto before = total();
+    c.expect("first");
+    return total() - before;
+  };
+  c.machineOf("store2").disk.setDelayUs(300'000, 300'000, 300'000, 300'000);
+  c.pass(25'000);
+  EXPECT_TRUE(c.says("store2 is slow: its disk"));
+  EXPECT_LT(readsAtSlowStore(), 5u);
+  c.machineOf("store2").disk.setDelayUs(5, 60, 100, 3000);
+  for (int seconds = 0; seconds < 30 && readsAtSlowStore() < 50; ++seconds) c.pass(1'000);
+  EXPECT_GE(readsAtSlowStore(), 50u);
+  EXPECT_FALSE(c.says("STORE_SLOW"));
+}
+
+}  // namespace
+}  // namespace dfs

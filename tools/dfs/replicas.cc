@@ -1,0 +1,72 @@
+// dfs replicas: shows or changes how many copies of each block the cluster keeps.
+
+#include "tools/dev/command_failure.h"
+#include "tools/dfs/verb.h"
+
+#include <nlohmann/json.hpp>
+
+#include <charconv>
+#include <iostream>
+
+namespace dfs {
+namespace {
+
+struct ReplicasRequest {
+  std::string count;
+  bool yes = false, force = false;
+};
+
+uint8_t parseReplicaCount(const std::string& text) {
+  uint8_t count = 0;
+  auto end = text.data() + text.size();
+  if (std::from_chars(text.data(), end, count).ptr != end || count == 0 || count > kReplicasMax) {
+    failCommand(kExitUsage, "the replica count is a number from 1 to " +
+                                std::to_string(kReplicasMax) + ", not " + text);
+  }
+  return count;
+}
+
+uint32_t currentReplicas(ClusterClient& cluster) {
+  auto answer = cluster.ask(cluster.admin().statusRequest().send());
+  auto count = nlohmann::json::parse(answer.getJson().cStr())["cluster"]["effectiveReplicas"];
+  if (!count.is_number())
+    failCommand(kExitFailed, "this name server is too old for that: upgrade and restart it");
+  return count;
+}
+
+int runReplicas(Where where, ReplicasRequest asked) {
+  if (asked.count == "." || asked.count.find('/') != std::string::npos)
+    std::swap(asked.count, where.path);
+  if (asked.count.empty()) {
+    ClusterClient cluster(where, kGlanceMs);
+    std::cout << currentReplicas(cluster) << "\n";
+    return kExitOk;
+  }
+  auto wanted = parseReplicaCount(asked.count);
+  ClusterClient cluster(where);
+  bool planOnly = wanted < currentReplicas(cluster) && !asked.yes;
+  auto request = cluster.admin().orderRequest();
+  request.setOrder(schema::Admin::Order::SET_REPLICAS);
+  request.setReplicas(wanted);
+  request.setForce(asked.force);
+  request.setPlanOnly(planOnly);
+  return reportOrder(cluster.ask(request.send()), planOnly);
+}
+
+}  // namespace
+
+void addReplicas(Tool& tool) {
+  auto asked = std::make_shared<ReplicasRequest>();
+  auto verb =
+      tool.app.add_subcommand("replicas", "Show or change the number of copies of each block");
+  verb->add_option("count", asked->count, "The new count, from 1 to 7")->type_name("N");
+  addClusterOptions(tool, verb, true);
+  verb->add_flag("-y,--yes", asked->yes, "Lower the count; without this only the plan is shown");
+  verb->add_flag("--force", asked->force, "Raise it even if stores or space are lacking");
+  verb->footer("Example:\n  dfs replicas 3 /mnt/dfs\n  dfs replicas 2 /mnt/dfs --yes");
+  verb->callback([&tool, asked]() {
+    tool.action = [&tool, asked]() { return runReplicas(tool.where, *asked); };
+  });
+}
+
+}  // namespace dfs
