@@ -22,3 +22,7 @@ told 1 waiting
 "${name_server[@]}" --create --replicas 1 &
 told 2 listening
 [ -S "$ROOT/name.sock" ] && [ -S "$ROOT/store.sock" ] || fail "ready before listening"
+
+"$DFS_BUILD/tools/dfs-http" --nameserver "unix:$ROOT/absent.sock" --listen "unix:$ROOT/http.sock" --log-level error &
+told 3 listening
+[ -S "$ROOT/http.sock" ] || fail "the gateway is ready before listening"

@@ -8,6 +8,7 @@
 #include "common/process.h"
 #include "common/real_env.h"
 #include "common/retry.h"
+#include "common/service_manager.h"
 #include "common/time_text.h"
 #include "common/waiting.h"
 #include "tools/dev/command_failure.h"
@@ -199,6 +200,7 @@ int serve(GatewayOptions options, const Flags& flags) {
   auto& timer = real.env.clock.timer();
   auto gateway = newGateway(real.env, io.unixEventPort, kj::mv(options));
   std::cout << "serving " << gateway->url() << '\n' << std::flush;
+  notifyStarted("listening");
   kj::Promise<void> drained = followSignals(io.unixEventPort, timer, *gateway, flags);
   gateway->run().exclusiveJoin(kj::mv(drained)).wait(io.waitScope);
   auto failure = attempt(withTimeout(real.env, kDetachMs, gateway->stop())).wait(io.waitScope);
