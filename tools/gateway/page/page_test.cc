@@ -49,6 +49,11 @@ TEST(Page, HistoryIsOfferedOnlyToWhoHasIt) {
   }
 }
 
+std::string cursor(uint64_t bytes, const char* name) {
+  auto query = Paging{"bytes", false, false, Entry{name, Kind::FILE, bytes}}.query();
+  return query.substr(query.rfind('=') + 1);
+}
+
 std::string pageAt(const std::map<std::string, std::string>& query) {
   Pager pager(Paging::parse(query).value(), 3);
   for (std::string name : {"a10", "B", "a9", "a09", "c", "b"})
@@ -62,12 +67,13 @@ std::string pageAt(const std::map<std::string, std::string>& query) {
 
 TEST(Page, PagesFollowEachOtherInBothDirections) {
   EXPECT_EQ(pageAt({}), "0: z a09 a9");
-  EXPECT_EQ(pageAt({{"after", "f0/a9"}}), "3: a10 B b");
-  EXPECT_EQ(pageAt({{"after", "f0/been removed"}}), "6: c");
-  EXPECT_EQ(pageAt({{"after", "f0/c"}}), "7:");
+  EXPECT_EQ(pageAt({{"after", cursor(0, "a9")}}), "3: a10 B b");
+  EXPECT_EQ(pageAt({{"after", cursor(0, "been removed")}}), "6: c");
+  EXPECT_EQ(pageAt({{"after", cursor(0, "c")}}), "7:");
   EXPECT_EQ(pageAt({{"before", ""}}), "4: B b c");
-  EXPECT_EQ(pageAt({{"before", "f0/B"}}), "1: a09 a9 a10");
-  EXPECT_EQ(pageAt({{"sort", "bytes"}, {"order", "desc"}, {"after", "f3/a10"}}), "2: a09 a9 c");
+  EXPECT_EQ(pageAt({{"before", cursor(0, "B")}}), "1: a09 a9 a10");
+  EXPECT_EQ(pageAt({{"sort", "bytes"}, {"order", "desc"}, {"after", cursor(3, "a10")}}),
+            "2: a09 a9 c");
   for (auto key : {"sort", "order", "after", "before"}) EXPECT_FALSE(Paging::parse({{key, "f1"}}));
 }
 

@@ -1,6 +1,6 @@
 #include "tools/gateway/page/pager.h"
 
-#include "tools/gateway/page/escape.h"
+#include <kj/encoding.h>
 
 #include <algorithm>
 #include <cctype>
@@ -38,12 +38,14 @@ int64_t sortNumber(const std::string& sort, const Entry& entry) {
 }
 
 std::optional<Entry> parseCursor(const std::string& text) {
-  // "d" for a directory or else "f", its sortNumber(), "/" and its name.
+  // "d" for a directory or else "f", its sortNumber(), "/" and its name in hex.
   if (!text.starts_with('d') && !text.starts_with('f')) return {};
   int64_t number = 0;
   auto [end, error] = std::from_chars(text.data() + 1, text.data() + text.size(), number);
   if (error != std::errc() || *end != '/') return {};
-  return Entry{end + 1, text[0] == 'd' ? Kind::DIRECTORY : Kind::FILE,
+  auto name = kj::decodeHex(kj::StringPtr(end + 1));
+  if (name.hadErrors) return {};
+  return Entry{std::string(name.begin(), name.end()), text[0] == 'd' ? Kind::DIRECTORY : Kind::FILE,
                static_cast<uint64_t>(number), number};
 }
 
@@ -67,7 +69,8 @@ std::string Paging::query() const {
   if (backwards || cursor) text += backwards ? "&before=" : "&after=";
   if (!cursor) return text;
   return text + (cursor->kind == Kind::DIRECTORY ? "d" : "f") +
-         std::to_string(sortNumber(sort, *cursor)) + "/" + escapeUrl(cursor->name);
+         std::to_string(sortNumber(sort, *cursor)) + "/" +
+         kj::encodeHex(kj::StringPtr(cursor->name.c_str()).asBytes()).cStr();
 }
 
 bool Paging::precedes(const Entry& a, const Entry& b) const {

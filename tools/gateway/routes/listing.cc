@@ -8,6 +8,8 @@
 namespace dfs::gateway {
 namespace {
 
+constexpr size_t kRowsSentWhole = 64;  // a longer page is streamed
+
 class JsonListing final : public DirectoryOutput {
  public:
   using DirectoryOutput::DirectoryOutput;
@@ -28,14 +30,16 @@ class HtmlListing final : public Output {
   HtmlListing(page::Context context, page::ListingPage page)
       : context_(kj::mv(context)), page_(kj::mv(page)) {}
 
-  kj::Promise<kj::Array<kj::byte>> next() override {
+  kj::Promise<kj::Array<kj::byte>> next() override { return copyOf(render(kSmallPieceBytes)); }
+
+  std::string render(size_t bytesWanted) {
     auto text = row_ == 0 ? page::listingHead(context_, page_) : "";
     auto rows = page_.entries.size();
     do {
       if (row_ < rows) text += page::listingRow(context_, page_.entries[row_]);
       if (row_ == rows) text += page::listingFoot(context_, page_);
-    } while (++row_ <= rows && text.size() < kSmallPieceBytes);
-    return copyOf(text);
+    } while (++row_ <= rows && text.size() < bytesWanted);
+    return text;
   }
 
  private:
@@ -76,8 +80,11 @@ Task<Response> getListing(Call& call, HeldInode directory) {
     co_return redirect(302, urlOf(target.names, true) + query);
   }
   auto picked = co_await pickPage(call, kj::mv(directory));
+  bool isShort = picked.entries.size() <= kRowsSentWhole;
+  auto listing = kj::heap<HtmlListing>(call.pageContext(), kj::mv(picked));
+  if (isShort) co_return Response(200, kHtmlType, listing->render(SIZE_MAX));
   Response response(200, kHtmlType);
-  response.stream = kj::heap<HtmlListing>(call.pageContext(), kj::mv(picked));
+  response.stream = kj::mv(listing);
   co_return response;
 }
 
