@@ -55,6 +55,7 @@ daemons on this machine, made at the first mount, stopped after the last one; th
 
 *--replicas* _N_
 	Embedded cluster: copies of everything of a new one (2; 1 with one store).
+	For an existing cluster another value only causes a warning: use *dfs replicas*.
 
 *--root-uid* _UID_, *--root-gid* _GID_
 	Embedded cluster: who owns the root of a new one (who mounts it).

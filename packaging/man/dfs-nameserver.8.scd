@@ -44,6 +44,7 @@ Nothing here authenticates anybody: keep the ports inside a network that you tru
 
 *--replicas* _N_|auto
 	Copies of everything in a new cluster.
+	For an existing cluster another value only causes a warning: use *dfs replicas*.
 
 *--durable-names*
 	In a new cluster: what is made, removed or renamed is on the disk when the call returns. Without it that happens within a second, or with
@@ -118,7 +119,8 @@ warns until then. *dfs load* without *--yes* checks one.
 
 # STATUS PAGES
 
-Over HTTP: /status (JSON), /healthz, /readyz and /metrics (Prometheus).
+Over HTTP: /status (JSON), /healthz, /readyz and /metrics (Prometheus). Per store, the metrics have dfs_nameserver_store_latency_seconds,
+dfs_nameserver_store_disk_latency_seconds and dfs_nameserver_store_slow; see *dfs status* in *dfs*(1).
 
 # SIGNALS
 

@@ -32,6 +32,12 @@ These are common to the verbs that ask a cluster:
 Health and stores, in sentences: what is wrong (*CRITICAL*: data or service is not there; else *WARN*), what it means, what is being
 done and what you can do. A *NOTE* tells of work that is no trouble, such as a drain; it leaves the health ok.
 
+*space* is what *df* reports: the file data that fits with all its replicas on different stores, hosts and zones. Stores on one file
+system count it once.
+
+For each store, *latency* is the mean delay of its heartbeats over 5 seconds (network and process), and *disk* the time of a small synced
+write, measured every 5 seconds. *STORE_SLOW* names a store where either is repeatedly above 100 ms and five times that of the others.
+
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
@@ -108,6 +114,23 @@ The stores. _STORE_ is a name, a number or a uuid; a path inside a mount may fol
 
 *-y*, *--yes*
 	Do it. Without this *drain* and *remove* show their plan.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS REPLICAS [N] [PATH]
+
+Prints the number of copies that the cluster keeps of each block, or changes it to _N_ (1 to 7) while the cluster is online. The change
+covers existing data, runs in the background and continues across restarts. After a raise, *dfs health* warns until all copies exist.
+
+A surplus copy is deleted only while _N_ others are in service and not known to be damaged. Run a scrub before going down to 1. The count
+is part of the metadata: *dfs load* restores that of the backup.
+
+*-y*, *--yes*
+	Lower the count. Without this only the plan is shown. Not needed to raise it.
+
+*--force*
+	Raise it although the stores in service are too few or too small. Without this that is refused (exit code 8).
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
@@ -522,7 +545,7 @@ A cluster of real processes on this machine, to try and to test. Each verb takes
 
 *dfs dev up*
 	Make a cluster, or start again what does not run of one. *--nameservers* _N_ (1 for now), *--stores* _N_, *--mounts* _N_ (at DIR/mount1 ...),
-	*--replicas* _N_: its shape.
+	*--replicas* _N_: its shape. An existing cluster keeps its replica count, with a warning if _N_ differs.
 
 *dfs dev down*
 	Unmount and stop all of it; the data stays.
