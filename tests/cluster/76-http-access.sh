@@ -36,6 +36,13 @@ TOKEN='' has_all
 TOKEN=$(ask token create 1500:1500 --path /home --no-history) has_none
 ends_with 0 write,no-history ask token ls
 
+say "a real directory named .snap opens no history"
+echo mine > "$D/.snap/own"
+has_all
+limited=$(ask token create 1500:1500 --path /home --no-history)
+TOKEN=$limited expect 200 /.snap/own
+for path in "/.snap/$at/" "/.snap/$at/gone" /link; do TOKEN=$limited expect 404 "$path"; done
+
 say "one user's connections"
 kill -HUP "$GATEWAY" # without a certificate it changes nothing
 clients crowd "$URL" "$(ask token create 1501:1501 --read-only)"
