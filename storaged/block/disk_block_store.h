@@ -56,6 +56,8 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   kj::Promise<void> broken() override { return broken_.addBranch(); }
   kj::Promise<void> close() override;
 
+  uint32_t storedBytes(BlockId block, uint32_t firstUnit = 0);  // without holes; held() sums these
+
  private:
   friend class DiskInstall;
   struct Replay;
@@ -107,7 +109,6 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   bool mayHoldSynced(BlockId block);
 
   // disk_usage.cc
-  uint32_t storedBytes(BlockId block, uint32_t firstUnit = 0);
   void addUsage(BlockId block, int64_t bytes);
   void loadUsage(uint64_t log);
   void putUsage();

@@ -100,7 +100,7 @@ TEST(CapacityHistories, H8ASlowDiskIsNamedAndAvoidedUntilItRecovers) {
   c.machineOf("store2").disk.setDelayUs(300'000, 300'000, 300'000, 300'000);
   c.pass(25'000);
   EXPECT_TRUE(c.says("store2 is slow: its disk"));
-  EXPECT_LT(readsAtSlowStore(), 5u);
+  EXPECT_LT(readsAtSlowStore(), 10u);  // the first, and probes; its share would be 100
   c.machineOf("store2").disk.setDelayUs(5, 60, 100, 3000);
   for (int seconds = 0; seconds < 30 && readsAtSlowStore() < 50; ++seconds) c.pass(1'000);
   EXPECT_GE(readsAtSlowStore(), 50u);

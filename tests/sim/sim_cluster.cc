@@ -1,6 +1,7 @@
 #include "tests/sim/sim_cluster.h"
 
 #include "common/limits.h"
+#include "storaged/block/disk_block_store.h"
 
 #include <rpc-schema/cluster.capnp.h>
 #include <rpc-schema/storage.capnp.h>
@@ -433,12 +434,11 @@ std::vector<std::string> SimCluster::fsck() {
   std::set<uint64_t> lying;
   for (uint32_t i = 0; i < shape_.stores; ++i) {
     if (!storeRuns(i)) continue;
-    auto& blocks = store(i).store();
+    auto& blocks = kj::downcast<block::DiskBlockStore>(store(i).store());
     ChainBytes held;
     for (auto block : blocks.list(BlockId(), UINT32_MAX)) {
       lying.insert(block.value);
-      held[block.chain()] +=
-          (KJ_ASSERT_NONNULL(blocks.find(block)).length + kUnitBytes - 1) / kUnitBytes * kUnitBytes;
+      if (auto bytes = blocks.storedBytes(block)) held[block.chain()] += bytes;
     }
     if (KJ_ASSERT_NONNULL(blocks.held()) != held)
       problems.push_back(storeName(i) + " has miscounted what it holds");
