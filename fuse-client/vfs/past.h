@@ -16,6 +16,7 @@ struct PastScope {
       path;  // from it, "a/b" or empty, without dots and symbolic links; it need not be there any more
   Caller caller;
   Time before = {};  // only what ended earlier; zero: all
+  InodeId root = {};  // to which the caller is confined (P6); none: that of the Vfs
 };
 
 struct PastEntry {
@@ -26,11 +27,14 @@ struct PastEntry {
   Time at;            // when to read it: a whole second where one lies between these
   schema::Ending ending = schema::Ending::NONE;  // NONE: it stands
   uint32_t by = 0;                               // uid of who ended it
+  uint32_t process = 0;    // that ended it; compare for equality only. 0: unknown
+  bool temporary = false;  // that process had created the name less than a minute before
+  InodeId root = {};       // of the scope
 };
 
 struct KeepRule {
   uint32_t days = 0;       // 0: nothing is kept; at most kKeepDaysMax
-  uint32_t minAgeSec = 0;  // what has stood for less is not kept
+  uint32_t minAgeSec = 0;  // what existed for less is kept only for the grace period
   bool inherited = false;  // from a directory above
   Time since = {};         // how far the past reaches back
 };
@@ -64,6 +68,10 @@ class Past {
 
   virtual kj::Promise<Outcome<Attr>> reach(PastEntry entry) = 0;
   // As a lookup below `.snap`: counts.
+  virtual kj::Promise<Outcome<Attr>> directoryAt(InodeId directory, std::string time) = 0;
+  // As a lookup of `.snap/TIME`, whatever is stored under these names: counts.
+  virtual bool isPlaceholder(InodeId ino) = 0;
+  // It is a `.snap` whose name is free.
   virtual InodeId origin(InodeId ino) = 0;
   // Of what was looked up in the past: the inode that has its contents now. Hard links have one, and what has not changed has itself.
 };

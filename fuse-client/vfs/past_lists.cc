@@ -15,6 +15,7 @@ void putScope(const PastScope& scope, schema::PastScope::Builder to) {
   to.setPath(dataOf(scope.path));
   toWire(scope.caller, to.initCredentials());
   to.setBefore(nanosOf(scope.before));
+  to.setRoot(scope.root.value);
 }
 
 Time timeToRead(uint64_t since, uint64_t last) {
@@ -24,13 +25,14 @@ Time timeToRead(uint64_t since, uint64_t last) {
   return timeOfNanos(std::max(since, last - last % unit));
 }
 
-void takeEntries(NameClient& names, capnp::List<schema::PastEntry>::Reader told,
+void takeEntries(NameClient& names, InodeId root, capnp::List<schema::PastEntry>::Reader told,
                  std::vector<PastEntry>& all) {
   for (auto one : told) {
     auto last = one.getUntil() != 0 ? one.getUntil() - 1 : nanosOf(names.clock().wallTime());
     all.push_back({textOf(one.getPath()), InodeId(one.getDirectory()), fromWire(one.getAttr()),
                    timeOfNanos(one.getSince()), timeOfNanos(one.getUntil()),
-                   timeToRead(one.getSince(), last), one.getEnding(), one.getBy()});
+                   timeToRead(one.getSince(), last), one.getEnding(), one.getBy(), one.getProcess(),
+                   one.getTemporary(), root});
   }
 }
 
@@ -47,7 +49,7 @@ Task<Outcome<std::vector<PastEntry>>> askVersions(NameClient& names, PastScope s
           return request;
         });
     if (!answer.ok()) co_return answer.err();
-    takeEntries(names, answer->getEntries(), all);
+    takeEntries(names, scope.root, answer->getEntries(), all);
     more = answer->getEntries().size() == kVersionsPerAnswerMax;
   }
   if (all.empty()) co_return Errno::NO_ENT;
@@ -65,7 +67,7 @@ Task<Outcome<Past::Page>> askDeleted(NameClient& names, PastScope scope, bool re
   });
   if (!answer.ok()) co_return answer.err();
   Past::Page page{{}, textOf(answer->getNext())};
-  takeEntries(names, answer->getEntries(), page.entries);
+  takeEntries(names, scope.root, answer->getEntries(), page.entries);
   co_return kj::mv(page);
 }
 

@@ -12,14 +12,16 @@ namespace {
 
 constexpr int64_t kFutureSec = 60;  // "now" by a clock that is a little ahead
 
-Attr shownAs(InodeId ino, bool isSnap, schema::Attr::Reader told) {
+uint64_t stableNumber(schema::Kind kind, uint64_t origin) {
+  // Not that of the file today, or cp(1) would refuse to copy one over the other.
+  return kind == schema::Kind::DIRECTORY || origin == 0 ? 0 : origin | uint64_t(1) << kInodeBits;
+}
+
+Attr shownAs(InodeId ino, schema::Attr::Reader told) {
   auto attr = fromWire(told);
   attr.ino = ino;
   attr.nlink = 1;  // of a directory: not known
-  if (isSnap) {
-    attr.mode = 0555;
-    attr.xattrs = false;
-  }
+  attr.shownIno = stableNumber(attr.kind, told.getIno());
   return attr;
 }
 
@@ -33,6 +35,10 @@ std::optional<PastTree::Node> PastTree::nodeOf(InodeId ino) const {
 InodeId PastTree::origin(InodeId ino) const {
   auto node = nodeOf(ino);
   return node ? node->origin : ino;
+}
+
+bool PastTree::isPlaceholder(InodeId ino) const {
+  return has(ino) && nodeOf(ino).value_or(Node()).place.at == kNoTime;
 }
 
 InodeId PastTree::numberOf(const Place& place) const {
@@ -49,7 +55,7 @@ Attr PastTree::count(const Place& place, schema::Attr::Reader told) {
   auto ino = numberOf(place);
   auto& node = nodes_[ino];
   node = {place, InodeId(told.getIno()), told.getBlockBytes(), node.lookups + 1};
-  return shownAs(ino, place.at == kNoTime, told);
+  return shownAs(ino, told);
 }
 
 void PastTree::forget(InodeId ino, uint64_t lookups) {
@@ -68,7 +74,8 @@ Task<PastTree::Answer> PastTree::ask(Place place, Wanted wanted) {
         request.setAt(place.at);
         request.setFirstRow(wanted.firstRow);
         request.setRowCount(wanted.rowCount);
-        request.setXattrs(wanted.xattrs && place.at != kNoTime);
+        request.setXattrs(wanted.xattrs);
+        request.setRoot(place.root.value);
         return request;
       });
 }
@@ -88,16 +95,25 @@ Task<Outcome<Attr>> PastTree::enter(Place place) {
 }
 
 Task<Outcome<Attr>> PastTree::snapOf(InodeId directory) {
-  return enter({directory, kSnapName, directory, "", kNoTime});
+  return enter({directory, kSnapName, directory, "", kNoTime, directory});
 }
 
 Task<Outcome<Attr>> PastTree::reach(const PastEntry& entry) {
   auto name = entry.path.substr(entry.path.rfind('/') + 1);
-  return enter({entry.directory, name, entry.directory, name, nanosOf(entry.at)});
+  auto last = entry.until == Time() ? nanosOf(entry.at) : nanosOf(entry.until) - 1;
+  return enter({entry.directory, name, entry.directory, name, last, entry.root});
+}
+
+Task<Outcome<Attr>> PastTree::directoryAt(InodeId directory, std::string time, InodeId shownIn) {
+  auto at = parseTime(time);
+  if (has(directory) || !at || at->sec > names_.clock().wallTime().sec + kFutureSec)
+    co_return Errno::NO_ENT;
+  Place place{shownIn, kj::mv(time), directory, "", nanosOf(*at), directory};
+  co_return co_await enter(kj::mv(place));
 }
 
 PastTree::Place PastTree::placeIn(InodeId parent, const Node& node, const std::string& name) const {
-  return {parent, name, node.origin, name, node.place.at};
+  return {parent, name, node.origin, name, node.place.at, node.place.root};
 }
 
 Task<Outcome<Attr>> PastTree::lookup(InodeId parent, std::string name) {
@@ -105,20 +121,15 @@ Task<Outcome<Attr>> PastTree::lookup(InodeId parent, std::string name) {
   if (!node || name == "..") co_return Errno::STALE;  // a file handle outlives no node
   if (name.empty()) co_return Errno::NO_ENT;
   auto place = name == "." ? node->place : placeIn(parent, *node, name);
-  if (name != "." && place.at == kNoTime) {
-    auto time = parseTime(name);
-    if (!time || time->sec > names_.clock().wallTime().sec + kFutureSec) co_return Errno::NO_ENT;
-    place.name.clear();
-    place.at = nanosOf(*time);
-  }
+  if (name != "." && place.at == kNoTime)
+    co_return co_await directoryAt(node->origin, name, parent);
   co_return co_await enter(kj::mv(place));
 }
 
 Task<Outcome<Attr>> PastTree::getattr(InodeId ino) {
-  bool isSnap = nodeOf(ino).value_or(Node()).place.at == kNoTime;
   auto answer = co_await askOf(ino, {});
   if (!answer.ok()) co_return answer.err();
-  co_return shownAs(ino, isSnap, answer->getAttr());
+  co_return shownAs(ino, answer->getAttr());
 }
 
 Task<Outcome<std::string>> PastTree::readlink(InodeId ino) {
@@ -129,6 +140,8 @@ Task<Outcome<std::string>> PastTree::readlink(InodeId ino) {
 }
 
 Task<Outcome<kj::Array<kj::byte>>> PastTree::getxattr(InodeId ino, std::string name) {
+  // A placeholder has the rights of its directory, and nothing else of it.
+  if (isPlaceholder(ino) && name != kAccessAclName) co_return Errno::NO_DATA;
   auto answer = co_await askOf(ino, {0, 0, true});
   if (!answer.ok()) co_return answer.err();
   for (auto one : answer->getXattrs()) {
@@ -138,6 +151,7 @@ Task<Outcome<kj::Array<kj::byte>>> PastTree::getxattr(InodeId ino, std::string n
 }
 
 Task<Outcome<std::vector<std::string>>> PastTree::listxattr(InodeId ino, bool trusted) {
+  if (isPlaceholder(ino)) co_return std::vector<std::string>();
   auto answer = co_await askOf(ino, {0, 0, true});
   if (!answer.ok()) co_return answer.err();
   std::vector<std::string> all;
@@ -165,6 +179,7 @@ Task<Outcome<std::vector<Listing>>> PastTree::readdir(InodeId ino, uint64_t cook
           auto request = session.readdirAtRequest();
           request.setDirectory(node->origin.value);
           request.setAt(node->place.at);
+          request.setRoot(node->place.root.value);
           request.setCookie(cookie);
           request.setEntriesMax(entriesMax - dots);
           return request;
@@ -172,7 +187,8 @@ Task<Outcome<std::vector<Listing>>> PastTree::readdir(InodeId ino, uint64_t cook
     if (!answer.ok()) co_return answer.err();
     for (auto entry : answer->getEntries()) {
       auto place = placeIn(ino, *node, textOf(entry.getName()));
-      list.push_back({place.name, numberOf(place), entry.getKind(), entry.getCookie(), nullptr});
+      list.push_back({place.name, numberOf(place), entry.getKind(), entry.getCookie(), nullptr,
+                      stableNumber(entry.getKind(), entry.getIno())});
       if (attrs && entry.hasAttr()) list.back().attr = count(place, entry.getAttr());
     }
     cookie = answer->getNext();

@@ -9,6 +9,8 @@
 //   1. Numbers are from a range that no cluster gives (kLeapsMax). A hash of the path chooses them, so they stay the same when the
 //      kernel forgets one and finds it again.
 //   2. There is one node for each inode that is looked up, and no other.
+//   3. Programs see another number of a file, which is the same at all times that show the same contents. Not so of a directory:
+//      diff(1) would take two times of it for equal.
 
 #include "fuse-client/remote/name_client.h"
 #include "fuse-client/vfs/block_map.h"
@@ -39,7 +41,10 @@ class PastTree {
   Task<Outcome<Attr>> snapOf(InodeId directory);  // counts. NO_ENT: nothing is kept there
   Task<Outcome<Attr>> lookup(InodeId parent, std::string name);
   Task<Outcome<Attr>> reach(const PastEntry& entry);
+  Task<Outcome<Attr>> directoryAt(InodeId directory, std::string time, InodeId shownIn);
+  void countAgain(InodeId ino) { nodes_.at(ino).lookups += 1; }
   void forget(InodeId ino, uint64_t lookups);
+  bool isPlaceholder(InodeId ino) const;  // it came from snapOf(), and is not forgotten
   InodeId origin(InodeId ino) const;
 
   Task<Outcome<Attr>> getattr(InodeId ino);
@@ -65,6 +70,7 @@ class PastTree {
     InodeId directory;  // as the name server knows it
     std::string name;   // empty: that directory itself
     uint64_t at = 0;    // nanoseconds; kNoTime: `.snap`
+    InodeId root;       // of the tree that the reader entered (P6)
     bool operator==(const Place&) const = default;
   };
   struct Node {

@@ -4,6 +4,7 @@
 #include "fuse-client/vfs/client.h"
 #include "fuse-client/vfs/past_lists.h"
 #include "fuse-client/vfs/past_tree.h"
+#include "fuse-client/vfs/stored_snaps.h"
 
 #include <fcntl.h>
 
@@ -12,22 +13,30 @@ namespace {
 
 class WithPast final : public Client, private Past {
  public:
-  using Client::Client;
+  WithPast(Env& env, VfsOptions options)
+      : Client(env, options), snaps_(*this, tree_, kj::mv(options.snapName)) {}
   using Data = Outcome<kj::Array<kj::byte>>;
 
   // --- what reads
   kj::Promise<Outcome<Attr>> lookup(InodeId parent, std::string name, bool saved) override {
+    if (name != ".") parent = snaps_.resolve(parent);
     if (isPast(parent)) return softly(tree_.lookup(parent, kj::mv(name)));
-    if (name == kSnapName) return lookupSnap(parent, saved);
+    if (snaps_.isName(name)) return softly(snaps_.lookup(parent, saved));
+    if (snaps_.isStored(parent)) return softly(snaps_.lookupIn(parent, kj::mv(name), saved));
     return Client::lookup(parent, kj::mv(name), saved);
   }
   void forget(InodeId ino, uint64_t lookups) override {
-    isPast(ino) ? tree_.forget(ino, lookups) : Client::forget(ino, lookups);
+    if (!isPast(ino)) return Client::forget(ino, lookups);
+    bool wasAlias = snaps_.resolve(ino) != ino;
+    tree_.forget(ino, lookups);
+    if (wasAlias && !tree_.isPlaceholder(ino)) snaps_.release(ino);
   }
   uint64_t timeoutMs(Attr& attr) override { return isPast(attr.ino) ? 0 : Client::timeoutMs(attr); }
   uint64_t nameTimeoutMs(InodeId directory, const std::string& name, InodeId ino,
                          bool mayEnd) override {
-    if (isPast(directory) || name == kSnapName) return 0;
+    if (isPast(directory) || isPast(ino) || snaps_.isName(name) ||
+        (!ino && snaps_.isStored(directory)))
+      return 0;
     return Client::nameTimeoutMs(directory, name, ino, mayEnd);
   }
   kj::Promise<Outcome<Opened>> open(InodeId ino, int flags, Caller caller) override {
@@ -36,6 +45,8 @@ class WithPast final : public Client, private Past {
     return Outcome<Opened>(Opened{ino.value, false});
   }
   kj::Promise<Outcome<Attr>> getattr(InodeId ino, int32_t tid) override {
+    if (auto stored = snaps_.resolve(ino); stored != ino)
+      return numbered(ino, getattr(stored, tid));
     if (isPast(ino)) return softly(tree_.getattr(ino));
     return Client::getattr(ino, tid);
   }
@@ -48,10 +59,12 @@ class WithPast final : public Client, private Past {
     return Client::readlink(ino);
   }
   kj::Promise<Data> getxattr(InodeId ino, std::string name) override {
+    ino = snaps_.resolve(ino);
     if (isPast(ino)) return softly(tree_.getxattr(ino, kj::mv(name)));
     return Client::getxattr(ino, kj::mv(name));
   }
   kj::Promise<Outcome<std::vector<std::string>>> listxattr(InodeId ino, Caller caller) override {
+    ino = snaps_.resolve(ino);
     if (isPast(ino)) return softly(tree_.listxattr(ino, caller.uid == 0));
     return Client::listxattr(ino, kj::mv(caller));
   }
@@ -61,6 +74,7 @@ class WithPast final : public Client, private Past {
   }
   kj::Promise<Outcome<std::vector<Listing>>> readdir(InodeId ino, DirHandle handle, uint64_t cookie,
                                                      uint32_t entriesMax, bool attrs) override {
+    if (snaps_.affectsListing(ino)) return snaps_.readdir(ino, cookie, entriesMax, attrs);
     if (isPast(ino)) return softly(tree_.readdir(ino, cookie, entriesMax, attrs));
     return Client::readdir(ino, handle, cookie, entriesMax, attrs);
   }
@@ -91,6 +105,7 @@ class WithPast final : public Client, private Past {
     return Client::flush(handle, lockOwner);
   }
   kj::Promise<Errno> fsync(InodeId ino, bool dataOnly, FileHandle handle) override {
+    ino = snaps_.resolve(ino);
     if (isPast(ino)) return Errno::OK;
     return Client::fsync(ino, dataOnly, handle);
   }
@@ -104,58 +119,104 @@ class WithPast final : public Client, private Past {
     return Client::testLock(handle, lock);
   }
 
-  // --- what is refused
+  // --- what is refused in the past, and makes `.snap` a real directory
   kj::Promise<Outcome<Attr>> mknod(InodeId parent, std::string name, schema::Kind kind,
                                    uint32_t mode, uint64_t rdev, Caller caller) override {
-    if (isPast(parent)) return Outcome<Attr>(Errno::RO_FS);
+    if (isPast(parent)) {
+      return changeSnap<Outcome<Attr>>(parent, caller,
+                                       [this, name, kind, mode, rdev, caller](InodeId stored) {
+                                         return mknod(stored, name, kind, mode, rdev, caller);
+                                       });
+    }
     return Client::mknod(parent, kj::mv(name), kind, mode, rdev, kj::mv(caller));
   }
   kj::Promise<Outcome<Attr>> mkdir(InodeId parent, std::string name, uint32_t mode,
                                    Caller caller) override {
-    if (isPast(parent)) return Outcome<Attr>(Errno::RO_FS);
+    if (isPast(parent)) {
+      return changeSnap<Outcome<Attr>>(parent, caller, [this, name, mode, caller](InodeId stored) {
+        return mkdir(stored, name, mode, caller);
+      });
+    }
     return Client::mkdir(parent, kj::mv(name), mode, kj::mv(caller));
   }
   kj::Promise<Outcome<Attr>> symlink(InodeId parent, std::string name, std::string target,
                                      Caller caller) override {
-    if (isPast(parent)) return Outcome<Attr>(Errno::RO_FS);
+    if (isPast(parent)) {
+      return changeSnap<Outcome<Attr>>(parent, caller,
+                                       [this, name, target, caller](InodeId stored) {
+                                         return symlink(stored, name, target, caller);
+                                       });
+    }
     return Client::symlink(parent, kj::mv(name), kj::mv(target), kj::mv(caller));
   }
   kj::Promise<Outcome<Attr>> link(InodeId ino, InodeId parent, std::string name,
                                   Caller caller) override {
-    if (isPast(ino) || isPast(parent)) return Outcome<Attr>(Errno::RO_FS);
+    if (isPast(ino)) return Outcome<Attr>(Errno::RO_FS);
+    if (isPast(parent)) {
+      return changeSnap<Outcome<Attr>>(parent, caller, [this, ino, name, caller](InodeId stored) {
+        return link(ino, stored, name, caller);
+      });
+    }
     return Client::link(ino, parent, kj::mv(name), kj::mv(caller));
   }
   kj::Promise<Outcome<Created>> create(InodeId parent, std::string name, uint32_t mode, int flags,
                                        Caller caller) override {
-    if (isPast(parent)) return Outcome<Created>(Errno::RO_FS);
+    if (isPast(parent)) {
+      return changeSnap<Outcome<Created>>(parent, caller,
+                                          [this, name, mode, flags, caller](InodeId stored) {
+                                            return create(stored, name, mode, flags, caller);
+                                          });
+    }
     return Client::create(parent, kj::mv(name), mode, flags, kj::mv(caller));
   }
   kj::Promise<Errno> unlink(InodeId parent, std::string name, Caller caller) override {
+    parent = snaps_.resolve(parent);
     if (isPast(parent)) return Errno::RO_FS;
     return Client::unlink(parent, kj::mv(name), kj::mv(caller));
   }
   kj::Promise<Errno> rmdir(InodeId parent, std::string name, Caller caller) override {
+    parent = snaps_.resolve(parent);
     if (isPast(parent)) return Errno::RO_FS;
     return Client::rmdir(parent, kj::mv(name), kj::mv(caller));
   }
   kj::Promise<Errno> rename(InodeId fromParent, std::string fromName, InodeId toParent,
                             std::string toName, uint32_t flags, Caller caller) override {
-    if (isPast(fromParent) || isPast(toParent)) return Errno::RO_FS;
+    fromParent = snaps_.resolve(fromParent);
+    if (isPast(fromParent)) return Errno::RO_FS;
+    if (isPast(toParent)) {
+      return changeSnap<Errno>(toParent, caller,
+                               [this, fromParent, fromName, toName, flags, caller](InodeId stored) {
+                                 return rename(fromParent, fromName, stored, toName, flags, caller);
+                               });
+    }
     return Client::rename(fromParent, kj::mv(fromName), toParent, kj::mv(toName), flags,
                           kj::mv(caller));
   }
   kj::Promise<Outcome<Attr>> setattr(InodeId ino, SetAttr set, kj::Maybe<FileHandle> handle,
                                      Caller caller) override {
-    if (isPast(ino)) return Outcome<Attr>(Errno::RO_FS);
+    if (isPast(ino)) {
+      return changeSnap<Outcome<Attr>>(ino, caller, [this, ino, set, caller](InodeId stored) {
+        return numbered(ino, setattr(stored, set, nullptr, caller));
+      });
+    }
     return Client::setattr(ino, set, handle, kj::mv(caller));
   }
   kj::Promise<Errno> setxattr(InodeId ino, std::string name, kj::Array<kj::byte> value,
                               Replace replace, Caller caller) override {
-    if (isPast(ino)) return Errno::RO_FS;
+    if (isPast(ino)) {
+      return changeSnap<Errno>(
+          ino, caller, [this, name, bytes = kj::mv(value), replace, caller](InodeId stored) {
+            return setxattr(stored, name, kj::heapArray(bytes.asPtr()), replace, caller);
+          });
+    }
     return Client::setxattr(ino, kj::mv(name), kj::mv(value), replace, kj::mv(caller));
   }
   kj::Promise<Errno> removexattr(InodeId ino, std::string name, Caller caller) override {
-    if (isPast(ino)) return Errno::RO_FS;
+    if (isPast(ino)) {
+      return changeSnap<Errno>(ino, caller, [this, name, caller](InodeId stored) {
+        return removexattr(stored, name, caller);
+      });
+    }
     return Client::removexattr(ino, kj::mv(name), kj::mv(caller));
   }
 
@@ -163,10 +224,10 @@ class WithPast final : public Client, private Past {
 
  private:
   kj::Promise<Outcome<std::vector<PastEntry>>> versions(PastScope scope) override {
-    return softly(askVersions(names(), kj::mv(scope)));
+    return softly(askVersions(names(), confined(kj::mv(scope))));
   }
   kj::Promise<Outcome<Page>> deleted(PastScope scope, bool recursive, std::string cursor) override {
-    return softly(askDeleted(names(), kj::mv(scope), recursive, kj::mv(cursor)));
+    return softly(askDeleted(names(), confined(kj::mv(scope)), recursive, kj::mv(cursor)));
   }
   kj::Promise<Outcome<Purged>> purge(PastScope scope) override { return purgeAll(kj::mv(scope)); }
   kj::Promise<Outcome<KeepRule>> keeping(InodeId directory) override {
@@ -176,13 +237,41 @@ class WithPast final : public Client, private Past {
     return softly(askKeeping(names(), directory, rule, kj::mv(caller)));
   }
   kj::Promise<Outcome<Attr>> reach(PastEntry entry) override { return softly(tree_.reach(entry)); }
-  InodeId origin(InodeId ino) override { return tree_.origin(ino); }
+  kj::Promise<Outcome<Attr>> directoryAt(InodeId directory, std::string time) override {
+    directory = snaps_.resolve(directory);
+    return softly(tree_.directoryAt(directory, kj::mv(time), directory));
+  }
+  bool isPlaceholder(InodeId ino) override { return tree_.isPlaceholder(snaps_.resolve(ino)); }
+  InodeId origin(InodeId ino) override {
+    return snaps_.resolve(ino) != ino ? ino : tree_.origin(ino);
+  }
 
   static bool isPast(InodeId ino) { return PastTree::has(ino); }
   static bool isPast(FileHandle handle) { return PastTree::has(InodeId(handle)); }
   template <typename T> kj::Promise<T> softly(Task<T> work) { return soft<T>(kj::mv(work)); }
 
-  Task<Outcome<Attr>> lookupSnap(InodeId directory, bool saved);
+  PastScope confined(PastScope scope) {
+    scope.directory = snaps_.resolve(scope.directory);
+    if (!scope.root) scope.root = root();
+    return scope;
+  }
+  static kj::Promise<Outcome<Attr>> numbered(InodeId ino, kj::Promise<Outcome<Attr>> asked) {
+    return asked.then([ino](Outcome<Attr>&& attr) {
+      if (attr.ok()) attr->ino = ino;
+      return kj::mv(attr);
+    });
+  }
+  template <typename T>
+  Task<T> changeSnap(InodeId ino, Caller caller, kj::Function<kj::Promise<T>(InodeId)> change) {
+    // Calls `change` with the real directory. RO_FS for anything else of the past.
+    if (isPlaceholder(ino)) {
+      auto err = co_await softly(snaps_.store(ino, caller));
+      if (err != Errno::OK) co_return err;
+    }
+    if (isPast(snaps_.resolve(ino))) co_return Errno::RO_FS;
+    co_return co_await change(snaps_.resolve(ino));
+  }
+
   Task<Data> readPast(InodeId ino, uint64_t offset, uint32_t bytes);
   Task<Outcome<uint64_t>> copyPast(InodeId from, uint64_t fromOffset, FileHandle to,
                                    uint64_t toOffset, uint64_t bytes,
@@ -190,14 +279,8 @@ class WithPast final : public Client, private Past {
   Task<Outcome<Purged>> purgeAll(PastScope scope);
 
   PastTree tree_{names()};
+  StoredSnaps snaps_;
 };
-
-Task<Outcome<Attr>> WithPast::lookupSnap(InodeId directory, bool saved) {
-  // What people have stored under this name stays theirs.
-  auto stored = co_await Client::lookup(directory, kSnapName, saved);
-  if (stored.err() != Errno::NO_ENT) co_return kj::mv(stored);
-  co_return co_await softly(tree_.snapOf(directory));
-}
 
 Task<WithPast::Data> WithPast::readPast(InodeId ino, uint64_t offset, uint32_t bytes) {
   constexpr int kTries =
@@ -207,6 +290,11 @@ Task<WithPast::Data> WithPast::readPast(InodeId ino, uint64_t offset, uint32_t b
     auto rows = co_await tree_.rows(ino, offset, bytes);
     if (!rows.ok()) co_return rows.err();
     auto data = co_await readSlices(rows->map.slices(offset, bytes), rows->view);
+    if (data.ok() && !rows->kept) {
+      // Meanwhile the file may have been moved away and written (P6).
+      auto still = co_await tree_.getattr(ino);
+      if (!still.ok()) co_return still.err();
+    }
     if (data.err() != Errno::NO_BLOCK) co_return kj::mv(data);
   }
   co_return Errno::IO;

@@ -1,5 +1,6 @@
 #!/bin/bash
-# What the past costs: milliseconds to overwrite, replace and remove files in a cluster without one, and in one that keeps every change.
+# What the past costs: milliseconds to overwrite, replace and remove files in a cluster without one, and in one with the default rule.
+# `remove` deletes files that are saved, `old` those that are not short-lived, `scratch` writes files and deletes them at once.
 #
 #   tests/bench/past.sh [BUILD]
 #
@@ -31,20 +32,34 @@ for i in range(int(count)):
         os.rename(file.name, f'{top}/{i}')
 END
 }
+scratch() {
+  mkdir "$mount/d"
+  write $((files / 5)) ''
+  rm -r "$mount/d"
+}
 
-printf '%10s' create overwrite replace remove past
+printf '%10s' create overwrite replace remove scratch old past
 echo
 for _ in $(seq "${ROUNDS:-5}"); do
   for days in 0 7; do
     DFS_KEEP_DAYS=$days "$dfs" dev up --root "$work/c" --stores 2 --mounts 1 --replicas 2 > /dev/null
-    "$dfs" keep "$mount" --days "$days" --min-age 0s > /dev/null
     mkdir "$mount/d"
     timed write "$files" ''
     timed write $((files / 10)) ''
     timed write $((files / 10)) '~'
     timed rm -r "$mount/d"
+    timed scratch
+    "$dfs" keep "$mount" --days "$days" --min-age 0s > /dev/null
+    mkdir "$mount/d"
+    timed write "$files" '' > /dev/null
+    timed rm -r "$mount/d"
     "$dfs" status --root "$work/c" | sed -n 's/^past\([^;]*\).*/\1/p'
     "$dfs" dev down --root "$work/c" > /dev/null
     rm -r "$work/c"
   done
-done
+done | tee "$work/times"
+/usr/bin/python3 - "$work/times" << 'END'
+import statistics, sys
+columns = zip(*(map(int, line.split()[:6]) for line in open(sys.argv[1])))
+print(*(f'{statistics.median(c[1::2]) / statistics.median(c[::2]):10.2f}' for c in columns), '  ratio of the medians', sep='')
+END

@@ -100,6 +100,17 @@ TEST(TreeHistories, NothingAboveTheRootIsReached) {
   EXPECT_EQ(h.end(inner.findAt("above", "../..")).err(), Errno::INVAL);
 }
 
+TEST(TreeHistories, AYoungDirectoryComesBackWithoutWhatWasDeletedJustBefore) {
+  TreeHistory h;
+  ASSERT_TRUE(h.end(h.tree.makeDirectories("d")).ok());
+  for (auto path : {"d/early", "d/late"}) ASSERT_EQ(h.end(h.upload(path, path)), Errno::OK);
+  for (auto path : {"d/early", "d"})
+    ASSERT_EQ(h.end(removeTree(h.tree, h.spot(path), h.nobody)), Errno::OK);
+  ASSERT_EQ(h.end(restore(h.tree, "d", {}, h.nobody)), Errno::OK);
+  EXPECT_EQ(h.contents("d/late"), "d/late");
+  EXPECT_FALSE(h.spot("d/early").inode);
+}
+
 TEST(TreeHistories, ADirectoryComesBackWithoutWhatWasDeletedLongBefore) {
   TreeHistory h;
   ASSERT_TRUE(h.get(h.vfs(0).past().keep(kRootInode, {.days = 1}, {})).ok());

@@ -266,8 +266,8 @@ void addPast(Tool& tool) {
   auto days = keep.line->add_option_function<uint32_t>(
       "--days", [&keep](uint32_t n) { keep.days = n; }, "For so long; 0 keeps nothing");
   days->check(CLI::Range(0u, kKeepDaysMax));
-  auto age =
-      keep.option("--min-age", keep.minAgeText, "DURATION", "What has stood for less is not kept");
+  auto age = keep.option("--min-age", keep.minAgeText, "DURATION",
+                         "Keep what existed for less only for the grace period");
   keep.line->add_flag("--inherit", keep.inherit, "As the directory above")->excludes(days, age);
   keep.offerJson();
 }

@@ -86,18 +86,20 @@ std::string ruleText(const KeepRule& rule) {
   if (rule.days == 0) return "nothing is kept" + whose + "; `dfs keep DIR --days 7` begins to";
   auto text = "what is deleted or overwritten is kept for " + std::to_string(rule.days) +
               (rule.days == 1 ? " day" : " days");
-  if (rule.minAgeSec > 0) text += " if it stood for at least " + durationText(rule.minAgeSec);
+  if (rule.minAgeSec > 0)
+    text +=
+        " if it stood for at least " + durationText(rule.minAgeSec) + ", else for a grace period";
   return text + whose + "; the past reaches back to " + localTime(rule.since);
 }
 
-Task<std::string> caveatOfTree(Job& job, std::string path) {
-  auto directory = co_await job.tree().find(path + "/");
-  if (!directory.ok()) co_return "";
-  auto rule = co_await job.tree().vfs().past().keeping((*directory)->ino);
-  if (!rule.ok() || rule->minAgeSec == 0) co_return "";
-  co_return "\nFiles made in the last " + durationText(rule->minAgeSec) +
-      " before the deletion were not kept. `dfs restore --at TIME --to NEW` gives the tree from "
-      "before them.";
+Task<std::string> restOfTrash(Job& job, std::string path) {
+  auto trash = co_await trashOf(job.tree(), path, true);
+  if (!trash.ok()) co_return "";
+  auto left = std::count_if(trash->items.begin(), trash->items.end(),
+                            [](auto& item) { return !item.entry.temporary; });
+  if (left == 0) co_return "";
+  co_return "; the trash still has " + entriesText(left) +
+      " deleted there earlier, which --all restores";
 }
 
 Task<KeepRule> changeRule(Job& job, const FileOptions& options, Operand operand, InodeId directory,
@@ -118,10 +120,10 @@ Task<KeepRule> changeRule(Job& job, const FileOptions& options, Operand operand,
                 operand.given + ": the root inherits from nowhere; --days 0 keeps nothing");
   }
   if (set.err() == Errno::NO_SPACE) {
-    failCommand(
-        kExitFailed,
-        operand.given +
-            ": there is no room for another rule; --inherit drops that of another directory");
+    failCommand(kExitFailed,
+                operand.given +
+                    ": there is no room for another rule (a user has at most 256); --inherit drops "
+                    "that of another directory, and a purge that of a deleted one");
   }
   failPast(operand.given, "", set.err());
 }
@@ -192,9 +194,9 @@ Task<void> restoreFile(Job& job, const FileOptions& options, Operand operand) {
   if (tally.entries() == 0 && job.exitCode() == kExitOk) {
     text += "; nothing that is kept differs (what is written in place leaves no version)";
   }
-  if (options.at.empty() && tally.entries() > 1) {
-    auto caveat = co_await caveatOfTree(job, place.path);
-    text += caveat;
+  if (options.at.empty() && !options.target && job.exitCode() == kExitOk && tally.entries() > 1) {
+    auto rest = co_await restOfTrash(job, place.path);
+    text += rest;
   }
   if (!options.quiet) co_await job.print(text + "\n");
 }

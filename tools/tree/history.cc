@@ -10,6 +10,8 @@ namespace {
 
 Task<Outcome<PastScope>> scopeOf(Tree& tree, std::string path, bool fromAbove) {
   // From the deepest directory that is there. fromAbove: which is not the path itself.
+  auto root = co_await tree.find("/");
+  if (!root.ok()) co_return root.err();
   auto names = split(path, '/');
   std::erase(names, ".");
   std::string rest;
@@ -18,7 +20,8 @@ Task<Outcome<PastScope>> scopeOf(Tree& tree, std::string path, bool fromAbove) {
     for (auto& name : names) way += name + "/";
     if (!fromAbove || names.empty()) {
       auto found = co_await tree.find(way);
-      if (found.ok()) co_return PastScope{(*found)->ino, rest, tree.caller()};
+      if (found.ok() && tree.vfs().past().isPlaceholder((*found)->ino)) found = Errno::NO_ENT;
+      if (found.ok()) co_return PastScope{(*found)->ino, rest, tree.caller(), {}, (*root)->ino};
       bool gone = found.err() == Errno::NO_ENT || found.err() == Errno::NOT_DIR;
       if (!gone || names.empty()) co_return found.err();
     }

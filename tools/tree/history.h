@@ -32,7 +32,7 @@ inline constexpr int64_t kBurstGapSec = 60;
 struct Restoring {
   std::string at = {};  // a name in `.snap`; empty: out of the trash
   std::string to = {};  // another path for it; empty: its own
-  bool all = false;     // of the trash: not only the last burst of deletions (kBurstGapSec)
+  bool all = false;     // of the trash: not only what was deleted last (last_removal.h)
 };
 
 Task<Errno> restore(Tree& tree, std::string path, Restoring how, TreeObserver& observer);

@@ -28,9 +28,13 @@ Task<Errno> removeAll(Tree& tree, Descent& descent, TreeObserver& observer, Spot
 }  // namespace
 
 Task<Errno> removeTree(Tree& tree, Spot spot, TreeObserver& observer) {
-  Descent descent(tree, observer);
+  // As a process of its own, so that the trash tells this removal from earlier ones.
+  auto caller = tree.caller();
+  caller.process = static_cast<uint32_t>(tree.host().env().random.next()) | 1;
+  Tree remover(tree.host(), kj::mv(caller));
+  Descent descent(remover, observer);
   auto err = Errno::NO_ENT;
-  if (spot.inode) err = co_await removeAll(tree, descent, observer, spot, "");
+  if (spot.inode) err = co_await removeAll(remover, descent, observer, spot, "");
   descent.note("", err);
   co_return descent.firstError();
 }

@@ -4,6 +4,7 @@
 #include "common/time_text.h"
 #include "tools/tree/copier.h"
 #include "tools/tree/history.h"
+#include "tools/tree/last_removal.h"
 
 #include <algorithm>
 
@@ -12,13 +13,6 @@ namespace {
 
 std::string withoutLastSlashes(const std::string& path) {
   return path.substr(0, path.find_last_not_of('/') + 1);
-}
-
-void keepLastBurst(std::vector<Trash::Item>& newestFirst) {
-  auto last = std::adjacent_find(newestFirst.begin(), newestFirst.end(), [](auto& a, auto& b) {
-    return a.entry.until.sec - b.entry.until.sec > kBurstGapSec;
-  });
-  if (last != newestFirst.end()) newestFirst.erase(last + 1, newestFirst.end());
 }
 
 class Restorer {
@@ -54,6 +48,9 @@ class Restorer {
   Task<Outcome<HeldInode>> directoryFor(std::string path);
   Task<Outcome<HeldInode>> revive(std::string source, Spot spot, std::string path);
   Task<Errno> mayEnter(std::string source, Attr today);
+  bool isTaken(const Spot& spot) const {
+    return spot.inode && !tree_.vfs().past().isPlaceholder((*spot.inode)->ino);
+  }
   bool heldSome(const PastEntry& entry) const {
     return entry.attr.kind == schema::Kind::DIRECTORY && entry.ending == schema::Ending::DELETED &&
            entry.until >= oldest_;
@@ -85,6 +82,7 @@ Task<Outcome<HeldInode>> Restorer::revive(std::string source, Spot spot, std::st
   if (!like.ok()) co_return like.err();
   auto err = co_await tree_.may(**like, kToSearch);
   if (err != Errno::OK) co_return err;
+  spot.inode.reset();
   auto made = co_await copier_.emptyDirectory(**like, spot);
   if (made.ok()) made_.push_back({path, *like, *made});
   co_return kj::mv(made);
@@ -108,7 +106,7 @@ Task<Outcome<Spot>> Restorer::topSpot() {
   for (; end != std::string::npos; end = to_.find('/', end + 1)) {
     auto spot = co_await tree_.locate(to_.substr(0, end), LastLink::KEEP);
     if (!spot.ok()) co_return spot.err();
-    if (spot->inode) {
+    if (isTaken(*spot)) {
       auto err = co_await mayEnter(to_.substr(0, end), **spot->inode);
       if (err != Errno::OK) co_return err;
       continue;
@@ -133,7 +131,7 @@ Task<Outcome<HeldInode>> Restorer::directoryFor(std::string path) {
   if (std::count(path.begin(), path.end(), '/') >= kTreeDepthMax) co_return Errno::NAME_TOO_LONG;
   auto spot = co_await spotFor(path);
   if (!spot.ok()) co_return spot.err();
-  if (!spot->inode) {
+  if (!isTaken(*spot)) {
     auto made = co_await revive(from_ + path, *spot, path);
     if (!made.ok()) co_return made.err();
     spot->inode = *made;
@@ -174,7 +172,7 @@ Task<Errno> Restorer::outOfTrash() {
   if (!trash.ok()) co_return trash.err();
   auto& items = trash->items;
   if (items.empty()) co_return Errno::NO_ENT;
-  if (!how_.all) keepLastBurst(items);
+  if (!how_.all) keepLastRemoval(items);
   oldest_ = items.back().entry.until;
   std::sort(items.begin(), items.end(), [](auto& a, auto& b) { return a.path > b.path; });
   auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(Descent::kLanes);

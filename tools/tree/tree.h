@@ -78,6 +78,7 @@ class Tree {
  private:
   struct Walk;
   Task<Outcome<HeldInode>> root();
+  Task<Outcome<Tree>> belowAt(std::string path, std::string time);
   Task<Errno> follow(Walk& walk, Spot link);
 
   TreeHost* host_;

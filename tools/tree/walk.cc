@@ -138,11 +138,25 @@ Task<Outcome<HeldInode>> Tree::find(std::string path, LastLink last) {
   co_return kj::mv(*spot->inode);
 }
 
+Task<Outcome<Tree>> Tree::belowAt(std::string path, std::string time) {
+  // Not by way of `.snap`: others may have stored anything under that name.
+  if (hidesHistory_) co_return Errno::NO_ENT;
+  auto inner = co_await below(path);
+  if (!inner.ok()) co_return inner.err();
+  auto today = *inner->root_;
+  auto err = co_await may(*today, kToSearch);
+  if (err != Errno::OK) co_return err;
+  auto then = co_await hold(host(), vfs().past().directoryAt(today->ino, time));
+  if (!then.ok()) co_return then.err();
+  inner->root_ = *then;
+  co_return kj::mv(inner);
+}
+
 Task<Outcome<HeldInode>> Tree::findAt(std::string path, std::string time, LastLink last) {
   if (time.empty()) co_return co_await find(path, last);
   if (!isName(time)) co_return Errno::INVAL;
   for (size_t cut = 0;;) {
-    auto then = co_await below(path.substr(0, cut) + "/" + kSnapName + "/" + time);
+    auto then = co_await belowAt(path.substr(0, cut), time);
     Outcome<HeldInode> found = Errno::NO_ENT;  // a directory further down may keep more
     if (then.ok()) {
       found = co_await then->find(path.substr(cut), last);

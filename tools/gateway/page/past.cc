@@ -42,7 +42,7 @@ std::string versions(const Context& file, const std::vector<PastEntry>& newestFi
               "Versions", html(kPastTable, "Modified", "Replaced or deleted", rows),
               "A version is kept when a file is replaced or written anew. Changes in place make "
               "none, "
-              "nor by default does what stood for less than a minute.",
+              "and by default what stood for less than a minute goes after an hour.",
               pageEnd())
       .markup();
 }
@@ -65,7 +65,7 @@ std::string deleted(const Context& directory, const std::vector<PastEntry>& newe
   return html(kPastPage, pageBegin(directory, "Deleted in " + directory.path),
               crumbs(directory, true), "Deleted files", view,
               "A folder comes back with what was deleted along with it. By default, what stood for "
-              "less than a minute is not kept.",
+              "less than a minute is kept for an hour.",
               pageEnd())
       .markup();
 }

@@ -57,7 +57,8 @@ Task<Spot> Call::place(Names names, LastLink last) {
   }
   auto spot = must(kj::mv(located));
   refuseReserved(*this, names, spot);
-  if (isPast(spot)) refuse(Errno::RO_FS);
+  bool storesSnap = !spot.inode && tree.vfs().past().isPlaceholder(spot.directory->ino);
+  if (isPast(spot) && !storesSnap) refuse(Errno::RO_FS);
   if (isPartName(spot.name)) refuse(403, "such a name marks an unfinished file; choose another");
   co_return spot;
 }

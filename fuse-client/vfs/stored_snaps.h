@@ -1,0 +1,50 @@
+#pragma once
+// Real directories that have the name of `.snap`.
+//
+// Where none is stored, that name is a placeholder of the PastTree, and the first change to it makes a
+// real directory. Programs may have the placeholder open or work in it, so it stands for that directory
+// until it is forgotten.
+//
+// Thread: the loop's. Owner: the Vfs, which is `client`.
+// Invariant: each placeholder that stands for a directory holds one lookup of it.
+
+#include "fuse-client/vfs/client.h"
+#include "fuse-client/vfs/past_tree.h"
+
+namespace dfs {
+
+class StoredSnaps {
+ public:
+  StoredSnaps(Client& client, PastTree& tree, std::string name)
+      : client_(client), tree_(tree), name_(kj::mv(name)) {}
+  KJ_DISALLOW_COPY(StoredSnaps);
+
+  bool isName(const std::string& name) const { return !name_.empty() && name == name_; }
+  bool isStored(InodeId directory) const { return parents_.contains(directory); }
+  InodeId resolve(InodeId ino) const;  // what a placeholder stands for; else `ino`
+
+  Task<Outcome<Attr>> lookup(InodeId parent, bool saved);
+  // Of that name: what is stored, or the placeholder. Counts.
+  Task<Outcome<Attr>> lookupIn(InodeId stored, std::string name, bool saved);
+  // What is stored there, or else the parent's history if `name` is a time. Counts.
+  Task<Errno> store(InodeId placeholder, Caller caller);  // errors of mkdir
+  void release(InodeId placeholder);
+
+  bool affectsListing(InodeId directory) const;
+  Task<Outcome<std::vector<Listing>>> readdir(InodeId directory, uint64_t cookie,
+                                              uint32_t entriesMax, bool attrs);
+
+ private:
+  void remember(InodeId stored, InodeId parent);
+
+  struct Alias {
+    InodeId placeholder, stored;
+  };
+  Client& client_;
+  PastTree& tree_;
+  const std::string name_;
+  std::map<InodeId, Alias> aliases_;    // by parent
+  std::map<InodeId, InodeId> parents_;  // a bounded cache; each walk of a path renews it
+};
+
+}  // namespace dfs
