@@ -66,8 +66,14 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> StorageClient::read(BlockId block, uin
   return readLoop({block, offset, bytes}, viewMin);
 }
 
-kj::Promise<Outcome<kj::Array<kj::byte>>> StorageClient::filled(BlockId block, uint64_t viewMin) {
-  return readLoop({block, 0, kUnitsPerBlock / 8, true}, viewMin);
+kj::Promise<Outcome<kj::Array<kj::byte>>> StorageClient::filled(BlockId block, uint32_t validEnd,
+                                                                uint64_t viewMin) {
+  return readLoop({block, 0, kUnitsPerBlock / 8, true, validEnd}, viewMin);
+}
+
+kj::Promise<Outcome<kj::Array<kj::byte>>> StorageClient::lostUnits(BlockId block,
+                                                                   uint64_t viewMin) {
+  return readLoop({block, 0, kUnitsPerBlock / 8, true, 0, true}, viewMin);
 }
 
 std::vector<NodeId> StorageClient::readOrder(const ChainInfo& chain, Reading what) {
@@ -106,6 +112,7 @@ Task<Outcome<kj::Array<kj::byte>>> StorageClient::readFrom(NodeId node, Reading 
   request.setOffset(what.offset);
   request.setBytes(what.bytes);
   request.setMap(what.map);
+  request.setValidEnd(what.validEnd);
   kj::Promise<capnp::Response<schema::StorageDaemon::ReadResults>> sent = request.send();
   auto silence =
       doors_.watchSilence(node, bulk)
@@ -118,6 +125,7 @@ Task<Outcome<kj::Array<kj::byte>>> StorageClient::readFrom(NodeId node, Reading 
   auto answer = co_await withTimeout(env_, timeoutMs, kj::mv(answered));
   auto err = answer.getErr();
   if (err != Errno::OK) co_return err;
+  if (what.lost) co_return kj::heapArray<kj::byte>(answer.getLost());
   if (what.map) {
     if (answer.hasFilled()) co_return kj::heapArray<kj::byte>(answer.getFilled());
     auto all = kj::heapArray<kj::byte>(what.bytes);
@@ -253,8 +261,8 @@ Task<void> StorageClient::readSmallFrom(NodeId node, SmallRead& all, std::vector
 
 kj::Promise<Outcome<WriteStamp>> StorageClient::write(BlockId block, uint32_t offset,
                                                       kj::ArrayPtr<const kj::byte> data,
-                                                      uint32_t clearFrom) {
-  return writeLoop(block, offset, data, clearFrom);
+                                                      uint32_t clearFrom, uint32_t validEnd) {
+  return writeLoop(block, offset, data, clearFrom, validEnd);
 }
 
 void StorageClient::fill(schema::Write::Builder write, const Writing& one) {
@@ -268,6 +276,7 @@ void StorageClient::fill(schema::Write::Builder write, const Writing& one) {
   toWire(RequestId{names_.session().value, one.sequence}, update.initRequest());
   update.setWindowFrom(window_.oldest());
   update.setClearFrom(one.clearFrom);
+  update.setValidEnd(one.validEnd);
 }
 
 StorageClient::WriteAnswer StorageClient::answerOf(schema::Written::Reader written) {
@@ -300,7 +309,7 @@ kj::Promise<std::vector<StorageClient::WriteAnswer>> StorageClient::sendSmall(st
 
 Task<Outcome<WriteStamp>> StorageClient::writeLoop(BlockId block, uint32_t offset,
                                                    kj::ArrayPtr<const kj::byte> data,
-                                                   uint32_t clearFrom) {
+                                                   uint32_t clearFrom, uint32_t validEnd) {
   auto era = names_.era();
   while (era == numberingEra_ && !window_.isOpen()) co_await window_.opens();
   if (era != names_.era()) co_return Errno::IO;
@@ -332,7 +341,7 @@ Task<Outcome<WriteStamp>> StorageClient::writeLoop(BlockId block, uint32_t offse
     auto epoch = chain->epoch;
     auto path = chain->pathFrom(node);
     auto call = doors_.storage(node, bulk).then([&](schema::StorageDaemon::Client client) {
-      Writing one{kj::mv(client), epoch, block, offset, data, sums, sequence, clearFrom};
+      Writing one{kj::mv(client), epoch, block, offset, data, sums, sequence, clearFrom, validEnd};
       return std::exchange(together, false) ? small_.ask(path, kj::mv(one), data.size()) : sendWrite(one);
     });
     auto gone = [](kj::StringPtr why) {
@@ -369,8 +378,8 @@ Task<Outcome<WriteStamp>> StorageClient::writeLoop(BlockId block, uint32_t offse
       case Errno::NO_SPACE:
         noteFull(block.chain());
         co_return Errno::NO_SPACE;
-      case Errno::NO_BLOCK:  // H6
-        co_return Errno::IO;
+      case Errno::NO_BLOCK:
+        co_return Errno::NO_BLOCK;
       default:
         // A disk that fails takes its daemon out of the chain; the next view says so.
         KJ_LOG(WARNING, "a write was refused", block, node, nameOf(answer.err));

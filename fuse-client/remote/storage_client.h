@@ -62,14 +62,18 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
   kj::Promise<kj::Array<kj::Array<kj::byte>>> readSmall(std::vector<SmallBlock> blocks, uint64_t viewMin);
   // From their beginning, kReadBytesMax together, each store asked once. Empty: ask for that one by read().
 
-  kj::Promise<Outcome<kj::Array<kj::byte>>> filled(BlockId block, uint64_t viewMin);
-  // One bit for each unit of it, lowest first: whether it holds more than zeros. Errors as of read().
+  kj::Promise<Outcome<kj::Array<kj::byte>>> filled(BlockId block, uint32_t validEnd,
+                                                   uint64_t viewMin);
+  // One bit for each unit of it, lowest first: whether it holds more than zeros, or should. Errors as of read().
+  kj::Promise<Outcome<kj::Array<kj::byte>>> lostUnits(BlockId block, uint64_t viewMin);
+  // Likewise: whether no replica can read it (B5). Known after a failed read; empty if there is none.
 
   kj::Promise<Outcome<WriteStamp>> write(BlockId block, uint32_t offset,
-                                         kj::ArrayPtr<const kj::byte> data, uint32_t clearFrom);
+                                         kj::ArrayPtr<const kj::byte> data, uint32_t clearFrom,
+                                         uint32_t validEnd);
   // At most kWriteBytesMax, which live until it resolves. One at a time for a block: the caller's
   // work. REQUIRES: not dropped while somebody may write the block again. NO_SPACE: nothing was
-  // done.
+  // done. NO_BLOCK: likewise, because of lost bytes (B5, H6). validEnd: see schema::Update.
 
   kj::Promise<Outcome<SyncStamps>> sync(std::vector<ChainId> chains);
   // All that was answered on these chains before this call is on every serving member's disk.
@@ -101,6 +105,8 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
     uint32_t offset;
     uint32_t bytes;
     bool map = false;  // which of its units are filled
+    uint32_t validEnd = 0;
+    bool lost = false;  // with map: which are lost instead
   };
   Task<Outcome<kj::Array<kj::byte>>> readLoop(Reading what, uint64_t viewMin);
   Task<Outcome<kj::Array<kj::byte>>> readFrom(NodeId node, Reading what, uint64_t epoch,
@@ -118,6 +124,7 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
     kj::ArrayPtr<const uint64_t> sums;
     uint64_t sequence;
     uint32_t clearFrom;
+    uint32_t validEnd;
   };
   struct WriteAnswer {
     Errno err = Errno::OK;
@@ -129,7 +136,8 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
   kj::Promise<WriteAnswer> sendWrite(Writing& one);
   kj::Promise<std::vector<WriteAnswer>> sendSmall(std::vector<Writing*> all);
   Task<Outcome<WriteStamp>> writeLoop(BlockId block, uint32_t offset,
-                                      kj::ArrayPtr<const kj::byte> data, uint32_t clearFrom);
+                                      kj::ArrayPtr<const kj::byte> data, uint32_t clearFrom,
+                                      uint32_t validEnd);
   Task<Outcome<SyncStamps>> syncLoop(std::vector<ChainId> chains);
   using SharedSync = std::shared_ptr<const SyncOne>;  // thousands may wait for the same answer
   kj::Promise<SharedSync> syncNode(NodeId node, std::vector<std::pair<ChainId, uint64_t>> chains);

@@ -85,7 +85,7 @@ Task<Outcome<kj::Maybe<uint64_t>>> Client::seekUnits(const BlockMap& map, uint64
     if (looked == kBlocksLookedInto) break;
     auto index = offset / blockBytes;
     auto row = map.rows().at(index);
-    auto bits = co_await storage_.filled(row.block, view);
+    auto bits = co_await storage_.filled(row.block, row.end, view);
     if (!bits.ok()) break;  // whoever reads there is told why
     auto end = (row.end + kUnitBytes - 1) / kUnitBytes;
     auto unit = static_cast<uint32_t>(offset % blockBytes / kUnitBytes);

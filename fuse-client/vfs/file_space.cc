@@ -305,6 +305,7 @@ Task<Errno> Client::punchNow(kj::Own<File> file, Range range, Asker asker) {
   auto last = (end - 1) / blockBytes;
   auto rowsEnd = end / blockBytes;
   const uint64_t ends[] = {range.first / blockBytes, last};
+  bool cut = false;
   for (auto index : ends) {
     auto part = partAt(kj::max(range.first, index * blockBytes), end, blockBytes);
     err = co_await ensureRows(kj::addRef(*file), index, index);
@@ -315,6 +316,7 @@ Task<Errno> Client::punchNow(kj::Own<File> file, Range range, Asker asker) {
       if (index == last) rowsEnd = last + 1;  // the whole row goes, though not the whole block
     } else if (part.to >= rowEnd) {
       file->contents.map.cut(index, part.from);
+      cut = part.from < rowEnd;
     } else {
       err = co_await zeroPart(kj::addRef(*file), index, part.from, part.to, *use);
       if (err != Errno::OK) co_return err;
@@ -324,8 +326,12 @@ Task<Errno> Client::punchNow(kj::Own<File> file, Range range, Asker asker) {
   }
   auto row = file->contents.map.rows().lower_bound(first);
   bool any = row != file->contents.map.rows().end() && row->first < rowsEnd;
-  if (first < rowsEnd && (any || !file->contents.map.complete()))
+  if (first < rowsEnd && (any || !file->contents.map.complete())) {
     err = co_await punchRows(kj::addRef(*file), first, rowsEnd, *use);
+  } else if (cut) {
+    // The next write may shorten the block, and a block shorter than its published row is lost (B5).
+    err = co_await publishNow(kj::addRef(*file), true);
+  }
   co_return err;
 }
 

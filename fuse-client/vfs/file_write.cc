@@ -4,6 +4,8 @@
 
 #include "common/file_time.h"
 #include "common/inode_rules.h"
+#include "common/moment.h"
+#include "common/sparse.h"
 #include "fuse-client/vfs/client.h"
 
 #include <fcntl.h>
@@ -15,6 +17,14 @@ namespace {
 constexpr uint32_t kTogetherBytesMax = 64u << 10;  // of a write that goes with others
 constexpr uint32_t kRefusalsMax = 4;  // by full chains, until a write is told
 constexpr uint32_t kWaitsForRoomMax = 30'000 / kBeatMs;
+constexpr uint32_t kCopiedHoleBytesMin = 32u << 10;  // a shorter hole is copied as zeros
+
+uint32_t nextLostByte(kj::ArrayPtr<const kj::byte> lost, uint32_t from, uint32_t end) {
+  for (auto unit = from / kUnitBytes; unit / 8 < lost.size(); ++unit) {
+    if ((lost[unit / 8] >> unit % 8 & 1) != 0) return kj::min(unit * kUnitBytes, end);
+  }
+  return end;
+}
 
 }  // namespace
 
@@ -380,13 +390,22 @@ Task<Errno> Client::writeLocked(kj::Own<File> file, uint64_t index, uint32_t fro
     if (placed && fresh && keeps) err = co_await copyOld(kj::addRef(*file), plan.old, block, use);
     if (!use.good() || !stands()) co_return Errno::IO;
     if (err == Errno::OK) {
-      auto written = co_await storage_.write(block, from, data, plan.clearFrom);
+      uint32_t validEnd = keeps ? plan.old.end : 0;
+      auto written = co_await storage_.write(block, from, data, plan.clearFrom, validEnd);
       if (!use.good() || !stands()) co_return Errno::IO;
       if (written.ok()) {
         file->contents.uncovered.insert(kj::mv(*written));
         break;
       }
       err = written.err();
+    }
+    if (err == Errno::NO_BLOCK && !keeps && !fresh) {
+      fresh = true;  // nothing of the lost block is needed
+      continue;
+    }
+    if (err == Errno::NO_BLOCK) {
+      if (fresh) ranges_.discard({block});
+      co_return Errno::IO;
     }
     if (err != Errno::NO_SPACE) co_return err;
     // That chain is full; others may not be. What stands in the block moves there with it.
@@ -444,15 +463,41 @@ void Client::noteModified(File& file) {
 }
 
 Task<Errno> Client::copyOld(kj::Own<File> file, FileRow old, BlockId to, const LeaseUse& use) {
-  for (uint32_t at = 0; at < old.end; at += kWriteBytesMax) {
-    auto bytes = kj::min(old.end - at, kWriteBytesMax);
-    auto data = co_await storage_.read(old.block, at, bytes, file->lease->view());
-    if (!data.ok()) co_return data.err() == Errno::NO_BLOCK ? Errno::IO : data.err();
-    if (data->size() != bytes || !use.good()) co_return Errno::IO;
-    auto written = co_await storage_.write(to, at, *data, file->contents.map.blockBytes());
+  // Holes stay holes. Lost bytes are left out, so they are lost in the copy too (B5).
+  auto view = file->lease->view();
+  kj::Array<kj::byte> filled, lost;
+  if (old.end > kCopiedHoleBytesMin) {
+    auto map = co_await storage_.filled(old.block, old.end, view);
+    if (map.ok()) filled = kj::mv(*map);
+  }
+  for (uint32_t at = 0, lostEnd = 0; at < old.end;) {
+    auto limit = nextLostByte(lost, at, old.end);
+    if (limit == at) {
+      lostEnd = at += kUnitBytes;
+      continue;
+    }
+    auto piece = nextDataExtent(filled, at, limit, kCopiedHoleBytesMin);
+    auto data = co_await storage_.read(old.block, piece.offset, piece.bytes, view);
+    if (!use.good()) co_return Errno::IO;
+    if (data.err() == Errno::IO && lost.size() == 0) {
+      auto map = co_await storage_.lostUnits(old.block, view);
+      if (!map.ok() || map->size() == 0) co_return Errno::IO;
+      lost = kj::mv(*map);
+      continue;
+    }
+    // After a restore it may be on a store that comes late (H6).
+    bool mayReturn =
+        leapOf(old.block.sequence(), kSequenceBits) < leapOf(names_.view().version, kVersionBits);
+    if (data.err() == Errno::NO_BLOCK && !mayReturn) break;
+    if (!data.ok()) co_return data.err();
+    if (data->size() == 0) break;
+    auto written =
+        co_await storage_.write(to, piece.offset, *data, file->contents.map.blockBytes(), lostEnd);
     if (!use.good()) co_return Errno::IO;
     if (!written.ok()) co_return written.err();
     file->contents.uncovered.insert(kj::mv(*written));
+    if (data->size() != piece.bytes) break;
+    at = piece.offset + piece.bytes;
   }
   co_return Errno::OK;
 }

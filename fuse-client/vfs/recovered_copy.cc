@@ -105,7 +105,7 @@ Task<Errno> RecoveredCopy::copyPublished(FileHandle to) {
     auto end = static_cast<uint32_t>(kj::min(uint64_t(row.end), size - start));
     for (uint32_t at = 0; at < end; at += kReadBytesMax) {
       auto data = co_await storage_.read(row.block, at, kj::min(end - at, kReadBytesMax), 0);
-      partial_ |= !data.ok();
+      partial_ |= !data.ok() || data->size() < kj::min(end - at, kReadBytesMax);
       if (!data.ok()) break;
       auto err = co_await write(to, start + at, kj::mv(*data));
       if (err != Errno::OK) co_return err;
