@@ -236,7 +236,7 @@ kj::Promise<Outcome<Attr>> Client::setattr(InodeId ino, SetAttr set, kj::Maybe<F
   if (set.size && set.to.size > kFileBytesMax) return Outcome<Attr>(Errno::TOO_LARGE);
   bool openForWrite = false;
   KJ_IF_MAYBE(number, handle) {
-    if (set.size && writeRefusal(*number) != Errno::OK) return Outcome<Attr>(writeRefusal(*number));
+    if (set.size && locks_.lost(*number)) return Outcome<Attr>(Errno::IO);
     if (set.size) set.onlyEra = locks_.eraOf(*number);
     KJ_IF_MAYBE(h, findHandle(*number)) {
       openForWrite = (h->flags & O_ACCMODE) != O_RDONLY;
