@@ -78,6 +78,19 @@ Who is not root mounts on a directory of his own, through *fusermount3*(1) (pack
 unless *-o allow_other* is given, which root permits by the line _user_allow_other_ in /etc/fuse.conf. /dev/fuse must be open to
 him. Devices and set-id bits have no effect in such a mount.
 
+# AFTER A SUSPEND OR A NETWORK OUTAGE
+
+A mount that is unreachable for 10 seconds while others need its files loses its session and its locks. When it returns, however much later,
+it commits what programs had written and not synced. Open files keep working.
+
+It does not commit to a file that somebody has modified or removed since, nor what it wrote while holding a lock, on any file, that
+another mount has taken since. It then saves its version beside the file as _NAME_.recovered-_TIME_-_INODE_, or in recovered-_UID_ at the root
+of the mount if the directory is gone, and logs both paths. The file's open descriptors report EIO until *fsync*(2).
+
+The copy belongs to the file's owner, and gives others no more access than the file does. It holds the unsynced writes on top of the file's
+earlier blocks, including what others have overwritten in those. Blocks that no longer exist, and those of a file larger than 1 GiB, read
+as zeros; the log says so.
+
 # THE END OF A MOUNT
 
 *umount*(8) and *dfs umount* unmount; both wait until everything is saved (UNMOUNTING in *mount.dfs*(8)), and until an embedded

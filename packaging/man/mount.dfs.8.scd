@@ -57,6 +57,7 @@ cluster to /etc/dfs/client.toml; if that names none either, it is an embedded cl
 	How much memory *dfs-mount* takes at most for what it remembers, with a margin for requests under way: 256M unless told. Half of it is
 	for names and attributes; past that it forgets all of them and asks anew. A quarter is for files: where there are more, those that nobody
 	has used for a second are given up, and the kernel's pages of them too.
+	The last quarter holds unsynced writes; a mount syncs early to stay within it.
 
 *allow_other*
 	Everybody may use the mount, as far as modes allow. The default for root.
