@@ -235,6 +235,8 @@ Task<void> Sessions::claim(
     bool held = mayBeHeld && leases_.claim(ino, live.id, claim.getSequence(), !serving());
     if (held) {
       live.claiming[ino] = claim.getSequence();
+      // It may cover unsaved writes, which the trash wants if the file is removed (P1).
+      if (!serving()) versions_.created(ino, live.id);
     } else if (!claim.getIsNew()) {
       sendRecall(live.id, ino, claim.getSequence());
     }

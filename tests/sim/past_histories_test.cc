@@ -46,6 +46,15 @@ TEST(PastHistories, WhatWasNotSavedBeforeItsRemovalIsKeptAndSurvivesAPowerCut) {
   EXPECT_EQ(c.fsck(), std::vector<std::string>());
 }
 
+TEST(PastHistories, WhatWasNotSavedBeforeItsRemovalIsKeptThoughTheNameServerRestarts) {
+  WithTrash c;
+  c.remove(c.makeWritten("f", "last words"), "f");
+  c.killNames();
+  c.startNames();
+  c.pass(30'000);
+  EXPECT_EQ(c.read(1, c.openDeleted()), "last words");
+}
+
 TEST(PastHistories, ACopyOutOfThePastSharesItsBlocksAndOutlivesIt) {
   WithTrash c;
   c.remove(c.makeWritten("f", "old text"), "f");
