@@ -106,6 +106,7 @@ void BadBlocks::holdsLostUnits(BlockId block) {
   KJ_IF_MAYBE(stored, store_.find(block)) {
     auto sums = store_.sums(block, 0, unitsTouched(0, stored->length));
     note(block, {stored->at, true, lostIn(0, kj::arrayPtr(sums.data(), sums.size()))});
+    tasks_.add(save());  // at once: the block no longer looks missing to fsck
   }
 }
 
@@ -157,7 +158,7 @@ Task<Repaired> BadBlocks::takeTurnAndRepair(BlockId block) {
 
 Task<void> BadBlocks::tend() {
   while (!bad_.empty() || saved_ != changes_) {
-    if (saved_ != changes_) co_await save();
+    co_await save();
     co_await env_.clock.timer().afterDelay(kTendMs * kj::MILLISECONDS);
     std::vector<BlockId> news;
     for (auto& [block, bad] : bad_) {
@@ -194,6 +195,8 @@ Task<Errno> BadBlocks::verify(BlockId block) {
 }
 
 Task<void> BadBlocks::save() {
+  auto turn = co_await saving_.alone();
+  if (saved_ == changes_) co_return;
   auto changes = changes_;
   std::string text = "1\n";
   for (auto& [block, bad] : bad_) {

@@ -66,7 +66,7 @@ class BadBlocks final : private kj::TaskSet::ErrorHandler {
   Task<Repaired> takeTurnAndRepair(BlockId block);
   Task<void> recheck(BlockId block);
   Task<Errno> verify(BlockId block);
-  Task<void> save();
+  Task<void> save();  // unless the file is up to date
   void taskFailed(kj::Exception&& e) override;
 
   Env& env_;
@@ -79,6 +79,7 @@ class BadBlocks final : private kj::TaskSet::ErrorHandler {
   std::map<BlockId, Bad> bad_;
   std::set<BlockId> mending_;
   Signal found_;
+  FifoLock saving_;
   BlockId last_;  // that was looked at again
   bool tending_ = false;
   uint64_t changes_ = 0, saved_ = 0, repaired_ = 0;

@@ -52,7 +52,7 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   kj::Promise<WriteAnswer> write(At at, kj::Own<Payload> payload);
   // At the head. REQUIRES: sums compared, fields within bounds, room in memory. Refusals: WRONG_EPOCH,
   // NOT_LIVE, WRONG_CLUSTER, NO_SPACE: nothing is done; STALE: below the window; CORRUPT: its old
-  // bytes cannot be repaired yet; NO_BLOCK: it would keep lost bytes in a unit that it writes (B5).
+  // bytes cannot be repaired yet; NO_BLOCK: lost and good bytes would have to share a unit (B5).
   // DISCONNECTED is thrown if the outcome is unknown: repeat it.
   kj::Promise<RoomAnswer> apply(At at, kj::Own<Payload> payload, BlockVersion version,
                                 uint64_t baseEpoch);

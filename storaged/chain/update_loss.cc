@@ -25,7 +25,8 @@ bool Updates::markGap(BlockWrite& write, uint32_t length, uint32_t validEnd) {
   if (length >= gapEnd) return true;
   write.lostFirst = length / kUnitBytes;
   write.lostEnd = unitsTouched(0, gapEnd);
-  return write.lostEnd <= write.offset / kUnitBytes;
+  // A mark covers a whole unit, so it must cost neither old bytes nor new ones.
+  return length % kUnitBytes == 0 && write.lostEnd <= write.offset / kUnitBytes;
 }
 
 Task<Errno> Updates::repairAndApply(BlockWrite& write, uint32_t validEnd) {
