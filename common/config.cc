@@ -1,10 +1,10 @@
 #include "common/config.h"
 
 #include "common/address.h"
+#include "common/cli11.h"
 #include "common/name_text.h"
 #include "common/split.h"
 
-#include <CLI/CLI.hpp>
 #define TOML_EXCEPTIONS 1
 #include <toml++/toml.h>
 

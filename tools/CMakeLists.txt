@@ -1,3 +1,6 @@
+# Less inlining, which compiles faster: the tools spend their time in the client library. -Os would need its own precompiled headers.
+add_compile_options("SHELL:-mllvm -inline-threshold=40" "SHELL:-mllvm -inlinehint-threshold=40")
+
 dfs_library(dfs_dev dev dfs_common)
 add_subdirectory(gateway/page)
 dfs_library(dfs_tree tree dfs_vfs)

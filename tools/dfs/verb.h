@@ -5,6 +5,7 @@
 // parsing and returns the exit code (dfs(1): 0 ok, 1 failed, 2 usage, 3 partial, 4 not found, 5 denied, 6 unreachable, 7 timeout,
 // 8 unsafe).
 
+#include "common/cli11.h"
 #include "common/config.h"
 #include "common/env.h"
 #include "common/limits.h"
@@ -16,7 +17,6 @@
 #include <kj/debug.h>
 #include <rpc-schema/cluster.capnp.h>
 #include <rpc-schema/storage.capnp.h>
-#include <CLI/CLI.hpp>
 
 #include <functional>
 #include <string>
