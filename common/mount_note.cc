@@ -21,6 +21,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr size_t kNoteBytesMax = 64 << 10;
+constexpr const char* kUnconfirmed = "unconfirmed";
 
 std::string directoryOfUser(uint32_t uid) {
   return uid == 0 ? "/run/dfs/mounts" : "/tmp/dfs-mounts-" + std::to_string(uid);
@@ -41,12 +42,19 @@ bool isTrusted(const std::string& directory, uint32_t uid = geteuid()) {
          (st.st_uid == uid || st.st_uid == 0) && (st.st_mode & 022) == 0;
 }
 
-kj::Maybe<MountNote> noteIn(const std::string& path) {
-  // Root reads those of other users too: no link, no FIFO, no endless file.
-  kj::AutoCloseFd file(open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+kj::AutoCloseFd openNote(const std::string& path, int mode) {
+  // Root opens those of other users too: follow no link, wait for no FIFO.
+  return kj::AutoCloseFd(open(path.c_str(), mode | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+}
+
+nlohmann::json readNote(int file) {
   std::string text(kNoteBytesMax, 0);
   text.resize(std::max<ssize_t>(0, pread(file, text.data(), text.size(), 0)));
-  auto json = parsed(text);
+  return parsed(text);
+}
+
+kj::Maybe<MountNote> noteIn(int file) {
+  auto json = readNote(file);
   if (!json.is_object()) return nullptr;
   auto place = json.find("path"), pid = json.find("pid"), names = json.find("nameservers");
   if (place == json.end() || !place->is_string()) return nullptr;
@@ -80,6 +88,7 @@ void writeMountNote(const MountNote& note) {
   nlohmann::json json = {{"device", note.device},           {"path", note.path},
                          {"nameservers", note.nameservers}, {"pid", note.pid},
                          {"subdir", note.subdir},           {"words", note.words}};
+  json[kUnconfirmed] = true;
   auto written = kj::runCatchingExceptions(
       [&]() { replaceFile(fileOf(directory, note.device), dumped(json) + "\n"); });
   (void)written;  // best effort
@@ -99,7 +108,7 @@ kj::Maybe<MountNote> mountNoteAt(uint64_t device) {
     std::error_code ec;
     auto written = fs::last_write_time(file, ec);
     if (ec || written <= writtenLast) continue;
-    KJ_IF_MAYBE(note, noteIn(file)) {
+    KJ_IF_MAYBE(note, noteIn(openNote(file, O_RDONLY))) {
       note->device = device;
       last = kj::mv(*note);
       writtenLast = written;
@@ -108,16 +117,28 @@ kj::Maybe<MountNote> mountNoteAt(uint64_t device) {
   return last;
 }
 
-int32_t notedMountProcess(uint64_t device, uint32_t owner) {
+OpenMountNote::OpenMountNote(uint64_t device, uint32_t owner) {
   auto directory = directoryOfUser(owner);
-  if (!isTrusted(directory, owner)) return 0;
-  KJ_IF_MAYBE(note, noteIn(fileOf(directory, device))) return note->pid;
+  if (!isTrusted(directory, owner)) return;
+  file_ = openNote(fileOf(directory, device), owner == geteuid() ? O_RDWR : O_RDONLY);
+}
+
+int32_t OpenMountNote::pid() const {
+  KJ_IF_MAYBE(note, noteIn(file_)) return note->pid;
   return 0;
+}
+
+void OpenMountNote::confirmSaved() {
+  (void)!ftruncate(file_, 0);
+}
+
+bool OpenMountNote::awaitsConfirmation() const {
+  return readNote(file_).contains(kUnconfirmed);
 }
 
 void removeMountNote(uint64_t device, int32_t pid) {
   auto file = fileOf(ownDirectory(), device);
-  KJ_IF_MAYBE(note, noteIn(file)) {
+  KJ_IF_MAYBE(note, noteIn(openNote(file, O_RDONLY))) {
     std::error_code ec;  // best effort, as the writing
     if (note->pid != pid) return;
     if (geteuid() == 0) fs::remove(deputySocket(device), ec);

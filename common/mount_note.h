@@ -4,7 +4,7 @@
 //
 // Thread: any; blocking, small.
 
-#include <kj/common.h>
+#include <kj/io.h>
 
 #include <cstdint>
 #include <string>
@@ -29,8 +29,18 @@ void removeMountNote(uint64_t device, int32_t pid);
 kj::Maybe<MountNote> mountNoteOf(const std::string& path);
 // Of the mount in which `path` lies. Asks the kernel only, never the mount: its servers may be away.
 kj::Maybe<MountNote> mountNoteAt(uint64_t device);
-int32_t notedMountProcess(uint64_t device, uint32_t owner);
-// The pid in the note of that user's mount; 0 without a note. A mount removes its note only after it has saved everything.
+
+class OpenMountNote {
+  // Tells `dfs umount` how a mount's process ended. Both keep the note open: after the unmount its name may belong to a new mount.
+ public:
+  OpenMountNote(uint64_t device, uint32_t owner);
+  int32_t pid() const;  // 0 without a note
+  void confirmSaved();
+  bool awaitsConfirmation() const;  // false for an older mount, which never confirms
+
+ private:
+  kj::AutoCloseFd file_;
+};
 
 std::string deputySocket(
     uint64_t device);  // beside the note of a mount of root's, and removed with it

@@ -2,7 +2,6 @@
 
 #include "common/limits.h"
 #include "common/mount_answers.h"
-#include "common/mount_note.h"
 #include "common/mounts.h"
 #include "common/retry.h"
 #include "common/waiting.h"
@@ -105,8 +104,10 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options)
 }
 
 Mount::~Mount() noexcept(false) {
-  // A note that outlives its process tells `dfs umount` that data may be lost.
-  if (saved_) removeMountNote(device_, getpid());
+  KJ_IF_MAYBE(note, note_) {
+    removeMountNote(device_, getpid());
+    if (saved_) note->confirmSaved();
+  }
   // What still waits is answered, and so is all that comes until the invalidator has ended: the kernel
   // may hold it up for one of these. Then the Vfs goes, whose drops the invalidator was to make.
   ending_ = nullptr;
@@ -144,6 +145,7 @@ Task<void> Mount::start() {
     MountNote note{device_,  options_.mountpoint, options_.nameservers,
                    getpid(), options_.subdir,     kj::mv(words)};
     writeMountNote(note);
+    note_.emplace(device_, geteuid());
     if (geteuid() == 0 && options_.allowOther && note.nameservers.front().starts_with("unix:")) {
       auto failed = kj::runCatchingExceptions(
           [&]() { deputies_ = kj::heap<Deputies>(note, vfs_->root().value); });

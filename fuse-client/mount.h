@@ -5,6 +5,7 @@
 // first, then what answers it.
 
 #include "common/http.h"
+#include "common/mount_note.h"
 #include "common/real_env.h"
 #include "fuse-client/fuse/channel.h"
 #include "fuse-client/fuse/invalidator.h"
@@ -66,6 +67,7 @@ class Mount {
   kj::Promise<void> ending_ = nullptr;  // answers what comes while finish() saves
   kj::Own<Deputies> deputies_;          // null unless users need them
   uint64_t device_ = 0;
+  kj::Maybe<OpenMountNote> note_;
   bool saved_ = false;  // finish() has succeeded
 };
 

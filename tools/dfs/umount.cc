@@ -42,11 +42,7 @@ bool isStillMounted(const MountLine& mount) {
   return isMountedAnywhere(mount);
 }
 
-int32_t processOf(const MountLine& mount) {
-  return notedMountProcess(makedev(mount.major, mount.minor), mount.owner);
-}
-
-int awaitEnd(const MountLine& mount, const ProcessId& process, bool lazy) {
+int awaitEnd(const OpenMountNote& note, const ProcessId& process, bool lazy) {
   // The mount's process publishes what is left and ends its session: then nothing waits for it at the next start.
   for (uint32_t waited = 0; isAlive(process); waited += kLookEveryMs) {
     if (waited == kSayMs) {
@@ -61,9 +57,8 @@ int awaitEnd(const MountLine& mount, const ProcessId& process, bool lazy) {
     }
     usleep(kLookEveryMs * 1000);
   }
-  if (processOf(mount) == process.pid) {
-    failCommand(kExitFailed,
-                mount.point + " is unmounted, but not everything was saved; see the mount's log");
+  if (note.awaitsConfirmation()) {
+    failCommand(kExitFailed, "unmounted, but not everything was saved; see the mount's log");
   }
   return kExitOk;
 }
@@ -74,13 +69,14 @@ int unmount(const std::string& given, bool lazy) {
   auto there = mountedAt(path);
   KJ_IF_MAYBE(mount, there) {
     if (mount->isDfs()) {
-      auto pid = processOf(*mount);
+      OpenMountNote note(makedev(mount->major, mount->minor), mount->owner);
+      auto pid = note.pid();
       ProcessId process{pid, bornAt(pid)};
       bool served = isAlive(process);
       int reason = detachMount(path, lazy);
       if (reason != 0) refuse(path, reason);
       // Who else has it mounted, as a bind mount or in a container, keeps its process.
-      return !served || isStillMounted(*mount) ? kExitOk : awaitEnd(*mount, process, lazy);
+      return !served || isStillMounted(*mount) ? kExitOk : awaitEnd(note, process, lazy);
     }
   }
   failCommand(kExitNotFound, "no DFS is mounted at " + (path.empty() ? "\"\"" : path));

@@ -43,7 +43,7 @@ name_server() { # CLAIM ARGUMENT...: on a new volume, after that command of dfs-
   passes nameserver nameserver startup liveness readiness
 }
 start_node() {
-  local programs=(/lib/systemd/systemd /bin/{systemctl,systemd-run,test,mkdir,timeout,stat,dd,grep,mount,umount,unshare,sh,chattr}) root=$ROOT/node
+  local programs=(/lib/systemd/systemd /bin/{systemctl,systemd-run,test,mkdir,timeout,stat,dd,grep,ls,mount,umount,unshare,sh,chattr}) root=$ROOT/node
   [ ! -e /lib/systemd/systemd-executor ] || programs+=(/usr/lib/systemd/systemd-executor)
   mkdir -p "$root"/{etc/systemd/system,usr/bin,usr/lib} "$ROOT"/{programs,mnt}
   ln -s usr/bin usr/lib "$root"
