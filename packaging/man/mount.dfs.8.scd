@@ -39,7 +39,7 @@ cluster to /etc/dfs/client.toml; if that names none either, it is an embedded cl
 	Read-only: every change fails with EROFS, and nothing is written, access times included.
 
 *snapdir=*_NAME_
-	Show history under this name instead of _.snap_, which becomes an ordinary name; *none*: do not show it. See *dfs-past*(7).
+	Show history under this name instead of _.snap_, which becomes an ordinary name; "none": do not show it. See *dfs-past*(7).
 
 *subdir=*_PATH_
 	Mount this directory; wins over the one in _SOURCE_.
