@@ -49,6 +49,7 @@ void SharedWorkload::clientLossEnds(uint32_t client) {
 
 void SharedWorkload::storeLoss() {
   storesLost_ = true;
+  cluster_.expectLostWrites();
   for (uint32_t i = 0; i < cluster_.clients(); ++i) weaken(i);
   inFlightWeak_ = cluster_.world.time.nowNs();
 }

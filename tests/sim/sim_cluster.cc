@@ -347,6 +347,15 @@ kj::Maybe<View> SimCluster::view() {
   return result;
 }
 
+static size_t blocksWithLostUnits(BlockStore& store) {
+  size_t count = 0;
+  for (auto block : store.list(BlockId(), UINT32_MAX)) {
+    auto sums = store.sums(block, 0, KJ_ASSERT_NONNULL(store.find(block)).length / kUnitBytes);
+    count += std::find(sums.begin(), sums.end(), kLostSum) != sums.end();
+  }
+  return count;
+}
+
 std::string SimCluster::trouble() {
   if (!names_.started) return "the name server is not up";
   for (auto& c : clients_) {
@@ -354,7 +363,9 @@ std::string SimCluster::trouble() {
   }
   for (uint32_t i = 0; i < shape_.stores; ++i) {
     if (!stores_[i].started || !stores_[i].server->ready()) return storeName(i) + " is not ready";
-    if (store(i).statusJson().find("\"badBlocks\":0,") == std::string::npos)
+    auto marked = lostWritesExpected_ ? blocksWithLostUnits(store(i).store()) : 0;
+    std::string status = store(i).statusJson(), key = "\"badBlocks\":";
+    if (std::stoul(status.substr(status.find(key) + key.size())) > marked)
       return storeName(i) + " has bad copies";
   }
   KJ_IF_MAYBE(v, view()) {

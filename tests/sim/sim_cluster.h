@@ -105,6 +105,8 @@ class SimCluster {
   // The name server's check, copies of every block on the serving members, blocks that nobody
   // names or that their chain has left.
 
+  void expectLostWrites() { lostWritesExpected_ = true; }
+  // Unsynced ones. The units that later writes mark as lost (B5) are no trouble from now on.
   void expectEnds(bool on) { endsExpected_ = on; }
   std::vector<std::string> unexpectedEnds;
   SimWorld world;
@@ -127,6 +129,7 @@ class SimCluster {
 
   SimShape shape_;
   bool endsExpected_ = false;
+  bool lostWritesExpected_ = false;
   kj::Own<SimProcess> admin_;
   Daemon<NameServer> names_;
   std::deque<Daemon<StorageServer>> stores_;
