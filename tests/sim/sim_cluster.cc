@@ -83,6 +83,7 @@ void SimCluster::startNames() {
   o.blockBytes = shape_.blockBytes;
   o.delaysNames = shape_.delaysNames;
   o.replaceAfterMs = shape_.replaceAfterMs;
+  o.keepGraceSec = 2;  // so that thinning happens within a run, and blocks are freed
   o.log.reserveBytes = 1 << 20;
   names_.server = kj::heap<NameServer>(names_.process->env, o);
   watch(names_, "the name server");
