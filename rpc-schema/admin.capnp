@@ -66,7 +66,7 @@ interface Admin {
     index @2 :UInt64;
     end @3 :UInt32;
     user @4 :User;
-    backupEpoch @5 :UInt64;  # the block's chain entered this epoch as the loaded backup began (H8); 0: none
+    backupEpoch @5 :UInt64;  # the block's chain entered this epoch as the loaded backup began (H7); 0: none
   }
   enum User { file @0; history @1; nobody @2; }
 }

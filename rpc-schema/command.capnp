@@ -151,6 +151,7 @@ struct Publish {
   mtime @3 :T.Time;          # of the last write
   setMtime @4 :Bool;         # false if `utimes` came after the last write
   obsoleteKillSetId @5 :Bool;
+  appendsOnly @6 :Bool;      # every write went through O_APPEND, so a download may go on
 }
 
 struct Setxattr {

@@ -17,7 +17,7 @@ struct DumpPiece {
   struct Head {
     format @0 :UInt32;
     cluster @1 :T.Uuid;
-    epochs @2 :List(Epoch);  # blocks last written in these epochs or later have changed since the backup began (H8); absent: unknown
+    epochs @2 :List(Epoch);  # blocks last written in these epochs or later have changed since the backup began (H7); absent: unknown
   }
   struct Epoch { chain @0 :UInt32; epoch @1 :UInt64; }
   struct Record {

@@ -100,6 +100,7 @@ struct DataVersion {
   # equality only.
   term @0 :UInt64;
   count @1 :UInt64;
+  rewrite @2 :UInt64;  # the count at the last change that was no append; 0: unknown
 }
 
 struct Attr {

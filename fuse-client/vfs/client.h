@@ -309,7 +309,7 @@ class Client : public Vfs, private NameEvents, private kj::TaskSet::ErrorHandler
   kj::Own<WriteJournal::Entry> journal(File& file, FileChange change);
   void completeWrite(Writing& writing, uint32_t bytes);
   void noteWritten(File& file);
-  void noteModified(File& file);
+  void noteModified(File& file, bool append = false);
   // Once for each call, before it is answered: what its program does next has a later time.
   Task<Errno> copyOld(kj::Own<File> file, FileRow old, BlockId to, const LeaseUse& use);
   // The block of a row into a new one, of which the rest is written: nothing is written in place into what is

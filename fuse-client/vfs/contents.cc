@@ -20,7 +20,8 @@ void Contents::written(uint64_t nowMs) {
   dataDirty = true;
 }
 
-void Contents::modified(const Time& at, uint64_t nowMs) {
+void Contents::modified(const Time& at, uint64_t nowMs, bool append) {
+  appendsOnly = append && appendsOnly.value_or(true);
   written(nowMs);
   mtime = at;
   mtimeDirty = true;

@@ -10,6 +10,7 @@
 #include "fuse-client/vfs/vfs.h"
 #include "fuse-client/vfs/write_journal.h"
 
+#include <optional>
 #include <set>
 
 namespace dfs {
@@ -25,6 +26,7 @@ struct Contents {
   bool mtimeDirty = false;
   bool mtimeSet = false;   // by a program (it lies after the ctime): the next write's may be earlier
   bool dataDirty = false;  // written since the last publish, rows and size perhaps unchanged
+  std::optional<bool> appendsOnly;  // of the changes under this lease; none: there was none
   uint64_t dirtySinceMs = 0;
   std::set<WriteStamp> uncovered;
   std::vector<BlockId> left;  // by rows that moved before they were published; needed until that is done (Y10)
@@ -38,7 +40,7 @@ struct Contents {
   void forget() { *this = Contents(); }
 
   void written(uint64_t nowMs);
-  void modified(const Time& at, uint64_t nowMs);
+  void modified(const Time& at, uint64_t nowMs, bool append = false);
   void changed(schema::Attr::Reader attr);
   // By a command of this mount, which has published all of it that it has changed.
   void takeTimes(schema::Attr::Reader attr);

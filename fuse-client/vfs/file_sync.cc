@@ -88,6 +88,7 @@ Task<Errno> Client::publishRows(kj::Own<File> file) {
   auto size = file->contents.map.size();
   auto mtime = file->contents.mtime;
   bool setMtime = file->contents.mtimeDirty;
+  bool appendsOnly = file->contents.appendsOnly.value_or(false);
   bool written = std::exchange(file->contents.dataDirty, false);
   auto err = co_await syncStamps(kj::addRef(*file));
   if (file->lease->era() != era || !file->held()) co_return Errno::IO;
@@ -113,12 +114,13 @@ Task<Errno> Client::publishRows(kj::Own<File> file) {
     file->contents.sentSize = sizeNow;
     file->contents.sentMtime = mtime;
     auto applied = co_await names_.apply(
-        [ino, sizeNow, mtime, setMtime, piece](schema::Command::Builder command) {
+        [ino, sizeNow, mtime, setMtime, appendsOnly, piece](schema::Command::Builder command) {
           auto to = command.getDo().initPublish();
           to.setIno(ino.value);
           to.setSize(sizeNow);
           toWire(mtime, to.initMtime());
           to.setSetMtime(setMtime);
+          to.setAppendsOnly(appendsOnly);
           auto list = to.initRows(piece.size());
           for (size_t i = 0; i < piece.size(); ++i) {
             list[i].setIndex(piece[i].index);

@@ -228,7 +228,7 @@ Task<Outcome<uint32_t>> Client::writeNow(Writing& writing, KernelPages::Request&
                          writing.how.tid));
   }
   if (!use->good()) co_return Errno::IO;
-  noteModified(*file);
+  noteModified(*file, writing.how.append);
   writing.era = names_.era();
   if (options_.recoversWork) {
     writing.entry = journal(*file, {FileChange::Kind::WRITE, offset,
@@ -457,9 +457,9 @@ void Client::noteWritten(File& file) {
   file.lastUsedMs = nowMs();
 }
 
-void Client::noteModified(File& file) {
+void Client::noteModified(File& file, bool append) {
   noteWritten(file);
-  file.contents.modified(nextMtime(file), nowMs());
+  file.contents.modified(nextMtime(file), nowMs(), append);
 }
 
 Task<Errno> Client::copyOld(kj::Own<File> file, FileRow old, BlockId to, const LeaseUse& use) {

@@ -54,6 +54,8 @@ struct Attr {
   // These two leave out writes that this client has not published yet.
   bool mtimeSet = false;  // a program chose the mtime, so it does not identify the last write
   DataVersion dataVersion = {};
+  uint64_t lastRewrite =
+      0;  // within dataVersion.term: stays while the file is only appended to; 0: unknown
   uint64_t shownIno = 0;  // st_ino, where that is not `ino`
 };
 

@@ -41,6 +41,7 @@ inline Attr fromWire(schema::Attr::Reader r) {
   a.xattrs = r.getXattrs();
   a.mtimeSet = r.getMtimeSet();
   a.dataVersion = fromWire(r.getDataVersion());
+  a.lastRewrite = r.getDataVersion().getRewrite();
   return a;
 }
 

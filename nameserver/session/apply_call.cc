@@ -128,7 +128,7 @@ Task<void> Sessions::proposeHeld(CallOrigin caller, CommandMessage command, Need
     auto freed = kj::mv(nameFreed_);
     nameFreed_ = kj::heap<Gate>();
     freed->open();
-    if (needs.contents) versions_.endChange(needs.contents);
+    if (needs.contents) versions_.endChange(needs.contents, needs.appendsOnly);
   });
   if (change->waits()) {
     co_await change->forgotten();

@@ -31,10 +31,11 @@ class DataVersions {
   }
 
   void beginChange(InodeId ino) { changing_[ino] += 1; }
-  void endChange(InodeId ino) {
+  void endChange(InodeId ino, bool appendsOnly) {
     // Between them every answer has a version of its own: whether the change had been applied when
     // the answer was made is not known here.
     moved(ino);
+    if (!appendsOnly) keep(ino).rewrite = counter_;
     if (--changing_[ino] == 0) changing_.erase(ino);
   }
 
@@ -43,11 +44,14 @@ class DataVersions {
     auto found = kept_.find(ino);
     b.setTerm(term_);
     b.setCount(found == kept_.end() ? floor_ : found->second.count);
+    if (changing_.count(ino) == 0)
+      b.setRewrite(found == kept_.end() ? floor_ : found->second.rewrite);
   }
 
  private:
   struct Kept {
     uint64_t count = 0;
+    uint64_t rewrite = 0;
     uint64_t age = 0;
     SessionId lastHolder;
   };
@@ -56,7 +60,7 @@ class DataVersions {
     auto found = kept_.find(ino);
     if (found == kept_.end()) {
       if (kept_.size() >= keptMax_) forgetOldest();
-      found = kept_.emplace(ino, Kept{floor_, 0, SessionId()}).first;
+      found = kept_.emplace(ino, Kept{floor_, floor_, 0, SessionId()}).first;
     } else {
       byAge_.erase(found->second.age);
     }

@@ -96,6 +96,7 @@ Needs needsOf(Queries& queries, schema::Command::Reader command) {
       needs.free.insert(ino);
       needs.held = {ino};
       needs.contents = ino;
+      needs.appendsOnly = what.getPublish().getAppendsOnly();
       break;
     }
     case Do::PUNCH: {

@@ -28,6 +28,7 @@ struct Needs {
   std::set<NameKey> names;
   std::set<InodeId> held;  // must be held by the sender
   InodeId contents;        // whose bytes change; 0: nobody's
+  bool appendsOnly = false;
 };
 
 Errno checkClientCommand(schema::Command::Reader command, SessionId session);

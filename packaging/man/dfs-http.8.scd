@@ -90,7 +90,7 @@ gateways can stand behind a balancer, without sticky sessions. SIGTERM gives the
 # REQUESTS
 
 GET or HEAD /file
-	With ranges and conditions. The body is one version of the file. If a program writes to the file meanwhile, even at its end, the
+	With ranges and conditions. The body is one version of the file. If a program writes to the file meanwhile, other than with O_APPEND, the
 	connection is cut short of Content-Length, or the answer is 409. Renaming, removing or replacing it by PUT disturbs no download.
 
 GET /dir/

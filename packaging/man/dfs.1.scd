@@ -231,7 +231,8 @@ Copies a file, a directory (*-r*) or standard input (*-*) into a cluster, withou
 *-r* the target becomes a directory that holds what the source holds.
 
 A file that is replaced keeps its owner, group, mode, access list and extended attributes, but not its set-id bits; you must own it or
-be allowed to write it. A source that changes while it is read is not copied, and the command fails.
+be allowed to write it. A source that changes while it is read is not copied, and the command fails; one that has grown, like a log,
+is copied with a warning.
 
 Nobody may do more with a new copy than with its source: where the source has an access list, or belongs to another group, the copy's mode
 says less. What a mount would refuse its user is refused here too; absolute symbolic links are not followed.
@@ -260,7 +261,7 @@ ends in _.dfs-part_ beside it, and is removed if the command fails or is interru
 
 Copies a file or a directory (*-r*) of a cluster to this machine, or to standard output (*-*). All as with *dfs put*.
 
-Each copy is one version of its source. If that is written to meanwhile, even at its end, the copy starts over, and fails after four
+Each copy is one version of its source. If that is written to meanwhile, other than with O_APPEND, the copy starts over, and fails after four
 tries or if a part has gone to standard output already. Where you cannot give a new file the owner or group of the one it replaces, the
 finished download is copied into that file in place; this last step is not atomic.
 

@@ -10,6 +10,8 @@ for v in a b; do head -c 24M /dev/zero | tr '\0' $v > $v; done
 touch -r a b
 copied_over() { cp b "$D/f"; }
 disguised() { dd if=b of="$D/f" bs=1M conv=notrunc status=none && touch -r a "$D/f"; }
+appended() { echo line >> "$D/f"; }
+patched_and_appended() { disguised && appended; }
 harmless() { chmod 664 "$D/f" && mv "$D/f" "$D/g" && rm "$D/g"; }
 amid() { # CHANGE READER...: the change comes after the first byte; returns the reader's exit code
   cp -p a "$D/f"
@@ -20,11 +22,12 @@ past() { http "/f?at=$(date +@%s.%N)" -f; }
 for reader in "http /f -f" "http /f -f -r 0-" "$DFS cat $D/f" "$DFS get $D/f -" past; do
   say "$reader"
   read -ra words <<< "$reader"
-  for change in copied_over disguised; do
+  for change in copied_over disguised patched_and_appended; do
     if amid $change "${words[@]}"; then cmp a got; fi
     ! grep -q b got || fail "$change: bytes of another version"
   done
   [ "$reader" = past ] || { amid harmless "${words[@]}" && cmp a got; } || fail "a rename ended the download"
+  [ "$reader" = past ] || { amid appended "${words[@]}" && cmp a got; } || fail "an append ended the download"
 done
 
 say "a resumed download notices a restored mtime"

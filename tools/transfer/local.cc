@@ -116,6 +116,11 @@ LocalSource::LocalSource(WorkerPool& pool, const std::string& path) : pool_(pool
   if (standard && at_ != 0) st_.st_mode = (st_.st_mode & 07777) | S_IFIFO;
 }
 
+bool LocalSource::hasGrown() const {
+  struct stat now {};
+  return isFile() && fstat(file_, &now) == 0 && now.st_size > st_.st_size;
+}
+
 bool LocalSource::changed() const {
   struct stat now {};
   if (!isFile() || fstat(file_, &now) != 0) return false;

@@ -99,7 +99,10 @@ Task<void> Put::one(Spot to, std::string path, std::string local) {
     progress_.skipped(from);
   }
   co_await send(sending);
-  if (source.changed()) {
+  bool changed = source.changed();
+  if (changed && !resume && source.hasGrown()) {
+    progress_.say("dfs: " + local + " changed while it was read");
+  } else if (changed) {
     remote_.temporaries.insert({to.directory->ino, part});  // nothing can resume it
     failErrno(local, kFileChanged);
   }

@@ -1,6 +1,14 @@
 #include "tools/tree/version_reader.h"
 
 namespace dfs {
+namespace {
+
+bool wasOnlyAppendedTo(const Attr& before, const Attr& now) {
+  return now.size > before.size && now.lastRewrite != 0 && now.lastRewrite == before.lastRewrite &&
+         now.dataVersion.term == before.dataVersion.term;
+}
+
+}  // namespace
 
 bool haveSameContents(const Attr& a, const Attr& b) {
   if (a.size != b.size || a.mtime != b.mtime) return false;
@@ -22,6 +30,7 @@ Task<Errno> VersionReader::verify() {
   // Answered from the cache, which is invalidated before anybody may write (M1).
   auto now = co_await vfs_.getattr(verified_.ino);
   if (!now.ok()) co_return now.err();
+  if (wasOnlyAppendedTo(verified_, *now)) co_return Errno::OK;
   if (!haveSameContents(verified_, *now)) co_return kFileChanged;
   verified_ = *now;
   co_return Errno::OK;

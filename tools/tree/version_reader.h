@@ -3,7 +3,8 @@
 //
 // Thread: the loop's. Owner: the reader; it outlives its promises, several of which may be pending.
 // Invariant: every byte returned is of the version that the file had when its inode was found.
-// Renaming, removing, replacing by rename and chmod do not end a version; any write does.
+// Renaming, removing, replacing by rename, chmod and writes with O_APPEND do not end a version. Any
+// other write does, also one at the end: that may be a copy that is half done.
 
 #include "tools/tree/held.h"
 
