@@ -2,7 +2,7 @@
 # A mount that is killed loses nothing that was fsynced and holds nobody up: its guard says that it has died. Its dead mount point is
 # cleaned up by the next start.
 . "$(dirname "$0")/lib.sh"
-up --stores 3 --mounts 2 --replicas 2
+DFS_KEEP_GRACE=1s up --stores 3 --mounts 2 --replicas 2
 python3 "$here/load.py" "$M1/a" "$ROOT/j1" 60 1 2> /dev/null & load=$!
 sleep 4
 dev kill mount1
@@ -33,7 +33,7 @@ os.rename(f'{logs}/log.1', f'{logs}/log.2')
 os.kill(pid, signal.SIGKILL)
 P
 [ "$(ls "$M2/logs")" = log.2 ] || fail "there is $(ls "$M2/logs")"
-dev start mount1
+DFS_OPTION=${DFS_OPTION:+$DFS_OPTION,}mem=1G dev start mount1 # with less it would publish the next file early
 
 say "what a dead client has written and never named takes no room"
 used() { du -sm "$ROOT"/c/store?/segments | awk '{ sum += $1 } END { print sum }'; }
