@@ -46,6 +46,8 @@ keeps "$D/to/f" expect 204 /to/f -T src/f
 keeps "$D/to/f" expect 201 /to/ -F file=@src/f
 keeps "$D/to/f" expect 204 /src/f -X COPY -H 'Destination: /to/f'
 keeps "$D/to/f" tus
+expect 201 /saved.tmp -T src/f
+keeps "$D/saved" expect 204 /saved.tmp -X MOVE -H 'Destination: /saved'
 
 say "who may not write it is refused"
 private to/f "" && private "$D/to/f" ""

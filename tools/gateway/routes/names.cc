@@ -3,6 +3,8 @@
 #include "tools/gateway/routes/guard.h"
 #include "tools/gateway/routes/routes.h"
 #include "tools/gateway/routes/tree_failures.h"
+#include "tools/tree/likeness.h"
+#include "tools/tree/new_file.h"
 #include "tools/tree/recursive.h"
 
 namespace dfs::gateway {
@@ -73,6 +75,29 @@ bool mayOverwrite(const Call& call) {
 
 [[noreturn]] void refuseTaken() {
   refuse(412, "the destination is there already; choose another name, or send Overwrite: T");
+}
+
+bool isRecentUpload(const Call& call, const Attr& file) {
+  constexpr int64_t kSaveSec = 3600;
+  auto& caller = call.identity.caller;
+  return file.kind == schema::Kind::FILE && file.nlink == 1 && file.uid == caller.uid &&
+         file.mode == (0666 & ~caller.umask) &&
+         call.tree.host().env().clock.wallTime().sec - file.btime.sec < kSaveSec;
+}
+
+Task<void> keepRightsOnSave(Call& call, Spot from, Spot to) {
+  // Programs save by a PUT under a temporary name and a MOVE, and WebDAV gives them no way to set the old rights first.
+  if (!to.inode || !to.inode->isFile() || from.directory->ino != to.directory->ino) co_return;
+  auto fresh = **from.inode, old = **to.inode;
+  if (!isRecentUpload(call, fresh)) co_return;
+  auto acl = co_await must(call.tree.accessList(old));
+  if (acl.empty() && old.uid == fresh.uid && old.gid == fresh.gid && old.mode == fresh.mode)
+    co_return;
+  co_await must(call.tree.may(*to.directory, kToWrite));
+  auto err = co_await mayTake(call.tree, to, IfTaken::UPDATE);
+  if (err == Errno::ACCESS) co_return;  // no save, since the user cannot write it
+  must(err);
+  co_await must(succeed(call.tree, old, fresh.ino, std::nullopt));
 }
 
 Task<void> refuseInside(Call& call, HeldInode directory, HeldInode outer) {
@@ -148,6 +173,7 @@ Task<Response> moveName(Call& call) {
   to = co_await call.again(to);
   co_await checkRemoval(call, from);
   co_await checkDestination(call, from, names, to);
+  if (mayOverwrite(call)) co_await keepRightsOnSave(call, from, to);
   // The first try finds missing rights before anything is removed.
   auto err = co_await call.tree.move(from, to, mayOverwrite(call));
   bool inTheWay = err == Errno::NOT_EMPTY || err == Errno::IS_DIR || err == Errno::NOT_DIR;
