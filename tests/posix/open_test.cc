@@ -220,12 +220,16 @@ TEST(Open, TmpfileNeedsTheRightToWriteTheDirectory) {
 TEST(Open, BusyTextIsNotWritten) {
   Place p;
   makeFile(p.here("program"), contentsOf("/bin/sleep"), 0755);
+  int started[2];  // closed by the exec
+  ASSERT_OK(pipe2(started, O_CLOEXEC));
   pid_t child = fork();
   if (child == 0) {
-    execl(p.here("program").c_str(), "sleep", "5", nullptr);
+    execl(p.here("program").c_str(), "sleep", "300", nullptr);
     _exit(127);
   }
-  usleep(200'000);
+  close(started[1]);
+  char byte;
+  EXPECT_EQ(read(Fd(started[0]), &byte, 1), 0);
   EXPECT_ERRNO(ETXTBSY, open(p.here("program").c_str(), O_WRONLY));
   EXPECT_ERRNO(ETXTBSY, truncate(p.here("program").c_str(), 0));
   Fd writing(open(p.here("other").c_str(), O_CREAT | O_WRONLY, 0755));
