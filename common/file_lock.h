@@ -24,6 +24,9 @@ struct LockSpan {
   uint64_t end = kLockEnd;  // the last one; never below start
   bool operator==(const LockSpan&) const = default;
   bool overlaps(const LockSpan& other) const { return start <= other.end && other.start <= end; }
+  LockSpan with(const LockSpan& other) const {
+    return {kj::min(start, other.start), kj::max(end, other.end)};
+  }
 };
 
 struct FileLock {

@@ -233,6 +233,7 @@ kj::Promise<Outcome<Vfs::Opened>> Client::open(InodeId ino, int flags, Caller ca
   if (options_.readOnly && ((flags & O_ACCMODE) != O_RDONLY || truncates)) {
     return Outcome<Opened>(Errno::RO_FS);
   }
+  if (sqlite_.refuses(caller.process, ino)) return Outcome<Opened>(Errno::IO);
   if (!truncates) {
     auto opened = newHandle(fileOf(ino), flags);
     // That somebody reads the kernel's pages is seen by its question alone.

@@ -19,6 +19,7 @@
 #include "fuse-client/vfs/inode_map.h"
 #include "fuse-client/vfs/locks.h"
 #include "fuse-client/vfs/recovered_copy.h"
+#include "fuse-client/vfs/sqlite_fence.h"
 #include "fuse-client/vfs/vfs.h"
 #include "fuse-client/vfs/write_window.h"
 
@@ -404,7 +405,6 @@ class Client : public Vfs, private NameEvents, private kj::TaskSet::ErrorHandler
   Task<Errno> syncFiles(bool isFsync);  // else errors that were reported before do not count
 
   // --- session_end.cc. References are to the frame of recover().
-  void fenceWalFiles();
   UnsavedFile takeUnsaved(File& file, SessionId session);
   Task<void> recover(kj::Own<File> file, UnsavedFile unsaved);
   Task<Errno> commitUnsaved(kj::Own<File> file, UnsavedFile& unsaved);
@@ -463,6 +463,7 @@ class Client : public Vfs, private NameEvents, private kj::TaskSet::ErrorHandler
   Ranges ranges_;
   KernelSide kernel_;
   Locks locks_;
+  SqliteFence sqlite_{locks_, inodes_};
   kj::TaskSet tasks_;  // goes first: it works with all of the above
 };
 

@@ -41,6 +41,7 @@ struct Locks::Holder : public kj::Refcounted {
   LockRanges held;  // as far as this mount may rely on it
   LockRanges lost;
   kj::Maybe<uint64_t> sinceMs;  // of its first lock in this session
+  LockSpan bytes;               // covers all of its locks since
   std::set<FileHandle> via;
   std::list<kj::Own<Operation>> ops;  // in the order in which they have to take effect
   Signal moved;                       // ops has
@@ -96,8 +97,9 @@ void Locks::forgetVia(Holder& holder) {
 void Locks::forget(Holder& holder) {
   if (!holder.held.empty() || !holder.lost.empty() || !holder.ops.empty()) return;
   KJ_IF_MAYBE(since, holder.sinceMs) {
-    auto& period = released_.try_emplace(holder.key.ino, Period{*since, 0}).first->second;
-    period = {kj::min(period.fromMs, *since), env_.clock.bootMs()};
+    auto& period =
+        released_.try_emplace(holder.key.ino, Period{*since, 0, holder.bytes}).first->second;
+    period = {kj::min(period.fromMs, *since), env_.clock.bootMs(), period.bytes.with(holder.bytes)};
   }
   forgetVia(holder);
   holders_.erase(holder.key);
@@ -108,7 +110,7 @@ void Locks::lose(Holder& holder, const LockRanges::Range& range) {
     KJ_LOG(ERROR, "a program has lost locks of a file", holder.key.ino, range.pid);
     ++losers_;
   }
-  holder.lost.set(range.span, range.kind);
+  holder.lost.set(range.span, range.kind, range.pid);
 }
 
 void Locks::forgetLost(Holder& holder, LockSpan span) {
@@ -228,15 +230,30 @@ std::vector<FileLock> Locks::claims() const {
   return all;
 }
 
-std::vector<InodeId> Locks::heldBetween(uint64_t fromMs, uint64_t toMs) const {
-  std::set<InodeId> inos;
+std::vector<InodeId> Locks::lostBy(uint32_t pid) const {
+  std::vector<InodeId> inos;
+  if (losers_ == 0) return inos;
   for (auto& [key, holder] : holders_) {
-    if (holder->sinceMs.orDefault(UINT64_MAX) <= toMs) inos.insert(key.ino);
+    for (auto& range : holder->lost.all()) {
+      if (pid == 0 || range.pid == 0 || range.pid == pid) inos.push_back(key.ino);
+    }
+  }
+  return inos;
+}
+
+std::map<InodeId, LockSpan> Locks::heldBetween(uint64_t fromMs, uint64_t toMs) const {
+  std::map<InodeId, LockSpan> all;
+  auto add = [&all](InodeId ino, LockSpan bytes) {
+    auto& span = all.try_emplace(ino, bytes).first->second;
+    span = span.with(bytes);
+  };
+  for (auto& [key, holder] : holders_) {
+    if (holder->sinceMs.orDefault(UINT64_MAX) <= toMs) add(key.ino, holder->bytes);
   }
   for (auto& [ino, period] : released_) {
-    if (period.fromMs <= toMs && fromMs <= period.toMs) inos.insert(ino);
+    if (period.fromMs <= toMs && fromMs <= period.toMs) add(ino, period.bytes);
   }
-  return {inos.begin(), inos.end()};
+  return all;
 }
 
 void Locks::forgetReleasedBefore(uint64_t ms) {
@@ -349,6 +366,7 @@ Task<void> Locks::run(kj::Own<Holder> holder, kj::Own<Operation> op) {
     co_return;
   }
   holder->held.set(op->lock.span, op->lock.kind, op->lock.pid);
+  holder->bytes = holder->sinceMs == nullptr ? op->lock.span : holder->bytes.with(op->lock.span);
   if (holder->sinceMs == nullptr) holder->sinceMs = env_.clock.bootMs();
   forgetLost(*holder, op->lock.span);
   noteVia(*holder, op->via);

@@ -36,12 +36,13 @@ class Locks {
   // The last descriptor of an open file: its flock goes, and all else that was locked through it.
   bool lost(FileHandle via) const;
   // Locks that were taken through it have been lost.
+  std::vector<InodeId> lostBy(uint32_t pid) const;  // files; pid 0: by anybody
   uint64_t eraOf(FileHandle via) const;
   // What is asked through it rests on locks of the session of that era, and must not be done by a
   // later one; 0: it does not.
 
-  std::vector<InodeId> heldBetween(uint64_t fromMs, uint64_t toMs) const;
-  // Files on which this session may have held a lock at some time in that span of bootMs.
+  std::map<InodeId, LockSpan> heldBetween(uint64_t fromMs, uint64_t toMs) const;
+  // Files on which this session may have held a lock at some time in that span of bootMs, each with a range that covers them.
   void forgetReleasedBefore(uint64_t ms);
   // No span will begin earlier.
 
@@ -84,6 +85,7 @@ class Locks {
   std::map<FileHandle, std::set<Key>> byHandle_;  // what was locked through it
   struct Period {
     uint64_t fromMs, toMs;
+    LockSpan bytes;
   };
   std::map<InodeId, Period> released_;
   size_t losers_ = 0;                             // holders that have lost something

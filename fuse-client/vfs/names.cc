@@ -260,6 +260,7 @@ kj::Promise<Outcome<Vfs::Created>> Client::create(InodeId parent, std::string na
                                                   int flags, Caller caller) {
   if (options_.readOnly) return Outcome<Created>(Errno::RO_FS);
   if (name.size() > kNameBytesMax) return Outcome<Created>(Errno::NAME_TOO_LONG);
+  if (sqlite_.refuses(caller.process, parent, name)) return Outcome<Created>(Errno::IO);
   return soft(kj::Promise<Outcome<Created>>(
       createNow(parent, kj::mv(name), mode & 07777, flags, kj::mv(caller))));
 }
@@ -294,6 +295,7 @@ Task<Outcome<Vfs::Created>> Client::createNow(InodeId parent, std::string name, 
         file->contents.map.reset(attr.size, attr.blockBytes, attr.size == 0);
       }
       lostCreates_.erase(caller.tid);
+      if (sqlite_.refuses(caller.process, parent, name)) co_return Errno::IO;  // lost meanwhile
       counted.keep();
       co_return Created{attr, newHandle(kj::mv(file), flags)};
     }
@@ -392,6 +394,7 @@ kj::Promise<Errno> Client::rmdir(InodeId parent, std::string name, Caller caller
 kj::Promise<Errno> Client::removeName(InodeId parent, std::string name, bool directory,
                                       Caller caller) {
   if (options_.readOnly) return Errno::RO_FS;
+  if (sqlite_.refuses(caller.process, parent, name)) return Errno::IO;
   return soft(kj::Promise<Errno>(
       changeNow([parent, name, directory, caller](schema::Command::Builder command) {
         fillCredentials(command, caller);

@@ -7,13 +7,12 @@ namespace dfs {
 
 kj::Maybe<WorkOrigin> Client::originOfWork(SessionId session, uint64_t sinceMs) {
   if (!options_.recoversWork) return nullptr;
-  return WorkOrigin{{session}, locks_.heldBetween(sinceMs, nowMs())};
+  return WorkOrigin{{session}, sqlite_.locksProtecting("", sinceMs, nowMs())};
 }
 
 void Client::sessionEnded(SessionId session) {
   inodes_.sessionEnded();
   unpins_.clear();
-  fenceWalFiles();
   for (auto& [ino, file] : files_) {
     kj::Maybe<UnsavedFile> unsaved;
     if (!options_.recoversWork) {
@@ -36,30 +35,20 @@ void Client::sessionEnded(SessionId session) {
     wakeWaiters(*file);
   }
   locks_.sessionEnded();
-}
-
-void Client::fenceWalFiles() {
-  // SQLite writes DATABASE-wal under locks on other files, and another mount may be writing it by now (V11).
-  std::set<std::pair<InodeId, std::string>> logs;
-  for (auto& lock : locks_.claims()) {
-    KJ_IF_MAYBE(known, inodes_.nameOf(lock.ino))
-      logs.emplace(known->directory, known->name + "-wal");
-  }
-  for (auto& [id, handle] : handles_) {
-    KJ_IF_MAYBE(known, inodes_.nameOf(handle.file->ino)) {
-      if (logs.erase({known->directory, known->name}) == 0) continue;
-      ++handle.file->losses;
-      handle.file->errors.fence(handle.file->handles);
-    }
+  for (auto& [ino, file] : files_) {
+    if (file->handles.empty() || !sqlite_.refuses(0, ino)) continue;
+    ++file->losses;
+    file->errors.fence(file->handles);
   }
 }
 
 UnsavedFile Client::takeUnsaved(File& file, SessionId session) {
   WorkOrigin origin{{session}, {}};
   auto& changes = file.contents.journal;
-  if (!changes.empty()) origin.locked = locks_.heldBetween(changes.firstMs(), changes.lastMs());
   auto name = file.lastName;
   KJ_IF_MAYBE(known, inodes_.nameOf(file.ino)) name = *known;
+  if (!changes.empty())
+    origin.locked = sqlite_.locksProtecting(name.name, changes.firstMs(), changes.lastMs());
   return {file.ino,       std::exchange(file.contents, {}),
           kj::mv(origin), kj::mv(name),
           file.mode,      file.uid,

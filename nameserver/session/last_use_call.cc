@@ -25,9 +25,9 @@ Task<void> Sessions::lastUse(
   for (auto locked : params.getLocked()) {
     // A lock file that was removed may have a successor under its name.
     auto attr = queries_.getattr(InodeId(locked));
-    if (attr.ok() && attr->nlink != 0 &&
-        own.contains(lockers_.lastExcept(attr->ino, caller.session)))
-      continue;
+    bool undisturbed = own.contains(lockers_.lastExcept(InodeId(locked), caller.session));
+    for (auto sharer : lockers_.sharers(InodeId(locked))) undisturbed |= own.contains(sharer);
+    if (attr.ok() && attr->nlink != 0 && undisturbed) continue;
     results.setLockPassed(true);
     break;
   }

@@ -5,34 +5,52 @@
 
 #include "common/ids.h"
 
+#include <algorithm>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 namespace dfs {
 
 class LastUsers {
  public:
-  void note(InodeId ino, SessionId session) {
-    Users users{session, lastExcept(ino, session)};
+  void note(InodeId ino, SessionId session, bool shared = false) {
+    auto users = find(ino);
+    if (users.last != session) users.before = std::exchange(users.last, session);
+    auto& sharers = users.sharers;
+    if (!shared) {
+      users.exclusive = session;
+      sharers.clear();
+    } else if (session != users.exclusive && sharers.size() < kSharersMax &&
+               !std::count(sharers.begin(), sharers.end(), session)) {
+      sharers.push_back(session);
+    }
     if (recent_.size() >= kGeneration) older_ = std::exchange(recent_, {});
-    recent_[ino.value] = users;
+    recent_[ino.value] = std::move(users);
   }
-
   SessionId lastExcept(InodeId ino, SessionId session) const {
     // 0: not known.
-    for (auto* generation : {&recent_, &older_}) {
-      auto found = generation->find(ino.value);
-      if (found == generation->end()) continue;
-      return found->second.last == session ? found->second.before : found->second.last;
-    }
-    return SessionId();
+    auto users = find(ino);
+    return users.last == session ? users.before : users.last;
   }
+  std::vector<SessionId> sharers(InodeId ino) const { return find(ino).sharers; }
+  // Some of those that have only shared it, with no exclusive use since.
 
  private:
-  static constexpr size_t kGeneration = 65536;
+  static constexpr size_t kGeneration = 65536, kSharersMax = 32;
   struct Users {
     SessionId last, before;  // they differ
+    SessionId exclusive;
+    std::vector<SessionId> sharers;
   };
+  Users find(InodeId ino) const {
+    for (auto* generation : {&recent_, &older_}) {
+      if (auto found = generation->find(ino.value); found != generation->end())
+        return found->second;
+    }
+    return {};
+  }
+
   std::unordered_map<uint64_t, Users> recent_, older_;
 };
 

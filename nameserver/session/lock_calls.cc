@@ -106,7 +106,7 @@ Task<void> Sessions::lock(CallOrigin caller,
     for (auto id : locks_.inTheWay(caller.session, lock)) endIfSilent(id);
   }
   if (takes && err == Errno::OK) {
-    lockers_.note(lock.ino, caller.session);
+    lockers_.note(lock.ino, caller.session, lock.kind == LockKind::READ && lock.span == LockSpan());
     co_await replicator_.confirm();
     current(caller);
   }
@@ -164,7 +164,8 @@ bool Sessions::takeClaims(Live& live) {
   live.claimingLocks.clear();
   bool good = locks_.claim(live.id, claims, !serving(), now());
   if (good && !serving()) {
-    for (auto& lock : claims) lockers_.note(lock.ino, live.id);
+    for (auto& lock : claims)
+      lockers_.note(lock.ino, live.id, lock.kind == LockKind::READ && lock.span == LockSpan());
   }
   tellLocks();
   return good;

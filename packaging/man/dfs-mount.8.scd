@@ -84,8 +84,10 @@ A mount that is unreachable for 10 seconds while others need its files loses its
 it commits what programs had written and not synced. Open files keep working.
 
 It does not commit to a file that somebody has modified or removed since, nor what it wrote while holding a lock, on any file, that
-another mount has taken since. It then saves its version beside the file as _NAME_.recovered-_TIME_-_INODE_, or in recovered-_UID_ at the root
+another mount has taken since; shared locks on both sides do not count, nor SQLite's on other databases. It then saves its version beside the file as _NAME_.recovered-_TIME_-_INODE_, or in recovered-_UID_ at the root
 of the mount if the directory is gone, and logs both paths. The file's open descriptors report EIO until *fsync*(2).
+
+A program that has lost a lock on a file that it has mapped gets SIGBUS, as for any I/O error there. That ends one with a database in WAL mode.
 
 The copy belongs to the file's owner, and gives others no more access than the file does. It holds the unsynced writes on top of the file's
 earlier blocks, including what others have overwritten in those. Blocks that no longer exist, and those of a file larger than 1 GiB, read
