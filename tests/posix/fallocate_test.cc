@@ -205,7 +205,8 @@ TEST(Fallocate, WhatCannotFitIsRefusedAndLeavesTheSize) {
   auto fd = openFull(p.here("f"), 100);
   struct statvfs fs;
   ASSERT_OK(fstatvfs(fd, &fs));
-  auto bytes = static_cast<off_t>(fs.f_bfree * fs.f_frsize) + (off_t(1) << 30);
+  // More than is free may still fit: the trash gives way.
+  auto bytes = static_cast<off_t>(fs.f_blocks * fs.f_frsize) + (off_t(1) << 30);
   EXPECT_ERRNO(ENOSPC, fallocate(fd, FALLOC_FL_ZERO_RANGE, 0, bytes));
   EXPECT_EQ(statOf(fd).st_size, 100);
   EXPECT_ERRNO(ENOSPC, fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, bytes));
