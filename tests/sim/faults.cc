@@ -103,6 +103,7 @@ void Faults::rage(uint64_t ms) {
 
 void Faults::heal() {
   journal_.note("heal");
+  auto fullDisks = std::exchange(fullDisks_, 0);
   while (!due_.empty()) {
     auto step = kj::mv(due_.begin()->second);
     due_.erase(due_.begin());
@@ -110,6 +111,8 @@ void Faults::heal() {
   }
   cluster_.world.network.healAll();
   cluster_.startAll();
+  if (fullDisks != 0) cluster_.pass(kSpaceHeardMs);
+  for (; fullDisks != 0; --fullDisks) workload_.fullDiskEnds();
   for (auto i : drained_) {
     for (int tries = 0; tries < 100 && !order(i, schema::Admin::Order::CANCEL_DRAIN); ++tries)
       cluster_.pass(200);
@@ -462,7 +465,12 @@ void Faults::fullDisk() {
   disk.setCapacity(disk.usedBytes() + random_.below(200'000));
   auto ms = random_.between(500, 6000);
   later(ms, [this, &disk]() { disk.setCapacity(cluster_.shape().storeDiskBytes); });
-  later(ms + 2000, [this]() { workload_.fullDiskEnds(); });  // the name server has heard of it
+  ++fullDisks_;
+  later(ms + kSpaceHeardMs, [this]() {
+    if (fullDisks_ == 0) return;  // heal() has taken over
+    --fullDisks_;
+    workload_.fullDiskEnds();
+  });
 }
 
 }  // namespace dfs

@@ -57,6 +57,8 @@ class Faults {
   SimRandom random_;
   std::vector<bool> on_;
   std::set<uint32_t> drained_;  // perhaps
+  static constexpr uint64_t kSpaceHeardMs = 2000;  // until the name server knows of freed space
+  uint32_t fullDisks_ = 0;                         // that the workload still expects
   uint64_t cutsToldNs_ =
       0;  // until then a cut that is over may still put a store out of its chains
   bool diskWentBack_ = false;
