@@ -54,6 +54,11 @@ mkdir /mnt/all/home /mnt/all/plain
 mkdir -m 777 /mnt/all/web
 check "the daemons have given up root" runs_as dfs dfs-nameserver dfs-storaged dfs-http
 check "the gateway takes a file" curl -fsS --retry 20 -u ":$(dfs token create nobody /mnt/all/web)" -T /etc/hostname http://127.0.0.1:7470/
+dfs config init store --file /etc/dfs/store-b.toml data=/data/store-b name=host1-b listen=127.0.0.1:7411 nameserver=host1:7400
+systemctl enable --now dfs-storaged@b
+has_second_store() { for _ in $(seq 60); do dfs status | grep -q 'host1-b  *online' && return; sleep 1; done; return 1; }
+check "a second disk joins" has_second_store
+check "the gateway survives a reload" eval 'systemctl reload dfs-http && sleep 3 && systemctl -q is-active dfs-http'
 systemd-analyze security | grep dfs-
 umount /mnt/all
 check "an automount mounts at the first use" timeout 60 touch /home/first
@@ -67,7 +72,8 @@ check "both are written" test -s /home/f -a -s /mnt/hand/h
 systemctl poweroff
 T
 boot "a store whose address comes late serves" "an automount mounts at the first use" "it is the cluster's" \
-  "the name server starts again while /home is on DFS" "both are written" "the daemons have given up root" "the gateway takes a file"
+  "the name server starts again while /home is on DFS" "both are written" "the daemons have given up root" "the gateway takes a file" \
+  "a second disk joins" "the gateway survives a reload"
 
 say "the second boot"
 echo "host1:7400:/plain /mnt/plain dfs _netdev 0 0" >> "$d/etc/fstab"
