@@ -98,7 +98,7 @@ while not os.path.exists("enough"):
     time.sleep(0.1)' "$socket" "$ROOT/" &
 done
 until_true 9 deputies 32 || fail "they have not begun"
-pid=$(pgrep -nf -- "$pattern")
+pid=$(pgrep -of -- "$pattern") # the newest may be a connector before its exec
 until_true 9 grep -q '^CapPrm:.0*$' "/proc/$pid/status" || fail "a deputy keeps capabilities"
 ! grep '^[UG]id:.*\<0\>' "/proc/$pid/status" || fail "a deputy can become root again"
 ! as "$(awk '/^Uid/ {print $3}' "/proc/$pid/status")" kill -0 "$pid" 2> /dev/null || fail "its user could stop it"
