@@ -91,7 +91,7 @@ cluster_tests() { # FOLDER SECONDS-FOR-EACH [JOBS]. They mostly wait, so more ru
     case $script in *"$filter"*) ;; *) continue ;; esac
     printf '%s\ttimeout -k 30 %s %s\n' "$(basename "$script" .sh)" "$2" "$script"
   done > build/cluster.tests
-  side_by_side "${3:-$(($(nproc) + 2))}" < build/cluster.tests
+  side_by_side "${3:-$(($(nproc) + 1))}" < build/cluster.tests
 }
 
 if [ "$(id -u)" -eq 0 ]; then
