@@ -22,5 +22,10 @@ ends_with 0 PAST_CUT_SHORT "$DFS" status .
 held() { du -cm "$ROOT"/disk/data/store*/segments | tail -n 1 | cut -f 1; }
 is_empty() { [ "$(held)" -le 4 ]; }
 until_true 40 is_empty || fail "an empty cluster holds $(held) MiB"
+head -c 60M /dev/urandom | dd of=kept bs=1M conv=fsync status=none
+free_mib() { df -m --output=avail . | tail -n 1; }
+sleep 2 # the stores report
+ends_with 1 "No space" fallocate -l $(($(free_mib) + 30))M new
+[ ! -s new ] || fail "without trash, more than is free must be refused at once"
 cd /
 "$DFS" umount "$ROOT/m"
