@@ -17,6 +17,7 @@ grep -E '^host1:7400:/home .*x-systemd.automount' "$here/../../README.md" > "$d/
 printf 'data = "/data/name"\nlisten = "host1:7400"\nlog_file = "/data/name.log"\n' > "$d/etc/dfs/name.toml"
 printf 'data = "/data/store"\nname = "host1"\nnameserver = "host1:7400"\nlisten = "192.0.2.1:7410"\nlog_file = "/data/store.log"\n' \
   > "$d/etc/dfs/store.toml"
+printf 'data = "/data/store-b"\nname = "host1-b"\nnameserver = "host1:7400"\nlisten = "127.0.0.1:7411"\n' > "$d/etc/dfs/store-b.toml"
 echo 'nameserver = "host1:7400"' > "$d/etc/dfs/http.toml"
 
 cat > "$d/etc/common" <<'T'
@@ -54,7 +55,6 @@ mkdir /mnt/all/home /mnt/all/plain
 mkdir -m 777 /mnt/all/web
 check "the daemons have given up root" runs_as dfs dfs-nameserver dfs-storaged dfs-http
 check "the gateway takes a file" curl -fsS --retry 20 -u ":$(dfs token create nobody /mnt/all/web)" -T /etc/hostname http://127.0.0.1:7470/
-dfs config init store --file /etc/dfs/store-b.toml data=/data/store-b name=host1-b listen=127.0.0.1:7411 nameserver=host1:7400
 systemctl enable --now dfs-storaged@b
 has_second_store() { for _ in $(seq 60); do dfs status | grep -q 'host1-b  *online' && return; sleep 1; done; return 1; }
 check "a second disk joins" has_second_store
@@ -80,6 +80,7 @@ echo "host1:7400:/plain /mnt/plain dfs _netdev 0 0" >> "$d/etc/fstab"
 sed -i 's/192.0.2.1/host1/' "$d/etc/dfs/store.toml"
 mkdir -p "$d/etc/systemd/system/multi-user.target.wants"
 for unit in dfs-nameserver dfs-storaged; do ln -s "../$unit.service" "$d/etc/systemd/system/multi-user.target.wants/"; done
+ln -s ../dfs-storaged@.service "$d/etc/systemd/system/multi-user.target.wants/dfs-storaged@b.service"
 cat > "$d/etc/boot-test" <<'T'
 . /etc/common
 check "all comes up by itself" healthy
