@@ -357,6 +357,18 @@ static size_t blocksWithLostUnits(BlockStore& store) {
   return count;
 }
 
+static bool lacksOnlyLostUnits(SimCluster& cluster, BlockStore& store, BlockId block,
+                               uint32_t length) {
+  // Unsynced writes that a power cut took stay marked as lost (B5). Every other unit must read.
+  auto sums = store.sums(block, 0, (length + kUnitBytes - 1) / kUnitBytes);
+  for (uint32_t unit = 0; unit < sums.size(); ++unit) {
+    if (sums[unit] == kLostSum) continue;
+    auto read = store.read(block, unit * kUnitBytes, 1).then([](auto got) { return got.err(); });
+    if (cluster.within<Errno>(10'000, kj::mv(read)).orDefault(Errno::IO) != Errno::OK) return false;
+  }
+  return std::find(sums.begin(), sums.end(), kLostSum) != sums.end();
+}
+
 std::string SimCluster::trouble() {
   if (!names_.started) return "the name server is not up";
   for (auto& c : clients_) {
@@ -489,7 +501,9 @@ std::vector<std::string> SimCluster::fsck() {
         if (b->doubtful) copy += " doubtful";
         if (kept) {
           auto sound = within<Errno>(10'000, blocks.verify(block));
-          if (sound == nullptr || KJ_ASSERT_NONNULL(sound) != Errno::OK) copy += " unsound";
+          if (sound.orDefault(Errno::IO) != Errno::OK &&
+              !(lostWritesExpected_ && lacksOnlyLostUnits(*this, blocks, block, b->length)))
+            copy += " unsound";
         }
       }
       if (first.empty()) first = copy;

@@ -50,10 +50,10 @@ TEST(Simulator, SeedsThatHaveFailedHoldNow) {
   // 212: fallocate was refused for lack of space while no store had been heard of. 217: a read under way at its session's end got zeros
   // for what was lost. 823: what one client had written to a removed file was gone for another that had it open.
   // 1197: fdatasync answered IO where its file had been given back meanwhile, with everything synced. 1392: after a power cut chains
-  // waited for what an older disk had, which was not let in while they waited. 139: the workload went on before the name server
-  // had heard that a full disk had room again.
+  // waited for what an older disk had, which was not let in while they waited. 5, 139: the workload went on before the name server
+  // had heard that a full disk had room again. 193: units of a reported loss counted as rot.
   quietLog();
-  for (uint64_t seed : {15, 138, 139, 212, 217, 258, 268, 289, 823, 1197, 1392}) {
+  for (uint64_t seed : {5, 15, 138, 139, 193, 212, 217, 258, 268, 289, 823, 1197, 1392}) {
     auto result = runSeed(seed);
     for (auto& failure : result.failures) ADD_FAILURE() << failure << "\n  seed " << seed;
   }
