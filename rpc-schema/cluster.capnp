@@ -1,18 +1,24 @@
 @0x8e03aa2fb2434651;
-# Between name server and storage daemons, and among name servers.
+# Between name server and storage daemons.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("dfs::schema");
 using T = import "types.capnp";
 using N = import "namespace.capnp";
 using A = import "admin.capnp";
+using G = import "group.capnp";
 
 interface NameDoor {
-  # What a connection to a name server starts with.
+  # What a connection to a name server starts with. A member that does not lead relays the first three to the leader, for programs that
+  # cannot look for it. If it knows of none for 3 s, their calls answer NOT_LEADER, and Admin.status tells what this member sees.
   nameServer @0 () -> (nameServer :N.NameServer);
   registry @1 () -> (registry :Registry);
   admin @2 () -> (admin :A.Admin);
-  raft @3 () -> (raft :RaftPeer);
+  raft @3 () -> (raft :G.RaftPeer);
+  group @4 () -> (group :G.Group);
+  # Older name servers do not know this call: they always lead.
+  relayed @5 (remote :Bool) -> (door :NameDoor);
+  # For a member that relays a connection; it is not relayed again. remote: the caller is on another machine than the relay.
 }
 
 interface Registry {
@@ -92,9 +98,4 @@ interface NodeControl {
   intact @4 (blocks :List(UInt64)) -> (err :T.Errno, bytes :List(UInt32));
   # For each of at most kInventoryBlocksMax blocks, its length up to the first lost unit; 0 if it is not here.
   # WRONG_EPOCH: this store does not serve the chain of one of them.
-}
-
-interface RaftPeer {
-  deliver @0 (from :UInt64, message :Data) -> ();
-  # In order per connection. A group of one sends none.
 }

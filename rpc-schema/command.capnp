@@ -51,7 +51,18 @@ struct Command {
     setKeeping @28 :SetKeeping;
     expire @29 :Expire;
     purge @30 :List(PastId);     # at most kPastPerCommandMax
+    # groups of name servers
+    raiseFormat @31 :UInt32;     # of the store (meta/upgrade.cc); a lower one changes nothing
+    noteHolders @32 :NoteHolders;
   }
+}
+
+struct NoteHolders {
+  # Which sessions may hold a lease or a lock on which inodes (S9). At most kHoldersPerCommandMax.
+  added @0 :List(Holder);    # an inode has one lease holder: a new one replaces it
+  removed @1 :List(Holder);
+  complete @2 :Bool;         # from here on every holder is noted before it is told
+  struct Holder { ino @0 :UInt64; session @1 :UInt64; lock @2 :Bool; }
 }
 
 struct SetKeeping {
@@ -98,6 +109,7 @@ struct Create {
   umask @7 :UInt32;          # taken off `mode`, unless the parent has a default ACL
   unnamed @8 :Bool;          # O_TMPFILE: an orphan from the start; `name` is empty
   replayed @9 :Bool;         # `ino` was allotted to an earlier session of the sender (D5); no lease comes with it
+  held @10 :Bool;            # stamped: the sender is noted as the lease holder of the new inode (S9)
 }
 
 struct Link { ino @0 :UInt64; parent @1 :UInt64; name @2 :Data; }

@@ -29,5 +29,13 @@ struct DumpPiece {
   struct End {
     time @0 :Int64;    # seconds since 1970: the backup is the state of this moment
     inodes @1 :UInt64;
+    position @2 :Position;  # only in the snapshot for a member of the group
+  }
+  struct Position {
+    # In the replicated log: the last entry that was applied, and the members as of that entry.
+    index @0 :UInt64;
+    term @1 :UInt64;
+    configurationIndex @2 :UInt64;
+    configuration @3 :Data;
   }
 }
