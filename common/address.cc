@@ -70,6 +70,12 @@ bool meansTheCaller(kj::StringPtr address) {
          text.starts_with("*");
 }
 
+std::vector<std::string> callableFromAnywhere(std::vector<std::string> addresses) {
+  auto others = addresses;
+  std::erase_if(others, [](auto& address) { return meansTheCaller(address.c_str()); });
+  return others.empty() ? addresses : others;
+}
+
 kj::Maybe<kj::String> wrongAddress(kj::StringPtr address) {
   std::string text = address.cStr();
   if (text.starts_with("unix:") && text.size() > 5) return nullptr;

@@ -8,6 +8,9 @@
 
 #include <sys/socket.h>
 
+#include <string>
+#include <vector>
+
 namespace dfs {
 
 bool isLoopback(kj::StringPtr address);
@@ -15,6 +18,9 @@ bool isLoopback(kj::StringPtr address);
 
 bool meansTheCaller(kj::StringPtr address);
 // What leads whoever calls it to his own machine: a loopback address, or one that stands for all ("0.0.0.0:p").
+
+std::vector<std::string> callableFromAnywhere(std::vector<std::string> addresses);
+// Without those that mean the caller, unless there are no others.
 
 kj::Maybe<kj::String> wrongAddress(kj::StringPtr address);
 // A sentence if that is no address to call: "HOST:PORT" with a port from 1 to 65535, or "unix:/path".

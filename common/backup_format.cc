@@ -32,17 +32,23 @@ uint64_t numberOf(Bytes littleEndian) {
 }
 
 Task<bool> isIntact(kj::Own<DiskFile> file) {
-  auto magic = co_await readUncached(file.get(), 0, kMagic.size());
+  auto read = readFrames(*file, [](Bytes) { return kj::READY_NOW; });
+  co_return co_await kj::mv(read);
+}
+
+Task<bool> readFrames(DiskFile& file, kj::Function<kj::Promise<void>(Bytes body)> take) {
+  auto magic = co_await readUncached(&file, 0, kMagic.size());
   if (std::string_view(magic.asChars().begin(), magic.size()) != kMagic) co_return false;
   for (uint64_t offset = kMagic.size(), sum = 0;;) {
-    auto head = co_await readUncached(file.get(), offset, kLengthBytes + kSumBytes);
+    auto head = co_await readUncached(&file, offset, kLengthBytes + kSumBytes);
     if (head.size() == 0) co_return false;
     auto length = numberOf(head.slice(0, kLengthBytes));
     if (length == 0 || length > kFrameBytesMax) co_return false;
-    auto body = co_await readUncached(file.get(), offset + head.size(), length);
+    auto body = co_await readUncached(&file, offset + head.size(), length);
     sum = checksum(body, sum);
     if (sum != numberOf(head.slice(kLengthBytes, head.size()))) co_return false;
     offset += head.size() + length;
+    co_await take(body);
     if (isEnd(body)) co_return true;
   }
 }

@@ -6,6 +6,8 @@
 #include "common/env.h"
 #include "common/task.h"
 
+#include <kj/function.h>
+
 #include <string_view>
 
 namespace dfs::backup_format {
@@ -14,6 +16,9 @@ inline constexpr std::string_view kMagic = "DFSNAMES";
 inline constexpr size_t kLengthBytes = 4, kSumBytes = 8;
 
 uint64_t numberOf(Bytes littleEndian);
+
+Task<bool> readFrames(DiskFile& file, kj::Function<kj::Promise<void>(Bytes body)> take);
+// As isIntact(), and hands each verified frame to `take`.
 
 Task<bool> isIntact(kj::Own<DiskFile> file);
 // Reads it past the page cache, a frame at a time. False: it is unreadable, damaged or cut off.

@@ -122,6 +122,8 @@ class Disk {
   virtual Outcome<SpaceInfo> space() = 0;
   virtual kj::Promise<kj::Own<Kv>> openKv(kj::StringPtr directory) = 0;
   // Opens or makes the store in that directory. Throws with a sentence if it cannot be.
+  virtual kj::Promise<Errno> removeKv(kj::StringPtr directory) { return Errno::RO_FS; }
+  // Durably; OK if there is none. REQUIRES: it is not open.
   virtual kj::Own<SinceCell> sinceCell(const Uuid& store) = 0;
 };
 

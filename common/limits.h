@@ -49,6 +49,11 @@ inline constexpr uint64_t kInodesPassedOver = 1u << 20;
 // By their numbers, at each start of a name server that may have lost the last names that it had answered.
 inline constexpr uint32_t kProposalsWaitingMax = 65536;
 
+// The group of name servers.
+inline constexpr size_t kGroupMembersMax = 7;
+inline constexpr size_t kConfigurationBytesMax = 4096;  // names and addresses of all members
+inline constexpr uint32_t kHoldersPerCommandMax = 4096;
+
 // Sessions.
 inline constexpr uint32_t kAnswerWindow = 1024;  // stored answers a session; requests in flight
 inline constexpr uint32_t kOrderedMax = 512;     // commands of a client that were answered and are not sent yet

@@ -424,6 +424,14 @@ class RealDisk final : public Disk {
     return openLmdbKv(kj::str("/proc/self/fd/", root_, "/", pathOf(directory).c_str()));
   }
 
+  kj::Promise<Errno> removeKv(kj::StringPtr directory) override {
+    return remove(kj::str(directory, "/data.mdb"))
+        .then([this, name = kj::str(directory)](Errno err) -> kj::Promise<Errno> {
+          if (err == Errno::OK) return syncDirectory(name);
+          return err == Errno::NO_ENT ? Errno::OK : err;
+        });
+  }
+
   kj::Own<SinceCell> sinceCell(const Uuid& store) override {
     return kj::heap<RealSinceCell>(memoryDirectory_, store);
   }

@@ -1,7 +1,6 @@
 #include "fuse-client/last_word.h"
 
 #include "common/limits.h"
-#include "common/peer.h"
 #include "common/real_env.h"
 #include "common/retry.h"
 #include "common/task.h"
@@ -10,13 +9,11 @@
 #include <rpc-schema/cluster.capnp.h>
 #include <rpc-schema/namespace.capnp.h>
 
-#include <algorithm>
-
 namespace dfs {
 namespace {
 
-Task<void> tell(Env* env, std::vector<std::string> nameservers, SessionId session) {
-  Peer peer(*env, textsOf(nameservers));
+Task<void> tell(Env* env, std::vector<std::string> nameservers, GroupMemory memory, SessionId session) {
+  LeaderLink peer(*env, kj::mv(nameservers), kj::mv(memory));
   Backoff backoff(*env, 20, 1'000);
   for (;;) {
     auto door = co_await peer.connected();
@@ -30,8 +27,6 @@ Task<void> tell(Env* env, std::vector<std::string> nameservers, SessionId sessio
     KJ_IF_MAYBE(e, tried.failure) {
       if (!mayRetry(*e)) co_return;  // an older name server
     }
-    std::rotate(nameservers.begin(), nameservers.begin() + 1, nameservers.end());
-    peer.setAddresses(textsOf(nameservers));
     peer.disconnect();
     co_await backoff.wait();
   }
@@ -39,10 +34,10 @@ Task<void> tell(Env* env, std::vector<std::string> nameservers, SessionId sessio
 
 }  // namespace
 
-void tellDeath(SessionId session, const std::vector<std::string>& nameservers) {
+void tellDeath(SessionId session, const std::vector<std::string>& nameservers, GroupMemory memory) {
   auto io = kj::setupAsyncIo();
   RealEnv real(io, {"", "", 1});
-  kj::Promise<void> told = tell(&real.env, nameservers, session);
+  kj::Promise<void> told = tell(&real.env, nameservers, kj::mv(memory), session);
   withTimeout(real.env, kSessionLeaseMs, kj::mv(told)).wait(io.waitScope);
 }
 

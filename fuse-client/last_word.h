@@ -4,6 +4,7 @@
 // Thread: main's, of a process of its own. Owner: the guard (guard.h), which becomes that process.
 
 #include "common/ids.h"
+#include "common/leader_link.h"
 
 #include <string>
 #include <vector>
@@ -12,7 +13,8 @@ namespace dfs {
 
 inline constexpr char kLastWord[] = "--died";  // the first argument of dfs-mount, as the guard calls it
 
-void tellDeath(SessionId session, const std::vector<std::string>& nameservers);
+void tellDeath(SessionId session, const std::vector<std::string>& nameservers,
+               GroupMemory memory = {});
 // Tries for as long as that saves anybody time.
 
 }  // namespace dfs

@@ -1,6 +1,7 @@
 // dfs-nameserver: settings, signals, status pages; everything else is NameServer.
 
 #include "common/address.h"
+#include "common/cluster_source.h"
 #include "common/config.h"
 #include "common/data_owner.h"
 #include "common/http.h"
@@ -44,6 +45,8 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
   s.text(f.user, "user", "NAME", kUserHelp);
   s.flag(f.server.create, "create", "Make a new cluster in DIR, which holds none");
   s.flag(f.createOnly, "create-only", "Make a new cluster in DIR, and end");
+  s.list(f.server.join, "join", "ADDR", "If DIR is empty: join the group of the name server at ADDR");
+  s.flag(f.server.tieBreaker, "tie-breaker", "Vote and keep the metadata, but leave leadership to others");
   s.text(f.replicas, "replicas", "N|auto",
          "Copies of everything in a new cluster; `dfs replicas` changes it later");
   s.flag(f.durableNames, "durable-names",
@@ -62,7 +65,7 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
   s.list(f.server.advertise, "advertise", "ADDR",
          "What others are told to call, if that is another address");
   s.text(f.http, "http", "ADDR", "Where the status pages are");
-  s.text(f.server.id, "id", "NAME", "Its name in logs and in the status");
+  s.text(f.server.id, "id", "NAME", "Its name in logs and in the status; with --join the host's");
   s.number(f.rootUid, "root-uid", "UID", "Owner of a new cluster's root");
   s.number(f.rootGid, "root-gid", "GID", "Group of a new cluster's root");
   s.text(f.log.level, "log-level", "LEVEL", "debug, info, warning or error");
@@ -79,6 +82,17 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
   for (auto& address : f.server.advertise) {
     auto wrong = wrongAddress(address.c_str());
     KJ_IF_MAYBE(why, wrong) return usage(why->cStr());
+  }
+  for (auto& address : f.server.join) {
+    auto source = parseClusterSource(address);
+    if (!source.wrong.empty()) return usage(source.wrong.c_str());
+    if (source.nameservers.size() != 1) return usage("--join takes HOST[:PORT] of a name server");
+    address = source.nameservers[0];
+  }
+  if (!f.server.join.empty()) {
+    if (f.server.create || f.createOnly) return usage("--create makes a new cluster and --join joins one: choose one");
+    char host[256] = "";
+    if (!s.given("id") && gethostname(host, sizeof host - 1) == 0) f.server.id = host;
   }
   if (f.replicas != "auto") {
     char* end = nullptr;
@@ -113,7 +127,7 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
 void becomeOwner(const Flags& f) {
   makeWayTo(f.data);
   // An empty directory may be the mount point of a disk that is missing.
-  if (!f.server.create && access((f.data + "/vote").c_str(), F_OK) != 0) return;
+  if (!f.server.create && f.server.join.empty() && access((f.data + "/vote").c_str(), F_OK) != 0) return;
   auto addresses = f.server.listen;
   addresses.push_back(f.http);
   becomeOwnerOfData({f.user, f.data, "vote", f.log.file, addresses});

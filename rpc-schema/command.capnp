@@ -63,6 +63,7 @@ struct NoteHolders {
   removed @1 :List(Holder);
   complete @2 :Bool;         # from here on every holder is noted before it is told
   struct Holder { ino @0 :UInt64; session @1 :UInt64; lock @2 :Bool; }
+  # A lock on inode 0: the client of that session does not follow the leader (NameServer.attach).
 }
 
 struct SetKeeping {

@@ -36,10 +36,10 @@ interface Group {
   watch @0 (known :UInt64) -> (state :GroupState);
   # Answered when the stamp differs from `known`.
 
-  join @1 (member :GroupMember, isNew :Bool, format :UInt32) -> (err :T.Errno, text :Text);
+  join @1 (member :GroupMember, isNew :Bool, format :UInt32, group :UInt64) -> (err :T.Errno, text :Text);
   # Adds the sender as a standby (isNew), or updates its name and addresses. format: the highest that it can read.
   # A new member replaces an unreachable one of the same name or address once it has caught up.
-  # EXIST: such a member is running. NO_ENT: it was removed. REFUSED: the group is full, or the sender too old.
+  # EXIST: such a member is running. NO_ENT: it was removed, or is of another group. REFUSED: the group is full, or the sender too old.
   remove @2 (member :UInt64, planOnly :Bool) -> (err :T.Errno, text :Text);
   # NO_ENT: no such member. BUSY: the rest would have no quorum, or it is the only one.
   # The leader hands over first and answers NOT_LEADER: ask the next one.
@@ -98,11 +98,14 @@ struct RaftPong {
   diskTrouble @6 :Bool;
   format @7 :UInt32;
   version @8 :Text;
+  heardLeader @9 :Bool;
 }
 
 interface RaftPeer {
-  # Calls that are addressed `to` another id are refused: members of a recovered group have new ids.
-  send @0 (from :GroupMember, to :UInt64, message :RaftMessage) -> ();
-  # In order per connection. `from` has addresses only in the first call of a connection: the receiver's log may not name the sender yet.
-  ping @1 (from :UInt64, to :UInt64, ping :RaftPing) -> (pong :RaftPong);
+  # Of one connection, on which calls keep their order.
+  hello @0 (group :UInt64, from :GroupMember, to :UInt64) -> ();
+  # The first call; throws unless the receiver is that member of that group. It carries addresses, because the receiver's log may not
+  # name the sender yet.
+  send @1 (message :RaftMessage) -> ();
+  ping @2 (ping :RaftPing) -> (pong :RaftPong);
 }

@@ -1,7 +1,7 @@
 #include "storaged/new_store.h"
 
 #include "common/launch.h"
-#include "common/peer.h"
+#include "common/leader_link.h"
 #include "common/retry.h"
 #include "common/task.h"
 #include "common/waiting.h"
@@ -20,7 +20,7 @@ Task<NewStore> ask(Env* env, NewStoreQuestion question) {
   auto told = co_await env->disk.remove(kNewStoreWord);
   if (told == Errno::OK) co_return NewStore::MAY_BEGIN;
 
-  Peer nameserver(*env, textsOf(question.nameservers));
+  LeaderLink nameserver(*env, question.nameservers);
   auto asked = nameserver.connected().then([&question](capnp::Capability::Client door) {
     auto registry = door.castAs<schema::NameDoor>().registryRequest().send().getRegistry();
     auto request = registry.newStoreRequest();

@@ -21,7 +21,7 @@ NameClient::NameClient(Env& env, NameClientOptions options, NameEvents& events)
     : env_(env),
       options_(kj::mv(options)),
       events_(events),
-      peer_(env, textsOf(options_.nameservers)),
+      leader_(env, options_.nameservers, options_.groupMemory),
       clock_(env.clock),
       memory_(env.clock, [this](InodeId ino) { events_.moved(ino); }),
       owned_(env, *this),
@@ -84,7 +84,7 @@ Task<void> NameClient::live() {
     auto tried = co_await attempt(kj::Promise<bool>(attachOnce()));
     KJ_IF_MAYBE(failure, tried.failure) {
       trouble_ = failure->getDescription().cStr();
-      peer_.disconnect();
+      leader_.disconnect();
       if (!mayRetry(*failure)) {
         if (attachCount_ == 0) {
           refused_ = kj::mv(*failure);
@@ -124,18 +124,9 @@ void NameClient::lost(uint64_t number) {
   if (number != attachCount_ || capability_ == nullptr) return;
   capability_ = nullptr;
   memory_.lost();
-  peer_.disconnect();
+  leader_.disconnect();
   broken_.wake();
   changed_.wake();
-}
-
-void NameClient::followHint(kj::StringPtr leader) {
-  if (leader.size() == 0) return;
-  std::vector<std::string> order{leader.cStr()};
-  for (auto& address : options_.nameservers) {
-    if (address != order[0]) order.push_back(address);
-  }
-  peer_.setAddresses(textsOf(order));
 }
 
 void NameClient::sessionHasEnded(kj::StringPtr how) {
@@ -159,7 +150,7 @@ void NameClient::sessionHasEnded(kj::StringPtr how) {
 }
 
 Task<bool> NameClient::attachOnce() {
-  auto bootstrap = co_await peer_.connected();
+  auto bootstrap = co_await leader_.connected();
   auto nameServer = bootstrap.castAs<schema::NameDoor>().nameServerRequest().send().getNameServer();
   memory_.attach();
   co_await memory_.kernelAsksAll();
@@ -171,6 +162,7 @@ Task<bool> NameClient::attachOnce() {
       kj::heap<CallbackServer>(events_, memory_, owned_, [this, era = era_]() { return era == era_ && !ending_; }));
   request.setHost(options_.host.c_str());
   request.setOwnsDirectories(true);
+  request.setFollowsLeader(true);
   // For people; of a long path its end says more.
   auto& what = options_.what;
   bool fits = what.size() <= kWhatBytesMax;
@@ -190,8 +182,7 @@ Task<bool> NameClient::attachOnce() {
     case Errno::OK:
       break;
     case Errno::NOT_LEADER:
-      peer_.disconnect();
-      followHint(answer.getLeader());
+      leader_.disconnect();
       co_return false;
     case Errno::STALE:
       if (fresh_) {
@@ -441,7 +432,7 @@ std::string NameClient::describe() {
   text += ",\"contradicted\":" + std::to_string(ahead_.contradicted());
   text += ",\"mutationsInFlight\":" + std::to_string(window_.underWay());
   text += ",\"trouble\":\"";
-  for (char c : trouble_.empty() ? std::string(peer_.lastError().cStr()) : trouble_) {
+  for (char c : trouble_.empty() ? leader_.lastError() : trouble_) {
     if (c == '"' || c == '\\') text += '\\';
     if (static_cast<unsigned char>(c) >= 0x20) text += c;
   }

@@ -12,9 +12,9 @@
 
 #include "common/env.h"
 #include "common/file_lock.h"
+#include "common/leader_link.h"
 #include "common/limits.h"
 #include "common/moment.h"
-#include "common/peer.h"
 #include "common/retry.h"
 #include "common/task.h"
 #include "common/view.h"
@@ -69,6 +69,7 @@ struct NameClientOptions {
   schema::Names names = schema::Names::AS_THE_CLUSTER;
   std::atomic<uint64_t>* sessionAt = nullptr;
   // Where the session's number is kept for whoever outlives this process, if anywhere; 0: it has ended.
+  GroupMemory groupMemory = {};
 };
 
 struct Applied {
@@ -242,7 +243,6 @@ class NameClient final : private kj::TaskSet::ErrorHandler {
   void setSession(uint64_t id);
   void lost(uint64_t number);
   void sessionHasEnded(kj::StringPtr how);
-  void followHint(kj::StringPtr leader);
   void extendLease(uint64_t sentMs, uint32_t leaseMs);
   void takeView(schema::View::Reader view);
   void taskFailed(kj::Exception&& exception) override;
@@ -250,7 +250,7 @@ class NameClient final : private kj::TaskSet::ErrorHandler {
   Env& env_;
   const NameClientOptions options_;
   NameEvents& events_;
-  Peer peer_;
+  LeaderLink leader_;
 
   SessionId session_;
   bool fresh_ = true;  // this session's id was never answered

@@ -39,7 +39,8 @@ std::string pathOf(const std::vector<std::string>& parts, size_t count) {
 Client::Client(Env& env, VfsOptions options)
     : env_(env),
       options_(kj::mv(options)),
-      names_(env, {options_.nameservers, options_.host, options_.what, options_.names, options_.sessionAt}, *this),
+      names_(env, {options_.nameservers, options_.host, options_.what, options_.names, options_.sessionAt,
+                   options_.groupMemory}, *this),
       storage_(env, names_),
       ahead_(names_.memory(), storage_),
       window_(env.clock),

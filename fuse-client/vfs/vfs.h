@@ -16,6 +16,7 @@
 #include "common/capabilities.h"
 #include "common/env.h"
 #include "common/file_lock.h"
+#include "common/leader_link.h"
 #include "common/outcome.h"
 #include "common/view.h"
 
@@ -178,6 +179,7 @@ struct VfsOptions {
   bool recoversWork = false;
   // What an ended session had not committed is repeated by the next (S8). Not for clients that sync before they report success.
   std::string snapName = kSnapName;            // under which history is shown; empty: it is not
+  GroupMemory groupMemory = {};
 };
 
 using FileHandle = uint64_t;  // an open file; never 0

@@ -6,6 +6,7 @@
 #include "common/env.h"
 #include "common/task.h"
 #include "nameserver/admin/damage_audit.h"
+#include "nameserver/admin/group_status.h"
 #include "nameserver/backup/backups.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/replicator.h"
@@ -22,9 +23,8 @@
 namespace dfs {
 
 struct AdminOptions {
-  std::string id;                                       // of this name server
-  std::string http;                                     // where its status pages are, or empty
-  std::function<std::vector<std::string>()> addresses;  // where others call it
+  std::string id;  // of this name server
+  std::function<GroupFacts()> group;
 };
 
 class Admin {

@@ -22,13 +22,6 @@ using Json = nlohmann::ordered_json;
 constexpr size_t kSessionsShown = 1000;
 constexpr size_t kStoresShown = 4096;
 
-std::string sinceText(Env& env, uint64_t sinceMs) {
-  auto time = env.clock.wallTime();
-  auto now = env.clock.bootMs();
-  if (sinceMs < now) time.sec -= static_cast<int64_t>((now - sinceMs) / 1000);
-  return isoTime(time.sec);
-}
-
 Json timeJson(int64_t sec) {
   return sec == 0 ? Json() : Json(isoTime(sec));
 }
@@ -233,7 +226,7 @@ Json recallsJson(Env& env, Sessions& sessions) {
                    {"path", r.path},
                    {"holder", r.recall.holder.value},
                    {"host", r.host},
-                   {"since", sinceText(env, r.recall.sinceMs)},
+                   {"since", sinceText(env.clock, r.recall.sinceMs)},
                    {"sent", r.recall.sent},
                    {"waitsFor", r.recall.waitsFor},
                    {"fencing", r.fencing},
@@ -267,6 +260,7 @@ std::vector<HealthSentence> Admin::health() {
   for (auto& s : sessions_.health()) sentences.push_back(s);
   putBack(env_, queries_, sentences);
   backups_.addHealth(sentences);
+  addGroupHealth(options_.group(), sentences);
   damage_.amendHealth(sentences);
   auto log = replicator_.status();
   if (log.full) {
@@ -287,21 +281,7 @@ std::vector<HealthSentence> Admin::health() {
 
 std::string Admin::statusJson() {
   auto& view = cluster_.view();
-  auto sentences = health();
-  Json issues = Json::array(), notices = Json::array();
-  bool critical = false;
-  for (auto& s : sentences) {
-    critical = critical || s.critical;
-    auto& listed = s.notice ? notices : issues;
-    listed.push_back({{"code", s.code},
-                      {"critical", s.critical},
-                      {"what", s.what},
-                      {"effect", s.effect},
-                      {"since", s.sinceSec != 0 ? isoTime(s.sinceSec) : sinceText(env_, s.sinceMs)},
-                      {"doing", s.doing},
-                      {"advice", s.advice}});
-  }
-  auto log = replicator_.status();
+  auto group = options_.group();
   auto chains = countChains(view, queries_);
   auto counts = queries_.counts();
   auto [bad, lost] = badBlocks(cluster_);
@@ -318,20 +298,9 @@ std::string Admin::statusJson() {
                  {"version", versionText()},
                  {"cluster", cluster},
                  {"ready", cluster_.ready() && sessions_.serving()},
-                 {"health",
-                  {{"state", issues.empty() ? "ok"
-                             : critical     ? "critical"
-                                            : "warn"},
-                   {"issues", issues},
-                   {"notices", notices}}},
-                 {"nameservers", Json::array({{{"id", options_.id},
-                                               {"leading", log.leading},
-                                               {"term", log.term},
-                                               {"applied", log.appliedIndex},
-                                               {"durable", log.durableAppliedIndex},
-                                               {"logBytes", log.logBytes},
-                                               {"http", options_.http},
-                                               {"addresses", options_.addresses()}}})},
+                 {"health", healthJson(env_.clock, health())},
+                 {"nameservers", nameserversJson(group)},
+                 {"group", groupJson(group)},
                  {"stores", storesJson(view, cluster_)},
                  {"chains",
                   {{"total", chains.total},
@@ -356,7 +325,7 @@ std::string Admin::statusJson() {
 
 std::string Admin::metrics() {
   MetricsWriter out;
-  auto log = replicator_.status();
+  addGroupMetrics(options_.group(), out);
   auto counts = queries_.counts();
   auto chains = countChains(cluster_.view(), queries_);
   auto space = cluster_.space();
@@ -364,11 +333,6 @@ std::string Admin::metrics() {
   auto gauge = [&out](const char* name, const char* help, uint64_t value) {
     out.gauge(name, help, static_cast<double>(value));
   };
-  gauge("dfs_nameserver_leading", "1 while this server leads", log.leading ? 1 : 0);
-  gauge("dfs_nameserver_term", "Term of the log", log.term);
-  gauge("dfs_nameserver_applied_index", "Last applied entry", log.appliedIndex);
-  gauge("dfs_nameserver_durable_index", "Last entry that the store keeps", log.durableAppliedIndex);
-  gauge("dfs_nameserver_log_bytes", "Bytes of the log", log.logBytes);
   gauge("dfs_nameserver_inodes", "Inodes", counts.inodes);
   gauge("dfs_nameserver_orphans", "Removed inodes that somebody may still use", counts.orphans);
   gauge("dfs_nameserver_reclaim_blocks", "Freed blocks not yet deleted", counts.reclaimBlocks);

@@ -5,7 +5,7 @@
 #include "common/versions.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/store.h"
-#include "nameserver/raft/raft_replicator.h"
+#include "nameserver/raft/offline_log.h"
 
 #include <capnp/serialize-packed.h>
 
@@ -60,7 +60,7 @@ class Frames {
   uint64_t offset_ = 0, sum_ = 0;
 };
 
-bool readPiece(Bytes body, DumpInfo& info, Kv* into) {
+bool readPiece(Bytes body, DumpInfo& info, Kv* into, LogPosition* position = nullptr) {
   // False: it was the last.
   kj::ArrayInputStream bytes(body);
   capnp::PackedMessageReader message(bytes);
@@ -76,6 +76,11 @@ bool readPiece(Bytes body, DumpInfo& info, Kv* into) {
   } else if (piece.isEnd()) {
     info.timeSec = piece.getEnd().getTime();
     info.inodes = piece.getEnd().getInodes();
+    auto at = piece.getEnd().getPosition();
+    if (position != nullptr) {
+      *position = {at.getIndex(), at.getTerm(), at.getConfigurationIndex(),
+                   kj::heapArray(at.getConfiguration())};
+    }
   } else if (piece.isRecords() && into != nullptr) {
     for (auto record : piece.getRecords()) {
       auto table = static_cast<KvTable>(record.getTable());
@@ -94,6 +99,10 @@ Task<void> commit(Kv& kv) {
   if (err != Errno::OK) {
     KJ_FAIL_REQUIRE("the disk has no room for the names");
   }
+}
+
+Task<void> commitIfDue(Kv* kv, bool moreFollows) {
+  if (kv != nullptr && (!moreFollows || kv->uncommittedBytes() >= kCommitBytes)) co_await commit(*kv);
 }
 
 }  // namespace
@@ -144,6 +153,13 @@ kj::Array<kj::byte> DumpWriter::next() {
       auto end = piece.initEnd();
       end.setTime(clock_.wallTime().sec);
       end.setInodes(queries.counts().inodes);
+      if (!position_) return;
+      auto position = position_();
+      auto at = end.initPosition();
+      at.setIndex(position.index);
+      at.setTerm(position.term);
+      at.setConfigurationIndex(position.configurationIndex);
+      at.setConfiguration(position.configuration);
     });
   }
   return out.releaseAsArray();
@@ -154,10 +170,22 @@ Task<DumpInfo> readDump(kj::InputStream& in, Kv* into) {
   DumpInfo info;
   for (bool more = true; more;) {
     more = readPiece(frames.next(), info, into);
-    if (into != nullptr && (!more || into->uncommittedBytes() >= kCommitBytes))
-      co_await commit(*into);
+    co_await commitIfDue(into, more);
   }
   co_return info;
+}
+
+Task<LogPosition> readSnapshot(DiskFile& file, Kv* into) {
+  DumpInfo info;
+  LogPosition position;
+  auto read = readFrames(file, [&info, &position, into](Bytes body) -> kj::Promise<void> {
+    return commitIfDue(into, readPiece(body, info, into, &position));
+  });
+  bool intact = co_await kj::mv(read);
+  KJ_REQUIRE(intact && position.index != 0,
+             "the snapshot of the metadata on this disk is damaged; check the disk, empty the data "
+             "directory and start with --join");
+  co_return kj::mv(position);
 }
 
 Task<DumpInfo> loadNames(Env& env, kj::InputStream& in) {

@@ -7,6 +7,7 @@
 #include "common/task.h"
 #include "nameserver/backup/scanned_kv.h"
 #include "nameserver/meta/block_uses.h"
+#include "nameserver/raft/raft_log.h"
 
 #include <kj/io.h>
 #include <kj/vector.h>
@@ -23,8 +24,10 @@ struct DumpInfo {
 
 class DumpWriter {
  public:
-  DumpWriter(ScannedKv& kv, Clock& clock, ChainEpochs epochs = {})
-      : kv_(kv), clock_(clock), epochs_(kj::mv(epochs)), scan_(kv) {}
+  DumpWriter(ScannedKv& kv, Clock& clock, ChainEpochs epochs = {},
+             std::function<LogPosition()> position = {})
+      : kv_(kv), clock_(clock), epochs_(kj::mv(epochs)), position_(kj::mv(position)), scan_(kv) {}
+  // position: of the last applied entry, in a snapshot for a member of the group.
 
   kj::Array<kj::byte> next();
   // The work of about a millisecond, less than kWriteBytesMax. Empty: that was all. Throws as KvScan::next().
@@ -36,6 +39,7 @@ class DumpWriter {
   ScannedKv& kv_;
   Clock& clock_;
   const ChainEpochs epochs_;
+  const std::function<LogPosition()> position_;
   KvScan scan_;
   bool begun_ = false;
   uint64_t sum_ = 0;
@@ -43,6 +47,9 @@ class DumpWriter {
 
 Task<DumpInfo> readDump(kj::InputStream& in, Kv* into);
 // `into` is committed; null: the backup is only checked. Throws with a sentence if it is damaged, cut, too new, or no backup.
+
+Task<LogPosition> readSnapshot(DiskFile& file, Kv* into);
+// The same for a backup with its position in the log.
 
 Task<DumpInfo> loadNames(Env& env, kj::InputStream& in);
 // Makes a name server's data of it. The log comes last: without it no name server starts there. REQUIRES: env.disk is empty.

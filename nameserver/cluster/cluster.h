@@ -28,6 +28,8 @@ struct ClusterOptions {
   // The first chains are made when so many daemons are in: then all of them get their share (N5).
   uint64_t replaceAfterMs = 60'000;
   // A store that is away for so long gets its copies made anew on others (H2); 0: never.
+  uint64_t predecessorMs = 0;
+  // bootMs: no store has a right to serve that began later (S10). 0: this is a cold start, after which stores get more time (C5).
 };
 
 struct HealthSentence {

@@ -59,7 +59,6 @@ class ClusterParts final : public Cluster {
   Witnesses witnesses_;
   NodeBook book_;
   Proposer proposer_;
-  SharedConfirm confirm_;
   Membership membership_;
   Reclaim reclaim_;
   kj::Own<Leash> leash_;

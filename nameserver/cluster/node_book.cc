@@ -9,8 +9,16 @@ constexpr uint64_t kAllHaveAskedMs = 2'500;
 // Stores ask each other in rounds of their own (storaged/chain/links.h): the first report alone does not tell whose fault a cut is.
 constexpr uint64_t kLeaseOverMs = kNodeLeaseMs * (1000 + kDriftPerMille) / 1000 + kLeaseMarginMs;
 static_assert(kInDoubtMs >= 4 * kBeatMs && kLeaseOverMs > kInDoubtMs);
+constexpr uint64_t kFindsLeaderMs = 1'500;
 
 }  // namespace
+
+NodeBook::NodeBook(Clock& clock, uint64_t predecessorMs)
+    : clock_(clock),
+      startMs_(clock.bootMs()),
+      unheardGoneMs_(predecessorMs == 0
+                         ? startMs_ + kNodesSettleMs
+                         : kj::max(predecessorMs + kLeaseOverMs, startMs_ + kFindsLeaderMs)) {}
 
 const Heard* NodeBook::find(NodeId node) const {
   auto found = heard_.find(node);
@@ -21,7 +29,7 @@ Presence NodeBook::presence(const NodeInfo& node) const {
   auto heard = find(node.id);
   if (heard == nullptr || heard->lastBeatMs == 0) {
     if (!node.online) return Presence::GONE;
-    bool settled = clock_.bootMs() - startMs_ >= kNodesSettleMs;
+    bool settled = clock_.bootMs() >= kj::max(unheardGoneMs_, deafUntilMs_);
     return settled ? Presence::GONE : Presence::UNKNOWN;
   }
   if (heard->registration == 0 || !heard->broken.empty()) return Presence::GONE;

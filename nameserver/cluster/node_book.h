@@ -4,7 +4,8 @@
 // Thread: the loop's. Owner: the cluster. Invariants:
 //   1. A daemon is GONE only kNodeSilentMs after its last beat, or (its connection broken) when the
 //      lease that the beat gave it must be over; one never heard of, kNodesSettleMs after this
-//      server's start, unless an earlier leader had already written that it is offline.
+//      server's start, unless an earlier leader had already written that it is offline. After a failover: when its
+//      lease from the earlier leader is over, and it has had time to find this one.
 //   2. Whoever was found GONE has lost its registration: it beats in vain until it registers anew.
 //   3. A daemon whose disk is older than the one that served (C11) counts as GONE until it is let in.
 
@@ -65,7 +66,7 @@ struct Heard {
 
 class NodeBook {
  public:
-  explicit NodeBook(Clock& clock) : clock_(clock), startMs_(clock.bootMs()) {}
+  explicit NodeBook(Clock& clock, uint64_t predecessorMs = 0);  // as in ClusterOptions
   KJ_DISALLOW_COPY(NodeBook);
 
   Presence presence(const NodeInfo& node) const;
@@ -98,6 +99,7 @@ class NodeBook {
  private:
   Clock& clock_;
   const uint64_t startMs_;
+  const uint64_t unheardGoneMs_;  // bootMs
   uint64_t deafUntilMs_ = 0;
   uint64_t lastRegistration_ = 0;
   std::map<NodeId, Heard> heard_;  // at most kNodesMax

@@ -1,5 +1,5 @@
 #pragma once
-// Commands of the name server itself, and confirmations of leadership shared by all who wait (S4).
+// Commands of the name server itself.
 //
 // Thread: the loop's. Owner: the cluster.
 
@@ -23,24 +23,6 @@ class Proposer {
  private:
   Env& env_;
   Replicator& replicator_;
-};
-
-class SharedConfirm {
-  // One round serves all that came before it began.
- public:
-  explicit SharedConfirm(Replicator& replicator) : replicator_(replicator) {}
-  KJ_DISALLOW_COPY(SharedConfirm);
-
-  kj::Promise<void> confirm();
-  // Replicator::confirm() by a round that begins after this call.
-
- private:
-  Task<void> round(kj::Promise<void> before);
-
-  Replicator& replicator_;
-  bool running_ = false;
-  kj::Maybe<kj::ForkedPromise<void>> current_;  // the round that runs, or the last
-  kj::Maybe<kj::ForkedPromise<void>> next_;     // the one that begins when that has ended
 };
 
 }  // namespace dfs

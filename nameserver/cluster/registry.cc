@@ -126,7 +126,7 @@ class RegistrationServer final : public schema::Registration::Server {
 
   kj::Promise<void> confirm() {
     KJ_IF_MAYBE(ends, leash_->ends()) {
-      return ends->confirm.confirm();
+      return ends->replicator.confirm();
     }
     return kj::READY_NOW;
   }
@@ -271,6 +271,10 @@ class RegistryServer final : public schema::Registry::Server {
 
 schema::Registry::Client newRegistry(kj::Own<Leash> leash, Origin caller) {
   return kj::heap<RegistryServer>(kj::mv(leash), caller);
+}
+
+schema::Registry::Client newLeaderlessRegistry() {
+  return newRegistry(kj::refcounted<Leash>(), Origin::HERE);
 }
 
 }  // namespace dfs

@@ -16,10 +16,11 @@ class Leash final : public kj::Refcounted {
   struct Ends {
     Membership& membership;
     NodeBook& book;
-    SharedConfirm& confirm;
+    Replicator& replicator;
     ClusterState& state;
     Witnesses& witnesses;
   };
+  Leash() = default;
   explicit Leash(Ends ends) : ends_(ends) {}
   void cut() { ends_ = nullptr; }
   kj::Maybe<Ends&> ends() { return ends_; }
@@ -30,5 +31,6 @@ class Leash final : public kj::Refcounted {
 
 schema::Registry::Client newRegistry(kj::Own<Leash> leash, Origin caller);
 // For one caller. A daemon on another machine must name an address at which it can be called from here.
+schema::Registry::Client newLeaderlessRegistry();  // answers NOT_LEADER
 
 }  // namespace dfs

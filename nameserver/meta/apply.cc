@@ -5,6 +5,7 @@
 // comes from no live session, executes nothing.
 
 #include "common/limits.h"
+#include "nameserver/meta/holders.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/state_machine.h"
 #include "nameserver/meta/upgrade.h"
@@ -23,8 +24,11 @@ Errno dispatch(Context& c, schema::Command::Reader command, Answer& out) {
       return Errno::OK;
     case Do::CREATE_CLUSTER:
       return applyCreateCluster(c, what.getCreateCluster());
-    case Do::CREATE:
-      return applyCreate(c, what.getCreate(), out);
+    case Do::CREATE: {
+      auto err = applyCreate(c, what.getCreate(), out);
+      if (err == Errno::OK && what.getCreate().getHeld()) addHolder(c.store, {out.ino, c.client});
+      return err;
+    }
     case Do::LINK:
       return applyLink(c, what.getLink(), out);
     case Do::UNLINK:
@@ -73,6 +77,10 @@ Errno dispatch(Context& c, schema::Command::Reader command, Answer& out) {
       return applyExpire(c, what.getExpire(), out);
     case Do::PURGE:
       return applyPurge(c, what.getPurge(), out);
+    case Do::RAISE_FORMAT:
+      return applyRaiseFormat(c.store, what.getRaiseFormat());
+    case Do::NOTE_HOLDERS:
+      return applyNoteHolders(c.store, what.getNoteHolders());
   }
   KJ_FAIL_REQUIRE("the log holds a command that this version does not know",
                   (unsigned)what.which());

@@ -41,8 +41,9 @@ enum class Table : uint8_t {
   EXPIRY = 22,     // directory of a rule, until, ino: the entries under it, oldest first
   KEEP = 23,       // directory: its rule
   REMOVAL = 24,    // process, until, ino: an entry of PAST for a long-lived name that it deleted
+  HOLDER = 25,     // ino -> who may hold its lease; ino, session: it may hold a lock there (S9)
 };
-inline constexpr uint8_t kTables = 25;
+inline constexpr uint8_t kTables = 26;
 static_assert(kTables <= kKvTablesMax);
 
 inline KvTable kvTable(Table table) {
@@ -58,7 +59,8 @@ enum class MetaKey : uint64_t {
   LOADED = 6,
   PAST = 7,
   GRACE = 8,
-  BACKUP_EPOCH = 9  // followed by a chain
+  BACKUP_EPOCH = 9,  // followed by a chain
+  HOLDERS_COMPLETE = 10
 };
 enum class RangeKind : uint64_t { INODES = 0, BLOCKS = 1 };
 

@@ -77,6 +77,14 @@ struct ClusterInfo {
   uint8_t replicas;  // 0: auto
   uint32_t blockBytes;
   bool delaysNames = false;  // they may be on the disk a second after the answer
+  uint32_t format = 0;       // of the store (upgrade.cc)
+};
+
+struct Holder {
+  // A session that may hold the lease of an inode, or a lock on it (S9).
+  InodeId ino;
+  SessionId session;
+  bool lock = false;
 };
 
 struct Counts {
@@ -125,6 +133,9 @@ class Queries {
   std::vector<SessionId> unfencedSessions();  // those of them that may still write (C3)
   std::vector<std::pair<BlockId, BlockId>> blockRanges(SessionId id);
   // What it was given, first and last of each range, in order.
+  std::vector<Holder> holders();
+  bool holdersComplete();              // no lease or lock is held that holders() does not list
+  SessionId leaseHolder(InodeId ino);  // as noted; 0: nobody
 
   bool isOrphan(InodeId ino);
   bool isUnnamed(InodeId ino);                                    // an orphan that never had a name

@@ -23,7 +23,7 @@ SessionInfo infoOf(SessionId id, meta::SessionRecord record) {
 kj::Maybe<ClusterInfo> Queries::cluster() {
   auto record = Store(kv_).cluster();
   KJ_IF_MAYBE(c, record) {
-    return ClusterInfo{c->uuid, c->replicas, c->blockBytes, c->delaysNames};
+    return ClusterInfo{c->uuid, c->replicas, c->blockBytes, c->delaysNames, c->format()};
   }
   return nullptr;
 }

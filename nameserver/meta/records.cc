@@ -257,14 +257,16 @@ RangeRecord RangeRecord::decode(Bytes value) {
 }
 
 RecordBytes ClusterRecord::encode() const {
-  auto withPast = hasGrace ? kNameStoreFormat : kNameStoreFormatWithoutGrace;
-  return Writer(hasPast ? withPast : kNameStoreFormatWithoutPast)
-      .u64(uuid.high)
-      .u64(uuid.low)
-      .u8(replicas)
-      .u32(blockBytes)
-      .u8(delaysNames)
-      .done();
+  Writer w(format());
+  w.u64(uuid.high).u64(uuid.low).u8(replicas).u32(blockBytes).u8(delaysNames);
+  if (raisedFormat != 0) w.u8(hasPast).u8(hasGrace);
+  return w.done();
+}
+
+uint32_t ClusterRecord::format() const {
+  if (raisedFormat != 0) return raisedFormat;
+  if (!hasPast) return kNameStoreFormatWithoutPast;
+  return hasGrace ? kNameStoreFormatWithGrace : kNameStoreFormatWithoutGrace;
 }
 
 ClusterRecord ClusterRecord::decode(Bytes value) {
@@ -277,6 +279,11 @@ ClusterRecord ClusterRecord::decode(Bytes value) {
   if (!r.atEnd()) c.delaysNames = r.u8() != 0;  // made without it
   c.hasPast = formatOf(value) > kNameStoreFormatWithoutPast;
   c.hasGrace = formatOf(value) > kNameStoreFormatWithoutGrace;
+  if (formatOf(value) >= kNameStoreFormatOfGroups) {
+    c.raisedFormat = formatOf(value);
+    c.hasPast = r.u8() != 0;
+    c.hasGrace = r.u8() != 0;
+  }
   r.end();
   return c;
 }

@@ -173,9 +173,11 @@ struct ClusterRecord {
   uint8_t replicas = 0;
   uint32_t blockBytes = 0;
   bool delaysNames = false;  // not in version 1
-  bool hasPast = false;      // it is of version 3 or later
-  bool hasGrace = false;     // of version 4
+  bool hasPast = false;      // version 3 or 4; a field from 5 on
+  bool hasGrace = false;     // version 4; likewise
+  uint32_t raisedFormat = 0;  // 5 or more, by a command; 0: the two above decide
 
+  uint32_t format() const;
   RecordBytes encode() const;
   static ClusterRecord decode(Bytes value);
   static uint32_t formatOf(Bytes value) { return value[0]; }

@@ -7,6 +7,8 @@
 //      until then the program from before can be started again.
 //   4: its past has a grace period, and records of newer versions. A program that does not know of it would apply the log differently.
 //      The first term of a name server that has one makes format 3 so.
+//   5: may belong to a group of name servers, and notes who holds leases and locks. From here on only a command raises the format, which the
+//      leader proposes when every member can read it. Until then a newer program must apply the log exactly as the older ones do.
 //
 // A crash leaves the old form, or the new one: nothing is committed in between, and each step may be done again.
 
@@ -45,6 +47,18 @@ void upgrade(Store& store) {
   if (format >= kNameStoreFormatWithoutPast) return;
   rekeyBlocks(store);
   store.putMeta(MetaKey::CLUSTER, KJ_ASSERT_NONNULL(store.cluster()));
+}
+
+Errno applyRaiseFormat(Store& store, uint32_t format) {
+  if (format < kNameStoreFormatOfGroups) return Errno::INVAL;
+  if (format > kNameStoreFormat) {
+    refuseTooNew("the metadata of this cluster", format, kNameStoreFormat,
+                 "install the dfs-nameserver that the other members run");
+  }
+  auto cluster = KJ_ASSERT_NONNULL(store.cluster());
+  cluster.raisedFormat = kj::max(cluster.raisedFormat, format);
+  store.putMeta(MetaKey::CLUSTER, cluster);
+  return Errno::OK;
 }
 
 }  // namespace dfs::meta

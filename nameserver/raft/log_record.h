@@ -27,7 +27,7 @@ enum class RecordType : uint32_t {
   BARRIER = 2,
   CHANGE = 3,
   SEGMENT = 16,  // the first of each file; body: SegmentBody
-  TRUNCATE = 17  // entries above `index` are no longer part of the log
+  TRUNCATE = 17  // entries above `index` are no longer part of the log; body: as of SEGMENT
 };
 
 struct RecordHeader {

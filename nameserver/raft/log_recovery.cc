@@ -62,10 +62,13 @@ struct RaftLog::Scan {
         }
         break;
       case RecordType::TRUNCATE:
-        if (h.index > last || h.index + 1 < log.firstIndex_) {
+        if (h.index > last || record.body.size() < 8) {
           damaged(offset, "a truncation's index is wrong", h.index);
         }
-        while (log.lastIndex() > h.index) log.entries_.pop_back();
+        while (log.lastIndex() > h.index && !log.entries_.empty()) log.entries_.pop_back();
+        log.rebaseSegments(h, record.body);
+        // It may reach into a segment that has been cut off since.
+        log.startAt(log.segments_.front());
         log.forgetConfigurationsAbove(h.index);
         break;
       default:
@@ -80,15 +83,10 @@ struct RaftLog::Scan {
     auto& h = record.header;
     auto& segment = log.segments_.back();
     if (record.body.size() < 8) damaged(0, "a segment's first record is too short", h.index);
-    segment.indexBefore = segment.indexMax = h.index;
-    segment.termBefore = h.term;
-    segment.configurationIndex = segmentConfigurationIndex(record.body);
-    segment.configuration = kj::heapArray(Bytes(record.body).slice(8, record.body.size()));
+    segment.indexMax = h.index;
+    startSegmentAt(segment, h, record.body);
     if (first) {
-      log.firstIndex_ = h.index + 1;
-      log.termBefore_ = h.term;
-      log.configurationIndex_ = segment.configurationIndex;
-      log.configuration_ = kj::heapArray<kj::byte>(segment.configuration.asPtr());
+      log.startAt(segment);
     } else if (h.index != log.lastIndex()) {
       damaged(0, "a segment does not follow the one before", h.index);
     }

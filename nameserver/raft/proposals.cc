@@ -30,21 +30,17 @@ kj::Promise<OutcomeMessage> RaftReplicator::propose(CommandMessage command, Dura
   bool needed = when != Durable::ANSWERED && needsRoom(reader);
   KJ_REQUIRE(bytes + kEntryOverhead <= options_.entryBytesMax, "a command that fits no entry",
              bytes);
-  return enqueue(kj::mv(command), bytes, needed, when);
-}
-
-kj::Promise<OutcomeMessage> RaftReplicator::enqueue(CommandMessage command, size_t bytes,
-                                                    bool needsRoom, Durable when) {
   if (failure_ != nullptr || stopping_ || leadTerm_ == 0) {
     return KJ_EXCEPTION(DISCONNECTED, "this name server does not lead");
   }
   if (waiting_.size() >= options_.waitingMax) {
     return KJ_EXCEPTION(OVERLOADED, "too many commands wait for the log");
   }
-  if (needsRoom && belowReserve()) return refusal(Errno::NO_SPACE);
+  // Where another member has room, that one is about to take over.
+  if (needed && belowReserve() && successor() == 0) return refusal(Errno::NO_SPACE);
   auto paf = kj::newPromiseAndFulfiller<OutcomeMessage>();
-  waiting_.push_back({kj::mv(command), bytes, needsRoom, when, kj::mv(paf.fulfiller)});
-  if (needsRoom) ++roomNeeded_;
+  waiting_.push_back({kj::mv(command), bytes, needed, when, kj::mv(paf.fulfiller)});
+  if (needed) ++roomNeeded_;
   wake();
   return kj::mv(paf.promise);
 }
@@ -67,12 +63,14 @@ bool RaftReplicator::belowReserve() {
 
 bool RaftReplicator::mayBeSyncedLater() {
   // A commit that begins makes an entry behind it wait, so that what it holds is in the log.
-  return !commitBegins_ && raftCoreVoters(core_) == 1 && log_->unsyncedBytes() < kUnsyncedBytesMax;
+  // Never in a group: a member that lost what it had acknowledged could help to replace an applied entry.
+  return !commitBegins_ && configuration_.members.size() == 1 &&
+         log_->unsyncedBytes() < kUnsyncedBytesMax;
 }
 
 bool RaftReplicator::canSubmit() {
-  return !waiting_.empty() && leadTerm_ != 0 && persisting_ == 0 &&
-         tail_.size() < kUncommittedEntriesMax;
+  return !waiting_.empty() && leadTerm_ != 0 && persisting_ == 0 && !transferring_ &&
+         !raftCoreTransfers(core_) && tail_.size() < kUncommittedEntriesMax;
 }
 
 Task<void> RaftReplicator::submit() {
@@ -132,25 +130,19 @@ Task<void> RaftReplicator::refuseWithoutRoom() {
 
 kj::Array<kj::byte> RaftReplicator::takeBatch(
     kj::Vector<kj::Own<kj::PromiseFulfiller<OutcomeMessage>>>* proposals) {
-  // As many as fit into one entry, in order. confirm()'s places add no command; they go behind.
+  // As many as fit into one entry, in order.
   submittedWhen_ = Durable::SOON;
   size_t bytes = kEntryOverhead;
   kj::Vector<CommandMessage> commands;
-  kj::Vector<kj::Own<kj::PromiseFulfiller<OutcomeMessage>>> places;
   while (!waiting_.empty() && bytes + waiting_.front().bytes <= options_.entryBytesMax) {
     auto p = kj::mv(waiting_.front());
     waiting_.pop_front();
     bytes += p.bytes;
     if (p.needsRoom) --roomNeeded_;
     if (p.when == Durable::NOW) submittedWhen_ = Durable::NOW;
-    if (p.command.get() == nullptr) {
-      places.add(kj::mv(p.done));
-    } else {
-      commands.add(kj::mv(p.command));
-      proposals->add(kj::mv(p.done));
-    }
+    commands.add(kj::mv(p.command));
+    proposals->add(kj::mv(p.done));
   }
-  for (auto& place : places) proposals->add(kj::mv(place));
   capnp::MallocMessageBuilder message(static_cast<uint32_t>(bytes / sizeof(capnp::word) + 8));
   auto list =
       message.initRoot<schema::Entry>().initCommands(static_cast<uint32_t>(commands.size()));
@@ -165,16 +157,11 @@ kj::Promise<void> RaftReplicator::confirm() {
   if (failure_ != nullptr || stopping_ || leadTerm_ == 0) {
     return KJ_EXCEPTION(DISCONNECTED, "this name server does not lead");
   }
-  if (raftCoreVoters(core_) > 1) {
-    // A place in the log behind everything committed before: applied, it proves both.
-    return enqueue(CommandMessage(), 0, false, Durable::NOW).ignoreResult();
-  }
-  // Nobody else can have led. What was committed before the call has been applied, but for the time
-  // before the first entry of this term.
-  if (ownTermIndex_ != 0) return kj::READY_NOW;
+  // Nothing is answered before it is applied here, so only the entries of earlier terms have to be waited for.
+  if (ownTermIndex_ != 0) return pings_.round();
   auto paf = kj::newPromiseAndFulfiller<void>();
   confirms_.add(kj::mv(paf.fulfiller));
-  return kj::mv(paf.promise);
+  return paf.promise.then([this]() { return pings_.round(); });
 }
 
 void RaftReplicator::rejectWaiting(kj::Exception exception) {

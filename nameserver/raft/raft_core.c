@@ -14,6 +14,7 @@ struct RaftCore {
   uint64_t commit;
   uint64_t applied;
   uint64_t ledTerm;  // the last term in which this server led
+  uint64_t heardMs;  // the last append of a leader
   char problem[160];
 };
 
@@ -87,7 +88,7 @@ static bool fillEntries(const struct raft_update* from, RaftCoreUpdate* update) 
   return true;
 }
 
-static void fillMessage(const struct raft_message* m, RaftCoreMessage* out) {
+static void fillMessage(const RaftCore* core, const struct raft_message* m, RaftCoreMessage* out) {
   out->type = m->type;
   out->peer = m->server_id;
   switch (m->type) {
@@ -122,6 +123,8 @@ static void fillMessage(const struct raft_message* m, RaftCoreMessage* out) {
       out->preVote = m->request_vote_result.pre_vote;
       out->features = m->request_vote_result.features;
       out->capacity = m->request_vote_result.capacity;
+      // Guard: a refused pre-vote tells the higher term, or a member with a longer log and a lower term would never be elected.
+      if (!out->granted && out->term < raftCoreTerm(core)) out->term = raftCoreTerm(core);
       break;
     case RAFT_INSTALL_SNAPSHOT:
       out->version = m->install_snapshot.version;
@@ -168,6 +171,29 @@ static int check(RaftCore* core, const RaftCoreUpdate* update) {
   return RAFT_CORE_OK;
 }
 
+static int copyConfiguration(const struct raft_configuration* from, struct raft_configuration* to) {
+  raft_configuration_init(to);
+  int rv = 0;
+  for (unsigned i = 0; i < from->n && rv == 0; ++i) {
+    const struct raft_server* server = &from->servers[i];
+    rv = raft_configuration_add(to, server->id, server->address, server->role);
+  }
+  return rv;
+}
+
+static int commitConfiguration(RaftCore* core) {
+  // libraft wants to be told that its own commit index has passed the last configuration. A leader never removes or demotes itself, so
+  // this asks for nothing.
+  struct raft* r = &core->raft;
+  raft_index index = r->configuration_uncommitted_index;
+  if (index == 0 || index > raft_commit_index(r)) return 0;
+  struct raft_event event = {.time = r->now, .type = RAFT_CONFIGURATION};
+  struct raft_update ignored = {0};
+  event.configuration.index = index;
+  int rv = copyConfiguration(&r->configuration, &event.configuration.conf);
+  return rv != 0 ? rv : raft_step(r, &event, &ignored);
+}
+
 static int step(RaftCore* core, uint64_t nowMs, struct raft_event* event, RaftCoreUpdate* update) {
   struct raft_update from;
   memset(&from, 0, sizeof from);
@@ -186,10 +212,15 @@ static int step(RaftCore* core, uint64_t nowMs, struct raft_event* event, RaftCo
     if (update->messages == NULL) return RAFT_NOMEM;
     update->messageCount = from.messages.n;
     for (unsigned i = 0; i < from.messages.n; ++i) {
-      fillMessage(&from.messages.batch[i], &update->messages[i]);
+      fillMessage(core, &from.messages.batch[i], &update->messages[i]);
     }
   }
-  return check(core, update);
+  // Guard: after a start libraft knows only the cut as committed, and the log may be cut further before a leader tells more.
+  if (event->type == RAFT_START && core->applied > core->raft.commit_index) {
+    core->raft.commit_index = core->applied;
+  }
+  rv = commitConfiguration(core);
+  return rv != 0 ? rv : check(core, update);
 }
 
 static int fillMetadata(const RaftCoreCut* cut, struct raft_snapshot_metadata* metadata) {
@@ -264,7 +295,51 @@ int raftCoreTimeout(RaftCore* core, uint64_t nowMs, RaftCoreUpdate* update) {
   struct raft_event event;
   memset(&event, 0, sizeof event);
   event.type = RAFT_TIMEOUT;
+  if (raft_state(&core->raft) == RAFT_CANDIDATE && nowMs >= raft_timeout(&core->raft)) {
+    // Guard: a failed election starts over with a pre-vote. Else a member that is cut off raises its term for ever.
+    core->raft.candidate_state.in_pre_vote = true;
+    core->raft.candidate_state.disrupt_leader = false;
+  }
   return step(core, nowMs, &event, update);
+}
+
+static int stepVote(RaftCore* core, uint64_t nowMs, struct raft_event* event,
+                    RaftCoreUpdate* update) {
+  struct raft* r = &core->raft;
+  // Guard: a follower defends a silent leader only for the election timeout, not until its own random timer ends.
+  if (raft_state(r) == RAFT_FOLLOWER && nowMs - core->heardMs >= r->election_timeout) {
+    event->receive.message->request_vote.disrupt_leader = true;
+  }
+  // Guard: whoever is asked votes, for it may have missed its promotion.
+  for (unsigned i = 0; i < r->configuration.n; ++i) {
+    struct raft_server* self = &r->configuration.servers[i];
+    if (self->id != r->id || self->role == RAFT_VOTER) continue;
+    self->role = RAFT_VOTER;
+    int rv = step(core, nowMs, event, update);
+    self->role = RAFT_STANDBY;
+    return rv;
+  }
+  return step(core, nowMs, event, update);
+}
+
+static int stepChange(RaftCore* core, uint64_t nowMs, struct raft_event* event,
+                      RaftCoreUpdate* update) {
+  // Guard: a configuration proves that the one before it is committed. libraft would fall back to an older one if this is truncated.
+  struct raft* r = &core->raft;
+  raft_index before = r->configuration_uncommitted_index;
+  raft_index index = event->receive.message->append_entries.prev_log_index + 1;
+  if (before == 0 || before >= index) return step(core, nowMs, event, update);
+  struct raft_configuration previous;
+  int rv = copyConfiguration(&r->configuration, &previous);
+  if (rv == 0) rv = step(core, nowMs, event, update);
+  if (rv == 0 && r->configuration_uncommitted_index == index) {
+    raft_configuration_close(&r->configuration_committed);
+    r->configuration_committed = previous;
+    r->configuration_committed_index = before;
+  } else {
+    raft_configuration_close(&previous);
+  }
+  return rv;
 }
 
 int raftCoreReceive(RaftCore* core, uint64_t nowMs, const RaftCoreMessage* m,
@@ -284,6 +359,7 @@ int raftCoreReceive(RaftCore* core, uint64_t nowMs, const RaftCoreMessage* m,
       if (m->term == core->ledTerm && m->peer != core->raft.id) {
         return broken(core, "two leaders in one term", m->term, m->peer);
       }
+      if (m->term >= raftCoreTerm(core)) core->heardMs = nowMs;
       if (m->entryCount > 0) {
         list = toRaft(m->entries, m->entryCount);
         if (list == NULL) return RAFT_NOMEM;
@@ -303,6 +379,11 @@ int raftCoreReceive(RaftCore* core, uint64_t nowMs, const RaftCoreMessage* m,
           m->version, m->term, m->peer, m->index, m->indexTerm, m->disruptLeader, m->preVote};
       break;
     case RAFT_CORE_VOTE_RESULT:
+      // Guard: a late answer to a pre-vote names a term that never began, and libraft would take it.
+      if (m->preVote && !(raft_state(&core->raft) == RAFT_CANDIDATE &&
+                          core->raft.candidate_state.in_pre_vote)) {
+        return RAFT_CORE_OK;
+      }
       to.type = RAFT_REQUEST_VOTE_RESULT;
       to.request_vote_result = (struct raft_request_vote_result){
           m->version, m->term, m->granted, m->preVote, m->features, m->capacity};
@@ -316,21 +397,17 @@ int raftCoreReceive(RaftCore* core, uint64_t nowMs, const RaftCoreMessage* m,
   }
   event.type = RAFT_RECEIVE;
   event.receive.message = &to;
-  int rv = step(core, nowMs, &event, update);
+  bool changes = list != NULL && list[0].type == RAFT_CHANGE;
+  int rv = m->type == RAFT_CORE_VOTE ? stepVote(core, nowMs, &event, update)
+           : changes                 ? stepChange(core, nowMs, &event, update)
+                                     : step(core, nowMs, &event, update);
   raft_free(list);
   return rv;
 }
 
-int raftCoreConfigured(RaftCore* core, uint64_t nowMs, uint64_t index, const void* configuration,
-                       size_t bytes, RaftCoreUpdate* update) {
-  struct raft_event event;
-  struct raft_buffer buffer = {(void*)configuration, bytes};
-  memset(&event, 0, sizeof event);
-  memset(update, 0, sizeof *update);
-  event.type = RAFT_CONFIGURATION;
-  event.configuration.index = index;
-  int rv = raft_configuration_decode(&buffer, &event.configuration.conf);
-  if (rv != 0) return rv;
+int raftCoreTransfer(RaftCore* core, uint64_t nowMs, uint64_t to, RaftCoreUpdate* update) {
+  struct raft_event event = {.type = RAFT_TRANSFER};
+  event.transfer.server_id = to;
   return step(core, nowMs, &event, update);
 }
 
@@ -373,40 +450,51 @@ uint64_t raftCoreTimeoutMs(const RaftCore* core) {
 bool raftCoreLeads(RaftCore* core) {
   return raft_state(&core->raft) == RAFT_LEADER;
 }
+uint64_t raftCoreLeader(RaftCore* core, uint64_t nowMs) {
+  raft_id leader = 0;
+  const char* address = NULL;
+  raft_leader(&core->raft, &leader, &address);
+  if (raftCoreLeads(core)) return core->raft.id;
+  // A standby never becomes a candidate, and so never forgets its leader.
+  return nowMs - core->heardMs <= 2 * (uint64_t)core->raft.election_timeout ? leader : 0;
+}
+uint64_t raftCoreMatch(const RaftCore* core, uint64_t id) {
+  raft_index match = 0;
+  return raft_match_index(&core->raft, id, &match) == 0 ? match : 0;
+}
+bool raftCoreTransfers(const RaftCore* core) {
+  return core->raft.state == RAFT_LEADER && core->raft.leader_state.transferee != 0;
+}
+bool raftCoreMayReconfigure(const RaftCore* core) {
+  return core->raft.configuration_uncommitted_index == 0;
+}
 
 const char* raftCoreProblem(RaftCore* core, int code) {
   return code == RAFT_CORE_BROKEN ? core->problem : raft_strerror(code);
 }
 
-static unsigned votersOf(const struct raft_configuration* configuration) {
-  unsigned voters = 0;
-  for (unsigned i = 0; i < configuration->n; ++i) {
-    if (configuration->servers[i].role == RAFT_VOTER) ++voters;
-  }
-  return voters;
-}
-
-unsigned raftCoreVoters(const RaftCore* core) {
-  return votersOf(&core->raft.configuration);
-}
-
-unsigned raftCoreVotersIn(const void* configuration, size_t bytes) {
+bool raftCoreDecodeConfiguration(const void* configuration, size_t bytes,
+                                 void (*take)(void* context, RaftCoreServer server), void* context) {
   struct raft_configuration decoded;
   struct raft_buffer buffer = {(void*)configuration, bytes};
-  if (raft_configuration_decode(&buffer, &decoded) != 0) return 0;
-  unsigned voters = votersOf(&decoded);
+  if (bytes == 0 || raft_configuration_decode(&buffer, &decoded) != 0) return false;
+  for (unsigned i = 0; i < decoded.n; ++i) {
+    const struct raft_server* server = &decoded.servers[i];
+    take(context, (RaftCoreServer){server->id, server->address, server->role == RAFT_VOTER});
+  }
   raft_configuration_close(&decoded);
-  return voters;
+  return true;
 }
 
-size_t raftCoreEncodeConfiguration(const uint64_t* ids, const char* const* addresses,
-                                   unsigned count, void* into, size_t intoBytes) {
+size_t raftCoreEncodeConfiguration(const RaftCoreServer* servers, unsigned count, void* into,
+                                   size_t intoBytes) {
   struct raft_configuration configuration;
   struct raft_buffer buffer = {NULL, 0};
   size_t bytes = 0;
   raft_configuration_init(&configuration);
   for (unsigned i = 0; i < count; ++i) {
-    if (raft_configuration_add(&configuration, ids[i], addresses[i], RAFT_VOTER) != 0) goto out;
+    int role = servers[i].voter ? RAFT_VOTER : RAFT_STANDBY;
+    if (raft_configuration_add(&configuration, servers[i].id, servers[i].text, role) != 0) goto out;
   }
   if (raft_configuration_encode(&configuration, &buffer) != 0) goto out;
   if (buffer.len <= intoBytes) {

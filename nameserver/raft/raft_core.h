@@ -7,6 +7,7 @@
 //   1. The commit index never goes back and never passes the last index.
 //   2. No entry at or below the applied index is replaced.
 //   3. A term in which this server leads has no other leader.
+// The guards against faults of libraft 0.22.1 are marked "Guard"; README.md lists them.
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -94,16 +95,16 @@ void raftCoreFree(RaftCore* core);
 int raftCoreStart(RaftCore* core, uint64_t nowMs, uint64_t term, uint64_t vote,
                   const RaftCoreCut* cut, uint64_t firstIndex, const RaftCoreEntry* entries,
                   unsigned count, RaftCoreUpdate* update);
-// `cut` is NULL if the log begins with index 1. Bodies are needed of RAFT_CORE_CHANGE entries only.
+// raftCoreApplied() comes first. `cut` is NULL if the log begins with index 1. Bodies are needed of RAFT_CORE_CHANGE entries only.
 int raftCoreSubmit(RaftCore* core, uint64_t nowMs, const RaftCoreEntry* entries, unsigned count,
                    RaftCoreUpdate* update);
 int raftCorePersisted(RaftCore* core, uint64_t nowMs, uint64_t index, RaftCoreUpdate* update);
 int raftCoreTimeout(RaftCore* core, uint64_t nowMs, RaftCoreUpdate* update);
 int raftCoreReceive(RaftCore* core, uint64_t nowMs, const RaftCoreMessage* message,
                     RaftCoreUpdate* update);
-int raftCoreConfigured(RaftCore* core, uint64_t nowMs, uint64_t index, const void* configuration,
-                       size_t bytes, RaftCoreUpdate* update);
-// A committed RAFT_CORE_CHANGE entry above index 1 was applied.
+// REQUIRES of an append: it begins at the commit index or later, and only its first entry may be a configuration.
+int raftCoreTransfer(RaftCore* core, uint64_t nowMs, uint64_t to, RaftCoreUpdate* update);
+// REQUIRES: it leads, no transfer is under way, and `to` is another voter that has the whole log.
 int raftCoreCut(RaftCore* core, uint64_t nowMs, const RaftCoreCut* cut, RaftCoreUpdate* update);
 // The log begins later now. libraft counts its entries in 32 bits, so it must hear of each cut. Nothing if it has heard before.
 void raftCoreUpdateFree(RaftCoreUpdate* update);
@@ -115,14 +116,24 @@ uint64_t raftCoreCommitIndex(const RaftCore* core);
 uint64_t raftCoreEntryCount(RaftCore* core);  // in the log, as libraft knows it
 uint64_t raftCoreTimeoutMs(const RaftCore* core);
 bool raftCoreLeads(RaftCore* core);
-unsigned raftCoreVoters(const RaftCore* core);
+uint64_t raftCoreLeader(RaftCore* core, uint64_t nowMs);  // 0: none was heard lately
+uint64_t raftCoreMatch(const RaftCore* core, uint64_t id);  // what it has acknowledged to this leader
+bool raftCoreTransfers(const RaftCore* core);               // nothing may be submitted meanwhile
+bool raftCoreMayReconfigure(const RaftCore* core);          // the last configuration is committed
 const char* raftCoreProblem(RaftCore* core, int code);
 
-unsigned raftCoreVotersIn(const void* configuration, size_t bytes);  // 0: it is not one
+typedef struct {
+  uint64_t id;
+  const char* text;  // libraft's address: any text that differs from the others
+  bool voter;
+} RaftCoreServer;
 
-size_t raftCoreEncodeConfiguration(const uint64_t* ids, const char* const* addresses,
-                                   unsigned count, void* into, size_t intoBytes);
-// All voters. 0: it does not fit, or is no configuration.
+size_t raftCoreEncodeConfiguration(const RaftCoreServer* servers, unsigned count, void* into,
+                                   size_t intoBytes);
+// 0: it does not fit, or is no configuration.
+bool raftCoreDecodeConfiguration(const void* configuration, size_t bytes,
+                                 void (*take)(void* context, RaftCoreServer server), void* context);
+// Calls `take` for each server in order; the text lives during the call. False: it is no configuration.
 
 #ifdef __cplusplus
 }

@@ -106,29 +106,54 @@ Bytes RaftLog::lastConfiguration() const {
   return configurations_.empty() ? configuration_.asPtr() : configurations_.back().bytes.asPtr();
 }
 
+LogPosition RaftLog::positionAt(uint64_t index) const {
+  LogPosition position{index, index + 1 == firstIndex_ ? termBefore_ : termOf(index),
+                       configurationIndex_, kj::heapArray(configuration())};
+  for (auto& one : configurations_) {
+    if (one.index > index) break;
+    position.configurationIndex = one.index;
+    position.configuration = kj::heapArray(one.bytes.asPtr());
+  }
+  return position;
+}
+
+bool RaftLog::has(uint64_t index, uint64_t term) const {
+  if (index + 1 == firstIndex_) return term == termBefore_;
+  return index >= firstIndex_ && index <= lastIndex() && termOf(index) == term;
+}
+
 void RaftLog::forgetConfigurationsAbove(uint64_t index) {
   while (!configurations_.empty() && configurations_.back().index > index) {
     configurations_.pop_back();
   }
 }
 
-kj::Promise<Errno> RaftLog::append(kj::Array<LogEntry> entries, bool synced) {
-  checkWorks();
-  KJ_REQUIRE(entries.size() > 0);
-  // Room for all of them or for none.
+size_t RaftLog::countFitting(const std::vector<uint64_t>& bodyBytes) const {
   uint64_t offset = plannedOffset_;
   size_t free = prepared_.size() - plannedSegments_;
   uint64_t head = recordBytes(8 + lastConfiguration().size());
-  for (auto& entry : entries) {
-    uint64_t need = recordBytes(entry.body.size());
+  size_t count = 0;
+  for (auto bytes : bodyBytes) {
+    uint64_t need = recordBytes(bytes);
     KJ_REQUIRE(head + need <= options_.segmentBytes, "an entry larger than a segment", need);
     if (offset + need > options_.segmentBytes) {
-      if (free == 0) return Errno::NO_SPACE;
+      if (free == 0) break;
       --free;
       offset = head;
     }
     offset += need;
+    ++count;
   }
+  return count;
+}
+
+kj::Promise<Errno> RaftLog::append(kj::Array<LogEntry> entries, bool synced) {
+  checkWorks();
+  KJ_REQUIRE(entries.size() > 0);
+  // Room for all of them or for none.
+  std::vector<uint64_t> sizes;
+  for (auto& entry : entries) sizes.push_back(entry.body.size());
+  if (countFitting(sizes) < sizes.size()) return Errno::NO_SPACE;
   for (auto& entry : entries) {
     bool newSegment;
     KJ_ASSERT(plan(recordBytes(entry.body.size()), newSegment));
@@ -156,11 +181,13 @@ Errno RaftLog::truncate(uint64_t from) {
              "the log cannot be truncated to nothing", from, firstIndex_);
   if (from > lastIndex()) return Errno::OK;
   bool newSegment;
-  if (!plan(recordBytes(0), newSegment)) return Errno::NO_SPACE;
+  auto last = positionAt(from - 1);
+  auto body = encodeSegmentBody(last.configurationIndex, last.configuration);
+  if (!plan(recordBytes(body.size()), newSegment)) return Errno::NO_SPACE;
   if (newSegment) pushSegmentRecord();
   while (lastIndex() >= from) entries_.pop_back();
   forgetConfigurationsAbove(from - 1);
-  push(RecordType::TRUNCATE, lastIndex(), lastTerm(), nullptr);
+  push(RecordType::TRUNCATE, lastIndex(), lastTerm(), kj::mv(body));
   startWriting();
   return Errno::OK;
 }
@@ -217,7 +244,9 @@ Task<void> RaftLog::writeBatch(bool sync) {
     chain_ = write.header.headerSum;
     buffer.addAll(bytes);
     auto& segment = segments_.back();
-    if (write.header.type != RecordType::TRUNCATE) {
+    if (write.header.type == RecordType::TRUNCATE) {
+      rebaseSegments(write.header, write.body);
+    } else {
       segment.indexMax = kj::max(segment.indexMax, write.header.index);
     }
   }
@@ -291,13 +320,31 @@ Task<void> RaftLog::beginSegment(Write* write) {
   Segment segment;
   segment.number = write->segment;
   segment.file = kj::mv(next.file);
-  segment.indexBefore = write->header.index;
-  segment.termBefore = write->header.term;
   segment.indexMax = write->header.index;
-  segment.configurationIndex = segmentConfigurationIndex(write->body);
-  segment.configuration = kj::heapArray(Bytes(write->body).slice(8, write->body.size()));
+  startSegmentAt(segment, write->header, write->body);
   segments_.push_back(kj::mv(segment));
   startPreparing();
+}
+
+void RaftLog::startSegmentAt(Segment& segment, const RecordHeader& header, Bytes body) {
+  segment.indexBefore = header.index;
+  segment.termBefore = header.term;
+  segment.configurationIndex = segmentConfigurationIndex(body);
+  segment.configuration = kj::heapArray(body.slice(8, body.size()));
+}
+
+void RaftLog::rebaseSegments(const RecordHeader& truncation, Bytes body) {
+  // A segment that began behind an entry which is gone now begins, should it become the first, where the truncation ends.
+  for (auto& segment : segments_) {
+    if (segment.indexBefore > truncation.index) startSegmentAt(segment, truncation, body);
+  }
+}
+
+void RaftLog::startAt(const Segment& first) {
+  firstIndex_ = first.indexBefore + 1;
+  termBefore_ = first.termBefore;
+  configurationIndex_ = first.configurationIndex;
+  configuration_ = kj::heapArray<kj::byte>(first.configuration.asPtr());
 }
 
 // --- space ---
@@ -380,24 +427,19 @@ Task<void> RaftLog::adoptPrepared() {
   co_await kj::mv(room);
 }
 
-Task<void> RaftLog::cut(uint64_t index) {
+Task<void> RaftLog::cut(uint64_t index, uint64_t keepAbove, uint64_t keepBytes) {
   if (cutting_ || reads_ > 0) co_return;  // the next one does it
   cutting_ = true;
   KJ_DEFER(cutting_ = false);
   bool removed = false;
   while (segments_.size() > 1 && segments_.front().indexMax <= index && reads_ == 0) {
+    if (segments_.front().indexMax > keepAbove && bytes() <= keepBytes) break;
     // Waiting records lie in the last segment or a later one, so the first one is done with.
     auto gone = kj::mv(segments_.front());
     segments_.pop_front();
     auto& first = segments_.front();
-    while (firstIndex_ <= first.indexBefore && !entries_.empty()) {
-      termBefore_ = entries_.front().term;
-      entries_.pop_front();
-      ++firstIndex_;
-    }
-    termBefore_ = first.termBefore;
-    configurationIndex_ = first.configurationIndex;
-    configuration_ = kj::heapArray<kj::byte>(first.configuration.asPtr());
+    for (auto i = firstIndex_; i <= first.indexBefore && !entries_.empty(); ++i) entries_.pop_front();
+    startAt(first);
     while (!configurations_.empty() && configurations_.front().index < firstIndex_) {
       configurations_.pop_front();
     }
@@ -446,6 +488,31 @@ Task<LogEntry> RaftLog::read(uint64_t index) {
   co_return LogEntry{entry.term, entry.type, kj::mv(record.body)};
 }
 
+Task<void> RaftLog::begin(RaftLog& log) {
+  co_await log.adoptPrepared();
+  KJ_REQUIRE(!log.prepared_.empty(), "no space for a log here", log.options_.segmentBytes);
+  log.pushSegmentRecord();
+}
+
+Task<void> RaftLog::createAfter(Env& env, RaftLogOptions options, LogPosition cut) {
+  auto made = co_await env.disk.makeDirectory(kLogDirectory);
+  KJ_REQUIRE(made == Errno::OK, "cannot make the log's directory", nameOf(made));
+  auto listed = co_await env.disk.list(kLogDirectory);
+  KJ_REQUIRE(listed.ok(), "cannot list the log's directory", nameOf(listed.err()));
+  for (auto& name : *listed) {
+    if (segmentNumber(name) == nullptr) continue;
+    auto removed = co_await env.disk.remove(kj::str(kLogDirectory, "/", name));
+    KJ_REQUIRE(removed == Errno::OK, "cannot remove a segment of the log", name, nameOf(removed));
+  }
+  RaftLog log(env, options);
+  log.firstIndex_ = cut.index + 1;
+  log.termBefore_ = cut.term;
+  log.configurationIndex_ = cut.configurationIndex;
+  log.configuration_ = kj::mv(cut.configuration);
+  co_await begin(log);
+  co_await log.settled();
+}
+
 Task<void> RaftLog::create(Env& env, RaftLogOptions options, LogEntry configuration) {
   auto& disk = env.disk;
   auto made = co_await disk.makeDirectory(kLogDirectory);
@@ -456,10 +523,7 @@ Task<void> RaftLog::create(Env& env, RaftLogOptions options, LogEntry configurat
     KJ_REQUIRE(segmentNumber(name) == nullptr, "there is a log here already", name);
   }
   auto log = kj::heap<RaftLog>(env, options);
-  auto adopted = log->adoptPrepared();
-  co_await kj::mv(adopted);
-  KJ_REQUIRE(!log->prepared_.empty(), "no space for a log here", options.segmentBytes);
-  log->pushSegmentRecord();
+  co_await begin(*log);
   auto entries = kj::heapArrayBuilder<LogEntry>(1);
   entries.add(kj::mv(configuration));
   auto appended = co_await log->append(entries.finish());

@@ -20,6 +20,7 @@
 #include <kj/vector.h>
 
 #include <deque>
+#include <vector>
 
 namespace dfs {
 
@@ -27,6 +28,14 @@ struct LogEntry {
   uint64_t term;
   RecordType type;  // COMMAND, BARRIER or CHANGE
   kj::Array<kj::byte> body;
+};
+
+struct LogPosition {
+  // An entry, and the configuration as of that entry.
+  uint64_t index = 0;
+  uint64_t term = 0;
+  uint64_t configurationIndex = 0;
+  kj::Array<kj::byte> configuration = nullptr;
 };
 
 struct RaftLogOptions {
@@ -38,6 +47,8 @@ class RaftLog {
  public:
   static Task<void> create(Env& env, RaftLogOptions options, LogEntry configuration);
   // A log of one entry, index 1. Throws if there are segments already. Durable when it resolves.
+  static Task<void> createAfter(Env& env, RaftLogOptions options, LogPosition cut);
+  // An empty log that goes on after that entry, in place of the one that is there.
 
   static Task<kj::Maybe<kj::Own<RaftLog>>> open(Env& env, RaftLogOptions options,
                                                 uint64_t appliedIndex);
@@ -61,9 +72,13 @@ class RaftLog {
   // As of the entry before firstIndex(); 0 and empty if the log begins with index 1.
 
   Bytes lastConfiguration() const;  // the latest, committed or not
+  LogPosition positionAt(uint64_t index) const;  // from firstIndex() - 1 to lastIndex()
+  bool has(uint64_t index, uint64_t term) const;  // that entry, or it is the last that was cut off
 
   bool hasRoom(uint64_t bodyBytes, uint32_t spareSegments) const;
   // For one more entry, leaving that many prepared segments.
+  size_t countFitting(const std::vector<uint64_t>& bodyBytes) const;
+  // How many of these entries, from the first on, append() would take now.
   Task<void> makeRoom();
   // Prepares segments as far as there is space.
   Ballast& ballast() { return ballast_; }
@@ -79,9 +94,10 @@ class RaftLog {
   // Drops the entries from there on; durable with the next append. NO_SPACE changes nothing.
   Task<LogEntry> read(uint64_t index);
   // Of an entry that is on the disk. Throws if it is damaged.
-  Task<void> cut(uint64_t index);
+  Task<void> cut(uint64_t index, uint64_t keepAbove = UINT64_MAX, uint64_t keepBytes = 0);
   // Takes away the segments that hold nothing above that index, oldest first, but never the last one. The reserve is made
-  // of them where it is not whole: on a full disk others would take their space.
+  // of them where it is not whole: on a full disk others would take their space. Entries above `keepAbove` stay as long as the log
+  // is no larger than `keepBytes`.
 
  private:
   struct Entry {
@@ -116,6 +132,10 @@ class RaftLog {
   struct Scan;
   friend struct Scan;
 
+  static Task<void> begin(RaftLog& log);
+  static void startSegmentAt(Segment& segment, const RecordHeader& header, Bytes body);
+  void startAt(const Segment& first);
+  void rebaseSegments(const RecordHeader& truncation, Bytes body);
   const Entry& at(uint64_t index) const;
   bool plan(uint64_t recordBytes, bool& newSegment);
   void pushSegmentRecord();

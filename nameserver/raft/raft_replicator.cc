@@ -26,7 +26,16 @@ capnp::ReaderOptions readerOptions() {
   return options;
 }
 
+kj::Array<capnp::word> wordsOf(Bytes body) {
+  KJ_REQUIRE(body.size() % sizeof(capnp::word) == 0, "an entry of no whole words");
+  auto words = kj::heapArray<capnp::word>(body.size() / sizeof(capnp::word));
+  if (body.size() > 0) memcpy(words.begin(), body.begin(), body.size());
+  return words;
+}
+
 }  // namespace
+
+EntryReader::EntryReader(Bytes body) : words_(wordsOf(body)), reader_(words_, readerOptions()) {}
 
 ReplicatorOptions fitted(ReplicatorOptions options, uint64_t diskBytes) {
   constexpr uint64_t kSegmentShare = 256, kSegmentLeast = 1u << 20;
@@ -35,29 +44,8 @@ ReplicatorOptions fitted(ReplicatorOptions options, uint64_t diskBytes) {
   options.reserveBytes = kj::min(options.reserveBytes, nameFloorOf(diskBytes));
   // So that the pages of one fit into the room that the store holds.
   options.commitBytes = kj::min(options.commitBytes, size_t(heldOf(diskBytes) / 2));
+  options.retainBytes = kj::min(options.retainBytes, diskBytes / 64);
   return options;
-}
-
-Task<void> createLog(Env& env, ReplicatorOptions options) {
-  auto votes = co_await VoteFile::open(env.disk);
-  KJ_REQUIRE(votes == nullptr,
-             "there is a cluster here already; --create makes a new one in an "
-             "empty directory only");
-  kj::byte configuration[512];
-  uint64_t ids[] = {options.serverId};
-  auto name = kj::str(options.serverId);
-  const char* addresses[] = {name.cStr()};
-  size_t bytes =
-      raftCoreEncodeConfiguration(ids, addresses, 1, configuration, sizeof configuration);
-  KJ_REQUIRE(bytes > 0, "not a configuration", options.serverId);
-  LogEntry first{1, RecordType::CHANGE, kj::heapArray<kj::byte>(configuration, bytes)};
-  // The log first: without the file of term and vote it is no cluster, and nobody used it.
-  auto made = RaftLog::create(env, options.log, kj::mv(first));
-  co_await kj::mv(made);
-  auto voted = VoteFile::create(env.disk, VoteFile::Vote{options.serverId, 1, 0});
-  co_await kj::mv(voted);
-  auto synced = co_await env.disk.syncDirectory("");
-  KJ_REQUIRE(synced == Errno::OK, "cannot sync the data directory", nameOf(synced));
 }
 
 Task<kj::Own<RaftReplicator>> RaftReplicator::open(Env& env, Kv& kv, Applier& applier,
@@ -83,8 +71,6 @@ Task<kj::Own<RaftReplicator>> RaftReplicator::open(Env& env, Kv& kv, Applier& ap
   KJ_REQUIRE(log.get() != nullptr,
              "the file of term and vote is here, but the log is gone. Nothing was changed");
   auto& vote = votes->vote();
-  KJ_REQUIRE(vote.server == options.serverId, "this is another server's directory", vote.server,
-             options.serverId);
   uint64_t lastTerm = log->lastTerm();
   KJ_REQUIRE(vote.term >= lastTerm,
              "the file of term and vote is older than the log: it was damaged or put back. Nothing "
@@ -109,13 +95,14 @@ Task<kj::Own<RaftReplicator>> RaftReplicator::open(Env& env, Kv& kv, Applier& ap
     entries.add(entry);
   }
   auto cut = r.whatWasCut();
-  unsigned voters = raftCoreVotersIn(l.lastConfiguration().begin(), l.lastConfiguration().size());
-  KJ_REQUIRE(voters > 0, "the log has no configuration of its group. Nothing was changed");
-  KJ_REQUIRE(transport != nullptr || voters == 1,
+  r.noteConfiguration();
+  auto members = r.configuration_.members.size();
+  KJ_REQUIRE(members > 0, "the log has no configuration of its group. Nothing was changed");
+  KJ_REQUIRE(transport != nullptr || members == 1,
              "the log is of a group of name servers, and this one has no way to reach the others");
   auto settled = r.votes_->settle();
   co_await kj::mv(settled);
-  if (voters == 1) {
+  if (r.configuration_.isSoleVoter(r.self())) {
     // libraft lets a lone voter lead in the term that it led in before. Ours is a new one with each
     // start: others tell leaderships apart by it.
     auto raised = r.votes_->write(r.votes_->vote().term + 1, 0);
@@ -146,7 +133,10 @@ RaftReplicator::RaftReplicator(Env& env, Kv& kv, Applier& applier, ReplicatorOpt
       durable_(applied_),
       failed_(nullptr),
       termChange_(nullptr),
-      log_(kj::mv(log)) {
+      log_(kj::mv(log)),
+      clock_(env.clock),
+      pings_(env, transport, clock_, [this]() { return describe(); }) {
+  persisted_ = log_->lastIndex();
   auto failPaf = kj::newPromiseAndFulfiller<void>();
   failFulfiller_ = kj::mv(failPaf.fulfiller);
   failed_ = failPaf.promise.fork();
@@ -156,10 +146,9 @@ RaftReplicator::RaftReplicator(Env& env, Kv& kv, Applier& applier, ReplicatorOpt
   onTaskFailed_ = kj::heap<TaskErrors>([this](kj::Exception&& e) { fail(kj::mv(e)); });
   tasks_ = kj::heap<kj::TaskSet>(*onTaskFailed_);
 
-  auto address = kj::str(options.serverId);
-  RaftCoreOptions core{
-      options.serverId,   address.cStr(),      static_cast<uint32_t>(env.random.next() | 1),
-      options.electionMs, options.heartbeatMs, 64};
+  auto address = kj::str(self());
+  RaftCoreOptions core{self(), address.cStr(), static_cast<uint32_t>(env.random.next() | 1),
+                       options.electionMs, options.heartbeatMs, 64};
   core_ = raftCoreNew(&core);
   KJ_REQUIRE(core_ != nullptr, "no memory");
   raftCoreApplied(core_, applied_);
@@ -175,13 +164,6 @@ RaftReplicator::~RaftReplicator() noexcept(false) {
 }
 
 void RaftReplicator::start() {
-  if (transport_ != nullptr) {
-    transport_->onMessage([this](PeerMessage message) {
-      Event event{Event::RECEIVE};
-      event.message = kj::mv(message);
-      push(kj::mv(event));
-    });
-  }
   runs_ = kj::Promise<void>(run()).eagerlyEvaluate([this](kj::Exception&& e) { fail(kj::mv(e)); });
   commits_ = kj::Promise<void>(commitRegularly()).eagerlyEvaluate([this](kj::Exception&& e) {
     fail(kj::mv(e));
@@ -219,6 +201,8 @@ Task<void> RaftReplicator::run() {
       int code = stepEvent(event, &update);
       KJ_DEFER(raftCoreUpdateFree(&update));
       if (code != RAFT_CORE_OK) stepFailed(code);
+      // The timer may have been early, and then the core asks for no new one.
+      update.timeoutMoved |= event.kind == Event::TIMEOUT;
       auto taken = takeUpdate(&update);
       co_await kj::mv(taken);
     } else if (canSubmit()) {
@@ -251,31 +235,25 @@ RaftCoreCut RaftReplicator::whatWasCut() {
 int RaftReplicator::stepEvent(Event& event, RaftCoreUpdate* update) {
   memset(update, 0, sizeof *update);
   switch (event.kind) {
-    case Event::PERSISTED: {
-      // Only what is still in the log counts (L2).
-      bool there = event.index >= log_->firstIndex() && event.index <= log_->lastIndex() &&
-                   log_->termOf(event.index) == event.term;
-      if (!there) return RAFT_CORE_OK;
-      return raftCorePersisted(core_, nowMs(), event.index, update);
-    }
+    case Event::PERSISTED:
+      // After a truncation the append that followed it speaks for what is left of this one (L2).
+      if (event.truncations != truncations_) return RAFT_CORE_OK;
+      persisted_ = event.number;
+      return raftCorePersisted(core_, nowMs(), event.number, update);
     case Event::TIMEOUT:
       return raftCoreTimeout(core_, nowMs(), update);
-    case Event::CONFIGURED:
-      return raftCoreConfigured(core_, nowMs(), event.index, event.bytes.begin(),
-                                event.bytes.size(), update);
     case Event::CUT: {
       auto cut = whatWasCut();
       return raftCoreCut(core_, nowMs(), &cut, update);
     }
-    case Event::RECEIVE: {
-      auto& m = event.message;
-      kj::Vector<RaftCoreEntry> entries;
-      for (auto& e : m.entries) {
-        entries.add(RaftCoreEntry{e.term, e.type, e.body.begin(), e.body.size()});
-      }
-      m.fields.entries = entries.begin();
-      m.fields.entryCount = static_cast<unsigned>(entries.size());
-      return raftCoreReceive(core_, nowMs(), &m.fields, update);
+    case Event::RECEIVE:
+      return stepMessage(event.message, update);
+    case Event::RECONFIGURE:
+      return stepConfiguration(event, update);
+    case Event::TRANSFER: {
+      auto to = configuration_.find(event.number);
+      bool may = leading() && !raftCoreTransfers(core_) && to != nullptr && to->voter;
+      return may ? raftCoreTransfer(core_, nowMs(), event.number, update) : RAFT_CORE_OK;
     }
   }
   KJ_UNREACHABLE;
@@ -288,8 +266,11 @@ void RaftReplicator::stepFailed(int code) {
 
 Task<void> RaftReplicator::takeUpdate(RaftCoreUpdate* update) {
   if (update->termOrVote) {
+    if (leading()) noteState();  // it has been deposed, however long the disk takes
+    diskWaitBegins();
     auto written = votes_->write(raftCoreTerm(core_), raftCoreVote(core_));
     co_await kj::mv(written);
+    diskWaitEnds();
   }
   if (update->entriesChanged) takeEntries(*update);
   if (update->messageCount > 0) {
@@ -297,7 +278,7 @@ Task<void> RaftReplicator::takeUpdate(RaftCoreUpdate* update) {
     co_await kj::mv(sent);
   }
   noteState();
-  if (applied_ < raftCoreCommitIndex(core_)) {
+  if (applied_ < kj::min(persisted_, raftCoreCommitIndex(core_))) {
     auto done = applyCommitted();
     co_await kj::mv(done);
   }
@@ -305,7 +286,10 @@ Task<void> RaftReplicator::takeUpdate(RaftCoreUpdate* update) {
 }
 
 void RaftReplicator::takeEntries(const RaftCoreUpdate& update) {
+  bool reconfigures = update.entriesIndex <= log_->lastIndex();
   if (update.entriesIndex <= log_->lastIndex()) {
+    ++truncations_;
+    persisted_ = kj::min(persisted_, update.entriesIndex - 1);
     KJ_ASSERT(update.entriesIndex > applied_, "an applied entry would be replaced");
     auto cutOff = tail_.lower_bound(update.entriesIndex);
     for (auto it = cutOff; it != tail_.end(); ++it) {
@@ -322,6 +306,7 @@ void RaftReplicator::takeEntries(const RaftCoreUpdate& update) {
   auto entries = kj::heapArrayBuilder<LogEntry>(update.entryCount);
   for (unsigned i = 0; i < update.entryCount; ++i) {
     auto& e = update.entries[i];
+    reconfigures |= e.type == RAFT_CORE_CHANGE;
     auto body = kj::heapArray<kj::byte>(static_cast<const kj::byte*>(e.data), e.bytes);
     Tail tail{e.term, static_cast<RecordType>(e.type), kj::heapArray<kj::byte>(body.asPtr()), {}};
     if (!submitted_.empty()) {
@@ -332,58 +317,34 @@ void RaftReplicator::takeEntries(const RaftCoreUpdate& update) {
     entries.add(LogEntry{e.term, static_cast<RecordType>(e.type), kj::mv(body)});
   }
   uint64_t last = update.entriesIndex + update.entryCount - 1;
-  uint64_t lastTerm = update.entries[update.entryCount - 1].term;
-  ++persisting_;
+  diskWaitBegins();
   auto when = std::exchange(submittedWhen_, Durable::NOW);
   bool synced = when == Durable::NOW || !mayBeSyncedLater();
-  tasks_->add(persisted(log_->append(entries.finish(), synced), last, lastTerm));
+  tasks_->add(persisted(log_->append(entries.finish(), synced), last));
+  if (reconfigures) noteConfiguration();
 }
 
-Task<void> RaftReplicator::persisted(kj::Promise<Errno> appended, uint64_t index,
-                                     uint64_t entryTerm) {
+Task<void> RaftReplicator::persisted(kj::Promise<Errno> appended, uint64_t index) {
+  Event event{Event::PERSISTED, index, truncations_};
   auto err = co_await kj::mv(appended);
   KJ_REQUIRE(err == Errno::OK, "no room in the log for what the group has decided", nameOf(err));
-  --persisting_;
-  Event event{Event::PERSISTED};
-  event.index = index;
-  event.term = entryTerm;
+  diskWaitEnds();
   push(kj::mv(event));
 }
 
-Task<void> RaftReplicator::sendMessages(const RaftCoreUpdate* update) {
-  for (unsigned i = 0; i < update->messageCount; ++i) {
-    auto& fields = update->messages[i];
-    KJ_REQUIRE(transport_ != nullptr, "a message to a peer in a group of one", fields.peer);
-    if (fields.type == RAFT_CORE_INSTALL_SNAPSHOT) {
-      KJ_LOG(ERROR, "a name server is too far behind to be refilled from the log", fields.peer);
-      continue;
-    }
-    PeerMessage message;
-    message.fields = fields;
-    if (fields.type == RAFT_CORE_APPEND && fields.entryCount > 0) {
-      // libraft names the entries only; the bodies are ours to fill in.
-      auto entries = kj::heapArrayBuilder<PeerEntry>(fields.entryCount);
-      for (uint64_t n = fields.index + 1; n <= fields.index + fields.entryCount; ++n) {
-        auto found = tail_.find(n);
-        if (found != tail_.end()) {
-          auto& tail = found->second;
-          entries.add(PeerEntry{tail.term, static_cast<uint32_t>(tail.type),
-                                kj::heapArray<kj::byte>(tail.body.asPtr())});
-        } else {
-          auto entry = co_await log_->read(n);
-          entries.add(PeerEntry{entry.term, static_cast<uint32_t>(entry.type), kj::mv(entry.body)});
-        }
-      }
-      message.entries = entries.finish();
-    }
-    transport_->send(kj::mv(message));
-  }
+void RaftReplicator::diskWaitBegins() {
+  if (persisting_++ == 0) diskWaitMs_ = nowMs();
+}
+
+void RaftReplicator::diskWaitEnds() {
+  --persisting_;
+  diskWaitMs_ = nowMs();
 }
 
 // --- applying ---
 
 Task<void> RaftReplicator::applyCommitted() {
-  uint64_t commit = raftCoreCommitIndex(core_);
+  uint64_t commit = kj::min(persisted_, raftCoreCommitIndex(core_));
   while (applied_ < commit) {
     uint64_t index = applied_ + 1;
     auto found = tail_.find(index);
@@ -408,42 +369,23 @@ Task<void> RaftReplicator::applyCommitted() {
 }
 
 void RaftReplicator::applyEntry(uint64_t index, Tail& tail) {
-  switch (tail.type) {
-    case RecordType::COMMAND: {
-      KJ_REQUIRE(tail.body.size() % sizeof(capnp::word) == 0, "an entry of no whole words", index);
-      auto words = kj::heapArray<capnp::word>(tail.body.size() / sizeof(capnp::word));
-      if (tail.body.size() > 0) memcpy(words.begin(), tail.body.begin(), tail.body.size());
-      capnp::FlatArrayMessageReader reader(words, readerOptions());
-      uint32_t answered = 0;
-      applier_.apply(index, tail.term, reader.getRoot<schema::Entry>(),
-                     [&](uint32_t command, schema::Outcome::Reader outcome) {
-                       ++answered;
-                       if (tail.proposals.empty()) return;  // another run's, or another server's
-                       KJ_ASSERT(command < tail.proposals.size());
-                       auto message = kj::heap<capnp::MallocMessageBuilder>(
-                           static_cast<uint32_t>(outcome.totalSize().wordCount + 1));
-                       message->setRoot(outcome);
-                       tail.proposals[command]->fulfill(kj::mv(message));
-                     });
-      if (answered < tail.proposals.size()) {
-        // Those of confirm() stand behind the commands.
-        for (auto& p : tail.proposals) {
-          if (p->isWaiting()) p->fulfill(kj::heap<capnp::MallocMessageBuilder>());
-        }
-      }
-      break;
+  if (tail.type == RecordType::COMMAND) {
+    EntryReader reader(tail.body);
+    auto entry = reader.get();
+    if (!leading() || tail.term != leadTerm_) {
+      for (auto command : entry.getCommands()) clock_.notBefore(fromWire(command.getTime()));
     }
-    case RecordType::CHANGE:
-      applier_.skip(index, tail.term);
-      if (index > 1) {
-        Event event{Event::CONFIGURED};
-        event.index = index;
-        event.bytes = kj::mv(tail.body);
-        push(kj::mv(event));
-      }
-      break;
-    default:
-      applier_.skip(index, tail.term);
+    applier_.apply(index, tail.term, entry, [&](uint32_t command, schema::Outcome::Reader outcome) {
+      if (tail.proposals.empty()) return;  // another run's, or another server's
+      KJ_ASSERT(command < tail.proposals.size());
+      auto message = kj::heap<capnp::MallocMessageBuilder>(
+          static_cast<uint32_t>(outcome.totalSize().wordCount + 1));
+      message->setRoot(outcome);
+      tail.proposals[command]->fulfill(kj::mv(message));
+    });
+  } else {
+    applier_.skip(index, tail.term);
+    for (auto& p : tail.proposals) p->fulfill(kj::heap<capnp::MallocMessageBuilder>());
   }
   applied_ = index;
   raftCoreApplied(core_, index);
@@ -454,14 +396,23 @@ void RaftReplicator::applyEntry(uint64_t index, Tail& tail) {
 
 void RaftReplicator::noteState() {
   uint64_t lead = raftCoreLeads(core_) ? raftCoreTerm(core_) : 0;
+  auto leader = raftCoreLeader(core_, nowMs());
+  if (leader != leader_ || term() != toldTerm_) changed_.wake();
+  if (leader_ != 0 && leader == 0) leaderLostMs_ = nowMs();
+  leader_ = leader;
+  toldTerm_ = term();
   if (lead == leadTerm_) return;
   bool lost = leadTerm_ != 0;
   leadTerm_ = lead;
   ownTermIndex_ = 0;
   if (lost) {
+    pings_.stopLeading();
+    retention_.clear();
     rejectWaiting(KJ_EXCEPTION(DISCONNECTED, "this name server no longer leads"));
     rejectInFlight(KJ_EXCEPTION(DISCONNECTED, "this name server no longer leads"));
+    KJ_IF_MAYBE(q, quiet_) (*q)->fulfill();
   }
+  if (leading()) pings_.lead(self(), leadTerm_, configuration_);
   auto paf = kj::newPromiseAndFulfiller<void>();
   auto old = kj::mv(termFulfiller_);
   termFulfiller_ = kj::mv(paf.fulfiller);
@@ -484,6 +435,7 @@ void RaftReplicator::fail(kj::Exception&& exception) {
   KJ_LOG(ERROR, "the name server's log or store failed, and this process must end", exception);
   failure_ = kj::cp(exception);
   leadTerm_ = 0;
+  pings_.stopLeading();
   auto gone = KJ_EXCEPTION(DISCONNECTED, "this name server has failed");
   rejectWaiting(kj::cp(gone));
   rejectInFlight(kj::cp(gone));

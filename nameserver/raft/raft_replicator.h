@@ -10,14 +10,19 @@
 //      command costs one sync, a hundred at once cost two or three.
 //   3. The log is cut only below what the store has committed (Y7), and the store commits nothing that is not on the log's disk.
 //   4. After the first failure nothing is answered and nothing more is written (L7).
+//   5. An entry is applied only when this member's own log has it, though a quorum of others may have been quicker.
 
 #include "common/env.h"
 #include "common/limits.h"
 #include "common/task.h"
-#include "nameserver/raft/peer_transport.h"
+#include "common/versions.h"
+#include "nameserver/raft/log_retention.h"
+#include "nameserver/raft/pings.h"
 #include "nameserver/raft/raft_log.h"
 #include "nameserver/raft/replicator.h"
 #include "nameserver/raft/vote_file.h"
+
+#include <capnp/serialize.h>
 
 #include <deque>
 #include <map>
@@ -47,23 +52,39 @@ class StateMachineApplier final : public Applier {
   StateMachine& machine_;
 };
 
+class EntryReader {
+  // Of the body of a COMMAND entry, which it copies for alignment.
+ public:
+  explicit EntryReader(Bytes body);
+  schema::Entry::Reader get() { return reader_.getRoot<schema::Entry>(); }
+
+ private:
+  kj::Array<capnp::word> words_;
+  capnp::FlatArrayMessageReader reader_;
+};
+
 struct ReplicatorOptions {
-  uint64_t serverId = 1;
   RaftLogOptions log = {};
   size_t commitBytes = 8u << 20;      // the store commits when that much is uncommitted,
   uint64_t commitMs = 1000;           // or this often
   uint64_t reserveBytes = 64u << 20;  // free below it: nothing new is admitted (R5)
   size_t entryBytesMax = kEntryBytesMax;
   uint32_t waitingMax = kProposalsWaitingMax;
-  uint32_t electionMs = 1000;
+  uint32_t electionMs = 500;
   uint32_t heartbeatMs = 100;
+  uint64_t retainBytes = 256u << 20;  // of the log, for members that are behind
+  uint32_t format = kNameStoreFormat;  // the highest that this member says it can read
 };
 
 ReplicatorOptions fitted(ReplicatorOptions options, uint64_t diskBytes);
 // For a small disk, of which it shall not take too large a share.
 
-Task<void> createLog(Env& env, ReplicatorOptions options);
-// An empty log of a group of one (N1). Throws a sentence if there is, or was begun, a log already.
+struct MemberProgress : PeerReport {
+  // As the leader sees a member, itself included.
+  uint64_t lagEntries = 0;  // committed, and not acknowledged by it
+  bool resyncing = false;   // it loads a snapshot, or is far behind
+  bool fit() const { return reachable && !resyncing && !pong.diskTrouble; }
+};
 
 class RaftReplicator final : public Replicator {
  public:
@@ -95,9 +116,35 @@ class RaftReplicator final : public Replicator {
 
   uint64_t logSyncs() const { return log_->syncCount(); }
 
+  // The group.
+  MemberId self() const { return votes_->vote().server; }
+  const Configuration& configuration() const { return configuration_; }  // the latest in the log
+  MemberId leader() const { return leader_; }                            // 0: none is heard
+  kj::Promise<void> changed() { return changed_.next(); }                // one of these two, or the term
+  Clock& clock() { return clock_; }                                      // the cluster's, while it leads
+  uint64_t leaderlessMs() { return leader_ != 0 ? 0 : nowMs() - leaderLostMs_; }
+  bool caughtUp();
+  LogPosition appliedPosition() const { return log_->positionAt(applied_); }
+  uint64_t lastTerm() const { return log_->lastTerm(); }
+  bool has(uint64_t index, uint64_t term) const;  // that committed entry, or a later one
+  kj::Promise<void> snapshotNeeded() { return snapshotNeeded_.next(); }
+  // The leader cannot send what this member lacks. It says so again and again.
+  void receive(PeerMessage message);
+  Pong answer(const Ping& ping);
+
+  // These require that it leads.
+  Takeover takeover() const { return pings_.takeover(); }  // after the term's first confirm()
+  MemberProgress progress(MemberId member);
+  MemberId successor();  // the other voter that could best lead now; 0: none
+  kj::Promise<void> reconfigure(const Configuration& next);
+  // Resolves when it is committed. It may differ from configuration() in one member, and keeps this one a voter. Throws OVERLOADED if
+  // another change is not committed yet, DISCONNECTED as propose().
+  Task<bool> transferTo(MemberId voter);  // false: this one still leads. Takes two seconds at most
+  void snapshotTaken(MemberId member) { retention_.snapshotTaken(member, applied_, nowMs()); }
+
  private:
   struct Proposal {
-    CommandMessage command;  // null: only its place in the log matters (confirm() in a group)
+    CommandMessage command;
     size_t bytes;
     bool needsRoom;
     Durable when;
@@ -111,11 +158,12 @@ class RaftReplicator final : public Replicator {
     kj::Vector<kj::Own<kj::PromiseFulfiller<OutcomeMessage>>> proposals;
   };
   struct Event {
-    enum { PERSISTED, TIMEOUT, RECEIVE, CONFIGURED, CUT } kind;
-    uint64_t index = 0;
-    uint64_t term = 0;
+    enum { PERSISTED, TIMEOUT, RECEIVE, CUT, RECONFIGURE, TRANSFER } kind;
+    uint64_t number = 0;       // PERSISTED: the index; TRANSFER: the member; RECONFIGURE: the index of the one before
+    uint64_t truncations = 0;  // PERSISTED: before it was appended
     PeerMessage message = {};
-    kj::Array<kj::byte> bytes = nullptr;
+    kj::Array<kj::byte> configuration = nullptr;
+    kj::Own<kj::PromiseFulfiller<OutcomeMessage>> done = {};
   };
 
   // raft_replicator.cc
@@ -124,8 +172,9 @@ class RaftReplicator final : public Replicator {
   Task<void> submitEntry(RaftCoreEntry entry);
   Task<void> takeUpdate(RaftCoreUpdate* update);
   void takeEntries(const RaftCoreUpdate& update);
-  Task<void> persisted(kj::Promise<Errno> appended, uint64_t index, uint64_t entryTerm);
-  Task<void> sendMessages(const RaftCoreUpdate* update);
+  Task<void> persisted(kj::Promise<Errno> appended, uint64_t index);
+  void diskWaitBegins();
+  void diskWaitEnds();
   Task<void> applyCommitted();
   void applyEntry(uint64_t index, Tail& tail);
   RaftCoreCut whatWasCut();  // bytes are the log's
@@ -138,6 +187,16 @@ class RaftReplicator final : public Replicator {
   void stepFailed(int code);
   uint64_t nowMs() { return env_.clock.bootMs(); }
 
+  // peers.cc
+  int stepMessage(PeerMessage& message, RaftCoreUpdate* update);
+  int stepConfiguration(Event& event, RaftCoreUpdate* update);
+  Task<void> sendMessages(const RaftCoreUpdate* update);
+  Task<bool> readEntries(PeerMessage& append);
+  void askForSnapshot(MemberId member, uint64_t index);
+  void noteConfiguration();
+  Ping describe();
+  uint64_t keepFrom();
+
   // proposals.cc
   bool canSubmit();
   Task<void> submit();
@@ -145,8 +204,6 @@ class RaftReplicator final : public Replicator {
   Task<void> refuseWithoutRoom();
   void rejectWaiting(kj::Exception exception);
   void rejectInFlight(kj::Exception exception);
-  kj::Promise<OutcomeMessage> enqueue(CommandMessage command, size_t bytes, bool needsRoom,
-                                      Durable when);
   bool belowReserve();
   bool mayBeSyncedLater();
   kj::Array<kj::byte> takeBatch(
@@ -165,6 +222,13 @@ class RaftReplicator final : public Replicator {
   PeerTransport* const transport_;
   kj::Own<VoteFile> votes_;
   RaftCore* core_;
+  Configuration configuration_;
+  MemberId leader_ = 0;
+  uint64_t leaderLostMs_ = nowMs();
+  uint64_t toldTerm_ = 0;  // by changed()
+  Signal changed_;
+  Signal snapshotNeeded_;
+  LogRetention retention_;
 
   std::deque<Event> events_;
   std::deque<Proposal> waiting_;
@@ -176,7 +240,13 @@ class RaftReplicator final : public Replicator {
 
   uint64_t applied_;
   uint64_t durable_;           // of the store
-  uint64_t persisting_ = 0;    // appends to the log that are under way
+  uint64_t persisted_ = 0;     // of the log, as the core has heard
+  uint64_t truncations_ = 0;
+  uint64_t persisting_ = 0;    // writes of entries or of the vote that are under way
+  uint64_t diskWaitMs_ = 0;    // since when none of them has ended
+  uint64_t noRoomMs_ = 0;      // when it last dropped the leader's entries; 0: never
+  bool makingRoom_ = false;
+  bool transferring_ = false;
   uint64_t leadTerm_ = 0;      // 0: does not lead
   uint64_t ownTermIndex_ = 0;  // an applied entry of that term, or 0
   bool stopping_ = false;
@@ -193,6 +263,8 @@ class RaftReplicator final : public Replicator {
   uint64_t freeBytes_ = 0;
 
   kj::Own<RaftLog> log_;  // before what waits for it, so that it goes after
+  GroupClock clock_;
+  Pings pings_;
   kj::ForkedPromise<void> commit_ = kj::Promise<void>(kj::READY_NOW).fork();
   bool committing_ = false;
   bool commitBegins_ = false;

@@ -4,7 +4,7 @@
 //
 // Thread: the test's.
 
-#include "nameserver/raft/raft_replicator.h"
+#include "nameserver/raft/offline_log.h"
 #include "tests/sim/world/world.h"
 
 #include <gtest/gtest.h>

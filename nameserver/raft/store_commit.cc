@@ -8,6 +8,7 @@ namespace dfs {
 namespace {
 
 constexpr size_t kSmallerWhenLow = 16;
+constexpr size_t kLargerInResync = 16;  // a quarter of the disk at most
 
 }  // namespace
 
@@ -45,7 +46,9 @@ Task<void> RaftReplicator::commitStore() {
   }
   if (err == Errno::OK) {
     durable_ = kj::max(durable_, index);
-    auto cut = log_->cut(durable_);
+    bool roomy = !spaceLow_ && log_->hasRoom(options_.entryBytesMax, 1);
+    auto retained = options_.retainBytes * (retention_.anyResyncs() ? kLargerInResync : 1);
+    auto cut = log_->cut(durable_, keepFrom(), roomy ? retained : 0);
     co_await kj::mv(cut);
     push(Event{Event::CUT});
   }
@@ -66,7 +69,8 @@ kj::Promise<void> RaftReplicator::stop() {
   // What was accepted is answered first; then the store is told, twice if a commit is under way.
   stopping_ = true;
   kj::Promise<void> drained = kj::READY_NOW;
-  if (failure_ == nullptr && (!tail_.empty() || !waiting_.empty())) {
+  bool needsNobody = leading() && configuration_.isSoleVoter(self());
+  if (needsNobody && (!tail_.empty() || !waiting_.empty())) {
     auto paf = kj::newPromiseAndFulfiller<void>();
     quiet_ = kj::mv(paf.fulfiller);
     drained = kj::mv(paf.promise);
@@ -74,7 +78,7 @@ kj::Promise<void> RaftReplicator::stop() {
   return drained.then([this]() { return commit_.addBranch(); }).then([this]() -> kj::Promise<void> {
     KJ_IF_MAYBE(e, failure_) return kj::cp(*e);
     if (durable_ == applied_) return kj::READY_NOW;
-    commit_ = kj::Promise<void>(commitStore()).fork();
+    startCommit();
     return commit_.addBranch();
   });
 }

@@ -10,6 +10,7 @@ namespace dfs {
 namespace {
 
 constexpr kj::StringPtr kName = "vote"_kj;
+constexpr kj::StringPtr kNewName = "vote.new"_kj;
 constexpr uint64_t kMagic = 0x31544f5653464421;
 constexpr size_t kCopy = 512;
 constexpr size_t kSlot = 4096;  // copies at 0 and 512 of it
@@ -24,12 +25,15 @@ static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the format is little-e
 }  // namespace
 
 Task<void> VoteFile::create(Disk& disk, Vote vote) {
-  auto opened = co_await disk.open(kName, OpenMode::CREATE_NEW);
+  auto opened = co_await disk.open(kNewName, OpenMode::CREATE);
   KJ_REQUIRE(opened.ok(), "cannot make the file of term and vote", nameOf(opened.err()));
   VoteFile made(kj::mv(*opened));
   made.vote_ = vote;
   co_await made.writeSlot(1);
   co_await made.writeSlot(2);
+  auto err = co_await disk.rename(kNewName, kName);
+  if (err == Errno::OK) err = co_await disk.syncDirectory("");
+  KJ_REQUIRE(err == Errno::OK, "cannot make the file of term and vote", nameOf(err));
 }
 
 Task<kj::Maybe<kj::Own<VoteFile>>> VoteFile::open(Disk& disk) {

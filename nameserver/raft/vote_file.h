@@ -21,7 +21,7 @@ class VoteFile {
   };
 
   static Task<void> create(Disk& disk, Vote vote);
-  // Throws if there is one. Durable after the caller's syncDirectory("").
+  // Whole or not at all, and durable when it resolves. REQUIRES: there is none.
   static Task<kj::Maybe<kj::Own<VoteFile>>> open(Disk& disk);
   // nullptr: there is none. Throws a sentence if it is damaged.
 

@@ -140,6 +140,7 @@ Task<void> Sessions::proposeHeld(CallOrigin caller, CommandMessage command, Need
     }
     stamper_.stampAnew(*command);
   }
+  bool creates = command->getRoot<schema::Command>().getDo().isCreate();
   auto proposed = replicator_.propose(kj::mv(command), when);
   kj::Maybe<kj::Exception> failure;
   auto outcome = kj::heap<Applied>();
@@ -151,6 +152,7 @@ Task<void> Sessions::proposeHeld(CallOrigin caller, CommandMessage command, Need
     done->reject(kj::mv(*e));
     co_return;
   }
+  if (creates) holders_.noteCreated(InodeId(outcome->outcome->getRoot<schema::Outcome>().getIno()));
   outcome->holds = kj::mv(holds);
   outcome->change = kj::mv(change);
   done->fulfill(kj::mv(outcome));
@@ -246,7 +248,7 @@ Task<void> Sessions::apply(
   results.setCount(change->count());
   auto pair = kj::newPromiseAndFulfiller<kj::Own<Applied>>();
   bool later = current(caller).delaysNames && isOfNames(queries_, command);
-  tasks_.add(proposeHeld(caller, stamper_.stamp(command), kj::mv(needs), kj::mv(holds), kj::mv(change),
+  tasks_.add(proposeHeld(caller, stamper_.stamp(command, holders_.active()), kj::mv(needs), kj::mv(holds), kj::mv(change),
                          later ? Durable::SOON : Durable::NOW, kj::mv(pair.fulfiller)));
   auto applied = co_await kj::mv(pair.promise);
   kj::Own<LeaseTable::Hold> hold;

@@ -8,6 +8,7 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kContestedMs = 30'000;  // then it is offered again
+constexpr uint64_t kPresumed = 0;           // in place of the sequence
 
 }  // namespace
 
@@ -156,6 +157,7 @@ void LeaseTable::setHolder(InodeId ino, Entry& entry, SessionId session, uint64_
   entry.acknowledged = false;
   entry.recall = Recall();
   held_[session].insert(ino);
+  sender_.nowHolds(session, ino);
 }
 
 void LeaseTable::clearHolder(InodeId ino, Entry& entry) {
@@ -243,13 +245,24 @@ void LeaseTable::released(InodeId ino, SessionId session, uint64_t sequence) {
 
 bool LeaseTable::claim(InodeId ino, SessionId session, uint64_t sequence, bool mayTake) {
   auto entry = find(ino);
-  if (entry != nullptr && entry->holder) {
-    return entry->holder == session && entry->sequence == sequence;
+  bool held = entry != nullptr && entry->holder;
+  if (held && entry->holder == session) {
+    if (entry->sequence == kPresumed) entry->sequence = sequence;
+    return entry->sequence == sequence;
   }
-  if (!mayTake) return false;
+  if (!mayTake || (held && (entry->sequence == kPresumed || entry->sequence > sequence))) return false;
+  if (held) {
+    sender_.sendRecall(entry->holder, ino, entry->sequence);
+    clearHolder(ino, *entry);
+  }
   setHolder(ino, entries_[ino], session, sequence);
   nextSequence_ = std::max(nextSequence_, sequence + 1);
+  pump(ino);
   return true;
+}
+
+void LeaseTable::presume(InodeId ino, SessionId session) {
+  setHolder(ino, entries_[ino], session, kPresumed);
 }
 
 void LeaseTable::endSession(SessionId session) {
@@ -311,7 +324,7 @@ void LeaseTable::tick() {
   for (auto ino : recalled_) {
     auto entry = find(ino);
     bool late = entry->recall.sentMs == 0 && now() - entry->recall.sinceMs > kSessionLeaseMs;
-    if (late) sendRecall(ino, *entry);
+    if (late && entry->sequence != kPresumed) sendRecall(ino, *entry);
   }
 }
 

@@ -29,6 +29,7 @@ class RecallSender {
  public:
   virtual void sendRecall(SessionId session, InodeId ino, uint64_t sequence) = 0;
   // Answers come back as recallAnswered(); no answer if the session is not connected.
+  virtual void nowHolds(SessionId session, InodeId ino) {}
 };
 
 class LeaseTable {
@@ -95,7 +96,9 @@ class LeaseTable {
   void recallAnswered(InodeId ino, SessionId session, uint64_t sequence);
   bool claim(InodeId ino, SessionId session, uint64_t sequence, bool mayTake);
   // False: it is another's, or another grant's; the session is to be told by a recall. mayTake: what
-  // nobody holds may be taken (the first phase).
+  // nobody holds may be taken (the first phase), and of two claims the later grant wins: the release of the earlier one went unanswered.
+  void presume(InodeId ino, SessionId session);
+  // It may hold the inode under an earlier leader's grant, until its claims tell (S9). No recall is sent before.
   void detached(SessionId session);
   // Its connection has gone: what it was sent may never have arrived.
   void attachedAgain(SessionId session);

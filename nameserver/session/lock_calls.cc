@@ -77,6 +77,7 @@ Task<void> Sessions::lock(CallOrigin caller,
     waiting = kj::heap<LockWait>(*this, caller.session, params.getTicket());
   }
   co_await admitted(caller);
+  if (!unclaimed_.empty() && lock.kind != LockKind::NONE) co_await locksKnown(lock);
   KJ_IF_MAYBE(wait, waiting) {
     if ((*wait)->cancelled()) {
       results.setErr(Errno::INTR);
@@ -91,6 +92,7 @@ Task<void> Sessions::lock(CallOrigin caller,
   auto walUsers = otherWalUsers(queries_, locks_, caller.session, lock);
   if (!walUsers.empty()) {
     for (auto id : walUsers) endIfSilent(id);
+    co_await replicator_.confirm();
     results.setErr(Errno::AGAIN);
     co_return;
   }
@@ -107,6 +109,9 @@ Task<void> Sessions::lock(CallOrigin caller,
   }
   if (takes && err == Errno::OK) {
     lockers_.note(lock.ino, caller.session, lock.kind == LockKind::READ && lock.span == LockSpan());
+    holders_.note({lock.ino, caller.session, true});
+  }
+  if (takes) {
     co_await replicator_.confirm();
     current(caller);
   }
@@ -124,6 +129,7 @@ Task<void> Sessions::testLock(
   }
   auto lock = *asked;
   co_await admitted(caller);
+  if (!unclaimed_.empty()) co_await locksKnown(lock);
   co_await replicator_.confirm();
   auto& live = current(caller);
   results.setErr(Errno::OK);
@@ -149,6 +155,17 @@ Task<void> Sessions::cancelLock(
 
 // --- claims and ends ---
 
+Task<void> Sessions::locksKnown(FileLock lock) {
+  // SQLite's lock on a -shm file decides about its database too, but whoever has that one has a lock on the database as well.
+  for (;;) {
+    auto mayHave = [&](SessionId id) { return find(id)->mayHaveLocked.contains(lock.ino); };
+    auto found = std::find_if(unclaimed_.begin(), unclaimed_.end(), mayHave);
+    if (found == unclaimed_.end()) co_return;
+    CallCount waits(*this, *found, &Live::lockWaiters);
+    co_await claimsChanged_.next();
+  }
+}
+
 bool Sessions::addClaims(Live& live, capnp::List<schema::FileLock>::Reader claims) {
   if (live.claimingLocks.size() + claims.size() > 2 * kLocksPerSessionMax) return false;
   for (auto claim : claims) {
@@ -162,8 +179,9 @@ bool Sessions::addClaims(Live& live, capnp::List<schema::FileLock>::Reader claim
 bool Sessions::takeClaims(Live& live) {
   auto claims = kj::mv(live.claimingLocks);
   live.claimingLocks.clear();
-  bool good = locks_.claim(live.id, claims, !serving(), now());
-  if (good && !serving()) {
+  bool first = unclaimed_.contains(live.id);
+  bool good = locks_.claim(live.id, claims, first, now());
+  if (good && first) {
     for (auto& lock : claims)
       lockers_.note(lock.ino, live.id, lock.kind == LockKind::READ && lock.span == LockSpan());
   }

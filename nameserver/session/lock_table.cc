@@ -381,6 +381,13 @@ std::vector<LockTable::Report> LockTable::list(InodeId above, size_t reportsMax)
   return all;
 }
 
+bool LockTable::holds(SessionId session, InodeId ino) const {
+  auto found = sessions_.find(session);
+  if (found == sessions_.end()) return false;
+  auto& places = found->second.places;
+  return places.contains({ino, LockSpace::POSIX}) || places.contains({ino, LockSpace::FLOCK});
+}
+
 size_t LockTable::locksOf(SessionId session) const {
   auto found = sessions_.find(session);
   return found == sessions_.end() ? 0 : found->second.locks;

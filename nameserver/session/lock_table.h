@@ -60,6 +60,7 @@ class LockTable {
 
   std::vector<Report> list(InodeId above, size_t reportsMax) const;
   // In order of inode, those of one all or none, at least of one inode.
+  bool holds(SessionId session, InodeId ino) const;
   size_t locksOf(SessionId session) const;
   bool empty() const { return places_.empty(); }
 

@@ -128,7 +128,7 @@ Task<bool> Sessions::askOne(SessionId id, std::vector<InodeId> inos, std::set<In
   auto attach = live->attach;
   auto again = silentCallbacks_.find(id);
   bool tired = again != silentCallbacks_.end() && now() < again->second;
-  if (live->ending || live->callback == nullptr || tired) co_return false;
+  if (live->ending || live->callback == nullptr || unclaimed_.contains(id) || tired) co_return false;
   auto request = KJ_ASSERT_NONNULL(live->callback).stillUsedRequest();
   auto list = request.initInos(static_cast<unsigned>(inos.size()));
   for (unsigned i = 0; i < list.size(); ++i) list.set(i, inos[i].value);

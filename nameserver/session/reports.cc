@@ -78,7 +78,7 @@ std::vector<HealthSentence> Sessions::health() {
          "they may come back; each is ended when somebody needs what it holds, or after an hour",
          "nothing if they were killed; else look at that machine and its network", silent.sinceMs});
   }
-  if (!serving() && unclaimed_.empty()) {
+  if (!serving() && (unclaimed_.empty() || servesUnclaimed_)) {
     auto awaited = cluster_.unsettledBecause(queries_.viewVersion());
     all.push_back({true, "STORES_AWAITED",
                    "storage daemons that were in service have not come back since the start",

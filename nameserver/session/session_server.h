@@ -47,6 +47,13 @@ kj::Promise<void> Sessions::call(
     return kj::READY_NOW;
   }
   kj::Promise<void> work = (this->*method)(caller, context);
+  if (!std::is_same_v<Params, schema::Session::RenewParams>) {
+    // Whatever the answer gives it is in the log first (S9).
+    work = work.then([this, id = caller.session]() -> kj::Promise<void> {
+      if (!holders_.pending(id)) return kj::READY_NOW;
+      return holders_.committed(id);
+    });
+  }
   return live->canceler->wrap<void>(work.attach(kj::heap<CallCount>(*this, caller.session, count)));
 }
 

@@ -18,7 +18,8 @@ kj::Exception gone(kj::StringPtr why) {
 
 }  // namespace
 
-Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster)
+Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
+                   uint64_t predecessorMs)
     : env_(env),
       queries_(queries),
       replicator_(replicator),
@@ -28,6 +29,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       link_(kj::refcounted<Link>(*this)),
       stamper_(env.clock),
       leases_(env, *this, (term_ << 32) + 1),
+      holders_(env, queries, replicator, stamper_, [this](const Holder& holder) { return holds(holder); }),
       watches_(env, [this](SessionId id, uint64_t count,
                            const std::vector<InodeId>& inos) { return sendDrop(id, count, inos); }),
       versions_(term_),
@@ -42,7 +44,17 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
     live_[info.id] = kj::heap<Live>(info.id, info.host, info.what, startMs_);
     unclaimed_.insert(info.id);
   }
+  if (holders_.active()) {
+    presumeHolders();
+    auto overMs = (predecessorMs == 0 ? startMs_ : predecessorMs) + kMemoryPeriodMs;
+    auto over = env.clock.timer().afterDelay((overMs - kj::min(overMs, startMs_)) * kj::MILLISECONDS);
+    tasks_.add(over.then([this]() {
+      servesUnclaimed_ = true;
+      maybeServe();
+    }));
+  }
   cluster_.pauseReclaim(true);
+  tasks_.add(holders_.run());
   tasks_.add(hearWitnesses());
   tasks_.add(tickForever());
   tasks_.add(tellView());
@@ -80,7 +92,8 @@ Sessions::Live& Sessions::current(CallOrigin caller) {
 
 bool Sessions::silent(const Live& live) {
   if (now() < deafUntilMs_) return false;
-  return now() - live.heardMs > kSessionPeriodMs;
+  bool searches = !live.followsLeader && live.attach == 0;
+  return now() - live.heardMs > (searches ? 2 : 1) * kSessionPeriodMs;
 }
 
 void Sessions::detach(Live& live, kj::StringPtr why) {
@@ -180,6 +193,8 @@ Task<void> Sessions::attach(uint64_t connection, AttachContext context) {
   live->canceler = kj::heap<kj::Canceler>();
   live->delaysNames = delaysNames(params.getNames());
   live->ownsDirectories = live->delaysNames && params.getOwnsDirectories();
+  live->followsLeader = params.getFollowsLeader();
+  if (!live->followsLeader) holders_.note({InodeId(), id, true});
   watches_.attached(id, params.getRemembers());
   live->claiming.clear();
   live->claimingPins.clear();
@@ -225,6 +240,7 @@ Task<void> Sessions::claim(
     context.getResults().setErr(Errno::INVAL);
     co_return;
   }
+  bool first = unclaimed_.contains(live.id);
   for (auto claim : claims) {
     InodeId ino(claim.getIno());
     if (claim.getPinned() && queries_.isOrphan(ino)) live.claimingPins.insert(ino);
@@ -232,11 +248,13 @@ Task<void> Sessions::claim(
     auto attr = queries_.getattr(ino);
     bool isHeldKind = attr.ok() && (attr->kind == schema::Kind::FILE || attr->kind == schema::Kind::DIRECTORY);
     bool mayBeHeld = claim.getIsNew() || isHeldKind;
-    bool held = mayBeHeld && leases_.claim(ino, live.id, claim.getSequence(), !serving());
+    // Where the log says who may hold what, only an inode that it does not know yet can be taken.
+    bool mayTake = holders_.active() ? first && claim.getIsNew() : !serving();
+    bool held = mayBeHeld && leases_.claim(ino, live.id, claim.getSequence(), mayTake);
     if (held) {
       live.claiming[ino] = claim.getSequence();
       // It may cover unsaved writes, which the trash wants if the file is removed (P1).
-      if (!serving()) versions_.created(ino, live.id);
+      if (first) versions_.created(ino, live.id);
     } else if (!claim.getIsNew()) {
       sendRecall(live.id, ino, claim.getSequence());
     }
@@ -262,7 +280,45 @@ Task<void> Sessions::claim(
 
 void Sessions::claimedOrEnded(SessionId id) {
   unclaimed_.erase(id);
+  if (auto live = find(id)) live->mayHaveLocked.clear();
+  claimsChanged_.wake();
   maybeServe();
+}
+
+void Sessions::presumeHolders() {
+  for (auto& holder : queries_.holders()) {
+    auto live = find(holder.session);
+    if (live == nullptr) continue;
+    if (!holder.lock) {
+      leases_.presume(holder.ino, holder.session);
+    } else if (holder.ino) {
+      live->mayHaveLocked.insert(holder.ino);
+    } else {
+      live->followsLeader = false;
+    }
+  }
+}
+
+bool Sessions::holds(const Holder& holder) {
+  if (!holder.lock) return leases_.holder(holder.ino) == holder.session;
+  auto live = find(holder.session);
+  if (live == nullptr) return false;
+  if (!holder.ino) return !live->followsLeader;
+  return live->mayHaveLocked.contains(holder.ino) || locks_.holds(holder.session, holder.ino);
+}
+
+void Sessions::activateHolders() {
+  auto info = queries_.cluster();
+  if (info == nullptr || KJ_ASSERT_NONNULL(info).format < kNameStoreFormatOfGroups) return;
+  std::vector<Holder> all;
+  for (auto ino : leases_.allHeld(InodeId(), leases_.size())) all.push_back({ino, leases_.holder(ino)});
+  for (auto& lock : locks_.list(InodeId(), SIZE_MAX)) {
+    if (!lock.waiting) all.push_back({lock.lock.ino, lock.session, true});
+  }
+  for (auto& [id, live] : live_) {
+    if (!live->followsLeader) all.push_back({InodeId(), id, true});
+  }
+  holders_.activate(all);
 }
 
 Task<void> Sessions::hearWitnesses() {
@@ -276,9 +332,9 @@ Task<void> Sessions::hearWitnesses() {
 }
 
 void Sessions::maybeServe() {
-  if (!unclaimed_.empty() || !witnessed_ || serving()) return;
+  if ((!unclaimed_.empty() && !servesUnclaimed_) || !witnessed_ || serving()) return;
   auto tookMs = now() - startMs_;
-  KJ_LOG(INFO, "every session has claimed or has ended, and the stores are heard: serving", tookMs);
+  KJ_LOG(INFO, "sessions and stores are accounted for: serving", tookMs, unclaimed_.size());
   cluster_.pauseReclaim(false);
   serving_.open();
 }
@@ -399,9 +455,9 @@ Task<void> Sessions::tickForever() {
 }
 
 void Sessions::tick() {
-  if (!serving()) {
-    endUnclaimed();
-  } else {
+  endUnclaimed();
+  if (serving()) {
+    if (!holders_.active()) activateHolders();
     leases_.tick();
     endSilentHolders();
     locks_.tick(now());
@@ -415,9 +471,13 @@ void Sessions::tick() {
 }
 
 void Sessions::endUnclaimed() {
-  if (gateWaiters_ == 0) return;
+  if (unclaimed_.empty()) return;
+  std::set<SessionId> awaited;
+  for (auto& recall : leases_.recalls()) awaited.insert(recall.holder);
   for (auto id : std::set<SessionId>(unclaimed_)) {
     auto& live = KJ_ASSERT_NONNULL(find(id), "a session that is to claim is not there", id);
+    bool waitedFor = (gateWaiters_ > 0 && !holders_.active()) || live.lockWaiters > 0 || awaited.contains(id);
+    if (!waitedFor) continue;
     // One that is heard may still be at its claims; not for ever.
     bool over = now() - startMs_ > 3 * kSessionPeriodMs && !live.claimed->isOpen();
     if (silent(live) || over) beginEnd(id, false, "others wait and it has not claimed");

@@ -21,6 +21,7 @@
 #include "nameserver/raft/replicator.h"
 #include "nameserver/session/data_versions.h"
 #include "nameserver/session/gate.h"
+#include "nameserver/session/holders.h"
 #include "nameserver/session/last_users.h"
 #include "nameserver/session/lease_table.h"
 #include "nameserver/session/lock_table.h"
@@ -77,7 +78,9 @@ struct RecallReport {
 
 class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
  public:
-  Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster);
+  Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
+           uint64_t predecessorMs = 0);
+  // predecessorMs: bootMs; no earlier leader has extended a right that began later (S10). 0: it may have just now.
   ~Sessions() noexcept(false);
   KJ_DISALLOW_COPY(Sessions);
 
@@ -115,6 +118,9 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
     std::string host;
     std::string what;
     uint64_t heardMs;
+    bool followsLeader = true;  // as in NameServer.attach
+    std::set<InodeId> mayHaveLocked;  // under an earlier leader, until it has claimed
+    uint32_t lockWaiters = 0;         // calls of others that wait for these claims
     uint64_t attach = 0;  // number of the connection that counts; 0: none yet in this term
     uint64_t connection = 0;
     kj::Maybe<schema::Callback::Client> callback;  // null: not connected
@@ -162,6 +168,10 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   void claimedOrEnded(SessionId id);
   Task<void> hearWitnesses();
   void maybeServe();
+  void presumeHolders();
+  bool holds(const Holder& holder);
+  void activateHolders();
+  void nowHolds(SessionId session, InodeId ino) override { holders_.note({ino, session}); }
   Task<void> tickForever();
   void tick();
   void endSilentHolders();
@@ -256,6 +266,8 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   bool addClaims(Live& live, capnp::List<schema::FileLock>::Reader claims);
   // False: more than there can be, or none that could be.
   bool takeClaims(Live& live);
+  Task<void> locksKnown(FileLock lock);
+  // No session that has yet to claim may have a lock that matters to this one.
   void tellLocks();
   // Who waits hears what the table has decided.
   void endSilentLockers();
@@ -288,6 +300,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   Stamper stamper_;
   LeaseTable leases_;
   LockTable locks_;
+  Holders holders_;
   Watches watches_;
   std::map<uint64_t, LockWait*> lockWaits_;                          // by number in the table
   std::map<std::pair<SessionId, uint64_t>, LockWait*> lockTickets_;  // by the client's
@@ -301,6 +314,8 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   uint64_t deafUntilMs_ = 0;  // after a standstill of this process nobody counts as silent
   std::map<SessionId, kj::Own<Live>> live_;
   std::set<SessionId> unclaimed_;  // of the first phase
+  Signal claimsChanged_;
+  bool servesUnclaimed_ = false;   // the log says what they may hold, and they answer nothing from memory
   bool witnessed_ = false;         // nobody has seen more than this name server knows (N6)
   std::set<NameKey> namesInFlight_;
   kj::Own<Gate> nameFreed_ = kj::heap<Gate>();

@@ -17,7 +17,7 @@ class Stamper {
  public:
   explicit Stamper(Clock& clock) : clock_(clock) {}
 
-  CommandMessage stamp(schema::Command::Reader command) {
+  CommandMessage stamp(schema::Command::Reader command, bool notesHolders) {
     auto message = kj::heap<capnp::MallocMessageBuilder>(
         static_cast<unsigned>(command.totalSize().wordCount + 64));
     message->setRoot(command);
@@ -25,6 +25,7 @@ class Stamper {
     toWire(now(), root.initTime());
     auto what = root.getDo();
     if (what.isCreate() && !what.getCreate().getReplayed()) what.getCreate().setIno(0);
+    if (what.isCreate()) what.getCreate().setHeld(notesHolders && !what.getCreate().getReplayed());
     return message;
   }
 
@@ -35,6 +36,8 @@ class Stamper {
     message->setRoot(command);
     auto time = message->getRoot<schema::Command>().getTime();
     if (farAhead(fromWire(time.asReader()), now())) toWire(now(), time);
+    auto what = message->getRoot<schema::Command>().getDo();
+    if (what.isCreate()) what.getCreate().setHeld(false);
     return message;
   }
 

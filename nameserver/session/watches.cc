@@ -11,8 +11,6 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kKernelMs = 500;  // for which a mount lets its kernel go by names and attributes (V4, V5)
-constexpr uint64_t kMemoryPeriodMs =
-    kMemoryMs * (1000 + kDriftPerMille) / 1000 + kLeaseMarginMs;
 
 }  // namespace
 

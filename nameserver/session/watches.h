@@ -2,13 +2,14 @@
 // What clients answer from memory (M): of each inode the sessions that were told of it and may say so again without asking. Before it
 // changes they are told to forget it, and are waited for.
 //
-// Thread: the loop's. Owner: Sessions. Begins empty with each term: nothing changes before every client has attached again (S5), and
-// who attaches has forgotten all.
+// Thread: the loop's. Owner: Sessions. Begins empty with each term: nothing changes before every client has attached again or can answer
+// nothing from memory any more (S5), and who attaches has forgotten all.
 // Invariants:
 //   1. While a Change of an inode lives nobody may keep what he is told of it.
 //   2. Who does not answer is waited for no longer than he may answer from memory: kMemoryMs after his last renewal.
 
 #include "common/env.h"
+#include "common/limits.h"
 #include "common/task.h"
 #include "common/touched.h"
 #include "common/waiting.h"
@@ -22,6 +23,9 @@
 #include <vector>
 
 namespace dfs {
+
+inline constexpr uint64_t kMemoryPeriodMs =
+    kMemoryMs * (1000 + kDriftPerMille) / 1000 + kLeaseMarginMs;
 
 class Watches final : private kj::TaskSet::ErrorHandler {
  public:

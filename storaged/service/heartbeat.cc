@@ -3,6 +3,7 @@
 #include "common/limits.h"
 #include "common/versions.h"
 #include "storaged/chain/strays.h"
+#include "storaged/service/known_members.h"
 
 #include <algorithm>
 
@@ -38,7 +39,6 @@ Heartbeat::Heartbeat(Env& env, Announcement announcement, ViewKeeper& keeper, Bl
       bad_(bad),
       control_(kj::mv(control)),
       adopt_(kj::mv(adopt)),
-      peer_(env, textsOf(announcement_.nameservers)),
       backoff_(env, 50, 1'000),
       tasks_(*this) {
   tasks_.add(run());
@@ -63,17 +63,24 @@ void Heartbeat::trouble(kj::StringPtr what, const kj::Exception& e) {
   lastError_ = kj::mv(now);
 }
 
-void Heartbeat::nextNameserver() {
-  auto& all = announcement_.nameservers;
-  if (all.size() > 1) std::rotate(all.begin(), all.begin() + 1, all.end());
-  peer_.setAddresses(textsOf(all));
-  peer_.disconnect();
+Task<void> Heartbeat::linkToLeader() {
+  GroupMemory memory;
+  memory.remembered.cluster = announcement_.identity.cluster;
+  if (memory.remembered.cluster) memory.remembered.addresses = co_await readKnownMembers(&env_);
+  memory.save = [this](const KnownGroup& group) {
+    auto own = announcement_.identity.cluster;
+    if (own && own != group.cluster) return;
+    savingMembers_ = nullptr;
+    savingMembers_ = writeKnownMembers(&env_, group.addresses);
+  };
+  leader_ = kj::heap<LeaderLink>(env_, announcement_.nameservers, kj::mv(memory));
 }
 
 Task<void> Heartbeat::run() {
   auto heard = co_await readMoment(&env_);
   heard_ = heard;
   tasks_.add(remember());
+  co_await linkToLeader();
   for (;;) {
     badTold_ = 0;  // as when nothing has ever been bad
     reportAtMs_ = 0;
@@ -82,7 +89,7 @@ Task<void> Heartbeat::run() {
     auto tried =
         unlessFails(withTimeout(env_, kRegisterMs, kj::mv(registering)), [this](kj::Exception&& e) {
           trouble("register", e);
-          peer_.disconnect();
+          leader_->disconnect();
         });
     auto ok = co_await kj::mv(tried);
     if (!ok) {
@@ -144,7 +151,7 @@ void Heartbeat::fill(schema::Registration::Report::Builder b) {
 }
 
 Task<bool> Heartbeat::registerAnew() {
-  auto door = co_await peer_.connected();
+  auto door = co_await leader_->connected();
   auto registry = door.castAs<schema::NameDoor>().registryRequest().send().getRegistry();
   auto req = registry.registerRequest();
   auto node = req.initNode();
@@ -191,7 +198,7 @@ Task<bool> Heartbeat::registerAnew() {
     std::string why = answer.getWhy().cStr();
     if (err != Errno::NOT_LEADER && why != lastError_) KJ_LOG(WARNING, "not registered", err, why);
     lastError_ = kj::mv(why);
-    nextNameserver();
+    leader_->disconnect();
     co_return false;
   }
   auto version = versionOr1(answer.getVersion());
@@ -256,7 +263,7 @@ Task<void> Heartbeat::beats() {
     auto tried =
         unlessFails(withTimeout(env_, kAnswerMs, kj::mv(beating)), [this](kj::Exception&& e) {
           trouble("beat", e);
-          peer_.disconnect();
+          leader_->disconnect();
         });
     auto ok = co_await kj::mv(tried);
     if (!ok) co_return;

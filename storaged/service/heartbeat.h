@@ -10,7 +10,7 @@
 //   4. viewSettled is told only when no update of a session that is dead in that view is uncommitted
 //      here, what sessions wrote before is synced, and recovery is over (C3).
 
-#include "common/peer.h"
+#include "common/leader_link.h"
 #include "common/retry.h"
 #include "storaged/block/block_store.h"
 #include "storaged/chain/resync.h"
@@ -64,6 +64,7 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
 
  private:
   Task<void> run();
+  Task<void> linkToLeader();
   Task<bool> registerAnew();
   Task<void> beats();
   Task<bool> beat();
@@ -74,7 +75,6 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
   void fill(schema::Space::Builder b);
   void fill(schema::Registration::Report::Builder b);
   void trouble(kj::StringPtr what, const kj::Exception& e);
-  void nextNameserver();
   void taskFailed(kj::Exception&& e) override;
 
   Env& env_;
@@ -88,7 +88,7 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
   BadBlocks& bad_;
   schema::NodeControl::Client control_;
   Adopt adopt_;
-  Peer peer_;
+  kj::Own<LeaderLink> leader_;  // once the members that it remembers have been read
   Backoff backoff_;
   kj::PromiseFulfillerPair<void> failed_ = kj::newPromiseAndFulfiller<void>();
   kj::PromiseFulfillerPair<void> refused_ = kj::newPromiseAndFulfiller<void>();
@@ -105,6 +105,7 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
   Moment heard_;  // the last that a name server has told (N6)
   std::string broken_;
   std::string lastError_;
+  kj::Promise<void> savingMembers_ = nullptr;
   kj::TaskSet tasks_;
 };
 

@@ -11,6 +11,7 @@ namespace {
 constexpr uint64_t kAskEveryMs = 1'000;
 constexpr uint64_t kAwayAfterMs = 3'000;
 constexpr uint64_t kStatusMs = 5'000;
+constexpr uint64_t kElectionMs = 1'500;  // then any member tells why there is no leader
 
 [[noreturn]] void refuseAway() {
   refuse(503, "the cluster's name server does not answer; try again. `dfs status` says more");
@@ -19,11 +20,11 @@ constexpr uint64_t kStatusMs = 5'000;
 }  // namespace
 
 ClusterWatch::ClusterWatch(Env& env, Vfs& vfs, const std::vector<std::string>& nameservers,
-                           uint64_t patienceMs)
+                           uint64_t patienceMs, GroupMemory memory)
     : env_(env),
       vfs_(vfs),
       patienceMs_(patienceMs),
-      admin_(env, textsOf(nameservers)),
+      admin_(env, nameservers, kj::mv(memory)),
       heardMs_(env.clock.bootMs()) {}
 
 Task<void> ClusterWatch::run() {
@@ -54,7 +55,7 @@ Task<void> ClusterWatch::whenReady() {
 }
 
 Task<std::string> ClusterWatch::status() {
-  auto asked = admin_.connected().then([](capnp::Capability::Client door) {
+  auto asked = kj::Promise<capnp::Capability::Client>(admin_.reach(kElectionMs)).then([](capnp::Capability::Client door) {
     auto admin = door.castAs<schema::NameDoor>().adminRequest().send().getAdmin();
     return admin.statusRequest().send().then(
         [](auto&& answer) { return std::string(answer.getJson().cStr()); });

@@ -3,7 +3,7 @@
 //
 // Thread: the loop's. Owner: the gateway; the Vfs outlives it.
 
-#include "common/peer.h"
+#include "common/leader_link.h"
 #include "common/task.h"
 #include "common/waiting.h"
 #include "fuse-client/vfs/vfs.h"
@@ -13,7 +13,7 @@ namespace dfs::gateway {
 class ClusterWatch {
  public:
   ClusterWatch(Env& env, Vfs& vfs, const std::vector<std::string>& nameservers,
-               uint64_t patienceMs);
+               uint64_t patienceMs, GroupMemory memory = {});
 
   Task<void> run();  // attaches, then asks each second for ever. Throws if the cluster refuses
   bool attached() const { return attached_; }
@@ -26,7 +26,7 @@ class ClusterWatch {
   Env& env_;
   Vfs& vfs_;
   const uint64_t patienceMs_;
-  Peer admin_;
+  LeaderLink admin_;
   bool attached_ = false;
   uint64_t heardMs_;  // or when this began
   Signal heard_;

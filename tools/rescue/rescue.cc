@@ -5,7 +5,7 @@
 #include "common/name_text.h"
 #include "common/real_env.h"
 #include "common/size_text.h"
-#include "nameserver/raft/raft_replicator.h"
+#include "nameserver/raft/offline_log.h"
 #include "tools/dev/command_failure.h"
 #include "tools/rescue/backup_files.h"
 #include "tools/rescue/changed_files.h"
@@ -28,10 +28,7 @@ constexpr const char* kChangesUnknown =
 
 Task<void> replayLog(Env& env, Kv& kv, StateMachine& machine) {
   StateMachineApplier applier(machine);
-  auto replicator = co_await RaftReplicator::open(
-      env, kv, applier, fitted({}, env.disk.space()->totalBytes), nullptr);
-  while (!replicator->leading()) co_await replicator->nextTerm();
-  co_await replicator->confirm();
+  co_await applyWholeLog(env, applier, fitted({}, env.disk.space()->totalBytes));
 }
 
 class Rescue {

@@ -314,6 +314,11 @@ class SimDirectory final : public Disk {
     return newMemoryKv(state, disk_.time_, disk_.random_);
   }
 
+  kj::Promise<Errno> removeKv(kj::StringPtr directory) override {
+    disk_.kvs_.erase(pathOf(directory));
+    return disk_.syncDelay().then([]() { return Errno::OK; });
+  }
+
   kj::Own<SinceCell> sinceCell(const Uuid& store) override {
     return kj::heap<SimSinceCell>(disk_, store);
   }

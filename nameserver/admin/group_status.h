@@ -1,0 +1,33 @@
+#pragma once
+// The group of name servers in the status object, the health report and the metrics. Pure.
+
+#include "common/metrics.h"
+#include "nameserver/cluster/cluster.h"
+#include "nameserver/group/roles.h"
+
+#include <nlohmann/json.hpp>
+
+namespace dfs {
+
+nlohmann::ordered_json nameserversJson(const GroupFacts& facts);
+nlohmann::ordered_json groupJson(const GroupFacts& facts);
+void addGroupMetrics(const GroupFacts& facts, MetricsWriter& out);
+
+void addGroupHealth(const GroupFacts& facts, std::vector<HealthSentence>& all);
+// As the leader sees it: NAMESERVER_DOWN, NAMESERVER_DISK, and the notices NAMESERVER_RESYNCING, NO_FAILOVER, UPGRADE_PENDING.
+
+nlohmann::ordered_json healthJson(Clock& clock, const std::vector<HealthSentence>& sentences);
+std::string sinceText(Clock& clock, uint64_t sinceMs);
+
+struct MemberCondition {
+  // Of a member that does not serve.
+  Uuid cluster = {};
+  uint64_t leaderlessMs = 0;
+  bool caughtUp = false;
+  bool mustRecover = false;
+  std::string refusal = {};  // Follower::refusal()
+};
+std::string memberStatusJson(Clock& clock, const GroupFacts& facts, const MemberCondition& condition);
+// Its own view, with the keys of the leader's object: NO_QUORUM, NOT_A_MEMBER, GROUP_MUST_RECOVER, NAMESERVER_RESYNCING.
+
+}  // namespace dfs

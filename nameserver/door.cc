@@ -1,0 +1,281 @@
+#include "nameserver/door.h"
+
+#include "common/retry.h"
+#include "nameserver/cluster/registry.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kElectionAwaitedMs = 3'000;
+constexpr uint64_t kRelayDialMs = 1'000;
+constexpr uint64_t kRelayAgainMs = 50;
+
+Member& memberOf(Doors& doors) {
+  auto member = doors.member();
+  if (member == nullptr) {
+    kj::throwFatalException(KJ_EXCEPTION(
+        DISCONNECTED, "this name server is loading a snapshot or recovering; ask again in a moment"));
+  }
+  return *member;
+}
+
+struct OpenWatches final : public kj::Refcounted {
+  // Of one connection. Cap'n Proto lets a call go on when its caller has gone.
+  kj::Canceler calls;
+};
+
+class GroupServer final : public schema::Group::Server {
+ public:
+  GroupServer(Doors& doors, Origin caller, kj::Own<OpenWatches> watches)
+      : doors_(kj::addRef(doors)), caller_(caller), watches_(kj::mv(watches)) {}
+
+ protected:
+  kj::Promise<void> watch(WatchContext context) override {
+    return watches_->calls.wrap(member().whileOpen<void>(answerWatch(member(), context)));
+  }
+  kj::Promise<void> join(JoinContext context) override {
+    auto params = context.getParams();
+    if (params.getGroup() != member().replicator().configuration().group) {
+      return tell(context, GroupAnswer{Errno::NO_ENT, "the name servers that lead are another group, "
+                                                      "as after `dfs group recover` or `dfs load`"});
+    }
+    return tell(context, member().manager().join(applicantOf(params), params.getIsNew()));
+  }
+  kj::Promise<void> remove(RemoveContext context) override {
+    auto params = context.getParams();
+    return tell(context, member().manager().remove(params.getMember(), params.getPlanOnly()));
+  }
+  kj::Promise<void> lead(LeadContext context) override {
+    return tell(context, member().manager().lead(context.getParams().getMember()));
+  }
+  kj::Promise<void> finalize(FinalizeContext context) override {
+    return tell(context, member().manager().finalize(context.getParams().getPlanOnly()));
+  }
+  kj::Promise<void> recover(RecoverContext context) override {
+    member();  // throws if there is none
+    return doors_->recover().then([context](const GroupAnswer& answer) mutable { fill(context, answer); });
+  }
+  kj::Promise<void> snapshot(SnapshotContext context) override {
+    auto applicant = applicantOf(context.getParams());
+    auto id = applicant.member.id;
+    return tell(context, member().manager().admit(kj::mv(applicant))).then([this, context, id]() mutable {
+      auto results = context.getResults();
+      if (results.getErr() == Errno::OK) results.setSnapshot(member().snapshots().open(id));
+    });
+  }
+
+ private:
+  Member& member() { return memberOf(*doors_); }
+
+  template <typename Params> Applicant applicantOf(Params params) {
+    return {fromWire(params.getMember()), params.getFormat(), caller_};
+  }
+  template <typename Context> static void fill(Context context, const GroupAnswer& answer) {
+    context.getResults().setErr(answer.err);
+    context.getResults().setText(answer.text);
+  }
+  template <typename Context> kj::Promise<void> tell(Context context, kj::Promise<GroupAnswer> work) {
+    return member().whileOpen(kj::mv(work)).then(
+        [context](const GroupAnswer& answer) mutable { fill(context, answer); });
+  }
+
+  static Task<void> answerWatch(Member& member, WatchContext context) {
+    auto known = context.getParams().getKnown();
+    for (;;) {
+      capnp::MallocMessageBuilder message;
+      auto state = message.initRoot<schema::GroupState>();
+      member.state(state);
+      if (state.getStamp() != known) {
+        context.getResults().setState(state);
+        co_return;
+      }
+      co_await member.changed();
+    }
+  }
+
+  kj::Own<Doors> doors_;
+  const Origin caller_;
+  kj::Own<OpenWatches> watches_;
+};
+
+// --- without a leader: older programs try another address when they hear NOT_LEADER ---
+
+class LeaderlessNames final : public schema::NameServer::Server {
+ public:
+  explicit LeaderlessNames(std::string hint) : hint_(kj::mv(hint)) {}
+
+ protected:
+  kj::Promise<void> attach(AttachContext context) override {
+    context.getResults().setErr(Errno::NOT_LEADER);
+    context.getResults().setLeader(hint_);
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> died(DiedContext context) override {
+    context.getResults().setErr(Errno::NOT_LEADER);
+    return kj::READY_NOW;
+  }
+
+ private:
+  const std::string hint_;
+};
+
+class LeaderlessAdmin final : public schema::Admin::Server {
+ public:
+  explicit LeaderlessAdmin(Doors& doors) : doors_(kj::addRef(doors)) {}
+
+  DispatchCallResult dispatchCall(uint64_t interfaceId, uint16_t methodId,
+                                  capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer> context) override {
+    constexpr uint16_t kStatusMethod = 0;
+    if (methodId != kStatusMethod) {
+      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "no name server leads; `dfs status` says why"));
+    }
+    return schema::Admin::Server::dispatchCall(interfaceId, methodId, context);
+  }
+
+ protected:
+  kj::Promise<void> status(StatusContext context) override {
+    context.getResults().setJson(memberOf(*doors_).statusJson());
+    return kj::READY_NOW;
+  }
+
+ private:
+  kj::Own<Doors> doors_;
+};
+
+class LeaderlessDoor final : public schema::NameDoor::Server {
+ public:
+  explicit LeaderlessDoor(Doors& doors) : doors_(kj::addRef(doors)) {}
+
+ protected:
+  kj::Promise<void> nameServer(NameServerContext context) override {
+    auto& replicator = memberOf(*doors_).replicator();
+    auto others = replicator.configuration().without(replicator.self()).members;
+    std::string hint;
+    if (!others.empty()) {
+      hint = callableFromAnywhere(others[doors_->env.random.below(others.size())].addresses).at(0);
+    }
+    context.getResults().setNameServer(kj::heap<LeaderlessNames>(kj::mv(hint)));
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> registry(RegistryContext context) override {
+    context.getResults().setRegistry(newLeaderlessRegistry());
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> admin(AdminContext context) override {
+    context.getResults().setAdmin(kj::heap<LeaderlessAdmin>(*doors_));
+    return kj::READY_NOW;
+  }
+
+ private:
+  kj::Own<Doors> doors_;
+};
+
+class Door final : public schema::NameDoor::Server {
+ public:
+  Door(Doors& doors, Origin caller, bool relayed)
+      : doors_(kj::addRef(doors)), connection_(++doors.connections), caller_(caller), relayed_(relayed) {}
+  ~Door() noexcept(false) {
+    watches_->calls.cancel(KJ_EXCEPTION(DISCONNECTED, "the caller has gone"));
+    auto member = doors_->member();
+    if (member == nullptr || member->leader() == nullptr) return;
+    member->leader()->sessions.connectionGone(connection_);
+  }
+
+ protected:
+  kj::Promise<void> nameServer(NameServerContext context) override {
+    auto leader = memberOf(*doors_).leader();
+    context.getResults().setNameServer(leader != nullptr
+                                           ? leader->sessions.nameServer(connection_)
+                                           : elsewhere().nameServerRequest().send().getNameServer());
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> registry(RegistryContext context) override {
+    auto leader = memberOf(*doors_).leader();
+    context.getResults().setRegistry(leader != nullptr
+                                         ? leader->cluster->registry(caller_)
+                                         : elsewhere().registryRequest().send().getRegistry());
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> admin(AdminContext context) override {
+    auto leader = memberOf(*doors_).leader();
+    context.getResults().setAdmin(leader != nullptr ? leader->admin.client()
+                                                    : elsewhere().adminRequest().send().getAdmin());
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> raft(RaftContext context) override {
+    context.getResults().setRaft(memberOf(*doors_).transport().newServer());
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> group(GroupContext context) override {
+    context.getResults().setGroup(kj::heap<GroupServer>(*doors_, caller_, kj::addRef(*watches_)));
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> relayed(RelayedContext context) override {
+    auto origin = context.getParams().getRemote() ? Origin::ELSEWHERE : caller_;
+    context.getResults().setDoor(doors_->open(origin, true));
+    return kj::READY_NOW;
+  }
+
+ private:
+  using DoorClient = schema::NameDoor::Client;
+
+  DoorClient elsewhere() {
+    auto& member = memberOf(*doors_);
+    if (member.isAlone()) {
+      kj::throwFatalException(KJ_EXCEPTION(
+          DISCONNECTED, "this name server does not lead yet; after a restore that takes some 10 s"));
+    }
+    return member.whileOpen<DoorClient>(findLeader(member, thisCap()));
+  }
+
+  Task<DoorClient> findLeader(Member& member, DoorClient self) {
+    // `self` keeps this door alive.
+    auto& replicator = member.replicator();
+    auto& clock = doors_->env.clock;
+    auto waitMs = kElectionAwaitedMs - kj::min(kElectionAwaitedMs, replicator.leaderlessMs());
+    for (auto untilMs = clock.bootMs() + waitMs; clock.bootMs() < untilMs && !member.mustRecover();) {
+      if (member.leader() != nullptr) co_return kj::mv(self);
+      if (!replicator.leading() && relayed_) break;
+      auto leader = replicator.configuration().find(replicator.leader());
+      if (!replicator.leading() && leader != nullptr) {
+        auto id = leader->id;
+        auto addresses = textsOf(callableFromAnywhere(leader->addresses));
+        auto tried = co_await attempt(dial(doors_->env, addresses, kRelayDialMs));
+        KJ_IF_MAYBE(connection, tried.value) co_return relay(member, id, kj::mv(*connection));
+      }
+      co_await member.changed().exclusiveJoin(clock.timer().afterDelay(kRelayAgainMs * kj::MILLISECONDS));
+    }
+    co_return kj::heap<LeaderlessDoor>(*doors_);
+  }
+
+  DoorClient relay(Member& member, MemberId leader, kj::Own<Connection> connection) {
+    auto request = connection->bootstrap().castAs<schema::NameDoor>().relayedRequest();
+    request.setRemote(caller_ == Origin::ELSEWHERE);
+    auto door = request.send().getDoor();
+    if (relays_.size() == kRelaysMax) relays_.pop_front();
+    relays_.push_back(member.whileOpen<void>(holdWhileItLeads(member, leader, kj::mv(connection))));
+    return door;
+  }
+
+  static Task<void> holdWhileItLeads(Member& member, MemberId leader, kj::Own<Connection> connection) {
+    auto held = kj::mv(connection);
+    while (member.replicator().leader() == leader) co_await member.changed();
+  }
+
+  static constexpr size_t kRelaysMax = 4;  // a program asks for one service, or for the same one again
+
+  kj::Own<Doors> doors_;
+  const uint64_t connection_;
+  const Origin caller_;
+  const bool relayed_;
+  kj::Own<OpenWatches> watches_ = kj::refcounted<OpenWatches>();
+  std::deque<kj::Promise<void>> relays_;
+};
+
+}  // namespace
+
+schema::NameDoor::Client Doors::open(Origin caller, bool relayed) {
+  return kj::heap<Door>(*this, caller, relayed);
+}
+
+}  // namespace dfs

@@ -1,0 +1,127 @@
+#include "nameserver/group/follower.h"
+
+#include "common/retry.h"
+#include "common/sentence.h"
+
+#include <rpc-schema/cluster.capnp.h>
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kAnnounceEveryMs = 1'000;
+constexpr uint64_t kAnnounceAnswerMs = 5'000;
+constexpr uint64_t kUnheardMs = 3'000;  // then it asks whether it is still a member
+constexpr uint64_t kJoinSaysWhyMs = 5'000;
+constexpr unsigned kMemberIdBits = 48;
+
+bool isTemporary(Errno err) {
+  return err == Errno::NOT_LEADER || err == Errno::AGAIN;
+}
+
+[[noreturn]] void refuseJoining(const std::string& why) {
+  KJ_FAIL_REQUIRE(kj::str("cannot join the group: ", why));
+}
+
+}  // namespace
+
+Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo self, uint32_t format) {
+  self.id = 2 + env.random.below(uint64_t(1) << kMemberIdBits);
+  LeaderLink leader(env, kj::mv(addresses));
+  for (Backoff backoff(env, 100, 2'000);;) {
+    auto found = co_await attempt(withTimeout(env, kJoinSaysWhyMs, leader.connected()));
+    if (found.value == nullptr) {
+      KJ_LOG(WARNING, "waiting for a leader in order to join", leader.lastError());
+      continue;
+    }
+    auto tried = co_await attempt(kj::Promise<Download>(downloadSnapshot(env, leader, self, format)));
+    KJ_IF_MAYBE(download, tried.value) {
+      if (download->answer.err == Errno::OK) break;
+      if (!isTemporary(download->answer.err)) refuseJoining(download->answer.text);
+    }
+    KJ_IF_MAYBE(failure, tried.failure) {
+      co_await discardSnapshot(env);
+      if (failure->getType() == kj::Exception::Type::UNIMPLEMENTED) {
+        refuseJoining("that name server is of an older version; upgrade it first");
+      }
+      if (!mayRetry(*failure)) refuseJoining(sentenceOf(*failure));
+      leader.disconnect();
+    }
+    co_await backoff.wait();
+  }
+  co_await acceptSnapshot(env);
+  VoteFile::Vote vote{self.id, 1, 0};
+  co_await VoteFile::create(env.disk, vote);
+}
+
+Follower::Follower(Env& env, RaftReplicator& replicator, MemberInfo self,
+                   std::vector<std::string> joinAddresses, uint32_t format)
+    : env_(env),
+      replicator_(replicator),
+      self_(kj::mv(self)),
+      joinAddresses_(kj::mv(joinAddresses)),
+      format_(format),
+      announcing_(announceForever()) {}
+
+std::vector<std::string> Follower::otherAddresses() const {
+  auto all = joinAddresses_;
+  for (auto& member : replicator_.configuration().members) {
+    auto addresses = callableFromAnywhere(member.addresses);
+    if (member.id != self_.id) all.insert(all.end(), addresses.begin(), addresses.end());
+  }
+  return all;
+}
+
+bool Follower::isListed() const {
+  auto listed = replicator_.configuration().find(self_.id);
+  if (listed == nullptr) return false;
+  auto actual = self_;
+  actual.voter = listed->voter;
+  return actual == *listed;
+}
+
+Task<GroupAnswer> Follower::announce() {
+  LeaderLink leader(env_, otherAddresses());
+  auto door = co_await leader.connected();
+  auto request = door.castAs<schema::NameDoor>().groupRequest().send().getGroup().joinRequest();
+  toWire(self_, request.initMember());
+  // The leader sends a member nothing of its own removal. So one whose log does not list it has yet to be added.
+  request.setIsNew(replicator_.configuration().find(self_.id) == nullptr);
+  request.setFormat(format_);
+  request.setGroup(replicator_.configuration().group);
+  auto answer = co_await request.send();
+  co_return GroupAnswer{answer.getErr(), answer.getText()};
+}
+
+Task<void> Follower::announceForever() {
+  for (;;) {
+    if (replicator_.leading() || (isListed() && replicator_.leaderlessMs() < kUnheardMs)) {
+      refusal_.clear();
+    } else {
+      auto tried = co_await attempt(withTimeout<GroupAnswer>(env_, kAnnounceAnswerMs, announce()));
+      KJ_IF_MAYBE(answer, tried.value) {
+        auto why = answer->err == Errno::OK || isTemporary(answer->err) ? "" : answer->text;
+        if (!why.empty() && why != refusal_) KJ_LOG(ERROR, "this name server is not a member", why);
+        refusal_ = why;
+      }
+    }
+    co_await env_.clock.timer().afterDelay(kAnnounceEveryMs * kj::MILLISECONDS);
+  }
+}
+
+Task<LogPosition> Follower::downloadWhenNeeded() {
+  for (Backoff backoff(env_, 200, 10'000);;) {
+    co_await replicator_.snapshotNeeded();
+    KJ_LOG(INFO, "this name server is behind the leader's log and downloads a snapshot");
+    LeaderLink leader(env_, otherAddresses());
+    auto tried = co_await attempt(kj::Promise<Download>(downloadSnapshot(env_, leader, self_, format_)));
+    KJ_IF_MAYBE(download, tried.value) {
+      auto group = decodeConfiguration(download->position.configuration).group;
+      if (group == replicator_.configuration().group) co_return kj::mv(download->position);
+    }
+    KJ_IF_MAYBE(failure, tried.failure) KJ_LOG(WARNING, "the download failed", sentenceOf(*failure));
+    co_await discardSnapshot(env_);
+    co_await backoff.wait();
+  }
+}
+
+}  // namespace dfs

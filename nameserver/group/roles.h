@@ -1,0 +1,42 @@
+#pragma once
+// Who may join or leave the group, and who votes (N8). Pure functions of what the leader sees.
+
+#include "common/address.h"
+#include "nameserver/raft/raft_replicator.h"
+
+#include <optional>
+
+namespace dfs {
+
+struct GroupAnswer {
+  // As the methods of schema::Group answer.
+  Errno err = Errno::OK;
+  std::string text = {};
+};
+
+struct GroupFacts {
+  Configuration configuration;  // with this member's record as it is now, also if the log has another
+  MemberId self = 0;
+  MemberId leader = 0;
+  uint32_t format = 0;                          // that is committed
+  std::map<MemberId, MemberProgress> progress;  // of every member; a follower knows only `reachable`
+
+  const MemberProgress& of(const MemberInfo& member) const { return progress.at(member.id); }
+};
+
+struct Applicant {
+  MemberInfo member;
+  uint32_t format = 0;  // the highest that it can read
+  Origin origin = Origin::HERE;
+};
+
+std::optional<Configuration> nextConfiguration(const GroupFacts& facts);
+// One step towards an odd number of voters, as many as there are healthy members for, and without members that were replaced.
+
+GroupAnswer mayJoin(const GroupFacts& facts, const Applicant& applicant);
+GroupAnswer mayRemove(const GroupFacts& facts, MemberId member);
+
+int failuresTolerated(const GroupFacts& facts);  // further ones; negative: there is no quorum
+uint32_t commonFormat(const GroupFacts& facts);  // the highest that all are known to read
+
+}  // namespace dfs

@@ -1,0 +1,203 @@
+#include "nameserver/group/rpc_transport.h"
+
+#include "nameserver/group/peer_wire.h"
+
+#include <rpc-schema/cluster.capnp.h>
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kPeerDialMs = 2'000;
+constexpr uint64_t kPeerAnswerMs = 5'000;
+constexpr uint64_t kHeardLatelyMs = 2'000;
+constexpr size_t kUnansweredBytesMax = 32u << 20;
+constexpr size_t kMessageOverheadBytes = 4096;
+
+}  // namespace
+
+class RpcTransport::Channel final : private kj::TaskSet::ErrorHandler {
+  // One connection, for as long as it works.
+ public:
+  Channel(Env& env, Link& link, schema::RaftPeer::Client peer)
+      : env_(env), link_(link), peer_(kj::mv(peer)), calls_(*this) {
+    link_.channel = this;
+  }
+  ~Channel() noexcept(false) { link_.channel = nullptr; }
+  KJ_DISALLOW_COPY(Channel);
+
+  kj::Promise<void> broken() { return broken_.next(); }
+
+  void send(const PeerMessage& message) {
+    auto bytes = kMessageOverheadBytes;
+    for (auto& entry : message.entries) bytes += entry.body.size();
+    if (unansweredBytes_ + bytes > kUnansweredBytesMax) return;
+    unansweredBytes_ += bytes;
+    auto request = peer_.sendRequest();
+    toWire(message, request.initMessage());
+    await(request.send().ignoreResult().then([this, bytes]() { unansweredBytes_ -= bytes; }));
+  }
+
+  kj::Promise<Pong> ping(const Ping& ping) {
+    auto request = peer_.pingRequest();
+    toWire(ping, request.initPing());
+    auto pair = kj::newPromiseAndFulfiller<Pong>();
+    await(request.send().then([done = kj::mv(pair.fulfiller)](auto&& answer) mutable {
+      done->fulfill(fromWire(answer.getPong()));
+    }));
+    return kj::mv(pair.promise);
+  }
+
+ private:
+  void await(kj::Promise<void> call) {
+    calls_.add(withTimeout(env_, kPeerAnswerMs, kj::mv(call)).then([this]() {
+      link_.heardMs = env_.clock.bootMs();
+    }));
+  }
+  void taskFailed(kj::Exception&& exception) override { broken_.wake(); }
+
+  Env& env_;
+  Link& link_;
+  schema::RaftPeer::Client peer_;
+  size_t unansweredBytes_ = 0;
+  Signal broken_;
+  kj::TaskSet calls_;
+};
+
+class RpcTransport::Server final : public schema::RaftPeer::Server {
+ public:
+  explicit Server(kj::Own<Handle> handle) : handle_(kj::mv(handle)) {}
+
+ protected:
+  kj::Promise<void> hello(HelloContext context) override {
+    auto params = context.getParams();
+    auto& self = transport();
+    auto group = self.configuration_.group;
+    if (group == 0 || params.getGroup() != group || params.getTo() != self.self_.id) {
+      return KJ_EXCEPTION(DISCONNECTED, "another name server answers at this address");
+    }
+    auto from = fromWire(params.getFrom());
+    from_ = from.id;
+    self.connect(from_, kj::mv(from.addresses));
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> send(SendContext context) override {
+    receiver().receive(fromWire(context.getParams().getMessage(), from_));
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> ping(PingContext context) override {
+    auto pong = receiver().answer(fromWire(context.getParams().getPing()));
+    toWire(pong, context.getResults().initPong());
+    return kj::READY_NOW;
+  }
+
+ private:
+  RpcTransport& transport() {
+    if (handle_->transport == nullptr) {
+      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "this name server is not running"));
+    }
+    return *handle_->transport;
+  }
+  RaftReplicator& receiver() {
+    auto& self = transport();
+    auto link = self.links_.find(from_);
+    if (link == self.links_.end() || !link->second.kept) {
+      // It connects anew and tells its addresses again.
+      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "this name server cannot answer you"));
+    }
+    link->second.heardMs = self.env_.clock.bootMs();
+    return *self.receiver_;
+  }
+
+  kj::Own<Handle> handle_;
+  MemberId from_ = 0;
+};
+
+RpcTransport::Link::Link(Env& env) : backoff(env, 20, 500) {}
+
+RpcTransport::RpcTransport(Env& env) : env_(env) {}
+
+RpcTransport::~RpcTransport() noexcept(false) {
+  handle_->transport = nullptr;
+}
+
+void RpcTransport::start(RaftReplicator& receiver, std::vector<std::string> ownAddresses) {
+  receiver_ = &receiver;
+  self_.addresses = kj::mv(ownAddresses);
+  handle_->transport = this;
+  configure(self_.id, std::exchange(configuration_, {}));
+}
+
+schema::RaftPeer::Client RpcTransport::newServer() {
+  return kj::heap<Server>(kj::addRef(*handle_));
+}
+
+void RpcTransport::configure(MemberId self, const Configuration& configuration) {
+  self_.id = self;
+  auto before = std::exchange(configuration_, configuration);
+  if (receiver_ == nullptr) return;
+  for (auto& member : before.members) {
+    if (configuration.find(member.id) == nullptr) links_.erase(member.id);
+  }
+  for (auto& member : configuration.members) {
+    auto known = before.find(member.id);
+    bool moved = known == nullptr || known->addresses != member.addresses;
+    if (member.id != self && moved) connect(member.id, member.addresses);
+  }
+}
+
+void RpcTransport::connect(MemberId member, std::vector<std::string> addresses) {
+  auto& link = links_.try_emplace(member, env_).first->second;
+  if (!addresses.empty()) link.addresses = callableFromAnywhere(kj::mv(addresses));
+  link.backoff.reset();
+  link.dialNow.wake();
+  if (!std::exchange(link.kept, true)) link.keeping = keep(member, link);
+}
+
+Task<void> RpcTransport::keep(MemberId member, Link& link) {
+  // A peer that the log does not name is a leader that joined later, or was removed: it is dialed only when it has called.
+  for (;;) {
+    co_await attempt(kj::Promise<void>(talk(member, link)));
+    if (configuration_.find(member) == nullptr) break;
+    co_await link.backoff.wait().exclusiveJoin(link.dialNow.next());
+  }
+  link.kept = false;
+}
+
+Task<void> RpcTransport::talk(MemberId member, Link& link) {
+  // A dial to a machine that was down may wait for seconds after that is back.
+  auto isBack = link.dialNow.next().then([]() -> kj::Promise<kj::Own<Connection>> {
+    return KJ_EXCEPTION(DISCONNECTED, "it has just called");
+  });
+  auto dialed = dial(env_, textsOf(link.addresses), kPeerDialMs).exclusiveJoin(kj::mv(isBack));
+  auto connection = co_await kj::mv(dialed);
+  auto peer = connection->bootstrap().castAs<schema::NameDoor>().raftRequest().send().getRaft();
+  auto hello = peer.helloRequest();
+  hello.setGroup(configuration_.group);
+  hello.setTo(member);
+  toWire(self_, hello.initFrom());
+  co_await withTimeout(env_, kPeerAnswerMs, hello.send().ignoreResult());
+  Channel channel(env_, link, kj::mv(peer));
+  co_await channel.broken().exclusiveJoin(connection->onDisconnect());
+}
+
+RpcTransport::Channel* RpcTransport::channelTo(MemberId member) {
+  auto found = links_.find(member);
+  return found == links_.end() ? nullptr : found->second.channel;
+}
+
+bool RpcTransport::heardLately(MemberId member) const {
+  auto found = links_.find(member);
+  return found != links_.end() && found->second.heardMs != 0 &&
+         env_.clock.bootMs() - found->second.heardMs < kHeardLatelyMs;
+}
+
+void RpcTransport::send(PeerMessage message) {
+  if (auto channel = channelTo(message.fields.peer)) channel->send(message);
+}
+
+kj::Promise<Pong> RpcTransport::ping(MemberId to, const Ping& ping) {
+  if (auto channel = channelTo(to)) return channel->ping(ping);
+  return KJ_EXCEPTION(DISCONNECTED, "not connected");
+}
+
+}  // namespace dfs

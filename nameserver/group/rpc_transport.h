@@ -1,0 +1,63 @@
+#pragma once
+// The members' connections to each other. Each dials every other one and sends only through that connection, so a link that works in
+// one direction alone is what it is.
+//
+// Thread: the loop's. Owner: Member. The capabilities that it gives out may outlive it.
+// Invariants:
+//   1. It talks only to members of the same group, under the id that they were dialed for.
+//   2. A connection on which a call stays unanswered for seconds is dialed anew.
+
+#include "common/retry.h"
+#include "common/wire.h"
+#include "nameserver/raft/raft_replicator.h"
+
+#include <kj/refcount.h>
+
+namespace dfs {
+
+class RpcTransport final : public PeerTransport {
+ public:
+  explicit RpcTransport(Env& env);
+  ~RpcTransport() noexcept(false) override;
+  KJ_DISALLOW_COPY(RpcTransport);
+
+  void start(RaftReplicator& receiver, std::vector<std::string> ownAddresses);
+  // Nothing is sent or received before. REQUIRES: no turn of the loop lies between the receiver's end and this one's.
+  schema::RaftPeer::Client newServer();  // for one connection
+  bool heardLately(MemberId member) const;
+
+  void configure(MemberId self, const Configuration& configuration) override;
+  void send(PeerMessage message) override;
+  kj::Promise<Pong> ping(MemberId to, const Ping& ping) override;
+
+ private:
+  class Channel;
+  class Server;
+  struct Handle final : public kj::Refcounted {
+    RpcTransport* transport = nullptr;
+  };
+  struct Link {
+    explicit Link(Env& env);
+    std::vector<std::string> addresses;
+    Backoff backoff;
+    Signal dialNow;
+    Channel* channel = nullptr;  // null: not connected
+    bool kept = false;
+    uint64_t heardMs = 0;
+    kj::Promise<void> keeping = nullptr;
+  };
+
+  void connect(MemberId member, std::vector<std::string> addresses);
+  Task<void> keep(MemberId member, Link& link);
+  Task<void> talk(MemberId member, Link& link);
+  Channel* channelTo(MemberId member);
+
+  Env& env_;
+  RaftReplicator* receiver_ = nullptr;
+  MemberInfo self_;
+  Configuration configuration_;
+  kj::Own<Handle> handle_ = kj::refcounted<Handle>();
+  std::map<MemberId, Link> links_;
+};
+
+}  // namespace dfs

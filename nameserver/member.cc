@@ -1,0 +1,251 @@
+#include "nameserver/member.h"
+
+#include "common/checksum.h"
+#include "common/replica_setting.h"
+
+namespace dfs {
+namespace {
+
+ClusterOptions clusterOptionsOf(const NameServerOptions& options, const Takeover& takeover) {
+  return {options.nodesExpected, options.replaceAfterMs, takeover.warm ? takeover.lastRightMs : 0};
+}
+
+}  // namespace
+
+Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& replicator,
+               const NameServerOptions& options, std::function<GroupFacts()> facts)
+    : env{replicator.clock(), host.random, host.network, host.disk},
+      cluster(newCluster(env, queries, replicator, clusterOptionsOf(options, replicator.takeover()))),
+      sessions(env, queries, replicator, *cluster, replicator.takeover().lastRightMs),
+      backups(env, kv, *cluster, options.backups),
+      admin(env, kv, queries, replicator, *cluster, sessions, backups, {options.id, kj::mv(facts)}) {}
+
+Task<kj::Own<Member>> Member::open(Env& env, const NameServerOptions& options, bool create) {
+  auto store = co_await env.disk.openKv("store");
+  auto member = kj::heap<Member>(env, options, kj::mv(store), create);
+  auto& m = *member;
+  m.replicator_ = co_await RaftReplicator::open(env, m.kv_, m.applier_, options.log, &m.transport_);
+  m.self_.id = m.replicator_->self();
+  m.run_ = m.terms_.wrap<void>(m.run()).fork();
+  co_return kj::mv(member);
+}
+
+Member::Member(Env& env, const NameServerOptions& options, kj::Own<Kv> store, bool create)
+    : env_(env),
+      options_(options),
+      create_(create),
+      self_{.name = options.id},
+      kv_(kj::mv(store)),
+      machine_(kv_),
+      applier_(machine_),
+      queries_(kv_),
+      transport_(env) {}
+
+Member::~Member() noexcept(false) {
+  auto gone = KJ_EXCEPTION(DISCONNECTED, "the name server stops");
+  calls_.cancel(gone);
+  terms_.cancel(gone);
+}
+
+void Member::start(MemberInfo self) {
+  self_ = kj::mv(self);
+  self_.id = replicator_->self();
+  transport_.start(*replicator_, self_.addresses);
+  manager_ = kj::heap<GroupManager>(env_, *replicator_, [this]() { return facts(); });
+  follower_ = kj::heap<Follower>(env_, *replicator_, self_, options_.join, options_.log.format);
+  snapshots_ = kj::heap<SnapshotSources>(env_, kv_, *replicator_);
+}
+
+kj::Promise<void> Member::failed() {
+  return run_.addBranch().exclusiveJoin(replicator_->failed());
+}
+
+Task<void> Member::stop() {
+  if (manager_.get() != nullptr) co_await manager_->handOver();
+  terms_.cancel(KJ_EXCEPTION(DISCONNECTED, "the name server stops"));
+  leader_ = nullptr;
+  changed_.wake();
+  co_await replicator_->stop();
+}
+
+// --- terms ---
+
+Task<void> Member::run() {
+  for (;;) {
+    while (!replicator_->leading()) co_await replicator_->nextTerm();
+    auto over = replicator_->nextTerm();
+    auto led = kj::Promise<void>(lead()).catch_([](kj::Exception&& e) -> kj::Promise<void> {
+      if (e.getType() == kj::Exception::Type::DISCONNECTED) return kj::NEVER_DONE;  // `over` follows
+      return kj::mv(e);
+    });
+    co_await led.exclusiveJoin(kj::mv(over));
+    KJ_LOG(INFO, "this name server no longer leads");
+    leader_ = nullptr;
+    mustRecover_ = false;
+    changed_.wake();
+  }
+}
+
+Task<void> Member::lead() {
+  co_await replicator_->confirm();
+  if (std::exchange(create_, false)) co_await makeCluster();
+  auto cluster = queries_.cluster();
+  KJ_REQUIRE(cluster != nullptr,
+             "the creation of this cluster did not get to its end: empty the data directory and "
+             "use --create again");
+  auto warning = ignoredReplicasWarning(options_.replicas, KJ_ASSERT_NONNULL(cluster).replicas);
+  if (options_.replicasGiven && !warning.empty()) KJ_LOG(WARNING, "a setting has no effect", warning);
+  if (queries_.mustLeap()) co_await leapAhead(0);
+  for (;;) {
+    co_await beginTerm();
+    if (!isAlone()) KJ_LOG(INFO, "this name server leads", replicator_->term());
+    leader_ = kj::heap<Leader>(env_, kv_, queries_, *replicator_, options_, [this]() { return facts(); });
+    changed_.wake();
+    auto failed = leader_->sessions.failed().then([]() -> uint32_t { KJ_UNREACHABLE; });
+    auto seen = co_await leader_->cluster->outrun().exclusiveJoin(kj::mv(failed));
+    leader_ = nullptr;
+    changed_.wake();
+    co_await replicator_->confirm();  // it may merely have been deposed
+    if (!isAlone()) {
+      KJ_LOG(ERROR, "a store or client has seen newer metadata than this group has; `dfs status` says what to do");
+      mustRecover_ = true;
+      changed_.wake();
+      co_await leapAllowed_.next();
+    }
+    co_await leapAhead(seen);
+    mustRecover_ = false;
+  }
+}
+
+Task<Errno> Member::proposeOwn(kj::Function<void(schema::Command::Do::Builder)> fill) {
+  auto command = kj::heap<capnp::MallocMessageBuilder>();
+  auto root = command->initRoot<schema::Command>();
+  toWire(replicator_->clock().wallTime(), root.initTime());
+  fill(root.getDo());
+  auto message = co_await replicator_->propose(kj::mv(command));
+  co_return message->getRoot<schema::Outcome>().getErr();
+}
+
+Task<void> Member::makeCluster() {
+  Uuid uuid{env_.random.next(), env_.random.next()};
+  auto proposed = proposeOwn([this, uuid](schema::Command::Do::Builder what) {
+    auto create = what.initCreateCluster();
+    toWire(uuid, create.initUuid());
+    create.setRootUid(options_.rootUid);
+    create.setRootGid(options_.rootGid);
+    create.setRootMode(options_.rootMode);
+    create.setReplicas(options_.replicas);
+    create.setBlockBytes(options_.blockBytes);
+    create.setDelaysNames(options_.delaysNames);
+    create.setKeepDays(options_.keepDays);
+  });
+  auto err = co_await kj::mv(proposed);
+  KJ_REQUIRE(err == Errno::OK, "the cluster cannot be made", nameOf(err));
+  KJ_LOG(INFO, "a cluster was made", toString(uuid));
+}
+
+Task<void> Member::beginTerm() {
+  auto proposed = proposeOwn([this](schema::Command::Do::Builder what) {
+    auto begin = what.initBeginTerm();
+    begin.setTerm(replicator_->term());
+    begin.setName(env_.random.next() | 1);
+    begin.setGraceSec(options_.keepGraceSec);
+  });
+  auto err = co_await kj::mv(proposed);
+  KJ_REQUIRE(err == Errno::OK, "the term of this name server cannot begin", nameOf(err));
+}
+
+Task<void> Member::leapAhead(uint32_t seen) {
+  // Clients may hold leases of the lost part of the history, which this server cannot know. They are over by then; a crash before the leap
+  // leaves an older name server that is told again.
+  auto leap = kj::max(seen, queries_.lastLeap().number) + 1;
+  KJ_LOG(WARNING,
+         "this name server was put back from an older copy of its data: what was made or changed "
+         "after that copy is not in the "
+         "tree. All sessions end, and it goes on with numbers that were never used",
+         leap);
+  co_await env_.clock.timer().afterDelay(kSessionPeriodMs * kj::MILLISECONDS);
+  auto proposed = proposeOwn([leap](schema::Command::Do::Builder what) { what.setLeapAhead(leap); });
+  auto err = co_await kj::mv(proposed);
+  KJ_REQUIRE(
+      err == Errno::OK,
+      "this name server was put back from an older copy once too often: there are no numbers "
+      "left that were never used. Make a new cluster and copy the files to it",
+      leap);
+}
+
+// --- what others are told ---
+
+bool Member::isAlone() const {
+  auto& configuration = replicator_->configuration();
+  return configuration.members.size() == 1 && configuration.isSoleVoter(self_.id);
+}
+
+Task<void> Member::whenServing() {
+  while (leader_.get() == nullptr) co_await changed_.next();
+}
+
+kj::Promise<void> Member::changed() {
+  return changed_.next().exclusiveJoin(replicator_->changed());
+}
+
+void Member::state(schema::GroupState::Builder b) {
+  KJ_IF_MAYBE(cluster, queries_.cluster()) toWire(cluster->uuid, b.initCluster());
+  b.setLeap(queries_.lastLeap().number);
+  b.setTerm(replicator_->term());
+  b.setSelf(self_.id);
+  b.setLeader(replicator_->leader());
+  b.setServing(leader_.get() != nullptr && replicator_->leading());
+  b.setMustRecover(mustRecover_);
+  auto members = replicator_->configuration().members;
+  auto list = b.initMembers(members.size());
+  for (unsigned i = 0; i < list.size(); ++i) {
+    if (members[i].name.empty()) members[i].name = self_.name;
+    toWire(members[i], list[i]);
+  }
+  b.setStamp(checksum(capnp::canonicalize(b.asReader()).asBytes()) | 1);
+  b.setLastIndex(replicator_->status().lastIndex);
+  b.setLastTerm(replicator_->lastTerm());
+}
+
+GroupFacts Member::facts() {
+  GroupFacts facts{replicator_->configuration(), self_.id, replicator_->leader(), 0, {}};
+  KJ_IF_MAYBE(cluster, queries_.cluster()) facts.format = cluster->format;
+  if (auto listed = facts.configuration.find(self_.id)) {
+    auto self = self_;
+    self.voter = listed->voter;
+    facts.configuration = facts.configuration.with(self);
+  }
+  for (auto& member : facts.configuration.members) {
+    auto& progress = facts.progress[member.id];
+    if (replicator_->leading()) {
+      progress = replicator_->progress(member.id);
+    } else {
+      progress.reachable = transport_.heardLately(member.id);
+    }
+  }
+  facts.progress[self_.id] = replicator_->progress(self_.id);
+  return facts;
+}
+
+bool Member::ready() {
+  if (!replicator_->leading()) return replicator_->caughtUp();
+  return leader_.get() != nullptr && leader_->cluster->ready() && leader_->sessions.serving();
+}
+
+std::string Member::statusJson() {
+  if (leader_.get() != nullptr) return leader_->admin.statusJson();
+  MemberCondition condition{{}, replicator_->leaderlessMs(), ready(), mustRecover_};
+  KJ_IF_MAYBE(cluster, queries_.cluster()) condition.cluster = cluster->uuid;
+  if (follower_.get() != nullptr) condition.refusal = follower_->refusal();
+  return memberStatusJson(env_.clock, facts(), condition);
+}
+
+std::string Member::metrics() {
+  if (leader_.get() != nullptr) return leader_->admin.metrics();
+  MetricsWriter out;
+  addGroupMetrics(facts(), out);
+  return out.finish();
+}
+
+}  // namespace dfs

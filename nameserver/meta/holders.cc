@@ -1,0 +1,74 @@
+#include "nameserver/meta/holders.h"
+
+#include "common/limits.h"
+
+namespace dfs {
+namespace meta {
+namespace {
+
+Key<1> holdersCompleteKey() {
+  return key(static_cast<uint64_t>(MetaKey::HOLDERS_COMPLETE));
+}
+
+Holder holderOf(schema::NoteHolders::Holder::Reader r) {
+  return {InodeId(r.getIno()), SessionId(r.getSession()), r.getLock()};
+}
+
+SessionId leaseHolderIn(Store& store, InodeId ino) {
+  KJ_IF_MAYBE(value, store.get(Table::HOLDER, key(ino.value))) {
+    return SessionId(decodeNumber(*value));
+  }
+  return SessionId();
+}
+
+void removeHolder(Store& store, const Holder& holder) {
+  if (holder.lock) {
+    store.erase(Table::HOLDER, key(holder.ino.value, holder.session.value));
+  } else if (leaseHolderIn(store, holder.ino) == holder.session) {
+    store.erase(Table::HOLDER, key(holder.ino.value));
+  }
+}
+
+}  // namespace
+
+void addHolder(Store& store, const Holder& holder) {
+  if (holder.lock) {
+    store.put(Table::HOLDER, key(holder.ino.value, holder.session.value), encodeMark());
+  } else {
+    store.put(Table::HOLDER, key(holder.ino.value), encodeNumber(holder.session.value));
+  }
+}
+
+Errno applyNoteHolders(Store& store, schema::NoteHolders::Reader r) {
+  auto added = r.getAdded(), removed = r.getRemoved();
+  if (added.size() + removed.size() > kHoldersPerCommandMax) return Errno::INVAL;
+  for (auto one : removed) removeHolder(store, holderOf(one));
+  for (auto one : added) addHolder(store, holderOf(one));
+  if (r.getComplete()) store.put(Table::META, holdersCompleteKey(), encodeMark());
+  return Errno::OK;
+}
+
+}  // namespace meta
+
+std::vector<Holder> Queries::holders() {
+  std::vector<Holder> all;
+  auto cursor = meta::Store(kv_).from(meta::Table::HOLDER, meta::key(0));
+  for (; cursor->valid(); cursor->next()) {
+    auto key = cursor->key();
+    bool lock = key.size() > sizeof(uint64_t);
+    auto session = lock ? meta::keyNumber(key, 1) : meta::decodeNumber(cursor->value());
+    all.push_back({InodeId(meta::keyNumber(key, 0)), SessionId(session), lock});
+  }
+  return all;
+}
+
+bool Queries::holdersComplete() {
+  return meta::Store(kv_).has(meta::Table::META, meta::holdersCompleteKey());
+}
+
+SessionId Queries::leaseHolder(InodeId ino) {
+  meta::Store store(kv_);
+  return meta::leaseHolderIn(store, ino);
+}
+
+}  // namespace dfs

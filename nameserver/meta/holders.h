@@ -1,0 +1,16 @@
+#pragma once
+// The table of who may hold leases and locks (S9). It only records what the leader says: session/holders has the protocol.
+//
+// Thread: the loop's.
+
+#include "nameserver/meta/queries.h"
+#include "nameserver/meta/store.h"
+
+#include <rpc-schema/command.capnp.h>
+
+namespace dfs::meta {
+
+void addHolder(Store& store, const Holder& holder);
+Errno applyNoteHolders(Store& store, schema::NoteHolders::Reader r);
+
+}  // namespace dfs::meta

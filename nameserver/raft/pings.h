@@ -1,0 +1,92 @@
+#pragma once
+// Pings between the leader and the other members: they confirm leadership for reads (S4), tell a new leader when the last rights of
+// its predecessors began (S10), and carry what members should know of each other.
+//
+// Thread: the loop's. Owner: RaftReplicator; transport and clock outlive it.
+// Invariants:
+//   1. A round ends when a quorum has answered, in the leader's term, pings that were sent after the round was asked for.
+//   2. One ping is under way to each member, so all who ask meanwhile share the next.
+
+#include "common/task.h"
+#include "common/waiting.h"
+#include "nameserver/raft/group_clock.h"
+#include "nameserver/raft/peer_transport.h"
+
+#include <deque>
+#include <functional>
+
+namespace dfs {
+
+struct Takeover {
+  uint64_t lastRightMs = 0;  // bootMs: no earlier leader has extended a right that began later
+  bool warm = false;         // an earlier leader was heard seconds ago, so this is no cold start
+};
+
+struct PeerReport {
+  Pong pong;             // the last
+  uint64_t silentMs = 0;  // since then, or since this member began to ping it
+  bool reachable = false;
+};
+
+class Pings {
+ public:
+  Pings(Env& env, PeerTransport* transport, GroupClock& clock, std::function<Ping()> describe);
+  // `describe` gives term, commit, keepFrom and logs of the next ping.
+  KJ_DISALLOW_COPY(Pings);
+
+  // The leader's side.
+  void lead(MemberId self, uint64_t term, const Configuration& configuration);  // again after changes
+  void stopLeading();                                                           // fails the rounds
+  kj::Promise<void> round();
+  Takeover takeover() const { return takeover_; }  // REQUIRES: a round of this term has ended
+  PeerReport report(MemberId member) const;
+
+  // The follower's side.
+  Pong answer(const Ping& ping, uint64_t ownTerm);  // with term, quietMs, heardLeader and wallTime
+  const Ping& lastPing() const { return lastPing_; }
+  bool lostEntries(MemberId member, uint64_t lastIndex) const;
+  // It has acknowledged more than it has now: its disk was restored from an older copy (N2).
+
+ private:
+  struct Peer {
+    bool voter = false;
+    uint64_t round = 0;  // the last that it has confirmed
+    Pong pong;
+    uint64_t heardMs = 0;
+    bool reachable = false;
+    kj::Promise<void> pinging = nullptr;
+  };
+  struct Waiter {
+    uint64_t round;
+    kj::Own<kj::PromiseFulfiller<void>> done;
+  };
+
+  Task<void> pingForever(MemberId member, Peer& peer);
+  void endRounds();
+  void support(uint64_t term);
+  void notePredecessor(uint64_t quietMs, bool heardLeader);
+  void noteLogs(const Ping& ping);
+  uint64_t nowMs() const { return env_.clock.bootMs(); }
+
+  Env& env_;
+  PeerTransport* const transport_;
+  GroupClock& clock_;
+  const std::function<Ping()> describe_;
+
+  uint64_t supportedTerm_ = 0;  // the last in which it led, or answered the leader
+  uint64_t supportedMs_;        // when it did so last; at first the start
+  uint64_t earlierTerm_ = 0;    // the same for the term before that
+  uint64_t earlierMs_ = 0;
+  Ping lastPing_;
+  std::map<MemberId, uint64_t> logs_;  // as in Ping, the highest of all terms
+
+  uint64_t leadTerm_ = 0;
+  size_t quorum_ = 1;
+  uint64_t rounds_ = 0;
+  Takeover takeover_;
+  std::deque<Waiter> waiters_;
+  Signal roundWanted_;
+  std::map<MemberId, Peer> peers_;
+};
+
+}  // namespace dfs
