@@ -52,6 +52,7 @@ class Member {
     return calls_.wrap(kj::mv(promise));  // for what waits on behalf of a connection, which may outlive this
   }
   RaftReplicator& replicator() { return *replicator_; }
+  KvReader& store() { return kv_; }
   Queries& queries() { return queries_; }
   RpcTransport& transport() { return transport_; }
   // These three require start().

@@ -44,6 +44,7 @@ Faults::Faults(SimCluster& cluster, Workload& workload, Journal& journal)
   for (int i = 0; i < kFaultKinds; ++i) on_.push_back(random_.chance(50));
   // A disk that fills was never so roomy that writes were answered early.
   on_[kFullDisk] = cluster_.shape().storeDiskBytes < kRoomyBytes;
+  if (cluster_.nameservers() > 1) chooseGroupFaults();
 }
 
 std::string Faults::kinds() const {
@@ -51,7 +52,7 @@ std::string Faults::kinds() const {
   for (size_t i = 0; i < on_.size(); ++i) {
     if (on_[i]) all += std::string(all.empty() ? "" : " ") + kNames[i];
   }
-  return all;
+  return all + groupKinds();
 }
 
 void Faults::later(uint64_t ms, Step step) {
@@ -62,7 +63,9 @@ void Faults::passing(uint64_t ms) {
   auto end = cluster_.world.time.nowNs() + ms * 1'000'000;
   while (cluster_.world.time.nowNs() < end && !journal_.failed()) {
     cluster_.pass(20);
-    if (!cluster_.namesRun()) {
+    auto term = leaderTerm_;
+    if (!groupKinds_.empty()) watchGroup();
+    if (!cluster_.namesRun() || term != leaderTerm_) {
       // No chain moves without it, and after its start it waits for stores that are away (C5).
       namesJudgeNs_ = cluster_.world.time.nowNs() + kNodesSettleMs * 1'000'000;
       if (cluster_.world.time.nowNs() < movedOnNs_) noteLostMemory();
@@ -90,14 +93,16 @@ bool Faults::quiet(kj::Promise<void> promise) {
 
 void Faults::cutNames() {
   // What that may take of delayed names has histories of its own.
-  cluster_.shape().delaysNames ? cluster_.killNames() : cluster_.powerCutNames();
+  bool mayLose = cluster_.shape().delaysNames && cluster_.nameservers() == 1;
+  mayLose ? cluster_.killNames() : cluster_.powerCutNames();
 }
 
 void Faults::rage(uint64_t ms) {
   auto end = cluster_.world.time.nowNs() + ms * 1'000'000;
   while (cluster_.world.time.nowNs() < end && !journal_.failed()) {
     passing(random_.chance(50) ? random_.between(20, 900) : random_.between(900, 8000));
-    if (!journal_.failed()) one();
+    if (journal_.failed()) return;
+    !groupKinds_.empty() && random_.chance(55) ? oneOfTheGroup() : one();
   }
 }
 
@@ -246,7 +251,7 @@ void Faults::cutLink() {
   auto from = machines[a], to = machines[b];
   bool both = random_.chance(50);
   // Without a store a client goes by way of another; without the name server its session ends.
-  bool names = a == 0 || b == 0;
+  bool names = a < cluster_.nameservers() || b < cluster_.nameservers();
   auto ms = client && names ? random_.between(50, 2500) : random_.between(50, 9000);
   noteCut(ms);
   journal_.note("cut " + from + (both ? " <-> " : " -> ") + to + " for " + std::to_string(ms));
@@ -273,7 +278,7 @@ void Faults::loseAnswers() {
   auto store = static_cast<uint32_t>(random_.below(cluster_.stores()));
   auto other = static_cast<uint32_t>(random_.below(cluster_.stores()));
   bool chain = !names && other != store && random_.chance(30);
-  auto from = names ? machines[0] : cluster_.storeName(store);
+  auto from = names ? machines[cluster_.leader().value_or(0)] : cluster_.storeName(store);
   std::vector<std::string> deaf;
   if (chain) deaf.push_back(cluster_.storeName(other));
   for (uint32_t i = 0; i < cluster_.clients() && !chain; ++i)

@@ -45,6 +45,20 @@ class Faults {
   void drain();
   void partStores();
   void rot();
+
+  // group_faults.cc
+  void chooseGroupFaults();
+  std::string groupKinds() const;
+  void oneOfTheGroup();
+  void watchGroup();
+  void loseMember(uint32_t i, uint8_t kind);
+  void partMember(uint32_t i);
+  void pauseMember(uint32_t i);
+  void hangDisk(uint32_t i);
+  void fillDisk(uint32_t i);
+  void replaceDisk(uint32_t i, bool olderCopy);
+  void setClock(uint32_t i);
+
   bool order(uint32_t store,
              schema::Admin::Order what);  // false: it is not known to have been taken
   void noteLostMemory();
@@ -56,6 +70,11 @@ class Faults {
   Journal& journal_;
   SimRandom random_;
   std::vector<bool> on_;
+  std::vector<uint8_t> groupKinds_;  // that are on; none with one name server
+  std::set<uint32_t> busyMembers_;   // under a fault that no other may end
+  bool clockWrong_ = false;
+  uint64_t leaderTerm_ = 0;
+  uint64_t comparedNs_ = 0;
   std::set<uint32_t> drained_;  // perhaps
   static constexpr uint64_t kSpaceHeardMs = 2000;  // until the name server knows of freed space
   uint32_t fullDisks_ = 0;                         // that the workload still expects

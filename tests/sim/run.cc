@@ -11,7 +11,7 @@ constexpr uint64_t kHealMs = 120'000;  // then everything must be healthy
 constexpr uint64_t kEndMs = 120'000;   // and all operations have ended
 constexpr uint64_t kOrphansMs = 1'300'000;
 
-SimShape shapeOf(SimRandom& random) {
+SimShape shapeOf(SimRandom& random, uint32_t nameservers) {
   SimShape shape;
   shape.stores = static_cast<uint32_t>(random.between(2, 4));
   shape.clients = static_cast<uint32_t>(random.between(1, 3));
@@ -20,6 +20,8 @@ SimShape shapeOf(SimRandom& random) {
   if (random.chance(50)) shape.storeDiskBytes = kRoomyBytes / 2;
   shape.delaysNames = random.chance(50);
   shape.replaceAfterMs = 5'000;
+  shape.nameservers = nameservers;
+  shape.shortLog = nameservers > 1 && random.chance(70);
   return shape;
 }
 
@@ -63,6 +65,7 @@ void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faul
   }
   work.finalCheck();
   expectNoContradiction(cluster, journal);
+  if (auto differs = cluster.divergence(); !differs.empty()) journal.fail(differs);
   if (stopIf()) return;
   auto problems = cluster.fsck();
   if (!problems.empty() && faults.diskWentBack()) {
@@ -89,10 +92,11 @@ void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faul
 
 }  // namespace
 
-RunResult runSeed(uint64_t seed) {
+RunResult runSeed(uint64_t seed, uint32_t nameservers) {
+  if (nameservers == 0) nameservers = seed % 10 == 6 ? 5 : seed % 10 == 1 || seed % 10 == 4 ? 3 : 1;
   RunResult result;
   SimRandom random(seed * 7919 + 1);
-  auto shape = shapeOf(random);
+  auto shape = shapeOf(random, nameservers);
   bool model = random.chance(50);
   auto rageMs = random.between(20'000, 60'000);
   SimCluster cluster(seed, shape);
@@ -106,7 +110,8 @@ RunResult runSeed(uint64_t seed) {
     }
     work = model ? newModelWorkload(cluster, journal) : newSharedWorkload(cluster, journal);
     Faults faults(cluster, *work, journal);
-    result.about = std::string(model ? "model" : "shared") + ", " + std::to_string(shape.stores) +
+    result.about = std::string(model ? "model" : "shared") + ", " + std::to_string(nameservers) +
+                   " name servers, " + std::to_string(shape.stores) +
                    " stores, " + std::to_string(shape.replicas) + " copies, " +
                    std::to_string(shape.clients) + " clients, blocks of " +
                    std::to_string(shape.blockBytes) + (shape.delaysNames ? ", names delayed" : "") +

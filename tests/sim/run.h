@@ -16,6 +16,7 @@ struct RunResult {
   uint64_t virtualMs = 0;
 };
 
-RunResult runSeed(uint64_t seed);
+RunResult runSeed(uint64_t seed, uint32_t nameservers = 0);
+// 0: by the last digit of the seed: three for 1 and 4, five for 6, else one.
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #include "tests/sim/sim_cluster.h"
 
+#include "common/checksum.h"
 #include "common/limits.h"
 #include "storaged/block/disk_block_store.h"
 
@@ -8,13 +9,12 @@
 
 namespace dfs {
 namespace {
-constexpr const char* kNamesMachine = "names";
 constexpr uint64_t kSliceMs = 20;
 constexpr uint32_t kBlocksPerCall = 1000;
 }  // namespace
 
 SimCluster::SimCluster(uint64_t seed, SimShape shape)
-    : world(seed), shape_(shape), stores_(shape.stores), clients_(shape.clients) {
+    : world(seed), shape_(shape), names_(shape.nameservers), stores_(shape.stores), clients_(shape.clients) {
   admin_ = world.machine("admin").process("/");
   // Clocks of machines are not equal, and run at rates that differ within what is promised (T2).
   for (uint32_t i = 0; i < shape_.clients; ++i) {
@@ -28,6 +28,12 @@ SimCluster::SimCluster(uint64_t seed, SimShape shape)
     auto& clock = world.machine(storeName(i)).clock;
     clock.offsetMs = world.random.below(100'000'000);
     clock.ratePpm = static_cast<int64_t>(world.random.below(401)) - 200;
+  }
+  for (uint32_t i = 0; i < nameservers() && nameservers() > 1; ++i) {
+    auto& clock = world.machine(nameMachine(i)).clock;
+    clock.offsetMs = 1 + world.random.below(100'000'000);
+    clock.ratePpm = static_cast<int64_t>(world.random.below(401)) - 200;
+    clock.pausable.emplace(world.time.timer);
   }
 }
 
@@ -73,24 +79,121 @@ template <typename S> void SimCluster::drop(Daemon<S>& daemon) {
 }
 
 void SimCluster::startNames() {
-  if (names_.server.get() != nullptr) return;
-  names_.process = world.machine(kNamesMachine).process("/name");
+  for (uint32_t i = 0; i < nameservers(); ++i) startName(i);
+}
+
+void SimCluster::killNames() {
+  for (uint32_t i = 0; i < nameservers(); ++i) killName(i);
+}
+
+void SimCluster::startName(uint32_t i) {
+  if (nameRuns(i)) return;
+  auto& machine = world.machine(nameMachine(i));
+  names_[i].process = machine.process("/name");
   NameServerOptions o;
-  o.listen = {"names:7400"};
+  o.id = "name" + std::to_string(i + 1);
+  o.listen = {nameAddress(i)};
   o.nodesExpected = shape_.stores;
-  o.create = world.machine(kNamesMachine).disk.files().empty();
+  o.create = i == 0 && machine.disk.files().empty() && (nameservers() == 1 || !created_);
+  created_ = true;
+  for (uint32_t other = 0; other < nameservers() && !o.create; ++other) {
+    if (other != i) o.join.push_back(nameAddress(other));
+  }
   o.replicas = shape_.replicas;
   o.blockBytes = shape_.blockBytes;
   o.delaysNames = shape_.delaysNames;
   o.replaceAfterMs = shape_.replaceAfterMs;
   o.keepGraceSec = 2;  // so that thinning happens within a run, and blocks are freed
   o.log.reserveBytes = 1 << 20;
-  names_.server = kj::heap<NameServer>(names_.process->env, o);
-  watch(names_, "the name server");
+  if (shape_.shortLog) {
+    o.log.log.segmentBytes = kEntryBytesMax + (32 << 10);
+    o.log.retainBytes = o.log.log.segmentBytes / 2;
+  }
+  if (configureName) configureName(i, o);
+  names_[i].server = kj::heap<NameServer>(names_[i].process->env, o);
+  watch(names_[i], "the name server " + o.id);
 }
 
-void SimCluster::killNames() {
-  drop(names_);
+void SimCluster::killName(uint32_t i) {
+  drop(names_[i]);
+}
+
+void SimCluster::stopName(uint32_t i) {
+  if (!names_[i].started) return killName(i);
+  names_[i].run = nullptr;
+  KJ_REQUIRE(done(60'000, name(i).stop()), "a name server does not stop", i);
+  killName(i);
+}
+
+void SimCluster::powerCutName(uint32_t i) {
+  killName(i);
+  world.machine(nameMachine(i)).disk.powerCut();
+}
+
+void SimCluster::loseNameDisk(uint32_t i) {
+  powerCutName(i);
+  world.machine(nameMachine(i)).disk.putBack(world.machine("new disk").disk.copy());
+}
+
+void SimCluster::pauseName(uint32_t i, bool on) {
+  world.machine(nameMachine(i)).clock.pausable.value().pause(on);
+  on ? isolateFromAll(nameMachine(i)) : unisolateFromAll(nameMachine(i));
+}
+
+uint32_t SimCluster::addName() {
+  auto i = nameservers();
+  names_.emplace_back();
+  world.machine(nameMachine(i)).clock.pausable.emplace(world.time.timer);
+  startName(i);
+  return i;
+}
+
+std::optional<uint32_t> SimCluster::leader() {
+  std::optional<uint32_t> best;
+  for (uint32_t i = 0; i < nameservers(); ++i) {
+    if (member(i) == nullptr || member(i)->leader() == nullptr) continue;
+    if (!best || member(i)->replicator().term() > member(*best)->replicator().term()) best = i;
+  }
+  return best;
+}
+
+bool SimCluster::namesRun() {
+  return nameservers() == 1 ? nameRuns(0) : leader().has_value();
+}
+
+std::string SimCluster::groupTrouble() {
+  for (auto& one : names_) {
+    if (!one.started) return "the name server is not up";
+  }
+  if (nameservers() == 1) return "";
+  auto leading = leader();
+  if (!leading) return "no name server leads";
+  auto& replicator = member(*leading)->replicator();
+  auto& configuration = replicator.configuration();
+  if (configuration.members.size() != nameservers()) return "the group has other members";
+  if (configuration.voters() != ((nameservers() - 1) | 1)) return "the group lacks voters";
+  for (auto& one : configuration.members) {
+    if (!replicator.progress(one.id).fit()) return one.name + " does not keep up";
+  }
+  return "";
+}
+
+std::string SimCluster::divergence() {
+  for (uint32_t i = 0; i < nameservers(); ++i) {
+    // One that is alone may lose the end of its log, and then uses those indexes again.
+    if (member(i) == nullptr || member(i)->isAlone()) continue;
+    uint64_t digest = 0;
+    for (uint8_t table = 0; table < kKvTablesMax; ++table) {
+      for (auto at = member(i)->store().from(KvTable(table), nullptr); at->valid(); at->next()) {
+        digest = checksum(at->value(), checksum(at->key(), digest + table));
+      }
+    }
+    auto index = member(i)->replicator().status().appliedIndex;
+    if (digests_.emplace(index, digest).first->second != digest) {
+      return nameMachine(i) + " has other metadata at index " + std::to_string(index);
+    }
+  }
+  return "";
 }
 
 void SimCluster::startStore(uint32_t i) {
@@ -101,7 +204,7 @@ void SimCluster::startStore(uint32_t i) {
   o.name = storeName(i);
   o.host = storeName(i);
   o.listen = {storeName(i) + ":7401"};
-  o.nameserver = {"names:7400"};
+  o.nameserver = {nameAddress(i % shape_.nameservers)};
   o.scrubSec = shape_.scrubSec;
   s.server = kj::heap<StorageServer>(s.process->env, o);
   watch(s, storeName(i));
@@ -127,6 +230,7 @@ void SimCluster::startClient(uint32_t i) {
   c.calls = kj::heap<kj::Canceler>();
   VfsOptions o;
   o.nameservers = {"names:7400"};
+  o.groupMemory = {c.remembered, [&c](const KnownGroup& group) { c.remembered = group; }};
   o.host = c.machine;
   o.what = "/mnt";
   o.recoversWork = shape_.recoversWork;
@@ -163,8 +267,7 @@ void SimCluster::startAll() {
 }
 
 void SimCluster::powerCutNames() {
-  killNames();
-  world.machine(kNamesMachine).disk.powerCut();
+  for (uint32_t i = 0; i < nameservers(); ++i) powerCutName(i);
 }
 
 void SimCluster::powerCutStore(uint32_t i) {
@@ -209,9 +312,11 @@ void SimCluster::tend() {
   auto due = [this](auto& d) {
     return d.ended && d.server.get() != nullptr && world.time.nowNs() >= d.endedNs + 1'000'000'000;
   };
-  if (due(names_)) {
-    killNames();
-    startNames();
+  for (uint32_t i = 0; i < nameservers(); ++i) {
+    if (due(names_[i])) {
+      killName(i);
+      startName(i);
+    }
   }
   for (uint32_t i = 0; i < shape_.stores; ++i) {
     if (due(stores_[i])) {
@@ -222,7 +327,8 @@ void SimCluster::tend() {
 }
 
 std::vector<std::string> SimCluster::servers() const {
-  std::vector<std::string> all = {kNamesMachine};
+  std::vector<std::string> all;
+  for (uint32_t i = 0; i < nameservers(); ++i) all.push_back(nameMachine(i));
   for (uint32_t i = 0; i < shape_.stores; ++i) all.push_back(storeName(i));
   return all;
 }
@@ -238,6 +344,22 @@ void SimCluster::unisolate(const std::string& machine) {
   for (auto& s : servers()) {
     world.network.heal(machine, s);
     world.network.heal(s, machine);
+  }
+}
+
+void SimCluster::isolateFromAll(const std::string& machine) {
+  isolate(machine);
+  for (auto& c : clients_) {
+    world.network.cut(machine, c.machine);
+    world.network.cut(c.machine, machine);
+  }
+}
+
+void SimCluster::unisolateFromAll(const std::string& machine) {
+  unisolate(machine);
+  for (auto& c : clients_) {
+    world.network.heal(machine, c.machine);
+    world.network.heal(c.machine, machine);
   }
 }
 
@@ -370,7 +492,7 @@ static bool lacksOnlyLostUnits(SimCluster& cluster, BlockStore& store, BlockId b
 }
 
 std::string SimCluster::trouble() {
-  if (!names_.started) return "the name server is not up";
+  if (auto why = groupTrouble(); !why.empty()) return why;
   for (auto& c : clients_) {
     if (c.vfs.get() == nullptr || !c.attached) return c.machine + " is not attached";
   }

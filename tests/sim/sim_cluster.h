@@ -1,5 +1,5 @@
 #pragma once
-// A whole cluster in one process and in virtual time: one name server, some stores and some
+// A whole cluster in one process and in virtual time: some name servers, some stores and some
 // clients, each on a machine of its own, with everything that can befall them.
 //
 // Thread: the simulator's. Owner: a run (run.h) or a test.
@@ -31,6 +31,8 @@ struct SimShape {
   uint64_t replaceAfterMs = ClusterOptions().replaceAfterMs;
   uint64_t scrubSec = StorageOptions().scrubSec;
   bool recoversWork = true;  // the clients are mounts; false: as the tools
+  uint32_t nameservers = 1;
+  bool shortLog = false;  // members keep little for each other, so one that was down needs a snapshot
 };
 
 struct SimClient {
@@ -41,6 +43,7 @@ struct SimClient {
   kj::Own<Vfs> vfs;  // null: not running
   bool attached = false;
   uint64_t starts = 0;
+  KnownGroup remembered;
   kj::Promise<void> attaching = nullptr;
 
   template <typename T> kj::Promise<T> call(kj::Promise<T> promise) {
@@ -57,8 +60,15 @@ class SimCluster {
   void create();  // makes the cluster, starts everything, waits until it is healthy
 
   // Each does nothing if it is so already.
-  void startNames();
+  void startNames();  // all of them
   void killNames();
+  void startName(uint32_t i);  // with an empty disk it joins the others
+  void killName(uint32_t i);
+  void stopName(uint32_t i);  // as by SIGTERM
+  void powerCutName(uint32_t i);
+  void loseNameDisk(uint32_t i);
+  void pauseName(uint32_t i, bool on);  // as by SIGSTOP; only of a cluster that began as a group
+  uint32_t addName();
   void startStore(uint32_t i);
   void killStore(uint32_t i);
   void stopStore(uint32_t i);  // as by SIGTERM: a clean end
@@ -72,7 +82,15 @@ class SimCluster {
   void loseDisk(uint32_t i);                // kills; the next start begins a new store
   void rot(uint32_t i, SimRandom& random);  // bits turn in its blocks
 
-  bool namesRun() const { return names_.server.get() != nullptr; }
+  bool namesRun();  // one name server: it has been started; a group: it has a leader
+  bool nameRuns(uint32_t i) const { return names_[i].server.get() != nullptr; }
+  Member* member(uint32_t i) { return nameRuns(i) ? names_[i].server->member() : nullptr; }
+  NameServer& name(uint32_t i) { return *names_[i].server; }
+  std::optional<uint32_t> leader();  // that serves, of the highest term
+  uint32_t nameservers() const { return static_cast<uint32_t>(names_.size()); }
+  std::string nameMachine(uint32_t i) const { return i == 0 ? "names" : "names" + std::to_string(i + 1); }
+  std::string nameAddress(uint32_t i) const { return nameMachine(i) + ":7400"; }
+  std::function<void(uint32_t i, NameServerOptions&)> configureName;  // at each start
   bool storeRuns(uint32_t i) const { return stores_[i].server.get() != nullptr; }
   StorageServer& store(uint32_t i) { return *stores_[i].server; }
   SimClient& client(uint32_t i) { return clients_[i]; }
@@ -85,6 +103,8 @@ class SimCluster {
   std::vector<std::string> servers() const;
   void isolate(const std::string& machine);  // from everybody, both ways
   void unisolate(const std::string& machine);
+  void isolateFromAll(const std::string& machine);  // a server: from the clients too
+  void unisolateFromAll(const std::string& machine);
 
   void pass(uint64_t ms);
   bool passUntil(kj::Function<bool()> done, uint64_t ms);
@@ -105,6 +125,9 @@ class SimCluster {
   // The name server's check, copies of every block on the serving members, blocks that nobody
   // names or that their chain has left.
 
+  std::string divergence();
+  // Compares each member's store with what any had at the same index when this was called before. Empty: they are equal.
+
   void expectLostWrites() { lostWritesExpected_ = true; }
   // Unsynced ones. The units that later writes mark as lost (B5) are no trouble from now on.
   void expectEnds(bool on) { endsExpected_ = on; }
@@ -123,6 +146,7 @@ class SimCluster {
   template <typename S> void watch(Daemon<S>& daemon, std::string name);
   template <typename S> static void drop(Daemon<S>& daemon);
   void tend();
+  std::string groupTrouble();
   Task<View> askView();
   Task<void> askCheck(std::vector<std::string>& problems);
   Task<void> askNamed(std::map<uint64_t, schema::Admin::Use>& named);
@@ -131,7 +155,9 @@ class SimCluster {
   bool endsExpected_ = false;
   bool lostWritesExpected_ = false;
   kj::Own<SimProcess> admin_;
-  Daemon<NameServer> names_;
+  std::deque<Daemon<NameServer>> names_;
+  bool created_ = false;
+  std::map<uint64_t, uint64_t> digests_;  // of the metadata, by index
   std::deque<Daemon<StorageServer>> stores_;
   std::vector<SimClient> clients_;
 };

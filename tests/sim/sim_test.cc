@@ -1,5 +1,5 @@
 // Runs of the simulator. DFS_SIM_SEEDS: how many seeds (30); DFS_SIM_SEED: this one alone, with
-// its journal; DFS_SIM_FIRST: where to begin (1).
+// its journal; DFS_SIM_FIRST: where to begin (1); DFS_SIM_NAMESERVERS: so many in every run.
 
 #include "tests/sim/run.h"
 
@@ -28,8 +28,9 @@ TEST(Simulator, PromisesHoldUnderFaults) {
   uint64_t only = fromEnvironment("DFS_SIM_SEED", 0);
   uint64_t first = only != 0 ? only : fromEnvironment("DFS_SIM_FIRST", 1);
   uint64_t count = only != 0 ? 1 : fromEnvironment("DFS_SIM_SEEDS", 30);
+  auto nameservers = static_cast<uint32_t>(fromEnvironment("DFS_SIM_NAMESERVERS", 0));
   for (uint64_t seed = first; seed < first + count; ++seed) {
-    auto result = runSeed(seed);
+    auto result = runSeed(seed, nameservers);
     if (only != 0) {
       for (auto& line : result.lines) printf("%s\n", line.c_str());
       printf("seed %lu: %s; %lu virtual ms, trace %016lx\n", seed, result.about.c_str(),
@@ -37,7 +38,7 @@ TEST(Simulator, PromisesHoldUnderFaults) {
     }
     for (auto& failure : result.failures) {
       ADD_FAILURE() << failure << "\n  " << result.about << "\n  replay: DFS_SIM_SEED=" << seed
-                    << " dfs_sim_test --gtest_filter=Simulator.PromisesHoldUnderFaults";
+                    << " DFS_SIM_NAMESERVERS=" << nameservers << " dfs_sim_test --gtest_filter=Simulator.PromisesHoldUnderFaults";
       if (only == 0) break;
     }
   }

@@ -12,6 +12,7 @@
 // Thread: the only one. Owner: the test. Everything that lives in the world goes before it.
 
 #include "common/env.h"
+#include "common/waiting.h"
 #include "tests/sim/world/sim_disk.h"
 #include "tests/sim/world/sim_network.h"
 #include "tests/sim/world/sim_random.h"
@@ -19,16 +20,41 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace dfs {
+
+class PausableTimer final : public kj::Timer {
+  // As after SIGSTOP: what falls due meanwhile happens when the process goes on.
+ public:
+  explicit PausableTimer(kj::Timer& timer) : timer_(timer) {}
+  void pause(bool on) {
+    paused_ = on;
+    resumed_.wake();
+  }
+
+  kj::TimePoint now() const override { return timer_.now(); }
+  kj::Promise<void> atTime(kj::TimePoint time) override {
+    return timer_.atTime(time).then([this]() -> kj::Promise<void> {
+      if (!paused_) return kj::READY_NOW;
+      return resumed_.next();
+    });
+  }
+  kj::Promise<void> afterDelay(kj::Duration delay) override { return atTime(now() + delay); }
+
+ private:
+  kj::Timer& timer_;
+  bool paused_ = false;
+  Signal resumed_;
+};
 
 class SimClock final : public Clock {
   // A machine's: offset and rate of its own. Rate in parts per million off.
  public:
   explicit SimClock(VirtualTime& time) : time_(time) {}
 
-  kj::Timer& timer() override { return time_.timer; }
+  kj::Timer& timer() override { return pausable ? *pausable : static_cast<kj::Timer&>(time_.timer); }
   uint64_t bootMs() override {
     int64_t us = static_cast<int64_t>(time_.nowNs() / 1000);
     return offsetMs + static_cast<uint64_t>(us + us * ratePpm / 1'000'000) / 1000;
@@ -42,6 +68,7 @@ class SimClock final : public Clock {
   uint64_t offsetMs = 1'000'000;
   int64_t ratePpm = 0;
   int64_t wallOffsetSec = 0;
+  std::optional<PausableTimer> pausable;
 
  private:
   VirtualTime& time_;
