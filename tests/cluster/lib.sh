@@ -10,6 +10,7 @@ DFS_BUILD=${DFS_BUILD:-$here/../../build/release}
 DFS=$DFS_BUILD/tools/dfs
 DFS_MOUNT=$DFS_BUILD/fuse-client/dfs-mount
 ROOT=$(mktemp -d /tmp/dfs-test.XXXXXX) # mktemp puts what nobody else has in the place of the X
+export DFS_STATE_DIR=$ROOT/state
 if [ "$(id -u)" -ne 0 ]; then
   echo "tests of real clusters mount file systems: run them as root"
   exit 1
@@ -40,7 +41,7 @@ trap finish EXIT
 fail() { echo "FAILED: $*" >&2; exit 1; }
 say() { echo "$(date +%T) $*"; }
 up() {
-  "$DFS" dev up --root "$ROOT/c" --nameservers 1 "$@" > /dev/null
+  "$DFS" dev up --root "$ROOT/c" "$@" > /dev/null
   [ -z "${DFS_WATCHED:-}" ] || look_on
 }
 look_on() { # Another mount reads names, attributes and beginnings of files all the time, so that nobody has anything to himself.

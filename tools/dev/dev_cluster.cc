@@ -20,6 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
@@ -36,6 +37,7 @@ constexpr uint32_t kServeMsMax = 60'000;
 constexpr uint32_t kStartMsMax = 10'000;  // a daemon with much to look through goes on without us
 constexpr uint32_t kStopMs = 20'000;
 constexpr uint32_t kEndMs = 1'000;  // of who was killed
+constexpr uint32_t kStatusMs = 1'000;
 constexpr uint32_t kStoresMax = 64;
 // Below those that the kernel gives to connections (ip_local_port_range), which come and go.
 constexpr uint16_t kPortFirst = 12'000;
@@ -68,6 +70,20 @@ ProcessId processOf(const nlohmann::json& member) {
   return {member.value("pid", 0), member.value("born", uint64_t(0))};
 }
 
+bool isJoining(const nlohmann::json& member) {
+  return member.value("joining", false);
+}
+
+bool hasAdmitted(const nlohmann::json& status, const std::string& id) {
+  // And has settled: a group keeps an odd number of voters.
+  if (!status.contains("group")) return false;
+  auto& members = status["nameservers"];
+  bool online = std::any_of(members.begin(), members.end(),
+                            [&id](auto& m) { return m["id"] == id && m["state"] == "online"; });
+  size_t voters = status["group"]["voters"];
+  return online && voters % 2 == 1 && voters + 1 >= members.size();
+}
+
 void requireStore(const std::string& data, const std::string& id) {
   // The daemon would wait for the store's disk.
   if (fs::exists(data + "/identity") || fs::exists(data + "/" + kNewStoreWord)) return;
@@ -88,12 +104,6 @@ void allowNewStore(const nlohmann::json& member, const std::string& id) {
 }
 
 void checkShape(const DevShape& shape) {
-  if (shape.nameservers != 1) {
-    failCommand(kExitUsage,
-                "a cluster has one name server for now: groups of three and five come later; use "
-                "--nameservers 1, not " +
-                    std::to_string(shape.nameservers));
-  }
   if (shape.stores < 1 || shape.stores > kStoresMax) {
     failCommand(kExitUsage, "--stores is from 1 to " + std::to_string(kStoresMax) + ", not " +
                                 std::to_string(shape.stores));
@@ -154,22 +164,82 @@ void DevCluster::make(const DevShape& shape) {
               {"nameservers", Json::array()},
               {"stores", Json::array()},
               {"mounts", Json::array()}};
-  auto daemon = [&](const std::string& id) {
-    return Json{{"id", id},
-                {"pid", 0},
-                {"born", 0},
-                {"address", freeAddress()},
-                {"http", freeAddress()},
-                {"data", root_ + "/" + id}};
-  };
-  cluster_["nameservers"].push_back(daemon("name1"));
+  cluster_["nameservers"].push_back(newDaemon("name1"));
   for (uint32_t i = 1; i <= shape.stores; ++i)
-    cluster_["stores"].push_back(daemon("store" + std::to_string(i)));
+    cluster_["stores"].push_back(newDaemon("store" + std::to_string(i)));
   for (uint32_t i = 1; i <= shape.mounts; ++i) {
     auto id = "mount" + std::to_string(i);
     cluster_["mounts"].push_back({{"id", id}, {"pid", 0}, {"born", 0}, {"path", root_ + "/" + id}});
   }
   exists_ = creating_ = true;
+}
+
+DevCluster::Json DevCluster::newDaemon(const std::string& id) {
+  return {{"id", id},
+          {"pid", 0},
+          {"born", 0},
+          {"address", freeAddress()},
+          {"http", freeAddress()},
+          {"data", root_ + "/" + id}};
+}
+
+void DevCluster::addNameServers(uint32_t count) {
+  auto& all = cluster_["nameservers"];
+  if (count != 0 && count < all.size()) {
+    failCommand(kExitUsage, "this cluster has " + std::to_string(all.size()) +
+                                " name servers; --nameservers can only add more");
+  }
+  while (all.size() < count) {
+    auto added = newDaemon("name" + std::to_string(all.size() + 1));
+    added["joining"] = true;
+    all.push_back(kj::mv(added));
+  }
+}
+
+void DevCluster::joinNameServers() {
+  // One at a time, so that the group lists them in order.
+  for (auto& m : cluster_["nameservers"]) {
+    if (!isJoining(m)) continue;
+    std::string id = m["id"];
+    if (!runs(m)) launchAny(m);
+    for (uint32_t waited = 0; !hasAdmitted(leaderStatus(), id); waited += 20) {
+      refuseEnded(m);
+      KJ_REQUIRE(waited < kServeMsMax, "a name server has not joined yet; see its log",
+                 log(id).c_str());
+      usleep(20'000);
+    }
+    m.erase("joining");
+    save();
+  }
+}
+
+DevCluster::Json DevCluster::leaderStatus() const {
+  // Null if nobody leads.
+  for (auto& m : cluster_["nameservers"]) {
+    if (!runs(m)) continue;
+    auto status = parsed(quickGet(m["http"], "/status", kStatusMs));
+    if (status.contains("group") && status["group"]["leader"] == m["id"]) return status;
+  }
+  return nullptr;
+}
+
+std::string DevCluster::leaderHttp() const {
+  // Empty if a group has no leader.
+  auto& all = cluster_["nameservers"];
+  if (all.size() == 1) return all[0]["http"];
+  auto status = leaderStatus();
+  for (auto& m : all) {
+    if (!status.is_null() && status["group"]["leader"] == m["id"]) return m["http"];
+  }
+  return "";
+}
+
+std::string DevCluster::nameServerSockets(const std::string& except) const {
+  std::string list;
+  for (auto& m : cluster_["nameservers"]) {
+    if (m["id"] != except) list += (list.empty() ? "" : ",") + unixAddress(m["id"]);
+  }
+  return list;
 }
 
 void DevCluster::up(const DevShape& shape, bool shapeGiven) {
@@ -182,19 +252,21 @@ void DevCluster::up(const DevShape& shape, bool shapeGiven) {
         "numbers out",
         cluster_["stores"].size(), cluster_["mounts"].size());
   }
+  addNameServers(shape.nameservers);
   fs::create_directories(root_ + "/log");
   fs::create_directories(run_);
   chmod(run_.c_str(), 0700);
   save();
   for (auto list : {"nameservers", "stores"}) {
     for (auto& m : cluster_[list]) {
-      if (!runs(m)) launchAny(m);
+      if (!runs(m) && !isJoining(m)) launchAny(m);
     }
   }
   awaitServing();
   cluster_.erase("creating");
-  creating_ = false;
+  creating_ = interrupted_ = false;
   save();
+  joinNameServers();
   for (auto& m : cluster_["mounts"]) {
     if (!runs(m)) launchAny(m);
   }
@@ -202,8 +274,9 @@ void DevCluster::up(const DevShape& shape, bool shapeGiven) {
 }
 
 uint32_t DevCluster::replicas() const {
-  return replicaCountAt(cluster_["nameservers"][0]["http"])
-      .value_or(cluster_["replicas"].get<uint32_t>());
+  uint32_t initial = cluster_["replicas"];
+  auto http = leaderHttp();
+  return http.empty() ? initial : replicaCountAt(http).value_or(initial);
 }
 
 bool DevCluster::runs(const Json& member) const {
@@ -265,9 +338,11 @@ void DevCluster::launchNameServer(Json& m) {
                                    std::to_string(cluster_["stores"].size()),
                                    "--log-file",
                                    log(id)};
-  if (creating_) {
+  if (creating_ && !isJoining(m)) {
     argv.insert(argv.end(), {"--create", "--replicas", cluster_["replicas"].dump(), "--root-uid",
                              std::to_string(getuid()), "--root-gid", std::to_string(getgid())});
+  } else if (cluster_["nameservers"].size() > 1) {
+    argv.insert(argv.end(), {"--join", nameServerSockets(id)});
   }
   run(m, kj::mv(argv));
 }
@@ -276,7 +351,7 @@ void DevCluster::launchStore(Json& m) {
   std::string id = m["id"];
   if (interrupted_) emptyOut(m["data"]);
   run(m, {programBeside("dfs-storaged"), "--data", m["data"], "--name", id, "--nameserver",
-          unixAddress("name1"), "--listen", unixAddress(id), "--listen", m["address"], "--http",
+          nameServerSockets(), "--listen", unixAddress(id), "--listen", m["address"], "--http",
           m["http"], "--log-file", log(id)});
 }
 
@@ -286,7 +361,7 @@ void DevCluster::launchMount(Json& m) {
   std::error_code ec;
   fs::create_directories(path,
                          ec);  // a dead mount cannot even be looked at: dfs-mount cleans it up
-  run(m, {programBeside("dfs-mount"), path, "-f", "--nameserver", unixAddress("name1"),
+  run(m, {programBeside("dfs-mount"), path, "-f", "--nameserver", nameServerSockets(),
           "--log-file", log(id)});
 }
 
@@ -308,11 +383,14 @@ void DevCluster::refuseEnded(const Json& m) {
 }
 
 void DevCluster::awaitServing() {
-  std::string http = cluster_["nameservers"][0]["http"];
-  std::string why;
-  for (uint32_t waited = 0; !(why = whyNotServing(http)).empty(); waited += 20) {
+  for (uint32_t waited = 0;; waited += 20) {
+    auto http = leaderHttp();
+    auto why = http.empty() ? "no name server leads" : whyNotServing(http);
+    if (why.empty()) return;
     for (auto list : {"nameservers", "stores"}) {
-      for (auto& m : cluster_[list]) refuseEnded(m);
+      for (auto& m : cluster_[list]) {
+        if (!isJoining(m)) refuseEnded(m);
+      }
     }
     KJ_REQUIRE(waited < kServeMsMax, "the cluster does not serve yet", why.c_str());
     usleep(20'000);

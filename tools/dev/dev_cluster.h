@@ -5,6 +5,7 @@
 //   {"schema":1, "replicas":R,
 //    "nameservers":[{"id":"name1","pid":..,"born":..,"address":"127.0.0.1:PORT","http":"127.0.0.1:PORT","data":DIR}],
 //    "stores":[{...}], "mounts":[{"id":"mount1","pid":..,"born":..,"path":DIR}]}
+// A name server has "joining":true until the group has admitted it.
 // A pid of 0: it does not run. Addresses stay over restarts, unless something else has taken the port.
 //
 // Thread: main's, blocking. One command at a time for one DIR: a lock on DIR/lock.
@@ -21,7 +22,7 @@
 namespace dfs {
 
 struct DevShape {
-  uint32_t nameservers = 1;
+  uint32_t nameservers = 0;  // 0: as many as it has, or one
   uint32_t stores = 3;
   uint32_t mounts = 1;
   uint32_t replicas = 2;
@@ -35,6 +36,7 @@ class DevCluster {
   bool exists() const { return exists_; }
   void up(const DevShape& shape, bool shapeGiven);
   // Makes it, or starts again what does not run. Returns when every daemon is in and every mount answers.
+  // Adds name servers if the shape has more.
   uint32_t replicas() const;  // the current count; the initial one if the name server is down
   void down();
   void kill(const std::string& id);    // SIGKILL
@@ -48,6 +50,12 @@ class DevCluster {
   using Json = nlohmann::json;
 
   void make(const DevShape& shape);
+  Json newDaemon(const std::string& id);
+  void addNameServers(uint32_t count);
+  void joinNameServers();
+  Json leaderStatus() const;
+  std::string leaderHttp() const;
+  std::string nameServerSockets(const std::string& except = "") const;
   void save();
   Json& member(const std::string& id);
   bool runs(const Json& member) const;

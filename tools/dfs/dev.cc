@@ -11,6 +11,8 @@
 namespace dfs {
 namespace {
 
+constexpr uint32_t kDevNameServersMax = 7;
+
 struct DevArguments {
   std::string root;
   std::string id;
@@ -55,7 +57,7 @@ void addDev(Tool& tool) {
       "dev", "A cluster of real processes on this machine, to try and to test");
   dev->require_subcommand(1);
   dev->footer(
-      "Example:\n  dfs dev up --root /tmp/c --nameservers 1 --stores 3 --mounts 2 --replicas 2\n"
+      "Example:\n  dfs dev up --root /tmp/c --nameservers 3 --stores 3 --mounts 2 --replicas 2\n"
       "  echo hello > /tmp/c/mount1/f; cat /tmp/c/mount2/f\n"
       "  dfs dev kill --root /tmp/c store2; dfs status --root /tmp/c; dfs dev start --root /tmp/c "
       "store2\n"
@@ -65,15 +67,15 @@ void addDev(Tool& tool) {
   up->add_option("--root", arguments->root, "Where everything of it lies")
       ->required()
       ->type_name("DIR");
-  auto names =
-      up->add_option("--nameservers", arguments->shape.nameservers, "Name servers (1 for now)");
+  up->add_option("--nameservers", arguments->shape.nameservers,
+                 "Name servers (1); an existing cluster grows to that many")
+      ->check(CLI::Range(1U, kDevNameServersMax));
   auto stores =
       up->add_option("--stores", arguments->shape.stores, "Storage daemons")->capture_default_str();
   auto mounts = up->add_option("--mounts", arguments->shape.mounts, "Mounts, at DIR/mount1 ...")
                     ->capture_default_str();
   auto copies = up->add_option("--replicas", arguments->shape.replicas,
                                "Copies of everything (default 2, or 1 with one store)");
-  (void)names;
   up->callback([&tool, arguments, stores, mounts, copies]() {
     bool given = stores->count() + mounts->count() > 0;
     bool copiesGiven = copies->count() > 0;
