@@ -4,6 +4,7 @@
 #include "common/address.h"
 #include "common/checksum.h"
 #include "common/config.h"
+#include "common/group_memory.h"
 #include "common/launch.h"
 #include "common/log.h"
 #include "common/mount_answers.h"
@@ -291,7 +292,8 @@ int runProgram(int argc, char** argv) {
   if (argc > 1 && strcmp(argv[1], "--keep-embedded") == 0) return keep(argc, argv);
   if (argc > 3 && strcmp(argv[1], kLastWord) == 0) {
     // As the guard of a mount that has died calls it.
-    tellDeath(SessionId(strtoull(argv[2], nullptr, 10)), {argv + 3, argv + argc});
+    std::vector<std::string> nameservers(argv + 3, argv + argc);
+    tellDeath(SessionId(strtoull(argv[2], nullptr, 10)), nameservers, groupMemoryFor(nameservers));
     return kExitOk;
   }
   if (argc > 0 && isHelperName(argv[0])) return runHelper({argv + 1, argv + argc});

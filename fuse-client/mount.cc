@@ -1,5 +1,6 @@
 #include "fuse-client/mount.h"
 
+#include "common/group_memory.h"
 #include "common/limits.h"
 #include "common/mount_answers.h"
 #include "common/mounts.h"
@@ -63,7 +64,8 @@ VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sess
           options.accessTimes,   options.accessTimesOfDirectories,
           kernelAtLeast(6, 6),   options.names,
           options.memoryBytes,   sessionAt,
-          /*recoversWork=*/true, options.snapName};
+          /*recoversWork=*/true, options.snapName,
+          groupMemoryFor(options.nameservers)};
 }
 
 }  // namespace

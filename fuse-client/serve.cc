@@ -1,10 +1,12 @@
 #include "fuse-client/serve.h"
 
 #include "common/config.h"
+#include "common/group_memory.h"
 #include "common/http.h"
 #include "common/process.h"
+#include "common/retry.h"
+#include "common/waiting.h"
 #include "common/sentence.h"
-#include "common/wire.h"
 #include "fuse-client/arguments.h"
 
 #include <kj/debug.h>
@@ -47,11 +49,10 @@ std::string whySilent(Env& env, kj::WaitScope& scope, const MountOptions& option
   std::string names;
   for (auto& n : options.nameservers) names += (names.empty() ? "" : ", ") + n;
   std::string why = "it takes connections and answers nothing: is it stopped, or no name server?";
-  auto refused = kj::runCatchingExceptions([&]() {
-    auto dialed = dial(env, textsOf(options.nameservers), kLateMs);
-    kj::mv(dialed).wait(scope);
-  });
-  KJ_IF_MAYBE(e, refused) why = sentenceOf(*e);
+  LeaderLink link(env, options.nameservers, groupMemoryFor(options.nameservers));
+  kj::Promise<capnp::Capability::Client> reached = link.reach(kLateMs / 2);
+  (void)attempt(withTimeout(env, kLateMs, kj::mv(reached))).wait(scope);
+  if (auto error = link.lastError(); !error.empty()) why = sentenceOf(error.c_str());
   return "the name server has not answered within " + std::to_string(options.attachMsMax / 1000) +
          " seconds: " + names + " (" + why +
          "). Check the address, and that dfs-nameserver runs there; `dfs status --nameserver " +

@@ -33,7 +33,7 @@ daemons on this machine, made at the first mount, stopped after the last one; th
 	Check the settings, print them with their origins, or print a commented file, and end. *dfs config* asks this way.
 
 *--nameserver* _HOST:PORT_[,...]
-	The name servers of the cluster. _unix:/PATH_ names a socket. May be repeated.
+	The name servers of the cluster; any one member of a group is enough. _unix:/PATH_ names a socket. May be repeated.
 
 *--snapdir* _NAME_
 	The hidden directory that shows history (_.snap_); *none*: do not show it. See *dfs-past*(7).
@@ -93,6 +93,11 @@ The copy belongs to the file's owner, and gives others no more access than the f
 earlier blocks, including what others have overwritten in those. Blocks that no longer exist, and those of a file larger than 1 GiB, read
 as zeros; the log says so.
 
+# FROM AN EMBEDDED CLUSTER TO SEVERAL MACHINES
+
+The daemons of an embedded cluster listen on Unix sockets only, so no other machine can join it. Unmount it and run
+*dfs init --open --embedded* _DIR_, which starts ordinary daemons on the same data; then *dfs join* on the other machines.
+
 # THE END OF A MOUNT
 
 *umount*(8) and *dfs umount* unmount; both wait until everything is saved (UNMOUNTING in *mount.dfs*(8)), and until an embedded
@@ -111,6 +116,9 @@ gives up the programs, and then what cannot be saved. An embedded cluster hears 
 
 /etc/dfs/client.toml
 	Settings.
+
+/var/lib/dfs-client
+	The members of the group, for mounting while the configured name servers are down; see *dfs*(1).
 
 /run/dfs/mounts
 	One small file for each mount: which cluster it is of.

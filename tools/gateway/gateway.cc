@@ -2,6 +2,7 @@
 
 #include "common/address.h"
 #include "common/config.h"
+#include "common/group_memory.h"
 #include "common/metrics.h"
 #include "common/time_text.h"
 #include "tools/gateway/door.h"
@@ -20,6 +21,7 @@ constexpr uint64_t kTidySecMax = 600;
 VfsOptions vfsOptionsOf(const GatewayOptions& options) {
   VfsOptions vfs;
   vfs.nameservers = options.nameservers;
+  vfs.groupMemory = groupMemoryFor(options.nameservers);
   vfs.host = options.host;
   vfs.what = "dfs-http " + options.server.address + ", version " + versionText();
   vfs.softTimeoutMs = options.patienceMs;
@@ -192,7 +194,8 @@ class RunningGateway final : public Gateway {
   FairShare visitors_{FairShare::shareOf(options_.server.connectionsMax)};
   kj::Own<Vfs> vfs_ = newVfs(env_, vfsOptionsOf(options_));
   TreeHost host_{env_, *vfs_};
-  ClusterWatch cluster_{env_, *vfs_, options_.nameservers, options_.patienceMs};
+  ClusterWatch cluster_{env_, *vfs_, options_.nameservers, options_.patienceMs,
+                        groupMemoryFor(options_.nameservers)};
   State state_{host_};
   DavLocks locks_{state_};
   Services services_{state_, locks_, buffers_, types_, options_.patienceMs, options_.uploadLifeSec};

@@ -3,6 +3,7 @@
 #include "common/config.h"
 #include "common/descriptors.h"
 #include "common/launch.h"
+#include "common/leader_link.h"
 #include "common/real_env.h"
 #include "common/retry.h"
 #include "common/sentence.h"
@@ -25,9 +26,10 @@ namespace {
 constexpr uint64_t kViewMs = 5'000;
 constexpr std::string_view kUnixPrefix = "unix:";
 
-Task<View> fetchView(Env& env, kj::Array<kj::String> nameservers) {
-  auto connection = co_await dial(env, nameservers, kViewMs);
-  auto admin = connection->bootstrap().castAs<schema::NameDoor>().adminRequest().send().getAdmin();
+Task<View> fetchView(Env& env, std::vector<std::string> nameservers) {
+  LeaderLink link(env, kj::mv(nameservers));
+  auto door = co_await link.reach(kViewMs / 2);
+  auto admin = door.castAs<schema::NameDoor>().adminRequest().send().getAdmin();
   auto answer = co_await admin.viewRequest().send();
   co_return fromWire(answer.getView());
 }
@@ -35,7 +37,7 @@ Task<View> fetchView(Env& env, kj::Array<kj::String> nameservers) {
 std::vector<std::string> socketsOfCluster(const std::vector<std::string>& nameservers) {
   auto io = kj::setupAsyncIo();
   RealEnv real(io, {"", "", 1});
-  auto asked = withTimeout<View>(real.env, kViewMs, fetchView(real.env, textsOf(nameservers)));
+  auto asked = withTimeout<View>(real.env, kViewMs, fetchView(real.env, nameservers));
   auto view = attempt(kj::mv(asked)).wait(io.waitScope);
   KJ_IF_MAYBE(e, view.failure) {
     failCommand(kExitUnreachable,

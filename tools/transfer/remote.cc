@@ -1,6 +1,7 @@
 #include "tools/transfer/remote.h"
 
 #include "common/config.h"
+#include "common/group_memory.h"
 #include "common/process.h"
 #include "common/retry.h"
 #include "common/sentence.h"
@@ -19,7 +20,6 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kDialMs = 5'000;      // to find somebody at the address
 constexpr uint64_t kAttachMs = 15'000;   // for a session: a name server that starts lets one wait
 constexpr uint64_t kSilenceMs = 45'000;  // of one call
 constexpr uint64_t kCleanMs = 5'000;     // for removing what is temporary
@@ -116,19 +116,20 @@ Remote::Remote(const std::vector<std::string>& nameservers, const std::string& s
   options.what = what;
   options.subdir = subdir;
   options.softTimeoutMs = kSilenceMs;
-  auto addresses = KJ_MAP(n, nameservers) {
-    return kj::str(n.c_str());
-  };
+  // A deputy has root's environment and a user's rights.
+  if (connector == nullptr) options.groupMemory = groupMemoryFor(nameservers);
   auto failed = kj::runCatchingExceptions([&]() {
-    // First whether anybody is there: to a session a silent address says nothing for long.
-    auto door = dial(env(), addresses, kDialMs).then([](kj::Own<Connection>&&) {});
-    door.exclusiveJoin(silence(env(), kDialMs)).wait(io_.waitScope);
+    // A session would wait for ever. This fails as soon as no address is left to try.
+    LeaderLink probe(env(), nameservers, {options.groupMemory.remembered});
+    auto nobody = kj::Promise<capnp::Capability::Client>(probe.reach(0)).then([](auto&&) {
+      return kj::Promise<void>(kj::NEVER_DONE);
+    });
     vfs_ = newVfs(env(), options);
     host_ = kj::heap<TreeHost>(env(), *vfs_);
     tree_ = kj::heap<Tree>(*host_, caller_);
     auto attached = vfs_->attach().exclusiveJoin(silence(env(), kAttachMs));
     auto interrupted = endSignal(io_.unixEventPort).then([](int number) { endBy(number); });
-    attached.exclusiveJoin(kj::mv(interrupted)).wait(io_.waitScope);
+    attached.exclusiveJoin(kj::mv(interrupted)).exclusiveJoin(kj::mv(nobody)).wait(io_.waitScope);
   });
   KJ_IF_MAYBE(e, failed) {
     if (e->getType() != kj::Exception::Type::DISCONNECTED) kj::throwFatalException(kj::mv(*e));
