@@ -25,12 +25,15 @@ These are common to the verbs that ask a cluster:
 	The cluster that *dfs dev up --root* _DIR_ made.
 
 *--nameserver* _HOST:PORT_[,...]
-	A name server of the cluster.
+	A name server of the cluster. Any member of a group will do: the others are learned from it, and remembered (see *FILES*).
 
 # DFS STATUS [PATH]
 
 Health and stores, in sentences: what is wrong (*CRITICAL*: data or service is not there; else *WARN*), what it means, what is being
 done and what you can do. A *NOTE* tells of work that is no trouble, such as a drain; it leaves the health ok.
+
+With several name servers it lists each one's role, state and lag, and how many more of them may fail. Without a quorum it shows what
+one member sees, and the issue *NO_QUORUM*.
 
 *space* is what *df* reports: the file data that fits with all its replicas on different stores, hosts and zones. Stores on one file
 system count it once.
@@ -114,6 +117,56 @@ The stores. _STORE_ is a name, a number or a uuid; a path inside a mount may fol
 
 *-y*, *--yes*
 	Do it. Without this *drain* and *remove* show their plan.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS GROUP
+
+The name servers. They keep copies of the metadata, elect a leader, and serve while most voters are running: three tolerate one failure,
+five two. The leader keeps the number of voters odd, so one member of two, four or six is a standby. _NAME_ is a name or an id; a path
+inside a mount may follow. *dfs join* and *dfs-nameserver*(8) add members.
+
+*dfs group ls* [*--json*]
+	Each member's role, state and lag, and how many more failures the group tolerates.
+
+*dfs group lead* _NAME_
+	Make this member the leader. Refused (exit code 8) if it is unreachable or behind. A leader that is asked to stop hands over by
+	itself.
+
+*dfs group remove* _NAME_
+	Take it out of the group for good; then stop it. Refused (8) if the rest would have no quorum. To replace a lost member there is no
+	need for this: a new one with the same name or address takes its place.
+
+*dfs group recover*
+	For when most voters are lost for good. The reachable member with the newest log becomes the only name server. Changes that only
+	the lost members had are gone, even synced ones, so first try to start one of them. Refused (8) while a quorum answers.
+
+	All other members must be stopped and stay off: two groups for one cluster would damage its files. Afterwards run *dfs fsck*, and
+	let each of them join again with an emptied data directory.
+
+	It is also the answer to *GROUP_MUST_RECOVER*: a client or store has seen a later state than the group has, as after all members were
+	restored from an old copy. The group then keeps its members, and the changes in between are lost.
+
+*-y*, *--yes*
+	Do it. Without this *remove* and *recover* show their plan.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS UPGRADE
+
+To upgrade without an outage, install the new version and restart one daemon at a time, name servers first, each when *dfs health* says ok.
+Until it is finalized the metadata keeps its format, and the old version can be put back.
+
+*dfs upgrade status* [*--json*]
+	The version of each name server, store and gateway, the metadata format, and what is left to do.
+
+*dfs upgrade finalize*
+	Raise the format to the highest that all name servers read. There is no way back. Refused (exit code 8) while one is unreachable.
+
+*-y*, *--yes*
+	Do it. Without this *finalize* shows its plan.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
@@ -545,8 +598,9 @@ of the cluster's root directory manages those of that same user.
 A cluster of real processes on this machine, to try and to test. Each verb takes *--root* _DIR_, where everything of it lies.
 
 *dfs dev up*
-	Make a cluster, or start again what does not run of one. *--nameservers* _N_ (1 for now), *--stores* _N_, *--mounts* _N_ (at DIR/mount1 ...),
-	*--replicas* _N_: its shape. An existing cluster keeps its replica count, with a warning if _N_ differs.
+	Make a cluster, or start again what does not run of one. *--nameservers* _N_ (1 to 7), *--stores* _N_, *--mounts* _N_ (at DIR/mount1 ...),
+	*--replicas* _N_: its shape. An existing cluster keeps its replica count, with a warning if _N_ differs. It grows to
+	a higher *--nameservers* while it runs.
 
 *dfs dev down*
 	Unmount and stop all of it; the data stays.
@@ -558,7 +612,8 @@ A cluster of real processes on this machine, to try and to test. Each verb takes
 	SIGKILL, SIGSTOP and SIGCONT to one process: _name1_, _store2_, _mount1_ ...
 
 *dfs dev start* [*--new*] _ID_
-	Run one again that has ended. *--new*: a store whose data is lost begins as a new one.
+	Run one again that has ended. *--new*: a store whose data is lost begins as a new one. A name server of a group whose
+	directory is empty joins as a new member without it.
 
 # DFS CONFIG
 
@@ -591,10 +646,16 @@ U+EFFF), and so is each byte of these characters themselves, so every name can b
 b"".join(bytes([ord(c) - 0xEF00]) if 0xEF80 <= ord(c) <= 0xEFFF else c.encode() for c in text)
 ```
 
+# FILES
+
+/var/lib/dfs-client/group-\*.json
+	The name servers that this machine has learned of, so that commands, mounts and gateways start while the configured ones are down.
+	Ordinary users read these too, and write their own to ~/.local/state/dfs. DFS_STATE_DIR names another directory. They may be deleted.
+
 # EXIT STATUS
 
 *0* ok, *1* failed, *2* usage, *3* partial: some entries failed, *4* not found, *5* denied, *6* the cluster is unreachable, *7* timeout, *8* refused
-without *--force*. A command that a signal ends dies of it. No command waits for ever while servers are away.
+as unsafe; where *--force* overrides that, the message says so. A command that a signal ends dies of it. No command waits for ever while servers are away.
 
 # SEE ALSO
 

@@ -2,12 +2,15 @@
 //
 // Thread: main's. Owner: the verb's action.
 
+#include "common/group_memory.h"
 #include "common/real_env.h"
+#include "common/retry.h"
 #include "common/sentence.h"
 #include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
 
 #include <kj/debug.h>
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <map>
@@ -17,6 +20,15 @@ namespace {
 
 constexpr uint64_t kConnectMs = 8'000;
 constexpr uint64_t kMarginMs = 1'000;
+constexpr uint64_t kElectionWaitMs = 5'000;  // before a command goes on without a leader
+constexpr uint64_t kGlanceElectionWaitMs = 1'500;
+constexpr int kStatusTries = 3;
+
+[[noreturn]] void failUnreachable(const std::string& who, const kj::Exception& reason) {
+  // Whatever the reason: for a command they all mean that the cluster is not there for it.
+  kj::throwFatalException(KJ_EXCEPTION(
+      DISCONNECTED, kj::str(who.c_str(), " cannot be reached; ", sentenceOf(reason).c_str())));
+}
 
 }  // namespace
 
@@ -24,10 +36,12 @@ struct ClusterClient::Impl {
   // Goes from the last to the first: connections before the loop.
   kj::AsyncIoContext io = kj::setupAsyncIo();
   RealEnv real{io, {"", "", 1}};
-  kj::Own<Connection> nameServer;
+  kj::Own<LeaderLink> link;
+  kj::Maybe<schema::NameDoor::Client> door;
   kj::Maybe<schema::Admin::Client> admin;
   std::map<NodeId, kj::Own<Connection>> stores;
   std::string names;  // the name servers' addresses, for a person
+  bool timedOut = false;
   const uint64_t wholeMs_;
   const kj::TimePoint began = real.env.clock.timer().now();
 
@@ -46,7 +60,8 @@ struct ClusterClient::Impl {
                             names.c_str(), "; it is stopped, or cut off");
     return real.env.clock.timer()
         .afterDelay(limitMs * kj::MILLISECONDS)
-        .then([sentence = kj::mv(sentence)]() mutable -> kj::Promise<void> {
+        .then([this, sentence = kj::mv(sentence)]() mutable -> kj::Promise<void> {
+          timedOut = true;
           return kj::Exception(kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__,
                                kj::mv(sentence));
         });
@@ -66,11 +81,7 @@ struct ClusterClient::Impl {
               .exclusiveJoin(silence(wholeMs).then([]() -> kj::Own<Connection> { KJ_UNREACHABLE; }))
               .wait(io.waitScope);
     });
-    KJ_IF_MAYBE(e, failed) {
-      // Whatever the reason: for a command they all mean that the cluster is not there for it.
-      kj::throwFatalException(KJ_EXCEPTION(
-          DISCONNECTED, kj::str(who.c_str(), " cannot be reached; ", sentenceOf(*e).c_str())));
-    }
+    KJ_IF_MAYBE(e, failed) failUnreachable(who, *e);
     return kj::mv(KJ_ASSERT_NONNULL(made));
   }
 };
@@ -80,15 +91,45 @@ ClusterClient::ClusterClient(const Where& where, uint64_t wholeMs)
   auto addresses = findNameservers(where);
   KJ_REQUIRE(!addresses.empty(), "no name server is named for this cluster");
   for (auto& a : addresses) impl_->names += (impl_->names.empty() ? "" : ", ") + a;
-  impl_->nameServer = impl_->connect(addresses, "the cluster's name server");
-  auto door = impl_->nameServer->bootstrap().castAs<schema::NameDoor>();
-  impl_->admin = door.adminRequest().send().getAdmin();
+  refuseClosedSockets(addresses);
+  impl_->link = kj::heap<LeaderLink>(env(), addresses, groupMemoryFor(addresses));
+  reconnect();
 }
 
 ClusterClient::~ClusterClient() noexcept(false) {}
 
+void ClusterClient::reconnect() {
+  auto electionMs = impl_->wholeMs_ == 0 ? kElectionWaitMs : kGlanceElectionWaitMs;
+  auto failed = kj::runCatchingExceptions([&]() {
+    auto door = await<capnp::Capability::Client>(impl_->link->reach(electionMs));
+    impl_->admin =
+        impl_->door.emplace(door.castAs<schema::NameDoor>()).adminRequest().send().getAdmin();
+  });
+  KJ_IF_MAYBE(e, failed) {
+    if (impl_->timedOut) kj::throwFatalException(kj::mv(*e));
+    failUnreachable("the cluster's name server", *e);
+  }
+}
+
 schema::Admin::Client& ClusterClient::admin() {
   return KJ_ASSERT_NONNULL(impl_->admin);
+}
+
+schema::Group::Client ClusterClient::group() {
+  return KJ_ASSERT_NONNULL(impl_->door).groupRequest().send().getGroup();
+}
+
+nlohmann::json ClusterClient::status() {
+  for (int tries = 1;; ++tries) {
+    std::string text;
+    auto failed =
+        kj::runCatchingExceptions([&]() { text = ask(admin().statusRequest().send()).getJson(); });
+    if (failed == nullptr) return nlohmann::json::parse(text);
+    auto& reason = KJ_ASSERT_NONNULL(failed);
+    if (impl_->timedOut || !mayRetry(reason) || tries == kStatusTries)
+      kj::throwFatalException(kj::mv(reason));
+    reconnect();
+  }
 }
 
 kj::Promise<void> ClusterClient::late() {

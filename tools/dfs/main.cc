@@ -93,6 +93,8 @@ int run(int argc, char** argv) {
   addUmount(tool);
   addGiveUpDisk(tool);
   addNode(tool);
+  addGroup(tool);
+  addUpgrade(tool);
   addReplicas(tool);
   addScrub(tool);
   addBackup(tool);

@@ -4,6 +4,7 @@
 #include "common/size_text.h"
 #include "common/time_text.h"
 #include "tools/dev/command_failure.h"
+#include "tools/dfs/group_status.h"
 #include "tools/dfs/store_table.h"
 
 #include <iostream>
@@ -22,7 +23,8 @@ struct NodeRequest {
 
 Json storesOf(const Where& where, const std::string& only) {
   ClusterClient cluster(where, kGlanceMs);
-  auto status = Json::parse(cluster.ask(cluster.admin().statusRequest().send()).getJson().cStr());
+  auto status = cluster.status();
+  requireLeader(status);
   if (!status.contains("backup"))
     failCommand(kExitFailed, "this name server is too old for that; `dfs status` lists its stores");
   auto id = only.empty() ? NodeId() : storeCalled(cluster.view(), only).id;

@@ -9,8 +9,19 @@
 
 namespace dfs {
 
+struct DaemonVersion {
+  std::string kind;     // "nameserver", "store" or "gateway"
+  std::string name;     // of a gateway: its host
+  std::string title;    // "store store1 on host1"
+  std::string version;  // empty: it does not answer
+  uint32_t format = 0;  // of a name server: the highest metadata format that it reads
+};
+
+std::vector<DaemonVersion> daemonVersions(ClusterClient& cluster, const nlohmann::json& status);
+// The name server may be too old to know, so stores are asked from here, for half a second at most.
+std::string newestVersion(const std::vector<DaemonVersion>& daemons);  // or this program's
+
 void noteOlderDaemons(ClusterClient& cluster, nlohmann::json& status);
-// Adds a notice to the name server's status if any is older than this program or than another one. The name server may be too old to
-// know, so stores are asked from here, for half a second at most.
+// Adds a notice to the name server's status if any is older than this program or than another one.
 
 }  // namespace dfs

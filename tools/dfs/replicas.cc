@@ -1,6 +1,7 @@
 // dfs replicas: shows or changes how many copies of each block the cluster keeps.
 
 #include "tools/dev/command_failure.h"
+#include "tools/dfs/group_status.h"
 #include "tools/dfs/verb.h"
 
 #include <nlohmann/json.hpp>
@@ -27,8 +28,9 @@ uint8_t parseReplicaCount(const std::string& text) {
 }
 
 uint32_t currentReplicas(ClusterClient& cluster) {
-  auto answer = cluster.ask(cluster.admin().statusRequest().send());
-  auto count = nlohmann::json::parse(answer.getJson().cStr())["cluster"]["effectiveReplicas"];
+  auto status = cluster.status();
+  requireLeader(status);
+  auto count = status["cluster"]["effectiveReplicas"];
   if (!count.is_number())
     failCommand(kExitFailed, "this name server is too old for that: upgrade and restart it");
   return count;

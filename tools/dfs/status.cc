@@ -2,6 +2,7 @@
 #include "common/sentence.h"
 #include "common/size_text.h"
 #include "common/time_text.h"
+#include "tools/dfs/group_status.h"
 #include "tools/dfs/older_daemons.h"
 #include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
@@ -110,22 +111,25 @@ void printIssues(const Json& issues, const char* level) {
   }
 }
 
-void print(const Json& status) {
-  auto& health = status["health"];
-  auto& issues = health["issues"];
-  auto& cluster = status["cluster"];
-  auto& chains = status["chains"];
-  auto& counts = status["counts"];
-  std::cout << "cluster  " << cluster.value("uuid", "?") << "   version "
-            << status.value("version", "?") << "   HEALTH " << upper(health.value("state", "?"));
-  if (!issues.empty())
-    std::cout << "  " << issues.size() << (issues.size() == 1 ? " issue" : " issues");
-  std::cout << "\n";
-  for (auto& n : status.value("nameservers", Json::array())) {
+void printNameServers(const Json& status) {
+  auto members = status.value("nameservers", Json::array());
+  if (members.size() == 1 && !lacksLeader(status)) {
+    auto& n = members[0];
     std::cout << "names    " << n.value("id", "?") << (n.value("leading", false) ? ", leads" : "")
               << ", term " << number(n, "term") << ", " << number(n, "applied")
               << " entries applied\n";
+    return;
   }
+  std::vector<Cells> rows;
+  for (auto& n : members)
+    rows.push_back({"  " + n.value("id", "?"), memberRole(n), n.value("state", "?"), memberLag(n)});
+  std::cout << "names    " << shown(groupSummary(status)) << "\n" << tableText(kj::mv(rows));
+}
+
+void printContents(const Json& status) {
+  auto& cluster = status["cluster"];
+  auto& chains = status["chains"];
+  auto& counts = status["counts"];
   std::cout << "replicas " << replicasText(cluster) << "\n"
             << "space    " << freeText(status.value("space", Json::object()), "bytesFree", "bytes")
             << " for files\n";
@@ -139,6 +143,18 @@ void print(const Json& status) {
   if (status.contains("backup")) printBackup(status["backup"]);
   std::cout << "stores\n";
   printStores(status);
+}
+
+void print(const Json& status) {
+  auto& health = status["health"];
+  auto& issues = health["issues"];
+  std::cout << "cluster  " << status["cluster"].value("uuid", "?") << "   version "
+            << status.value("version", "?") << "   HEALTH " << upper(health.value("state", "?"));
+  if (!issues.empty())
+    std::cout << "  " << issues.size() << (issues.size() == 1 ? " issue" : " issues");
+  std::cout << "\n";
+  printNameServers(status);
+  if (!lacksLeader(status)) printContents(status);
   printIssues(issues, "WARN");
   printIssues(health.value("notices", Json::array()), "NOTE");
 }
@@ -146,7 +162,7 @@ void print(const Json& status) {
 Json identityOf(const Place& place) {
   // With the addresses: a cluster that was loaded from another's backup has its uuid.
   ClusterClient cluster({"", place.nameservers, ""}, kGlanceMs);
-  auto status = Json::parse(cluster.ask(cluster.admin().statusRequest().send()).getJson().cStr());
+  auto status = cluster.status();
   return Json::array({status["cluster"]["uuid"], status["nameservers"][0]["addresses"]});
 }
 
@@ -166,8 +182,7 @@ void addStatus(Tool& tool) {
   verb->callback([&tool, json]() {
     tool.action = [&tool, json]() {
       ClusterClient cluster(tool.where, kGlanceMs);
-      auto answer = cluster.ask(cluster.admin().statusRequest().send());
-      auto status = Json::parse(answer.getJson().cStr());
+      auto status = cluster.status();
       noteOlderDaemons(cluster, status);
       if (*json) {
         std::cout << status.dump(2) << "\n";
@@ -192,8 +207,7 @@ void addHealth(Tool& tool) {
       std::string state = "unknown";
       KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() {
                     ClusterClient cluster(tool.where, kGlanceMs);
-                    auto answer = cluster.ask(cluster.admin().statusRequest().send());
-                    auto status = Json::parse(answer.getJson().cStr());
+                    auto status = cluster.status();
                     state = status["health"].value("state", "unknown");
                     for (auto& i : status["health"]["issues"])
                       std::cerr << text(i, "what", "") << "; " << text(i, "effect", "")

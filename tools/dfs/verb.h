@@ -17,6 +17,7 @@
 #include <kj/debug.h>
 #include <rpc-schema/cluster.capnp.h>
 #include <rpc-schema/storage.capnp.h>
+#include <nlohmann/json_fwd.hpp>
 
 #include <functional>
 #include <string>
@@ -44,6 +45,8 @@ void addLocks(Tool& tool);
 void addUmount(Tool& tool);
 void addGiveUpDisk(Tool& tool);
 void addNode(Tool& tool);
+void addGroup(Tool& tool);
+void addUpgrade(Tool& tool);
 void addReplicas(Tool& tool);
 void addScrub(Tool& tool);
 void addBackup(Tool& tool);
@@ -68,7 +71,8 @@ inline constexpr uint64_t kGlanceMs =
     5'000;  // how long it takes to say that nobody answers, if a person wants no more than to see
 
 class ClusterClient {
-  // A connection to the name server of a cluster, for one command.
+  // A connection to the leading name server of a cluster, for one command. Without a leader it is one to any member, which answers
+  // status() and nothing else.
  public:
   explicit ClusterClient(const Where& where, uint64_t wholeMs = 0);
   // Throws DISCONNECTED (exit code 6) if it cannot be reached within some seconds. `wholeMs`: for all that this client does; 0: no
@@ -76,21 +80,24 @@ class ClusterClient {
   ~ClusterClient() noexcept(false);
   KJ_DISALLOW_COPY(ClusterClient);
 
+  void reconnect();  // after the leader has changed; throws as the constructor does
   schema::Admin::Client& admin();
+  schema::Group::Client group();
+  nlohmann::json status();  // Admin.status; asked again if the leader changes meanwhile
   kj::WaitScope& scope();
   Env& env();
   View view();
   schema::StoreDoor::Client store(const NodeInfo& node);
   // Throws DISCONNECTED if that daemon cannot be reached.
   template <typename T> capnp::Response<T> ask(capnp::RemotePromise<T> answer) {
+    return await(kj::Promise<capnp::Response<T>>(kj::mv(answer)));
+  }
+  template <typename T> T await(kj::Promise<T> answer) {
     // Throws DISCONNECTED when none comes in kAnswerMs, or the whole time is over.
-    return withPatience(kj::Promise<capnp::Response<T>>(kj::mv(answer))).wait(scope());
+    return answer.exclusiveJoin(late().then([]() -> T { KJ_UNREACHABLE; })).wait(scope());
   }
 
  private:
-  template <typename T> kj::Promise<T> withPatience(kj::Promise<T> promise) {
-    return promise.exclusiveJoin(late().then([]() -> T { KJ_UNREACHABLE; }));
-  }
   kj::Promise<void> late();
 
   struct Impl;

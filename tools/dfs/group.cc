@@ -1,0 +1,154 @@
+// dfs group: the name servers of a cluster; to list them, move leadership and remove one.
+
+#include "tools/dfs/group.h"
+
+#include "common/name_text.h"
+#include "common/retry.h"
+#include "tools/dev/command_failure.h"
+#include "tools/dfs/group_status.h"
+
+#include <nlohmann/json.hpp>
+
+#include <iostream>
+
+namespace dfs {
+namespace {
+
+using Json = nlohmann::json;
+
+constexpr uint64_t kGroupRetryMs = 100;
+
+struct GroupRequest {
+  std::string member;
+  bool yes = false, json = false;
+};
+
+uint64_t memberCalled(ClusterClient& cluster, const std::string& word) {
+  auto status = groupStatus(cluster);
+  requireLeader(status);
+  std::vector<uint64_t> meant;
+  std::string list;
+  for (auto& member : status["nameservers"]) {
+    if (member["id"] != word && member["member"].dump() != word) continue;
+    meant.push_back(member["member"]);
+    list += (list.empty() ? "" : ", ") + member["member"].dump() + " (" +
+            member.value("state", "?") + ")";
+  }
+  if (meant.empty()) {
+    failCommand(kExitNotFound,
+                "there is no name server \"" + word + "\"; `dfs group ls` lists them");
+  }
+  if (meant.size() > 1) {
+    failCommand(kExitUsage,
+                "several name servers are called \"" + word + "\"; name one by its id: " + list);
+  }
+  return meant[0];
+}
+
+int listMembers(const Where& where, const GroupRequest& asked) {
+  ClusterClient cluster(where, kGlanceMs);
+  auto status = groupStatus(cluster);
+  if (asked.json) {
+    Json all{{"schema", 1}, {"group", status["group"]}, {"nameservers", status["nameservers"]}};
+    std::cout << all.dump() << "\n";
+    return kExitOk;
+  }
+  std::vector<Cells> rows{{"NAME", "ID", "ROLE", "STATE", "LAG", "ADDRESS"}};
+  for (auto& member : status["nameservers"]) {
+    std::string addresses;
+    for (auto& address : member["addresses"])
+      addresses += (addresses.empty() ? "" : ",") + address.get<std::string>();
+    rows.push_back({member["id"], member["member"].dump(), memberRole(member), member["state"],
+                    memberLag(member), addresses});
+  }
+  std::cout << tableText(kj::mv(rows)) << shown(groupSummary(status)) << "\n";
+  return kExitOk;
+}
+
+int moveLeadership(const Where& where, const GroupRequest& asked) {
+  ClusterClient cluster(where);
+  auto member = memberCalled(cluster, asked.member);
+  auto answer = askLeader(cluster, [member](schema::Group::Client group) {
+    auto request = group.leadRequest();
+    request.setMember(member);
+    return sendToGroup(kj::mv(request));
+  });
+  return reportGroupAnswer(answer, false);
+}
+
+int removeMember(const Where& where, const GroupRequest& asked) {
+  ClusterClient cluster(where);
+  auto member = memberCalled(cluster, asked.member);
+  auto answer = askLeader(cluster, [member, &asked](schema::Group::Client group) {
+    auto request = group.removeRequest();
+    request.setMember(member);
+    request.setPlanOnly(!asked.yes);
+    return sendToGroup(kj::mv(request));
+  });
+  // It was a member a moment ago: an attempt whose answer was lost has removed it.
+  if (answer.err == Errno::NO_ENT && asked.yes) answer = {Errno::OK, asked.member + " is removed"};
+  return reportGroupAnswer(answer, !asked.yes);
+}
+
+}  // namespace
+
+GroupAnswer askLeader(ClusterClient& cluster, const GroupCall& call) {
+  auto& clock = cluster.env().clock;
+  for (auto endMs = clock.bootMs() + kAnswerMs;;) {
+    GroupAnswer answer{Errno::NOT_LEADER, "the leader has changed"};
+    auto failure =
+        kj::runCatchingExceptions([&]() { answer = cluster.await(call(cluster.group())); });
+    bool late = clock.bootMs() >= endMs;
+    KJ_IF_MAYBE(e, failure) {
+      if (late || !mayRetry(*e)) kj::throwFatalException(kj::mv(*e));
+    }
+    if (answer.err != Errno::NOT_LEADER && answer.err != Errno::AGAIN) return answer;
+    if (late) failCommand(kExitTimeout, answer.text + "; try again. `dfs status` says more");
+    clock.timer().afterDelay(kGroupRetryMs * kj::MILLISECONDS).wait(cluster.scope());
+    if (answer.err == Errno::AGAIN) continue;
+    cluster.reconnect();
+    requireLeader(cluster.status());
+  }
+}
+
+int reportGroupAnswer(const GroupAnswer& answer, bool planOnly) {
+  if (answer.err == Errno::BUSY) failCommand(kExitUnsafe, answer.text);
+  if (answer.err == Errno::NO_ENT) failCommand(kExitNotFound, answer.text);
+  if (answer.err != Errno::OK) failCommand(kExitFailed, answer.text);
+  std::cout << (planOnly ? "plan: " : "") << shown(answer.text) << "\n"
+            << (planOnly ? kPlanOnly : "");
+  return kExitOk;
+}
+
+void addGroup(Tool& tool) {
+  auto group = tool.app.add_subcommand("group", "The name servers: list, remove or recover them");
+  group->require_subcommand(1);
+  group->footer(
+      "To add a name server, run `dfs join HOST` or `dfs-nameserver --join HOST:PORT` on its "
+      "machine.\nExample:\n  dfs group ls; dfs group lead host2; dfs group remove host1 --yes");
+  auto asked = std::make_shared<GroupRequest>();
+  auto add = [&](const char* name, const char* help, bool ofMember,
+                 int (*run)(const Where&, const GroupRequest&)) {
+    auto verb = group->add_subcommand(name, help);
+    if (ofMember) {
+      verb->add_option("member", asked->member, "Its name or id")->required()->type_name("NAME");
+    }
+    verb->callback([&tool, asked, run]() {
+      tool.action = [&tool, asked, run]() { return run(tool.where, *asked); };
+    });
+    return addClusterOptions(tool, verb, true);
+  };
+  auto recover = [](const Where& where, const GroupRequest& request) {
+    return recoverGroup(where, !request.yes);
+  };
+  add("ls", "Each member's role, state and lag", false, listMembers)
+      ->add_flag("--json", asked->json, "One object for programs");
+  add("lead", "Make this member the leader", true, moveLeadership);
+  for (auto verb :
+       {add("remove", "Take a name server out of the group for good", true, removeMember),
+        add("recover", "Go on with one member when the quorum is lost for good", false, recover)}) {
+    verb->add_flag("-y,--yes", asked->yes, "Do it; without this only the plan is shown");
+  }
+}
+
+}  // namespace dfs

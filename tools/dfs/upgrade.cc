@@ -1,0 +1,94 @@
+// dfs upgrade: which versions run, and the last step of a rolling upgrade.
+
+#include "common/name_text.h"
+#include "tools/dfs/group.h"
+#include "tools/dfs/group_status.h"
+#include "tools/dfs/older_daemons.h"
+
+#include <nlohmann/json.hpp>
+
+#include <iostream>
+
+namespace dfs {
+namespace {
+
+int showUpgrade(const Where& where, bool json) {
+  ClusterClient cluster(where, kGlanceMs);
+  auto status = groupStatus(cluster);
+  requireLeader(status);
+  auto daemons = daemonVersions(cluster, status);
+  auto newest = newestVersion(daemons);
+  uint32_t format = status["group"]["format"], formatMax = status["group"]["formatMax"];
+  auto listed = nlohmann::json::array();
+  std::vector<Cells> rows{{"DAEMON", "VERSION", "READS FORMAT"}};
+  size_t older = 0, silent = 0;
+  for (auto& d : daemons) {
+    auto known = [](bool is, nlohmann::json value) { return is ? kj::mv(value) : nullptr; };
+    listed.push_back({{"kind", d.kind},
+                      {"name", d.name},
+                      {"version", known(!d.version.empty(), d.version)},
+                      {"format", known(d.format != 0, d.format)}});
+    rows.push_back({d.title, d.version.empty() ? "no answer" : d.version,
+                    d.format == 0 ? "" : std::to_string(d.format)});
+    silent += d.version.empty() ? 1 : 0;
+    older += !d.version.empty() && d.version != newest ? 1 : 0;
+  }
+  if (json) {
+    nlohmann::json all{{"schema", 1},
+                       {"format", format},
+                       {"formatMax", formatMax},
+                       {"newest", newest},
+                       {"daemons", listed}};
+    std::cout << all.dump() << "\n";
+    return kExitOk;
+  }
+  std::cout << tableText(kj::mv(rows)) << "metadata format " << format << "\n";
+  if (older > 0) {
+    std::cout << older << " older than " << shown(newest)
+              << ": restart one at a time, name servers first, each when `dfs health` says ok\n";
+  }
+  if (silent > 0) std::cout << silent << " did not answer; `dfs status` says more\n";
+  if (formatMax > format) {
+    std::cout << "`dfs upgrade finalize` raises the format to " << formatMax
+              << "; older name servers cannot run after that\n";
+  } else if (older + silent == 0) {
+    std::cout << "the cluster is up to date\n";
+  }
+  return kExitOk;
+}
+
+int finalizeUpgrade(const Where& where, bool yes) {
+  ClusterClient cluster(where);
+  requireLeader(groupStatus(cluster));
+  auto answer = askLeader(cluster, [yes](schema::Group::Client group) {
+    auto request = group.finalizeRequest();
+    request.setPlanOnly(!yes);
+    return sendToGroup(kj::mv(request));
+  });
+  return reportGroupAnswer(answer, !yes);
+}
+
+}  // namespace
+
+void addUpgrade(Tool& tool) {
+  auto upgrade = tool.app.add_subcommand("upgrade", "Follow and finish a rolling upgrade");
+  upgrade->require_subcommand(1);
+  upgrade->footer(
+      "Install the new version and restart one daemon at a time. Then:\n"
+      "  dfs upgrade status; dfs upgrade finalize --yes");
+  auto add = [&](const char* name, const char* help, const char* flag, const char* flagHelp,
+                 int (*run)(const Where&, bool)) {
+    auto given = std::make_shared<bool>(false);
+    auto verb = addClusterOptions(tool, upgrade->add_subcommand(name, help), true);
+    verb->add_flag(flag, *given, flagHelp);
+    verb->callback([&tool, given, run]() {
+      tool.action = [&tool, given, run]() { return run(tool.where, *given); };
+    });
+  };
+  add("status", "The version of each daemon, and the metadata format", "--json",
+      "One object for programs", showUpgrade);
+  add("finalize", "Raise the metadata format; there is no way back", "-y,--yes",
+      "Do it; without this only the plan is shown", finalizeUpgrade);
+}
+
+}  // namespace dfs
