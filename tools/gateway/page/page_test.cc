@@ -83,6 +83,17 @@ TEST(Page, AStatusOfAnotherShapeIsNotCalledHealthy) {
   }
 }
 
+TEST(Page, TheStatusShowsEachNameServerAndTheMargin) {
+  auto text = status({}, R"({"health": {"state": "warn"}, "group": {"leader": "a", "tolerates": 0},
+    "nameservers": [{"id": "a", "leading": true, "role": "voter", "state": "online"},
+                    {"id": "b", "role": "voter", "state": "online", "lagEntries": 12},
+                    {"id": "c", "role": "voter", "state": "unreachable", "silentMs": 7000}]})");
+  for (auto part : {"2 of 3", "tolerates no further failure", ">leader<", "12 entries behind",
+                    "silent for 7 s"}) {
+    EXPECT_TRUE(has(text, part)) << part;
+  }
+}
+
 TEST(Page, AssetsAreEmbedded) {
   EXPECT_EQ(asset("page.js").value().contentType, "text/javascript; charset=utf-8");
   EXPECT_NE(asset("page.js").value().etag, asset("page.css").value().etag);

@@ -91,6 +91,20 @@ Html tile(const char* title, const std::string& figure, const Html& below) {
       title, figure, below);
 }
 
+Html groupTile(Value all) {
+  auto group = all["group"];
+  if (!group.isThere()) return {};
+  auto members = all["nameservers"].items();
+  size_t online = 0;
+  for (auto member : members) online += member["state"].text() == "online";
+  auto tolerates = group["tolerates"].number();
+  auto margin = tolerates == 0 ? "no further failure"
+                               : counted(tolerates, "more failure", "more failures");
+  return tile("Name servers online",
+              std::to_string(online) + " of " + std::to_string(members.size()),
+              group["leader"].isThere() ? "tolerates " + margin : "no leader");
+}
+
 Html tiles(Value all) {
   auto space = all["space"], backup = all["backup"];
   auto stores = all["stores"].items();
@@ -101,6 +115,7 @@ Html tiles(Value all) {
   auto out =
       tile("Free space", space["bytesFree"].bytes(),
            html("of {}{}", space["bytes"].bytes(), spaceBar(space["bytes"], space["bytesFree"])));
+  out += groupTile(all);
   out += tile("Stores online", std::to_string(online) + " of " + std::to_string(stores.size()),
               "for " + counted(replicas, "copy", "copies") + " of each block");
   out +=
@@ -168,6 +183,28 @@ Html badge(const char* level, const std::string& word) {
   return html(R"(<span class="badge {}">{}</span> )", level, word);
 }
 
+std::string lagOf(Value member) {
+  auto state = member["state"].text();
+  if (state == "unknown") return "";
+  if (state == "unreachable")
+    return "silent for " + durationText(member["silentMs"].number() / 1000);
+  auto lag = member["lagEntries"].number();
+  return lag == 0 ? "up to date" : counted(lag, "entry", "entries") + " behind";
+}
+
+Html nameServersPart(Value members) {
+  std::vector<Row> rows;
+  for (auto member : members.items()) {
+    auto state = member["state"].text();
+    auto level = state == "online" ? "ok" : state == "resyncing" ? "" : "critical";
+    auto role = member["leading"].isTrue() ? "leader" : member["role"].text();
+    if (member["tieBreaker"].isTrue()) role += ", tie-breaker";
+    rows.push_back({member["id"].text(), badge(level, state), role, lagOf(member)});
+  }
+  if (rows.size() < 2) return {};
+  return table("Name servers", {"Name server", "State", "Role", "Lag"}, rows);
+}
+
 Html storesPart(Value stores) {
   std::vector<Row> rows;
   for (auto store : stores.items()) {
@@ -208,10 +245,10 @@ std::string status(const Context& context, const std::string& json) {
   if (!all["health"].isThere()) {
     return error(context, 502, "The name server's status cannot be read. Try `dfs status`.");
   }
-  return html(R"({}<div id="view" data-live>{}{}{}{}{}<p class="quiet">DFS {}</p></div>{})",
+  return html(R"({}<div id="view" data-live>{}{}{}{}{}{}<p class="quiet">DFS {}</p></div>{})",
               pageBegin(context, "Status", Section::STATUS), healthPart(all["health"]), tiles(all),
-              repairsPart(all), storesPart(all["stores"]), clientsPart(all["sessions"]),
-              all["version"].text(), pageEnd())
+              repairsPart(all), nameServersPart(all["nameservers"]), storesPart(all["stores"]),
+              clientsPart(all["sessions"]), all["version"].text(), pageEnd())
       .markup();
 }
 

@@ -82,10 +82,14 @@ std::string jsonError(unsigned status, const std::string& sentence) {
 std::string publicStatus(const std::string& adminStatus, bool withClients) {
   auto status =
       only(parsed(adminStatus), {"schema", "version", "cluster", "ready", "health", "nameservers",
-                                 "stores", "chains", "space", "sessions", "counts", "backup"});
+                                 "group", "stores", "chains", "space", "sessions", "counts",
+                                 "backup"});
   for (auto& sentence : status["health"]["issues"]) hidePaths(sentence);
   for (auto& sentence : status["health"]["notices"]) hidePaths(sentence);
-  for (auto& server : status["nameservers"]) server = only(server, {"id", "leading"});
+  for (auto& server : status["nameservers"]) {
+    server =
+        only(server, {"id", "leading", "role", "tieBreaker", "state", "lagEntries", "silentMs"});
+  }
   for (auto& store : status["stores"]) {
     store = only(store, {"id", "name", "host", "zone", "state", "duty", "silentMs", "totalBytes",
                          "freeBytes", "heldBytes", "badBlocks", "chains", "maintainedUntil",
