@@ -42,7 +42,8 @@ ALLOWED = {
     'tools/files': ['tools/transfer', 'tools/tree', 'tools/dev', 'fuse-client/vfs'],
     # With nothing running, disks are read by what the daemons themselves use.
     'tools/rescue': ['tools/dev', 'nameserver/backup', 'nameserver/raft', 'nameserver/meta', 'storaged/block'],
-    'tools/dfs': ['tools/rescue', 'tools/gateway/state',
+    'tools/setup': ['tools/dev', 'storaged/block'],
+    'tools/dfs': ['tools/rescue', 'tools/setup', 'tools/gateway/state',
                   'tools/files', 'tools/transfer', 'tools/tree', 'tools/dev', 'fuse-client/vfs', 'fuse-client/remote'],
     'tools/bench': ['fuse-client/vfs', 'fuse-client/remote'],
 }

@@ -27,6 +27,68 @@ These are common to the verbs that ask a cluster:
 *--nameserver* _HOST:PORT_[,...]
 	A name server of the cluster. Any member of a group will do: the others are learned from it, and remembered (see *FILES*).
 
+# DFS INIT
+
+Creates a cluster with this machine as its first: writes the settings in /etc/dfs, starts a name server and a store, mounts, and prints the
+command for the next machine. It needs root, and checks ports, disks, FUSE and the machine's address first. If a step fails or a signal comes,
+the changes are undone. It never creates a cluster on a machine that has settings or data of another (exit code 8).
+
+With systemd the units are enabled, and /etc/fstab gets a line. Without it the daemons are background processes with logs in /var/log/dfs and
+pid files in /run/dfs. Repeating the command starts what is not running. Settings that exist are kept; an option that contradicts them is an error.
+
+*--open*
+	Required: nobody is authenticated, and whoever reaches the ports can read and change all data.
+
+*--advertise* _HOST_
+	The name or IP address by which other machines call this one. By default the address that its host name stands for, unless that is
+	loopback; else that of the interface with the default route.
+
+*--name* _NAME_
+	Of its name server and store, and its failure domain. By default the host name.
+
+*--port* _PORT_
+	Of the name server (7400). The store takes _PORT_+10, and the status pages _PORT_+80 on loopback.
+
+*--name-data* _DIR_, *--store-data* _DIR_
+	For the metadata (/var/lib/dfs/name) and the contents of files (/srv/dfs/store). Each is missing or empty, with 256 MiB free. Metadata
+	that is there already, as after *dfs load*, is used only if it is named here.
+
+*--mount* _DIR_, *--no-mount*
+	Where to mount (/mnt/dfs), or not at all.
+
+*--no-systemd*
+	Start background processes although systemd runs.
+
+*--replicas* _N_
+	Of each block. By default 1, and 2 as soon as there is a second store.
+
+*--embedded* _DIR_
+	Create nothing, and take over the embedded cluster in _DIR_ with its files and stores. Unmount it first.
+
+# DFS JOIN HOST
+
+Adds this machine to the cluster that has a name server at _HOST_[:_PORT_]; several may be given, with commas. It works like *dfs init*, and also
+checks that this machine can call every daemon. If the cluster then cannot call the new daemons, they are removed again. It starts a store and mounts. It runs a name server too if
+the cluster has fewer than three, or an unreachable one of this machine's name, which is replaced.
+
+If this machine's name server is no longer a member, its data is renamed to _DIR.removed_, and it joins anew or is disabled by the same rule.
+On a machine that is set up, the daemons are started even while _HOST_ is down or there is no leader; without a leader the exit code is 6.
+
+*--advertise* _HOST_, *--name* _NAME_, *--port* _PORT_, *--name-data* _DIR_, *--store-data* _DIR_, *--mount* _DIR_, *--no-mount*, *--no-systemd*
+	As above. The default address is the one from which this machine reaches the cluster.
+
+*--with-nameserver*, *--no-nameserver*
+	Run a name server, or none, however many there are.
+
+*--tie-breaker*
+	Run only a name server, which hands leadership on: the third vote for a cluster of two machines.
+
+*--no-store*
+	Run no store.
+
+*--new-store*
+	The cluster knows a store of this name, and its disk is lost. Without this an empty directory is taken for a disk that is not mounted.
+
 # DFS STATUS [PATH]
 
 Health and stores, in sentences: what is wrong (*CRITICAL*: data or service is not there; else *WARN*), what it means, what is being

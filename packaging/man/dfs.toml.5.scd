@@ -13,9 +13,9 @@ A setting of the command line, *--log-level*, is the key *log_level* in the file
 command line wins over the environment, the environment over the file, the file over the default. A key that is not known is an error
 that names the nearest one; so is a value of the wrong type.
 
-A list is an array of strings, or one string with commas.
+A list is an array of strings, or one string with commas. For *nameserver* any one member of the group is enough; the others are learned.
 
-*dfs config init* writes a commented file, *dfs config check* tries one, and *dfs config show* says where each value comes from.
+*dfs init* and *dfs join* write the files of a machine. *dfs config init* writes a commented file, *dfs config check* tries one, and *dfs config show* says where each value comes from.
 
 # USERS
 
@@ -36,8 +36,11 @@ That user must be able to write in *backup_dir*, and beside *log_file* if old lo
 *data*, *user*, *replicas*, *http*, *id*, *keep_grace*, *backup_every*, *backup_dir*, *log_level*, *log_file*
 	Strings.
 
-*listen*, *advertise*
-	Lists.
+*listen*, *advertise*, *join*
+	Lists. The members of a group are kept in the data, not here: *join* matters only while the data directory is empty.
+
+*tie_breaker*
+	True or false.
 
 *nodes_expected*, *replace_after*, *backups_kept*, *keep_days*, *root_uid*, *root_gid*
 	Numbers.

@@ -16,6 +16,9 @@ _SOURCE_ is _HOST_[:_PORT_][,_HOST_[:_PORT_]...][:/_PATH_]: the name servers of 
 the directory of it that is mounted. _unix:/SOCKET_ names a name server on this machine. *none* and *dfs* leave the
 cluster to /etc/dfs/client.toml; if that names none either, it is an embedded cluster on this machine (*dfs-mount*(8)).
 
+Any one member of a group of name servers is enough: the mount learns the others, and follows the leader. Naming all lets a machine's first
+mount succeed while one is down.
+
 *mount.dfs* is *dfs-mount*(8) under another name.
 
 *-s*
@@ -69,7 +72,7 @@ cluster to /etc/dfs/client.toml; if that names none either, it is an embedded cl
 	Whether reading a directory moves its access time; it does by default.
 
 *sync*, *dirsync*, *async*
-	When what this mount makes, removes, renames or gives other attributes is on the name server's disk. With *sync* and *dirsync*: when the
+	When what this mount makes, removes, renames or gives other attributes is on the name server's disk (in a group: on a majority). With *sync* and *dirsync*: when the
 	call returns; with *async*: within a second, or when fsync(2) returns, and until then it may also go with the machine that made it.
 	Without any of them the cluster decides, as it was made (*--durable-names* in *dfs-nameserver*(8)). With *sync* the kernel also saves the contents of a file with each write.
 
@@ -99,7 +102,8 @@ none            /scratch  dfs  noauto,data=/srv/dfs                  0 0
 ```
 
 *\_netdev* makes the system wait for the network before it mounts, and unmount before the network goes. With *nofail* a boot
-goes on without it. *x-systemd.automount* mounts at the first use, and so starts nothing at boot.
+goes on without it. *x-systemd.automount* mounts at the first use, and so starts nothing at boot. *dfs init* and *dfs join*
+add a line with all three.
 
 An ordinary user may not mount by fstab's *user* unless the mount point is his own: *fusermount3*(1) refuses others.
 

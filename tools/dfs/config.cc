@@ -5,6 +5,7 @@
 #include "common/whole_file.h"
 #include "tools/dev/command_failure.h"
 #include "tools/dfs/verb.h"
+#include "tools/setup/config_file.h"
 
 #include <kj/io.h>
 #include <spawn.h>
@@ -29,13 +30,10 @@ struct Role {
 };
 
 std::vector<Role> allRoles() {
-  // Not inside an embedded cluster, which somebody may delete as a trial.
-  auto names =
-      access("/var/lib/dfs/embedded.json", F_OK) == 0 ? "/var/lib/dfs-name" : "/var/lib/dfs/name";
-  return {{"name", "dfs-nameserver", {{"data", names}, {"user", "dfs"}}},
+  return {{"name", "dfs-nameserver", {{"data", defaultNameData()}, {"user", "dfs"}}},
           {"store",
            "dfs-storaged",
-           {{"data", "/srv/dfs/store"}, {"user", "dfs"}, {"nameserver", "127.0.0.1:7400"}}},
+           {{"data", kDefaultStoreData}, {"user", "dfs"}, {"nameserver", "127.0.0.1:7400"}}},
           {"client", "dfs-mount", {}},
           {"http", "dfs-http", {{"nameserver", "127.0.0.1:7400"}}}};
 }

@@ -79,6 +79,7 @@ int run(int argc, char** argv) {
       "timeout, 8 refused without --force.\n"
       "`dfs VERB --help` says more.");
   Tool tool{app, {}, {}};
+  addSetup(tool);
   addStatus(tool);
   addHealth(tool);
   addWhere(tool);

@@ -31,6 +31,7 @@ struct Tool {
   std::function<int()> action;  // of the verb that was chosen
 };
 
+void addSetup(Tool& tool);
 void addStatus(Tool& tool);
 void addHealth(Tool& tool);
 void addWhere(Tool& tool);

@@ -1,7 +1,8 @@
 #!/bin/bash
 # A machine with systemd that keeps a cluster and has /home on it: the units come up, as their own user, although an address is late, and come up again while
 # /home is mounted; README's line of fstab mounts at the first use; and what programs wrote right before a shutdown is there after the next
-# boot, through fstab's mounts (with and without automount) and through one that was made by hand in a login session.
+# boot, through fstab's mounts (with and without automount) and through one that was made by hand in a login session. What `dfs init` sets up
+# comes back after a reboot.
 . "$(dirname "$0")/../lib.sh"
 cmake=$(realpath "$DFS_BUILD")
 d=$ROOT/machine
@@ -106,3 +107,44 @@ check "what was written through that mount was saved" cmp /data/written /mnt/pla
 systemctl poweroff
 T
 boot "what was written through that mount was saved"
+
+say "dfs init on a new machine"
+rm -r "$d"/etc/{dfs,fstab,systemd/system/multi-user.target.wants}
+cat > "$d/etc/systemd/system/address.service" <<'T'
+[Unit]
+Before=network-online.target
+[Service]
+Type=oneshot
+ExecStart=ip address add 192.0.2.1/32 dev lo
+T
+mkdir "$d/etc/systemd/system/multi-user.target.wants"
+ln -s ../address.service "$d/etc/systemd/system/multi-user.target.wants/"
+cat > "$d/etc/boot-test" <<'T'
+. /etc/common
+systemd-sysusers dfs.conf
+init() { dfs init --open --name-data /data/new/name --store-data /data/new/store; }
+mkdir /etc/systemd/system/dfs-storaged.service.d
+printf '[Service]\nExecStart=\nExecStart=sh -c "echo out of order; exit 2"\n' > /etc/systemd/system/dfs-storaged.service.d/broken.conf
+check "a unit that fails is named" eval 'init 2>&1 | tee /dev/stderr | grep "store host1 does not start.*journalctl"'
+check "nothing is left" eval '! ls -d /etc/dfs /data/new 2>&1 | grep ^/ && ! pgrep ^dfs-name && ! systemctl is-enabled dfs-nameserver'
+rm -r /etc/systemd/system/dfs-storaged.service.d
+systemctl daemon-reload
+check "dfs init succeeds, twice" eval 'init && init'
+check "its daemons are units" runs_as dfs dfs-nameserver dfs-storaged
+echo "after init" > /mnt/dfs/f
+tar -c -f /data/etc.tar -C /etc dfs fstab passwd group systemd/system/multi-user.target.wants
+systemctl poweroff
+T
+boot "a unit that fails is named" "nothing is left" "dfs init succeeds, twice" "its daemons are units"
+
+say "its reboot"
+e2fsck -fy "$d/disk" > /dev/null 2>&1 || true # the disk was not unmounted
+debugfs -R 'cat etc.tar' "$d/disk" 2> /dev/null | tar -x -C "$d/etc" --exclude boot-test.service
+cat > "$d/etc/boot-test" <<'T'
+. /etc/common
+check "the cluster comes up by itself" healthy
+check "the mount is back" grep -x "after init" /mnt/dfs/f
+check "dfs init finds nothing to do" eval 'dfs init --open | grep "mounted already"'
+systemctl poweroff
+T
+boot "the cluster comes up by itself" "the mount is back" "dfs init finds nothing to do"

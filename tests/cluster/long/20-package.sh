@@ -1,6 +1,6 @@
 #!/bin/bash
 # The Debian package of the last commit, in chroots of Debian 12 and 13 (or of $DFS_SUITES): it is built and lintian finds nothing;
-# README's three machines run from it; upgrades from a lower version and from a quickstart install, a purge and a new install restart
+# three machines run from it, and `dfs join` makes them a group; upgrades from a lower version and from a quickstart install, a purge and a new install restart
 # nothing and lose nothing. The first run compiles DFS four times; later ones find that in the chroots (../../chroot.sh).
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../lib.sh"
@@ -51,9 +51,9 @@ machine() { # NUMBER CHROOT: hostN at 10.77.0.N, with namespaces of its own; wha
   fi
   must "$1" "ip address add 10.77.0.$1/24 dev eth0; ip link set eth0 up"
 }
-readme() { # PATTERN: the first command of the guide that it matches
-  awk -v pattern="$1" '/^## / { guide = /three machines/ } /^```/ { code = !code } guide && code && $0 ~ pattern { print; found = 1; exit }
-    END { if (!found) print "false README has no longer: " pattern }' "$source/README.md"
+guide() { # PATTERN: the first command of the manual setup that it matches
+  awk -v pattern="$1" '/^```/ { code = !code } code && $0 ~ pattern { print; found = 1; exit }
+    END { if (!found) print "false the guide no longer has: " pattern }' "$source/docs/manual-setup.md"
 }
 daemons() { on "$1" "pgrep -a ^dfs- || true"; }
 install_deb() { # NUMBER FILE: and no daemon is started, stopped or enabled
@@ -99,11 +99,11 @@ build() {
 
 start_and_mount() {
   local n
-  must 1 "$(readme 'enable --now dfs-nameserver')"
-  for n in 1 2 3; do must $n "$(readme 'enable --now dfs-storaged')"; done
+  must 1 "$(guide 'enable --now dfs-nameserver')"
+  for n in 1 2 3; do must $n "$(guide 'enable --now dfs-storaged')"; done
   for n in 1 2 3; do
-    must $n "$(readme 'mkdir -p /mnt/dfs$')"
-    must $n "$(readme 'mount -t dfs host1:7400:/ ' | grep -o 'mount -t.*')"
+    must $n "$(guide 'mkdir -p /mnt/dfs$')"
+    must $n "$(guide 'mount -t dfs host1:7400:/ ' | grep -o 'mount -t.*')"
   done
 }
 
@@ -117,10 +117,10 @@ three_machines() {
   for n in 1 2 3; do
     machine $n "$plain"
     install_deb $n lower.deb
-    must $n "$(readme 'config init store')"
+    must $n "$(guide 'config init store')"
   done
-  must 1 "$(readme 'config init name')"
-  must 1 "$(readme --create-only)"
+  must 1 "$(guide 'config init name')"
+  must 1 "$(guide --create-only)"
   start_and_mount
   write_files 1
   files_are_there 3
@@ -151,6 +151,13 @@ three_machines() {
   diff <(echo "$before") <(stored 1) || fail "data or settings were touched"
   start_and_mount
   files_are_there 2
+
+  say "$suite: three name servers"
+  says 2 "dfs join host1" "name server host2: joined"
+  says 3 "dfs join host1" "tolerates the loss of 1"
+  must 3 "pgrep -xu dfs dfs-nameserver; systemctl is-enabled dfs-nameserver"
+  must 1 "systemctl stop dfs-nameserver"
+  must 3 "cmp /bin/bash /mnt/dfs/bash; touch /mnt/dfs/new"
   switch_off
 }
 

@@ -1,0 +1,131 @@
+// dfs init, dfs join: their command lines. The work is in tools/setup.
+
+#include "tools/setup/setup.h"
+#include "common/cluster_source.h"
+#include "tools/dev/command_failure.h"
+#include "tools/dfs/verb.h"
+
+#include <algorithm>
+#include <filesystem>
+
+namespace dfs {
+namespace {
+
+struct SetupCommand {
+  SetupRequest request;
+  bool open = false;
+  std::string host;
+};
+
+std::string wrongMachineName(const std::string& name) {
+  auto allowed = [](unsigned char c) {
+    return isalnum(c) != 0 || c == '-' || c == '.' || c == '_';
+  };
+  bool good = !name.empty() && std::all_of(name.begin(), name.end(), allowed);
+  return good ? "" : "a name has letters, digits, '-', '.' and '_'";
+}
+
+std::string wrongAdvertisedHost(const std::string& host) {
+  auto colons = std::count(host.begin(), host.end(), ':');
+  if (host.empty() || colons == 1 || host.find_first_of(", ") != std::string::npos ||
+      host.find("]:") != std::string::npos) {
+    return "it takes one host name or IP address, without a port";
+  }
+  auto address = (colons > 0 && host[0] != '[' ? "[" + host + "]" : host) + ":1";
+  return meansTheCaller(address.c_str()) ? "other machines cannot call " + host : "";
+}
+
+std::string emptyPath(const std::string& path) {
+  return path.empty() ? "it takes a directory" : "";
+}
+
+void addMachineOptions(CLI::App* verb, SetupRequest& request) {
+  constexpr int kPortMax = 65'000;
+  verb->add_option("--advertise", request.advertise, "How other machines call this one")
+      ->type_name("HOST")
+      ->check(wrongAdvertisedHost);
+  verb->add_option("--name", request.name, "Its name in the cluster (the host name)")
+      ->type_name("NAME")
+      ->check(wrongMachineName);
+  verb->add_option("--port", request.port, "Of its name server (7400); the store takes PORT+10")
+      ->type_name("PORT")
+      ->check(CLI::Range(1, kPortMax).description(""));
+  auto directory = [verb](const char* name, std::string& into, const char* help) {
+    return verb->add_option(name, into, help)->type_name("DIR")->check(emptyPath);
+  };
+  directory("--name-data", request.nameData, "For the metadata (/var/lib/dfs/name)");
+  directory("--store-data", request.storeData, "For the contents of files (/srv/dfs/store)");
+  auto* mount = directory("--mount", request.mountPoint, "Where to mount (/mnt/dfs)");
+  verb->add_flag("--no-mount", request.noMount, "Do not mount")->excludes(mount);
+  verb->add_flag("--no-systemd", request.noSystemd, "Start background processes, not units");
+}
+
+int initCluster(const SetupCommand& command) {
+  if (!command.open) {
+    failCommand(kExitUsage,
+                "only open clusters exist so far: nobody is authenticated, and whoever reaches "
+                "their ports can read and change all data. On a network that you trust, run "
+                "`dfs init --open`");
+  }
+  auto& embedded = command.request.embedded;
+  if (!embedded.empty() && !std::filesystem::exists(embedded + "/embedded.json")) {
+    failCommand(kExitNotFound, embedded + " holds no embedded cluster");
+  }
+  setUpMachine(command.request);
+  return kExitOk;
+}
+
+int joinCluster(SetupCommand& command) {
+  auto source = parseClusterSource(command.host);
+  if (!source.wrong.empty()) failCommand(kExitUsage, source.wrong);
+  if (!source.path.empty()) failCommand(kExitUsage, "name a host, without a path");
+  // To the parser "dfs" and "none" are no hosts.
+  if (source.nameservers.empty()) source = parseClusterSource(command.host + ":7400");
+  command.request.join = source.nameservers;
+  setUpMachine(command.request);
+  return kExitOk;
+}
+
+}  // namespace
+
+void addSetup(Tool& tool) {
+  auto command = std::make_shared<SetupCommand>();
+  auto& request = command->request;
+
+  auto* init = tool.app.add_subcommand("init", "Create a cluster, with this machine as its first");
+  init->add_flag("--open", command->open, "Without authentication, for a trusted network");
+  addMachineOptions(init, request);
+  init->add_option("--replicas", request.replicas, "Replicas of each block (2, with two stores)")
+      ->type_name("N")
+      ->check(CLI::Range(1U, kReplicasMax).description(""));
+  init->add_option("--embedded", request.embedded, "Take over this embedded cluster instead")
+      ->type_name("DIR")
+      ->excludes("--name-data", "--store-data", "--replicas");
+  init->footer(
+      "Starts a name server and a store, and mounts. It is safe to repeat.\nExample:\n"
+      "  dfs init --open --store-data /disk1/dfs");
+  init->callback(
+      [&tool, command]() { tool.action = [command]() { return initCluster(*command); }; });
+
+  auto* join = tool.app.add_subcommand("join", "Add this machine to a cluster");
+  join->add_option("host", command->host, "Any name server of the cluster")
+      ->type_name("HOST[:PORT]")
+      ->required();
+  addMachineOptions(join, request);
+  join->add_flag("--with-nameserver", request.withNameServer,
+                 "Run a name server even if the cluster has three");
+  join->add_flag("--no-nameserver", request.noNameServer, "Run no name server")
+      ->excludes("--with-nameserver", "--name-data");
+  join->add_flag("--new-store", request.newStore, "The disk of this machine's store is lost");
+  join->add_flag("--no-store", request.noStore, "Run no store")
+      ->excludes("--store-data", "--new-store");
+  join->add_flag("--tie-breaker", request.tieBreaker, "Run only a name server that avoids leading")
+      ->excludes("--no-nameserver", "--store-data", "--new-store", "--mount");
+  join->footer(
+      "Starts a store and, on the first three machines, a name server, and mounts. It is safe to "
+      "repeat.\nExample:\n  dfs join host1");
+  join->callback(
+      [&tool, command]() { tool.action = [command]() { return joinCluster(*command); }; });
+}
+
+}  // namespace dfs

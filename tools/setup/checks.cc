@@ -1,0 +1,109 @@
+#include "tools/setup/checks.h"
+
+#include "common/config.h"
+#include "common/launch.h"
+#include "common/mount_answers.h"
+#include "common/mounts.h"
+#include "common/size_text.h"
+#include "tools/dev/command_failure.h"
+#include "tools/setup/host.h"
+
+#include <fcntl.h>
+#include <kj/debug.h>
+#include <kj/io.h>
+#include <sys/statvfs.h>
+
+#include <cstring>
+#include <filesystem>
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kFreeBytesMin = 256 << 20;
+constexpr uint32_t kMountAnswerMs = 1'000;
+
+std::string chooseAnother(const Daemon& daemon) {
+  if (daemon.config.exists()) return "; change `data` in " + daemon.config.path();
+  return std::string("; choose another directory with ") +
+         (daemon.isNameServer() ? "--name-data" : "--store-data");
+}
+
+bool liesWithin(const std::string& inner, const std::string& outer) {
+  return outer == "/" || (inner + "/").starts_with(outer + "/");
+}
+
+}  // namespace
+
+void checkPlaces(const Machine& machine) {
+  std::vector<std::string> places;
+  auto add = [&places](const Daemon& daemon) {
+    places.push_back(mountPath(daemon.data()));
+    if (dfsMountHolding(places.back()) == nullptr) return;
+    failCommand(kExitUsage, daemon.data() + " lies on DFS itself" + chooseAnother(daemon));
+  };
+  add(machine.nameServer);
+  for (auto& store : machine.stores) add(store);
+  if (!machine.mountPoint.empty()) places.push_back(machine.mountPoint);
+  for (auto& inner : places) {
+    for (auto& outer : places) {
+      if (&inner == &outer || !liesWithin(inner, outer)) continue;
+      failCommand(kExitUsage,
+                  kj::str("each daemon and the mount need a directory of their own, but ", inner,
+                          " lies in ", outer)
+                      .cStr());
+    }
+  }
+}
+
+void checkNewData(const Daemon& daemon) {
+  auto entries = entriesOf(daemon.data());
+  std::erase(entries, kNewStoreWord);
+  if (!entries.empty()) {
+    failCommand(kExitUnsafe, daemon.data() + " holds other files, such as " + entries[0] +
+                                 chooseAnother(daemon));
+  }
+  auto existing = std::filesystem::absolute(daemon.data());
+  while (!std::filesystem::exists(existing)) existing = existing.parent_path();
+  struct statvfs disk {};
+  KJ_SYSCALL(statvfs(existing.c_str(), &disk), existing.c_str());
+  auto free = disk.f_bavail * disk.f_frsize;
+  std::string fault;
+  if (!std::filesystem::is_directory(existing)) {
+    fault = " is not a directory";
+  } else if ((disk.f_flag & ST_RDONLY) != 0) {
+    fault = " is on a read-only file system";
+  } else if (free < kFreeBytesMin) {
+    fault = " has only " + sizeText(static_cast<double>(free)) + " free, and " +
+            sizeText(kFreeBytesMin) + " are needed";
+  }
+  if (!fault.empty()) failCommand(kExitFailed, existing.string() + fault + chooseAnother(daemon));
+}
+
+void checkMountable(const std::string& mountPoint) {
+  kj::AutoCloseFd fuse(open("/dev/fuse", O_RDWR | O_CLOEXEC));
+  if (fuse.get() < 0) {
+    failCommand(kExitFailed, std::string("/dev/fuse cannot be opened (") + strerror(errno) +
+                                 "). Run `modprobe fuse`, give the container that device, or "
+                                 "pass --no-mount");
+  }
+  auto mounted = mountedAt(mountPoint);
+  KJ_IF_MAYBE(mount, mounted) {
+    if (mount->isDfs() || mount->type == "autofs") return;
+  }
+  bool usable = !std::filesystem::exists(mountPoint) ||
+                (std::filesystem::is_directory(mountPoint) && entriesOf(mountPoint).empty());
+  if (usable) return;
+  failCommand(kExitUnsafe, mountPoint +
+                               " is not an empty directory, and a mount would hide what is "
+                               "there; choose another with --mount");
+}
+
+bool isServedMount(const std::string& mountPoint) {
+  auto mounted = mountedAt(mountPoint);
+  KJ_IF_MAYBE(mount, mounted) {
+    return mount->isDfs() && answerOf(mountPoint, kMountAnswerMs) != Answer::NO;
+  }
+  return false;
+}
+
+}  // namespace dfs

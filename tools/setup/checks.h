@@ -1,0 +1,22 @@
+#pragma once
+// What must be true of this machine's directories before anything is changed.
+//
+// Thread: main's. Each check throws with a sentence that says what to do.
+
+#include "tools/setup/machine.h"
+
+namespace dfs {
+
+void checkPlaces(const Machine& machine);
+// The data directories and the mount point do not contain each other, and no data lies on DFS. Call it first: it enters none of them.
+
+void checkNewData(const Daemon& daemon);
+// Its directory is missing or empty, on a writable file system with room.
+
+void checkMountable(const std::string& mountPoint);
+// There is FUSE, and the directory is missing or empty, or DFS is mounted there.
+
+bool isServedMount(const std::string& mountPoint);
+// DFS is mounted there and its process lives.
+
+}  // namespace dfs

@@ -1,0 +1,171 @@
+#include "tools/setup/host.h"
+
+#include "common/address.h"
+#include "common/config.h"
+#include "common/launch.h"
+#include "common/resolver.h"
+#include "common/split.h"
+#include "common/whole_file.h"
+#include "tools/dev/command_failure.h"
+
+#include <arpa/inet.h>
+#include <ifaddrs.h>
+#include <kj/debug.h>
+#include <kj/io.h>
+#include <net/if.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+
+namespace dfs {
+namespace {
+
+std::string usableNumber(const sockaddr* address) {
+  // Empty for loopback, link-local IPv6 and other families.
+  char text[INET6_ADDRSTRLEN] = "";
+  std::string number;
+  if (address->sa_family == AF_INET) {
+    number = inet_ntop(AF_INET, &reinterpret_cast<const sockaddr_in*>(address)->sin_addr, text,
+                       sizeof text);
+  } else if (address->sa_family == AF_INET6) {
+    auto* ip = &reinterpret_cast<const sockaddr_in6*>(address)->sin6_addr;
+    if (IN6_IS_ADDR_LINKLOCAL(ip)) return "";
+    number = std::string("[") + inet_ntop(AF_INET6, ip, text, sizeof text) + "]";
+  }
+  return isLoopback(number.c_str()) ? "" : number;
+}
+
+std::string sourceOfRouteTo(const std::string& number) {
+  sockaddr_storage storage{};
+  auto* v4 = reinterpret_cast<sockaddr_in*>(&storage);
+  auto* v6 = reinterpret_cast<sockaddr_in6*>(&storage);
+  if (number.starts_with("[")) {
+    v6->sin6_family = AF_INET6;
+    inet_pton(AF_INET6, number.substr(1, number.size() - 2).c_str(), &v6->sin6_addr);
+  } else {
+    v4->sin_family = AF_INET;
+    inet_pton(AF_INET, number.c_str(), &v4->sin_addr);
+  }
+  auto* address = reinterpret_cast<sockaddr*>(&storage);
+  socklen_t length = sizeof storage;
+  kj::AutoCloseFd fd(socket(storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  if (connect(fd, address, length) != 0 || getsockname(fd, address, &length) != 0) return "";
+  return usableNumber(address);
+}
+
+std::string defaultInterface() {
+  for (auto& line : split(contentsOf("/proc/net/route"), '\n')) {
+    auto fields = split(line, '\t');
+    if (fields.size() > 1 && fields[1] == "00000000") return fields[0];
+  }
+  return "";
+}
+
+std::string bestInterfaceAddress() {
+  ifaddrs* all = nullptr;
+  KJ_SYSCALL(getifaddrs(&all));
+  KJ_DEFER(freeifaddrs(all));
+  auto named = lookUpHost(hostName()).numbers;
+  auto routed = defaultInterface();
+  std::string best;
+  std::tuple<bool, bool, bool> bestRank;
+  for (auto* one = all; one != nullptr; one = one->ifa_next) {
+    if (one->ifa_addr == nullptr || (one->ifa_flags & IFF_UP) == 0) continue;
+    auto number = usableNumber(one->ifa_addr);
+    if (number.empty()) continue;
+    std::tuple rank(one->ifa_addr->sa_family == AF_INET,
+                    std::find(named.begin(), named.end(), number) != named.end(),
+                    routed == one->ifa_name);
+    if (!best.empty() && rank <= bestRank) continue;
+    best = number;
+    bestRank = rank;
+  }
+  return best;
+}
+
+}  // namespace
+
+std::string contentsOf(const std::string& path) {
+  std::ifstream file(path);
+  return {std::istreambuf_iterator<char>(file), {}};
+}
+
+void rewriteFile(const std::string& path, const std::string& text) {
+  auto target = std::filesystem::weakly_canonical(path);
+  auto before = std::filesystem::status(target);
+  replaceFile(target, text);
+  if (std::filesystem::exists(before)) std::filesystem::permissions(target, before.permissions());
+}
+
+std::vector<std::string> entriesOf(const std::string& directory) {
+  std::vector<std::string> names;
+  if (!std::filesystem::is_directory(directory)) return names;
+  for (auto& entry : std::filesystem::directory_iterator(directory)) {
+    if (entry.path().filename() != "lost+found") names.push_back(entry.path().filename());
+  }
+  std::sort(names.begin(), names.end());
+  return names;
+}
+
+ProgramResult runProgram(const std::vector<std::string>& argv) {
+  kj::AutoCloseFd output(memfd_create("output", MFD_CLOEXEC));
+  Launch what{argv, "/proc/self/fd/" + std::to_string(output.get())};
+  what.argv[0] = programBeside(argv[0]);
+  int status = 0;
+  auto process = launch(what);
+  KJ_SYSCALL(waitpid(process.pid, &status, 0));
+  return {status == 0, lastWords(what.output, 0)};
+}
+
+void mustRun(const std::vector<std::string>& argv, const std::string& failure) {
+  auto result = runProgram(argv);
+  if (!result.ok) failCommand(kExitFailed, failure + ": " + result.lastLine);
+}
+
+std::string hostName() {
+  char name[256] = "";
+  KJ_SYSCALL(gethostname(name, sizeof name - 1));
+  return name;
+}
+
+std::string ownAddress(const std::string& peer) {
+  if (!peer.empty() && !isLoopback(peer.c_str())) {
+    auto host = hostOf(peer);
+    for (auto& number : host.starts_with("[") ? std::vector{host} : lookUpHost(host).numbers) {
+      auto source = sourceOfRouteTo(number);
+      if (!source.empty()) return source;
+    }
+  }
+  return bestInterfaceAddress();
+}
+
+bool isCalledFromElsewhere(const std::string& port) {
+  for (auto* table : {"/proc/net/tcp", "/proc/net/tcp6"}) {
+    for (auto& line : split(contentsOf(table), '\n')) {
+      // Slot, local and remote ADDRESS:PORT in hexadecimal, state.
+      auto fields = split(line, ' ');
+      if (fields.size() < 4 || fields[3] != "01" || hostOf(fields[1]) == hostOf(fields[2]))
+        continue;
+      if (std::to_string(std::stoul(portOf(fields[1]), nullptr, 16)) == port) return true;
+    }
+  }
+  return false;
+}
+
+std::string hostOf(const std::string& address) {
+  return address.substr(0, address.rfind(':'));
+}
+
+std::string portOf(const std::string& address) {
+  return address.substr(address.rfind(':') + 1);
+}
+
+std::string joined(const std::vector<std::string>& list) {
+  return kj::strArray(list, ",").cStr();
+}
+
+}  // namespace dfs

@@ -1,0 +1,41 @@
+#pragma once
+// Files, programs and addresses of this machine, as a setup needs them.
+//
+// Thread: main's; everything here may block.
+
+#include <string>
+#include <vector>
+
+namespace dfs {
+
+std::string contentsOf(const std::string& path);  // empty if it cannot be read
+void rewriteFile(const std::string& path, const std::string& text);
+// Atomically; through a symbolic link, and with the mode that the file has.
+
+std::vector<std::string> entriesOf(const std::string& directory);
+// Sorted names, without lost+found. None if the directory is missing.
+
+struct ProgramResult {
+  bool ok = false;
+  std::string lastLine;  // of its output
+};
+ProgramResult runProgram(const std::vector<std::string>& argv);
+// Waits for its end. argv[0] is looked for beside this program, then in PATH.
+void mustRun(const std::vector<std::string>& argv, const std::string& failure);
+// Throws with `failure` and the program's last line unless it succeeds.
+
+std::string hostName();
+
+std::string ownAddress(const std::string& peer);
+// The IP address ("192.0.2.1", "[2001:db8::1]") at which other machines most likely reach this one: the source of the route to `peer`
+// (HOST:PORT, may be empty), else the one that the host name stands for, else one of the interface with the default route, else any.
+// Empty if there is only loopback. No packet is sent to `peer`.
+
+bool isCalledFromElsewhere(const std::string& port);
+// Another machine has a TCP connection to this port.
+
+std::string hostOf(const std::string& address);  // of "HOST:PORT"
+std::string portOf(const std::string& address);
+std::string joined(const std::vector<std::string>& list);  // with commas
+
+}  // namespace dfs

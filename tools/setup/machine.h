@@ -1,0 +1,38 @@
+#pragma once
+// What this machine is to run: its settings as they are, completed by the request and by defaults.
+//
+// Thread: main's. Nothing here changes the machine.
+
+#include "tools/setup/config_file.h"
+#include "tools/setup/setup.h"
+
+namespace dfs {
+
+struct Daemon {
+  std::string program;
+  std::string unit;  // also names its log and pid file without systemd
+  ConfigFile config;
+
+  bool isNameServer() const { return program == "dfs-nameserver"; }
+  std::string title() const;  // "name server host1"
+  std::string name() const;
+  std::string data() const { return config.get("data"); }
+  bool hasData() const;
+  bool dataInUse() const;  // by a running daemon
+
+  std::vector<std::string> listen() const;
+  std::string localAddress() const;   // how this machine calls it
+  std::string publicAddress() const;  // how others do
+};
+
+struct Machine {
+  Machine(const SetupRequest& request, bool withFurtherStores);
+  // withFurtherStores: also those of /etc/dfs/store-*.toml that have data. Throws (usage) if request and settings disagree.
+
+  Daemon nameServer;  // whether it is to run is decided later
+  std::vector<Daemon> stores;
+  ConfigFile client;
+  std::string mountPoint;  // empty: none
+};
+
+}  // namespace dfs

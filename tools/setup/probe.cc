@@ -1,0 +1,195 @@
+#include "tools/setup/probe.h"
+
+#include "common/config.h"
+#include "common/leader_link.h"
+#include "common/name_text.h"
+#include "common/retry.h"
+#include "common/sentence.h"
+#include "common/waiting.h"
+#include "common/wire.h"
+#include "storaged/block/block_store.h"
+#include "tools/dev/command_failure.h"
+#include "tools/setup/host.h"
+
+#include <fcntl.h>
+#include <rpc-schema/cluster.capnp.h>
+#include <nlohmann/json.hpp>
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kProbeDialMs = 3'000;
+constexpr uint64_t kProbeElectionMs = 2'000;
+constexpr uint64_t kProbeAnswerMs = 8'000;
+constexpr uint64_t kSilentStoreMs =
+    2'000;  // a new leader waits much longer before it says "offline"
+constexpr uint64_t kArrivalMs = 1'000;
+constexpr uint32_t kRemoveTries = 25;
+constexpr auto kRemovePause = 200 * kj::MILLISECONDS;
+
+Uuid uuidIn(const nlohmann::json& object) {
+  return parseUuid(object.value("uuid", "").c_str()).orDefault(Uuid());
+}
+
+void readStatus(const nlohmann::json& status, ClusterReport& state) {
+  auto none = nlohmann::json::object();
+  std::vector<std::string> nowhere;
+  state.cluster = uuidIn(status.value("cluster", none));
+  state.hasChains = status.value("chains", none).value("total", 0) > 0;
+  state.voters = status.value("group", none).value("voters", 1);
+  state.tolerates = status.value("group", none).value("tolerates", 0);
+  for (auto& issue : status.value("health", none).value("issues", none)) {
+    if (issue.value("code", "") == "STORES_APART")
+      state.storesApart.push_back(issue.value("what", ""));
+  }
+  for (auto& one : status.value("nameservers", none)) {
+    auto word = one.value("state", "online");
+    state.nameServers.push_back({one.value("id", ""), one.value("addresses", nowhere),
+                                 word != "unreachable", one.value("member", uint64_t(1))});
+    state.nameServers.back().resyncing = word == "resyncing";
+  }
+  for (auto& one : status.value("stores", none)) {
+    bool online =
+        one.value("state", "") == "online" && one.value("silentMs", uint64_t(0)) < kSilentStoreMs;
+    state.stores.push_back({one.value("name", ""), one.value("addresses", nowhere), online, 0,
+                            uuidIn(one), one.value("id", 0U), one.value("duty", "") == "lost"});
+  }
+}
+
+schema::Group::Client groupOf(capnp::Capability::Client& door) {
+  return door.castAs<schema::NameDoor>().groupRequest().send().getGroup();
+}
+
+schema::Admin::Client adminOf(capnp::Capability::Client& door) {
+  return door.castAs<schema::NameDoor>().adminRequest().send().getAdmin();
+}
+
+template <typename T> kj::Promise<capnp::Response<T>> answerTo(capnp::RemotePromise<T> sent) {
+  return kj::mv(sent);
+}
+
+template <typename T> bool isUnimplemented(Tried<T>& tried) {
+  // Throws any other failure.
+  KJ_IF_MAYBE(e, tried.failure) {
+    if (e->getType() != kj::Exception::Type::UNIMPLEMENTED) kj::throwFatalException(kj::mv(*e));
+    return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+Probe::Probe() : io_(kj::setupAsyncIo()), real_(io_, {"", "", 1}) {}
+
+template <typename T> T Probe::await(kj::Promise<T> promise) {
+  // The timer stands still while the loop does not run.
+  io_.waitScope.poll();
+  return withTimeout(real_.env, kProbeAnswerMs, kj::mv(promise)).wait(io_.waitScope);
+}
+
+template <typename Func>
+auto Probe::withLeader(const std::vector<std::string>& cluster, Func func) {
+  io_.waitScope.poll();
+  LeaderLink link(real_.env, cluster);
+  auto door = await<capnp::Capability::Client>(link.reach(kProbeElectionMs));
+  return func(door);
+}
+
+template <typename Func> bool Probe::succeeds(Func func) {
+  io_.waitScope.poll();
+  auto failure = kj::runCatchingExceptions(func);
+  KJ_IF_MAYBE(e, failure) lastError_ = sentenceOf(*e);
+  return failure == nullptr;
+}
+
+ClusterReport Probe::stateAt(capnp::Capability::Client door) {
+  ClusterReport state;
+  auto watched = await(attempt(answerTo(groupOf(door).watchRequest().send())));
+  state.older = state.serving = isUnimplemented(watched);
+  KJ_IF_MAYBE(answer, watched.value) {
+    auto group = answer->getState();
+    state.cluster = fromWire(group.getCluster());
+    state.leap = group.getLeap();
+    state.self = group.getSelf();
+    state.serving = group.getServing();
+  }
+  if (state.serving) {
+    auto answer = await(answerTo(adminOf(door).statusRequest().send()));
+    readStatus(parsed(answer.getJson()), state);
+  }
+  return state;
+}
+
+std::optional<ClusterReport> Probe::askMember(const std::string& address) {
+  std::optional<ClusterReport> state;
+  succeeds([&]() {
+    auto connection = await(dial(real_.env, textsOf({address}), kProbeDialMs));
+    state = stateAt(connection->bootstrap());
+  });
+  return state;
+}
+
+std::optional<ClusterReport> Probe::askCluster(const std::vector<std::string>& addresses) {
+  std::optional<ClusterReport> state;
+  succeeds([&]() { state = withLeader(addresses, [this](auto& door) { return stateAt(door); }); });
+  return state;
+}
+
+bool Probe::canCall(const std::vector<std::string>& addresses) {
+  return succeeds([&]() { await(dial(real_.env, textsOf(addresses), kProbeDialMs)); });
+}
+
+void Probe::checkPortFree(const std::string& listen) {
+  if (listen.starts_with("unix:")) return;
+  if (succeeds([&]() { await(real_.env.network.listen(listen.c_str())); })) return;
+  failCommand(kExitFailed,
+              "cannot listen on " + listen + " (" + lastError_ +
+                  "). Stop the program that uses the port, or choose others with --port");
+}
+
+void Probe::checkOwnAddress(const std::string& listen, const std::string& advertised) {
+  auto listener = await(real_.env.network.listen(listen.c_str()));
+  if (canCall({advertised})) {
+    if (succeeds([&]() { await(withTimeout(real_.env, kArrivalMs, listener->accept())); })) return;
+    lastError_ = "another machine answers there";
+  }
+  failCommand(kExitUnreachable, "this machine cannot call itself at " + advertised + " (" +
+                                    lastError_ + "). Name its address with --advertise");
+}
+
+void Probe::removeMember(const std::vector<std::string>& cluster, uint64_t member) {
+  for (uint32_t tries = 1;; ++tries) {
+    auto answer = withLeader(cluster, [&](auto& door) {
+      auto request = groupOf(door).removeRequest();
+      request.setMember(member);
+      auto results = await(answerTo(request.send()));
+      return std::pair<Errno, std::string>(results.getErr(), results.getText());
+    });
+    if (answer.first == Errno::OK || answer.first == Errno::NO_ENT) return;
+    bool transient = answer.first == Errno::AGAIN || answer.first == Errno::NOT_LEADER;
+    if (!transient || tries == kRemoveTries) failCommand(kExitFailed, answer.second);
+    await(real_.env.clock.timer().afterDelay(kRemovePause));
+  }
+}
+
+void Probe::removeStore(const std::vector<std::string>& cluster, uint32_t node) {
+  withLeader(cluster, [&](auto& door) {
+    auto request = adminOf(door).orderRequest();
+    request.setNode(node);
+    request.setOrder(schema::Admin::Order::REMOVE);
+    auto answer = await(answerTo(request.send()));
+    if (answer.getErr() != Errno::OK) failCommand(kExitFailed, answer.getText());
+  });
+}
+
+Probe::Identity Probe::identityOfStore(const std::string& data) {
+  kj::AutoCloseFd directory(open(data.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (directory.get() < 0) return {};
+  WorkerPool pool(1, "dfs-disk");
+  auto disk = newRealDisk(pool, directory, "");
+  Env env{real_.env.clock, real_.env.random, real_.env.network, *disk};
+  auto identity = await(readIdentity(env)).orDefault(StoreIdentity());
+  return {identity.store, identity.cluster};
+}
+
+}  // namespace dfs

@@ -1,0 +1,81 @@
+#pragma once
+// What a setup asks of name servers, of the network and of a store's disk. Every call ends within seconds.
+//
+// Thread: main's, which has no other loop. Owner: setUpMachine().
+
+#include "common/ids.h"
+#include "common/real_env.h"
+
+#include <capnp/capability.h>
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace dfs {
+
+struct ListedDaemon {
+  // A name server or store, as the leader lists it.
+  std::string name;
+  std::vector<std::string> addresses;
+  bool online = false;
+  uint64_t member = 0;     // of a name server
+  Uuid uuid = {};          // of a store
+  uint32_t node = 0;       // of a store
+  bool lost = false;       // of a store: another has taken its place
+  bool resyncing = false;  // of a name server
+};
+
+struct ClusterReport {
+  // As one name server sees it.
+  Uuid cluster;
+  uint32_t leap = 0;
+  uint64_t self = 1;
+  bool older = false;    // a version without groups
+  bool serving = false;  // it is the leader; only then the rest is known
+  std::vector<ListedDaemon> nameServers;
+  std::vector<ListedDaemon> stores;
+  std::vector<std::string> storesApart;  // "A and B cannot reach each other"
+  bool hasChains = false;
+  uint32_t voters = 1;
+  uint32_t tolerates = 0;
+};
+
+class Probe {
+ public:
+  Probe();
+
+  std::optional<ClusterReport> askMember(const std::string& address);
+  std::optional<ClusterReport> askCluster(const std::vector<std::string>& addresses);
+  // The leader, or if there is none any member.
+  const std::string& lastError() const { return lastError_; }
+  // Why one of these two, or canCall(), has failed last.
+
+  bool canCall(const std::vector<std::string>& addresses);
+  void checkPortFree(const std::string& listen);
+  void checkOwnAddress(const std::string& listen, const std::string& advertised);
+  // Listens for a moment, and throws unless a connection to `advertised` arrives here.
+
+  void removeMember(const std::vector<std::string>& cluster, uint64_t member);
+  void removeStore(const std::vector<std::string>& cluster, uint32_t node);
+  // Both throw with the leader's reason if it refuses.
+
+  struct Identity {
+    Uuid store;
+    Uuid cluster;
+  };
+  Identity identityOfStore(const std::string& data);
+  // Zero if there is none. The store may be running.
+
+ private:
+  ClusterReport stateAt(capnp::Capability::Client door);
+  template <typename T> T await(kj::Promise<T> promise);
+  template <typename Func> auto withLeader(const std::vector<std::string>& cluster, Func func);
+  template <typename Func> bool succeeds(Func func);
+
+  kj::AsyncIoContext io_;
+  RealEnv real_;
+  std::string lastError_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,92 @@
+#include "tools/setup/rollback.h"
+
+#include "common/config.h"
+#include "common/process.h"
+#include "common/whole_file.h"
+#include "tools/dev/command_failure.h"
+#include "tools/setup/host.h"
+
+#include <kj/debug.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <filesystem>
+
+namespace dfs {
+
+void Rollback::makeDirectories(const std::string& directory) {
+  if (std::filesystem::exists(directory)) return;
+  makeDirectories(std::filesystem::path(directory).parent_path());
+  std::filesystem::create_directory(directory);
+  add([directory]() { rmdir(directory.c_str()); });
+}
+
+void Rollback::keepFile(const std::string& path) {
+  makeDirectories(std::filesystem::path(path).parent_path());
+  if (std::filesystem::exists(path)) {
+    add([path, text = contentsOf(path)]() { rewriteFile(path, text); });
+  } else {
+    add([path]() { std::filesystem::remove(path); });
+  }
+}
+
+void Rollback::keepEmpty(const std::string& directory) {
+  makeDirectories(directory);
+  struct stat before {};
+  KJ_SYSCALL(stat(directory.c_str(), &before), directory);
+  add([directory, before]() {
+    struct stat now {};
+    KJ_SYSCALL(stat(directory.c_str(), &now), directory);
+    KJ_REQUIRE(now.st_dev == before.st_dev && now.st_ino == before.st_ino,
+               "this directory was replaced or mounted over meanwhile", directory);
+    for (auto& name : entriesOf(directory)) {
+      std::filesystem::remove_all(std::filesystem::path(directory) / name);
+    }
+    KJ_SYSCALL(chown(directory.c_str(), before.st_uid, before.st_gid), directory);
+    KJ_SYSCALL(chmod(directory.c_str(), before.st_mode & ALLPERMS), directory);
+  });
+}
+
+std::string Rollback::run() {
+  if (steps_.empty()) return "";
+  for (; !steps_.empty(); steps_.pop_back()) {
+    auto failure = kj::runCatchingExceptions(steps_.back());
+    KJ_IF_MAYBE(e, failure) {
+      return "not every step could be undone (" + sentenceOfFailure(*e) +
+             "); repeat the command to complete the setup";
+    }
+  }
+  return "the changes were undone";
+}
+
+DeferredSignals::DeferredSignals() {
+  auto signals = endSignals();
+  sigprocmask(SIG_BLOCK, &signals, nullptr);
+}
+
+DeferredSignals::~DeferredSignals() {
+  auto signals = endSignals();
+  sigprocmask(SIG_UNBLOCK, &signals, nullptr);
+}
+
+void throwIfInterrupted() {
+  sigset_t pending;
+  auto signals = endSignals();
+  sigpending(&pending);
+  sigandset(&pending, &pending, &signals);
+  if (sigisemptyset(&pending) == 0) failCommand(kExitFailed, "interrupted");
+}
+
+bool waitUntil(uint32_t limitMs, const std::function<bool()>& condition) {
+  constexpr uint32_t kPollUs = 100'000;
+  auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(limitMs);
+  for (;;) {
+    throwIfInterrupted();
+    if (condition()) return true;
+    if (std::chrono::steady_clock::now() >= end) return false;
+    usleep(kPollUs);
+  }
+}
+
+}  // namespace dfs

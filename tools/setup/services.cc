@@ -1,0 +1,197 @@
+#include "tools/setup/services.h"
+
+#include "common/config.h"
+#include "common/launch.h"
+#include "common/split.h"
+#include "tools/dev/command_failure.h"
+#include "tools/setup/host.h"
+
+#include <kj/debug.h>
+
+#include <filesystem>
+#include <iomanip>
+#include <sstream>
+
+namespace dfs {
+namespace {
+
+constexpr const char* kFstab = "/etc/fstab";
+constexpr const char* kDaemonLogs = "/var/log/dfs";
+constexpr uint32_t kDaemonStopMs = 30'000;
+
+void requireStopped(const Daemon& daemon) {
+  if (!daemon.dataInUse()) return;
+  failCommand(kExitFailed,
+              daemon.title() + " was started by other means; stop it, and repeat the command");
+}
+
+std::string fstabField(const std::string& text) {
+  std::ostringstream out;
+  for (char c : text) {
+    if (c == ' ' || c == '\t' || c == '\n' || c == '\\') {
+      out << '\\' << std::oct << std::setw(3) << std::setfill('0') << static_cast<int>(c);
+    } else {
+      out << c;
+    }
+  }
+  return out.str();
+}
+
+std::string fstabTypeOf(const std::string& mountPoint) {
+  // Empty: there is no line for it.
+  for (auto& line : split(contentsOf(kFstab), '\n')) {
+    std::string source, point, type;
+    std::istringstream(line) >> source >> point >> type;
+    if (point.ends_with('/')) point.pop_back();
+    if (!source.starts_with('#') && point == fstabField(mountPoint)) return type;
+  }
+  return "";
+}
+
+class Systemd final : public Services {
+ public:
+  bool isSystemd() const override { return true; }
+
+  void checkInstalled(const Daemon& daemon) override {
+    if (!runProgram({"systemctl", "cat", daemon.unit}).ok) notInstalled(daemon.unit + ".service");
+  }
+
+  void checkMountPoint(const std::string& mountPoint) override {
+    if (!std::filesystem::exists("/sbin/mount.dfs")) notInstalled("/sbin/mount.dfs");
+    auto type = fstabTypeOf(mountPoint);
+    if (type.empty() || type == "dfs" || type == "fuse.dfs") return;
+    failCommand(kExitUnsafe, "/etc/fstab mounts another file system at " + mountPoint +
+                                 "; choose another directory with --mount");
+  }
+
+  bool runs(const Daemon& daemon) override {
+    return daemon.dataInUse() || runProgram({"systemctl", "is-active", daemon.unit}).ok;
+  }
+
+  void start(const Daemon& daemon) override {
+    // "restart" does not wait for the pause of a unit that keeps failing.
+    if (runProgram({"systemctl", "restart", daemon.unit}).ok) return;
+    failCommand(kExitFailed, daemon.title() + " does not start: " + lastMessage(daemon));
+  }
+
+  void stop(const Daemon& daemon) override {
+    mustRun({"systemctl", "stop", daemon.unit}, daemon.title() + " cannot be stopped");
+    requireStopped(daemon);
+  }
+
+  std::string lastMessage(const Daemon& daemon) override { return journalOf(daemon.unit); }
+
+  void startAtBoot(const Daemon& daemon, bool wanted, Rollback& rollback) override {
+    if (runProgram({"systemctl", "is-enabled", daemon.unit}).ok == wanted) return;
+    auto set = [unit = daemon.unit](bool on) {
+      mustRun({"systemctl", on ? "enable" : "disable", unit}, "systemctl has failed for " + unit);
+    };
+    set(wanted);
+    rollback.add([set, wanted]() { set(!wanted); });
+  }
+
+  void mountAtBoot(const std::string& source, const std::string& mountPoint,
+                   Rollback& rollback) override {
+    // An automount, because after a power failure the quorum may come later than this machine.
+    auto reload = []() { mustRun({"systemctl", "daemon-reload"}, "systemd cannot reload"); };
+    if (fstabTypeOf(mountPoint).empty()) {
+      rollback.add(reload);
+      rollback.keepFile(kFstab);
+      auto text = contentsOf(kFstab);
+      if (!text.empty() && !text.ends_with('\n')) text += "\n";
+      rewriteFile(kFstab, text + source + "  " + fstabField(mountPoint) +
+                              "  dfs  _netdev,nofail,x-systemd.automount  0 0\n");
+    }
+    reload();
+  }
+
+  void mount(const std::string& mountPoint) override {
+    if (runProgram({"systemctl", "restart", mountPoint}).ok) return;
+    failCommand(kExitFailed, mountPoint + " cannot be mounted: " + journalOf(mountPoint));
+  }
+
+ private:
+  static std::string journalOf(const std::string& unit) {
+    // The unit's own last line: systemd's messages about it have another transport.
+    auto last = runProgram({"journalctl", "--unit", unit, "--lines=1", "--output=cat", "--quiet",
+                            "_TRANSPORT=stdout"});
+    return last.lastLine + " (see `journalctl -u " + unit + "`)";
+  }
+
+  [[noreturn]] static void notInstalled(const std::string& what) {
+    failCommand(kExitNotFound,
+                what + " is not installed. Install DFS as a package, or pass --no-systemd");
+  }
+};
+
+class Background final : public Services {
+ public:
+  bool isSystemd() const override { return false; }
+  void checkInstalled(const Daemon& daemon) override { programBeside(daemon.program); }
+  void checkMountPoint(const std::string& mountPoint) override { programBeside("dfs-mount"); }
+
+  bool runs(const Daemon& daemon) override {
+    return daemon.dataInUse() || isAlive(processOf(daemon));
+  }
+
+  void start(const Daemon& daemon) override {
+    std::filesystem::create_directories(kDaemonLogs);
+    std::filesystem::remove(outputOf(daemon));
+    auto process = launch({{programBeside(daemon.program), "--config", daemon.config.path(),
+                            "--log-file", logOf(daemon)},
+                           outputOf(daemon)});
+    rewriteFile(pidFileOf(daemon), std::to_string(process.pid) + "\n");
+  }
+
+  void stop(const Daemon& daemon) override {
+    stopProcess(processOf(daemon), kDaemonStopMs);
+    requireStopped(daemon);
+    std::filesystem::remove(pidFileOf(daemon));
+  }
+
+  std::string lastMessage(const Daemon& daemon) override {
+    auto file = sizeOf(outputOf(daemon)) > 0 ? outputOf(daemon) : logOf(daemon);
+    return lastWords(file, 0) + " (see " + logOf(daemon) + ")";
+  }
+
+  void startAtBoot(const Daemon& daemon, bool wanted, Rollback& rollback) override {}
+  void mountAtBoot(const std::string& source, const std::string& mountPoint,
+                   Rollback& rollback) override {}
+
+  void mount(const std::string& mountPoint) override {
+    mustRun({"dfs-mount", mountPoint}, mountPoint + " cannot be mounted");
+  }
+
+ private:
+  static std::string outputOf(const Daemon& daemon) {
+    return kDaemonLogs + ("/" + daemon.unit + ".out");
+  }
+  static std::string logOf(const Daemon& daemon) {
+    return daemon.config.get("log_file", kDaemonLogs + ("/" + daemon.unit + ".log"));
+  }
+  static std::string pidFileOf(const Daemon& daemon) {
+    return kSetupRunDirectory + ("/" + daemon.unit + ".pid");
+  }
+
+  static ProcessId processOf(const Daemon& daemon) {
+    // A stale file may name another process by now.
+    pid_t pid = 0;
+    std::istringstream(contentsOf(pidFileOf(daemon))) >> pid;
+    auto argv = split(contentsOf("/proc/" + std::to_string(pid) + "/cmdline"), '\0');
+    bool ours =
+        argv.size() > 2 && argv[0].ends_with(daemon.program) && argv[2] == daemon.config.path();
+    return ours ? ProcessId{pid, bornAt(pid)} : ProcessId();
+  }
+};
+
+}  // namespace
+
+std::unique_ptr<Services> newServices(bool noSystemd) {
+  // As sd_booted(3).
+  if (!noSystemd && std::filesystem::is_directory("/run/systemd/system")) {
+    return std::make_unique<Systemd>();
+  }
+  return std::make_unique<Background>();
+}
+
+}  // namespace dfs

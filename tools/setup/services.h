@@ -1,0 +1,39 @@
+#pragma once
+// Who runs the daemons and the mount: systemd, or nobody (they are background processes with logs in /var/log/dfs and pid files in
+// /run/dfs).
+//
+// Thread: main's; everything here may block. Owner: setUpMachine(). Errors: a sentence that says where to look.
+
+#include "tools/setup/machine.h"
+
+#include <memory>
+
+namespace dfs {
+
+inline constexpr const char* kSetupRunDirectory = "/run/dfs";
+
+class Services {
+ public:
+  virtual ~Services() = default;
+
+  virtual bool isSystemd() const = 0;
+  virtual void checkInstalled(const Daemon& daemon) = 0;
+  virtual void checkMountPoint(const std::string& mountPoint) = 0;
+
+  virtual bool runs(const Daemon& daemon) = 0;
+  // Also if it was started by hand.
+  virtual void start(const Daemon& daemon) = 0;
+  virtual void stop(const Daemon& daemon) = 0;
+  virtual std::string lastMessage(const Daemon& daemon) = 0;
+  // Of its log, and where the rest is.
+
+  virtual void startAtBoot(const Daemon& daemon, bool wanted, Rollback& rollback) = 0;
+  virtual void mountAtBoot(const std::string& source, const std::string& mountPoint,
+                           Rollback& rollback) = 0;
+  virtual void mount(const std::string& mountPoint) = 0;
+  // REQUIRES: mountAtBoot() was called, and client.toml names the cluster.
+};
+
+std::unique_ptr<Services> newServices(bool noSystemd);
+
+}  // namespace dfs

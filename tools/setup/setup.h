@@ -1,0 +1,39 @@
+#pragma once
+// `dfs init` and `dfs join`: make this machine part of a cluster.
+//
+// Thread: main's, before any other is started. Errors: those of tools/dev/command_failure.h.
+// Invariants:
+//   1. What a failed or interrupted run has added is removed again. Daemons that were set up before stay running.
+//   2. Data that was there before is never deleted, and a cluster is created only on a machine without settings of another.
+//   3. Each step first looks at what is there, so a repeated run completes one that was killed.
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace dfs {
+
+struct SetupRequest {
+  // Empty or 0: as this machine's settings say, else the default.
+  std::vector<std::string> join;  // name servers of the cluster; none: `dfs init`
+  std::string name;
+  std::string advertise;  // a host name or an IP address, without a port
+  uint16_t port = 0;
+  std::string nameData;
+  std::string storeData;
+  std::string mountPoint = "/mnt/dfs";
+  std::string replicas;
+  std::string embedded;  // the data directory of an embedded cluster to take over
+  bool withNameServer = false;
+  bool noNameServer = false;
+  bool tieBreaker = false;
+  bool noStore = false;
+  bool newStore = false;
+  bool noMount = false;
+  bool noSystemd = false;
+};
+
+void setUpMachine(const SetupRequest& request);
+// Prints each step on stdout.
+
+}  // namespace dfs
