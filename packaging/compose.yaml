@@ -16,25 +16,41 @@ x-health: &health
   retries: 3
   start_period: 30s
 
-# A store is called by its host name. No service names a store in depends_on, or podman would refuse to replace it.
+x-cluster: &cluster
+  DFS_NAMESERVER: nameserver:7400,nameserver2:7400,nameserver3:7400
+
+# Servers are called by their host names. No service names one in depends_on, or podman would refuse to replace it.
+x-nameserver: &nameserver
+  <<: *daemon
+  command: [dfs-container, nameserver, --replicas=2, --nodes-expected=3]
+  environment: *cluster
+  healthcheck:
+    <<: *health
+    test: dfs-container ready 7480
+
 x-store: &store
   <<: *daemon
   command: [dfs-container, store]
-  environment:
-    DFS_NAMESERVER: nameserver:7400
+  environment: *cluster
   healthcheck:
     <<: *health
     test: dfs-container ready 7481
 
 services:
-  nameserver:
-    <<: *daemon
+  nameserver: # creates the cluster
+    <<: *nameserver
     hostname: nameserver
-    command: [dfs-container, nameserver, --replicas=2, --nodes-expected=3]
     volumes: ["names:/data", "backups:/backups"]
-    healthcheck:
-      <<: *health
-      test: dfs-container ready 7480
+
+  nameserver2:
+    <<: *nameserver
+    hostname: nameserver2
+    volumes: ["names2:/data", "backups:/backups"]
+
+  nameserver3:
+    <<: *nameserver
+    hostname: nameserver3
+    volumes: ["names3:/data", "backups:/backups"]
 
   store1:
     <<: *store
@@ -55,9 +71,8 @@ services:
     <<: *daemon
     hostname: gateway
     command: [dfs-container, gateway]
-    depends_on: [nameserver]
     environment:
-      DFS_NAMESERVER: nameserver:7400
+      <<: *cluster
       PUBLISHED_ON: ${DFS_GATEWAY_IP:-127.0.0.1}
     ports: ["${DFS_GATEWAY_IP:-127.0.0.1}:${DFS_GATEWAY_PORT:-7470}:7470"]
     healthcheck:
@@ -70,9 +85,7 @@ services:
     stop_grace_period: 30s
     hostname: client
     command: [dfs-container, client]
-    depends_on: [nameserver]
-    environment:
-      DFS_NAMESERVER: nameserver:7400
+    environment: *cluster
     devices: ["/dev/fuse:/dev/fuse"]
     cap_add: [SYS_ADMIN]
     security_opt: [apparmor=unconfined] # the engines' profiles forbid mounting
@@ -82,6 +95,8 @@ services:
 
 volumes:
   names: {}
+  names2: {}
+  names3: {}
   backups: {}
   store1: {}
   store2: {}

@@ -39,7 +39,7 @@ spec:
             - --cert=/tls/tls.crt
             - --key=/tls/tls.key
           env:
-            - {name: DFS_NAMESERVER, value: "dfs-nameserver:7400"}
+            - {name: DFS_NAMESERVER, value: "dfs-nameserver-0:7400,dfs-nameserver-1:7400,dfs-nameserver-2:7400"}
           ports:
             - {name: https, containerPort: 7470}
           livenessProbe:

@@ -21,7 +21,7 @@ spec:
           command: [dfs-node-mount, run]
           args: ["--option=nosuid,nodev"]
           env:
-            - {name: DFS_NAMESERVER, value: "dfs-nameserver:7400"}
+            - {name: DFS_NAMESERVER, value: "dfs-nameserver-0:7400,dfs-nameserver-1:7400,dfs-nameserver-2:7400"}
             - {name: NODE_MOUNTPOINT, value: /mnt/dfs}
             - {name: NODE_PROGRAMS, value: /opt/dfs-node}
           readinessProbe:

@@ -1,24 +1,58 @@
-# Not headless: mounts on the nodes keep its address for as long as they run.
+# Each name server has a Service of its own: an address that survives its pod, and that the nodes reach without the cluster's DNS.
+# Pods get ready only after they have reached each other through these.
+apiVersion: v1
+kind: Service
+metadata:
+  name: dfs-nameserver-0
+  labels: {app.kubernetes.io/name: dfs-nameserver}
+spec:
+  selector: {app.kubernetes.io/name: dfs-nameserver, statefulset.kubernetes.io/pod-name: dfs-nameserver-0}
+  publishNotReadyAddresses: true
+  ports: [{name: dfs, port: 7400}]
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: dfs-nameserver-1
+  labels: {app.kubernetes.io/name: dfs-nameserver}
+spec:
+  selector: {app.kubernetes.io/name: dfs-nameserver, statefulset.kubernetes.io/pod-name: dfs-nameserver-1}
+  publishNotReadyAddresses: true
+  ports: [{name: dfs, port: 7400}]
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: dfs-nameserver-2
+  labels: {app.kubernetes.io/name: dfs-nameserver}
+spec:
+  selector: {app.kubernetes.io/name: dfs-nameserver, statefulset.kubernetes.io/pod-name: dfs-nameserver-2}
+  publishNotReadyAddresses: true
+  ports: [{name: dfs, port: 7400}]
+---
+# Any of them: for monitoring, and for mounts that were started when there was only one.
 apiVersion: v1
 kind: Service
 metadata:
   name: dfs-nameserver
+  labels: {app.kubernetes.io/name: dfs-nameserver}
 spec:
   selector: {app.kubernetes.io/name: dfs-nameserver}
-  publishNotReadyAddresses: true # it gets ready only when stores have reached it through this Service
+  publishNotReadyAddresses: true
   ports:
     - {name: dfs, port: 7400}
     - {name: status, port: 7480}
 ---
-# There is exactly one. So it has no disruption budget, which would block each drain of its node.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: dfs-nameserver
+  labels: {app.kubernetes.io/name: dfs-nameserver}
 spec:
   serviceName: dfs-nameserver
-  replicas: 1
-  podManagementPolicy: Parallel # lets an update replace a pod that is not ready
+  replicas: 3
+  podManagementPolicy: Parallel # none gets ready without a quorum
+  minReadySeconds: 10
   selector:
     matchLabels: {app.kubernetes.io/name: dfs-nameserver}
   template:
@@ -27,6 +61,12 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false # the programs read variables named DFS_* as settings
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: dfs-nameserver}
       securityContext:
         runAsNonRoot: true
         runAsUser: 7400
@@ -35,11 +75,13 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       initContainers:
-        # A lost volume looks like a new one, so a person says which it is: see README.md.
+        # With an empty volume it waits for a group to join. Only a person creates a cluster: see README.md.
         - name: setup
           image: dfs
           imagePullPolicy: IfNotPresent
           command: [dfs-container, await]
+          env:
+            - {name: DFS_NAMESERVER, value: "dfs-nameserver-0:7400,dfs-nameserver-1:7400,dfs-nameserver-2:7400"}
           volumeMounts: [{name: data, mountPath: /data}]
           securityContext:
             allowPrivilegeEscalation: false
@@ -49,15 +91,16 @@ spec:
         - name: nameserver
           image: dfs
           imagePullPolicy: IfNotPresent
-          command: [dfs-nameserver]
+          command: [dfs-container, member]
           args:
-            - --data=/data/name
+            - $(POD_NAME).$(POD_NAMESPACE).svc
             - --nodes-expected=3
             - --listen=0.0.0.0:7400
-            - --advertise=dfs-nameserver:7400
             - --http=0.0.0.0:7480
           env:
-            - {name: DFS_NAMESERVER, value: "127.0.0.1:7400"} # for the dfs command
+            - {name: DFS_NAMESERVER, value: "dfs-nameserver-0:7400,dfs-nameserver-1:7400,dfs-nameserver-2:7400"}
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
           ports:
             - {name: dfs, containerPort: 7400}
             - {name: status, containerPort: 7480}
@@ -69,8 +112,9 @@ spec:
             httpGet: {path: /healthz, port: status}
             timeoutSeconds: 5
             failureThreshold: 6
-          readinessProbe:
+          readinessProbe: # updates and drains take the next one only when this one has caught up
             httpGet: {path: /readyz, port: status}
+            periodSeconds: 2
             timeoutSeconds: 5
           resources:
             requests: {cpu: 250m, memory: 512Mi}
@@ -86,3 +130,13 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 10Gi}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: dfs-nameserver
+  labels: {app.kubernetes.io/name: dfs-nameserver}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: dfs-nameserver}

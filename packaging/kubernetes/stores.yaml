@@ -53,7 +53,7 @@ spec:
             - --advertise=$(POD_IP):7410 # nodes do not know the names of the cluster's DNS
             - --http=0.0.0.0:7481
           env:
-            - {name: DFS_NAMESERVER, value: "dfs-nameserver:7400"}
+            - {name: DFS_NAMESERVER, value: "dfs-nameserver-0:7400,dfs-nameserver-1:7400,dfs-nameserver-2:7400"}
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}

@@ -16,3 +16,4 @@ refused 's/replicas: 3/replicas: "3"/; s/hostPID: true/hostPID: 1/; s/- "7481"/-
   'field_path.*must not be' 'unknown kind policy/v2'
 refused 's/(POD_IP)/(IP)/; s/port: status/port: pages/; 0,/name: tls/s//name: keys/; 0,/io.name: dfs-store/s//io\/name: other/' \
   'no variable IP' 'no port pages' 'no volume keys' 'selects no pod'
+refused 's/replicas: 3/replicas: 4/' 'no Service leads to dfs-nameserver-3' 'store is not told all name servers'

@@ -10,6 +10,7 @@ from kubernetes.client import models
 
 API_OF = {'Namespace': 'v1', 'Service': 'v1', 'DaemonSet': 'apps/v1', 'Deployment': 'apps/v1', 'StatefulSet': 'apps/v1',
           'PodDisruptionBudget': 'policy/v1', 'NetworkPolicy': 'networking.k8s.io/v1'}
+POD_NAME = 'statefulset.kubernetes.io/pod-name'
 SCALARS = {'str': [str], 'int': [int], 'bool': [bool], 'object': [int, str]}  # the models call IntOrString an object
 
 
@@ -54,15 +55,41 @@ def pod_faults(spec):
             yield from (f"container {c['name']} has no {what} {name}" for name in used if name not in known)
 
 
+def pod_labels(workload):
+    """The labels of each of its pods."""
+    spec = workload['spec']
+    labels = spec['template']['metadata']['labels']
+    if workload['kind'] != 'StatefulSet':
+        return [labels]
+    return [labels | {POD_NAME: f"{workload['metadata']['name']}-{n}"} for n in range(spec['replicas'])]
+
+
+def group_faults(objects, workloads):
+    """Every name server has a Service of its own, and every container is told all of them."""
+    services = {item['metadata']['name']: item['spec'] for item in objects if item['kind'] == 'Service'}
+    members = [labels[POD_NAME] for w in workloads if w['metadata']['name'] == 'dfs-nameserver' for labels in pod_labels(w)]
+    for name in members:
+        service = services.get(name, {})
+        if service.get('selector', {}).get(POD_NAME) != name or not service.get('publishNotReadyAddresses'):
+            yield f'no Service leads to {name} before it is ready'
+    for workload in workloads:
+        pod = workload['spec']['template']['spec']
+        for c in pod.get('initContainers', []) + pod['containers']:
+            told = [e['value'] for e in c.get('env', []) if e['name'] == 'DFS_NAMESERVER']
+            if told and told != [','.join(f'{name}:7400' for name in members)]:
+                yield f"container {c['name']} is not told all name servers"
+
+
 def reference_faults(objects):
-    workloads = [item['spec'] for item in objects if 'template' in item.get('spec', {})]
-    for spec in workloads:
-        yield from pod_faults(spec)
+    workloads = [item for item in objects if 'template' in item.get('spec', {})]
+    for workload in workloads:
+        yield from pod_faults(workload['spec'])
     for item in objects:
         spec = item.get('spec', {})
         selector = spec.get('selector', spec.get('podSelector', {}))
-        if not any(selector.get('matchLabels', selector).items() <= w['template']['metadata']['labels'].items() for w in workloads):
+        if not any(selector.get('matchLabels', selector).items() <= labels.items() for w in workloads for labels in pod_labels(w)):
             yield f"{item['kind']}/{item['metadata']['name']} selects no pod"
+    yield from group_faults(objects, workloads)
 
 
 def main():

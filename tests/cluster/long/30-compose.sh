@@ -1,13 +1,15 @@
 #!/bin/bash
-# packaging/compose.yaml makes a cluster that loses nothing when containers are killed, replaced or taken down, or a volume is lost.
+# packaging/compose.yaml takes over a cluster with one name server, and loses nothing when containers are killed, replaced or taken
+# down, or a volume is lost.
 . "$(dirname "$0")/podman_lib.sh"
 
 compose() { quietly on_host podman-compose -p dfs -f "$packaging/compose.yaml" "$@"; }
 client() { podman exec dfs_client_1 bash -ec "cd /mnt/dfs; $1"; }
 all_is_there() {
   local service
-  for service in nameserver store1 store2 store3 gateway client; do eventually podman healthcheck run "dfs_${service}_1"; done
+  for service in nameserver{,2,3} store1 store2 store3 gateway client; do eventually podman healthcheck run "dfs_${service}_1"; done
   whole dfs_client_1
+  three_members dfs_client_1
   read_all
 }
 read_all() { client 'while read -r sum f; do [ "$(dd if="$f" iflag=direct bs=1M status=none | md5sum)" = "$sum  -" ]; done < sums'; }
@@ -23,10 +25,25 @@ ends_with 0 ^libfuse3 podman run --rm --network none localhost/dfs cat /usr/shar
 quietly podman run --rm --network none localhost/dfs sh -c '! find /etc/apt /var/lib/apt/lists /var/log -type f -size +0 | grep .'
 [ "$(podman inspect --format '{{.Size}}' localhost/dfs)" -lt 130000000 ] || fail "the image has grown"
 
-say "up"
-compose up -d
+say "a cluster with one name server grows to three"
+python3 - "$packaging/compose.yaml" > "$ROOT/single.yaml" << 'END'
+import sys, yaml
+file = yaml.safe_load(open(sys.argv[1]).read().replace(',nameserver2:7400,nameserver3:7400', ''))
+del file['services']['nameserver2'], file['services']['nameserver3']
+print(yaml.dump(file))
+END
+quietly on_host podman-compose -p dfs -f "$ROOT/single.yaml" up -d
 eventually podman healthcheck run dfs_client_1
 write first
+compose down
+compose up -d
+all_is_there
+
+say "the first name server is lost with its volume, and joins the others"
+quietly podman rm --force --time 0 dfs_nameserver_1
+quietly podman volume rm dfs_names
+write alone
+compose up -d nameserver
 all_is_there
 
 say "only the gateway is published, on loopback, and it wants a token"
@@ -63,17 +80,17 @@ compose down
 compose up -d
 all_is_there
 hold_unsaved open2
-quietly podman kill --signal TERM dfs_{nameserver,store1,store2,store3}_1
+quietly podman kill --signal TERM dfs_{nameserver{,2,3},store1,store2,store3}_1
 quietly podman stop dfs_{client,gateway}_1
 compose down
 compose up -d
 all_is_there
 client 'for f in open1 open2; do printf %0999999d 7 | cmp - $f; done'
 
-say "a name server whose volume is lost makes no new cluster, and comes back from its backup"
+say "name servers whose volumes are all lost make no new cluster, and come back from a backup"
 quietly client 'dfs dump --to-stores'
 compose down
-quietly podman volume rm dfs_names
+quietly podman volume rm dfs_names{,2,3}
 compose up -d
 eventually log_has dfs_nameserver_1 'names are gone'
 podman exec dfs_nameserver_1 dfs-container load /backups
@@ -81,3 +98,11 @@ ends_with 1 'holds a cluster already' podman exec dfs_nameserver_1 dfs-container
 eventually podman healthcheck run dfs_client_1
 read_all
 ends_with 0 ' 0 errors' client 'dfs fsck'
+three_members dfs_client_1
+
+say "a new cluster"
+compose down -v
+compose up -d
+eventually podman healthcheck run dfs_client_1
+write new
+all_is_there

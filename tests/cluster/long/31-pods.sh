@@ -7,11 +7,13 @@ net=10.99.0
 render() { KUBECONFIG=/dev/null kubectl kustomize "$packaging/$1"; }
 { render kubernetes; echo ---; render kubernetes/example; } > "$ROOT/all.yaml"
 quietly podman network create --disable-dns --subnet $net.0/24 pods
+services=() # the address of a name server's pod stands in for that of its Service
+for i in 0 1 2; do services+=(--add-host "dfs-nameserver-$i:$net.5$i" --add-host "dfs-nameserver-$i.dfs.svc:$net.5$i"); done
 
 pod() { # CONTAINER POD ADDRESS [PODMAN-OPTION...]
   local words
   mapfile -t words < <(python3 "$here/long/pod.py" "$1" run "$2" "node-of-$2" "$net.$3" < "$ROOT/all.yaml")
-  quietly podman run -d --name "$2" --hostname "$2" --network pods --ip "$net.$3" --add-host dfs-nameserver:$net.2 "${@:4}" "${words[@]}"
+  quietly podman run -d --name "$2" --hostname "$2" --network pods --ip "$net.$3" "${services[@]}" "${@:4}" "${words[@]}"
 }
 passes() { # CONTAINER POD PROBE...
   local probe words
@@ -32,15 +34,22 @@ mount_pid() { node systemctl show --value -p MainPID dfs-node-mount; }
 read_back() { [ "$(node dd if=/mnt/dfs/file iflag=direct bs=1M status=none | md5sum)" = "$(md5sum < "$ROOT/file")" ]; }
 lines() { node grep -c writer /mnt/dfs/example/log; }
 more_than() { [ "$(lines)" -gt "$1" ]; }
-name_server() { # CLAIM ARGUMENT...: on a new volume, after that command of dfs-container
-  local same=--mac-address=02:00:00:00:00:02 # or the others call the last one for half a minute
-  pod setup setup 2 "$(claim "$1")" $same < /dev/null
-  eventually log_has setup 'holds no cluster' < /dev/null
-  quietly podman exec -i setup dfs-container "${@:2}"
-  [ "$(podman wait setup)" = 0 ] || fail "the init container failed"
-  delete setup
-  pod nameserver nameserver 2 "$(claim "$1")" $same
-  passes nameserver nameserver startup liveness readiness
+member() { # CONTAINER NUMBER: of that name server's pod. With another MAC address the others would call the last one for half a minute
+  pod "$1" "dfs-nameserver-$2" "5$2" "$(claim "names-$2")" --mac-address="02:00:00:00:00:5$2" < /dev/null
+}
+new_member() { # NUMBER: its init container, on a new volume
+  rm -rf "$ROOT/names-$1"
+  member setup "$1"
+  eventually log_has "dfs-nameserver-$1" 'holds no cluster'
+}
+after_setup() { # NUMBER...
+  local i
+  for i; do
+    [ "$(podman wait "dfs-nameserver-$i")" = 0 ] || fail "the init container failed"
+    delete "dfs-nameserver-$i"
+    member nameserver "$i"
+    passes nameserver "dfs-nameserver-$i" startup liveness readiness
+  done
 }
 start_node() {
   local programs=(/lib/systemd/systemd /bin/{systemctl,systemd-run,test,mkdir,timeout,stat,dd,grep,ls,mount,umount,unshare,sh,chattr}) root=$ROOT/node
@@ -68,11 +77,14 @@ passes gateway gateway liveness
 ends_with 1 'not mounted' podman exec mounter dfs-node-mount ready
 eventually node grep -q dfs-guard /proc/1/mountinfo
 ends_with 1 Read-only node mkdir /mnt/dfs/example
-name_server names create --replicas 2 < /dev/null
+for i in 0 1 2; do new_member $i; done
+quietly podman exec dfs-nameserver-0 dfs-container create --replicas 2
+after_setup 0 1 2
+three_members dfs-nameserver-2
 for i in 0 1 2; do passes store store-$i startup liveness readiness; done
 passes gateway gateway readiness
 passes mount mounter readiness
-ends_with 0 node-of-store-1 podman exec nameserver dfs node ls
+ends_with 0 node-of-store-1 podman exec dfs-nameserver-0 dfs node ls
 
 say "the node, the gateway and the example see one tree"
 head -c 40M /dev/urandom > "$ROOT/file"
@@ -105,7 +117,7 @@ read_back
 for i in 0 1; do passes store store-$i readiness; done
 delete writer
 node dd if=/dev/zero of=/mnt/dfs/zeros bs=1M count=20 conv=fsync status=none
-whole nameserver
+whole mounter
 
 say "a mount that is killed or stopped comes back"
 other_mount() { [ "$(mount_pid)" != "$pid" ] && read_back; }
@@ -116,8 +128,28 @@ node systemctl stop dfs-node-mount
 eventually other_mount
 eventually log_has mounter 'mounted: .*noatime'
 
-say "the name server's volume is lost: the names come back from a store, and the mount goes on"
-quietly podman exec nameserver dfs dump --to-stores
-delete nameserver
-podman exec store-0 tar -c -C /data/store backups | name_server new-names load -
+say "all name servers restart"
+delete dfs-nameserver-{0,1,2}
+for i in 2 1 0; do member nameserver $i; done
+for i in 0 1 2; do passes nameserver dfs-nameserver-$i readiness; done
+read_back
+
+say "the first one's volume is lost while the others have no quorum: it creates nothing, and joins when they have"
+delete dfs-nameserver-{0,1}
+new_member 0
+ends_with 1 'has a cluster already' podman exec dfs-nameserver-0 dfs-container create
+ends_with 1 'newer than a backup' podman exec dfs-nameserver-0 dfs-container load /data
+member nameserver 1
+after_setup 0
+whole mounter
+three_members mounter
+read_back
+
+say "all their volumes are lost: the names come back from a store, and the mount goes on"
+quietly podman exec mounter dfs dump --to-stores
+delete dfs-nameserver-{0,1,2}
+for i in 0 1 2; do new_member $i; done
+podman exec store-0 tar -c -C /data/store backups | quietly podman exec -i dfs-nameserver-0 dfs-container load -
+after_setup 0 1 2
+three_members mounter
 eventually read_back

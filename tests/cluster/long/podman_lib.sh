@@ -35,6 +35,8 @@ whole() { # CONTAINER: the cluster, as asked there
   eventually podman exec "$1" dfs health
   ends_with 0 ' 0 errors, 0 warnings' podman exec "$1" dfs fsck
 }
+tolerates_one() { podman exec "$1" dfs status --json | grep -E '"tolerates": ?1'; }
+three_members() { eventually tolerates_one "$1"; } # CONTAINER
 extra_cleanup() {
   local name
   if [ "${code:-0}" -ne 0 ]; then
