@@ -22,6 +22,7 @@ constexpr uint64_t kConnectMs = 8'000;
 constexpr uint64_t kMarginMs = 1'000;
 constexpr uint64_t kElectionWaitMs = 5'000;  // before a command goes on without a leader
 constexpr uint64_t kGlanceElectionWaitMs = 1'500;
+constexpr uint64_t kRefusalMs = 500;
 constexpr int kStatusTries = 3;
 
 [[noreturn]] void failUnreachable(const std::string& who, const kj::Exception& reason) {
@@ -100,15 +101,17 @@ ClusterClient::~ClusterClient() noexcept(false) {}
 
 void ClusterClient::reconnect() {
   auto electionMs = impl_->wholeMs_ == 0 ? kElectionWaitMs : kGlanceElectionWaitMs;
-  auto failed = kj::runCatchingExceptions([&]() {
-    auto door = await<capnp::Capability::Client>(impl_->link->reach(electionMs));
-    impl_->admin =
-        impl_->door.emplace(door.castAs<schema::NameDoor>()).adminRequest().send().getAdmin();
-  });
-  KJ_IF_MAYBE(e, failed) {
-    if (impl_->timedOut) kj::throwFatalException(kj::mv(*e));
-    failUnreachable("the cluster's name server", *e);
-  }
+  kj::Promise<capnp::Capability::Client> reaching = impl_->link->reach(electionMs);
+  auto refused = [](kj::Exception&& e) -> capnp::Capability::Client {
+    failUnreachable("the cluster's name server", e);
+  };
+  auto reached = reaching.catch_(kj::mv(refused)).fork();
+  // A refusal is reported now. Silence is left to the first question: a verb may have something else to say before.
+  auto soon = env().clock.timer().afterDelay(kRefusalMs * kj::MILLISECONDS);
+  reached.addBranch().ignoreResult().exclusiveJoin(kj::mv(soon)).wait(scope());
+  auto door = capnp::Capability::Client(reached.addBranch()).castAs<schema::NameDoor>();
+  impl_->admin = door.adminRequest().send().getAdmin();
+  impl_->door = kj::mv(door);
 }
 
 schema::Admin::Client& ClusterClient::admin() {

@@ -76,8 +76,8 @@ class ClusterClient {
   // status() and nothing else.
  public:
   explicit ClusterClient(const Where& where, uint64_t wholeMs = 0);
-  // Throws DISCONNECTED (exit code 6) if it cannot be reached within some seconds. `wholeMs`: for all that this client does; 0: no
-  // such limit.
+  // Throws DISCONNECTED (exit code 6) if it cannot be reached, or else the first question does. `wholeMs`: for all that this client
+  // does; 0: no such limit.
   ~ClusterClient() noexcept(false);
   KJ_DISALLOW_COPY(ClusterClient);
 
