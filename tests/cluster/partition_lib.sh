@@ -3,7 +3,7 @@
 #
 # A machine is a network namespace with a host name; a further namespace is their switch. host1 to host3 each have a name server, a
 # store and a mount at $ROOT/hostN/mnt. host4 has only a mount, and is where `ask` runs.
-declare -A NAMESERVER_PID MACHINE_PID
+declare -gA NAMESERVER_PID MACHINE_PID
 NAMESERVERS=10.78.0.1:7400,10.78.0.2:7400,10.78.0.3:7400
 
 on() { nsenter -t "${MACHINE_PID[$1]}" --net --uts -- "${@:2}"; } # MACHINE COMMAND...
