@@ -84,6 +84,7 @@ Errno applyLeapAhead(Context& c, uint32_t leap) {
   for (auto term : terms(c.store)) c.store.erase(Table::TERM, key(term));  // just read
   c.store.putMeta(MetaKey::HISTORY, HistoryRecord{0, 0, leap, c.nowMs()});
   c.store.erase(Table::META, loadedKey());  // if it is there
+  c.store.erase(Table::META, key(static_cast<uint64_t>(MetaKey::HOLDERS_COMPLETE)));  // likewise
   return Errno::OK;
 }
 

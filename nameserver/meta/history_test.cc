@@ -1,6 +1,7 @@
 // Histories that part, and leaps (N6); the formats of the store.
 
 #include "common/moment.h"
+#include "common/versions.h"
 #include "nameserver/meta/test_world.h"
 #include "nameserver/meta/upgrade.h"
 
@@ -131,14 +132,25 @@ TEST(Formats, AStoreOfTheFirstOneIsConvertedAtTheStart) {
   EXPECT_EQ(w.problems(), "");
 }
 
+TEST(Formats, ThatOfGroupsComesByACommandAndKeepsWhatTheRecordSaid) {
+  World w;
+  meta::Store store(w.kv);
+  EXPECT_EQ(meta::applyRaiseFormat(store, 4), Errno::INVAL);
+  EXPECT_ANY_THROW(meta::applyRaiseFormat(store, kNameStoreFormat + 1));
+  EXPECT_EQ(KJ_ASSERT_NONNULL(store.cluster()).format(), kNameStoreFormatWithoutPast);
+  EXPECT_EQ(meta::applyRaiseFormat(store, 5), Errno::OK);
+  EXPECT_EQ(KJ_ASSERT_NONNULL(store.cluster()).format(), 5u);
+  EXPECT_FALSE(KJ_ASSERT_NONNULL(store.cluster()).hasPast);
+}
+
 TEST(Formats, AStoreOfANewerOneIsRefusedAndLeftAsItIs) {
   World w;
-  setFormat(w.kv, 5);
+  setFormat(w.kv, 6);
   auto digest = w.kv.digest();
   KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { StateMachine next(w.kv); })) {
     std::string why = e->getDescription().cStr();
-    EXPECT_TRUE(why.starts_with("the data of this name server is of version 5")) << why;
-    EXPECT_NE(why.find("up to 4"), std::string::npos) << why;
+    EXPECT_TRUE(why.starts_with("the data of this name server is of version 6")) << why;
+    EXPECT_NE(why.find("up to 5"), std::string::npos) << why;
   } else {
     ADD_FAILURE() << "it was opened";
   }

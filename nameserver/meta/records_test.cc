@@ -88,6 +88,8 @@ TEST(Records, HaveTheBytesOfVersionOne) {
             "0201000000000000000200000000000000030400000000");
   EXPECT_EQ(hex(ClusterRecord{{1, 2}, 3, 4, true}.encode()),
             "0201000000000000000200000000000000030400000001");
+  EXPECT_EQ(hex(ClusterRecord{{1, 2}, 3, 4, true, true, false, 5}.encode()),
+            "05010000000000000002000000000000000304000000010100");
   EXPECT_EQ(hex(HistoryRecord{1, 2, 3, 4}.encode()),
             "010100000000000000020000000000000003000000"
             "0400000000000000");

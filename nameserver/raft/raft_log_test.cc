@@ -69,6 +69,34 @@ TEST(LogRecord, HasTheseBytes) {
                "2234fb4697f10ee768656c6c6f000000 54e2deb41e7a47cc");
 }
 
+TEST(RaftLog, ATruncationIntoAnEarlierSegmentSurvivesTheCutOfThatSegment) {
+  // Four entries fill a segment. What is truncated spans two and holds a configuration.
+  for (uint64_t cutAt : {9, 13, 20}) {
+    LogWorld w(1);
+    w.create();
+    w.open(0);
+    for (uint64_t i = 2; i <= 12; ++i) {
+      auto type = i == 4 ? RecordType::CHANGE : RecordType::COMMAND;
+      auto entries = kj::arr(LogEntry{2, type, LogWorld::bytes(i == 4 ? 40 : 3500, 'o')});
+      ASSERT_EQ(w.world.wait(w.log->append(kj::mv(entries))), Errno::OK);
+    }
+    ASSERT_EQ(w.log->truncate(4), Errno::OK);
+    for (uint64_t i = 4; i <= 20; ++i) ASSERT_EQ(w.world.wait(w.append(3, 3500, int(i))), Errno::OK);
+    w.world.wait(kj::Promise<void>(w.log->cut(cutAt)));
+    for (int starts = 0; starts < 2; ++starts) {
+      auto first = w.log->firstIndex();
+      EXPECT_GT(first, 1u);
+      EXPECT_EQ(w.log->termBefore(), first > 4 ? 3u : 2u);
+      EXPECT_EQ(w.log->positionAt(20).configurationIndex, 1u);
+      for (auto i = first; i <= 20; ++i) EXPECT_EQ(w.read(i).body[0], kj::byte(i));
+      w.close();
+      w.machine.disk.powerCut();
+      w.open(cutAt);
+      EXPECT_EQ(w.log->firstIndex(), first);
+    }
+  }
+}
+
 TEST(RaftLog, KeepsWhatItPromisedOverManySegments) {
   LogWorld w(1);
   w.create();

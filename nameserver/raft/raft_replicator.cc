@@ -467,7 +467,8 @@ LogStatus RaftReplicator::status() {
           durable_,
           log_->bytes(),
           full,
-          freeBytes_};
+          freeBytes_,
+          configuration_.members.size()};
 }
 
 }  // namespace dfs

@@ -31,6 +31,7 @@ struct LogStatus {
   uint64_t logBytes;
   bool full;  // what makes something new is refused, for want of room on the disk
   uint64_t freeBytes;
+  size_t members;  // of the group
 };
 
 using CommandMessage = kj::Own<capnp::MallocMessageBuilder>;  // root: schema::Command

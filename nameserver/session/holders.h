@@ -1,7 +1,7 @@
 #pragma once
 // Keeps in the log which sessions may hold which leases and locks (S9), so that the next leader can serve everything else at once.
 //
-// Thread: the loop's. Owner: Sessions, for one term. It does nothing before the store has the format of groups.
+// Thread: the loop's. Owner: Sessions, for one term. It is active from the second member of a group until the next leap.
 // Invariants:
 //   1. The store lists at least the holders that have been told; committed() says when a session may be.
 //   2. A record stays for some seconds after its lease or lock has gone, so taking it again costs nothing.

@@ -308,8 +308,6 @@ bool Sessions::holds(const Holder& holder) {
 }
 
 void Sessions::activateHolders() {
-  auto info = queries_.cluster();
-  if (info == nullptr || KJ_ASSERT_NONNULL(info).format < kNameStoreFormatOfGroups) return;
   std::vector<Holder> all;
   for (auto ino : leases_.allHeld(InodeId(), leases_.size())) all.push_back({ino, leases_.holder(ino)});
   for (auto& lock : locks_.list(InodeId(), SIZE_MAX)) {
@@ -457,7 +455,7 @@ Task<void> Sessions::tickForever() {
 void Sessions::tick() {
   endUnclaimed();
   if (serving()) {
-    if (!holders_.active()) activateHolders();
+    if (!holders_.active() && replicator_.status().members > 1) activateHolders();
     leases_.tick();
     endSilentHolders();
     locks_.tick(now());

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Breaks a rule of the protocol in a copy of the sources, and looks whether the simulator notices: tests/sim/broken_rules.sh [RULE...]
 #
-# Each gets the histories of healing, then SEEDS=N seeds (300). Ends with 1 if a broken rule was not noticed. The first run builds all of the simulator.
+# Each gets the histories of healing and of groups, then SEEDS=N seeds (300). Ends with 1 if a broken rule was not noticed. The first run builds all of the simulator.
 set -uo pipefail
 export LC_ALL=C.UTF-8
 cd "$(dirname "$0")/../.." || exit 1
@@ -25,6 +25,12 @@ H2-only-strays-go	storaged/chain/strays.cc	chain->stateOf(keeper_.self()) == nul
 H4-stores-that-are-apart	nameserver/cluster/chain_rules.cc	if (cut) {|if (false) {
 H5-scrub	storaged/chain/scrub.cc	bad_.found(block);|
 H6-a-restore-finds-what-has-moved	nameserver/cluster/membership.cc	next = withForgottenCopy(next, node->id);|{}
+S4-rights-need-a-leader	nameserver/raft/pings.cc	if (quorum_ == 1) return kj::READY_NOW;|return kj::READY_NOW;
+S5-the-later-grant-wins	nameserver/session/lease_table.cc	entry->sequence > sequence|true
+S9-the-log-says-who-may-hold-what	nameserver/session/sessions.cc	leases_.presume(holder.ino, holder.session);|
+S10-waits-count-from-the-last-word	nameserver/session/sessions.cc	predecessorMs) + kMemoryPeriodMs;|predecessorMs);
+Y9-groups-sync-every-entry	nameserver/raft/proposals.cc	configuration_.members.size() == 1 &&|
+N2-who-lost-entries-does-not-vote	nameserver/raft/pings.cc	lastIndex < found->second;|false;
 R
 }
 
@@ -47,8 +53,8 @@ P
     tail -20 "$log"
     exit 1
   fi
-  "$copy/build/tests/dfs_sim_test" --gtest_filter='HealingHistories.*' --gtest_fail_fast > "$log" 2>&1
-  by=$(grep -a -m1 '^\[  FAILED' "$log" | grep -o 'HealingHistories[.A-Za-z0-9]*')
+  "$copy/build/tests/dfs_sim_test" --gtest_filter='HealingHistories.*:GroupHistories.*' --gtest_fail_fast > "$log" 2>&1
+  by=$(grep -a -m1 '^\[  FAILED' "$log" | grep -o '[A-Za-z]*Histories[.A-Za-z0-9]*')
   for ((first = 1; first <= ${SEEDS:-300} && !${#by}; first += 20)); do
     DFS_SIM_FIRST=$first DFS_SIM_SEEDS=20 "$copy/build/tests/dfs_sim_test" --gtest_filter='Simulator.Promises*' > "$log" 2>&1
     by=$(grep -a -o -m1 'DFS_SIM_SEED=[0-9]*' "$log")
