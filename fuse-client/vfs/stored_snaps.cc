@@ -2,6 +2,8 @@
 
 #include "common/time_text.h"
 
+#include <sys/stat.h>
+
 namespace dfs {
 
 InodeId StoredSnaps::resolve(InodeId ino) const {
@@ -45,20 +47,35 @@ Task<Outcome<Attr>> StoredSnaps::lookup(InodeId parent, bool saved) {
 Task<Outcome<Attr>> StoredSnaps::lookupIn(InodeId stored, std::string name, bool saved) {
   auto parent = parents_.at(stored);
   auto found = co_await client_.Client::lookup(stored, name, saved);
-  if (found.err() != Errno::NO_ENT || !parseTime(name)) co_return kj::mv(found);
+  if ((!found.ok() && found.err() != Errno::NO_ENT) || !parseTime(name)) co_return kj::mv(found);
+  if (found.ok()) {
+    auto directory = co_await client_.Client::getattr(parent);
+    if (found->uid == 0 || !directory.ok() || found->uid == directory->uid) co_return kj::mv(found);
+  }
+  auto past = co_await historyAt(parent, stored, name, saved);
+  if (!found.ok()) co_return kj::mv(past);
+  if (!past.ok()) co_return kj::mv(found);
+  client_.forget(found->ino, 1);
+  co_return kj::mv(past);
+}
+
+Task<Outcome<Attr>> StoredSnaps::historyAt(InodeId parent, InodeId stored, std::string time, bool saved) {
   auto named = co_await client_.Client::lookup(parent, name_, saved);
   if (!named.ok()) co_return named.err() == Errno::STALE ? Errno::NO_ENT : named.err();
   client_.forget(named->ino, 1);
   if (named->ino != stored) co_return Errno::NO_ENT;  // it was renamed
-  co_return co_await tree_.directoryAt(parent, name, stored);
+  co_return co_await tree_.directoryAt(parent, time, stored);
 }
 
-Task<Errno> StoredSnaps::store(InodeId placeholder, Caller caller) {
+Task<Errno> StoredSnaps::store(InodeId placeholder, Caller caller, Cause cause) {
   // With the mode and the owner that were shown: a program that found them right does not set them.
   auto parent = tree_.origin(placeholder);
   auto shown = co_await tree_.getattr(placeholder);
   if (!shown.ok()) co_return shown.err();
-  auto made = co_await client_.mkdir(parent, name_, shown->mode, caller);
+  // But a program that fills it may have asked for a private one, by a mkdir that never came here.
+  bool isPrivate = cause == Cause::NEW_ENTRY && (shown->mode & (S_IWGRP | S_IWOTH)) == 0;
+  auto mode = isPrivate ? shown->mode & ~(S_IRWXG | S_IRWXO) : shown->mode;
+  auto made = co_await client_.mkdir(parent, name_, mode, caller);
   bool isNew = made.ok();
   if (made.err() == Errno::EXIST) made = co_await client_.Client::lookup(parent, name_, false);
   if (!made.ok()) co_return made.err();

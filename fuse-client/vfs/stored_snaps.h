@@ -27,7 +27,9 @@ class StoredSnaps {
   // Of that name: what is stored, or the placeholder. Counts.
   Task<Outcome<Attr>> lookupIn(InodeId stored, std::string name, bool saved);
   // What is stored there, or else the parent's history if `name` is a time. Counts.
-  Task<Errno> store(InodeId placeholder, Caller caller);  // errors of mkdir
+  // What others than root and the parent's owner have stored does not hide history.
+  enum class Cause { NEW_ENTRY, NEW_ATTRIBUTES };
+  Task<Errno> store(InodeId placeholder, Caller caller, Cause cause);  // errors of mkdir
   void release(InodeId placeholder);
 
   bool affectsListing(InodeId directory) const;
@@ -35,6 +37,7 @@ class StoredSnaps {
                                               uint32_t entriesMax, bool attrs);
 
  private:
+  Task<Outcome<Attr>> historyAt(InodeId parent, InodeId stored, std::string time, bool saved);
   void remember(InodeId stored, InodeId parent);
 
   struct Alias {

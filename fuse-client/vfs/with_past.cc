@@ -197,7 +197,7 @@ class WithPast final : public Client, private Past {
     if (isPast(ino)) {
       return changeSnap<Outcome<Attr>>(ino, caller, [this, ino, set, caller](InodeId stored) {
         return numbered(ino, setattr(stored, set, nullptr, caller));
-      });
+      }, StoredSnaps::Cause::NEW_ATTRIBUTES);
     }
     return Client::setattr(ino, set, handle, kj::mv(caller));
   }
@@ -207,7 +207,7 @@ class WithPast final : public Client, private Past {
       return changeSnap<Errno>(
           ino, caller, [this, name, bytes = kj::mv(value), replace, caller](InodeId stored) {
             return setxattr(stored, name, kj::heapArray(bytes.asPtr()), replace, caller);
-          });
+          }, StoredSnaps::Cause::NEW_ATTRIBUTES);
     }
     return Client::setxattr(ino, kj::mv(name), kj::mv(value), replace, kj::mv(caller));
   }
@@ -215,7 +215,7 @@ class WithPast final : public Client, private Past {
     if (isPast(ino)) {
       return changeSnap<Errno>(ino, caller, [this, name, caller](InodeId stored) {
         return removexattr(stored, name, caller);
-      });
+      }, StoredSnaps::Cause::NEW_ATTRIBUTES);
     }
     return Client::removexattr(ino, kj::mv(name), kj::mv(caller));
   }
@@ -262,10 +262,11 @@ class WithPast final : public Client, private Past {
     });
   }
   template <typename T>
-  Task<T> changeSnap(InodeId ino, Caller caller, kj::Function<kj::Promise<T>(InodeId)> change) {
+  Task<T> changeSnap(InodeId ino, Caller caller, kj::Function<kj::Promise<T>(InodeId)> change,
+                     StoredSnaps::Cause cause = StoredSnaps::Cause::NEW_ENTRY) {
     // Calls `change` with the real directory. RO_FS for anything else of the past.
     if (isPlaceholder(ino)) {
-      auto err = co_await softly(snaps_.store(ino, caller));
+      auto err = co_await softly(snaps_.store(ino, caller, cause));
       if (err != Errno::OK) co_return err;
     }
     if (isPast(snaps_.resolve(ino))) co_return Errno::RO_FS;

@@ -49,7 +49,9 @@ A time that the past of _DIR_ does not reach is "No such file or directory"; *df
 keeps less shows what is left of it. Hard links appear as separate files.
 
 No listing shows *.snap*, so *find*, *du* and backups pass it by. Creating anything inside it, or changing its attributes, makes it a real
-directory; *.snap/*_TIME_ keeps working unless that name is stored there. As *.snap* always seems to exist, a plain *mkdir .snap* says "File exists",
+directory; *.snap/*_TIME_ keeps working for whoever may enter it, unless root or the parent's owner has stored that name there. Made by
+creating something inside, it has mode 0700, or the parent's mode if others may write there: the mode of a *mkdir* never arrives.
+As *.snap* always seems to exist, a plain *mkdir .snap* says "File exists",
 which stops *cp -a* of a tree that has one. The mount option *snapdir=*_NAME_ shows history under another name, and *snapdir=none* under none:
 then *.snap* is an ordinary name. *dfs*(1) and the gateway always use *.snap*; their *--at* and *?at=* do not depend on it.
 
@@ -82,7 +84,7 @@ leaves what was deleted before to the rule above.
 The past counts as used in *df*; *dfs status* says how much it holds. When less than a tenth of the room is free, the grace period is cut short
 until an eighth is. If that is not enough the oldest entries go, and *dfs status* notes it.
 A write to full disks waits for that, and fails only when the past is empty. *dfs trash purge* frees
-room at once.
+room within 20 seconds.
 
 Days are counted by the name server's clock. If that jumps ahead while it runs, nothing expires for an hour, so that it can be put right.
 

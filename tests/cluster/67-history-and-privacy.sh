@@ -4,7 +4,7 @@
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh"
 up --stores 2 --mounts 2 --replicas 2
-extra_cleanup() { cd / && timeout 60 "$DFS" umount "$ROOT/sub" 2> /dev/null; }
+extra_cleanup() { cd / && for point in sub plain; do timeout 60 "$DFS" umount "$ROOT/$point" 2> /dev/null; done; }
 chmod 755 "$ROOT" "$ROOT/c"
 umask 022
 moment() { sleep 0.2 && date +@%s.%N && sleep 0.2; }
@@ -90,6 +90,30 @@ rm -r home
 "$DFS" trash restore home
 "$DFS" restore home --at "$later" --to home2
 [ "$(stat -c %u:%a {home,home2}/.snap/{,conf} | xargs)" = "7:700 7:644 7:700 7:644" ] || fail "it is not restored"
+
+say "a .snap that a program asked to be private, and one in which another user stores a time"
+install -d -o 7 -g 7 home3
+stranger sh -ec 'mkdir -p -m 700 home3/.snap; echo token > home3/.snap/auth'
+[ "$(stat -c %a "$M2/home3/.snap")" = 700 ] || fail "others can read it"
+install -d -m 1777 shared
+echo real > shared/f
+planted=$(moment)
+mkdir "$ROOT/plain"
+"$DFS_MOUNT" "$ROOT/plain" --nameserver "$(member nameservers address)" -o snapdir=none
+stranger sh -ec "cd $ROOT/plain/shared; mkdir -p .snap/$planted; echo fake > .snap/$planted/f"
+[ "$(cat "$M2/shared/.snap/$planted/f")" = real ] || fail "another user's file poses as history"
+
+say "a file and a link named .snap are copied and restored"
+mkdir -p "$ROOT"/plain/odd/{file,link}
+echo text > "$ROOT/plain/odd/file/.snap"
+ln -s /elsewhere "$ROOT/plain/odd/link/.snap"
+cp -a "$ROOT/plain/odd" "$ROOT/odd"
+"$DFS" cp -r "$ROOT/plain/odd" "$ROOT/plain/odd-copy"
+"$DFS" put -r "$ROOT/odd" "$ROOT/plain/odd-put"
+rm -r "$ROOT/plain/odd"
+"$DFS" trash restore "$ROOT/plain/odd"
+for tree in odd odd-copy odd-put; do diff -r --no-dereference "$ROOT/odd" "$ROOT/plain/$tree"; done
+"$DFS" umount "$ROOT/plain"
 
 say "after the grace period"
 cd /

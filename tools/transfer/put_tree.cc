@@ -2,6 +2,7 @@
 
 #include "common/config.h"
 #include "common/sentence.h"
+#include "fuse-client/vfs/past.h"
 #include "tools/dev/command_failure.h"
 #include "tools/transfer/put.h"
 #include "tools/tree/new_file.h"
@@ -122,6 +123,7 @@ Task<void> Put::worker(std::string local, std::vector<Entry>& entries, size_t& n
 
 Task<void> Put::entryTo(std::string local, const Entry& entry) {
   auto to = co_await spotOf(entry);
+  if (to.inode && remote_.vfs().past().isPlaceholder((*to.inode)->ino)) to.inode.reset();
   if (S_ISREG(entry.info.st_mode)) co_return co_await one(to, entry.path, local);
   if (!S_ISLNK(entry.info.st_mode)) {
     failCommand(kExitPartial, local + ": neither file, directory nor symbolic link; left out");

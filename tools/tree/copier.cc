@@ -35,8 +35,7 @@ bool Copier::wouldExpose(const Attr& old, const Attr& today) const {
 }
 
 Task<Errno> Copier::any(HeldInode from, Spot to, std::string path) {
-  if (from.isDirectory() && to.inode && vfs_.past().isPlaceholder((*to.inode)->ino))
-    to.inode.reset();
+  if (to.inode && vfs_.past().isPlaceholder((*to.inode)->ino)) to.inode.reset();
   if (to.inode) {
     bool unchanged = options_.restores && identity(*from) == (*to.inode)->ino;
     if (unchanged && !from.isDirectory()) co_return Errno::OK;

@@ -1,5 +1,6 @@
 #include "tools/tree/new_file.h"
 
+#include "fuse-client/vfs/past.h"
 #include "tools/tree/likeness.h"
 
 #include <sys/stat.h>
@@ -112,6 +113,7 @@ Task<Outcome<Attr>> finishFile(Tree& tree, OpenFile& file, Spot spot, Finishing 
   for (uint32_t tries = 0; tries < kNamingTries; ++tries) {
     auto now = co_await tree.spotIn(spot.directory, spot.name);
     if (!now.ok()) co_return now.err();
+    if (now->inode && tree.vfs().past().isPlaceholder((*now->inode)->ino)) now->inode.reset();
     err = co_await giveName(tree, file.inode(), *now, how);
     if (err != Errno::EXIST || how.ifTaken == IfTaken::REFUSE) break;
   }
