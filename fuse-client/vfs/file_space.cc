@@ -6,6 +6,7 @@
 // neither a recall nor another writer, and ends where it is when its caller is killed.
 
 #include "common/inode_rules.h"
+#include "common/sparse.h"
 #include "fuse-client/vfs/client.h"
 
 #include <fcntl.h>
@@ -16,6 +17,7 @@ namespace {
 
 constexpr uint64_t kBlocksPerPiece = 8;  // allocated at once
 constexpr uint64_t kBlocksPerZero = 64;
+constexpr uint32_t kBlindZeroBytesMax = 16u << 10;  // written without asking where the holes are
 
 struct Part {
   // What a range of the file is of one block.
@@ -273,8 +275,22 @@ Task<Errno> Client::zeroWhole(kj::Own<File> file, uint64_t index, const LeaseUse
 
 Task<Errno> Client::zeroPart(kj::Own<File> file, uint64_t index, uint32_t from, uint32_t to,
                              const LeaseUse& use) {
+  // Holes stay holes: trimming a thin image must not fill the disks.
+  kj::Array<kj::byte> filled;
+  auto rowEnd = file->contents.map.endOf(index);
+  if (to - from > kBlindZeroBytesMax && to <= rowEnd) {
+    auto map =
+        co_await storage_.filled(file->contents.map.blockOf(index), rowEnd, file->lease->view());
+    if (!use.good()) co_return Errno::IO;
+    if (map.ok()) filled = kj::mv(*map);
+  }
   while (from < to) {
-    auto data = zeros(kj::min(to - from, kWriteBytesMax - from % kWriteBytesMax));
+    auto extent =
+        nextDataExtent(filled, from / kUnitBytes * kUnitBytes, kj::max(rowEnd, to), kUnitBytes);
+    from = kj::max(from, extent.offset);
+    if (from >= to) break;
+    auto end = kj::min(to, extent.offset + extent.bytes);
+    auto data = zeros(kj::min(end - from, kWriteBytesMax - from % kWriteBytesMax));
     auto err = co_await writeBlock(kj::addRef(*file), index, from, data, use);
     if (err != Errno::OK) co_return err;
     from += static_cast<uint32_t>(data.size());

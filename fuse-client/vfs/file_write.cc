@@ -354,11 +354,11 @@ Task<Errno> Client::writeBlock(kj::Own<File> file, uint64_t index, uint32_t from
   co_return err;
 }
 
-Task<bool> Client::pastGivesWay() {
+Task<uint64_t> Client::waitForExpiry() {
   auto stat = co_await statfsNow(Order::ANY);
-  if (!stat.ok() || stat->bytesPast == 0) co_return false;
+  if (!stat.ok() || stat->bytesPast == 0) co_return 0;
   co_await env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);
-  co_return true;
+  co_return stat->bytesPast;
 }
 
 Task<Errno> Client::writeLocked(kj::Own<File> file, uint64_t index, uint32_t from,
@@ -375,6 +375,7 @@ Task<Errno> Client::writeLocked(kj::Own<File> file, uint64_t index, uint32_t fro
   // Not after a loss that has brought the block before it back.
   auto stands = [&]() { return file->contents.map.blockOf(index) == plan.old.block; };
   kj::Maybe<ChainId> notOn;
+  uint64_t leastPast = UINT64_MAX;
   for (uint32_t refusals = 0, waits = 0;;) {
     auto err = Errno::OK;
     if (fresh) {
@@ -414,8 +415,10 @@ Task<Errno> Client::writeLocked(kj::Own<File> file, uint64_t index, uint32_t fro
     notOn = block.chain();
     fresh = true;
     if (placed && ++refusals < kRefusalsMax) continue;
-    bool again = co_await pastGivesWay();
-    if (!again || ++waits == kWaitsForRoomMax) co_return err;
+    auto past = co_await waitForExpiry();
+    if (past < leastPast) waits = 0;  // expiry makes progress
+    leastPast = kj::min(leastPast, past);
+    if (past == 0 || ++waits == kWaitsForRoomMax) co_return err;
     // In place is tried first again: a move needs the room twice.
     plan = inPlace;
     block = plan.block;

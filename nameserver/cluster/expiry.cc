@@ -41,7 +41,11 @@ Task<void> Expiry::round() {
   }
   if (queries_.past().sums().entries == 0) co_return;
   if (replicator_.status().full) co_await expire(UINT64_MAX);
-  if (auto bytes = bytesLacking()) co_await makeRoom(bytes);
+  // Sparse and cloned files free less than they count for, so ask for more while writers wait.
+  for (auto bytes = bytesLacking(); bytes != 0; bytes = kj::min(bytes, UINT64_MAX / 2) * 2) {
+    co_await makeRoom(bytes);
+    if (!isFull() || bytesLacking() == 0) break;
+  }
 }
 
 bool Expiry::isTimeToExpire() {

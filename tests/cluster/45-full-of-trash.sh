@@ -17,6 +17,27 @@ for command in "fallocate -l 100M new" "dd if=/dev/zero of=new bs=1M count=100 c
   $command || fail "the trash has not given way"
   rm new
 done
+thin() { # FILE BLOCKS: 4 KiB at both ends of each
+  python3 -c '
+import os, sys
+file = os.open(sys.argv[1], os.O_CREAT | os.O_WRONLY)
+for block in range(int(sys.argv[2])):
+    os.pwrite(file, b"a" * 4096, block << 22)
+    os.pwrite(file, b"b" * 4096, (block + 1 << 22) - 4096)
+os.fsync(file)' "$@"
+}
+say "trimming a thin image takes no room"
+thin image 120
+for block in {0..119}; do fallocate -p -o $((block * 4194304 + 100)) -l 4190300 image; done
+[ "$(head -c 8M image | tr -d '\0' | wc -c)" = $((2 * (100 + 3904))) ] || fail "other bytes are left than lay outside the holes"
+rm image
+say "sparse files in the trash before the file that holds the room"
+for i in {1..100}; do thin "thin$i" 10; done
+rm thin*
+dd if=/dev/zero of=old bs=1M count=130 conv=fsync status=none
+rm old
+dd if=/dev/zero of=new bs=1M count=130 conv=fsync status=none || fail "the trash has not given way"
+rm new
 ends_with 0 PAST_CUT_SHORT "$DFS" status .
 "$DFS" trash purge . --yes
 held() { du -cm "$ROOT"/disk/data/store*/segments | tail -n 1 | cut -f 1; }
