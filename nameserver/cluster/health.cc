@@ -246,7 +246,9 @@ void badBlocks(std::vector<HealthSentence>& all, const View& view, const NodeBoo
                    alone ? "reads of some fail until the stores with their other copies are back"
                          : "reads take the other copies",
                    "the bad copies are replaced by good ones",
-                   "look at the disk of that store if it happens again", bad.sinceMs});
+                   alone ? "start the stores that are away; do not remove them"
+                         : "look at the disk of that store if it happens again",
+                   bad.sinceMs});
   }
 }
 

@@ -107,7 +107,7 @@ POST /dir/
 MKCOL, DELETE, MOVE, COPY, PROPFIND, PROPPATCH, LOCK, UNLOCK
 	WebDAV classes 1 and 2. DELETE removes a directory with all that is in it. So do MOVE and COPY with a directory at the Destination,
 	before they begin, unless Overwrite: F is sent; a COPY that fails later does not put it back. A Destination on another host gets 502.
-	If some members cannot be removed or copied, the answer is 207 and lists about 1000 of them at most; *curl -f* takes that for success.
+	If some members cannot be removed or copied, the answer is 207 and lists about 1000 of them at most; *curl -f* and *rclone purge* take that for success.
 	A MOVE of a file that you uploaded within the hour, with the default mode, over one beside it counts as saving: owner, mode and ACL stay.
 	Setting the property Win32LastModifiedTime sets the modification time.
 

@@ -257,6 +257,9 @@ void compareNamed(const Picture& picture, Problems& problems) {
     } else if (copies.intact < named.end && !copies.hope) {
       auto on = " matches its sums (" + listed(copies.badOn) + ")";
       say("lost", true, "is lost: no copy of it" + on, "are lost: no copy of them" + on);
+    } else if (copies.intact < named.end) {
+      auto why = " be read: a good copy may be only on a store that is away (" + away + ")";
+      say("away", false, "cannot" + why, "cannot" + why);
     } else if (copies.bad > 0 && !cutOff) {
       auto on = " a copy that does not match its sums and is being replaced (" +
                 listed(copies.badOn) + ")";
