@@ -70,6 +70,11 @@ bool meansTheCaller(kj::StringPtr address) {
          text.starts_with("*");
 }
 
+bool onlyItCalls(const std::vector<std::string>& addresses) {
+  auto means = [](const std::string& address) { return meansTheCaller(address.c_str()); };
+  return !addresses.empty() && std::all_of(addresses.begin(), addresses.end(), means);
+}
+
 std::vector<std::string> callableFromAnywhere(std::vector<std::string> addresses) {
   auto others = addresses;
   std::erase_if(others, [](auto& address) { return meansTheCaller(address.c_str()); });

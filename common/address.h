@@ -19,6 +19,8 @@ bool isLoopback(kj::StringPtr address);
 bool meansTheCaller(kj::StringPtr address);
 // What leads whoever calls it to his own machine: a loopback address, or one that stands for all ("0.0.0.0:p").
 
+bool onlyItCalls(const std::vector<std::string>& addresses);  // there are some, and all mean the caller
+
 std::vector<std::string> callableFromAnywhere(std::vector<std::string> addresses);
 // Without those that mean the caller, unless there are no others.
 

@@ -38,12 +38,15 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
   Task<capnp::Capability::Client> reach(uint64_t electionMs) {
     start();
     bool late = false;
-    auto timer = delay(electionMs).then([this, &late]() {
-      late = true;
-      changed_.wake();
-    }).eagerlyEvaluate(nullptr);
+    auto timer = delay(electionMs)
+                     .then([this, &late]() {
+                       late = true;
+                       changed_.wake();
+                     })
+                     .eagerlyEvaluate(nullptr);
     while (leader_ == nullptr) {
-      if (std::all_of(contacts_.begin(), contacts_.end(), [](auto& c) { return !c.error.empty(); })) {
+      if (std::all_of(contacts_.begin(), contacts_.end(),
+                      [](auto& c) { return !c.error.empty(); })) {
         kj::throwFatalException(unreachable(lastError()));
       }
       if (auto member = bestAnswering(); late && member != nullptr) co_return member->door;
@@ -56,6 +59,10 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
     if (leader_ == nullptr || !handedOut_) return;
     hangUp(*leader_);
     choose();
+  }
+
+  bool knowsGroup() const {
+    return memory_.remembered.cluster == cluster_ && memory_.remembered.addresses.size() > 1;
   }
 
   std::string lastError() const {
@@ -89,7 +96,9 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
     kj::Promise<void> keeping = nullptr;
   };
 
-  kj::Promise<void> delay(uint64_t ms) { return env_.clock.timer().afterDelay(ms * kj::MILLISECONDS); }
+  kj::Promise<void> delay(uint64_t ms) {
+    return env_.clock.timer().afterDelay(ms * kj::MILLISECONDS);
+  }
 
   capnp::Capability::Client handOut() {
     handedOut_ = true;
@@ -100,12 +109,14 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
     if (std::exchange(started_, true)) return;
     for (auto& address : configured_) add(address, Uuid());
     if (memory_.remembered.addresses.empty()) return;
-    tasks_.add(delay(kRememberedAfterMs).then([this]() { tryRemembered(); }));
+    tasks_.add(delay(kRememberedAfterMs).then([this]() {
+      if (!cluster_) tryRemembered();
+    }));
   }
 
   void tryRemembered() {
     // Not before: a configured address may belong to a new cluster by now.
-    if (cluster_) return;
+    if (cluster_ && cluster_ != memory_.remembered.cluster) return;
     for (auto& address : memory_.remembered.addresses) add(address, memory_.remembered.cluster);
   }
 
@@ -125,7 +136,7 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
       forget(contact);
       KJ_IF_MAYBE(e, failure) contact.error = e->getDescription().cStr();
       auto failed = [](auto& c) { return c.onlyOf || !c.error.empty(); };
-      if (std::all_of(contacts_.begin(), contacts_.end(), failed)) tryRemembered();
+      if (!cluster_ && std::all_of(contacts_.begin(), contacts_.end(), failed)) tryRemembered();
       choose();
       if (lasted) contact.backoff.reset();
       co_await contact.backoff.wait().exclusiveJoin(contact.redial.next());
@@ -144,13 +155,15 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
       auto tried = co_await attempt(kj::mv(sent));
       KJ_IF_MAYBE(failure, tried.failure) {
         if (failure->getType() != kj::Exception::Type::UNIMPLEMENTED || contact.onlyOf) {
-          kj::throwFatalException(unreachable(kj::str(contact.address, ": ", failure->getDescription())));
+          kj::throwFatalException(
+              unreachable(kj::str(contact.address, ": ", failure->getDescription())));
         }
         break;
       }
       auto state = KJ_ASSERT_NONNULL(tried.value).getState();
       if (contact.onlyOf && contact.onlyOf != fromWire(state.getCluster())) {
-        kj::throwFatalException(unreachable(kj::str(contact.address, " belongs to another cluster")));
+        kj::throwFatalException(
+            unreachable(kj::str(contact.address, " belongs to another cluster")));
       }
       known = state.getStamp();
       contact.door = door;
@@ -188,7 +201,11 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
         expectLeader(member.getId(), kj::mv(addresses), contact.rank.second);
       }
     }
-    if (&contact == leader_) keepOnly(known, state.getMembers().size() > 1);
+    if (known.addresses.empty()) {
+      tryRemembered();  // it has never had a peer: it may be from a copy made before the group grew
+    } else if (&contact == leader_) {
+      keepOnly(known, state.getMembers().size() > 1);
+    }
   }
 
   static std::vector<std::string> callable(schema::GroupMember::Reader member) {
@@ -201,7 +218,8 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
     // The connection to it may be from before its machine went down, or its dial may be waiting to be repeated.
     auto redialIfSilent = [this, member, addresses = kj::mv(addresses), term]() {
       for (auto& contact : contacts_) {
-        bool isIt = contact.member == member || std::count(addresses.begin(), addresses.end(), contact.address);
+        bool isIt = contact.member == member ||
+                    std::count(addresses.begin(), addresses.end(), contact.address);
         if (!isIt || (contact.answers && contact.rank.second >= term)) continue;
         contact.backoff.reset();
         hangUp(contact);
@@ -211,11 +229,13 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
     tasks_.add(delay(kLeaderSpeaksMs).then(kj::mv(redialIfSilent)));
   }
 
-  void keepOnly(const KnownGroup& known, bool isGroup) {
+  void keepOnly(KnownGroup known, bool isGroup) {
     contacts_.remove_if([&](auto& contact) {
-      bool listed = std::count(known.addresses.begin(), known.addresses.end(), contact.address) != 0;
+      bool listed =
+          std::count(known.addresses.begin(), known.addresses.end(), contact.address) != 0;
       return contact.onlyOf && !listed && &contact != leader_;
     });
+    if (!isGroup) known.addresses.resize(1);
     bool worthIt = isGroup || !memory_.remembered.addresses.empty();
     if (!worthIt || known == memory_.remembered) return;
     memory_.remembered = known;
@@ -234,7 +254,9 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
 
   Contact* bestAnswering() {
     Contact* best = nullptr;
-    auto merit = [this](Contact& c) { return std::tuple(c.cluster == cluster_, c.serves, c.knowsLeader, c.rank); };
+    auto merit = [this](Contact& c) {
+      return std::tuple(c.cluster == cluster_, c.serves, c.knowsLeader, c.rank);
+    };
     for (auto& contact : contacts_) {
       if (contact.answers && (best == nullptr || merit(contact) > merit(*best))) best = &contact;
     }
@@ -285,6 +307,10 @@ Task<capnp::Capability::Client> LeaderLink::reach(uint64_t electionMs) {
 
 void LeaderLink::disconnect() {
   impl_->disconnect();
+}
+
+bool LeaderLink::knowsGroup() const {
+  return impl_->knowsGroup();
 }
 
 std::string LeaderLink::lastError() const {

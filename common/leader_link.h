@@ -46,6 +46,7 @@ class LeaderLink {
 
   void disconnect();
   // Gives up the connection that connected() returned last, unless it has been replaced already.
+  bool knowsGroup() const;  // the cluster had several members when one of them last listed any
   std::string lastError() const;
   // Why there is no leader, for status pages; empty if there is one.
 

@@ -15,16 +15,18 @@ struct Moment {
   uint64_t term = 0;
   uint64_t name = 0;  // of the term; 0: none was ever told
   uint64_t index = 0;
+  bool inGroup = false;  // as in schema::Moment
   bool operator==(const Moment&) const = default;
 };
 inline Moment fromWire(schema::Moment::Reader r) {
-  return {r.getLeap(), r.getTerm(), r.getName(), r.getIndex()};
+  return {r.getLeap(), r.getTerm(), r.getName(), r.getIndex(), r.getInGroup()};
 }
 inline void toWire(const Moment& m, schema::Moment::Builder b) {
   b.setLeap(m.leap);
   b.setTerm(m.term);
   b.setName(m.name);
   b.setIndex(m.index);
+  b.setInGroup(m.inGroup);
 }
 
 inline constexpr unsigned kLeapBits = 7;

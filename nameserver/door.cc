@@ -14,7 +14,8 @@ Member& memberOf(Doors& doors) {
   auto member = doors.member();
   if (member == nullptr) {
     kj::throwFatalException(KJ_EXCEPTION(
-        DISCONNECTED, "this name server is loading a snapshot or recovering; ask again in a moment"));
+        DISCONNECTED,
+        "this name server is loading a snapshot or recovering; ask again in a moment"));
   }
   return *member;
 }
@@ -36,8 +37,9 @@ class GroupServer final : public schema::Group::Server {
   kj::Promise<void> join(JoinContext context) override {
     auto params = context.getParams();
     if (params.getGroup() != member().replicator().configuration().group) {
-      return tell(context, GroupAnswer{Errno::NO_ENT, "the name servers that lead are another group, "
-                                                      "as after `dfs group recover` or `dfs load`"});
+      return tell(context, GroupAnswer{Errno::NO_ENT,
+                                       "the name servers that lead are another group, "
+                                       "as after `dfs group recover` or `dfs load`"});
     }
     return tell(context, member().manager().join(applicantOf(params), params.getIsNew()));
   }
@@ -53,30 +55,40 @@ class GroupServer final : public schema::Group::Server {
   }
   kj::Promise<void> recover(RecoverContext context) override {
     member();  // throws if there is none
-    return doors_->recover().then([context](const GroupAnswer& answer) mutable { fill(context, answer); });
+    return doors_->recover().then(
+        [context](const GroupAnswer& answer) mutable { fill(context, answer); });
   }
   kj::Promise<void> snapshot(SnapshotContext context) override {
     auto applicant = applicantOf(context.getParams());
     auto id = applicant.member.id;
-    return tell(context, member().manager().admit(kj::mv(applicant))).then([this, context, id]() mutable {
-      auto results = context.getResults();
-      if (results.getErr() == Errno::OK) results.setSnapshot(member().snapshots().open(id));
-    });
+    return tell(context, member().manager().admit(kj::mv(applicant)))
+        .then([this, context, id]() mutable {
+          auto results = context.getResults();
+          if (results.getErr() == Errno::OK) results.setSnapshot(member().snapshots().open(id));
+        });
   }
 
  private:
   Member& member() { return memberOf(*doors_); }
 
   template <typename Params> Applicant applicantOf(Params params) {
-    return {fromWire(params.getMember()), params.getFormat(), caller_};
+    Applicant applicant{fromWire(params.getMember()), params.getFormat(), caller_};
+    auto view = member().queries().view();
+    for (auto& [id, store] : view.nodes) {
+      bool isLocal = caller_ == Origin::ELSEWHERE && store.online && onlyItCalls(store.addresses);
+      if (isLocal) applicant.localStore = store.name;
+    }
+    return applicant;
   }
   template <typename Context> static void fill(Context context, const GroupAnswer& answer) {
     context.getResults().setErr(answer.err);
     context.getResults().setText(answer.text);
   }
-  template <typename Context> kj::Promise<void> tell(Context context, kj::Promise<GroupAnswer> work) {
-    return member().whileOpen(kj::mv(work)).then(
-        [context](const GroupAnswer& answer) mutable { fill(context, answer); });
+  template <typename Context>
+  kj::Promise<void> tell(Context context, kj::Promise<GroupAnswer> work) {
+    return member().whileOpen(kj::mv(work)).then([context](const GroupAnswer& answer) mutable {
+      fill(context, answer);
+    });
   }
 
   static Task<void> answerWatch(Member& member, WatchContext context) {
@@ -123,11 +135,13 @@ class LeaderlessAdmin final : public schema::Admin::Server {
  public:
   explicit LeaderlessAdmin(Doors& doors) : doors_(kj::addRef(doors)) {}
 
-  DispatchCallResult dispatchCall(uint64_t interfaceId, uint16_t methodId,
-                                  capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer> context) override {
+  DispatchCallResult dispatchCall(
+      uint64_t interfaceId, uint16_t methodId,
+      capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer> context) override {
     constexpr uint16_t kStatusMethod = 0;
     if (methodId != kStatusMethod) {
-      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "no name server leads; `dfs status` says why"));
+      kj::throwFatalException(
+          KJ_EXCEPTION(DISCONNECTED, "no name server leads; `dfs status` says why"));
     }
     return schema::Admin::Server::dispatchCall(interfaceId, methodId, context);
   }
@@ -173,7 +187,10 @@ class LeaderlessDoor final : public schema::NameDoor::Server {
 class Door final : public schema::NameDoor::Server {
  public:
   Door(Doors& doors, Origin caller, bool relayed)
-      : doors_(kj::addRef(doors)), connection_(++doors.connections), caller_(caller), relayed_(relayed) {}
+      : doors_(kj::addRef(doors)),
+        connection_(++doors.connections),
+        caller_(caller),
+        relayed_(relayed) {}
   ~Door() noexcept(false) {
     watches_->calls.cancel(KJ_EXCEPTION(DISCONNECTED, "the caller has gone"));
     auto member = doors_->member();
@@ -184,9 +201,9 @@ class Door final : public schema::NameDoor::Server {
  protected:
   kj::Promise<void> nameServer(NameServerContext context) override {
     auto leader = memberOf(*doors_).leader();
-    context.getResults().setNameServer(leader != nullptr
-                                           ? leader->sessions.nameServer(connection_)
-                                           : elsewhere().nameServerRequest().send().getNameServer());
+    context.getResults().setNameServer(
+        leader != nullptr ? leader->sessions.nameServer(connection_)
+                          : elsewhere().nameServerRequest().send().getNameServer());
     return kj::READY_NOW;
   }
   kj::Promise<void> registry(RegistryContext context) override {
@@ -221,9 +238,10 @@ class Door final : public schema::NameDoor::Server {
 
   DoorClient elsewhere() {
     auto& member = memberOf(*doors_);
-    if (member.isAlone()) {
-      kj::throwFatalException(KJ_EXCEPTION(
-          DISCONNECTED, "this name server does not lead yet; after a restore that takes some 10 s"));
+    if (member.isAlone() && !member.mustRecover()) {
+      kj::throwFatalException(
+          KJ_EXCEPTION(DISCONNECTED,
+                       "this name server does not lead yet; after a restore that takes some 10 s"));
     }
     return member.whileOpen<DoorClient>(findLeader(member, thisCap()));
   }
@@ -233,7 +251,8 @@ class Door final : public schema::NameDoor::Server {
     auto& replicator = member.replicator();
     auto& clock = doors_->env.clock;
     auto waitMs = kElectionAwaitedMs - kj::min(kElectionAwaitedMs, replicator.leaderlessMs());
-    for (auto untilMs = clock.bootMs() + waitMs; clock.bootMs() < untilMs && !member.mustRecover();) {
+    for (auto untilMs = clock.bootMs() + waitMs;
+         clock.bootMs() < untilMs && !member.mustRecover();) {
       if (member.leader() != nullptr) co_return kj::mv(self);
       if (!replicator.leading() && relayed_) break;
       auto leader = replicator.configuration().find(replicator.leader());
@@ -243,7 +262,8 @@ class Door final : public schema::NameDoor::Server {
         auto tried = co_await attempt(dial(doors_->env, addresses, kRelayDialMs));
         KJ_IF_MAYBE(connection, tried.value) co_return relay(member, id, kj::mv(*connection));
       }
-      co_await member.changed().exclusiveJoin(clock.timer().afterDelay(kRelayAgainMs * kj::MILLISECONDS));
+      co_await member.changed().exclusiveJoin(
+          clock.timer().afterDelay(kRelayAgainMs * kj::MILLISECONDS));
     }
     co_return kj::heap<LeaderlessDoor>(*doors_);
   }
@@ -257,12 +277,14 @@ class Door final : public schema::NameDoor::Server {
     return door;
   }
 
-  static Task<void> holdWhileItLeads(Member& member, MemberId leader, kj::Own<Connection> connection) {
+  static Task<void> holdWhileItLeads(Member& member, MemberId leader,
+                                     kj::Own<Connection> connection) {
     auto held = kj::mv(connection);
     while (member.replicator().leader() == leader) co_await member.changed();
   }
 
-  static constexpr size_t kRelaysMax = 4;  // a program asks for one service, or for the same one again
+  static constexpr size_t kRelaysMax =
+      4;  // a program asks for one service, or for the same one again
 
   kj::Own<Doors> doors_;
   const uint64_t connection_;

@@ -15,7 +15,8 @@ struct Doors final : public kj::Refcounted {
   explicit Doors(Env& host) : env(host) {}
 
   Env& env;
-  std::function<Member*()> member;  // null while the data on disk is being replaced, and after the end
+  std::function<Member*()>
+      member;  // null while the data on disk is being replaced, and after the end
   std::function<kj::Promise<GroupAnswer>()> recover;
   uint64_t connections = 0;
 

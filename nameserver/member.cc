@@ -15,10 +15,12 @@ ClusterOptions clusterOptionsOf(const NameServerOptions& options, const Takeover
 Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& replicator,
                const NameServerOptions& options, std::function<GroupFacts()> facts)
     : env{replicator.clock(), host.random, host.network, host.disk},
-      cluster(newCluster(env, queries, replicator, clusterOptionsOf(options, replicator.takeover()))),
+      cluster(
+          newCluster(env, queries, replicator, clusterOptionsOf(options, replicator.takeover()))),
       sessions(env, queries, replicator, *cluster, replicator.takeover().lastRightMs),
       backups(env, kv, *cluster, options.backups),
-      admin(env, kv, queries, replicator, *cluster, sessions, backups, {options.id, kj::mv(facts)}) {}
+      admin(env, kv, queries, replicator, *cluster, sessions, backups,
+            {options.id, kj::mv(facts)}) {}
 
 Task<kj::Own<Member>> Member::open(Env& env, const NameServerOptions& options, bool create) {
   auto store = co_await env.disk.openKv("store");
@@ -39,7 +41,7 @@ Member::Member(Env& env, const NameServerOptions& options, kj::Own<Kv> store, bo
       machine_(kv_),
       applier_(machine_),
       queries_(kv_),
-      transport_(env) {}
+      transport_(env, queries_) {}
 
 Member::~Member() noexcept(false) {
   auto gone = KJ_EXCEPTION(DISCONNECTED, "the name server stops");
@@ -52,12 +54,21 @@ void Member::start(MemberInfo self) {
   self_.id = replicator_->self();
   transport_.start(*replicator_, self_.addresses);
   manager_ = kj::heap<GroupManager>(env_, *replicator_, [this]() { return facts(); });
-  follower_ = kj::heap<Follower>(env_, *replicator_, self_, options_.join, options_.log.format);
+  follower_ =
+      kj::heap<Follower>(env_, *replicator_, transport_, self_, options_.join, options_.log.format);
   snapshots_ = kj::heap<SnapshotSources>(env_, kv_, *replicator_);
 }
 
 kj::Promise<void> Member::failed() {
-  return run_.addBranch().exclusiveJoin(replicator_->failed());
+  auto outdated = transport_.outdated().then([]() {
+    KJ_FAIL_REQUIRE(
+        "this name server's data is from before the group that it belongs to; the other members "
+        "have "
+        "newer metadata. Empty its data directory and start it with --join. To use this data "
+        "instead, "
+        "stop all other name servers first");
+  });
+  return run_.addBranch().exclusiveJoin(replicator_->failed()).exclusiveJoin(kj::mv(outdated));
 }
 
 Task<void> Member::stop() {
@@ -75,7 +86,8 @@ Task<void> Member::run() {
     while (!replicator_->leading()) co_await replicator_->nextTerm();
     auto over = replicator_->nextTerm();
     auto led = kj::Promise<void>(lead()).catch_([](kj::Exception&& e) -> kj::Promise<void> {
-      if (e.getType() == kj::Exception::Type::DISCONNECTED) return kj::NEVER_DONE;  // `over` follows
+      if (e.getType() == kj::Exception::Type::DISCONNECTED)
+        return kj::NEVER_DONE;  // `over` follows
       return kj::mv(e);
     });
     co_await led.exclusiveJoin(kj::mv(over));
@@ -94,25 +106,29 @@ Task<void> Member::lead() {
              "the creation of this cluster did not get to its end: empty the data directory and "
              "use --create again");
   auto warning = ignoredReplicasWarning(options_.replicas, KJ_ASSERT_NONNULL(cluster).replicas);
-  if (options_.replicasGiven && !warning.empty()) KJ_LOG(WARNING, "a setting has no effect", warning);
+  if (options_.replicasGiven && !warning.empty())
+    KJ_LOG(WARNING, "a setting has no effect", warning);
   if (queries_.mustLeap()) co_await leapAhead(0);
   for (;;) {
     co_await beginTerm();
     if (!isAlone()) KJ_LOG(INFO, "this name server leads", replicator_->term());
-    leader_ = kj::heap<Leader>(env_, kv_, queries_, *replicator_, options_, [this]() { return facts(); });
+    leader_ =
+        kj::heap<Leader>(env_, kv_, queries_, *replicator_, options_, [this]() { return facts(); });
     changed_.wake();
-    auto failed = leader_->sessions.failed().then([]() -> uint32_t { KJ_UNREACHABLE; });
+    auto failed = leader_->sessions.failed().then([]() -> Moment { KJ_UNREACHABLE; });
     auto seen = co_await leader_->cluster->outrun().exclusiveJoin(kj::mv(failed));
     leader_ = nullptr;
     changed_.wake();
     co_await replicator_->confirm();  // it may merely have been deposed
-    if (!isAlone()) {
-      KJ_LOG(ERROR, "a store or client has seen newer metadata than this group has; `dfs status` says what to do");
+    if (!isAlone() || seen.inGroup) {
+      KJ_LOG(ERROR,
+             "a store or client has seen newer metadata than this group has; `dfs status` says "
+             "what to do");
       mustRecover_ = true;
       changed_.wake();
       co_await leapAllowed_.next();
     }
-    co_await leapAhead(seen);
+    co_await leapAhead(seen.leap);
     mustRecover_ = false;
   }
 }
@@ -165,7 +181,8 @@ Task<void> Member::leapAhead(uint32_t seen) {
          "tree. All sessions end, and it goes on with numbers that were never used",
          leap);
   co_await env_.clock.timer().afterDelay(kSessionPeriodMs * kj::MILLISECONDS);
-  auto proposed = proposeOwn([leap](schema::Command::Do::Builder what) { what.setLeapAhead(leap); });
+  auto proposed =
+      proposeOwn([leap](schema::Command::Do::Builder what) { what.setLeapAhead(leap); });
   auto err = co_await kj::mv(proposed);
   KJ_REQUIRE(
       err == Errno::OK,
@@ -235,7 +252,8 @@ bool Member::ready() {
 
 std::string Member::statusJson() {
   if (leader_.get() != nullptr) return leader_->admin.statusJson();
-  MemberCondition condition{{}, replicator_->leaderlessMs(), ready(), mustRecover_};
+  MemberCondition condition{
+      {}, replicator_->leaderlessMs(), ready(), mustRecover_, replicator_->diverged()};
   KJ_IF_MAYBE(cluster, queries_.cluster()) condition.cluster = cluster->uuid;
   if (follower_.get() != nullptr) condition.refusal = follower_->refusal();
   return memberStatusJson(env_.clock, facts(), condition);

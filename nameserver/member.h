@@ -40,7 +40,7 @@ class Member {
   kj::Promise<void> failed();   // throws when the process must end
   Task<void> stop();            // a clean end; hands leadership over first
 
-  bool isAlone() const;  // the only member
+  bool isAlone() const;                       // the only member
   Leader* leader() { return leader_.get(); }  // null while it does not serve
   Task<void> whenServing();
   kj::Promise<void> changed();  // state() may differ
@@ -49,7 +49,8 @@ class Member {
   void allowLeap() { leapAllowed_.wake(); }
 
   template <typename T> kj::Promise<T> whileOpen(kj::Promise<T> promise) {
-    return calls_.wrap(kj::mv(promise));  // for what waits on behalf of a connection, which may outlive this
+    return calls_.wrap(
+        kj::mv(promise));  // for what waits on behalf of a connection, which may outlive this
   }
   RaftReplicator& replicator() { return *replicator_; }
   KvReader& store() { return kv_; }

@@ -23,7 +23,7 @@ struct NameServerOptions {
   uint32_t keepGraceSec = 3'600;  // how long short-lived files are kept (P2); not 0
   bool create = false;
   // Of the cluster that `create` makes:
-  uint8_t replicas = 0;  // 0: auto
+  uint8_t replicas = 0;        // 0: auto
   bool replicasGiven = false;  // warn if an existing cluster has another count
   uint32_t rootUid = 0;
   uint32_t rootGid = 0;

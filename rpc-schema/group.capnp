@@ -99,11 +99,13 @@ struct RaftPong {
   format @7 :UInt32;
   version @8 :Text;
   heardLeader @9 :Bool;
+  diskFull @10 :Bool;
+  diverged @11 :Bool;
 }
 
 interface RaftPeer {
   # Of one connection, on which calls keep their order.
-  hello @0 (group :UInt64, from :GroupMember, to :UInt64) -> ();
+  hello @0 (group :UInt64, from :GroupMember, to :UInt64, cluster :T.Uuid, leap :UInt32) -> ();
   # The first call; throws unless the receiver is that member of that group. It carries addresses, because the receiver's log may not
   # name the sender yet.
   send @1 (message :RaftMessage) -> ();

@@ -85,6 +85,7 @@ struct Moment {
   term @1 :UInt64;
   name @2 :UInt64;       # of the term: random, so that no other history has it. 0: none was ever told
   index @3 :UInt64;      # of the log: whatever was told with it lies at or below
+  inGroup @4 :Bool;      # when it is told back: the teller knows this cluster as a group of several name servers
 }
 
 struct Credentials {

@@ -170,6 +170,7 @@ Task<bool> NameClient::attachOnce() {
       (fits ? what : "..." + what.substr(what.size() - kWhatBytesMax + 3)).c_str());
   request.setVersion(kSessionVersion);
   toWire(heard_, request.initHeard());
+  request.getHeard().setInGroup(leader_.knowsGroup());
   toWire(cluster_, request.initCluster());
   request.setNames(options_.names);
   uint64_t sentMs = env_.clock.bootMs();

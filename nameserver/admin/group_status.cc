@@ -16,6 +16,7 @@ const char* stateOf(const GroupFacts& facts, const MemberInfo& member) {
   // Followers hear only the leader.
   bool known = facts.leader == 0 || facts.leader == facts.self;
   if (!progress.reachable) return known ? "unreachable" : "unknown";
+  if (progress.pong.diverged) return "diverged";
   if (progress.pong.diskTrouble) return "disk trouble";
   return progress.resyncing ? "resyncing" : "online";
 }
@@ -31,6 +32,21 @@ std::string toleranceText(const GroupFacts& facts) {
          (tolerated == 1 ? "failure" : "failures");
 }
 
+HealthSentence divergence(const std::string& name, uint64_t sinceMs) {
+  return {true,
+          "NAMESERVER_DIVERGED",
+          name +
+              " (name server) has newer metadata than the leader, whose disk was restored from an "
+              "older copy",
+          "it does not follow the leader, and keeps what it has",
+          "",
+          "to keep the newer metadata, stop all other name servers and run `dfs group recover`; to "
+          "give it up, "
+          "empty the data directory of " +
+              name + " and start it with --join",
+          sinceMs};
+}
+
 HealthSentence noQuorum(const GroupFacts& facts, uint64_t sinceMs) {
   std::string unheard;
   size_t heard = 0;
@@ -39,8 +55,8 @@ HealthSentence noQuorum(const GroupFacts& facts, uint64_t sinceMs) {
     heard += facts.of(member).reachable;
     if (!facts.of(member).reachable) unheard += (unheard.empty() ? "" : ", ") + member.name;
   }
-  auto what = "the name servers have no leader: this one reaches " + std::to_string(heard) + " of " +
-              std::to_string(facts.configuration.voters()) + " voters, and " +
+  auto what = "the name servers have no leader: this one reaches " + std::to_string(heard) +
+              " of " + std::to_string(facts.configuration.voters()) + " voters, and " +
               std::to_string(facts.configuration.quorum()) + " are needed";
   if (!unheard.empty()) what += "; unreachable: " + unheard;
   return {true,
@@ -48,7 +64,8 @@ HealthSentence noQuorum(const GroupFacts& facts, uint64_t sinceMs) {
           what,
           "all calls wait; nothing is lost",
           "a leader is elected as soon as a quorum is back",
-          "start the missing name servers, or repair the network or their disks; if a majority is lost for "
+          "start the missing name servers, or repair the network or their disks; if a majority is "
+          "lost for "
           "good, run `dfs group recover`",
           sinceMs};
 }
@@ -59,16 +76,23 @@ std::vector<HealthSentence> ownHealth(uint64_t nowMs, const GroupFacts& facts,
   if (!condition.refusal.empty()) {
     return {{true, "NOT_A_MEMBER", "this name server is not a member: " + condition.refusal,
              "the others serve without it", "",
-             "stop it; to use it again, empty its data directory and start it with --join", sinceMs}};
+             "stop it; to use it again, empty its data directory and start it with --join",
+             sinceMs}};
   }
   if (condition.mustRecover) {
     return {{true, "GROUP_MUST_RECOVER",
              "a store or client has seen newer metadata than this group of name servers has",
              "all calls wait", "",
-             "if other name servers have replaced this group by `dfs group recover`, stop these; if their "
-             "data was restored from older copies, run `dfs group recover` to go on without what came since",
+             "if other name servers have the newer metadata, stop this one, empty its data "
+             "directory and start it with --join; if all were restored from older copies, run `dfs "
+             "group recover` to go on without what came since",
              nowMs}};
   }
+  if (condition.diverged)
+    return {divergence(facts.configuration.find(facts.self) == nullptr
+                           ? "this"
+                           : facts.configuration.find(facts.self)->name,
+                       sinceMs)};
   if (facts.leader == 0) return {noQuorum(facts, sinceMs)};
   if (condition.caughtUp) return {};
   return {{true, "NAMESERVER_RESYNCING", "this name server is catching up", "it cannot serve yet",
@@ -107,7 +131,9 @@ OrderedJson groupJson(const GroupFacts& facts) {
           {"members", facts.configuration.members.size()},
           {"voters", facts.configuration.voters()},
           {"quorum", facts.leader != 0},
-          {"tolerates", facts.leader == facts.self || facts.leader == 0 ? OrderedJson(toleratedOf(facts)) : OrderedJson()},
+          {"tolerates", facts.leader == facts.self || facts.leader == 0
+                            ? OrderedJson(toleratedOf(facts))
+                            : OrderedJson()},
           {"format", facts.format},
           {"formatMax", commonFormat(facts)}};
 }
@@ -116,15 +142,18 @@ void addGroupMetrics(const GroupFacts& facts, MetricsWriter& out) {
   bool leading = facts.leader == facts.self;
   out.gauge("dfs_nameserver_leading", "1 while this server leads", leading);
   out.gauge("dfs_nameserver_has_leader", "1 while this server knows a leader", facts.leader != 0);
-  out.gauge("dfs_nameserver_members", "Name servers of the group", facts.configuration.members.size());
-  out.gauge("dfs_nameserver_voters", "Those that count for the quorum", facts.configuration.voters());
+  out.gauge("dfs_nameserver_members", "Name servers of the group",
+            facts.configuration.members.size());
+  out.gauge("dfs_nameserver_voters", "Those that count for the quorum",
+            facts.configuration.voters());
   auto& own = facts.progress.at(facts.self).pong;
   out.gauge("dfs_nameserver_term", "Term of the log", own.term);
   out.gauge("dfs_nameserver_applied_index", "Last applied entry", own.applied);
   out.gauge("dfs_nameserver_durable_index", "Last entry that the store keeps", own.durable);
   out.gauge("dfs_nameserver_log_bytes", "Bytes of the log", own.logBytes);
   if (!leading) return;
-  out.gauge("dfs_nameserver_failures_tolerated", "Further voters that may fail", toleratedOf(facts));
+  out.gauge("dfs_nameserver_failures_tolerated", "Further voters that may fail",
+            toleratedOf(facts));
   auto perMember = [&](const char* name, const char* help, auto valueOf) {
     for (auto& member : facts.configuration.members) {
       out.gauge(name, help, valueOf(facts.of(member)),
@@ -146,28 +175,34 @@ void addGroupHealth(const GroupFacts& facts, std::vector<HealthSentence>& all) {
     if (progress.reachable) versions.insert(progress.pong.version);
     if (member.id == facts.self) continue;
     if (!progress.reachable) {
-      all.push_back({false, "NAMESERVER_DOWN", member.name + " (name server) is unreachable",
-                     toleranceText(facts),
-                     progress.resyncing ? "it was sent a snapshot, and does not answer while it loads that"
-                                        : "it catches up when it returns",
-                     "start it; if its disk is lost, start it with an empty data directory and --join; if "
-                     "it is gone for good: `dfs group remove " + member.name + "`",
-                     0});
+      all.push_back(
+          {false, "NAMESERVER_DOWN", member.name + " (name server) is unreachable",
+           toleranceText(facts),
+           progress.resyncing ? "it was sent a snapshot, and does not answer while it loads that"
+                              : "it catches up when it returns",
+           "start it; if its disk is lost, start it with an empty data directory and --join; if "
+           "it is gone for good: `dfs group remove " +
+               member.name + "`",
+           0});
+    } else if (progress.pong.diverged) {
+      all.push_back(divergence(member.name, 0));
     } else if (progress.pong.diskTrouble) {
-      all.push_back({false, "NAMESERVER_DISK", member.name + " (name server) has a full or hung disk",
-                     toleranceText(facts), "it does not lead, and catches up when its disk works again",
+      all.push_back({false, "NAMESERVER_DISK",
+                     member.name + " (name server) has a full or hung disk", toleranceText(facts),
+                     "it does not lead, and catches up when its disk works again",
                      "free some space on that disk, or replace it", 0});
     } else if (progress.resyncing) {
       all.push_back({false, "NAMESERVER_RESYNCING",
-                     member.name + " (name server) is resyncing: " + std::to_string(progress.lagEntries) +
-                         " entries remaining",
+                     member.name + " (name server) is resyncing: " +
+                         std::to_string(progress.lagEntries) + " entries remaining",
                      "it cannot lead yet", "", "none needed", 0, true});
     }
   }
   if (members.size() == 2) {
-    all.push_back({false, "NO_FAILOVER", "two name servers cannot fail over by themselves",
-                   "the standby has a copy of the metadata, but all calls wait while the voter is down", "",
-                   "add a third; on a small machine: `dfs join HOST --tie-breaker`", 0, true});
+    all.push_back(
+        {false, "NO_FAILOVER", "two name servers cannot fail over by themselves",
+         "the standby has a copy of the metadata, but all calls wait while the voter is down", "",
+         "add a third; on a small machine: `dfs join HOST --tie-breaker`", 0, true});
   }
   if (members.size() > 1 && (versions.size() > 1 || commonFormat(facts) > facts.format)) {
     all.push_back({false, "UPGRADE_PENDING", "an upgrade of the name servers is not finished",
@@ -189,19 +224,21 @@ OrderedJson healthJson(Clock& clock, const std::vector<HealthSentence>& sentence
   for (auto& s : sentences) {
     critical = critical || s.critical;
     auto& listed = s.notice ? notices : issues;
-    listed.push_back({{"code", s.code},
-                      {"critical", s.critical},
-                      {"what", s.what},
-                      {"effect", s.effect},
-                      {"since", s.sinceSec != 0 ? isoTime(s.sinceSec) : sinceText(clock, s.sinceMs)},
-                      {"doing", s.doing},
-                      {"advice", s.advice}});
+    listed.push_back(
+        {{"code", s.code},
+         {"critical", s.critical},
+         {"what", s.what},
+         {"effect", s.effect},
+         {"since", s.sinceSec != 0 ? isoTime(s.sinceSec) : sinceText(clock, s.sinceMs)},
+         {"doing", s.doing},
+         {"advice", s.advice}});
   }
   auto state = issues.empty() ? "ok" : critical ? "critical" : "warn";
   return {{"state", state}, {"issues", issues}, {"notices", notices}};
 }
 
-std::string memberStatusJson(Clock& clock, const GroupFacts& facts, const MemberCondition& condition) {
+std::string memberStatusJson(Clock& clock, const GroupFacts& facts,
+                             const MemberCondition& condition) {
   OrderedJson status = {{"schema", 1},
                         {"version", versionText()},
                         {"cluster", {{"uuid", toString(condition.cluster).cStr()}}},

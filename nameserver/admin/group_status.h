@@ -14,7 +14,7 @@ nlohmann::ordered_json groupJson(const GroupFacts& facts);
 void addGroupMetrics(const GroupFacts& facts, MetricsWriter& out);
 
 void addGroupHealth(const GroupFacts& facts, std::vector<HealthSentence>& all);
-// As the leader sees it: NAMESERVER_DOWN, NAMESERVER_DISK, and the notices NAMESERVER_RESYNCING, NO_FAILOVER, UPGRADE_PENDING.
+// As the leader sees it: NAMESERVER_DOWN, NAMESERVER_DISK, NAMESERVER_DIVERGED, and the notices NAMESERVER_RESYNCING, NO_FAILOVER, UPGRADE_PENDING.
 
 nlohmann::ordered_json healthJson(Clock& clock, const std::vector<HealthSentence>& sentences);
 std::string sinceText(Clock& clock, uint64_t sinceMs);
@@ -25,9 +25,11 @@ struct MemberCondition {
   uint64_t leaderlessMs = 0;
   bool caughtUp = false;
   bool mustRecover = false;
+  bool diverged = false;     // as in Pong
   std::string refusal = {};  // Follower::refusal()
 };
-std::string memberStatusJson(Clock& clock, const GroupFacts& facts, const MemberCondition& condition);
+std::string memberStatusJson(Clock& clock, const GroupFacts& facts,
+                             const MemberCondition& condition);
 // Its own view, with the keys of the leader's object: NO_QUORUM, NOT_A_MEMBER, GROUP_MUST_RECOVER, NAMESERVER_RESYNCING.
 
 }  // namespace dfs

@@ -263,7 +263,11 @@ std::vector<HealthSentence> Admin::health() {
   addGroupHealth(options_.group(), sentences);
   damage_.amendHealth(sentences);
   auto log = replicator_.status();
-  if (log.full) {
+  if (log.full && log.members > 1) {
+    sentences.push_back({true, "NAMES_FULL", "too few name servers have room on their disks",
+                         "no file can be made", "removals go on",
+                         "free some space on the disks that `dfs group ls` shows as troubled", 0});
+  } else if (log.full) {
     sentences.push_back({true, "NAMES_FULL",
                          "the disk of the name server " + options_.id +
                              " is full: " + std::to_string(log.freeBytes >> 20) + " MiB are free",

@@ -110,8 +110,8 @@ class Cluster {
   // older copy (N6). outrun() resolves, and nobody may be served.
   virtual Moment moment() = 0;
   // To be told.
-  virtual kj::Promise<uint32_t> outrun() = 0;
-  // Once, with the last leap that the witness has seen.
+  virtual kj::Promise<Moment> outrun() = 0;
+  // Once, with what the witness has seen.
   virtual kj::Promise<void> witnessed() = 0;
   // Every daemon that may have seen more has spoken, and has settled what sessions wrote that had
   // ended before this start; or kNodesSettleMs are over (C5).

@@ -29,7 +29,7 @@ class ClusterParts final : public Cluster {
   void viewMayHaveChanged() override { membership_.viewMayHaveChanged(); }
   bool admits(const Moment& heard) override { return witnesses_.admits(heard); }
   Moment moment() override { return state_->moment(); }
-  kj::Promise<uint32_t> outrun() override { return witnesses_.outrun(); }
+  kj::Promise<Moment> outrun() override { return witnesses_.outrun(); }
   kj::Promise<void> witnessed() override {
     return membership_.settled(state_->viewVersion())
         .exclusiveJoin(env_.clock.timer().afterDelay(kNodesSettleMs * kj::MILLISECONDS));

@@ -43,11 +43,6 @@ bool noteReport(Heard& heard, schema::Registration::Report::Reader told) {
   return !heard.unreached.empty() || !before.empty();
 }
 
-bool onlyItCalls(const std::vector<std::string>& addresses) {
-  auto means = [](const std::string& address) { return meansTheCaller(address.c_str()); };
-  return !addresses.empty() && std::all_of(addresses.begin(), addresses.end(), means);
-}
-
 class RegistrationServer final : public schema::Registration::Server {
   // Dropped with the daemon's connection.
  public:

@@ -19,15 +19,15 @@ class Witnesses {
     if (state_.knows(heard)) return true;
     KJ_LOG(WARNING, "somebody has seen what this name server does not know: it was put back from an older copy", heard.leap, heard.term,
            heard.index);
-    if (outrun_.fulfiller->isWaiting()) outrun_.fulfiller->fulfill(kj::cp(heard.leap));
+    if (outrun_.fulfiller->isWaiting()) outrun_.fulfiller->fulfill(kj::cp(heard));
     return false;
   }
-  kj::Promise<uint32_t> outrun() { return kj::mv(outrun_.promise); }
-  // Once. With the last leap that this witness has seen.
+  kj::Promise<Moment> outrun() { return kj::mv(outrun_.promise); }
+  // Once. With what this witness has seen.
 
  private:
   ClusterState& state_;
-  kj::PromiseFulfillerPair<uint32_t> outrun_ = kj::newPromiseAndFulfiller<uint32_t>();
+  kj::PromiseFulfillerPair<Moment> outrun_ = kj::newPromiseAndFulfiller<Moment>();
 };
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #include "nameserver/group/follower.h"
 
+#include "common/leader_link.h"
 #include "common/retry.h"
 #include "common/sentence.h"
 
@@ -24,7 +25,8 @@ bool isTemporary(Errno err) {
 
 }  // namespace
 
-Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo self, uint32_t format) {
+Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo self,
+                     uint32_t format) {
   self.id = 2 + env.random.below(uint64_t(1) << kMemberIdBits);
   LeaderLink leader(env, kj::mv(addresses));
   for (Backoff backoff(env, 100, 2'000);;) {
@@ -33,7 +35,8 @@ Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo se
       KJ_LOG(WARNING, "waiting for a leader in order to join", leader.lastError());
       continue;
     }
-    auto tried = co_await attempt(kj::Promise<Download>(downloadSnapshot(env, leader, self, format)));
+    auto tried = co_await attempt(
+        kj::Promise<Download>(downloadSnapshot(env, KJ_ASSERT_NONNULL(found.value), self, format)));
     KJ_IF_MAYBE(download, tried.value) {
       if (download->answer.err == Errno::OK) break;
       if (!isTemporary(download->answer.err)) refuseJoining(download->answer.text);
@@ -53,10 +56,11 @@ Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo se
   co_await VoteFile::create(env.disk, vote);
 }
 
-Follower::Follower(Env& env, RaftReplicator& replicator, MemberInfo self,
+Follower::Follower(Env& env, RaftReplicator& replicator, RpcTransport& transport, MemberInfo self,
                    std::vector<std::string> joinAddresses, uint32_t format)
     : env_(env),
       replicator_(replicator),
+      transport_(transport),
       self_(kj::mv(self)),
       joinAddresses_(kj::mv(joinAddresses)),
       format_(format),
@@ -108,17 +112,24 @@ Task<void> Follower::announceForever() {
   }
 }
 
+Task<Download> Follower::download() {
+  // From the leader, whether or not it serves yet.
+  auto addresses = textsOf(transport_.addressesOf(replicator_.leader()));
+  auto connection = co_await dial(env_, addresses, kAnnounceAnswerMs);
+  co_return co_await downloadSnapshot(env_, connection->bootstrap(), self_, format_);
+}
+
 Task<LogPosition> Follower::downloadWhenNeeded() {
-  for (Backoff backoff(env_, 200, 10'000);;) {
+  for (Backoff backoff(env_, 200, 5'000);;) {
     co_await replicator_.snapshotNeeded();
     KJ_LOG(INFO, "this name server is behind the leader's log and downloads a snapshot");
-    LeaderLink leader(env_, otherAddresses());
-    auto tried = co_await attempt(kj::Promise<Download>(downloadSnapshot(env_, leader, self_, format_)));
+    auto tried = co_await attempt(kj::Promise<Download>(download()));
     KJ_IF_MAYBE(download, tried.value) {
       auto group = decodeConfiguration(download->position.configuration).group;
       if (group == replicator_.configuration().group) co_return kj::mv(download->position);
     }
-    KJ_IF_MAYBE(failure, tried.failure) KJ_LOG(WARNING, "the download failed", sentenceOf(*failure));
+    KJ_IF_MAYBE(failure, tried.failure)
+      KJ_LOG(WARNING, "the download failed", sentenceOf(*failure));
     co_await discardSnapshot(env_);
     co_await backoff.wait();
   }

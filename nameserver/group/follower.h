@@ -3,17 +3,19 @@
 //
 // Thread: the loop's. Owner: Member. Its tasks end before it does.
 
+#include "nameserver/group/rpc_transport.h"
 #include "nameserver/group/snapshot.h"
 
 namespace dfs {
 
-Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo self, uint32_t format);
+Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo self,
+                     uint32_t format);
 // Makes an empty data directory a new member's: picks an id, and leaves an accepted snapshot and a file of term and vote. Waits for a
 // leader as long as it takes. Throws a sentence if that refuses. A crash leaves a directory in which it can be called again.
 
 class Follower {
  public:
-  Follower(Env& env, RaftReplicator& replicator, MemberInfo self,
+  Follower(Env& env, RaftReplicator& replicator, RpcTransport& transport, MemberInfo self,
            std::vector<std::string> joinAddresses, uint32_t format);
   KJ_DISALLOW_COPY(Follower);
 
@@ -25,11 +27,13 @@ class Follower {
  private:
   Task<void> announceForever();
   Task<GroupAnswer> announce();
+  Task<Download> download();
   bool isListed() const;
   std::vector<std::string> otherAddresses() const;
 
   Env& env_;
   RaftReplicator& replicator_;
+  RpcTransport& transport_;
   const MemberInfo self_;
   const std::vector<std::string> joinAddresses_;
   const uint32_t format_;

@@ -38,11 +38,17 @@ Task<GroupAnswer> GroupManager::inTurn(Step step) {
 }
 
 Task<GroupAnswer> GroupManager::join(Applicant applicant, bool isNew) {
-  return inTurn([this, applicant = kj::mv(applicant), isNew]() { return joinNow(applicant, isNew); });
+  return inTurn(
+      [this, applicant = kj::mv(applicant), isNew]() { return joinNow(applicant, isNew); });
 }
 
 Task<GroupAnswer> GroupManager::admit(Applicant applicant) {
-  return inTurn([this, applicant = kj::mv(applicant)]() { return admitNow(applicant); });
+  // A member waits for nothing: the quorum may need it before anything can be committed or confirmed.
+  bool isMember = replicator_.configuration().find(applicant.member.id) != nullptr;
+  if (isMember && replicator_.configuration().group != 0)
+    co_return replicator_.leading() ? GroupAnswer() : notLeader();
+  auto admitted = inTurn([this, applicant = kj::mv(applicant)]() { return admitNow(applicant); });
+  co_return co_await kj::mv(admitted);
 }
 
 Task<GroupAnswer> GroupManager::remove(MemberId member, bool planOnly) {
@@ -75,7 +81,6 @@ Task<void> GroupManager::raiseFormat(uint32_t format) {
 
 Task<GroupAnswer> GroupManager::admitNow(Applicant applicant) {
   auto facts = facts_();
-  if (facts.configuration.find(applicant.member.id) != nullptr) co_return GroupAnswer();
   auto answer = mayJoin(facts, applicant);
   if (answer.err != Errno::OK) co_return answer;
   if (facts.format < kNameStoreFormatOfGroups) co_await raiseFormat(kNameStoreFormatOfGroups);
@@ -125,7 +130,8 @@ Task<GroupAnswer> GroupManager::leadNow(MemberId id) {
   auto member = *found;
   if (id == facts.self) co_return GroupAnswer{Errno::OK, member.name + " leads"};
   if (!facts.of(member).fit()) {
-    co_return GroupAnswer{Errno::BUSY, member.name + " is unreachable, behind or has trouble with its disk"};
+    co_return GroupAnswer{Errno::BUSY,
+                          member.name + " is unreachable, behind or has trouble with its disk"};
   }
   if (!std::exchange(member.voter, true)) co_await change(facts.configuration.with(member));
   bool done = co_await replicator_.transferTo(id);
@@ -137,13 +143,15 @@ Task<GroupAnswer> GroupManager::finalizeNow(bool planOnly) {
   auto facts = facts_();
   for (auto& member : facts.configuration.members) {
     if (facts.of(member).reachable) continue;
-    co_return GroupAnswer{Errno::BUSY, member.name + " is unreachable, so its version is not known; "
-                                                     "start it, or remove it with `dfs group remove`"};
+    co_return GroupAnswer{Errno::BUSY, member.name +
+                                           " is unreachable, so its version is not known; "
+                                           "start it, or remove it with `dfs group remove`"};
   }
   auto format = commonFormat(facts);
   auto number = std::to_string(format);
   if (format == facts.format) {
-    co_return GroupAnswer{Errno::OK, "the metadata has format " + number + ", the highest that all members read"};
+    co_return GroupAnswer{
+        Errno::OK, "the metadata has format " + number + ", the highest that all members read"};
   }
   if (!planOnly) co_await raiseFormat(format);
   co_return GroupAnswer{Errno::OK, std::string("the metadata ") + (planOnly ? "gets" : "now has") +

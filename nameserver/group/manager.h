@@ -12,8 +12,7 @@ namespace dfs {
 
 class GroupManager {
  public:
-  GroupManager(Env& env, RaftReplicator& replicator,
-               std::function<GroupFacts()> facts);
+  GroupManager(Env& env, RaftReplicator& replicator, std::function<GroupFacts()> facts);
   KJ_DISALLOW_COPY(GroupManager);
 
   // As the methods of schema::Group.

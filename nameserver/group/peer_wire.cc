@@ -85,6 +85,8 @@ void toWire(const Pong& pong, schema::RaftPong::Builder b) {
   b.setDurable(pong.durable);
   b.setLogBytes(pong.logBytes);
   b.setDiskTrouble(pong.diskTrouble);
+  b.setDiskFull(pong.diskFull);
+  b.setDiverged(pong.diverged);
   b.setFormat(pong.format);
   b.setVersion(pong.version);
 }
@@ -92,7 +94,7 @@ void toWire(const Pong& pong, schema::RaftPong::Builder b) {
 Pong fromWire(schema::RaftPong::Reader r) {
   return {r.getTerm(),    r.getQuietMs(), r.getHeardLeader(), fromWire(r.getWallTime()),
           r.getApplied(), r.getDurable(), r.getLogBytes(),    r.getDiskTrouble(),
-          r.getFormat(),  r.getVersion()};
+          r.getFormat(),  r.getVersion(), r.getDiskFull(),    r.getDiverged()};
 }
 
 }  // namespace dfs

@@ -15,11 +15,6 @@ bool standsInPlaceOf(const MemberInfo& newer, const MemberInfo& older) {
   return newer.id != older.id && (newer.name == older.name || sameAddress);
 }
 
-bool isLocalOnly(const MemberInfo& member) {
-  return std::all_of(member.addresses.begin(), member.addresses.end(),
-                     [](auto& address) { return meansTheCaller(address.c_str()); });
-}
-
 bool isWellFormed(const MemberInfo& member) {
   auto isLine = [](const std::string& text) {
     return std::none_of(text.begin(), text.end(), [](unsigned char c) { return c < ' '; });
@@ -37,8 +32,11 @@ Configuration withVote(const Configuration& configuration, MemberInfo member, bo
 const MemberInfo* replacedMember(const GroupFacts& facts) {
   auto& members = facts.configuration.members;
   for (auto older = members.begin(); older != members.end(); ++older) {
-    auto replaces = [&](auto& newer) { return standsInPlaceOf(newer, *older) && facts.of(newer).fit(); };
-    if (!facts.of(*older).reachable && std::any_of(older + 1, members.end(), replaces)) return &*older;
+    auto replaces = [&](auto& newer) {
+      return standsInPlaceOf(newer, *older) && facts.of(newer).fit();
+    };
+    if (!facts.of(*older).reachable && std::any_of(older + 1, members.end(), replaces))
+      return &*older;
   }
   return nullptr;
 }
@@ -82,44 +80,58 @@ GroupAnswer mayJoin(const GroupFacts& facts, const Applicant& applicant) {
   }
   if (applicant.format < std::max(facts.format, kNameStoreFormatOfGroups)) {
     return {Errno::REFUSED, "the cluster's metadata has format " + std::to_string(facts.format) +
-                                ", which " + member.name + " cannot read; install a newer DFS there"};
+                                ", which " + member.name +
+                                " cannot read; install a newer DFS there"};
+  }
+  if (!applicant.localStore.empty() && facts.configuration.find(member.id) == nullptr) {
+    return {Errno::REFUSED,
+            "the store " + applicant.localStore +
+                " announces only an address that other machines cannot call, so it could not "
+                "follow a leader there. Start it with --listen 0.0.0.0:PORT first"};
   }
   auto next = facts.configuration.with(member);
   next.group = UINT64_MAX;
   size_t staying = 0;
   for (auto& one : next.members) {
-    if (applicant.origin == Origin::ELSEWHERE && isLocalOnly(one)) {
-      return {Errno::REFUSED,
-              "the name server " + one.name + " announces only " + one.addresses.at(0) +
-                  ", which other machines cannot call. Start it with --listen 0.0.0.0:PORT, or with "
-                  "--advertise HOST:PORT as others call it"};
+    if (applicant.origin == Origin::ELSEWHERE && onlyItCalls(one.addresses)) {
+      return {
+          Errno::REFUSED,
+          "the name server " + one.name + " announces only " + one.addresses.at(0) +
+              ", which other machines cannot call. Start it with --listen 0.0.0.0:PORT, or with "
+              "--advertise HOST:PORT as others call it"};
     }
     bool replaced = standsInPlaceOf(member, one);
     if (replaced && facts.of(one).reachable) {
-      return {Errno::EXIST, "the name server " + one.name + " at " + one.addresses.at(0) +
-                                " is running under this name or address; choose another --id and --listen"};
+      return {Errno::EXIST,
+              "the name server " + one.name + " at " + one.addresses.at(0) +
+                  " is running under this name or address; choose another --id and --listen"};
     }
     staying += replaced ? 0 : 1;
   }
   if (staying > kGroupMembersMax || encode(next).size() == 0) {
-    return {Errno::REFUSED, "the group is full (" + std::to_string(kGroupMembersMax) +
-                                " members, or very long names); remove one with `dfs group remove`"};
+    return {Errno::REFUSED,
+            "the group is full (" + std::to_string(kGroupMembersMax) +
+                " members, or very long names); remove one with `dfs group remove`"};
   }
   return {};
 }
 
 GroupAnswer mayRemove(const GroupFacts& facts, MemberId id) {
   auto member = facts.configuration.find(id);
-  if (member == nullptr) return {Errno::NO_ENT, "there is no such member; `dfs group ls` lists them"};
+  if (member == nullptr)
+    return {Errno::NO_ENT, "there is no such member; `dfs group ls` lists them"};
   auto rest = facts;
   rest.configuration = facts.configuration.without(id);
   auto& others = rest.configuration.members;
   if (others.empty()) return {Errno::BUSY, member->name + " is the only name server"};
-  bool hasSuccessor = std::any_of(others.begin(), others.end(), [&](auto& m) { return facts.of(m).fit(); });
+  bool hasSuccessor =
+      std::any_of(others.begin(), others.end(), [&](auto& m) { return facts.of(m).fit(); });
   bool hasQuorum = rest.configuration.voters() == 0 || failuresTolerated(rest) >= 0;
   if (!hasQuorum || (id == facts.leader && !hasSuccessor)) {
-    return {Errno::BUSY, "without " + member->name +
-                             " the group would have no quorum; bring back or remove the unreachable members first"};
+    return {
+        Errno::BUSY,
+        "without " + member->name +
+            " the group would have no quorum; bring back or remove the unreachable members first"};
   }
   auto left = others.size();
   return {Errno::OK, "without " + member->name + " the group has " + std::to_string(left) +
@@ -132,7 +144,7 @@ int failuresTolerated(const GroupFacts& facts) {
   int working = 0;
   for (auto& member : facts.configuration.members) {
     auto& progress = facts.of(member);
-    bool works = member.id == facts.leader || (progress.reachable && !progress.pong.diskTrouble);
+    bool works = member.id == facts.leader || (progress.reachable && progress.pong.works());
     working += member.voter && works;
   }
   return working - static_cast<int>(facts.configuration.quorum());

@@ -15,11 +15,13 @@ struct GroupAnswer {
 };
 
 struct GroupFacts {
-  Configuration configuration;  // with this member's record as it is now, also if the log has another
+  Configuration
+      configuration;  // with this member's record as it is now, also if the log has another
   MemberId self = 0;
   MemberId leader = 0;
-  uint32_t format = 0;                          // that is committed
-  std::map<MemberId, MemberProgress> progress;  // of every member; a follower knows only `reachable`
+  uint32_t format = 0;  // that is committed
+  std::map<MemberId, MemberProgress>
+      progress;  // of every member; a follower knows only `reachable`
 
   const MemberProgress& of(const MemberInfo& member) const { return progress.at(member.id); }
 };
@@ -28,6 +30,8 @@ struct Applicant {
   MemberInfo member;
   uint32_t format = 0;  // the highest that it can read
   Origin origin = Origin::HERE;
+  std::string localStore =
+      {};  // one that announces no address at which the applicant could call it
 };
 
 std::optional<Configuration> nextConfiguration(const GroupFacts& facts);

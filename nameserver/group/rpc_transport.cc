@@ -72,6 +72,11 @@ class RpcTransport::Server final : public schema::RaftPeer::Server {
     auto params = context.getParams();
     auto& self = transport();
     auto group = self.configuration_.group;
+    if (params.getGroup() != group && params.getTo() == self.self_.id &&
+        fromWire(params.getCluster()) == self.cluster() &&
+        params.getLeap() >= self.queries_.lastLeap().number) {
+      self.foundOutdated_.fulfiller->fulfill();
+    }
     if (group == 0 || params.getGroup() != group || params.getTo() != self.self_.id) {
       return KJ_EXCEPTION(DISCONNECTED, "another name server answers at this address");
     }
@@ -114,7 +119,7 @@ class RpcTransport::Server final : public schema::RaftPeer::Server {
 
 RpcTransport::Link::Link(Env& env) : backoff(env, 20, 500) {}
 
-RpcTransport::RpcTransport(Env& env) : env_(env) {}
+RpcTransport::RpcTransport(Env& env, Queries& queries) : env_(env), queries_(queries) {}
 
 RpcTransport::~RpcTransport() noexcept(false) {
   handle_->transport = nullptr;
@@ -174,6 +179,8 @@ Task<void> RpcTransport::talk(MemberId member, Link& link) {
   auto hello = peer.helloRequest();
   hello.setGroup(configuration_.group);
   hello.setTo(member);
+  toWire(cluster(), hello.initCluster());
+  hello.setLeap(queries_.lastLeap().number);
   toWire(self_, hello.initFrom());
   co_await withTimeout(env_, kPeerAnswerMs, hello.send().ignoreResult());
   Channel channel(env_, link, kj::mv(peer));
@@ -183,6 +190,16 @@ Task<void> RpcTransport::talk(MemberId member, Link& link) {
 RpcTransport::Channel* RpcTransport::channelTo(MemberId member) {
   auto found = links_.find(member);
   return found == links_.end() ? nullptr : found->second.channel;
+}
+
+Uuid RpcTransport::cluster() {
+  KJ_IF_MAYBE(info, queries_.cluster()) return info->uuid;
+  return {};
+}
+
+std::vector<std::string> RpcTransport::addressesOf(MemberId member) const {
+  auto found = links_.find(member);
+  return found == links_.end() ? std::vector<std::string>() : found->second.addresses;
 }
 
 bool RpcTransport::heardLately(MemberId member) const {

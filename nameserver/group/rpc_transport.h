@@ -9,6 +9,7 @@
 
 #include "common/retry.h"
 #include "common/wire.h"
+#include "nameserver/meta/queries.h"
 #include "nameserver/raft/raft_replicator.h"
 
 #include <kj/refcount.h>
@@ -17,7 +18,7 @@ namespace dfs {
 
 class RpcTransport final : public PeerTransport {
  public:
-  explicit RpcTransport(Env& env);
+  RpcTransport(Env& env, Queries& queries);
   ~RpcTransport() noexcept(false) override;
   KJ_DISALLOW_COPY(RpcTransport);
 
@@ -25,6 +26,10 @@ class RpcTransport final : public PeerTransport {
   // Nothing is sent or received before. REQUIRES: no turn of the loop lies between the receiver's end and this one's.
   schema::RaftPeer::Client newServer();  // for one connection
   bool heardLately(MemberId member) const;
+  std::vector<std::string> addressesOf(MemberId member) const;  // none: unknown
+  kj::Promise<void> outdated() { return outdated_.addBranch(); }
+  // Resolves when a group of this cluster that this member knows nothing of calls it as one of its own: its data was restored from a
+  // copy made before that group began.
 
   void configure(MemberId self, const Configuration& configuration) override;
   void send(PeerMessage message) override;
@@ -50,9 +55,13 @@ class RpcTransport final : public PeerTransport {
   void connect(MemberId member, std::vector<std::string> addresses);
   Task<void> keep(MemberId member, Link& link);
   Task<void> talk(MemberId member, Link& link);
+  Uuid cluster();
   Channel* channelTo(MemberId member);
 
   Env& env_;
+  Queries& queries_;
+  kj::PromiseFulfillerPair<void> foundOutdated_ = kj::newPromiseAndFulfiller<void>();
+  kj::ForkedPromise<void> outdated_ = foundOutdated_.promise.fork();
   RaftReplicator* receiver_ = nullptr;
   MemberInfo self_;
   Configuration configuration_;

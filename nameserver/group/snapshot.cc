@@ -71,8 +71,8 @@ schema::Group::Snapshot::Client SnapshotSources::open(MemberId member) {
   return kj::mv(source);
 }
 
-Task<Download> downloadSnapshot(Env& env, LeaderLink& leader, MemberInfo self, uint32_t format) {
-  auto door = co_await leader.connected();
+Task<Download> downloadSnapshot(Env& env, capnp::Capability::Client door, MemberInfo self,
+                                uint32_t format) {
   auto request = door.castAs<schema::NameDoor>().groupRequest().send().getGroup().snapshotRequest();
   toWire(self, request.initMember());
   request.setFormat(format);

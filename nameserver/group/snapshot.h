@@ -6,7 +6,6 @@
 //
 // Thread: the loop's. The functions throw a sentence if the disk fails or is full.
 
-#include "common/leader_link.h"
 #include "nameserver/backup/dump.h"
 #include "nameserver/group/roles.h"
 
@@ -34,7 +33,8 @@ struct Download {
   GroupAnswer answer;  // of the leader
   LogPosition position = {};
 };
-Task<Download> downloadSnapshot(Env& env, LeaderLink& leader, MemberInfo self, uint32_t format);
+Task<Download> downloadSnapshot(Env& env, capnp::Capability::Client door, MemberInfo self,
+                                uint32_t format);
 // Changes nothing that the member has. Throws DISCONNECTED if the leader goes away.
 
 Task<void> discardSnapshot(Env& env);  // that was downloaded

@@ -4,6 +4,7 @@
 // until the client acknowledges it; what is at or below the acknowledged sequence, and whatever
 // comes from no live session, executes nothing.
 
+#include "common/file_time.h"
 #include "common/limits.h"
 #include "nameserver/meta/holders.h"
 #include "nameserver/meta/operations.h"
@@ -106,6 +107,10 @@ Answer execute(Store& store, schema::Command::Reader command) {
     out.err = err;
   }
   return out;
+}
+
+Key<1> timeKey() {
+  return key(static_cast<uint64_t>(MetaKey::TIME));
 }
 
 Answer refusal(Errno err) {
@@ -221,7 +226,9 @@ void StateMachine::apply(uint64_t index, uint64_t term, schema::Entry::Reader en
   if (index <= appliedIndex_) return;
   meta::Store store(kv_);
   uint32_t number = 0;
+  Time last;
   for (auto command : entry.getCommands()) {
+    last = std::max(last, fromWire(command.getTime()));
     auto result = meta::applyOnce(store, command);
     capnp::word scratch[64] = {};
     capnp::MallocMessageBuilder message(kj::arrayPtr(scratch, 64));
@@ -229,7 +236,17 @@ void StateMachine::apply(uint64_t index, uint64_t term, schema::Entry::Reader en
     meta::toWire(result, outcome);
     answer(number++, outcome.asReader());
   }
+  KJ_IF_MAYBE(cluster, store.cluster()) {
+    if (cluster->raisedFormat != 0) store.put(meta::Table::META, meta::timeKey(), meta::encodeNumber(nanosOf(last)));
+  }
   skip(index, term);
+}
+
+Time StateMachine::lastTime() {
+  KJ_IF_MAYBE(value, meta::Store(kv_).get(meta::Table::META, meta::timeKey())) {
+    return timeOfNanos(meta::decodeNumber(*value));
+  }
+  return {};
 }
 
 void StateMachine::skip(uint64_t index, uint64_t term) {

@@ -60,7 +60,8 @@ enum class MetaKey : uint64_t {
   PAST = 7,
   GRACE = 8,
   BACKUP_EPOCH = 9,  // followed by a chain
-  HOLDERS_COMPLETE = 10
+  HOLDERS_COMPLETE = 10,
+  TIME = 11
 };
 enum class RangeKind : uint64_t { INODES = 0, BLOCKS = 1 };
 

@@ -29,6 +29,7 @@ class StateMachine {
 
   uint64_t appliedIndex() const { return appliedIndex_; }
   uint64_t appliedTerm() const { return appliedTerm_; }
+  Time lastTime();  // of the last command; zero before the format of groups
 
   using Answer = kj::FunctionParam<void(uint32_t command, schema::Outcome::Reader outcome)>;
   void apply(uint64_t index, uint64_t term, schema::Entry::Reader entry, Answer answer);

@@ -2,6 +2,8 @@
 
 #include "common/limits.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
@@ -27,6 +29,17 @@ std::vector<PeerMessage> splitAppend(PeerMessage append) {
     parts.back().entries.push_back(kj::mv(entry));
   }
   return parts;
+}
+
+bool contradicts(const PeerMessage& append, const RaftLog& log, uint64_t commit) {
+  auto differs = [&log, commit](uint64_t index, uint64_t term) {
+    if (index + 1 < log.firstIndex()) return term > log.termBefore();
+    return index <= commit && !log.has(index, term);
+  };
+  auto index = append.fields.index;
+  if (differs(index, append.fields.indexTerm)) return true;
+  return std::any_of(append.entries.begin(), append.entries.end(),
+                     [&](auto& entry) { return differs(++index, entry.term); });
 }
 
 void trimToCommit(PeerMessage& append, const RaftLog& log, uint64_t commit) {

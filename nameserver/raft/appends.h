@@ -11,6 +11,9 @@ namespace dfs {
 std::vector<PeerMessage> splitAppend(PeerMessage append);
 // Into messages that each fit a frame. Guard: a configuration is the first entry of its message, or libraft gives it a wrong index.
 
+bool contradicts(const PeerMessage& append, const RaftLog& log, uint64_t commit);
+// The sender has another entry where this log has a committed one. Raft rules that out, unless disks were restored from older copies.
+
 void trimToCommit(PeerMessage& append, const RaftLog& log, uint64_t commit);
 // Guard: it begins at the follower's commit index at the earliest. libraft would lower that index, or refuse what lies below the cut,
 // which aborts the leader. REQUIRES: the append is not of an earlier term than the follower's.

@@ -29,7 +29,8 @@ MemberInfo fromWire(schema::GroupMember::Reader r);
 void toWire(const MemberInfo& member, schema::GroupMember::Builder b);
 
 struct Configuration {
-  uint64_t group = 0;  // random; members of different groups do not talk. 0: it has never had a peer
+  uint64_t group =
+      0;  // random; members of different groups do not talk. 0: it has never had a peer
   std::vector<MemberInfo> members = {};  // in order of joining
   bool operator==(const Configuration&) const = default;
 

@@ -47,6 +47,10 @@ struct Pong {
   bool diskTrouble = false;  // full, or it does not answer
   uint32_t format = 0;       // the highest that it can read
   std::string version = {};
+  bool diskFull = false;
+  bool diverged = false;  // it has committed entries that this leader lacks, and takes none of its own
+
+  bool works() const { return !diskTrouble && !diverged; }
 };
 
 class PeerTransport {

@@ -26,7 +26,9 @@ int RaftReplicator::stepMessage(PeerMessage& message, RaftCoreUpdate* update) {
   auto& fields = message.fields;
   switch (fields.type) {
     case RAFT_CORE_INSTALL_SNAPSHOT:
-      if (fields.term >= term() && !has(fields.index, fields.indexTerm)) snapshotNeeded_.wake();
+      if (fields.term >= term() && fields.term != divergedTerm_ &&
+          !has(fields.index, fields.indexTerm))
+        snapshotNeeded_.wake();
       return RAFT_CORE_OK;
     case RAFT_CORE_VOTE:
     case RAFT_CORE_VOTE_RESULT:
@@ -42,6 +44,7 @@ int RaftReplicator::stepMessage(PeerMessage& message, RaftCoreUpdate* update) {
     }
     case RAFT_CORE_APPEND:
       if (fields.term < term()) break;
+      if (!follows(message)) return RAFT_CORE_OK;
       trimToCommit(message, *log_, raftCoreCommitIndex(core_));
       if (!trimToRoom(message, *log_)) break;
       noRoomMs_ = nowMs();
@@ -53,10 +56,29 @@ int RaftReplicator::stepMessage(PeerMessage& message, RaftCoreUpdate* update) {
   }
   std::vector<RaftCoreEntry> entries;
   entries.reserve(message.entries.size());
-  for (auto& e : message.entries) entries.push_back({e.term, e.type, e.body.begin(), e.body.size()});
+  for (auto& e : message.entries)
+    entries.push_back({e.term, e.type, e.body.begin(), e.body.size()});
   fields.entries = entries.data();
   fields.entryCount = entries.size();
   return raftCoreReceive(core_, nowMs(), &fields, update);
+}
+
+bool RaftReplicator::follows(const PeerMessage& append) {
+  auto term = append.fields.term;
+  if (term == divergedTerm_) return false;
+  // Within a term an append may be old, and so may the length of the log that it tells.
+  auto commit = raftCoreCommitIndex(core_);
+  bool shorter = term != followedTerm_ && append.senderLastIndex < commit;
+  if (!shorter && !contradicts(append, *log_, commit)) {
+    followedTerm_ = term;
+    return true;
+  }
+  KJ_LOG(ERROR,
+         "the leader lacks metadata that this name server has: its disk was restored from an older "
+         "copy. This one does not follow it; `dfs status` says what to do");
+  divergedTerm_ = term;
+  followedTerm_ = 0;
+  return false;
 }
 
 void RaftReplicator::askForSnapshot(MemberId member, uint64_t index) {
@@ -87,6 +109,8 @@ Task<bool> RaftReplicator::readEntries(PeerMessage& append) {
     LogEntry entry;
     if (auto found = tail_.find(index); found != tail_.end()) {
       entry = {found->second.term, found->second.type, kj::heapArray(found->second.body.asPtr())};
+    } else if (!pings_.report(fields.peer).reachable) {
+      break;  // libraft probes a dead member with the same entries ten times a second
     } else {
       entry = co_await log_->read(index);
     }
@@ -126,7 +150,9 @@ Pong RaftReplicator::answer(const Ping& ping) {
   pong.logBytes = log_->bytes();
   bool hangs = persisting_ > 0 && nowMs() - diskWaitMs_ > kDiskHangsMs;
   bool drops = noRoomMs_ != 0 && nowMs() - noRoomMs_ < kDiskHangsMs;
-  pong.diskTrouble = hangs || drops || status().full;
+  pong.diskFull = diskFull();
+  pong.diskTrouble = hangs || drops || pong.diskFull;
+  pong.diverged = diverged() && !leading();
   pong.format = options_.format;
   pong.version = versionText();
   return pong;

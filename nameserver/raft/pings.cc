@@ -104,7 +104,7 @@ Task<void> Pings::pingForever(MemberId member, Peer& peer) {
       peer.heardMs = nowMs();
       clock_.hear(member, pong->wallTime);
       confirms = pong->term == leadTerm_;
-      if (pong->term < leadTerm_ && !pong->diskTrouble) pauseMs = kPingAgainMs;
+      if (pong->term < leadTerm_ && pong->works()) pauseMs = kPingAgainMs;
     }
     if (confirms) {
       if (!std::exchange(counted, true)) notePredecessor(peer.pong.quietMs, peer.pong.heardLeader);

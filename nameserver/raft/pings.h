@@ -23,7 +23,7 @@ struct Takeover {
 };
 
 struct PeerReport {
-  Pong pong;             // the last
+  Pong pong;              // the last
   uint64_t silentMs = 0;  // since then, or since this member began to ping it
   bool reachable = false;
 };
@@ -35,8 +35,9 @@ class Pings {
   KJ_DISALLOW_COPY(Pings);
 
   // The leader's side.
-  void lead(MemberId self, uint64_t term, const Configuration& configuration);  // again after changes
-  void stopLeading();                                                           // fails the rounds
+  void lead(MemberId self, uint64_t term,
+            const Configuration& configuration);  // again after changes
+  void stopLeading();                             // fails the rounds
   kj::Promise<void> round();
   Takeover takeover() const { return takeover_; }  // REQUIRES: a round of this term has ended
   PeerReport report(MemberId member) const;

@@ -36,8 +36,7 @@ kj::Promise<OutcomeMessage> RaftReplicator::propose(CommandMessage command, Dura
   if (waiting_.size() >= options_.waitingMax) {
     return KJ_EXCEPTION(OVERLOADED, "too many commands wait for the log");
   }
-  // Where another member has room, that one is about to take over.
-  if (needed && belowReserve() && successor() == 0) return refusal(Errno::NO_SPACE);
+  if (needed && quorumLacksRoom()) return refusal(Errno::NO_SPACE);
   auto paf = kj::newPromiseAndFulfiller<OutcomeMessage>();
   waiting_.push_back({kj::mv(command), bytes, needed, when, kj::mv(paf.fulfiller)});
   if (needed) ++roomNeeded_;
@@ -59,6 +58,22 @@ bool RaftReplicator::belowReserve() {
     spaceLow_ = low;
   }
   return spaceLow_ || diskFull_;
+}
+
+bool RaftReplicator::diskFull() {
+  return failure_ == nullptr && (belowReserve() || log_->ballast().insisting());
+}
+
+bool RaftReplicator::quorumLacksRoom() {
+  // Some voter's reserve would be needed for a commit. If only the leader's is, that one is about to hand over.
+  size_t full = 0, roomy = 0;
+  for (auto& member : configuration_.members) {
+    if (!member.voter) continue;
+    bool isSelf = member.id == self();
+    if (!isSelf && !pings_.report(member.id).reachable) continue;
+    ++((isSelf ? diskFull() : pings_.report(member.id).pong.diskFull) ? full : roomy);
+  }
+  return full > 0 && roomy < configuration_.quorum();
 }
 
 bool RaftReplicator::mayBeSyncedLater() {

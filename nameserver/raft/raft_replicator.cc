@@ -137,6 +137,7 @@ RaftReplicator::RaftReplicator(Env& env, Kv& kv, Applier& applier, ReplicatorOpt
       clock_(env.clock),
       pings_(env, transport, clock_, [this]() { return describe(); }) {
   persisted_ = log_->lastIndex();
+  clock_.notBefore(applier.lastTime());
   auto failPaf = kj::newPromiseAndFulfiller<void>();
   failFulfiller_ = kj::mv(failPaf.fulfiller);
   failed_ = failPaf.promise.fork();
@@ -458,7 +459,7 @@ kj::Promise<void> RaftReplicator::failed() {
 }
 
 LogStatus RaftReplicator::status() {
-  bool full = failure_ == nullptr && (belowReserve() || log_->ballast().insisting());
+  bool full = quorumLacksRoom();
   return {raftCoreTerm(core_),
           leading(),
           log_->lastIndex(),

@@ -36,6 +36,7 @@ class Applier {
   virtual void apply(uint64_t index, uint64_t term, schema::Entry::Reader entry,
                      StateMachine::Answer answer) = 0;
   virtual void skip(uint64_t index, uint64_t term) = 0;
+  virtual Time lastTime() { return {}; }  // as StateMachine::lastTime()
 };
 
 class StateMachineApplier final : public Applier {
@@ -47,6 +48,7 @@ class StateMachineApplier final : public Applier {
     machine_.apply(index, term, entry, kj::mv(answer));
   }
   void skip(uint64_t index, uint64_t term) override { machine_.skip(index, term); }
+  Time lastTime() override { return machine_.lastTime(); }
 
  private:
   StateMachine& machine_;
@@ -83,7 +85,7 @@ struct MemberProgress : PeerReport {
   // As the leader sees a member, itself included.
   uint64_t lagEntries = 0;  // committed, and not acknowledged by it
   bool resyncing = false;   // it loads a snapshot, or is far behind
-  bool fit() const { return reachable && !resyncing && !pong.diskTrouble; }
+  bool fit() const { return reachable && !resyncing && pong.works(); }
 };
 
 class RaftReplicator final : public Replicator {
@@ -123,6 +125,7 @@ class RaftReplicator final : public Replicator {
   kj::Promise<void> changed() { return changed_.next(); }                // one of these two, or the term
   Clock& clock() { return clock_; }                                      // the cluster's, while it leads
   uint64_t leaderlessMs() { return leader_ != 0 ? 0 : nowMs() - leaderLostMs_; }
+  bool diverged() const { return divergedTerm_ > followedTerm_; }  // as in Pong
   bool caughtUp();
   LogPosition appliedPosition() const { return log_->positionAt(applied_); }
   uint64_t lastTerm() const { return log_->lastTerm(); }
@@ -192,6 +195,7 @@ class RaftReplicator final : public Replicator {
   int stepConfiguration(Event& event, RaftCoreUpdate* update);
   Task<void> sendMessages(const RaftCoreUpdate* update);
   Task<bool> readEntries(PeerMessage& append);
+  bool follows(const PeerMessage& append);
   void askForSnapshot(MemberId member, uint64_t index);
   void noteConfiguration();
   Ping describe();
@@ -205,6 +209,8 @@ class RaftReplicator final : public Replicator {
   void rejectWaiting(kj::Exception exception);
   void rejectInFlight(kj::Exception exception);
   bool belowReserve();
+  bool diskFull();
+  bool quorumLacksRoom();
   bool mayBeSyncedLater();
   kj::Array<kj::byte> takeBatch(
       kj::Vector<kj::Own<kj::PromiseFulfiller<OutcomeMessage>>>* proposals);
@@ -245,6 +251,8 @@ class RaftReplicator final : public Replicator {
   uint64_t persisting_ = 0;    // writes of entries or of the vote that are under way
   uint64_t diskWaitMs_ = 0;    // since when none of them has ended
   uint64_t noRoomMs_ = 0;      // when it last dropped the leader's entries; 0: never
+  uint64_t followedTerm_ = 0;  // the last whose appends it has taken
+  uint64_t divergedTerm_ = 0;  // the last whose leader lacks entries that are committed here
   bool makingRoom_ = false;
   bool transferring_ = false;
   uint64_t leadTerm_ = 0;      // 0: does not lead

@@ -24,7 +24,8 @@ Holders::Holders(Env& env, Queries& queries, Replicator& replicator, Stamper& st
       stamper_(stamper),
       holds_(kj::mv(holds)),
       active_(queries.holdersComplete()) {
-  for (auto& holder : queries.holders()) records_[keyOf(holder)] = {holder.session, env.clock.bootMs()};
+  for (auto& holder : queries.holders())
+    records_[keyOf(holder)] = {holder.session, env.clock.bootMs()};
 }
 
 Task<void> Holders::run() {
@@ -98,7 +99,8 @@ Task<void> Holders::proposeForever() {
     size_t count = 0;
     auto tried = co_await attempt(replicator_.propose(commandOf(count)));
     KJ_IF_MAYBE(failure, tried.failure) {
-      if (failure->getType() != kj::Exception::Type::OVERLOADED) kj::throwFatalException(kj::mv(*failure));
+      if (failure->getType() != kj::Exception::Type::OVERLOADED)
+        kj::throwFatalException(kj::mv(*failure));
     }
     auto err = Errno::OVERLOADED;
     KJ_IF_MAYBE(outcome, tried.value) err = (*outcome)->getRoot<schema::Outcome>().getErr();
@@ -114,7 +116,8 @@ Task<void> Holders::proposeForever() {
 void Holders::applied(size_t count) {
   for (; count > 0; --count, ++committed_, changes_.pop_front()) {
     auto found = records_.find(keyOf(changes_.front().holder));
-    if (!changes_.front().added && found != records_.end() && found->second.leaving) records_.erase(found);
+    if (!changes_.front().added && found != records_.end() && found->second.leaving)
+      records_.erase(found);
   }
   toComplete_ = toComplete_ && !queries_.holdersComplete();
   std::erase_if(awaited_, [this](auto& one) { return one.second <= committed_; });

@@ -65,9 +65,10 @@ class Holders {
   bool active_;
   bool toComplete_ = false;  // the store does not say yet that its list is complete
   std::map<Key, Record> records_;
-  std::deque<Change> changes_;             // not committed yet
-  uint64_t committed_ = 0;                 // changes so far
-  std::map<SessionId, uint64_t> awaited_;  // the number of its last addition, until that is committed
+  std::deque<Change> changes_;  // not committed yet
+  uint64_t committed_ = 0;      // changes so far
+  std::map<SessionId, uint64_t>
+      awaited_;  // the number of its last addition, until that is committed
   Signal queued_;
   Signal progressed_;
 };

@@ -81,7 +81,7 @@ class FakeCluster final : public Cluster {
   void viewMayHaveChanged() override {}
   bool admits(const Moment& heard) override { return queries_.knows(heard); }
   Moment moment() override { return queries_.moment(); }
-  kj::Promise<uint32_t> outrun() override { return kj::NEVER_DONE; }
+  kj::Promise<Moment> outrun() override { return kj::NEVER_DONE; }
   kj::Promise<void> witnessed() override { return witnesses->wait(); }
   kj::Promise<void> settled(uint64_t) override { return fence->wait(); }
   std::string unsettledBecause(uint64_t) override { return "store1"; }

@@ -178,6 +178,7 @@ Task<bool> Heartbeat::registerAnew() {
                    store_.uncertain().empty());
   req.setVersion(kRegistryVersion);
   toWire(heard_, req.initHeard());
+  req.getHeard().setInGroup(leader_->knowsGroup());
   auto chains = chainsOn(store_);
   auto holds = req.initHolds(static_cast<uint32_t>(chains.size()));
   for (uint32_t i = 0; i < chains.size(); ++i) holds.set(i, static_cast<uint32_t>(chains[i].value));

@@ -27,7 +27,8 @@ Task<void> writeKnownMembers(Env* env, std::vector<std::string> addresses) {
   for (auto& address : addresses) text += address + "\n";
   auto opened = co_await env->disk.open(kKnownMembersFile, OpenMode::CREATE);
   auto err = opened.err();
-  if (err == Errno::OK) err = co_await (*opened)->write(0, kj::arrayPtr(text.data(), text.size()).asBytes());
+  if (err == Errno::OK)
+    err = co_await (*opened)->write(0, kj::arrayPtr(text.data(), text.size()).asBytes());
   if (err == Errno::OK) err = co_await (*opened)->truncate(text.size());
   if (err == Errno::OK) err = co_await (*opened)->sync();
   if (err == Errno::OK) err = co_await env->disk.syncDirectory("");

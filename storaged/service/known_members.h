@@ -13,6 +13,7 @@
 namespace dfs {
 
 Task<std::vector<std::string>> readKnownMembers(Env* env);  // none if there is no such file
-Task<void> writeKnownMembers(Env* env, std::vector<std::string> addresses);  // as far as the disk allows
+Task<void> writeKnownMembers(Env* env,
+                             std::vector<std::string> addresses);  // as far as the disk allows
 
 }  // namespace dfs

@@ -388,6 +388,88 @@ TEST(GroupHistories, N9APowerCutAtAnyStepOfJoiningOrResyncingIsRepairedByTheNext
   }
 }
 
+TEST(GroupHistories, N9AQuorumServesThoughOneOfItsMembersNeedsASnapshotFirst) {
+  GroupHistory c;
+  auto behind = c.follower(), dead = c.follower(1);
+  c.killName(behind);
+  c.churn(1500);
+  c.pass(1500);
+  c.killName(dead);
+  c.pass(2000);
+  c.startName(behind);
+  EXPECT_TRUE(c.servesWithin(10'000));
+}
+
+TEST(GroupHistories, R5WithoutRoomOnAQuorumCreatingFailsAndRemovingGoesOn) {
+  GroupHistory c;
+  c.churn(1);
+  for (uint32_t i : {c.leading(), c.follower()}) {
+    auto& disk = c.machineOf(c.nameMachine(i)).disk;
+    disk.setCapacity(disk.usedBytes() + 1000);
+  }
+  c.pass(2000);
+  EXPECT_EQ(c.get(c.vfs(0).symlink(kRootInode, "more", "t", {})).err(), Errno::NO_SPACE);
+  EXPECT_EQ(c.get(c.vfs(0).unlink(kRootInode, "l1", {})), Errno::OK);
+  EXPECT_TRUE(c.says(c.leading(), "NAMES_FULL"));
+}
+
+TEST(GroupHistories, O4AColdStartWithOneWrongClockOfTwoDoesNotGoBack) {
+  GroupHistory c;
+  auto before = c.get(c.vfs(0).symlink(kRootInode, "before", "t", {}))->ctime;
+  c.pass(10'000);
+  c.killNames();
+  c.machineOf(c.nameMachine(1)).clock.wallOffsetSec = -30 * 86'400;
+  c.startName(0);
+  c.startName(1);
+  EXPECT_GT(c.get(c.vfs(0).symlink(kRootInode, "after", "t", {}))->ctime, before);
+}
+
+TEST(GroupHistories, N6ACopyFromBeforeTheGroupGrewDoesNotTakeTheCluster) {
+  for (bool othersRun : {true, false}) {
+    GroupHistory c(1);
+    auto copy = c.machineOf("names").disk.copy();
+    c.addName();
+    c.addName();
+    c.expectWhole();
+    c.save(0, "new");
+    c.pass(4000);
+    othersRun ? c.killName(0) : c.killNames();
+    c.machineOf("names").disk.putBack(copy);
+    c.expectEnds(othersRun);
+    c.killStore(0);
+    c.startName(0);
+    c.startStore(0);
+    c.pass(30'000);
+    EXPECT_TRUE(othersRun || c.says(0, "GROUP_MUST_RECOVER"));
+    c.expectEnds(true);
+    c.startNames();
+    c.pass(5000);
+    c.expectSaved(1, "new");
+    EXPECT_EQ(c.member(c.leading())->queries().lastLeap().number, 0u);
+  }
+}
+
+TEST(GroupHistories, N2AStandbyDoesNotFollowALeaderThatWasRestoredAndCanBeRecovered) {
+  GroupHistory c(2);
+  auto copy = c.machineOf("names").disk.copy();
+  c.churn(20);
+  c.save(0, "newer");
+  c.pass(500);
+  c.killName(0);
+  for (uint32_t i = 0; i < c.stores(); ++i) c.killStore(i);
+  for (uint32_t i = 0; i < c.clients(); ++i) c.killClient(i);
+  c.machineOf("names").disk.putBack(copy);
+  c.startName(0);
+  c.pass(3000);
+  EXPECT_TRUE(c.says(0, "NAMESERVER_DIVERGED"));
+  EXPECT_TRUE(c.says(1, "NAMESERVER_DIVERGED"));
+  c.loseNameDisk(0);
+  EXPECT_EQ(c.ask(c.recover(1)).err, Errno::OK);
+  c.startAll();
+  ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
+  c.expectSaved(1, "newer");
+}
+
 TEST(GroupHistories, N8MembersAreRemovedDownToOneTheLeaderLast) {
   GroupHistory c;
   c.save(0, "f");
