@@ -63,10 +63,8 @@ kj::Promise<void> Member::failed() {
   auto outdated = transport_.outdated().then([]() {
     KJ_FAIL_REQUIRE(
         "this name server's data is from before the group that it belongs to; the other members "
-        "have "
-        "newer metadata. Empty its data directory and start it with --join. To use this data "
-        "instead, "
-        "stop all other name servers first");
+        "have newer metadata. Empty its data directory and start it with --join. To use this data "
+        "instead, stop all other name servers first");
   });
   return run_.addBranch().exclusiveJoin(replicator_->failed()).exclusiveJoin(kj::mv(outdated));
 }
