@@ -52,7 +52,9 @@ restores() {
 say "a dev cluster"
 up --stores 1 --mounts 1 --replicas 1
 restores "$M1"
-until_true 5 status_has "^clients  1$" || fail "sessions are left"
+mounts=1
+[ -z "${DFS_WATCHED:-}" ] || mounts=2
+until_true 5 status_has "^clients  $mounts$" || fail "sessions are left"
 say "an embedded cluster"
 embed m
 restores m
