@@ -30,6 +30,9 @@ class Sessions::CallCount {
   uint32_t Live::*const count_;
 };
 
+Task<void> afterHoldersCommitted(kj::Promise<void> work, Holders& holders, SessionId session);
+// Whatever an answer gives the session is in the log first (S9). Otherwise it leaves in the same turn, before a session's end cancels it.
+
 template <typename Params, typename Results>
 kj::Promise<void> Sessions::call(
     CallOrigin caller,
@@ -47,13 +50,8 @@ kj::Promise<void> Sessions::call(
     return kj::READY_NOW;
   }
   kj::Promise<void> work = (this->*method)(caller, context);
-  if (!std::is_same_v<Params, schema::Session::RenewParams>) {
-    // Whatever the answer gives it is in the log first (S9).
-    work = work.then([this, id = caller.session]() -> kj::Promise<void> {
-      if (!holders_.pending(id)) return kj::READY_NOW;
-      return holders_.committed(id);
-    });
-  }
+  if (!std::is_same_v<Params, schema::Session::RenewParams>)
+    work = afterHoldersCommitted(kj::mv(work), holders_, caller.session);
   return live->canceler->wrap<void>(work.attach(kj::heap<CallCount>(*this, caller.session, count)));
 }
 

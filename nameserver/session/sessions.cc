@@ -18,6 +18,11 @@ kj::Exception gone(kj::StringPtr why) {
 
 }  // namespace
 
+Task<void> afterHoldersCommitted(kj::Promise<void> work, Holders& holders, SessionId session) {
+  co_await kj::mv(work);
+  if (holders.pending(session)) co_await holders.committed(session);
+}
+
 Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
                    uint64_t predecessorMs)
     : env_(env),
