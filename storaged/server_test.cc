@@ -416,8 +416,9 @@ TEST(Chain, AReturningMemberGetsWhatDiffersAndLosesWhatTheChainNeverHad) {
   w.sim.pass(100);
   EXPECT_EQ(w.bytes(1, 5), "WRONG");
   w.kill(1);
-  w.sim.network.healAll();
   w.setChain({OFFLINE, SERVING});
+  w.sim.pass(100);  // the new epoch comes before what the head had sent
+  w.sim.network.healAll();
   EXPECT_EQ(w.sim.wait(w.write(2, 5, 5, "right")), Errno::OK);
   w.start(1);
   auto appliesBefore = w.stores[1].disk->applies;
