@@ -225,6 +225,7 @@ void Member::state(schema::GroupState::Builder b) {
 
 GroupFacts Member::facts() {
   GroupFacts facts{replicator_->configuration(), self_.id, replicator_->leader(), 0, {}};
+  facts.committed = replicator_->configurationCommitted();
   KJ_IF_MAYBE(cluster, queries_.cluster()) facts.format = cluster->format;
   if (auto listed = facts.configuration.find(self_.id)) {
     auto self = self_;

@@ -22,7 +22,9 @@ const char* stateOf(const GroupFacts& facts, const MemberInfo& member) {
 }
 
 int toleratedOf(const GroupFacts& facts) {
-  return facts.leader == facts.self ? std::max(0, failuresTolerated(facts)) : 0;
+  if (facts.leader != facts.self) return 0;
+  // The others may not know of a new voter until the change is committed.
+  return std::max(0, failuresTolerated(facts) - (facts.committed ? 0 : 1));
 }
 
 std::string toleranceText(const GroupFacts& facts) {

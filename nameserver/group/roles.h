@@ -15,13 +15,12 @@ struct GroupAnswer {
 };
 
 struct GroupFacts {
-  Configuration
-      configuration;  // with this member's record as it is now, also if the log has another
+  Configuration configuration;  // with this member's current record, also if the log has another
   MemberId self = 0;
   MemberId leader = 0;
-  uint32_t format = 0;  // that is committed
-  std::map<MemberId, MemberProgress>
-      progress;  // of every member; a follower knows only `reachable`
+  uint32_t format = 0;                          // that is committed
+  std::map<MemberId, MemberProgress> progress;  // of every member; a follower knows `reachable`
+  bool committed = true;                        // the configuration
 
   const MemberProgress& of(const MemberInfo& member) const { return progress.at(member.id); }
 };

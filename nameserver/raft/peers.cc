@@ -185,6 +185,10 @@ void RaftReplicator::noteConfiguration() {
   changed_.wake();
 }
 
+bool RaftReplicator::configurationCommitted() {
+  return log_->positionAt(log_->lastIndex()).configurationIndex <= raftCoreCommitIndex(core_);
+}
+
 kj::Promise<void> RaftReplicator::reconfigure(const Configuration& next) {
   auto pair = kj::newPromiseAndFulfiller<OutcomeMessage>();
   Event event{Event::RECONFIGURE};

@@ -121,6 +121,7 @@ class RaftReplicator final : public Replicator {
   // The group.
   MemberId self() const { return votes_->vote().server; }
   const Configuration& configuration() const { return configuration_; }  // the latest in the log
+  bool configurationCommitted();
   MemberId leader() const { return leader_; }                            // 0: none is heard
   kj::Promise<void> changed() { return changed_.next(); }                // one of these two, or the term
   Clock& clock() { return clock_; }                                      // the cluster's, while it leads
