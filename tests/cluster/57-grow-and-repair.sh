@@ -41,6 +41,7 @@ on host1 "$(manual '^dfs upgrade status') && $(manual '^dfs upgrade finalize')" 
 say "the quorum is lost, and those left out return"
 crash host2
 crash host4
+becomes host1 "s['group']['leader'] is None"
 on host1 "$(manual '^dfs group recover$') && $(manual '^dfs group recover --yes')" > "$ROOT/said" 2>&1 || fail "$(cat "$ROOT/said")"
 says host2 "$join" 'no longer a member'
 says host4 "$join" 'tolerates the loss of 1'

@@ -419,6 +419,10 @@ TEST(Histories, APowerCutAndThenTheOtherCopysDeathWhileNoChainCouldMoveIsTold) {
   EXPECT_EQ(c.read(1, c.open(1, "synced")), "stays");
   c.startStore(0);
   ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
+  // The power cut may have torn the block or dropped it. A dropped one is lost until it is overwritten (B5).
+  EXPECT_EQ(c.write(0, unsynced.opened.handle, "written again"), Errno::OK);
+  EXPECT_FALSE(c.lossTold(unsynced));
+  EXPECT_EQ(c.read(1, c.open(1, "unsynced")), "written again");
   EXPECT_EQ(c.fsck(), std::vector<std::string>());
 }
 
