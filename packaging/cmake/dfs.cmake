@@ -29,6 +29,9 @@ if(DFS_LLD)
 endif()
 
 add_compile_options(-Wall -Wextra -Wshadow -Wno-unused-parameter -D_FILE_OFFSET_BITS=64 -fno-omit-frame-pointer)
+if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 19)
+  add_compile_options(-Wno-missing-designated-field-initializers) # the other fields are meant to be zero
+endif()
 if(DFS_WARNINGS_AS_ERRORS)
   add_compile_options(-Werror)
 endif()
