@@ -18,7 +18,7 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kSurveyMs = 3'000;     // for one member to answer
-constexpr uint64_t kRecoverMs = 600'000;  // it first saves a copy of the metadata
+constexpr uint64_t kRecoverMs = 600'000;  // it waits out the leases, then reopens the metadata
 
 struct Survivor {
   // A name server that has answered. The connection outlives what came through it.
