@@ -31,6 +31,8 @@ struct SetupRequest {
   bool newStore = false;
   bool noMount = false;
   bool noSystemd = false;
+
+  bool isInit() const { return join.empty(); }
 };
 
 void setUpMachine(const SetupRequest& request);

@@ -1,0 +1,210 @@
+#include "tools/setup/preflight.h"
+
+#include "common/cluster_source.h"
+#include "common/config.h"
+#include "common/launch.h"
+#include "common/mount_note.h"
+#include "tools/dev/command_failure.h"
+#include "tools/setup/checks.h"
+#include "tools/setup/host.h"
+
+#include <filesystem>
+
+namespace dfs {
+namespace {
+
+constexpr uint32_t kDeathNoticedMs = 4'000;
+
+[[noreturn]] void refuseName(const std::string& title) {
+  failCommand(kExitUnsafe, "the cluster has a running " + title +
+                               " already; give this machine another name with --name");
+}
+
+}  // namespace
+
+void refuseForeign(const std::string& what) {
+  failCommand(kExitUnsafe, what +
+                               " belongs to another cluster. Move it away if that one is no "
+                               "longer needed");
+}
+
+void Preflight::checkMachine() {
+  checkPlaces(machine_);
+  if (!request_.isInit()) askGivenHost();
+  if (!request_.noNameServer && (request_.isInit() || nameServer_.hasData())) checkOwnNameServer();
+  for (auto& store : machine_.stores) {
+    checkDaemon(store);
+    if (!store.hasData()) checkNewData(store);
+    if (given_) checkStoreBelongs(store, given_->cluster);
+  }
+  if (machine_.mountPoint.empty()) return;
+  checkMountable(machine_.mountPoint);
+  services_.checkMountPoint(machine_.mountPoint);
+  if (request_.isInit() && !nameServer_.config.exists() && isServedMount(machine_.mountPoint)) {
+    refuseMounted();
+  }
+}
+
+void Preflight::askGivenHost() {
+  given_ = probe_.askCluster(request_.join);
+  auto setUp = [](const Daemon& daemon) { return daemon.config.exists() && daemon.hasData(); };
+  if (given_ || setUp(nameServer_) ||
+      std::any_of(machine_.stores.begin(), machine_.stores.end(), setUp)) {
+    return;
+  }
+  failCommand(kExitUnreachable, "no name server answers at " + joined(request_.join) + " (" +
+                                    probe_.lastError() +
+                                    "). Run `dfs init --open` there first, and open that port "
+                                    "in its firewall");
+}
+
+void Preflight::checkOwnNameServer() {
+  if (!nameServer_.hasData()) {
+    refuseSecondCluster();
+    checkNewData(nameServer_);
+  } else if (!nameServer_.config.exists() && request_.nameData.empty() &&
+             request_.embedded.empty()) {
+    failCommand(kExitUnsafe,
+                nameServer_.data() +
+                    " holds the metadata of a cluster that this machine is not set "
+                    "up for. To use it, name it with --name-data; otherwise move it away");
+  }
+  checkDaemon(nameServer_);
+}
+
+void Preflight::refuseSecondCluster() {
+  if (nameServer_.config.exists()) {
+    failCommand(kExitUnsafe,
+                nameServer_.config.path() + " exists, but " + nameServer_.data() +
+                    " holds no metadata. Is its disk mounted? If the disk is lost, run `dfs "
+                    "join` with another name server, or `dfs load` if there is none. To create "
+                    "a new cluster, remove the files in /etc/dfs first");
+  }
+  std::string sign;
+  ConfigFile store("store", "store");
+  if (store.exists()) sign = store.path();
+  if (!machine_.client.list("nameserver").empty()) sign = machine_.client.path();
+  for (auto& one : machine_.stores) {
+    if (one.hasData()) sign = one.data();
+  }
+  if (sign.empty()) return;
+  failCommand(kExitUnsafe, "this machine belongs to a cluster already (" + sign +
+                               "). `dfs join HOST` starts its part of that one");
+}
+
+void Preflight::checkDaemon(const Daemon& daemon) {
+  services_.checkInstalled(daemon);
+  if (!daemon.config.exists() && daemon.dataInUse()) {
+    failCommand(kExitUnsafe, daemon.data() +
+                                 " is in use by a daemon that /etc/dfs does not describe. Stop "
+                                 "it first; an embedded cluster stops with `dfs umount`");
+  }
+  if (services_.runs(daemon)) return;
+  for (auto& address : daemon.listen()) probe_.checkPortFree(address);
+  auto http = daemon.config.get("http", daemon.isNameServer() ? "127.0.0.1:7480" : "");
+  if (!http.empty()) probe_.checkPortFree(http);
+  if (!daemon.config.exists()) probe_.checkOwnAddress(daemon.listen()[0], daemon.publicAddress());
+}
+
+void Preflight::checkStoreBelongs(const Daemon& store, const Uuid& cluster) {
+  auto its = probe_.identityOfStore(store.data()).cluster;
+  if (its && its != cluster) refuseForeign(store.data());
+  hasOwnData_ = hasOwnData_ || (its && store.config.exists());
+}
+
+void Preflight::checkCluster(bool joins, bool hasNameServer) {
+  hasOwnData_ = hasOwnData_ || hasNameServer;
+  for (auto& store : machine_.stores) checkStoreBelongs(store, cluster_->cluster);
+  checkAddresses(machine_.client);
+  for (auto& store : machine_.stores) checkAddresses(store.config);
+  if (!machine_.mountPoint.empty()) checkMountedCluster();
+  bool adds = joins;
+  if (joins) checkNewMember(hasNameServer);
+  for (auto& store : machine_.stores) {
+    if (store.hasData()) continue;
+    checkNewStore(store);
+    adds = true;
+  }
+  if (request_.isInit() || !(adds || !machine_.client.exists())) return;
+  std::string fault;
+  // One that has just died is listed as online for a moment.
+  auto allReached = [&]() { return (fault = firstUnreachable()).empty() || !cluster_.refresh(); };
+  if (waitUntil(kDeathNoticedMs, allReached)) return;
+  failCommand(kExitUnreachable,
+              "this machine cannot call " + fault +
+                  ". Check the firewall there, and `listen` and `advertise` in its settings");
+}
+
+void Preflight::checkAddresses(const ConfigFile& config) {
+  // Settings whose name servers are all silent are replaced, if something shows that they are this cluster's.
+  auto addresses = config.list("nameserver");
+  if (addresses.empty()) return;
+  auto known = cluster_.memberAddresses();
+  auto isKnown = [&](auto& address) { return std::count(known.begin(), known.end(), address); };
+  if (std::any_of(addresses.begin(), addresses.end(), isKnown)) return;
+  auto other = probe_.askCluster(addresses);
+  if (other ? other->cluster != cluster_->cluster : !hasOwnData_) refuseForeign(config.path());
+  if (!other) outdated_.push_back(config.path());
+}
+
+bool Preflight::isOutdated(const ConfigFile& config) const {
+  return std::count(outdated_.begin(), outdated_.end(), config.path()) > 0;
+}
+
+void Preflight::checkMountedCluster() {
+  if (!isServedMount(machine_.mountPoint)) return;
+  auto note = mountNoteOf(machine_.mountPoint);
+  KJ_IF_MAYBE(found, note) {
+    auto other = probe_.askCluster(found->nameservers);
+    if (other ? other->cluster == cluster_->cluster : machine_.client.exists()) return;
+  }
+  refuseMounted();
+}
+
+void Preflight::checkNewMember(bool leftOut) {
+  if (cluster_->older) {
+    failCommand(kExitFailed,
+                "the cluster's name server is too old to form a group. Upgrade and restart it "
+                "first, or pass --no-nameserver");
+  }
+  auto* namesake = cluster_.memberLike(nameServer_);
+  if (namesake != nullptr && namesake->online) refuseName("name server " + namesake->name);
+  if (leftOut) return;
+  checkNewData(nameServer_);
+  checkDaemon(nameServer_);
+}
+
+void Preflight::checkNewStore(const Daemon& store) {
+  auto named = [&](auto& one) { return one.name == store.name() && !one.lost; };
+  auto* namesake = findListed(cluster_->stores, named);
+  if (namesake != nullptr && namesake->online) refuseName(store.title());
+  bool told = request_.newStore || std::filesystem::exists(store.data() + "/" + kNewStoreWord);
+  auto any = [&](auto& one) { return one.name == store.name(); };
+  if (findListed(cluster_->stores, any) != nullptr && !told) {
+    failCommand(kExitUnsafe, "the cluster knows a " + store.title() + ", but " + store.data() +
+                                 " is empty. Mount its disk and repeat the command; if the disk "
+                                 "is lost, add --new-store");
+  }
+}
+
+std::string Preflight::firstUnreachable() {
+  for (auto* list : {&cluster_->nameServers, &cluster_->stores}) {
+    for (auto& one : *list) {
+      if (!one.online || probe_.canCall(one.addresses)) continue;
+      return (list == &cluster_->stores ? "store " : "name server ") + one.name + " at " +
+             joined(one.addresses) + " (" + probe_.lastError() + ")";
+    }
+  }
+  return "";
+}
+
+void Preflight::refuseMounted() {
+  failCommand(kExitUnsafe,
+              "another cluster is mounted at " + machine_.mountPoint +
+                  ". Run `dfs umount` first, or choose another directory with --mount" +
+                  (request_.isInit() ? ". `dfs init --open --embedded DIR` keeps the files of an "
+                                       "embedded cluster"
+                                     : ""));
+}
+
+}  // namespace dfs

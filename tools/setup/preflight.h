@@ -1,0 +1,59 @@
+#pragma once
+// The checks of a setup that involve daemons or the cluster. They change nothing.
+//
+// Thread: main's; everything here blocks. Owner: setUpMachine(). Each check throws with a sentence that says what to do.
+
+#include "tools/setup/known_cluster.h"
+#include "tools/setup/services.h"
+
+namespace dfs {
+
+class Preflight {
+ public:
+  Preflight(const SetupRequest& request, const Machine& machine, Services& services, Probe& probe,
+            KnownCluster& cluster)
+      : request_(request),
+        machine_(machine),
+        nameServer_(machine.nameServer),
+        services_(services),
+        probe_(probe),
+        cluster_(cluster) {}
+
+  void checkMachine();
+  const std::optional<ClusterReport>& given() const { return given_; }
+  // What the host of `dfs join` told checkMachine(), if it answered.
+
+  // These need the leader's report.
+  void checkCluster(bool joins, bool hasNameServer);
+  // joins: this machine's name server is to join the group. hasNameServer: one runs here, with this cluster's data.
+  void checkMountedCluster();
+  bool isOutdated(const ConfigFile& config) const;
+  // checkCluster() found that the name servers it lists are all gone.
+
+ private:
+  void askGivenHost();
+  void checkOwnNameServer();
+  void refuseSecondCluster();
+  void checkDaemon(const Daemon& daemon);
+  void checkStoreBelongs(const Daemon& store, const Uuid& cluster);
+  void checkAddresses(const ConfigFile& config);
+  void checkNewMember(bool leftOut);
+  void checkNewStore(const Daemon& store);
+  std::string firstUnreachable();
+  [[noreturn]] void refuseMounted();
+
+  const SetupRequest& request_;
+  const Machine& machine_;
+  const Daemon& nameServer_;
+  Services& services_;
+  Probe& probe_;
+  KnownCluster& cluster_;
+
+  std::optional<ClusterReport> given_;
+  std::vector<std::string> outdated_;  // paths of settings
+  bool hasOwnData_ = false;            // of this cluster, and described by /etc/dfs
+};
+
+[[noreturn]] void refuseForeign(const std::string& what);
+
+}  // namespace dfs
