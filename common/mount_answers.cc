@@ -1,6 +1,7 @@
 #include "common/mount_answers.h"
 
 #include "common/mounts.h"
+#include "common/stopwatch.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -25,7 +26,7 @@ Answer answerOf(const std::string& mountpoint, uint32_t limitMs) {
     close_range(3, ~0u, 0);
     _exit(deadBy(mountpoint) == 0 ? 0 : 1);
   }
-  for (uint32_t waited = 0; pid > 0 && waited < limitMs; waited += 5) {
+  for (Stopwatch waited; pid > 0 && waited.ms() < limitMs;) {
     int status;
     if (waitpid(pid, &status, WNOHANG) == pid) {
       return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? Answer::YES : Answer::NO;

@@ -2,6 +2,7 @@
 
 #include "common/launch.h"
 #include "common/replica_setting.h"
+#include "common/stopwatch.h"
 #include "common/whole_file.h"
 
 #include <fcntl.h>
@@ -113,8 +114,7 @@ void letUnusedKeeperStop(const std::string& data) {
   // It looks for its users five times a second. Who unmounts, upgrades and mounts again must not get the old daemons.
   auto turn = openLock(data + "/start.lock");
   KJ_SYSCALL(flock(turn, LOCK_EX));
-  for (uint32_t waited = 0; waited < kStartMsMax && !isFree(data + "/keeper.lock");
-       waited += kLookEveryMs) {
+  for (Stopwatch waited; waited.ms() < kStartMsMax && !isFree(data + "/keeper.lock");) {
     bool used = !isFree(data + "/users.lock") && isFree(data + "/users.lock", LOCK_SH);
     if (used) return;
     usleep(kLookEveryMs * 1000);
@@ -156,7 +156,7 @@ EmbeddedCluster joinEmbedded(const EmbeddedOptions& options) {
   auto failure = run + "/failed";
   auto ready = run + "/ready";
   pid_t keeper = 0;
-  for (uint32_t waited = 0; waited < kStartMsMax; waited += kLookEveryMs) {
+  for (Stopwatch waited; waited.ms() < kStartMsMax;) {
     {
       // One at a time looks and starts, so that what is read below is the word of a keeper that runs.
       auto turn = openLock(data + "/start.lock");

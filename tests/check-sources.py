@@ -61,8 +61,8 @@ WRAPPED = {
 HOST_CALLS = re.compile(
     r'\b(std::random_device|std::rand\b|\brand\(\)|std::chrono::\w+_clock::now|clock_gettime\(|gettimeofday\(|'
     r'\btime\(nullptr\)|\btime\(NULL\))')
-HOST_FILES = ('common/real_', 'common/worker_pool', 'common/lmdb_kv', 'common/launch', 'fuse-client/keeper.cc',
-              'fuse-client/main.cc', 'tools/', 'tests/')
+HOST_FILES = ('common/real_', 'common/worker_pool', 'common/lmdb_kv', 'common/launch', 'common/stopwatch.h',
+              'fuse-client/keeper.cc', 'fuse-client/main.cc', 'tools/', 'tests/')
 
 
 def folder_of(path):

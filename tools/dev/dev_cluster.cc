@@ -7,6 +7,7 @@
 #include "common/name_text.h"
 #include "common/replica_setting.h"
 #include "common/serving.h"
+#include "common/stopwatch.h"
 #include "common/whole_file.h"
 #include "tools/dev/command_failure.h"
 
@@ -202,9 +203,9 @@ void DevCluster::joinNameServers() {
     if (!isJoining(m)) continue;
     std::string id = m["id"];
     if (!runs(m)) launchAny(m);
-    for (uint32_t waited = 0; !hasAdmitted(leaderStatus(), id); waited += 20) {
+    for (Stopwatch waited; !hasAdmitted(leaderStatus(), id);) {
       refuseEnded(m);
-      KJ_REQUIRE(waited < kServeMsMax, "a name server has not joined yet; see its log",
+      KJ_REQUIRE(waited.ms() < kServeMsMax, "a name server has not joined yet; see its log",
                  log(id).c_str());
       usleep(20'000);
     }
@@ -383,7 +384,7 @@ void DevCluster::refuseEnded(const Json& m) {
 }
 
 void DevCluster::awaitServing() {
-  for (uint32_t waited = 0;; waited += 20) {
+  for (Stopwatch waited;;) {
     auto http = leaderHttp();
     auto why = http.empty() ? "no name server leads" : whyNotServing(http);
     if (why.empty()) return;
@@ -392,14 +393,14 @@ void DevCluster::awaitServing() {
         if (!isJoining(m)) refuseEnded(m);
       }
     }
-    KJ_REQUIRE(waited < kServeMsMax, "the cluster does not serve yet", why.c_str());
+    KJ_REQUIRE(waited.ms() < kServeMsMax, "the cluster does not serve yet", why.c_str());
     usleep(20'000);
   }
 }
 
 void DevCluster::awaitStarted(const Json& m) {
   // Until it takes calls: whether it can serve depends on others, too.
-  for (uint32_t waited = 0; waited < kStartMsMax; waited += 20) {
+  for (Stopwatch waited; waited.ms() < kStartMsMax;) {
     refuseEnded(m);
     if (takesConnections(m["address"])) return;
     usleep(20'000);
@@ -410,9 +411,9 @@ void DevCluster::awaitMount(const Json& m) {
   std::string path = m["path"];
   // Asked twice: a dead mount of before may go in between, and then the directory below has answered.
   auto answers = [&path]() { return isMountPoint(path) && answerOf(path, 5000) == Answer::YES && isMountPoint(path); };
-  for (uint32_t waited = 0; !answers(); waited += 20) {
+  for (Stopwatch waited; !answers();) {
     refuseEnded(m);
-    KJ_REQUIRE(waited < kServeMsMax, "a mount does not answer", path.c_str());
+    KJ_REQUIRE(waited.ms() < kServeMsMax, "a mount does not answer", path.c_str());
     usleep(20'000);
   }
 }
@@ -469,7 +470,7 @@ void DevCluster::resume(const std::string& id) {
 void DevCluster::start(const std::string& id, bool anew) {
   auto& m = member(id);
   // One that was just killed needs a moment to end.
-  for (uint32_t waited = 0; runs(m) && waited < kEndMs; waited += 20) usleep(20'000);
+  for (Stopwatch waited; runs(m) && waited.ms() < kEndMs;) usleep(20'000);
   KJ_REQUIRE(!runs(m), "it runs already", id.c_str(), m["pid"].dump().c_str());
   if (anew) {
     allowNewStore(m, id);

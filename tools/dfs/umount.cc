@@ -1,6 +1,7 @@
 #include "common/launch.h"
 #include "common/mount_note.h"
 #include "common/mounts.h"
+#include "common/stopwatch.h"
 #include "tools/dev/command_failure.h"
 #include "tools/dfs/verb.h"
 
@@ -11,6 +12,7 @@
 #include <algorithm>
 #include <cstring>
 #include <iostream>
+#include <utility>
 #include <memory>
 
 namespace dfs {
@@ -38,19 +40,20 @@ bool isStillMounted(const MountLine& mount) {
   auto here = dfsMounts();
   if (std::any_of(here.begin(), here.end(), same)) return true;
   // Or in a container. But the kernel takes a moment to end one that a program has just left.
-  for (uint32_t waited = 0; waited < kLeftMs && isMountedAnywhere(mount); waited += kLookEveryMs) usleep(kLookEveryMs * 1000);
+  for (Stopwatch waited; waited.ms() < kLeftMs && isMountedAnywhere(mount);) usleep(kLookEveryMs * 1000);
   return isMountedAnywhere(mount);
 }
 
 int awaitEnd(const OpenMountNote& note, const ProcessId& process, bool lazy) {
   // The mount's process publishes what is left and ends its session: then nothing waits for it at the next start.
-  for (uint32_t waited = 0; isAlive(process); waited += kLookEveryMs) {
-    if (waited == kSayMs) {
+  bool said = false;
+  for (Stopwatch waited; isAlive(process);) {
+    if (waited.ms() >= kSayMs && !std::exchange(said, true)) {
       std::cerr << "dfs: unmounted; its process " << process.pid
                 << " still saves what was written, and goes on if you interrupt this" << std::endl;
       if (lazy) return kExitOk;
     }
-    if (waited > kEndMs) {
+    if (waited.ms() > kEndMs) {
       std::cerr << "dfs: unmounted, but its process " << process.pid
                 << " has not ended; its log says what it waits for\n";
       return kExitTimeout;

@@ -2,6 +2,7 @@
 
 #include "common/config.h"
 #include "common/process.h"
+#include "common/stopwatch.h"
 #include "common/whole_file.h"
 #include "tools/dev/command_failure.h"
 #include "tools/setup/host.h"
@@ -10,7 +11,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <chrono>
 #include <filesystem>
 
 namespace dfs {
@@ -80,11 +80,10 @@ void throwIfInterrupted() {
 
 bool waitUntil(uint32_t limitMs, const std::function<bool()>& condition) {
   constexpr uint32_t kPollUs = 100'000;
-  auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(limitMs);
-  for (;;) {
+  for (Stopwatch waited;;) {
     throwIfInterrupted();
     if (condition()) return true;
-    if (std::chrono::steady_clock::now() >= end) return false;
+    if (waited.ms() >= limitMs) return false;
     usleep(kPollUs);
   }
 }
