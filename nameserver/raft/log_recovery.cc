@@ -7,6 +7,7 @@
 // before it has changed anything. (A whole record behind a torn one is no evidence by itself: both
 // may have waited for one sync, and a disk keeps what it likes of that.)
 
+#include "common/file_write.h"
 #include "nameserver/raft/log_names.h"
 #include "nameserver/raft/raft_log.h"
 
@@ -114,8 +115,7 @@ struct RaftLog::Scan {
       auto sector = bytes.slice(at, at + kSectorBytes);
       auto state = sectorState(sector, number, at);
       if (state == SectorState::BAD) damaged(at, "a sector's sum is wrong", appliedIndex);
-      bool zeros = std::all_of(sector.begin(), sector.end(), [](kj::byte b) { return b == 0; });
-      if (!zeros) tailBytes = at + kSectorBytes - from;
+      if (!allZero(sector)) tailBytes = at + kSectorBytes - from;
       if (state == SectorState::ABSENT) continue;
       uint32_t magic;
       memcpy(&magic, sector.begin(), sizeof magic);

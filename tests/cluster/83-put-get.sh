@@ -13,7 +13,7 @@ head -c 20000003 /dev/urandom > big
 printf 'small' > small
 : > empty
 truncate -s 20M sparse
-printf 'x' | dd of=sparse bs=1 seek=9000000 conv=notrunc status=none
+for at in 3000000 4200000 9000000 9400000 13000000; do printf 'x' | dd of=sparse bs=1 seek=$at conv=notrunc status=none; done
 chmod 640 small
 touch -d '2020-02-02 02:02:02.123456789' small
 mkdir "$M1/d"
@@ -34,7 +34,7 @@ for f in big small empty sparse; do
   "$DFS" get "$ns:/d/$f" "got-$f"
   cmp $f "got-$f"
 done
-[ "$(stat -c %b got-sparse)" -lt 20000 ] || fail "holes are filled on the way back"
+[ "$(stat -c %b got-sparse)" -lt 200 ] || fail "holes are filled on the way back"
 "$DFS" put - "$M1/d/stream" < <(cat big; sleep 0.3; cat small)
 "$DFS" get "$M1/d/stream" - | cmp - <(cat big small)
 echo other > small2
@@ -159,6 +159,20 @@ before=$(stat -c %i "$M1/d/huge")
 "$DFS" put --resume huge "$ns:/d/huge"
 [ "$(stat -c %i "$M1/d/huge")" = "$before" ] || fail "copied again what was there"
 clean .
+
+say "a write that was under way is resent, also if a long hole follows it"
+echo first > gapped
+dd if=huge of=gapped bs=1M seek=200 conv=notrunc status=none
+"$DFS" put --resume gapped "$ns:/d/gapped" & p=$!
+until_true 20 eval '[ -n "$(find "$M1/d" -name "*.dfs-part" -size +202M)" ]' || true
+kill -9 $p 2> /dev/null || fail "it was over too soon to be interrupted"
+wait $p 2> /dev/null || true
+part=$(find "$M1/d" -name "*.dfs-part")
+truncate -s 201M "$part"
+fallocate --punch-hole --length 4096 "$part"
+"$DFS" put --resume gapped "$ns:/d/gapped"
+cmp gapped "$M1/d/gapped"
+rm gapped "$M1/d/gapped"
 
 say "a store dies meanwhile"
 "$DFS" put huge "$ns:/d/again" & p=$!

@@ -1,6 +1,7 @@
 #include "tools/rescue/tree_writer.h"
 
 #include "common/config.h"
+#include "common/file_write.h"
 #include "common/name_text.h"
 #include "tools/dev/command_failure.h"
 #include "tools/rescue/changed_files.h"
@@ -150,19 +151,8 @@ void TreeWriter::writeFile(const Entry& entry, const InodeAttr& attr) {
 }
 
 void TreeWriter::writeBytes(int file, uint64_t offset, const std::vector<kj::byte>& bytes) {
-  // Units of zeros become holes.
-  auto endOf = [&](size_t unit) { return std::min<size_t>(unit + kUnitBytes, bytes.size()); };
-  auto zeros = [&](size_t unit) {
-    return std::all_of(bytes.data() + unit, bytes.data() + endOf(unit),
-                       [](kj::byte b) { return b == 0; });
-  };
-  for (size_t from = 0; from < bytes.size(); from += kUnitBytes) {
-    auto to = from;
-    while (to < bytes.size() && !zeros(to)) to = endOf(to);
-    while (from < to)
-      from += must(static_cast<int>(
-          pwrite(file, bytes.data() + from, to - from, static_cast<off_t>(offset + from))));
-  }
+  errno = writeSparse(file, kj::arrayPtr(bytes.data(), bytes.size()), offset);
+  must(errno == 0 ? 0 : -1);
   done_.bytes += bytes.size();
 }
 

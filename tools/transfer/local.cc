@@ -1,6 +1,7 @@
 #include "tools/transfer/local.h"
 
 #include "common/config.h"
+#include "common/file_write.h"
 #include "common/limits.h"
 #include "common/whole_file.h"
 #include "common/xattr.h"
@@ -58,7 +59,7 @@ Got readExactly(int fd, kj::ArrayPtr<kj::byte> into, uint64_t offset) {
 }
 
 Got readFile(int fd, kj::ArrayPtr<kj::byte> into, uint64_t offset) {
-  // From the next byte that is no hole, to the end of its piece.
+  // From the next byte that is no hole, to the next hole or the end of its piece.
   auto data = lseek(fd, static_cast<off_t>(offset), SEEK_DATA);
   if (data >= 0) offset = std::max(offset, static_cast<uint64_t>(data) / kUnitBytes * kUnitBytes);
   if (data < 0 && errno == ENXIO) {
@@ -67,29 +68,24 @@ Got readFile(int fd, kj::ArrayPtr<kj::byte> into, uint64_t offset) {
     return {std::max(offset, static_cast<uint64_t>(st.st_size)), 0, 0, false};
   }
   size_t wanted = std::min<size_t>(into.size(), kWriteBytesMax - offset % kWriteBytesMax);
+  auto hole = data < 0 ? data : lseek(fd, data, SEEK_HOLE);
+  if (hole > data) {
+    auto end = (static_cast<uint64_t>(hole) + kUnitBytes - 1) / kUnitBytes * kUnitBytes;
+    wanted = std::min<uint64_t>(wanted, end - offset);
+  }
   return readExactly(fd, into.slice(0, wanted), offset);
 }
 
-bool allZero(kj::ArrayPtr<const kj::byte> bytes) {
-  return bytes.size() == 0 ||
-         (bytes[0] == 0 && memcmp(bytes.begin(), bytes.begin() + 1, bytes.size() - 1) == 0);
-}
-
-int writeAll(int fd, kj::ArrayPtr<const kj::byte> bytes, kj::Maybe<uint64_t> offset) {
-  // 0 or the errno.
-  size_t done = 0;
-  while (done < bytes.size()) {
-    ssize_t n;
-    KJ_IF_MAYBE(at, offset) {
-      n = pwrite(fd, bytes.begin() + done, bytes.size() - done, static_cast<off_t>(*at + done));
-    } else {
-      n = ::write(fd, bytes.begin() + done, bytes.size() - done);
-    }
-    if (n < 0 && errno == EINTR) continue;
-    if (n < 0) return errno;
-    done += static_cast<size_t>(n);
+uint64_t dataBytesIn(int fd, uint64_t from, uint64_t to) {
+  // Too few if the file system cannot tell.
+  uint64_t bytes = 0;
+  for (auto at = static_cast<off_t>(from); at < static_cast<off_t>(to);) {
+    auto data = lseek(fd, at, SEEK_DATA);
+    at = data < 0 ? data : std::min(lseek(fd, data, SEEK_HOLE), static_cast<off_t>(to));
+    if (at <= data) break;
+    bytes += static_cast<uint64_t>(at - data);
   }
-  return 0;
+  return bytes;
 }
 
 }  // namespace
@@ -132,14 +128,21 @@ bool LocalSource::changed() const {
          (differ(now.st_ctim, st_.st_ctim) && now.st_nlink == st_.st_nlink);
 }
 
-Task<kj::Array<kj::byte>> LocalSource::read(uint64_t offset, size_t bytes) {
-  auto buffer = kj::heapArray<kj::byte>(bytes);
+void LocalSource::seek(uint64_t offset) {
+  at_ = offset;
+  atEnd_ = false;
+}
+
+Task<uint64_t> LocalSource::startOfLastData(uint64_t end, uint64_t bytes) {
   int fd = file_;
-  auto into = buffer.asPtr();
-  auto got = co_await pool_.run([=]() { return readExactly(fd, into, offset); });
-  if (got.reason != 0) failWith(path_, got.reason);
-  if (got.bytes < bytes) buffer = kj::heapArray(buffer.slice(0, got.bytes).asConst());
-  co_return kj::mv(buffer);
+  auto start = co_await pool_.run([=]() {
+    // Holes can only be searched forwards, so the range is widened until it has enough data.
+    for (uint64_t range = bytes; range < end; range *= 2) {
+      if (dataBytesIn(fd, end - range, end) >= bytes) return end - range;
+    }
+    return uint64_t{0};
+  });
+  co_return start;
 }
 
 Task<Chunk> LocalSource::next(const bool& stop) {
@@ -210,13 +213,8 @@ Task<void> LocalTarget::write(uint64_t offset, kj::Array<kj::byte> bytes) {
   int fd = file_;
   bool stream = temporary_.empty();
   auto data = bytes.asPtr().asConst();
-  auto reason = co_await pool_.run([=]() {
-    kj::Maybe<uint64_t> at;
-    if (!stream) at = offset;
-    // Where nothing lies yet; finish() gives it its size.
-    if (!stream && data.size() % kUnitBytes == 0 && allZero(data)) return 0;
-    return writeAll(fd, data, at);
-  });
+  auto reason = co_await pool_.run(
+      [=]() { return stream ? writeAll(fd, data, nullptr) : writeSparse(fd, data, offset); });
   if (reason != 0) fail(reason);
 }
 

@@ -32,9 +32,9 @@ class LocalSource {
   // In order; at most kWriteBytesMax, and none goes past a multiple of that. What a file has as holes is
   // left out. May be called again before it resolves. `stop`: set when no more is wanted, for a stream
   // may have nothing for long; then it is the end.
-  Task<kj::Array<kj::byte>> read(uint64_t offset, size_t bytes);
-  // Of a file, holes as zeros; less only at its end.
-  void seek(uint64_t offset) { at_ = offset; }  // REQUIRES: a file; a multiple of kWriteBytesMax
+  void seek(uint64_t offset);  // REQUIRES: a file; a multiple of kWriteBytesMax
+  Task<uint64_t> startOfLastData(uint64_t end, uint64_t bytes);
+  // Of a file: where the last `bytes` before `end` begin if holes do not count. 0 if there are fewer.
 
   bool isFile() const { return S_ISREG(st_.st_mode); }
   const struct stat& info() const { return st_; }

@@ -20,7 +20,7 @@ namespace {
 
 constexpr uint64_t kCheckedBytes = 64u << 20;
 // Of what an interrupted run has sent its end is compared: there it may have holes, where writes were
-// under way. More than a client ever has under way.
+// under way. More than a client ever has under way; the source's holes do not count.
 static_assert(kCheckedBytes > kEarlyBytesMax + uint64_t(kPieces) * kWriteBytesMax);
 
 Time timeOf(const timespec& t) {
@@ -130,18 +130,19 @@ Task<OpenFile> Put::openPart(HeldInode directory, std::string part, uint32_t mod
 Task<uint64_t> Put::alreadySent(Sending& sending, uint64_t size) {
   // How much of it is right: all but its end by the part's name, the end by its bytes.
   if (size > static_cast<uint64_t>(sending.source.info().st_size)) co_return 0;
-  uint64_t at = size > kCheckedBytes ? size - kCheckedBytes : 0;
-  at -= at % kWriteBytesMax;
-  for (bool same = true; same && at < size;) {
-    auto bytes = static_cast<uint32_t>(kj::min(size - at, uint64_t(kWriteBytesMax)));
-    auto here = co_await sending.source.read(at, bytes);
+  auto start = co_await sending.source.startOfLastData(size, kCheckedBytes);
+  sending.source.seek(start - start % kWriteBytesMax);
+  for (;;) {
+    auto here = co_await sending.source.next(sending.stop);
+    auto at = kj::min(here.offset, size);
+    auto bytes = static_cast<uint32_t>(kj::min(size - at, here.bytes.size()));
+    if (bytes == 0) co_return at - at % kWriteBytesMax;
     auto there = co_await remote_.answered(sending.file.read(at, bytes));
     if (!there.ok()) failErrno(sending.path, there.err());
-    same = here.size() == bytes && there->size() == bytes &&
-           memcmp(here.begin(), there->begin(), bytes) == 0;
-    if (same) at += bytes;
+    if (there->size() != bytes || memcmp(here.bytes.begin(), there->begin(), bytes) != 0) {
+      co_return at - at % kWriteBytesMax;
+    }
   }
-  co_return at - at % kWriteBytesMax;
 }
 
 Task<void> Put::send(Sending& sending) {
