@@ -2,7 +2,7 @@
 
 #include "common/checksum.h"
 #include "common/limits.h"
-#include "storaged/block/disk_block_store.h"
+#include "tests/sim/cluster_check.h"
 
 #include <rpc-schema/cluster.capnp.h>
 #include <rpc-schema/storage.capnp.h>
@@ -10,7 +10,6 @@
 namespace dfs {
 namespace {
 constexpr uint64_t kSliceMs = 20;
-constexpr uint32_t kBlocksPerCall = 1000;
 }  // namespace
 
 SimCluster::SimCluster(uint64_t seed, SimShape shape)
@@ -479,18 +478,6 @@ static size_t blocksWithLostUnits(BlockStore& store) {
   return count;
 }
 
-static bool lacksOnlyLostUnits(SimCluster& cluster, BlockStore& store, BlockId block,
-                               uint32_t length) {
-  // Unsynced writes that a power cut took stay marked as lost (B5). Every other unit must read.
-  auto sums = store.sums(block, 0, (length + kUnitBytes - 1) / kUnitBytes);
-  for (uint32_t unit = 0; unit < sums.size(); ++unit) {
-    if (sums[unit] == kLostSum) continue;
-    auto read = store.read(block, unit * kUnitBytes, 1).then([](auto got) { return got.err(); });
-    if (cluster.within<Errno>(10'000, kj::mv(read)).orDefault(Errno::IO) != Errno::OK) return false;
-  }
-  return std::find(sums.begin(), sums.end(), kLostSum) != sums.end();
-}
-
 std::string SimCluster::trouble() {
   if (auto why = groupTrouble(); !why.empty()) return why;
   for (auto& c : clients_) {
@@ -530,114 +517,8 @@ bool SimCluster::waitHealthy(uint64_t ms) {
   return true;
 }
 
-Task<void> SimCluster::askCheck(std::vector<std::string>& problems) {
-  auto connection = co_await dialTo();
-  auto door = connection->bootstrap().castAs<schema::NameDoor>();
-  auto admin = door.adminRequest().send().getAdmin();
-  auto settled = co_await admin.settleRequest().send();
-  if (settled.getErr() != Errno::OK) problems.push_back("settle is refused");
-  std::string cursor;
-  do {
-    auto request = admin.checkRequest();
-    request.setCursor(Bytes(reinterpret_cast<const kj::byte*>(cursor.data()), cursor.size()));
-    auto answer = co_await request.send();
-    for (auto p : answer.getProblems()) problems.push_back(p.getText().cStr());
-    auto next = answer.getNext();
-    cursor = std::string(reinterpret_cast<const char*>(next.begin()), next.size());
-  } while (!cursor.empty());
-}
-
-Task<void> SimCluster::askNamed(std::map<uint64_t, schema::Admin::Use>& named) {
-  auto connection = co_await dialTo();
-  auto door = connection->bootstrap().castAs<schema::NameDoor>();
-  auto admin = door.adminRequest().send().getAdmin();
-  for (uint64_t above = 0;;) {
-    auto request = admin.namedBlocksRequest();
-    request.setAbove(above);
-    request.setBlocksMax(kBlocksPerCall);
-    auto answer = co_await request.send();
-    for (auto b : answer.getBlocks()) {
-      above = b.getBlock();
-      auto& use = named.emplace(b.getBlock(), b.getUse()).first->second;
-      if (b.getUse() == schema::Admin::Use::ROW) use = b.getUse();
-    }
-    if (answer.getAtEnd()) break;
-  }
-}
-
 std::vector<std::string> SimCluster::fsck() {
-  std::vector<std::string> problems;
-  if (!done(60'000, askCheck(problems))) problems.push_back("the check does not end");
-  std::map<uint64_t, schema::Admin::Use> named;
-  if (!done(60'000, askNamed(named))) problems.push_back("namedBlocks does not end");
-  auto v = KJ_REQUIRE_NONNULL(view(), "no view");
-  std::map<NodeId, uint32_t> storeOf;
-  for (auto& [id, node] : v.nodes) {
-    for (uint32_t i = 0; i < shape_.stores; ++i) {
-      if (node.name == storeName(i) && storeRuns(i)) storeOf[id] = i;
-    }
-  }
-  std::set<uint64_t> lying;
-  for (uint32_t i = 0; i < shape_.stores; ++i) {
-    if (!storeRuns(i)) continue;
-    auto& blocks = kj::downcast<block::DiskBlockStore>(store(i).store());
-    ChainBytes held;
-    for (auto block : blocks.list(BlockId(), UINT32_MAX)) {
-      lying.insert(block.value);
-      if (auto bytes = blocks.storedBytes(block)) held[block.chain()] += bytes;
-    }
-    if (KJ_ASSERT_NONNULL(blocks.held()) != held)
-      problems.push_back(storeName(i) + " has miscounted what it holds");
-  }
-  for (auto& [block, use] : named) {
-    if (use == schema::Admin::Use::ROW && lying.count(block) == 0) {
-      problems.push_back("a row names a block that lies nowhere: " + std::to_string(block));
-    }
-  }
-  for (auto value : lying) {
-    BlockId block(value);
-    auto use = named.find(value);
-    // What is being deleted goes from one member after the other.
-    bool kept = use != named.end() && use->second != schema::Admin::Use::RECLAIM;
-    if (use == named.end()) {
-      problems.push_back("nobody names block " + std::to_string(value));
-    }
-    auto* chain = v.chain(block.chain());
-    if (chain == nullptr) {
-      problems.push_back("block without a chain: " + std::to_string(value));
-      continue;
-    }
-    for (auto& [id, i] : storeOf) {
-      bool stray = chain->stateOf(id) == nullptr && store(i).store().find(block) != nullptr;
-      if (stray)
-        problems.push_back("block " + std::to_string(value) + " is left on " + storeName(i));
-    }
-    std::string first;
-    for (auto& member : chain->members) {
-      auto& blocks = store(storeOf[member.node]).store();
-      std::string copy = "absent";
-      KJ_IF_MAYBE(b, blocks.find(block)) {
-        copy = "epoch " + std::to_string(b->at.epoch) + " version " +
-               std::to_string(b->at.version) + " length " + std::to_string(b->length) + " digest " +
-               std::to_string(blocks.digest(block));
-        if (b->doubtful) copy += " doubtful";
-        if (kept) {
-          auto sound = within<Errno>(10'000, blocks.verify(block));
-          if (sound.orDefault(Errno::IO) != Errno::OK &&
-              !(lostWritesExpected_ && lacksOnlyLostUnits(*this, blocks, block, b->length)))
-            copy += " unsound";
-        }
-      }
-      if (first.empty()) first = copy;
-      if (copy != first && kept) {
-        problems.push_back("copies of block " + std::to_string(value) + " differ: " + first +
-                           " / " + copy);
-      } else if (kept && (copy == "absent" || copy.find("unsound") != std::string::npos)) {
-        problems.push_back("block " + std::to_string(value) + ": " + copy);
-      }
-    }
-  }
-  return problems;
+  return checkCluster(*this, lostWritesExpected_);
 }
 
 }  // namespace dfs

@@ -121,9 +121,7 @@ class SimCluster {
                     bool force = false);  // as `dfs node`
   Task<void> scrub(uint32_t store);       // as `dfs scrub start`
   Task<kj::Own<Connection>> dialTo(std::string address = "names:7400");
-  std::vector<std::string> fsck();
-  // The name server's check, copies of every block on the serving members, blocks that nobody
-  // names or that their chain has left.
+  std::vector<std::string> fsck();  // cluster_check.h
 
   std::string divergence();
   // Compares each member's store with what any had at the same index when this was called before. Empty: they are equal.
@@ -148,8 +146,6 @@ class SimCluster {
   void tend();
   std::string groupTrouble();
   Task<View> askView();
-  Task<void> askCheck(std::vector<std::string>& problems);
-  Task<void> askNamed(std::map<uint64_t, schema::Admin::Use>& named);
 
   SimShape shape_;
   bool endsExpected_ = false;

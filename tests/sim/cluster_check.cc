@@ -1,0 +1,139 @@
+#include "tests/sim/cluster_check.h"
+
+#include "common/limits.h"
+#include "storaged/block/disk_block_store.h"
+
+#include <rpc-schema/cluster.capnp.h>
+
+namespace dfs {
+namespace {
+
+constexpr uint32_t kBlocksPerCall = 1000;
+
+bool lacksOnlyLostUnits(SimCluster& cluster, BlockStore& store, BlockId block, uint32_t length) {
+  // Unsynced writes that a power cut took stay marked as lost (B5). Every other unit must read.
+  auto sums = store.sums(block, 0, (length + kUnitBytes - 1) / kUnitBytes);
+  for (uint32_t unit = 0; unit < sums.size(); ++unit) {
+    if (sums[unit] == kLostSum) continue;
+    auto read = store.read(block, unit * kUnitBytes, 1).then([](auto got) { return got.err(); });
+    if (cluster.within<Errno>(10'000, kj::mv(read)).orDefault(Errno::IO) != Errno::OK) return false;
+  }
+  return std::find(sums.begin(), sums.end(), kLostSum) != sums.end();
+}
+
+Task<void> askCheck(SimCluster& cluster, std::vector<std::string>& problems) {
+  auto connection = co_await cluster.dialTo();
+  auto door = connection->bootstrap().castAs<schema::NameDoor>();
+  auto admin = door.adminRequest().send().getAdmin();
+  auto settled = co_await admin.settleRequest().send();
+  if (settled.getErr() != Errno::OK) problems.push_back("settle is refused");
+  std::string cursor;
+  do {
+    auto request = admin.checkRequest();
+    request.setCursor(Bytes(reinterpret_cast<const kj::byte*>(cursor.data()), cursor.size()));
+    auto answer = co_await request.send();
+    for (auto p : answer.getProblems()) problems.push_back(p.getText().cStr());
+    auto next = answer.getNext();
+    cursor = std::string(reinterpret_cast<const char*>(next.begin()), next.size());
+  } while (!cursor.empty());
+}
+
+Task<void> askNamed(SimCluster& cluster, std::map<uint64_t, schema::Admin::Use>& named) {
+  auto connection = co_await cluster.dialTo();
+  auto door = connection->bootstrap().castAs<schema::NameDoor>();
+  auto admin = door.adminRequest().send().getAdmin();
+  for (uint64_t above = 0;;) {
+    auto request = admin.namedBlocksRequest();
+    request.setAbove(above);
+    request.setBlocksMax(kBlocksPerCall);
+    auto answer = co_await request.send();
+    for (auto b : answer.getBlocks()) {
+      above = b.getBlock();
+      auto& use = named.emplace(b.getBlock(), b.getUse()).first->second;
+      if (b.getUse() == schema::Admin::Use::ROW) use = b.getUse();
+    }
+    if (answer.getAtEnd()) break;
+  }
+}
+
+}  // namespace
+
+std::vector<std::string> checkCluster(SimCluster& cluster, bool lostWritesExpected) {
+  std::vector<std::string> problems;
+  if (!cluster.done(60'000, askCheck(cluster, problems)))
+    problems.push_back("the check does not end");
+  std::map<uint64_t, schema::Admin::Use> named;
+  if (!cluster.done(60'000, askNamed(cluster, named)))
+    problems.push_back("namedBlocks does not end");
+  auto v = KJ_REQUIRE_NONNULL(cluster.view(), "no view");
+  std::map<NodeId, uint32_t> storeOf;
+  for (auto& [id, node] : v.nodes) {
+    for (uint32_t i = 0; i < cluster.stores(); ++i) {
+      if (node.name == cluster.storeName(i) && cluster.storeRuns(i)) storeOf[id] = i;
+    }
+  }
+  std::set<uint64_t> lying;
+  for (uint32_t i = 0; i < cluster.stores(); ++i) {
+    if (!cluster.storeRuns(i)) continue;
+    auto& blocks = kj::downcast<block::DiskBlockStore>(cluster.store(i).store());
+    ChainBytes held;
+    for (auto block : blocks.list(BlockId(), UINT32_MAX)) {
+      lying.insert(block.value);
+      if (auto bytes = blocks.storedBytes(block)) held[block.chain()] += bytes;
+    }
+    if (KJ_ASSERT_NONNULL(blocks.held()) != held)
+      problems.push_back(cluster.storeName(i) + " has miscounted what it holds");
+  }
+  for (auto& [block, use] : named) {
+    if (use == schema::Admin::Use::ROW && lying.count(block) == 0) {
+      problems.push_back("a row names a block that lies nowhere: " + std::to_string(block));
+    }
+  }
+  for (auto value : lying) {
+    BlockId block(value);
+    auto use = named.find(value);
+    // What is being deleted goes from one member after the other.
+    bool kept = use != named.end() && use->second != schema::Admin::Use::RECLAIM;
+    if (use == named.end()) {
+      problems.push_back("nobody names block " + std::to_string(value));
+    }
+    auto* chain = v.chain(block.chain());
+    if (chain == nullptr) {
+      problems.push_back("block without a chain: " + std::to_string(value));
+      continue;
+    }
+    for (auto& [id, i] : storeOf) {
+      bool stray = chain->stateOf(id) == nullptr && cluster.store(i).store().find(block) != nullptr;
+      if (stray)
+        problems.push_back("block " + std::to_string(value) + " is left on " +
+                           cluster.storeName(i));
+    }
+    std::string first;
+    for (auto& member : chain->members) {
+      auto& blocks = cluster.store(storeOf[member.node]).store();
+      std::string copy = "absent";
+      KJ_IF_MAYBE(b, blocks.find(block)) {
+        copy = "epoch " + std::to_string(b->at.epoch) + " version " +
+               std::to_string(b->at.version) + " length " + std::to_string(b->length) + " digest " +
+               std::to_string(blocks.digest(block));
+        if (b->doubtful) copy += " doubtful";
+        if (kept) {
+          auto sound = cluster.within<Errno>(10'000, blocks.verify(block));
+          if (sound.orDefault(Errno::IO) != Errno::OK &&
+              !(lostWritesExpected && lacksOnlyLostUnits(cluster, blocks, block, b->length)))
+            copy += " unsound";
+        }
+      }
+      if (first.empty()) first = copy;
+      if (copy != first && kept) {
+        problems.emplace_back(
+            kj::str("copies of block ", value, " differ: ", first, " / ", copy).cStr());
+      } else if (kept && (copy == "absent" || copy.find("unsound") != std::string::npos)) {
+        problems.push_back("block " + std::to_string(value) + ": " + copy);
+      }
+    }
+  }
+  return problems;
+}
+
+}  // namespace dfs
