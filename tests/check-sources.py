@@ -141,6 +141,18 @@ def check_habits(path, text, problems):
         problems.append(f'{path}: a header starts with #pragma once')
 
 
+def check_type_names(path, text, defined, problems):
+    """The linker silently merges the inline functions of two types with one name."""
+    namespace = ''
+    for line in re.sub(r'^namespace \{.*?^\}  // namespace$', '', text, flags=re.S | re.M).splitlines():
+        if match := re.match(r'namespace ([\w:]+) \{', line):
+            namespace = match.group(1)
+        elif match := re.match(r'(?:class|struct|enum class) (\w+)(?: final)? (?:: |\{)', line):
+            name = f'{namespace}::{match.group(1)}'
+            if defined.setdefault(name, path) != path:
+                problems.append(f'{path}: {name} is also defined in {defined[name]}')
+
+
 POSIX_TABLE = 'tests/posix/README.md'
 
 
@@ -177,6 +189,7 @@ def main():
     if not any(files):
         files = [os.path.join(d, f)[2:] for d, _, names in os.walk('.') for f in names if '/build' not in d]
     problems = []
+    types = {}
     seen = 0
     for path in sorted(set(files)):
         if not path.endswith(('.cc', '.h', '.c', '.capnp', '.py', '.sh')) or not os.path.exists(path):
@@ -187,6 +200,7 @@ def main():
         if path.endswith(('.cc', '.h', '.c')):
             check_includes(path, text, problems)
             check_list_walks(path, text, problems)
+            check_type_names(path, text, types, problems)
         check_habits(path, text, problems)
     check_posix_table(set(files), problems)
     for problem in problems:

@@ -76,7 +76,7 @@ const char* dutyOf(const NodeInfo& node, bool inChains) {
   }
 }
 
-Json movingJson(const NodeInfo& node, const std::optional<Progress>& moving) {
+Json movingJson(const NodeInfo& node, const std::optional<MoveProgress>& moving) {
   if (!moving) return nullptr;
   auto& work = moving->work();
   auto whole = node.role.bytes;

@@ -91,7 +91,7 @@ struct NodeStatus {
   bool full;
   uint64_t heldBytes;
   ScrubReport scrub;
-  std::optional<Progress> moving;  // Healing::ofStore
+  std::optional<MoveProgress> moving;  // Healing::ofStore
   StoreLatency latency;
 };
 

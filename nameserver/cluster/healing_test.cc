@@ -17,11 +17,11 @@ constexpr auto WAITING = MemberState::WAITING;
 constexpr auto OFFLINE = MemberState::OFFLINE;
 constexpr uint64_t kGib = uint64_t(1) << 30;
 
-struct World {
+struct HealingWorld {
   View view;
   StoreLooks stores;
 
-  explicit World(const std::string& hosts,
+  explicit HealingWorld(const std::string& hosts,
                  const std::string& zones = "") {  // a letter for each store
     for (size_t i = 1; i <= hosts.size(); ++i) {
       node(i).id = NodeId(i);
@@ -78,7 +78,7 @@ struct World {
 };
 
 TEST(Healing, AStoreThatIsLostGetsAnotherInItsPlaceAndIsForgottenWhenThatServes) {
-  World w("abc");
+  HealingWorld w("abc");
   w.chain(1, {{1, SERVING}, {2, OFFLINE}});
   EXPECT_EQ(w.next(), "");
   w.lose(2);
@@ -92,7 +92,7 @@ TEST(Healing, AStoreThatIsLostGetsAnotherInItsPlaceAndIsForgottenWhenThatServes)
 }
 
 TEST(Healing, WhoeverIsBackBeforeIsNotForgottenBeforeAsManyServe) {
-  World w("abc");
+  HealingWorld w("abc");
   w.chain(1, {{1, SERVING}, {3, SYNCING}, {2, WAITING}});
   EXPECT_EQ(w.next(), "");
   w.store(3).room = 0;
@@ -104,7 +104,7 @@ TEST(Healing, WhoeverIsBackBeforeIsNotForgottenBeforeAsManyServe) {
 }
 
 TEST(Healing, NoTwoCopiesComeToLieOnOneHostOrInOneZoneWhereThereAreTwo) {
-  for (auto w : {World("abab"), World("abcd", "xyxy")}) {
+  for (auto w : {HealingWorld("abab"), HealingWorld("abcd", "xyxy")}) {
     w.chain(1, {{1, SERVING}, {2, OFFLINE}}, kGib);
     w.lose(2);
     EXPECT_EQ(w.next(), "1se 2of 4wa ");
@@ -114,14 +114,14 @@ TEST(Healing, NoTwoCopiesComeToLieOnOneHostOrInOneZoneWhereThereAreTwo) {
     EXPECT_EQ(w.next(), "");
     EXPECT_EQ(w.why(2), Obstacle::SPREAD);
   }
-  World same("aaa");
+  HealingWorld same("aaa");
   same.chain(1, {{1, SERVING}, {2, OFFLINE}});
   same.lose(2);
   EXPECT_EQ(same.next(), "1se 2of 3wa ");
 }
 
 TEST(Healing, ThreeCopiesOnTwoHostsAreMadeAnewToo) {
-  World w("aabb");
+  HealingWorld w("aabb");
   w.chain(1, {{1, SERVING}, {3, SERVING}, {2, OFFLINE}});
   w.view.chains[ChainId(1)].replicas = 3;
   w.lose(2);
@@ -131,7 +131,7 @@ TEST(Healing, ThreeCopiesOnTwoHostsAreMadeAnewToo) {
 TEST(Healing, ALowerReplicaCountKeepsTheOnlyGoodCopy) {
   for (uint64_t other : {1, 2}) {
     for (bool dead : {false, true}) {
-      World w("ab");
+      HealingWorld w("ab");
       w.chain(1, {{1, SERVING}, {2, SERVING}}, kGib);
       EXPECT_EQ(heal(w.view, w.stores, 1, 1).changed.at(0).members.size(), 1u);
       w.store(other).alive = !dead;
@@ -142,7 +142,7 @@ TEST(Healing, ALowerReplicaCountKeepsTheOnlyGoodCopy) {
 }
 
 TEST(Healing, AFewChainsAtATimeSpreadOverTheOthers) {
-  World w("abcd");
+  HealingWorld w("abcd");
   for (uint64_t id = 1; id <= 20; ++id) w.chain(id, {{1, SERVING}, {2, OFFLINE}}, kGib);
   w.lose(2);
   std::map<NodeId, size_t> added;
@@ -154,7 +154,7 @@ TEST(Healing, AFewChainsAtATimeSpreadOverTheOthers) {
 }
 
 TEST(Healing, ANewStoreGetsItsShareAndNothingElseMoves) {
-  World w("abcd");
+  HealingWorld w("abcd");
   for (uint64_t id = 1; id <= 150; ++id)
     w.chain(id, {{1 + id % 3, SERVING}, {1 + (id + 1) % 3, SERVING}}, kGib);
   EXPECT_EQ(w.settle(), 0u);  // none is much fuller than another
@@ -173,7 +173,7 @@ TEST(Healing, AnyClusterComesToRestWithItsCopiesApart) {
     std::string hosts, zones;
     for (uint64_t i = 0; i < count; ++i) hosts += "abcd"[random.below(4)];
     for (auto host : hosts) zones += host < 'c' ? 'x' : 'y';
-    World w(hosts, random.chance(50) ? zones : "");
+    HealingWorld w(hosts, random.chance(50) ? zones : "");
     for (uint64_t id = 1; id <= count; ++id) {
       w.store(id).room = random.between(330, 1500) * kGib;
       if (random.chance(30)) w.node(id).role.duty = Duty::FILLING;
@@ -192,7 +192,7 @@ TEST(Healing, AnyClusterComesToRestWithItsCopiesApart) {
 }
 
 TEST(Healing, TheTimeLeftLeavesOutAStandstill) {
-  Progress progress;
+  MoveProgress progress;
   progress.see({4, 4 * kGib, 4, Obstacle::NO_ROOM}, 1'000);
   EXPECT_EQ(progress.text(), "4.0 GiB to go; nothing moves: the other stores have no room");
   progress.see({4, 4 * kGib}, 1'000'000);

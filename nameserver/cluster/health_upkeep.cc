@@ -24,7 +24,7 @@ HealthSentence notice(const char* code, std::string what, std::string effect, st
 void duty(Sentences& all, const HealthFacts& f, const NodeInfo& node) {
   auto& role = node.role;
   auto found = f.moves.ofStore.find(node.id);
-  auto progress = found == f.moves.ofStore.end() ? Progress() : found->second;
+  auto progress = found == f.moves.ofStore.end() ? MoveProgress() : found->second;
   std::string advice = wordsOf(progress.work().why).advice;
   auto member = [&](auto& entry) { return entry.second.stateOf(node.id) != nullptr; };
   if (role.duty == Duty::DRAINING &&

@@ -5,7 +5,7 @@
 
 namespace dfs {
 
-void Progress::see(const Work& work, uint64_t nowMs) {
+void MoveProgress::see(const Work& work, uint64_t nowMs) {
   if (work_.chains == 0 && work_.bytes == 0) sinceMs_ = nowMs;
   if (sinceMs_ == nowMs || stands() || work.bytes > fromBytes_) {
     fromMs_ = nowMs;
@@ -15,14 +15,14 @@ void Progress::see(const Work& work, uint64_t nowMs) {
   seenMs_ = nowMs;
 }
 
-std::optional<uint64_t> Progress::secondsLeft() const {
+std::optional<uint64_t> MoveProgress::secondsLeft() const {
   if (work_.why != Obstacle::NONE || work_.bytes == fromBytes_) return std::nullopt;
   auto msPerByte =
       static_cast<double>(seenMs_ - fromMs_) / static_cast<double>(fromBytes_ - work_.bytes);
   return static_cast<uint64_t>(msPerByte * static_cast<double>(work_.bytes) / 1000) + 1;
 }
 
-std::string Progress::text() const {
+std::string MoveProgress::text() const {
   auto text = sizeText(static_cast<double>(work_.bytes)) + " to go";
   if (auto left = secondsLeft()) text += ", about " + durationText(*left) + " left";
   if (work_.why == Obstacle::NONE) return text;

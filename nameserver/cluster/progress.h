@@ -9,7 +9,7 @@
 
 namespace dfs {
 
-class Progress {
+class MoveProgress {
  public:
   void see(const Work& work, uint64_t nowMs);
 
@@ -28,8 +28,8 @@ class Progress {
 
 struct Moves {
   // As in Healing.
-  std::map<NodeId, Progress> ofStore;
-  Progress lacking, evening;
+  std::map<NodeId, MoveProgress> ofStore;
+  MoveProgress lacking, evening;
 
   void see(const Healing& healing, uint64_t nowMs);
 };

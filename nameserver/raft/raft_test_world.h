@@ -68,14 +68,14 @@ class FakeMachine final : public Applier {
   uint64_t count_;
 };
 
-struct NameServer {
+struct RaftNode {
   // A running one: dropped, it was killed.
   kj::Own<SimProcess> process;
   kj::Own<Kv> kv;
   kj::Own<FakeMachine> machine;
   kj::Own<RaftReplicator> replicator;
 
-  ~NameServer() noexcept(false) {
+  ~RaftNode() noexcept(false) {
     replicator = nullptr;
     machine = nullptr;
     kv = nullptr;
@@ -104,8 +104,8 @@ struct ReplicatorWorld {
     world.wait(kj::Promise<void>(createLog(process->env, options)));
   }
 
-  kj::Own<NameServer> start() {
-    auto ns = kj::heap<NameServer>();
+  kj::Own<RaftNode> start() {
+    auto ns = kj::heap<RaftNode>();
     ns->process = machine.process("/data");
     ns->kv = world.wait(ns->process->env.disk.openKv("store"));
     ns->machine = kj::heap<FakeMachine>(*ns->kv);

@@ -92,10 +92,10 @@ int removeMember(const Where& where, const GroupRequest& asked) {
 
 }  // namespace
 
-GroupAnswer askLeader(ClusterClient& cluster, const GroupCall& call) {
+GroupReport askLeader(ClusterClient& cluster, const GroupCall& call) {
   auto& clock = cluster.env().clock;
   for (auto endMs = clock.bootMs() + kAnswerMs;;) {
-    GroupAnswer answer{Errno::NOT_LEADER, "the leader has changed"};
+    GroupReport answer{Errno::NOT_LEADER, "the leader has changed"};
     auto failure =
         kj::runCatchingExceptions([&]() { answer = cluster.await(call(cluster.group())); });
     bool late = clock.bootMs() >= endMs;
@@ -111,7 +111,7 @@ GroupAnswer askLeader(ClusterClient& cluster, const GroupCall& call) {
   }
 }
 
-int reportGroupAnswer(const GroupAnswer& answer, bool planOnly) {
+int reportGroupAnswer(const GroupReport& answer, bool planOnly) {
   if (answer.err == Errno::BUSY) failCommand(kExitUnsafe, answer.text);
   if (answer.err == Errno::NO_ENT) failCommand(kExitNotFound, answer.text);
   if (answer.err != Errno::OK) failCommand(kExitFailed, answer.text);

@@ -8,22 +8,22 @@
 
 namespace dfs {
 
-struct GroupAnswer {
+struct GroupReport {
   Errno err = Errno::OK;
   std::string text;
 };
 
-template <typename Request> kj::Promise<GroupAnswer> sendToGroup(Request request) {
+template <typename Request> kj::Promise<GroupReport> sendToGroup(Request request) {
   return request.send().then([](auto&& answer) {
-    return GroupAnswer{answer.getErr(), answer.getText()};
+    return GroupReport{answer.getErr(), answer.getText()};
   });
 }
 
-using GroupCall = std::function<kj::Promise<GroupAnswer>(schema::Group::Client)>;
-GroupAnswer askLeader(ClusterClient& cluster, const GroupCall& call);
+using GroupCall = std::function<kj::Promise<GroupReport>(schema::Group::Client)>;
+GroupReport askLeader(ClusterClient& cluster, const GroupCall& call);
 // Repeats the call while the leader changes or asks for that. Throws (unreachable) without a quorum, (timeout) after kAnswerMs.
 
-int reportGroupAnswer(const GroupAnswer& answer, bool planOnly);
+int reportGroupAnswer(const GroupReport& answer, bool planOnly);
 // Prints it and returns the exit code. Throws (unsafe, not found, failed) if it is a refusal.
 
 int recoverGroup(const Where& where, bool planOnly);  // in group_recover.cc
