@@ -40,8 +40,9 @@ set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
 set(CMAKE_CXX_FLAGS_RELEASE "-O2")
 set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g1")
 if(DFS_SANITIZE)
-  # Without the checks before every access through a pointer: they cost a third of the build, and what they find mostly crashes.
-  add_compile_options(-O1 -fsanitize=${DFS_SANITIZE} -fno-sanitize-recover=undefined -fno-sanitize=null,alignment,vptr)
+  # Without UBSan's checks of every pointer: they cost a third of the build, and what they find mostly crashes or is found by ASan.
+  add_compile_options(-O1 -fsanitize=${DFS_SANITIZE} -fno-sanitize-recover=undefined -fno-sanitize=null,alignment,vptr,object-size,pointer-overflow)
+  add_compile_options(-fsanitize-address-outline-instrumentation "SHELL:-mllvm -fast-isel") # these halve the time to generate code
   add_link_options(-fsanitize=${DFS_SANITIZE})
 else()
   # A quarter of all processor time on small files went into the C library's malloc.
