@@ -75,7 +75,7 @@ bool onlyItCalls(const std::vector<std::string>& addresses) {
   return !addresses.empty() && std::all_of(addresses.begin(), addresses.end(), means);
 }
 
-std::vector<std::string> callableFromAnywhere(std::vector<std::string> addresses) {
+std::vector<std::string> callableFromAnywhere(const std::vector<std::string>& addresses) {
   auto others = addresses;
   std::erase_if(others, [](auto& address) { return meansTheCaller(address.c_str()); });
   return others.empty() ? addresses : others;

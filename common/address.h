@@ -21,7 +21,7 @@ bool meansTheCaller(kj::StringPtr address);
 
 bool onlyItCalls(const std::vector<std::string>& addresses);  // there are some, and all mean the caller
 
-std::vector<std::string> callableFromAnywhere(std::vector<std::string> addresses);
+std::vector<std::string> callableFromAnywhere(const std::vector<std::string>& addresses);
 // Without those that mean the caller, unless there are no others.
 
 kj::Maybe<kj::String> wrongAddress(kj::StringPtr address);

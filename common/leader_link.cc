@@ -211,7 +211,7 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
   static std::vector<std::string> callable(schema::GroupMember::Reader member) {
     std::vector<std::string> all;
     for (auto address : member.getAddresses()) all.emplace_back(address);
-    return callableFromAnywhere(kj::mv(all));
+    return callableFromAnywhere(all);
   }
 
   void expectLeader(uint64_t member, std::vector<std::string> addresses, uint64_t term) {

@@ -31,14 +31,19 @@ tidy() { # FILE...: as one source, for nearly all the time goes into the librari
   said=$(clang-tidy --quiet -p "$build" --header-filter=. "--line-filter=[${lines#,}]" --extra-arg=-w \
     "${others[@]/#/--extra-arg=-include$PWD/}" "$1" 2> /dev/null) && return 0
   if [ $# -gt 1 ] && [[ $said == *clang-diagnostic-error* ]]; then
+    echo "slower, in halves: $(grep -m1 clang-diagnostic-error <<< "$said")"
     tidy "${@:1:$#/2}" && tidy "${@:$#/2+1}"
   else
     echo "${said:-clang-tidy has failed on $*}"
     return 1
   fi
 }
-by_target() { # stdin: sources. Those of a folder on one line, its tests on another
-  awk '{ key = $0; sub(/[^\/]*$/, "", key); key = key ($0 ~ /_test.cc$/); of[key] = of[key] " " $0 } END { for (key in of) print of[key] }'
+by_component() { # stdin: sources. Those of a component on one line, its tests on another; the longest lines first
+  awk -F/ '{
+    key = $2 == "gateway" ? $2 : $1
+    if (/_test.cc$/) key = key " tests " ($1 == "nameserver" ? $2 : "") # its folders have fixtures with the same names
+    of[key] = of[key] " " $0
+  } END { for (key in of) print length(of[key]) of[key] }' | sort -rn | cut -d' ' -f2-
 }
 
 bad=0
@@ -54,7 +59,7 @@ if [ ${#sources[@]} -gt 0 ]; then
   build=$build/lint
   export -f tidy
   export build lines
-  printf '%s\n' "${sources[@]}" | by_target | xargs -L 1 -P "$(nproc)" bash -c 'tidy "$@"' tidy || bad=1
+  printf '%s\n' "${sources[@]}" | by_component | xargs -L 1 -P "$(nproc)" bash -c 'tidy "$@"' tidy || bad=1
 fi
 echo "${#new[@]} new files looked at"
 exit $bad

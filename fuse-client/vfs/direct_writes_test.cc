@@ -9,7 +9,7 @@ using namespace fake;
 
 constexpr int32_t kWriter = 7;
 
-struct Threads final : Callers {
+struct FakeCallers final : Callers {
   Truncating now = Truncating::NO;
   kj::Maybe<ThreadState> thread(int32_t) override { return nullptr; }
   CallerRights rights(int32_t) override { return {}; }
@@ -18,7 +18,7 @@ struct Threads final : Callers {
 
 struct DirectWorld : World {
   Mount b{world, "b"};
-  Threads threads;
+  FakeCallers threads;
   Vfs::Created made;
   FileHandle there;
 

@@ -10,7 +10,7 @@
 namespace dfs {
 namespace {
 
-constexpr const char* kName = "incarnation";
+constexpr const char* kStartsName = "incarnation";
 
 struct Record {
   uint64_t last = 0;
@@ -30,7 +30,7 @@ Task<Errno> put(Env* env, uint64_t incarnation, std::vector<uint64_t> saw, bool 
   record.endedCleanly = clean ? incarnation : 0;
   std::copy(saw.begin(), saw.end(), record.saw);
   record.sum = record.rightSum();
-  auto opened = co_await env->disk.open(kName, OpenMode::CREATE);
+  auto opened = co_await env->disk.open(kStartsName, OpenMode::CREATE);
   if (!opened.ok()) co_return opened.err();
   auto err = co_await (*opened)->write(0, record.bytes());
   if (err == Errno::OK) err = co_await (*opened)->sync();
@@ -47,7 +47,7 @@ std::vector<uint64_t> withThis(const StoreStart& start) {
 
 Task<StoreStart> beginStart(Env* env) {
   Record record;
-  auto opened = co_await env->disk.open(kName, OpenMode::CREATE);
+  auto opened = co_await env->disk.open(kStartsName, OpenMode::CREATE);
   KJ_REQUIRE(opened.ok(), "cannot open the file `incarnation`", opened.err());
   auto got = co_await (*opened)->read(0, record.bytes());
   KJ_REQUIRE(got.ok(), "cannot read the file `incarnation`", got.err());

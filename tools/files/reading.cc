@@ -46,14 +46,14 @@ Cells rowOf(Job& job, const FileOptions& options, const Listed& one) {
           one.target.empty() ? one.name : one.name + " -> " + one.target};
 }
 
-struct Contents {
+struct DirectoryContents {
   std::vector<Listed> entries;
   std::map<std::string, HeldInode> directories;  // to go on with
 };
 
-Task<Contents> contentsOf(Job& job, const FileOptions& options, HeldInode directory,
+Task<DirectoryContents> listContents(Job& job, const FileOptions& options, HeldInode directory,
                           Operand place) {
-  Contents contents;
+  DirectoryContents contents;
   DirectoryReader reader(job.tree(), directory);
   for (;;) {
     auto page = co_await job.remote().must(reader.next(kDirEntriesPerAnswerMax), place.given);
@@ -76,7 +76,7 @@ Task<Contents> contentsOf(Job& job, const FileOptions& options, HeldInode direct
 Task<void> listDirectory(Job& job, const FileOptions& options, HeldInode directory, Operand place,
                          uint32_t depth) {
   if (depth > kTreeDepthMax) failErrno(place.given, Errno::NAME_TOO_LONG);
-  auto contents = co_await contentsOf(job, options, directory, place);
+  auto contents = co_await listContents(job, options, directory, place);
   std::string text;
   std::vector<Cells> rows;
   for (auto& one : std::exchange(contents.entries, {})) {

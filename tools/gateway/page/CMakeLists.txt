@@ -9,7 +9,6 @@ foreach(asset ${assets})
   string(APPEND rows "{\"${name}\", \"\\\"${sum}\\\"\", R\"asset(${text})asset\"},\n")
 endforeach()
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/page_assets.new "${rows}")
-configure_file(${CMAKE_CURRENT_BINARY_DIR}/page_assets.new page_assets.inc COPYONLY)
+configure_file(${CMAKE_CURRENT_BINARY_DIR}/page_assets.new ${CMAKE_BINARY_DIR}/generated/page_assets.inc COPYONLY)
 
 dfs_library(dfs_page . dfs_common)
-target_include_directories(dfs_page PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
