@@ -108,8 +108,7 @@ LocalSource::LocalSource(WorkerPool& pool, const std::string& path) : pool_(pool
   if (fstat(file_, &st_) != 0) failWith(path, errno);
   if (S_ISDIR(st_.st_mode)) failWith(path, EISDIR);
   // A file's offset that somebody else has moved is where its stream begins.
-  if (standard && isFile()) at_ = static_cast<uint64_t>(std::max<off_t>(0, lseek(fd, 0, SEEK_CUR)));
-  if (standard && at_ != 0) st_.st_mode = (st_.st_mode & 07777) | S_IFIFO;
+  if (standard && isFile() && lseek(fd, 0, SEEK_CUR) > 0) st_.st_mode = (st_.st_mode & 07777) | S_IFIFO;
 }
 
 bool LocalSource::hasGrown() const {
