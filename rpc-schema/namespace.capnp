@@ -30,7 +30,7 @@ enum Names { durable @0; asTheCluster @1; delayed @2; }  # older clients know of
 interface NameServer {
   attach @0 (session :UInt64, fresh :Bool, callback :Callback, host :Text, what :Text,
              version :UInt32, heard :T.Moment, remembers :UInt64, cluster :T.Uuid, names :Names,
-             ownsDirectories :Bool, followsLeader :Bool)
+             ownsDirectories :Bool, followsLeader :Bool, isCommand :Bool)
       -> (err :T.Errno, attach :UInt64, session :Session, leaseMs :UInt32, claimsWanted :Bool,
           lastSequence :UInt64, cluster :T.Uuid, leader :Text, view :UInt64, now :T.Time,
           version :UInt32, why :Text, moment :T.Moment, takesGranted :Bool, delaysNames :Bool,
@@ -51,6 +51,7 @@ interface NameServer {
   # names: when what this session changes of them is on the disk; delaysNames: that is soon after the answer, so fsync asks sync() too.
   # ownsDirectories: it takes `exclusive` on directories that it makes. takesOrdered: there is applyInOrder().
   # followsLeader: it watches the group (group.capnp). Older clients try one address after the other, and get more time to come back.
+  # isCommand: it gives up when servers are away, so its session need not outlast a lost connection for long (S2).
 
   died @1 (session :UInt64) -> (err :T.Errno);
   # The process that had this session is no more, as its host has seen: the session ends now, as one that was silent for too long, and

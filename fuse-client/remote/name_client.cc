@@ -163,6 +163,7 @@ Task<bool> NameClient::attachOnce() {
   request.setHost(options_.host.c_str());
   request.setOwnsDirectories(true);
   request.setFollowsLeader(true);
+  request.setIsCommand(options_.isCommand);
   // For people; of a long path its end says more.
   auto& what = options_.what;
   bool fits = what.size() <= kWhatBytesMax;

@@ -70,6 +70,7 @@ struct NameClientOptions {
   std::atomic<uint64_t>* sessionAt = nullptr;
   // Where the session's number is kept for whoever outlives this process, if anywhere; 0: it has ended.
   GroupMemory groupMemory = {};
+  bool isCommand = false;  // as in NameServer.attach
 };
 
 struct Applied {

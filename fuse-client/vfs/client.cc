@@ -40,7 +40,7 @@ Client::Client(Env& env, VfsOptions options)
     : env_(env),
       options_(kj::mv(options)),
       names_(env, {options_.nameservers, options_.host, options_.what, options_.names, options_.sessionAt,
-                   options_.groupMemory}, *this),
+                   options_.groupMemory, options_.isCommand}, *this),
       storage_(env, names_),
       ahead_(names_.memory(), storage_),
       window_(env.clock),

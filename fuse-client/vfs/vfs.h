@@ -180,6 +180,7 @@ struct VfsOptions {
   // What an ended session had not committed is repeated by the next (S8). Not for clients that sync before they report success.
   std::string snapName = kSnapName;            // under which history is shown; empty: it is not
   GroupMemory groupMemory = {};
+  bool isCommand = false;  // as in NameServer.attach
 };
 
 using FileHandle = uint64_t;  // an open file; never 0

@@ -199,6 +199,7 @@ Task<void> Sessions::attach(uint64_t connection, AttachContext context) {
   live->delaysNames = delaysNames(params.getNames());
   live->ownsDirectories = live->delaysNames && params.getOwnsDirectories();
   live->followsLeader = params.getFollowsLeader();
+  live->isCommand = params.getIsCommand();
   if (!live->followsLeader) holders_.note({InodeId(), id, true});
   watches_.attached(id, params.getRemembers());
   live->claiming.clear();
@@ -470,6 +471,7 @@ void Sessions::tick() {
   watches_.tick();
   for (auto& [id, live] : live_) {
     if (now() - live->heardMs > kSessionIdleEndMs) beginEnd(id, false, "silent for an hour");
+    if (live->isCommand && live->callback == nullptr && silent(*live)) beginEnd(id, false, "its command has gone");
   }
 }
 

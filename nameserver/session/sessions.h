@@ -119,6 +119,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
     std::string what;
     uint64_t heardMs;
     bool followsLeader = true;  // as in NameServer.attach
+    bool isCommand = false;     // likewise
     std::set<InodeId> mayHaveLocked;  // under an earlier leader, until it has claimed
     uint32_t lockWaiters = 0;         // calls of others that wait for these claims
     uint64_t attach = 0;  // number of the connection that counts; 0: none yet in this term

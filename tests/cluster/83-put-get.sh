@@ -37,6 +37,9 @@ done
 [ "$(stat -c %b got-sparse)" -lt 200 ] || fail "holes are filled on the way back"
 "$DFS" put - "$M1/d/stream" < <(cat big; sleep 0.3; cat small)
 "$DFS" get "$M1/d/stream" - | cmp - <(cat big small)
+printf 'header\nbody\n' > headed
+{ read -r _; "$DFS" put - "$M1/d/rest"; } < headed
+echo body | cmp - "$M1/d/rest" || fail "standard input that was partly read"
 echo other > small2
 "$DFS" put small2 "$ns:/d/small"
 cmp small2 "$M1/d/small"
@@ -173,6 +176,17 @@ fallocate --punch-hole --length 4096 "$part"
 "$DFS" put --resume gapped "$ns:/d/gapped"
 cmp gapped "$M1/d/gapped"
 rm gapped "$M1/d/gapped"
+
+say "a killed command leaves no session"
+"$DFS" put - "$ns:/d/killed" < feed & p=$!
+exec 7> feed
+until_true 10 eval 'ls -A "$M1/d" | grep -q "^.killed"' || fail "no part"
+kill -9 $p
+exec 7>&-
+sessions_of_commands() { ask status --json | grep -c '"what": *"dfs put' || true; }
+[ "$(sessions_of_commands)" = 1 ] || fail "status does not list it"
+until_true 20 eval '[ "$(sessions_of_commands)" = 0 ]' || fail "its session stays"
+rm "$M1"/d/.killed.*
 
 say "a store dies meanwhile"
 "$DFS" put huge "$ns:/d/again" & p=$!

@@ -116,6 +116,7 @@ Remote::Remote(const std::vector<std::string>& nameservers, const std::string& s
   options.what = what;
   options.subdir = subdir;
   options.softTimeoutMs = kSilenceMs;
+  options.isCommand = true;
   // A deputy has root's environment and a user's rights.
   if (connector == nullptr) options.groupMemory = groupMemoryFor(nameservers);
   auto failed = kj::runCatchingExceptions([&]() {
@@ -135,7 +136,8 @@ Remote::Remote(const std::vector<std::string>& nameservers, const std::string& s
     if (e->getType() != kj::Exception::Type::DISCONNECTED) kj::throwFatalException(kj::mv(*e));
     failCommand(kExitUnreachable,
                 "the cluster's name server at " + names_ + " cannot be reached (" + sentenceOf(*e) +
-                    "); `dfs status --nameserver " + nameservers.front() + "` asks it");
+                    "), or its group has no quorum; `dfs status --nameserver " +
+                    nameservers.front() + "` says which");
   }
 }
 
