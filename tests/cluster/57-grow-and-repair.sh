@@ -22,7 +22,6 @@ becomes host2 "s['health']['state'] == 'ok' and not any(store['moving'] for stor
 say "host2 gets new disks"
 crash host2
 on host2 "rm -r /var/lib/dfs/name /srv/dfs/store"
-becomes host1 "s['stores'][-1]['state'] == 'offline'"
 ends_with 8 'add --new-store' on host2 "$join"
 says host2 "$(manual --new-store)" 'name server host2: joined'
 members_are host1 host1 host2 host3
@@ -43,7 +42,14 @@ crash host2
 crash host4
 becomes host1 "s['group']['leader'] is None"
 on host1 "$(manual '^dfs group recover$') && $(manual '^dfs group recover --yes')" > "$ROOT/said" 2>&1 || fail "$(cat "$ROOT/said")"
-says host2 "$join" 'no longer a member'
+says host2 "dfs join host2" 'no longer a member' # by the name server that it is about to stop
 says host4 "$join" 'tolerates the loss of 1'
 members_are host1 host1 host2 host4
 intact host4
+
+say "the first machine loses its metadata, and names itself"
+crash host1
+on host1 "rm -r /var/lib/dfs/name"
+ends_with 6 'name of one that runs' on host1 "$join"
+says host1 "dfs join host2" 'name server host1: joined'
+intact host1

@@ -7,8 +7,14 @@ namespace dfs {
 
 bool KnownCluster::refresh() {
   auto state = probe_.askCluster(addresses_);
+  hasAnswered_ = hasAnswered_ || state;
   if (!state || !state->serving) return false;
   report_ = *state;
+  // The one that was asked may be this machine's, and about to be stopped.
+  for (auto& address : memberAddresses()) {
+    if (std::count(addresses_.begin(), addresses_.end(), address) == 0)
+      addresses_.push_back(address);
+  }
   return true;
 }
 

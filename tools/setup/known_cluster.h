@@ -23,10 +23,13 @@ class KnownCluster {
   explicit KnownCluster(Probe& probe) : probe_(probe) {}
 
   void askAt(std::vector<std::string> addresses) { addresses_ = std::move(addresses); }
-  const std::vector<std::string>& addresses() const { return addresses_; }
+  const std::vector<std::string>& addresses() const {
+    return addresses_;
+  }  // and the members', once known
 
   bool refresh();
   // False: no leader answered, and the last report stays. True invalidates pointers into it.
+  bool hasAnswered() const { return hasAnswered_; }  // any name server, leader or not
   const ClusterReport* operator->() const { return &report_; }
 
   std::vector<std::string> memberAddresses() const;
@@ -37,6 +40,7 @@ class KnownCluster {
   Probe& probe_;
   std::vector<std::string> addresses_;
   ClusterReport report_;
+  bool hasAnswered_ = false;
 };
 
 }  // namespace dfs

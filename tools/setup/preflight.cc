@@ -13,12 +13,7 @@
 namespace dfs {
 namespace {
 
-constexpr uint32_t kDeathNoticedMs = 4'000;
-
-[[noreturn]] void refuseName(const std::string& title) {
-  failCommand(kExitUnsafe, "the cluster has a running " + title +
-                               " already; give this machine another name with --name");
-}
+constexpr uint32_t kDeathNoticedMs = 4'000;  // a daemon that has just died is listed as online
 
 }  // namespace
 
@@ -52,10 +47,10 @@ void Preflight::askGivenHost() {
       std::any_of(machine_.stores.begin(), machine_.stores.end(), setUp)) {
     return;
   }
-  failCommand(kExitUnreachable, "no name server answers at " + joined(request_.join) + " (" +
-                                    probe_.lastError() +
-                                    "). Run `dfs init --open` there first, and open that port "
-                                    "in its firewall");
+  failCommand(kExitUnreachable,
+              "no name server answers at " + joined(request_.join) + " (" + probe_.lastError() +
+                  "). Check the name, run `dfs init --open` there first, and open that port "
+                  "in its firewall");
 }
 
 void Preflight::checkOwnNameServer() {
@@ -127,7 +122,6 @@ void Preflight::checkCluster(bool joins, bool hasNameServer) {
   }
   if (request_.isInit() || !(adds || !machine_.client.exists())) return;
   std::string fault;
-  // One that has just died is listed as online for a moment.
   auto allReached = [&]() { return (fault = firstUnreachable()).empty() || !cluster_.refresh(); };
   if (waitUntil(kDeathNoticedMs, allReached)) return;
   failCommand(kExitUnreachable,
@@ -161,14 +155,22 @@ void Preflight::checkMountedCluster() {
   refuseMounted();
 }
 
+void Preflight::checkNameFree(const std::string& kind,
+                              const std::function<const ListedDaemon*()>& namesake) {
+  auto isFree = [&]() { return namesake() == nullptr || !namesake()->online; };
+  if (isFree() || waitUntil(kDeathNoticedMs, [&]() { return cluster_.refresh() && isFree(); }))
+    return;
+  failCommand(kExitUnsafe, "the cluster has a running " + kind + " " + namesake()->name +
+                               " already; give this machine another name with --name");
+}
+
 void Preflight::checkNewMember(bool leftOut) {
   if (cluster_->older) {
     failCommand(kExitFailed,
                 "the cluster's name server is too old to form a group. Upgrade and restart it "
                 "first, or pass --no-nameserver");
   }
-  auto* namesake = cluster_.memberLike(nameServer_);
-  if (namesake != nullptr && namesake->online) refuseName("name server " + namesake->name);
+  checkNameFree("name server", [this]() { return cluster_.memberLike(nameServer_); });
   if (leftOut) return;
   checkNewData(nameServer_);
   checkDaemon(nameServer_);
@@ -176,8 +178,7 @@ void Preflight::checkNewMember(bool leftOut) {
 
 void Preflight::checkNewStore(const Daemon& store) {
   auto named = [&](auto& one) { return one.name == store.name() && !one.lost; };
-  auto* namesake = findListed(cluster_->stores, named);
-  if (namesake != nullptr && namesake->online) refuseName(store.title());
+  checkNameFree("store", [&]() { return findListed(cluster_->stores, named); });
   bool told = request_.newStore || std::filesystem::exists(store.data() + "/" + kNewStoreWord);
   auto any = [&](auto& one) { return one.name == store.name(); };
   if (findListed(cluster_->stores, any) != nullptr && !told) {

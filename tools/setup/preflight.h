@@ -6,6 +6,8 @@
 #include "tools/setup/known_cluster.h"
 #include "tools/setup/services.h"
 
+#include <functional>
+
 namespace dfs {
 
 class Preflight {
@@ -37,6 +39,7 @@ class Preflight {
   void checkDaemon(const Daemon& daemon);
   void checkStoreBelongs(const Daemon& store, const Uuid& cluster);
   void checkAddresses(const ConfigFile& config);
+  void checkNameFree(const std::string& kind, const std::function<const ListedDaemon*()>& namesake);
   void checkNewMember(bool leftOut);
   void checkNewStore(const Daemon& store);
   std::string firstUnreachable();

@@ -76,7 +76,7 @@ class Setup {
     if (waitUntil(kLeaderWaitMs, [this]() { return cluster_.refresh(); })) {
       if (!member_.own() || member_.own()->leap <= cluster_->leap) return;
       failCommand(kExitUnsafe, "this machine's name server was recovered or restored, and " +
-                                   joined(cluster_.addresses()) +
+                                   cluster_.addresses()[0] +
                                    " was not. Run `dfs join` there instead");
     }
     // After a power failure somebody has to be first.
@@ -84,6 +84,10 @@ class Setup {
       if (store.config.exists() && store.hasData()) {
         reportDaemon(store, starter_.start(store, false) ? "started" : "running");
       }
+    }
+    if (!cluster_.hasAnswered()) {
+      failCommand(kExitUnreachable, "no name server answers at " + joined(cluster_.addresses()) +
+                                        ". Repeat the command with the name of one that runs");
     }
     failCommand(kExitUnreachable,
                 "the cluster has no leader; `dfs status --nameserver " + cluster_.addresses()[0] +
