@@ -34,8 +34,9 @@ body_has "tolerates no further failure"
 kill $!
 
 say "a killed mount's lock passes on long before its session would end"
-flock "$ROOT/m/f" sleep 60 &
-until_true 10 eval '! flock -n "$M1/f" true' || fail "no lock"
+flock "$ROOT/m/f" sh -c "touch '$ROOT/locked'; exec sleep 60" &
+until_true 10 test -e "$ROOT/locked" || fail "no lock"
+! flock -n "$M1/f" true || fail "the lock does not hold"
 kill -9 "$(pgrep -f -- "dfs-mount $ROOT/m ")"
 timeout 6 flock "$M1/f" true || fail "the lock is still held"
 pkill -P $!
