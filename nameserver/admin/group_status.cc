@@ -45,7 +45,7 @@ HealthSentence divergence(const std::string& name, uint64_t sinceMs) {
           "to keep the newer metadata, stop all other name servers and run `dfs group recover`; to "
           "give it up, "
           "empty the data directory of " +
-              name + " and start it with --join",
+              name + " and run `dfs join` there (or start it with --join)",
           sinceMs};
 }
 
@@ -78,7 +78,8 @@ std::vector<HealthSentence> ownHealth(uint64_t nowMs, const GroupFacts& facts,
   if (!condition.refusal.empty()) {
     return {{true, "NOT_A_MEMBER", "this name server is not a member: " + condition.refusal,
              "the others serve without it", "",
-             "stop it; to use it again, empty its data directory and start it with --join",
+             "run `dfs join` on its machine; by hand: stop it, and to use it again, empty its data "
+             "directory and start it with --join",
              sinceMs}};
   }
   if (condition.mustRecover) {
@@ -182,7 +183,7 @@ void addGroupHealth(const GroupFacts& facts, std::vector<HealthSentence>& all) {
            toleranceText(facts),
            progress.resyncing ? "it was sent a snapshot, and does not answer while it loads that"
                               : "it catches up when it returns",
-           "start it; if its disk is lost, start it with an empty data directory and --join; if "
+           "start it; if its disk is lost, run `dfs join` there (or start it with --join); if "
            "it is gone for good: `dfs group remove " +
                member.name + "`",
            0});

@@ -137,7 +137,8 @@ GroupAnswer mayRemove(const GroupFacts& facts, MemberId id) {
   return {Errno::OK, "without " + member->name + " the group has " + std::to_string(left) +
                          (left == 1 ? " name server" : " name servers") +
                          (left < 3 ? " and no automatic failover" : "") +
-                         ". To use that machine again, empty the name server's data directory"};
+                         ". To use that machine again, run `dfs join` there, or empty the name "
+                         "server's data directory"};
 }
 
 int failuresTolerated(const GroupFacts& facts) {

@@ -45,8 +45,11 @@ std::string memberRole(const nlohmann::json& member) {
 
 std::string memberLag(const nlohmann::json& member) {
   auto state = member.value("state", "");
-  if (state == "unreachable" && member["silentMs"].is_number())
-    return "silent for " + durationText(member["silentMs"].get<uint64_t>() / 1000);
+  if (state == "unreachable" && member["silentMs"].is_number()) {
+    // A new leader has only just begun to count.
+    auto seconds = member["silentMs"].get<uint64_t>() / 1000;
+    return seconds == 0 ? "silent" : "silent for " + durationText(seconds);
+  }
   if (state == "unknown" || !member["lagEntries"].is_number()) return "";
   uint64_t lag = member["lagEntries"];
   return lag == 0 ? "up to date" : entriesText(lag) + " behind";

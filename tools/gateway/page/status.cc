@@ -186,8 +186,10 @@ Html badge(const char* level, const std::string& word) {
 std::string lagOf(Value member) {
   auto state = member["state"].text();
   if (state == "unknown") return "";
-  if (state == "unreachable")
-    return "silent for " + durationText(member["silentMs"].number() / 1000);
+  if (state == "unreachable") {
+    auto seconds = member["silentMs"].number() / 1000;
+    return seconds == 0 ? "silent" : "silent for " + durationText(seconds);
+  }
   auto lag = member["lagEntries"].number();
   return lag == 0 ? "up to date" : counted(lag, "entry", "entries") + " behind";
 }
