@@ -28,8 +28,8 @@ done
 
 tidy() { # FILE...: as one source, for nearly all the time goes into the libraries' headers; in halves where their own names collide
   local others=("${@:2}") said
-  said=$(clang-tidy --quiet -p "$build" --header-filter=. "--line-filter=[${lines#,}]" --extra-arg=-w \
-    "${others[@]/#/--extra-arg=-include$PWD/}" "$1" 2> /dev/null) && return 0
+  said=$(clang-tidy --quiet -p "$build" --header-filter=. "--line-filter=[${lines#,}]" \
+    --extra-arg=-Wno-everything --extra-arg=-Wreserved-identifier "${others[@]/#/--extra-arg=-include$PWD/}" "$1" 2> /dev/null) && return 0
   if [ $# -gt 1 ] && [[ $said == *clang-diagnostic-error* ]]; then
     echo "slower, in halves: $(grep -m1 clang-diagnostic-error <<< "$said")"
     tidy "${@:1:$#/2}" && tidy "${@:$#/2+1}"
@@ -41,7 +41,7 @@ tidy() { # FILE...: as one source, for nearly all the time goes into the librari
 by_component() { # stdin: sources. Those of a component on one line, its tests on another; the longest lines first
   awk -F/ '{
     key = $2 == "gateway" ? $2 : $1
-    if (/_test.cc$/) key = key " tests " ($1 == "nameserver" ? $2 : "") # its folders have fixtures with the same names
+    if (/_test.cc$/) key = key " tests " ($2 == "meta") # its fixtures have the names of others
     of[key] = of[key] " " $0
   } END { for (key in of) print length(of[key]) of[key] }' | sort -rn | cut -d' ' -f2-
 }

@@ -387,10 +387,10 @@ TEST(Space, RandomChangesOfTwoFilesThroughTwoMountsAreThoseOfTheModel) {
         auto reader = below(2);
         ASSERT_EQ(w.stat(*mounts[reader], inos[file]).size, model[file].size());
         auto got = w.all(*mounts[reader], handles[reader][file], 80 * kB);
-        auto at = std::mismatch(got.begin(), got.end(), model[file].begin(), model[file].end());
         ASSERT_TRUE(got == model[file])
             << "file " << file << " through " << reader << " has " << got.size() << " bytes of "
-            << model[file].size() << ", other from " << at.first - got.begin() << done;
+            << model[file].size() << ", other from "
+            << std::mismatch(got.begin(), got.end(), model[file].begin(), model[file].end()).first - got.begin() << done;
         ASSERT_EQ(w.stat(*mounts[0], inos[file]).allocated,
                   w.stat(*mounts[1], inos[file]).allocated);
       }
