@@ -2,6 +2,7 @@
 # A mount that is suspended right after saving, and loses its session, commits its writes when it returns. Where another mount has
 # modified the file, it keeps a copy and logs the path.
 . "$(dirname "$0")/lib.sh"
+unset DFS_OPTION # it is about writes that are not saved yet
 up --stores 2 --mounts 2 --replicas 2
 pid=$(pgrep -f -- "dfs-mount $M1 ")
 extra_cleanup() { kill -CONT "$pid"; }

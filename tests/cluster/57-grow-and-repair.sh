@@ -49,7 +49,7 @@ intact host4
 
 say "the first machine loses its metadata, and names itself"
 crash host1
-on host1 "rm -r /var/lib/dfs/name"
+on host1 "rm -r /var/lib/dfs/name1"
 ends_with 6 'name of one that runs' on host1 "$join"
 says host1 "dfs join host2" 'name server host1: joined'
 intact host1
