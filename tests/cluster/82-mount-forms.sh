@@ -43,7 +43,7 @@ say "df counts each byte of a user once, and sees it come and go"
 head -c 1M /dev/zero > "$M1/first"
 rm "$M1/first" # causes the first checkpoint, with which each store makes its second log
 for s in store1 store2; do until_true 20 eval "[ \$(ls '$ROOT/c/$s/intents' | wc -l) = 2 ]" || fail "no second log"; done
-until_true 20 eval '"$DFS" status --root "$ROOT/c" | grep -q "^data *7 inodes"' || fail "the first file still counts"
+until_true 20 eval '"$DFS" status --root "$ROOT/c" | grep -q "^data *7 inodes, 0 freed"' || fail "the first file still counts"
 python3 - "$M1" <<'P'
 import os, sys, time
 m = sys.argv[1]

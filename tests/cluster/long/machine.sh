@@ -56,7 +56,7 @@ TTYPath=/dev/ttyS0
 T
 ln -s ../boot-test.service "$first/etc/systemd/system/multi-user.target.wants/"
 # As Debian has it: what fstab mounts over the network.
-ln -s /usr/lib/systemd/system/remote-fs.target "$first/etc/systemd/system/multi-user.target.wants/"
+ln -sf /usr/lib/systemd/system/remote-fs.target "$first/etc/systemd/system/multi-user.target.wants/"
 for unit in getty.target systemd-firstboot.service systemd-random-seed.service; do ln -s /dev/null "$first/etc/systemd/system/$unit"; done
 cat > "$first/init" <<'T'
 #!/bin/busybox sh
