@@ -152,7 +152,8 @@ void RpcTransport::configure(MemberId self, const Configuration& configuration) 
 
 void RpcTransport::connect(MemberId member, std::vector<std::string> addresses) {
   auto& link = links_.try_emplace(member, env_).first->second;
-  if (!addresses.empty()) link.addresses = callableFromAnywhere(addresses);
+  addresses = callableFromAnywhere(addresses);
+  if (!addresses.empty()) link.addresses = kj::mv(addresses);
   link.backoff.reset();
   link.dialNow.wake();
   if (!std::exchange(link.kept, true)) link.keeping = keep(member, link);
