@@ -37,7 +37,8 @@ machine() { # NUMBER CHROOT: hostN at 10.77.0.N, with namespaces of its own; wha
     for other in 1 2 3; do [ "$other" = "$1" ] || printf '10.77.0.%s\thost%s\n' "$other" "$other"; done
   } > "$d/upper/etc/hosts"
   cp "$ROOT"/{new,lower}.deb "$here/completion.py" "$d/upper/"
-  install -D "$here/long/systemctl" "$d/upper/usr/sbin/systemctl"
+  install -D "$2/bin/systemctl" "$d/upper/usr/lib/systemctl"
+  install -D "$here/long/systemctl" "$d/upper/usr/bin/systemctl"
   unshare --net --mount --uts --pid --fork --kill-child sh -ec "
     mount -t overlay -o 'lowerdir=$2,upperdir=$d/upper,workdir=$d/work' overlay '$d/root'
     $ENTER" sh "$d/root" bash -c 'touch /up; while sleep 1000; do :; done' 2> "$d/log" &
