@@ -27,7 +27,7 @@ whole() { # DIRECTORY
 }
 
 tar -C /usr/include/linux/netfilter -cf "$ROOT/tree.tar" .
-head -c 100000000 /dev/urandom > "$M1/big"
+dd if=/dev/urandom of="$M1/big" bs=4MB count=25 iflag=fullblock status=none # at once: an older file would stay in the trash
 "$DFS" sync "$M1" > /dev/null
 say "a store is lost under load"
 work "$M1/a" & first=$!
