@@ -1,7 +1,8 @@
 #!/bin/bash
 # Breaks a rule of the protocol in a copy of the sources, and looks whether the simulator notices: tests/sim/broken_rules.sh [RULE...]
 #
-# Each gets the histories of healing and of groups, then SEEDS=N seeds (300). Ends with 1 if a broken rule was not noticed. The first run builds all of the simulator.
+# Each gets the histories of healing and of groups, then SEEDS=N seeds of both kinds (300).
+# Ends with 1 if a broken rule was not noticed. The first run builds all of the simulator.
 set -uo pipefail
 export LC_ALL=C.UTF-8
 cd "$(dirname "$0")/../.." || exit 1
@@ -56,7 +57,7 @@ P
   "$copy/build/tests/dfs_sim_test" --gtest_filter='HealingHistories.*:GroupHistories.*' --gtest_fail_fast > "$log" 2>&1
   by=$(grep -a -m1 '^\[  FAILED' "$log" | grep -o '[A-Za-z]*Histories[.A-Za-z0-9]*')
   for ((first = 1; first <= ${SEEDS:-300} && !${#by}; first += 20)); do
-    DFS_SIM_FIRST=$first DFS_SIM_SEEDS=20 "$copy/build/tests/dfs_sim_test" --gtest_filter='Simulator.Promises*' > "$log" 2>&1
+    DFS_SIM_FIRST=$first DFS_SIM_SEEDS=20 "$copy/build/tests/dfs_sim_test" --gtest_filter='Simulator.*UnderFaults' > "$log" 2>&1
     by=$(grep -a -o -m1 'DFS_SIM_SEED=[0-9]*' "$log")
   done
   if [ -n "$by" ]; then

@@ -34,14 +34,21 @@ constexpr uint32_t kStoresMax = 5;
 constexpr uint64_t kSettledNs = 30'000'000'000;
 constexpr uint64_t kMovedOnNs = 4'000'000'000;  // until chains have gone on without a store
 
+bool hitsStores(uint64_t kind) {
+  return kind != kKillNames && kind != kCutNamesPower && kind != kKillClient && kind != kIsolateClient;
+}
+
 }  // namespace
 
-Faults::Faults(SimCluster& cluster, Workload& workload, Journal& journal)
+Faults::Faults(SimCluster& cluster, Workload& workload, Journal& journal, Target target)
     : cluster_(cluster),
       workload_(workload),
       journal_(journal),
+      target_(target),
       random_(cluster.world.random.next()) {
-  for (int i = 0; i < kFaultKinds; ++i) on_.push_back(random_.chance(50));
+  for (int i = 0; i < kFaultKinds; ++i) {
+    on_.push_back(random_.chance(50) && (target == Target::kEverything || !hitsStores(i) || i == kLoseAnswers));
+  }
   // A disk that fills was never so roomy that writes were answered early.
   on_[kFullDisk] = cluster_.shape().storeDiskBytes < kRoomyBytes;
   if (cluster_.nameservers() > 1) chooseGroupFaults();
@@ -100,9 +107,10 @@ void Faults::cutNames() {
 void Faults::rage(uint64_t ms) {
   auto end = cluster_.world.time.nowNs() + ms * 1'000'000;
   while (cluster_.world.time.nowNs() < end && !journal_.failed()) {
-    passing(random_.chance(50) ? random_.between(20, 900) : random_.between(900, 8000));
+    bool focused = target_ == Target::kGroup;
+    passing(random_.chance(50) ? random_.between(20, 900) : random_.between(900, focused ? 4000 : 8000));
     if (journal_.failed()) return;
-    !groupKinds_.empty() && random_.chance(55) ? oneOfTheGroup() : one();
+    !groupKinds_.empty() && random_.chance(focused ? 80 : 55) ? oneOfTheGroup() : one();
   }
 }
 
@@ -131,11 +139,9 @@ void Faults::one() {
   }
   if (kinds.empty() || random_.chance(40)) return;
   auto kind = kinds[random_.below(kinds.size())];
-  bool ofStores =
-      kind != kKillNames && kind != kCutNamesPower && kind != kKillClient && kind != kIsolateClient;
   // A store has lost its memory. Were the others gone too before their chains know that, it might be the one to go on, without what was
   // not synced: the writers would be told.
-  if (ofStores && cluster_.world.time.nowNs() < movedOnNs_) return;
+  if (hitsStores(kind) && cluster_.world.time.nowNs() < movedOnNs_) return;
   switch (kind) {
     case kKillNames:
     case kCutNamesPower: {
@@ -274,7 +280,7 @@ void Faults::loseAnswers() {
   // asked gives the silent connection up and asks again, mostly a server that was killed meanwhile.
   // Shorter than a session's period: nobody's session ends of it.
   auto machines = cluster_.servers();
-  bool names = random_.chance(50);
+  bool names = random_.chance(50) || target_ == Target::kGroup;
   auto store = static_cast<uint32_t>(random_.below(cluster_.stores()));
   auto other = static_cast<uint32_t>(random_.below(cluster_.stores()));
   bool chain = !names && other != store && random_.chance(30);

@@ -13,7 +13,8 @@ namespace dfs {
 
 class Faults {
  public:
-  Faults(SimCluster& cluster, Workload& workload, Journal& journal);
+  enum class Target { kEverything, kGroup };  // kGroup spares the stores
+  Faults(SimCluster& cluster, Workload& workload, Journal& journal, Target target = Target::kEverything);
 
   void rage(uint64_t ms);  // faults come and go for so long
   void heal();             // everything runs, nothing is cut, full, slow or drained
@@ -68,6 +69,7 @@ class Faults {
   SimCluster& cluster_;
   Workload& workload_;
   Journal& journal_;
+  const Target target_;
   SimRandom random_;
   std::vector<bool> on_;
   std::vector<uint8_t> groupKinds_;  // that are on; none with one name server

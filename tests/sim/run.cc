@@ -11,6 +11,13 @@ constexpr uint64_t kHealMs = 120'000;  // then everything must be healthy
 constexpr uint64_t kEndMs = 120'000;   // and all operations have ended
 constexpr uint64_t kOrphansMs = 1'300'000;
 
+struct RunPlan {
+  SimShape shape;
+  bool model = false;  // the model workload; otherwise the shared one
+  uint64_t rageMs = 0;
+  Faults::Target target = Faults::Target::kEverything;
+};
+
 SimShape shapeOf(SimRandom& random, uint32_t nameservers) {
   SimShape shape;
   shape.stores = static_cast<uint32_t>(random.between(2, 4));
@@ -36,7 +43,7 @@ void expectNoContradiction(SimCluster& cluster, Journal& journal) {
 }
 
 void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faults,
-             uint64_t rageMs) {
+             const RunPlan& plan) {
   work.prepare();
   bool ended = false;
   auto running =
@@ -47,13 +54,14 @@ void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faul
                   journal.fail("the workload ended: " + std::string(e.getDescription().cStr()));
                 })
           .eagerlyEvaluate(nullptr);
-  cluster.pass(2000);
-  faults.rage(rageMs);
+  cluster.pass(plan.target == Faults::Target::kEverything ? 2000 : 500);
+  faults.rage(plan.rageMs);
   faults.heal();
   auto stopIf = [&journal]() { return journal.failed(); };
   if (stopIf()) return;
   if (!cluster.waitHealthy(kHealMs)) return journal.fail("not healthy: " + cluster.trouble());
-  cluster.pass(17'000);  // what clients were told to avoid is over
+  // Until clients avoid no store any more.
+  cluster.pass(plan.target == Faults::Target::kEverything ? 17'000 : 1000);
   work.stop();
   if (!cluster.passUntil([&]() { return ended; }, kEndMs)) {
     return journal.fail("does not end: " + work.waitsFor());
@@ -90,15 +98,9 @@ void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faul
   for (auto& problem : cluster.fsck()) journal.fail("fsck after the power cut: " + problem);
 }
 
-}  // namespace
-
-RunResult runSeed(uint64_t seed, uint32_t nameservers) {
-  if (nameservers == 0) nameservers = seed % 10 == 6 ? 5 : seed % 10 == 1 || seed % 10 == 4 ? 3 : 1;
+RunResult runPlan(uint64_t seed, const RunPlan& plan) {
   RunResult result;
-  SimRandom random(seed * 7919 + 1);
-  auto shape = shapeOf(random, nameservers);
-  bool model = random.chance(50);
-  auto rageMs = random.between(20'000, 60'000);
+  auto& shape = plan.shape;
   SimCluster cluster(seed, shape);
   Journal journal(cluster.world.time);
   kj::Own<Workload> work;
@@ -108,15 +110,15 @@ RunResult runSeed(uint64_t seed, uint32_t nameservers) {
       auto kept = cluster.within(10'000, cluster.client(0).vfs->past().keep(kRootInode, {1, 0}, {}));
       KJ_REQUIRE(KJ_REQUIRE_NONNULL(kept).ok());
     }
-    work = model ? newModelWorkload(cluster, journal) : newSharedWorkload(cluster, journal);
-    Faults faults(cluster, *work, journal);
-    result.about = std::string(model ? "model" : "shared") + ", " + std::to_string(nameservers) +
+    work = plan.model ? newModelWorkload(cluster, journal) : newSharedWorkload(cluster, journal);
+    Faults faults(cluster, *work, journal, plan.target);
+    result.about = std::string(plan.model ? "model" : "shared") + ", " + std::to_string(shape.nameservers) +
                    " name servers, " + std::to_string(shape.stores) +
                    " stores, " + std::to_string(shape.replicas) + " copies, " +
                    std::to_string(shape.clients) + " clients, blocks of " +
                    std::to_string(shape.blockBytes) + (shape.delaysNames ? ", names delayed" : "") +
                    "; " + faults.kinds();
-    history(cluster, *work, journal, faults, rageMs);
+    history(cluster, *work, journal, faults, plan);
   });
   if (journal.failed()) {
     // How things stood then helps whoever looks for the reason.
@@ -133,6 +135,31 @@ RunResult runSeed(uint64_t seed, uint32_t nameservers) {
   for (uint32_t i = 0; i < cluster.clients(); ++i) cluster.killClient(i);
   work = nullptr;
   return result;
+}
+
+}  // namespace
+
+RunResult runSeed(uint64_t seed, uint32_t nameservers) {
+  if (nameservers == 0) nameservers = seed % 10 == 6 ? 5 : seed % 10 == 1 || seed % 10 == 4 ? 3 : 1;
+  SimRandom random(seed * 7919 + 1);
+  RunPlan plan{shapeOf(random, nameservers)};
+  plan.model = random.chance(50);
+  plan.rageMs = random.between(20'000, 60'000);
+  return runPlan(seed, plan);
+}
+
+RunResult runGroupSeed(uint64_t seed, uint32_t nameservers) {
+  if (nameservers == 0) nameservers = seed % 3 == 0 ? 5 : 3;
+  SimRandom random(seed * 7919 + 2);
+  RunPlan plan{shapeOf(random, nameservers)};
+  plan.shape.stores = plan.shape.replicas = 1;
+  plan.shape.clients = 2;
+  plan.shape.blockBytes = 16 * 4096;
+  plan.shape.storeDiskBytes = SimShape().storeDiskBytes;
+  plan.model = random.chance(30);
+  plan.rageMs = random.between(6000, 14'000);
+  plan.target = Faults::Target::kGroup;
+  return runPlan(seed, plan);
 }
 
 }  // namespace dfs

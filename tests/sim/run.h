@@ -19,4 +19,8 @@ struct RunResult {
 RunResult runSeed(uint64_t seed, uint32_t nameservers = 0);
 // 0: by the last digit of the seed: three for 1 and 4, five for 6, else one.
 
+RunResult runGroupSeed(uint64_t seed, uint32_t nameservers = 0);
+// A short run on the smallest cluster, with twice the rate of faults in the group of name servers and none in the stores.
+// 0: five for every third seed, else three.
+
 }  // namespace dfs

@@ -23,14 +23,14 @@ void quietLog() {
   kj::_::Debug::setLogLevel(loud ? kj::LogSeverity::INFO : kj::LogSeverity::FATAL);
 }
 
-TEST(Simulator, PromisesHoldUnderFaults) {
+void runSeeds(RunResult (*run)(uint64_t seed, uint32_t nameservers)) {
   quietLog();
   uint64_t only = fromEnvironment("DFS_SIM_SEED", 0);
   uint64_t first = only != 0 ? only : fromEnvironment("DFS_SIM_FIRST", 1);
   uint64_t count = only != 0 ? 1 : fromEnvironment("DFS_SIM_SEEDS", 30);
   auto nameservers = static_cast<uint32_t>(fromEnvironment("DFS_SIM_NAMESERVERS", 0));
   for (uint64_t seed = first; seed < first + count; ++seed) {
-    auto result = runSeed(seed, nameservers);
+    auto result = run(seed, nameservers);
     if (only != 0) {
       for (auto& line : result.lines) printf("%s\n", line.c_str());
       printf("seed %lu: %s; %lu virtual ms, trace %016lx\n", seed, result.about.c_str(),
@@ -38,10 +38,19 @@ TEST(Simulator, PromisesHoldUnderFaults) {
     }
     for (auto& failure : result.failures) {
       ADD_FAILURE() << failure << "\n  " << result.about << "\n  replay: DFS_SIM_SEED=" << seed
-                    << " DFS_SIM_NAMESERVERS=" << nameservers << " dfs_sim_test --gtest_filter=Simulator.PromisesHoldUnderFaults";
+                    << " DFS_SIM_NAMESERVERS=" << nameservers << " dfs_sim_test --gtest_filter=Simulator."
+                    << testing::UnitTest::GetInstance()->current_test_info()->name();
       if (only == 0) break;
     }
   }
+}
+
+TEST(Simulator, PromisesHoldUnderFaults) {
+  runSeeds(runSeed);
+}
+
+TEST(Simulator, GroupHoldsUnderFaults) {
+  runSeeds(runGroupSeed);
 }
 
 TEST(Simulator, SeedsThatHaveFailedHoldNow) {

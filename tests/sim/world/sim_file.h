@@ -2,6 +2,7 @@
 // One file of a simulated disk: pages as they are in the cache, and what the platter has where that
 // differs. Copies of a disk share their pages until one of them writes there.
 
+#include "common/file_write.h"
 #include "tests/sim/world/sim_random.h"
 
 #include <array>
@@ -26,8 +27,10 @@ class SimFile {
       uint64_t number = (offset + done) / kPage;
       uint64_t in = (offset + done) % kPage;
       size_t n = kj::min(kPage - in, data.size() - done);
-      auto& page = touch(number);
-      memcpy(page.data() + in, data.begin() + done, n);
+      // Logs are filled with zeros in advance; these need no memory.
+      if (!allZero(data.slice(done, done + n)) || pages_.contains(number)) {
+        memcpy(touch(number).data() + in, data.begin() + done, n);
+      }
       done += n;
     }
     size = kj::max(size, offset + data.size());
