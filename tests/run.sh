@@ -6,9 +6,10 @@
 #   tests/run.sh cluster [N]  real processes and mounts only (those whose name contains N)
 #   tests/run.sh sync [N]     the same with every change at the servers before its call returns, before a release
 #   tests/run.sh watched [N]  the same while another mount looks at everything, before a release
+#   tests/run.sh simulator    the simulator under ASan+UBSan, and with 1000 seeds of each kind, before a release
 #   tests/run.sh long [N]     what takes too long for each run: tests/cluster/long, before a release
 #
-# SEEDS=N: how many seeds the simulator runs (300). Ends with "N passed, N failed"; non-zero if any failed.
+# SEEDS=N: how many seeds of each kind the simulator runs (150). Ends with "N passed, N failed"; non-zero if any failed.
 set -uo pipefail
 export LC_ALL=C.UTF-8
 
@@ -61,21 +62,24 @@ unit_tests() { # PRESET: every test program of that build but the simulator's lo
   side_by_side < "build/$1.tests"
 }
 
-simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 in pieces
-  # Large pages make it a sixth faster: it fills and drops much memory.
-  local pieces piece each first program="MALLOC_CONF=thp:always timeout 2400 build/$1/tests/dfs_sim_test --gtest_brief=1"
-  local left_out='Simulator.Promises*'
+simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 of both kinds, in pieces
+  # Large pages that are never given back make it a sixth faster: it fills and drops much memory.
+  local memory=thp:always,dirty_decay_ms:-1,oversize_threshold:0
+  local pieces piece kind first each=$(($2 < 75 ? $2 : 75))
+  local program="MALLOC_CONF=$memory timeout 2400 build/$1/tests/dfs_sim_test --gtest_brief=1"
+  local left_out='Simulator.*UnderFaults'
   [ "$1" != asan ] || left_out='Simulator.*' # whole seeds by name: the release build runs them ten times as fast
   pieces=$(nproc)
-  each=$((($2 + pieces - 1) / pieces))
   {
     for ((piece = 0; piece < pieces; ++piece)); do
       printf '%s simulator, histories %s\tGTEST_TOTAL_SHARDS=%s GTEST_SHARD_INDEX=%s %s --gtest_filter=-%s\n' \
         "$1" $((piece + 1)) "$pieces" "$piece" "$program" "$left_out"
     done
-    for ((first = 1; first <= $2; first += each)); do
-      printf '%s simulator, %s seeds from %s\tDFS_SIM_FIRST=%s DFS_SIM_SEEDS=%s %s --gtest_filter=Simulator.Promises*\n' \
-        "$1" "$each" "$first" "$first" "$each" "$program"
+    for kind in Promises Group; do
+      for ((first = 1; first <= $2; first += each)); do
+        printf '%s simulator, %s seeds from %s\tDFS_SIM_FIRST=%s DFS_SIM_SEEDS=%s %s --gtest_filter=Simulator.%s*\n' \
+          "$1" "${kind,}" "$first" "$first" $((first + each > $2 ? $2 - first + 1 : each)) "$program" "$kind"
+      done
     done
   } > "build/$1.tests"
   side_by_side < "build/$1.tests"
@@ -107,6 +111,12 @@ case $what in
     check "build release" build release dfs_sim_test
     simulator release "${SEEDS:-30}"
     ;;
+  simulator)
+    check "build release" build release dfs_sim_test
+    check "build asan" build asan dfs_sim_test
+    simulator asan 4
+    simulator release "${SEEDS:-1000}"
+    ;;
   cluster)
     check "build release" build release "${cluster_parts[@]}"
     cluster_tests tests/cluster 900
@@ -135,8 +145,7 @@ case $what in
       check "build asan" build asan dfs_tests
       wait
       check "linters on new files" tests/lint.sh build/release &
-      simulator release "${SEEDS:-300}" &
-      simulator asan 4
+      simulator release "${SEEDS:-150}"
       wait
     ) &
     computing=$!

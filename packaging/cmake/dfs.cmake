@@ -109,7 +109,7 @@ function(dfs_program name main)
   install(TARGETS ${name})
 endfunction()
 
-# dfs_test(NAME SOURCE...): a GoogleTest program that ctest runs. The target dfs_tests is all of them.
+# dfs_test(NAME SOURCE...): a GoogleTest program that ctest runs. The target dfs_tests is all of them but the simulator.
 function(dfs_test name)
   find_package(GTest REQUIRED)
   add_executable(${name} ${ARGN})
@@ -132,5 +132,7 @@ function(dfs_test name)
   if(NOT TARGET dfs_tests)
     add_custom_target(dfs_tests)
   endif()
-  add_dependencies(dfs_tests ${name})
+  if(NOT name STREQUAL dfs_sim_test)
+    add_dependencies(dfs_tests ${name})
+  endif()
 endfunction()
