@@ -13,6 +13,7 @@ constexpr uint64_t kAnnounceEveryMs = 1'000;
 constexpr uint64_t kAnnounceAnswerMs = 5'000;
 constexpr uint64_t kUnheardMs = 3'000;  // then it asks whether it is still a member
 constexpr uint64_t kJoinSaysWhyMs = 5'000;
+constexpr uint64_t kNamesakeMissedMs = 3'000;  // by then the leader has noticed that a member is gone
 constexpr unsigned kMemberIdBits = 48;
 
 bool isTemporary(Errno err) {
@@ -29,6 +30,7 @@ Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo se
                      uint32_t format) {
   self.id = 2 + env.random.below(uint64_t(1) << kMemberIdBits);
   LeaderLink leader(env, kj::mv(addresses));
+  std::optional<uint64_t> nameTakenMs;  // since then
   for (Backoff backoff(env, 100, 2'000);;) {
     auto found = co_await attempt(withTimeout(env, kJoinSaysWhyMs, leader.connected()));
     if (found.value == nullptr) {
@@ -39,7 +41,13 @@ Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo se
         kj::Promise<Download>(downloadSnapshot(env, KJ_ASSERT_NONNULL(found.value), self, format)));
     KJ_IF_MAYBE(download, tried.value) {
       if (download->answer.err == Errno::OK) break;
-      if (!isTemporary(download->answer.err)) refuseJoining(download->answer.text);
+      bool retries = isTemporary(download->answer.err);
+      if (download->answer.err == Errno::EXIST) {
+        // It may be taken by the process that this one replaces.
+        nameTakenMs = nameTakenMs.value_or(env.clock.bootMs());
+        retries = env.clock.bootMs() < *nameTakenMs + kNamesakeMissedMs;
+      }
+      if (!retries) refuseJoining(download->answer.text);
     }
     KJ_IF_MAYBE(failure, tried.failure) {
       co_await discardSnapshot(env);
@@ -88,8 +96,9 @@ Task<GroupAnswer> Follower::announce() {
   auto door = co_await leader.connected();
   auto request = door.castAs<schema::NameDoor>().groupRequest().send().getGroup().joinRequest();
   toWire(self_, request.initMember());
-  // The leader sends a member nothing of its own removal. So one whose log does not list it has yet to be added.
-  request.setIsNew(replicator_.configuration().find(self_.id) == nullptr);
+  // The leader sends a member nothing of its own removal. So one that is not listed has yet to be added. An addition that is not
+  // committed does not count: the next leader may lack it.
+  request.setIsNew(replicator_.appliedConfiguration().find(self_.id) == nullptr);
   request.setFormat(format_);
   request.setGroup(replicator_.configuration().group);
   auto answer = co_await request.send();

@@ -189,6 +189,10 @@ bool RaftReplicator::configurationCommitted() {
   return log_->positionAt(log_->lastIndex()).configurationIndex <= raftCoreCommitIndex(core_);
 }
 
+Configuration RaftReplicator::appliedConfiguration() const {
+  return decodeConfiguration(log_->positionAt(applied_).configuration);
+}
+
 kj::Promise<void> RaftReplicator::reconfigure(const Configuration& next) {
   auto pair = kj::newPromiseAndFulfiller<OutcomeMessage>();
   Event event{Event::RECONFIGURE};

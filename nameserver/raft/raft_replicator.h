@@ -122,6 +122,7 @@ class RaftReplicator final : public Replicator {
   MemberId self() const { return votes_->vote().server; }
   const Configuration& configuration() const { return configuration_; }  // the latest in the log
   bool configurationCommitted();
+  Configuration appliedConfiguration() const;  // committed, and known to be so after a restart too
   MemberId leader() const { return leader_; }                            // 0: none is heard
   kj::Promise<void> changed() { return changed_.next(); }                // one of these two, or the term
   Clock& clock() { return clock_; }                                      // the cluster's, while it leads

@@ -49,6 +49,36 @@ TEST(GroupHistories, StatusCountsANewVoterOnlyWhenAnotherMemberKnowsOfIt) {
   EXPECT_EQ(std::max(voters(1), voters(2)), 3u);
 }
 
+TEST(GroupHistories, ANewMemberAsksAgainIfItsAdditionIsLostWithTheLeader) {
+  GroupHistory c;
+  c.world.network.setDelayUs(20'000, 20'000);
+  auto old = c.leading(), added = c.addName();
+  auto listsIt = [&c](uint32_t i) {
+    return c.member(i) != nullptr && c.member(i)->replicator().configuration().members.size() == 4;
+  };
+  for (int ms = 0; !listsIt(old); ++ms) {
+    ASSERT_LT(ms, 30'000);
+    c.pass(1);
+  }
+  for (uint32_t i = 0; i < added; ++i) c.world.network.cut(c.nameMachine(old), c.nameMachine(i));
+  ASSERT_TRUE(c.passUntil([&]() { return listsIt(added); }, 1000));
+  c.killName(old);
+  c.pass(5000);
+  c.world.network.healAll();
+  c.startName(old);
+  c.expectWhole();
+}
+
+TEST(GroupHistories, AMemberWithANewDiskJoinsBeforeTheLeaderMissesItsPredecessor) {
+  GroupHistory c;
+  auto standby = c.addName();
+  c.expectWhole();
+  c.loseNameDisk(standby);
+  c.startName(standby);
+  c.pass(5000);
+  c.expectWhole();
+}
+
 TEST(GroupHistories, N9APowerCutAtAnyStepOfJoiningOrResyncingIsRepairedByTheNextStart) {
   GroupHistory c;
   c.save(0, "f");
