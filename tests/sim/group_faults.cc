@@ -138,6 +138,7 @@ void Faults::fillDisk(uint32_t i) {
   passing(random_.between(500, 10'000));
   disk.refuseCommits(false);
   disk.setCapacity(uint64_t(1) << 40);
+  passing(kSpaceHeardMs);
 }
 
 void Faults::replaceDisk(uint32_t i, bool olderCopy) {
