@@ -180,6 +180,22 @@ TEST(Sessions, TheFirstPhaseWaitsForClaimsAndEndsWhoDoesNotClaim) {
   EXPECT_EQ(late.wait(w.world.scope).getErr(), Errno::OK);
 }
 
+TEST(Sessions, S5OfTwoClaimsToOneLeaseTheLaterGrantWins) {
+  World w;
+  w.attach(w.a);
+  w.attach(w.b);
+  auto made = w.create(w.a, "f").wait(w.world.scope);
+  uint64_t ino = made.getOutcome().getIno(), sequence = made.getGrant().getSequence();
+  w.restart();
+  w.attach(w.a, false);
+  w.attach(w.b, false);
+  w.claim(w.a, {{ino, sequence}});
+  w.claim(w.b, {{ino, sequence + 1}});
+  w.world.pass(100);
+  EXPECT_FALSE(w.a.seen.recalls.empty());
+  EXPECT_TRUE(w.b.seen.recalls.empty());
+}
+
 TEST(Sessions, N6NobodyIsServedBeforeTheStoresWereHeard) {
   World w;
   w.cluster.witnesses = kj::heap<Gate>();

@@ -27,7 +27,6 @@ H4-stores-that-are-apart	nameserver/cluster/chain_rules.cc	if (cut) {|if (false)
 H5-scrub	storaged/chain/scrub.cc	bad_.found(block);|
 H6-a-restore-finds-what-has-moved	nameserver/cluster/membership.cc	next = withForgottenCopy(next, node->id);|{}
 S4-rights-need-a-leader	nameserver/raft/pings.cc	if (quorum_ == 1) return kj::READY_NOW;|return kj::READY_NOW;
-S5-the-later-grant-wins	nameserver/session/lease_table.cc	entry->sequence > sequence|true
 S9-the-log-says-who-may-hold-what	nameserver/session/sessions.cc	leases_.presume(holder.ino, holder.session);|
 S10-waits-count-from-the-last-word	nameserver/session/sessions.cc	predecessorMs) + kMemoryPeriodMs;|predecessorMs);
 Y9-groups-sync-every-entry	nameserver/raft/proposals.cc	configuration_.members.size() == 1 &&|
