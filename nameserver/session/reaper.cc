@@ -14,6 +14,7 @@ namespace {
 constexpr uint64_t kLookMs = 500;
 constexpr uint64_t kAnswerMs = 5'000;
 constexpr uint64_t kSilentCallbackMs = 10'000;
+constexpr uint64_t kReapedFreeMs = 4'000;  // until full stores have deleted the blocks, and reported it
 
 }  // namespace
 
@@ -38,6 +39,23 @@ bool Sessions::isSavedForPast(InodeId ino) {
                                              : env_.clock.timer().afterDelay((kPublishAfterMs + kLookMs) * kj::MILLISECONDS);
   tasks_.add(saved.then([this, ino]() { savedForPast_[ino] = true; }));
   return false;
+}
+
+uint64_t Sessions::allocatedBy(const std::vector<InodeId>& inos) {
+  uint64_t bytes = 0;
+  for (auto ino : inos) {
+    auto attr = queries_.getattr(ino);
+    if (attr.ok() && !pinned(ino)) bytes += attr->allocated;
+  }
+  return bytes;
+}
+
+uint64_t Sessions::bytesOfRemoved() {
+  if (cluster_.space().bytesFree >= kRoomyBytes) return 0;
+  auto bytes = now() < reapedFreeMs_ ? reapedBytes_ : 0;
+  // Nothing is freed while a session does not answer.
+  if (!silentCallbacks_.empty()) return bytes;
+  return bytes + allocatedBy(queries_.orphans(InodeId(), kInodesPerReapMax));
 }
 
 Task<void> Sessions::reapForever() {
@@ -78,6 +96,10 @@ Task<bool> Sessions::reapSome() {
     if (all && keep.count(ino) == 0 && !pinned(ino) && !leases_.holder(ino)) freed.push_back(ino);
   }
   if (freed.empty()) co_return !atEnd;
+  if (auto bytes = allocatedBy(freed); bytes != 0) {
+    reapedBytes_ = bytes + (now() < reapedFreeMs_ ? reapedBytes_ : 0);
+    reapedFreeMs_ = now() + kReapedFreeMs;
+  }
   auto command = stamper_.own();
   auto list = command->getRoot<schema::Command>().getDo().initReap().initInos(
       static_cast<unsigned>(freed.size()));

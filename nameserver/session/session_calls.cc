@@ -388,7 +388,7 @@ Task<void> Sessions::statfs(
   auto stat = results.initStat();
   stat.setBytes(space.bytes);
   stat.setBytesFree(space.bytesFree);
-  stat.setBytesPast(expiry_.bytesThatGiveWay());
+  stat.setBytesPast(expiry_.bytesThatGiveWay() + bytesOfRemoved());
   stat.setInodes(kInodesMax);
   stat.setInodesFree(kInodesMax - std::min(kInodesMax, counts.inodes));
   stat.setNameBytesMax(kNameBytesMax);

@@ -17,6 +17,14 @@ for command in "fallocate -l 100M new" "dd if=/dev/zero of=new bs=1M count=100 c
   $command || fail "the trash has not given way"
   rm new
 done
+for days in 0 7; do
+  say "a write right after a removal from full disks, with $days days of trash"
+  "$DFS" keep . --days $days --min-age 0s
+  for i in {1..60}; do dd if=/dev/zero of="old$i" bs=1M count=5 conv=fsync 2> /dev/null || break; done
+  rm old*
+  dd if=/dev/zero of=new bs=1M count=50 conv=fsync status=none || fail "it has not waited for the space"
+  rm new
+done
 thin() { # FILE BLOCKS: 4 KiB at both ends of each
   python3 -c '
 import os, sys
