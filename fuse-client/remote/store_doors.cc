@@ -29,8 +29,15 @@ struct StoreDoors::Entry {
   Peer control;
   bool seeking = false;  // keepDetour() runs
   kj::Maybe<Door> detour;
-  Signal found;      // the detour
+  Signal wayChanged;
   uint64_t way = 0;  // grows when there is a detour, or no longer
+
+  void setDetour(kj::Maybe<Door> door) {
+    if (detour == nullptr && door == nullptr) return;
+    detour = kj::mv(door);
+    ++way;
+    wayChanged.wake();
+  }
 };
 
 StoreDoors::StoreDoors(Env& env, NameClient& names) : env_(env), names_(names), tasks_(*this) {
@@ -111,7 +118,7 @@ Task<StoreDoors::Door> StoreDoors::reachSomehow(NodeId node, bool bulk) {
         to.peer(bulk).connected().then([](capnp::Capability::Client c) -> kj::Maybe<Door> {
           return c.castAs<schema::StoreDoor>();
         });
-    auto other = to.found.next().then([]() -> kj::Maybe<Door> { return nullptr; });
+    auto other = to.wayChanged.next().then([]() -> kj::Maybe<Door> { return nullptr; });
     auto reached = co_await direct.exclusiveJoin(kj::mv(other));
     KJ_IF_MAYBE(door, reached) co_return kj::mv(*door);
   }
@@ -127,8 +134,7 @@ Task<void> StoreDoors::keepDetour(NodeId node) {
   // Until the daemon itself answers.
   auto& to = *entries_[node];
   KJ_DEFER({
-    if (to.detour != nullptr) ++to.way;
-    to.detour = nullptr;
+    to.setDetour(nullptr);
     to.seeking = false;
   });
   for (uint64_t round = 0;; ++round) {
@@ -146,7 +152,7 @@ Task<void> StoreDoors::keepDetour(NodeId node) {
     KJ_IF_MAYBE(detour, to.detour) {
       auto good = co_await answers(Door(*detour), kDirectMs);
       if (good) continue;
-      to.detour = nullptr;
+      to.setDetour(nullptr);
     }
     auto looked = findDetour(node, round);
     co_await kj::mv(looked);
@@ -181,21 +187,21 @@ Task<void> StoreDoors::findDetour(NodeId node, uint64_t round) {
       if (!good) continue;
       KJ_LOG(WARNING, "a storage daemon cannot be reached from here; another passes calls on", node,
              by);
-      auto& to = *entries_[node];
-      to.detour = kj::mv(found);
-      ++to.way;
-      to.found.wake();
+      entries_[node]->setDetour(kj::mv(found));
       co_return;
     }
   }
 }
 
 Task<void> StoreDoors::watchSilence(NodeId node, bool bulk) {
-  uint64_t way = entry(node).way;
+  auto& to = entry(node);
+  uint64_t way = to.way;
   for (;;) {
-    co_await env_.clock.timer().afterDelay(kPingAfterMs * kj::MILLISECONDS);
+    auto pause = env_.clock.timer().afterDelay(kPingAfterMs * kj::MILLISECONDS);
+    if (to.detour != nullptr) pause = pause.exclusiveJoin(to.wayChanged.next());
+    co_await kj::mv(pause);
     // What was sent another way than the ping goes may hang there.
-    if (entry(node).way != way) {
+    if (to.way != way) {
       kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "another way leads there now", node));
     }
     auto number = entry(node).peer(bulk).connectionNumber();

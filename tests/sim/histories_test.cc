@@ -193,6 +193,26 @@ TEST(Histories, AClientThatCannotReachOneDaemonGoesByWayOfAnother) {
   }
 }
 
+TEST(Histories, ACallByWayOfAStoreThatDiesIsRepeatedAsSoonAsAnotherWayIsFound) {
+  for (auto [relay, healsAfterMs] : {std::pair(1, 0), {2, 0}, {1, 1500}, {2, 1500}}) {
+    History c({.stores = 3, .clients = 1, .replicas = 3});
+    c.pass(20'000);  // silence counts (C5)
+    auto made = c.makeWritten("f", "first");
+    auto synced = [&]() { return c.vfs(0).fsync(made.attr.ino, false); };
+    ASSERT_EQ(c.get(synced()), Errno::OK);
+    c.world.network.cut(c.clientName(0), c.storeName(0));
+    ASSERT_EQ(c.write(0, made.opened.handle, "second"), Errno::OK);
+    ASSERT_EQ(c.get(synced()), Errno::OK);  // by way of one of the others
+    ASSERT_EQ(c.write(0, made.opened.handle, "third"), Errno::OK);
+    c.pass(100);
+    c.isolateFromAll(c.storeName(relay));
+    auto saved = synced().eagerlyEvaluate(nullptr);
+    c.pass(healsAfterMs);
+    c.world.network.heal(c.clientName(0), c.storeName(0));
+    EXPECT_TRUE(c.done(3800 - healsAfterMs, saved.ignoreResult())) << relay;
+  }
+}
+
 TEST(Histories, AStoreWhoseDiskHangsLeavesItsChains) {
   // It says no error: only that it never answers.
   Cluster c;
