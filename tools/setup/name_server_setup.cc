@@ -86,12 +86,14 @@ void NameServerSetup::joinGroup() {
   });
   starter_.start(nameServer_, false);
   awaitOwnAnswer();
-  starter_.await(nameServer_, "has not joined the group",
-                 [this]() { return cluster_.refresh() && ownMember() != nullptr; });
-  auto reached = [this]() {
-    return cluster_.refresh() && ownMember() != nullptr && ownMember()->online;
-  };
-  if (!waitUntil(kCallWaitMs, reached)) refuseUnreached(nameServer_);
+  auto listed = [this]() { return cluster_.refresh() && ownMember() != nullptr; };
+  auto reached = [&]() { return listed() && ownMember()->online; };
+  for (;;) {
+    starter_.await(nameServer_, "has not joined the group", listed);
+    if (waitUntil(kCallWaitMs, reached)) break;
+    // Otherwise the leader has failed meanwhile.
+    if (listed() && !ownMember()->online) refuseUnreached(nameServer_);
+  }
   starter_.await(nameServer_, "has not caught up",
                  [&]() { return reached() && !ownMember()->resyncing; });
   // From now on an empty directory is a disk that failed to mount, not a new member (N1).
