@@ -305,8 +305,8 @@ class Client : public Vfs, private NameEvents, private kj::TaskSet::ErrorHandler
   Task<Errno> writeLocked(kj::Own<File> file, uint64_t index, uint32_t from,
                           kj::ArrayPtr<const kj::byte> data, const LeaseUse& use, Old old);
   // REQUIRES: the block's lock; its row is known.
-  Task<uint64_t> waitForExpiry();
-  // On full disks: after a pause, the bytes of trash and versions that can still make room (P4).
+  Task<uint64_t> expectedSpace();
+  // On full disks: at most so many bytes are about to be freed, of history (P4) and of what was just removed or truncated.
   kj::Own<WriteJournal::Entry> journal(File& file, FileChange change);
   void completeWrite(Writing& writing, uint32_t bytes);
   void noteWritten(File& file);

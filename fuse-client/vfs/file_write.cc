@@ -16,8 +16,26 @@ namespace {
 
 constexpr uint32_t kTogetherBytesMax = 64u << 10;  // of a write that goes with others
 constexpr uint32_t kRefusalsMax = 4;  // by full chains, until a write is told
-constexpr uint32_t kWaitsForRoomMax = 30'000 / kBeatMs;
 constexpr uint32_t kCopiedHoleBytesMin = 32u << 10;  // a shorter hole is copied as zeros
+
+class SpaceWait {
+  // Whether a write that has met full disks tries again after a heartbeat.
+ public:
+  bool goesOn(uint64_t expectedBytes) {
+    if (expectedBytes == 0) return idleBeatsLeft_-- > 0;
+    idleBeatsLeft_ = kIdleBeats;
+    if (expectedBytes < least_) beats_ = 0;
+    least_ = kj::min(least_, expectedBytes);
+    return ++beats_ < kBeatsWithoutProgress;
+  }
+
+ private:
+  static constexpr int kIdleBeats = 1'500 / kBeatMs;  // freed space takes a while to be reported
+  static constexpr int kBeatsWithoutProgress = 30'000 / kBeatMs;
+  uint64_t least_ = UINT64_MAX;
+  int beats_ = 0;
+  int idleBeatsLeft_ = 0;
+};
 
 uint32_t nextLostByte(kj::ArrayPtr<const kj::byte> lost, uint32_t from, uint32_t end) {
   for (auto unit = from / kUnitBytes; unit / 8 < lost.size(); ++unit) {
@@ -354,11 +372,18 @@ Task<Errno> Client::writeBlock(kj::Own<File> file, uint64_t index, uint32_t from
   co_return err;
 }
 
-Task<uint64_t> Client::waitForExpiry() {
+Task<uint64_t> Client::expectedSpace() {
+  // Removals may be queued, but the queue may also wait for this write.
+  co_await names_.ahead().caughtUp().exclusiveJoin(
+      env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS));
   auto stat = co_await statfsNow(Order::ANY);
-  if (!stat.ok() || stat->bytesPast == 0) co_return 0;
-  co_await env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);
-  co_return stat->bytesPast;
+  uint64_t bytes = stat.ok() ? stat->bytesPast : 0;
+  for (auto& [ino, file] : files_) {
+    // Removed before the name server has heard of its blocks.
+    if (file->held() && !file->lease->busy() && file->handles.empty() && !inodes_.inUse(ino))
+      bytes += file->contents.map.dirty().size() * file->contents.map.blockBytes();
+  }
+  co_return bytes;
 }
 
 Task<Errno> Client::writeLocked(kj::Own<File> file, uint64_t index, uint32_t from,
@@ -375,8 +400,8 @@ Task<Errno> Client::writeLocked(kj::Own<File> file, uint64_t index, uint32_t fro
   // Not after a loss that has brought the block before it back.
   auto stands = [&]() { return file->contents.map.blockOf(index) == plan.old.block; };
   kj::Maybe<ChainId> notOn;
-  uint64_t leastPast = UINT64_MAX;
-  for (uint32_t refusals = 0, waits = 0;;) {
+  SpaceWait spaceWait;
+  for (uint32_t refusals = 0;;) {
     auto err = Errno::OK;
     if (fresh) {
       auto place = co_await ranges_.next(file->ino, notOn);
@@ -415,10 +440,9 @@ Task<Errno> Client::writeLocked(kj::Own<File> file, uint64_t index, uint32_t fro
     notOn = block.chain();
     fresh = true;
     if (placed && ++refusals < kRefusalsMax) continue;
-    auto past = co_await waitForExpiry();
-    if (past < leastPast) waits = 0;  // expiry makes progress
-    leastPast = kj::min(leastPast, past);
-    if (past == 0 || ++waits == kWaitsForRoomMax) co_return err;
+    auto expected = co_await expectedSpace();
+    if (!spaceWait.goesOn(expected)) co_return err;
+    co_await env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);
     // In place is tried first again: a move needs the room twice.
     plan = inPlace;
     block = plan.block;

@@ -14,7 +14,6 @@ namespace {
 constexpr uint64_t kLookMs = 500;
 constexpr uint64_t kAnswerMs = 5'000;
 constexpr uint64_t kSilentCallbackMs = 10'000;
-constexpr uint64_t kReapedFreeMs = 4'000;  // until full stores have deleted the blocks, and reported it
 
 }  // namespace
 
@@ -41,21 +40,15 @@ bool Sessions::isSavedForPast(InodeId ino) {
   return false;
 }
 
-uint64_t Sessions::allocatedBy(const std::vector<InodeId>& inos) {
-  uint64_t bytes = 0;
-  for (auto ino : inos) {
+uint64_t Sessions::bytesOfRemoved() {
+  if (!queries_.trims(InodeId(), 1).empty()) return cluster_.space().bytes;
+  uint64_t bytes = queries_.counts().reclaimBlocks * kBlockBytes;
+  if (reapStalls_) return bytes;
+  for (auto ino : queries_.orphans(InodeId(), kInodesPerReapMax)) {
     auto attr = queries_.getattr(ino);
     if (attr.ok() && !pinned(ino)) bytes += attr->allocated;
   }
   return bytes;
-}
-
-uint64_t Sessions::bytesOfRemoved() {
-  if (cluster_.space().bytesFree >= kRoomyBytes) return 0;
-  auto bytes = now() < reapedFreeMs_ ? reapedBytes_ : 0;
-  // Nothing is freed while a session does not answer.
-  if (!silentCallbacks_.empty()) return bytes;
-  return bytes + allocatedBy(queries_.orphans(InodeId(), kInodesPerReapMax));
 }
 
 Task<void> Sessions::reapForever() {
@@ -90,16 +83,13 @@ Task<bool> Sessions::reapSome() {
   co_await replicator_.settled();
   std::set<InodeId> keep;
   bool all = co_await askAll(asked, &keep);
+  reapStalls_ = !all;
   std::vector<InodeId> freed;
   for (auto ino : asked) {
     // Asked after the wait: somebody may have claimed, or be at work on it.
     if (all && keep.count(ino) == 0 && !pinned(ino) && !leases_.holder(ino)) freed.push_back(ino);
   }
   if (freed.empty()) co_return !atEnd;
-  if (auto bytes = allocatedBy(freed); bytes != 0) {
-    reapedBytes_ = bytes + (now() < reapedFreeMs_ ? reapedBytes_ : 0);
-    reapedFreeMs_ = now() + kReapedFreeMs;
-  }
   auto command = stamper_.own();
   auto list = command->getRoot<schema::Command>().getDo().initReap().initInos(
       static_cast<unsigned>(freed.size()));

@@ -286,8 +286,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   Task<bool> askOne(SessionId id, std::vector<InodeId> inos, std::set<InodeId>* keep);
   bool pinned(InodeId ino);
   bool isSavedForPast(InodeId ino);
-  uint64_t allocatedBy(const std::vector<InodeId>& inos);
-  uint64_t bytesOfRemoved();  // of files just removed, which are about to become free space or trash; 0 while space is plenty
+  uint64_t bytesOfRemoved();  // an upper bound of what was removed or truncated, and is neither free nor trash yet
 
   uint64_t now() {
     return env_.clock.bootMs();
@@ -323,8 +322,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   std::set<NameKey> namesInFlight_;
   kj::Own<Gate> nameFreed_ = kj::heap<Gate>();
   InodeId reapCursor_;
-  uint64_t reapedBytes_ = 0;  // that the stores may not have freed until reapedFreeMs_
-  uint64_t reapedFreeMs_ = 0;
+  bool reapStalls_ = false;  // a session has not answered
   std::map<InodeId, bool> savedForPast_;  // orphans that are recalled; whether that is done
   std::map<SessionId, uint64_t> silentCallbacks_;  // asked in vain: not before that time again
 

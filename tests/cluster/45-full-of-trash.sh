@@ -17,14 +17,22 @@ for command in "fallocate -l 100M new" "dd if=/dev/zero of=new bs=1M count=100 c
   $command || fail "the trash has not given way"
   rm new
 done
-for days in 0 7; do
-  say "a write right after a removal from full disks, with $days days of trash"
-  "$DFS" keep . --days $days --min-age 0s
-  for i in {1..60}; do dd if=/dev/zero of="old$i" bs=1M count=5 conv=fsync 2> /dev/null || break; done
-  rm old*
-  dd if=/dev/zero of=new bs=1M count=50 conv=fsync status=none || fail "it has not waited for the space"
-  rm new
-done
+fill() { for i in {1..60}; do dd if=/dev/zero of="old$i" bs=1M count=5 "$@" 2> /dev/null || break; done; }
+fits() {
+  dd if=/dev/zero of=new bs=1M count=30 conv=fsync status=none || fail "it has not waited for the space"
+  rm -f new old*
+}
+say "a write right after a truncation or a removal on full disks"
+"$DFS" keep . --days 0
+fill conv=fsync
+truncate -s 0 old*
+fits
+mkdir own
+(cd own && fill && rm old* && fits)
+"$DFS" keep . --days 7 --min-age 0s
+fill conv=fsync
+rm old*
+fits
 thin() { # FILE BLOCKS: 4 KiB at both ends of each
   python3 -c '
 import os, sys
