@@ -178,12 +178,13 @@ cmp gapped "$M1/d/gapped"
 rm gapped "$M1/d/gapped"
 
 say "a killed command leaves no session"
+sessions_of_commands() { ask status --json | grep -c '"what": *"dfs put' || true; }
+until_true 20 eval '[ "$(sessions_of_commands)" = 0 ]' || fail "the session of the last one stays"
 "$DFS" put - "$ns:/d/killed" < feed & p=$!
 exec 7> feed
 until_true 10 eval 'ls -A "$M1/d" | grep -q "^.killed"' || fail "no part"
 kill -9 $p
 exec 7>&-
-sessions_of_commands() { ask status --json | grep -c '"what": *"dfs put' || true; }
 [ "$(sessions_of_commands)" = 1 ] || fail "status does not list it"
 until_true 20 eval '[ "$(sessions_of_commands)" = 0 ]' || fail "its session stays"
 rm "$M1"/d/.killed.*
