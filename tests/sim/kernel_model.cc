@@ -297,7 +297,7 @@ void KernelModel::forgetAll(Vfs& vfs) {
     } else {
       pages_.erase(ino);
       directories_.erase(ino);
-      std::erase_if(late_, [ino = ino](auto& one) { return one.second.attr.ino == ino; });
+      std::erase_if(late_, [gone = ino](auto& one) { return one.second.attr.ino == gone; });
       vfs.forget(ino, count);
     }
   }
