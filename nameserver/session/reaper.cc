@@ -24,7 +24,7 @@ bool Sessions::pinned(InodeId ino) {
   return false;
 }
 
-bool Sessions::isSavedForPast(InodeId ino) {
+bool Sessions::isSavedForPast(InodeId ino, const Space& space) {
   // Its writer would throw away what he has not saved, and the past wants that too. Other orphans do not wait for him.
   if (auto known = savedForPast_.find(ino); known != savedForPast_.end()) {
     return known->second && savedForPast_.erase(ino) != 0;
@@ -33,7 +33,6 @@ bool Sessions::isSavedForPast(InodeId ino) {
   if (!holder || !versions_.wasGrantedTo(ino, holder) || !queries_.past().holds(ino)) return true;
   savedForPast_[ino] = false;
   // He saves by himself soon (Y4), and a recall would double the cost of a removal. But where room is short others wait for it.
-  auto space = cluster_.space();
   auto saved = space.bytesFree < kRoomyBytes ? kj::Promise<void>(settleOne(ino))
                                              : env_.clock.timer().afterDelay((kPublishAfterMs + kLookMs) * kj::MILLISECONDS);
   tasks_.add(saved.then([this, ino]() { savedForPast_[ino] = true; }));
@@ -69,8 +68,9 @@ Task<bool> Sessions::reapSome() {
   bool atEnd = looked.size() < kInodesPerReapMax;
   reapCursor_ = atEnd ? InodeId() : looked.back();
   std::vector<InodeId> candidates, asked;
+  auto space = cluster_.space();
   for (auto ino : looked) {
-    if (!pinned(ino) && isSavedForPast(ino)) candidates.push_back(ino);
+    if (!pinned(ino) && isSavedForPast(ino, space)) candidates.push_back(ino);
   }
   // Who has made one without a name and does not know of it yet would say that it does not use it.
   auto unheard = queries_.unheardOf(candidates);

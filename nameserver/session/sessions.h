@@ -285,7 +285,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   Task<bool> askAll(std::vector<InodeId> inos, std::set<InodeId>* keep);
   Task<bool> askOne(SessionId id, std::vector<InodeId> inos, std::set<InodeId>* keep);
   bool pinned(InodeId ino);
-  bool isSavedForPast(InodeId ino);
+  bool isSavedForPast(InodeId ino, const Space& space);
   uint64_t bytesOfRemoved();  // an upper bound of what was removed or truncated, and is neither free nor trash yet
 
   uint64_t now() {

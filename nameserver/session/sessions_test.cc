@@ -274,6 +274,19 @@ TEST(Sessions, AnUnlinkWaitsForItsVictimAndAnOrphanLivesAsLongAsItIsUsed) {
   EXPECT_FALSE(w.queries.getattr(InodeId(ino)).ok());
 }
 
+TEST(Sessions, FreeSpaceIsNotComputedForEachRemovedFile) {
+  // That walks all chains, and a new leader looks at every orphan before it answers again.
+  World w(7);
+  w.attach(w.a);
+  for (int i = 0; i < 100; ++i) w.create(w.a, kj::str(i)).wait(w.world.scope);
+  w.world.pass(61'000);  // old enough for the trash
+  w.renew(w.a);
+  for (int i = 0; i < 100; ++i) w.unlink(w.a, kj::str(i)).wait(w.world.scope);
+  w.cluster.spaceQueries = 0;
+  w.world.pass(600);
+  EXPECT_LT(w.cluster.spaceQueries, 10U);
+}
+
 TEST(Sessions, AnAttributeIsSetWhenNobodyElseHoldsTheFileAndReadAtOnce) {
   // A holder answers for itself that a file has none; so one that is set must recall it first.
   World w;

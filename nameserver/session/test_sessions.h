@@ -90,7 +90,10 @@ class FakeCluster final : public Cluster {
   Outcome<std::vector<std::pair<ChainId, uint32_t>>> place(uint32_t) override {
     return Errno::NO_SPACE;
   }
-  Space space() override { return {1000, 900, true}; }
+  Space space() override {
+    ++spaceQueries;
+    return {1000, 900, true};
+  }
   std::vector<HealthSentence> health() override { return {}; }
   std::vector<NodeStatus> nodes() override { return {}; }
   kj::Maybe<schema::NodeControl::Client> control(NodeId) override { return nullptr; }
@@ -102,6 +105,7 @@ class FakeCluster final : public Cluster {
   kj::Own<Gate> fence = kj::heap<Gate>();
   kj::Own<Gate> witnesses = kj::heap<Gate>();
   bool paused = false;
+  size_t spaceQueries = 0;
 
  private:
   Queries& queries_;
@@ -156,12 +160,13 @@ struct World {
   kj::Own<Sessions> sessions;
   Client a{101, {}, 0, nullptr}, b{102, {}, 0, nullptr};
 
-  World() {
+  explicit World(uint32_t keepDays = 0) {
     auto command = kj::heap<capnp::MallocMessageBuilder>();
     auto create = command->initRoot<schema::Command>().getDo().initCreateCluster();
     toWire(Uuid{1, 2}, create.initUuid());
     create.setRootMode(0777);
     create.setBlockBytes(4096);
+    create.setKeepDays(keepDays);
     world.wait(replicator.propose(kj::mv(command)).ignoreResult());
     start();
   }
