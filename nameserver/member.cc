@@ -53,7 +53,8 @@ void Member::start(MemberInfo self) {
   self_ = kj::mv(self);
   self_.id = replicator_->self();
   transport_.start(*replicator_, self_.addresses);
-  manager_ = kj::heap<GroupManager>(env_, *replicator_, [this]() { return facts(); });
+  manager_ = kj::heap<GroupManager>(
+      env_, *replicator_, [this]() { return facts(); }, [this]() { return prepareHandover(); });
   follower_ =
       kj::heap<Follower>(env_, *replicator_, transport_, self_, options_.join, options_.log.format);
   snapshots_ = kj::heap<SnapshotSources>(env_, kv_, *replicator_);
@@ -69,7 +70,13 @@ kj::Promise<void> Member::failed() {
   return run_.addBranch().exclusiveJoin(replicator_->failed()).exclusiveJoin(kj::mv(outdated));
 }
 
+kj::Promise<void> Member::prepareHandover() {
+  if (leader_.get() == nullptr || replicator_->successor() == 0) return kj::READY_NOW;
+  return leader_->sessions.prepareHandover();
+}
+
 Task<void> Member::stop() {
+  co_await prepareHandover();
   if (manager_.get() != nullptr) co_await manager_->handOver();
   terms_.cancel(KJ_EXCEPTION(DISCONNECTED, "the name server stops"));
   leader_ = nullptr;

@@ -67,6 +67,7 @@ class Member {
   std::string metrics();
 
  private:
+  kj::Promise<void> prepareHandover();
   Task<void> run();
   Task<void> lead();
   Task<Errno> proposeOwn(kj::Function<void(schema::Command::Do::Builder)> fill);

@@ -251,4 +251,6 @@ interface Callback {
   drop @3 (count :UInt64, inos :List(UInt64)) -> ();
   # About to change: answered when nothing is told from memory of them any more, neither attributes nor names in them. Empty: of anything.
   # count: as in Keep.
+  prepareHandover @4 () -> ();
+  # Another name server is about to lead (M7). Answered when the kernel caches no names; it gets none for a few seconds. Only a hint.
 }

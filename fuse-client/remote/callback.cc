@@ -33,4 +33,9 @@ kj::Promise<void> NameClient::CallbackServer::drop(DropContext context) {
   return memory_.kernelAsksAll();
 }
 
+kj::Promise<void> NameClient::CallbackServer::prepareHandover(PrepareHandoverContext context) {
+  memory_.kernelNames().suspend();
+  return memory_.kernelNames().over();
+}
+
 }  // namespace dfs

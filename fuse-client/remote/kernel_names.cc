@@ -104,6 +104,11 @@ void KernelNames::dropAll() {
   names_ = 0;
 }
 
+void KernelNames::suspend() {
+  pausesUntilMs_ = clock_.bootMs() + kPauseMs;
+  dropAll();
+}
+
 void KernelNames::begin(Given given) {
   if (clock_.bootMs() >= kj::max(given.shortUntilMs, given.longUntilMs)) return;
   ending_.insert(++drops_);

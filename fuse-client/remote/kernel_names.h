@@ -53,6 +53,7 @@ class KernelNames : private kj::TaskSet::ErrorHandler {
   void drop(InodeId ino);
   // Others change the names in it, or what it is itself.
   void dropAll();
+  void suspend();  // dropAll(), and no timeouts for kPauseMs
   kj::Promise<void> over() { return overUpTo(drops_); }
   // The kernel asks for all that was dropped before this call.
 

@@ -22,8 +22,13 @@ std::string rolesText(const Configuration& configuration) {
 
 }  // namespace
 
-GroupManager::GroupManager(Env& env, RaftReplicator& replicator, std::function<GroupFacts()> facts)
-    : env_(env), replicator_(replicator), facts_(kj::mv(facts)), maintaining_(maintainForever()) {}
+GroupManager::GroupManager(Env& env, RaftReplicator& replicator, std::function<GroupFacts()> facts,
+                           std::function<kj::Promise<void>()> prepareHandover)
+    : env_(env),
+      replicator_(replicator),
+      facts_(kj::mv(facts)),
+      prepareHandover_(kj::mv(prepareHandover)),
+      maintaining_(maintainForever()) {}
 
 Task<GroupAnswer> GroupManager::inTurn(Step step) {
   auto turn = co_await turn_.alone();
@@ -134,6 +139,7 @@ Task<GroupAnswer> GroupManager::leadNow(MemberId id) {
                           member.name + " is unreachable, behind or has trouble with its disk"};
   }
   if (!std::exchange(member.voter, true)) co_await change(facts.configuration.with(member));
+  co_await prepareHandover_();
   bool done = co_await replicator_.transferTo(id);
   if (!done) co_return GroupAnswer{Errno::AGAIN, member.name + " did not take over in time"};
   co_return GroupAnswer{Errno::OK, member.name + " leads"};

@@ -12,7 +12,8 @@ namespace dfs {
 
 class GroupManager {
  public:
-  GroupManager(Env& env, RaftReplicator& replicator, std::function<GroupFacts()> facts);
+  GroupManager(Env& env, RaftReplicator& replicator, std::function<GroupFacts()> facts,
+               std::function<kj::Promise<void>()> prepareHandover);
   KJ_DISALLOW_COPY(GroupManager);
 
   // As the methods of schema::Group.
@@ -40,6 +41,7 @@ class GroupManager {
   Env& env_;
   RaftReplicator& replicator_;
   const std::function<GroupFacts()> facts_;
+  const std::function<kj::Promise<void>()> prepareHandover_;  // before lead() transfers (M7)
   FifoLock turn_;
   kj::Promise<GroupAnswer> maintenance_ = nullptr;
   kj::Promise<void> maintaining_;

@@ -552,6 +552,16 @@ Task<void> Sessions::tellView() {
   }
 }
 
+kj::Promise<void> Sessions::prepareHandover() {
+  kj::Vector<kj::Promise<void>> answers;
+  for (auto& [id, live] : live_) {
+    KJ_IF_MAYBE(callback, live->callback) {
+      answers.add(callback->prepareHandoverRequest().send().ignoreResult().catch_([](kj::Exception&&) {}));
+    }
+  }
+  return kj::joinPromises(answers.releaseAsArray()).exclusiveJoin(env_.clock.timer().afterDelay(kKernelMs * kj::MILLISECONDS));
+}
+
 Task<void> Sessions::proposeOwn(CommandMessage command, kj::StringPtr what) {
   auto outcome = co_await replicator_.propose(kj::mv(command));
   auto err = outcome->getRoot<schema::Outcome>().getErr();

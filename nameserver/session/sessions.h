@@ -94,6 +94,8 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   kj::Promise<void> failed() { return failed_.addBranch(); }
   // Throws if something failed that must not be passed over; the process ends.
 
+  kj::Promise<void> prepareHandover();
+  // Tells all clients (M7), and waits half a second at most. May outlive this object.
   kj::Promise<void> settleAll();
   // Every exclusive lease has been recalled once.
   Task<void> settleOne(InodeId ino);

@@ -8,11 +8,6 @@
 #include <utility>
 
 namespace dfs {
-namespace {
-
-constexpr uint64_t kKernelMs = 500;  // for which a mount lets its kernel go by names and attributes (V4, V5)
-
-}  // namespace
 
 Watches::Change::~Change() noexcept(false) {
   for (auto& one : what_) {

@@ -26,6 +26,7 @@ namespace dfs {
 
 inline constexpr uint64_t kMemoryPeriodMs =
     kMemoryMs * (1000 + kDriftPerMille) / 1000 + kLeaseMarginMs;
+inline constexpr uint64_t kKernelMs = 500;  // for which a mount lets its kernel go by names and attributes (V4, V5)
 
 class Watches final : private kj::TaskSet::ErrorHandler {
  public:

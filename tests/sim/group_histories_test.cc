@@ -243,6 +243,32 @@ TEST(GroupHistories, O4AMemberWhoseClockIsAMonthAheadNeitherDatesFilesNorExpires
   EXPECT_EQ(c.get(c.vfs(1).past().deleted({kRootInode, "", {}}, true, ""))->entries.size(), 1u);
 }
 
+TEST(GroupHistories, M7APlannedHandoverDoesNotWaitForTheKernelsNameTimeouts) {
+  struct BusyDirectories final : KernelCaches {
+    kj::Promise<void> dropAttributes(InodeId) override { return kj::READY_NOW; }
+    kj::Promise<void> dropPages(InodeId, uint64_t, uint64_t) override { return kj::READY_NOW; }
+    kj::Promise<void> storePages(InodeId, uint64_t, kj::Array<kj::byte>) override { return kj::READY_NOW; }
+    bool endsNames() const override { return true; }
+    kj::Promise<void> endNames(InodeId, std::vector<std::string>) override { return kj::NEVER_DONE; }
+  } kernel;
+  GroupHistory c;
+  c.vfs(1).setKernel(kernel);
+  auto lookUp = [&c]() {
+    EXPECT_EQ(c.get(c.vfs(1).lookup(kRootInode, "absent")).err(), Errno::NO_ENT);
+    return c.vfs(1).nameTimeoutMs(kRootInode, "absent", InodeId(), true);
+  };
+  ASSERT_EQ(lookUp(), 500u);
+  auto successor = c.follower();
+  auto handover = kj::Promise<GroupAnswer>(c.manager().lead(c.idOf(successor))).eagerlyEvaluate(nullptr);
+  for (auto end = c.nowMs() + 2500; c.nowMs() < end; c.pass(10)) {
+    auto start = c.nowMs();
+    lookUp();
+    ASSERT_LT(c.nowMs() - start, 300u);
+  }
+  EXPECT_EQ(c.leading(), successor);
+  EXPECT_EQ(lookUp(), 500u);
+}
+
 TEST(GroupHistories, ALeaderWhoseDiskIsFullOrHangsHandsOver) {
   GroupHistory c;
   auto full = c.leading();
