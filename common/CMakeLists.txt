@@ -1,8 +1,9 @@
-dfs_library(dfs_common . dfs_schema PkgConfig::XXHASH PkgConfig::SPDLOG PkgConfig::MICROHTTPD PkgConfig::LMDB
+# One library of all folders: each compilation costs seconds. tests/check-sources.py keeps them in layers.
+dfs_library(dfs_common * dfs_schema PkgConfig::XXHASH PkgConfig::SPDLOG PkgConfig::MICROHTTPD PkgConfig::LMDB
             PkgConfig::TOML Threads::Threads)
-set_source_files_properties(config.cc PROPERTIES COMPILE_DEFINITIONS "DFS_VERSION=\"${DFS_VERSION}\"")
+set_source_files_properties(program/config.cc PROPERTIES COMPILE_DEFINITIONS "DFS_VERSION=\"${DFS_VERSION}\"")
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
-  dfs_compile_alone(checksum_avx2.cc -mavx2)
+  dfs_compile_alone(base/checksum_avx2.cc -mavx2)
 endif()
-dfs_compile_alone(task_test.cc -O1) # its deep chains of tasks need frames of the usual size
-set_source_files_properties(outcome.cc outcome_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON) # <netdb.h> defines NO_DATA
+dfs_compile_alone(async/task_test.cc -O1) # its deep chains of tasks need frames of the usual size
+set_source_files_properties(base/outcome.cc base/outcome_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON) # <netdb.h> defines NO_DATA

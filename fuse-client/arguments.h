@@ -3,7 +3,7 @@
 //
 // Thread: main's, before the loop. Owner: main().
 
-#include "common/log.h"
+#include "common/program/log.h"
 #include "fuse-client/embedded.h"
 #include "fuse-client/mount.h"
 

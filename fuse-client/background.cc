@@ -1,7 +1,7 @@
 #include "fuse-client/background.h"
 
-#include "common/mount_answers.h"
-#include "common/process.h"
+#include "common/host/mount_answers.h"
+#include "common/program/process.h"
 
 #include <fcntl.h>
 #include <poll.h>

@@ -1,7 +1,7 @@
 #include "fuse-client/deputies.h"
 
-#include "common/descriptors.h"
-#include "common/launch.h"
+#include "common/host/descriptors.h"
+#include "common/host/launch.h"
 
 #include <kj/debug.h>
 #include <poll.h>

@@ -7,7 +7,7 @@
 //   2. Deputies are bounded in number, and most slots are reserved for users who have none.
 //   3. They end with this object, which does not wait for them.
 
-#include "common/mount_note.h"
+#include "common/host/mount_note.h"
 
 #include <kj/io.h>
 #include <kj/thread.h>

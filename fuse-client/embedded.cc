@@ -1,9 +1,9 @@
 #include "fuse-client/embedded.h"
 
-#include "common/launch.h"
-#include "common/replica_setting.h"
-#include "common/stopwatch.h"
-#include "common/whole_file.h"
+#include "common/host/launch.h"
+#include "common/host/stopwatch.h"
+#include "common/host/whole_file.h"
+#include "common/program/replica_setting.h"
 
 #include <fcntl.h>
 #include <kj/debug.h>

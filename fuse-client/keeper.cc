@@ -3,10 +3,10 @@
 // No signal ends it or its daemons (heedEndSignals() has blocked them here, and nobody waits for them): who ends a session, or all
 // processes of a machine, asks each at the same moment, and a mount must still save what was written.
 
-#include "common/launch.h"
-#include "common/sentence.h"
-#include "common/serving.h"
-#include "common/whole_file.h"
+#include "common/host/launch.h"
+#include "common/host/serving.h"
+#include "common/host/whole_file.h"
+#include "common/text/sentence.h"
 #include "fuse-client/embedded.h"
 
 #include <fcntl.h>

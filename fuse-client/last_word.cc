@@ -1,10 +1,10 @@
 #include "fuse-client/last_word.h"
 
-#include "common/limits.h"
-#include "common/real_env.h"
-#include "common/retry.h"
-#include "common/task.h"
-#include "common/waiting.h"
+#include "common/async/retry.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "common/base/limits.h"
+#include "common/host/real_env.h"
 
 #include <rpc-schema/cluster.capnp.h>
 #include <rpc-schema/namespace.capnp.h>

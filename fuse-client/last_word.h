@@ -3,8 +3,8 @@
 //
 // Thread: main's, of a process of its own. Owner: the guard (guard.h), which becomes that process.
 
-#include "common/ids.h"
-#include "common/leader_link.h"
+#include "common/base/ids.h"
+#include "common/cluster/leader_link.h"
 
 #include <string>
 #include <vector>

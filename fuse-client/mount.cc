@@ -1,11 +1,11 @@
 #include "fuse-client/mount.h"
 
-#include "common/group_memory.h"
-#include "common/limits.h"
-#include "common/mount_answers.h"
-#include "common/mounts.h"
-#include "common/retry.h"
-#include "common/waiting.h"
+#include "common/async/retry.h"
+#include "common/async/waiting.h"
+#include "common/base/limits.h"
+#include "common/host/group_memory.h"
+#include "common/host/mount_answers.h"
+#include "common/host/mounts.h"
 #include "fuse-client/deputies.h"
 #include "fuse-client/mount_pages.h"
 

@@ -4,9 +4,9 @@
 // Thread: the loop's. Owner: main(). Order of members is order of construction; they go in the reverse: the kernel's channel
 // first, then what answers it.
 
-#include "common/http.h"
-#include "common/mount_note.h"
-#include "common/real_env.h"
+#include "common/host/mount_note.h"
+#include "common/host/real_env.h"
+#include "common/program/http.h"
 #include "fuse-client/fuse/channel.h"
 #include "fuse-client/fuse/invalidator.h"
 #include "fuse-client/fuse/ops.h"

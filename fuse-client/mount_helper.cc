@@ -1,8 +1,8 @@
 #include "fuse-client/mount_helper.h"
 
-#include "common/cluster_source.h"
-#include "common/mount_note.h"
-#include "common/mounts.h"
+#include "common/cluster/cluster_source.h"
+#include "common/host/mount_note.h"
+#include "common/host/mounts.h"
 #include "fuse-client/mount_words.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 #include "fuse-client/mount_pages.h"
 
-#include "common/metrics.h"
+#include "common/program/metrics.h"
 #include "fuse-client/fuse/ops.h"
 
 #include <nlohmann/json.hpp>

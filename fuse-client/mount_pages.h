@@ -3,7 +3,7 @@
 //
 // Thread: the loop's. Owner: serveMount().
 
-#include "common/http.h"
+#include "common/program/http.h"
 
 namespace dfs {
 

@@ -1,7 +1,7 @@
 #include "fuse-client/mount_words.h"
 
-#include "common/address.h"
-#include "common/config.h"
+#include "common/net/address.h"
+#include "common/program/config.h"
 
 #include <functional>
 #include <iostream>

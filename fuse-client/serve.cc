@@ -1,12 +1,12 @@
 #include "fuse-client/serve.h"
 
-#include "common/config.h"
-#include "common/group_memory.h"
-#include "common/http.h"
-#include "common/process.h"
-#include "common/retry.h"
-#include "common/waiting.h"
-#include "common/sentence.h"
+#include "common/async/retry.h"
+#include "common/async/waiting.h"
+#include "common/host/group_memory.h"
+#include "common/program/config.h"
+#include "common/program/http.h"
+#include "common/program/process.h"
+#include "common/text/sentence.h"
 #include "fuse-client/arguments.h"
 
 #include <kj/debug.h>

@@ -1,6 +1,6 @@
 #include "nameserver/door.h"
 
-#include "common/retry.h"
+#include "common/async/retry.h"
 #include "nameserver/cluster/registry.h"
 
 namespace dfs {

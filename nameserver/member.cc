@@ -1,7 +1,7 @@
 #include "nameserver/member.h"
 
-#include "common/checksum.h"
-#include "common/replica_setting.h"
+#include "common/base/checksum.h"
+#include "common/program/replica_setting.h"
 
 namespace dfs {
 namespace {

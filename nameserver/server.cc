@@ -1,6 +1,6 @@
 #include "nameserver/server.h"
 
-#include "common/name_text.h"
+#include "common/text/name_text.h"
 #include "nameserver/raft/log_names.h"
 #include "nameserver/raft/offline_log.h"
 

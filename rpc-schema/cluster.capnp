@@ -92,7 +92,7 @@ interface NodeControl {
   inventory @1 (above :UInt64, blocksMax :UInt32) -> (blocks :List(UInt64), atEnd :Bool);
   # Every block that lies here, in order (R3).
   backups @2 () -> (names :List(Text), damaged :Bool);
-  # The whole backups of the names that lie here (common/backup_shelf.h). damaged: a scrub has set one aside since the last was written.
+  # The whole backups of the names that lie here (common/storage/backup_shelf.h). damaged: a scrub has set one aside since the last was written.
   keepBackup @3 (name :Text, offset :UInt64, data :Data, kept :UInt32) -> (err :T.Errno);
   # The next piece of one; offset 0 begins it. No data: it is whole, and all but the newest `kept` go.
   intact @4 (blocks :List(UInt64)) -> (err :T.Errno, bytes :List(UInt32));

@@ -42,7 +42,7 @@ interface NameServer {
   # a fresh session, which holds nothing. lastSequence: the highest request sequence that has a
   # stored answer or was acknowledged; sequences go on above what the client has used. now: the
   # cluster's clock, by which clients stamp writes; absent from an older name server.
-  # version: of the calls of a session, as the sender speaks them (common/versions.h); 0: 1. REFUSED: `why` says it in a sentence.
+  # version: of the calls of a session, as the sender speaks them (common/cluster/versions.h); 0: 1. REFUSED: `why` says it in a sentence.
   # heard: the last moment that this client was told, here or elsewhere. AGAIN if it is not part of this name server's history.
   # remembers: it answers Callback.drop, and has forgotten all that it was told before: in this session for so many times. 0: it remembers
   # nothing. AGAIN: a later one was there before.

@@ -17,7 +17,7 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("dfs::schema");
 
 enum Errno {
-  # Our own numbering: a host's errno never crosses the wire. common/outcome.cc holds the table to
+  # Our own numbering: a host's errno never crosses the wire. common/base/outcome.cc holds the table to
   # the host's; a number from a newer peer is treated as `io`.
   ok @0;
   perm @1;

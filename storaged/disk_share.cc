@@ -1,6 +1,6 @@
 #include "storaged/disk_share.h"
 
-#include "common/checksum.h"
+#include "common/base/checksum.h"
 
 #include <fcntl.h>
 #include <kj/io.h>

@@ -1,10 +1,10 @@
 #include "storaged/new_store.h"
 
-#include "common/launch.h"
-#include "common/leader_link.h"
-#include "common/retry.h"
-#include "common/task.h"
-#include "common/waiting.h"
+#include "common/async/retry.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "common/cluster/leader_link.h"
+#include "common/host/launch.h"
 #include "storaged/block/block_store.h"
 
 #include <rpc-schema/cluster.capnp.h>

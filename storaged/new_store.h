@@ -7,7 +7,7 @@
 //
 // Thread: the loop's. Owner: main().
 
-#include "common/env.h"
+#include "common/base/env.h"
 
 #include <string>
 #include <vector>

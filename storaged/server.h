@@ -3,7 +3,7 @@
 //
 // Thread: the loop's. Owner: main(), or a test. Dropping it is kill -9: nothing is flushed.
 
-#include "common/env.h"
+#include "common/base/env.h"
 #include "storaged/block/block_store.h"
 
 #include <kj/function.h>

@@ -3,16 +3,16 @@
 
 #include "storaged/server.h"
 
-#include "common/checksum.h"
-#include "common/limits.h"
-#include "common/peer.h"
-#include "common/view.h"
-#include "common/waiting.h"
-#include "common/wire.h"
-#include "storaged/chain/memory_block_store.h"
+#include "common/async/waiting.h"
+#include "common/base/checksum.h"
+#include "common/base/limits.h"
+#include "common/cluster/view.h"
+#include "common/net/peer.h"
+#include "common/net/wire.h"
 #include "tests/sim/world/world.h"
+#include "tests/support/storaged/memory_block_store.h"
 
-#include "common/task.h"
+#include "common/async/task.h"
 
 #include <rpc-schema/cluster.capnp.h>
 #include <rpc-schema/storage.capnp.h>

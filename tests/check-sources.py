@@ -8,10 +8,20 @@ import re
 import subprocess
 import sys
 
-# Which folders a folder may include, beside itself, rpc-schema and common. Tests may include everything, nothing may include tests
-# (but unit tests, which use the simulated world).
+CLIENT_LIBRARY = ['fuse-client/paths', 'fuse-client/vfs']  # how programs without a mount read and write files
+
+# Which folders a folder may include, beside itself and rpc-schema. All outside common/ may include all of it. Tests may include
+# everything, and nothing else may include tests.
 ALLOWED = {
-    'common': [],
+    'common/base': [],
+    'common/text': ['common/base'],
+    'common/async': ['common/base'],
+    'common/posix': ['common/base'],
+    'common/storage': ['common/async', 'common/text', 'common/base'],
+    'common/net': ['common/async', 'common/text', 'common/base'],
+    'common/cluster': ['common/net', 'common/async', 'common/base'],
+    'common/host': ['common/cluster', 'common/net', 'common/storage', 'common/async', 'common/text', 'common/base'],
+    'common/program': ['common/host', 'common/net', 'common/async', 'common/text', 'common/base'],
     'nameserver/meta': [],
     'nameserver/raft': ['nameserver/meta'],
     'nameserver/cluster': ['nameserver/raft', 'nameserver/meta'],
@@ -30,30 +40,27 @@ ALLOWED = {
     'fuse-client/vfs': ['fuse-client/remote'],
     'fuse-client/fuse': ['fuse-client/vfs'],
     'fuse-client': ['fuse-client/fuse', 'fuse-client/vfs', 'fuse-client/remote'],
+    'fuse-client/paths': ['fuse-client/vfs'],
     'tools/dev': [],
     'tools/gateway/page': [],
     'tools/gateway/http': ['tools/gateway/page'],
-    'tools/gateway/state': ['tools/gateway/http', 'tools/tree', 'fuse-client/vfs'],
-    'tools/gateway/routes': ['tools/gateway/state', 'tools/gateway/http', 'tools/gateway/page', 'tools/tree', 'fuse-client/vfs'],
-    'tools/gateway': ['tools/gateway/routes', 'tools/gateway/state', 'tools/gateway/http', 'tools/dev', 'fuse-client/vfs'],
-    # Without a mount files are read and written by what a mount itself uses.
-    'tools/tree': ['fuse-client/vfs'],
-    'tools/transfer': ['tools/tree', 'tools/dev', 'fuse-client/vfs', 'fuse-client/remote'],
-    'tools/files': ['tools/transfer', 'tools/tree', 'tools/dev', 'fuse-client/vfs'],
+    'tools/gateway/state': ['tools/gateway/http', *CLIENT_LIBRARY],
+    'tools/gateway/routes': ['tools/gateway/state', 'tools/gateway/http', 'tools/gateway/page', *CLIENT_LIBRARY],
+    'tools/gateway': ['tools/gateway/routes', 'tools/gateway/state', 'tools/gateway/http', *CLIENT_LIBRARY],
+    'tools/transfer': [*CLIENT_LIBRARY],
+    'tools/files': ['tools/transfer', *CLIENT_LIBRARY],
     # With nothing running, disks are read by what the daemons themselves use.
-    'tools/rescue': ['tools/dev', 'nameserver/backup', 'nameserver/raft', 'nameserver/meta', 'storaged/block'],
-    'tools/setup': ['tools/dev', 'storaged/block'],
-    'tools/dfs': ['tools/rescue', 'tools/setup', 'tools/gateway/state',
-                  'tools/files', 'tools/transfer', 'tools/tree', 'tools/dev', 'fuse-client/vfs', 'fuse-client/remote'],
-    'tools/bench': ['fuse-client/vfs', 'fuse-client/remote'],
+    'tools/rescue': ['nameserver/backup', 'nameserver/raft', 'nameserver/meta', 'storaged/block'],
+    'tools/setup': ['storaged/block'],
+    'tools/dfs': ['tools/rescue', 'tools/setup', 'tools/gateway/state', 'tools/files', 'tools/transfer', 'tools/dev', *CLIENT_LIBRARY],
 }
 
 # Headers of packages that only a few files may see.
 WRAPPED = {
     'raft.h': ['nameserver/raft/raft_core.c'],
-    'lmdb.h': ['common/lmdb_kv.cc'],
+    'lmdb.h': ['common/storage/lmdb_kv.cc'],
     'fuse_lowlevel.h': None,  # fuse-client/fuse only, see below
-    'microhttpd.h': ['common/http.cc', 'tools/gateway/http/exchange.h'],
+    'microhttpd.h': ['common/program/http.cc', 'tools/gateway/http/exchange.h'],
     'expat.h': ['tools/gateway/http/xml.cc'],
 }
 
@@ -61,7 +68,7 @@ WRAPPED = {
 HOST_CALLS = re.compile(
     r'\b(std::random_device|std::rand\b|\brand\(\)|std::chrono::\w+_clock::now|clock_gettime\(|gettimeofday\(|'
     r'\btime\(nullptr\)|\btime\(NULL\))')
-HOST_FILES = ('common/real_', 'common/worker_pool', 'common/lmdb_kv', 'common/launch', 'common/stopwatch.h',
+HOST_FILES = ('common/host/real_', 'common/async/worker_pool', 'common/storage/lmdb_kv', 'common/host/launch', 'common/host/stopwatch.h',
               'fuse-client/keeper.cc', 'fuse-client/main.cc', 'tools/', 'tests/')
 
 
@@ -72,9 +79,17 @@ def folder_of(path):
     return folder
 
 
+def may_include(path, target):
+    own = folder_of(path)
+    shared = target.startswith('common/') and (not own.startswith('common/') or path.endswith('_test.cc'))
+    return target == own or shared or target in ALLOWED.get(own, [])
+
+
 def check_includes(path, text, problems):
     if path.startswith('tests/'):
         return
+    if os.path.basename(path).startswith(('fake_', 'test_')):
+        problems.append(f'{path}: fakes and fixtures belong in tests/support')
     own = folder_of(path)
     for number, line in enumerate(text.splitlines(), 1):
         match = re.match(r'\s*#include\s+[<"]([^>"]+)[>"]', line)
@@ -90,11 +105,9 @@ def check_includes(path, text, problems):
             continue
         target = folder_of(name)
         if name.startswith('tests/'):
-            if not (path.endswith('_test.cc') and name.startswith('tests/sim/world/')) and \
-                    not os.path.basename(path).endswith(('_test.cc', '_test_world.h')) and \
-                    not os.path.basename(path).startswith(('fake_', 'test_', 'memory_')):
+            if not path.endswith('_test.cc'):
                 problems.append(f'{path}:{number}: nothing but tests includes {name}')
-        elif target != own and target != 'common' and target not in ALLOWED.get(own, []):
+        elif not may_include(path, target):
             problems.append(f'{path}:{number}: {own} must not include {name}: dependencies point one way')
 
 

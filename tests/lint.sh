@@ -10,7 +10,15 @@ if ! git cat-file -e "$since" 2> /dev/null; then
   echo "this is no clone with its history: nothing tells which files are new"
   exit 0
 fi
-mapfile -d '' new < <(git diff -z --name-only --diff-filter=A "$since")
+# Renames are followed commit by commit: a file that has changed much and moved since is still an old one.
+mapfile -t new < <(
+  {
+    git ls-tree -r --name-only "$since" | sed 's/^/old\t/'
+    git log --reverse --format= --name-status --diff-filter=R -M "$since..HEAD"
+    git diff --name-status --diff-filter=R -M HEAD
+    git ls-files | sed 's/^/now\t/'
+  } | awk -F '\t' '$1 == "old" { old[$2] } $1 ~ /^R/ && $2 in old { old[$3] } $1 == "now" && !($2 in old) { print $2 }'
+)
 
 sources=() headers=() scripts=() python=() typed=()
 for file in "${new[@]}"; do

@@ -7,7 +7,7 @@
 //
 // Thread: the loop's. Owner: FuseOps.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 
 #include <kj/function.h>
 #include <kj/io.h>

@@ -4,8 +4,8 @@
 // Thread: the loop's; callbacks run on it. Owner: Mount (or a test with one end of a socket pair for /dev/fuse).
 // One hot thread serves /dev/fuse: a pool makes small requests slower.
 
-#include "common/mounts.h"
-#include "common/outcome.h"
+#include "common/base/outcome.h"
+#include "common/host/mounts.h"
 #include "fuse-client/fuse/request_counts.h"
 
 #include <kj/async-unix.h>

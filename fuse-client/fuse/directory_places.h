@@ -10,7 +10,7 @@
 //
 // Thread: the loop's. Owner: FuseOps. At most one record for each node that the kernel knows.
 
-#include "common/moment.h"
+#include "common/cluster/moment.h"
 
 #include <kj/common.h>
 

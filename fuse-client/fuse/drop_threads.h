@@ -8,7 +8,7 @@
 // Thread: made, used and destroyed on the loop's; the calls run on threads of their own, which are started when they are needed.
 // Owner: Invalidator.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 
 #include <kj/async.h>
 #include <kj/function.h>

@@ -5,7 +5,7 @@
 // No attribute, entry or page outlives the next question, but for the timeouts that the Vfs gives to names and attributes (V4, V5). The
 // kernel's page cache stays on (AUTO_INVAL_DATA; the Vfs drops pages itself when contents have changed).
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "fuse-client/fuse/directory_places.h"
 #include "fuse-client/fuse/request.h"
 #include "fuse-client/fuse/request_counts.h"

@@ -1,5 +1,5 @@
-#include "common/mounts.h"
-#include "common/xattr.h"
+#include "common/host/mounts.h"
+#include "common/posix/xattr.h"
 #include "fuse-client/fuse/ops.h"
 
 #include <sys/xattr.h>

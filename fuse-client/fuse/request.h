@@ -13,8 +13,8 @@
 //      watched from the second second on. Of a READ too: it may be read-ahead, for which nobody waits when
 //      the thread that began it is gone. Whoever else wants these pages asks for them himself.
 
-#include "common/outcome.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/outcome.h"
 #include "fuse-client/fuse/background_room.h"
 #include "fuse-client/fuse/caller.h"
 #include "fuse-client/fuse/open_requests.h"

@@ -12,7 +12,7 @@
 // An fgetxattr of an access list after an fstat is answered so too: as fresh as that fstat, as it would be from the kernel's own
 // cache of such lists.
 
-#include "common/ids.h"
+#include "common/base/ids.h"
 
 #include <unordered_map>
 

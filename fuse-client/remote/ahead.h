@@ -8,9 +8,9 @@
 //   2. None is older than kAheadMs when it is sent, if the name server answers.
 //   3. What a session leaves unanswered is replayed by the next. If some of it conflicts, who asks for durable names hears of it, once.
 
-#include "common/env.h"
-#include "common/task.h"
-#include "common/waiting.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "common/base/env.h"
 #include "fuse-client/remote/foresight.h"
 #include "fuse-client/remote/metadata_replay.h"
 #include "fuse-client/remote/owned.h"

@@ -1,6 +1,6 @@
 #include "fuse-client/remote/cluster_clock.h"
 
-#include "common/file_time.h"
+#include "common/posix/file_time.h"
 
 namespace dfs {
 namespace {

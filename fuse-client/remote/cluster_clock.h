@@ -8,7 +8,7 @@
 //   1. It is not ahead of the name server's clock by more than the drift between two answers.
 //   2. It is not behind a change that this client has been told of, and does not go back, unless the name server's clock was wrong.
 
-#include "common/env.h"
+#include "common/base/env.h"
 
 namespace dfs {
 

@@ -8,7 +8,7 @@
 //      can have changed them then (M1).
 //   2. What waits here to be read is kBytesMax at most. The more of it nobody reads, the less is asked for.
 
-#include "common/task.h"
+#include "common/async/task.h"
 #include "fuse-client/remote/memory.h"
 #include "fuse-client/remote/storage_client.h"
 

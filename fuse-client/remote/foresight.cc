@@ -1,8 +1,8 @@
 #include "fuse-client/remote/foresight.h"
 
-#include "common/file_time.h"
-#include "common/limits.h"
-#include "common/xattr.h"
+#include "common/base/limits.h"
+#include "common/posix/file_time.h"
+#include "common/posix/xattr.h"
 
 #include <algorithm>
 

@@ -2,9 +2,9 @@
 // What the name server will answer to a command of this mount, where nobody else can have a say in it (D): in directories that the mount
 // owns, and about files that it holds exclusively. What it does not know for certain it leaves to the name server.
 //
-// Thread: the loop's. Owner: Ahead. The rules themselves are those of the name server (common/inode_rules.h).
+// Thread: the loop's. Owner: Ahead. The rules themselves are those of the name server (common/posix/inode_rules.h).
 
-#include "common/inode_rules.h"
+#include "common/posix/inode_rules.h"
 #include "fuse-client/remote/memory.h"
 
 #include <capnp/message.h>

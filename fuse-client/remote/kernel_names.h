@@ -13,10 +13,10 @@
 //   2. It counts from when a program's thread takes the answer, and the kernel rounds it up by up to two of its ticks. So over() waits for
 //      threads that have had no processor since (LateThreads), and ends names only then.
 
-#include "common/env.h"
-#include "common/moment.h"
-#include "common/task.h"
-#include "common/waiting.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "common/base/env.h"
+#include "common/cluster/moment.h"
 #include "fuse-client/remote/late_threads.h"
 
 #include <set>

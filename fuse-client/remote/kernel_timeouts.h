@@ -12,9 +12,9 @@
 //   2. A timeout counts from when a program's thread takes the answer. One that takes it more than kLateMs after it was written, for want
 //      of a processor, may go by it for as long as the timeout though that right is over.
 
-#include "common/env.h"
-#include "common/task.h"
-#include "common/waiting.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "common/base/env.h"
 
 #include <rpc-schema/namespace.capnp.h>
 

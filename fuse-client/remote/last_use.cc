@@ -1,6 +1,6 @@
 #include "fuse-client/remote/last_use.h"
 
-#include "common/touched.h"
+#include "common/posix/touched.h"
 #include "fuse-client/remote/name_client.h"
 
 namespace dfs {

@@ -3,8 +3,8 @@
 //
 // Thread: the loop's.
 
-#include "common/ids.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/ids.h"
 
 #include <rpc-schema/namespace.capnp.h>
 

@@ -3,8 +3,8 @@
 //
 // Thread: the loop's. Owner: KernelNames. Without seeBy() nothing is known of any.
 
-#include "common/env.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/env.h"
 
 #include <kj/function.h>
 

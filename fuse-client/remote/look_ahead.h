@@ -4,9 +4,9 @@
 //
 // Thread: the loop's. Owner: NameClient.
 
-#include "common/ids.h"
-#include "common/limits.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/ids.h"
+#include "common/base/limits.h"
 
 #include <capnp/capability.h>
 #include <rpc-schema/namespace.capnp.h>

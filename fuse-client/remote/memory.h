@@ -11,8 +11,8 @@
 //   4. What is forgotten the kernel does not go by either: a command is sent when kernelAsks() has resolved (V5), and a drop is answered
 //      when kernelAsksAll() has (V4).
 
-#include "common/env.h"
-#include "common/touched.h"
+#include "common/base/env.h"
+#include "common/posix/touched.h"
 #include "fuse-client/remote/kernel_names.h"
 #include "fuse-client/remote/kernel_timeouts.h"
 

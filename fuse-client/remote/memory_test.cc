@@ -1,6 +1,6 @@
 #include "fuse-client/remote/memory.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "tests/sim/world/world.h"
 
 #include <capnp/message.h>

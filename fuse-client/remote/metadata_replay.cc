@@ -1,7 +1,7 @@
 #include "fuse-client/remote/metadata_replay.h"
 
-#include "common/file_time.h"
-#include "common/touched.h"
+#include "common/posix/file_time.h"
+#include "common/posix/touched.h"
 #include "fuse-client/remote/name_client.h"
 
 namespace dfs {

@@ -7,7 +7,7 @@
 //   2. Nothing that others have created or changed since is replaced, renamed, removed or made more accessible.
 //   3. Nothing is repeated once a lock that was held at the time has passed on.
 
-#include "common/outcome.h"
+#include "common/base/outcome.h"
 #include "fuse-client/remote/last_use.h"
 
 #include <capnp/message.h>

@@ -1,6 +1,6 @@
 #include "fuse-client/remote/name_client.h"
 
-#include "common/versions.h"
+#include "common/cluster/versions.h"
 #include "fuse-client/remote/callback.h"
 
 namespace dfs {

@@ -1,6 +1,6 @@
 #include "fuse-client/remote/owned.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "fuse-client/remote/name_client.h"
 
 namespace dfs {

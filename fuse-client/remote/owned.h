@@ -7,9 +7,9 @@
 //   1. What is being given back counts as another's, and goes back after all that was answered while it was here.
 //   2. A file that is written to has a lease of its own, in the file system above, and is not here.
 
-#include "common/env.h"
-#include "common/task.h"
-#include "common/waiting.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "common/base/env.h"
 
 #include <rpc-schema/namespace.capnp.h>
 

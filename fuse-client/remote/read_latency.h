@@ -4,7 +4,7 @@
 // Thread: the loop's. Owner: StorageClient. One entry for each store ever read. Times are bootMs.
 // Invariant: it only reorders replicas; a slow one is still asked if the others fail.
 
-#include "common/ids.h"
+#include "common/base/ids.h"
 
 #include <map>
 #include <vector>

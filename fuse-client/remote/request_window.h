@@ -3,7 +3,7 @@
 //
 // Thread: the loop's. Owner: who sends them. Of many that wait for room one alone is woken by each answer.
 
-#include "common/waiting.h"
+#include "common/async/waiting.h"
 
 #include <cstdint>
 #include <set>

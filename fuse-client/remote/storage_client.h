@@ -9,8 +9,8 @@
 //   3. Everything ends with IO when the session does (S3), and otherwise goes on until it works.
 //   4. A sync counts only what every serving member of the chain's epoch has answered.
 
-#include "common/checksum.h"
-#include "common/gathered.h"
+#include "common/async/gathered.h"
+#include "common/base/checksum.h"
 #include "fuse-client/remote/name_client.h"
 #include "fuse-client/remote/read_latency.h"
 #include "fuse-client/remote/request_window.h"

@@ -6,9 +6,9 @@
 //
 // Thread: the loop's. Owner: StorageClient; NameClient outlives it. One entry for each daemon ever asked.
 
-#include "common/peer.h"
-#include "common/task.h"
-#include "common/waiting.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "common/net/peer.h"
 #include "fuse-client/remote/name_client.h"
 
 #include <rpc-schema/storage.capnp.h>

@@ -1,6 +1,6 @@
 #include "fuse-client/vfs/accesses.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 
 #include <utility>
 

@@ -8,10 +8,10 @@
 //      next read is due again.
 //   3. Who asks for attributes, or sets them, waits until what was read before has been told: known().
 
-#include "common/env.h"
-#include "common/ids.h"
-#include "common/task.h"
-#include "common/waiting.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "common/base/env.h"
+#include "common/base/ids.h"
 #include "fuse-client/vfs/vfs.h"
 
 #include <kj/async.h>

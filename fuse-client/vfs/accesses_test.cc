@@ -2,7 +2,7 @@
 
 #include "fuse-client/vfs/accesses.h"
 
-#include "fuse-client/vfs/client_world.h"
+#include "tests/support/client/client_world.h"
 
 namespace dfs::fake {
 namespace {

@@ -8,8 +8,8 @@
 //      only.
 //   3. What `groupKnown` says no to is not known: neither a row nor a hole.
 
-#include "common/ids.h"
-#include "common/limits.h"
+#include "common/base/ids.h"
+#include "common/base/limits.h"
 
 #include <kj/common.h>
 

@@ -2,7 +2,7 @@
 
 #include "fuse-client/vfs/client.h"
 
-#include "common/inode_rules.h"
+#include "common/posix/inode_rules.h"
 #include "fuse-client/vfs/wire_forms.h"
 
 #include <fcntl.h>

@@ -10,7 +10,7 @@
 //   2. No call waits, holding something, for what a recall's answer needs (G9).
 //   3. No attributes reach the caller before pages of another data version are gone (V7).
 
-#include "common/acl.h"
+#include "common/posix/acl.h"
 #include "fuse-client/remote/contents_ahead.h"
 #include "fuse-client/remote/ranges.h"
 #include "fuse-client/remote/storage_client.h"

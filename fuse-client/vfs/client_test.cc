@@ -1,6 +1,6 @@
 // The client against a cluster of a few lines (fake_cluster.h), over real RPC and in virtual time.
 
-#include "fuse-client/vfs/client_world.h"
+#include "tests/support/client/client_world.h"
 
 namespace dfs {
 namespace {

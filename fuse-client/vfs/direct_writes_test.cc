@@ -1,6 +1,6 @@
 // Writes through O_DIRECT that fail, and the truncations that follow them: the kernel's and the programs'.
 
-#include "fuse-client/vfs/client_world.h"
+#include "tests/support/client/client_world.h"
 
 namespace dfs {
 namespace {

@@ -10,8 +10,8 @@
 //   2. A grant that was given up, or whose recall came first, is never taken (G1).
 //   3. All who waited for a grant have their use before a recall can come (G5).
 
-#include "common/outcome.h"
-#include "common/waiting.h"
+#include "common/async/waiting.h"
+#include "common/base/outcome.h"
 
 namespace dfs {
 

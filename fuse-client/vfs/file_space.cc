@@ -5,8 +5,8 @@
 // Work goes in pieces, each with a lease and locks of its own, so that a large request holds up
 // neither a recall nor another writer, and ends where it is when its caller is killed.
 
-#include "common/inode_rules.h"
-#include "common/sparse.h"
+#include "common/base/sparse.h"
+#include "common/posix/inode_rules.h"
 #include "fuse-client/vfs/client.h"
 
 #include <fcntl.h>

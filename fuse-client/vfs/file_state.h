@@ -7,7 +7,7 @@
 //   2. Nothing is dirty without the lease.
 //   3. A recall is answered when no LeaseUse is left and nothing is dirty.
 
-#include "common/outcome.h"
+#include "common/base/outcome.h"
 #include "fuse-client/remote/storage_client.h"
 #include "fuse-client/vfs/contents.h"
 #include "fuse-client/vfs/file_lease.h"

@@ -2,10 +2,10 @@
 // there is plenty of room the writer does not wait for the chain (write_window.h): until the write is
 // done its Request says so to whoever must see it, and an error is told by flush and fsync.
 
-#include "common/file_time.h"
-#include "common/inode_rules.h"
-#include "common/moment.h"
-#include "common/sparse.h"
+#include "common/base/sparse.h"
+#include "common/cluster/moment.h"
+#include "common/posix/file_time.h"
+#include "common/posix/inode_rules.h"
 #include "fuse-client/vfs/client.h"
 
 #include <fcntl.h>

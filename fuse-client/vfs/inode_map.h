@@ -5,7 +5,7 @@
 // Invariant: an inode is pinned here from the moment an answer said that it is used until the unpin
 // after its last FORGET has been taken up.
 
-#include "common/ids.h"
+#include "common/base/ids.h"
 
 #include <rpc-schema/types.capnp.h>
 

@@ -6,9 +6,9 @@
 //   1. No drop waits for a page under an unanswered request: that page's turn comes when the request is done.
 //   2. A READ that was begun before a drop counts for nothing: drops() differs.
 
-#include "common/env.h"
-#include "common/task.h"
-#include "common/waiting.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "common/base/env.h"
 #include "fuse-client/vfs/vfs.h"
 #include "fuse-client/vfs/write_window.h"
 

@@ -3,7 +3,7 @@
 //
 // Thread: the loop's. Owner: File. Sizes are bytes, times bootMs. Invariant: one at a time stores the file's end in the kernel's pages.
 
-#include "common/waiting.h"
+#include "common/async/waiting.h"
 
 #include <utility>
 

@@ -1,6 +1,6 @@
 #include "fuse-client/vfs/locks.h"
 
-#include "common/retry.h"
+#include "common/async/retry.h"
 
 namespace dfs {
 namespace {

@@ -1,6 +1,6 @@
 // File locks of a mount: what it claims, repeats and gives back when connections, callers and sessions go.
 
-#include "fuse-client/vfs/client_world.h"
+#include "tests/support/client/client_world.h"
 
 namespace dfs::fake {
 namespace {

@@ -1,6 +1,6 @@
 // Names: each operation is one question or one command, sent at once.
 
-#include "common/file_time.h"
+#include "common/posix/file_time.h"
 #include "fuse-client/vfs/client.h"
 #include "fuse-client/vfs/permits.h"
 #include "fuse-client/vfs/wire_forms.h"

@@ -1,6 +1,6 @@
 #pragma once
 // What was deleted and overwritten, beyond what POSIX can ask. To read it, look up `.snap` in a directory and a time there
-// (common/time_text.h): that is the directory as it was, read-only. NO_ENT: its past does not reach that time.
+// (common/text/time_text.h): that is the directory as it was, read-only. NO_ENT: its past does not reach that time.
 //
 // Thread: the loop's. Owner: the Vfs.
 // Calls wait and may be given up as the Vfs's own. The name server checks the caller's rights from `directory` down; how he got there is

@@ -1,7 +1,7 @@
 #include "fuse-client/vfs/past_lists.h"
 
-#include "common/file_time.h"
-#include "common/touched.h"
+#include "common/posix/file_time.h"
+#include "common/posix/touched.h"
 #include "fuse-client/vfs/past_tree.h"
 #include "fuse-client/vfs/wire_forms.h"
 

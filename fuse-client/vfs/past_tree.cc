@@ -1,10 +1,10 @@
 #include "fuse-client/vfs/past_tree.h"
 
-#include "common/checksum.h"
-#include "common/file_time.h"
-#include "common/time_text.h"
-#include "common/touched.h"
-#include "common/xattr.h"
+#include "common/base/checksum.h"
+#include "common/posix/file_time.h"
+#include "common/posix/touched.h"
+#include "common/posix/xattr.h"
+#include "common/text/time_text.h"
 #include "fuse-client/vfs/wire_forms.h"
 
 namespace dfs {

@@ -3,7 +3,7 @@
 //
 // Thread: any; values only.
 
-#include "common/acl.h"
+#include "common/posix/acl.h"
 #include "fuse-client/vfs/vfs.h"
 
 namespace dfs {

@@ -1,6 +1,6 @@
 #include "fuse-client/vfs/recovered_copy.h"
 
-#include "common/xattr.h"
+#include "common/posix/xattr.h"
 
 #include <fcntl.h>
 

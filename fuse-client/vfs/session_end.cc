@@ -1,6 +1,6 @@
 // What is left when a session has ended (S3), and how the next one recovers its writes (S8).
 
-#include "common/inode_rules.h"
+#include "common/posix/inode_rules.h"
 #include "fuse-client/vfs/client.h"
 
 namespace dfs {

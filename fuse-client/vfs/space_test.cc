@@ -1,6 +1,6 @@
 // Space, holes, seeking and copies of one client and of two, against the fake cluster.
 
-#include "fuse-client/vfs/client_world.h"
+#include "tests/support/client/client_world.h"
 
 #include <algorithm>
 #include <random>

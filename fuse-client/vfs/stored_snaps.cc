@@ -1,6 +1,6 @@
 #include "fuse-client/vfs/stored_snaps.h"
 
-#include "common/time_text.h"
+#include "common/text/time_text.h"
 
 #include <sys/stat.h>
 

@@ -13,12 +13,12 @@
 //     takes it back.
 //   - Errors are Errnos. An exception is a bug or a lost cluster; the edge turns it into IO.
 
-#include "common/capabilities.h"
-#include "common/env.h"
-#include "common/file_lock.h"
-#include "common/leader_link.h"
-#include "common/outcome.h"
-#include "common/view.h"
+#include "common/base/env.h"
+#include "common/base/outcome.h"
+#include "common/cluster/leader_link.h"
+#include "common/cluster/view.h"
+#include "common/posix/capabilities.h"
+#include "common/posix/file_lock.h"
 
 #include <kj/async.h>
 #include <kj/debug.h>

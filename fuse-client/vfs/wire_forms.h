@@ -3,7 +3,7 @@
 //
 // Thread: any.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "fuse-client/vfs/vfs.h"
 
 namespace dfs {

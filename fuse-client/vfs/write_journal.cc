@@ -1,6 +1,6 @@
 #include "fuse-client/vfs/write_journal.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 
 #include <kj/vector.h>
 

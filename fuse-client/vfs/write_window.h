@@ -6,9 +6,9 @@
 // Thread: the loop's. Owner: Client, for longer than any Place.
 // Invariant: the bytes of places that were answered never exceed kEarlyBytesMax.
 
-#include "common/env.h"
-#include "common/limits.h"
-#include "common/waiting.h"
+#include "common/async/waiting.h"
+#include "common/base/env.h"
+#include "common/base/limits.h"
 
 #include <kj/common.h>
 #include <kj/function.h>

@@ -1,6 +1,6 @@
 // Writes that are answered before the storage daemons have them.
 
-#include "fuse-client/vfs/client_world.h"
+#include "tests/support/client/client_world.h"
 
 namespace dfs {
 namespace {

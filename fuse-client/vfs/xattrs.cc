@@ -1,6 +1,6 @@
 // Extended attributes: asked of the name server each time, but where the lease says that there are none.
 
-#include "common/xattr.h"
+#include "common/posix/xattr.h"
 
 #include "fuse-client/vfs/client.h"
 

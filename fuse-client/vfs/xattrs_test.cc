@@ -1,8 +1,8 @@
 // Extended attributes at the client: what it answers by itself, and what a write takes away.
 
-#include "common/acl.h"
-#include "common/xattr.h"
-#include "fuse-client/vfs/client_world.h"
+#include "common/posix/acl.h"
+#include "common/posix/xattr.h"
+#include "tests/support/client/client_world.h"
 
 namespace dfs {
 namespace {

@@ -3,8 +3,8 @@
 //
 // Thread: the loop's. Owner: Server; lives as long as the Sessions and the Cluster that it shows.
 
-#include "common/env.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/env.h"
 #include "nameserver/admin/damage_audit.h"
 #include "nameserver/admin/group_status.h"
 #include "nameserver/backup/backups.h"

@@ -1,6 +1,6 @@
 // The calls of Admin by which a person looks after the cluster: orders about stores, deletions, backups.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/admin/admin.h"
 
 namespace dfs {

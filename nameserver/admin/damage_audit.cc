@@ -1,7 +1,7 @@
 #include "nameserver/admin/damage_audit.h"
 
-#include "common/limits.h"
-#include "common/retry.h"
+#include "common/async/retry.h"
+#include "common/base/limits.h"
 
 #include <algorithm>
 

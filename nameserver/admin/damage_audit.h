@@ -8,8 +8,8 @@
 //
 // Thread: the loop's. Owner: Admin; what it is given outlives it.
 
-#include "common/task.h"
-#include "common/waiting.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/meta/block_uses.h"
 

@@ -1,8 +1,8 @@
 #include "nameserver/admin/group_status.h"
 
-#include "common/config.h"
-#include "common/name_text.h"
-#include "common/time_text.h"
+#include "common/program/config.h"
+#include "common/text/name_text.h"
+#include "common/text/time_text.h"
 
 #include <set>
 

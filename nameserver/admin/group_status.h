@@ -1,7 +1,7 @@
 #pragma once
 // The group of name servers in the status object, the health report and the metrics. Pure.
 
-#include "common/metrics.h"
+#include "common/program/metrics.h"
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/group/roles.h"
 

@@ -1,10 +1,10 @@
 // The status object and the metrics. The object's schema number moves when a member changes its
 // meaning; members are added without.
 
-#include "common/config.h"
-#include "common/metrics.h"
-#include "common/name_text.h"
-#include "common/time_text.h"
+#include "common/program/config.h"
+#include "common/program/metrics.h"
+#include "common/text/name_text.h"
+#include "common/text/time_text.h"
 #include "nameserver/admin/admin.h"
 #include "nameserver/cluster/chain_maker.h"
 #include "nameserver/meta/past_queries.h"

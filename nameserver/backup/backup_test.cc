@@ -1,11 +1,11 @@
 // Method: stores that are maps; a shelf on a simulated disk.
 
-#include "common/backup_shelf.h"
-#include "common/time_text.h"
+#include "common/storage/backup_shelf.h"
+#include "common/text/time_text.h"
 #include "nameserver/backup/dump.h"
 #include "nameserver/meta/store.h"
-#include "nameserver/meta/test_kv.h"
 #include "tests/sim/world/world.h"
+#include "tests/support/nameserver/test_kv.h"
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,9 @@
 #include "nameserver/backup/backups.h"
 
-#include "common/limits.h"
-#include "common/retry.h"
-#include "common/sentence.h"
-#include "common/time_text.h"
+#include "common/async/retry.h"
+#include "common/base/limits.h"
+#include "common/text/sentence.h"
+#include "common/text/time_text.h"
 #include "nameserver/cluster/spread.h"
 
 #include <algorithm>

@@ -6,7 +6,7 @@
 //
 // Thread: the loop's. Owner: Server, while it leads. Invariants: one is written at a time; a place that fails keeps it from no other.
 
-#include "common/backup_shelf.h"
+#include "common/storage/backup_shelf.h"
 #include "nameserver/backup/dump.h"
 #include "nameserver/cluster/cluster.h"
 

@@ -1,6 +1,6 @@
 #include "nameserver/backup/directory.h"
 
-#include "common/mounts.h"
+#include "common/host/mounts.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

@@ -4,7 +4,7 @@
 // Thread: the loop's; it has one of its own for the disk, so that a slow one never holds up the log. Owner: main(); outlives the disks
 // that it has given.
 
-#include "common/real_env.h"
+#include "common/host/real_env.h"
 
 namespace dfs {
 

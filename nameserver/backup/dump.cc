@@ -1,8 +1,8 @@
 #include "nameserver/backup/dump.h"
 
-#include "common/backup_format.h"
-#include "common/checksum.h"
-#include "common/versions.h"
+#include "common/base/checksum.h"
+#include "common/cluster/versions.h"
+#include "common/storage/backup_format.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/store.h"
 #include "nameserver/raft/offline_log.h"

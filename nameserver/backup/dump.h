@@ -3,8 +3,8 @@
 //
 // Thread: the loop's. What each is given outlives it.
 
-#include "common/env.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/env.h"
 #include "nameserver/backup/scanned_kv.h"
 #include "nameserver/meta/block_uses.h"
 #include "nameserver/raft/raft_log.h"

@@ -6,7 +6,7 @@
 //
 // Thread: the loop's. Owner: Server; it outlives its scans.
 
-#include "common/forwarding_kv.h"
+#include "common/storage/forwarding_kv.h"
 
 #include <deque>
 #include <optional>

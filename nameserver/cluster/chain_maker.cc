@@ -1,7 +1,7 @@
 #include "nameserver/cluster/chain_maker.h"
 
-#include "common/limits.h"
-#include "common/moment.h"
+#include "common/base/limits.h"
+#include "common/cluster/moment.h"
 #include "nameserver/cluster/spread.h"
 
 #include <kj/debug.h>

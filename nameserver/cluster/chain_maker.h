@@ -3,7 +3,7 @@
 //
 // Invariant: deterministic; ties are broken by a hash of the seed.
 
-#include "common/view.h"
+#include "common/cluster/view.h"
 
 namespace dfs {
 

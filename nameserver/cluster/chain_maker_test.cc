@@ -1,6 +1,6 @@
 #include "nameserver/cluster/chain_maker.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 
 #include <gtest/gtest.h>
 

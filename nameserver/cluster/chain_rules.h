@@ -21,7 +21,7 @@
 // Why they are compared where all have lost their memory: a disk may have gone back (a snapshot, a
 // disk that lies about its flushes), and what only another one has would be removed there.
 
-#include "common/view.h"
+#include "common/cluster/view.h"
 
 namespace dfs {
 

@@ -11,9 +11,9 @@
 //   for
 //      kNodesSettleMs (C5), unless all daemons of the view have registered earlier.
 
-#include "common/address.h"
-#include "common/env.h"
-#include "common/view.h"
+#include "common/base/env.h"
+#include "common/cluster/view.h"
+#include "common/net/address.h"
 #include "nameserver/cluster/latency.h"
 #include "nameserver/cluster/progress.h"
 #include "nameserver/meta/queries.h"

@@ -1,6 +1,6 @@
 // Members that go, come back and fail; fences; what health says of it.
 
-#include "nameserver/cluster/test_cluster.h"
+#include "tests/support/nameserver/test_cluster.h"
 
 namespace dfs {
 namespace {

@@ -1,8 +1,8 @@
 #include "nameserver/cluster/expiry.h"
 
-#include "common/file_time.h"
-#include "common/retry.h"
-#include "common/waiting.h"
+#include "common/async/retry.h"
+#include "common/async/waiting.h"
+#include "common/posix/file_time.h"
 #include "nameserver/meta/past_queries.h"
 
 namespace dfs {

@@ -1,6 +1,6 @@
 #include "nameserver/cluster/healing.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/cluster/spread.h"
 
 #include <kj/debug.h>

@@ -1,6 +1,6 @@
 #include "nameserver/cluster/health.h"
 
-#include "common/time_text.h"
+#include "common/text/time_text.h"
 #include "nameserver/meta/may_be_behind.h"
 
 #include <algorithm>

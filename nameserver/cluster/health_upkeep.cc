@@ -1,7 +1,7 @@
 // The sentences about what the cluster does to keep itself whole: moves, maintenance, scrub.
 
-#include "common/size_text.h"
-#include "common/time_text.h"
+#include "common/text/size_text.h"
+#include "common/text/time_text.h"
 #include "nameserver/cluster/health.h"
 
 #include <algorithm>

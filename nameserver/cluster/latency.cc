@@ -1,6 +1,6 @@
 #include "nameserver/cluster/latency.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 
 #include <algorithm>
 

@@ -8,7 +8,7 @@
 //
 // Thread: the loop's. Values; the NodeBook owns the samples.
 
-#include "common/ids.h"
+#include "common/base/ids.h"
 
 #include <deque>
 #include <map>

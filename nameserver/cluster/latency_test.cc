@@ -2,7 +2,7 @@
 
 #include "nameserver/cluster/latency.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 
 #include "nameserver/cluster/membership.h"
 
-#include "common/moment.h"
+#include "common/cluster/moment.h"
 
 namespace dfs {
 

@@ -9,8 +9,8 @@
 //   2. Whoever was found GONE has lost its registration: it beats in vain until it registers anew.
 //   3. A daemon whose disk is older than the one that served (C11) counts as GONE until it is let in.
 
-#include "common/env.h"
-#include "common/limits.h"
+#include "common/base/env.h"
+#include "common/base/limits.h"
 #include "nameserver/cluster/chain_rules.h"
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/cluster/latency.h"

@@ -1,7 +1,7 @@
 #include "nameserver/cluster/orders.h"
 
-#include "common/size_text.h"
-#include "common/time_text.h"
+#include "common/text/size_text.h"
+#include "common/text/time_text.h"
 #include "nameserver/cluster/capacity.h"
 #include "nameserver/cluster/chain_rules.h"
 #include "nameserver/cluster/progress.h"

@@ -1,6 +1,6 @@
 // The other half of Reclaim: the comparison of what lies on the daemons with what anybody names.
 
-#include "common/retry.h"
+#include "common/async/retry.h"
 #include "nameserver/cluster/reclaim.h"
 
 namespace dfs {

@@ -1,7 +1,7 @@
 #include "nameserver/cluster/progress.h"
 
-#include "common/size_text.h"
-#include "common/time_text.h"
+#include "common/text/size_text.h"
+#include "common/text/time_text.h"
 
 namespace dfs {
 

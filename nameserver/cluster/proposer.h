@@ -3,8 +3,8 @@
 //
 // Thread: the loop's. Owner: the cluster.
 
-#include "common/env.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/env.h"
 #include "nameserver/raft/replicator.h"
 
 namespace dfs {

@@ -1,6 +1,6 @@
 #include "nameserver/cluster/reclaim.h"
 
-#include "common/retry.h"
+#include "common/async/retry.h"
 
 #include <algorithm>
 

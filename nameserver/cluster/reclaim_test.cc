@@ -1,6 +1,6 @@
 // Which blocks are deleted, and when.
 
-#include "nameserver/cluster/test_cluster.h"
+#include "tests/support/nameserver/test_cluster.h"
 
 namespace dfs {
 namespace {

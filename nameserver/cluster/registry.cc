@@ -1,6 +1,6 @@
 #include "nameserver/cluster/registry.h"
 
-#include "common/versions.h"
+#include "common/cluster/versions.h"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 // Who is let in.
 
-#include "nameserver/cluster/test_cluster.h"
+#include "tests/support/nameserver/test_cluster.h"
 
 namespace dfs {
 namespace {

@@ -3,7 +3,7 @@
 //
 // A value, made of a view. A store without a zone has its host for one. Stores that are away count; those that leave do not.
 
-#include "common/view.h"
+#include "common/cluster/view.h"
 
 #include <array>
 

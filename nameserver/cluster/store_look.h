@@ -1,7 +1,7 @@
 #pragma once
 // What decisions about chains go by of a store, beside the view: values, taken from the NodeBook at one moment.
 
-#include "common/view.h"
+#include "common/cluster/view.h"
 
 namespace dfs {
 

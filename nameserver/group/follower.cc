@@ -1,8 +1,8 @@
 #include "nameserver/group/follower.h"
 
-#include "common/leader_link.h"
-#include "common/retry.h"
-#include "common/sentence.h"
+#include "common/async/retry.h"
+#include "common/cluster/leader_link.h"
+#include "common/text/sentence.h"
 
 #include <rpc-schema/cluster.capnp.h>
 

@@ -1,6 +1,6 @@
 #include "nameserver/group/manager.h"
 
-#include "common/retry.h"
+#include "common/async/retry.h"
 
 namespace dfs {
 namespace {

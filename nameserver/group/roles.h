@@ -1,7 +1,7 @@
 #pragma once
 // Who may join or leave the group, and who votes (N8). Pure functions of what the leader sees.
 
-#include "common/address.h"
+#include "common/net/address.h"
 #include "nameserver/raft/raft_replicator.h"
 
 #include <optional>

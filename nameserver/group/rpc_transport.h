@@ -7,8 +7,8 @@
 //   1. It talks only to members of the same group, under the id that they were dialed for.
 //   2. A connection on which a call stays unanswered for seconds is dialed anew.
 
-#include "common/retry.h"
-#include "common/wire.h"
+#include "common/async/retry.h"
+#include "common/net/wire.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/raft_replicator.h"
 

@@ -1,6 +1,6 @@
 #include "nameserver/group/snapshot.h"
 
-#include "common/retry.h"
+#include "common/async/retry.h"
 
 #include <rpc-schema/cluster.capnp.h>
 

@@ -5,8 +5,8 @@
 // inode. A block range stays as long as the session is known (R3). Both are keyed by their last
 // number: the first key at or above a number is the range that holds it, if any does.
 
-#include "common/limits.h"
-#include "common/moment.h"
+#include "common/base/limits.h"
+#include "common/cluster/moment.h"
 #include "nameserver/meta/operations.h"
 
 #include <algorithm>

@@ -4,8 +4,8 @@
 // until the client acknowledges it; what is at or below the acknowledged sequence, and whatever
 // comes from no live session, executes nothing.
 
-#include "common/file_time.h"
-#include "common/limits.h"
+#include "common/base/limits.h"
+#include "common/posix/file_time.h"
 #include "nameserver/meta/holders.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/state_machine.h"

@@ -6,7 +6,7 @@
 // applied between two pieces a sum that was carried over is not compared, since it may be of two
 // states.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/meta/context.h"
 #include "nameserver/meta/past.h"
 #include "nameserver/meta/queries.h"

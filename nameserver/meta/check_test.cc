@@ -1,7 +1,7 @@
 // The check finds each kind of damage, in pieces too, and is not misled by commands between them.
 
 #include "nameserver/meta/store.h"
-#include "nameserver/meta/test_world.h"
+#include "tests/support/nameserver/test_world.h"
 
 namespace dfs {
 namespace {

@@ -1,7 +1,7 @@
 // A copy by reference (G7): rows of one file become rows of another, or of the same one elsewhere.
 // Their blocks have one name more; `shared` stands in both rows, and nobody writes in place there.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 
 #include <algorithm>

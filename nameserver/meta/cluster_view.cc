@@ -1,7 +1,7 @@
 // Nodes and chains: the view. What a change means is chain_rules' business; here it only has to be
 // newer than what stands.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 
 #include <set>

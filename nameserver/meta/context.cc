@@ -2,7 +2,7 @@
 
 #include "nameserver/meta/context.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 
 #include <algorithm>
 

@@ -1,12 +1,12 @@
 #pragma once
 // What an operation is given, and the rules that several operations share: who may do what, what a
-// name may be. How an inode changes stands in common/inode_rules.h.
+// name may be. How an inode changes stands in common/posix/inode_rules.h.
 //
 // Thread: the loop's. Owner: a local of apply(). Every operation refuses first and writes after:
 // once it has written it does not refuse any more.
 
-#include "common/inode_rules.h"
-#include "common/outcome.h"
+#include "common/base/outcome.h"
+#include "common/posix/inode_rules.h"
 #include "nameserver/meta/store.h"
 
 #include <rpc-schema/command.capnp.h>

@@ -1,6 +1,6 @@
 // Commands that make a cluster, and that make inodes.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 
 namespace dfs::meta {

@@ -1,7 +1,7 @@
 // Attributes, sizes, rows, and what becomes of the blocks of what was cut off or removed.
 
 #include "nameserver/meta/store.h"
-#include "nameserver/meta/test_world.h"
+#include "tests/support/nameserver/test_world.h"
 
 namespace dfs {
 namespace {

@@ -3,8 +3,8 @@
 // Each leader begins by naming his term at random. A store that was put back from an older copy goes through the same indexes, terms and
 // versions again, but never through the same names: whoever has been told (name, index) can tell the two apart.
 
-#include "common/limits.h"
-#include "common/moment.h"
+#include "common/base/limits.h"
+#include "common/cluster/moment.h"
 #include "nameserver/meta/may_be_behind.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/queries.h"

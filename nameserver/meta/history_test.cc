@@ -1,9 +1,9 @@
 // Histories that part, and leaps (N6); the formats of the store.
 
-#include "common/moment.h"
-#include "common/versions.h"
-#include "nameserver/meta/test_world.h"
+#include "common/cluster/moment.h"
+#include "common/cluster/versions.h"
 #include "nameserver/meta/upgrade.h"
+#include "tests/support/nameserver/test_world.h"
 
 namespace dfs {
 namespace {

@@ -1,6 +1,6 @@
 #include "nameserver/meta/holders.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 
 namespace dfs {
 namespace meta {

@@ -7,9 +7,9 @@
 //      numbers, table by table.
 //   2. A table's number and the meaning of its keys never change; new tables are added at the end.
 
-#include "common/checksum.h"
-#include "common/ids.h"
-#include "common/kv.h"
+#include "common/base/checksum.h"
+#include "common/base/ids.h"
+#include "common/base/kv.h"
 
 #include <kj/debug.h>
 

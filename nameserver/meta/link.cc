@@ -1,6 +1,6 @@
 // Another name for an inode.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 
 namespace dfs::meta {

@@ -4,7 +4,7 @@
 //
 // PERSISTED: it is LAST_SERVING, or the chosen one of these, and has this in place of `servedFrom`.
 
-#include "common/view.h"
+#include "common/cluster/view.h"
 
 namespace dfs {
 

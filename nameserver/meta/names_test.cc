@@ -3,7 +3,7 @@
 
 #include "nameserver/meta/context.h"
 #include "nameserver/meta/store.h"
-#include "nameserver/meta/test_world.h"
+#include "tests/support/nameserver/test_world.h"
 
 namespace dfs {
 namespace {

@@ -1,7 +1,7 @@
 // Blocks that are nobody's: those that daemons have deleted leave `reclaim`; those that a daemon
 // has and nobody names enter it (R3).
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 
 namespace dfs::meta {

@@ -3,7 +3,7 @@
 // Each rule has a queue of entries by age. So a change of its days holds for all of them at once, and the oldest entry of all is at the
 // head of one of few queues. Short-lived entries wait in a second queue of their rule until the grace period ends (P2).
 
-#include "common/file_time.h"
+#include "common/posix/file_time.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past_thin.h"
 

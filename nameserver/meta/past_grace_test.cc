@@ -1,6 +1,6 @@
 // The grace period, the versions of a document, and files that leave a tree (P2, P5, P6).
 
-#include "nameserver/meta/test_past_world.h"
+#include "tests/support/nameserver/test_past_world.h"
 
 namespace dfs {
 namespace {

@@ -1,6 +1,6 @@
 // What goes into the past, and the rules that say so (P1, P2).
 
-#include "common/file_time.h"
+#include "common/posix/file_time.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past_thin.h"
 

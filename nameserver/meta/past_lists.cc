@@ -3,8 +3,8 @@
 // A directory that is gone still has the path of its last name, and one that was made there since continues it. So a name is in the
 // trash for as long as its path names nothing, and a restored copy takes it out.
 
-#include "common/file_time.h"
-#include "common/split.h"
+#include "common/posix/file_time.h"
+#include "common/text/split.h"
 #include "nameserver/meta/context.h"
 #include "nameserver/meta/past_lineage.h"
 #include "nameserver/meta/past_queries.h"

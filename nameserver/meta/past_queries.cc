@@ -2,7 +2,7 @@
 
 #include "nameserver/meta/past_queries.h"
 
-#include "common/file_time.h"
+#include "common/posix/file_time.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past_rights.h"
 

@@ -1,6 +1,6 @@
 #include "nameserver/meta/past_rights.h"
 
-#include "common/file_time.h"
+#include "common/posix/file_time.h"
 #include "nameserver/meta/context.h"
 #include "nameserver/meta/past_lineage.h"
 

@@ -1,6 +1,6 @@
 // The past in the state machine: what is kept, what it reads as, who sees it, and how it goes.
 
-#include "nameserver/meta/test_past_world.h"
+#include "tests/support/nameserver/test_past_world.h"
 
 #include <random>
 

@@ -1,6 +1,6 @@
 #include "nameserver/meta/past_thin.h"
 
-#include "common/file_time.h"
+#include "common/posix/file_time.h"
 #include "nameserver/meta/past_lineage.h"
 
 namespace dfs::meta {

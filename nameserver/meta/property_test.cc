@@ -1,7 +1,7 @@
 // Random commands against a simple model of what POSIX says of names, links and sizes, and of which
 // rows a file has. The check is clean all along; every second request is repeated.
 
-#include "nameserver/meta/test_world.h"
+#include "tests/support/nameserver/test_world.h"
 
 #include <map>
 #include <random>

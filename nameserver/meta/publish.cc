@@ -4,8 +4,8 @@
 // rows name is shared in all of them and does not grow; a block that its last row has lost goes to
 // reclaim and is never named again.
 
-#include "common/file_time.h"
-#include "common/limits.h"
+#include "common/base/limits.h"
+#include "common/posix/file_time.h"
 #include "nameserver/meta/operations.h"
 
 #include <algorithm>

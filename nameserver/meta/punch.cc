@@ -1,7 +1,7 @@
 // A hole: rows of a file go, and their bytes read as zeros. What is left of a block at either end of
 // the hole is the client's to clear.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 
 namespace dfs::meta {

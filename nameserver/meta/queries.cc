@@ -3,7 +3,7 @@
 
 #include "nameserver/meta/queries.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/meta/context.h"
 #include "nameserver/meta/past_queries.h"
 

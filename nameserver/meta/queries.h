@@ -4,10 +4,10 @@
 //
 // Thread: the loop's. Owner: Server. Results are copies: they outlive the next write.
 
-#include "common/kv.h"
-#include "common/moment.h"
-#include "common/outcome.h"
-#include "common/view.h"
+#include "common/base/kv.h"
+#include "common/base/outcome.h"
+#include "common/cluster/moment.h"
+#include "common/cluster/view.h"
 
 #include <rpc-schema/admin.capnp.h>
 #include <rpc-schema/namespace.capnp.h>

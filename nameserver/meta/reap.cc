@@ -11,7 +11,7 @@
 // A later cut at or below an earlier one takes its place. So cuts grow both in index and in number,
 // and there are few.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past.h"
 

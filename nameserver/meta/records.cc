@@ -2,7 +2,7 @@
 
 #include "nameserver/meta/records.h"
 
-#include "common/versions.h"
+#include "common/cluster/versions.h"
 #include "nameserver/meta/record_bytes.h"
 
 namespace dfs::meta {

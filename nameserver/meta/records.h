@@ -5,11 +5,11 @@
 // Thread: any; values only. Decoding throws if the bytes are not a record of a known version: the
 // store is then not ours to interpret, and the process ends.
 
-#include "common/ids.h"
-#include "common/inode_rules.h"
-#include "common/kv.h"
-#include "common/outcome.h"
-#include "common/view.h"
+#include "common/base/ids.h"
+#include "common/base/kv.h"
+#include "common/base/outcome.h"
+#include "common/cluster/view.h"
+#include "common/posix/inode_rules.h"
 
 #include <rpc-schema/types.capnp.h>
 

@@ -1,6 +1,6 @@
 // rename(2) with its flags. Refusals in the order in which Linux gives them.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 
 namespace dfs::meta {

@@ -1,6 +1,6 @@
 // Requests that happen once, sessions, ranges, and the view.
 
-#include "nameserver/meta/test_world.h"
+#include "tests/support/nameserver/test_world.h"
 
 #include <capnp/any.h>
 

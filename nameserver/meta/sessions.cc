@@ -2,7 +2,7 @@
 // fenced, so that what it may still write is not taken for an orphan (R3), and its name for a while
 // longer, so that it never begins again.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 
 namespace dfs::meta {

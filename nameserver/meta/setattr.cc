@@ -1,7 +1,7 @@
 // chmod, chown, utimes and truncation in one command, as the kernel sends them.
 
-#include "common/file_time.h"
-#include "common/limits.h"
+#include "common/base/limits.h"
+#include "common/posix/file_time.h"
 #include "nameserver/meta/operations.h"
 
 namespace dfs::meta {

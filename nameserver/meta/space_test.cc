@@ -1,7 +1,7 @@
 // Holes, and copies by reference: which rows stand where afterwards, and when a block is nobody's.
 
 #include "nameserver/meta/store.h"
-#include "nameserver/meta/test_world.h"
+#include "tests/support/nameserver/test_world.h"
 
 #include <map>
 #include <random>

@@ -13,8 +13,8 @@
 //   the
 //      command is never skipped (X3). An unknown command throws too (X6).
 
-#include "common/kv.h"
-#include "common/outcome.h"
+#include "common/base/kv.h"
+#include "common/base/outcome.h"
 
 #include <capnp/message.h>
 #include <kj/function.h>

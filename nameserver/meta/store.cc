@@ -2,8 +2,8 @@
 
 #include "nameserver/meta/store.h"
 
-#include "common/limits.h"
-#include "common/moment.h"
+#include "common/base/limits.h"
+#include "common/cluster/moment.h"
 
 namespace dfs::meta {
 namespace {

@@ -9,9 +9,9 @@
 //      could say.
 //   4. A name is a DIRENT and a LINK, a row is a ROW and a BLOCK; both halves are written here.
 
-#include "common/acl.h"
-#include "common/kv.h"
-#include "common/xattr.h"
+#include "common/base/kv.h"
+#include "common/posix/acl.h"
+#include "common/posix/xattr.h"
 #include "nameserver/meta/keys.h"
 #include "nameserver/meta/records.h"
 

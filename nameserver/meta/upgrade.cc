@@ -14,7 +14,7 @@
 
 #include "nameserver/meta/upgrade.h"
 
-#include "common/versions.h"
+#include "common/cluster/versions.h"
 
 namespace dfs::meta {
 namespace {

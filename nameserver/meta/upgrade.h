@@ -1,5 +1,5 @@
 #pragma once
-// The format of the store (common/versions.h), looked at before anything else is read.
+// The format of the store (common/cluster/versions.h), looked at before anything else is read.
 //
 // Thread: the loop's.
 

@@ -1,7 +1,7 @@
 // Extended attributes: what setxattr(2) and removexattr(2) do, and lists of access rights, which are
 // attributes that the mode has to agree with.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 
 namespace dfs::meta {

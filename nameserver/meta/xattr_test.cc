@@ -2,7 +2,7 @@
 // them, and that they go with their inode. Every refusal is seen to change nothing (test_world.h).
 
 #include "nameserver/meta/store.h"
-#include "nameserver/meta/test_world.h"
+#include "tests/support/nameserver/test_world.h"
 
 namespace dfs {
 namespace {

@@ -1,6 +1,6 @@
 #include "nameserver/raft/appends.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 #include "nameserver/raft/configuration.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/raft/raft_core.h"
 
 #include <algorithm>

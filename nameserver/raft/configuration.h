@@ -5,7 +5,7 @@
 // pages, then the addresses. A name server that has never had a peer has the id alone.
 // Thread: any; values only.
 
-#include "common/kv.h"
+#include "common/base/kv.h"
 
 #include <rpc-schema/group.capnp.h>
 

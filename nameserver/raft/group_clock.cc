@@ -1,6 +1,6 @@
 #include "nameserver/raft/group_clock.h"
 
-#include "common/file_time.h"
+#include "common/posix/file_time.h"
 
 #include <algorithm>
 

@@ -9,7 +9,7 @@
 //   1. With no other clock to hear, it is this machine's clock.
 //   2. Otherwise it never goes back but runs at half speed, unless it was over a minute ahead: then most clocks had been wrong.
 
-#include "common/env.h"
+#include "common/base/env.h"
 #include "nameserver/raft/configuration.h"
 
 #include <map>

@@ -1,8 +1,8 @@
 // The pure parts of a group: configurations, the shaping of appends, the cluster's clock.
 
-#include "common/file_time.h"
+#include "common/posix/file_time.h"
 #include "nameserver/raft/appends.h"
-#include "nameserver/raft/raft_test_world.h"
+#include "tests/support/nameserver/raft_test_world.h"
 
 namespace dfs {
 namespace {

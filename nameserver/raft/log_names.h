@@ -3,7 +3,7 @@
 //
 // Thread: any.
 
-#include "common/kv.h"
+#include "common/base/kv.h"
 
 #include <kj/string.h>
 

@@ -10,7 +10,7 @@
 //   ABSENT  its end was never written (zeros, or the beginning of a write and then zeros),
 //   BAD     anything else. No crash leaves that: it is damage, wherever it is.
 
-#include "common/kv.h"
+#include "common/base/kv.h"
 
 #include <kj/array.h>
 

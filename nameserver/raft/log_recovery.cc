@@ -7,7 +7,7 @@
 // before it has changed anything. (A whole record behind a torn one is no evidence by itself: both
 // may have waited for one sync, and a disk keeps what it likes of that.)
 
-#include "common/file_write.h"
+#include "common/host/file_write.h"
 #include "nameserver/raft/log_names.h"
 #include "nameserver/raft/raft_log.h"
 

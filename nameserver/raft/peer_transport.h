@@ -4,7 +4,7 @@
 //
 // Thread: the loop's. Owner: whoever owns the replicator, to which it hands what arrives.
 
-#include "common/ids.h"
+#include "common/base/ids.h"
 #include "nameserver/raft/configuration.h"
 #include "nameserver/raft/raft_core.h"
 

@@ -1,6 +1,6 @@
 // RaftReplicator's dealings with the other members: messages, pings, changes of the configuration, transfers of leadership.
 
-#include "common/config.h"
+#include "common/program/config.h"
 #include "nameserver/raft/appends.h"
 #include "nameserver/raft/raft_replicator.h"
 

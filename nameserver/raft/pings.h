@@ -7,8 +7,8 @@
 //   1. A round ends when a quorum has answered, in the leader's term, pings that were sent after the round was asked for.
 //   2. One ping is under way to each member, so all who ask meanwhile share the next.
 
-#include "common/task.h"
-#include "common/waiting.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
 #include "nameserver/raft/group_clock.h"
 #include "nameserver/raft/peer_transport.h"
 

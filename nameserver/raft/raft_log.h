@@ -12,9 +12,9 @@
 //   4. A record is written into a segment only after all records of the segments before it, and the
 //      segment's name, were synced.
 
-#include "common/ballast.h"
-#include "common/env.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/env.h"
+#include "common/storage/ballast.h"
 #include "nameserver/raft/log_record.h"
 
 #include <kj/vector.h>

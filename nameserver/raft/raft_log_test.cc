@@ -3,7 +3,7 @@
 
 #include "nameserver/raft/raft_log.h"
 
-#include "nameserver/raft/raft_test_world.h"
+#include "tests/support/nameserver/raft_test_world.h"
 
 namespace dfs {
 namespace {

@@ -1,6 +1,6 @@
 #include "nameserver/raft/raft_replicator.h"
 
-#include "common/disk_shares.h"
+#include "common/storage/disk_shares.h"
 
 #include <capnp/serialize.h>
 

@@ -12,10 +12,10 @@
 //   4. After the first failure nothing is answered and nothing more is written (L7).
 //   5. An entry is applied only when this member's own log has it, though a quorum of others may have been quicker.
 
-#include "common/env.h"
-#include "common/limits.h"
-#include "common/task.h"
-#include "common/versions.h"
+#include "common/async/task.h"
+#include "common/base/env.h"
+#include "common/base/limits.h"
+#include "common/cluster/versions.h"
 #include "nameserver/raft/log_retention.h"
 #include "nameserver/raft/pings.h"
 #include "nameserver/raft/raft_log.h"

@@ -1,7 +1,7 @@
 // The replicator of a group of one on a simulated disk. Methods: power cuts and kills at random
 // moments under many seeds against a list of what was acknowledged; counts of syncs; full disks.
 
-#include "nameserver/raft/raft_test_world.h"
+#include "tests/support/nameserver/raft_test_world.h"
 
 #include <set>
 

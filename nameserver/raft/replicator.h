@@ -12,7 +12,7 @@
 //   and the
 //      process ends (L7).
 
-#include "common/env.h"
+#include "common/base/env.h"
 #include "nameserver/meta/state_machine.h"
 
 #include <capnp/message.h>

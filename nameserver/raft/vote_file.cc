@@ -1,6 +1,6 @@
 #include "nameserver/raft/vote_file.h"
 
-#include "common/checksum.h"
+#include "common/base/checksum.h"
 
 #include <kj/debug.h>
 

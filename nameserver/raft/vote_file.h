@@ -7,8 +7,8 @@
 //   2. A crash during a write spoils at most the slot that is older; one damaged sector at most one
 //      of two equal copies. So a slot of which neither copy is good is damage, and open() refuses.
 
-#include "common/env.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/env.h"
 
 namespace dfs {
 

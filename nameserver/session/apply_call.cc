@@ -3,8 +3,8 @@
 // A command is proposed when all that it needs is free and no other command in flight touches its
 // names: so what its names stand for at apply is what was looked at here (G6).
 
-#include "common/inode_rules.h"
-#include "common/xattr.h"
+#include "common/posix/inode_rules.h"
+#include "common/posix/xattr.h"
 #include "nameserver/session/session_server.h"
 
 namespace dfs {

@@ -4,7 +4,7 @@
 // Thread: the loop's. Owner: Sessions. Bounded: what is forgotten raises the floor, which moves the
 // versions of all that is not kept; spurious, and safe.
 
-#include "common/ids.h"
+#include "common/base/ids.h"
 
 #include <rpc-schema/types.capnp.h>
 

@@ -7,8 +7,8 @@
 //   2. A record stays for some seconds after its lease or lock has gone, so taking it again costs nothing.
 //   3. Changes are proposed in their order, one command at a time. For an inode that is not kept here none is under way.
 
-#include "common/task.h"
-#include "common/waiting.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/replicator.h"
 #include "nameserver/session/stamper.h"

@@ -3,7 +3,7 @@
 //
 // Thread: the loop's. Owner: Sessions. Memory only and bounded: it knows at least the kGeneration inodes that were used last.
 
-#include "common/ids.h"
+#include "common/base/ids.h"
 
 #include <algorithm>
 #include <unordered_map>

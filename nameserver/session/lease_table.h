@@ -10,9 +10,9 @@
 //   3. Only inodes with a holder, a Hold or somebody who waits are kept here, and for a while those that one had to give to another.
 //   4. A recall goes out after the grant was acknowledged (G5), or a period after it was not.
 
-#include "common/env.h"
-#include "common/ids.h"
-#include "common/limits.h"
+#include "common/base/env.h"
+#include "common/base/ids.h"
+#include "common/base/limits.h"
 
 #include <kj/async.h>
 #include <kj/memory.h>

@@ -11,7 +11,7 @@
 //   3. Among those who wait for POSIX locks nobody waits in a circle.
 //   4. Only files with a lock or somebody who waits are kept here.
 
-#include "common/file_lock.h"
+#include "common/posix/file_lock.h"
 
 #include <list>
 #include <map>

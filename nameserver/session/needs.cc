@@ -1,6 +1,6 @@
 #include "nameserver/session/needs.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/meta/past_queries.h"
 
 namespace dfs {

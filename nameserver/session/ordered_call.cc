@@ -3,7 +3,7 @@
 // They are proposed without a wait between them, so they are applied in their order. What they rely on is held: a recall is answered only
 // after them. So they wait for nobody's lease, and nobody who waits for the sender waits for himself.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/session/session_server.h"
 
 #include <algorithm>

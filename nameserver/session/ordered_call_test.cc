@@ -1,7 +1,7 @@
 // Session.applyInOrder, and what a client may get wrong: it is refused, and everybody else goes on.
 
-#include "common/limits.h"
-#include "nameserver/session/test_sessions.h"
+#include "common/base/limits.h"
+#include "tests/support/nameserver/test_sessions.h"
 
 namespace dfs {
 namespace {

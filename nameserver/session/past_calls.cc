@@ -1,6 +1,6 @@
 // The methods of a session that concern the past. Clients remember nothing of it, so there are no watches here.
 
-#include "common/split.h"
+#include "common/text/split.h"
 #include "nameserver/meta/past_queries.h"
 #include "nameserver/session/session_server.h"
 

@@ -3,8 +3,8 @@
 //
 // The rows of what was freed are given back by Cluster.
 
-#include "common/limits.h"
-#include "common/retry.h"
+#include "common/async/retry.h"
+#include "common/base/limits.h"
 #include "nameserver/meta/past_queries.h"
 #include "nameserver/session/session_server.h"
 

@@ -1,6 +1,6 @@
 // The methods of a session but apply(): each waits for what it must, then answers in one go.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "nameserver/session/session_server.h"
 
 #include <algorithm>

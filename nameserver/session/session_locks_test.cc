@@ -1,6 +1,6 @@
 // Locks of files between two mounts.
 
-#include "nameserver/session/test_sessions.h"
+#include "tests/support/nameserver/test_sessions.h"
 
 namespace dfs {
 namespace {

@@ -1,7 +1,7 @@
 #include "nameserver/session/sessions.h"
 
-#include "common/retry.h"
-#include "common/versions.h"
+#include "common/async/retry.h"
+#include "common/cluster/versions.h"
 #include "nameserver/cluster/standstill.h"
 #include "nameserver/session/session_server.h"
 

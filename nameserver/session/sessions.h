@@ -13,8 +13,8 @@
 //      call.
 //   4. Calls of an older attach, and of a session whose end has begun, end with DISCONNECTED (G1, S1).
 
-#include "common/env.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/env.h"
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/cluster/expiry.h"
 #include "nameserver/meta/queries.h"

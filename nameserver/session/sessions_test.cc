@@ -1,6 +1,6 @@
 // Leases and attributes between two mounts, and what becomes of those that fall silent.
 
-#include "nameserver/session/test_sessions.h"
+#include "tests/support/nameserver/test_sessions.h"
 
 namespace dfs {
 namespace {

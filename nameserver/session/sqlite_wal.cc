@@ -1,6 +1,6 @@
 #include "nameserver/session/sqlite_wal.h"
 
-#include "common/split.h"
+#include "common/text/split.h"
 
 namespace dfs {
 namespace {

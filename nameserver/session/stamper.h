@@ -7,8 +7,8 @@
 //   2. Inode numbers are left to apply, which takes the next free one: a repeated request keeps the
 //      number of its stored answer, and no number is used twice.
 
-#include "common/env.h"
-#include "common/file_time.h"
+#include "common/base/env.h"
+#include "common/posix/file_time.h"
 #include "nameserver/raft/replicator.h"
 
 namespace dfs {

@@ -1,6 +1,6 @@
 #include "nameserver/session/watches.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 
 #include <kj/debug.h>
 

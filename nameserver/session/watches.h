@@ -8,11 +8,11 @@
 //   1. While a Change of an inode lives nobody may keep what he is told of it.
 //   2. Who does not answer is waited for no longer than he may answer from memory: kMemoryMs after his last renewal.
 
-#include "common/env.h"
-#include "common/limits.h"
-#include "common/task.h"
-#include "common/touched.h"
-#include "common/waiting.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "common/base/env.h"
+#include "common/base/limits.h"
+#include "common/posix/touched.h"
 
 #include <kj/function.h>
 #include <kj/refcount.h>

@@ -20,8 +20,8 @@
 //   more.
 //   6. One update of a block at a time is the caller's work; different blocks may overlap freely.
 
-#include "common/env.h"
-#include "common/limits.h"
+#include "common/base/env.h"
+#include "common/base/limits.h"
 
 #include <kj/array.h>
 #include <kj/async.h>

@@ -1,6 +1,6 @@
 // The contract in block_store.h, while nothing crashes.
 
-#include "storaged/block/test_store.h"
+#include "tests/support/storaged/test_store.h"
 
 namespace dfs {
 namespace {

@@ -1,6 +1,6 @@
 // What a killed process, a power cut and a damaged file leave.
 
-#include "storaged/block/test_store.h"
+#include "tests/support/storaged/test_store.h"
 
 namespace dfs {
 namespace {

@@ -1,8 +1,8 @@
 #include "storaged/block/disk_block_store.h"
 
-#include "common/aligned_bytes.h"
-#include "common/checksum.h"
-#include "common/disk_shares.h"
+#include "common/base/aligned_bytes.h"
+#include "common/base/checksum.h"
+#include "common/storage/disk_shares.h"
 
 #include <kj/debug.h>
 

@@ -9,9 +9,9 @@
 //   3. The index is committed at a checkpoint only: no update is under way, and all data of what it holds is synced (B3).
 //   4. appliedThrough(): every intent up to it has record and data in the page cache. It is what the since cell keeps.
 
-#include "common/ballast.h"
-#include "common/env.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/env.h"
+#include "common/storage/ballast.h"
 #include "storaged/block/block_store.h"
 #include "storaged/block/format.h"
 #include "storaged/block/intent_log.h"

@@ -3,7 +3,7 @@
 // They go into a slot of their own; one intent switches the block to it. A crash before that leaves a slot that nobody names. A power
 // cut after it may have lost bytes of the new slot: then replay goes back to what the block was before, and marks it doubtful.
 
-#include "common/checksum.h"
+#include "common/base/checksum.h"
 #include "storaged/block/disk_block_store.h"
 
 #include <kj/debug.h>

@@ -1,6 +1,6 @@
 // The room that updates need: whether there is some, and what is reserved.
 
-#include "common/checksum.h"
+#include "common/base/checksum.h"
 #include "storaged/block/disk_block_store.h"
 
 namespace dfs::block {

@@ -2,7 +2,7 @@
 //
 // Nothing on the disk is changed before all has been read and found trustworthy.
 
-#include "common/checksum.h"
+#include "common/base/checksum.h"
 #include "storaged/block/disk_block_store.h"
 
 #include <kj/debug.h>

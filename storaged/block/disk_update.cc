@@ -6,7 +6,7 @@
 //   too large for its slot: all of it in a larger one -> nothing names it | intent -> counts, if all sums are found; else the old slot does
 //   then the index (in memory until a checkpoint)
 
-#include "common/checksum.h"
+#include "common/base/checksum.h"
 #include "storaged/block/disk_block_store.h"
 
 #include <kj/debug.h>

@@ -1,7 +1,7 @@
 // Method: one store on a simulated disk; held() is compared with the units that were written.
 
 #include "storaged/block/format.h"
-#include "storaged/block/test_store.h"
+#include "tests/support/storaged/test_store.h"
 
 namespace dfs::store_test {
 namespace {

@@ -1,7 +1,7 @@
 #include "storaged/block/format.h"
 
-#include "common/checksum.h"
-#include "common/versions.h"
+#include "common/base/checksum.h"
+#include "common/cluster/versions.h"
 
 #include <kj/debug.h>
 

@@ -4,9 +4,9 @@
 //
 // Thread: any; pure functions.
 
-#include "common/ids.h"
-#include "common/kv.h"
-#include "common/limits.h"
+#include "common/base/ids.h"
+#include "common/base/kv.h"
+#include "common/base/limits.h"
 #include "storaged/block/block_store.h"
 #include "storaged/block/slots.h"
 

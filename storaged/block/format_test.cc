@@ -1,6 +1,6 @@
 #include "storaged/block/format.h"
 
-#include "common/checksum.h"
+#include "common/base/checksum.h"
 
 #include <gtest/gtest.h>
 #include <kj/debug.h>

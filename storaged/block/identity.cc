@@ -1,8 +1,8 @@
 // The file `identity`: which store this is, and of which cluster. 56 bytes: magic "DFSSTORE", version, store, cluster (16 each),
 // checksum; little-endian. Replaced by rename, so a crash leaves the old one or the new one.
 
-#include "common/checksum.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/checksum.h"
 #include "storaged/block/block_store.h"
 
 #include <kj/debug.h>

@@ -10,9 +10,9 @@
 //      made anew.
 // A crash leaves a torn or missing tail of what was not synced; replay (disk_start.cc) tells it from damage.
 
-#include "common/ballast.h"
-#include "common/env.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/env.h"
+#include "common/storage/ballast.h"
 #include "storaged/block/format.h"
 
 #include <deque>

@@ -8,8 +8,8 @@
 //   2. A freed slot becomes free only after the index that no longer names it is durable, and it has been punched (B3).
 //   3. Where a file system cannot punch, the slot is free all the same and keeps its space, until all of its segment are free.
 
-#include "common/env.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/env.h"
 #include "storaged/block/format.h"
 #include "storaged/block/read_once.h"
 #include "storaged/block/slots.h"

@@ -6,7 +6,7 @@
 //
 // Thread: any; pure functions.
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 
 #include <array>
 #include <cstddef>

@@ -1,7 +1,7 @@
 #include "storaged/chain/bad_blocks.h"
 
-#include "common/checksum.h"
-#include "common/limits.h"
+#include "common/base/checksum.h"
+#include "common/base/limits.h"
 
 #include <algorithm>
 #include <sstream>

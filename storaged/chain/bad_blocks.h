@@ -10,7 +10,7 @@
 // member has a good copy, " lost". Written as bad-blocks.new, synced, renamed; what a crash loses of it costs no data, and an entry
 // that is no longer true is looked at like any other.
 
-#include "common/waiting.h"
+#include "common/async/waiting.h"
 #include "storaged/chain/block_turns.h"
 #include "storaged/chain/unit_repair.h"
 

@@ -8,7 +8,7 @@
 //   1. An exclusive turn of a block is the only one of it.
 //   2. Nobody overtakes: a stream of reads does not starve an update.
 
-#include "common/ids.h"
+#include "common/base/ids.h"
 
 #include <kj/async.h>
 

@@ -1,8 +1,8 @@
 #include "storaged/chain/forward.h"
 
-#include "common/checksum.h"
-#include "common/retry.h"
-#include "common/sparse.h"
+#include "common/async/retry.h"
+#include "common/base/checksum.h"
+#include "common/base/sparse.h"
 
 namespace dfs {
 namespace {

@@ -6,7 +6,7 @@
 // A lost connection or a silent peer is AGAIN here, so that callers decide in one place; every other
 // result is the peer's own.
 
-#include "common/gathered.h"
+#include "common/async/gathered.h"
 #include "storaged/block/block_store.h"
 #include "storaged/chain/payload.h"
 #include "storaged/chain/peers.h"

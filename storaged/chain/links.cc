@@ -1,6 +1,6 @@
 #include "storaged/chain/links.h"
 
-#include "common/retry.h"
+#include "common/async/retry.h"
 
 namespace dfs {
 namespace {

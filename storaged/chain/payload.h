@@ -4,9 +4,9 @@
 //
 // Thread: the loop's. Owner: whoever works on the update, by reference counts.
 
-#include "common/ids.h"
-#include "common/kv.h"
-#include "common/limits.h"
+#include "common/base/ids.h"
+#include "common/base/kv.h"
+#include "common/base/limits.h"
 
 #include <rpc-schema/storage.capnp.h>
 

@@ -4,8 +4,8 @@
 // Thread: the loop's. Owner: Server, until the keeper's end. Invariant: addresses are those of the newest view, also while
 // somebody waits for a connection: a daemon may come back at another one.
 
-#include "common/peer.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/net/peer.h"
 #include "storaged/chain/view_keeper.h"
 
 #include <map>

@@ -5,8 +5,8 @@
 //
 // Thread: the loop's. Owner: Server.
 
-#include "common/env.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/env.h"
 
 #include <kj/function.h>
 

@@ -11,8 +11,8 @@
 //   2. An entry without a running update stands for bytes that are in this member's store. When a
 //      chain is lost to this member its entries go: resync may take the bytes back.
 
-#include "common/limits.h"
-#include "common/view.h"
+#include "common/base/limits.h"
+#include "common/cluster/view.h"
 
 #include <kj/async.h>
 

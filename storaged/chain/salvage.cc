@@ -1,6 +1,6 @@
 #include "storaged/chain/salvage.h"
 
-#include "common/checksum.h"
+#include "common/base/checksum.h"
 
 #include <algorithm>
 

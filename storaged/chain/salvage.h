@@ -3,7 +3,7 @@
 //
 // Thread: the loop's.
 
-#include "common/task.h"
+#include "common/async/task.h"
 #include "storaged/block/block_store.h"
 
 #include <bitset>

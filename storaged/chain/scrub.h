@@ -8,7 +8,7 @@
 //
 // Thread: the loop's. Owner: Server. Invariant: one block is read at a time.
 
-#include "common/backup_shelf.h"
+#include "common/storage/backup_shelf.h"
 #include "storaged/chain/bad_blocks.h"
 #include "storaged/chain/repair_pace.h"
 

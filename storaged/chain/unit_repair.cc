@@ -1,6 +1,6 @@
 #include "storaged/chain/unit_repair.h"
 
-#include "common/checksum.h"
+#include "common/base/checksum.h"
 
 #include <algorithm>
 

@@ -9,7 +9,7 @@
 //   2. Other members answer without the block's turn, so two can repair from each other at once.
 // REQUIRES, for each call: the caller has the block's exclusive turn and does not cancel the call.
 
-#include "common/waiting.h"
+#include "common/async/waiting.h"
 #include "storaged/chain/forward.h"
 
 namespace dfs {

@@ -1,7 +1,7 @@
 #include "storaged/chain/update.h"
 
-#include "common/limits.h"
-#include "common/moment.h"
+#include "common/base/limits.h"
+#include "common/cluster/moment.h"
 
 namespace dfs {
 namespace {

@@ -1,6 +1,6 @@
 // Writes that meet missing or unreadable bytes at the head: these never become zeros (B5).
 
-#include "common/checksum.h"
+#include "common/base/checksum.h"
 #include "storaged/chain/update.h"
 
 namespace dfs {

@@ -1,7 +1,7 @@
 #include "storaged/chain/view_keeper.h"
 
-#include "common/limits.h"
-#include "common/retry.h"
+#include "common/async/retry.h"
+#include "common/base/limits.h"
 
 namespace dfs {
 namespace {

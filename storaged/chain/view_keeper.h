@@ -8,10 +8,10 @@
 //   3. A chain counts as served only in a view that knows this incarnation of the daemon, and only
 //      after what a start or an outage left there has been settled (recovering).
 
-#include "common/env.h"
-#include "common/task.h"
-#include "common/view.h"
-#include "common/waiting.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "common/base/env.h"
+#include "common/cluster/view.h"
 
 #include <rpc-schema/storage.capnp.h>
 

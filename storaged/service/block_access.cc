@@ -1,7 +1,7 @@
 #include "storaged/service/block_access.h"
 
-#include "common/checksum.h"
-#include "common/limits.h"
+#include "common/base/checksum.h"
+#include "common/base/limits.h"
 
 namespace dfs {
 namespace {

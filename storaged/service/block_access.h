@@ -6,7 +6,7 @@
 // unknown outcome are exceptions of a type that says whether to repeat. The right to serve is
 // compared once more at each reply (C4).
 
-#include "common/backup_shelf.h"
+#include "common/storage/backup_shelf.h"
 #include "storaged/chain/resync.h"
 #include "storaged/chain/scrub.h"
 #include "storaged/chain/strays.h"

@@ -1,6 +1,6 @@
 #include "storaged/service/control.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 
 namespace dfs {
 namespace {

@@ -1,7 +1,7 @@
 #include "storaged/service/heartbeat.h"
 
-#include "common/limits.h"
-#include "common/versions.h"
+#include "common/base/limits.h"
+#include "common/cluster/versions.h"
 #include "storaged/chain/strays.h"
 #include "storaged/service/known_members.h"
 

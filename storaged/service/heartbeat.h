@@ -10,8 +10,8 @@
 //   4. viewSettled is told only when no update of a session that is dead in that view is uncommitted
 //      here, what sessions wrote before is synced, and recovery is over (C3).
 
-#include "common/leader_link.h"
-#include "common/retry.h"
+#include "common/async/retry.h"
+#include "common/cluster/leader_link.h"
 #include "storaged/block/block_store.h"
 #include "storaged/chain/resync.h"
 #include "storaged/chain/update.h"

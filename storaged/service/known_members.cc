@@ -1,8 +1,8 @@
 #include "storaged/service/known_members.h"
 
-#include "common/address.h"
-#include "common/limits.h"
-#include "common/split.h"
+#include "common/base/limits.h"
+#include "common/net/address.h"
+#include "common/text/split.h"
 
 namespace dfs {
 namespace {

@@ -4,8 +4,8 @@
 //
 // Thread: the loop's. The Env outlives the call.
 
-#include "common/env.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/env.h"
 
 #include <string>
 #include <vector>

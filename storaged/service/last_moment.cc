@@ -1,6 +1,6 @@
 #include "storaged/service/last_moment.h"
 
-#include "common/checksum.h"
+#include "common/base/checksum.h"
 
 namespace dfs {
 namespace {

@@ -4,9 +4,9 @@
 //
 // Thread: the loop's. The Env outlives the call.
 
-#include "common/env.h"
-#include "common/moment.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/env.h"
+#include "common/cluster/moment.h"
 
 namespace dfs {
 

@@ -1,7 +1,7 @@
 #include "storaged/service/starts.h"
 
-#include "common/ballast.h"
-#include "common/checksum.h"
+#include "common/base/checksum.h"
+#include "common/storage/ballast.h"
 
 #include <kj/debug.h>
 

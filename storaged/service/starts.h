@@ -6,8 +6,8 @@
 //
 // Thread: the loop's. Owner: StorageServer.
 
-#include "common/env.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/env.h"
 
 #include <vector>
 

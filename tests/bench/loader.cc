@@ -5,7 +5,7 @@
 //
 // DIRECTORY is made at the cluster's root; each file has BYTES_EACH bytes (0). Prints the rate once a second.
 
-#include "common/waiting.h"
+#include "common/async/waiting.h"
 #include "tools/transfer/remote.h"
 
 #include <fcntl.h>

@@ -3,8 +3,8 @@
 //
 //   wire_bench [SECONDS]     prints calls a second, and MiB a second, for both.
 
-#include "common/process.h"
-#include "common/wire.h"
+#include "common/net/wire.h"
+#include "common/program/process.h"
 #include "rpc-schema/admin.capnp.h"
 
 #include <capnp/rpc-twoparty.h>

@@ -1,6 +1,6 @@
 #include "tests/sim/cluster_check.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "storaged/block/disk_block_store.h"
 
 #include <rpc-schema/cluster.capnp.h>

@@ -1,9 +1,9 @@
 // What a client says of its own commands before it has sent them is what the name server says when it applies them.
 
-#include "common/acl.h"
-#include "common/xattr.h"
+#include "common/posix/acl.h"
+#include "common/posix/xattr.h"
 #include "fuse-client/remote/foresight.h"
-#include "nameserver/session/test_sessions.h"
+#include "tests/support/nameserver/test_sessions.h"
 
 namespace dfs {
 namespace {

@@ -1,6 +1,6 @@
 // Histories of failover in a group of name servers: what survives it, and how long it takes.
 
-#include "common/moment.h"
+#include "common/cluster/moment.h"
 #include "fuse-client/vfs/past.h"
 #include "tests/sim/group_history.h"
 

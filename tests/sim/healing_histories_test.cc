@@ -1,6 +1,6 @@
 // H: stores are lost, added, drained, cut apart and rotten; the names come back out of a backup.
 
-#include "common/moment.h"
+#include "common/cluster/moment.h"
 #include "tests/sim/history.h"
 
 #include <rpc-schema/storage.capnp.h>

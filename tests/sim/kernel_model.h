@@ -13,7 +13,7 @@
 //      timeout of attributes by itself, though Linux ends some: the Vfs does not rely on it.
 //   5. A name's timeout begins late now and then. What this machine changes itself the kernel knows: gone() and renamed() say it.
 
-#include "common/task.h"
+#include "common/async/task.h"
 #include "fuse-client/vfs/vfs.h"
 #include "tests/sim/world/world.h"
 

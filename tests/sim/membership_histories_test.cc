@@ -1,6 +1,6 @@
 // Histories of name servers that join a group, leave it, lose their state or are restored.
 
-#include "common/moment.h"
+#include "common/cluster/moment.h"
 #include "tests/sim/group_history.h"
 
 namespace dfs {

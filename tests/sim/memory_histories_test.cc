@@ -2,7 +2,7 @@
 
 #include "tests/sim/history.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "fuse-client/remote/kernel_names.h"
 
 namespace dfs {

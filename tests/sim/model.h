@@ -4,7 +4,7 @@
 //
 // Thread: any. Owner: a workload.
 
-#include "common/outcome.h"
+#include "common/base/outcome.h"
 
 #include <map>
 #include <memory>

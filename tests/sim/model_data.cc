@@ -1,6 +1,6 @@
 // Contents: written, read, cut, filled, punched and copied through open files.
 
-#include "common/xattr.h"
+#include "common/posix/xattr.h"
 #include "tests/sim/model_workload.h"
 
 namespace dfs {

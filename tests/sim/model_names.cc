@@ -1,6 +1,6 @@
 // Names: made, removed, moved, linked and opened.
 
-#include "common/xattr.h"
+#include "common/posix/xattr.h"
 #include "tests/sim/model_workload.h"
 
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 // Extended attributes of open files, capabilities among them, which writes take away.
 
-#include "common/xattr.h"
+#include "common/posix/xattr.h"
 #include "tests/sim/model_workload.h"
 
 namespace dfs {

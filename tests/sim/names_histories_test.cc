@@ -1,6 +1,6 @@
 // Histories of names that are on the disk soon after the answer, and not with it.
 
-#include "common/moment.h"
+#include "common/cluster/moment.h"
 #include "tests/sim/history.h"
 
 namespace dfs {

@@ -1,6 +1,6 @@
 // N6: the name server's disk is put back from an older copy while clients and stores go on.
 
-#include "common/moment.h"
+#include "common/cluster/moment.h"
 #include "tests/sim/history.h"
 
 namespace dfs {

@@ -1,6 +1,6 @@
 #include "tests/sim/run.h"
 
-#include "common/moment.h"
+#include "common/cluster/moment.h"
 #include "fuse-client/vfs/past.h"
 #include "tests/sim/faults.h"
 

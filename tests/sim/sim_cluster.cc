@@ -1,7 +1,7 @@
 #include "tests/sim/sim_cluster.h"
 
-#include "common/checksum.h"
-#include "common/limits.h"
+#include "common/base/checksum.h"
+#include "common/base/limits.h"
 #include "tests/sim/cluster_check.h"
 
 #include <rpc-schema/cluster.capnp.h>

@@ -1,8 +1,8 @@
-// tools/tree on a whole cluster: what no command can bring about at will.
+// fuse-client/paths on a whole cluster: what no command can bring about at will.
 
+#include "fuse-client/paths/directory_reader.h"
+#include "fuse-client/paths/history.h"
 #include "tests/sim/history.h"
-#include "tools/tree/directory_reader.h"
-#include "tools/tree/history.h"
 
 namespace dfs {
 namespace {

@@ -1,6 +1,6 @@
 #include "tests/sim/workload.h"
 
-#include "common/checksum.h"
+#include "common/base/checksum.h"
 
 namespace dfs {
 

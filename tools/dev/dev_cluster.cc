@@ -1,15 +1,15 @@
 #include "tools/dev/dev_cluster.h"
 
-#include "common/config.h"
-#include "common/launch.h"
-#include "common/mount_answers.h"
-#include "common/mounts.h"
-#include "common/name_text.h"
-#include "common/replica_setting.h"
-#include "common/serving.h"
-#include "common/stopwatch.h"
-#include "common/whole_file.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/launch.h"
+#include "common/host/mount_answers.h"
+#include "common/host/mounts.h"
+#include "common/host/serving.h"
+#include "common/host/stopwatch.h"
+#include "common/host/whole_file.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/program/replica_setting.h"
+#include "common/text/name_text.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>

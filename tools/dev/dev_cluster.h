@@ -10,7 +10,7 @@
 //
 // Thread: main's, blocking. One command at a time for one DIR: a lock on DIR/lock.
 
-#include "common/launch.h"
+#include "common/host/launch.h"
 
 #include <kj/io.h>
 #include <nlohmann/json.hpp>

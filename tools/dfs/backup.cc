@@ -1,12 +1,12 @@
 // dfs dump, load and rescue: a backup of the names, and the ways back.
 
-#include "common/name_text.h"
-#include "common/size_text.h"
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
+#include "common/text/name_text.h"
+#include "common/text/size_text.h"
+#include "fuse-client/paths/new_file.h"
 #include "tools/dfs/verb.h"
 #include "tools/rescue/rescue.h"
 #include "tools/transfer/local.h"
-#include "tools/tree/new_file.h"
 
 #include <unistd.h>
 

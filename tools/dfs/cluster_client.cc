@@ -2,10 +2,10 @@
 //
 // Thread: main's. Owner: the verb's action.
 
-#include "common/group_memory.h"
-#include "common/real_env.h"
-#include "common/retry.h"
-#include "common/sentence.h"
+#include "common/async/retry.h"
+#include "common/host/group_memory.h"
+#include "common/host/real_env.h"
+#include "common/text/sentence.h"
 #include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
 

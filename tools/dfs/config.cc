@@ -1,9 +1,9 @@
 // dfs config: checks, shows and writes the files in /etc/dfs. Each program knows its own settings, and is asked by --settings.
 
-#include "common/launch.h"
-#include "common/name_text.h"
-#include "common/whole_file.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/launch.h"
+#include "common/host/whole_file.h"
+#include "common/program/command_failure.h"
+#include "common/text/name_text.h"
 #include "tools/dfs/verb.h"
 #include "tools/setup/config_file.h"
 

@@ -1,5 +1,5 @@
-#include "common/replica_setting.h"
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
+#include "common/program/replica_setting.h"
 #include "tools/dev/dev_cluster.h"
 #include "tools/dfs/verb.h"
 

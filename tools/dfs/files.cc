@@ -2,9 +2,9 @@
 
 #include "tools/files/files.h"
 
-#include "common/mount_note.h"
-#include "common/time_text.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/mount_note.h"
+#include "common/program/command_failure.h"
+#include "common/text/time_text.h"
 #include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
 #include "tools/files/deputy.h"

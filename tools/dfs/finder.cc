@@ -1,6 +1,6 @@
 // How a verb is told its cluster, and a store of it.
 
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
 #include "tools/dfs/verb.h"
 
 namespace dfs {

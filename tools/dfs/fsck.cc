@@ -3,9 +3,9 @@
 // The cluster goes on working meanwhile, so what looks wrong is looked at again: daemons are listed before the name server's
 // list is read, suspects of both kinds are asked about once more at the end, and only what is still wrong then is told.
 
-#include "common/moment.h"
-#include "common/name_text.h"
-#include "tools/dev/command_failure.h"
+#include "common/cluster/moment.h"
+#include "common/program/command_failure.h"
+#include "common/text/name_text.h"
 #include "tools/dfs/fsck_repair.h"
 #include "tools/rescue/changed_files.h"
 

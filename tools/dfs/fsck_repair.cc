@@ -1,9 +1,9 @@
 #include "tools/dfs/fsck_repair.h"
 
-#include "common/name_text.h"
-#include "common/retry.h"
-#include "common/sentence.h"
-#include "common/task.h"
+#include "common/async/retry.h"
+#include "common/async/task.h"
+#include "common/text/name_text.h"
+#include "common/text/sentence.h"
 
 #include <iostream>
 

@@ -1,6 +1,6 @@
 // dfs give-up-disk: a person's word that what a store served with last is lost for good.
 
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
 #include "tools/dfs/verb.h"
 
 #include <iostream>

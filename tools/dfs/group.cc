@@ -2,9 +2,9 @@
 
 #include "tools/dfs/group.h"
 
-#include "common/name_text.h"
-#include "common/retry.h"
-#include "tools/dev/command_failure.h"
+#include "common/async/retry.h"
+#include "common/program/command_failure.h"
+#include "common/text/name_text.h"
 #include "tools/dfs/group_status.h"
 
 #include <nlohmann/json.hpp>

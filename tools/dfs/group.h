@@ -3,7 +3,7 @@
 //
 // Thread: main's.
 
-#include "common/outcome.h"
+#include "common/base/outcome.h"
 #include "tools/dfs/verb.h"
 
 namespace dfs {

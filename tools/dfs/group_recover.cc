@@ -1,10 +1,10 @@
 // dfs group recover: when most name servers are lost for good, the cluster goes on with the newest log that is left.
 
-#include "common/group_memory.h"
-#include "common/name_text.h"
-#include "common/retry.h"
-#include "common/task.h"
-#include "tools/dev/command_failure.h"
+#include "common/async/retry.h"
+#include "common/async/task.h"
+#include "common/host/group_memory.h"
+#include "common/program/command_failure.h"
+#include "common/text/name_text.h"
 #include "tools/dfs/group.h"
 #include "tools/dfs/group_status.h"
 

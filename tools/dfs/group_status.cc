@@ -1,7 +1,7 @@
 #include "tools/dfs/group_status.h"
 
-#include "common/time_text.h"
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
+#include "common/text/time_text.h"
 
 #include <nlohmann/json.hpp>
 

@@ -1,9 +1,9 @@
 // dfs locks: who has locked which files, and who waits for that.
 
-#include "common/file_lock.h"
-#include "common/name_text.h"
-#include "common/time_text.h"
-#include "tools/dev/command_failure.h"
+#include "common/posix/file_lock.h"
+#include "common/program/command_failure.h"
+#include "common/text/name_text.h"
+#include "common/text/time_text.h"
 #include "tools/dfs/verb.h"
 #include "tools/files/report.h"
 

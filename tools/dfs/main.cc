@@ -1,9 +1,9 @@
 // dfs: looks after a cluster. One file for each verb.
 
-#include "common/log.h"
-#include "common/name_text.h"
-#include "common/process.h"
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
+#include "common/program/log.h"
+#include "common/program/process.h"
+#include "common/text/name_text.h"
 #include "tools/dfs/verb.h"
 #include "tools/files/deputy.h"
 

@@ -1,8 +1,8 @@
 #include "tools/dfs/mount_statistics.h"
 
-#include "common/config.h"
-#include "common/mounts.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/mounts.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
 #include "tools/dfs/verb.h"
 
 #include <errno.h>

@@ -1,9 +1,9 @@
 // dfs node: the stores of a cluster; to drain, remove and maintain one.
 
-#include "common/name_text.h"
-#include "common/size_text.h"
-#include "common/time_text.h"
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
+#include "common/text/name_text.h"
+#include "common/text/size_text.h"
+#include "common/text/time_text.h"
 #include "tools/dfs/group_status.h"
 #include "tools/dfs/store_table.h"
 

@@ -1,7 +1,7 @@
 #include "tools/dfs/older_daemons.h"
 
-#include "common/retry.h"
-#include "common/task.h"
+#include "common/async/retry.h"
+#include "common/async/task.h"
 
 #include <nlohmann/json.hpp>
 

@@ -1,11 +1,11 @@
 #include "tools/dfs/place.h"
 
-#include "common/cluster_source.h"
-#include "common/config.h"
-#include "common/mount_note.h"
-#include "common/mounts.h"
-#include "common/time_text.h"
-#include "tools/dev/command_failure.h"
+#include "common/cluster/cluster_source.h"
+#include "common/host/mount_note.h"
+#include "common/host/mounts.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/text/time_text.h"
 
 #include <sys/sysmacros.h>
 #include <unistd.h>

@@ -3,8 +3,8 @@
 //
 // Thread: main's.
 
-#include "common/ids.h"
-#include "tools/dev/finder.h"
+#include "common/base/ids.h"
+#include "common/program/finder.h"
 
 namespace dfs {
 

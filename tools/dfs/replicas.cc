@@ -1,6 +1,6 @@
 // dfs replicas: shows or changes how many copies of each block the cluster keeps.
 
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
 #include "tools/dfs/group_status.h"
 #include "tools/dfs/verb.h"
 

@@ -1,8 +1,8 @@
 // dfs scrub: how far the stores are with reading their blocks again, and a round at once.
 
-#include "common/name_text.h"
-#include "common/time_text.h"
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
+#include "common/text/name_text.h"
+#include "common/text/time_text.h"
 #include "tools/dfs/store_table.h"
 
 #include <iostream>

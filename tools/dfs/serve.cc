@@ -1,7 +1,7 @@
 // dfs serve http: becomes dfs-http, which reads the options itself.
 
-#include "common/launch.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/launch.h"
+#include "common/program/command_failure.h"
 #include "tools/dfs/verb.h"
 
 #include <unistd.h>

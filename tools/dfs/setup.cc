@@ -1,9 +1,9 @@
 // dfs init, dfs join: their command lines. The work is in tools/setup.
 
-#include "tools/setup/setup.h"
-#include "common/cluster_source.h"
-#include "tools/dev/command_failure.h"
+#include "common/cluster/cluster_source.h"
+#include "common/program/command_failure.h"
 #include "tools/dfs/verb.h"
+#include "tools/setup/setup.h"
 
 #include <algorithm>
 #include <filesystem>

@@ -1,8 +1,8 @@
 // dfs stats: what a mount is at, a line for each second.
 
-#include "common/mounts.h"
-#include "common/name_text.h"
-#include "common/size_text.h"
+#include "common/host/mounts.h"
+#include "common/text/name_text.h"
+#include "common/text/size_text.h"
 #include "tools/dfs/mount_statistics.h"
 #include "tools/dfs/verb.h"
 

@@ -1,7 +1,7 @@
 // dfs sync: everything that was written through a mount is on the disks of its copies (Y5).
 
-#include "common/mounts.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/mounts.h"
+#include "common/program/command_failure.h"
 #include "tools/dfs/aside.h"
 #include "tools/dfs/verb.h"
 

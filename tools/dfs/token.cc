@@ -1,8 +1,8 @@
 // dfs token create|ls|revoke: who may use the gateways of a cluster.
 
-#include "common/name_text.h"
-#include "common/time_text.h"
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
+#include "common/text/name_text.h"
+#include "common/text/time_text.h"
 #include "tools/dfs/verb.h"
 #include "tools/files/report.h"
 #include "tools/gateway/state/secrets.h"

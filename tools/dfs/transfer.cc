@@ -1,8 +1,8 @@
 // dfs put and dfs get: files between this machine and a cluster, without a mount.
 
-#include "common/time_text.h"
-#include "common/mounts.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/mounts.h"
+#include "common/program/command_failure.h"
+#include "common/text/time_text.h"
 #include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
 #include "tools/transfer/get.h"

@@ -1,8 +1,8 @@
-#include "common/launch.h"
-#include "common/mount_note.h"
-#include "common/mounts.h"
-#include "common/stopwatch.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/launch.h"
+#include "common/host/mount_note.h"
+#include "common/host/mounts.h"
+#include "common/host/stopwatch.h"
+#include "common/program/command_failure.h"
 #include "tools/dfs/verb.h"
 
 #include <errno.h>

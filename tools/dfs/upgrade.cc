@@ -1,6 +1,6 @@
 // dfs upgrade: which versions run, and the last step of a rolling upgrade.
 
-#include "common/name_text.h"
+#include "common/text/name_text.h"
 #include "tools/dfs/group.h"
 #include "tools/dfs/group_status.h"
 #include "tools/dfs/older_daemons.h"

@@ -5,13 +5,13 @@
 // parsing and returns the exit code (dfs(1): 0 ok, 1 failed, 2 usage, 3 partial, 4 not found, 5 denied, 6 unreachable, 7 timeout,
 // 8 unsafe).
 
-#include "common/cli11.h"
-#include "common/config.h"
-#include "common/env.h"
-#include "common/limits.h"
-#include "common/view.h"
-#include "common/wire.h"
-#include "tools/dev/finder.h"
+#include "common/base/env.h"
+#include "common/base/limits.h"
+#include "common/cluster/view.h"
+#include "common/net/wire.h"
+#include "common/program/cli11.h"
+#include "common/program/config.h"
+#include "common/program/finder.h"
 
 #include <kj/async-io.h>
 #include <kj/debug.h>

@@ -1,5 +1,5 @@
-#include "common/name_text.h"
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
+#include "common/text/name_text.h"
 #include "tools/dfs/aside.h"
 #include "tools/dfs/verb.h"
 

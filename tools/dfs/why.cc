@@ -3,11 +3,11 @@
 // The mount knows which calls it has not answered, the name server who has what they are about. Neither is asked through the tree: that
 // may be what hangs.
 
-#include "common/mount_note.h"
-#include "common/mounts.h"
-#include "common/name_text.h"
-#include "common/sentence.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/mount_note.h"
+#include "common/host/mounts.h"
+#include "common/program/command_failure.h"
+#include "common/text/name_text.h"
+#include "common/text/sentence.h"
 #include "tools/dfs/mount_statistics.h"
 #include "tools/dfs/verb.h"
 

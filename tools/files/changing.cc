@@ -1,7 +1,7 @@
 // dfs rm, mv, cp and mkdir.
 
-#include "common/config.h"
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
 #include "tools/files/files.h"
 
 namespace dfs {

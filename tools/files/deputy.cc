@@ -1,12 +1,12 @@
 #include "tools/files/deputy.h"
 
-#include "common/config.h"
-#include "common/descriptors.h"
-#include "common/mount_note.h"
-#include "common/mounts.h"
-#include "common/process.h"
+#include "common/host/descriptors.h"
+#include "common/host/mount_note.h"
+#include "common/host/mounts.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/program/process.h"
 #include "fuse-client/vfs/permits.h"
-#include "tools/dev/command_failure.h"
 
 #include <fcntl.h>
 #include <grp.h>

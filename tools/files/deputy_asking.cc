@@ -1,9 +1,9 @@
 // The user's side of deputy.h.
 
-#include "common/config.h"
-#include "common/descriptors.h"
-#include "common/mount_note.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/descriptors.h"
+#include "common/host/mount_note.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
 #include "tools/files/deputy.h"
 
 #include <poll.h>

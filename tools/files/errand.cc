@@ -1,7 +1,7 @@
 #include "tools/files/errand.h"
 
-#include "common/config.h"
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
 
 #include <algorithm>
 #include <charconv>

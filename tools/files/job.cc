@@ -1,7 +1,7 @@
 #include "tools/files/job.h"
 
-#include "common/config.h"
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
 
 namespace dfs {
 

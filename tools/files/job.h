@@ -5,10 +5,10 @@
 // Invariant: what is wrong with one operand is said and the next is tried; what is wrong with the
 // cluster or the output ends the run.
 
+#include "fuse-client/paths/recursive.h"
 #include "tools/files/report.h"
 #include "tools/transfer/local.h"
 #include "tools/transfer/remote.h"
-#include "tools/tree/recursive.h"
 
 namespace dfs {
 

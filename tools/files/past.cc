@@ -1,12 +1,12 @@
 // dfs log, trash, restore and keep.
 
-#include "common/config.h"
-#include "common/name_text.h"
-#include "common/size_text.h"
-#include "common/time_text.h"
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/text/name_text.h"
+#include "common/text/size_text.h"
+#include "common/text/time_text.h"
+#include "fuse-client/paths/history.h"
 #include "tools/files/files.h"
-#include "tools/tree/history.h"
 
 namespace dfs {
 namespace {

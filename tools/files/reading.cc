@@ -1,10 +1,10 @@
 // dfs ls, info and cat.
 
-#include "common/name_text.h"
-#include "common/size_text.h"
+#include "common/text/name_text.h"
+#include "common/text/size_text.h"
+#include "fuse-client/paths/directory_reader.h"
 #include "tools/files/files.h"
 #include "tools/transfer/get.h"
-#include "tools/tree/directory_reader.h"
 
 #include <algorithm>
 

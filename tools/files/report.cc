@@ -1,7 +1,7 @@
 #include "tools/files/report.h"
 
-#include "common/name_text.h"
-#include "common/time_text.h"
+#include "common/text/name_text.h"
+#include "common/text/time_text.h"
 
 #include <grp.h>
 #include <pwd.h>

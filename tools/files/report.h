@@ -1,7 +1,7 @@
 #pragma once
 // What the verbs on files print: tables for people and JSON for programs.
 //
-// Thread: main's. Strings come in as bytes and leave as common/name_text.h has it.
+// Thread: main's. Strings come in as bytes and leave as common/text/name_text.h has it.
 
 #include "fuse-client/vfs/vfs.h"
 

@@ -2,10 +2,10 @@ pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
 pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls)
 
 dfs_library(dfs_http http dfs_page dfs_common PkgConfig::EXPAT PkgConfig::GNUTLS)
-dfs_library(dfs_gateway_state state dfs_http dfs_tree)
+dfs_library(dfs_gateway_state state dfs_http dfs_paths)
 dfs_library(dfs_routes routes dfs_gateway_state)
 dfs_library(dfs_gateway . dfs_routes)
 
-dfs_program(dfs-http main.cc dfs_gateway dfs_dev)
+dfs_program(dfs-http main.cc dfs_gateway)
 # Beside dfs, which starts it.
 set_target_properties(dfs-http PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tools)

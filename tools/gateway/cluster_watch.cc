@@ -1,6 +1,6 @@
 #include "tools/gateway/cluster_watch.h"
 
-#include "common/retry.h"
+#include "common/async/retry.h"
 #include "tools/gateway/http/refusal.h"
 
 #include <rpc-schema/cluster.capnp.h>

@@ -3,9 +3,9 @@
 //
 // Thread: the loop's. Owner: the gateway; the Vfs outlives it.
 
-#include "common/leader_link.h"
-#include "common/task.h"
-#include "common/waiting.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "common/cluster/leader_link.h"
 #include "fuse-client/vfs/vfs.h"
 
 namespace dfs::gateway {

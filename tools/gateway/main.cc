@@ -2,17 +2,17 @@
 //
 // Thread: main's, which runs the loop. Flags: --help.
 
-#include "common/address.h"
-#include "common/config.h"
-#include "common/log.h"
-#include "common/process.h"
-#include "common/real_env.h"
-#include "common/retry.h"
-#include "common/service_manager.h"
-#include "common/time_text.h"
-#include "common/waiting.h"
-#include "tools/dev/command_failure.h"
-#include "tools/dev/finder.h"
+#include "common/async/retry.h"
+#include "common/async/waiting.h"
+#include "common/host/real_env.h"
+#include "common/host/service_manager.h"
+#include "common/net/address.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/program/finder.h"
+#include "common/program/log.h"
+#include "common/program/process.h"
+#include "common/text/time_text.h"
 #include "tools/gateway/gateway.h"
 #include "tools/gateway/http/refusal.h"
 

@@ -1,6 +1,6 @@
 #include "tools/gateway/router.h"
 
-#include "common/name_text.h"
+#include "common/text/name_text.h"
 #include "tools/gateway/door.h"
 #include "tools/gateway/routes/json.h"
 #include "tools/gateway/routes/routes.h"

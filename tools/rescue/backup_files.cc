@@ -1,10 +1,10 @@
 #include "tools/rescue/backup_files.h"
 
-#include "common/backup_shelf.h"
-#include "common/config.h"
-#include "common/name_text.h"
-#include "common/time_text.h"
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/storage/backup_shelf.h"
+#include "common/text/name_text.h"
+#include "common/text/time_text.h"
 
 #include <fcntl.h>
 

@@ -1,9 +1,9 @@
 #include "tools/rescue/changed_files.h"
 
-#include "common/name_text.h"
-#include "common/retry.h"
-#include "common/task.h"
-#include "common/wire.h"
+#include "common/async/retry.h"
+#include "common/async/task.h"
+#include "common/net/wire.h"
+#include "common/text/name_text.h"
 #include "tools/rescue/found_blocks.h"
 #include "tools/rescue/untouched_directory.h"
 

@@ -3,7 +3,7 @@
 //
 // Thread: main's, outside the loop.
 
-#include "common/env.h"
+#include "common/base/env.h"
 #include "nameserver/meta/block_uses.h"
 
 #include <string>

@@ -3,7 +3,7 @@
 //
 // Thread: main's, outside the loop. Owner: a rescue; the directories outlive it.
 
-#include "common/view.h"
+#include "common/cluster/view.h"
 #include "storaged/block/block_store.h"
 
 namespace dfs {

@@ -1,9 +1,9 @@
 #include "tools/rescue/tree_writer.h"
 
-#include "common/config.h"
-#include "common/file_write.h"
-#include "common/name_text.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/file_write.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/text/name_text.h"
 #include "tools/rescue/changed_files.h"
 
 #include <fcntl.h>

@@ -1,8 +1,8 @@
 #include "tools/rescue/untouched_directory.h"
 
-#include "common/config.h"
-#include "common/lmdb_kv.h"
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/storage/lmdb_kv.h"
 
 #include <fcntl.h>
 #include <kj/io.h>

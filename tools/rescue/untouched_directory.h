@@ -4,7 +4,7 @@
 //
 // Thread: the loop's; reads block it. Owner: a rescue; outlives what was opened on it.
 
-#include "common/env.h"
+#include "common/base/env.h"
 
 #include <string>
 

@@ -1,11 +1,11 @@
 #include "tools/setup/checks.h"
 
-#include "common/config.h"
-#include "common/launch.h"
-#include "common/mount_answers.h"
-#include "common/mounts.h"
-#include "common/size_text.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/launch.h"
+#include "common/host/mount_answers.h"
+#include "common/host/mounts.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/text/size_text.h"
 #include "tools/setup/host.h"
 
 #include <fcntl.h>

@@ -1,8 +1,8 @@
 #include "tools/setup/config_file.h"
 
-#include "common/config.h"
-#include "common/split.h"
-#include "tools/dev/command_failure.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/text/split.h"
 #include "tools/setup/host.h"
 
 #include <toml++/toml.h>

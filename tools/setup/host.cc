@@ -1,12 +1,12 @@
 #include "tools/setup/host.h"
 
-#include "common/address.h"
-#include "common/config.h"
-#include "common/launch.h"
-#include "common/resolver.h"
-#include "common/split.h"
-#include "common/whole_file.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/launch.h"
+#include "common/host/whole_file.h"
+#include "common/net/address.h"
+#include "common/net/resolver.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/text/split.h"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>

@@ -1,6 +1,6 @@
 #include "tools/setup/known_cluster.h"
 
-#include "common/address.h"
+#include "common/net/address.h"
 #include "tools/setup/host.h"
 
 namespace dfs {

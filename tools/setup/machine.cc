@@ -1,10 +1,10 @@
 #include "tools/setup/machine.h"
 
-#include "common/address.h"
-#include "common/cluster_source.h"
-#include "common/config.h"
-#include "common/mounts.h"
-#include "tools/dev/command_failure.h"
+#include "common/cluster/cluster_source.h"
+#include "common/host/mounts.h"
+#include "common/net/address.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
 #include "tools/setup/host.h"
 
 #include <fcntl.h>

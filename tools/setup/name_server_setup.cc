@@ -1,8 +1,8 @@
 #include "tools/setup/name_server_setup.h"
 
-#include "common/config.h"
-#include "common/launch.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/launch.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
 #include "tools/setup/host.h"
 #include "tools/setup/preflight.h"
 

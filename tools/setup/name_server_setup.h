@@ -2,7 +2,7 @@
 // The steps of a setup that concern this machine's name server.
 //
 // Thread: main's; everything here blocks. Owner: setUpMachine(); it outlives the rollback's run.
-// Errors: those of tools/dev/command_failure.h.
+// Errors: those of common/program/command_failure.h.
 
 #include "tools/setup/known_cluster.h"
 #include "tools/setup/starter.h"

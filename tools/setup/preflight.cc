@@ -1,10 +1,10 @@
 #include "tools/setup/preflight.h"
 
-#include "common/cluster_source.h"
-#include "common/config.h"
-#include "common/launch.h"
-#include "common/mount_note.h"
-#include "tools/dev/command_failure.h"
+#include "common/cluster/cluster_source.h"
+#include "common/host/launch.h"
+#include "common/host/mount_note.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
 #include "tools/setup/checks.h"
 #include "tools/setup/host.h"
 

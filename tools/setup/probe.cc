@@ -1,14 +1,14 @@
 #include "tools/setup/probe.h"
 
-#include "common/config.h"
-#include "common/leader_link.h"
-#include "common/name_text.h"
-#include "common/retry.h"
-#include "common/sentence.h"
-#include "common/waiting.h"
-#include "common/wire.h"
+#include "common/async/retry.h"
+#include "common/async/waiting.h"
+#include "common/cluster/leader_link.h"
+#include "common/net/wire.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/text/name_text.h"
+#include "common/text/sentence.h"
 #include "storaged/block/block_store.h"
-#include "tools/dev/command_failure.h"
 #include "tools/setup/host.h"
 
 #include <fcntl.h>

@@ -3,8 +3,8 @@
 //
 // Thread: main's, which has no other loop. Owner: setUpMachine().
 
-#include "common/ids.h"
-#include "common/real_env.h"
+#include "common/base/ids.h"
+#include "common/host/real_env.h"
 
 #include <capnp/capability.h>
 

@@ -1,10 +1,10 @@
 #include "tools/setup/rollback.h"
 
-#include "common/config.h"
-#include "common/process.h"
-#include "common/stopwatch.h"
-#include "common/whole_file.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/stopwatch.h"
+#include "common/host/whole_file.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/program/process.h"
 #include "tools/setup/host.h"
 
 #include <kj/debug.h>

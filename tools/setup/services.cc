@@ -1,9 +1,9 @@
 #include "tools/setup/services.h"
 
-#include "common/config.h"
-#include "common/launch.h"
-#include "common/split.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/launch.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/text/split.h"
 #include "tools/setup/host.h"
 
 #include <kj/debug.h>

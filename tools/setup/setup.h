@@ -1,7 +1,7 @@
 #pragma once
 // `dfs init` and `dfs join`: make this machine part of a cluster.
 //
-// Thread: main's, before any other is started. Errors: those of tools/dev/command_failure.h.
+// Thread: main's, before any other is started. Errors: those of common/program/command_failure.h.
 // Invariants:
 //   1. What a failed or interrupted run has added is removed again. Daemons that were set up before stay running.
 //   2. Data that was there before is never deleted, and a cluster is created only on a machine without settings of another.

@@ -1,9 +1,9 @@
 #include "tools/setup/starter.h"
 
-#include "common/launch.h"
-#include "common/name_text.h"
-#include "common/whole_file.h"
-#include "tools/dev/command_failure.h"
+#include "common/host/launch.h"
+#include "common/host/whole_file.h"
+#include "common/program/command_failure.h"
+#include "common/text/name_text.h"
 
 #include <filesystem>
 #include <iostream>

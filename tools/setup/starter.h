@@ -1,7 +1,7 @@
 #pragma once
 // Starts the daemons of a setup, waits for them and reports each step.
 //
-// Thread: main's; everything here blocks. Owner: setUpMachine(). Errors: those of tools/dev/command_failure.h.
+// Thread: main's; everything here blocks. Owner: setUpMachine(). Errors: those of common/program/command_failure.h.
 
 #include "tools/setup/services.h"
 

@@ -7,7 +7,7 @@
 //   1. The paths are fixed when the child starts. All that it ever reads is an index into them.
 //   2. The child ends with this object, or with this process.
 
-#include "common/env.h"
+#include "common/base/env.h"
 
 #include <kj/async-io.h>
 #include <sys/types.h>

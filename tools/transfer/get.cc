@@ -1,12 +1,12 @@
 #include "tools/transfer/get.h"
 
-#include "common/checksum.h"
-#include "common/config.h"
-#include "common/limits.h"
-#include "common/sentence.h"
-#include "tools/dev/command_failure.h"
-#include "tools/tree/new_file.h"
-#include "tools/tree/rights.h"
+#include "common/base/checksum.h"
+#include "common/base/limits.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/text/sentence.h"
+#include "fuse-client/paths/new_file.h"
+#include "fuse-client/paths/rights.h"
 
 #include <errno.h>
 #include <fcntl.h>

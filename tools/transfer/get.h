@@ -7,12 +7,12 @@
 //   2. At most kPieces reads of a file and kFilesAtOnce files are under way.
 //   3. All bytes of a file are of one version of it.
 
+#include "fuse-client/paths/descent.h"
+#include "fuse-client/paths/version_reader.h"
 #include "tools/transfer/local.h"
 #include "tools/transfer/options.h"
 #include "tools/transfer/progress.h"
 #include "tools/transfer/remote.h"
-#include "tools/tree/descent.h"
-#include "tools/tree/version_reader.h"
 
 #include <string>
 

@@ -1,11 +1,11 @@
 #include "tools/transfer/local.h"
 
-#include "common/config.h"
-#include "common/file_write.h"
-#include "common/limits.h"
-#include "common/whole_file.h"
-#include "common/xattr.h"
-#include "tools/dev/command_failure.h"
+#include "common/base/limits.h"
+#include "common/host/file_write.h"
+#include "common/host/whole_file.h"
+#include "common/posix/xattr.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
 #include "tools/transfer/local_rights.h"
 
 #include <errno.h>

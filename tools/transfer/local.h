@@ -3,10 +3,10 @@
 //
 // Thread: the loop's; the calls that block run on the pool's. Owner: one transfer; goes before the pool.
 
-#include "common/acl.h"
-#include "common/task.h"
-#include "common/waiting.h"
-#include "common/worker_pool.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "common/async/worker_pool.h"
+#include "common/posix/acl.h"
 
 #include <kj/array.h>
 #include <kj/io.h>

@@ -1,8 +1,8 @@
 #include "tools/transfer/local_rights.h"
 
-#include "common/split.h"
-#include "common/xattr.h"
-#include "tools/tree/rights.h"
+#include "common/posix/xattr.h"
+#include "common/text/split.h"
+#include "fuse-client/paths/rights.h"
 
 #include <fcntl.h>
 #include <kj/io.h>

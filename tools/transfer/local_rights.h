@@ -1,5 +1,5 @@
 #pragma once
-// Replacing a file of this machine by the rules of IfTaken::UPDATE (tools/tree/new_file.h).
+// Replacing a file of this machine by the rules of IfTaken::UPDATE (fuse-client/paths/new_file.h).
 //
 // Thread: any; the calls block. Errors are the host's errno, or 0.
 

@@ -1,7 +1,7 @@
 #include "tools/transfer/progress.h"
 
-#include "common/name_text.h"
-#include "common/size_text.h"
+#include "common/text/name_text.h"
+#include "common/text/size_text.h"
 
 #include <sys/ioctl.h>
 #include <unistd.h>

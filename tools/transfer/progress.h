@@ -3,8 +3,8 @@
 //
 // Thread: the loop's. Owner: the command, for as long as what it counts.
 
-#include "common/env.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/env.h"
 
 #include <cstdint>
 #include <string>

@@ -1,12 +1,12 @@
 #include "tools/transfer/put.h"
 
-#include "common/checksum.h"
-#include "common/config.h"
-#include "common/limits.h"
-#include "tools/dev/command_failure.h"
-#include "tools/tree/new_file.h"
-#include "tools/tree/rights.h"
-#include "tools/tree/version_reader.h"
+#include "common/base/checksum.h"
+#include "common/base/limits.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "fuse-client/paths/new_file.h"
+#include "fuse-client/paths/rights.h"
+#include "fuse-client/paths/version_reader.h"
 
 #include <errno.h>
 #include <fcntl.h>

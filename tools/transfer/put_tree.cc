@@ -1,11 +1,11 @@
 // A directory of this machine into a cluster: first its directories, then its files, some at a time.
 
-#include "common/config.h"
-#include "common/sentence.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/text/sentence.h"
+#include "fuse-client/paths/new_file.h"
 #include "fuse-client/vfs/past.h"
-#include "tools/dev/command_failure.h"
 #include "tools/transfer/put.h"
-#include "tools/tree/new_file.h"
 
 #include <errno.h>
 #include <kj/debug.h>

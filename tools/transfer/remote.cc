@@ -1,13 +1,13 @@
 #include "tools/transfer/remote.h"
 
-#include "common/config.h"
-#include "common/group_memory.h"
-#include "common/process.h"
-#include "common/retry.h"
-#include "common/sentence.h"
-#include "common/wire.h"
-#include "tools/dev/command_failure.h"
-#include "tools/tree/version_reader.h"
+#include "common/async/retry.h"
+#include "common/host/group_memory.h"
+#include "common/net/wire.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/program/process.h"
+#include "common/text/sentence.h"
+#include "fuse-client/paths/version_reader.h"
 
 #include <signal.h>
 #include <sys/stat.h>

@@ -3,15 +3,15 @@
 //
 // Thread: main's, which also runs the loop. Owner: the command.
 // Invariants:
-//   1. What the command may see and change is what the same user could through a mount (tools/tree).
+//   1. What the command may see and change is what the same user could through a mount (fuse-client/paths).
 //   2. Names in `temporaries` are removed when the command ends, however that comes but by SIGKILL.
 
-#include "common/acl.h"
-#include "common/real_env.h"
+#include "common/host/real_env.h"
+#include "common/posix/acl.h"
+#include "fuse-client/paths/tree.h"
 #include "fuse-client/vfs/vfs.h"
 #include "tools/transfer/connector.h"
 #include "tools/transfer/progress.h"
-#include "tools/tree/tree.h"
 
 #include <kj/async-io.h>
 

@@ -1,9 +1,9 @@
-#include "common/size_text.h"
+#include "common/text/size_text.h"
+#include "fuse-client/paths/new_file.h"
+#include "fuse-client/paths/rights.h"
+#include "fuse-client/paths/version_reader.h"
 #include "tools/transfer/local.h"
 #include "tools/transfer/progress.h"
-#include "tools/tree/new_file.h"
-#include "tools/tree/rights.h"
-#include "tools/tree/version_reader.h"
 
 #include <gtest/gtest.h>
 

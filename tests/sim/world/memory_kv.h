@@ -6,7 +6,7 @@
 // Thread: the simulator's. Owner: the process that opened it; its MemoryKvState lives on the
 // simulated disk.
 
-#include "common/kv.h"
+#include "common/base/kv.h"
 #include "tests/sim/world/sim_random.h"
 #include "tests/sim/world/virtual_time.h"
 

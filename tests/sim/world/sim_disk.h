@@ -6,7 +6,7 @@
 //
 // Thread: the simulator's. Owner: SimMachine; outlives the processes on it.
 
-#include "common/env.h"
+#include "common/base/env.h"
 #include "tests/sim/world/sim_random.h"
 #include "tests/sim/world/virtual_time.h"
 

@@ -2,7 +2,7 @@
 // One file of a simulated disk: pages as they are in the cache, and what the platter has where that
 // differs. Copies of a disk share their pages until one of them writes there.
 
-#include "common/file_write.h"
+#include "common/host/file_write.h"
 #include "tests/sim/world/sim_random.h"
 
 #include <array>

@@ -7,7 +7,7 @@
 // not the world. Addresses: "MACHINE:PORT" reaches that machine; "unix:/path" stays on the machine
 // that dials.
 
-#include "common/env.h"
+#include "common/base/env.h"
 #include "tests/sim/world/sim_random.h"
 #include "tests/sim/world/virtual_time.h"
 

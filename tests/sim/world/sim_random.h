@@ -2,7 +2,7 @@
 // The one source of chance of a simulated world: splitmix64 (Steele, Lea, Flood 2014) under the
 // seed.
 
-#include "common/env.h"
+#include "common/base/env.h"
 
 namespace dfs {
 

@@ -11,8 +11,8 @@
 //
 // Thread: the only one. Owner: the test. Everything that lives in the world goes before it.
 
-#include "common/env.h"
-#include "common/waiting.h"
+#include "common/async/waiting.h"
+#include "common/base/env.h"
 #include "tests/sim/world/sim_disk.h"
 #include "tests/sim/world/sim_network.h"
 #include "tests/sim/world/sim_random.h"

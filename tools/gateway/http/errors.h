@@ -3,8 +3,8 @@
 //
 // Thread: the loop's.
 
-#include "common/outcome.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/base/outcome.h"
 #include "tools/gateway/http/refusal.h"
 
 namespace dfs::gateway {

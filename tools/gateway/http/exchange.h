@@ -4,7 +4,7 @@
 //
 // Thread: the loop's. Owners: the connection until the request ends, and the handler's task.
 
-#include "common/waiting.h"
+#include "common/async/waiting.h"
 #include "tools/gateway/http/message.h"
 
 #include <kj/refcount.h>

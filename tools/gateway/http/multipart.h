@@ -3,7 +3,7 @@
 //
 // Thread: the loop's. Owner: the request's handler. Errors: refusals (400).
 
-#include "common/task.h"
+#include "common/async/task.h"
 #include "tools/gateway/http/message.h"
 
 namespace dfs::gateway {

@@ -1,7 +1,7 @@
 #include "tools/gateway/http/server.h"
 
-#include "common/http_socket.h"
-#include "common/task.h"
+#include "common/async/task.h"
+#include "common/program/http_socket.h"
 #include "tools/gateway/http/certificate.h"
 #include "tools/gateway/http/exchange.h"
 #include "tools/gateway/http/refusal.h"

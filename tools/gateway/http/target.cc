@@ -1,6 +1,6 @@
 #include "tools/gateway/http/target.h"
 
-#include "common/limits.h"
+#include "common/base/limits.h"
 #include "tools/gateway/http/fields.h"
 #include "tools/gateway/http/refusal.h"
 #include "tools/gateway/page/escape.h"

@@ -1,6 +1,6 @@
 #include "tools/gateway/page/escape.h"
 
-#include "common/name_text.h"
+#include "common/text/name_text.h"
 
 #include <utility>
 

@@ -1,7 +1,7 @@
 #include "tools/gateway/page/html.h"
 
-#include "common/size_text.h"
-#include "common/split.h"
+#include "common/text/size_text.h"
+#include "common/text/split.h"
 
 #include <kj/debug.h>
 

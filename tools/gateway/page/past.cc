@@ -1,6 +1,6 @@
 // The pages of a file's versions and of a directory's deleted entries.
 
-#include "common/time_text.h"
+#include "common/text/time_text.h"
 #include "tools/gateway/page/html.h"
 
 namespace dfs::page {

@@ -1,8 +1,8 @@
 // The page of the cluster's state. A member that the name server leaves out counts as empty.
 
-#include "common/name_text.h"
-#include "common/size_text.h"
-#include "common/time_text.h"
+#include "common/text/name_text.h"
+#include "common/text/size_text.h"
+#include "common/text/time_text.h"
 #include "tools/gateway/page/html.h"
 
 #include <nlohmann/json.hpp>

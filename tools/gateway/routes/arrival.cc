@@ -1,8 +1,8 @@
 #include "tools/gateway/routes/arrival.h"
 
+#include "fuse-client/paths/new_file.h"
 #include "tools/gateway/routes/guard.h"
 #include "tools/gateway/state/tokens.h"
-#include "tools/tree/new_file.h"
 
 namespace dfs::gateway {
 namespace {

@@ -4,8 +4,8 @@
 //
 // Thread: the loop's. Owner: the gateway; it outlives every share, and so the Vfs.
 
-#include "common/env.h"
-#include "common/limits.h"
+#include "common/base/env.h"
+#include "common/base/limits.h"
 
 namespace dfs::gateway {
 

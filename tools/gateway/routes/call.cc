@@ -1,8 +1,8 @@
 #include "tools/gateway/routes/call.h"
 
+#include "fuse-client/paths/new_file.h"
+#include "fuse-client/paths/version_reader.h"
 #include "fuse-client/vfs/past.h"
-#include "tools/tree/new_file.h"
-#include "tools/tree/version_reader.h"
 
 namespace dfs::gateway {
 namespace {

@@ -1,10 +1,10 @@
 // GET and HEAD of a file. A body is of the version that its ETag names, or is cut off.
 
-#include "common/waiting.h"
+#include "common/async/waiting.h"
+#include "fuse-client/paths/version_reader.h"
 #include "tools/gateway/page/escape.h"
 #include "tools/gateway/routes/routes.h"
 #include "tools/gateway/state/secrets.h"
-#include "tools/tree/version_reader.h"
 
 #include <fcntl.h>
 

@@ -1,6 +1,6 @@
 #include "tools/gateway/routes/file_writer.h"
 
-#include "common/waiting.h"
+#include "common/async/waiting.h"
 
 namespace dfs::gateway {
 

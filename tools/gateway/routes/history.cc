@@ -1,7 +1,7 @@
 // Versions of a name, what was deleted in a directory, and bringing either back.
 
-#include "tools/tree/history.h"
-#include "common/time_text.h"
+#include "common/text/time_text.h"
+#include "fuse-client/paths/history.h"
 #include "tools/gateway/routes/guard.h"
 #include "tools/gateway/routes/json.h"
 #include "tools/gateway/routes/routes.h"

@@ -1,7 +1,7 @@
 #include "tools/gateway/routes/json.h"
 
-#include "common/name_text.h"
-#include "common/time_text.h"
+#include "common/text/name_text.h"
+#include "common/text/time_text.h"
 #include "tools/gateway/routes/call.h"
 
 #include <nlohmann/json.hpp>

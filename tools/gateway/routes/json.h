@@ -1,5 +1,5 @@
 #pragma once
-// All JSON that the gateway writes. Names are bytes, as common/name_text.h has them in JSON.
+// All JSON that the gateway writes. Names are bytes, as common/text/name_text.h has them in JSON.
 //
 // Thread: any; values only.
 

@@ -1,11 +1,11 @@
 // MKCOL, DELETE, MOVE and COPY. Each is on disk before it is answered.
 
+#include "fuse-client/paths/likeness.h"
+#include "fuse-client/paths/new_file.h"
+#include "fuse-client/paths/recursive.h"
 #include "tools/gateway/routes/guard.h"
 #include "tools/gateway/routes/routes.h"
 #include "tools/gateway/routes/tree_failures.h"
-#include "tools/tree/likeness.h"
-#include "tools/tree/new_file.h"
-#include "tools/tree/recursive.h"
 
 namespace dfs::gateway {
 namespace {

@@ -1,6 +1,6 @@
 // PROPFIND, to a depth of 0 or 1 (RFC 4918, 9.1; space by RFC 4331).
 
-#include "common/time_text.h"
+#include "common/text/time_text.h"
 #include "tools/gateway/routes/dav.h"
 #include "tools/gateway/routes/directory_output.h"
 #include "tools/gateway/routes/routes.h"

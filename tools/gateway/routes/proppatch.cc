@@ -1,9 +1,9 @@
 // PROPPATCH: all of its instructions take effect, or none (RFC 4918, 9.2).
 
+#include "fuse-client/paths/new_file.h"
 #include "tools/gateway/routes/dav.h"
 #include "tools/gateway/routes/guard.h"
 #include "tools/gateway/routes/routes.h"
-#include "tools/tree/new_file.h"
 
 namespace dfs::gateway {
 namespace {

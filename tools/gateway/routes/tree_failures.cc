@@ -1,8 +1,8 @@
 #include "tools/gateway/routes/tree_failures.h"
 
-#include "common/split.h"
+#include "common/text/split.h"
+#include "fuse-client/paths/version_reader.h"
 #include "tools/gateway/routes/dav.h"
-#include "tools/tree/version_reader.h"
 
 namespace dfs::gateway {
 

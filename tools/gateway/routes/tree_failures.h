@@ -3,9 +3,9 @@
 //
 // Thread: the loop's. Owner: the route. It records the first thousand, and the last.
 
+#include "fuse-client/paths/recursive.h"
 #include "tools/gateway/http/message.h"
 #include "tools/gateway/http/target.h"
-#include "tools/tree/recursive.h"
 
 namespace dfs::gateway {
 

@@ -1,6 +1,6 @@
 #include "tools/gateway/state/dav_locks.h"
 
-#include "common/split.h"
+#include "common/text/split.h"
 #include "tools/gateway/http/fields.h"
 
 #include <algorithm>

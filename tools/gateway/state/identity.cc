@@ -1,6 +1,6 @@
 #include "tools/gateway/state/identity.h"
 
-#include "common/split.h"
+#include "common/text/split.h"
 #include "tools/gateway/http/errors.h"
 #include "tools/gateway/http/fields.h"
 #include "tools/gateway/http/refusal.h"

@@ -3,8 +3,8 @@
 //
 // Thread: any, but the loop's for treeOf(); identityOf() may block on the machine's user database.
 
+#include "fuse-client/paths/tree.h"
 #include "tools/gateway/http/target.h"
-#include "tools/tree/tree.h"
 
 #include <optional>
 

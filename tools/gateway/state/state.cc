@@ -1,7 +1,7 @@
 #include "tools/gateway/state/state.h"
 
+#include "fuse-client/paths/new_file.h"
 #include "fuse-client/vfs/past.h"
-#include "tools/tree/new_file.h"
 
 namespace dfs::gateway {
 

@@ -5,9 +5,9 @@
 // Invariant: nothing is believed unless /.dfs belongs to uid 0 and is closed to all others.
 // Errors: refusals.
 
+#include "fuse-client/paths/directory_reader.h"
 #include "tools/gateway/http/errors.h"
 #include "tools/gateway/http/target.h"
-#include "tools/tree/directory_reader.h"
 
 namespace dfs::gateway {
 

@@ -1,6 +1,6 @@
 #include "tools/gateway/state/turn.h"
 
-#include "common/checksum.h"
+#include "common/base/checksum.h"
 
 #include <fcntl.h>
 

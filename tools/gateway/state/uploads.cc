@@ -1,6 +1,6 @@
 #include "tools/gateway/state/uploads.h"
 
-#include "common/split.h"
+#include "common/text/split.h"
 #include "tools/gateway/http/message.h"
 #include "tools/gateway/state/secrets.h"
 

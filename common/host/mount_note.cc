@@ -1,0 +1,168 @@
+#include "common/host/mount_note.h"
+
+#include "common/host/mounts.h"
+#include "common/host/whole_file.h"
+#include "common/text/name_text.h"
+
+#include <fcntl.h>
+#include <kj/exception.h>
+#include <kj/io.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+#include <nlohmann/json.hpp>
+
+#include <cstdio>
+#include <filesystem>
+
+namespace dfs {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr size_t kNoteBytesMax = 64 << 10;
+constexpr const char* kUnconfirmed = "unconfirmed";
+
+std::string directoryOfUser(uint32_t uid) {
+  return uid == 0 ? "/run/dfs/mounts" : "/tmp/dfs-mounts-" + std::to_string(uid);
+}
+
+std::string ownDirectory() {
+  return directoryOfUser(geteuid());
+}
+
+std::string fileOf(const std::string& directory, uint64_t device) {
+  return directory + "/" + std::to_string(device) + ".json";
+}
+
+bool isTrusted(const std::string& directory, uint32_t uid = geteuid()) {
+  // Anybody may make a directory below /tmp; what another user writes there names no cluster of ours.
+  struct stat st {};
+  return lstat(directory.c_str(), &st) == 0 && S_ISDIR(st.st_mode) &&
+         (st.st_uid == uid || st.st_uid == 0) && (st.st_mode & 022) == 0;
+}
+
+kj::AutoCloseFd openNote(const std::string& path, int mode) {
+  // Root opens those of other users too: follow no link, wait for no FIFO.
+  return kj::AutoCloseFd(open(path.c_str(), mode | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+}
+
+nlohmann::json readNote(int file) {
+  std::string text(kNoteBytesMax, 0);
+  text.resize(std::max<ssize_t>(0, pread(file, text.data(), text.size(), 0)));
+  return parsed(text);
+}
+
+kj::Maybe<MountNote> noteIn(int file) {
+  auto json = readNote(file);
+  if (!json.is_object()) return nullptr;
+  auto place = json.find("path"), pid = json.find("pid"), names = json.find("nameservers");
+  if (place == json.end() || !place->is_string()) return nullptr;
+  if (pid == json.end() || !pid->is_number_integer()) return nullptr;
+  if (names == json.end() || !names->is_array()) return nullptr;
+  MountNote note;
+  note.path = place->get<std::string>();
+  note.pid = pid->get<int32_t>();
+  for (auto& name : *names) {
+    if (!name.is_string()) return nullptr;
+    note.nameservers.push_back(name.get<std::string>());
+  }
+  auto subdir = json.find("subdir");
+  if (subdir != json.end() && subdir->is_string()) note.subdir = subdir->get<std::string>();
+  auto words = json.find("words");
+  if (words != json.end() && words->is_array()) {
+    for (auto& word : *words) {
+      if (word.is_string()) note.words.push_back(word.get<std::string>());
+    }
+  }
+  return kj::mv(note);
+}
+
+}  // namespace
+
+void writeMountNote(const MountNote& note) {
+  std::error_code ec;
+  auto directory = ownDirectory();
+  fs::create_directories(directory, ec);
+  if (!isTrusted(directory)) return;
+  nlohmann::json json = {{"device", note.device},           {"path", note.path},
+                         {"nameservers", note.nameservers}, {"pid", note.pid},
+                         {"subdir", note.subdir},           {"words", note.words}};
+  json[kUnconfirmed] = true;
+  auto written = kj::runCatchingExceptions(
+      [&]() { replaceFile(fileOf(directory, note.device), dumped(json) + "\n"); });
+  (void)written;  // best effort
+  if (geteuid() != 0) return;
+  // Every user of the mount needs it, whatever root's umask is.
+  for (auto& path : {directory + "/..", directory}) chmod(path.c_str(), 0755);
+  chmod(fileOf(directory, note.device).c_str(), 0644);
+}
+
+kj::Maybe<MountNote> mountNoteAt(uint64_t device) {
+  // A mount that was killed leaves its note, and its number may be another user's by now: the last note counts.
+  kj::Maybe<MountNote> last;
+  fs::file_time_type writtenLast = fs::file_time_type::min();
+  for (auto& directory : {std::string("/run/dfs/mounts"), ownDirectory()}) {
+    if (!isTrusted(directory)) continue;
+    auto file = fileOf(directory, device);
+    std::error_code ec;
+    auto written = fs::last_write_time(file, ec);
+    if (ec || written <= writtenLast) continue;
+    KJ_IF_MAYBE(note, noteIn(openNote(file, O_RDONLY))) {
+      note->device = device;
+      last = kj::mv(*note);
+      writtenLast = written;
+    }
+  }
+  return last;
+}
+
+OpenMountNote::OpenMountNote(uint64_t device, uint32_t owner) {
+  auto directory = directoryOfUser(owner);
+  if (!isTrusted(directory, owner)) return;
+  file_ = openNote(fileOf(directory, device), owner == geteuid() ? O_RDWR : O_RDONLY);
+}
+
+int32_t OpenMountNote::pid() const {
+  KJ_IF_MAYBE(note, noteIn(file_)) return note->pid;
+  return 0;
+}
+
+void OpenMountNote::confirmSaved() {
+  (void)!ftruncate(file_, 0);
+}
+
+bool OpenMountNote::awaitsConfirmation() const {
+  return readNote(file_).contains(kUnconfirmed);
+}
+
+void removeMountNote(uint64_t device, int32_t pid) {
+  auto file = fileOf(ownDirectory(), device);
+  KJ_IF_MAYBE(note, noteIn(openNote(file, O_RDONLY))) {
+    std::error_code ec;  // best effort, as the writing
+    if (note->pid != pid) return;
+    if (geteuid() == 0) fs::remove(deputySocket(device), ec);
+    fs::remove(file, ec);
+  }
+}
+
+std::string deputySocket(uint64_t device) {
+  return "/run/dfs/mounts/" + std::to_string(device) + ".sock";
+}
+
+bool areClosedSockets(const std::vector<std::string>& nameservers) {
+  for (auto& name : nameservers) {
+    if (!name.starts_with("unix:") || access(name.c_str() + 5, W_OK) == 0 || errno != EACCES)
+      return false;
+  }
+  return !nameservers.empty();
+}
+
+kj::Maybe<MountNote> mountNoteOf(const std::string& path) {
+  KJ_IF_MAYBE(mount, dfsMountHolding(mountPath(path))) {
+    return mountNoteAt(makedev(mount->major, mount->minor));
+  }
+  return nullptr;
+}
+
+}  // namespace dfs

@@ -1,0 +1,26 @@
+#pragma once
+// The framing of a metadata backup (rpc-schema/dump.capnp). PERSISTED.
+//
+// Thread: the loop's.
+
+#include "common/async/task.h"
+#include "common/base/env.h"
+
+#include <kj/function.h>
+
+#include <string_view>
+
+namespace dfs::backup_format {
+
+inline constexpr std::string_view kMagic = "DFSNAMES";
+inline constexpr size_t kLengthBytes = 4, kSumBytes = 8;
+
+uint64_t numberOf(Bytes littleEndian);
+
+Task<bool> readFrames(DiskFile& file, kj::Function<kj::Promise<void>(Bytes body)> take);
+// As isIntact(), and hands each verified frame to `take`.
+
+Task<bool> isIntact(kj::Own<DiskFile> file);
+// Reads it past the page cache, a frame at a time. False: it is unreadable, damaged or cut off.
+
+}  // namespace dfs::backup_format

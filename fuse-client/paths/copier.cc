@@ -1,0 +1,199 @@
+#include "fuse-client/paths/copier.h"
+
+#include "fuse-client/paths/likeness.h"
+#include "fuse-client/paths/rights.h"
+#include "fuse-client/vfs/past.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+namespace dfs {
+
+bool Copier::Links::keepRightsOf(const Attr& old) const {
+  if (old.ino == replaced || old.kind != schema::Kind::FILE) return true;
+  return old.uid == copy.uid && old.gid == copy.gid && old.mode == copy.mode && !old.xattrs &&
+         !copy.xattrs;
+}
+
+InodeId Copier::identity(const Attr& from) {
+  return options_.restores ? vfs_.past().origin(from.ino) : from.ino;
+}
+
+IfTaken Copier::ifTaken(const Attr& from, const Spot& to) const {
+  if (!options_.restores || options_.ifTaken != IfTaken::OVERWRITE || !to.inode)
+    return options_.ifTaken;
+  auto& old = **to.inode;
+  // Another user who has put a file of his own under this name must not get these contents.
+  bool isAnothers = old.uid != from.uid && old.btime != from.btime;
+  return isAnothers ? IfTaken::DISPLACE : IfTaken::UPDATE;
+}
+
+bool Copier::wouldExpose(const Attr& old, const Attr& today) const {
+  bool wasPublic = (old.mode & 05) == 05;
+  bool isAnothers = today.uid != old.uid && today.uid != tree_.caller().uid;
+  return !wasPublic && (isAnothers || (today.mode & ~old.mode & 055) != 0);
+}
+
+Task<Errno> Copier::any(HeldInode from, Spot to, std::string path) {
+  if (to.inode && vfs_.past().isPlaceholder((*to.inode)->ino)) to.inode.reset();
+  if (to.inode) {
+    bool unchanged = options_.restores && identity(*from) == (*to.inode)->ino;
+    if (unchanged && !from.isDirectory()) co_return Errno::OK;
+    if (from->ino == (*to.inode)->ino) co_return Errno::INVAL;
+    bool merges = from.isDirectory() && to.inode->isDirectory();
+    if (!merges && options_.ifTaken == IfTaken::REFUSE) co_return Errno::EXIST;
+    if (!merges && from.isDirectory()) co_return Errno::NOT_DIR;
+    if (merges && options_.restores && !unchanged && wouldExpose(*from, **to.inode))
+      co_return Errno::PERM;
+  }
+  observer_.begins(path, *from);
+  auto work = from.isDirectory() ? directory(from, to, path)
+              : from.isFile()    ? fileOrLink(from, to)
+                                 : special(from, to);
+  auto err = co_await kj::mv(work);
+  if (err == Errno::OK && !(from.isDirectory() && to.inode)) observer_.done(path);
+  co_return err;
+}
+
+Task<Errno> Copier::into(HeldInode target, TreeEntry entry, std::string path) {
+  if (isPartName(entry.name)) co_return Errno::OK;
+  auto spot = co_await tree_.spotIn(target, entry.name);
+  if (!spot.ok()) co_return spot.err();
+  co_return co_await any(entry.inode, *spot, path);
+}
+
+Task<Outcome<uint32_t>> Copier::permissions(Attr from, Attr parent) {
+  auto acl = co_await tree_.accessList(from);
+  if (!acl.ok()) co_return acl.err();
+  auto group = (parent.mode & S_ISGID) != 0 ? parent.gid : tree_.caller().gid;
+  co_return permissionsOfCopy({from.mode, from.uid, from.gid}, *acl, group);
+}
+
+Task<Errno> Copier::settle(Attr from, Attr made) {
+  // Until now its maker had the rights that it takes to fill it.
+  if (options_.attributes || options_.preserve) {
+    auto err = co_await copyUserAttributes(tree_, from, made);
+    if (err != Errno::OK) co_return err;
+  }
+  if (options_.preserve) co_return co_await preserve(tree_, from, made);
+  SetAttr set;
+  set.mode = true;
+  set.to.mode = made.mode & (from.mode | ~uint32_t(S_IRWXU));
+  if (set.to.mode == made.mode) co_return Errno::OK;
+  auto done = co_await vfs_.setattr(made.ino, set, nullptr, tree_.caller());
+  co_return done.err();
+}
+
+Task<Outcome<HeldInode>> Copier::emptyDirectory(Attr from, Spot to) {
+  auto mode = co_await permissions(from, *to.directory);
+  if (!mode.ok()) co_return mode.err();
+  co_return co_await tree_.makeDirectory(to, *mode | S_IRWXU | (from.mode & S_ISVTX));
+}
+
+Task<Errno> Copier::directory(HeldInode from, Spot to, std::string path) {
+  auto err = co_await tree_.may(*from, kToRead | kToSearch);
+  if (err != Errno::OK) co_return err;
+  bool isNew = !to.inode;
+  if (isNew) {
+    auto made = co_await emptyDirectory(*from, to);
+    if (!made.ok()) co_return made.err();
+    to.inode = *made;
+  }
+  auto visit = [this, &to](const TreeEntry& entry, const std::string& inner) {
+    return into(*to.inode, entry, inner);
+  };
+  if (options_.contents) err = co_await descent_.through(from, path, visit);
+  if (err != Errno::OK || !isNew) co_return err;
+  co_return co_await settle(*from, **to.inode);
+}
+
+Task<Errno> Copier::contents(VersionReader& from, OpenFile& to) {
+  for (uint64_t at = 0; at < from.size();) {
+    auto bytes = co_await from.copyTo(to, at);
+    if (!bytes.ok()) co_return bytes.err();
+    at += *bytes;
+    observer_.copied(*bytes);
+  }
+  co_return Errno::OK;
+}
+
+Task<Errno> Copier::fileOrLink(HeldInode from, Spot to) {
+  // Of a deleted file nobody knows how many names it had.
+  bool mayBeLinked = options_.restores || (options_.preserve && from->nlink > 1);
+  Links single;
+  auto& links = mayBeLinked && (options_.restores || !to.inode) ? links_[identity(*from)] : single;
+  auto turn = co_await links.turn.alone();
+  if (links.copy.ino && (!to.inode || links.keepRightsOf(**to.inode))) {
+    auto err = co_await mayTake(tree_, to, ifTaken(*from, to));
+    if (err != Errno::OK) co_return err;
+    auto link = [&](const std::string& name) {
+      return vfs_.link(links.copy.ino, to.directory->ino, name, tree_.caller());
+    };
+    auto linked = co_await makeInPlace(tree_, to, link);
+    if (linked.ok()) observer_.copied(from->size);
+    co_return linked.err();
+  }
+  auto made = co_await file(from, to);
+  for (uint32_t tries = 1; made.err() == kFileChanged && tries < kVersionTries; ++tries) {
+    auto newer = co_await tree_.refreshed(from);
+    if (!newer.ok()) co_return newer.err();
+    made = co_await file(*newer, to);
+  }
+  if (made.ok() && !links.copy.ino) {
+    links.copy = *made;
+    if (to.inode) links.replaced = (*to.inode)->ino;
+  }
+  co_return made.err();
+}
+
+Task<Outcome<Attr>> Copier::file(HeldInode from, Spot to) {
+  auto source = co_await tree_.open(from, O_RDONLY);
+  if (!source.ok()) co_return source.err();
+  auto mode = co_await permissions(*from, *to.directory);
+  if (!mode.ok()) co_return mode.err();
+  auto target = co_await beginFile(tree_, to, *mode | S_IWUSR, ifTaken(*from, to));
+  if (!target.ok()) co_return target.err();
+  VersionReader reader(vfs_, kj::mv(*source));
+  auto err = co_await contents(reader, *target);
+  if (err == Errno::OK) err = co_await settle(*from, *target->inode());
+  if (err != Errno::OK) co_return err;
+  Finishing how{.ifTaken = ifTaken(*from, to), .durable = false};
+  bool likeSource = options_.preserve && !options_.restores;  // what is restored has today's rights
+  auto uid = tree_.caller().uid;
+  bool mayChangeRights = to.inode && (uid == 0 || uid == (*to.inode)->uid);
+  if (likeSource && mayChangeRights && how.ifTaken != IfTaken::REFUSE)
+    how.ifTaken = IfTaken::DISPLACE;
+  co_return co_await finishFile(tree_, *target, to, how);
+}
+
+Task<Errno> Copier::special(HeldInode from, Spot to) {
+  Outcome<std::string> target = std::string();
+  if (from.isSymlink()) target = co_await vfs_.readlink(from->ino);
+  if (!target.ok()) co_return target.err();
+  auto mode = co_await permissions(*from, *to.directory);
+  if (!mode.ok()) co_return mode.err();
+  auto make = [this, &from, &to, &target, &mode](const std::string& name) {
+    if (from.isSymlink()) return vfs_.symlink(to.directory->ino, name, *target, tree_.caller());
+    return vfs_.mknod(to.directory->ino, name, from->kind, *mode, from->rdev, tree_.caller());
+  };
+  auto made = co_await makeInPlace(tree_, to, make);
+  if (!made.ok() || !options_.preserve) co_return made.err();
+  co_return co_await preserve(tree_, *from, **made);
+}
+
+Task<Errno> copyTree(Tree& tree, HeldInode from, Spot to, CopyOptions options,
+                     TreeObserver& observer) {
+  Descent descent(tree, observer);
+  Copier copier(tree, options, descent, observer);
+  auto err = Errno::OK;
+  if (from.isDirectory() && options.contents) {
+    auto inside = co_await tree.isInside(to.directory, from);
+    err = inside.ok() && *inside ? Errno::INVAL : inside.err();
+  }
+  if (err == Errno::OK) err = co_await copier.any(from, to, "");
+  if (err == Errno::OK) err = co_await tree.sync(to.directory);
+  descent.note("", err);
+  co_return descent.firstError();
+}
+
+}  // namespace dfs

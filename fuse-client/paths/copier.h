@@ -1,0 +1,53 @@
+#pragma once
+// The steps of copying and restoring.
+//
+// Thread: the loop's. Owner: the work; it outlives its promises, and what it is given outlives it.
+
+#include "common/async/waiting.h"
+#include "fuse-client/paths/descent.h"
+#include "fuse-client/paths/version_reader.h"
+
+#include <map>
+
+namespace dfs {
+
+class Copier {
+ public:
+  Copier(Tree& tree, CopyOptions options, Descent& descent, TreeObserver& observer)
+      : tree_(tree), vfs_(tree.vfs()), options_(options), descent_(descent), observer_(observer) {}
+
+  Task<Errno> any(HeldInode from, Spot to, std::string path);
+  // What fails below `from` is noted in the descent.
+  Task<Outcome<HeldInode>> emptyDirectory(Attr from, Spot to);
+  // Its maker may fill it, whatever the mode of `from`, until settle().
+  Task<Errno> settle(Attr from, Attr made);
+  bool wouldExpose(const Attr& old, const Attr& today) const;
+  // What was in a deleted directory, if it came back into the one that has its path today.
+
+ private:
+  struct Links {
+    FifoLock turn;
+    Attr copy;
+    InodeId replaced;                          // by the copy
+    bool keepRightsOf(const Attr& old) const;  // whether a link to the copy may replace that
+  };
+
+  Task<Errno> into(HeldInode target, TreeEntry entry, std::string path);
+  Task<Errno> directory(HeldInode from, Spot to, std::string path);
+  Task<Errno> fileOrLink(HeldInode from, Spot to);
+  Task<Outcome<Attr>> file(HeldInode from, Spot to);
+  Task<Errno> contents(VersionReader& from, OpenFile& to);
+  Task<Errno> special(HeldInode from, Spot to);
+  Task<Outcome<uint32_t>> permissions(Attr from, Attr parent);
+  InodeId identity(const Attr& from);
+  IfTaken ifTaken(const Attr& from, const Spot& to) const;
+
+  Tree& tree_;
+  Vfs& vfs_;
+  const CopyOptions options_;
+  Descent& descent_;
+  TreeObserver& observer_;
+  std::map<InodeId, Links> links_;  // by identity()
+};
+
+}  // namespace dfs

@@ -1,0 +1,43 @@
+#include "fuse-client/paths/descent.h"
+
+#include <algorithm>
+
+namespace dfs {
+
+void Descent::note(const std::string& path, Errno err) {
+  if (err == Errno::OK || ended_) return;
+  if (errors_++ == 0) first_ = err;
+  ended_ = err == Errno::IO || err == Errno::NO_SPACE;
+  observer_.failed(path, err);
+}
+
+Task<void> Descent::lane(std::vector<TreeEntry>& left, std::string path, Visit& visit) {
+  while (!left.empty() && !ended_) {
+    auto entry = kj::mv(left.back());
+    left.pop_back();
+    auto inner = path + "/" + entry.name;
+    auto err = co_await visit(entry, inner);
+    note(inner, err);
+  }
+}
+
+Task<Errno> Descent::through(HeldInode directory, std::string path, Visit visit) {
+  if (std::count(path.begin(), path.end(), '/') >= kTreeDepthMax) co_return Errno::NAME_TOO_LONG;
+  DirectoryReader reader(tree_, directory);
+  while (!ended_) {
+    auto page = co_await reader.next();
+    if (!page.ok() || page->empty()) co_return page.err();
+    std::vector<TreeEntry> directories, others;
+    for (auto& entry : *page) {
+      auto& list = entry.inode.isDirectory() ? directories : others;
+      list.push_back(kj::mv(entry));
+    }
+    auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(lanes_);
+    for (uint32_t i = 0; i < lanes_; ++i) lanes.add(lane(others, path, visit));
+    co_await kj::joinPromises(lanes.finish());
+    co_await lane(directories, path, visit);
+  }
+  co_return first_;
+}
+
+}  // namespace dfs

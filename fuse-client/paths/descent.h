@@ -1,0 +1,39 @@
+#pragma once
+// What work on a whole tree has in common: the order, how much is under way, and the errors.
+//
+// Thread: the loop's. Owner: the work; it outlives its promises, and tree and observer outlive it.
+
+#include "fuse-client/paths/directory_reader.h"
+#include "fuse-client/paths/recursive.h"
+
+namespace dfs {
+
+class Descent {
+ public:
+  static constexpr uint32_t kLanes = 32;
+  using Visit = kj::Function<kj::Promise<Errno>(const TreeEntry& entry, const std::string& path)>;
+
+  Descent(Tree& tree, TreeObserver& observer, uint32_t lanes = kLanes)
+      : tree_(tree), observer_(observer), lanes_(lanes) {}
+
+  Task<Errno> through(HeldInode directory, std::string path, Visit visit);
+  // Visits each entry and notes how that ends: directories one by one, others several at a time.
+  // The result is that of listing.
+  void note(const std::string& path, Errno err);
+
+  Errno firstError() const { return first_; }
+  bool ended() const { return ended_; }
+  uint64_t errors() const { return errors_; }
+
+ private:
+  Task<void> lane(std::vector<TreeEntry>& left, std::string path, Visit& visit);
+
+  Tree& tree_;
+  TreeObserver& observer_;
+  const uint32_t lanes_;
+  Errno first_ = Errno::OK;
+  uint64_t errors_ = 0;
+  bool ended_ = false;
+};
+
+}  // namespace dfs

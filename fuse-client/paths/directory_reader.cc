@@ -1,0 +1,54 @@
+#include "fuse-client/paths/directory_reader.h"
+
+namespace dfs {
+namespace {
+
+struct Page {
+  std::vector<TreeEntry> entries;
+  std::vector<std::string> bare;  // names that came without attributes
+  uint64_t cookie = 0;            // 0: the end
+};
+
+Task<Outcome<Page>> readPage(Vfs& vfs, HeldInode directory, uint64_t cookie, uint32_t entriesMax) {
+  // Cookies outlast a handle (N4), so none stays open between pages.
+  auto handle = co_await vfs.opendir(directory->ino);
+  if (!handle.ok()) co_return handle.err();
+  KJ_DEFER(vfs.releasedir(*handle));
+  auto listed = co_await vfs.readdir(directory->ino, *handle, cookie, entriesMax, true);
+  if (!listed.ok()) co_return listed.err();
+  Page page;
+  for (auto& one : *listed) {
+    page.cookie = one.cookie;
+    if (one.name == "." || one.name == "..") continue;
+    KJ_IF_MAYBE(attr, one.attr) {
+      page.entries.push_back({kj::mv(one.name), HeldInode(vfs, *attr)});
+    } else {
+      page.bare.push_back(kj::mv(one.name));
+    }
+  }
+  co_return kj::mv(page);
+}
+
+}  // namespace
+
+Task<Outcome<std::vector<TreeEntry>>> DirectoryReader::next(uint32_t entriesMax) {
+  if (!directory_.isDirectory()) co_return Errno::NOT_DIR;
+  auto err = co_await tree_.may(*directory_, kToRead | kToSearch);
+  if (err != Errno::OK) co_return err;
+  for (;;) {
+    kj::Promise<Outcome<Page>> reading = readPage(tree_.vfs(), directory_, cookie_, entriesMax);
+    auto page = co_await tree_.host().toTheEnd(kj::mv(reading));
+    if (!page.ok()) co_return page.err();
+    if (page->cookie == 0) co_return std::vector<TreeEntry>();
+    for (auto& name : page->bare) {
+      auto found = co_await hold(tree_.host(), tree_.vfs().lookup(directory_->ino, name));
+      if (found.err() == Errno::NO_ENT) continue;  // it went meanwhile
+      if (!found.ok()) co_return found.err();
+      page->entries.push_back({name, *found});
+    }
+    cookie_ = page->cookie;
+    if (!page->entries.empty()) co_return kj::mv(page->entries);
+  }
+}
+
+}  // namespace dfs

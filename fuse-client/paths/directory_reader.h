@@ -1,0 +1,31 @@
+#pragma once
+// The entries of a directory with their attributes, a page at a time, in no useful order.
+//
+// Thread: the loop's. Owner: who lists; it outlives the promise of next(), one at a time.
+// Invariant: what is there from the first page to the last comes exactly once.
+
+#include "fuse-client/paths/tree.h"
+
+#include <vector>
+
+namespace dfs {
+
+struct TreeEntry {
+  std::string name;
+  HeldInode inode;  // of a symbolic link: the link
+};
+
+class DirectoryReader {
+ public:
+  DirectoryReader(Tree& tree, HeldInode directory) : tree_(tree), directory_(kj::mv(directory)) {}
+
+  Task<Outcome<std::vector<TreeEntry>>> next(uint32_t entriesMax = 256);
+  // Without "." and ".."; empty: the end. NOT_DIR; ACCESS unless the user may read and search it.
+
+ private:
+  Tree& tree_;
+  HeldInode directory_;
+  uint64_t cookie_ = 0;
+};
+
+}  // namespace dfs

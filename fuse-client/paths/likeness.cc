@@ -1,0 +1,116 @@
+#include "fuse-client/paths/likeness.h"
+
+#include "common/posix/xattr.h"
+#include "fuse-client/paths/rights.h"
+
+#include <sys/stat.h>
+
+namespace dfs {
+namespace {
+
+using Choice = bool (*)(const std::string& name);
+
+bool isOfUsers(const std::string& name) {
+  return name.starts_with("user.");
+}
+
+bool isList(const std::string& name) {
+  return name == kAccessAclName || name == kDefaultAclName;
+}
+
+bool outlastsWrites(const std::string& name) {
+  return name != kCapabilityName;
+}
+
+bool outlastsNewMode(const std::string& name) {
+  return outlastsWrites(name) && !isList(name);
+}
+
+Task<Errno> copyAttributes(Tree& tree, Attr from, Attr to, Choice chosen) {
+  if (!from.xattrs) co_return Errno::OK;
+  auto names = co_await tree.vfs().listxattr(from.ino, tree.caller());
+  if (!names.ok()) co_return names.err();
+  for (auto& name : *names) {
+    if (!chosen(name)) continue;
+    auto value = co_await tree.vfs().getxattr(from.ino, name);
+    if (value.err() == Errno::NO_DATA) continue;
+    if (!value.ok()) co_return value.err();
+    auto err = co_await tree.vfs().setxattr(to.ino, name, kj::mv(*value), Vfs::Replace::EITHER,
+                                            tree.caller());
+    if (err != Errno::OK) co_return err;
+  }
+  co_return Errno::OK;
+}
+
+Task<Errno> dropLists(Tree& tree, Attr of) {
+  // Those that it has inherited from its directory.
+  if (!of.xattrs) co_return Errno::OK;
+  for (auto name : {kAccessAclName, kDefaultAclName}) {
+    auto err = co_await tree.vfs().removexattr(of.ino, std::string(name), tree.caller());
+    if (err != Errno::OK && err != Errno::NO_DATA) co_return err;
+  }
+  co_return Errno::OK;
+}
+
+Task<Outcome<Attr>> giveOwners(Tree& tree, Attr from, Attr to) {
+  // As far as that is allowed.
+  SetAttr set;
+  set.to = from;
+  set.uid = from.uid != to.uid && tree.caller().has(Capability::CHOWN);
+  set.gid = from.gid != to.gid;
+  if (!set.uid && !set.gid) co_return to;
+  auto given = co_await tree.vfs().setattr(to.ino, set, nullptr, tree.caller());
+  if (given.err() == Errno::PERM) co_return to;
+  co_return kj::mv(given);
+}
+
+}  // namespace
+
+Task<Errno> copyUserAttributes(Tree& tree, Attr from, Attr to) {
+  auto err = co_await tree.may(from, kToRead);
+  if (err != Errno::OK) co_return err == Errno::ACCESS ? Errno::OK : err;
+  co_return co_await copyAttributes(tree, from, to, isOfUsers);
+}
+
+Task<Errno> preserve(Tree& tree, Attr from, Attr to) {
+  auto owned = co_await giveOwners(tree, from, to);
+  if (!owned.ok()) co_return owned.err();
+  auto err = co_await dropLists(tree, to);
+  if (err != Errno::OK) co_return err;
+  SetAttr set;
+  set.to = from;
+  set.atime = set.mtime = true;
+  set.mode = from.kind != schema::Kind::SYMLINK;
+  if (owned->uid != from.uid) set.to.mode &= ~uint32_t(S_ISUID);
+  if (owned->gid == from.gid) {
+    err = co_await copyAttributes(tree, from, to, isList);
+    if (err != Errno::OK) co_return err;
+  } else {
+    auto acl = co_await tree.accessList(from);
+    if (!acl.ok()) co_return acl.err();
+    set.to.mode = (from.mode & S_ISVTX) |
+                  permissionsOfCopy({from.mode, from.uid, from.gid}, *acl, owned->gid);
+  }
+  auto done = co_await tree.vfs().setattr(to.ino, set, nullptr, tree.caller());
+  co_return done.err();
+}
+
+Task<Errno> succeed(Tree& tree, Attr old, InodeId ino, std::optional<uint32_t> mode) {
+  auto now = co_await tree.vfs().getattr(ino);
+  if (!now.ok()) co_return now.err();
+  auto& successor = *now;
+  Tree ofRoot(tree.host(), Caller());
+  auto owned = co_await giveOwners(ofRoot, old, successor);
+  auto err = owned.err();
+  if (err == Errno::OK) err = co_await dropLists(ofRoot, successor);
+  Choice kept = mode ? outlastsNewMode : outlastsWrites;
+  if (err == Errno::OK) err = co_await copyAttributes(ofRoot, old, successor, kept);
+  SetAttr set;
+  set.mode = true;
+  set.to.mode = modeOfSuccessor({old.mode, old.uid, old.gid}, mode, successor.uid, successor.gid);
+  if (err != Errno::OK || set.to.mode == owned->mode) co_return err;
+  auto done = co_await tree.vfs().setattr(successor.ino, set, nullptr, ofRoot.caller());
+  co_return done.err();
+}
+
+}  // namespace dfs

@@ -1,0 +1,126 @@
+#include "fuse-client/paths/new_file.h"
+
+#include "fuse-client/paths/likeness.h"
+#include "fuse-client/vfs/past.h"
+
+#include <sys/stat.h>
+
+#include <cstdio>
+
+namespace dfs {
+namespace {
+
+constexpr size_t kNameKept = 200;  // of a name in the name of its part
+constexpr const char* kPartEnding = ".dfs-part";
+constexpr uint32_t kNamingTries = 8;
+
+bool mayChmod(const Caller& caller, const Attr& file) {
+  return caller.uid == 0 || caller.uid == file.uid;
+}
+
+Task<Outcome<bool>> inheritsRights(Tree& tree, Spot spot, IfTaken ifTaken) {
+  // Whether the new file gets those of an old one. Errors: as mayTake().
+  if (!spot.inode) co_return false;
+  auto& old = *spot.inode;
+  if (ifTaken == IfTaken::REFUSE) co_return Errno::EXIST;
+  if (old.isDirectory()) co_return Errno::IS_DIR;
+  auto uid = tree.caller().uid;
+  bool sticky = (spot.directory->mode & S_ISVTX) != 0;
+  if (sticky && uid != 0 && uid != old->uid && uid != spot.directory->uid) co_return Errno::PERM;
+  if (ifTaken == IfTaken::DISPLACE || !old.isFile()) co_return false;
+  if (ifTaken != IfTaken::OVERWRITE && mayChmod(tree.caller(), *old)) co_return true;
+  auto err = co_await tree.may(*old, kToWrite);
+  if (err == Errno::ACCESS && ifTaken == IfTaken::FORCE) co_return false;
+  if (err != Errno::OK) co_return err;
+  co_return true;
+}
+
+Task<Outcome<HeldInode>> renamePart(Tree tree, Spot part, Spot spot,
+                                    kj::Promise<Outcome<Attr>> making) {
+  auto made = co_await hold(tree.host(), kj::mv(making));
+  auto err = made.err();
+  if (err == Errno::OK) err = co_await tree.move(part, spot, true);
+  if (err != Errno::OK) {
+    auto removed = tree.vfs().unlink(part.directory->ino, part.name, tree.caller());
+    tree.host().inBackground(removed.ignoreResult().attach(kj::mv(part)));
+    co_return err;
+  }
+  co_return kj::mv(made);
+}
+
+Task<Errno> giveName(Tree& tree, HeldInode file, Spot spot, Finishing how) {
+  // EXIST also if the name was free and is not any more.
+  auto inherits = co_await inheritsRights(tree, spot, how.ifTaken);
+  if (!inherits.ok()) co_return inherits.err();
+  if (*inherits) {
+    if (!mayChmod(tree.caller(), **spot.inode)) how.mode.reset();
+    auto err = co_await succeed(tree, **spot.inode, file->ino, how.mode);
+    if (err != Errno::OK) co_return err;
+  }
+  if (!how.part.empty()) {
+    Spot part{spot.directory, how.part, file};
+    co_return co_await tree.move(part, spot, spot.inode.has_value());
+  }
+  auto link = [&tree, &file, &spot](const std::string& name) {
+    return tree.vfs()
+        .link(file->ino, spot.directory->ino, name, tree.caller())
+        .attach(kj::cp(file));
+  };
+  auto linked = co_await makeInPlace(tree, spot, link);
+  co_return linked.err();
+}
+
+}  // namespace
+
+std::string partName(const std::string& name, uint64_t mark) {
+  char number[17];
+  snprintf(number, sizeof number, "%016llx", static_cast<unsigned long long>(mark));
+  return "." + name.substr(0, kNameKept) + "." + number + kPartEnding;
+}
+
+bool isPartName(std::string_view name) {
+  return name.starts_with(".") && name.ends_with(kPartEnding);
+}
+
+kj::Promise<Outcome<HeldInode>> makeInPlace(Tree& tree, const Spot& spot, MakeName make) {
+  if (!spot.inode) return hold(tree.host(), make(spot.name));
+  Spot part{spot.directory, partName(spot.name, tree.host().env().random.next()), std::nullopt};
+  return tree.host().toTheEnd<Outcome<HeldInode>>(renamePart(tree, part, spot, make(part.name)));
+}
+
+Task<Errno> mayTake(Tree& tree, Spot spot, IfTaken ifTaken) {
+  auto inherits = co_await inheritsRights(tree, spot, ifTaken);
+  co_return inherits.err();
+}
+
+Task<Outcome<OpenFile>> beginFile(Tree& tree, Spot spot, uint32_t mode, IfTaken ifTaken) {
+  auto err = co_await mayTake(tree, spot, ifTaken);
+  if (err != Errno::OK) co_return err;
+  co_return co_await tree.create(spot.directory, "", mode);
+}
+
+Task<Outcome<Attr>> finishFile(Tree& tree, OpenFile& file, Spot spot, Finishing how) {
+  auto ino = file.inode()->ino;
+  auto err = co_await file.sync();
+  if (err != Errno::OK) co_return err;
+  if (how.mtime) {
+    SetAttr set;
+    set.mtime = true;
+    set.to.mtime = *how.mtime;
+    auto dated = co_await tree.vfs().setattr(ino, set, nullptr, tree.caller());
+    if (!dated.ok()) co_return dated.err();
+  }
+  for (uint32_t tries = 0; tries < kNamingTries; ++tries) {
+    auto now = co_await tree.spotIn(spot.directory, spot.name);
+    if (!now.ok()) co_return now.err();
+    if (now->inode && tree.vfs().past().isPlaceholder((*now->inode)->ino)) now->inode.reset();
+    err = co_await giveName(tree, file.inode(), *now, how);
+    if (err != Errno::EXIST || how.ifTaken == IfTaken::REFUSE) break;
+  }
+  // An fsync of the file saves names too, and not everybody's files as one of the root would (Y5).
+  if (err == Errno::OK && how.durable) err = co_await file.sync();
+  if (err != Errno::OK) co_return err;
+  co_return co_await tree.vfs().getattr(ino);
+}
+
+}  // namespace dfs

@@ -1,0 +1,42 @@
+#pragma once
+// Removing and copying of whole trees. Symbolic links are never followed.
+//
+// Thread: the loop's. The tree and the observer outlive the promise.
+// Errors: what fails is told to the observer and passed over, and the first error is the result.
+// IO and NO_SPACE end the work. Memory grows with the depth of a tree, not with its size,
+// but for a record of each file that is restored or has hard links to preserve.
+
+#include "fuse-client/paths/new_file.h"
+
+namespace dfs {
+
+inline constexpr uint32_t kTreeDepthMax = 512;  // what lies deeper is NAME_TOO_LONG
+
+class TreeObserver {
+  // As it is, it listens to nothing. Paths go from the top of the work: "" is that, then "/a/b".
+ public:
+  virtual ~TreeObserver() = default;
+  virtual void begins(const std::string& /*path*/, const Attr&) {}
+  virtual void copied(uint64_t /*bytes*/) {}
+  virtual void done(const std::string& /*path*/) {}
+  virtual void failed(const std::string& /*path*/, Errno) {}
+};
+
+Task<Errno> removeTree(Tree& tree, Spot spot, TreeObserver& observer);
+// A file, or a directory with all that is in it.
+
+struct CopyOptions {
+  bool contents = true;     // of directories; false: the copy of one is empty
+  bool attributes = false;  // extended ones of users (user.*)
+  bool preserve = false;  // these, times, mode, access lists, hard links, and owners where allowed
+  bool restores = false;  // the source is of the past: what has not changed since is left alone
+  IfTaken ifTaken = IfTaken::OVERWRITE;  // but a directory is merged into a directory
+};
+
+Task<Errno> copyTree(Tree& tree, HeldInode from, Spot to, CopyOptions options,
+                     TreeObserver& observer);
+// A file, link or directory, also out of the past. Files share their blocks with the source, and
+// each is one whole version or not there. Names are on disk at the end. INVAL: onto or into itself.
+// kFileChanged: others kept writing to the source.
+
+}  // namespace dfs

@@ -1,0 +1,189 @@
+// From paths to inodes, and the rights on the way.
+
+#include "common/posix/xattr.h"
+#include "common/text/split.h"
+#include "fuse-client/paths/tree.h"
+#include "fuse-client/vfs/past.h"
+#include "fuse-client/vfs/permits.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint32_t kSymlinksMax = 40;  // as the kernel
+
+bool isName(const std::string& name) {
+  return !name.empty() && name != "." && name != ".." && name.find('/') == std::string::npos &&
+         name.find('\0') == std::string::npos;
+}
+
+}  // namespace
+
+struct Tree::Walk {
+  struct Step {
+    std::string name;
+    bool ofLink;
+  };
+
+  void goFirst(const std::string& path, bool ofLink) {
+    auto names = split(path, '/');
+    for (; !names.empty(); names.pop_back()) ahead.push_back({kj::mv(names.back()), ofLink});
+  }
+
+  std::vector<HeldInode> way;  // directories from the root to where it stands
+  std::vector<Step> ahead;     // the next one last
+  uint32_t links = 0;
+};
+
+Task<Outcome<HeldInode>> Tree::root() {
+  // Asked each time: its rights may have changed.
+  auto ino = root_ ? (*root_)->ino : vfs().root();
+  auto attr = co_await vfs().getattr(ino);
+  if (!attr.ok()) co_return attr.err();
+  co_return root_ ? root_->with(*attr) : HeldInode(vfs(), *attr, 0);
+}
+
+Task<Outcome<Tree>> Tree::below(std::string path) {
+  auto found = co_await find(path + "/");
+  if (!found.ok()) co_return found.err();
+  Tree inner = *this;
+  inner.root_ = *found;
+  co_return inner;
+}
+
+Task<Outcome<Spot>> Tree::spotIn(HeldInode directory, std::string name) {
+  if (!isName(name)) co_return Errno::INVAL;
+  if (!directory.isDirectory()) co_return Errno::NOT_DIR;
+  auto err = co_await may(*directory, kToSearch);
+  if (err != Errno::OK) co_return err;
+  auto found = co_await hold(host(), vfs().lookup(directory->ino, name));
+  if (found.err() == Errno::NO_ENT) co_return Spot{directory, name, std::nullopt};
+  if (!found.ok()) co_return found.err();
+  if (hidesHistory_ && isPast(**found) && !isPast(*directory))
+    co_return Spot{directory, name, std::nullopt};
+  co_return Spot{directory, name, *found};
+}
+
+Task<Outcome<HeldInode>> Tree::refreshed(HeldInode inode) {
+  auto attr = co_await vfs().getattr(inode->ino);
+  if (!attr.ok()) co_return attr.err();
+  co_return inode.with(*attr);
+}
+
+Task<Outcome<bool>> Tree::isInside(HeldInode directory, HeldInode top) {
+  while (directory->ino != top->ino) {
+    if (!top.isDirectory() || directory->ino == vfs().root()) co_return false;
+    auto parent = co_await hold(host(), vfs().lookup(directory->ino, ".."));
+    if (!parent.ok()) co_return parent.err();
+    if ((*parent)->ino == directory->ino) co_return false;
+    directory = *parent;
+  }
+  co_return true;
+}
+
+bool Tree::isPast(const Attr& attr) const {
+  return vfs().past().origin(attr.ino) != attr.ino;
+}
+
+Task<Errno> Tree::follow(Walk& walk, Spot link) {
+  // As fs.protected_symlinks: where everybody may put a link, another user's leads nowhere.
+  auto& attr = **link.inode;
+  bool shared = (link.directory->mode & 01002) == 01002;
+  if (shared && attr.uid != caller_.uid && attr.uid != link.directory->uid) co_return Errno::ACCESS;
+  if (++walk.links > kSymlinksMax) co_return Errno::LOOP;
+  auto target = co_await vfs().readlink(attr.ino);
+  if (!target.ok()) co_return target.err();
+  if (target->starts_with("/")) co_return Errno::X_DEV;
+  walk.goFirst(*target, true);
+  co_return Errno::OK;
+}
+
+Task<Outcome<Spot>> Tree::locate(std::string path, LastLink last) {
+  auto top = co_await root();
+  if (!top.ok()) co_return top.err();
+  Walk walk;
+  walk.way.push_back(*top);
+  walk.goFirst(path, false);
+  while (!walk.ahead.empty()) {
+    auto step = kj::mv(walk.ahead.back());
+    walk.ahead.pop_back();
+    if (step.name == ".") continue;
+    if (step.name == "..") {
+      auto err = co_await may(*walk.way.back(), kToSearch);
+      if (err != Errno::OK) co_return err;
+      if (walk.way.size() == 1 && step.ofLink) co_return Errno::X_DEV;
+      if (walk.way.size() > 1) walk.way.pop_back();
+      continue;
+    }
+    auto spot = co_await spotIn(walk.way.back(), step.name);
+    bool ends = walk.ahead.empty();
+    if (!spot.ok() || (ends && !spot->inode)) co_return kj::mv(spot);
+    if (!spot->inode) co_return Errno::NO_ENT;
+    if (spot->inode->isSymlink()) {
+      if (ends && last == LastLink::KEEP) co_return kj::mv(spot);
+      auto err = co_await follow(walk, *spot);
+      if (err != Errno::OK) co_return err;
+      continue;
+    }
+    if (!spot->inode->isDirectory() && (!ends || path.ends_with("/"))) co_return Errno::NOT_DIR;
+    if (ends) co_return kj::mv(spot);
+    walk.way.push_back(*spot->inode);
+  }
+  co_return Spot{walk.way.back(), "", walk.way.back()};
+}
+
+Task<Outcome<HeldInode>> Tree::find(std::string path, LastLink last) {
+  auto spot = co_await locate(path, last);
+  if (!spot.ok()) co_return spot.err();
+  if (!spot->inode) co_return Errno::NO_ENT;
+  co_return kj::mv(*spot->inode);
+}
+
+Task<Outcome<Tree>> Tree::belowAt(std::string path, std::string time) {
+  // Not by way of `.snap`: others may have stored anything under that name.
+  if (hidesHistory_) co_return Errno::NO_ENT;
+  auto inner = co_await below(path);
+  if (!inner.ok()) co_return inner.err();
+  auto today = *inner->root_;
+  auto err = co_await may(*today, kToSearch);
+  if (err != Errno::OK) co_return err;
+  auto then = co_await hold(host(), vfs().past().directoryAt(today->ino, time));
+  if (!then.ok()) co_return then.err();
+  inner->root_ = *then;
+  co_return kj::mv(inner);
+}
+
+Task<Outcome<HeldInode>> Tree::findAt(std::string path, std::string time, LastLink last) {
+  if (time.empty()) co_return co_await find(path, last);
+  if (!isName(time)) co_return Errno::INVAL;
+  for (size_t cut = 0;;) {
+    auto then = co_await belowAt(path.substr(0, cut), time);
+    Outcome<HeldInode> found = Errno::NO_ENT;  // a directory further down may keep more
+    if (then.ok()) {
+      found = co_await then->find(path.substr(cut), last);
+    } else if (then.err() != Errno::NOT_DIR) {
+      found = then.err();
+    }
+    if (found.err() != Errno::NO_ENT || cut == path.size()) co_return kj::mv(found);
+    cut = kj::min(path.find('/', cut + 1), path.size());
+  }
+}
+
+Task<Outcome<Acl>> Tree::accessList(Attr attr) {
+  if (!attr.xattrs) co_return Acl();
+  auto value = co_await vfs().getxattr(attr.ino, std::string(kAccessAclName));
+  if (value.err() == Errno::NO_DATA) co_return Acl();
+  if (!value.ok()) co_return value.err();
+  co_return Acl::parse(*value);
+}
+
+Task<Errno> Tree::may(Attr attr, uint32_t want) {
+  Acl acl;
+  if (attr.xattrs && caller_.uid != 0 && caller_.uid != attr.uid) {  // else no list has a say
+    auto found = co_await accessList(attr);
+    if (!found.ok()) co_return found.err();
+    acl = kj::mv(*found);
+  }
+  co_return permits(attr, acl, caller_, want) ? Errno::OK : Errno::ACCESS;
+}
+
+}  // namespace dfs

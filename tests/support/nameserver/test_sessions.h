@@ -1,0 +1,287 @@
+#pragma once
+// Sessions and leases over the real state machine, with a replicator that applies at once (or when the test lets it), a cluster
+// that settles when the test says so, and virtual time.
+
+#include "nameserver/session/sessions.h"
+#include "tests/sim/world/world.h"
+#include "tests/support/nameserver/test_kv.h"
+
+#include <gtest/gtest.h>
+
+#include <deque>
+
+namespace dfs::sessions_test {
+
+class FakeReplicator final : public Replicator {
+ public:
+  explicit FakeReplicator(Kv& kv) : machine_(kv) {}
+
+  kj::Promise<OutcomeMessage> propose(CommandMessage command,
+                                      Durable when = Durable::NOW) override {
+    later = when != Durable::NOW;
+    if (!held) return applyNow(*command);
+    auto pair = kj::newPromiseAndFulfiller<OutcomeMessage>();
+    waiting_.push_back({kj::mv(command), kj::mv(pair.fulfiller)});
+    return kj::mv(pair.promise);
+  }
+  void let() {
+    held = false;
+    while (!waiting_.empty()) {
+      waiting_.front().done->fulfill(applyNow(*waiting_.front().command));
+      waiting_.pop_front();
+    }
+  }
+  kj::Promise<void> settled() override {
+    later = false;
+    return kj::READY_NOW;
+  }
+  uint64_t durableIndex() override { return machine_.appliedIndex(); }
+  kj::Promise<void> confirm() override {
+    return kj::evalLater([]() {});
+  }
+  bool leading() override { return true; }
+  uint64_t term() override { return termNumber; }
+  kj::Promise<void> nextTerm() override { return kj::NEVER_DONE; }
+  LogStatus status() override { return {}; }
+  kj::Promise<void> failed() override { return kj::NEVER_DONE; }
+  kj::Promise<void> stop() override { return kj::READY_NOW; }
+
+  bool held = false;
+  bool later = false;  // the last command may not be on the disk yet
+  uint64_t termNumber = 1;
+
+ private:
+  struct Waiting {
+    CommandMessage command;
+    kj::Own<kj::PromiseFulfiller<OutcomeMessage>> done;
+  };
+  OutcomeMessage applyNow(capnp::MallocMessageBuilder& command) {
+    capnp::MallocMessageBuilder message;
+    auto commands = message.initRoot<schema::Entry>().initCommands(1);
+    commands.setWithCaveats(0, command.getRoot<schema::Command>());
+    auto outcome = kj::heap<capnp::MallocMessageBuilder>();
+    machine_.apply(machine_.appliedIndex() + 1, termNumber,
+                   message.getRoot<schema::Entry>().asReader(),
+                   [&](uint32_t, schema::Outcome::Reader o) { outcome->setRoot(o); });
+    return outcome;
+  }
+  StateMachine machine_;
+  std::deque<Waiting> waiting_;
+};
+
+class FakeCluster final : public Cluster {
+ public:
+  explicit FakeCluster(Queries& queries) : queries_(queries) {}
+  schema::Registry::Client registry(Origin) override { KJ_UNIMPLEMENTED("not here"); }
+  const View& view() override {
+    view_ = queries_.view();
+    return view_;
+  }
+  kj::Promise<void> viewAfter(uint64_t) override { return kj::NEVER_DONE; }
+  void viewMayHaveChanged() override {}
+  bool admits(const Moment& heard) override { return queries_.knows(heard); }
+  Moment moment() override { return queries_.moment(); }
+  kj::Promise<Moment> outrun() override { return kj::NEVER_DONE; }
+  kj::Promise<void> witnessed() override { return witnesses->wait(); }
+  kj::Promise<void> settled(uint64_t) override { return fence->wait(); }
+  std::string unsettledBecause(uint64_t) override { return "store1"; }
+  bool ready() override { return true; }
+  kj::Promise<void> whenReady() override { return kj::READY_NOW; }
+  Outcome<std::vector<std::pair<ChainId, uint32_t>>> place(uint32_t) override {
+    return Errno::NO_SPACE;
+  }
+  Space space() override {
+    ++spaceQueries;
+    return {1000, 900, true};
+  }
+  std::vector<HealthSentence> health() override { return {}; }
+  std::vector<NodeStatus> nodes() override { return {}; }
+  kj::Maybe<schema::NodeControl::Client> control(NodeId) override { return nullptr; }
+  kj::Promise<OrderAnswer> order(NodeOrder) override { return kj::NEVER_DONE; }
+  kj::Promise<void> advanceEpochs() override { return kj::NEVER_DONE; }
+  kj::Promise<void> discard(std::vector<BlockId>, bool) override { return kj::NEVER_DONE; }
+  void pauseReclaim(bool pause) override { paused = pause; }
+
+  kj::Own<Gate> fence = kj::heap<Gate>();
+  kj::Own<Gate> witnesses = kj::heap<Gate>();
+  bool paused = false;
+  size_t spaceQueries = 0;
+
+ private:
+  Queries& queries_;
+  View view_;
+};
+
+struct Client {
+  // A mount: what the name server told it, and what it says when it is asked.
+  struct Seen {
+    std::vector<std::pair<uint64_t, uint64_t>> recalls;  // ino, sequence
+    std::set<uint64_t> uses;
+    size_t asked = 0;
+  };
+  class Callback final : public schema::Callback::Server {
+   public:
+    explicit Callback(Seen& seen) : seen_(seen) {}
+    kj::Promise<void> drop(DropContext) override { return kj::READY_NOW; }
+    kj::Promise<void> recall(RecallContext context) override {
+      auto p = context.getParams();
+      seen_.recalls.push_back({p.getIno(), p.getSequence()});
+      return kj::READY_NOW;
+    }
+    kj::Promise<void> stillUsed(StillUsedContext context) override {
+      seen_.asked += 1;
+      std::vector<uint64_t> used;
+      for (auto ino : context.getParams().getInos()) {
+        if (seen_.uses.count(ino) != 0) used.push_back(ino);
+      }
+      auto list = context.getResults().initUsed(static_cast<unsigned>(used.size()));
+      for (unsigned i = 0; i < list.size(); ++i) list.set(i, used[i]);
+      return kj::READY_NOW;
+    }
+
+   private:
+    Seen& seen_;
+  };
+
+  uint64_t id;
+  Seen seen;
+  uint64_t sequence = 0;
+  kj::Maybe<schema::Session::Client> session;
+  schema::Session::Client& s() { return KJ_ASSERT_NONNULL(session); }
+};
+
+struct World {
+  SimWorld world{1};
+  kj::Own<SimProcess> process = world.machine("name1").process("/data");
+  TestKv kv;
+  Queries queries{kv};
+  FakeReplicator replicator{kv};
+  FakeCluster cluster{queries};
+  kj::Own<Sessions> sessions;
+  Client a{101, {}, 0, nullptr}, b{102, {}, 0, nullptr};
+
+  explicit World(uint32_t keepDays = 0) {
+    auto command = kj::heap<capnp::MallocMessageBuilder>();
+    auto create = command->initRoot<schema::Command>().getDo().initCreateCluster();
+    toWire(Uuid{1, 2}, create.initUuid());
+    create.setRootMode(0777);
+    create.setBlockBytes(4096);
+    create.setKeepDays(keepDays);
+    world.wait(replicator.propose(kj::mv(command)).ignoreResult());
+    start();
+  }
+  void start() {
+    cluster.witnesses->open();
+    sessions = nullptr;
+    sessions = kj::heap<Sessions>(process->env, queries, replicator, cluster);
+  }
+  void restart() {
+    replicator.termNumber += 1;
+    a.session = nullptr;
+    b.session = nullptr;
+    start();
+  }
+  Errno attach(Client& c, bool fresh = true, uint64_t remembers = 0) {
+    auto request = sessions->nameServer(c.id * 1000).attachRequest();
+    request.setSession(c.id);
+    request.setFresh(fresh);
+    request.setRemembers(remembers);
+    request.setHost(c.id == 101 ? "hosta" : "hostb");
+    request.setCallback(kj::heap<Client::Callback>(c.seen));
+    auto answer = request.send().wait(world.scope);
+    if (answer.getErr() == Errno::OK) c.session = answer.getSession();
+    return answer.getErr();
+  }
+  void claim(Client& c, std::vector<std::pair<uint64_t, uint64_t>> leases) {
+    auto request = c.s().claimRequest();
+    auto list = request.initLeases(static_cast<unsigned>(leases.size()));
+    for (unsigned i = 0; i < list.size(); ++i) {
+      list[i].setIno(leases[i].first);
+      list[i].setSequence(leases[i].second);
+      list[i].setLease(schema::Lease::EXCLUSIVE);
+    }
+    request.setLast(true);
+    EXPECT_EQ(request.send().wait(world.scope).getErr(), Errno::OK);
+  }
+  template <typename Fill> auto apply(Client& c, Fill&& fill, uint64_t repeat = 0) {
+    auto request = c.s().applyRequest();
+    auto command = request.initCommand();
+    command.initRequest().setClient(c.id);
+    command.getRequest().setSequence(repeat != 0 ? repeat : ++c.sequence);
+    fill(command.getDo());
+    return request.send();
+  }
+  auto create(Client& c, kj::StringPtr name, uint64_t repeat = 0) {
+    return apply(
+        c,
+        [&](auto d) {
+          auto r = d.initCreate();
+          r.setParent(1);
+          r.setName(name.asBytes());
+          r.setKind(schema::Kind::FILE);
+          r.setMode(0644);
+        },
+        repeat);
+  }
+  auto unlink(Client& c, kj::StringPtr name) {
+    return apply(c, [&](auto d) {
+      auto r = d.initUnlink();
+      r.setParent(1);
+      r.setName(name.asBytes());
+    });
+  }
+  auto getattr(Client& c, uint64_t ino) {
+    auto request = c.s().getattrRequest();
+    request.setIno(ino);
+    return request.send();
+  }
+  auto acquire(Client& c, uint64_t ino) {
+    auto request = c.s().acquireRequest();
+    request.setIno(ino);
+    return request.send();
+  }
+  void granted(Client& c, uint64_t ino, uint64_t sequence) {
+    auto request = c.s().grantedRequest();
+    request.setIno(ino);
+    request.setSequence(sequence);
+    request.send().wait(world.scope);
+  }
+  void release(Client& c, uint64_t ino, uint64_t sequence) {
+    auto request = c.s().releaseRequest();
+    auto list = request.initLeases(1);
+    list[0].setIno(ino);
+    list[0].setSequence(sequence);
+    request.send().wait(world.scope);
+  }
+  auto lock(Client& c, uint64_t ino, schema::FileLock::Kind kind, bool wait = false,
+            uint64_t ticket = 0) {
+    auto request = c.s().lockRequest();
+    fillLock(request.initLock(), ino, kind);
+    request.setWait(wait);
+    request.setTicket(ticket);
+    return request.send();
+  }
+  Errno locked(Client& c, uint64_t ino, schema::FileLock::Kind kind) {
+    return lock(c, ino, kind).wait(world.scope).getErr();
+  }
+  static void fillLock(schema::FileLock::Builder to, uint64_t ino, schema::FileLock::Kind kind) {
+    to.setIno(ino);
+    to.setOwner(7);
+    to.setKind(kind);
+    to.setEnd(99);
+    to.setPid(1234);
+  }
+  auto claimLocks(Client& c, std::vector<uint64_t> written) {
+    auto request = c.s().claimRequest();
+    auto list = request.initLocks(static_cast<unsigned>(written.size()));
+    for (unsigned i = 0; i < list.size(); ++i) {
+      fillLock(list[i], written[i], schema::FileLock::Kind::WRITE);
+    }
+    request.setLast(true);
+    return request.send().wait(world.scope).getErr();
+  }
+  void renew(Client& c) { c.s().renewRequest().send().wait(world.scope); }
+  template <typename P> bool done(P& promise) { return promise.poll(world.scope); }
+};
+
+}  // namespace dfs::sessions_test

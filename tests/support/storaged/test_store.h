@@ -1,0 +1,91 @@
+#pragma once
+// A store on a simulated machine, for tests.
+
+#include "common/base/checksum.h"
+#include "storaged/block/block_store.h"
+#include "tests/sim/world/world.h"
+
+#include <gtest/gtest.h>
+
+#include <kj/debug.h>
+
+#include <cstring>
+#include <map>
+#include <set>
+#include <string>
+
+namespace dfs::store_test {
+
+struct World {
+  // One store on one simulated machine, opened and ended in every way.
+  explicit World(uint64_t seed, uint64_t capacity = uint64_t(1) << 29) : sim(seed) {
+    machine().disk.setCapacity(capacity);
+    process = machine().process("/store");
+    writeIdentity(process->env, {{1, 2}, {3, 4}}).wait(sim.scope);
+    process->env.disk.syncDirectory("").wait(sim.scope);
+    open();
+  }
+
+  SimMachine& machine() { return sim.machine("m"); }
+  void open() {
+    if (process.get() == nullptr) process = machine().process("/store");
+    store = openBlockStore(process->env).wait(sim.scope);
+  }
+  void kill() {
+    store = nullptr;
+    process = nullptr;
+  }
+  void powerCut() {
+    kill();
+    machine().disk.powerCut();
+  }
+
+  kj::Promise<Errno> applyLater(BlockId block, uint64_t version, uint32_t offset,
+                                const std::string& text, uint32_t clearFrom = kBlockBytes,
+                                uint64_t sequence = 0) {
+    auto data =
+        kj::heapArray<kj::byte>(reinterpret_cast<const kj::byte*>(text.data()), text.size());
+    auto sums = unitSums(offset, data);
+    BlockWrite write;
+    write.block = block;
+    write.at = {1, version};
+    write.offset = offset;
+    write.data = data;
+    write.sums = sums;
+    write.request = {77, sequence == 0 ? version : sequence};
+    write.clearFrom = clearFrom;
+    auto applied = store->apply(write);
+    return applied.attach(kj::mv(data), kj::mv(sums));
+  }
+  Errno apply(BlockId block, uint64_t version, uint32_t offset, const std::string& text,
+              uint32_t clearFrom = kBlockBytes) {
+    return applyLater(block, version, offset, text, clearFrom).wait(sim.scope);
+  }
+  Errno sync() { return store->sync().wait(sim.scope); }
+
+  Outcome<std::string> read(BlockId block, uint32_t offset, uint32_t bytes) {
+    auto piece = store->read(block, offset, bytes).wait(sim.scope);
+    if (!piece.ok()) return piece.err();
+    if (piece->data.size() > 0) {
+      EXPECT_TRUE(sumsMatch(offset, piece->data, piece->sums.asPtr()));
+    }
+    return std::string(reinterpret_cast<char*>(piece->data.begin()), piece->data.size());
+  }
+  std::string all(BlockId block) {
+    std::string text;
+    for (uint32_t at = 0; at < kBlockBytes; at += kReadBytesMax) {
+      auto part = read(block, at, kReadBytesMax);
+      if (!part.ok()) return kj::str("error ", nameOf(part.err())).cStr();
+      text += *part;
+    }
+    return text;
+  }
+
+  SimWorld sim;
+  kj::Own<SimProcess> process;
+  kj::Own<BlockStore> store;
+};
+
+const BlockId kBlock(ChainId(5), 9);
+
+}  // namespace dfs::store_test
