@@ -1,7 +1,7 @@
-# mount -> fuse -> vfs -> remote -> common; paths -> vfs.
-dfs_library(dfs_remote remote dfs_common)
-dfs_library(dfs_vfs vfs dfs_remote)
-dfs_library(dfs_paths paths dfs_vfs)
-dfs_library(dfs_fuse fuse dfs_vfs PkgConfig::FUSE3)
+# Several folders make one library: each compilation costs seconds. tests/check-sources.py keeps them in layers.
+dfs_library(dfs_client_base "vfs;remote;kernel;meta" dfs_common)
+dfs_library(dfs_client "file;attr;write;ops;history;client" dfs_client_base)
+dfs_library(dfs_paths paths dfs_client)
+dfs_library(dfs_fuse fuse dfs_client PkgConfig::FUSE3)
 dfs_library(dfs_mount . dfs_fuse)
 dfs_program(dfs-mount main.cc dfs_mount)

@@ -8,6 +8,7 @@ import re
 import subprocess
 import sys
 
+CLIENT_LAYERS = ['fuse-client/' + layer for layer in 'vfs remote kernel meta file attr write ops history client'.split()]
 CLIENT_LIBRARY = ['fuse-client/paths', 'fuse-client/vfs']  # how programs without a mount read and write files
 
 # Which folders a folder may include, beside itself and rpc-schema. All outside common/ may include all of it. Tests may include
@@ -36,10 +37,9 @@ ALLOWED = {
     'storaged/chain': ['storaged/block'],
     'storaged/service': ['storaged/chain', 'storaged/block'],
     'storaged': ['storaged/service', 'storaged/chain', 'storaged/block'],
-    'fuse-client/remote': [],
-    'fuse-client/vfs': ['fuse-client/remote'],
+    **{layer: CLIENT_LAYERS[:i] for i, layer in enumerate(CLIENT_LAYERS)},
     'fuse-client/fuse': ['fuse-client/vfs'],
-    'fuse-client': ['fuse-client/fuse', 'fuse-client/vfs', 'fuse-client/remote'],
+    'fuse-client': ['fuse-client/fuse', 'fuse-client/vfs'],
     'fuse-client/paths': ['fuse-client/vfs'],
     'tools/dev': [],
     'tools/gateway/page': [],
@@ -55,12 +55,13 @@ ALLOWED = {
     'tools/dfs': ['tools/rescue', 'tools/setup', 'tools/gateway/state', 'tools/files', 'tools/transfer', 'tools/dev', *CLIENT_LIBRARY],
 }
 
-# Headers of packages that only a few files may see.
+# Headers that only a few files may see.
 WRAPPED = {
     'raft.h': ['nameserver/raft/raft_core.c'],
     'lmdb.h': ['common/storage/lmdb_kv.cc'],
     'fuse_lowlevel.h': None,  # fuse-client/fuse only, see below
     'microhttpd.h': ['common/program/http.cc', 'tools/gateway/http/exchange.h'],
+    'fuse-client/client/client.h': ['fuse-client/client/client.cc'],
     'expat.h': ['tools/gateway/http/xml.cc'],
 }
 

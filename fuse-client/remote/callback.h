@@ -1,17 +1,17 @@
 #pragma once
-// What the name server calls on a mount. Every call is answered at once (G5).
+// What the name server calls on a client. Every call but an invalidation is answered at once (G5).
 //
-// Thread: the loop's. Owner: the connection that it was passed on. One for each attach: calls
-// through one whose session has ended do nothing (G1).
+// Thread: the loop's. Owner: the connection that it was passed on. One for each attach: calls through one whose session has ended do
+// nothing (G1).
 
-#include "fuse-client/remote/name_client.h"
+#include "fuse-client/remote/session.h"
 
 namespace dfs {
 
-class NameClient::CallbackServer final : public schema::Callback::Server {
+class Session::CallbackServer final : public schema::Callback::Server {
  public:
-  CallbackServer(NameEvents& events, Memory& memory, Owned& owned, kj::Function<bool()> current)
-      : events_(events), memory_(memory), owned_(owned), attach_(memory.attaches()), current_(kj::mv(current)) {}
+  explicit CallbackServer(Session& session)
+      : session_(session), era_(session.era_), attachTry_(session.attachTries_) {}
 
   kj::Promise<void> recall(RecallContext context) override;
   kj::Promise<void> stillUsed(StillUsedContext context) override;
@@ -20,11 +20,11 @@ class NameClient::CallbackServer final : public schema::Callback::Server {
   kj::Promise<void> prepareHandover(PrepareHandoverContext context) override;
 
  private:
-  NameEvents& events_;
-  Memory& memory_;
-  Owned& owned_;
-  const uint64_t attach_;
-  kj::Function<bool()> current_;
+  bool isCurrent() const { return era_ == session_.era_ && !session_.ending_; }
+
+  Session& session_;
+  const uint64_t era_;
+  const uint64_t attachTry_;
 };
 
 }  // namespace dfs

@@ -4,7 +4,7 @@
 // The name server tells the time with each renewal. From then on this machine's boot clock counts. An answer takes a while to
 // come, so what is known lags a little and is never ahead; the least delayed answer counts, less what clocks may drift since.
 //
-// Thread: the loop's. Owner: NameClient. Invariants:
+// Thread: the loop's. Owner: Session. Invariants:
 //   1. It is not ahead of the name server's clock by more than the drift between two answers.
 //   2. It is not behind a change that this client has been told of, and does not go back, unless the name server's clock was wrong.
 

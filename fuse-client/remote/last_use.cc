@@ -1,25 +1,24 @@
 #include "fuse-client/remote/last_use.h"
 
 #include "common/posix/touched.h"
-#include "fuse-client/remote/name_client.h"
+#include "fuse-client/remote/session.h"
 
 namespace dfs {
 
-Task<LastUse> askLastUse(NameClient& names, InodeId ino, WorkOrigin origin) {
+Task<LastUse> askLastUse(Session& session, InodeId ino, WorkOrigin origin) {
   using Results = schema::Session::LastUseResults;
   LastUse last;
   last.lockPassed = !origin.locked.empty();
-  kj::Promise<capnp::Response<Results>> asked = names.ask<Results>(
-      [ino, origin = kj::mv(origin)](schema::Session::Client& session) {
-        auto request = session.lastUseRequest();
+  kj::Promise<capnp::Response<Results>> asked = session.ask<Results>(
+      [ino, origin = kj::mv(origin)](schema::Session::Client& server) {
+        auto request = server.lastUseRequest();
         request.setIno(ino.value);
         auto sessions = request.initSessions(origin.sessions.size());
         for (uint32_t i = 0; i < sessions.size(); ++i) sessions.set(i, origin.sessions[i].value);
         auto locked = request.initLocked(origin.locked.size());
         for (uint32_t i = 0; i < locked.size(); ++i) locked.set(i, origin.locked[i].value);
         return request;
-      },
-      Order::ANY);
+      });
   auto tried = co_await attempt(kj::mv(asked));
   KJ_IF_MAYBE(answer, tried.value) {
     if (answer->getErr() == Errno::OK)
@@ -28,9 +27,9 @@ Task<LastUse> askLastUse(NameClient& names, InodeId ino, WorkOrigin origin) {
   co_return kj::mv(last);
 }
 
-Task<std::string> pathForLog(NameClient& names, InodeId directory, std::string name) {
+Task<std::string> pathForLog(Session& session, InodeId directory, std::string name) {
   if (directory == kRootInode) co_return "/" + kj::mv(name);
-  auto last = co_await askLastUse(names, directory, WorkOrigin());
+  auto last = co_await askLastUse(session, directory, WorkOrigin());
   auto above = last.path.empty() ? "..." : last.path;
   co_return above + "/" + kj::mv(name);
 }

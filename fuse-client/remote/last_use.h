@@ -13,7 +13,7 @@
 
 namespace dfs {
 
-class NameClient;
+class Session;
 
 struct WorkOrigin {
   std::vector<SessionId> sessions;  // of this client, that did the work
@@ -26,10 +26,10 @@ struct LastUse {
   bool lockPassed = false;  // or may have
 };
 
-Task<LastUse> askLastUse(NameClient& names, InodeId ino, WorkOrigin origin);
-// `names` outlives the task. Works with name servers that lack the call: then nothing is known.
+Task<LastUse> askLastUse(Session& session, InodeId ino, WorkOrigin origin);
+// `session` outlives the task. Works with name servers that lack the call: then nothing is known.
 
-Task<std::string> pathForLog(NameClient& names, InodeId directory, std::string name);
+Task<std::string> pathForLog(Session& session, InodeId directory, std::string name);
 
 std::string recoveredName(const std::string& name, InodeId ino, const Time& now);
 // NAME.recovered-SECONDS-INODE, with NAME shortened to fit.

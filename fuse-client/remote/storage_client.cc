@@ -35,10 +35,10 @@ struct StorageClient::SyncBatch {
   std::vector<kj::Own<kj::PromiseFulfiller<SharedSync>>> waiters;
 };
 
-StorageClient::StorageClient(Env& env, NameClient& names)
+StorageClient::StorageClient(Env& env, Session& session)
     : env_(env),
-      names_(names),
-      doors_(env, names),
+      session_(session),
+      doors_(env, session),
       small_(kWriteBytesMax, [this](const std::vector<NodeId>&, Writing& one) { return sendWrite(one); },
              [this](const std::vector<NodeId>&, std::vector<Writing*> all) { return sendSmall(kj::mv(all)); }),
       tasks_(*this) {}
@@ -46,17 +46,17 @@ StorageClient::StorageClient(Env& env, NameClient& names)
 StorageClient::~StorageClient() noexcept(false) {}
 
 void StorageClient::fillAt(schema::At::Builder at, uint64_t epoch) {
-  at.setView(names_.view().version);
-  at.setSession(names_.session().value);
+  at.setView(session_.view().version);
+  at.setSession(session_.id().value);
   at.setEpoch(epoch);
-  at.setCluster(names_.cluster().low);
+  at.setCluster(session_.cluster().low);
 }
 
 Task<void> StorageClient::recover(Errno err, uint64_t viewSeen) {
-  if (err == Errno::NOT_LIVE) co_await names_.renewal();
+  if (err == Errno::NOT_LIVE) co_await session_.renewal();
   // The newer view, or a while: the daemon may be the one that is behind.
   auto pause = env_.clock.timer().afterDelay(100 * kj::MILLISECONDS);
-  co_await pause.exclusiveJoin(names_.viewAfter(viewSeen));
+  co_await pause.exclusiveJoin(session_.viewAfter(viewSeen));
 }
 
 // --- reading ---
@@ -81,7 +81,7 @@ std::vector<NodeId> StorageClient::readOrder(const ChainInfo& chain, Reading wha
   std::vector<NodeId> local, others;
   for (auto& member : chain.members) {
     if (member.state != MemberState::SERVING) continue;
-    auto info = names_.view().node(member.node);
+    auto info = session_.view().node(member.node);
     if (info == nullptr) continue;
     bool isLocal = !info->addresses.empty() && info->addresses[0].rfind("unix:", 0) == 0;
     (isLocal ? local : others).push_back(member.node);
@@ -142,15 +142,15 @@ Task<Outcome<kj::Array<kj::byte>>> StorageClient::readFrom(NodeId node, Reading 
 Task<Outcome<kj::Array<kj::byte>>> StorageClient::readLoop(Reading what, uint64_t viewMin) {
   auto block = what.block;
   Backoff backoff(env_, 20, 1000);
-  auto era = names_.era();
+  auto era = session_.era();
   uint64_t patienceMs = kReadPatienceMs;
   uint32_t badPasses = 0;
   for (;;) {
-    auto viewWanted = kj::max(viewMin, names_.sessionView());
-    co_await names_.viewAtLeast(viewWanted);
-    if (era != names_.era()) co_return Errno::IO;
-    auto viewSeen = names_.view().version;
-    auto chain = names_.view().chain(block.chain());
+    auto viewWanted = kj::max(viewMin, session_.sessionView());
+    co_await session_.viewAtLeast(viewWanted);
+    if (era != session_.era()) co_return Errno::IO;
+    auto viewSeen = session_.view().version;
+    auto chain = session_.view().chain(block.chain());
     std::vector<NodeId> order;
     uint64_t epoch = 0;
     if (chain != nullptr) {
@@ -162,7 +162,7 @@ Task<Outcome<kj::Array<kj::byte>>> StorageClient::readLoop(Reading what, uint64_
     for (auto node : order) {
       auto tried = co_await attempt(
           kj::Promise<Outcome<kj::Array<kj::byte>>>(readFrom(node, what, epoch, patienceMs)));
-      if (era != names_.era()) co_return Errno::IO;
+      if (era != session_.era()) co_return Errno::IO;
       KJ_IF_MAYBE(failure, tried.failure) {
         if (!mayRetry(*failure)) kj::throwFatalException(kj::mv(*failure));
         continue;
@@ -191,7 +191,7 @@ Task<Outcome<kj::Array<kj::byte>>> StorageClient::readLoop(Reading what, uint64_
     patienceMs = kj::min(patienceMs * 2, uint64_t(60'000));
     auto waiting = waiting_.insert(block.chain());
     KJ_DEFER(waiting_.erase(waiting));
-    co_await backoff.wait().exclusiveJoin(names_.viewAfter(viewSeen));
+    co_await backoff.wait().exclusiveJoin(session_.viewAfter(viewSeen));
   }
 }
 
@@ -210,11 +210,11 @@ Task<kj::Array<kj::Array<kj::byte>>> StorageClient::readSmallAll(std::vector<Sma
   SmallRead all;
   all.blocks = kj::mv(blocks);
   all.contents = kj::heapArray<kj::Array<kj::byte>>(all.blocks.size());
-  co_await names_.viewAtLeast(kj::max(viewMin, names_.sessionView()));
+  co_await session_.viewAtLeast(kj::max(viewMin, session_.sessionView()));
   std::map<NodeId, std::vector<size_t>> perNode;
   for (size_t i = 0; i < all.blocks.size(); ++i) {
     auto block = all.blocks[i].block;
-    auto chain = names_.view().chain(block.chain());
+    auto chain = session_.view().chain(block.chain());
     if (chain == nullptr) continue;
     auto order = readOrder(*chain, {block, 0, all.blocks[i].bytes});
     if (!order.empty()) perNode[order[0]].push_back(i);
@@ -241,7 +241,7 @@ Task<void> StorageClient::readSmallFrom(NodeId node, SmallRead& all, std::vector
     auto& one = all.blocks[which[i]];
     wanted[i].setBlock(one.block.value);
     wanted[i].setBytes(one.bytes);
-    auto chain = names_.view().chain(one.block.chain());
+    auto chain = session_.view().chain(one.block.chain());
     wanted[i].setEpoch(chain == nullptr ? 0 : chain->epoch);
   }
   kj::Promise<capnp::Response<schema::StorageDaemon::ReadSmallResults>> sent = request.send();
@@ -273,7 +273,7 @@ void StorageClient::fill(schema::Write::Builder write, const Writing& one) {
   update.setData(one.data);
   auto list = update.initSums(static_cast<uint32_t>(one.sums.size()));
   for (uint32_t i = 0; i < one.sums.size(); ++i) list.set(i, one.sums[i]);
-  toWire(RequestId{names_.session().value, one.sequence}, update.initRequest());
+  toWire(RequestId{session_.id().value, one.sequence}, update.initRequest());
   update.setWindowFrom(window_.oldest());
   update.setClearFrom(one.clearFrom);
   update.setValidEnd(one.validEnd);
@@ -310,9 +310,9 @@ kj::Promise<std::vector<StorageClient::WriteAnswer>> StorageClient::sendSmall(st
 Task<Outcome<WriteStamp>> StorageClient::writeLoop(BlockId block, uint32_t offset,
                                                    kj::ArrayPtr<const kj::byte> data,
                                                    uint32_t clearFrom, uint32_t validEnd) {
-  auto era = names_.era();
+  auto era = session_.era();
   while (era == numberingEra_ && !window_.isOpen()) co_await window_.opens();
-  if (era != names_.era()) co_return Errno::IO;
+  if (era != session_.era()) co_return Errno::IO;
   if (numberingEra_ != era) {
     numberingEra_ = era;
     window_.beginAnew();
@@ -328,13 +328,13 @@ Task<Outcome<WriteStamp>> StorageClient::writeLoop(BlockId block, uint32_t offse
   KJ_DEFER(waiting_.erase(waiting));
 
   for (;;) {
-    co_await names_.viewAtLeast(names_.sessionView());
-    if (era != names_.era()) co_return Errno::IO;
-    auto viewSeen = names_.view().version;
-    auto chain = names_.view().chain(block.chain());
+    co_await session_.viewAtLeast(session_.sessionView());
+    if (era != session_.era()) co_return Errno::IO;
+    auto viewSeen = session_.view().version;
+    auto chain = session_.view().chain(block.chain());
     auto head = chain == nullptr ? kj::Maybe<NodeId>(nullptr) : chain->head();
     if (head == nullptr) {
-      co_await names_.viewAfter(viewSeen);
+      co_await session_.viewAfter(viewSeen);
       continue;
     }
     auto node = KJ_ASSERT_NONNULL(head);
@@ -347,15 +347,15 @@ Task<Outcome<WriteStamp>> StorageClient::writeLoop(BlockId block, uint32_t offse
     auto gone = [](kj::StringPtr why) {
       return [why]() -> kj::Promise<WriteAnswer> { return KJ_EXCEPTION(DISCONNECTED, why); };
     };
-    auto moved = names_.epochAfter(block.chain(), epoch, era).then(gone("the chain has moved on"));
+    auto moved = session_.epochAfter(block.chain(), epoch, era).then(gone("the chain was reconfigured"));
     kj::Promise<void> silence = doors_.watchSilence(node, bulk);
-    auto raced = call.exclusiveJoin(kj::mv(moved)).exclusiveJoin(silence.then(gone("silent")));
+    auto raced = call.exclusiveJoin(kj::mv(moved)).exclusiveJoin(silence.then(gone("unreachable")));
     auto tried = co_await attempt(kj::mv(raced));
-    if (era != names_.era()) co_return Errno::IO;
+    if (era != session_.era()) co_return Errno::IO;
     KJ_IF_MAYBE(failure, tried.failure) {
       if (!mayRetry(*failure)) kj::throwFatalException(kj::mv(*failure));
-      if (names_.view().version == viewSeen) {
-        co_await backoff.wait().exclusiveJoin(names_.viewAfter(viewSeen));
+      if (session_.view().version == viewSeen) {
+        co_await backoff.wait().exclusiveJoin(session_.viewAfter(viewSeen));
       }
       continue;
     }
@@ -384,7 +384,7 @@ Task<Outcome<WriteStamp>> StorageClient::writeLoop(BlockId block, uint32_t offse
         // A disk that fails takes its daemon out of the chain; the next view says so.
         KJ_LOG(WARNING, "a write was refused", block, node, nameOf(answer.err));
         if (++diskErrors >= kDiskErrorsMax) co_return Errno::IO;
-        co_await backoff.wait().exclusiveJoin(names_.viewAfter(viewSeen));
+        co_await backoff.wait().exclusiveJoin(session_.viewAfter(viewSeen));
     }
   }
 }
@@ -396,13 +396,13 @@ void StorageClient::noteRoom(const WriteStamp& stamp, bool roomy) {
 }
 
 void StorageClient::noteFull(ChainId id) {
-  auto chain = names_.view().chain(id);
+  auto chain = session_.view().chain(id);
   if (chain == nullptr) return;
   for (auto& member : chain->members) roomyUntilMs_[member.node] = 0;
 }
 
 bool StorageClient::roomy(ChainId id) {
-  auto chain = names_.view().chain(id);
+  auto chain = session_.view().chain(id);
   if (chain == nullptr || chain->servingCount() == 0) return false;
   for (auto& member : chain->members) {
     auto said = roomyUntilMs_.find(member.node);
@@ -428,18 +428,18 @@ kj::Promise<Outcome<SyncStamps>> StorageClient::sync(std::vector<ChainId> chains
 }
 
 Task<Outcome<SyncStamps>> StorageClient::syncLoop(std::vector<ChainId> chains) {
-  auto era = names_.era();
+  auto era = session_.era();
   std::set<ChainId> left(chains.begin(), chains.end());
   SyncStamps result;
   Backoff backoff(env_, 20, 1000);
   while (!left.empty()) {
-    co_await names_.viewAtLeast(names_.sessionView());
-    if (era != names_.era()) co_return Errno::IO;
-    auto viewSeen = names_.view().version;
+    co_await session_.viewAtLeast(session_.sessionView());
+    if (era != session_.era()) co_return Errno::IO;
+    auto viewSeen = session_.view().version;
     std::map<NodeId, std::vector<std::pair<ChainId, uint64_t>>> perNode;
     std::map<ChainId, std::pair<uint64_t, size_t>> wanted;  // epoch, members that must answer
     for (auto id : left) {
-      auto chain = names_.view().chain(id);
+      auto chain = session_.view().chain(id);
       if (chain == nullptr || chain->servingCount() == 0) continue;
       wanted[id] = {chain->epoch, chain->servingCount()};
       for (auto& member : chain->members) {
@@ -452,7 +452,7 @@ Task<Outcome<SyncStamps>> StorageClient::syncLoop(std::vector<ChainId> chains) {
     for (auto id : left) waits.push_back(waiting_.insert(id));
     KJ_DEFER(for (auto& wait : waits) waiting_.erase(wait));
     if (wanted.empty()) {
-      co_await names_.viewAfter(viewSeen);
+      co_await session_.viewAfter(viewSeen);
       continue;
     }
     struct Answers {
@@ -473,10 +473,10 @@ Task<Outcome<SyncStamps>> StorageClient::syncLoop(std::vector<ChainId> chains) {
     }
     auto all = kj::joinPromises(promises.finish());
     for (auto& [chain, at] : wanted) {
-      all = all.exclusiveJoin(names_.epochAfter(chain, at.first, era));
+      all = all.exclusiveJoin(session_.epochAfter(chain, at.first, era));
     }
     auto failure = co_await attempt(kj::mv(all));
-    if (era != names_.era()) co_return Errno::IO;
+    if (era != session_.era()) co_return Errno::IO;
     KJ_IF_MAYBE(e, failure) {
       if (!mayRetry(*e)) kj::throwFatalException(kj::mv(*e));
     }
@@ -486,8 +486,8 @@ Task<Outcome<SyncStamps>> StorageClient::syncLoop(std::vector<ChainId> chains) {
       result[chain] = kj::mv(got);
       left.erase(chain);
     }
-    if (!left.empty() && names_.view().version == viewSeen) {
-      co_await backoff.wait().exclusiveJoin(names_.viewAfter(viewSeen));
+    if (!left.empty() && session_.view().version == viewSeen) {
+      co_await backoff.wait().exclusiveJoin(session_.viewAfter(viewSeen));
     }
   }
   co_return kj::mv(result);
@@ -564,7 +564,7 @@ Task<StorageClient::SyncOne> StorageClient::syncCall(NodeId node,
     i = 0;
     for (auto& [chain, epoch] : chains) one.servedFrom[chain] = from[i++];
   }
-  if (one.err == Errno::NOT_LIVE) co_await names_.renewal();
+  if (one.err == Errno::NOT_LIVE) co_await session_.renewal();
   co_return kj::mv(one);
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // Blocks on the storage daemons: read from any serving member, written at the head, synced at each.
 //
-// Thread: the loop's. Owner: the Vfs; NameClient outlives it.
+// Thread: the loop's. Owner: the Vfs; Session outlives it.
 // Invariants:
 //   1. A write has one request id through all its tries, and block ids of requests in flight stay
 //      within kBlockWindow (C6).
@@ -11,9 +11,9 @@
 
 #include "common/async/gathered.h"
 #include "common/base/checksum.h"
-#include "fuse-client/remote/name_client.h"
 #include "fuse-client/remote/read_latency.h"
 #include "fuse-client/remote/request_window.h"
+#include "fuse-client/remote/session.h"
 #include "fuse-client/remote/store_doors.h"
 
 #include <rpc-schema/storage.capnp.h>
@@ -46,7 +46,7 @@ bool covered(const WriteStamp& write, const SyncStamps& sync);
 
 class StorageClient final : private kj::TaskSet::ErrorHandler {
  public:
-  StorageClient(Env& env, NameClient& names);
+  StorageClient(Env& env, Session& session);
   ~StorageClient() noexcept(false);
   KJ_DISALLOW_COPY(StorageClient);
 
@@ -154,7 +154,7 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
   void taskFailed(kj::Exception&& exception) override;
 
   Env& env_;
-  NameClient& names_;
+  Session& session_;
   StoreDoors doors_;
   std::map<NodeId, Syncing> syncing_;
   uint64_t numberingEra_ = 0;

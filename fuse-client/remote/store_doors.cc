@@ -40,7 +40,7 @@ struct StoreDoors::Entry {
   }
 };
 
-StoreDoors::StoreDoors(Env& env, NameClient& names) : env_(env), names_(names), tasks_(*this) {
+StoreDoors::StoreDoors(Env& env, Session& session) : env_(env), session_(session), tasks_(*this) {
   tasks_.add(followView());
 }
 StoreDoors::~StoreDoors() noexcept(false) {}
@@ -48,13 +48,13 @@ StoreDoors::~StoreDoors() noexcept(false) {}
 Task<void> StoreDoors::followView() {
   // Who waits for a daemon that has come back at another address asks for it only once.
   for (;;) {
-    co_await names_.viewAfter(names_.view().version);
+    co_await session_.viewAfter(session_.view().version);
     for (auto& known : entries_) (void)entry(known.first);
   }
 }
 
 StoreDoors::Entry& StoreDoors::entry(NodeId node) {
-  auto info = names_.view().node(node);
+  auto info = session_.view().node(node);
   const std::vector<std::string> nowhere;
   auto& addresses = info == nullptr ? nowhere : info->addresses;
   auto& found = entries_[node];
@@ -138,7 +138,7 @@ Task<void> StoreDoors::keepDetour(NodeId node) {
     to.seeking = false;
   });
   for (uint64_t round = 0;; ++round) {
-    auto info = names_.view().node(node);
+    auto info = session_.view().node(node);
     if (info == nullptr || !info->online)
       co_return;  // nobody can reach it; who asks again begins anew
     auto number = to.control.connectionNumber();
@@ -165,7 +165,7 @@ Task<void> StoreDoors::findDetour(NodeId node, uint64_t round) {
     return list[(round * kAskedAtOnce + i) % list.size()];
   };
   std::vector<NodeId> connected, others;
-  for (auto& [id, info] : names_.view().nodes) {
+  for (auto& [id, info] : session_.view().nodes) {
     if (!info.online || id == node) continue;
     (entry(id).control.isConnected() ? connected : others).push_back(id);
   }
@@ -202,7 +202,7 @@ Task<void> StoreDoors::watchSilence(NodeId node, bool bulk) {
     co_await kj::mv(pause);
     // What was sent another way than the ping goes may hang there.
     if (to.way != way) {
-      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "another way leads there now", node));
+      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "its address has changed", node));
     }
     auto number = entry(node).peer(bulk).connectionNumber();
     auto ping =
@@ -211,7 +211,7 @@ Task<void> StoreDoors::watchSilence(NodeId node, bool bulk) {
     KJ_IF_MAYBE(e, failure) {
       auto& silent = entry(node).peer(bulk);
       if (silent.connectionNumber() == number) silent.disconnect();
-      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "a storage daemon is silent", node, *e));
+      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "a storage daemon is unreachable", node, *e));
     }
   }
 }

@@ -4,12 +4,12 @@
 // A client may be cut off from one daemon that all others reach. The name server sees it well, so its chains stay as they are, and
 // every write that begins there would wait for ever. So another daemon is asked for that one's door, and passes the calls on.
 //
-// Thread: the loop's. Owner: StorageClient; NameClient outlives it. One entry for each daemon ever asked.
+// Thread: the loop's. Owner: StorageClient; Session outlives it. One entry for each daemon ever asked.
 
 #include "common/async/task.h"
 #include "common/async/waiting.h"
 #include "common/net/peer.h"
-#include "fuse-client/remote/name_client.h"
+#include "fuse-client/remote/session.h"
 
 #include <rpc-schema/storage.capnp.h>
 
@@ -19,7 +19,7 @@ namespace dfs {
 
 class StoreDoors final : private kj::TaskSet::ErrorHandler {
  public:
-  StoreDoors(Env& env, NameClient& names);
+  StoreDoors(Env& env, Session& session);
   ~StoreDoors() noexcept(false);
   KJ_DISALLOW_COPY(StoreDoors);
 
@@ -44,7 +44,7 @@ class StoreDoors final : private kj::TaskSet::ErrorHandler {
   void taskFailed(kj::Exception&& exception) override;
 
   Env& env_;
-  NameClient& names_;
+  Session& session_;
   std::map<NodeId, kj::Own<Entry>> entries_;
   kj::TaskSet tasks_;
 };

@@ -108,7 +108,7 @@ enum class SpaceChange { ALLOCATE, PUNCH, ZERO };  // fallocate(2)
 
 class KernelCaches {
   // What the kernel remembers of inodes, as seen from vfs. Implemented by fuse/invalidator on a
-  // thread of its own (never from within a request, platform-facts), by a model in tests. Nothing
+  // thread of its own (never from within a request: docs/design/pitfalls.md), by a model in tests. Nothing
   // here may be waited for by a request that the drop itself waits for: see V3.
  public:
   virtual kj::Promise<void> dropAttributes(InodeId ino) = 0;
@@ -175,7 +175,7 @@ struct VfsOptions {
   schema::Names names = schema::Names::AS_THE_CLUSTER;  // when what changes of them is on the disk
   uint64_t memoryBytes =
       kMountMemory;  // half for names and attributes, a quarter for files; a quarter for unsynced writes
-  std::atomic<uint64_t>* sessionAt = nullptr;  // as of NameClientOptions
+  std::atomic<uint64_t>* sessionAt = nullptr;  // as of SessionOptions
   bool recoversWork = false;
   // What an ended session had not committed is repeated by the next (S8). Not for clients that sync before they report success.
   std::string snapName = kSnapName;            // under which history is shown; empty: it is not
@@ -319,7 +319,7 @@ class Vfs {
   // with forget().
   virtual void releasedir(DirHandle handle) = 0;
 
-  virtual Past& past() { KJ_UNIMPLEMENTED("this file system has no past"); }
+  virtual Past& past() { KJ_UNIMPLEMENTED("this file system has no history"); }
   // What newVfs() makes has one, and shows it as DIR/.snap/TIME to all calls above (past.h).
 
   // --- the mount

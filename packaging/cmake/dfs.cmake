@@ -70,16 +70,17 @@ function(dfs_compile_alone source)
   set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS "${ARGN}" SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
-# dfs_library(NAME FOLDER DEPENDENCY...): all sources of a folder but main.cc and tests; and, with tests, the program
-# NAME_test out of its *_test.cc.
-function(dfs_library name folder)
-  file(GLOB c_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*.c)
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*.cc ${c_sources})
-  file(GLOB tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.cc)
-  list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/main.cc)
-  if(tests)
-    list(REMOVE_ITEM sources ${tests})
-  endif()
+# dfs_library(NAME FOLDERS DEPENDENCY...): all sources of a list of folders but main.cc and tests; and, with tests, the program
+# NAME_test out of their *_test.cc.
+function(dfs_library name folders)
+  list(TRANSFORM folders PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+  list(TRANSFORM folders APPEND /*.c OUTPUT_VARIABLE c_patterns)
+  list(TRANSFORM folders APPEND /*.cc OUTPUT_VARIABLE patterns)
+  file(GLOB c_sources CONFIGURE_DEPENDS ${c_patterns})
+  file(GLOB sources CONFIGURE_DEPENDS ${patterns} ${c_patterns})
+  set(tests ${sources})
+  list(FILTER tests INCLUDE REGEX "_test\\.cc$")
+  list(FILTER sources EXCLUDE REGEX "(/main|_test)\\.cc$")
   if(sources)
     add_library(${name} STATIC ${sources})
     set(scope PUBLIC)

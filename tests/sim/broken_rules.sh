@@ -13,12 +13,12 @@ export CCACHE_BASEDIR=$copy CCACHE_NOHASHDIR=1
 rules() {
   cat <<'R'
 M1-told-before-it-changes	nameserver/session/watches.cc	change->forgotten_ = kj::joinPromises(drops.finish());|tasks_.add(kj::joinPromises(drops.finish()));
-M2-three-seconds	fuse-client/remote/memory.h	return clock_.bootMs() < untilMs_;|return untilMs_ != 0;
-M4-late-answers	fuse-client/remote/memory.cc	return keep.getCount() >= heard_ && |return 
-Y1-synced-before-it-is-seen	fuse-client/vfs/file_sync.cc	auto err = co_await syncStamps(kj::addRef(*file));|auto err = Errno::OK;
+M2-three-seconds	fuse-client/meta/metadata_cache.h	return clock_.bootMs() < untilMs_;|return untilMs_ != 0;
+M4-late-answers	fuse-client/meta/metadata_cache.cc	return keep.getCount() >= heard_ && |return 
+Y1-synced-before-it-is-seen	fuse-client/file/flusher.cc	auto err = co_await syncStamps(kj::addRef(*file));|auto err = Errno::OK;
 C4-the-right-to-serve	storaged/chain/view_keeper.cc	return env_.clock.bootMs() < rightUntilMs_;|return true;
 C9-behind-an-update	storaged/service/block_access.cc	  auto turn = co_await parts->turns.shared(block);|
-R1-ends	fuse-client/vfs/block_map.cc	if (to > plan.old.end) plan.clearFrom = plan.old.end;|
+R1-ends	fuse-client/file/block_map.cc	if (to > plan.old.end) plan.clearFrom = plan.old.end;|
 B2-intent-first	storaged/block/disk_update.cc	err = co_await log_.sync();|err = Errno::OK;
 Y6-whole-before-it-serves	nameserver/cluster/healing.cc	{node, MemberState::WAITING, 0}|{node, lacks(chain) ? MemberState::WAITING : MemberState::SERVING, 0}
 H2-forgotten-last	nameserver/cluster/healing.cc	if (without(sound, node).size() < chain.replicas) continue;|

@@ -3,7 +3,7 @@
 #include "tests/sim/history.h"
 
 #include "common/base/limits.h"
-#include "fuse-client/remote/kernel_names.h"
+#include "fuse-client/kernel/kernel_names.h"
 
 namespace dfs {
 namespace {

@@ -6,7 +6,7 @@
 #include "common/async/waiting.h"
 #include "common/cluster/view.h"
 #include "common/net/wire.h"
-#include "fuse-client/vfs/block_map.h"
+#include "fuse-client/file/block_map.h"
 #include "tests/sim/world/world.h"
 #include "tests/support/client/fake_locks.h"
 

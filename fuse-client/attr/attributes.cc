@@ -1,0 +1,171 @@
+#include "fuse-client/attr/attributes.h"
+
+#include "common/posix/inode_rules.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint32_t kStaleTries = 3;
+
+}  // namespace
+
+Attributes::Attributes(Session& session, KernelCache& kernel, MetadataCache& cache,
+                       MetadataClient& metadata, Accesses& accesses, FileTable& files,
+                       FileLeases& leases, KernelSync& kernelSync, bool readOnly)
+    : session_(session),
+      kernel_(kernel),
+      cache_(cache),
+      metadata_(metadata),
+      accesses_(accesses),
+      files_(files),
+      leases_(leases),
+      kernelSync_(kernelSync),
+      readOnly_(readOnly) {}
+
+Task<Outcome<Attr>> Attributes::stat(InodeId ino, int32_t tid) {
+  co_await accesses_.known(ino);
+  auto attr = co_await get(ino, AttrPurpose::STAT, tid);
+  co_return kj::mv(attr);
+}
+
+Task<Outcome<Attr>> Attributes::get(InodeId ino, AttrPurpose purpose, int32_t tid) {
+  auto found = files_.find(ino);
+  kj::Own<File> file;
+  KJ_DEFER(if (file.get() != nullptr) file->kernelSize().getattrEnds());
+  if (found != nullptr) {
+    file = kj::addRef(*found);
+    file->kernelSize().getattrBegins();
+    co_await file->pages().done(Which::WRITES);  // V1
+  }
+  kj::Own<LeaseUse> standstill;
+  for (uint32_t tries = 0;; ++tries) {
+    if (tries == kStaleTries && file.get() != nullptr && !readOnly_) {
+      // Others change it faster than it can be told: under the lease it stands still.
+      auto use = co_await leases_.exclusive(kj::addRef(*file));
+      if (use.ok()) {
+        standstill = kj::mv(*use);
+        standstill->tells();
+      }
+    }
+    while (files_.hasStalePages()) co_await files_.nextStaleDrop();  // S3
+    if (purpose == AttrPurpose::READ && file.get() != nullptr && file->cachedAttr() != nullptr &&
+        session_.leaseValid()) {
+      // Before each read(2) the kernel wants to know where the file ends.
+      auto told =
+          co_await kernelSync_.deliver(KJ_ASSERT_NONNULL(file->cachedAttr()),
+                                       file->pages().version(), files_.leaseDrops(), purpose, tid);
+      if (told.ok() && session_.leaseValid()) {
+        accesses_.seen(*told);
+        co_return kj::mv(told);
+      }
+    }
+    auto asked = files_.leaseDrops();
+    Attr attr;
+    DataVersion version;
+    bool known = false;
+    if (tries == 0) {
+      KJ_IF_MAYBE(kept, cache_.attributes(ino)) {
+        attr = metadata_.attrOf(*kept);
+        version = fromWire(kept->getDataVersion());
+        known = true;
+      }
+    }
+    if (!known) {
+      auto answer = co_await metadata_.getattr(ino);
+      if (!answer.ok()) co_return answer.err();
+      if (files_.hasStalePages()) continue;
+      attr = answer->first;
+      version = answer->second;
+    }
+    auto told = co_await kernelSync_.deliver(attr, version, asked, purpose, tid);
+    if (told.ok()) noteAttributes(*told);
+    if (told.ok() || told.err() != Errno::STALE) co_return kj::mv(told);
+  }
+}
+
+Task<Outcome<Attr>> Attributes::afterCommand(Applied applied, InodeId ino, uint64_t asked) {
+  auto found = files_.find(ino);
+  if (found != nullptr && found->kernelKnowsSize()) {
+    // So this answer waits for no write.
+    auto& file = *found;
+    KJ_IF_MAYBE(response, applied.response) {
+      if (response->hasAttr()) {
+        auto attr = metadata_.attrOf(response->getAttr());
+        file.contents().putInto(attr);
+        attr.size = file.pages().endBefore(file.map().size(), UINT64_MAX);
+        file.pages().toldTime(attr.mtime);
+        noteAttributes(attr);
+        co_return kj::mv(attr);
+      }
+    }
+  }
+  bool moved = false;
+  if (found != nullptr) {
+    auto file = kj::addRef(*found);
+    auto sequence = file->leaseSequence();
+    co_await file->pages().done(Which::WRITES);  // V1
+    moved = file->leaseSequence() != sequence;
+  }
+  KJ_IF_MAYBE(response, applied.response) {
+    // None: another session has the file.
+    if (response->hasAttr() && !files_.hasStalePages() && !moved) {
+      auto version = fromWire(response->getAttr().getDataVersion());
+      auto told =
+          co_await kernelSync_.deliver(metadata_.attrOf(response->getAttr()), version, asked);
+      if (told.ok()) noteAttributes(*told);
+      if (told.err() != Errno::STALE) co_return kj::mv(told);
+    }
+  }
+  auto answer = co_await get(ino);
+  co_return kj::mv(answer);
+}
+
+kj::Maybe<Attr> Attributes::cached(InodeId ino) {
+  auto known = cache_.attributes(ino);
+  if (known == nullptr) return nullptr;
+  auto& kept = KJ_ASSERT_NONNULL(known);
+  auto attr = metadata_.attrOf(kept);
+  KJ_IF_MAYBE(file, files_.find(ino)) {
+    auto& pages = file->pages();
+    bool rests =
+        pages.idle() && pages.rest() && !file->kernelSize().telling() && !file->recovering();
+    bool same = file->held()
+                    ? file->kernelKnowsSize()
+                    : !file->isOpen() && pages.version() == fromWire(kept.getDataVersion());
+    if (!rests || !same) return nullptr;
+    if (file->held()) {
+      attr.size = file->map().size();
+      file->contents().putInto(attr);
+    }
+  }
+  return kj::mv(attr);
+}
+
+uint64_t Attributes::timeoutMs(Attr& attr) {
+  // What this mount has read moves the time of access soon.
+  if (accesses_.pending(attr.ino)) return 0;
+  if (attr.kind != schema::Kind::DIRECTORY) {
+    bool own = false,
+         asks = (attr.mode & (kSetUid | kSetGid)) != 0;  // a write takes them away here
+    asks |= attr.kind == schema::Kind::SYMLINK && accesses_.due(attr.ino);
+    KJ_IF_MAYBE(file, files_.find(attr.ino)) {
+      own = file->held() && !file->lease().recalled();
+      asks |= file->isOpen() && accesses_.due(attr.ino);
+    }
+    if (asks || (!own && !cache_.isAttributes(attr.ino, attr.ctime))) return 0;
+    return kernel_.fileTimeouts().give(attr.ino, attr.mode, attr.uid, attr.gid,
+                                       cache_.rightEndsMs());
+  }
+  KJ_IF_MAYBE(told, cache_.tellKernel(attr.ino)) {
+    attr = metadata_.attrOf(told->attributes);
+    return told->timeoutMs;
+  }
+  return 0;
+}
+
+void Attributes::noteAttributes(const Attr& told) {
+  accesses_.seen(told);
+  KJ_IF_MAYBE(file, files_.find(told.ino)) file->cacheAttr(told);
+}
+
+}  // namespace dfs

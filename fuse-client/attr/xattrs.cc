@@ -1,0 +1,137 @@
+#include "fuse-client/attr/xattrs.h"
+
+#include "common/async/detached.h"
+#include "common/posix/xattr.h"
+#include "fuse-client/vfs/wire_forms.h"
+
+namespace dfs {
+
+Xattrs::Xattrs(Session& session, KernelCache& kernel, MetadataCache& cache, Mutations& mutations,
+               MetadataClient& metadata, FileTable& files, kj::TaskSet& tasks)
+    : session_(session),
+      kernel_(kernel),
+      cache_(cache),
+      mutations_(mutations),
+      metadata_(metadata),
+      files_(files),
+      tasks_(tasks) {}
+
+kj::Promise<Errno> Xattrs::set(InodeId ino, std::string name, kj::Array<kj::byte> value,
+                               Vfs::Replace replace, Caller caller) {
+  auto space = xattrSpace(name);
+  if (!space.ok()) return space.err();
+  if (value.size() > kXattrValueBytesMax) return Errno::INVAL;
+  auto fill = [ino, name = kj::mv(name), value = kj::mv(value), replace,
+               caller = kj::mv(caller)](schema::Command::Builder command) {
+    toWire(caller, command.initCredentials());
+    auto to = command.getDo().initSetxattr();
+    to.setIno(ino.value);
+    to.setName(dataOf(name));
+    to.setValue(value.asPtr());
+    to.setCreate(replace == Vfs::Replace::CREATE);
+    to.setReplace(replace == Vfs::Replace::REPLACE);
+  };
+  return detached<Errno>(tasks_, change(ino, kj::mv(fill)));
+}
+
+kj::Promise<Errno> Xattrs::remove(InodeId ino, std::string name, Caller caller) {
+  auto space = xattrSpace(name);
+  if (!space.ok()) return space.err();
+  auto fill = [ino, name = kj::mv(name),
+               caller = kj::mv(caller)](schema::Command::Builder command) {
+    toWire(caller, command.initCredentials());
+    auto to = command.getDo().initSetxattr();
+    to.setIno(ino.value);
+    to.setName(dataOf(name));
+    to.setRemove(true);
+  };
+  return detached<Errno>(tasks_, change(ino, kj::mv(fill)));
+}
+
+Task<Errno> Xattrs::change(InodeId ino, Mutations::Fill fill) {
+  auto file = kernel_.inodes().kind(ino) == schema::Kind::FILE
+                  ? kj::Maybe<kj::Own<File>>(files_.get(ino))
+                  : kj::Maybe<kj::Own<File>>();
+  uint64_t mark = 0;
+  KJ_IF_MAYBE(f, file) mark = (*f)->xattrs().beginChange();
+  auto applied = co_await mutations_.apply(kj::mv(fill));
+  // Of this change it only notes that it has to ask: an earlier answer that a program takes now would count again.
+  co_await kernel_.invalidateFile(ino);
+  KJ_IF_MAYBE(f, file) {
+    auto& state = **f;
+    state.xattrs().endChange();
+    if (applied.err != Errno::OK) co_return applied.err;
+    bool some = true;
+    KJ_IF_MAYBE(response, applied.response) {
+      auto attr = response->getAttr();
+      bool told = attr.getIno() == ino.value && state.held();
+      if (told) state.setMode(attr.getMode());
+      some = !told || attr.getXattrs();
+    }
+    state.xattrs().changed(some, mark);
+  }
+  co_return applied.err;
+}
+
+kj::Promise<Outcome<kj::Array<kj::byte>>> Xattrs::get(InodeId ino, std::string name) {
+  using Result = Outcome<kj::Array<kj::byte>>;
+  auto space = xattrSpace(name);
+  if (!space.ok()) return Result(space.err());
+  KJ_IF_MAYBE(file, files_.find(ino)) {
+    bool lacks = name == kCapabilityName ? file->lacksCapability() : file->lacksXattrs();
+    if (lacks && session_.leaseValid()) return Result(Errno::NO_DATA);
+  }
+  KJ_IF_MAYBE(attr, cache_.attributes(ino)) {
+    if (!attr->getXattrs()) return Result(Errno::NO_DATA);
+  }
+  return fetch(ino, kj::mv(name));
+}
+
+Task<Outcome<kj::Array<kj::byte>>> Xattrs::fetch(InodeId ino, std::string name) {
+  auto answer = co_await metadata_.ask<schema::Session::GetxattrResults>(
+      [ino, name](schema::Session::Client& session) {
+        auto request = session.getxattrRequest();
+        request.setIno(ino.value);
+        request.setName(dataOf(name));
+        return request;
+      });
+  if (answer.getErr() != Errno::OK) co_return answer.getErr();
+  auto value = answer.getValue();
+  co_return kj::heapArray<kj::byte>(value.begin(), value.size());
+}
+
+kj::Promise<Outcome<std::vector<std::string>>> Xattrs::list(InodeId ino, const Caller& caller) {
+  using Result = Outcome<std::vector<std::string>>;
+  KJ_IF_MAYBE(file, files_.find(ino)) {
+    if (file->lacksXattrs() && session_.leaseValid()) return Result(std::vector<std::string>());
+  }
+  return fetchList(ino, caller.uid == 0);
+}
+
+Task<Outcome<std::vector<std::string>>> Xattrs::fetchList(InodeId ino, bool trusted) {
+  auto answer = co_await metadata_.ask<schema::Session::ListxattrResults>(
+      [ino](schema::Session::Client& session) {
+        auto request = session.listxattrRequest();
+        request.setIno(ino.value);
+        return request;
+      });
+  if (answer.getErr() != Errno::OK) co_return answer.getErr();
+  std::vector<std::string> names;
+  for (auto bytes : answer.getNames()) {
+    auto name = textOf(bytes);
+    auto space = xattrSpace(name);
+    bool shown = space.ok() && (trusted || *space != XattrSpace::TRUSTED);
+    if (shown) names.push_back(kj::mv(name));
+  }
+  co_return kj::mv(names);
+}
+
+Task<Outcome<Acl>> Xattrs::accessAclOf(Attr attr) {
+  if (!attr.xattrs) co_return Acl();
+  auto value = co_await fetch(attr.ino, std::string(kAccessAclName));
+  if (value.err() == Errno::NO_DATA) co_return Acl();
+  if (!value.ok()) co_return value.err();
+  co_return Acl::parse(*value);
+}
+
+}  // namespace dfs

@@ -1,0 +1,45 @@
+#pragma once
+// Extended attributes, ACLs among them. Values are not cached; that an inode has none is known from the cache or under the lease (V8).
+//
+// Thread: the loop's. Owner: Client.
+
+#include "common/posix/acl.h"
+#include "fuse-client/file/file_table.h"
+#include "fuse-client/kernel/kernel_cache.h"
+#include "fuse-client/meta/metadata_cache.h"
+#include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/meta/mutations.h"
+#include "fuse-client/remote/session.h"
+
+namespace dfs {
+
+class Xattrs {
+ public:
+  Xattrs(Session& session, KernelCache& kernel, MetadataCache& cache, Mutations& mutations,
+         MetadataClient& metadata, FileTable& files, kj::TaskSet& tasks);
+  KJ_DISALLOW_COPY(Xattrs);
+
+  // As the Vfs's. Changes run to their end even if the promise is dropped.
+  kj::Promise<Errno> set(InodeId ino, std::string name, kj::Array<kj::byte> value,
+                         Vfs::Replace replace, Caller caller);
+  kj::Promise<Errno> remove(InodeId ino, std::string name, Caller caller);
+  kj::Promise<Outcome<kj::Array<kj::byte>>> get(InodeId ino, std::string name);
+  kj::Promise<Outcome<std::vector<std::string>>> list(InodeId ino, const Caller& caller);
+
+  Task<Outcome<kj::Array<kj::byte>>> fetch(InodeId ino, std::string name);  // always an RPC
+  Task<Outcome<Acl>> accessAclOf(Attr attr);                                // empty: it has none
+
+ private:
+  Task<Errno> change(InodeId ino, Mutations::Fill fill);
+  Task<Outcome<std::vector<std::string>>> fetchList(InodeId ino, bool trusted);
+
+  Session& session_;
+  KernelCache& kernel_;
+  MetadataCache& cache_;
+  Mutations& mutations_;
+  MetadataClient& metadata_;
+  FileTable& files_;
+  kj::TaskSet& tasks_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,490 @@
+#include "fuse-client/client/client.h"
+
+#include "common/async/detached.h"
+#include "fuse-client/client/statistics.h"
+
+#include <fcntl.h>
+
+#include <sstream>
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kBytesPerName = 1300;  // in the cache, with what belongs to it
+constexpr uint64_t kAccessesLastMs = 1'000;
+
+std::vector<std::string> pathParts(const std::string& path) {
+  std::vector<std::string> parts;
+  std::istringstream stream(path);
+  std::string part;
+  while (std::getline(stream, part, '/')) {
+    if (!part.empty() && part != ".") parts.push_back(part);
+  }
+  return parts;
+}
+
+std::string pathOf(const std::vector<std::string>& parts, size_t count) {
+  std::string path;
+  for (size_t i = 0; i < count; ++i) path += "/" + parts[i];
+  return path;
+}
+
+// The handle of something in history is its inode's number, which other handles never reach.
+bool isPast(InodeId ino) {
+  return PastTree::has(ino);
+}
+
+bool isPast(FileHandle handle) {
+  return PastTree::has(InodeId(handle));
+}
+
+kj::Promise<Outcome<Attr>> numbered(InodeId ino, kj::Promise<Outcome<Attr>> asked) {
+  return asked.then([ino](Outcome<Attr>&& attr) {
+    if (attr.ok()) attr->ino = ino;
+    return kj::mv(attr);
+  });
+}
+
+}  // namespace
+
+kj::Own<Vfs> newVfs(Env& env, VfsOptions options) {
+  return kj::heap<Client>(env, kj::mv(options));
+}
+
+// --- wiring ---
+
+Client::Client(Env& env, VfsOptions options)
+    : env_(env),
+      options_(kj::mv(options)),
+      soft_(env.clock, options_.softTimeoutMs),
+      journalBudget_(options_.memoryBytes / 4),
+      session_(env,
+               {options_.nameservers, options_.host, options_.what, options_.names,
+                options_.sessionAt, options_.groupMemory, options_.isCommand},
+               tasks_),
+      storage_(env, session_),
+      kernel_(env.clock),
+      cache_(env.clock, kernel_,
+             [&files = files_](InodeId ino) {
+               if (auto file = files.find(ino)) file->invalidateAttr();
+             }),
+      oplog_(session_, cache_, tasks_),
+      directoryLeases_(
+          session_, kernel_, cache_, oplog_,
+          [&files = files_](InodeId ino) { return files.holds(ino); }, tasks_),
+      writeBehind_(session_, cache_, oplog_, directoryLeases_, tasks_),
+      mutations_(
+          session_, kernel_, cache_, oplog_, directoryLeases_, writeBehind_,
+          [&leases = leases_](InodeId ino, uint64_t sequence) { leases.recall(ino, sequence); },
+          tasks_),
+      metadata_(session_, kernel_, cache_, oplog_),
+      ranges_(session_, mutations_, tasks_),
+      accesses_(session_.clock(), options_.readOnly ? AccessTimes::NEVER : options_.accessTimes,
+                options_.accessTimesOfDirectories,
+                [&mutations = mutations_](std::vector<Accesses::Access> all) {
+                  return sendAccesses(mutations, kj::mv(all));
+                }),
+      files_(session_.clock(), kernel_.inodes(), tasks_),
+      locks_(env, session_, oplog_, tasks_),
+      sqlite_(locks_, kernel_.inodes()),
+      flusher_(env_, session_, storage_, kernel_, oplog_, mutations_, metadata_, ranges_, accesses_,
+               files_, tasks_),
+      leases_(env_, session_, storage_, kernel_, cache_, oplog_, directoryLeases_, mutations_,
+              metadata_, files_, flusher_, tasks_),
+      reader_(env_, session_, storage_, cache_, metadata_, tasks_),
+      seeker_(session_, storage_, metadata_, flusher_),
+      kernelSync_(env_, files_, reader_, tasks_),
+      attributes_(session_, kernel_, cache_, metadata_, accesses_, files_, leases_, kernelSync_,
+                  options_.readOnly),
+      setter_(env_, kernel_, mutations_, accesses_, files_, locks_, flusher_, leases_, attributes_,
+              tasks_),
+      xattrs_(session_, kernel_, cache_, mutations_, metadata_, files_, tasks_),
+      privileges_(kernel_, mutations_, xattrs_),
+      journals_(env_, files_, flusher_, tasks_, journalBudget_, options_.recoversWork),
+      blocks_(env_, session_, storage_, kernel_, oplog_, metadata_, ranges_, files_),
+      writer_(env_, session_, kernel_, files_, flusher_, leases_, privileges_, journals_, blocks_,
+              tasks_),
+      allocator_(session_, storage_, mutations_, metadata_, files_, flusher_, leases_, attributes_,
+                 setter_, privileges_, journals_, blocks_, tasks_),
+      copier_(env_, session_, mutations_, metadata_, files_, flusher_, leases_, reader_,
+              privileges_, writer_, tasks_),
+      refs_(env_, session_, kernel_, directoryLeases_, ranges_, accesses_, files_, tasks_),
+      openFiles_(env_, session_, kernel_, accesses_, files_, locks_, sqlite_, flusher_, reader_,
+                 seeker_, attributes_, setter_, writer_, allocator_, copier_, refs_, tasks_,
+                 options_.directAppends),
+      lookups_(kernel_, cache_, directoryLeases_, metadata_, accesses_, files_, kernelSync_,
+               attributes_, refs_, tasks_),
+      creator_(session_, kernel_, mutations_, metadata_, files_, sqlite_, leases_, setter_, xattrs_,
+               refs_, openFiles_, lookups_),
+      namespace_(session_, kernel_, cache_, oplog_, mutations_, metadata_, files_, sqlite_,
+                 flusher_, leases_, kernelSync_, attributes_, refs_),
+      directories_(kernel_, cache_, directoryLeases_, metadata_, accesses_, files_, kernelSync_,
+                   attributes_, refs_),
+      copies_(session_, storage_, metadata_, setter_, xattrs_, refs_, openFiles_, lookups_,
+              creator_, namespace_),
+      recovery_(env_, session_, kernel_, metadata_, files_, locks_, sqlite_, flusher_, leases_,
+                privileges_, journals_, blocks_, allocator_, copies_, tasks_),
+      pastTree_(metadata_),
+      snaps_(attributes_, setter_, refs_, lookups_, namespace_, directories_, pastTree_,
+             options_.snapName),
+      history_(metadata_, reader_, refs_, openFiles_, pastTree_, snaps_, soft_),
+      housekeeper_(env_, oplog_, files_, locks_, flusher_, leases_, refs_, tasks_,
+                   options_.memoryBytes / 4),
+      events_(session_, kernel_, cache_, oplog_, directoryLeases_, writeBehind_, mutations_, locks_,
+              leases_, writer_, refs_, recovery_),
+      tasks_(*this) {
+  cache_.limit(options_.memoryBytes / 2 / kBytesPerName);
+}
+
+Client::~Client() noexcept(false) {
+  files_.beginClosing();
+}
+
+void Client::taskFailed(kj::Exception&& exception) {
+  KJ_LOG(ERROR, "background work of the client failed", exception);
+}
+
+void Client::setKernel(KernelCaches& kernel) {
+  kernel_.connect(kernel);
+  files_.connect(kernel);
+}
+
+void Client::setCallers(Callers& callers) {
+  kernel_.connect(callers);
+}
+
+// --- the mount ---
+
+kj::Promise<void> Client::attach() {
+  return start();
+}
+
+Task<void> Client::start() {
+  session_.start(events_);
+  co_await session_.ready();
+  co_await findRoot();
+  auto attr = co_await getattr(root(), 0);
+  KJ_REQUIRE(attr.ok(), "the root of the file system does not answer", nameOf(attr.err()));
+  tasks_.add(housekeeper_.run());
+}
+
+Task<void> Client::findRoot() {
+  // Each step's lookup is given back but the last one, which keeps the root in use (G4).
+  auto parts = pathParts(options_.subdir);
+  for (size_t i = 0; i < parts.size(); ++i) {
+    auto found = co_await lookup(root(), parts[i], false);
+    if (root() != kRootInode) forget(root(), 1);
+    auto upTo = pathOf(parts, i + 1);
+    KJ_REQUIRE(found.err() != Errno::NO_ENT, "there is no such directory in the cluster",
+               upTo.c_str());
+    KJ_REQUIRE(found.ok(), "the directory of the cluster cannot be looked up", upTo.c_str(),
+               nameOf(found.err()));
+    refs_.setRoot(found->ino);
+    KJ_REQUIRE(found->kind != schema::Kind::SYMLINK,
+               "this is a symbolic link in the cluster; name the directory that it leads to",
+               upTo.c_str());
+    KJ_REQUIRE(found->kind == schema::Kind::DIRECTORY, "this is no directory in the cluster",
+               upTo.c_str());
+  }
+}
+
+kj::Promise<void> Client::syncAll() {
+  return detached<Errno>(tasks_, flusher_.syncFiles(false)).then([](Errno err) {
+    KJ_REQUIRE(err == Errno::OK, "some files could not be saved", nameOf(err));
+  });
+}
+
+kj::Promise<void> Client::detach() {
+  return stop();
+}
+
+Task<void> Client::stop() {
+  // Access times are given up if the name server is unreachable: nobody was promised them.
+  auto late = env_.clock.timer().afterDelay(kAccessesLastMs * kj::MILLISECONDS);
+  co_await accesses_.allKnown().exclusiveJoin(kj::mv(late));
+  auto failure = co_await attempt(syncAll());
+  co_await oplog_.caughtUp();
+  cache_.invalidateAll();
+  co_await kernel_.invalidated();
+  co_await session_.end();
+  KJ_IF_MAYBE(e, failure) kj::throwFatalException(kj::mv(*e));
+}
+
+std::string Client::describe() {
+  return statisticsJson(session_, storage_, cache_, oplog_, writeBehind_, files_);
+}
+
+kj::Promise<Outcome<FsStat>> Client::statfs() {
+  return soft_(metadata_.statfs());
+}
+
+// --- lookups and the kernel's caches ---
+
+kj::Promise<Outcome<Attr>> Client::lookup(InodeId parent, std::string name, bool saved) {
+  if (name != ".") parent = snaps_.resolve(parent);
+  if (isPast(parent)) return soft_(pastTree_.lookup(parent, kj::mv(name)));
+  if (snaps_.isName(name)) return soft_(snaps_.lookup(parent, saved));
+  if (snaps_.isStored(parent)) return soft_(snaps_.lookupIn(parent, kj::mv(name), saved));
+  return soft_(lookups_.lookup(parent, kj::mv(name), saved));
+}
+
+void Client::forget(InodeId ino, uint64_t lookups) {
+  if (!isPast(ino)) return refs_.forget(ino, lookups);
+  bool wasAlias = snaps_.resolve(ino) != ino;
+  pastTree_.forget(ino, lookups);
+  if (wasAlias && !pastTree_.isPlaceholder(ino)) snaps_.release(ino);
+}
+
+kj::Promise<Outcome<std::string>> Client::readlink(InodeId ino) {
+  return soft_(isPast(ino) ? pastTree_.readlink(ino) : lookups_.readlink(ino));
+}
+
+uint64_t Client::timeoutMs(Attr& attr) {
+  return isPast(attr.ino) ? 0 : attributes_.timeoutMs(attr);
+}
+
+void Client::timeoutGiven(InodeId ino) {
+  kernel_.timeouts(kernel_.inodes().kind(ino)).written(ino);
+}
+
+uint64_t Client::nameTimeoutMs(InodeId directory, const std::string& name, InodeId ino,
+                               bool mayEnd) {
+  if (isPast(directory) || isPast(ino) || snaps_.isName(name) ||
+      (!ino && snaps_.isStored(directory)))
+    return 0;
+  kernel_.inodes().named(ino, directory, name);
+  return cache_.nameTimeoutMs(directory, name, ino, mayEnd);
+}
+
+void Client::nameTimeoutGiven(int32_t tid) {
+  kernel_.names().written(tid);
+}
+
+// --- directories ---
+
+kj::Promise<Outcome<DirHandle>> Client::opendir(InodeId ino) {
+  return Outcome<DirHandle>(isPast(ino) ? ino.value : directories_.open());
+}
+
+kj::Promise<Outcome<std::vector<Listing>>> Client::readdir(InodeId ino, DirHandle handle,
+                                                           uint64_t cookie, uint32_t entriesMax,
+                                                           bool attrs) {
+  if (snaps_.affectsListing(ino)) return soft_(snaps_.readdir(ino, cookie, entriesMax, attrs));
+  if (isPast(ino)) return soft_(pastTree_.readdir(ino, cookie, entriesMax, attrs));
+  if (!directories_.isOpen(handle)) return Outcome<std::vector<Listing>>(Errno::INVAL);
+  return soft_(directories_.read(ino, cookie, entriesMax, attrs));
+}
+
+void Client::releasedir(DirHandle handle) {
+  directories_.close(handle);
+}
+
+// --- changes to the tree ---
+
+template <typename T>
+Task<T> Client::changeSnap(InodeId ino, Caller caller, kj::Function<kj::Promise<T>(InodeId)> change,
+                           StoredSnaps::Cause cause) {
+  if (history_.isPlaceholder(ino)) {
+    auto err = co_await soft_(snaps_.store(ino, caller, cause));
+    if (err != Errno::OK) co_return err;
+  }
+  if (isPast(snaps_.resolve(ino))) co_return Errno::RO_FS;
+  co_return co_await change(snaps_.resolve(ino));
+}
+
+kj::Promise<Outcome<Attr>> Client::mknod(InodeId parent, std::string name, schema::Kind kind,
+                                         uint32_t mode, uint64_t rdev, Caller caller) {
+  if (options_.readOnly) return Outcome<Attr>(Errno::RO_FS);
+  if (!isPast(parent))
+    return soft_(namespace_.mknod(parent, kj::mv(name), kind, mode, rdev, kj::mv(caller)));
+  return changeSnap<Outcome<Attr>>(parent, caller, [=, this](InodeId stored) {
+    return mknod(stored, name, kind, mode, rdev, caller);
+  });
+}
+
+kj::Promise<Outcome<Attr>> Client::mkdir(InodeId parent, std::string name, uint32_t mode,
+                                         Caller caller) {
+  return mknod(parent, kj::mv(name), schema::Kind::DIRECTORY, mode, 0, kj::mv(caller));
+}
+
+kj::Promise<Outcome<Attr>> Client::symlink(InodeId parent, std::string name, std::string target,
+                                           Caller caller) {
+  if (options_.readOnly) return Outcome<Attr>(Errno::RO_FS);
+  if (!isPast(parent))
+    return soft_(namespace_.symlink(parent, kj::mv(name), kj::mv(target), kj::mv(caller)));
+  return changeSnap<Outcome<Attr>>(
+      parent, caller, [=, this](InodeId stored) { return symlink(stored, name, target, caller); });
+}
+
+kj::Promise<Outcome<Attr>> Client::link(InodeId ino, InodeId parent, std::string name,
+                                        Caller caller) {
+  if (options_.readOnly || isPast(ino)) return Outcome<Attr>(Errno::RO_FS);
+  if (!isPast(parent)) return soft_(namespace_.link(ino, parent, kj::mv(name), kj::mv(caller)));
+  return changeSnap<Outcome<Attr>>(
+      parent, caller, [=, this](InodeId stored) { return link(ino, stored, name, caller); });
+}
+
+kj::Promise<Outcome<Vfs::Created>> Client::create(InodeId parent, std::string name, uint32_t mode,
+                                                  int flags, Caller caller) {
+  if (options_.readOnly) return Outcome<Created>(Errno::RO_FS);
+  if (!isPast(parent))
+    return soft_(creator_.create(parent, kj::mv(name), mode, flags, kj::mv(caller)));
+  return changeSnap<Outcome<Created>>(parent, caller, [=, this](InodeId stored) {
+    return create(stored, name, mode, flags, caller);
+  });
+}
+
+kj::Promise<Errno> Client::unlink(InodeId parent, std::string name, Caller caller) {
+  return remove(parent, kj::mv(name), false, kj::mv(caller));
+}
+
+kj::Promise<Errno> Client::rmdir(InodeId parent, std::string name, Caller caller) {
+  return remove(parent, kj::mv(name), true, kj::mv(caller));
+}
+
+kj::Promise<Errno> Client::remove(InodeId parent, std::string name, bool directory, Caller caller) {
+  parent = snaps_.resolve(parent);
+  if (options_.readOnly || isPast(parent)) return Errno::RO_FS;
+  return soft_(namespace_.remove(parent, kj::mv(name), directory, kj::mv(caller)));
+}
+
+kj::Promise<Errno> Client::rename(InodeId fromParent, std::string fromName, InodeId toParent,
+                                  std::string toName, uint32_t flags, Caller caller) {
+  fromParent = snaps_.resolve(fromParent);
+  if (options_.readOnly || isPast(fromParent)) return Errno::RO_FS;
+  if (!isPast(toParent))
+    return soft_(namespace_.rename(fromParent, kj::mv(fromName), toParent, kj::mv(toName), flags,
+                                   kj::mv(caller)));
+  return changeSnap<Errno>(toParent, caller, [=, this](InodeId stored) {
+    return rename(fromParent, fromName, stored, toName, flags, caller);
+  });
+}
+
+// --- attributes ---
+
+kj::Promise<Outcome<Attr>> Client::getattr(InodeId ino, int32_t tid) {
+  if (auto stored = snaps_.resolve(ino); stored != ino) return numbered(ino, getattr(stored, tid));
+  return soft_(isPast(ino) ? pastTree_.getattr(ino) : attributes_.stat(ino, tid));
+}
+
+kj::Promise<Outcome<Attr>> Client::getattrToRead(InodeId ino, FileHandle handle, int32_t tid) {
+  if (isPast(ino)) return soft_(pastTree_.getattr(ino));
+  return soft_(openFiles_.getattrToRead(ino, handle, tid));
+}
+
+kj::Promise<Outcome<Attr>> Client::setattr(InodeId ino, SetAttr set, kj::Maybe<FileHandle> handle,
+                                           Caller caller) {
+  if (options_.readOnly) return Outcome<Attr>(Errno::RO_FS);
+  if (!isPast(ino)) return soft_(setter_.setattr(ino, set, handle, kj::mv(caller)));
+  auto change = [=, this](InodeId stored) {
+    return numbered(ino, setattr(stored, set, nullptr, caller));
+  };
+  return changeSnap<Outcome<Attr>>(ino, caller, kj::mv(change), StoredSnaps::Cause::NEW_ATTRIBUTES);
+}
+
+kj::Promise<Outcome<kj::Array<kj::byte>>> Client::getxattr(InodeId ino, std::string name) {
+  ino = snaps_.resolve(ino);
+  if (isPast(ino)) return soft_(pastTree_.getxattr(ino, kj::mv(name)));
+  return soft_(xattrs_.get(ino, kj::mv(name)));
+}
+
+kj::Promise<Outcome<std::vector<std::string>>> Client::listxattr(InodeId ino, Caller caller) {
+  ino = snaps_.resolve(ino);
+  if (isPast(ino)) return soft_(pastTree_.listxattr(ino, caller.uid == 0));
+  return soft_(xattrs_.list(ino, caller));
+}
+
+kj::Promise<Errno> Client::setxattr(InodeId ino, std::string name, kj::Array<kj::byte> value,
+                                    Replace replace, Caller caller) {
+  if (options_.readOnly) return Errno::RO_FS;
+  if (!isPast(ino))
+    return soft_(xattrs_.set(ino, kj::mv(name), kj::mv(value), replace, kj::mv(caller)));
+  auto change = [=, this, bytes = kj::mv(value)](InodeId stored) {
+    return setxattr(stored, name, kj::heapArray(bytes.asPtr()), replace, caller);
+  };
+  return changeSnap<Errno>(ino, caller, kj::mv(change), StoredSnaps::Cause::NEW_ATTRIBUTES);
+}
+
+kj::Promise<Errno> Client::removexattr(InodeId ino, std::string name, Caller caller) {
+  if (options_.readOnly) return Errno::RO_FS;
+  if (!isPast(ino)) return soft_(xattrs_.remove(ino, kj::mv(name), kj::mv(caller)));
+  auto change = [=, this](InodeId stored) { return removexattr(stored, name, caller); };
+  return changeSnap<Errno>(ino, caller, kj::mv(change), StoredSnaps::Cause::NEW_ATTRIBUTES);
+}
+
+// --- open files ---
+
+kj::Promise<Outcome<Vfs::Opened>> Client::open(InodeId ino, int flags, Caller caller) {
+  bool writes = (flags & (O_ACCMODE | O_TRUNC)) != O_RDONLY;
+  if (writes && (options_.readOnly || isPast(ino))) return Outcome<Opened>(Errno::RO_FS);
+  if (isPast(ino)) return Outcome<Opened>(Opened{ino.value, false});
+  auto opened = openFiles_.open(ino, flags, kj::mv(caller));
+  return (flags & O_TRUNC) != 0 ? soft_(kj::mv(opened))
+                                : kj::mv(opened);  // only a truncation waits for servers
+}
+
+kj::Promise<Errno> Client::release(FileHandle handle) {
+  if (isPast(handle)) return Errno::OK;
+  return openFiles_.release(handle);
+}
+
+kj::Promise<Errno> Client::flush(FileHandle handle, uint64_t lockOwner) {
+  if (isPast(handle)) return Errno::OK;
+  return soft_(openFiles_.flush(handle, lockOwner));
+}
+
+kj::Promise<Errno> Client::fsync(InodeId ino, bool dataOnly, FileHandle handle) {
+  ino = snaps_.resolve(ino);
+  if (isPast(ino)) return Errno::OK;
+  return soft_(openFiles_.fsync(ino, dataOnly, handle));
+}
+
+kj::Promise<Outcome<kj::Array<kj::byte>>> Client::read(FileHandle handle, uint64_t offset,
+                                                       uint32_t bytes) {
+  if (isPast(handle)) return soft_(history_.read(InodeId(handle), offset, bytes));
+  return soft_(openFiles_.read(handle, offset, bytes));
+}
+
+kj::Promise<Outcome<kj::Maybe<uint64_t>>> Client::seek(FileHandle handle, uint64_t offset,
+                                                       bool data) {
+  if (isPast(handle)) return soft_(pastTree_.seek(InodeId(handle), offset, data));
+  return soft_(openFiles_.seek(handle, offset, data));
+}
+
+kj::Promise<Outcome<uint32_t>> Client::write(FileHandle handle, uint64_t offset,
+                                             kj::Array<kj::byte> data, WriteHow how,
+                                             kj::Maybe<Caller> unprivileged) {
+  if (options_.readOnly) return Outcome<uint32_t>(Errno::RO_FS);
+  return soft_(openFiles_.write(handle, offset, kj::mv(data), how, kj::mv(unprivileged)));
+}
+
+kj::Promise<Errno> Client::fallocate(FileHandle handle, SpaceChange change, uint64_t offset,
+                                     uint64_t bytes, bool keepSize,
+                                     kj::Maybe<Caller> unprivileged) {
+  if (options_.readOnly) return Errno::RO_FS;
+  return soft_(openFiles_.fallocate(handle, change, offset, bytes, keepSize, kj::mv(unprivileged)));
+}
+
+kj::Promise<Outcome<uint64_t>> Client::copyRange(FileHandle from, uint64_t fromOffset,
+                                                 FileHandle to, uint64_t toOffset, uint64_t bytes,
+                                                 kj::Maybe<Caller> unprivileged) {
+  if (options_.readOnly) return Outcome<uint64_t>(Errno::RO_FS);
+  if (isPast(from))
+    return soft_(
+        history_.copyRange(InodeId(from), fromOffset, to, toOffset, bytes, kj::mv(unprivileged)));
+  return soft_(openFiles_.copyRange(from, fromOffset, to, toOffset, bytes, kj::mv(unprivileged)));
+}
+
+kj::Promise<Errno> Client::lock(FileHandle handle, FileLock lock, bool wait,
+                                kj::Promise<void> interrupted) {
+  if (isPast(handle)) return Errno::OK;
+  auto set = openFiles_.lock(handle, lock, wait, kj::mv(interrupted));
+  return wait ? kj::mv(set) : soft_(kj::mv(set));  // a wait for others is no failure of the servers
+}
+
+kj::Promise<Outcome<FileLock>> Client::testLock(FileHandle handle, FileLock lock) {
+  if (isPast(handle)) return Outcome<FileLock>(FileLock());
+  return soft_(openFiles_.testLock(handle, lock));
+}
+
+}  // namespace dfs

@@ -1,0 +1,151 @@
+#pragma once
+// The Vfs: owns the client's objects, wires them together, and dispatches each call to one of them. It applies the mount's options (`ro`,
+// `soft`), and sends calls on inodes below `.snap` to history. Nothing refers back to it, and only client.cc includes this.
+//
+// Thread: the loop's. Owner: whoever called newVfs.
+// Invariant: each member uses only those declared before it, apart from the listeners that the constructor passes down.
+
+#include "fuse-client/client/housekeeper.h"
+#include "fuse-client/client/session_events.h"
+#include "fuse-client/history/history_view.h"
+
+namespace dfs {
+
+class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
+ public:
+  Client(Env& env, VfsOptions options);
+  ~Client() noexcept(false) override;
+  KJ_DISALLOW_COPY(Client);
+
+  kj::Promise<Outcome<Attr>> lookup(InodeId parent, std::string name, bool saved) override;
+  void forget(InodeId ino, uint64_t lookups) override;
+  kj::Promise<Outcome<Attr>> mknod(InodeId parent, std::string name, schema::Kind kind,
+                                   uint32_t mode, uint64_t rdev, Caller caller) override;
+  kj::Promise<Outcome<Attr>> mkdir(InodeId parent, std::string name, uint32_t mode,
+                                   Caller caller) override;
+  kj::Promise<Outcome<Attr>> symlink(InodeId parent, std::string name, std::string target,
+                                     Caller caller) override;
+  kj::Promise<Outcome<Attr>> link(InodeId ino, InodeId parent, std::string name,
+                                  Caller caller) override;
+  kj::Promise<Errno> unlink(InodeId parent, std::string name, Caller caller) override;
+  kj::Promise<Errno> rmdir(InodeId parent, std::string name, Caller caller) override;
+  kj::Promise<Errno> rename(InodeId fromParent, std::string fromName, InodeId toParent,
+                            std::string toName, uint32_t flags, Caller caller) override;
+  kj::Promise<Outcome<std::string>> readlink(InodeId ino) override;
+  kj::Promise<Outcome<Attr>> getattr(InodeId ino, int32_t tid) override;
+  kj::Promise<Outcome<Attr>> getattrToRead(InodeId ino, FileHandle handle, int32_t tid) override;
+  kj::Promise<Outcome<Attr>> setattr(InodeId ino, SetAttr set, kj::Maybe<FileHandle> handle,
+                                     Caller caller) override;
+  uint64_t timeoutMs(Attr& attr) override;
+  void timeoutGiven(InodeId ino) override;
+  uint64_t nameTimeoutMs(InodeId directory, const std::string& name, InodeId ino,
+                         bool mayEnd) override;
+  void nameTimeoutGiven(int32_t tid) override;
+  kj::Promise<Outcome<FsStat>> statfs() override;
+  kj::Promise<Errno> setxattr(InodeId ino, std::string name, kj::Array<kj::byte> value,
+                              Replace replace, Caller caller) override;
+  kj::Promise<Outcome<kj::Array<kj::byte>>> getxattr(InodeId ino, std::string name) override;
+  kj::Promise<Outcome<std::vector<std::string>>> listxattr(InodeId ino, Caller caller) override;
+  kj::Promise<Errno> removexattr(InodeId ino, std::string name, Caller caller) override;
+  kj::Promise<Outcome<Created>> create(InodeId parent, std::string name, uint32_t mode, int flags,
+                                       Caller caller) override;
+  kj::Promise<Outcome<Opened>> open(InodeId ino, int flags, Caller caller) override;
+  kj::Promise<Errno> release(FileHandle handle) override;
+  kj::Promise<Errno> flush(FileHandle handle, uint64_t lockOwner) override;
+  kj::Promise<Outcome<kj::Array<kj::byte>>> read(FileHandle handle, uint64_t offset,
+                                                 uint32_t bytes) override;
+  kj::Promise<Outcome<uint32_t>> write(FileHandle handle, uint64_t offset, kj::Array<kj::byte> data,
+                                       WriteHow how, kj::Maybe<Caller> unprivileged) override;
+  kj::Promise<Errno> fsync(InodeId ino, bool dataOnly, FileHandle handle) override;
+  kj::Promise<Errno> fallocate(FileHandle handle, SpaceChange change, uint64_t offset,
+                               uint64_t bytes, bool keepSize,
+                               kj::Maybe<Caller> unprivileged) override;
+  kj::Promise<Outcome<kj::Maybe<uint64_t>>> seek(FileHandle handle, uint64_t offset,
+                                                 bool data) override;
+  kj::Promise<Outcome<uint64_t>> copyRange(FileHandle from, uint64_t fromOffset, FileHandle to,
+                                           uint64_t toOffset, uint64_t bytes,
+                                           kj::Maybe<Caller> unprivileged) override;
+  kj::Promise<Errno> lock(FileHandle handle, FileLock lock, bool wait,
+                          kj::Promise<void> interrupted) override;
+  kj::Promise<Outcome<FileLock>> testLock(FileHandle handle, FileLock lock) override;
+  kj::Promise<Outcome<DirHandle>> opendir(InodeId ino) override;
+  kj::Promise<Outcome<std::vector<Listing>>> readdir(InodeId ino, DirHandle handle, uint64_t cookie,
+                                                     uint32_t entriesMax, bool attrs) override;
+  void releasedir(DirHandle handle) override;
+  Past& past() override { return history_; }
+  void setKernel(KernelCaches& kernel) override;
+  void setCallers(Callers& callers) override;
+  kj::Promise<void> attach() override;
+  InodeId root() const override { return refs_.root(); }
+  kj::Promise<void> syncAll() override;
+  kj::Promise<void> detach() override;
+  std::string describe() override;
+
+ private:
+  template <typename T>
+  Task<T> changeSnap(InodeId ino, Caller caller, kj::Function<kj::Promise<T>(InodeId)> change,
+                     StoredSnaps::Cause cause = StoredSnaps::Cause::NEW_ENTRY);
+  // Makes a `.snap` placeholder a real directory, and calls `change` with that. RO_FS for anything else in history.
+  kj::Promise<Errno> remove(InodeId parent, std::string name, bool directory, Caller caller);
+  Task<void> start();
+  Task<void> findRoot();
+  Task<void> stop();
+  void taskFailed(kj::Exception&& exception) override;
+
+  Env& env_;
+  const VfsOptions options_;
+  const SoftTimeout soft_;
+  JournalBudget journalBudget_;
+  // remote/, kernel/
+  Session session_;
+  StorageClient storage_;
+  KernelCache kernel_;
+  // meta/
+  MetadataCache cache_;
+  OpLog oplog_;
+  DirectoryLeases directoryLeases_;
+  WriteBehind writeBehind_;
+  Mutations mutations_;
+  MetadataClient metadata_;
+  Ranges ranges_;
+  Accesses accesses_;
+  // file/
+  FileTable files_;
+  Locks locks_;
+  SqliteFence sqlite_;
+  Flusher flusher_;
+  FileLeases leases_;
+  Reader reader_;
+  Seeker seeker_;
+  // attr/
+  KernelSync kernelSync_;
+  Attributes attributes_;
+  AttributeSetter setter_;
+  Xattrs xattrs_;
+  // write/
+  Privileges privileges_;
+  Journals journals_;
+  BlockWriter blocks_;
+  Writer writer_;
+  Allocator allocator_;
+  RangeCopier copier_;
+  // ops/
+  InodeRefs refs_;
+  OpenFiles openFiles_;
+  Lookups lookups_;
+  FileCreator creator_;
+  Namespace namespace_;
+  Directories directories_;
+  RecoveredCopies copies_;
+  Recovery recovery_;
+  // history/
+  PastTree pastTree_;
+  StoredSnaps snaps_;
+  HistoryView history_;
+  // client/
+  Housekeeper housekeeper_;
+  SessionEvents events_;
+  kj::TaskSet tasks_;  // the background work of all of them, so it is destroyed first
+};
+
+}  // namespace dfs

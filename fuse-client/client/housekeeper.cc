@@ -1,0 +1,64 @@
+#include "fuse-client/client/housekeeper.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kTickMs = 500;
+constexpr uint64_t kPublishEarlyMs = 1'000;  // so that kPublishAfterMs holds with the work included
+constexpr uint64_t kIdleReleaseMs = 30'000;  // nothing dirty, nobody at work
+constexpr uint64_t kTightReleaseMs =
+    1'000;  // the same, where files take more than their share of memory
+constexpr uint64_t kBytesPerFile = 2'000;
+constexpr uint32_t kDropsPerTick = 2'000;  // of all pages of a file
+
+}  // namespace
+
+Housekeeper::Housekeeper(Env& env, OpLog& oplog, FileTable& files, Locks& locks, Flusher& flusher,
+                         FileLeases& leases, InodeRefs& refs, kj::TaskSet& tasks,
+                         uint64_t memoryBytes)
+    : env_(env),
+      oplog_(oplog),
+      files_(files),
+      locks_(locks),
+      flusher_(flusher),
+      leases_(leases),
+      refs_(refs),
+      tasks_(tasks),
+      memoryBytes_(memoryBytes) {}
+
+Task<void> Housekeeper::run() {
+  for (;;) {
+    co_await env_.clock.timer().afterDelay(kTickMs * kj::MILLISECONDS);
+    sweep();
+  }
+}
+
+void Housekeeper::sweep() {
+  auto now = env_.clock.bootMs();
+  refs_.releasePins();
+  bool tight = files_.size() > memoryBytes_ / kBytesPerFile;
+  uint32_t drops = 0;
+  auto unsavedSinceMs = oplog_.oldestMs();
+  for (auto file : files_.all()) {
+    auto& journal = file->contents().journal();
+    if (!journal.empty()) unsavedSinceMs = kj::min(unsavedSinceMs, journal.firstMs());
+    bool due = file->held() && !file->recovering() && file->dirty() &&
+               now >= file->contents().dirtySinceMs() + kPublishAfterMs - kPublishEarlyMs;
+    if (due && file->publishing().idle())
+      tasks_.add(flusher_.publish(kj::addRef(*file)).ignoreResult());  // the file keeps its errors
+    if (!file->idle()) continue;
+    bool unused = now >= file->lastUsedMs() + (tight ? kTightReleaseMs : kIdleReleaseMs);
+    if (unused && file->held()) {
+      leases_.releaseIdle(*file);
+    } else if (unused && tight && !file->isOpen() && file->pages().present() &&
+               ++drops <= kDropsPerTick) {
+      tasks_.add(
+          file->pages()
+              .drop());  // while the kernel has pages, the File must stay to know their version
+    }
+    files_.evictIfUnused(*file);
+  }
+  locks_.forgetReleasedBefore(unsavedSinceMs);
+}
+
+}  // namespace dfs

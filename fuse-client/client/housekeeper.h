@@ -1,0 +1,38 @@
+#pragma once
+// Periodic work: publishes dirty files in time (Y4), releases idle leases, and evicts the state of unused files.
+//
+// Thread: the loop's. Owner: Client.
+
+#include "common/base/env.h"
+#include "fuse-client/file/file_leases.h"
+#include "fuse-client/file/file_table.h"
+#include "fuse-client/file/flusher.h"
+#include "fuse-client/file/locks.h"
+#include "fuse-client/meta/op_log.h"
+#include "fuse-client/ops/inode_refs.h"
+
+namespace dfs {
+
+class Housekeeper {
+ public:
+  Housekeeper(Env& env, OpLog& oplog, FileTable& files, Locks& locks, Flusher& flusher,
+              FileLeases& leases, InodeRefs& refs, kj::TaskSet& tasks, uint64_t memoryBytes);
+  KJ_DISALLOW_COPY(Housekeeper);
+
+  Task<void> run();  // for ever
+
+ private:
+  void sweep();
+
+  Env& env_;
+  OpLog& oplog_;
+  FileTable& files_;
+  Locks& locks_;
+  Flusher& flusher_;
+  FileLeases& leases_;
+  InodeRefs& refs_;
+  kj::TaskSet& tasks_;
+  const uint64_t memoryBytes_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,142 @@
+// The client's lower layers against the fake cluster, without the objects above them.
+
+#include "fuse-client/file/file_leases.h"
+#include "fuse-client/file/reader.h"
+#include "fuse-client/write/block_writer.h"
+#include "tests/support/client/fake_cluster.h"
+
+#include <gtest/gtest.h>
+
+namespace dfs {
+namespace {
+
+struct SessionAlone : SessionListener, kj::TaskSet::ErrorHandler {
+  kj::Promise<void> attaching() override { return note("attaching"); }
+  void attached(bool) override { events += "attached "; }
+  Claims claims() override { return held; }
+  void renewed(uint64_t, uint64_t, bool) override {}
+  void disconnected() override { events += "disconnected "; }
+  void ended(SessionId) override { events += "ended "; }
+  void recall(InodeId, uint64_t) override {}
+  std::vector<InodeId> stillUsed(const std::vector<InodeId>&) override { return {}; }
+  kj::Promise<void> invalidate(schema::Callback::DropParams::Reader) override {
+    return note("invalidate");
+  }
+  kj::Promise<void> prepareHandover() override { return note("handover"); }
+  void taskFailed(kj::Exception&& e) override { ADD_FAILURE() << e.getDescription().cStr(); }
+
+  kj::Promise<void> note(const std::string& event) {
+    events += event + " ";
+    return kj::READY_NOW;
+  }
+  void start() {
+    session.start(*this);
+    world.wait(session.ready());
+  }
+
+  SimWorld world{1};
+  fake::Cluster cluster{world};
+  kj::Own<SimProcess> process = world.machine("client").process("/data");
+  Env& env = process->env;
+  std::string events;
+  Claims held;
+  kj::Own<kj::TaskSet> tasks =
+      kj::heap<kj::TaskSet>(*this);  // tests reset it before what it uses goes
+  Session session{
+      env, {.nameservers = {"servers:7000"}, .host = "client", .what = "a test"}, *tasks};
+};
+
+TEST(Session, AReconnectKeepsTheSessionAndClaimsItsLeases) {
+  SessionAlone s;
+  KJ_DEFER(s.tasks = nullptr);
+  s.start();
+  auto id = s.session.id();
+  s.cluster.inodes[2].holder = id.value;
+  s.held.leases.push_back({InodeId(2), 1, false});
+  s.session.disconnect(s.session.connection());
+  EXPECT_FALSE(s.session.leaseValid());
+  s.world.wait(s.session.whenValid());
+  EXPECT_EQ(s.events, "attaching attached disconnected attaching attached ");
+  EXPECT_EQ(s.session.id(), id);
+  EXPECT_EQ(s.session.era(), 1u);
+  EXPECT_EQ(s.cluster.claimed, 1u);
+}
+
+TEST(Session, ItsEndBeginsAnotherEraWithNewRequestIds) {
+  SessionAlone s;
+  KJ_DEFER(s.tasks = nullptr);
+  s.start();
+  Session::Request before(s.session);
+  s.cluster.endSession(s.session.id().value);
+  s.world.wait(s.session.renewal());
+  s.world.wait(s.session.whenValid());
+  EXPECT_EQ(s.events, "attaching attached ended attaching attached ");
+  EXPECT_EQ(s.session.era(), 2u);
+  Session::Request after(s.session);
+  EXPECT_NE(after.id().client, before.id().client);
+  EXPECT_EQ(s.session.requestsInFlight(), 1u);
+}
+
+struct DataPath : SessionAlone {
+  DataPath() {
+    cluster.inodes[2].mode = 0644;
+    start();
+  }
+  ~DataPath() noexcept(false) { tasks = nullptr; }
+  kj::Own<File> file() { return files.get(InodeId(2)); }
+  void write(kj::StringPtr text) {
+    auto use = world.wait<Outcome<kj::Own<LeaseUse>>>(leases.exclusive(file()));
+    ASSERT_TRUE(use.ok());
+    EXPECT_TRUE(world.wait<Outcome<uint32_t>>(blocks.write(file(), 0, text.asBytes(), **use)).ok());
+  }
+  std::string read() {
+    auto data = world.wait<Outcome<kj::Array<kj::byte>>>(reader.read(file(), 0, 100));
+    return data.ok() ? std::string(data->begin(), data->end()) : nameOf(data.err()).cStr();
+  }
+
+  StorageClient storage{env, session};
+  KernelCache kernel{env.clock};
+  MetadataCache cache{env.clock, kernel};
+  OpLog oplog{session, cache, *tasks};
+  DirectoryLeases directories{session, kernel, cache, oplog, [](InodeId) { return false; }, *tasks};
+  WriteBehind writeBehind{session, cache, oplog, directories, *tasks};
+  Mutations mutations{
+      session, kernel, cache, oplog, directories, writeBehind, [](InodeId, uint64_t) {}, *tasks};
+  MetadataClient metadata{session, kernel, cache, oplog};
+  Ranges ranges{session, mutations, *tasks};
+  Accesses accesses{env.clock, AccessTimes::NEVER, false,
+                    [](const std::vector<Accesses::Access>&) { return kj::READY_NOW; }};
+  FileTable files{session.clock(), kernel.inodes(), *tasks};
+  Flusher flusher{env,      session, storage,  kernel, oplog, mutations,
+                  metadata, ranges,  accesses, files,  *tasks};
+  FileLeases leases{env,         session,   storage,  kernel, cache,   oplog,
+                    directories, mutations, metadata, files,  flusher, *tasks};
+  Reader reader{env, session, storage, cache, metadata, *tasks};
+  BlockWriter blocks{env, session, storage, kernel, oplog, metadata, ranges, files};
+};
+
+TEST(Flusher, PublishesNothingThatTheStoresHaveLost) {
+  DataPath d;
+  d.write("lost");
+  d.cluster.powerCut(0);
+  d.cluster.powerCut(1);
+  EXPECT_EQ(d.world.wait(d.flusher.publish(d.file())), Errno::IO);
+  EXPECT_EQ(d.cluster.published, 0u);
+  EXPECT_TRUE(d.file()->errors().unreported());
+}
+
+TEST(FileLeases, ARecallPublishesBeforeItReleases) {
+  DataPath d;
+  d.write("hello");
+  EXPECT_EQ(d.read(), "hello");
+  EXPECT_EQ(d.cluster.inodes[2].size, 0u);
+  d.leases.recall(InodeId(2), d.file()->leaseSequence());
+  d.world.pass(1000);
+  EXPECT_EQ(d.cluster.inodes[2].holder, 0u);
+  EXPECT_EQ(d.cluster.inodes[2].size, 5u);
+  EXPECT_EQ(d.read(), "hello");
+  EXPECT_EQ(d.cluster.rowsCalls, 1u);
+}
+
+}  // namespace
+}  // namespace dfs

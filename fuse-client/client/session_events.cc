@@ -1,0 +1,93 @@
+#include "fuse-client/client/session_events.h"
+
+#include "fuse-client/meta/metadata_replay.h"
+
+namespace dfs {
+
+SessionEvents::SessionEvents(Session& session, KernelCache& kernel, MetadataCache& cache,
+                             OpLog& oplog, DirectoryLeases& directoryLeases,
+                             WriteBehind& writeBehind, Mutations& mutations, Locks& locks,
+                             FileLeases& leases, Writer& writer, InodeRefs& refs,
+                             Recovery& recovery)
+    : session_(session),
+      kernel_(kernel),
+      cache_(cache),
+      oplog_(oplog),
+      directoryLeases_(directoryLeases),
+      writeBehind_(writeBehind),
+      mutations_(mutations),
+      locks_(locks),
+      leases_(leases),
+      writer_(writer),
+      refs_(refs),
+      recovery_(recovery) {}
+
+kj::Promise<void> SessionEvents::attaching() {
+  cache_.reset();
+  return kernel_.invalidated();
+}
+
+void SessionEvents::attached(bool allowsWriteBehind) {
+  writeBehind_.attached(allowsWriteBehind);
+}
+
+Claims SessionEvents::claims() {
+  Claims all;
+  leases_.addClaims(all);
+  directoryLeases_.addClaims(all);
+  oplog_.addClaims(all);
+  all.locks = locks_.claims();
+  return all;
+}
+
+void SessionEvents::renewed(uint64_t sentMs, uint64_t lastInvalidation, bool hasRoom) {
+  cache_.renewed(sentMs, lastInvalidation);
+  writeBehind_.setRoom(hasRoom);
+}
+
+void SessionEvents::disconnected() {
+  cache_.lost();
+}
+
+void SessionEvents::ended(SessionId session) {
+  cache_.lost();
+  mutations_.sessionEnded();
+  directoryLeases_.sessionEnded();
+  writeBehind_.sessionEnded();
+  oplog_.sessionEnded(replayFor(session));
+  refs_.sessionEnded();
+  writer_.sessionEnded();
+  recovery_.sessionEnded(session);
+}
+
+kj::Maybe<OpLog::Replay> SessionEvents::replayFor(SessionId ended) {
+  KJ_IF_MAYBE(origin, recovery_.originOfWork(ended, oplog_.oldestMs())) {
+    return OpLog::Replay(
+        [this, work = kj::mv(*origin)](std::vector<LoggedCommand> commands) -> kj::Promise<bool> {
+          auto replay = kj::heap<MetadataReplay>(session_, mutations_, kj::mv(commands), work);
+          kj::Promise<bool> complete = replay->run();
+          return complete.attach(kj::mv(replay));
+        });
+  }
+  return nullptr;
+}
+
+void SessionEvents::recall(InodeId ino, uint64_t sequence) {
+  if (!directoryLeases_.recall(ino, sequence)) leases_.recall(ino, sequence);
+}
+
+std::vector<InodeId> SessionEvents::stillUsed(const std::vector<InodeId>& inos) {
+  return refs_.stillUsed(inos);
+}
+
+kj::Promise<void> SessionEvents::invalidate(schema::Callback::DropParams::Reader what) {
+  cache_.invalidate(what);
+  return kernel_.invalidated();
+}
+
+kj::Promise<void> SessionEvents::prepareHandover() {
+  kernel_.names().suspend();
+  return kernel_.names().over();
+}
+
+}  // namespace dfs

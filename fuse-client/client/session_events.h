@@ -1,0 +1,57 @@
+#pragma once
+// Passes the Session's events and the name server's callbacks on to the objects that they concern, in the right order.
+//
+// Thread: the loop's. Owner: Client.
+
+#include "fuse-client/file/file_leases.h"
+#include "fuse-client/file/locks.h"
+#include "fuse-client/kernel/kernel_cache.h"
+#include "fuse-client/meta/directory_leases.h"
+#include "fuse-client/meta/metadata_cache.h"
+#include "fuse-client/meta/mutations.h"
+#include "fuse-client/meta/op_log.h"
+#include "fuse-client/meta/write_behind.h"
+#include "fuse-client/ops/inode_refs.h"
+#include "fuse-client/ops/recovery.h"
+#include "fuse-client/remote/session.h"
+#include "fuse-client/write/writer.h"
+
+namespace dfs {
+
+class SessionEvents final : public SessionListener {
+ public:
+  SessionEvents(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
+                DirectoryLeases& directoryLeases, WriteBehind& writeBehind, Mutations& mutations,
+                Locks& locks, FileLeases& leases, Writer& writer, InodeRefs& refs,
+                Recovery& recovery);
+  KJ_DISALLOW_COPY(SessionEvents);
+
+  kj::Promise<void> attaching() override;
+  void attached(bool allowsWriteBehind) override;
+  Claims claims() override;
+  void renewed(uint64_t sentMs, uint64_t lastInvalidation, bool hasRoom) override;
+  void disconnected() override;
+  void ended(SessionId session) override;
+  void recall(InodeId ino, uint64_t sequence) override;
+  std::vector<InodeId> stillUsed(const std::vector<InodeId>& inos) override;
+  kj::Promise<void> invalidate(schema::Callback::DropParams::Reader what) override;
+  kj::Promise<void> prepareHandover() override;
+
+ private:
+  kj::Maybe<OpLog::Replay> replayFor(SessionId ended);
+
+  Session& session_;
+  KernelCache& kernel_;
+  MetadataCache& cache_;
+  OpLog& oplog_;
+  DirectoryLeases& directoryLeases_;
+  WriteBehind& writeBehind_;
+  Mutations& mutations_;
+  Locks& locks_;
+  FileLeases& leases_;
+  Writer& writer_;
+  InodeRefs& refs_;
+  Recovery& recovery_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,15 @@
+#pragma once
+// What `dfs stats` and `dfs why` read of a client.
+//
+// Thread: the loop's.
+
+#include "fuse-client/file/file_table.h"
+#include "fuse-client/meta/write_behind.h"
+
+namespace dfs {
+
+std::string statisticsJson(Session& session, const StorageClient& storage,
+                           const MetadataCache& cache, const OpLog& oplog,
+                           const WriteBehind& writeBehind, FileTable& files);
+
+}  // namespace dfs

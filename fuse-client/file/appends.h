@@ -1,0 +1,35 @@
+#pragma once
+// The appends to one file. The kernel may split one write(2) into two WRITEs, and O_APPEND is atomic: so the lease is kept for a moment
+// after an append that may have a second half.
+//
+// Thread: the loop's. Owner: File.
+
+#include "common/async/waiting.h"
+
+namespace dfs {
+
+class Appends {
+ public:
+  static constexpr uint64_t kRestsMsMax = 1'000;  // that a recall waits for second halves
+
+  void arrived() {
+    ++count_;
+    arrived_.wake();
+  }
+  uint64_t count() const { return count_; }
+  kj::Promise<void> next() { return arrived_.next(); }
+
+  [[nodiscard]] auto expectRest() {
+    // For as long as the result lives.
+    ++restsExpected_;
+    return kj::defer([this]() { --restsExpected_; });
+  }
+  bool expectsRest() const { return restsExpected_ > 0; }
+
+ private:
+  uint64_t count_ = 0;
+  uint32_t restsExpected_ = 0;
+  Signal arrived_;
+};
+
+}  // namespace dfs

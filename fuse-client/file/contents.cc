@@ -1,0 +1,98 @@
+#include "fuse-client/file/contents.h"
+
+#include "common/posix/file_time.h"
+
+namespace dfs {
+
+void Contents::take(schema::Attr::Reader attr) {
+  publishedSize_ = attr.getSize();
+  allocatedBase_ = attr.getAllocated();
+  takeTimes(attr);
+  dataDirty_ = false;
+}
+
+void Contents::takeTimes(schema::Attr::Reader attr) {
+  mtime_ = publishedMtime_ = fromWire(attr.getMtime());
+  mtimeSet_ = mtime_ > fromWire(attr.getCtime());
+  mtimeDirty_ = false;
+}
+
+void Contents::written(uint64_t nowMs) {
+  if (dirtySinceMs_ == 0) dirtySinceMs_ = nowMs;
+  dataDirty_ = true;
+}
+
+void Contents::modified(const Time& at, uint64_t nowMs, bool append) {
+  appendsOnly_ = append && appendsOnly_.value_or(true);
+  written(nowMs);
+  mtime_ = at;
+  mtimeDirty_ = true;
+  mtimeSet_ = false;
+}
+
+void Contents::changed(schema::Attr::Reader attr) {
+  takeTimes(attr);
+  allocatedBase_ = attr.getAllocated();
+  map_.clearDelta();
+}
+
+void Contents::resized(uint64_t size) {
+  map_.resize(size);
+  publishedSize_ = size;
+  metadataDurable_ = false;
+}
+
+void Contents::putInto(Attr& attr) const {
+  attr.mtime = mtime_;
+  if (!mtimeSet_ && attr.ctime < attr.mtime) attr.ctime = attr.mtime;
+  attr.allocated =
+      static_cast<uint64_t>(static_cast<int64_t>(allocatedBase_) + map_.allocatedDelta());
+}
+
+Time Contents::nextMtime(const Time& now) const {
+  return mtimeSet_ ? now : timeOfChange(mtime_, now);
+}
+
+std::vector<BlockId> Contents::unpublishedBlocks() const {
+  std::vector<BlockId> blocks;
+  for (auto index : map_.dirty()) blocks.push_back(map_.blockOf(index));
+  blocks.insert(blocks.end(), replaced_.begin(), replaced_.end());
+  return blocks;
+}
+
+Contents::Publish Contents::beginPublish() {
+  Publish publish{.replaced = replaced_,
+                  .journalMark = journal_.mark(),
+                  .size = map_.size(),
+                  .mtime = mtime_,
+                  .setMtime = mtimeDirty_,
+                  .appendsOnly = appendsOnly_.value_or(false),
+                  .dataDirty = std::exchange(dataDirty_, false)};
+  for (auto index : map_.dirty()) publish.rows.push_back({index, map_.rows().at(index)});
+  return publish;
+}
+
+void Contents::sendingPart(uint64_t size, const Time& mtime) {
+  sentSize_ = size;
+  sentMtime_ = mtime;
+}
+
+bool Contents::endPublish(const Publish& publish, const Time& mtime) {
+  publishedMtime_ = mtime;
+  journal_.trim(publish.journalMark);
+  for (auto block : publish.replaced) std::erase(replaced_, block);
+  if (!(mtime_ == publish.mtime)) return false;
+  mtimeDirty_ = false;
+  if (!publish.setMtime || mtime == publish.mtime) return false;
+  mtime_ = mtime;  // the cluster's clock was wrong at the write
+  return true;
+}
+
+bool Contents::wasPublishedAs(const Contents& now) const {
+  if (now.publishedSize_ == publishedSize_ &&
+      (publishedSize_ == 0 || now.mtime_ == publishedMtime_))
+    return true;
+  return now.publishedSize_ == sentSize_ && now.mtime_ == sentMtime_;
+}
+
+}  // namespace dfs

@@ -1,0 +1,105 @@
+#pragma once
+// One file's contents as this mount has them under the lease: block list, size and times, and which of that is not synced or not
+// published yet (Y1 to Y4).
+//
+// Thread: the loop's; a value. Owner: File. Times in ms are bootMs.
+// Invariant: without the lease it is as forget() leaves it.
+
+#include "fuse-client/file/block_map.h"
+#include "fuse-client/file/write_journal.h"
+#include "fuse-client/remote/storage_client.h"
+#include "fuse-client/vfs/vfs.h"
+
+#include <optional>
+#include <set>
+
+namespace dfs {
+
+class Contents {
+ public:
+  BlockMap& map() { return map_; }
+  const BlockMap& map() const { return map_; }
+  WriteJournal& journal() { return journal_; }
+  const WriteJournal& journal() const { return journal_; }
+  uint64_t publishedSize() const { return publishedSize_; }
+  const Time& mtime() const { return mtime_; }
+  bool mtimeDirty() const { return mtimeDirty_; }
+  void putInto(Attr& attr) const;
+  // All but the size.
+
+  // --- from the name server
+  void take(schema::Attr::Reader attr);
+  // With the lease. The block list comes separately.
+  void takeTimes(schema::Attr::Reader attr);
+  void changed(schema::Attr::Reader attr);
+  // By a command of this mount, which has published all that it changed.
+  void resized(uint64_t size);                  // by such a command
+  void discardMtime() { mtimeDirty_ = false; }  // likewise
+  void forget() { *this = Contents(); }
+
+  // --- writes
+  void written(uint64_t nowMs);
+  void modified(const Time& at, uint64_t nowMs, bool append = false);
+  Time nextMtime(const Time& now) const;
+  void addUnsynced(WriteStamp stamp) { unsynced_.insert(kj::mv(stamp)); }
+  void addReplaced(BlockId block) { replaced_.push_back(block); }
+  // A block that was replaced before it was published; it is needed until its successor is (Y10).
+  std::vector<BlockId> unpublishedBlocks() const;
+
+  // --- sync and publish
+  bool onlyOverwritten() const { return map_.dirty().empty() && map_.size() == publishedSize_; }
+  bool dirty() const {
+    return dataDirty_ || mtimeDirty_ || !onlyOverwritten() || !unsynced_.empty();
+  }
+  uint64_t dirtySinceMs() const { return dirtySinceMs_; }
+  void restartDirtyTimer(uint64_t nowMs) { dirtySinceMs_ = dirty() ? nowMs : 0; }
+  std::set<WriteStamp> takeUnsynced() { return std::exchange(unsynced_, {}); }
+  void returnUnsynced(std::set<WriteStamp>& stamps) { unsynced_.merge(stamps); }
+
+  struct Publish {
+    // The state when a publish began. Later writes belong to the next one.
+    struct Row {
+      uint64_t index;
+      FileRow row;
+    };
+    std::vector<Row> rows;
+    std::vector<BlockId> replaced;
+    uint64_t journalMark;
+    uint64_t size;
+    Time mtime;
+    bool setMtime, appendsOnly, dataDirty;
+  };
+  Publish beginPublish();
+  void sendingPart(uint64_t size, const Time& mtime);
+  void publishedPart(uint64_t size) { publishedSize_ = size; }
+  void failPublish(const Publish& publish) { dataDirty_ = dataDirty_ || publish.dataDirty; }
+  bool endPublish(const Publish& publish, const Time& mtime);
+  // mtime: as the name server has it now. True: it has corrected ours.
+
+  bool metadataDurable() const { return metadataDurable_; }
+  // An fsync has put name, block list and size on the name server's disk, and only publishing has changed them since.
+  void setMetadataDurable(bool durable) { metadataDurable_ = durable; }
+  bool wasPublishedAs(const Contents& now) const;
+  // Size and mtime of `now` are those that this mount published or sent last.
+
+ private:
+  BlockMap map_;
+  WriteJournal journal_;
+  uint64_t allocatedBase_ = 0;  // before what map_.allocatedDelta() says
+  uint64_t publishedSize_ = 0;
+  Time publishedMtime_;
+  uint64_t sentSize_ = 0;  // with sentMtime_: of the last publish, whose reply may not have come
+  Time sentMtime_;
+  Time mtime_;
+  bool mtimeDirty_ = false;
+  bool mtimeSet_ =
+      false;  // by a program (it lies after the ctime): the next write's may be earlier
+  bool dataDirty_ = false;  // written since the last publish, rows and size perhaps unchanged
+  std::optional<bool> appendsOnly_;  // of the changes under this lease; none: there was none
+  uint64_t dirtySinceMs_ = 0;
+  std::set<WriteStamp> unsynced_;
+  std::vector<BlockId> replaced_;
+  bool metadataDurable_ = false;
+};
+
+}  // namespace dfs

@@ -1,0 +1,142 @@
+#include "fuse-client/file/file.h"
+
+#include <fcntl.h>
+
+namespace dfs {
+
+bool File::idle() const {
+  return !recovering_ && !lease_->busy() && !lease_->awaited() && pages_->idle() && !dirty() &&
+         !pages_->dropping() && publishing_.idle() && ops_.idle();
+}
+
+// --- the lease ---
+
+void File::takeLease(schema::Grant::Reader grant, schema::Attr::Reader attr, uint64_t era) {
+  lease_->take(grant.getSequence(), era, grant.getView());
+  contents_.take(attr);
+  kernelSize_.leasedWith(attr.getSize());
+  takeOwnership(attr);
+  if (!recovering_) unlinked_ = attr.getNlink() == 0;
+  xattrs_.told(attr.getXattrs(), xattrs_.mark());
+  if (attr.getBlockBytes() != 0) blockBytes_ = attr.getBlockBytes();
+  touch();
+  pages_->leased(fromWire(attr.getDataVersion()));
+}
+
+void File::takeResult(schema::Attr::Reader attr) {
+  contents_.changed(attr);
+  takeOwnership(attr);
+  pages_->are(fromWire(attr.getDataVersion()));
+}
+
+void File::cacheAttr(const Attr& attr) {
+  attr_ = attr;
+  attrSequence_ = lease_->sequence();
+}
+
+kj::Maybe<const Attr&> File::cachedAttr() const {
+  if (!held() || lease_->leaving() || attrSequence_ != lease_->sequence()) return nullptr;
+  return attr_;
+}
+
+// --- work in progress ---
+
+kj::Promise<kj::Own<FifoLock::Hold>> File::lockAlone() {
+  kernel_.window.hurry();
+  return ops_.alone();
+}
+
+FifoLock& File::blockLock(uint64_t index) {
+  constexpr size_t kIdleLocksMax = 256;
+  if (blockLocks_.size() > kIdleLocksMax)
+    std::erase_if(blockLocks_, [](auto& one) { return one.second->idle(); });
+  auto& lock = blockLocks_[index];
+  if (lock.get() == nullptr) lock = kj::heap<FifoLock>();
+  return *lock;
+}
+
+void File::beginChange() {
+  countChange();
+  pages_->changed();
+}
+
+// --- handles and their errors ---
+
+void File::opened(FileHandle handle, int flags) {
+  handles_.insert(handle);
+  writers_ += (flags & O_ACCMODE) != O_RDONLY;
+  mappers_ += (flags & O_ACCMODE) == O_RDWR;
+}
+
+void File::closed(FileHandle handle, int flags) {
+  handles_.erase(handle);
+  writers_ -= (flags & O_ACCMODE) != O_RDONLY;
+  mappers_ -= (flags & O_ACCMODE) == O_RDWR;
+  errors_.released(handle);
+}
+
+void File::loseData(kj::StringPtr why, Errno err) {
+  KJ_LOG(ERROR, "data of a file that was not yet synced is lost", ino_, why, nameOf(err));
+  ++losses_;
+  errors_.record(err, handles_);
+}
+
+void File::fenceHandles() {
+  ++losses_;
+  errors_.fence(handles_);
+}
+
+// --- recovery ---
+
+void File::beginRecovery(uint64_t era) {
+  recovering_ = true;
+  recoveryEra_ = era;
+}
+
+void File::endRecovery() {
+  recovering_ = false;
+  recoveryEnded_.wake();
+}
+
+kj::Promise<void> File::recovered() {
+  if (!recovering_) return kj::READY_NOW;
+  return recoveryEnded_.next().then(
+      [self = kj::addRef(*this)]() mutable { return self->recovered(); });
+}
+
+void File::setLinks(uint32_t count) {
+  unlinked_ = count == 0;
+  if (unlinked_) errors_.discarded();
+}
+
+// --- the kernel ---
+
+void File::noteKernelSize(uint64_t size, bool sure) {
+  if (isOpen()) {
+    kernelSize_.told(size, sure, kernel_.clock.bootMs());
+  } else {
+    kernelSize_.forget();  // the next open asks again
+  }
+}
+
+void File::noteKernelWrite(const WriteHow& how, uint64_t kernelEnd) {
+  // The kernel puts an append where it believed the end to be. If others have moved that, the next reply tells it of the growth.
+  bool passedOver = kernelSize_.firstAnswerUnderWay();
+  kernelSize_.grownHere(kernelEnd, how.tid, kernel_.clock.bootMs());
+  if (how.append || passedOver || kernelEnd >= map().size())
+    noteKernelSize(kj::max(kernelSize_.size(), kernelEnd), true);
+}
+
+bool File::kernelKnowsSize() const {
+  // From its own writes, and it has no pages that a reply would have to drop. Growth by others needs KernelSync.
+  bool grown = kernelSize_.known() && kernelSize_.size() < contents_.publishedSize();
+  bool rests = pages_->rest() && !kernelSize_.telling() && !recovering_;
+  return held() && !lease_->leaving() && rests && !grown && pages_->allAnswered();
+}
+
+kj::Promise<void> File::clearBehind(uint64_t end, uint64_t grownTo) {
+  if (!mayBeMapped()) return kj::READY_NOW;
+  return pages_->clearBehind(end, grownTo);
+}
+
+}  // namespace dfs

@@ -1,0 +1,169 @@
+#pragma once
+// This mount's state of one regular file. It makes no RPCs.
+//
+// Thread: the loop's. Owner: FileTable; coroutines and handles keep references of their own. Times in ms are bootMs.
+// Invariants:
+//   1. While the lease is held, contents() is the truth about the file, unless it is recovering().
+//   2. Nothing is dirty without the lease.
+//   3. A recall is answered when no LeaseUse is left and nothing is dirty.
+// Lock order: a LeaseUse, ops(), then publishing() or a blockLock(). Of two files, the lower inode number first.
+
+#include "fuse-client/file/appends.h"
+#include "fuse-client/file/contents.h"
+#include "fuse-client/file/file_lease.h"
+#include "fuse-client/file/growth.h"
+#include "fuse-client/file/kernel_pages.h"
+#include "fuse-client/file/kernel_size.h"
+#include "fuse-client/file/known_xattrs.h"
+#include "fuse-client/file/write_errors.h"
+#include "fuse-client/kernel/inode_map.h"
+
+#include <map>
+#include <set>
+
+namespace dfs {
+
+class File final : public kj::Refcounted {
+ public:
+  File(InodeId ino, KernelSide& kernel)
+      : ino_(ino), kernel_(kernel), pages_(kj::refcounted<KernelPages>(kernel, ino)) {}
+
+  InodeId ino() const { return ino_; }
+  uint32_t blockBytes() const { return blockBytes_; }  // never changes; 0: not known yet
+  void learnBlockBytes(uint32_t bytes) { blockBytes_ = blockBytes_ == 0 ? bytes : blockBytes_; }
+  void touch() { lastUsedMs_ = kernel_.clock.bootMs(); }
+  uint64_t lastUsedMs() const { return lastUsedMs_; }
+  bool idle() const;  // clean, and nothing is in progress
+
+  // --- the lease, and what is known under it
+  FileLease& lease() { return *lease_; }
+  bool held() const { return lease_->held(); }
+  uint64_t leaseSequence() const { return lease_->sequence(); }
+  void takeLease(schema::Grant::Reader grant, schema::Attr::Reader attr, uint64_t era);
+
+  Contents& contents() { return contents_; }
+  BlockMap& map() { return contents_.map(); }
+  bool dirty() const { return contents_.dirty(); }
+  void takeResult(schema::Attr::Reader attr);
+  // Of a command of this mount that has changed the published contents.
+
+  struct Ownership {
+    uint32_t mode = 0, uid = 0, gid = 0;
+  };
+  const Ownership& ownership() const { return ownership_; }
+  void takeOwnership(schema::Attr::Reader attr) {
+    ownership_ = {attr.getMode(), attr.getUid(), attr.getGid()};
+  }
+  void setMode(uint32_t mode) { ownership_.mode = mode; }
+
+  KnownXattrs& xattrs() { return xattrs_; }
+  bool lacksXattrs() const { return held() && xattrs_.none(); }
+  bool lacksCapability() const { return held() && xattrs_.noCapability(); }
+
+  void cacheAttr(const Attr& attr);
+  void invalidateAttr() { attrSequence_ = 0; }
+  kj::Maybe<const Attr&> cachedAttr() const;
+  // As last given to the kernel under this lease; only the access time may differ. Null while the lease is being returned.
+
+  // --- work in progress
+  FifoLock& ops() {
+    return ops_;
+  }  // writes share it; truncation and appends take it by lockAlone()
+  kj::Promise<kj::Own<FifoLock::Hold>> lockAlone();
+  FifoLock& publishing() {
+    return publishing_;
+  }  // one publish, or command that needs one, at a time
+  FifoLock& blockLock(uint64_t index);
+  Appends& appends() { return appends_; }
+  DirectWrites& directWrites() { return directWrites_; }
+  uint64_t changes() const {
+    return changes_;
+  }  // calls of this mount that have begun to change the contents
+  void countChange() { ++changes_; }
+  void beginChange();                                // one that is not a WRITE
+  uint64_t publishes() const { return publishes_; }  // commands sent
+  void countPublish() { ++publishes_; }
+  bool wasSynced() const {
+    return synced_;
+  }  // ever, by a program: it relies on a rename that follows (D3)
+  void markSynced() { synced_ = true; }
+
+  // --- open handles
+  void opened(FileHandle handle, int flags);
+  void closed(FileHandle handle, int flags);
+  size_t openCount() const { return handles_.size(); }
+  bool isOpen() const { return !handles_.empty(); }
+  bool isOpenForWrite() const { return writers_ > 0; }
+  bool mayBeMapped() const { return pages_->present() && mappers_ > 0; }
+  // Shared and writable: only then can the kernel's pages be newer than what this mount has seen (V2).
+
+  // --- lost writes (Y11)
+  WriteErrors& errors() { return errors_; }
+  uint32_t losses() const { return losses_; }
+  void loseData(kj::StringPtr why, Errno err = Errno::IO);
+  void fenceHandles();  // nothing is lost, but the open ones must not write any more
+
+  // --- recovery of an ended session's writes (S8). Calls on the file wait meanwhile.
+  bool recovering() const { return recovering_; }
+  uint64_t recoveryEra() const { return recoveryEra_; }  // in which the last one began
+  void beginRecovery(uint64_t era);
+  void endRecovery();
+  kj::Promise<void> recovered();
+  bool unlinked() const {
+    return unlinked_;
+  }  // as far as this mount knows: its writes are not worth a copy
+  void setLinks(uint32_t count);
+  const InodeMap::Name& lastName() const {
+    return lastName_;
+  }  // of a dirty file that the kernel has forgotten
+  void setLastName(const InodeMap::Name& name) { lastName_ = name; }
+
+  // --- what the kernel has of it (V7)
+  KernelPages& pages() { return *pages_; }
+  KernelSize& kernelSize() { return kernelSize_; }
+  void noteKernelSize(uint64_t size, bool sure);  // it has been told that size
+  void noteKernelWrite(const WriteHow& how, uint64_t kernelEnd);
+  // Of a WRITE that the kernel takes to end at kernelEnd. REQUIRES: the lease is kept.
+  bool kernelKnowsSize() const;
+  kj::Promise<void> clearBehind(
+      uint64_t end, uint64_t grownTo);  // as KernelPages::clearBehind, if it may be mapped
+
+ private:
+  const InodeId ino_;
+  KernelSide& kernel_;
+  uint32_t blockBytes_ = 0;
+  uint64_t lastUsedMs_ = 0;
+
+  kj::Own<FileLease> lease_ = kj::refcounted<FileLease>();
+  Contents contents_;
+  Ownership ownership_;
+  KnownXattrs xattrs_;
+  Attr attr_;
+  uint64_t attrSequence_ = 0;  // of the lease under which attr_ was cached
+
+  FifoLock ops_;
+  FifoLock publishing_;
+  std::map<uint64_t, kj::Own<FifoLock>> blockLocks_;
+  Appends appends_;
+  DirectWrites directWrites_;
+  uint64_t changes_ = 0;
+  uint64_t publishes_ = 0;
+  bool synced_ = false;
+
+  std::set<FileHandle> handles_;
+  uint32_t writers_ = 0;  // of these
+  uint32_t mappers_ = 0;  // those open for reading and writing
+  WriteErrors errors_;
+  uint32_t losses_ = 0;
+
+  bool recovering_ = false;
+  uint64_t recoveryEra_ = 0;
+  Signal recoveryEnded_;
+  bool unlinked_ = false;
+  InodeMap::Name lastName_;
+
+  kj::Own<KernelPages> pages_;
+  KernelSize kernelSize_;
+};
+
+}  // namespace dfs

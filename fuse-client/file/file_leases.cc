@@ -1,0 +1,241 @@
+#include "fuse-client/file/file_leases.h"
+
+#include "fuse-client/file/rows.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kDropPatienceMs = 20;     // of a recall, for the kernel to forget pages
+constexpr uint64_t kBusyDropPatienceMs = 2;  // where READs or WRITEs of ours hold some of them
+constexpr uint32_t kPublishTries = 10;       // of a recall, when the name server refuses
+
+}  // namespace
+
+FileLeases::FileLeases(Env& env, Session& session, StorageClient& storage, KernelCache& kernel,
+                       MetadataCache& cache, OpLog& oplog, DirectoryLeases& directoryLeases,
+                       Mutations& mutations, MetadataClient& metadata, FileTable& files,
+                       Flusher& flusher, kj::TaskSet& tasks)
+    : env_(env),
+      session_(session),
+      storage_(storage),
+      kernel_(kernel),
+      cache_(cache),
+      oplog_(oplog),
+      directoryLeases_(directoryLeases),
+      mutations_(mutations),
+      metadata_(metadata),
+      files_(files),
+      flusher_(flusher),
+      tasks_(tasks) {}
+
+Task<Outcome<kj::Own<LeaseUse>>> FileLeases::exclusive(kj::Own<File> file, bool append) {
+  for (;;) {
+    if (file->recovering()) co_await file->recovered();
+    auto use = co_await useLease(kj::addRef(*file), append);
+    if (!file->recovering()) co_return kj::mv(use);
+  }
+}
+
+Task<Outcome<kj::Own<LeaseUse>>> FileLeases::useLease(kj::Own<File> file, bool append) {
+  for (;;) {
+    file->touch();
+    bool rest = append && file->appends().expectsRest() &&
+                env_.clock.bootMs() < file->lease().recalledAtMs() + Appends::kRestsMsMax;
+    if (file->held() && (!file->lease().leaving() || rest)) {
+      if (session_.leaseValid()) co_return file->lease().use();
+      co_await session_.whenValid();
+      continue;
+    }
+    auto granted = file->lease().awaitUse();
+    wakeWaiters(*file);
+    auto use = co_await kj::mv(granted);
+    co_return kj::mv(use);
+  }
+}
+
+void FileLeases::wakeWaiters(File& file) {
+  // What came during a recall asks for the lease anew.
+  if (file.lease().beginAsking()) tasks_.add(acquire(kj::addRef(file)));
+}
+
+Task<void> FileLeases::acquire(kj::Own<File> file) {
+  Backoff backoff(env_, 5, 200);
+  Errno err = Errno::OK;
+  while (!file->held()) {
+    auto ino = file->ino().value;
+    auto era = session_.era();
+    auto mark = file->xattrs().mark();
+    co_await directoryLeases_.handOver(file->ino());
+    auto change = cache_.begin(file->ino());  // for others from the answer on, and here
+    auto tried = co_await attempt(kj::Promise<capnp::Response<schema::Session::AcquireResults>>(
+        metadata_.ask<schema::Session::AcquireResults>([ino](schema::Session::Client& session) {
+          auto request = session.acquireRequest();
+          request.setIno(ino);
+          return request;
+        })));
+    KJ_IF_MAYBE(failure, tried.failure) {
+      KJ_LOG(ERROR, "a lease could not be had", file->ino(), *failure);
+      err = errnoOf(*failure);
+      break;
+    }
+    auto& answer = KJ_ASSERT_NONNULL(tried.value);
+    cache_.changed(answer.getCount());
+    err = answer.getErr();
+    if (err != Errno::OK) break;
+    if (session_.era() != era) continue;  // granted to a session that has ended since
+    auto grant = answer.getGrant();
+    if (!file->lease().mayTake(grant.getSequence())) {
+      co_await backoff.wait();  // overtaken by its own recall (G1)
+      continue;
+    }
+    install(*file, grant, answer.getAttr());
+    mutations_.acknowledge(file->ino(), file->leaseSequence(), false);
+    file->xattrs().told(answer.getAttr().getXattrs(), mark);
+    file->map().reset(answer.getAttr().getSize(), answer.getAttr().getBlockBytes(),
+                      answer.getRowsComplete());
+    putRows(file->map(), answer.getRows());
+  }
+  file->lease().endAsking(err);
+}
+
+void FileLeases::install(File& file, schema::Grant::Reader grant, schema::Attr::Reader attr) {
+  if (grant.hasNow()) session_.clock().told(fromWire(grant.getNow()));
+  file.takeLease(grant, attr, session_.era());
+}
+
+void FileLeases::decline(InodeId ino, uint64_t sequence) {
+  // A grant that nobody here wants goes back at once: unacknowledged it would be recalled only after
+  // a whole period. What the same grant is used for already (by an acquire that overtook) stays.
+  KJ_IF_MAYBE(file, files_.find(ino)) {
+    if (file->held() && file->leaseSequence() == sequence) return;
+  }
+  recall(ino, sequence);
+}
+
+void FileLeases::recall(InodeId ino, uint64_t sequence) {
+  KJ_IF_MAYBE(file, files_.find(ino)) {
+    if (file->held() && file->leaseSequence() == sequence) {
+      if (!file->lease().recalled()) tasks_.add(giveBack(kj::addRef(*file)));
+      return;
+    }
+    if (file->leaseSequence() < sequence) file->lease().giveUp(sequence);
+  }
+  tasks_.add(sendRelease(ino, sequence));
+}
+
+void FileLeases::releaseIdle(File& file) {
+  if (file.isOpen()) {
+    tasks_.add(giveBack(kj::addRef(file)));
+  } else {
+    // It goes back with many others in one call, and its pages stay.
+    directoryLeases_.adopt(file.ino(), file.leaseSequence());
+    files_.dropLease(file);
+  }
+}
+
+Task<void> FileLeases::giveBack(kj::Own<File> file) {
+  file->lease().beginRecall(env_.clock.bootMs());
+  auto era = file->lease().era();
+  auto sequence = file->leaseSequence();
+  auto signs = kj::Promise<void>(sayReleasing(kj::addRef(*file))).eagerlyEvaluate(nullptr);
+  Backoff backoff(env_, 50, 1000);
+  files_.window().hurry();
+  // What was answered ahead rests on the lease until it is applied: should the name server be killed first, it is claimed again.
+  co_await oplog_.caughtUp();
+  co_await kernel_.invalidated();
+  co_await kernel_.invalidateFile(file->ino());
+  for (uint32_t tries = 1;; ++tries) {
+    while (file->lease().used() && file->lease().era() == era) co_await file->lease().next();
+    if (file->lease().era() != era || !file->dirty()) break;
+    auto err = co_await flusher_.publish(kj::addRef(*file));
+    if (file->lease().era() != era) break;
+    if (err == Errno::OK) continue;
+    if (tries >= kPublishTries) {
+      file->loseData("the name server rejected it");
+      break;
+    }
+    co_await backoff.wait();
+  }
+  signs = nullptr;
+  // Without a wait since it was found clean.
+  if (file->lease().era() == era) {
+    bool pages = file->pages().present();
+    files_.dropLease(*file);
+    file->lease().giveUp(sequence);
+    if (pages) co_await dropForRecall(kj::addRef(*file));
+    file->lease().endRecall();
+    co_await sendRelease(file->ino(), sequence);
+  }
+  file->lease().endRecall();
+  wakeWaiters(*file);
+}
+
+Task<void> FileLeases::dropForRecall(kj::Own<File> file) {
+  // V6: whatever the times say. To the end if it can be: the answer to a GETATTR that the drop overtakes is forgotten
+  // (KernelPages::dropBefore), and then stores past the old end through a mapping would not be written. But a READ or WRITE holds its pages
+  // and would itself wait for this recall, so the drop is left alone once one comes (V3). One that is still on its way here
+  // cannot be seen: hence the time.
+  auto patience = file->pages().idle() ? kDropPatienceMs : kBusyDropPatienceMs;
+  auto dropped = file->pages().drop();
+  auto comes = kj::Promise<void>(requestComes(kj::addRef(*file)));
+  auto late = env_.clock.timer().afterDelay(patience * kj::MILLISECONDS);
+  auto ended = dropped.exclusiveJoin(kj::mv(comes)).exclusiveJoin(kj::mv(late));
+  co_await kj::mv(ended);
+}
+
+Task<void> FileLeases::requestComes(kj::Own<File> file) {
+  auto begun = file->pages().begun();
+  while (file->pages().begun() == begun) co_await file->pages().next();
+}
+
+Task<void> FileLeases::sayReleasing(kj::Own<File> file) {
+  for (;;) {
+    co_await env_.clock.timer().afterDelay(kRecallSignMs * kj::MILLISECONDS);
+    auto ino = file->ino().value;
+    auto sequence = file->leaseSequence();
+    auto waitsFor = storage_.waitsFor();
+    if (waitsFor.empty() && file->lease().used()) waitsFor = "work on the file";
+    auto sent = kj::Promise<capnp::Response<schema::Session::ReleasingResults>>(
+        session_.ask<schema::Session::ReleasingResults>(
+            [ino, sequence, waitsFor](schema::Session::Client& session) {
+              auto request = session.releasingRequest();
+              request.setIno(ino);
+              request.setSequence(sequence);
+              request.setWaitsFor(waitsFor.c_str());
+              return request;
+            }));
+    auto tried = co_await attempt(kj::mv(sent));
+    KJ_IF_MAYBE(failure, tried.failure) {
+      KJ_LOG(WARNING, "the name server did not take the sign of work on a recall", *failure);
+    }
+  }
+}
+
+Task<void> FileLeases::sendRelease(InodeId ino, uint64_t sequence) {
+  bool pinned = kernel_.inodes().inUse(ino);
+  if (pinned) kernel_.inodes().pin(ino);
+  // Whatever it says, the lease is not used any more; the name server ignores what is old (G1).
+  co_await metadata_.ask<schema::Session::ReleaseResults>(
+      [ino, sequence, pinned](schema::Session::Client& session) {
+        auto request = session.releaseRequest();
+        auto list = request.initLeases(1);
+        list[0].setIno(ino.value);
+        list[0].setSequence(sequence);
+        list[0].setPinned(pinned);
+        return request;
+      });
+}
+
+void FileLeases::addClaims(Claims& claims) {
+  for (auto file : files_.all()) {
+    if (file->held())
+      claims.leases.push_back(
+          {file->ino(), file->leaseSequence(), kernel_.inodes().inUse(file->ino())});
+  }
+  for (auto ino : kernel_.inodes().pinned()) {
+    auto file = files_.find(ino);
+    if (file == nullptr || !file->held()) claims.leases.push_back({ino, 0, true});
+  }
+}
+
+}  // namespace dfs

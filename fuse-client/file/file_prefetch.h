@@ -1,0 +1,58 @@
+#pragma once
+// Contents of small files that come before a program asks for them. Who reads some small files of a tree mostly reads others that were
+// made at the same time, and so their inodes have numbers that lie near.
+//
+// Thread: the loop's. Owner: Reader; MetadataCache and StorageClient outlive it.
+// Invariants:
+//   1. What was asked for is given only while MetadataCache still knows where the file's bytes lie, without having forgotten it in between: nobody
+//      can have changed them then (M1).
+//   2. What waits here to be read is kBytesMax at most. The more of it nobody reads, the less is asked for.
+
+#include "common/async/task.h"
+#include "fuse-client/meta/metadata_cache.h"
+#include "fuse-client/remote/storage_client.h"
+
+#include <deque>
+#include <unordered_map>
+
+namespace dfs {
+
+class FilePrefetch final : private kj::TaskSet::ErrorHandler {
+ public:
+  FilePrefetch(MetadataCache& cache, StorageClient& stores)
+      : cache_(cache), stores_(stores), tasks_(*this) {}
+  KJ_DISALLOW_COPY(FilePrefetch);
+
+  kj::Promise<kj::Maybe<kj::Array<kj::byte>>> read(InodeId ino, uint64_t from, uint32_t bytes);
+  // Of a file that this mount does not hold. Null: the store has to be asked.
+
+ private:
+  struct Piece : public kj::Refcounted {
+    InodeId ino;
+    MetadataCache::SmallFile file;
+    kj::Array<kj::byte> data;
+    bool here = false;  // without data: it could not be read
+    Signal arrived;
+  };
+  static constexpr size_t kBytesMax = 8u << 20;
+
+  Task<kj::Maybe<kj::Array<kj::byte>>> wait(kj::Own<Piece> piece, uint64_t from, uint32_t bytes);
+  void askAround(InodeId ino);
+  void makeRoom(uint32_t bytes);
+  Task<void> fetch(std::vector<kj::Own<Piece>> pieces);
+  void drop(uint64_t ino);
+  void taskFailed(kj::Exception&& exception) override;
+
+  MetadataCache& cache_;
+  StorageClient& stores_;
+  std::unordered_map<uint64_t, kj::Own<Piece>> pieces_;
+  std::deque<uint64_t> order_;  // of their arrival here; some may have gone
+  size_t bytes_ = 0;
+  std::unordered_map<uint64_t, uint64_t> read_;  // lately, and SmallFile.since then: the kernel has these
+  int32_t misses_ = 0;
+  uint32_t files_ = 0;  // that were asked for at once
+  uint64_t askedTo_ = 0;
+  kj::TaskSet tasks_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,118 @@
+#include "fuse-client/file/file_table.h"
+
+namespace dfs {
+
+File* FileTable::find(InodeId ino) {
+  auto found = files_.find(ino);
+  return found == files_.end() ? nullptr : found->second.get();
+}
+
+kj::Own<File> FileTable::get(InodeId ino) {
+  auto& file = files_[ino];
+  if (file.get() == nullptr) file = unlisted(ino);
+  if (file->blockBytes() == 0) file->learnBlockBytes(inodes_.blockBytes(ino));
+  file->touch();
+  return kj::addRef(*file);
+}
+
+std::vector<File*> FileTable::all() {
+  std::vector<File*> files;
+  files.reserve(files_.size());
+  for (auto& one : files_) files.push_back(one.second.get());
+  return files;
+}
+
+void FileTable::evictIfUnused(File& file) {
+  if (file.held() || file.isOpen() || file.isShared() || file.errors().unreported()) return;
+  auto ino = file.ino();
+  if (inodes_.inUse(ino) && (file.pages().present() || file.errors().any())) return;
+  written_.erase(ino);
+  files_.erase(ino);
+}
+
+// --- handles ---
+
+FileHandle FileTable::open(Handle handle) {
+  auto number = newHandleNumber();
+  handle.file->opened(number, handle.flags);
+  handles_.emplace(number, kj::mv(handle));
+  return number;
+}
+
+FileTable::Handle* FileTable::findHandle(FileHandle handle) {
+  auto found = handles_.find(handle);
+  return found == handles_.end() ? nullptr : &found->second;
+}
+
+bool FileTable::close(FileHandle handle) {
+  auto found = handles_.find(handle);
+  if (found == handles_.end()) return false;
+  found->second.file->closed(handle, found->second.flags);
+  handles_.erase(found);
+  return true;
+}
+
+// --- writes ---
+
+void FileTable::noteWriting(File& file) {
+  written_.insert(file.ino());
+  file.touch();
+}
+
+void FileTable::noteWritten(File& file) {
+  noteWriting(file);
+  file.contents().written(clock_.bootMs());
+}
+
+void FileTable::noteModified(File& file, bool append) {
+  noteWritten(file);
+  file.contents().modified(nextMtime(file), clock_.bootMs(), append);
+}
+
+void FileTable::noteApplied(
+    File& file, const kj::Maybe<capnp::Response<schema::Session::ApplyResults>>& reply) {
+  KJ_IF_MAYBE(results, reply) {
+    if (results->hasAttr()) file.takeResult(results->getAttr());
+  }
+  file.contents().discardMtime();
+  file.touch();
+}
+
+Time FileTable::nextMtime(File& file) {
+  auto next = file.contents().nextMtime(clock_.wallTime());
+  clock_.seenChange(next);  // whatever changes after it is later
+  return next;
+}
+
+bool FileTable::anyUnsaved() {
+  std::erase_if(written_, [this](InodeId ino) {
+    auto file = find(ino);
+    if (file == nullptr) return true;
+    return !file->dirty() && !file->pages().any(KernelPages::Which::WRITES) &&
+           !file->recovering() && !file->errors().unreported();
+  });
+  return !written_.empty();
+}
+
+// --- leases ---
+
+bool FileTable::holds(InodeId ino) {
+  auto file = find(ino);
+  return file != nullptr && file->held() && !file->lease().recalled();
+}
+
+void FileTable::dropLease(File& file) {
+  file.pages().outdate();  // a block read under this grant is thrown away (G3)
+  file.contents().forget();
+  file.lease().drop(++leaseDrops_);
+}
+
+void FileTable::dropStalePages(File& file) {
+  ++staleDrops_;
+  kernel_.tasks.add(file.pages().drop().attach(kj::defer([this]() {
+    --staleDrops_;
+    staleDropped_.wake();
+  })));
+}
+
+}  // namespace dfs

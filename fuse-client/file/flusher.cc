@@ -1,0 +1,251 @@
+#include "fuse-client/file/flusher.h"
+
+#include "common/async/detached.h"
+
+namespace dfs {
+namespace {
+
+constexpr size_t kFilesAtOnce = 256;  // that are saved: they share the syncs of their stores
+
+}  // namespace
+
+Flusher::Flusher(Env& env, Session& session, StorageClient& storage, KernelCache& kernel,
+                 OpLog& oplog, Mutations& mutations, MetadataClient& metadata, Ranges& ranges,
+                 Accesses& accesses, FileTable& files, kj::TaskSet& tasks)
+    : env_(env),
+      session_(session),
+      storage_(storage),
+      kernel_(kernel),
+      oplog_(oplog),
+      mutations_(mutations),
+      metadata_(metadata),
+      ranges_(ranges),
+      accesses_(accesses),
+      files_(files),
+      tasks_(tasks) {}
+
+kj::Promise<Errno> Flusher::publish(kj::Own<File> file) {
+  kj::Promise<Errno> work = publishAnswered(kj::mv(file));
+  return detached(tasks_, kj::mv(work));
+}
+
+Task<Errno> Flusher::publishForName(kj::Own<File> file) {
+  auto losses = file->losses();
+  auto err = Errno::OK;
+  for (uint64_t era = 0; era != session_.era();) {
+    era = session_.era();
+    co_await file->recovered();
+    err = co_await publish(kj::addRef(*file));
+  }
+  auto lost = file->errors().report();
+  if (err == Errno::OK) err = lost;
+  co_return err == Errno::OK&& losses != file->losses() ? Errno::IO : err;
+}
+
+Task<Errno> Flusher::publishAnswered(kj::Own<File> file) {
+  co_await file->pages().done(Which::EARLY);
+  auto err = co_await publishNow(kj::mv(file), true);
+  co_return err;
+}
+
+Task<Errno> Flusher::publishNow(kj::Own<File> file, bool lock) {
+  kj::Own<FifoLock::Hold> hold;
+  if (lock) hold = co_await file->publishing().alone();
+  if (!file->held() || !file->dirty()) co_return Errno::OK;
+  LeaseUse use(file->lease());  // while its bytes are synced it may look clean
+  auto era = file->lease().era();
+  // What is published was there before the sync began: later writes are the next one's.
+  auto err = co_await publishRows(kj::addRef(*file));
+  if (file->lease().era() != era || !file->held()) co_return Errno::IO;
+  file->contents().restartDirtyTimer(env_.clock.bootMs());
+  co_return err;
+}
+
+Task<Errno> Flusher::syncStamps(kj::Own<File> file) {
+  auto stamps = file->contents().takeUnsynced();
+  if (stamps.empty()) co_return Errno::OK;
+  auto era = file->lease().era();
+  std::set<ChainId> chains;
+  for (auto& stamp : stamps) chains.insert(stamp.chain);
+  std::vector<ChainId> list(chains.begin(), chains.end());
+  auto synced = co_await storage_.sync(kj::mv(list));
+  if (file->lease().era() != era || !file->held()) co_return Errno::IO;
+  if (!synced.ok()) {
+    file->contents().returnUnsynced(stamps);
+    co_return synced.err();
+  }
+  std::set<ChainId> lost;
+  for (auto& stamp : stamps) {
+    if (!covered(stamp, *synced)) lost.insert(stamp.chain);
+  }
+  if (lost.empty()) co_return Errno::OK;
+  // Y3.
+  file->map().lost(lost);
+  file->loseData("its storage daemons lost what they had not synced");
+  // Once: whoever asks again gets what is left. A rename does not put it in a good file's place.
+  co_return Errno::IO;
+}
+
+Task<Errno> Flusher::publishRows(kj::Own<File> file) {
+  auto era = file->lease().era();
+  co_await accesses_.known(file->ino());  // what was read before this has an earlier time
+  if (file->lease().era() != era || !file->held()) co_return Errno::IO;
+  auto& contents = file->contents();
+  auto blockBytes = contents.map().blockBytes();
+  auto pending = contents.beginPublish();
+  auto& rows = pending.rows;
+  auto err = co_await syncStamps(kj::addRef(*file));
+  if (file->lease().era() != era || !file->held()) co_return Errno::IO;
+  if (err != Errno::OK) {
+    contents.failPublish(pending);
+    co_return err;
+  }
+
+  auto published = pending.mtime;
+  size_t from = 0;
+  do {
+    size_t end = kj::min(from + kRowsPerPublishMax, rows.size());
+    bool last = end == rows.size();
+    std::vector<Contents::Publish::Row> piece(rows.begin() + from, rows.begin() + end);
+    // A crash between two pieces leaves no row past the size.
+    uint64_t sizeNow = pending.size;
+    if (!last)
+      sizeNow =
+          kj::max(contents.publishedSize(), piece.back().index * blockBytes + piece.back().row.end);
+    file->countPublish();
+    contents.sendingPart(sizeNow, pending.mtime);
+    auto applied = co_await mutations_.apply(
+        [&](schema::Command::Builder command) {
+          auto to = command.getDo().initPublish();
+          to.setIno(file->ino().value);
+          to.setSize(sizeNow);
+          toWire(pending.mtime, to.initMtime());
+          to.setSetMtime(pending.setMtime);
+          to.setAppendsOnly(pending.appendsOnly);
+          auto list = to.initRows(piece.size());
+          for (size_t i = 0; i < piece.size(); ++i) {
+            list[i].setIndex(piece[i].index);
+            list[i].setBlock(piece[i].row.block.value);
+            list[i].setEnd(piece[i].row.end);
+            list[i].setShared(piece[i].row.shared);
+          }
+        },
+        era);
+    if (file->lease().era() != era || !file->held()) co_return Errno::IO;
+    if (applied.err != Errno::OK) {
+      contents.failPublish(pending);
+      KJ_LOG(WARNING, "a file could not be published", file->ino(), nameOf(applied.err));
+      co_return applied.err;
+    }
+    for (auto& one : piece) contents.map().clean(one.index, one.row);
+    contents.publishedPart(sizeNow);
+    KJ_IF_MAYBE(response, applied.response) {
+      if (response->hasAttr()) {
+        // Our own change moved the version; the kernel's pages are of it.
+        file->pages().are(fromWire(response->getAttr().getDataVersion()));
+        published = fromWire(response->getAttr().getMtime());
+      }
+    }
+    from = end;
+  } while (from < rows.size());
+  bool corrected = contents.endPublish(pending, published);
+  ranges_.discard(kj::mv(pending.replaced));
+  if (corrected) tasks_.add(kernel_.invalidateFile(file->ino()));
+  co_return Errno::OK;
+}
+
+Task<Errno> Flusher::saveBytes(kj::Own<File> file) {
+  auto hold = co_await file->publishing().alone();
+  if (!file->held()) co_return Errno::OK;  // given back meanwhile, with all that was written synced
+  LeaseUse use(file->lease());
+  auto& contents = file->contents();
+  bool inPlace = contents.onlyOverwritten();
+  auto journaled = contents.journal().mark();
+  auto err = co_await syncStamps(kj::addRef(*file));
+  if (err == Errno::OK && inPlace && use.good()) contents.journal().trim(journaled);
+  co_return err;
+}
+
+Task<Errno> Flusher::fsync(InodeId ino, bool dataOnly) {
+  if (kernel_.inodes().kind(ino) == schema::Kind::DIRECTORY) {
+    co_return co_await oplog_.durable();
+  }
+  for (;;) {
+    auto era = session_.era();
+    KJ_IF_MAYBE(file, files_.find(ino)) co_await file->recovered();
+    auto err = co_await fsyncOnce(ino, dataOnly);
+    bool recovers = false;
+    KJ_IF_MAYBE(file, files_.find(ino)) recovers = file->recoveryEra() > era;
+    if (!recovers) co_return err;
+  }
+}
+
+Task<Errno> Flusher::fsyncOnce(InodeId ino, bool dataOnly) {
+  auto found = files_.find(ino);
+  if (found == nullptr || !found->held()) {
+    if (found != nullptr) co_await found->pages().done(Which::WRITES);
+    // Y4: the holder, if there is one, syncs and publishes before this is answered.
+    auto attr = co_await metadata_.getattr(ino);
+    found = files_.find(ino);
+    // Gone with the session that had it: what it lost is in its write errors.
+    bool over = attr.err() == Errno::STALE && found != nullptr && !found->isOpen();
+    if (over) co_return Errno::OK;
+    if (!attr.ok()) co_return attr.err();
+  }
+  found = files_.find(ino);
+  if (found == nullptr) co_return co_await oplog_.durable();
+  auto file = kj::addRef(*found);
+  file->markSynced();
+  oplog_.hurry();  // its making, say, while the stores sync
+  co_await file->pages().done(Which::WRITES);
+  auto publishes = file->publishes();
+  bool inPlace = file->contents().onlyOverwritten();
+  auto err = Errno::OK;
+  if (dataOnly && file->contents().metadataDurable() && inPlace && !oplog_.inDoubt()) {
+    // A database's usual write: the name server need not hear of the time now. But names that were changed before it come first (D3).
+    if (!oplog_.allDurable()) err = co_await oplog_.durable();
+    if (err == Errno::OK) err = co_await saveBytes(kj::addRef(*file));
+  } else {
+    err = co_await publish(kj::addRef(*file));
+    // One that was sent since is on the disk with all that came before it.
+    if (err == Errno::OK && (file->publishes() == publishes || oplog_.inDoubt()))
+      err = co_await oplog_.durable();
+    file->contents().setMetadataDurable(err == Errno::OK && file->held());
+  }
+  co_return err;
+}
+
+Task<Errno> Flusher::fsyncAll() {
+  auto files = co_await syncFiles(true);
+  auto names = co_await oplog_.durable();
+  co_return files == Errno::OK ? names : files;
+}
+
+Task<Errno> Flusher::syncFiles(bool isFsync) {
+  auto inos = std::vector<InodeId>();
+  for (auto file : files_.all()) {
+    if (file->dirty() || !file->pages().idle() || file->recovering()) {
+      inos.push_back(file->ino());
+    }
+  }
+  Errno result = Errno::OK;
+  size_t next = 0;
+  auto lane = [](Flusher& self, std::vector<InodeId>& all, size_t& from,
+                 Errno& worst) -> Task<void> {
+    while (from < all.size()) {
+      auto err = co_await self.fsync(all[from++], false);
+      if (err != Errno::OK) worst = err;
+    }
+  };
+  auto count = kj::min(kFilesAtOnce, inos.size());
+  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(count);
+  for (size_t i = 0; i < count; ++i) lanes.add(lane(*this, inos, next, result));
+  co_await kj::joinPromises(lanes.finish());
+  for (auto file : files_.all()) {
+    if (isFsync ? file->errors().any() : file->errors().unreported())
+      result = file->errors().takeForSync(0);
+  }
+  co_return result;
+}
+
+}  // namespace dfs

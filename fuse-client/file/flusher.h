@@ -1,0 +1,65 @@
+#pragma once
+// Makes a file's writes durable and visible: syncs the stores, then publishes block list, size and mtime to the name server (Y1 to Y4).
+//
+// Thread: the loop's. Owner: Client.
+// Invariant: nothing is published before it is synced.
+
+#include "common/base/env.h"
+#include "fuse-client/file/file_table.h"
+#include "fuse-client/kernel/kernel_cache.h"
+#include "fuse-client/meta/accesses.h"
+#include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/meta/mutations.h"
+#include "fuse-client/meta/op_log.h"
+#include "fuse-client/meta/ranges.h"
+#include "fuse-client/remote/session.h"
+#include "fuse-client/remote/storage_client.h"
+
+namespace dfs {
+
+class Flusher {
+ public:
+  Flusher(Env& env, Session& session, StorageClient& storage, KernelCache& kernel, OpLog& oplog,
+          Mutations& mutations, MetadataClient& metadata, Ranges& ranges, Accesses& accesses,
+          FileTable& files, kj::TaskSet& tasks);
+  KJ_DISALLOW_COPY(Flusher);
+
+  kj::Promise<Errno> publish(kj::Own<File> file);
+  // All writes that were answered before this call. Runs to its end even if the promise is dropped. Does nothing without the lease.
+  Task<Errno> publishNow(kj::Own<File> file, bool lock);
+  // Does not wait for writes in flight. lock: false if the caller holds file->publishing().
+  Task<Errno> publishForName(kj::Own<File> file);
+  // Before the file gets a name (O3): also across the end of a session. Fails for a loss that has not been reported.
+
+  Task<Errno> fsync(
+      InodeId ino,
+      bool dataOnly);  // of a directory too; leaves the file's write errors to the caller
+
+  // These report and clear them.
+  Task<Errno> fsyncAll();               // files and metadata (Y5)
+  Task<Errno> syncFiles(bool isFsync);  // else errors that were reported before do not count
+
+ private:
+  using Which = KernelPages::Which;
+
+  Task<Errno> publishAnswered(kj::Own<File> file);
+  Task<Errno> syncStamps(kj::Own<File> file);
+  Task<Errno> publishRows(kj::Own<File> file);
+  Task<Errno> fsyncOnce(InodeId ino, bool dataOnly);
+  Task<Errno> saveBytes(kj::Own<File> file);
+  // Those in places that the name server knows.
+
+  Env& env_;
+  Session& session_;
+  StorageClient& storage_;
+  KernelCache& kernel_;
+  OpLog& oplog_;
+  Mutations& mutations_;
+  MetadataClient& metadata_;
+  Ranges& ranges_;
+  Accesses& accesses_;
+  FileTable& files_;
+  kj::TaskSet& tasks_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,255 @@
+#include "fuse-client/file/reader.h"
+
+#include "fuse-client/file/rows.h"
+
+#include <string.h>
+
+namespace dfs {
+namespace {
+
+constexpr uint32_t kReadRefusalsMax = 3;  // under the own lease, where nobody else can say more
+constexpr uint64_t kRowsRemembered = 64;
+
+}  // namespace
+
+Reader::Reader(Env& env, Session& session, StorageClient& storage, MetadataCache& cache,
+               MetadataClient& metadata, kj::TaskSet& tasks)
+    : env_(env),
+      session_(session),
+      storage_(storage),
+      cache_(cache),
+      metadata_(metadata),
+      tasks_(tasks) {}
+
+Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t offset,
+                                                uint32_t bytes) {
+  KernelPages::Request request(kj::addRef(file->pages()), offset, bytes, false);
+  file->touch();
+  // At the end of what is known the file may already be longer: what extends it is waited for too.
+  bool inside = file->held() && offset + bytes <= file->map().size();
+  // Also those without an answer: the kernel has dropped their pages, or it would not ask, and keeps what this READ brings.
+  co_await file->pages().done(Which::WRITES, offset, inside ? offset + bytes : KernelPages::kNoEnd,
+                              request.id());
+  std::set<BlockId> refused;
+  uint32_t refusals = 0;
+  for (;;) {
+    if (file->recovering()) co_await file->recovered();
+    auto drops = file->pages().drops();
+    auto era = session_.era();
+    std::vector<ReadSlice> slices;
+    uint64_t view = 0;
+    DataVersion version;
+    kj::Own<LeaseUse> use;
+    // What is written here is not at the name server before the recall is done.
+    while (file->held() && file->lease().leaving()) co_await file->lease().next();
+    if (file->held() && !file->lease().leaving()) {
+      co_await session_.whenValid();
+      if (!file->held() || file->lease().leaving()) continue;
+      use = file->lease().use();
+      uint64_t blockBytes = file->map().blockBytes();
+      auto err = co_await ensureRows(metadata_, kj::addRef(*file), offset / blockBytes,
+                                     (offset + bytes - 1) / blockBytes);
+      if (!use->good()) continue;
+      if (err != Errno::OK) co_return err;
+      slices = file->map().slices(offset, bytes);
+      view = file->lease().view();
+      version = file->pages().version();
+    } else {
+      if (file->blockBytes() == 0) {
+        auto attr = co_await metadata_.getattr(file->ino());
+        if (!attr.ok()) co_return attr.err();
+        file->learnBlockBytes(attr->first.blockBytes == 0 ? kBlockBytes : attr->first.blockBytes);
+        continue;
+      }
+      uint64_t unit = file->blockBytes();
+      auto rows = co_await rowsOf(*file, offset / unit, (offset + bytes - 1) / unit + 1);
+      if (rows->err != Errno::OK) co_return rows->err;
+      slices = rows->map.slices(offset, bytes);
+      view = rows->view;
+      version = rows->version;
+    }
+    bool again = false;
+    for (auto& slice : slices) {
+      again = again || (slice.stored > 0 && refused.count(slice.block) != 0);
+    }
+    if (again && (use.get() == nullptr || ++refusals >= kReadRefusalsMax)) {
+      KJ_LOG(ERROR, "a block of a file is gone", file->ino(), offset);
+      co_return Errno::IO;
+    }
+    bool held = use.get() != nullptr;
+    auto data =
+        co_await (held ? readSlices(slices, view) : readUnheld(file->ino(), offset, slices, view));
+    if (use.get() != nullptr && use->good()) co_await session_.whenValid();
+    bool stale = drops != file->pages().drops() || era != session_.era() ||
+                 (use.get() != nullptr && !use->good());
+    if (stale) continue;  // V7, G3: what was read belongs to a state that is over
+    if (data.ok()) {
+      file->pages().read(version);
+      co_return kj::mv(data);
+    }
+    if (data.err() != Errno::NO_BLOCK) co_return data.err();
+    cache_.invalidate(file->ino());  // the next rows are asked for after this refusal (C9)
+    for (auto& slice : slices) {
+      if (slice.stored > 0) refused.insert(slice.block);
+    }
+    if (use.get() != nullptr) {
+      co_await env_.clock.timer().afterDelay(100 * kj::MILLISECONDS);
+    }
+  }
+}
+
+Task<Outcome<kj::Array<kj::byte>>> Reader::lastByte(kj::Own<File> file, uint64_t size) {
+  auto last = size - 1;
+  auto index = last / file->blockBytes();
+  kj::Own<LeaseUse> use;
+  std::vector<ReadSlice> slices;
+  uint64_t view = 0;
+  if (file->held()) {
+    if (file->lease().leaving()) co_return Errno::STALE;
+    use = file->lease().use();
+    auto err = co_await ensureRows(metadata_, kj::addRef(*file), index, index);
+    if (err != Errno::OK) co_return err;
+    if (!use->good() || file->map().size() < size) co_return Errno::STALE;
+    slices = file->map().slices(last, 1);
+    view = file->lease().view();
+  } else {
+    auto rows = co_await rowsOf(*file, index, index + 1);
+    if (rows->err != Errno::OK) co_return rows->err;
+    if (rows->map.size() < size) co_return Errno::STALE;  // longer: the next answer tells that
+    slices = rows->map.slices(last, 1);
+    view = rows->view;
+  }
+  auto data = co_await readSlices(slices, view);
+  co_return kj::mv(data);
+}
+
+Task<Outcome<kj::Array<kj::byte>>> Reader::readUnheld(InodeId ino, uint64_t offset,
+                                                      std::vector<ReadSlice> slices,
+                                                      uint64_t viewMin) {
+  if (slices.size() == 1 && slices[0].stored == slices[0].bytes) {
+    auto early = co_await prefetch_.read(ino, offset, slices[0].bytes);
+    KJ_IF_MAYBE(data, early) co_return kj::mv(*data);
+  }
+  co_return co_await readSlices(kj::mv(slices), viewMin);
+}
+
+Task<Outcome<kj::Array<kj::byte>>> Reader::readSlices(std::vector<ReadSlice> slices,
+                                                      uint64_t viewMin) {
+  if (slices.size() == 1 && slices[0].stored == slices[0].bytes) {
+    // The usual one: what came is the answer.
+    auto& only = slices[0];
+    auto data = co_await storage_.read(only.block, only.from, only.stored, viewMin);
+    if (data.ok() && data->size() != only.stored) co_return Errno::NO_BLOCK;
+    co_return kj::mv(data);
+  }
+  size_t total = 0;
+  for (auto& slice : slices) total += slice.bytes;
+  auto into = kj::heapArray<kj::byte>(total);
+  memset(into.begin(), 0, into.size());
+  struct Piece {
+    kj::ArrayPtr<kj::byte> to;
+    Errno err = Errno::OK;
+  };
+  std::vector<Piece> pieces;
+  std::vector<kj::Promise<void>> reads;
+  pieces.reserve(slices.size());
+  size_t at = 0;
+  for (auto& slice : slices) {
+    auto to = into.slice(at, at + slice.stored);
+    at += slice.bytes;
+    if (slice.stored == 0) continue;
+    pieces.push_back({to, Errno::OK});
+    auto& piece = pieces.back();
+    reads.push_back(storage_.read(slice.block, slice.from, slice.stored, viewMin)
+                        .then([&piece](Outcome<kj::Array<kj::byte>>&& data) {
+                          if (!data.ok()) {
+                            piece.err = data.err();
+                          } else if (data->size() != piece.to.size()) {
+                            // The row promises more than the block holds: never zeros for that.
+                            piece.err = Errno::NO_BLOCK;
+                          } else {
+                            memcpy(piece.to.begin(), data->begin(), data->size());
+                          }
+                        }));
+  }
+  auto list = kj::heapArrayBuilder<kj::Promise<void>>(reads.size());
+  for (auto& one : reads) list.add(kj::mv(one));
+  co_await kj::joinPromises(list.finish());
+  for (auto& piece : pieces) {
+    if (piece.err != Errno::OK && piece.err != Errno::NO_BLOCK) co_return piece.err;
+  }
+  for (auto& piece : pieces) {
+    if (piece.err != Errno::OK) co_return piece.err;
+  }
+  co_return kj::mv(into);
+}
+
+kj::Promise<kj::Own<Reader::RowsAnswer>> Reader::rowsOf(File& file, uint64_t first, uint64_t end) {
+  // Reads that arrive before the call is sent share it.
+  auto& batch = batches_[file.ino()];
+  if (batch.get() != nullptr) {
+    auto low = kj::min(batch->first, first);
+    auto high = kj::max(batch->end, end);
+    if (high - low <= kRowsPerAnswerMax) {
+      batch->first = low;
+      batch->end = high;
+    } else {
+      batch = nullptr;  // goes its way by itself
+    }
+  }
+  if (batch.get() == nullptr) {
+    batch = kj::refcounted<RowsBatch>();
+    batch->first = first;
+    batch->end = end;
+    tasks_.add(sendRows(kj::addRef(file), kj::addRef(*batch)));
+  }
+  auto pair = kj::newPromiseAndFulfiller<kj::Own<RowsAnswer>>();
+  batch->waiters.push_back(kj::mv(pair.fulfiller));
+  return kj::mv(pair.promise);
+}
+
+Task<void> Reader::sendRows(kj::Own<File> file, kj::Own<RowsBatch> batch) {
+  co_await kj::evalLater([]() {});
+  auto open = batches_.find(file->ino());
+  if (open != batches_.end() && open->second.get() == batch.get()) batches_.erase(open);
+  KJ_IF_MAYBE(known, cache_.rows(file->ino(), batch->end)) {
+    auto rows = rowsIn(*known, file->blockBytes());
+    for (auto& waiter : batch->waiters) waiter->fulfill(kj::addRef(*rows));
+    co_return;
+  }
+  bool fromStart = batch->end <= kRowsRemembered;
+  auto first = fromStart ? 0 : batch->first;
+  auto end = fromStart ? kRowsRemembered : batch->end;
+  auto count = static_cast<uint32_t>(end - first);
+  kj::Promise<capnp::Response<schema::Session::RowsResults>> sent =
+      metadata_.rows(file->ino(), first, count);
+  auto tried = co_await attempt(kj::mv(sent));
+  KJ_IF_MAYBE(failure, tried.failure) {
+    for (auto& waiter : batch->waiters) waiter->reject(kj::cp(*failure));
+    co_return;
+  }
+  auto& answer = KJ_ASSERT_NONNULL(tried.value);
+  auto rows = rowsIn(answer, file->blockBytes());
+  if (rows->err == Errno::OK) {
+    KJ_IF_MAYBE(kept, cache_.attributes(file->ino())) {
+      // The name server forgets versions too, and then gives new ones.
+      if (!(fromWire(kept->getDataVersion()) == rows->version)) cache_.invalidate(file->ino());
+    }
+    if (fromStart) cache_.insert(file->ino(), end, answer);
+  }
+  for (auto& waiter : batch->waiters) waiter->fulfill(kj::addRef(*rows));
+}
+
+kj::Own<Reader::RowsAnswer> Reader::rowsIn(schema::Session::RowsResults::Reader answer,
+                                           uint32_t blockBytes) {
+  auto rows = kj::refcounted<RowsAnswer>();
+  rows->err = answer.getErr();
+  if (rows->err != Errno::OK) return rows;
+  rows->map.reset(answer.getSize(), blockBytes, true);
+  putRows(rows->map, answer.getRows());
+  rows->version = fromWire(answer.getDataVersion());
+  rows->view = answer.getView();
+  return rows;
+}
+
+}  // namespace dfs

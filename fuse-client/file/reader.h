@@ -1,0 +1,65 @@
+#pragma once
+// Reads file contents from the stores: under this mount's lease by the block list that it has, otherwise by one that was fetched after
+// the read arrived (C9).
+//
+// Thread: the loop's. Owner: Client.
+
+#include "common/base/env.h"
+#include "fuse-client/file/file.h"
+#include "fuse-client/file/file_prefetch.h"
+#include "fuse-client/meta/metadata_cache.h"
+#include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/remote/session.h"
+#include "fuse-client/remote/storage_client.h"
+
+namespace dfs {
+
+class Reader {
+ public:
+  Reader(Env& env, Session& session, StorageClient& storage, MetadataCache& cache,
+         MetadataClient& metadata, kj::TaskSet& tasks);
+  KJ_DISALLOW_COPY(Reader);
+
+  Task<Outcome<kj::Array<kj::byte>>> read(kj::Own<File> file, uint64_t offset, uint32_t bytes);
+  // Into the kernel's pages. Shorter only at the end of the file.
+  Task<Outcome<kj::Array<kj::byte>>> lastByte(kj::Own<File> file, uint64_t size);
+  // STALE: the file has another size by now.
+  Task<Outcome<kj::Array<kj::byte>>> readSlices(std::vector<ReadSlice> slices, uint64_t viewMin);
+  // NO_BLOCK: a block is missing or shorter than its row.
+
+ private:
+  using Which = KernelPages::Which;
+
+  struct RowsAnswer : public kj::Refcounted {
+    // Of one call; serves the reads that arrived before it was sent (C9).
+    Errno err = Errno::OK;
+    BlockMap map;
+    DataVersion version;
+    uint64_t view = 0;
+  };
+
+  struct RowsBatch : public kj::Refcounted {
+    uint64_t first = 0;
+    uint64_t end = 0;
+    std::vector<kj::Own<kj::PromiseFulfiller<kj::Own<RowsAnswer>>>> waiters;
+  };
+
+  Task<Outcome<kj::Array<kj::byte>>> readUnheld(InodeId ino, uint64_t offset,
+                                                std::vector<ReadSlice> slices, uint64_t viewMin);
+  kj::Promise<kj::Own<RowsAnswer>> rowsOf(File& file, uint64_t first, uint64_t end);
+  Task<void> sendRows(kj::Own<File> file, kj::Own<RowsBatch> batch);
+  static kj::Own<RowsAnswer> rowsIn(schema::Session::RowsResults::Reader answer,
+                                    uint32_t blockBytes);
+
+  Env& env_;
+  Session& session_;
+  StorageClient& storage_;
+  MetadataCache& cache_;
+  MetadataClient& metadata_;
+  kj::TaskSet& tasks_;
+
+  FilePrefetch prefetch_{cache_, storage_};
+  std::map<InodeId, kj::Own<RowsBatch>> batches_;  // not sent yet
+};
+
+}  // namespace dfs

@@ -1,0 +1,16 @@
+#pragma once
+// Block lists from the name server.
+//
+// Thread: the loop's.
+
+#include "fuse-client/file/file.h"
+#include "fuse-client/meta/metadata_client.h"
+
+namespace dfs {
+
+void putRows(BlockMap& map, capnp::List<schema::Row>::Reader rows);
+
+Task<Errno> ensureRows(MetadataClient& metadata, kj::Own<File> file, uint64_t first, uint64_t last);
+// Under the lease, for a file whose block list was too long to come with it: fetches those rows unless they are known.
+
+}  // namespace dfs

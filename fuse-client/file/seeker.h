@@ -1,0 +1,38 @@
+#pragma once
+// SEEK_DATA and SEEK_HOLE: by the block list, and within a block by what its stores report. A unit of zeros is a hole.
+//
+// Thread: the loop's. Owner: Client.
+
+#include "fuse-client/file/flusher.h"
+#include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/remote/session.h"
+#include "fuse-client/remote/storage_client.h"
+
+namespace dfs {
+
+class Seeker {
+ public:
+  Seeker(Session& session, StorageClient& storage, MetadataClient& metadata, Flusher& flusher);
+  KJ_DISALLOW_COPY(Seeker);
+
+  Task<Outcome<kj::Maybe<uint64_t>>> seek(kj::Own<File> file, uint64_t offset,
+                                          bool data);  // as Vfs::seek
+
+ private:
+  using Which = KernelPages::Which;
+
+  Task<Outcome<kj::Maybe<uint64_t>>> seekOnce(kj::Own<File> file, uint64_t offset, bool data,
+                                              bool* passesHole);
+  Task<Outcome<kj::Maybe<uint64_t>>> seekRows(kj::Own<File> file, uint64_t offset, bool data,
+                                              bool* passesHole);
+  Task<Outcome<kj::Maybe<uint64_t>>> seekUnits(const BlockMap& map, uint64_t offset, bool data,
+                                               uint64_t view);
+  // The map outlives it, and may change meanwhile.
+
+  Session& session_;
+  StorageClient& storage_;
+  MetadataClient& metadata_;
+  Flusher& flusher_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,39 @@
+#include "fuse-client/file/sqlite_fence.h"
+
+namespace dfs {
+
+bool SqliteFence::refuses(uint32_t process, InodeId directory, const std::string& name) const {
+  if (!name.ends_with("-journal") && !name.ends_with("-wal")) return false;
+  auto database = name.substr(0, name.rfind('-'));
+  for (auto ino : locks_.lostBy(process)) {
+    KJ_IF_MAYBE(locked, inodes_.nameOf(ino)) {
+      if (locked->directory == directory && locked->name == database) return true;
+    }
+  }
+  return false;
+}
+
+bool SqliteFence::refuses(uint32_t process, InodeId ino) const {
+  KJ_IF_MAYBE(known, inodes_.nameOf(ino)) return refuses(process, known->directory, known->name);
+  return false;
+}
+
+std::vector<InodeId> SqliteFence::locksProtecting(const std::string& name, uint64_t fromMs,
+                                                  uint64_t toMs) const {
+  // The bytes that SQLite locks, in a database and in its -shm file.
+  constexpr LockSpan kInDatabase{0x40000000, 0x400001ff}, kInIndex{120, 128};
+  std::vector<InodeId> inos;
+  for (auto& [ino, span] : locks_.heldBetween(fromMs, toMs)) {
+    KJ_IF_MAYBE(locked, inodes_.nameOf(ino)) {
+      bool isIndex = locked->name.ends_with("-shm");
+      auto bytes = isIndex ? kInIndex : kInDatabase;
+      auto database = locked->name.substr(0, isIndex ? locked->name.rfind('-') : std::string::npos);
+      bool mayBePart = name.empty() || name == database || name.starts_with(database + "-");
+      if (bytes.with(span) == bytes && !mayBePart) continue;
+    }
+    inos.push_back(ino);
+  }
+  return inos;
+}
+
+}  // namespace dfs

@@ -1,0 +1,49 @@
+#pragma once
+// History as a client sees it: the contents of old files, and versions, trash and retention rules by path (P).
+//
+// Thread: the loop's. Owner: Client.
+
+#include "fuse-client/history/stored_snaps.h"
+#include "fuse-client/ops/open_files.h"
+#include "fuse-client/vfs/soft_timeout.h"
+
+namespace dfs {
+
+class HistoryView final : public Past {
+ public:
+  HistoryView(MetadataClient& metadata, Reader& reader, InodeRefs& refs, OpenFiles& openFiles,
+              PastTree& tree, StoredSnaps& snaps, SoftTimeout soft);
+  KJ_DISALLOW_COPY(HistoryView);
+
+  // As the Vfs's, for inodes of the PastTree. They do not time out.
+  Task<Outcome<kj::Array<kj::byte>>> read(InodeId ino, uint64_t offset, uint32_t bytes);
+  Task<Outcome<uint64_t>> copyRange(InodeId from, uint64_t fromOffset, FileHandle to,
+                                    uint64_t toOffset, uint64_t bytes,
+                                    kj::Maybe<Caller> unprivileged);
+
+  kj::Promise<Outcome<std::vector<PastEntry>>> versions(PastScope scope) override;
+  kj::Promise<Outcome<Page>> deleted(PastScope scope, bool recursive, std::string cursor) override;
+  kj::Promise<Outcome<Purged>> purge(PastScope scope) override { return purgeAll(kj::mv(scope)); }
+  kj::Promise<Outcome<KeepRule>> keeping(InodeId directory) override;
+  kj::Promise<Outcome<KeepRule>> keep(InodeId directory, KeepRule rule, Caller caller) override;
+  kj::Promise<Outcome<Attr>> reach(PastEntry entry) override;
+  kj::Promise<Outcome<Attr>> directoryAt(InodeId directory, std::string time) override;
+  bool isPlaceholder(InodeId ino) override { return tree_.isPlaceholder(snaps_.resolve(ino)); }
+  InodeId origin(InodeId ino) override {
+    return snaps_.resolve(ino) != ino ? ino : tree_.origin(ino);
+  }
+
+ private:
+  PastScope confined(PastScope scope);
+  Task<Outcome<Purged>> purgeAll(PastScope scope);
+
+  MetadataClient& metadata_;
+  Reader& reader_;
+  InodeRefs& refs_;
+  OpenFiles& openFiles_;
+  PastTree& tree_;
+  StoredSnaps& snaps_;
+  const SoftTimeout soft_;
+};
+
+}  // namespace dfs

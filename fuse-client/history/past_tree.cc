@@ -1,0 +1,231 @@
+#include "fuse-client/history/past_tree.h"
+
+#include "common/base/checksum.h"
+#include "common/posix/file_time.h"
+#include "common/posix/touched.h"
+#include "common/posix/xattr.h"
+#include "common/text/time_text.h"
+#include "fuse-client/vfs/wire_forms.h"
+
+namespace dfs {
+namespace {
+
+constexpr int64_t kFutureSec = 60;  // "now" by a clock that is a little ahead
+
+uint64_t stableNumber(schema::Kind kind, uint64_t origin) {
+  // Not that of the file today, or cp(1) would refuse to copy one over the other.
+  return kind == schema::Kind::DIRECTORY || origin == 0 ? 0 : origin | uint64_t(1) << kInodeBits;
+}
+
+Attr shownAs(InodeId ino, schema::Attr::Reader told) {
+  auto attr = fromWire(told);
+  attr.ino = ino;
+  attr.nlink = 1;  // of a directory: not known
+  attr.shownIno = stableNumber(attr.kind, told.getIno());
+  return attr;
+}
+
+}  // namespace
+
+std::optional<PastTree::Node> PastTree::nodeOf(InodeId ino) const {
+  auto found = nodes_.find(ino);
+  return found == nodes_.end() ? std::nullopt : std::optional(found->second);
+}
+
+InodeId PastTree::origin(InodeId ino) const {
+  auto node = nodeOf(ino);
+  return node ? node->origin : ino;
+}
+
+bool PastTree::isPlaceholder(InodeId ino) const {
+  return has(ino) && nodeOf(ino).value_or(Node()).place.at == kNoTime;
+}
+
+InodeId PastTree::numberOf(const Place& place) const {
+  auto text =
+      std::to_string(place.parent.value) + "/" + std::to_string(place.at) + "/" + place.label;
+  for (auto hash = checksum(dataOf(text));; ++hash) {
+    InodeId ino(firstAfter(kLeapsMax + 1, kInodeBits) + hash % firstAfter(1, kInodeBits));
+    auto taken = nodes_.find(ino);
+    if (taken == nodes_.end() || taken->second.place == place) return ino;
+  }
+}
+
+Attr PastTree::count(const Place& place, schema::Attr::Reader told) {
+  auto ino = numberOf(place);
+  auto& node = nodes_[ino];
+  node = {place, InodeId(told.getIno()), told.getBlockBytes(), node.lookups + 1};
+  return shownAs(ino, told);
+}
+
+void PastTree::forget(InodeId ino, uint64_t lookups) {
+  auto found = nodes_.find(ino);
+  if (found == nodes_.end()) return;
+  found->second.lookups -= std::min(lookups, found->second.lookups);
+  if (found->second.lookups == 0) nodes_.erase(found);
+}
+
+Task<PastTree::Answer> PastTree::ask(Place place, Wanted wanted) {
+  return askOfPast<schema::Session::LookupAtResults>(
+      metadata_, [place = kj::mv(place), wanted](schema::Session::Client& session) {
+        auto request = session.lookupAtRequest();
+        request.setDirectory(place.directory.value);
+        request.setName(dataOf(place.name));
+        request.setAt(place.at);
+        request.setFirstRow(wanted.firstRow);
+        request.setRowCount(wanted.rowCount);
+        request.setXattrs(wanted.xattrs);
+        request.setRoot(place.root.value);
+        return request;
+      });
+}
+
+Task<PastTree::Answer> PastTree::askOf(InodeId ino, Wanted wanted) {
+  auto node = nodeOf(ino);
+  if (!node) co_return Errno::STALE;
+  auto answer = co_await ask(node->place, wanted);
+  if (answer.err() == Errno::NO_ENT) co_return Errno::STALE;
+  co_return kj::mv(answer);
+}
+
+Task<Outcome<Attr>> PastTree::enter(Place place) {
+  auto answer = co_await ask(place, {});
+  if (!answer.ok()) co_return answer.err() == Errno::NOT_SUP ? Errno::NO_ENT : answer.err();
+  co_return count(place, answer->getAttr());
+}
+
+Task<Outcome<Attr>> PastTree::snapOf(InodeId directory) {
+  return enter({directory, kSnapName, directory, "", kNoTime, directory});
+}
+
+Task<Outcome<Attr>> PastTree::reach(const PastEntry& entry) {
+  auto name = entry.path.substr(entry.path.rfind('/') + 1);
+  auto last = entry.until == Time() ? nanosOf(entry.at) : nanosOf(entry.until) - 1;
+  return enter({entry.directory, name, entry.directory, name, last, entry.root});
+}
+
+Task<Outcome<Attr>> PastTree::directoryAt(InodeId directory, std::string time, InodeId shownIn) {
+  auto at = parseTime(time);
+  if (has(directory) || !at || at->sec > metadata_.clock().wallTime().sec + kFutureSec)
+    co_return Errno::NO_ENT;
+  Place place{shownIn, kj::mv(time), directory, "", nanosOf(*at), directory};
+  co_return co_await enter(kj::mv(place));
+}
+
+PastTree::Place PastTree::placeIn(InodeId parent, const Node& node, const std::string& name) const {
+  return {parent, name, node.origin, name, node.place.at, node.place.root};
+}
+
+Task<Outcome<Attr>> PastTree::lookup(InodeId parent, std::string name) {
+  auto node = nodeOf(parent);
+  if (!node || name == "..") co_return Errno::STALE;  // a file handle outlives no node
+  if (name.empty()) co_return Errno::NO_ENT;
+  auto place = name == "." ? node->place : placeIn(parent, *node, name);
+  if (name != "." && place.at == kNoTime)
+    co_return co_await directoryAt(node->origin, name, parent);
+  co_return co_await enter(kj::mv(place));
+}
+
+Task<Outcome<Attr>> PastTree::getattr(InodeId ino) {
+  auto answer = co_await askOf(ino, {});
+  if (!answer.ok()) co_return answer.err();
+  co_return shownAs(ino, answer->getAttr());
+}
+
+Task<Outcome<std::string>> PastTree::readlink(InodeId ino) {
+  auto answer = co_await askOf(ino, {});
+  if (!answer.ok()) co_return answer.err();
+  if (answer->getAttr().getKind() != schema::Kind::SYMLINK) co_return Errno::INVAL;
+  co_return textOf(answer->getTarget());
+}
+
+Task<Outcome<kj::Array<kj::byte>>> PastTree::getxattr(InodeId ino, std::string name) {
+  // A placeholder has the rights of its directory, and nothing else of it.
+  if (isPlaceholder(ino) && name != kAccessAclName) co_return Errno::NO_DATA;
+  auto answer = co_await askOf(ino, {0, 0, true});
+  if (!answer.ok()) co_return answer.err();
+  for (auto one : answer->getXattrs()) {
+    if (textOf(one.getName()) == name) co_return kj::heapArray<kj::byte>(one.getValue());
+  }
+  co_return Errno::NO_DATA;
+}
+
+Task<Outcome<std::vector<std::string>>> PastTree::listxattr(InodeId ino, bool trusted) {
+  if (isPlaceholder(ino)) co_return std::vector<std::string>();
+  auto answer = co_await askOf(ino, {0, 0, true});
+  if (!answer.ok()) co_return answer.err();
+  std::vector<std::string> all;
+  for (auto one : answer->getXattrs()) {
+    auto space = xattrSpace(textOf(one.getName()));
+    if (space.ok() && (trusted || *space != XattrSpace::TRUSTED))
+      all.push_back(textOf(one.getName()));
+  }
+  co_return kj::mv(all);
+}
+
+Task<Outcome<std::vector<Listing>>> PastTree::readdir(InodeId ino, uint64_t cookie,
+                                                      uint32_t entriesMax, bool attrs) {
+  auto node = nodeOf(ino);
+  if (!node) co_return Errno::STALE;
+  std::vector<Listing> list;
+  for (; cookie < MetadataCache::kFirstCookie && list.size() < entriesMax; ++cookie) {
+    list.push_back({cookie == 0 ? "." : "..", cookie == 0 ? ino : node->place.parent,
+                    schema::Kind::DIRECTORY, cookie + 1, nullptr});
+  }
+  auto dots = list.size();
+  while (node->place.at != kNoTime && cookie != 0 && list.size() == dots && dots < entriesMax) {
+    auto answer = co_await askOfPast<schema::Session::ReaddirAtResults>(
+        metadata_, [&](schema::Session::Client& session) {
+          auto request = session.readdirAtRequest();
+          request.setDirectory(node->origin.value);
+          request.setAt(node->place.at);
+          request.setRoot(node->place.root.value);
+          request.setCookie(cookie);
+          request.setEntriesMax(entriesMax - dots);
+          return request;
+        });
+    if (!answer.ok()) co_return answer.err();
+    for (auto entry : answer->getEntries()) {
+      auto place = placeIn(ino, *node, textOf(entry.getName()));
+      list.push_back({place.name, numberOf(place), entry.getKind(), entry.getCookie(), nullptr,
+                      stableNumber(entry.getKind(), entry.getIno())});
+      if (attrs && entry.hasAttr()) list.back().attr = count(place, entry.getAttr());
+    }
+    cookie = answer->getNext();
+  }
+  co_return kj::mv(list);
+}
+
+Task<Outcome<PastTree::Rows>> PastTree::rows(InodeId ino, uint64_t offset, uint64_t bytes) {
+  uint64_t blockBytes = nodeOf(ino).value_or(Node()).blockBytes;
+  if (blockBytes == 0) co_return Errno::INVAL;
+  auto first = offset / blockBytes;
+  auto wanted = static_cast<uint32_t>(std::min<uint64_t>(bytes / blockBytes + 2, UINT32_MAX));
+  auto answer = co_await askOf(ino, {first, wanted, false});
+  if (!answer.ok()) co_return answer.err();
+  Rows found;
+  found.map.reset(answer->getAttr().getSize(), blockBytes, true);
+  auto told = answer->getRows();
+  for (auto row : told)
+    found.map.put(row.getIndex(), {BlockId(row.getBlock()), row.getEnd(), true});
+  auto end =
+      told.size() < kRowsPerAnswerMax ? first + wanted : told[told.size() - 1].getIndex() + 1;
+  found.end = std::min(end * blockBytes, found.map.size());
+  found.view = answer->getView();
+  if (answer->getIsKept()) found.kept = InodeId(answer->getAttr().getIno());
+  co_return kj::mv(found);
+}
+
+Task<Outcome<kj::Maybe<uint64_t>>> PastTree::seek(InodeId ino, uint64_t offset, bool data) {
+  for (;;) {
+    auto found = co_await rows(ino, offset, kFileBytesMax);
+    if (!found.ok()) co_return found.err();
+    auto& map = found->map;
+    if (offset >= map.size()) co_return kj::Maybe<uint64_t>();
+    auto next = data ? map.nextData(offset) : kj::Maybe<uint64_t>(map.nextHole(offset));
+    if (next.orDefault(found->end) < found->end || found->end == map.size()) co_return next;
+    offset = found->end;
+  }
+}
+
+}  // namespace dfs

@@ -1,0 +1,102 @@
+#pragma once
+// The directories `.snap`, and the trees of the past in them, as inodes.
+//
+// Such an inode is a name in a directory at a time. Every call asks the name server what that stood for: it may expire, be closed by
+// today's rights, or be a file that is still written in place. So nothing is remembered, here or in the kernel.
+//
+// Thread: the loop's. Owner: Client. Calls are as the Vfs's of the same name; STALE: it has expired, or was forgotten.
+// Invariants:
+//   1. Numbers are from a range that no cluster gives (kLeapsMax). A hash of the path chooses them, so they stay the same when the
+//      kernel forgets one and finds it again.
+//   2. There is one node for each inode that is looked up, and no other.
+//   3. Programs see another number of a file, which is the same at all times that show the same contents. Not so of a directory:
+//      diff(1) would take two times of it for equal.
+
+#include "fuse-client/file/block_map.h"
+#include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/vfs/past.h"
+
+#include <optional>
+
+namespace dfs {
+
+template <typename Results, typename Make>
+Task<Outcome<capnp::Response<Results>>> askOfPast(MetadataClient& metadata, Make make) {
+  // NOT_SUP from a name server that does not know the call.
+  auto tried =
+      co_await attempt(kj::Promise<capnp::Response<Results>>(metadata.ask<Results>(kj::mv(make))));
+  KJ_IF_MAYBE(failure, tried.failure) co_return errnoOf(*failure);
+  auto& answer = KJ_ASSERT_NONNULL(tried.value);
+  if (answer.getErr() != Errno::OK) co_return answer.getErr();
+  co_return kj::mv(answer);
+}
+
+class PastTree {
+ public:
+  explicit PastTree(MetadataClient& metadata) : metadata_(metadata) {}
+  KJ_DISALLOW_COPY(PastTree);
+
+  static constexpr bool has(InodeId ino) { return leapOf(ino.value, kInodeBits) > kLeapsMax; }
+
+  Task<Outcome<Attr>> snapOf(InodeId directory);  // counts. NO_ENT: nothing is kept there
+  Task<Outcome<Attr>> lookup(InodeId parent, std::string name);
+  Task<Outcome<Attr>> reach(const PastEntry& entry);
+  Task<Outcome<Attr>> directoryAt(InodeId directory, std::string time, InodeId shownIn);
+  void countAgain(InodeId ino) { nodes_.at(ino).lookups += 1; }
+  void forget(InodeId ino, uint64_t lookups);
+  bool isPlaceholder(InodeId ino) const;  // it came from snapOf(), and is not forgotten
+  InodeId origin(InodeId ino) const;
+
+  Task<Outcome<Attr>> getattr(InodeId ino);
+  Task<Outcome<std::string>> readlink(InodeId ino);
+  Task<Outcome<kj::Array<kj::byte>>> getxattr(InodeId ino, std::string name);
+  Task<Outcome<std::vector<std::string>>> listxattr(InodeId ino, bool trusted);
+  Task<Outcome<std::vector<Listing>>> readdir(InodeId ino, uint64_t cookie, uint32_t entriesMax,
+                                              bool attrs);
+  Task<Outcome<kj::Maybe<uint64_t>>> seek(InodeId ino, uint64_t offset, bool data);
+
+  struct Rows {
+    BlockMap map;
+    uint64_t end = 0;  // bytes: up to here it has all rows
+    uint64_t view = 0;
+    InodeId kept;  // whose they are, if only the past has that
+  };
+  Task<Outcome<Rows>> rows(InodeId ino, uint64_t offset, uint64_t bytes);
+
+ private:
+  struct Place {
+    InodeId parent;     // as the caller knows it
+    std::string label;  // its name there
+    InodeId directory;  // as the name server knows it
+    std::string name;   // empty: that directory itself
+    uint64_t at = 0;    // nanoseconds; kNoTime: `.snap`
+    InodeId root;       // of the tree that the reader entered (P6)
+    bool operator==(const Place&) const = default;
+  };
+  struct Node {
+    Place place;
+    InodeId origin;
+    uint32_t blockBytes = 0;
+    uint64_t lookups = 0;
+  };
+  struct Wanted {
+    uint64_t firstRow;
+    uint32_t rowCount;
+    bool xattrs;
+  };
+  using Answer = Outcome<capnp::Response<schema::Session::LookupAtResults>>;
+  static constexpr uint64_t kNoTime = INT64_MAX;
+
+  Task<Answer> ask(Place place, Wanted wanted);
+  Task<Answer> askOf(InodeId ino, Wanted wanted);
+  Task<Outcome<Attr>> enter(Place place);
+  Place placeIn(InodeId parent, const Node& node, const std::string& name) const;
+  InodeId numberOf(const Place& place) const;
+  Attr count(const Place& place, schema::Attr::Reader told);
+  std::optional<Node> nodeOf(InodeId ino) const;
+
+  MetadataClient& metadata_;
+  std::map<InodeId, Node> nodes_;
+};
+
+}  // namespace dfs

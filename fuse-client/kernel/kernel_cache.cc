@@ -1,0 +1,55 @@
+#include "fuse-client/kernel/kernel_cache.h"
+
+namespace dfs {
+
+KernelCache::KernelCache(Clock& clock)
+    : directoryTimeouts_(clock, KernelTimeouts::kDirectoryMs),
+      fileTimeouts_(clock, KernelTimeouts::kFileMs),
+      names_(clock) {}
+
+void KernelCache::connect(KernelCaches& kernel) {
+  caches_ = kernel;
+  auto end = [this, &kernel](InodeId ino) -> kj::Maybe<kj::Promise<bool>> {
+    auto ending = kernel.endTimeout(ino);
+    KJ_IF_MAYBE(asks, ending) {
+      return asks->then([this, ino](bool known) { return known || !inodes_.inUse(ino); });
+    }
+    return nullptr;
+  };
+  directoryTimeouts_.endBy(kj::cp(end));
+  fileTimeouts_.endBy(kj::cp(end));
+  if (!kernel.endsNames()) return;
+  names_.endBy([&kernel](InodeId directory, std::vector<std::string> names) {
+    return kernel.endNames(directory, kj::mv(names));
+  });
+}
+
+void KernelCache::connect(Callers& callers) {
+  callers_ = callers;
+  names_.seeThreadsBy([&callers](int32_t tid) -> kj::Maybe<uint64_t> {
+    auto state = callers.thread(tid);
+    KJ_IF_MAYBE(s, state) {
+      if (s->runs) return s->ranNs;
+    }
+    return nullptr;
+  });
+}
+
+kj::Promise<void> KernelCache::invalidateFile(InodeId ino) {
+  fileTimeouts_.end(ino);
+  return fileTimeouts_.ended();
+}
+
+void KernelCache::invalidateAll() {
+  directoryTimeouts_.endAll();
+  fileTimeouts_.endAll();
+  names_.dropAll();
+}
+
+kj::Promise<void> KernelCache::invalidated() {
+  return directoryTimeouts_.ended().then([this]() { return fileTimeouts_.ended(); }).then([this]() {
+    return names_.over();
+  });
+}
+
+}  // namespace dfs

@@ -1,0 +1,46 @@
+#pragma once
+// The metadata that the kernel caches for this mount: its references to inodes, and the names and attributes that it may use without
+// asking (V4, V5). Its pages are tracked per file (file/kernel_pages.h).
+//
+// Thread: the loop's. Owner: Client. Until connect() there is no kernel, and nothing gets a timeout.
+
+#include "fuse-client/kernel/inode_map.h"
+#include "fuse-client/kernel/kernel_names.h"
+#include "fuse-client/kernel/kernel_timeouts.h"
+#include "fuse-client/vfs/vfs.h"
+
+namespace dfs {
+
+class KernelCache {
+ public:
+  explicit KernelCache(Clock& clock);
+  KJ_DISALLOW_COPY(KernelCache);
+
+  void connect(KernelCaches& kernel);
+  void connect(Callers& callers);
+  kj::Maybe<KernelCaches&> caches() { return caches_; }
+  kj::Maybe<Callers&> callers() { return callers_; }
+
+  InodeMap& inodes() { return inodes_; }
+  KernelNames& names() { return names_; }
+  KernelTimeouts& directoryTimeouts() { return directoryTimeouts_; }
+  KernelTimeouts& fileTimeouts() { return fileTimeouts_; }  // of all but directories
+  KernelTimeouts& timeouts(schema::Kind kind) {
+    return kind == schema::Kind::DIRECTORY ? directoryTimeouts_ : fileTimeouts_;
+  }
+
+  kj::Promise<void> invalidateFile(InodeId ino);  // its attributes
+  void invalidateAll();
+  kj::Promise<void> invalidated();
+  // All invalidations that have begun by now have taken effect.
+
+ private:
+  kj::Maybe<KernelCaches&> caches_;
+  kj::Maybe<Callers&> callers_;
+  InodeMap inodes_;
+  KernelTimeouts directoryTimeouts_;
+  KernelTimeouts fileTimeouts_;
+  KernelNames names_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,100 @@
+#include "fuse-client/kernel/kernel_timeouts.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kAgainMs = 2;
+constexpr uint64_t kKeptMs = 60'000;
+constexpr size_t kKeptMax = 100'000;
+
+}  // namespace
+
+void KernelTimeouts::taskFailed(kj::Exception&& e) {
+  KJ_LOG(ERROR, "the kernel could not be told to ask for attributes", e);
+}
+
+void KernelTimeouts::hasOnly(InodeId ino, uint32_t mode, uint32_t uid, uint32_t gid) {
+  auto& told = record(ino.value);
+  told = {mode, uid, gid, 1, told.untilMs};
+}
+
+KernelTimeouts::Told& KernelTimeouts::record(uint64_t ino) {
+  if (told_.size() >= sweepAt_) {
+    // What is forgotten gets no timeout the next time.
+    auto over = [now = clock_.bootMs()](uint64_t forMs) {
+      return [now, forMs](auto& one) { return kj::max(one.second.untilMs, one.second.sinceMs) + forMs <= now; };
+    };
+    std::erase_if(told_, over(kKeptMs));
+    if (told_.size() >= kKeptMax) std::erase_if(told_, over(0));
+    sweepAt_ = kj::max(size_t(1024), told_.size() * 2);
+  }
+  return told_[ino];
+}
+
+void KernelTimeouts::seen(schema::Attr::Reader attr) {
+  auto told = told_.find(attr.getIno());
+  if (told == told_.end()) return;
+  if (!told->second.areRights(attr.getMode(), attr.getUid(), attr.getGid())) told->second.sinceMs = 0;
+}
+
+uint64_t KernelTimeouts::give(InodeId ino, uint32_t mode, uint32_t uid, uint32_t gid, uint64_t rightEndsMs) {
+  auto now = clock_.bootMs();
+  auto until = now + timeoutMs_ + kLateMs;
+  if (drop_ == nullptr) return 0;
+  auto& told = record(ino.value);
+  if (told.sinceMs == 0 || !told.areRights(mode, uid, gid)) told = {mode, uid, gid, now, told.untilMs};
+  if (now < told.sinceMs + kStillMs || until > rightEndsMs) return 0;
+  told.untilMs = until;
+  return timeoutMs_;
+}
+
+void KernelTimeouts::written(InodeId ino) {
+  auto told = told_.find(ino.value);
+  if (told != told_.end() && clock_.bootMs() + timeoutMs_ > told->second.untilMs) end(ino);
+}
+
+void KernelTimeouts::end(InodeId ino) {
+  auto told = told_.find(ino.value);
+  if (told == told_.end()) return;
+  auto until = std::exchange(told->second.untilMs, 0);
+  if (clock_.bootMs() >= until) return;
+  auto dropping = KJ_ASSERT_NONNULL(drop_)(ino);
+  KJ_IF_MAYBE(dropped, dropping) {
+    ending_.insert(++ends_);
+    tasks_.add(endLater(ino, until, ends_, kj::mv(*dropped)));
+  }
+}
+
+void KernelTimeouts::endAll() {
+  std::set<uint64_t> all;  // in an order that a seed repeats
+  for (auto& one : told_) all.insert(one.first);
+  for (auto ino : all) end(InodeId(ino));
+}
+
+Task<void> KernelTimeouts::endLater(InodeId ino, uint64_t untilMs, uint64_t number, kj::Promise<bool> dropped) {
+  KJ_DEFER({
+    ending_.erase(number);
+    if (!gone_) over_.wake();  // who is woken would find nothing here any more
+  });
+  for (auto now = clock_.bootMs(); now < untilMs; now = clock_.bootMs()) {
+    // It may hang where the file system is being unmounted; but a timeout ends by itself.
+    auto over = clock_.timer().afterDelay((untilMs - now) * kj::MILLISECONDS).then([]() { return true; });
+    bool asks = co_await dropped.exclusiveJoin(kj::mv(over));
+    if (asks) co_return;
+    co_await clock_.timer().afterDelay(kAgainMs * kj::MILLISECONDS);
+    auto again = KJ_ASSERT_NONNULL(drop_)(ino);
+    if (again == nullptr) co_return;
+    dropped = kj::mv(KJ_ASSERT_NONNULL(again));
+  }
+}
+
+kj::Promise<void> KernelTimeouts::ended() {
+  return endedUpTo(ends_);
+}
+
+kj::Promise<void> KernelTimeouts::endedUpTo(uint64_t number) {
+  if (ending_.empty() || *ending_.begin() > number) return kj::READY_NOW;
+  return over_.next().then([this, number]() { return endedUpTo(number); });
+}
+
+}  // namespace dfs

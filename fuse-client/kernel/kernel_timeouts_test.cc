@@ -1,0 +1,107 @@
+#include "fuse-client/kernel/kernel_timeouts.h"
+
+#include "tests/sim/world/world.h"
+
+#include <capnp/message.h>
+#include <gtest/gtest.h>
+
+namespace dfs {
+namespace {
+
+constexpr InodeId kParent(5);
+constexpr uint64_t kValidUntil = UINT64_MAX;
+
+struct Telling {
+  SimWorld world{1};
+  kj::Own<SimProcess> process = world.machine("client").process("/data");
+  KernelTimeouts timeouts{process->env.clock, KernelTimeouts::kDirectoryMs};
+  capnp::MallocMessageBuilder message;
+  schema::Attr::Builder attr = message.initRoot<schema::Attr>();
+  int drops = 0;
+
+  Telling() {
+    attr.setIno(kParent.value);
+    attr.setMode(0755);
+    pass(1);
+  }
+  void pass(uint64_t ms) { process->env.clock.timer().afterDelay(ms * kj::MILLISECONDS).wait(world.scope); }
+  uint64_t give(uint64_t right = kValidUntil) { return timeouts.give(attr.asReader(), right); }
+  void giveAfterAMoment() {
+    give();
+    pass(KernelTimeouts::kStillMs + 5);  // clocks drift
+    EXPECT_EQ(give(), KernelTimeouts::kDirectoryMs);
+  }
+};
+
+TEST(KernelTimeouts, AreGivenWhereTheKernelHasHadTheRightsForAMoment) {
+  Telling t;
+  EXPECT_EQ(t.give(), 0u);
+  t.timeouts.endBy([&t](InodeId) -> kj::Maybe<kj::Promise<bool>> {
+    ++t.drops;
+    return nullptr;
+  });
+  t.giveAfterAMoment();
+  EXPECT_EQ(t.give(t.process->env.clock.bootMs() + KernelTimeouts::kDirectoryMs), 0u) << "past the right to answer from memory";
+
+  t.timeouts.end(kParent);
+  EXPECT_EQ(t.drops, 1);
+  EXPECT_FALSE(t.timeouts.ending());
+  t.attr.setNlink(3);
+  EXPECT_EQ(t.give(), KernelTimeouts::kDirectoryMs) << "times and counts may change";
+
+  t.timeouts.end(kParent);
+  t.attr.setMode(0700);
+  t.timeouts.seen(t.attr.asReader());
+  t.attr.setMode(0755);
+  EXPECT_EQ(t.give(), 0u) << "the kernel may have heard of other rights meanwhile";
+}
+
+TEST(KernelTimeouts, AreGivenAtOnceWhereTheKernelNeverHadOtherRights) {
+  Telling t;
+  t.timeouts.endBy([](InodeId) -> kj::Maybe<kj::Promise<bool>> { return nullptr; });
+  t.timeouts.hasOnly(kParent, 0755, 0, 0);
+  EXPECT_EQ(t.give(), KernelTimeouts::kDirectoryMs);
+  t.timeouts.hasOnly(kParent, 0700, 0, 0);
+  EXPECT_EQ(t.give(), 0u) << "another answer tells of others";
+}
+
+TEST(KernelTimeouts, EndOnlyWhenTheKernelKnowsTheDirectory) {
+  Telling t;
+  t.timeouts.endBy([&t](InodeId) { return kj::Promise<bool>(++t.drops == 3); });
+  t.giveAfterAMoment();
+  t.timeouts.end(kParent);
+  auto ended = t.timeouts.ended();
+  EXPECT_FALSE(ended.poll(t.world.scope));
+  ended.wait(t.world.scope);
+  EXPECT_EQ(t.drops, 3);
+}
+
+TEST(KernelTimeouts, AreOverByThemselvesWhereTheKernelDoesNotAnswer) {
+  Telling t;
+  t.timeouts.endBy([](InodeId) { return kj::Promise<bool>(kj::NEVER_DONE); });
+  t.giveAfterAMoment();
+  auto from = t.process->env.clock.bootMs();
+  t.timeouts.end(kParent);
+  t.timeouts.ended().wait(t.world.scope);
+  EXPECT_GE(t.process->env.clock.bootMs() - from, KernelTimeouts::kDirectoryMs + KernelTimeouts::kLateMs);
+}
+
+TEST(KernelTimeouts, WhoWaitsWhenTheyGoIsNotWoken) {
+  SimWorld world(2);
+  auto process = world.machine("client").process("/data");
+  bool woken = false;
+  kj::Promise<void> waiting = nullptr;
+  {
+    KernelTimeouts timeouts(process->env.clock, KernelTimeouts::kFileMs);
+    timeouts.endBy([](InodeId) -> kj::Maybe<kj::Promise<bool>> { return kj::Promise<bool>(kj::NEVER_DONE); });
+    timeouts.hasOnly(kParent, 0755, 0, 0);
+    ASSERT_GT(timeouts.give(kParent, 0755, 0, 0, kValidUntil), 0u);
+    timeouts.end(kParent);
+    waiting = timeouts.ended().then([&woken]() { woken = true; }, [](kj::Exception&&) {}).eagerlyEvaluate(nullptr);
+  }
+  world.pass(10);
+  EXPECT_FALSE(woken);
+}
+
+}  // namespace
+}  // namespace dfs

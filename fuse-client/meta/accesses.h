@@ -1,0 +1,71 @@
+#pragma once
+// Times of access: which reads are told to the name server, and when.
+//
+// Thread: the loop's. Owner: the Client.
+// Invariants:
+//   1. A reader waits for nothing here, and no access is told that the rule does not ask for.
+//   2. They are told together, kTogetherMs after the first, one command at a time. More than kAccessesWaitingMax are not told: their
+//      next read is due again.
+//   3. Who asks for attributes, or sets them, waits until what was read before has been told: known().
+
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "common/base/env.h"
+#include "common/base/ids.h"
+#include "fuse-client/vfs/vfs.h"
+
+#include <kj/async.h>
+
+#include <deque>
+#include <map>
+#include <set>
+#include <vector>
+
+namespace dfs {
+
+class Accesses : private kj::TaskSet::ErrorHandler {
+ public:
+  struct Access {
+    InodeId ino;
+    Time at;
+  };
+  using Tell = kj::Function<kj::Promise<void>(std::vector<Access>)>;
+  // At most kAccessesPerCommandMax, to the name server. Its errors are its own matter.
+
+  Accesses(Clock& clock, AccessTimes rule, bool ofDirectories, Tell tell);
+
+  void seen(const Attr& attr);
+  // What the kernel is told: whether the next access is due, as relatime decides it (mount(8)).
+  void forget(InodeId ino) { due_.erase(ino); }
+  bool due(InodeId ino) const { return due_.count(ino) != 0; }
+  void accessed(InodeId ino);
+  bool pending(kj::Maybe<InodeId> ino) const;  // null: any
+  kj::Promise<void> known(InodeId ino);
+  kj::Promise<void> allKnown();
+
+ private:
+  void taskFailed(kj::Exception&& e) override;
+  Task<void> tellAll();
+  Task<void> tellSome();
+  Task<void> awaitKnown(kj::Maybe<InodeId> ino);
+
+  Clock& clock_;
+  const AccessTimes rule_;
+  const bool ofDirectories_;
+  Tell tell_;
+  std::map<InodeId, Time> due_;  // with the last change that was seen
+  std::map<InodeId, Time> untold_;
+  std::deque<InodeId> order_;  // of these, as they came
+  std::set<InodeId> telling_;
+  uint64_t rounds_ = 0;
+  bool running_ = false;
+  uint32_t asked_ = 0;  // who waits
+  Signal wanted_;
+  Signal told_;
+  kj::TaskSet tasks_;
+};
+
+class Mutations;
+Task<void> sendAccesses(Mutations& mutations, std::vector<Accesses::Access> all);  // a Tell
+
+}  // namespace dfs

@@ -1,0 +1,249 @@
+#include "fuse-client/meta/directory_leases.h"
+
+#include "common/base/limits.h"
+
+namespace dfs {
+namespace {
+
+constexpr size_t kOwnedMax = 16'384;
+constexpr uint64_t kIdleMs = 30'000;  // then a directory is given back
+constexpr uint64_t kTidyMs = 5'000;
+constexpr uint32_t kPagesAtOnce = 4;  // of a listing, while a program waits
+
+}  // namespace
+
+DirectoryLeases::One* DirectoryLeases::find(InodeId ino) {
+  auto found = all_.find(ino);
+  return found == all_.end() ? nullptr : &found->second;
+}
+
+bool DirectoryLeases::hasRoom() const {
+  return all_.size() < kOwnedMax;
+}
+
+void DirectoryLeases::sessionEnded() {
+  all_.clear();
+  moved_.wake();
+}
+
+// --- grants ---
+
+DirectoryLeases::Question::Question(DirectoryLeases& leases, bool wants)
+    : leases_(leases), wants_(wants && leases.hasRoom()), era_(leases.session_.era()) {
+  ++leases_.questions_;
+}
+
+DirectoryLeases::Question::Question(DirectoryLeases& leases, InodeId directory)
+    : leases_(leases),
+      directory_(directory),
+      wants_(leases.hasRoom() && leases.holds(directory).orDefault(false)),
+      era_(leases.session_.era()) {
+  ++leases_.questions_;
+}
+
+DirectoryLeases::Question::~Question() noexcept(false) {
+  if (--leases_.questions_ == 0) leases_.refused_.clear();
+}
+
+void DirectoryLeases::Question::take(InodeId ino, schema::Kind kind, uint64_t sequence) {
+  auto refused = leases_.refused_.find(ino);
+  bool overtaken = refused != leases_.refused_.end() && refused->second >= sequence;
+  if (sequence == 0 || overtaken || era_ != leases_.session_.era()) return;
+  leases_.put(ino, sequence, kind == schema::Kind::FILE ? directory_ : InodeId());
+}
+
+void DirectoryLeases::Question::answered(schema::Session::ApplyResults::Reader answer) {
+  take(InodeId(answer.getParent().getIno()), schema::Kind::DIRECTORY, answer.getParentGrant());
+}
+
+void DirectoryLeases::Question::answered(schema::Session::LookupResults::Reader answer) {
+  take(InodeId(answer.getAttr().getIno()), answer.getAttr().getKind(), answer.getGrant());
+}
+
+void DirectoryLeases::Question::answered(schema::Session::ReaddirResults::Reader answer) {
+  for (auto entry : answer.getEntries())
+    take(InodeId(entry.getIno()), entry.getKind(), entry.getGrant());
+}
+
+void DirectoryLeases::adopt(InodeId ino, uint64_t sequence) {
+  put(ino, sequence, InodeId());
+}
+
+void DirectoryLeases::put(InodeId ino, uint64_t sequence, InodeId in) {
+  One one;
+  one.sequence = sequence;
+  one.usedMs = session_.clock().bootMs();
+  auto directory = find(in);
+  if (directory != nullptr) {
+    one.in = in;
+    directory->files.push_back(ino);
+  }
+  all_[ino] = kj::mv(one);
+  if (!std::exchange(tidying_, true)) tasks_.add(tidy());
+}
+
+kj::Promise<void> DirectoryLeases::handOver(InodeId file) {
+  auto one = find(file);
+  if (one == nullptr) return kj::READY_NOW;
+  if (one->leaving) return moved_.next().then([this, file]() { return handOver(file); });
+  all_.erase(file);
+  return kj::READY_NOW;
+}
+
+// --- giving back ---
+
+void DirectoryLeases::leave(InodeId ino, std::vector<Lease>& leaving) {
+  auto& one = all_[ino];
+  one.leaving = true;
+  leaving.push_back({ino, one.sequence});
+  for (auto file : std::exchange(one.files, {})) {
+    auto inside = find(file);
+    if (inside != nullptr && inside->in == ino && !inside->leaving) leave(file, leaving);
+  }
+}
+
+bool DirectoryLeases::recall(InodeId ino, uint64_t sequence) {
+  auto one = find(ino);
+  if (one == nullptr || one->sequence != sequence) {
+    if (questions_ > 0) refused_[ino] = sequence;
+    return false;
+  }
+  if (one->leaving) return true;
+  std::vector<Lease> leaving;
+  leave(ino, leaving);
+  tasks_.add(giveBack(kj::mv(leaving)));
+  return true;
+}
+
+void DirectoryLeases::removed(InodeId ino) {
+  auto one = find(ino);
+  if (one == nullptr || one->leaving) return;
+  std::vector<Lease> leaving;
+  leave(ino, leaving);
+  leaving.erase(leaving.begin());
+  all_.erase(ino);
+  if (!leaving.empty())
+    tasks_.add(giveBack(kj::mv(leaving)));  // files that have another directory now
+}
+
+Task<void> DirectoryLeases::giveBack(std::vector<Lease> leaving) {
+  auto era = session_.era();
+  co_await oplog_.caughtUp();
+  // Where all had to be forgotten nobody will tell us of a change.
+  co_await kernel_.invalidated();
+  for (size_t from = 0; from < leaving.size() && era == session_.era(); from += kClaimsPerCallMax) {
+    auto count = kj::min(leaving.size() - from, size_t(kClaimsPerCallMax));
+    co_await session_.ask<schema::Session::ReleaseResults>(
+        [&leaving, from, count](schema::Session::Client& session) {
+          auto request = session.releaseRequest();
+          auto list = request.initLeases(static_cast<uint32_t>(count));
+          for (uint32_t i = 0; i < count; ++i) {
+            list[i].setIno(leaving[from + i].ino.value);
+            list[i].setSequence(leaving[from + i].sequence);
+          }
+          return request;
+        });
+  }
+  if (era != session_.era()) co_return;
+  // Not before: a lease that was asked for meanwhile would be this one, and end with it.
+  for (auto& lease : leaving) {
+    auto one = find(lease.ino);
+    if (one != nullptr && one->sequence == lease.sequence) all_.erase(lease.ino);
+  }
+  moved_.wake();
+}
+
+Task<void> DirectoryLeases::tidy() {
+  KJ_DEFER(tidying_ = false);
+  while (!all_.empty()) {
+    co_await session_.clock().timer().afterDelay(kTidyMs * kj::MILLISECONDS);
+    auto now = session_.clock().bootMs();
+    auto idle = hasRoom() ? kIdleMs : kTidyMs;
+    std::vector<Lease> leaving;
+    for (auto& [ino, one] : all_) {
+      bool inside = one.in && all_.count(one.in) != 0;
+      if (!one.leaving && !inside && now >= one.usedMs + idle) leave(ino, leaving);
+    }
+    if (!leaving.empty()) tasks_.add(giveBack(kj::mv(leaving)));
+  }
+}
+
+// --- what is known ---
+
+kj::Maybe<bool> DirectoryLeases::holds(InodeId ino) {
+  auto one = find(ino);
+  if (one == nullptr) return nullptr;
+  one->usedMs = session_.clock().bootMs();
+  return !one->leaving;
+}
+
+bool DirectoryLeases::isExclusive(InodeId ino) {
+  KJ_IF_MAYBE(held, holds(ino)) return *held;
+  return holdsFile_(ino);
+}
+
+void DirectoryLeases::addClaims(Claims& claims) const {
+  for (auto& [ino, one] : all_) claims.leases.push_back({ino, one.sequence, false});
+}
+
+Task<DirectoryLeases::Page> DirectoryLeases::readdir(InodeId directory, uint64_t from,
+                                                     uint32_t entriesMax, bool attrs) {
+  from = kj::max(from, MetadataCache::kFirstCookie);
+  Question question(*this, directory);
+  auto answer = co_await oplog_.askAfter<schema::Session::ReaddirResults>(
+      [&](schema::Session::Client& session) {
+        auto request = session.readdirRequest();
+        request.setIno(directory.value);
+        request.setCookie(from);
+        request.setEntriesMax(entriesMax);
+        request.setAttrs(attrs);
+        request.setOwn(question.wants());
+        return request;
+      });
+  bool kept = answer.getErr() == Errno::OK && cache_.insert(directory, from, answer);
+  question.answered(answer);
+  auto entries = answer.getEntries();
+  auto upTo = entries.size() == 0 ? from : entries[entries.size() - 1].getCookie();
+  co_return Page{kj::mv(answer), kept, upTo};
+}
+
+kj::Maybe<kj::Promise<void>> DirectoryLeases::learn(schema::Command::Reader command) {
+  auto what = command.getDo();
+  bool within =
+      what.isRename() && what.getRename().getFromParent() == what.getRename().getToParent();
+  if (!what.isUnlink() && !within) return nullptr;
+  InodeId directory(within ? what.getRename().getFromParent() : what.getUnlink().getParent());
+  auto name = textOf(within ? what.getRename().getFromName() : what.getUnlink().getName());
+  auto one = find(directory);
+  if (one == nullptr || one->leaving || one->listed || !hasRoom()) return nullptr;
+  InodeId ino = cache_.lookup(directory, name).orDefault(InodeId());
+  if (ino && cache_.attributes(ino) != nullptr && isExclusive(ino)) return nullptr;
+  return kj::Promise<void>(list(directory));
+}
+
+Task<void> DirectoryLeases::list(InodeId directory) {
+  auto one = find(directory);
+  if (one->listing) {
+    co_await moved_.next();
+    co_return;
+  }
+  one->listing = true;
+  KJ_DEFER({
+    auto left = find(directory);
+    if (left != nullptr) left->listing = false;
+    moved_.wake();
+  });
+  for (uint32_t page = 0; page < kPagesAtOnce && one != nullptr && !one->listed; ++page) {
+    auto got = co_await readdir(directory, one->listedTo);
+    one = find(directory);
+    if (one == nullptr) break;
+    if (got.kept) one->listedTo = got.upTo;
+    one->listed = got.answer.getErr() != Errno::OK || (got.kept && got.answer.getAtEnd());
+    if (got.kept || one->listed) continue;
+    // Others of this mount were at work there. Those who come now wait too.
+    co_await session_.clock().timer().afterDelay(1 * kj::MILLISECONDS);
+    one = find(directory);
+  }
+}
+
+}  // namespace dfs

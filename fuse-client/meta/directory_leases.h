@@ -1,0 +1,113 @@
+#pragma once
+// Exclusive leases on directories, and on the files in them that no other mount uses. Under these the outcome of a metadata change is
+// known without asking (D1, D6). The name server recalls one when another mount wants it.
+//
+// Thread: the loop's. Owner: Client.
+// Invariants:
+//   1. A lease that is being returned no longer counts as held. It is released after all commands that were queued under it.
+//   2. A file that is being written has its lease in FileLeases, not here.
+
+#include "fuse-client/meta/op_log.h"
+
+#include <map>
+#include <vector>
+
+namespace dfs {
+
+class DirectoryLeases {
+ public:
+  DirectoryLeases(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
+                  kj::Function<bool(InodeId)> holdsFile, kj::TaskSet& tasks)
+      : session_(session),
+        kernel_(kernel),
+        cache_(cache),
+        oplog_(oplog),
+        holdsFile_(kj::mv(holdsFile)),
+        tasks_(tasks) {}
+  // holdsFile: the file has a lease of its own, which is not recalled.
+  KJ_DISALLOW_COPY(DirectoryLeases);
+
+  class Question {
+    // One whose answer may bring grants. A recall may overtake it.
+   public:
+    Question(DirectoryLeases& leases, bool wants);
+    Question(DirectoryLeases& leases, InodeId directory);  // about what is in it
+    ~Question() noexcept(false);
+    KJ_DISALLOW_COPY(Question);
+    bool wants() const { return wants_; }
+    void answered(schema::Session::ApplyResults::Reader answer);
+    void answered(schema::Session::LookupResults::Reader answer);
+    void answered(schema::Session::ReaddirResults::Reader answer);
+
+   private:
+    void take(InodeId ino, schema::Kind kind, uint64_t sequence);
+
+    DirectoryLeases& leases_;
+    const InodeId directory_;
+    const bool wants_;
+    const uint64_t era_;
+  };
+
+  void adopt(InodeId ino, uint64_t sequence);
+  // A new lease on a directory, or that of a file which is no longer in use.
+  bool recall(InodeId ino, uint64_t sequence);  // false: it is none of these
+  kj::Promise<void> handOver(InodeId file);
+  // It is not here any more, and a lease on it may be asked for.
+  void removed(InodeId ino);
+  // And the name server was told that nobody uses it here.
+  void sessionEnded();
+  void addClaims(Claims& claims) const;
+
+  bool isExclusive(InodeId ino);  // by either kind of lease, and not recalled
+  kj::Maybe<kj::Promise<void>> learn(schema::Command::Reader command);
+  // Null if there is nothing to be learned from a listing of its directory by which the command could be answered here.
+
+  struct Page {
+    capnp::Response<schema::Session::ReaddirResults> answer;
+    bool kept;      // in the cache; false: something changes there
+    uint64_t upTo;  // the cookie of the last entry; where it began if there is none
+  };
+  Task<Page> readdir(InodeId directory, uint64_t from,
+                     uint32_t entriesMax = kDirEntriesPerAnswerMax, bool attrs = true);
+  // Fetches a part of a listing, caches it, and takes the leases that come with it.
+
+ private:
+  struct Lease {
+    InodeId ino;
+    uint64_t sequence;
+  };
+  struct One {
+    uint64_t sequence = 0;
+    uint64_t usedMs = 0;
+    bool leaving = false;
+    InodeId in;  // a file's directory, with which it goes back
+    // Of a directory:
+    std::vector<InodeId> files;
+    uint64_t listedTo = 0;  // the cookie up to which it was asked what is there
+    bool listed = false;    // to the end
+    bool listing = false;
+  };
+
+  bool hasRoom() const;
+  kj::Maybe<bool> holds(InodeId ino);  // null: it is none of these
+  void put(InodeId ino, uint64_t sequence, InodeId in);
+  One* find(InodeId ino);
+  void leave(InodeId ino, std::vector<Lease>& leaving);
+  Task<void> giveBack(std::vector<Lease> leaving);
+  Task<void> list(InodeId directory);
+  Task<void> tidy();
+
+  Session& session_;
+  KernelCache& kernel_;
+  MetadataCache& cache_;
+  OpLog& oplog_;
+  kj::Function<bool(InodeId)> holdsFile_;
+  kj::TaskSet& tasks_;
+  std::map<InodeId, One> all_;
+  uint32_t questions_ = 0;
+  std::map<InodeId, uint64_t> refused_;  // recalls during questions, of what is not here
+  Signal moved_;
+  bool tidying_ = false;
+};
+
+}  // namespace dfs

@@ -1,0 +1,36 @@
+#include "fuse-client/meta/directory_prefetch.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint32_t kFirst = 4;  // questions, then the first page
+constexpr uint32_t kEach = 32;  // for another one: a page costs the name server about as much
+constexpr uint32_t kPagesMax = 16;
+constexpr size_t kDirectoriesMax = 1000;
+
+}  // namespace
+
+void DirectoryPrefetch::missed(InodeId directory) {
+  if (directories_.size() >= kDirectoriesMax) directories_.clear();
+  auto& seen = directories_[directory];
+  ++seen.questions;
+  if (seen.listing || seen.pages >= kPagesMax || seen.questions < kFirst + seen.pages * kEach)
+    return;
+  seen.listing = true;
+  tasks_.add(list(directory));
+}
+
+Task<void> DirectoryPrefetch::list(InodeId directory) {
+  auto from = directories_[directory].listedTo;
+  auto got = co_await leases_.readdir(directory, from);
+  auto found = directories_.find(directory);
+  if (found == directories_.end()) co_return;
+  auto& seen = found->second;
+  seen.listing = false;
+  seen.pages += 1;
+  if (got.kept) seen.listedTo = got.upTo;
+  // To its end: what is asked from now on is new, or was forgotten.
+  if (got.answer.getAtEnd()) directories_.erase(found);
+}
+
+}  // namespace dfs

@@ -1,0 +1,36 @@
+#pragma once
+// Prefetches a directory's listing, with attributes and block lists, when a program looks up several names in it one after the other. One
+// page answers hundreds of lookups.
+//
+// Thread: the loop's. Owner: Lookups.
+
+#include "fuse-client/meta/directory_leases.h"
+
+#include <map>
+
+namespace dfs {
+
+class DirectoryPrefetch {
+ public:
+  DirectoryPrefetch(DirectoryLeases& leases, kj::TaskSet& tasks) : leases_(leases), tasks_(tasks) {}
+  KJ_DISALLOW_COPY(DirectoryPrefetch);
+
+  void missed(InodeId directory);
+  // A lookup there was not answered by the cache.
+
+ private:
+  struct Seen {
+    uint32_t questions = 0;
+    uint32_t pages = 0;
+    uint64_t listedTo = 0;
+    bool listing = false;
+  };
+
+  Task<void> list(InodeId directory);
+
+  DirectoryLeases& leases_;
+  kj::TaskSet& tasks_;
+  std::map<InodeId, Seen> directories_;
+};
+
+}  // namespace dfs

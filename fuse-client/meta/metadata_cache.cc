@@ -1,0 +1,379 @@
+#include "fuse-client/meta/metadata_cache.h"
+
+#include "common/base/limits.h"
+
+#include <capnp/message.h>
+
+#include <algorithm>
+
+namespace dfs {
+namespace {
+constexpr size_t kListedMax = 20'000;  // of one directory; a longer one is asked for each time
+}
+
+MetadataCache::Change::Change(MetadataCache& cache, std::vector<Touched> what, bool predicted)
+    : cache_(cache), what_(kj::mv(what)), predicted_(predicted) {
+  for (auto& one : what_) {
+    cache_.forget(one);
+    cache_.changing_[one.ino.value] += 1;
+    if (!predicted_) cache_.busy_[one.ino.value] += 1;
+  }
+}
+
+void MetadataCache::Change::over() {
+  auto less = [](auto& counts, uint64_t ino) {
+    auto found = counts.find(ino);
+    if (--found->second == 0) counts.erase(found);
+  };
+  for (auto& one : what_) {
+    less(cache_.changing_, one.ino.value);
+    if (!predicted_) less(cache_.busy_, one.ino.value);
+  }
+  what_.clear();
+}
+
+std::vector<InodeId> MetadataCache::Change::forgot() const {
+  std::vector<InodeId> all;
+  for (auto& one : what_) {
+    if (one.named) all.push_back(one.ino);
+  }
+  return all;
+}
+
+kj::Own<MetadataCache::Change> MetadataCache::begin(schema::Command::Reader command, bool predicted) {
+  auto what = touchedBy(command.getDo(), [this](InodeId parent, capnp::Data::Reader name) {
+    auto directory = directories_.find(parent.value);
+    if (directory == directories_.end()) return InodeId();
+    auto found = directory->second.names.find(textOf(name));
+    return found == directory->second.names.end() ? InodeId() : found->second.orDefault(InodeId());
+  });
+  return kj::heap<Change>(*this, kj::mv(what), predicted);
+}
+
+kj::Own<MetadataCache::Change> MetadataCache::begin(InodeId ino) {
+  std::vector<Touched> what;
+  what.push_back({ino, "", false});
+  return kj::heap<Change>(*this, kj::mv(what));
+}
+
+// --- answering ---
+
+kj::Maybe<InodeId> MetadataCache::lookup(InodeId parent, const std::string& name) {
+  auto found = directories_.find(parent.value);
+  if (found == directories_.end() || !valid()) return nullptr;
+  auto& directory = found->second;
+  auto known = directory.names.find(name);
+  if (known != directory.names.end()) return known->second;
+  if (!directory.whole) return nullptr;
+  ++answers_;
+  return InodeId();
+}
+
+bool MetadataCache::isEmpty(InodeId directory) {
+  auto found = directories_.find(directory.value);
+  if (found == directories_.end() || !found->second.whole || !valid()) return false;
+  auto& names = found->second.names;
+  return std::all_of(names.begin(), names.end(), [](auto& one) { return one.second.orDefault(kRootInode) == InodeId(); });
+}
+
+kj::Maybe<MetadataCache::Listing> MetadataCache::listing(InodeId ino, uint64_t from, size_t most) {
+  auto found = directories_.find(ino.value);
+  if (found == directories_.end() || !found->second.listedAll || !valid()) return nullptr;
+  auto& all = found->second.listed;
+  auto next = std::upper_bound(all.begin(), all.end(), from, [](uint64_t cookie, auto& one) { return cookie < one.cookie; });
+  ++answers_;
+  auto count = kj::min(most, static_cast<size_t>(all.end() - next));
+  return Listing{found->second.parent, kj::arrayPtr(all.data() + (next - all.begin()), count)};
+}
+
+kj::Maybe<schema::Attr::Reader> MetadataCache::attributes(InodeId ino) {
+  auto found = inodes_.find(ino.value);
+  if (found == inodes_.end() || found->second.attributes.get() == nullptr || !valid()) return nullptr;
+  ++answers_;
+  return *found->second.attributes;
+}
+
+kj::Maybe<schema::Session::RowsResults::Reader> MetadataCache::rows(InodeId ino, uint64_t end) {
+  auto found = inodes_.find(ino.value);
+  if (found == inodes_.end() || found->second.rowsEnd < end || !valid()) return nullptr;
+  ++answers_;
+  return *found->second.rows;
+}
+
+kj::Maybe<MetadataCache::SmallFile> MetadataCache::smallFile(InodeId ino) {
+  auto found = inodes_.find(ino.value);
+  if (found == inodes_.end() || found->second.rowsEnd != UINT64_MAX || !valid()) return nullptr;
+  auto& known = found->second;
+  schema::Session::RowsResults::Reader answer = *known.rows;
+  auto rows = answer.getRows();
+  if (rows.size() != 1 || rows[0].getIndex() != 0 || rows[0].getBlock() == 0 || rows[0].getEnd() != answer.getSize()) return nullptr;
+  return SmallFile{BlockId(rows[0].getBlock()), rows[0].getEnd(), answer.getView(), known.rowsSince};
+}
+
+kj::Maybe<const std::string&> MetadataCache::target(InodeId link) {
+  auto found = targets_.find(link.value);
+  if (found == targets_.end()) return nullptr;
+  ++answers_;
+  return found->second;
+}
+
+kj::Maybe<MetadataCache::Told> MetadataCache::tellKernel(InodeId directory) {
+  auto found = inodes_.find(directory.value);
+  if (found == inodes_.end() || found->second.attributes.get() == nullptr || !valid()) return nullptr;
+  schema::Attr::Reader known = *found->second.attributes;
+  return Told{known, kernel_.directoryTimeouts().give(known, untilMs_)};
+}
+
+uint64_t MetadataCache::nameTimeoutMs(InodeId directory, const std::string& name, InodeId ino, bool mayEnd) {
+  // A change is told only of what is remembered.
+  bool known = lookup(directory, name).orDefault(kRootInode) == ino && (!ino || attributes(ino) != nullptr);
+  return known ? kernel_.names().give({directory, name}, ino, mayEnd, untilMs_) : 0;
+}
+
+bool MetadataCache::isAttributes(InodeId ino, const Time& ctime) {
+  KJ_IF_MAYBE(known, attributes(ino)) return fromWire(known->getCtime()) == ctime;
+  return false;
+}
+
+// --- keeping ---
+
+bool MetadataCache::mayKeep(schema::Keep::Reader keep, InodeId ino) {
+  return keep.getCount() >= heard_ && changing_.count(ino.value) == 0;
+}
+
+void MetadataCache::makeRoom() {
+  // The kernel may go on: of what was told once a drop comes in any case.
+  if (inodes_.size() >= most_ || names_ >= most_) clear();
+}
+
+void MetadataCache::keepName(InodeId parent, const std::string& name, InodeId ino) {
+  auto [place, isNew] = directories_.try_emplace(parent.value);
+  if (isNew) ++names_;
+  auto& names = place->second.names;
+  names_ -= names.size();
+  if (!ino && place->second.whole) {
+    names.erase(name);
+  } else {
+    names[name] = ino;
+  }
+  names_ += names.size();
+}
+
+void MetadataCache::keepAttributes(schema::Attr::Reader attr) {
+  inodes_[attr.getIno()].attributes = capnp::clone(attr);
+}
+
+void MetadataCache::keepRows(schema::Attr::Reader attr, capnp::List<schema::Row>::Reader rows, uint64_t view) {
+  capnp::MallocMessageBuilder message(32);
+  auto all = message.initRoot<schema::Session::RowsResults>();
+  all.setSize(attr.getSize());
+  all.setRows(rows);
+  all.setDataVersion(attr.getDataVersion());
+  all.setView(view);
+  auto& known = inodes_[attr.getIno()];
+  if (known.rows.get() == nullptr) known.rowsSince = ++lastSince_;
+  known.rows = capnp::clone(all.asReader());
+  known.rowsEnd = UINT64_MAX;
+}
+
+void MetadataCache::insert(InodeId parent, const std::string& name,
+                  schema::Session::LookupResults::Reader answer) {
+  auto keep = answer.getKeep();
+  bool found = answer.getErr() == Errno::OK;
+  InodeId ino(found ? answer.getAttr().getIno() : 0);
+  makeRoom();
+  if (keep.getName() && mayKeep(keep, parent)) keepName(parent, name, ino);
+  if (!keep.getAttr() || !found || !mayKeep(keep, ino)) return;
+  keepAttributes(answer.getAttr());
+  if (answer.hasRows()) keepRows(answer.getAttr(), answer.getRows(), answer.getView());
+}
+
+void MetadataCache::insert(schema::Session::GetattrResults::Reader answer) {
+  auto keep = answer.getKeep();
+  if (!keep.getAttr() || !mayKeep(keep, InodeId(answer.getAttr().getIno()))) return;
+  makeRoom();
+  keepAttributes(answer.getAttr());
+}
+
+void MetadataCache::insert(InodeId ino, uint64_t end, schema::Session::RowsResults::Reader answer) {
+  auto keep = answer.getKeep();
+  if (!keep.getAttr() || !mayKeep(keep, ino)) return;
+  makeRoom();
+  auto& known = inodes_[ino.value];
+  if (known.rows.get() == nullptr) known.rowsSince = ++lastSince_;
+  known.rows = capnp::clone(answer);
+  known.rowsEnd = end;
+}
+
+void MetadataCache::insert(InodeId link, std::string target) {
+  if (targets_.size() >= most_) targets_.clear();
+  targets_[link.value] = kj::mv(target);
+}
+
+bool MetadataCache::insert(InodeId ino, uint64_t from, schema::Session::ReaddirResults::Reader answer) {
+  auto keep = answer.getKeep();
+  if (!keep.getName() || !mayKeep(keep, ino)) return false;
+  makeRoom();
+  auto [place, isNew] = directories_.try_emplace(ino.value);
+  if (isNew) ++names_;
+  auto& directory = place->second;
+  keepListing(directory, from, answer);
+  bool follows = from == kFirstCookie || from <= directory.listedTo;
+  for (auto entry : answer.getEntries()) {
+    // Of a listing that is not whole a name alone saves nothing.
+    if (follows || entry.hasAttr()) keepName(ino, textOf(entry.getName()), InodeId(entry.getIno()));
+    if (entry.hasAttr() && entry.getKeepAttr() && mayKeep(keep, InodeId(entry.getIno()))) {
+      keepAttributes(entry.getAttr());
+      if (entry.hasRows()) keepRows(entry.getAttr(), entry.getRows(), answer.getView());
+    }
+    if (follows) directory.listedTo = kj::max(directory.listedTo, entry.getCookie());
+  }
+  if (!follows) return true;
+  directory.listedTo = kj::max(directory.listedTo, from);
+  if (answer.getAtEnd()) directory.whole = true;
+  return true;
+}
+
+void MetadataCache::keepListing(Directory& directory, uint64_t from, schema::Session::ReaddirResults::Reader answer) {
+  if (from == kFirstCookie) forgetListing(directory);
+  auto& all = directory.listed;
+  auto entries = answer.getEntries();
+  bool goesOn = from == (all.empty() ? kFirstCookie : all.back().cookie) && !directory.listedAll;
+  if (!goesOn) return;
+  if (all.size() + entries.size() > kListedMax) return forgetListing(directory);
+  all.reserve(all.size() + entries.size());
+  for (auto entry : entries) {
+    all.push_back({textOf(entry.getName()), InodeId(entry.getIno()), entry.getKind(), entry.getCookie()});
+  }
+  names_ += entries.size();
+  directory.parent = InodeId(answer.getParent());
+  directory.listedAll = answer.getAtEnd();
+}
+
+void MetadataCache::forgetListing(Directory& directory) {
+  names_ -= directory.listed.size();
+  directory.listed = {};
+  directory.listedAll = false;
+}
+
+void MetadataCache::Change::answered(schema::Command::Reader command,
+                              schema::Session::ApplyResults::Reader answer) {
+  over();
+  if (answer.getOutcome().getErr() != Errno::OK) return;
+  auto keep = answer.getKeep();
+  auto attr = answer.getAttr();
+  auto parent = answer.getParent();
+  InodeId ino(attr.getIno()), directory(parent.getIno());
+  cache_.moved_(ino);  // the command may have known it by a name alone
+  cache_.makeRoom();
+  for (auto one : answer.getAccessed()) {
+    if (cache_.mayKeep(keep, InodeId(one.getIno()))) cache_.keepAttributes(one);
+  }
+  bool known = keep.getAttr() && cache_.mayKeep(keep, ino);
+  if (known) cache_.keepAttributes(attr);
+  auto what = command.getDo();
+  if (what.isCreate()) cache_.keepMade(command, attr, known && keep.getEmpty());
+  if (!keep.getName() || !cache_.mayKeep(keep, directory)) return;
+  cache_.keepAttributes(parent);
+  if (what.isCreate()) cache_.keepName(directory, textOf(what.getCreate().getName()), ino);
+  if (what.isLink()) cache_.keepName(directory, textOf(what.getLink().getName()), ino);
+  if (what.isUnlink()) cache_.keepName(directory, textOf(what.getUnlink().getName()), InodeId());
+}
+
+void MetadataCache::keepMade(schema::Command::Reader command, schema::Attr::Reader made, bool isEmpty) {
+  InodeId ino(made.getIno());
+  if (isEmpty) {
+    auto [place, isNew] = directories_.try_emplace(ino.value);
+    if (isNew) ++names_;
+    place->second.whole = true;
+  }
+  if (made.getKind() == schema::Kind::SYMLINK) insert(ino, textOf(command.getDo().getCreate().getTarget()));
+}
+
+void MetadataCache::insertPredicted(schema::Command::Reader command, schema::Session::ApplyResults::Reader answer) {
+  auto attr = answer.getAttr();
+  auto what = command.getDo();
+  InodeId ino(attr.getIno()), directory(answer.getParent().getIno());
+  makeRoom();
+  if (attr.getNlink() != 0) keepAttributes(attr);
+  if (directory) keepAttributes(answer.getParent());
+  if (what.isCreate()) {
+    keepMade(command, attr, attr.getKind() == schema::Kind::DIRECTORY);
+    keepName(directory, textOf(what.getCreate().getName()), ino);
+  } else if (what.isUnlink()) {
+    keepName(directory, textOf(what.getUnlink().getName()), InodeId());
+  } else if (what.isRename()) {
+    keepName(directory, textOf(what.getRename().getFromName()), InodeId());
+    keepName(directory, textOf(what.getRename().getToName()), ino);
+  }
+}
+
+// --- forgetting ---
+
+void MetadataCache::forget(const Touched& what) {
+  forgetInode(what.ino.value);
+  if (what.name.empty()) return;
+  auto found = directories_.find(what.ino.value);
+  if (found == directories_.end()) return;
+  auto& directory = found->second;
+  directory.listedTo = 0;
+  names_ -= directory.names.size();
+  if (directory.whole) {
+    directory.names[what.name] = nullptr;
+  } else {
+    directory.names.erase(what.name);
+  }
+  names_ += directory.names.size();
+}
+
+void MetadataCache::forgetInode(uint64_t ino) {
+  inodes_.erase(ino);
+  auto directory = directories_.find(ino);
+  if (directory != directories_.end()) forgetListing(directory->second);
+  kernel_.directoryTimeouts().end(InodeId(ino));
+  moved_(InodeId(ino));
+}
+
+void MetadataCache::forgetNames(uint64_t ino) {
+  auto directory = directories_.find(ino);
+  if (directory == directories_.end()) return;
+  forgetListing(directory->second);
+  names_ -= directory->second.names.size() + 1;
+  directories_.erase(directory);
+}
+
+void MetadataCache::invalidateAll() {
+  clear();
+  kernel_.invalidateAll();
+}
+
+void MetadataCache::clear() {
+  inodes_.clear();
+  directories_.clear();
+  names_ = 0;
+}
+
+void MetadataCache::invalidate(schema::Callback::DropParams::Reader what) {
+  dropped_ = what.getCount();
+  heard_ = kj::max(heard_, dropped_);
+  for (auto ino : what.getInos()) {
+    forgetInode(ino);
+    forgetNames(ino);
+    kernel_.fileTimeouts().end(InodeId(ino));
+    kernel_.names().drop(InodeId(ino));
+  }
+  if (what.getInos().size() == 0) invalidateAll();
+}
+
+void MetadataCache::reset() {
+  invalidateAll();
+  untilMs_ = heard_ = dropped_ = 0;
+}
+
+void MetadataCache::renewed(uint64_t sentMs, uint64_t drop) {
+  if (drop != dropped_) return;  // one is on its way
+  auto off = kMemoryMs * kDriftPerMille / 1000 + kLeaseMarginMs;
+  untilMs_ = kj::max(untilMs_, sentMs + kMemoryMs - off);
+}
+
+}  // namespace dfs

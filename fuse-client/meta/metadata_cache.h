@@ -1,0 +1,173 @@
+#pragma once
+// The client's cache of metadata (M): names, absent ones too, attributes, listings, symlink targets and the block lists of small files.
+// The name server invalidates an entry before it changes, so a hit is as good as an RPC.
+//
+// Thread: the loop's. Owner: Client.
+// Invariants:
+//   1. Nothing is served later than kMemoryMs after a renewal was sent that found all invalidations handled.
+//   2. What a command of this mount changes is invalidated before it is sent, and is not cached again until the outcome is known: another
+//      mount may see the change first.
+//   3. A reply from before a change is not cached after it, in whatever order they arrive.
+//   4. Invalidations are passed on to the KernelCache. The caller waits for them there (V4, V5).
+
+#include "common/base/env.h"
+#include "common/posix/touched.h"
+#include "fuse-client/kernel/kernel_cache.h"
+
+#include <rpc-schema/namespace.capnp.h>
+
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+namespace dfs {
+
+class MetadataCache {
+ public:
+  class Change {
+    // One of this mount, on its way.
+   public:
+    Change(MetadataCache& cache, std::vector<Touched> what, bool predicted = false);
+    ~Change() noexcept(false) { over(); }
+    KJ_DISALLOW_COPY(Change);
+    std::vector<InodeId> forgot() const;  // what its names were taken to stand for
+    void answered(schema::Command::Reader command, schema::Session::ApplyResults::Reader answer);
+    // The outcome: what it tells may be kept.
+
+   private:
+    void over();
+
+    MetadataCache& cache_;
+    std::vector<Touched> what_;
+    const bool predicted_;
+  };
+
+  MetadataCache(Clock& clock, KernelCache& kernel, kj::Function<void(InodeId)> moved = [](InodeId) {})
+      : clock_(clock), kernel_(kernel), moved_(kj::mv(moved)) {}
+  // moved: hears of each inode whose attributes may be others from now on.
+  void limit(size_t most) { most_ = most; }
+  // Names, inodes, targets of links, of each so many: then it begins anew.
+  KJ_DISALLOW_COPY(MetadataCache);
+
+  kj::Maybe<InodeId> lookup(InodeId parent, const std::string& name);
+  // 0: there is no such name. Null: not known.
+  kj::Maybe<schema::Attr::Reader> attributes(InodeId ino);
+  // This and rows(): until the next call of this object.
+  kj::Maybe<schema::Session::RowsResults::Reader> rows(InodeId ino, uint64_t end);
+  // All up to that row.
+  struct SmallFile {
+    BlockId block;  // that holds all of it
+    uint32_t bytes;
+    uint64_t view;
+    uint64_t since;  // differs when anything may have changed in between
+  };
+  kj::Maybe<SmallFile> smallFile(InodeId ino);
+  // Null also if that is not known.
+  bool isEmpty(InodeId directory);
+  // False also if that is not known.
+  struct Listed {
+    std::string name;
+    InodeId ino;
+    schema::Kind kind;
+    uint64_t cookie;
+  };
+  struct Listing {
+    InodeId parent;
+    kj::ArrayPtr<const Listed> entries;  // until something is kept or forgotten
+  };
+  kj::Maybe<Listing> listing(InodeId directory, uint64_t from, size_t most);
+  // What follows that cookie; empty: nothing.
+  kj::Maybe<const std::string&> target(InodeId link);
+  // For ever: it never changes.
+
+  struct Told {
+    schema::Attr::Reader attributes;
+    uint64_t timeoutMs;  // the kernel may go by them for so long without asking
+  };
+  kj::Maybe<Told> tellKernel(InodeId directory);
+  // What an answer that is written at once may say; then comes KernelTimeouts::written().
+  uint64_t nameTimeoutMs(InodeId directory, const std::string& name, InodeId ino, bool mayEnd);
+  // For how many ms it may go by that name; ino 0: by its absence. In an answer that is written at once. mayEnd: as KernelNames::give.
+  bool isAttributes(InodeId ino, const Time& ctime);
+  // Those of the last change: the kernel may go by them.
+  uint64_t rightEndsMs() const { return untilMs_; }
+
+  void insert(InodeId parent, const std::string& name, schema::Session::LookupResults::Reader answer);
+  void insert(schema::Session::GetattrResults::Reader answer);
+  bool insert(InodeId directory, uint64_t from, schema::Session::ReaddirResults::Reader answer);
+  // from: the cookie that was asked with; kFirstCookie begins a listing. False: something changes there, and nothing was kept.
+  void insert(InodeId ino, uint64_t end, schema::Session::RowsResults::Reader answer);
+  // Of the rows from the first up to `end`.
+  void insert(InodeId link, std::string target);
+  void invalidate(InodeId ino) { forgetInode(ino.value); }
+  // An answer contradicts what is known of it.
+
+  kj::Own<Change> begin(schema::Command::Reader command, bool predicted = false);
+  // predicted: its outcome is known, and given to insertPredicted().
+  kj::Own<Change> begin(InodeId ino);
+  void insertPredicted(schema::Command::Reader command, schema::Session::ApplyResults::Reader answer);
+  bool isBusy(InodeId ino) const { return busy_.count(ino.value) != 0; }
+  // A command of this mount is about to change it, and what comes of that is not known yet.
+  void changed(uint64_t count) { heard_ = kj::max(heard_, count); }
+  // As the answer to it says.
+
+  void invalidateAll();
+  // The kernel too, from KernelCache::invalidated() on.
+  void reset();  // before each attach
+  void lost() { untilMs_ = 0; }
+  void renewed(uint64_t sentMs, uint64_t drop);
+  void invalidate(schema::Callback::DropParams::Reader what);
+  size_t size() const { return inodes_.size() + names_; }
+  uint64_t answers() const { return answers_; }  // that it has given
+
+  static constexpr uint64_t kFirstCookie = 2;  // below it are `.` and `..`
+
+ private:
+  struct Directory {
+    std::unordered_map<std::string, kj::Maybe<InodeId>> names;  // 0: absent; null: not known, though the others are
+    bool whole = false;     // what is not among them is absent
+    uint64_t listedTo = 0;  // all up to that cookie are among them; 0: no listing is under way
+    std::vector<Listed> listed;  // from the first on, as they were told; nothing has changed there since
+    bool listedAll = false;
+    InodeId parent;
+  };
+  struct Inode {
+    kj::Own<schema::Attr::Reader> attributes;
+    kj::Own<schema::Session::RowsResults::Reader> rows;
+    uint64_t rowsEnd = 0;
+    uint64_t rowsSince = 0;
+  };
+
+  bool valid() { return clock_.bootMs() < untilMs_; }
+  bool mayKeep(schema::Keep::Reader keep, InodeId ino);
+  void keepName(InodeId parent, const std::string& name, InodeId ino);
+  void keepAttributes(schema::Attr::Reader attr);
+  void keepRows(schema::Attr::Reader attr, capnp::List<schema::Row>::Reader rows, uint64_t view);
+  // All that the file has.
+  void makeRoom();
+  void clear();
+  void forget(const Touched& what);
+  void forgetInode(uint64_t ino);
+  void forgetNames(uint64_t directory);
+  void forgetListing(Directory& directory);
+  void keepListing(Directory& directory, uint64_t from, schema::Session::ReaddirResults::Reader answer);
+  void keepMade(schema::Command::Reader command, schema::Attr::Reader made, bool isEmpty);
+
+  Clock& clock_;
+  KernelCache& kernel_;
+  size_t most_ = 100'000;
+  kj::Function<void(InodeId)> moved_;
+  uint64_t answers_ = 0;
+  uint64_t lastSince_ = 0;
+  uint64_t untilMs_ = 0;
+  uint64_t heard_ = 0;    // Keep.count of the last change that this mount knows of
+  uint64_t dropped_ = 0;  // of the last drop
+  size_t names_ = 0;      // of all directories and listings, and the directories
+  std::unordered_map<uint64_t, Directory> directories_;
+  std::unordered_map<uint64_t, Inode> inodes_;
+  std::unordered_map<uint64_t, std::string> targets_;
+  std::unordered_map<uint64_t, uint32_t> changing_;  // by inode: Changes
+  std::unordered_map<uint64_t, uint32_t> busy_;      // and those that are not predicted
+};
+
+}  // namespace dfs

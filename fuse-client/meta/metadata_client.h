@@ -1,0 +1,37 @@
+#pragma once
+// Queries to the name server. Each comes after the mutations that this mount has queued (D3), and is retried until it is answered.
+//
+// Thread: the loop's. Owner: Client.
+
+#include "fuse-client/meta/op_log.h"
+
+namespace dfs {
+
+class MetadataClient {
+ public:
+  MetadataClient(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog)
+      : session_(session), kernel_(kernel), cache_(cache), oplog_(oplog) {}
+  KJ_DISALLOW_COPY(MetadataClient);
+
+  template <typename Results, typename Make> Task<capnp::Response<Results>> ask(Make make) {
+    // As Session::ask.
+    return oplog_.askAfter<Results>(kj::mv(make));
+  }
+  Task<Outcome<std::pair<Attr, DataVersion>>> getattr(
+      InodeId ino);  // always an RPC; caches the reply
+  Task<capnp::Response<schema::Session::RowsResults>> rows(InodeId ino, uint64_t first,
+                                                           uint32_t count);
+  Task<Outcome<FsStat>> statfs(bool afterQueued = true);
+
+  Attr attrOf(schema::Attr::Reader attr);
+  // Every attribute record on its way to the kernel passes here: it advances the clock, and may end the kernel's timeouts (V5).
+  ClusterClock& clock() { return session_.clock(); }
+
+ private:
+  Session& session_;
+  KernelCache& kernel_;
+  MetadataCache& cache_;
+  OpLog& oplog_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,212 @@
+#include "fuse-client/meta/mutations.h"
+
+#include <capnp/message.h>
+
+namespace dfs {
+namespace {
+
+constexpr uint32_t kCommandWords = 64;  // that most take: thousands may wait
+constexpr uint64_t kGrantsWaitMs = 2;   // for a command that takes them along
+
+bool isTriedAgain(Errno err) {
+  // It was refused and has changed nothing.
+  return err == Errno::NOT_LEADER || err == Errno::STALE || err == Errno::NOT_LIVE ||
+         err == Errno::OVERLOADED;
+}
+
+}  // namespace
+
+Mutations::Mutations(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
+                     DirectoryLeases& leases, WriteBehind& writeBehind, Decline decline,
+                     kj::TaskSet& tasks)
+    : session_(session),
+      directoryTimeouts_(kernel.directoryTimeouts()),
+      cache_(cache),
+      oplog_(oplog),
+      leases_(leases),
+      writeBehind_(writeBehind),
+      decline_(kj::mv(decline)),
+      tasks_(tasks) {}
+
+kj::Promise<Applied> Mutations::apply(Fill fill, kj::Maybe<uint64_t> onlyEra) {
+  auto message = kj::heap<capnp::MallocMessageBuilder>(kCommandWords);
+  auto command = message->initRoot<schema::Command>();
+  fill(command);
+  if (onlyEra.orDefault(session_.era()) != session_.era()) return send(kj::mv(message), onlyEra);
+  KJ_IF_MAYBE(answer, answerLocally(message)) return kj::mv(*answer);
+  KJ_IF_MAYBE(learnt, leases_.learn(command)) {
+    return learnt->then([this, message = kj::mv(message), era = session_.era(), onlyEra]() mutable {
+      if (era == session_.era()) {
+        KJ_IF_MAYBE(answer, answerLocally(message)) return kj::mv(*answer);
+      }
+      return send(kj::mv(message), onlyEra);
+    });
+  }
+  return send(kj::mv(message), onlyEra);
+}
+
+kj::Promise<Applied> Mutations::applyReplayed(schema::Command::Reader command) {
+  auto message = kj::heap<capnp::MallocMessageBuilder>(kCommandWords);
+  message->setRoot(command);
+  return send(kj::mv(message), session_.era(), Order::ANY);
+}
+
+kj::Maybe<kj::Promise<Applied>> Mutations::answerLocally(
+    kj::Own<capnp::MallocMessageBuilder>& message) {
+  auto known = writeBehind_.answer(message);
+  KJ_IF_MAYBE(answer, known) {
+    if (!directoryTimeouts_.ending()) return kj::Promise<Applied>(kj::mv(*answer));
+    return directoryTimeouts_.ended().then(
+        [answer = kj::mv(*answer)]() mutable { return kj::mv(answer); });
+  }
+  return nullptr;
+}
+
+kj::Promise<Applied> Mutations::send(kj::Own<capnp::MallocMessageBuilder> message,
+                                     kj::Maybe<uint64_t> onlyEra, Order order) {
+  auto command = message->getRoot<schema::Command>();
+  // From now on nothing is answered ahead that this touches.
+  auto change = cache_.begin(command.asReader());
+  auto pair = kj::newPromiseAndFulfiller<Applied>();
+  tasks_.add(mutate(kj::mv(message), kj::mv(change), onlyEra, order, kj::mv(pair.fulfiller)));
+  return kj::mv(pair.promise);
+}
+
+Task<void> Mutations::mutate(kj::Own<capnp::MallocMessageBuilder> message,
+                             kj::Own<MetadataCache::Change> change, kj::Maybe<uint64_t> onlyEra,
+                             Order order, kj::Own<kj::PromiseFulfiller<Applied>> fulfiller) {
+  if (order == Order::AFTER_ALL) co_await oplog_.caughtUp();
+  co_await session_.whenAttached();
+  while (!session_.mayRequest()) co_await session_.windowOpens();
+  if (!fulfiller->isWaiting()) co_return;  // given up before it was sent: it never happened
+  auto era = session_.era();
+  if (onlyEra.orDefault(era) != era) {
+    fulfiller->fulfill(Applied());
+    co_return;
+  }
+  Session::Request mine(session_);
+  auto command = message->getRoot<schema::Command>();
+  toWire(mine.id(), command.initRequest());
+  auto forgot = change->forgot();
+  if (directoryTimeouts_.ending()) co_await directoryTimeouts_.ended();
+  auto granted = session_.takesGranted() ? std::exchange(grants_, {}) : std::vector<Grant>();
+  DirectoryLeases::Question question(leases_, writeBehind_.allowed() && order == Order::AFTER_ALL);
+
+  auto backoff = session_.backoff();
+  bool mayHaveHappened = false;
+  for (;;) {
+    auto client = co_await session_.whenAttached();
+    if (era != session_.era()) break;
+    auto number = session_.connection();
+    command.setAckedUpTo(session_.answeredUpTo());
+    auto request = client.applyRequest();
+    request.setCommand(command.asReader());
+    request.setOwn(question.wants());
+    auto list = request.initForgot(static_cast<uint32_t>(forgot.size()));
+    for (uint32_t i = 0; i < list.size(); ++i) list.set(i, forgot[i].value);
+    auto grants = request.initGranted(static_cast<uint32_t>(granted.size()));
+    for (uint32_t i = 0; i < grants.size(); ++i) {
+      grants[i].setIno(granted[i].ino.value);
+      grants[i].setSequence(granted[i].sequence);
+    }
+    session_.countCall();
+    kj::Promise<capnp::Response<schema::Session::ApplyResults>> sent = request.send();
+    auto tried = co_await attempt(kj::mv(sent));
+    bool refused = false;
+    KJ_IF_MAYBE(answer, tried.value) refused = isTriedAgain(answer->getErr());
+    mayHaveHappened |= !refused;
+    if (era != session_.era()) break;
+    KJ_IF_MAYBE(failure, tried.failure) {
+      if (!mayRetry(*failure)) {
+        fulfiller->reject(kj::mv(*failure));
+        co_return;
+      }
+      if (failure->getType() == kj::Exception::Type::DISCONNECTED) session_.disconnect(number);
+      co_await backoff.wait();
+      continue;
+    }
+    auto answer = kj::mv(KJ_ASSERT_NONNULL(tried.value));
+    auto err = answer.getErr();
+    cache_.changed(answer.getCount());
+    if (err == Errno::OK) {
+      change->answered(command.asReader(), answer);
+      if (answer.getIndex() != 0) oplog_.noteUnsynced(answer.getIndex());
+      takeGrant(answer, fulfiller->isWaiting());
+      question.answered(answer);
+      Applied applied;
+      applied.err = answer.getOutcome().getErr();
+      applied.era = era;
+      applied.response = kj::mv(answer);
+      fulfiller->fulfill(kj::mv(applied));
+      co_return;
+    }
+    if (!isTriedAgain(err)) {
+      Applied applied;
+      applied.err = err;
+      applied.era = era;
+      fulfiller->fulfill(kj::mv(applied));
+      co_return;
+    }
+    if (err == Errno::NOT_LEADER) {
+      session_.disconnect(number);
+    } else if (err != Errno::OVERLOADED) {
+      co_await session_.renewal();
+    }
+    co_await backoff.wait();
+  }
+  if (!mayHaveHappened && onlyEra == nullptr) {
+    // The old session had ended before it came to this: so the new one begins with it.
+    change = nullptr;
+    auto anew = co_await attempt(send(kj::mv(message), nullptr));
+    KJ_IF_MAYBE(failure, anew.failure) fulfiller->reject(kj::mv(*failure));
+    KJ_IF_MAYBE(applied, anew.value) fulfiller->fulfill(kj::mv(*applied));
+    co_return;
+  }
+  // S3: the session went and took the answer with it.
+  Applied unknown;
+  unknown.era = era;
+  fulfiller->fulfill(kj::mv(unknown));
+}
+
+void Mutations::takeGrant(schema::Session::ApplyResults::Reader answer, bool isWanted) {
+  auto grant = answer.getGrant();
+  if (grant.getLease() != schema::Lease::EXCLUSIVE) return;
+  InodeId ino(answer.getAttr().getIno());
+  if (answer.getAttr().getKind() == schema::Kind::DIRECTORY) {
+    leases_.adopt(ino, grant.getSequence());
+    acknowledge(ino, grant.getSequence(), true);
+  } else if (!isWanted) {
+    // Whoever asked has gone: nobody would ever acknowledge the grant, or give it back.
+    decline_(ino, grant.getSequence());
+  }
+}
+
+void Mutations::acknowledge(InodeId ino, uint64_t sequence, bool canWait) {
+  if (oplog_.isNew(ino)) return;  // it was given here, not there
+  if (!canWait || !session_.takesGranted()) {
+    tasks_.add(sendGrant({ino, sequence}));
+    return;
+  }
+  grants_.push_back({ino, sequence});
+  if (!std::exchange(sendingGrants_, true)) tasks_.add(sendGrantsLater());
+}
+
+Task<void> Mutations::sendGrantsLater() {
+  while (!grants_.empty()) {
+    co_await session_.clock().timer().afterDelay(kGrantsWaitMs * kj::MILLISECONDS);
+    for (auto grant : std::exchange(grants_, {})) tasks_.add(sendGrant(grant));
+  }
+  sendingGrants_ = false;
+}
+
+Task<void> Mutations::sendGrant(Grant grant) {
+  // The answer has nothing to say: with a newer grant it is of no account.
+  co_await session_.ask<schema::Session::GrantedResults>([grant](schema::Session::Client& session) {
+    auto request = session.grantedRequest();
+    request.setIno(grant.ino.value);
+    request.setSequence(grant.sequence);
+    return request;
+  });
+}
+
+}  // namespace dfs

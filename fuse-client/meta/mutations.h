@@ -1,0 +1,61 @@
+#pragma once
+// Metadata changes: applies each exactly once, whatever happens to the connection, and acknowledges the leases that replies grant.
+//
+// Thread: the loop's. Owner: Client.
+// Invariant: a mutation keeps its request id, and is retried until it is answered or its session has ended, even if its caller has gone.
+
+#include "fuse-client/meta/write_behind.h"
+
+namespace dfs {
+
+class Mutations {
+ public:
+  using Fill = kj::Function<void(schema::Command::Builder)>;
+  using Decline = kj::Function<void(
+      InodeId file,
+      uint64_t sequence)>;  // returns a lease that was granted to a caller who has gone
+
+  Mutations(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
+            DirectoryLeases& leases, WriteBehind& writeBehind, Decline decline, kj::TaskSet& tasks);
+  KJ_DISALLOW_COPY(Mutations);
+
+  kj::Promise<Applied> apply(Fill fill, kj::Maybe<uint64_t> onlyEra = nullptr);
+  // Dropping the promise does not stop what has been sent. onlyEra: what depends on a lease must not be sent by a later session (IO).
+  // Some are answered before they are sent (D).
+  kj::Promise<Applied> applyReplayed(schema::Command::Reader command);
+  // The same for a step of a replay, which all other mutations wait for. IO if the session ends first.
+
+  void acknowledge(InodeId ino, uint64_t sequence, bool canWait);
+  // A grant (G5). canWait: for the next command, which takes it along, but for 2 ms at most.
+  void sessionEnded() { grants_.clear(); }
+
+ private:
+  enum class Order { AFTER_ALL, ANY };  // relative to the OpLog
+  struct Grant {
+    InodeId ino;
+    uint64_t sequence;
+  };
+
+  kj::Maybe<kj::Promise<Applied>> answerLocally(kj::Own<capnp::MallocMessageBuilder>& message);
+  kj::Promise<Applied> send(kj::Own<capnp::MallocMessageBuilder> message,
+                            kj::Maybe<uint64_t> onlyEra, Order order = Order::AFTER_ALL);
+  Task<void> mutate(kj::Own<capnp::MallocMessageBuilder> message,
+                    kj::Own<MetadataCache::Change> change, kj::Maybe<uint64_t> onlyEra, Order order,
+                    kj::Own<kj::PromiseFulfiller<Applied>> fulfiller);
+  void takeGrant(schema::Session::ApplyResults::Reader answer, bool isWanted);
+  Task<void> sendGrantsLater();
+  Task<void> sendGrant(Grant grant);
+
+  Session& session_;
+  KernelTimeouts& directoryTimeouts_;
+  MetadataCache& cache_;
+  OpLog& oplog_;
+  DirectoryLeases& leases_;
+  WriteBehind& writeBehind_;
+  Decline decline_;
+  kj::TaskSet& tasks_;
+  std::vector<Grant> grants_;  // to be acknowledged with the next command
+  bool sendingGrants_ = false;
+};
+
+}  // namespace dfs

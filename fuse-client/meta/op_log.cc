@@ -1,0 +1,190 @@
+#include "fuse-client/meta/op_log.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kAheadMs = 50;
+constexpr size_t kHurryBytes = 128u << 10;  // of commands that wait: they are sent at once
+constexpr size_t kHurryCommands = kOrderedMax / 2;
+
+}  // namespace
+
+struct OpLog::Entry {
+  LoggedCommand logged;
+  kj::Own<Session::Request> request;
+  kj::Own<MetadataCache::Change> change;
+  size_t bytes = 0;
+  uint64_t atMs = 0;
+
+  schema::Command::Builder root() { return logged.command->getRoot<schema::Command>(); }
+};
+
+OpLog::OpLog(Session& session, MetadataCache& cache, kj::TaskSet& tasks)
+    : session_(session), cache_(cache), tasks_(tasks) {}
+
+OpLog::~OpLog() noexcept(false) = default;
+
+bool OpLog::hasRoom() const {
+  return !replaying_ && queue_.size() < kOrderedMax && session_.mayRequest();
+}
+
+void OpLog::append(LoggedCommand logged, schema::Session::ApplyResults::Reader predicted) {
+  auto one = kj::heap<Entry>();
+  one->logged = kj::mv(logged);
+  auto command = one->root();
+  if (one->logged.made) ++made_[one->logged.made];
+  one->atMs = session_.clock().bootMs();
+  one->request = kj::heap<Session::Request>(session_);
+  toWire(one->request->id(), command.initRequest());
+  one->change = cache_.begin(command.asReader(), true);
+  cache_.insertPredicted(command.asReader(), predicted);
+  one->bytes = command.totalSize().wordCount * sizeof(capnp::word);
+  bytes_ += one->bytes;
+  ++added_;
+  queue_.push_back(kj::mv(one));
+  if (bytes_ >= kHurryBytes || queue_.size() >= kHurryCommands) hurry();
+  if (!std::exchange(sending_, true)) tasks_.add(sendAll());
+}
+
+uint64_t OpLog::oldestMs() const {
+  return queue_.empty() ? session_.clock().bootMs() : queue_.front()->atMs;
+}
+
+// --- sending ---
+
+void OpLog::hurry() {
+  hurry_ = !queue_.empty();
+  hurried_.wake();
+}
+
+kj::Promise<void> OpLog::caughtUp() {
+  if (empty()) return kj::READY_NOW;
+  hurry();
+  auto wait = [](OpLog& self, uint64_t until) -> Task<void> {
+    while (self.done_ < until || self.replaying_) co_await self.moved_.next();
+  };
+  return wait(*this, added_);
+}
+
+Task<void> OpLog::sendAll() {
+  KJ_DEFER(sending_ = false);
+  while (!queue_.empty()) {
+    if (!hurry_) {
+      auto late = session_.clock().timer().afterDelay(kAheadMs * kj::MILLISECONDS);
+      co_await late.exclusiveJoin(hurried_.next());
+    }
+    hurry_ = false;
+    if (!queue_.empty()) co_await sendSome();
+  }
+}
+
+Task<void> OpLog::sendSome() {
+  auto count = queue_.size();
+  auto era = session_.era();
+  kj::Promise<capnp::Response<schema::Session::ApplyInOrderResults>> asked =
+      session_.ask<schema::Session::ApplyInOrderResults>(
+          [this, count, era](schema::Session::Client& session) {
+            auto request = session.applyInOrderRequest();
+            if (era != session_.era()) return request;  // with nothing: they are lost
+            auto list = request.initCommands(static_cast<uint32_t>(count));
+            for (uint32_t i = 0; i < count; ++i) {
+              auto& one = *queue_[i];
+              one.root().setAckedUpTo(session_.answeredUpTo());
+              list[i].setCommand(one.root().asReader());
+              list[i].setGrant(one.logged.grant);
+            }
+            return request;
+          });
+  auto tried = co_await attempt(kj::mv(asked));
+  if (era != session_.era()) co_return;
+  KJ_IF_MAYBE(answer, tried.value) {
+    cache_.changed(answer->getCount());
+    if (answer->getIndex() != 0) noteUnsynced(answer->getIndex());
+    if (!answer->getKeep()) cache_.invalidateAll();
+    auto worst = answer->getErr();
+    for (auto err : answer->getOutcomes()) worst = err == Errno::OK ? worst : err;
+    if (worst != Errno::OK) refused(count, nameOf(worst));
+  }
+  KJ_IF_MAYBE(failure, tried.failure) refused(count, failure->getDescription());
+  answered(count);
+}
+
+void OpLog::refused(size_t count, kj::StringPtr why) {
+  KJ_LOG(ERROR, "the name server has refused changes that programs were told are done", count, why);
+  lost_ = true;
+  if (!inDoubt()) contradicted_ += count;  // else they rest on what a power cut has taken
+  cache_.invalidateAll();
+}
+
+void OpLog::answered(size_t count) {
+  for (size_t i = 0; i < count; ++i) {
+    auto& one = *queue_.front();
+    if (one.logged.made && --made_[one.logged.made] == 0) made_.erase(one.logged.made);
+    bytes_ -= one.bytes;
+    queue_.pop_front();
+  }
+  done_ += count;
+  moved_.wake();
+}
+
+// --- durability ---
+
+void OpLog::noteUnsynced(uint64_t index) {
+  unsynced_ = session_.term();
+  unsynced_.index = index;
+  unsyncedConnection_ = session_.connection();
+}
+
+Task<Errno> OpLog::durable() {
+  if (!session_.delays()) co_return Errno::OK;
+  auto made = unsynced_;
+  auto answer =
+      co_await askAfter<schema::Session::SyncResults>([made](schema::Session::Client& session) {
+        auto request = session.syncRequest();
+        toWire(made, request.initMade());
+        return request;
+      });
+  if (answer.getErr() == Errno::IO) {
+    KJ_LOG(ERROR,
+           "names that this mount had changed are lost: the name server's machine had a power cut "
+           "before they were synced");
+  }
+  if (unsynced_ == made) unsynced_ = Moment();
+  if (std::exchange(lost_, false)) co_return Errno::IO;
+  co_return answer.getErr();
+}
+
+// --- reconnects ---
+
+void OpLog::addClaims(Claims& claims) const {
+  std::erase_if(claims.leases, [this](auto& claim) { return isNew(claim.ino); });
+  for (auto& one : queue_) {
+    if (one->logged.grant != 0)
+      claims.leases.push_back({one->logged.made, one->logged.grant, false, true});
+  }
+}
+
+void OpLog::sessionEnded(kj::Maybe<Replay> replay) {
+  if (!queue_.empty() && replay != nullptr) {
+    std::vector<LoggedCommand> commands;
+    for (auto& one : queue_) commands.push_back(kj::mv(one->logged));
+    tasks_.add(runReplay(kj::mv(KJ_ASSERT_NONNULL(replay)), kj::mv(commands)));
+  } else if (!queue_.empty()) {
+    KJ_LOG(ERROR, "the last changes of names are lost with their session", queue_.size());
+    lost_ = true;
+  }
+  queue_.clear();
+  bytes_ = 0;
+  done_ = added_;
+  made_.clear();
+  moved_.wake();
+}
+
+Task<void> OpLog::runReplay(Replay replay, std::vector<LoggedCommand> commands) {
+  replaying_ = true;
+  bool complete = false;
+  KJ_DEFER(lost_ |= !complete; replaying_ = false; moved_.wake());
+  complete = co_await replay(kj::mv(commands));
+}
+
+}  // namespace dfs

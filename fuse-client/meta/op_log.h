@@ -1,0 +1,99 @@
+#pragma once
+// This mount's metadata changes that are not durable yet: the queue of commands that were acknowledged to programs before the name server
+// has them (D), and what the name server has applied but not synced (Y9). Queued commands are sent in order, many in one call.
+//
+// Thread: the loop's. Owner: Client.
+// Invariants:
+//   1. What depends on queued commands comes after them: every other query and command of this mount, and the release of a lease.
+//   2. A command waits at most kAheadMs before it is sent, if the name server answers.
+//   3. What a session leaves unanswered is replayed by the next. If some of it conflicts, durable() reports that, once.
+
+#include "fuse-client/meta/metadata_cache.h"
+#include "fuse-client/remote/session.h"
+
+#include <capnp/message.h>
+
+#include <deque>
+#include <map>
+#include <vector>
+
+namespace dfs {
+
+struct LoggedCommand {
+  kj::Own<capnp::MallocMessageBuilder> command;
+  InodeId subject;     // what it creates, renames, removes or changes
+  uint32_t mode = 0;   // of the subject afterwards
+  InodeId made;        // by a create
+  uint64_t grant = 0;  // the sequence of the lease on that; 0: none
+};
+
+class OpLog {
+ public:
+  OpLog(Session& session, MetadataCache& cache, kj::TaskSet& tasks);
+  ~OpLog() noexcept(false);
+  KJ_DISALLOW_COPY(OpLog);
+
+  bool hasRoom() const;
+  void append(LoggedCommand logged, schema::Session::ApplyResults::Reader predicted);
+  // Puts the predicted outcome into the cache. REQUIRES: hasRoom().
+  bool empty() const { return queue_.empty() && !replaying_; }
+  void hurry();  // sends what is queued at once
+  kj::Promise<void> caughtUp();
+  // The name server has applied all that is queued now, or it is lost.
+  template <typename Results, typename Make> Task<capnp::Response<Results>> askAfter(Make make) {
+    // Session::ask, after all that is queued now.
+    if (empty()) return session_.ask<Results>(kj::mv(make));
+    return session_.ask<Results>(kj::mv(make), caughtUp());
+  }
+  bool isNew(InodeId ino) const { return made_.count(ino) != 0; }
+  // The name server may not know it yet.
+  uint64_t oldestMs() const;  // bootMs of the first queued command; now if there is none
+
+  void noteUnsynced(
+      uint64_t index);  // of a change in the name server's log that is not on its disk yet
+  Task<Errno> durable();
+  // All metadata that anybody has seen by now is on disk. IO, once: changes of this mount were lost.
+  bool allDurable() const { return empty() && unsynced_ == Moment(); }
+  bool inDoubt() const {
+    return unsynced_.name != 0 && unsyncedConnection_ != session_.connection();
+  }
+  // The name server may have lost unsynced changes in a power cut.
+
+  void addClaims(Claims& claims) const;  // last: it replaces the claims on new inodes
+  using Replay = kj::Function<kj::Promise<bool>(
+      std::vector<LoggedCommand>)>;             // false: some of them conflicted
+  void sessionEnded(kj::Maybe<Replay> replay);  // null: what is queued is lost
+
+  uint64_t contradicted() const {
+    return contradicted_;
+  }  // wrong predictions; there should be none
+
+ private:
+  struct Entry;
+
+  Task<void> sendAll();
+  Task<void> sendSome();
+  void refused(size_t count, kj::StringPtr why);
+  void answered(size_t count);  // the oldest ones
+  Task<void> runReplay(Replay replay, std::vector<LoggedCommand> commands);
+
+  Session& session_;
+  MetadataCache& cache_;
+  kj::TaskSet& tasks_;
+
+  std::deque<kj::Own<Entry>> queue_;  // those being sent too, until they are answered
+  size_t bytes_ = 0;                  // of it
+  bool sending_ = false;
+  bool hurry_ = false;
+  Signal hurried_;
+  Signal moved_;
+  uint64_t added_ = 0, done_ = 0;     // commands so far
+  std::map<InodeId, uint32_t> made_;  // by commands in the queue
+  bool replaying_ = false;            // the queue stays empty meanwhile
+  bool lost_ = false;
+  uint64_t contradicted_ = 0;
+  Moment unsynced_;                  // the last one
+  uint64_t unsyncedConnection_ = 0;  // on which its reply came
+};
+
+}  // namespace dfs

@@ -1,0 +1,112 @@
+#include "fuse-client/meta/ranges.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint32_t kUnwantedMax = 4;  // answers with nothing else, then there is no room elsewhere
+
+Task<void> sendDiscard(Mutations* mutations, uint64_t era, std::vector<BlockId> blocks) {
+  for (size_t first = 0; first < blocks.size(); first += kBlocksPerReclaimMax) {
+    auto fill = [&](schema::Command::Builder command) {
+      auto list = command.getDo().initDeleteOrphans(std::min<size_t>(blocks.size() - first, kBlocksPerReclaimMax));
+      for (uint32_t i = 0; i < list.size(); ++i) list.set(i, blocks[first + i].value);
+    };
+    co_await mutations->apply(kj::mv(fill), era);
+  }
+}
+
+}  // namespace
+
+void Ranges::discard(std::vector<BlockId> blocks) {
+  if (!blocks.empty()) tasks_.add(sendDiscard(&mutations_, session_.era(), kj::mv(blocks)));
+}
+
+kj::Promise<Outcome<Ranges::Fresh>> Ranges::next(InodeId file, kj::Maybe<ChainId> notOn) {
+  return take(file, notOn);
+}
+
+void Ranges::forgetOldSession() {
+  if (era_ == session_.era()) return;
+  era_ = session_.era();
+  ranges_.clear();
+  left_ = 0;
+}
+
+void Ranges::refused(uint64_t batch) {
+  std::erase_if(ranges_, [&](const Range& range) {
+    if (range.batch > batch) return false;
+    left_ -= range.count;
+    return true;
+  });
+}
+
+kj::Maybe<Ranges::Fresh> Ranges::pop(kj::Maybe<ChainId> notOn) {
+  forgetOldSession();
+  for (size_t i = 0; i < ranges_.size(); ++i) {
+    auto range = ranges_.front();
+    ranges_.pop_front();
+    bool wrong = false;
+    KJ_IF_MAYBE(chain, notOn) wrong = *chain == range.chain;
+    if (wrong) {
+      ranges_.push_back(range);
+      continue;
+    }
+    Fresh fresh{BlockId(range.chain, range.first), range.batch};
+    ++range.first;
+    --left_;
+    if (--range.count > 0) ranges_.push_back(range);
+    return fresh;
+  }
+  return nullptr;
+}
+
+Task<Outcome<Ranges::Fresh>> Ranges::take(InodeId file, kj::Maybe<ChainId> notOn) {
+  for (uint32_t unwanted = 0;;) {
+    KJ_IF_MAYBE(fresh, pop(notOn)) {
+      if (left_ < batch_ / 2 && !aheadRuns_) {
+        aheadRuns_ = true;
+        kj::Promise<Errno> ahead = fetch(file);
+        tasks_.add(ahead.then(
+            [this](Errno) { aheadRuns_ = false; },  // whoever needs the ids is told the error
+            [this](kj::Exception&& e) {
+              aheadRuns_ = false;
+              KJ_LOG(WARNING, "block ids could not be fetched ahead", e);
+            }));
+      }
+      co_return *fresh;
+    }
+    // What is left lies on the chain that is not wanted. Nothing is left where many asked at once: others were quicker.
+    if (left_ > 0 && ++unwanted > kUnwantedMax) co_return Errno::NO_SPACE;
+    auto err = co_await fetch(file);
+    if (err != Errno::OK) co_return err;
+  }
+}
+
+Task<Errno> Ranges::fetch(InodeId file) {
+  auto before = left_;
+  auto alone = co_await fetching_.alone();
+  forgetOldSession();
+  if (left_ > before) co_return Errno::OK;  // who came first has fetched for both
+  auto era = session_.era();
+  uint32_t count = batch_;
+  auto answer = co_await session_.ask<schema::Session::AllotResults>(
+      [file, count](schema::Session::Client& session) {
+        auto request = session.allotRequest();
+        request.setBlocks(count);
+        request.setForFile(file.value);
+        return request;
+      });
+  if (answer.getErr() != Errno::OK) co_return answer.getErr();
+  if (era != session_.era()) co_return Errno::OK;  // asked by the old session: nobody's now
+  forgetOldSession();
+  ++batches_;
+  for (auto range : answer.getRanges()) {
+    if (range.getCount() == 0) continue;
+    ranges_.push_back({ChainId(range.getChain()), range.getFirst(), range.getCount(), batches_});
+    left_ += range.getCount();
+  }
+  batch_ = kj::min(batch_ * 2, kBatchMax);
+  co_return Errno::OK;
+}
+
+}  // namespace dfs

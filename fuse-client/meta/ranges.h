@@ -1,0 +1,61 @@
+#pragma once
+// Ids for new blocks, fetched ahead, used round robin over chains so that the blocks of a file lie on
+// different ones. The name server hands them out where there is room; what has filled since is told by
+// refused().
+//
+// Thread: the loop's. Owner: Client.
+// Invariant: an id is given out once, and only under the session that it was handed to (R3).
+
+#include "fuse-client/meta/mutations.h"
+
+#include <deque>
+
+namespace dfs {
+
+class Ranges {
+ public:
+  Ranges(Session& session, Mutations& mutations, kj::TaskSet& tasks)
+      : session_(session), mutations_(mutations), tasks_(tasks) {}
+  KJ_DISALLOW_COPY(Ranges);
+
+  struct Fresh {
+    BlockId block;
+    uint64_t batch;  // in which its id came
+  };
+  kj::Promise<Outcome<Fresh>> next(InodeId file, kj::Maybe<ChainId> notOn);
+  // NO_SPACE: no chain has room (or only `notOn`). Waits while the name server is away.
+  void refused(uint64_t batch);
+  // A chain of that batch is full, and others may be whose ids came then or before: these are dropped, and the
+  // name server is asked where there is room now.
+  void discard(std::vector<BlockId> blocks);
+  // Written, and never to be published: the name server deletes those that no row names. Else they would take room until the session
+  // ends (R3), as they do with an older one.
+
+ private:
+  struct Range {
+    ChainId chain;
+    uint64_t first;
+    uint32_t count;
+    uint64_t batch;
+  };
+  static constexpr uint32_t kBatchMin = 16;
+  static constexpr uint32_t kBatchMax = 256;
+
+  Task<Outcome<Fresh>> take(InodeId file, kj::Maybe<ChainId> notOn);
+  Task<Errno> fetch(InodeId file);
+  kj::Maybe<Fresh> pop(kj::Maybe<ChainId> notOn);
+  void forgetOldSession();
+
+  Session& session_;
+  Mutations& mutations_;
+  kj::TaskSet& tasks_;
+  uint64_t era_ = 0;
+  std::deque<Range> ranges_;
+  uint64_t left_ = 0;
+  uint64_t batches_ = 0;
+  uint32_t batch_ = kBatchMin;
+  FifoLock fetching_;
+  bool aheadRuns_ = false;
+};
+
+}  // namespace dfs

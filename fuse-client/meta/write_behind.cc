@@ -1,0 +1,102 @@
+#include "fuse-client/meta/write_behind.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint32_t kNumbersMin = 64;  // of new inodes, fetched at once
+constexpr uint32_t kNumbersMax = 4096;
+
+class MadeHere final : public capnp::ResponseHook {
+  // An answer that did not come over a connection.
+ public:
+  explicit MadeHere(kj::Own<capnp::MallocMessageBuilder> message) : message_(kj::mv(message)) {}
+
+ private:
+  kj::Own<capnp::MallocMessageBuilder> message_;
+};
+
+}  // namespace
+
+WriteBehind::WriteBehind(Session& session, MetadataCache& cache, OpLog& oplog,
+                         DirectoryLeases& leases, kj::TaskSet& tasks)
+    : session_(session),
+      oplog_(oplog),
+      leases_(leases),
+      tasks_(tasks),
+      predictor_(cache, [&leases](InodeId ino) { return leases.isExclusive(ino); }),
+      numbersAsked_(kNumbersMin) {}
+
+void WriteBehind::attached(bool allowed) {
+  allowed_ = allowed;
+  room_ = false;  // the next renewal says it
+}
+
+void WriteBehind::sessionEnded() {
+  numbersLeft_ = 0;
+  next_ = NewInode();
+}
+
+kj::Maybe<Applied> WriteBehind::answer(kj::Own<capnp::MallocMessageBuilder>& message) {
+  if (!allowed_ || !room_ || !oplog_.hasRoom() || !session_.leaseValid()) return nullptr;
+  auto command = message->getRoot<schema::Command>();
+  auto what = command.getDo();
+  auto known = predictor_.answer(command, session_.clock().wallTime(),
+                                 numbersLeft_ > 0 ? next_ : NewInode());
+  if (known == nullptr) {
+    bool lacksNumber = what.isCreate() && numbersLeft_ == 0 &&
+                       leases_.isExclusive(InodeId(what.getCreate().getParent()));
+    if (lacksNumber && !std::exchange(fetching_, true)) tasks_.add(fetchNumbers());
+    return nullptr;
+  }
+  auto prediction = kj::mv(KJ_ASSERT_NONNULL(known));
+  ++answers_;
+  auto answer = prediction.message->getRoot<schema::Session::ApplyResults>();
+  if (prediction.changes) {
+    LoggedCommand logged{kj::mv(message), InodeId(answer.getAttr().getIno()),
+                         answer.getAttr().getMode(), InodeId()};
+    if (what.isCreate()) assignInode(logged, answer);
+    oplog_.append(kj::mv(logged), answer.asReader());
+  }
+  capnp::Response<schema::Session::ApplyResults> response(
+      answer.asReader(), kj::heap<MadeHere>(kj::mv(prediction.message)));
+  return Applied{Errno::OK, kj::mv(response), session_.era()};
+}
+
+void WriteBehind::assignInode(LoggedCommand& logged,
+                              schema::Session::ApplyResults::Builder answer) {
+  auto create = logged.command->getRoot<schema::Command>().getDo().getCreate();
+  create.setIno(next_.ino.value);
+  logged.made = next_.ino;
+  if (create.getKind() == schema::Kind::FILE) {
+    logged.grant = next_.grant;
+    auto grant = answer.initGrant();
+    grant.setSequence(next_.grant);
+    grant.setLease(schema::Lease::EXCLUSIVE);
+    grant.setView(session_.view().version);
+  } else if (create.getKind() == schema::Kind::DIRECTORY) {
+    logged.grant = next_.grant;
+    leases_.adopt(next_.ino, next_.grant);
+  }
+  ++next_.ino.value;
+  ++next_.grant;
+  --numbersLeft_;
+}
+
+Task<void> WriteBehind::fetchNumbers() {
+  KJ_DEFER(fetching_ = false);
+  auto era = session_.era();
+  auto count = numbersAsked_;
+  auto answer = co_await session_.ask<schema::Session::AllotResults>(
+      [count](schema::Session::Client& session) {
+        auto request = session.allotRequest();
+        request.setInodes(count);
+        return request;
+      });
+  if (answer.getErr() != Errno::OK || era != session_.era() || answer.getFirstGrant() == 0)
+    co_return;
+  next_ = {InodeId(answer.getFirstInode()), answer.getFirstGrant(), answer.getBlockBytes()};
+  numbersLeft_ = count;
+  numbersAsked_ = kj::min(numbersAsked_ * 4, kNumbersMax);
+}
+
+}  // namespace dfs

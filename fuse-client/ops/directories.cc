@@ -1,0 +1,131 @@
+#include "fuse-client/ops/directories.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kCookieDot = 1;
+constexpr uint64_t kCookieDotDot = MetadataCache::kFirstCookie;
+
+}  // namespace
+
+Directories::Directories(KernelCache& kernel, MetadataCache& cache,
+                         DirectoryLeases& directoryLeases, MetadataClient& metadata,
+                         Accesses& accesses, FileTable& files, KernelSync& kernelSync,
+                         Attributes& attributes, InodeRefs& refs)
+    : kernel_(kernel),
+      cache_(cache),
+      directoryLeases_(directoryLeases),
+      metadata_(metadata),
+      accesses_(accesses),
+      files_(files),
+      kernelSync_(kernelSync),
+      attributes_(attributes),
+      refs_(refs) {}
+
+DirHandle Directories::open() {
+  auto handle = files_.newHandleNumber();
+  handles_.insert(handle);
+  return handle;
+}
+
+kj::Promise<Outcome<std::vector<Listing>>> Directories::read(InodeId ino, uint64_t cookie,
+                                                             uint32_t entriesMax, bool attrs) {
+  using Result = Outcome<std::vector<Listing>>;
+  if (entriesMax == 0) return Result(Errno::INVAL);
+  if (cookie == 0) accesses_.accessed(ino);
+  kj::Promise<Result> work = readPage(ino, cookie, entriesMax, attrs);
+  return work.then([this](Result&& list) {
+    if (!list.ok()) return kj::mv(list);
+    for (auto& one : *list) {
+      // The kernel will open and read these without asking again.
+      KJ_IF_MAYBE(attr, one.attr) {
+        if (!accesses_.pending(one.ino)) accesses_.seen(*attr);
+      }
+    }
+    return kj::mv(list);
+  });
+}
+
+kj::Maybe<std::vector<Listing>> Directories::cached(InodeId ino, uint64_t cookie,
+                                                    uint32_t entriesMax, bool attrs) {
+  // Only where it needs no waiting, and most of the attributes that are wanted are known too.
+  auto found = cache_.listing(ino, kj::max(cookie, kCookieDotDot), entriesMax);
+  if (found == nullptr) return nullptr;
+  auto& kept = KJ_ASSERT_NONNULL(found);
+  auto parent = ino == refs_.root() ? ino : kept.parent;
+  std::vector<Listing> list;
+  list.reserve(kept.entries.size() + 2);
+  if (cookie == 0) list.push_back({".", ino, schema::Kind::DIRECTORY, kCookieDot, nullptr});
+  if (cookie < kCookieDotDot)
+    list.push_back({"..", parent, schema::Kind::DIRECTORY, kCookieDotDot, nullptr});
+  size_t lack = 0;
+  for (auto& entry : kept.entries) {
+    if (list.size() >= entriesMax) break;
+    list.push_back({entry.name, entry.ino, entry.kind, entry.cookie, nullptr});
+    if (!attrs) continue;
+    list.back().attr = attributes_.cached(entry.ino);
+    lack += list.back().attr == nullptr;
+  }
+  if (2 * lack > kept.entries.size()) return nullptr;
+  for (auto& one : list) {
+    KJ_IF_MAYBE(attr, one.attr) InodeRefs::Counted(refs_, *attr).keep();
+  }
+  return kj::mv(list);
+}
+
+Task<Outcome<std::vector<Listing>>> Directories::readPage(InodeId ino, uint64_t cookie,
+                                                          uint32_t entriesMax, bool attrs) {
+  if (accesses_.pending(ino)) {
+    // The kernel asks for the time of access after this answer, but may take an earlier one about the directory later.
+    kernel_.directoryTimeouts().end(ino);
+    co_await kernel_.directoryTimeouts().ended();
+  }
+  auto known = cached(ino, cookie, entriesMax, attrs);
+  KJ_IF_MAYBE(list, known) co_return kj::mv(*list);
+  uint32_t dots = cookie == 0 ? 2 : cookie == kCookieDot ? 1 : 0;
+  uint32_t wanted = entriesMax > dots ? entriesMax - dots : 1;
+  wanted = kj::min(wanted, kDirEntriesPerAnswerMax);
+  auto from = kj::max(cookie, kCookieDotDot);
+  auto asked = files_.leaseDrops();
+  auto page = co_await directoryLeases_.readdir(ino, from, wanted, attrs);
+  auto& answer = page.answer;
+  if (answer.getErr() != Errno::OK) co_return answer.getErr();
+  std::vector<Listing> list;
+  if (dots >= 2) list.push_back({".", ino, schema::Kind::DIRECTORY, kCookieDot, nullptr});
+  if (dots >= 1 && list.size() < entriesMax) {
+    auto parent = ino == refs_.root() ? ino : InodeId(answer.getParent());
+    list.push_back({"..", parent, schema::Kind::DIRECTORY, kCookieDotDot, nullptr});
+  }
+  auto entries = answer.getEntries();
+  // Counted before anything waits: they are about to be answered (G4).
+  std::vector<kj::Own<InodeRefs::Counted>> counts;
+  for (auto entry : entries) {
+    if (entry.hasAttr())
+      counts.push_back(kj::heap<InodeRefs::Counted>(refs_, metadata_.attrOf(entry.getAttr())));
+  }
+  size_t counted = 0;
+  for (auto entry : entries) {
+    if (list.size() >= entriesMax) break;
+    auto name = entry.getName();
+    Listing one{std::string(reinterpret_cast<const char*>(name.begin()), name.size()),
+                InodeId(entry.getIno()), entry.getKind(), entry.getCookie(), nullptr};
+    if (entry.hasAttr()) {
+      auto attr = entry.getAttr();
+      // A listing waits for no file's writes (G10): whoever wants the attributes asks.
+      auto file = files_.find(one.ino);
+      if (file == nullptr || !file->pages().any(Which::EARLY)) {
+        auto told = co_await kernelSync_.deliver(
+            metadata_.attrOf(attr), fromWire(attr.getDataVersion()), asked, AttrPurpose::LISTING);
+        if (told.ok()) {
+          one.attr = kj::mv(*told);
+          counts[counted]->keep();
+        }
+      }
+      ++counted;
+    }
+    list.push_back(kj::mv(one));
+  }
+  co_return kj::mv(list);
+}
+
+}  // namespace dfs

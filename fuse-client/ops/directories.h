@@ -1,0 +1,52 @@
+#pragma once
+// Lists directories, from the cache where possible. Cookies are the name server's and are stable (N4); `.` is 1 and `..` is 2.
+//
+// Thread: the loop's. Owner: Client.
+
+#include "fuse-client/attr/attributes.h"
+#include "fuse-client/attr/kernel_sync.h"
+#include "fuse-client/file/file_table.h"
+#include "fuse-client/kernel/kernel_cache.h"
+#include "fuse-client/meta/accesses.h"
+#include "fuse-client/meta/directory_leases.h"
+#include "fuse-client/meta/metadata_cache.h"
+#include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/ops/inode_refs.h"
+
+namespace dfs {
+
+class Directories {
+ public:
+  Directories(KernelCache& kernel, MetadataCache& cache, DirectoryLeases& directoryLeases,
+              MetadataClient& metadata, Accesses& accesses, FileTable& files,
+              KernelSync& kernelSync, Attributes& attributes, InodeRefs& refs);
+  KJ_DISALLOW_COPY(Directories);
+
+  DirHandle open();
+  bool isOpen(DirHandle handle) const { return handles_.contains(handle); }
+  void close(DirHandle handle) { handles_.erase(handle); }
+  kj::Promise<Outcome<std::vector<Listing>>> read(InodeId ino, uint64_t cookie, uint32_t entriesMax,
+                                                  bool attrs);  // as Vfs::readdir
+
+ private:
+  using Which = KernelPages::Which;
+
+  kj::Maybe<std::vector<Listing>> cached(InodeId ino, uint64_t cookie, uint32_t entriesMax,
+                                         bool attrs);
+  Task<Outcome<std::vector<Listing>>> readPage(InodeId ino, uint64_t cookie, uint32_t entriesMax,
+                                               bool attrs);
+
+  KernelCache& kernel_;
+  MetadataCache& cache_;
+  DirectoryLeases& directoryLeases_;
+  MetadataClient& metadata_;
+  Accesses& accesses_;
+  FileTable& files_;
+  KernelSync& kernelSync_;
+  Attributes& attributes_;
+  InodeRefs& refs_;
+
+  std::set<DirHandle> handles_;
+};
+
+}  // namespace dfs

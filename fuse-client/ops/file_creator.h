@@ -1,0 +1,54 @@
+#pragma once
+// open(2) with O_CREAT: creates a file and opens it under the lease that comes with the reply.
+//
+// Thread: the loop's. Owner: Client.
+
+#include "fuse-client/attr/attribute_setter.h"
+#include "fuse-client/attr/xattrs.h"
+#include "fuse-client/file/file_leases.h"
+#include "fuse-client/file/file_table.h"
+#include "fuse-client/file/sqlite_fence.h"
+#include "fuse-client/kernel/kernel_cache.h"
+#include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/meta/mutations.h"
+#include "fuse-client/ops/inode_refs.h"
+#include "fuse-client/ops/lookups.h"
+#include "fuse-client/ops/open_files.h"
+#include "fuse-client/remote/session.h"
+
+namespace dfs {
+
+class FileCreator {
+ public:
+  FileCreator(Session& session, KernelCache& kernel, Mutations& mutations, MetadataClient& metadata,
+              FileTable& files, SqliteFence& sqlite, FileLeases& leases, AttributeSetter& setter,
+              Xattrs& xattrs, InodeRefs& refs, OpenFiles& openFiles, Lookups& lookups);
+  KJ_DISALLOW_COPY(FileCreator);
+
+  using Created = Vfs::Created;
+  kj::Promise<Outcome<Created>> create(InodeId parent, std::string name, uint32_t mode, int flags,
+                                       Caller caller);  // as Vfs::create
+
+ private:
+  Task<Outcome<Created>> createOrOpen(InodeId parent, std::string name, uint32_t mode, int flags,
+                                      Caller caller);
+  Task<Outcome<Created>> openExisting(InodeId parent, std::string name, int flags, Caller caller);
+
+  Session& session_;
+  KernelCache& kernel_;
+  Mutations& mutations_;
+  MetadataClient& metadata_;
+  FileTable& files_;
+  SqliteFence& sqlite_;
+  FileLeases& leases_;
+  AttributeSetter& setter_;
+  Xattrs& xattrs_;
+  InodeRefs& refs_;
+  OpenFiles& openFiles_;
+  Lookups& lookups_;
+
+  std::map<int32_t, std::pair<InodeId, std::string>>
+      lostCreates_;  // by thread: another mount had that name first (G8)
+};
+
+}  // namespace dfs

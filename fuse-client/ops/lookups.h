@@ -1,0 +1,56 @@
+#pragma once
+// Resolves names and symbolic links, from the cache where possible.
+//
+// Thread: the loop's. Owner: Client. Calls are as the Vfs's of the same name.
+
+#include "fuse-client/attr/attributes.h"
+#include "fuse-client/attr/kernel_sync.h"
+#include "fuse-client/file/file_table.h"
+#include "fuse-client/kernel/kernel_cache.h"
+#include "fuse-client/meta/accesses.h"
+#include "fuse-client/meta/directory_leases.h"
+#include "fuse-client/meta/directory_prefetch.h"
+#include "fuse-client/meta/metadata_cache.h"
+#include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/ops/inode_refs.h"
+
+namespace dfs {
+
+class Lookups {
+ public:
+  Lookups(KernelCache& kernel, MetadataCache& cache, DirectoryLeases& directoryLeases,
+          MetadataClient& metadata, Accesses& accesses, FileTable& files, KernelSync& kernelSync,
+          Attributes& attributes, InodeRefs& refs, kj::TaskSet& tasks);
+  KJ_DISALLOW_COPY(Lookups);
+
+  kj::Promise<Outcome<Attr>> lookup(InodeId parent, std::string name, bool saved = false);
+  Task<Outcome<std::string>> readlink(InodeId ino);
+
+ private:
+  struct Found {
+    Errno err = Errno::OK;
+    Attr attr;
+    DataVersion version;
+    bool isHeld = false;  // by another session: attr is what that published last
+  };
+  kj::Maybe<Found> cached(InodeId parent, const std::string& name);
+  Task<Found> fetch(InodeId parent, std::string name, bool saved);
+  Task<Outcome<Attr>> lookupEntry(InodeId parent, std::string name, bool saved);
+  Task<Outcome<Attr>> lookupSelf(InodeId ino);          // `.`
+  Task<Outcome<Attr>> lookupParent(InodeId directory);  // `..`
+
+  KernelCache& kernel_;
+  MetadataCache& cache_;
+  DirectoryLeases& directoryLeases_;
+  MetadataClient& metadata_;
+  Accesses& accesses_;
+  FileTable& files_;
+  KernelSync& kernelSync_;
+  Attributes& attributes_;
+  InodeRefs& refs_;
+  kj::TaskSet& tasks_;
+
+  DirectoryPrefetch prefetch_{directoryLeases_, tasks_};
+};
+
+}  // namespace dfs

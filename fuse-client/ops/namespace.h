@@ -1,0 +1,68 @@
+#pragma once
+// Changes to the directory tree: mknod, mkdir, symlink, link, unlink, rmdir and rename.
+//
+// Thread: the loop's. Owner: Client. Calls are as the Vfs's of the same name.
+// Invariant: a file's writes are durable before it gets another name or replaces something (O3).
+
+#include "fuse-client/attr/attributes.h"
+#include "fuse-client/attr/kernel_sync.h"
+#include "fuse-client/file/file_leases.h"
+#include "fuse-client/file/file_table.h"
+#include "fuse-client/file/flusher.h"
+#include "fuse-client/file/sqlite_fence.h"
+#include "fuse-client/kernel/kernel_cache.h"
+#include "fuse-client/meta/metadata_cache.h"
+#include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/meta/mutations.h"
+#include "fuse-client/meta/op_log.h"
+#include "fuse-client/ops/inode_refs.h"
+#include "fuse-client/remote/session.h"
+
+namespace dfs {
+
+class Namespace {
+ public:
+  Namespace(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
+            Mutations& mutations, MetadataClient& metadata, FileTable& files, SqliteFence& sqlite,
+            Flusher& flusher, FileLeases& leases, KernelSync& kernelSync, Attributes& attributes,
+            InodeRefs& refs);
+  KJ_DISALLOW_COPY(Namespace);
+
+  kj::Promise<Outcome<Attr>> mknod(InodeId parent, std::string name, schema::Kind kind,
+                                   uint32_t mode, uint64_t rdev, Caller caller);
+  kj::Promise<Outcome<Attr>> mkdir(InodeId parent, std::string name, uint32_t mode, Caller caller);
+  kj::Promise<Outcome<Attr>> symlink(InodeId parent, std::string name, std::string target,
+                                     Caller caller);
+  kj::Promise<Outcome<Attr>> link(InodeId ino, InodeId parent, std::string name, Caller caller);
+  kj::Promise<Errno> remove(InodeId parent, std::string name, bool directory,
+                            Caller caller);  // unlink, rmdir
+  kj::Promise<Errno> rename(InodeId fromParent, std::string fromName, InodeId toParent,
+                            std::string toName, uint32_t flags, Caller caller);
+
+ private:
+  Task<Outcome<Attr>> addEntry(Caller caller, Mutations::Fill fill);
+  Task<Errno> removeEntry(Mutations::Fill fill);
+  Task<Outcome<Attr>> flushAndLink(InodeId ino, InodeId parent, std::string name, Caller caller);
+  Task<Errno> flushAndRename(InodeId fromParent, std::string fromName, InodeId toParent,
+                             std::string toName, uint32_t flags, Caller caller);
+  Task<Errno> sendRename(InodeId fromParent, std::string fromName, InodeId toParent,
+                         std::string toName, uint32_t flags, Caller caller);
+  Task<Errno> publishNamed(InodeId parent, std::string name);
+  void noteLinks(const Applied& applied);
+
+  Session& session_;
+  KernelCache& kernel_;
+  MetadataCache& cache_;
+  OpLog& oplog_;
+  Mutations& mutations_;
+  MetadataClient& metadata_;
+  FileTable& files_;
+  SqliteFence& sqlite_;
+  Flusher& flusher_;
+  FileLeases& leases_;
+  KernelSync& kernelSync_;
+  Attributes& attributes_;
+  InodeRefs& refs_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,307 @@
+#include "fuse-client/ops/open_files.h"
+
+#include "common/async/detached.h"
+
+#include <fcntl.h>
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kLockedDropMs = 1'000;
+
+}  // namespace
+
+OpenFiles::OpenFiles(Env& env, Session& session, KernelCache& kernel, Accesses& accesses,
+                     FileTable& files, Locks& locks, SqliteFence& sqlite, Flusher& flusher,
+                     Reader& reader, Seeker& seeker, Attributes& attributes,
+                     AttributeSetter& setter, Writer& writer, Allocator& allocator,
+                     RangeCopier& copier, InodeRefs& refs, kj::TaskSet& tasks, bool directAppends)
+    : env_(env),
+      session_(session),
+      kernel_(kernel),
+      accesses_(accesses),
+      files_(files),
+      locks_(locks),
+      sqlite_(sqlite),
+      flusher_(flusher),
+      reader_(reader),
+      seeker_(seeker),
+      attributes_(attributes),
+      setter_(setter),
+      writer_(writer),
+      allocator_(allocator),
+      copier_(copier),
+      refs_(refs),
+      tasks_(tasks),
+      directAppends_(directAppends) {}
+
+Vfs::Opened OpenFiles::newHandle(kj::Own<File> file, int flags) {
+  // Nothing is lost: there is no mapping without the right to read.
+  bool appends = (flags & (O_ACCMODE | O_APPEND)) == (O_WRONLY | O_APPEND);
+  bool direct = directAppends_ && appends;
+  bool keepCache = !file->pages().mixed();
+  return {files_.open({kj::mv(file), flags, session_.era(), direct}), keepCache, direct};
+}
+
+kj::Promise<Outcome<Vfs::Opened>> OpenFiles::open(InodeId ino, int flags, Caller caller) {
+  bool truncates =
+      (flags & O_TRUNC) != 0;  // whatever it is open for: the kernel has seen the right
+  if (sqlite_.refuses(caller.process, ino)) return Outcome<Opened>(Errno::IO);
+  if (!truncates) {
+    auto opened = newHandle(files_.get(ino), flags);
+    // That somebody reads the kernel's pages is seen by its question alone.
+    if (!accesses_.due(ino)) return Outcome<Opened>(opened);
+    return kernel_.invalidateFile(ino).then([opened]() { return Outcome<Opened>(opened); });
+  }
+  SetAttr set;
+  set.size = true;
+  return setter_.setattr(ino, set, nullptr, caller)
+      .then([this, ino, flags](Outcome<Attr>&& done) -> Outcome<Opened> {
+        if (!done.ok()) return done.err();
+        return newHandle(files_.get(ino), flags);
+      });
+}
+
+kj::Promise<Errno> OpenFiles::release(FileHandle handle) {
+  if (!files_.close(handle)) return Errno::INVAL;
+  return locks_.release(handle).then([]() { return Errno::OK; });
+}
+
+Task<Errno> OpenFiles::flush(FileHandle handle, uint64_t lockOwner) {
+  bool lost = locks_.lost(handle);
+  kj::Promise<void> unlocked = kj::READY_NOW;
+  KJ_IF_MAYBE(open, files_.findHandle(handle)) {
+    // Before anything is waited for: the caller may be dying, and then nobody stays to do it later.
+    unlocked = locks_.close(open->file->ino(), lockOwner);
+    auto file = kj::addRef(*open->file);
+    if (!session_.delays()) co_await file->pages().done(Which::EARLY);
+    if (file->recovering()) co_await file->recovered();
+  }
+  co_await kj::mv(unlocked);
+  KJ_IF_MAYBE(h, files_.findHandle(handle)) {
+    auto err = h->file->errors().report(handle);
+    if (lost && err == Errno::OK) err = Errno::IO;
+    co_return err;
+  }
+  co_return Errno::INVAL;
+}
+
+kj::Promise<Errno> OpenFiles::fsync(InodeId ino, bool dataOnly, FileHandle handle) {
+  kj::Promise<Errno> work =
+      ino == refs_.root() ? flusher_.fsyncAll() : flusher_.fsync(ino, dataOnly);
+  return detached(tasks_, kj::mv(work)).then([this, ino, handle](Errno err) {
+    // Here, so that an fsync whose caller has gone clears nothing.
+    KJ_IF_MAYBE(file, files_.find(ino)) {
+      if (auto lost = file->errors().takeForSync(handle); lost != Errno::OK) return lost;
+    }
+    return err == Errno::OK && locks_.lost(handle) ? Errno::IO : err;
+  });
+}
+
+kj::Promise<Outcome<Attr>> OpenFiles::getattrToRead(InodeId ino, FileHandle handle, int32_t tid) {
+  kj::Promise<Outcome<Attr>> asked = attributes_.get(ino, AttrPurpose::READ, tid);
+  return asked.then([this, ino, handle](Outcome<Attr>&& attr) {
+    if (attr.ok()) readThrough(ino, handle);
+    return kj::mv(attr);
+  });
+}
+
+kj::Promise<Outcome<kj::Array<kj::byte>>> OpenFiles::read(FileHandle handle, uint64_t offset,
+                                                          uint32_t bytes) {
+  using Result = Outcome<kj::Array<kj::byte>>;
+  KJ_IF_MAYBE(h, files_.findHandle(handle)) {
+    if (locks_.lost(handle)) return Result(Errno::IO);
+    auto lockEra = locks_.eraOf(handle);
+    bool old = h->era != session_.era();
+    readThrough(h->file->ino(), handle);
+    bytes = kj::min(bytes, kReadBytesMax);
+    if (offset >= kFileBytesMax || bytes == 0) return Result(kj::Array<kj::byte>());
+    auto losses = h->file->losses();
+    kj::Promise<Result> work = reader_.read(kj::addRef(*h->file), offset, bytes);
+    return work.then(
+        [this, old, lockEra, losses, file = kj::addRef(*h->file)](Result&& result) -> Result {
+          if (lockEra != 0 && lockEra != session_.era())
+            return Errno::IO;  // not under the lock any more
+          // By the size that the kernel knows it would take what is lost for zeros.
+          if (losses != file->losses()) return Errno::IO;
+          // S3: a removed file that only the session that ended had held.
+          if (old && result.err() == Errno::STALE) return Errno::IO;
+          return kj::mv(result);
+        });
+  }
+  return Result(Errno::INVAL);
+}
+
+kj::Promise<Outcome<kj::Maybe<uint64_t>>> OpenFiles::seek(FileHandle handle, uint64_t offset,
+                                                          bool data) {
+  using Result = Outcome<kj::Maybe<uint64_t>>;
+  KJ_IF_MAYBE(h, files_.findHandle(handle)) {
+    return seeker_.seek(kj::addRef(*h->file), offset, data);
+  }
+  return Result(Errno::INVAL);
+}
+
+kj::Promise<Outcome<uint32_t>> OpenFiles::write(FileHandle handle, uint64_t offset,
+                                                kj::Array<kj::byte> data, WriteHow how,
+                                                kj::Maybe<Caller> unprivileged) {
+  using Result = Outcome<uint32_t>;
+  KJ_IF_MAYBE(h, files_.findHandle(handle)) {
+    if (data.size() == 0) return Result(0u);
+    if (data.size() > (1u << 30)) return Result(Errno::INVAL);
+    kj::Own<DirectWrites::Part> part;
+    if (how.direct || h->direct)
+      part = kj::heap<DirectWrites::Part>(h->file->directWrites(), handle, how.tid);
+    if (locks_.lost(handle)) return Result(Errno::IO);
+    // For write-back the kernel picks any handle of the file.
+    if (auto err = writeRefusal(handle); err != Errno::OK && !how.fromWriteback) return Result(err);
+    bool old = h->era != session_.era();
+    auto bytes = data.size();
+    how.durable = how.durable || (h->flags & (O_SYNC | O_DSYNC)) != 0;
+    bool mayEarly = !how.durable && !how.fromWriteback && (h->flags & O_DIRECT) == 0;
+    WriteRequest request{kj::addRef(*h->file),
+                         offset,
+                         kj::mv(data),
+                         how,
+                         {kj::mv(unprivileged), locks_.eraOf(handle)},
+                         mayEarly,
+                         h->direct};
+    if (part.get() != nullptr) request.growth = part->growth();
+    return writer_.write(kj::mv(request))
+        .then([old, bytes, own = kj::mv(part)](Result&& result) mutable -> Result {
+          auto part = kj::mv(own);  // ends before the kernel has its answer
+          if (old && result.err() == Errno::STALE) return Errno::IO;  // S3
+          if (part.get() != nullptr && result.ok() && *result == bytes) part->succeeded();
+          return kj::mv(result);
+        });
+  }
+  return Result(Errno::INVAL);
+}
+
+kj::Promise<Errno> OpenFiles::fallocate(FileHandle handle, SpaceChange change, uint64_t offset,
+                                        uint64_t bytes, bool keepSize,
+                                        kj::Maybe<Caller> unprivileged) {
+  if (bytes == 0) return Errno::INVAL;
+  if (bytes > kFileBytesMax || offset > kFileBytesMax - bytes) return Errno::TOO_LARGE;
+  KJ_IF_MAYBE(h, files_.findHandle(handle)) {
+    if (auto err = writeRefusal(handle); err != Errno::OK) return err;
+    bool durable = (h->flags & (O_SYNC | O_DSYNC)) != 0;
+    auto file = kj::addRef(*h->file);
+    Allocator::Range range{offset, offset + bytes};
+    Requester requester{kj::mv(unprivileged), locks_.eraOf(handle)};
+    kj::Promise<Errno> work =
+        allocator_.fallocate(kj::addRef(*file), change, range, keepSize, kj::mv(requester));
+    auto end = keepSize || change == SpaceChange::PUNCH ? 0 : range.second;
+    return work.then([this, durable, end, file = kj::mv(file)](Errno err) mutable {
+      if (err == Errno::OK) file->kernelSize().grownHere(end, 0, env_.clock.bootMs());
+      if (err != Errno::OK || !durable) return kj::Promise<Errno>(err);
+      return flusher_.publish(kj::mv(file));
+    });
+  }
+  return Errno::INVAL;
+}
+
+kj::Promise<Outcome<uint64_t>> OpenFiles::copyRange(FileHandle from, uint64_t fromOffset,
+                                                    FileHandle to, uint64_t toOffset,
+                                                    uint64_t bytes,
+                                                    kj::Maybe<Caller> unprivileged) {
+  using Result = Outcome<uint64_t>;
+  KJ_IF_MAYBE(source, files_.findHandle(from)) {
+    KJ_IF_MAYBE(target, files_.findHandle(to)) {
+      if (locks_.lost(from)) return Result(Errno::IO);
+      if (auto err = writeRefusal(to); err != Errno::OK) return Result(err);
+      if (fromOffset >= kFileBytesMax || bytes == 0) return Result(0u);
+      bytes = kj::min(bytes, kFileBytesMax - fromOffset);
+      if (toOffset >= kFileBytesMax) return Result(Errno::TOO_LARGE);
+      bytes = kj::min(bytes, kFileBytesMax - toOffset);
+      bool same = source->file.get() == target->file.get();
+      if (same && fromOffset < toOffset + bytes && toOffset < fromOffset + bytes) {
+        return Result(Errno::INVAL);
+      }
+      readThrough(source->file->ino(), from);
+      auto copy = kj::heap<RangeCopier::Copy>();
+      copy->from = kj::addRef(*source->file);
+      copy->fromOffset = fromOffset;
+      copy->to = kj::addRef(*target->file);
+      copy->toOffset = toOffset;
+      copy->bytes = bytes;
+      // Locks of either file are of the session that there is now.
+      copy->requester = {kj::mv(unprivileged), kj::max(locks_.eraOf(from), locks_.eraOf(to))};
+      copy->durable = (target->flags & (O_SYNC | O_DSYNC)) != 0;
+      kj::Promise<Result> work = copier_.copyRange(kj::mv(copy));
+      return work.then([this, toOffset, file = kj::addRef(*target->file)](Result&& done) mutable {
+        if (done.ok() && *done > 0)
+          file->kernelSize().grownHere(toOffset + *done, 0, env_.clock.bootMs());
+        return kj::mv(done);
+      });
+    }
+  }
+  return Result(Errno::INVAL);
+}
+
+kj::Promise<Outcome<uint64_t>> OpenFiles::cloneKept(InodeId from, BlockMap rows,
+                                                    uint64_t fromOffset, FileHandle to,
+                                                    uint64_t toOffset, uint64_t bytes,
+                                                    kj::Maybe<Caller> unprivileged) {
+  using Result = Outcome<uint64_t>;
+  KJ_IF_MAYBE(target, files_.findHandle(to)) {
+    if (auto err = writeRefusal(to); err != Errno::OK) return Result(err);
+    if (fromOffset % rows.blockBytes() != 0 || toOffset % rows.blockBytes() != 0) return Result(0u);
+    auto source = files_.unlisted(from);
+    source->map() = kj::mv(rows);
+    Requester requester{kj::mv(unprivileged), locks_.eraOf(to)};
+    RangeCopier::Copy copy{kj::mv(source), fromOffset, kj::addRef(*target->file),
+                           toOffset,       bytes,      kj::mv(requester),
+                           false};
+    return detached<Result>(tasks_, copier_.cloneFromHistory(kj::heap(kj::mv(copy))));
+  }
+  return Result(Errno::INVAL);
+}
+
+kj::Promise<Errno> OpenFiles::lock(FileHandle handle, FileLock lock, bool wait,
+                                   kj::Promise<void> interrupted) {
+  KJ_IF_MAYBE(h, files_.findHandle(handle)) {
+    lock.ino = h->file->ino();
+    auto set = locks_.set(handle, lock, wait, kj::mv(interrupted));
+    if (lock.kind != LockKind::NONE) {
+      kj::Promise<Errno> fresh = lockedPages(kj::addRef(*h->file), kj::mv(set));
+      set = kj::mv(fresh);
+    }
+    return set;
+  }
+  return Errno::INVAL;
+}
+
+kj::Promise<Outcome<FileLock>> OpenFiles::testLock(FileHandle handle, FileLock lock) {
+  KJ_IF_MAYBE(h, files_.findHandle(handle)) {
+    lock.ino = h->file->ino();
+    return locks_.test(lock);
+  }
+  return Outcome<FileLock>(Errno::INVAL);
+}
+
+Errno OpenFiles::writeRefusal(FileHandle handle) {
+  if (locks_.lost(handle)) return Errno::IO;
+  KJ_IF_MAYBE(h, files_.findHandle(handle)) return h->file->errors().of(handle);
+  return Errno::OK;
+}
+
+void OpenFiles::readThrough(InodeId ino, FileHandle handle) {
+  KJ_IF_MAYBE(h, files_.findHandle(handle)) {
+    bool reads = (h->flags & O_ACCMODE) != O_WRONLY && (h->flags & O_NOATIME) == 0;
+    if (reads) accesses_.accessed(ino);
+  }
+}
+
+Task<Errno> OpenFiles::lockedPages(kj::Own<File> file, kj::Promise<Errno> locked) {
+  // Who has it reads what others wrote under theirs, also through a mapping, of which nobody hears: neither a recall waits for long
+  // until the kernel has forgotten the pages, nor is it sure that it takes the next answer (V7). It cannot forget a dirty one that has
+  // nowhere to go: hence the patience.
+  auto err = co_await kj::mv(locked);
+  if (err == Errno::OK && !file->held() && file->pages().mayBe() && file->mayBeMapped()) {
+    tasks_.add(file->pages().drop());
+  }
+  if (err == Errno::OK) co_await file->pages().droppedAll(kLockedDropMs);
+  co_return err;
+}
+
+}  // namespace dfs

@@ -1,0 +1,72 @@
+#pragma once
+// Saves a file as this mount had written it under another name, when its writes cannot be committed (S8).
+//
+// Thread: the loop's. Owner: Client.
+// Invariants:
+//   1. The copy has no name until it is complete and has its final owner and mode.
+//   2. It belongs to the original's owner. Others get access only while the original is still in the same place, without an ACL, and
+//      only what they had both when it was written and now.
+
+#include "fuse-client/attr/attribute_setter.h"
+#include "fuse-client/attr/xattrs.h"
+#include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/ops/file_creator.h"
+#include "fuse-client/ops/inode_refs.h"
+#include "fuse-client/ops/lookups.h"
+#include "fuse-client/ops/namespace.h"
+#include "fuse-client/ops/open_files.h"
+#include "fuse-client/remote/last_use.h"
+#include "fuse-client/remote/session.h"
+#include "fuse-client/remote/storage_client.h"
+
+namespace dfs {
+
+struct UnsavedFile {
+  // A file as it was when its session ended.
+  InodeId ino;
+  Contents contents;
+  WorkOrigin origin;
+  InodeMap::Name name;  // the last one known here; may be empty
+  File::Ownership owner;
+  bool mayHaveAcl;
+
+  bool isUnmodified(const Contents& now, schema::Session::Writer writer) const;
+  // By others. Size and mtime decide where the name server does not remember who wrote last.
+};
+
+class RecoveredCopies {
+ public:
+  RecoveredCopies(Session& session, StorageClient& storage, MetadataClient& metadata,
+                  AttributeSetter& setter, Xattrs& xattrs, InodeRefs& refs, OpenFiles& openFiles,
+                  Lookups& lookups, FileCreator& creator, Namespace& tree);
+  KJ_DISALLOW_COPY(RecoveredCopies);
+
+  Task<void> keep(const UnsavedFile& unsaved);
+  // Beside the original, or in recovered-UID at the mount's root if that directory is gone; logs where. `unsaved` outlives the task.
+
+ private:
+  Task<Outcome<std::string>> save(const UnsavedFile& unsaved, kj::Maybe<Attr> original,
+                                  bool samePlace);
+  // The copy's path. `original`: as it is now.
+  Task<Outcome<std::string>> saveIn(const UnsavedFile& unsaved, InodeId directory, SetAttr rights);
+  Task<Outcome<InodeId>> fallbackDirectory(InodeId file, SetAttr rights);  // counts a lookup
+  Task<Errno> copyPublished(const UnsavedFile& unsaved, FileHandle to);
+  Task<Errno> copyJournal(const UnsavedFile& unsaved, FileHandle to);
+  Task<Errno> write(FileHandle to, uint64_t offset, kj::Array<kj::byte> data);
+
+  Session& session_;
+  StorageClient& storage_;
+  MetadataClient& metadata_;
+  AttributeSetter& setter_;
+  Xattrs& xattrs_;
+  InodeRefs& refs_;
+  OpenFiles& openFiles_;
+  Lookups& lookups_;
+  FileCreator& creator_;
+  Namespace& namespace_;
+
+  FifoLock copying_;      // one at a time
+  bool partial_ = false;  // of that one: some older contents are missing and read as zeros
+};
+
+}  // namespace dfs

@@ -1,0 +1,27 @@
+#pragma once
+// The RPCs that set file locks. They are not idempotent: ordering and retries are up to the caller (file/locks.h).
+//
+// Thread: the loop's. Owner: Locks.
+
+#include "fuse-client/remote/session.h"
+
+namespace dfs {
+
+class LockClient {
+ public:
+  LockClient(Session& session, kj::TaskSet& tasks) : session_(session), tasks_(tasks) {}
+
+  uint64_t newTicket() { return nextTicket_++; }
+  Task<kj::Maybe<Errno>> lock(FileLock lock, bool wait, uint64_t ticket);
+  // One try. Null: the outcome is unknown, or the request was not processed; if the session is not attached then, the claims of the next
+  // attach decide. REQUIRES: the session is attached.
+  void cancel(uint64_t ticket);
+  // The result of lock() says what came of it.
+
+ private:
+  Session& session_;
+  kj::TaskSet& tasks_;
+  uint64_t nextTicket_ = 1;
+};
+
+}  // namespace dfs

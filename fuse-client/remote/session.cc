@@ -1,0 +1,370 @@
+#include "fuse-client/remote/session.h"
+
+#include "common/cluster/versions.h"
+#include "fuse-client/remote/callback.h"
+
+namespace dfs {
+namespace {
+
+constexpr size_t kWhatBytesMax = 256;  // that a name server takes
+
+uint64_t randomId(Env& env) {
+  for (;;) {
+    uint64_t id = env.random.next();
+    if (id != 0) return id;
+  }
+}
+
+}  // namespace
+
+Session::Session(Env& env, SessionOptions options, kj::TaskSet& tasks)
+    : env_(env),
+      options_(kj::mv(options)),
+      tasks_(tasks),
+      leader_(env, options_.nameservers, options_.groupMemory),
+      clock_(env.clock) {
+  setSession(randomId(env));
+}
+
+void Session::start(SessionListener& listener) {
+  listener_ = &listener;
+  tasks_.add(live());
+}
+
+kj::Promise<void> Session::ready() {
+  KJ_IF_MAYBE(e, refused_) return kj::cp(*e);
+  if (capability_ != nullptr) return kj::READY_NOW;
+  return changed_.next().then([this]() { return ready(); });
+}
+
+kj::Promise<schema::Session::Client> Session::whenAttached() {
+  KJ_IF_MAYBE(client, capability_) return *client;
+  return changed_.next().then([this]() { return whenAttached(); });
+}
+
+kj::Promise<void> Session::whenDisconnected(uint64_t connection) {
+  if (!attached() || connection != attachCount_) return kj::READY_NOW;
+  return changed_.next().then([this, connection]() { return whenDisconnected(connection); });
+}
+
+// --- the lease ---
+
+bool Session::leaseValid() {
+  return capability_ != nullptr && env_.clock.bootMs() < validUntilMs_;
+}
+
+kj::Promise<void> Session::whenValid() {
+  if (leaseValid()) return kj::READY_NOW;
+  auto next = attached() ? renewal() : changed_.next();
+  return next.then([this]() { return whenValid(); });
+}
+
+kj::Promise<void> Session::renewal() {
+  // The next renewal to be sent; one that is under way may have been sent before this call.
+  auto wait = [](Session& self, uint64_t wanted, uint64_t era) -> Task<void> {
+    while (self.renewalsAnswered_ < wanted && self.era_ == era) co_await self.changed_.next();
+  };
+  renewalWanted_ = renewalsSent_ + 1;
+  renewWanted_.wake();
+  return wait(*this, renewalWanted_, era_);
+}
+
+void Session::extendLease(uint64_t sentMs, uint32_t leaseMs) {
+  uint64_t off = leaseMs * kDriftPerMille / 1000 + kLeaseMarginMs;
+  uint64_t until = sentMs + (leaseMs > off ? leaseMs - off : 0);
+  validUntilMs_ = kj::max(validUntilMs_, until);
+}
+
+// --- the life of the session ---
+
+Task<void> Session::live() {
+  Backoff backoff(env_, kFirstBackoffMs, kLastBackoffMs);
+  for (;;) {
+    auto tried = co_await attempt(kj::Promise<bool>(attachOnce()));
+    KJ_IF_MAYBE(failure, tried.failure) {
+      trouble_ = failure->getDescription().cStr();
+      leader_.disconnect();
+      if (!mayRetry(*failure)) {
+        if (attachCount_ == 0) {
+          refused_ = kj::mv(*failure);
+          changed_.wake();
+          co_return;
+        }
+        KJ_LOG(ERROR, "the name server does not take this session; trying on", *failure);
+      }
+    }
+    if (ending_) co_return;
+    if (!attached()) {
+      co_await backoff.wait();
+      continue;
+    }
+    backoff.reset();
+    trouble_ = "";
+    auto number = attachCount_;
+    auto client = KJ_ASSERT_NONNULL(capability_);
+    auto renewing = attempt(kj::Promise<void>(renewFor(number, client)));
+    auto following = attempt(kj::Promise<void>(followView(number, client)));
+    auto broken = broken_.next().then([]() -> kj::Maybe<kj::Exception> { return nullptr; });
+    auto ended = renewing.exclusiveJoin(kj::mv(following)).exclusiveJoin(kj::mv(broken));
+    auto why = co_await kj::mv(ended);
+    KJ_IF_MAYBE(e, why) trouble_ = e->getDescription().cStr();
+    if (ending_) co_return;
+    disconnect(number);
+  }
+}
+
+void Session::setSession(uint64_t id) {
+  id_ = SessionId(id);
+  if (options_.sessionAt != nullptr) *options_.sessionAt = id;
+}
+
+void Session::disconnect(uint64_t connection) {
+  if (connection != attachCount_ || capability_ == nullptr) return;
+  capability_ = nullptr;
+  listener_->disconnected();
+  leader_.disconnect();
+  broken_.wake();
+  changed_.wake();
+}
+
+void Session::sessionHasEnded(kj::StringPtr how) {
+  KJ_LOG(WARNING, "the session has ended; going on with a new one", how, id_);
+  auto ended = id_;
+  ++era_;
+  setSession(randomId(env_));
+  fresh_ = true;
+  attachNumber_ = 0;
+  validUntilMs_ = 0;
+  sessionView_ = 0;
+  window_.beginAnew();
+  capability_ = nullptr;
+  listener_->ended(ended);
+  viewChanged_.wake();
+  changed_.wake();
+}
+
+Task<bool> Session::attachOnce() {
+  auto bootstrap = co_await leader_.connected();
+  auto nameServer = bootstrap.castAs<schema::NameDoor>().nameServerRequest().send().getNameServer();
+  ++attachTries_;
+  co_await listener_->attaching();
+  auto request = nameServer.attachRequest();
+  request.setRemembers(attachTries_);
+  request.setSession(id_.value);
+  request.setFresh(fresh_);
+  request.setCallback(kj::heap<CallbackServer>(*this));
+  request.setHost(options_.host.c_str());
+  request.setOwnsDirectories(true);
+  request.setFollowsLeader(true);
+  request.setIsCommand(options_.isCommand);
+  // For people; of a long path its end says more.
+  auto& what = options_.what;
+  bool fits = what.size() <= kWhatBytesMax;
+  request.setWhat((fits ? what : "..." + what.substr(what.size() - kWhatBytesMax + 3)).c_str());
+  request.setVersion(kSessionVersion);
+  toWire(heard_, request.initHeard());
+  request.getHeard().setInGroup(leader_.knowsGroup());
+  toWire(cluster_, request.initCluster());
+  request.setNames(options_.names);
+  uint64_t sentMs = env_.clock.bootMs();
+  // A leader that starts may let a new session wait until the old ones have claimed or ended (S5):
+  // hence patience well beyond a lease.
+  kj::Promise<capnp::Response<schema::NameServer::AttachResults>> sent = request.send();
+  auto answer = co_await withTimeout(env_, 4 * kSessionLeaseMs, kj::mv(sent));
+
+  switch (answer.getErr()) {
+    case Errno::OK:
+      break;
+    case Errno::NOT_LEADER:
+      leader_.disconnect();
+      co_return false;
+    case Errno::STALE:
+      if (fresh_) {
+        setSession(randomId(env_));  // an unlucky number, or a repeat that came too late
+      } else {
+        sessionHasEnded("attach was refused");
+      }
+      co_return false;
+    case Errno::OVERLOADED:
+    case Errno::AGAIN:
+      co_return false;
+    case Errno::WRONG_CLUSTER:
+      kj::throwFatalException(KJ_EXCEPTION(
+          FAILED, "the name server belongs to another cluster: check the addresses it was given"));
+    default:
+      if (answer.getWhy().size() != 0) {
+        kj::throwFatalException(KJ_EXCEPTION(FAILED, answer.getWhy()));
+      }
+      kj::throwFatalException(KJ_EXCEPTION(FAILED,
+                                           "the name server refuses this client; its log says why",
+                                           nameOf(answer.getErr())));
+  }
+
+  auto cluster = fromWire(answer.getCluster());
+  KJ_REQUIRE(!cluster_ || cluster_ == cluster,
+             "the name server belongs to another cluster than before", toString(cluster));
+  auto version = versionOr1(answer.getVersion());
+  if (version > kSessionVersion) {
+    refuseTooNew("what this name server says to clients", version, kSessionVersion,
+                 "install the newer dfs-mount");
+  }
+  cluster_ = cluster;
+  if (answer.hasMoment()) heard_ = term_ = fromWire(answer.getMoment());
+  takesGranted_ = answer.getTakesGranted();
+  delaysNames_ = answer.getDelaysNames();
+  listener_->attached(delaysNames_ && answer.getTakesOrdered());
+  fresh_ = false;
+  auto client = answer.getSession();
+  if (answer.getClaimsWanted()) {
+    auto claimed = co_await claimAll(client);
+    if (!claimed) co_return false;
+  }
+  ++attachCount_;
+  attachNumber_ = answer.getAttach();
+  sessionView_ = kj::max(sessionView_, answer.getView());
+  extendLease(sentMs, answer.getLeaseMs());
+  listener_->renewed(sentMs, 0, false);
+  if (answer.hasNow()) clock_.told(fromWire(answer.getNow()));
+  capability_ = kj::mv(client);
+  if (delaysNames_)
+    renewalWanted_ = renewalsSent_ + 1;  // it says whether there is room for what is answered ahead
+  changed_.wake();
+  co_return true;
+}
+
+Task<bool> Session::claimAll(schema::Session::Client client) {
+  auto all = listener_->claims();
+  auto& claims = all.leases;
+  auto& locks = all.locks;
+  size_t from = 0, lockFrom = 0;
+  do {
+    size_t count = kj::min(claims.size() - from, size_t(kClaimsPerCallMax));
+    size_t lockCount = kj::min(locks.size() - lockFrom, size_t(kClaimsPerCallMax) - count);
+    bool last = from + count == claims.size() && lockFrom + lockCount == locks.size();
+    auto request = client.claimRequest();
+    auto lockList = request.initLocks(lockCount);
+    for (size_t i = 0; i < lockCount; ++i) toWire(locks[lockFrom + i], lockList[i]);
+    lockFrom += lockCount;
+    auto list = request.initLeases(count);
+    for (size_t i = 0; i < count; ++i) {
+      auto& claim = claims[from + i];
+      list[i].setIno(claim.ino.value);
+      list[i].setSequence(claim.sequence);
+      list[i].setLease(claim.sequence == 0 ? schema::Lease::NONE : schema::Lease::EXCLUSIVE);
+      list[i].setPinned(claim.pinned);
+      list[i].setIsNew(claim.isNew);
+    }
+    request.setLast(last);
+    kj::Promise<capnp::Response<schema::Session::ClaimResults>> sent = request.send();
+    auto answer = co_await withTimeout(env_, 4 * kSessionLeaseMs, kj::mv(sent));
+    if (answer.getErr() == Errno::STALE) {
+      sessionHasEnded("claims were refused");
+      co_return false;
+    }
+    if (answer.getErr() != Errno::OK) co_return false;
+    from += count;
+    if (last) co_return true;
+  } while (from < claims.size() || lockFrom < locks.size());
+  co_return true;
+}
+
+Task<void> Session::renewFor(uint64_t number, schema::Session::Client client) {
+  // Ends when the connection is of no use. The renewal is the probe for all calls on it.
+  for (;;) {
+    if (renewalsSent_ >= renewalWanted_) {
+      auto pause = env_.clock.timer().afterDelay(kMemoryRenewMs * kj::MILLISECONDS);
+      co_await pause.exclusiveJoin(renewWanted_.next());
+    }
+    uint64_t sentMs = env_.clock.bootMs();
+    uint64_t mine = ++renewalsSent_;
+    kj::Promise<capnp::Response<schema::Session::RenewResults>> sent = client.renewRequest().send();
+    auto answer = co_await withTimeout(env_, kSilenceMs, kj::mv(sent));
+    if (number != attachCount_) co_return;
+    if (answer.getErr() == Errno::STALE || answer.getErr() == Errno::NOT_LIVE) {
+      sessionHasEnded("renewal was refused");
+      co_return;
+    }
+    if (answer.getErr() == Errno::OVERLOADED) continue;
+    if (answer.getErr() != Errno::OK) co_return;
+    extendLease(sentMs, answer.getLeaseMs());
+    listener_->renewed(sentMs, answer.getDrop(), answer.getRoom());
+    if (answer.hasNow()) clock_.told(fromWire(answer.getNow()));
+    heard_.index = kj::max(heard_.index, answer.getIndex());
+    renewalsAnswered_ = mine;
+    changed_.wake();
+  }
+}
+
+kj::Promise<void> Session::end() {
+  auto run = [](Session& self) -> Task<void> {
+    while (self.attached()) {
+      auto client = co_await self.whenAttached();
+      auto number = self.attachCount_;
+      self.ending_ = true;
+      kj::Promise<capnp::Response<schema::Session::EndResults>> sent = client.endRequest().send();
+      auto tried = co_await attempt(withTimeout(self.env_, kSessionLeaseMs, kj::mv(sent)));
+      if (tried.value != nullptr) {
+        if (self.options_.sessionAt != nullptr) *self.options_.sessionAt = 0;
+        break;  // whatever it says, the session is at its end
+      }
+      self.disconnect(number);
+    }
+    self.ending_ = true;
+    self.capability_ = nullptr;
+    self.broken_.wake();
+  };
+  return run(*this);
+}
+
+// --- request ids ---
+
+Session::Request::Request(Session& session)
+    : session_(session), era_(session.era_), id_{session.id_.value, session.window_.take()} {}
+
+Session::Request::~Request() noexcept(false) {
+  if (era_ == session_.era_) session_.window_.answered(id_.sequence);
+}
+
+// --- the view ---
+
+void Session::takeView(schema::View::Reader reader) {
+  if (reader.getVersion() <= view_.version) return;
+  view_ = fromWire(reader);
+  viewChanged_.wake();
+}
+
+Task<void> Session::followView(uint64_t number, schema::Session::Client client) {
+  for (;;) {
+    auto request = client.viewRequest();
+    request.setKnown(view_.version);
+    kj::Promise<capnp::Response<schema::Session::ViewResults>> sent = request.send();
+    auto tried = co_await attempt(kj::mv(sent));
+    if (number != attachCount_) co_return;
+    KJ_IF_MAYBE(failure, tried.failure) {
+      if (failure->getType() == kj::Exception::Type::DISCONNECTED) co_return;
+      if (!mayRetry(*failure)) kj::throwFatalException(kj::mv(*failure));
+    }
+    KJ_IF_MAYBE(answer, tried.value) {
+      if (answer->getErr() == Errno::OK) {
+        takeView(answer->getView());
+        continue;
+      }
+      if (answer->getErr() == Errno::NOT_LEADER) co_return;
+    }
+    co_await env_.clock.timer().afterDelay(kFirstBackoffMs * 10 * kj::MILLISECONDS);
+  }
+}
+
+kj::Promise<void> Session::viewAtLeast(uint64_t version) {
+  if (view_.version >= version) return kj::READY_NOW;
+  return viewChanged_.next().then([this, version]() { return viewAtLeast(version); });
+}
+
+kj::Promise<void> Session::epochAfter(ChainId chain, uint64_t epoch, uint64_t era) {
+  auto info = view_.chain(chain);
+  if (era != era_ || info == nullptr || info->epoch != epoch) return kj::READY_NOW;
+  return viewChanged_.next().then(
+      [this, chain, epoch, era]() { return epochAfter(chain, epoch, era); });
+}
+
+}  // namespace dfs

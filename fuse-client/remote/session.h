@@ -1,0 +1,209 @@
+#pragma once
+// The session at the name server: attaches, renews, claims after a reconnect, follows the cluster view, and starts another session when
+// this one has ended.
+//
+// Thread: the loop's. Owner: Client. Destroying it drops the connection without ending the session.
+// Invariants:
+//   1. The lease counts from when the renewal was sent, less drift and margin (T1 to T4).
+//   2. era() changes exactly when a session ends. Leases, writes and mutations of an older era are void (S3).
+//   3. Request numbers in flight stay within kAnswerWindow (S6).
+
+#include "common/async/retry.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "common/base/env.h"
+#include "common/base/limits.h"
+#include "common/cluster/leader_link.h"
+#include "common/cluster/moment.h"
+#include "common/cluster/view.h"
+#include "fuse-client/remote/cluster_clock.h"
+#include "fuse-client/remote/request_window.h"
+#include "fuse-client/remote/session_listener.h"
+
+#include <rpc-schema/cluster.capnp.h>
+
+#include <atomic>
+#include <string>
+#include <vector>
+
+namespace dfs {
+
+struct SessionOptions {
+  std::vector<std::string> nameservers;
+  std::string host;
+  std::string what;
+  schema::Names names = schema::Names::AS_THE_CLUSTER;
+  std::atomic<uint64_t>* sessionAt = nullptr;
+  // Where the session's number is kept for whoever outlives this process, if anywhere; 0: it has ended.
+  GroupMemory groupMemory = {};
+  bool isCommand = false;  // as in NameServer.attach
+};
+
+class Session {
+ public:
+  Session(Env& env, SessionOptions options, kj::TaskSet& tasks);
+  KJ_DISALLOW_COPY(Session);
+
+  void start(SessionListener& listener);  // which outlives the tasks
+  kj::Promise<void> ready();
+  // The first session exists. Throws with a message for the user if the cluster refuses.
+  kj::Promise<void> end();
+  // A clean unmount. No call may follow.
+
+  SessionId id() const { return id_; }
+  uint64_t era() const { return era_; }
+  Uuid cluster() const { return cluster_; }
+  ClusterClock& clock() { return clock_; }
+  bool leaseValid();
+  kj::Promise<void> whenValid();
+  // The lease is valid at the moment it resolves.
+  kj::Promise<void> renewal();
+  // Resolves after a renewal that was sent after this call, or after the session's end: check era().
+
+  // --- the connection
+  bool attached() const { return capability_ != nullptr; }
+  kj::Maybe<schema::Session::Client&> server() { return capability_; }
+  kj::Promise<schema::Session::Client> whenAttached();
+  uint64_t connection() const { return attachCount_; }  // counts successful attaches
+  uint64_t attachNumber() const {
+    return attachNumber_;
+  }                                      // the name server's number for the last one
+  void disconnect(uint64_t connection);  // if it is still the current one
+  kj::Promise<void> whenDisconnected(uint64_t connection);
+
+  // --- what the name server said at the last attach
+  Moment term() const { return term_; }
+  bool delays() const { return delaysNames_; }  // metadata reaches its disk after the reply (Y9)
+  bool takesGranted() const {
+    return takesGranted_;
+  }  // commands may carry acknowledgements of grants
+
+  // --- the view
+  const View& view() const { return view_; }
+  uint64_t sessionView() const { return sessionView_; }  // the first that knows this session
+  kj::Promise<void> viewAtLeast(uint64_t version);
+  kj::Promise<void> viewAfter(uint64_t version) { return viewAtLeast(version + 1); }
+  kj::Promise<void> epochAfter(ChainId chain, uint64_t epoch, uint64_t era);
+  // Resolves when the chain has another epoch, or the era has changed.
+
+  // --- calls
+  template <typename Results, typename Make>
+  Task<capnp::Response<Results>> ask(Make make, kj::Maybe<kj::Promise<void>> after = nullptr);
+  // An idempotent call, retried until it is answered. `make` fills a request for each try. It may overtake queued mutations: most callers
+  // want MetadataClient::ask.
+  Backoff backoff() { return {env_, kFirstBackoffMs, kLastBackoffMs}; }
+
+  class Request {
+    // The id by which the name server recognizes the retries of a mutation. Holds a place in the window.
+   public:
+    explicit Request(Session& session);  // REQUIRES: mayRequest()
+    ~Request() noexcept(false);
+    KJ_DISALLOW_COPY(Request);
+    RequestId id() const { return id_; }
+
+   private:
+    Session& session_;
+    const uint64_t era_;
+    const RequestId id_;
+  };
+  bool mayRequest() const { return window_.isOpen(); }
+  kj::Promise<void> windowOpens() { return window_.opens(); }     // check mayRequest() again
+  uint64_t answeredUpTo() const { return window_.oldest() - 1; }  // REQUIRES: a Request exists
+
+  // --- statistics
+  void countCall() { ++calls_; }
+  uint64_t calls() const { return calls_; }  // without renewals and the view's
+  size_t requestsInFlight() const { return window_.underWay(); }
+  std::string trouble() const { return trouble_.empty() ? leader_.lastError() : trouble_; }
+
+ private:
+  class CallbackServer;
+  static constexpr uint64_t kFirstBackoffMs = 20;
+  static constexpr uint64_t kLastBackoffMs = 1000;
+  static constexpr uint64_t kSilenceMs = 5'000;
+
+  Task<void> live();
+  Task<bool> attachOnce();
+  // False: try again after a pause.
+  Task<bool> claimAll(schema::Session::Client client);
+  Task<void> renewFor(uint64_t number, schema::Session::Client client);
+  Task<void> followView(uint64_t number, schema::Session::Client client);
+  void setSession(uint64_t id);
+  void sessionHasEnded(kj::StringPtr how);
+  void extendLease(uint64_t sentMs, uint32_t leaseMs);
+  void takeView(schema::View::Reader view);
+
+  Env& env_;
+  const SessionOptions options_;
+  kj::TaskSet& tasks_;
+  SessionListener* listener_ = nullptr;
+  LeaderLink leader_;
+  ClusterClock clock_;
+
+  SessionId id_;
+  bool fresh_ = true;  // this session's id was never answered
+  uint64_t era_ = 1;
+  uint64_t attachTries_ = 0;
+  uint64_t attachCount_ = 0;
+  uint64_t attachNumber_ = 0;
+  Uuid cluster_;
+  Moment heard_;  // the last that a name server has told (N6); stays when sessions end
+  Moment term_;
+  bool delaysNames_ = false;
+  bool takesGranted_ = false;
+  kj::Maybe<schema::Session::Client> capability_;
+  uint64_t validUntilMs_ = 0;
+  bool ending_ = false;
+  std::string trouble_;  // why there is no session now
+  kj::Maybe<kj::Exception> refused_;
+
+  uint64_t renewalWanted_ = 0;
+  uint64_t renewalsSent_ = 0;
+  uint64_t renewalsAnswered_ = 0;
+
+  View view_;
+  uint64_t sessionView_ = 0;
+  uint64_t calls_ = 0;
+  RequestWindow window_{kAnswerWindow};
+
+  Signal changed_;      // attached, lost, ended, renewed
+  Signal renewWanted_;  // somebody needs one now
+  Signal viewChanged_;
+  Signal broken_;
+};
+
+template <typename Results, typename Make>
+Task<capnp::Response<Results>> Session::ask(Make make, kj::Maybe<kj::Promise<void>> after) {
+  KJ_IF_MAYBE(first, after) co_await kj::mv(*first);
+  auto pause = backoff();
+  for (;;) {
+    auto client = co_await whenAttached();
+    auto number = attachCount_;
+    auto era = era_;
+    countCall();
+    kj::Promise<capnp::Response<Results>> sent = make(client).send();
+    auto tried = co_await attempt(kj::mv(sent));
+    KJ_IF_MAYBE(failure, tried.failure) {
+      if (!mayRetry(*failure)) kj::throwFatalException(kj::mv(*failure));
+      if (failure->getType() == kj::Exception::Type::DISCONNECTED) disconnect(number);
+      co_await pause.wait();
+      continue;
+    }
+    auto answer = kj::mv(KJ_ASSERT_NONNULL(tried.value));
+    auto err = answer.getErr();
+    if (err == Errno::NOT_LEADER) {
+      disconnect(number);
+    } else if (err == Errno::STALE || err == Errno::NOT_LIVE) {
+      // Of the inode or of the session? Only the name server knows (S7).
+      co_await renewal();
+      if (era == era_) co_return kj::mv(answer);
+      continue;
+    } else if (err != Errno::OVERLOADED && err != Errno::AGAIN) {
+      // AGAIN: no chain serves at the moment, and while servers are away calls wait.
+      co_return kj::mv(answer);
+    }
+    co_await pause.wait();
+  }
+}
+
+}  // namespace dfs

@@ -1,0 +1,46 @@
+#pragma once
+// How the life of a Session and the name server's callbacks reach the layers above it.
+//
+// Thread: the loop's.
+
+#include "common/posix/file_lock.h"
+
+#include <kj/async.h>
+#include <rpc-schema/namespace.capnp.h>
+
+#include <vector>
+
+namespace dfs {
+
+struct Claims {
+  // What a client holds. The name server takes back whatever an attach does not claim.
+  struct Lease {
+    InodeId ino;
+    uint64_t sequence;  // 0: no lease, only the pin
+    bool pinned;
+    bool isNew = false;  // the name server may not know the inode yet
+  };
+  std::vector<Lease> leases;
+  std::vector<FileLock> locks;
+};
+
+class SessionListener {
+ public:
+  virtual kj::Promise<void> attaching() = 0;
+  // Before each attach. Resolves when all caches are empty (M5).
+  virtual void attached(bool allowsWriteBehind) = 0;
+  virtual Claims claims() = 0;
+  virtual void renewed(uint64_t sentMs, uint64_t lastInvalidation, bool hasRoom) = 0;
+  // As Session.renew answers. sentMs: bootMs.
+  virtual void disconnected() = 0;
+  virtual void ended(SessionId session) = 0;
+  // S3. Called before any call of the next session.
+
+  // As the methods of schema::Callback.
+  virtual void recall(InodeId ino, uint64_t sequence) = 0;
+  virtual std::vector<InodeId> stillUsed(const std::vector<InodeId>& inos) = 0;
+  virtual kj::Promise<void> invalidate(schema::Callback::DropParams::Reader what) = 0;
+  virtual kj::Promise<void> prepareHandover() = 0;
+};
+
+}  // namespace dfs

@@ -1,0 +1,32 @@
+#pragma once
+// The `soft` mount option: a call fails with IO if it takes longer than the timeout.
+//
+// Thread: the loop's; a value.
+
+#include "common/async/task.h"
+#include "common/base/env.h"
+
+namespace dfs {
+
+class SoftTimeout {
+ public:
+  SoftTimeout(Clock& clock, uint64_t timeoutMs)
+      : clock_(clock), timeoutMs_(timeoutMs) {}  // 0: never
+
+  template <typename T> kj::Promise<T> operator()(kj::Promise<T> work) const {
+    if (timeoutMs_ == 0) return kj::mv(work);
+    auto late = clock_.timer().afterDelay(timeoutMs_ * kj::MILLISECONDS).then([]() -> T {
+      return Errno::IO;
+    });
+    return work.exclusiveJoin(kj::mv(late));
+  }
+  template <typename T> kj::Promise<T> operator()(Task<T> work) const {
+    return (*this)(kj::Promise<T>(kj::mv(work)));
+  }
+
+ private:
+  Clock& clock_;
+  const uint64_t timeoutMs_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,229 @@
+#include "fuse-client/write/block_writer.h"
+
+#include "common/base/sparse.h"
+#include "common/cluster/moment.h"
+#include "fuse-client/file/rows.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint32_t kRefusalsMax = 4;                 // by full chains, until a write is told
+constexpr uint32_t kCopiedHoleBytesMin = 32u << 10;  // a shorter hole is copied as zeros
+
+class SpaceWait {
+  // Whether a write that has met full disks tries again after a heartbeat.
+ public:
+  bool goesOn(uint64_t expectedBytes) {
+    if (expectedBytes == 0) return idleBeatsLeft_-- > 0;
+    idleBeatsLeft_ = kIdleBeats;
+    if (expectedBytes < least_) beats_ = 0;
+    least_ = kj::min(least_, expectedBytes);
+    return ++beats_ < kBeatsWithoutProgress;
+  }
+
+ private:
+  static constexpr int kIdleBeats = 1'500 / kBeatMs;  // freed space takes a while to be reported
+  static constexpr int kBeatsWithoutProgress = 30'000 / kBeatMs;
+  uint64_t least_ = UINT64_MAX;
+  int beats_ = 0;
+  int idleBeatsLeft_ = 0;
+};
+
+uint32_t nextLostByte(kj::ArrayPtr<const kj::byte> lost, uint32_t from, uint32_t end) {
+  for (auto unit = from / kUnitBytes; unit / 8 < lost.size(); ++unit) {
+    if ((lost[unit / 8] >> unit % 8 & 1) != 0) return kj::min(unit * kUnitBytes, end);
+  }
+  return end;
+}
+
+}  // namespace
+
+BlockWriter::BlockWriter(Env& env, Session& session, StorageClient& storage, KernelCache& kernel,
+                         OpLog& oplog, MetadataClient& metadata, Ranges& ranges, FileTable& files)
+    : env_(env),
+      session_(session),
+      storage_(storage),
+      kernel_(kernel),
+      oplog_(oplog),
+      metadata_(metadata),
+      ranges_(ranges),
+      files_(files) {}
+
+Task<Outcome<uint32_t>> BlockWriter::write(kj::Own<File> file, uint64_t offset,
+                                           kj::ArrayPtr<const kj::byte> bytes,
+                                           const LeaseUse& use) {
+  // As many as could be written; an error only if none could.
+  uint32_t done = 0;
+  Errno err = Errno::OK;
+  while (done < bytes.size() && err == Errno::OK) {
+    uint64_t at = offset + done;
+    uint64_t blockBytes = file->map().blockBytes();
+    auto from = static_cast<uint32_t>(at % blockBytes);
+    // Pieces end where a unit of the largest write ends, so that few units are written twice.
+    uint64_t piece = kj::min(blockBytes - from, uint64_t(kWriteBytesMax - from % kWriteBytesMax));
+    piece = kj::min(piece, bytes.size() - done);
+    err = co_await writeBlock(kj::addRef(*file), at / blockBytes, from,
+                              bytes.slice(done, done + piece), use);
+    if (!use.good()) err = Errno::IO;
+    if (err == Errno::OK) done += static_cast<uint32_t>(piece);
+  }
+  if (done == 0) co_return err;
+  co_return done;
+}
+
+Task<Errno> BlockWriter::writeBlock(kj::Own<File> file, uint64_t index, uint32_t from,
+                                    kj::ArrayPtr<const kj::byte> data, const LeaseUse& use) {
+  // The lease is looked at after each wait: the next session of this client is live too, so the fence
+  // would let through what belongs to the last one (C3).
+  auto lock = co_await file->blockLock(index).alone();
+  if (!use.good()) co_return Errno::IO;
+  auto err = co_await ensureRows(metadata_, kj::addRef(*file), index, index);
+  if (err != Errno::OK) co_return err;
+  if (!use.good()) co_return Errno::IO;
+  err = co_await writeLocked(kj::mv(file), index, from, data, use, Old::KEPT);
+  co_return err;
+}
+
+Task<Errno> BlockWriter::writeLocked(kj::Own<File> file, uint64_t index, uint32_t from,
+                                     kj::ArrayPtr<const kj::byte> data, const LeaseUse& use,
+                                     Old old) {
+  auto to = from + static_cast<uint32_t>(data.size());
+  auto plan = file->map().plan(index, to);
+  auto block = plan.block;
+  bool fresh = block.value == 0;
+  bool covers = from == 0 && to >= plan.old.end;
+  bool keeps = plan.old.end > 0 && old == Old::KEPT && !covers;
+  if (!fresh && old == Old::CLEARED) plan.clearFrom = 0;
+  const auto inPlace = plan;
+  uint64_t batch = 0;
+  // Not after a loss that has brought the block before it back.
+  auto stands = [&]() { return file->map().blockOf(index) == plan.old.block; };
+  kj::Maybe<ChainId> notOn;
+  SpaceWait spaceWait;
+  for (uint32_t refusals = 0;;) {
+    auto err = Errno::OK;
+    if (fresh) {
+      auto place = co_await ranges_.next(file->ino(), notOn);
+      err = place.err();
+      if (place.ok()) {
+        block = place->block;
+        batch = place->batch;
+        plan.clearFrom = keeps && to > plan.old.end ? plan.old.end : file->map().blockBytes();
+      }
+    }
+    bool placed = err == Errno::OK;
+    if (placed && fresh && keeps) err = co_await copyOld(kj::addRef(*file), plan.old, block, use);
+    if (!use.good() || !stands()) co_return Errno::IO;
+    if (err == Errno::OK) {
+      uint32_t validEnd = keeps ? plan.old.end : 0;
+      auto written = co_await storage_.write(block, from, data, plan.clearFrom, validEnd);
+      if (!use.good() || !stands()) co_return Errno::IO;
+      if (written.ok()) {
+        file->contents().addUnsynced(kj::mv(*written));
+        break;
+      }
+      err = written.err();
+    }
+    if (err == Errno::NO_BLOCK && !keeps && !fresh) {
+      fresh = true;  // nothing of the lost block is needed
+      continue;
+    }
+    if (err == Errno::NO_BLOCK) {
+      if (fresh) ranges_.discard({block});
+      co_return Errno::IO;
+    }
+    if (err != Errno::NO_SPACE) co_return err;
+    // That chain is full; others may not be. What stands in the block moves there with it.
+    if (fresh && placed && keeps) ranges_.discard({block});
+    if (fresh) ranges_.refused(batch);
+    notOn = block.chain();
+    fresh = true;
+    if (placed && ++refusals < kRefusalsMax) continue;
+    auto expected = co_await expectedSpace();
+    if (!spaceWait.goesOn(expected)) co_return err;
+    co_await env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);
+    // In place is tried first again: a move needs the room twice.
+    plan = inPlace;
+    block = plan.block;
+    fresh = block.value == 0;
+    notOn = nullptr;
+    refusals = 0;
+  }
+  if (fresh && plan.block.value != 0) file->contents().addReplaced(plan.block);
+  if (fresh) file->map().replaced(index);
+  // A copy of what was there has all of the old bytes.
+  if (fresh && keeps) file->map().written(index, block, plan.old.end);
+  file->map().written(index, block, to);
+  files_.noteWritten(*file);
+  co_return Errno::OK;
+}
+
+bool BlockWriter::roomFor(File& file, uint64_t offset, uint64_t bytes) {
+  // So much that NO_SPACE need not be expected: else the writer waits to hear it.
+  uint64_t blockBytes = file.map().blockBytes();
+  for (auto index = offset / blockBytes; index <= (offset + bytes - 1) / blockBytes; ++index) {
+    auto row = file.map().rows().find(index);
+    bool room = row == file.map().rows().end() || row->second.shared
+                    ? storage_.roomyAnywhere()
+                    : storage_.roomy(row->second.block.chain());
+    if (!room) return false;
+  }
+  return true;
+}
+
+Task<Errno> BlockWriter::copyOld(kj::Own<File> file, FileRow old, BlockId to, const LeaseUse& use) {
+  // Holes stay holes. Lost bytes are left out, so they are lost in the copy too (B5).
+  auto view = file->lease().view();
+  kj::Array<kj::byte> filled, lost;
+  if (old.end > kCopiedHoleBytesMin) {
+    auto map = co_await storage_.filled(old.block, old.end, view);
+    if (map.ok()) filled = kj::mv(*map);
+  }
+  for (uint32_t at = 0, lostEnd = 0; at < old.end;) {
+    auto limit = nextLostByte(lost, at, old.end);
+    if (limit == at) {
+      lostEnd = at += kUnitBytes;
+      continue;
+    }
+    auto piece = nextDataExtent(filled, at, limit, kCopiedHoleBytesMin);
+    auto data = co_await storage_.read(old.block, piece.offset, piece.bytes, view);
+    if (!use.good()) co_return Errno::IO;
+    if (data.err() == Errno::IO && lost.size() == 0) {
+      auto map = co_await storage_.lostUnits(old.block, view);
+      if (!map.ok() || map->size() == 0) co_return Errno::IO;
+      lost = kj::mv(*map);
+      continue;
+    }
+    // After a restore it may be on a store that comes late (H6).
+    bool mayReturn =
+        leapOf(old.block.sequence(), kSequenceBits) < leapOf(session_.view().version, kVersionBits);
+    if (data.err() == Errno::NO_BLOCK && !mayReturn) break;
+    if (!data.ok()) co_return data.err();
+    if (data->size() == 0) break;
+    auto written =
+        co_await storage_.write(to, piece.offset, *data, file->map().blockBytes(), lostEnd);
+    if (!use.good()) co_return Errno::IO;
+    if (!written.ok()) co_return written.err();
+    file->contents().addUnsynced(kj::mv(*written));
+    if (data->size() != piece.bytes) break;
+    at = piece.offset + piece.bytes;
+  }
+  co_return Errno::OK;
+}
+
+Task<uint64_t> BlockWriter::expectedSpace() {
+  // Removals may be queued, but the queue may also wait for this write.
+  co_await oplog_.caughtUp().exclusiveJoin(
+      env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS));
+  auto stat = co_await metadata_.statfs(false);
+  uint64_t bytes = stat.ok() ? stat->bytesPast : 0;
+  for (auto file : files_.all()) {
+    // Removed before the name server has heard of its blocks.
+    if (file->held() && !file->lease().busy() && !file->isOpen() &&
+        !kernel_.inodes().inUse(file->ino()))
+      bytes += file->map().dirty().size() * file->map().blockBytes();
+  }
+  co_return bytes;
+}
+
+}  // namespace dfs

@@ -1,0 +1,50 @@
+#pragma once
+// Writes bytes into a file's blocks and keeps its block list in step: allocates blocks, copies shared ones (G7), moves off full chains
+// (R6), and waits for space that is about to be freed (P4).
+//
+// Thread: the loop's. Owner: Client. All calls need the file's lease; their references and bytes outlive them. IO: the session has ended.
+
+#include "common/base/env.h"
+#include "fuse-client/file/file_table.h"
+#include "fuse-client/kernel/kernel_cache.h"
+#include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/meta/op_log.h"
+#include "fuse-client/meta/ranges.h"
+#include "fuse-client/remote/session.h"
+#include "fuse-client/remote/storage_client.h"
+
+namespace dfs {
+
+class BlockWriter {
+ public:
+  BlockWriter(Env& env, Session& session, StorageClient& storage, KernelCache& kernel, OpLog& oplog,
+              MetadataClient& metadata, Ranges& ranges, FileTable& files);
+  KJ_DISALLOW_COPY(BlockWriter);
+
+  Task<Outcome<uint32_t>> write(kj::Own<File> file, uint64_t offset,
+                                kj::ArrayPtr<const kj::byte> bytes, const LeaseUse& use);
+  Task<Errno> writeBlock(kj::Own<File> file, uint64_t index, uint32_t from,
+                         kj::ArrayPtr<const kj::byte> data, const LeaseUse& use);
+  enum class Old { KEPT, CLEARED };  // what else the block holds
+  Task<Errno> writeLocked(kj::Own<File> file, uint64_t index, uint32_t from,
+                          kj::ArrayPtr<const kj::byte> data, const LeaseUse& use, Old old);
+  // REQUIRES: the block's lock; its row is known.
+  bool roomFor(File& file, uint64_t offset, uint64_t bytes);
+
+ private:
+  Task<Errno> copyOld(kj::Own<File> file, FileRow old, BlockId to, const LeaseUse& use);
+  // The block of a row into a new one.
+  Task<uint64_t> expectedSpace();
+  // On full disks: at most so many bytes are about to be freed, of history and of what was just removed or truncated.
+
+  Env& env_;
+  Session& session_;
+  StorageClient& storage_;
+  KernelCache& kernel_;
+  OpLog& oplog_;
+  MetadataClient& metadata_;
+  Ranges& ranges_;
+  FileTable& files_;
+};
+
+}  // namespace dfs

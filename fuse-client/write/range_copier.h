@@ -1,0 +1,67 @@
+#pragma once
+// copy_file_range: whole blocks by reference (G7), the rest through this client.
+//
+// Thread: the loop's. Owner: Client.
+// Invariant: it never waits for one lease while it uses the other (G9): two mounts that copy crosswise would wait for each other for ever.
+
+#include "common/base/env.h"
+#include "fuse-client/file/file_leases.h"
+#include "fuse-client/file/file_table.h"
+#include "fuse-client/file/flusher.h"
+#include "fuse-client/file/reader.h"
+#include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/meta/mutations.h"
+#include "fuse-client/remote/session.h"
+#include "fuse-client/write/privileges.h"
+#include "fuse-client/write/writer.h"
+
+namespace dfs {
+
+class RangeCopier {
+ public:
+  RangeCopier(Env& env, Session& session, Mutations& mutations, MetadataClient& metadata,
+              FileTable& files, Flusher& flusher, FileLeases& leases, Reader& reader,
+              Privileges& privileges, Writer& writer, kj::TaskSet& tasks);
+  KJ_DISALLOW_COPY(RangeCopier);
+
+  struct Copy {
+    kj::Own<File> from;
+    uint64_t fromOffset;
+    kj::Own<File> to;
+    uint64_t toOffset;
+    uint64_t bytes;
+    Requester requester;
+    bool durable;
+  };
+  Task<Outcome<uint64_t>> copyRange(kj::Own<Copy> copy);  // as Vfs::copyRange
+  Task<Outcome<uint64_t>> cloneFromHistory(kj::Own<Copy> copy);
+  // The source is an inode that only history has, with its block list. 0: nothing here can go by reference.
+
+ private:
+  using Which = KernelPages::Which;
+
+  struct BothLeases {
+    kj::Own<LeaseUse> from, to;  // one and the same file: `from` alone
+    bool good() const { return from->good() && (to.get() == nullptr || to->good()); }
+  };
+  Task<Outcome<BothLeases>> exclusiveBoth(kj::Own<File> from, kj::Own<File> to);
+  Task<Outcome<uint64_t>> copyBytes(Copy& copy, uint64_t bytes);
+  Task<Outcome<uint64_t>> cloneBlocks(kj::Own<File> from, uint64_t fromOffset, kj::Own<File> to,
+                                      uint64_t toOffset, uint64_t bytes, Requester requester);
+  Task<Outcome<uint64_t>> cloneHeld(kj::Own<File> from, uint64_t fromOffset, kj::Own<File> to,
+                                    uint64_t toOffset, uint64_t bytes, const BothLeases& leases);
+
+  Env& env_;
+  Session& session_;
+  Mutations& mutations_;
+  MetadataClient& metadata_;
+  FileTable& files_;
+  Flusher& flusher_;
+  FileLeases& leases_;
+  Reader& reader_;
+  Privileges& privileges_;
+  Writer& writer_;
+  kj::TaskSet& tasks_;
+};
+
+}  // namespace dfs
