@@ -6,7 +6,9 @@
 #   tests/bench/group.sh refill              a new member of a cluster with FILES (1000000) empty files; needs the target `loader`
 #
 # Needs root, and a machine on which nothing else runs.
+# shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../cluster/lib.sh"
+# shellcheck source=tests/cluster/group_lib.sh
 . "$here/group_lib.sh"
 
 summary() { # WORDS FILE: of the numbers in it

@@ -9,7 +9,9 @@
 #
 # Each server is one process, and curl is the client. Cold: the contents of files are dropped from the page cache first.
 # MIB=1024, FILES=10000, CLIENTS=16: connections for the small files. Needs root, the package nginx-light, and a quiet machine.
+# shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../cluster/lib.sh"
+# shellcheck source=tests/cluster/http_lib.sh
 . "$here/http_lib.sh"
 mib=${MIB:-1024} files=${FILES:-10000} connections=${CLIENTS:-16}
 [ $# -gt 0 ] || set -- nginx nginx-sync dfs-1 dfs-2
