@@ -10,58 +10,58 @@ dfs-mount - mount a DFS cluster as a directory
 
 # DESCRIPTION
 
-*dfs-mount* mounts a DFS cluster, or a directory of it, and goes into the background. It returns 0 only when the mount
-answers; otherwise it says why and leaves nothing behind.
+*dfs-mount* mounts a DFS cluster, or one of its directories, and continues in the background. It returns 0 only once the mount
+responds; otherwise it prints the reason and cleans up.
 
-Without a name server, in options or configuration, it mounts an _embedded cluster_: a name server and some storage
-daemons on this machine, made at the first mount, stopped after the last one; the data stays.
+If neither the options nor the configuration give a name server, it mounts an _embedded cluster_: a name server and several storage
+daemons on this machine. They are created at the first mount and stopped after the last unmount; the data is kept.
 
-*mount*(8) does the same through *mount.dfs*(8), from a command line or a line of fstab.
+*mount*(8) does the same through *mount.dfs*(8), from the command line or from fstab.
 
 # OPTIONS
 
 *-h*, *--help*
-	Print a summary and end.
+	Print a summary and exit.
 
 *--version*
-	Print the version and end.
+	Print the version and exit.
 
 *--config* _FILE_
-	Settings from this TOML file instead of /etc/dfs/client.toml; see *dfs.toml*(5).
+	Read settings from this TOML file instead of /etc/dfs/client.toml; see *dfs.toml*(5).
 
 *--settings* check|show|sample
-	Check the settings, print them with their origins, or print a commented file, and end. *dfs config* asks this way.
+	Validate the settings, print them with their origins, or print a commented configuration file, and exit. *dfs config* uses this
+	option.
 
 *--nameserver* _HOST:PORT_[,...]
 	The name servers of the cluster; any one member of a group is enough. _unix:/PATH_ names a socket. May be repeated.
 
 *--snapdir* _NAME_
-	The hidden directory that shows history (_.snap_); *none*: do not show it. See *dfs-past*(7).
+	Name of the hidden history directory (_.snap_); *none* disables it. See *dfs-past*(7).
 
 *--subdir* _PATH_
-	Mount this directory of the cluster. It is the root of the mount: its _.._ is itself, and nothing above can be reached.
-	It must be there, and no symbolic link may stand in the path.
+	Mount this directory of the cluster. It becomes the root of the mount: its _.._ is itself, and nothing above it can be reached. It
+	must exist, and its path must not contain a symbolic link.
 
 *--http* _ADDR_
-	Pages of this mount, say on 127.0.0.1:7490: /status (JSON, as of *dfs stats --json*), /healthz, /readyz and /metrics (Prometheus). None
-	if empty. Each mount of a machine needs an address of its own.
+	Address for this mount's status pages, such as 127.0.0.1:7490: /status (the JSON of *dfs stats --json*), /healthz, /readyz and
+	/metrics (Prometheus). Off if empty. Each mount on a machine needs its own address.
 
 *--data* _DIR_
-	Embedded cluster: where its data lies. By default /var/lib/dfs; for an ordinary user $XDG_DATA_HOME/dfs or
-	~/.local/share/dfs.
+	Data directory of the embedded cluster. The default is /var/lib/dfs; for an ordinary user, $XDG_DATA_HOME/dfs or ~/.local/share/dfs.
 
 *--stores* _N_
-	Embedded cluster: storage daemons of a new one (3).
+	Number of storage daemons in a new embedded cluster (3).
 
 *--replicas* _N_
-	Embedded cluster: copies of everything of a new one (2; 1 with one store).
-	For an existing cluster another value only causes a warning: use *dfs replicas*.
+	Replicas of each block in a new embedded cluster (2; 1 with one store). For an existing cluster a different value only causes a
+	warning: use *dfs replicas*.
 
 *--root-uid* _UID_, *--root-gid* _GID_
-	Embedded cluster: who owns the root of a new one (who mounts it).
+	Owner and group of the root directory of a new embedded cluster (the user who mounts it).
 
 *-o*, *--option* _OPTION_[,...]
-	Options of the mount, as in fstab: *mount.dfs*(8) lists them.
+	Mount options, as in fstab; see *mount.dfs*(8).
 
 *-f*, *--foreground*
 	Stay in the foreground and log to stderr.
@@ -70,43 +70,46 @@ daemons on this machine, made at the first mount, stopped after the last one; th
 	*info*, *warning* or *error*.
 
 *--log-file* _FILE_
-	By default /var/log/dfs/mount-....log, named after the mount point; for an ordinary user in ~/.local/state/dfs.
+	The default is /var/log/dfs/mount-....log, named after the mount point; for an ordinary user it is in ~/.local/state/dfs.
 
 # ORDINARY USERS
 
-Who is not root mounts on a directory of his own, through *fusermount3*(1) (package fuse3), and sees the mount alone,
-unless *-o allow_other* is given, which root permits by the line _user_allow_other_ in /etc/fuse.conf. /dev/fuse must be open to
-him. Devices and set-id bits have no effect in such a mount.
+Users other than root mount on a directory that they own, through *fusermount3*(1) (package fuse3), and need access to /dev/fuse.
+Only that user can see the mount, unless *-o allow_other* is given, which root permits with the line _user_allow_other_ in
+/etc/fuse.conf. Device files and set-id bits have no effect in such a mount.
 
 # AFTER A SUSPEND OR A NETWORK OUTAGE
 
-A mount that is unreachable for 10 seconds while others need its files loses its session and its locks. When it returns, however much later,
-it commits what programs had written and not synced. Open files keep working.
+A mount that is unreachable for 10 seconds while other clients need its files loses its session and its locks. When it reconnects,
+however much later, it commits the writes that programs had not synced. Open files keep working.
 
-It does not commit to a file that somebody has modified or removed since, nor what it wrote while holding a lock, on any file, that
-another mount has taken since; shared locks on both sides do not count, nor SQLite's on other databases. It then saves its version beside the file as _NAME_.recovered-_TIME_-_INODE_, or in recovered-_UID_ at the root
-of the mount if the directory is gone, and logs both paths. The file's open descriptors report EIO until *fsync*(2).
+It does not commit writes to a file that has been modified or removed since. Nor does it commit writes made while holding a lock, on
+any file, that another mount has taken since; shared locks on both sides do not count, nor do SQLite's locks on other databases. In
+these cases it saves its version next to the file as _NAME_.recovered-_TIME_-_INODE_, or in recovered-_UID_ at the root of the mount
+if the directory is gone, and logs both paths. The file's open descriptors report EIO until *fsync*(2).
 
-A program that has lost a lock on a file that it has mapped gets SIGBUS, as for any I/O error there. That ends one with a database in WAL mode.
+A program that has lost a lock on a file that it has mapped gets SIGBUS, as for any I/O error in a mapping. This terminates a
+program that uses a database in WAL mode.
 
-The copy belongs to the file's owner, and gives others no more access than the file does. It holds the unsynced writes on top of the file's
-earlier blocks, including what others have overwritten in those. Blocks that no longer exist, and those of a file larger than 1 GiB, read
-as zeros; the log says so.
+The recovered copy belongs to the file's owner, and gives others no more access than the file does. It contains the unsynced writes
+on top of the file's earlier blocks, including what others have overwritten in those blocks. Blocks that no longer exist, and the
+earlier blocks of a file larger than 1 GiB, read as zeros; the log reports this.
 
 # FROM AN EMBEDDED CLUSTER TO SEVERAL MACHINES
 
 The daemons of an embedded cluster listen on Unix sockets only, so no other machine can join it. Unmount it and run
 *dfs init --open --embedded* _DIR_, which starts ordinary daemons on the same data; then *dfs join* on the other machines.
 
-# THE END OF A MOUNT
+# UNMOUNTING
 
-*umount*(8) and *dfs umount* unmount; both wait until everything is saved (UNMOUNTING in *mount.dfs*(8)), and until an embedded
-cluster has stopped. While programs use the mount they refuse; *umount -l* detaches it at once, and its process goes on until
-the last file is closed. What is still mounted elsewhere, as a bind mount or in a container, goes on, and nothing is waited for.
+*umount*(8) and *dfs umount* both wait until all writes are flushed (see UNMOUNTING in *mount.dfs*(8)) and an embedded cluster has
+stopped. They fail while the mount is in use; *umount -l* detaches it at once, and its process runs until the last file is closed.
+If the file system is still mounted elsewhere, as a bind mount or in a container, it keeps running and the command does not wait.
 
-SIGTERM, SIGHUP, SIGINT, SIGQUIT and SIGPWR to the process do as *umount -l*, with 10 seconds for the programs that use it: so the end of
-a login session or of the machine loses nothing, if the servers are still there. One more of them, later than two seconds after the first,
-gives up the programs, and then what cannot be saved. An embedded cluster hears none of them and ends after its last mount.
+SIGTERM, SIGHUP, SIGINT, SIGQUIT and SIGPWR act like *umount -l*, and give programs that use the mount 10 seconds. A logout or
+shutdown therefore loses nothing, provided the servers are still reachable. A further signal, more than two seconds after the first,
+stops waiting for the programs, and then abandons writes that cannot be flushed. An embedded cluster does not receive these signals;
+it stops after its last mount.
 
 # EXIT STATUS
 
@@ -115,13 +118,13 @@ gives up the programs, and then what cannot be saved. An embedded cluster hears 
 # FILES
 
 /etc/dfs/client.toml
-	Settings.
+	Configuration.
 
 /var/lib/dfs-client
-	The members of the group, for mounting while the configured name servers are down; see *dfs*(1).
+	The cached list of name servers, for mounting while the configured ones are down; see *dfs*(1).
 
 /run/dfs/mounts
-	One small file for each mount: which cluster it is of.
+	One small file per mount, which records its cluster.
 
 # SEE ALSO
 

@@ -2,7 +2,7 @@ dfs-nameserver(8)
 
 # NAME
 
-dfs-nameserver - keep the names of a DFS cluster
+dfs-nameserver - metadata server of a DFS cluster
 
 # SYNOPSIS
 
@@ -10,139 +10,142 @@ dfs-nameserver - keep the names of a DFS cluster
 
 # DESCRIPTION
 
-The name server keeps names, attributes, the lists of blocks and the sessions of clients, and decides where blocks lie. A
-cluster is made once, by *--create*; afterwards its name server is started without it. One that finds its directory empty refuses to
-start: a disk that failed to mount looks the same.
+The name server stores the metadata (namespace, attributes and block lists), tracks client sessions, and decides where blocks are
+placed. A cluster is created once, with *--create*; after that the name server is started without this option. It refuses to start
+on an empty directory, because a disk that failed to mount looks the same.
 
 Up to seven name servers form a group, of which one is the leader: see GROUPS. *dfs init* and *dfs join* (*dfs*(1)) set all of this up.
 
-Nothing here authenticates anybody: keep the ports inside a network that you trust.
+There is no authentication: keep the ports on a trusted network.
 
 # OPTIONS
 
 *-h*, *--help*
-	Print a summary and end.
+	Print a summary and exit.
 
 *--version*
-	Print the version and end.
+	Print the version and exit.
 
 *--config* _FILE_
-	Settings from this TOML file instead of /etc/dfs/name.toml; see *dfs.toml*(5).
+	Read settings from this TOML file instead of /etc/dfs/name.toml; see *dfs.toml*(5).
 
 *--settings* check|show|sample
-	Check the settings, print them with their origins, or print a commented file, and end. *dfs config* asks this way.
+	Validate the settings, print them with their origins, or print a commented configuration file, and exit. *dfs config* uses this
+	option.
 
 *--user* _NAME_
-	As whom it runs when root starts it; see USERS in *dfs.toml*(5).
+	The user to run as when started by root; see USERS in *dfs.toml*(5).
 
 *--data* _DIR_
-	Where it keeps everything.
+	Data directory.
 
 *--create*
-	Make a new cluster in _DIR_, which holds none.
+	Create a new cluster in _DIR_, which must not hold one.
 
 *--create-only*
-	The same, and end: for a name server that its unit starts.
+	Create the cluster and exit; for a name server that systemd starts.
 
 *--join* _ADDR_[,...]
-	If _DIR_ is empty, join the group of these name servers; it waits until a leader answers. Otherwise it has no effect. Not together with
-	*--create*.
+	If _DIR_ is empty, join the group of these name servers, waiting until a leader answers. Otherwise the option has no effect. It
+	cannot be combined with *--create*.
 
 *--tie-breaker*
-	Hand leadership to another member whenever this one is elected. It still keeps all metadata.
+	Hand leadership to another member whenever this one is elected. It still stores all metadata.
 
 *--replicas* _N_|auto
-	Copies of everything in a new cluster.
-	For an existing cluster another value only causes a warning: use *dfs replicas*.
+	Replicas of each block in a new cluster. For an existing cluster a different value only causes a warning: use *dfs replicas*.
 
 *--durable-names*
-	In a new cluster: what is made, removed or renamed is on the disk when the call returns. Without it that happens within a second, or with
-	*fsync*(2), as on a local disk: a power cut of this machine takes the last names with it, but nothing that was synced. A group
-	syncs every change that reaches it before it answers.
+	In a new cluster: sync each create, remove and rename to disk before the call returns. By default this happens within a second, or
+	on *fsync*(2), as on a local disk: a power failure on this machine loses the latest metadata changes, but nothing that was synced. A
+	group syncs every change that it receives before it replies.
 
 *--keep-grace* _TIME_
-	How long short-lived files and versions are kept before they are thinned (1h); from 1s to 1d.
+	How long short-lived files and versions are kept before they are pruned (1h); from 1s to 1d.
 
 *--keep-days* _N_
-	In a new cluster: for how long deleted and overwritten files are kept (7); see *dfs-past*(7). *dfs keep* changes it later.
+	In a new cluster: days to keep deleted and overwritten files (7); see *dfs-past*(7). *dfs keep* changes it later.
 
 *--nodes-expected* _N_
-	Chains are made when so many stores are in.
+	Create chains once this many stores have registered.
 
 *--replace-after* _SECONDS_
-	A store that is away for so long (60) gets its copies made anew on others, if there are more stores than copies; 0: never. It may come back
-	at any time.
+	When a store has been down this long (60), rebuild its replicas on other stores, if there are more stores than replicas; 0: never.
+	The store may return at any time.
 
 *--backup-every* _TIME_
-	How often the names are backed up (1h), as _90s_, _15m_ or _1d_; 0: never. A backup goes to _backups/_ of three stores that lie far
-	apart. The first is made a minute after the start.
+	Interval between metadata backups (1h), like _90s_, _15m_ or _1d_; 0: never. Each backup is written to _backups/_ on three stores,
+	in different failure domains where possible. The first is made a minute after startup.
 
 *--backup-dir* _DIR_
-	Backups lie there too. It should be on another disk, and cannot be on DFS.
+	Also write backups to this directory. It should be on another disk, and cannot be on DFS.
 
 *--backups-kept* _N_
-	In each place (3).
+	Number of backups to keep in each location (3).
 
 *--listen* _ADDR_[,...]
-	_HOST:PORT_ or _unix:PATH_ (127.0.0.1:7400). _0.0.0.0_ means all addresses of this machine, whose own name
-	may be loopback: Debian's /etc/hosts makes it 127.0.1.1.
+	Address to listen on: _HOST:PORT_ or _unix:PATH_ (127.0.0.1:7400). _0.0.0.0_ means all addresses of this machine. Its host name may
+	resolve to loopback: Debian's /etc/hosts maps it to 127.0.1.1.
 
 *--advertise* _ADDR_[,...]
-	What others are told to call, if that is another address. A member on another machine cannot join while either side announces only
-	loopback or Unix addresses.
+	The address that others connect to, if it differs from the listening address. A member on another machine cannot join while either
+	side advertises only loopback or Unix addresses.
 
 *--http* _ADDR_
-	Where the status pages are.
+	Address for the status pages and metrics.
 
 *--id* _NAME_
-	Its name in the group, in logs and in the status (name1; with *--join* the host name).
+	Its name in the group, in logs and in the status (name1; with *--join*, the host name).
 
 *--root-uid* _UID_, *--root-gid* _GID_
-	Who owns a new cluster's root.
+	Owner and group of a new cluster's root directory.
 
 *--log-level* _LEVEL_
 	*debug*, *info*, *warning* or *error*.
 
 *--log-file* _FILE_
-	Instead of stderr.
+	Log to this file instead of stderr.
 
 # GROUPS
 
-A change counts when a majority of the voters has it on disk. A new member copies the metadata and starts as a standby; the leader keeps an odd
-number of voters. So two members are a voter and a standby, and three survive the loss of any one. The list of members is part of the data:
-*dfs group* shows and changes it. The first join raises the metadata format to 5, which older name servers refuse.
+A change is committed when a majority of the voters has it on disk. A new member copies the metadata and starts as a standby; the
+leader keeps the number of voters odd. Two members are therefore a voter and a standby, and three survive the loss of any one. The
+member list is part of the metadata: *dfs group* shows and changes it. The first join raises the metadata format to 5, which older
+name servers refuse.
 
 ```
 dfs config init name listen=0.0.0.0:7400 join=host1:7400
 systemctl enable --now dfs-nameserver
 ```
 
-An emptied directory is a new member, which replaces an unreachable one of the same name or address. A member whose addresses have changed tells
-the leader, as long as it can reach a quorum. Give all members the same settings for backups and stores: those of the leader apply.
+A name server with an emptied directory joins as a new member, and replaces an unreachable one with the same name or address. A
+member whose addresses have changed informs the leader, provided it can reach a quorum. Give all members the same settings for
+backups and stores: the leader's settings apply.
 
-Mounts, stores and commands learn all members from any one. A follower relays older ones to the leader.
+Mounts, stores and commands discover all members from any one. A follower relays those of older versions to the leader.
 
-# RESTORING ITS DATA
+# RESTORING METADATA
 
 A member of a group needs no backup while another has the metadata: empty _DIR_ and join again, after *dfs group recover* if the quorum is lost.
 
-If the disks of all name servers are lost, make _DIR_ anew from the directory of a store, from *--backup-dir*, or from a file of *dfs dump*, and start it:
+If the disks of all name servers are lost, rebuild _DIR_ from a store's directory, from *--backup-dir*, or from a file written by
+*dfs dump*, then start the name server:
 
 	dfs load /srv/dfs/store --data _DIR_ --yes
 
-It is then a group of one, which others join anew. For a single name server, a copy of _DIR_ that was made while it was stopped does as well:
-clients and stores tell it that the copy is old.
+It is then a group of one, which the others join as new members. For a single name server, a copy of _DIR_ made while it was stopped
+also works: it learns from clients and stores that the copy is old.
 
-It waits for about 10 seconds, ends all sessions and goes on with numbers that were never used: mounts go on by themselves, and what they
-had not synced is lost (EIO). Files that were made after the backup are not in the tree; the stores keep their bytes until
-*dfs fsck --repair --discard-kept*. *dfs status* says so for a week, and *dfs fsck* counts them. Files that were removed after the backup are back
-without their bytes, and *dfs fsck* names them.
+Recovery takes about 10 seconds. The name server ends all sessions and continues with identifiers that have never been used. Mounts
+reconnect automatically, and their unsynced writes are lost (EIO). Files created after the backup are not in the namespace; the
+stores keep their blocks until *dfs fsck --repair --discard-kept*. *dfs status* reports this for a week, and *dfs fsck* counts the
+blocks. Files removed after the backup reappear without their data, and *dfs fsck* lists them.
 
-Start all stores, also those that came after the backup: files whose blocks have moved there give EIO until then. Stores that were
-removed after the backup are waited for again, until *dfs node remove --force*.
+Start all stores, including those added after the backup: files whose blocks have moved there return EIO until then. The cluster
+waits again for stores that were removed after the backup, until *dfs node remove --force*.
 
-Files that were modified in place after the backup may mix old and new contents; *dfs load* and *dfs fsck* list them. A block that is missing
-after a load accepts no partial write, because it may be on a store that comes late: replace or truncate its file.
+Files that were modified in place after the backup may mix old and new contents; *dfs load* and *dfs fsck* list them. A block that
+is missing after a load accepts no partial write, because it may be on a store that has yet to return: replace or truncate its file.
 
 Each scrub verifies the backups. A damaged one is renamed to _NAME.damaged_ and a new one is made, unless *--backup-every* is 0; health
 warns until then. *dfs load* without *--yes* checks one.
@@ -152,16 +155,17 @@ warns until then. *dfs load* without *--yes* checks one.
 Over HTTP: /status (JSON), /healthz, /readyz and /metrics (Prometheus). Per store, the metrics have dfs_nameserver_store_latency_seconds,
 dfs_nameserver_store_disk_latency_seconds and dfs_nameserver_store_slow; see *dfs status* in *dfs*(1).
 
-On a follower /readyz means that it has caught up; without a leader it fails. A member listens, and tells systemd that it has started, before there
-is a quorum.
+On a follower, /readyz succeeds once it has caught up; without a leader it fails. A member listens, and notifies systemd that it has
+started, before there is a quorum.
 
 # SIGNALS
 
-SIGTERM, SIGHUP, SIGINT, SIGQUIT and SIGPWR end it, a leader after it has handed over; everything that was acknowledged is on disk at any moment.
+SIGTERM, SIGHUP, SIGINT, SIGQUIT and SIGPWR stop it; a leader first hands over leadership. Everything acknowledged as durable is on
+disk at all times.
 
 # EXIT STATUS
 
-*0* ended as asked, *1* failed, *2* usage.
+*0* stopped on request, *1* failed, *2* usage.
 
 # SEE ALSO
 

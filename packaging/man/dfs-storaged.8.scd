@@ -2,7 +2,7 @@ dfs-storaged(8)
 
 # NAME
 
-dfs-storaged - keep blocks of a DFS cluster
+dfs-storaged - storage daemon of a DFS cluster
 
 # SYNOPSIS
 
@@ -10,73 +10,74 @@ dfs-storaged - keep blocks of a DFS cluster
 
 # DESCRIPTION
 
-A storage daemon keeps blocks below one directory, which belongs to it alone. It registers at the name server, which puts it into
-chains with others: the members of a chain hold the same blocks. One that was away is brought up block by block; a new one takes
-its share of what is there.
+A storage daemon (a _store_) keeps blocks in one directory, which nothing else may use. It registers with the name server, which
+assigns it to replication chains with other stores: the members of a chain hold the same blocks. A store that was down resyncs block
+by block; a new store receives its share of the existing data.
 
-In an empty directory a new store begins, unless the cluster misses the store of this name on this host: its disk may not be mounted
-yet. Then the daemon says so in its log, as *dfs status* does, and goes on by itself when the disk is there. If that disk is lost, say
-so in the directory of the new one, once:
+An empty directory becomes a new store, unless the cluster is missing a store of this name on this host, whose disk may not be
+mounted yet. In that case the daemon's log and *dfs status* report it, and the daemon continues as soon as the disk is mounted. If
+the disk is lost, confirm this once in the new directory:
 
 	touch _DIR_/new-store
 
-Nothing here authenticates anybody: keep the ports inside a network that you trust.
+There is no authentication: keep the ports on a trusted network.
 
 # OPTIONS
 
 *-h*, *--help*
-	Print a summary and end.
+	Print a summary and exit.
 
 *--version*
-	Print the version and end.
+	Print the version and exit.
 
 *--config* _FILE_
-	Settings from this TOML file instead of /etc/dfs/store.toml; see *dfs.toml*(5).
+	Read settings from this TOML file instead of /etc/dfs/store.toml; see *dfs.toml*(5).
 
 *--settings* check|show|sample
-	Check the settings, print them with their origins, or print a commented file, and end. *dfs config* asks this way.
+	Validate the settings, print them with their origins, or print a commented configuration file, and exit. *dfs config* uses this
+	option.
 
 *--user* _NAME_
-	As whom it runs when root starts it; see USERS in *dfs.toml*(5).
+	The user to run as when started by root; see USERS in *dfs.toml*(5).
 
 *--data* _DIR_
-	Where blocks lie.
+	Data directory.
 
 *--nameserver* _ADDR_[,...]
-	A name server: _HOST:PORT_ or _unix:/PATH_.
+	Name server address: _HOST:PORT_ or _unix:/PATH_.
 
 *--listen* _ADDR_[,...]
-	Where clients and other stores reach this one (127.0.0.1:7410). _0.0.0.0_ means all addresses of this machine, and
-	others are told its name; that name itself may be loopback here: Debian's /etc/hosts makes it 127.0.1.1.
+	Address to listen on for clients and other stores (127.0.0.1:7410). _0.0.0.0_ means all addresses of this machine, and advertises
+	its host name. That name may resolve to loopback locally: Debian's /etc/hosts maps it to 127.0.1.1.
 
 *--advertise* _ADDR_[,...]
-	What they are told to call, if that is another address. A name server on another machine refuses a store whose addresses all mean
-	loopback.
+	The address that others connect to, if it differs from the listening address. A name server on another machine refuses a store that
+	has only loopback addresses.
 
 *--http* _ADDR_
-	Status pages and metrics; none if empty.
+	Address for the status pages and metrics; off if empty.
 
 *--name* _NAME_
-	As people call this store.
+	The name of this store in status and commands.
 
 *--host* _HOST_
-	Its failure domain: no two copies of a block lie on one. By default the host's name.
+	Its failure domain: replicas of a block never share a host. The default is the host name.
 
 *--zone* _ZONE_
-	The failure domain above the host, a rack or a room: no two copies lie in one, where there are enough zones.
+	The failure domain above the host, such as a rack or a room. Replicas go to different zones if there are enough zones.
 
 *--repair-share* _PERCENT_
-	Of the time that copying to other stores and scrubbing get while clients are at work (25). Otherwise they get all of it.
+	Share of time for copying to other stores and for scrubbing while clients are active (25). On an idle store there is no limit.
 
 *--scrub-days* _N_
-	Every block is read again within so many days (14), slower while clients are served, and a copy that has gone bad is replaced by a good
-	one. When one is found, all others are read at once. 0: never.
+	Verify every block within this many days (14), more slowly while serving clients, and repair bad replicas from good ones. When a bad
+	replica is found, all other blocks are verified at once. 0: never.
 
 *--log-level* _LEVEL_
 	*debug*, *info*, *warning* or *error*.
 
 *--log-file* _FILE_
-	Instead of stderr.
+	Log to this file instead of stderr.
 
 # SEVERAL DISKS
 
@@ -94,16 +95,17 @@ The daemons of one machine share its *--host*, so replicas still go to different
 
 # STATUS PAGES
 
-Over HTTP, where *--http* says: /status (JSON), /healthz, /readyz and /metrics (Prometheus). /readyz answers 503 while a chain lacks a
-replica because this store still waits or resyncs. After an outage it may need other stores for that, so start them in parallel.
+Over HTTP, at the *--http* address: /status (JSON), /healthz, /readyz and /metrics (Prometheus). /readyz returns 503 while a chain
+lacks a replica because this store is still waiting or resyncing. After an outage it may need other stores to resync, so start them
+in parallel.
 
 # SIGNALS
 
-SIGTERM, SIGHUP, SIGINT, SIGQUIT and SIGPWR end it. It may be killed at any moment: others hold the same blocks.
+SIGTERM, SIGHUP, SIGINT, SIGQUIT and SIGPWR stop it. It may be killed at any time: other stores hold the same blocks.
 
 # EXIT STATUS
 
-*0* ended as asked, *1* failed, *2* usage.
+*0* stopped on request, *1* failed, *2* usage.
 
 # SEE ALSO
 

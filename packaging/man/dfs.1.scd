@@ -2,97 +2,102 @@ dfs(1)
 
 # NAME
 
-dfs - look after a DFS cluster, and copy files into and out of it
+dfs - administer a DFS cluster and access its files
 
 # SYNOPSIS
 
-*dfs* _VERB_ [_OPTIONS_]
+*dfs* _COMMAND_ [_OPTIONS_]
 
 # DESCRIPTION
 
-A cluster is found by *--root*, *--nameserver*, a path inside a mount, DFS_NAMESERVER in the environment, or *nameserver* in
+The cluster is selected by *--root*, *--nameserver*, a path inside a mount, DFS_NAMESERVER in the environment, or *nameserver* in
 /etc/dfs/client.toml, in this order.
 
 *-h*, *--help*
-	Print a summary, of *dfs* or of a verb, and end.
+	Print a summary of *dfs* or of a command, and exit.
 
 *--version*
-	Print the version and end.
+	Print the version and exit.
 
-These are common to the verbs that ask a cluster:
+These options are common to the commands that contact a cluster:
 
 *--root* _DIR_
-	The cluster that *dfs dev up --root* _DIR_ made.
+	The cluster created by *dfs dev up --root* _DIR_.
 
 *--nameserver* _HOST:PORT_[,...]
-	A name server of the cluster. Any member of a group will do: the others are learned from it, and remembered (see *FILES*).
+	A name server of the cluster. Any member of a group will do: the others are discovered from it and cached (see *FILES*).
 
 # DFS INIT
 
-Creates a cluster with this machine as its first: writes the settings in /etc/dfs, starts a name server and a store, mounts, and prints the
-command for the next machine. It needs root, and checks ports, disks, FUSE and the machine's address first. If a step fails or a signal comes,
-the changes are undone. It never creates a cluster on a machine that has settings or data of another (exit code 8).
+Creates a cluster on this machine: writes the configuration in /etc/dfs, starts a name server and a store, mounts, and prints the
+command for the next machine. It needs root, and first checks ports, disks, FUSE and the machine's address. If a step fails or a
+signal arrives, the changes are rolled back. It never creates a cluster on a machine that has the configuration or data of another
+(exit code 8).
 
-With systemd the units are enabled, and /etc/fstab gets a line. Without it the daemons are background processes with logs in /var/log/dfs and
-pid files in /run/dfs. Repeating the command starts what is not running. Settings that exist are kept; an option that contradicts them is an error.
+With systemd, the units are enabled and a line is added to /etc/fstab. Without it, the daemons run as background processes with logs
+in /var/log/dfs and pid files in /run/dfs. Repeating the command starts whatever is not running. Existing settings are kept; an
+option that contradicts them is an error.
 
 *--open*
-	Required: nobody is authenticated, and whoever reaches the ports can read and change all data.
+	Required: there is no authentication, and anyone who can reach the ports can read and change all data.
 
 *--advertise* _HOST_
-	The name or IP address by which other machines call this one. By default the address that its host name stands for, unless that is
-	loopback; else that of the interface with the default route.
+	The name or IP address at which other machines reach this one. The default is the address of its host name or, if that is loopback,
+	of the interface with the default route.
 
 *--name* _NAME_
-	Of its name server and store, and its failure domain. By default the host name.
+	The name of this machine's name server, store and failure domain. The default is the host name.
 
 *--port* _PORT_
-	Of the name server (7400). The store takes _PORT_+10, and the status pages _PORT_+80 on loopback.
+	The name server's port (7400). The store uses _PORT_+10, and the status pages _PORT_+80 on loopback.
 
 *--name-data* _DIR_, *--store-data* _DIR_
-	For the metadata (/var/lib/dfs/name) and the contents of files (/srv/dfs/store). Each is missing or empty, with 256 MiB free. Metadata
-	that is there already, as after *dfs load*, is used only if it is named here.
+	Directories for metadata (/var/lib/dfs/name) and file data (/srv/dfs/store). Each must be empty or not exist, and have 256 MiB free.
+	Existing metadata, as after *dfs load*, is used only if its directory is given here.
 
 *--mount* _DIR_, *--no-mount*
-	Where to mount (/mnt/dfs), or not at all.
+	Where to mount (/mnt/dfs); or do not mount.
 
 *--no-systemd*
-	Start background processes although systemd runs.
+	Start background processes even if systemd is running.
 
 *--replicas* _N_
-	Of each block. By default 1, and 2 as soon as there is a second store.
+	Replicas of each block. The default is 1, and 2 as soon as there is a second store.
 
 *--embedded* _DIR_
-	Create nothing, and take over the embedded cluster in _DIR_ with its files and stores. Unmount it first.
+	Convert the embedded cluster in _DIR_, with its files and stores, instead of creating a cluster. Unmount it first.
 
 # DFS JOIN HOST
 
-Adds this machine to the cluster that has a name server at _HOST_[:_PORT_]; several may be given, with commas. It works like *dfs init*, and also
-checks that this machine can call every daemon. If the cluster then cannot call the new daemons, they are removed again. It starts a store and mounts. It runs a name server too if
-the cluster has fewer than three, or an unreachable one of this machine's name, which is replaced.
+Adds this machine to the cluster that has a name server at _HOST_[:_PORT_]; several may be given, separated by commas. It works like
+*dfs init*, and also checks that this machine can connect to every daemon. If the cluster then cannot connect to the new daemons,
+they are removed again. It starts a store and mounts. It also runs a name server if the cluster has fewer than three, or has an
+unreachable one with this machine's name, which is replaced.
 
-If this machine's name server is no longer a member, its data is renamed to _DIR.removed_, and it joins anew or is disabled by the same rule.
-On a machine that is set up, the daemons are started even while _HOST_ is down or there is no leader; without a leader the exit code is 6.
+If this machine's name server is no longer a member, its data is renamed to _DIR.removed_, and it either joins as a new member or is
+disabled, by the same rule. On a machine that is already set up, the daemons are started even if _HOST_ is down or there is no
+leader; without a leader the exit code is 6.
 
 *--advertise* _HOST_, *--name* _NAME_, *--port* _PORT_, *--name-data* _DIR_, *--store-data* _DIR_, *--mount* _DIR_, *--no-mount*, *--no-systemd*
 	As above. The default address is the one from which this machine reaches the cluster.
 
 *--with-nameserver*, *--no-nameserver*
-	Run a name server, or none, however many there are.
+	Run a name server, or do not, regardless of how many there are.
 
 *--tie-breaker*
-	Run only a name server, which hands leadership on: the third vote for a cluster of two machines.
+	Run only a name server that hands over leadership: the third vote for a cluster of two machines.
 
 *--no-store*
 	Run no store.
 
 *--new-store*
-	The cluster knows a store of this name, and its disk is lost. Without this an empty directory is taken for a disk that is not mounted.
+	Replace the cluster's store of this name, whose disk is lost. Without this option an empty directory is treated as a disk that is
+	not mounted.
 
 # DFS STATUS [PATH]
 
-Health and stores, in sentences: what is wrong (*CRITICAL*: data or service is not there; else *WARN*), what it means, what is being
-done and what you can do. A *NOTE* tells of work that is no trouble, such as a drain; it leaves the health ok.
+Shows health and stores. For each issue it gives the problem (*CRITICAL* if data or service is unavailable, otherwise *WARN*), its
+effect, what the cluster is doing and what you can do. A *NOTE* reports routine activity, such as a drain; health stays ok.
 
 With several name servers it lists each one's role, state and lag, and how many more of them may fail. Without a quorum it shows what
 one member sees, and the issue *NO_QUORUM*.
@@ -107,111 +112,114 @@ write, measured every 5 seconds. *STORE_SLOW* names a store where either is repe
 	As above.
 
 *--json*
-	One object for programs.
+	Print JSON.
 
 # DFS HEALTH [PATH]
 
-One word for scripts, and as exit code: *0* ok, *1* warning, *2* critical, *3* unknown. What is wrong stands on stderr.
+Prints one word for scripts, and exits with *0* ok, *1* warning, *2* critical or *3* unknown. Issues are printed on stderr.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
 # DFS WHERE PATH
 
-The blocks of a file, their chains, and the daemons that hold them. With *--root* or *--nameserver* the path is one from the cluster's
-root. What has not been synced yet is not shown.
+Shows a file's blocks, their chains, and the stores that hold them. With *--root* or *--nameserver* the path is relative to the
+cluster's root. Data that has not been synced yet is not shown.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
 *--json*
-	One object for programs.
+	Print JSON.
 
 # DFS FSCK [PATH]
 
-Compares names, lists of blocks and what the daemons hold. Without *--repair* it changes nothing, and reads no file: of damaged copies
-it tells those that a read or a scrub has found. What many blocks have in common is told once, with their number. Exit codes as
-*fsck*(8): *0* no errors, *1* errors were corrected, *4* errors, *8* the check failed. A bad or missing copy beside a good one is a
-warning, no error.
+Checks the namespace, block lists and stored blocks for consistency. Without *--repair* it changes nothing and reads no file data,
+so it reports only the damaged replicas that a read or a scrub has found. A problem that many blocks share is reported once, with a
+count. Exit codes are as for *fsck*(8): *0* no errors, *1* errors were corrected, *4* errors, *8* the check failed. A bad or missing
+replica is only a warning if a good one exists.
 
-Lost bytes read as EIO until they are overwritten or cut off, and health is critical (FILES_DAMAGED) while a file has any. Overwrite them in
-whole, aligned units of 4 KiB, or replace the file: a write that shares a unit with bytes that stay lost fails with EIO, as most appends do.
-A loss that affects only deleted files or old versions is a note, not an error.
+Lost data reads as EIO until it is overwritten or truncated, and health is critical (FILES_DAMAGED) while any file has lost data.
+Overwrite it in whole, aligned units of 4 KiB, or replace the file: a write that shares a unit with bytes that remain lost fails
+with EIO, as most appends do. A loss that affects only deleted files or old versions is a note, not an error.
 
 After *dfs load*, each file that was modified in place since the backup is a warning, until these blocks are written again or the file is
 replaced.
 
 *--repair*
-	Read every copy, make bad, missing and differing ones anew from the newest good one, and delete blocks that nothing names. A file
-	with a block of which no good copy is left is named, and stays.
+	Read every replica, rebuild bad, missing and differing ones from the newest good one, and delete unreferenced blocks. A file with a
+	block that has no good replica is listed, and kept.
 
 *-y*, *--yes*
-	Do it. Without this *--repair* shows its plan.
+	Proceed. Without this, *--repair* only shows its plan.
 
 *--discard-kept*
-	With *--repair*: also delete the blocks of files that went when the names were restored. *dfs rescue* can copy them out before.
+	With *--repair*: also delete the blocks of files that were lost when the metadata was restored. *dfs rescue* can extract them first.
 
 *-v*, *--verbose*
-	Each block with its file.
+	List each affected block and its file.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
 *--json*
-	One object for programs.
+	Print JSON.
 
 # DFS NODE
 
-The stores. _STORE_ is a name, a number or a uuid; a path inside a mount may follow. A new store needs no command.
+Manages the stores. _STORE_ is a name, a number or a uuid; a path inside a mount may follow. Adding a store needs no command.
 
 *dfs node ls* [_STORE_] [*--json*]
-	What each holds and what it is at: what is left to move, for how long, and the reason if nothing moves.
+	Show each store's usage and activity: the data left to move, the estimated time, and the reason if nothing is moving.
 
 *dfs node drain* _STORE_ [*--cancel*]
-	Move its data to other stores while it serves. That goes on across restarts. *--cancel*: it stays, and takes its share again.
+	Move its data to other stores while it stays online. The drain continues across restarts. With *--cancel* the store stays, and
+	receives its share of the data again.
 
 *dfs node remove* _STORE_ [*--force*]
-	Take it out of the cluster for good; its disk is refused from then on. Copies that it still had are made anew. Refused (exit code 8)
-	while it holds a last copy, which *--force* gives up.
+	Permanently remove it from the cluster; its disk is refused from then on. Replicas that it still held are rebuilt. Refused (exit
+	code 8) while it holds a last replica, which *--force* discards.
 
 *dfs node maintain* _STORE_ [*--for* _TIME_ | *--end*] [*--force*]
-	It may be away for so long (1h; 30d at most) without being replaced. Refused (8) without *--force* if files would wait for it.
+	Let it be down this long (1h; at most 30d) without being replaced. Refused (8) without *--force* if files would be unavailable
+	meanwhile.
 
 *-y*, *--yes*
-	Do it. Without this *drain* and *remove* show their plan.
+	Proceed. Without this, *drain* and *remove* only show their plan.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
 # DFS GROUP
 
-The name servers. They keep copies of the metadata, elect a leader, and serve while most voters are running: three tolerate one failure,
-five two. The leader keeps the number of voters odd, so one member of two, four or six is a standby. _NAME_ is a name or an id; a path
-inside a mount may follow. *dfs join* and *dfs-nameserver*(8) add members.
+Manages the name servers. They replicate the metadata, elect a leader, and serve while a majority of the voters is running: three
+tolerate one failure, five tolerate two. The leader keeps the number of voters odd, so one member of two, four or six is a standby.
+_NAME_ is a name or an id; a path inside a mount may follow. *dfs join* and *dfs-nameserver*(8) add members.
 
 *dfs group ls* [*--json*]
-	Each member's role, state and lag, and how many more failures the group tolerates.
+	Show each member's role, state and lag, and how many more failures the group tolerates.
 
 *dfs group lead* _NAME_
-	Make this member the leader. Refused (exit code 8) if it is unreachable or behind. A leader that is asked to stop hands over by
-	itself.
+	Make this member the leader. Refused (exit code 8) if it is unreachable or behind. A leader that is asked to stop hands over
+	automatically.
 
 *dfs group remove* _NAME_
-	Take it out of the group for good; then stop it. Refused (8) if the rest would have no quorum. To replace a lost member there is no
-	need for this: a new one with the same name or address takes its place.
+	Permanently remove it from the group; stop it afterwards. Refused (8) if the rest would have no quorum. This is not needed to
+	replace a lost member: a new one with the same name or address takes its place.
 
 *dfs group recover*
-	For when most voters are lost for good. The reachable member with the newest log becomes the only name server. Changes that only
-	the lost members had are gone, even synced ones, so first try to start one of them. Refused (8) while a quorum answers.
+	Use this when a majority of the voters is permanently lost. The reachable member with the newest log becomes the only name server.
+	Changes that only the lost members had are gone, even synced ones, so first try to start one of them. Refused (8) while a quorum is
+	reachable.
 
 	All other members must be stopped and stay off: two groups for one cluster would damage its files. Afterwards run *dfs fsck*, and
 	let each of them join again with an emptied data directory.
 
-	It is also the answer to *GROUP_MUST_RECOVER*: a client or store has seen a later state than the group has, as after all members were
+	It also resolves *GROUP_MUST_RECOVER*: a client or store has seen a later state than the group has, as after all members were
 	restored from an old copy. The group then keeps its members, and the changes in between are lost.
 
 *-y*, *--yes*
-	Do it. Without this *remove* and *recover* show their plan.
+	Proceed. Without this, *remove* and *recover* only show their plan.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
@@ -219,33 +227,34 @@ inside a mount may follow. *dfs join* and *dfs-nameserver*(8) add members.
 # DFS UPGRADE
 
 To upgrade without an outage, install the new version and restart one daemon at a time, name servers first, each when *dfs health* says ok.
-Until it is finalized the metadata keeps its format, and the old version can be put back.
+Until the upgrade is finalized, the metadata keeps its format and you can roll back to the old version.
 
 *dfs upgrade status* [*--json*]
-	The version of each name server, store and gateway, the metadata format, and what is left to do.
+	Show the version of each name server, store and gateway, the metadata format, and the remaining steps.
 
 *dfs upgrade finalize*
-	Raise the format to the highest that all name servers read. There is no way back. Refused (exit code 8) while one is unreachable.
+	Raise the format to the highest that all name servers support. This cannot be undone. Refused (exit code 8) while one is
+	unreachable.
 
 *-y*, *--yes*
-	Do it. Without this *finalize* shows its plan.
+	Proceed. Without this, *finalize* only shows its plan.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
 # DFS REPLICAS [N] [PATH]
 
-Prints the number of copies that the cluster keeps of each block, or changes it to _N_ (1 to 7) while the cluster is online. The change
-covers existing data, runs in the background and continues across restarts. After a raise, *dfs health* warns until all copies exist.
+Prints the number of replicas of each block, or changes it to _N_ (1 to 7) while the cluster is online. The change covers existing
+data, runs in the background and continues across restarts. After an increase, *dfs health* warns until all replicas exist.
 
-A surplus copy is deleted only while _N_ others are in service and not known to be damaged. Run a scrub before going down to 1. The count
-is part of the metadata: *dfs load* restores that of the backup.
+A surplus replica is deleted only while _N_ others are in service and not known to be damaged. Run a scrub before going down to 1.
+The count is part of the metadata: *dfs load* restores the count of the backup.
 
 *-y*, *--yes*
 	Lower the count. Without this only the plan is shown. Not needed to raise it.
 
 *--force*
-	Raise it although the stores in service are too few or too small. Without this that is refused (exit code 8).
+	Raise the count even if the stores in service are too few or too small. Without this, that is refused (exit code 8).
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
@@ -256,129 +265,129 @@ Each store reads all its blocks within its period (*dfs-storaged*(8)), and repai
 the metadata backups.
 
 *dfs scrub status* [_STORE_] [*--json*]
-	How far each is, how many copies it has mended since its start, and how many are still bad.
+	Show each store's progress, how many replicas it has repaired since it started, and how many are still bad.
 
 *dfs scrub start* [_STORE_]
-	A round now, as fast as clients let it.
+	Start a scrub now, as fast as client load allows.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
 # DFS DUMP FILE [PATH]
 
-Writes a backup of the names to _FILE_, or to standard output (*-*), while the cluster serves: names, attributes and lists of blocks as of
-one moment. The contents of files stay on the stores.
+Writes a metadata backup to _FILE_, or to standard output (*-*), while the cluster is online. It is a consistent snapshot of the
+namespace, attributes and block lists. File data stays on the stores.
 
 *--to-stores*
-	Instead of _FILE_: make the regular backup (*dfs-nameserver*(8)) now.
+	Run the scheduled backup (*dfs-nameserver*(8)) now, instead of writing _FILE_.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
 # DFS LOAD BACKUP...
 
-Makes a name server's directory out of a backup: the newest whole one of these files, or in these directories of stores or of backups.
-*dfs-nameserver*(8) says what happens when it is started there.
+Restores a name server's data directory from the newest intact backup among these files, store directories or backup directories.
+*dfs-nameserver*(8) describes what happens when it is started there.
 
-Files that were modified in place since the backup began may mix old and new contents. With *--yes* they are listed, from the directories
-of stopped stores among _BACKUP_ and from running stores, which are called at their addresses in the backup. *dfs fsck* lists all of them
-once the cluster runs. Backups made by older releases lack the information for this.
+Files that were modified in place since the backup began may mix old and new contents. With *--yes* they are listed, using the
+directories of stopped stores among _BACKUP_, and running stores, which are contacted at their addresses in the backup. *dfs fsck*
+lists all of them once the cluster runs. Backups made by older releases lack the information for this.
 
 *--data* _DIR_
-	For the name server; empty, or not there yet.
+	Data directory for the name server; it must be empty or not exist.
 
 *-y*, *--yes*
-	Do it. Without this the backup is only checked.
+	Restore the backup. Without this it is only verified.
 
 # DFS RESCUE
 
-Copies all files out of the disks of a cluster that does not run, with owners, modes, times, links and extended attributes. The disks are
-only read, and may be mounted read-only. Of each block the newest copy is taken, and a bad part of it from another. Files that are not
-whole are named, have zeros there, and make the exit code 3. Blocks that the names do not know become files in _dfs-loose-blocks_.
-Deleted files and old versions are left out. With metadata from a backup, files that were modified in place since are named too (exit code 3).
+Extracts all files from the disks of a stopped cluster, with owners, modes, times, links and extended attributes. The disks are only
+read, and may be mounted read-only. The newest replica of each block is used, and its bad parts are read from another. Incomplete
+files are listed, have zeros in place of the missing data, and cause exit code 3. Blocks that the metadata does not reference become
+files in _dfs-loose-blocks_. Deleted files and old versions are skipped. With metadata from a backup, files that were modified in
+place since are also listed (exit code 3).
 
 *--data* _DIR_...
-	The directories of the stores, and that of the name server. Without the latter the newest backup on the stores is taken.
+	The data directories of the stores and the name server. Without the latter, the newest backup on the stores is used.
 
 *--backup* _FILE_
-	Take the names from this backup.
+	Read the metadata from this backup.
 
 *--to* _DIR_
-	Where the files go; empty, or not there yet.
+	Output directory; it must be empty or not exist.
 
 # DFS STATS PATH
 
-What the mount in which _PATH_ lies is at, a line for each second: how many requests the kernel has sent, how many questions were
-answered from what the mount remembers, calls to the name server and to stores, bytes read and written, and the chain or server that it
-waits for. It asks no server.
+Shows the I/O statistics of the mount that contains _PATH_, every second: kernel requests, cache hits, calls to the name server and
+to stores, bytes read and written, and the chain or server that the mount is waiting for. It contacts no server.
 
 *-n*, *--count* _N_
-	End after so many lines.
+	Exit after this many lines.
 
 *--json*
-	One object for programs on each line, with counts since the mount began.
+	Print one JSON object per line, with totals since the mount started.
 
 # DFS WHY PID|PATH
 
-What calls of a process wait for that hang in a mount, or calls about a path, what is below it, and the directories on the way to it: a
-server that does not answer, another machine that has the file to itself and is asked for it, or somebody's lock. While the name server does
-not answer, all calls of the mount are told.
+Explains what blocked calls in a mount are waiting for: an unresponsive server, another machine whose lease on the file is being
+recalled, or a lock. It covers the calls of a process, or the calls on a path, on anything below it and on the directories leading
+to it. While the name server is unreachable, all calls of the mount are shown.
 
 *--json*
-	One object for programs.
+	Print JSON.
 
 # DFS LOCKS [PATH]
 
-The locks of *flock*(2) and *fcntl*(2) that programs hold or wait for: call, kind, range, process, since when, host and mount, path. The
-path of a file shows those of that file; a directory, or none, all of the cluster. With *--root* or *--nameserver* the path is one from
-the cluster's root. After a restart of the name server times count from there.
+Lists the *flock*(2) and *fcntl*(2) locks that programs hold or wait for: call, kind, range, process, start time, host and mount,
+and path. Given a file, it shows the locks on that file; given a directory or no path, all locks in the cluster. With *--root*
+or *--nameserver* the path is relative to the cluster's root. After a restart of the name server, times count from the restart.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
 *--json*
-	One object for programs.
+	Print JSON.
 
 # DFS PUT SOURCE TARGET
 
 Copies a file, a directory (*-r*) or standard input (*-*) into a cluster, without a mount. _TARGET_ is _HOST:PORT_:/_PATH_, as in
-*mount.dfs*(8), a path inside a mount, or otherwise a path from the cluster's root. A directory takes a file under its own name. With
-*-r* the target becomes a directory that holds what the source holds.
+*mount.dfs*(8), a path inside a mount, or otherwise a path from the cluster's root. If it is a directory, a file is copied into it
+under its own name. With *-r* the target becomes a directory with the contents of the source.
 
-A file that is replaced keeps its owner, group, mode, access list and extended attributes, but not its set-id bits; you must own it or
-be allowed to write it. A source that changes while it is read is not copied, and the command fails; one that has grown, like a log,
+A file that is replaced keeps its owner, group, mode, ACL and extended attributes, but not its set-id bits; you must own it or have
+write permission. A source that changes while it is read is not copied, and the command fails; one that has only grown, like a log,
 is copied with a warning.
 
-Nobody may do more with a new copy than with its source: where the source has an access list, or belongs to another group, the copy's mode
-says less. What a mount would refuse its user is refused here too; absolute symbolic links are not followed.
+A new copy never grants more access than its source: if the source has an ACL or belongs to another group, the copy's mode is
+reduced. Permissions are checked as on a mount; absolute symbolic links are not followed.
 
-A file appears under its name when all of it is there and on the disks of its copies, never half. What is under way has a hidden name that
-ends in _.dfs-part_ beside it, and is removed if the command fails or is interrupted (but by SIGKILL).
+A file appears under its name only when it is complete and on disk on all its replicas. Until then it has a hidden name ending in
+_.dfs-part_ in the same directory, and is removed if the command fails or is interrupted (except by SIGKILL).
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
 *-r*, *--recursive*
-	A directory, so that its copy holds what it holds. What is neither file, directory nor symbolic link is left out and named.
+	Copy a directory's contents recursively. Anything other than files, directories and symbolic links is skipped and reported.
 
 *-p*, *--preserve*
-	Modes and times become those of the source, but for set-id bits of another owner and what an access list takes back.
-	A file that is replaced keeps its owner and group; unless it is yours or you are root, its mode and access list too.
+	Preserve modes and times, except for set-id bits of another owner and permissions that an ACL denies. A file that is replaced keeps
+	its owner and group; unless you own it or are root, it also keeps its mode and ACL.
 
 *--resume*
-	Keep what was copied if the command is interrupted, and go on from there when it is repeated, if the source has not
-	changed; the end of what is there is compared first. Files that are there with the same size and time are passed over. Keeps times.
+	Keep partial copies if the command is interrupted, and resume them on the next run if the source has not changed; the end of the
+	partial copy is compared first. Existing files with the same size and time are skipped. Preserves times.
 
 *-q*, *--quiet*
-	No progress. It is shown on a terminal only.
+	Do not show progress. Progress is shown only on a terminal.
 
 # DFS GET SOURCE TARGET
 
-Copies a file or a directory (*-r*) of a cluster to this machine, or to standard output (*-*). All as with *dfs put*.
+Copies a file or a directory (*-r*) from a cluster to this machine, or to standard output (*-*). It otherwise works like *dfs put*.
 
-Each copy is one version of its source. If that is written to meanwhile, other than with O_APPEND, the copy starts over, and fails after four
-tries or if a part has gone to standard output already. Where you cannot give a new file the owner or group of the one it replaces, the
-finished download is copied into that file in place; this last step is not atomic.
+Each copy is one consistent version of its source. If the source is written to meanwhile, other than with O_APPEND, the copy starts
+over; it fails after four tries, or if a part has already gone to standard output. If you cannot give a new file the owner or group
+of the one it replaces, the finished download is copied into that file in place; this last step is not atomic.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
@@ -387,38 +396,40 @@ finished download is copied into that file in place; this last step is not atomi
 	As with *dfs put*.
 
 *--at* _TIME_
-	As it was then (see *THE PAST*).
+	Copy the state at this time (see *HISTORY*).
 
 # FILES WITHOUT A MOUNT
 
-The verbs from *ls* to *keep* take places as *dfs put* does, several at once, all in one cluster. They act with the rights that you would
-have through a mount. Symbolic links that are absolute or lead out of the tree are not followed. If one place or entry fails the others are
-still tried: the exit code is 3 if some went well, else that of the first failure.
+The commands from *ls* to *keep* accept one or more _PLACE_ arguments, all in one cluster, written like the target of *dfs put*.
+They act with the permissions that you would have on a mount. Symbolic links that are absolute or lead out of the tree are not
+followed. If one argument or entry fails, the others are still tried: the exit code is 3 if some succeeded, otherwise that of the
+first failure.
 
-Bytes of a name that are not UTF-8 or not visible are printed as \\xHH. *--json* prints {"schema":1,"entries":[...]} with one entry a line
-and times in UTC; there a byte that is not UTF-8 is the character U+EF00 plus that byte. Other times are local unless they end in Z.
+Bytes of a name that are not UTF-8 or not printable are shown as \\xHH. *--json* prints {"schema":1,"entries":[...]} with one entry
+per line and times in UTC; there, a byte that is not UTF-8 is the character U+EF00 plus that byte. Other times are local unless they
+end in Z.
 
 # DFS LS [PLACE...]
 
-Lists directories by name. Without a place: the working directory if it is in a mount, else the cluster's root.
+Lists directories, sorted by name. The default is the working directory if it is in a mount, otherwise the cluster's root.
 
 *-l*, *--long*; *-H*, *--human-readable*
-	With mode, links, owner, group, size and time; with sizes like 1.5 GiB.
+	Show mode, links, owner, group, size and time; show sizes like 1.5 GiB.
 
 *-a*, *--all*
-	Also names that begin with a dot.
+	Include names that begin with a dot.
 
 *-R*, *--recursive*; *-d*, *--directory*
-	Also all directories below; only the directory itself.
+	List subdirectories recursively; list only the directory itself.
 
 *-t*; *-S*
-	Newest first; largest first.
+	Sort newest first; sort largest first.
 
 *--at* _TIME_
-	As it was then.
+	List the state at this time.
 
 *--json*
-	For programs: all names, with their attributes.
+	Print JSON: all names, with their attributes.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
@@ -428,64 +439,64 @@ Lists directories by name. Without a place: the working directory if it is in a 
 Writes files to standard output. If a file is written to meanwhile, its output ends early and the command fails.
 
 *--at* _TIME_
-	As they were then.
+	Print the contents at this time.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
 # DFS INFO PLACE...
 
-Kind, size, rights, times, access list and the names of extended attributes. A symbolic link is described itself.
+Shows type, size, permissions, times, ACL and the names of extended attributes. Symbolic links are not followed.
 
 *--at* _TIME_; *--json*
-	As it was then; for programs.
+	Show the state at this time; print JSON.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
 # DFS CP SOURCE... TARGET
 
-Copies within a cluster. A target that is a directory takes the sources under their own names. Files of 256 KiB and more share their
-blocks with the source, so the copy takes no room until one of the two is written. Each file appears as one whole version or not
-at all; one that is written to during four tries fails. One that is overwritten keeps its owner, mode, access list and attributes;
-its other hard links keep the old contents. Directories that are there already keep their rights.
+Copies within a cluster. If the target is a directory, the sources are copied into it under their own names. Files of 256 KiB and
+more share their blocks with the source, so the copy uses no space until one of the two is written. Each file is copied atomically,
+as one consistent version; the copy fails if the source is written to during each of four tries. A file that is overwritten keeps
+its owner, mode, ACL and attributes; its other hard links keep the old contents. Existing directories keep their permissions.
 
 *-r*, *-R*, *--recursive*
-	Directories with all that is in them, down to 512 levels. Symbolic links are copied as links.
+	Copy directories recursively, up to 512 levels deep. Symbolic links are copied as links.
 
 *-p*, *--preserve*
-	Times, modes, access lists, attributes of users and hard links become those of the source; owner and group where you may give them.
+	Preserve times, modes, ACLs, user attributes and hard links, and owner and group where permitted.
 
 *-a*, *--archive*
-	Both of these.
+	Same as both options above.
 
 *-f*, *--force*
-	Replace a file even if you may not write it. If it is not yours either, nothing of it stays.
+	Replace a file even without write permission on it. If you do not own it either, none of its attributes are kept.
 
 *-n*, *--no-clobber*
-	Replace nothing.
+	Do not overwrite existing files.
 
 *-T*, *--no-target-directory*
-	_TARGET_ is the new name, even if it is a directory.
+	Treat _TARGET_ as the new name, even if it is a directory.
 
 *--at* _TIME_
-	The sources as they were then.
+	Copy the sources as they were at this time.
 
 *-q*, *--quiet*; *-v*, *--verbose*
-	No progress on a terminal; name each entry on stderr.
+	Do not show progress on a terminal; print each entry on stderr.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
 # DFS MV SOURCE... TARGET
 
-Renames, or moves into a directory, each source in one step.
+Renames each source, or moves it into a directory, atomically.
 
 *-n*, *--no-clobber*; *-T*, *--no-target-directory*; *-q*, *--quiet*; *-v*, *--verbose*
 	As with *dfs cp*.
 
 *-f*, *--force*
-	Has no effect: it never asks.
+	Has no effect: the command never prompts.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
@@ -495,10 +506,10 @@ Renames, or moves into a directory, each source in one step.
 Removes files, and symbolic links themselves. It refuses the root, "." and "..".
 
 *-r*, *-R*, *--recursive*; *-d*, *--dir*
-	Also directories with all that is in them, down to 512 levels; also empty directories.
+	Remove directories recursively, up to 512 levels deep; remove empty directories.
 
 *-f*, *--force*
-	What is not there is no error.
+	Ignore missing files.
 
 *-q*, *--quiet*; *-v*, *--verbose*
 	As with *dfs cp*.
@@ -508,49 +519,49 @@ Removes files, and symbolic links themselves. It refuses the root, "." and "..".
 
 # DFS MKDIR PLACE...
 
-Makes directories.
+Creates directories.
 
 *-p*, *--parents*
-	Those above it too. One that is there is no error.
+	Create missing parents. An existing directory is not an error.
 
 *-m*, *--mode* _MODE_
-	In octal, whatever the umask.
+	The mode, in octal; the umask does not apply.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
-# THE PAST
+# HISTORY
 
-What is deleted, replaced by a rename, or emptied and written anew is kept: for 7 days, unless *dfs keep* says otherwise. What is changed
-in place (appends, databases, disk images) leaves no version, and what existed for less than a minute is thinned after an hour. When space
-runs short, the oldest goes early.
+Files that are deleted, replaced by a rename, or truncated and rewritten are kept for 7 days, unless *dfs keep* sets another period.
+Changes in place (appends, databases, disk images) create no version, and versions that existed for less than a minute are pruned
+after an hour. When space runs low, the oldest history is dropped early.
 
 _TIME_ is 2026-01-31, 2026-01-31T12:00 or "2026-01-31 12:00:30.25" in local time, the same with Z or +01:00, @SECONDS since 1970, or an
 age like 90s, 2h or 3d by this machine's clock. In a mount, _DIR_/.snap/_TIME_ is the directory as it was, read-only; ages do not work
 there.
 
-Restoring is copying out of the past, and needs no root: you must be allowed to read what was, and to write where it goes. What comes
-back has its mode, access list and attributes; files have their times too, and lose set-id bits. It belongs to you, or to its old owner
-if root restores.
+Restoring copies files out of history, and does not need root: you need read permission on the old version and write permission at
+the destination. Restored entries have their mode, ACL and attributes; files also have their times, and lose set-id bits. They
+belong to you, or to their old owner if root restores them.
 
-The sockets of an embedded or dev cluster that root has started are closed to other users. Given paths inside one mount, the mount runs
-*trash*, *log*, *restore*, *keep*, *ls*, *cat* and *info* for them, with their rights and without showing progress: 8 at a time for a
-user. Once 32 run, only users who have none get one, up to 128. A range of *subuid*(5) counts as one user.
-Other verbs that ask the cluster need root there.
+Other users cannot access the sockets of an embedded or dev cluster that root has started. Given paths inside one mount, the mount
+runs *trash*, *log*, *restore*, *keep*, *ls*, *cat* and *info* on their behalf, with their permissions and without showing progress,
+up to 8 at a time per user. Once 32 are running, only users with none running can start one, up to 128. A *subuid*(5) range counts
+as one user. Other commands that contact such a cluster need root.
 
 # DFS TRASH
 
 *dfs trash ls* [_PLACE_...] [*-R* | *--recursive*]
-	What was deleted at and below a place, newest first. A deleted tree is one line, but with *-R* or *--json*.
+	List what was deleted at and below a path, newest first. A deleted tree is one line, except with *-R* or *--json*.
 
 *dfs trash restore* _PLACE_... [*--to* _PLACE_] [*--all*]
-	Brings back a deleted file or tree, and the deleted directories above it; of a directory that is there, what was deleted in it.
-	A tree comes back as it was when deleted; otherwise it takes the last run of deletions without a pause of over a minute (*dfs-past*(7)).
-	*--all* takes all that is kept. Nothing is overwritten.
+	Restore a deleted file or tree, and the deleted directories above it; for an existing directory, restore what was deleted in it. A
+	tree is restored as it was when deleted; otherwise the command restores the last run of deletions that has no pause of over a minute
+	(*dfs-past*(7)). *--all* restores everything that is kept. Nothing is overwritten.
 
 *dfs trash purge* _PLACE_... [*--before* _TIME_] [*-y* | *--yes*]
-	Gives up your deleted files *and old versions* at and below a place for good; as root, everybody's. Without *--yes* it shows its plan.
-	Purging a file covers its earlier names too, and the deleted backup and swap files of editors.
+	Permanently remove your deleted files *and old versions* at and below a path; as root, those of all users. Without *--yes* it only
+	shows its plan. Purging a file also covers its earlier names, and the deleted backup and swap files of editors.
 
 *-q*, *--quiet*; *-v*, *--verbose*; *--json*
 	As with *dfs restore*.
@@ -560,68 +571,72 @@ Other verbs that ask the cluster need root there.
 
 # DFS LOG PLACE...
 
-The versions of a file, newest first, also of a deleted one. The first column is the _TIME_ by which to read or restore each.
+Lists the versions of a file, which may be deleted, newest first. The first column is the _TIME_ to use for reading or restoring
+each version.
 
 *--json*
-	For programs.
+	Print JSON.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
 # DFS RESTORE PLACE...
 
-Brings a file or a whole tree back as it was. Files that have not changed are left alone, and what has been added since stays. A file
-that is overwritten keeps today's rights, unless it is another file of another owner, and its newer contents are kept as a version.
+Restores a file or a whole tree to an earlier state. Unchanged files are left alone, and files added since are kept. A file that is
+overwritten keeps its current permissions, unless it is a different file with a different owner, and its newer contents are kept as
+a version.
 
 *--at* _TIME_
-	As it was then. Required.
+	The time to restore to. Required.
 
 *--to* _PLACE_
-	Under this new name instead: exactly the tree of that time.
+	Restore to this new path instead, which gives exactly the tree of that time.
 
 *-q*, *--quiet*; *-v*, *--verbose*; *--json*
-	No progress and no summary; name each entry on stderr; for programs.
+	Show no progress or summary; print each entry on stderr; print JSON.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
 # DFS KEEP DIR...
 
-Shows what is kept in a directory and below. With options its owner sets that.
+Shows the retention rule for a directory and everything below it. With options, the directory's owner sets the rule.
 
 *--days* _N_
-	For so long, 3660 at most. 0 keeps nothing.
+	Retention in days, at most 3660. 0 keeps nothing.
 
 *--min-age* _DURATION_
-	What existed for less is kept only for the grace period, an hour. 0s keeps everything, temporary files too.
+	Keep versions that existed for less than _DURATION_ only for the grace period, an hour. 0s keeps everything, including temporary
+	files.
 
 *--inherit*
-	Drop the directory's own rule: that of the one above holds.
+	Remove the directory's own rule, so that the parent's rule applies.
 
 *--json*
-	For programs.
+	Print JSON.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
 # DFS SYNC PATH
 
-Saves everything that was written through the mount in which _PATH_ lies. *sync*(1) does not reach a FUSE file system.
+Flushes all writes of the mount that contains _PATH_ to stable storage. *sync*(1) does not reach a FUSE file system.
 
 # DFS UMOUNT MOUNTPOINT
 
-Unmounts, and waits until everything is saved, unless the same is still mounted elsewhere (a bind mount, a container). The last mount of an embedded cluster stops it and waits for its daemons; the data stays.
-Exit code 1 if something could not be saved.
+Unmounts, and waits until all writes are flushed, unless the file system is still mounted elsewhere (a bind mount, a container).
+Unmounting the last mount of an embedded cluster stops the cluster and waits for its daemons; the data is kept. The exit code is 1
+if some writes could not be flushed.
 
 *--lazy*
-	Detach it now although programs use it; it ends when they are done.
+	Detach it now even if it is in use; it is unmounted when the programs are done.
 
 # DFS GIVE-UP-DISK STORE
 
-Says that the disk which _STORE_ served with last is lost for good. *dfs status* names the stores whose disks are waited for: they are
-away, or came back with an older disk (a restored copy). Blocks of which it had the last whole copy go on with the newest that is left, on
-an older disk of that store or on other stores. What was written since is gone, and files may mix old and new. While the store is in
-service, or nothing waits for it, nothing is changed.
+Declares the disk that _STORE_ last used permanently lost. *dfs status* lists the stores whose disks the cluster is waiting for:
+they are down, or have returned with an older disk (a restored copy). Blocks whose last complete replica was on that disk fall back
+to the newest remaining data, on an older disk of that store or on other stores. Later writes are lost, and files may mix old and
+new contents. If the store is in service, or no data is waiting for it, nothing is changed.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
@@ -629,80 +644,83 @@ service, or nothing waits for it, nothing is changed.
 # DFS SERVE
 
 *dfs serve http* [_PATH_] [_OPTIONS_]
-	Serves the cluster over HTTP and WebDAV until a signal ends it. This runs *dfs-http*(8), whose page explains the options:
+	Serves the cluster over HTTP and WebDAV until stopped by a signal. This runs *dfs-http*(8), whose page explains the options:
 	*--root*, *--nameserver*, *--listen*, *--cert*, *--key*, *--proxy*, *--anonymous*, *--anonymous-path*, *--anonymous-read-only*,
 	*--anonymous-history*,
 	*--umask*, *--keep-uploads*, *--patience*, *--connections*, *--access-log*, *--log-level*, *--log-file*, *--config*, *--settings*, *--version*.
 
 # DFS TOKEN
 
-A token lets its holder use every gateway of the cluster (*dfs-http*(8)) as one user, never as root. Root manages all tokens. The owner
-of the cluster's root directory manages those of that same user.
+A token gives access to every gateway of the cluster (*dfs-http*(8)) as one user, never as root. Root manages all tokens. The owner
+of the cluster's root directory manages the tokens for that same user.
 
 *dfs token create* _USER_ [_PATH_] [*--path* _DIR_] [*--read-only*] [*--no-history*] [*--for* _TIME_]
-	Prints a new token, this once: the cluster keeps only its hash. _USER_ is a user of this machine, with the groups that it has now,
-	or _UID_:_GID_[,_GID_...]. The token sees one directory as /: _DIR_, counted from the cluster's root; else _PATH_, in a mount;
-	else the whole cluster. With *--for* it expires after a time like 12h or 90d. With *--no-history* it can neither see nor
-	restore old versions and deleted files; gateways older than this option refuse such a token.
+	Create a token and print it. It is shown only once: the cluster stores only its hash. _USER_ is a user of this machine, with that
+	user's current groups, or _UID_:_GID_[,_GID_...]. The token sees one directory as /: _DIR_, relative to the cluster's root;
+	otherwise _PATH_, in a mount; otherwise the whole cluster. With *--for* it expires after a time like 12h or 90d. With *--no-history*
+	it can neither see nor restore old versions and deleted files; gateways older than this option refuse such a token.
 
 *dfs token ls* [_PATH_] [*--json*]
-	The id, user, rights, dates and directory of each.
+	List each token's id, user, permissions, dates and directory.
 
 *dfs token revoke* _ID_ [_PATH_]
-	Once this returns no gateway accepts the token, and uploads under way fail. Downloads under way go on to their end. The token
-	itself may stand for _ID_.
+	Once this returns, no gateway accepts the token, and uploads in progress fail. Downloads in progress run to completion. The token
+	itself may be given as _ID_.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
 
 # DFS DEV
 
-A cluster of real processes on this machine, to try and to test. Each verb takes *--root* _DIR_, where everything of it lies.
+Runs a cluster of real processes on this machine, for development and testing. Each command takes *--root* _DIR_, the directory that
+holds the whole cluster.
 
 *dfs dev up*
-	Make a cluster, or start again what does not run of one. *--nameservers* _N_ (1 to 7), *--stores* _N_, *--mounts* _N_ (at DIR/mount1 ...),
-	*--replicas* _N_: its shape. An existing cluster keeps its replica count, with a warning if _N_ differs. It grows to
-	a higher *--nameservers* while it runs.
+	Create a cluster, or restart its stopped processes. *--nameservers* _N_ (1 to 7), *--stores* _N_, *--mounts* _N_ (at DIR/mount1 ...)
+	and *--replicas* _N_ set its size. An existing cluster keeps its replica count, with a warning if _N_ differs. It grows to a
+	higher *--nameservers* while it runs.
 
 *dfs dev down*
-	Unmount and stop all of it; the data stays.
+	Unmount and stop the cluster; its data is kept.
 
 *dfs dev status*
-	Which processes run.
+	Show which processes are running.
 
 *dfs dev kill*, *dfs dev stop*, *dfs dev cont* _ID_
-	SIGKILL, SIGSTOP and SIGCONT to one process: _name1_, _store2_, _mount1_ ...
+	Send SIGKILL, SIGSTOP or SIGCONT to one process: _name1_, _store2_, _mount1_ ...
 
 *dfs dev start* [*--new*] _ID_
-	Run one again that has ended. *--new*: a store whose data is lost begins as a new one. A name server of a group whose
-	directory is empty joins as a new member without it.
+	Restart a process that has exited. *--new* creates a new store in place of one whose data is lost. A name server of a group whose
+	directory is empty joins as a new member without this option.
 
 # DFS CONFIG
 
-The settings of this machine (*dfs.toml*(5)). _ROLE_ is *name*, *store*, *client* or *http*; *--file* _FILE_ stands for its file in /etc/dfs.
+Manages this machine's configuration (*dfs.toml*(5)). _ROLE_ is *name*, *store*, *client* or *http*; *--file* _FILE_ replaces its
+file in /etc/dfs.
 
 *dfs config check* [_ROLE_]
-	Whether each program would take its file, with the environment as it is. Exit code 2 if not. Nothing is started. Without a role also the
-	files of *dfs-storaged@* units.
+	Validate each program's file, with the current environment. The exit code is 2 if one is invalid. Nothing is started. Without a
+	role, the files of *dfs-storaged@* units are checked too.
 
 *dfs config show* [_ROLE_]
-	Each value, and where it comes from: the default, a line of the file, or a variable.
+	Show each value and where it comes from: the default, a line of the file, or an environment variable.
 
 *dfs config init* _ROLE_ [_KEY_=_VALUE_...]
-	Writes a file that explains every setting, with these in force. One that is there is replaced only with *--force*; *--file -* prints it.
+	Write a file that explains every setting and sets the given ones. An existing file is replaced only with *--force*; *--file -*
+	prints it.
 
 # DFS VERSION
 
-Which DFS this is.
+Prints the version.
 
 *--json*
-	One object for programs.
+	Print JSON.
 
-# NAMES
+# FILE NAMES
 
-Names of files and mount points are bytes. On a terminal and in logs, control characters and what is no UTF-8 are shown as _\\xHH_. In
-the JSON of *--json* and of the status pages each byte that is no part of valid UTF-8 is the character U+EF00 plus that byte (U+EF80 to
-U+EFFF), and so is each byte of these characters themselves, so every name can be had back. In Python:
+Names of files and mount points are byte strings. On a terminal and in logs, control characters and invalid UTF-8 are shown as
+_\\xHH_. In the JSON of *--json* and of the status pages, each byte that is not part of valid UTF-8 becomes the character U+EF00
+plus that byte (U+EF80 to U+EFFF). So does each byte of these characters themselves, so every name can be decoded. In Python:
 
 ```
 b"".join(bytes([ord(c) - 0xEF00]) if 0xEF80 <= ord(c) <= 0xEFFF else c.encode() for c in text)
@@ -711,13 +729,15 @@ b"".join(bytes([ord(c) - 0xEF00]) if 0xEF80 <= ord(c) <= 0xEFFF else c.encode() 
 # FILES
 
 /var/lib/dfs-client/group-\*.json
-	The name servers that this machine has learned of, so that commands, mounts and gateways start while the configured ones are down.
-	Ordinary users read these too, and write their own to ~/.local/state/dfs. DFS_STATE_DIR names another directory. They may be deleted.
+	A cache of the name servers that this machine has discovered, so that commands, mounts and gateways can start while the configured
+	ones are down. Ordinary users also read these files, and write their own to ~/.local/state/dfs. DFS_STATE_DIR selects another
+	directory. The files may be deleted.
 
 # EXIT STATUS
 
-*0* ok, *1* failed, *2* usage, *3* partial: some entries failed, *4* not found, *5* denied, *6* the cluster is unreachable, *7* timeout, *8* refused
-as unsafe; where *--force* overrides that, the message says so. A command that a signal ends dies of it. No command waits for ever while servers are away.
+*0* ok, *1* failed, *2* usage, *3* partial: some entries failed, *4* not found, *5* denied, *6* the cluster is unreachable, *7*
+timeout, *8* refused as unsafe; if *--force* overrides that, the message says so. A command interrupted by a signal terminates with
+that signal. No command waits indefinitely while servers are down.
 
 # SEE ALSO
 

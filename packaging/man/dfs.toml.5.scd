@@ -2,34 +2,36 @@ dfs.toml(5)
 
 # NAME
 
-dfs.toml - settings of the programs of DFS
+dfs.toml - configuration files of the DFS programs
 
 # DESCRIPTION
 
-Each program reads one TOML file, if it is there: *dfs-nameserver*(8) /etc/dfs/name.toml, *dfs-storaged*(8) /etc/dfs/store.toml,
-*dfs-http*(8) /etc/dfs/http.toml, *dfs-mount*(8) and *dfs*(1) /etc/dfs/client.toml. *--config* names another.
+Each program reads one TOML file, if it exists: *dfs-nameserver*(8) /etc/dfs/name.toml, *dfs-storaged*(8) /etc/dfs/store.toml,
+*dfs-http*(8) /etc/dfs/http.toml, *dfs-mount*(8) and *dfs*(1) /etc/dfs/client.toml. *--config* selects another file.
 
-A setting of the command line, *--log-level*, is the key *log_level* in the file and *DFS_LOG_LEVEL* in the environment. The
-command line wins over the environment, the environment over the file, the file over the default. A key that is not known is an error
-that names the nearest one; so is a value of the wrong type.
+A command-line option such as *--log-level* is the key *log_level* in the file and *DFS_LOG_LEVEL* in the environment. The command
+line overrides the environment, which overrides the file, which overrides the default. An unknown key is an error, and the message
+suggests the closest valid one. A value of the wrong type is also an error.
 
-A list is an array of strings, or one string with commas. For *nameserver* any one member of the group is enough; the others are learned.
+A list is an array of strings, or one comma-separated string. For *nameserver* any one member of the group is enough; the others are
+discovered.
 
-*dfs init* and *dfs join* write the files of a machine. *dfs config init* writes a commented file, *dfs config check* tries one, and *dfs config show* says where each value comes from.
+*dfs init* and *dfs join* write a machine's files. *dfs config init* writes a commented file, *dfs config check* validates one, and
+*dfs config show* shows where each value comes from.
 
 # USERS
 
-A name server or store that root starts with *user* gives up root before it listens. The units say *--user dfs*, which wins over
-the file: another user needs a drop-in with its own *ExecStart*.
+A name server or store that root starts with *user* drops root privileges before it listens. The systemd units pass *--user dfs*,
+which overrides the file: another user needs a drop-in with its own *ExecStart*.
 
-Data that exists is served as its owner, so an upgrade changes nothing about it. To move it from root to *dfs*, as after *dfs load*, stop the daemon and run
-*chown -R dfs:* _DIR_. Data of *dfs* is served as *dfs* without the setting too.
+Existing data is served as its owner, so an upgrade does not change it. To move it from root to *dfs*, as after *dfs load*, stop the
+daemon and run *chown -R dfs:* _DIR_. Data owned by *dfs* is served as *dfs* even without the setting.
 
-New data belongs to the user that is named. It stays root's, with a warning in the log, if there is no such user, if other files lie in
-the directory, if a directory above it is closed
-to that user, or if the daemon is told a Unix socket or a port below 1024.
+New data belongs to the configured user. It stays owned by root, with a warning in the log, if there is no such user, if the
+directory contains other files, if that user cannot access a directory above it, or if the daemon is configured with a Unix socket
+or a port below 1024.
 
-That user must be able to write in *backup_dir*, and beside *log_file* if old logs are to be kept.
+That user needs write permission in *backup_dir*, and in the directory of *log_file* if old logs are to be kept.
 
 # NAME.TOML
 
@@ -37,7 +39,7 @@ That user must be able to write in *backup_dir*, and beside *log_file* if old lo
 	Strings.
 
 *listen*, *advertise*, *join*
-	Lists. The members of a group are kept in the data, not here: *join* matters only while the data directory is empty.
+	Lists. The members of a group are stored in the metadata, not here: *join* matters only while the data directory is empty.
 
 *tie_breaker*
 	True or false.
@@ -46,7 +48,7 @@ That user must be able to write in *backup_dir*, and beside *log_file* if old lo
 	Numbers.
 
 *create*, *create_only*, *durable_names*
-	True or false; better left to the command line, for a cluster is made once.
+	True or false. These are better given on the command line, because a cluster is created only once.
 
 # STORE.TOML
 
@@ -65,7 +67,7 @@ That user must be able to write in *backup_dir*, and beside *log_file* if old lo
 	Strings.
 
 *nameserver*, *option*
-	Lists. *dfs*(1) takes *nameserver* from here, too, and heeds nothing else.
+	Lists. *dfs*(1) also reads *nameserver* from this file, and ignores the other keys.
 
 *stores*, *replicas*, *root_uid*, *root_gid*
 	Numbers.

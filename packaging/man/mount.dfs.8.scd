@@ -2,7 +2,7 @@ mount.dfs(8)
 
 # NAME
 
-mount.dfs - what mount(8) calls for a file system of type dfs
+mount.dfs - mount helper for the DFS file system
 
 # SYNOPSIS
 
@@ -12,86 +12,87 @@ mount.dfs - what mount(8) calls for a file system of type dfs
 
 # DESCRIPTION
 
-_SOURCE_ is _HOST_[:_PORT_][,_HOST_[:_PORT_]...][:/_PATH_]: the name servers of the cluster (without a port: 7400), and
-the directory of it that is mounted. _unix:/SOCKET_ names a name server on this machine. *none* and *dfs* leave the
-cluster to /etc/dfs/client.toml; if that names none either, it is an embedded cluster on this machine (*dfs-mount*(8)).
+_SOURCE_ is _HOST_[:_PORT_][,_HOST_[:_PORT_]...][:/_PATH_]: the name servers of the cluster (default port 7400), and the directory
+to mount. _unix:/SOCKET_ is a name server on this machine. *none* and *dfs* select the cluster in /etc/dfs/client.toml or, if that
+names none, an embedded cluster on this machine (*dfs-mount*(8)).
 
-Any one member of a group of name servers is enough: the mount learns the others, and follows the leader. Naming all lets a machine's first
-mount succeed while one is down.
+Any one member of a group of name servers is enough: the mount discovers the others, and follows the leader. Listing all of them
+lets a machine's first mount succeed while one is down.
 
 *mount.dfs* is *dfs-mount*(8) under another name.
 
 *-s*
-	Pass over options that are not known.
+	Ignore unknown options.
 
 *-f*
-	Check all, but do not mount.
+	Check everything, but do not mount.
 
 *-v*
-	Say what is mounted.
+	Print what is mounted.
 
 *-r*, *-w*
-	As *-o ro* and *-o rw*.
+	Same as *-o ro* and *-o rw*.
 
 *-n*, *-N*, *-t*
-	Taken, without effect.
+	Accepted and ignored.
 
 # OPTIONS
 
 *ro*, *rw*
-	Read-only: every change fails with EROFS, and nothing is written, access times included.
+	Read-only or read-write. On a read-only mount every change fails with EROFS, and nothing is written, not even access times.
 
 *snapdir=*_NAME_
-	Show history under this name instead of _.snap_, which becomes an ordinary name; "none": do not show it. See *dfs-past*(7).
+	Show history under this name instead of _.snap_, which becomes an ordinary name; "none" hides it. See *dfs-past*(7).
 
 *subdir=*_PATH_
-	Mount this directory; wins over the one in _SOURCE_.
+	Mount this directory; overrides the one in _SOURCE_.
 
 *nameserver=*_ADDRESS_
-	One more name server.
+	An additional name server.
 
 *hard*, *soft*, *timeo=*_SECONDS_
-	While servers are away calls wait (*hard*, the default), or fail with EIO after so long (*soft*; 30 seconds).
+	While servers are unreachable, calls wait (*hard*, the default) or fail with EIO after the timeout (*soft*; 30 seconds).
 
 *relatime*, *atime*, *noatime*, *strictatime*
-	When reading moves access times: if they are not later than the last change, or a day old (*relatime*, *atime*, the default); never; each time.
+	When reading updates the access time: if it is not later than the last change, or is a day old (*relatime*, *atime*, the default);
+	never; always.
 
 *mem=*_SIZE_
-	How much memory *dfs-mount* takes at most for what it remembers, with a margin for requests under way: 256M unless told. Half of it is
-	for names and attributes; past that it forgets all of them and asks anew. A quarter is for files: where there are more, those that nobody
-	has used for a second are given up, and the kernel's pages of them too.
-	The last quarter holds unsynced writes; a mount syncs early to stay within it.
+	Memory limit for the caches of *dfs-mount*, with a margin for requests in progress (256M). Half is for the metadata cache, which is
+	emptied when it exceeds that. A quarter is for file state: above that, files that have been idle for a second are evicted, along
+	with their pages in the kernel. The last quarter holds unsynced writes; the mount syncs early to stay within it.
 
 *allow_other*
-	Everybody may use the mount, as far as modes allow. The default for root.
+	Let all users access the mount, subject to file permissions. The default for root.
 
 *suid*, *nosuid*, *dev*, *nodev*, *exec*, *noexec*, *nosymfollow*, *symfollow*
-	As on any file system. *suid* and *dev* are the default for root, and for him alone.
+	As on any file system. *suid* and *dev* are the default for root only.
 
 *diratime*, *nodiratime*
-	Whether reading a directory moves its access time; it does by default.
+	Whether reading a directory updates its access time; by default it does.
 
 *sync*, *dirsync*, *async*
-	When what this mount makes, removes, renames or gives other attributes is on the name server's disk (in a group: on a majority). With *sync* and *dirsync*: when the
-	call returns; with *async*: within a second, or when fsync(2) returns, and until then it may also go with the machine that made it.
-	Without any of them the cluster decides, as it was made (*--durable-names* in *dfs-nameserver*(8)). With *sync* the kernel also saves the contents of a file with each write.
+	When this mount's metadata changes (create, remove, rename, set attributes) reach the name server's disk, or a majority in a group.
+	With *sync* and *dirsync*: before the call returns. With *async*: within a second, or before fsync(2) returns; until then a crash of
+	the client machine can also lose them. Without any of these, the setting that the cluster was created with applies
+	(*--durable-names* in *dfs-nameserver*(8)). With *sync* the kernel also flushes file data on each write.
 
 *http=*_ADDR_, *data=*_DIR_, *log_file=*_FILE_, *log_level=*_LEVEL_
-	As the options of *dfs-mount*(8).
+	Same as the options of *dfs-mount*(8).
 
 *max_read=*_BYTES_, *auto_unmount*, *debug*, *context=*, *fscontext=*, *defcontext=*, *rootcontext=*
 	Passed to FUSE and the kernel.
 
 *remount*
-	Change a mount that is there: *ro*, *rw* and the flags from *suid* to *symfollow*. Whatever else would change is refused, and
-	so is *rw* for what was mounted read-only: unmount it and mount it anew. Only root may.
+	Change an existing mount: *ro*, *rw* and the flags from *suid* to *symfollow*. Any other change is refused, and so is *rw* for a
+	file system that was mounted read-only: unmount it and mount it again. Only root can remount.
 
 *default_permissions*, *defaults*, *auto*, *noauto*, *user*, *users*, *nouser*, *nousers*, *owner*, *noowner*, *group*, *nogroup*,
 *nofail*, *\_netdev*, *\_rnetdev*, *comment=*, *x-*..., *X-*..., *helper=*, *uhelper=*, *silent*, *loud*, *norelatime*, *nostrictatime*, *lazytime*, *nolazytime*,
 *nomand*, *iversion*, *noiversion*
-	Taken: they are for *mount*(8), systemd and people, or say what is so anyway.
+	Accepted and ignored: they are meant for *mount*(8), systemd or the administrator, or describe the default.
 
-Any other word is an error, which names the nearest that there is.
+Any other option is an error, and the message suggests the closest valid one.
 
 # FSTAB
 
@@ -101,36 +102,37 @@ n1,n2,n3:/home  /home     dfs  _netdev,noatime,x-systemd.automount   0 0
 none            /scratch  dfs  noauto,data=/srv/dfs                  0 0
 ```
 
-*\_netdev* makes the system wait for the network before it mounts, and unmount before the network goes. With *nofail* a boot
-goes on without it. *x-systemd.automount* mounts at the first use, and so starts nothing at boot. *dfs init* and *dfs join*
-add a line with all three.
+*\_netdev* makes the system mount after the network is up, and unmount before it goes down. With *nofail* the boot continues if the
+mount fails. *x-systemd.automount* mounts on first access, so nothing is started at boot. *dfs init* and *dfs join* add a line with
+all three.
 
-An ordinary user may not mount by fstab's *user* unless the mount point is his own: *fusermount3*(1) refuses others.
+An ordinary user can mount through fstab's *user* option only on a mount point that they own: *fusermount3*(1) refuses others.
 
 # UNMOUNTING
 
-*umount*(8) calls *umount.fuse.dfs*, which is *dfs umount*: it returns when everything is saved, or at once if the same is still mounted
-elsewhere (a bind mount, a container).
+*umount*(8) calls *umount.fuse.dfs*, which is *dfs umount*. It returns when all writes are flushed, or at once if the file system is
+still mounted elsewhere (a bind mount, a container).
 
-It fails if something could not be saved. *umount -l* waits too if nothing uses the mount, but for three seconds at most. Given an absolute
-path, *umount* waits even where the helper is not installed. systemd waits when it stops a mount unit.
+It fails if some writes could not be flushed. *umount -l* also waits if the mount is not in use, but for at most three seconds.
+Given an absolute path, *umount* waits even if the helper is not installed. systemd waits when it stops a mount unit.
 
-Linux does not tell a FUSE file system of an unmount beforehand. So *fusermount3 -u*, *umount -f* and a direct *umount*(2) return at once, while the
-mount's process saves what is left. Run *dfs sync* before them if the machine may lose power right afterwards.
+Linux does not notify a FUSE file system before an unmount. So *fusermount3 -u*, *umount -f* and a direct *umount*(2) return at
+once, while the mount's process flushes the remaining writes. Run *dfs sync* before them if the machine may lose power right
+afterwards.
 
 # EXPORTING BY NFS
 
-A mount may be exported again. The kernel's server wants a number for it in *exports*(5), which must stay:
+A mount can be re-exported over NFS. The kernel's NFS server needs an fsid for it in *exports*(5), which must not change:
 
 ```
 /mnt/dfs  10.0.0.0/24(rw,no_subtree_check,fsid=7400)
 ```
 
-File handles stay good when the mount is started anew, and reach nothing outside of the directory that is mounted.
+File handles stay valid across restarts of the mount, and give no access outside the mounted directory.
 
 # EXIT STATUS
 
-As *mount*(8) has it: *0* mounted, *1* incorrect invocation, *32* not mounted.
+As for *mount*(8): *0* mounted, *1* incorrect invocation, *32* not mounted.
 
 # SEE ALSO
 
