@@ -50,9 +50,8 @@ def offered(*command):
 
 def verbs(*command):
     text = subprocess.run(command + ('--help',), capture_output=True, text=True, check=True).stdout
-    if 'Subcommands:' not in text:
-        return []
-    return re.findall(r'^  ([\w-]+) ', text.split('Subcommands:')[1].split('\n\n')[0], flags=re.M)
+    groups = re.findall(r'^[A-Z][A-Za-z ]*commands:\n((?:.+\n)+)', text, flags=re.M)
+    return re.findall(r'^  ([\w-]+) ', ''.join(groups), flags=re.M)
 
 
 def compare(what, page_names, program_names, problems):
