@@ -63,7 +63,7 @@ std::string awaitReport(int pipe, pid_t child, const std::string& mountpoint) {
     end = end || heard;
     if (!end) text += byte;
   }
-  if (!heard) text = "the mount's process has ended without a word; its log may say more";
+  if (!heard) text = "the mount's process exited without a message; its log may say more";
   if (text.empty() && answerOf(mountpoint, kAnswerMs) != Answer::YES)
     text = "mounted, but it does not answer";
   return text;

@@ -131,7 +131,7 @@ std::string describe(const std::string& data, const nlohmann::json& shape) {
     return shape[key].dump() + " " + (shape[key] == 1 ? one : many);
   };
   return "embedded cluster: " + count("stores", "store", "stores") + ", " +
-         count("replicas", "copy", "copies") + " of everything, data in " + data;
+         count("replicas", "replica", "replicas") + " of each block, data in " + data;
 }
 
 }  // namespace
@@ -184,7 +184,7 @@ EmbeddedCluster joinEmbedded(const EmbeddedOptions& options) {
         cluster.warning = ignoredReplicasWarning(options.replicas, shape["replicas"]);
       return cluster;
     }
-    KJ_REQUIRE(!ended, "the keeper of the embedded cluster has ended; its log may say why",
+    KJ_REQUIRE(!ended, "the supervisor of the embedded cluster has exited; its log may say why",
                (data + "/log/keeper.log").c_str());
     usleep(kLookEveryMs * 1000);
   }

@@ -66,10 +66,8 @@ std::string defaultLogFile(const std::string& mountpoint) {
   for (auto& directory : directories) {
     if (isUsable(directory)) return directory + "/mount-" + name + ".log";
   }
-  KJ_FAIL_REQUIRE(
-      "there is no directory for the log that can be written to; name a file with "
-      "--log-file",
-      directories.front().c_str());
+  KJ_FAIL_REQUIRE("there is no writable directory for the log; name a file with --log-file",
+                  directories.front().c_str());
 }
 
 void refuseLiveMount(const std::string& mountpoint) {
@@ -153,11 +151,12 @@ int runMount(Arguments& a, const std::string& program) {
 
 kj::Maybe<kj::String> wrongShape(uint64_t stores, uint64_t replicas) {
   if (stores < 1 || stores > kStoresMax) {
-    return kj::str("--stores is from 1 to ", kStoresMax, ", not ", stores);
+    return kj::str("--stores must be from 1 to ", kStoresMax, ", not ", stores);
   }
   bool byDefault = replicas == EmbeddedOptions().replicas;
   if (replicas < 1 || (replicas > stores && !byDefault)) {
-    return kj::str("--replicas is from 1 to the number of stores (", stores, "), not ", replicas);
+    return kj::str("--replicas must be from 1 to the number of stores (", stores, "), not ",
+                   replicas);
   }
   return nullptr;
 }
@@ -188,25 +187,28 @@ struct Shape {
 
 kj::Maybe<int> readSettings(Arguments& a, Shape& shape, bool& onlyChecks, int argc, char** argv) {
   Settings settings("dfs-mount", "Mounts a DFS cluster as a directory", "/etc/dfs/client.toml");
-  settings.positional(a.mount.mountpoint, "MOUNTPOINT", "A directory", true);
+  settings.positional(a.mount.mountpoint, "MOUNTPOINT", "The directory to mount on", true);
   settings.list(a.mount.nameservers, "nameserver", "HOST:PORT",
-                "A name server of the cluster. None: an embedded cluster on this machine");
+                "Name server addresses; without any, an embedded cluster runs on this machine");
   settings.text(a.mount.subdir, "subdir", "PATH",
                 "Mount this directory of the cluster; nothing above it can be reached");
   settings.text(a.mount.snapName, "snapdir", "NAME",
-                "The hidden directory that shows history; none: do not show it");
-  settings.text(a.mount.http, "http", "ADDR", "Status pages and metrics of this mount, say 127.0.0.1:7490; none if empty");
-  settings.text(a.embedded.data, "data", "DIR", "Embedded cluster: where its data lies");
-  settings.number(shape.stores, "stores", "N", "Embedded cluster: storage daemons of a new one");
-  settings.number(shape.replicas, "replicas", "N",
-                  "Embedded cluster: copies of everything of a new one");
+                "Name of the hidden history directory; none disables it");
+  settings.text(
+      a.mount.http, "http", "ADDR",
+      "Address for this mount's status pages and metrics, like 127.0.0.1:7490; off if empty");
+  settings.text(a.embedded.data, "data", "DIR", "Embedded cluster: data directory");
+  settings.number(shape.stores, "stores", "N", "New embedded cluster: number of storage daemons");
+  settings.number(shape.replicas, "replicas", "N", "New embedded cluster: replicas of each block");
   settings.number(shape.rootUid, "root-uid", "UID",
-                  "Embedded cluster: who owns the root of a new one");
-  settings.number(shape.rootGid, "root-gid", "GID", "Embedded cluster: its group");
-  settings.list(a.options, "option", "OPTION[,...]",
-                "ro, noatime, strictatime, nodev, nosuid, noexec, allow_other (default for root), "
-                "soft, timeo=SECONDS, subdir=PATH, nameserver=ADDR, http=ADDR, data=DIR, log_file=FILE ...; "
-                "what stands in fstab for mount(8) and systemd is taken. mount.dfs(8) lists all");
+                  "New embedded cluster: owner of the root directory");
+  settings.number(shape.rootGid, "root-gid", "GID",
+                  "New embedded cluster: group of the root directory");
+  settings.list(
+      a.options, "option", "OPTION[,...]",
+      "ro, noatime, strictatime, nodev, nosuid, noexec, allow_other (default for root), soft, "
+      "timeo=SECONDS, subdir=PATH, nameserver=ADDR, http=ADDR, data=DIR, log_file=FILE ...; fstab "
+      "options for mount(8) and systemd are accepted. See mount.dfs(8)");
   settings.shortName("option", 'o');
   settings.flag(a.foreground, "foreground", "Stay in the foreground and log to stderr");
   settings.shortName("foreground", 'f');
@@ -215,15 +217,16 @@ kj::Maybe<int> readSettings(Arguments& a, Shape& shape, bool& onlyChecks, int ar
                 "Default: /var/log/dfs/mount-....log (in the foreground: stderr)");
   settings.examples(
       "Examples:\n"
-      "  dfs-mount /mnt/dfs                             a cluster of its own on this machine, in "
+      "  dfs-mount /mnt/dfs                             an embedded cluster on this machine, in "
       "/var/lib/dfs\n"
-      "                                                 (an ordinary user's: "
+      "                                                 (for an ordinary user: "
       "~/.local/share/dfs)\n"
       "  dfs-mount /mnt/dfs --nameserver host1:7400     an existing cluster\n"
-      "  mount -t dfs host1:7400:/home /mnt/home        a directory of it; fstab takes the same\n"
-      "  dfs umount /mnt/dfs                            unmount and wait until all is saved\n"
-      "It returns 0 when the mount answers; otherwise it says why and leaves nothing behind.\n"
-      "Exit codes: 0 mounted, 2 usage, 32 not mounted (as mount(8) has it).");
+      "  mount -t dfs host1:7400:/home /mnt/home        one directory of it; also works in fstab\n"
+      "  dfs umount /mnt/dfs                            unmount and wait until all writes are "
+      "flushed\n"
+      "Returns 0 once the mount responds; otherwise prints the reason and cleans up.\n"
+      "Exit codes: 0 mounted, 2 usage, 32 not mounted (as for mount(8)).");
   auto ended = settings.parse(argc, argv);
   onlyChecks = settings.onlyChecks();
   a.embedded.replicasGiven = settings.given("replicas");

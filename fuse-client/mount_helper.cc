@@ -103,8 +103,7 @@ HelperCall readHelperCall(const std::vector<std::string>& args) {
     }
   }
   if (call.wrong.empty() && places.size() != 2) {
-    call.wrong =
-        "it is called with what to mount and where, like mount -t dfs HOST:PORT:/ /mnt/dfs";
+    call.wrong = "a source and a mount point are required, like mount -t dfs HOST:PORT:/ /mnt/dfs";
   }
   if (!call.wrong.empty()) return call;
   call.source = places[0];
@@ -136,7 +135,7 @@ void remount(const Arguments& a) {
     KJ_IF_MAYBE(n, note) now = n->words;
     for (auto& word : a.mount.words) {
       KJ_REQUIRE(std::find(now.begin(), now.end(), word) != now.end(),
-                 "this cannot be changed while it is mounted: unmount it and mount it anew",
+                 "this cannot be changed while it is mounted: unmount it and mount it again",
                  word.c_str());
     }
     unsigned long flags = 0;
@@ -145,7 +144,7 @@ void remount(const Arguments& a) {
     for (auto& word : a.options) change(flags, word);
     bool asReadOnly = std::find(now.begin(), now.end(), "ro") != now.end();
     KJ_REQUIRE(!asReadOnly || (flags & MS_RDONLY) != 0,
-               "it was mounted read-only: unmount it and mount it anew", path.c_str());
+               "it was mounted read-only: unmount it and mount it again", path.c_str());
     if (::mount(nullptr, path.c_str(), nullptr, MS_REMOUNT | flags, nullptr) != 0) {
       refuse(path, errno);
     }

@@ -177,7 +177,7 @@ void take(Reading& r, const std::string& word) {
              startsLikeOneForTheKernel(word)) {
     r.a.mount.fuseOptions.push_back(word);
   } else if (r.a.sloppy) {
-    std::cerr << "mount.dfs: " << unknown(word) << " (passed over)\n";
+    std::cerr << "mount.dfs: " << unknown(word) << " (ignored)\n";
   } else {
     r.wrong = kj::str(unknown(word).c_str());
   }

@@ -52,7 +52,7 @@ void refuseMountPoint(const std::string& path) {
              strerror(errno));
   bool own = st.st_uid == geteuid();
   KJ_REQUIRE(own || (access(path.c_str(), W_OK) == 0 && (st.st_mode & S_ISVTX) == 0),
-             "an ordinary user mounts on a directory of his own only", path.c_str());
+             "an ordinary user can mount only on a directory that they own", path.c_str());
   KJ_REQUIRE(access(path.c_str(), W_OK) == 0, "the mount point cannot be written to", path.c_str());
 }
 

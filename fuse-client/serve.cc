@@ -48,7 +48,8 @@ std::string whySilent(Env& env, kj::WaitScope& scope, const MountOptions& option
   // For a person who has waited in vain: which address, and what is wrong with it.
   std::string names;
   for (auto& n : options.nameservers) names += (names.empty() ? "" : ", ") + n;
-  std::string why = "it takes connections and answers nothing: is it stopped, or no name server?";
+  std::string why =
+      "it accepts connections but does not respond: is it stopped, or not a name server?";
   LeaderLink link(env, options.nameservers, groupMemoryFor(options.nameservers));
   kj::Promise<capnp::Capability::Client> reached = link.reach(kLateMs / 2);
   (void)attempt(withTimeout(env, kLateMs, kj::mv(reached))).wait(scope);
@@ -95,7 +96,7 @@ int serveMount(const MountOptions& wanted, Report report) {
         });
     auto saved = kj::Promise<void>(mount.finish()).then([]() { return true; });
     KJ_REQUIRE(saved.exclusiveJoin(kj::mv(given)).wait(io.waitScope),
-               "asked once more to end while data was being saved: what was not synced is lost");
+               "told to stop again while flushing writes: what was not synced is lost");
   });
   KJ_IF_MAYBE(e, failed) {
     KJ_LOG(ERROR, "the mount has ended", *e);

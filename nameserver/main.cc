@@ -39,37 +39,43 @@ struct Flags {
 };
 
 kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
-  Settings s("dfs-nameserver", "Keeps the names of a DFS cluster, its sessions and its view.",
-             "/etc/dfs/name.toml");
-  s.text(f.data, "data", "DIR", "Where it keeps everything");
+  Settings s(
+      "dfs-nameserver",
+      "The metadata server of a DFS cluster: namespace, client sessions and block placement.",
+      "/etc/dfs/name.toml");
+  s.text(f.data, "data", "DIR", "Data directory");
   s.text(f.user, "user", "NAME", kUserHelp);
-  s.flag(f.server.create, "create", "Make a new cluster in DIR, which holds none");
-  s.flag(f.createOnly, "create-only", "Make a new cluster in DIR, and end");
+  s.flag(f.server.create, "create", "Create a new cluster in DIR, which must not hold one");
+  s.flag(f.createOnly, "create-only", "Create a new cluster in DIR and exit");
   s.list(f.server.join, "join", "ADDR", "If DIR is empty: join the group of the name server at ADDR");
   s.flag(f.server.tieBreaker, "tie-breaker", "Vote and keep the metadata, but leave leadership to others");
   s.text(f.replicas, "replicas", "N|auto",
-         "Copies of everything in a new cluster; `dfs replicas` changes it later");
+         "Replicas of each block in a new cluster; `dfs replicas` changes it later");
   s.flag(f.durableNames, "durable-names",
-         "In a new cluster: what is made, removed or renamed is on the disk when the call returns");
-  s.number(f.keepDays, "keep-days", "N", "In a new cluster: for how long deleted and overwritten files are kept");
+         "In a new cluster: sync each create, remove and rename to disk before the call returns");
+  s.number(f.keepDays, "keep-days", "N",
+           "In a new cluster: days to keep deleted and overwritten files");
   s.text(f.keepGrace, "keep-grace", "TIME", "How long short-lived files and versions are kept");
-  s.number(f.nodesExpected, "nodes-expected", "N", "Chains are made when so many stores are in");
+  s.number(f.nodesExpected, "nodes-expected", "N",
+           "Create chains once this many stores have registered");
   s.number(f.replaceAfterSec, "replace-after", "SECONDS",
-           "A store that is away for so long gets its copies made anew on others; 0: never");
+           "Rebuild a store's replicas elsewhere after it is down this long; 0: never");
   s.text(f.backupEvery, "backup-every", "TIME",
-         "How often the names are backed up, as 15m or 1h; 0: never");
+         "Interval between metadata backups, like 15m or 1h; 0: never");
   s.text(f.server.backups.directory, "backup-dir", "DIR",
-         "Backups lie there too, beside those on the stores");
-  s.number(f.backupsKept, "backups-kept", "N", "In each place");
-  s.list(f.server.listen, "listen", "ADDR", "HOST:PORT or unix:PATH (127.0.0.1:7400)");
+         "Write backups to this directory as well as to the stores");
+  s.number(f.backupsKept, "backups-kept", "N", "Number of backups to keep in each location");
+  s.list(f.server.listen, "listen", "ADDR",
+         "Address to listen on: HOST:PORT or unix:PATH (127.0.0.1:7400)");
   s.list(f.server.advertise, "advertise", "ADDR",
-         "What others are told to call, if that is another address");
-  s.text(f.http, "http", "ADDR", "Where the status pages are");
-  s.text(f.server.id, "id", "NAME", "Its name in logs and in the status; with --join the host's");
+         "Address that others connect to, if it differs from --listen");
+  s.text(f.http, "http", "ADDR", "Address for the status pages and metrics");
+  s.text(f.server.id, "id", "NAME",
+         "Name in logs and status; with --join the default is the host name");
   s.number(f.rootUid, "root-uid", "UID", "Owner of a new cluster's root");
   s.number(f.rootGid, "root-gid", "GID", "Group of a new cluster's root");
   s.text(f.log.level, "log-level", "LEVEL", "debug, info, warning or error");
-  s.text(f.log.file, "log-file", "FILE", "Instead of stderr");
+  s.text(f.log.file, "log-file", "FILE", "Log to this file instead of stderr");
   KJ_IF_MAYBE(code, s.parse(argc, argv)) {
     return *code;
   }

@@ -108,7 +108,7 @@ Task<void> Member::lead() {
   if (std::exchange(create_, false)) co_await makeCluster();
   auto cluster = queries_.cluster();
   KJ_REQUIRE(cluster != nullptr,
-             "the creation of this cluster did not get to its end: empty the data directory and "
+             "the creation of this cluster did not finish: empty the data directory and "
              "use --create again");
   auto warning = ignoredReplicasWarning(options_.replicas, KJ_ASSERT_NONNULL(cluster).replicas);
   if (options_.replicasGiven && !warning.empty())
@@ -191,7 +191,7 @@ Task<void> Member::leapAhead(uint32_t seen) {
   auto err = co_await kj::mv(proposed);
   KJ_REQUIRE(
       err == Errno::OK,
-      "this name server was put back from an older copy once too often: there are no numbers "
+      "this name server was restored from an older copy once too often: there are no numbers "
       "left that were never used. Make a new cluster and copy the files to it",
       leap);
 }

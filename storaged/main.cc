@@ -40,27 +40,27 @@ struct Options {
 };
 
 kj::Maybe<int> readSettings(Options& o, int argc, char** argv) {
-  dfs::Settings settings("dfs-storaged",
-                         "Keeps the blocks of a DFS cluster on this machine's disk.",
-                         "/etc/dfs/store.toml");
-  settings.text(o.data, "data", "DIR", "where blocks lie");
+  dfs::Settings settings(
+      "dfs-storaged", "The storage daemon of a DFS cluster: stores blocks on this machine's disk.",
+      "/etc/dfs/store.toml");
+  settings.text(o.data, "data", "DIR", "Data directory");
   settings.text(o.user, "user", "NAME", dfs::kUserHelp);
-  settings.list(o.nameserver, "nameserver", "ADDR", "a name server: HOST:PORT or unix:/path");
+  settings.list(o.nameserver, "nameserver", "ADDR", "Name server address: HOST:PORT or unix:/path");
   settings.list(o.listen, "listen", "ADDR",
-                "where clients and other stores reach this one (127.0.0.1:7410)");
+                "Address to listen on for clients and other stores (127.0.0.1:7410)");
   settings.list(o.advertise, "advertise", "ADDR",
-                "what they are told to call, if that is another address");
-  settings.text(o.http, "http", "ADDR", "status pages and metrics; none if empty");
-  settings.text(o.name, "name", "NAME", "as people call this store");
-  settings.text(o.host, "host", "HOST", "failure domain: no two copies on one (the host's name)");
-  settings.text(o.zone, "zone", "ZONE",
-                "failure domain above the host, a rack or a room: no two copies in one");
+                "Address that others connect to, if it differs from --listen");
+  settings.text(o.http, "http", "ADDR", "Address for the status pages and metrics; off if empty");
+  settings.text(o.name, "name", "NAME", "Name of this store in status and commands");
+  settings.text(o.host, "host", "HOST",
+                "Failure domain: replicas never share a host (the host name)");
+  settings.text(o.zone, "zone", "ZONE", "Failure domain above the host, such as a rack or a room");
   settings.number(o.repairShare, "repair-share", "PERCENT",
-                  "of the time that copying and scrubbing get while clients are at work");
+                  "Share of time for resyncing and scrubbing while clients are active");
   settings.number(o.scrubDays, "scrub-days", "N",
-                  "every block is read again within so many days; 0: never");
+                  "Verify every block within this many days; 0: never");
   settings.text(o.log.level, "log-level", "LEVEL", "debug, info, warning or error");
-  settings.text(o.log.file, "log-file", "FILE", "instead of stderr");
+  settings.text(o.log.file, "log-file", "FILE", "Log to this file instead of stderr");
   settings.examples("  dfs-storaged --data /srv/dfs/store1 --nameserver 127.0.0.1:7400\n");
   KJ_IF_MAYBE(code, settings.parse(argc, argv)) {
     return *code;

@@ -325,35 +325,33 @@ std::string StorageServer::Impl::metrics() {
   w.counter("dfs_store_write_bytes_total", "Bytes of writes answered.", counts.writeBytes);
   w.counter("dfs_store_syncs_total", "Syncs answered.", counts.syncs);
   w.counter("dfs_store_refused_total", "Requests refused.", counts.refused);
-  w.counter("dfs_store_corrupt_total", "Reads of bytes that do not match their sums.",
-            counts.corrupt);
-  w.counter("dfs_store_unknown_total", "Writes whose outcome could not be told.",
-            counts.outcomesUnknown);
+  w.counter("dfs_store_corrupt_total", "Reads that failed their checksums.", counts.corrupt);
+  w.counter("dfs_store_unknown_total", "Writes with an unknown outcome.", counts.outcomesUnknown);
   w.gauge("dfs_store_admission_bytes", "Client writes in memory.",
           static_cast<double>(admission.bytesHeld()));
-  w.gauge("dfs_store_view_version", "Of the installed view.",
+  w.gauge("dfs_store_view_version", "Version of the installed cluster view.",
           static_cast<double>(keeper.view().version));
   if (heartbeat.get() == nullptr) return w.finish();
   w.counter("dfs_store_committed_total", "Updates committed.", updates->committedCount());
   w.counter("dfs_store_whole_blocks_total", "Live updates sent as whole blocks.",
             updates->wholeBlockCount());
   w.counter("dfs_store_resync_blocks_total", "Blocks sent by resync.", resync->installedBlocks());
-  w.counter("dfs_store_resync_skipped_total", "Blocks that were equal.", resync->skippedBlocks());
-  w.counter("dfs_store_repaired_total", "Bad copies replaced.", bad->repairedBlocks());
+  w.counter("dfs_store_resync_skipped_total", "Blocks that resync found already identical.",
+            resync->skippedBlocks());
+  w.counter("dfs_store_repaired_total", "Bad replicas repaired.", bad->repairedBlocks());
   if (scrub.get() != nullptr) {
-    w.counter("dfs_store_scrubbed_total", "Blocks read again to see whether they are whole.",
-              scrub->readBlocks());
+    w.counter("dfs_store_scrubbed_total", "Blocks verified by scrubbing.", scrub->readBlocks());
   }
-  w.gauge("dfs_store_bad_blocks", "Copies here that do not match their sums.",
+  w.gauge("dfs_store_bad_blocks", "Replicas on this store that fail their checksums.",
           static_cast<double>(bad->all().size()));
-  w.gauge("dfs_store_lost_blocks", "Those of which no other store has a good copy.",
+  w.gauge("dfs_store_lost_blocks", "Bad replicas for which no other store has a good one.",
           static_cast<double>(bad->lost()));
   w.gauge("dfs_store_uncommitted", "Updates applied and not committed.",
           static_cast<double>(updates->pendingCount()));
   auto space = store->space();
   w.gauge("dfs_store_bytes", "Size of the disk.", static_cast<double>(space.totalBytes));
-  w.gauge("dfs_store_free_bytes", "Free on the disk.", static_cast<double>(space.freeBytes));
-  w.gauge("dfs_store_blocks", "Blocks here.", static_cast<double>(store->blockCount()));
+  w.gauge("dfs_store_free_bytes", "Free space on the disk.", static_cast<double>(space.freeBytes));
+  w.gauge("dfs_store_blocks", "Blocks on this store.", static_cast<double>(store->blockCount()));
   return w.finish();
 }
 

@@ -50,15 +50,17 @@ std::string obstacle(const DaemonPlace& place, std::optional<Owner> user) {
     if (address.starts_with("unix:") || (port != 0 && port < kFirstFreePort))
       return address + " may need root";
   }
-  if (!reaches(*user, place.directory)) return "a directory above the data is closed to that user";
+  if (!reaches(*user, place.directory))
+    return "a directory above the data is not accessible to that user";
   std::error_code toldLater;
   for (auto& entry : std::filesystem::directory_iterator(place.directory, toldLater)) {
-    if (entry.path().filename() != "lost+found") return "other files lie in the data directory";
+    if (entry.path().filename() != "lost+found") return "the data directory contains other files";
   }
   // Others get to the files through a mount, where their rights count.
   bool given = chmod(place.directory.c_str(), 0700) == 0 &&
                chown(place.directory.c_str(), user->uid, user->gid) == 0;
-  return given ? "" : std::string("the data directory cannot be given away: ") + strerror(errno);
+  return given ? ""
+               : std::string("cannot change the owner of the data directory: ") + strerror(errno);
 }
 
 std::optional<Owner> ownerOf(const DaemonPlace& place) {
@@ -72,10 +74,10 @@ std::optional<Owner> ownerOf(const DaemonPlace& place) {
     }
     if (!wanted) return std::nullopt;
     Owner owner{st.st_uid, st.st_gid};
-    KJ_REQUIRE(
-        reaches(owner, place.directory),
-        "a directory above the data is closed to the data's owner; open it, or move the data",
-        place.directory);
+    KJ_REQUIRE(reaches(owner, place.directory),
+               "a directory above the data is not accessible to the data's owner; open it, or move "
+               "the data",
+               place.directory);
     return owner;
   }
   if (place.user.empty()) return std::nullopt;

@@ -9,7 +9,7 @@
 namespace dfs {
 
 inline constexpr const char* kUserHelp =
-    "Started by root, it keeps new data as this user, and serves existing data as its owner";
+    "When started by root, run as this user for new data; existing data is served as its owner";
 
 struct DaemonPlace {
   std::string user;                    // of new data; empty: root

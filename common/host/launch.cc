@@ -182,7 +182,7 @@ std::string lastWords(const std::string& output, uint64_t from) {
   for (std::string line; std::getline(in, line);) {
     if (!line.empty()) last = line;
   }
-  if (last.empty()) return "it said nothing; a signal may have ended it";
+  if (last.empty()) return "it printed nothing; a signal may have killed it";
   auto name = last.find(": ");
   return last.starts_with("dfs-") && name != std::string::npos ? last.substr(name + 2) : last;
 }

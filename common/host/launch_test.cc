@@ -118,7 +118,7 @@ TEST(Launch, WhyAProgramEndedIsWhatItSaidLastInThisRun) {
   auto file = w.directory + "/output";
   std::ofstream(file) << "dfs-storaged: an old reason\n";
   auto from = sizeOf(file);
-  EXPECT_EQ(lastWords(file, from), "it said nothing; a signal may have ended it");
+  EXPECT_EQ(lastWords(file, from), "it printed nothing; a signal may have killed it");
   std::ofstream(file, std::ios::app) << "something\ndfs-storaged: the disk is gone: /srv\n\n";
   EXPECT_EQ(lastWords(file, from), "the disk is gone: /srv");
   EXPECT_EQ(sizeOf(w.directory + "/none"), 0u);

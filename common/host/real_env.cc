@@ -47,7 +47,7 @@ kj::AutoCloseFd takeDirectory(const std::string& directory) {
     KJ_REQUIRE(errno == EWOULDBLOCK || errno == EINTR, "the data directory cannot be locked",
                directory.c_str(), strerror(errno));
     KJ_REQUIRE(tries < kTakeTries,
-               "another process is at work in this data directory; stop it, or name another "
+               "another process is using this data directory; stop it, or name another "
                "directory",
                directory.c_str());
     usleep(kTakePauseUs);

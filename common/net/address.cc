@@ -89,13 +89,13 @@ kj::Maybe<kj::String> wrongAddress(kj::StringPtr address) {
     return kj::str("an address is HOST:PORT or unix:PATH, not \"", address, "\"");
   }
   if (text[0] == '[' && text[colon - 1] != ']') {
-    return kj::str("an address of IPv6 is [ADDRESS]:PORT, not \"", address, "\"");
+    return kj::str("an IPv6 address is [ADDRESS]:PORT, not \"", address, "\"");
   }
   auto port = text.substr(colon + 1);
   bool number = !port.empty() && port.size() <= 5 &&
                 port.find_first_not_of("0123456789") == std::string::npos;
   if (!number || std::stoul(port) < 1 || std::stoul(port) > 65535) {
-    return kj::str("the port in \"", address, "\" is no number from 1 to 65535");
+    return kj::str("the port in \"", address, "\" is not a number from 1 to 65535");
   }
   return nullptr;
 }

@@ -11,7 +11,7 @@
 
 namespace dfs {
 
-inline constexpr const char* kPlanOnly = "nothing is changed yet: say it again with --yes\n";
+inline constexpr const char* kPlanOnly = "nothing was changed: repeat the command with --yes\n";
 
 inline constexpr int kExitUnread = 141;  // the reader of a pipe has gone: what SIGPIPE gives
 

@@ -273,7 +273,8 @@ struct Settings::Impl {
 
   void sample() {
     // What the command line has said is in force there.
-    std::cout << "# Settings of " << program << "(8); see dfs.toml(5). Behind # stands the default.\n";
+    std::cout << "# Settings of " << program
+              << "(8); see dfs.toml(5). Commented-out values are the defaults.\n";
     for (auto& s : settings) {
       std::cout << "\n# " << s->help << "\n" << (s->origin.empty() ? "#" : "") << tomlLine(*s) << "\n";
     }
@@ -285,12 +286,14 @@ Settings::Settings(std::string program, std::string about, std::string defaultFi
   impl_->program = program;
   impl_->defaultFile = defaultFile;
   impl_->app.set_version_flag("--version", program + " " + DFS_VERSION,
-                              "Print the version and end");
+                              "Print the version and exit");
   auto help =
-      "Settings from this TOML file" +
-      (defaultFile.empty() ? std::string() : " (default " + defaultFile + ", if it is there)");
+      "Read settings from this TOML file" +
+      (defaultFile.empty() ? std::string() : " (default " + defaultFile + ", if it exists)");
   impl_->app.add_option("--config", impl_->file, help)->type_name("FILE");
-  impl_->app.add_option("--settings", impl_->mode, "Check or print the settings, and end: see `dfs config`")
+  impl_->app
+      .add_option("--settings", impl_->mode,
+                  "Check or print the settings and exit; see `dfs config`")
       ->check(CLI::IsMember({"check", "show", "sample"}));
 }
 Settings::~Settings() = default;

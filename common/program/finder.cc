@@ -73,9 +73,10 @@ std::vector<std::string> checked(const std::vector<std::string>& addresses) {
 MountNote noteOf(const std::string& path) {
   auto found = mountNoteOf(placeOf(path));
   KJ_IF_MAYBE(note, found) return *note;
-  failCommand(kExitUsage, "the mount of " + path +
-                              " does not say to you which cluster it is of; name it with "
-                              "--nameserver HOST:PORT");
+  failCommand(
+      kExitUsage,
+      "the mount of " + path +
+          " does not show you which cluster it belongs to; name it with --nameserver HOST:PORT");
 }
 
 }  // namespace

@@ -72,7 +72,7 @@ Task<void> Admin::dump(Ctx<schema::Admin::DumpParams, schema::Admin::DumpResults
   co_await replicator_.confirm();
   auto epochs = co_await backups_.markBeginning();
   if (dumps_.size() >= kDumpsMax)
-    KJ_FAIL_REQUIRE("four dumps are being taken already; wait for one of them");
+    KJ_FAIL_REQUIRE("four dumps are already running; wait for one to finish");
   context.getResults().setDump(kj::heap<Dump>(*this, kj::mv(epochs)));
 }
 
@@ -81,7 +81,7 @@ Task<void> Admin::backUp(Ctx<schema::Admin::BackUpParams, schema::Admin::BackUpR
   bool made = co_await backups_.backUp();
   auto& status = backups_.status();
   std::string text = "no backup was made";
-  if (made) text = status.newest->text() + " lies on " + kj::strArray(status.places, ", ").cStr();
+  if (made) text = status.newest->text() + " is on " + kj::strArray(status.places, ", ").cStr();
   if (!status.trouble.empty()) text += "; " + status.trouble;
   context.getResults().setErr(status.trouble.empty() ? Errno::OK : Errno::IO);
   context.getResults().setText(text);

@@ -159,7 +159,7 @@ void DamageAudit::amendHealth(std::vector<HealthSentence>& all) {
                     (files == 1 ? " file is" : " files are") +
                     " damaged: some data has no readable replica",
                 "reading the lost parts fails (Input/output error)",
-                "the errors stay until these parts are overwritten or cut off",
+                "the errors persist until these parts are overwritten or truncated",
                 "list the files with `dfs fsck --verbose`, then restore or remove them", 0});
   } else if (!newlyLost) {
     std::erase_if(all, [](auto& s) { return s.code == "BLOCKS_LOST"; });

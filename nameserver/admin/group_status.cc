@@ -43,8 +43,7 @@ HealthSentence divergence(const std::string& name, uint64_t sinceMs) {
           "it does not follow the leader, and keeps what it has",
           "",
           "to keep the newer metadata, stop all other name servers and run `dfs group recover`; to "
-          "give it up, "
-          "empty the data directory of " +
+          "discard it, empty the data directory of " +
               name + " and run `dfs join` there (or start it with --join)",
           sinceMs};
 }
@@ -88,7 +87,7 @@ std::vector<HealthSentence> ownHealth(uint64_t nowMs, const GroupFacts& facts,
              "all calls wait", "",
              "if other name servers have the newer metadata, stop this one, empty its data "
              "directory and start it with --join; if all were restored from older copies, run `dfs "
-             "group recover` to go on without what came since",
+             "group recover` to continue without the later changes",
              nowMs}};
   }
   if (condition.diverged)
@@ -143,19 +142,20 @@ OrderedJson groupJson(const GroupFacts& facts) {
 
 void addGroupMetrics(const GroupFacts& facts, MetricsWriter& out) {
   bool leading = facts.leader == facts.self;
-  out.gauge("dfs_nameserver_leading", "1 while this server leads", leading);
+  out.gauge("dfs_nameserver_leading", "1 while this server is the leader", leading);
   out.gauge("dfs_nameserver_has_leader", "1 while this server knows a leader", facts.leader != 0);
-  out.gauge("dfs_nameserver_members", "Name servers of the group",
+  out.gauge("dfs_nameserver_members", "Name servers in the group",
             facts.configuration.members.size());
-  out.gauge("dfs_nameserver_voters", "Those that count for the quorum",
+  out.gauge("dfs_nameserver_voters", "Members that count toward the quorum",
             facts.configuration.voters());
   auto& own = facts.progress.at(facts.self).pong;
-  out.gauge("dfs_nameserver_term", "Term of the log", own.term);
+  out.gauge("dfs_nameserver_term", "Current Raft term", own.term);
   out.gauge("dfs_nameserver_applied_index", "Last applied entry", own.applied);
-  out.gauge("dfs_nameserver_durable_index", "Last entry that the store keeps", own.durable);
-  out.gauge("dfs_nameserver_log_bytes", "Bytes of the log", own.logBytes);
+  out.gauge("dfs_nameserver_durable_index", "Last log entry persisted in the metadata database",
+            own.durable);
+  out.gauge("dfs_nameserver_log_bytes", "Size of the log in bytes", own.logBytes);
   if (!leading) return;
-  out.gauge("dfs_nameserver_failures_tolerated", "Further voters that may fail",
+  out.gauge("dfs_nameserver_failures_tolerated", "Further voter failures that the group tolerates",
             toleratedOf(facts));
   auto perMember = [&](const char* name, const char* help, auto valueOf) {
     for (auto& member : facts.configuration.members) {

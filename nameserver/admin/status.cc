@@ -242,14 +242,13 @@ void putBack(Env& env, Queries& queries, std::vector<HealthSentence>& all) {
   auto now = static_cast<uint64_t>(wall.sec) * 1000;
   auto ago = now - std::min(now, leap.ms);
   if (leap.number == 0 || ago > kToldMs) return;
-  all.push_back({false, "NAMES_PUT_BACK",
-                 "the name server was put back from an older copy of its data",
-                 "what was made or changed after that copy is not in the tree; the stores keep the "
-                 "bytes of it, which takes room",
-                 "everything else goes on; this is said for a week",
-                 "make what is missing again, or take it from a backup; `dfs fsck` counts what is "
-                 "kept, and names files whose bytes were removed or modified "
-                 "meanwhile; `dfs fsck --repair --discard-kept` gives the room back",
+  all.push_back({false, "NAMES_PUT_BACK", "the metadata was restored from an older copy",
+                 "files created or changed after that copy are not in the namespace; the stores "
+                 "keep their blocks, which use space",
+                 "the cluster works normally; this notice stays for a week",
+                 "recreate the missing files, or restore them from a backup; `dfs fsck` counts the "
+                 "kept blocks, and lists files whose data was removed or modified meanwhile; `dfs "
+                 "fsck --repair --discard-kept` frees the space",
                  env.clock.bootMs() - std::min(env.clock.bootMs(), ago)});
 }
 
@@ -264,15 +263,15 @@ std::vector<HealthSentence> Admin::health() {
   damage_.amendHealth(sentences);
   auto log = replicator_.status();
   if (log.full && log.members > 1) {
-    sentences.push_back({true, "NAMES_FULL", "too few name servers have room on their disks",
-                         "no file can be made", "removals go on",
+    sentences.push_back({true, "NAMES_FULL", "too few name servers have free disk space",
+                         "no files can be created", "files can still be removed",
                          "free some space on the disks that `dfs group ls` shows as troubled", 0});
   } else if (log.full) {
     sentences.push_back({true, "NAMES_FULL",
                          "the disk of the name server " + options_.id +
                              " is full: " + std::to_string(log.freeBytes >> 20) + " MiB are free",
-                         "no file can be made", "removals go on",
-                         "free some space on that disk: other files may take it", 0});
+                         "no files can be created", "files can still be removed",
+                         "free some space on that disk: other files may be using it", 0});
   }
   auto before = std::exchange(firstSaidMs_, {});
   for (auto& s : sentences) {
@@ -338,47 +337,50 @@ std::string Admin::metrics() {
     out.gauge(name, help, static_cast<double>(value));
   };
   gauge("dfs_nameserver_inodes", "Inodes", counts.inodes);
-  gauge("dfs_nameserver_orphans", "Removed inodes that somebody may still use", counts.orphans);
+  gauge("dfs_nameserver_orphans", "Unlinked inodes that may still be open", counts.orphans);
   gauge("dfs_nameserver_reclaim_blocks", "Freed blocks not yet deleted", counts.reclaimBlocks);
   auto past = queries_.past().sums();
-  gauge("dfs_nameserver_past_entries", "Names and versions that the past keeps", past.entries);
+  gauge("dfs_nameserver_past_entries", "Entries and versions kept in history", past.entries);
   gauge("dfs_nameserver_past_bytes", "Bytes of deleted files and old versions", past.bytes);
   gauge("dfs_nameserver_chains", "Chains", chains.total);
-  gauge("dfs_nameserver_chains_degraded", "Chains that lack a copy", chains.degraded);
-  gauge("dfs_nameserver_chains_waiting", "Chains that nobody serves", chains.waiting);
+  gauge("dfs_nameserver_chains_degraded", "Chains with too few replicas", chains.degraded);
+  gauge("dfs_nameserver_chains_waiting", "Chains with no serving member", chains.waiting);
   auto [bad, lost] = badBlocks(cluster_);
   gauge("dfs_nameserver_damaged_files", "Files with data that has no readable replica",
         damage_.damagedFiles());
-  gauge("dfs_nameserver_bad_blocks", "Blocks with a copy that does not match its sums", bad);
-  gauge("dfs_nameserver_lost_blocks", "Blocks without a copy that matches its sums", lost);
-  gauge("dfs_nameserver_space_bytes", "Room for user data", space.bytes);
-  gauge("dfs_nameserver_space_free_bytes", "Room that is left", space.bytesFree);
+  gauge("dfs_nameserver_bad_blocks", "Blocks with a replica that fails its checksums", bad);
+  gauge("dfs_nameserver_lost_blocks", "Blocks with no replica that matches its checksums", lost);
+  gauge("dfs_nameserver_space_bytes", "Capacity for file data", space.bytes);
+  gauge("dfs_nameserver_space_free_bytes", "Free space for file data", space.bytesFree);
   gauge("dfs_nameserver_sessions", "Live sessions", sessions_.status().size());
-  gauge("dfs_nameserver_leases", "Inodes that are held, used or waited for",
+  gauge("dfs_nameserver_leases", "Inodes that are leased, in use or waited for",
         sessions_.leaseCount());
-  gauge("dfs_nameserver_recalls", "Recalls that somebody waits for", sessions_.recalls().size());
-  gauge("dfs_nameserver_unclaimed_sessions", "Sessions that the first phase waits for",
+  gauge("dfs_nameserver_recalls", "Lease recalls that block a request", sessions_.recalls().size());
+  gauge("dfs_nameserver_unclaimed_sessions",
+        "Sessions that have not reconnected during the grace period after a start",
         sessions_.phaseOneWaits());
   auto sentences = health();
-  gauge("dfs_nameserver_issues", "Troubles in the health report",
+  gauge("dfs_nameserver_issues", "Issues in the health report",
         std::count_if(sentences.begin(), sentences.end(), [](auto& s) { return !s.notice; }));
   uint64_t moving = 0, mended = 0;
   for (auto& node : cluster_.nodes()) {
     moving += node.moving ? node.moving->work().bytes : 0;
     mended += node.scrub.mended;
   }
-  gauge("dfs_nameserver_moving_bytes",
-        "Still to be copied for stores that are lost, drained or new", moving);
+  gauge("dfs_nameserver_moving_bytes", "Data still to be copied for lost, draining or new stores",
+        moving);
   gauge("dfs_nameserver_mended_blocks",
-        "Bad copies that the stores have replaced since their starts", mended);
+        "Bad replicas that the stores have repaired since they started", mended);
   auto& backup = backups_.status();
-  gauge("dfs_nameserver_backup_time_seconds", "Of the newest backup of the names, since 1970",
+  gauge("dfs_nameserver_backup_time_seconds", "Unix time of the newest metadata backup",
         backup.newest ? backup.newest->beganSec : 0);
-  gauge("dfs_nameserver_backup_places", "That have it", backup.places.size());
-  gauge("dfs_nameserver_backup_bytes", "Of the last backup that this server wrote", backup.bytes);
+  gauge("dfs_nameserver_backup_places", "Locations that hold the newest metadata backup",
+        backup.places.size());
+  gauge("dfs_nameserver_backup_bytes", "Size of the last backup that this server wrote",
+        backup.bytes);
   latencyMetrics(out, cluster_);
-  out.counter("dfs_nameserver_calls_total", "Calls of clients", c.calls);
-  out.counter("dfs_nameserver_commands_total", "Commands of clients", c.commands);
+  out.counter("dfs_nameserver_calls_total", "Calls from clients", c.calls);
+  out.counter("dfs_nameserver_commands_total", "Commands from clients", c.commands);
   out.counter("dfs_nameserver_grants_total", "Exclusive leases granted", c.grants);
   out.counter("dfs_nameserver_recalls_sent_total", "Recalls sent", c.recallsSent);
   out.counter("dfs_nameserver_sessions_ended_total", "Sessions ended", c.ended);

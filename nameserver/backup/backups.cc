@@ -293,7 +293,7 @@ void Backups::addHealth(std::vector<HealthSentence>& all) const {
     all.push_back(
         {false, "BACKUP_DAMAGED",
          std::string("a metadata backup is damaged on ") + kj::strArray(where, ", ").cStr(),
-         newest ? "the newest intact one is of " + isoTime(newest->beganSec)
+         newest ? "the newest intact one is from " + isoTime(newest->beganSec)
                 : "no intact backup is left",
          options_.everySec == 0 ? "automatic backups are off" : "the next backup replaces it",
          "check the disks there, then: dfs dump --to-stores", 0});
@@ -306,12 +306,12 @@ void Backups::addHealth(std::vector<HealthSentence>& all) const {
   bool recent = newest && env_.clock.wallTime().sec - newest->beganSec <
                               2 * static_cast<int64_t>(options_.everySec);
   all.push_back({false, "BACKUP_FAILED",
-                 "the last backup of the names could not be written: " + status_.trouble,
-                 newest ? "the newest that is there is of " + isoTime(newest->beganSec)
-                        : "there is none: the names lie on the name server's disk alone",
-                 options_.everySec == 0 ? "none is made unasked"
-                                        : "it is tried again when the next one is due",
-                 "mend that, then: dfs dump --to-stores", 0, inDirectory && recent});
+                 "the last metadata backup could not be written: " + status_.trouble,
+                 newest ? "the newest existing backup is from " + isoTime(newest->beganSec)
+                        : "there is no backup: the metadata exists only on the name server's disk",
+                 options_.everySec == 0 ? "automatic backups are off"
+                                        : "it is retried when the next one is due",
+                 "fix the cause, then: dfs dump --to-stores", 0, inDirectory && recent});
 }
 
 }  // namespace dfs

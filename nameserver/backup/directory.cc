@@ -13,7 +13,7 @@ namespace dfs {
 kj::Promise<kj::Own<Disk>> BackupDirectory::open() {
   auto opened = pool_.run([this]() {
     if (dfsMountHolding(mountPath(path_)) != nullptr) {
-      KJ_FAIL_REQUIRE("it lies on DFS itself");
+      KJ_FAIL_REQUIRE("it is on DFS itself");
     }
     bool there = mkdir(path_.c_str(), 0700) == 0 || errno == EEXIST;
     int fd = there ? ::open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;

@@ -28,7 +28,7 @@ class Frames {
     char magic[kMagic.size()];
     offset_ = in_.tryRead(magic, sizeof magic, sizeof magic);
     KJ_REQUIRE(std::string_view(magic, offset_).compare(kMagic) == 0,
-               "this is no backup of the names of a DFS cluster");
+               "this is not a DFS metadata backup");
   }
 
   kj::Array<kj::byte> next() {
@@ -38,7 +38,7 @@ class Frames {
     auto body = take(length <= kFrameBytesMax ? length : 0);
     sum_ = checksum(body, sum_);
     if (sum_ != sum) {
-      KJ_FAIL_REQUIRE(kj::str("this backup is damaged behind byte ", at, "; take another one"));
+      KJ_FAIL_REQUIRE(kj::str("this backup is damaged after byte ", at, "; use another one"));
     }
     return body;
   }
@@ -50,7 +50,7 @@ class Frames {
     offset_ += got;
     if (got != bytes) {
       KJ_FAIL_REQUIRE(
-          kj::str("this backup is cut off after ", offset_, " bytes; take another one"));
+          kj::str("this backup is truncated after ", offset_, " bytes; use another one"));
     }
     return all;
   }
@@ -97,7 +97,7 @@ bool readPiece(Bytes body, DumpInfo& info, Kv* into, LogPosition* position = nul
 Task<void> commit(Kv& kv) {
   auto err = co_await kv.commit();
   if (err != Errno::OK) {
-    KJ_FAIL_REQUIRE("the disk has no room for the names");
+    KJ_FAIL_REQUIRE("the disk has no space for the metadata");
   }
 }
 

@@ -41,7 +41,7 @@ void KvScan::changed(KvTable table, Bytes key, kj::Maybe<Bytes> value) {
 
 std::vector<KvRecord> KvScan::next(size_t bytes) {
   KJ_REQUIRE(changeBytes_ <= kChangeBytesMax,
-             "the names change faster than their backup is written: write it to a faster place");
+             "the metadata changes faster than its backup is written: use a faster disk");
   std::vector<KvRecord> records;
   size_t taken = 0;
   for (; !changes_.empty() && taken < bytes; changes_.pop_front())

@@ -39,7 +39,7 @@ TEST(Cluster, H2AStoreThatIsAwayForTooLongIsReplacedAndDoesNoHarmWhenItReturns) 
   t.run(50'000);
   EXPECT_GT(t.count(1, MemberState::OFFLINE), 0u);
   auto said = t.cluster->health()[0].doing;
-  EXPECT_NE(said.find("other stores get its copies"), std::string::npos) << said;
+  EXPECT_NE(said.find("its replicas are rebuilt on other stores"), std::string::npos) << said;
   t.run(40'000);
   EXPECT_EQ(t.count(1, MemberState::OFFLINE), 0u);
   EXPECT_TRUE(t.allServing());
@@ -92,7 +92,7 @@ TEST(Cluster, BadCopiesAreToldAndThatAllAreBadIsCritical) {
   auto s = t.cluster->health()[0];
   EXPECT_EQ(s.code, "BLOCKS_BAD");
   EXPECT_FALSE(s.critical);
-  EXPECT_EQ(s.what, "1 block has a copy that does not match its sums (host1)");
+  EXPECT_EQ(s.what, "1 block has a replica that fails its checksums (host1)");
   // Both tell of block 7, which is one block.
   t.daemons[1].bad = Bad{{7, true}, {8, true}};
   t.daemons[2].bad = Bad{{7, true}};
@@ -101,7 +101,7 @@ TEST(Cluster, BadCopiesAreToldAndThatAllAreBadIsCritical) {
   s = t.cluster->health()[0];
   EXPECT_EQ(s.code, "BLOCKS_LOST");
   EXPECT_TRUE(s.critical);
-  EXPECT_EQ(s.what, "2 blocks are lost: no copy of them matches its sums (host1, host2)");
+  EXPECT_EQ(s.what, "2 blocks are lost: no replica of them matches its checksums (host1, host2)");
   t.daemons[1].bad = t.daemons[2].bad = Bad();
   t.run(400);
   EXPECT_TRUE(t.cluster->health().empty());

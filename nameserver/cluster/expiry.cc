@@ -111,9 +111,10 @@ std::vector<HealthSentence> Expiry::health() {
   auto crowded = timeOfNanos(queries_.past().sums().crowded).sec;
   if (crowded == 0 || std::abs(env_.clock.wallTime().sec - crowded) > 24 * kHourSec) return {};
   return {{false, "PAST_CUT_SHORT",
-           "deleted files and old versions were dropped early, for lack of room",
-           "the past does not reach as far back as `dfs keep` says",
-           "the oldest go whenever less than a tenth of the room is free; this is said for a day",
+           "deleted files and old versions were dropped early, for lack of space",
+           "history does not reach as far back as `dfs keep` says",
+           "the oldest are dropped whenever less than a tenth of the space is free; this notice "
+           "stays for a day",
            "add a store, or keep less: `dfs keep DIR --days N`", 0, true, crowded}};
 }
 

@@ -14,12 +14,14 @@ std::string chainText(const ChainInfo& chain) {
 std::string goneUnsettled(const View& view, const NodeBook& book, const NodeInfo& node) {
   auto heard = book.find(node.id);
   uint64_t outAt = heard == nullptr ? 0 : heard->outAt;
-  if (outAt == 0) return node.name + " is silent and its chains have not yet moved on";
+  if (outAt == 0)
+    return node.name + " is unreachable and its chains have not been reconfigured yet";
   for (auto& [id, chain] : view.chains) {
     bool member = false;
     for (auto& m : chain.members) {
       if (m.node != node.id) continue;
-      if (inUse(m.state)) return node.name + " is silent and still stands in " + chainText(chain);
+      if (inUse(m.state))
+        return node.name + " is unreachable and still a member of " + chainText(chain);
       member = true;
     }
     if (!member) continue;
@@ -50,7 +52,7 @@ std::string unsettled(const View& view, const NodeBook& book, uint64_t version) 
       return node.name + " has not yet registered with this name server";
     }
     if (heard->viewSettled < version) {
-      return node.name + " has not yet settled what ended sessions wrote";
+      return node.name + " has not yet settled the writes of ended sessions";
     }
   }
   return {};

@@ -194,10 +194,11 @@ TEST(Healing, AnyClusterComesToRestWithItsCopiesApart) {
 TEST(Healing, TheTimeLeftLeavesOutAStandstill) {
   MoveProgress progress;
   progress.see({4, 4 * kGib, 4, Obstacle::NO_ROOM}, 1'000);
-  EXPECT_EQ(progress.text(), "4.0 GiB to go; nothing moves: the other stores have no room");
+  EXPECT_EQ(progress.text(),
+            "4.0 GiB remaining; nothing moves: the other stores have no free space");
   progress.see({4, 4 * kGib}, 1'000'000);
   progress.see({3, 3 * kGib}, 1'060'000);
-  EXPECT_EQ(progress.text(), "3.0 GiB to go, about 3 min left");
+  EXPECT_EQ(progress.text(), "3.0 GiB remaining, about 3 min left");
   EXPECT_EQ(progress.sinceMs(), 1'000u);
 }
 

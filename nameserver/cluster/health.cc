@@ -28,7 +28,7 @@ Effect effectOf(const View& view, NodeId node) {
 std::string effectText(const Effect& e) {
   auto of = " of " + std::to_string(e.chains) + " chains ";
   std::string text;
-  if (e.fewer != 0) text = std::to_string(e.fewer) + of + "have fewer copies";
+  if (e.fewer != 0) text = std::to_string(e.fewer) + of + "have too few replicas";
   if (e.waiting != 0) {
     if (!text.empty()) text += "; ";
     return text + std::to_string(e.waiting) + of + "are unavailable";
@@ -43,13 +43,13 @@ void addReplacement(HealthSentence& s, const HealthFacts& f, const NodeInfo& nod
     auto& progress = moving->second;
     if (node.role.duty == Duty::SUPERSEDED) {
       s.what = "the former " + node.name + " is lost";
-      s.doing = "a new store has begun in its place";
+      s.doing = "a new store has taken its place";
       s.advice = wordsOf(progress.work().why).advice;
     } else if (progress.work().stuck != 0 && progress.work().why != Obstacle::NOT_SERVED) {
       s.advice += std::string("; or ") + wordsOf(progress.work().why).advice;
     }
-    s.doing += (progress.stands() ? "; its copies are to be made anew: "
-                                  : "; other stores are getting its copies: ") +
+    s.doing += (progress.stands() ? "; its replicas need to be rebuilt: "
+                                  : "; its replicas are being rebuilt on other stores: ") +
                progress.text();
   } else if (node.role.maintainedUntilSec != 0) {
     s.doing +=
@@ -64,8 +64,8 @@ void addReplacement(HealthSentence& s, const HealthFacts& f, const NodeInfo& nod
       s.doing += std::string("; it cannot be replaced: ") + wordsOf(work.why).reason;
       return;
     }
-    s.doing +=
-        "; if it is not back in " + durationText(waits / 1000 + 1) + " other stores get its copies";
+    s.doing += "; if it is not back in " + durationText(waits / 1000 + 1) +
+               " its replicas are rebuilt on other stores";
     s.advice += "; to wait longer for it: dfs node maintain " + node.name + " --for 1h";
   }
 }
@@ -83,27 +83,27 @@ void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const 
   if (heard != nullptr && !heard->broken.empty()) {
     s.code = "STORE_BROKEN";
     s.what = "the store of " + node.name + " is out of service: " + heard->broken;
-    s.doing = "the other members of its chains go on without it";
-    s.advice = "look at the disk of " + node.name + " on " + node.host;
+    s.doing = "the other members of its chains continue without it";
+    s.advice = "check the disk of " + node.name + " on " + node.host;
     since = heard->silentSinceMs != 0 ? heard->silentSinceMs : since;
   } else if (heard != nullptr && book.hasOlderDisk(*heard)) {
     s.code = "STORE_DISK_OLDER";
-    s.what = "the disk of " + node.name + " is older than the one that it served with last";
-    s.doing = "nothing on it is used or changed until its chains have another whole copy";
+    s.what = "the disk of " + node.name + " is older than the one it last used";
+    s.doing = "nothing on it is used or changed until its chains have another complete replica";
     s.advice = "start " + node.name +
                " with its newer disk, or the other stores of its chains; if that disk is lost for "
                "good: dfs give-up-disk " +
                node.name;
   } else {
     s.code = "STORE_DOWN";
-    s.what = node.name + " is silent";
-    s.doing = "when it is back it gets what it has missed and serves again";
-    s.advice = "start dfs-storaged on " + node.host + ", or look at the network to it";
+    s.what = node.name + " is unreachable";
+    s.doing = "when it returns, it resyncs and serves again";
+    s.advice = "start dfs-storaged on " + node.host + ", or check the network to it";
   }
   if (effect.chains != 0) {
     addReplacement(s, f, node);
   } else {
-    s.doing = "other stores have its copies; when it is back it takes part again";
+    s.doing = "other stores have its replicas; when it returns, it is used again";
     s.advice += "; if it is gone for good: dfs node remove " + node.name + " --yes";
   }
   s.sinceMs = since;
@@ -116,10 +116,10 @@ void unheard(std::vector<HealthSentence>& all, const View& view, const NodeBook&
   auto heard = book.find(node.id);
   if (heard != nullptr && heard->lastBeatMs != 0) return;
   all.push_back({false, "STORE_UNHEARD",
-                 node.name + " has not been heard of since this name server started",
+                 node.name + " has not reported since this name server started",
                  effectText(effectOf(view, node.id)),
                  "it counts as down " + std::to_string(kNodesSettleMs / 1000) +
-                     " s after the start if it does not come",
+                     " s after the start unless it reports",
                  "wait", book.startMs()});
 }
 
@@ -129,9 +129,9 @@ bool waitsForItsDisk(std::vector<HealthSentence>& all, const View& view, const N
     auto effect = effectOf(view, node.id);
     all.push_back({effect.waiting != 0, "STORE_EMPTY",
                    "dfs-storaged finds an empty directory where " + node.name + " should be",
-                   effectText(effect), "it waits, and goes on as soon as the store is there",
+                   effectText(effect), "it waits, and continues as soon as the disk is mounted",
                    "mount the disk of " + node.name + " on " + node.host +
-                       "; if the store is lost, begin a new one: " + *word,
+                       "; if the store is lost, create a new one: " + *word,
                    book.nowMs() - book.silentMs(node.id)});
     return true;
   }
@@ -149,17 +149,17 @@ void inService(std::vector<HealthSentence>& all, const View& view, const NodeBoo
   }
   if (toGo != 0) {
     all.push_back({false, "STORE_SYNCING",
-                   node.name + " is being brought up: " + std::to_string(toGo) + " chains to go",
-                   effectText(effectOf(view, node.id)), "it catches up by itself", "wait", 0});
+                   node.name + " is resyncing: " + std::to_string(toGo) + " chains remaining",
+                   effectText(effectOf(view, node.id)), "it catches up automatically", "wait", 0});
   }
   auto heard = book.find(node.id);
   if (heard != nullptr && heard->registration != 0 && heard->space.full()) {
     all.push_back({true, "STORE_FULL",
                    node.name + " is full: " + std::to_string(heard->space.free >> 20) +
                        " MiB are free, all of them reserved",
-                   "writes to its chains that need room are refused",
+                   "writes to its chains that need space are refused",
                    "it serves reads and removals; freed blocks are deleted without delay, and its "
-                   "data moves to stores that have room",
+                   "data moves to stores with free space",
                    "remove files, or add a storage daemon", heard->fullSinceMs});
   }
 }
@@ -184,15 +184,15 @@ void waitingChains(std::vector<HealthSentence>& all, const View& view, const Nod
     names += (names.empty() ? "" : ", ") + info->name;
     since = std::min(since, book.nowMs() - book.silentMs(node));
   }
-  all.push_back({true, "CHAINS_WAITING",
-                 std::to_string(waiting) + " of " + std::to_string(view.chains.size()) +
-                     " chains have no serving member",
-                 "reads and writes of their blocks wait",
-                 "they go on when one of those that served last is back: " + names,
-                 "start these daemons with their data; nothing older is used instead before `dfs "
-                 "give-up-disk NAME` says that it is lost, or `dfs node remove NAME --force` that "
-                 "it never comes back",
-                 since});
+  all.push_back(
+      {true, "CHAINS_WAITING",
+       std::to_string(waiting) + " of " + std::to_string(view.chains.size()) +
+           " chains have no serving member",
+       "reads and writes of their blocks wait",
+       "they resume when one of the stores that served them last returns: " + names,
+       "start these daemons with their data; older replicas are used only after `dfs give-up-disk "
+       "NAME` declares the disk lost, or `dfs node remove NAME --force` removes the store",
+       since});
 }
 
 std::string blocksText(size_t count, const char* one, const char* many) {
@@ -225,13 +225,13 @@ void badBlocks(std::vector<HealthSentence>& all, const View& view, const NodeBoo
   if (!lost.blocks.empty()) {
     all.push_back(
         {true, "BLOCKS_LOST",
-         blocksText(lost.blocks.size(), "is lost: no copy of it matches its sums",
-                    "are lost: no copy of them matches its sums") +
+         blocksText(lost.blocks.size(), "is lost: no replica of it matches its checksums",
+                    "are lost: no replica of them matches its checksums") +
              " (" + lost.stores + ")",
          "reads of these parts of files fail (Input/output error)",
-         "should a good copy come back, with a store that is away, the others are made from it",
-         "`dfs fsck` names the files: restore them from a backup, or remove them; then look at "
-         "the disks of these stores",
+         "if a store that is down returns with a good replica, the others are repaired from it",
+         "`dfs fsck` lists the files: restore them from a backup, or remove them; then check the "
+         "disks of these stores",
          lost.sinceMs});
   }
   if (!bad.blocks.empty()) {
@@ -240,14 +240,14 @@ void badBlocks(std::vector<HealthSentence>& all, const View& view, const NodeBoo
       return chain != nullptr && chain->servingCount() < 2;
     });
     all.push_back({alone, "BLOCKS_BAD",
-                   blocksText(bad.blocks.size(), "has a copy that does not match its sums",
-                              "have a copy that does not match its sums") +
+                   blocksText(bad.blocks.size(), "has a replica that fails its checksums",
+                              "have a replica that fails its checksums") +
                        " (" + bad.stores + ")",
-                   alone ? "reads of some fail until the stores with their other copies are back"
-                         : "reads take the other copies",
-                   "the bad copies are replaced by good ones",
-                   alone ? "start the stores that are away; do not remove them"
-                         : "look at the disk of that store if it happens again",
+                   alone ? "some reads fail until the stores with the other replicas return"
+                         : "reads use the other replicas",
+                   "the bad replicas are repaired from good ones",
+                   alone ? "start the stores that are down; do not remove them"
+                         : "check the disk of that store if it happens again",
                    bad.sinceMs});
   }
 }
@@ -286,8 +286,8 @@ std::vector<HealthSentence> clusterHealth(const HealthFacts& facts) {
     all.push_back({none, "FEW_STORES",
                    std::to_string(view.nodes.size()) + " storage daemons have registered, " +
                        std::to_string(wanted) + " are wanted",
-                   none ? "no file can be written yet" : "new blocks have fewer copies than wanted",
-                   "chains are made when more daemons register", "start more storage daemons",
+                   none ? "no file can be written yet" : "new blocks have too few replicas",
+                   "chains are created when more daemons register", "start more storage daemons",
                    book.startMs()});
   }
   return all;

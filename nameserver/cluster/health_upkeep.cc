@@ -13,7 +13,7 @@ using Sentences = std::vector<HealthSentence>;
 
 constexpr int64_t kMendedToldSec = int64_t(7) * 86'400;
 constexpr uint64_t kNearlyFullShare = 10;  // less than one part of so many is free
-constexpr const char* kAllCopies = "no copy goes before the new one serves";
+constexpr const char* kAllCopies = "no replica is deleted before its replacement is in service";
 
 HealthSentence notice(const char* code, std::string what, std::string effect, std::string doing,
                       std::string advice, int64_t sinceSec) {
@@ -33,17 +33,17 @@ void duty(Sentences& all, const HealthFacts& f, const NodeInfo& node) {
                          "it holds nothing that is needed", "it gets no new data",
                          "dfs node remove " + node.name + " --yes", role.sinceSec));
   } else if (role.duty == Duty::DRAINING) {
-    all.push_back(notice(
-        "STORE_DRAINING", node.name + " is being drained", kAllCopies, progress.text(),
-        advice + "; to take it back: dfs node drain " + node.name + " --cancel", role.sinceSec));
+    all.push_back(
+        notice("STORE_DRAINING", node.name + " is being drained", kAllCopies, progress.text(),
+               advice + "; to cancel: dfs node drain " + node.name + " --cancel", role.sinceSec));
     all.back().notice = !progress.stands();
   } else if (role.duty == Duty::FILLING && f.looks.at(node.id).alive) {
-    all.push_back(notice("STORE_FILLING", node.name + " takes its share of the data", kAllCopies,
-                         progress.text(), advice, role.sinceSec));
+    all.push_back(notice("STORE_FILLING", node.name + " is receiving its share of the data",
+                         kAllCopies, progress.text(), advice, role.sinceSec));
   }
   if (role.maintainedUntilSec != 0) {
     all.push_back(notice("STORE_MAINTAINED", node.name + " is in maintenance",
-                         "while it is away its chains have a copy less",
+                         "while it is down its chains have one replica fewer",
                          "it is not replaced before " + isoTime(role.maintainedUntilSec),
                          "when the work is done: dfs node maintain " + node.name + " --end", 0));
   }
@@ -54,26 +54,27 @@ void disk(Sentences& all, const HealthFacts& f, const NodeInfo& node, const Hear
   auto read = std::to_string(scrub.read) + " of " +
               std::to_string(std::max(scrub.read, scrub.blocks)) + " blocks are read";
   if (scrub.hurried) {
-    all.push_back(notice("SCRUB_RUNNING", node.name + " reads all its blocks again",
-                         "bad copies are replaced as they are found", read, "dfs scrub status",
+    all.push_back(notice("SCRUB_RUNNING", node.name + " is scrubbing",
+                         "bad replicas are repaired as they are found", read, "dfs scrub status",
                          scrub.beganSec));
   } else if (scrub.periodSec != 0 && scrub.beganSec != 0 &&
              f.nowSec - scrub.beganSec > static_cast<int64_t>(scrub.periodSec)) {
-    all.push_back(notice(
-        "SCRUB_LATE",
-        node.name + " has not read all its blocks within " + durationText(scrub.periodSec),
-        "a bad copy stays unnoticed for longer", "it reads as fast as clients let it: " + read,
-        "if that comes again, raise its --repair-share or --scrub-days", scrub.beganSec));
+    all.push_back(
+        notice("SCRUB_LATE",
+               node.name + " has not completed a scrub within " + durationText(scrub.periodSec),
+               "a bad replica stays unnoticed for longer",
+               "it scrubs as fast as client load allows: " + read,
+               "if this happens again, raise its --repair-share or --scrub-days", scrub.beganSec));
     all.back().notice = false;
   }
   if (scrub.mended != 0 && f.nowSec - scrub.mendedAtSec < kMendedToldSec) {
-    all.push_back(notice(
-        "BLOCKS_MENDED",
-        node.name + " has replaced " + std::to_string(scrub.mended) + " bad copies by good ones",
-        "nothing was lost by these",
-        "this is said for a week after the last one, or until the store is started again",
-        "look at its disk on " + node.host + "; if more come: dfs node drain " + node.name,
-        scrub.mendedAtSec));
+    all.push_back(
+        notice("BLOCKS_MENDED",
+               node.name + " has repaired " + std::to_string(scrub.mended) + " bad replicas",
+               "no data was lost through these",
+               "this notice stays for a week after the last one, or until the store restarts",
+               "check its disk on " + node.host + "; if more appear: dfs node drain " + node.name,
+               scrub.mendedAtSec));
   }
   if (!heard.space.full() && heard.space.free < heard.space.total / kNearlyFullShare) {
     all.push_back(notice(
@@ -85,7 +86,7 @@ void disk(Sentences& all, const HealthFacts& f, const NodeInfo& node, const Hear
 }
 
 void apart(Sentences& all, const HealthFacts& f) {
-  std::string doing = "it catches up when the way is open again";
+  std::string doing = "it resyncs when the connection is restored";
   if (f.options.replaceAfterMs != 0) {
     doing += "; after " + durationText(f.options.replaceAfterMs / 1000) +
              " another store takes its place, where there is one";
@@ -94,12 +95,12 @@ void apart(Sentences& all, const HealthFacts& f) {
     for (auto& [other, sinceMs] : others) {
       auto &one = f.view.nodes.at(id), &two = f.view.nodes.at(other);
       if (std::pair(two.name, other) < std::pair(one.name, id)) continue;
-      all.push_back({false, "STORES_APART",
-                     one.name + " and " + two.name + " cannot reach each other",
-                     "chains that have both go on without one of them; all data available", doing,
-                     "look at the network between " + one.host + " and " + two.host +
-                         ", and at the addresses that they announce",
-                     sinceMs});
+      all.push_back(
+          {false, "STORES_APART", one.name + " and " + two.name + " cannot reach each other",
+           "chains that contain both continue without one of them; all data available", doing,
+           "check the network between " + one.host + " and " + two.host +
+               ", and the addresses that they advertise",
+           sinceMs});
     }
   }
 }
@@ -134,13 +135,13 @@ void upkeep(Sentences& all, const HealthFacts& f) {
   if (lacking.work().chains != 0 && f.plan.members == f.plan.replicas) {
     all.push_back({false, "CHAINS_SHORT",
                    std::to_string(lacking.work().chains) + " chains have too few members",
-                   "their blocks have fewer copies than wanted", lacking.text(),
+                   "their blocks have too few replicas", lacking.text(),
                    wordsOf(lacking.work().why).advice, lacking.sinceMs()});
   }
   if (evening.work().chains != 0) {
     all.push_back({false, "DATA_MOVING",
                    "data moves to emptier stores, or to other hosts and zones", kAllCopies,
-                   std::to_string(evening.work().chains) + " chains are under way",
+                   std::to_string(evening.work().chains) + " chains are being moved",
                    wordsOf(evening.work().why).advice, evening.sinceMs(), true});
   }
 }

@@ -190,7 +190,7 @@ void Membership::stepFailed(kj::Exception&& e) {
   }
   enrolling_.clear();
   for (auto& one : orders_) {
-    one.done->reject(KJ_EXCEPTION(DISCONNECTED, "it could not be written; say it again"));
+    one.done->reject(KJ_EXCEPTION(DISCONNECTED, "the change could not be written; try again"));
   }
   orders_.clear();
   dirty_ = true;

@@ -62,22 +62,22 @@ struct Judge {
   Verdict cancelDrain() {
     if (node.role.duty != Duty::DRAINING) return unchanged(" is not being drained");
     node.role = {Duty::FILLING, nowSec, 0, node.role.maintainedUntilSec};
-    return granted(node.name + " stays, and takes its share again");
+    return granted(node.name + " stays, and receives its share of the data again");
   }
 
   Verdict maintain() {
     if (order.seconds == 0 || order.seconds > kMaintenanceSecMax) {
-      return {
-          {Errno::INVAL,
-           "maintenance lasts from a second to 30 days; drain a store that is away for longer"}};
+      return {{Errno::INVAL,
+               "maintenance lasts from a second to 30 days; drain a store that will be down for "
+               "longer"}};
     }
     auto last = stores.at(node.id).alive ? lastCopies() : 0;
     if (last != 0 && !order.force) {
       return {{Errno::BUSY, node.name + " alone serves " + std::to_string(last) +
-                                " chains: their files would wait while it is away"}};
+                                " chains: their files would be unavailable while it is down"}};
     }
     node.role.maintainedUntilSec = nowSec + static_cast<int64_t>(order.seconds);
-    return granted(node.name + " may be away until " + isoTime(node.role.maintainedUntilSec) +
+    return granted(node.name + " may be down until " + isoTime(node.role.maintainedUntilSec) +
                    " without being replaced");
   }
 
@@ -90,8 +90,9 @@ struct Judge {
   Verdict remove() {
     auto last = lastCopies();
     if (last != 0 && !order.force) {
-      return {{Errno::BUSY, node.name + " holds the last copy of " + std::to_string(last) +
-                                " chains: drain it first, or start the other stores of these"}};
+      return {
+          {Errno::BUSY, node.name + " holds the last replica of " + std::to_string(last) +
+                            " chains: drain it first, or start the other stores of these chains"}};
     }
     auto heir = std::find_if(stores.begin(), stores.end(),
                              [&](auto& s) { return s.first != node.id && s.second.alive; });
@@ -108,10 +109,12 @@ struct Judge {
     node.role = {Duty::REMOVED, nowSec};
     node.online = false;
     auto text = node.name + " leaves the cluster for good; ";
-    text += chains.empty() ? "it holds nothing that is needed"
-                           : std::to_string(chains.size()) +
-                                 " chains have a copy less until other stores have made it anew";
-    if (last != 0) text += "; what only it has of " + std::to_string(last) + " chains is lost";
+    text += chains.empty()
+                ? "it holds nothing that is needed"
+                : std::to_string(chains.size()) +
+                      " chains have one replica fewer until other stores have rebuilt it";
+    if (last != 0)
+      text += "; data that only it holds in " + std::to_string(last) + " chains is lost";
     return granted(text, kj::mv(chains));
   }
 
@@ -173,7 +176,7 @@ OrderAnswer judgeReplicas(const NodeOrder& order, const View& view, const StoreL
               std::to_string(wanted) + "; " +
               sizeText(static_cast<double>(dataBytes) * std::abs(wanted - current));
   if (wanted < current) {
-    text += " of surplus copies will be deleted";
+    text += " of surplus replicas will be deleted";
     if (wanted == 1) text += ". With one replica, any failed disk or damaged block loses data";
     return {Errno::OK, text};
   }
@@ -202,7 +205,7 @@ Verdict judge(const NodeOrder& order, const View& view, const StoreLooks& stores
       return of.giveUpDisk();
     default:
       return {{Errno::NOT_SUP,
-               "this name server does not know that order: install the newer dfs-nameserver"}};
+               "this name server does not support that command: install the newer dfs-nameserver"}};
   }
 }
 

@@ -23,7 +23,7 @@ std::optional<uint64_t> MoveProgress::secondsLeft() const {
 }
 
 std::string MoveProgress::text() const {
-  auto text = sizeText(static_cast<double>(work_.bytes)) + " to go";
+  auto text = sizeText(static_cast<double>(work_.bytes)) + " remaining";
   if (auto left = secondsLeft()) text += ", about " + durationText(*left) + " left";
   if (work_.why == Obstacle::NONE) return text;
   return text +
@@ -42,22 +42,22 @@ void Moves::see(const Healing& healing, uint64_t nowMs) {
 ObstacleWords wordsOf(Obstacle obstacle) {
   switch (obstacle) {
     case Obstacle::NO_STORE:
-      return {"no other store can take a copy", "add a store"};
+      return {"no other store can take a replica", "add a store"};
     case Obstacle::SPREAD:
-      return {"the other stores lie on the host, or in the zone, of another copy",
+      return {"the other stores share a host or zone with another replica",
               "add a store on another host, or in another zone"};
     case Obstacle::APART:
       return {"the other stores cannot reach those that have the data",
-              "look at the network between the stores"};
+              "check the network between the stores"};
     case Obstacle::NO_ROOM:
-      return {"the other stores have no room", "remove files, or add a store"};
+      return {"the other stores have no free space", "remove files, or add a store"};
     case Obstacle::NOT_SERVED:
-      return {"no store that has the data is in service", "start the stores that are away"};
+      return {"no store that has the data is in service", "start the stores that are down"};
     case Obstacle::BAD_BLOCKS:
-      return {"some blocks have no good copy to take",
+      return {"some blocks have no good replica to copy",
               "start the stores that may have one; if they are gone for good: `dfs node remove`"};
     case Obstacle::OTHERS_AWAY:
-      return {"another store is away", "start it, or wait until it is replaced"};
+      return {"another store is down", "start it, or wait until it is replaced"};
     default:
       return {"", "wait"};
   }

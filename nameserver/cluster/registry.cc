@@ -160,14 +160,14 @@ class RegistryServer final : public schema::Registry::Server {
     } else if (ours && !ends.witnesses.admits(fromWire(params.getHeard()))) {
       refused.err = Errno::AGAIN;
       refused.why =
-          "this name server was put back from an older copy of its data: it leaps ahead "
-          "of all that was seen since, and then lets everybody in";
+          "this name server was restored from an older copy of its data: it is recovering, and "
+          "accepts connections afterwards";
     } else if (caller_ == Origin::ELSEWHERE && onlyItCalls(node.addresses)) {
       refused.err = Errno::INVAL;
       refused.why = node.name + " on " + node.host +
-                    " is on another machine than its name server and announces " +
+                    " is on another machine than its name server and advertises " +
                     node.addresses[0] + ", where only its own machine reaches it. Start it with " +
-                    "--listen 0.0.0.0:PORT, or with --advertise HOST:PORT as others call it";
+                    "--listen 0.0.0.0:PORT, or with --advertise HOST:PORT as others reach it";
     }
     return refused;
   }

@@ -86,7 +86,7 @@ GroupAnswer mayJoin(const GroupFacts& facts, const Applicant& applicant) {
   if (!applicant.localStore.empty() && facts.configuration.find(member.id) == nullptr) {
     return {Errno::REFUSED,
             "the store " + applicant.localStore +
-                " announces only an address that other machines cannot call, so it could not "
+                " advertises only an address that other machines cannot reach, so it could not "
                 "follow a leader there. Start it with --listen 0.0.0.0:PORT first"};
   }
   auto next = facts.configuration.with(member);
@@ -94,11 +94,10 @@ GroupAnswer mayJoin(const GroupFacts& facts, const Applicant& applicant) {
   size_t staying = 0;
   for (auto& one : next.members) {
     if (applicant.origin == Origin::ELSEWHERE && onlyItCalls(one.addresses)) {
-      return {
-          Errno::REFUSED,
-          "the name server " + one.name + " announces only " + one.addresses.at(0) +
-              ", which other machines cannot call. Start it with --listen 0.0.0.0:PORT, or with "
-              "--advertise HOST:PORT as others call it"};
+      return {Errno::REFUSED, "the name server " + one.name + " advertises only " +
+                                  one.addresses.at(0) +
+                                  ", which other machines cannot reach. Start it with --listen "
+                                  "0.0.0.0:PORT, or with --advertise HOST:PORT as others reach it"};
     }
     bool replaced = standsInPlaceOf(member, one);
     if (replaced && facts.of(one).reachable) {

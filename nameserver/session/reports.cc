@@ -43,10 +43,10 @@ std::vector<HealthSentence> Sessions::health() {
                  : r.recall.waitsFor.empty() ? std::string("its answer")
                                              : r.recall.waitsFor;
     all.push_back({false, "RECALL_WAITING",
-                   "the client on " + r.host + " has not given back " + file,
+                   "the client on " + r.host + " has not released its lease on " + file,
                    std::to_string(r.recall.waiters) + " requests for it wait", "waits for " + waits,
-                   "look at that client and at what it waits for; a client that says nothing for " +
-                       std::to_string(kSessionLeaseMs / 1000) + " s is ended by itself",
+                   "check that client and what it waits for; a client that does not respond for " +
+                       std::to_string(kSessionLeaseMs / 1000) + " s is evicted automatically",
                    r.recall.sinceMs});
   }
   struct Silent {
@@ -60,7 +60,7 @@ std::vector<HealthSentence> Sessions::health() {
     if (live->ending && now() - live->heardMs < kRecallPatienceMs) continue;
     if (live->ending && live->endedVersion != 0) {
       all.push_back({false, "SESSION_ENDING", "the session of " + live->host + " is being fenced",
-                     "what it held is not given to others yet",
+                     "its leases and locks are not granted to others yet",
                      cluster_.unsettledBecause(live->endedVersion), "none needed", live->heardMs});
     } else if (silent(*live)) {
       auto& on = silentOn[live->host];
@@ -72,25 +72,27 @@ std::vector<HealthSentence> Sessions::health() {
     bool one = silent.clients == 1;
     all.push_back(
         {false, "SESSION_SILENT",
-         one ? "the client on " + host + " is silent: " + silent.what
-             : std::to_string(silent.clients) + " clients on " + host + " are silent",
-         "what they have not synced is at risk as soon as others need it",
-         "they may come back; each is ended when somebody needs what it holds, or after an hour",
-         "nothing if they were killed; else look at that machine and its network", silent.sinceMs});
+         one ? "the client on " + host + " is unreachable: " + silent.what
+             : std::to_string(silent.clients) + " clients on " + host + " are unreachable",
+         "their unsynced writes are at risk as soon as others need those files",
+         "they may reconnect; each is evicted when another client needs what it holds, or after an "
+         "hour",
+         "nothing if they were killed; otherwise check that machine and its network",
+         silent.sinceMs});
   }
   if (!serving() && (unclaimed_.empty() || servesUnclaimed_)) {
     auto awaited = cluster_.unsettledBecause(queries_.viewVersion());
     all.push_back({true, "STORES_AWAITED",
-                   "storage daemons that were in service have not come back since the start",
-                   "requests wait", awaited.empty() ? "they go on in a moment" : awaited,
+                   "storage daemons that were in service have not reconnected since the start",
+                   "requests wait", awaited.empty() ? "they resume in a moment" : awaited,
                    "none needed", startMs_});
   } else if (!serving()) {
     all.push_back(
         {true, "SESSIONS_CLAIMING",
-         std::to_string(unclaimed_.size()) + " clients have not come back since the start",
+         std::to_string(unclaimed_.size()) + " clients have not reconnected since the start",
          "requests wait",
-         "those that stay away are ended after " + std::to_string(kSessionPeriodMs / 1000) +
-             " s if somebody waits",
+         "those that do not reconnect are evicted after " +
+             std::to_string(kSessionPeriodMs / 1000) + " s if others are waiting",
          "none needed", startMs_});
   }
   return all;

@@ -53,7 +53,7 @@ for _ in $(seq "${ROUNDS:-5}"); do
     mkdir "$mount/d"
     timed write "$files" '' > /dev/null
     timed rm -r "$mount/d"
-    "$dfs" status --root "$work/c" | sed -n 's/^past\([^;]*\).*/\1/p'
+    "$dfs" status --root "$work/c" | sed -n 's/^history\([^;]*\).*/\1/p'
     "$dfs" dev down --root "$work/c" > /dev/null
     rm -r "$work/c"
   done

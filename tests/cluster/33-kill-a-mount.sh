@@ -73,4 +73,4 @@ for i in {1..10}; do
 done
 sleep 12 # then they are silent
 "$DFS" health --root "$ROOT/c" > "$ROOT/health" || true
-[ "$(grep -c silent "$ROOT/health")" -le 1 ] || fail "$(cat "$ROOT/health")"
+[ "$(grep -c unreachable "$ROOT/health")" -le 1 ] || fail "$(cat "$ROOT/health")"

@@ -10,7 +10,7 @@ refused() { # PROGRAM DIRECTORY FLAGS...
   shift 2
   say "$(basename "$program") again on $(basename "$directory")"
   if out=$(timeout 30 "$program" --data "$directory" "$@" 2>&1); then fail "it ran: $out"; fi
-  case $out in *"another process is at work in this data directory"*"$directory"*) ;; *) fail "says: $out" ;; esac
+  case $out in *"another process is using this data directory"*"$directory"*) ;; *) fail "says: $out" ;; esac
 }
 address=$(sed -n 's/.*"address": "\([^"]*\)".*/\1/p' "$ROOT/c/cluster.json" | head -n 1)
 refused "$DFS_BUILD/nameserver/dfs-nameserver" "$ROOT/c/name1" --listen 127.0.0.1:0 --http 127.0.0.1:0

@@ -25,7 +25,7 @@ dev kill name1
 rm -rf "$ROOT/c/name1"
 cp -a "$ROOT/copy" "$ROOT/c/name1"
 dev start name1
-put_back() { "$DFS" status --root "$ROOT/c" 2> /dev/null | grep -q "put back from an older copy"; }
+put_back() { "$DFS" status --root "$ROOT/c" 2> /dev/null | grep -q "metadata was restored from an older copy"; }
 until_true 40 put_back || fail "the status does not say that the name server is an older one"
 until_true 20 test -e "$M2/first" || fail "the mount does not go on"
 files new
@@ -36,4 +36,4 @@ for m in "$M1" "$M2"; do
 done
 rm "$M1"/new-*
 out=$("$DFS" fsck --root "$ROOT/c") || { echo "$out"; fail "fsck found errors"; }
-grep -q "are kept of files that went" <<< "$out" || { echo "$out"; fail "fsck does not say what is kept"; }
+grep -q "are kept of files that were lost" <<< "$out" || { echo "$out"; fail "fsck does not say what is kept"; }

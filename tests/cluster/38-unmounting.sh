@@ -27,7 +27,7 @@ start_mount
 echo unsaved > "$m/f"
 dev stop name1
 ends_with 1 "not everything was saved" "$DFS" umount "$m" &
-until_true 20 grep -qs "still saves" "$ROOT/said"
+until_true 20 grep -qs "still flushing" "$ROOT/said"
 kill -9 "$pid"
 wait $!
 dev cont name1

@@ -9,7 +9,7 @@ gone() { [ "$(processes)" -eq 0 ]; }
 
 out=$("$DFS_MOUNT" "$ROOT/m1" --data "$data" --log-file "$ROOT/m1.log")
 [ "$(echo "$out" | wc -l)" -eq 1 ] || fail "not one line: $out"
-case $out in *"3 stores, 2 copies"*"$data"*) ;; *) fail "the line: $out" ;; esac
+case $out in *"3 stores, 2 replicas"*"$data"*) ;; *) fail "the line: $out" ;; esac
 echo hello > "$ROOT/m1/f"
 [ "$(processes)" -ge 4 ] || fail "the daemons are not processes of their own"
 

@@ -66,9 +66,9 @@ for owner in 4242 0; do
   serves_as $owner
 done
 mkdir -m 700 "$ROOT/closed"
-ends_with 0 "kept as root.*closed to that user" "$names" --data "$ROOT/closed/name" --user nobody --create-only
+ends_with 0 "kept as root.*not accessible to that user" "$names" --data "$ROOT/closed/name" --user nobody --create-only
 chown -R nobody "$ROOT/closed/name"
-ends_with 1 "closed to the data's owner" "$names" --data "$ROOT/closed/name" --user nobody
+ends_with 1 "not accessible to the data's owner" "$names" --data "$ROOT/closed/name" --user nobody
 mkdir -p "$ROOT/disk/other"
 ends_with 0 "kept as root.*other files" "$names" --data "$ROOT/disk" --user nobody --create-only
 [ "$(stat -c %u "$ROOT/disk")" = 0 ] || fail "a directory with others' files was given away"

@@ -38,7 +38,7 @@ until_true 20 group_has "name3 .*unreachable" || fail "$(members)"
 ends_with 8 name3 ask upgrade finalize --yes
 dev start name3
 await_complete 3
-ends_with 0 "nothing is changed yet" ask group remove name1
+ends_with 0 "nothing was changed: repeat" ask group remove name1
 is_complete 3 || fail "the plan has changed something: $(members)"
 ends_with 0 name1 ask group remove name1 --yes
 await_complete 2

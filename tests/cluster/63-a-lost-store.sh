@@ -35,7 +35,7 @@ work "$M2/b" & second=$!
 sleep 2
 dev kill store2
 rm -rf "$ROOT/c/store2"
-until_true 15 status_has 'other stores get its copies' || fail "status does not say what comes next"
+until_true 15 status_has 'its replicas are rebuilt on other stores' || fail "status does not say what comes next"
 
 say "what is removed now frees space"
 before=$(used)
@@ -56,7 +56,7 @@ until_true 20 healthy || fail "not healthy without it"
 say "another one is lost, and gets a new disk"
 dev kill store1
 rm -rf "$ROOT/c/store1"
-ends_with 8 'last copy' ask node remove store3 --yes
+ends_with 8 'last replica' ask node remove store3 --yes
 dev start store1 --new
 until_true 90 healthy || fail "not healthy with the new disk"
 dev kill store3

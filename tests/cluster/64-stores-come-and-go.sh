@@ -12,8 +12,8 @@ for block in $(seq 50); do echo | dd of="$M1/sparse" bs=1 seek=$((block * 419430
 "$DFS" sync "$M1" > /dev/null
 
 say "plans and refusals"
-ends_with 0 'say it again with --yes' ask node drain store1
-ends_with 0 'say it again with --yes' ask node remove store1
+ends_with 0 'repeat the command with --yes' ask node drain store1
+ends_with 0 'repeat the command with --yes' ask node remove store1
 of store1 's["duty"] == "normal"' || fail "a plan has changed something"
 ends_with 4 'no store "store9"' ask node drain store9 --yes
 ends_with 2 'takes a time' ask node maintain store1 --for soon

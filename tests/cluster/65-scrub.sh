@@ -27,9 +27,9 @@ ends_with 0 '^dfs_store_repaired_total [1-9]' curl -sf "http://$(member stores h
 
 say "fsck, with the same places bad on the other store"
 damage store2
-ends_with 0 'say it again with --yes' ask fsck --repair
+ends_with 0 'repeat the command with --yes' ask fsck --repair
 ends_with 0 '0 errors, 0 warnings' ask fsck --repair --yes
-ends_with 0 '^0 copies were found bad' ask fsck --repair --yes
+ends_with 0 '^0 replicas were found bad' ask fsck --repair --yes
 dev kill store1
 echo 3 > /proc/sys/vm/drop_caches
 cmp "$ROOT/big" "$M2/big"

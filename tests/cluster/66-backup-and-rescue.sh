@@ -47,15 +47,15 @@ cp -a --sparse=always "$C"/name1 "$C"/store? "$ROOT/bad"
 truncate -s 12288 "$ROOT/bad/store1/index/data.mdb"
 rm "$ROOT/bad/store2/identity"
 dd if=/dev/urandom of="$ROOT/bad/name1/store/data.mdb" bs=4096 seek=2 count=400 conv=notrunc status=none
-ends_with 3 'so a backup is looked for' "$DFS" rescue --data "$ROOT"/bad/* --to "$ROOT/still"
+ends_with 3 'looking for a backup' "$DFS" rescue --data "$ROOT"/bad/* --to "$ROOT/still"
 same_tree "$ROOT/still"
 
 say "restore"
 ends_with 1 'is not empty' "$DFS" load "$C/store2" --data "$C/name1" --yes
 rm -rf "$C/name1"
 head -c -20 "$ROOT/names.dump" > "$ROOT/cut.dump"
-ends_with 1 'is cut off' "$DFS" load "$ROOT/cut.dump" --data "$C/name1" --yes
-ends_with 0 'say it again with --yes' "$DFS" load "$ROOT"/backups/* --data "$C/name1"
+ends_with 1 'is truncated' "$DFS" load "$ROOT/cut.dump" --data "$C/name1" --yes
+ends_with 0 'repeat the command with --yes' "$DFS" load "$ROOT"/backups/* --data "$C/name1"
 "$DFS" load "$C/store2" --data "$C/name1" --yes
 up
 same_tree "$M1"

@@ -5,7 +5,7 @@
 . "$(dirname "$0")/lib.sh"
 up --stores 3 --mounts 2 --replicas 2
 chmod 755 "$ROOT" "$ROOT/c"
-status_has "past  *kept for 7 days" || fail "a new cluster keeps no past"
+status_has "history  *kept for 7 days" || fail "a new cluster keeps no past"
 "$DFS" keep "$M1" --min-age 0s > /dev/null
 moment() { sleep 0.2 && date -u +%FT%T.%NZ && sleep 0.2; }
 listing() { (cd "$1" && find . ! -type d -printf '%p %y %s %m %U %T@ %l\0' | sort -z); }

@@ -36,6 +36,6 @@ mount_with --data "$ROOT/data" --replicas 1
 ends_with 0 'replicas 2 is ignored' mount_with --data "$ROOT/data" --replicas 2
 "$DFS" replicas 3 "$ROOT/m"
 "$DFS" umount "$ROOT/m"
-ends_with 0 '3 copies' mount_with --data "$ROOT/data" --replicas 3
+ends_with 0 '3 replicas of each block' mount_with --data "$ROOT/data" --replicas 3
 ! grep ignored "$ROOT/said" || fail "a warning about the count that the cluster has"
 "$DFS" umount "$ROOT/m"

@@ -12,7 +12,7 @@ for program in "$DFS_MOUNT" "$DFS_BUILD/nameserver/dfs-nameserver" "$DFS_BUILD/s
 done
 [ "$(code "$DFS")" = 2 ]
 [ "$(code "$DFS" nonsense)" = 2 ]
-grep -q 'no verb "nonsense"; there are .*umount' "$ROOT/err" || fail "$(cat "$ROOT/err")"
+grep -q 'no command "nonsense"; the commands are .*umount' "$ROOT/err" || fail "$(cat "$ROOT/err")"
 [ "$(code "$DFS" statsus)" = 2 ]
 grep -q 'did you mean "status"' "$ROOT/err" || fail "$(cat "$ROOT/err")"
 [ "$(code "$DFS" dev downn)" = 2 ]
@@ -40,7 +40,7 @@ umount "$ROOT/other"
 [ "$(code "$DFS" dev up --root "$ROOT/x" --nameservers 8)" = 2 ]
 grep -q -e "--nameservers.* 1 to 7" "$ROOT/err"
 [ "$(code "$DFS" dev up --root "$ROOT/x" --replicas 0)" = 2 ]
-grep -q -e "--replicas is from 1 to" "$ROOT/err" || fail "$(cat "$ROOT/err")"
+grep -q -e "--replicas must be from 1 to" "$ROOT/err" || fail "$(cat "$ROOT/err")"
 [ "$(code "$DFS" dev up --root /proc/x)" = 4 ] || fail "/proc/x: $(cat "$ROOT/err")"
 grep -q "exception" "$ROOT/err" && fail "$(cat "$ROOT/err")"
 [ ! -e "$ROOT/x" ] || fail "something was made"
@@ -136,7 +136,7 @@ dev kill store3
 mv "$ROOT/c/store3/identity" "$ROOT/identity"
 head -c 64 /dev/zero > "$ROOT/c/store3/identity"
 [ "$(code "$DFS" dev start --root "$ROOT/c" store3)" = 1 ] || fail "dev start: $(cat "$ROOT/err")"
-why=$(sed -n 's/^dfs: store3 has ended at its start: //p' "$ROOT/err")
+why=$(sed -n 's/^dfs: store3 exited during startup: //p' "$ROOT/err")
 [ -n "$why" ] || fail "dev start says: $(cat "$ROOT/err")"
 grep -qF "this daemon ends: $why" "$ROOT/c/log/store3.log" || fail "no reason in the log: $(tail -n 3 "$ROOT/c/log/store3.log")"
 mv "$ROOT/identity" "$ROOT/c/store3/identity"

@@ -50,7 +50,7 @@ within 20 6 "$DFS" put /etc/passwd --root "$ROOT/c" /p
 grep -q "no answer within" "$ROOT/err" || fail "put says: $(cat "$ROOT/err")"
 within 20 6 "$DFS" get --root "$ROOT/c" /f -
 got=0; wait $syncer || got=$?
-[ $got = 7 ] && grep -q "which servers are away" "$ROOT/sync" || fail "sync: $got $(cat "$ROOT/sync")"
+[ $got = 7 ] && grep -q "which servers are down" "$ROOT/sync" || fail "sync: $got $(cat "$ROOT/sync")"
 within 7 32 "$DFS_MOUNT" "$M1" --nameserver 127.0.0.1:1
 grep -q "mounted there already" "$ROOT/err"
 
@@ -80,7 +80,7 @@ echo unsaved > "$M2/g"
 dev stop name1
 "$DFS" umount "$M2" 2> "$ROOT/err" & waiter=$!
 until_true 10 eval '! mounted "$M2"' || fail "not unmounted"
-until_true 10 grep -q "still saves" "$ROOT/err" || fail "umount does not say what it waits for"
+until_true 10 grep -q "still flushing" "$ROOT/err" || fail "umount does not say what it waits for"
 dev cont name1
 wait $waiter || fail "umount: $(cat "$ROOT/err")"
 waiter=

@@ -10,7 +10,7 @@ says() { timeout 20 "$DFS" why "$1" 2> /dev/null | tr '\n' ' ' | grep -q -e "$2"
 
 mkdir "$M1/d"
 echo one > "$M1/d/f"
-[ "$("$DFS" why "$M1")" = "no call waits there" ]
+[ "$("$DFS" why "$M1")" = "no calls are waiting there" ]
 
 say "a lock"
 flock "$M1/d/f" sleep 60 & holder=$!
@@ -18,7 +18,7 @@ until_true 5 sh -c "! flock -n '$M2/d/f' true"
 flock "$M2/d/f" true & waiter=$!
 waits $waiter "lock of $M2/d/f, for .* waits for the lock of .*:$M1, process"
 waits "$M2/d" "flock ($waiter)"
-[ "$("$DFS" why $$)" = "no call waits there" ]
+[ "$("$DFS" why $$)" = "no calls are waiting there" ]
 "$DFS" why $waiter --json | python3 -c "
 import json, sys
 calls = json.load(sys.stdin)['calls']
@@ -32,7 +32,7 @@ if [ -z "${DFS_WATCHED:-}" ]; then # who looks on has asked for the file before
   "$DFS" sync "$M1" # so that the name server knows its name; its lease stays there for a while
   dev stop mount1
   cat "$M2/d/g" > "$ROOT/out" & reader=$!
-  waits $reader "has /d.* to itself and was asked for it"
+  waits $reader "holds an exclusive lease on /d.*, which is being recalled"
   dev cont mount1
   wait $reader
   [ "$(cat "$ROOT/out")" = two ]

@@ -113,7 +113,7 @@ cp "$DFS" dfs
 as_user() { setpriv --reuid 1500 --regid 1500 --clear-groups "$@"; }
 make_token() { as_user ./dfs token create "$1" --nameserver "$(member nameservers address)"; }
 ends_with 1 denied as_user ln -s forged "$M1/.dfs/tokens/x"
-ends_with 5 "kept by root" make_token 1500:1500
+ends_with 5 "only root and the owner" make_token 1500:1500
 chown 1500 "$M1"
 ends_with 5 "only root" make_token 1501:1501
 whole=$(make_token 1500:1500,1600)

@@ -66,9 +66,9 @@ same "$(cat "$M1/u/big")" one
 ends_with 0 '\[=*\]  100%' script -qec "./dfs cp $C/t/big $C/u" /dev/null < /dev/null
 cmp "$M1/t/big" "$M1/u/big"
 ends_with 2 "-r copies" ./dfs cp "$C/t" "$C/v"
-ends_with 2 "lies in it" ./dfs cp -r "$C/t" "$C/t/link/deep"
+ends_with 2 "is inside it" ./dfs cp -r "$C/t" "$C/t/link/deep"
 ends_with 2 "source itself" ./dfs cp "$C/t/big" "$C/t"
-ends_with 2 "need a directory" ./dfs cp "$C/t/big" "$C/t/.dot" "$C/v"
+ends_with 2 "target must be a directory" ./dfs cp "$C/t/big" "$C/t/.dot" "$C/v"
 ends_with 4 "No such" ./dfs cp "$C/t/big" "$C/v/"
 
 say "rights"
@@ -95,11 +95,11 @@ same "$(cat "$M1/open/f")" one
 ./dfs mv "$C/open/$odd" "$C/open/f"
 ends_with 3 "another source" ./dfs mv "$C/open/f" "$C/tmp/f" "$C/u"
 same "$(cat "$M1/u/f")" odd
-ends_with 2 "lies in it" ./dfs mv "$C/u" "$C/u/sub"
+ends_with 2 "is inside it" ./dfs mv "$C/u" "$C/u/sub"
 ends_with 2 "-r removes" ./dfs rm "$C/u"
 ends_with 1 "not empty" ./dfs rm -d "$C/u"
-for nameless in "$C/" "$M1" "$M1/u/." "$M1/u/sub/.."; do ends_with 2 "neither removed" ./dfs rm -r "$nameless"; done
-(cd "$M1/u" && ends_with 2 "no place" "$DFS" rm -r "" && ends_with 2 "no place" "$DFS" rm -r /u)
+for nameless in "$C/" "$M1" "$M1/u/." "$M1/u/sub/.."; do ends_with 2 "cannot be removed or moved" ./dfs rm -r "$nameless"; done
+(cd "$M1/u" && ends_with 2 "not a cluster path" "$DFS" rm -r "" && ends_with 2 "not a cluster path" "$DFS" rm -r /u)
 ln -s ../t "$M1/u/other"
 ends_with 3 "No such" ./dfs rm -r "$C/none" "$C/u"
 ./dfs rm -f "$C/u" "$C/u/x"

@@ -20,8 +20,8 @@ ends_with 0 "7 days .*inherited" owner keep "$C/home"
 ends_with 5 "only its owner" as 7 keep "$C/home" --days 1
 ends_with 0 "30 days" owner keep "$C/home" --days 30
 same "$(owner keep "$C/home" --inherit --json | field days)" 7
-ends_with 2 "inherits from nowhere" ask keep / --inherit
-ends_with 2 "no duration" ask keep / --min-age soon
+ends_with 2 "no parent to inherit from" ask keep / --inherit
+ends_with 2 "not a valid duration" ask keep / --min-age soon
 same "$(ask keep / --min-age 0s --json | field minAgeSec)" 0
 
 say "versions of a file"
@@ -38,13 +38,13 @@ owner cp --at "$first" "$C/home/f" "$C/home/copy"
 owner restore "$C/home/f" --at "$first" --to "$C/home/old"
 same "$(cat f copy old | xargs)" "three one one"
 same "$("$DFS" ls --at "$first")" f
-ends_with 1 "there already" "$DFS" restore f --at "$first" --to old
+ends_with 1 "already exists" "$DFS" restore f --at "$first" --to old
 ends_with 5 denied as 7 restore "$C/home/f" --at "$first"
 before=$(now)
 owner restore "$C/home/f" --at "$first"
 same "$(cat f) $("$DFS" cat f --at "$before")" "one three"
 ends_with 4 "dfs log" "$DFS" restore f --at 2001-01-01
-ends_with 2 "no time" "$DFS" cat f --at teatime
+ends_with 2 "not a valid time" "$DFS" cat f --at teatime
 ends_with 4 "is kept" "$DFS" log never
 
 say "a tree as it was"
@@ -89,7 +89,7 @@ ends_with 4 "nothing deleted" "$DFS" trash restore f
 
 say "purge"
 rm old
-ends_with 0 "again with --yes" owner trash purge "$C/home"
+ends_with 0 "repeat the command with --yes" owner trash purge "$C/home"
 ends_with 0 " 0 entries purged" owner trash purge "$C/home" --before 1h --yes
 ends_with 2 empty owner trash purge "$C/home" --before "" --yes
 ends_with 5 "of others" as 7 trash purge "$C/home/old" --yes
@@ -112,7 +112,7 @@ install -d -o 7 private
 same "$(stat -c '%u %a' key)" "0 600"
 for how in "trash restore private" "trash restore private/key" "restore private --at $moment"; do
   read -ra words <<< "$how"
-  ends_with 5 "more open" "$DFS" "${words[@]}"
+  ends_with 5 "more permissive" "$DFS" "${words[@]}"
 done
 rmdir private
 "$DFS" restore . --at "$moment"

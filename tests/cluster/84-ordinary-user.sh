@@ -32,9 +32,9 @@ says "may not open /dev/fuse"
 chmod 666 /dev/fuse
 mkdir "$ROOT/roots"
 [ "$(code as dfs-mount "$ROOT/roots")" = 32 ]
-says "directory of his own"
+says "directory that they own"
 [ "$(code as dfs-mount /tmp)" = 32 ]
-says "directory of his own"
+says "directory that they own"
 [ "$(code as env PATH="$ROOT/bin" dfs-mount "$home/m")" = 32 ]
 says "fusermount3"
 cp -p /etc/fuse.conf "$ROOT/fuse.conf"

@@ -84,7 +84,7 @@ def local(name, contents):
 def logs_in_and_makes_a_folder(b):
     b.get(URL.replace('//', f'//nobody:{TOKEN}@'))
     b.shows('nobody', '.user')
-    for said in ('Created Projects', 'there already'):
+    for said in ('Created Projects', 'already exists'):
         b.press('[data-do=folder]')
         b.answer('Create', 'Projects')
         b.shows(said)
@@ -125,7 +125,7 @@ def renames_odd_names(b):
     b.answer('Rename', 'bytes')  # what stands before the ending is selected
     b.shows('Renamed to bytes.\\x0a\\xff')
     assert (FOLDER / os.fsdecode(b'bytes.\n\xff')).exists()
-    for name, said in (('notes', 'there already'), ('<b>100%', 'Renamed to <b>100%.txt')):
+    for name, said in (('notes', 'already exists'), ('<b>100%', 'Renamed to <b>100%.txt')):
         b.in_row(ODD, '[data-do=rename]')
         b.answer('Rename', name)
         b.shows(said)
@@ -214,7 +214,7 @@ def tells_of_a_store_that_stops(b):
     b.shows('live', '[aria-label=Clients]')
     subprocess.run([DFS, 'dev', 'kill', '--root', ROOT / 'c', 'store2'], check=True)
     b.shows('store2', '.issue')
-    b.shows('too few copies', '#repairs')
+    b.shows('too few replicas', '#repairs')
     b.look('status')
 
 

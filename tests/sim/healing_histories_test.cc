@@ -87,7 +87,7 @@ TEST(HealingHistories, C5AMemberIsForgottenOnlyWhenItsSuccessorServes) {
   // The two others cannot fill each other.
   c.pass(50'000);
   for (uint32_t i : {0, 2}) c.diskOf(i).setDelayUs(5, 60, 15'000'000, 15'000'000);
-  ASSERT_TRUE(c.saysSoon("other stores are getting its copies"));
+  ASSERT_TRUE(c.saysSoon("its replicas are being rebuilt on other stores"));
   for (uint32_t i : {0, 2}) c.powerCutStore(i);
   auto left = c.places(1);
   EXPECT_GE(left + 4 * kChainsComingMax, places);
@@ -133,7 +133,7 @@ TEST(HealingHistories, H2ABlockWithoutAGoodCopyHoldsUpNoOtherChain) {
   c.rot(2, c.world.random);
   c.killStore(1);
   c.pass(100'000);
-  EXPECT_TRUE(c.says("nothing moves: some blocks have no good copy"));
+  EXPECT_TRUE(c.says("nothing moves: some blocks have no good replica"));
   EXPECT_GT(c.places(1), kChainsComingMax);
   EXPECT_LE(c.places(1), 32u);
 }
@@ -150,7 +150,7 @@ TEST(HealingHistories, H3ANewStoreTakesItsShareOfWhatIsThere) {
 TEST(HealingHistories, H3ADrainSaysWhyItStandsAndGoesOnAcrossRestarts) {
   Healed c({.stores = 2, .clients = 2, .replicas = 2});
   ASSERT_EQ(c.tell(0, Order::DRAIN), Errno::OK);
-  EXPECT_TRUE(c.says("nothing moves: no other store can take a copy"));
+  EXPECT_TRUE(c.says("nothing moves: no other store can take a replica"));
   c.addStore();
   c.pass(2000);
   c.killServers();
@@ -239,7 +239,7 @@ TEST(HealingHistories, H5RotIsMendedWithinThePeriodThoughNobodyReads) {
   Healed c({.stores = 2, .clients = 2, .replicas = 2, .scrubSec = 50});
   c.rot(0, c.world.random);
   c.pass(50'000);
-  EXPECT_TRUE(c.says("store1 has replaced 16 bad copies"));
+  EXPECT_TRUE(c.says("store1 has repaired 16 bad replicas"));
   c.killStore(1);
   c.expectAll("first");
 }
@@ -257,7 +257,7 @@ TEST(HealingHistories, H5ABadCopyThatAReadFindsLeadsToAllOthers) {
       if (c.get(request.send().then([](auto answer) { return answer.getErr(); })) == Errno::CORRUPT)
         break;
     }
-    EXPECT_TRUE(c.saysSoon(c.storeName(i) + " has replaced 16 bad copies"));
+    EXPECT_TRUE(c.saysSoon(c.storeName(i) + " has repaired 16 bad replicas"));
   }
 }
 

@@ -89,16 +89,17 @@ void requireStore(const std::string& data, const std::string& id) {
   // The daemon would wait for the store's disk.
   if (fs::exists(data + "/identity") || fs::exists(data + "/" + kNewStoreWord)) return;
   failCommand(kExitUnsafe, "there is no store in " + data +
-                               ": mount its disk, or, if it is lost, begin a new one with `dfs dev "
-                               "start --new " +
+                               ": mount its disk or, if the disk is lost, create a new store with "
+                               "`dfs dev start --new " +
                                id + "`");
 }
 
 void allowNewStore(const nlohmann::json& member, const std::string& id) {
-  if (!id.starts_with("store")) failCommand(kExitUsage, "only a store can begin anew, not " + id);
+  if (!id.starts_with("store"))
+    failCommand(kExitUsage, "--new applies only to a store, not to " + id);
   std::string data = member["data"];
   if (fs::exists(data + "/identity")) {
-    failCommand(kExitUnsafe, "there is a store in " + data + ": leave --new out");
+    failCommand(kExitUnsafe, "there is a store in " + data + ": omit --new");
   }
   fs::create_directories(data);
   std::ofstream(data + "/" + kNewStoreWord) << "";
@@ -106,11 +107,11 @@ void allowNewStore(const nlohmann::json& member, const std::string& id) {
 
 void checkShape(const DevShape& shape) {
   if (shape.stores < 1 || shape.stores > kStoresMax) {
-    failCommand(kExitUsage, "--stores is from 1 to " + std::to_string(kStoresMax) + ", not " +
+    failCommand(kExitUsage, "--stores must be from 1 to " + std::to_string(kStoresMax) + ", not " +
                                 std::to_string(shape.stores));
   }
   if (shape.replicas < 1 || shape.replicas > shape.stores) {
-    failCommand(kExitUsage, "--replicas is from 1 to the number of stores (" +
+    failCommand(kExitUsage, "--replicas must be from 1 to the number of stores (" +
                                 std::to_string(shape.stores) + "), not " +
                                 std::to_string(shape.replicas));
   }
@@ -151,7 +152,7 @@ void DevCluster::make(const DevShape& shape) {
   fs::create_directories(root_, ec);
   if (ec) {
     failCommand(exitCodeOf(ec.value()),
-                "the directory cannot be made: " + root_ + ": " + ec.message());
+                "cannot create the directory: " + root_ + ": " + ec.message());
   }
   if (lock_.get() < 0) *this = DevCluster(root_);
   // Another command may have made it while this one waited for the lock.
@@ -379,14 +380,14 @@ void DevCluster::run(Json& m, std::vector<std::string> argv) {
 void DevCluster::refuseEnded(const Json& m) {
   if (runs(m)) return;
   std::string id = m["id"];
-  failCommand(kExitFailed, id + " has ended at its start: " +
+  failCommand(kExitFailed, id + " exited during startup: " +
                                lastWords(root_ + "/log/" + id + ".out", saidBefore_[id]));
 }
 
 void DevCluster::awaitServing() {
   for (Stopwatch waited;;) {
     auto http = leaderHttp();
-    auto why = http.empty() ? "no name server leads" : whyNotServing(http);
+    auto why = http.empty() ? "the name servers have no leader" : whyNotServing(http);
     if (why.empty()) return;
     for (auto list : {"nameservers", "stores"}) {
       for (auto& m : cluster_[list]) {

@@ -29,8 +29,7 @@ struct BackupRequest {
 void settle(ClusterClient& cluster) {
   // What mounts have written comes in too. A cluster in trouble needs its backup most, so not at any price.
   auto late = cluster.env().clock.timer().afterDelay(kSettleMs * kj::MILLISECONDS).then([]() {
-    std::cerr
-        << "dfs: some mount cannot save what it has written; the backup is made without that\n";
+    std::cerr << "dfs: a mount cannot flush its writes; the backup will not include them\n";
   });
   cluster.admin()
       .settleRequest()
@@ -75,8 +74,8 @@ int dumpToFile(ClusterClient& cluster, const std::string& given) {
   if (stream) return kExitOk;
   target.finish(bytes, {}, false, false).wait(cluster.scope());
   saveNames(pool, path.parent_path()).wait(cluster.scope());
-  std::cout << "the names are in " << shown(given) << " (" << sizeText(static_cast<double>(bytes))
-            << ")\n";
+  std::cout << "metadata written to " << shown(given) << " ("
+            << sizeText(static_cast<double>(bytes)) << ")\n";
   return kExitOk;
 }
 
@@ -84,9 +83,9 @@ int dump(Where where, BackupRequest asked) {
   if (asked.toStores && where.path.empty() && where.root.empty() && where.nameservers.empty())
     std::swap(where.path, asked.file);
   if (asked.toStores != asked.file.empty())
-    failCommand(kExitUsage, "name either a file for the backup, or --to-stores");
+    failCommand(kExitUsage, "give either a backup file or --to-stores");
   if (asked.file == "-" && isatty(STDOUT_FILENO) != 0)
-    failCommand(kExitUsage, "a backup is not for a terminal: name a file, or use a pipe");
+    failCommand(kExitUsage, "refusing to write a backup to a terminal: name a file, or use a pipe");
   ClusterClient cluster(where);
   return asked.toStores ? dumpToStores(cluster) : dumpToFile(cluster, asked.file);
 }
@@ -101,43 +100,46 @@ int load(const BackupRequest& asked) {
 
 void addBackup(Tool& tool) {
   auto asked = std::make_shared<BackupRequest>();
-  auto verb = tool.app.add_subcommand("dump", "Back up the names, while the cluster serves");
-  verb->add_option("file", asked->file, "Where to; - is standard output")->type_name("FILE");
+  auto verb = tool.app.add_subcommand("dump", "Back up metadata while the cluster is online");
+  verb->add_option("file", asked->file, "Output file; - is standard output")->type_name("FILE");
   addClusterOptions(tool, verb, true);
   verb->add_flag("--to-stores", asked->toStores,
-                 "The regular backup, now: to the stores and the name server's --backup-dir");
+                 "Run the scheduled backup now, to the stores and the name server's --backup-dir");
   verb->footer(
-      "Names, attributes and block lists; the contents of files stay on the stores.\nExample:\n  "
-      "dfs dump names.dump /mnt/dfs");
+      "The backup holds the namespace, attributes and block lists; file data stays on the stores.\n"
+      "Example:\n"
+      "  dfs dump metadata.dump /mnt/dfs");
   verb->callback(
       [&tool, asked]() { tool.action = [&tool, asked]() { return dump(tool.where, *asked); }; });
 
-  verb = tool.app.add_subcommand("load", "Make a name server's directory out of a backup");
+  verb = tool.app.add_subcommand("load",
+                                 "Restore a name server's data directory from a metadata backup");
   verb->add_option("backup", asked->sources,
-                   "A file; or directories of stores or of backups: the newest there")
+                   "Backup file, or store or backup directories to take the newest from")
       ->required();
-  verb->add_option("--data", asked->directory, "For the name server; empty, or not there yet")
+  verb->add_option("--data", asked->directory,
+                   "Data directory for the name server; must be empty or not exist")
       ->required()
       ->type_name("DIR");
-  verb->add_flag("-y,--yes", asked->yes, "Do it; without this the backup is only checked");
+  verb->add_flag("-y,--yes", asked->yes, "Restore the backup; without this it is only verified");
   verb->footer("Example:\n  dfs load /srv/dfs/store --data /var/lib/dfs/name --yes");
   verb->callback([&tool, asked]() { tool.action = [asked]() { return load(*asked); }; });
 
-  verb = tool.app.add_subcommand("rescue",
-                                 "Copy all files out of a cluster's disks, with nothing running");
+  verb = tool.app.add_subcommand("rescue", "Extract all files from the disks of a stopped cluster");
   verb->add_option("--data", asked->sources,
-                   "Directories of the stores and of the name server; they are only read")
+                   "Data directories of the stores and the name server; they are only read")
       ->required()
       ->type_name("DIR");
-  verb->add_option("--backup", asked->file, "Take the names from this backup")->type_name("FILE");
-  verb->add_option("--to", asked->directory, "Where the files go; empty, or not there yet")
+  verb->add_option("--backup", asked->file, "Read the metadata from this backup")
+      ->type_name("FILE");
+  verb->add_option("--to", asked->directory, "Output directory; must be empty or not exist")
       ->required()
       ->type_name("DIR");
   verb->footer(
-      "Without a name server's directory or --backup, the newest backup on the stores is taken. "
-      "Exit code 3: something is not whole.\n"
-      "Example:\n  dfs rescue --data /var/lib/dfs/name /disk1/store /disk2/store --to "
-      "/big/rescued");
+      "Without a name server's directory or --backup, the newest backup on the stores is used. "
+      "Exit code 3: some files are incomplete.\n"
+      "Example:\n"
+      "  dfs rescue --data /var/lib/dfs/name /disk1/store /disk2/store --to /big/rescued");
   verb->callback([&tool, asked]() {
     tool.action = [asked]() { return rescueFiles(asked->sources, asked->file, asked->directory); };
   });

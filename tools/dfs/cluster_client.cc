@@ -58,7 +58,7 @@ struct ClusterClient::Impl {
     // Throws when the time is over.
     auto seconds = ((wholeMs_ == 0 ? limitMs : wholeMs_) + 999) / 1000;
     auto sentence = kj::str("no answer within ", seconds, " seconds from the name server at ",
-                            names.c_str(), "; it is stopped, or cut off");
+                            names.c_str(), "; it is stopped or unreachable");
     return real.env.clock.timer()
         .afterDelay(limitMs * kj::MILLISECONDS)
         .then([this, sentence = kj::mv(sentence)]() mutable -> kj::Promise<void> {

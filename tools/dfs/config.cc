@@ -50,7 +50,7 @@ struct ConfigRequest {
   }
   std::vector<Role> roles() const {
     if (role.empty() && !file.empty())
-      failCommand(kExitUsage, "say whose file that is: name, store, client or http");
+      failCommand(kExitUsage, "give the role of that file: name, store, client or http");
     auto all = allRoles();
     std::erase_if(all, [this](const Role& one) { return !role.empty() && one.name != role; });
     return all;
@@ -95,9 +95,9 @@ int checkConfig(const ConfigRequest& request) {
     bool there = std::filesystem::exists(file);
     if (!there && !request.role.empty())
       failCommand(kExitNotFound,
-                  file + " is not there; `dfs config init " + role.name + "` writes it");
+                  file + " does not exist; `dfs config init " + role.name + "` creates it");
     bool good = !there || askProgram(role, "check", {"--config", file});
-    std::cout << shown(file) << (!there ? ": not there\n" : good ? ": ok\n" : ": wrong\n");
+    std::cout << shown(file) << (!there ? ": not found\n" : good ? ": ok\n" : ": invalid\n");
     if (!good) code = kExitUsage;
   }
   return code;
@@ -145,7 +145,7 @@ int initConfig(const ConfigRequest& request) {
   auto file = std::filesystem::weakly_canonical(std::filesystem::absolute(request.fileOf(role)));
   if (std::filesystem::exists(file) && !request.force) {
     failCommand(kExitUnsafe,
-                file.string() + " is there already; edit it, or replace it with --force");
+                file.string() + " already exists; edit it, or replace it with --force");
   }
   umask(022);  // daemons and users read it, and it holds no secret
   std::filesystem::create_directories(file.parent_path());
@@ -157,7 +157,7 @@ int initConfig(const ConfigRequest& request) {
   if (!askProgram(role, "sample", flags, text)) return kExitFailed;
   KJ_SYSCALL(lseek(text, 0, SEEK_SET));
   replaceFile(file, kj::FdInputStream(text.get()).readAllText().cStr());
-  std::cout << shown(file.string()) << " is written\n";
+  std::cout << shown(file.string()) << " written\n";
   return kExitOk;
 }
 
@@ -165,28 +165,30 @@ int initConfig(const ConfigRequest& request) {
 
 void addConfig(Tool& tool) {
   auto request = std::make_shared<ConfigRequest>();
-  auto verb = tool.app.add_subcommand("config", "Check, show or write the settings in /etc/dfs");
+  auto verb =
+      tool.app.add_subcommand("config", "Check, show or create the configuration in /etc/dfs");
   verb->require_subcommand(1);
   verb->footer(
       "Examples:\n  dfs config init store nameserver=host1:7400 listen=0.0.0.0:7410\n  dfs config "
       "check\n  dfs config show store");
   auto add = [&](const char* name, const char* help, int (*action)(const ConfigRequest&)) {
     auto sub = verb->add_subcommand(name, help);
-    sub->add_option("role", request->role, "Whose settings")
+    sub->add_option("role", request->role, "Which program's configuration")
         ->check(CLI::IsMember({"name", "store", "client", "http"}));
-    sub->add_option("--file", request->file, "Instead of /etc/dfs/ROLE.toml")->type_name("FILE");
+    sub->add_option("--file", request->file, "Use this file instead of /etc/dfs/ROLE.toml")
+        ->type_name("FILE");
     sub->callback([&tool, request, action]() {
       tool.action = [request, action]() { return action(*request); };
     });
     return sub;
   };
-  add("check", "Whether the programs would take their settings", checkConfig);
-  add("show", "Each value, and where it comes from", showConfig);
-  auto init =
-      add("init", "Write a file that explains every setting; --file - prints it", initConfig);
+  add("check", "Validate the configuration files", checkConfig);
+  add("show", "Show each value and where it comes from", showConfig);
+  auto init = add("init", "Write a commented configuration file; --file - prints it", initConfig);
   init->get_option("role")->required();
-  init->add_option("settings", request->values, "What is to be in force")->type_name("KEY=VALUE");
-  init->add_flag("--force", request->force, "Replace a file that is there");
+  init->add_option("settings", request->values, "Settings to put in the file")
+      ->type_name("KEY=VALUE");
+  init->add_flag("--force", request->force, "Overwrite an existing file");
 }
 
 }  // namespace dfs

@@ -53,8 +53,7 @@ CLI::App* addSignal(Tool& tool, CLI::App* dev, std::shared_ptr<DevArguments> arg
 
 void addDev(Tool& tool) {
   auto arguments = std::make_shared<DevArguments>();
-  auto dev = tool.app.add_subcommand(
-      "dev", "A cluster of real processes on this machine, to try and to test");
+  auto dev = tool.app.add_subcommand("dev", "Run a local cluster for development and testing");
   dev->require_subcommand(1);
   dev->footer(
       "Example:\n  dfs dev up --root /tmp/c --nameservers 3 --stores 3 --mounts 2 --replicas 2\n"
@@ -63,19 +62,21 @@ void addDev(Tool& tool) {
       "store2\n"
       "  dfs dev down --root /tmp/c");
 
-  auto up = dev->add_subcommand("up", "Make a cluster, or start again what does not run of one");
-  up->add_option("--root", arguments->root, "Where everything of it lies")
+  auto up = dev->add_subcommand("up", "Create a cluster, or restart its stopped processes");
+  up->add_option("--root", arguments->root,
+                 "Directory for all of the cluster's data, logs and mounts")
       ->required()
       ->type_name("DIR");
   up->add_option("--nameservers", arguments->shape.nameservers,
-                 "Name servers (1); an existing cluster grows to that many")
+                 "Number of name servers (1); an existing cluster grows to that many")
       ->check(CLI::Range(1U, kDevNameServersMax));
-  auto stores =
-      up->add_option("--stores", arguments->shape.stores, "Storage daemons")->capture_default_str();
-  auto mounts = up->add_option("--mounts", arguments->shape.mounts, "Mounts, at DIR/mount1 ...")
+  auto stores = up->add_option("--stores", arguments->shape.stores, "Number of storage daemons")
                     ->capture_default_str();
+  auto mounts =
+      up->add_option("--mounts", arguments->shape.mounts, "Number of mounts, at DIR/mount1 ...")
+          ->capture_default_str();
   auto copies = up->add_option("--replicas", arguments->shape.replicas,
-                               "Copies of everything (default 2, or 1 with one store)");
+                               "Replicas of each block (default 2, or 1 with one store)");
   up->callback([&tool, arguments, stores, mounts, copies]() {
     bool given = stores->count() + mounts->count() > 0;
     bool copiesGiven = copies->count() > 0;
@@ -90,7 +91,7 @@ void addDev(Tool& tool) {
     };
   });
 
-  auto down = dev->add_subcommand("down", "Unmount and stop all of it; the data stays");
+  auto down = dev->add_subcommand("down", "Unmount and stop the cluster; its data is kept");
   down->add_option("--root", arguments->root, "The cluster's directory")
       ->required()
       ->type_name("DIR");
@@ -101,7 +102,7 @@ void addDev(Tool& tool) {
     };
   });
 
-  auto status = dev->add_subcommand("status", "Which processes run");
+  auto status = dev->add_subcommand("status", "Show which processes are running");
   status->add_option("--root", arguments->root, "The cluster's directory")
       ->required()
       ->type_name("DIR");
@@ -112,15 +113,16 @@ void addDev(Tool& tool) {
     };
   });
 
-  addSignal(tool, dev, arguments, "kill", "SIGKILL to one process",
+  addSignal(tool, dev, arguments, "kill", "Kill one process (SIGKILL)",
             [](DevCluster& cluster, const DevArguments& a) { cluster.kill(a.id); });
-  addSignal(tool, dev, arguments, "stop", "SIGSTOP to one process: it is there and answers nothing",
+  addSignal(tool, dev, arguments, "stop",
+            "Suspend one process (SIGSTOP), so that it stops responding",
             [](DevCluster& cluster, const DevArguments& a) { cluster.stop(a.id); });
-  addSignal(tool, dev, arguments, "cont", "SIGCONT to one that was stopped",
+  addSignal(tool, dev, arguments, "cont", "Resume a suspended process (SIGCONT)",
             [](DevCluster& cluster, const DevArguments& a) { cluster.resume(a.id); });
-  addSignal(tool, dev, arguments, "start", "Run one again that has ended",
+  addSignal(tool, dev, arguments, "start", "Restart a process that has exited",
             [](DevCluster& cluster, const DevArguments& a) { cluster.start(a.id, a.anew); })
-      ->add_flag("--new", arguments->anew, "A store whose data is lost begins as a new one");
+      ->add_flag("--new", arguments->anew, "Create a new store in place of one whose data is lost");
 }
 
 }  // namespace dfs

@@ -36,13 +36,14 @@ struct FileVerb : FileOptions {
     return line->add_option("path", paths, help)->type_name("PLACE");
   }
   CLI::Option* offerAt() {
-    return option("--at", at, "TIME", "As it was then: 2026-01-31T12:00, or an age like 2h");
+    return option("--at", at, "TIME",
+                  "Use the state at this time: 2026-01-31T12:00, or an age like 2h");
   }
-  void offerJson() { flag("--json", json, "One object for programs"); }
+  void offerJson() { flag("--json", json, "Print JSON"); }
   void offerProgress() {
     quiet = false;
-    flag("-q,--quiet", quiet, "Show no progress");
-    flag("-v,--verbose", verbose, "Name each entry, on stderr");
+    flag("-q,--quiet", quiet, "Do not show progress");
+    flag("-v,--verbose", verbose, "Print each entry on stderr");
   }
 };
 
@@ -53,14 +54,15 @@ void readValues(FileVerb& verb) {
   if (!verb.modeText.empty()) {
     if (verb.modeText.size() > 4 ||
         verb.modeText.find_first_not_of("01234567") != std::string::npos) {
-      failCommand(kExitUsage, verb.modeText + " is no mode; write it in octal, like 750");
+      failCommand(kExitUsage, verb.modeText + " is not a valid mode; use octal, like 750");
     }
     verb.mode = std::stoul(verb.modeText, nullptr, 8);
   }
   if (!verb.minAgeText.empty()) {
     verb.minAgeSec = parseDuration(verb.minAgeText);
     if (!verb.minAgeSec)
-      failCommand(kExitUsage, verb.minAgeText + " is no duration; write it like 0s, 15m or 2h");
+      failCommand(kExitUsage,
+                  verb.minAgeText + " is not a valid duration; use a value like 0s, 15m or 2h");
   }
   if (verb.setsRule()) verb.effect = Effect::CHANGES;
 }
@@ -73,9 +75,10 @@ std::vector<Operand> inOneTree(const std::vector<std::string>& words, std::vecto
   std::vector<Operand> operands;
   for (size_t i = 0; i < places.size(); ++i) {
     if (i > 0 && !inOneCluster(places[i - 1], places[i])) {
-      failCommand(kExitUsage,
-                  words[0] + " and " + words[i] +
-                      " lie in different clusters; `dfs get` and `dfs put` copy between them");
+      failCommand(
+          kExitUsage,
+          words[0] + " and " + words[i] +
+              " are in different clusters; use `dfs get` and `dfs put` to copy between them");
     }
     auto path = oneMount ? places[i].path : places[i].subdir + "/" + places[i].path;
     // The root of a mount and "." have no name of their own, wherever they lead.
@@ -97,7 +100,7 @@ int runVerb(const Where& where, FileVerb& verb) {
   readValues(verb);
   auto words = verb.paths;
   if (words.empty()) words.push_back(defaultPlace(where));
-  if (verb.lastIsTarget && words.size() < 2) failCommand(kExitUsage, "name the target, too");
+  if (verb.lastIsTarget && words.size() < 2) failCommand(kExitUsage, "the target is missing");
   if (!verb.to.empty() && words.size() > 1)
     failCommand(kExitUsage, "--to is for one path at a time");
   if (!verb.to.empty()) words.push_back(verb.to);
@@ -142,13 +145,13 @@ void addReading(Tool& tool) {
   auto& ls = addVerb(tool, tool.app.add_subcommand("ls", "List directories, without a mount"),
                      listFiles, Effect::READS, "dfs ls -l host1:7400:/home --at 2h");
   ls.operands("Directories or files");
-  ls.flag("-l,--long", ls.longForm, "With mode, owner, size and time");
-  ls.flag("-a,--all", ls.all, "Also names that begin with a dot");
-  ls.flag("-R,--recursive", ls.recursive, "Also all directories below");
-  ls.flag("-d,--directory", ls.itself, "A directory itself, not what is in it");
-  ls.flag("-H,--human-readable", ls.human, "Sizes like 1.5 GiB");
-  ls.flag("-t", ls.byTime, "Newest first");
-  ls.flag("-S", ls.bySize, "Largest first");
+  ls.flag("-l,--long", ls.longForm, "Show mode, owner, size and time");
+  ls.flag("-a,--all", ls.all, "Include names that begin with a dot");
+  ls.flag("-R,--recursive", ls.recursive, "List subdirectories recursively");
+  ls.flag("-d,--directory", ls.itself, "List a directory itself, not its contents");
+  ls.flag("-H,--human-readable", ls.human, "Show sizes like 1.5 GiB");
+  ls.flag("-t", ls.byTime, "Sort by time, newest first");
+  ls.flag("-S", ls.bySize, "Sort by size, largest first");
   ls.offerAt();
   ls.offerJson();
 
@@ -158,7 +161,7 @@ void addReading(Tool& tool) {
   cat.offerAt();
 
   auto& info =
-      addVerb(tool, tool.app.add_subcommand("info", "The attributes of files, without a mount"),
+      addVerb(tool, tool.app.add_subcommand("info", "Show file attributes, without a mount"),
               describeFile, Effect::READS, "dfs info host1:7400:/iso/big.iso");
   info.operands("Files or directories")->required();
   info.offerAt();
@@ -168,10 +171,10 @@ void addReading(Tool& tool) {
 void offerTarget(FileVerb& verb) {
   verb.operands("The sources, then the target")->required();
   verb.lastIsTarget = true;
-  verb.flag("-f,--force", verb.force, "Replace a file even if it may not be written");
-  verb.flag("-n,--no-clobber", verb.noClobber, "Replace nothing");
+  verb.flag("-f,--force", verb.force, "Replace a file even if it is not writable");
+  verb.flag("-n,--no-clobber", verb.noClobber, "Do not overwrite existing files");
   verb.flag("-T,--no-target-directory", verb.exactTarget,
-            "The target is the new name, even if it is a directory");
+            "Treat the target as the new name, even if it is a directory");
   verb.offerProgress();
 }
 
@@ -180,11 +183,11 @@ void addChanging(Tool& tool) {
       tool, tool.app.add_subcommand("cp", "Copy files within a cluster, sharing their blocks"),
       copyFile, Effect::COPIES, "dfs cp -rp host1:7400:/data host1:7400:/data.copy");
   offerTarget(cp);
-  cp.flag("-r,-R,--recursive", cp.recursive, "Directories with all that is in them");
+  cp.flag("-r,-R,--recursive", cp.recursive, "Copy directories recursively");
   cp.flag("-p,--preserve", cp.preserve,
-          "Keep times, modes, access lists, attributes, hard links, and owners if allowed");
+          "Preserve times, modes, ACLs, extended attributes, hard links, and owners if permitted");
   cp.line->add_flag_callback(
-      "-a,--archive", [&cp]() { cp.recursive = cp.preserve = true; }, "As -rp");
+      "-a,--archive", [&cp]() { cp.recursive = cp.preserve = true; }, "Same as -rp");
   cp.offerAt();
 
   offerTarget(addVerb(tool, tool.app.add_subcommand("mv", "Move or rename files, without a mount"),
@@ -193,22 +196,23 @@ void addChanging(Tool& tool) {
 
   auto& rm = addVerb(tool, tool.app.add_subcommand("rm", "Remove files, without a mount"),
                      removeFile, Effect::CHANGES, "dfs rm -r host1:7400:/scratch/run7");
-  rm.operands("What is to go")->required();
-  rm.flag("-r,-R,--recursive", rm.recursive, "Directories with all that is in them");
-  rm.flag("-d,--dir", rm.emptyDirectories, "Empty directories");
-  rm.flag("-f,--force", rm.force, "What is not there is no error");
+  rm.operands("Files or directories to remove")->required();
+  rm.flag("-r,-R,--recursive", rm.recursive, "Remove directories recursively");
+  rm.flag("-d,--dir", rm.emptyDirectories, "Remove empty directories");
+  rm.flag("-f,--force", rm.force, "Ignore missing files");
   rm.offerProgress();
 
-  auto& mk = addVerb(tool, tool.app.add_subcommand("mkdir", "Make directories, without a mount"),
+  auto& mk = addVerb(tool, tool.app.add_subcommand("mkdir", "Create directories, without a mount"),
                      makeDirectory, Effect::CHANGES, "dfs mkdir -p host1:7400:/projects/new");
-  mk.operands("The new directories")->required();
-  mk.flag("-p,--parents", mk.parents, "Those above it too; one that is there is no error");
-  mk.option("-m,--mode", mk.modeText, "MODE", "In octal, whatever the umask");
+  mk.operands("Directories to create")->required();
+  mk.flag("-p,--parents", mk.parents,
+          "Create missing parents; an existing directory is not an error");
+  mk.option("-m,--mode", mk.modeText, "MODE", "Mode in octal; the umask does not apply");
 }
 
 void offerRestoring(FileVerb& verb) {
-  verb.operands("Files or directories, by the paths that they had")->required();
-  verb.option("--to", verb.to, "PLACE", "Under this new name instead");
+  verb.operands("Original paths of the files or directories")->required();
+  verb.option("--to", verb.to, "PLACE", "Restore to this new path instead");
   verb.offerProgress();
   verb.offerJson();
 }
@@ -216,25 +220,26 @@ void offerRestoring(FileVerb& verb) {
 void addTrash(Tool& tool) {
   auto trash = tool.app.add_subcommand("trash", "List, restore and purge deleted files");
   trash->require_subcommand(1);
-  auto& ls = addVerb(tool, trash->add_subcommand("ls", "What was deleted, newest first"), listTrash,
-                     Effect::READS, "dfs trash ls /mnt/dfs/home/ann");
-  ls.operands("At and below these paths");
-  ls.flag("-R,--recursive", ls.recursive, "A line for each entry of a deleted directory");
+  auto& ls = addVerb(tool, trash->add_subcommand("ls", "List deleted files, newest first"),
+                     listTrash, Effect::READS, "dfs trash ls /mnt/dfs/home/ann");
+  ls.operands("Paths to search, including everything below them");
+  ls.flag("-R,--recursive", ls.recursive, "List every entry of a deleted directory");
   ls.offerJson();
 
   auto& back =
-      addVerb(tool, trash->add_subcommand("restore", "Bring deleted files and directories back"),
+      addVerb(tool, trash->add_subcommand("restore", "Restore deleted files and directories"),
               restoreFile, Effect::COPIES, "dfs trash restore /mnt/dfs/home/ann/thesis");
   offerRestoring(back);
-  back.flag("--all", back.all, "All that is kept there, not only what was deleted last");
+  back.flag("--all", back.all,
+            "Restore everything in the trash there, not only the latest deletion");
 
   auto& purge = addVerb(
-      tool, trash->add_subcommand("purge", "Give up deleted files and old versions for good"),
+      tool, trash->add_subcommand("purge", "Permanently remove deleted files and old versions"),
       purgeTrash, Effect::CHANGES, "dfs trash purge /mnt/dfs/scratch --before 2d --yes");
-  purge.operands("At and below these paths")->required();
+  purge.operands("Paths to search, including everything below them")->required();
   purge.option("--before", purge.beforeText, "TIME",
-               "Only what was deleted or overwritten earlier");
-  purge.flag("-y,--yes", purge.yes, "Do it; without this the plan is shown");
+               "Purge only what was deleted or overwritten before this time");
+  purge.flag("-y,--yes", purge.yes, "Proceed; without this only the plan is shown");
   purge.offerJson();
 }
 
@@ -247,28 +252,31 @@ void addFiles(Tool& tool) {
 
 void addPast(Tool& tool) {
   addTrash(tool);
-  auto& log = addVerb(tool, tool.app.add_subcommand("log", "The versions of a file"), listVersions,
-                      Effect::READS, "dfs log /mnt/dfs/notes.txt");
-  log.operands("Files, also deleted ones")->required();
+  auto& log = addVerb(tool, tool.app.add_subcommand("log", "List the versions of a file"),
+                      listVersions, Effect::READS, "dfs log /mnt/dfs/notes.txt");
+  log.operands("Files, including deleted ones")->required();
   log.offerJson();
 
-  auto& back =
-      addVerb(tool, tool.app.add_subcommand("restore", "Bring a file or a tree back as it was"),
-              restoreFile, Effect::COPIES,
-              "dfs restore /mnt/dfs/notes.txt --at 2h --to /mnt/dfs/notes.old");
+  auto& back = addVerb(
+      tool,
+      tool.app.add_subcommand("restore", "Restore a file or directory tree to an earlier state"),
+      restoreFile, Effect::COPIES,
+      "dfs restore /mnt/dfs/notes.txt --at 2h --to /mnt/dfs/notes.old");
   offerRestoring(back);
   back.offerAt()->required();
 
   auto& keep = addVerb(
-      tool, tool.app.add_subcommand("keep", "Show or set how long the past of a directory is kept"),
+      tool, tool.app.add_subcommand("keep", "Show or set how long a directory's history is kept"),
       keepPast, Effect::READS, "dfs keep /mnt/dfs/home --days 30");
   keep.operands("Directories")->required();
   auto days = keep.line->add_option_function<uint32_t>(
-      "--days", [&keep](uint32_t n) { keep.days = n; }, "For so long; 0 keeps nothing");
+      "--days", [&keep](uint32_t n) { keep.days = n; }, "Retention in days; 0 keeps nothing");
   days->check(CLI::Range(0u, kKeepDaysMax));
-  auto age = keep.option("--min-age", keep.minAgeText, "DURATION",
-                         "Keep what existed for less only for the grace period");
-  keep.line->add_flag("--inherit", keep.inherit, "As the directory above")->excludes(days, age);
+  auto age =
+      keep.option("--min-age", keep.minAgeText, "DURATION",
+                  "Keep versions that existed for less than DURATION only for the grace period");
+  keep.line->add_flag("--inherit", keep.inherit, "Inherit the rule of the parent directory")
+      ->excludes(days, age);
   keep.offerJson();
 }
 

@@ -24,9 +24,10 @@ NodeInfo storeCalled(const View& view, const std::string& word) {
 }
 
 CLI::App* addClusterOptions(Tool& tool, CLI::App* verb, bool withPath) {
-  verb->add_option("--root", tool.where.root, "A cluster of `dfs dev up`: its directory")
+  verb->add_option("--root", tool.where.root, "Directory of a cluster created by `dfs dev up`")
       ->type_name("DIR");
-  verb->add_option("--nameserver", tool.where.nameservers, "A name server; several with commas")
+  verb->add_option("--nameserver", tool.where.nameservers,
+                   "Name server addresses, separated by commas")
       ->delimiter(',')
       ->allow_extra_args(false)  // what comes next may be the path
       ->type_name("HOST:PORT");

@@ -203,7 +203,7 @@ Copies copiesOf(const Picture& picture, BlockId block, const ChainInfo& chain) {
     }
     auto copy = store->second.find(block);
     if (m.state != MemberState::SERVING) {
-      copies.away.insert(name + " is " + wordOf(m.state));
+      copies.away.insert(name + " is " + memberStateText(m.state));
       copies.hope = copies.hope || (copy != store->second.end() && !copy->second.bad);
       continue;
     }
@@ -252,32 +252,33 @@ void compareNamed(const Picture& picture, Problems& problems) {
     if (copies.whole == 0 && away.empty()) {
       say("lost", true, "is lost: no store has it", "are lost: no store has them");
     } else if (copies.whole == 0) {
-      say("away", false, "cannot be checked: no store that has it serves (" + away + ")",
-          "cannot be checked: no store that has them serves (" + away + ")");
+      say("away", false, "cannot be checked: no store that has it is in service (" + away + ")",
+          "cannot be checked: no store that has them is in service (" + away + ")");
     } else if (copies.intact < named.end && !copies.hope) {
-      auto on = " matches its sums (" + listed(copies.badOn) + ")";
-      say("lost", true, "is lost: no copy of it" + on, "are lost: no copy of them" + on);
+      auto on = " matches its checksums (" + listed(copies.badOn) + ")";
+      say("lost", true, "is lost: no replica of it" + on, "are lost: no replica of them" + on);
     } else if (copies.intact < named.end) {
-      auto why = " be read: a good copy may be only on a store that is away (" + away + ")";
+      auto why = " be read: the only good replica may be on a store that is down (" + away + ")";
       say("away", false, "cannot" + why, "cannot" + why);
     } else if (copies.bad > 0 && !cutOff) {
-      auto on = " a copy that does not match its sums and is being replaced (" +
+      auto on = " a replica that fails its checksums and is being replaced (" +
                 listed(copies.badOn) + ")";
       say("bad", false, "has" + on, "have" + on);
     } else if (!copies.lacking.empty()) {
-      auto on = " a copy on " + listed(copies.lacking);
+      auto on = " a replica on " + listed(copies.lacking);
       say("lack", false, "lacks" + on, "lack" + on);
     } else if (copies.whole < chain->replicas) {
       auto of = " " + std::to_string(copies.whole) + " of " + std::to_string(chain->replicas) +
-                " copies" + (away.empty() ? "" : ": " + away);
+                " replicas" + (away.empty() ? "" : ": " + away);
       say("few", false, "has" + of, "have" + of);
     }
     if (copies.whole != 0 && copies.longest < named.end) {
-      say("short" + copies.versions, true, "is shorter than its file says",
-          "are shorter than their files say");
+      say("short" + copies.versions, true, "is shorter than the metadata says",
+          "are shorter than the metadata says");
     }
     if (copies.differ)
-      say("differ" + copies.versions, true, "has copies that differ", "have copies that differ");
+      say("differ" + copies.versions, true, "has replicas that differ",
+          "have replicas that differ");
   }
 }
 
@@ -316,15 +317,15 @@ std::set<BlockId> compareStores(const Picture& picture, Problems& problems) {
       }
       auto key = "dangling" + std::to_string(block.value) + "@" + std::to_string(id.value);
       // Of a store that was away when its writer ended; the name server looks for such blocks now and then.
-      problems[key] = {false, "lies on " + node->name + " and nothing names it: it will be deleted",
-                       "lie on " + node->name + " and nothing names them: they will be deleted",
+      problems[key] = {false, "is on " + node->name + " but is unreferenced: it will be deleted",
+                       "are on " + node->name + " but are unreferenced: they will be deleted",
                        block};
     }
   }
   if (kept.empty()) return kept;
   problems["kept"] = {false, std::to_string(kept.size()) +
-                                 " blocks are kept of files that went when the name server was put "
-                                 "back from an older copy"};
+                                 " blocks are kept of files that were lost when the metadata was "
+                                 "restored from an older copy"};
   return kept;
 }
 
@@ -375,7 +376,7 @@ void print(ClusterClient& cluster, const Problems& problems, bool verbose) {
     bool each = verbose || all.size() == 1 || all[0]->block == BlockId();
     if (!each) {
       std::cout << severity << all.size() << " blocks " << shown(cause.second)
-                << (all[0]->ino == 0 ? "" : "; --verbose names their files") << "\n";
+                << (all[0]->ino == 0 ? "" : "; --verbose lists their files") << "\n";
     }
     for (auto p : all) {
       if (each) std::cout << severity << shown(textOf(cluster, *p)) << "\n";
@@ -415,7 +416,7 @@ int report(ClusterClient& cluster, const Checked& checked, const Output& output)
     std::cout << dumped(all) << "\n";
   } else {
     print(cluster, problems, output.verbose);
-    std::cout << inodes << " inodes, " << rows << " blocks named, " << picture.stores.size()
+    std::cout << inodes << " inodes, " << rows << " blocks referenced, " << picture.stores.size()
               << " stores: " << errors << " errors, " << warnings << " warnings\n";
   }
   return errors > 0 ? kFsckErrorsLeft : kFsckOk;
@@ -436,7 +437,7 @@ Checked check(ClusterClient& cluster) {
     for (auto id : picture.silent) {
       auto node = picture.view.node(id);
       found["silent" + std::to_string(id.value)] = {
-          false, node->name + " does not answer: its copies are not checked"};
+          false, node->name + " does not answer: its replicas are not checked"};
     }
     if (round == 0) {
       problems = kj::mv(found);
@@ -486,13 +487,13 @@ int run(const Where& where, const Output& output) {
   ClusterClient cluster(where);
   auto& out = output.json ? std::cerr : std::cout;
   if (output.repair && output.yes)
-    out << readAllCopies(cluster) << " copies were found bad when all were read\n";
+    out << readAllCopies(cluster) << " replicas were found bad in the full read\n";
   auto checked = check(cluster);
   if (!output.repair) return report(cluster, checked, output);
   auto repairs = planRepairs(checked, output.discardKept);
   if (!output.yes) {
     auto code = report(cluster, checked, output);
-    out << "plan: every copy is read, and bad ones are replaced; " << repairs.text() << "\n"
+    out << "plan: every replica is read, and bad ones are replaced; " << repairs.text() << "\n"
         << kPlanOnly;
     return code;
   }
@@ -507,26 +508,26 @@ int run(const Where& where, const Output& output) {
 void addFsck(Tool& tool) {
   auto output = std::make_shared<Output>();
   auto verb = addClusterOptions(
-      tool,
-      tool.app.add_subcommand("fsck", "Namespace, block lists and daemons against each other"),
+      tool, tool.app.add_subcommand("fsck", "Check metadata and stored blocks for consistency"),
       true);
-  verb->add_flag("--json", output->json, "One object for programs");
-  verb->add_flag("-v,--verbose", output->verbose, "Each block and its file, not only how many");
-  auto repairing =
-      verb->add_flag("--repair", output->repair,
-                     "Read every copy, make bad and missing ones anew, delete what nothing names");
-  verb->add_flag("-y,--yes", output->yes, "Do it; without this only the plan is shown")
+  verb->add_flag("--json", output->json, "Print JSON");
+  verb->add_flag("-v,--verbose", output->verbose,
+                 "List each affected block and its file, not only totals");
+  auto repairing = verb->add_flag(
+      "--repair", output->repair,
+      "Read every replica, rebuild bad and missing ones, delete unreferenced blocks");
+  verb->add_flag("-y,--yes", output->yes, "Proceed; without this only the plan is shown")
       ->needs(repairing);
   verb->add_flag("--discard-kept", output->discardKept,
-                 "Also delete the blocks that are kept since the names were restored")
+                 "Also delete the blocks kept since the metadata was restored")
       ->needs(repairing);
   verb->footer(
-      "Reads only, without --repair; the cluster goes on working. A missing copy is a warning, and "
-      "so is a "
-      "block that nothing names; lost or differing data is an error.\n"
-      "Exit codes as fsck(8): 0 no errors, 1 errors were corrected, 4 errors, 8 the check itself "
-      "failed.\nExample:\n  dfs "
-      "fsck /mnt/dfs");
+      "Read-only without --repair; the cluster stays online. A missing replica or an unreferenced "
+      "block is a warning; lost or differing data is an error.\n"
+      "Exit codes as for fsck(8): 0 no errors, 1 errors were corrected, 4 errors, 8 the check "
+      "itself failed.\n"
+      "Example:\n"
+      "  dfs fsck /mnt/dfs");
   verb->callback([&tool, output]() {
     tool.action = [&tool, output]() {
       int code = kFsckFailed;

@@ -49,8 +49,8 @@ void discard(ClusterClient& cluster, const std::set<BlockId>& blocks, bool kept)
 }  // namespace
 
 std::string Repairs::text() const {
-  auto text = std::to_string(copies.size()) + " copies that lack or differ are made anew, " +
-              std::to_string(unnamed.size()) + " blocks that nothing names are deleted";
+  auto text = std::to_string(copies.size()) + " missing or differing replicas are rebuilt, " +
+              std::to_string(unnamed.size()) + " unreferenced blocks are deleted";
   return kept.empty()
              ? text
              : text + ", and so are the " + std::to_string(kept.size()) + " that were kept";
@@ -66,8 +66,8 @@ uint64_t readAllCopies(ClusterClient& cluster) {
     auto reading = kj::evalNow(
         [&]() -> kj::Promise<void> { return readAll(cluster.env(), adminOf(cluster, node), bad); });
     all.add(reading.catch_([&node](kj::Exception&& e) {
-      std::cerr << "dfs: not all copies on " << shown(node.name) << " were read: " << sentenceOf(e)
-                << "\n";
+      std::cerr << "dfs: not all replicas on " << shown(node.name)
+                << " were read: " << sentenceOf(e) << "\n";
     }));
   }
   kj::joinPromises(all.releaseAsArray()).wait(cluster.scope());

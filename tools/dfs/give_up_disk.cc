@@ -20,7 +20,8 @@ int run(const Where& where, const std::string& store) {
   if (answer.getErr() != Errno::OK) {
     failCommand(kExitFailed, "no data waits for the disk of " + store + ": nothing is changed");
   }
-  std::cout << "the chains that waited for " << store << " go on with the newest that is left\n";
+  std::cout << "the chains that waited for " << store
+            << " continue with the newest remaining data\n";
   return kExitOk;
 }
 
@@ -31,16 +32,17 @@ void addGiveUpDisk(Tool& tool) {
   auto verb = addClusterOptions(
       tool,
       tool.app.add_subcommand("give-up-disk",
-                              "Say that the disk with a store's last data is lost for good"),
+                              "Declare a disk with the last current replicas permanently lost"),
       false);
-  verb->add_option("store", *store, "Its name or uuid, as `dfs status` shows them")->required();
+  verb->add_option("store", *store, "Store name or uuid, as shown by `dfs status`")->required();
   verb->footer(
-      "Blocks of which that disk had the last whole copy go on with the newest that is left: a "
-      "copy\n"
-      "of the disk, or what other stores had before. What was written since is gone; files may "
-      "mix\n"
-      "old and new.\n"
-      "Example:\n  dfs give-up-disk store1 --nameserver host1:7400");
+      "Blocks whose last current replica was on that disk fall back to the newest remaining data: "
+      "a copy\n"
+      "of the disk, or older replicas on other stores. Later writes are lost; files may mix old "
+      "and\n"
+      "new contents.\n"
+      "Example:\n"
+      "  dfs give-up-disk store1 --nameserver host1:7400");
   verb->callback(
       [&tool, store]() { tool.action = [&tool, store]() { return run(tool.where, *store); }; });
 }

@@ -121,7 +121,7 @@ int reportGroupAnswer(const GroupReport& answer, bool planOnly) {
 }
 
 void addGroup(Tool& tool) {
-  auto group = tool.app.add_subcommand("group", "The name servers: list, remove or recover them");
+  auto group = tool.app.add_subcommand("group", "List, remove or recover name servers");
   group->require_subcommand(1);
   group->footer(
       "To add a name server, run `dfs join HOST` or `dfs-nameserver --join HOST:PORT` on its "
@@ -131,7 +131,9 @@ void addGroup(Tool& tool) {
                  int (*run)(const Where&, const GroupRequest&)) {
     auto verb = group->add_subcommand(name, help);
     if (ofMember) {
-      verb->add_option("member", asked->member, "Its name or id")->required()->type_name("NAME");
+      verb->add_option("member", asked->member, "Name or id of the member")
+          ->required()
+          ->type_name("NAME");
     }
     verb->callback([&tool, asked, run]() {
       tool.action = [&tool, asked, run]() { return run(tool.where, *asked); };
@@ -141,13 +143,14 @@ void addGroup(Tool& tool) {
   auto recover = [](const Where& where, const GroupRequest& request) {
     return recoverGroup(where, !request.yes);
   };
-  add("ls", "Each member's role, state and lag", false, listMembers)
-      ->add_flag("--json", asked->json, "One object for programs");
+  add("ls", "Show each member's role, state and lag", false, listMembers)
+      ->add_flag("--json", asked->json, "Print JSON");
   add("lead", "Make this member the leader", true, moveLeadership);
   for (auto verb :
-       {add("remove", "Take a name server out of the group for good", true, removeMember),
-        add("recover", "Go on with one member when the quorum is lost for good", false, recover)}) {
-    verb->add_flag("-y,--yes", asked->yes, "Do it; without this only the plan is shown");
+       {add("remove", "Permanently remove a name server from the group", true, removeMember),
+        add("recover", "Continue with one member after the quorum is permanently lost", false,
+            recover)}) {
+    verb->add_flag("-y,--yes", asked->yes, "Proceed; without this only the plan is shown");
   }
 }
 

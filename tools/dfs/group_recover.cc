@@ -149,7 +149,7 @@ void explainRecovery(const Survivor& chosen, bool keepsMembers) {
   auto name = shown(chosen.name());
   if (keepsMembers) {
     std::cout
-        << "plan: the group goes on with the metadata that " << name
+        << "plan: the group continues with the metadata that " << name
         << " has now, and keeps its members.\n"
            "A client or store has seen a later state: the changes in between are lost.\n"
            "If a newer copy of the name servers' data exists, start from that instead.\n"

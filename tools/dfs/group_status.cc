@@ -21,7 +21,7 @@ bool lacksLeader(const nlohmann::json& status) {
 void requireLeader(const nlohmann::json& status) {
   if (!lacksLeader(status)) return;
   auto& issues = status["health"]["issues"];
-  auto why = issues.empty() ? "no name server leads" : issues[0].value("what", "");
+  auto why = issues.empty() ? "the name servers have no leader" : issues[0].value("what", "");
   failCommand(kExitUnreachable, why + "; `dfs status` says more");
 }
 
@@ -48,7 +48,7 @@ std::string memberLag(const nlohmann::json& member) {
   if (state == "unreachable" && member["silentMs"].is_number()) {
     // A new leader has only just begun to count.
     auto seconds = member["silentMs"].get<uint64_t>() / 1000;
-    return seconds == 0 ? "silent" : "silent for " + durationText(seconds);
+    return seconds == 0 ? "no reply" : "no reply for " + durationText(seconds);
   }
   if (state == "unknown" || !member["lagEntries"].is_number()) return "";
   uint64_t lag = member["lagEntries"];

@@ -102,11 +102,14 @@ uint64_t lockedInode(ClusterClient& cluster, const Where& where) {
 void addLocks(Tool& tool) {
   auto json = std::make_shared<bool>(false);
   auto verb = addClusterOptions(
-      tool, tool.app.add_subcommand("locks", "Who has locked which files, and who waits"), true);
-  verb->add_flag("--json", *json, "One object for programs: {\"schema\": 1, \"locks\": [...]}");
+      tool, tool.app.add_subcommand("locks", "List file locks, their holders and waiters"), true);
+  verb->add_flag("--json", *json, "Print JSON: {\"schema\": 1, \"locks\": [...]}");
   verb->footer(
-      "A path of a file shows those of that file; a directory, or none, all of the cluster.\n"
-      "Example:\n  dfs locks /mnt/dfs\n  dfs locks /mnt/dfs/locks/nightly --json");
+      "Given a file, shows the locks on that file; given a directory or no path, all locks in the "
+      "cluster.\n"
+      "Example:\n"
+      "  dfs locks /mnt/dfs\n"
+      "  dfs locks /mnt/dfs/locks/nightly --json");
   verb->callback([&tool, json]() {
     tool.action = [&tool, json]() {
       ClusterClient cluster(tool.where, kGlanceMs);

@@ -20,8 +20,8 @@ namespace {
 
 void addVersion(Tool& tool) {
   auto json = std::make_shared<bool>(false);
-  auto verb = tool.app.add_subcommand("version", "Which DFS this is");
-  verb->add_flag("--json", *json, "One object for programs");
+  auto verb = tool.app.add_subcommand("version", "Print the version");
+  verb->add_flag("--json", *json, "Print JSON");
   verb->callback([&tool, json]() {
     tool.action = [json]() {
       if (*json) {
@@ -32,6 +32,24 @@ void addVersion(Tool& tool) {
       return kExitOk;
     };
   });
+}
+
+void groupVerbs(CLI::App& app) {
+  // Shell completion finds the verbs in --help under the headings that end in "commands".
+  auto group = [&app](const char* heading, std::initializer_list<const char*> verbs) {
+    for (auto verb : verbs) app.get_subcommand(verb)->group(heading);
+  };
+  group("Setup commands", {"init", "join", "config"});
+  group("Status and diagnosis commands",
+        {"status", "health", "where", "stats", "why", "locks", "version"});
+  group("Administration commands",
+        {"fsck", "give-up-disk", "node", "group", "upgrade", "replicas", "scrub"});
+  group("File commands", {"put", "get", "ls", "cat", "info", "cp", "mv", "rm", "mkdir"});
+  group("Trash and version commands", {"trash", "log", "restore", "keep"});
+  group("Mount commands", {"sync", "umount"});
+  group("Backup and recovery commands", {"dump", "load", "rescue"});
+  group("HTTP commands", {"serve", "token"});
+  group("Development commands", {"dev"});
 }
 
 std::string unknownVerb(const CLI::App& app, int argc, char** argv) {
@@ -50,8 +68,8 @@ std::string unknownVerb(const CLI::App& app, int argc, char** argv) {
     }
     if (next == nullptr) {
       auto near = nearest(word, known);
-      return "there is no verb \"" + word + "\"" +
-             (near.empty() ? "; there are " + list : "; did you mean \"" + near + "\"?");
+      return "there is no command \"" + word + "\"" +
+             (near.empty() ? "; the commands are " + list : "; did you mean \"" + near + "\"?");
     }
     at = next;
   }
@@ -68,16 +86,16 @@ int perform(const std::function<int()>& action) {
 }
 
 int run(int argc, char** argv) {
-  CLI::App app("dfs: looks after a DFS cluster, and copies files into and out of it");
+  CLI::App app("dfs: administer a DFS cluster and access its files");
   app.require_subcommand(1);
   app.set_version_flag("--version", std::string("dfs ") + versionText(),
-                       "Print the version and end");
+                       "Print the version and exit");
   app.footer(
-      "A cluster is found by --root, --nameserver, a path inside a mount, or nameserver in "
+      "The cluster is selected by --root, --nameserver, a path inside a mount, or nameserver in "
       "/etc/dfs/client.toml.\n"
       "Exit codes: 0 ok, 1 failed, 2 usage, 3 partial, 4 not found, 5 denied, 6 unreachable, 7 "
       "timeout, 8 refused without --force.\n"
-      "`dfs VERB --help` says more.");
+      "Run `dfs COMMAND --help` for details.");
   Tool tool{app, {}, {}};
   addSetup(tool);
   addStatus(tool);
@@ -104,6 +122,7 @@ int run(int argc, char** argv) {
   addConfig(tool);
   addDev(tool);
   addVersion(tool);
+  groupVerbs(app);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& e) {

@@ -27,14 +27,18 @@ kj::Maybe<std::string> MountStatistics::within(uint64_t ms) {
   KJ_IF_MAYBE(text, answer) {
     if (text->starts_with("{")) return kj::mv(*text);
     int reason = atoi(text->c_str());
-    if (reason == ENODATA) failCommand(kExitFailed, mountpoint_ + " was mounted by a dfs-mount that has no statistics yet: mount it anew");
+    if (reason == ENODATA)
+      failCommand(kExitFailed, mountpoint_ +
+                                   " was mounted by an older dfs-mount without statistics: unmount "
+                                   "it and mount it again");
     failCommand(exitCodeOf(reason), mountpoint_ + ": " + strerror(reason));
   }
   return nullptr;
 }
 
 void MountStatistics::failSilent() {
-  failCommand(kExitTimeout, mountpoint_ + " does not answer: its dfs-mount is stopped, or has too much to do");
+  failCommand(kExitTimeout,
+              mountpoint_ + " does not answer: its dfs-mount is stopped or overloaded");
 }
 
 std::string statisticsOf(const std::string& mountpoint) {

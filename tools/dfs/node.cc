@@ -83,8 +83,8 @@ void listStores(Tool& tool, CLI::App* verb, const Cells& heads, Cells (*rowOf)(c
   auto asked = std::make_shared<NodeRequest>();
   addClusterOptions(tool, verb, false);
   verb->add_option("store", asked->store,
-                   "Only this one; or, with a slash, a path inside a mount of the cluster");
-  verb->add_flag("--json", asked->json, "One object for programs");
+                   "Show only this store; or, with a slash, a path inside a mount of the cluster");
+  verb->add_flag("--json", asked->json, "Print JSON");
   auto action = [&tool, asked, heads, rowOf]() {
     if (asked->store.find('/') != std::string::npos)
       tool.where.path = std::exchange(asked->store, "");
@@ -102,21 +102,22 @@ void listStores(Tool& tool, CLI::App* verb, const Cells& heads, Cells (*rowOf)(c
 }
 
 void addNode(Tool& tool) {
-  auto node = tool.app.add_subcommand("node", "The stores: list, drain, remove or maintain them");
+  auto node = tool.app.add_subcommand("node", "List, drain, remove or maintain stores");
   node->require_subcommand(1);
   node->footer(
-      "A new store needs no command: start dfs-storaged, and it takes its share.\nExample:\n"
+      "To add a store, start dfs-storaged; data is rebalanced to it automatically.\n"
+      "Example:\n"
       "  dfs node drain store4 --yes; dfs node ls; dfs node remove store4 --yes");
-  listStores(tool, node->add_subcommand("ls", "What each store holds and what it is at"),
+  listStores(tool, node->add_subcommand("ls", "Show each store's state, usage and activity"),
              {"NAME", "ID", "HOST", "ZONE", "STATE", "HOLDS", "FREE", "CHAINS", "DOING"}, nodeRow);
 
   auto asked = std::make_shared<NodeRequest>();
   auto add = [&](const char* name, const char* help, Order order, Order back) {
     auto verb = node->add_subcommand(name, help);
-    verb->add_option("store", asked->store, "Its name, number or uuid")->required();
+    verb->add_option("store", asked->store, "Name, number or uuid of the store")->required();
     verb->add_flag("-y,--yes", asked->yes,
-                   order == Order::MAINTAIN ? "Not needed here"
-                                            : "Do it; without this only the plan is shown");
+                   order == Order::MAINTAIN ? "Accepted, but not required"
+                                            : "Proceed; without this only the plan is shown");
     verb->callback([&tool, asked, order, back]() {
       tool.action = [&tool, asked, order, back]() {
         return give(tool.where, *asked, asked->back ? back : order);
@@ -124,16 +125,18 @@ void addNode(Tool& tool) {
     });
     return addClusterOptions(tool, verb, true);
   };
-  add("drain", "Move all data off a store, while it serves", Order::DRAIN, Order::CANCEL_DRAIN)
-      ->add_flag("--cancel", asked->back, "Take it back");
-  add("remove", "Take a store out of the cluster for good", Order::REMOVE, Order::REMOVE)
-      ->add_flag("--force", asked->force, "Also if it holds a last copy, which is lost then");
-  auto maintain = add("maintain", "Let a store be away for a while without being replaced",
+  add("drain", "Move all data off a store while it stays online", Order::DRAIN, Order::CANCEL_DRAIN)
+      ->add_flag("--cancel", asked->back, "Cancel the drain");
+  add("remove", "Permanently remove a store from the cluster", Order::REMOVE, Order::REMOVE)
+      ->add_flag("--force", asked->force,
+                 "Remove it even if it holds a last replica, which is then lost");
+  auto maintain = add("maintain", "Let a store be down for a while without being replaced",
                       Order::MAINTAIN, Order::END_MAINTENANCE);
-  auto time =
-      maintain->add_option("--for", asked->time, "How long, as 15m or 2d (1h)")->type_name("TIME");
-  maintain->add_flag("--end", asked->back, "The work is done")->excludes(time);
-  maintain->add_flag("--force", asked->force, "Also if files would wait while it is away");
+  auto time = maintain->add_option("--for", asked->time, "Duration, like 15m or 2d (1h)")
+                  ->type_name("TIME");
+  maintain->add_flag("--end", asked->back, "End the maintenance")->excludes(time);
+  maintain->add_flag("--force", asked->force,
+                     "Proceed even if files would be unavailable while it is down");
 }
 
 }  // namespace dfs

@@ -94,7 +94,7 @@ void noteOlderDaemons(ClusterClient& cluster, Json& status) {
       {{"code", "OLDER_VERSION"},
        {"critical", false},
        {"what", "older than " + newest + ": " + names},
-       {"effect", "they serve as before, without what is new"},
+       {"effect", "they keep working, without the new features"},
        {"since", nullptr},
        {"doing", "nothing: an upgrade restarts no daemon"},
        {"advice",

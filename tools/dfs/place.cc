@@ -42,9 +42,10 @@ kj::Maybe<Place> inMount(const std::string& given, bool change) {
       if (given.ends_with("/")) inside += "/";
       return Place{n->nameservers, inside, n->subdir + m->root, n->device, m->root};
     }
-    failCommand(kExitUsage, "the mount of " + given +
-                                " does not say to you which cluster it is of; name the file "
-                                "HOST:PORT:/PATH");
+    failCommand(
+        kExitUsage,
+        "the mount of " + given +
+            " does not show you which cluster it belongs to; name the file HOST:PORT:/PATH");
   }
   return nullptr;
 }
@@ -52,7 +53,7 @@ kj::Maybe<Place> inMount(const std::string& given, bool change) {
 }  // namespace
 
 Place placeIn(const Where& where, const std::string& given, bool change) {
-  if (given.empty()) failCommand(kExitUsage, "an empty word is no place in a cluster");
+  if (given.empty()) failCommand(kExitUsage, "an empty string is not a cluster path");
   if (looksLikeSource(given)) {
     auto source = parseClusterSource(given);
     if (!source.wrong.empty()) failCommand(kExitUsage, source.wrong);
@@ -63,10 +64,10 @@ Place placeIn(const Where& where, const std::string& given, bool change) {
     KJ_IF_MAYBE(place, mounted) return kj::mv(*place);
     // Not the cluster of the working directory: there, /tmp/x is meant to be this machine's.
     if (!given.starts_with("/") || configuredNameservers().empty()) {
-      failCommand(kExitUsage, given +
-                                  " is no place in a cluster: that is HOST:PORT:/PATH, a path "
-                                  "inside a mount, or with --nameserver or --root a path from "
-                                  "the cluster's root");
+      failCommand(kExitUsage,
+                  given +
+                      " is not a cluster path: use HOST:PORT:/PATH, a path inside a mount, or with "
+                      "--nameserver or --root a path from the cluster's root");
     }
   }
   return {findNameservers(where), given, ""};
@@ -88,7 +89,7 @@ Time timeCalled(const std::string& word) {
   timespec now{};
   clock_gettime(CLOCK_REALTIME, &now);
   auto time = parseTimeOrAge(word, {now.tv_sec, static_cast<uint32_t>(now.tv_nsec)});
-  if (!time) failCommand(kExitUsage, word + " is no time; write " + kTimeForms);
+  if (!time) failCommand(kExitUsage, word + " is not a valid time; use " + kTimeForms);
   return *time;
 }
 

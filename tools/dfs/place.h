@@ -17,7 +17,7 @@ struct Place {
 };
 
 inline constexpr const char* kPlaceForms =
-    "A place in a cluster is HOST:PORT:/PATH, a path inside a mount, or, with --nameserver,\n"
+    "A PLACE is HOST:PORT:/PATH, a path inside a mount, or, with --nameserver,\n"
     "--root or nameserver in /etc/dfs/client.toml, a path from the cluster's root.\n";
 
 Place placeIn(const Where& where, const std::string& given, bool change);

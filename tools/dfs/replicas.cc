@@ -60,11 +60,12 @@ int runReplicas(Where where, ReplicasRequest asked) {
 void addReplicas(Tool& tool) {
   auto asked = std::make_shared<ReplicasRequest>();
   auto verb =
-      tool.app.add_subcommand("replicas", "Show or change the number of copies of each block");
+      tool.app.add_subcommand("replicas", "Show or change the number of replicas of each block");
   verb->add_option("count", asked->count, "The new count, from 1 to 7")->type_name("N");
   addClusterOptions(tool, verb, true);
   verb->add_flag("-y,--yes", asked->yes, "Lower the count; without this only the plan is shown");
-  verb->add_flag("--force", asked->force, "Raise it even if stores or space are lacking");
+  verb->add_flag("--force", asked->force,
+                 "Raise it even if there are too few stores or too little space");
   verb->footer("Example:\n  dfs replicas 3 /mnt/dfs\n  dfs replicas 2 /mnt/dfs --yes");
   verb->callback([&tool, asked]() {
     tool.action = [&tool, asked]() { return runReplicas(tool.where, *asked); };

@@ -40,7 +40,7 @@ int start(Where where, std::string store) {
     auto failure = kj::runCatchingExceptions([&]() {
       if (!node.online) failCommand(kExitUnreachable, "it is offline");
       cluster.ask(cluster.store(node).adminRequest().send().getAdmin().scrubRequest().send());
-      std::cout << shown(node.name) << " reads all its blocks again\n";
+      std::cout << shown(node.name) << " is scrubbing";
     });
     KJ_IF_MAYBE(e, failure)
       std::cerr << "dfs: " << shown(node.name) << ": " << sentenceOfFailure(*e) << "\n";
@@ -53,17 +53,18 @@ int start(Where where, std::string store) {
 }  // namespace
 
 void addScrub(Tool& tool) {
-  auto scrub =
-      tool.app.add_subcommand("scrub", "Stores read their blocks again, and replace bad copies");
+  auto scrub = tool.app.add_subcommand("scrub", "Verify stored blocks and repair bad replicas");
   scrub->require_subcommand(1);
   scrub->footer(
-      "Each store does so by itself within its --scrub-days.\nExample:\n  dfs scrub start store2; "
-      "dfs scrub status");
-  listStores(tool, scrub->add_subcommand("status", "How far each store is, and what it has found"),
-             {"NAME", "ROUND", "BLOCKS READ", "LAST ROUND ENDED", "MENDED", "STILL BAD"}, scrubRow);
+      "Each store also scrubs automatically, once per --scrub-days.\n"
+      "Example:\n"
+      "  dfs scrub start store2; dfs scrub status");
+  listStores(tool, scrub->add_subcommand("status", "Show each store's scrub progress and results"),
+             {"NAME", "ROUND", "BLOCKS READ", "LAST ROUND ENDED", "REPAIRED", "STILL BAD"},
+             scrubRow);
   auto store = std::make_shared<std::string>();
-  auto verb = scrub->add_subcommand("start", "A round now, as fast as clients let it");
-  verb->add_option("store", *store, "Only this one");
+  auto verb = scrub->add_subcommand("start", "Start a scrub now, as fast as client load allows");
+  verb->add_option("store", *store, "Only this store");
   addClusterOptions(tool, verb, true);
   verb->callback(
       [&tool, store]() { tool.action = [&tool, store]() { return start(tool.where, *store); }; });

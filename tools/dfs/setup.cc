@@ -32,7 +32,7 @@ std::string wrongAdvertisedHost(const std::string& host) {
     return "it takes one host name or IP address, without a port";
   }
   auto address = (colons > 0 && host[0] != '[' ? "[" + host + "]" : host) + ":1";
-  return meansTheCaller(address.c_str()) ? "other machines cannot call " + host : "";
+  return meansTheCaller(address.c_str()) ? "other machines cannot connect to " + host : "";
 }
 
 std::string emptyPath(const std::string& path) {
@@ -41,23 +41,25 @@ std::string emptyPath(const std::string& path) {
 
 void addMachineOptions(CLI::App* verb, SetupRequest& request) {
   constexpr int kPortMax = 65'000;
-  verb->add_option("--advertise", request.advertise, "How other machines call this one")
+  verb->add_option("--advertise", request.advertise,
+                   "Address at which other machines reach this one")
       ->type_name("HOST")
       ->check(wrongAdvertisedHost);
-  verb->add_option("--name", request.name, "Its name in the cluster (the host name)")
+  verb->add_option("--name", request.name, "Name of this machine in the cluster (the host name)")
       ->type_name("NAME")
       ->check(wrongMachineName);
-  verb->add_option("--port", request.port, "Of its name server (7400); the store takes PORT+10")
+  verb->add_option("--port", request.port, "Name server port (7400); the store uses PORT+10")
       ->type_name("PORT")
       ->check(CLI::Range(1, kPortMax).description(""));
   auto directory = [verb](const char* name, std::string& into, const char* help) {
     return verb->add_option(name, into, help)->type_name("DIR")->check(emptyPath);
   };
-  directory("--name-data", request.nameData, "For the metadata (/var/lib/dfs/name)");
-  directory("--store-data", request.storeData, "For the contents of files (/srv/dfs/store)");
+  directory("--name-data", request.nameData, "Directory for metadata (/var/lib/dfs/name)");
+  directory("--store-data", request.storeData, "Directory for file data (/srv/dfs/store)");
   auto* mount = directory("--mount", request.mountPoint, "Where to mount (/mnt/dfs)");
   verb->add_flag("--no-mount", request.noMount, "Do not mount")->excludes(mount);
-  verb->add_flag("--no-systemd", request.noSystemd, "Start background processes, not units");
+  verb->add_flag("--no-systemd", request.noSystemd,
+                 "Start background processes instead of systemd units");
 }
 
 int initCluster(const SetupCommand& command) {
@@ -92,13 +94,14 @@ void addSetup(Tool& tool) {
   auto command = std::make_shared<SetupCommand>();
   auto& request = command->request;
 
-  auto* init = tool.app.add_subcommand("init", "Create a cluster, with this machine as its first");
-  init->add_flag("--open", command->open, "Without authentication, for a trusted network");
+  auto* init = tool.app.add_subcommand("init", "Create a cluster on this machine");
+  init->add_flag("--open", command->open, "Run without authentication, on a trusted network");
   addMachineOptions(init, request);
   init->add_option("--replicas", request.replicas, "Replicas of each block (2, with two stores)")
       ->type_name("N")
       ->check(CLI::Range(1U, kReplicasMax).description(""));
-  init->add_option("--embedded", request.embedded, "Take over this embedded cluster instead")
+  init->add_option("--embedded", request.embedded,
+                   "Convert this embedded cluster instead of creating one")
       ->type_name("DIR")
       ->excludes("--name-data", "--store-data", "--replicas");
   init->footer(
@@ -116,7 +119,8 @@ void addSetup(Tool& tool) {
                  "Run a name server even if the cluster has three");
   join->add_flag("--no-nameserver", request.noNameServer, "Run no name server")
       ->excludes("--with-nameserver", "--name-data");
-  join->add_flag("--new-store", request.newStore, "The disk of this machine's store is lost");
+  join->add_flag("--new-store", request.newStore,
+                 "Create a new store because this machine's disk is lost");
   join->add_flag("--no-store", request.noStore, "Run no store")
       ->excludes("--store-data", "--new-store");
   join->add_flag("--tie-breaker", request.tieBreaker, "Run only a name server that avoids leading")

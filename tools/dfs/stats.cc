@@ -66,7 +66,8 @@ int run(const std::string& path, uint64_t count, bool json) {
   Sums before(OrderedJson::parse(statisticsOf(point)));
   for (uint64_t i = 0; std::cout && (count == 0 || i < count); ++i) {
     if (i % kHeadEvery == 0) {
-      std::cout << " requests   memory    names   stores       read    written  waits for" << std::endl;
+      std::cout << " requests   cached metadata   stores       read    written  waits for"
+                << std::endl;
     }
     sleep(1);
     auto all = OrderedJson::parse(statisticsOf(point));
@@ -86,13 +87,16 @@ void addStats(Tool& tool) {
     bool json = false;
   };
   auto wanted = std::make_shared<Wanted>();
-  auto verb = tool.app.add_subcommand("stats", "What a mount is at, a line for each second");
+  auto verb = tool.app.add_subcommand("stats", "Show a mount's I/O statistics every second");
   verb->add_option("path", wanted->path, "A path inside the mount")->required();
-  verb->add_option("-n,--count", wanted->count, "End after so many lines")->type_name("N");
-  verb->add_flag("--json", wanted->json, "One object for programs on each line, with counts since the mount began");
+  verb->add_option("-n,--count", wanted->count, "Exit after this many lines")->type_name("N");
+  verb->add_flag("--json", wanted->json,
+                 "Print one JSON object per line, with totals since the mount started");
   verb->footer(
-      "Requests of the kernel, what the mount answered from memory, calls to the name server and to stores, bytes.\n"
-      "Example:\n  dfs stats /mnt/dfs");
+      "Columns: kernel requests, cache hits, calls to the name server and to stores, bytes read "
+      "and written.\n"
+      "Example:\n"
+      "  dfs stats /mnt/dfs");
   verb->callback([&tool, wanted]() {
     tool.action = [wanted]() { return run(wanted->path, wanted->count, wanted->json); };
   });

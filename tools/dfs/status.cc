@@ -54,8 +54,7 @@ void printStores(const Json& status) {
   for (auto& s : status.value("stores", Json::array())) {
     auto chains = s.value("chains", Json::object()), latency = s.value("latency", Json::object());
     auto doing = "serves " + std::to_string(number(chains, "serving")) + " chains";
-    if (auto syncing = number(chains, "syncing"))
-      doing += ", catching up on " + std::to_string(syncing);
+    if (auto syncing = number(chains, "syncing")) doing += ", resyncing " + std::to_string(syncing);
     if (auto duty = text(s, "duty", "normal"); duty != "normal") doing += ", " + duty;
     if (latency.value("slow", false)) doing += ", slow";
     rows.push_back({"  " + s.value("name", "?"), s.value("state", "?"),
@@ -72,25 +71,26 @@ std::string replicasText(const Json& cluster) {
 
 void printBackup(const Json& backup) {
   std::cout << "backup   "
-            << (backup["time"].is_string() ? "of the names at " + text(backup, "time")
-                                           : "none of the names yet");
+            << (backup["time"].is_string() ? "of metadata at " + text(backup, "time") : "none yet");
   const char* between = " on ";
   for (auto& place : backup["places"])
     std::cout << std::exchange(between, ", ") << shown(place.get<std::string>());
   auto every = number(backup, "everySec");
-  std::cout << (every == 0 ? "; none is made unasked" : "; every " + durationText(every)) << "\n";
+  std::cout << (every == 0 ? "; automatic backups are off" : "; every " + durationText(every))
+            << "\n";
 }
 
 void printPast(const Json& past) {
-  std::cout << "past     ";
+  std::cout << "history  ";
   if (!past.value("begun", false)) {
-    std::cout << "not kept; `dfs keep MOUNTPOINT --days 7` begins it (older versions of DFS then refuse this cluster)\n";
+    std::cout << "not kept; `dfs keep MOUNTPOINT --days 7` enables it (older versions of DFS then "
+                 "refuse this cluster)\n";
     return;
   }
   auto days = number(past, "days");
   std::cout << "kept for " << days << (days == 1 ? " day" : " days");
-  if (number(past, "rules") > 1) std::cout << " where directories say nothing else";
-  std::cout << ": " << number(past, "entries") << " names and versions, "
+  if (number(past, "rules") > 1) std::cout << " by default";
+  std::cout << ": " << number(past, "entries") << " entries and versions, "
             << sizeText(static_cast<double>(number(past, "bytes"))) << "\n";
 }
 
@@ -115,7 +115,7 @@ void printNameServers(const Json& status) {
   auto members = status.value("nameservers", Json::array());
   if (members.size() == 1 && !lacksLeader(status)) {
     auto& n = members[0];
-    std::cout << "names    " << n.value("id", "?") << (n.value("leading", false) ? ", leads" : "")
+    std::cout << "metadata " << n.value("id", "?") << (n.value("leading", false) ? ", leader" : "")
               << ", term " << number(n, "term") << ", " << number(n, "applied")
               << " entries applied\n";
     return;
@@ -123,7 +123,7 @@ void printNameServers(const Json& status) {
   std::vector<Cells> rows;
   for (auto& n : members)
     rows.push_back({"  " + n.value("id", "?"), memberRole(n), n.value("state", "?"), memberLag(n)});
-  std::cout << "names    " << shown(groupSummary(status)) << "\n" << tableText(kj::mv(rows));
+  std::cout << "metadata " << shown(groupSummary(status)) << "\n" << tableText(kj::mv(rows));
 }
 
 void printContents(const Json& status) {
@@ -175,9 +175,9 @@ bool inOneCluster(const Place& a, const Place& b) {
 void addStatus(Tool& tool) {
   auto json = std::make_shared<bool>(false);
   auto verb = addClusterOptions(
-      tool, tool.app.add_subcommand("status", "How the cluster is, in sentences"), true);
-  verb->add_flag("--json", *json,
-                 "One object for programs, as /status of the name server");
+      tool, tool.app.add_subcommand("status", "Show cluster health, name servers and stores"),
+      true);
+  verb->add_flag("--json", *json, "Print JSON, the same as the name server's /status");
   verb->footer("Example:\n  dfs status /mnt/dfs\n  dfs status --nameserver host1:7400 --json");
   verb->callback([&tool, json]() {
     tool.action = [&tool, json]() {
@@ -199,7 +199,7 @@ void addHealth(Tool& tool) {
       tool,
       tool.app.add_subcommand(
           "health",
-          "One word, and an exit code for scripts: 0 ok, 1 warning, 2 critical, 3 unknown"),
+          "Print the health in one word; exit code 0 ok, 1 warning, 2 critical, 3 unknown"),
       true);
   verb->footer("Example:\n  dfs health /mnt/dfs || mail -s 'dfs' root");
   verb->callback([&tool]() {

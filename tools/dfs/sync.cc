@@ -33,13 +33,13 @@ int run(const std::string& path) {
   Aside saving([&point]() { return std::to_string(syncMount(point)); });
   auto saved = saving.within(kSayWaitMs);
   if (saved == nullptr) {
-    std::cerr << "dfs: waiting for " << point << "; `dfs status` says whether servers are away"
+    std::cerr << "dfs: waiting for " << point << "; `dfs status` shows whether servers are down"
               << std::endl;
     saved = saving.within(kAnswerMs - kSayWaitMs);
   }
   if (saved == nullptr) {
     failCommand(kExitTimeout, "not everything written at " + point + " is saved yet; `dfs status " +
-                                  point + "` says which servers are away");
+                                  point + "` shows which servers are down");
   }
   int reason = atoi(KJ_ASSERT_NONNULL(saved).c_str());
   if (reason != 0) failCommand(exitCodeOf(reason), point + ": " + strerror(reason));
@@ -50,11 +50,12 @@ int run(const std::string& path) {
 
 void addSync(Tool& tool) {
   auto path = std::make_shared<std::string>();
-  auto verb = tool.app.add_subcommand("sync", "Save everything that was written through a mount");
+  auto verb = tool.app.add_subcommand("sync", "Flush all writes of a mount to stable storage");
   verb->add_option("path", *path, "A path inside the mount")->required();
   verb->footer(
-      "sync(1) does not reach a FUSE file system. What other mounts have not saved yet stays so.\n"
-      "Example:\n  dfs sync /mnt/dfs");
+      "sync(1) does not reach a FUSE file system. Other mounts are not flushed.\n"
+      "Example:\n"
+      "  dfs sync /mnt/dfs");
   verb->callback([&tool, path]() { tool.action = [path]() { return run(*path); }; });
 }
 

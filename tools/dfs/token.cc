@@ -37,7 +37,7 @@ Task<void> createOne(State& state, const Caller& self, const TokenArguments& a) 
     failCommand(kExitUsage, "--for takes a time like 12h or 90d");
   auto identity = identityOf(a.word);
   if (!isOwnedBy(identity, self))
-    failCommand(kExitDenied, "only root makes tokens for other users");
+    failCommand(kExitDenied, "only root can create tokens for other users");
   if (self.uid != 0) identity.caller = self;  // with no group that it does not have
   identity.subtree = subtreeOf(a.subtree);
   identity.readOnly = a.readOnly;
@@ -102,7 +102,7 @@ Task<void> asKeeper(Remote& remote, TokenWork work, TokenArguments a) {
   auto root = co_await must(remote.vfs().getattr(kRootInode));
   if (self.uid != 0 && self.uid != root.uid) {
     failCommand(kExitDenied,
-                "tokens are kept by root, and by the owner of the cluster's root directory; ask "
+                "only root and the owner of the cluster's root directory can manage tokens; ask "
                 "one of them");
   }
   State state(remote.tree().host());
@@ -137,27 +137,28 @@ void dfs::addToken(Tool& tool) {
       tool.action = [&tool, a, work]() { return gateway::perform(tool.where, work, *a); };
     });
   };
-  auto token = tool.app.add_subcommand("token", "Who may use `dfs serve http`");
+  auto token = tool.app.add_subcommand("token", "Manage access tokens for `dfs serve http`");
   token->require_subcommand(1);
 
-  auto create = token->add_subcommand("create", "Make a token and print it, this once");
+  auto create =
+      token->add_subcommand("create", "Create a token and print it; it is shown only once");
   create->add_option("user", a->word, "A user of this machine, or UID:GID[,GID...]")->required();
   create
-      ->add_option("--path", a->subtree,
-                   "The directory of the cluster that it sees as /; without this, the one that "
-                   "PATH names, or all")
+      ->add_option(
+          "--path", a->subtree,
+          "Cluster directory that the token sees as /; by default PATH, or the whole cluster")
       ->type_name("DIR");
-  create->add_flag("--read-only", a->readOnly, "It may change nothing");
-  create->add_flag("--no-history", a->noHistory,
-                   "It cannot see or restore old versions and deleted files");
-  create->add_option("--for", a->life, "It expires after so long: 12h, 90d")->type_name("TIME");
+  create->add_flag("--read-only", a->readOnly, "Allow reading only");
+  create->add_flag("--no-history", a->noHistory, "Deny access to old versions and deleted files");
+  create->add_option("--for", a->life, "Expire after this time, like 12h or 90d")
+      ->type_name("TIME");
   does(create, gateway::createOne);
 
   auto list = token->add_subcommand("ls", "List the tokens, without their secrets");
-  list->add_flag("--json", a->json, "One object for programs");
+  list->add_flag("--json", a->json, "Print JSON");
   does(list, gateway::listAll);
 
-  auto revoke = token->add_subcommand("revoke", "End a token on all gateways at once");
-  revoke->add_option("id", a->word, "As `dfs token ls` shows it, or the token itself")->required();
+  auto revoke = token->add_subcommand("revoke", "Revoke a token on all gateways at once");
+  revoke->add_option("id", a->word, "Id from `dfs token ls`, or the token itself")->required();
   does(revoke, gateway::revokeOne);
 }

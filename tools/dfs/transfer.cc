@@ -64,17 +64,15 @@ int get(const Where& where, Arguments a) {
 
 void addOptions(Tool& tool, CLI::App* verb, std::shared_ptr<Arguments> a) {
   addClusterOptions(tool, verb, false);
-  verb->add_flag("-r,--recursive", a->options.recursive,
-                 "A directory, so that its copy holds what it holds");
-  verb->add_flag("-p,--preserve", a->options.preserve,
-                 "Modes and times become those of the source");
+  verb->add_flag("-r,--recursive", a->options.recursive, "Copy a directory's contents recursively");
+  verb->add_flag("-p,--preserve", a->options.preserve, "Preserve modes and times");
   verb->add_flag("--resume", a->options.resume,
-                 "Keep what was copied if it is interrupted, go on from there when it is repeated, "
-                 "and pass over files of the same size and time; keeps times");
-  verb->add_flag("-q,--quiet", a->quiet, "Show no progress");
+                 "Keep partial copies when interrupted, resume them on the next run, and skip "
+                 "files of the same size and time; preserves times");
+  verb->add_flag("-q,--quiet", a->quiet, "Do not show progress");
   verb->footer(
       std::string(kPlaceForms) +
-      "A file appears under its name when all of it is there, never half.\n"
+      "A file appears under its name only when it is complete.\n"
       "Examples:\n"
       "  dfs put big.iso host1:7400:/iso/           dfs get host1:7400:/iso/big.iso .\n"
       "  tar c src | dfs put - /mnt/dfs/src.tar     dfs put -rp --resume photos n1,n2:/photos");
@@ -85,17 +83,18 @@ void addOptions(Tool& tool, CLI::App* verb, std::shared_ptr<Arguments> a) {
 void addTransfer(Tool& tool) {
   auto a = std::make_shared<Arguments>();
   auto verb = tool.app.add_subcommand("put", "Copy files into a cluster, without a mount");
-  verb->add_option("source", a->from, "A file or directory here; - is standard input")->required();
-  verb->add_option("target", a->to, "Where it is to be in the cluster")->required();
+  verb->add_option("source", a->from, "Local file or directory; - is standard input")->required();
+  verb->add_option("target", a->to, "Destination in the cluster")->required();
   addOptions(tool, verb, a);
   verb->callback([&tool, a]() { tool.action = [&tool, a]() { return put(tool.where, *a); }; });
 
   auto b = std::make_shared<Arguments>();
   verb = tool.app.add_subcommand("get", "Copy files out of a cluster, without a mount");
-  verb->add_option("source", b->from, "A file or directory of the cluster")->required();
-  verb->add_option("target", b->to, "Where it is to be here; - is standard output")->required();
+  verb->add_option("source", b->from, "File or directory in the cluster")->required();
+  verb->add_option("target", b->to, "Local destination; - is standard output")->required();
   addOptions(tool, verb, b);
-  verb->add_option("--at", b->options.at, "As it was then: 2026-01-31T12:00, or an age like 2h")
+  verb->add_option("--at", b->options.at,
+                   "Use the state at this time: 2026-01-31T12:00, or an age like 2h")
       ->type_name("TIME");
   verb->callback([&tool, b]() { tool.action = [&tool, b]() { return get(tool.where, *b); }; });
 }

@@ -26,11 +26,12 @@ constexpr uint32_t kLeftMs = 500;
 void refuse(const std::string& path, int reason) {
   std::string text = path + " cannot be unmounted: ";
   if (reason == EBUSY) {
-    failCommand(kExitFailed, text + "programs use it (`fuser -vm " + path +
-                                 "` lists them); --lazy detaches it now and ends it when they are "
-                                 "done");
+    failCommand(kExitFailed,
+                text + "programs use it (`fuser -vm " + path +
+                    "` lists them); --lazy detaches it now and unmounts when they are done");
   }
-  if (reason == EPERM) failCommand(kExitDenied, text + "only root and who has mounted it may");
+  if (reason == EPERM)
+    failCommand(kExitDenied, text + "only root or the user who mounted it can unmount it");
   if (reason == ENOPKG) failCommand(kExitFailed, text + "there is no fusermount3 (package fuse3)");
   failCommand(exitCodeOf(reason), text + strerror(reason));
 }
@@ -50,12 +51,12 @@ int awaitEnd(const OpenMountNote& note, const ProcessId& process, bool lazy) {
   for (Stopwatch waited; isAlive(process);) {
     if (waited.ms() >= kSayMs && !std::exchange(said, true)) {
       std::cerr << "dfs: unmounted; its process " << process.pid
-                << " still saves what was written, and goes on if you interrupt this" << std::endl;
+                << " is still flushing writes, and continues if you interrupt this" << std::endl;
       if (lazy) return kExitOk;
     }
     if (waited.ms() > kEndMs) {
       std::cerr << "dfs: unmounted, but its process " << process.pid
-                << " has not ended; its log says what it waits for\n";
+                << " has not exited; its log says what it is waiting for\n";
       return kExitTimeout;
     }
     usleep(kLookEveryMs * 1000);
@@ -90,12 +91,13 @@ int unmount(const std::string& given, bool lazy) {
 void addUmount(Tool& tool) {
   auto lazy = std::make_shared<bool>(false);
   auto path = std::make_shared<std::string>();
-  auto verb = tool.app.add_subcommand("umount", "Unmount, and wait until all is saved");
-  verb->add_option("mountpoint", *path, "Where it is mounted")->required();
-  verb->add_flag("--lazy", *lazy, "Detach it now although programs use it");
+  auto verb = tool.app.add_subcommand("umount", "Unmount and wait until all writes are flushed");
+  verb->add_option("mountpoint", *path, "The mount point")->required();
+  verb->add_flag("--lazy", *lazy, "Detach it now even if it is in use");
   verb->footer(
-      "The last mount of an embedded cluster stops it; the data stays.\nExample:\n  dfs umount "
-      "/mnt/dfs");
+      "Unmounting the last mount of an embedded cluster stops the cluster; its data is kept.\n"
+      "Example:\n"
+      "  dfs umount /mnt/dfs");
   verb->callback(
       [&tool, path, lazy]() { tool.action = [path, lazy]() { return unmount(*path, *lazy); }; });
 }

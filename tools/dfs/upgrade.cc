@@ -71,7 +71,7 @@ int finalizeUpgrade(const Where& where, bool yes) {
 }  // namespace
 
 void addUpgrade(Tool& tool) {
-  auto upgrade = tool.app.add_subcommand("upgrade", "Follow and finish a rolling upgrade");
+  auto upgrade = tool.app.add_subcommand("upgrade", "Monitor and finalize a rolling upgrade");
   upgrade->require_subcommand(1);
   upgrade->footer(
       "Install the new version and restart one daemon at a time. Then:\n"
@@ -85,10 +85,10 @@ void addUpgrade(Tool& tool) {
       tool.action = [&tool, given, run]() { return run(tool.where, *given); };
     });
   };
-  add("status", "The version of each daemon, and the metadata format", "--json",
-      "One object for programs", showUpgrade);
-  add("finalize", "Raise the metadata format; there is no way back", "-y,--yes",
-      "Do it; without this only the plan is shown", finalizeUpgrade);
+  add("status", "Show each daemon's version and the metadata format", "--json", "Print JSON",
+      showUpgrade);
+  add("finalize", "Raise the metadata format; this cannot be undone", "-y,--yes",
+      "Proceed; without this only the plan is shown", finalizeUpgrade);
 }
 
 }  // namespace dfs

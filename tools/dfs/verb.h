@@ -59,7 +59,8 @@ void addDev(Tool& tool);
 CLI::App* addClusterOptions(Tool& tool, CLI::App* verb, bool withPath);
 // --root, --nameserver and, withPath, a path inside a mount as an optional argument.
 
-const char* wordOf(MemberState state);  // of a store in a chain: it is "catching up"
+const char* wordOf(MemberState state);  // of a store in a chain, as a JSON value
+const char* memberStateText(MemberState state);  // the same for people: "resyncing"
 
 NodeInfo storeCalled(const View& view, const std::string& word);
 // By its name, uuid or number. Throws (not found, usage) unless that means exactly one.

@@ -27,7 +27,7 @@ uint64_t inodeInMount(const std::string& path) {
   auto told = asking.within(kGlanceMs);
   if (told == nullptr) {
     failCommand(kExitTimeout, "the mount of " + path +
-                                  " does not answer; `dfs status` says which servers are away");
+                                  " does not answer; `dfs status` shows which servers are down");
   }
   auto answer = strtoll(KJ_ASSERT_NONNULL(told).c_str(), nullptr, 10);
   if (answer == -ENOENT || answer == -ENOTDIR) return kNone;
@@ -50,7 +50,7 @@ uint64_t inodeOf(ClusterClient& cluster, const Where& where) {
   return answer.getAttr().getIno();
 }
 
-Json describe(const View& view, schema::Row::Reader row) {
+Json describe(const View& view, schema::Row::Reader row, bool json) {
   BlockId id(row.getBlock());
   Json block = {{"index", row.getIndex()},
                 {"block", id.value},
@@ -63,7 +63,7 @@ Json describe(const View& view, schema::Row::Reader row) {
       auto node = view.node(m.node);
       block["copies"].push_back({{"store", node == nullptr ? "?" : node->name},
                                  {"host", node == nullptr ? "?" : node->host},
-                                 {"state", wordOf(m.state)}});
+                                 {"state", json ? wordOf(m.state) : memberStateText(m.state)}});
     }
   }
   return block;
@@ -90,7 +90,7 @@ int run(const Where& where, bool json) {
     }
     KJ_REQUIRE(answer.getErr() == Errno::OK, "the name server does not know this inode", ino);
     for (auto row : answer.getRows()) {
-      all["blocks"].push_back(describe(view, row));
+      all["blocks"].push_back(describe(view, row, json));
       next = row.getIndex() + 1;
     }
     atEnd = answer.getAtEnd() || answer.getRows().size() == 0;
@@ -131,17 +131,36 @@ const char* wordOf(MemberState state) {
   return "in a state of a newer version";
 }
 
+const char* memberStateText(MemberState state) {
+  switch (state) {
+    case MemberState::SERVING:
+      return "serving";
+    case MemberState::SYNCING:
+      return "resyncing";
+    case MemberState::WAITING:
+      return "waiting to resync";
+    case MemberState::OFFLINE:
+      return "down";
+    case MemberState::LAST_SERVING:
+      return "down, with the only complete replica";
+  }
+  return "in a state of a newer version";
+}
+
 void addWhere(Tool& tool) {
   auto json = std::make_shared<bool>(false);
   auto verb = tool.app.add_subcommand(
-      "where", "The blocks of a file, their chains, and the daemons that hold them");
+      "where", "Show a file's blocks, their chains and the stores that hold them");
   addClusterOptions(tool, verb, false);
   verb->add_option(
           "path", tool.where.path,
           "A file inside a mount; with --root or --nameserver, a path from the cluster's root")
       ->required();
-  verb->add_flag("--json", *json, "One object for programs");
-  verb->footer("What has not been synced yet is not shown.\nExample:\n  dfs where /mnt/dfs/file");
+  verb->add_flag("--json", *json, "Print JSON");
+  verb->footer(
+      "Data that has not been synced yet is not shown.\n"
+      "Example:\n"
+      "  dfs where /mnt/dfs/file");
   verb->callback(
       [&tool, json]() { tool.action = [&tool, json]() { return run(tool.where, *json); }; });
 }

@@ -90,9 +90,11 @@ class Cluster {
     for (auto& recall : status_.at("recalls")) {
       if (!concerns(recall)) continue;
       auto waits = recall.at("waitsFor").get<std::string>();
-      return recall.at("host").get<std::string>() + " has " + recall.at("path").get<std::string>() + " to itself and was asked for it (" +
+      return recall.at("host").get<std::string>() + " holds an exclusive lease on " +
+             recall.at("path").get<std::string>() + ", which is being recalled (" +
              recall.at("since").get<std::string>() + "); " +
-             (waits.empty() ? "if it says nothing its session ends after 10 seconds" : "that waits for " + chain(waits));
+             (waits.empty() ? "if it does not respond, its session ends after 10 seconds"
+                            : "that waits for " + chain(waits));
     }
     return "";
   }
@@ -119,7 +121,8 @@ class Cluster {
     std::string stores;
     for (auto& member : found->members) {
       auto node = view_.node(member.node);
-      stores += (stores.empty() ? "" : ", ") + (node == nullptr ? std::string("?") : node->name) + " (" + wordOf(member.state) + ")";
+      stores += (stores.empty() ? "" : ", ") + (node == nullptr ? std::string("?") : node->name) +
+                " (" + memberStateText(member.state) + ")";
     }
     return text + ": " + stores;
   }
@@ -144,7 +147,7 @@ std::string reasonOf(const OrderedJson& call, const OrderedJson& client, Cluster
   auto holder = cluster.holder(ino, paths);
   if (!holder.empty()) return holder;
   auto stores = client.value("waitsFor", "");
-  return stores.empty() ? "an answer that is on its way" : cluster.chain(stores);
+  return stores.empty() ? "a reply in transit" : cluster.chain(stores);
 }
 
 std::vector<std::string> inMount(const std::vector<std::string>& paths, const MountLine& mount) {
@@ -206,7 +209,7 @@ std::set<int32_t> threadsOf(const std::string& pid) {
 }
 
 void print(const OrderedJson& calls) {
-  if (calls.empty()) std::cout << "no call waits there\n";
+  if (calls.empty()) std::cout << "no calls are waiting there\n";
   for (auto& call : calls) {
     auto pid = call.at("pid").get<int32_t>();
     auto path = call.at("path").get<std::string>();
@@ -280,9 +283,12 @@ void addWhy(Tool& tool) {
     bool json = false;
   };
   auto wanted = std::make_shared<Wanted>();
-  auto verb = tool.app.add_subcommand("why", "What a program waits for that hangs in a mount");
-  verb->add_option("what", wanted->what, "Its process id, or a path inside the mount")->type_name("PID|PATH")->required();
-  verb->add_flag("--json", wanted->json, "One object for programs: {\"schema\": 1, \"calls\": [...]}");
+  auto verb =
+      tool.app.add_subcommand("why", "Explain what a program blocked in a mount is waiting for");
+  verb->add_option("what", wanted->what, "Process id, or a path inside the mount")
+      ->type_name("PID|PATH")
+      ->required();
+  verb->add_flag("--json", wanted->json, "Print JSON: {\"schema\": 1, \"calls\": [...]}");
   verb->footer("Example:\n  dfs why 4711\n  dfs why /mnt/dfs/home");
   verb->callback([&tool, wanted]() {
     tool.action = [wanted]() { return run(wanted->what, wanted->json); };

@@ -14,9 +14,10 @@ struct Destination {
 
 void refuseNameless(const Spot& spot, const Operand& operand) {
   if (!spot.name.empty()) return;
-  failCommand(kExitUsage,
-              operand.given +
-                  ": the root, \".\" and \"..\" are neither removed nor moved; name what is in it");
+  failCommand(
+      kExitUsage,
+      operand.given +
+          ": the root, \".\" and \"..\" cannot be removed or moved; name their contents instead");
 }
 
 Task<Destination> destinationOf(Job& job, const FileOptions& options, Operand source,
@@ -28,7 +29,7 @@ Task<Destination> destinationOf(Job& job, const FileOptions& options, Operand so
   if (directory.ok() && !options.exactTarget) {
     place = place.below("/" + baseName(source.path));
   } else if (job.operands() > 1) {
-    failCommand(kExitUsage, place.given + ": several sources need a directory to go into");
+    failCommand(kExitUsage, place.given + ": with several sources the target must be a directory");
   } else if (!directory.ok() && place.path.ends_with("/") && !isDirectory) {
     failErrno(place.given, directory.err());
   }
@@ -45,7 +46,7 @@ void refuseUnlessDone(Errno err, const FileOptions& options, const Operand& from
   if (err == Errno::OK || (err == Errno::EXIST && options.noClobber)) return;
   auto both = from.given + " to " + to.given;
   if (err == Errno::INVAL)
-    failCommand(kExitUsage, both + ": the target is the source itself, or lies in it");
+    failCommand(kExitUsage, both + ": the target is the source itself, or is inside it");
   failErrno(both, err);
 }
 
@@ -65,8 +66,7 @@ Task<void> removeFile(Job& job, const FileOptions& options, Operand operand) {
     co_return;
   }
   if (spot->inode->isDirectory() && !options.emptyDirectories) {
-    failCommand(kExitUsage,
-                operand.given + " is a directory; -r removes it with all that is in it");
+    failCommand(kExitUsage, operand.given + " is a directory; -r removes it recursively");
   }
   co_await job.remote().must(job.tree().remove(*spot), operand.given);
   if (options.verbose) job.progress().say("removed " + operand.given);
@@ -93,7 +93,7 @@ Task<void> copyFile(Job& job, const FileOptions& options, Operand operand) {
   auto last = options.recursive && !operand.path.ends_with("/") ? LastLink::KEEP : LastLink::FOLLOW;
   auto from = co_await job.find(operand, options.at, last);
   if (from.isDirectory() && !options.recursive) {
-    failCommand(kExitUsage, operand.given + " is a directory; -r copies it with all that is in it");
+    failCommand(kExitUsage, operand.given + " is a directory; -r copies it recursively");
   }
   last = from.isSymlink() ? LastLink::KEEP : LastLink::FOLLOW;
   auto to = co_await destinationOf(job, options, operand, from.isDirectory(), last);

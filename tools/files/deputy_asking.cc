@@ -21,7 +21,7 @@ kj::AutoCloseFd connectToMount(uint64_t device) {
   auto connection = connectUnix(deputySocket(device));
   if (connection.get() < 0) {
     failCommand(kExitDenied,
-                "this needs root here: the mount takes no commands of users; it may be dead, or of "
+                "this needs root here: the mount does not accept user commands; it may be dead, or "
                 "an older version");
   }
   return connection;

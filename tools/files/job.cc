@@ -74,7 +74,7 @@ void Tally::failed(const std::string& path, Errno err) {
   if (path.empty()) {
     ofTop_ = err;
   } else if (err == Errno::EXIST) {
-    job_.progress().say("dfs: " + top_.below(path).given + ": the name is taken; passed over");
+    job_.progress().say("dfs: " + top_.below(path).given + ": the name is taken; skipped");
   } else {
     job_.failed(exitCodeOf(toHost(err)), top_.below(path).given + ": " + errorText(err));
   }

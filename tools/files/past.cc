@@ -83,13 +83,14 @@ std::string trashTable(Job& job, const Trash& trash, const Operand& operand, boo
 
 std::string ruleText(const KeepRule& rule) {
   std::string whose = rule.inherited ? " (inherited)" : "";
-  if (rule.days == 0) return "nothing is kept" + whose + "; `dfs keep DIR --days 7` begins to";
+  if (rule.days == 0)
+    return "nothing is kept" + whose + "; `dfs keep DIR --days 7` enables history";
   auto text = "what is deleted or overwritten is kept for " + std::to_string(rule.days) +
               (rule.days == 1 ? " day" : " days");
   if (rule.minAgeSec > 0)
     text +=
-        " if it stood for at least " + durationText(rule.minAgeSec) + ", else for a grace period";
-  return text + whose + "; the past reaches back to " + localTime(rule.since);
+        " if it existed for at least " + durationText(rule.minAgeSec) + ", else for a grace period";
+  return text + whose + "; history reaches back to " + localTime(rule.since);
 }
 
 Task<std::string> restOfTrash(Job& job, std::string path) {
@@ -117,7 +118,7 @@ Task<KeepRule> changeRule(Job& job, const FileOptions& options, Operand operand,
   }
   if (set.err() == Errno::INVAL && options.inherit) {
     failCommand(kExitUsage,
-                operand.given + ": the root inherits from nowhere; --days 0 keeps nothing");
+                operand.given + ": the root has no parent to inherit from; --days 0 keeps nothing");
   }
   if (set.err() == Errno::NO_SPACE) {
     failCommand(kExitFailed,
@@ -172,14 +173,14 @@ Task<void> restoreFile(Job& job, const FileOptions& options, Operand operand) {
     how.to = "/" + place.path;
     auto spot = co_await job.remote().must(job.tree().locate(how.to, LastLink::KEEP), place.given);
     if (spot.inode)
-      failCommand(kExitFailed, place.given + " is there already; --to takes a new name");
+      failCommand(kExitFailed, place.given + " already exists; use --to with a new name");
   }
   Tally tally(job, place, options.verbose ? "restored" : nullptr);
   auto err = co_await tally.watch(restore(job.tree(), operand.path, how, tally));
   if (!options.target && (err == Errno::PERM || job.exitCode() == kExitDenied)) {
     job.progress().say(
-        "nothing comes back into a directory that is more open than the deleted one, or another "
-        "user's; --to takes another place");
+        "cannot restore into a directory that is more permissive than the deleted one, or another "
+        "user's; use --to with another path");
   }
   if (err == Errno::EXIST || err == Errno::IS_DIR || err == Errno::NOT_DIR) {
     failCommand(
@@ -192,7 +193,7 @@ Task<void> restoreFile(Job& job, const FileOptions& options, Operand operand) {
   if (options.json) co_return co_await job.print(job.records().next(record));
   auto text = shown(place.given) + ": " + entriesText(tally.entries()) + " restored";
   if (tally.entries() == 0 && job.exitCode() == kExitOk) {
-    text += "; nothing that is kept differs (what is written in place leaves no version)";
+    text += "; no kept version differs (writing in place creates no version)";
   }
   if (options.at.empty() && !options.target && job.exitCode() == kExitOk && tally.entries() > 1) {
     auto rest = co_await restOfTrash(job, place.path);
@@ -221,7 +222,7 @@ Task<void> purgeTrash(Job& job, const FileOptions& options, Operand operand) {
       due += options.before == Time() || item.entry.until < options.before;
     record.number("purged", 0).number("inTrash", due);
     text += "up to " + entriesText(due) +
-            " in the trash, and old versions, would be gone for good\n" + kPlanOnly;
+            " in the trash, and old versions, would be removed permanently\n" + kPlanOnly;
   }
   if (options.json) text = job.records().next(record);
   co_await job.print(text);

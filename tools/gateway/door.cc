@@ -51,14 +51,17 @@ std::string secretOf(const Request& request, const Door& door) {
                 lowered(trimmed(request.fields["authorization"])) != "bearer";
   if (door.anonymous && !logsIn) {
     if (door.loopback && !shielded && mayBeRebound(request.fields["host"])) {
-      refuse(403, "call this gateway localhost or by its number, or start it with --proxy " + peer);
+      refuse(403,
+             "address this gateway as localhost or by its IP address, or start it with --proxy " +
+                 peer);
     }
     return "";
   }
   if (!shielded && !peer.starts_with("127.") && peer != "::1") {
-    refuse(403,
-           "tokens are not taken over plain HTTP; start the gateway with --cert, or with --proxy " +
-               peer + " if that machine ends TLS for it");
+    refuse(
+        403,
+        "tokens are not accepted over plain HTTP; start the gateway with --cert, or with --proxy " +
+            peer + " if that machine terminates TLS for it");
   }
   auto secret = parseAuthorization(request.fields["authorization"]);
   if (secret.empty())

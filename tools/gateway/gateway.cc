@@ -158,15 +158,16 @@ class RunningGateway final : public Gateway {
   std::string metrics() {
     MetricsWriter out;
     for (auto [status, count] : answers_) {
-      out.counter("dfs_http_requests_total", "Requests that were answered", count,
+      out.counter("dfs_http_requests_total", "Requests answered", count,
                   MetricsWriter::label("status", std::to_string(status)));
     }
-    out.histogram("dfs_http_answer_seconds", "From a request's header to the answer's", waits_);
-    out.counter("dfs_http_sent_bytes_total", "Read from files", services_.bytesSent);
-    out.counter("dfs_http_received_bytes_total", "Written to files", services_.bytesReceived);
+    out.histogram("dfs_http_answer_seconds", "Time from the request header to the response header",
+                  waits_);
+    out.counter("dfs_http_sent_bytes_total", "Bytes read from files", services_.bytesSent);
+    out.counter("dfs_http_received_bytes_total", "Bytes written to files", services_.bytesReceived);
     out.gauge("dfs_http_connections", "Open connections", double(server_->connections()));
-    out.gauge("dfs_http_buffer_bytes", "Pieces of bodies under way", double(buffers_.used()));
-    out.gauge("dfs_http_ready", "1 while the name server answers", cluster_.ready() ? 1 : 0);
+    out.gauge("dfs_http_buffer_bytes", "Bytes of body buffers in use", double(buffers_.used()));
+    out.gauge("dfs_http_ready", "1 while the name server is reachable", cluster_.ready() ? 1 : 0);
     return out.finish();
   }
 

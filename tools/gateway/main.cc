@@ -52,24 +52,27 @@ struct Flags {
 kj::Maybe<int> readFlags(Flags& f, int argc, char** argv) {
   Settings s("dfs-http", "Serves the files of a DFS cluster over HTTP and WebDAV.",
              "/etc/dfs/http.toml");
-  s.positional(f.where.path, "path", "a path inside a mount of the cluster", false);
-  s.list(f.where.nameservers, "nameserver", "ADDR", "a name server: HOST:PORT or unix:/path");
-  s.text(f.where.root, "root", "DIR", "a cluster of `dfs dev up`: its directory");
-  s.text(f.listen, "listen", "ADDR", "IP:PORT or unix:/path");
-  s.text(f.cert, "cert", "FILE", "speak TLS with this certificate chain (PEM)");
-  s.text(f.key, "key", "FILE", "its private key, unless that is in the same file");
-  s.list(f.proxies, "proxy", "IP", "a machine that ends TLS and may send tokens over plain HTTP");
-  s.text(f.anonymous, "anonymous", "USER", "serve requests without a token as this user");
-  s.text(f.anonymousPath, "anonymous-path", "DIR", "show them only this directory of the cluster");
-  s.flag(f.anonymousReadOnly, "anonymous-read-only", "let them change nothing");
-  s.flag(f.anonymousHistory, "anonymous-history", "show them old versions and deleted files too");
-  s.text(f.umask, "umask", "OCTAL", "of new files and directories");
-  s.text(f.keepUploads, "keep-uploads", "TIME", "how long a broken upload can be resumed");
-  s.number(f.patienceSec, "patience", "SECONDS", "how long a request waits for the cluster");
-  s.number(f.connections, "connections", "N", "how many are served at once");
-  s.flag(f.accessLog, "access-log", "log each request");
+  s.positional(f.where.path, "path", "A path inside a mount of the cluster", false);
+  s.list(f.where.nameservers, "nameserver", "ADDR", "Name server address: HOST:PORT or unix:/path");
+  s.text(f.where.root, "root", "DIR", "Directory of a cluster created by `dfs dev up`");
+  s.text(f.listen, "listen", "ADDR", "Address to listen on: IP:PORT or unix:/path");
+  s.text(f.cert, "cert", "FILE", "Enable TLS with this certificate chain (PEM)");
+  s.text(f.key, "key", "FILE", "Private key, if it is not in the certificate file");
+  s.list(f.proxies, "proxy", "IP",
+         "A proxy that terminates TLS and may forward tokens over plain HTTP");
+  s.text(f.anonymous, "anonymous", "USER", "Serve requests without a token as this user");
+  s.text(f.anonymousPath, "anonymous-path", "DIR",
+         "Limit anonymous requests to this directory of the cluster");
+  s.flag(f.anonymousReadOnly, "anonymous-read-only", "Make anonymous access read-only");
+  s.flag(f.anonymousHistory, "anonymous-history",
+         "Let anonymous requests see old versions and deleted files");
+  s.text(f.umask, "umask", "OCTAL", "Umask for new files and directories");
+  s.text(f.keepUploads, "keep-uploads", "TIME", "How long an interrupted upload can be resumed");
+  s.number(f.patienceSec, "patience", "SECONDS", "How long a request waits for the cluster");
+  s.number(f.connections, "connections", "N", "Maximum number of concurrent connections");
+  s.flag(f.accessLog, "access-log", "Log each request");
   s.text(f.log.level, "log-level", "LEVEL", "debug, info, warning or error");
-  s.text(f.log.file, "log-file", "FILE", "instead of stderr");
+  s.text(f.log.file, "log-file", "FILE", "Log to this file instead of stderr");
   s.examples(
       "  dfs serve http /mnt/dfs &\n"
       "  token=$(dfs token create alice /mnt/dfs/home/alice)\n"

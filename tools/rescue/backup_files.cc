@@ -46,7 +46,7 @@ BackupFile findBackup(const std::vector<std::string>& paths, kj::WaitScope& scop
   if (paths.size() == 1 && !fs::is_directory(paths[0])) return checked(paths[0], scope);
   std::multimap<BackupName, std::string, std::greater<>> found;
   for (fs::path path : paths) {
-    if (!fs::exists(path)) failCommand(kExitNotFound, path.string() + " is not there");
+    if (!fs::exists(path)) failCommand(kExitNotFound, path.string() + " does not exist");
     if (!fs::is_directory(path)) {
       auto name = BackupName::parse(path.filename());
       if (!name)
@@ -62,7 +62,7 @@ BackupFile findBackup(const std::vector<std::string>& paths, kj::WaitScope& scop
     }
   }
   if (!found.empty() && found.begin()->first.cluster != found.rbegin()->first.cluster) {
-    failCommand(kExitUsage, "backups of several clusters lie there: name one file");
+    failCommand(kExitUsage, "these backups are of several clusters: name one file");
   }
   for (auto& entry : found) {
     BackupFile backup;
@@ -71,7 +71,7 @@ BackupFile findBackup(const std::vector<std::string>& paths, kj::WaitScope& scop
     std::cerr << "dfs: " << sentenceOfFailure(KJ_ASSERT_NONNULL(failure)) << "\n";
   }
   failCommand(kExitNotFound,
-              std::string("no whole backup of the names lies in ") +
+              std::string("no intact metadata backup was found in ") +
                   kj::strArray(paths, ", ").cStr() +
                   "; three of the stores have them, and the name server's --backup-dir");
 }

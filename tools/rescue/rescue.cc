@@ -49,24 +49,24 @@ class Rescue {
     auto view = Queries(*names_).view();
     for (auto& [path, cluster] : clusters_) {
       if (cluster && cluster != view.cluster)
-        failCommand(kExitUsage, path + " is a store of another cluster than the names are of");
+        failCommand(kExitUsage, path + " is a store of a different cluster than the metadata");
     }
     blocks_.judgeBy(kj::mv(view), current_);
     makeTarget(to);
     auto done = TreeWriter(*names_, blocks_, to).write(!current_);
     if (done.looseBlocks != 0) {
       std::cout << done.looseBlocks
-                << " blocks hold bytes that these names do not know; each is a file in "
+                << " blocks hold data that this metadata does not reference; each is a file in "
                 << shown(to + "/" + done.looseIn) << "\n";
     }
     troubles_ += done.troubles;
     if (current_ && done.troubles != 0) {
-      std::cout << "where the names are damaged a backup may have more: leave out "
+      std::cout << "where the metadata is damaged a backup may have more: leave out "
                 << shown(nameServer_->path()) << "\n";
     }
     std::cout << done.entries << " files and directories, "
               << sizeText(static_cast<double>(done.bytes)) << ", are in " << shown(to)
-              << (troubles_ == 0 ? "" : "; what is not whole is named above") << "\n";
+              << (troubles_ == 0 ? "" : "; incomplete files are listed above") << "\n";
     return troubles_ == 0 ? kExitOk : kExitPartial;
   }
 
@@ -86,14 +86,13 @@ class Rescue {
   void add(const std::string& path, const std::string& to) {
     auto& directory = directories_.emplace_back(host_.env, path);
     if (*fs::relative(fs::absolute(to), path).begin() != "..")
-      failCommand(kExitUsage, to + " lies in " + path + ", which must not change");
+      failCommand(kExitUsage, to + " is inside " + path + ", which must not change");
     if (directory.has("identity") || directory.has("segments")) {
       storePaths_.push_back(path);
-      works(path + " is left out",
-            [&]() { clusters_.emplace(path, blocks_.add(directory.env())); });
+      works(path + " is skipped", [&]() { clusters_.emplace(path, blocks_.add(directory.env())); });
     } else if (!directory.has("vote") && !directory.has("store/data.mdb")) {
       std::cerr << "dfs: " << shown(path)
-                << " is left out: it is the directory neither of a store nor of a name server\n";
+                << " is skipped: it is not the data directory of a store or a name server\n";
     } else if (std::exchange(nameServer_, &directory) != nullptr) {
       failCommand(kExitUsage, "two of these directories are a name server's: name one");
     }
@@ -102,24 +101,24 @@ class Rescue {
   void readNameServer() {
     auto& env = nameServer_->env();
     auto& path = nameServer_->path();
-    works("the names in " + path + " cannot be read, so a backup is looked for", [&]() {
+    works("the metadata in " + path + " cannot be read; looking for a backup", [&]() {
       auto kv = env.disk.openKv("store").wait(io_.waitScope);
       StateMachine machine(*kv);
       bool whole = works("the last second of changes in " + path + " may be missing",
                          [&]() { replayLog(env, *kv, machine).wait(io_.waitScope); });
       if (!Queries(*kv).view().cluster) {
-        KJ_FAIL_REQUIRE("they are of no cluster");
+        KJ_FAIL_REQUIRE("it belongs to no cluster");
       }
       current_ = whole && !Queries(*kv).mustLeap();
       names_ = kj::mv(kv);
-      std::cout << "names from " << shown(path) << "\n";
+      std::cout << "metadata from " << shown(path) << "\n";
     });
     troubles_ += !current_;
   }
 
   void readBackup(const std::vector<std::string>& paths, const std::string& to) {
     auto backup = findBackup(paths, io_.waitScope);
-    std::cout << "names from " << backup.text() << "\n";
+    std::cout << "metadata from " << backup.text() << "\n";
     // They may be more than memory holds: a store beside the files, which has a name only until it is open.
     makeTarget(to);
     auto scratch = to + "/.dfs-names";
@@ -156,8 +155,8 @@ int loadBackup(const std::vector<std::string>& from, const std::string& data, bo
   requireEmptyDirectory(data);
   auto backup = findBackup(from, io.waitScope);
   std::cout << backup.text() << "\n"
-            << "what was made, renamed or removed since is not in these names; the stores keep the "
-               "blocks of it\n";
+            << "files created, renamed or removed since then are not reflected in this metadata; "
+               "the stores keep their blocks\n";
   if (planOnly) return kExitOk;
   RealEnv real(io, {data, "", 1});
   requireEmptyDirectory(data);  // now that it is ours
@@ -179,7 +178,7 @@ int loadBackup(const std::vector<std::string>& from, const std::string& data, bo
     std::cerr << "dfs: run `dfs fsck` to list the files modified since: " << sentenceOfFailure(*e)
               << "\n";
   std::cout << "loaded into " << shown(data)
-            << "; start dfs-nameserver there, without --create, at the address that it had\n";
+            << "; start dfs-nameserver there, without --create, at its previous address\n";
   return kExitOk;
 }
 

@@ -24,7 +24,7 @@ constexpr int kNewFile = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
 constexpr int kDirectory = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
 
 template <typename T> T known(Outcome<T> outcome) {
-  if (!outcome.ok()) failCommand(kExitFailed, "the names are damaged here");
+  if (!outcome.ok()) failCommand(kExitFailed, "the metadata is damaged here");
   return kj::mv(*outcome);
 }
 
@@ -36,11 +36,12 @@ mode_t typeOf(Kind special) {
 }
 
 const char* wordsOf(FoundBlock::Doubt doubt) {
-  if (doubt == FoundBlock::MISSING) return "on none of these stores: zeros stand there";
+  if (doubt == FoundBlock::MISSING) return "on none of these stores: filled with zeros";
   if (doubt == FoundBlock::DAMAGED)
-    return "damaged in every copy: zeros stand for the bad 4 KiB pieces";
-  if (doubt == FoundBlock::SHORT) return "shorter than the names say: zeros stand for the rest";
-  return "from a copy that may have missed the last writes";
+    return "damaged in every replica: the bad 4 KiB pieces are filled with zeros";
+  if (doubt == FoundBlock::SHORT)
+    return "shorter than the metadata says: the rest is filled with zeros";
+  return "from a replica that may have missed the last writes";
 }
 
 }  // namespace
@@ -89,7 +90,7 @@ void TreeWriter::writeEntries(int directory, InodeId ino, const std::string& pat
         bool circle =
             attr.kind == Kind::DIRECTORY && (attr.parent != ino || attr.ino == kRootInode);
         if (circle || one.name.find('/') != std::string::npos)
-          failCommand(kExitFailed, "no such entry can be");
+          failCommand(kExitFailed, "invalid directory entry");
         writeEntry(entry, attr);
         done_.entries += 1;
       });

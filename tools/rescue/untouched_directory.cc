@@ -133,7 +133,7 @@ class UntouchedDisk final : public Disk {
       : root_(path), lock_(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) {
     if (lock_.get() < 0) failCommand(exitCodeOf(errno), path + ": " + strerror(errno));
     if (flock(lock_, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-      failCommand(kExitFailed, "a daemon is at work in " + path + ": stop it first");
+      failCommand(kExitFailed, "a daemon is running in " + path + ": stop it first");
     }
   }
 
@@ -173,7 +173,7 @@ class UntouchedDisk final : public Disk {
   kj::Promise<kj::Own<Kv>> openKv(kj::StringPtr directory) override {
     auto path = root_ / directory.cStr();
     if (killsItsReader(path))
-      failCommand(kExitFailed, path.string() + "/data.mdb is cut off or damaged");
+      failCommand(kExitFailed, path.string() + "/data.mdb is truncated or damaged");
     return readLmdbKv(path.c_str());
   }
   kj::Own<SinceCell> sinceCell(const Uuid&) override { return kj::heap<NoMemory>(); }

@@ -39,7 +39,7 @@ void checkPlaces(const Machine& machine) {
   auto add = [&places](const Daemon& daemon) {
     places.push_back(mountPath(daemon.data()));
     if (dfsMountHolding(places.back()) == nullptr) return;
-    failCommand(kExitUsage, daemon.data() + " lies on DFS itself" + chooseAnother(daemon));
+    failCommand(kExitUsage, daemon.data() + " is on DFS itself" + chooseAnother(daemon));
   };
   add(machine.nameServer);
   for (auto& store : machine.stores) add(store);
@@ -49,7 +49,7 @@ void checkPlaces(const Machine& machine) {
       if (&inner == &outer || !liesWithin(inner, outer)) continue;
       failCommand(kExitUsage,
                   kj::str("each daemon and the mount need a directory of their own, but ", inner,
-                          " lies in ", outer)
+                          " is inside ", outer)
                       .cStr());
     }
   }

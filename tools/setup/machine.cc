@@ -82,7 +82,7 @@ class Planner {
     if (config.exists() && request_.port == 0) port = portOf(daemon.listen()[0]);
     if (!config.exists() && host_.empty()) {
       failCommand(kExitFailed,
-                  "this machine has no network address that others could call. For a cluster "
+                  "this machine has no network address that others could connect to. For a cluster "
                   "on one machine use `dfs-mount /mnt/dfs`");
     }
     auto listen = (host_.starts_with("[") ? "[::]:" : "0.0.0.0:") + port;

@@ -125,7 +125,7 @@ void Preflight::checkCluster(bool joins, bool hasNameServer) {
   auto allReached = [&]() { return (fault = firstUnreachable()).empty() || !cluster_.refresh(); };
   if (waitUntil(kDeathNoticedMs, allReached)) return;
   failCommand(kExitUnreachable,
-              "this machine cannot call " + fault +
+              "this machine cannot connect to " + fault +
                   ". Check the firewall there, and `listen` and `advertise` in its settings");
 }
 

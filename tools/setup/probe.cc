@@ -153,7 +153,7 @@ void Probe::checkOwnAddress(const std::string& listen, const std::string& advert
     if (succeeds([&]() { await(withTimeout(real_.env, kArrivalMs, listener->accept())); })) return;
     lastError_ = "another machine answers there";
   }
-  failCommand(kExitUnreachable, "this machine cannot call itself at " + advertised + " (" +
+  failCommand(kExitUnreachable, "this machine cannot connect to itself at " + advertised + " (" +
                                     lastError_ + "). Name its address with --advertise");
 }
 

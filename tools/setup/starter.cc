@@ -62,7 +62,7 @@ void reportDaemon(const Daemon& daemon, const std::string& state) {
 
 void refuseUnreached(const Daemon& daemon) {
   failCommand(kExitUnreachable,
-              "the cluster cannot call this machine at " + daemon.publicAddress() +
+              "the cluster cannot connect to this machine at " + daemon.publicAddress() +
                   ". Open that TCP port in the firewall, or name another address with --advertise");
 }
 

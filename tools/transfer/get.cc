@@ -75,9 +75,9 @@ Task<void> Get::all(std::string path, std::string local) {
   auto found = co_await remote_.findAt(path, options_.at, LastLink::FOLLOW, path);
   if (found.isDirectory()) {
     if (!options_.recursive) {
-      failCommand(kExitUsage, path + " is a directory; -r copies it with all that is in it");
+      failCommand(kExitUsage, path + " is a directory; -r copies it recursively");
     }
-    if (local == "-") failCommand(kExitUsage, "a directory does not go to standard output");
+    if (local == "-") failCommand(kExitUsage, "a directory cannot be written to standard output");
     while (local.size() > 1 && local.ends_with("/")) local.pop_back();
     co_await tree(found, path, local);
     co_return;
@@ -259,7 +259,7 @@ Task<void> Get::entryTo(Descent& descent, HeldInode inode, std::string inner) {
   if (inode.isDirectory()) co_return co_await directory(descent, inode, inner);
   if (inode.isFile()) co_return co_await one(inode, path, local, false);
   if (!inode.isSymlink()) {
-    failCommand(kExitPartial, path + ": neither file, directory nor symbolic link; left out");
+    failCommand(kExitPartial, path + ": not a file, directory or symbolic link; skipped");
   }
   auto target = co_await remote_.must(remote_.vfs().readlink(inode->ino), path);
   auto part = directoryOf(local) + partName(baseName(local), remote_.env().random.next());

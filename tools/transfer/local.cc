@@ -196,7 +196,7 @@ LocalTarget::LocalTarget(WorkerPool& pool, const std::string& path, const std::s
   file_ = kj::AutoCloseFd(fd);
   if (!resume) return;
   if (flock(file_, LOCK_EX | LOCK_NB) != 0) {
-    failCommand(kExitFailed, path_ + ": another `dfs get --resume` is at work on it");
+    failCommand(kExitFailed, path_ + ": another `dfs get --resume` is working on it");
   }
   struct stat st {};
   if (fstat(file_, &st) != 0) fail(errno);

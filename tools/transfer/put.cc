@@ -55,7 +55,7 @@ Task<void> Put::all(std::string local, std::string path) {
     co_return;
   }
   if (!options_.recursive) {
-    failCommand(kExitUsage, local + " is a directory; -r copies it with all that is in it");
+    failCommand(kExitUsage, local + " is a directory; -r copies it recursively");
   }
   co_await tree(local, path);
 }

@@ -126,7 +126,7 @@ Task<void> Put::entryTo(std::string local, const Entry& entry) {
   if (to.inode && remote_.vfs().past().isPlaceholder((*to.inode)->ino)) to.inode.reset();
   if (S_ISREG(entry.info.st_mode)) co_return co_await one(to, entry.path, local);
   if (!S_ISLNK(entry.info.st_mode)) {
-    failCommand(kExitPartial, local + ": neither file, directory nor symbolic link; left out");
+    failCommand(kExitPartial, local + ": not a file, directory or symbolic link; skipped");
   }
   auto link = [this, &to, &entry](const std::string& name) {
     return remote_.vfs().symlink(to.directory->ino, name, entry.target, remote_.caller());

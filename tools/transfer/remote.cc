@@ -49,7 +49,7 @@ kj::Promise<void> silence(Env& env, uint64_t limitMs) {
   // Throws when the time is over.
   return env.clock.timer().afterDelay(limitMs * kj::MILLISECONDS).then([limitMs]() {
     auto sentence = kj::str("no answer within ", limitMs / 1000,
-                            " seconds; it is stopped, starting, or cut off");
+                            " seconds; it is stopped, starting, or unreachable");
     kj::throwFatalException(
         kj::Exception(kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__, kj::mv(sentence)));
   });
@@ -84,7 +84,7 @@ void failErrno(const std::string& path, Errno err) {
 void failPast(const std::string& path, const std::string& at, Errno err) {
   if (err == Errno::NOT_SUP) {
     failCommand(kExitFailed,
-                path + ": the name server is of a version that keeps no past; upgrade it");
+                path + ": this version of the name server keeps no history; upgrade it");
   }
   if (err != Errno::NO_ENT) failErrno(path, err);
   auto what = at.empty() ? ": nothing deleted is kept there" : ": nothing of it is kept from " + at;
@@ -147,7 +147,7 @@ void Remote::refuseSilence(uint64_t beganMs) {
   if (env().clock.bootMs() - beganMs < kSilenceMs) return;
   failCommand(kExitTimeout, "the cluster has not answered for " +
                                 std::to_string(kSilenceMs / 1000) +
-                                " seconds; `dfs status` says which servers are away");
+                                " seconds; `dfs status` shows which servers are down");
 }
 
 void Remote::run(kj::Promise<void> work) {

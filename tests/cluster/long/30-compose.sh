@@ -92,7 +92,7 @@ quietly client 'dfs dump --to-stores'
 compose down
 quietly podman volume rm dfs_names{,2,3}
 compose up -d
-eventually log_has dfs_nameserver_1 'names are gone'
+eventually log_has dfs_nameserver_1 'metadata is lost on every'
 podman exec dfs_nameserver_1 dfs-container load /backups
 ends_with 1 'holds a cluster already' podman exec dfs_nameserver_1 dfs-container create
 eventually podman healthcheck run dfs_client_1

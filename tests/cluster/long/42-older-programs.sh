@@ -48,7 +48,7 @@ end_name_server name1 TERM
 name_server "$DFS_BUILD" name1
 await_healthy
 ends_with 0 "finalize. raises the format" ask upgrade status
-ends_with 0 "nothing is changed yet" ask upgrade finalize
+ends_with 0 "nothing was changed: repeat" ask upgrade finalize
 ends_with 0 format ask upgrade finalize --yes
 for id in name2 name3; do name_server "$DFS_BUILD" $id --join "$all"; done
 await_complete 3

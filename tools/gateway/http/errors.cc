@@ -12,9 +12,9 @@ Refusal refusalOf(Errno err) {
       return {404, "there is no such file or directory"};
     case Errno::ACCESS:
     case Errno::PERM:
-      return {403, "permission denied; ask the owner for the right"};
+      return {403, "permission denied; ask the owner for access"};
     case Errno::RO_FS:
-      return {403, "the past cannot be changed; restore it or copy it"};
+      return {403, "history is read-only; restore it or copy it"};
     case Errno::X_DEV:
       return {403, "a symbolic link on this path is absolute, or leads out of what you may see"};
     case Errno::INVAL:
@@ -26,7 +26,7 @@ Refusal refusalOf(Errno err) {
     case Errno::NAME_TOO_LONG:
       return {414, "a name or a path is too long"};
     case Errno::TOO_LARGE:
-      return {413, "no file can be so large"};
+      return {413, "the file is too large"};
     case Errno::NO_SPACE:
       return {507, "the cluster is full; remove something, or add a store"};
     case Errno::NOT_SUP:

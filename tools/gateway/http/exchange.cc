@@ -150,7 +150,8 @@ kj::Promise<size_t> Exchange::read(kj::ArrayPtr<kj::byte> into) {
     resume();
   }
   return pair.promise.then([this](size_t bytes) {
-    if (bytes == 0 && stage_ != Stage::COMPLETE) refuse(400, "the body broke off; send it again");
+    if (bytes == 0 && stage_ != Stage::COMPLETE)
+      refuse(400, "the body was truncated; send it again");
     return bytes;
   });
 }

@@ -19,7 +19,7 @@ kj::Own<FairShare::Slot> FairShare::take(const std::string& account) {
   auto [entry, isFirst] = held_.try_emplace(account, 0);
   size_t ofOthers = kj::min(used_ - entry->second, slots_);
   if (!isFirst && entry->second >= shareOf(slots_ - ofOthers))
-    refuse(429, "you have too many requests under way; try again when some have finished");
+    refuse(429, "you have too many requests in progress; try again when some have finished");
   return kj::heap<Slot>(*this, entry);
 }
 

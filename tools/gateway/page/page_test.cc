@@ -89,7 +89,7 @@ TEST(Page, TheStatusShowsEachNameServerAndTheMargin) {
                     {"id": "b", "role": "voter", "state": "online", "lagEntries": 12},
                     {"id": "c", "role": "voter", "state": "unreachable", "silentMs": 7000}]})");
   for (auto part : {"2 of 3", "tolerates no further failure", ">leader<", "12 entries behind",
-                    "silent for 7 s"}) {
+                    "no reply for 7 s"}) {
     EXPECT_TRUE(has(text, part)) << part;
   }
 }

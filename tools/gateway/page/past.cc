@@ -40,9 +40,9 @@ std::string versions(const Context& file, const std::vector<PastEntry>& newestFi
   }
   return html(kPastPage, pageBegin(file, "Versions of " + file.path), crumbs(file, false),
               "Versions", html(kPastTable, "Modified", "Replaced or deleted", rows),
-              "A version is kept when a file is replaced or written anew. Changes in place make "
-              "none, "
-              "and by default what stood for less than a minute goes after an hour.",
+              "A version is kept when a file is replaced or rewritten. Changes in place create "
+              "none. By default, versions that existed for less than a minute are removed after an "
+              "hour.",
               pageEnd())
       .markup();
 }
@@ -64,8 +64,8 @@ std::string deleted(const Context& directory, const std::vector<PastEntry>& newe
         html(R"(<p class="banner warn">There are more: <code>dfs trash ls</code> lists all.</p>)");
   return html(kPastPage, pageBegin(directory, "Deleted in " + directory.path),
               crumbs(directory, true), "Deleted files", view,
-              "A folder comes back with what was deleted along with it. By default, what stood for "
-              "less than a minute is kept for an hour.",
+              "A folder is restored with everything that was deleted along with it. By default, "
+              "files that existed for less than a minute are kept for an hour.",
               pageEnd())
       .markup();
 }

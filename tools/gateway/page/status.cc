@@ -53,7 +53,7 @@ Html withCommands(const std::string& sentence) {
 Html issueCard(Value issue, const char* level, const char* label) {
   Html details;
   for (auto [key, term] :
-       {std::pair{"effect", "Effect"}, {"doing", "Under way"}, {"advice", "You can"}}) {
+       {std::pair{"effect", "Effect"}, {"doing", "In progress"}, {"advice", "You can"}}) {
     auto told = issue[key].text();
     if (!told.empty()) details += html("<dt>{}</dt><dd>{}</dd>", term, withCommands(told));
   }
@@ -117,11 +117,11 @@ Html tiles(Value all) {
            html("of {}{}", space["bytes"].bytes(), spaceBar(space["bytes"], space["bytesFree"])));
   out += groupTile(all);
   out += tile("Stores online", std::to_string(online) + " of " + std::to_string(stores.size()),
-              "for " + counted(replicas, "copy", "copies") + " of each block");
+              "for " + counted(replicas, "replica", "replicas") + " of each block");
   out +=
-      tile("Files and folders", all["counts"]["inodes"].digits(), "with those kept from the past");
+      tile("Files and folders", all["counts"]["inodes"].digits(), "including trash and versions");
   bool saved = backup["time"].isThere();
-  out += tile("Backup of the names", saved ? "Made" : "None yet", moment(backup["time"].text()));
+  out += tile("Metadata backup", saved ? "Made" : "None yet", moment(backup["time"].text()));
   return html(R"(<div class="tiles">{}</div>)", out);
 }
 
@@ -135,14 +135,15 @@ Html repairsOf(Value store) {
         moving["percent"].digits());
   }
   if (auto chains = store["chains"]["syncing"].number()) {
-    out += html("<li>{} is catching up on {}.</li>", name, counted(chains, "chain", "chains"));
+    out += html("<li>{} is resyncing {}.</li>", name, counted(chains, "chain", "chains"));
   }
   if (auto bad = store["badBlocks"].number()) {
-    out += html("<li>{} has {} to replace.</li>", name, counted(bad, "bad copy", "bad copies"));
+    out +=
+        html("<li>{} has {} to replace.</li>", name, counted(bad, "bad replica", "bad replicas"));
   }
   if (auto scrub = store["scrub"]; scrub["hurried"].isTrue()) {
-    out += html("<li>{} is checking its blocks: {} of {}.</li>", name, scrub["blocksRead"].digits(),
-                scrub["blocks"].digits());
+    out += html("<li>{} is scrubbing its blocks: {} of {}.</li>", name,
+                scrub["blocksRead"].digits(), scrub["blocks"].digits());
   }
   return out;
 }
@@ -151,7 +152,7 @@ Html repairsPart(Value all) {
   Html items;
   auto chains = all["chains"];
   for (auto [key, words] :
-       {std::pair{"degraded", "with too few copies"}, {"waiting", "waiting for a store"}}) {
+       {std::pair{"degraded", "with too few replicas"}, {"waiting", "waiting for a store"}}) {
     if (chains[key].number() == 0) continue;
     items += html("<li>Chains of blocks {}: {} of {}.</li>", words, chains[key].digits(),
                   chains["total"].digits());
@@ -188,7 +189,7 @@ std::string lagOf(Value member) {
   if (state == "unknown") return "";
   if (state == "unreachable") {
     auto seconds = member["silentMs"].number() / 1000;
-    return seconds == 0 ? "silent" : "silent for " + durationText(seconds);
+    return seconds == 0 ? "no reply" : "no reply for " + durationText(seconds);
   }
   auto lag = member["lagEntries"].number();
   return lag == 0 ? "up to date" : counted(lag, "entry", "entries") + " behind";
@@ -229,7 +230,7 @@ Html clientsPart(Value sessions) {
   std::vector<Row> rows;
   for (auto client : sessions.items()) {
     auto state = client["state"].text();
-    auto silence = "silent for " + durationText(client["silentMs"].number() / 1000);
+    auto silence = "no reply for " + durationText(client["silentMs"].number() / 1000);
     rows.push_back({client["host"].text() + " " + client["what"].text(),
                     client["attached"].isTrue() ? badge(state == "live" ? "ok" : "", state)
                                                 : badge("warn", silence),

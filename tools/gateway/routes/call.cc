@@ -53,7 +53,7 @@ Task<Spot> Call::existing(LastLink last) {
 Task<Spot> Call::place(Names names, LastLink last) {
   auto located = co_await tree.locate(pathOf(names), last);
   if (located.err() == Errno::NO_ENT || located.err() == Errno::NOT_DIR) {
-    refuse(409, "the directory for this name is not there; make it first, with MKCOL");
+    refuse(409, "the parent directory does not exist; create it first, with MKCOL");
   }
   auto spot = must(kj::mv(located));
   refuseReserved(*this, names, spot);

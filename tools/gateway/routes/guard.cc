@@ -46,8 +46,8 @@ Task<void> checkConditions(Call& call, Names names, Spot spot) {
   std::optional<Validators> current;
   if (spot.inode) current = validatorsOf(call.told(**spot.inode));
   if (judge(call.request.fields, current, false) != Verdict::GO_ON) {
-    refuse(412, current ? "something else is there than the request expects; look at it again"
-                        : "the request expects a file that is not there");
+    refuse(412, current ? "the resource does not match the request's precondition; fetch it again"
+                        : "the request expects a file that does not exist");
   }
   auto lists = parseIf(call.field("if"));
   for (auto& list : lists) {

@@ -43,8 +43,8 @@ Json only(const Json& object, std::initializer_list<const char*> keys) {
 void hidePaths(Json& sentence) {
   // These name files and mount points, or quote the error of a server's disk after a colon.
   std::string code = sentence.value("code", ""), what = sentence.value("what", "");
-  if (code == "RECALL_WAITING") what = "a client has not given back a file";
-  if (code == "SESSION_SILENT") what = "a client is silent";
+  if (code == "RECALL_WAITING") what = "a client has not released a file lease";
+  if (code == "SESSION_SILENT") what = "a client is unreachable";
   if (code == "SESSION_ENDING") what = "the session of a client is being ended";
   sentence["what"] = what;
   for (auto& part : sentence) {

@@ -59,7 +59,7 @@ Task<Response> refreshLock(Call& call) {
     co_await call.services.state.sync();
     co_return granted(200, call, lock);
   }
-  refuse(412, "the If header names no lock of yours here; it may have expired, so lock anew");
+  refuse(412, "the If header names no lock of yours here; it may have expired, so lock again");
 }
 
 Task<void> mayLock(Call& call, Spot spot) {

@@ -58,7 +58,7 @@ Task<std::optional<Response>> removeAll(Call& call, Names names, Spot spot) {
 
 Names destinationOf(const Call& call) {
   auto url = call.field("destination");
-  if (url.empty()) refuse(400, "say where to in the header Destination");
+  if (url.empty()) refuse(400, "the Destination header is missing");
   if (!isOnHost(url, call.field("host")))
     refuse(502, "the Destination is on another host, or a proxy has changed the Host header");
   if (url.find('?') != url.npos) refuse(400, "a Destination has no query; write a ? as %3F");
@@ -74,7 +74,7 @@ bool mayOverwrite(const Call& call) {
 }
 
 [[noreturn]] void refuseTaken() {
-  refuse(412, "the destination is there already; choose another name, or send Overwrite: T");
+  refuse(412, "the destination already exists; choose another name, or send Overwrite: T");
 }
 
 bool isRecentUpload(const Call& call, const Attr& file) {
@@ -102,7 +102,7 @@ Task<void> keepRightsOnSave(Call& call, Spot from, Spot to) {
 
 Task<void> refuseInside(Call& call, HeldInode directory, HeldInode outer) {
   bool inside = co_await must(call.tree.isInside(directory, outer));
-  if (inside) refuse(403, "source and destination lie inside each other");
+  if (inside) refuse(403, "source and destination are nested in each other");
 }
 
 bool mustBeCleared(const Spot& from, const Spot& to) {

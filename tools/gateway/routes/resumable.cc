@@ -69,7 +69,7 @@ Task<void> recover(Call& call, Upload& upload) {
   if (there.err() == Errno::IO) refuse(Errno::IO);
   if (!there.ok() || (*there)->ino != (*upload.part)->ino) {
     co_await removeUpload(call.services.state, upload.id);
-    refuse(410, "this upload was lost with a gateway; begin it again");
+    refuse(410, "this upload was lost with a gateway; start it again");
   }
   co_await markFinished(call, upload);
 }
@@ -86,7 +86,7 @@ void checkPatch(const Call& call, const Upload& upload) {
     refuse(415, "send Content-Type: application/offset+octet-stream");
   }
   if (parseNumber(call.field("upload-offset")) != upload.offset) {
-    refuse(409, "go on from Upload-Offset: " + std::to_string(upload.offset));
+    refuse(409, "resume from Upload-Offset: " + std::to_string(upload.offset));
   }
   if (call.request.length > upload.length - upload.offset)
     refuse(413, "the body goes past Upload-Length");

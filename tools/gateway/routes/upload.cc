@@ -13,7 +13,7 @@ constexpr size_t kFormAnswerBytesMax = 2u << 20;  // some 10,000 files
 
 void refuseOddBody(const Call& call) {
   if (call.request.fields.has("content-range")) {
-    refuse(400, "a file is sent whole; to go on after a break use tus, as dfs-http(8) shows");
+    refuse(400, "partial PUT is not supported; to resume uploads use tus, as dfs-http(8) shows");
   }
   auto coding = lowered(call.field("content-encoding"));
   if (!coding.empty() && coding != "identity") refuse(415, "send it without Content-Encoding");

@@ -42,7 +42,9 @@ Identity identityOf(const std::string& user) {
   if (!caller)
     refuse(400, "this machine has no user \"" + user + "\"; name one, or give UID:GID[,GID...]");
   if (caller->uid == 0)
-    refuse(400, "nobody acts as root over HTTP; name another user, and give that one a directory");
+    refuse(
+        400,
+        "root access over HTTP is not allowed; name another user, and give that user a directory");
   return {user, *caller};
 }
 

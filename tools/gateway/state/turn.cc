@@ -21,7 +21,8 @@ Task<Turn> takeTurn(State& state, std::vector<std::string> subjects, uint64_t pa
     FileLock lock{file->ino, turn.handle(), LockSpace::POSIX, LockKind::WRITE, {byte, byte}};
     auto err = co_await tree.vfs().lock(turn.handle(), lock, true, timer.atTime(deadline));
     if (err == Errno::INTR)
-      refuse(503, "another request is still at work on this, or the cluster is away; try again");
+      refuse(503,
+             "another request is still working on this, or the cluster is unreachable; try again");
     must(err);
   }
   co_return kj::mv(turn);

@@ -7,7 +7,7 @@ import { askName, choose, say } from './widgets.js';
 
 const chooser = document.querySelector('#upload input');
 const pathOf = (row) => location.pathname + row.dataset.name + (isFolder(row) ? '/' : '');
-const taken = (name) => new Error(`${name} is there already. Choose another name.`);
+const taken = (name) => new Error(`${name} already exists. Choose another name.`);
 
 function encodeRenamed(name, row) {
   // Bytes of the old name that are shown as \xHH stay those bytes.
@@ -51,7 +51,7 @@ const actions = {
 async function restore(form) {
   const path = form.getAttribute('action');
   const overwrites = path.includes('&at=');
-  if (overwrites && !await choose('Restore this version?', 'It takes the place of what is there now.', ['Restore'])) return '';
+  if (overwrites && !await choose('Restore this version?', 'It replaces the current file.', ['Restore'])) return '';
   const button = form.querySelector('button');
   button.disabled = true;
   say('Restoring…', '');

@@ -53,7 +53,7 @@ class Batch {
     // One question at a time.
     this.answer = this.answer.then(async (last) => {
       if (last.endsWith('all') || this.stop.signal.aborted) return last;
-      const choice = await choose(`Replace ${name}?`, 'A file of this name is there already.', choices);
+      const choice = await choose(`Replace ${name}?`, 'A file of this name already exists.', choices);
       if (!choice) this.cancel();
       return choice;
     });
