@@ -1,4 +1,4 @@
-# A whole DFS cluster on one machine, for podman-compose and docker compose: see containers/README.md.
+# A whole DFS cluster on one machine, for podman-compose and docker compose: see docs/containers.md.
 # Nothing authenticates anybody between these containers: let only those that you trust into their network.
 
 x-daemon: &daemon

@@ -1,6 +1,6 @@
 @0xf95ad503f4cfc2da;
-# What a mount asks of the name server. Reads are linearizable. protocols.md's rule names (S, G, C, R)
-# stand where a field exists because of one; ARCHITECTURE.md repeats the rules.
+# What a mount asks of the name server. Reads are linearizable. Rule ids (S, G, C, R)
+# stand where a field exists because of one; the rules are in docs/design/.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("dfs::schema");

@@ -33,7 +33,7 @@ HEALTH_CODES = {
     'nameserver/': re.compile(r'"([A-Z]+(?:_[A-Z]+)+)"'),
     'tools/': re.compile(r'"code"(?:,|\] =)\s*"([A-Z]+(?:_[A-Z]+)+)"'),
 }
-HEALTH_PAGES = ['docs/operations.md', 'docs/health.md', 'docs/runbook.md']
+RUNBOOK = 'docs/health-codes.md'
 
 
 def source_files():
@@ -118,7 +118,7 @@ def check_named_documents(path, text, problems):
 
 
 def check_health_codes(texts, problems):
-    manual = ''.join(texts.get(page, '') for page in HEALTH_PAGES)
+    manual = texts.get(RUNBOOK, '')
     codes = {}
     for path, text in texts.items():
         for folder, pattern in HEALTH_CODES.items():
@@ -129,7 +129,7 @@ def check_health_codes(texts, problems):
         problems.append('nameserver/: no health codes found')
     for code, path in sorted(codes.items()):
         if f'`{code}`' not in manual:
-            problems.append(f'{path}: health code {code} is in none of {", ".join(HEALTH_PAGES)}')
+            problems.append(f'{path}: health code {code} has no entry in {RUNBOOK}')
 
 
 def main():

@@ -103,6 +103,7 @@ if [ "$(id -u)" -eq 0 ]; then
   check "packages" packaging/install-deps.sh "$wanted"
 fi
 check "sources" python3 tests/check-sources.py
+check "docs" python3 tests/check-docs.py
 
 case $what in
   quick)

@@ -1,7 +1,7 @@
 #pragma once
 // A Kv on disk: OverlayKv over LMDB.
 //
-// Commits are fully synced (no NOSYNC, no WRITEMAP: those lose or corrupt after a power cut, platform facts in ARCHITECTURE.md).
+// Commits are fully synced (no NOSYNC, no WRITEMAP: those lose or corrupt after a power cut).
 // A write transaction must begin and end on one thread, so each store has one thread of its own; the loop reads by a read-only
 // transaction of the last commit.
 

@@ -1,5 +1,5 @@
 #pragma once
-// The tables of the past (P in ARCHITECTURE.md): what names stood for and files contained, and the rules of how long that is kept.
+// The tables of the past (docs/design/history.md): what names stood for and files contained, and the rules of how long that is kept.
 //
 // Thread: the loop's. Functions of the store alone; results are copies.
 // Times are nanoseconds since 1970 by the cluster's clock. Each command has a later one than the command before (P3), and an entry

@@ -3,7 +3,7 @@
 // raft_core.c is the only file that includes it (L1).
 //
 // Thread: the loop's. Owner: RaftReplicator.
-// Invariants, asked after every step (L3); a step that breaks one answers RAFT_CORE_BROKEN:
+// Invariants, asked after every step (L1); a step that breaks one answers RAFT_CORE_BROKEN:
 //   1. The commit index never goes back and never passes the last index.
 //   2. No entry at or below the applied index is replaced.
 //   3. A term in which this server leads has no other leader.

@@ -75,7 +75,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       initContainers:
-        # With an empty volume it waits for a group to join. Only a person creates a cluster: see README.md.
+        # With an empty volume it waits for a group to join. Only a person creates a cluster: see docs/kubernetes.md.
         - name: setup
           image: dfs
           imagePullPolicy: IfNotPresent

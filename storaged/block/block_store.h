@@ -6,7 +6,7 @@
 // Two implementations, one contract suite (block_store_test.cc): DiskBlockStore, and whatever a
 // test needs.
 //
-// Promises (protocols.md B1 to B4, Y2, Y8, C8):
+// Promises (B1 to B4, Y2, Y8, C8):
 //   1. When apply() has resolved with OK the bytes and their intent are in the page cache: a killed
 //   process
 //      loses nothing.

@@ -1,4 +1,4 @@
-// Histories of the whole cluster by name, each the one that a rule of the protocols prevents.
+// Histories of the whole cluster by name, each the one that a rule in docs/design/ prevents.
 
 #include "tests/sim/history.h"
 
