@@ -20,6 +20,7 @@ for line in sys.stdin:
     names, stores, command = line.strip().split(' ', 2)
     spent = []
     for i in range(20):
+        os.statvfs(mount)  # sends the batch that earlier commands left: on a slow machine it would count for this one
         before = counts()
         subprocess.run(['bash', '-c', command], env={**os.environ, 'M': mount, 'i': str(i)}, stdout=subprocess.DEVNULL, check=True)
         spent.append([after - first for after, first in zip(counts(), before)])

@@ -69,7 +69,7 @@ class FakeReplicator final : public Replicator {
   std::deque<Waiting> waiting_;
 };
 
-class FakeCluster final : public Cluster {
+class FakeCluster final : public dfs::Cluster {
  public:
   explicit FakeCluster(Queries& queries) : queries_(queries) {}
   schema::Registry::Client registry(Origin) override { KJ_UNIMPLEMENTED("not here"); }
