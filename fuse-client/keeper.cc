@@ -167,7 +167,9 @@ class Keeper {
 
   void startOne(Daemon& d) {
     d.saidBefore = sizeOf(outputOf(d.name));
-    d.process = launch({d.argv, outputOf(d.name), true, true});
+    auto argv = d.argv;
+    argv.insert(argv.end(), {"--config", "/dev/null"});  // not the settings of this machine's own daemons
+    d.process = launch({kj::mv(argv), outputOf(d.name), true, true});
     d.startedMs = nowMs();
     notePids();
   }

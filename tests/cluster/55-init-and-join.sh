@@ -32,6 +32,16 @@ for n in 1 2 3 4; do
   [ "$(state host$n)" = "$before" ] || fail "host$n has changed: $(diff <(echo "$before") <(state host$n))"
 done
 
+say "a test cluster and an embedded one on a member do not take its settings"
+on host1 "dfs dev up --root /srv/dev --stores 2 --mounts 1 --replicas 2" > /dev/null
+on host1 "mkdir /srv/own && dfs-mount /srv/own --data /srv/embedded --config /dev/null" > /dev/null
+for place in /srv/dev/mount1 /srv/own; do
+  says host1 "dfs status --json $place" '"stores"'
+  ! grep -F 10.77.0.1:7410 "$ROOT/said" || fail "the stores of $place have the address of the member's"
+  on host1 "timeout 20 dd if=/srv/first of=$place/f conv=fsync status=none"
+done
+on host1 "dfs dev down --root /srv/dev && dfs umount /srv/own" > /dev/null
+
 say "the first machine dies"
 crash host1
 on host2 "timeout 30 cmp /mnt/dfs/first $ROOT/host1/srv/first && echo second > /mnt/dfs/second && dfs sync /mnt/dfs"

@@ -371,6 +371,8 @@ void DevCluster::run(Json& m, std::vector<std::string> argv) {
   std::string id = m["id"];
   auto output = root_ + "/log/" + id + ".out";
   saidBefore_[id] = sizeOf(output);
+  // The files in /etc/dfs describe the machine's own daemons: their addresses would be taken for this one's.
+  argv.insert(argv.end(), {"--config", "/dev/null"});
   auto process = launch({kj::mv(argv), output, true});
   m["pid"] = process.pid;
   m["born"] = process.born;
