@@ -17,7 +17,7 @@ cp -r "$ROOT/big" /usr/include/linux "$M1/"
 say "a scrub"
 (until [ -e "$ROOT/stop" ]; do dd if="$M2/big" iflag=direct bs=1M status=none | cmp - "$ROOT/big"; sleep 0.2; done) & reader=$!
 damage store1
-ask scrub start store1
+ends_with 0 '^store1 is scrubbing$' ask scrub start store1
 scrubbed() { grep -q '^store1  *within 14 days .*Z  *[1-9][0-9]*  *0$' <<< "$(ask scrub status)"; }
 until_true 60 scrubbed || fail "$(ask scrub status)"
 touch "$ROOT/stop"

@@ -40,7 +40,7 @@ int start(Where where, std::string store) {
     auto failure = kj::runCatchingExceptions([&]() {
       if (!node.online) failCommand(kExitUnreachable, "it is offline");
       cluster.ask(cluster.store(node).adminRequest().send().getAdmin().scrubRequest().send());
-      std::cout << shown(node.name) << " is scrubbing";
+      std::cout << shown(node.name) << " is scrubbing\n";
     });
     KJ_IF_MAYBE(e, failure)
       std::cerr << "dfs: " << shown(node.name) << ": " << sentenceOfFailure(*e) << "\n";
