@@ -32,6 +32,7 @@ kj::Promise<void> Session::CallbackServer::drop(DropContext context) {
 }
 
 kj::Promise<void> Session::CallbackServer::prepareHandover(PrepareHandoverContext context) {
+  if (!isCurrent()) return kj::READY_NOW;
   return session_.listener_->prepareHandover();
 }
 

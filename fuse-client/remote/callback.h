@@ -1,5 +1,5 @@
 #pragma once
-// What the name server calls on a client. Every call but an invalidation is answered at once (G5).
+// What the name server calls on a client. Only invalidations of caches wait; a recall is answered at once (G5).
 //
 // Thread: the loop's. Owner: the connection that it was passed on. One for each attach: calls through one whose session has ended do
 // nothing (G1).

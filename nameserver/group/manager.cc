@@ -140,6 +140,7 @@ Task<GroupAnswer> GroupManager::leadNow(MemberId id) {
   }
   if (!std::exchange(member.voter, true)) co_await change(facts.configuration.with(member));
   co_await prepareHandover_();
+  if (!replicator_.leading()) co_return notLeader();
   bool done = co_await replicator_.transferTo(id);
   if (!done) co_return GroupAnswer{Errno::AGAIN, member.name + " did not take over in time"};
   co_return GroupAnswer{Errno::OK, member.name + " leads"};
