@@ -93,7 +93,8 @@ cluster_tests() { # FOLDER SECONDS-FOR-EACH [JOBS]. They mostly wait, so more ru
   export DFS_BUILD=$source/build/release
   for script in "$1"/[0-9]*.sh; do
     case $script in *"$filter"*) ;; *) continue ;; esac
-    printf '%s\ttimeout -k 30 %s %s\n' "$(basename "$script" .sh)" "$2" "$script"
+    # Each with mounts of its own: else a namespace that one test makes would keep another's file system mounted.
+    printf '%s\ttimeout -k 30 %s unshare --mount %s\n' "$(basename "$script" .sh)" "$2" "$script"
   done > build/cluster.tests
   side_by_side "${3:-$(($(nproc) + 1))}" < build/cluster.tests
 }
