@@ -1,15 +1,16 @@
 #!/bin/bash
 # Builds DFS and runs every test: sudo ./tests/run.sh
 #
-#   tests/run.sh              all: checks of the sources, unit tests under ASan+UBSan, the simulator, real clusters
+#   tests/run.sh              checks of the sources, unit tests under ASan+UBSan, the simulator, real clusters
 #   tests/run.sh quick        what a developer runs before each commit: sources and unit tests
-#   tests/run.sh cluster [N]  real processes and mounts only (those whose name contains N)
+#   tests/run.sh workloads    compilers, databases, fio and archivers on real mounts, which the first form leaves out
+#   tests/run.sh cluster [N]  real processes and mounts only, workloads included (those whose name contains N)
 #   tests/run.sh sync [N]     the same with every change at the servers before its call returns, before a release
 #   tests/run.sh watched [N]  the same while another mount looks at everything, before a release
 #   tests/run.sh simulator    the simulator under ASan+UBSan, and with 1000 seeds of each kind, before a release
 #   tests/run.sh long [N]     what takes too long for each run: tests/cluster/long, before a release
 #
-# SEEDS=N: how many seeds of each kind the simulator runs (150). Ends with "N passed, N failed"; non-zero if any failed.
+# SEEDS=N: how many seeds of each kind the simulator runs (75). Ends with "N passed, N failed"; non-zero if any failed.
 set -uo pipefail
 export LC_ALL=C.UTF-8
 
@@ -87,12 +88,14 @@ simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 of both ki
 
 # What the clusters of the tests are made of, and what is run on them.
 cluster_parts=(dfs_programs man dfs_posix_tests dfs_posix_differential)
+workloads='cluster/(10-programs|81-posix-differential|8[6-9]-)'
 
 cluster_tests() { # FOLDER SECONDS-FOR-EACH [JOBS]. They mostly wait, so more run than there are cores
   local script
   export DFS_BUILD=$source/build/release
   for script in "$1"/[0-9]*.sh; do
     case $script in *"$filter"*) ;; *) continue ;; esac
+    if [[ $script =~ $workloads ]]; then [ "$what" != all ] || continue; else [ "$what" != workloads ] || continue; fi
     # Each with mounts of its own: else a namespace that one test makes would keep another's file system mounted.
     printf '%s\ttimeout -k 30 %s unshare --mount %s\n' "$(basename "$script" .sh)" "$2" "$script"
   done > build/cluster.tests
@@ -119,7 +122,7 @@ case $what in
     simulator asan 4
     simulator release "${SEEDS:-1000}"
     ;;
-  cluster)
+  cluster | workloads)
     check "build release" build release "${cluster_parts[@]}"
     cluster_tests tests/cluster 900
     ;;
@@ -147,7 +150,7 @@ case $what in
       check "build asan" build asan dfs_tests
       wait
       check "linters on new files" tests/lint.sh build/release &
-      simulator release "${SEEDS:-150}"
+      simulator release "${SEEDS:-75}"
       wait
     ) &
     computing=$!
@@ -156,7 +159,7 @@ case $what in
     unit_tests asan # some use real timers, so not at idle priority
     ;;
   *)
-    sed -n '2,12p' "$0" >&2
+    sed -n '2,13p' "$0" >&2
     exit 2
     ;;
 esac

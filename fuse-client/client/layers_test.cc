@@ -51,7 +51,7 @@ TEST(Session, AReconnectKeepsTheSessionAndClaimsItsLeases) {
   KJ_DEFER(s.tasks = nullptr);
   s.start();
   auto id = s.session.id();
-  s.cluster.inodes[2].holder = id.value;
+  s.cluster.inodes[2].sequence = 1;
   s.held.leases.push_back({InodeId(2), 1, false});
   s.session.disconnect(s.session.connection());
   EXPECT_FALSE(s.session.leaseValid());
