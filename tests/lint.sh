@@ -37,7 +37,8 @@ done
 tidy() { # FILE...: as one source, for nearly all the time goes into the libraries' headers; in halves where their own names collide
   local others=("${@:2}") said
   said=$(clang-tidy --quiet -p "$build" --header-filter=. "--line-filter=[${lines#,}]" \
-    --extra-arg=-Wno-everything --extra-arg=-Wreserved-identifier "${others[@]/#/--extra-arg=-include$PWD/}" "$1" 2> /dev/null) && return 0
+    --extra-arg=-I/usr/include/fuse3 --extra-arg=-Wno-everything --extra-arg=-Wreserved-identifier \
+    "${others[@]/#/--extra-arg=-include$PWD/}" "$1" 2> /dev/null) && return 0
   if [ $# -gt 1 ] && [[ $said == *clang-diagnostic-error* ]]; then
     echo "slower, in halves: $(grep -m1 clang-diagnostic-error <<< "$said")"
     tidy "${@:1:$#/2}" && tidy "${@:$#/2+1}"

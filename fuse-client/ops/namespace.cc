@@ -42,16 +42,16 @@ kj::Promise<Outcome<Attr>> Namespace::mknod(InodeId parent, std::string name, sc
                                             uint32_t mode, uint64_t rdev, Caller caller) {
   if (name.size() > kNameBytesMax) return Outcome<Attr>(Errno::NAME_TOO_LONG);
   auto umask = caller.umask;
-  return addEntry(kj::mv(caller),
-                  [parent, name, kind, mode, umask, rdev](schema::Command::Builder command) {
-                    auto create = command.getDo().initCreate();
-                    create.setParent(parent.value);
-                    create.setName(dataOf(name));
-                    create.setKind(kind);
-                    create.setMode(mode & 07777);
-                    create.setUmask(umask);
-                    create.setRdev(rdev);
-                  });
+  return addEntry(kj::mv(caller), [parent, name = kj::mv(name), kind, mode, umask,
+                                   rdev](schema::Command::Builder command) {
+    auto create = command.getDo().initCreate();
+    create.setParent(parent.value);
+    create.setName(dataOf(name));
+    create.setKind(kind);
+    create.setMode(mode & 07777);
+    create.setUmask(umask);
+    create.setRdev(rdev);
+  });
 }
 
 kj::Promise<Outcome<Attr>> Namespace::mkdir(InodeId parent, std::string name, uint32_t mode,
@@ -65,7 +65,8 @@ kj::Promise<Outcome<Attr>> Namespace::symlink(InodeId parent, std::string name, 
     return Outcome<Attr>(Errno::NAME_TOO_LONG);
   }
   if (target.empty()) return Outcome<Attr>(Errno::NO_ENT);
-  return addEntry(kj::mv(caller), [parent, name, target](schema::Command::Builder command) {
+  return addEntry(kj::mv(caller), [parent, name = kj::mv(name),
+                                   target = kj::mv(target)](schema::Command::Builder command) {
     auto create = command.getDo().initCreate();
     create.setParent(parent.value);
     create.setName(dataOf(name));
@@ -84,7 +85,8 @@ kj::Promise<Outcome<Attr>> Namespace::link(InodeId ino, InodeId parent, std::str
 kj::Promise<Errno> Namespace::remove(InodeId parent, std::string name, bool directory,
                                      Caller caller) {
   if (sqlite_.refuses(caller.process, parent, name)) return Errno::IO;
-  return removeEntry([parent, name, directory, caller](schema::Command::Builder command) {
+  return removeEntry([parent, name = kj::mv(name), directory,
+                      caller = kj::mv(caller)](schema::Command::Builder command) {
     toWire(caller, command.initCredentials());
     auto unlink = command.getDo().initUnlink();
     unlink.setParent(parent.value);

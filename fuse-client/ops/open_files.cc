@@ -55,7 +55,7 @@ kj::Promise<Outcome<Vfs::Opened>> OpenFiles::open(InodeId ino, int flags, Caller
   }
   SetAttr set;
   set.size = true;
-  return setter_.setattr(ino, set, nullptr, caller)
+  return setter_.setattr(ino, set, nullptr, kj::mv(caller))
       .then([this, ino, flags](Outcome<Attr>&& done) -> Outcome<Opened> {
         if (!done.ok()) return done.err();
         return newHandle(files_.get(ino), flags);
