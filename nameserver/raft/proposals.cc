@@ -11,6 +11,7 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kSpaceFreshMs = 100;
+constexpr uint64_t kFirstPongMs = 500;  // until then a voter that a new leader has not heard yet counts as having room
 constexpr size_t kEntryOverhead = 64;
 constexpr uint64_t kUnsyncedBytesMax = 4u << 20;  // of the log
 // So that fewer inodes are made in what a power cut can take than their numbers leap at the next start.
@@ -70,8 +71,9 @@ bool RaftReplicator::quorumLacksRoom() {
   for (auto& member : configuration_.members) {
     if (!member.voter) continue;
     bool isSelf = member.id == self();
-    if (!isSelf && !pings_.report(member.id).reachable) continue;
-    ++((isSelf ? diskFull() : pings_.report(member.id).pong.diskFull) ? full : roomy);
+    auto report = pings_.report(member.id);
+    if (!isSelf && !report.reachable && report.silentMs >= kFirstPongMs) continue;
+    ++((isSelf ? diskFull() : report.pong.diskFull) ? full : roomy);
   }
   return full > 0 && roomy < configuration_.quorum();
 }

@@ -69,6 +69,11 @@ TEST(Simulator, SeedsThatHaveFailedHoldNow) {
   }
 }
 
+TEST(Simulator, ANewLeaderSaysNoEnospcBeforeItHasHeardAllVoters) {
+  quietLog();
+  for (auto& failure : runGroupSeed(7376, 0).failures) ADD_FAILURE() << failure;
+}
+
 TEST(Simulator, SameSeedSameTrace) {
   quietLog();
   for (uint64_t seed = 1; seed <= 4; ++seed) {
