@@ -107,8 +107,9 @@ stopped. They fail while the mount is in use; *umount -l* detaches it at once, a
 If the file system is still mounted elsewhere, as a bind mount or in a container, it keeps running and the command does not wait.
 
 SIGTERM, SIGHUP, SIGINT, SIGQUIT and SIGPWR act like *umount -l*, and give programs that use the mount 10 seconds. A logout or
-shutdown therefore loses nothing, provided the servers are still reachable. A further signal, more than two seconds after the first,
-stops waiting for the programs, and then abandons writes that cannot be flushed. An embedded cluster does not receive these signals;
+shutdown therefore loses nothing, provided the servers are still reachable. A second signal, more than two seconds after the first,
+ends the wait for the programs, which then get errors. Once that wait is over, one more signal abandons writes that cannot be flushed.
+An embedded cluster does not receive these signals;
 it stops after its last mount.
 
 # EXIT STATUS

@@ -92,7 +92,7 @@ There is no authentication: keep the ports on a trusted network.
 	side advertises only loopback or Unix addresses.
 
 *--http* _ADDR_
-	Address for the status pages and metrics.
+	Address for the status pages and metrics (127.0.0.1:7480).
 
 *--id* _NAME_
 	Its name in the group, in logs and in the status (name1; with *--join*, the host name).
@@ -136,7 +136,7 @@ If the disks of all name servers are lost, rebuild _DIR_ from a store's director
 It is then a group of one, which the others join as new members. For a single name server, a copy of _DIR_ made while it was stopped
 also works: it learns from clients and stores that the copy is old.
 
-Recovery takes about 10 seconds. The name server ends all sessions and continues with identifiers that have never been used. Mounts
+The name server waits about 10 seconds, ends all sessions and continues with identifiers that have never been used. Mounts
 reconnect automatically, and their unsynced writes are lost (EIO). Files created after the backup are not in the namespace; the
 stores keep their blocks until *dfs fsck --repair --discard-kept*. *dfs status* reports this for a week, and *dfs fsck* counts the
 blocks. Files removed after the backup reappear without their data, and *dfs fsck* lists them.

@@ -61,7 +61,7 @@ There is no authentication: keep the ports on a trusted network.
 	The name of this store in status and commands.
 
 *--host* _HOST_
-	Its failure domain: replicas of a block never share a host. The default is the host name.
+	Its failure domain: replicas go to different hosts if there are enough hosts. The default is the host name.
 
 *--zone* _ZONE_
 	The failure domain above the host, such as a rack or a room. Replicas go to different zones if there are enough zones.
