@@ -163,8 +163,7 @@ Task<Errno> Allocator::allocateBlock(kj::Own<File> file, uint64_t index, uint32_
   }
 }
 
-Task<Errno> Allocator::zero(kj::Own<File> file, Range range, Requester requester) {
-  // What is there becomes zeros and stays allocated.
+Task<Outcome<Allocator::Locked>> Allocator::lockForChange(kj::Own<File> file, Requester requester) {
   co_await file->pages().done(Which::WRITES);  // also those that were given up
   auto got = co_await leases_.exclusive(kj::addRef(*file));
   if (!got.ok()) co_return got.err();
@@ -174,6 +173,15 @@ Task<Errno> Allocator::zero(kj::Own<File> file, Range range, Requester requester
   file->beginChange();
   auto err = co_await privileges_.drop(kj::addRef(*file), requester.unprivileged, *use);
   if (err != Errno::OK) co_return err;
+  co_return Locked{kj::mv(use), kj::mv(alone)};
+}
+
+Task<Errno> Allocator::zero(kj::Own<File> file, Range range, Requester requester) {
+  // What is there becomes zeros and stays allocated.
+  auto locked = co_await lockForChange(kj::addRef(*file), kj::mv(requester));
+  if (!locked.ok()) co_return locked.err();
+  auto& use = locked->use;
+  auto err = Errno::OK;
   auto end = kj::min(range.second, file->map().size());
   uint64_t blockBytes = file->map().blockBytes();
   for (auto at = range.first; at < end; at = (at / blockBytes + 1) * blockBytes) {
@@ -236,15 +244,10 @@ Task<Errno> Allocator::zeroPart(kj::Own<File> file, uint64_t index, uint32_t fro
 Task<Errno> Allocator::punchHole(kj::Own<File> file, Range range, Requester requester) {
   // Rows that the range covers go by a command; of a row at its ends the end is drawn in, or, in the
   // middle of it, zeros are written: 8 MiB at most.
-  co_await file->pages().done(Which::WRITES);  // also those that were given up
-  auto got = co_await leases_.exclusive(kj::addRef(*file));
-  if (!got.ok()) co_return got.err();
-  auto use = kj::mv(*got);
-  auto alone = co_await file->lockAlone();
-  if (!use->good() || !requester.allowsEra(session_.era())) co_return Errno::IO;
-  file->beginChange();
-  auto err = co_await privileges_.drop(kj::addRef(*file), requester.unprivileged, *use);
-  if (err != Errno::OK) co_return err;
+  auto locked = co_await lockForChange(kj::addRef(*file), kj::mv(requester));
+  if (!locked.ok()) co_return locked.err();
+  auto& use = locked->use;
+  auto err = Errno::OK;
   files_.noteModified(*file);  // also where nothing changes
   auto end = kj::min(range.second, file->map().size());
   if (range.first >= end) co_return Errno::OK;

@@ -42,7 +42,13 @@ class Allocator {
 
  private:
   using Which = KernelPages::Which;
+  struct Locked {
+    kj::Own<LeaseUse> use;
+    kj::Own<FifoLock::Hold> alone;
+  };
 
+  Task<Outcome<Locked>> lockForChange(kj::Own<File> file, Requester requester);
+  // Takes the lease, excludes all other changes of the file, and drops its privileges.
   Task<Errno> allocate(kj::Own<File> file, Range range, bool keepSize, Requester requester,
                        kj::Own<Growth> growth);
   Task<Errno> allocatePiece(kj::Own<File> file, Range range, bool keepSize, Requester requester,
