@@ -24,7 +24,7 @@ Task<bool> serveUntilEnd(kj::AsyncIoContext& io, kj::Timer& timer, Mount& mount)
   auto gone = served.addBranch().then([]() { return false; });
   auto asked = co_await first.exclusiveJoin(kj::mv(gone));
   if (!asked) co_return false;
-  KJ_LOG(INFO, "asked to end: unmounting");
+  KJ_LOG(INFO, "asked to stop: unmounting");
   mount.unmount();
   auto late = timer.afterDelay(kUsersMs * kj::MILLISECONDS).then([]() { return true; });
   auto again = endSignalAgain(io.unixEventPort, timer).then([](int) { return true; });
@@ -39,7 +39,7 @@ Task<void> givenUp(kj::UnixEventPort& port, kj::Timer& timer, bool asked) {
   // been unmounted, as systemd does, does not mean that yet.
   if (!asked) {
     co_await endSignal(port);
-    KJ_LOG(INFO, "asked to end: as soon as all is saved");
+    KJ_LOG(INFO, "asked to stop: flushing first");
   }
   co_await endSignalAgain(port, timer);
 }
@@ -89,7 +89,7 @@ int serveMount(const MountOptions& wanted, Report report) {
     mounted = true;
     report.send("");
     bool asked = serveUntilEnd(io, real.env.clock.timer(), mount).wait(io.waitScope);
-    KJ_LOG(INFO, "unmounted: saving what is left");
+    KJ_LOG(INFO, "unmounted: flushing remaining data");
     auto given =
         kj::Promise<void>(givenUp(io.unixEventPort, real.env.clock.timer(), asked)).then([]() {
           return false;

@@ -162,7 +162,7 @@ Task<void> Member::makeCluster() {
   });
   auto err = co_await kj::mv(proposed);
   KJ_REQUIRE(err == Errno::OK, "the cluster cannot be made", nameOf(err));
-  KJ_LOG(INFO, "a cluster was made", toString(uuid));
+  KJ_LOG(INFO, "a cluster was created", toString(uuid));
 }
 
 Task<void> Member::beginTerm() {
@@ -181,9 +181,8 @@ Task<void> Member::leapAhead(uint32_t seen) {
   // leaves an older name server that is told again.
   auto leap = kj::max(seen, queries_.lastLeap().number) + 1;
   KJ_LOG(WARNING,
-         "this name server was put back from an older copy of its data: what was made or changed "
-         "after that copy is not in the "
-         "tree. All sessions end, and it goes on with numbers that were never used",
+         "this name server was restored from an older copy of its data: later changes are "
+         "missing. All sessions end, and it continues with ids that were never used",
          leap);
   co_await env_.clock.timer().afterDelay(kSessionPeriodMs * kj::MILLISECONDS);
   auto proposed =

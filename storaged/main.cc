@@ -53,7 +53,7 @@ kj::Maybe<int> readSettings(Options& o, int argc, char** argv) {
   settings.text(o.http, "http", "ADDR", "Address for the status pages and metrics; off if empty");
   settings.text(o.name, "name", "NAME", "Name of this store in status and commands");
   settings.text(o.host, "host", "HOST",
-                "Failure domain: replicas never share a host (the host name)");
+                "Failure domain: replicas go to different hosts if possible (the host name)");
   settings.text(o.zone, "zone", "ZONE", "Failure domain above the host, such as a rack or a room");
   settings.number(o.repairShare, "repair-share", "PERCENT",
                   "Share of time for resyncing and scrubbing while clients are active");

@@ -1,6 +1,6 @@
 #pragma once
-// Every bound of the system. Whoever adds a queue, a retry, a loop over input or a map that grows
-// with requests names its bound here.
+// The limits that components share. Every queue, retry, loop over input or map that grows with
+// requests has a named limit: here, or beside its only user.
 
 #include <cstddef>
 #include <cstdint>
@@ -128,7 +128,7 @@ inline constexpr uint32_t kResyncChainsAtOnce = 4;
 inline constexpr uint32_t kResyncBlocksAtOnce = 4;  // of one chain, each with one piece in flight
 
 // Times, in milliseconds. T1 to T4: a client counts its lease from when it sent the renewal and
-// takes off drift and a margin; the name server adds drift.
+// takes off drift and a margin; the name server adds both.
 inline constexpr uint64_t kSessionLeaseMs = 10'000;
 inline constexpr uint64_t kLeaseMarginMs = 200;
 inline constexpr uint64_t kDriftPerMille = 1;

@@ -44,10 +44,10 @@ Task<void> Ballast::drop() {
   held_ = false;
   busy_ = true;
   KJ_DEFER(busy_ = false);
-  KJ_LOG(WARNING, "the disk is full: what was held for this is given up until there is room",
+  KJ_LOG(WARNING, "the disk is full: the reserved space is released until there is room again",
          bytes_);
   auto err = co_await file_->truncate(0);
-  if (err != Errno::OK) KJ_LOG(WARNING, "the ballast cannot be given up", nameOf(err));
+  if (err != Errno::OK) KJ_LOG(WARNING, "the reserved disk space cannot be released", nameOf(err));
 }
 
 kj::Promise<Errno> Ballast::insist(kj::Function<kj::Promise<Errno>()> write) {
@@ -58,7 +58,7 @@ Task<Errno> Ballast::tryOn(kj::Function<kj::Promise<Errno>()> write) {
   auto err = co_await write();
   if (err != Errno::NO_SPACE) co_return err;
   if (waiting_++ == 0) {
-    KJ_LOG(WARNING, "the disk has no room even for what it holds: waiting for some");
+    KJ_LOG(WARNING, "the disk is full, reserve included: waiting for free space");
   }
   KJ_DEFER(--waiting_);
   co_await drop();

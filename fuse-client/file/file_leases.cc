@@ -74,7 +74,7 @@ Task<void> FileLeases::acquire(kj::Own<File> file) {
           return request;
         })));
     KJ_IF_MAYBE(failure, tried.failure) {
-      KJ_LOG(ERROR, "a lease could not be had", file->ino(), *failure);
+      KJ_LOG(ERROR, "a lease could not be acquired", file->ino(), *failure);
       err = errnoOf(*failure);
       break;
     }
@@ -206,7 +206,7 @@ Task<void> FileLeases::sayReleasing(kj::Own<File> file) {
             }));
     auto tried = co_await attempt(kj::mv(sent));
     KJ_IF_MAYBE(failure, tried.failure) {
-      KJ_LOG(WARNING, "the name server did not take the sign of work on a recall", *failure);
+      KJ_LOG(WARNING, "the name server did not accept a progress report for a recall", *failure);
     }
   }
 }

@@ -134,7 +134,7 @@ Task<Errno> Flusher::publishRows(kj::Own<File> file) {
     if (file->lease().era() != era || !file->held()) co_return Errno::IO;
     if (applied.err != Errno::OK) {
       contents.failPublish(pending);
-      KJ_LOG(WARNING, "a file could not be published", file->ino(), nameOf(applied.err));
+      KJ_LOG(WARNING, "a file's metadata could not be committed", file->ino(), nameOf(applied.err));
       co_return applied.err;
     }
     for (auto& one : piece) contents.map().clean(one.index, one.row);

@@ -73,7 +73,7 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
       again = again || (slice.stored > 0 && refused.count(slice.block) != 0);
     }
     if (again && (use.get() == nullptr || ++refusals >= kReadRefusalsMax)) {
-      KJ_LOG(ERROR, "a block of a file is gone", file->ino(), offset);
+      KJ_LOG(ERROR, "a block of a file is missing", file->ino(), offset);
       co_return Errno::IO;
     }
     bool held = use.get() != nullptr;

@@ -55,7 +55,8 @@ void tellBackgroundBound(int control, uint32_t bound) {
   // From three quarters of it on the kernel reads less ahead.
   bool told = write(control, "congestion_threshold", bound / 4 * 3) &&
               write(control, "max_background", bound);
-  if (!told) KJ_LOG(WARNING, "the kernel does not take another bound of requests", bound);
+  if (!told)
+    KJ_LOG(WARNING, "the kernel does not accept a new limit of background requests", bound);
 }
 
 }  // namespace dfs

@@ -13,7 +13,7 @@ namespace {
 void check(uint64_t node, int rc) {
   // ENOENT: the kernel does not know the inode, so it has nothing of it. ENODEV, ENOTCONN: unmounted.
   if (rc != 0 && rc != -ENOENT && rc != -ENODEV && rc != -ENOTCONN && rc != -ENOSYS) {
-    KJ_LOG(ERROR, "the kernel does not do as it is told with what it has cached", node, rc);
+    KJ_LOG(ERROR, "the kernel refused to invalidate its cache", node, rc);
   }
 }
 

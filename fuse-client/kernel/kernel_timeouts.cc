@@ -10,7 +10,7 @@ constexpr size_t kKeptMax = 100'000;
 }  // namespace
 
 void KernelTimeouts::taskFailed(kj::Exception&& e) {
-  KJ_LOG(ERROR, "the kernel could not be told to ask for attributes", e);
+  KJ_LOG(ERROR, "the kernel's cached attributes could not be invalidated", e);
 }
 
 void KernelTimeouts::hasOnly(InodeId ino, uint32_t mode, uint32_t uid, uint32_t gid) {

@@ -21,7 +21,7 @@ Accesses::Accesses(Clock& clock, AccessTimes rule, bool ofDirectories, Tell tell
       tasks_(*this) {}
 
 void Accesses::taskFailed(kj::Exception&& e) {
-  KJ_LOG(ERROR, "a time of access could not be told", e);
+  KJ_LOG(ERROR, "an access time could not be updated", e);
 }
 
 void Accesses::seen(const Attr& attr) {

@@ -110,7 +110,8 @@ Task<void> OpLog::sendSome() {
 }
 
 void OpLog::refused(size_t count, kj::StringPtr why) {
-  KJ_LOG(ERROR, "the name server has refused changes that programs were told are done", count, why);
+  KJ_LOG(ERROR, "the name server refused metadata changes that were already acknowledged", count,
+         why);
   lost_ = true;
   if (!inDoubt()) contradicted_ += count;  // else they rest on what a power cut has taken
   cache_.invalidateAll();
@@ -145,9 +146,7 @@ Task<Errno> OpLog::durable() {
         return request;
       });
   if (answer.getErr() == Errno::IO) {
-    KJ_LOG(ERROR,
-           "names that this mount had changed are lost: the name server's machine had a power cut "
-           "before they were synced");
+    KJ_LOG(ERROR, "unsynced metadata changes of this mount are lost: the name server lost power");
   }
   if (unsynced_ == made) unsynced_ = Moment();
   if (std::exchange(lost_, false)) co_return Errno::IO;
@@ -170,7 +169,7 @@ void OpLog::sessionEnded(kj::Maybe<Replay> replay) {
     for (auto& one : queue_) commands.push_back(kj::mv(one->logged));
     tasks_.add(runReplay(kj::mv(KJ_ASSERT_NONNULL(replay)), kj::mv(commands)));
   } else if (!queue_.empty()) {
-    KJ_LOG(ERROR, "the last changes of names are lost with their session", queue_.size());
+    KJ_LOG(ERROR, "the last metadata changes are lost with their session", queue_.size());
     lost_ = true;
   }
   queue_.clear();

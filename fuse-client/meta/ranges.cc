@@ -70,7 +70,7 @@ Task<Outcome<Ranges::Fresh>> Ranges::take(InodeId file, kj::Maybe<ChainId> notOn
             [this](Errno) { aheadRuns_ = false; },  // whoever needs the ids is told the error
             [this](kj::Exception&& e) {
               aheadRuns_ = false;
-              KJ_LOG(WARNING, "block ids could not be fetched ahead", e);
+              KJ_LOG(WARNING, "block ids could not be prefetched", e);
             }));
       }
       co_return *fresh;

@@ -90,7 +90,7 @@ Task<void> Session::live() {
           changed_.wake();
           co_return;
         }
-        KJ_LOG(ERROR, "the name server does not take this session; trying on", *failure);
+        KJ_LOG(ERROR, "the name server refuses this session; retrying", *failure);
       }
     }
     if (ending_) co_return;
@@ -128,7 +128,7 @@ void Session::disconnect(uint64_t connection) {
 }
 
 void Session::sessionHasEnded(kj::StringPtr how) {
-  KJ_LOG(WARNING, "the session has ended; going on with a new one", how, id_);
+  KJ_LOG(WARNING, "the session has ended; starting a new one", how, id_);
   auto ended = id_;
   ++era_;
   setSession(randomId(env_));

@@ -172,7 +172,7 @@ Task<Outcome<kj::Array<kj::byte>>> StorageClient::readLoop(Reading what, uint64_
       if (outcome.err() == Errno::NO_BLOCK) {
         ++absent;
       } else if (outcome.err() == Errno::CORRUPT || outcome.err() == Errno::IO) {
-        KJ_LOG(WARNING, "a copy of a block cannot be read; asking another", block, node,
+        KJ_LOG(WARNING, "a replica of a block cannot be read; trying another", block, node,
                nameOf(outcome.err()));
         ++bad;
       } else if (outcome.err() == Errno::WRONG_EPOCH || outcome.err() == Errno::NOT_LIVE) {

@@ -185,7 +185,7 @@ Task<void> StoreDoors::findDetour(NodeId node, uint64_t round) {
       auto found = response->getDoor();
       auto good = co_await answers(Door(found), kDirectMs);
       if (!good) continue;
-      KJ_LOG(WARNING, "a storage daemon cannot be reached from here; another passes calls on", node,
+      KJ_LOG(WARNING, "a store is unreachable from here; another store relays the requests", node,
              by);
       entries_[node]->setDetour(kj::mv(found));
       co_return;
@@ -217,7 +217,7 @@ Task<void> StoreDoors::watchSilence(NodeId node, bool bulk) {
 }
 
 void StoreDoors::taskFailed(kj::Exception&& exception) {
-  KJ_LOG(ERROR, "looking for a way to a storage daemon failed", exception);
+  KJ_LOG(ERROR, "looking for a route to a store failed", exception);
 }
 
 }  // namespace dfs

@@ -246,7 +246,7 @@ Task<bool> Backups::backUp() {
   }
   made.tookMs = env_.clock.bootMs() - beganMs;
   if (!made.trouble.empty())
-    KJ_LOG(WARNING, "a backup of the names could not be written", made.trouble);
+    KJ_LOG(WARNING, "a metadata backup could not be written", made.trouble);
   status_.trouble = made.trouble;
   if (places.empty()) {
     retryMs_ = env_.clock.bootMs() + 10 * made.tookMs;
@@ -256,7 +256,7 @@ Task<bool> Backups::backUp() {
     made.places.push_back(place->name);
     damaged_.erase(place->name);
   }
-  KJ_LOG(INFO, "the names are backed up", name.text(), made.bytes, made.tookMs);
+  KJ_LOG(INFO, "the metadata is backed up", name.text(), made.bytes, made.tookMs);
   status_ = kj::mv(made);
   co_return true;
 }

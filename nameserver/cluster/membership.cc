@@ -182,8 +182,7 @@ Task<void> Membership::run() {
 
 void Membership::stepFailed(kj::Exception&& e) {
   // Whoever registers comes again; everything else is computed anew by the next step.
-  KJ_LOG(WARNING, "a change of nodes and chains failed; it will be tried again",
-         e.getDescription());
+  KJ_LOG(WARNING, "a change of stores and chains failed and will be retried", e.getDescription());
   for (auto& pending : enrolling_) {
     pending.done->reject(
         KJ_EXCEPTION(DISCONNECTED, "the registration could not be written; register again"));
@@ -367,7 +366,7 @@ Task<void> Membership::moveChains() {
     if (next.epoch != chain.epoch) moved.push_back(kj::mv(next));
   }
   if (!moved.empty()) {
-    KJ_LOG(INFO, "chains move on", moved.size());
+    KJ_LOG(INFO, "chains are reconfigured", moved.size());
     auto err = co_await putChains(moved);
     KJ_REQUIRE(err == Errno::OK, "chains could not be moved", nameOf(err));
     dirty_ = true;  // what moved may now move further
@@ -518,7 +517,7 @@ void Membership::checkReady() {
 
 void Membership::taskFailed(kj::Exception&& exception) {
   // run() catches what a step throws; this is a bug, and without the loop nothing would ever move.
-  KJ_LOG(ERROR, "the loop over nodes and chains has ended", exception);
+  KJ_LOG(ERROR, "monitoring of stores and chains has stopped", exception);
   tasks_.add(run());
 }
 

@@ -59,7 +59,7 @@ Task<void> Membership::followOrders() {
     auto verdict = judge(order, view_, looks(), env_.clock.wallTime().sec);
     auto answer = verdict.answer;
     if (verdict.node && !order.planOnly) {
-      KJ_LOG(WARNING, "by a person's order", answer.text);
+      KJ_LOG(WARNING, "by an administrator's command", answer.text);
       auto err = co_await carryOut(kj::mv(verdict));
       KJ_REQUIRE(err == Errno::OK, "an order could not be written", nameOf(err));
       if (order.what == schema::Admin::Order::GIVE_UP_DISK) takeDiskAsItIs(order.node);
@@ -74,7 +74,7 @@ Task<OrderAnswer> Membership::setReplicas(NodeOrder order) {
   // Only the count is recorded. Healing fits the chains to it, also after a restart.
   auto answer = judgeReplicas(order, view_, looks(), book_, plan().replicas);
   if (answer.err != Errno::OK || order.planOnly) co_return answer;
-  KJ_LOG(WARNING, "by a person's order", answer.text);
+  KJ_LOG(WARNING, "by an administrator's command", answer.text);
   auto message = proposer_.command();
   message->getRoot<schema::Command>().getDo().initPutChains().setReplicas(order.replicas);
   auto outcome = co_await proposer_.propose(kj::mv(message));

@@ -132,7 +132,7 @@ Task<void> Reclaim::proposeOrphans(Blocks blocks) {
         message->getRoot<schema::Command>().getDo().initDeleteOrphans(static_cast<uint32_t>(count));
     for (uint32_t i = 0; i < count; ++i) list.set(i, blocks[from + i].value);
     auto outcome = co_await proposer_.propose(kj::mv(message));
-    KJ_LOG(INFO, "blocks that nobody names will be deleted",
+    KJ_LOG(INFO, "unreferenced blocks will be deleted",
            outcome->getRoot<schema::Outcome>().getCount());
   }
 }

@@ -23,7 +23,8 @@ Reclaim::Reclaim(Env& env, ClusterState& state, Proposer& proposer, NodeBook& bo
 kj::Promise<void> Reclaim::guarded(kj::Promise<void> work, kj::StringPtr what) {
   return work.catch_([what](kj::Exception&& e) {
     // A daemon or the lead went away: the next round starts from the state as it is then.
-    KJ_LOG(WARNING, "a round was broken off and will be repeated", what, e.getDescription());
+    KJ_LOG(WARNING, "a round of block deletion failed and will be repeated", what,
+           e.getDescription());
   });
 }
 
@@ -55,7 +56,7 @@ Task<void> Reclaim::trimRound() {
       auto answer = outcome->getRoot<schema::Outcome>().asReader();
       more = answer.getErr() == Errno::OK && answer.getCount() != 0;
       if (answer.getErr() != Errno::OK) {
-        KJ_LOG(WARNING, "rows of a removed file could not be given back", ino,
+        KJ_LOG(WARNING, "the blocks of a removed file could not be released", ino,
                nameOf(answer.getErr()));
       }
     }
@@ -218,7 +219,7 @@ Task<void> Reclaim::removeAt(NodeId node, Blocks blocks, std::map<BlockId, uint3
 }
 
 void Reclaim::taskFailed(kj::Exception&& exception) {
-  KJ_LOG(ERROR, "reclaim has ended until the next start of a term", exception);
+  KJ_LOG(ERROR, "block deletion has stopped until the next election", exception);
 }
 
 }  // namespace dfs

@@ -17,8 +17,9 @@ class Witnesses {
 
   bool admits(const Moment& heard) {
     if (state_.knows(heard)) return true;
-    KJ_LOG(WARNING, "somebody has seen what this name server does not know: it was put back from an older copy", heard.leap, heard.term,
-           heard.index);
+    KJ_LOG(WARNING,
+           "a peer has seen newer metadata: this name server was restored from an older copy",
+           heard.leap, heard.term, heard.index);
     if (outrun_.fulfiller->isWaiting()) outrun_.fulfiller->fulfill(kj::cp(heard));
     return false;
   }

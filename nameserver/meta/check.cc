@@ -192,9 +192,10 @@ void Checker::finish() {
                 inode->nlink);
       }
     } else if (s_.phase == Phase::ROWS && s_.sum != inode->allocated) {
-      problem("file ", s_.group, " says ", inode->allocated, " bytes, its rows say ", s_.sum);
+      problem("file ", s_.group, " says ", inode->allocated, " bytes, its block list says ",
+              s_.sum);
     } else if (s_.phase == Phase::XATTRS && s_.sum != packed(store_.xattrSums(inode->ino))) {
-      problem("the extended attributes of inode ", s_.group, " are not what their sums say");
+      problem("the extended attributes of inode ", s_.group, " do not match their counters");
     }
   }
 }
@@ -204,7 +205,8 @@ void Checker::inodeRecord(Bytes k, Bytes value) {
   auto inode = Inode::decode(ino, value);
   if (inode.kept) {
     s_.pastBytes += inode.allocated;
-    if (inode.nlink != 0 || !holderOf(store_, ino)) problem("inode ", ino, " is kept for no entry of the past");
+    if (inode.nlink != 0 || !holderOf(store_, ino))
+      problem("inode ", ino, " is retained, but no history entry refers to it");
   } else {
     s_.inodes += 1;
     step_.inodes += 1;
@@ -214,7 +216,7 @@ void Checker::inodeRecord(Bytes k, Bytes value) {
             inode.nlink == 0 ? "is no" : "is an", " orphan");
   }
   if (inode.trimming != store_.has(Table::TRIM, key(ino.value))) {
-    problem("inode ", ino, ": its cut and its trim do not agree");
+    problem("inode ", ino, ": its truncation records disagree");
   }
   auto links = store_.from(Table::LINK, key(ino.value, 0, 0));
   bool named = links->valid() && keyNumber(links->key(), 0) == ino.value;
@@ -224,7 +226,7 @@ void Checker::inodeRecord(Bytes k, Bytes value) {
   if (inode.kind == Kind::FILE) {
     auto rows = store_.from(Table::ROW, key(ino.value, 0));
     bool any = rows->valid() && keyNumber(rows->key(), 0) == ino.value;
-    if (!any && inode.allocated != 0) problem("file ", ino, " has bytes without rows");
+    if (!any && inode.allocated != 0) problem("file ", ino, " has allocated bytes but no blocks");
   }
   if (!inode.directory()) return;
   if (inode.nlink != 0 && inode.nlink != 2 && store_.emptyDirectory(ino)) {
@@ -268,11 +270,11 @@ void Checker::direntRecord(Bytes k, Bytes value) {
   begin(parent);
   if (entry.kind == Kind::DIRECTORY) s_.sum += 1;
   if (cookie / kTiebreaks != nameHash(bytesOf(entry.name))) {
-    problem("entry ", parent, "/", cookie, " stands where its name does not belong");
+    problem("entry ", parent, "/", cookie, " is stored under the wrong hash");
   }
   if (checkName(bytesOf(entry.name)) != Errno::OK ||
       lastName(bytesOf(entry.name)) != LastName::NORMAL) {
-    problem("entry ", parent, "/", cookie, " has a name that none may have");
+    problem("entry ", parent, "/", cookie, " has an invalid name");
   }
   if (!store_.has(Table::LINK, key(entry.ino.value, parent, cookie))) {
     problem("entry ", parent, "/", cookie, " is not known to its inode ", entry.ino);
@@ -297,47 +299,48 @@ void Checker::rowRecord(Bytes k, Bytes value) {
   s_.sum += row.end;
   step_.rows += 1;
   if (!store_.names(row.block, ino, index)) {
-    problem("block ", row.block, " of file ", ino, " is not known as named");
+    problem("block ", row.block, " of file ", ino, " is not recorded as referenced");
   } else if (!row.shared && store_.severalNames(row.block)) {
-    problem("block ", row.block, " of file ", ino, " is shared and its row does not say so");
+    problem("block ", row.block, " of file ", ino, " is shared but not marked as shared");
   }
   auto trim = store_.trim(ino);
   KJ_IF_MAYBE(t, trim) {
     if (t->dead(index, row)) {
-      if (index < t->next) problem("file ", ino, " has a dead row that trim has passed");
+      if (index < t->next) problem("file ", ino, " still has a truncated block");
       return;
     }
   }
   KJ_IF_MAYBE(file, store_.anyInode(ino)) {
     if (file->kind != Kind::FILE) {
-      problem("inode ", ino, " has rows and is no file");
+      problem("inode ", ino, " has blocks but is not a file");
     } else if (row.end == 0 || row.end > file->blockBytes ||
                index * file->blockBytes + row.end > file->size) {
-      problem("file ", ino, " has a row that does not fit its size: ", index);
+      problem("file ", ino, " has a block beyond its size: ", index);
     }
   } else {
-    problem("a row of file ", ino, ", which is gone");
+    problem("a block of file ", ino, ", which is gone");
   }
 }
 
 void Checker::blockRecord(Bytes k) {
   BlockId block(keyNumber(k, 0));
   KJ_IF_MAYBE(row, store_.row(InodeId(keyNumber(k, 1)), keyNumber(k, 2))) {
-    if (row->block != block) problem("block ", block, " is not the one in its row");
+    if (row->block != block)
+      problem("block ", block, " differs from the one in its file's block list");
   } else {
-    problem("block ", block, " is known as named and no row names it");
+    problem("block ", block, " is recorded as referenced, but no file refers to it");
   }
   if (store_.has(Table::RECLAIM, key(block.value))) {
-    problem("block ", block, " is named and being reclaimed");
+    problem("block ", block, " is both referenced and being deleted");
   }
-  if (!store_.everAllotted(block)) problem("block ", block, " was never handed out");
+  if (!store_.everAllotted(block)) problem("block ", block, " was never allocated");
 }
 
 void Checker::trimRecord(Bytes k, Bytes value) {
   InodeId ino(keyNumber(k, 0));
   auto trim = TrimRecord::decode(value);
   if (trim.freed == store_.has(Table::INODE, key(ino.value))) {
-    problem("inode ", ino, ": its trim does not fit");
+    problem("inode ", ino, ": its truncation record is invalid");
   }
 }
 
@@ -357,11 +360,11 @@ void Checker::xattrRecord(Bytes k, Bytes value) {
   one.add(record);
   s_.sum += packed(one);
   if (cookie / kTiebreaks != nameHash(bytesOf(record.name))) {
-    problem("an extended attribute of inode ", ino, " stands where its name does not belong");
+    problem("an extended attribute of inode ", ino, " is stored under the wrong hash");
   }
   auto space = xattrSpace(record.name);
   if (!space.ok() || record.value.size() > kXattrValueBytesMax) {
-    problem("inode ", ino, " has an extended attribute that none may have");
+    problem("inode ", ino, " has an invalid extended attribute");
     return;
   }
   bool access = *space == XattrSpace::ACCESS_ACL;
@@ -370,14 +373,15 @@ void Checker::xattrRecord(Bytes k, Bytes value) {
   KJ_IF_MAYBE(i, inode) {
     bool right = acl.ok() && !acl->empty() && (access || i->directory()) &&
                  (!access || (acl->toMode(i->mode) == i->mode && !acl->minimal()));
-    if (!right) problem("inode ", ino, " has a list of access rights that does not fit its mode");
+    if (!right) problem("inode ", ino, " has an ACL that does not match its mode");
   }
 }
 
 void Checker::reclaimRecord(Bytes k) {
   BlockId block(keyNumber(k, 0));
   s_.reclaims += 1;
-  if (!store_.everAllotted(block)) problem("block ", block, " is reclaimed, never handed out");
+  if (!store_.everAllotted(block))
+    problem("block ", block, " is being deleted but was never allocated");
 }
 
 void Checker::rangeRecord(Bytes k, Bytes value) {
@@ -404,8 +408,9 @@ void Checker::pastRecord(const PastItem& item) {
   // Records of the other two tables that belong to none show in the totals.
   bool whole = store_.has(Table::PAST_LINK, key(item.ino.value, ~item.until)) &&
                store_.has(Table::EXPIRY, key(item.queue.value, item.until, item.ino.value));
-  if (!whole) problem("an entry of the past of ", item.of, " lacks a part");
-  if (!store_.has(Table::INODE, key(item.ino.value))) problem("the past holds inode ", item.ino, ", which is gone");
+  if (!whole) problem("a history entry of ", item.of, " lacks a part");
+  if (!store_.has(Table::INODE, key(item.ino.value)))
+    problem("the history refers to inode ", item.ino, ", which is gone");
 }
 
 void Checker::record(Bytes k, Bytes value) {
@@ -456,7 +461,8 @@ void Checker::record(Bytes k, Bytes value) {
 void Checker::totals() {
   if (s_.moved) return;
   auto past = store_.past();
-  if (3 * past.entries != s_.pastRecords || past.bytes != s_.pastBytes) problem("the past is not what its sums say");
+  if (3 * past.entries != s_.pastRecords || past.bytes != s_.pastBytes)
+    problem("the history does not match its counters");
   auto c = store_.counts();
   if (c.inodes != s_.inodes) problem(s_.inodes, " inodes are there, ", c.inodes, " counted");
   if (c.orphans != s_.orphans) problem(s_.orphans, " orphans are there, ", c.orphans, " counted");

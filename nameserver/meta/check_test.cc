@@ -45,29 +45,31 @@ const Damage kDamages[] = {
     {"is no orphan",
      [](Store& s, uint64_t, uint64_t f, uint64_t) { change(s, f, [](auto& i) { i.nlink = 0; }); }},
     {"is an orphan", [](Store& s, uint64_t, uint64_t f, uint64_t) { s.addOrphan(InodeId(f)); }},
-    {"its rows say", [](Store& s, uint64_t, uint64_t f,
-                        uint64_t) { change(s, f, [](auto& i) { i.allocated += 1; }); }},
-    {"does not fit its size",
+    {"its block list says", [](Store& s, uint64_t, uint64_t f,
+                               uint64_t) { change(s, f, [](auto& i) { i.allocated += 1; }); }},
+    {"a block beyond its size",
      [](Store& s, uint64_t, uint64_t f, uint64_t) { change(s, f, [](auto& i) { i.size = 1; }); }},
-    {"no row names it",
+    {"no file refers to it",
      [](Store& s, uint64_t, uint64_t f, uint64_t) { s.erase(Table::ROW, key(f, 0)); }},
-    {"is not known as named",
+    {"is not recorded as referenced",
      [](Store& s, uint64_t, uint64_t f, uint64_t b) { s.erase(Table::BLOCK, key(b, f, 0)); }},
-    {"is shared and its row does not say so",
+    {"is shared but not marked as shared",
      [](Store& s, uint64_t, uint64_t f, uint64_t b) {
        s.putRow(InodeId(f), 1, meta::RowRecord{BlockId(b), 1, true, 0});
      }},
-    {"is not the one in its row",
+    {"differs from the one in its file's block list",
      [](Store& s, uint64_t, uint64_t f, uint64_t b) {
        s.put(Table::ROW, key(f, 0), meta::RowRecord{BlockId(b + 1), 4096, false, 0}.encode());
      }},
-    {"named and being reclaimed",
+    {"both referenced and being deleted",
      [](Store& s, uint64_t, uint64_t, uint64_t b) { s.addReclaim(BlockId(b), 0); }},
-    {"never handed out",
+    {"never allocated",
      [](Store& s, uint64_t, uint64_t, uint64_t) { s.erase(Table::SEQUENCE, key(7)); }},
-    {"do not agree", [](Store& s, uint64_t, uint64_t f,
-                        uint64_t) { change(s, f, [](auto& i) { i.trimming = true; }); }},
-    {"that trim has passed",
+    {"truncation records disagree",
+     [](Store& s, uint64_t, uint64_t f, uint64_t) {
+       change(s, f, [](auto& i) { i.trimming = true; });
+     }},
+    {"still has a truncated block",
      [](Store& s, uint64_t, uint64_t f, uint64_t) {
        change(s, f, [](auto& i) { i.trimming = true; });
        s.put(Table::TRIM, key(f), meta::TrimRecord{false, 5, {{0, 1}}}.encode());
@@ -76,27 +78,29 @@ const Damage kDamages[] = {
      [](Store& s, uint64_t, uint64_t, uint64_t b) {
        s.erase(Table::OWNED, key(100, static_cast<uint64_t>(meta::RangeKind::BLOCKS), b + 4));
      }},
-    {"stands where its name does not belong",
+    {"is stored under the wrong hash",
      [](Store& s, uint64_t d, uint64_t f, uint64_t) {
        s.eraseName(InodeId(d), cookieOf(s, d, "f"), InodeId(f));
        s.putName(InodeId(d), 1000, {InodeId(f), meta::Kind::FILE, "f"});
      }},
     {"attribute of inode 99, which is gone",
      [](Store& s, uint64_t, uint64_t, uint64_t) { s.putXattr(InodeId(99), "user.a", ""); }},
-    {"are not what their sums say",
+    {"do not match their counters",
      [](Store& s, uint64_t, uint64_t f, uint64_t) {
        s.putXattr(InodeId(f), "user.a", "");
        s.put(Table::XATTR, key(f, meta::kCookieHead), meta::XattrSums{1, 7, 7}.encode());
      }},
-    {"are not what their sums say",
+    {"do not match their counters",
      [](Store& s, uint64_t, uint64_t f, uint64_t) {
        s.putXattr(InodeId(f), "user.a", "");
        s.erase(Table::XATTR, key(f, meta::kCookieHead));
      }},
-    {"attribute that none may have",
+    {"an invalid extended attribute",
      [](Store& s, uint64_t, uint64_t f, uint64_t) { s.putXattr(InodeId(f), "other", ""); }},
-    {"does not fit its mode", [](Store& s, uint64_t, uint64_t f,
-                                 uint64_t) { s.putXattr(InodeId(f), kAccessAclName, "nonsense"); }},
+    {"does not match its mode",
+     [](Store& s, uint64_t, uint64_t f, uint64_t) {
+       s.putXattr(InodeId(f), kAccessAclName, "nonsense");
+     }},
     {"inodes are there",
      [](Store& s, uint64_t, uint64_t, uint64_t) {
        s.changeCounts([](meta::CountsRecord& c) { c.inodes += 1; });

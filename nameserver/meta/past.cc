@@ -37,7 +37,7 @@ void erasePast(Store& store, const PastItem& item) {
                store.erase(Table::PAST_LINK, key(item.ino.value, ~item.until)) &&
                store.erase(Table::EXPIRY, key(item.queue.value, item.until, item.ino.value));
   if (auto k = removalKey(item)) whole = whole && store.erase(Table::REMOVAL, *k);
-  KJ_ASSERT(whole, "an entry of the past lacks a part", item.of, item.ino, item.until);
+  KJ_ASSERT(whole, "a history entry is incomplete", item.of, item.ino, item.until);
   store.changePast([](PastSums& sums) { sums.entries -= 1; });
 }
 

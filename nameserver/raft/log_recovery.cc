@@ -183,8 +183,7 @@ Task<kj::Maybe<kj::Own<RaftLog>>> RaftLog::open(Env& env, RaftLogOptions options
     auto zeros = kj::heapArray<kj::byte>(scan.tailBytes);
     memset(zeros.begin(), 0, zeros.size());
     auto& last = log->segments_.back();
-    KJ_LOG(INFO, "the log ended in a write that was under way", segmentName(last.number),
-           scan.tail);
+    KJ_LOG(INFO, "the log ends in an incomplete write", segmentName(last.number), scan.tail);
     auto wrote = co_await last.file->write(scan.tail, zeros);
     KJ_REQUIRE(wrote == Errno::OK, "cannot write the log", nameOf(wrote));
   }

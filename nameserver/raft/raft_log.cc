@@ -411,7 +411,7 @@ Task<void> RaftLog::adoptPrepared() {
   for (auto& name : *listed) {
     if (segmentNumber(name) != nullptr) continue;
     if (!isPrepared(name)) {
-      KJ_LOG(WARNING, "a file in the log's directory is none of ours", name);
+      KJ_LOG(WARNING, "unknown file in the log directory", name);
       continue;
     }
     auto path = kj::str(kLogDirectory, "/", name);

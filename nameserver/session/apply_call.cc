@@ -115,7 +115,8 @@ Task<void> Sessions::prepare(CallOrigin caller, schema::Command::Reader command,
     if (!busy) co_return;
     co_await nameFreed_->wait();
   }
-  kj::throwFatalException(KJ_EXCEPTION(OVERLOADED, "the names of a command keep changing"));
+  kj::throwFatalException(
+      KJ_EXCEPTION(OVERLOADED, "the directory entries that a command needs keep changing"));
 }
 
 Task<void> Sessions::proposeHeld(CallOrigin caller, CommandMessage command, Needs needs,

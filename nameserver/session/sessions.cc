@@ -300,7 +300,7 @@ void Sessions::tick() {
   }
   watches_.tick();
   for (auto& [id, live] : live_) {
-    if (now() - live->heardMs > kSessionIdleEndMs) beginEnd(id, false, "silent for an hour");
+    if (now() - live->heardMs > kSessionIdleEndMs) beginEnd(id, false, "unreachable for an hour");
     if (live->isCommand && live->callback == nullptr && silent(*live)) beginEnd(id, false, "its command has gone");
   }
 }

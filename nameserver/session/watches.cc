@@ -173,7 +173,7 @@ void Watches::forgetAll(SessionId id, Watcher& watcher) {
 }
 
 void Watches::taskFailed(kj::Exception&& exception) {
-  KJ_LOG(ERROR, "telling a client to forget has failed", exception);
+  KJ_LOG(ERROR, "invalidating a client's cache failed", exception);
 }
 
 }  // namespace dfs

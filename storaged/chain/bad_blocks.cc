@@ -30,7 +30,7 @@ BadBlocks::BadBlocks(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& f
       tasks_(*this) {}
 
 void BadBlocks::taskFailed(kj::Exception&& e) {
-  KJ_LOG(ERROR, "work on bad copies ended", e);
+  KJ_LOG(ERROR, "repair of bad replicas has stopped", e);
   tending_ = false;
 }
 

@@ -234,7 +234,7 @@ Task<Errno> Forward::repair(BlockId block, kj::Own<std::vector<NodeId>> from, Bl
     auto err = co_await installFrom(node, block, atLeast, committed);
     if (err == Errno::AGAIN || (err == Errno::NO_SPACE && none != Errno::AGAIN)) none = err;
     if (err == Errno::OK) {
-      KJ_LOG(INFO, "replaced a bad copy of a block by another member's", block, node);
+      KJ_LOG(INFO, "replaced a bad replica of a block from another store", block, node);
       co_return Errno::OK;
     }
   }

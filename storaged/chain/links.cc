@@ -17,7 +17,7 @@ Links::Links(Env& env, ViewKeeper& keeper, Peers& data)
       data_(data),
       own_(env, keeper),
       running_(kj::Promise<void>(run()).eagerlyEvaluate([](kj::Exception&& e) {
-        KJ_LOG(ERROR, "the ways to other stores are no longer watched", e);
+        KJ_LOG(ERROR, "connections to other stores are no longer monitored", e);
       })) {}
 
 std::vector<NodeId> Links::unreached() const {

@@ -25,7 +25,7 @@ Resync::Resync(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& forward
 }
 
 void Resync::taskFailed(kj::Exception&& e) {
-  KJ_LOG(ERROR, "work on copies ended", e);
+  KJ_LOG(ERROR, "resync has stopped", e);
 }
 
 kj::Maybe<Resync::Goal> Resync::goalOf(ChainId chain) {
@@ -72,23 +72,23 @@ Task<void> Resync::run(ChainId chain, Goal goal) {
     running_[chain] = goal;
     if (keeper_.serves(chain)) {
       if (tries == 0)
-        KJ_LOG(INFO, "bringing up a member of a chain", chain, goal.successor, goal.epoch);
+        KJ_LOG(INFO, "resyncing a member of a chain", chain, goal.successor, goal.epoch);
       kj::Promise<Errno> raw = walkInTurn(chain, goal);
       auto walked = raw.then([](Errno e) { return e; },
                              [this, goal](kj::Exception&& e) {
-                               if (!mayRetry(e)) KJ_LOG(WARNING, "a resync broke off", e);
+                               if (!mayRetry(e)) KJ_LOG(WARNING, "a resync was interrupted", e);
                                peers_.silent(goal.successor);
                                return Errno::AGAIN;
                              });
       auto moved = keeper_.moved(chain, goal.epoch).then([]() { return Errno::WRONG_EPOCH; });
       auto err = co_await walked.exclusiveJoin(kj::mv(moved));
       if (err == Errno::OK) {
-        KJ_LOG(INFO, "a member of a chain has everything", chain, goal.successor);
+        KJ_LOG(INFO, "a member of a chain is resynced", chain, goal.successor);
         co_await keeper_.moved(chain, goal.epoch);
         continue;
       }
       if (err != Errno::WRONG_EPOCH && err != Errno::AGAIN && tries % kTriesPerWarning == 0) {
-        KJ_LOG(WARNING, "a member cannot be brought up, trying again", chain, goal.successor, err);
+        KJ_LOG(WARNING, "a member cannot be resynced; retrying", chain, goal.successor, err);
       }
     }
     auto pause = env_.clock.timer().afterDelay(kj::min(tries + 1, 20u) * 50 * kj::MILLISECONDS);
@@ -302,7 +302,7 @@ Task<Errno> Resync::takeNewer(ChainId chain, std::set<NodeId>* ahead) {
         continue;
       }
       if (err != Errno::OK) {
-        KJ_LOG(WARNING, "what another member has cannot be compared yet", chain, other, err);
+        KJ_LOG(WARNING, "another member's blocks cannot be compared yet", chain, other, err);
         co_return err;
       }
       ahead->erase(other);
@@ -352,7 +352,7 @@ Task<Errno> Resync::takeBlock(BlockId block, BlockVersion at, NodeId from, bool 
   switch (err) {
     case Errno::CORRUPT:
       if (!asItLies) co_return err;
-      KJ_LOG(ERROR, "a newer copy of a block is bad and cannot be taken", block, from);
+      KJ_LOG(ERROR, "a newer replica of a block is damaged and cannot be used", block, from);
       co_return Errno::OK;
     case Errno::NO_BLOCK:
     case Errno::STALE:
@@ -371,7 +371,7 @@ Task<Errno> Resync::recoverBlocks(ChainId chain) {
     if (!keeper_.recovers(chain)) break;
     auto err = co_await recoverBlock(block);
     if (err == Errno::OK) continue;
-    KJ_LOG(WARNING, "what an outage left of a block cannot be settled yet", block, err);
+    KJ_LOG(WARNING, "an interrupted write to a block cannot be resolved yet", block, err);
     result = err;
   }
   co_return result;
@@ -398,7 +398,8 @@ Task<Errno> Resync::recoverBlock(BlockId block) {
     // As long as the name server has it online, a member that does not answer may have it whole.
     if (mended == Errno::AGAIN) co_return mended;
     if (mended != Errno::OK) {
-      KJ_LOG(WARNING, "a torn block is accepted as it lies: no other member has it whole", block);
+      KJ_LOG(WARNING, "a torn block is kept as it is: no other member has an intact replica",
+             block);
       co_await store_.accept(block);
     }
   }

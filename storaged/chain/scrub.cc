@@ -23,7 +23,7 @@ Scrub::Scrub(Env& env, BlockStore& store, BlockTurns& turns, BadBlocks& bad, Rep
       tasks_(*this) {}
 
 void Scrub::taskFailed(kj::Exception&& e) {
-  KJ_LOG(ERROR, "blocks are no longer read again until the next start", e);
+  KJ_LOG(ERROR, "scrubbing has stopped until the next start", e);
 }
 
 void Scrub::start() {
@@ -51,7 +51,7 @@ Task<void> Scrub::run() {
     bool ends = store_.list(progress_.last, 1).empty();
     if (ends) {
       auto now = env_.clock.wallTime().sec;
-      if (progress_.read != 0) KJ_LOG(INFO, "all blocks have been read again", progress_.read);
+      if (progress_.read != 0) KJ_LOG(INFO, "the scrub is complete", progress_.read);
       progress_ = {now, BlockId(), 0, now};
       hurried_ = false;
     }
@@ -73,7 +73,7 @@ Task<void> Scrub::check(BlockId block) {
   auto turn = co_await turns_.shared(block);
   auto err = co_await store_.verify(block);
   if (err != Errno::CORRUPT) co_return;
-  KJ_LOG(ERROR, "a block no longer matches its sums", block);
+  KJ_LOG(ERROR, "a block no longer matches its checksums", block);
   bad_.found(block);
 }
 

@@ -27,7 +27,8 @@ Strays::Strays(Env& env, ViewKeeper& keeper, BlockStore& store, BlockTurns& turn
       store_(store),
       turns_(turns),
       running_(kj::Promise<void>(run()).eagerlyEvaluate([](kj::Exception&& e) {
-        KJ_LOG(ERROR, "what has moved to other stores stays here until the next start", e);
+        KJ_LOG(ERROR, "blocks that moved to other stores are not deleted here until the next start",
+               e);
       })) {}
 
 bool Strays::isStray(ChainId id) const {

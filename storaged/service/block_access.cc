@@ -153,7 +153,7 @@ void tellLostUnits(const BadBlocks::Bad* bad, schema::StorageDaemon::ReadResults
 
 void foundCorrupt(AccessParts& parts, BlockId block) {
   ++parts.counts.corrupt;
-  KJ_LOG(ERROR, "a block does not match its sums", block);
+  KJ_LOG(ERROR, "a block does not match its checksums", block);
   parts.bad.found(block);
 }
 

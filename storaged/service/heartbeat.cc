@@ -46,7 +46,7 @@ Heartbeat::Heartbeat(Env& env, Announcement announcement, ViewKeeper& keeper, Bl
 }
 
 void Heartbeat::taskFailed(kj::Exception&& e) {
-  KJ_LOG(ERROR, "the daemon lost its way to the name server", e);
+  KJ_LOG(ERROR, "the connection to the name server is lost", e);
   if (failed_.fulfiller->isWaiting()) failed_.fulfiller->reject(kj::mv(e));
 }
 
@@ -302,7 +302,7 @@ Task<bool> Heartbeat::beat() {
   heard_.index = kj::max(heard_.index, answer.getIndex());
   if (hadRight_ && !keeper_.mayServe() && broken_.empty()) {
     // It lapsed. What happened meanwhile is known only after a new registration and its view.
-    KJ_LOG(WARNING, "the right to serve had lapsed, registering anew");
+    KJ_LOG(WARNING, "this store's lease has expired; registering again");
     co_return false;
   }
   if (broken_.empty()) {
