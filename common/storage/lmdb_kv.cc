@@ -232,6 +232,7 @@ class LmdbBacking final : public KvBacking {
       rc = mdb_txn_begin(env(), nullptr, 0, &txn);
     }
     check(rc, "committing", directory_);
+    errno = 0;
     for (uint8_t t = 0; t < kKvTablesMax && rc == 0; ++t) {
       for (auto& [key, value] : delta.tables[t]) {
         auto k = valueOf(key);
@@ -251,8 +252,8 @@ class LmdbBacking final : public KvBacking {
       mdb_txn_abort(txn);
     }
     // Nothing that the last commit refers to was touched, and the next try writes all pages again. LMDB makes EIO of a write that
-    // ended early, as most do that meet a full disk.
-    refused_ = noRoom(rc) || (rc == EIO && full());
+    // ended early, as most do that meet a full disk. That leaves errno alone; the disk may have room again by now.
+    refused_ = noRoom(rc) || (rc == EIO && (errno != EIO || full()));
     if (!refused_) check(rc, "committing", directory_);
     return !refused_;
   }

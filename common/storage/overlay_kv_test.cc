@@ -9,8 +9,10 @@
 #include <gtest/gtest.h>
 #include <kj/async-io.h>
 #include <kj/debug.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <sys/mount.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -258,6 +260,26 @@ TEST(OverlayKv, LmdbGoesOnWhenAFullDiskHasRoomAgain) {
   }
   auto again = openLmdbKv((path + "/kv").c_str()).wait(world.io.waitScope);
   for (auto key : {"first", "key0", "last"}) EXPECT_EQ(get(*again, key), value);
+}
+
+TEST(OverlayKv, AShortWriteIsRetriedEvenIfTheDiskHasRoomAgainAtOnce) {
+  // A file size limit cuts a write short like a full disk, and leaves no sign of one.
+  KvWorld world;
+  auto kv = openLmdbKv((world.folder.path + "/kv").c_str()).wait(world.io.waitScope);
+  std::string value(3000, 'v');
+  for (int i = 0; i < 1000; ++i) put(*kv, "key" + std::to_string(i), value);
+  rlimit before{};
+  ASSERT_EQ(getrlimit(RLIMIT_FSIZE, &before), 0);
+  {
+    auto handler = signal(SIGXFSZ, SIG_IGN);
+    KJ_DEFER((void)signal(SIGXFSZ, handler));
+    rlimit small{100'000, before.rlim_max};
+    ASSERT_EQ(setrlimit(RLIMIT_FSIZE, &small), 0);
+    KJ_DEFER(setrlimit(RLIMIT_FSIZE, &before));
+    EXPECT_EQ(kv->commit().wait(world.io.waitScope), Errno::NO_SPACE);
+  }
+  EXPECT_EQ(kv->commit().wait(world.io.waitScope), Errno::OK);
+  EXPECT_EQ(get(*kv, "key999"), value);
 }
 
 TEST(OverlayKv, ADamagedOrMisplacedValueThrows) {
