@@ -11,6 +11,7 @@ extra_cleanup() {
 attach() { timeout 60 "$DFS_MOUNT" "$ROOT/m" --data "$ROOT/disk/data" --log-file "$ROOT/m.log" > /dev/null; }
 writes() { dd if=/dev/zero of="$ROOT/m/after" bs=1M count=50 conv=fsync 2> /dev/null; }
 well() { [ "$("$DFS" health "$ROOT/m")" = ok ]; }
+unwell() { ! "$DFS" health "$ROOT/m" > "$ROOT/out"; }
 
 fills_and_frees() { # MKFS...
   say "$1: fill"
@@ -22,7 +23,7 @@ fills_and_frees() { # MKFS...
   dd if=/dev/zero of="$ROOT/m/big" bs=1M count=500 conv=fsync 2> "$ROOT/err" && fail "500 MiB fit twice on 500 MiB"
   grep -qi 'no space left' "$ROOT/err" || { cat "$ROOT/err"; fail "the writer was told something else"; }
   [ "$(stat -c %s "$ROOT/m/big")" -gt 100000000 ] || fail "too little of a small disk is of use: $(stat -c %s "$ROOT/m/big") bytes"
-  "$DFS" health "$ROOT/m" > "$ROOT/out" && fail "health says $(cat "$ROOT/out")"
+  until_true 2 unwell || fail "health says $(cat "$ROOT/out")" # the writer may hear it before the next heartbeat
   dd if=/dev/zero of="$ROOT/disk/others" bs=64k 2> /dev/null || true
   echo after! | dd of="$ROOT/m/before" conv=notrunc,fsync 2> /dev/null || fail "what is there cannot be overwritten"
 

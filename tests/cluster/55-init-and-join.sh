@@ -38,7 +38,7 @@ on host1 "mkdir /srv/own && dfs-mount /srv/own --data /srv/embedded --config /de
 for place in /srv/dev/mount1 /srv/own; do
   says host1 "dfs status --json $place" '"stores"'
   ! grep -F 10.77.0.1:7410 "$ROOT/said" || fail "the stores of $place have the address of the member's"
-  on host1 "timeout 20 dd if=/srv/first of=$place/f conv=fsync status=none"
+  on host1 "timeout 20 dd if=/srv/first of=$place/f bs=1M conv=fsync status=none"
 done
 on host1 "dfs dev down --root /srv/dev && dfs umount /srv/own" > /dev/null
 
