@@ -28,6 +28,7 @@ wait $patient || fail "a signal made mkdir fail"
 say "a file that another mount cannot save"
 mkdir "$M2/d"
 echo x > "$M2/d/held"
+"$DFS" sync "$M2" # or a recall may be waiting for this write, and be answered before the next
 for s in store1 store2 store3; do dev stop $s; done
 (echo more >> "$M2/d/held") & writer=$!
 sleep 1
