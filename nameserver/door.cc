@@ -2,6 +2,7 @@
 
 #include "common/async/retry.h"
 #include "nameserver/cluster/registry.h"
+#include "nameserver/security_servers.h"
 
 namespace dfs {
 namespace {
@@ -27,8 +28,20 @@ struct OpenWatches final : public kj::Refcounted {
 
 class GroupServer final : public schema::Group::Server {
  public:
-  GroupServer(Doors& doors, Origin caller, kj::Own<OpenWatches> watches)
-      : doors_(kj::addRef(doors)), caller_(caller), watches_(kj::mv(watches)) {}
+  GroupServer(Doors& doors, RpcCaller caller, kj::Own<OpenWatches> watches)
+      : doors_(kj::addRef(doors)), caller_(kj::mv(caller)), watches_(kj::mv(watches)) {}
+
+  DispatchCallResult dispatchCall(
+      uint64_t interfaceId, uint16_t methodId,
+      capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer> context) override {
+    constexpr uint16_t kWatchMethod = 0;
+    auto leader = methodId == kWatchMethod ? nullptr : member().leader();
+    if (leader != nullptr && leader->machines.awaitsRevocations(caller_)) {
+      kj::throwFatalException(KJ_EXCEPTION(
+          DISCONNECTED, "the metadata was restored, and waits for the stores; try again"));
+    }
+    return schema::Group::Server::dispatchCall(interfaceId, methodId, context);
+  }
 
  protected:
   kj::Promise<void> watch(WatchContext context) override {
@@ -72,10 +85,11 @@ class GroupServer final : public schema::Group::Server {
   Member& member() { return memberOf(*doors_); }
 
   template <typename Params> Applicant applicantOf(Params params) {
-    Applicant applicant{fromWire(params.getMember()), params.getFormat(), caller_};
+    Applicant applicant{fromWire(params.getMember()), params.getFormat(), caller_.origin};
     auto view = member().queries().view();
     for (auto& [id, store] : view.nodes) {
-      bool isLocal = caller_ == Origin::ELSEWHERE && store.online && onlyItCalls(store.addresses);
+      bool isLocal =
+          caller_.origin == Origin::ELSEWHERE && store.online && onlyItCalls(store.addresses);
       if (isLocal) applicant.localStore = store.name;
     }
     return applicant;
@@ -106,7 +120,7 @@ class GroupServer final : public schema::Group::Server {
   }
 
   kj::Own<Doors> doors_;
-  const Origin caller_;
+  const RpcCaller caller_;
   kj::Own<OpenWatches> watches_;
 };
 
@@ -186,10 +200,10 @@ class LeaderlessDoor final : public schema::NameDoor::Server {
 
 class Door final : public schema::NameDoor::Server {
  public:
-  Door(Doors& doors, Origin caller, bool relayed)
+  Door(Doors& doors, RpcCaller caller, bool relayed)
       : doors_(kj::addRef(doors)),
         connection_(++doors.connections),
-        caller_(caller),
+        caller_(kj::mv(caller)),
         relayed_(relayed) {}
   ~Door() noexcept(false) {
     watches_->calls.cancel(KJ_EXCEPTION(DISCONNECTED, "the caller has gone"));
@@ -202,25 +216,28 @@ class Door final : public schema::NameDoor::Server {
   kj::Promise<void> nameServer(NameServerContext context) override {
     auto leader = memberOf(*doors_).leader();
     context.getResults().setNameServer(
-        leader != nullptr ? leader->sessions.nameServer(connection_)
+        leader != nullptr ? leader->sessions.nameServer(connection_, identity())
                           : elsewhere().nameServerRequest().send().getNameServer());
     return kj::READY_NOW;
   }
   kj::Promise<void> registry(RegistryContext context) override {
     auto leader = memberOf(*doors_).leader();
-    context.getResults().setRegistry(leader != nullptr
-                                         ? leader->cluster->registry(caller_)
-                                         : elsewhere().registryRequest().send().getRegistry());
+    auto registry = leader != nullptr ? leader->cluster->registry(caller_.origin)
+                                      : elsewhere().registryRequest().send().getRegistry();
+    if (leader != nullptr && identity().machine) {
+      registry = newAuthenticatedRegistry(*doors_, caller_, kj::mv(registry));
+    }
+    context.getResults().setRegistry(kj::mv(registry));
     return kj::READY_NOW;
   }
   kj::Promise<void> admin(AdminContext context) override {
     auto leader = memberOf(*doors_).leader();
     context.getResults().setAdmin(leader != nullptr ? leader->admin.client()
                                                     : elsewhere().adminRequest().send().getAdmin());
-    return kj::READY_NOW;
+    return whenMayAdminister(*doors_, caller_);
   }
   kj::Promise<void> raft(RaftContext context) override {
-    context.getResults().setRaft(memberOf(*doors_).transport().newServer());
+    context.getResults().setRaft(memberOf(*doors_).transport().newServer(caller_.machine));
     return kj::READY_NOW;
   }
   kj::Promise<void> group(GroupContext context) override {
@@ -228,13 +245,29 @@ class Door final : public schema::NameDoor::Server {
     return kj::READY_NOW;
   }
   kj::Promise<void> relayed(RelayedContext context) override {
-    auto origin = context.getParams().getRemote() ? Origin::ELSEWHERE : caller_;
-    context.getResults().setDoor(doors_->open(origin, true));
+    auto caller = context.getParams().getKeyless() ? RpcCaller{caller_.origin} : caller_;
+    if (context.getParams().getRemote()) caller.origin = Origin::ELSEWHERE;
+    if (caller.access == Access::UNCHECKED && mode() == SecurityMode::CLOSED) {
+      return KJ_EXCEPTION(DISCONNECTED, "the cluster is closed to callers without a key");
+    }
+    context.getResults().setDoor(doors_->open(kj::mv(caller), true));
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> security(SecurityContext context) override {
+    context.getResults().setSecurity(newSecurityServer(*doors_, caller_));
     return kj::READY_NOW;
   }
 
  private:
   using DoorClient = schema::NameDoor::Client;
+
+  SecurityMode mode() { return memberOf(*doors_).queries().access().record().mode; }
+  RpcCaller identity() {
+    // The format of an open cluster has no place for machines.
+    auto caller = caller_;
+    if (mode() == SecurityMode::OPEN) caller.machine = {};
+    return caller;
+  }
 
   DoorClient elsewhere() {
     auto& member = memberOf(*doors_);
@@ -254,7 +287,7 @@ class Door final : public schema::NameDoor::Server {
     for (auto untilMs = clock.bootMs() + waitMs;
          clock.bootMs() < untilMs && !member.mustRecover();) {
       if (member.leader() != nullptr) co_return kj::mv(self);
-      if (!replicator.leading() && relayed_) break;
+      if (!replicator.leading() && (relayed_ || caller_.overTls)) break;
       auto leader = replicator.configuration().find(replicator.leader());
       if (!replicator.leading() && leader != nullptr) {
         auto id = leader->id;
@@ -270,7 +303,8 @@ class Door final : public schema::NameDoor::Server {
 
   DoorClient relay(Member& member, MemberId leader, kj::Own<Connection> connection) {
     auto request = connection->bootstrap().castAs<schema::NameDoor>().relayedRequest();
-    request.setRemote(caller_ == Origin::ELSEWHERE);
+    request.setRemote(caller_.origin == Origin::ELSEWHERE);
+    request.setKeyless(caller_.access == Access::UNCHECKED);
     auto door = request.send().getDoor();
     if (relays_.size() == kRelaysMax) relays_.pop_front();
     relays_.push_back(member.whileOpen<void>(holdWhileItLeads(member, leader, kj::mv(connection))));
@@ -288,7 +322,7 @@ class Door final : public schema::NameDoor::Server {
 
   kj::Own<Doors> doors_;
   const uint64_t connection_;
-  const Origin caller_;
+  const RpcCaller caller_;
   const bool relayed_;
   kj::Own<OpenWatches> watches_ = kj::refcounted<OpenWatches>();
   std::deque<kj::Promise<void>> relays_;
@@ -296,8 +330,8 @@ class Door final : public schema::NameDoor::Server {
 
 }  // namespace
 
-schema::NameDoor::Client Doors::open(Origin caller, bool relayed) {
-  return kj::heap<Door>(*this, caller, relayed);
+schema::NameDoor::Client Doors::open(RpcCaller caller, bool relayed) {
+  return kj::heap<Door>(*this, kj::mv(caller), relayed);
 }
 
 }  // namespace dfs

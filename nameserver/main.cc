@@ -2,9 +2,11 @@
 
 #include "common/cluster/cluster_source.h"
 #include "common/host/data_owner.h"
+#include "common/host/key_directory.h"
 #include "common/host/real_env.h"
 #include "common/host/service_manager.h"
 #include "common/net/address.h"
+#include "common/net/trust.h"
 #include "common/program/config.h"
 #include "common/program/http.h"
 #include "common/program/log.h"
@@ -33,6 +35,7 @@ struct Flags {
   uint64_t rootGid = 0;
   std::string user;
   bool createOnly = false;
+  bool closed = false;
   bool durableNames = false;
   uint64_t keepDays = kKeepDays;
   std::string keepGrace = "1h";
@@ -47,6 +50,8 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
   s.text(f.user, "user", "NAME", kUserHelp);
   s.flag(f.server.create, "create", "Create a new cluster in DIR, which must not hold one");
   s.flag(f.createOnly, "create-only", "Create a new cluster in DIR and exit");
+  s.flag(f.closed, "closed",
+         "In a new cluster: accept only machines with a key, starting with this one");
   s.list(f.server.join, "join", "ADDR", "If DIR is empty: join the group of the name server at ADDR");
   s.flag(f.server.tieBreaker, "tie-breaker", "Vote and keep the metadata, but leave leadership to others");
   s.text(f.replicas, "replicas", "N|auto",
@@ -126,6 +131,10 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
   f.server.rootGid = static_cast<uint32_t>(f.rootGid);
   f.log.who = f.server.id;
   f.server.create |= f.createOnly;
+  if (f.closed && !f.server.create) {
+    return usage(
+        "--closed goes with --create; `dfs security prepare` converts an existing cluster");
+  }
   if (s.onlyChecks()) return kExitOk;
   return nullptr;
 }
@@ -139,6 +148,39 @@ void becomeOwner(const Flags& f) {
   becomeOwnerOfData({f.user, f.data, "vote", f.log.file, addresses});
 }
 
+Founding found(const Flags& f) {
+  // The key is saved first: a cluster without one would admit nobody.
+  KJ_REQUIRE(
+      access((f.data + "/vote").c_str(), F_OK) != 0,
+      "there is a cluster in this data directory already; start without --create and --closed");
+  char host[kMachineNameBytesMax + 1] = "";
+  gethostname(host, sizeof host - 1);
+  auto name =
+      f.server.id == NameServerOptions().id ? host : f.server.id.substr(0, kMachineNameBytesMax);
+  auto authority = Authority::create(uuidOfBytes(newSecret()), newSecret());
+  auto keys = issueServerKeys(authority, name);
+  Founding founding{authority, machineOf(keys.privateKey), name, newToken()};
+  KeyDirectory directory;
+  directory.save(keys);
+  directory.saveToken(keys.cluster, founding.token);
+  return founding;
+}
+
+void warnOfAccess(const Flags& f, const Trust& trust) {
+  if (trust.isClosed() && !trust.self()) {
+    KJ_LOG(ERROR,
+           "the cluster is secure, and this machine has no key for it: run `dfs join INVITATION`, "
+           "or `dfs security recover` if no other server is left");
+  }
+  for (auto& address : f.server.listen) {
+    if (trust.isClosed() || isLoopback(address.c_str())) continue;
+    KJ_LOG(WARNING,
+           "this address is not loopback, and the cluster is open: whoever reaches it can do "
+           "everything; see `dfs security`",
+           address.c_str());
+  }
+}
+
 int createOnly(const Flags& f, Env& env, kj::WaitScope& scope) {
   auto options = f.server;
   options.listen.clear();
@@ -149,20 +191,14 @@ int createOnly(const Flags& f, Env& env, kj::WaitScope& scope) {
 }
 
 int run(Flags& f) {
+  if (f.closed) f.server.founding = found(f);
+  RealEnvOptions envOptions;
+  envOptions.keys = KeyDirectory().load();
   becomeOwner(f);
   auto io = kj::setupAsyncIo();
-  RealEnvOptions envOptions;
   envOptions.directory = f.data;
   RealEnv real(io, envOptions);
   if (f.createOnly) return createOnly(f, real.env, io.waitScope);
-  for (auto& address : f.server.listen) {
-    if (!isLoopback(address.c_str())) {
-      KJ_LOG(WARNING,
-             "this address is not loopback, and there is no authentication yet: whoever "
-             "reaches it can do everything",
-             address.c_str());
-    }
-  }
   std::optional<BackupDirectory> backups;
   if (!f.server.backups.directory.empty()) {
     backups.emplace(f.server.backups.directory);
@@ -174,13 +210,14 @@ int run(Flags& f) {
                     [&server]() { return server->metrics(); }};
   f.server.http = f.http;
   server = kj::heap<NameServer>(real.env, f.server);
-  auto http =
-      serveHttp(io.unixEventPort, real.env.clock.timer(), f.http.c_str(), pagesOf(kj::mv(pages)));
+  auto http = serveHttp(io.unixEventPort, real.env.clock.timer(), f.http.c_str(),
+                        pagesOf(kj::mv(pages)), real.env.network.trust());
   auto ended = endSignal(io.unixEventPort);
   auto started = server->start().then([]() { return 0; });
   auto signal =
       started.exclusiveJoin(ended.then([](int number) { return number; })).wait(io.waitScope);
   if (signal == 0) {
+    warnOfAccess(f, *real.env.network.trust());
     notifyStarted("listening");
     auto failed = server->failed().then([]() { return 0; });
     signal = failed.exclusiveJoin(endSignal(io.unixEventPort)).wait(io.waitScope);

@@ -13,14 +13,15 @@ ClusterOptions clusterOptionsOf(const NameServerOptions& options, const Takeover
 }  // namespace
 
 Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& replicator,
-               const NameServerOptions& options, std::function<GroupFacts()> facts)
+               const NameServerOptions& options, RosterSync& rosterSync,
+               const Machines::Group& group)
     : env{replicator.clock(), host.random, host.network, host.disk},
       cluster(
           newCluster(env, queries, replicator, clusterOptionsOf(options, replicator.takeover()))),
       sessions(env, queries, replicator, *cluster, replicator.takeover().lastRightMs),
       backups(env, kv, *cluster, options.backups),
-      admin(env, kv, queries, replicator, *cluster, sessions, backups,
-            {options.id, kj::mv(facts)}) {}
+      admin(env, kv, queries, replicator, *cluster, sessions, backups, {options.id, group.facts}),
+      machines(env, queries, replicator, *cluster, sessions, rosterSync, group) {}
 
 Task<kj::Own<Member>> Member::open(Env& env, const NameServerOptions& options, bool create) {
   auto store = co_await env.disk.openKv("store");
@@ -41,6 +42,7 @@ Member::Member(Env& env, const NameServerOptions& options, kj::Own<Kv> store, bo
       machine_(kv_),
       applier_(machine_),
       queries_(kv_),
+      rosterSync_(env, queries_),
       transport_(env, queries_) {}
 
 Member::~Member() noexcept(false) {
@@ -117,8 +119,12 @@ Task<void> Member::lead() {
   for (;;) {
     co_await beginTerm();
     if (!isAlone()) KJ_LOG(INFO, "this name server leads", replicator_->term());
-    leader_ =
-        kj::heap<Leader>(env_, kv_, queries_, *replicator_, options_, [this]() { return facts(); });
+    Machines::Group group{[this]() { return facts(); },
+                          [this](MemberId id) { return transport_.machineOf(id); },
+                          [this](MemberId id, bool planOnly) -> kj::Promise<GroupAnswer> {
+                            return manager_->remove(id, planOnly);
+                          }};
+    leader_ = kj::heap<Leader>(env_, kv_, queries_, *replicator_, options_, rosterSync_, group);
     changed_.wake();
     auto failed = leader_->sessions.failed().then([]() -> Moment { KJ_UNREACHABLE; });
     auto seen = co_await leader_->cluster->outrun().exclusiveJoin(kj::mv(failed));
@@ -149,6 +155,7 @@ Task<Errno> Member::proposeOwn(kj::Function<void(schema::Command::Do::Builder)> 
 
 Task<void> Member::makeCluster() {
   Uuid uuid{env_.random.next(), env_.random.next()};
+  if (options_.founding) uuid = options_.founding->authority.subject().cluster;
   auto proposed = proposeOwn([this, uuid](schema::Command::Do::Builder what) {
     auto create = what.initCreateCluster();
     toWire(uuid, create.initUuid());
@@ -159,6 +166,9 @@ Task<void> Member::makeCluster() {
     create.setBlockBytes(options_.blockBytes);
     create.setDelaysNames(options_.delaysNames);
     create.setKeepDays(options_.keepDays);
+    if (!options_.founding) return;
+    auto changes = options_.founding->changes();
+    changes.writeTo(create.initAccess(changes.size()));
   });
   auto err = co_await kj::mv(proposed);
   KJ_REQUIRE(err == Errno::OK, "the cluster cannot be made", nameOf(err));

@@ -8,6 +8,7 @@
 //   3. Once somebody is seen to know more than the store does, nobody is served before it has leapt ahead (N6). A group of several
 //      leaps only when a person says so.
 
+#include "nameserver/access/machines.h"
 #include "nameserver/admin/admin.h"
 #include "nameserver/group/follower.h"
 #include "nameserver/group/manager.h"
@@ -18,7 +19,7 @@ namespace dfs {
 
 struct Leader {
   Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& replicator,
-         const NameServerOptions& options, std::function<GroupFacts()> facts);
+         const NameServerOptions& options, RosterSync& rosterSync, const Machines::Group& group);
 
   // In this order: each uses those above it.
   Env env;  // with the cluster's clock
@@ -26,6 +27,7 @@ struct Leader {
   Sessions sessions;
   Backups backups;
   Admin admin;
+  Machines machines;
 };
 
 class Member {
@@ -84,6 +86,7 @@ class Member {
   StateMachine machine_;
   StateMachineApplier applier_;
   Queries queries_;
+  RosterSync rosterSync_;
   RpcTransport transport_;
   kj::Own<RaftReplicator> replicator_;
   kj::Own<GroupManager> manager_;

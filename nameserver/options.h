@@ -1,6 +1,7 @@
 #pragma once
 // The settings of a name server.
 
+#include "nameserver/access/access_changes.h"
 #include "nameserver/backup/backups.h"
 #include "nameserver/raft/raft_replicator.h"
 
@@ -32,6 +33,7 @@ struct NameServerOptions {
   bool delaysNames = false;
   uint32_t keepDays = kKeepDays;
   ReplicatorOptions log = {};
+  std::optional<Founding> founding = {};  // none: it is open
 };
 
 }  // namespace dfs

@@ -68,7 +68,7 @@ Task<void> NameServer::openMember(bool create) {
 Task<void> NameServer::listen() {
   if (!listeners_.empty()) co_return;
   for (auto& address : options_.listen) {
-    auto bootstrap = Bootstrap([this](Origin caller) { return doors_->open(caller); });
+    auto bootstrap = Bootstrap([this](const RpcCaller& caller) { return doors_->open(caller); });
     auto listener = co_await serveRpc(env_, address.c_str(), kj::mv(bootstrap));
     KJ_LOG(INFO, "listening", listener->address());
     listeners_.add(kj::mv(listener));

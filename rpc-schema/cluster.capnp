@@ -7,6 +7,7 @@ using T = import "types.capnp";
 using N = import "namespace.capnp";
 using A = import "admin.capnp";
 using G = import "group.capnp";
+using S = import "security.capnp";
 
 interface NameDoor {
   # What a connection to a name server starts with. A member that does not lead relays the first three to the leader, for programs that
@@ -17,14 +18,16 @@ interface NameDoor {
   raft @3 () -> (raft :G.RaftPeer);
   group @4 () -> (group :G.Group);
   # Older name servers do not know this call: they always lead.
-  relayed @5 (remote :Bool) -> (door :NameDoor);
+  relayed @5 (remote :Bool, keyless :Bool) -> (door :NameDoor);
   # For a member that relays a connection; it is not relayed again. remote: the caller is on another machine than the relay.
+  # keyless: the caller has not authenticated, though the relay may have.
+  security @6 () -> (security :S.Security);
 }
 
 interface Registry {
   register @0 (node :T.Node, cluster :T.Uuid, space :Space, since :UInt64, control :NodeControl,
                diskSaw :List(UInt64), untouched :Bool,
-               version :UInt32, heard :T.Moment, holds :List(UInt32))
+               version :UInt32, heard :T.Moment, holds :List(UInt32), revoked :List(T.Uuid))
       -> (err :T.Errno, id :UInt32, registration :Registration, cluster :T.Uuid, why :Text,
           version :UInt32, moment :T.Moment);
   # Each start of a daemon, and each new connection. A store that belongs to no cluster yet has a
@@ -37,12 +40,16 @@ interface Registry {
   # untouched: the store was stopped cleanly and has neither served nor been brought up since (C5).
   # version, heard: as in NameServer.attach, of what daemons and name servers say to each other.
   # holds: the chains of which it has blocks (H6). Absent: an older daemon, which sends no Report either.
+  # revoked: every machine that it knows to be revoked (A12).
   view @1 (known :UInt64) -> (err :T.Errno, view :T.View);
   # Answered when newer than `known`; at once for 0.
   newStore @2 (name :Text, host :Text, word :Text) -> (err :T.Errno);
   # Asked by a daemon whose data directory is empty, before it makes a store there. EXIST: the newest
   # store by that name on that host is not in service, so this may be the mount point of its disk.
   # word: the command by which a person says there that the store is lost; for the status.
+  blockRights @3 (machine :T.Uuid, session :UInt64, blocks :List(UInt64)) -> (err :T.Errno, rights :List(BlockRight));
+  # What a session of a restricted machine may do with each of these blocks. NOT_LIVE: that machine has no such session.
+  struct BlockRight { readableBytes @0 :UInt32; writable @1 :Bool; }
 }
 
 struct Space {

@@ -54,6 +54,35 @@ struct Command {
     # groups of name servers
     raiseFormat @31 :UInt32;     # of the store (meta/upgrade.cc); a lower one changes nothing
     noteHolders @32 :NoteHolders;
+    # security (A)
+    changeAccess @33 :List(AccessChange);  # in order, up to the first that is refused
+  }
+}
+
+struct Authority {
+  secret @0 :Data;
+  certificates @1 :List(Data);  # its own, then its predecessors'
+}
+
+struct AccessChange {
+  union {
+    setAuthority @0 :Authority;  # voids all invitations. An open cluster begins its conversion, and gets format 6
+    close @1 :Void;
+    setToken @2 :Text;           # for status pages
+    invite :group {
+      invitation @3 :T.Uuid;     # the hash of its secret
+      role @4 :T.Role;
+      restrictions @5 :T.Restrictions;
+      count @6 :UInt32;
+      seconds @7 :UInt32;
+    }
+    enroll :group {
+      # NO_ENT: no such invitation. TIMED_OUT: it has expired. BUSY: it is used up. EXIST: the key is listed. NO_SPACE: kMachinesMax.
+      invitation @8 :T.Uuid;     # zero: a server that has shown a certificate (A3)
+      machine @9 :T.Uuid;
+      name @10 :Text;
+    }
+    revoke @11 :List(T.Uuid);    # also keys that are not listed
   }
 }
 
@@ -95,6 +124,7 @@ struct CreateCluster {
   blockBytes @5 :UInt32;
   delaysNames @6 :Bool;      # names are on the disk soon after the answer, or with fsync, unless a mount wants it otherwise
   keepDays @7 :UInt32;       # of the past, from the root down; 0: the cluster has none
+  access @8 :List(AccessChange);  # of a cluster that is closed from the start
 }
 
 struct Create {
@@ -214,7 +244,8 @@ struct Trim { ino @0 :UInt64; rowsMax @1 :UInt32; }
 struct Reclaimed { blocks @0 :List(UInt64); }
 # Every member of these blocks' chains has deleted them.
 
-struct StartSession { id @0 :UInt64; host @1 :Text; what @2 :Text; }
+struct StartSession { id @0 :UInt64; host @1 :Text; what @2 :Text; machine @3 :T.Uuid; }
+# Repeated for a session without a machine, it binds the session to that one (A9).
 struct EndSession { id @0 :UInt64; clean @1 :Bool; }
 
 struct Allot {

@@ -34,7 +34,7 @@ interface NameServer {
       -> (err :T.Errno, attach :UInt64, session :Session, leaseMs :UInt32, claimsWanted :Bool,
           lastSequence :UInt64, cluster :T.Uuid, leader :Text, view :UInt64, now :T.Time,
           version :UInt32, why :Text, moment :T.Moment, takesGranted :Bool, delaysNames :Bool,
-          takesOrdered :Bool);
+          takesOrdered :Bool, restrictions :T.Restrictions);
   # fresh: the id was never used; it is put into the log before the answer. Otherwise the session is
   # continued; STALE: it has ended, attach anew with another id (S3). NOT_LEADER: `leader` is a hint.
   # `attach` numbers this connection of the session: calls through older ones are dropped (G1).
@@ -52,6 +52,7 @@ interface NameServer {
   # ownsDirectories: it takes `exclusive` on directories that it makes. takesOrdered: there is applyInOrder().
   # followsLeader: it watches the group (group.capnp). Older clients try one address after the other, and get more time to come back.
   # isCommand: it gives up when servers are away, so its session need not outlast a lost connection for long (S2).
+  # restrictions: of the caller's machine; absent: it has none.
 
   died @1 (session :UInt64) -> (err :T.Errno);
   # The process that had this session is no more, as its host has seen: the session ends now, as one that was silent for too long, and

@@ -139,6 +139,35 @@ struct BlockRange {
   count @2 :UInt32;
 }
 
+# --- machines (docs/design/security.md) ---
+
+enum Role {
+  none @0;
+  server @1;       # runs name servers and stores, and administers the cluster
+  client @2;       # trusted with all data
+  restricted @3;   # a client with Restrictions
+  revoked @4;
+}
+
+enum SecurityMode { open @0; converting @1; closed @2; }
+
+struct Restrictions {
+  subtree @0 :UInt64;    # the directory that the client sees as its root; 0: the cluster's
+  path @1 :Data;         # of that directory when the invitation was made, for people
+  readOnly @2 :Bool;
+  rootSquash @3 :Bool;
+  fixedUser @4 :Bool;    # every call is made as uid and gid
+  uid @5 :UInt32;
+  gid @6 :UInt32;
+}
+
+struct Roster {
+  mode @0 :SecurityMode;
+  machines @1 :List(Machine);   # clients are sent only the servers and revoked machines
+  tokenHash @2 :Data;           # SHA-256 of the token for status pages
+  struct Machine { id @0 :Uuid; role @1 :Role; name @2 :Text; }
+}
+
 # --- the view ---
 
 enum MemberState {
@@ -192,6 +221,7 @@ struct Node {
   dutySince @11 :Int64;  # seconds since 1970
   dutyBytes @12 :UInt64; # what it held when its drain began
   maintainedUntil @13 :Int64;  # seconds since 1970: it is not replaced before
+  machine @14 :Uuid;           # whose key it registered with last; set by the name server
 }
 
 struct View {
@@ -200,4 +230,5 @@ struct View {
   nodes @2 :List(Node);
   chains @3 :List(Chain);       # sorted by id
   sessions @4 :List(UInt64);    # the live ones, sorted: a daemon serves no other (S7)
+  roster @5 :Roster;            # absent: the cluster is open
 }

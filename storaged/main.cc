@@ -4,10 +4,12 @@
 
 #include "common/async/task.h"
 #include "common/host/data_owner.h"
+#include "common/host/key_directory.h"
 #include "common/host/launch.h"
 #include "common/host/real_env.h"
 #include "common/host/service_manager.h"
 #include "common/net/address.h"
+#include "common/net/trust.h"
 #include "common/program/config.h"
 #include "common/program/http.h"
 #include "common/program/log.h"
@@ -99,6 +101,7 @@ dfs::Task<kj::Own<dfs::RealEnv>> enter(kj::AsyncIoContext* io, Options* o) {
     dfs::makeWayTo(o->data);
     dfs::RealEnvOptions place;
     place.directory = o->data;
+    place.keys = dfs::KeyDirectory().load();  // while it may be root
     auto real = kj::heap<dfs::RealEnv>(*io, place);
     std::string word = "touch " + o->data + "/" + dfs::kNewStoreWord;
     dfs::NewStoreQuestion question{o->name, o->host, word, o->nameserver};
@@ -144,9 +147,9 @@ int serve(Options& o) {
   if (entered == nullptr) return dfs::kExitOk;
   auto& real = *KJ_ASSERT_NONNULL(entered);
   for (auto& address : o.listen) {
-    if (dfs::isLoopback(address.c_str())) continue;
+    if (dfs::isLoopback(address.c_str()) || real.env.network.trust()->hasKeys()) continue;
     KJ_LOG(WARNING,
-           "there is no authentication yet: whoever reaches this address can read and "
+           "this machine has no key: in an open cluster whoever reaches this address can read and "
            "write every block",
            address.c_str());
     break;
@@ -165,7 +168,7 @@ int serve(Options& o) {
                            [&server]() { return server.ready(); },
                            [&server]() { return server.metrics(); }};
     http = dfs::serveHttp(io.unixEventPort, io.provider->getTimer(), o.http.c_str(),
-                          dfs::pagesOf(kj::mv(pages)));
+                          dfs::pagesOf(kj::mv(pages)), real.env.network.trust());
   }
   auto ended = dfs::endSignal(io.unixEventPort);
   server.start().wait(io.waitScope);

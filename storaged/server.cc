@@ -2,6 +2,7 @@
 
 #include "common/async/retry.h"
 #include "common/base/checksum.h"
+#include "common/net/trust.h"
 #include "common/net/wire.h"
 #include "common/program/config.h"
 #include "common/program/metrics.h"
@@ -23,10 +24,17 @@ constexpr uint64_t kViaMs = 3'000;  // for a connection with the daemon that is 
 
 class Door final : public schema::StoreDoor::Server {
  public:
-  Door(AccessParts& parts, Peers& peers, kj::Own<Calls> calls, schema::StoreAdmin::Client admin)
-      : parts_(parts), peers_(peers), calls_(kj::mv(calls)), admin_(kj::mv(admin)) {}
+  Door(AccessParts& parts, Peers& peers, kj::Own<Calls> calls, schema::StoreAdmin::Client admin,
+       RpcCaller caller)
+      : parts_(parts),
+        peers_(peers),
+        calls_(kj::mv(calls)),
+        admin_(kj::mv(admin)),
+        caller_(kj::mv(caller)) {}
 
   kj::Promise<void> storage(StorageContext context) override {
+    KJ_REQUIRE(caller_.access != Access::RESTRICTED,
+               "this store does not serve restricted clients");
     context.getResults().setStorage(kj::heap<BlockAccess>(parts_, kj::addRef(*calls_)));
     return kj::READY_NOW;
   }
@@ -54,6 +62,7 @@ class Door final : public schema::StoreDoor::Server {
   Peers& peers_;
   kj::Own<Calls> calls_;
   schema::StoreAdmin::Client admin_;
+  const RpcCaller caller_;
 };
 
 }  // namespace
@@ -128,6 +137,9 @@ Task<void> StorageServer::Impl::start() {
     KJ_LOG(INFO, "an empty directory becomes a new store", toString(identity.store));
     co_await seam.writeIdentity(env, identity);
   }
+  if (auto trust = env.network.trust(); trust != nullptr && identity.cluster) {
+    trust->useCluster(identity.cluster);
+  }
   auto start = co_await beginStart(&env);
   started = start;
   auto opened = co_await seam.open(env);
@@ -148,9 +160,11 @@ Task<void> StorageServer::Impl::start() {
 
   Announcement a;
   for (auto& address : options.listen) {
-    auto bootstrap = Bootstrap([this, admin](Origin) mutable -> capnp::Capability::Client {
-      return schema::StoreDoor::Client(kj::heap<Door>(*parts, *peers, kj::addRef(*calls), admin));
-    });
+    auto bootstrap =
+        Bootstrap([this, admin](const RpcCaller& caller) mutable -> capnp::Capability::Client {
+          return schema::StoreDoor::Client(
+              kj::heap<Door>(*parts, *peers, kj::addRef(*calls), admin, caller));
+        });
     auto text = kj::heapString(address.data(), address.size());
     auto server = co_await serveRpc(env, text, kj::mv(bootstrap));
     a.addresses.push_back(server->address().cStr());

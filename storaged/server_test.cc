@@ -116,7 +116,7 @@ struct World {
   explicit World(uint32_t count, uint64_t seed = 1, uint64_t scrubSeconds = 0) : sim(seed), scrubSec(scrubSeconds) {
     nameProcess = sim.machine("names").process("/n");
     clientProcess = sim.machine("client").process("/c");
-    auto bootstrap = Bootstrap([this](Origin) -> capnp::Capability::Client {
+    auto bootstrap = Bootstrap([this](const RpcCaller&) -> capnp::Capability::Client {
       return schema::NameDoor::Client(kj::heap<FakeDoor>(names));
     });
     nameServer = sim.wait(serveRpc(nameProcess->env, "names:70", kj::mv(bootstrap)));

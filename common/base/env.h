@@ -41,12 +41,16 @@ class Listener {
   // As peers write it, with the port that was chosen if 0 was asked for.
 };
 
+class Trust;  // common/net/trust.h
+
 class Network {
   // Addresses: "HOST:PORT" or "unix:/path".
  public:
   virtual kj::Promise<kj::Own<kj::AsyncIoStream>> connect(kj::StringPtr address) = 0;
   // Throws DISCONNECTED if nobody answers. REQUIRES: `address` may go after the call.
   virtual kj::Promise<kj::Own<Listener>> listen(kj::StringPtr address) = 0;
+  virtual Trust* trust() { return nullptr; }
+  // Null: this network authenticates nobody. Otherwise connect() does, and Trust::accept() for a listener's streams.
 };
 
 struct SpaceInfo {

@@ -2,6 +2,7 @@
 
 #include "common/async/retry.h"
 #include "common/async/waiting.h"
+#include "common/net/trust.h"
 
 #include <rpc-schema/cluster.capnp.h>
 
@@ -53,6 +54,19 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
       co_await changed_.next();
     }
     co_return handOut();
+  }
+
+  Task<std::string> refused() {
+    start();
+    for (;;) {
+      auto fails = [](auto& c) { return !c.error.empty(); };
+      auto denies = std::find_if(contacts_.begin(), contacts_.end(),
+                                 [](auto& c) { return isDenial(c.error); });
+      if (denies != contacts_.end() && std::all_of(contacts_.begin(), contacts_.end(), fails)) {
+        co_return denies->error.substr(denies->error.find(kDenied));
+      }
+      co_await changed_.next();
+    }
   }
 
   void disconnect() {
@@ -107,6 +121,7 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
 
   void start() {
     if (std::exchange(started_, true)) return;
+    if (auto trust = env_.network.trust()) trust->useClusterAt(configured_);
     for (auto& address : configured_) add(address, Uuid());
     if (memory_.remembered.addresses.empty()) return;
     tasks_.add(delay(kRememberedAfterMs).then([this]() {
@@ -303,6 +318,10 @@ kj::Promise<capnp::Capability::Client> LeaderLink::connected() {
 
 Task<capnp::Capability::Client> LeaderLink::reach(uint64_t electionMs) {
   return impl_->reach(electionMs);
+}
+
+Task<std::string> LeaderLink::refused() {
+  return impl_->refused();
 }
 
 void LeaderLink::disconnect() {

@@ -44,6 +44,9 @@ class LeaderLink {
   // For commands, which must not wait for ever: the leader's NameDoor, or after `electionMs` that of any member that answers. Throws
   // DISCONNECTED with the reasons as soon as every known address has failed.
 
+  Task<std::string> refused();
+  // Resolves with the reason while every known address fails and one of them denies this machine access (isDenial()).
+
   void disconnect();
   // Gives up the connection that connected() returned last, unless it has been replaced already.
   bool knowsGroup() const;  // the cluster had several members when one of them last listed any

@@ -14,7 +14,8 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kNameStoreFormat = 5;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormat = 6;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormatOfSecurity = 6;
 inline constexpr uint32_t kNameStoreFormatOfGroups = 5;  // from the first join, or `dfs upgrade finalize`
 inline constexpr uint32_t kNameStoreFormatWithGrace = 4;
 inline constexpr uint32_t kNameStoreFormatWithoutGrace = 3;

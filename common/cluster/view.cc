@@ -1,5 +1,7 @@
 #include "common/cluster/view.h"
 
+#include "common/net/trust.h"
+
 namespace dfs {
 namespace {
 
@@ -112,6 +114,7 @@ NodeInfo fromWire(schema::Node::Reader r) {
   node.since = r.getSince();
   node.zone = text(r.getZone());
   node.role = {r.getDuty(), r.getDutySince(), r.getDutyBytes(), r.getMaintainedUntil()};
+  node.machine = fromWire(r.getMachine());
   return node;
 }
 
@@ -122,6 +125,7 @@ void toWire(const NodeInfo& node, schema::Node::Builder b) {
   auto addresses = b.initAddresses(static_cast<uint32_t>(node.addresses.size()));
   for (uint32_t i = 0; i < addresses.size(); ++i) addresses.set(i, node.addresses[i].c_str());
   b.setIncarnation(node.incarnation);
+  if (node.machine) toWire(node.machine, b.initMachine());
   b.setOnline(node.online);
   b.setName(node.name.c_str());
   b.setHttp(node.http.c_str());
@@ -133,6 +137,13 @@ void toWire(const NodeInfo& node, schema::Node::Builder b) {
   b.setMaintainedUntil(node.role.maintainedUntilSec);
 }
 
+void noteView(Env& env, const View& view) {
+  if (auto trust = env.network.trust()) {
+    if (trust->keys() == nullptr) trust->useCluster(view.cluster);
+    trust->setRoster(view.roster);
+  }
+}
+
 View fromWire(schema::View::Reader r) {
   View view;
   view.version = r.getVersion();
@@ -140,6 +151,7 @@ View fromWire(schema::View::Reader r) {
   for (auto n : r.getNodes()) view.nodes.emplace(NodeId(n.getId()), fromWire(n));
   for (auto c : r.getChains()) view.chains.emplace(ChainId(c.getId()), fromWire(c));
   for (auto s : r.getSessions()) view.sessions.insert(SessionId(s));
+  view.roster = fromWire(r.getRoster());
   return view;
 }
 
@@ -155,6 +167,7 @@ void toWire(const View& view, schema::View::Builder b) {
   i = 0;
   auto sessions = b.initSessions(static_cast<uint32_t>(view.sessions.size()));
   for (auto session : view.sessions) sessions.set(i++, session.value);
+  if (view.roster.mode != SecurityMode::OPEN) toWire(view.roster, b.initRoster());
 }
 
 }  // namespace dfs

@@ -4,7 +4,7 @@
 // A value: whoever holds one holds a state of the cluster that was committed. Chains are found by
 // id, nodes too; both are walked in order of id.
 
-#include "common/base/ids.h"
+#include "common/base/identity.h"
 
 #include <kj/map.h>
 #include <kj/vector.h>
@@ -67,6 +67,7 @@ struct NodeInfo {
   uint64_t since = 0;
   std::string zone = {};
   NodeRole role = {};
+  MachineId machine = {};
   bool operator==(const NodeInfo&) const = default;
 };
 
@@ -77,11 +78,16 @@ struct View {
   std::map<ChainId, ChainInfo> chains;
   std::set<SessionId> sessions;
   std::set<Uuid> removed;  // stores that are refused; only the name server knows them
+  Roster roster = {};
 
   const ChainInfo* chain(ChainId id) const;  // null: none
   const NodeInfo* node(NodeId id) const;     // null: none
   bool live(SessionId session) const { return sessions.count(session) != 0; }
 };
+
+struct Env;
+void noteView(Env& env, const View& view);
+// Ties the process to that cluster, and lets its roster decide who is a member (A3).
 
 ChainInfo fromWire(schema::Chain::Reader r);
 void toWire(const ChainInfo& chain, schema::Chain::Builder b);

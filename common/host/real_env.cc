@@ -1,6 +1,8 @@
 #include "common/host/real_env.h"
 
 #include "common/host/data_owner.h"
+#include "common/host/key_directory.h"
+#include "common/net/secure_network.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -91,7 +93,8 @@ RealEnv::RealEnv(kj::AsyncIoContext& io, const RealEnvOptions& options)
     : directory_(takeDirectory(options.directory)),
       clock_(io.provider->getTimer()),
       pool_(options.diskThreads, "dfs-disk"),
-      network_(newRealNetwork(io)),
+      plain_(newRealNetwork(io)),
+      network_(newSecureNetwork(*plain_, clock_, kj::heap<KeyDirectory>(), options.keys)),
       disk_(newRealDisk(pool_, directory_, memoryDirectory(options.memoryDirectory))),
       env{clock_, random_, *network_, *disk_} {}
 

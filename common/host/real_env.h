@@ -5,6 +5,7 @@
 
 #include "common/async/worker_pool.h"
 #include "common/base/env.h"
+#include "common/crypto/machine_keys.h"
 
 #include <kj/async-io.h>
 #include <kj/io.h>
@@ -19,6 +20,8 @@ struct RealEnvOptions {
   // On tmpfs: what survives the process and not the machine (Y8). Empty: /run/dfs, or without root a
   // directory of the user's own in /dev/shm.
   uint32_t diskThreads = 8;
+  std::vector<MachineKeys> keys = {};
+  // From KeyDirectory::load(), for a process that has given up the right to read them since.
 };
 
 class RealClock final : public Clock {
@@ -44,7 +47,7 @@ class RealRandom final : public Random {
 
 kj::Own<Network> newRealNetwork(kj::AsyncIoContext& io);
 // TCP without delay and with keep-alive; a Unix socket is made with mode 0600, and a file that a crash left in its place
-// is removed if nobody answers there.
+// is removed if nobody answers there. It authenticates nobody: RealEnv wraps it with newSecureNetwork().
 
 kj::Own<Disk> newRealDisk(WorkerPool& pool, int directory, std::string memoryDirectory);
 // The files below that open directory, wherever its name leads by now: another disk may have been mounted there. REQUIRES: it
@@ -63,6 +66,7 @@ class RealEnv {
   RealClock clock_;
   RealRandom random_;
   WorkerPool pool_;
+  kj::Own<Network> plain_;
   kj::Own<Network> network_;
   kj::Own<Disk> disk_;
 

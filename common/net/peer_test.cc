@@ -66,9 +66,10 @@ struct PeerWorld {
     return all.finish();
   }
   void start(kj::StringPtr address = "server:1") {
-    server = serveRpc(serverProcess->env, address, [](Origin) -> capnp::Capability::Client {
-               return kj::heap<PeerService>();
-             }).wait(sim.scope);
+    server =
+        serveRpc(serverProcess->env, address, [](const RpcCaller&) -> capnp::Capability::Client {
+          return kj::heap<PeerService>();
+        }).wait(sim.scope);
   }
   void call() {
     auto root = peer.connected().wait(sim.scope);

@@ -12,7 +12,6 @@
 
 #include <cstring>
 #include <deque>
-#include <map>
 #include <vector>
 
 namespace dfs {
@@ -51,15 +50,6 @@ capnp::ReaderOptions readerOptions() {
   // readable many times over.
   options.traversalLimitInWords = 64 * kFrameBytesMax / sizeof(capnp::word);
   options.nestingLimit = 64;
-  return options;
-}
-
-capnp::ReaderOptions sendOptions() {
-  // What the network asks of this is only how large a message it may send: then the call that made
-  // a larger one fails. Past that point an error could only end the connection.
-  capnp::ReaderOptions options;
-  options.traversalLimitInWords =
-      (kFrameBytesMax - tableBytes(kFrameSegmentsMax)) / sizeof(capnp::word);
   return options;
 }
 
@@ -112,8 +102,8 @@ class FrameReader final : public capnp::MessageReader {
 
 class FramedStream final : public capnp::MessageStream {
  public:
-  explicit FramedStream(kj::Own<kj::AsyncIoStream> stream)
-      : stream_(kj::mv(stream)), pool_(kj::refcounted<BufferPool>()) {}
+  FramedStream(kj::Own<kj::AsyncIoStream> stream, uint64_t bytesMax)
+      : stream_(kj::mv(stream)), pool_(kj::refcounted<BufferPool>()), bytesLeft_(bytesMax) {}
 
   using MessageStream::tryReadMessage;
   using MessageStream::writeMessage;
@@ -255,6 +245,8 @@ class FramedStream final : public capnp::MessageStream {
     KJ_REQUIRE(h.bytes >= table && h.bytes <= kFrameBytesMax &&
                    h.bytes % sizeof(capnp::word) == 0 && h.reserved == 0,
                "a frame of a wrong length", h.bytes);
+    KJ_REQUIRE(sizeof h + h.bytes <= bytesLeft_, "the peer sends more than a stranger may");
+    bytesLeft_ -= sizeof h + h.bytes;
     auto buffer = pool_->take(h.bytes / sizeof(capnp::word));
     auto bytes = buffer.asBytes().slice(0, h.bytes);
     auto known = kj::min(ahead_.size(), bytes.size());
@@ -285,6 +277,7 @@ class FramedStream final : public capnp::MessageStream {
 
   kj::Own<kj::AsyncIoStream> stream_;
   kj::Own<BufferPool> pool_;
+  uint64_t bytesLeft_;  // that the peer may send
   std::vector<kj::byte> gathered_, beingWritten_;
   bool writing_ = false;  // or about to
   kj::Maybe<kj::Exception> failed_;
@@ -302,7 +295,7 @@ class DialedConnection final : public Connection {
   DialedConnection(kj::Own<kj::AsyncIoStream> stream, kj::String address)
       : address_(kj::mv(address)),
         stream_(newFramedStream(kj::mv(stream))),
-        network_(*stream_, capnp::rpc::twoparty::Side::CLIENT, sendOptions()),
+        network_(*stream_, capnp::rpc::twoparty::Side::CLIENT, rpcSendOptions()),
         rpc_(capnp::makeRpcClient(network_)) {}
 
   capnp::Capability::Client bootstrap() override {
@@ -322,78 +315,6 @@ class DialedConnection final : public Connection {
   Rpc rpc_;
 };
 
-class Server final : public RpcServer, private kj::TaskSet::ErrorHandler {
- public:
-  Server(Env& env, kj::Own<Listener> listener, Bootstrap bootstrap)
-      : env_(env), listener_(kj::mv(listener)), bootstrap_(kj::mv(bootstrap)), tasks_(*this) {
-    accepting_ = kj::Promise<void>(acceptAll()).eagerlyEvaluate([](kj::Exception&& e) {
-      KJ_LOG(ERROR, "no connections are accepted any more", e);
-    });
-  }
-
-  kj::StringPtr address() override { return listener_->address(); }
-  size_t connectionCount() override { return connections_.size(); }
-
- private:
-  struct Accepted {
-    Accepted(kj::Own<kj::AsyncIoStream> io, capnp::Capability::Client root)
-        : stream(newFramedStream(kj::mv(io))),
-          network(*stream, capnp::rpc::twoparty::Side::SERVER, sendOptions()),
-          rpc(capnp::makeRpcServer(network, kj::mv(root))) {}
-    kj::Own<capnp::MessageStream> stream;
-    VatNetwork network;
-    Rpc rpc;
-  };
-
-  Task<void> acceptAll() {
-    Backoff backoff(env_, 10, 1000);
-    for (;;) {
-      bool failed = false;
-      try {
-        auto stream = co_await listener_->accept();
-        take(kj::mv(stream));
-        backoff.reset();
-      } catch (const kj::Exception& e) {
-        // Too many open files, or a connection that broke while it was accepted: others may do better.
-        KJ_LOG(WARNING, "a connection could not be accepted", e);
-        failed = true;
-      }
-      if (failed) {
-        co_await backoff.wait();
-      }
-    }
-  }
-
-  void take(kj::Own<kj::AsyncIoStream> stream) {
-    uint64_t number = ++accepted_;
-    auto root = bootstrap_(originOf(*stream));
-    auto connection = kj::heap<Accepted>(kj::mv(stream), kj::mv(root));
-    auto gone = connection->network.onDisconnect();
-    connections_.emplace(number, kj::mv(connection));
-    // Removed in a later turn: an RPC system must not go inside its own promise.
-    auto removed = gone.catch_([](kj::Exception&& e) {
-                         if (e.getType() != kj::Exception::Type::DISCONNECTED) {
-                           KJ_LOG(WARNING, "a connection has ended", e);
-                         }
-                       })
-                       .then([]() { return kj::evalLater([]() {}); })
-                       .then([this, number]() { connections_.erase(number); });
-    tasks_.add(kj::mv(removed));
-  }
-
-  void taskFailed(kj::Exception&& e) override {
-    KJ_LOG(ERROR, "while a connection was taken down", e);
-  }
-
-  Env& env_;
-  kj::Own<Listener> listener_;
-  Bootstrap bootstrap_;
-  uint64_t accepted_ = 0;
-  std::map<uint64_t, kj::Own<Accepted>> connections_;
-  kj::TaskSet tasks_;
-  kj::Promise<void> accepting_ = nullptr;
-};
-
 Task<kj::Own<Connection>> dialAny(Env& env, kj::Array<kj::String> addresses, uint64_t timeoutMs) {
   kj::String reasons = kj::str("");
   for (auto& address : addresses) {
@@ -411,8 +332,18 @@ Task<kj::Own<Connection>> dialAny(Env& env, kj::Array<kj::String> addresses, uin
 
 }  // namespace
 
-kj::Own<capnp::MessageStream> newFramedStream(kj::Own<kj::AsyncIoStream> stream) {
-  return kj::heap<FramedStream>(kj::mv(stream));
+capnp::ReaderOptions rpcSendOptions() {
+  // What the network asks of this is only how large a message it may send: then the call that made
+  // a larger one fails. Past that point an error could only end the connection.
+  capnp::ReaderOptions options;
+  options.traversalLimitInWords =
+      (kFrameBytesMax - tableBytes(kFrameSegmentsMax)) / sizeof(capnp::word);
+  return options;
+}
+
+kj::Own<capnp::MessageStream> newFramedStream(kj::Own<kj::AsyncIoStream> stream,
+                                              uint64_t bytesMax) {
+  return kj::heap<FramedStream>(kj::mv(stream), bytesMax);
 }
 
 kj::Array<kj::String> textsOf(const std::vector<std::string>& addresses) {
@@ -424,14 +355,6 @@ kj::Promise<kj::Own<Connection>> dial(Env& env, kj::ArrayPtr<const kj::String> a
   auto copies = kj::heapArrayBuilder<kj::String>(addresses.size());
   for (auto& a : addresses) copies.add(kj::str(a));
   return dialAny(env, copies.finish(), timeoutMs);
-}
-
-kj::Promise<kj::Own<RpcServer>> serveRpc(Env& env, kj::StringPtr address, Bootstrap bootstrap) {
-  return env.network.listen(address).then(
-      [&env,
-       bootstrap = kj::mv(bootstrap)](kj::Own<Listener> listener) mutable -> kj::Own<RpcServer> {
-        return kj::heap<Server>(env, kj::mv(listener), kj::mv(bootstrap));
-      });
 }
 
 }  // namespace dfs

@@ -11,7 +11,7 @@
 // Thread: the loop's.
 
 #include "common/base/env.h"
-#include "common/net/address.h"
+#include "common/net/access.h"
 
 #include <capnp/capability.h>
 #include <capnp/serialize-async.h>
@@ -23,7 +23,10 @@
 
 namespace dfs {
 
-kj::Own<capnp::MessageStream> newFramedStream(kj::Own<kj::AsyncIoStream> stream);
+kj::Own<capnp::MessageStream> newFramedStream(kj::Own<kj::AsyncIoStream> stream,
+                                              uint64_t bytesMax = UINT64_MAX);
+// It ends the connection when the peer has sent more than `bytesMax` in all.
+capnp::ReaderOptions rpcSendOptions();  // for the RPC network over such a stream
 
 class Connection {
   // One RPC connection that we dialed. Dropping it ends it: outstanding calls fail with
@@ -44,14 +47,14 @@ kj::Array<kj::String> textsOf(const std::vector<std::string>& addresses);
 
 class RpcServer {
   // Accepts connections for ever, and serves each from a bootstrap capability of its own. Dropping
-  // it ends all of them.
+  // it ends all of them. Where the network has a Trust, callers can use only what their role allows.
  public:
   virtual ~RpcServer() noexcept(false) {}
   virtual kj::StringPtr address() = 0;
   virtual size_t connectionCount() = 0;
 };
 
-using Bootstrap = kj::Function<capnp::Capability::Client(Origin)>;
+using Bootstrap = kj::Function<capnp::Capability::Client(const RpcCaller&)>;
 kj::Promise<kj::Own<RpcServer>> serveRpc(Env& env, kj::StringPtr address, Bootstrap bootstrap);
 // Throws with a sentence if it cannot listen there.
 

@@ -250,9 +250,9 @@ struct WireWorld {
   schema::Admin::Client admin = connection->bootstrap().castAs<schema::Admin>();
 
   kj::Own<RpcServer> start() {
-    auto promise =
-        serveRpc(serverProcess->env, "server:1",
-                 [this](Origin) -> capnp::Capability::Client { return kj::heap<Service>(facts); });
+    auto promise = serveRpc(
+        serverProcess->env, "server:1",
+        [this](const RpcCaller&) -> capnp::Capability::Client { return kj::heap<Service>(facts); });
     return promise.wait(sim.scope);
   }
   kj::Own<Connection> dialed() {
@@ -397,7 +397,7 @@ TEST(Wire, AServerThatIsOutOfDescriptorsAcceptsAgainLaterWithoutSpinning) {
   Scarce scarce(w.serverProcess->env.network);
   auto& e = w.serverProcess->env;
   Env env{e.clock, e.random, scarce, e.disk};
-  w.server = serveRpc(env, "server:1", [&w](Origin) -> capnp::Capability::Client {
+  w.server = serveRpc(env, "server:1", [&w](const RpcCaller&) -> capnp::Capability::Client {
                return kj::heap<Service>(w.facts);
              }).wait(w.sim.scope);
   w.sim.pass(1);

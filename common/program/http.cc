@@ -1,8 +1,11 @@
 #include "common/program/http.h"
 
+#include "common/net/trust.h"
 #include "common/program/http_socket.h"
+#include "common/text/split.h"
 
 #include <kj/debug.h>
+#include <kj/encoding.h>
 #include <microhttpd.h>
 #include <unistd.h>
 
@@ -16,8 +19,9 @@ constexpr unsigned kIdleSeconds = 30;
 
 class MicroHttpd final : public HttpServer {
  public:
-  MicroHttpd(kj::UnixEventPort& port, kj::Timer& timer, kj::StringPtr address, HttpPages pages)
-      : timer_(timer), pages_(kj::mv(pages)) {
+  MicroHttpd(kj::UnixEventPort& port, kj::Timer& timer, kj::StringPtr address, HttpPages pages,
+             const Trust* trust)
+      : timer_(timer), pages_(kj::mv(pages)), trust_(trust) {
     auto [fd, bound] = listenForHttp(address);
     address_ = kj::mv(bound);
     daemon_ = MHD_start_daemon(MHD_USE_EPOLL, 0, nullptr, nullptr, &answer, this,
@@ -69,23 +73,42 @@ class MicroHttpd final : public HttpServer {
       *state = &seen;
       return MHD_YES;
     }
-    auto reply = static_cast<MicroHttpd*>(self)->page(url, method);
+    auto reply = static_cast<MicroHttpd*>(self)->page(url, method, tokenOf(connection));
     auto response = MHD_create_response_from_buffer(reply.body.size(), reply.body.data(),
                                                     MHD_RESPMEM_MUST_COPY);
     MHD_add_response_header(response, "Content-Type", reply.type.c_str());
+    if (reply.status == MHD_HTTP_UNAUTHORIZED) {
+      MHD_add_response_header(response, "WWW-Authenticate", "Basic realm=\"DFS status\"");
+    }
     MHD_add_response_header(response, "Cache-Control", "no-store");
     auto result = MHD_queue_response(connection, reply.status, response);
     MHD_destroy_response(response);
     return result;
   }
 
-  HttpAnswer page(const std::string& url, const std::string& method) {
+  static std::string tokenOf(MHD_Connection* connection) {
+    // A bearer token, or the password of basic authentication.
+    auto header = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Authorization");
+    auto words = split(header == nullptr ? "" : header, ' ');
+    if (words.size() != 2) return "";
+    if (strcasecmp(words[0].c_str(), "Basic") != 0) return words[1];
+    auto pair = asString(kj::decodeBase64(kj::StringPtr(words[1])));
+    return pair.substr(pair.find(':') + 1);
+  }
+
+  HttpAnswer page(const std::string& url, const std::string& method, const std::string& token) {
     if (method != "GET" && method != "HEAD") return {405, "text/plain", "only GET and HEAD\n"};
     auto found = pages_.find(url);
     if (found == pages_.end()) {
       std::string all;
       for (auto& [path, handler] : pages_) all += path + "\n";
       return {404, "text/plain", "there is:\n" + all};
+    }
+    if (url != "/healthz" && url != "/readyz" && trust_ != nullptr &&
+        !trust_->acceptsToken(token)) {
+      return {MHD_HTTP_UNAUTHORIZED, "text/plain",
+              "this page needs the token that `dfs security token` prints on a server: send "
+              "`Authorization: Bearer TOKEN`\n"};
     }
     HttpAnswer reply;
     KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { reply = found->second(); })) {
@@ -97,6 +120,7 @@ class MicroHttpd final : public HttpServer {
 
   kj::Timer& timer_;
   HttpPages pages_;
+  const Trust* const trust_;
   kj::String address_;
   MHD_Daemon* daemon_ = nullptr;
   kj::Own<kj::UnixEventPort::FdObserver> observer_;
@@ -122,8 +146,8 @@ HttpPages pagesOf(StatusPages pages) {
 }
 
 kj::Own<HttpServer> serveHttp(kj::UnixEventPort& port, kj::Timer& timer, kj::StringPtr address,
-                              HttpPages pages) {
-  return kj::heap<MicroHttpd>(port, timer, address, kj::mv(pages));
+                              HttpPages pages, const Trust* trust) {
+  return kj::heap<MicroHttpd>(port, timer, address, kj::mv(pages), trust);
 }
 
 }  // namespace dfs

@@ -1,7 +1,7 @@
 #pragma once
 // Status pages over HTTP: libmicrohttpd on the KJ loop, by its epoll descriptor. GET and HEAD only;
-// a body that a client sends is refused. No authentication: it listens on loopback unless told
-// otherwise.
+// a body that a client sends is refused. In a secure cluster every page but /healthz and /readyz needs
+// the status token.
 //
 // Thread: the loop's: handlers run there. Owner: main(); before the server whose state the handlers
 // show.
@@ -16,6 +16,8 @@
 #include <string>
 
 namespace dfs {
+
+class Trust;
 
 struct HttpAnswer {
   uint32_t status = 200;
@@ -41,8 +43,8 @@ HttpPages pagesOf(StatusPages pages);
 // /status, /healthz (the process answers), /readyz (503 until it serves), /metrics.
 
 kj::Own<HttpServer> serveHttp(kj::UnixEventPort& port, kj::Timer& timer, kj::StringPtr address,
-                              HttpPages pages);
+                              HttpPages pages, const Trust* trust = nullptr);
 // "HOST:PORT" (numeric host; port 0 picks one) or "unix:/path". Throws with a sentence if it cannot
-// listen there.
+// listen there. `trust` checks the token, and outlives the server.
 
 }  // namespace dfs

@@ -330,6 +330,7 @@ Session::Request::~Request() noexcept(false) {
 void Session::takeView(schema::View::Reader reader) {
   if (reader.getVersion() <= view_.version) return;
   view_ = fromWire(reader);
+  noteView(env_, view_);
   viewChanged_.wake();
 }
 

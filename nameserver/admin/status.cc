@@ -133,6 +133,21 @@ Json backupJson(const Backups& backups) {
           {"trouble", status.trouble}};
 }
 
+Json securityJson(const View& view, const GroupFacts& group) {
+  // exposed: anybody who reaches one of its addresses has all rights.
+  std::vector<std::string> addresses;
+  for (auto& member : group.configuration.members) {
+    addresses.insert(addresses.end(), member.addresses.begin(), member.addresses.end());
+  }
+  for (auto& [id, node] : view.nodes) {
+    addresses.insert(addresses.end(), node.addresses.begin(), node.addresses.end());
+  }
+  bool local =
+      std::all_of(addresses.begin(), addresses.end(), [](auto& one) { return isLoopback(one); });
+  return {{"mode", modeText(view.roster.mode)},
+          {"exposed", view.roster.mode != SecurityMode::CLOSED && !local}};
+}
+
 Json pastJson(PastQueries past) {
   auto sums = past.sums();
   auto root = past.rule(kRootInode);
@@ -321,6 +336,7 @@ std::string Admin::statusJson() {
                    {"badBlocks", bad},
                    {"lostBlocks", lost}}},
                  {"past", pastJson(queries_.past())},
+                 {"security", securityJson(view, group)},
                  {"backup", backupJson(backups_)},
                  {"recalls", recallsJson(env_, sessions_)}};
   return dumped(kj::mv(status), 2) + "\n";

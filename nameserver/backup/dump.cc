@@ -3,6 +3,7 @@
 #include "common/base/checksum.h"
 #include "common/cluster/versions.h"
 #include "common/storage/backup_format.h"
+#include "nameserver/meta/access.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/store.h"
 #include "nameserver/raft/offline_log.h"
@@ -138,6 +139,11 @@ kj::Array<kj::byte> DumpWriter::next() {
     });
   }
   auto records = scan_.next(kPieceBytes);
+  if (!position_) {  // only other name servers get the secrets (A2)
+    std::erase_if(records, [](auto& one) {
+      return meta::isSecret(KvTable(one.table), meta::bytesOf(one.key));
+    });
+  }
   frame(out, [&](Piece::Builder piece) {
     auto list = piece.initRecords(static_cast<uint32_t>(records.size()));
     for (uint32_t i = 0; i < records.size(); ++i) {

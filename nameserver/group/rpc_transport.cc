@@ -65,7 +65,7 @@ class RpcTransport::Channel final : private kj::TaskSet::ErrorHandler {
 
 class RpcTransport::Server final : public schema::RaftPeer::Server {
  public:
-  explicit Server(kj::Own<Handle> handle) : handle_(kj::mv(handle)) {}
+  Server(kj::Own<Handle> handle, MachineId machine) : handle_(kj::mv(handle)), machine_(machine) {}
 
  protected:
   kj::Promise<void> hello(HelloContext context) override {
@@ -83,6 +83,7 @@ class RpcTransport::Server final : public schema::RaftPeer::Server {
     auto from = fromWire(params.getFrom());
     from_ = from.id;
     self.connect(from_, kj::mv(from.addresses));
+    self.links_.at(from_).machine = machine_;
     return kj::READY_NOW;
   }
   kj::Promise<void> send(SendContext context) override {
@@ -114,6 +115,7 @@ class RpcTransport::Server final : public schema::RaftPeer::Server {
   }
 
   kj::Own<Handle> handle_;
+  const MachineId machine_;
   MemberId from_ = 0;
 };
 
@@ -132,8 +134,13 @@ void RpcTransport::start(RaftReplicator& receiver, std::vector<std::string> ownA
   configure(self_.id, std::exchange(configuration_, {}));
 }
 
-schema::RaftPeer::Client RpcTransport::newServer() {
-  return kj::heap<Server>(kj::addRef(*handle_));
+schema::RaftPeer::Client RpcTransport::newServer(MachineId caller) {
+  return kj::heap<Server>(kj::addRef(*handle_), caller);
+}
+
+MachineId RpcTransport::machineOf(MemberId member) const {
+  auto found = links_.find(member);
+  return found == links_.end() ? MachineId() : found->second.machine;
 }
 
 void RpcTransport::configure(MemberId self, const Configuration& configuration) {

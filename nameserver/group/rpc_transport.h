@@ -24,7 +24,8 @@ class RpcTransport final : public PeerTransport {
 
   void start(RaftReplicator& receiver, std::vector<std::string> ownAddresses);
   // Nothing is sent or received before. REQUIRES: no turn of the loop lies between the receiver's end and this one's.
-  schema::RaftPeer::Client newServer();  // for one connection
+  schema::RaftPeer::Client newServer(MachineId caller);  // for one connection
+  MachineId machineOf(MemberId member) const;  // whose key it connected with last; zero: none
   bool heardLately(MemberId member) const;
   std::vector<std::string> addressesOf(MemberId member) const;  // none: unknown
   kj::Promise<void> outdated() { return outdated_.addBranch(); }
@@ -49,6 +50,7 @@ class RpcTransport final : public PeerTransport {
     Channel* channel = nullptr;  // null: not connected
     bool kept = false;
     uint64_t heardMs = 0;
+    MachineId machine;
     kj::Promise<void> keeping = nullptr;
   };
 

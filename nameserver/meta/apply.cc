@@ -6,6 +6,7 @@
 
 #include "common/base/limits.h"
 #include "common/posix/file_time.h"
+#include "nameserver/meta/access.h"
 #include "nameserver/meta/holders.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/state_machine.h"
@@ -23,8 +24,10 @@ Errno dispatch(Context& c, schema::Command::Reader command, Answer& out) {
   switch (what.which()) {
     case Do::NOTHING:
       return Errno::OK;
-    case Do::CREATE_CLUSTER:
-      return applyCreateCluster(c, what.getCreateCluster());
+    case Do::CREATE_CLUSTER: {
+      auto err = applyCreateCluster(c, what.getCreateCluster());
+      return err == Errno::OK ? applyAccessChanges(c, what.getCreateCluster().getAccess()) : err;
+    }
     case Do::CREATE: {
       auto err = applyCreate(c, what.getCreate(), out);
       if (err == Errno::OK && what.getCreate().getHeld()) addHolder(c.store, {out.ino, c.client});
@@ -82,6 +85,8 @@ Errno dispatch(Context& c, schema::Command::Reader command, Answer& out) {
       return applyRaiseFormat(c.store, what.getRaiseFormat());
     case Do::NOTE_HOLDERS:
       return applyNoteHolders(c.store, what.getNoteHolders());
+    case Do::CHANGE_ACCESS:
+      return applyAccessChanges(c, what.getChangeAccess());
   }
   KJ_FAIL_REQUIRE("the log holds a command that this version does not know",
                   (unsigned)what.which());

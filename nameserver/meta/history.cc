@@ -5,6 +5,7 @@
 
 #include "common/base/limits.h"
 #include "common/cluster/moment.h"
+#include "nameserver/meta/access.h"
 #include "nameserver/meta/may_be_behind.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/queries.h"
@@ -74,6 +75,7 @@ Errno applyLeapAhead(Context& c, uint32_t leap) {
   if (leap <= history.leap) return Errno::OK;  // a repeat
   if (leap > kLeapsMax) return Errno::OVERFLOW;
   endAllSessions(c);
+  voidInvitations(c.store);
   leapChains(c.store, leap);
   auto next = c.store.next();
   next.inode = std::max(next.inode, firstAfter(leap, kInodeBits));

@@ -36,14 +36,18 @@ enum class Table : uint8_t {
   OWNED = 17,        // session, RangeKind, last: the ranges of a session
   XATTR = 18,        // ino, cookie of the attribute's name; ino, 0: the sums over them
   TERM = 19,         // term: who led when, since the last leap
-  PAST = 20,       // directory, cookie, until: a name that has ended; file, 0, until: its contents
-  PAST_LINK = 21,  // ino, ~until: an entry of PAST that holds it, newest first
-  EXPIRY = 22,     // directory of a rule, until, ino: the entries under it, oldest first
-  KEEP = 23,       // directory: its rule
-  REMOVAL = 24,    // process, until, ino: an entry of PAST for a long-lived name that it deleted
-  HOLDER = 25,     // ino -> who may hold its lease; ino, session: it may hold a lock there (S9)
+  PAST = 20,        // directory, cookie, until: a name that has ended; file, 0, until: its contents
+  PAST_LINK = 21,   // ino, ~until: an entry of PAST that holds it, newest first
+  EXPIRY = 22,      // directory of a rule, until, ino: the entries under it, oldest first
+  KEEP = 23,        // directory: its rule
+  REMOVAL = 24,     // process, until, ino: an entry of PAST for a long-lived name that it deleted
+  HOLDER = 25,      // ino -> who may hold its lease; ino, session: it may hold a lock there (S9)
+  MACHINE = 26,     // the two halves of its id
+  INVITATION = 27,  // the two halves of its secret's hash
+  SUBTREE = 28,     // directory: some machine is, or was, confined to it
+  ORPHAN_HOME = 29,  // orphan -> the nearest such directory above its last name
 };
-inline constexpr uint8_t kTables = 26;
+inline constexpr uint8_t kTables = 30;
 static_assert(kTables <= kKvTablesMax);
 
 inline KvTable kvTable(Table table) {
@@ -61,7 +65,9 @@ enum class MetaKey : uint64_t {
   GRACE = 8,
   BACKUP_EPOCH = 9,  // followed by a chain
   HOLDERS_COMPLETE = 10,
-  TIME = 11
+  TIME = 11,
+  ACCESS = 12,
+  SECRETS = 13
 };
 enum class RangeKind : uint64_t { INODES = 0, BLOCKS = 1 };
 

@@ -20,6 +20,7 @@
 namespace dfs {
 
 namespace meta {
+class AccessTables;
 class Store;
 struct Inode;
 }  // namespace meta
@@ -70,6 +71,7 @@ struct SessionInfo {
   std::string what;
   uint64_t acknowledgedSequence;
   uint64_t lastSequence;  // highest with a stored answer, or acknowledged
+  MachineId machine = {};
 };
 
 struct ClusterInfo {
@@ -150,6 +152,7 @@ class Queries {
   std::vector<ReclaimBlock> reclaims(BlockId above, uint32_t blocksMax);
   Counts counts();
   PastQueries past();
+  meta::AccessTables access();
 
   struct NamedBlock {
     BlockId block;

@@ -1,5 +1,6 @@
 // Questions about the view, sessions and blocks.
 
+#include "nameserver/meta/access.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/store.h"
 
@@ -15,7 +16,8 @@ using meta::Table;
 namespace {
 
 SessionInfo infoOf(SessionId id, meta::SessionRecord record) {
-  return {id, kj::mv(record.host), kj::mv(record.what), record.acknowledged, record.last};
+  return {id,          kj::mv(record.host), kj::mv(record.what), record.acknowledged,
+          record.last, record.machine};
 }
 
 }  // namespace
@@ -57,7 +59,12 @@ View Queries::view() {
   for (auto cursor = store.from(Table::SESSION, key(0)); cursor->valid(); cursor->next()) {
     view.sessions.insert(SessionId(keyNumber(cursor->key(), 0)));
   }
+  view.roster = access().roster();
   return view;
+}
+
+meta::AccessTables Queries::access() {
+  return meta::AccessTables(Store(kv_));
 }
 
 kj::Maybe<SessionInfo> Queries::session(SessionId id) {

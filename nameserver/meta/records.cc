@@ -9,6 +9,8 @@ namespace dfs::meta {
 namespace {
 
 constexpr uint8_t kNodeWithRole = 2;
+constexpr uint8_t kNodeWithMachine = 3;
+constexpr uint8_t kSessionWithMachine = 2;
 constexpr uint8_t kWithPast = 2;  // of inodes and entries
 constexpr uint8_t kWithGrace = 3;
 
@@ -178,16 +180,20 @@ XattrSums XattrSums::decode(Bytes value) {
 }
 
 RecordBytes SessionRecord::encode() const {
-  return Writer().u64(acknowledged).u64(last).text(host).text(what).done();
+  Writer w(machine ? kSessionWithMachine : kVersion);
+  w.u64(acknowledged).u64(last).text(host).text(what);
+  if (machine) w.u64(machine.high).u64(machine.low);
+  return w.done();
 }
 
 SessionRecord SessionRecord::decode(Bytes value) {
-  Reader r(value);
+  Reader r(value, kSessionWithMachine);
   SessionRecord s;
   s.acknowledged = r.u64();
   s.last = r.u64();
   s.host = r.text();
   s.what = r.text();
+  if (value[0] == kSessionWithMachine) s.machine = {r.u64(), r.u64()};
   r.end();
   return s;
 }
@@ -383,8 +389,8 @@ bool isUnnamedMark(Bytes value) {
 }
 
 RecordBytes encodeNode(const NodeInfo& node) {
-  bool plain = node.zone.empty() && node.role == NodeRole();
-  Writer w(plain ? kVersion : kNodeWithRole);
+  bool plain = node.zone.empty() && node.role == NodeRole() && !node.machine;
+  Writer w(plain ? kVersion : node.machine ? kNodeWithMachine : kNodeWithRole);
   w.u64(node.uuid.high).u64(node.uuid.low).u64(node.incarnation).u64(node.since);
   w.u8(node.online ? 1 : 0).text(node.host).text(node.name).text(node.http);
   w.u16(static_cast<uint16_t>(node.addresses.size()));
@@ -396,11 +402,12 @@ RecordBytes encodeNode(const NodeInfo& node) {
       .u64(static_cast<uint64_t>(role.sinceSec))
       .u64(role.bytes);
   w.u64(static_cast<uint64_t>(role.maintainedUntilSec));
+  if (node.machine) w.u64(node.machine.high).u64(node.machine.low);
   return w.done();
 }
 
 NodeInfo decodeNode(NodeId id, Bytes value) {
-  Reader r(value, kNodeWithRole);
+  Reader r(value, kNodeWithMachine);
   NodeInfo node;
   node.id = id;
   node.uuid.high = r.u64();
@@ -413,11 +420,12 @@ NodeInfo decodeNode(NodeId id, Bytes value) {
   node.http = r.text();
   auto addresses = r.u16();
   for (uint16_t i = 0; i < addresses; ++i) node.addresses.push_back(r.text());
-  if (value[0] == kNodeWithRole) {
+  if (value[0] >= kNodeWithRole) {
     node.zone = r.text();
     node.role = {static_cast<Duty>(r.u8()), static_cast<int64_t>(r.u64()), r.u64(),
                  static_cast<int64_t>(r.u64())};
   }
+  if (value[0] == kNodeWithMachine) node.machine = {r.u64(), r.u64()};
   r.end();
   return node;
 }

@@ -119,6 +119,7 @@ struct SessionRecord {
   uint64_t last = 0;  // highest sequence with an answer, or acknowledged
   std::string host;
   std::string what;
+  MachineId machine = {};  // version 2
 
   RecordBytes encode() const;
   static SessionRecord decode(Bytes value);

@@ -3,6 +3,7 @@
 // longer, so that it never begins again.
 
 #include "common/base/limits.h"
+#include "nameserver/meta/access.h"
 #include "nameserver/meta/operations.h"
 
 namespace dfs::meta {
@@ -36,12 +37,23 @@ Errno applyStartSession(Context& c, schema::StartSession::Reader r) {
     return Errno::INVAL;
   }
   auto k = key(r.getId());
-  if (c.store.has(Table::SESSION, k)) return Errno::OK;  // a repeat
+  auto machine = fromWire(r.getMachine());
+  if (machine && AccessTables(c.store).machine(machine).value_or(MachineRecord()).revoked) {
+    return Errno::ACCESS;
+  }
+  KJ_IF_MAYBE(value, c.store.get(Table::SESSION, k)) {  // a repeat
+    auto session = SessionRecord::decode(*value);
+    if (machine && !session.machine) {
+      session.machine = machine;
+      c.store.put(Table::SESSION, k, session.encode());
+    }
+    return Errno::OK;
+  }
   if (c.store.has(Table::ENDED, k)) return Errno::STALE;
   if (c.store.counts().sessions >= kSessionsMax) return Errno::OVERLOADED;
 
   c.store.put(Table::SESSION, k,
-              SessionRecord{0, 0, text(r.getHost()), text(r.getWhat())}.encode());
+              SessionRecord{0, 0, text(r.getHost()), text(r.getWhat()), machine}.encode());
   countSessions(c.store, 1);
   c.store.moveView();
   return Errno::OK;

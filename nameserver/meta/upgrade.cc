@@ -9,6 +9,7 @@
 //      The first term of a name server that has one makes format 3 so.
 //   5: may belong to a group of name servers, and notes who holds leases and locks. From here on only a command raises the format, which the
 //      leader proposes when every member can read it. Until then a newer program must apply the log exactly as the older ones do.
+//   6: may be a secure cluster (access.h), which a program that does not know of it would serve to everybody.
 //
 // A crash leaves the old form, or the new one: nothing is committed in between, and each step may be done again.
 

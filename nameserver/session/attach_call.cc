@@ -10,12 +10,19 @@ constexpr size_t kTextBytesMax = 256;
 
 }  // namespace
 
-Task<Errno> Sessions::startSession(SessionId id, std::string host, std::string what) {
+bool Sessions::belongsTo(const Live& live, const RpcCaller& caller) {
+  if (caller.access == Access::UNCHECKED) return true;
+  return live.machine ? live.machine == caller.machine : caller.access != Access::RESTRICTED;
+}
+
+Task<Errno> Sessions::startSession(SessionId id, std::string host, std::string what,
+                                   MachineId machine) {
   auto command = stamper_.own();
   auto start = command->getRoot<schema::Command>().getDo().initStartSession();
   start.setId(id.value);
   start.setHost(host.c_str());
   start.setWhat(what.c_str());
+  if (machine) toWire(machine, start.initMachine());
   auto outcome = co_await replicator_.propose(kj::mv(command));
   auto err = outcome->getRoot<schema::Outcome>().getErr();
   if (err != Errno::OK) co_return err;
@@ -25,10 +32,11 @@ Task<Errno> Sessions::startSession(SessionId id, std::string host, std::string w
     live_[id]->claimed->open();
     KJ_LOG(INFO, "a session began", id, live_[id]->host.c_str(), live_[id]->what.c_str());
   }
+  KJ_IF_MAYBE(info, queries_.session(id)) live_[id]->machine = info->machine;
   co_return Errno::OK;
 }
 
-Task<void> Sessions::attach(uint64_t connection, AttachContext context) {
+Task<void> Sessions::attach(uint64_t connection, RpcCaller caller, AttachContext context) {
   auto params = context.getParams();
   auto results = context.getResults();
   SessionId id(params.getSession());
@@ -50,6 +58,11 @@ Task<void> Sessions::attach(uint64_t connection, AttachContext context) {
     results.setWhy(why);
     co_return;
   }
+  if (caller.access == Access::RESTRICTED) {
+    results.setErr(Errno::REFUSED);
+    results.setWhy("this name server does not serve restricted clients");
+    co_return;
+  }
   auto of = fromWire(params.getCluster());
   KJ_IF_MAYBE(ours, queries_.cluster()) {
     // What it has heard is no part of this cluster's history, and says nothing of it.
@@ -64,8 +77,11 @@ Task<void> Sessions::attach(uint64_t connection, AttachContext context) {
   }
   auto live = find(id);
   bool born = live == nullptr && params.getFresh();
-  if (born) {
-    auto err = co_await startSession(id, params.getHost().cStr(), params.getWhat().cStr());
+  bool binds = live != nullptr && !live->ending && !live->machine && caller.machine &&
+               belongsTo(*live, caller);
+  if (born || binds) {
+    auto err =
+        co_await startSession(id, params.getHost().cStr(), params.getWhat().cStr(), caller.machine);
     if (err != Errno::OK) {
       results.setErr(err);
       co_return;
@@ -75,7 +91,7 @@ Task<void> Sessions::attach(uint64_t connection, AttachContext context) {
   }
   co_await replicator_.confirm();
   live = find(id);
-  if (live == nullptr || live->ending) {
+  if (live == nullptr || live->ending || !belongsTo(*live, caller)) {
     results.setErr(Errno::STALE);
     co_return;
   }

@@ -406,7 +406,11 @@ Task<void> Sessions::viewCall(
   }
   auto results = context.getResults();
   results.setErr(Errno::OK);
-  toWire(queries_.view(), results.initView());
+  auto view = queries_.view();
+  std::erase_if(view.roster.machines, [](auto& one) {  // nobody dials a client
+    return one.second.role != Role::SERVER && one.second.role != Role::REVOKED;
+  });
+  toWire(view, results.initView());
 }
 
 }  // namespace dfs

@@ -2,6 +2,7 @@
 
 #include "common/async/retry.h"
 #include "nameserver/cluster/standstill.h"
+#include "nameserver/meta/access.h"
 #include "nameserver/session/session_server.h"
 
 namespace dfs {
@@ -45,6 +46,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
   failed_ = pair.promise.fork();
   for (auto& info : queries_.sessions()) {
     live_[info.id] = kj::heap<Live>(info.id, info.host, info.what, startMs_);
+    live_[info.id]->machine = info.machine;
     unclaimed_.insert(info.id);
   }
   if (holders_.active()) {
@@ -259,7 +261,7 @@ Task<void> Sessions::end(CallOrigin caller,
   context.getResults().setErr(Errno::OK);
 }
 
-Task<void> Sessions::died(DiedContext context) {
+Task<void> Sessions::died(RpcCaller caller, DiedContext context) {
   SessionId id(context.getParams().getSession());
   auto results = context.getResults();
   if (!replicator_.leading()) {
@@ -267,13 +269,25 @@ Task<void> Sessions::died(DiedContext context) {
     co_return;
   }
   auto live = find(id);
-  if (live == nullptr) {
+  if (live == nullptr || !belongsTo(*live, caller)) {
     results.setErr(Errno::STALE);
     co_return;
   }
   watches_.died(id);
   beginEnd(id, false, "its process has died");
   co_await live->ended->wait();
+}
+
+void Sessions::endRevoked() {
+  for (auto& [id, live] : live_) {
+    auto machine = queries_.access().machine(live->machine);
+    if (machine && machine->revoked) beginEnd(id, false, "its machine is revoked");
+  }
+}
+
+kj::Promise<void> Sessions::blockRights(BlockRightsContext context) {
+  context.getResults().setErr(Errno::NOT_LIVE);  // restricted machines get no session
+  return kj::READY_NOW;
 }
 
 // --- time ---
@@ -412,28 +426,29 @@ kj::Promise<void> Sessions::settleAll() {
 
 class Sessions::NameServerServer final : public schema::NameServer::Server {
  public:
-  NameServerServer(kj::Own<Link> link, uint64_t connection)
-      : link_(kj::mv(link)), connection_(connection) {}
+  NameServerServer(kj::Own<Link> link, uint64_t connection, RpcCaller caller)
+      : link_(kj::mv(link)), connection_(connection), caller_(kj::mv(caller)) {}
 
  protected:
   kj::Promise<void> attach(AttachContext context) override {
     if (link_->sessions == nullptr) return gone("the name server stops");
     auto& sessions = *link_->sessions;
-    return sessions.calls_.wrap<void>(sessions.attach(connection_, context));
+    return sessions.calls_.wrap<void>(sessions.attach(connection_, caller_, context));
   }
   kj::Promise<void> died(DiedContext context) override {
     if (link_->sessions == nullptr) return gone("the name server stops");
     auto& sessions = *link_->sessions;
-    return sessions.calls_.wrap<void>(sessions.died(context));
+    return sessions.calls_.wrap<void>(sessions.died(caller_, context));
   }
 
  private:
   kj::Own<Link> link_;
   const uint64_t connection_;
+  const RpcCaller caller_;
 };
 
-schema::NameServer::Client Sessions::nameServer(uint64_t connection) {
-  return kj::heap<NameServerServer>(kj::addRef(*link_), connection);
+schema::NameServer::Client Sessions::nameServer(uint64_t connection, const RpcCaller& caller) {
+  return kj::heap<NameServerServer>(kj::addRef(*link_), connection, caller);
 }
 
 }  // namespace dfs

@@ -15,6 +15,7 @@
 
 #include "common/async/task.h"
 #include "common/base/env.h"
+#include "common/net/access.h"
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/cluster/expiry.h"
 #include "nameserver/meta/queries.h"
@@ -84,10 +85,14 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   ~Sessions() noexcept(false);
   KJ_DISALLOW_COPY(Sessions);
 
-  schema::NameServer::Client nameServer(uint64_t connection);
+  schema::NameServer::Client nameServer(uint64_t connection, const RpcCaller& caller = {});
   // For one connection. Numbers are the caller's, never used twice.
   void connectionGone(uint64_t connection);
   // Its sessions are no longer attached; their calls in flight end.
+  void endRevoked();  // the sessions of revoked machines (A11)
+  using BlockRightsContext =
+      capnp::CallContext<schema::Registry::BlockRightsParams, schema::Registry::BlockRightsResults>;
+  kj::Promise<void> blockRights(BlockRightsContext context);
 
   bool serving() { return serving_.isOpen(); }  // the first phase is over
   kj::Promise<void> whenServing() { return serving_.wait(); }
@@ -120,6 +125,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
     std::string host;
     std::string what;
     uint64_t heardMs;
+    MachineId machine;          // zero: it has not attached with a key (A9)
     bool followsLeader = true;  // as in NameServer.attach
     bool isCommand = false;     // likewise
     std::set<InodeId> mayHaveLocked;  // under an earlier leader, until it has claimed
@@ -187,12 +193,13 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   kj::Promise<void> servingGate();
   using AttachContext =
       capnp::CallContext<schema::NameServer::AttachParams, schema::NameServer::AttachResults>;
-  Task<void> attach(uint64_t connection, AttachContext context);
+  Task<void> attach(uint64_t connection, RpcCaller caller, AttachContext context);
   using DiedContext =
       capnp::CallContext<schema::NameServer::DiedParams, schema::NameServer::DiedResults>;
-  Task<void> died(DiedContext context);
+  Task<void> died(RpcCaller caller, DiedContext context);
+  static bool belongsTo(const Live& live, const RpcCaller& caller);
   bool delaysNames(schema::Names wanted);
-  Task<Errno> startSession(SessionId id, std::string host, std::string what);
+  Task<Errno> startSession(SessionId id, std::string host, std::string what, MachineId machine);
 
   // session_calls.cc, apply_call.cc, ordered_call.cc, lock_calls.cc, past_calls.cc: the methods of a session
   template <typename P, typename R> using Ctx = capnp::CallContext<P, R>;

@@ -57,12 +57,14 @@ TEST(Peers, WhoWaitsForADaemonFindsItAtItsNewAddressAndTakesNoOtherAtTheOld) {
   keeper.install(viewOf(1, "there:1"));
   auto reached = kj::Promise<schema::StoreDoor::Client>(peers.door(NodeId(2))).ignoreResult();
   world.pass(5000);
-  auto other = world.wait(serveRpc(there->env, "there:1", [](Origin) -> capnp::Capability::Client {
-    return schema::StoreDoor::Client(kj::heap<Door>(Uuid{3, 3}));
-  }));
-  auto server = world.wait(serveRpc(there->env, "there:2", [](Origin) -> capnp::Capability::Client {
-    return schema::StoreDoor::Client(kj::heap<Door>());
-  }));
+  auto other =
+      world.wait(serveRpc(there->env, "there:1", [](const RpcCaller&) -> capnp::Capability::Client {
+        return schema::StoreDoor::Client(kj::heap<Door>(Uuid{3, 3}));
+      }));
+  auto server =
+      world.wait(serveRpc(there->env, "there:2", [](const RpcCaller&) -> capnp::Capability::Client {
+        return schema::StoreDoor::Client(kj::heap<Door>());
+      }));
   world.pass(5000);
   EXPECT_FALSE(reached.poll(world.scope));
   keeper.install(viewOf(2, "there:2"));

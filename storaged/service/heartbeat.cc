@@ -2,6 +2,7 @@
 
 #include "common/base/limits.h"
 #include "common/cluster/versions.h"
+#include "common/net/trust.h"
 #include "storaged/chain/strays.h"
 #include "storaged/service/known_members.h"
 
@@ -79,6 +80,7 @@ Task<void> Heartbeat::linkToLeader() {
 Task<void> Heartbeat::run() {
   auto heard = co_await readMoment(&env_);
   heard_ = heard;
+  if (env_.network.trust() != nullptr) co_await revoked_.load();
   tasks_.add(remember());
   co_await linkToLeader();
   for (;;) {
@@ -182,6 +184,11 @@ Task<bool> Heartbeat::registerAnew() {
   auto chains = chainsOn(store_);
   auto holds = req.initHolds(static_cast<uint32_t>(chains.size()));
   for (uint32_t i = 0; i < chains.size(); ++i) holds.set(i, static_cast<uint32_t>(chains[i].value));
+  if (auto trust = env_.network.trust()) {
+    auto revoked = req.initRevoked(static_cast<uint32_t>(trust->revoked().size()));
+    uint32_t i = 0;
+    for (auto& machine : trust->revoked()) toWire(machine, revoked[i++]);
+  }
   auto answer = co_await req.send();
   auto err = answer.getErr();
   if (err == Errno::WRONG_CLUSTER) {
@@ -245,7 +252,11 @@ Task<bool> Heartbeat::fetchView(uint64_t known) {
   req.setKnown(known);
   auto answer = co_await req.send();
   if (answer.getErr() != Errno::OK) co_return false;
-  keeper_.install(fromWire(answer.getView()));
+  auto view = fromWire(answer.getView());
+  noteView(env_, view);
+  // Before the view counts as settled, which `dfs machine revoke` waits for.
+  if (env_.network.trust() != nullptr && revoked_.isBehind()) co_await revoked_.save();
+  keeper_.install(kj::mv(view));
   co_return true;
 }
 

@@ -16,6 +16,7 @@
 #include "storaged/chain/resync.h"
 #include "storaged/chain/update.h"
 #include "storaged/service/last_moment.h"
+#include "storaged/service/revoked_file.h"
 #include "storaged/service/starts.h"
 
 #include <rpc-schema/cluster.capnp.h>
@@ -90,6 +91,7 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
   Adopt adopt_;
   kj::Own<LeaderLink> leader_;  // once the members that it remembers have been read
   Backoff backoff_;
+  RevokedFile revoked_{env_};
   kj::PromiseFulfillerPair<void> failed_ = kj::newPromiseAndFulfiller<void>();
   kj::PromiseFulfillerPair<void> refused_ = kj::newPromiseAndFulfiller<void>();
 

@@ -1,7 +1,6 @@
 pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
-pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls)
 
-dfs_library(dfs_http http dfs_page dfs_common PkgConfig::EXPAT PkgConfig::GNUTLS)
+dfs_library(dfs_http http dfs_page dfs_common PkgConfig::EXPAT)
 dfs_library(dfs_gateway_state state dfs_http dfs_paths)
 dfs_library(dfs_routes routes dfs_gateway_state)
 dfs_library(dfs_gateway . dfs_routes)

@@ -22,7 +22,7 @@ inline Cluster::Cluster(SimWorld& simWorld)
     node.online = true;
     view.nodes[node.id] = node;
     storeServers_.push_back(
-        world.wait(serveRpc(process->env, node.addresses[0].c_str(), [this, n](Origin) {
+        world.wait(serveRpc(process->env, node.addresses[0].c_str(), [this, n](const RpcCaller&) {
           return capnp::Capability::Client(
               schema::StoreDoor::Client(kj::heap<StoreDoorServer>(*this, n)));
         })));
@@ -39,7 +39,7 @@ inline Cluster::Cluster(SimWorld& simWorld)
 }
 
 inline void Cluster::serve() {
-  nameServer_ = world.wait(serveRpc(process->env, "servers:7000", [this](Origin) {
+  nameServer_ = world.wait(serveRpc(process->env, "servers:7000", [this](const RpcCaller&) {
     return capnp::Capability::Client(schema::NameDoor::Client(kj::heap<NameDoorServer>(*this)));
   }));
 }

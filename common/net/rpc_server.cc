@@ -1,0 +1,218 @@
+// The accepting end of RPC connections: authenticates them, bounds strangers (A8), and ends those that lose their rights (A7).
+
+#include "common/async/retry.h"
+#include "common/net/trust.h"
+#include "common/net/wire.h"
+
+#include <arpa/inet.h>
+#include <capnp/rpc-twoparty.h>
+
+#include <array>
+
+namespace dfs {
+namespace {
+
+constexpr size_t kStrangersMax = 256;
+constexpr uint64_t kStrangerMs = 5'000;
+constexpr size_t kStrangerBytesMax = 16 << 10;
+constexpr uint64_t kCrowdedPauseMs = 1;   // between accepts, so that handshakes get their time
+constexpr uint64_t kNewKeyGraceMs = 300;  // lets the reply to a rotation leave
+
+std::string peerAddressOf(kj::AsyncIoStream& stream) {
+  sockaddr_in6 peer{};
+  auto* generic = reinterpret_cast<sockaddr*>(&peer);
+  kj::uint size = sizeof peer;
+  kj::runCatchingExceptions([&]() { stream.getpeername(generic, &size); });
+  const void* number = &peer.sin6_addr;
+  if (generic->sa_family == AF_INET) number = &reinterpret_cast<sockaddr_in*>(&peer)->sin_addr;
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  return inet_ntop(generic->sa_family, number, text.data(), text.size()) != nullptr ? text.data()
+                                                                                    : "";
+}
+
+class ListeningServer final : public RpcServer, private kj::TaskSet::ErrorHandler {
+ public:
+  ListeningServer(Env& env, kj::Own<Listener> listener, Bootstrap bootstrap)
+      : env_(env),
+        trust_(env.network.trust()),
+        listener_(kj::mv(listener)),
+        bootstrap_(kj::mv(bootstrap)),
+        tasks_(*this) {
+    if (trust_ != nullptr) tasks_.add(followTrust());
+    accepting_ = kj::Promise<void>(acceptAll()).eagerlyEvaluate([](kj::Exception&& e) {
+      KJ_LOG(ERROR, "no connections are accepted any more", e);
+    });
+  }
+
+  kj::StringPtr address() override { return listener_->address(); }
+  size_t connectionCount() override { return connections_.size(); }
+
+ private:
+  struct Served {
+    Served(kj::Own<capnp::MessageStream> framed, capnp::Capability::Client root)
+        : stream(kj::mv(framed)),
+          network(*stream, capnp::rpc::twoparty::Side::SERVER, rpcSendOptions()),
+          rpc(capnp::makeRpcServer(network, kj::mv(root))) {}
+    kj::Own<capnp::MessageStream> stream;
+    capnp::TwoPartyVatNetwork network;
+    capnp::RpcSystem<capnp::rpc::twoparty::VatId> rpc;
+  };
+  struct Incoming {
+    RpcCaller caller;
+    PeerProof proof = {};
+    kj::Own<Served> served = {};  // null during the handshake
+    kj::Promise<void> handshake = nullptr;
+    kj::Promise<void> deadline = nullptr;  // of a stranger
+  };
+
+  kj::Promise<void> delay(uint64_t ms) {
+    return env_.clock.timer().afterDelay(ms * kj::MILLISECONDS);
+  }
+
+  Task<void> acceptAll() {
+    Backoff backoff(env_, 10, 1000);
+    for (;;) {
+      bool failed = false;
+      try {
+        auto stream = co_await listener_->accept();
+        take(kj::mv(stream));
+        backoff.reset();
+      } catch (const kj::Exception& e) {
+        // Too many open files, or a connection that broke while it was accepted: others may do better.
+        KJ_LOG(WARNING, "a connection could not be accepted", e);
+        failed = true;
+      }
+      if (failed) co_await backoff.wait();
+      if (strangers_.size() > kStrangersMax) {
+        drop(strangerToEvict());
+        co_await delay(kCrowdedPauseMs);
+      }
+    }
+  }
+
+  void take(kj::Own<kj::AsyncIoStream> stream) {
+    uint64_t number = ++accepted_;
+    RpcCaller caller{originOf(*stream)};
+    auto& incoming = connections_.emplace(number, Incoming{caller}).first->second;
+    if (trust_ == nullptr) return serve(number, kj::mv(stream), {});
+    bool local = address().startsWith("unix:");
+    if (!local) incoming.caller.address = peerAddressOf(*stream);
+    if (local || (trust_->keys() == nullptr && !trust_->isClosed())) {
+      return serve(
+          number, kj::mv(stream),
+          {.channel = local ? PeerProof::UNIX : PeerProof::PLAIN, .epoch = trust_->epoch()});
+    }
+    strangers_.insert(number);
+    incoming.deadline =
+        delay(kStrangerMs).then([this, number]() { dropLater(number); }).eagerlyEvaluate(nullptr);
+    incoming.handshake = authenticate(number, kj::mv(stream));
+  }
+
+  Task<void> authenticate(uint64_t number, kj::Own<kj::AsyncIoStream> stream) {
+    auto tried = co_await attempt(kj::Promise<Trust::Accepted>(trust_->accept(kj::mv(stream))));
+    KJ_IF_MAYBE(accepted, tried.value) {
+      if (accepted->proof.epoch == trust_->epoch()) {
+        auto failed = kj::runCatchingExceptions(
+            [&]() { serve(number, kj::mv(accepted->stream), kj::mv(accepted->proof)); });
+        if (failed == nullptr) co_return;
+      }
+    }
+    dropLater(number);
+  }
+
+  void serve(uint64_t number, kj::Own<kj::AsyncIoStream> stream, PeerProof proof) {
+    auto& incoming = connections_.at(number);
+    auto& caller = incoming.caller;
+    if (trust_ != nullptr) {
+      auto judged = trust_->judge(proof);
+      judged.origin = caller.origin;
+      judged.address = kj::mv(caller.address);
+      caller = kj::mv(judged);
+    }
+    incoming.proof = kj::mv(proof);
+    bool stranger = caller.access == Access::STRANGER;
+    if (!stranger) {
+      strangers_.erase(number);
+      incoming.deadline = nullptr;
+    }
+    auto root = bootstrap_(caller);
+    if (trust_ != nullptr) root = enforceAccess(kj::mv(root), caller, trust_->auditLog());
+    incoming.served = kj::heap<Served>(
+        newFramedStream(kj::mv(stream), stranger ? kStrangerBytesMax : UINT64_MAX), kj::mv(root));
+    auto gone = incoming.served->network.onDisconnect().catch_([](kj::Exception&& e) {
+      if (e.getType() != kj::Exception::Type::DISCONNECTED) {
+        KJ_LOG(WARNING, "a connection has ended", e);
+      }
+    });
+    // In a later turn: an RPC system must not go inside its own promise.
+    tasks_.add(gone.then([]() { return kj::evalLater([]() {}); }).then([this, number]() {
+      drop(number);
+    }));
+  }
+
+  void drop(uint64_t number) {
+    strangers_.erase(number);
+    connections_.erase(number);
+  }
+  void dropLater(uint64_t number) {
+    tasks_.add(kj::evalLater([this, number]() { drop(number); }));
+  }
+
+  uint64_t strangerToEvict() {
+    std::map<std::string_view, std::vector<uint64_t>> byAddress;
+    const std::vector<uint64_t>* most = nullptr;
+    for (auto number : strangers_) {
+      auto& same = byAddress[connections_.at(number).caller.address];
+      same.push_back(number);
+      if (most == nullptr || same.size() > most->size()) most = &same;
+    }
+    return most->front();
+  }
+
+  template <typename Predicate> void dropIf(Predicate predicate) {
+    std::vector<uint64_t> numbers;
+    for (auto& [number, incoming] : connections_) {
+      if (incoming.served.get() != nullptr && predicate(incoming)) numbers.push_back(number);
+    }
+    for (auto number : numbers) drop(number);
+  }
+
+  Task<void> followTrust() {
+    for (auto epoch = trust_->epoch();;) {
+      co_await trust_->changed();
+      dropIf([this](const Incoming& one) {
+        return trust_->judge(one.proof).access != one.caller.access;
+      });
+      if (std::exchange(epoch, trust_->epoch()) == trust_->epoch()) continue;
+      // The others learn of a new authority, or prove themselves to it, when they dial again.
+      tasks_.add(delay(kNewKeyGraceMs).then([this, epoch]() {
+        dropIf([epoch](const Incoming& one) { return one.proof.epoch < epoch; });
+      }));
+    }
+  }
+
+  void taskFailed(kj::Exception&& e) override {
+    KJ_LOG(ERROR, "while a connection was taken down", e);
+  }
+
+  Env& env_;
+  Trust* const trust_;
+  kj::Own<Listener> listener_;
+  Bootstrap bootstrap_;
+  uint64_t accepted_ = 0;
+  std::set<uint64_t> strangers_;  // and those who are still to authenticate
+  std::map<uint64_t, Incoming> connections_;
+  kj::TaskSet tasks_;
+  kj::Promise<void> accepting_ = nullptr;
+};
+
+}  // namespace
+
+kj::Promise<kj::Own<RpcServer>> serveRpc(Env& env, kj::StringPtr address, Bootstrap bootstrap) {
+  return env.network.listen(address).then([&env, bootstrap = kj::mv(bootstrap)](
+                                              kj::Own<Listener> listener) mutable {
+    return kj::Own<RpcServer>(kj::heap<ListeningServer>(env, kj::mv(listener), kj::mv(bootstrap)));
+  });
+}
+
+}  // namespace dfs

@@ -1,0 +1,167 @@
+#include "common/net/secure_network.h"
+
+#include "common/crypto/tls.h"
+#include "common/net/trust.h"
+
+#include <list>
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kKeysReloadMs = 2'000;
+constexpr uint64_t kTlsProbeMs = 2'000;
+
+kj::Exception notConnected(const std::string& why) {
+  return {kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__, kj::str(why)};
+}
+
+class SecureNetwork final : public Network {
+ public:
+  SecureNetwork(Network& plain, Clock& clock, kj::Own<KeyStore> store,
+                std::vector<MachineKeys> keys)
+      : plain_(plain), clock_(clock), trust_(clock, kj::mv(store), kj::mv(keys)) {}
+
+  kj::Promise<kj::Own<kj::AsyncIoStream>> connect(kj::StringPtr address) override {
+    if (address.startsWith("unix:")) return plain_.connect(address);
+    startUpkeep();
+    return connectTcp(address.cStr());
+  }
+  kj::Promise<kj::Own<Listener>> listen(kj::StringPtr address) override {
+    startUpkeep();
+    return plain_.listen(address);
+  }
+  Trust* trust() override { return &trust_; }
+
+ private:
+  struct Dialed {
+    kj::AsyncIoStream* stream;
+    std::string address;
+    MachineId server;  // zero: the connection is plain
+    bool cut = false;
+  };
+  struct DialedList final : public kj::Refcounted {
+    std::list<Dialed> all;
+  };
+  struct Secured {
+    kj::Own<kj::AsyncIoStream> stream;  // null: `failure` says why
+    MachineId server = {};
+    std::string failure = {};
+  };
+
+  Task<kj::Own<kj::AsyncIoStream>> connectTcp(std::string address) {
+    std::string failure =
+        std::string(kDenied) + "this is a secure cluster, and this program has no key for it";
+    if (trust_.keysFor(address) != nullptr) {
+      auto secured = co_await connectTls(address);
+      if (secured.stream.get() != nullptr) {
+        co_return track(kj::mv(secured.stream), address, secured.server);
+      }
+      failure = secured.failure;
+    }
+    if (trust_.requiresTls(address)) kj::throwFatalException(notConnected(failure));
+    auto stream = co_await plain_.connect(address.c_str());
+    if (trust_.requiresTls(address)) kj::throwFatalException(notConnected(failure));
+    co_return track(kj::mv(stream), address, {});
+  }
+
+  Task<Secured> connectTls(std::string address) {
+    // Throws if nobody answers. A client sends its certificate before it knows the server's cluster, so a wrong guess dials again.
+    auto* keys = trust_.keysFor(address);
+    for (bool guessed = true;; guessed = false) {
+      auto cluster = keys->cluster;
+      auto identity = trust_.identityFor(*keys);
+      auto stream = co_await plain_.connect(address.c_str());
+      kj::Promise<TlsConnection> handshake =
+          tlsHandshake(kj::mv(stream), TlsSide::CLIENT, kj::mv(identity));
+      auto tried = co_await attempt(kj::mv(handshake));
+      if (tried.value == nullptr) {
+        co_return Secured{
+            {},
+            {},
+            "the TLS handshake failed. The server there may lack its key, or belong "
+            "to an open cluster at an address that /etc/dfs/keys lists for a secure one"};
+      }
+      auto& tls = KJ_ASSERT_NONNULL(tried.value);
+      keys = trust_.otherKeysFor(address, tls.peer);
+      if (guessed && keys != nullptr) continue;
+      auto failure = trust_.verifyServer(cluster, address, tls.peer);
+      if (!failure.empty()) co_return Secured{{}, {}, failure};
+      co_return Secured{kj::mv(tls.stream), subjectOf(tls.peer[0]).value().key};
+    }
+  }
+
+  kj::Own<kj::AsyncIoStream> track(kj::Own<kj::AsyncIoStream> stream, const std::string& address,
+                                   const MachineId& server) {
+    auto at = dialed_->all.insert(dialed_->all.end(), {stream.get(), address, server});
+    return stream.attach(
+        kj::defer([list = kj::addRef(*dialed_), at]() mutable { list->all.erase(at); }));
+  }
+
+  template <typename Predicate> void cutIf(Predicate predicate) {
+    // Their users see the end of the connection, and dial again.
+    for (auto& one : dialed_->all) {
+      if (one.cut || !predicate(one)) continue;
+      one.cut = true;
+      kj::runCatchingExceptions([&]() { one.stream->shutdownWrite(); });
+      kj::runCatchingExceptions([&]() { one.stream->abortRead(); });
+    }
+  }
+
+  void startUpkeep() {
+    if (upkeep_ != nullptr) return;
+    upkeep_ = kj::Promise<void>(cutUntrusted())
+                  .exclusiveJoin(upgradeForever())
+                  .eagerlyEvaluate([](kj::Exception&& e) {
+                    KJ_LOG(ERROR, "changes of this machine's keys are no longer noticed", e);
+                  });
+  }
+
+  Task<void> cutUntrusted() {
+    for (;;) {
+      co_await trust_.changed();
+      cutIf([this](const Dialed& one) {
+        return one.server ? trust_.revoked().contains(one.server) : trust_.requiresTls(one.address);
+      });
+    }
+  }
+
+  Task<void> upgradeForever() {
+    for (;;) {
+      co_await clock_.timer().afterDelay(kKeysReloadMs * kj::MILLISECONDS);
+      trust_.reload();
+      std::set<std::string> addresses;
+      for (auto& one : dialed_->all) {
+        if (!one.server && !one.cut && trust_.keysFor(one.address) != nullptr) {
+          addresses.insert(one.address);
+        }
+      }
+      kj::Vector<kj::Promise<void>> probes;
+      for (auto& address : addresses) probes.add(upgrade(address));
+      co_await kj::joinPromises(probes.releaseAsArray())
+          .exclusiveJoin(clock_.timer().afterDelay(kTlsProbeMs * kj::MILLISECONDS));
+    }
+  }
+
+  Task<void> upgrade(std::string address) {
+    auto tried = co_await attempt(kj::Promise<Secured>(connectTls(address)));
+    KJ_IF_MAYBE(secured, tried.value) {
+      if (secured->stream.get() == nullptr) co_return;
+      cutIf([&](const Dialed& one) { return !one.server && one.address == address; });
+    }
+  }
+
+  Network& plain_;
+  Clock& clock_;
+  Trust trust_;
+  kj::Own<DialedList> dialed_ = kj::refcounted<DialedList>();
+  kj::Maybe<kj::Promise<void>> upkeep_;
+};
+
+}  // namespace
+
+kj::Own<Network> newSecureNetwork(Network& plain, Clock& clock, kj::Own<KeyStore> store,
+                                  std::vector<MachineKeys> keys) {
+  return kj::heap<SecureNetwork>(plain, clock, kj::mv(store), kj::mv(keys));
+}
+
+}  // namespace dfs

@@ -1,0 +1,16 @@
+#pragma once
+// A network that dials with TLS wherever this machine has a key (A4, A5, A13).
+//
+// Thread: the loop's. Owner: RealEnv, or a simulated process; outlives its streams.
+
+#include "common/base/env.h"
+#include "common/crypto/machine_keys.h"
+
+namespace dfs {
+
+kj::Own<Network> newSecureNetwork(Network& plain, Clock& clock, kj::Own<KeyStore> store,
+                                  std::vector<MachineKeys> keys = {});
+// It has `keys` besides those of `store`, which it loads now and every two seconds; `store` may be null. connect() throws
+// DISCONNECTED with a denial (isDenial()) if the peer is no server of the cluster.
+
+}  // namespace dfs

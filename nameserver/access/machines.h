@@ -1,0 +1,94 @@
+#pragma once
+// The leader's administration of a secure cluster: invitations, revocation, rotation and conversion (A6, A10 to A13).
+//
+// Thread: the loop's. Owner: Leader; lives for one term, and its calls end with it.
+// Invariants:
+//   1. One command at a time, each computed from the state as it is after the one before.
+//   2. A committed change is enforced at this name server before it is answered.
+
+#include "common/net/access.h"
+#include "nameserver/access/access_changes.h"
+#include "nameserver/access/machine_report.h"
+#include "nameserver/access/roster_sync.h"
+#include "nameserver/session/sessions.h"
+
+namespace dfs {
+
+struct SecurityReply {
+  // As the methods of schema::Security answer.
+  Errno err = Errno::OK;
+  std::string text = {};
+  std::string value = {};  // an invitation, a phrase, a token or JSON
+  Certificates certificates = {};
+  meta::MachineRecord machine = {};
+};
+
+struct InviteRequest {
+  Role role = Role::NONE;
+  Restrictions restrictions;
+  uint32_t count = 0;
+  uint32_t seconds = 0;
+};
+
+struct RevokeRequest {
+  std::string machine;
+  bool planOnly = false, force = false, keepKey = false;
+};
+
+class Machines {
+ public:
+  struct Group {
+    std::function<GroupFacts()> facts;
+    std::function<MachineId(MemberId)> machineOf;  // of another member
+    std::function<kj::Promise<GroupAnswer>(MemberId, bool planOnly)> remove;
+  };
+
+  Machines(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster, Sessions& sessions,
+           RosterSync& rosterSync, Group group);
+  ~Machines() noexcept(false);
+  KJ_DISALLOW_COPY(Machines);
+
+  using Command = kj::Function<Task<SecurityReply>(Machines&)>;
+  kj::Promise<SecurityReply> run(Command command);  // one of the following, in its turn
+
+  Task<SecurityReply> enroll(RpcCaller caller, std::string secret, std::string publicKey,
+                             std::string name);
+  Task<SecurityReply> leave(RpcCaller caller);
+  Task<SecurityReply> invite(RpcCaller caller, InviteRequest request);
+  Task<SecurityReply> revoke(RpcCaller caller, RevokeRequest request);
+  Task<SecurityReply> mergeRevoked(RpcCaller store, std::vector<MachineId> revoked);
+  Task<SecurityReply> status();
+  Task<SecurityReply> prepare(RpcCaller caller);
+  Task<SecurityReply> close(RpcCaller caller, bool force);
+  Task<SecurityReply> rotate(RpcCaller caller);
+  Task<SecurityReply> phrase(RpcCaller caller);
+  Task<SecurityReply> token(RpcCaller caller, bool renew);
+
+  bool awaitsRevocations(const RpcCaller& caller);
+  // The metadata was restored, and the stores may yet report that this caller is revoked (A12).
+
+ private:
+  Task<SecurityReply> inTurn(Command command);
+  Task<Errno> commit(AccessChanges changes);
+  Task<void> listServersForever();
+  Task<SecurityReply> listServers();
+  Task<SecurityReply> planRevocation(RpcCaller caller, RevokeRequest request, MachineId id);
+  Outcome<InodeId> directoryAt(const std::string& path);
+  MachineFacts facts();
+  std::string currentPhrase();
+  int64_t nowSec() { return env_.clock.wallTime().sec; }
+
+  Env& env_;
+  Queries& queries_;
+  Replicator& replicator_;
+  Cluster& cluster_;
+  Sessions& sessions_;
+  RosterSync& rosterSync_;
+  const Group group_;
+  bool storesHeard_ = false;
+  FifoLock turn_;
+  kj::Canceler calls_;
+  kj::Promise<void> listing_ = nullptr;
+};
+
+}  // namespace dfs

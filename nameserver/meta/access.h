@@ -1,0 +1,84 @@
+#pragma once
+// The tables of a secure cluster: its authority, machines and invitations (docs/design/security.md). Persisted: see README.md.
+//
+// Thread: the loop's. Functions of the store alone; results are copies.
+
+#include "common/crypto/certificates.h"
+#include "nameserver/meta/context.h"
+
+namespace dfs::meta {
+
+inline constexpr size_t kInvitationsMax = 1024;  // used and expired ones make room
+
+struct AccessRecord {
+  SecurityMode mode = SecurityMode::OPEN;
+  uint64_t version = 0;  // moves with the roster and the authority
+  std::string tokenHash = {};
+  Certificates authorities = {};
+
+  RecordBytes encode() const;
+  static AccessRecord decode(Bytes value);
+};
+
+struct SecretsRecord {
+  // Backups leave it out.
+  std::string authority;
+  std::string token;
+
+  RecordBytes encode() const;
+  static SecretsRecord decode(Bytes value);
+};
+
+struct MachineRecord {
+  Role role = Role::NONE;  // as it joined; NONE: only its revocation is known
+  std::string name;
+  Restrictions restrictions;
+  Uuid invitation;
+  int64_t joinedSec = 0;
+  bool revoked = false;
+  int64_t revokedSec = 0;
+
+  RecordBytes encode() const;
+  static MachineRecord decode(Bytes value);
+};
+
+struct InvitationRecord {
+  Role role = Role::NONE;
+  Restrictions restrictions;
+  uint32_t remaining = 0;
+  int64_t expiresSec = 0;
+
+  bool isOpen(int64_t nowSec) const { return remaining > 0 && nowSec < expiresSec; }
+  RecordBytes encode() const;
+  static InvitationRecord decode(Bytes value);
+};
+
+class AccessTables {
+ public:
+  explicit AccessTables(Store store) : store_(store) {}
+
+  AccessRecord record();
+  SecretsRecord secrets();
+  std::optional<Authority> authority();  // none: the cluster is open, or was loaded without it
+  std::optional<MachineRecord> machine(const MachineId& id);
+  std::map<MachineId, MachineRecord> machines();
+  std::map<Uuid, InvitationRecord> invitations();
+  Errno checkEnrollment(const Uuid& invitation, const MachineId& id, int64_t nowSec);
+  // What AccessChange.enroll would answer.
+  Roster roster();
+
+ private:
+  Store store_;
+};
+
+Errno applyAccessChanges(Context& c, capnp::List<schema::AccessChange>::Reader changes);
+void voidInvitations(Store& store);
+bool isSecret(KvTable table, Bytes key);  // that record must not go into a backup
+
+void writeAuthority(const Authority& authority, schema::Authority::Builder b);
+
+Authority restoreAuthority(Kv& kv, std::string secret);
+// Closes a loaded backup with the authority of that secret, and makes a new status token; the caller commits. The secret may be the
+// backup's own, a later one of the cluster, or newSecret().
+
+}  // namespace dfs::meta
