@@ -34,7 +34,7 @@ class SecurityServer final : public schema::Security::Server {
       return machines.enroll(caller_, asString(params.getSecret()), asString(params.getPublicKey()),
                              params.getName());
     };
-    return answer(context, command, [this](auto results, const SecurityReply& reply) {
+    return answer(context, kj::mv(command), [this](auto results, const SecurityReply& reply) {
       auto list = results.initCertificates(static_cast<uint32_t>(reply.certificates.size()));
       for (uint32_t i = 0; i < list.size(); ++i) list.set(i, asBytes(reply.certificates[i]));
       results.setRole(reply.machine.role);

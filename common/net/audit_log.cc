@@ -17,7 +17,7 @@ constexpr size_t kRefusalsPerWindow = 20;
 void audit(const std::string& event) {
   // Past KJ_LOG, which obeys the log level.
   kj::getExceptionCallback().logMessage(kj::LogSeverity::INFO, __FILE__, __LINE__, 0,
-                                        kj::str("audit: ", shown(event), "\n"));
+                                        kj::str("audit: ", shown(event)));
 }
 
 void AuditLog::refusal(const std::string& caller, const std::string& why) {

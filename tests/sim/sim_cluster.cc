@@ -14,7 +14,11 @@ constexpr uint64_t kSliceMs = 20;
 
 SimCluster::SimCluster(uint64_t seed, SimShape shape)
     : world(seed), shape_(shape), names_(shape.nameservers), stores_(shape.stores), clients_(shape.clients) {
-  admin_ = world.machine("admin").process("/");
+  if (shape.security == SecurityMode::CLOSED) {
+    founding_ = {Authority::create(uuidOfBytes(newSecret()), newSecret()), {}, "admin", newToken()};
+  }
+  admin_ = newProcess("admin", "/");
+  if (founding_) founding_->machine = machineOf("admin").keys.value().id();
   // Clocks of machines are not equal, and run at rates that differ within what is promised (T2).
   for (uint32_t i = 0; i < shape_.clients; ++i) {
     auto& clock = world.machine(clientName(i)).clock;
@@ -52,6 +56,15 @@ void SimCluster::create() {
 
 // --- processes ---
 
+kj::Own<SimProcess> SimCluster::newProcess(const std::string& name, std::string directory) {
+  auto& machine = world.machine(name);
+  if (shape_.security && !machine.keys) {
+    machine.keys.emplace();
+    if (founding_) machine.keys->all = {issueServerKeys(founding_->authority, name)};
+  }
+  return machine.process(kj::mv(directory));
+}
+
 template <typename S> void SimCluster::watch(Daemon<S>& daemon, std::string name) {
   auto& server = *daemon.server;
   daemon.started = daemon.ended = false;
@@ -88,7 +101,7 @@ void SimCluster::killNames() {
 void SimCluster::startName(uint32_t i) {
   if (nameRuns(i)) return;
   auto& machine = world.machine(nameMachine(i));
-  names_[i].process = machine.process("/name");
+  names_[i].process = newProcess(nameMachine(i), "/name");
   NameServerOptions o;
   o.id = "name" + std::to_string(i + 1);
   o.listen = {nameAddress(i)};
@@ -98,6 +111,7 @@ void SimCluster::startName(uint32_t i) {
   for (uint32_t other = 0; other < nameservers() && !o.create; ++other) {
     if (other != i) o.join.push_back(nameAddress(other));
   }
+  o.founding = founding_;
   o.replicas = shape_.replicas;
   o.blockBytes = shape_.blockBytes;
   o.delaysNames = shape_.delaysNames;
@@ -198,7 +212,7 @@ std::string SimCluster::divergence() {
 void SimCluster::startStore(uint32_t i) {
   auto& s = stores_[i];
   if (s.server.get() != nullptr) return;
-  s.process = world.machine(storeName(i)).process("/store");
+  s.process = newProcess(storeName(i), "/store");
   StorageOptions o;
   o.name = storeName(i);
   o.host = storeName(i);
@@ -224,7 +238,7 @@ void SimCluster::stopStore(uint32_t i) {
 void SimCluster::startClient(uint32_t i) {
   auto& c = clients_[i];
   if (c.vfs.get() != nullptr) return;
-  c.process = world.machine(c.machine).process("/client");
+  c.process = newProcess(c.machine, "/client");
   c.kernel = kj::heap<KernelModel>(world.time, world.random);
   c.calls = kj::heap<kj::Canceler>();
   VfsOptions o;
@@ -412,7 +426,9 @@ Task<View> SimCluster::askView() {
   auto connection = co_await dialTo();
   auto door = connection->bootstrap().castAs<schema::NameDoor>();
   auto answer = co_await door.adminRequest().send().getAdmin().viewRequest().send();
-  co_return fromWire(answer.getView());
+  auto view = fromWire(answer.getView());
+  noteView(admin_->env, view);
+  co_return view;
 }
 
 Task<std::string> SimCluster::status() {

@@ -33,6 +33,8 @@ struct SimShape {
   bool recoversWork = true;  // the clients are mounts; false: as the tools
   uint32_t nameservers = 1;
   bool shortLog = false;  // members keep little for each other, so one that was down needs a snapshot
+  std::optional<SecurityMode> security = {};
+  // None: no process knows of TLS. CLOSED: every machine begins with a server's key; keys are random, whatever the seed.
 };
 
 struct SimClient {
@@ -143,6 +145,7 @@ class SimCluster {
   };
   template <typename S> void watch(Daemon<S>& daemon, std::string name);
   template <typename S> static void drop(Daemon<S>& daemon);
+  kj::Own<SimProcess> newProcess(const std::string& machine, std::string directory);
   void tend();
   std::string groupTrouble();
   Task<View> askView();
@@ -150,6 +153,7 @@ class SimCluster {
   SimShape shape_;
   bool endsExpected_ = false;
   bool lostWritesExpected_ = false;
+  std::optional<Founding> founding_;
   kj::Own<SimProcess> admin_;
   std::deque<Daemon<NameServer>> names_;
   bool created_ = false;

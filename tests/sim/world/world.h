@@ -13,6 +13,8 @@
 
 #include "common/async/waiting.h"
 #include "common/base/env.h"
+#include "common/net/secure_network.h"
+#include "tests/sim/world/sim_keys.h"
 #include "tests/sim/world/sim_disk.h"
 #include "tests/sim/world/sim_network.h"
 #include "tests/sim/world/sim_random.h"
@@ -77,15 +79,21 @@ class SimClock final : public Clock {
 class SimProcess {
   // The host as one process sees it. To be dropped after everything that was made with it.
  public:
-  SimProcess(SimClock& processClock, uint64_t seed, kj::Own<Network> network, kj::Own<Disk> disk)
+  SimProcess(SimClock& processClock, uint64_t seed, kj::Own<Network> network, kj::Own<Disk> disk,
+             SimKeys* keys = nullptr)
       : random_(seed),
         network_(kj::mv(network)),
+        secure_(keys == nullptr ? kj::Own<Network>()
+                                : newSecureNetwork(*network_, processClock, keys->open())),
         disk_(kj::mv(disk)),
-        env{processClock, random_, *network_, *disk_} {}
+        env{processClock, random_, keys == nullptr ? *network_ : *secure_, *disk_} {}
+
+  Env plainEnv() { return {env.clock, random_, *network_, *disk_}; }
 
  private:
   SimRandom random_;
   kj::Own<Network> network_;
+  kj::Own<Network> secure_;
   kj::Own<Disk> disk_;
 
  public:
@@ -104,12 +112,13 @@ class SimMachine {
 
   kj::Own<SimProcess> process(std::string directory) {
     return kj::heap<SimProcess>(clock, random_.next(), network_.on(name),
-                                disk.open(kj::mv(directory)));
+                                disk.open(kj::mv(directory)), keys ? &*keys : nullptr);
   }
 
   const std::string name;
   SimDisk disk;
   SimClock clock;
+  std::optional<SimKeys> keys;  // none: its processes know nothing of TLS
 
  private:
   SimRandom& random_;

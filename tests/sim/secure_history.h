@@ -1,0 +1,120 @@
+#pragma once
+// A history of a cluster with real TLS: its administrator's commands, and machines that join.
+
+#include "common/cluster/enrollment.h"
+#include "common/net/trust.h"
+#include "tests/sim/history.h"
+
+#include <nlohmann/json.hpp>
+
+namespace dfs {
+
+struct SecureHistory : History {
+  using Security = schema::Security;
+
+  explicit SecureHistory(uint32_t members = 1, SecurityMode mode = SecurityMode::CLOSED, bool begun = true)
+      : History({.stores = 3,
+                 .clients = 2,
+                 .replicas = 2,
+                 .delaysNames = true,
+                 .nameservers = members,
+                 .security = mode},
+                begun) {
+    if (begun) pass(3'000);  // until the servers are listed
+  }
+  ~SecureHistory() noexcept(false) { EXPECT_EQ(unexpectedEnds, std::vector<std::string>()); }
+
+  struct Caller {
+    // A program that makes its own RPCs.
+    kj::Own<SimProcess> process;
+    kj::Own<Connection> connection;
+    schema::NameDoor::Client names() { return connection->bootstrap().castAs<schema::NameDoor>(); }
+    schema::StoreDoor::Client store() { return connection->bootstrap().castAs<schema::StoreDoor>(); }
+    Security::Client security() { return names().securityRequest().send().getSecurity(); }
+  };
+  std::string leaderAddress() {
+    KJ_REQUIRE(passUntil([this]() { return leader().has_value(); }, 60'000));
+    return nameAddress(leader().value());
+  }
+  Caller connect(const std::string& machine, const std::string& address) {
+    Caller caller{machineOf(machine).process("/caller"), {}};
+    caller.connection = get(dial(caller.process->env, textsOf({address}), 1'000));
+    return caller;
+  }
+  template <typename Params, typename Results>
+  capnp::Response<Results> send(capnp::Request<Params, Results> request) {
+    return get<capnp::Response<Results>>(request.send());
+  }
+  template <typename Params, typename Results> std::string failureOf(capnp::Request<Params, Results> request) {
+    KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { send(kj::mv(request)); })) return e->getDescription();
+    return "";
+  }
+  template <typename Make> auto administer(Make make) {
+    // `make` gets the leader's Security, and returns a request.
+    auto admin = connect("admin", leaderAddress());
+    return send(make(admin.security()));
+  }
+
+  Invitation invite(Role role, const Restrictions& restrictions = {}, uint32_t count = 1) {
+    auto answer = administer([&](Security::Client security) {
+      auto request = security.inviteRequest();
+      request.setRole(role);
+      toWire(restrictions, request.initRestrictions());
+      request.setCount(count);
+      request.setSeconds(3'600);
+      return request;
+    });
+    KJ_REQUIRE(answer.getErr() == Errno::OK, answer.getText());
+    return parseInvitation(answer.getInvitation().cStr()).value();
+  }
+  kj::Promise<Enrollment> joining(const std::string& machine, const Invitation& invitation,
+                                  const std::string& key = newPrivateKey()) {
+    auto process = machineOf(machine).process("/join");
+    kj::Promise<Enrollment> enrolled = enroll(process->plainEnv(), invitation, key, machine, 20'000);
+    return enrolled.attach(kj::mv(process))
+        .then([this, machine](Enrollment&& done) {
+          auto& keys = machineOf(machine).keys;
+          if (done.err == Errno::OK) (keys ? *keys : keys.emplace()).all = {done.keys};
+          return kj::mv(done);
+        })
+        .eagerlyEvaluate(nullptr);
+  }
+  void join(const std::string& machine, Role role, const Restrictions& restrictions = {}) {
+    auto done = get(joining(machine, invite(role, restrictions)));
+    KJ_REQUIRE(done.err == Errno::OK, done.why);
+  }
+  void restartClientAs(uint32_t i, Role role, const Restrictions& restrictions = {}) {
+    done(10'000, vfs(i).detach());
+    killClient(i);
+    join(clientName(i), role, restrictions);
+    startClient(i);
+    KJ_REQUIRE(passUntil([&]() { return client(i).attached; }, 30'000));
+  }
+  capnp::Response<Security::RevokeResults> revoke(const std::string& machine, bool force = false) {
+    for (;;) {
+      auto answer = administer([&](Security::Client security) {
+        auto request = security.revokeRequest();
+        request.setMachine(shortId(machineOf(machine).keys.value().id()));
+        request.setForce(force);
+        return request;
+      });
+      if (answer.getErr() != Errno::NOT_LEADER) return answer;
+      pass(500);
+    }
+  }
+  nlohmann::json securityStatus() {
+    return nlohmann::json::parse(administer([](auto s) { return s.statusRequest(); }).getJson().cStr());
+  }
+
+  void save(uint32_t client, const std::string& name) {
+    auto made = make(client, name.c_str());
+    EXPECT_EQ(write(client, made.opened.handle, name), Errno::OK);
+    EXPECT_EQ(get(vfs(client).fsync(made.attr.ino, false)), Errno::OK) << name;
+    EXPECT_EQ(get(vfs(client).release(made.opened.handle)), Errno::OK);
+  }
+  void expectSaved(uint32_t client, const std::string& name) {
+    EXPECT_EQ(read(client, open(client, name.c_str())), name);
+  }
+};
+
+}  // namespace dfs
