@@ -40,6 +40,10 @@ struct Subject {
 std::optional<Subject> subjectOf(const std::string& certificate);
 // Unverified. None: it is not a certificate of DFS.
 
+inline std::optional<Subject> leafOf(const Certificates& chain) {
+  return chain.empty() ? std::nullopt : subjectOf(chain[0]);
+}
+
 std::optional<Subject> issuerOf(const Certificates& chain, const Uuid& trustedAuthority);
 // The authority that signed the first certificate, if that is the trusted one or a successor of it.
 

@@ -46,6 +46,7 @@ class SecureNetwork final : public Network {
     kj::Own<kj::AsyncIoStream> stream;  // null: `failure` says why
     MachineId server = {};
     std::string failure = {};
+    bool final = false;  // the server claims to be of a closed cluster of this machine
   };
 
   Task<kj::Own<kj::AsyncIoStream>> connectTcp(std::string address) {
@@ -57,6 +58,7 @@ class SecureNetwork final : public Network {
         co_return track(kj::mv(secured.stream), address, secured.server);
       }
       failure = secured.failure;
+      if (secured.final) kj::throwFatalException(notConnected(failure));
     }
     if (trust_.requiresTls(address)) kj::throwFatalException(notConnected(failure));
     auto stream = co_await plain_.connect(address.c_str());
@@ -69,6 +71,7 @@ class SecureNetwork final : public Network {
     auto* keys = trust_.keysFor(address);
     for (bool guessed = true;; guessed = false) {
       auto cluster = keys->cluster;
+      bool closed = keys->closed;
       auto identity = trust_.identityFor(*keys);
       auto stream = co_await plain_.connect(address.c_str());
       kj::Promise<TlsConnection> handshake =
@@ -85,8 +88,9 @@ class SecureNetwork final : public Network {
       keys = trust_.otherKeysFor(address, tls.peer);
       if (guessed && keys != nullptr) continue;
       auto failure = trust_.verifyServer(cluster, address, tls.peer);
-      if (!failure.empty()) co_return Secured{{}, {}, failure};
-      co_return Secured{kj::mv(tls.stream), subjectOf(tls.peer[0]).value().key};
+      auto server = leafOf(tls.peer).value_or(Subject());
+      if (!failure.empty()) co_return Secured{{}, {}, failure, closed && server.cluster == cluster};
+      co_return Secured{kj::mv(tls.stream), server.key};
     }
   }
 

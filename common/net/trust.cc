@@ -47,10 +47,6 @@ class PeekedStream final : public kj::AsyncIoStream {
   std::optional<kj::byte> first_;
 };
 
-std::optional<Subject> leafOf(const Certificates& chain) {
-  return chain.empty() ? std::nullopt : subjectOf(chain[0]);
-}
-
 MachineKeys following(MachineKeys keys, const Certificates& chain) {
   if (auto issuer = issuerOf(chain, keys.authority)) {
     keys.authority = issuer->key;

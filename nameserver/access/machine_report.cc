@@ -74,7 +74,7 @@ std::vector<MemberInfo> nameServersOn(const MachineFacts& facts, const MachineId
   for (auto& member : facts.group.configuration.members) {
     // One that has been down since this leader started is known by its name alone.
     auto its = facts.members.at(member.id);
-    bool byName = record.role == Role::SERVER && !record.revoked && member.name == record.name;
+    bool byName = record.role == Role::SERVER && member.name == record.name;
     if (its ? its == machine : byName) found.push_back(member);
   }
   return found;

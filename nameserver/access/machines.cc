@@ -306,15 +306,21 @@ Task<SecurityReply> Machines::revoke(RpcCaller caller, RevokeRequest request) {
                           "; name one by the id that `dfs machine ls` shows"};
   }
   auto id = ids[0];
+  auto machine = queries_.access().machine(id).value();
+  // While it is being converted, closing the cluster will rotate.
+  bool rotates = machine.role == Role::SERVER && !request.keepKey && mode == SecurityMode::CLOSED;
+  if (machine.revoked) {
+    // The answer is often lost with the connections that a rotation ends.
+    co_await cluster_.settled(queries_.viewVersion());
+    co_return SecurityReply{Errno::OK, machine.name + " (" + shortId(id) + ") is revoked",
+                            rotates && !request.planOnly ? currentPhrase() : ""};
+  }
   auto reply = co_await planRevocation(caller, request, id);
   if (reply.err != Errno::OK || request.planOnly) co_return reply;
   for (auto& member : nameServersOn(facts(), id)) {
     auto answer = co_await group_.remove(member.id, false);
     if (answer.err != Errno::OK) co_return SecurityReply{answer.err, answer.text};
   }
-  // While it is being converted, closing the cluster will rotate.
-  bool rotates = queries_.access().machine(id).value().role == Role::SERVER && !request.keepKey &&
-                 mode == SecurityMode::CLOSED;
   auto changes = AccessChanges().revoke({id});
   if (rotates) changes.setAuthority(queries_.access().authority().value().rotated());
   reply.err = co_await commit(kj::mv(changes));

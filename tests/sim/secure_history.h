@@ -91,16 +91,21 @@ struct SecureHistory : History {
     KJ_REQUIRE(passUntil([&]() { return client(i).attached; }, 30'000));
   }
   capnp::Response<Security::RevokeResults> revoke(const std::string& machine, bool force = false) {
-    for (;;) {
-      auto answer = administer([&](Security::Client security) {
-        auto request = security.revokeRequest();
-        request.setMachine(shortId(machineOf(machine).keys.value().id()));
-        request.setForce(force);
-        return request;
-      });
-      if (answer.getErr() != Errno::NOT_LEADER) return answer;
-      pass(500);
+    auto make = [&](Security::Client security) {
+      auto request = security.revokeRequest();
+      request.setMachine(shortId(machineOf(machine).keys.value().id()));
+      request.setForce(force);
+      return request;
+    };
+    for (int tries = 0; tries < 3; ++tries) {  // as the command does after a handover or a rotation
+      kj::Maybe<capnp::Response<Security::RevokeResults>> answer;
+      kj::runCatchingExceptions([&]() { answer = administer(make); });
+      KJ_IF_MAYBE(got, answer) {
+        if (got->getErr() != Errno::NOT_LEADER) return kj::mv(*got);
+      }
+      pass(100);
     }
+    return administer(make);
   }
   nlohmann::json securityStatus() {
     return nlohmann::json::parse(administer([](auto s) { return s.statusRequest(); }).getJson().cStr());

@@ -16,7 +16,13 @@ testing::AssertionResult mentions(const std::string& text, std::string_view part
 struct Secured : SecureHistory {
   using SecureHistory::SecureHistory;
 
-  std::string storeAddress(uint32_t i) { return storeName(i) + ":7410"; }
+  std::string storeAddress(uint32_t i) {
+    auto now = KJ_ASSERT_NONNULL(view());
+    for (auto& [id, node] : now.nodes) {
+      if (node.name == storeName(i)) return node.addresses.at(0);
+    }
+    KJ_FAIL_ASSERT("no such store", i);
+  }
   std::string refusalAtNames(const std::string& machine) {
     // Empty: it is admitted.
     std::string why;
@@ -336,7 +342,9 @@ TEST(Security, ABackupHoldsNoSecretAndItsRestoreUndoesNoRevocation) {
   auto secret = c.phrase().secret;
   for (uint32_t i = 0; i < 3; ++i) c.powerCutStore(i);
   c.restore(backup, secret);
-  c.machineOf("stolen").keys->all[0].authority = c.machineOf("admin").keys->all[0].authority;
+  for (auto* machine : {"web", "stolen"}) {  // they take any server
+    c.machineOf(machine).keys->all[0].authority = c.machineOf("admin").keys->all[0].authority;
+  }
   c.startNames();
 
   auto early = c.connect("stolen", c.leaderAddress());

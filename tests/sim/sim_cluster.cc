@@ -415,6 +415,8 @@ bool SimCluster::done(uint64_t ms, kj::Promise<void> promise) {
 // --- questions from outside ---
 
 Task<kj::Own<Connection>> SimCluster::dialTo(std::string address) {
+  // A follower does not relay a caller with a key.
+  if (shape_.security && address == nameAddress(0)) address = nameAddress(leader().value_or(0));
   auto addresses = kj::heapArrayBuilder<kj::String>(1);
   addresses.add(kj::str(address));
   auto list = addresses.finish();
