@@ -296,14 +296,15 @@ class DialedConnection final : public Connection {
       : address_(kj::mv(address)),
         stream_(newFramedStream(kj::mv(stream))),
         network_(*stream_, capnp::rpc::twoparty::Side::CLIENT, rpcSendOptions()),
-        rpc_(capnp::makeRpcClient(network_)) {}
-
-  capnp::Capability::Client bootstrap() override {
+        rpc_(capnp::makeRpcClient(network_)) {
+    // Now and once: asking on a connection that has ended aborts the process (Cap'n Proto 0.9).
     capnp::MallocMessageBuilder message(4);
     auto id = message.initRoot<capnp::rpc::twoparty::VatId>();
     id.setSide(capnp::rpc::twoparty::Side::SERVER);
-    return rpc_.bootstrap(id);
+    root_ = rpc_.bootstrap(id);
   }
+
+  capnp::Capability::Client bootstrap() override { return root_; }
   kj::Promise<void> onDisconnect() override { return network_.onDisconnect(); }
   kj::StringPtr address() override { return address_; }
 
@@ -313,6 +314,7 @@ class DialedConnection final : public Connection {
   kj::Own<capnp::MessageStream> stream_;
   VatNetwork network_;
   Rpc rpc_;
+  capnp::Capability::Client root_ = nullptr;
 };
 
 Task<kj::Own<Connection>> dialAny(Env& env, kj::Array<kj::String> addresses, uint64_t timeoutMs) {

@@ -277,6 +277,14 @@ TEST(Wire, CallsOfAMebibyteGoBothWays) {
   }
 }
 
+TEST(Wire, AConnectionThatHasEndedStillGivesItsBootstrapCapability) {
+  WireWorld w;
+  w.server = nullptr;
+  w.sim.pass(100);
+  w.admin = w.connection->bootstrap().castAs<schema::Admin>();
+  EXPECT_ANY_THROW(w.resolve(1));
+}
+
 TEST(Wire, AFullAnswerMayBeLookedAtAgainAndAgain) {
   WireWorld w;
   w.facts.answerBytes = (size_t(2) << 20) - 4096;
