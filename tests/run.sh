@@ -9,6 +9,7 @@
 #   tests/run.sh watched [N]  the same while another mount looks at everything, before a release
 #   tests/run.sh simulator    the simulator under ASan+UBSan, and with 1000 seeds of each kind, before a release
 #   tests/run.sh long [N]     what takes too long for each run: tests/cluster/long, before a release
+#   tests/run.sh fuzz [S]     the parsers of outside input under libFuzzer, all at once for S seconds (600)
 #
 # SEEDS=N: how many seeds of each kind the simulator runs (75). Ends with "N passed, N failed"; non-zero if any failed.
 set -uo pipefail
@@ -86,6 +87,22 @@ simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 of both ki
   side_by_side < "build/$1.tests"
 }
 
+fuzz_target() { # NAME SECONDS: its totals, or what it has found
+  local log=build/fuzz/$1.log corpus=build/fuzz/corpus/$1
+  mkdir -p build/fuzz/findings
+  "$fuzzer" "--target=$1" "--seeds=$corpus" "-max_total_time=$2" -len_control=20 -timeout=20 -malloc_limit_mb=128 \
+    "-artifact_prefix=build/fuzz/findings/$1-" "$corpus" > "$log" 2>&1 || { grep -v '^#[0-9]' "$log" | tail -80; return 1; }
+  grep DONE "$log"
+}
+
+fuzz_targets() { # SECONDS
+  local fuzzer=build/fuzz/tests/fuzz/dfs_fuzz name
+  for name in $("$fuzzer"); do
+    printf 'fuzz %s\tfuzz_target %s %s\n' "$name" "$name" "$1"
+  done > build/fuzz.tests
+  side_by_side 64 < build/fuzz.tests
+}
+
 # What the clusters of the tests are made of, and what is run on them.
 cluster_parts=(dfs_programs man dfs_posix_tests dfs_posix_differential)
 workloads='cluster/(10-programs|81-posix-differential|8[6-9]-)'
@@ -140,6 +157,11 @@ case $what in
     check "build release" build release "${cluster_parts[@]}"
     cluster_tests tests/cluster/long 3600 "$(nproc)"
     ;;
+  fuzz)
+    [[ ${2:-600} =~ ^[1-9][0-9]*$ ]] || { echo "usage: tests/run.sh fuzz [SECONDS]" >&2; exit 2; }
+    check "build fuzz" build fuzz
+    grep -q '^FAILED build fuzz' "$results/all" || fuzz_targets "${2:-600}"
+    ;;
   all)
     check "build release" build release "${cluster_parts[@]}"
     check "man pages" python3 tests/check-man.py build/release
@@ -159,7 +181,7 @@ case $what in
     unit_tests asan # some use real timers, so not at idle priority
     ;;
   *)
-    sed -n '2,13p' "$0" >&2
+    sed -n '2,14p' "$0" >&2
     exit 2
     ;;
 esac

@@ -45,6 +45,9 @@ if(DFS_SANITIZE)
   add_compile_options(-O1 -fsanitize=${DFS_SANITIZE} -fno-sanitize-recover=undefined -fno-sanitize=null,alignment,vptr,object-size,pointer-overflow)
   add_compile_options(-fsanitize-address-outline-instrumentation "SHELL:-mllvm -fast-isel") # these halve the time to generate code
   add_link_options(-fsanitize=${DFS_SANITIZE})
+  if(DFS_SANITIZE MATCHES "fuzzer")
+    add_compile_options(-fno-sanitize=function) # clang 14 cannot assemble coroutines that have both this check and coverage counters
+  endif()
 else()
   # A quarter of all processor time on small files went into the C library's malloc.
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
