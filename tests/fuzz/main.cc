@@ -13,7 +13,7 @@
 namespace dfs::fuzz {
 namespace {
 
-constexpr const FuzzTarget* kTargets[] = {&kBackups, &kErrands, &kFrames, &kHttp};
+constexpr const FuzzTarget* kTargets[] = {&kBackups, &kErrands, &kFrames, &kHttp, &kInvitations};
 
 const FuzzTarget* chosen = nullptr;
 
