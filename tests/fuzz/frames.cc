@@ -12,7 +12,7 @@
 namespace dfs::fuzz {
 namespace {
 
-enum class FrameMode : char { RAW, WRITTEN, DAMAGED, COUNT };
+enum class FrameMode : char { RAW, WRITTEN, DAMAGED, LIMITED, COUNT };
 
 constexpr size_t kWordBytes = sizeof(capnp::word);
 constexpr size_t kMessagesMax = 12;
@@ -64,6 +64,7 @@ std::string framed(const std::vector<Message>& messages, kj::WaitScope& scope) {
   auto stream = newFramedStream(kj::heap<MemoryStream>(wire, 0));
   for (auto& message : messages) {
     std::vector<kj::ArrayPtr<const capnp::word>> segments;
+    segments.reserve(message.size());
     for (auto& segment : message) {
       segments.emplace_back(reinterpret_cast<const capnp::word*>(segment.data()),
                             segment.size() / kWordBytes);
@@ -89,9 +90,9 @@ struct Received {
   bool refused = false;
 };
 
-Received received(std::string wire, size_t step, kj::WaitScope& scope) {
+Received received(std::string wire, size_t step, uint64_t bytesMax, kj::WaitScope& scope) {
   Received got;
-  auto stream = newFramedStream(kj::heap<MemoryStream>(wire, step));
+  auto stream = newFramedStream(kj::heap<MemoryStream>(wire, step), bytesMax);
   kj::Own<capnp::MessageReader> previous;
   auto failure = failureOf([&]() {
     for (;;) {
@@ -113,18 +114,21 @@ void runFrames(std::string_view input, kj::WaitScope& scope) {
   auto mode = static_cast<FrameMode>(takeByte(input) % static_cast<int>(FrameMode::COUNT));
   size_t root = takeByte(input), step = root * root;
   if (mode == FrameMode::RAW) {
-    received(std::string(input), step, scope);
+    received(std::string(input), step, UINT64_MAX, scope);
     return;
   }
-  size_t bit = 0;
-  for (int i = 0; i < 3 && mode == FrameMode::DAMAGED; ++i) bit = bit << 8 | takeByte(input);
+  size_t at = 0;  // the bit that is damaged, or the bytes that the peer may send
+  for (int i = 0; i < 3 && mode != FrameMode::WRITTEN; ++i) at = at << 8 | takeByte(input);
   auto sent = messagesIn(input);
   auto wire = framed(sent, scope);
   bool damaged = mode == FrameMode::DAMAGED && !wire.empty();
-  if (damaged) wire[bit / 8 % wire.size()] ^= static_cast<char>(1 << bit % 8);
-  auto got = received(kj::mv(wire), step, scope);
-  verify(got.refused == damaged, "frames are refused if and only if they are damaged");
-  if (damaged) sent.resize(kj::min(sent.size() - 1, got.messages.size()));
+  if (damaged) wire[at / 8 % wire.size()] ^= static_cast<char>(1 << at % 8);
+  uint64_t bytesMax = mode == FrameMode::LIMITED ? at : UINT64_MAX;
+  bool bad = damaged || wire.size() > bytesMax;
+  auto got = received(kj::mv(wire), step, bytesMax, scope);
+  verify(got.refused == bad,
+         "frames are refused if and only if they are damaged or over the limit");
+  if (bad) sent.resize(kj::min(sent.size() - 1, got.messages.size()));
   verify(got.messages == sent, "what arrives is what was sent");
 }
 
@@ -137,7 +141,8 @@ Seeds frameSeeds(kj::WaitScope& scope) {
   auto head = [](FrameMode mode) { return std::string{static_cast<char>(mode), 9}; };
   return {head(FrameMode::RAW) + framed(messagesIn(small), scope), head(FrameMode::WRITTEN) + small,
           head(FrameMode::WRITTEN) + large + large + large + small,
-          head(FrameMode::DAMAGED) + "\0\1\0"s + small};
+          head(FrameMode::DAMAGED) + "\0\1\0"s + small,
+          head(FrameMode::LIMITED) + "\0\0\x60"s + small};
 }
 
 }  // namespace
