@@ -12,7 +12,7 @@ import urllib.parse
 DESIGN = 'docs/design/'
 DEFINITION = re.compile(r'^\s*(?:- )?\*\*([A-Z]\d{1,2}) [^*]+\.\*\*')
 
-# Not part of a word, an option (-O2), a path or a number. Only letters that have rules count, which excludes A1, F2 and the like.
+# Not part of a word, an option (-O2), a path or a number. Only letters that have rules count, which excludes F2, Q1 and the like.
 CITATION = re.compile(r'(?<![\w$%#=+\\-])(?<!\w\.)([A-Z][1-9]\d?)(?!\w|[./-]\w)')
 # Names that look like rule ids. S3 is also a rule, so the protocol needs a neighbouring word to be recognized.
 NOT_A_RULE = re.compile(

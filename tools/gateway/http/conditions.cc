@@ -89,11 +89,12 @@ std::optional<std::vector<ByteRange>> rangesOf(const Fields& fields, const Valid
 }
 
 std::vector<IfList> parseIf(std::string_view value) {
+  constexpr size_t kIfListsMax = 128;  // each holds a copy of the URL
   std::vector<IfList> lists;
   std::string url;
   for (value = trimmed(value); !value.empty(); value = trimmed(value.substr(1))) {
     if (value.starts_with('<')) url = takeEnclosed(value, '<', '>');
-    if (!value.starts_with('(')) refuseIf();
+    if (!value.starts_with('(') || lists.size() == kIfListsMax) refuseIf();
     value = trimmed(value.substr(1));
     lists.push_back({url, {takeTerm(value)}});
     while (!value.starts_with(')')) lists.back().terms.push_back(takeTerm(value));
