@@ -94,6 +94,10 @@ TEST(HttpConditions, ReadsTheIfOfWebDav) {
   for (auto text : {"(", "()", "</a>", "(<a>", "(<a)", "(Not)", "(<a>) x"}) {
     EXPECT_EQ(refusedWith([&]() { parseIf(text); }), 400u) << text;
   }
+  std::string many = "</a>";
+  for (int i = 0; i < 128; ++i) many += "(<a>)";
+  EXPECT_EQ(parseIf(many).size(), 128u);
+  EXPECT_EQ(refusedWith([&]() { parseIf(many + "(<a>)"); }), 400u);
 }
 
 struct Trickle final : Input {
