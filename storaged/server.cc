@@ -10,6 +10,7 @@
 #include "storaged/chain/links.h"
 #include "storaged/service/control.h"
 #include "storaged/service/heartbeat.h"
+#include "storaged/service/restricted_access.h"
 #include "storaged/service/starts.h"
 
 #include <nlohmann/json.hpp>
@@ -24,17 +25,21 @@ constexpr uint64_t kViaMs = 3'000;  // for a connection with the daemon that is 
 
 class Door final : public schema::StoreDoor::Server {
  public:
-  Door(AccessParts& parts, Peers& peers, kj::Own<Calls> calls, schema::StoreAdmin::Client admin,
-       RpcCaller caller)
+  Door(AccessParts& parts, Peers& peers, BlockRights& rights, kj::Own<Calls> calls,
+       schema::StoreAdmin::Client admin, RpcCaller caller)
       : parts_(parts),
         peers_(peers),
+        rights_(rights),
         calls_(kj::mv(calls)),
         admin_(kj::mv(admin)),
         caller_(kj::mv(caller)) {}
 
   kj::Promise<void> storage(StorageContext context) override {
-    KJ_REQUIRE(caller_.access != Access::RESTRICTED,
-               "this store does not serve restricted clients");
+    if (caller_.access == Access::RESTRICTED) {
+      context.getResults().setStorage(
+          kj::heap<RestrictedAccess>(parts_, rights_, kj::addRef(*calls_), caller_.machine));
+      return kj::READY_NOW;
+    }
     context.getResults().setStorage(kj::heap<BlockAccess>(parts_, kj::addRef(*calls_)));
     return kj::READY_NOW;
   }
@@ -60,6 +65,7 @@ class Door final : public schema::StoreDoor::Server {
  private:
   AccessParts& parts_;
   Peers& peers_;
+  BlockRights& rights_;
   kj::Own<Calls> calls_;
   schema::StoreAdmin::Client admin_;
   const RpcCaller caller_;
@@ -114,6 +120,10 @@ struct StorageServer::Impl final : private kj::TaskSet::ErrorHandler {
   kj::Own<AccessParts> parts;
   kj::Own<Calls> calls = kj::refcounted<Calls>();
   kj::Own<Heartbeat> heartbeat;
+  BlockRights rights{env, [this]() -> kj::Maybe<schema::Registry::Client> {
+                       if (heartbeat.get() == nullptr) return nullptr;
+                       return heartbeat->registry();
+                     }};
   std::vector<kj::Own<RpcServer>> servers;
   kj::Own<kj::TaskSet> tasks =
       kj::heap<kj::TaskSet>(static_cast<kj::TaskSet::ErrorHandler&>(*this));
@@ -163,7 +173,7 @@ Task<void> StorageServer::Impl::start() {
     auto bootstrap =
         Bootstrap([this, admin](const RpcCaller& caller) mutable -> capnp::Capability::Client {
           return schema::StoreDoor::Client(
-              kj::heap<Door>(*parts, *peers, kj::addRef(*calls), admin, caller));
+              kj::heap<Door>(*parts, *peers, rights, kj::addRef(*calls), admin, caller));
         });
     auto text = kj::heapString(address.data(), address.size());
     auto server = co_await serveRpc(env, text, kj::mv(bootstrap));

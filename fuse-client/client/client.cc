@@ -56,12 +56,12 @@ kj::Own<Vfs> newVfs(Env& env, VfsOptions options) {
 Client::Client(Env& env, VfsOptions options)
     : env_(env),
       options_(kj::mv(options)),
-      soft_(env.clock, options_.softTimeoutMs),
       journalBudget_(options_.memoryBytes / 4),
       session_(env,
                {options_.nameservers, options_.host, options_.what, options_.names,
                 options_.sessionAt, options_.groupMemory, options_.isCommand},
                tasks_),
+      soft_(env.clock, options_.softTimeoutMs, session_.lockout()),
       storage_(env, session_),
       kernel_(env.clock),
       cache_(env.clock, kernel_,
@@ -112,6 +112,7 @@ Client::Client(Env& env, VfsOptions options)
       openFiles_(env_, session_, kernel_, accesses_, files_, locks_, sqlite_, flusher_, reader_,
                  seeker_, attributes_, setter_, writer_, allocator_, copier_, refs_, tasks_,
                  options_.directAppends),
+      openRights_(session_, *this),
       lookups_(kernel_, cache_, directoryLeases_, metadata_, accesses_, files_, kernelSync_,
                attributes_, refs_, tasks_),
       creator_(session_, kernel_, mutations_, metadata_, files_, sqlite_, leases_, setter_, xattrs_,
@@ -162,10 +163,24 @@ kj::Promise<void> Client::attach() {
 Task<void> Client::start() {
   session_.start(events_);
   co_await session_.ready();
+  if (session_.restrictions().readOnly) accesses_.disable();
+  if (session_.top() != kRootInode) co_await enterSubtree();
   co_await findRoot();
   auto attr = co_await getattr(root(), 0);
   KJ_REQUIRE(attr.ok(), "the root of the file system does not answer", nameOf(attr.err()));
   tasks_.add(housekeeper_.run());
+}
+
+Task<void> Client::enterSubtree() {
+  refs_.setRoot(session_.top());
+  auto found = co_await lookup(root(), ".", false);
+  auto path = session_.restrictions().path.c_str();
+  KJ_REQUIRE(found.err() != Errno::STALE,
+             "the directory that this machine is restricted to was removed; join again with a new "
+             "invitation",
+             path);
+  KJ_REQUIRE(found.ok(), "the directory that this machine is restricted to cannot be looked up",
+             path, nameOf(found.err()));
 }
 
 Task<void> Client::findRoot() {
@@ -189,13 +204,22 @@ Task<void> Client::findRoot() {
 }
 
 kj::Promise<void> Client::syncAll() {
-  return detached<Errno>(tasks_, flusher_.syncFiles(false)).then([](Errno err) {
+  return unlessLockedOut(detached<Errno>(tasks_, flusher_.syncFiles(false)).then([](Errno err) {
     KJ_REQUIRE(err == Errno::OK, "some files could not be saved", nameOf(err));
+  }));
+}
+
+kj::Promise<void> Client::unlessLockedOut(kj::Promise<void> saving) {
+  return session_.lockout().guard(kj::mv(saving), [this]() {
+    bool isSaved = oplog_.empty();
+    for (auto file : files_.all()) isSaved = isSaved && !file->dirty() && !file->recovering();
+    auto reason = session_.lockout().reason().c_str();
+    KJ_REQUIRE(isSaved, "some files could not be saved", reason);
   });
 }
 
 kj::Promise<void> Client::detach() {
-  return stop();
+  return unlessLockedOut(stop());
 }
 
 Task<void> Client::stop() {
@@ -294,7 +318,7 @@ Task<T> Client::changeSnap(InodeId ino, Caller caller, kj::Function<kj::Promise<
 
 kj::Promise<Outcome<Attr>> Client::mknod(InodeId parent, std::string name, schema::Kind kind,
                                          uint32_t mode, uint64_t rdev, Caller caller) {
-  if (options_.readOnly) return Outcome<Attr>(Errno::RO_FS);
+  if (isReadOnly()) return Outcome<Attr>(Errno::RO_FS);
   if (!isPast(parent))
     return soft_(namespace_.mknod(parent, kj::mv(name), kind, mode, rdev, kj::mv(caller)));
   return changeSnap<Outcome<Attr>>(parent, caller, [=, this](InodeId stored) {
@@ -309,7 +333,7 @@ kj::Promise<Outcome<Attr>> Client::mkdir(InodeId parent, std::string name, uint3
 
 kj::Promise<Outcome<Attr>> Client::symlink(InodeId parent, std::string name, std::string target,
                                            Caller caller) {
-  if (options_.readOnly) return Outcome<Attr>(Errno::RO_FS);
+  if (isReadOnly()) return Outcome<Attr>(Errno::RO_FS);
   if (!isPast(parent))
     return soft_(namespace_.symlink(parent, kj::mv(name), kj::mv(target), kj::mv(caller)));
   return changeSnap<Outcome<Attr>>(
@@ -318,7 +342,7 @@ kj::Promise<Outcome<Attr>> Client::symlink(InodeId parent, std::string name, std
 
 kj::Promise<Outcome<Attr>> Client::link(InodeId ino, InodeId parent, std::string name,
                                         Caller caller) {
-  if (options_.readOnly || isPast(ino)) return Outcome<Attr>(Errno::RO_FS);
+  if (isReadOnly() || isPast(ino)) return Outcome<Attr>(Errno::RO_FS);
   if (!isPast(parent)) return soft_(namespace_.link(ino, parent, kj::mv(name), kj::mv(caller)));
   return changeSnap<Outcome<Attr>>(
       parent, caller, [=, this](InodeId stored) { return link(ino, stored, name, caller); });
@@ -326,7 +350,7 @@ kj::Promise<Outcome<Attr>> Client::link(InodeId ino, InodeId parent, std::string
 
 kj::Promise<Outcome<Vfs::Created>> Client::create(InodeId parent, std::string name, uint32_t mode,
                                                   int flags, Caller caller) {
-  if (options_.readOnly) return Outcome<Created>(Errno::RO_FS);
+  if (isReadOnly()) return Outcome<Created>(Errno::RO_FS);
   if (!isPast(parent))
     return soft_(creator_.create(parent, kj::mv(name), mode, flags, kj::mv(caller)));
   return changeSnap<Outcome<Created>>(parent, caller, [=, this](InodeId stored) {
@@ -344,14 +368,14 @@ kj::Promise<Errno> Client::rmdir(InodeId parent, std::string name, Caller caller
 
 kj::Promise<Errno> Client::remove(InodeId parent, std::string name, bool directory, Caller caller) {
   parent = snaps_.resolve(parent);
-  if (options_.readOnly || isPast(parent)) return Errno::RO_FS;
+  if (isReadOnly() || isPast(parent)) return Errno::RO_FS;
   return soft_(namespace_.remove(parent, kj::mv(name), directory, kj::mv(caller)));
 }
 
 kj::Promise<Errno> Client::rename(InodeId fromParent, std::string fromName, InodeId toParent,
                                   std::string toName, uint32_t flags, Caller caller) {
   fromParent = snaps_.resolve(fromParent);
-  if (options_.readOnly || isPast(fromParent)) return Errno::RO_FS;
+  if (isReadOnly() || isPast(fromParent)) return Errno::RO_FS;
   if (!isPast(toParent))
     return soft_(namespace_.rename(fromParent, kj::mv(fromName), toParent, kj::mv(toName), flags,
                                    kj::mv(caller)));
@@ -374,7 +398,7 @@ kj::Promise<Outcome<Attr>> Client::getattrToRead(InodeId ino, FileHandle handle,
 
 kj::Promise<Outcome<Attr>> Client::setattr(InodeId ino, SetAttr set, kj::Maybe<FileHandle> handle,
                                            Caller caller) {
-  if (options_.readOnly) return Outcome<Attr>(Errno::RO_FS);
+  if (isReadOnly()) return Outcome<Attr>(Errno::RO_FS);
   if (!isPast(ino)) return soft_(setter_.setattr(ino, set, handle, kj::mv(caller)));
   auto change = [=, this](InodeId stored) {
     return numbered(ino, setattr(stored, set, nullptr, caller));
@@ -396,7 +420,7 @@ kj::Promise<Outcome<std::vector<std::string>>> Client::listxattr(InodeId ino, Ca
 
 kj::Promise<Errno> Client::setxattr(InodeId ino, std::string name, kj::Array<kj::byte> value,
                                     Replace replace, Caller caller) {
-  if (options_.readOnly) return Errno::RO_FS;
+  if (isReadOnly()) return Errno::RO_FS;
   if (!isPast(ino))
     return soft_(xattrs_.set(ino, kj::mv(name), kj::mv(value), replace, kj::mv(caller)));
   auto change = [=, this, bytes = kj::mv(value)](InodeId stored) {
@@ -406,7 +430,7 @@ kj::Promise<Errno> Client::setxattr(InodeId ino, std::string name, kj::Array<kj:
 }
 
 kj::Promise<Errno> Client::removexattr(InodeId ino, std::string name, Caller caller) {
-  if (options_.readOnly) return Errno::RO_FS;
+  if (isReadOnly()) return Errno::RO_FS;
   if (!isPast(ino)) return soft_(xattrs_.remove(ino, kj::mv(name), kj::mv(caller)));
   auto change = [=, this](InodeId stored) { return removexattr(stored, name, caller); };
   return changeSnap<Errno>(ino, caller, kj::mv(change), StoredSnaps::Cause::NEW_ATTRIBUTES);
@@ -416,7 +440,17 @@ kj::Promise<Errno> Client::removexattr(InodeId ino, std::string name, Caller cal
 
 kj::Promise<Outcome<Vfs::Opened>> Client::open(InodeId ino, int flags, Caller caller) {
   bool writes = (flags & (O_ACCMODE | O_TRUNC)) != O_RDONLY;
-  if (writes && (options_.readOnly || isPast(ino))) return Outcome<Opened>(Errno::RO_FS);
+  if (writes && (isReadOnly() || isPast(ino))) return Outcome<Opened>(Errno::RO_FS);
+  if (session_.lockout().isActive()) return Outcome<Opened>(Errno::ACCESS);
+  if (!openRights_.applies(flags, caller)) return openPermitted(ino, flags, kj::mv(caller));
+  kj::Promise<Errno> checked = openRights_.check(ino, flags, caller);
+  return checked.then([this, ino, flags, caller](Errno err) -> kj::Promise<Outcome<Opened>> {
+    if (err != Errno::OK) return Outcome<Opened>(err);
+    return openPermitted(ino, flags, caller);
+  });
+}
+
+kj::Promise<Outcome<Vfs::Opened>> Client::openPermitted(InodeId ino, int flags, Caller caller) {
   if (isPast(ino)) return Outcome<Opened>(Opened{ino.value, false});
   auto opened = openFiles_.open(ino, flags, kj::mv(caller));
   return (flags & O_TRUNC) != 0 ? soft_(kj::mv(opened))
@@ -425,7 +459,7 @@ kj::Promise<Outcome<Vfs::Opened>> Client::open(InodeId ino, int flags, Caller ca
 
 kj::Promise<Errno> Client::release(FileHandle handle) {
   if (isPast(handle)) return Errno::OK;
-  return openFiles_.release(handle);
+  return session_.lockout().guard(openFiles_.release(handle), []() { return Errno::OK; });
 }
 
 kj::Promise<Errno> Client::flush(FileHandle handle, uint64_t lockOwner) {
@@ -454,21 +488,21 @@ kj::Promise<Outcome<kj::Maybe<uint64_t>>> Client::seek(FileHandle handle, uint64
 kj::Promise<Outcome<uint32_t>> Client::write(FileHandle handle, uint64_t offset,
                                              kj::Array<kj::byte> data, WriteHow how,
                                              kj::Maybe<Caller> unprivileged) {
-  if (options_.readOnly) return Outcome<uint32_t>(Errno::RO_FS);
+  if (isReadOnly()) return Outcome<uint32_t>(Errno::RO_FS);
   return soft_(openFiles_.write(handle, offset, kj::mv(data), how, kj::mv(unprivileged)));
 }
 
 kj::Promise<Errno> Client::fallocate(FileHandle handle, SpaceChange change, uint64_t offset,
                                      uint64_t bytes, bool keepSize,
                                      kj::Maybe<Caller> unprivileged) {
-  if (options_.readOnly) return Errno::RO_FS;
+  if (isReadOnly()) return Errno::RO_FS;
   return soft_(openFiles_.fallocate(handle, change, offset, bytes, keepSize, kj::mv(unprivileged)));
 }
 
 kj::Promise<Outcome<uint64_t>> Client::copyRange(FileHandle from, uint64_t fromOffset,
                                                  FileHandle to, uint64_t toOffset, uint64_t bytes,
                                                  kj::Maybe<Caller> unprivileged) {
-  if (options_.readOnly) return Outcome<uint64_t>(Errno::RO_FS);
+  if (isReadOnly()) return Outcome<uint64_t>(Errno::RO_FS);
   if (isPast(from))
     return soft_(
         history_.copyRange(InodeId(from), fromOffset, to, toOffset, bytes, kj::mv(unprivileged)));
@@ -479,7 +513,8 @@ kj::Promise<Errno> Client::lock(FileHandle handle, FileLock lock, bool wait,
                                 kj::Promise<void> interrupted) {
   if (isPast(handle)) return Errno::OK;
   auto set = openFiles_.lock(handle, lock, wait, kj::mv(interrupted));
-  return wait ? kj::mv(set) : soft_(kj::mv(set));  // a wait for others is no failure of the servers
+  // A wait for others is no failure of the servers.
+  return wait ? session_.lockout().guard(kj::mv(set)) : soft_(kj::mv(set));
 }
 
 kj::Promise<Outcome<FileLock>> Client::testLock(FileHandle handle, FileLock lock) {

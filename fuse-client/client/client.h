@@ -8,6 +8,7 @@
 #include "fuse-client/client/housekeeper.h"
 #include "fuse-client/client/session_events.h"
 #include "fuse-client/history/history_view.h"
+#include "fuse-client/ops/open_rights.h"
 
 namespace dfs {
 
@@ -87,17 +88,22 @@ class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
                      StoredSnaps::Cause cause = StoredSnaps::Cause::NEW_ENTRY);
   // Makes a `.snap` placeholder a real directory, and calls `change` with that. RO_FS for anything else in history.
   kj::Promise<Errno> remove(InodeId parent, std::string name, bool directory, Caller caller);
+  bool isReadOnly() const { return options_.readOnly || session_.restrictions().readOnly; }
+  kj::Promise<Outcome<Opened>> openPermitted(InodeId ino, int flags, Caller caller);
+  kj::Promise<void> unlessLockedOut(kj::Promise<void> saving);
+  // Throws if a lockout leaves something unsaved.
   Task<void> start();
+  Task<void> enterSubtree();
   Task<void> findRoot();
   Task<void> stop();
   void taskFailed(kj::Exception&& exception) override;
 
   Env& env_;
   const VfsOptions options_;
-  const SoftTimeout soft_;
   JournalBudget journalBudget_;
   // remote/, kernel/
   Session session_;
+  const SoftTimeout soft_;
   StorageClient storage_;
   KernelCache kernel_;
   // meta/
@@ -132,6 +138,7 @@ class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
   // ops/
   InodeRefs refs_;
   OpenFiles openFiles_;
+  OpenRights openRights_;
   Lookups lookups_;
   FileCreator creator_;
   Namespace namespace_;

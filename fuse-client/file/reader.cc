@@ -31,6 +31,7 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
   co_await file->pages().done(Which::WRITES, offset, inside ? offset + bytes : KernelPages::kNoEnd,
                               request.id());
   std::set<BlockId> refused;
+  DataVersion refusedVersion;
   uint32_t refusals = 0;
   for (;;) {
     if (file->recovering()) co_await file->recovered();
@@ -67,6 +68,9 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
       slices = rows->map.slices(offset, bytes);
       view = rows->view;
       version = rows->version;
+      // After a truncation, a store refuses a restricted session the end of a block that is still the file's (A15).
+      if (session_.restrictions().any() && version != refusedVersion) refused.clear();
+      refusedVersion = version;
     }
     bool again = false;
     for (auto& slice : slices) {

@@ -34,6 +34,7 @@ class Accesses : private kj::TaskSet::ErrorHandler {
 
   Accesses(Clock& clock, AccessTimes rule, bool ofDirectories, Tell tell);
 
+  void disable() { rule_ = AccessTimes::NEVER; }
   void seen(const Attr& attr);
   // What the kernel is told: whether the next access is due, as relatime decides it (mount(8)).
   void forget(InodeId ino) { due_.erase(ino); }
@@ -50,7 +51,7 @@ class Accesses : private kj::TaskSet::ErrorHandler {
   Task<void> awaitKnown(kj::Maybe<InodeId> ino);
 
   Clock& clock_;
-  const AccessTimes rule_;
+  AccessTimes rule_;
   const bool ofDirectories_;
   Tell tell_;
   std::map<InodeId, Time> due_;  // with the last change that was seen

@@ -99,8 +99,15 @@ Task<Outcome<InodeId>> RecoveredCopies::fallbackDirectory(InodeId file, SetAttr 
 
 Task<Outcome<std::string>> RecoveredCopies::saveIn(const UnsavedFile& unsaved, InodeId directory,
                                                    SetAttr rights) {
-  const Caller root;
-  auto made = co_await creator_.create(directory, "", 0600, O_WRONLY, root);
+  Caller maker;
+  if (auto& restrictions = session_.restrictions(); restrictions.fixedUser || restrictions.rootSquash) {
+    // Nobody here can give a file away, so the owner makes it, or the fixed user.
+    maker.uid = rights.to.uid;
+    maker.gid = rights.to.gid;
+    rights.uid = rights.gid = false;
+    rights.to.mode &= 0600;
+  }
+  auto made = co_await creator_.create(directory, "", 0600, O_WRONLY, maker);
   if (!made.ok()) co_return made.err();
   auto ino = made->attr.ino;
   auto handle = made->opened.handle;
@@ -110,9 +117,9 @@ Task<Outcome<std::string>> RecoveredCopies::saveIn(const UnsavedFile& unsaved, I
 
   auto err = Errno::OK;
   if (made->attr.xattrs)
-    err = co_await xattrs_.remove(ino, std::string(kAccessAclName), root);  // inherited
+    err = co_await xattrs_.remove(ino, std::string(kAccessAclName), maker);  // inherited
   if (err == Errno::OK) {
-    auto set = co_await setter_.setattr(ino, rights, handle, root);
+    auto set = co_await setter_.setattr(ino, rights, handle, maker);
     err = set.err();
   }
   if (err == Errno::OK) err = co_await copyPublished(unsaved, handle);
@@ -120,7 +127,7 @@ Task<Outcome<std::string>> RecoveredCopies::saveIn(const UnsavedFile& unsaved, I
   auto synced = co_await openFiles_.fsync(ino, false, handle);
   if (err == Errno::OK) err = synced;
   if (err == Errno::OK) {
-    auto linked = co_await namespace_.link(ino, directory, name, root);
+    auto linked = co_await namespace_.link(ino, directory, name, maker);
     err = linked.err();
   }
   co_await openFiles_.release(handle);

@@ -28,7 +28,7 @@ Task<LastUse> askLastUse(Session& session, InodeId ino, WorkOrigin origin) {
 }
 
 Task<std::string> pathForLog(Session& session, InodeId directory, std::string name) {
-  if (directory == kRootInode) co_return "/" + kj::mv(name);
+  if (directory == session.top()) co_return "/" + kj::mv(name);
   auto last = co_await askLastUse(session, directory, WorkOrigin());
   auto above = last.path.empty() ? "..." : last.path;
   co_return above + "/" + kj::mv(name);

@@ -1,6 +1,7 @@
 #include "fuse-client/remote/session.h"
 
 #include "common/cluster/versions.h"
+#include "common/net/access.h"
 #include "fuse-client/remote/callback.h"
 
 namespace dfs {
@@ -29,6 +30,7 @@ Session::Session(Env& env, SessionOptions options, kj::TaskSet& tasks)
 void Session::start(SessionListener& listener) {
   listener_ = &listener;
   tasks_.add(live());
+  tasks_.add(watchRefusals());
 }
 
 kj::Promise<void> Session::ready() {
@@ -110,6 +112,22 @@ Task<void> Session::live() {
     KJ_IF_MAYBE(e, why) trouble_ = e->getDescription().cStr();
     if (ending_) co_return;
     disconnect(number);
+  }
+}
+
+Task<void> Session::watchRefusals() {
+  for (;;) {
+    auto reason = co_await leader_.refused();
+    if (attachCount_ == 0) {
+      refused_ = kj::Exception(kj::Exception::Type::FAILED, __FILE__, __LINE__, kj::str(reason));
+      changed_.wake();
+      co_return;
+    }
+    if (isRevocation(reason) && !attached() && !lockout_.isActive()) {
+      KJ_LOG(ERROR, "all calls fail until this machine joins again", reason.c_str());
+      lockout_.begin(kj::mv(reason));
+    }
+    co_await env_.clock.timer().afterDelay(kLastBackoffMs * kj::MILLISECONDS);
   }
 }
 
@@ -210,6 +228,8 @@ Task<bool> Session::attachOnce() {
   }
   cluster_ = cluster;
   if (answer.hasMoment()) heard_ = term_ = fromWire(answer.getMoment());
+  restrictions_ = fromWire(answer.getRestrictions());
+  if (answer.hasRestrictions()) lockout_.arm();
   takesGranted_ = answer.getTakesGranted();
   delaysNames_ = answer.getDelaysNames();
   listener_->attached(delaysNames_ && answer.getTakesOrdered());
@@ -226,6 +246,7 @@ Task<bool> Session::attachOnce() {
   listener_->renewed(sentMs, 0, false);
   if (answer.hasNow()) clock_.told(fromWire(answer.getNow()));
   capability_ = kj::mv(client);
+  lockout_.end();
   if (delaysNames_)
     renewalWanted_ = renewalsSent_ + 1;  // it says whether there is room for what is answered ahead
   changed_.wake();

@@ -19,6 +19,7 @@
 #include "fuse-client/remote/cluster_clock.h"
 #include "fuse-client/remote/request_window.h"
 #include "fuse-client/remote/session_listener.h"
+#include "fuse-client/vfs/lockout.h"
 
 #include <rpc-schema/cluster.capnp.h>
 
@@ -77,6 +78,9 @@ class Session {
   bool takesGranted() const {
     return takesGranted_;
   }  // commands may carry acknowledgements of grants
+  const Restrictions& restrictions() const { return restrictions_; }  // of this machine
+  InodeId top() const { return restrictions_.subtree ? restrictions_.subtree : kRootInode; }
+  Lockout& lockout() { return lockout_; }
 
   // --- the view
   const View& view() const { return view_; }
@@ -123,6 +127,7 @@ class Session {
   static constexpr uint64_t kSilenceMs = 5'000;
 
   Task<void> live();
+  Task<void> watchRefusals();
   Task<bool> attachOnce();
   // False: try again after a pause.
   Task<bool> claimAll(schema::Session::Client client);
@@ -151,6 +156,8 @@ class Session {
   Moment term_;
   bool delaysNames_ = false;
   bool takesGranted_ = false;
+  Restrictions restrictions_;
+  Lockout lockout_;
   kj::Maybe<schema::Session::Client> capability_;
   uint64_t validUntilMs_ = 0;
   bool ending_ = false;

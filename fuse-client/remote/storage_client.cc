@@ -380,6 +380,8 @@ Task<Outcome<WriteStamp>> StorageClient::writeLoop(BlockId block, uint32_t offse
         co_return Errno::NO_SPACE;
       case Errno::NO_BLOCK:
         co_return Errno::NO_BLOCK;
+      case Errno::ACCESS:
+        co_return Errno::IO;  // a restricted session has lost the lease
       default:
         // A disk that fails takes its daemon out of the chain; the next view says so.
         KJ_LOG(WARNING, "a write was refused", block, node, nameOf(answer.err));

@@ -1,19 +1,22 @@
 #pragma once
-// The `soft` mount option: a call fails with IO if it takes longer than the timeout.
+// The `soft` mount option: a call fails with IO if it takes longer than the timeout. With or without it,
+// a call fails during a Lockout.
 //
 // Thread: the loop's; a value.
 
 #include "common/async/task.h"
 #include "common/base/env.h"
+#include "fuse-client/vfs/lockout.h"
 
 namespace dfs {
 
 class SoftTimeout {
  public:
-  SoftTimeout(Clock& clock, uint64_t timeoutMs)
-      : clock_(clock), timeoutMs_(timeoutMs) {}  // 0: never
+  SoftTimeout(Clock& clock, uint64_t timeoutMs, Lockout& lockout)
+      : clock_(clock), timeoutMs_(timeoutMs), lockout_(lockout) {}  // 0: never
 
   template <typename T> kj::Promise<T> operator()(kj::Promise<T> work) const {
+    work = lockout_.guard(kj::mv(work));
     if (timeoutMs_ == 0) return kj::mv(work);
     auto late = clock_.timer().afterDelay(timeoutMs_ * kj::MILLISECONDS).then([]() -> T {
       return Errno::IO;
@@ -27,6 +30,7 @@ class SoftTimeout {
  private:
   Clock& clock_;
   const uint64_t timeoutMs_;
+  Lockout& lockout_;
 };
 
 }  // namespace dfs

@@ -167,7 +167,7 @@ struct VfsOptions {
   std::string what;                      // likewise: the mount point
   uint64_t softTimeoutMs = 0;            // 0: hard
   bool readOnly = false;
-  std::string subdir;  // where the tree begins, from the cluster's root; empty: there
+  std::string subdir;  // where the tree begins, from the cluster's root or the machine's subtree
   AccessTimes accessTimes = AccessTimes::RELATIME;
   bool accessTimesOfDirectories = true;
   bool directAppends = false;

@@ -105,7 +105,9 @@ Task<Outcome<uint64_t>> RangeCopier::cloneBlocks(kj::Own<File> from, uint64_t fr
   co_await from->pages().done(Which::WRITES);
   co_await to->pages().done(Which::WRITES);
   auto got = co_await exclusiveBoth(kj::addRef(*from), kj::addRef(*to));
-  if (got.err() == Errno::AGAIN) co_return uint64_t(0);
+  // A restricted session gets no lease on a source that it may only read.
+  bool isRefused = got.err() == Errno::ACCESS || got.err() == Errno::PERM;
+  if (got.err() == Errno::AGAIN || isRefused) co_return uint64_t(0);
   if (!got.ok()) co_return got.err();
   auto leases = kj::mv(*got);
   uint64_t blockBytes = to->map().blockBytes();

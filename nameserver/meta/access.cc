@@ -109,7 +109,8 @@ Errno enrollMachine(Context& c, schema::AccessChange::Enroll::Reader r) {
     machine.role = invitation->role;
     machine.restrictions = invitation->restrictions;
   }
-  if (auto subtree = machine.restrictions.subtree) {
+  if (machine.restrictions.any()) {
+    auto subtree = machine.restrictions.subtree ? machine.restrictions.subtree : kRootInode;
     c.store.put(Table::SUBTREE, key(subtree.value), encodeMark());
   }
   putMachine(c.store, id, machine);

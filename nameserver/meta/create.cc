@@ -2,6 +2,7 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/subtree.h"
 
 namespace dfs::meta {
 namespace {
@@ -84,6 +85,7 @@ Errno createUnnamed(Context& c, schema::Create::Reader r, const Inode& parent, A
   useInodeNumber(c.store, *ino);
   addNew(c, r, *ino, parent);
   c.store.addOrphan(*ino, true);
+  noteHome(c.store, *ino, parent.ino);
   out.ino = *ino;
   out.count = 1;
   return Errno::OK;

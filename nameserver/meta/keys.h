@@ -45,7 +45,7 @@ enum class Table : uint8_t {
   MACHINE = 26,     // the two halves of its id
   INVITATION = 27,  // the two halves of its secret's hash
   SUBTREE = 28,     // directory: some machine is, or was, confined to it
-  ORPHAN_HOME = 29,  // orphan -> the nearest such directory above its last name
+  ORPHAN_HOME = 29,  // removed inode -> its last directory, and the nearest subtree around that
 };
 inline constexpr uint8_t kTables = 30;
 static_assert(kTables <= kKvTablesMax);

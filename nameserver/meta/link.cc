@@ -22,7 +22,10 @@ Errno applyLink(Context& c, schema::Link::Reader r, Answer& out) {
     auto cookie = c.store.freeCookie(parent->ino, name);
     if (!cookie.ok()) return cookie.err();
 
-    if (unnamed) c.store.eraseOrphan(inode->ino);
+    if (unnamed) {
+      c.store.eraseOrphan(inode->ino);
+      c.store.eraseHome(inode->ino);
+    }
     inode->nlink += 1;
     stampChange(*inode, c.now);
     c.store.putInode(*inode);

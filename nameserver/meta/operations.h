@@ -17,7 +17,7 @@ Inode whiteoutIn(Context& c, InodeId ino, const Inode& parent);
 Errno applyLink(Context& c, schema::Link::Reader r, Answer& out);
 // unlink.cc
 Errno applyUnlink(Context& c, schema::Unlink::Reader r, Answer& out);
-void dropName(Context& c, Inode& victim, Answer& out);
+void dropName(Context& c, InodeId directory, Inode& victim, Answer& out);
 // The victim has lost one name (all, if a directory): links, ctime, and perhaps an orphan.
 // rename.cc
 Errno applyRename(Context& c, schema::Rename::Reader r, Answer& out);

@@ -27,10 +27,9 @@ std::string joined(const std::string& path, const std::string& name) {
   return path.empty() ? name : path + "/" + name;
 }
 
-std::vector<std::string> namesTo(Store& store, InodeId ino) {
-  // From the root.
+std::vector<std::string> namesTo(Store& store, InodeId ino, InodeId from = kRootInode) {
   std::vector<std::string> names;
-  for (auto place = placeOf(store, ino); place && names.size() < kDepthMax;
+  for (auto place = placeOf(store, ino); place && place->ino != from && names.size() < kDepthMax;
        place = placeOf(store, place->of)) {
     if (!place->name.empty()) names.push_back(place->name);
   }
@@ -80,17 +79,26 @@ class Scope {
     bool listed = false;              // and may know the names in it
   };
 
-  Scope(Store& store, schema::PastScope::Reader r)
+  Scope(Store& store, schema::PastScope::Reader r, std::optional<Subtree>& within)
       : caller{rightsOf(r.getCredentials()), store},
         top(r.getDirectory()),
         path(textOf(r.getPath())),
         store_(store),
+        within_(within),
         before_(r.getBefore()) {}
 
   Errno check() {
     if (path.size() > kPathBytesMax) return Errno::NAME_TOO_LONG;
+    if (!shows(top)) return Errno::STALE;
     Context c{store_, caller, {}, {}};
     return searchDirectory(c, top).err();
+  }
+  bool isConfined() const { return within_.has_value(); }
+  InodeId start() const { return within_ ? within_->top() : kRootInode; }  // of all paths
+  bool shows(InodeId ino) { return !within_ || within_->contains(ino); }
+  bool shows(const PastItem& item) {
+    if (item.cookie == kCookieHead) return shows(item.ino);
+    return shows(item.of) && !(within_ && within_->hides(item.of, bytesOf(item.name)));
   }
   bool isEarlyEnough(const PastItem& item) const { return before_ == 0 || endOf(item) < before_; }
   bool covers(const std::string& other) const {
@@ -128,6 +136,8 @@ class Scope {
 
   Where entered(Where w, const Inode& directory) {
     if (w.today == top) w.path = "";
+    // An older directory with the path of the subtree is no part of it.
+    if (w.path && !shows(directory.ino)) w.path.reset();
     if (!w.path && directory.nlink != 0) return w;  // his way to the top is the caller's matter
     auto may = [&](uint32_t want) {
       bool continued = w.today && w.today != directory.ino && !caller.owns(directory);
@@ -142,20 +152,21 @@ class Scope {
   }
 
   Store& store_;
+  std::optional<Subtree>& within_;
   const uint64_t before_;
   std::map<InodeId, Where> known_;
 };
 
 Outcome<std::set<InodeId>> directoriesAt(Store& store, Scope& scope,
                                          const std::vector<std::string>& names) {
-  // The one that has this path from the root, and those that had it last.
-  std::set<InodeId> all{kRootInode};
+  // The one that has this path, and those that had it last.
+  std::set<InodeId> all{scope.start()};
   for (auto& name : names) {
     auto lack = Errno::NO_ENT;
     for (auto parent : std::exchange(all, {})) {
       eachOfName(store, parent, name, [&](const PastItem& item) {
         if (!heldInode(store, item.ino).directory() ||
-            placeOf(store, item.ino).value().until != item.until)
+            placeOf(store, item.ino).value().until != item.until || !scope.shows(item.ino))
           return;
         lack = Errno::ACCESS;
         if (scope.where(item.ino).reached) all.insert(item.ino);
@@ -168,7 +179,7 @@ Outcome<std::set<InodeId>> directoriesAt(Store& store, Scope& scope,
 }
 
 std::vector<std::string> namesOfScope(Store& store, const Scope& scope) {
-  auto names = namesTo(store, scope.top);
+  auto names = namesTo(store, scope.top, scope.start());
   for (auto& name : split(scope.path, '/')) names.push_back(name);
   return names;
 }
@@ -185,6 +196,7 @@ PastPiece purgeableOfDocument(Store& store, Scope& scope) {
   for (auto directory : *directories) {
     eachEntryOfDocument(store, directory, names.back(), [&](const PastItem& item) {
       if (piece.found.size() == kPastPerCommandMax) return false;
+      if (!scope.shows(item)) return true;
       if (!scope.isEarlyEnough(item) || !seen.emplace(item.ino, item.until).second) return true;
       auto owns = [&](InodeId ino) { return scope.caller.owns(heldInode(store, ino)); };
       bool underThisName = item.name.empty() || (item.of == directory && item.name == names.back());
@@ -201,21 +213,27 @@ PastPiece purgeableOfDocument(Store& store, Scope& scope) {
 
 enum class Next { ENTRY, DIRECTORY, PIECE };  // PIECE: which begins with this entry again
 
-std::string scan(Store& store, Bytes cursor, kj::FunctionParam<Next(const PastItem&)> visit) {
+std::string scan(Store& store, Scope& scope, Bytes cursor,
+                 kj::FunctionParam<Next(const PastItem&)> visit) {
   // One piece of all entries; returns the cursor of the next.
   auto at = cursor.size() == sizeof(Key<3>) ? store.from(Table::PAST, cursor)
                                             : store.from(Table::PAST, key(0));
+  InodeId entered;
   for (uint32_t i = 0; i < kEntriesPerPiece && at->valid(); ++i) {
     auto item = PastItem::decode(at->key(), at->value());
-    auto next = visit(item);
+    auto next = scope.shows(item.of) ? visit(item) : Next::DIRECTORY;
     if (next == Next::PIECE) break;
     if (next == Next::ENTRY) {
+      entered = item.of;
       at->next();
     } else {
       at = store.from(Table::PAST, key(item.of.value + 1));
     }
   }
-  return at->valid() ? textOf(at->key()) : "";
+  if (!at->valid()) return "";
+  // A whole key would tell the hash of a name in a directory that may be outside.
+  InodeId next(keyNumber(at->key(), 0));
+  return scope.isConfined() && next != entered ? textOf(key(next.value, 0, 0)) : textOf(at->key());
 }
 
 bool isTrash(Store& store, const PastItem& item, InodeId today) {
@@ -227,11 +245,13 @@ bool isTrash(Store& store, const PastItem& item, InodeId today) {
          placeOf(store, item.ino).value().until == item.until;
 }
 
-Next takeToPurge(Store& store, const PastItem& item, bool withOlder, PastPiece& piece) {
+Next takeToPurge(Store& store, Scope& scope, const PastItem& item, bool withOlder,
+                 PastPiece& piece) {
   // Its older names go first: they would put it back into the trash.
   auto older = withOlder ? holderOf(store, item.ino, item.until - 1) : std::nullopt;
   for (; piece.found.size() < kPastPerCommandMax;
        older = holderOf(store, item.ino, older->until - 1)) {
+    if (older && !scope.shows(*older)) continue;
     piece.found.push_back({"", older.value_or(item), {}});
     if (!older) return Next::ENTRY;
   }
@@ -242,7 +262,7 @@ Next takeToPurge(Store& store, const PastItem& item, bool withOlder, PastPiece& 
 }  // namespace meta
 
 Outcome<std::vector<PastVersion>> PastQueries::versions(schema::PastScope::Reader r) {
-  meta::Scope scope(store_, r);
+  meta::Scope scope(store_, r, within_);
   if (auto refusal = scope.check(); refusal != Errno::OK) return refusal;
   auto names = meta::namesOfScope(store_, scope);
   if (names.empty()) return Errno::IS_DIR;
@@ -250,6 +270,7 @@ Outcome<std::vector<PastVersion>> PastQueries::versions(schema::PastScope::Reade
   if (!directories.ok()) return directories.err();
   std::multimap<uint64_t, std::pair<meta::PastItem, InodeId>> newest;
   auto take = [&](const meta::PastItem& item, InodeId contents) {
+    if (!scope.shows(contents)) return;
     if (scope.isEarlyEnough(item)) newest.emplace(meta::endOf(item), std::pair(item, contents));
     if (newest.size() > kVersionsPerAnswerMax) newest.erase(newest.begin());
   };
@@ -266,11 +287,11 @@ Outcome<std::vector<PastVersion>> PastQueries::versions(schema::PastScope::Reade
 }
 
 Outcome<PastPiece> PastQueries::deleted(schema::PastScope::Reader r, bool recursive, Bytes cursor) {
-  meta::Scope scope(store_, r);
+  meta::Scope scope(store_, r, within_);
   if (auto refusal = scope.check(); refusal != Errno::OK) return refusal;
   PastPiece piece;
   size_t bytes = 0;
-  piece.next = meta::scan(store_, cursor, [&](const meta::PastItem& item) {
+  piece.next = meta::scan(store_, scope, cursor, [&](const meta::PastItem& item) {
     if (bytes > meta::kBytesPerPiece) return meta::Next::PIECE;
     if (item.cookie == meta::kCookieHead) return meta::Next::DIRECTORY;
     auto& where = scope.where(item.of);
@@ -279,13 +300,13 @@ Outcome<PastPiece> PastQueries::deleted(schema::PastScope::Reader r, bool recurs
     auto path = meta::joined(*where.path, item.name);
     bool wanted =
         (where.listed ? scope.covers(path) : path == scope.path) && scope.isEarlyEnough(item);
-    if (!wanted || !meta::isTrash(store_, item, where.today)) return meta::Next::ENTRY;
+    if (!wanted || !scope.shows(item) || !meta::isTrash(store_, item, where.today)) return meta::Next::ENTRY;
     std::optional<std::pair<meta::PastItem, InodeId>> last;
     meta::eachVersion(store_, item, [&](const meta::PastItem& part, InodeId contents) {
       last.emplace(part, contents);
     });
     bytes += path.size() + sizeof(PastVersion);
-    if (last)
+    if (last && scope.shows(last->second))
       piece.found.push_back(
           meta::described(store_, kj::mv(path), last->first, last->second, InodeId(r.getRoot())));
     return meta::Next::ENTRY;
@@ -294,19 +315,20 @@ Outcome<PastPiece> PastQueries::deleted(schema::PastScope::Reader r, bool recurs
 }
 
 Outcome<PastPiece> PastQueries::purgeable(schema::PastScope::Reader r, Bytes cursor) {
-  meta::Scope scope(store_, r);
+  meta::Scope scope(store_, r, within_);
   if (auto refusal = scope.check(); refusal != Errno::OK) return refusal;
   PastPiece piece;
   if (cursor.size() != sizeof(meta::Key<3>)) piece = meta::purgeableOfDocument(store_, scope);
   // The scan begins when nothing of that is left.
   if (!piece.found.empty()) return PastPiece{kj::mv(piece.found), 0, "again"};
-  piece.next = meta::scan(store_, cursor, [&](const meta::PastItem& item) {
+  piece.next = meta::scan(store_, scope, cursor, [&](const meta::PastItem& item) {
     auto name = item.cookie == meta::kCookieHead ? meta::placeOf(store_, item.of) : item;
     if (!name) return meta::Next::DIRECTORY;
     auto& where = scope.where(name->of);
     if (!where.path || !where.reached) return meta::Next::DIRECTORY;
     auto path = meta::joined(*where.path, name->name);
-    if (!scope.covers(path) || !scope.isEarlyEnough(item)) return meta::Next::ENTRY;
+    if (!scope.covers(path) || !scope.isEarlyEnough(item) || !scope.shows(item))
+      return meta::Next::ENTRY;
     bool isLast = meta::placeOf(store_, item.ino).value().until == item.until;
     bool movedOn = item.ending == schema::Ending::MOVED && !isLast;
     bool mereMove = movedOn && where.today == item.of && path != scope.path;
@@ -314,7 +336,7 @@ Outcome<PastPiece> PastQueries::purgeable(schema::PastScope::Reader r, Bytes cur
     if (mereMove || (isLast && meta::firstPast(store_, item.ino))) return meta::Next::ENTRY;
     auto owns = [&](InodeId ino) { return scope.caller.owns(meta::heldInode(store_, ino)); };
     if (owns(item.ino) || (movedOn && owns(item.of)))
-      return meta::takeToPurge(store_, item, isLast, piece);
+      return meta::takeToPurge(store_, scope, item, isLast, piece);
     piece.denied += 1;
     return meta::Next::ENTRY;
   });

@@ -62,7 +62,13 @@ Outcome<Inode> anyDirectory(Store& store, InodeId ino) {
 }  // namespace
 }  // namespace meta
 
+bool PastQueries::shows(const meta::PastItem& name, Outcome<PastInode>& inode) {
+  if (!inode.ok() || !shows(inode->attr.ino)) return false;
+  return !within_ || !within_->hides(name.of, meta::bytesOf(name.name));
+}
+
 Outcome<meta::Rule> PastQueries::rule(InodeId directory) {
+  if (!shows(directory)) return Errno::STALE;
   auto inode = meta::anyDirectory(store_, directory);
   if (!inode.ok()) return inode.err();
   auto found = meta::ruleOf(store_, directory);
@@ -75,11 +81,15 @@ Outcome<meta::Rule> PastQueries::rule(InodeId directory) {
 Outcome<bool> PastQueries::wouldChange(schema::Credentials::Reader by,
                                        schema::SetKeeping::Reader set) {
   if (by.totalSize().wordCount * sizeof(capnp::word) > kEntryBytesMax / 2) return Errno::INVAL;
+  if (!shows(InodeId(set.getDirectory()))) return Errno::STALE;
+  // The first rule changes the format of the whole cluster.
+  if (sums().rules == 0 && !shows(kRootInode)) return Errno::PERM;
   meta::Context c{store_, {rightsOf(by), store_}, {}, {}};
   return meta::checkKeeping(c, set);
 }
 
 Outcome<PastInode> PastQueries::lookupAt(InodeId directory, Bytes name, uint64_t at, InodeId root) {
+  if (!shows(directory)) return Errno::STALE;
   auto parent = meta::anyDirectory(store_, directory);
   if (!parent.ok()) return parent.err();
   if (name.size() > kNameBytesMax) return Errno::NAME_TOO_LONG;
@@ -94,13 +104,17 @@ Outcome<PastInode> PastQueries::lookupAt(InodeId directory, Bytes name, uint64_t
   for (auto cookie = first; cookie < first + meta::kTiebreaks;
        cookie = meta::nextCookie(store_, directory, cookie + 1)) {
     auto stood = meta::nameAt(store_, directory, cookie, at);
-    if (stood && meta::bytesOf(stood->name) == name) return meta::inodeAt(store_, *stood, at, root);
+    if (!stood || meta::bytesOf(stood->name) != name) continue;
+    auto inode = meta::inodeAt(store_, *stood, at, root);
+    if (!shows(*stood, inode)) return Errno::NO_ENT;
+    return inode;
   }
   return Errno::NO_ENT;
 }
 
 Outcome<PastListing> PastQueries::readdirAt(InodeId directory, uint64_t at, uint64_t cookie,
                                             uint32_t entriesMax, InodeId root) {
+  if (!shows(directory)) return Errno::STALE;
   auto parent = meta::anyDirectory(store_, directory);
   if (!parent.ok()) return parent.err();
   PastListing listing;
@@ -110,7 +124,7 @@ Outcome<PastListing> PastQueries::readdirAt(InodeId directory, uint64_t at, uint
     auto stood = meta::nameAt(store_, directory, cookie, at);
     if (!stood) continue;
     auto inode = meta::inodeAt(store_, *stood, at, root);
-    if (inode.ok()) listing.entries.push_back({stood->name, cookie, kj::mv(*inode)});
+    if (shows(*stood, inode)) listing.entries.push_back({stood->name, cookie, kj::mv(*inode)});
   }
   listing.next = cookie;
   return listing;

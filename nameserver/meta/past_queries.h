@@ -5,6 +5,7 @@
 
 #include "nameserver/meta/past.h"
 #include "nameserver/meta/queries.h"
+#include "nameserver/meta/subtree.h"
 
 namespace dfs {
 
@@ -39,7 +40,9 @@ struct PastPiece {
 
 class PastQueries {
  public:
-  explicit PastQueries(Kv& kv) : store_(kv) {}
+  explicit PastQueries(Kv& kv, std::optional<Subtree> within = std::nullopt)
+      : store_(kv), within_(kj::mv(within)) {}
+  // within: whatever lies outside it is absent from every answer (A16).
 
   meta::PastSums sums() { return store_.past(); }
   Outcome<meta::Rule> rule(InodeId directory);  // STALE, NOT_DIR
@@ -62,7 +65,11 @@ class PastQueries {
   std::string lastPath(InodeId ino);  // of what only the past has, for people; empty: none
 
  private:
+  bool shows(InodeId ino) { return !within_ || within_->contains(ino); }
+  bool shows(const meta::PastItem& name, Outcome<PastInode>& inode);
+
   meta::Store store_;
+  std::optional<Subtree> within_;
 };
 
 }  // namespace dfs

@@ -79,24 +79,6 @@ uint64_t lastWritten(const Inode& file) {
   return (time == 0 ? changed : std::min(time, changed)) - 1;
 }
 
-std::vector<InodeId> parentsAt(Store& store, InodeId ino, uint64_t at) {
-  std::vector<InodeId> parents;
-  auto link = store.from(Table::LINK, key(ino.value));
-  for (int i = 0; i < kNamesLookedAt && link->valid() && keyNumber(link->key(), 0) == ino.value;
-       ++i, link->next()) {
-    auto parent = keyNumber(link->key(), 1);
-    auto entry =
-        KJ_ASSERT_NONNULL(store.get(Table::DIRENT, key(parent, keyNumber(link->key(), 2))));
-    if (trusted(store.past(), Dirent::decode(entry).since) <= at) parents.emplace_back(parent);
-  }
-  auto ended = holderOf(store, ino);
-  for (int i = 0; i < kNamesLookedAt && ended && ended->until > at; ++i) {
-    if (ended->since <= at) parents.push_back(ended->of);
-    ended = holderOf(store, ino, ended->until - 1);
-  }
-  return parents;
-}
-
 bool isOrWasBelow(Store& store, InodeId directory, InodeId root, uint64_t at) {
   for (auto& above : wayUp(store, directory)) {
     if (above.ino == root) return true;  // a directory's past goes with it
@@ -128,6 +110,24 @@ std::optional<uint32_t> closedByLaterWrites(Store& store, const PastItem& name,
 }
 
 }  // namespace
+
+std::vector<InodeId> parentsAt(Store& store, InodeId ino, uint64_t at) {
+  std::vector<InodeId> parents;
+  auto link = store.from(Table::LINK, key(ino.value));
+  for (int i = 0; i < kNamesLookedAt && link->valid() && keyNumber(link->key(), 0) == ino.value;
+       ++i, link->next()) {
+    auto parent = keyNumber(link->key(), 1);
+    auto entry =
+        KJ_ASSERT_NONNULL(store.get(Table::DIRENT, key(parent, keyNumber(link->key(), 2))));
+    if (trusted(store.past(), Dirent::decode(entry).since) <= at) parents.emplace_back(parent);
+  }
+  auto ended = holderOf(store, ino);
+  for (int i = 0; i < kNamesLookedAt && ended && ended->until > at; ++i) {
+    if (ended->since <= at) parents.push_back(ended->of);
+    ended = holderOf(store, ino, ended->until - 1);
+  }
+  return parents;
+}
 
 std::optional<uint32_t> modeInThePast(Store& store, const PastItem& name, const Inode& contents,
                                       uint64_t at, InodeId root) {

@@ -15,4 +15,7 @@ std::optional<uint32_t> modeInThePast(Store& store, const PastItem& name, const 
 // old programs with known holes would keep their power.
 // None: it was written in place since, and these contents never were below `root`.
 
+std::vector<InodeId> parentsAt(Store& store, InodeId ino, uint64_t at);
+// Directories in which it had a name then, as far as the past knows.
+
 }  // namespace dfs::meta

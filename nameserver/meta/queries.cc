@@ -279,6 +279,10 @@ PastQueries Queries::past() {
   return PastQueries(kv_);
 }
 
+PastQueries Queries::past(const Restrictions& restrictions) {
+  return PastQueries(kv_, subtree(restrictions));
+}
+
 Counts Queries::counts() {
   auto c = Store(kv_).counts();
   return {c.inodes, c.orphans, c.reclaimBlocks};

@@ -25,6 +25,7 @@ class Store;
 struct Inode;
 }  // namespace meta
 class PastQueries;
+class Subtree;
 
 struct InodeAttr {
   InodeId ino;
@@ -153,6 +154,8 @@ class Queries {
   Counts counts();
   PastQueries past();
   meta::AccessTables access();
+  PastQueries past(const Restrictions& restrictions);  // as a restricted machine sees it
+  Subtree subtree(const Restrictions& restrictions);
 
   struct NamedBlock {
     BlockId block;

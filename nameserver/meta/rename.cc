@@ -79,7 +79,7 @@ void move(Context& c, Ends& e, Bytes toName, Answer& out) {
   KJ_IF_MAYBE(target, e.target) {
     since = endName(c, e.to().ino, e.toCookie, *target, schema::Ending::REPLACED, &e.source);
     if (target->directory()) e.to().nlink -= 1;
-    dropName(c, *target, out);
+    dropName(c, e.to().ino, *target, out);
   }
   beginName(c, e.to().ino, e.toCookie, {e.source.ino, e.source.kind, text(toName), since});
   if (e.source.directory()) {

@@ -96,6 +96,7 @@ void Store::keepInode(Inode inode) {
 
 void Store::eraseInode(const Inode& inode) {
   KJ_ASSERT(erase(Table::INODE, key(inode.ino.value)), "an inode is freed twice", inode.ino);
+  eraseHome(inode.ino);
   if (inode.kept) return changePast([&](PastSums& sums) { sums.bytes -= inode.allocated; });
   changeCounts([](CountsRecord& c) { c.inodes -= 1; });
 }
@@ -108,6 +109,10 @@ void Store::addOrphan(InodeId ino, bool unnamed) {
 void Store::eraseOrphan(InodeId ino) {
   KJ_ASSERT(erase(Table::ORPHAN, key(ino.value)), "not an orphan", ino);
   changeCounts([](CountsRecord& c) { c.orphans -= 1; });
+}
+
+void Store::eraseHome(InodeId ino) {
+  if (has(Table::ORPHAN_HOME, key(ino.value))) erase(Table::ORPHAN_HOME, key(ino.value));
 }
 
 bool Store::isUnnamed(InodeId ino) {

@@ -75,6 +75,7 @@ class Store {
   void addOrphan(InodeId ino, bool unnamed = false);
   // unnamed: it never had a name, and may still get one.
   void eraseOrphan(InodeId ino);
+  void eraseHome(InodeId ino);  // if it has one (subtree.h)
   bool isOrphan(InodeId ino) { return has(Table::ORPHAN, key(ino.value)); }
   bool isUnnamed(InodeId ino);
   kj::Maybe<TrimRecord> trim(InodeId ino);

@@ -139,6 +139,13 @@ Task<void> Sessions::proposeHeld(CallOrigin caller, CommandMessage command, Need
       done->reject(KJ_EXCEPTION(DISCONNECTED, "the session has ended"));
       co_return;
     }
+    auto confinement = confinementOf(caller.session);
+    auto refusal = confinement ? confinement->command(command->getRoot<schema::Command>()) : Errno::OK;
+    if (refusal != Errno::OK) {
+      // It is checked anew when the client repeats it.
+      done->reject(KJ_EXCEPTION(OVERLOADED, "the session's rights changed while a command waited"));
+      co_return;
+    }
     stamper_.stampAnew(*command);
   }
   bool creates = command->getRoot<schema::Command>().getDo().isCreate();
@@ -183,6 +190,12 @@ void Sessions::answerApply(CallOrigin caller, schema::Command::Reader command, b
   auto concerned = concernedBy(command, InodeId(outcome.getIno()));
   auto attr = queries_.getattr(concerned.ino);
   bool told = attr.ok() && !leases_.heldByOther(concerned.ino, caller.session);
+  // The stored outcome of a repeated request may be that of any earlier command.
+  auto confinement = confinementOf(caller.session);
+  if (confinement) {
+    told = told && confinement->see(concerned.ino) == Errno::OK;
+    concerned.mayGrant = concerned.mayGrant && confinement->lease(concerned.ino) == Errno::OK;
+  }
   if (told) {
     // S6: fresh, and the lease only if it is free: a repeated create may come late.
     auto live = find(caller.session);
@@ -228,8 +241,11 @@ Task<void> Sessions::apply(
   bool lacks = false;
   for (auto ino : needs.held) lacks |= leases_.holder(ino) != caller.session;
   for (auto ino : needs.free) lacks |= deniedTo(caller, ino);
-  if (lacks) {
-    results.initOutcome().setErr(Errno::STALE);
+  if (lacks) refusal = Errno::STALE;
+  if (auto confinement = confinementOf(caller.session); confinement && !lacks)
+    refusal = confinement->command(command);
+  if (refusal != Errno::OK) {
+    results.initOutcome().setErr(refusal);
     co_return;
   }
 
@@ -255,6 +271,8 @@ Task<void> Sessions::apply(
   kj::Own<LeaseTable::Hold> hold;
   auto outcome = applied->outcome->getRoot<schema::Outcome>().asReader();
   InodeId made(command.getDo().isCreate() ? outcome.getIno() : 0);
+  if (auto confinement = confinementOf(caller.session); confinement && !confinement->concerns(made))
+    made = InodeId();
   if (outcome.getErr() == Errno::OK && leases_.heldByOther(made, caller.session)) {
     // Asked again: somebody has begun to write to it by now. Who has made a file gets it all the same.
     hold = co_await leases_.use(made, caller.session);

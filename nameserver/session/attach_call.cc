@@ -23,6 +23,8 @@ Task<Errno> Sessions::startSession(SessionId id, std::string host, std::string w
   start.setHost(host.c_str());
   start.setWhat(what.c_str());
   if (machine) toWire(machine, start.initMachine());
+  auto starting = starting_.insert(machine);
+  KJ_DEFER(starting_.erase(starting));
   auto outcome = co_await replicator_.propose(kj::mv(command));
   auto err = outcome->getRoot<schema::Outcome>().getErr();
   if (err != Errno::OK) co_return err;
@@ -32,7 +34,7 @@ Task<Errno> Sessions::startSession(SessionId id, std::string host, std::string w
     live_[id]->claimed->open();
     KJ_LOG(INFO, "a session began", id, live_[id]->host.c_str(), live_[id]->what.c_str());
   }
-  KJ_IF_MAYBE(info, queries_.session(id)) live_[id]->machine = info->machine;
+  KJ_IF_MAYBE(info, queries_.session(id)) bind(*live_[id], info->machine);
   co_return Errno::OK;
 }
 
@@ -58,11 +60,6 @@ Task<void> Sessions::attach(uint64_t connection, RpcCaller caller, AttachContext
     results.setWhy(why);
     co_return;
   }
-  if (caller.access == Access::RESTRICTED) {
-    results.setErr(Errno::REFUSED);
-    results.setWhy("this name server does not serve restricted clients");
-    co_return;
-  }
   auto of = fromWire(params.getCluster());
   KJ_IF_MAYBE(ours, queries_.cluster()) {
     // What it has heard is no part of this cluster's history, and says nothing of it.
@@ -71,12 +68,22 @@ Task<void> Sessions::attach(uint64_t connection, RpcCaller caller, AttachContext
       co_return;
     }
   }
-  if (!cluster_.admits(fromWire(params.getHeard()))) {
+  bool isRestricted = caller.access == Access::RESTRICTED;
+  if (!isRestricted && !cluster_.admits(fromWire(params.getHeard()))) {
     results.setErr(Errno::AGAIN);
     co_return;
   }
   auto live = find(id);
   bool born = live == nullptr && params.getFresh();
+  if (isRestricted && born && !hasRoomForSession(caller.machine)) {
+    results.setErr(Errno::REFUSED);
+    results.setWhy("this machine has too many sessions; end some of its mounts or commands");
+    co_return;
+  }
+  if (isRestricted && live != nullptr && belongsTo(*live, caller) && !params.getFresh() &&
+      !queries_.knows(fromWire(params.getHeard()))) {
+    beginEnd(id, false, "it has seen metadata that this name server does not know");  // A20
+  }
   bool binds = live != nullptr && !live->ending && !live->machine && caller.machine &&
                belongsTo(*live, caller);
   if (born || binds) {
@@ -107,7 +114,7 @@ Task<void> Sessions::attach(uint64_t connection, RpcCaller caller, AttachContext
   live->callback = params.getCallback();
   live->canceler = kj::heap<kj::Canceler>();
   live->delaysNames = delaysNames(params.getNames());
-  live->ownsDirectories = live->delaysNames && params.getOwnsDirectories();
+  live->ownsDirectories = live->delaysNames && params.getOwnsDirectories() && !live->restrictions;
   live->followsLeader = params.getFollowsLeader();
   live->isCommand = params.getIsCommand();
   if (!live->followsLeader) holders_.note({InodeId(), id, true});
@@ -118,7 +125,7 @@ Task<void> Sessions::attach(uint64_t connection, RpcCaller caller, AttachContext
   if (!born) live->claimed = kj::heap<Gate>();
   results.setErr(Errno::OK);
   results.setAttach(live->attach);
-  results.setSession(kj::heap<SessionServer>(kj::addRef(*link_), CallOrigin{id, live->attach}));
+  results.setSession(capabilityFor({id, live->attach}));
   results.setLeaseMs(kSessionLeaseMs);
   results.setClaimsWanted(!born);
   KJ_IF_MAYBE(info, queries_.session(id)) {
@@ -133,7 +140,8 @@ Task<void> Sessions::attach(uint64_t connection, RpcCaller caller, AttachContext
   toWire(cluster_.moment(), results.initMoment());
   results.setTakesGranted(true);
   results.setDelaysNames(live->delaysNames);
-  results.setTakesOrdered(true);
+  results.setTakesOrdered(!live->restrictions);
+  if (caller.machine) toWire(live->restrictions.value_or(Restrictions()), results.initRestrictions());
 }
 
 bool Sessions::delaysNames(schema::Names wanted) {
@@ -157,13 +165,16 @@ Task<void> Sessions::claim(
     co_return;
   }
   bool first = unclaimed_.contains(live.id);
+  auto confinement = confinementOf(live.id);
   for (auto claim : claims) {
     InodeId ino(claim.getIno());
-    if (claim.getPinned() && queries_.isOrphan(ino)) live.claimingPins.insert(ino);
+    bool isInside = !confinement || confinement->concerns(ino);
+    if (claim.getPinned() && queries_.isOrphan(ino) && isInside) live.claimingPins.insert(ino);
     if (claim.getLease() != schema::Lease::EXCLUSIVE) continue;
     auto attr = queries_.getattr(ino);
     bool isHeldKind = attr.ok() && (attr->kind == schema::Kind::FILE || attr->kind == schema::Kind::DIRECTORY);
     bool mayBeHeld = claim.getIsNew() || isHeldKind;
+    if (confinement && !confinement->mayClaim(claim, term_ << 32)) mayBeHeld = false;
     // Where the log says who may hold what, only an inode that it does not know yet can be taken.
     bool mayTake = holders_.active() ? first && claim.getIsNew() : !serving();
     bool held = mayBeHeld && leases_.claim(ino, live.id, claim.getSequence(), mayTake);

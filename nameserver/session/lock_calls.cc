@@ -168,9 +168,11 @@ Task<void> Sessions::locksKnown(FileLock lock) {
 
 bool Sessions::addClaims(Live& live, capnp::List<schema::FileLock>::Reader claims) {
   if (live.claimingLocks.size() + claims.size() > 2 * kLocksPerSessionMax) return false;
+  auto confinement = confinementOf(live.id);
   for (auto claim : claims) {
     auto lock = fromWire(claim);
     if (!lock.ok()) return false;
+    if (confinement && confinement->lock(*lock) != Errno::OK) continue;
     live.claimingLocks.push_back(*lock);
   }
   return true;

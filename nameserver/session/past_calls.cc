@@ -53,7 +53,7 @@ Task<void> Sessions::lookupAt(CallOrigin caller,
   auto params = context.getParams();
   InodeId directory(params.getDirectory());
   auto look = [&]() {
-    return queries_.past().lookupAt(directory, params.getName(), params.getAt(),
+    return pastFor(caller).lookupAt(directory, params.getName(), params.getAt(),
                                     InodeId(params.getRoot()));
   };
   co_await admitted(caller);
@@ -77,7 +77,7 @@ Task<void> Sessions::lookupAt(CallOrigin caller,
     putRows(*queries_.rows(found->attr.ino, params.getFirstRow(), count, kRowsPerAnswerMax),
             results);
   }
-  if (params.getXattrs()) putXattrs(queries_.past().xattrs(*found), results);
+  if (params.getXattrs()) putXattrs(pastFor(caller).xattrs(*found), results);
 }
 
 Task<void> Sessions::readdirAt(CallOrigin caller,
@@ -88,7 +88,7 @@ Task<void> Sessions::readdirAt(CallOrigin caller,
   auto hold = co_await leases_.use(directory, caller.session);
   co_await replicator_.confirm();
   auto max = std::clamp(params.getEntriesMax(), 1u, kDirEntriesPerAnswerMax);
-  auto listing = queries_.past().readdirAt(directory, params.getAt(), params.getCookie(), max,
+  auto listing = pastFor(caller).readdirAt(directory, params.getAt(), params.getCookie(), max,
                                            InodeId(params.getRoot()));
   auto results = context.getResults();
   results.setErr(listing.err());
@@ -131,9 +131,9 @@ Task<void> Sessions::versions(CallOrigin caller,
     at = found.ok() ? found->ino : InodeId();
   }
   co_await replicator_.confirm();
-  auto all = queries_.past().versions(scope);
+  auto all = pastFor(caller).versions(scope);
   if (all.ok()) co_await saved(*this, *all);
-  all = queries_.past().versions(scope);
+  all = pastFor(caller).versions(scope);
   auto results = context.getResults();
   results.setErr(all.err());
   if (all.ok()) putEntries(*all, results);
@@ -143,7 +143,7 @@ Task<void> Sessions::deleted(CallOrigin caller,
                              Ctx<Session::DeletedParams, Session::DeletedResults> context) {
   auto params = context.getParams();
   auto look = [&]() {
-    return queries_.past().deleted(params.getScope(), params.getRecursive(), params.getCursor());
+    return pastFor(caller).deleted(params.getScope(), params.getRecursive(), params.getCursor());
   };
   co_await admitted(caller);
   if (params.getCursor().size() == 0)
@@ -168,7 +168,7 @@ Task<void> Sessions::purge(CallOrigin caller,
   if (params.getCursor().size() == 0)
     co_await settleNamesBelow(caller, InodeId(params.getScope().getDirectory()));
   co_await replicator_.confirm();
-  auto piece = queries_.past().purgeable(params.getScope(), params.getCursor());
+  auto piece = pastFor(caller).purgeable(params.getScope(), params.getCursor());
   auto results = context.getResults();
   results.setErr(piece.err());
   if (!piece.ok()) co_return;
@@ -198,7 +198,7 @@ Task<void> Sessions::keeping(CallOrigin caller,
   co_await replicator_.confirm();
   // The program from before could not read this command in its log, so only one that does something gets there.
   auto changes = params.hasSet()
-                     ? queries_.past().wouldChange(params.getCredentials(), params.getSet())
+                     ? pastFor(caller).wouldChange(params.getCredentials(), params.getSet())
                      : Outcome<bool>(false);
   results.setErr(changes.err());
   if (changes.ok() && *changes) {
@@ -209,7 +209,7 @@ Task<void> Sessions::keeping(CallOrigin caller,
     results.setErr(outcome->getRoot<schema::Outcome>().getErr());
   }
   if (results.getErr() != Errno::OK) co_return;
-  auto rule = queries_.past().rule(directory);
+  auto rule = pastFor(caller).rule(directory);
   results.setErr(rule.err());
   if (!rule.ok()) co_return;
   results.setDays(rule->days);

@@ -113,7 +113,11 @@ Task<bool> Sessions::askAll(std::vector<InodeId> inos, std::set<InodeId>* keep) 
   // False: a session did not answer, or came meanwhile.
   std::map<SessionId, std::vector<InodeId>> others, holders;
   for (auto& [id, live] : live_) {
-    for (auto ino : inos) (leases_.holder(ino) == id ? holders : others)[id].push_back(ino);
+    auto confinement = confinementOf(id);
+    for (auto ino : inos) {
+      if (confinement && !confinement->concerns(ino)) continue;
+      (leases_.holder(ino) == id ? holders : others)[id].push_back(ino);
+    }
   }
   bool all = co_await askSome(kj::mv(others), keep);
   if (!all) co_return false;

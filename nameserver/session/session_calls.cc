@@ -277,6 +277,9 @@ Task<void> Sessions::acquire(
   }
   attr = queries_.getattr(ino);
   if (deniedTo(caller, ino)) attr = Errno::STALE;
+  if (auto confinement = confinementOf(caller.session)) {
+    if (auto refusal = confinement->lease(ino); refusal != Errno::OK) attr = refusal;
+  }
   results.setErr(attr.err());
   if (!attr.ok()) co_return;
   auto rows = queries_.rows(ino, 0, UINT64_MAX, kRowsPerAnswerMax);

@@ -46,7 +46,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
   failed_ = pair.promise.fork();
   for (auto& info : queries_.sessions()) {
     live_[info.id] = kj::heap<Live>(info.id, info.host, info.what, startMs_);
-    live_[info.id]->machine = info.machine;
+    bind(*live_[info.id], info.machine);
     unclaimed_.insert(info.id);
   }
   if (holders_.active()) {
@@ -283,11 +283,6 @@ void Sessions::endRevoked() {
     auto machine = queries_.access().machine(live->machine);
     if (machine && machine->revoked) beginEnd(id, false, "its machine is revoked");
   }
-}
-
-kj::Promise<void> Sessions::blockRights(BlockRightsContext context) {
-  context.getResults().setErr(Errno::NOT_LIVE);  // restricted machines get no session
-  return kj::READY_NOW;
 }
 
 // --- time ---

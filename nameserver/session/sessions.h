@@ -20,6 +20,7 @@
 #include "nameserver/cluster/expiry.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/replicator.h"
+#include "nameserver/session/confinement.h"
 #include "nameserver/session/data_versions.h"
 #include "nameserver/session/gate.h"
 #include "nameserver/session/holders.h"
@@ -126,6 +127,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
     std::string what;
     uint64_t heardMs;
     MachineId machine;          // zero: it has not attached with a key (A9)
+    std::optional<Restrictions> restrictions;  // of that machine
     bool followsLeader = true;  // as in NameServer.attach
     bool isCommand = false;     // likewise
     std::set<InodeId> mayHaveLocked;  // under an earlier leader, until it has claimed
@@ -200,6 +202,14 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   static bool belongsTo(const Live& live, const RpcCaller& caller);
   bool delaysNames(schema::Names wanted);
   Task<Errno> startSession(SessionId id, std::string host, std::string what, MachineId machine);
+
+  // restricted_calls.cc
+  void bind(Live& live, MachineId machine);
+  std::optional<Confinement> confinementOf(SessionId id);  // none: it is not restricted
+  PastQueries pastFor(CallOrigin caller);
+  schema::Session::Client capabilityFor(CallOrigin caller);
+  bool hasRoomForSession(const MachineId& machine);
+  Task<void> answerBlockRights(BlockRightsContext context);
 
   // session_calls.cc, apply_call.cc, ordered_call.cc, lock_calls.cc, past_calls.cc: the methods of a session
   template <typename P, typename R> using Ctx = capnp::CallContext<P, R>;
@@ -324,6 +334,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   size_t gateWaiters_ = 0;    // requests that wait for the first phase to end
   uint64_t deafUntilMs_ = 0;  // after a standstill of this process nobody counts as silent
   std::map<SessionId, kj::Own<Live>> live_;
+  std::multiset<MachineId> starting_;  // one for each session whose start is proposed
   std::set<SessionId> unclaimed_;  // of the first phase
   Signal claimsChanged_;
   bool servesUnclaimed_ = false;   // the log says what they may hold, and they answer nothing from memory

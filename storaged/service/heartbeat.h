@@ -59,6 +59,7 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
   kj::Promise<void> refused() { return kj::mv(refused_.promise); }
   // Once. Throws if the name server says that what this daemon announces cannot be.
   bool registered() const { return registered_; }
+  kj::Maybe<schema::Registry::Client> registry() { return registry_; }  // may be disconnected
   uint64_t settledView() const { return settled_; }
   uint64_t beatCount() const { return sequence_; }
   const std::string& lastError() const { return lastError_; }

@@ -1,0 +1,57 @@
+#include "fuse-client/ops/open_rights.h"
+
+#include "common/posix/inode_rules.h"
+#include "common/posix/xattr.h"
+#include "fuse-client/vfs/permits.h"
+
+#include <fcntl.h>
+
+namespace dfs {
+namespace {
+
+constexpr uint32_t kSquashedId = 65534;
+
+bool opensToWrite(int flags) {
+  return (flags & (O_ACCMODE | O_TRUNC)) != O_RDONLY;
+}
+
+}  // namespace
+
+std::optional<Caller> OpenRights::mapped(Caller caller) const {
+  auto& restrictions = session_.restrictions();
+  if (restrictions.fixedUser) return Caller{restrictions.uid, restrictions.gid, {}};
+  if (!restrictions.rootSquash || caller.uid != 0) return std::nullopt;
+  return Caller{kSquashedId, caller.gid == 0 ? kSquashedId : caller.gid, {}};
+}
+
+bool OpenRights::applies(int flags, const Caller& caller) const {
+  return session_.restrictions().any() && (opensToWrite(flags) || mapped(caller));
+}
+
+Task<Errno> OpenRights::check(InodeId ino, int flags, Caller caller) {
+  auto attr = co_await vfs_.getattr(ino);
+  if (!attr.ok()) co_return attr.err();
+  bool writes = opensToWrite(flags);
+  auto user = mapped(kj::mv(caller));
+  if (user && user->uid != attr->uid) {
+    Acl acl;
+    if (attr->xattrs) {
+      auto value = co_await vfs_.getxattr(ino, std::string(kAccessAclName));
+      if (!value.ok() && value.err() != Errno::NO_DATA) co_return value.err();
+      auto parsed = value.ok() ? Acl::parse(*value) : Outcome<Acl>(Acl());
+      if (!parsed.ok()) co_return parsed.err();
+      acl = kj::mv(*parsed);
+    }
+    // The kernel also opens a program to execute it.
+    bool mayRead = permits(*attr, acl, *user, 4) || permits(*attr, acl, *user, 1);
+    bool reads = (flags & O_ACCMODE) != O_WRONLY || session_.restrictions().fixedUser;
+    if ((reads && !mayRead) || (writes && !permits(*attr, acl, *user, 2))) co_return Errno::ACCESS;
+  }
+  if (!writes) co_return Errno::OK;
+  if ((attr->mode & kSetIdBits) != 0) co_return Errno::PERM;
+  if (!attr->xattrs) co_return Errno::OK;
+  auto capability = co_await vfs_.getxattr(ino, std::string(kCapabilityName));
+  co_return capability.ok() ? Errno::PERM : Errno::OK;
+}
+
+}  // namespace dfs

@@ -1,0 +1,27 @@
+#pragma once
+// On a restricted machine, refuses at open() what the servers would refuse at a later read or write.
+// The kernel has checked the local user; the servers check the one that it is mapped to (A17, A18).
+//
+// Thread: the loop's. Owner: Client.
+
+#include "fuse-client/remote/session.h"
+#include "fuse-client/vfs/vfs.h"
+
+namespace dfs {
+
+class OpenRights {
+ public:
+  OpenRights(Session& session, Vfs& vfs) : session_(session), vfs_(vfs) {}
+
+  bool applies(int flags, const Caller& caller) const;  // otherwise check() would say OK
+  Task<Errno> check(InodeId ino, int flags, Caller caller);
+  // ACCESS: the mapped user may not. PERM: it would write a file with set-id bits or capabilities.
+
+ private:
+  std::optional<Caller> mapped(Caller caller) const;  // none: the servers see the caller as it is
+
+  Session& session_;
+  Vfs& vfs_;
+};
+
+}  // namespace dfs

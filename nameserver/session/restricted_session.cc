@@ -1,0 +1,385 @@
+#include "nameserver/session/restricted_session.h"
+
+#include "nameserver/session/needs.h"
+
+#include <functional>
+
+namespace dfs {
+namespace {
+
+using ConfinedCheck = std::function<Errno(Confinement&)>;
+
+template <typename List, typename Init, typename Keep> void copyIf(List all, Init init, Keep keep) {
+  std::vector<unsigned> kept;
+  for (unsigned i = 0; i < all.size(); ++i) {
+    if (keep(all[i])) kept.push_back(i);
+  }
+  if (kept.size() == all.size()) return;
+  auto list = init(static_cast<unsigned>(kept.size()));
+  for (unsigned i = 0; i < list.size(); ++i) list.setWithCaveats(i, all[kept[i]]);
+}
+
+template <typename Results> void setRefusal(Results results, Errno err) {
+  results.setErr(err);
+}
+
+void setRefusal(schema::Session::ApplyResults::Builder results, Errno err) {
+  if (err == Errno::OVERLOADED) return results.setErr(err);
+  results.initOutcome().setErr(err);
+}
+
+class RestrictedSession final : public schema::Session::Server {
+ public:
+  RestrictedSession(schema::Session::Client inner, SessionId id,
+                    kj::Function<Confinement()> confinement)
+      : inner_(kj::mv(inner)), id_(id), confinement_(kj::mv(confinement)) {}
+
+ protected:
+  // --- what the session holds already; Sessions checks the claims ---
+
+  kj::Promise<void> claim(ClaimContext context) override {
+    auto request = inner_.claimRequest();
+    request.setLeases(context.getParams().getLeases());
+    request.setLast(context.getParams().getLast());
+    request.setLocks(context.getParams().getLocks());
+    return pass(context, kj::mv(request));
+  }
+  kj::Promise<void> renew(RenewContext context) override {
+    return pass(context, inner_.renewRequest());
+  }
+  kj::Promise<void> granted(GrantedContext context) override {
+    auto request = inner_.grantedRequest();
+    request.setIno(context.getParams().getIno());
+    request.setSequence(context.getParams().getSequence());
+    return pass(context, kj::mv(request));
+  }
+  kj::Promise<void> release(ReleaseContext context) override {
+    auto request = inner_.releaseRequest();
+    request.setLeases(context.getParams().getLeases());
+    return pass(context, kj::mv(request));
+  }
+  kj::Promise<void> releasing(ReleasingContext context) override {
+    auto request = inner_.releasingRequest();
+    request.setIno(context.getParams().getIno());
+    request.setSequence(context.getParams().getSequence());
+    request.setWaitsFor(context.getParams().getWaitsFor());
+    return pass(context, kj::mv(request));
+  }
+  kj::Promise<void> unpin(UnpinContext context) override {
+    auto request = inner_.unpinRequest();
+    request.setInos(context.getParams().getInos());
+    return pass(context, kj::mv(request));
+  }
+  kj::Promise<void> cancelLock(CancelLockContext context) override {
+    auto request = inner_.cancelLockRequest();
+    request.setTicket(context.getParams().getTicket());
+    return pass(context, kj::mv(request));
+  }
+  kj::Promise<void> sync(SyncContext context) override {
+    auto request = inner_.syncRequest();
+    request.setMade(context.getParams().getMade());
+    return pass(context, kj::mv(request));
+  }
+  kj::Promise<void> end(EndContext context) override { return pass(context, inner_.endRequest()); }
+
+  // --- the cluster ---
+
+  kj::Promise<void> statfs(StatfsContext context) override {
+    return pass(context, inner_.statfsRequest());
+  }
+  kj::Promise<void> view(ViewContext context) override {
+    auto request = inner_.viewRequest();
+    request.setKnown(context.getParams().getKnown());
+    return pass(context, kj::mv(request)).then([this, context]() mutable {
+      auto view = context.getResults().getView();
+      bool isLive = false;
+      for (auto id : view.getSessions()) isLive |= id == id_.value;
+      auto sessions = view.initSessions(isLive ? 1 : 0);
+      if (isLive) sessions.set(0, id_.value);
+    });
+  }
+  kj::Promise<void> allot(AllotContext context) override {
+    auto request = inner_.allotRequest();
+    request.setBlocks(context.getParams().getBlocks());  // inode numbers are for write-behind
+    return change(context, kj::mv(request),
+                  [](Confinement& c) { return c.isReadOnly() ? Errno::RO_FS : Errno::OK; });
+  }
+
+  // --- queries. Nobody asks for the offers of leases (`own`). ---
+
+  kj::Promise<void> lookup(LookupContext context) override {
+    auto params = context.getParams();
+    InodeId parent(params.getParent());
+    bool isHidden = confinement_().tree().hides(parent, params.getName());
+    bool isAboveTop = isHidden && params.getName() == meta::bytesOf("..");
+    auto request = inner_.lookupRequest();
+    request.setParent(parent.value);
+    request.setName(isAboveTop ? meta::bytesOf(".") : Bytes(params.getName()));
+    request.setSaved(params.getSaved());
+    return query(context, kj::mv(request), [parent, isHidden, isAboveTop](Confinement& c) {
+      auto err = c.search(parent);
+      return err == Errno::OK && isHidden && !isAboveTop ? Errno::NO_ENT : err;
+    });
+  }
+  kj::Promise<void> getattr(GetattrContext context) override {
+    InodeId ino(context.getParams().getIno()), below(context.getParams().getBelow());
+    auto request = inner_.getattrRequest();
+    request.setIno(ino.value);
+    if (below && confinement_().tree().contains(below)) request.setBelow(below.value);
+    return query(context, kj::mv(request), [ino](Confinement& c) { return c.see(ino); });
+  }
+  kj::Promise<void> readdir(ReaddirContext context) override {
+    auto params = context.getParams();
+    InodeId ino(params.getIno());
+    auto request = inner_.readdirRequest();
+    request.setIno(ino.value);
+    request.setCookie(params.getCookie());
+    // An answer with nothing but a hidden name would give no cookie to go on from.
+    request.setEntriesMax(params.getEntriesMax() == 1 ? 2 : params.getEntriesMax());
+    request.setAttrs(params.getAttrs() && confinement_().tree().maySearch(ino));
+    bool hasAttrs = request.getAttrs();
+    return query(
+        context, kj::mv(request),
+        [ino, hasAttrs](Confinement& c) { return hasAttrs ? c.list(ino) : c.read(ino); },
+        [ino](Confinement& c, auto& answer, auto results) {
+          if (ino == c.tree().top()) results.setParent(ino.value);
+          copyIf(
+              answer.getEntries(), [&](unsigned size) { return results.initEntries(size); },
+              [&](auto entry) { return !c.tree().hides(ino, entry.getName()); });
+        });
+  }
+  kj::Promise<void> readlink(ReadlinkContext context) override {
+    InodeId ino(context.getParams().getIno());
+    auto request = inner_.readlinkRequest();
+    request.setIno(ino.value);
+    return query(context, kj::mv(request), [ino](Confinement& c) { return c.see(ino); });
+  }
+  kj::Promise<void> rows(RowsContext context) override {
+    InodeId ino(context.getParams().getIno());
+    auto request = inner_.rowsRequest();
+    request.setIno(ino.value);
+    request.setFirst(context.getParams().getFirst());
+    request.setCount(context.getParams().getCount());
+    return query(context, kj::mv(request), [ino](Confinement& c) { return c.read(ino); });
+  }
+  kj::Promise<void> getxattr(GetxattrContext context) override {
+    InodeId ino(context.getParams().getIno());
+    auto name = context.getParams().getName();
+    auto request = inner_.getxattrRequest();
+    request.setIno(ino.value);
+    request.setName(name);
+    return query(context, kj::mv(request),
+                 [ino, name](Confinement& c) { return c.readXattr(ino, name); });
+  }
+  kj::Promise<void> listxattr(ListxattrContext context) override {
+    InodeId ino(context.getParams().getIno());
+    auto request = inner_.listxattrRequest();
+    request.setIno(ino.value);
+    return query(context, kj::mv(request), [ino](Confinement& c) { return c.see(ino); });
+  }
+  kj::Promise<void> testLock(TestLockContext context) override {
+    InodeId ino(context.getParams().getLock().getIno());
+    auto request = inner_.testLockRequest();
+    request.setLock(context.getParams().getLock());
+    return query(context, kj::mv(request), [ino](Confinement& c) { return c.read(ino); });
+  }
+  kj::Promise<void> lastUse(LastUseContext context) override {
+    auto params = context.getParams();
+    InodeId ino(params.getIno());
+    auto request = inner_.lastUseRequest();
+    request.setIno(ino.value);
+    request.setSessions(params.getSessions());
+    request.setLocked(params.getLocked());
+    auto confinement = confinement_();
+    auto locked = request.getLocked();
+    for (unsigned i = 0; i < locked.size(); ++i) {
+      if (!confinement.concerns(InodeId(locked[i]))) locked.set(i, 0);
+    }
+    return query(
+        context, kj::mv(request), [ino](Confinement& c) { return c.see(ino); },
+        [ino](Confinement& c, auto&, auto results) {
+          results.setPath(meta::bytesOf(c.tree().path(ino)));
+        });
+  }
+
+  // --- changes ---
+
+  kj::Promise<void> apply(ApplyContext context) override {
+    auto params = context.getParams();
+    auto command = params.getCommand();
+    auto what = command.getDo();
+    auto confinement = confinement_();
+    bool isAccess = what.isAccessed() || (what.isSetattr() && what.getSetattr().getAccess());
+    if (isAccess && confinement.isReadOnly()) return kj::READY_NOW;
+    if (auto err = checkClientCommand(command, id_); err != Errno::OK) {
+      context.getResults().setErr(err);
+      return kj::READY_NOW;
+    }
+    auto request = inner_.applyRequest();
+    request.setCommand(command);
+    request.setForgot(params.getForgot());
+    request.setGranted(params.getGranted());
+    confinement.rewrite(request.getCommand());
+    return change(context, kj::mv(request),
+                  [command](Confinement& c) { return c.command(command); });
+  }
+  kj::Promise<void> acquire(AcquireContext context) override {
+    InodeId ino(context.getParams().getIno());
+    auto request = inner_.acquireRequest();
+    request.setIno(ino.value);
+    return change(context, kj::mv(request), [ino](Confinement& c) { return c.lease(ino); });
+  }
+  kj::Promise<void> lock(LockContext context) override {
+    auto params = context.getParams();
+    auto request = inner_.lockRequest();
+    request.setLock(params.getLock());
+    request.setWait(params.getWait());
+    request.setTicket(params.getTicket());
+    return change(context, kj::mv(request), [params](Confinement& c) {
+      auto lock = fromWire(params.getLock());
+      return lock.ok() ? c.lock(*lock) : lock.err();
+    });
+  }
+
+  // --- history. PastQueries leaves out what lies outside. ---
+
+  kj::Promise<void> lookupAt(LookupAtContext context) override {
+    auto params = context.getParams();
+    InodeId directory(params.getDirectory());
+    bool isSelf = params.getName().size() == 0;
+    auto request = inner_.lookupAtRequest();
+    request.setDirectory(directory.value);
+    request.setName(params.getName());
+    request.setAt(params.getAt());
+    request.setFirstRow(params.getFirstRow());
+    request.setRowCount(params.getRowCount());
+    request.setXattrs(params.getXattrs());
+    request.setRoot(confinement_().historyRoot(InodeId(params.getRoot())).value);
+    return query(
+        context, kj::mv(request),
+        [directory, isSelf](Confinement& c) {
+          return isSelf ? c.see(directory) : c.search(directory);
+        },
+        [](Confinement& c, auto& answer, auto results) {
+          InodeId ino(answer.getAttr().getIno());
+          if (c.read(ino) != Errno::OK) results.initRows(0);
+          copyIf(
+              answer.getXattrs(), [&](unsigned size) { return results.initXattrs(size); },
+              [&](auto xattr) { return c.readXattr(ino, xattr.getName()) == Errno::OK; });
+        });
+  }
+  kj::Promise<void> readdirAt(ReaddirAtContext context) override {
+    auto params = context.getParams();
+    InodeId directory(params.getDirectory());
+    auto request = inner_.readdirAtRequest();
+    request.setDirectory(directory.value);
+    request.setAt(params.getAt());
+    request.setCookie(params.getCookie());
+    request.setEntriesMax(params.getEntriesMax());
+    request.setRoot(confinement_().historyRoot(InodeId(params.getRoot())).value);
+    return query(context, kj::mv(request),
+                 [directory](Confinement& c) { return c.list(directory); });
+  }
+  kj::Promise<void> versions(VersionsContext context) override {
+    auto scope = context.getParams().getScope();
+    auto request = inner_.versionsRequest();
+    setScope(request, scope);
+    return query(context, kj::mv(request), [scope](Confinement& c) { return c.scope(scope); });
+  }
+  kj::Promise<void> deleted(DeletedContext context) override {
+    auto scope = context.getParams().getScope();
+    auto request = inner_.deletedRequest();
+    setScope(request, scope);
+    request.setRecursive(context.getParams().getRecursive());
+    request.setCursor(context.getParams().getCursor());
+    return query(context, kj::mv(request), [scope](Confinement& c) { return c.scope(scope); });
+  }
+  kj::Promise<void> purge(PurgeContext context) override {
+    auto scope = context.getParams().getScope();
+    auto request = inner_.purgeRequest();
+    setScope(request, scope);
+    request.setCursor(context.getParams().getCursor());
+    return change(context, kj::mv(request), [scope](Confinement& c) {
+      return c.isReadOnly() ? Errno::RO_FS : c.scope(scope);
+    });
+  }
+  kj::Promise<void> keeping(KeepingContext context) override {
+    auto params = context.getParams();
+    auto request = inner_.keepingRequest();
+    request.setDirectory(params.getDirectory());
+    request.setCredentials(params.getCredentials());
+    confinement_().rewrite(request.getCredentials());
+    if (params.hasSet()) request.setSet(params.getSet());
+    return change(context, kj::mv(request), [params](Confinement& c) {
+      auto err = c.see(InodeId(params.getDirectory()));
+      if (err != Errno::OK || !params.hasSet()) return err;
+      return c.isReadOnly() ? Errno::RO_FS : c.see(InodeId(params.getSet().getDirectory()));
+    });
+  }
+
+ private:
+  Errno verdict(const ConfinedCheck& check) {
+    auto confinement = confinement_();
+    return check(confinement);
+  }
+
+  template <typename Request> void setScope(Request& request, schema::PastScope::Reader scope) {
+    request.setScope(scope);
+    confinement_().rewrite(request.getScope());
+  }
+
+  template <typename Context, typename Request>
+  kj::Promise<void> pass(Context context, Request request) {
+    return request.send().then([context](auto&& answer) mutable { context.setResults(answer); });
+  }
+
+  template <typename Context, typename Request>
+  kj::Promise<void> change(Context context, Request request, ConfinedCheck check) {
+    if (verdict(check) != Errno::OK) return refuse(context, kj::mv(check));
+    return pass(context, kj::mv(request));
+  }
+
+  template <typename Context, typename Request>
+  kj::Promise<void> query(Context context, Request request, ConfinedCheck check) {
+    return query(context, kj::mv(request), kj::mv(check), [](Confinement&, auto&, auto) {});
+  }
+
+  template <typename Context, typename Request, typename Filter>
+  kj::Promise<void> query(Context context, Request request, ConfinedCheck check, Filter filter) {
+    if (verdict(check) != Errno::OK) return refuse(context, kj::mv(check));
+    return request.send().then([this, context, check, filter](auto&& answer) mutable {
+      auto confinement = confinement_();
+      if (auto err = check(confinement); err != Errno::OK) return context.getResults().setErr(err);
+      context.setResults(answer);
+      if (answer.getErr() == Errno::OK) filter(confinement, answer, context.getResults());
+    });
+  }
+
+  template <typename Context> kj::Promise<void> refuse(Context context, ConfinedCheck check) {
+    return confirmedRefusal(kj::mv(check)).then([context](Errno err) mutable {
+      setRefusal(context.getResults(), err);
+    });
+  }
+
+  kj::Promise<Errno> confirmedRefusal(ConfinedCheck check) {
+    // A question about no inode waits and counts like any call, and confirms the leadership (S4).
+    // OVERLOADED makes the client ask again.
+    return inner_.getattrRequest().send().then([this, check = kj::mv(check)](auto&& answer) {
+      auto err = answer.getErr() == Errno::STALE ? verdict(check) : Errno::OK;
+      return err == Errno::OK ? Errno::OVERLOADED : err;
+    });
+  }
+
+  schema::Session::Client inner_;
+  const SessionId id_;
+  kj::Function<Confinement()> confinement_;
+};
+
+}  // namespace
+
+schema::Session::Client newRestrictedSession(schema::Session::Client inner, SessionId id,
+                                             kj::Function<Confinement()> confinement) {
+  return kj::heap<RestrictedSession>(kj::mv(inner), id, kj::mv(confinement));
+}
+
+}  // namespace dfs

@@ -1,0 +1,96 @@
+#include "storaged/service/restricted_access.h"
+
+#include "common/base/limits.h"
+
+namespace dfs {
+namespace {
+
+void clearUnitsFrom(capnp::Data::Builder bits, uint64_t bytes) {
+  for (auto unit = (bytes + kUnitBytes - 1) / kUnitBytes; unit / 8 < bits.size(); ++unit)
+    bits[unit / 8] &= ~(1 << unit % 8);
+}
+
+}  // namespace
+
+kj::Promise<void> RestrictedAccess::guarded(uint64_t session, std::vector<BlockRights::Need> needs,
+                                            kj::Function<kj::Promise<void>()> call,
+                                            kj::Function<void(Errno)> refuse) {
+  // The work belongs to Calls and may outlive the connection, so it keeps this object alive.
+  return calls_->run([&]() {
+    return rights_.require({machine_, SessionId(session)}, kj::mv(needs))
+        .then(
+            [call = kj::mv(call), refuse = kj::mv(refuse)](Errno err) mutable -> kj::Promise<void> {
+              if (err == Errno::OK) return call();
+              refuse(err);
+              return kj::READY_NOW;
+            })
+        .attach(thisCap());
+  });
+}
+
+kj::Promise<void> RestrictedAccess::read(ReadContext context) {
+  auto params = context.getParams();
+  bool isMap = params.getMap();
+  // A map is told as far as the caller's row goes. The rest may belong to a file outside.
+  uint64_t validEnd = params.getValidEnd();
+  uint64_t end = isMap ? validEnd : uint64_t(params.getOffset()) + params.getBytes();
+  return guarded(
+      params.getAt().getSession(), {{BlockId(params.getBlock()), std::max<uint64_t>(end, 1)}},
+      [this, context, isMap, validEnd]() -> kj::Promise<void> {
+        if (!isMap) return inner_.read(context);
+        return inner_.read(context).then([context, validEnd]() mutable {
+          clearUnitsFrom(context.getResults().getFilled(), validEnd);
+        });
+      },
+      [context](Errno err) mutable {
+        context.getResults().setErr(err == Errno::ACCESS ? Errno::NO_BLOCK : err);
+      });
+}
+
+kj::Promise<void> RestrictedAccess::write(WriteContext context) {
+  auto params = context.getParams();
+  return guarded(
+      params.getAt().getSession(), {{BlockId(params.getUpdate().getBlock()), 0, true}},
+      [this, context]() { return inner_.write(context); },
+      [context](Errno err) mutable { context.getResults().setErr(err); });
+}
+
+kj::Promise<void> RestrictedAccess::sync(SyncContext context) {
+  // It needs nothing of any block, but the session must be this machine's.
+  return guarded(
+      context.getParams().getAt().getSession(), {BlockRights::Need()},
+      [this, context]() { return inner_.sync(context); },
+      [context](Errno err) mutable { context.getResults().setErr(err); });
+}
+
+kj::Promise<void> RestrictedAccess::readSmall(ReadSmallContext context) {
+  // An empty answer refuses them all, and the client reads each by itself.
+  auto blocks = context.getParams().getBlocks();
+  if (blocks.size() > kBlocksPerQuestionMax) return kj::READY_NOW;
+  std::vector<BlockRights::Need> needs;
+  for (auto one : blocks) needs.push_back({BlockId(one.getBlock()), std::max(one.getBytes(), 1u)});
+  return guarded(
+      context.getParams().getAt().getSession(), kj::mv(needs),
+      [this, context]() { return inner_.readSmall(context); }, [](Errno) {});
+}
+
+kj::Promise<void> RestrictedAccess::writeSmall(WriteSmallContext context) {
+  static_assert(kBlockWindow <= kBlocksPerQuestionMax);
+  auto writes = context.getParams().getWrites();
+  if (writes.size() == 0 || writes.size() > kBlocksPerQuestionMax) return kj::READY_NOW;
+  auto refuse = [context, count = writes.size()](Errno) mutable {
+    // The client repeats each by write(), which says why.
+    for (auto written : context.getResults().initWritten(count)) written.setErr(Errno::AGAIN);
+  };
+  auto session = writes[0].getAt().getSession();
+  std::vector<BlockRights::Need> needs;
+  for (auto write : writes) {
+    if (write.getAt().getSession() != session) session = 0;
+    needs.push_back({BlockId(write.getUpdate().getBlock()), 0, true});
+  }
+  return guarded(
+      session, kj::mv(needs), [this, context]() { return inner_.writeSmall(context); },
+      kj::mv(refuse));
+}
+
+}  // namespace dfs
