@@ -215,6 +215,9 @@ void Checker::inodeRecord(Bytes k, Bytes value) {
     problem("inode ", ino, " has ", inode.nlink, " links and ",
             inode.nlink == 0 ? "is no" : "is an", " orphan");
   }
+  if (inode.nlink != 0 && store_.has(Table::ORPHAN_HOME, key(ino.value))) {
+    problem("inode ", ino, " has links and is recorded as removed");
+  }
   if (inode.trimming != store_.has(Table::TRIM, key(ino.value))) {
     problem("inode ", ino, ": its truncation records disagree");
   }

@@ -4,6 +4,7 @@
 #include "nameserver/meta/records.h"
 
 #include "nameserver/meta/keys.h"
+#include "nameserver/meta/subtree.h"
 
 #include <gtest/gtest.h>
 
@@ -195,6 +196,7 @@ TEST(Records, OfThePast) {
   EXPECT_EQ(again(PastRecord{InodeId(2), "a", 3, schema::Ending::MOVED, 5, InodeId(6)}),
             "010200000000000000010061030000000000000004050000000600000000000000");
   EXPECT_EQ(again(PastLinkRecord{InodeId(2), 3}), "0102000000000000000300000000000000");
+  EXPECT_EQ(again(HomeRecord{InodeId(2), InodeId(3)}), "0102000000000000000300000000000000");
   EXPECT_EQ(again(KeepRecord{2, 3, 4}), "0102000000030000000400000000000000");
   EXPECT_EQ(again(PastSums{2, 3, 4, 5, 6, 7}),
             "010200000000000000030000000000000004000000000000000500000000000000060000000000000007000000");
