@@ -5,6 +5,7 @@
 #include "common/host/group_memory.h"
 #include "common/host/launch.h"
 #include "common/host/mount_answers.h"
+#include "common/host/mount_note.h"
 #include "common/host/mounts.h"
 #include "common/net/address.h"
 #include "common/program/config.h"
@@ -94,6 +95,7 @@ int runMount(Arguments& a, const std::string& program) {
   }
   a.mount.mountpoint = mountPath(a.mount.mountpoint);
   if (!a.log.file.empty()) a.log.file = std::filesystem::absolute(a.log.file).string();
+  useKeyDirectory(keyDirectoryInUse());  // absolute, since this process leaves its directory
   refuseLiveMount(a.mount.mountpoint);
   cleanDeadMount(a.mount.mountpoint);
   refuseIfNotAllowed(a.mount);

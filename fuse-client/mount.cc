@@ -146,6 +146,7 @@ Task<void> Mount::start() {
     if (options_.readOnly) words.push_back("ro");
     MountNote note{device_,  options_.mountpoint, options_.nameservers,
                    getpid(), options_.subdir,     kj::mv(words)};
+    note.keys = keyDirectoryInUse();
     writeMountNote(note);
     note_.emplace(device_, geteuid());
     if (geteuid() == 0 && options_.allowOther && note.nameservers.front().starts_with("unix:")) {

@@ -72,7 +72,8 @@ int serveMount(const MountOptions& wanted, Report report) {
     Mount mount(io, real.env, options);
     kj::Own<HttpServer> http;
     if (!options.http.empty()) {
-      http = serveHttp(io.unixEventPort, io.provider->getTimer(), options.http.c_str(), mount.pages());
+      http = serveHttp(io.unixEventPort, io.provider->getTimer(), options.http.c_str(),
+                       mount.pages(), real.env.network.trust());
     }
     auto cancelled = endSignal(io.unixEventPort).then([](int) { return false; });
     // The mount's own limit comes later: its sentence names no address.

@@ -191,10 +191,12 @@ bool takesConnections(const std::string& address) {
   return connectTo(address, kConnectMs).get() >= 0;
 }
 
-std::string quickGet(const std::string& address, const std::string& path, uint32_t timeoutMs) {
+std::string quickGet(const std::string& address, const std::string& path, uint32_t timeoutMs,
+                     const std::string& token) {
   auto fd = connectTo(address, timeoutMs);
   if (fd.get() < 0) return "";
-  auto request = "GET " + path + " HTTP/1.0\r\nHost: dfs\r\nConnection: close\r\n\r\n";
+  auto request = "GET " + path + " HTTP/1.0\r\nHost: dfs\r\nConnection: close\r\n" +
+                 (token.empty() ? "" : "Authorization: Bearer " + token + "\r\n") + "\r\n";
   if (send(fd, request.data(), request.size(), MSG_NOSIGNAL) !=
       static_cast<ssize_t>(request.size()))
     return "";

@@ -48,8 +48,9 @@ std::string lastWords(const std::string& output, uint64_t from);
 
 bool takesConnections(const std::string& address);  // "HOST:PORT" or "unix:/path", within a second
 
-std::string quickGet(const std::string& address, const std::string& path, uint32_t timeoutMs);
-// GET over HTTP from "HOST:PORT" or "unix:/path": the body of a 200, else an empty string.
+std::string quickGet(const std::string& address, const std::string& path, uint32_t timeoutMs,
+                     const std::string& token = "");
+// GET over HTTP from "HOST:PORT" or "unix:/path": the body of a 200, else an empty string. A token is sent as Bearer.
 
 std::string socketDirectory(const std::string& data);
 // Where Unix sockets for that data directory lie: DATA/run, or a directory of a hashed name below /run/dfs (or /tmp) if paths

@@ -1,5 +1,6 @@
 #include "common/host/mount_note.h"
 
+#include "common/host/key_directory.h"
 #include "common/host/mounts.h"
 #include "common/host/whole_file.h"
 #include "common/text/name_text.h"
@@ -69,6 +70,8 @@ kj::Maybe<MountNote> noteIn(int file) {
   }
   auto subdir = json.find("subdir");
   if (subdir != json.end() && subdir->is_string()) note.subdir = subdir->get<std::string>();
+  auto keys = json.find("keys");
+  if (keys != json.end() && keys->is_string()) note.keys = keys->get<std::string>();
   auto words = json.find("words");
   if (words != json.end() && words->is_array()) {
     for (auto& word : *words) {
@@ -80,6 +83,16 @@ kj::Maybe<MountNote> noteIn(int file) {
 
 }  // namespace
 
+std::string keyDirectoryInUse() {
+  const char* chosen = getenv(kKeysVariable);
+  if (chosen != nullptr && chosen[0] != 0) return fs::absolute(chosen);
+  return geteuid() == 0 ? "/etc/dfs/keys" : "";
+}
+
+void useKeyDirectory(const std::string& directory) {
+  if (!directory.empty()) setenv(kKeysVariable, directory.c_str(), 1);
+}
+
 void writeMountNote(const MountNote& note) {
   std::error_code ec;
   auto directory = ownDirectory();
@@ -88,6 +101,7 @@ void writeMountNote(const MountNote& note) {
   nlohmann::json json = {{"device", note.device},           {"path", note.path},
                          {"nameservers", note.nameservers}, {"pid", note.pid},
                          {"subdir", note.subdir},           {"words", note.words}};
+  json["keys"] = note.keys;
   json[kUnconfirmed] = true;
   auto written = kj::runCatchingExceptions(
       [&]() { replaceFile(fileOf(directory, note.device), dumped(json) + "\n"); });

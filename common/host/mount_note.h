@@ -19,7 +19,13 @@ struct MountNote {
   int32_t pid = 0;
   std::string subdir;              // where it begins in the cluster; empty: at its root
   std::vector<std::string> words;  // of -o, that cannot be changed while it is mounted
+  std::string keys = {};           // its keyDirectoryInUse()
 };
+
+std::string keyDirectoryInUse();
+// $DFS_KEYS, else root's. Empty for an ordinary user without that variable, who has several (key_directory.h).
+void useKeyDirectory(const std::string& directory);
+// For this process and those that it starts; an empty one changes nothing. REQUIRES: there is no other thread yet.
 
 void writeMountNote(
     const MountNote&

@@ -1,8 +1,12 @@
 #include "common/host/serving.h"
 
 #include "common/host/launch.h"
+#include "common/host/mount_note.h"
 
 #include <nlohmann/json.hpp>
+
+#include <filesystem>
+#include <fstream>
 
 namespace dfs {
 namespace {
@@ -12,10 +16,22 @@ constexpr const char* kClaiming = "SESSIONS_CLAIMING";
 
 }  // namespace
 
+std::string statusPageAt(const std::string& http, uint32_t timeoutMs) {
+  auto page = quickGet(http, "/status", timeoutMs);
+  std::error_code none;
+  std::filesystem::directory_iterator cluster(keyDirectoryInUse(), none);
+  for (; page.empty() && !none && cluster != end(cluster); cluster.increment(none)) {
+    std::string token;
+    std::ifstream(cluster->path() / "status-token") >> token;
+    if (!token.empty()) page = quickGet(http, "/status", timeoutMs, token);
+  }
+  return page;
+}
+
 std::string whyNotServing(const std::string& http) {
   using Json = nlohmann::json;
   if (!quickGet(http, "/readyz", kAnswerMs).empty()) return "";
-  auto status = Json::parse(quickGet(http, "/status", kAnswerMs), nullptr, false);
+  auto status = Json::parse(statusPageAt(http, kAnswerMs), nullptr, false);
   if (!status.is_object() || !status.contains("health")) return "it does not answer";
   std::string why;
   bool claiming = false;

@@ -1,5 +1,6 @@
 #include "common/program/finder.h"
 
+#include "common/host/key_directory.h"
 #include "common/host/mount_note.h"
 #include "common/host/mounts.h"
 #include "common/net/address.h"
@@ -37,6 +38,9 @@ std::vector<std::string> fromRoot(const std::string& root) {
   auto json = nlohmann::json::parse(file, nullptr, false);
   KJ_REQUIRE(json.is_object() && json.contains("nameservers"), "cluster.json is damaged",
              root.c_str());
+  if (getenv(kKeysVariable) == nullptr) {
+    useKeyDirectory(json.value("keys", std::filesystem::absolute(root + "/keys").string()));
+  }
   std::vector<std::string> all;
   for (auto& n : json["nameservers"]) all.push_back(n["address"]);
   return all;
@@ -79,6 +83,11 @@ MountNote noteOf(const std::string& path) {
           " does not show you which cluster it belongs to; name it with --nameserver HOST:PORT");
 }
 
+std::vector<std::string> fromMount(const MountNote& note) {
+  useKeyDirectory(note.keys);
+  return note.nameservers;
+}
+
 }  // namespace
 
 std::string placeOf(const std::string& path) {
@@ -99,11 +108,11 @@ std::vector<std::string> configuredNameservers() {
 std::vector<std::string> findNameservers(const Where& where) {
   if (!where.root.empty()) return fromRoot(where.root);
   if (!where.nameservers.empty()) return checked(where.nameservers);
-  if (!where.path.empty()) return noteOf(where.path).nameservers;
+  if (!where.path.empty()) return fromMount(noteOf(where.path));
   auto configured = configuredNameservers();
   if (!configured.empty()) return configured;
   auto here = mountNoteOf(".");
-  KJ_IF_MAYBE(note, here) return note->nameservers;
+  KJ_IF_MAYBE(note, here) return fromMount(*note);
   failCommand(kExitUsage,
               "which cluster? Name a path inside a mount, or --nameserver HOST:PORT, or --root DIR "
               "of a dev cluster, or set nameserver in /etc/dfs/client.toml");

@@ -16,7 +16,8 @@ struct Where {
 };
 
 std::vector<std::string> findNameservers(const Where& where);
-// Throws with a sentence that says how to name one.
+// Throws with a sentence that says how to name one. It also selects the key directory of that mount or, unless $DFS_KEYS is set, of that
+// dev cluster. REQUIRES: there is no other thread yet.
 std::vector<std::string> configuredNameservers();  // by the environment or client.toml; may be none
 
 std::string placeOf(const std::string& path);

@@ -1,6 +1,6 @@
 #include "common/program/replica_setting.h"
 
-#include "common/host/launch.h"
+#include "common/host/serving.h"
 
 #include <nlohmann/json.hpp>
 
@@ -8,7 +8,7 @@ namespace dfs {
 
 std::optional<uint32_t> replicaCountAt(const std::string& http) {
   constexpr uint32_t kStatusMs = 3'000;
-  auto status = nlohmann::json::parse(quickGet(http, "/status", kStatusMs), nullptr, false);
+  auto status = nlohmann::json::parse(statusPageAt(http, kStatusMs), nullptr, false);
   if (!status.contains("cluster") || !status["cluster"].contains("replicas")) return std::nullopt;
   return status["cluster"]["replicas"].get<uint32_t>();
 }

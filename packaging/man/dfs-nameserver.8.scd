@@ -16,7 +16,8 @@ on an empty directory, because a disk that failed to mount looks the same.
 
 Up to seven name servers form a group, of which one is the leader: see GROUPS. *dfs init* and *dfs join* (*dfs*(1)) set all of this up.
 
-There is no authentication: keep the ports on a trusted network.
+A secure cluster admits only machines with a key; see *dfs invite* and *dfs security* in *dfs*(1). An open one authenticates nobody: keep
+its ports on a trusted network.
 
 # OPTIONS
 
@@ -41,6 +42,10 @@ There is no authentication: keep the ports on a trusted network.
 
 *--create*
 	Create a new cluster in _DIR_, which must not hold one.
+
+*--closed*
+	With *--create* or *--create-only*: make the cluster secure. This machine's key, and the token for the status pages, are written to
+	/etc/dfs/keys or to DFS_KEYS.
 
 *--create-only*
 	Create the cluster and exit; for a name server that systemd starts.
@@ -154,6 +159,8 @@ warns until then. *dfs load* without *--yes* checks one.
 
 Over HTTP: /status (JSON), /healthz, /readyz and /metrics (Prometheus). Per store, the metrics have dfs_nameserver_store_latency_seconds,
 dfs_nameserver_store_disk_latency_seconds and dfs_nameserver_store_slow; see *dfs status* in *dfs*(1).
+
+In a secure cluster /status and /metrics need the header _Authorization: Bearer TOKEN_, with the token from *dfs security token*.
 
 On a follower, /readyz succeeds once it has caught up; without a leader it fails. A member listens, and notifies systemd that it has
 started, before there is a quorum.

@@ -20,7 +20,8 @@ the disk is lost, confirm this once in the new directory:
 
 	touch _DIR_/new-store
 
-There is no authentication: keep the ports on a trusted network.
+In a secure cluster the machine needs a server key; see *dfs join* in *dfs*(1). An open one authenticates nobody: keep its ports on a
+trusted network.
 
 # OPTIONS
 
@@ -97,7 +98,7 @@ The daemons of one machine share its *--host*, so replicas still go to different
 
 Over HTTP, at the *--http* address: /status (JSON), /healthz, /readyz and /metrics (Prometheus). /readyz returns 503 while a chain
 lacks a replica because this store is still waiting or resyncing. After an outage it may need other stores to resync, so start them
-in parallel.
+in parallel. In a secure cluster /status and /metrics need the Bearer token from *dfs security token*.
 
 # SIGNALS
 

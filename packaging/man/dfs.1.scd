@@ -680,6 +680,9 @@ holds the whole cluster.
 	and *--replicas* _N_ set its size. An existing cluster keeps its replica count, with a warning if _N_ differs. It grows to a
 	higher *--nameservers* while it runs.
 
+	With *--closed* the new cluster is secure, and its processes use TLS over TCP. They share one key, in DFS_KEYS if that is set and
+	otherwise in _DIR_/keys. The token for the status pages is in the file _status-token_ beside the key.
+
 *dfs dev down*
 	Unmount and stop the cluster; its data is kept.
 

@@ -1,6 +1,7 @@
 # What the tests of real clusters share. Source it; it makes $ROOT, and takes everything down at the end, however that comes.
 #
 # A test is a script NN-name.sh that exits 0 if what its head claims holds. DFS_BUILD names the build to test.
+# With DFS_CLOSED=yes, `up` makes a secure cluster.
 set -euo pipefail
 export LC_ALL=C.UTF-8
 PATH=/usr/bin:/bin:$PATH # a wrapper around python3, as pyenv has it, takes longer than some tests wait
@@ -10,7 +11,9 @@ DFS_BUILD=${DFS_BUILD:-$here/../../build/release}
 DFS=$DFS_BUILD/tools/dfs
 DFS_MOUNT=$DFS_BUILD/fuse-client/dfs-mount
 ROOT=$(mktemp -d /tmp/dfs-test.XXXXXX) # mktemp puts what nobody else has in the place of the X
-export DFS_STATE_DIR=$ROOT/state
+CLOSED=${DFS_CLOSED:-}
+unset DFS_CLOSED # a name server would take it for its setting
+export DFS_STATE_DIR=$ROOT/state DFS_KEYS=$ROOT/keys
 if [ "$(id -u)" -ne 0 ]; then
   echo "tests of real clusters mount file systems: run them as root"
   exit 1
@@ -41,7 +44,8 @@ trap finish EXIT
 fail() { echo "FAILED: $*" >&2; exit 1; }
 say() { echo "$(date +%T) $*"; }
 up() {
-  "$DFS" dev up --root "$ROOT/c" "$@" > /dev/null
+  "$DFS" dev up --root "$ROOT/c" ${CLOSED:+--closed} "$@" > /dev/null
+  [ -z "$CLOSED" ] || [ -s "$ROOT/phrase" ] || ask security phrase > "$ROOT/phrase"
   [ -z "${DFS_WATCHED:-}" ] || look_on
 }
 look_on() { # Another mount reads names, attributes and beginnings of files all the time, so that nobody has anything to himself.
@@ -52,6 +56,7 @@ look_on() { # Another mount reads names, attributes and beginnings of files all 
   "$DFS_MOUNT" "$ROOT/looker" --nameserver "$ns" --log-file "$ROOT/looker.log" -o noatime # tests look at access times
   while sleep 0.1; do timeout 30 find "$ROOT/looker" -xdev -type f -size -100k -exec head -q -c 100 {} +; done > /dev/null 2>&1 < /dev/null &
 }
+load_backup() { "$DFS" load "$@" ${CLOSED:+--phrase-file "$ROOT/phrase"}; }
 dev() { "$DFS" dev "$1" --root "$ROOT/c" "${@:2}"; }
 M1=$ROOT/c/mount1
 M2=$ROOT/c/mount2
@@ -71,6 +76,11 @@ fsck_clean() {
   case $out in *" 0 errors, 0 warnings"*) ;; *) echo "$out"; fail "fsck is not clean" ;; esac
 }
 ask() { "$DFS" "$@" --root "$ROOT/c"; }
+status_page() { # URL CURL-OPTION...: with the token, if the cluster has one
+  local token
+  token=$(cat "$DFS_KEYS"/*/status-token 2> /dev/null) || true
+  curl -s --noproxy '*' ${token:+-H "Authorization: Bearer $token"} "$@"
+}
 status_has() { grep -q "$1" <<< "$(ask status)"; }
 member() { # KIND FIELD: of the first of the cluster's nameservers, stores or mounts
   python3 -c "import json, sys; print(json.load(open(sys.argv[1]))['$1'][0]['$2'])" "$ROOT/c/cluster.json"

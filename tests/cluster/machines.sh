@@ -8,7 +8,7 @@ extra_cleanup() { # who is 1 there takes all others along
   cat "$ROOT"/host?/pid 2> /dev/null | xargs -r kill -9
 }
 
-unset DFS_STATE_DIR # each machine has its own
+unset DFS_STATE_DIR DFS_KEYS # each machine has its own
 chmod 755 "$ROOT"
 mkdir "$ROOT/programs" "$ROOT/helpers"
 for program in fuse-client/dfs-mount nameserver/dfs-nameserver storaged/dfs-storaged tools/dfs; do

@@ -1,7 +1,9 @@
 #include "tools/dev/dev_cluster.h"
 
+#include "common/host/key_directory.h"
 #include "common/host/launch.h"
 #include "common/host/mount_answers.h"
+#include "common/host/mount_note.h"
 #include "common/host/mounts.h"
 #include "common/host/serving.h"
 #include "common/host/stopwatch.h"
@@ -141,6 +143,7 @@ DevCluster::DevCluster(const std::string& root) {
              "cluster.json is damaged", root_.c_str());
   exists_ = true;
   creating_ = interrupted_ = cluster_.value("creating", false);
+  useKeyDirectory(keyDirectory());
 }
 
 void DevCluster::save() {
@@ -166,6 +169,9 @@ void DevCluster::make(const DevShape& shape) {
               {"nameservers", Json::array()},
               {"stores", Json::array()},
               {"mounts", Json::array()}};
+  if (shape.closed) cluster_["closed"] = true;
+  if (getenv(kKeysVariable) != nullptr) cluster_["keys"] = keyDirectoryInUse();
+  useKeyDirectory(keyDirectory());
   cluster_["nameservers"].push_back(newDaemon("name1"));
   for (uint32_t i = 1; i <= shape.stores; ++i)
     cluster_["stores"].push_back(newDaemon("store" + std::to_string(i)));
@@ -219,7 +225,7 @@ DevCluster::Json DevCluster::leaderStatus() const {
   // Null if nobody leads.
   for (auto& m : cluster_["nameservers"]) {
     if (!runs(m)) continue;
-    auto status = parsed(quickGet(m["http"], "/status", kStatusMs));
+    auto status = parsed(statusPageAt(m["http"], kStatusMs));
     if (status.contains("group") && status["group"]["leader"] == m["id"]) return status;
   }
   return nullptr;
@@ -236,17 +242,30 @@ std::string DevCluster::leaderHttp() const {
   return "";
 }
 
-std::string DevCluster::nameServerSockets(const std::string& except) const {
+std::string DevCluster::nameServerAddresses(const std::string& except) const {
   std::string list;
   for (auto& m : cluster_["nameservers"]) {
-    if (m["id"] != except) list += (list.empty() ? "" : ",") + unixAddress(m["id"]);
+    if (m["id"] == except) continue;
+    list += list.empty() ? "" : ",";
+    list += isClosed() ? m["address"].get<std::string>() : unixAddress(m["id"]);
   }
   return list;
+}
+
+void DevCluster::addListeners(std::vector<std::string>& argv, const Json& m) const {
+  // A Unix socket would bypass TLS.
+  if (!isClosed()) argv.insert(argv.end(), {"--listen", unixAddress(m["id"])});
+  argv.insert(argv.end(), {"--listen", m["address"], "--http", m["http"]});
 }
 
 void DevCluster::up(const DevShape& shape, bool shapeGiven) {
   checkShape(shape);
   if (!exists_) make(shape);
+  if (shape.closed && !isClosed()) {
+    failCommand(kExitUsage,
+                "this cluster was created without --closed; omit it. `dfs security prepare` "
+                "converts an open cluster");
+  }
   if (shapeGiven) {
     KJ_REQUIRE(
         cluster_["stores"].size() == shape.stores && cluster_["mounts"].size() == shape.mounts,
@@ -325,36 +344,37 @@ void DevCluster::launchAny(Json& member) {
 void DevCluster::launchNameServer(Json& m) {
   std::string id = m["id"];
   if (interrupted_) emptyOut(m["data"]);
+  if (interrupted_ && !cluster_.contains("keys")) emptyOut(keyDirectory());
   std::vector<std::string> argv = {programBeside("dfs-nameserver"),
                                    "--data",
                                    m["data"],
                                    "--id",
                                    id,
-                                   "--listen",
-                                   unixAddress(id),
-                                   "--listen",
-                                   m["address"],
-                                   "--http",
-                                   m["http"],
                                    "--nodes-expected",
                                    std::to_string(cluster_["stores"].size()),
                                    "--log-file",
                                    log(id)};
-  if (creating_ && !isJoining(m)) {
+  addListeners(argv, m);
+  bool creates = creating_ && !isJoining(m);
+  if (creates) {
+    if (isClosed()) argv.push_back("--closed");
     argv.insert(argv.end(), {"--create", "--replicas", cluster_["replicas"].dump(), "--root-uid",
                              std::to_string(getuid()), "--root-gid", std::to_string(getgid())});
   } else if (cluster_["nameservers"].size() > 1) {
-    argv.insert(argv.end(), {"--join", nameServerSockets(id)});
+    argv.insert(argv.end(), {"--join", nameServerAddresses(id)});
   }
   run(m, kj::mv(argv));
+  if (creates && isClosed()) awaitStarted(m);  // it writes the key that the others need
 }
 
 void DevCluster::launchStore(Json& m) {
   std::string id = m["id"];
   if (interrupted_) emptyOut(m["data"]);
-  run(m, {programBeside("dfs-storaged"), "--data", m["data"], "--name", id, "--nameserver",
-          nameServerSockets(), "--listen", unixAddress(id), "--listen", m["address"], "--http",
-          m["http"], "--log-file", log(id)});
+  std::vector<std::string> argv = {programBeside("dfs-storaged"), "--data", m["data"]};
+  argv.insert(argv.end(),
+              {"--name", id, "--nameserver", nameServerAddresses(), "--log-file", log(id)});
+  addListeners(argv, m);
+  run(m, kj::mv(argv));
 }
 
 void DevCluster::launchMount(Json& m) {
@@ -363,7 +383,7 @@ void DevCluster::launchMount(Json& m) {
   std::error_code ec;
   fs::create_directories(path,
                          ec);  // a dead mount cannot even be looked at: dfs-mount cleans it up
-  run(m, {programBeside("dfs-mount"), path, "-f", "--nameserver", nameServerSockets(),
+  run(m, {programBeside("dfs-mount"), path, "-f", "--nameserver", nameServerAddresses(),
           "--log-file", log(id)});
 }
 

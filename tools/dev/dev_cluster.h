@@ -5,6 +5,8 @@
 //   {"schema":1, "replicas":R,
 //    "nameservers":[{"id":"name1","pid":..,"born":..,"address":"127.0.0.1:PORT","http":"127.0.0.1:PORT","data":DIR}],
 //    "stores":[{...}], "mounts":[{"id":"mount1","pid":..,"born":..,"path":DIR}]}
+// "closed":true marks a cluster that was created secure; its processes talk over TCP only. "keys" is the key directory, if it is not
+// DIR/keys.
 // A name server has "joining":true until the group has admitted it.
 // A pid of 0: it does not run. Addresses stay over restarts, unless something else has taken the port.
 //
@@ -26,6 +28,7 @@ struct DevShape {
   uint32_t stores = 3;
   uint32_t mounts = 1;
   uint32_t replicas = 2;
+  bool closed = false;
 };
 
 class DevCluster {
@@ -55,7 +58,10 @@ class DevCluster {
   void joinNameServers();
   Json leaderStatus() const;
   std::string leaderHttp() const;
-  std::string nameServerSockets(const std::string& except = "") const;
+  bool isClosed() const { return cluster_.value("closed", false); }
+  std::string keyDirectory() const { return cluster_.value("keys", root_ + "/keys"); }
+  std::string nameServerAddresses(const std::string& except = "") const;
+  void addListeners(std::vector<std::string>& argv, const Json& member) const;
   void save();
   Json& member(const std::string& id);
   bool runs(const Json& member) const;

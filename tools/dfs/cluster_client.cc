@@ -149,7 +149,9 @@ Env& ClusterClient::env() {
 
 View ClusterClient::view() {
   auto answer = ask(admin().viewRequest().send());
-  return fromWire(answer.getView());
+  auto view = fromWire(answer.getView());
+  noteView(env(), view);
+  return view;
 }
 
 schema::StoreDoor::Client ClusterClient::store(const NodeInfo& node) {

@@ -22,14 +22,14 @@
 namespace dfs {
 namespace {
 
-struct Role {
+struct ConfigRole {
   std::string name;
   const char* program;
   std::map<std::string, std::string> usual;  // what a new file says unless told otherwise
   std::string instance = {};                 // the file of a dfs-storaged@ unit
 };
 
-std::vector<Role> allRoles() {
+std::vector<ConfigRole> allRoles() {
   return {{"name", "dfs-nameserver", {{"data", defaultNameData()}, {"user", "dfs"}}},
           {"store",
            "dfs-storaged",
@@ -44,18 +44,18 @@ struct ConfigRequest {
   std::vector<std::string> values;
   bool force = false;
 
-  std::string fileOf(const Role& of) const {
+  std::string fileOf(const ConfigRole& of) const {
     if (!of.instance.empty()) return of.instance;
     return file.empty() ? "/etc/dfs/" + of.name + ".toml" : file;
   }
-  std::vector<Role> roles() const {
+  std::vector<ConfigRole> roles() const {
     if (role.empty() && !file.empty())
       failCommand(kExitUsage, "give the role of that file: name, store, client or http");
     auto all = allRoles();
-    std::erase_if(all, [this](const Role& one) { return !role.empty() && one.name != role; });
+    std::erase_if(all, [this](const ConfigRole& one) { return !role.empty() && one.name != role; });
     return all;
   }
-  std::vector<Role> rolesAndInstances() const {
+  std::vector<ConfigRole> rolesAndInstances() const {
     if (!role.empty()) return roles();
     std::set<std::string> files;
     std::error_code ec;
@@ -69,7 +69,7 @@ struct ConfigRequest {
   }
 };
 
-bool askProgram(const Role& role, const char* mode, std::vector<std::string> arguments,
+bool askProgram(const ConfigRole& role, const char* mode, std::vector<std::string> arguments,
                 int output = STDOUT_FILENO) {
   // False: it has said what is wrong.
   arguments.insert(arguments.begin(), {programBeside(role.program), "--settings", mode});
@@ -115,7 +115,7 @@ int showConfig(const ConfigRequest& request) {
   return code;
 }
 
-std::vector<std::string> flagsOf(const Role& role, const std::vector<std::string>& given) {
+std::vector<std::string> flagsOf(const ConfigRole& role, const std::vector<std::string>& given) {
   auto values = role.usual;
   std::set<std::string> seen;
   for (auto& word : given) {

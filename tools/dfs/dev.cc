@@ -77,6 +77,8 @@ void addDev(Tool& tool) {
           ->capture_default_str();
   auto copies = up->add_option("--replicas", arguments->shape.replicas,
                                "Replicas of each block (default 2, or 1 with one store)");
+  up->add_flag("--closed", arguments->shape.closed,
+               "Create a secure cluster, with its keys in $DFS_KEYS or DIR/keys");
   up->callback([&tool, arguments, stores, mounts, copies]() {
     bool given = stores->count() + mounts->count() > 0;
     bool copiesGiven = copies->count() > 0;

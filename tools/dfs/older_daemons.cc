@@ -2,6 +2,7 @@
 
 #include "common/async/retry.h"
 #include "common/async/task.h"
+#include "common/net/trust.h"
 
 #include <nlohmann/json.hpp>
 
@@ -50,6 +51,9 @@ std::vector<DaemonVersion> nameServerVersions(const Json& status) {
 std::vector<DaemonVersion> daemonVersions(ClusterClient& cluster, const Json& status) {
   auto all = nameServerVersions(status);
   auto stores = status.value("stores", Json::array());
+  if (cluster.env().network.trust()->hasKeys() && !stores.empty()) {
+    (void)kj::runCatchingExceptions([&]() { cluster.view(); });  // its roster authenticates stores
+  }
   all.reserve(all.size() + stores.size());  // the calls write into it
   kj::Vector<kj::Promise<void>> asked;
   for (auto& store : stores) {
