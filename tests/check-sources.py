@@ -44,6 +44,7 @@ ALLOWED = {
     'fuse-client': ['fuse-client/fuse', 'fuse-client/vfs'],
     'fuse-client/paths': ['fuse-client/vfs'],
     'tools/dev': [],
+    'tools/security': [],
     'tools/gateway/page': [],
     'tools/gateway/http': ['tools/gateway/page'],
     'tools/gateway/state': ['tools/gateway/http', *CLIENT_LIBRARY],
@@ -52,9 +53,9 @@ ALLOWED = {
     'tools/transfer': [*CLIENT_LIBRARY],
     'tools/files': ['tools/transfer', *CLIENT_LIBRARY],
     # With nothing running, disks are read by what the daemons themselves use.
-    'tools/rescue': ['nameserver/backup', 'nameserver/raft', 'nameserver/meta', 'storaged/block'],
-    'tools/setup': ['storaged/block'],
-    'tools/dfs': ['tools/rescue', 'tools/setup', 'tools/gateway/state', 'tools/files', 'tools/transfer', 'tools/dev', *CLIENT_LIBRARY],
+    'tools/rescue': ['tools/security', 'nameserver/backup', 'nameserver/raft', 'nameserver/meta', 'storaged/block'],
+    'tools/setup': ['tools/security', 'storaged/block'],
+    'tools/dfs': ['tools/security', 'tools/rescue', 'tools/setup', 'tools/gateway/state', 'tools/files', 'tools/transfer', 'tools/dev', *CLIENT_LIBRARY],
 }
 
 # Headers that only a few files may see.

@@ -1,5 +1,7 @@
 #include "common/program/command_failure.h"
 
+#include "common/host/key_directory.h"
+#include "common/net/access.h"
 #include "common/program/config.h"
 #include "common/text/name_text.h"
 #include "common/text/sentence.h"
@@ -25,6 +27,18 @@ const kj::Exception::Context* markOf(const kj::Exception& exception) {
   return context;
 }
 
+std::string denialIn(const std::string& sentence) {
+  // Each name server that was tried repeats it.
+  auto first = sentence.find(kDenied), second = sentence.find(kDenied, first + 1);
+  auto end = second == std::string::npos ? second : sentence.rfind("; ", second);
+  auto denial = sentence.substr(first, end > first ? end - first : second - first);
+  KeyDirectory keys;
+  if (!keys.hasUnreadableKeys() || !keys.load().empty()) return denial;
+  return std::string(kDenied) +
+         "the cluster is secure, and only root can read this machine's key. Use sudo, or get a "
+         "key of your own with `dfs join --key-only INVITATION` and name the cluster by its address";
+}
+
 }  // namespace
 
 void failCommand(int exitCode, const std::string& sentence) {
@@ -35,12 +49,14 @@ void failCommand(int exitCode, const std::string& sentence) {
 }
 
 std::string sentenceOfFailure(const kj::Exception& exception) {
-  return markOf(exception) == nullptr ? sentenceOf(exception)
-                                      : shown(exception.getDescription().cStr());
+  if (markOf(exception) != nullptr) return shown(exception.getDescription().cStr());
+  auto sentence = sentenceOf(exception);
+  return isDenial(sentence) ? denialIn(sentence) : sentence;
 }
 
 int exitCodeOf(const kj::Exception& exception) {
   if (auto mark = markOf(exception)) return mark->line;
+  if (isDenial(exception.getDescription().cStr())) return kExitDenied;
   return exception.getType() == kj::Exception::Type::DISCONNECTED ? kExitUnreachable : kExitFailed;
 }
 

@@ -18,10 +18,11 @@ inline constexpr int kExitUnread = 141;  // the reader of a pipe has gone: what 
 [[noreturn]] void failCommand(int exitCode, const std::string& sentence);
 
 std::string sentenceOfFailure(const kj::Exception& exception);
-// What a person reads of it: of failCommand() what it was given, on one line; else sentenceOf().
+// What a person reads of it: of failCommand() what it was given, on one line; of a denial (common/net/access.h) the first reason, and
+// a hint if this user cannot read the keys; else sentenceOf().
 
 int exitCodeOf(const kj::Exception& exception);
-// Of failCommand() what it was given; otherwise that of an unreachable cluster if it is DISCONNECTED, else kExitFailed.
+// Of failCommand() what it was given; kExitDenied for a denial; that of an unreachable cluster if it is DISCONNECTED; else kExitFailed.
 
 int exitCodeOf(int hostErrno);
 // Not found, denied, or failed.

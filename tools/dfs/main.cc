@@ -40,6 +40,7 @@ void groupVerbs(CLI::App& app) {
     for (auto verb : verbs) app.get_subcommand(verb)->group(heading);
   };
   group("Setup commands", {"init", "join", "config"});
+  group("Security commands", {"invite", "machine", "security"});
   group("Status and diagnosis commands",
         {"status", "health", "where", "stats", "why", "locks", "version"});
   group("Administration commands",
@@ -98,6 +99,7 @@ int run(int argc, char** argv) {
       "Run `dfs COMMAND --help` for details.");
   Tool tool{app, {}, {}};
   addSetup(tool);
+  addSecurity(tool);
   addStatus(tool);
   addHealth(tool);
   addWhere(tool);

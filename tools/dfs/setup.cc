@@ -1,12 +1,17 @@
 // dfs init, dfs join: their command lines. The work is in tools/setup.
 
 #include "common/cluster/cluster_source.h"
+#include "common/host/mount_note.h"
 #include "common/program/command_failure.h"
+#include "common/text/name_text.h"
 #include "tools/dfs/verb.h"
+#include "tools/security/machine_key.h"
+#include "tools/security/secret_input.h"
 #include "tools/setup/setup.h"
 
 #include <algorithm>
 #include <filesystem>
+#include <iostream>
 
 namespace dfs {
 namespace {
@@ -14,7 +19,8 @@ namespace {
 struct SetupCommand {
   SetupRequest request;
   bool open = false;
-  std::string host;
+  bool keyOnly = false;
+  std::vector<std::string> words;  // a host, or the pieces of an invitation
 };
 
 std::string wrongMachineName(const std::string& name) {
@@ -77,12 +83,32 @@ int initCluster(const SetupCommand& command) {
   return kExitOk;
 }
 
+int fetchKey(const Invitation& invitation, const std::string& name) {
+  if (invitation.converting && invitation.role == Role::SERVER && keyDirectoryInUse().empty()) {
+    failCommand(kExitDenied, "only root can give this machine's daemons their key; use sudo");
+  }
+  auto io = kj::setupAsyncIo();
+  RealEnv real(io, {"", "", 1});
+  auto result = MachineKey(io, real.env).join(invitation, name.empty() ? defaultMachineName() : name);
+  std::cout << shown(result.text) << "\n";
+  return kExitOk;
+}
+
 int joinCluster(SetupCommand& command) {
-  auto source = parseClusterSource(command.host);
+  std::string host;
+  for (auto& word : command.words) host += (host.empty() ? "" : " ") + word;
+  if (command.words.empty() || looksLikeInvitation(host)) {
+    auto invitation = command.words.empty() ? askInvitation() : invitationIn(host);
+    if (command.keyOnly || invitation.converting) return fetchKey(invitation, command.request.name);
+    failCommand(kExitUsage, "add --key-only");
+  }
+  if (command.keyOnly) invitationIn(host);
+  if (command.words.size() > 1) failCommand(kExitUsage, "separate several hosts with commas");
+  auto source = parseClusterSource(host);
   if (!source.wrong.empty()) failCommand(kExitUsage, source.wrong);
   if (!source.path.empty()) failCommand(kExitUsage, "name a host, without a path");
   // To the parser "dfs" and "none" are no hosts.
-  if (source.nameservers.empty()) source = parseClusterSource(command.host + ":7400");
+  if (source.nameservers.empty()) source = parseClusterSource(host + ":7400");
   command.request.join = source.nameservers;
   setUpMachine(command.request);
   return kExitOk;
@@ -111,9 +137,9 @@ void addSetup(Tool& tool) {
       [&tool, command]() { tool.action = [command]() { return initCluster(*command); }; });
 
   auto* join = tool.app.add_subcommand("join", "Add this machine to a cluster");
-  join->add_option("host", command->host, "Any name server of the cluster")
-      ->type_name("HOST[:PORT]")
-      ->required();
+  join->add_option("invitation", command->words,
+                   "From `dfs invite`; asked for if omitted. For an open cluster: HOST[:PORT]")
+      ->type_name("INVITATION");
   addMachineOptions(join, request);
   join->add_flag("--with-nameserver", request.withNameServer,
                  "Run a name server even if the cluster has three");
@@ -125,6 +151,8 @@ void addSetup(Tool& tool) {
       ->excludes("--store-data", "--new-store");
   join->add_flag("--tie-breaker", request.tieBreaker, "Run only a name server that avoids leading")
       ->excludes("--no-nameserver", "--store-data", "--new-store", "--mount");
+  join->add_flag("--key-only", command->keyOnly,
+                 "Only get this machine's key or, without root, your own");
   join->footer(
       "Starts a store and, on the first three machines, a name server, and mounts. It is safe to "
       "repeat.\nExample:\n  dfs join host1");

@@ -1,5 +1,5 @@
+#include "common/program/command_failure.h"
 #include "common/text/name_text.h"
-#include "common/text/sentence.h"
 #include "common/text/size_text.h"
 #include "common/text/time_text.h"
 #include "tools/dfs/group_status.h"
@@ -213,7 +213,7 @@ void addHealth(Tool& tool) {
                       std::cerr << text(i, "what", "") << "; " << text(i, "effect", "")
                                 << "; you can: " << text(i, "advice", "") << "\n";
                   })) {
-        std::cerr << "dfs: " << sentenceOf(*e) << "\n";
+        std::cerr << "dfs: " << sentenceOfFailure(*e) << "\n";
       }
       std::cout << state << "\n";
       return state == "ok" ? 0 : state == "warn" ? 1 : state == "critical" ? 2 : 3;

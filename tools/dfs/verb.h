@@ -32,6 +32,7 @@ struct Tool {
 };
 
 void addSetup(Tool& tool);
+void addSecurity(Tool& tool);
 void addStatus(Tool& tool);
 void addHealth(Tool& tool);
 void addWhere(Tool& tool);

@@ -133,7 +133,7 @@ Remote::Remote(const std::vector<std::string>& nameservers, const std::string& s
     attached.exclusiveJoin(kj::mv(interrupted)).exclusiveJoin(kj::mv(nobody)).wait(io_.waitScope);
   });
   KJ_IF_MAYBE(e, failed) {
-    if (e->getType() != kj::Exception::Type::DISCONNECTED) kj::throwFatalException(kj::mv(*e));
+    if (exitCodeOf(*e) != kExitUnreachable) kj::throwFatalException(kj::mv(*e));
     failCommand(kExitUnreachable,
                 "the cluster's name server at " + names_ + " cannot be reached (" + sentenceOf(*e) +
                     "), or its group has no quorum; `dfs status --nameserver " +

@@ -1,0 +1,366 @@
+// dfs invite, machine and security: who belongs to a secure cluster, and its keys.
+
+#include "common/host/group_memory.h"
+#include "common/host/mount_note.h"
+#include "common/program/command_failure.h"
+#include "common/text/name_text.h"
+#include "common/text/time_text.h"
+#include "tools/dfs/place.h"
+#include "tools/dfs/verb.h"
+#include "tools/files/report.h"
+#include "tools/security/machine_key.h"
+#include "tools/security/secret_input.h"
+#include "tools/security/security_client.h"
+
+#include <nlohmann/json.hpp>
+
+#include <charconv>
+#include <iostream>
+#include <set>
+
+namespace dfs {
+namespace {
+
+using Json = nlohmann::json;
+
+struct SecurityRequest {
+  std::string role, user, time = "1h";
+  Restrictions restrictions;
+  uint32_t count = 1;
+  std::string machine;
+  bool yes = false, force = false, keepKey = false, renew = false, json = false;
+};
+
+struct SecurityCommand {
+  explicit SecurityCommand(const std::vector<std::string>& nameservers)
+      : security(real.env, io.waitScope, nameservers, groupMemoryFor(nameservers)) {
+    refuseClosedSockets(nameservers);
+  }
+  explicit SecurityCommand(const Where& where) : SecurityCommand(findNameservers(where)) {}
+
+  kj::AsyncIoContext io = kj::setupAsyncIo();
+  RealEnv real{io, {"", "", 1}};
+  SecurityClient security;
+};
+
+Uuid clusterIn(const Json& status) {
+  auto uuid = status["cluster"].value("uuid", "");
+  return parseUuid(uuid.c_str()).orDefault(Uuid());
+}
+
+void readFixedUser(const std::string& text, Restrictions& into) {
+  auto number = [](std::string_view digits, uint32_t& value) {
+    auto [end, error] = std::from_chars(digits.begin(), digits.end(), value);
+    return error == std::errc() && end == digits.end() && value != UINT32_MAX;
+  };
+  std::string_view both = text;
+  auto colon = both.find(':');
+  into.fixedUser = colon != both.npos && number(both.substr(0, colon), into.uid) &&
+                   number(both.substr(colon + 1), into.gid);
+  if (!into.fixedUser) failCommand(kExitUsage, "--as takes two numbers, like 1000:1000");
+}
+
+int inviteMachine(const Where& where, const SecurityRequest& asked) {
+  auto seconds = parseDuration(asked.time).value_or(0);
+  if (seconds == 0) failCommand(kExitUsage, "--for takes a time, as 15m, 1h or 2d");
+  auto restrictions = asked.restrictions;
+  if (!asked.user.empty()) readFixedUser(asked.user, restrictions);
+  bool server = asked.role == "server";
+  if (server && (restrictions.any() || !restrictions.path.empty())) {
+    failCommand(kExitUsage, "only a client can be restricted; use `dfs invite client`");
+  }
+  SecurityCommand command(where);
+  auto answer = command.security.invite(server ? Role::SERVER : Role::CLIENT, restrictions,
+                                        asked.count, static_cast<uint32_t>(seconds));
+  answer.orFail();
+  auto limits = restrictionsText(restrictions);
+  std::cerr << "This admits " << asked.count << " " << asked.role << (asked.count == 1 ? "" : "s")
+            << (limits.empty() ? "" : " (" + shown(limits) + ")") << " within "
+            << durationText(seconds) << ". Keep it secret, and run it there:\n";
+  std::cout << "dfs join " << answer.value << "\n";
+  return kExitOk;
+}
+
+std::string cellOf(const Json& value) {
+  if (value.is_string()) return value;
+  if (value.is_null() || value == 0) return "";
+  if (!value.is_array()) return value.dump();
+  std::string list;
+  for (auto& item : value) list += (list.empty() ? "" : ",") + cellOf(item);
+  return list;
+}
+
+Cells machineRow(Json machine) {
+  Restrictions restrictions{
+      {}, cellOf(machine["path"]), machine["readOnly"] == true, machine["rootSquash"] == true};
+  if (auto user = cellOf(machine["user"]); !user.empty()) readFixedUser(user, restrictions);
+  return {cellOf(machine["name"]),   cellOf(machine["id"]).substr(0, 8),
+          cellOf(machine["role"]),   machine["revoked"] == true ? "revoked" : "active",
+          cellOf(machine["joined"]), cellOf(machine["sessions"]),
+          cellOf(machine["stores"]), restrictionsText(restrictions)};
+}
+
+constexpr const char* kOpenCluster =
+    "the cluster is open: nobody is authenticated. `dfs security prepare` begins its conversion\n";
+
+int listMachines(const Where& where, const SecurityRequest& asked) {
+  auto status = SecurityCommand(where).security.status();
+  auto machines = status.value("machines", Json::array());
+  if (asked.json) {
+    std::cout << dumped(Json{{"schema", 1}, {"machines", machines}}) << "\n";
+  } else if (status["mode"] == "open") {
+    std::cout << kOpenCluster;
+  } else {
+    std::vector<Cells> rows{
+        {"NAME", "ID", "ROLE", "STATE", "JOINED", "SESSIONS", "STORES", "RESTRICTIONS"}};
+    for (auto& machine : machines) rows.push_back(machineRow(machine));
+    std::cout << tableText(kj::mv(rows));
+  }
+  return kExitOk;
+}
+
+int reportChange(SecurityAnswer answer, bool canBeForced, bool replacesPhrase) {
+  if (canBeForced && answer.err == Errno::BUSY &&
+      answer.text.find("--force") == std::string::npos) {
+    answer.text += "; refused without --force";
+  }
+  std::cout << shown(answer.orFail().text) << "\n";
+  if (!answer.value.empty()) std::cout << recoveryPhraseNotice(answer.value, replacesPhrase);
+  return kExitOk;
+}
+
+int revokeMachine(const Where& where, const SecurityRequest& asked) {
+  SecurityCommand command(where);
+  auto answer = command.security.revoke(asked.machine, !asked.yes, asked.force, asked.keepKey);
+  if (asked.yes || answer.err != Errno::OK) return reportChange(answer, !asked.force, true);
+  std::cout << "plan: " << shown(answer.text) << "\n" << kPlanOnly;
+  return kExitOk;
+}
+
+int showSecurity(const Where& where, const SecurityRequest& asked) {
+  auto status = SecurityCommand(where).security.status();
+  if (asked.json) {
+    std::cout << dumped(status, 2) << "\n";
+    return kExitOk;
+  }
+  if (status["mode"] == "open") {
+    std::cout << "mode         open\n\n" << kOpenCluster;
+    return kExitOk;
+  }
+  size_t revoked = 0;
+  for (auto& machine : status["machines"]) revoked += machine["revoked"] == true ? 1 : 0;
+  std::cout << "mode         " << cellOf(status["mode"]) << "\n"
+            << "authority    " << cellOf(status["authority"]) << "\n"
+            << "machines     " << status["machines"].size() - revoked << " active, " << revoked
+            << " revoked\n"
+            << "invitations  " << status["invitations"] << " open\n";
+  if (status["mode"] != "converting") return kExitOk;
+  auto& keyless = status["keyless"];
+  std::cout << (keyless.empty()
+                    ? "\nEverything uses a key; `dfs security on` ends the conversion.\n"
+                    : "\nNot using a key yet:\n");
+  for (auto& sentence : keyless) std::cout << "  " << shown(cellOf(sentence)) << "\n";
+  return kExitOk;
+}
+
+bool hasListedKey(const Uuid& cluster, Json status) {
+  auto keys = KeyDirectory().find(cluster);
+  if (!keys || keys->role != Role::SERVER) return false;
+  auto id = shortId(machineOf(keys->privateKey));
+  return std::any_of(status["machines"].begin(), status["machines"].end(), [&](Json& machine) {
+    return cellOf(machine["id"]).starts_with(id) && machine["revoked"] != true;
+  });
+}
+
+void printConversionSteps(SecurityClient& security, Json status) {
+  std::set<std::string> servers, clients;
+  for (auto& member : status["nameservers"]) servers.insert(cellOf(member["id"]));
+  for (auto& store : status["stores"]) servers.insert(cellOf(store["host"]));
+  for (auto& session : status["sessions"]) clients.insert(cellOf(session["host"]));
+  std::erase_if(clients, [&](auto& host) { return servers.contains(host); });
+  auto line = [&](Role role, std::set<std::string> hosts) {
+    hosts.erase(defaultMachineName());
+    auto count = std::max<uint32_t>(1, static_cast<uint32_t>(hosts.size()));
+    return " (up to " + std::to_string(count) + ", within an hour):\n\n  dfs join " +
+           security.invite(role, {}, count).orFail().value + "\n\n";
+  };
+  auto forServers = line(Role::SERVER, servers), forClients = line(Role::CLIENT, clients);
+  std::cout << "\n1. On each other machine with a name server or a store" << forServers
+            << "2. On each machine that only mounts or runs a gateway" << forClients
+            << "3. Here, when `dfs security status` lists nothing without a key:\n\n"
+               "  dfs security on\n\n"
+               "Nothing has to be restarted. Until the last step the cluster stays open to all.\n";
+}
+
+int prepareConversion(const Where& where, const SecurityRequest&) {
+  SecurityCommand command(where);
+  auto& security = command.security;
+  if (keyDirectoryInUse().empty()) {
+    failCommand(kExitDenied, "only root can give this machine's daemons their key; use sudo");
+  }
+  if (security.status()["mode"] == "closed") {
+    std::cout << "the cluster is secure already; `dfs invite` adds machines\n";
+    return kExitOk;
+  }
+  auto prepared = security.whileBusy([&]() { return security.prepare(); });
+  std::cout << shown(prepared.orFail().text) << std::endl;
+  auto status = security.clusterStatus();
+  if (!hasListedKey(clusterIn(status), security.status())) {
+    auto invitation = invitationIn(security.invite(Role::SERVER).orFail().value);
+    MachineKey key(command.io, command.real.env);
+    std::cout << shown(key.join(invitation, defaultMachineName()).text) << std::endl;
+  }
+  printConversionSteps(security, kj::mv(status));
+  return kExitOk;
+}
+
+void saveStatusToken(SecurityClient& security, const std::string& token) {
+  // Best effort: the file is a convenience.
+  (void)kj::runCatchingExceptions([&]() {
+    KeyDirectory directory;
+    auto cluster = clusterIn(security.clusterStatus());
+    if (directory.find(cluster)) directory.saveToken(cluster, token);
+  });
+}
+
+int closeCluster(const Where& where, const SecurityRequest& asked) {
+  SecurityCommand command(where);
+  auto& security = command.security;
+  auto status = security.status();
+  if (status["mode"] == "converting" &&
+      !hasListedKey(clusterIn(security.clusterStatus()), status)) {
+    failCommand(kExitDenied,
+                "this machine has no server key, and would be locked out. Run the command as root "
+                "where `dfs security prepare` was run");
+  }
+  auto answer = security.whileBusy([&]() { return security.close(false); });
+  if (answer.err == Errno::BUSY && asked.force) answer = security.close(true);
+  reportChange(answer, false, false);
+  std::cout << "Status pages now need the token that `dfs security token` prints." << std::endl;
+  saveStatusToken(security, security.token(false).orFail().value);
+  return kExitOk;
+}
+
+int rotateAuthority(const Where& where, const SecurityRequest&) {
+  return reportChange(SecurityCommand(where).security.rotate(), false, true);
+}
+
+int showPhrase(const Where& where, const SecurityRequest&) {
+  std::cout << SecurityCommand(where).security.phrase().orFail().value << "\n";
+  return kExitOk;
+}
+
+int showToken(const Where& where, const SecurityRequest& asked) {
+  SecurityCommand command(where);
+  auto token = command.security.token(asked.renew).orFail().value;
+  std::cout << token << std::endl;
+  saveStatusToken(command.security, token);
+  return kExitOk;
+}
+
+int recoverKey(const Where& where, const SecurityRequest& asked) {
+  bool named = !where.root.empty() || !where.nameservers.empty() || !where.path.empty();
+  auto nameservers = named ? findNameservers(where) : configuredNameservers();
+  auto phrase = askRecoveryPhrase("", " on standard input");
+  SecurityCommand command(nameservers);
+  MachineKey key(command.io, command.real.env);
+  auto name = asked.machine.empty() ? defaultMachineName() : asked.machine;
+  std::cout << shown(key.recover(phrase, nameservers, name, asked.force).text) << "\n";
+  return kExitOk;
+}
+
+using SecurityAction = int (*)(const Where& where, const SecurityRequest& asked);
+
+void attachAction(Tool& tool, CLI::App* verb, std::shared_ptr<SecurityRequest> asked,
+                  SecurityAction action) {
+  addClusterOptions(tool, verb, false);
+  verb->add_option("mount", tool.where.path, "A path inside a mount of the cluster")
+      ->type_name("PATH");
+  verb->callback([&tool, asked, action]() {
+    tool.action = [&tool, asked, action]() { return action(tool.where, *asked); };
+  });
+}
+
+void addInvite(Tool& tool) {
+  auto asked = std::make_shared<SecurityRequest>();
+  auto verb = tool.app.add_subcommand("invite", "Print the command with which a machine can join");
+  verb->add_option("role", asked->role, "A server stores data and administers; a client mounts")
+      ->required()
+      ->check(CLI::IsMember({"server", "client"}));
+  // An unset variable in a script must not lift a restriction.
+  auto filled = [](const std::string& text) { return text.empty() ? "it is empty" : ""; };
+  verb->add_option("--path", asked->restrictions.path,
+                   "Limit the client to this directory, from the cluster's root")
+      ->type_name("DIR")
+      ->check(filled);
+  verb->add_flag("--read-only", asked->restrictions.readOnly, "Let the client only read");
+  verb->add_option("--as", asked->user, "Treat all users of the client as this one")
+      ->type_name("UID:GID")
+      ->check(filled);
+  verb->add_flag("--root-squash", asked->restrictions.rootSquash,
+                 "Treat the client's root as nobody");
+  verb->add_option("--count", asked->count, "Number of machines that can join with it (1)")
+      ->type_name("N")
+      ->check(CLI::Range(size_t(1), kMachinesMax).description(""));
+  verb->add_option("--for", asked->time, "How long it is valid, like 15m or 2d (1h)")
+      ->type_name("TIME");
+  verb->footer("Example:\n  dfs invite server\n  dfs invite client --path /projects/x --read-only");
+  attachAction(tool, verb, asked, inviteMachine);
+}
+
+void addMachine(Tool& tool) {
+  auto asked = std::make_shared<SecurityRequest>();
+  auto machine =
+      tool.app.add_subcommand("machine", "List or revoke the machines of a secure cluster");
+  machine->require_subcommand(1);
+  machine->footer("Example:\n  dfs machine ls; dfs machine revoke web7 --yes");
+  auto list = machine->add_subcommand("ls", "Show each machine's role and restrictions");
+  list->add_flag("--json", asked->json, "Print JSON");
+  attachAction(tool, list, asked, listMachines);
+
+  auto revoke = machine->add_subcommand("revoke", "Permanently refuse a machine's key");
+  revoke->add_option("machine", asked->machine, "Its name, or at least 8 characters of its id")
+      ->type_name("NAME")
+      ->required();
+  revoke->add_flag("-y,--yes", asked->yes, "Proceed; without this only the plan is shown");
+  revoke->add_flag("--force", asked->force, "Revoke it even if it holds a last replica");
+  revoke->add_flag("--keep-key", asked->keepKey,
+                   "Do not rotate the cluster's key, which a revoked server may know");
+  attachAction(tool, revoke, asked, revokeMachine);
+}
+
+}  // namespace
+
+void addSecurity(Tool& tool) {
+  addInvite(tool);
+  addMachine(tool);
+  auto asked = std::make_shared<SecurityRequest>();
+  auto security = tool.app.add_subcommand("security", "Convert an open cluster, and manage keys");
+  security->require_subcommand(1);
+  security->footer(
+      "Every command is safe to repeat.\nExample:\n"
+      "  dfs security prepare     # then run the printed commands on the other machines\n"
+      "  dfs security on");
+  auto add = [&](const char* name, const char* help, SecurityAction action) {
+    auto verb = security->add_subcommand(name, help);
+    attachAction(tool, verb, asked, action);
+    return verb;
+  };
+  add("status", "Show the security mode, and who does not use a key yet", showSecurity)
+      ->add_flag("--json", asked->json, "Print JSON");
+  add("prepare", "Begin to convert an open cluster, while it stays online", prepareConversion);
+  add("on", "End the conversion: refuse everybody without a key", closeCluster)
+      ->add_flag("--force", asked->force, "Lock out stores and clients that have no key");
+  add("rotate", "Replace the cluster's key and recovery phrase", rotateAuthority);
+  add("phrase", "Print the recovery phrase", showPhrase);
+  add("token", "Print the token for status pages and metrics", showToken)
+      ->add_flag("--new", asked->renew, "Replace the token first");
+  auto recover =
+      add("recover", "Make this machine a server key from the recovery phrase", recoverKey);
+  recover->add_option("--name", asked->machine, "Name of this machine (the host name)")
+      ->type_name("NAME");
+  recover->add_flag("--force", asked->force,
+                    "Replace a key even if no name server confirms the phrase");
+}
+
+}  // namespace dfs

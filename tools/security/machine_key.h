@@ -1,0 +1,55 @@
+#pragma once
+// How this machine gets its key for a secure cluster, and replaces it (A1, A10).
+//
+// Thread: main's; everything here blocks. Errors: those of common/program/command_failure.h.
+// Invariant: a key is saved before the one that it replaces is retired, so a failure never leaves the machine without one.
+
+#include "common/crypto/invitation.h"
+#include "common/crypto/machine_keys.h"
+#include "common/host/key_directory.h"
+#include "common/host/real_env.h"
+
+#include <functional>
+
+namespace dfs {
+
+std::string defaultMachineName();  // the host name; for an ordinary user, USER.HOST
+
+class MachineKey {
+ public:
+  MachineKey(kj::AsyncIoContext& io, Env& env);
+  // Both outlive this. The Env's network learns of a new key at once.
+
+  struct Result {
+    MachineKeys keys;
+    bool isNew = false;
+    std::string text;  // one line for a person
+  };
+
+  Result join(const Invitation& invitation, const std::string& name,
+              const std::function<void(bool oldKeyWorks)>& beforeReplacing = {});
+  // Spends the invitation unless the machine has joined with it already. A server whose key works also keeps that key if the
+  // invitation is refused.
+
+  Result recover(const RecoveryPhrase& phrase, std::vector<std::string> nameservers,
+                 const std::string& name, bool force);
+  // Issues a server key unless the present one works. force: replace a key although no name server can confirm the phrase.
+
+ private:
+  enum class Verdict { ACCEPTED, DENIED, UNREACHABLE };
+  Verdict tryKey(const MachineKeys& keys, const std::vector<std::string>& nameservers);
+  Result install(MachineKeys keys, std::optional<MachineKeys> old, std::string description,
+                 const std::vector<std::string>& nameservers);
+  std::string retire(MachineKeys old, const MachineKeys& successor,
+                     const std::vector<std::string>& nameservers);
+
+  kj::AsyncIoContext& io_;
+  Env& env_;
+  kj::Own<Network> plain_;
+  KeyDirectory directory_;
+};
+
+std::string restrictionsText(const Restrictions& restrictions);
+// "only /projects/x, read-only"; empty if there are none.
+
+}  // namespace dfs
