@@ -27,7 +27,16 @@ const kj::Exception::Context* markOf(const kj::Exception& exception) {
   return context;
 }
 
-std::string denialIn(const std::string& sentence) {
+}  // namespace
+
+void failCommand(int exitCode, const std::string& sentence) {
+  kj::Exception e(kj::Exception::Type::FAILED, __FILE__, __LINE__,
+                  kj::heapString(sentence.c_str()));
+  e.wrapContext(kMark, exitCode, kj::String());
+  kj::throwFatalException(kj::mv(e));
+}
+
+std::string firstDenialIn(const std::string& sentence) {
   // Each name server that was tried repeats it.
   auto first = sentence.find(kDenied), second = sentence.find(kDenied, first + 1);
   auto end = second == std::string::npos ? second : sentence.rfind("; ", second);
@@ -39,19 +48,10 @@ std::string denialIn(const std::string& sentence) {
          "key of your own with `dfs join --key-only INVITATION` and name the cluster by its address";
 }
 
-}  // namespace
-
-void failCommand(int exitCode, const std::string& sentence) {
-  kj::Exception e(kj::Exception::Type::FAILED, __FILE__, __LINE__,
-                  kj::heapString(sentence.c_str()));
-  e.wrapContext(kMark, exitCode, kj::String());
-  kj::throwFatalException(kj::mv(e));
-}
-
 std::string sentenceOfFailure(const kj::Exception& exception) {
   if (markOf(exception) != nullptr) return shown(exception.getDescription().cStr());
   auto sentence = sentenceOf(exception);
-  return isDenial(sentence) ? denialIn(sentence) : sentence;
+  return isDenial(sentence) ? firstDenialIn(sentence) : sentence;
 }
 
 int exitCodeOf(const kj::Exception& exception) {

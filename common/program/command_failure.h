@@ -21,6 +21,8 @@ std::string sentenceOfFailure(const kj::Exception& exception);
 // What a person reads of it: of failCommand() what it was given, on one line; of a denial (common/net/access.h) the first reason, and
 // a hint if this user cannot read the keys; else sentenceOf().
 
+std::string firstDenialIn(const std::string& sentence);  // that text of a denial
+
 int exitCodeOf(const kj::Exception& exception);
 // Of failCommand() what it was given; kExitDenied for a denial; that of an unreachable cluster if it is DISCONNECTED; else kExitFailed.
 

@@ -16,7 +16,6 @@ refused() { # MACHINE CODE WORDS COMMAND
 private() { echo "unshare --mount sh -c '$1'"; } # a command with mounts of its own
 
 say "checks of the machine"
-refused host1 2 'nobody is authenticated' "dfs init"
 install "$DFS" "$ROOT/dfs"
 refused host1 5 'only root' "setpriv --reuid 65534 $ROOT/dfs init --open"
 refused host1 1 'no network address' "unshare --net dfs init --open"
@@ -38,7 +37,9 @@ refused host1 1 'cannot listen on 0.0.0.0:7410' "dfs init --open"
 say "a step fails, or is interrupted"
 fail_mounts() { echo "mount --bind /bin/false $(realpath "$DFS_MOUNT")"; }
 refused host1 1 'changes were undone' "$(private "$(fail_mounts); dfs init --open --port 7500")"
+refused host1 1 'changes were undone' "$(private "$(fail_mounts); dfs init --port 7500")"
 says host1 "dfs init --open --port 7500" 'dfs join 10.77.0.1:7500$'
+refused host1 2 'nobody is authenticated' "dfs init"
 alone() { becomes host1 "len(s['nameservers']) == len(s['stores']) == 1 and s['health']['state'] == 'ok'"; }
 refused host3 1 '/mnt/dfs cannot be mounted' "$(private 'mount --bind /bin/false /usr/bin/mount; dfs join host1:7500')"
 also_said 'joined the group'

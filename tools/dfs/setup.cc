@@ -9,6 +9,8 @@
 #include "tools/security/secret_input.h"
 #include "tools/setup/setup.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <iostream>
@@ -18,7 +20,6 @@ namespace {
 
 struct SetupCommand {
   SetupRequest request;
-  bool open = false;
   bool keyOnly = false;
   std::vector<std::string> words;  // a host, or the pieces of an invitation
 };
@@ -69,12 +70,6 @@ void addMachineOptions(CLI::App* verb, SetupRequest& request) {
 }
 
 int initCluster(const SetupCommand& command) {
-  if (!command.open) {
-    failCommand(kExitUsage,
-                "only open clusters exist so far: nobody is authenticated, and whoever reaches "
-                "their ports can read and change all data. On a network that you trust, run "
-                "`dfs init --open`");
-  }
   auto& embedded = command.request.embedded;
   if (!embedded.empty() && !std::filesystem::exists(embedded + "/embedded.json")) {
     failCommand(kExitNotFound, embedded + " holds no embedded cluster");
@@ -100,7 +95,14 @@ int joinCluster(SetupCommand& command) {
   if (command.words.empty() || looksLikeInvitation(host)) {
     auto invitation = command.words.empty() ? askInvitation() : invitationIn(host);
     if (command.keyOnly || invitation.converting) return fetchKey(invitation, command.request.name);
-    failCommand(kExitUsage, "add --key-only");
+    if (geteuid() != 0) {
+      failCommand(kExitDenied,
+                  "only root can set up a machine; use sudo, or --key-only for a key of your own");
+    }
+    command.request.join = invitation.addresses;
+    command.request.invitation = kj::mv(invitation);
+    setUpMachine(command.request);
+    return kExitOk;
   }
   if (command.keyOnly) invitationIn(host);
   if (command.words.size() > 1) failCommand(kExitUsage, "separate several hosts with commas");
@@ -120,8 +122,8 @@ void addSetup(Tool& tool) {
   auto command = std::make_shared<SetupCommand>();
   auto& request = command->request;
 
-  auto* init = tool.app.add_subcommand("init", "Create a cluster on this machine");
-  init->add_flag("--open", command->open, "Run without authentication, on a trusted network");
+  auto* init = tool.app.add_subcommand("init", "Create a secure cluster on this machine");
+  init->add_flag("--open", request.open, "Run without authentication, on a trusted network");
   addMachineOptions(init, request);
   init->add_option("--replicas", request.replicas, "Replicas of each block (2, with two stores)")
       ->type_name("N")
@@ -131,8 +133,9 @@ void addSetup(Tool& tool) {
       ->type_name("DIR")
       ->excludes("--name-data", "--store-data", "--replicas");
   init->footer(
-      "Starts a name server and a store, and mounts. It is safe to repeat.\nExample:\n"
-      "  dfs init --open --store-data /disk1/dfs");
+      "Starts a name server and a store, mounts, and prints the command for the next machines. "
+      "It is safe to repeat.\nExample:\n"
+      "  dfs init --store-data /disk1/dfs");
   init->callback(
       [&tool, command]() { tool.action = [command]() { return initCluster(*command); }; });
 
@@ -154,8 +157,8 @@ void addSetup(Tool& tool) {
   join->add_flag("--key-only", command->keyOnly,
                  "Only get this machine's key or, without root, your own");
   join->footer(
-      "Starts a store and, on the first three machines, a name server, and mounts. It is safe to "
-      "repeat.\nExample:\n  dfs join host1");
+      "Starts a store and, on the first three machines, a name server, and mounts; a client only "
+      "mounts. It is safe to repeat.\nExample:\n  dfs join dfs-invite-...\n  dfs join host1");
   join->callback(
       [&tool, command]() { tool.action = [command]() { return joinCluster(*command); }; });
 }

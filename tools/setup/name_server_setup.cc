@@ -1,6 +1,7 @@
 #include "tools/setup/name_server_setup.h"
 
 #include "common/host/launch.h"
+#include "common/host/mount_note.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "tools/setup/host.h"
@@ -8,19 +9,30 @@
 
 #include <kj/debug.h>
 
+#include <algorithm>
 #include <cstring>
 #include <filesystem>
 
 namespace dfs {
 
-void NameServerSetup::createCluster(const std::string& replicas) {
+void NameServerSetup::createCluster(const std::string& replicas, bool secure) {
   std::vector<std::string> command{"dfs-nameserver", "--create-only",   "--config",
                                    "/dev/null",      "--user",          "dfs",
                                    "--data",         nameServer_.data()};
   if (!replicas.empty()) command.push_back("--replicas=" + replicas);
+  if (secure) {
+    command.insert(command.end(), {"--closed", "--id", nameServer_.name()});
+    auto keys = keyDirectoryInUse();
+    rollback_.makeDirectories(keys);
+    rollback_.add([keys, before = entriesOf(keys)]() {
+      for (auto& name : entriesOf(keys)) {
+        if (std::ranges::count(before, name) == 0) std::filesystem::remove_all(keys + "/" + name);
+      }
+    });
+  }
   rollback_.keepEmpty(nameServer_.data());
   mustRun(command, "the cluster cannot be created");
-  printStep("created a cluster");
+  printStep(secure ? "created a secure cluster" : "created a cluster");
 }
 
 void NameServerSetup::resume(const std::optional<ClusterReport>& expected) {

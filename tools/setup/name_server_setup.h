@@ -20,7 +20,7 @@ class NameServerSetup {
         rollback_(rollback),
         starter_(services, rollback) {}
 
-  void createCluster(const std::string& replicas);  // empty: the default
+  void createCluster(const std::string& replicas, bool secure);  // replicas: empty for the default
   void resume(const std::optional<ClusterReport>& expected);
   // Starts it on the data that it has. Throws if that belongs to another cluster than `expected`.
   const std::optional<ClusterReport>& own() const { return own_; }

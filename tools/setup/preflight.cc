@@ -3,6 +3,7 @@
 #include "common/cluster/cluster_source.h"
 #include "common/host/launch.h"
 #include "common/host/mount_note.h"
+#include "common/net/access.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "tools/setup/checks.h"
@@ -14,6 +15,7 @@ namespace dfs {
 namespace {
 
 constexpr uint32_t kDeathNoticedMs = 4'000;  // a daemon that has just died is listed as online
+constexpr uint32_t kKeyListedMs = 2'000;
 
 }  // namespace
 
@@ -25,13 +27,14 @@ void refuseForeign(const std::string& what) {
 
 void Preflight::checkMachine() {
   checkPlaces(machine_);
-  if (!request_.isInit()) askGivenHost();
+  if (!request_.isInit() && !request_.invitation) askGivenHost();
   if (!request_.noNameServer && (request_.isInit() || nameServer_.hasData())) checkOwnNameServer();
   for (auto& store : machine_.stores) {
     checkDaemon(store);
     if (!store.hasData()) checkNewData(store);
     if (given_) checkStoreBelongs(store, given_->cluster);
   }
+  if (request_.invitation) checkInvited(request_.invitation->cluster);
   if (machine_.mountPoint.empty()) return;
   checkMountable(machine_.mountPoint);
   services_.checkMountPoint(machine_.mountPoint);
@@ -40,16 +43,43 @@ void Preflight::checkMachine() {
   }
 }
 
+void Preflight::checkInvited(const Uuid& cluster) {
+  auto isForeign = [&](const std::vector<std::string>& addresses) {
+    auto other = addresses.empty() ? std::nullopt : probe_.askCluster(addresses);
+    return other && other->cluster && other->cluster != cluster;
+  };
+  for (auto& store : machine_.stores) checkStoreBelongs(store, cluster);
+  if (!request_.noNameServer && nameServer_.hasData() && isForeign({nameServer_.localAddress()})) {
+    refuseForeign(nameServer_.data());
+  }
+  if (isForeign(machine_.client.list("nameserver"))) refuseForeign(machine_.client.path());
+  if ((request_.withNameServer || request_.tieBreaker) && !nameServer_.hasData()) {
+    checkNewData(nameServer_);
+    checkDaemon(nameServer_);
+  }
+  if (machine_.mountPoint.empty() || !isServedMount(machine_.mountPoint)) return;
+  auto note = mountNoteOf(machine_.mountPoint);
+  KJ_IF_MAYBE(found, note) {
+    if (isForeign(found->nameservers)) refuseMounted();
+  }
+}
+
 void Preflight::askGivenHost() {
-  given_ = probe_.askCluster(request_.join);
+  // A name server that does not lead may list a new key a moment later.
+  waitUntil(request_.invitation ? kKeyListedMs : 0, [this]() {
+    given_ = probe_.askCluster(request_.join);
+    return given_ || isRevocation(probe_.lastError());
+  });
+  if (!given_ && isRevocation(probe_.lastError())) probe_.throwIfDenied();
   auto setUp = [](const Daemon& daemon) { return daemon.config.exists() && daemon.hasData(); };
   if (given_ || setUp(nameServer_) ||
       std::any_of(machine_.stores.begin(), machine_.stores.end(), setUp)) {
     return;
   }
+  probe_.throwIfDenied();
   failCommand(kExitUnreachable,
               "no name server answers at " + joined(request_.join) + " (" + probe_.lastError() +
-                  "). Check the name, run `dfs init --open` there first, and open that port "
+                  "). Check the name, run `dfs init` there first, and open that port "
                   "in its firewall");
 }
 
@@ -203,7 +233,7 @@ void Preflight::refuseMounted() {
   failCommand(kExitUnsafe,
               "another cluster is mounted at " + machine_.mountPoint +
                   ". Run `dfs umount` first, or choose another directory with --mount" +
-                  (request_.isInit() ? ". `dfs init --open --embedded DIR` keeps the files of an "
+                  (request_.isInit() ? ". `dfs init --embedded DIR` keeps the files of an "
                                        "embedded cluster"
                                      : ""));
 }

@@ -22,8 +22,10 @@ class Preflight {
         cluster_(cluster) {}
 
   void checkMachine();
+  // With an invitation it needs no key, and leaves askGivenHost() to the caller.
+  void askGivenHost();
   const std::optional<ClusterReport>& given() const { return given_; }
-  // What the host of `dfs join` told checkMachine(), if it answered.
+  // What the host of `dfs join` told askGivenHost(), if it answered.
 
   // These need the leader's report.
   void checkCluster(bool joins, bool hasNameServer);
@@ -33,7 +35,7 @@ class Preflight {
   // checkCluster() found that the name servers it lists are all gone.
 
  private:
-  void askGivenHost();
+  void checkInvited(const Uuid& cluster);
   void checkOwnNameServer();
   void refuseSecondCluster();
   void checkDaemon(const Daemon& daemon);

@@ -3,6 +3,8 @@
 #include "common/async/retry.h"
 #include "common/async/waiting.h"
 #include "common/cluster/leader_link.h"
+#include "common/host/key_directory.h"
+#include "common/net/trust.h"
 #include "common/net/wire.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
@@ -35,6 +37,10 @@ void readStatus(const nlohmann::json& status, ClusterReport& state) {
   auto none = nlohmann::json::object();
   std::vector<std::string> nowhere;
   state.cluster = uuidIn(status.value("cluster", none));
+  auto mode = status.value("security", none).value("mode", "open");
+  if (mode != "open") {
+    state.security = mode == "closed" ? SecurityMode::CLOSED : SecurityMode::CONVERTING;
+  }
   state.hasChains = status.value("chains", none).value("total", 0) > 0;
   state.voters = status.value("group", none).value("voters", 1);
   state.tolerates = status.value("group", none).value("tolerates", 0);
@@ -53,6 +59,14 @@ void readStatus(const nlohmann::json& status, ClusterReport& state) {
         one.value("state", "") == "online" && one.value("silentMs", uint64_t(0)) < kSilentStoreMs;
     state.stores.push_back({one.value("name", ""), one.value("addresses", nowhere), online, 0,
                             uuidIn(one), one.value("id", 0U), one.value("duty", "") == "lost"});
+  }
+}
+
+void readMembers(schema::GroupState::Reader group, ClusterReport& state) {
+  for (auto member : group.getMembers()) {
+    ListedDaemon listed{member.getName(), {}, false, member.getId()};
+    for (auto address : member.getAddresses()) listed.addresses.push_back(address);
+    state.nameServers.push_back(kj::mv(listed));
   }
 }
 
@@ -79,7 +93,21 @@ template <typename T> bool isUnimplemented(Tried<T>& tried) {
 
 }  // namespace
 
-Probe::Probe() : io_(kj::setupAsyncIo()), real_(io_, {"", "", 1}) {}
+Probe::Probe()
+    : io_(kj::setupAsyncIo()),
+      real_(io_, {"", "", 1}),
+      plainNetwork_(newRealNetwork(io_)),
+      plain_{real_.env.clock, real_.env.random, *plainNetwork_, real_.env.disk} {}
+
+void Probe::forgetCluster() {
+  // The next address may be another cluster's, and a step may have made a key.
+  real_.env.network.trust()->useCluster(Uuid());
+  real_.env.network.trust()->reload();
+}
+
+void Probe::throwIfDenied() const {
+  if (isDenial(lastError_)) failCommand(kExitDenied, firstDenialIn(lastError_));
+}
 
 template <typename T> T Probe::await(kj::Promise<T> promise) {
   // The timer stands still while the loop does not run.
@@ -90,6 +118,7 @@ template <typename T> T Probe::await(kj::Promise<T> promise) {
 template <typename Func>
 auto Probe::withLeader(const std::vector<std::string>& cluster, Func func) {
   io_.waitScope.poll();
+  forgetCluster();
   LeaderLink link(real_.env, cluster);
   auto door = await<capnp::Capability::Client>(link.reach(kProbeElectionMs));
   return func(door);
@@ -112,6 +141,12 @@ ClusterReport Probe::stateAt(capnp::Capability::Client door) {
     state.leap = group.getLeap();
     state.self = group.getSelf();
     state.serving = group.getServing();
+    auto* keys = real_.env.network.trust()->keys();
+    if (keys != nullptr && keys->role == Role::RESTRICTED) {
+      state.security = SecurityMode::CLOSED;
+      readMembers(group, state);
+      return state;
+    }
   }
   if (state.serving) {
     auto answer = await(answerTo(adminOf(door).statusRequest().send()));
@@ -122,10 +157,17 @@ ClusterReport Probe::stateAt(capnp::Capability::Client door) {
 
 std::optional<ClusterReport> Probe::askMember(const std::string& address) {
   std::optional<ClusterReport> state;
-  succeeds([&]() {
+  auto ask = [&]() {
     auto connection = await(dial(real_.env, textsOf({address}), kProbeDialMs));
     state = stateAt(connection->bootstrap());
-  });
+  };
+  forgetCluster();
+  if (succeeds(ask) || !isDenial(lastError_)) return state;
+  // One that has missed a rotation is known only by this machine's own key, which needs the cluster to be named.
+  for (auto& keys : KeyDirectory().load()) {
+    real_.env.network.trust()->useCluster(keys.cluster);
+    if (succeeds(ask)) break;
+  }
   return state;
 }
 
@@ -136,7 +178,7 @@ std::optional<ClusterReport> Probe::askCluster(const std::vector<std::string>& a
 }
 
 bool Probe::canCall(const std::vector<std::string>& addresses) {
-  return succeeds([&]() { await(dial(real_.env, textsOf(addresses), kProbeDialMs)); });
+  return succeeds([&]() { await(dial(plain_, textsOf(addresses), kProbeDialMs)); });
 }
 
 void Probe::checkPortFree(const std::string& listen) {

@@ -3,7 +3,7 @@
 //
 // Thread: main's, which has no other loop. Owner: setUpMachine().
 
-#include "common/base/ids.h"
+#include "common/base/identity.h"
 #include "common/host/real_env.h"
 
 #include <capnp/capability.h>
@@ -31,6 +31,7 @@ struct ClusterReport {
   Uuid cluster;
   uint32_t leap = 0;
   uint64_t self = 1;
+  SecurityMode security = SecurityMode::OPEN;
   bool older = false;    // a version without groups
   bool serving = false;  // it is the leader; only then the rest is known
   std::vector<ListedDaemon> nameServers;
@@ -47,9 +48,13 @@ class Probe {
 
   std::optional<ClusterReport> askMember(const std::string& address);
   std::optional<ClusterReport> askCluster(const std::vector<std::string>& addresses);
-  // The leader, or if there is none any member.
+  // The leader, or if there is none any member. A restricted client learns only the name servers' names and addresses.
   const std::string& lastError() const { return lastError_; }
   // Why one of these two, or canCall(), has failed last.
+  void throwIfDenied() const;  // if that was a denial
+
+  kj::AsyncIoContext& io() { return io_; }
+  Env& env() { return real_.env; }  // authenticates as a machine of the cluster that was asked last
 
   bool canCall(const std::vector<std::string>& addresses);
   void checkPortFree(const std::string& listen);
@@ -69,12 +74,15 @@ class Probe {
 
  private:
   ClusterReport stateAt(capnp::Capability::Client door);
+  void forgetCluster();
   template <typename T> T await(kj::Promise<T> promise);
   template <typename Func> auto withLeader(const std::vector<std::string>& cluster, Func func);
   template <typename Func> bool succeeds(Func func);
 
   kj::AsyncIoContext io_;
   RealEnv real_;
+  kj::Own<Network> plainNetwork_;
+  Env plain_;  // for checks of the network alone
   std::string lastError_;
 };
 

@@ -12,6 +12,7 @@
 #include "tools/setup/host.h"
 #include "tools/setup/name_server_setup.h"
 #include "tools/setup/preflight.h"
+#include "tools/setup/security_setup.h"
 
 #include <fcntl.h>
 #include <kj/debug.h>
@@ -34,18 +35,25 @@ std::string counted(size_t count, const std::string& noun) {
 
 class Setup {
  public:
-  explicit Setup(const SetupRequest& request)
+  Setup(const SetupRequest& request, Probe& probe)
       : request_(request),
         services_(newServices(request.noSystemd)),
         machine_(request, !services_->isSystemd()),
-        nameServer_(machine_.nameServer) {}
+        nameServer_(machine_.nameServer),
+        probe_(probe) {}
 
   void run() {
     preflight_.checkMachine();
+    if (request_.invitation) {
+      throwIfInterrupted();
+      security_.enroll(machine_.mountPoint);
+      preflight_.askGivenHost();
+    }
     created_ = request_.isInit() && !nameServer_.hasData();
-    if (created_) member_.createCluster(request_.replicas);
+    if (created_) member_.createCluster(request_.replicas, !request_.open);
     if (nameServer_.hasData() && !request_.noNameServer) member_.resume(preflight_.given());
     findLeader();
+    security_.checkMode();
 
     bool leftOut = member_.isLeftOut();
     bool joins = (!member_.own() || leftOut) && wantsNameServer();
@@ -58,6 +66,7 @@ class Setup {
     // Last, because data moves to a store as soon as it has registered.
     for (auto& store : machine_.stores) startStore(store);
     throwIfInterrupted();
+    security_.convertEmbedded();
     summarize();
   }
 
@@ -86,6 +95,7 @@ class Setup {
       }
     }
     if (!cluster_.hasAnswered()) {
+      probe_.throwIfDenied();
       failCommand(kExitUnreachable, "no name server answers at " + joined(cluster_.addresses()) +
                                         ". Repeat the command with the name of one that runs");
     }
@@ -170,6 +180,7 @@ class Setup {
   }
 
   void summarize() {
+    if (request_.isClient) return;
     auto online = [this]() {
       auto& all = cluster_->nameServers;
       return static_cast<size_t>(
@@ -194,6 +205,8 @@ class Setup {
       printStep(
           "Nothing restarts the daemons without systemd: repeat this command after a reboot.");
     }
+    bool secure = security_.isSecure();
+    if (secure) security_.printPhrase(created_);
     auto address = member_.own() ? nameServer_.publicAddress() : cluster_.memberAddresses()[0];
     if (isLoopback(address.c_str())) {
       printStep(
@@ -201,6 +214,7 @@ class Setup {
           "/etc/dfs.");
       return;
     }
+    if (secure) return security_.printNextStep();
     printStep("Whoever reaches its ports can read and change all data. On the next machine run:");
     printStep("");
     printStep("  dfs join " +
@@ -211,12 +225,13 @@ class Setup {
   const std::unique_ptr<Services> services_;
   Machine machine_;
   Daemon& nameServer_;
-  Probe probe_;
+  Probe& probe_;
   Rollback rollback_;
   KnownCluster cluster_{probe_};
   DaemonStarter starter_{*services_, rollback_};
   Preflight preflight_{request_, machine_, *services_, probe_, cluster_};
   NameServerSetup member_{nameServer_, *services_, probe_, cluster_, rollback_};
+  SecuritySetup security_{request_, probe_, cluster_};
   bool created_ = false;
 };
 
@@ -250,7 +265,9 @@ void setUpMachine(const SetupRequest& request) {
   forgetSettingsOfTheEnvironment();
   auto lock = lockSetup();
   DeferredSignals deferred;
-  Setup setup(request);
+  Probe probe;
+  auto fitted = fittedToRole(request, probe);
+  Setup setup(fitted, probe);
   KJ_ON_SCOPE_FAILURE({
     auto outcome = setup.undo();
     if (!outcome.empty()) printStep(outcome);

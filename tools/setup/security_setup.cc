@@ -1,0 +1,117 @@
+#include "tools/setup/security_setup.h"
+
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "tools/security/machine_key.h"
+#include "tools/security/secret_input.h"
+#include "tools/security/security_client.h"
+#include "tools/setup/checks.h"
+#include "tools/setup/host.h"
+#include "tools/setup/starter.h"
+
+#include <iostream>
+
+namespace dfs {
+namespace {
+
+Role roleOfMachine(const SetupRequest& request, Probe& probe) {
+  if (request.invitation) return request.invitation->role;
+  KeyDirectory directory;
+  auto isClient = [](const MachineKeys& keys) { return keys.role != Role::SERVER; };
+  if (request.isInit() || std::ranges::none_of(directory.load(), isClient)) return Role::SERVER;
+  auto report = probe.askCluster(request.join);
+  auto keys = report ? directory.find(report->cluster) : std::nullopt;
+  return keys ? keys->role : Role::SERVER;
+}
+
+template <typename Step> void tryToPrint(const std::string& command, Step step) {
+  // The machine is set up by now, and must stay so.
+  auto failure = kj::runCatchingExceptions(step);
+  KJ_IF_MAYBE(e, failure) {
+    printStep("Run `" + command + "` yourself; it has failed: " + sentenceOfFailure(*e));
+  }
+}
+
+}  // namespace
+
+SetupRequest fittedToRole(SetupRequest request, Probe& probe) {
+  if (roleOfMachine(request, probe) == Role::SERVER) return request;
+  if (request.withNameServer || request.tieBreaker || request.newStore ||
+      !request.nameData.empty() || !request.storeData.empty()) {
+    failCommand(kExitDenied,
+                std::string(request.invitation ? "this invitation" : "this machine's key") +
+                    " is for a client, which runs no name server or store. Omit those "
+                    "options, or join with an invitation from `dfs invite server`");
+  }
+  request.isClient = request.noNameServer = request.noStore = true;
+  return request;
+}
+
+SecurityClient SecuritySetup::connect() {
+  return SecurityClient(probe_.env(), probe_.io().waitScope, cluster_.addresses());
+}
+
+std::string SecuritySetup::machineName() const {
+  return request_.name.empty() ? defaultMachineName() : request_.name;
+}
+
+void SecuritySetup::enroll(const std::string& mountPoint) {
+  auto unmount = [&mountPoint](bool oldKeyWorks) {
+    if (mountPoint.empty() || !isServedMount(mountPoint)) return;
+    if (oldKeyWorks) runProgram({"dfs", "sync", mountPoint});
+    mustRun({"dfs", "umount", "--lazy", mountPoint}, mountPoint + " cannot be unmounted");
+  };
+  MachineKey key(probe_.io(), probe_.env());
+  printStep(key.join(*request_.invitation, machineName(), unmount).text);
+}
+
+void SecuritySetup::checkMode() const {
+  if (!request_.isInit() || request_.open || !request_.embedded.empty() || isSecure()) return;
+  failCommand(kExitUsage,
+              "this machine's cluster is open: nobody is authenticated. Repeat the command with "
+              "--open; `dfs security prepare` then makes the cluster secure");
+}
+
+void SecuritySetup::convertEmbedded() {
+  if (request_.embedded.empty() || request_.open || cluster_->security == SecurityMode::CLOSED) {
+    return;
+  }
+  auto security = connect();
+  security.prepare().orFail();
+  if (!KeyDirectory().find(cluster_->cluster)) {
+    auto invitation = invitationIn(security.invite(Role::SERVER).orFail().value);
+    printStep(MachineKey(probe_.io(), probe_.env()).join(invitation, machineName()).text);
+  }
+  // What has no key by then is the session of a mount that was killed.
+  if (security.whileBusy([&]() { return security.close(false); }).err != Errno::OK) {
+    security.whileBusy([&]() { return security.close(true); }).orFail();
+  }
+  converted_ = true;
+  printStep("the cluster is now secure");
+  tryToPrint("dfs security token", [&]() {
+    KeyDirectory().saveToken(cluster_->cluster, security.token(false).orFail().value);
+  });
+}
+
+void SecuritySetup::printPhrase(bool created) {
+  if (!request_.isInit()) return;
+  if (!created && !converted_)
+    return printStep("`dfs security phrase` prints the recovery phrase.");
+  tryToPrint("dfs security phrase", [this]() {
+    std::cout << recoveryPhraseNotice(connect().phrase().orFail().value, false) << std::endl;
+  });
+}
+
+void SecuritySetup::printNextStep() {
+  if (!request_.isInit()) {
+    return printStep("`dfs invite server` or `dfs invite client` adds another machine.");
+  }
+  tryToPrint("dfs invite server", [this]() {
+    auto invitation = connect().invite(Role::SERVER, {}, kMembersWanted - 1).orFail().value;
+    printStep("On the next two servers run this within an hour; `dfs invite` admits others:");
+    printStep("");
+    printStep("  dfs join " + invitation);
+  });
+}
+
+}  // namespace dfs
