@@ -6,6 +6,7 @@
 #include "common/host/group_memory.h"
 #include "common/host/mount_answers.h"
 #include "common/host/mounts.h"
+#include "common/net/trust.h"
 #include "fuse-client/deputies.h"
 #include "fuse-client/mount_pages.h"
 
@@ -106,6 +107,7 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options)
 }
 
 Mount::~Mount() noexcept(false) {
+  offering_ = nullptr;
   KJ_IF_MAYBE(note, note_) {
     removeMountNote(device_, getpid());
     if (saved_) note->confirmSaved();
@@ -149,12 +151,22 @@ Task<void> Mount::start() {
     note.keys = keyDirectoryInUse();
     writeMountNote(note);
     note_.emplace(device_, geteuid());
-    if (geteuid() == 0 && options_.allowOther && note.nameservers.front().starts_with("unix:")) {
-      auto failed = kj::runCatchingExceptions(
-          [&]() { deputies_ = kj::heap<Deputies>(note, vfs_->root().value); });
-      KJ_IF_MAYBE(e, failed) KJ_LOG(WARNING, "only root can use dfs on this mount", *e);
+    if (geteuid() == 0 && options_.allowOther) {
+      offering_ = kj::Promise<void>(offerDeputies(note)).eagerlyEvaluate([](kj::Exception&& e) {
+        KJ_LOG(WARNING, "only root can use dfs on this mount", e);
+      });
     }
   }
+}
+
+Task<void> Mount::offerDeputies(MountNote note) {
+  // Users reach an open cluster over TCP by themselves. It may be converted while it is mounted.
+  if (!note.nameservers.front().starts_with("unix:")) {
+    unlink(deputySocket(note.device).c_str());  // of a mount that was killed
+    auto& trust = *env_.network.trust();
+    while (trust.keys() == nullptr) co_await trust.changed();
+  }
+  deputies_ = kj::heap<Deputies>(note, vfs_->root().value);
 }
 
 Task<void> Mount::serve() {

@@ -56,6 +56,8 @@ class Mount {
   // Makes serve() end when the last user is gone; soon if nobody uses it.
 
  private:
+  Task<void> offerDeputies(MountNote note);
+
   const MountOptions options_;
   Env& env_;
   ProcCallerStatus callers_;
@@ -66,6 +68,7 @@ class Mount {
   kj::Own<Invalidator> invalidator_;
   kj::Promise<void> ending_ = nullptr;  // answers what comes while finish() saves
   kj::Own<Deputies> deputies_;          // null unless users need them
+  kj::Promise<void> offering_ = nullptr;
   uint64_t device_ = 0;
   kj::Maybe<OpenMountNote> note_;
   bool saved_ = false;  // finish() has succeeded

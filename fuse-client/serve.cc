@@ -3,6 +3,7 @@
 #include "common/async/retry.h"
 #include "common/async/waiting.h"
 #include "common/host/group_memory.h"
+#include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/program/http.h"
 #include "common/program/process.h"
@@ -16,6 +17,7 @@ namespace {
 
 constexpr uint64_t kUsersMs = 10'000;  // how long programs may use a mount that was asked to end
 constexpr uint64_t kLateMs = 2'000;    // more than a name server's time, to say which one is silent
+constexpr uint64_t kRefusedMs = 3'000;  // longer than it takes to notice a new key
 
 Task<bool> serveUntilEnd(kj::AsyncIoContext& io, kj::Timer& timer, Mount& mount) {
   // Until somebody unmounts it (false), or asks this process to end (true). Then programs that still use it get some time.
@@ -42,6 +44,15 @@ Task<void> givenUp(kj::UnixEventPort& port, kj::Timer& timer, bool asked) {
     KJ_LOG(INFO, "asked to stop: flushing first");
   }
   co_await endSignalAgain(port, timer);
+}
+
+Task<bool> failIfRefused(Env& env, std::vector<std::string> nameservers) {
+  // A session would wait for a key to appear. The first pause spares most mounts a second connection.
+  co_await env.clock.timer().afterDelay(kRefusedMs * kj::MILLISECONDS);
+  LeaderLink link(env, nameservers, {groupMemoryFor(nameservers).remembered});
+  auto why = co_await link.refused();
+  kj::throwFatalException(
+      kj::Exception(kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__, kj::str(why)));
 }
 
 std::string whySilent(Env& env, kj::WaitScope& scope, const MountOptions& options) {
@@ -82,7 +93,8 @@ int serveMount(const MountOptions& wanted, Report report) {
           late = true;
           return false;
         });
-    cancelled = cancelled.exclusiveJoin(kj::mv(silent));
+    cancelled = cancelled.exclusiveJoin(kj::mv(silent))
+                    .exclusiveJoin(failIfRefused(real.env, options.nameservers));
     auto started = kj::Promise<void>(mount.start()).then([]() { return true; });
     auto done = started.exclusiveJoin(kj::mv(cancelled)).wait(io.waitScope);
     KJ_REQUIRE(done || late, "interrupted before it was mounted");
@@ -101,7 +113,7 @@ int serveMount(const MountOptions& wanted, Report report) {
   });
   KJ_IF_MAYBE(e, failed) {
     KJ_LOG(ERROR, "the mount has ended", *e);
-    report.send(sentenceOf(*e));
+    report.send(sentenceOfFailure(*e));
     return mounted ? kExitFailed : kMountFailed;
   }
   if (late) {

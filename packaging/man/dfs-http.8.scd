@@ -127,11 +127,12 @@ POST /path?restore&at=_TIME_
 
 GET /.dfs/, GET /.dfs/status
 	Health, stores and space, as a page and as JSON, without paths and addresses. Clients are listed only to users who see the whole
-	cluster.
+	cluster. In a secure cluster anonymous visitors cannot see it.
 
 GET /healthz, /readyz, /metrics
 	Liveness; readiness (the name server has answered within 3 seconds); Prometheus metrics. They need no token. With a token these are
-	ordinary file names; /.dfs/healthz and so on always work.
+	ordinary file names; /.dfs/healthz and so on always work. In a secure cluster the metrics need the token from
+	*dfs security token*.
 
 # RESUMABLE UPLOADS
 

@@ -45,7 +45,8 @@ daemons on this machine. They are created at the first mount and stopped after t
 
 *--http* _ADDR_
 	Address for this mount's status pages, such as 127.0.0.1:7490: /status (the JSON of *dfs stats --json*), /healthz, /readyz and
-	/metrics (Prometheus). Off if empty. Each mount on a machine needs its own address.
+	/metrics (Prometheus). Off if empty. Each mount on a machine needs its own address. In a secure cluster /status and /metrics need
+	the Bearer token from *dfs security token*.
 
 *--data* _DIR_
 	Data directory of the embedded cluster. The default is /var/lib/dfs; for an ordinary user, $XDG_DATA_HOME/dfs or ~/.local/share/dfs.

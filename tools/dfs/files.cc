@@ -9,6 +9,8 @@
 #include "tools/dfs/verb.h"
 #include "tools/files/deputy.h"
 
+#include <unistd.h>
+
 #include <memory>
 
 namespace dfs {
@@ -92,8 +94,12 @@ std::vector<Operand> inOneTree(const std::vector<std::string>& words, std::vecto
 bool needsDeputy(const FileVerb& verb, const std::vector<Place>& places) {
   auto& first = places.front();
   auto inFirst = [&](auto& p) { return p.device == first.device && p.bound == first.bound; };
-  return isErrand(verb.step) && first.device != 0 && std::ranges::all_of(places, inFirst) &&
-         areClosedSockets(first.nameservers);
+  if (!isErrand(verb.step) || first.device == 0 || !std::ranges::all_of(places, inFirst)) {
+    return false;
+  }
+  if (first.nameservers.front().starts_with("unix:")) return areClosedSockets(first.nameservers);
+  // Over TCP a mount has deputies only if it uses a key.
+  return geteuid() != 0 && access(deputySocket(first.device).c_str(), F_OK) == 0;
 }
 
 int runVerb(const Where& where, FileVerb& verb) {

@@ -94,6 +94,17 @@ void printPast(const Json& past) {
             << sizeText(static_cast<double>(number(past, "bytes"))) << "\n";
 }
 
+void printSecurity(const Json& security) {
+  auto mode = text(security, "mode");
+  std::cout << "security " << mode;
+  if (mode == "converting") {
+    std::cout << ": still open to all; `dfs security status` shows what is left";
+  } else if (security.value("exposed", false)) {
+    std::cout << ": whoever reaches its ports can read and change all data; see `dfs security`";
+  }
+  std::cout << "\n";
+}
+
 void printIssues(const Json& issues, const char* level) {
   for (auto& i : issues) {
     std::cout << "\n"
@@ -153,6 +164,7 @@ void print(const Json& status) {
   if (!issues.empty())
     std::cout << "  " << issues.size() << (issues.size() == 1 ? " issue" : " issues");
   std::cout << "\n";
+  if (status.contains("security")) printSecurity(status["security"]);
   printNameServers(status);
   if (!lacksLeader(status)) printContents(status);
   printIssues(issues, "WARN");

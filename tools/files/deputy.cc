@@ -1,6 +1,7 @@
 #include "tools/files/deputy.h"
 
 #include "common/host/descriptors.h"
+#include "common/host/key_directory.h"
 #include "common/host/mount_note.h"
 #include "common/host/mounts.h"
 #include "common/program/command_failure.h"
@@ -117,7 +118,10 @@ int runErrand(uint64_t device, uint64_t rootInode) {
   auto found =
       mountNoteAt(device);  // before becomePeer(), after which the user's notes would count
   auto& note = KJ_REQUIRE_NONNULL(found, "the mount has ended");
-  Connector connector(note.nameservers);
+  useKeyDirectory(keyDirectoryInUse());  // and never the user's own
+  std::optional<Connector> connector;
+  if (note.nameservers.front().starts_with("unix:")) connector.emplace(note.nameservers);
+  Delegation delegation{connector ? &*connector : nullptr, KeyDirectory().load()};
   becomePeer();
   reachMount(note);
   KJ_SYSCALL(prctl(PR_SET_PDEATHSIG, SIGINT));  // a change of ids would clear it
@@ -133,7 +137,7 @@ int runErrand(uint64_t device, uint64_t rootInode) {
   tzset();
   endWithPeer();
   Remote remote(note.nameservers, note.subdir, kj::str("dfs for user ", geteuid()).cStr(),
-                &connector);
+                &delegation);
   Job job(remote, kj::mv(errand.operands), false);
   remote.run(work(job, errand, note.path, InodeId(rootInode)));
   return job.exitCode();

@@ -40,6 +40,10 @@ bool onlyReads(std::string_view method) {
   return method == "GET" || method == "HEAD" || method == "PROPFIND" || method == "OPTIONS";
 }
 
+std::string tokenOf(const Request& request) {
+  return parseAuthorization(request.fields["authorization"]);
+}
+
 std::string secretOf(const Request& request, const Door& door) {
   if (!onlyReads(request.method) && isForeign(request))
     refuse(403, "a page of another site may change nothing here");
@@ -63,7 +67,7 @@ std::string secretOf(const Request& request, const Door& door) {
         "tokens are not accepted over plain HTTP; start the gateway with --cert, or with --proxy " +
             peer + " if that machine terminates TLS for it");
   }
-  auto secret = parseAuthorization(request.fields["authorization"]);
+  auto secret = tokenOf(request);
   if (secret.empty())
     refuse(401, "log in with a token as the password; `dfs token create USER` makes one");
   return secret;

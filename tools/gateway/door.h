@@ -16,6 +16,8 @@ struct Door {
 
 bool onlyReads(std::string_view method);
 
+std::string tokenOf(const Request& request);  // the Bearer token or the Basic password, unchecked
+
 std::string secretOf(const Request& request, const Door& door);
 // The Bearer token or the Basic password; empty: it is served anonymously. 401: there is none.
 // 403: it would cross a network in the clear, or a page of another site has sent the request.

@@ -2,6 +2,7 @@
 
 #include "common/host/group_memory.h"
 #include "common/net/address.h"
+#include "common/net/trust.h"
 #include "common/program/config.h"
 #include "common/program/metrics.h"
 #include "common/text/time_text.h"
@@ -110,6 +111,9 @@ class RunningGateway final : public Gateway {
     if (auto open = answerAnybody(request, target)) co_return kj::mv(*open);
     auto call = co_await logIn(request, kj::mv(target));
     context = call->pageContext();
+    if (call->secret.empty() && trust_.isClosed() && asksForStatus(call->target.names)) {
+      refuse(401, "the status of a secure cluster needs a token; `dfs token create USER` makes one");
+    }
     auto response = co_await route(*call, cluster_);
     if (response.stream.get() != nullptr) response.stream = response.stream.attach(kj::mv(call));
     co_return response;
@@ -120,7 +124,12 @@ class RunningGateway final : public Gateway {
     auto& names = target.names;
     if (request.method != "GET" && request.method != "HEAD") return {};
     bool own = names.size() == 2 && names[0] == kStateName;
-    bool top = names.size() == 1 && !target.endsInSlash && !request.fields.has("authorization");
+    bool logsIn = request.fields.has("authorization");
+    bool monitors = trust_.isClosed() && logsIn && trust_.acceptsToken(tokenOf(request));
+    bool top = names.size() == 1 && !target.endsInSlash && (!logsIn || monitors);
+    if ((own || top) && names.back() == "metrics" && trust_.isClosed() && !monitors) {
+      refuse(401, "metrics need the status token; `dfs security token` prints it");
+    }
     if ((own || top) && isProbe(names.back())) return probe(names.back());
     if (auto asset = own ? page::asset(names[1]) : std::nullopt)
       return assetResponse(request, *asset);
@@ -187,6 +196,7 @@ class RunningGateway final : public Gateway {
   }
 
   Env& env_;
+  const Trust& trust_ = *env_.network.trust();
   const GatewayOptions options_;
   const Door door_ = doorOf(options_);
   const MediaTypes types_{options_.mediaTypes};

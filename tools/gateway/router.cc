@@ -47,8 +47,7 @@ Task<Response> routeOwn(Call& call, ClusterWatch& cluster) {
   auto& method = call.request.method;
   if (names.size() == 3 && names[1] == "uploads") return continueUpload(call, names[2]);
   if (!onlyReads(method)) refuse(403, "the gateway uses the name /.dfs itself; choose another");
-  bool isStatus = names.size() == 1 || (names.size() == 2 && names[1] == "status");
-  if (!isStatus || method == "PROPFIND") refuse(Errno::NO_ENT);
+  if (!asksForStatus(names) || method == "PROPFIND") refuse(Errno::NO_ENT);
   return getStatus(call, cluster);
 }
 
@@ -92,6 +91,11 @@ void addUnlessThere(Response& response, const char* name, const char* value) {
 }
 
 }  // namespace
+
+bool asksForStatus(const std::vector<std::string>& names) {
+  return isWithin(names, {kStateName}) &&
+         (names.size() == 1 || (names.size() == 2 && names[1] == "status"));
+}
 
 Task<Response> route(Call& call, ClusterWatch& cluster) {
   if (!onlyReads(call.request.method)) checkChange(call);

@@ -8,6 +8,8 @@
 
 namespace dfs::gateway {
 
+bool asksForStatus(const std::vector<std::string>& names);  // the page or its JSON
+
 Task<Response> route(Call& call, ClusterWatch& cluster);
 
 Response capabilities();  // the answer to OPTIONS

@@ -58,12 +58,12 @@ std::vector<std::string> socketsOfCluster(const std::vector<std::string>& namese
 
 class Connector::Dialer final : public Network {
  public:
-  Dialer(Connector& connector, kj::AsyncIoContext& io)
-      : connector_(connector), io_(io), direct_(newRealNetwork(io)) {}
+  Dialer(Connector& connector, kj::AsyncIoContext& io, Network& direct)
+      : connector_(connector), io_(io), direct_(direct) {}
 
   kj::Promise<kj::Own<kj::AsyncIoStream>> connect(kj::StringPtr address) override {
     auto& paths = connector_.paths_;
-    if (!address.startsWith("unix:")) return direct_->connect(address);
+    if (!address.startsWith("unix:")) return direct_.connect(address);
     size_t index =
         std::find(paths.begin(), paths.end(), address.cStr() + kUnixPrefix.size()) - paths.begin();
     // This blocks, briefly: the child waits for nobody else.
@@ -73,13 +73,14 @@ class Connector::Dialer final : public Network {
     return io_.lowLevelProvider->wrapSocketFd(kj::mv(sockets[0]));
   }
   kj::Promise<kj::Own<Listener>> listen(kj::StringPtr address) override {
-    return direct_->listen(address);
+    return direct_.listen(address);
   }
+  Trust* trust() override { return direct_.trust(); }
 
  private:
   Connector& connector_;
   kj::AsyncIoContext& io_;
-  kj::Own<Network> direct_;
+  Network& direct_;
 };
 
 Connector::Connector(const std::vector<std::string>& nameservers)
@@ -98,8 +99,8 @@ Connector::~Connector() noexcept(false) {
   waitpid(child_, nullptr, 0);
 }
 
-kj::Own<Network> Connector::network(kj::AsyncIoContext& io) {
-  return kj::heap<Dialer>(*this, io);
+kj::Own<Network> Connector::network(kj::AsyncIoContext& io, Network& direct) {
+  return kj::heap<Dialer>(*this, io, direct);
 }
 
 int serveAsConnector(const std::vector<std::string>& paths) {

@@ -24,7 +24,8 @@ class Connector {
   ~Connector() noexcept(false);
   KJ_DISALLOW_COPY(Connector);
 
-  kj::Own<Network> network(kj::AsyncIoContext& io);  // other addresses are dialed directly
+  kj::Own<Network> network(kj::AsyncIoContext& io, Network& direct);
+  // Other addresses are dialed through `direct`, which outlives the result.
 
  private:
   class Dialer;

@@ -99,12 +99,14 @@ bool endsTransfer(const kj::Exception& failure) {
 }
 
 Remote::Remote(const std::vector<std::string>& nameservers, const std::string& subdir,
-               const char* what, Connector* connector)
+               const char* what, const Delegation* delegation)
     : io_(makeLoop()),
-      real_(io_, {"", "", 1}),
-      network_(connector != nullptr ? connector->network(io_) : kj::Own<Network>()),
-      env_{real_.env.clock, real_.env.random, connector != nullptr ? *network_ : real_.env.network,
-           real_.env.disk},
+      real_(io_, {"", "", 1, delegation != nullptr ? delegation->keys : std::vector<MachineKeys>()}),
+      network_(delegation != nullptr && delegation->connector != nullptr
+                   ? delegation->connector->network(io_, real_.env.network)
+                   : kj::Own<Network>()),
+      env_{real_.env.clock, real_.env.random,
+           network_.get() != nullptr ? *network_ : real_.env.network, real_.env.disk},
       pool_(kFileThreads, "files"),
       caller_(self()) {
   for (auto& n : nameservers) names_ += (names_.empty() ? "" : ", ") + n;
@@ -118,7 +120,7 @@ Remote::Remote(const std::vector<std::string>& nameservers, const std::string& s
   options.softTimeoutMs = kSilenceMs;
   options.isCommand = true;
   // A deputy has root's environment and a user's rights.
-  if (connector == nullptr) options.groupMemory = groupMemoryFor(nameservers);
+  if (delegation == nullptr) options.groupMemory = groupMemoryFor(nameservers);
   auto failed = kj::runCatchingExceptions([&]() {
     // A session would wait for ever. This fails as soon as no address is left to try.
     LeaderLink probe(env(), nameservers, {options.groupMemory.remembered});

@@ -33,12 +33,18 @@ const char* errorText(Errno err);  // for a person
 bool endsTransfer(const kj::Exception& failure);
 // It is about the cluster, not about one entry among many.
 
+struct Delegation {
+  // What a deputy keeps of root's access.
+  Connector* connector = nullptr;  // opens the Unix sockets; null: the cluster needs none
+  std::vector<MachineKeys> keys = {};
+};
+
 class Remote {
  public:
   Remote(const std::vector<std::string>& nameservers, const std::string& subdir, const char* what,
-         Connector* connector = nullptr);
+         const Delegation* delegation = nullptr);
   // Attached. subdir: where the tree begins, as a mount's (empty: at the cluster's root). Throws (unreachable) with a sentence if nobody answers in time. `what`: for `dfs status`.
-  // connector: if given, it opens the Unix sockets, and outlives this.
+  // delegation: of a deputy; its connector outlives this.
   ~Remote() noexcept(false);
   KJ_DISALLOW_COPY(Remote);
 
