@@ -7,6 +7,7 @@
 #   tests/run.sh cluster [N]  real processes and mounts only, workloads included (those whose name contains N)
 #   tests/run.sh sync [N]     the same with every change at the servers before its call returns, before a release
 #   tests/run.sh watched [N]  the same while another mount looks at everything, before a release
+#   tests/run.sh secure [N]   the same with secure clusters, over TLS, before a release
 #   tests/run.sh simulator    the simulator under ASan+UBSan, and with 1000 seeds of each kind, before a release
 #   tests/run.sh long [N]     what takes too long for each run: tests/cluster/long, before a release
 #   tests/run.sh fuzz [S]     the parsers of outside input under libFuzzer, all at once for S seconds (600)
@@ -151,6 +152,11 @@ case $what in
   watched)
     check "build release" build release "${cluster_parts[@]}"
     export DFS_WATCHED=yes
+    cluster_tests tests/cluster 900
+    ;;
+  secure)
+    check "build release" build release "${cluster_parts[@]}"
+    export DFS_CLOSED=yes
     cluster_tests tests/cluster 900
     ;;
   long)

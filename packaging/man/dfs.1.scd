@@ -27,10 +27,12 @@ These options are common to the commands that contact a cluster:
 *--nameserver* _HOST:PORT_[,...]
 	A name server of the cluster. Any member of a group will do: the others are discovered from it and cached (see *FILES*).
 
+In a secure cluster they need this machine's key, which only root can read. A path inside a mount selects that mount's key.
+
 # DFS INIT
 
-Creates a cluster on this machine: writes the configuration in /etc/dfs, starts a name server and a store, mounts, and prints the
-command for the next machine. It needs root, and first checks ports, disks, FUSE and the machine's address. If a step fails or a
+Creates a secure cluster on this machine: writes the configuration in /etc/dfs, starts a name server and a store, and mounts. It prints
+the recovery phrase (see *DFS SECURITY*), and a command with which two more servers can join within an hour. It needs root, and first checks ports, disks, FUSE and the machine's address. If a step fails or a
 signal arrives, the changes are rolled back. It never creates a cluster on a machine that has the configuration or data of another
 (exit code 8).
 
@@ -39,7 +41,8 @@ in /var/log/dfs and pid files in /run/dfs. Repeating the command starts whatever
 option that contradicts them is an error.
 
 *--open*
-	Required: there is no authentication, and anyone who can reach the ports can read and change all data.
+	Create an open cluster: there is no authentication, and anyone who can reach the ports can read and change all data. It is also
+	needed to repeat the command for such a cluster.
 
 *--advertise* _HOST_
 	The name or IP address at which other machines reach this one. The default is the address of its host name or, if that is loopback,
@@ -65,11 +68,22 @@ option that contradicts them is an error.
 	Replicas of each block. The default is 1, and 2 as soon as there is a second store.
 
 *--embedded* _DIR_
-	Convert the embedded cluster in _DIR_, with its files and stores, instead of creating a cluster. Unmount it first.
+	Convert the embedded cluster in _DIR_, with its files and stores, instead of creating a cluster. Unmount it first. It becomes
+	secure unless *--open* is given.
 
-# DFS JOIN HOST
+# DFS JOIN [INVITATION|HOST]
 
-Adds this machine to the cluster that has a name server at _HOST_[:_PORT_]; several may be given, separated by commas. It works like
+Adds this machine to a secure cluster with an _INVITATION_ from *dfs invite*. Without an argument the invitation is read from standard
+input, which keeps it out of the process list and the shell's history. Spaces and line breaks in it are ignored. With a client
+invitation the machine only mounts. One that is used up, expired or mistyped gives exit code 5.
+
+The invitation is spent after the checks that need no key. If a later step fails, the key stays, and the same command can be repeated
+at any time. A different invitation gives the machine a new key and revokes the old one; its mount is made again. A server keeps its
+working key if it is given a client invitation or a refused one.
+
+For an open cluster, or on a machine that has its key, _HOST_[:_PORT_] names a name server; several may be given, separated by commas.
+
+It works like
 *dfs init*, and also checks that this machine can connect to every daemon. If the cluster then cannot connect to the new daemons,
 they are removed again. It starts a store and mounts. It also runs a name server if the cluster has fewer than three, or has an
 unreachable one with this machine's name, which is replaced.
@@ -94,9 +108,92 @@ leader; without a leader the exit code is 6.
 	Replace the cluster's store of this name, whose disk is lost. Without this option an empty directory is treated as a disk that is
 	not mounted.
 
+*--key-only*
+	Only get the key. Without root it is saved in your own key directory (see *FILES*). This is implied while the cluster is being
+	converted.
+
+# DFS INVITE ROLE [PATH]
+
+Prints the *dfs join* command with which a machine can join this secure cluster. Whoever has it can join, so keep it secret. _ROLE_ is
+*server*, for a machine that may run name servers and stores and administer the cluster, or *client*. A client without restrictions is
+trusted with all data. A restricted one cannot see the cluster's status. This command, *dfs machine* and *dfs security* need a server.
+
+*--path* _DIR_
+	Limit the client to this directory, given from the cluster's root. The client sees it as /.
+
+*--read-only*
+	Let the client only read.
+
+*--as* _UID_:_GID_
+	Treat all users of the client as this one.
+
+*--root-squash*
+	Treat the client's root as nobody. This prevents accidents only: root can act as any other user.
+
+*--count* _N_; *--for* _TIME_
+	How many machines can join with it (1); for how long it is valid (1h).
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS MACHINE
+
+Manages the machines of a secure cluster. A path inside a mount may follow each command.
+
+*dfs machine ls* [*--json*]
+	Show each machine's name, id, role, sessions, stores and restrictions. Revoked machines stay listed.
+
+*dfs machine revoke* _NAME_|_ID_ [*--force*] [*--keep-key*]
+	Permanently refuse the machine's key and end its sessions; writes that it has not synced are lost. It can join again with a new
+	invitation. Its name servers leave the group. Refused (exit code 8) for this machine itself, if the group would lose its quorum, and
+	without *--force* if it holds a last replica.
+
+	A server may know the cluster's key, so revoking one rotates that key and prints a new recovery phrase, unless *--keep-key* is given.
+
+*-y*, *--yes*
+	Proceed. Without this, *revoke* only shows its plan.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
+# DFS SECURITY
+
+Converts an open cluster and manages the keys of a secure one. Each command is safe to repeat, and waits up to 30 seconds for a new
+leader. A path inside a mount may follow.
+
+The _recovery phrase_ spells the cluster's key, which backups do not contain. It is needed by *dfs load* and *dfs security recover*, and
+gives access to all data. Keep it secret, and outside the cluster.
+
+*dfs security status* [*--json*]
+	Show the mode (open, converting or closed) and, during a conversion, what does not use a key yet.
+
+*dfs security prepare*
+	Begin the conversion, while the cluster stays online and open. This machine gets its key, and the commands for the other servers and
+	clients are printed. Running programs notice their key within seconds. Older versions of DFS then refuse the metadata.
+
+*dfs security on* [*--force*]
+	End the conversion, and print the recovery phrase. Refused (exit code 8) while a name server, store or client has not used a key;
+	*--force* locks out such stores and clients, which lose what they have not synced.
+
+*dfs security rotate*
+	Replace the cluster's key, and print the new recovery phrase. Machines keep their own keys. Unused invitations become void.
+
+*dfs security phrase*
+	Print the current recovery phrase.
+
+*dfs security token* [*--new*]
+	Print the token that /status and /metrics need, as _Authorization: Bearer TOKEN_. With *--new* it is replaced first.
+
+*dfs security recover* [*--name* _NAME_] [*--force*]
+	Read the recovery phrase from standard input, and give this machine a server key, as after the loss of /etc. A key that works is
+	kept. If no name server answers to confirm the phrase, an existing key is replaced only with *--force*.
+
+*--root* _DIR_, *--nameserver* _HOST:PORT_
+	As above.
+
 # DFS STATUS [PATH]
 
-Shows health and stores. For each issue it gives the problem (*CRITICAL* if data or service is unavailable, otherwise *WARN*), its
+Shows health, security mode and stores. For each issue it gives the problem (*CRITICAL* if data or service is unavailable, otherwise *WARN*), its
 effect, what the cluster is doing and what you can do. A *NOTE* reports routine activity, such as a drain; health stays ok.
 
 With several name servers it lists each one's role, state and lag, and how many more of them may fail. Without a quorum it shows what
@@ -293,6 +390,15 @@ Files that were modified in place since the backup began may mix old and new con
 directories of stopped stores among _BACKUP_, and running stores, which are contacted at their addresses in the backup. *dfs fsck*
 lists all of them once the cluster runs. Backups made by older releases lack the information for this.
 
+A secure cluster's backup needs the latest recovery phrase, which is read from standard input. If this machine has no server key that
+works with it, one is made. The status token is replaced, and unused invitations become void.
+
+*--phrase-file* _FILE_
+	Read the recovery phrase from this file.
+
+*--new-key*
+	Give the cluster a new key, because the phrase is lost. All data is kept, and the other machines join again with new invitations.
+
 *--data* _DIR_
 	Data directory for the name server; it must be empty or not exist.
 
@@ -301,7 +407,7 @@ lists all of them once the cluster runs. Backups made by older releases lack the
 
 # DFS RESCUE
 
-Extracts all files from the disks of a stopped cluster, with owners, modes, times, links and extended attributes. The disks are only
+Extracts all files from the disks of a stopped cluster, with owners, modes, times, links and extended attributes. It needs no key. The disks are only
 read, and may be mounted read-only. The newest replica of each block is used, and its bad parts are read from another. Incomplete
 files are listed, have zeros in place of the missing data, and cause exit code 3. Blocks that the metadata does not reference become
 files in _dfs-loose-blocks_. Deleted files and old versions are skipped. With metadata from a backup, files that were modified in
@@ -544,7 +650,7 @@ Restoring copies files out of history, and does not need root: you need read per
 the destination. Restored entries have their mode, ACL and attributes; files also have their times, and lose set-id bits. They
 belong to you, or to their old owner if root restores them.
 
-Other users cannot access the sockets of an embedded or dev cluster that root has started. Given paths inside one mount, the mount
+Other users cannot read root's key for a secure cluster, nor access the sockets of an embedded or dev cluster that root has started. Given paths inside one mount, the mount
 runs *trash*, *log*, *restore*, *keep*, *ls*, *cat* and *info* on their behalf, with their permissions and without showing progress,
 up to 8 at a time per user. Once 32 are running, only users with none running can start one, up to 128. A *subuid*(5) range counts
 as one user. Other commands that contact such a cluster need root.
@@ -730,6 +836,10 @@ b"".join(bytes([ord(c) - 0xEF00]) if 0xEF80 <= ord(c) <= 0xEFFF else c.encode() 
 ```
 
 # FILES
+
+/etc/dfs/keys/_CLUSTER_/
+	This machine's key for a secure cluster, in _machine.json_, and on some servers the token for status pages, in _status-token_. Ordinary
+	users keep their own keys in ~/.config/dfs/keys. DFS_KEYS selects another directory, except for *dfs init* and a full *dfs join*.
 
 /var/lib/dfs-client/group-\*.json
 	A cache of the name servers that this machine has discovered, so that commands, mounts and gateways can start while the configured

@@ -44,8 +44,8 @@ grep -q "Input/output error" "$ROOT/err" || fail "$(cat "$ROOT/err")"
 until_true 20 is critical || fail "health: $(state)"
 until_true 20 grep -q "1 block is lost.*(store[12], store[12])" <(sleep 0.3; state > /dev/null; cat "$ROOT/health") || fail "$(cat "$ROOT/health")"
 "$DFS" status --root "$ROOT/c" | grep -q "^CRITICAL  BLOCKS_LOST" || fail "$("$DFS" status --root "$ROOT/c")"
-curl -sf "http://$(http nameservers)/metrics" | grep "^dfs_nameserver_lost_blocks 1" > /dev/null || fail "metrics"
-curl -sf "http://$(http stores)/status" | python3 -c "import json, sys; assert json.load(sys.stdin)['lostBlocks'] == 1"
+status_page -f "http://$(http nameservers)/metrics" | grep "^dfs_nameserver_lost_blocks 1" > /dev/null || fail "metrics"
+status_page -f "http://$(http stores)/status" | python3 -c "import json, sys; assert json.load(sys.stdin)['lostBlocks'] == 1"
 code=0; "$DFS" fsck --root "$ROOT/c" > "$ROOT/out" || code=$?
 [ $code = 4 ] && grep -qF "of /caf\\xe9 (piece 0) is lost" "$ROOT/out" || fail "fsck $code: $(cat "$ROOT/out")"
 

@@ -1,11 +1,11 @@
 #!/bin/bash
-# README's cluster, word by word, on four machines of which host3 has systemd: the first is usable alone, its data gets a second replica,
+# An open cluster on four machines of which host3 has systemd: the first is usable alone, its data gets a second replica,
 # three machines run name servers, repeating changes nothing, and the cluster survives the first machine and a power failure of all.
 . "$(dirname "$0")/machines.sh"
 machines 4
 with_systemd host3
-init=$(documented README.md '^dfs init')
-join=$(documented README.md '^dfs join')
+init="dfs init --open"
+join="dfs join host1"
 
 say "the first machine"
 says host1 "$init" '^  dfs join 10.77.0.1$'

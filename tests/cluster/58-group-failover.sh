@@ -53,7 +53,7 @@ import json, sys
 status = json.load(sys.stdin)
 assert [n["id"] for n in status["nameservers"]] == ["name1", "name2", "name3"], status
 assert [n["id"] for n in status["nameservers"] if n["leading"]] == [status["group"]["leader"]], status'
-ends_with 0 "failures_tolerated 1" curl -sf --noproxy '*' "http://$(of "$(leader)" http)/metrics"
+ends_with 0 "failures_tolerated 1" status_page -f "http://$(of "$(leader)" http)/metrics"
 
 say "no quorum"
 mapfile -t gone < <(followers)

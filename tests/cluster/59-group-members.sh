@@ -43,7 +43,7 @@ is_complete 3 || fail "the plan has changed something: $(members)"
 ends_with 0 name1 ask group remove name1 --yes
 await_complete 2
 ends_with 4 "no name server" ask group remove name1 --yes
-knows_it() { grep -q NOT_A_MEMBER <<< "$(curl -s --noproxy '*' "http://$(of name1 http)/status")"; }
+knows_it() { grep -q NOT_A_MEMBER <<< "$(status_page "http://$(of name1 http)/status")"; }
 until_true 20 knows_it || fail "the removed member does not say so"
 ends_with 0 "2 name servers" ask group ls # although the removed one is listed first
 terminate name1

@@ -23,7 +23,7 @@ until_true 60 scrubbed || fail "$(ask scrub status)"
 touch "$ROOT/stop"
 wait $reader || fail "a reader saw an error"
 status_has 'NOTE  BLOCKS_MENDED  store1' || fail "status does not tell of it"
-ends_with 0 '^dfs_store_repaired_total [1-9]' curl -sf "http://$(member stores http)/metrics"
+ends_with 0 '^dfs_store_repaired_total [1-9]' status_page -f "http://$(member stores http)/metrics"
 
 say "fsck, with the same places bad on the other store"
 damage store2

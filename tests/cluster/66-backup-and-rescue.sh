@@ -51,12 +51,12 @@ ends_with 3 'looking for a backup' "$DFS" rescue --data "$ROOT"/bad/* --to "$ROO
 same_tree "$ROOT/still"
 
 say "restore"
-ends_with 1 'is not empty' "$DFS" load "$C/store2" --data "$C/name1" --yes
+ends_with 1 'is not empty' load_backup "$C/store2" --data "$C/name1" --yes
 rm -rf "$C/name1"
 head -c -20 "$ROOT/names.dump" > "$ROOT/cut.dump"
-ends_with 1 'is truncated' "$DFS" load "$ROOT/cut.dump" --data "$C/name1" --yes
-ends_with 0 'repeat the command with --yes' "$DFS" load "$ROOT"/backups/* --data "$C/name1"
-"$DFS" load "$C/store2" --data "$C/name1" --yes
+ends_with 1 'is truncated' load_backup "$ROOT/cut.dump" --data "$C/name1" --yes
+ends_with 0 'repeat the command with --yes' load_backup "$ROOT"/backups/* --data "$C/name1"
+load_backup "$C/store2" --data "$C/name1" --yes
 up
 same_tree "$M1"
 [ ! -e "$M1/note" ] || fail "the backup has what came after it"

@@ -5,7 +5,7 @@
 DFS_BACKUP_DIR=$ROOT/backups up --stores 2 --mounts 1 --replicas 2
 C=$ROOT/c
 poke() { printf changed | dd of="$1" bs=1 seek=300 conv=notrunc,fsync status=none; }
-loads() { "$DFS" load "$1" --data "$ROOT/unused" > /dev/null 2>&1; }
+loads() { load_backup "$1" --data "$ROOT/unused" > /dev/null 2>&1; }
 lists() { # NAMES CODE COMMAND...
   ends_with "$2" 'modified in place' "${@:3}"
   [ "$(sed -n 's|.*/\(.*\): modified in place.*|\1|p' "$ROOT/said" | sort | xargs)" = "$1" ] || fail "${*:3}: $(cat "$ROOT/said")"
@@ -39,11 +39,11 @@ echo more >> "$M1/shortened"
 mv "$M1/moved" "$M1/elsewhere"
 "$DFS" sync "$M1"
 changed="edited punched shortened"
-lists "$changed" 0 "$DFS" load "$C/store1" --data "$ROOT/while-stores-run" --yes
+lists "$changed" 0 load_backup "$C/store1" --data "$ROOT/while-stores-run" --yes
 dev down
 rm -r "$C/name1"
 lists "$changed" 3 "$DFS" rescue --data "$C"/store? --to "$ROOT/rescued"
-lists "$changed" 0 "$DFS" load "$C/store1" --data "$C/name1" --yes
+lists "$changed" 0 load_backup "$C/store1" --data "$C/name1" --yes
 up
 until_true 60 status_has '1 file is damaged' || fail "the shortened file is not counted"
 until_true 60 status_has ' 0 with fewer copies, 0 waiting' || fail "the chains are not whole"

@@ -72,7 +72,7 @@ expect 204 /d/ -X DELETE && test ! -e "$D/d"
 expect 200 /.dfs/ && body_has store1
 expect 200 /.dfs/status && body_has '"health"'
 ! grep -q / body || fail "the status tells a path: $(grep / body)"
-TOKEN='' expect 200 /metrics && body_has 'dfs_http_requests_total{status="201"}'
+TOKEN=$(status_token) expect 200 /metrics && body_has 'dfs_http_requests_total{status="201"}'
 expect 201 /metrics -T small
 expect 200 /metrics && cmp small body
 

@@ -14,6 +14,7 @@ from urllib.parse import quote, unquote_to_bytes, urlsplit
 from xml.etree import ElementTree
 
 BEARER = 'Bearer ' + os.environ['TOKEN']
+MONITOR = {'Authorization': 'Bearer ' + os.environ.get('STATUS_TOKEN', '')}
 TUS = {'Tus-Resumable': '1.0.0', 'Content-Type': 'application/offset+octet-stream'}
 MEMORY_MIB_MAX = 400
 
@@ -143,7 +144,7 @@ def slow(url, pid):
     assert peak < MEMORY_MIB_MAX
     for s in readers + writers:
         s.close()
-    while b'\ndfs_http_buffer_bytes 0\n' not in ask(url, 'GET', '/.dfs/metrics').body:
+    while b'\ndfs_http_buffer_bytes 0\n' not in ask(url, 'GET', '/.dfs/metrics', None, MONITOR).body:
         assert time.monotonic() - began < 60, 'buffers were not given back'
         time.sleep(0.2)
 

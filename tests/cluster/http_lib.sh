@@ -29,5 +29,5 @@ expect() { answers "$@" || fail "${*:2}: not $1: $(cat "$ROOT/head"; head -c 500
 field() { sed -n "s/^$1: \(.*\)\r/\1/Ip" "$ROOT/head"; }
 body_has() { grep -qaF -- "$1" "$ROOT/body" || fail "no '$1' in: $(head -c 1000 "$ROOT/body")"; }
 same() { [ "$1" = "$2" ] || fail "line ${BASH_LINENO[0]}: '$1' is not '$2'"; }
-clients() { python3 "$(dirname "${BASH_SOURCE[0]}")/http_clients.py" "$@"; }
+clients() { STATUS_TOKEN=$(status_token) python3 "$(dirname "${BASH_SOURCE[0]}")/http_clients.py" "$@"; }
 free_port() { python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])'; }

@@ -76,9 +76,10 @@ fsck_clean() {
   case $out in *" 0 errors, 0 warnings"*) ;; *) echo "$out"; fail "fsck is not clean" ;; esac
 }
 ask() { "$DFS" "$@" --root "$ROOT/c"; }
-status_page() { # URL CURL-OPTION...: with the token, if the cluster has one
+status_token() { cat "$DFS_KEYS"/*/status-token 2> /dev/null || true; } # empty for an open cluster
+status_page() { # CURL-ARGUMENT...: with that token
   local token
-  token=$(cat "$DFS_KEYS"/*/status-token 2> /dev/null) || true
+  token=$(status_token)
   curl -s --noproxy '*' ${token:+-H "Authorization: Bearer $token"} "$@"
 }
 status_has() { grep -q "$1" <<< "$(ask status)"; }

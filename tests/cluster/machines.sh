@@ -95,3 +95,16 @@ becomes() { until_true 40 status_is "$1" "$2" || fail "never $2: $(on "$1" "dfs 
 members_are() { # MACHINE NAME...: these, and all online
   becomes "$1" "sorted((n['id'], n['state']) for n in s['nameservers']) == [(name, 'online') for name in '${*:2}'.split()]"
 }
+
+# Secure clusters. The secrets that pass through these three are remembered for no_secret_in_logs.
+remember() { tee -a "$ROOT/secrets"; }
+said_join() { grep -o 'dfs join dfs-invite-.*' "$ROOT/said" | sed -n "${1:-1}s/dfs join //p" | remember; } # [NUMBER]: the invitation
+said_phrase() { grep -A2 'RECOVERY PHRASE' "$ROOT/said" | sed -n '3s/ //gp' | remember; }
+invite() { on "$1" "dfs invite ${*:2}" 2> /dev/null | sed 's/^dfs join //' | remember; } # MACHINE ROLE OPTION...
+denied() { ends_with 5 "$3" on "$1" "$2"; }                                              # MACHINE COMMAND WORDS
+no_secret_in_logs() { # [FILE...]: nor in these
+  local found
+  sed -n 's/.*"privateKey": *"\([^"]*\)".*/\1/p' "$ROOT"/host?/etc/dfs/keys/*/machine.json >> "$ROOT/secrets"
+  found=$(grep -rlFf <(grep . "$ROOT/secrets") "$ROOT"/host?/log "$@") || return 0
+  fail "a secret is in $found"
+}
