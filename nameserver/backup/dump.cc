@@ -82,9 +82,15 @@ bool readPiece(Bytes body, DumpInfo& info, Kv* into, LogPosition* position = nul
       *position = {at.getIndex(), at.getTerm(), at.getConfigurationIndex(),
                    kj::heapArray(at.getConfiguration())};
     }
-  } else if (piece.isRecords() && into != nullptr) {
+  } else if (piece.isRecords()) {
+    auto accessKey = meta::key(static_cast<uint64_t>(meta::MetaKey::ACCESS));
     for (auto record : piece.getRecords()) {
       auto table = static_cast<KvTable>(record.getTable());
+      if (table == meta::kvTable(meta::Table::META) && Bytes(record.getKey()) == Bytes(accessKey) &&
+          !record.getErased()) {
+        info.authorities = meta::AccessRecord::decode(record.getValue()).authorities;
+      }
+      if (into == nullptr) continue;
       if (record.getErased()) {
         into->erase(table, record.getKey());
       } else {

@@ -23,7 +23,7 @@ constexpr uint64_t kSettleMs = 15'000;
 struct BackupRequest {
   std::string file, directory;
   std::vector<std::string> sources;
-  bool toStores = false, yes = false;
+  bool toStores = false, yes = false, newKey = false;
 };
 
 void settle(ClusterClient& cluster) {
@@ -91,7 +91,12 @@ int dump(Where where, BackupRequest asked) {
 }
 
 int load(const BackupRequest& asked) {
-  auto code = loadBackup(asked.sources, asked.directory, !asked.yes);
+  auto above = fs::absolute(asked.directory + "/..").lexically_normal();
+  if (fs::exists(above / "cluster.json")) {
+    // The keys of a dev cluster are not this machine's.
+    (void)kj::runCatchingExceptions([&]() { findNameservers({above, {}, ""}); });
+  }
+  auto code = loadBackup(asked.sources, asked.directory, {!asked.yes, asked.file, asked.newKey});
   if (!asked.yes) std::cout << kPlanOnly;
   return code;
 }
@@ -122,6 +127,12 @@ void addBackup(Tool& tool) {
       ->required()
       ->type_name("DIR");
   verb->add_flag("-y,--yes", asked->yes, "Restore the backup; without this it is only verified");
+  verb->add_option("--phrase-file", asked->file,
+                   "Read a secure cluster's recovery phrase from here, not from standard input")
+      ->type_name("FILE");
+  verb->add_flag("--new-key", asked->newKey,
+                 "The phrase is lost: keep all data, and let the machines join again")
+      ->excludes("--phrase-file");
   verb->footer("Example:\n  dfs load /srv/dfs/store --data /var/lib/dfs/name --yes");
   verb->callback([&tool, asked]() { tool.action = [asked]() { return load(*asked); }; });
 

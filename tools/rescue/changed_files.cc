@@ -33,6 +33,7 @@ class ChangedFiles {
   }
 
   kj::Promise<void> askOthers() {
+    noteView(env_, view_);
     kj::Vector<kj::Promise<void>> all;
     for (auto& [id, node] : view_.nodes) {
       if (checked_.count(id) == 0)

@@ -9,6 +9,7 @@
 #include "nameserver/raft/offline_log.h"
 #include "tools/rescue/backup_files.h"
 #include "tools/rescue/changed_files.h"
+#include "tools/rescue/restored_keys.h"
 #include "tools/rescue/tree_writer.h"
 #include "tools/rescue/untouched_directory.h"
 
@@ -150,14 +151,20 @@ int rescueFiles(const std::vector<std::string>& directories, const std::string& 
   return Rescue().run(directories, backup, to);
 }
 
-int loadBackup(const std::vector<std::string>& from, const std::string& data, bool planOnly) {
+int loadBackup(const std::vector<std::string>& from, const std::string& data,
+               const LoadOptions& options) {
   auto io = kj::setupAsyncIo();
   requireEmptyDirectory(data);
   auto backup = findBackup(from, io.waitScope);
   std::cout << backup.text() << "\n"
             << "files created, renamed or removed since then are not reflected in this metadata; "
                "the stores keep their blocks\n";
-  if (planOnly) return kExitOk;
+  bool secure = !backup.info.authorities.empty();
+  if (secure && options.planOnly && !options.newKey) {
+    std::cout << "the cluster is secure: loading needs its recovery phrase, or --new-key\n";
+  }
+  if (options.planOnly) return kExitOk;
+  auto secret = secure ? secretForBackup(backup.info, options) : "";
   RealEnv real(io, {data, "", 1});
   requireEmptyDirectory(data);  // now that it is ours
   KJ_ON_SCOPE_FAILURE({
@@ -166,6 +173,7 @@ int loadBackup(const std::vector<std::string>& from, const std::string& data, bo
   });
   auto in = backup.open();
   loadNames(real.env, in).wait(io.waitScope);
+  if (secure) restoreKeys(real.env, io.waitScope, secret, options.newKey);
   auto failure = kj::runCatchingExceptions([&]() {
     if (backup.info.epochs.empty()) {
       std::cout << kChangesUnknown;

@@ -8,7 +8,15 @@
 
 namespace dfs {
 
-int loadBackup(const std::vector<std::string>& from, const std::string& data, bool planOnly);
+struct LoadOptions {
+  bool planOnly = false;
+  // For the backup of a secure cluster:
+  std::string phraseFile;  // empty: standard input
+  bool newKey = false;     // in place of the phrase
+};
+
+int loadBackup(const std::vector<std::string>& from, const std::string& data,
+               const LoadOptions& options);
 // from: as findBackup(). data: becomes a name server's directory.
 
 int rescueFiles(const std::vector<std::string>& directories, const std::string& backup,

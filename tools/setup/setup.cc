@@ -22,6 +22,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <set>
 
 namespace dfs {
 namespace {
@@ -52,6 +53,7 @@ class Setup {
     created_ = request_.isInit() && !nameServer_.hasData();
     if (created_) member_.createCluster(request_.replicas, !request_.open);
     if (nameServer_.hasData() && !request_.noNameServer) member_.resume(preflight_.given());
+    if (request_.isInit() && !created_) resumeStores();
     findLeader();
     security_.checkMode();
 
@@ -73,6 +75,21 @@ class Setup {
   std::string undo() { return rollback_.run(); }
 
  private:
+  void resumeStores() {
+    // The name server waits for its stores before it serves, and after a restore they know of later revocations (A12).
+    for (auto& store : machine_.stores) {
+      bool isAdopted = !request_.embedded.empty() && !store.config.exists() && store.hasData();
+      if (isAdopted) {
+        store.config.suggest("nameserver", nameServer_.publicAddress());
+        store.config.write(rollback_);
+      }
+      auto addresses = store.config.list("nameserver");
+      bool callsHere = std::ranges::count(addresses, nameServer_.publicAddress()) > 0;
+      if (!store.config.exists() || !store.hasData() || !callsHere) continue;
+      if (starter_.start(store, isAdopted)) resumed_.insert(store.unit);
+    }
+  }
+
   void findLeader() {
     if (preflight_.given()) {
       cluster_.askAt(request_.join);
@@ -91,7 +108,8 @@ class Setup {
     // After a power failure somebody has to be first.
     for (auto& store : machine_.stores) {
       if (store.config.exists() && store.hasData()) {
-        reportDaemon(store, starter_.start(store, false) ? "started" : "running");
+        bool started = starter_.start(store, false) || resumed_.contains(store.unit);
+        reportDaemon(store, started ? "started" : "running");
       }
     }
     if (!cluster_.hasAnswered()) {
@@ -144,7 +162,7 @@ class Setup {
       if (request_.newStore) replaceFile(store.data() + "/" + kNewStoreWord, "");
     }
     services_->startAtBoot(store, true, rollback_);
-    bool started = starter_.start(store, !wasSetUp);
+    bool started = starter_.start(store, !wasSetUp) || resumed_.contains(store.unit);
     starter_.await(store, "has not registered", [&]() {
       auto* listed = cluster_.refresh() ? listedStore(store) : nullptr;
       return listed != nullptr && listed->online && (cluster_->hasChains || !created_);
@@ -233,6 +251,7 @@ class Setup {
   NameServerSetup member_{nameServer_, *services_, probe_, cluster_, rollback_};
   SecuritySetup security_{request_, probe_, cluster_};
   bool created_ = false;
+  std::set<std::string> resumed_;  // units
 };
 
 kj::AutoCloseFd lockSetup() {
