@@ -122,7 +122,7 @@ ln -s ../address.service "$d/etc/systemd/system/multi-user.target.wants/"
 cat > "$d/etc/boot-test" <<'T'
 . /etc/common
 systemd-sysusers dfs.conf
-init() { dfs init --open --name-data /data/new/name --store-data /data/new/store; }
+init() { dfs init --name-data /data/new/name --store-data /data/new/store; }
 mkdir /etc/systemd/system/dfs-storaged.service.d
 printf '[Service]\nExecStart=\nExecStart=sh -c "echo out of order; exit 2"\n' > /etc/systemd/system/dfs-storaged.service.d/broken.conf
 check "a unit that fails is named" eval 'init 2>&1 | tee /dev/stderr | grep "store host1 does not start.*journalctl"'
@@ -131,20 +131,21 @@ rm -r /etc/systemd/system/dfs-storaged.service.d
 systemctl daemon-reload
 check "dfs init succeeds, twice" eval 'init && init'
 check "its daemons are units" runs_as dfs dfs-nameserver dfs-storaged
+check "its key can be rotated" dfs security rotate
 echo "after init" > /mnt/dfs/f
 tar -c -f /data/etc.tar -C /etc dfs fstab passwd group systemd/system/multi-user.target.wants
 systemctl poweroff
 T
-boot "a unit that fails is named" "nothing is left" "dfs init succeeds, twice" "its daemons are units"
+boot "a unit that fails is named" "nothing is left" "dfs init succeeds, twice" "its daemons are units" "its key can be rotated"
 
 say "its reboot"
 e2fsck -fy "$d/disk" > /dev/null 2>&1 || true # the disk was not unmounted
-debugfs -R 'cat etc.tar' "$d/disk" 2> /dev/null | tar -x -C "$d/etc" --exclude boot-test.service
+debugfs -R 'cat etc.tar' "$d/disk" 2> /dev/null | tar -x --numeric-owner -C "$d/etc" --exclude boot-test.service
 cat > "$d/etc/boot-test" <<'T'
 . /etc/common
 check "the cluster comes up by itself" healthy
 check "the mount is back" grep -x "after init" /mnt/dfs/f
-check "dfs init finds nothing to do" eval 'dfs init --open | grep "mounted already"'
+check "dfs init finds nothing to do" eval 'dfs init | grep "mounted already"'
 systemctl poweroff
 T
 boot "the cluster comes up by itself" "the mount is back" "dfs init finds nothing to do"
