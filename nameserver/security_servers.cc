@@ -114,7 +114,7 @@ class SecurityServer final : public schema::Security::Server {
     if (leader->machines.awaitsRevocations(caller_)) {
       return SecurityReply{Errno::AGAIN, "the metadata was restored, and waits for the stores"};
     }
-    return leader->machines.run(kj::mv(command));
+    return leader->machines.run(caller_, kj::mv(command));
   }
 
   std::vector<std::string> leaderAddresses() {
@@ -176,7 +176,7 @@ class AuthenticatedRegistry final : public schema::Registry::Server {
         news.push_back(fromWire(one));
     }
     if (leader == nullptr || news.empty()) return kj::READY_NOW;
-    return leader->machines.run([this, news](Machines& m) { return m.mergeRevoked(caller_, news); })
+    return leader->machines.run({}, [this, news](Machines& m) { return m.mergeRevoked(caller_, news); })
         .ignoreResult();
   }
 

@@ -52,7 +52,7 @@ interface NameServer {
   # ownsDirectories: it takes `exclusive` on directories that it makes. takesOrdered: there is applyInOrder().
   # followsLeader: it watches the group (group.capnp). Older clients try one address after the other, and get more time to come back.
   # isCommand: it gives up when servers are away, so its session need not outlast a lost connection for long (S2).
-  # restrictions: of the caller's machine; absent: it has none.
+  # restrictions: of the caller's machine, empty if it has none; absent: the caller has no key.
 
   died @1 (session :UInt64) -> (err :T.Errno);
   # The process that had this session is no more, as its host has seen: the session ends now, as one that was silent for too long, and

@@ -119,6 +119,7 @@ struct StorageServer::Impl final : private kj::TaskSet::ErrorHandler {
   kj::Own<Strays> strays;
   kj::Own<AccessParts> parts;
   kj::Own<Calls> calls = kj::refcounted<Calls>();
+  SecurityFiles security{env};
   kj::Own<Heartbeat> heartbeat;
   BlockRights rights{env, [this]() -> kj::Maybe<schema::Registry::Client> {
                        if (heartbeat.get() == nullptr) return nullptr;
@@ -149,6 +150,7 @@ Task<void> StorageServer::Impl::start() {
   }
   if (auto trust = env.network.trust(); trust != nullptr && identity.cluster) {
     trust->useCluster(identity.cluster);
+    co_await security.load();
   }
   auto start = co_await beginStart(&env);
   started = start;
@@ -198,7 +200,7 @@ Task<void> StorageServer::Impl::start() {
   };
   schema::NodeControl::Client control = kj::heap<Control>(*parts, kj::addRef(*calls));
   heartbeat = kj::heap<Heartbeat>(env, kj::mv(a), keeper, *store, *updates, *resync, *bad,
-                                  kj::mv(control), kj::mv(adopt));
+                                  security, kj::mv(control), kj::mv(adopt));
   scrub->start();
   tasks->add(watchStore());
   tasks->add(watchRegistry());

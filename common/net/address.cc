@@ -4,6 +4,7 @@
 #include <kj/debug.h>
 #include <netinet/in.h>
 
+#include <array>
 #include <cstring>
 #include <string>
 
@@ -98,6 +99,18 @@ kj::Maybe<kj::String> wrongAddress(kj::StringPtr address) {
     return kj::str("the port in \"", address, "\" is not a number from 1 to 65535");
   }
   return nullptr;
+}
+
+std::string peerAddressOf(kj::AsyncIoStream& stream) {
+  sockaddr_in6 peer{};
+  auto* generic = reinterpret_cast<sockaddr*>(&peer);
+  kj::uint size = sizeof peer;
+  kj::runCatchingExceptions([&]() { stream.getpeername(generic, &size); });
+  const void* number = &peer.sin6_addr;
+  if (generic->sa_family == AF_INET) number = &reinterpret_cast<sockaddr_in*>(&peer)->sin_addr;
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  return inet_ntop(generic->sa_family, number, text.data(), text.size()) != nullptr ? text.data()
+                                                                                    : "";
 }
 
 Origin originOf(kj::AsyncIoStream& stream) {

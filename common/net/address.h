@@ -27,6 +27,9 @@ std::vector<std::string> callableFromAnywhere(const std::vector<std::string>& ad
 kj::Maybe<kj::String> wrongAddress(kj::StringPtr address);
 // A sentence if that is no address to call: "HOST:PORT" with a port from 1 to 65535, or "unix:/path".
 
+std::string peerAddressOf(kj::AsyncIoStream& stream);
+// The IP address of the other end; empty if the stream does not tell.
+
 enum class Origin { HERE, ELSEWHERE };  // which machine it is on
 Origin originOf(kj::AsyncIoStream& stream);
 // Who has connected. HERE if the stream does not tell.

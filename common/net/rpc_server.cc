@@ -4,10 +4,7 @@
 #include "common/net/trust.h"
 #include "common/net/wire.h"
 
-#include <arpa/inet.h>
 #include <capnp/rpc-twoparty.h>
-
-#include <array>
 
 namespace dfs {
 namespace {
@@ -17,18 +14,6 @@ constexpr uint64_t kStrangerMs = 5'000;
 constexpr size_t kStrangerBytesMax = 16 << 10;
 constexpr uint64_t kCrowdedPauseMs = 1;   // between accepts, so that handshakes get their time
 constexpr uint64_t kNewKeyGraceMs = 300;  // lets the reply to a rotation leave
-
-std::string peerAddressOf(kj::AsyncIoStream& stream) {
-  sockaddr_in6 peer{};
-  auto* generic = reinterpret_cast<sockaddr*>(&peer);
-  kj::uint size = sizeof peer;
-  kj::runCatchingExceptions([&]() { stream.getpeername(generic, &size); });
-  const void* number = &peer.sin6_addr;
-  if (generic->sa_family == AF_INET) number = &reinterpret_cast<sockaddr_in*>(&peer)->sin_addr;
-  std::array<char, INET6_ADDRSTRLEN> text{};
-  return inet_ntop(generic->sa_family, number, text.data(), text.size()) != nullptr ? text.data()
-                                                                                    : "";
-}
 
 class ListeningServer final : public RpcServer, private kj::TaskSet::ErrorHandler {
  public:

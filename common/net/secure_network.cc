@@ -1,6 +1,7 @@
 #include "common/net/secure_network.h"
 
 #include "common/crypto/tls.h"
+#include "common/net/address.h"
 #include "common/net/trust.h"
 
 #include <list>
@@ -13,6 +14,12 @@ constexpr uint64_t kTlsProbeMs = 2'000;
 
 kj::Exception notConnected(const std::string& why) {
   return {kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__, kj::str(why)};
+}
+
+std::string resolved(const std::string& address, kj::AsyncIoStream& connection) {
+  auto host = peerAddressOf(connection);
+  if (host.find(':') != std::string::npos) host = "[" + host + "]";
+  return host + address.substr(std::min(address.rfind(':'), address.size()));
 }
 
 class SecureNetwork final : public Network {
@@ -62,7 +69,10 @@ class SecureNetwork final : public Network {
     }
     if (trust_.requiresTls(address)) kj::throwFatalException(notConnected(failure));
     auto stream = co_await plain_.connect(address.c_str());
-    if (trust_.requiresTls(address)) kj::throwFatalException(notConnected(failure));
+    if (trust_.requiresTls(address) ||
+        (trust_.hasKeys() && trust_.requiresTls(resolved(address, *stream)))) {
+      kj::throwFatalException(notConnected(failure));
+    }
     co_return track(kj::mv(stream), address, {});
   }
 

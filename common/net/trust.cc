@@ -94,6 +94,11 @@ void Trust::setRoster(Roster roster) {
   refresh();
 }
 
+void Trust::close() {
+  closed_ = true;
+  refresh();
+}
+
 void Trust::addRevoked(const std::set<MachineId>& machines) {
   revoked_.insert(machines.begin(), machines.end());
   changed_.wake();

@@ -36,6 +36,7 @@ class Trust {
   void useCluster(const Uuid& cluster);  // zero: it belongs to none again, and forgets the roster
   void useClusterAt(const std::vector<std::string>& nameServers);  // if a key lists one of them
   void setRoster(Roster roster);
+  void close();
   void addRevoked(const std::set<MachineId>& machines);
   void setAuthority(
       const Authority& authority);  // of a name server, which issues its own certificate

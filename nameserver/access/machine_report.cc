@@ -39,6 +39,11 @@ Keyless keylessOf(const MachineFacts& facts) {
   return keyless;
 }
 
+bool runsServer(const MachineFacts& facts, const std::string& host) {
+  return std::ranges::any_of(facts.view.nodes, [&](auto& one) { return one.second.host == host; }) ||
+         std::ranges::any_of(facts.group.configuration.members, [&](auto& member) { return member.name == host; });
+}
+
 std::map<MachineId, std::string> unlistedServers(const MachineFacts& facts) {
   std::map<MachineId, std::string> unlisted;
   auto note = [&](const MachineId& id, const std::string& host) {

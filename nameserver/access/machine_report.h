@@ -23,6 +23,8 @@ struct Keyless {
 };
 Keyless keylessOf(const MachineFacts& facts);
 
+bool runsServer(const MachineFacts& facts, const std::string& host);
+
 std::map<MachineId, std::string> unlistedServers(
     const MachineFacts& facts);  // with their hosts (A3)
 

@@ -12,6 +12,8 @@
 namespace dfs {
 namespace {
 
+constexpr const char* kRotationText =
+    "; the cluster gets a new key and recovery phrase, since a server may know the old one";
 constexpr uint32_t kInvitationSecMax = 366 * 86'400;
 constexpr size_t kSubtreePathBytesMax = 4096;
 constexpr uint64_t kRecentLeapSec = 3'600;
@@ -95,13 +97,17 @@ Machines::~Machines() noexcept(false) {
   calls_.cancel(KJ_EXCEPTION(DISCONNECTED, "this name server no longer leads"));
 }
 
-kj::Promise<SecurityReply> Machines::run(Command command) {
-  return calls_.wrap<SecurityReply>(inTurn(kj::mv(command)));
+kj::Promise<SecurityReply> Machines::run(RpcCaller caller, Command command) {
+  return calls_.wrap<SecurityReply>(inTurn(kj::mv(caller), kj::mv(command)));
 }
 
-Task<SecurityReply> Machines::inTurn(Command command) {
+Task<SecurityReply> Machines::inTurn(RpcCaller caller, Command command) {
   co_await replicator_.confirm();
   auto turn = co_await turn_.alone();
+  // A key that was made from the recovery phrase may run no daemon.
+  if (caller.overTls && caller.access == Access::SERVER && !queries_.access().machine(caller.machine)) {
+    co_await listServer(caller.machine, caller.name.substr(0, kMachineNameBytesMax));
+  }
   co_return co_await command(*this);
 }
 
@@ -210,6 +216,13 @@ Task<SecurityReply> Machines::enroll(RpcCaller caller, std::string secret, std::
   auto invitation = fingerprint(secret), id = fingerprint(publicKey);
   auto err = queries_.access().checkEnrollment(invitation, id, nowSec());
   bool isNew = err == Errno::OK && !queries_.access().machine(id);
+  if (isNew && authority->subject().kind == CertificateKind::CONVERTING_AUTHORITY &&
+      queries_.access().invitations().at(invitation).role != Role::SERVER &&
+      runsServer(facts(), name)) {
+    co_return SecurityReply{Errno::ACCESS,
+                            name + " runs a name server or a store, and this invitation is for a "
+                            "client; use the one for servers"};
+  }
   if (isNew) {
     auto changes = AccessChanges().enroll(invitation, id, name);
     err = co_await commit(kj::mv(changes));
@@ -237,7 +250,7 @@ Task<void> Machines::listServersForever() {
   for (;;) {
     if (queries_.access().record().mode != SecurityMode::OPEN &&
         !unlistedServers(facts()).empty()) {
-      auto listed = run([](Machines& self) { return self.listServers(); });
+      auto listed = run({}, [](Machines& self) { return self.listServers(); });
       co_await attempt(kj::mv(listed));
     }
     co_await env_.clock.timer().afterDelay(kListServersMs * kj::MILLISECONDS);
@@ -245,13 +258,14 @@ Task<void> Machines::listServersForever() {
 }
 
 Task<SecurityReply> Machines::listServers() {
-  for (auto& [id, host] : unlistedServers(facts())) {
-    auto event = host + " (" + shortId(id) + ") is listed as a server, by its certificate";
-    auto changes = AccessChanges().enroll({}, id, host);
-    auto err = co_await commit(kj::mv(changes));
-    if (err == Errno::OK) audit(event);
-  }
+  for (auto& [id, host] : unlistedServers(facts())) co_await listServer(id, host);
   co_return SecurityReply();
+}
+
+Task<void> Machines::listServer(MachineId id, std::string name) {
+  auto changes = AccessChanges().enroll({}, id, name);
+  auto err = co_await commit(kj::mv(changes));
+  if (err == Errno::OK) audit(name + " (" + shortId(id) + ") is listed as a server, by its certificate");
 }
 
 // --- revoking ---
@@ -288,9 +302,7 @@ Task<SecurityReply> Machines::planRevocation(RpcCaller caller, RevokeRequest req
     }
     text += "; its name server leaves the group";
   }
-  if (machine.role == Role::SERVER && !request.keepKey) {
-    text += "; the cluster gets a new key and recovery phrase, since a server may know the old one";
-  }
+  if (machine.role == Role::SERVER && !request.keepKey) text += kRotationText;
   co_return SecurityReply{Errno::OK, text};
 }
 
@@ -310,10 +322,15 @@ Task<SecurityReply> Machines::revoke(RpcCaller caller, RevokeRequest request) {
   // While it is being converted, closing the cluster will rotate.
   bool rotates = machine.role == Role::SERVER && !request.keepKey && mode == SecurityMode::CLOSED;
   if (machine.revoked) {
-    // The answer is often lost with the connections that a rotation ends.
+    // The answer is often lost with the connections that a rotation ends. But there was none if the
+    // machine retired its own key, or was revoked with keepKey.
+    auto text = machine.name + " (" + shortId(id) + ") is revoked";
+    if (rotates && machine.revokedUnder == queries_.access().authority().value().subject().key) {
+      text += kRotationText;
+      if (!request.planOnly) co_await rotate(caller);
+    }
     co_await cluster_.settled(queries_.viewVersion());
-    co_return SecurityReply{Errno::OK, machine.name + " (" + shortId(id) + ") is revoked",
-                            rotates && !request.planOnly ? currentPhrase() : ""};
+    co_return SecurityReply{Errno::OK, text, rotates && !request.planOnly ? currentPhrase() : ""};
   }
   auto reply = co_await planRevocation(caller, request, id);
   if (reply.err != Errno::OK || request.planOnly) co_return reply;
@@ -321,6 +338,7 @@ Task<SecurityReply> Machines::revoke(RpcCaller caller, RevokeRequest request) {
     auto answer = co_await group_.remove(member.id, false);
     if (answer.err != Errno::OK) co_return SecurityReply{answer.err, answer.text};
   }
+  if (rotates) co_await listServers();  // their certificates are about to become void
   auto changes = AccessChanges().revoke({id});
   if (rotates) changes.setAuthority(queries_.access().authority().value().rotated());
   reply.err = co_await commit(kj::mv(changes));
@@ -410,6 +428,8 @@ Task<SecurityReply> Machines::rotate(RpcCaller caller) {
   co_await listServers();  // their certificates are about to become void
   auto next = authority->rotated();
   auto changes = AccessChanges().setAuthority(next);
+  // Anybody could read the token during the conversion.
+  if (authority->subject().kind == CertificateKind::CONVERTING_AUTHORITY) changes.setToken(newToken());
   auto err = co_await commit(kj::mv(changes));
   audit(caller.text() + " rotated the cluster key to " + shortId(next.subject().key));
   co_return SecurityReply{err, "the cluster has a new key; open invitations are void",

@@ -49,7 +49,7 @@ class Machines {
   KJ_DISALLOW_COPY(Machines);
 
   using Command = kj::Function<Task<SecurityReply>(Machines&)>;
-  kj::Promise<SecurityReply> run(Command command);  // one of the following, in its turn
+  kj::Promise<SecurityReply> run(RpcCaller caller, Command command);  // one of the following, in its turn
 
   Task<SecurityReply> enroll(RpcCaller caller, std::string secret, std::string publicKey,
                              std::string name);
@@ -68,10 +68,11 @@ class Machines {
   // The metadata was restored, and the stores may yet report that this caller is revoked (A12).
 
  private:
-  Task<SecurityReply> inTurn(Command command);
+  Task<SecurityReply> inTurn(RpcCaller caller, Command command);
   Task<Errno> commit(AccessChanges changes);
   Task<void> listServersForever();
   Task<SecurityReply> listServers();
+  Task<void> listServer(MachineId id, std::string name);
   Task<SecurityReply> planRevocation(RpcCaller caller, RevokeRequest request, MachineId id);
   Outcome<InodeId> directoryAt(const std::string& path);
   MachineFacts facts();

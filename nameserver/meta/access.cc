@@ -117,15 +117,6 @@ Errno enrollMachine(Context& c, schema::AccessChange::Enroll::Reader r) {
   return Errno::OK;
 }
 
-void revokeMachine(Context& c, const MachineId& id) {
-  auto listed = AccessTables(c.store).machine(id);
-  if (listed ? listed->revoked : countOf(c.store, Table::MACHINE) >= 2 * kMachinesMax) return;
-  auto machine = listed.value_or(MachineRecord());
-  machine.revoked = true;
-  machine.revokedSec = c.now.sec;
-  putMachine(c.store, id, machine);
-}
-
 Errno applyOneChange(Context& c, schema::AccessChange::Reader change) {
   using Change = schema::AccessChange;
   bool isOpen = AccessTables(c.store).record().mode == SecurityMode::OPEN;
@@ -150,7 +141,7 @@ Errno applyOneChange(Context& c, schema::AccessChange::Reader change) {
     case Change::ENROLL:
       return enrollMachine(c, change.getEnroll());
     case Change::REVOKE:
-      for (auto id : change.getRevoke()) revokeMachine(c, fromWire(id));
+      for (auto id : change.getRevoke()) revokeMachine(c.store, fromWire(id), c.now.sec);
       return Errno::OK;
   }
   KJ_FAIL_REQUIRE("the log holds a change of access that this version does not know");
@@ -195,6 +186,8 @@ RecordBytes MachineRecord::encode() const {
       .u64(joinedSec)
       .u8(revoked)
       .u64(revokedSec)
+      .u64(revokedUnder.high)
+      .u64(revokedUnder.low)
       .done();
 }
 
@@ -202,7 +195,7 @@ MachineRecord MachineRecord::decode(Bytes value) {
   Reader r(value);
   MachineRecord record{
       static_cast<Role>(r.u8()),     r.text(),    readRestrictions(r),          {r.u64(), r.u64()},
-      static_cast<int64_t>(r.u64()), r.u8() != 0, static_cast<int64_t>(r.u64())};
+      static_cast<int64_t>(r.u64()), r.u8() != 0, static_cast<int64_t>(r.u64()), {r.u64(), r.u64()}};
   r.end();
   return record;
 }
@@ -280,6 +273,17 @@ Errno applyAccessChanges(Context& c, capnp::List<schema::AccessChange>::Reader c
     if (auto err = applyOneChange(c, change); err != Errno::OK) return err;
   }
   return Errno::OK;
+}
+
+void revokeMachine(Store& store, const MachineId& id, int64_t nowSec) {
+  AccessTables tables(store);
+  auto listed = tables.machine(id);
+  if (listed ? listed->revoked : countOf(store, Table::MACHINE) >= 2 * kMachinesMax) return;
+  auto machine = listed.value_or(MachineRecord());
+  machine.revoked = true;
+  machine.revokedSec = nowSec;
+  machine.revokedUnder = subjectOf(tables.record().authorities.at(0)).value_or(Subject()).key;
+  putMachine(store, id, machine);
 }
 
 void voidInvitations(Store& store) {

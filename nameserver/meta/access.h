@@ -37,6 +37,7 @@ struct MachineRecord {
   int64_t joinedSec = 0;
   bool revoked = false;
   int64_t revokedSec = 0;
+  Uuid revokedUnder = {};  // the authority at that moment, whose secret a server may know
 
   RecordBytes encode() const;
   static MachineRecord decode(Bytes value);
@@ -72,6 +73,7 @@ class AccessTables {
 };
 
 Errno applyAccessChanges(Context& c, capnp::List<schema::AccessChange>::Reader changes);
+void revokeMachine(Store& store, const MachineId& id, int64_t nowSec);
 void voidInvitations(Store& store);
 bool isSecret(KvTable table, Bytes key);  // that record must not go into a backup
 

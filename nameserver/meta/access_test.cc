@@ -20,9 +20,10 @@ TEST(AccessRecords, KeepTheirBytes) {
   expectStoredAs(AccessRecord{SecurityMode::CLOSED, 7, "h", {"a", "bc"}},
                  "01" "02" "0700000000000000" "010068" "010061" "02006263");
   expectStoredAs(SecretsRecord{"s", "t"}, "01" "010073" "010074");
-  expectStoredAs(MachineRecord{Role::RESTRICTED, "m", restrictions, {1, 2}, 3, true, 4},
+  expectStoredAs(MachineRecord{Role::RESTRICTED, "m", restrictions, {1, 2}, 3, true, 4, {5, 6}},
                  "01" "03" "01006d" + restrictionsHex +
-                     "0100000000000000" "0200000000000000" "0300000000000000" "01" "0400000000000000");
+                     "0100000000000000" "0200000000000000" "0300000000000000" "01" "0400000000000000"
+                     "0500000000000000" "0600000000000000");
   expectStoredAs(InvitationRecord{Role::CLIENT, restrictions, 5, 6},
                  "01" "02" + restrictionsHex + "05000000" "0600000000000000");
   expectStoredAs(SessionRecord{1, 2, "h", "w", {3, 4}},

@@ -29,7 +29,7 @@ kj::Promise<bool> unlessFails(kj::Promise<T> p, kj::Function<void(kj::Exception&
 }  // namespace
 
 Heartbeat::Heartbeat(Env& env, Announcement announcement, ViewKeeper& keeper, BlockStore& store,
-                     Updates& updates, Resync& resync, BadBlocks& bad,
+                     Updates& updates, Resync& resync, BadBlocks& bad, SecurityFiles& security,
                      schema::NodeControl::Client control, Adopt adopt)
     : env_(env),
       announcement_(kj::mv(announcement)),
@@ -38,6 +38,7 @@ Heartbeat::Heartbeat(Env& env, Announcement announcement, ViewKeeper& keeper, Bl
       updates_(updates),
       resync_(resync),
       bad_(bad),
+      security_(security),
       control_(kj::mv(control)),
       adopt_(kj::mv(adopt)),
       backoff_(env, 50, 1'000),
@@ -80,7 +81,6 @@ Task<void> Heartbeat::linkToLeader() {
 Task<void> Heartbeat::run() {
   auto heard = co_await readMoment(&env_);
   heard_ = heard;
-  if (env_.network.trust() != nullptr) co_await revoked_.load();
   tasks_.add(remember());
   co_await linkToLeader();
   for (;;) {
@@ -255,7 +255,7 @@ Task<bool> Heartbeat::fetchView(uint64_t known) {
   auto view = fromWire(answer.getView());
   noteView(env_, view);
   // Before the view counts as settled, which `dfs machine revoke` waits for.
-  if (env_.network.trust() != nullptr && revoked_.isBehind()) co_await revoked_.save();
+  if (security_.isBehind()) co_await security_.save();
   keeper_.install(kj::mv(view));
   co_return true;
 }

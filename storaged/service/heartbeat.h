@@ -16,7 +16,7 @@
 #include "storaged/chain/resync.h"
 #include "storaged/chain/update.h"
 #include "storaged/service/last_moment.h"
-#include "storaged/service/revoked_file.h"
+#include "storaged/service/security_files.h"
 #include "storaged/service/starts.h"
 
 #include <rpc-schema/cluster.capnp.h>
@@ -48,7 +48,7 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
   // Makes a first registration's cluster durable in the store's identity.
 
   Heartbeat(Env& env, Announcement announcement, ViewKeeper& keeper, BlockStore& store,
-            Updates& updates, Resync& resync, BadBlocks& bad, schema::NodeControl::Client control,
+            Updates& updates, Resync& resync, BadBlocks& bad, SecurityFiles& security, schema::NodeControl::Client control,
             Adopt adopt);
   KJ_DISALLOW_COPY(Heartbeat);
 
@@ -88,11 +88,11 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
   Updates& updates_;
   Resync& resync_;
   BadBlocks& bad_;
+  SecurityFiles& security_;
   schema::NodeControl::Client control_;
   Adopt adopt_;
   kj::Own<LeaderLink> leader_;  // once the members that it remembers have been read
   Backoff backoff_;
-  RevokedFile revoked_{env_};
   kj::PromiseFulfillerPair<void> failed_ = kj::newPromiseAndFulfiller<void>();
   kj::PromiseFulfillerPair<void> refused_ = kj::newPromiseAndFulfiller<void>();
 

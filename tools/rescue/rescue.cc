@@ -159,7 +159,7 @@ int loadBackup(const std::vector<std::string>& from, const std::string& data,
   std::cout << backup.text() << "\n"
             << "files created, renamed or removed since then are not reflected in this metadata; "
                "the stores keep their blocks\n";
-  bool secure = !backup.info.authorities.empty();
+  bool secure = isSecureCluster(backup.info, from, options);
   if (secure && options.planOnly && !options.newKey) {
     std::cout << "the cluster is secure: loading needs its recovery phrase, or --new-key\n";
   }
@@ -173,7 +173,7 @@ int loadBackup(const std::vector<std::string>& from, const std::string& data,
   });
   auto in = backup.open();
   loadNames(real.env, in).wait(io.waitScope);
-  if (secure) restoreKeys(real.env, io.waitScope, secret, options.newKey);
+  if (secure) restoreKeys(real.env, io.waitScope, secret, options.newKey, from);
   auto failure = kj::runCatchingExceptions([&]() {
     if (backup.info.epochs.empty()) {
       std::cout << kChangesUnknown;

@@ -5,11 +5,15 @@
 #include "common/program/config.h"
 #include "common/text/name_text.h"
 #include "nameserver/meta/access.h"
+#include "storaged/service/security_files.h"
 #include "tools/security/machine_key.h"
 #include "tools/security/secret_input.h"
 #include "tools/security/security_client.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <fstream>
 #include <iostream>
 
 namespace dfs {
@@ -27,7 +31,30 @@ bool worksWith(const MachineKeys& keys, const Authority& authority, meta::Access
   return issuerOf(keys.certificates, authority.subject().key).has_value();
 }
 
+void mergeRevocations(meta::Store store, const std::vector<std::string>& paths, int64_t nowSec) {
+  size_t count = 0;
+  for (auto& path : paths) {
+    std::string bytes(kRevokedFileBytesMax, '\0');
+    std::ifstream in(path + "/" + kRevokedFile, std::ios::binary);
+    bytes.resize(in.read(bytes.data(), static_cast<std::streamsize>(bytes.size())).gcount());
+    for (auto& id : parseRevokedFile(bytes)) {
+      auto listed = meta::AccessTables(store).machine(id);
+      count += listed && listed->revoked ? 0 : 1;
+      meta::revokeMachine(store, id, nowSec);
+    }
+  }
+  if (count == 0) return;
+  std::cout << count << (count == 1 ? " machine was" : " machines were") << " revoked after the backup; that still holds\n";
+}
+
 }  // namespace
+
+bool isSecureCluster(const DumpInfo& backup, const std::vector<std::string>& paths, const LoadOptions& options) {
+  auto own = KeyDirectory().find(backup.cluster);
+  auto isClosedStore = [](const std::string& path) { return access((path + "/" + kClosedFile).c_str(), F_OK) == 0; };
+  return !backup.authorities.empty() || options.newKey || !options.phraseFile.empty() ||
+         (own && own->closed) || std::ranges::any_of(paths, isClosedStore);
+}
 
 std::string secretForBackup(const DumpInfo& backup, const LoadOptions& options) {
   if (options.newKey) return newSecret();
@@ -49,13 +76,15 @@ std::string secretForBackup(const DumpInfo& backup, const LoadOptions& options) 
   return phrase.secret;
 }
 
-void restoreKeys(Env& env, kj::WaitScope& scope, const std::string& secret, bool isNew) {
+void restoreKeys(Env& env, kj::WaitScope& scope, const std::string& secret, bool isNew, const std::vector<std::string>& paths) {
   auto kv = env.disk.openKv("store").wait(scope);
+  meta::AccessTables tables{meta::Store(*kv)};
+  bool wasOpen = tables.record().mode == SecurityMode::OPEN;
   auto authority = meta::restoreAuthority(*kv, secret);
+  mergeRevocations(meta::Store(*kv), paths, env.clock.wallTime().sec);
   auto err = kv->commit().wait(scope);
   KJ_REQUIRE(err == Errno::OK, "the cluster's key cannot be stored", nameOf(err));
 
-  meta::AccessTables tables{meta::Store(*kv)};
   auto cluster = authority.subject().cluster;
   KeyDirectory directory;
   auto own = directory.find(cluster);
@@ -70,9 +99,10 @@ void restoreKeys(Env& env, kj::WaitScope& scope, const std::string& secret, bool
   }
   directory.saveToken(cluster, tables.secrets().token);
   std::cout << "status pages need a new token, which `dfs security token` prints\n";
-  if (!isNew) return;
-  std::cout << recoveryPhraseNotice(recoveryPhraseText({cluster, secret}), true)
-            << "The other machines must join again, with invitations from `dfs invite`.\n\n";
+  if (isNew) std::cout << recoveryPhraseNotice(recoveryPhraseText({cluster, secret}), true);
+  if (wasOpen) std::cout << "The backup is older than the conversion, and lists no keys.\n";
+  if (!isNew && !wasOpen) return;
+  std::cout << "The other machines must join again, with invitations from `dfs invite`.\n\n";
 }
 
 }  // namespace dfs

@@ -133,6 +133,10 @@ MachineKey::Result MachineKey::recover(const RecoveryPhrase& phrase,
   }
   if (verdict == Verdict::ACCEPTED) {
     keys.addresses = nameservers;
+    EnvWithKey with(env_, *plain_, keys);
+    SecurityClient security(with.env, io_.waitScope, nameservers);
+    // Its first call lists the key. Without a leader, a later one will.
+    (void)kj::runCatchingExceptions([&]() { security.status(); });
     return install(kj::mv(keys), kj::mv(old), name + " is a server again", nameservers);
   }
   if (old && old->role == Role::SERVER && old->authority == keys.authority && !force) {

@@ -1,6 +1,7 @@
 #include "tools/setup/preflight.h"
 
 #include "common/cluster/cluster_source.h"
+#include "common/host/key_directory.h"
 #include "common/host/launch.h"
 #include "common/host/mount_note.h"
 #include "common/net/access.h"
@@ -112,9 +113,17 @@ void Preflight::refuseSecondCluster() {
   for (auto& one : machine_.stores) {
     if (one.hasData()) sign = one.data();
   }
-  if (sign.empty()) return;
-  failCommand(kExitUnsafe, "this machine belongs to a cluster already (" + sign +
-                               "). `dfs join HOST` starts its part of that one");
+  if (!sign.empty()) {
+    failCommand(kExitUnsafe, "this machine belongs to a cluster already (" + sign +
+                                 "). `dfs join HOST` starts its part of that one");
+  }
+  KeyDirectory directory;
+  for (auto& keys : directory.load()) {
+    if (std::ranges::count(keys.addresses, nameServer_.publicAddress()) == 0) continue;
+    failCommand(kExitUnsafe, "this machine has the key of a secure cluster whose name server was here. "
+                             "Run `dfs join` or `dfs load` to bring it back; if that cluster is gone, remove " +
+                                 directory.pathOf(keys.cluster));
+  }
 }
 
 void Preflight::checkDaemon(const Daemon& daemon) {
