@@ -66,11 +66,11 @@ s = json.load(sys.stdin)
 assert s['schema'] == 1 and s['health']['state'] == 'ok' and len(s['stores']) == 3, s"
 [ "$("$DFS" health "$M1")" = ok ]
 for page in status healthz readyz metrics; do
-  curl -sf "http://$http/$page" | grep . > /dev/null || fail "no answer from /$page"
+  status_page -f "http://$http/$page" | grep . > /dev/null || fail "no answer from /$page"
 done
 shttp=$(python3 -c "import json; print(json.load(open('$ROOT/c/cluster.json'))['stores'][0]['http'])")
 for page in status healthz readyz metrics; do
-  curl -sf "http://$shttp/$page" | grep . > /dev/null || fail "no answer from /$page of a store"
+  status_page -f "http://$shttp/$page" | grep . > /dev/null || fail "no answer from /$page of a store"
 done
 head -c 10M /dev/zero > "$M1/f"
 sync "$M1/f"

@@ -8,6 +8,7 @@ within() { # SECONDS CODE COMMAND...: it ends in time, with that code
   [ "$got" = "$2" ] || fail "${*:3}: code $got, not $2: $(cat "$ROOT/out" "$ROOT/err")"
   [ $((SECONDS - start)) -le "$1" ] || fail "${*:3} took $((SECONDS - start)) s"
 }
+handshake=${CLOSED:+\\|no answer in time} # a stopped server does not finish that of TLS
 mounted() { grep -qF " $1 " /proc/self/mountinfo; }
 # Not `healthy`: the session of a mount that ended while the name server was stopped counts as silent.
 whole() { "$DFS" status --root "$ROOT/c" | grep -q " full, 0 with fewer copies, 0 waiting"; }
@@ -33,7 +34,7 @@ P
 until_true 30 test -e "$ROOT/go.there" || fail "the waiter does not start"
 dev stop name1
 within 7 6 "$DFS" status "$M1"
-grep -q "no answer within 5 seconds" "$ROOT/err" || fail "status says: $(cat "$ROOT/err")"
+grep -q "no answer within 5 seconds$handshake" "$ROOT/err" || fail "status says: $(cat "$ROOT/err")"
 within 7 6 "$DFS" status "$M1/f/../not-there"
 within 7 6 "$DFS" status --root "$ROOT/c"
 within 7 6 "$DFS" status "$ROOT/link/"
@@ -47,7 +48,7 @@ within 10 7 "$DFS" where "$M1/none"
 within 2 0 "$DFS" dev status --root "$ROOT/c"
 "$DFS" sync "$M2" 2> "$ROOT/sync" & syncer=$!
 within 20 6 "$DFS" put /etc/passwd --root "$ROOT/c" /p
-grep -q "no answer within" "$ROOT/err" || fail "put says: $(cat "$ROOT/err")"
+grep -q "no answer within$handshake" "$ROOT/err" || fail "put says: $(cat "$ROOT/err")"
 within 20 6 "$DFS" get --root "$ROOT/c" /f -
 got=0; wait $syncer || got=$?
 [ $got = 7 ] && grep -q "which servers are down" "$ROOT/sync" || fail "sync: $got $(cat "$ROOT/sync")"

@@ -63,7 +63,7 @@ ns=$(python3 -c "import json; print(json.load(open('$ROOT/c/cluster.json'))['nam
 mkdir "$ROOT/m"
 "$dfs_mount" "$ROOT/m" --nameserver "$ns" -o "http=unix:$ROOT/pages" --log-file "$ROOT/m.log"
 cat "$ROOT/m/d/f" > "$ROOT/out"
-pages() { curl -sf --unix-socket "$ROOT/pages" "http://mount/$1"; }
+pages() { status_page -f --unix-socket "$ROOT/pages" "http://mount/$1"; }
 pages metrics | grep '^dfs_mount_requests_total{request="lookup"} [1-9]' > /dev/null || fail "$(pages metrics)"
 pages metrics | grep '^dfs_mount_attached 1' > /dev/null
 [ "$(pages readyz)" = ok ] || pages readyz | grep -q . || fail "not ready"

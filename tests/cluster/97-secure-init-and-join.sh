@@ -51,7 +51,8 @@ says host4 "dfs join host3" 'mounted already'
 on host4 "test ! -e /etc/dfs/store.toml && grep -q first /mnt/dfs/first && dfs health" > /dev/null
 denied host4 "dfs invite client" server
 denied host4 "dfs security phrase" server
-on host4 "dfs dev up --root /srv/dev --closed --stores 1 --mounts 0" > /dev/null
+on host4 "dfs dev up --root /srv/dev --closed --stores 1" > /dev/null
+for place in "--root /srv/dev" /srv/dev/mount1; do says host4 "dfs status $place" store1; done
 denied host4 "DFS_KEYS=/srv/dev/keys dfs status" 'no key for it'
 on host4 "dfs dev down --root /srv/dev"
 

@@ -87,9 +87,9 @@ struct ClusterClient::Impl {
   }
 };
 
-ClusterClient::ClusterClient(const Where& where, uint64_t wholeMs)
-    : impl_(kj::heap<Impl>(wholeMs)) {
-  auto addresses = findNameservers(where);
+ClusterClient::ClusterClient(const Where& where, uint64_t wholeMs) {
+  auto addresses = findNameservers(where);  // first: it selects the key directory
+  impl_ = kj::heap<Impl>(wholeMs);
   KJ_REQUIRE(!addresses.empty(), "no name server is named for this cluster");
   for (auto& a : addresses) impl_->names += (impl_->names.empty() ? "" : ", ") + a;
   refuseClosedSockets(addresses);

@@ -71,17 +71,24 @@ void Preflight::askGivenHost() {
     given_ = probe_.askCluster(request_.join);
     return given_ || isRevocation(probe_.lastError());
   });
-  if (!given_ && isRevocation(probe_.lastError())) probe_.throwIfDenied();
+  if (!given_) refusal_ = probe_.lastError();
+  if (isRevocation(refusal_)) throwIfDenied();
   auto setUp = [](const Daemon& daemon) { return daemon.config.exists() && daemon.hasData(); };
   if (given_ || setUp(nameServer_) ||
       std::any_of(machine_.stores.begin(), machine_.stores.end(), setUp)) {
     return;
   }
-  probe_.throwIfDenied();
+  throwIfDenied();
   failCommand(kExitUnreachable,
               "no name server answers at " + joined(request_.join) + " (" + probe_.lastError() +
                   "). Check the name, run `dfs init` there first, and open that port "
                   "in its firewall");
+}
+
+void Preflight::throwIfDenied() const {
+  for (auto& why : {refusal_, probe_.lastError()}) {
+    if (isDenial(why)) failCommand(kExitDenied, firstDenialIn(why));
+  }
 }
 
 void Preflight::checkOwnNameServer() {

@@ -26,6 +26,7 @@ class Preflight {
   void askGivenHost();
   const std::optional<ClusterReport>& given() const { return given_; }
   // What the host of `dfs join` told askGivenHost(), if it answered.
+  void throwIfDenied() const;  // by that host, or by whoever was asked last
 
   // These need the leader's report.
   void checkCluster(bool joins, bool hasNameServer);
@@ -55,6 +56,7 @@ class Preflight {
   KnownCluster& cluster_;
 
   std::optional<ClusterReport> given_;
+  std::string refusal_;                // why there is no given_
   std::vector<std::string> outdated_;  // paths of settings
   bool hasOwnData_ = false;            // of this cluster, and described by /etc/dfs
 };

@@ -105,10 +105,6 @@ void Probe::forgetCluster() {
   real_.env.network.trust()->reload();
 }
 
-void Probe::throwIfDenied() const {
-  if (isDenial(lastError_)) failCommand(kExitDenied, firstDenialIn(lastError_));
-}
-
 template <typename T> T Probe::await(kj::Promise<T> promise) {
   // The timer stands still while the loop does not run.
   io_.waitScope.poll();

@@ -51,7 +51,6 @@ class Probe {
   // The leader, or if there is none any member. A restricted client learns only the name servers' names and addresses.
   const std::string& lastError() const { return lastError_; }
   // Why one of these two, or canCall(), has failed last.
-  void throwIfDenied() const;  // if that was a denial
 
   kj::AsyncIoContext& io() { return io_; }
   Env& env() { return real_.env; }  // authenticates as a machine of the cluster that was asked last

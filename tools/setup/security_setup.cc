@@ -1,11 +1,11 @@
 #include "tools/setup/security_setup.h"
 
+#include "common/host/mounts.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "tools/security/machine_key.h"
 #include "tools/security/secret_input.h"
 #include "tools/security/security_client.h"
-#include "tools/setup/checks.h"
 #include "tools/setup/host.h"
 #include "tools/setup/starter.h"
 
@@ -22,6 +22,12 @@ Role roleOfMachine(const SetupRequest& request, Probe& probe) {
   auto report = probe.askCluster(request.join);
   auto keys = report ? directory.find(report->cluster) : std::nullopt;
   return keys ? keys->role : Role::SERVER;
+}
+
+bool isDfsMountPoint(const std::string& path) {
+  auto mounted = mountedAt(path);
+  KJ_IF_MAYBE(mount, mounted) return mount->isDfs();
+  return false;
 }
 
 template <typename Step> void tryToPrint(const std::string& command, Step step) {
@@ -57,9 +63,12 @@ std::string SecuritySetup::machineName() const {
 
 void SecuritySetup::enroll(const std::string& mountPoint) {
   auto unmount = [&mountPoint](bool oldKeyWorks) {
-    if (mountPoint.empty() || !isServedMount(mountPoint)) return;
+    // Also one that answers only with errors, as after a revocation.
+    if (mountPoint.empty() || !isDfsMountPoint(mountPoint)) return;
     if (oldKeyWorks) runProgram({"dfs", "sync", mountPoint});
-    mustRun({"dfs", "umount", "--lazy", mountPoint}, mountPoint + " cannot be unmounted");
+    auto result = runProgram({"dfs", "umount", "--lazy", mountPoint});
+    if (result.ok || !isDfsMountPoint(mountPoint)) return;
+    failCommand(kExitFailed, mountPoint + " cannot be unmounted: " + result.lastLine);
   };
   MachineKey key(probe_.io(), probe_.env());
   printStep(key.join(*request_.invitation, machineName(), unmount).text);

@@ -112,8 +112,8 @@ class Setup {
         reportDaemon(store, started ? "started" : "running");
       }
     }
+    preflight_.throwIfDenied();
     if (!cluster_.hasAnswered()) {
-      probe_.throwIfDenied();
       failCommand(kExitUnreachable, "no name server answers at " + joined(cluster_.addresses()) +
                                         ". Repeat the command with the name of one that runs");
     }
