@@ -176,7 +176,8 @@ class AuthenticatedRegistry final : public schema::Registry::Server {
         news.push_back(fromWire(one));
     }
     if (leader == nullptr || news.empty()) return kj::READY_NOW;
-    return leader->machines.run({}, [this, news](Machines& m) { return m.mergeRevoked(caller_, news); })
+    return leader->machines
+        .run({}, [this, news](Machines& m) { return m.mergeRevoked(caller_, news); })
         .ignoreResult();
   }
 

@@ -199,8 +199,8 @@ Task<void> StorageServer::Impl::start() {
     return seam.writeIdentity(env, identity);
   };
   schema::NodeControl::Client control = kj::heap<Control>(*parts, kj::addRef(*calls));
-  heartbeat = kj::heap<Heartbeat>(env, kj::mv(a), keeper, *store, *updates, *resync, *bad,
-                                  security, kj::mv(control), kj::mv(adopt));
+  heartbeat = kj::heap<Heartbeat>(env, kj::mv(a), keeper, *store, *updates, *resync, *bad, security,
+                                  kj::mv(control), kj::mv(adopt));
   scrub->start();
   tasks->add(watchStore());
   tasks->add(watchRegistry());

@@ -12,7 +12,8 @@ namespace {
 constexpr Uuid kSomeCluster{1, 2};
 
 Invitation someInvitation() {
-  return {Role::RESTRICTED, true, kSomeCluster, {3, 4}, newSecret(), {"host1:7400", "[fd00::1]:7400"}};
+  return {Role::RESTRICTED, true,        kSomeCluster,
+          {3, 4},           newSecret(), {"host1:7400", "[fd00::1]:7400"}};
 }
 
 TEST(Certificates, AChainIsFollowedForwardsOnly) {
@@ -39,8 +40,10 @@ TEST(Certificates, TheAuthoritysCertificateBehindAForgedOneProvesNothing) {
 
 TEST(Certificates, ThePhraseGivesTheSameAuthorityInEveryVersion) {
   auto authority = Authority::create(kSomeCluster, "0123456789abcdef");
-  EXPECT_EQ(std::string(toString(authority.subject().key).cStr()), "acd10813-c43a-af2d-e3d6-9628a4e48da6");
-  EXPECT_EQ(recoveryPhraseText({kSomeCluster, authority.secret}), "gaytem-zugu3d-oobzmf-rggzdf-myaaaa-aaaaaa-aaiaaa-aaaaaa-aabpop-wini");
+  EXPECT_EQ(std::string(toString(authority.subject().key).cStr()),
+            "acd10813-c43a-af2d-e3d6-9628a4e48da6");
+  EXPECT_EQ(recoveryPhraseText({kSomeCluster, authority.secret}),
+            "gaytem-zugu3d-oobzmf-rggzdf-myaaaa-aaaaaa-aaiaaa-aaaaaa-aabpop-wini");
 }
 
 TEST(Invitation, SurvivesBeingPasted) {
@@ -51,7 +54,8 @@ TEST(Invitation, SurvivesBeingPasted) {
                        "\xef\xbb\xbf" + text + "\xc2\xa0", upper}) {
     EXPECT_EQ(parseInvitation(pasted), invitation) << pasted;
   }
-  for (auto* host : {"host1", "dfs-1.example.org:7400", "10.0.0.1"}) EXPECT_FALSE(looksLikeInvitation(host));
+  for (auto* host : {"host1", "dfs-1.example.org:7400", "10.0.0.1"})
+    EXPECT_FALSE(looksLikeInvitation(host));
 }
 
 TEST(Invitation, EveryTypoAndEveryCutIsNoticed) {
@@ -72,10 +76,12 @@ struct TlsPair {
   TlsPair(const std::string& clientKey, const Certificates& clientChain) {
     auto pipe = io.provider->newTwoWayPipe();
     auto own = issueServerKeys(Authority::create(kSomeCluster, newSecret()), "server");
-    kj::Promise<TlsConnection> accepted = tlsHandshake(
-        kj::mv(pipe.ends[0]), TlsSide::SERVER, kj::refcounted<TlsIdentity>(own.privateKey, own.certificates));
-    client = kj::Promise<TlsConnection>(tlsHandshake(kj::mv(pipe.ends[1]), TlsSide::CLIENT,
-                                                     kj::refcounted<TlsIdentity>(clientKey, clientChain)))
+    kj::Promise<TlsConnection> accepted =
+        tlsHandshake(kj::mv(pipe.ends[0]), TlsSide::SERVER,
+                     kj::refcounted<TlsIdentity>(own.privateKey, own.certificates));
+    client = kj::Promise<TlsConnection>(
+                 tlsHandshake(kj::mv(pipe.ends[1]), TlsSide::CLIENT,
+                              kj::refcounted<TlsIdentity>(clientKey, clientChain)))
                  .wait(io.waitScope);
     server = accepted.wait(io.waitScope);
     EXPECT_EQ(client.peer, own.certificates);

@@ -28,7 +28,8 @@ TEST_F(KeyDirectoryTest, KeysAreTheirOwnersAloneAndADamagedFileIsSkipped) {
   EXPECT_EQ(directory.load(), std::vector{keys});
   auto path = directory.pathOf(keys.cluster);
   EXPECT_EQ(fs::status(path).permissions(), fs::perms::owner_all);
-  EXPECT_EQ(fs::status(path + "/machine.json").permissions(), fs::perms::owner_read | fs::perms::owner_write);
+  EXPECT_EQ(fs::status(path + "/machine.json").permissions(),
+            fs::perms::owner_read | fs::perms::owner_write);
   for (auto* text : {"", "{", "[]", R"({"cluster": 1})"}) {
     std::ofstream(path + "/machine.json") << text;
     EXPECT_TRUE(directory.load().empty()) << text;

@@ -28,7 +28,8 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "Group", "watch"},
     {Access::RESTRICTED, "NameServer", "attach died"},
     {Access::RESTRICTED, "Session",
-     "claim renew lookup getattr readdir readlink rows apply acquire granted release releasing unpin "
+     "claim renew lookup getattr readdir readlink rows apply acquire granted release releasing "
+     "unpin "
      "allot statfs view end getxattr listxattr lock testLock cancelLock sync lookupAt readdirAt "
      "versions deleted purge keeping lastUse"},
     {Access::RESTRICTED, "StoreDoor", "storage admin"},
@@ -40,7 +41,8 @@ constexpr RoleRow kRoleRows[] = {
     {Access::CLIENT, "StoreDoor", "via"},
     {Access::SERVER, "NameDoor", "registry raft relayed"},
     {Access::SERVER, "Security", "invite revoke status prepare close rotate phrase token"},
-    {Access::SERVER, "Admin", "check namedBlocks blockUses settle giveUpDisk order discard dump backUp"},
+    {Access::SERVER, "Admin",
+     "check namedBlocks blockUses settle giveUpDisk order discard dump backUp"},
     {Access::SERVER, "Dump", "next"},
     {Access::SERVER, "Group", "join remove lead finalize recover snapshot"},
     {Access::SERVER, "Snapshot", "next"},
@@ -49,7 +51,8 @@ constexpr RoleRow kRoleRows[] = {
     {Access::SERVER, "Registration", "beat"},
     {Access::SERVER, "StoreDoor", "replica"},
     {Access::SERVER, "StoreAdmin", "blocks verify scrub mend"},
-    {Access::SERVER, "BlockReplica", "apply install inventory remove fetch synced reserve applySmall"},
+    {Access::SERVER, "BlockReplica",
+     "apply install inventory remove fetch synced reserve applySmall"},
     {Access::SERVER, "Callback", "recall stillUsed viewChanged drop prepareHandover"},
     {Access::SERVER, "NodeControl", "remove inventory backups keepBackup intact"},
 };
@@ -70,8 +73,8 @@ void collectInterfaces(capnp::Type type, std::map<uint64_t, capnp::InterfaceSche
 
 class AcceptsAnything final : public capnp::Capability::Server {
  public:
-  DispatchCallResult dispatchCall(uint64_t, uint16_t,
-                                  capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer>) override {
+  DispatchCallResult dispatchCall(
+      uint64_t, uint16_t, capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer>) override {
     return {kj::READY_NOW, false};
   }
 };
@@ -81,10 +84,12 @@ struct AccessWorld : kj::ExceptionCallback {
     lines.emplace_back(text.cStr());
   }
   bool allows(Access access, uint64_t interfaceId, uint16_t methodId) {
-    RpcCaller caller{.access = access, .machine = {1, 2}, .name = "web7", .refusal = "access denied: no"};
+    RpcCaller caller{
+        .access = access, .machine = {1, 2}, .name = "web7", .refusal = "access denied: no"};
     auto root = enforceAccess(kj::heap<AcceptsAnything>(), caller, *log);
     auto sent = root.typelessRequest(interfaceId, methodId, nullptr).send();
-    return world.wait(sent.then([](auto&&) { return true; }, [](kj::Exception&&) { return false; }));
+    return world.wait(
+        sent.then([](auto&&) { return true; }, [](kj::Exception&&) { return false; }));
   }
 
   SimWorld world{1};
@@ -95,7 +100,8 @@ struct AccessWorld : kj::ExceptionCallback {
 TEST(Access, EveryMethodHasARowAndOnlyItsRolesMayCallIt) {
   std::map<std::string, Access> least;
   for (auto& row : kRoleRows) {
-    for (auto& method : split(row.methods, ' ')) least[std::string(row.interface) + "." + method] = row.least;
+    for (auto& method : split(row.methods, ' '))
+      least[std::string(row.interface) + "." + method] = row.least;
   }
   std::map<uint64_t, capnp::InterfaceSchema> interfaces;
   collectInterfaces(capnp::Schema::from<schema::NameDoor>(), interfaces);
@@ -103,10 +109,12 @@ TEST(Access, EveryMethodHasARowAndOnlyItsRolesMayCallIt) {
   AccessWorld w;
   for (auto& [id, interface] : interfaces) {
     for (auto method : interface.getMethods()) {
-      std::string name = kj::str(interface.getShortDisplayName(), ".", method.getProto().getName()).cStr();
+      std::string name =
+          kj::str(interface.getShortDisplayName(), ".", method.getProto().getName()).cStr();
       auto row = least.extract(name);
       ASSERT_FALSE(row.empty()) << name << " has no row in this test";
-      for (auto access : {Access::UNCHECKED, Access::SERVER, Access::CLIENT, Access::RESTRICTED, Access::STRANGER}) {
+      for (auto access : {Access::UNCHECKED, Access::SERVER, Access::CLIENT, Access::RESTRICTED,
+                          Access::STRANGER}) {
         EXPECT_EQ(w.allows(access, id, method.getOrdinal()), access <= row.mapped())
             << name << " for access " << static_cast<int>(access);
       }

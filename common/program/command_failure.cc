@@ -45,7 +45,8 @@ std::string firstDenialIn(const std::string& sentence) {
   if (!keys.hasUnreadableKeys() || !keys.load().empty()) return denial;
   return std::string(kDenied) +
          "the cluster is secure, and only root can read this machine's key. Use sudo, or get a "
-         "key of your own with `dfs join --key-only INVITATION` and name the cluster by its address";
+         "key of your own with `dfs join --key-only INVITATION` and name the cluster by its "
+         "address";
 }
 
 std::string sentenceOfFailure(const kj::Exception& exception) {

@@ -100,7 +100,8 @@ Task<Outcome<InodeId>> RecoveredCopies::fallbackDirectory(InodeId file, SetAttr 
 Task<Outcome<std::string>> RecoveredCopies::saveIn(const UnsavedFile& unsaved, InodeId directory,
                                                    SetAttr rights) {
   Caller maker;
-  if (auto& restrictions = session_.restrictions(); restrictions.fixedUser || restrictions.rootSquash) {
+  if (auto& restrictions = session_.restrictions();
+      restrictions.fixedUser || restrictions.rootSquash) {
     // Nobody here can give a file away, so the owner makes it, or the fixed user.
     maker.uid = rights.to.uid;
     maker.gid = rights.to.gid;

@@ -40,8 +40,10 @@ Keyless keylessOf(const MachineFacts& facts) {
 }
 
 bool runsServer(const MachineFacts& facts, const std::string& host) {
-  return std::ranges::any_of(facts.view.nodes, [&](auto& one) { return one.second.host == host; }) ||
-         std::ranges::any_of(facts.group.configuration.members, [&](auto& member) { return member.name == host; });
+  return std::ranges::any_of(facts.view.nodes,
+                             [&](auto& one) { return one.second.host == host; }) ||
+         std::ranges::any_of(facts.group.configuration.members,
+                             [&](auto& member) { return member.name == host; });
 }
 
 std::map<MachineId, std::string> unlistedServers(const MachineFacts& facts) {

@@ -105,7 +105,8 @@ Task<SecurityReply> Machines::inTurn(RpcCaller caller, Command command) {
   co_await replicator_.confirm();
   auto turn = co_await turn_.alone();
   // A key that was made from the recovery phrase may run no daemon.
-  if (caller.overTls && caller.access == Access::SERVER && !queries_.access().machine(caller.machine)) {
+  if (caller.overTls && caller.access == Access::SERVER &&
+      !queries_.access().machine(caller.machine)) {
     co_await listServer(caller.machine, caller.name.substr(0, kMachineNameBytesMax));
   }
   co_return co_await command(*this);
@@ -220,8 +221,9 @@ Task<SecurityReply> Machines::enroll(RpcCaller caller, std::string secret, std::
       queries_.access().invitations().at(invitation).role != Role::SERVER &&
       runsServer(facts(), name)) {
     co_return SecurityReply{Errno::ACCESS,
-                            name + " runs a name server or a store, and this invitation is for a "
-                            "client; use the one for servers"};
+                            name +
+                                " runs a name server or a store, and this invitation is for a "
+                                "client; use the one for servers"};
   }
   if (isNew) {
     auto changes = AccessChanges().enroll(invitation, id, name);
@@ -265,7 +267,8 @@ Task<SecurityReply> Machines::listServers() {
 Task<void> Machines::listServer(MachineId id, std::string name) {
   auto changes = AccessChanges().enroll({}, id, name);
   auto err = co_await commit(kj::mv(changes));
-  if (err == Errno::OK) audit(name + " (" + shortId(id) + ") is listed as a server, by its certificate");
+  if (err == Errno::OK)
+    audit(name + " (" + shortId(id) + ") is listed as a server, by its certificate");
 }
 
 // --- revoking ---
@@ -429,7 +432,8 @@ Task<SecurityReply> Machines::rotate(RpcCaller caller) {
   auto next = authority->rotated();
   auto changes = AccessChanges().setAuthority(next);
   // Anybody could read the token during the conversion.
-  if (authority->subject().kind == CertificateKind::CONVERTING_AUTHORITY) changes.setToken(newToken());
+  if (authority->subject().kind == CertificateKind::CONVERTING_AUTHORITY)
+    changes.setToken(newToken());
   auto err = co_await commit(kj::mv(changes));
   audit(caller.text() + " rotated the cluster key to " + shortId(next.subject().key));
   co_return SecurityReply{err, "the cluster has a new key; open invitations are void",

@@ -49,7 +49,8 @@ class Machines {
   KJ_DISALLOW_COPY(Machines);
 
   using Command = kj::Function<Task<SecurityReply>(Machines&)>;
-  kj::Promise<SecurityReply> run(RpcCaller caller, Command command);  // one of the following, in its turn
+  kj::Promise<SecurityReply> run(RpcCaller caller,
+                                 Command command);  // one of the following, in its turn
 
   Task<SecurityReply> enroll(RpcCaller caller, std::string secret, std::string publicKey,
                              std::string name);

@@ -20,7 +20,8 @@ struct DumpInfo {
   int64_t timeSec = 0;  // it holds the names of this moment
   uint64_t inodes = 0;
   ChainEpochs epochs = {};  // as it began (H7); empty: unknown
-  std::vector<std::string> authorities = {};  // certificates, newest first; empty: the cluster is open
+  std::vector<std::string> authorities =
+      {};  // certificates, newest first; empty: the cluster is open
 };
 
 class DumpWriter {

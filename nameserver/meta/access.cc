@@ -193,9 +193,10 @@ RecordBytes MachineRecord::encode() const {
 
 MachineRecord MachineRecord::decode(Bytes value) {
   Reader r(value);
-  MachineRecord record{
-      static_cast<Role>(r.u8()),     r.text(),    readRestrictions(r),          {r.u64(), r.u64()},
-      static_cast<int64_t>(r.u64()), r.u8() != 0, static_cast<int64_t>(r.u64()), {r.u64(), r.u64()}};
+  MachineRecord record{static_cast<Role>(r.u8()),     r.text(),
+                       readRestrictions(r),           {r.u64(), r.u64()},
+                       static_cast<int64_t>(r.u64()), r.u8() != 0,
+                       static_cast<int64_t>(r.u64()), {r.u64(), r.u64()}};
   r.end();
   return record;
 }

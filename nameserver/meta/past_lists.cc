@@ -300,7 +300,8 @@ Outcome<PastPiece> PastQueries::deleted(schema::PastScope::Reader r, bool recurs
     auto path = meta::joined(*where.path, item.name);
     bool wanted =
         (where.listed ? scope.covers(path) : path == scope.path) && scope.isEarlyEnough(item);
-    if (!wanted || !scope.shows(item) || !meta::isTrash(store_, item, where.today)) return meta::Next::ENTRY;
+    if (!wanted || !scope.shows(item) || !meta::isTrash(store_, item, where.today))
+      return meta::Next::ENTRY;
     std::optional<std::pair<meta::PastItem, InodeId>> last;
     meta::eachVersion(store_, item, [&](const meta::PastItem& part, InodeId contents) {
       last.emplace(part, contents);

@@ -140,7 +140,8 @@ Task<void> Sessions::proposeHeld(CallOrigin caller, CommandMessage command, Need
       co_return;
     }
     auto confinement = confinementOf(caller.session);
-    auto refusal = confinement ? confinement->command(command->getRoot<schema::Command>()) : Errno::OK;
+    auto refusal =
+        confinement ? confinement->command(command->getRoot<schema::Command>()) : Errno::OK;
     if (refusal != Errno::OK) {
       // It is checked anew when the client repeats it.
       done->reject(KJ_EXCEPTION(OVERLOADED, "the session's rights changed while a command waited"));

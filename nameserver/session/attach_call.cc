@@ -141,7 +141,8 @@ Task<void> Sessions::attach(uint64_t connection, RpcCaller caller, AttachContext
   results.setTakesGranted(true);
   results.setDelaysNames(live->delaysNames);
   results.setTakesOrdered(!live->restrictions);
-  if (caller.machine) toWire(live->restrictions.value_or(Restrictions()), results.initRestrictions());
+  if (caller.machine)
+    toWire(live->restrictions.value_or(Restrictions()), results.initRestrictions());
 }
 
 bool Sessions::delaysNames(schema::Names wanted) {

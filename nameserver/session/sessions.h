@@ -126,7 +126,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
     std::string host;
     std::string what;
     uint64_t heardMs;
-    MachineId machine;          // zero: it has not attached with a key (A9)
+    MachineId machine;                         // zero: it has not attached with a key (A9)
     std::optional<Restrictions> restrictions;  // of that machine
     bool followsLeader = true;  // as in NameServer.attach
     bool isCommand = false;     // likewise

@@ -48,8 +48,8 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
   // Makes a first registration's cluster durable in the store's identity.
 
   Heartbeat(Env& env, Announcement announcement, ViewKeeper& keeper, BlockStore& store,
-            Updates& updates, Resync& resync, BadBlocks& bad, SecurityFiles& security, schema::NodeControl::Client control,
-            Adopt adopt);
+            Updates& updates, Resync& resync, BadBlocks& bad, SecurityFiles& security,
+            schema::NodeControl::Client control, Adopt adopt);
   KJ_DISALLOW_COPY(Heartbeat);
 
   void storeBroke(std::string why);

@@ -12,7 +12,8 @@ namespace dfs {
 struct SecureHistory : History {
   using Security = schema::Security;
 
-  explicit SecureHistory(uint32_t members = 1, SecurityMode mode = SecurityMode::CLOSED, bool begun = true)
+  explicit SecureHistory(uint32_t members = 1, SecurityMode mode = SecurityMode::CLOSED,
+                         bool begun = true)
       : History({.stores = 3,
                  .clients = 2,
                  .replicas = 2,
@@ -29,7 +30,9 @@ struct SecureHistory : History {
     kj::Own<SimProcess> process;
     kj::Own<Connection> connection;
     schema::NameDoor::Client names() { return connection->bootstrap().castAs<schema::NameDoor>(); }
-    schema::StoreDoor::Client store() { return connection->bootstrap().castAs<schema::StoreDoor>(); }
+    schema::StoreDoor::Client store() {
+      return connection->bootstrap().castAs<schema::StoreDoor>();
+    }
     Security::Client security() { return names().securityRequest().send().getSecurity(); }
   };
   std::string leaderAddress() {
@@ -45,8 +48,10 @@ struct SecureHistory : History {
   capnp::Response<Results> send(capnp::Request<Params, Results> request) {
     return get<capnp::Response<Results>>(request.send());
   }
-  template <typename Params, typename Results> std::string failureOf(capnp::Request<Params, Results> request) {
-    KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { send(kj::mv(request)); })) return e->getDescription();
+  template <typename Params, typename Results>
+  std::string failureOf(capnp::Request<Params, Results> request) {
+    KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { send(kj::mv(request)); }))
+      return e->getDescription();
     return "";
   }
   template <typename Make> auto administer(Make make) {
@@ -70,7 +75,8 @@ struct SecureHistory : History {
   kj::Promise<Enrollment> joining(const std::string& machine, const Invitation& invitation,
                                   const std::string& key = newPrivateKey()) {
     auto process = machineOf(machine).process("/join");
-    kj::Promise<Enrollment> enrolled = enroll(process->plainEnv(), invitation, key, machine, 20'000);
+    kj::Promise<Enrollment> enrolled =
+        enroll(process->plainEnv(), invitation, key, machine, 20'000);
     return enrolled.attach(kj::mv(process))
         .then([this, machine](Enrollment&& done) {
           auto& keys = machineOf(machine).keys;
@@ -108,7 +114,8 @@ struct SecureHistory : History {
     return administer(make);
   }
   nlohmann::json securityStatus() {
-    return nlohmann::json::parse(administer([](auto s) { return s.statusRequest(); }).getJson().cStr());
+    return nlohmann::json::parse(
+        administer([](auto s) { return s.statusRequest(); }).getJson().cStr());
   }
 
   void save(uint32_t client, const std::string& name) {

@@ -43,7 +43,9 @@ struct Secured : SecureHistory {
     }
   }
   RecoveryPhrase phrase() {
-    return parseRecoveryPhrase(administer([](auto s) { return s.phraseRequest(); }).getPhrase().cStr()).value();
+    return parseRecoveryPhrase(
+               administer([](auto s) { return s.phraseRequest(); }).getPhrase().cStr())
+        .value();
   }
   Authority restore(const std::string& backup, const std::string& secret) {
     loseNameDisk(0);
@@ -96,7 +98,8 @@ TEST(Security, AClientCannotPoseAsAServerAndNobodyIsDowngraded) {
   c.join("web", Role::CLIENT);
   for (auto* impostor : {"web", "keyless"}) {
     auto process = c.machineOf(impostor).process("/");
-    if (auto* trust = process->env.network.trust()) trust->useCluster(c.machineOf("web").keys->all[0].cluster);
+    if (auto* trust = process->env.network.trust())
+      trust->useCluster(c.machineOf("web").keys->all[0].cluster);
     auto address = std::string(impostor) + ":7400";
     auto server = c.get(serveRpc(process->env, address, [](const RpcCaller&) { return nullptr; }));
     c.machineOf("client1").keys->all[0].addresses.push_back(address);
@@ -157,12 +160,14 @@ TEST(Security, AWrongRoleIsToldWhereToRunTheCommand) {
 }
 
 TEST(Security, NoRoleCanSendTheNameServersOwnCommands) {
-  const std::set<std::string> ofClients = {"create", "link",  "unlink",   "rename",   "setattr",      "publish",
-                                           "punch",  "clone", "setxattr", "accessed", "deleteOrphans"};
+  const std::set<std::string> ofClients = {"create",   "link",     "unlink",       "rename",
+                                           "setattr",  "publish",  "punch",        "clone",
+                                           "setxattr", "accessed", "deleteOrphans"};
   const std::set<std::string> ofTheLeader = {
-      "nothing",   "createCluster", "reap",       "trim",          "reclaimed", "startSession", "endSession",
-      "allot",     "putNode",       "putChains",  "forgetSession", "beginTerm", "leapAhead",    "setKeeping",
-      "expire",    "purge",         "raiseFormat", "noteHolders",  "changeAccess"};
+      "nothing",       "createCluster", "reap",        "trim",        "reclaimed",
+      "startSession",  "endSession",    "allot",       "putNode",     "putChains",
+      "forgetSession", "beginTerm",     "leapAhead",   "setKeeping",  "expire",
+      "purge",         "raiseFormat",   "noteHolders", "changeAccess"};
   for (auto field : capnp::Schema::from<schema::Command::Do>().getUnionFields()) {
     std::string name = field.getProto().getName();
     ASSERT_EQ(ofClients.count(name) + ofTheLeader.count(name), 1) << name << " has no row";
@@ -170,7 +175,8 @@ TEST(Security, NoRoleCanSendTheNameServersOwnCommands) {
     auto command = message.initRoot<schema::Command>();
     toWire(RequestId{1, 1}, command.initRequest());
     capnp::toDynamic(command.getDo()).clear(field);
-    EXPECT_EQ(checkClientCommand(command, SessionId(1)) == Errno::OK, ofClients.contains(name)) << name;
+    EXPECT_EQ(checkClientCommand(command, SessionId(1)) == Errno::OK, ofClients.contains(name))
+        << name;
   }
 }
 
@@ -207,11 +213,14 @@ TEST(Security, AThousandSilentStrangersAreBoundedAndCauseNoElection) {
   char byte = 0;
   kj::Vector<kj::Promise<void>> dials;
   for (int i = 0; i < 1'000; ++i) {
-    dials.add(stranger->env.network.connect(c.leaderAddress()).then([&](kj::Own<kj::AsyncIoStream> stream) {
-      ++open;
-      reading.push_back(attempt(stream->tryRead(&byte, 1, 1)).then([&](auto&&) { --open; }).eagerlyEvaluate(nullptr));
-      streams.push_back(kj::mv(stream));
-    }));
+    dials.add(stranger->env.network.connect(c.leaderAddress())
+                  .then([&](kj::Own<kj::AsyncIoStream> stream) {
+                    ++open;
+                    reading.push_back(attempt(stream->tryRead(&byte, 1, 1))
+                                          .then([&](auto&&) { --open; })
+                                          .eagerlyEvaluate(nullptr));
+                    streams.push_back(kj::mv(stream));
+                  }));
   }
   ASSERT_TRUE(c.done(1'000, kj::joinPromises(dials.releaseAsArray())));
   c.pass(1'500);
@@ -224,7 +233,8 @@ TEST(Security, AThousandSilentStrangersAreBoundedAndCauseNoElection) {
 
 TEST(Security, AStrangerGetsSixteenKibibytesAndFiveSeconds) {
   Secured c;
-  auto large = c.connect("stranger", c.leaderAddress()), slow = c.connect("stranger", c.leaderAddress());
+  auto large = c.connect("stranger", c.leaderAddress()),
+       slow = c.connect("stranger", c.leaderAddress());
   auto request = large.security().enrollRequest();
   request.initSecret(20'000);
   EXPECT_TRUE(mentions(c.failureOf(kj::mv(request)), "more than a stranger may"));
@@ -282,9 +292,11 @@ TEST(Security, RevokingTheLeaderMovesLeadershipAndMakesItsSecretWorthless) {
   c.machineOf("impostor").keys = SimKeys{{minted}};
   auto process = c.machineOf("impostor").process("/");
   process->env.network.trust()->useCluster(minted.cluster);
-  auto server = c.get(serveRpc(process->env, "impostor:7400", [](const RpcCaller&) { return nullptr; }));
+  auto server =
+      c.get(serveRpc(process->env, "impostor:7400", [](const RpcCaller&) { return nullptr; }));
   c.machineOf("client1").keys->all[0].addresses.emplace_back("impostor:7400");
-  EXPECT_ANY_THROW(c.connect("client1", "impostor:7400")) << "the client has stored the new authority";
+  EXPECT_ANY_THROW(c.connect("client1", "impostor:7400"))
+      << "the client has stored the new authority";
   c.expectSaved(1, "f");
 }
 
@@ -363,10 +375,12 @@ TEST(Security, WithoutThePhraseAllDataIsKeptAndMachinesJoinAgain) {
   Secured c;
   c.save(0, "f");
   auto authority = c.restore(c.dumpText(), newSecret());
-  for (auto* machine : {"names", "admin"}) c.machineOf(machine).keys->all = {issueServerKeys(authority, machine)};
+  for (auto* machine : {"names", "admin"})
+    c.machineOf(machine).keys->all = {issueServerKeys(authority, machine)};
   c.startNames();
   c.pass(30'000);
-  EXPECT_TRUE(mentions(c.refusalAtNames("client1"), "restored without its current recovery phrase"));
+  EXPECT_TRUE(
+      mentions(c.refusalAtNames("client1"), "restored without its current recovery phrase"));
   for (auto* machine : {"store1", "store2", "store3"}) c.join(machine, Role::SERVER);
   for (auto* machine : {"client1", "client2"}) c.join(machine, Role::CLIENT);
   ASSERT_TRUE(c.waitHealthy(120'000)) << c.trouble();
@@ -402,7 +416,8 @@ TEST(Security, AnOpenClusterIsConvertedWhileItServesAndLosesItsLeaderAtEachStep)
   EXPECT_EQ(c.close().getErr(), Errno::INVAL);
   ASSERT_EQ(c.administer([](auto s) { return s.prepareRequest(); }).getErr(), Errno::OK);
   crashAndGoOn();
-  for (auto* machine : {"admin", "store1", "names2", "client1", "names", "store2", "names3", "store3"}) {
+  for (auto* machine :
+       {"admin", "store1", "names2", "client1", "names", "store2", "names3", "store3"}) {
     c.join(machine, machine[0] == 'c' ? Role::CLIENT : Role::SERVER);
     crashAndGoOn();
     EXPECT_EQ(c.close().getErr(), Errno::BUSY);
@@ -418,7 +433,8 @@ TEST(Security, AnOpenClusterIsConvertedWhileItServesAndLosesItsLeaderAtEachStep)
   ASSERT_EQ(closed.getErr(), Errno::OK) << closed.getText().cStr();
   EXPECT_TRUE(c.done(1'000, plain.connection->onDisconnect()));
   crashAndGoOn();
-  EXPECT_NE(c.securityStatus()["authority"], first) << "the first secret has crossed the network in the clear";
+  EXPECT_NE(c.securityStatus()["authority"], first)
+      << "the first secret has crossed the network in the clear";
   EXPECT_TRUE(isDenial(c.refusalAtNames("stranger")));
   EXPECT_TRUE(c.machineOf("client2").keys->all[0].closed);
   EXPECT_FALSE(c.lossTold(unsynced));

@@ -1,5 +1,6 @@
 // dfs init, dfs join: their command lines. The work is in tools/setup.
 
+#include "tools/setup/setup.h"
 #include "common/cluster/cluster_source.h"
 #include "common/host/mount_note.h"
 #include "common/program/command_failure.h"
@@ -7,7 +8,6 @@
 #include "tools/dfs/verb.h"
 #include "tools/security/machine_key.h"
 #include "tools/security/secret_input.h"
-#include "tools/setup/setup.h"
 
 #include <unistd.h>
 
@@ -84,7 +84,8 @@ int fetchKey(const Invitation& invitation, const std::string& name) {
   }
   auto io = kj::setupAsyncIo();
   RealEnv real(io, {"", "", 1});
-  auto result = MachineKey(io, real.env).join(invitation, name.empty() ? defaultMachineName() : name);
+  auto result =
+      MachineKey(io, real.env).join(invitation, name.empty() ? defaultMachineName() : name);
   std::cout << shown(result.text) << "\n";
   return kExitOk;
 }

@@ -112,7 +112,8 @@ class RunningGateway final : public Gateway {
     auto call = co_await logIn(request, kj::mv(target));
     context = call->pageContext();
     if (call->secret.empty() && trust_.isClosed() && asksForStatus(call->target.names)) {
-      refuse(401, "the status of a secure cluster needs a token; `dfs token create USER` makes one");
+      refuse(401,
+             "the status of a secure cluster needs a token; `dfs token create USER` makes one");
     }
     auto response = co_await route(*call, cluster_);
     if (response.stream.get() != nullptr) response.stream = response.stream.attach(kj::mv(call));

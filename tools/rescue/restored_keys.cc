@@ -44,14 +44,18 @@ void mergeRevocations(meta::Store store, const std::vector<std::string>& paths, 
     }
   }
   if (count == 0) return;
-  std::cout << count << (count == 1 ? " machine was" : " machines were") << " revoked after the backup; that still holds\n";
+  std::cout << count << (count == 1 ? " machine was" : " machines were")
+            << " revoked after the backup; that still holds\n";
 }
 
 }  // namespace
 
-bool isSecureCluster(const DumpInfo& backup, const std::vector<std::string>& paths, const LoadOptions& options) {
+bool isSecureCluster(const DumpInfo& backup, const std::vector<std::string>& paths,
+                     const LoadOptions& options) {
   auto own = KeyDirectory().find(backup.cluster);
-  auto isClosedStore = [](const std::string& path) { return access((path + "/" + kClosedFile).c_str(), F_OK) == 0; };
+  auto isClosedStore = [](const std::string& path) {
+    return access((path + "/" + kClosedFile).c_str(), F_OK) == 0;
+  };
   return !backup.authorities.empty() || options.newKey || !options.phraseFile.empty() ||
          (own && own->closed) || std::ranges::any_of(paths, isClosedStore);
 }
@@ -76,7 +80,8 @@ std::string secretForBackup(const DumpInfo& backup, const LoadOptions& options) 
   return phrase.secret;
 }
 
-void restoreKeys(Env& env, kj::WaitScope& scope, const std::string& secret, bool isNew, const std::vector<std::string>& paths) {
+void restoreKeys(Env& env, kj::WaitScope& scope, const std::string& secret, bool isNew,
+                 const std::vector<std::string>& paths) {
   auto kv = env.disk.openKv("store").wait(scope);
   meta::AccessTables tables{meta::Store(*kv)};
   bool wasOpen = tables.record().mode == SecurityMode::OPEN;

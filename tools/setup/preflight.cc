@@ -127,9 +127,10 @@ void Preflight::refuseSecondCluster() {
   KeyDirectory directory;
   for (auto& keys : directory.load()) {
     if (std::ranges::count(keys.addresses, nameServer_.publicAddress()) == 0) continue;
-    failCommand(kExitUnsafe, "this machine has the key of a secure cluster whose name server was here. "
-                             "Run `dfs join` or `dfs load` to bring it back; if that cluster is gone, remove " +
-                                 directory.pathOf(keys.cluster));
+    failCommand(kExitUnsafe,
+                "this machine has the key of a secure cluster whose name server was here. "
+                "Run `dfs join` or `dfs load` to bring it back; if that cluster is gone, remove " +
+                    directory.pathOf(keys.cluster));
   }
 }
 

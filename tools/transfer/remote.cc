@@ -101,7 +101,8 @@ bool endsTransfer(const kj::Exception& failure) {
 Remote::Remote(const std::vector<std::string>& nameservers, const std::string& subdir,
                const char* what, const Delegation* delegation)
     : io_(makeLoop()),
-      real_(io_, {"", "", 1, delegation != nullptr ? delegation->keys : std::vector<MachineKeys>()}),
+      real_(io_,
+            {"", "", 1, delegation != nullptr ? delegation->keys : std::vector<MachineKeys>()}),
       network_(delegation != nullptr && delegation->connector != nullptr
                    ? delegation->connector->network(io_, real_.env.network)
                    : kj::Own<Network>()),
