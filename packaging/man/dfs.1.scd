@@ -391,7 +391,9 @@ directories of stopped stores among _BACKUP_, and running stores, which are cont
 lists all of them once the cluster runs. Backups made by older releases lack the information for this.
 
 A secure cluster's backup needs the latest recovery phrase, which is read from standard input. If this machine has no server key that
-works with it, one is made. The status token is replaced, and unused invitations become void.
+works with it, one is made. The status token is replaced, and unused invitations become void. Later revocations are taken from the
+stores' directories among _BACKUP_. A backup from before the conversion is loaded as secure if this machine's key, such a directory or
+one of these options shows that the cluster is; the other machines then join again.
 
 *--phrase-file* _FILE_
 	Read the recovery phrase from this file.
