@@ -1,5 +1,6 @@
 # A whole DFS cluster on one machine, for podman-compose and docker compose: see docs/containers.md.
-# Nothing authenticates anybody between these containers: let only those that you trust into their network.
+# A new cluster is secure: the servers share the key in the volume "keys", the client and the gateway the one in "client-keys".
+# An existing open cluster stays open.
 
 x-daemon: &daemon
   image: ${DFS_IMAGE:-localhost/dfs:latest}
@@ -18,11 +19,12 @@ x-health: &health
 
 x-cluster: &cluster
   DFS_NAMESERVER: nameserver:7400,nameserver2:7400,nameserver3:7400
+  DFS_KEYS: /keys
 
 # Servers are called by their host names. No service names one in depends_on, or podman would refuse to replace it.
 x-nameserver: &nameserver
   <<: *daemon
-  command: [dfs-container, nameserver, --replicas=2, --nodes-expected=3]
+  command: [dfs-container, nameserver, --closed, --replicas=2, --nodes-expected=3]
   environment: *cluster
   healthcheck:
     <<: *health
@@ -40,32 +42,32 @@ services:
   nameserver: # creates the cluster
     <<: *nameserver
     hostname: nameserver
-    volumes: ["names:/data", "backups:/backups"]
+    volumes: ["names:/data", "backups:/backups", "keys:/keys", "client-keys:/client-keys"]
 
   nameserver2:
     <<: *nameserver
     hostname: nameserver2
-    volumes: ["names2:/data", "backups:/backups"]
+    volumes: ["names2:/data", "backups:/backups", "keys:/keys", "client-keys:/client-keys"]
 
   nameserver3:
     <<: *nameserver
     hostname: nameserver3
-    volumes: ["names3:/data", "backups:/backups"]
+    volumes: ["names3:/data", "backups:/backups", "keys:/keys", "client-keys:/client-keys"]
 
   store1:
     <<: *store
     hostname: store1
-    volumes: ["store1:/data"]
+    volumes: ["store1:/data", "keys:/keys"]
 
   store2:
     <<: *store
     hostname: store2
-    volumes: ["store2:/data"]
+    volumes: ["store2:/data", "keys:/keys"]
 
   store3:
     <<: *store
     hostname: store3
-    volumes: ["store3:/data"]
+    volumes: ["store3:/data", "keys:/keys"]
 
   gateway:
     <<: *daemon
@@ -74,6 +76,7 @@ services:
     environment:
       <<: *cluster
       PUBLISHED_ON: ${DFS_GATEWAY_IP:-127.0.0.1}
+    volumes: ["client-keys:/keys"]
     ports: ["${DFS_GATEWAY_IP:-127.0.0.1}:${DFS_GATEWAY_PORT:-7470}:7470"]
     healthcheck:
       <<: *health
@@ -86,6 +89,7 @@ services:
     hostname: client
     command: [dfs-container, client]
     environment: *cluster
+    volumes: ["client-keys:/keys"]
     devices: ["/dev/fuse:/dev/fuse"]
     cap_add: [SYS_ADMIN]
     security_opt: [apparmor=unconfined] # the engines' profiles forbid mounting
@@ -98,6 +102,8 @@ volumes:
   names2: {}
   names3: {}
   backups: {}
+  keys: {}
+  client-keys: {}
   store1: {}
   store2: {}
   store3: {}

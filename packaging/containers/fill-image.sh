@@ -8,7 +8,7 @@ cd "$root"
 # Volumes outlive images, so the user's number never changes. A new volume takes the owner of its mount point.
 echo 'dfs:x:7400:7400:DFS daemons:/nonexistent:/usr/sbin/nologin' >> etc/passwd
 echo 'dfs:x:7400:' >> etc/group
-install -d -o 7400 -g 7400 -m 700 data backups
+install -d -o 7400 -g 7400 -m 700 data backups keys client-keys
 mkdir -p mnt/dfs usr/share/dfs
 
 # Debian 12's own libraft loses entries.

@@ -40,6 +40,7 @@ spec:
             - --key=/tls/tls.key
           env:
             - {name: DFS_NAMESERVER, value: "dfs-nameserver-0:7400,dfs-nameserver-1:7400,dfs-nameserver-2:7400"}
+            - {name: DFS_KEYS, value: /keys}
           ports:
             - {name: https, containerPort: 7470}
           livenessProbe:
@@ -55,12 +56,16 @@ spec:
                 command: [sleep, "5"]
           resources:
             requests: {cpu: 100m, memory: 256Mi}
-          volumeMounts: [{name: tls, mountPath: /tls, readOnly: true}]
+          volumeMounts:
+            - {name: tls, mountPath: /tls, readOnly: true}
+            - {name: client-key, mountPath: /keys/0-secret, readOnly: true}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
       volumes:
+        - name: client-key
+          secret: {secretName: dfs-client-key, optional: true, defaultMode: 0440}
         - name: tls
           secret: {secretName: dfs-gateway-tls}
 ---

@@ -22,6 +22,7 @@ spec:
           args: ["--option=nosuid,nodev"]
           env:
             - {name: DFS_NAMESERVER, value: "dfs-nameserver-0:7400,dfs-nameserver-1:7400,dfs-nameserver-2:7400"}
+            - {name: DFS_KEYS, value: /keys}
             - {name: NODE_MOUNTPOINT, value: /mnt/dfs}
             - {name: NODE_PROGRAMS, value: /opt/dfs-node}
           readinessProbe:
@@ -30,9 +31,13 @@ spec:
             timeoutSeconds: 8
           resources:
             requests: {cpu: 10m, memory: 32Mi}
-          volumeMounts: [{name: programs, mountPath: /opt/dfs-node}]
+          volumeMounts:
+            - {name: programs, mountPath: /opt/dfs-node}
+            - {name: client-key, mountPath: /keys/0-secret, readOnly: true}
           securityContext:
             privileged: true
       volumes:
+        - name: client-key
+          secret: {secretName: dfs-client-key, optional: true, defaultMode: 0440}
         - name: programs
           hostPath: {path: /opt/dfs-node, type: DirectoryOrCreate}

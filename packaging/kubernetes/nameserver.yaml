@@ -82,7 +82,11 @@ spec:
           command: [dfs-container, await]
           env:
             - {name: DFS_NAMESERVER, value: "dfs-nameserver-0:7400,dfs-nameserver-1:7400,dfs-nameserver-2:7400"}
-          volumeMounts: [{name: data, mountPath: /data}]
+            - {name: DFS_KEYS, value: /keys}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: new-keys, mountPath: /keys}
+            - {name: server-key, mountPath: /keys/0-secret, readOnly: true}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -99,6 +103,7 @@ spec:
             - --http=0.0.0.0:7480
           env:
             - {name: DFS_NAMESERVER, value: "dfs-nameserver-0:7400,dfs-nameserver-1:7400,dfs-nameserver-2:7400"}
+            - {name: DFS_KEYS, value: /keys}
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
           ports:
@@ -118,11 +123,24 @@ spec:
             timeoutSeconds: 5
           resources:
             requests: {cpu: 250m, memory: 512Mi}
-          volumeMounts: [{name: data, mountPath: /data}]
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: new-keys, mountPath: /keys}
+            - {name: server-key, mountPath: /keys/0-secret, readOnly: true}
+            - {name: client-key, mountPath: /client-keys/0-secret, readOnly: true}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+      volumes:
+        # A key that is made in this pod stays here until "dfs-container secrets" exports it. It sorts after 0-secret, and so wins.
+        - name: new-keys
+          emptyDir: {medium: Memory}
+        # An open cluster has neither Secret.
+        - name: server-key
+          secret: {secretName: dfs-server-key, optional: true, defaultMode: 0440}
+        - name: client-key
+          secret: {secretName: dfs-client-key, optional: true, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:
         name: data

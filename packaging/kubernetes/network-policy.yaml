@@ -1,4 +1,4 @@
-# Whoever reaches ports 7400 and 7410 owns the data.
+# In an open cluster, whoever reaches ports 7400 and 7410 owns the data.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -54,6 +54,7 @@ spec:
             - --http=0.0.0.0:7481
           env:
             - {name: DFS_NAMESERVER, value: "dfs-nameserver-0:7400,dfs-nameserver-1:7400,dfs-nameserver-2:7400"}
+            - {name: DFS_KEYS, value: /keys}
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
@@ -76,11 +77,16 @@ spec:
             successThreshold: 2
           resources:
             requests: {cpu: 250m, memory: 512Mi}
-          volumeMounts: [{name: data, mountPath: /data}]
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: server-key, mountPath: /keys/0-secret, readOnly: true}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+      volumes:
+        - name: server-key
+          secret: {secretName: dfs-server-key, optional: true, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -17,3 +17,5 @@ refused 's/replicas: 3/replicas: "3"/; s/hostPID: true/hostPID: 1/; s/- "7481"/-
 refused 's/(POD_IP)/(IP)/; s/port: status/port: pages/; 0,/name: tls/s//name: keys/; 0,/io.name: dfs-store/s//io\/name: other/' \
   'no variable IP' 'no port pages' 'no volume keys' 'selects no pod'
 refused 's/replicas: 3/replicas: 4/' 'no Service leads to dfs-nameserver-3' 'store is not told all name servers'
+refused 's/optional: true/optional: false/; s/secretName: dfs-client-key/secretName: dfs-server-key/' \
+  'dfs-store cannot start without dfs-server-key' 'gateway does not use dfs-client-key'

@@ -80,10 +80,25 @@ def group_faults(objects, workloads):
                 yield f"container {c['name']} is not told all name servers"
 
 
+def key_faults(workload):
+    """Only servers get the server key, an open cluster needs no Secret, and each container looks where its key is."""
+    name, pod = workload['metadata']['name'], workload['spec']['template']['spec']
+    wanted = 'dfs-server-key' if workload['kind'] == 'StatefulSet' else 'dfs-client-key'
+    secrets = {v['name']: v['secret'] for v in pod.get('volumes', []) if v.get('secret', {}).get('secretName', '').endswith('-key')}
+    yield from (f"{name} cannot start without {s['secretName']}" for s in secrets.values() if not s.get('optional'))
+    for c in pod.get('initContainers', []) + pod['containers']:
+        env = {e['name']: e.get('value') for e in c.get('env', [])}
+        found = [secrets[m['name']]['secretName'] for m in c.get('volumeMounts', [])
+                 if m['name'] in secrets and m['mountPath'].rpartition('/')[0] == env.get('DFS_KEYS')]
+        if 'DFS_NAMESERVER' in env and found != [wanted]:
+            yield f"container {c['name']} does not use {wanted}"
+
+
 def reference_faults(objects):
     workloads = [item for item in objects if 'template' in item.get('spec', {})]
     for workload in workloads:
         yield from pod_faults(workload['spec'])
+        yield from key_faults(workload)
     for item in objects:
         spec = item.get('spec', {})
         selector = spec.get('selector', spec.get('podSelector', {}))

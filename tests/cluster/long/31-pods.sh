@@ -1,9 +1,11 @@
 #!/bin/bash
-# The containers of packaging/kubernetes, with their own commands, users and probes, form a cluster, and a node's mount outlives its pod.
+# The containers of packaging/kubernetes, with their own commands, users and probes, form a secure cluster, and a node's mount outlives
+# its pod. Without Secrets they form an open one, which can be converted.
 # podman stands in for the kubelet. The node is a container with systemd that has neither DFS's libraries nor the cluster's DNS.
 . "$(dirname "$0")/podman_lib.sh"
 
 net=10.99.0
+export VOLUMES=$ROOT/volumes
 render() { KUBECONFIG=/dev/null kubectl kustomize "$packaging/$1"; }
 { render kubernetes; echo ---; render kubernetes/example; } > "$ROOT/all.yaml"
 quietly podman network create --disable-dns --subnet $net.0/24 pods
@@ -26,7 +28,14 @@ claim() { # NAME: as a new ext4 volume with fsGroup looks
   install -d -m 2775 -g 7400 "$ROOT/$1" "$ROOT/$1/lost+found"
   echo "--volume=$ROOT/$1:/data"
 }
-delete() { quietly podman rm --force --time 0 "$@"; }
+delete() { # POD...
+  local name
+  quietly podman rm --force --time 0 "$@"
+  for name; do rm -rf "${VOLUMES:?}/$name"; done
+}
+admin() { podman exec dfs-nameserver-0 "$@"; }
+apply_secrets() { admin dfs-container secrets | python3 "$here/long/pod.py" apply; }
+key_has() { grep -q "$2" "$VOLUMES/dfs-$1-key/machine.json"; } # ROLE PATTERN
 node() { podman exec node "$@"; }
 store() { pod store "store-$1" "$2" "$(claim "store-$1")"; }
 mounter() { pod mount mounter 30 --pid container:node -v "$ROOT/programs:/opt/dfs-node"; }
@@ -42,12 +51,15 @@ new_member() { # NUMBER: its init container, on a new volume
   member setup "$1"
   eventually log_has "dfs-nameserver-$1" 'holds no cluster'
 }
+end_setup() { # NUMBER
+  [ "$(podman wait "dfs-nameserver-$1")" = 0 ] || fail "the init container failed"
+  quietly podman rm "dfs-nameserver-$1"
+  member nameserver "$1"
+}
 after_setup() { # NUMBER...
   local i
   for i; do
-    [ "$(podman wait "dfs-nameserver-$i")" = 0 ] || fail "the init container failed"
-    delete "dfs-nameserver-$i"
-    member nameserver "$i"
+    end_setup "$i"
     passes nameserver "dfs-nameserver-$i" startup liveness readiness
   done
 }
@@ -69,22 +81,28 @@ say "all pods wait until a person creates the cluster"
 start_node
 mounter
 for i in 0 1 2; do store $i 1$i; done
-mkdir "$ROOT/tls"
-quietly openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=dfs-gateway -keyout "$ROOT/tls/tls.key" -out "$ROOT/tls/tls.crt"
-chmod -R a+rX "$ROOT/tls"
-pod gateway gateway 20 -v "$ROOT/tls:/tls:ro"
+tls=$VOLUMES/dfs-gateway-tls
+mkdir "$tls"
+quietly openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=dfs-gateway -keyout "$tls/tls.key" -out "$tls/tls.crt"
+chmod -R a+rX "$tls"
+pod gateway gateway 20
 passes gateway gateway liveness
 ends_with 1 'not mounted' podman exec mounter dfs-node-mount ready
 eventually node grep -q dfs-guard /proc/1/mountinfo
 ends_with 1 Read-only node mkdir /mnt/dfs/example
 for i in 0 1 2; do new_member $i; done
-quietly podman exec dfs-nameserver-0 dfs-container create --replicas 2
-after_setup 0 1 2
+quietly admin dfs-container create --closed --replicas 2
+end_setup 0
+apply_secrets
+after_setup 1 2
 three_members dfs-nameserver-2
 for i in 0 1 2; do passes store store-$i startup liveness readiness; done
 passes gateway gateway readiness
 passes mount mounter readiness
-ends_with 0 node-of-store-1 podman exec dfs-nameserver-0 dfs node ls
+ends_with 0 node-of-store-1 admin dfs node ls
+ends_with 0 'mode  *closed' admin dfs security status
+ends_with 5 server podman exec mounter dfs security phrase
+ends_with 0 '^700$' node stat -c %a /opt/dfs-node/keys
 
 say "the node, the gateway and the example see one tree"
 head -c 40M /dev/urandom > "$ROOT/file"
@@ -95,6 +113,17 @@ podman exec mounter dfs mkdir /example
 pod writer writer 40 -v "$ROOT/mnt/dfs/example:/shared"
 passes writer writer liveness
 eventually more_than 0
+
+say "after a rotation the Secrets get the cluster's new key, and keep their own"
+own_keys() { grep privateKey "$VOLUMES"/dfs-{server,client}-key/machine.json; }
+before=$(own_keys)
+quietly admin dfs security rotate
+phrase=$(admin dfs security phrase)
+apply_secrets
+[ "$(own_keys)" = "$before" ] || fail "a key was replaced"
+authority=$(admin dfs security status | awk '$1 == "authority" { print $2 }')
+for role in server client; do key_has $role "$authority" || fail "the $role key has the old authority"; done
+not_in_logs "$phrase" "$(admin dfs security token)"
 
 say "the mount is in no cgroup of its pod and outlives it; a pod with other options leaves it alone"
 pid=$(mount_pid)
@@ -117,7 +146,7 @@ read_back
 for i in 0 1; do passes store store-$i readiness; done
 delete writer
 node dd if=/dev/zero of=/mnt/dfs/zeros bs=1M count=20 conv=fsync status=none
-whole mounter
+whole store-0
 
 say "a mount that is killed or stopped comes back"
 other_mount() { [ "$(mount_pid)" != "$pid" ] && read_back; }
@@ -141,15 +170,63 @@ ends_with 1 'has a cluster already' podman exec dfs-nameserver-0 dfs-container c
 ends_with 1 'newer than a backup' podman exec dfs-nameserver-0 dfs-container load /data
 member nameserver 1
 after_setup 0
-whole mounter
+whole store-0
 three_members mounter
 read_back
 
 say "all their volumes are lost: the names come back from a store, and the mount goes on"
-quietly podman exec mounter dfs dump --to-stores
-delete dfs-nameserver-{0,1,2}
-for i in 0 1 2; do new_member $i; done
-podman exec store-0 tar -c -C /data/store backups | quietly podman exec -i dfs-nameserver-0 dfs-container load -
+lose_names() {
+  quietly admin dfs dump --to-stores
+  delete dfs-nameserver-{0,1,2}
+  for i in 0 1 2; do new_member $i; done
+  podman exec store-0 tar -c -C /data/store backups | podman exec -i dfs-nameserver-0 tar -x -C /data
+}
+lose_names
+quietly podman exec -i dfs-nameserver-0 dfs-container load /data/backups <<< "$phrase"
 after_setup 0 1 2
 three_members mounter
 eventually read_back
+not_in_logs "$phrase"
+
+say "so is the recovery phrase: all get new keys"
+lose_names
+ends_with 0 'NEW RECOVERY PHRASE' admin dfs-container load /data/backups --new-key
+end_setup 0
+apply_secrets
+after_setup 1 2
+for i in 0 1 2; do passes store store-$i readiness; done
+eventually node grep -qF "$(grep privateKey "$VOLUMES/dfs-client-key/machine.json")" /opt/dfs-node/keys/cluster/machine.json
+node systemctl stop dfs-node-mount
+eventually read_back
+
+say "without --closed and Secrets a new cluster is open, and its backup needs no phrase"
+delete mounter gateway
+node systemctl stop dfs-node-mount
+delete store-{0,1,2} dfs-nameserver-{0,1,2}
+rm -r "$ROOT"/store-? "$VOLUMES"/dfs-{server,client}-key "$ROOT/programs/keys"
+new_member 0
+quietly admin dfs-container create --replicas 2
+end_setup 0
+for i in 0 1 2; do store $i 1$i; done
+mounter
+passes mount mounter readiness
+podman exec -i node dd of=/mnt/dfs/file bs=1M conv=fsync status=none < "$ROOT/file"
+quietly podman exec mounter dfs dump --to-stores
+delete dfs-nameserver-0
+new_member 0
+podman exec store-0 tar -c -C /data/store backups | quietly podman exec -i dfs-nameserver-0 dfs-container load -
+after_setup 0
+passes store store-0 readiness
+eventually read_back
+ends_with 1 'has no key' admin dfs-container secrets
+
+say "it is converted while it runs"
+pid=$(mount_pid)
+quietly admin dfs security prepare
+apply_secrets
+eventually admin dfs security on
+apply_secrets
+for role in server client; do key_has $role '"closed": true' || fail "the $role key still allows plain connections"; done
+passes store store-0 readiness
+eventually read_back
+[ "$(mount_pid)" = "$pid" ] || fail "the mount was started anew"

@@ -1,12 +1,20 @@
 """Tells how podman does what a kubelet would do with a container of the manifests on standard input.
 
-    pod.py CONTAINER run POD NODE IP    arguments of podman run, but for volumes and namespaces; one a line
+    pod.py CONTAINER run POD NODE IP    arguments of podman run, but for claims, host paths and namespaces; one a line
     pod.py CONTAINER PROBE POD NODE IP  the command for a probe such as readinessProbe
+    pod.py apply                        stores the Secrets on standard input
+
+A Secret is the directory $VOLUMES/NAME, and an emptyDir is $VOLUMES/POD/NAME.
 """
+import base64
+import os
+import pathlib
 import re
 import sys
 
 import yaml
+
+FS_GROUP = 7400
 
 
 def find(name):
@@ -16,6 +24,33 @@ def find(name):
             if container['name'] == name:
                 return pod, container
     sys.exit(f'no container is called {name}')
+
+
+def directory(*names):
+    path = pathlib.Path(os.environ['VOLUMES'], *names)
+    path.mkdir(parents=True, exist_ok=True)
+    os.chown(path, 0, FS_GROUP)
+    path.chmod(0o2770)
+    return path
+
+
+def apply():
+    for secret in yaml.safe_load_all(sys.stdin):
+        assert (secret['apiVersion'], secret['kind']) == ('v1', 'Secret')
+        for name, data in secret['data'].items():
+            new = directory(secret['metadata']['name']) / '..new'
+            new.write_bytes(base64.b64decode(data, validate=True))
+            new.chmod(0o440)
+            new.rename(new.with_name(name))
+
+
+def volumes(pod, container, pod_name):
+    for mount in container.get('volumeMounts', []):
+        volume = next((v for v in pod.get('volumes', []) if v['name'] == mount['name']), {})
+        if 'secret' in volume:
+            yield f"--volume={directory(volume['secret']['secretName'])}:{mount['mountPath']}:ro"
+        elif 'emptyDir' in volume:
+            yield f"--volume={directory(pod_name, volume['name'])}:{mount['mountPath']}"
 
 
 def run(pod, container, fields):
@@ -28,6 +63,7 @@ def run(pod, container, fields):
         yield from ['--read-only', '--read-only-tmpfs=false', '--tmpfs=/dev/shm:mode=1777']  # every pod has that
     if security.get('privileged'):
         yield '--privileged'
+    yield from volumes(pod, container, fields['metadata.name'])
     yield container['image']
     for word in container['command'] + container.get('args', []):
         yield re.sub(r'\$\((\w+)\)', lambda match: env[match[1]], word)
@@ -48,4 +84,7 @@ def main(container_name, what, name, node, ip):
 
 
 if __name__ == '__main__':
-    main(*sys.argv[1:])
+    if sys.argv[1:] == ['apply']:
+        apply()
+    else:
+        main(*sys.argv[1:])

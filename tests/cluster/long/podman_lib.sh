@@ -37,6 +37,13 @@ whole() { # CONTAINER: the cluster, as asked there
 }
 tolerates_one() { podman exec "$1" dfs status --json | grep -E '"tolerates": ?1'; }
 three_members() { eventually tolerates_one "$1"; } # CONTAINER
+not_in_logs() { # SECRET...: nor any key or invitation
+  local name secret
+  for name in $(podman ps --all --format '{{.Names}}'); do
+    podman logs "$name" > "$ROOT/log" 2>&1
+    for secret in "$@" privateKey dfs-invite-; do ! grep -qF -- "$secret" "$ROOT/log" || fail "the log of $name has $secret"; done
+  done
+}
 extra_cleanup() {
   local name
   if [ "${code:-0}" -ne 0 ]; then
