@@ -90,7 +90,8 @@ Task<void> Heartbeat::run() {
     kj::Promise<bool> registering = registerAnew();
     auto tried =
         unlessFails(withTimeout(env_, kRegisterMs, kj::mv(registering)), [this](kj::Exception&& e) {
-          trouble("register", e);
+          auto why = leader_->lastError();
+          trouble("register", isDenial(why) ? KJ_EXCEPTION(FAILED, why.c_str()) : kj::mv(e));
           leader_->disconnect();
         });
     auto ok = co_await kj::mv(tried);

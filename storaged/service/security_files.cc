@@ -1,6 +1,7 @@
 #include "storaged/service/security_files.h"
 
 #include "common/net/trust.h"
+#include "storaged/block/security_format.h"
 
 namespace dfs {
 

@@ -1,9 +1,6 @@
 #pragma once
 // What a store knows of a secure cluster, on its disk, so that neither restored metadata nor a lost key can undo it (A12).
 //
-// The file `revoked` is a sequence of 16-byte machine ids, and only grows. A crash may leave part of the last one, which is written again.
-// The empty file `closed` exists once the cluster is closed.
-//
 // Thread: the loop's. Owner: StorageServer. One call at a time. Does nothing if the network has no Trust.
 
 #include "common/async/task.h"
@@ -13,18 +10,6 @@
 #include <set>
 
 namespace dfs {
-
-inline constexpr const char* kRevokedFile = "revoked";
-inline constexpr const char* kClosedFile = "closed";
-inline constexpr size_t kRevokedFileBytesMax = 2 * kMachinesMax * sizeof(MachineId);
-
-inline std::set<MachineId> parseRevokedFile(std::string_view bytes) {
-  std::set<MachineId> ids;
-  for (; bytes.size() >= sizeof(MachineId); bytes.remove_prefix(sizeof(MachineId))) {
-    if (auto id = uuidOfBytes(bytes)) ids.insert(id);
-  }
-  return ids;
-}
 
 class SecurityFiles {
  public:

@@ -22,7 +22,9 @@ say "a store without its key"
 until_true 10 on host2 "test -e /srv/dfs/store/closed"
 crash host2
 on host2 "mv /etc/dfs/keys /srv/lost; setsid dfs-storaged --config /etc/dfs/store.toml --log-file /srv/log > /dev/null 2>&1 &"
-until_true 10 on host2 "grep -qs 'has no key for it' /srv/log"
+until_true 20 on host2 "grep -qs 'has no key for it' /srv/log" || fail "it does not say why: $(on host2 "cat /srv/log")"
+! on host3 "timeout 5 dfs scrub status --nameserver host2:7410" > "$ROOT/said" 2>&1 || fail "it answers without a key"
+also_said 'this is a secure cluster'
 on host2 "mv /srv/lost /etc/dfs/keys"
 becomes host1 "all(store['state'] == 'online' for store in s['stores'])"
 
@@ -44,8 +46,8 @@ says host3 "$(as ghost security recover --name ghost --nameserver host1:7400) < 
 says host1 "dfs machine ls" '^ghost .* active'
 
 say "a revocation that kept the cluster key, and a backup from before it"
-on host1 "dfs dump /srv/closed && dfs machine revoke ghost --yes --keep-key" > /dev/null
-load '1 machine .*revoked' /srv/closed /srv/dfs/store
+on host1 "dfs dump --to-stores && dfs machine revoke ghost --yes --keep-key" > /dev/null
+load '1 machine .*revoked' /srv/dfs/store
 says host1 "dfs init --no-mount" 'name server host1'
 says host1 "dfs machine revoke ghost --yes" 'NEW RECOVERY PHRASE'
 phrase=$(said_phrase)

@@ -5,7 +5,7 @@
 #include "common/program/config.h"
 #include "common/text/name_text.h"
 #include "nameserver/meta/access.h"
-#include "storaged/service/security_files.h"
+#include "storaged/block/security_format.h"
 #include "tools/security/machine_key.h"
 #include "tools/security/secret_input.h"
 #include "tools/security/security_client.h"
