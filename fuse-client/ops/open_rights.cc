@@ -17,7 +17,7 @@ bool opensToWrite(int flags) {
 
 }  // namespace
 
-std::optional<Caller> OpenRights::mapped(Caller caller) const {
+std::optional<Caller> OpenRights::mapped(const Caller& caller) const {
   auto& restrictions = session_.restrictions();
   if (restrictions.fixedUser) return Caller{restrictions.uid, restrictions.gid, {}};
   if (!restrictions.rootSquash || caller.uid != 0) return std::nullopt;
@@ -32,7 +32,7 @@ Task<Errno> OpenRights::check(InodeId ino, int flags, Caller caller) {
   auto attr = co_await vfs_.getattr(ino);
   if (!attr.ok()) co_return attr.err();
   bool writes = opensToWrite(flags);
-  auto user = mapped(kj::mv(caller));
+  auto user = mapped(caller);
   if (user && user->uid != attr->uid) {
     Acl acl;
     if (attr->xattrs) {

@@ -18,7 +18,8 @@ class OpenRights {
   // ACCESS: the mapped user may not. PERM: it would write a file with set-id bits or capabilities.
 
  private:
-  std::optional<Caller> mapped(Caller caller) const;  // none: the servers see the caller as it is
+  std::optional<Caller> mapped(
+      const Caller& caller) const;  // none: the servers see the caller as it is
 
   Session& session_;
   Vfs& vfs_;

@@ -28,7 +28,7 @@ class BlockRights final : private kj::TaskSet::ErrorHandler {
   struct Asker {
     MachineId machine;
     SessionId session;
-    auto operator<=>(const Asker&) const = default;
+    auto operator<=>(const Asker&) const = default;  // NOLINT(modernize-use-nullptr)
   };
   struct Need {
     BlockId block;

@@ -7,7 +7,7 @@ install "$DFS" "$ROOT/dfs"
 as_user="setpriv --reuid 1500 --regid 1500 --clear-groups env HOME=/home/user $ROOT/dfs"
 
 say "the first machine"
-says host1 "dfs init" 'created a secure cluster'
+says host1 "$(documented README.md '^dfs init')" 'created a secure cluster'
 servers=$(said_join)
 phrase=$(said_phrase)
 [ "$(on host1 "dfs security phrase")" = "$phrase" ] || fail "init has not printed the phrase"
@@ -27,8 +27,9 @@ on host2 "test ! -e /etc/dfs/keys"
 say "two servers: one pasted in pieces, one after a failure"
 says host2 "echo '  dfs join $servers ' | fold -w 50 | dfs join" 'host2 has joined as a server'
 ends_with 1 'changes were undone' on host3 "unshare --mount sh -c 'mount --bind /bin/false $(realpath "$DFS_MOUNT"); dfs join $servers --no-nameserver'"
-says host3 "dfs join ' $servers
-'" 'tolerates the loss of 1 name server'
+join=$(documented README.md '^dfs join')
+says host3 "${join/INVITATION/\' $servers
+\'}" 'tolerates the loss of 1 name server'
 also_said 'has its key already'
 says host3 "cat /mnt/dfs/first" first
 state() { on "$1" "pgrep -a ^dfs-; cat /etc/dfs/*.toml; grep -h privateKey /etc/dfs/keys/*/machine.json"; }

@@ -58,7 +58,7 @@ class RawSession {
   }
   Errno getattr(InodeId ino) { return about(server.getattrRequest(), ino).getErr(); }
   Errno acquire(InodeId ino) { return about(server.acquireRequest(), ino).getErr(); }
-  auto lookup(InodeId parent, std::string name) {
+  auto lookup(InodeId parent, const std::string& name) {
     auto request = server.lookupRequest();
     request.setParent(parent.value);
     request.setName(asBytes(name));

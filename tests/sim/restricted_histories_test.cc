@@ -28,10 +28,11 @@ struct Restricted : SecureHistory {
   kj::Own<RawSession> raw(uint32_t i) {
     return kj::heap<RawSession>(*this, clientName(i), ++sessions);
   }
-  InodeId mkdir(InodeId parent, std::string name, uint32_t mode = 0777) {
+  InodeId mkdir(InodeId parent, const std::string& name, uint32_t mode = 0777) {
     return get(vfs(0).mkdir(parent, name, mode, {}))->ino;
   }
-  InodeId put(InodeId parent, std::string name, std::string text, uint32_t mode = 0644) {
+  InodeId put(InodeId parent, const std::string& name, const std::string& text,
+              uint32_t mode = 0644) {
     auto made = *get(vfs(0).create(parent, name, mode, O_RDWR | O_CREAT | O_EXCL, {}));
     KJ_REQUIRE(write(0, made.opened.handle, text) == Errno::OK);
     KJ_REQUIRE(get(vfs(0).fsync(made.attr.ino, false)) == Errno::OK);
@@ -45,10 +46,10 @@ struct Restricted : SecureHistory {
     set.to.size = size;
     KJ_REQUIRE(get(vfs(0).setattr(ino, set, nullptr, {})).ok());
   }
-  void remove(InodeId parent, std::string name) {
+  void remove(InodeId parent, const std::string& name) {
     KJ_REQUIRE(get(vfs(0).unlink(parent, name, {})) == Errno::OK);
   }
-  void move(InodeId from, std::string name, InodeId to) {
+  void move(InodeId from, const std::string& name, InodeId to) {
     KJ_REQUIRE(get(vfs(0).rename(from, name, to, name, 0, {})) == Errno::OK);
   }
   FileHandle handle(uint32_t i, InodeId ino, int flags = O_RDONLY) {
@@ -56,11 +57,11 @@ struct Restricted : SecureHistory {
     KJ_REQUIRE(opened.ok(), nameOf(opened.err()));
     return opened->handle;
   }
-  std::string contents(uint32_t i, InodeId parent, std::string name) {
+  std::string contents(uint32_t i, InodeId parent, const std::string& name) {
     auto attr = get(vfs(i).lookup(parent, name));
     return attr.ok() ? read(i, handle(i, attr->ino)) : nameOf(attr.err()).cStr();
   }
-  Vfs::Created unsynced(InodeId parent, std::string name) {
+  Vfs::Created unsynced(InodeId parent, const std::string& name) {
     auto made = *get(vfs(1).create(parent, name, 0644, O_RDWR | O_CREAT, {}));
     KJ_REQUIRE(write(1, made.opened.handle, name) == Errno::OK);
     return made;
@@ -79,7 +80,7 @@ struct Restricted : SecureHistory {
   uint64_t sessions = 1000;
 };
 
-void fillCreate(What what, InodeId parent, std::string name, uint32_t mode = 0644,
+void fillCreate(What what, InodeId parent, const std::string& name, uint32_t mode = 0644,
                 schema::Kind kind = schema::Kind::FILE) {
   auto create = what.initCreate();
   create.setParent(parent.value);
@@ -88,7 +89,8 @@ void fillCreate(What what, InodeId parent, std::string name, uint32_t mode = 064
   create.setMode(mode);
 }
 
-Errno rawRename(RawSession& s, InodeId from, std::string name, InodeId to, std::string toName) {
+Errno rawRename(RawSession& s, InodeId from, const std::string& name, InodeId to,
+                std::string toName) {
   return s.apply([&](What what) {
     auto rename = what.initRename();
     rename.setFromParent(from.value);
@@ -112,7 +114,7 @@ void fillChmod(What what, InodeId ino, uint32_t mode) {
   what.getSetattr().setMode(mode);
 }
 
-Errno rawSetxattr(RawSession& s, InodeId ino, std::string name) {
+Errno rawSetxattr(RawSession& s, InodeId ino, const std::string& name) {
   return s.apply([&](What what) {
     what.initSetxattr().setIno(ino.value);
     what.getSetxattr().setName(asBytes(name));
@@ -143,14 +145,14 @@ Errno rawLock(RawSession& s, InodeId ino) {
 }
 
 template <typename Request>
-auto inScope(RawSession& s, Request request, InodeId directory, std::string path = "") {
+auto inScope(RawSession& s, Request request, InodeId directory, const std::string& path = "") {
   request.initScope().setDirectory(directory.value);
   request.getScope().setPath(asBytes(path));
   request.getScope().setRoot(kRootInode.value);
   return s.ask(request);
 }
 
-auto rawLookupAt(RawSession& s, InodeId directory, std::string name, uint64_t at) {
+auto rawLookupAt(RawSession& s, InodeId directory, const std::string& name, uint64_t at) {
   auto request = s.server.lookupAtRequest();
   request.setDirectory(directory.value);
   request.setName(asBytes(name));

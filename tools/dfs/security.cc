@@ -271,7 +271,7 @@ int recoverKey(const Where& where, const SecurityRequest& asked) {
 
 using SecurityAction = int (*)(const Where& where, const SecurityRequest& asked);
 
-void attachAction(Tool& tool, CLI::App* verb, std::shared_ptr<SecurityRequest> asked,
+void attachAction(Tool& tool, CLI::App* verb, const std::shared_ptr<SecurityRequest>& asked,
                   SecurityAction action) {
   addClusterOptions(tool, verb, false);
   verb->add_option("mount", tool.where.path, "A path inside a mount of the cluster")

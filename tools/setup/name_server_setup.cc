@@ -26,7 +26,8 @@ void NameServerSetup::createCluster(const std::string& replicas, bool secure) {
     rollback_.makeDirectories(keys);
     rollback_.add([keys, before = entriesOf(keys)]() {
       for (auto& name : entriesOf(keys)) {
-        if (std::ranges::count(before, name) == 0) std::filesystem::remove_all(keys + "/" + name);
+        if (std::ranges::count(before, name) == 0)
+          std::filesystem::remove_all(std::filesystem::path(keys) / name);
       }
     });
   }
