@@ -11,6 +11,8 @@
 
 #include <kj/async-io.h>
 
+#include <memory>
+
 struct gnutls_certificate_credentials_st;
 
 namespace dfs {

@@ -6,6 +6,7 @@
 //   1. The process belongs to at most one cluster: the one it was told of, or the first that it has authenticated.
 //   2. A revoked machine stays revoked, and a closed cluster closed, whatever a later roster says.
 
+#include "common/async/task.h"
 #include "common/async/waiting.h"
 #include "common/base/env.h"
 #include "common/crypto/machine_keys.h"
