@@ -86,7 +86,8 @@ asks() { python3 "$ROOT/asks.py" "$M1" "$@" || fail "the kernel asks too often";
 mkdir -p "$ROOT/tree/a/b"
 for i in {1..200}; do echo "$i" > "$ROOT/tree/a/b/f$i"; done
 asks 13 cp -a "$ROOT/tree" "$M1/"
-sleep 0.1 # the rights of new directories may be on their way (V5)
+"$DFS" sync "$M1" > /dev/null # the rights of new directories may be on their way (V5)
+sleep 0.1
 asks 9 ls -lR "$M1/tree"
 asks 3 find "$M1/tree" -newer "$ROOT/tree"
 asks 12 diff -r "$ROOT/tree" "$M1/tree"
