@@ -137,7 +137,7 @@ OrderedJson groupJson(const GroupFacts& facts) {
                             ? OrderedJson(toleratedOf(facts))
                             : OrderedJson()},
           {"format", facts.format},
-          {"formatMax", commonFormat(facts)}};
+          {"formatMax", upgradeFormat(facts)}};
 }
 
 void addGroupMetrics(const GroupFacts& facts, MetricsWriter& out) {
@@ -207,7 +207,7 @@ void addGroupHealth(const GroupFacts& facts, std::vector<HealthSentence>& all) {
          "the standby has a copy of the metadata, but all calls wait while the voter is down", "",
          "add a third; on a small machine: `dfs join HOST --tie-breaker`", 0, true});
   }
-  if (members.size() > 1 && (versions.size() > 1 || commonFormat(facts) > facts.format)) {
+  if (members.size() > 1 && (versions.size() > 1 || upgradeFormat(facts) > facts.format)) {
     all.push_back({false, "UPGRADE_PENDING", "an upgrade of the name servers is not finished",
                    "features that need a newer metadata format are off", "",
                    "`dfs upgrade status` says what is left", 0, true});

@@ -154,11 +154,11 @@ Task<GroupAnswer> GroupManager::finalizeNow(bool planOnly) {
                                            " is unreachable, so its version is not known; "
                                            "start it, or remove it with `dfs group remove`"};
   }
-  auto format = commonFormat(facts);
+  auto format = upgradeFormat(facts);
   auto number = std::to_string(format);
   if (format == facts.format) {
-    co_return GroupAnswer{
-        Errno::OK, "the metadata has format " + number + ", the highest that all members read"};
+    co_return GroupAnswer{Errno::OK,
+                          "the metadata has format " + number + "; there is nothing to raise"};
   }
   if (!planOnly) co_await raiseFormat(format);
   co_return GroupAnswer{Errno::OK, std::string("the metadata ") + (planOnly ? "gets" : "now has") +

@@ -159,4 +159,8 @@ uint32_t commonFormat(const GroupFacts& facts) {
   return std::max(common, facts.format);
 }
 
+uint32_t upgradeFormat(const GroupFacts& facts) {
+  return std::max(std::min(commonFormat(facts), kNameStoreFormatOfGroups), facts.format);
+}
+
 }  // namespace dfs

@@ -79,6 +79,7 @@ TEST(Roles, TheFormatRisesOnlyToWhatEveryMemberIsKnownToRead) {
   EXPECT_EQ(commonFormat(facts), 5u);
   facts.progress[3].pong.format = 6;
   EXPECT_EQ(commonFormat(facts), 6u);
+  EXPECT_EQ(upgradeFormat(facts), 5u) << "an open cluster does not need that of secure ones";
   facts.progress[3].reachable = false;
   EXPECT_EQ(commonFormat(facts), 5u);
 }
