@@ -110,12 +110,7 @@ TOKEN=$brief until_true 5 answers 401 / || fail "a token outlives its time"
 say "ordinary users"
 chmod 755 "$ROOT" && chmod 777 "$M1"
 cp "$DFS" dfs
-as_user() { setpriv --reuid 1500 --regid 1500 --clear-groups "$@"; }
-if [ -n "$CLOSED" ]; then # the user needs a key of his own
-  install -d -o 1500 user-keys
-  as_user() { DFS_KEYS=$ROOT/user-keys setpriv --reuid 1500 --regid 1500 --clear-groups "$@"; }
-  ask invite client 2> /dev/null | as_user ./dfs join --key-only > /dev/null
-fi
+as_user() { as_uid 1500 "$@"; }
 make_token() { as_user ./dfs token create "$1" --nameserver "$(member nameservers address)"; }
 ends_with 1 denied as_user ln -s forged "$M1/.dfs/tokens/x"
 ends_with 5 "only root and the owner" make_token 1500:1500

@@ -11,7 +11,7 @@ umask 022
 cd "$ROOT"
 cp "$DFS" dfs
 C=$(member nameservers address):/home
-user() { setpriv --reuid 1500 --regid 1500 --clear-groups ./dfs "$@"; }
+user() { as_uid 1500 ./dfs "$@"; }
 mkdir -m 777 src to "$D/src" "$D/to"
 setfacl -d -m u:9:rw to "$D/to"
 echo new | tee src/f > "$D/src/f"

@@ -7,7 +7,7 @@ cd "$ROOT"
 chmod 755 .
 umask 022
 cp "$DFS" dfs
-user() { setpriv --reuid 65534 --regid 65534 --clear-groups ./dfs "$@"; }
+user() { as_uid 65534 ./dfs "$@"; }
 same() { [ "$1" = "$2" ] || fail "line ${BASH_LINENO[0]}: '$1', not '$2'"; }
 facts() { (cd "$1" && find . -printf '%p %M %U %G %n %T@ %l\n' | sort && getfattr -d -m - big sub); }
 

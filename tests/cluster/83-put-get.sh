@@ -65,12 +65,12 @@ says "is a directory; -r"
 chmod 700 "$M1/d"
 chmod 755 "$ROOT"
 cp "$DFS" "$ROOT/dfs"
-[ "$(code setpriv --reuid 65534 --regid 65534 --clear-groups "$ROOT/dfs" put "$ROOT/small2" "$ns:/d/mine")" = 5 ] || fail "another's directory: $(cat "$ROOT/err")"
-[ "$(code setpriv --reuid 65534 --regid 65534 --clear-groups "$ROOT/dfs" get "$ns:/d/big" /dev/null)" = 5 ]
+[ "$(code as_uid 65534 "$ROOT/dfs" put "$ROOT/small2" "$ns:/d/mine")" = 5 ] || fail "another's directory: $(cat "$ROOT/err")"
+[ "$(code as_uid 65534 "$ROOT/dfs" get "$ns:/d/big" /dev/null)" = 5 ]
 chmod 755 "$M1/d"
 
 say "what a mount would refuse is refused, and nobody may more with a copy"
-user() { setpriv --reuid 65534 --regid 65534 --clear-groups "$ROOT/dfs" "$@"; }
+user() { as_uid 65534 "$ROOT/dfs" "$@"; }
 install -d -o 65534 -m 755 "$ROOT/theirs"
 cp small "$M1/d/list"
 chmod 600 "$M1/d/list"

@@ -6,7 +6,7 @@ C=$(member nameservers address):
 chmod 755 "$ROOT"
 umask 022
 cp "$DFS" "$ROOT/dfs"
-as() { setpriv --reuid "$1" --regid "$1" --clear-groups "$ROOT/dfs" "${@:2}"; }
+as() { as_uid "$1" "$ROOT/dfs" "${@:2}"; }
 owner() { as 65534 "$@"; }
 same() { [ "$1" = "$2" ] || fail "line ${BASH_LINENO[0]}: '$1', not '$2'"; }
 now() { "$DFS" sync "$M1" > /dev/null && date +@%s.%N; }

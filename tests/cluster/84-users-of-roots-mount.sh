@@ -45,8 +45,8 @@ restores() {
   owner restore "$home/f" --at "$before" --to "$home/old"
   [ "$(cat "$home/f" "$home/old" | xargs) $(stat -c %u:%g "$home/f")" = "one one 65534:65534" ] || fail "not as it was"
   ends_with 0 purged owner trash purge "$home" --yes
-  ends_with 5 "needs root" owner rm "$home/f"
-  ends_with 5 "needs root" owner status "$home"
+  ends_with 5 "needs root${CLOSED:+\\|Use sudo}" owner rm "$home/f"
+  ends_with 5 "needs root${CLOSED:+\\|Use sudo}" owner status "$home"
 }
 
 say "a dev cluster"

@@ -76,6 +76,14 @@ fsck_clean() {
   case $out in *" 0 errors, 0 warnings"*) ;; *) echo "$out"; fail "fsck is not clean" ;; esac
 }
 ask() { "$DFS" "$@" --root "$ROOT/c"; }
+as_uid() { # UID COMMAND...: with a client key of that user's own, if the cluster is secure
+  local keys=$DFS_KEYS${CLOSED:+-$1}
+  if [ -n "$CLOSED" ] && [ ! -d "$keys" ]; then
+    ask invite client 2> /dev/null | DFS_KEYS=$keys "$DFS" join --key-only --name "user$1" > /dev/null
+    chown -R "$1" "$keys"
+  fi
+  DFS_KEYS=$keys setpriv --reuid "$1" --regid "$1" --clear-groups "${@:2}"
+}
 status_token() { cat "$DFS_KEYS"/*/status-token 2> /dev/null || true; } # empty for an open cluster
 status_page() { # CURL-ARGUMENT...: with that token
   local token
