@@ -242,9 +242,9 @@ TEST(GroupHistories, AnOlderNameServerCannotJoinAndFinalizeRaisesTheFormat) {
   EXPECT_NE(std::exchange(c.unexpectedEnds, {})[0].find("install a newer DFS"), std::string::npos);
   c.killName(1);
   EXPECT_EQ(c.ask(c.manager().finalize(true)).err, Errno::OK);
-  EXPECT_LT(c.statusOf(0)["group"]["format"], kNameStoreFormat);
+  EXPECT_LT(c.statusOf(0)["group"]["format"], kNameStoreFormatOfGroups);
   EXPECT_EQ(c.ask(c.manager().finalize(false)).err, Errno::OK);
-  EXPECT_EQ(c.statusOf(0)["group"]["format"], kNameStoreFormat);
+  EXPECT_EQ(c.statusOf(0)["group"]["format"], kNameStoreFormatOfGroups);
 }
 
 TEST(GroupHistories, N2AMemberThatLostWhatItHadAcknowledgedElectsNobody) {
