@@ -35,15 +35,6 @@ struct GroupHistory : History {
     return statusOf(i)["health"].dump().find('"' + code + '"') != std::string::npos;
   }
 
-  void save(uint32_t client, const std::string& name) {
-    auto made = make(client, name.c_str());
-    EXPECT_EQ(write(client, made.opened.handle, name), Errno::OK);
-    EXPECT_EQ(get(vfs(client).fsync(made.attr.ino, false)), Errno::OK) << name;
-    EXPECT_EQ(get(vfs(client).release(made.opened.handle)), Errno::OK);
-  }
-  void expectSaved(uint32_t client, const std::string& name) {
-    EXPECT_EQ(read(client, open(client, name.c_str())), name);
-  }
   void churn(int entries) {
     for (int i = 0; i < entries; ++i) {
       KJ_REQUIRE(get(vfs(0).symlink(kRootInode, "l" + std::to_string(++links), "t", {})).ok());

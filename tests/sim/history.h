@@ -46,6 +46,15 @@ struct History : SimCluster {
     KJ_REQUIRE(write(0, made.opened.handle, kj::mv(text)) == Errno::OK);
     return made;
   }
+  void save(uint32_t client, const std::string& name) {
+    auto made = make(client, name.c_str());
+    EXPECT_EQ(write(client, made.opened.handle, name), Errno::OK);
+    EXPECT_EQ(get(vfs(client).fsync(made.attr.ino, false)), Errno::OK) << name;
+    EXPECT_EQ(get(vfs(client).release(made.opened.handle)), Errno::OK);
+  }
+  void expectSaved(uint32_t client, const std::string& name) {
+    EXPECT_EQ(read(client, open(client, name.c_str())), name);
+  }
   bool lossTold(const Vfs::Created& made) {
     // By fsync or by close.
     auto synced = get(vfs(0).fsync(made.attr.ino, false, made.opened.handle));

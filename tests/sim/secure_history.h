@@ -117,16 +117,6 @@ struct SecureHistory : History {
     return nlohmann::json::parse(
         administer([](auto s) { return s.statusRequest(); }).getJson().cStr());
   }
-
-  void save(uint32_t client, const std::string& name) {
-    auto made = make(client, name.c_str());
-    EXPECT_EQ(write(client, made.opened.handle, name), Errno::OK);
-    EXPECT_EQ(get(vfs(client).fsync(made.attr.ino, false)), Errno::OK) << name;
-    EXPECT_EQ(get(vfs(client).release(made.opened.handle)), Errno::OK);
-  }
-  void expectSaved(uint32_t client, const std::string& name) {
-    EXPECT_EQ(read(client, open(client, name.c_str())), name);
-  }
 };
 
 }  // namespace dfs
