@@ -6,6 +6,8 @@
 #include <capnp/serialize-packed.h>
 #include <rpc-schema/dump.capnp.h>
 
+#include <optional>
+
 namespace dfs::backup_format {
 namespace {
 
@@ -18,9 +20,14 @@ Task<kj::Array<kj::byte>> readUncached(DiskFile* file, uint64_t offset, size_t b
   co_return kj::heapArray<kj::byte>(buffer.begin() + skip, bytes);
 }
 
-bool isEnd(Bytes body) {
-  kj::ArrayInputStream bytes(body);
-  return capnp::PackedMessageReader(bytes).getRoot<schema::DumpPiece>().isEnd();
+std::optional<bool> isEnd(Bytes body) {
+  // Nothing: it is no message.
+  try {
+    kj::ArrayInputStream bytes(body);
+    return capnp::PackedMessageReader(bytes).getRoot<schema::DumpPiece>().isEnd();
+  } catch (const kj::Exception&) {
+    return std::nullopt;
+  }
 }
 
 }  // namespace
@@ -48,8 +55,10 @@ Task<bool> readFrames(DiskFile& file, kj::Function<kj::Promise<void>(Bytes body)
     sum = checksum(body, sum);
     if (sum != numberOf(head.slice(kLengthBytes, head.size()))) co_return false;
     offset += head.size() + length;
+    auto isLast = isEnd(body);
+    if (!isLast) co_return false;
     co_await take(body);
-    if (isEnd(body)) co_return true;
+    if (*isLast) co_return true;
   }
 }
 

@@ -1,5 +1,7 @@
 // Method: stores that are maps; a shelf on a simulated disk.
 
+#include "common/base/checksum.h"
+#include "common/storage/backup_format.h"
 #include "common/storage/backup_shelf.h"
 #include "common/text/time_text.h"
 #include "nameserver/backup/dump.h"
@@ -7,6 +9,7 @@
 #include "tests/sim/world/world.h"
 #include "tests/support/nameserver/test_kv.h"
 
+#include <capnp/serialize-packed.h>
 #include <gtest/gtest.h>
 
 namespace dfs {
@@ -82,6 +85,34 @@ TEST(Backup, IsRefusedWhereverItIsCutOrDamaged) {
     for (auto& bad : {damaged, dump.substr(0, at)})
       EXPECT_NE(w.refusalOf(bad).find("backup"), std::string::npos) << at;
   }
+}
+
+std::string backupOfOneFrame(Bytes body) {
+  std::string file(backup_format::kMagic);
+  auto add = [&file](uint64_t number, size_t bytes) {
+    for (size_t i = 0; i < bytes; ++i) file += static_cast<char>(number >> (8 * i));
+  };
+  add(body.size(), backup_format::kLengthBytes);
+  add(checksum(body, 0), backup_format::kSumBytes);
+  return file.append(meta::textOf(body));
+}
+
+TEST(Backup, WithoutItsFirstPieceIsRefused) {
+  capnp::MallocMessageBuilder message;
+  message.initRoot<schema::DumpPiece>().initEnd();
+  kj::VectorOutputStream packed;
+  capnp::writePackedMessage(packed, message);
+  EXPECT_NE(World().refusalOf(backupOfOneFrame(packed.getArray())).find("backup is damaged"),
+            std::string::npos);
+}
+
+TEST(Backup, WithAValidChecksumOverNonsenseIsNotIntact) {
+  World w;
+  auto file = w.process->env.disk.open("backup", OpenMode::CREATE).wait(w.sim.scope);
+  auto bytes = backupOfOneFrame(meta::bytesOf("nonsense"));
+  ASSERT_EQ((*file)->write(0, meta::bytesOf(bytes)).wait(w.sim.scope), Errno::OK);
+  ASSERT_EQ((*file)->sync().wait(w.sim.scope), Errno::OK);
+  EXPECT_FALSE(backup_format::isIntact(kj::mv(*file)).wait(w.sim.scope));
 }
 
 TEST(Backup, AShelfKeepsTheNewestWholeOnesOfEachCluster) {

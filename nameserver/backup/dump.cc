@@ -66,6 +66,8 @@ bool readPiece(Bytes body, DumpInfo& info, Kv* into, LogPosition* position = nul
   kj::ArrayInputStream bytes(body);
   capnp::PackedMessageReader message(bytes);
   auto piece = message.getRoot<Piece>();
+  KJ_REQUIRE(piece.isHead() || info.cluster,
+             "this backup is damaged at its start; use another one");
   if (piece.isHead()) {
     auto format = piece.getHead().getFormat();
     if (format > kDumpFormat) {

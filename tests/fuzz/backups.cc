@@ -90,7 +90,7 @@ Verdicts verdictsOn(std::string_view file, kj::WaitScope& scope) {
   Verdicts is;
   is.checked = reads(nullptr);
   is.loaded = reads(newOverlayKv(kj::heap<NoBacking>()).get());
-  failureOf([&]() { is.intact = backup_format::isIntact(kj::heap<MemoryFile>(file)).wait(scope); });
+  is.intact = backup_format::isIntact(kj::heap<MemoryFile>(file)).wait(scope);
   MemoryFile snapshot(file);
   is.snapshot = failureOf([&]() { readSnapshot(snapshot, nullptr).wait(scope); }) == nullptr;
   return is;
