@@ -11,6 +11,7 @@ namespace {
 
 constexpr size_t kStrangersMax = 256;
 constexpr uint64_t kStrangerMs = 5'000;
+constexpr uint64_t kRosterLagMs = 2'000;
 constexpr size_t kStrangerBytesMax = 16 << 10;
 constexpr uint64_t kCrowdedPauseMs = 1;   // between accepts, so that handshakes get their time
 constexpr uint64_t kNewKeyGraceMs = 300;  // lets the reply to a rotation leave
@@ -96,6 +97,10 @@ class ListeningServer final : public RpcServer, private kj::TaskSet::ErrorHandle
   Task<void> authenticate(uint64_t number, kj::Own<kj::AsyncIoStream> stream) {
     auto tried = co_await attempt(kj::Promise<Trust::Accepted>(trust_->accept(kj::mv(stream))));
     KJ_IF_MAYBE(accepted, tried.value) {
+      // A follower or a store learns of a new machine a moment after it has joined (A8).
+      if (trust_->isCertifiedButUnlisted(accepted->proof)) {
+        co_await delay(kRosterLagMs).exclusiveJoin(untilListed(accepted->proof));
+      }
       if (accepted->proof.epoch == trust_->epoch()) {
         auto failed = kj::runCatchingExceptions(
             [&]() { serve(number, kj::mv(accepted->stream), kj::mv(accepted->proof)); });
@@ -103,6 +108,10 @@ class ListeningServer final : public RpcServer, private kj::TaskSet::ErrorHandle
       }
     }
     dropLater(number);
+  }
+
+  Task<void> untilListed(PeerProof proof) {
+    while (trust_->isCertifiedButUnlisted(proof)) co_await trust_->changed();
   }
 
   void serve(uint64_t number, kj::Own<kj::AsyncIoStream> stream, PeerProof proof) {

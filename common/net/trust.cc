@@ -254,6 +254,10 @@ RpcCaller Trust::judge(const PeerProof& proof) const {
   return caller;
 }
 
+bool Trust::isCertifiedButUnlisted(const PeerProof& proof) const {
+  return proof.subject && proof.certified && roleOf(*proof.subject, true) == Role::NONE;
+}
+
 // --- dialing ---
 
 const MachineKeys* Trust::keysFor(const std::string& address) const {

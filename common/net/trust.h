@@ -61,6 +61,7 @@ class Trust {
   Task<Accepted> accept(kj::Own<kj::AsyncIoStream> stream);
   // Of a TCP connection. Waits for the peer without a limit. Throws if the handshake fails.
   RpcCaller judge(const PeerProof& proof) const;  // as things are now; without origin and address
+  bool isCertifiedButUnlisted(const PeerProof& proof) const;
 
   // --- dialing
   const MachineKeys* keysFor(const std::string& address) const;  // to try first; null: no TLS

@@ -42,6 +42,7 @@ says host2 "dfs join host1" 'mounted already'
 [ "$(state host1; state host2)" = "$before" ] || fail "repeating has changed something"
 
 say "a client"
+becomes host1 "s['health']['state'] == 'ok'"
 denied host4 "dfs join $servers" 'used.*dfs invite'
 denied host4 "dfs join $expired" 'expired.*dfs invite'
 client=$(invite host2 client)

@@ -93,6 +93,20 @@ TEST(Security, AForeignCertificateIsRefusedInBothDirections) {
   EXPECT_TRUE(mentions(c.refusalAtNames("forger"), "does not list this machine"));
 }
 
+TEST(Security, AFollowerThatLagsDoesNotRefuseAMachineThatHasJustJoined) {
+  Secured c(3);
+  auto follower = (c.leader().value() + 1) % 3;
+  auto invitation = c.invite(Role::CLIENT);
+  invitation.addresses = {c.leaderAddress()};
+  c.isolate(c.nameMachine(follower));
+  ASSERT_EQ(c.get(c.joining("web", invitation)).err, Errno::OK);
+  auto caller = c.connect("web", c.nameAddress(follower));
+  auto answer = caller.names().groupRequest().send().ignoreResult().eagerlyEvaluate(nullptr);
+  c.pass(200);
+  c.unisolate(c.nameMachine(follower));
+  EXPECT_TRUE(c.done(2'000, kj::mv(answer)));
+}
+
 TEST(Security, AClientCannotPoseAsAServerAndNobodyIsDowngraded) {
   Secured c;
   c.join("web", Role::CLIENT);

@@ -16,7 +16,7 @@ namespace dfs {
 namespace {
 
 constexpr uint32_t kDeathNoticedMs = 4'000;  // a daemon that has just died is listed as online
-constexpr uint32_t kKeyListedMs = 2'000;
+constexpr uint32_t kNewKeyWorksMs = 2'000;
 
 }  // namespace
 
@@ -26,9 +26,10 @@ void refuseForeign(const std::string& what) {
                                "longer needed");
 }
 
-void Preflight::checkMachine() {
+void Preflight::checkMachine(std::optional<ClusterReport> given) {
+  given_ = kj::mv(given);
   checkPlaces(machine_);
-  if (!request_.isInit() && !request_.invitation) askGivenHost();
+  if (request_.joinsByHost()) checkGivenHost();
   if (!request_.noNameServer && (request_.isInit() || nameServer_.hasData())) checkOwnNameServer();
   for (auto& store : machine_.stores) {
     checkDaemon(store);
@@ -66,11 +67,14 @@ void Preflight::checkInvited(const Uuid& cluster) {
 }
 
 void Preflight::askGivenHost() {
-  // A name server that does not lead may list a new key a moment later.
-  waitUntil(request_.invitation ? kKeyListedMs : 0, [this]() {
+  waitUntil(kNewKeyWorksMs, [this]() {
     given_ = probe_.askCluster(request_.join);
     return given_ || isRevocation(probe_.lastError());
   });
+  checkGivenHost();
+}
+
+void Preflight::checkGivenHost() {
   if (!given_) refusal_ = probe_.lastError();
   if (isRevocation(refusal_)) throwIfDenied();
   auto setUp = [](const Daemon& daemon) { return daemon.config.exists() && daemon.hasData(); };

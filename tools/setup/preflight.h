@@ -21,11 +21,11 @@ class Preflight {
         probe_(probe),
         cluster_(cluster) {}
 
-  void checkMachine();
-  // With an invitation it needs no key, and leaves askGivenHost() to the caller.
-  void askGivenHost();
+  void checkMachine(std::optional<ClusterReport> given);
+  // given: the probe's last answer, from the host of `dfs join HOST`.
+  void askGivenHost();  // with an invitation, once the machine has its key
   const std::optional<ClusterReport>& given() const { return given_; }
-  // What the host of `dfs join` told askGivenHost(), if it answered.
+  // What the host of `dfs join` has said, if it answered.
   void throwIfDenied() const;  // by that host, or by whoever was asked last
 
   // These need the leader's report.
@@ -36,6 +36,7 @@ class Preflight {
   // checkCluster() found that the name servers it lists are all gone.
 
  private:
+  void checkGivenHost();
   void checkInvited(const Uuid& cluster);
   void checkOwnNameServer();
   void refuseSecondCluster();

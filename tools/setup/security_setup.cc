@@ -14,13 +14,9 @@
 namespace dfs {
 namespace {
 
-Role roleOfMachine(const SetupRequest& request, Probe& probe) {
+Role roleOfMachine(const SetupRequest& request, const std::optional<ClusterReport>& given) {
   if (request.invitation) return request.invitation->role;
-  KeyDirectory directory;
-  auto isClient = [](const MachineKeys& keys) { return keys.role != Role::SERVER; };
-  if (request.isInit() || std::ranges::none_of(directory.load(), isClient)) return Role::SERVER;
-  auto report = probe.askCluster(request.join);
-  auto keys = report ? directory.find(report->cluster) : std::nullopt;
+  auto keys = given ? KeyDirectory().find(given->cluster) : std::nullopt;
   return keys ? keys->role : Role::SERVER;
 }
 
@@ -40,8 +36,8 @@ template <typename Step> void tryToPrint(const std::string& command, Step step) 
 
 }  // namespace
 
-SetupRequest fittedToRole(SetupRequest request, Probe& probe) {
-  if (roleOfMachine(request, probe) == Role::SERVER) return request;
+SetupRequest fittedToRole(SetupRequest request, const std::optional<ClusterReport>& given) {
+  if (roleOfMachine(request, given) == Role::SERVER) return request;
   if (request.withNameServer || request.tieBreaker || request.newStore ||
       !request.nameData.empty() || !request.storeData.empty()) {
     failCommand(kExitDenied,

@@ -9,8 +9,8 @@ namespace dfs {
 
 class SecurityClient;
 
-SetupRequest fittedToRole(SetupRequest request, Probe& probe);
-// A client, by its invitation or by the key that it has, runs no daemons. Throws (denied) if the request asks for one.
+SetupRequest fittedToRole(SetupRequest request, const std::optional<ClusterReport>& given);
+// A client, by its invitation or by its key for the given cluster, runs no daemons. Throws (denied) if the request asks for one.
 
 class SecuritySetup {
  public:

@@ -43,8 +43,8 @@ class Setup {
         nameServer_(machine_.nameServer),
         probe_(probe) {}
 
-  void run() {
-    preflight_.checkMachine();
+  void run(std::optional<ClusterReport> given) {
+    preflight_.checkMachine(kj::mv(given));
     if (request_.invitation) {
       throwIfInterrupted();
       security_.enroll(machine_.mountPoint);
@@ -285,13 +285,15 @@ void setUpMachine(const SetupRequest& request) {
   auto lock = lockSetup();
   DeferredSignals deferred;
   Probe probe;
-  auto fitted = fittedToRole(request, probe);
+  // Asked once: the role and the checks must go by the same answer.
+  auto given = request.joinsByHost() ? probe.askCluster(request.join) : std::nullopt;
+  auto fitted = fittedToRole(request, given);
   Setup setup(fitted, probe);
   KJ_ON_SCOPE_FAILURE({
     auto outcome = setup.undo();
     if (!outcome.empty()) printStep(outcome);
   });
-  setup.run();
+  setup.run(kj::mv(given));
 }
 
 }  // namespace dfs

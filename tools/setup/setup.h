@@ -39,6 +39,7 @@ struct SetupRequest {
   bool isClient = false;  // by its key or invitation; setUpMachine() finds that out
 
   bool isInit() const { return join.empty(); }
+  bool joinsByHost() const { return !isInit() && !invitation; }
 };
 
 void setUpMachine(const SetupRequest& request);
