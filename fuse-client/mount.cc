@@ -149,6 +149,7 @@ Task<void> Mount::start() {
     MountNote note{device_,  options_.mountpoint, options_.nameservers,
                    getpid(), options_.subdir,     kj::mv(words)};
     note.keys = keyDirectoryInUse();
+    note.top = vfs_->top().value;
     writeMountNote(note);
     note_.emplace(device_, geteuid());
     if (geteuid() == 0 && options_.allowOther) {

@@ -70,6 +70,8 @@ kj::Maybe<MountNote> noteIn(int file) {
   }
   auto subdir = json.find("subdir");
   if (subdir != json.end() && subdir->is_string()) note.subdir = subdir->get<std::string>();
+  auto top = json.find("top");
+  if (top != json.end() && top->is_number_unsigned()) note.top = top->get<uint64_t>();
   auto keys = json.find("keys");
   if (keys != json.end() && keys->is_string()) note.keys = keys->get<std::string>();
   auto words = json.find("words");
@@ -102,6 +104,7 @@ void writeMountNote(const MountNote& note) {
                          {"nameservers", note.nameservers}, {"pid", note.pid},
                          {"subdir", note.subdir},           {"words", note.words}};
   json["keys"] = note.keys;
+  json["top"] = note.top;
   json[kUnconfirmed] = true;
   auto written = kj::runCatchingExceptions(
       [&]() { replaceFile(fileOf(directory, note.device), dumped(json) + "\n"); });

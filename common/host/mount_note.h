@@ -20,6 +20,7 @@ struct MountNote {
   std::string subdir;              // where it begins in the cluster; empty: at its root
   std::vector<std::string> words;  // of -o, that cannot be changed while it is mounted
   std::string keys = {};           // its keyDirectoryInUse()
+  uint64_t top = 0;                // its Vfs::top(), from which `subdir` counts; 0: not known
 };
 
 std::string keyDirectoryInUse();

@@ -47,6 +47,7 @@ class Trust {
   MachineId self() const { return self_; }
   bool hasKeys() const { return !keys_.empty(); }  // for any cluster
   bool isClosed() const;
+  bool isRestricted() const { return keys() != nullptr && keys()->role == Role::RESTRICTED; }
   const std::set<MachineId>& revoked() const { return revoked_; }
   bool acceptsToken(std::string_view token) const;  // for status pages; any while it is not closed
   kj::Promise<void> changed() { return changed_.next(); }

@@ -163,6 +163,9 @@ kj::Promise<void> Client::attach() {
 Task<void> Client::start() {
   session_.start(events_);
   co_await session_.ready();
+  KJ_REQUIRE(!options_.top || options_.top == top(),
+             "this machine has joined again with another --path since that mount began; unmount "
+             "it and mount it again");
   if (session_.restrictions().readOnly) accesses_.disable();
   if (session_.top() != kRootInode) co_await enterSubtree();
   co_await findRoot();

@@ -78,6 +78,7 @@ class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
   void setCallers(Callers& callers) override;
   kj::Promise<void> attach() override;
   InodeId root() const override { return refs_.root(); }
+  InodeId top() const override { return session_.top(); }
   kj::Promise<void> syncAll() override;
   kj::Promise<void> detach() override;
   std::string describe() override;

@@ -6,6 +6,8 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
@@ -20,8 +22,13 @@ bool opensToWrite(int flags) {
 std::optional<Caller> OpenRights::mapped(const Caller& caller) const {
   auto& restrictions = session_.restrictions();
   if (restrictions.fixedUser) return Caller{restrictions.uid, restrictions.gid, {}};
-  if (!restrictions.rootSquash || caller.uid != 0) return std::nullopt;
-  return Caller{kSquashedId, caller.gid == 0 ? kSquashedId : caller.gid, {}};
+  if (!restrictions.rootSquash) return std::nullopt;
+  auto squashed = [](uint32_t id) { return id == 0 ? kSquashedId : id; };
+  Caller user{squashed(caller.uid), squashed(caller.gid), caller.groups};
+  std::ranges::replace(user.groups, 0U, kSquashedId);
+  if (user.uid == caller.uid && user.gid == caller.gid && user.groups == caller.groups)
+    return std::nullopt;
+  return user;
 }
 
 bool OpenRights::applies(int flags, const Caller& caller) const {

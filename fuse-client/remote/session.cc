@@ -228,7 +228,11 @@ Task<bool> Session::attachOnce() {
   }
   cluster_ = cluster;
   if (answer.hasMoment()) heard_ = term_ = fromWire(answer.getMoment());
+  auto topBefore = top();
   restrictions_ = fromWire(answer.getRestrictions());
+  if (attachCount_ > 0 && top() != topBefore) {
+    KJ_LOG(WARNING, "this machine has joined again with another --path; unmount and mount again");
+  }
   if (answer.hasRestrictions()) lockout_.arm();
   takesGranted_ = answer.getTakesGranted();
   delaysNames_ = answer.getDelaysNames();

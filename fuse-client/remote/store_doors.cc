@@ -161,6 +161,7 @@ Task<void> StoreDoors::keepDetour(NodeId node) {
 }
 
 Task<void> StoreDoors::findDetour(NodeId node, uint64_t round) {
+  if (session_.restrictions().any()) co_return;  // it may not relay (A7)
   auto turn = [&](const std::vector<NodeId>& list, uint32_t i) {
     return list[(round * kAskedAtOnce + i) % list.size()];
   };

@@ -181,6 +181,7 @@ struct VfsOptions {
   std::string snapName = kSnapName;            // under which history is shown; empty: it is not
   GroupMemory groupMemory = {};
   bool isCommand = false;  // as in NameServer.attach
+  InodeId top = {};        // Vfs::top() of the mount whose paths it is given; 0: any will do
 };
 
 using FileHandle = uint64_t;  // an open file; never 0
@@ -333,6 +334,7 @@ class Vfs {
   virtual InodeId root() const { return kRootInode; }
   // Where the tree begins: nothing above it can be reached, and its ".." is itself. Known after
   // attach(). It stays in use until the end, also when somebody removes it.
+  virtual InodeId top() const { return kRootInode; }  // the root, or this machine's subtree (A14)
   virtual kj::Promise<void> syncAll() = 0;
   virtual kj::Promise<void> detach() = 0;
   // A clean unmount: all is synced and published, the session is ended. Throws if data could not be

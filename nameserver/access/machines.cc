@@ -6,6 +6,7 @@
 #include "common/net/trust.h"
 #include "common/text/split.h"
 #include "common/text/time_text.h"
+#include "nameserver/meta/subtree.h"
 
 #include <algorithm>
 
@@ -146,6 +147,7 @@ Outcome<InodeId> Machines::directoryAt(const std::string& path) {
     auto found = queries_.lookup(at, asBytes(name));
     if (!found.ok()) return found.err();
     if (found->kind != schema::Kind::DIRECTORY) return Errno::NOT_DIR;
+    if (queries_.subtree({}).reach(found->ino) != Errno::OK) return Errno::ACCESS;
     at = found->ino;
   }
   return at;
@@ -167,6 +169,9 @@ Task<SecurityReply> Machines::invite(RpcCaller caller, InviteRequest request) {
     co_await sessions_
         .settleAll();  // the directory may be known only to the mount that made it (D3)
     auto directory = directoryAt(rights.path);
+    if (directory.err() == Errno::ACCESS) {
+      co_return SecurityReply{Errno::ACCESS, "/.dfs holds the gateways' tokens; name another path"};
+    }
     if (!directory.ok()) {
       co_return SecurityReply{directory.err(),
                               rights.path +

@@ -70,6 +70,14 @@ bool isOfNames(Queries& queries, schema::Command::Reader command) {
   }
 }
 
+bool movesDirectory(Queries& queries, schema::Command::Reader command) {
+  if (!command.getDo().isRename()) return false;
+  auto r = command.getDo().getRename();
+  if (r.getFromParent() == r.getToParent()) return false;
+  auto moved = queries.lookup(InodeId(r.getFromParent()), r.getFromName());
+  return r.getExchange() || (moved.ok() && moved->kind == schema::Kind::DIRECTORY);
+}
+
 bool standsAsMade(Queries& queries, schema::Command::Reader command, InodeId ino) {
   // The name that the command made or took away: a repeated one is answered late, and others may have been there since.
   auto what = command.getDo();
@@ -150,6 +158,7 @@ Task<void> Sessions::proposeHeld(CallOrigin caller, CommandMessage command, Need
     stamper_.stampAnew(*command);
   }
   bool creates = command->getRoot<schema::Command>().getDo().isCreate();
+  bool moves = movesDirectory(queries_, command->getRoot<schema::Command>());
   auto proposed = replicator_.propose(kj::mv(command), when);
   kj::Maybe<kj::Exception> failure;
   auto outcome = kj::heap<Applied>();
@@ -161,6 +170,7 @@ Task<void> Sessions::proposeHeld(CallOrigin caller, CommandMessage command, Need
     done->reject(kj::mv(*e));
     co_return;
   }
+  directoryMoved_ |= moves;
   if (creates) holders_.noteCreated(InodeId(outcome->outcome->getRoot<schema::Outcome>().getIno()));
   outcome->holds = kj::mv(holds);
   outcome->change = kj::mv(change);

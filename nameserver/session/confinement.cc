@@ -27,6 +27,10 @@ Errno Confinement::see(InodeId ino) {
   return holds(ino) ? Errno::OK : tree_.reach(ino);
 }
 
+Errno Confinement::seeInside(InodeId ino) {
+  return tree_.reach(ino) == Errno::STALE ? Errno::STALE : see(ino);
+}
+
 Errno Confinement::search(InodeId directory) {
   bool isPermitted = tree_.maySearch(directory) || !tree_.isDirectory(directory);
   return firstError(tree_.reach(directory), accessIf(isPermitted));
@@ -72,6 +76,12 @@ Errno Confinement::lease(InodeId ino) {
   if (auto err = read(ino); err != Errno::OK) return err;
   if (!tree_.mayWrite(ino)) return Errno::ACCESS;
   return tree_.isPrivileged(ino) ? Errno::PERM : Errno::OK;
+}
+
+std::vector<InodeId> Confinement::leasesOutside() {
+  auto held = leases_.heldBy(session_);
+  std::erase_if(held, [this](InodeId ino) { return tree_.reach(ino) != Errno::STALE; });
+  return held;
 }
 
 bool Confinement::mayClaim(schema::Session::Claim::Reader claim, uint64_t firstSequence) {
@@ -150,11 +160,13 @@ Errno Confinement::link(schema::Link::Reader link) {
 
 Errno Confinement::setattr(schema::Setattr::Reader setattr) {
   InodeId ino(setattr.getIno());
-  if (auto err = see(ino); err != Errno::OK) return err;
+  auto set = setattr.getSet();
+  // A lease on a file that was moved out covers its contents, not who may use it.
+  bool setsRights = set.getMode() || set.getUid() || set.getGid();
+  if (auto err = setsRights ? seeInside(ino) : see(ino); err != Errno::OK) return err;
   auto attr = queries_.getattr(ino);
   if (!attr.ok()) return attr.err();
   if (setattr.getOpenForWrite() && !tree_.mayWrite(ino)) return Errno::ACCESS;
-  auto set = setattr.getSet();
   bool isFile = attr->kind == schema::Kind::FILE;
   if (isFile && set.getMode() && (setattr.getMode() & kSetIdBits) != 0) return Errno::PERM;
   if (!tree_.isPrivileged(ino)) return Errno::OK;
@@ -166,7 +178,7 @@ Errno Confinement::setattr(schema::Setattr::Reader setattr) {
 
 Errno Confinement::setxattr(schema::Setxattr::Reader setxattr) {
   InodeId ino(setxattr.getIno());
-  if (auto err = see(ino); err != Errno::OK) return err;
+  if (auto err = seeInside(ino); err != Errno::OK) return err;
   auto space = xattrSpace(meta::textOf(setxattr.getName()));
   if (!space.ok() || *space == XattrSpace::USER) return space.err();
   bool isAcl = *space == XattrSpace::ACCESS_ACL || *space == XattrSpace::DEFAULT_ACL;

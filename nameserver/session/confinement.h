@@ -32,6 +32,7 @@ class Confinement {
   Errno list(InodeId directory);  // with the attributes of its entries
   Errno readXattr(InodeId ino, Bytes name);
   Errno lease(InodeId ino);
+  std::vector<InodeId> leasesOutside();  // on files whose directory was moved out
   Errno lock(const FileLock& lock);
   Errno command(schema::Command::Reader command);
   Errno scope(schema::PastScope::Reader scope);
@@ -46,6 +47,7 @@ class Confinement {
   InodeId historyRoot(InodeId wanted);
 
  private:
+  Errno seeInside(InodeId ino);  // as see(), but a lease does not make up for having left
   bool holds(InodeId ino) { return leases_.holder(ino) == session_; }
   Errno changeName(uint64_t directory, Bytes name);
   Errno create(schema::Create::Reader create);

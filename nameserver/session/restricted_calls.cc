@@ -19,6 +19,14 @@ std::optional<Confinement> Sessions::confinementOf(SessionId id) {
   return Confinement(queries_, leases_, id, *live->restrictions);
 }
 
+void Sessions::recallLeasesOutside() {
+  for (auto& [id, live] : live_) {
+    if (auto confinement = confinementOf(id)) {
+      for (auto ino : confinement->leasesOutside()) tasks_.add(settleOne(ino));
+    }
+  }
+}
+
 PastQueries Sessions::pastFor(CallOrigin caller) {
   auto& restrictions = current(caller).restrictions;
   return restrictions ? queries_.past(*restrictions) : queries_.past();

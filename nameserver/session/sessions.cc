@@ -303,6 +303,7 @@ void Sessions::tick() {
     if (!holders_.active() && replicator_.status().members > 1) activateHolders();
     leases_.tick();
     endSilentHolders();
+    if (std::exchange(directoryMoved_, false)) recallLeasesOutside();
     locks_.tick(now());
     tellLocks();
     endSilentLockers();

@@ -206,6 +206,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   // restricted_calls.cc
   void bind(Live& live, MachineId machine);
   std::optional<Confinement> confinementOf(SessionId id);  // none: it is not restricted
+  void recallLeasesOutside();
   PastQueries pastFor(CallOrigin caller);
   schema::Session::Client capabilityFor(CallOrigin caller);
   bool hasRoomForSession(const MachineId& machine);
@@ -339,6 +340,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   Signal claimsChanged_;
   bool servesUnclaimed_ = false;   // the log says what they may hold, and they answer nothing from memory
   bool witnessed_ = false;         // nobody has seen more than this name server knows (N6)
+  bool directoryMoved_ = false;    // since the last tick; perhaps out of a subtree (A14)
   std::set<NameKey> namesInFlight_;
   kj::Own<Gate> nameFreed_ = kj::heap<Gate>();
   InodeId reapCursor_;

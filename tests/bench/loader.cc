@@ -102,7 +102,7 @@ int main(int argc, char** argv) {
     std::cerr << "usage: loader NAMESERVER DIRECTORY FILES FILES_PER_DIRECTORY [BYTES_EACH]\n";
     return 2;
   }
-  dfs::Remote remote({argv[1]}, "", "loader");
+  dfs::Remote remote({argv[1]}, {}, "loader");
   dfs::Load load{remote, {}, strtoull(argv[3], nullptr, 10), strtoull(argv[4], nullptr, 10),
                  argc > 5 ? static_cast<uint32_t>(strtoul(argv[5], nullptr, 10)) : 0, 0, 0, {}, 0, {}};
   remote.run(dfs::all(load, argv[2]));

@@ -99,7 +99,23 @@ echo text > "$S/tmp/file"
 [ "$(stat -c %u:%g "$T/tmp/file")" = 65534:65534 ]
 ends_with 1 "Permission denied" cat "$S/private"
 ends_with 1 "Permission denied" rm -f "$S/big"
+install -m 660 /dev/null "$T/of-root"
+ends_with 1 "Permission denied" setpriv --reuid 1234 --regid 0 --clear-groups tee -a "$S/of-root" < /dev/null
 umount "$ROOT/reader" "$ROOT/user" "$ROOT/squashed"
+
+say "tokens are out of reach"
+mkdir -p "$M1/.dfs"
+ends_with 5 "name another path" ask invite client --path /.dfs
+ends_with 5 "restricted client" as squashed "$DFS" token ls --nameserver "$ns"
+ends_with 1 "cannot be a gateway" as web timeout 20 "$DFS_BUILD/tools/dfs-http" --nameserver "$ns" --listen 127.0.0.1:0
+
+say "a mount from before its machine joined again"
+mount_as widened --path /projects/x/sub
+echo outer > "$M1/projects/hello"
+enroll widened --path /projects
+ends_with 1 "mount it again" as widened "$DFS" rm "$ROOT/widened/hello"
+[ "$(cat "$M1/projects/hello")" = outer ]
+umount "$ROOT/widened"
 
 say "revocation"
 ask machine revoke "$(ask machine ls --json | python3 -c '

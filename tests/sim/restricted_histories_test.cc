@@ -18,6 +18,21 @@ TEST(RestrictedHistories, ADirectoryThatIsMovedOutLosesNoAcknowledgedWrite) {
   EXPECT_EQ(c.read(1, made.opened.handle), nameOf(Errno::STALE).cStr());
 }
 
+TEST(RestrictedHistories, AFileThatIsBeingWrittenLeavesWithItsDirectory) {
+  Restricted c;
+  auto directory = c.mkdir(c.in, "d");
+  c.restrict({.path = "/in"});
+  auto made = c.unsynced(directory, "log");
+  c.move(c.in, "d", c.out);
+  SetAttr chmod;
+  chmod.mode = true;
+  chmod.to.mode = 0666;
+  EXPECT_EQ(c.get(c.vfs(1).setattr(made.attr.ino, chmod, nullptr, {})).err(), Errno::STALE);
+  c.pass(1'000);
+  EXPECT_EQ(c.write(1, made.opened.handle, "late"), Errno::STALE);
+  EXPECT_EQ(c.contents(0, directory, "log"), "log");
+}
+
 TEST(RestrictedHistories, WritesAndFsyncWaitForALeader) {
   Restricted c;
   c.restrict({.path = "/in"});

@@ -82,6 +82,11 @@ std::vector<Operand> inOneTree(const std::vector<std::string>& words, std::vecto
           words[0] + " and " + words[i] +
               " are in different clusters; use `dfs get` and `dfs put` to copy between them");
     }
+    if (first.top == 0) first.top = places[i].top;
+    if (places[i].top != 0 && places[i].top != first.top) {
+      failCommand(kExitUsage, words[0] + " and " + words[i] +
+                                  " are in mounts with different rights; use cp or mv instead");
+    }
     auto path = oneMount ? places[i].path : places[i].subdir + "/" + places[i].path;
     // The root of a mount and "." have no name of their own, wherever they lead.
     if (baseName(words[i]).empty() || baseName(places[i].path).empty()) path += "/.";
@@ -128,7 +133,8 @@ int runVerb(const Where& where, FileVerb& verb) {
   }
   if (byDeputy) return askDeputy(places[0].device, verb.step, verb, kj::mv(operands));
   refuseClosedSockets(places[0].nameservers);
-  Remote remote(places[0].nameservers, places[0].subdir, ("dfs " + verb.line->get_name()).c_str());
+  Remote remote(places[0].nameservers, {places[0].subdir, places[0].top},
+                ("dfs " + verb.line->get_name()).c_str());
   Job job(remote, kj::mv(operands), !verb.quiet);
   auto step = [&](const Operand& operand) { return verb.step(job, verb, operand); };
   remote.run(job.each(step, verb.json));

@@ -14,6 +14,7 @@ struct Place {
   std::string subdir;      // of a mount: where it begins in the cluster
   uint64_t device = 0;     // of that mount; 0: it was not named by one
   std::string bound = {};  // of a bind mount: where it begins in the original
+  uint64_t top = 0;        // as in that mount's note
 };
 
 inline constexpr const char* kPlaceForms =

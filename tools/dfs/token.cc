@@ -1,5 +1,6 @@
 // dfs token create|ls|revoke: who may use the gateways of a cluster.
 
+#include "common/net/trust.h"
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
 #include "common/text/time_text.h"
@@ -98,6 +99,9 @@ Task<void> revokeOne(State& state, const Caller& self, const TokenArguments& a) 
 }
 
 Task<void> asKeeper(Remote& remote, TokenWork work, TokenArguments a) {
+  if (remote.env().network.trust()->isRestricted()) {
+    failCommand(kExitDenied, "a restricted client cannot manage tokens; do this on a server");
+  }
   auto& self = remote.caller();
   auto root = co_await must(remote.vfs().getattr(kRootInode));
   if (self.uid != 0 && self.uid != root.uid) {
@@ -111,7 +115,7 @@ Task<void> asKeeper(Remote& remote, TokenWork work, TokenArguments a) {
 
 int perform(const Where& where, TokenWork work, TokenArguments a) {
   if (a.subtree.empty()) a.subtree = pathInCluster(where);
-  Remote remote(findNameservers(where), "", "dfs token");
+  Remote remote(findNameservers(where), {}, "dfs token");
   remote.run(kj::Promise<void>(asKeeper(remote, work, kj::mv(a))).catch_([](kj::Exception&& e) {
     auto refusal = refusalIn(e);
     if (!refusal) kj::throwFatalException(kj::mv(e));

@@ -41,7 +41,7 @@ int put(const Where& where, const Arguments& a) {
   }
   auto place = farEnd(where, a.to, true);
   refuseClosedSockets(place.nameservers);
-  Remote remote(place.nameservers, place.subdir, "dfs put");
+  Remote remote(place.nameservers, {place.subdir, place.top}, "dfs put");
   Progress progress(remote.env(), !a.quiet);
   Put work(remote, progress, a.options);
   remote.run(work.all(a.from, place.path));
@@ -55,7 +55,7 @@ int get(const Where& where, Arguments a) {
   }
   auto place = farEnd(where, a.from, false);
   refuseClosedSockets(place.nameservers);
-  Remote remote(place.nameservers, place.subdir, "dfs get");
+  Remote remote(place.nameservers, {place.subdir, place.top}, "dfs get");
   Progress progress(remote.env(), !a.quiet);
   Get work(remote, progress, a.options);
   remote.run(work.all(place.path, a.to));

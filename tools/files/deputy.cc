@@ -136,8 +136,8 @@ int runErrand(uint64_t device, uint64_t rootInode) {
   if (!errand.zone.empty()) setenv("TZ", errand.zone.c_str(), 1);
   tzset();
   endWithPeer();
-  Remote remote(note.nameservers, note.subdir, kj::str("dfs for user ", geteuid()).cStr(),
-                &delegation);
+  Remote remote(note.nameservers, {note.subdir, note.top},
+                kj::str("dfs for user ", geteuid()).cStr(), &delegation);
   Job job(remote, kj::mv(errand.operands), false);
   remote.run(work(job, errand, note.path, InodeId(rootInode)));
   return job.exitCode();

@@ -1,6 +1,7 @@
 #include "tools/gateway/cluster_watch.h"
 
 #include "common/async/retry.h"
+#include "common/net/trust.h"
 #include "tools/gateway/http/refusal.h"
 
 #include <rpc-schema/cluster.capnp.h>
@@ -30,6 +31,9 @@ ClusterWatch::ClusterWatch(Env& env, Vfs& vfs, const std::vector<std::string>& n
 Task<void> ClusterWatch::run() {
   co_await vfs_.attach();
   attached_ = true;
+  KJ_REQUIRE(!env_.network.trust()->isRestricted(),
+             "a restricted client cannot reach the tokens, so it cannot be a gateway; join with an "
+             "invitation from `dfs invite client` without restrictions");
   for (bool there = true;;) {
     auto answer = co_await vfs_.statfs();
     if (answer.ok() && !there) KJ_LOG(INFO, "the name server answers again");

@@ -137,8 +137,7 @@ ClusterReport Probe::stateAt(capnp::Capability::Client door) {
     state.leap = group.getLeap();
     state.self = group.getSelf();
     state.serving = group.getServing();
-    auto* keys = real_.env.network.trust()->keys();
-    if (keys != nullptr && keys->role == Role::RESTRICTED) {
+    if (real_.env.network.trust()->isRestricted()) {
       state.security = SecurityMode::CLOSED;
       readMembers(group, state);
       return state;

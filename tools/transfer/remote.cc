@@ -98,8 +98,8 @@ bool endsTransfer(const kj::Exception& failure) {
   return code == kExitUnreachable || code == kExitTimeout;
 }
 
-Remote::Remote(const std::vector<std::string>& nameservers, const std::string& subdir,
-               const char* what, const Delegation* delegation)
+Remote::Remote(const std::vector<std::string>& nameservers, const Root& root, const char* what,
+               const Delegation* delegation)
     : io_(makeLoop()),
       real_(io_,
             {"", "", 1, delegation != nullptr ? delegation->keys : std::vector<MachineKeys>()}),
@@ -117,7 +117,8 @@ Remote::Remote(const std::vector<std::string>& nameservers, const std::string& s
   options.nameservers = nameservers;
   options.host = host;
   options.what = what;
-  options.subdir = subdir;
+  options.subdir = root.subdir;
+  options.top = InodeId(root.top);
   options.softTimeoutMs = kSilenceMs;
   options.isCommand = true;
   // A deputy has root's environment and a user's rights.
@@ -186,7 +187,8 @@ void Remote::run(kj::Promise<void> work) {
 Task<void> Remote::removeTemporaries() {
   for (auto& [directory, name] : temporaries) {
     auto err = co_await answered(vfs_->unlink(directory, name, caller_));
-    KJ_REQUIRE(err == Errno::OK || err == Errno::NO_ENT, "unlink", nameOf(err));
+    KJ_REQUIRE(err == Errno::OK || err == Errno::NO_ENT || err == Errno::RO_FS, "unlink",
+               nameOf(err));
   }
   co_await host_->idle();
 }

@@ -41,9 +41,14 @@ struct Delegation {
 
 class Remote {
  public:
-  Remote(const std::vector<std::string>& nameservers, const std::string& subdir, const char* what,
+  struct Root {
+    // Where the tree begins, as in a mount's note. Empty: as far up as this machine may see.
+    std::string subdir;
+    uint64_t top;
+  };
+  Remote(const std::vector<std::string>& nameservers, const Root& root, const char* what,
          const Delegation* delegation = nullptr);
-  // Attached. subdir: where the tree begins, as a mount's (empty: at the cluster's root). Throws (unreachable) with a sentence if nobody answers in time. `what`: for `dfs status`.
+  // Attached. Throws (unreachable) with a sentence if nobody answers in time. `what`: for `dfs status`.
   // delegation: of a deputy; its connector outlives this.
   ~Remote() noexcept(false);
   KJ_DISALLOW_COPY(Remote);
