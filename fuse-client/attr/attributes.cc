@@ -35,7 +35,8 @@ Task<Outcome<Attr>> Attributes::get(InodeId ino, AttrPurpose purpose, int32_t ti
   if (found != nullptr) {
     file = kj::addRef(*found);
     file->kernelSize().getattrBegins();
-    co_await file->pages().done(Which::WRITES);  // V1
+    bool waits = purpose == AttrPurpose::OWN || !file->mayReportEarlyWrites(tid);
+    if (waits) co_await file->pages().done(Which::WRITES);  // V1
   }
   kj::Own<LeaseUse> standstill;
   for (uint32_t tries = 0;; ++tries) {
@@ -91,9 +92,7 @@ Task<Outcome<Attr>> Attributes::afterCommand(Applied applied, InodeId ino, uint6
     KJ_IF_MAYBE(response, applied.response) {
       if (response->hasAttr()) {
         auto attr = metadata_.attrOf(response->getAttr());
-        file.contents().putInto(attr);
-        attr.size = file.pages().endBefore(file.map().size(), UINT64_MAX);
-        file.pages().toldTime(attr.mtime);
+        file.putWithEarlyWrites(attr);
         noteAttributes(attr);
         co_return kj::mv(attr);
       }

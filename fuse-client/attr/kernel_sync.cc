@@ -16,6 +16,10 @@ Task<Outcome<Attr>> KernelSync::deliver(Attr attr, DataVersion version, uint64_t
                                         AttrPurpose purpose, int32_t tid) {
   auto found = files_.find(attr.ino);
   if (attr.kind != schema::Kind::FILE || found == nullptr) co_return kj::mv(attr);
+  if (purpose != AttrPurpose::OWN && found->mayReportEarlyWrites(tid)) {
+    found->putWithEarlyWrites(attr);
+    co_return kj::mv(attr);
+  }
   auto file = kj::addRef(*found);
   auto sequence = file->leaseSequence();
   co_await file->pages().done(Which::EARLY);  // size and times are not known before

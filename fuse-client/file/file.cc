@@ -73,6 +73,7 @@ void File::closed(FileHandle handle, int flags) {
   writers_ -= (flags & O_ACCMODE) != O_RDONLY;
   mappers_ -= (flags & O_ACCMODE) == O_RDWR;
   errors_.released(handle);
+  if (!isOpenForWrite()) kernelSize_.takeGrowth();  // every write(2) has returned
 }
 
 void File::loseData(kj::StringPtr why, Errno err) {
@@ -123,6 +124,7 @@ void File::noteKernelWrite(const WriteHow& how, uint64_t kernelEnd) {
   // The kernel puts an append where it believed the end to be. If others have moved that, the next reply tells it of the growth.
   bool passedOver = kernelSize_.firstAnswerUnderWay();
   kernelSize_.grownHere(kernelEnd, how.tid, kernel_.clock.bootMs());
+  if (!isOpenForWrite()) kernelSize_.takeGrowth();
   if (how.append || passedOver || kernelEnd >= map().size())
     noteKernelSize(kj::max(kernelSize_.size(), kernelEnd), true);
 }
@@ -132,6 +134,30 @@ bool File::kernelKnowsSize() const {
   bool grown = kernelSize_.known() && kernelSize_.size() < contents_.publishedSize();
   bool rests = pages_->rest() && !kernelSize_.telling() && !recovering_;
   return held() && !lease_->leaving() && rests && !grown && pages_->allAnswered();
+}
+
+bool File::mayReportEarlyWrites(int32_t tid) const {
+  if (pages_->idle() || !kernelKnowsSize() || !contents_.map().complete()) return false;
+  if (!isOpen()) return true;
+  if (kernelSize_.size() < contents_.map().size()) return false;
+  // The kernel takes the size from a WRITE's reply only when the writing thread runs again.
+  bool writersHaveRun = !isOpenForWrite() || pages_->allAnsweredTo(tid);
+  return writersHaveRun && !kernelSize_.mayMissGrowth(tid, kernel_.clock.bootMs());
+}
+
+void File::putWithEarlyWrites(Attr& attr) {
+  contents_.putInto(attr);
+  attr.size = pages_->endBefore(map().size(), UINT64_MAX);
+  pages_->toldTime(attr.mtime);
+  // Archivers take a file without blocks for one large hole.
+  uint64_t blockBytes = map().blockBytes();
+  std::map<uint64_t, uint64_t> ends;
+  for (auto [from, end] : pages_->earlyWrites()) {
+    for (auto index = from / blockBytes; index * blockBytes < end; ++index) {
+      ends[index] = kj::max(ends[index], kj::min(end - index * blockBytes, blockBytes));
+    }
+  }
+  for (auto [index, end] : ends) attr.allocated += end - kj::min(end, uint64_t(map().endOf(index)));
 }
 
 kj::Promise<void> File::clearBehind(uint64_t end, uint64_t grownTo) {

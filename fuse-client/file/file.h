@@ -125,6 +125,9 @@ class File final : public kj::Refcounted {
   void noteKernelWrite(const WriteHow& how, uint64_t kernelEnd);
   // Of a WRITE that the kernel takes to end at kernelEnd. REQUIRES: the lease is kept.
   bool kernelKnowsSize() const;
+  bool mayReportEarlyWrites(int32_t tid) const;
+  // Some are in flight, and that thread may be told their outcome without waiting for them (V1).
+  void putWithEarlyWrites(Attr& attr);  // size, space and times. REQUIRES: kernelKnowsSize()
   kj::Promise<void> clearBehind(
       uint64_t end, uint64_t grownTo);  // as KernelPages::clearBehind, if it may be mapped
 

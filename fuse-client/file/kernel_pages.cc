@@ -52,6 +52,12 @@ KernelPages::Request::~Request() noexcept(false) {
   pages_->moves_.wake();
 }
 
+void KernelPages::Request::answeredEarly(int32_t tid) {
+  auto& range = pages_->requests_.at(id_);
+  range.early = true;
+  range.tid = tid;
+}
+
 void KernelPages::Request::appendsAt(uint64_t offset, uint64_t bytes) {
   auto& range = pages_->requests_.at(id_);
   range.from = kj::min(range.from, offset);
@@ -79,6 +85,19 @@ bool KernelPages::any(Which which) const {
 
 bool KernelPages::allAnswered() const {
   return std::all_of(requests_.begin(), requests_.end(), [](auto& one) { return one.second.early; });
+}
+
+bool KernelPages::allAnsweredTo(int32_t tid) const {
+  auto isHis = [tid](auto& one) { return one.second.early && one.second.tid == tid; };
+  return tid != 0 && std::all_of(requests_.begin(), requests_.end(), isHis);
+}
+
+KernelPages::Ranges KernelPages::earlyWrites() const {
+  Ranges all;
+  for (auto& [id, range] : requests_) {
+    if (range.early) all.emplace_back(range.from, range.fileEnd);
+  }
+  return all;
 }
 
 bool KernelPages::isAnswered(uint64_t request) const {

@@ -43,7 +43,7 @@ class KernelPages final : public kj::Refcounted {
     KJ_DISALLOW_COPY(Request);
     uint64_t id() const { return id_; }
     void served() { pages_->requests_.at(id_).served = true; }         // it has its use of the lease
-    void answeredEarly() { pages_->requests_.at(id_).early = true; }
+    void answeredEarly(int32_t tid);                                   // to that thread
     void appendsAt(uint64_t offset, uint64_t bytes);
     // Which may not be where the kernel takes the end to be.
 
@@ -67,7 +67,10 @@ class KernelPages final : public kj::Refcounted {
   bool idle() const { return requests_.empty(); }
   bool any(Which which) const;
   bool allAnswered() const;
+  bool allAnsweredTo(int32_t tid) const;
   bool isAnswered(uint64_t request) const;
+  using Ranges = std::vector<std::pair<uint64_t, uint64_t>>;  // from, end
+  Ranges earlyWrites() const;
   bool locked(uint64_t from, uint64_t end, uint64_t before) const;
   // The page of some byte there, by a request that came before that one.
   uint64_t begun() const { return next_; }  // how many, and the number of the next one
@@ -121,12 +124,12 @@ class KernelPages final : public kj::Refcounted {
     bool dropAfter = false;
     bool early = false;   // the kernel has its answer, and the storage daemons not yet all of it
     bool served = false;
+    int32_t tid = 0;  // of an early one
   };
   struct Storing {
     uint64_t from, end;
     bool overwritten = false;  // perhaps: a program writes there meanwhile
   };
-  using Ranges = std::vector<std::pair<uint64_t, uint64_t>>;
 
   static bool is(const Range& range, Which which);
   void dropRange(uint64_t from, uint64_t end);

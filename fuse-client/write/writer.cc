@@ -199,10 +199,11 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, KernelPages::Request& 
   kj::Maybe<kj::Own<WriteWindow::Place>> place;
   if (writing.mayEarly && !throttled && bytes.size() == asked &&
       blocks_.roomFor(*file, offset, asked)) {
-    place = kj::heap<WriteWindow::Place>(files_.window(), asked, [&request, &reply, asked]() {
-      request.answeredEarly();
-      reply.give(asked);
-    });
+    place = kj::heap<WriteWindow::Place>(files_.window(), asked,
+                                         [&request, &reply, asked, tid = writing.how.tid]() {
+                                           request.answeredEarly(tid);
+                                           reply.give(asked);
+                                         });
   }
   bool waits = !file->lease().recalled() && place != nullptr && session_.delays() &&
                asked <= kTogetherBytesMax;
