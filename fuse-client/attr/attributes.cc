@@ -23,8 +23,8 @@ Attributes::Attributes(Session& session, KernelCache& kernel, MetadataCache& cac
       readOnly_(readOnly) {}
 
 Task<Outcome<Attr>> Attributes::stat(InodeId ino, int32_t tid) {
-  co_await accesses_.known(ino);
   auto attr = co_await get(ino, AttrPurpose::STAT, tid);
+  if (attr.ok()) accesses_.addPending(*attr);
   co_return kj::mv(attr);
 }
 

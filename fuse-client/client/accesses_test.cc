@@ -94,7 +94,19 @@ TEST(Accesses, ManyReadsWithinASecondAreToldOnceMore) {
   EXPECT_EQ(t.told.size(), 2u);
 }
 
-TEST(Accesses, WhoAsksForAttributesWaitsForWhatWasRead) {
+TEST(Accesses, APendingOneIsShownAndMakesTheNextReadNotDue) {
+  Told t;
+  auto attr = t.attr(20, 10);
+  t.times.seen(attr);
+  t.read();
+  t.times.seen(attr);
+  EXPECT_FALSE(t.times.due(attr.ino));
+  t.times.addPending(attr);
+  t.world.pass(2000);
+  EXPECT_EQ(attr.atime, t.last);
+}
+
+TEST(Accesses, WhoSetsAttributesWaitsForWhatWasRead) {
   Told t(AccessTimes::STRICT);
   t.times.seen(t.attr(10, 20));
   t.hold = true;

@@ -88,13 +88,14 @@ Task<Errno> Flusher::syncStamps(kj::Own<File> file) {
 
 Task<Errno> Flusher::publishRows(kj::Own<File> file) {
   auto era = file->lease().era();
-  co_await accesses_.known(file->ino());  // what was read before this has an earlier time
-  if (file->lease().era() != era || !file->held()) co_return Errno::IO;
+  // What was read before this has an earlier time. It is sent while the stores sync.
+  auto accessed = accesses_.known(file->ino());
   auto& contents = file->contents();
   auto blockBytes = contents.map().blockBytes();
   auto pending = contents.beginPublish();
   auto& rows = pending.rows;
   auto err = co_await syncStamps(kj::addRef(*file));
+  co_await kj::mv(accessed);
   if (file->lease().era() != era || !file->held()) co_return Errno::IO;
   if (err != Errno::OK) {
     contents.failPublish(pending);

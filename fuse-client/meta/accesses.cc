@@ -1,6 +1,7 @@
 #include "fuse-client/meta/accesses.h"
 
 #include "common/base/limits.h"
+#include "common/posix/file_time.h"
 #include "fuse-client/meta/mutations.h"
 
 #include <utility>
@@ -24,8 +25,18 @@ void Accesses::taskFailed(kj::Exception&& e) {
   KJ_LOG(ERROR, "an access time could not be updated", e);
 }
 
-void Accesses::seen(const Attr& attr) {
+void Accesses::addPending(Attr& attr) const {
+  for (auto* pending : {&telling_, &untold_}) {
+    auto found = pending->find(attr.ino);
+    if (found == pending->end()) continue;
+    auto at = found->second;
+    attr.atime = kj::max(attr.atime, at < attr.ctime ? at : laterThan(attr.ctime, at));
+  }
+}
+
+void Accesses::seen(Attr attr) {
   if (rule_ == AccessTimes::NEVER) return;
+  addPending(attr);
   if (attr.kind == schema::Kind::DIRECTORY && !ofDirectories_) return;
   bool due = rule_ == AccessTimes::STRICT || attr.atime <= attr.mtime || attr.atime <= attr.ctime ||
              clock_.wallTime().sec - attr.atime.sec >= kOldSec;
@@ -66,7 +77,7 @@ Task<void> Accesses::tellSome() {
   while (!order_.empty() && some.size() < kAccessesPerCommandMax) {
     auto first = untold_.find(order_.front());
     some.push_back({first->first, first->second});
-    telling_.insert(first->first);
+    telling_.insert(*first);
     untold_.erase(first);
     order_.pop_front();
   }

@@ -6,7 +6,7 @@
 //   1. A reader waits for nothing here, and no access is told that the rule does not ask for.
 //   2. They are told together, kTogetherMs after the first, one command at a time. More than kAccessesWaitingMax are not told: their
 //      next read is due again.
-//   3. Who asks for attributes, or sets them, waits until what was read before has been told: known().
+//   3. A stat shows an access at once (addPending()). Whoever sets attributes waits until it has been sent (known()).
 
 #include "common/async/task.h"
 #include "common/async/waiting.h"
@@ -35,11 +35,12 @@ class Accesses : private kj::TaskSet::ErrorHandler {
   Accesses(Clock& clock, AccessTimes rule, bool ofDirectories, Tell tell);
 
   void disable() { rule_ = AccessTimes::NEVER; }
-  void seen(const Attr& attr);
+  void seen(Attr attr);
   // What the kernel is told: whether the next access is due, as relatime decides it (mount(8)).
   void forget(InodeId ino) { due_.erase(ino); }
   bool due(InodeId ino) const { return due_.count(ino) != 0; }
   void accessed(InodeId ino);
+  void addPending(Attr& attr) const;
   bool pending(kj::Maybe<InodeId> ino) const;  // null: any
   kj::Promise<void> known(InodeId ino);
   kj::Promise<void> allKnown();
@@ -57,7 +58,7 @@ class Accesses : private kj::TaskSet::ErrorHandler {
   std::map<InodeId, Time> due_;  // with the last change that was seen
   std::map<InodeId, Time> untold_;
   std::deque<InodeId> order_;  // of these, as they came
-  std::set<InodeId> telling_;
+  std::map<InodeId, Time> telling_;
   uint64_t rounds_ = 0;
   bool running_ = false;
   uint32_t asked_ = 0;  // who waits

@@ -38,9 +38,7 @@ kj::Promise<Outcome<std::vector<Listing>>> Directories::read(InodeId ino, uint64
     if (!list.ok()) return kj::mv(list);
     for (auto& one : *list) {
       // The kernel will open and read these without asking again.
-      KJ_IF_MAYBE(attr, one.attr) {
-        if (!accesses_.pending(one.ino)) accesses_.seen(*attr);
-      }
+      KJ_IF_MAYBE(attr, one.attr) accesses_.seen(*attr);
     }
     return kj::mv(list);
   });
