@@ -84,14 +84,14 @@ Client::Client(Env& env, VfsOptions options)
                 [&mutations = mutations_](std::vector<Accesses::Access> all) {
                   return sendAccesses(mutations, kj::mv(all));
                 }),
-      files_(session_.clock(), kernel_.inodes(), tasks_),
+      files_(session_.clock(), kernel_.inodes(), tasks_, options_.memoryBytes / 8),
       locks_(env, session_, oplog_, tasks_),
       sqlite_(locks_, kernel_.inodes()),
       flusher_(env_, session_, storage_, kernel_, oplog_, mutations_, metadata_, ranges_, accesses_,
                files_, tasks_),
       leases_(env_, session_, storage_, kernel_, cache_, oplog_, directoryLeases_, mutations_,
               metadata_, files_, flusher_, tasks_),
-      reader_(env_, session_, storage_, cache_, metadata_, tasks_),
+      reader_(env_, session_, storage_, cache_, metadata_, files_.recentWrites(), tasks_),
       seeker_(session_, storage_, metadata_, flusher_),
       kernelSync_(env_, files_, reader_, tasks_),
       attributes_(session_, kernel_, cache_, metadata_, accesses_, files_, leases_, kernelSync_,

@@ -111,7 +111,7 @@ struct DataPath : SessionAlone {
                   metadata, ranges,  accesses, files,  *tasks};
   FileLeases leases{env,         session,   storage,  kernel, cache,   oplog,
                     directories, mutations, metadata, files,  flusher, *tasks};
-  Reader reader{env, session, storage, cache, metadata, *tasks};
+  Reader reader{env, session, storage, cache, metadata, files.recentWrites(), *tasks};
   BlockWriter blocks{env, session, storage, kernel, oplog, metadata, ranges, files};
 };
 

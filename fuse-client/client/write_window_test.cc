@@ -9,8 +9,9 @@ using namespace fake;
 
 TEST(EarlyWrites, WhereThereIsRoomAWriterDoesNotWaitForTheChainAndItsReaderDoes) {
   EarlyWorld w;
-  EXPECT_EQ(w.a.write(w.handle(), 0, "new"), Errno::OK);
-  auto read = w.a.vfs->read(w.handle(), 0, 10);
+  // After a hole, so that RecentWrites has no copy.
+  EXPECT_EQ(w.a.write(w.handle(), 100, "new"), Errno::OK);
+  auto read = w.a.vfs->read(w.handle(), 100, 10);
   EXPECT_TRUE(w.waits(read));
   w.go();
   auto got = w.world.wait(kj::mv(read));

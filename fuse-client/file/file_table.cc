@@ -104,6 +104,7 @@ bool FileTable::holds(InodeId ino) {
 void FileTable::dropLease(File& file) {
   file.pages().outdate();  // a block read under this grant is thrown away (G3)
   file.contents().forget();
+  recentWrites_.forget(file.ino());
   file.lease().drop(++leaseDrops_);
 }
 

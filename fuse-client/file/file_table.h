@@ -7,6 +7,7 @@
 //   2. A handle's number is never 0 and is not used again.
 
 #include "fuse-client/file/file.h"
+#include "fuse-client/file/recent_writes.h"
 #include "fuse-client/remote/cluster_clock.h"
 
 #include <map>
@@ -17,8 +18,13 @@ namespace dfs {
 
 class FileTable {
  public:
-  FileTable(ClusterClock& clock, const InodeMap& inodes, kj::TaskSet& tasks)
-      : clock_(clock), inodes_(inodes), window_(clock), kernel_{clock, window_, tasks, nullptr} {}
+  FileTable(ClusterClock& clock, const InodeMap& inodes, kj::TaskSet& tasks,
+            uint64_t recentWriteBytes = 0)
+      : clock_(clock),
+        inodes_(inodes),
+        window_(clock),
+        recentWrites_(recentWriteBytes),
+        kernel_{clock, window_, tasks, nullptr} {}
   KJ_DISALLOW_COPY(FileTable);
 
   void connect(KernelCaches& kernel) { kernel_.caches = kernel; }
@@ -28,6 +34,7 @@ class FileTable {
   }  // the tasks are about to be cancelled: no new ones may start
   bool closing() const { return kernel_.closing; }
   WriteWindow& window() { return window_; }
+  RecentWrites& recentWrites() { return recentWrites_; }
 
   // --- files
   File* find(InodeId ino);
@@ -77,6 +84,7 @@ class FileTable {
   ClusterClock& clock_;
   const InodeMap& inodes_;
   WriteWindow window_;
+  RecentWrites recentWrites_;
   KernelSide kernel_;
   std::map<InodeId, kj::Own<File>> files_;
   std::map<FileHandle, Handle> handles_;

@@ -197,6 +197,7 @@ Task<Errno> Flusher::fsyncOnce(InodeId ino, bool dataOnly) {
   if (found == nullptr) co_return co_await oplog_.durable();
   auto file = kj::addRef(*found);
   file->markSynced();
+  files_.recentWrites().forget(ino);  // a program that verifies its data reads what the stores have
   oplog_.hurry();  // its making, say, while the stores sync
   co_await file->pages().done(Which::WRITES);
   auto publishes = file->publishes();

@@ -13,18 +13,26 @@ constexpr uint64_t kRowsRemembered = 64;
 }  // namespace
 
 Reader::Reader(Env& env, Session& session, StorageClient& storage, MetadataCache& cache,
-               MetadataClient& metadata, kj::TaskSet& tasks)
+               MetadataClient& metadata, RecentWrites& recentWrites, kj::TaskSet& tasks)
     : env_(env),
       session_(session),
       storage_(storage),
       cache_(cache),
       metadata_(metadata),
+      recentWrites_(recentWrites),
       tasks_(tasks) {}
 
 Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t offset,
                                                 uint32_t bytes) {
   KernelPages::Request request(kj::addRef(file->pages()), offset, bytes, false);
   file->touch();
+  if (session_.leaseValid()) {
+    auto recent = recentWrites_.read(*file, offset, bytes);
+    KJ_IF_MAYBE(data, recent) {
+      file->pages().read(file->pages().version());
+      co_return kj::mv(*data);
+    }
+  }
   // At the end of what is known the file may already be longer: what extends it is waited for too.
   bool inside = file->held() && offset + bytes <= file->map().size();
   // Also those without an answer: the kernel has dropped their pages, or it would not ask, and keeps what this READ brings.

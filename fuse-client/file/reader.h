@@ -7,6 +7,7 @@
 #include "common/base/env.h"
 #include "fuse-client/file/file.h"
 #include "fuse-client/file/file_prefetch.h"
+#include "fuse-client/file/recent_writes.h"
 #include "fuse-client/meta/metadata_cache.h"
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/remote/session.h"
@@ -17,7 +18,7 @@ namespace dfs {
 class Reader {
  public:
   Reader(Env& env, Session& session, StorageClient& storage, MetadataCache& cache,
-         MetadataClient& metadata, kj::TaskSet& tasks);
+         MetadataClient& metadata, RecentWrites& recentWrites, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Reader);
 
   Task<Outcome<kj::Array<kj::byte>>> read(kj::Own<File> file, uint64_t offset, uint32_t bytes);
@@ -56,6 +57,7 @@ class Reader {
   StorageClient& storage_;
   MetadataCache& cache_;
   MetadataClient& metadata_;
+  RecentWrites& recentWrites_;
   kj::TaskSet& tasks_;
 
   FilePrefetch prefetch_{cache_, storage_};

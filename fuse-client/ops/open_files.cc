@@ -114,6 +114,7 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> OpenFiles::read(FileHandle handle, uin
     auto lockEra = locks_.eraOf(handle);
     bool old = h->era != session_.era();
     readThrough(h->file->ino(), handle);
+    if ((h->flags & O_DIRECT) != 0) files_.recentWrites().forget(h->file->ino());
     bytes = kj::min(bytes, kReadBytesMax);
     if (offset >= kFileBytesMax || bytes == 0) return Result(kj::Array<kj::byte>());
     auto losses = h->file->losses();

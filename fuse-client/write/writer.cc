@@ -73,10 +73,13 @@ Task<void> Writer::run(kj::Own<Writing> writing, kj::Own<Reply> reply) {
   auto tried = co_await attempt(kj::mv(work));
   if (tried.failure != nullptr) completeWrite(*writing, 0);
   bool interrupted = false;  // by the end of the session
+  bool isWhole = false;
   KJ_IF_MAYBE(result, tried.value) {
+    isWhole = result->ok() && **result == asked;
     interrupted = journals_.enabled() && result->err() == Errno::IO &&
                   kj::max(era, writing->era) != session_.era();
   }
+  if (!isWhole) files_.recentWrites().forget(writing->file->ino());
   if (interrupted && writing->era != 0 && writing->entry->change.bytes == asked) {
     // It is in the journal, and shares its fate.
     if (reply->given()) co_return;
@@ -189,6 +192,9 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, KernelPages::Request& 
   }
   if (!use->good()) co_return Errno::IO;
   files_.noteModified(*file, writing.how.append);
+  if (files_.hasKernel())
+    files_.recentWrites().add(*file, file->pages().endBefore(file->map().size(), request.id()),
+                              offset, bytes);
   writing.era = session_.era();
   if (journals_.enabled()) {
     writing.entry =
