@@ -8,7 +8,7 @@ namespace dfs {
 namespace {
 
 constexpr uint32_t kReadRefusalsMax = 3;  // under the own lease, where nobody else can say more
-constexpr uint64_t kRowsRemembered = 64;
+constexpr uint64_t kGroupRows = MetadataCache::kRowsPerGroup;
 
 }  // namespace
 
@@ -197,22 +197,20 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::readSlices(std::vector<ReadSlice> sli
 }
 
 kj::Promise<kj::Own<Reader::RowsAnswer>> Reader::rowsOf(File& file, uint64_t first, uint64_t end) {
-  // Reads that arrive before the call is sent share it.
-  auto& batch = batches_[file.ino()];
-  if (batch.get() != nullptr) {
-    auto low = kj::min(batch->first, first);
-    auto high = kj::max(batch->end, end);
-    if (high - low <= kRowsPerAnswerMax) {
-      batch->first = low;
-      batch->end = high;
-    } else {
-      batch = nullptr;  // goes its way by itself
-    }
+  auto group = first / kGroupRows;
+  kj::Own<RowsBatch> alone;
+  bool isGroup = (end - 1) / kGroupRows == group;
+  if (isGroup) {
+    KJ_IF_MAYBE(known, cache_.rows(file.ino(), group))
+      return rowsIn(*known, file.blockBytes(), first, end);
   }
+  // Reads that arrive before the call is sent share it.
+  auto& batch = isGroup ? batches_[{file.ino(), group}] : alone;
   if (batch.get() == nullptr) {
     batch = kj::refcounted<RowsBatch>();
-    batch->first = first;
-    batch->end = end;
+    batch->first = isGroup ? group * kGroupRows : first;
+    batch->end = isGroup ? batch->first + kGroupRows : end;
+    batch->isGroup = isGroup;
     tasks_.add(sendRows(kj::addRef(file), kj::addRef(*batch)));
   }
   auto pair = kj::newPromiseAndFulfiller<kj::Own<RowsAnswer>>();
@@ -222,43 +220,35 @@ kj::Promise<kj::Own<Reader::RowsAnswer>> Reader::rowsOf(File& file, uint64_t fir
 
 Task<void> Reader::sendRows(kj::Own<File> file, kj::Own<RowsBatch> batch) {
   co_await kj::evalLater([]() {});
-  auto open = batches_.find(file->ino());
-  if (open != batches_.end() && open->second.get() == batch.get()) batches_.erase(open);
-  KJ_IF_MAYBE(known, cache_.rows(file->ino(), batch->end)) {
-    auto rows = rowsIn(*known, file->blockBytes());
-    for (auto& waiter : batch->waiters) waiter->fulfill(kj::addRef(*rows));
-    co_return;
-  }
-  bool fromStart = batch->end <= kRowsRemembered;
-  auto first = fromStart ? 0 : batch->first;
-  auto end = fromStart ? kRowsRemembered : batch->end;
-  auto count = static_cast<uint32_t>(end - first);
+  auto group = batch->first / kGroupRows;
+  if (batch->isGroup) batches_.erase({file->ino(), group});
+  auto count = static_cast<uint32_t>(batch->end - batch->first);
   kj::Promise<capnp::Response<schema::Session::RowsResults>> sent =
-      metadata_.rows(file->ino(), first, count);
+      metadata_.rows(file->ino(), batch->first, count);
   auto tried = co_await attempt(kj::mv(sent));
   KJ_IF_MAYBE(failure, tried.failure) {
     for (auto& waiter : batch->waiters) waiter->reject(kj::cp(*failure));
     co_return;
   }
   auto& answer = KJ_ASSERT_NONNULL(tried.value);
-  auto rows = rowsIn(answer, file->blockBytes());
+  auto rows = rowsIn(answer, file->blockBytes(), batch->first, batch->end);
   if (rows->err == Errno::OK) {
     KJ_IF_MAYBE(kept, cache_.attributes(file->ino())) {
       // The name server forgets versions too, and then gives new ones.
       if (!(fromWire(kept->getDataVersion()) == rows->version)) cache_.invalidate(file->ino());
     }
-    if (fromStart) cache_.insert(file->ino(), end, answer);
+    if (batch->isGroup) cache_.insert(file->ino(), group, answer);
   }
   for (auto& waiter : batch->waiters) waiter->fulfill(kj::addRef(*rows));
 }
 
 kj::Own<Reader::RowsAnswer> Reader::rowsIn(schema::Session::RowsResults::Reader answer,
-                                           uint32_t blockBytes) {
+                                           uint32_t blockBytes, uint64_t first, uint64_t end) {
   auto rows = kj::refcounted<RowsAnswer>();
   rows->err = answer.getErr();
   if (rows->err != Errno::OK) return rows;
   rows->map.reset(answer.getSize(), blockBytes, true);
-  putRows(rows->map, answer.getRows());
+  putRows(rows->map, answer.getRows(), first, end);
   rows->version = fromWire(answer.getDataVersion());
   rows->view = answer.getView();
   return rows;

@@ -42,6 +42,7 @@ class Reader {
   struct RowsBatch : public kj::Refcounted {
     uint64_t first = 0;
     uint64_t end = 0;
+    bool isGroup = false;  // of the cache; otherwise the rows of one read, which lie in two groups
     std::vector<kj::Own<kj::PromiseFulfiller<kj::Own<RowsAnswer>>>> waiters;
   };
 
@@ -50,7 +51,7 @@ class Reader {
   kj::Promise<kj::Own<RowsAnswer>> rowsOf(File& file, uint64_t first, uint64_t end);
   Task<void> sendRows(kj::Own<File> file, kj::Own<RowsBatch> batch);
   static kj::Own<RowsAnswer> rowsIn(schema::Session::RowsResults::Reader answer,
-                                    uint32_t blockBytes);
+                                    uint32_t blockBytes, uint64_t first, uint64_t end);
 
   Env& env_;
   Session& session_;
@@ -61,7 +62,8 @@ class Reader {
   kj::TaskSet& tasks_;
 
   FilePrefetch prefetch_{cache_, storage_};
-  std::map<InodeId, kj::Own<RowsBatch>> batches_;  // not sent yet
+  std::map<std::pair<InodeId, uint64_t>, kj::Own<RowsBatch>>
+      batches_;  // by file and group; not sent yet
 };
 
 }  // namespace dfs

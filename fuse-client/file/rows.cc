@@ -2,9 +2,11 @@
 
 namespace dfs {
 
-void putRows(BlockMap& map, capnp::List<schema::Row>::Reader rows) {
-  for (auto row : rows)
+void putRows(BlockMap& map, capnp::List<schema::Row>::Reader rows, uint64_t first, uint64_t end) {
+  for (auto row : rows) {
+    if (row.getIndex() < first || row.getIndex() >= end) continue;
     map.put(row.getIndex(), {BlockId(row.getBlock()), row.getEnd(), row.getShared()});
+  }
 }
 
 Task<Errno> ensureRows(MetadataClient& metadata, kj::Own<File> file, uint64_t first,

@@ -8,7 +8,8 @@
 
 namespace dfs {
 
-void putRows(BlockMap& map, capnp::List<schema::Row>::Reader rows);
+void putRows(BlockMap& map, capnp::List<schema::Row>::Reader rows, uint64_t first = 0,
+             uint64_t end = UINT64_MAX);
 
 Task<Errno> ensureRows(MetadataClient& metadata, kj::Own<File> file, uint64_t first, uint64_t last);
 // Under the lease, for a file whose block list was too long to come with it: fetches those rows unless they are known.

@@ -1,6 +1,7 @@
 #include "fuse-client/meta/metadata_cache.h"
 
 #include "common/base/limits.h"
+#include "common/base/oldest.h"
 
 #include <capnp/message.h>
 
@@ -8,6 +9,8 @@
 
 namespace dfs {
 namespace {
+constexpr size_t kInodesPerRowGroup = 5;  // that take as much memory
+constexpr size_t kEvictedShare = 8;
 constexpr size_t kListedMax = 20'000;  // of one directory; a longer one is asked for each time
 }
 
@@ -58,56 +61,71 @@ kj::Own<MetadataCache::Change> MetadataCache::begin(InodeId ino) {
 
 // --- answering ---
 
-kj::Maybe<InodeId> MetadataCache::lookup(InodeId parent, const std::string& name) {
-  auto found = directories_.find(parent.value);
+MetadataCache::Inode* MetadataCache::useInode(InodeId ino) {
+  auto found = inodes_.find(ino.value);
+  if (found == inodes_.end() || !valid()) return nullptr;
+  found->second.lastUse = ++uses_;
+  return &found->second;
+}
+
+MetadataCache::Directory* MetadataCache::useDirectory(InodeId ino) {
+  auto found = directories_.find(ino.value);
   if (found == directories_.end() || !valid()) return nullptr;
-  auto& directory = found->second;
-  auto known = directory.names.find(name);
-  if (known != directory.names.end()) return known->second;
-  if (!directory.whole) return nullptr;
+  found->second.lastUse = ++uses_;
+  return &found->second;
+}
+
+kj::Maybe<InodeId> MetadataCache::lookup(InodeId parent, const std::string& name) {
+  auto* directory = useDirectory(parent);
+  if (directory == nullptr) return nullptr;
+  auto known = directory->names.find(name);
+  if (known != directory->names.end()) return known->second;
+  if (!directory->whole) return nullptr;
   ++answers_;
   return InodeId();
 }
 
 bool MetadataCache::isEmpty(InodeId directory) {
-  auto found = directories_.find(directory.value);
-  if (found == directories_.end() || !found->second.whole || !valid()) return false;
-  auto& names = found->second.names;
+  auto* known = useDirectory(directory);
+  if (known == nullptr || !known->whole) return false;
+  auto& names = known->names;
   return std::all_of(names.begin(), names.end(), [](auto& one) { return one.second.orDefault(kRootInode) == InodeId(); });
 }
 
 kj::Maybe<MetadataCache::Listing> MetadataCache::listing(InodeId ino, uint64_t from, size_t most) {
-  auto found = directories_.find(ino.value);
-  if (found == directories_.end() || !found->second.listedAll || !valid()) return nullptr;
-  auto& all = found->second.listed;
+  auto* directory = useDirectory(ino);
+  if (directory == nullptr || !directory->listedAll) return nullptr;
+  auto& all = directory->listed;
   auto next = std::upper_bound(all.begin(), all.end(), from, [](uint64_t cookie, auto& one) { return cookie < one.cookie; });
   ++answers_;
   auto count = kj::min(most, static_cast<size_t>(all.end() - next));
-  return Listing{found->second.parent, kj::arrayPtr(all.data() + (next - all.begin()), count)};
+  return Listing{directory->parent, kj::arrayPtr(all.data() + (next - all.begin()), count)};
 }
 
 kj::Maybe<schema::Attr::Reader> MetadataCache::attributes(InodeId ino) {
-  auto found = inodes_.find(ino.value);
-  if (found == inodes_.end() || found->second.attributes.get() == nullptr || !valid()) return nullptr;
+  auto* known = useInode(ino);
+  if (known == nullptr || known->attributes.get() == nullptr) return nullptr;
   ++answers_;
-  return *found->second.attributes;
+  return *known->attributes;
 }
 
-kj::Maybe<schema::Session::RowsResults::Reader> MetadataCache::rows(InodeId ino, uint64_t end) {
-  auto found = inodes_.find(ino.value);
-  if (found == inodes_.end() || found->second.rowsEnd < end || !valid()) return nullptr;
+kj::Maybe<schema::Session::RowsResults::Reader> MetadataCache::rows(InodeId ino, uint64_t group) {
+  auto* known = useInode(ino);
+  if (known == nullptr) return nullptr;
+  auto found = known->rows.find(known->hasAllRows ? 0 : group);
+  if (found == known->rows.end()) return nullptr;
   ++answers_;
-  return *found->second.rows;
+  return *found->second;
 }
 
 kj::Maybe<MetadataCache::SmallFile> MetadataCache::smallFile(InodeId ino) {
-  auto found = inodes_.find(ino.value);
-  if (found == inodes_.end() || found->second.rowsEnd != UINT64_MAX || !valid()) return nullptr;
-  auto& known = found->second;
-  schema::Session::RowsResults::Reader answer = *known.rows;
+  auto* known = useInode(ino);
+  if (known == nullptr || !known->hasAllRows) return nullptr;
+  schema::Session::RowsResults::Reader answer = *known->rows.at(0);
   auto rows = answer.getRows();
   if (rows.size() != 1 || rows[0].getIndex() != 0 || rows[0].getBlock() == 0 || rows[0].getEnd() != answer.getSize()) return nullptr;
-  return SmallFile{BlockId(rows[0].getBlock()), rows[0].getEnd(), answer.getView(), known.rowsSince};
+  return SmallFile{BlockId(rows[0].getBlock()), rows[0].getEnd(), answer.getView(),
+                   known->rowsSince};
 }
 
 kj::Maybe<const std::string&> MetadataCache::target(InodeId link) {
@@ -118,9 +136,9 @@ kj::Maybe<const std::string&> MetadataCache::target(InodeId link) {
 }
 
 kj::Maybe<MetadataCache::Told> MetadataCache::tellKernel(InodeId directory) {
-  auto found = inodes_.find(directory.value);
-  if (found == inodes_.end() || found->second.attributes.get() == nullptr || !valid()) return nullptr;
-  schema::Attr::Reader known = *found->second.attributes;
+  auto* inode = useInode(directory);
+  if (inode == nullptr || inode->attributes.get() == nullptr) return nullptr;
+  schema::Attr::Reader known = *inode->attributes;
   return Told{known, kernel_.directoryTimeouts().give(known, untilMs_)};
 }
 
@@ -141,17 +159,38 @@ bool MetadataCache::mayKeep(schema::Keep::Reader keep, InodeId ino) {
   return keep.getCount() >= heard_ && changing_.count(ino.value) == 0;
 }
 
+MetadataCache::Inode& MetadataCache::addInode(uint64_t ino) {
+  auto& known = inodes_[ino];
+  known.lastUse = ++uses_;
+  return known;
+}
+
+MetadataCache::Directory& MetadataCache::addDirectory(InodeId ino) {
+  auto [place, isNew] = directories_.try_emplace(ino.value);
+  if (isNew) ++names_;
+  place->second.lastUse = ++uses_;
+  return place->second;
+}
+
 void MetadataCache::makeRoom() {
   // The kernel may go on: of what was told once a drop comes in any case.
-  if (inodes_.size() >= most_ || names_ >= most_) clear();
+  auto lastUse = [](auto& entry) { return entry.lastUse; };
+  if (inodes_.size() + rowGroups_ * kInodesPerRowGroup >= most_) {
+    for (auto ino : oldestKeys(inodes_, inodes_.size() / kEvictedShare + 1, lastUse))
+      evictInode(ino);
+  }
+  if (names_ < most_) return;
+  for (auto ino : oldestKeys(directories_, directories_.size(), lastUse)) {
+    forgetNames(ino);
+    if (names_ < most_ - most_ / kEvictedShare) break;
+  }
 }
 
 void MetadataCache::keepName(InodeId parent, const std::string& name, InodeId ino) {
-  auto [place, isNew] = directories_.try_emplace(parent.value);
-  if (isNew) ++names_;
-  auto& names = place->second.names;
+  auto& directory = addDirectory(parent);
+  auto& names = directory.names;
   names_ -= names.size();
-  if (!ino && place->second.whole) {
+  if (!ino && directory.whole) {
     names.erase(name);
   } else {
     names[name] = ino;
@@ -160,7 +199,7 @@ void MetadataCache::keepName(InodeId parent, const std::string& name, InodeId in
 }
 
 void MetadataCache::keepAttributes(schema::Attr::Reader attr) {
-  inodes_[attr.getIno()].attributes = capnp::clone(attr);
+  addInode(attr.getIno()).attributes = capnp::clone(attr);
 }
 
 void MetadataCache::keepRows(schema::Attr::Reader attr, capnp::List<schema::Row>::Reader rows, uint64_t view) {
@@ -170,10 +209,11 @@ void MetadataCache::keepRows(schema::Attr::Reader attr, capnp::List<schema::Row>
   all.setRows(rows);
   all.setDataVersion(attr.getDataVersion());
   all.setView(view);
-  auto& known = inodes_[attr.getIno()];
-  if (known.rows.get() == nullptr) known.rowsSince = ++lastSince_;
-  known.rows = capnp::clone(all.asReader());
-  known.rowsEnd = UINT64_MAX;
+  auto& known = addInode(attr.getIno());
+  if (known.rows.empty()) known.rowsSince = ++lastSince_;
+  forgetRows(known);
+  known.rows[0] = capnp::clone(all.asReader());
+  known.hasAllRows = true;
 }
 
 void MetadataCache::insert(InodeId parent, const std::string& name,
@@ -195,14 +235,20 @@ void MetadataCache::insert(schema::Session::GetattrResults::Reader answer) {
   keepAttributes(answer.getAttr());
 }
 
-void MetadataCache::insert(InodeId ino, uint64_t end, schema::Session::RowsResults::Reader answer) {
+void MetadataCache::insert(InodeId ino, uint64_t group,
+                           schema::Session::RowsResults::Reader answer) {
   auto keep = answer.getKeep();
   if (!keep.getAttr() || !mayKeep(keep, ino)) return;
   makeRoom();
-  auto& known = inodes_[ino.value];
-  if (known.rows.get() == nullptr) known.rowsSince = ++lastSince_;
-  known.rows = capnp::clone(answer);
-  known.rowsEnd = end;
+  auto& known = addInode(ino.value);
+  if (known.rows.empty()) {
+    known.rowsSince = ++lastSince_;
+  } else if (known.hasAllRows || fromWire(known.rows.begin()->second->getDataVersion()) !=
+                                     fromWire(answer.getDataVersion())) {
+    forgetRows(known);
+  }
+  bool isNew = known.rows.insert_or_assign(group, capnp::clone(answer)).second;
+  if (isNew && known.rows.size() > 1) ++rowGroups_;
 }
 
 void MetadataCache::insert(InodeId link, std::string target) {
@@ -214,9 +260,7 @@ bool MetadataCache::insert(InodeId ino, uint64_t from, schema::Session::ReaddirR
   auto keep = answer.getKeep();
   if (!keep.getName() || !mayKeep(keep, ino)) return false;
   makeRoom();
-  auto [place, isNew] = directories_.try_emplace(ino.value);
-  if (isNew) ++names_;
-  auto& directory = place->second;
+  auto& directory = addDirectory(ino);
   keepListing(directory, from, answer);
   bool follows = from == kFirstCookie || from <= directory.listedTo;
   for (auto entry : answer.getEntries()) {
@@ -282,11 +326,7 @@ void MetadataCache::Change::answered(schema::Command::Reader command,
 
 void MetadataCache::keepMade(schema::Command::Reader command, schema::Attr::Reader made, bool isEmpty) {
   InodeId ino(made.getIno());
-  if (isEmpty) {
-    auto [place, isNew] = directories_.try_emplace(ino.value);
-    if (isNew) ++names_;
-    place->second.whole = true;
-  }
+  if (isEmpty) addDirectory(ino).whole = true;
   if (made.getKind() == schema::Kind::SYMLINK) insert(ino, textOf(command.getDo().getCreate().getTarget()));
 }
 
@@ -326,8 +366,21 @@ void MetadataCache::forget(const Touched& what) {
   names_ += directory.names.size();
 }
 
+void MetadataCache::forgetRows(Inode& inode) {
+  if (!inode.rows.empty()) rowGroups_ -= inode.rows.size() - 1;
+  inode.rows.clear();
+  inode.hasAllRows = false;
+}
+
+void MetadataCache::evictInode(uint64_t ino) {
+  auto found = inodes_.find(ino);
+  if (found == inodes_.end()) return;
+  forgetRows(found->second);
+  inodes_.erase(found);
+}
+
 void MetadataCache::forgetInode(uint64_t ino) {
-  inodes_.erase(ino);
+  evictInode(ino);
   auto directory = directories_.find(ino);
   if (directory != directories_.end()) forgetListing(directory->second);
   kernel_.directoryTimeouts().end(InodeId(ino));
@@ -343,14 +396,10 @@ void MetadataCache::forgetNames(uint64_t ino) {
 }
 
 void MetadataCache::invalidateAll() {
-  clear();
-  kernel_.invalidateAll();
-}
-
-void MetadataCache::clear() {
   inodes_.clear();
   directories_.clear();
-  names_ = 0;
+  names_ = rowGroups_ = 0;
+  kernel_.invalidateAll();
 }
 
 void MetadataCache::invalidate(schema::Callback::DropParams::Reader what) {

@@ -16,6 +16,7 @@
 
 #include <rpc-schema/namespace.capnp.h>
 
+#include <map>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -46,15 +47,16 @@ class MetadataCache {
       : clock_(clock), kernel_(kernel), moved_(kj::mv(moved)) {}
   // moved: hears of each inode whose attributes may be others from now on.
   void limit(size_t most) { most_ = most; }
-  // Names, inodes, targets of links, of each so many: then it begins anew.
+  // Names, inodes, targets of links, of each so many: then the eighth that was used least recently is evicted.
   KJ_DISALLOW_COPY(MetadataCache);
 
   kj::Maybe<InodeId> lookup(InodeId parent, const std::string& name);
   // 0: there is no such name. Null: not known.
   kj::Maybe<schema::Attr::Reader> attributes(InodeId ino);
   // This and rows(): until the next call of this object.
-  kj::Maybe<schema::Session::RowsResults::Reader> rows(InodeId ino, uint64_t end);
-  // All up to that row.
+  static constexpr uint32_t kRowsPerGroup = 256;
+  kj::Maybe<schema::Session::RowsResults::Reader> rows(InodeId ino, uint64_t group);
+  // At least those from group * kRowsPerGroup up to the next group.
   struct SmallFile {
     BlockId block;  // that holds all of it
     uint32_t bytes;
@@ -96,8 +98,7 @@ class MetadataCache {
   void insert(schema::Session::GetattrResults::Reader answer);
   bool insert(InodeId directory, uint64_t from, schema::Session::ReaddirResults::Reader answer);
   // from: the cookie that was asked with; kFirstCookie begins a listing. False: something changes there, and nothing was kept.
-  void insert(InodeId ino, uint64_t end, schema::Session::RowsResults::Reader answer);
-  // Of the rows from the first up to `end`.
+  void insert(InodeId ino, uint64_t group, schema::Session::RowsResults::Reader answer);
   void insert(InodeId link, std::string target);
   void invalidate(InodeId ino) { forgetInode(ino.value); }
   // An answer contradicts what is known of it.
@@ -130,12 +131,15 @@ class MetadataCache {
     std::vector<Listed> listed;  // from the first on, as they were told; nothing has changed there since
     bool listedAll = false;
     InodeId parent;
+    uint64_t lastUse = 0;
   };
   struct Inode {
     kj::Own<schema::Attr::Reader> attributes;
-    kj::Own<schema::Session::RowsResults::Reader> rows;
-    uint64_t rowsEnd = 0;
+    // By group; all of one data version.
+    std::map<uint64_t, kj::Own<schema::Session::RowsResults::Reader>> rows;
+    bool hasAllRows = false;  // in group 0
     uint64_t rowsSince = 0;
+    uint64_t lastUse = 0;
   };
 
   bool valid() { return clock_.bootMs() < untilMs_; }
@@ -144,10 +148,15 @@ class MetadataCache {
   void keepAttributes(schema::Attr::Reader attr);
   void keepRows(schema::Attr::Reader attr, capnp::List<schema::Row>::Reader rows, uint64_t view);
   // All that the file has.
+  Inode* useInode(InodeId ino);  // null: there is none, or the cache is not valid
+  Directory* useDirectory(InodeId ino);
+  Inode& addInode(uint64_t ino);  // unless it is there
+  Directory& addDirectory(InodeId ino);
+  void evictInode(uint64_t ino);
   void makeRoom();
-  void clear();
   void forget(const Touched& what);
   void forgetInode(uint64_t ino);
+  void forgetRows(Inode& inode);
   void forgetNames(uint64_t directory);
   void forgetListing(Directory& directory);
   void keepListing(Directory& directory, uint64_t from, schema::Session::ReaddirResults::Reader answer);
@@ -159,6 +168,8 @@ class MetadataCache {
   kj::Function<void(InodeId)> moved_;
   uint64_t answers_ = 0;
   uint64_t lastSince_ = 0;
+  uint64_t uses_ = 0;
+  size_t rowGroups_ = 0;  // of all inodes, without their first
   uint64_t untilMs_ = 0;
   uint64_t heard_ = 0;    // Keep.count of the last change that this mount knows of
   uint64_t dropped_ = 0;  // of the last drop

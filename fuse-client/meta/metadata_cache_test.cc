@@ -48,6 +48,19 @@ struct Remembering {
   bool knows(const char* name) { return cache.lookup(kDirectory, name) != nullptr; }
 };
 
+TEST(MetadataCache, EvictsWhatWasUsedLeastRecently) {
+  Remembering r;
+  r.cache.limit(80);
+  r.told("f", kFile);
+  for (uint64_t ino = 100; ino < 1000; ++ino) {
+    r.told("other", InodeId(ino));
+    ASSERT_TRUE(r.cache.attributes(kFile) != nullptr);
+  }
+  EXPECT_GT(r.cache.size(), 60u);
+  EXPECT_LE(r.cache.size(), 84u);
+  EXPECT_TRUE(r.cache.attributes(InodeId(500)) == nullptr);
+}
+
 TEST(MetadataCache, KnowsNamesAbsentOnesAndAttributesUntilTheyAreDropped) {
   Remembering r;
   r.told("f", kFile);

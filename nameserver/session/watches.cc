@@ -1,6 +1,7 @@
 #include "nameserver/session/watches.h"
 
 #include "common/base/limits.h"
+#include "common/base/oldest.h"
 
 #include <kj/debug.h>
 
@@ -8,6 +9,11 @@
 #include <utility>
 
 namespace dfs {
+namespace {
+
+constexpr size_t kWatchesEvicted = kWatchesMax / 16;  // at once
+
+}  // namespace
 
 Watches::Change::~Change() noexcept(false) {
   for (auto& one : what_) {
@@ -79,14 +85,24 @@ void Watches::tick() {
 bool Watches::mayKeep(SessionId id, InodeId ino) {
   auto watcher = find(id);
   if (watcher == nullptr || !watcher->remembers || watcher->full) return false;
-  if (changing_.count(ino.value) != 0) return false;
-  if (!watcher->inodes.insert(ino.value).second) return true;
+  if (changing_.count(ino.value) != 0 || watcher->evicting.contains(ino.value)) return false;
+  if (!watcher->inodes.insert_or_assign(ino.value, ++uses_).second) return true;
   told_[ino.value].push_back(id);
   if (watcher->inodes.size() >= kWatchesMax) {
     watcher->full = true;
     tasks_.add(drop(id, {}));
+  } else if (watcher->inodes.size() >= kWatchesMax - kWatchesEvicted && watcher->evicting.empty()) {
+    tasks_.add(evictOldest(id));
   }
   return true;
+}
+
+Task<void> Watches::evictOldest(SessionId id) {
+  auto watcher = kj::addRef(*find(id));
+  auto oldest = oldestKeys(watcher->inodes, kWatchesEvicted, [](uint64_t use) { return use; });
+  watcher->evicting.insert(oldest.begin(), oldest.end());
+  KJ_DEFER(watcher->evicting.clear());
+  co_await drop(id, std::vector<InodeId>(oldest.begin(), oldest.end()));
 }
 
 bool Watches::watchedByOther(SessionId id, InodeId ino) {
@@ -169,7 +185,7 @@ void Watches::remove(SessionId id, uint64_t ino) {
 }
 
 void Watches::forgetAll(SessionId id, Watcher& watcher) {
-  for (auto ino : std::exchange(watcher.inodes, {})) remove(id, ino);
+  for (auto& [ino, use] : std::exchange(watcher.inodes, {})) remove(id, ino);
 }
 
 void Watches::taskFailed(kj::Exception&& exception) {

@@ -82,12 +82,15 @@ class Watches final : private kj::TaskSet::ErrorHandler {
     uint64_t count = 0;       // changes that have concerned it, its own ones too
     uint64_t lastDrop = 0;    // the last of them that it had to be told of
     uint64_t untilMs = 0;     // it answers from memory no longer
-    std::unordered_set<uint64_t> inodes;
+    std::unordered_map<uint64_t, uint64_t>
+        inodes;                             // with Watches::uses_ when it was last told of each
+    std::unordered_set<uint64_t> evicting;  // of these; it is being told to forget them
     Signal attachedAgain;
   };
 
   Watcher* find(SessionId id);
   Task<void> drop(SessionId id, std::vector<InodeId> inos);
+  Task<void> evictOldest(SessionId id);
   void beginAnew(SessionId id, Watcher& watcher);
   void forgetAll(SessionId id, Watcher& watcher);
   void remove(SessionId id, uint64_t ino);  // from told_
@@ -95,6 +98,7 @@ class Watches final : private kj::TaskSet::ErrorHandler {
 
   Env& env_;
   Send send_;
+  uint64_t uses_ = 0;
   std::map<SessionId, kj::Own<Watcher>> watchers_;
   std::unordered_map<uint64_t, std::vector<SessionId>> told_;  // by inode
   std::unordered_map<uint64_t, uint32_t> changing_;            // by inode: Changes

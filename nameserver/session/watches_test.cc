@@ -121,13 +121,27 @@ TEST(Watches, AnInodeThatTheSenderDidNotExpectIsToldToItToo) {
   EXPECT_EQ(c.told.size(), 1u);
 }
 
+TEST(Watches, TheOldestAreEvictedBeforeTheLimit) {
+  Clients c;
+  for (uint64_t i = 100; i < 2 * kWatchesMax; ++i) {
+    ASSERT_TRUE(c.watches.mayKeep(kFirst, InodeId(i)));
+    if (i % 1000 != 0) continue;
+    ASSERT_TRUE(c.watches.mayKeep(kFirst, kFile));
+    c.world.pass(1);
+  }
+  for (auto& [session, inos] : c.told) EXPECT_FALSE(inos.empty());
+  EXPECT_GT(c.watches.size(), kWatchesMax * 3 / 4);
+  EXPECT_TRUE(c.watches.watchedByOther(kSecond, kFile));
+  EXPECT_FALSE(c.watches.watchedByOther(kSecond, InodeId(100)));
+}
+
 TEST(Watches, WhoRemembersTooMuchBeginsAnew) {
   Clients c;
   for (uint64_t i = 1; i <= kWatchesMax; ++i) ASSERT_TRUE(c.watches.mayKeep(kFirst, InodeId(i)));
   EXPECT_FALSE(c.watches.mayKeep(kFirst, InodeId(kWatchesMax + 1)));
   c.world.pass(10);
-  ASSERT_EQ(c.told.size(), 1u);
-  EXPECT_TRUE(c.told[0].second.empty());
+  ASSERT_EQ(c.told.size(), 2u) << "the oldest, and all when these were not forgotten in time";
+  EXPECT_TRUE(c.told[1].second.empty());
   EXPECT_EQ(c.watches.size(), 0u);
   EXPECT_TRUE(c.watches.mayKeep(kFirst, kFile));
 }
