@@ -14,8 +14,11 @@ KernelSync::KernelSync(Env& env, FileTable& files, Reader& reader, kj::TaskSet& 
 
 Task<Outcome<Attr>> KernelSync::deliver(Attr attr, DataVersion version, uint64_t asked,
                                         AttrPurpose purpose, int32_t tid) {
+  if (attr.kind != schema::Kind::FILE) co_return kj::mv(attr);
+  // Held when it was asked and not any more: the answer may be older than our own publish.
+  if (files_.droppedAfter(attr.ino, asked)) co_return Errno::STALE;
   auto found = files_.find(attr.ino);
-  if (attr.kind != schema::Kind::FILE || found == nullptr) co_return kj::mv(attr);
+  if (found == nullptr) co_return kj::mv(attr);
   if (purpose != AttrPurpose::OWN && found->mayReportEarlyWrites(tid)) {
     found->putWithEarlyWrites(attr);
     co_return kj::mv(attr);
@@ -27,7 +30,6 @@ Task<Outcome<Attr>> KernelSync::deliver(Attr attr, DataVersion version, uint64_t
     if (purpose != AttrPurpose::LISTING) co_await file->recovered();
     co_return Errno::STALE;
   }
-  // Held when it was asked and not any more: the answer may be older than our own publish.
   if (file->lease().droppedAfter(asked)) co_return Errno::STALE;
   file->learnBlockBytes(attr.blockBytes);
   auto end = file->map().size();

@@ -66,7 +66,7 @@ Client::Client(Env& env, VfsOptions options)
       kernel_(env.clock),
       cache_(env.clock, kernel_,
              [&files = files_](InodeId ino) {
-               if (auto file = files.find(ino)) file->invalidateAttr();
+               if (auto file = files.findActive(ino)) file->invalidateAttr();
              }),
       oplog_(session_, cache_, tasks_),
       directoryLeases_(
@@ -130,7 +130,7 @@ Client::Client(Env& env, VfsOptions options)
              options_.snapName),
       history_(metadata_, reader_, refs_, openFiles_, pastTree_, snaps_, soft_),
       housekeeper_(env_, oplog_, files_, locks_, flusher_, leases_, refs_, tasks_,
-                   options_.memoryBytes / 4),
+                   options_.memoryBytes / 8),
       events_(session_, kernel_, cache_, oplog_, directoryLeases_, writeBehind_, mutations_, locks_,
               leases_, writer_, refs_, recovery_),
       tasks_(*this) {

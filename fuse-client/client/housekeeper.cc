@@ -9,7 +9,6 @@ constexpr uint64_t kIdleReleaseMs = 30'000;  // nothing dirty, nobody at work
 constexpr uint64_t kTightReleaseMs =
     1'000;  // the same, where files take more than their share of memory
 constexpr uint64_t kBytesPerFile = 2'000;
-constexpr uint32_t kDropsPerTick = 2'000;  // of all pages of a file
 
 }  // namespace
 
@@ -37,7 +36,6 @@ void Housekeeper::sweep() {
   auto now = env_.clock.bootMs();
   refs_.releasePins();
   bool tight = files_.size() > memoryBytes_ / kBytesPerFile;
-  uint32_t drops = 0;
   auto unsavedSinceMs = oplog_.oldestMs();
   for (auto file : files_.all()) {
     auto& journal = file->contents().journal();
@@ -48,14 +46,7 @@ void Housekeeper::sweep() {
       tasks_.add(flusher_.publish(kj::addRef(*file)).ignoreResult());  // the file keeps its errors
     if (!file->idle()) continue;
     bool unused = now >= file->lastUsedMs() + (tight ? kTightReleaseMs : kIdleReleaseMs);
-    if (unused && file->held()) {
-      leases_.releaseIdle(*file);
-    } else if (unused && tight && !file->isOpen() && file->pages().present() &&
-               ++drops <= kDropsPerTick) {
-      tasks_.add(
-          file->pages()
-              .drop());  // while the kernel has pages, the File must stay to know their version
-    }
+    if (unused && file->held()) leases_.releaseIdle(*file);
     files_.evictIfUnused(*file);
   }
   locks_.forgetReleasedBefore(unsavedSinceMs);

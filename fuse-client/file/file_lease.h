@@ -29,6 +29,7 @@ class FileLease : public kj::Refcounted {
   bool used() const { return uses_ > 0; }
   bool busy() const { return used() || asking_ || recalled_; }
   bool awaited() const { return !waiters_.empty(); }
+  uint64_t dropNumber() const { return dropNumber_; }
   bool droppedAfter(uint64_t drops) const { return !held() && dropNumber_ > drops; }
   kj::Promise<void> next() { return changed_.next(); }
   // Its last use has ended, it was dropped, or a recall is over.

@@ -2,32 +2,62 @@
 
 namespace dfs {
 
-File* FileTable::find(InodeId ino) {
+File* FileTable::findActive(InodeId ino) {
   auto found = files_.find(ino);
   return found == files_.end() ? nullptr : found->second.get();
 }
 
+File* FileTable::add(InodeId ino) {
+  auto& file = files_[ino] = unlisted(ino);
+  file->lease().drop(lastEvictedDrop_);
+  return file.get();
+}
+
+File* FileTable::find(InodeId ino) {
+  if (auto* active = findActive(ino)) return active;
+  auto summary = summaries_.extract(ino.value);
+  if (summary.empty()) return nullptr;
+  auto* file = add(ino);
+  file->learnBlockBytes(inodes_.blockBytes(ino));
+  file->pages().restore(summary.mapped());
+  return file;
+}
+
 kj::Own<File> FileTable::get(InodeId ino) {
-  auto& file = files_[ino];
-  if (file.get() == nullptr) file = unlisted(ino);
+  auto* file = find(ino);
+  if (file == nullptr) file = add(ino);
   if (file->blockBytes() == 0) file->learnBlockBytes(inodes_.blockBytes(ino));
   file->touch();
   return kj::addRef(*file);
 }
 
-std::vector<File*> FileTable::all() {
+std::vector<File*> FileTable::all(InodeId from, InodeId to) {
   std::vector<File*> files;
-  files.reserve(files_.size());
-  for (auto& one : files_) files.push_back(one.second.get());
+  for (auto one = files_.lower_bound(from); one != files_.end() && one->first <= to; ++one) {
+    files.push_back(one->second.get());
+  }
   return files;
 }
 
 void FileTable::evictIfUnused(File& file) {
   if (file.held() || file.isOpen() || file.isShared() || file.errors().unreported()) return;
   auto ino = file.ino();
-  if (inodes_.inUse(ino) && (file.pages().present() || file.errors().any())) return;
+  auto& pages = file.pages();
+  if (inodes_.inUse(ino)) {
+    if (file.errors().any() || (pages.present() && pages.isShared())) return;
+    if (pages.present()) summaries_[ino.value] = pages.summary();
+  }
+  lastEvictedDrop_ = kj::max(lastEvictedDrop_, file.lease().dropNumber());
   written_.erase(ino);
   files_.erase(ino);
+}
+
+void FileTable::forgotten(InodeId ino) {
+  summaries_.erase(ino.value);
+  if (auto* file = findActive(ino)) {
+    file->pages().gone();
+    file->kernelSize().forget();
+  }
 }
 
 // --- handles ---
@@ -86,7 +116,7 @@ Time FileTable::nextMtime(File& file) {
 
 bool FileTable::anyUnsaved() {
   std::erase_if(written_, [this](InodeId ino) {
-    auto file = find(ino);
+    auto file = findActive(ino);
     if (file == nullptr) return true;
     return !file->dirty() && !file->pages().any(KernelPages::Which::WRITES) &&
            !file->recovering() && !file->errors().unreported();
@@ -97,7 +127,7 @@ bool FileTable::anyUnsaved() {
 // --- leases ---
 
 bool FileTable::holds(InodeId ino) {
-  auto file = find(ino);
+  auto file = findActive(ino);
   return file != nullptr && file->held() && !file->lease().recalled();
 }
 
@@ -106,6 +136,15 @@ void FileTable::dropLease(File& file) {
   file.contents().forget();
   recentWrites_.forget(file.ino());
   file.lease().drop(++leaseDrops_);
+}
+
+bool FileTable::droppedAfter(InodeId ino, uint64_t drops) {
+  auto* file = findActive(ino);
+  return file == nullptr ? lastEvictedDrop_ > drops : file->lease().droppedAfter(drops);
+}
+
+void FileTable::outdateSummaries() {
+  for (auto& [ino, summary] : summaries_) summary.mixed = true;
 }
 
 void FileTable::dropStalePages(File& file) {

@@ -4,6 +4,7 @@
 // Thread: the loop's. Owner: Client.
 // Invariants:
 //   1. There is one File for an inode, and it stays while it is open, leased, busy or has an error to report.
+//      Otherwise only a summary of the kernel's pages is kept, from which find() makes the File again.
 //   2. A handle's number is never 0 and is not used again.
 
 #include "fuse-client/file/file.h"
@@ -38,13 +39,16 @@ class FileTable {
 
   // --- files
   File* find(InodeId ino);
+  File* findActive(InodeId ino);   // null also if there is only a summary
   kj::Own<File> get(InodeId ino);  // creates it if need be
   kj::Own<File> unlisted(InodeId ino) {
     return kj::refcounted<File>(ino, kernel_);
   }                          // find() does not return it
-  std::vector<File*> all();  // by inode number; valid until the next wait
+  std::vector<File*> all(InodeId from = InodeId(), InodeId to = InodeId(UINT64_MAX));
+  // The active ones, by inode number; valid until the next wait.
   size_t size() const { return files_.size(); }
   void evictIfUnused(File& file);  // REQUIRES: file.idle()
+  void forgotten(InodeId ino);     // by the kernel, with its pages
 
   // --- handles
   struct Handle {
@@ -73,24 +77,31 @@ class FileTable {
   // --- leases
   bool holds(InodeId ino);  // and it is not recalled
   void dropLease(File& file);
-  uint64_t leaseDrops() const { return leaseDrops_; }  // for FileLease::droppedAfter
+  uint64_t leaseDrops() const { return leaseDrops_; }
+  bool droppedAfter(InodeId ino, uint64_t drops);
+  // Its lease may have been given back since leaseDrops() was that.
 
   // --- pages of an ended session, which must be gone before the next one tells any attributes (S3)
   void dropStalePages(File& file);
+  void outdateSummaries();  // those pages are dropped when their file is next used
   bool hasStalePages() const { return staleDrops_ > 0; }
   kj::Promise<void> nextStaleDrop() { return staleDropped_.next(); }
 
  private:
+  File* add(InodeId ino);
+
   ClusterClock& clock_;
   const InodeMap& inodes_;
   WriteWindow window_;
   RecentWrites recentWrites_;
   KernelSide kernel_;
   std::map<InodeId, kj::Own<File>> files_;
+  std::unordered_map<uint64_t, KernelPages::Summary> summaries_;  // by inode; none is in files_
   std::map<FileHandle, Handle> handles_;
   uint64_t nextHandle_ = 1;
   std::set<InodeId> written_;  // since they were last seen clean
   uint64_t leaseDrops_ = 0;
+  uint64_t lastEvictedDrop_ = 0;  // of these, among the Files that are gone
   uint32_t staleDrops_ = 0;
   Signal staleDropped_;
 };

@@ -154,6 +154,15 @@ void KernelPages::gone() {
   wholeEnd_ = 0;
 }
 
+void KernelPages::restore(const Summary& summary) {
+  present_ = true;
+  version_ = summary.version;
+  toldTimeMax_ = summary.toldTimeMax;
+  wholeEnd_ = summary.wholeEnd;
+  mixed_ = summary.mixed;
+  unsure_ = summary.unsure;
+}
+
 void KernelPages::changed() {
   for (auto& stored : storing_) stored.overwritten = true;
 }

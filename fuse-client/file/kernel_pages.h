@@ -99,6 +99,16 @@ class KernelPages final : public kj::Refcounted {
   void mayBeWholeTo(uint64_t end) { wholeEnd_ = kj::max(wholeEnd_, end); }
   void gone();  // with the inode
 
+  struct Summary {
+    // All that matters about the pages of a closed file while no request or drop is under way.
+    DataVersion version;
+    Time toldTimeMax;
+    uint64_t wholeEnd = 0;
+    bool mixed = false, unsure = false;
+  };
+  Summary summary() const { return {version_, toldTimeMax_, wholeEnd_, mixed_, unsure_}; }
+  void restore(const Summary& summary);  // REQUIRES: this object is new
+
   kj::Promise<void> drop();
   // Resolves when what no request lies on is gone.
   void dropBefore(const Time& mtime, bool sizeUnsure);

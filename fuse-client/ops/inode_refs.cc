@@ -22,17 +22,14 @@ InodeRefs::Counted::Counted(InodeRefs& refs, const Attr& attr) : refs_(refs), in
 }
 
 void InodeRefs::forget(InodeId ino, uint64_t lookups) {
-  KJ_IF_MAYBE(file, files_.find(ino)) {
+  KJ_IF_MAYBE(file, files_.findActive(ino)) {
     KJ_IF_MAYBE(name, kernel_.inodes().nameOf(ino)) {
       if (file->dirty()) file->setLastName(*name);
     }
   }
   if (kernel_.inodes().forget(ino, lookups)) {
     accesses_.forget(ino);
-    KJ_IF_MAYBE(file, files_.find(ino)) {
-      file->pages().gone();
-      file->kernelSize().forget();
-    }
+    files_.forgotten(ino);
   }
   if (kernel_.inodes().inUse(ino) || !kernel_.inodes().unpin(ino) || files_.closing()) return;
   unpins_.insert(ino);

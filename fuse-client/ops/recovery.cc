@@ -39,6 +39,7 @@ void Recovery::sessionEnded(SessionId session) {
     KJ_IF_MAYBE(work, unsaved) tasks_.add(recover(kj::addRef(*file), kj::mv(*work)));
     leases_.wakeWaiters(*file);
   }
+  files_.outdateSummaries();
   locks_.sessionEnded();
   for (auto file : files_.all()) {
     if (!file->isOpen() || !sqlite_.refuses(0, file->ino())) continue;

@@ -174,7 +174,7 @@ struct VfsOptions {
   // The kernel drops its pages of what is written past them (Linux 6.6): what only appends may go that way.
   schema::Names names = schema::Names::AS_THE_CLUSTER;  // when what changes of them is on the disk
   uint64_t memoryBytes =
-      kMountMemory;  // half for names and attributes, a quarter for files; a quarter for unsynced writes
+      kMountMemory;  // half for names and attributes, an eighth each for files and recent writes; a quarter for unsynced writes
   std::atomic<uint64_t>* sessionAt = nullptr;  // as of SessionOptions
   bool recoversWork = false;
   // What an ended session had not committed is repeated by the next (S8). Not for clients that sync before they report success.
