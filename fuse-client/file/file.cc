@@ -12,7 +12,7 @@ bool File::idle() const {
 // --- the lease ---
 
 void File::takeLease(schema::Grant::Reader grant, schema::Attr::Reader attr, uint64_t era) {
-  lease_->take(grant.getSequence(), era, grant.getView());
+  lease_->take(grant.getSequence(), era, grant.getView(), kernel_.clock.bootMs());
   contents_.take(attr);
   kernelSize_.leasedWith(attr.getSize());
   takeOwnership(attr);

@@ -21,7 +21,8 @@ bool FileLease::beginAsking() {
   return true;
 }
 
-void FileLease::take(uint64_t sequence, uint64_t era, uint64_t view) {
+void FileLease::take(uint64_t sequence, uint64_t era, uint64_t view, uint64_t nowMs) {
+  takenAtMs_ = nowMs;
   sequence_ = sequence;
   era_ = era;
   view_ = view;

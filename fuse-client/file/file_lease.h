@@ -24,6 +24,7 @@ class FileLease : public kj::Refcounted {
   uint64_t era() const { return era_; }
   uint64_t view() const { return view_; }  // no older view is used for its blocks (G3)
   bool recalled() const { return recalled_; }
+  uint64_t takenAtMs() const { return takenAtMs_; }
   uint64_t recalledAtMs() const { return recalledAtMs_; }
   bool leaving() const { return recalled_ && telling_ == 0; }  // no new use begins
   bool used() const { return uses_ > 0; }
@@ -39,7 +40,7 @@ class FileLease : public kj::Refcounted {
   kj::Promise<Outcome<kj::Own<LeaseUse>>> awaitUse();  // until endAsking()
   bool beginAsking();  // false: nobody waits, or invariant 1
   bool mayTake(uint64_t sequence) const { return sequence > givenUp_; }
-  void take(uint64_t sequence, uint64_t era, uint64_t view);
+  void take(uint64_t sequence, uint64_t era, uint64_t view, uint64_t nowMs);
   void endAsking(Errno err);
 
   // --- losing it
@@ -57,6 +58,7 @@ class FileLease : public kj::Refcounted {
   uint64_t era_ = 0;
   uint64_t view_ = 0;
   uint64_t dropNumber_ = 0;
+  uint64_t takenAtMs_ = 0;
   uint64_t recalledAtMs_ = 0;
   bool recalled_ = false;
   bool asking_ = false;

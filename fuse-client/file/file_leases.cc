@@ -7,6 +7,8 @@ namespace {
 
 constexpr uint64_t kDropPatienceMs = 20;     // of a recall, for the kernel to forget pages
 constexpr uint64_t kBusyDropPatienceMs = 2;  // where READs or WRITEs of ours hold some of them
+constexpr uint64_t kHoldMs = 100;            // from the grant, while a program keeps writing (G11)
+constexpr uint64_t kWritePauseMs = 3;        // after which it counts as having stopped
 constexpr uint32_t kPublishTries = 10;       // of a recall, when the name server refuses
 
 }  // namespace
@@ -115,12 +117,28 @@ void FileLeases::decline(InodeId ino, uint64_t sequence) {
 void FileLeases::recall(InodeId ino, uint64_t sequence) {
   KJ_IF_MAYBE(file, files_.find(ino)) {
     if (file->held() && file->leaseSequence() == sequence) {
-      if (!file->lease().recalled()) tasks_.add(giveBack(kj::addRef(*file)));
+      if (!file->lease().recalled()) tasks_.add(answerRecall(kj::addRef(*file)));
       return;
     }
     if (file->leaseSequence() < sequence) file->lease().giveUp(sequence);
   }
   tasks_.add(sendRelease(ino, sequence));
+}
+
+Task<void> FileLeases::answerRecall(kj::Own<File> file) {
+  auto sequence = file->leaseSequence();
+  auto until = file->lease().takenAtMs() + kHoldMs;
+  auto use = file->lease().use();
+  auto isWriting = [&file]() { return file->pages().any(KernelPages::Which::UNANSWERED); };
+  bool goesOn = isWriting() || env_.clock.bootMs() <= file->lastUsedMs() + kWritePauseMs;
+  while (goesOn && file->isOpenForWrite() && env_.clock.bootMs() < until) {
+    auto changes = file->changes();
+    co_await env_.clock.timer().afterDelay(kWritePauseMs * kj::MILLISECONDS);
+    goesOn = isWriting() || file->changes() != changes;
+  }
+  use = nullptr;
+  if (file->leaseSequence() == sequence && !file->lease().recalled())
+    co_await giveBack(kj::mv(file));
 }
 
 void FileLeases::releaseIdle(File& file) {

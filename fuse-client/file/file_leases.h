@@ -42,6 +42,7 @@ class FileLeases {
 
  private:
   Task<void> acquire(kj::Own<File> file);
+  Task<void> answerRecall(kj::Own<File> file);
   Task<void> giveBack(kj::Own<File> file);
   Task<void> dropForRecall(kj::Own<File> file);
   Task<void> requestComes(kj::Own<File> file);
