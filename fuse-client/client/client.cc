@@ -91,6 +91,7 @@ Client::Client(Env& env, VfsOptions options)
                files_, tasks_),
       leases_(env_, session_, storage_, kernel_, cache_, oplog_, directoryLeases_, mutations_,
               metadata_, files_, flusher_, tasks_),
+      bulkRelease_(env_.clock, directoryLeases_, files_, flusher_, leases_, tasks_),
       reader_(env_, session_, storage_, cache_, metadata_, files_.recentWrites(), tasks_),
       seeker_(session_, storage_, metadata_, flusher_),
       kernelSync_(env_, files_, reader_, tasks_),
@@ -132,7 +133,7 @@ Client::Client(Env& env, VfsOptions options)
       housekeeper_(env_, oplog_, files_, locks_, flusher_, leases_, refs_, tasks_,
                    options_.memoryBytes / 8),
       events_(session_, kernel_, cache_, oplog_, directoryLeases_, writeBehind_, mutations_, locks_,
-              leases_, writer_, refs_, recovery_),
+              leases_, bulkRelease_, writer_, refs_, recovery_),
       tasks_(*this) {
   cache_.limit(options_.memoryBytes / 2 / kBytesPerName);
 }

@@ -122,6 +122,7 @@ class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
   SqliteFence sqlite_;
   Flusher flusher_;
   FileLeases leases_;
+  BulkRelease bulkRelease_;
   Reader reader_;
   Seeker seeker_;
   // attr/

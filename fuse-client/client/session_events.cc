@@ -7,8 +7,8 @@ namespace dfs {
 SessionEvents::SessionEvents(Session& session, KernelCache& kernel, MetadataCache& cache,
                              OpLog& oplog, DirectoryLeases& directoryLeases,
                              WriteBehind& writeBehind, Mutations& mutations, Locks& locks,
-                             FileLeases& leases, Writer& writer, InodeRefs& refs,
-                             Recovery& recovery)
+                             FileLeases& leases, BulkRelease& bulkRelease, Writer& writer,
+                             InodeRefs& refs, Recovery& recovery)
     : session_(session),
       kernel_(kernel),
       cache_(cache),
@@ -18,6 +18,7 @@ SessionEvents::SessionEvents(Session& session, KernelCache& kernel, MetadataCach
       mutations_(mutations),
       locks_(locks),
       leases_(leases),
+      bulkRelease_(bulkRelease),
       writer_(writer),
       refs_(refs),
       recovery_(recovery) {}
@@ -73,6 +74,7 @@ kj::Maybe<OpLog::Replay> SessionEvents::replayFor(SessionId ended) {
 }
 
 void SessionEvents::recall(InodeId ino, uint64_t sequence) {
+  bulkRelease_.recalled(ino);
   if (!directoryLeases_.recall(ino, sequence)) leases_.recall(ino, sequence);
 }
 

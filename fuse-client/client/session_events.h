@@ -3,6 +3,7 @@
 //
 // Thread: the loop's. Owner: Client.
 
+#include "fuse-client/file/bulk_release.h"
 #include "fuse-client/file/file_leases.h"
 #include "fuse-client/file/locks.h"
 #include "fuse-client/kernel/kernel_cache.h"
@@ -22,8 +23,8 @@ class SessionEvents final : public SessionListener {
  public:
   SessionEvents(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
                 DirectoryLeases& directoryLeases, WriteBehind& writeBehind, Mutations& mutations,
-                Locks& locks, FileLeases& leases, Writer& writer, InodeRefs& refs,
-                Recovery& recovery);
+                Locks& locks, FileLeases& leases, BulkRelease& bulkRelease, Writer& writer,
+                InodeRefs& refs, Recovery& recovery);
   KJ_DISALLOW_COPY(SessionEvents);
 
   kj::Promise<void> attaching() override;
@@ -49,6 +50,7 @@ class SessionEvents final : public SessionListener {
   Mutations& mutations_;
   Locks& locks_;
   FileLeases& leases_;
+  BulkRelease& bulkRelease_;
   Writer& writer_;
   InodeRefs& refs_;
   Recovery& recovery_;

@@ -146,7 +146,7 @@ void FileLeases::releaseIdle(File& file) {
     tasks_.add(giveBack(kj::addRef(file)));
   } else {
     // It goes back with many others in one call, and its pages stay.
-    directoryLeases_.adopt(file.ino(), file.leaseSequence());
+    directoryLeases_.adoptIdleFile(file.ino(), file.leaseSequence());
     files_.dropLease(file);
   }
 }

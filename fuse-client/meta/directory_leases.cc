@@ -65,8 +65,19 @@ void DirectoryLeases::Question::answered(schema::Session::ReaddirResults::Reader
     take(InodeId(entry.getIno()), entry.getKind(), entry.getGrant());
 }
 
-void DirectoryLeases::adopt(InodeId ino, uint64_t sequence) {
-  put(ino, sequence, InodeId());
+void DirectoryLeases::adopt(InodeId directory, uint64_t sequence) {
+  put(directory, sequence, InodeId());
+}
+
+void DirectoryLeases::adoptIdleFile(InodeId file, uint64_t sequence) {
+  kernel_.fileTimeouts().end(file);  // they may rest on the lease alone (V5)
+  put(file, sequence, InodeId());
+  all_[file].isIdleFile = true;
+}
+
+bool DirectoryLeases::holdsIdleFile(InodeId ino) {
+  auto one = find(ino);
+  return one != nullptr && one->isIdleFile && !one->leaving;
 }
 
 void DirectoryLeases::put(InodeId ino, uint64_t sequence, InodeId in) {
@@ -113,6 +124,14 @@ bool DirectoryLeases::recall(InodeId ino, uint64_t sequence) {
   leave(ino, leaving);
   tasks_.add(giveBack(kj::mv(leaving)));
   return true;
+}
+
+void DirectoryLeases::releaseIdleFiles(InodeId from, InodeId to) {
+  std::vector<Lease> leaving;
+  for (auto one = all_.lower_bound(from); one != all_.end() && one->first <= to; ++one) {
+    if (one->second.isIdleFile && !one->second.leaving) leave(one->first, leaving);
+  }
+  if (!leaving.empty()) tasks_.add(giveBack(kj::mv(leaving)));
 }
 
 void DirectoryLeases::removed(InodeId ino) {

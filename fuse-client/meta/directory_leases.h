@@ -48,8 +48,10 @@ class DirectoryLeases {
     const uint64_t era_;
   };
 
-  void adopt(InodeId ino, uint64_t sequence);
-  // A new lease on a directory, or that of a file which is no longer in use.
+  void adopt(InodeId directory, uint64_t sequence);  // a new one
+  void adoptIdleFile(InodeId file, uint64_t sequence);
+  bool holdsIdleFile(InodeId ino);
+  void releaseIdleFiles(InodeId from, InodeId to);  // with numbers in that range, in one call
   bool recall(InodeId ino, uint64_t sequence);  // false: it is none of these
   kj::Promise<void> handOver(InodeId file);
   // It is not here any more, and a lease on it may be asked for.
@@ -80,6 +82,7 @@ class DirectoryLeases {
     uint64_t sequence = 0;
     uint64_t usedMs = 0;
     bool leaving = false;
+    bool isIdleFile = false;
     InodeId in;  // a file's directory, with which it goes back
     // Of a directory:
     std::vector<InodeId> files;

@@ -1,0 +1,40 @@
+#pragma once
+// Gives back the leases of closed files before they are recalled, once another mount has begun to read them one after the other (G12).
+//
+// Thread: the loop's. Owner: Client.
+// Invariant: a lease goes only as an idle one would: published first, and with the kernel's attributes expired.
+
+#include "fuse-client/file/file_leases.h"
+
+namespace dfs {
+
+class BulkRelease {
+ public:
+  BulkRelease(Clock& clock, DirectoryLeases& directoryLeases, FileTable& files, Flusher& flusher,
+              FileLeases& leases, kj::TaskSet& tasks)
+      : clock_(clock),
+        directoryLeases_(directoryLeases),
+        files_(files),
+        flusher_(flusher),
+        leases_(leases),
+        tasks_(tasks) {}
+  KJ_DISALLOW_COPY(BulkRelease);
+
+  void recalled(InodeId ino);  // any inode, before the recall is answered
+
+ private:
+  Task<void> releaseBetween(InodeId from, InodeId to);
+
+  Clock& clock_;
+  DirectoryLeases& directoryLeases_;
+  FileTable& files_;
+  Flusher& flusher_;
+  FileLeases& leases_;
+  kj::TaskSet& tasks_;
+
+  uint64_t streakEndsMs_ = 0;  // bootMs
+  uint64_t span_ = 0;          // of inode numbers, to each side
+  bool running_ = false;
+};
+
+}  // namespace dfs
