@@ -1,6 +1,7 @@
 #include "fuse-client/meta/directory_leases.h"
 
 #include "common/base/limits.h"
+#include "common/posix/xattr.h"
 
 namespace dfs {
 namespace {
@@ -226,13 +227,54 @@ Task<DirectoryLeases::Page> DirectoryLeases::readdir(InodeId directory, uint64_t
   co_return Page{kj::mv(answer), kept, upTo};
 }
 
+const Acl* DirectoryLeases::defaultAcl(InodeId directory) {
+  auto one = find(directory);
+  return one == nullptr ? nullptr : one->defaultAcl.get();
+}
+
+void DirectoryLeases::inheritAcl(InodeId directory, InodeId parent) {
+  all_.at(directory).defaultAcl = all_.at(parent).defaultAcl;
+}
+
+void DirectoryLeases::forgetAcl(InodeId directory) {
+  auto one = find(directory);
+  if (one == nullptr) return;
+  one->defaultAcl = nullptr;
+  ++one->aclChanges;
+}
+
+Task<void> DirectoryLeases::fetchAcl(InodeId directory) {
+  auto sequence = all_.at(directory).sequence;
+  auto changes = all_.at(directory).aclChanges;
+  auto answer = co_await oplog_.askAfter<schema::Session::GetxattrResults>(
+      [directory](schema::Session::Client& session) {
+        auto request = session.getxattrRequest();
+        request.setIno(directory.value);
+        request.setName(asBytes(kDefaultAclName));
+        return request;
+      });
+  auto one = find(directory);
+  if (one == nullptr || one->sequence != sequence || one->aclChanges != changes) co_return;
+  if (answer.getErr() != Errno::OK && answer.getErr() != Errno::NO_DATA) co_return;
+  auto acl = Acl::parse(answer.getValue());
+  if (acl.ok()) one->defaultAcl = std::make_shared<const Acl>(kj::mv(*acl));
+}
+
 kj::Maybe<kj::Promise<void>> DirectoryLeases::learn(schema::Command::Reader command) {
   auto what = command.getDo();
-  bool within =
-      what.isRename() && what.getRename().getFromParent() == what.getRename().getToParent();
-  if (!what.isUnlink() && !within) return nullptr;
-  InodeId directory(within ? what.getRename().getFromParent() : what.getUnlink().getParent());
-  auto name = textOf(within ? what.getRename().getFromName() : what.getUnlink().getName());
+  if (what.isCreate()) {
+    InodeId parent(what.getCreate().getParent());
+    if (!holds(parent).orDefault(false) || defaultAcl(parent) != nullptr || cache_.isBusy(parent))
+      return nullptr;
+    KJ_IF_MAYBE(attr, cache_.attributes(parent)) {
+      if (attr->getXattrs()) return kj::Promise<void>(fetchAcl(parent));
+    }
+    return nullptr;
+  }
+  bool renames = what.isRename() && holds(InodeId(what.getRename().getToParent())).orDefault(false);
+  if (!what.isUnlink() && !renames) return nullptr;
+  InodeId directory(renames ? what.getRename().getFromParent() : what.getUnlink().getParent());
+  auto name = textOf(renames ? what.getRename().getFromName() : what.getUnlink().getName());
   auto one = find(directory);
   if (one == nullptr || one->leaving || one->listed || !hasRoom()) return nullptr;
   InodeId ino = cache_.lookup(directory, name).orDefault(InodeId());

@@ -7,9 +7,11 @@
 //   1. A lease that is being returned no longer counts as held. It is released after all commands that were queued under it.
 //   2. A file that is being written has its lease in FileLeases, not here.
 
+#include "common/posix/acl.h"
 #include "fuse-client/meta/op_log.h"
 
 #include <map>
+#include <memory>
 #include <vector>
 
 namespace dfs {
@@ -62,7 +64,11 @@ class DirectoryLeases {
 
   bool isExclusive(InodeId ino);  // by either kind of lease, and not recalled
   kj::Maybe<kj::Promise<void>> learn(schema::Command::Reader command);
-  // Null if there is nothing to be learned from a listing of its directory by which the command could be answered here.
+  // Fetches the listing or the default ACL of its directory. Null if neither would let the command be answered here.
+
+  const Acl* defaultAcl(InodeId directory);            // null: not known; empty: it has none
+  void inheritAcl(InodeId directory, InodeId parent);  // REQUIRES: both are held
+  void forgetAcl(InodeId directory);  // before this mount changes it; nobody else can
 
   struct Page {
     capnp::Response<schema::Session::ReaddirResults> answer;
@@ -89,6 +95,8 @@ class DirectoryLeases {
     uint64_t listedTo = 0;  // the cookie up to which it was asked what is there
     bool listed = false;    // to the end
     bool listing = false;
+    std::shared_ptr<const Acl> defaultAcl;
+    uint64_t aclChanges = 0;
   };
 
   bool hasRoom() const;
@@ -98,6 +106,7 @@ class DirectoryLeases {
   void leave(InodeId ino, std::vector<Lease>& leaving);
   Task<void> giveBack(std::vector<Lease> leaving);
   Task<void> list(InodeId directory);
+  Task<void> fetchAcl(InodeId directory);
   Task<void> tidy();
 
   Session& session_;

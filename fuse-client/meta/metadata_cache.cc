@@ -330,7 +330,9 @@ void MetadataCache::keepMade(schema::Command::Reader command, schema::Attr::Read
   if (made.getKind() == schema::Kind::SYMLINK) insert(ino, textOf(command.getDo().getCreate().getTarget()));
 }
 
-void MetadataCache::insertPredicted(schema::Command::Reader command, schema::Session::ApplyResults::Reader answer) {
+void MetadataCache::insertPredicted(schema::Command::Reader command,
+                                    schema::Session::ApplyResults::Reader answer,
+                                    const schema::Attr::Reader* source) {
   auto attr = answer.getAttr();
   auto what = command.getDo();
   InodeId ino(attr.getIno()), directory(answer.getParent().getIno());
@@ -343,7 +345,9 @@ void MetadataCache::insertPredicted(schema::Command::Reader command, schema::Ses
   } else if (what.isUnlink()) {
     keepName(directory, textOf(what.getUnlink().getName()), InodeId());
   } else if (what.isRename()) {
-    keepName(directory, textOf(what.getRename().getFromName()), InodeId());
+    if (source != nullptr) keepAttributes(*source);
+    keepName(InodeId(what.getRename().getFromParent()), textOf(what.getRename().getFromName()),
+             InodeId());
     keepName(directory, textOf(what.getRename().getToName()), ino);
   }
 }

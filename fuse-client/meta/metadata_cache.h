@@ -106,7 +106,10 @@ class MetadataCache {
   kj::Own<Change> begin(schema::Command::Reader command, bool predicted = false);
   // predicted: its outcome is known, and given to insertPredicted().
   kj::Own<Change> begin(InodeId ino);
-  void insertPredicted(schema::Command::Reader command, schema::Session::ApplyResults::Reader answer);
+  void insertPredicted(schema::Command::Reader command,
+                       schema::Session::ApplyResults::Reader answer,
+                       const schema::Attr::Reader* source);
+  // source: the directory that a rename leaves, if it does.
   bool isBusy(InodeId ino) const { return busy_.count(ino.value) != 0; }
   // A command of this mount is about to change it, and what comes of that is not known yet.
   void changed(uint64_t count) { heard_ = kj::max(heard_, count); }

@@ -67,6 +67,8 @@ kj::Promise<Applied> Mutations::send(kj::Own<capnp::MallocMessageBuilder> messag
   auto command = message->getRoot<schema::Command>();
   // From now on nothing is answered ahead that this touches.
   auto change = cache_.begin(command.asReader());
+  if (command.getDo().isSetxattr())
+    leases_.forgetAcl(InodeId(command.getDo().getSetxattr().getIno()));
   auto pair = kj::newPromiseAndFulfiller<Applied>();
   tasks_.add(mutate(kj::mv(message), kj::mv(change), onlyEra, order, kj::mv(pair.fulfiller)));
   return kj::mv(pair.promise);

@@ -28,7 +28,8 @@ bool OpLog::hasRoom() const {
   return !replaying_ && queue_.size() < kOrderedMax && session_.mayRequest();
 }
 
-void OpLog::append(LoggedCommand logged, schema::Session::ApplyResults::Reader predicted) {
+void OpLog::append(LoggedCommand logged, schema::Session::ApplyResults::Reader predicted,
+                   const schema::Attr::Reader* source) {
   auto one = kj::heap<Entry>();
   one->logged = kj::mv(logged);
   auto command = one->root();
@@ -37,7 +38,7 @@ void OpLog::append(LoggedCommand logged, schema::Session::ApplyResults::Reader p
   one->request = kj::heap<Session::Request>(session_);
   toWire(one->request->id(), command.initRequest());
   one->change = cache_.begin(command.asReader(), true);
-  cache_.insertPredicted(command.asReader(), predicted);
+  cache_.insertPredicted(command.asReader(), predicted, source);
   one->bytes = command.totalSize().wordCount * sizeof(capnp::word);
   bytes_ += one->bytes;
   ++added_;

@@ -34,8 +34,9 @@ class OpLog {
   KJ_DISALLOW_COPY(OpLog);
 
   bool hasRoom() const;
-  void append(LoggedCommand logged, schema::Session::ApplyResults::Reader predicted);
-  // Puts the predicted outcome into the cache. REQUIRES: hasRoom().
+  void append(LoggedCommand logged, schema::Session::ApplyResults::Reader predicted,
+              const schema::Attr::Reader* source = nullptr);
+  // Passes the predicted outcome to MetadataCache::insertPredicted(). REQUIRES: hasRoom().
   bool empty() const { return queue_.empty() && !replaying_; }
   void hurry();  // sends what is queued at once
   kj::Promise<void> caughtUp();

@@ -92,7 +92,7 @@ kj::Maybe<Prediction> Predictor::answer(schema::Command::Builder command, Time n
 kj::Maybe<schema::Attr::Reader> Predictor::own(InodeId ino) {
   if (!holds_(ino) || cache_.isBusy(ino)) return nullptr;
   KJ_IF_MAYBE(attr, cache_.attributes(ino)) {
-    if (!attr->getXattrs() && attr->getNlink() != 0) return *attr;
+    if (attr->getNlink() != 0) return *attr;
   }
   return nullptr;
 }
@@ -115,9 +115,13 @@ kj::Maybe<Predictor::Around> Predictor::writable(const Rights& by, InodeId direc
   KJ_IF_MAYBE(attr, own(directory)) {
     Around around{directory, attr->getNlink(), stateOf(*attr), capnp::clone(*attr)};
     auto& state = around.state;
-    bool may = by.has(Capability::DAC_OVERRIDE) ||
-               permits({state.mode, state.uid, state.gid}, Acl(), by.uid, [&by](uint32_t group) { return by.in(group); },
-                       kMayWriteAndSearch);
+    bool modeDecides =
+        !attr->getXattrs() || by.uid == state.uid;  // an access ACL is not known here
+    bool may =
+        by.has(Capability::DAC_OVERRIDE) ||
+        (modeDecides && permits(
+                            {state.mode, state.uid, state.gid}, Acl(), by.uid,
+                            [&by](uint32_t group) { return by.in(group); }, kMayWriteAndSearch));
     // The name server's clock may be a little ahead. A time that a program has set follows a rule that is not known here.
     if (!(state.mtime > later(now, kClocksDifferMs))) now = laterThan(state.mtime, now);
     if (attr->getKind() == schema::Kind::DIRECTORY && may && state.mtime < now) return kj::mv(around);
@@ -152,10 +156,16 @@ kj::Maybe<Prediction> Predictor::create(const Rights& by, schema::Create::Reader
   KJ_IF_MAYBE(around, writable(by, InodeId(r.getParent()), now)) {
     bool absent = cache_.lookup(around->ino, textOf(r.getName())).orDefault(kRootInode) == InodeId();
     if (!absent || around->links > kSubdirectoriesMax) return nullptr;
+    Acl acl;
+    if (around->attr->getXattrs() && !link) {
+      auto* inherited = defaultAcl_(around->ino);
+      if (inherited == nullptr) return nullptr;
+      acl = *inherited;
+    }
     InodeState made;
     made.mode = link ? 0777 : r.getMode() & kModeBits;
     inherit(by, around->state, directory, made);
-    if (!link) made.mode &= ~(r.getUmask() & 0777);
+    if (!link) made.mode = acl.empty() ? made.mode & ~(r.getUmask() & 0777) : acl.create(made.mode);
     made.atime = made.mtime = made.ctime = now;
 
     auto foreseen = newAnswer(next.ino);
@@ -164,6 +174,7 @@ kj::Maybe<Prediction> Predictor::create(const Rights& by, schema::Create::Reader
     put(made, to);
     to.setIno(next.ino.value);
     to.setKind(kind);
+    to.setXattrs(!acl.empty() && (directory || !acl.minimal()));
     to.setNlink(directory ? 2 : 1);
     toWire(now, to.initBtime());
     if (link) to.setSize(r.getTarget().size());
@@ -197,22 +208,32 @@ kj::Maybe<Prediction> Predictor::unlink(const Rights& by, schema::Unlink::Reader
 }
 
 kj::Maybe<Prediction> Predictor::rename(const Rights& by, schema::Rename::Reader r, Time& now) {
-  // Within one directory, where nothing has the new name.
-  if (r.getFromParent() != r.getToParent() || r.getExchange() || r.getWhiteout() || !isPlain(r.getToName())) return nullptr;
-  KJ_IF_MAYBE(around, writable(by, InodeId(r.getFromParent()), now)) {
-    bool absent = cache_.lookup(around->ino, textOf(r.getToName())).orDefault(kRootInode) == InodeId();
-    if (!absent) return nullptr;
-    KJ_IF_MAYBE(moved, removable(by, *around, r.getFromName())) {
-      auto foreseen = newAnswer(InodeId(moved->getIno()));
-      auto answer = foreseen.message->getRoot<schema::Session::ApplyResults>();
-      answer.setAttr(*moved);
-      auto state = stateOf(*moved);
-      stampChange(state, now);
-      put(state, answer.getAttr());
-      answer.setParent(*around->attr);
-      around->tell(now, 0, answer.getParent());
-      return kj::mv(foreseen);
+  // Where nothing has the new name. A directory stays in its parent: only the name server can rule out a cycle.
+  if (r.getExchange() || r.getWhiteout() || !isPlain(r.getToName())) return nullptr;
+  auto from = writable(by, InodeId(r.getFromParent()), now);
+  auto to = writable(by, InodeId(r.getToParent()), now);
+  if (from == nullptr || to == nullptr) return nullptr;
+  auto& source = KJ_ASSERT_NONNULL(from);
+  auto& target = KJ_ASSERT_NONNULL(to);
+  bool absent = cache_.lookup(target.ino, textOf(r.getToName())).orDefault(kRootInode) == InodeId();
+  if (!absent) return nullptr;
+  KJ_IF_MAYBE(moved, removable(by, source, r.getFromName())) {
+    bool leaves = source.ino != target.ino;
+    if (leaves && moved->getKind() == schema::Kind::DIRECTORY) return nullptr;
+    auto foreseen = newAnswer(InodeId(moved->getIno()));
+    auto answer = foreseen.message->getRoot<schema::Session::ApplyResults>();
+    answer.setAttr(*moved);
+    auto state = stateOf(*moved);
+    stampChange(state, now);
+    put(state, answer.getAttr());
+    if (leaves) {
+      answer.setParent(*source.attr);
+      source.tell(now, 0, answer.getParent());
+      foreseen.source = capnp::clone(answer.getParent().asReader());
     }
+    answer.setParent(*target.attr);
+    target.tell(now, 0, answer.getParent());
+    return kj::mv(foreseen);
   }
   return nullptr;
 }
@@ -246,7 +267,7 @@ kj::Maybe<Prediction> Predictor::setxattr(const Rights& by, schema::Setxattr::Re
   KJ_IF_MAYBE(old, own(InodeId(r.getIno()))) {
     auto state = stateOf(*old);
     bool refused = old->getKind() == schema::Kind::SYMLINK || (r.getCreate() && r.getReplace());
-    if (!owns(by, state) || refused) return nullptr;
+    if (!owns(by, state) || refused || old->getXattrs()) return nullptr;
     auto foreseen = newAnswer(InodeId(r.getIno()));
     auto answer = foreseen.message->getRoot<schema::Session::ApplyResults>();
     answer.setAttr(*old);

@@ -4,6 +4,7 @@
 //
 // Thread: the loop's. Owner: WriteBehind. The rules themselves are those of the name server (common/posix/inode_rules.h).
 
+#include "common/posix/acl.h"
 #include "common/posix/inode_rules.h"
 #include "fuse-client/meta/metadata_cache.h"
 
@@ -23,12 +24,17 @@ struct NewInode {
 struct Prediction {
   kj::Own<capnp::MallocMessageBuilder> message;  // root: Session.ApplyResults
   bool changes = true;                           // false: the command has nothing to do
+  kj::Own<schema::Attr::Reader> source =
+      {};  // of a rename to another directory: the one that it leaves
 };
 
 class Predictor {
  public:
   using Holds = kj::Function<bool(InodeId)>;
-  Predictor(MetadataCache& cache, Holds holds) : cache_(cache), holds_(kj::mv(holds)) {}
+  using DefaultAcl = kj::Function<const Acl*(InodeId directory)>;  // null: not known
+
+  Predictor(MetadataCache& cache, Holds holds, DefaultAcl defaultAcl)
+      : cache_(cache), holds_(kj::mv(holds)), defaultAcl_(kj::mv(defaultAcl)) {}
   // holds: the session has the inode to itself, and nobody waits for it.
   KJ_DISALLOW_COPY(Predictor);
 
@@ -42,7 +48,7 @@ class Predictor {
   kj::Maybe<Prediction> setattr(const Rights& by, schema::Setattr::Reader r, const Time& now);
   kj::Maybe<Prediction> setxattr(const Rights& by, schema::Setxattr::Reader r, const Time& now);
   kj::Maybe<schema::Attr::Reader> own(InodeId ino);
-  // The attributes of what the mount has to itself, where no list of access rights and nothing on its way plays a part.
+  // The attributes of what the mount has to itself, unless a command on its way may change them.
   struct Around;
   kj::Maybe<Around> writable(const Rights& by, InodeId directory, Time& now);
   // Null also if names in it may not be changed, or that is not certain. `now` comes after its last change.
@@ -51,6 +57,7 @@ class Predictor {
 
   MetadataCache& cache_;
   Holds holds_;
+  DefaultAcl defaultAcl_;
 };
 
 }  // namespace dfs

@@ -23,7 +23,9 @@ WriteBehind::WriteBehind(Session& session, MetadataCache& cache, OpLog& oplog,
       oplog_(oplog),
       leases_(leases),
       tasks_(tasks),
-      predictor_(cache, [&leases](InodeId ino) { return leases.isExclusive(ino); }),
+      predictor_(
+          cache, [&leases](InodeId ino) { return leases.isExclusive(ino); },
+          [&leases](InodeId directory) { return leases.defaultAcl(directory); }),
       numbersAsked_(kNumbersMin) {}
 
 void WriteBehind::attached(bool allowed) {
@@ -55,7 +57,7 @@ kj::Maybe<Applied> WriteBehind::answer(kj::Own<capnp::MallocMessageBuilder>& mes
     LoggedCommand logged{kj::mv(message), InodeId(answer.getAttr().getIno()),
                          answer.getAttr().getMode(), InodeId()};
     if (what.isCreate()) assignInode(logged, answer);
-    oplog_.append(kj::mv(logged), answer.asReader());
+    oplog_.append(kj::mv(logged), answer.asReader(), prediction.source.get());
   }
   capnp::Response<schema::Session::ApplyResults> response(
       answer.asReader(), kj::heap<MadeHere>(kj::mv(prediction.message)));
@@ -76,6 +78,7 @@ void WriteBehind::assignInode(LoggedCommand& logged,
   } else if (create.getKind() == schema::Kind::DIRECTORY) {
     logged.grant = next_.grant;
     leases_.adopt(next_.ino, next_.grant);
+    if (answer.getAttr().getXattrs()) leases_.inheritAcl(next_.ino, InodeId(create.getParent()));
   }
   ++next_.ino.value;
   ++next_.grant;

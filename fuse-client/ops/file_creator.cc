@@ -73,6 +73,8 @@ Task<Outcome<Vfs::Created>> FileCreator::createOrOpen(InodeId parent, std::strin
       if (ours) {
         leases_.install(*file, grant, response.getAttr());
         mutations_.acknowledge(file->ino(), file->leaseSequence(), true);
+        bool isAsCreated = attr.ctime == fromWire(response.getAttr().getBtime());
+        if (isAsCreated) file->xattrs().toldNoCapability(file->xattrs().mark());
         file->map().reset(attr.size, attr.blockBytes, attr.size == 0);
       }
       lostCreates_.erase(caller.tid);

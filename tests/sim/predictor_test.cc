@@ -1,8 +1,9 @@
 // What a client says of its own commands before it has sent them is what the name server says when it applies them.
 
+#include "fuse-client/meta/predictor.h"
 #include "common/posix/acl.h"
 #include "common/posix/xattr.h"
-#include "fuse-client/meta/predictor.h"
+#include "nameserver/meta/store.h"
 #include "tests/support/nameserver/test_sessions.h"
 
 namespace dfs {
@@ -23,12 +24,14 @@ std::string textOf(schema::Attr::Reader a) {
       .cStr();
 }
 
-kj::Array<kj::byte> minimalAcl(uint32_t mode) {
-  // Version 2 of the kernel's form: the three entries that a mode has.
+kj::Array<kj::byte> aclOf(uint32_t mode, bool withMask) {
+  // Version 2 of the kernel's form: the three entries that a mode has, and perhaps a mask.
   kj::Vector<kj::byte> bytes;
   bytes.addAll(std::initializer_list<kj::byte>{2, 0, 0, 0});
-  std::pair<kj::byte, uint32_t> entries[] = {{0x01, mode >> 6}, {0x04, mode >> 3}, {0x20, mode}};
+  std::pair<kj::byte, uint32_t> entries[] = {
+      {0x01, mode >> 6}, {0x04, mode >> 3}, {0x10, mode >> 1}, {0x20, mode}};
   for (auto [tag, rights] : entries) {
+    if (tag == 0x10 && !withMask) continue;
     bytes.addAll(std::initializer_list<kj::byte>{tag, 0, static_cast<kj::byte>(rights & 7), 0, 255, 255, 255, 255});
   }
   return bytes.releaseAsArray();
@@ -43,11 +46,16 @@ struct Both {
   FakeReplicator server{kv};
   KernelCache kernel{process->env.clock};
   MetadataCache cache{process->env.clock, kernel};
-  Predictor predictor{cache, [](InodeId) { return true; }};
-  std::vector<InodeId> inodes{kRootInode};
+  Acl inherited;
+  Predictor predictor{cache, [](InodeId) { return true; },
+                      [this](InodeId directory) {
+                        inherited = meta::Store(kv).defaultAcl(directory);
+                        return &inherited;
+                      }};
+  std::vector<InodeId> inodes{kRootInode}, directories{kRootInode};
   uint64_t next = 1000;  // inode
   Time now{1'000'000, 0};
-  uint32_t foreseen = 0, asked = 0;
+  uint32_t foreseen = 0, asked = 0, moves = 0, inheritances = 0;
 
   explicit Both(uint64_t seed) : random(seed) {
     capnp::MallocMessageBuilder message;
@@ -99,6 +107,7 @@ struct Both {
 
   std::string name() { return "n" + std::to_string(random.below(12)); }
   static Bytes bytes(const std::string& text) { return Bytes(reinterpret_cast<const kj::byte*>(text.data()), text.size()); }
+  InodeId directory() { return directories[random.below(kj::min(directories.size(), size_t(3)))]; }
   uint32_t id() { return static_cast<uint32_t>(random.below(4)); }
   void fill(schema::Command::Builder command) {
     auto by = command.initCredentials();
@@ -108,7 +117,7 @@ struct Both {
     groups.set(0, id());
     groups.set(1, id());
     by.setCapabilities(by.getUid() == 0 ? ~uint64_t(0) : 0);
-    auto ino = inodes[random.below(inodes.size())];
+    auto ino = random.chance(50) ? directory() : inodes[random.below(inodes.size())];
     auto what = command.getDo();
     auto kind = random.below(15);
     if (kind < 5) {
@@ -144,7 +153,7 @@ struct Both {
     } else if (kind < 13) {
       auto r = what.initRename();
       r.setFromParent(ino.value);
-      r.setToParent(random.chance(80) ? ino.value : inodes[random.below(inodes.size())].value);
+      r.setToParent(random.chance(50) ? ino.value : directory().value);
       r.setFromName(bytes(name()));
       r.setToName(bytes(name()));
       r.setNoReplace(random.chance(50));
@@ -157,7 +166,8 @@ struct Both {
       r.setRemove(random.chance(40));
       r.setCreate(random.chance(10));
       r.setReplace(random.chance(10));
-      if (!r.getRemove()) r.setValue(minimalAcl(static_cast<uint32_t>(random.below(01000))));
+      if (!r.getRemove())
+        r.setValue(aclOf(static_cast<uint32_t>(random.below(01000)), random.chance(30)));
     }
   }
 
@@ -181,9 +191,13 @@ struct Both {
       auto told = answer->message->getRoot<schema::Session::ApplyResults>().asReader();
       ASSERT_EQ(textOf(told.getAttr()), truth(InodeId(told.getAttr().getIno()))) << about.cStr();
       if (told.hasParent()) ASSERT_EQ(textOf(told.getParent()), truth(InodeId(told.getParent().getIno()))) << about.cStr();
+      if (auto* source = answer->source.get())
+        ASSERT_EQ(textOf(*source), truth(InodeId(source->getIno()))) << about.cStr();
+      moves += answer->source.get() != nullptr;
+      inheritances += what.isCreate() && told.getAttr().getXattrs();
       if (answer->changes) {
         auto change = cache.begin(command.asReader(), true);
-        cache.insertPredicted(command.asReader(), told);
+        cache.insertPredicted(command.asReader(), told, answer->source.get());
       }
     } else {
       ++asked;
@@ -193,19 +207,25 @@ struct Both {
       if (what.isCreate()) learn(InodeId(what.getCreate().getIno()));
     }
     if (err == Errno::OK && what.isCreate()) inodes.push_back(InodeId(what.getCreate().getIno()));
+    if (err == Errno::OK && what.isCreate() && what.getCreate().getKind() == Kind::DIRECTORY)
+      directories.push_back(inodes.back());
   }
 };
 
 TEST(Predictor, SaysWhatTheNameServerSays) {
-  uint32_t foreseen = 0;
+  uint32_t foreseen = 0, moves = 0, inheritances = 0;
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     Both both(seed);
     both.learn(kRootInode);
     for (int i = 0; i < 500 && !testing::Test::HasFailure(); ++i) both.one();
     ASSERT_FALSE(testing::Test::HasFailure()) << "seed " << seed;
     foreseen += both.foreseen;
+    moves += both.moves;
+    inheritances += both.inheritances;
   }
   EXPECT_GT(foreseen, 1000u) << "the test shows little";
+  EXPECT_GT(moves, 5u);
+  EXPECT_GT(inheritances, 20u);
 }
 
 }  // namespace
