@@ -155,6 +155,19 @@ Task<Errno> Flusher::publishRows(kj::Own<File> file) {
   co_return Errno::OK;
 }
 
+bool Flusher::mayLeaveMetadata(File& file) {
+  return file.contents().metadataDurable() && file.contents().onlyOverwritten() &&
+         !oplog_.inDoubt();
+}
+
+Task<Errno> Flusher::saveInPlace(kj::Own<File> file) {
+  // A database's usual write: the name server need not hear of the time now. But names that were changed before it come first (D3).
+  auto err = Errno::OK;
+  if (!oplog_.allDurable()) err = co_await oplog_.durable();
+  if (err == Errno::OK) err = co_await saveBytes(kj::mv(file));
+  co_return err;
+}
+
 Task<Errno> Flusher::saveBytes(kj::Own<File> file) {
   auto hold = co_await file->publishing().alone();
   if (!file->held()) co_return Errno::OK;  // given back meanwhile, with all that was written synced
@@ -201,12 +214,9 @@ Task<Errno> Flusher::fsyncOnce(InodeId ino, bool dataOnly) {
   oplog_.hurry();  // its making, say, while the stores sync
   co_await file->pages().done(Which::WRITES);
   auto publishes = file->publishes();
-  bool inPlace = file->contents().onlyOverwritten();
   auto err = Errno::OK;
-  if (dataOnly && file->contents().metadataDurable() && inPlace && !oplog_.inDoubt()) {
-    // A database's usual write: the name server need not hear of the time now. But names that were changed before it come first (D3).
-    if (!oplog_.allDurable()) err = co_await oplog_.durable();
-    if (err == Errno::OK) err = co_await saveBytes(kj::addRef(*file));
+  if (dataOnly && mayLeaveMetadata(*file)) {
+    err = co_await saveInPlace(kj::addRef(*file));
   } else {
     err = co_await publish(kj::addRef(*file));
     // One that was sent since is on the disk with all that came before it.

@@ -28,6 +28,9 @@ class Flusher {
   // All writes that were answered before this call. Runs to its end even if the promise is dropped. Does nothing without the lease.
   Task<Errno> publishNow(kj::Own<File> file, bool lock);
   // Does not wait for writes in flight. lock: false if the caller holds file->publishing().
+  bool mayLeaveMetadata(File& file);
+  // Since an fsync its bytes were only overwritten in place: saveInPlace() makes them durable, and the mtime may wait.
+  Task<Errno> saveInPlace(kj::Own<File> file);  // the writes that are done
   Task<Errno> publishForName(kj::Own<File> file);
   // Before the file gets a name (O3): also across the end of a session. Fails for a loss that has not been reported.
 

@@ -141,6 +141,7 @@ void write(fuse_req_t req, fuse_ino_t, const char* data, size_t bytes, off_t off
   how.append = (fi->flags & O_APPEND) != 0 && !fi->writepage;
   how.fromWriteback = fi->writepage;
   how.durable = (fi->flags & (O_SYNC | O_DSYNC)) != 0 && !fi->writepage;
+  how.dataOnly = (fi->flags & O_SYNC) == O_DSYNC;
   how.direct = (fi->flags & O_DIRECT) != 0 && !fi->writepage;
   withBytes(req, *fi, InterruptWatch::Kind::CALL, [&](FuseOps& o, Request& r) {
     return o.write(r, fi->fh, static_cast<uint64_t>(offset), kj::mv(copy), how);

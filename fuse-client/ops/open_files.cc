@@ -157,6 +157,7 @@ kj::Promise<Outcome<uint32_t>> OpenFiles::write(FileHandle handle, uint64_t offs
     if (auto err = writeRefusal(handle); err != Errno::OK && !how.fromWriteback) return Result(err);
     bool old = h->era != session_.era();
     auto bytes = data.size();
+    how.dataOnly = (how.dataOnly || !how.durable) && (h->flags & O_SYNC) != O_SYNC;
     how.durable = how.durable || (h->flags & (O_SYNC | O_DSYNC)) != 0;
     bool mayEarly = !how.durable && !how.fromWriteback && (h->flags & O_DIRECT) == 0;
     WriteRequest request{kj::addRef(*h->file),

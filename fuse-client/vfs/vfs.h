@@ -102,6 +102,7 @@ struct WriteHow {
   bool durable = false;  // before it is answered
   bool direct = false;   // past the kernel's pages (O_DIRECT)
   int32_t tid = 0;       // of the thread that writes; 0: unknown
+  bool dataOnly = false;  // with durable: as by fdatasync
 };
 
 enum class SpaceChange { ALLOCATE, PUNCH, ZERO };  // fallocate(2)

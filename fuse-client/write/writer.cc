@@ -228,7 +228,11 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, KernelPages::Request& 
   }
   if (writing.how.durable || (throttled && journals_.overBudget())) {
     if (!use->good()) co_return Errno::IO;
-    auto saved = co_await flusher_.publish(kj::addRef(*file));
+    bool inPlace = writing.how.durable && writing.how.dataOnly && !throttled &&
+                   flusher_.mayLeaveMetadata(*file);
+    kj::Promise<Errno> saving =
+        inPlace ? flusher_.saveInPlace(kj::addRef(*file)) : flusher_.publish(kj::addRef(*file));
+    auto saved = co_await kj::mv(saving);
     if (!use->good()) co_return Errno::IO;
     if (saved != Errno::OK) co_return saved;
   }
