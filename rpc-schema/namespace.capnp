@@ -197,6 +197,12 @@ interface Session {
   # path: one of the inode's, empty if it has none. writer: who changed its contents last. lockPassed: another session has locked one of
   # the files in `locked` since, or may have. Older name servers do not know this call.
   enum Writer { unknown @0; caller @1; other @2; }
+
+  delegateLocks @31 (ino :UInt64) -> (err :T.Errno);
+  # From now on the sender decides on the file's POSIX locks itself (G13), until returnLocks() or its next claims. AGAIN: others use them,
+  # or have lately. Older name servers do not know this call.
+  returnLocks @32 (ino :UInt64, locks :List(FileLock)) -> (err :T.Errno);
+  # Ends that. locks: all POSIX locks that it holds of the file, at most 2 * kDelegatedLocksMax. Ignored without the delegation.
 }
 
 struct PastScope {
@@ -254,4 +260,6 @@ interface Callback {
   # count: as in Keep.
   prepareHandover @4 () -> ();
   # Another name server is about to lead (M7). Answered when the kernel caches no names; it gets none for a few seconds. Only a hint.
+  recallLocks @5 (ino :UInt64) -> ();
+  # Answered at once; Session.returnLocks follows. It may overtake the answer to delegateLocks.
 }

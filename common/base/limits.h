@@ -68,6 +68,9 @@ inline constexpr size_t kWatchesMax = 100'000;  // inodes of which one client re
 // File locks.
 inline constexpr uint32_t kLocksPerSessionMax = 65536;      // ranges
 inline constexpr uint32_t kLockCallsPerSessionMax = 16384;  // that wait; more are asked for again
+inline constexpr uint32_t kDelegationsPerSessionMax =
+    256;                                            // files whose locks a client decides itself
+inline constexpr uint32_t kDelegatedLocksMax = 64;  // ranges of one of these
 inline constexpr uint64_t kLockFairMs = 5'000;
 // So long at most somebody waits only because others have waited for longer: whoever holds a lock
 // may be waiting for a helper who needs the same, and would wait for ever.

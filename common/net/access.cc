@@ -40,7 +40,7 @@ class MethodTable {
                           "unpin",     "allot",    "statfs",   "view",       "end",     "getxattr",
                           "listxattr", "lock",     "testLock", "cancelLock", "sync",    "lookupAt",
                           "readdirAt", "versions", "deleted",  "purge",      "keeping", "lastUse"});
-    add<schema::Session>(clients, {"applyInOrder"});
+    add<schema::Session>(clients, {"applyInOrder", "delegateLocks", "returnLocks"});
     add<schema::Admin>(clients, {"status", "view", "resolve", "rows", "paths", "locks"});
     add<schema::Admin>(servers, {"check", "namedBlocks", "blockUses", "settle"});
     add<schema::Admin>(commands, {"giveUpDisk", "order", "discard", "dump", "backUp"});
@@ -64,8 +64,8 @@ class MethodTable {
     add<schema::StoreAdmin>(commands, {"scrub", "mend"});
 
     // Dialers offer these to the name server that they have authenticated.
-    add<schema::Callback>(servers,
-                          {"recall", "stillUsed", "viewChanged", "drop", "prepareHandover"});
+    add<schema::Callback>(
+        servers, {"recall", "stillUsed", "viewChanged", "drop", "prepareHandover", "recallLocks"});
     add<schema::NodeControl>(servers, {"remove", "inventory", "backups", "keepBackup", "intact"});
   }
 

@@ -37,7 +37,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "StorageDaemon", "read write sync readSmall writeSmall"},
     {Access::CLIENT, "NameDoor", "admin"},
     {Access::CLIENT, "Admin", "status view resolve rows paths locks"},
-    {Access::CLIENT, "Session", "applyInOrder"},
+    {Access::CLIENT, "Session", "applyInOrder delegateLocks returnLocks"},
     {Access::CLIENT, "StoreDoor", "via"},
     {Access::SERVER, "NameDoor", "registry raft relayed"},
     {Access::SERVER, "Security", "invite revoke status prepare close rotate phrase token"},
@@ -53,7 +53,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::SERVER, "StoreAdmin", "blocks verify scrub mend"},
     {Access::SERVER, "BlockReplica",
      "apply install inventory remove fetch synced reserve applySmall"},
-    {Access::SERVER, "Callback", "recall stillUsed viewChanged drop prepareHandover"},
+    {Access::SERVER, "Callback", "recall stillUsed viewChanged drop prepareHandover recallLocks"},
     {Access::SERVER, "NodeControl", "remove inventory backups keepBackup intact"},
 };
 

@@ -22,6 +22,7 @@ struct SessionAlone : SessionListener, kj::TaskSet::ErrorHandler {
   kj::Promise<void> invalidate(schema::Callback::DropParams::Reader) override {
     return note("invalidate");
   }
+  void recallLocks(InodeId) override {}
   kj::Promise<void> prepareHandover() override { return note("handover"); }
   void taskFailed(kj::Exception&& e) override { ADD_FAILURE() << e.getDescription().cStr(); }
 

@@ -36,6 +36,7 @@ class SessionEvents final : public SessionListener {
   void recall(InodeId ino, uint64_t sequence) override;
   std::vector<InodeId> stillUsed(const std::vector<InodeId>& inos) override;
   kj::Promise<void> invalidate(schema::Callback::DropParams::Reader what) override;
+  void recallLocks(InodeId ino) override { locks_.recall(ino); }
   kj::Promise<void> prepareHandover() override;
 
  private:

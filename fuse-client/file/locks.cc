@@ -45,6 +45,12 @@ struct Locks::Holder : public kj::Refcounted {
   std::set<FileHandle> via;
   std::list<kj::Own<Operation>> ops;  // in the order in which they have to take effect
   Signal moved;                       // ops has
+
+  void addHeld(std::vector<FileLock>& to) const {
+    for (auto& range : held.all()) {
+      to.push_back({key.ino, key.owner, key.space, range.kind, range.span, range.pid});
+    }
+  }
 };
 
 class Locks::Asker {
@@ -67,7 +73,13 @@ class Locks::Asker {
 };
 
 Locks::Locks(Env& env, Session& session, OpLog& oplog, kj::TaskSet& tasks)
-    : env_(env), session_(session), oplog_(oplog), server_(session, tasks), tasks_(tasks) {}
+    : env_(env),
+      session_(session),
+      oplog_(oplog),
+      server_(session, tasks),
+      delegations_(
+          env, session, oplog, server_, [this](InodeId ino) { return posixLocks(ino); }, tasks),
+      tasks_(tasks) {}
 
 Locks::~Locks() noexcept(false) {}
 
@@ -143,6 +155,7 @@ uint64_t Locks::eraOf(FileHandle via) const {
 kj::Promise<Errno> Locks::set(FileHandle via, FileLock lock, bool wait,
                               kj::Promise<void> interrupted) {
   if (lock.kind == LockKind::NONE) wait = false;
+  if (lock.space == LockSpace::POSIX) askForDelegation(lock.ino);
   auto holder = holderOf({lock.ino, lock.space, lock.owner});
   if (lock.kind != LockKind::NONE) noteVia(*holder, via);
   auto op = kj::refcounted<Operation>(lock, wait, via);
@@ -162,19 +175,27 @@ kj::Promise<Errno> Locks::set(FileHandle via, FileLock lock, bool wait,
 }
 
 kj::Promise<Outcome<FileLock>> Locks::test(FileLock lock) {
-  auto run = [](Locks& self, FileLock wanted) -> Task<Outcome<FileLock>> {
-    auto answer = co_await self.oplog_.askAfter<schema::Session::TestLockResults>(
-        [wanted](schema::Session::Client& session) {
-          auto request = session.testLockRequest();
-          toWire(wanted, request.initLock());
-          return request;
-        });
-    if (answer.getErr() != Errno::OK) co_return answer.getErr();
-    auto blocker = answer.getBlocker();
-    if (blocker.getKind() == LockKind::NONE) co_return FileLock();
-    co_return fromWire(blocker);
-  };
-  return run(*this, lock);
+  return findBlocker(lock);
+}
+
+Task<Outcome<FileLock>> Locks::findBlocker(FileLock lock) {
+  while (lock.space == LockSpace::POSIX && delegations_.covers(lock.ino)) {
+    if (delegations_.isHeld(lock.ino)) {
+      if (session_.leaseValid()) co_return blockerHere(lock);
+      delegations_.giveBack(lock.ino);
+    }
+    co_await delegations_.changed();
+  }
+  auto answer = co_await oplog_.askAfter<schema::Session::TestLockResults>(
+      [lock](schema::Session::Client& session) {
+        auto request = session.testLockRequest();
+        toWire(lock, request.initLock());
+        return request;
+      });
+  if (answer.getErr() != Errno::OK) co_return answer.getErr();
+  auto blocker = answer.getBlocker();
+  if (blocker.getKind() == LockKind::NONE) co_return FileLock();
+  co_return fromWire(blocker);
 }
 
 kj::Promise<void> Locks::unlockAll(kj::Own<Holder> holder) {
@@ -222,11 +243,7 @@ kj::Promise<void> Locks::release(FileHandle via) {
 
 std::vector<FileLock> Locks::claims() const {
   std::vector<FileLock> all;
-  for (auto& [key, holder] : holders_) {
-    for (auto& range : holder->held.all()) {
-      all.push_back({key.ino, key.owner, key.space, range.kind, range.span, range.pid});
-    }
-  }
+  for (auto& [key, holder] : holders_) holder->addHeld(all);
   return all;
 }
 
@@ -272,6 +289,68 @@ void Locks::sessionEnded() {
       op->changed.wake();
     }
   }
+}
+
+// --- under a delegation ---
+
+std::vector<const Locks::Holder*> Locks::posixHolders(InodeId ino) const {
+  std::vector<const Holder*> all;
+  auto one = holders_.lower_bound({ino, LockSpace::POSIX, 0});
+  for (; one != holders_.end() && one->first.ino == ino && one->first.space == LockSpace::POSIX;
+       ++one) {
+    all.push_back(one->second.get());
+  }
+  return all;
+}
+
+std::vector<FileLock> Locks::posixLocks(InodeId ino) const {
+  std::vector<FileLock> all;
+  for (auto* holder : posixHolders(ino)) holder->addHeld(all);
+  return all;
+}
+
+FileLock Locks::blockerHere(const FileLock& lock) const {
+  FileLock first;
+  for (auto& held : posixLocks(lock.ino)) {
+    bool blocks =
+        held.owner != lock.owner && held.span.overlaps(lock.span) && conflict(held.kind, lock.kind);
+    if (blocks && (first.kind == LockKind::NONE || held.span.start < first.span.start))
+      first = held;
+  }
+  return first;
+}
+
+void Locks::askForDelegation(InodeId ino) {
+  if (!delegations_.isDue(ino)) return;
+  size_t ranges = 0;
+  for (auto* holder : posixHolders(ino)) {
+    ranges += holder->held.size();
+    if (!holder->ops.empty() || ranges > kDelegatedLocksMax / 2) return;
+  }
+  delegations_.ask(ino);
+}
+
+bool Locks::decideHere(Holder& holder, Operation& op) {
+  auto ino = op.lock.ino;
+  if (!delegations_.isHeld(ino)) return false;
+  bool blocked = blockerHere(op.lock).kind != LockKind::NONE;
+  // Queues and deadlocks are the name server's work.
+  if ((blocked && op.wait) || !session_.leaseValid() ||
+      posixLocks(ino).size() >= kDelegatedLocksMax) {
+    delegations_.giveBack(ino);
+    return false;
+  }
+  delegations_.used(ino, op.takes() && !blocked && !op.lost);
+  if (!op.takes()) {
+    lowerFor(holder, op);
+    forgetLost(holder, op.lock.span);
+    op.tell(Errno::OK);
+  } else if (op.lost || blocked) {
+    op.tell(op.lost ? Errno::IO : Errno::AGAIN);
+  } else {
+    granted(holder, op);
+  }
+  return true;
 }
 
 // --- operations ---
@@ -343,6 +422,12 @@ Task<void> Locks::run(kj::Own<Holder> holder, kj::Own<Operation> op) {
       co_await kj::mv(moved);
       continue;
     }
+    if (op->lock.space == LockSpace::POSIX && delegations_.covers(op->lock.ino)) {
+      if (decideHere(*holder, *op)) co_return;
+      auto changed = delegations_.changed().exclusiveJoin(op->changed.next());
+      co_await kj::mv(changed);
+      continue;
+    }
     err = co_await send(*holder, *op);
     if (err != Errno::INTR || !std::exchange(op->calledBack, false)) break;
     refused(*holder, *op);
@@ -365,12 +450,16 @@ Task<void> Locks::run(kj::Own<Holder> holder, kj::Own<Operation> op) {
     co_await restore(kj::addRef(*holder), op->lock);
     co_return;
   }
-  holder->held.set(op->lock.span, op->lock.kind, op->lock.pid);
-  holder->bytes = holder->sinceMs == nullptr ? op->lock.span : holder->bytes.with(op->lock.span);
-  if (holder->sinceMs == nullptr) holder->sinceMs = env_.clock.bootMs();
-  forgetLost(*holder, op->lock.span);
-  noteVia(*holder, op->via);
-  op->tell(Errno::OK);
+  granted(*holder, *op);
+}
+
+void Locks::granted(Holder& holder, Operation& op) {
+  holder.held.set(op.lock.span, op.lock.kind, op.lock.pid);
+  holder.bytes = holder.sinceMs == nullptr ? op.lock.span : holder.bytes.with(op.lock.span);
+  if (holder.sinceMs == nullptr) holder.sinceMs = env_.clock.bootMs();
+  forgetLost(holder, op.lock.span);
+  noteVia(holder, op.via);
+  op.tell(Errno::OK);
 }
 
 Task<Errno> Locks::send(Holder& holder, Operation& op) {

@@ -13,6 +13,7 @@
 //   4. Locks of a session that ended are `lost` until their range is locked anew or unlocked, or the
 //      file is closed (S3).
 
+#include "fuse-client/file/lock_delegations.h"
 #include "fuse-client/meta/op_log.h"
 #include "fuse-client/remote/lock_client.h"
 #include "fuse-client/vfs/vfs.h"
@@ -47,6 +48,10 @@ class Locks {
   void forgetReleasedBefore(uint64_t ms);
   // No span will begin earlier.
 
+  bool isUndisturbed(InodeId ino) const { return delegations_.tookLock(ino); }
+  // No other mount can have held a POSIX lock of it since this one last took one.
+
+  void recall(InodeId ino) { delegations_.giveBack(ino); }
   std::vector<FileLock> claims() const;
   void sessionEnded();
   size_t size() const { return holders_.size(); }
@@ -65,6 +70,14 @@ class Locks {
   kj::Own<Holder> holderOf(const Key& key);
   void start(kj::Own<Holder> holder, kj::Own<Operation> op);
   Task<void> run(kj::Own<Holder> holder, kj::Own<Operation> op);
+  bool decideHere(Holder& holder,
+                  Operation& op);  // under a delegation; false: wait for a change of it
+  void granted(Holder& holder, Operation& op);
+  std::vector<const Holder*> posixHolders(InodeId ino) const;
+  std::vector<FileLock> posixLocks(InodeId ino) const;
+  FileLock blockerHere(const FileLock& lock) const;  // of kind NONE if there is none
+  void askForDelegation(InodeId ino);                // if it is due
+  Task<Outcome<FileLock>> findBlocker(FileLock lock);
   Task<Errno> send(Holder& holder, Operation& op);
   Task<void> restore(kj::Own<Holder> holder, FileLock lock);
   kj::Promise<void> unlockAll(kj::Own<Holder> holder);
@@ -83,6 +96,7 @@ class Locks {
   Session& session_;
   OpLog& oplog_;
   LockClient server_;
+  LockDelegations delegations_;
   kj::TaskSet& tasks_;
   std::map<Key, kj::Own<Holder>> holders_;
   std::map<FileHandle, std::set<Key>> byHandle_;  // what was locked through it

@@ -263,9 +263,10 @@ kj::Promise<Errno> OpenFiles::lock(FileHandle handle, FileLock lock, bool wait,
                                    kj::Promise<void> interrupted) {
   KJ_IF_MAYBE(h, files_.findHandle(handle)) {
     lock.ino = h->file->ino();
+    bool isUndisturbed = lock.space == LockSpace::POSIX && locks_.isUndisturbed(lock.ino);
     auto set = locks_.set(handle, lock, wait, kj::mv(interrupted));
     if (lock.kind != LockKind::NONE) {
-      kj::Promise<Errno> fresh = lockedPages(kj::addRef(*h->file), kj::mv(set));
+      kj::Promise<Errno> fresh = lockedPages(kj::addRef(*h->file), kj::mv(set), isUndisturbed);
       set = kj::mv(fresh);
     }
     return set;
@@ -294,12 +295,14 @@ void OpenFiles::readThrough(InodeId ino, FileHandle handle) {
   }
 }
 
-Task<Errno> OpenFiles::lockedPages(kj::Own<File> file, kj::Promise<Errno> locked) {
+Task<Errno> OpenFiles::lockedPages(kj::Own<File> file, kj::Promise<Errno> locked,
+                                   bool wasUndisturbed) {
   // Who has it reads what others wrote under theirs, also through a mapping, of which nobody hears: neither a recall waits for long
   // until the kernel has forgotten the pages, nor is it sure that it takes the next answer (V7). It cannot forget a dirty one that has
   // nowhere to go: hence the patience.
   auto err = co_await kj::mv(locked);
-  if (err == Errno::OK && !file->held() && file->pages().mayBe() && file->mayBeMapped()) {
+  bool mayBeStale = !file->held() && !(wasUndisturbed && locks_.isUndisturbed(file->ino()));
+  if (err == Errno::OK && mayBeStale && file->pages().mayBe() && file->mayBeMapped()) {
     tasks_.add(file->pages().drop());
   }
   if (err == Errno::OK) co_await file->pages().droppedAll(kLockedDropMs);

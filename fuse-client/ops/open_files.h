@@ -64,7 +64,7 @@ class OpenFiles {
   Errno writeRefusal(FileHandle handle);
   void readThrough(InodeId ino, FileHandle handle);
   // That descriptor reads: an access, unless it was opened with O_NOATIME.
-  Task<Errno> lockedPages(kj::Own<File> file, kj::Promise<Errno> locked);
+  Task<Errno> lockedPages(kj::Own<File> file, kj::Promise<Errno> locked, bool wasUndisturbed);
 
   Env& env_;
   Session& session_;

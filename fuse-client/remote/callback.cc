@@ -8,6 +8,11 @@ kj::Promise<void> Session::CallbackServer::recall(RecallContext context) {
   return kj::READY_NOW;
 }
 
+kj::Promise<void> Session::CallbackServer::recallLocks(RecallLocksContext context) {
+  if (isCurrent()) session_.listener_->recallLocks(InodeId(context.getParams().getIno()));
+  return kj::READY_NOW;
+}
+
 kj::Promise<void> Session::CallbackServer::stillUsed(StillUsedContext context) {
   // After everything that has already arrived has been seen: an answer to a lookup that came before
   // this call counts as use (G4).

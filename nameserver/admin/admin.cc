@@ -225,6 +225,7 @@ Task<void> Admin::settle(Ctx<schema::Admin::SettleParams, schema::Admin::SettleR
 Task<void> Admin::locks(Ctx<schema::Admin::LocksParams, schema::Admin::LocksResults> context) {
   auto params = context.getParams();
   co_await sessions_.whenServing();
+  co_await sessions_.settleLocks();
   co_await replicator_.confirm();
   auto max = std::min(params.getLocksMax(), kLocksAskedMax);
   if (max == 0) max = kLocksAskedMax;

@@ -78,6 +78,7 @@ Task<void> Sessions::lock(CallOrigin caller,
   }
   co_await admitted(caller);
   if (!unclaimed_.empty() && lock.kind != LockKind::NONE) co_await locksKnown(lock);
+  while (isDelegatedToOther(caller.session, lock)) co_await locksReturned(lock.ino);
   KJ_IF_MAYBE(wait, waiting) {
     if ((*wait)->cancelled()) {
       results.setErr(Errno::INTR);
@@ -131,6 +132,10 @@ Task<void> Sessions::testLock(
   co_await admitted(caller);
   if (!unclaimed_.empty()) co_await locksKnown(lock);
   co_await replicator_.confirm();
+  while (isDelegatedToOther(caller.session, lock)) {
+    co_await locksReturned(lock.ino);
+    co_await replicator_.confirm();
+  }
   auto& live = current(caller);
   results.setErr(Errno::OK);
   auto to = results.initBlocker();
@@ -151,6 +156,84 @@ Task<void> Sessions::cancelLock(
   context.getResults().setErr(Errno::OK);
   if (found == lockTickets_.end()) co_return;  // it has been answered, or soon will be
   found->second->cancel();
+}
+
+// --- delegations (G13) ---
+
+Task<void> Sessions::delegateLocks(
+    CallOrigin caller,
+    Ctx<schema::Session::DelegateLocksParams, schema::Session::DelegateLocksResults> context) {
+  InodeId ino(context.getParams().getIno());
+  co_await admitted(caller);
+  // What comes back must fit, however often it is repeated.
+  bool hasRoom = locks_.locksOf(caller.session) < kLocksPerSessionMax / 2;
+  bool isFree = unclaimed_.empty() && locks_.isSoleUser(caller.session, ino);
+  bool exists = !deniedTo(caller, ino) && queries_.getattr(ino).ok();
+  if (!hasRoom || !isFree || !exists || !delegates_.add(ino, caller.session)) {
+    context.getResults().setErr(Errno::AGAIN);
+    co_return;
+  }
+  lockers_.note(ino, caller.session);
+  holders_.note({ino, caller.session, true});
+  co_await replicator_.confirm();
+  current(caller);
+  context.getResults().setErr(Errno::OK);
+}
+
+Task<void> Sessions::returnLocks(
+    CallOrigin caller,
+    Ctx<schema::Session::ReturnLocksParams, schema::Session::ReturnLocksResults> context) {
+  InodeId ino(context.getParams().getIno());
+  auto list = context.getParams().getLocks();
+  context.getResults().setErr(Errno::INVAL);
+  if (list.size() > 2 * kDelegatedLocksMax) co_return;
+  std::vector<FileLock> held;
+  for (auto one : list) {
+    auto lock = fromWire(one);
+    if (!lock.ok()) co_return;
+    held.push_back(*lock);
+  }
+  context.getResults().setErr(Errno::OK);
+  if (delegates_.of(ino) != caller.session) co_return;
+  locks_.replace(caller.session, ino, held, now());
+  delegates_.remove(ino);
+}
+
+bool Sessions::isDelegatedToOther(SessionId session, const FileLock& lock) {
+  auto delegate = delegates_.of(lock.ino);
+  return delegate && delegate != session && lock.space == LockSpace::POSIX &&
+         lock.kind != LockKind::NONE;
+}
+
+void Sessions::recallLocks(InodeId ino) {
+  // One that is not connected returns them with its claims.
+  KJ_IF_MAYBE(callback, find(delegates_.of(ino))->callback) {
+    auto request = callback->recallLocksRequest();
+    request.setIno(ino.value);
+    tasks_.add(request.send().ignoreResult().catch_([](kj::Exception&&) {}));
+  }
+}
+
+Task<void> Sessions::locksReturned(InodeId ino) {
+  recallLocks(ino);
+  for (auto delegate = delegates_.of(ino); delegates_.of(ino) == delegate;) {
+    delegates_.wanted(ino, now());
+    endIfSilent(delegate);
+    auto later = env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);
+    co_await delegates_.removed().exclusiveJoin(kj::mv(later));
+  }
+}
+
+Task<void> Sessions::settleLocks() {
+  auto files = delegates_.files();
+  for (auto ino : files) recallLocks(ino);
+  auto until = now() + kRecallSignMs;
+  for (auto ino : files) {
+    while (delegates_.of(ino) && now() < until) {
+      co_await delegates_.removed().exclusiveJoin(
+          env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS));
+    }
+  }
 }
 
 // --- claims and ends ---
@@ -181,6 +264,10 @@ bool Sessions::addClaims(Live& live, capnp::List<schema::FileLock>::Reader claim
 bool Sessions::takeClaims(Live& live) {
   auto claims = kj::mv(live.claimingLocks);
   live.claimingLocks.clear();
+  for (auto ino : delegates_.files(live.id)) {
+    locks_.replace(live.id, ino, claims, now());
+    delegates_.remove(ino);
+  }
   bool first = unclaimed_.contains(live.id);
   bool good = locks_.claim(live.id, claims, first, now());
   if (good && first) {

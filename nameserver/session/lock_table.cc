@@ -306,6 +306,32 @@ void LockTable::giveBack(const std::map<std::pair<Key, Owner>, LockRanges>& take
   }
 }
 
+bool LockTable::isSoleUser(SessionId session, InodeId ino) const {
+  auto place = find({ino, LockSpace::POSIX});
+  if (place == nullptr) return true;
+  auto isOwn = [session](auto& one) { return one.first.session == session; };
+  return place->waits.empty() && std::all_of(place->held.begin(), place->held.end(), isOwn);
+}
+
+void LockTable::replace(SessionId session, InodeId ino, const std::vector<FileLock>& held,
+                        uint64_t nowMs) {
+  nowMs_ = nowMs;
+  Key key{ino, LockSpace::POSIX};
+  auto& place = places_[key];
+  auto before = place.held;
+  for (auto& [owner, ranges] : before) put(key, place, owner, FileLock());
+  for (auto& lock : held) {
+    if (keyOf(lock) != key || stopped(place, Wait{0, session, lock, nowMs})) continue;
+    Owner owner{session, lock.owner};
+    // What it had before has been held since then, as far as anybody can tell.
+    bool had = lock.kind != LockKind::NONE && before[owner].covers(lock.span, lock.kind);
+    nowMs_ = had ? before[owner].in(lock.span).front().sinceMs : nowMs;
+    put(key, place, owner, lock);
+  }
+  nowMs_ = nowMs;
+  forget(key);
+}
+
 void LockTable::endSession(SessionId session) {
   std::map<std::pair<Key, Owner>, LockRanges> taken;
   takeAll(session, taken);

@@ -54,6 +54,10 @@ class LockTable {
   bool claim(SessionId session, const std::vector<FileLock>& held, bool mayTake, uint64_t nowMs);
   // Afterwards the session holds exactly these. mayTake: also what it did not hold before. False: they
   // are not all its own; it keeps what it had until its end (S1).
+  bool isSoleUser(SessionId session, InodeId ino) const;
+  // No other session holds a POSIX lock of the file, and nobody waits for one.
+  void replace(SessionId session, InodeId ino, const std::vector<FileLock>& held, uint64_t nowMs);
+  // Its POSIX locks of the file by those in `held`, as far as they do not conflict. REQUIRES: isSoleUser().
   void endSession(SessionId session);
   // What it holds goes to others. REQUIRES: nothing of it waits any more.
   void tick(uint64_t nowMs);

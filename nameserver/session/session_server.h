@@ -83,6 +83,8 @@ class Sessions::SessionServer final : public schema::Session::Server {
   DFS_FORWARD(view, View, viewCall)
   DFS_FORWARD(testLock, TestLock, testLock)
   DFS_FORWARD(cancelLock, CancelLock, cancelLock)
+  DFS_FORWARD(delegateLocks, DelegateLocks, delegateLocks)
+  DFS_FORWARD(returnLocks, ReturnLocks, returnLocks)
   DFS_FORWARD(getxattr, Getxattr, getxattr)
   DFS_FORWARD(listxattr, Listxattr, listxattr)
   DFS_FORWARD(sync, Sync, sync)

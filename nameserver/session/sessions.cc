@@ -142,7 +142,8 @@ bool Sessions::holds(const Holder& holder) {
   auto live = find(holder.session);
   if (live == nullptr) return false;
   if (!holder.ino) return !live->followsLeader;
-  return live->mayHaveLocked.contains(holder.ino) || locks_.holds(holder.session, holder.ino);
+  return live->mayHaveLocked.contains(holder.ino) || delegates_.of(holder.ino) == holder.session ||
+         locks_.holds(holder.session, holder.ino);
 }
 
 void Sessions::activateHolders() {
@@ -151,6 +152,7 @@ void Sessions::activateHolders() {
   for (auto& lock : locks_.list(InodeId(), SIZE_MAX)) {
     if (!lock.waiting) all.push_back({lock.lock.ino, lock.session, true});
   }
+  for (auto ino : delegates_.files()) all.push_back({ino, delegates_.of(ino), true});
   for (auto& [id, live] : live_) {
     if (!live->followsLeader) all.push_back({InodeId(), id, true});
   }
@@ -241,6 +243,7 @@ Task<void> Sessions::endOne(SessionId id, bool clean) {
   }
   leases_.endSession(id);
   locks_.endSession(id);
+  for (auto ino : delegates_.files(id)) delegates_.remove(ino);
   tellLocks();
   silentCallbacks_.erase(id);
   live_.erase(id);
@@ -305,6 +308,7 @@ void Sessions::tick() {
     endSilentHolders();
     if (std::exchange(directoryMoved_, false)) recallLeasesOutside();
     locks_.tick(now());
+    delegates_.tick(now());
     tellLocks();
     endSilentLockers();
   }

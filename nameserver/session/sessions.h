@@ -26,6 +26,7 @@
 #include "nameserver/session/holders.h"
 #include "nameserver/session/last_users.h"
 #include "nameserver/session/lease_table.h"
+#include "nameserver/session/lock_delegates.h"
 #include "nameserver/session/lock_table.h"
 #include "nameserver/session/needs.h"
 #include "nameserver/session/stamper.h"
@@ -107,6 +108,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   Task<void> settleOne(InodeId ino);
   std::vector<SessionStatus> status();
   std::vector<RecallReport> recalls();
+  Task<void> settleLocks();  // recalls all delegations, and waits a second at most
   std::vector<LockReport> locks(InodeId above, size_t locksMax);
   // In order of inode, those of one all together; at least those of the first above.
   std::vector<HealthSentence> health();
@@ -240,6 +242,8 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   DFS_SESSION_CALL(lock, Lock);
   DFS_SESSION_CALL(testLock, TestLock);
   DFS_SESSION_CALL(cancelLock, CancelLock);
+  DFS_SESSION_CALL(delegateLocks, DelegateLocks);
+  DFS_SESSION_CALL(returnLocks, ReturnLocks);
   DFS_SESSION_CALL(sync, Sync);
   DFS_SESSION_CALL(lastUse, LastUse);
   DFS_SESSION_CALL(lookupAt, LookupAt);
@@ -289,6 +293,9 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   bool takeClaims(Live& live);
   Task<void> locksKnown(FileLock lock);
   // No session that has yet to claim may have a lock that matters to this one.
+  bool isDelegatedToOther(SessionId session, const FileLock& lock);
+  Task<void> locksReturned(InodeId ino);
+  void recallLocks(InodeId ino);
   void tellLocks();
   // Who waits hears what the table has decided.
   void endSilentLockers();
@@ -322,6 +329,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   Stamper stamper_;
   LeaseTable leases_;
   LockTable locks_;
+  LockDelegates delegates_;
   Holders holders_;
   Watches watches_;
   std::map<uint64_t, LockWait*> lockWaits_;                          // by number in the table

@@ -4,6 +4,7 @@
 #include "tests/sim/sim_cluster.h"
 
 #include <gtest/gtest.h>
+#include <nlohmann/json.hpp>
 
 #include <fcntl.h>
 
@@ -55,6 +56,9 @@ struct History : SimCluster {
   void expectSaved(uint32_t client, const std::string& name) {
     EXPECT_EQ(read(client, open(client, name.c_str())), name);
   }
+  uint64_t nameCalls(uint32_t i) { return statistics(i)["name"]["calls"]; }
+  uint64_t storeCalls(uint32_t i) { return statistics(i)["stores"]["calls"]; }
+  nlohmann::json statistics(uint32_t i) { return nlohmann::json::parse(vfs(i).describe()); }
   bool lossTold(const Vfs::Created& made) {
     // By fsync or by close.
     auto synced = get(vfs(0).fsync(made.attr.ino, false, made.opened.handle));
