@@ -32,7 +32,8 @@ sys.exit(worst)
 P
 costs() { python3 "$ROOT/costs.py" "$1" || fail "too many calls"; }
 
-mkdir "$M1/d"
+mkdir "$M1/d" "$M1/d/sub" "$M1/shared"
+setfacl -d -m g:50:rwx "$M1/shared"
 costs "$M1" <<'C'
 0 0 mkdir $M/d/d$i
 0 1 echo text > $M/d/f$i
@@ -46,8 +47,14 @@ costs "$M1" <<'C'
 0 1 dd if=/dev/zero of=$M/d/w$i bs=3000 count=10 status=none
 12 30 mkdir $M/e$i; for j in {1..60}; do echo $j > $M/e$i/$j; done
 0 0 mv $M/d/t$i $M/d/u$i
+0 0 mv $M/d/u$i $M/d/sub/; mv $M/d/sub/u$i $M/d/
+0 1 echo text > $M/shared/f$i; chmod 640 $M/shared/f$i
 0 0 rmdir $M/d/d$i
 0 0 rm $M/d/u$i
+C
+sqlite3 "$M1/d/db" 'create table t (x); insert into t values (1)'
+costs "$M1" <<'C'
+1 1 for j in {1..50}; do echo 'select * from t;'; done | sqlite3 $M/d/db
 C
 "$DFS" sync "$M1" > /dev/null
 cat "$M2"/d/f* > /dev/null

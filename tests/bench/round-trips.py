@@ -1,0 +1,251 @@
+#!/usr/bin/env python3
+# Counts the serial round trips of common operations, on a fresh cluster whose daemons are reached through relay.py.
+"""round-trips.py [BUILD [WORKLOAD...]]
+
+One name server, two stores, two replicas, two mounts. Each workload runs without delay and with 20 ms for each round trip;
+the difference, divided by 20 ms and by the number of operations, is printed. Needs root and the ports 7601 to 7613.
+"""
+import contextlib
+import io
+import os
+import random
+import sqlite3
+import subprocess
+import sys
+import tarfile
+import tempfile
+import time
+
+DELAY_MS = 20
+HERE = os.path.dirname(os.path.abspath(__file__))
+PAGE = b'x' * 4096
+WORKLOADS = {}
+
+
+def workload(prepare):
+    """prepare(here, there) gets one new directory as the two mounts show it, and returns the timed part and its count."""
+    WORKLOADS[prepare.__name__] = prepare
+
+
+def run(*command, **how):
+    subprocess.run(command, check=True, stdout=subprocess.DEVNULL, **how)
+
+
+def each(count, step):
+    return lambda: [step(i) for i in range(count)], count
+
+
+def put(path, data=PAGE, stat=False):
+    with open(path, 'wb', buffering=0) as file:
+        file.write(data)
+        if stat:
+            os.fstat(file.fileno())
+
+
+def get(path, stat=False):
+    with open(path, 'rb', buffering=0) as file:
+        assert file.read() == PAGE
+        if stat:
+            os.fstat(file.fileno())
+
+
+def fill(directory, count):
+    for i in range(count):
+        put(f'{directory}/{i}')
+
+
+def untar(directory, count):
+    archive = io.BytesIO()
+    with tarfile.open(fileobj=archive, mode='w') as tar:
+        for i in range(count):
+            member = tarfile.TarInfo(f'{random.getrandbits(60):x}' if os.path.ismount(directory) else f'd{i % 10}/{i}')
+            member.size = len(PAGE)
+            tar.addfile(member, io.BytesIO(PAGE))
+    return lambda: run('tar', '-x', '-C', directory, input=archive.getvalue()), count
+
+
+@workload
+def git_clone(here, _):
+    source = tempfile.mkdtemp(dir=WORK)
+    for i in range(1000):
+        os.makedirs(f'{source}/d{i % 20}', exist_ok=True)
+        put(f'{source}/d{i % 20}/{i}', b'%d' % i + PAGE)
+    run('git init -q . && git add . && git -c user.name=n -c user.email=e commit -qm all', shell=True, cwd=source)
+    return lambda: run('git', 'clone', '-q', f'file://{source}', f'{here}/clone'), 1000
+
+
+@workload
+def create_write_fstat(here, _):
+    return each(300, lambda i: put(f'{here}/{i}', stat=True))
+
+
+@workload
+def untar_under_default_acl(here, _):
+    run('setfacl', '-d', '-m', 'g:50:rwx', here)
+    return untar(here, 300)
+
+
+@workload
+def untar_into_root(here, _):
+    return untar(os.path.dirname(here), 50)
+
+
+@workload
+def save_by_rename(here, _):
+    put(f'{here}/file')
+    return each(20, lambda i: (put(f'{here}/new'), os.rename(f'{here}/new', f'{here}/file')))
+
+
+@workload
+def save_by_truncation(here, _):
+    put(f'{here}/file')
+    return each(20, lambda i: put(f'{here}/file'))
+
+
+@workload
+def create_and_link(here, _):
+    return each(20, lambda i: (put(f'{here}/{i}'), os.link(f'{here}/{i}', f'{here}/link{i}')))
+
+
+@workload
+def rename_across_directories(here, _):
+    os.mkdir(f'{here}/to')
+    fill(here, 100)
+    return each(100, lambda i: os.rename(f'{here}/{i}', f'{here}/to/{i}'))
+
+
+@workload
+def read_new_files_of_another_mount(here, there):
+    fill(here, 400)
+    return each(400, lambda i: get(f'{there}/{i}'))
+
+
+@workload
+def read_own_new_files(here, _):
+    fill(here, 100)
+    return each(100, lambda i: get(f'{here}/{i}'))
+
+
+@workload
+def stat_after_read(here, _):
+    fill(here, 100)
+    return each(100, lambda i: get(f'{here}/{i}', stat=True))
+
+
+@workload
+def random_read_beyond_256_mib(here, there):
+    with open(f'{here}/file', 'wb') as file:
+        file.seek(300 << 20)
+        file.write(PAGE * 4096)
+    fd = os.open(f'{there}/file', os.O_RDONLY)
+    FILES.callback(os.close, fd)
+    os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_RANDOM)
+    os.pread(fd, 1, 0)
+    places = random.sample(range(4096), 50)
+    return each(50, lambda i: os.pread(fd, 4096, (300 << 20) + places[i] * 4096))
+
+
+def synced_file(path, flags=0):
+    put(path, PAGE * 1024)
+    fd = os.open(path, os.O_RDWR | flags)
+    FILES.callback(os.close, fd)
+    os.fsync(fd)
+    return fd
+
+
+@workload
+def random_overwrite_in_one_block(here, _):
+    fd = synced_file(f'{here}/file')
+    places = random.sample(range(1024), 100)
+    return lambda: ([os.pwrite(fd, PAGE, at * 4096) for at in places], os.fdatasync(fd)), 100
+
+
+@workload
+def overwrite_and_fdatasync(here, _):
+    fd = synced_file(f'{here}/file')
+    return each(20, lambda i: (os.pwrite(fd, PAGE, i * 8192), os.fdatasync(fd)))
+
+
+@workload
+def overwrite_with_o_dsync(here, _):
+    fd = synced_file(f'{here}/file', os.O_DSYNC)
+    return each(20, lambda i: os.pwrite(fd, PAGE, i * 8192))
+
+
+def database(directory, mode):
+    db = sqlite3.connect(f'{directory}/db', isolation_level=None)
+    FILES.callback(db.close)
+    db.executescript(f'pragma journal_mode={mode}; create table t (x); insert into t values (1); insert into t values (2)')
+    return db
+
+
+@workload
+def sqlite_commit(here, _):
+    db = database(here, 'delete')
+    return each(10, lambda i: db.execute('insert into t values (?)', (i,)))
+
+
+@workload
+def sqlite_wal_commit(here, _):
+    db = database(here, 'wal')
+    return each(20, lambda i: db.execute('insert into t values (?)', (i,)))
+
+
+@workload
+def sqlite_query(here, _):
+    db = database(here, 'delete')
+    return each(100, lambda i: db.execute('select * from t').fetchall())
+
+
+def set_delay(ms):
+    with open(f'{WORK}/delay', 'w') as file:
+        file.write(str(ms))
+    time.sleep(0.2)
+
+
+def seconds_each(name, delay_ms):
+    directory = f'{name}-{delay_ms}'
+    set_delay(0)
+    os.mkdir(f'{WORK}/mount1/{directory}')
+    with FILES:
+        timed, count = WORKLOADS[name](f'{WORK}/mount1/{directory}', f'{WORK}/mount2/{directory}')
+        set_delay(delay_ms)
+        began = time.monotonic()
+        timed()
+        took = time.monotonic() - began
+        set_delay(0)
+    run(f'{BUILD}/tools/dfs', 'sync', f'{WORK}/mount1')
+    return took / count
+
+
+def start_cluster(stack):
+    def start(*command):
+        process = stack.enter_context(subprocess.Popen(command, stdout=subprocess.DEVNULL))
+        stack.callback(process.terminate)
+
+    def daemon(program, number, *options):
+        start(f'{BUILD}/{program}', '--config', '/dev/null', '--data', f'{WORK}/data{number}', '--log-level', 'error',
+              '--listen', f'127.0.0.1:761{number}', '--advertise', f'127.0.0.1:760{number}', *options)
+
+    set_delay(0)
+    start(sys.executable, f'{HERE}/relay.py', f'{WORK}/delay', '7601:7611', '7602:7612', '7603:7613')
+    daemon('nameserver/dfs-nameserver', 1, '--create', '--replicas', '2', '--nodes-expected', '2', '--http', '127.0.0.1:7610')
+    for number in 2, 3:
+        daemon('storaged/dfs-storaged', number, '--nameserver', '127.0.0.1:7601', '--name', f'store{number}')
+    for mount in f'{WORK}/mount1', f'{WORK}/mount2':
+        os.mkdir(mount)
+        run(f'{BUILD}/fuse-client/dfs-mount', mount, '--config', '/dev/null', '--nameserver', '127.0.0.1:7601')
+        stack.callback(run, f'{BUILD}/tools/dfs', 'umount', mount)
+    synced_file(f'{WORK}/mount1/first')
+    FILES.close()
+
+
+BUILD = os.path.abspath(sys.argv[1] if len(sys.argv) > 1 else f'{HERE}/../../build/release')
+FILES = contextlib.ExitStack()  # those that the current workload keeps open
+if not set(sys.argv[2:]) <= set(WORKLOADS):
+    sys.exit(f'{__doc__}\nWorkloads: {" ".join(WORKLOADS)}')
+with tempfile.TemporaryDirectory(prefix='dfs-bench.') as WORK, contextlib.ExitStack() as cluster:
+    start_cluster(cluster)
+    for name in sys.argv[2:] or WORKLOADS:
+        without = seconds_each(name, 0)
+        print(f'{name:34} {(seconds_each(name, DELAY_MS) - without) * 1000 / DELAY_MS:5.2f}', flush=True)

@@ -1,0 +1,164 @@
+// Work that once cost round trips for every file or call: it is cheap, and no less correct for that.
+
+#include "tests/sim/history.h"
+
+namespace dfs {
+namespace {
+
+struct CallCosts : History {
+  CallCosts() : History({.stores = 2, .clients = 2, .replicas = 2, .delaysNames = true}) {
+    pass(2'000);
+    home = get(vfs(0).mkdir(kRootInode, "home", 0777, {}))->ino;
+    put("first", "the stores say that they have room");
+    put("second", "and inode numbers are fetched");
+    pass(100);
+  }
+
+  uint64_t nowMs() { return world.time.nowNs() / 1'000'000; }
+  Vfs::Created createIn(InodeId directory, const std::string& name) {
+    return *get(vfs(0).create(directory, name, 0644, O_RDWR | O_CREAT, {}));
+  }
+  Errno writeAt(uint32_t i, FileHandle handle, uint64_t offset, const std::string& text,
+                WriteHow how = {}) {
+    auto data = kj::heapArray<kj::byte>(asBytes(text));
+    return get(vfs(i).write(handle, offset, kj::mv(data), how, nullptr)).err();
+  }
+  InodeId put(const std::string& name, const std::string& text) {
+    auto made = createIn(home, name);
+    EXPECT_EQ(write(0, made.opened.handle, text), Errno::OK);
+    EXPECT_EQ(get(vfs(0).release(made.opened.handle)), Errno::OK);
+    return made.attr.ino;
+  }
+  FileHandle openIn(uint32_t i, const std::string& name) {
+    return get(vfs(i).open(get(vfs(i).lookup(home, name))->ino, O_RDWR, {}))->handle;
+  }
+  void cutOffStores() {
+    for (uint32_t i = 0; i < stores(); ++i) isolateFromAll(storeName(i));
+  }
+
+  InodeId home;
+};
+
+TEST(CallCosts, OnlyTheWritersOwnStatPassesItsWrites) {
+  CallCosts c;
+  auto made = c.createIn(c.home, "f");
+  c.cutOffStores();
+  ASSERT_EQ(c.writeAt(0, made.opened.handle, 0, "hello", {.tid = 7}), Errno::OK);
+  auto own = c.get(c.vfs(0).getattr(made.attr.ino, 7), 10);
+  EXPECT_EQ(own->size, 5U);
+  EXPECT_EQ(own->allocated, 5U);
+  EXPECT_TRUE(c.within<Outcome<Attr>>(100, c.vfs(0).getattr(made.attr.ino, 8)) == nullptr);
+  ASSERT_EQ(c.get(c.vfs(0).release(made.opened.handle)), Errno::OK);
+  EXPECT_EQ(c.get(c.vfs(0).getattr(made.attr.ino, 8), 10)->size, 5U);
+}
+
+TEST(CallCosts, ANewFileIsReadWithoutTheStores) {
+  CallCosts c;
+  auto made = c.createIn(c.home, "f");
+  c.cutOffStores();
+  ASSERT_EQ(c.writeAt(0, made.opened.handle, 0, "hello"), Errno::OK);
+  ASSERT_EQ(c.writeAt(0, made.opened.handle, 5, " world"), Errno::OK);
+  EXPECT_EQ(c.read(0, made.opened.handle), "hello world");
+}
+
+TEST(CallCosts, ANewFileIsNotReadFromMemoryAfterAnyOtherChange) {
+  CallCosts c;
+  SetAttr cut;
+  cut.size = true;
+  cut.to.size = 2;
+  ASSERT_TRUE(c.get(c.vfs(0).setattr(c.put("cut", "hello"), cut, nullptr, {})).ok());
+  EXPECT_EQ(c.read(0, c.openIn(0, "cut")), "he");
+
+  c.put("zeroed", "hello");
+  auto handle = c.openIn(0, "zeroed");
+  ASSERT_EQ(c.get(c.vfs(0).fallocate(handle, SpaceChange::ZERO, 1, 3, true, nullptr)), Errno::OK);
+  EXPECT_EQ(c.read(0, handle), std::string("h\0\0\0o", 5));
+
+  c.put("shared", "hello");
+  ASSERT_EQ(c.write(1, c.openIn(1, "shared"), "J"), Errno::OK);
+  handle = c.openIn(0, "shared");
+  ASSERT_EQ(c.writeAt(0, handle, 5, "!"), Errno::OK);
+  EXPECT_EQ(c.read(0, handle), "Jello!");
+}
+
+TEST(CallCosts, AnotherMountReadsNewFilesWithFewRecalls) {
+  CallCosts c;
+  for (int i = 0; i < 200; ++i) c.put(std::to_string(i), "text " + std::to_string(i));
+  auto before = c.nameCalls(1) + c.storeCalls(1);
+  for (int i = 0; i < 200; ++i) {
+    ASSERT_EQ(c.read(1, c.openIn(1, std::to_string(i))), "text " + std::to_string(i));
+  }
+  EXPECT_LE(c.nameCalls(1) + c.storeCalls(1) - before, 100U);
+}
+
+TEST(CallCosts, TwoBusyWritersOfOneFileTakeLongTurns) {
+  CallCosts c;
+  c.put("f", "x");
+  auto writer = [](CallCosts& of, uint32_t i, FileHandle handle,
+                   uint64_t untilMs) -> Task<uint32_t> {
+    uint32_t writes = 0;
+    for (; of.nowMs() < untilMs; ++writes) {
+      auto data = kj::heapArray<kj::byte>(asBytes("0123456789"));
+      auto written = co_await of.vfs(i).write(handle, (uint64_t(i) << 20) + writes * 10ULL,
+                                              kj::mv(data), {}, nullptr);
+      EXPECT_TRUE(written.ok());
+      co_await of.world.time.timer.afterDelay(1 * kj::MILLISECONDS);
+    }
+    co_return writes;
+  };
+  auto first = c.openIn(0, "f"), second = c.openIn(1, "f");
+  auto until = c.nowMs() + 3'000;
+  kj::Promise<uint32_t> one = writer(c, 0, first, until), other = writer(c, 1, second, until);
+  auto ones = c.get(kj::mv(one)), others = c.get(kj::mv(other));
+  EXPECT_GT(ones + others, 2'000U);
+  EXPECT_GT(kj::min(ones, others) * 10, kj::max(ones, others) * 8);
+}
+
+TEST(CallCosts, TheBlockMapOfALargeFileIsFetchedOnce) {
+  CallCosts c;
+  auto made = c.createIn(c.home, "f");
+  auto far = uint64_t(made.attr.blockBytes) * 1024;  // where two groups of rows meet
+  ASSERT_EQ(c.writeAt(0, made.opened.handle, far - 2, "abcd"), Errno::OK);
+  auto handle = c.openIn(1, "f");
+  auto at = [&](uint64_t offset, uint32_t bytes) {
+    return textOf(*c.get(c.vfs(1).read(handle, offset, bytes)));
+  };
+  EXPECT_EQ(at(far - 2, 4), "abcd");
+  c.pass(1'000);  // the access time
+  EXPECT_EQ(at(far - 2, 2) + at(far, 2), "abcd");
+  auto before = c.nameCalls(1);
+  EXPECT_EQ(at(far - 1, 1) + at(far + 1, 1), "bd");
+  EXPECT_EQ(c.nameCalls(1), before);
+  ASSERT_EQ(c.writeAt(0, made.opened.handle, far + 2, "ef"), Errno::OK);
+  EXPECT_EQ(at(far, 4), "cdef");
+}
+
+TEST(CallCosts, AClosedFileKeepsItsPagesButNoState) {
+  CallCosts c;
+  c.put("f", "hello");
+  auto handle = c.openIn(1, "f");
+  EXPECT_EQ(c.read(1, handle), "hello");
+  ASSERT_EQ(c.get(c.vfs(1).release(handle)), Errno::OK);
+  c.pass(2'000);
+  EXPECT_EQ(c.statistics(1)["files"], 0);
+  auto opened = c.get(c.vfs(1).open(c.get(c.vfs(1).lookup(c.home, "f"))->ino, O_RDONLY, {}));
+  EXPECT_TRUE(opened->keepCache);
+}
+
+TEST(CallCosts, AnOverwriteWithODsyncLeavesTheNameServerAlone) {
+  CallCosts c;
+  auto made = c.createIn(c.home, "f");
+  ASSERT_EQ(c.write(0, made.opened.handle, "hello"), Errno::OK);
+  ASSERT_EQ(c.get(c.vfs(0).fsync(made.attr.ino, false)), Errno::OK);
+  ASSERT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::OK);
+  auto before = c.nameCalls(0);
+  ASSERT_EQ(c.writeAt(0, made.opened.handle, 0, "J", {.durable = true, .dataOnly = true}),
+            Errno::OK);
+  EXPECT_EQ(c.nameCalls(0), before);
+  c.restartAfterPowerCut();
+  c.home = c.get(c.vfs(1).lookup(kRootInode, "home"))->ino;
+  EXPECT_EQ(c.read(1, c.openIn(1, "f")), "Jello");
+}
+
+}  // namespace
+}  // namespace dfs
