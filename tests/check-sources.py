@@ -43,6 +43,7 @@ ALLOWED = {
     'fuse-client/fuse': ['fuse-client/vfs'],
     'fuse-client': ['fuse-client/fuse', 'fuse-client/vfs'],
     'fuse-client/paths': ['fuse-client/vfs'],
+    'tools/bench': [],
     'tools/dev': [],
     'tools/security': [],
     'tools/gateway/page': [],
@@ -55,7 +56,8 @@ ALLOWED = {
     # With nothing running, disks are read by what the daemons themselves use.
     'tools/rescue': ['tools/security', 'nameserver/backup', 'nameserver/raft', 'nameserver/meta', 'storaged/block'],
     'tools/setup': ['tools/security', 'storaged/block'],
-    'tools/dfs': ['tools/security', 'tools/rescue', 'tools/setup', 'tools/gateway/state', 'tools/files', 'tools/transfer', 'tools/dev', *CLIENT_LIBRARY],
+    'tools/dfs': ['tools/security', 'tools/rescue', 'tools/setup', 'tools/gateway/state', 'tools/files', 'tools/transfer', 'tools/dev',
+                  'tools/bench', *CLIENT_LIBRARY],
 }
 
 # Headers that only a few files may see.

@@ -435,6 +435,21 @@ to stores, bytes read and written, and the chain or server that the mount is wai
 *--json*
 	Print one JSON object per line, with totals since the mount started.
 
+# DFS BENCH DIR
+
+Measures one process on the file system that contains _DIR_: sequential and random I/O on a large file, synced appends, and creating,
+examining, renaming and removing small files. The large file is synced within the time of its writes, and read past the kernel's
+cache; the stores' caches are not emptied. The data of small files is written back in the background.
+
+It writes up to 1 GiB and 20,000 small files, less where space is short, into a new directory below _DIR_, and removes that again.
+With history enabled they may stay in the trash for a while. _DIR_ need not be in DFS, so other file systems can be compared.
+
+*--seconds* _N_
+	Longest time for each of the nine workloads (4).
+
+*--json*
+	Print JSON: _results_ lists _name_, _rate_ and _unit_.
+
 # DFS WHY PID|PATH
 
 Explains what blocked calls in a mount are waiting for: an unresponsive server, another machine whose lease on the file is being

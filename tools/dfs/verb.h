@@ -42,6 +42,7 @@ void addFiles(Tool& tool);
 void addPast(Tool& tool);
 void addSync(Tool& tool);
 void addStats(Tool& tool);
+void addBench(Tool& tool);
 void addWhy(Tool& tool);
 void addLocks(Tool& tool);
 void addUmount(Tool& tool);

@@ -4,7 +4,6 @@
 #include "common/host/whole_file.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
-#include "common/program/process.h"
 #include "tools/setup/host.h"
 
 #include <kj/debug.h>
@@ -58,24 +57,6 @@ std::string Rollback::run() {
     }
   }
   return "the changes were undone";
-}
-
-DeferredSignals::DeferredSignals() {
-  auto signals = endSignals();
-  sigprocmask(SIG_BLOCK, &signals, nullptr);
-}
-
-DeferredSignals::~DeferredSignals() {
-  auto signals = endSignals();
-  sigprocmask(SIG_UNBLOCK, &signals, nullptr);
-}
-
-void throwIfInterrupted() {
-  sigset_t pending;
-  auto signals = endSignals();
-  sigpending(&pending);
-  sigandset(&pending, &pending, &signals);
-  if (sigisemptyset(&pending) == 0) failCommand(kExitFailed, "interrupted");
 }
 
 bool waitUntil(uint32_t limitMs, const std::function<bool()>& condition) {

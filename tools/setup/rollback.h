@@ -3,6 +3,8 @@
 //
 // Thread: main's. Owner: setUpMachine().
 
+#include "common/program/deferred_signals.h"
+
 #include <functional>
 #include <string>
 #include <vector>
@@ -26,15 +28,6 @@ class Rollback {
  private:
   std::vector<std::function<void()>> steps_;
 };
-
-class DeferredSignals {
-  // While this lives, SIGINT and the like only make throwIfInterrupted() throw. They end the process when it is destroyed.
- public:
-  DeferredSignals();
-  ~DeferredSignals();
-};
-
-void throwIfInterrupted();
 
 bool waitUntil(uint32_t limitMs, const std::function<bool()>& condition);
 // Polls. False when the time is over. Throws if interrupted.
