@@ -43,6 +43,7 @@ Task<Errno> Flusher::publishForName(kj::Own<File> file) {
 }
 
 Task<Errno> Flusher::publishAnswered(kj::Own<File> file) {
+  oplog_.hurry();  // the commit will follow these, so they go while the stores work
   co_await file->pages().done(Which::EARLY);
   auto err = co_await publishNow(kj::mv(file), true);
   co_return err;

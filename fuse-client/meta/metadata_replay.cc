@@ -53,7 +53,7 @@ Task<void> MetadataReplay::findChanged() {
   // Asking about the directories also waits until the old session's leases and locks have passed on.
   auto ours = fromWire(commandOf(steps_.back()).asReader().getTime());
   std::set<InodeId> inos;
-  for (auto& step : steps_) inos.insert({step.subject, entryOf(step).first});
+  for (auto& step : steps_) inos.insert({step.subject, step.replaced, entryOf(step).first});
   inos.erase(InodeId());
   for (auto ino : inos) {
     auto now = co_await current(ino);
@@ -98,22 +98,22 @@ Task<Errno> MetadataReplay::create(Step& step) {
 Task<Errno> MetadataReplay::renameOrRemove(Step& step) {
   auto entry = entryOf(step);
   if (diverted_.contains(step.subject)) entry.second = diverted_.at(step.subject);
-  auto lookup = [&entry](schema::Session::Client& session) {
-    auto request = session.lookupRequest();
-    request.setParent(entry.first.value);
-    request.setName(nameBytes(entry.second));
-    return request;
-  };
-  auto found = co_await session_.ask<schema::Session::LookupResults>(lookup);
+  auto found = co_await named(entry.first, entry.second);
   if (changed_.contains(step.subject)) co_return Errno::BUSY;
-  if (found.getAttr().getIno() != step.subject.value)
-    co_return Errno::OK;  // it has left that name already
+  if (found != step.subject) co_return Errno::OK;  // it has left that name already
   auto what = commandOf(step).getDo();
   if (what.isUnlink()) {
     what.getUnlink().setName(nameBytes(entry.second));
   } else {
-    what.getRename().setFromName(nameBytes(entry.second));
-    what.getRename().setNoReplace(true);
+    auto rename = what.getRename();
+    bool replaces = false;
+    if (step.replaced && !changed_.contains(step.replaced)) {
+      auto there =
+          co_await named(InodeId(rename.getToParent()), textOf(rename.asReader().getToName()));
+      replaces = there == step.replaced;
+    }
+    rename.setFromName(nameBytes(entry.second));
+    rename.setNoReplace(!replaces);
   }
   auto err = co_await send(commandOf(step));
   if (err == Errno::OK) diverted_.erase(step.subject);
@@ -143,6 +143,17 @@ Task<Errno> MetadataReplay::narrowMode(Step& step) {
 Task<Errno> MetadataReplay::send(schema::Command::Reader command) {
   auto applied = co_await mutations_.applyReplayed(command);
   co_return applied.err;
+}
+
+Task<InodeId> MetadataReplay::named(InodeId directory, std::string name) {
+  auto lookup = [directory, &name](schema::Session::Client& session) {
+    auto request = session.lookupRequest();
+    request.setParent(directory.value);
+    request.setName(nameBytes(name));
+    return request;
+  };
+  auto found = co_await session_.ask<schema::Session::LookupResults>(lookup);
+  co_return InodeId(found.getAttr().getIno());
 }
 
 Task<Outcome<MetadataReplay::Current>> MetadataReplay::current(InodeId ino) {

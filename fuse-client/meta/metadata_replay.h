@@ -40,6 +40,7 @@ class MetadataReplay {
   Task<Errno> renameOrRemove(Step& step);
   Task<Errno> narrowMode(Step& step);
   Task<Errno> send(schema::Command::Reader command);
+  Task<InodeId> named(InodeId directory, std::string name);  // 0: nothing
   Task<Outcome<Current>> current(InodeId ino);
 
   Session& session_;

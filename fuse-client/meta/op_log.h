@@ -25,6 +25,7 @@ struct LoggedCommand {
   uint32_t mode = 0;   // of the subject afterwards
   InodeId made;        // by a create
   uint64_t grant = 0;  // the sequence of the lease on that; 0: none
+  InodeId replaced = {};  // by a rename
 };
 
 class OpLog {

@@ -208,19 +208,26 @@ kj::Maybe<Prediction> Predictor::unlink(const Rights& by, schema::Unlink::Reader
 }
 
 kj::Maybe<Prediction> Predictor::rename(const Rights& by, schema::Rename::Reader r, Time& now) {
-  // Where nothing has the new name. A directory stays in its parent: only the name server can rule out a cycle.
+  // A directory stays in its parent and replaces nothing: only the name server can rule out a cycle.
   if (r.getExchange() || r.getWhiteout() || !isPlain(r.getToName())) return nullptr;
   auto from = writable(by, InodeId(r.getFromParent()), now);
   auto to = writable(by, InodeId(r.getToParent()), now);
   if (from == nullptr || to == nullptr) return nullptr;
   auto& source = KJ_ASSERT_NONNULL(from);
   auto& target = KJ_ASSERT_NONNULL(to);
-  bool absent = cache_.lookup(target.ino, textOf(r.getToName())).orDefault(kRootInode) == InodeId();
-  if (!absent) return nullptr;
+  auto replaced = cache_.lookup(target.ino, textOf(r.getToName())).orDefault(kRootInode);
+  if (replaced) {
+    auto victim = removable(by, target, r.getToName());
+    if (r.getNoReplace() || victim == nullptr ||
+        KJ_ASSERT_NONNULL(victim).getKind() == schema::Kind::DIRECTORY)
+      return nullptr;
+  }
   KJ_IF_MAYBE(moved, removable(by, source, r.getFromName())) {
     bool leaves = source.ino != target.ino;
-    if (leaves && moved->getKind() == schema::Kind::DIRECTORY) return nullptr;
+    if ((leaves || replaced) && moved->getKind() == schema::Kind::DIRECTORY) return nullptr;
+    if (replaced.value == moved->getIno()) return nullptr;
     auto foreseen = newAnswer(InodeId(moved->getIno()));
+    foreseen.replaced = replaced;
     auto answer = foreseen.message->getRoot<schema::Session::ApplyResults>();
     answer.setAttr(*moved);
     auto state = stateOf(*moved);

@@ -26,6 +26,7 @@ struct Prediction {
   bool changes = true;                           // false: the command has nothing to do
   kj::Own<schema::Attr::Reader> source =
       {};  // of a rename to another directory: the one that it leaves
+  InodeId replaced = {};  // by a rename
 };
 
 class Predictor {

@@ -56,6 +56,7 @@ kj::Maybe<Applied> WriteBehind::answer(kj::Own<capnp::MallocMessageBuilder>& mes
   if (prediction.changes) {
     LoggedCommand logged{kj::mv(message), InodeId(answer.getAttr().getIno()),
                          answer.getAttr().getMode(), InodeId()};
+    logged.replaced = prediction.replaced;
     if (what.isCreate()) assignInode(logged, answer);
     oplog_.append(kj::mv(logged), answer.asReader(), prediction.source.get());
   }

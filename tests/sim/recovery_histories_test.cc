@@ -196,6 +196,23 @@ TEST(RecoveryHistories, UnsentNamesGiveWayToLaterWork) {
   EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::OK);
 }
 
+TEST(RecoveryHistories, AnUnsentRenameReplacesOnlyWhatNobodyHasChanged) {
+  for (bool changed : {false, true}) {
+    Returning c;
+    auto old = c.saved("f", "old");
+    c.written("new", "mine");
+    c.pass(6'000);  // until it is published; after an fsync the rename would wait
+    c.isolate(c.clientName(0));
+    EXPECT_EQ(c.get(c.vfs(0).rename(c.home, "new", c.home, "f", 0, {}), 10), Errno::OK);
+    c.leave();
+    if (changed) EXPECT_EQ(c.write(1, c.other(old.attr.ino), "theirs"), Errno::OK);
+    c.comeBack();
+    EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), changed ? Errno::IO : Errno::OK);
+    EXPECT_EQ(c.text("f"), changed ? "theirs" : "mine");
+    if (changed) EXPECT_EQ(c.text("new"), "mine");
+  }
+}
+
 TEST(RecoveryHistories, ACopyOutlivesItsDirectoryButNotItsWritersRemoval) {
   Returning c;
   c.written("f", "mine");
