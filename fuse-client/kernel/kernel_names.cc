@@ -18,7 +18,8 @@ uint64_t KernelNames::give(const Name& name, InodeId ino, bool mayEnd, uint64_t 
     return found != given_.end() && now < found->second.pausesUntilMs;
   };
   if (now + kOverMs > rightEndsMs || now < pausesUntilMs_ || pauses(name.directory) || pauses(ino)) return 0;
-  bool isLong = mayEnd && end_ != nullptr && names_ < kNamesMax && now + kLongMs + kLateMs <= rightEndsMs;
+  bool isLong = mayEnd && now >= onlyShortUntilMs_ && end_ != nullptr && names_ < kNamesMax &&
+                now + kLongMs + kLateMs <= rightEndsMs;
   for (auto one : {name.directory, ino}) {
     if (!one) continue;
     if (isLong) keep(one, name, now);
@@ -134,6 +135,9 @@ Task<void> KernelNames::end(Given given, uint64_t number) {
   if (ran < shortUntilMs) co_await wait(shortUntilMs);
   if (clock_.bootMs() >= given.longUntilMs) co_return;
   // It may hang behind a call in that directory that waits for the change for which this is; but a timeout ends by itself.
+  auto blocked = wait(clock_.bootMs() + kBlockedMs)
+                     .then([this]() { onlyShortUntilMs_ = clock_.bootMs() + kOnlyShortMs; })
+                     .eagerlyEvaluate(nullptr);
   co_await endNow(given).exclusiveJoin(wait(given.longUntilMs));
 }
 

@@ -65,6 +65,8 @@ class KernelNames : private kj::TaskSet::ErrorHandler {
   static constexpr uint64_t kPauseMs = 2'000;  // after a drop; each time twice as long where the next one follows soon
   static constexpr uint64_t kPauseMsMax = 64'000;
   static constexpr uint64_t kOftenMs = 1'000;  // after the last drop that had to wait: then nothing gets a timeout for a while
+  static constexpr uint64_t kBlockedMs = 50;   // after which an invalidation counts as blocked
+  static constexpr uint64_t kOnlyShortMs = 30'000;  // then no name gets a long timeout
   static constexpr size_t kNamesMax = 40'000;  // that may have long ones; each counts for its directory and for what it stands for
 
  private:
@@ -94,6 +96,7 @@ class KernelNames : private kj::TaskSet::ErrorHandler {
   size_t names_ = 0;                           // in all of given_
   uint64_t lastWaitMs_ = 0;
   uint64_t pausesUntilMs_ = 0;  // for everything
+  uint64_t onlyShortUntilMs_ = 0;
   std::set<uint64_t> ending_;   // drops, by number
   uint64_t drops_ = 0;
   bool gone_ = false;

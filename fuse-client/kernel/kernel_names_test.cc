@@ -81,6 +81,16 @@ TEST(KernelNames, AreEndedUnderTheNameThatTheyHaveNow) {
   EXPECT_EQ(n.ended, (std::vector<std::string>{"b", "c"}));
 }
 
+TEST(KernelNames, AreShortEverywhereForAWhileAfterTheKernelWasHeldUp) {
+  Naming n;
+  n.hangs = true;
+  n.give(kHere, "a");
+  n.msOfDrop(kHere);
+  EXPECT_EQ(n.give(kThere, "b"), KernelNames::kShortMs);
+  n.world.pass(KernelNames::kOnlyShortMs);
+  EXPECT_EQ(n.give(kThere, "b"), KernelNames::kLongMs);
+}
+
 TEST(KernelNames, AreOverByThemselvesWhereTheKernelIsHeldUp) {
   Naming n;
   n.hangs = true;
