@@ -10,11 +10,13 @@ constexpr uint32_t kStaleTries = 3;
 }  // namespace
 
 Attributes::Attributes(Session& session, KernelCache& kernel, MetadataCache& cache,
-                       MetadataClient& metadata, Accesses& accesses, FileTable& files,
-                       FileLeases& leases, KernelSync& kernelSync, bool readOnly)
+                       DirectoryLeases& directoryLeases, MetadataClient& metadata,
+                       Accesses& accesses, FileTable& files, FileLeases& leases,
+                       KernelSync& kernelSync, bool readOnly)
     : session_(session),
       kernel_(kernel),
       cache_(cache),
+      directoryLeases_(directoryLeases),
       metadata_(metadata),
       accesses_(accesses),
       files_(files),
@@ -22,9 +24,15 @@ Attributes::Attributes(Session& session, KernelCache& kernel, MetadataCache& cac
       kernelSync_(kernelSync),
       readOnly_(readOnly) {}
 
+bool Attributes::mustAwaitAccess(InodeId ino) {
+  return accesses_.pending(ino) && !directoryLeases_.isExclusive(ino);
+}
+
 Task<Outcome<Attr>> Attributes::stat(InodeId ino, int32_t tid) {
+  bool awaits = mustAwaitAccess(ino);
+  if (awaits) co_await accesses_.known(ino);
   auto attr = co_await get(ino, AttrPurpose::STAT, tid);
-  if (attr.ok()) accesses_.addPending(*attr);
+  if (attr.ok() && !awaits) accesses_.addPending(*attr);
   co_return kj::mv(attr);
 }
 
@@ -142,7 +150,8 @@ kj::Maybe<Attr> Attributes::cached(InodeId ino) {
 
 uint64_t Attributes::timeoutMs(Attr& attr) {
   // What this mount has read moves the time of access soon.
-  if (accesses_.pending(attr.ino)) return 0;
+  if (mustAwaitAccess(attr.ino)) return 0;
+  accesses_.addPending(attr);
   if (attr.kind != schema::Kind::DIRECTORY) {
     bool own = false,
          asks = (attr.mode & (kSetUid | kSetGid)) != 0;  // a write takes them away here
@@ -157,6 +166,7 @@ uint64_t Attributes::timeoutMs(Attr& attr) {
   }
   KJ_IF_MAYBE(told, cache_.tellKernel(attr.ino)) {
     attr = metadata_.attrOf(told->attributes);
+    accesses_.addPending(attr);
     return told->timeoutMs;
   }
   return 0;

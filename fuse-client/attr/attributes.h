@@ -18,9 +18,9 @@ namespace dfs {
 
 class Attributes {
  public:
-  Attributes(Session& session, KernelCache& kernel, MetadataCache& cache, MetadataClient& metadata,
-             Accesses& accesses, FileTable& files, FileLeases& leases, KernelSync& kernelSync,
-             bool readOnly);
+  Attributes(Session& session, KernelCache& kernel, MetadataCache& cache,
+             DirectoryLeases& directoryLeases, MetadataClient& metadata, Accesses& accesses,
+             FileTable& files, FileLeases& leases, KernelSync& kernelSync, bool readOnly);
   KJ_DISALLOW_COPY(Attributes);
 
   Task<Outcome<Attr>> stat(InodeId ino, int32_t tid);
@@ -35,11 +35,14 @@ class Attributes {
  private:
   using Which = KernelPages::Which;
 
+  bool mustAwaitAccess(
+      InodeId ino);  // this mount has read it, and others could ask before that is sent
   void noteAttributes(const Attr& told);
 
   Session& session_;
   KernelCache& kernel_;
   MetadataCache& cache_;
+  DirectoryLeases& directoryLeases_;
   MetadataClient& metadata_;
   Accesses& accesses_;
   FileTable& files_;

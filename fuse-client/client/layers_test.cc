@@ -99,7 +99,13 @@ struct DataPath : SessionAlone {
   KernelCache kernel{env.clock};
   MetadataCache cache{env.clock, kernel};
   OpLog oplog{session, cache, *tasks};
-  DirectoryLeases directories{session, kernel, cache, oplog, [](InodeId) { return false; }, *tasks};
+  DirectoryLeases directories{session,
+                              kernel,
+                              cache,
+                              oplog,
+                              [](InodeId) { return false; },
+                              [](InodeId) { return kj::READY_NOW; },
+                              *tasks};
   WriteBehind writeBehind{session, cache, oplog, directories, *tasks};
   Mutations mutations{
       session, kernel, cache, oplog, directories, writeBehind, [](InodeId, uint64_t) {}, *tasks};
@@ -110,8 +116,8 @@ struct DataPath : SessionAlone {
   FileTable files{session.clock(), kernel.inodes(), *tasks};
   Flusher flusher{env,      session, storage,  kernel, oplog, mutations,
                   metadata, ranges,  accesses, files,  *tasks};
-  FileLeases leases{env,         session,   storage,  kernel, cache,   oplog,
-                    directories, mutations, metadata, files,  flusher, *tasks};
+  FileLeases leases{env,       session,  storage,  kernel, cache,   oplog, directories,
+                    mutations, metadata, accesses, files,  flusher, *tasks};
   Reader reader{env, session, storage, cache, metadata, files.recentWrites(), *tasks};
   BlockWriter blocks{env, session, storage, kernel, oplog, metadata, ranges, files};
 };

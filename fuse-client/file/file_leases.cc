@@ -15,8 +15,8 @@ constexpr uint32_t kPublishTries = 10;       // of a recall, when the name serve
 
 FileLeases::FileLeases(Env& env, Session& session, StorageClient& storage, KernelCache& kernel,
                        MetadataCache& cache, OpLog& oplog, DirectoryLeases& directoryLeases,
-                       Mutations& mutations, MetadataClient& metadata, FileTable& files,
-                       Flusher& flusher, kj::TaskSet& tasks)
+                       Mutations& mutations, MetadataClient& metadata, Accesses& accesses,
+                       FileTable& files, Flusher& flusher, kj::TaskSet& tasks)
     : env_(env),
       session_(session),
       storage_(storage),
@@ -26,6 +26,7 @@ FileLeases::FileLeases(Env& env, Session& session, StorageClient& storage, Kerne
       directoryLeases_(directoryLeases),
       mutations_(mutations),
       metadata_(metadata),
+      accesses_(accesses),
       files_(files),
       flusher_(flusher),
       tasks_(tasks) {}
@@ -160,6 +161,7 @@ Task<void> FileLeases::giveBack(kj::Own<File> file) {
   files_.window().hurry();
   // What was answered ahead rests on the lease until it is applied: should the name server be killed first, it is claimed again.
   co_await oplog_.caughtUp();
+  co_await accesses_.known(file->ino());
   co_await kernel_.invalidated();
   co_await kernel_.invalidateFile(file->ino());
   for (uint32_t tries = 1;; ++tries) {

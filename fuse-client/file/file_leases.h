@@ -24,8 +24,8 @@ class FileLeases {
  public:
   FileLeases(Env& env, Session& session, StorageClient& storage, KernelCache& kernel,
              MetadataCache& cache, OpLog& oplog, DirectoryLeases& directoryLeases,
-             Mutations& mutations, MetadataClient& metadata, FileTable& files, Flusher& flusher,
-             kj::TaskSet& tasks);
+             Mutations& mutations, MetadataClient& metadata, Accesses& accesses, FileTable& files,
+             Flusher& flusher, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(FileLeases);
 
   Task<Outcome<kj::Own<LeaseUse>>> exclusive(kj::Own<File> file, bool append = false);
@@ -59,6 +59,7 @@ class FileLeases {
   DirectoryLeases& directoryLeases_;
   Mutations& mutations_;
   MetadataClient& metadata_;
+  Accesses& accesses_;
   FileTable& files_;
   Flusher& flusher_;
   kj::TaskSet& tasks_;

@@ -30,7 +30,7 @@ void Accesses::addPending(Attr& attr) const {
     auto found = pending->find(attr.ino);
     if (found == pending->end()) continue;
     auto at = found->second;
-    attr.atime = kj::max(attr.atime, at < attr.ctime ? at : laterThan(attr.ctime, at));
+    attr.atime = at < attr.ctime ? at : laterThan(attr.ctime, at);
   }
 }
 

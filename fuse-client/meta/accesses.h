@@ -6,7 +6,8 @@
 //   1. A reader waits for nothing here, and no access is told that the rule does not ask for.
 //   2. They are told together, kTogetherMs after the first, one command at a time. More than kAccessesWaitingMax are not told: their
 //      next read is due again.
-//   3. A stat shows an access at once (addPending()). Whoever sets attributes waits until it has been sent (known()).
+//   3. No mount can see an older time than this one has shown. Under a lease a pending one is shown (addPending()), and sent before the
+//      release. Otherwise a stat waits until it has been sent (known()), as does whoever sets attributes.
 
 #include "common/async/task.h"
 #include "common/async/waiting.h"

@@ -148,7 +148,11 @@ void DirectoryLeases::removed(InodeId ino) {
 
 Task<void> DirectoryLeases::giveBack(std::vector<Lease> leaving) {
   auto era = session_.era();
+  auto accesses = KJ_MAP(lease, leaving) {
+    return accessSent_(lease.ino);
+  };
   co_await oplog_.caughtUp();
+  co_await kj::joinPromises(kj::mv(accesses));
   // Where all had to be forgotten nobody will tell us of a change.
   co_await kernel_.invalidated();
   for (size_t from = 0; from < leaving.size() && era == session_.era(); from += kClaimsPerCallMax) {

@@ -19,14 +19,16 @@ namespace dfs {
 class DirectoryLeases {
  public:
   DirectoryLeases(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
-                  kj::Function<bool(InodeId)> holdsFile, kj::TaskSet& tasks)
+                  kj::Function<bool(InodeId)> holdsFile,
+                  kj::Function<kj::Promise<void>(InodeId)> accessSent, kj::TaskSet& tasks)
       : session_(session),
         kernel_(kernel),
         cache_(cache),
         oplog_(oplog),
         holdsFile_(kj::mv(holdsFile)),
+        accessSent_(kj::mv(accessSent)),
         tasks_(tasks) {}
-  // holdsFile: the file has a lease of its own, which is not recalled.
+  // holdsFile: the file has a lease of its own, which is not recalled. accessSent: Accesses::known().
   KJ_DISALLOW_COPY(DirectoryLeases);
 
   class Question {
@@ -114,6 +116,7 @@ class DirectoryLeases {
   MetadataCache& cache_;
   OpLog& oplog_;
   kj::Function<bool(InodeId)> holdsFile_;
+  kj::Function<kj::Promise<void>(InodeId)> accessSent_;
   kj::TaskSet& tasks_;
   std::map<InodeId, One> all_;
   uint32_t questions_ = 0;
