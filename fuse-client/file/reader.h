@@ -62,8 +62,8 @@ class Reader {
   kj::TaskSet& tasks_;
 
   FilePrefetch prefetch_{cache_, storage_};
-  std::map<std::pair<InodeId, uint64_t>, kj::Own<RowsBatch>>
-      batches_;  // by file and group; not sent yet
+  // By file and group; not sent yet.
+  std::map<std::pair<InodeId, uint64_t>, kj::Own<RowsBatch>> batches_;
 };
 
 }  // namespace dfs

@@ -113,7 +113,7 @@ Task<void> OpLog::sendSome() {
 void OpLog::refused(size_t count, kj::StringPtr why) {
   KJ_LOG(ERROR, "the name server refused metadata changes that were already acknowledged", count,
          why);
-  lost_ = true;
+  ++losses_;
   if (!inDoubt()) contradicted_ += count;  // else they rest on what a power cut has taken
   cache_.invalidateAll();
 }
@@ -150,7 +150,7 @@ Task<Errno> OpLog::durable() {
     KJ_LOG(ERROR, "unsynced metadata changes of this mount are lost: the name server lost power");
   }
   if (unsynced_ == made) unsynced_ = Moment();
-  if (std::exchange(lost_, false)) co_return Errno::IO;
+  if (std::exchange(lossesReported_, losses_) != losses_) co_return Errno::IO;
   co_return answer.getErr();
 }
 
@@ -171,7 +171,7 @@ void OpLog::sessionEnded(kj::Maybe<Replay> replay) {
     tasks_.add(runReplay(kj::mv(KJ_ASSERT_NONNULL(replay)), kj::mv(commands)));
   } else if (!queue_.empty()) {
     KJ_LOG(ERROR, "the last metadata changes are lost with their session", queue_.size());
-    lost_ = true;
+    ++losses_;
   }
   queue_.clear();
   bytes_ = 0;
@@ -183,7 +183,7 @@ void OpLog::sessionEnded(kj::Maybe<Replay> replay) {
 Task<void> OpLog::runReplay(Replay replay, std::vector<LoggedCommand> commands) {
   replaying_ = true;
   bool complete = false;
-  KJ_DEFER(lost_ |= !complete; replaying_ = false; moved_.wake());
+  KJ_DEFER(losses_ += !complete; replaying_ = false; moved_.wake());
   complete = co_await replay(kj::mv(commands));
 }
 

@@ -47,6 +47,7 @@ class OpLog {
     if (empty()) return session_.ask<Results>(kj::mv(make));
     return session_.ask<Results>(kj::mv(make), caughtUp());
   }
+  uint64_t losses() const { return losses_; }  // moves when queued commands are dropped
   bool isNew(InodeId ino) const { return made_.count(ino) != 0; }
   // The name server may not know it yet.
   uint64_t oldestMs() const;  // bootMs of the first queued command; now if there is none
@@ -92,7 +93,7 @@ class OpLog {
   uint64_t added_ = 0, done_ = 0;     // commands so far
   std::map<InodeId, uint32_t> made_;  // by commands in the queue
   bool replaying_ = false;            // the queue stays empty meanwhile
-  bool lost_ = false;
+  uint64_t losses_ = 0, lossesReported_ = 0;
   uint64_t contradicted_ = 0;
   Moment unsynced_;                  // the last one
   uint64_t unsyncedConnection_ = 0;  // on which its reply came

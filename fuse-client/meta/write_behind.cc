@@ -51,6 +51,7 @@ kj::Maybe<Applied> WriteBehind::answer(kj::Own<capnp::MallocMessageBuilder>& mes
     return nullptr;
   }
   auto prediction = kj::mv(KJ_ASSERT_NONNULL(known));
+  if (oplog_.isNew(prediction.replaced)) return nullptr;  // a replay would create it again
   ++answers_;
   auto answer = prediction.message->getRoot<schema::Session::ApplyResults>();
   if (prediction.changes) {
@@ -62,7 +63,7 @@ kj::Maybe<Applied> WriteBehind::answer(kj::Own<capnp::MallocMessageBuilder>& mes
   }
   capnp::Response<schema::Session::ApplyResults> response(
       answer.asReader(), kj::heap<MadeHere>(kj::mv(prediction.message)));
-  return Applied{Errno::OK, kj::mv(response), session_.era()};
+  return Applied{Errno::OK, kj::mv(response), session_.era(), true};
 }
 
 void WriteBehind::assignInode(LoggedCommand& logged,

@@ -13,6 +13,7 @@ struct Applied {
   Errno err = Errno::IO;  // IO also when the session ended before the outcome was known
   kj::Maybe<capnp::Response<schema::Session::ApplyResults>> response;  // there if it was answered
   uint64_t era = 0;
+  bool predicted = false;  // the command is in the OpLog
 };
 
 class WriteBehind {

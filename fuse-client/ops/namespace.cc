@@ -172,6 +172,7 @@ Task<Errno> Namespace::flushAndRename(InodeId fromParent, std::string fromName, 
 Task<Errno> Namespace::sendRename(InodeId fromParent, std::string fromName, InodeId toParent,
                                   std::string toName, uint32_t flags, Caller caller) {
   auto moved = cache_.lookup(fromParent, fromName);
+  auto losses = oplog_.losses();
   auto applied = co_await mutations_.apply(
       [fromParent, fromName, toParent, toName, flags, caller](schema::Command::Builder command) {
         toWire(caller, command.initCredentials());
@@ -199,7 +200,13 @@ Task<Errno> Namespace::sendRename(InodeId fromParent, std::string fromName, Inod
   KJ_IF_MAYBE(answer, applied.response) {
     // Programs save a file by its fsync and this rename, and few sync the directory too.
     auto file = files_.find(InodeId(answer->getAttr().getIno()));
-    if (file != nullptr && file->wasSynced()) co_await oplog_.caughtUp();
+    bool isKnown = file != nullptr && file->held();  // else it may have been synced long ago
+    bool isRelied =
+        (file != nullptr && file->wasSynced()) || (!isKnown && (flags & kNoReplace) == 0);
+    if (applied.predicted && isRelied) {
+      co_await oplog_.caughtUp();
+      if (oplog_.losses() != losses) co_return Errno::IO;
+    }
   }
   co_return applied.err;
 }

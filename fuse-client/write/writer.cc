@@ -195,6 +195,7 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, KernelPages::Request& 
   if (files_.hasKernel())
     files_.recentWrites().add(*file, file->pages().endBefore(file->map().size(), request.id()),
                               offset, bytes);
+  if (writing.how.durable) file->markSynced();
   writing.era = session_.era();
   if (journals_.enabled()) {
     writing.entry =

@@ -213,6 +213,32 @@ TEST(RecoveryHistories, AnUnsentRenameReplacesOnlyWhatNobodyHasChanged) {
   }
 }
 
+TEST(RecoveryHistories, TheRenameOfASyncedFileSucceedsOnlyIfItHappens) {
+  enum How { FSYNC, O_SYNC_WRITE, LONG_AGO };
+  for (auto how : {FSYNC, O_SYNC_WRITE, LONG_AGO}) {
+    Returning c;
+    auto made = c.written("new", "");
+    auto data = kj::heapArray<kj::byte>(asBytes("mine"));
+    WriteHow write{.durable = how == O_SYNC_WRITE};
+    ASSERT_TRUE(c.get(c.vfs(0).write(made.opened.handle, 0, kj::mv(data), write, nullptr)).ok());
+    if (how != O_SYNC_WRITE) ASSERT_EQ(c.sync(made), Errno::OK);
+    ASSERT_EQ(c.get(c.vfs(0).release(made.opened.handle)), Errno::OK);
+    for (int i = 0; how == LONG_AGO && i < 4; ++i) {
+      c.written("busy" + std::to_string(i), "x");
+      c.pass(8'500);
+    }
+    auto old = c.saved("f", "old");
+    c.isolate(c.clientName(0));
+    auto renamed = c.vfs(0).rename(c.home, "new", c.home, "f", 0, {}).eagerlyEvaluate(nullptr);
+    c.leave();
+    EXPECT_FALSE(renamed.poll(c.world.scope)) << how;
+    c.chmod(1, old.attr.ino, 0600);
+    c.comeBack();
+    EXPECT_EQ(c.get(kj::mv(renamed)), Errno::IO) << how;
+    EXPECT_EQ(c.text("f") + c.text("new"), "oldmine") << how;
+  }
+}
+
 TEST(RecoveryHistories, ACopyOutlivesItsDirectoryButNotItsWritersRemoval) {
   Returning c;
   c.written("f", "mine");
