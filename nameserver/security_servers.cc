@@ -1,6 +1,7 @@
 #include "nameserver/security_servers.h"
 
 #include "common/net/trust.h"
+#include "common/net/typeless_request.h"
 
 namespace dfs {
 namespace {
@@ -162,7 +163,7 @@ class AuthenticatedRegistry final : public schema::Registry::Server {
   template <typename Params, typename Results>
   capnp::Request<Params, Results> forwarded(uint16_t method,
                                             capnp::CallContext<Params, Results> context) {
-    auto request = registry_.typelessRequest(capnp::typeId<schema::Registry>(), method, nullptr);
+    auto request = typelessRequest(registry_, capnp::typeId<schema::Registry>(), method);
     request.template setAs<Params>(context.getParams());
     auto params = request.template getAs<Params>();
     return {params, capnp::RequestHook::from(kj::mv(request))};

@@ -1,6 +1,7 @@
 #include "common/net/access.h"
 
 #include "common/net/audit_log.h"
+#include "common/net/typeless_request.h"
 
 #include <capnp/dynamic.h>
 #include <capnp/membrane.h>
@@ -130,7 +131,7 @@ class AccessPolicy final : public capnp::MembranePolicy, public kj::Refcounted {
       std::string text = kj::str(params.getAs<capnp::DynamicStruct>(entry->params)).cStr();
       audit(caller_.text() + " called " + entry->rule.name +
             text.substr(0, kAuditedParamsBytesMax));
-      auto request = target.typelessRequest(interfaceId, methodId, params.targetSize());
+      auto request = typelessRequest(target, interfaceId, methodId, params.targetSize());
       request.set(params);
       return context.tailCall(kj::mv(request));
     });

@@ -3,6 +3,7 @@
 #include "common/net/access.h"
 
 #include "common/net/audit_log.h"
+#include "common/net/typeless_request.h"
 #include "common/text/split.h"
 #include "tests/sim/world/world.h"
 
@@ -87,7 +88,7 @@ struct AccessWorld : kj::ExceptionCallback {
     RpcCaller caller{
         .access = access, .machine = {1, 2}, .name = "web7", .refusal = "access denied: no"};
     auto root = enforceAccess(kj::heap<AcceptsAnything>(), caller, *log);
-    auto sent = root.typelessRequest(interfaceId, methodId, nullptr).send();
+    auto sent = typelessRequest(root, interfaceId, methodId).send();
     return world.wait(
         sent.then([](auto&&) { return true; }, [](kj::Exception&&) { return false; }));
   }
