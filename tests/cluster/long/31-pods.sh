@@ -97,6 +97,7 @@ apply_secrets
 after_setup 1 2
 three_members dfs-nameserver-2
 for i in 0 1 2; do passes store store-$i startup liveness readiness; done
+quietly podman start gateway # as a kubelet would: it exits if the cluster refused it before its Secret arrived
 passes gateway gateway readiness
 passes mount mounter readiness
 ends_with 0 node-of-store-1 admin dfs node ls
