@@ -93,7 +93,7 @@ void KernelNames::drop(InodeId ino) {
   bool again = now < given.pausesUntilMs + given.pauseMs;
   given.pauseMs = again ? kj::min(2 * given.pauseMs, kPauseMsMax) : kPauseMs;
   given.pausesUntilMs = now + given.pauseMs;
-  begin(given);
+  begin(given, true);
   forget(given);
 }
 
@@ -110,13 +110,13 @@ void KernelNames::suspend() {
   dropAll();
 }
 
-void KernelNames::begin(Given given) {
+void KernelNames::begin(Given given, bool contended) {
   if (clock_.bootMs() >= kj::max(given.shortUntilMs, given.longUntilMs)) return;
   ending_.insert(++drops_);
-  tasks_.add(end(kj::mv(given), drops_));
+  tasks_.add(end(kj::mv(given), drops_, contended));
 }
 
-Task<void> KernelNames::end(Given given, uint64_t number) {
+Task<void> KernelNames::end(Given given, uint64_t number, bool contended) {
   KJ_DEFER({
     ending_.erase(number);
     if (!gone_) over_.wake();  // who is woken would find nothing here any more
@@ -136,7 +136,9 @@ Task<void> KernelNames::end(Given given, uint64_t number) {
   if (clock_.bootMs() >= given.longUntilMs) co_return;
   // It may hang behind a call in that directory that waits for the change for which this is; but a timeout ends by itself.
   auto blocked = wait(clock_.bootMs() + kBlockedMs)
-                     .then([this]() { onlyShortUntilMs_ = clock_.bootMs() + kOnlyShortMs; })
+                     .then([this, contended]() {
+                       if (contended) onlyShortUntilMs_ = clock_.bootMs() + kOnlyShortMs;
+                     })
                      .eagerlyEvaluate(nullptr);
   co_await endNow(given).exclusiveJoin(wait(given.longUntilMs));
 }

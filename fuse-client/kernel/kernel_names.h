@@ -82,8 +82,8 @@ class KernelNames : private kj::TaskSet::ErrorHandler {
 
   void keep(InodeId ino, const Name& name, uint64_t nowMs);
   void forget(Given& given);
-  void begin(Given given);
-  Task<void> end(Given given, uint64_t number);
+  void begin(Given given, bool contended = false);  // contended: for a change of one inode
+  Task<void> end(Given given, uint64_t number, bool contended);
   kj::Promise<void> endNow(const Given& given);
   kj::Promise<void> overUpTo(uint64_t number);
   void taskFailed(kj::Exception&& e) override;
