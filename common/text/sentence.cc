@@ -70,7 +70,8 @@ size_t endOfOrigin(const std::string& text) {
   auto place = text.substr(0, colon);
   if (place.find(' ') != kNotFound || place.find('.') == kNotFound || place.find(':') == kNotFound)
     return 0;
-  for (std::string type : {"failed", "overloaded", "disconnected", "unimplemented"}) {  // KJ's names for its types of exceptions
+  // These are the words that KJ prints for its four types of exception; they are only matched here.
+  for (std::string type : {"failed", "overloaded", "disconnected", "unimplemented"}) {  // because KJ spells it so; no work is missing
     auto end = colon + 2 + type.size();
     if (text.compare(colon + 2, type.size(), type) != 0) continue;
     if (text.compare(end, 2, ": ") == 0) return end + 2;
