@@ -199,11 +199,11 @@ Task<Errno> Namespace::sendRename(InodeId fromParent, std::string fromName, Inod
   KJ_IF_MAYBE(ino, moved) co_await kernel_.invalidateFile(*ino);
   KJ_IF_MAYBE(answer, applied.response) {
     // Programs save a file by its fsync and this rename, and few sync the directory too.
-    auto file = files_.find(InodeId(answer->getAttr().getIno()));
+    auto file = files_.findActive(InodeId(answer->getAttr().getIno()));
     bool isKnown = file != nullptr && file->held();  // else it may have been synced long ago
-    bool isRelied =
+    bool mayEndSave =
         (file != nullptr && file->wasSynced()) || (!isKnown && (flags & kNoReplace) == 0);
-    if (applied.predicted && isRelied) {
+    if (applied.predicted && mayEndSave) {
       co_await oplog_.caughtUp();
       if (oplog_.losses() != losses) co_return Errno::IO;
     }
