@@ -35,8 +35,8 @@ class Attributes {
  private:
   using Which = KernelPages::Which;
 
-  bool mustAwaitAccess(
-      InodeId ino);  // this mount has read it, and others could ask before that is sent
+  bool mustAwaitAccess(InodeId ino);
+  // This mount has read it, and others could ask before that is sent.
   void noteAttributes(const Attr& told);
 
   Session& session_;

@@ -88,8 +88,8 @@ bool KernelPages::allAnswered() const {
 }
 
 bool KernelPages::allAnsweredTo(int32_t tid) const {
-  auto isHis = [tid](auto& one) { return one.second.early && one.second.tid == tid; };
-  return tid != 0 && std::all_of(requests_.begin(), requests_.end(), isHis);
+  auto isAnsweredToIt = [tid](auto& one) { return one.second.early && one.second.tid == tid; };
+  return tid != 0 && std::all_of(requests_.begin(), requests_.end(), isAnsweredToIt);
 }
 
 KernelPages::Ranges KernelPages::earlyWrites() const {

@@ -70,8 +70,8 @@ class Locks {
   kj::Own<Holder> holderOf(const Key& key);
   void start(kj::Own<Holder> holder, kj::Own<Operation> op);
   Task<void> run(kj::Own<Holder> holder, kj::Own<Operation> op);
-  bool decideHere(Holder& holder,
-                  Operation& op);  // under a delegation; false: wait for a change of it
+  bool decideHere(Holder& holder, Operation& op);
+  // Under a delegation. False: wait until that changes.
   void granted(Holder& holder, Operation& op);
   std::vector<const Holder*> posixHolders(InodeId ino) const;
   std::vector<FileLock> posixLocks(InodeId ino) const;

@@ -24,9 +24,8 @@ struct NewInode {
 struct Prediction {
   kj::Own<capnp::MallocMessageBuilder> message;  // root: Session.ApplyResults
   bool changes = true;                           // false: the command has nothing to do
-  kj::Own<schema::Attr::Reader> source =
-      {};  // of a rename to another directory: the one that it leaves
-  InodeId replaced = {};  // by a rename
+  kj::Own<schema::Attr::Reader> source = {};     // the directory that a rename leaves, if it does
+  InodeId replaced = {};                         // by a rename
 };
 
 class Predictor {
