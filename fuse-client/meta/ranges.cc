@@ -18,7 +18,11 @@ Task<void> sendDiscard(Mutations* mutations, uint64_t era, std::vector<BlockId> 
 }  // namespace
 
 void Ranges::discard(std::vector<BlockId> blocks) {
-  if (!blocks.empty()) tasks_.add(sendDiscard(&mutations_, session_.era(), kj::mv(blocks)));
+  auto count = blocks.size();
+  if (count == 0) return;
+  blocksDiscarding_ += count;
+  kj::Promise<void> sent = sendDiscard(&mutations_, session_.era(), kj::mv(blocks));
+  tasks_.add(sent.attach(kj::defer([this, count]() { blocksDiscarding_ -= count; })));
 }
 
 kj::Promise<Outcome<Ranges::Fresh>> Ranges::next(InodeId file, kj::Maybe<ChainId> notOn) {

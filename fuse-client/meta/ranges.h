@@ -30,6 +30,9 @@ class Ranges {
   void discard(std::vector<BlockId> blocks);
   // Written, and never to be published: the name server deletes those that no row names. Else they would take room until the session
   // ends (R3), as they do with an older one.
+  uint64_t blocksDiscarding() const {
+    return blocksDiscarding_;
+  }  // not yet acknowledged by the name server
 
  private:
   struct Range {
@@ -53,6 +56,7 @@ class Ranges {
   std::deque<Range> ranges_;
   uint64_t left_ = 0;
   uint64_t batches_ = 0;
+  uint64_t blocksDiscarding_ = 0;
   uint32_t batch_ = kBatchMin;
   FifoLock fetching_;
   bool aheadRuns_ = false;

@@ -11,14 +11,21 @@ constexpr uint32_t kRefusalsMax = 4;                 // by full chains, until a 
 constexpr uint32_t kCopiedHoleBytesMin = 32u << 10;  // a shorter hole is copied as zeros
 
 class SpaceWait {
-  // Whether a write that has met full disks tries again after a heartbeat.
+  // Whether a write that has met full disks tries again.
  public:
-  bool goesOn(uint64_t expectedBytes) {
-    if (expectedBytes == 0) return idleBeatsLeft_-- > 0;
+  kj::Maybe<uint64_t> pauseMs(uint64_t expectedBytes) {
+    // Null: it gives up.
+    if (expectedBytes == 0) {
+      // The space may have come between the refusal and this answer.
+      if (least_ == UINT64_MAX && !std::exchange(retried_, true)) return uint64_t{0};
+      if (idleBeatsLeft_-- <= 0) return nullptr;
+      return kBeatMs;
+    }
     idleBeatsLeft_ = kIdleBeats;
     if (expectedBytes < least_) beats_ = 0;
     least_ = kj::min(least_, expectedBytes);
-    return ++beats_ < kBeatsWithoutProgress;
+    if (++beats_ >= kBeatsWithoutProgress) return nullptr;
+    return kBeatMs;
   }
 
  private:
@@ -27,6 +34,7 @@ class SpaceWait {
   uint64_t least_ = UINT64_MAX;
   int beats_ = 0;
   int idleBeatsLeft_ = 0;
+  bool retried_ = false;
 };
 
 uint32_t nextLostByte(kj::ArrayPtr<const kj::byte> lost, uint32_t from, uint32_t end) {
@@ -140,8 +148,9 @@ Task<Errno> BlockWriter::writeLocked(kj::Own<File> file, uint64_t index, uint32_
     fresh = true;
     if (placed && ++refusals < kRefusalsMax) continue;
     auto expected = co_await expectedSpace();
-    if (!spaceWait.goesOn(expected)) co_return err;
-    co_await env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);
+    auto pauseMs = spaceWait.pauseMs(expected);
+    if (pauseMs == nullptr) co_return err;
+    co_await env_.clock.timer().afterDelay(KJ_ASSERT_NONNULL(pauseMs) * kj::MILLISECONDS);
     // In place is tried first again: a move needs the room twice.
     plan = inPlace;
     block = plan.block;
@@ -215,15 +224,16 @@ Task<uint64_t> BlockWriter::expectedSpace() {
   // Removals may be queued, but the queue may also wait for this write.
   co_await oplog_.caughtUp().exclusiveJoin(
       env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS));
-  auto stat = co_await metadata_.statfs(false);
-  uint64_t bytes = stat.ok() ? stat->bytesPast : 0;
+  // Blocks pass from this mount to the name server, so counting in that order misses none.
+  uint64_t bytes = ranges_.blocksDiscarding() * kBlockBytes;
   for (auto file : files_.all()) {
     // Removed before the name server has heard of its blocks.
     if (file->held() && !file->lease().busy() && !file->isOpen() &&
         !kernel_.inodes().inUse(file->ino()))
       bytes += file->map().dirty().size() * file->map().blockBytes();
   }
-  co_return bytes;
+  auto stat = co_await metadata_.statfs(false);
+  co_return bytes + (stat.ok() ? stat->bytesPast : 0);
 }
 
 }  // namespace dfs

@@ -27,7 +27,9 @@ Outcome<Places> ClusterParts::place(uint32_t blocks) {
 }
 
 Space ClusterParts::space() {
-  return totalSpace(view(), book_, membership_.plan());
+  auto space = totalSpace(view(), book_, membership_.plan());
+  space.bytesJustDeleted = reclaim_.bytesJustDeleted();
+  return space;
 }
 
 std::vector<HealthSentence> ClusterParts::health() {

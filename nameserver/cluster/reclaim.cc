@@ -8,6 +8,7 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kRoundMs = 1'000;
+constexpr uint64_t kReportedWithinMs = 4 * kBeatMs;
 constexpr size_t kFreedRememberedMax = 65536;
 constexpr uint32_t kTrimsPerRound = 64;
 
@@ -196,8 +197,14 @@ Task<void> Reclaim::removeEverywhere(Blocks blocks) {
   auto list = message->getRoot<schema::Command>().getDo().initReclaimed().initBlocks(
       static_cast<uint32_t>(gone.size()));
   for (uint32_t i = 0; i < gone.size(); ++i) list.set(i, gone[i].value);
+  deletedBytes_ = bytesJustDeleted() + gone.size() * kBlockBytes;
+  deletedReportedMs_ = book_.nowMs() + kReportedWithinMs;
   co_await proposer_.propose(kj::mv(message));
   for (auto block : gone) seenFreedMs_.erase(block);
+}
+
+uint64_t Reclaim::bytesJustDeleted() {
+  return book_.nowMs() < deletedReportedMs_ ? deletedBytes_ : 0;
 }
 
 Task<void> Reclaim::removeAt(NodeId node, Blocks blocks, std::map<BlockId, uint32_t>* missing) {

@@ -24,6 +24,8 @@ class Reclaim final : private kj::TaskSet::ErrorHandler {
 
   void pause(bool pause) { paused_ = pause; }
   Task<void> discard(std::vector<BlockId> blocks, bool kept);  // as Admin.discard
+  uint64_t
+  bytesJustDeleted();  // an upper bound of the space that the stores have freed, but may not have reported
 
  private:
   using Blocks = std::vector<BlockId>;
@@ -63,6 +65,7 @@ class Reclaim final : private kj::TaskSet::ErrorHandler {
   bool paused_ = false;
   BlockId above_;                            // where the walk over freed blocks stands
   std::map<BlockId, uint64_t> seenFreedMs_;  // bounded; bootMs
+  uint64_t deletedBytes_ = 0, deletedReportedMs_ = 0;  // bootMs: heartbeats have shown them by then
   struct Ended {
     uint64_t seenMs;  // bootMs
     uint64_t view;    // in which it is dead

@@ -391,7 +391,7 @@ Task<void> Sessions::statfs(
   auto stat = results.initStat();
   stat.setBytes(space.bytes);
   stat.setBytesFree(space.bytesFree);
-  stat.setBytesPast(expiry_.bytesThatGiveWay() + bytesOfRemoved());
+  stat.setBytesPast(expiry_.bytesThatGiveWay() + bytesOfRemoved() + space.bytesJustDeleted);
   stat.setInodes(kInodesMax);
   stat.setInodesFree(kInodesMax - std::min(kInodesMax, counts.inodes));
   stat.setNameBytesMax(kNameBytesMax);

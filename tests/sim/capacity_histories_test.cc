@@ -1,5 +1,6 @@
 // H8, H9: sparse blocks heal, the replica count changes under faults, a disk becomes slow.
 
+#include "fuse-client/vfs/past.h"
 #include "tests/sim/history.h"
 
 namespace dfs {
@@ -59,6 +60,31 @@ struct ThinImage : History {
 
   Vfs::Created file;
 };
+
+TEST(CapacityHistories, AWriteWaitsForSpaceThatIsFreeButNotReportedYet) {
+  for (uint64_t pauseMs = 0; pauseMs < kBeatMs; pauseMs += kBeatMs / 4) {
+    History c({.stores = 1, .replicas = 1, .storeDiskBytes = 64U << 20});
+    ASSERT_TRUE(c.get(c.vfs(0).past().keep(kRootInode, {0, 0}, {})).ok());
+    auto file = c.make(0, "f");
+    auto writeAt = [&](uint64_t offset) {
+      auto data = kj::heapArray<kj::byte>(asBytes(std::string(1U << 20, 'x')));
+      return c.get(c.vfs(0).write(file.opened.handle, offset, kj::mv(data), {}, nullptr)).err();
+    };
+    uint64_t size = 0;
+    while (writeAt(size) == Errno::OK) size += 1U << 20;
+    ASSERT_EQ(c.get(c.vfs(0).fsync(file.attr.ino, false)), Errno::OK);
+    c.machineOf(c.storeName(0)).disk.setCapacity(62U << 20);  // into the reserve
+    c.pass(1'000);
+    ASSERT_EQ(writeAt(size), Errno::NO_SPACE);
+
+    SetAttr empty;
+    empty.size = true;
+    ASSERT_TRUE(c.get(c.vfs(0).setattr(file.attr.ino, empty, nullptr, {})).ok());
+    while (c.store(0).store().space().freeBytes < size) c.pass(1);
+    c.pass(pauseMs);
+    EXPECT_EQ(writeAt(0), Errno::OK) << pauseMs;
+  }
+}
 
 TEST(CapacityHistories, SparseBlocksHealAndStaySparse) {
   ThinImage c({.stores = 3, .replicas = 2, .replaceAfterMs = 5'000});
