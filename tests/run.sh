@@ -192,6 +192,10 @@ case $what in
     ;;
 esac
 
+sed -n 's/^FAILED //p' "$results/all" | while read -r name; do # again, for who sees only the end of the output
+  printf '\n=== failed: %s\n' "$name"
+  tail -n 60 "$results/$name.log"
+done
 echo
 sed -n 's/^FAILED/failed:/p' "$results/all"
 failed=$(grep -c ^FAILED "$results/all")
