@@ -26,7 +26,8 @@ copy_chroot() { # FROM TO: unless TO is there
     mv "$2.new" "$2"
   fi
   cp /etc/resolv.conf /etc/hosts "$2/etc/"
-  find /etc/apt/apt.conf.d -type f -exec grep -q '^Acquire::' {} \; -exec cp -t "$2/etc/apt/apt.conf.d" {} +
+  # The way to the mirror; not appstream's Acquire::IndexTargets, which would collide with that package's own file.
+  find /etc/apt/apt.conf.d -type f -exec grep -qP '^Acquire::(?!IndexTargets)' {} \; -exec cp -t "$2/etc/apt/apt.conf.d" {} +
 }
 
 # For `sh -ec "$ENTER" sh CHROOT COMMAND...` in new mount and process namespaces.
