@@ -77,7 +77,15 @@ Task<void> Sessions::lock(CallOrigin caller,
     waiting = kj::heap<LockWait>(*this, caller.session, params.getTicket());
   }
   co_await admitted(caller);
-  if (!unclaimed_.empty() && lock.kind != LockKind::NONE) co_await locksKnown(lock);
+  bool takes = lock.kind != LockKind::NONE;
+  while (takes && !locks_.holds(caller.session, lock.ino)) {
+    auto ms = pollers_.yieldMs(lock.ino, caller.session, now());
+    if (ms == 0) break;
+    co_await pollers_.yieldEnded().exclusiveJoin(
+        env_.clock.timer().afterDelay(ms * kj::MILLISECONDS));
+    current(caller);
+  }
+  if (!unclaimed_.empty() && takes) co_await locksKnown(lock);
   while (isDelegatedToOther(caller.session, lock)) co_await locksReturned(lock.ino);
   KJ_IF_MAYBE(wait, waiting) {
     if ((*wait)->cancelled()) {
@@ -85,7 +93,6 @@ Task<void> Sessions::lock(CallOrigin caller,
       co_return;
     }
   }
-  bool takes = lock.kind != LockKind::NONE;
   if (takes && (deniedTo(caller, lock.ino) || !queries_.getattr(lock.ino).ok())) {
     results.setErr(Errno::STALE);
     co_return;
@@ -106,9 +113,14 @@ Task<void> Sessions::lock(CallOrigin caller,
     err = co_await wait.decided();
   } else if (err == Errno::AGAIN) {
     // S2: this is a request that conflicts with what they hold.
-    for (auto id : locks_.inTheWay(caller.session, lock)) endIfSilent(id);
+    auto holders = locks_.inTheWay(caller.session, lock);
+    for (auto id : holders) endIfSilent(id);
+    pollers_.refused(lock.ino, caller.session, holders, now());
   }
+  if (!takes && !locks_.holds(caller.session, lock.ino))
+    pollers_.unlocked(lock.ino, caller.session);
   if (takes && err == Errno::OK) {
+    if (lock.kind == LockKind::WRITE) pollers_.served(lock.ino, caller.session);
     lockers_.note(lock.ino, caller.session, lock.kind == LockKind::READ && lock.span == LockSpan());
     holders_.note({lock.ino, caller.session, true});
   }

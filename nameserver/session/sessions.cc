@@ -309,6 +309,7 @@ void Sessions::tick() {
     if (std::exchange(directoryMoved_, false)) recallLeasesOutside();
     locks_.tick(now());
     delegates_.tick(now());
+    pollers_.tick(now());
     tellLocks();
     endSilentLockers();
   }

@@ -27,6 +27,7 @@
 #include "nameserver/session/last_users.h"
 #include "nameserver/session/lease_table.h"
 #include "nameserver/session/lock_delegates.h"
+#include "nameserver/session/lock_pollers.h"
 #include "nameserver/session/lock_table.h"
 #include "nameserver/session/needs.h"
 #include "nameserver/session/stamper.h"
@@ -330,6 +331,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   LeaseTable leases_;
   LockTable locks_;
   LockDelegates delegates_;
+  LockPollers pollers_;
   Holders holders_;
   Watches watches_;
   std::map<uint64_t, LockWait*> lockWaits_;                          // by number in the table

@@ -1,0 +1,61 @@
+#include "nameserver/session/lock_pollers.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kPollMsMax = 200;  // between two refusals of one poller
+constexpr size_t kFilesMax = 4096;
+
+}  // namespace
+
+void LockPollers::refused(InodeId ino, SessionId poller, const std::vector<SessionId>& holders,
+                          uint64_t nowMs) {
+  if (holders.empty() || (files_.size() >= kFilesMax && !files_.contains(ino))) return;
+  auto& one = files_[ino].pollers[poller];
+  if (one.holders.empty() || nowMs > one.lastMs + kPollMsMax) one = {nowMs, nowMs, {}};
+  one.lastMs = nowMs;
+  one.holders.insert(holders.begin(), holders.end());
+}
+
+void LockPollers::served(InodeId ino, SessionId session) {
+  unlocked(ino, session);
+  auto file = files_.find(ino);
+  if (file != files_.end()) file->second.pollers.erase(session);
+}
+
+void LockPollers::unlocked(InodeId ino, SessionId session) {
+  auto file = files_.find(ino);
+  if (file == files_.end() || !file->second.yielding || file->second.yielding == session) return;
+  files_.erase(file);
+  yieldEnded_.wake();
+}
+
+uint64_t LockPollers::yieldMs(InodeId ino, SessionId session, uint64_t nowMs) {
+  auto found = files_.find(ino);
+  if (found == files_.end()) return 0;
+  auto& file = found->second;
+  if (file.yielding && nowMs >= file.yieldUntilMs) {
+    files_.erase(found);
+    return 0;
+  }
+  for (auto& [id, poller] : file.pollers) {
+    bool starves =
+        poller.lastMs >= poller.sinceMs + kStarvedMs && nowMs <= poller.lastMs + kPollMsMax;
+    if (file.yielding || !starves || !poller.holders.contains(session)) continue;
+    file.yielding = session;
+    file.yieldUntilMs = nowMs + kYieldMs;
+  }
+  return file.yielding == session ? file.yieldUntilMs - nowMs : 0;
+}
+
+void LockPollers::tick(uint64_t nowMs) {
+  for (auto& [ino, file] : files_) {
+    std::erase_if(file.pollers,
+                  [nowMs](auto& one) { return nowMs > one.second.lastMs + kPollMsMax; });
+  }
+  std::erase_if(files_, [nowMs](auto& one) {
+    return one.second.pollers.empty() && nowMs >= one.second.yieldUntilMs;
+  });
+}
+
+}  // namespace dfs
