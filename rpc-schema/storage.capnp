@@ -31,6 +31,7 @@ struct Update {
   windowFrom @5 :UInt64;     # the client has answers to all its block requests below this (C6)
   clearFrom @6 :UInt32;      # bytes at or past this mean nothing until written (R1); block size: no clearing
   validEnd @7 :UInt32;       # the row's end before this write: what the block lacks below it is lost, not zeros (B5). 0: new, or not told
+  sync @8 :Bool;             # each member syncs before it answers (Y2); older daemons do not
 }
 
 struct Write {
@@ -44,6 +45,7 @@ struct Written {
   version @1 :UInt64;
   stamps @2 :List(Stamp);
   roomy @3 :Bool;          # every member has so much free that a client may tell its programs of a success before it has the answer
+  synced @4 :Bool;         # as by sync() at every member, in the epoch of the request
 }
 
 struct Apply {
@@ -59,6 +61,7 @@ struct Applied {
   err @0 :T.Errno;
   stamps @1 :List(Stamp);
   roomy @2 :Bool;          # as of reserve()
+  synced @3 :Bool;         # as in Written, of this member and all after it
 }
 
 interface StorageDaemon {

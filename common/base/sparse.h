@@ -9,6 +9,9 @@
 
 namespace dfs {
 
+inline constexpr uint32_t kCopiedHoleBytesMin = 32U
+                                                << 10;  // a client copies a shorter hole as zeros
+
 struct DataExtent {
   uint32_t offset, bytes;
 };

@@ -30,6 +30,21 @@ void Contents::modified(const Time& at, uint64_t nowMs, bool append) {
   mtimeSet_ = false;
 }
 
+void Contents::addWritten(Written written, uint64_t storeWritesBefore) {
+  ++storeWrites_;
+  if (!written.synced) {
+    unsynced_[kj::mv(written.stamp)] = storeWrites_;
+    return;
+  }
+  auto same = unsynced_.find(written.stamp);
+  if (same != unsynced_.end() && same->second <= storeWritesBefore) unsynced_.erase(same);
+}
+
+bool Contents::hasUnsyncedOutside(ChainId chain) const {
+  return !unsynced_.empty() &&
+         (unsynced_.begin()->first.chain != chain || unsynced_.rbegin()->first.chain != chain);
+}
+
 void Contents::changed(schema::Attr::Reader attr) {
   takeTimes(attr);
   allocatedBase_ = attr.getAllocated();

@@ -10,8 +10,8 @@
 #include "fuse-client/remote/storage_client.h"
 #include "fuse-client/vfs/vfs.h"
 
+#include <map>
 #include <optional>
-#include <set>
 
 namespace dfs {
 
@@ -41,7 +41,9 @@ class Contents {
   void written(uint64_t nowMs);
   void modified(const Time& at, uint64_t nowMs, bool append = false);
   Time nextMtime(const Time& now) const;
-  void addUnsynced(WriteStamp stamp) { unsynced_.insert(kj::mv(stamp)); }
+  uint64_t storeWrites() const { return storeWrites_; }          // answered so far
+  void addWritten(Written written, uint64_t storeWritesBefore);  // as counted when it was sent
+  bool hasUnsyncedOutside(ChainId chain) const;
   void addReplaced(BlockId block) { replaced_.push_back(block); }
   // A block that was replaced before it was published; it is needed until its successor is (Y10).
   std::vector<BlockId> unpublishedBlocks() const;
@@ -53,8 +55,9 @@ class Contents {
   }
   uint64_t dirtySinceMs() const { return dirtySinceMs_; }
   void restartDirtyTimer(uint64_t nowMs) { dirtySinceMs_ = dirty() ? nowMs : 0; }
-  std::set<WriteStamp> takeUnsynced() { return std::exchange(unsynced_, {}); }
-  void returnUnsynced(std::set<WriteStamp>& stamps) { unsynced_.merge(stamps); }
+  using Unsynced = std::map<WriteStamp, uint64_t>;  // to the number of its last write
+  Unsynced takeUnsynced() { return std::exchange(unsynced_, {}); }
+  void returnUnsynced(Unsynced& stamps) { unsynced_.merge(stamps); }
 
   struct Publish {
     // The state when a publish began. Later writes belong to the next one.
@@ -97,7 +100,8 @@ class Contents {
   bool dataDirty_ = false;  // written since the last publish, rows and size perhaps unchanged
   std::optional<bool> appendsOnly_;  // of the changes under this lease; none: there was none
   uint64_t dirtySinceMs_ = 0;
-  std::set<WriteStamp> unsynced_;
+  Unsynced unsynced_;
+  uint64_t storeWrites_ = 0;
   std::vector<BlockId> replaced_;
   bool metadataDurable_ = false;
 };

@@ -46,6 +46,11 @@ kj::Promise<kj::Own<FifoLock::Hold>> File::lockAlone() {
   return ops_.alone();
 }
 
+Task<void> File::doneForSync(KernelPages::Which which) {
+  SyncExpected expected(*this);
+  co_await pages_->done(which);
+}
+
 FifoLock& File::blockLock(uint64_t index) {
   constexpr size_t kIdleLocksMax = 256;
   if (blockLocks_.size() > kIdleLocksMax)

@@ -87,6 +87,18 @@ class File final : public kj::Refcounted {
     return synced_;
   }  // ever, by a program: it relies on a rename that follows (D3)
   void markSynced() { synced_ = true; }
+  class SyncExpected {
+    // While it lives, a write may ask the stores for the sync that would follow it (Y2).
+   public:
+    explicit SyncExpected(File& file) : file_(file) { ++file_.syncsExpected_; }
+    ~SyncExpected() { --file_.syncsExpected_; }
+    KJ_DISALLOW_COPY(SyncExpected);
+
+   private:
+    File& file_;
+  };
+  bool expectsSync() const { return syncsExpected_ > 0; }
+  Task<void> doneForSync(KernelPages::Which which);  // pages().done(), before a sync
 
   // --- open handles
   void opened(FileHandle handle, int flags);
@@ -152,6 +164,7 @@ class File final : public kj::Refcounted {
   uint64_t changes_ = 0;
   uint64_t publishes_ = 0;
   bool synced_ = false;
+  uint32_t syncsExpected_ = 0;
 
   std::set<FileHandle> handles_;
   uint32_t writers_ = 0;  // of these

@@ -44,7 +44,7 @@ Task<Errno> Flusher::publishForName(kj::Own<File> file) {
 
 Task<Errno> Flusher::publishAnswered(kj::Own<File> file) {
   oplog_.hurry();  // the commit will follow these, so they go while the stores work
-  co_await file->pages().done(Which::EARLY);
+  co_await file->doneForSync(Which::EARLY);
   auto err = co_await publishNow(kj::mv(file), true);
   co_return err;
 }
@@ -67,7 +67,7 @@ Task<Errno> Flusher::syncStamps(kj::Own<File> file) {
   if (stamps.empty()) co_return Errno::OK;
   auto era = file->lease().era();
   std::set<ChainId> chains;
-  for (auto& stamp : stamps) chains.insert(stamp.chain);
+  for (auto& [stamp, number] : stamps) chains.insert(stamp.chain);
   std::vector<ChainId> list(chains.begin(), chains.end());
   auto synced = co_await storage_.sync(kj::mv(list));
   if (file->lease().era() != era || !file->held()) co_return Errno::IO;
@@ -76,7 +76,7 @@ Task<Errno> Flusher::syncStamps(kj::Own<File> file) {
     co_return synced.err();
   }
   std::set<ChainId> lost;
-  for (auto& stamp : stamps) {
+  for (auto& [stamp, number] : stamps) {
     if (!covered(stamp, *synced)) lost.insert(stamp.chain);
   }
   if (lost.empty()) co_return Errno::OK;
@@ -213,7 +213,7 @@ Task<Errno> Flusher::fsyncOnce(InodeId ino, bool dataOnly) {
   file->markSynced();
   files_.recentWrites().forget(ino);  // a program that verifies its data reads what the stores have
   oplog_.hurry();  // its making, say, while the stores sync
-  co_await file->pages().done(Which::WRITES);
+  co_await file->doneForSync(Which::WRITES);
   auto publishes = file->publishes();
   auto err = Errno::OK;
   if (dataOnly && mayLeaveMetadata(*file)) {

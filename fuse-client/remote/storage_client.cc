@@ -259,10 +259,11 @@ Task<void> StorageClient::readSmallFrom(NodeId node, SmallRead& all, std::vector
 
 // --- writing ---
 
-kj::Promise<Outcome<WriteStamp>> StorageClient::write(BlockId block, uint32_t offset,
-                                                      kj::ArrayPtr<const kj::byte> data,
-                                                      uint32_t clearFrom, uint32_t validEnd) {
-  return writeLoop(block, offset, data, clearFrom, validEnd);
+kj::Promise<Outcome<Written>> StorageClient::write(BlockId block, uint32_t offset,
+                                                   kj::ArrayPtr<const kj::byte> data,
+                                                   uint32_t clearFrom, uint32_t validEnd,
+                                                   bool sync) {
+  return writeLoop(block, offset, data, clearFrom, validEnd, sync);
 }
 
 void StorageClient::fill(schema::Write::Builder write, const Writing& one) {
@@ -277,10 +278,11 @@ void StorageClient::fill(schema::Write::Builder write, const Writing& one) {
   update.setWindowFrom(window_.oldest());
   update.setClearFrom(one.clearFrom);
   update.setValidEnd(one.validEnd);
+  update.setSync(one.sync);
 }
 
 StorageClient::WriteAnswer StorageClient::answerOf(schema::Written::Reader written) {
-  WriteAnswer answer{written.getErr(), {}, written.getRoomy()};
+  WriteAnswer answer{written.getErr(), {}, written.getRoomy(), written.getSynced()};
   for (auto member : written.getStamps()) {
     answer.members.push_back({NodeId(member.getNode()), member.getSince(), member.getServedFrom()});
   }
@@ -307,9 +309,9 @@ kj::Promise<std::vector<StorageClient::WriteAnswer>> StorageClient::sendSmall(st
   });
 }
 
-Task<Outcome<WriteStamp>> StorageClient::writeLoop(BlockId block, uint32_t offset,
-                                                   kj::ArrayPtr<const kj::byte> data,
-                                                   uint32_t clearFrom, uint32_t validEnd) {
+Task<Outcome<Written>> StorageClient::writeLoop(BlockId block, uint32_t offset,
+                                                kj::ArrayPtr<const kj::byte> data,
+                                                uint32_t clearFrom, uint32_t validEnd, bool sync) {
   auto era = session_.era();
   while (era == numberingEra_ && !window_.isOpen()) co_await window_.opens();
   if (era != session_.era()) co_return Errno::IO;
@@ -341,7 +343,8 @@ Task<Outcome<WriteStamp>> StorageClient::writeLoop(BlockId block, uint32_t offse
     auto epoch = chain->epoch;
     auto path = chain->pathFrom(node);
     auto call = doors_.storage(node, bulk).then([&](schema::StorageDaemon::Client client) {
-      Writing one{kj::mv(client), epoch, block, offset, data, sums, sequence, clearFrom, validEnd};
+      Writing one{kj::mv(client), epoch,    block,     offset,   data,
+                  sums,           sequence, clearFrom, validEnd, sync};
       return std::exchange(together, false) ? small_.ask(path, kj::mv(one), data.size()) : sendWrite(one);
     });
     auto gone = [](kj::StringPtr why) {
@@ -365,7 +368,7 @@ Task<Outcome<WriteStamp>> StorageClient::writeLoop(BlockId block, uint32_t offse
         counts_.bytesWritten += data.size();
         WriteStamp stamp{block.chain(), epoch, kj::mv(answer.members)};
         noteRoom(stamp, answer.roomy);
-        co_return kj::mv(stamp);
+        co_return Written{kj::mv(stamp), answer.synced};
       }
       case Errno::WRONG_EPOCH:
       case Errno::NOT_LIVE:

@@ -38,6 +38,12 @@ struct WriteStamp {
   auto operator<=>(const WriteStamp&) const = default;
 };
 
+struct Written {
+  WriteStamp stamp;
+  bool synced =
+      false;  // with all that was answered on its chain and in its epoch before it was sent
+};
+
 using SyncStamps = std::map<ChainId, std::vector<BlockStamp>>;
 
 bool covered(const WriteStamp& write, const SyncStamps& sync);
@@ -68,12 +74,12 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
   kj::Promise<Outcome<kj::Array<kj::byte>>> lostUnits(BlockId block, uint64_t viewMin);
   // Likewise: whether no replica can read it (B5). Known after a failed read; empty if there is none.
 
-  kj::Promise<Outcome<WriteStamp>> write(BlockId block, uint32_t offset,
-                                         kj::ArrayPtr<const kj::byte> data, uint32_t clearFrom,
-                                         uint32_t validEnd);
+  kj::Promise<Outcome<Written>> write(BlockId block, uint32_t offset,
+                                      kj::ArrayPtr<const kj::byte> data, uint32_t clearFrom,
+                                      uint32_t validEnd, bool sync = false);
   // At most kWriteBytesMax, which live until it resolves. One at a time for a block: the caller's
   // work. REQUIRES: not dropped while somebody may write the block again. NO_SPACE: nothing was
-  // done. NO_BLOCK: likewise, because of lost bytes (B5, H6). validEnd: see schema::Update.
+  // done. NO_BLOCK: likewise, because of lost bytes (B5, H6). validEnd, sync: see schema::Update.
 
   kj::Promise<Outcome<SyncStamps>> sync(std::vector<ChainId> chains);
   // All that was answered on these chains before this call is on every serving member's disk.
@@ -125,19 +131,21 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
     uint64_t sequence;
     uint32_t clearFrom;
     uint32_t validEnd;
+    bool sync;
   };
   struct WriteAnswer {
     Errno err = Errno::OK;
     std::vector<BlockStamp> members;
     bool roomy = false;
+    bool synced = false;
   };
   static WriteAnswer answerOf(schema::Written::Reader written);
   void fill(schema::Write::Builder write, const Writing& one);
   kj::Promise<WriteAnswer> sendWrite(Writing& one);
   kj::Promise<std::vector<WriteAnswer>> sendSmall(std::vector<Writing*> all);
-  Task<Outcome<WriteStamp>> writeLoop(BlockId block, uint32_t offset,
-                                      kj::ArrayPtr<const kj::byte> data, uint32_t clearFrom,
-                                      uint32_t validEnd);
+  Task<Outcome<Written>> writeLoop(BlockId block, uint32_t offset,
+                                   kj::ArrayPtr<const kj::byte> data, uint32_t clearFrom,
+                                   uint32_t validEnd, bool sync);
   Task<Outcome<SyncStamps>> syncLoop(std::vector<ChainId> chains);
   using SharedSync = std::shared_ptr<const SyncOne>;  // thousands may wait for the same answer
   kj::Promise<SharedSync> syncNode(NodeId node, std::vector<std::pair<ChainId, uint64_t>> chains);

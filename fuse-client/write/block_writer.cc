@@ -7,8 +7,7 @@
 namespace dfs {
 namespace {
 
-constexpr uint32_t kRefusalsMax = 4;                 // by full chains, until a write is told
-constexpr uint32_t kCopiedHoleBytesMin = 32u << 10;  // a shorter hole is copied as zeros
+constexpr uint32_t kRefusalsMax = 4;  // by full chains, until a write is told
 
 class SpaceWait {
   // Whether a write that has met full disks tries again.
@@ -83,13 +82,40 @@ Task<Errno> BlockWriter::writeBlock(kj::Own<File> file, uint64_t index, uint32_t
                                     kj::ArrayPtr<const kj::byte> data, const LeaseUse& use) {
   // The lease is looked at after each wait: the next session of this client is live too, so the fence
   // would let through what belongs to the last one (C3).
+  QueuedWrites::Entry queued(queued_, {file->ino(), index}, from, data, use);
   auto lock = co_await file->blockLock(index).alone();
   if (!use.good()) co_return Errno::IO;
   auto err = co_await ensureRows(metadata_, kj::addRef(*file), index, index);
   if (err != Errno::OK) co_return err;
   if (!use.good()) co_return Errno::IO;
+  auto row = file->map().plan(index, from);
+  bool inPlace = row.block.value != 0 && storage_.roomy(row.block.chain());
+  auto others = inPlace ? queued_.select(queued, row.old.end) : nullptr;
+  KJ_IF_MAYBE(span, others) {
+    co_await writeMerged(kj::addRef(*file), index, *span, use);
+    if (!use.good()) co_return Errno::IO;
+  }
+  if (queued.isWritten()) co_return Errno::OK;
   err = co_await writeLocked(kj::mv(file), index, from, data, use, Old::KEPT);
   co_return err;
+}
+
+Task<void> BlockWriter::writeMerged(kj::Own<File> file, uint64_t index, QueuedWrites::Span span,
+                                    const LeaseUse& use) {
+  QueuedWrites::Block key(file->ino(), index);
+  KJ_DEFER(queued_.deselect(key));
+  auto block = file->map().blockOf(index);
+  auto stands = [&]() { return use.good() && file->map().blockOf(index) == block; };
+  auto bytes = co_await storage_.read(block, span.from, span.end - span.from, file->lease().view());
+  if (!bytes.ok() || bytes->size() != span.end - span.from) co_return;
+  auto runs = queued_.merge(key, span, *bytes);
+  for (auto run : runs) {
+    if (!stands()) co_return;
+    auto data = bytes->slice(run.from - span.from, run.end - span.from);
+    auto err = co_await writeLocked(kj::addRef(*file), index, run.from, data, use, Old::KEPT);
+    if (err != Errno::OK) co_return;
+    queued_.written(key, run);
+  }
 }
 
 Task<Errno> BlockWriter::writeLocked(kj::Own<File> file, uint64_t index, uint32_t from,
@@ -124,10 +150,14 @@ Task<Errno> BlockWriter::writeLocked(kj::Own<File> file, uint64_t index, uint32_
     if (!use.good() || !stands()) co_return Errno::IO;
     if (err == Errno::OK) {
       uint32_t validEnd = keeps ? plan.old.end : 0;
-      auto written = co_await storage_.write(block, from, data, plan.clearFrom, validEnd);
+      // Only where it can save the sync's round trip.
+      bool sync = file->expectsSync() && !file->contents().hasUnsyncedOutside(block.chain()) &&
+                  !queued_.hasOthers({file->ino(), index}, {from, to});
+      auto before = file->contents().storeWrites();
+      auto written = co_await storage_.write(block, from, data, plan.clearFrom, validEnd, sync);
       if (!use.good() || !stands()) co_return Errno::IO;
       if (written.ok()) {
-        file->contents().addUnsynced(kj::mv(*written));
+        file->contents().addWritten(kj::mv(*written), before);
         break;
       }
       err = written.err();
@@ -213,7 +243,7 @@ Task<Errno> BlockWriter::copyOld(kj::Own<File> file, FileRow old, BlockId to, co
         co_await storage_.write(to, piece.offset, *data, file->map().blockBytes(), lostEnd);
     if (!use.good()) co_return Errno::IO;
     if (!written.ok()) co_return written.err();
-    file->contents().addUnsynced(kj::mv(*written));
+    file->contents().addWritten(kj::mv(*written), 0);
     if (data->size() != piece.bytes) break;
     at = piece.offset + piece.bytes;
   }

@@ -12,6 +12,7 @@
 #include "fuse-client/meta/ranges.h"
 #include "fuse-client/remote/session.h"
 #include "fuse-client/remote/storage_client.h"
+#include "fuse-client/write/queued_writes.h"
 
 namespace dfs {
 
@@ -32,6 +33,9 @@ class BlockWriter {
   bool roomFor(File& file, uint64_t offset, uint64_t bytes);
 
  private:
+  Task<void> writeMerged(kj::Own<File> file, uint64_t index, QueuedWrites::Span span,
+                         const LeaseUse& use);
+  // The selected writes, as far as it succeeds. REQUIRES: the block's lock.
   Task<Errno> copyOld(kj::Own<File> file, FileRow old, BlockId to, const LeaseUse& use);
   // The block of a row into a new one.
   Task<uint64_t> expectedSpace();
@@ -45,6 +49,7 @@ class BlockWriter {
   MetadataClient& metadata_;
   Ranges& ranges_;
   FileTable& files_;
+  QueuedWrites queued_;
 };
 
 }  // namespace dfs

@@ -215,6 +215,8 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, KernelPages::Request& 
   bool waits = !file->lease().recalled() && place != nullptr && session_.delays() &&
                asked <= kTogetherBytesMax;
   if (!reply.given()) hurries = WriteWindow::kHurried;
+  kj::Own<File::SyncExpected> syncFollows;
+  if (writing.how.durable) syncFollows = kj::heap<File::SyncExpected>(*file);
   auto done = waits ? co_await writeBatched(kj::addRef(*file), offset, bytes, hurries)
                     : co_await blocks_.write(kj::addRef(*file), offset, bytes, *use);
   if (!use->good()) co_return Errno::IO;
@@ -277,9 +279,12 @@ Task<Outcome<uint32_t>> Writer::sendBatch(kj::Own<File> file, kj::Own<Batch> all
   LeaseUse use(file->lease());
   co_await files_.window().departure(hurries);
   // While the one before it is on its way, what goes on where this ends still joins it.
-  { auto turn = co_await file->blockLock(all->offset / file->map().blockBytes()).alone(); }
-  auto open = batches_.find(file->ino());
-  if (open != batches_.end() && open->second.get() == all.get()) batches_.erase(open);
+  auto isOpen = [&]() {
+    auto open = batches_.find(file->ino());
+    return open != batches_.end() && open->second.get() == all.get();
+  };
+  if (isOpen()) co_await file->blockLock(all->offset / file->map().blockBytes()).alone();
+  if (isOpen()) batches_.erase(file->ino());
   auto written = co_await blocks_.write(kj::mv(file), all->offset, all->data, use);
   co_return kj::mv(written);
 }

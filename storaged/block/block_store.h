@@ -64,6 +64,7 @@ struct BlockWrite {
   // touching the disk (R1). Equal to the block size: no clearing.
   uint32_t lostFirst = 0, lostEnd = 0;
   // These units become lost. REQUIRES: they lie below the write's, with no bytes to keep in between.
+  bool syncFollows = false;  // a hint: a small overwrite may then do that sync's work with its own
 };
 
 struct BlockPiece {

@@ -168,6 +168,55 @@ TEST(StoreCrash, ALittleIsSyncedWithTheLogAloneAndOutlivesAPowerCut) {
   EXPECT_GT(restored, 0);
 }
 
+TEST(StoreCrash, ASyncKeepsAWriteThatHasOvertakenAnother) {
+  const BlockId other(ChainId(5), 10);
+  for (uint64_t seed = 0; seed < 200; ++seed) {
+    World w(seed);
+    ASSERT_EQ(w.apply(kBlock, 1, 0, std::string(2 * kUnitBytes, 'a')), Errno::OK);
+    ASSERT_EQ(w.apply(other, 1, 0, "old"), Errno::OK);
+    ASSERT_EQ(w.sync(), Errno::OK);
+    auto slow = w.applyLater(other, 2, 0, "new").eagerlyEvaluate(nullptr);
+    ASSERT_EQ(w.apply(kBlock, 2, 2 * kUnitBytes, "synced"), Errno::OK);
+    ASSERT_EQ(w.sync(), Errno::OK);
+    ASSERT_EQ(slow.wait(w.sim.scope), Errno::OK);
+    ASSERT_EQ(w.apply(kBlock, 3, 2 * kUnitBytes, "S"), Errno::OK);
+    w.powerCut();
+    w.open();
+    w.store->accept(kBlock).wait(w.sim.scope);
+    ASSERT_EQ(w.all(kBlock).substr(2 * kUnitBytes + 1), "ynced") << seed;
+  }
+}
+
+TEST(StoreCrash, AnOverwriteAndItsSyncShareOneSyncOfTheDisk) {
+  for (uint64_t seed = 0; seed < 100; ++seed) {
+    World w(seed);
+    std::string text(3 * kUnitBytes, 'a');
+    ASSERT_EQ(w.apply(kBlock, 1, 0, text), Errno::OK);
+    ASSERT_EQ(w.sync(), Errno::OK);
+    w.syncFollows = true;
+    for (uint64_t version = 2; version < 5; ++version) {
+      auto at = static_cast<uint32_t>(w.sim.random.below(2 * kUnitBytes));
+      std::string part(1 + w.sim.random.below(kUnitBytes), static_cast<char>('a' + version));
+      auto syncs = w.machine().disk.syncCount();
+      ASSERT_EQ(w.apply(kBlock, version, at, part), Errno::OK);
+      ASSERT_EQ(w.sync(), Errno::OK);
+      ASSERT_EQ(w.machine().disk.syncCount() - syncs, 1U);
+      w.store->commit(kBlock, {1, version});
+      text.replace(at, part.size(), part);
+    }
+    w.syncFollows = seed % 2 == 0;
+    auto torn = w.applyLater(kBlock, 5, kUnitBytes, "x");
+    w.sim.time.timer.afterDelay(w.sim.random.below(6000) * kj::MICROSECONDS).wait(w.sim.scope);
+    torn = nullptr;
+    w.powerCut();
+    w.open();
+    w.store->accept(kBlock).wait(w.sim.scope);
+    auto now = w.all(kBlock);
+    if (now.size() > kUnitBytes && now[kUnitBytes] == 'x') text[kUnitBytes] = 'x';
+    ASSERT_EQ(now, text) << seed;
+  }
+}
+
 TEST(StoreCrash, WhatTheLogAloneHasIsThereOnADiskThatWasPutBack) {
   // The machine remembers that all was written; its disk does not.
   World w(8);
@@ -196,6 +245,7 @@ TEST(StoreCrash, RandomWorkSurvivesKillsAndPowerCuts) {
     for (int step = 0; step < 60; ++step) {
       uint64_t number = 1 + random.below(5);
       BlockId block(ChainId(1), number);
+      w.syncFollows = (seed / 2 + step) % 3 != 0;
       switch (random.below(12)) {
         case 0:
           ASSERT_EQ(w.sync(), Errno::OK);

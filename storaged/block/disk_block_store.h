@@ -10,6 +10,7 @@
 //   4. appliedThrough(): every intent up to it has record and data in the page cache. It is what the since cell keeps.
 
 #include "common/async/task.h"
+#include "common/async/waiting.h"
 #include "common/base/env.h"
 #include "common/storage/ballast.h"
 #include "storaged/block/block_store.h"
@@ -101,9 +102,11 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   static Intent intentOf(const Edit& edit, BlockId block);
   void putEdit(const Edit& edit, const BlockWrite& write);
   // References: `edit` and `write` live in update()'s frame, which awaits each of these.
-  Task<Outcome<uint64_t>> appendIntent(Intent intent);
+  Task<Outcome<uint64_t>> appendIntent(Intent intent, SmallWrites::Units bytes = {});
   void applied(uint64_t sequence, BlockId block, bool created);
-  void noteForSync(const Edit& edit, const BlockWrite& write);
+  static void addUnits(SmallWrites& to, const Edit& edit, const BlockWrite& write);
+  SmallWrites::Units unitsToLog(const Edit& edit, const BlockWrite& write);
+  // Those that go into the log with their intent, so that one sync covers both (B3); or none.
   Task<void> acceptNow(BlockId block);
   Task<Errno> eraseNow(BlockId block);
   bool mayHoldSynced(BlockId block);
@@ -126,6 +129,9 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   Task<Errno> syncOnce();
   Task<Errno> syncSegments(uint64_t through);
   Task<Errno> syncLog(uint64_t through, SmallWrites::Units units);
+  bool logHasRoom() const { return log_.bytes() < logBytes_ / 4 * 3; }  // for the bytes of units
+  std::string bytesRecords(SmallWrites::Units units);
+  void markSynced(uint64_t through);
   Task<void> keepCheckpoints();
   Task<Errno> checkpoint();
   void putMeta();
@@ -152,6 +158,7 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   uint64_t refusedUntilMs_ = 0;  // full until then: a quota shows only to who writes
 
   uint64_t sequence_ = 0;        // of the last intent that was made
+  uint64_t lastApplied_ = 0;     // the highest of an update; earlier ones may still be under way
   std::set<uint64_t> underWay_;  // intents that are made and not yet applied
   uint64_t dataSynced_ = 0;      // the data of all intents up to it is on the disk, in its place
   uint64_t logSynced_ = 0;       // all intents up to it are
@@ -159,11 +166,12 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   uint64_t syncStartedThrough_ = 0;  // appliedThrough() when the last sync began
   std::map<BlockId, Recent> recent_;
 
-  uint32_t busy_ = 0;
+  std::set<uint64_t> busy_;  // by number
+  uint64_t busyNumber_ = 0;
+  Signal lessBusy_;
   std::map<BlockId, uint32_t> updating_;
   bool gateClosed_ = false;
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> gateWaiters_;
-  kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> quiet_;  // who waits for busy_ == 0
 
   kj::Maybe<kj::ForkedPromise<Errno>> syncing_;
   kj::Maybe<kj::ForkedPromise<Errno>> nextSync_;
@@ -182,22 +190,22 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
 
 class DiskBlockStore::Busy {
  public:
-  Busy(DiskBlockStore& store, BlockId block) : store_(store), block_(block) {
-    ++store_.busy_;
+  Busy(DiskBlockStore& store, BlockId block)
+      : store_(store), block_(block), number_(++store.busyNumber_) {
+    store_.busy_.insert(number_);
     ++store_.updating_[block_];
   }
   ~Busy() noexcept(false) {
     if (--store_.updating_[block_] == 0) store_.updating_.erase(block_);
-    if (--store_.busy_ > 0) return;
-    KJ_IF_MAYBE(q, store_.quiet_) {
-      (*q)->fulfill();
-    }
+    store_.busy_.erase(number_);
+    store_.lessBusy_.wake();
   }
   KJ_DISALLOW_COPY(Busy);
 
  private:
   DiskBlockStore& store_;
   const BlockId block_;
+  const uint64_t number_;
 };
 
 }  // namespace dfs::block

@@ -74,6 +74,12 @@ Task<Errno> DiskBlockStore::syncTurn() {
 }
 
 Task<Errno> DiskBlockStore::syncOnce() {
+  // The log records a sync as a prefix of its intents. An update that has overtaken others must be in that prefix, or a start would
+  // take its bytes for unsynced ones.
+  auto wanted = lastApplied_;
+  auto begun = busyNumber_;
+  while (appliedThrough() < wanted && !busy_.empty() && *busy_.begin() <= begun)
+    co_await lessBusy_.next();
   if (failed_) co_return Errno::IO;
   if (!log_.idle()) {
     // commit() marks that nobody waits for go with this sync, too: what is appended after them is written after them.
@@ -84,22 +90,26 @@ Task<Errno> DiskBlockStore::syncOnce() {
   syncStartedThrough_ = kj::max(syncStartedThrough_, through);
   auto small = small_.take();
   auto err = Errno::OK;
-  if (small != nullptr && segments_.namesSynced() && log_.bytes() < logBytes_ / 4 * 3) {
+  if (small != nullptr && segments_.namesSynced() && logHasRoom()) {
     err = co_await syncLog(through, kj::mv(KJ_ASSERT_NONNULL(small)));
   } else {
     err = co_await syncSegments(through);
   }
   if (err != Errno::OK) co_return fail(err, "syncing");
+  markSynced(through);
+  co_return Errno::OK;
+}
+
+void DiskBlockStore::markSynced(uint64_t through) {
+  syncStartedThrough_ = kj::max(syncStartedThrough_, through);
   logSynced_ = kj::max(logSynced_, through);
   synced_ = kj::max(synced_, through);
   for (auto it = recent_.begin(); it != recent_.end();) {
     it = it->second.lastAt <= synced_ ? recent_.erase(it) : std::next(it);
   }
-  co_return Errno::OK;
 }
 
-Task<Errno> DiskBlockStore::syncLog(uint64_t through, SmallWrites::Units units) {
-  // One write and one sync of one file. What these units hold goes to its place without haste, and is synced there by the next checkpoint.
+std::string DiskBlockStore::bytesRecords(SmallWrites::Units units) {
   std::string records;
   Intent intent;
   intent.sequence = sequence_;
@@ -113,6 +123,12 @@ Task<Errno> DiskBlockStore::syncLog(uint64_t through, SmallWrites::Units units) 
     intent.bytes = std::move(unit.bytes);
     records += encode(intent, log_.number());
   }
+  return records;
+}
+
+Task<Errno> DiskBlockStore::syncLog(uint64_t through, SmallWrites::Units units) {
+  // One write and one sync of one file. What these units hold goes to its place without haste, and is synced there by the next checkpoint.
+  auto records = bytesRecords(kj::mv(units));
   Intent end;
   end.sequence = sequence_;
   end.dataSynced = dataSynced_;
@@ -198,12 +214,7 @@ Task<Errno> DiskBlockStore::checkpoint() {
 
   gateClosed_ = true;
   KJ_DEFER(if (gateClosed_) openGate());
-  while (busy_ > 0) {
-    auto paf = kj::newPromiseAndFulfiller<void>();
-    quiet_ = kj::mv(paf.fulfiller);
-    co_await kj::mv(paf.promise);
-    quiet_ = nullptr;
-  }
+  while (!busy_.empty()) co_await lessBusy_.next();
   // A sync that others have begun may be under way: two of the segments at once are not allowed.
   while (syncing_ != nullptr) {
     auto other = KJ_ASSERT_NONNULL(syncing_).addBranch();

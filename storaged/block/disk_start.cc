@@ -300,6 +300,7 @@ Task<void> DiskBlockStore::start() {
   KJ_REQUIRE(prepared == Errno::OK,
              "there is no room for the intent log: free some space on this disk", nameOf(prepared));
   log_.use();
+  small_.addMuch();  // at a start nobody knows what was synced
   auto err = co_await syncOnce();
   KJ_REQUIRE(err == Errno::OK, "the store cannot be synced");
   dataSynced_ = logSynced_ = synced_ = syncStartedThrough_ = sequence_;

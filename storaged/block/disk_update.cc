@@ -304,7 +304,9 @@ Task<Errno> DiskBlockStore::update(BlockWrite write) {
   }
   if (err != Errno::OK) co_return fail(err, "writing a block");
 
-  auto sequence = co_await appendIntent(intentOf(edit, write.block));
+  auto units = unitsToLog(edit, write);
+  bool logsUnits = !units.empty();
+  auto sequence = co_await appendIntent(intentOf(edit, write.block), kj::mv(units));
   if (!sequence.ok()) co_return sequence.err();
   if ((edit.overwrites || edit.clears) && mayHoldSynced(write.block)) {
     // Or, of clearing: later bytes go where the synced index still expects the old ones.
@@ -317,14 +319,27 @@ Task<Errno> DiskBlockStore::update(BlockWrite write) {
     if (err != Errno::OK) co_return fail(err, "overwriting a block");
   }
   putEdit(edit, write);
-  noteForSync(edit, write);
+  if (!logsUnits) addUnits(small_, edit, write);
   applied(*sequence, write.block, edit.creates || edit.movedFrom != nullptr);
+  bool isAllSynced =
+      logsUnits && small_.empty() && syncing_ == nullptr && appliedThrough() >= *sequence;
+  if (isAllSynced) markSynced(*sequence);
   co_return Errno::OK;
 }
 
-void DiskBlockStore::noteForSync(const Edit& edit, const BlockWrite& write) {
-  if (edit.movedFrom != nullptr || edit.count > SmallWrites::kUnitsMax) return small_.addMuch();
-  KJ_IF_MAYBE(unit, edit.clearUnit) small_.add(write.block, *unit, edit.clearSum, edit.clearBytes);
+SmallWrites::Units DiskBlockStore::unitsToLog(const Edit& edit, const BlockWrite& write) {
+  // Only where the intent is synced anyway, and nothing else waits for a sync.
+  bool savesSync = write.syncFollows && edit.overwrites && mayHoldSynced(write.block) &&
+                   small_.empty() && segments_.namesSynced() && logHasRoom();
+  if (!savesSync) return {};
+  SmallWrites units;
+  addUnits(units, edit, write);
+  return units.take().orDefault({});
+}
+
+void DiskBlockStore::addUnits(SmallWrites& to, const Edit& edit, const BlockWrite& write) {
+  if (edit.movedFrom != nullptr || edit.count > SmallWrites::kUnitsMax) return to.addMuch();
+  KJ_IF_MAYBE(unit, edit.clearUnit) to.add(write.block, *unit, edit.clearSum, edit.clearBytes);
   for (uint32_t i = 0; i < edit.count; ++i) {
     Bytes unit;
     if (i == 0 && edit.head.size() > 0) {
@@ -335,11 +350,11 @@ void DiskBlockStore::noteForSync(const Edit& edit, const BlockWrite& write) {
       size_t from = size_t(edit.firstUnit + i) * kUnitBytes - write.offset;
       unit = write.data.slice(from, from + kUnitBytes);
     }
-    small_.add(write.block, edit.firstUnit + i, edit.sums[i], unit);
+    to.add(write.block, edit.firstUnit + i, edit.sums[i], unit);
   }
 }
 
-Task<Outcome<uint64_t>> DiskBlockStore::appendIntent(Intent intent) {
+Task<Outcome<uint64_t>> DiskBlockStore::appendIntent(Intent intent, SmallWrites::Units bytes) {
   // Numbered and queued without a wait in between, so that the log is in order.
   uint64_t sequence = ++sequence_;
   intent.sequence = sequence;
@@ -347,7 +362,7 @@ Task<Outcome<uint64_t>> DiskBlockStore::appendIntent(Intent intent) {
   intent.logSynced = logSynced_;
   intent.settled = synced_;
   underWay_.insert(sequence);
-  auto err = co_await log_.append(encode(intent, log_.number()));
+  auto err = co_await log_.append(encode(intent, log_.number()) + bytesRecords(kj::mv(bytes)));
   if (err != Errno::OK) co_return fail(err, "writing the intent log");
   if (log_.bytes() > logBytes_ / 2) wantCheckpoint();
   co_return sequence;
@@ -355,6 +370,7 @@ Task<Outcome<uint64_t>> DiskBlockStore::appendIntent(Intent intent) {
 
 void DiskBlockStore::applied(uint64_t sequence, BlockId block, bool created) {
   underWay_.erase(sequence);
+  lastApplied_ = kj::max(lastApplied_, sequence);
   auto& recent = recent_[block];
   recent.lastAt = kj::max(recent.lastAt, sequence);
   if (created) recent.createdAt = sequence;

@@ -21,6 +21,7 @@ class SmallWrites {
   };
   using Units = std::map<std::pair<BlockId, uint32_t>, Unit>;
 
+  bool empty() const { return !tooMuch_ && units_.empty(); }
   void add(BlockId block, uint32_t unit, uint64_t sum, Bytes bytes) {
     // Of a whole unit, as it lies there now. It replaces what was added of it before.
     if (tooMuch_) return;
@@ -43,7 +44,7 @@ class SmallWrites {
   }
 
  private:
-  bool tooMuch_ = true;  // at a start nobody knows what was synced
+  bool tooMuch_ = false;
   Units units_;
 };
 

@@ -83,7 +83,7 @@ kj::Promise<RoomAnswer> Forward::sendAlone(Update& update) {
       update.replica.applyRequest(capnp::MessageSize{update.payload->data.size() / 8 + 600, 0});
   fill(req, update);
   return req.send().then([](auto&& answer) {
-    return RoomAnswer{answer.getErr(), answer.getRoomy()};
+    return RoomAnswer{answer.getErr(), answer.getRoomy(), answer.getSynced()};
   });
 }
 
@@ -95,7 +95,8 @@ kj::Promise<std::vector<RoomAnswer>> Forward::sendSmall(const std::vector<Update
   for (uint32_t i = 0; i < updates.size(); ++i) fill(list[i], *updates[i]);
   return req.send().then([](auto&& answer) {
     std::vector<RoomAnswer> all;
-    for (auto one : answer.getApplied()) all.push_back({one.getErr(), one.getRoomy()});
+    for (auto one : answer.getApplied())
+      all.push_back({one.getErr(), one.getRoomy(), one.getSynced()});
     return all;
   });
 }

@@ -17,6 +17,7 @@ namespace dfs {
 struct RoomAnswer {
   Errno err = Errno::OK;
   bool roomy = false;
+  bool synced = false;  // of an update
 };
 
 struct HeldBlocks {

@@ -35,6 +35,8 @@ struct Payload : kj::Refcounted {
   uint64_t windowFrom = 0;
   uint32_t clearFrom = 0;
   uint32_t validEnd = 0;  // only at the head
+  bool sync = false;
+  bool syncedAfter = false;  // as the successor has answered
   kj::Own<Kept> kept;
 };
 
@@ -52,6 +54,7 @@ inline kj::Own<Payload> payloadOf(schema::Update::Reader r, kj::Own<Kept> kept) 
   // Older clients name the row's end only in a write that goes beyond it.
   bool extends = p->clearFrom < p->offset + p->data.size();
   p->validEnd = extends ? p->clearFrom : kj::min(r.getValidEnd(), kBlockBytes);
+  p->sync = r.getSync();
   p->kept = kj::mv(kept);
   return p;
 }
@@ -65,6 +68,7 @@ inline void toWire(const Payload& p, schema::Update::Builder b) {
   toWire(p.request, b.initRequest());
   b.setWindowFrom(p.windowFrom);
   b.setClearFrom(p.clearFrom);
+  b.setSync(p.sync);
 }
 
 }  // namespace dfs

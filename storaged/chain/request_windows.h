@@ -23,6 +23,7 @@ namespace dfs {
 struct WriteAnswer {
   schema::Errno err = schema::Errno::OK;
   uint64_t version = 0;
+  bool synced = false;
 };
 
 class RequestWindows {

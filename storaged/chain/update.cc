@@ -18,6 +18,7 @@ BlockWrite writeOf(Payload& p, BlockVersion at) {
   w.sums = p.sums;
   w.request = p.request;
   w.clearFrom = p.clearFrom;
+  w.syncFollows = p.sync;
   return w;
 }
 
@@ -163,14 +164,17 @@ Task<WriteAnswer> Updates::writeOnce(At at, kj::Own<Payload> payload) {
   if (write.lostEnd != 0) bad_.holdsLostUnits(block);
   // If more was done here than the update says, the others get the whole block.
   kj::Maybe<kj::Own<Payload>> update;
-  if (write.lostEnd == 0 && write.clearFrom == payload->clearFrom) update = kj::mv(payload);
+  if (write.lostEnd == 0 && write.clearFrom == payload->clearFrom) update = kj::addRef(*payload);
+  auto syncing = beginSync(*payload);
   co_await finish(block, kj::mv(update), next, base.epoch, request, kj::mv(early));
-  co_return WriteAnswer{Errno::OK, next.version};
+  err = co_await kj::mv(syncing);
+  co_return WriteAnswer{Errno::OK, next.version,
+                        err == Errno::OK && isSyncedAfter(*payload, at.epoch)};
 }
 
 Task<Errno> Updates::makeRoom(At at, kj::Own<Payload> payload) {
   auto chain = payload->block.chain();
-  if (roomAfter(chain, at.epoch) && roomy()) co_return Errno::OK;
+  if (roomyFrom(chain, at.epoch)) co_return Errno::OK;
   auto here = writeOf(*payload, BlockVersion{});
   auto err = co_await store_.reserve(here);
   if (err != Errno::OK) co_return err;
@@ -198,7 +202,6 @@ Task<Errno> Updates::makeRoom(At at, kj::Own<Payload> payload) {
     }
     co_return answer.err;
   }
-  noteRoomAfter(chain, at.epoch, true);
   co_return Errno::OK;
 }
 
@@ -272,13 +275,24 @@ Task<void> Updates::finish(BlockId block, kj::Maybe<kj::Own<Payload>> payload, B
   ++committed_;
 }
 
+kj::Promise<Errno> Updates::beginSync(const Payload& payload) {
+  if (!payload.sync) return Errno::AGAIN;
+  return store_.sync().eagerlyEvaluate(nullptr);
+}
+
+bool Updates::isSyncedAfter(const Payload& payload, uint64_t epoch) const {
+  auto chain = payload.block.chain();
+  return keeper_.epochOf(chain) == epoch && (payload.syncedAfter || successors(chain).empty());
+}
+
 Task<Errno> Updates::sendOn(NodeId next, kj::Maybe<kj::Own<Payload>> payload, BlockId block,
                             Forward::Step step, UnitSet lost) {
   bool syncing =
       keeper_.view().chain(block.chain())->stateOf(next).orDefault(MemberState::OFFLINE) ==
       MemberState::SYNCING;
   KJ_IF_MAYBE(p, payload) {
-    auto answer = co_await forward_.update(next, kj::mv(*p), step);
+    auto answer = co_await forward_.update(next, kj::addRef(**p), step);
+    (*p)->syncedAfter = answer.synced;
     bool lacks = answer.err == Errno::NO_BLOCK || answer.err == Errno::STALE;
     if (answer.err == Errno::OK) noteRoomAfter(block.chain(), step.epoch, answer.roomy);
     if (lacks && !syncing) {
@@ -342,25 +356,33 @@ Task<RoomAnswer> Updates::applyOne(At at, kj::Own<Payload> payload, BlockVersion
   if (err != Errno::OK) co_return RoomAnswer{err, false};
   windows_.applied(request, block, version.version, windowFrom);
   noteFresh(block, version);
-  co_await finish(block, kj::mv(payload), version, baseEpoch, request, kj::mv(early));
-  co_return RoomAnswer{Errno::OK, roomyFrom(block.chain(), at.epoch)};
+  auto syncing = beginSync(*payload);
+  co_await finish(block, kj::addRef(*payload), version, baseEpoch, request, kj::mv(early));
+  err = co_await kj::mv(syncing);
+  co_return RoomAnswer{Errno::OK, roomyFrom(block.chain(), at.epoch),
+                       err == Errno::OK && isSyncedAfter(*payload, at.epoch)};
+}
+
+std::vector<NodeId> Updates::successors(ChainId chain) const {
+  auto info = keeper_.view().chain(chain);
+  auto path = info == nullptr ? std::vector<NodeId>() : info->pathFrom(keeper_.self());
+  if (!path.empty()) path.erase(path.begin());
+  return path;
 }
 
 bool Updates::roomyFrom(ChainId chain, uint64_t epoch) {
-  auto c = keeper_.view().chain(chain);
-  bool last = c == nullptr || c->successorOf(keeper_.self()) == nullptr;
-  return roomy() && (last || roomAfter(chain, epoch));
+  if (keeper_.epochOf(chain) != epoch) return false;
+  for (auto node : successors(chain)) {
+    if (roomyUntilMs_[node] <= env_.clock.bootMs()) return false;
+  }
+  return roomy();
 }
 
 void Updates::noteRoomAfter(ChainId chain, uint64_t epoch, bool roomy) {
+  if (keeper_.epochOf(chain) != epoch) return;
   // Not for longer: while nothing is written, others may fill their disks.
-  roomAfter_[chain] = {epoch, roomy ? env_.clock.bootMs() + kRoomyForMs : 0};
-}
-
-bool Updates::roomAfter(ChainId chain, uint64_t epoch) const {
-  auto said = roomAfter_.find(chain);
-  return said != roomAfter_.end() && said->second.epoch == epoch &&
-         said->second.untilMs > env_.clock.bootMs();
+  for (auto node : successors(chain))
+    roomyUntilMs_[node] = roomy ? env_.clock.bootMs() + kRoomyForMs : 0;
 }
 
 kj::Promise<RoomAnswer> Updates::reserve(At at, BlockId block, uint32_t offset, uint32_t bytes,
@@ -409,7 +431,6 @@ void Updates::viewChanged() {
     auto epoch = entry.second.epoch;
     if (epochs_[id] == epoch) continue;
     epochs_[id] = epoch;
-    roomAfter_.erase(id);
     fresh_.erase(id);
     auto reserved = reserved_.find(id);
     if (reserved != reserved_.end()) {

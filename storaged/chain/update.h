@@ -7,7 +7,7 @@
 //
 // Space (C8). The head reserves along the chain (BlockReplica.reserve goes down the chain, and back)
 // before it applies, so NO_SPACE is said before any member has applied anything. The step is left
-// out while every member has said in this epoch that it has kRoomyBytes free, which is more than all
+// out while every member has said lately, in any chain, that it has kRoomyBytes free: more than all
 // heads can have in flight here. Should a member be full in spite of that, the update is not given
 // up: it is tried again until there is room there or the chain has moved on.
 //
@@ -66,9 +66,7 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   // Resolves when no update of a session that is not live in the present view is uncommitted here
   // (C3).
   bool roomyFrom(ChainId chain, uint64_t epoch);
-  void noteRoomAfter(ChainId chain, uint64_t epoch, bool roomy);
-  bool roomAfter(ChainId chain, uint64_t epoch) const;
-  // This member and all after it have kRoomyBytes free, as last heard in that epoch.
+  // This member and all after it in that epoch have kRoomyBytes free, as last heard.
   size_t pendingCount() const { return pending_.size(); }
   uint64_t committedCount() const { return committed_; }
   uint64_t writesSeen() const { return writesSeen_; }  // of clients, at any place in a chain
@@ -76,6 +74,8 @@ class Updates final : private kj::TaskSet::ErrorHandler {
 
  private:
   bool roomy() const;
+  std::vector<NodeId> successors(ChainId chain) const;
+  void noteRoomAfter(ChainId chain, uint64_t epoch, bool roomy);
   struct Incoming : kj::Refcounted {
     uint64_t epoch = 0;  // of the chain
     BlockVersion at;
@@ -110,6 +110,8 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   kj::Maybe<EarlySend> sendEarly(Payload& payload, BlockVersion version, uint64_t baseEpoch);
   Task<void> finish(BlockId block, kj::Maybe<kj::Own<Payload>> payload, BlockVersion version,
                     uint64_t baseEpoch, RequestId request, kj::Maybe<EarlySend> early);
+  kj::Promise<Errno> beginSync(const Payload& payload);              // AGAIN: it asks for none
+  bool isSyncedAfter(const Payload& payload, uint64_t epoch) const;  // at all later members
   Task<Errno> sendOn(NodeId next, kj::Maybe<kj::Own<Payload>> payload, BlockId block,
                      Forward::Step step, UnitSet lost);
   void viewChanged();
@@ -126,11 +128,7 @@ class Updates final : private kj::TaskSet::ErrorHandler {
 
   std::map<BlockId, RequestId> pending_;
   Signal pendingLess_;
-  struct Room {
-    uint64_t epoch;
-    uint64_t untilMs;
-  };
-  std::map<ChainId, Room> roomAfter_;   // where all members after us said so, in that epoch
+  std::map<NodeId, uint64_t> roomyUntilMs_;  // of stores that come after this one in some chain
   std::map<ChainId, uint64_t> epochs_;  // as of the last view, to see chains move
   std::map<ChainId, std::set<BlockId>> reserved_;  // and not applied yet
   std::map<BlockId, kj::Own<Incoming>> incoming_;

@@ -81,6 +81,8 @@ void answerWrite(AccessParts& parts, schema::Write::Reader write, WriteAnswer an
   ++parts.counts.writes;
   parts.counts.writeBytes += write.getUpdate().getData().size();
   results.setVersion(answer.version);
+  results.setSynced(answer.synced);
+  parts.counts.syncs += answer.synced;
   results.setRoomy(parts.updates.roomyFrom(chain, write.getAt().getEpoch()));
   fillStamps(parts, *parts.keeper.view().chain(chain), results);
 }

@@ -49,6 +49,7 @@ void answerApply(AccessParts& parts, schema::Apply::Reader apply, RoomAnswer ans
                  schema::Applied::Builder results) {
   results.setErr(answer.err);
   results.setRoomy(answer.roomy);
+  results.setSynced(answer.synced);
   if (answer.err == Errno::OK)
     stampSelf(parts, BlockId(apply.getUpdate().getBlock()).chain(), results);
 }

@@ -145,6 +145,105 @@ TEST(CallCosts, AClosedFileKeepsItsPagesButNoState) {
   EXPECT_TRUE(opened->keepCache);
 }
 
+TEST(CallCosts, AWriteCarriesItsSync) {
+  CallCosts c;
+  auto made = c.createIn(c.home, "f");
+  auto writeAndSync = [&](const char* text, bool dataOnly) {
+    return c.get(c.writing(0, made.opened.handle, text).then([&](auto) {
+      return c.vfs(0).fsync(made.attr.ino, dataOnly);
+    }));
+  };
+  auto before = c.storeCalls(0);
+  ASSERT_EQ(writeAndSync("hello", false), Errno::OK);
+  ASSERT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::OK);
+  ASSERT_EQ(writeAndSync("J", true), Errno::OK);
+  ASSERT_EQ(c.writeAt(0, made.opened.handle, 4, "y", {.durable = true, .dataOnly = true}),
+            Errno::OK);
+  EXPECT_EQ(c.storeCalls(0) - before, 3U);
+  c.restartAfterPowerCut();
+  c.home = c.get(c.vfs(1).lookup(kRootInode, "home"))->ino;
+  EXPECT_EQ(c.read(1, c.openIn(1, "f")), "Jelly");
+}
+
+struct Overwrites : CallCosts {
+  // A synced file of one piece, whose second half is a hole but for its last byte.
+  Overwrites() : file(createIn(home, "f")), text(kWriteBytesMax / 2, 'a') {
+    EXPECT_EQ(writeAt(0, file.opened.handle, 0, text), Errno::OK);
+    text.resize(kWriteBytesMax, 0);
+    text.back() = 'z';
+    EXPECT_EQ(writeAt(0, file.opened.handle, kWriteBytesMax - 1, "z"), Errno::OK);
+    EXPECT_EQ(sync(), Errno::OK);
+  }
+  void scatter() {
+    auto writes = kj::heapArrayBuilder<kj::Promise<void>>(51);
+    for (uint64_t i = 0; i <= 50; ++i) {
+      auto at = i == 50 ? kWriteBytesMax - 100 : i * 7 % 50 * 10'000;
+      auto part = std::to_string(i);
+      text.replace(at, part.size(), part);
+      auto data = kj::heapArray<kj::byte>(asBytes(part));
+      writes.add(vfs(0).write(file.opened.handle, at, kj::mv(data), {}, nullptr).ignoreResult());
+    }
+    EXPECT_TRUE(done(1'000, kj::joinPromises(writes.finish())));
+  }
+  Errno sync() { return get(vfs(0).fsync(file.attr.ino, false, file.opened.handle)); }
+  bool isIntact() {
+    home = get(vfs(1).lookup(kRootInode, "home"))->ino;
+    return textOf(*get(vfs(1).read(openIn(1, "f"), 0, kWriteBytesMax))) == text;
+  }
+
+  Vfs::Created file;
+  std::string text;
+};
+
+TEST(CallCosts, ScatteredOverwritesGoTogetherAndLeaveHoles) {
+  Overwrites c;
+  auto calls = c.storeCalls(0);
+  uint64_t bytes = c.statistics(0)["stores"]["bytesWritten"];
+  c.scatter();
+  ASSERT_EQ(c.sync(), Errno::OK);
+  EXPECT_LE(c.storeCalls(0) - calls, 8U);
+  EXPECT_LT(c.statistics(0)["stores"]["bytesWritten"], bytes + kWriteBytesMax / 2);
+  c.restartAfterPowerCut();
+  EXPECT_TRUE(c.isIntact());
+}
+
+TEST(CallCosts, ScatteredOverwritesOutliveAStoreThatDiesAtAnyMoment) {
+  for (uint32_t ms = 0; ms < 60; ms += 3) {
+    Overwrites c;
+    c.scatter();
+    c.pass(ms);
+    c.powerCutStore(ms % 2);
+    ASSERT_EQ(c.sync(), Errno::OK) << ms;
+    EXPECT_TRUE(c.isIntact()) << ms;
+  }
+}
+
+TEST(CallCosts, TwoProgramsThatPollForALockTakeTurns) {
+  CallCosts c;
+  c.put("f", "x");
+  auto poller = [](CallCosts& of, uint32_t i, FileHandle handle,
+                   uint64_t untilMs) -> Task<uint32_t> {
+    uint32_t turns = 0;
+    while (of.nowMs() < untilMs) {
+      FileLock lock{InodeId(), 1, LockSpace::POSIX, LockKind::WRITE, {0, 9}, 1};
+      auto err = co_await of.vfs(i).lock(handle, lock, false, kj::NEVER_DONE);
+      co_await of.world.time.timer.afterDelay((err == Errno::OK ? 50 : 100) * kj::MILLISECONDS);
+      if (err != Errno::OK) continue;
+      ++turns;
+      lock.kind = LockKind::NONE;
+      err = co_await of.vfs(i).lock(handle, lock, false, kj::NEVER_DONE);
+      EXPECT_EQ(err, Errno::OK);
+    }
+    co_return turns;
+  };
+  auto first = c.openIn(0, "f"), second = c.openIn(1, "f");
+  auto until = c.nowMs() + 5'000;
+  kj::Promise<uint32_t> one = poller(c, 0, first, until), other = poller(c, 1, second, until);
+  auto ones = c.get(kj::mv(one)), others = c.get(kj::mv(other));
+  EXPECT_GT(ones + others, 75U);
+  EXPECT_GT(kj::min(ones, others) * 10, kj::max(ones, others) * 7);
+}
+
 TEST(CallCosts, AnOverwriteWithODsyncLeavesTheNameServerAlone) {
   CallCosts c;
   auto made = c.createIn(c.home, "f");

@@ -54,7 +54,8 @@ TEST(SyncCosts, AFileThatIsSynced) {
     EXPECT_EQ(c.write(0, made.opened.handle, "two"), Errno::OK);
     EXPECT_EQ(c.get(c.vfs(0).fsync(made.attr.ino, true)), Errno::OK);
   });
-  EXPECT_EQ(over, (Syncs{0, 2, 2})) << "written over, as databases do: what is to be there is synced before it is done (B2)";
+  EXPECT_EQ(over, (Syncs{0, 1, 1}))
+      << "written over, as databases do: intent and bytes are synced together (B3)";
 }
 
 TEST(SyncCosts, ManyFilesAreSavedTogether) {

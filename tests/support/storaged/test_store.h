@@ -54,6 +54,7 @@ struct World {
     write.sums = sums;
     write.request = {77, sequence == 0 ? version : sequence};
     write.clearFrom = clearFrom;
+    write.syncFollows = syncFollows;
     auto applied = store->apply(write);
     return applied.attach(kj::mv(data), kj::mv(sums));
   }
@@ -84,6 +85,7 @@ struct World {
   SimWorld sim;
   kj::Own<SimProcess> process;
   kj::Own<BlockStore> store;
+  bool syncFollows = false;  // of each write
 };
 
 const BlockId kBlock(ChainId(5), 9);
