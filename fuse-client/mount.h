@@ -52,6 +52,7 @@ class Mount {
   Task<void> finish();
   // Saves everything and ends the session; from now on requests get EIO. Throws if something could not be saved.
   HttpPages pages();
+  RequestCounts& requests() { return channel_.requests(); }
   void unmount();
   // Makes serve() end when the last user is gone; soon if nobody uses it.
 

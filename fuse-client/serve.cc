@@ -9,6 +9,7 @@
 #include "common/program/process.h"
 #include "common/text/sentence.h"
 #include "fuse-client/arguments.h"
+#include "fuse-client/fuse/busy_poll.h"
 
 #include <kj/debug.h>
 
@@ -101,7 +102,10 @@ int serveMount(const MountOptions& wanted, Report report) {
     if (!done) return;
     mounted = true;
     report.send("");
-    bool asked = serveUntilEnd(io, real.env.clock.timer(), mount).wait(io.waitScope);
+    bool asked = false;
+    kj::Promise<bool> served = serveUntilEnd(io, real.env.clock.timer(), mount);
+    waitWithBusyPoll(served.then([&asked](bool was) { asked = was; }), mount.requests(),
+                     io.waitScope);
     KJ_LOG(INFO, "unmounted: flushing remaining data");
     auto given =
         kj::Promise<void>(givenUp(io.unixEventPort, real.env.clock.timer(), asked)).then([]() {

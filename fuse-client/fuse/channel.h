@@ -48,6 +48,7 @@ class FuseChannel {
   // Null if it is not mounted, or mounted where this process cannot see it.
   fuse_session* session() { return session_; }
   const RequestCounts& requests() const { return requests_; }
+  RequestCounts& requests() { return requests_; }
 
  private:
   bool isOurs() const;

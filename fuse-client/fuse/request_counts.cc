@@ -34,9 +34,7 @@ const char* RequestCounts::nameOf(uint32_t opcode) {
 }
 
 std::string RequestCounts::json() const {
-  uint64_t all = 0;
-  for (auto count : counts_) all += count;
-  std::string text = "{\"all\":" + std::to_string(all);
+  std::string text = "{\"all\":" + std::to_string(all_);
   std::map<std::string, uint64_t> kinds;  // several opcodes may be of one
   for (auto& [opcode, name] : kKinds) kinds[name] += counts_[opcode];
   for (auto& [name, count] : kinds) {

@@ -3,6 +3,8 @@
 //
 // Thread: the loop's. Owner: FuseChannel.
 
+#include "common/async/waiting.h"
+
 #include <array>
 #include <cstdint>
 #include <string>
@@ -18,6 +20,13 @@ class RequestCounts {
   void came(uint32_t opcode, uint64_t node) {
     ++counts_[opcode < counts_.size() ? opcode : 0];
     last_ = {opcode, node};
+    if (++all_ == awaited_) reached_.wake();
+  }
+  uint64_t all() const { return all_; }
+  kj::Promise<void> after(uint64_t more) {
+    // When so many more have come. For one waiter at a time.
+    awaited_ = all_ + more;
+    return reached_.next();
   }
   const Last& last() const { return last_; }
   static const char* nameOf(uint32_t opcode);
@@ -27,6 +36,8 @@ class RequestCounts {
  private:
   std::array<uint64_t, 64> counts_{};
   Last last_;
+  uint64_t all_ = 0, awaited_ = 0;
+  Signal reached_;
 };
 
 }  // namespace dfs

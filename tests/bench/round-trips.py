@@ -4,12 +4,14 @@
 
 One name server, two stores, two replicas, two mounts. Each workload runs without delay and with 20 ms for each round trip;
 the difference, divided by 20 ms and by the number of operations, is printed. Needs root and the ports 7601 to 7613.
+The workload `streaming` prints MiB/s instead, without delay and with 2 ms; medians of three.
 """
 import contextlib
 import io
 import os
 import random
 import sqlite3
+import statistics
 import subprocess
 import sys
 import tarfile
@@ -218,6 +220,23 @@ def seconds_each(name, delay_ms):
     return took / count
 
 
+def streaming():
+    def rate(*arguments):
+        began = time.monotonic()
+        run('dd', 'bs=1M', 'count=256', 'status=none', *arguments)
+        return 256 / (time.monotonic() - began)
+
+    rates = {}
+    for number in range(3):
+        for delay_ms in 0, 2:
+            name = f'stream-{number}-{delay_ms}'
+            set_delay(delay_ms)
+            rates.setdefault(('write', delay_ms), []).append(rate('if=/dev/zero', f'of={WORK}/mount1/{name}', 'conv=fsync'))
+            rates.setdefault(('read', delay_ms), []).append(rate(f'if={WORK}/mount2/{name}', 'of=/dev/null'))
+    for (way, delay_ms), measured in sorted(rates.items()):
+        print(f'{f"streaming {way} at {delay_ms} ms, MiB/s":34} {statistics.median(measured):5.0f}', flush=True)
+
+
 def start_cluster(stack):
     def start(*command):
         process = stack.enter_context(subprocess.Popen(command, stdout=subprocess.DEVNULL))
@@ -242,10 +261,13 @@ def start_cluster(stack):
 
 BUILD = os.path.abspath(sys.argv[1] if len(sys.argv) > 1 else f'{HERE}/../../build/release')
 FILES = contextlib.ExitStack()  # those that the current workload keeps open
-if not set(sys.argv[2:]) <= set(WORKLOADS):
+if not set(sys.argv[2:]) <= {*WORKLOADS, 'streaming'}:
     sys.exit(f'{__doc__}\nWorkloads: {" ".join(WORKLOADS)}')
 with tempfile.TemporaryDirectory(prefix='dfs-bench.') as WORK, contextlib.ExitStack() as cluster:
     start_cluster(cluster)
     for name in sys.argv[2:] or WORKLOADS:
+        if name == 'streaming':
+            streaming()
+            continue
         without = seconds_each(name, 0)
         print(f'{name:34} {(seconds_each(name, DELAY_MS) - without) * 1000 / DELAY_MS:5.2f}', flush=True)
