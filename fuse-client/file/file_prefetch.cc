@@ -23,10 +23,12 @@ kj::Promise<kj::Maybe<kj::Array<kj::byte>>> FilePrefetch::read(InodeId ino, uint
   }
   auto found = pieces_.find(ino.value);
   if (found == pieces_.end()) {
+    if (from == 0) budget_.missed();
     if (from == 0 && ++misses_ > kFirstMisses) askAround(ino);
     return Result(nullptr);
   }
   auto piece = kj::addRef(*found->second);
+  if (from == 0) budget_.hit();
   if (from + bytes == piece->file.bytes) drop(ino.value);  // the kernel has it now
   bool near = ino.value <= askedTo_ && askedTo_ - ino.value < files_;
   if (near && pieces_.size() < files_ / 2) askAround(InodeId(askedTo_));
@@ -47,6 +49,7 @@ Task<kj::Maybe<kj::Array<kj::byte>>> FilePrefetch::wait(kj::Own<Piece> piece, ui
 }
 
 void FilePrefetch::askAround(InodeId ino) {
+  if (!budget_.allows()) return;
   // The next ones first. Who reads in another order finds those before it, too.
   files_ = kj::min(kj::max(files_ * 2, kFilesFirst), kFilesMax);
   std::vector<kj::Own<Piece>> pieces;
@@ -73,6 +76,7 @@ void FilePrefetch::askAround(InodeId ino) {
       pieces.push_back(kj::mv(piece));
     }
   }
+  budget_.fetched(pieces.size());
   if (!pieces.empty()) tasks_.add(fetch(kj::mv(pieces)));
 }
 

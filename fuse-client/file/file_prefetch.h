@@ -10,6 +10,7 @@
 
 #include "common/async/task.h"
 #include "fuse-client/meta/metadata_cache.h"
+#include "fuse-client/meta/prefetch_budget.h"
 #include "fuse-client/remote/storage_client.h"
 
 #include <deque>
@@ -49,6 +50,7 @@ class FilePrefetch final : private kj::TaskSet::ErrorHandler {
   std::deque<uint64_t> order_;  // of their arrival here; some may have gone
   size_t bytes_ = 0;
   std::unordered_map<uint64_t, uint64_t> read_;  // lately, and SmallFile.since then: the kernel has these
+  PrefetchBudget budget_{{.itemsMax = 4'000, .perHit = 3, .perMiss = 0.05}};
   int32_t misses_ = 0;
   uint32_t files_ = 0;  // that were asked for at once
   uint64_t askedTo_ = 0;

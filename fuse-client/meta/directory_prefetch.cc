@@ -7,15 +7,24 @@ constexpr uint32_t kFirst = 4;  // questions, then the first page
 constexpr uint32_t kEach = 32;  // for another one: a page costs the name server about as much
 constexpr uint32_t kPagesMax = 16;
 constexpr size_t kDirectoriesMax = 1000;
+// An entry of a page costs about a tenth of a lookup.
+constexpr PrefetchBudget::Rates kRates{.itemsMax = 30'000, .perHit = 5, .perMiss = 1};
 
 }  // namespace
 
+DirectoryPrefetch::DirectoryPrefetch(MetadataCache& cache, DirectoryLeases& leases,
+                                     kj::TaskSet& tasks)
+    : cache_(cache), leases_(leases), tasks_(tasks), budget_(kRates) {}
+
 void DirectoryPrefetch::missed(InodeId directory) {
+  budget_.hit(cache_.takePrefetchHits());
+  budget_.missed();
   if (directories_.size() >= kDirectoriesMax) directories_.clear();
   auto& seen = directories_[directory];
   ++seen.questions;
   if (seen.listing || seen.pages >= kPagesMax || seen.questions < kFirst + seen.pages * kEach)
     return;
+  if (!budget_.allows()) return;
   seen.listing = true;
   tasks_.add(list(directory));
 }
@@ -23,6 +32,8 @@ void DirectoryPrefetch::missed(InodeId directory) {
 Task<void> DirectoryPrefetch::list(InodeId directory) {
   auto from = directories_[directory].listedTo;
   auto got = co_await leases_.readdir(directory, from);
+  budget_.fetched(got.answer.getEntries().size());
+  for (auto entry : got.answer.getEntries()) cache_.markPrefetched(InodeId(entry.getIno()));
   auto found = directories_.find(directory);
   if (found == directories_.end()) co_return;
   auto& seen = found->second;

@@ -5,6 +5,7 @@
 // Thread: the loop's. Owner: Lookups.
 
 #include "fuse-client/meta/directory_leases.h"
+#include "fuse-client/meta/prefetch_budget.h"
 
 #include <map>
 
@@ -12,7 +13,7 @@ namespace dfs {
 
 class DirectoryPrefetch {
  public:
-  DirectoryPrefetch(DirectoryLeases& leases, kj::TaskSet& tasks) : leases_(leases), tasks_(tasks) {}
+  DirectoryPrefetch(MetadataCache& cache, DirectoryLeases& leases, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(DirectoryPrefetch);
 
   void missed(InodeId directory);
@@ -28,8 +29,10 @@ class DirectoryPrefetch {
 
   Task<void> list(InodeId directory);
 
+  MetadataCache& cache_;
   DirectoryLeases& leases_;
   kj::TaskSet& tasks_;
+  PrefetchBudget budget_;
   std::map<InodeId, Seen> directories_;
 };
 

@@ -106,7 +106,13 @@ kj::Maybe<schema::Attr::Reader> MetadataCache::attributes(InodeId ino) {
   auto* known = useInode(ino);
   if (known == nullptr || known->attributes.get() == nullptr) return nullptr;
   ++answers_;
+  prefetchHits_ += std::exchange(known->prefetched, false);
   return *known->attributes;
+}
+
+void MetadataCache::markPrefetched(InodeId ino) {
+  auto found = inodes_.find(ino.value);
+  if (found != inodes_.end()) found->second.prefetched = true;
 }
 
 kj::Maybe<schema::Session::RowsResults::Reader> MetadataCache::rows(InodeId ino, uint64_t group) {

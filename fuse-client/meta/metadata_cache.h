@@ -123,6 +123,8 @@ class MetadataCache {
   void invalidate(schema::Callback::DropParams::Reader what);
   size_t size() const { return inodes_.size() + names_; }
   uint64_t answers() const { return answers_; }  // that it has given
+  void markPrefetched(InodeId ino);
+  uint64_t takePrefetchHits() { return std::exchange(prefetchHits_, 0); }  // first uses of those
 
   static constexpr uint64_t kFirstCookie = 2;  // below it are `.` and `..`
 
@@ -141,6 +143,7 @@ class MetadataCache {
     // By group; all of one data version.
     std::map<uint64_t, kj::Own<schema::Session::RowsResults::Reader>> rows;
     bool hasAllRows = false;  // in group 0
+    bool prefetched = false;  // and not used yet
     uint64_t rowsSince = 0;
     uint64_t lastUse = 0;
   };
@@ -170,6 +173,7 @@ class MetadataCache {
   size_t most_ = 100'000;
   kj::Function<void(InodeId)> moved_;
   uint64_t answers_ = 0;
+  uint64_t prefetchHits_ = 0;
   uint64_t lastSince_ = 0;
   uint64_t uses_ = 0;
   size_t rowGroups_ = 0;  // of all inodes, without their first

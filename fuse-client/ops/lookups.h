@@ -50,7 +50,7 @@ class Lookups {
   InodeRefs& refs_;
   kj::TaskSet& tasks_;
 
-  DirectoryPrefetch prefetch_{directoryLeases_, tasks_};
+  DirectoryPrefetch prefetch_{cache_, directoryLeases_, tasks_};
 };
 
 }  // namespace dfs

@@ -145,6 +145,36 @@ TEST(CallCosts, AClosedFileKeepsItsPagesButNoState) {
   EXPECT_TRUE(opened->keepCache);
 }
 
+TEST(CallCosts, PrefetchingStopsWhereItIsNotUsedAndResumesWhereItIs) {
+  constexpr uint64_t kDirectories = 20, kEach = 200, kFiles = kDirectories * kEach;
+  History c({.stores = 1,
+             .clients = 2,
+             .replicas = 1,
+             .delaysNames = true,
+             .mountMemoryBytes = 2U << 20});
+  std::vector<InodeId> directories;
+  for (uint64_t i = 0; i < kDirectories; ++i)
+    directories.push_back(c.get(c.vfs(0).mkdir(kRootInode, std::to_string(i), 0777, {}))->ino);
+  auto eachFile = [](History& of, const std::vector<InodeId>& in, uint32_t client,
+                     uint64_t stride) -> Task<uint64_t> {
+    auto before = of.nameCalls(client);
+    for (uint64_t i = 0; i < kFiles; ++i) {
+      auto number = i * stride % kFiles;
+      auto directory = in[number / kEach];
+      auto name = std::to_string(number);
+      auto call = client == 0 ? of.vfs(0).symlink(directory, name, "t", {})
+                              : of.vfs(1).lookup(directory, name);
+      auto attr = co_await kj::mv(call);
+      EXPECT_TRUE(attr.ok());
+    }
+    co_return of.nameCalls(client) - before;
+  };
+  c.get<uint64_t>(eachFile(c, directories, 0, 1));
+  c.get<uint64_t>(eachFile(c, directories, 1, 1'237));
+  EXPECT_LT(c.get<uint64_t>(eachFile(c, directories, 1, 1'237)), kFiles * 102 / 100);
+  EXPECT_LT(c.get<uint64_t>(eachFile(c, directories, 1, 1)), kFiles / 8);
+}
+
 TEST(CallCosts, AWriteCarriesItsSync) {
   CallCosts c;
   auto made = c.createIn(c.home, "f");

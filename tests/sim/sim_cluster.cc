@@ -247,6 +247,7 @@ void SimCluster::startClient(uint32_t i) {
   o.host = c.machine;
   o.what = "/mnt";
   o.recoversWork = shape_.recoversWork;
+  o.memoryBytes = shape_.mountMemoryBytes;
   c.vfs = newVfs(c.process->env, o);
   c.vfs->setKernel(*c.kernel);
   c.attached = false;

@@ -35,6 +35,7 @@ struct SimShape {
   bool shortLog = false;  // members keep little for each other, so one that was down needs a snapshot
   std::optional<SecurityMode> security = {};
   // None: no process knows of TLS. CLOSED: every machine begins with a server's key; keys are random, whatever the seed.
+  uint64_t mountMemoryBytes = kMountMemory;
 };
 
 struct SimClient {
