@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::chrono::microseconds kPollTime(
     100);                              // a program that was woken has called again by then
-constexpr uint64_t kHitsMin = 8;       // in a row; fewer do not pay for the miss that ends them
+constexpr uint64_t kHitsMin = 3;       // in a row; fewer do not pay for the miss that ends them
 constexpr uint64_t kSkippedMax = 256;  // requests between two attempts
 
 bool pollForRequest(const RequestCounts& requests, kj::WaitScope& scope) {
