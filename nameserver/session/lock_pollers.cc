@@ -11,10 +11,11 @@ constexpr size_t kFilesMax = 4096;
 void LockPollers::refused(InodeId ino, SessionId poller, const std::vector<SessionId>& holders,
                           uint64_t nowMs) {
   if (holders.empty() || (files_.size() >= kFilesMax && !files_.contains(ino))) return;
-  auto& one = files_[ino].pollers[poller];
-  if (one.holders.empty() || nowMs > one.lastMs + kPollMsMax) one = {nowMs, nowMs, {}};
+  auto [place, isNew] = files_[ino].pollers.try_emplace(poller);
+  auto& one = place->second;
+  if (isNew || nowMs > one.lastMs + kPollMsMax) one.sinceMs = nowMs;
   one.lastMs = nowMs;
-  one.holders.insert(holders.begin(), holders.end());
+  one.holder = holders.size() == 1 ? holders.front() : SessionId();
 }
 
 void LockPollers::served(InodeId ino, SessionId session) {
@@ -41,7 +42,7 @@ uint64_t LockPollers::yieldMs(InodeId ino, SessionId session, uint64_t nowMs) {
   for (auto& [id, poller] : file.pollers) {
     bool starves =
         poller.lastMs >= poller.sinceMs + kStarvedMs && nowMs <= poller.lastMs + kPollMsMax;
-    if (file.yielding || !starves || !poller.holders.contains(session)) continue;
+    if (file.yielding || !starves || poller.holder != session) continue;
     file.yielding = session;
     file.yieldUntilMs = nowMs + kYieldMs;
   }

@@ -9,7 +9,6 @@
 #include "common/base/ids.h"
 
 #include <map>
-#include <set>
 #include <vector>
 
 namespace dfs {
@@ -32,7 +31,7 @@ class LockPollers {
  private:
   struct Poller {
     uint64_t sinceMs = 0, lastMs = 0;
-    std::set<SessionId> holders;  // that were in its way
+    SessionId holder;  // the only one in its way the last time; 0: there were several
   };
   struct Polled {
     std::map<SessionId, Poller> pollers;
