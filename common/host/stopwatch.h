@@ -10,9 +10,10 @@ namespace dfs {
 
 class Stopwatch {
  public:
-  uint64_t ms() const {
+  uint64_t ms() const { return us() / 1000; }
+  uint64_t us() const {
     auto elapsed = std::chrono::steady_clock::now() - start_;
-    return static_cast<uint64_t>(elapsed / std::chrono::milliseconds(1));
+    return static_cast<uint64_t>(elapsed / std::chrono::microseconds(1));
   }
 
  private:

@@ -1,21 +1,21 @@
 #include "fuse-client/fuse/busy_poll.h"
 
+#include "common/host/stopwatch.h"
+
 #include <algorithm>
-#include <chrono>
 
 namespace dfs {
 namespace {
 
-constexpr std::chrono::microseconds kPollTime(
-    100);                              // a program that was woken has called again by then
+constexpr uint64_t kPollUs = 100;      // a program that was woken has called again by then
 constexpr uint64_t kHitsMin = 3;       // in a row; fewer do not pay for the miss that ends them
 constexpr uint64_t kSkippedMax = 256;  // requests between two attempts
 
 bool pollForRequest(const RequestCounts& requests, kj::WaitScope& scope) {
   auto seen = requests.all();
   scope.poll();  // what is left of the last one
-  auto until = std::chrono::steady_clock::now() + kPollTime;
-  while (requests.all() == seen && std::chrono::steady_clock::now() < until) scope.poll();
+  Stopwatch polled;
+  while (requests.all() == seen && polled.us() < kPollUs) scope.poll();
   return requests.all() != seen;
 }
 

@@ -94,6 +94,7 @@ mkdir -p "$ROOT/tree/a/b"
 for i in {1..200}; do echo "$i" > "$ROOT/tree/a/b/f$i"; done
 asks 13 cp -a "$ROOT/tree" "$M1/"
 "$DFS" sync "$M1" > /dev/null # the rights of new directories may be on their way (V5)
+stat "$M1"/tree{,/a,/a/b} > /dev/null # and get no timeout for their first 20 ms, which is most of what ls takes
 sleep 0.1
 asks 9 ls -lR "$M1/tree"
 asks 3 find "$M1/tree" -newer "$ROOT/tree"
