@@ -82,8 +82,8 @@ Client::Client(Env& env, VfsOptions options)
       ranges_(session_, mutations_, tasks_),
       accesses_(session_.clock(), options_.readOnly ? AccessTimes::NEVER : options_.accessTimes,
                 options_.accessTimesOfDirectories,
-                [&mutations = mutations_](std::vector<Accesses::Access> all) {
-                  return sendAccesses(mutations, kj::mv(all));
+                [this](std::vector<Accesses::Access> all) {
+                  return sendAccesses(mutations_, directoryLeases_, kj::mv(all));
                 }),
       files_(session_.clock(), kernel_.inodes(), tasks_, options_.memoryBytes / 8),
       locks_(env, session_, oplog_, tasks_),

@@ -107,7 +107,10 @@ Task<void> Accesses::awaitKnown(kj::Maybe<InodeId> ino) {
   while (pending(ino) && rounds_ < until) co_await told_.next();
 }
 
-Task<void> sendAccesses(Mutations& mutations, std::vector<Accesses::Access> all) {
+Task<void> sendAccesses(Mutations& mutations, DirectoryLeases& leases,
+                        std::vector<Accesses::Access> all) {
+  // The name server drops an access from before the last change. Under a lease it may have been shown, and must not go back.
+  for (auto& one : all) one.at = kj::max(one.at, leases.lastOwnChange(one.ino));
   co_await mutations.apply([all = kj::mv(all)](schema::Command::Builder command) {
     command.initCredentials();
     auto list = command.getDo().initAccessed(static_cast<uint32_t>(all.size()));

@@ -68,7 +68,9 @@ class Accesses : private kj::TaskSet::ErrorHandler {
   kj::TaskSet tasks_;
 };
 
+class DirectoryLeases;
 class Mutations;
-Task<void> sendAccesses(Mutations& mutations, std::vector<Accesses::Access> all);  // a Tell
+Task<void> sendAccesses(Mutations& mutations, DirectoryLeases& leases,
+                        std::vector<Accesses::Access> all);  // a Tell
 
 }  // namespace dfs

@@ -206,6 +206,12 @@ bool DirectoryLeases::isExclusive(InodeId ino) {
   return holdsFile_(ino);
 }
 
+Time DirectoryLeases::lastOwnChange(InodeId ino) {
+  if (find(ino) == nullptr && !holdsFile_(ino)) return {};
+  KJ_IF_MAYBE(attr, cache_.attributes(ino)) return fromWire(attr->getCtime());
+  return {};
+}
+
 void DirectoryLeases::addClaims(Claims& claims) const {
   for (auto& [ino, one] : all_) claims.leases.push_back({ino, one.sequence, false});
 }

@@ -65,6 +65,7 @@ class DirectoryLeases {
   void addClaims(Claims& claims) const;
 
   bool isExclusive(InodeId ino);  // by either kind of lease, and not recalled
+  Time lastOwnChange(InodeId ino);  // the cached ctime of what only this mount can change; else 0
   kj::Maybe<kj::Promise<void>> learn(schema::Command::Reader command);
   // Fetches the listing or the default ACL of its directory. Null if neither would let the command be answered here.
 

@@ -29,6 +29,17 @@ moves nodiratime yes no
 moves strictatime yes yes
 moves ro no no
 
+say "a time that was shown stays when the mount changes a name right afterwards"
+mkdir "$M1/own"
+echo text > "$M1/own/f"
+touch -a -d '2001-01-01' "$M1/own" "$M1/own/f"
+ls "$M1/own" > /dev/null
+cat "$M1/own/f" > /dev/null
+stat "$M1/own" "$M1/own/f" > /dev/null
+mv "$M1/own/f" "$M1/own/g"
+sleep 1
+[ "$(stat -c %x "$M1/own" "$M1/own/g" | grep -c ^2001)" = 0 ] || fail "an access time has gone back"
+
 say "files that the mount knows from a listing alone"
 mkdir "$M1/listed"
 for i in $(seq 20); do echo "$i" > "$M1/listed/$i"; done
