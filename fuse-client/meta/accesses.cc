@@ -109,7 +109,7 @@ Task<void> Accesses::awaitKnown(kj::Maybe<InodeId> ino) {
 
 Task<void> sendAccesses(Mutations& mutations, DirectoryLeases& leases,
                         std::vector<Accesses::Access> all) {
-  // The name server drops an access from before the last change. Under a lease it may have been shown, and must not go back.
+  // The name server drops an access from before the last change. Predicted changes do not wait for it, but it may have been shown.
   for (auto& one : all) one.at = kj::max(one.at, leases.lastOwnChange(one.ino));
   co_await mutations.apply([all = kj::mv(all)](schema::Command::Builder command) {
     command.initCredentials();

@@ -207,9 +207,22 @@ bool DirectoryLeases::isExclusive(InodeId ino) {
 }
 
 Time DirectoryLeases::lastOwnChange(InodeId ino) {
-  if (find(ino) == nullptr && !holdsFile_(ino)) return {};
+  if (!isLeased(ino)) return {};
   KJ_IF_MAYBE(attr, cache_.attributes(ino)) return fromWire(attr->getCtime());
   return {};
+}
+
+kj::Maybe<kj::Promise<void>> DirectoryLeases::accessesSent(schema::Command::Reader command) {
+  // Those that change contents or attributes have waited for them already.
+  auto what = command.getDo();
+  bool ofNames = what.isCreate() || what.isLink() || what.isUnlink() || what.isRename();
+  if (!ofNames && !what.isSetxattr()) return nullptr;
+  kj::Vector<kj::Promise<void>> sent;
+  for (auto& one : cache_.touched(command)) {
+    if (isLeased(one.ino)) sent.add(accessSent_(one.ino));
+  }
+  if (sent.empty()) return nullptr;
+  return kj::joinPromises(sent.releaseAsArray());
 }
 
 void DirectoryLeases::addClaims(Claims& claims) const {

@@ -66,6 +66,8 @@ class DirectoryLeases {
 
   bool isExclusive(InodeId ino);  // by either kind of lease, and not recalled
   Time lastOwnChange(InodeId ino);  // the cached ctime of what only this mount can change; else 0
+  kj::Maybe<kj::Promise<void>> accessesSent(schema::Command::Reader command);
+  // The pending access times of the leased inodes that it changes. Null: it need not wait.
   kj::Maybe<kj::Promise<void>> learn(schema::Command::Reader command);
   // Fetches the listing or the default ACL of its directory. Null if neither would let the command be answered here.
 
@@ -103,6 +105,7 @@ class DirectoryLeases {
   };
 
   bool hasRoom() const;
+  bool isLeased(InodeId ino) { return find(ino) != nullptr || holdsFile_(ino); }
   kj::Maybe<bool> holds(InodeId ino);  // null: it is none of these
   void put(InodeId ino, uint64_t sequence, InodeId in);
   One* find(InodeId ino);

@@ -43,14 +43,18 @@ std::vector<InodeId> MetadataCache::Change::forgot() const {
   return all;
 }
 
-kj::Own<MetadataCache::Change> MetadataCache::begin(schema::Command::Reader command, bool predicted) {
-  auto what = touchedBy(command.getDo(), [this](InodeId parent, capnp::Data::Reader name) {
+std::vector<Touched> MetadataCache::touched(schema::Command::Reader command) {
+  return touchedBy(command.getDo(), [this](InodeId parent, capnp::Data::Reader name) {
     auto directory = directories_.find(parent.value);
     if (directory == directories_.end()) return InodeId();
     auto found = directory->second.names.find(textOf(name));
     return found == directory->second.names.end() ? InodeId() : found->second.orDefault(InodeId());
   });
-  return kj::heap<Change>(*this, kj::mv(what), predicted);
+}
+
+kj::Own<MetadataCache::Change> MetadataCache::begin(schema::Command::Reader command,
+                                                    bool predicted) {
+  return kj::heap<Change>(*this, touched(command), predicted);
 }
 
 kj::Own<MetadataCache::Change> MetadataCache::begin(InodeId ino) {

@@ -103,6 +103,7 @@ class MetadataCache {
   void invalidate(InodeId ino) { forgetInode(ino.value); }
   // An answer contradicts what is known of it.
 
+  std::vector<Touched> touched(schema::Command::Reader command);  // as far as names are cached
   kj::Own<Change> begin(schema::Command::Reader command, bool predicted = false);
   // predicted: its outcome is known, and given to insertPredicted().
   kj::Own<Change> begin(InodeId ino);

@@ -37,6 +37,8 @@ class Mutations {
   };
 
   kj::Maybe<kj::Promise<Applied>> answerLocally(kj::Own<capnp::MallocMessageBuilder>& message);
+  kj::Promise<Applied> sendAfterAccesses(kj::Own<capnp::MallocMessageBuilder> message,
+                                         kj::Maybe<uint64_t> onlyEra);
   kj::Promise<Applied> send(kj::Own<capnp::MallocMessageBuilder> message,
                             kj::Maybe<uint64_t> onlyEra, Order order = Order::AFTER_ALL);
   Task<void> mutate(kj::Own<capnp::MallocMessageBuilder> message,

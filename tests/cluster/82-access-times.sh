@@ -37,8 +37,13 @@ ls "$M1/own" > /dev/null
 cat "$M1/own/f" > /dev/null
 stat "$M1/own" "$M1/own/f" > /dev/null
 mv "$M1/own/f" "$M1/own/g"
+echo text > "$M1/f" # in the root no rename is predicted
+touch -a -d '2001-01-01' "$M1/f"
+cat "$M1/f" > /dev/null
+stat "$M1/f" > /dev/null
+mv "$M1/f" "$M1/g"
 sleep 1
-[ "$(stat -c %x "$M1/own" "$M1/own/g" | grep -c ^2001)" = 0 ] || fail "an access time has gone back"
+[ "$(stat -c %x "$M1/own" "$M1/own/g" "$M1/g" | grep -c ^2001)" = 0 ] || fail "an access time has gone back"
 
 say "files that the mount knows from a listing alone"
 mkdir "$M1/listed"
