@@ -32,6 +32,15 @@ struct CallCosts : History {
   FileHandle openIn(uint32_t i, const std::string& name) {
     return get(vfs(i).open(get(vfs(i).lookup(home, name))->ino, O_RDWR, {}))->handle;
   }
+  template <typename Work> std::pair<uint32_t, uint32_t> compete(Work work, uint64_t ms) {
+    // Both clients work on one file for so long. Returns their counts, the smaller one first.
+    put("f", "x");
+    auto first = openIn(0, "f"), second = openIn(1, "f");
+    auto until = nowMs() + ms;
+    kj::Promise<uint32_t> one = work(*this, 0, first, until), other = work(*this, 1, second, until);
+    auto ones = get(kj::mv(one)), others = get(kj::mv(other));
+    return std::minmax(ones, others);
+  }
   void cutOffStores() {
     for (uint32_t i = 0; i < stores(); ++i) isolateFromAll(storeName(i));
   }
@@ -93,7 +102,6 @@ TEST(CallCosts, AnotherMountReadsNewFilesWithFewRecalls) {
 
 TEST(CallCosts, TwoBusyWritersOfOneFileTakeLongTurns) {
   CallCosts c;
-  c.put("f", "x");
   auto writer = [](CallCosts& of, uint32_t i, FileHandle handle,
                    uint64_t untilMs) -> Task<uint32_t> {
     uint32_t writes = 0;
@@ -106,12 +114,9 @@ TEST(CallCosts, TwoBusyWritersOfOneFileTakeLongTurns) {
     }
     co_return writes;
   };
-  auto first = c.openIn(0, "f"), second = c.openIn(1, "f");
-  auto until = c.nowMs() + 3'000;
-  kj::Promise<uint32_t> one = writer(c, 0, first, until), other = writer(c, 1, second, until);
-  auto ones = c.get(kj::mv(one)), others = c.get(kj::mv(other));
-  EXPECT_GT(ones + others, 2'000U);
-  EXPECT_GT(kj::min(ones, others) * 10, kj::max(ones, others) * 8);
+  auto [fewer, more] = c.compete(writer, 3'000);
+  EXPECT_GT(fewer + more, 2'000U);
+  EXPECT_GT(fewer * 10, more * 8);
 }
 
 TEST(CallCosts, TheBlockMapOfALargeFileIsFetchedOnce) {
@@ -250,7 +255,6 @@ TEST(CallCosts, ScatteredOverwritesOutliveAStoreThatDiesAtAnyMoment) {
 
 TEST(CallCosts, TwoProgramsThatPollForALockTakeTurns) {
   CallCosts c;
-  c.put("f", "x");
   auto poller = [](CallCosts& of, uint32_t i, FileHandle handle,
                    uint64_t untilMs) -> Task<uint32_t> {
     uint32_t turns = 0;
@@ -266,12 +270,9 @@ TEST(CallCosts, TwoProgramsThatPollForALockTakeTurns) {
     }
     co_return turns;
   };
-  auto first = c.openIn(0, "f"), second = c.openIn(1, "f");
-  auto until = c.nowMs() + 5'000;
-  kj::Promise<uint32_t> one = poller(c, 0, first, until), other = poller(c, 1, second, until);
-  auto ones = c.get(kj::mv(one)), others = c.get(kj::mv(other));
-  EXPECT_GT(ones + others, 75U);
-  EXPECT_GT(kj::min(ones, others) * 10, kj::max(ones, others) * 7);
+  auto [fewer, more] = c.compete(poller, 5'000);
+  EXPECT_GT(fewer + more, 75U);
+  EXPECT_GT(fewer * 10, more * 7);
 }
 
 TEST(CallCosts, AnOverwriteWithODsyncLeavesTheNameServerAlone) {
