@@ -9,8 +9,8 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kCopiedHoleBytesMin = 32U
-                                                << 10;  // a client copies a shorter hole as zeros
+// A client copies a shorter hole as zeros.
+inline constexpr uint32_t kCopiedHoleBytesMin = 32U << 10;
 
 struct DataExtent {
   uint32_t offset, bytes;

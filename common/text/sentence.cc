@@ -70,8 +70,7 @@ size_t endOfOrigin(const std::string& text) {
   auto place = text.substr(0, colon);
   if (place.find(' ') != kNotFound || place.find('.') == kNotFound || place.find(':') == kNotFound)
     return 0;
-  // These are the words that KJ prints for its four types of exception; they are only matched here.
-  for (std::string type : {"failed", "overloaded", "disconnected", "unimplemented"}) {  // because KJ spells it so; no work is missing
+  for (std::string type : {"failed", "overloaded", "disconnected", "unimplemented"}) {  // because KJ prints these names for its four exception types
     auto end = colon + 2 + type.size();
     if (text.compare(colon + 2, type.size(), type) != 0) continue;
     if (text.compare(end, 2, ": ") == 0) return end + 2;

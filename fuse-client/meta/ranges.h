@@ -30,9 +30,7 @@ class Ranges {
   void discard(std::vector<BlockId> blocks);
   // Written, and never to be published: the name server deletes those that no row names. Else they would take room until the session
   // ends (R3), as they do with an older one.
-  uint64_t blocksDiscarding() const {
-    return blocksDiscarding_;
-  }  // not yet acknowledged by the name server
+  uint64_t blocksDiscarding() const { return blocksDiscarding_; }  // not acknowledged yet
 
  private:
   struct Range {

@@ -40,8 +40,8 @@ struct WriteStamp {
 
 struct Written {
   WriteStamp stamp;
-  bool synced =
-      false;  // with all that was answered on its chain and in its epoch before it was sent
+  // With all that was answered on its chain and in its epoch before it was sent.
+  bool synced = false;
 };
 
 using SyncStamps = std::map<ChainId, std::vector<BlockStamp>>;

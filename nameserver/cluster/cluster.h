@@ -77,8 +77,7 @@ struct Space {
   uint64_t bytesFree;
   bool
       settled;  // false for kSpaceSettleMs after a start, until all daemons of the view have registered
-  uint64_t bytesJustDeleted =
-      0;  // at most so much more is free, which the stores have yet to report
+  uint64_t bytesJustDeleted = 0;  // as Reclaim::bytesJustDeleted()
 };
 
 struct NodeStatus {

@@ -24,8 +24,8 @@ class Reclaim final : private kj::TaskSet::ErrorHandler {
 
   void pause(bool pause) { paused_ = pause; }
   Task<void> discard(std::vector<BlockId> blocks, bool kept);  // as Admin.discard
-  uint64_t
-  bytesJustDeleted();  // an upper bound of the space that the stores have freed, but may not have reported
+  uint64_t bytesJustDeleted();
+  // An upper bound of the space that the stores have freed, but may not have reported.
 
  private:
   using Blocks = std::vector<BlockId>;
