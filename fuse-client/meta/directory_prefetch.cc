@@ -29,6 +29,22 @@ void DirectoryPrefetch::missed(InodeId directory) {
   tasks_.add(list(directory));
 }
 
+Task<void> DirectoryPrefetch::notFound(InodeId directory) {
+  if (!leases_.isExclusive(directory)) co_return;
+  if (absentLeft_.size() >= kDirectoriesMax) absentLeft_.clear();
+  auto& left = absentLeft_.try_emplace(directory, kFirst).first->second;
+  if (--left > 0) co_return;
+  left = kPagesMax * kEach;  // stands if the directory is too large
+  uint64_t from = 0;
+  for (uint32_t pages = 1; pages <= kPagesMax; ++pages) {
+    auto got = co_await leases_.readdir(directory, from, kDirEntriesPerAnswerMax, false);
+    from = got.upTo;
+    if (got.kept && !got.answer.getAtEnd()) continue;
+    absentLeft_[directory] = pages * kFirst;
+    break;
+  }
+}
+
 Task<void> DirectoryPrefetch::list(InodeId directory) {
   auto from = directories_[directory].listedTo;
   auto got = co_await leases_.readdir(directory, from);

@@ -18,6 +18,9 @@ class DirectoryPrefetch {
 
   void missed(InodeId directory);
   // A lookup there was not answered by the cache.
+  Task<void> notFound(InodeId directory);
+  // Nor by the name server. A create needs to know that its name is free (D1), so after a few of
+  // these all names of a leased directory are fetched. The caller waits: a change would spoil that.
 
  private:
   struct Seen {
@@ -34,6 +37,7 @@ class DirectoryPrefetch {
   kj::TaskSet& tasks_;
   PrefetchBudget budget_;
   std::map<InodeId, Seen> directories_;
+  std::map<InodeId, uint32_t> absentLeft_;  // until the names are fetched
 };
 
 }  // namespace dfs

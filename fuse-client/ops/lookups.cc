@@ -50,6 +50,7 @@ Task<Lookups::Found> Lookups::fetch(InodeId parent, std::string name, bool saved
       });
   cache_.insert(parent, name, answer);
   question.answered(answer);
+  if (answer.getErr() == Errno::NO_ENT) co_await prefetch_.notFound(parent);
   Found found{answer.getErr(), {}, {}, answer.getIsHeld()};
   if (found.err == Errno::OK) {
     found.attr = metadata_.attrOf(answer.getAttr());

@@ -7,8 +7,7 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kContestedMs = 30'000;  // then it is offered again
-constexpr uint64_t kPresumed = 0;           // in place of the sequence
+constexpr uint64_t kPresumed = 0;  // in place of the sequence
 
 }  // namespace
 
@@ -60,6 +59,7 @@ kj::Promise<kj::Own<LeaseTable::Hold>> LeaseTable::toGrant(InodeId ino, SessionI
 
 kj::Promise<kj::Own<LeaseTable::Hold>> LeaseTable::enqueue(InodeId ino, SessionId session,
                                                            Kind kind) {
+  contention_.used(ino, session);
   auto& entry = entries_[ino];
   bool holds = session && entry.holder == session && kind == Kind::USE;
   if (holds || (entry.waiters.empty() && !blocked(entry, session, kind))) {
@@ -196,8 +196,8 @@ bool LeaseTable::take(InodeId ino, SessionId session, uint64_t sequence) {
 
 uint64_t LeaseTable::offer(InodeId ino, SessionId session) {
   auto& entry = entries_[ino];
-  bool wanted = entry.holder || entry.granting || !entry.waiters.empty() || contested_.count(ino) != 0;
-  if (wanted || (entry.uses > 0 && entry.user != session)) {
+  bool wanted = entry.holder || entry.granting || !entry.waiters.empty();
+  if (wanted || (entry.uses > 0 && entry.user != session) || !contention_.mayOffer(ino, session)) {
     pump(ino);  // it may be none of those that are kept
     return 0;
   }
@@ -238,7 +238,7 @@ void LeaseTable::acknowledged(InodeId ino, SessionId session, uint64_t sequence)
 void LeaseTable::released(InodeId ino, SessionId session, uint64_t sequence) {
   auto entry = heldExactly(ino, session, sequence);
   if (entry == nullptr) return;  // below the latest grant (G1)
-  if (entry->recall.sinceMs != 0) contested_[ino] = now();
+  if (entry->recall.sinceMs != 0) contention_.recalled(ino, now());
   clearHolder(ino, *entry);
   pump(ino);
 }
@@ -320,7 +320,7 @@ void LeaseTable::attachedAgain(SessionId session) {
 }
 
 void LeaseTable::tick() {
-  std::erase_if(contested_, [this](auto& one) { return now() > one.second + kContestedMs; });
+  contention_.expire(now());
   for (auto ino : recalled_) {
     auto entry = find(ino);
     bool late = entry->recall.sentMs == 0 && now() - entry->recall.sinceMs > kSessionLeaseMs;

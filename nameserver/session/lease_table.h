@@ -13,6 +13,7 @@
 #include "common/base/env.h"
 #include "common/base/ids.h"
 #include "common/base/limits.h"
+#include "nameserver/session/contention.h"
 
 #include <kj/async.h>
 #include <kj/memory.h>
@@ -80,7 +81,7 @@ class LeaseTable {
   // A grant of which its holder knows already. False: somebody has or wants the inode.
   uint64_t offer(InodeId ino, SessionId session);
   // A grant that nobody waits for, also while the session itself is at work there; its holder answers a recall that comes before he has heard of it. 0: somebody has or wants the inode,
-  // or two have wanted it lately.
+  // or it is contended.
   bool isHeld(InodeId ino, SessionId session, uint64_t sequence) { return heldExactly(ino, session, sequence) != nullptr; }
   bool mayGrant(InodeId ino, SessionId session);
   // At once and without a recall: nobody else holds, uses or waits for it.
@@ -167,7 +168,7 @@ class LeaseTable {
   Entries entries_;
   std::map<SessionId, std::set<InodeId>> held_;
   std::set<InodeId> recalled_;  // those somebody waits for
-  std::map<InodeId, uint64_t> contested_;  // when a session gave it back last because another one waited
+  Contention contention_;
 };
 
 }  // namespace dfs

@@ -37,8 +37,9 @@ uint64_t Sessions::grantTo(CallOrigin caller, InodeId ino, schema::Grant::Builde
 
 uint64_t Sessions::offer(CallOrigin caller, const InodeAttr& attr) {
   bool isOne = attr.kind == schema::Kind::FILE || attr.kind == schema::Kind::DIRECTORY;
-  // Everybody begins at the root, and would wait there for a client that has died.
-  if (!isOne || attr.nlink == 0 || attr.ino == kRootInode || watches_.watchedByOther(caller.session, attr.ino)) return 0;
+  // Every path begins at the root, where all other clients would wait for a holder that has died.
+  if (attr.ino == kRootInode && live_.size() > 1) return 0;
+  if (!isOne || attr.nlink == 0 || watches_.watchedByOther(caller.session, attr.ino)) return 0;
   return leases_.offer(attr.ino, caller.session);
 }
 

@@ -345,6 +345,27 @@ TEST(AheadHistories, ADirectoryThatWasThereIsOwnedOnceNamesChangeInIt) {
   c.expectNoContradiction();
 }
 
+TEST(AheadHistories, NewNamesInALargeOldDirectoryNeedNoLookups) {
+  OldTree c;
+  for (int i = 0; i < 2500; ++i) {
+    auto made = c.vfs(0).symlink(c.own, "old" + std::to_string(i), "target", {});
+    ASSERT_TRUE(c.get(kj::mv(made)).ok());
+  }
+  c.remount();
+  auto create = [&c](int i) {
+    auto name = "new" + std::to_string(i);
+    auto found = c.vfs(0).lookup(c.own, name);  // as the kernel does first
+    bool cached = found.poll(c.world.scope);
+    EXPECT_EQ(c.get(kj::mv(found)).err(), Errno::NO_ENT);
+    return c.atOnce(name) && cached;
+  };
+  for (int i = 0; i < 10; ++i) (void)create(i);
+  for (int i = 10; i < 40; ++i) EXPECT_TRUE(create(i)) << i;
+  EXPECT_EQ(c.get(c.vfs(0).mkdir(c.own, "old2499", 0755, {})).err(), Errno::EXIST);
+  EXPECT_TRUE(c.look(1, c.own, "new39").ok());
+  c.expectNoContradiction();
+}
+
 TEST(AheadHistories, ASyncedFileOfAnOldDirectoryIsFoundByItsLastName) {
   OldTree c;
   c.remount();  // knows no name there
@@ -369,6 +390,50 @@ TEST(AheadHistories, WhereTwoAreAtWorkNobodyOwns) {
   c.pass(60'000);
   for (int i = 9; i < 13; ++i) (void)c.goneAtOnce(0, c.files[i]);
   EXPECT_TRUE(c.goneAtOnce(0, c.files[13]));
+  c.expectNoContradiction();
+}
+
+TEST(AheadHistories, ADirectoryIsLeasedAgainBetweenTheLooksOfAnotherClient) {
+  Ahead c;
+  for (int round = 0; round < 3; ++round) {
+    auto prefix = std::to_string(round) + "-";
+    EXPECT_EQ(c.look(1, c.own, prefix + "0").err(), Errno::NO_ENT);
+    for (int i = 0; i < 10; ++i) EXPECT_FALSE(c.atOnce(prefix + std::to_string(i))) << i;
+    for (int i = 10; i < 25; ++i) (void)c.atOnce(prefix + std::to_string(i));
+    EXPECT_EQ(c.look(0, c.own, prefix + "last").err(), Errno::NO_ENT);
+    EXPECT_TRUE(c.atOnce(prefix + "last")) << round;
+    EXPECT_TRUE(c.look(1, c.own, prefix + "last").ok()) << round;
+  }
+  c.expectNoContradiction();
+}
+
+TEST(AheadHistories, ClientsThatTakeTurnsInADirectoryGetNoLease) {
+  Ahead c;
+  for (int i = 0; i < 60; ++i) {
+    auto name = std::to_string(i);
+    (void)c.directory(1, c.own, "theirs" + name);
+    EXPECT_EQ(c.look(0, c.own, name).err(), Errno::NO_ENT);
+    EXPECT_FALSE(c.atOnce(name)) << i;
+  }
+}
+
+TEST(AheadHistories, OnlyASoleAndBusyClientGetsTheLeaseOnTheRoot) {
+  Ahead c;
+  auto atOnceInRoot = [&c](const std::string& name) {
+    EXPECT_EQ(c.look(0, kRootInode, name).err(), Errno::NO_ENT);
+    return c.atOnce(name, kRootInode);
+  };
+  for (int i = 0; i < 40; ++i) EXPECT_FALSE(atOnceInRoot("shared" + std::to_string(i))) << i;
+  c.get(c.vfs(1).detach().then([]() { return 0; }));
+  c.killClient(1);
+  c.pass(1000);
+  for (int i = 0; i < 10; ++i) EXPECT_FALSE(atOnceInRoot("alone" + std::to_string(i))) << i;
+  for (int i = 10; i < 20; ++i) (void)atOnceInRoot("alone" + std::to_string(i));
+  EXPECT_TRUE(atOnceInRoot("last"));
+
+  c.startClient(1);
+  EXPECT_TRUE(c.look(1, kRootInode, "last").ok());
+  for (int i = 0; i < 40; ++i) EXPECT_FALSE(atOnceInRoot("again" + std::to_string(i))) << i;
   c.expectNoContradiction();
 }
 
