@@ -7,6 +7,12 @@ namespace {
 
 constexpr uint32_t kStaleTries = 3;
 
+bool isSettled(File& file) {
+  // No request, invalidation or recovery is under way or due.
+  return file.pages().idle() && file.pages().rest() && !file.kernelSize().telling() &&
+         !file.recovering();
+}
+
 }  // namespace
 
 Attributes::Attributes(Session& session, KernelCache& kernel, MetadataCache& cache,
@@ -133,19 +139,25 @@ kj::Maybe<Attr> Attributes::cached(InodeId ino) {
   auto& kept = KJ_ASSERT_NONNULL(known);
   auto attr = metadata_.attrOf(kept);
   KJ_IF_MAYBE(file, files_.find(ino)) {
-    auto& pages = file->pages();
-    bool rests =
-        pages.idle() && pages.rest() && !file->kernelSize().telling() && !file->recovering();
     bool same = file->held()
                     ? file->kernelKnowsSize()
-                    : !file->isOpen() && pages.version() == fromWire(kept.getDataVersion());
-    if (!rests || !same) return nullptr;
+                    : !file->isOpen() && file->pages().version() == fromWire(kept.getDataVersion());
+    if (!isSettled(*file) || !same) return nullptr;
     if (file->held()) {
       attr.size = file->map().size();
       file->contents().putInto(attr);
     }
   }
   return kj::mv(attr);
+}
+
+bool Attributes::kernelPagesAreCurrent(File& file) {
+  if (!isSettled(file) || files_.hasStalePages()) return false;
+  if (file.held()) return session_.leaseValid() && file.kernelKnowsSize();
+  KJ_IF_MAYBE(known, cache_.attributes(file.ino())) {
+    return file.pages().version() == fromWire(known->getDataVersion());
+  }
+  return false;
 }
 
 uint64_t Attributes::timeoutMs(Attr& attr) {

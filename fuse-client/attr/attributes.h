@@ -30,6 +30,7 @@ class Attributes {
   // From the reply to a command about that inode, if possible. `asked`: as in KernelSync::deliver.
   kj::Maybe<Attr> cached(InodeId ino);
   // If they are known, and the kernel may take them as they are.
+  bool kernelPagesAreCurrent(File& file);  // false also if that is not known
   uint64_t timeoutMs(Attr& attr);  // as Vfs::timeoutMs
 
  private:

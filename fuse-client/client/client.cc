@@ -514,6 +514,10 @@ kj::Promise<Outcome<uint64_t>> Client::copyRange(FileHandle from, uint64_t fromO
   return soft_(openFiles_.copyRange(from, fromOffset, to, toOffset, bytes, kj::mv(unprivileged)));
 }
 
+bool Client::leaveCopyToKernel(FileHandle from, uint64_t bytes) {
+  return !isPast(from) && openFiles_.leaveCopyToKernel(from, bytes);
+}
+
 kj::Promise<Errno> Client::lock(FileHandle handle, FileLock lock, bool wait,
                                 kj::Promise<void> interrupted) {
   if (isPast(handle)) return Errno::OK;

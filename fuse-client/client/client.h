@@ -66,6 +66,7 @@ class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
   kj::Promise<Outcome<uint64_t>> copyRange(FileHandle from, uint64_t fromOffset, FileHandle to,
                                            uint64_t toOffset, uint64_t bytes,
                                            kj::Maybe<Caller> unprivileged) override;
+  bool leaveCopyToKernel(FileHandle from, uint64_t bytes) override;
   kj::Promise<Errno> lock(FileHandle handle, FileLock lock, bool wait,
                           kj::Promise<void> interrupted) override;
   kj::Promise<Outcome<FileLock>> testLock(FileHandle handle, FileLock lock) override;

@@ -97,6 +97,7 @@ class KernelPages final : public kj::Refcounted {
   void outdate() { ++drops_; }
   // What a READ under way brings belongs to a lease that is over.
   void mayBeWholeTo(uint64_t end) { wholeEnd_ = kj::max(wholeEnd_, end); }
+  bool wereRead() const { return present_ && wholeEnd_ > 0; }  // small writes leave no whole pages
   void gone();  // with the inode
 
   struct Summary {

@@ -7,6 +7,7 @@
 
 #include "common/base/limits.h"
 #include "fuse-client/fuse/directory_places.h"
+#include "fuse-client/fuse/name_listings.h"
 #include "fuse-client/fuse/request.h"
 #include "fuse-client/fuse/request_counts.h"
 #include "fuse-client/fuse/seen_attributes.h"
@@ -120,6 +121,7 @@ class FuseOps {
   CallerStatus& callers_;
   SeenAttributes seen_;
   DirectoryPlaces places_;
+  NameListings nameListings_;
   Errors errors_;
   Errno unreportedSyncError_ = Errno::OK;
   Serving serving_;

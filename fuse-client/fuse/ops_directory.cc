@@ -25,11 +25,14 @@ Task<void> FuseOps::readdir(Request& r, fuse_ino_t node, DirHandle handle, uint6
                             size_t bytes, bool plus) {
   uint32_t most = static_cast<uint32_t>(bytes / (plus ? kPlusBytesLeast : kEntryBytesLeast)) + 1;
   most = std::min(most, kDirEntriesPerAnswerMax);
-  auto listed = co_await vfs_.readdir(inode(node), handle, cookie, most, plus);
+  if (plus && cookie != 0) nameListings_.usedAttributes(node);
+  bool attrs = plus && !nameListings_.contains(node);
+  auto listed = co_await vfs_.readdir(inode(node), handle, cookie, most, attrs);
   if (!listed.ok()) {
     r.error(listed.err());
     co_return;
   }
+  if (!plus && !listed->empty()) nameListings_.listedNames(node);
   auto buffer = kj::heapArray<char>(bytes);
   size_t used = 0;
   bool full = false;

@@ -43,6 +43,7 @@ void FuseOps::replyEntry(Request& r, Outcome<Attr> made, fuse_ino_t parent,
 }
 
 Task<void> FuseOps::lookup(Request& r, fuse_ino_t parent, std::string name) {
+  nameListings_.usedAttributes(parent);
   auto found = co_await vfs_.lookup(inode(parent), name, true);
   if (found.err() == Errno::NO_ENT) {
     fuse_entry_param absent{};

@@ -53,6 +53,10 @@ Task<void> FuseOps::seek(Request& r, FileHandle handle, uint64_t offset, int whe
 
 Task<void> FuseOps::copyRange(Request& r, FileHandle from, uint64_t fromOffset, FileHandle to,
                               uint64_t toOffset, uint64_t bytes) {
+  if (vfs_.leaveCopyToKernel(from, bytes)) {
+    r.error(Errno::NOT_SUP);  // the kernel falls back to splice, for this call only
+    co_return;
+  }
   // The answer has 32 bits.
   bytes = kj::min(bytes, uint64_t(UINT32_MAX) & ~uint64_t(kUnitBytes - 1));
   auto copied = co_await vfs_.copyRange(from, fromOffset, to, toOffset, bytes, unprivilegedOf(r));

@@ -98,12 +98,19 @@ bool MetadataCache::isEmpty(InodeId directory) {
 
 kj::Maybe<MetadataCache::Listing> MetadataCache::listing(InodeId ino, uint64_t from, size_t most) {
   auto* directory = useDirectory(ino);
-  if (directory == nullptr || !directory->listedAll) return nullptr;
+  if (directory == nullptr) return nullptr;
   auto& all = directory->listed;
   auto next = std::upper_bound(all.begin(), all.end(), from, [](uint64_t cookie, auto& one) { return cookie < one.cookie; });
+  if (next == all.end() && !directory->listedAll) return nullptr;
   ++answers_;
   auto count = kj::min(most, static_cast<size_t>(all.end() - next));
   return Listing{directory->parent, kj::arrayPtr(all.data() + (next - all.begin()), count)};
+}
+
+bool MetadataCache::listingEndsAt(InodeId ino, uint64_t cookie) {
+  auto* directory = useDirectory(ino);
+  return directory != nullptr && !directory->listed.empty() &&
+         directory->listed.back().cookie == cookie;
 }
 
 kj::Maybe<schema::Attr::Reader> MetadataCache::attributes(InodeId ino) {
@@ -292,14 +299,16 @@ void MetadataCache::keepListing(Directory& directory, uint64_t from, schema::Ses
   if (from == kFirstCookie) forgetListing(directory);
   auto& all = directory.listed;
   auto entries = answer.getEntries();
-  bool goesOn = from == (all.empty() ? kFirstCookie : all.back().cookie) && !directory.listedAll;
-  if (!goesOn) return;
-  if (all.size() + entries.size() > kListedMax) return forgetListing(directory);
-  all.reserve(all.size() + entries.size());
+  // The kernel continues after the last entry that fitted its buffer, so pages may overlap.
+  auto end = all.empty() ? kFirstCookie : all.back().cookie;
+  if (from > end || directory.listedAll) return;
+  names_ -= all.size();
   for (auto entry : entries) {
+    if (entry.getCookie() <= end) continue;
     all.push_back({textOf(entry.getName()), InodeId(entry.getIno()), entry.getKind(), entry.getCookie()});
   }
-  names_ += entries.size();
+  names_ += all.size();
+  if (all.size() > kListedMax) return forgetListing(directory);
   directory.parent = InodeId(answer.getParent());
   directory.listedAll = answer.getAtEnd();
 }

@@ -78,7 +78,8 @@ class MetadataCache {
     kj::ArrayPtr<const Listed> entries;  // until something is kept or forgotten
   };
   kj::Maybe<Listing> listing(InodeId directory, uint64_t from, size_t most);
-  // What follows that cookie; empty: nothing.
+  // What follows that cookie, as far as it is cached; empty: nothing follows.
+  bool listingEndsAt(InodeId directory, uint64_t cookie);  // its cached part
   kj::Maybe<const std::string&> target(InodeId link);
   // For ever: it never changes.
 

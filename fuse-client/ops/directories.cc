@@ -82,8 +82,10 @@ Task<Outcome<std::vector<Listing>>> Directories::readPage(InodeId ino, uint64_t 
   KJ_IF_MAYBE(list, known) co_return kj::mv(*list);
   uint32_t dots = cookie == 0 ? 2 : cookie == kCookieDot ? 1 : 0;
   uint32_t wanted = entriesMax > dots ? entriesMax - dots : 1;
-  wanted = kj::min(wanted, kDirEntriesPerAnswerMax);
   auto from = kj::max(cookie, kCookieDotDot);
+  // Names are cheap, and the cache keeps those that are not wanted yet.
+  if (!attrs && cache_.listingEndsAt(ino, from)) wanted = kDirEntriesPerAnswerMax;
+  wanted = kj::min(wanted, kDirEntriesPerAnswerMax);
   auto asked = files_.leaseDrops();
   auto page = co_await directoryLeases_.readdir(ino, from, wanted, attrs);
   auto& answer = page.answer;

@@ -202,6 +202,17 @@ kj::Promise<Errno> OpenFiles::fallocate(FileHandle handle, SpaceChange change, u
   return Errno::INVAL;
 }
 
+bool OpenFiles::leaveCopyToKernel(FileHandle from, uint64_t bytes) {
+  auto* source = files_.findHandle(from);
+  // Under a lock, copyRange() makes sure that the whole copy happens in one session (S3).
+  if (source == nullptr || bytes >= kCloneBytesMin || locks_.eraOf(from) != 0 || locks_.lost(from))
+    return false;
+  auto& file = *source->file;
+  if (!file.pages().wereRead() || !attributes_.kernelPagesAreCurrent(file)) return false;
+  readThrough(file.ino(), from);
+  return true;
+}
+
 kj::Promise<Outcome<uint64_t>> OpenFiles::copyRange(FileHandle from, uint64_t fromOffset,
                                                     FileHandle to, uint64_t toOffset,
                                                     uint64_t bytes,

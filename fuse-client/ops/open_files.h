@@ -49,6 +49,7 @@ class OpenFiles {
   kj::Promise<Outcome<uint64_t>> copyRange(FileHandle from, uint64_t fromOffset, FileHandle to,
                                            uint64_t toOffset, uint64_t bytes,
                                            kj::Maybe<Caller> unprivileged);
+  bool leaveCopyToKernel(FileHandle from, uint64_t bytes);
   kj::Promise<Outcome<uint64_t>> cloneKept(InodeId from, BlockMap rows, uint64_t fromOffset,
                                            FileHandle to, uint64_t toOffset, uint64_t bytes,
                                            kj::Maybe<Caller> unprivileged);

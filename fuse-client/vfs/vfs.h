@@ -311,6 +311,9 @@ class Vfs {
   // copy_file_range(2). Whole blocks by reference if both offsets lie alike in their blocks, the
   // rest through this client, at most kCopyBytesMax in a call: less than was asked for is usual, 0
   // is the end of the source. INVAL: ranges of one file that overlap.
+  virtual bool leaveCopyToKernel(FileHandle from, uint64_t bytes) = 0;
+  // Before copyRange(). True: the copy is small and the kernel's pages of the source are current,
+  // so it should write from these instead (V12). That counts as a read.
 
   // --- directories
   virtual kj::Promise<Outcome<DirHandle>> opendir(InodeId ino) = 0;

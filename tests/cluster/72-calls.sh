@@ -66,6 +66,12 @@ costs "$M2" <<'C'
 0 0 ls -l $M/d
 0 0 cat $M/d/f$i
 C
+fetched() { "$DFS" stats "$M2" --json --count 1 | python3 -c 'import json, sys; print(json.load(sys.stdin)["client"]["stores"]["bytesRead"])'; }
+before=$(fetched)
+mkdir "$M2/copies"
+cp "$M2"/d/f* "$M2/copies"
+[ "$(fetched)" = "$before" ] || fail "cp fetched files that the kernel has cached"
+cmp "$M1/d/f7" "$M1/copies/f7"
 
 # In a tree from before this mount: once it is looked at, a file is read by one call to a store, and once names change there no change is a call.
 dev down > /dev/null

@@ -64,6 +64,7 @@ class FakeVfs final : public Vfs {
   FileLock lastLock;
   std::map<uint64_t, uint64_t> forgotten;
   bool throwAtOnce = false;
+  bool kernelCopies = false;
   InodeId rootInode = kRootInode;
   bool deafToSignals = false;  // a lock's wait is not ended by them
 
@@ -229,6 +230,7 @@ class FakeVfs final : public Vfs {
     note("copyRange", from, fromOffset, to, toOffset, bytes, unprivileged != nullptr);
     return Outcome<uint64_t>(bytes);
   }
+  bool leaveCopyToKernel(FileHandle, uint64_t) override { return kernelCopies; }
   kj::Promise<Outcome<DirHandle>> opendir(InodeId ino) override {
     note("opendir", ino);
     return dirs.take([]() { return Outcome<DirHandle>(DirHandle(7)); });

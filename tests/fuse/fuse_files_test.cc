@@ -143,6 +143,14 @@ TEST(FuseFiles, ACopyMayBeShorterThanAsked) {
   EXPECT_EQ(w.vfs.last(), "copyRange 6 1 7 2 4294963200 true");
 }
 
+TEST(FuseFiles, ACopyThatIsLeftToTheKernelDoesNotDisableLaterOnes) {
+  World w;
+  w.vfs.kernelCopies = true;
+  fuse_copy_file_range_in h{};
+  h.len = 100;
+  EXPECT_EQ(w.kernel.call(FUSE_COPY_FILE_RANGE, 40, in(h)).error, EOPNOTSUPP);  // not ENOSYS
+}
+
 TEST(FuseFiles, WritesCarryTheirBytesAndHowTheyCame) {
   World w;
   auto write = [&](uint32_t flags, uint32_t how, const std::string& data) {

@@ -227,6 +227,29 @@ TEST(FuseDirectories, EntriesWithoutAttributesAndDotsAreNamesOnly) {
   EXPECT_TRUE(w.vfs.forgotten.empty());
 }
 
+TEST(FuseDirectories, AfterAListingOfNamesTheNextHasNoAttributesUntilSomeAreUsed) {
+  World w;
+  auto withAttributes = [&w](uint64_t cookie) {
+    w.ask(FUSE_READDIRPLUS, 1, in(listAt(cookie, 4096)));
+    return w.vfs.last().ends_with("true");
+  };
+  auto listNames = [&w]() {
+    w.vfs.listings.add(listing(2));
+    w.ask(FUSE_READDIR, 1, in(listAt(9, 4096)));
+  };
+  w.ask(FUSE_READDIR, 1, in(listAt(9, 4096)));  // only finds the end of a small directory
+  EXPECT_TRUE(withAttributes(0));
+
+  listNames();
+  EXPECT_FALSE(withAttributes(0));
+  w.ask(FUSE_LOOKUP, 1, "a" + nul);
+  EXPECT_TRUE(withAttributes(0));
+
+  listNames();
+  EXPECT_TRUE(withAttributes(9));
+  EXPECT_TRUE(withAttributes(0));
+}
+
 TEST(FuseDirectories, WhatDidNotFitGivesItsLookupsBack) {
   World w;
   w.vfs.listings.add(listing(50));

@@ -55,6 +55,18 @@ TEST(CopyFileRange, CopiesAWholeFile) {
   }
 }
 
+TEST(CopyFileRange, OfACachedSourceCopiesWhatAnotherMountHasWrittenSince) {
+  Two t(pattern(10'000));
+  Fd other(open(t.p.there("from").c_str(), O_WRONLY));
+  for (unsigned seed = 2; seed < 12; ++seed) {
+    ASSERT_TRUE(contentsOf(t.p.here("from")) == pattern(10'000, seed - 1));
+    auto text = pattern(10'000, seed);
+    ASSERT_EQ(pwrite(other, text.data(), text.size(), 0), 10'000);
+    ASSERT_EQ(copyAll(t.from, 0, t.to, 0, 10'000), 10'000);
+    ASSERT_TRUE(contentsOf(t.p.here("to")) == text) << seed;
+  }
+}
+
 TEST(CopyFileRange, CopiesAnyRangeToAnyPlace) {
   constexpr size_t kBlock = 4 << 20;
   auto text = pattern(3 * kBlock + 777);

@@ -82,6 +82,11 @@ Task<Outcome<std::string>> KernelModel::read(Vfs& vfs, InodeId ino, FileHandle h
     if (!attr.ok()) co_return attr.err();
     if (take(*attr, asked)) answered(vfs, *attr, asked);
   }
+  co_return co_await readPages(vfs, ino, handle, offset, bytes);
+}
+
+Task<Outcome<std::string>> KernelModel::readPages(Vfs& vfs, InodeId ino, FileHandle handle,
+                                                  uint64_t offset, uint32_t bytes) {
   auto& known = pages_[ino];
   if (offset >= known.size || bytes == 0) co_return std::string();
   uint64_t end = kj::min(offset + bytes, known.size);
@@ -99,7 +104,7 @@ Task<Outcome<std::string>> KernelModel::read(Vfs& vfs, InodeId ino, FileHandle h
   auto from = offset / kPage * kPage;
   auto count = static_cast<uint32_t>((end + kPage - 1) / kPage * kPage - from);
   auto writes = known.writes;
-  asked = changes_;
+  auto asked = changes_;
   auto got = co_await vfs.read(handle, from, count);
   if (!got.ok()) co_return got.err();
   std::string data(reinterpret_cast<const char*>(got->begin()), got->size());
@@ -147,9 +152,17 @@ Task<Errno> KernelModel::fallocate(Vfs& vfs, InodeId ino, FileHandle handle, Spa
   co_return err;
 }
 
-Task<Outcome<uint64_t>> KernelModel::copyRange(Vfs& vfs, FileHandle from, uint64_t fromOffset,
-                                               InodeId toIno, FileHandle to, uint64_t toOffset,
-                                               uint64_t bytes) {
+Task<Outcome<uint64_t>> KernelModel::copyRange(Vfs& vfs, InodeId fromIno, FileHandle from,
+                                               uint64_t fromOffset, InodeId toIno, FileHandle to,
+                                               uint64_t toOffset, uint64_t bytes) {
+  if (vfs.leaveCopyToKernel(from, bytes)) {
+    auto data = co_await readPages(vfs, fromIno, from, fromOffset, static_cast<uint32_t>(bytes));
+    if (!data.ok()) co_return data.err();
+    if (data->empty()) co_return uint64_t(0);
+    auto written = co_await write(vfs, toIno, to, toOffset, kj::mv(*data), false);
+    if (!written.ok()) co_return written.err();
+    co_return uint64_t(*written);
+  }
   ++pages_[toIno].writes;
   auto done = co_await vfs.copyRange(from, fromOffset, to, toOffset, bytes, nullptr);
   ++pages_[toIno].writes;

@@ -41,8 +41,9 @@ class KernelModel final : public KernelCaches {
                                 std::string data, bool append);
   Task<Errno> fallocate(Vfs& vfs, InodeId ino, FileHandle handle, SpaceChange change,
                         uint64_t offset, uint64_t bytes, bool keepSize);
-  Task<Outcome<uint64_t>> copyRange(Vfs& vfs, FileHandle from, uint64_t fromOffset, InodeId toIno,
-                                    FileHandle to, uint64_t toOffset, uint64_t bytes);
+  Task<Outcome<uint64_t>> copyRange(Vfs& vfs, InodeId fromIno, FileHandle from, uint64_t fromOffset,
+                                    InodeId toIno, FileHandle to, uint64_t toOffset,
+                                    uint64_t bytes);
   Task<Outcome<Attr>> walk(Vfs& vfs, std::vector<std::string> names);
   // stat(2): from the root by LOOKUPs. What it met stays counted until forgetAll().
   Task<Outcome<Attr>> directory(Vfs& vfs, InodeId ino);
@@ -92,6 +93,8 @@ class KernelModel final : public KernelCaches {
     uint64_t timeoutMs;
     uint64_t asked;
   };
+  Task<Outcome<std::string>> readPages(Vfs& vfs, InodeId ino, FileHandle handle, uint64_t offset,
+                                       uint32_t bytes);
   void answered(Vfs& vfs, Attr& attr, uint64_t asked);
   void takeDirectory(const Answer& answer);
   void takeThoseLate();

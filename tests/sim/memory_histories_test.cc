@@ -78,6 +78,60 @@ TEST(MemoryHistories, WhoLooksUpSomeFilesOfADirectoryIsToldOfTheOthers) {
   EXPECT_TRUE(!gone.ok() || gone->nlink == 0);
 }
 
+TEST(MemoryHistories, M6AListingIsCachedThoughTheKernelTakesOnlyPartOfEachPage) {
+  History c;
+  constexpr size_t kEntries = 600;
+  auto directory = c.get(c.vfs(0).mkdir(kRootInode, "large", 0755, {}))->ino;
+  for (size_t i = 0; i < kEntries; ++i)
+    ASSERT_TRUE(c.get(c.vfs(0).symlink(directory, std::to_string(i), "x", {})).ok());
+  auto handle = *c.get(c.vfs(1).opendir(directory));
+  auto callsToList = [&](size_t expected) {
+    auto before = c.nameCalls(1);
+    std::multiset<std::string> names;
+    for (uint64_t cookie = 0;;) {
+      auto page = *c.get(c.vfs(1).readdir(directory, handle, cookie, 40, false));
+      if (page.empty()) break;
+      page.resize(kj::min(page.size(), size_t(30)));
+      for (auto& entry : page) names.insert(entry.name);
+      cookie = page.back().cookie;
+    }
+    EXPECT_EQ(names.size(), expected + 2);
+    EXPECT_EQ(std::set(names.begin(), names.end()).size(), names.size());
+    return c.nameCalls(1) - before;
+  };
+  EXPECT_LE(callsToList(kEntries), 4u);
+  c.pass(5000);  // the directory's access time is sent
+  (void)callsToList(kEntries);
+  EXPECT_EQ(callsToList(kEntries), 0u);
+  ASSERT_EQ(c.get(c.vfs(0).unlink(directory, "7", {})), Errno::OK);
+  EXPECT_LE(callsToList(kEntries - 1), 4u);
+}
+
+TEST(MemoryHistories, V12ACopyIsLeftToTheKernelOnlyWhileItsPagesAreCurrent) {
+  History c;
+  auto made = c.makeWritten("f", "old");
+  EXPECT_FALSE(c.vfs(0).leaveCopyToKernel(made.opened.handle, 3)) << "only written";
+  auto handle = c.open(1, "f");
+  auto leftAfterRead = [&](const char* expected) {
+    EXPECT_EQ(c.read(1, handle), expected);
+    c.pass(5000);  // the access time is sent
+    EXPECT_TRUE(c.get(c.vfs(1).getattr(made.attr.ino)).ok());
+    return c.vfs(1).leaveCopyToKernel(handle, 3);
+  };
+  EXPECT_FALSE(c.vfs(1).leaveCopyToKernel(handle, 3)) << "not read yet";
+  EXPECT_TRUE(leftAfterRead("old"));
+  EXPECT_FALSE(c.vfs(1).leaveCopyToKernel(handle, kCloneBytesMin));
+
+  ASSERT_EQ(c.write(0, made.opened.handle, "new"), Errno::OK);
+  EXPECT_FALSE(c.vfs(1).leaveCopyToKernel(handle, 3));
+  ASSERT_TRUE(c.get(c.vfs(1).getattr(made.attr.ino)).ok());
+  EXPECT_TRUE(leftAfterRead("new"));
+
+  c.world.network.cut("names", c.clientName(1));
+  c.pass(kMemoryMs);
+  EXPECT_FALSE(c.vfs(1).leaveCopyToKernel(handle, 3)) << "it would not hear of a change";
+}
+
 TEST(MemoryHistories, ContentsThatCameAheadAreNeverOlderThanTheFile) {
   Remembering c;
   auto name = [](int i) { return "file" + std::to_string(i); };

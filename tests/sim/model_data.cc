@@ -21,7 +21,7 @@ Task<void> ModelWorkload::onHandle(size_t number) {
   auto& c = cluster_.client(h.client);
   if (!c.attached || away_.count(h.client) != 0 || c.starts != h.start) co_return;
   auto what = c.machine + " ino " + std::to_string(h.ino.value) + " ";
-  auto kind = random_.below(28);
+  auto kind = random_.below(29);
   auto offset = place(*h.node);
   auto bytes = static_cast<uint32_t>(1 + random_.below(random_.chance(20) ? 40'000 : 5000));
   auto range = std::to_string(offset) + "+" + std::to_string(bytes);
@@ -52,6 +52,12 @@ Task<void> ModelWorkload::onHandle(size_t number) {
     co_await copy(&c, h, offset, what);
   } else if (kind < 26) {
     co_await onXattrs(&c, h, what);
+  } else if (kind < 27) {
+    // Faster than the stores take them, so the client merges these overwrites.
+    for (auto left = random_.between(6, 16); left > 0 && !journal_.failed(); --left) {
+      auto size = static_cast<uint32_t>(random_.between(1, 5000));
+      co_await writeSome(&c, h, random_.below(h.node->bytes.size() + 1), size, false, what);
+    }
   } else {
     co_await close(&c, h, what);
   }
@@ -148,8 +154,9 @@ Task<void> ModelWorkload::copy(SimClient* c, Open h, uint64_t to, std::string wh
   if (source.node == h.node) bytes = there;
   uint64_t done = 0;
   while (done < bytes) {
-    auto some = co_await c->call(kj::Promise<Outcome<uint64_t>>(c->kernel->copyRange(
-        *c->vfs, source.handle, from + done, h.ino, h.handle, to + done, bytes - done)));
+    auto some = co_await c->call(kj::Promise<Outcome<uint64_t>>(
+        c->kernel->copyRange(*c->vfs, source.ino, source.handle, from + done, h.ino, h.handle,
+                             to + done, bytes - done)));
     if (!expect(what, some, Errno::OK)) co_return;
     if (*some == 0) break;
     done += *some;
