@@ -101,6 +101,9 @@ Task<void> ModelWorkload::step(uint32_t client) {
   auto kind = random_.below(100);
   if (kind < 2) {
     co_await linkUnnamed(client);
+  } else if (kind < 3) {
+    // Enough to get a contended directory's lease back.
+    for (int i = 0; i < 40 && !journal_.failed(); ++i) co_await changeNames(client);
   } else if (kind < 34) {
     co_await changeNames(client);
   } else if (kind < 46 || handles_.empty()) {

@@ -4,7 +4,7 @@
 
 namespace dfs {
 
-Task<void> SharedWorkload::lockSome(uint32_t client, uint32_t id) {
+Task<void> SharedWorkload::lockSome(uint32_t client, uint32_t id, uint64_t heldMsMax) {
   constexpr uint64_t kLockBytes = 8;
   auto& c = cluster_.client(client);
   FileLock lock;
@@ -36,7 +36,8 @@ Task<void> SharedWorkload::lockSome(uint32_t client, uint32_t id) {
   }
   holders.emplace(id, mine);
   KJ_DEFER(locked_[lock.space == LockSpace::FLOCK].erase(id));
-  co_await c.call(cluster_.world.time.timer.afterDelay(random_.between(0, 500) * kj::MILLISECONDS));
+  co_await c.call(
+      cluster_.world.time.timer.afterDelay(random_.between(0, heldMsMax) * kj::MILLISECONDS));
   now_[id] = what + ", and unlock";
   lock.kind = LockKind::NONE;
   locked_[lock.space == LockSpace::FLOCK].erase(id);

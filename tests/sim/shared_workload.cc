@@ -186,8 +186,11 @@ Task<void> SharedWorkload::one(uint32_t client, uint32_t id) {
     co_await syncFile(client, id);
   } else if (kind < 78) {
     co_await append(client, id);
+  } else if (kind < 81) {
+    co_await lockSome(client, id, 500);
   } else if (kind < 82) {
-    co_await lockSome(client, id);
+    // As often as a database, so that the locks are delegated (G13).
+    for (int i = 0; i < 12; ++i) co_await lockSome(client, id, 20);
   } else if (kind < 86) {
     co_await readLog(client, id, "");
   } else if (kind < 92) {

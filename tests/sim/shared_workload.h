@@ -161,7 +161,7 @@ class SharedWorkload final : public Workload {
     LockSpan span;
     LockKind kind;
   };
-  Task<void> lockSome(uint32_t client, uint32_t id);
+  Task<void> lockSome(uint32_t client, uint32_t id, uint64_t heldMsMax);
 
   // --- all of it ---
   Task<void> syncAll();
