@@ -7,6 +7,7 @@
 #   tests/bench/peers.sh up|remount|pids|down NAME    the single steps; `down` deletes its data
 #
 #   dfs         one name server and two stores, from BUILD (build/release)
+#   dfsgroup    the same as a secure cluster with three name servers
 #   moosefs     one master and two chunkservers, goal 2
 #   glusterfs   two bricks, replica 2, volume defaults
 #   ext4        a plain directory of the disk
@@ -20,7 +21,7 @@ here=$(dirname "$self")
 ROOT=${PEERS_ROOT:-/var/tmp/dfs-peers}
 verb=${1:-} name=${2:-}
 home=$ROOT/$name mnt=$ROOT/$name/mount
-[ "$name" != dfs ] || mnt=$home/cluster/mount1
+[[ $name != dfs* ]] || mnt=$home/cluster/mount1
 umask 022
 
 fail() { echo "peers.sh: $name: $*" >&2; exit 1; }
@@ -91,12 +92,16 @@ need() { DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recom
 dev() { "${BUILD:-$here/../../build/release}/tools/dfs" dev "$@" --root "$home/cluster"; }
 dfs_install() { :; }
 dfs_up() { dfs_client; }
-dfs_client() { # `dev up` starts whatever is not running
+dfs_client() { # [OPTION...]. `dev up` starts whatever is not running
   local tag pid
-  dev up --stores 2 --mounts 1 --replicas 2 > /dev/null || return 1
+  dev up --stores 2 --mounts 1 --replicas 2 "$@" > /dev/null || return 1
   while read -r tag pid; do note_pid "$tag" "$pid"; done < <(dev status | awk '/ pid /{sub(/^mount1$/, "client", $1); print $1, $NF}')
 }
 dfs_down() { dev down > /dev/null; }
+dfsgroup_install() { :; }
+dfsgroup_up() { dfsgroup_client; }
+dfsgroup_client() { dfs_client --nameservers 3 --closed; }
+dfsgroup_down() { dfs_down; }
 
 # ---- ext4 --------------------------------------------------------------------
 ext4_install() { :; }
