@@ -103,7 +103,7 @@ struct DataPath : SessionAlone {
                               kernel,
                               cache,
                               oplog,
-                              [](InodeId) { return false; },
+                              [](InodeId) { return kj::Maybe<bool>(); },
                               [](InodeId) { return kj::READY_NOW; },
                               *tasks};
   WriteBehind writeBehind{session, cache, oplog, directories, *tasks};

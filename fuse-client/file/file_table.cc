@@ -126,9 +126,10 @@ bool FileTable::anyUnsaved() {
 
 // --- leases ---
 
-bool FileTable::holds(InodeId ino) {
+kj::Maybe<bool> FileTable::holds(InodeId ino) {
   auto file = findActive(ino);
-  return file != nullptr && file->held() && !file->lease().recalled();
+  if (file == nullptr || !file->held()) return nullptr;
+  return !file->lease().recalled();
 }
 
 void FileTable::dropLease(File& file) {

@@ -75,7 +75,7 @@ class FileTable {
   bool anyUnsaved();  // or has an error that was not reported
 
   // --- leases
-  bool holds(InodeId ino);  // and it is not recalled
+  kj::Maybe<bool> holds(InodeId ino);  // null: no lease; false: it is recalled
   void dropLease(File& file);
   uint64_t leaseDrops() const { return leaseDrops_; }
   bool droppedAfter(InodeId ino, uint64_t drops);

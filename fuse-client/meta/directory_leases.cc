@@ -203,7 +203,7 @@ kj::Maybe<bool> DirectoryLeases::holds(InodeId ino) {
 
 bool DirectoryLeases::isExclusive(InodeId ino) {
   KJ_IF_MAYBE(held, holds(ino)) return *held;
-  return holdsFile_(ino);
+  return holdsFile_(ino).orDefault(false);
 }
 
 Time DirectoryLeases::lastOwnChange(InodeId ino) {

@@ -19,7 +19,7 @@ namespace dfs {
 class DirectoryLeases {
  public:
   DirectoryLeases(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
-                  kj::Function<bool(InodeId)> holdsFile,
+                  kj::Function<kj::Maybe<bool>(InodeId)> holdsFile,
                   kj::Function<kj::Promise<void>(InodeId)> accessSent, kj::TaskSet& tasks)
       : session_(session),
         kernel_(kernel),
@@ -28,7 +28,7 @@ class DirectoryLeases {
         holdsFile_(kj::mv(holdsFile)),
         accessSent_(kj::mv(accessSent)),
         tasks_(tasks) {}
-  // holdsFile: the file has a lease of its own, which is not recalled. accessSent: Accesses::known().
+  // holdsFile: FileTable::holds(). accessSent: Accesses::known().
   KJ_DISALLOW_COPY(DirectoryLeases);
 
   class Question {
@@ -105,7 +105,7 @@ class DirectoryLeases {
   };
 
   bool hasRoom() const;
-  bool isLeased(InodeId ino) { return find(ino) != nullptr || holdsFile_(ino); }
+  bool isLeased(InodeId ino) { return find(ino) != nullptr || holdsFile_(ino) != nullptr; }
   kj::Maybe<bool> holds(InodeId ino);  // null: it is none of these
   void put(InodeId ino, uint64_t sequence, InodeId in);
   One* find(InodeId ino);
@@ -119,7 +119,7 @@ class DirectoryLeases {
   KernelCache& kernel_;
   MetadataCache& cache_;
   OpLog& oplog_;
-  kj::Function<bool(InodeId)> holdsFile_;
+  kj::Function<kj::Maybe<bool>(InodeId)> holdsFile_;
   kj::Function<kj::Promise<void>(InodeId)> accessSent_;
   kj::TaskSet& tasks_;
   std::map<InodeId, One> all_;

@@ -455,6 +455,21 @@ TEST(AheadHistories, AFileOfAnOwnedDirectoryIsWrittenUnderALeaseOfItsOwn) {
   c.expectNoContradiction();
 }
 
+TEST(AheadHistories, AnAccessTimeThatWasShownOutlastsARenameAndARecall) {
+  Ahead c;
+  auto made = c.written("f", "text");
+  auto ino = made.attr.ino;
+  ASSERT_EQ(c.get(c.vfs(0).fsync(ino, false)), Errno::OK);
+  c.pass(100);
+  auto unread = c.get(c.vfs(0).getattr(ino))->atime;
+  EXPECT_EQ(c.read(0, made.opened.handle), "text");
+  auto shown = c.get(c.vfs(0).getattr(ino))->atime;
+  ASSERT_TRUE(unread < shown);
+  ASSERT_EQ(c.get(c.vfs(0).release(made.opened.handle)), Errno::OK);
+  ASSERT_EQ(c.get(c.vfs(0).rename(c.own, "f", c.own, "g", 0, {})), Errno::OK);
+  EXPECT_FALSE(c.get(c.vfs(1).getattr(ino))->atime < shown);
+}
+
 TEST(AheadHistories, AnIdleDirectoryGoesBackByItself) {
   Ahead c;
   EXPECT_TRUE(c.atOnce("a"));
