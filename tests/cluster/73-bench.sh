@@ -22,4 +22,5 @@ is_empty || fail "something is left after SIGTERM"
 
 ends_with 4 'No such file' "$DFS" bench "$M1/missing"
 ends_with 2 seconds "$DFS" bench "$M1/d" --seconds 0
+ends_with 2 seconds "$DFS" bench "$M1/d" --seconds nan
 fsck_clean

@@ -7,6 +7,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include <cmath>
+#include <cstdlib>
 #include <iomanip>
 #include <iostream>
 #include <memory>
@@ -48,11 +50,16 @@ void addBench(Tool& tool) {
       ->required();
   verb->add_option("--seconds", command->options.seconds, "Longest time for each workload (4)")
       ->type_name("N")
-      ->check(CLI::Range(0.1, 3600.0).description(""));
+      ->check(CLI::Range(0.1, 3600.0).description(""))
+      ->check([](const std::string& text) {
+        // CLI::Range lets it pass.
+        return std::isnan(std::strtod(text.c_str(), nullptr)) ? "not a number" : "";
+      });
   verb->add_flag("--json", command->json, "Print JSON");
   verb->footer(
-      "Writes up to 1 GiB and 20,000 small files below DIR, and removes them. DIR may be on any "
-      "file system, for comparison.\nExample:\n  dfs bench /mnt/dfs");
+      "Writes up to 1 GiB and 20,000 small files below DIR, and removes them (into the trash, if "
+      "there is one). DIR may be on any file system, for comparison.\nExample:\n  dfs bench "
+      "/mnt/dfs");
   verb->callback([&tool, command]() { tool.action = [command]() { return runBench(*command); }; });
 }
 
