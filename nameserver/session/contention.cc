@@ -6,6 +6,7 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kContendedMs = 30'000;  // after a recall
+constexpr uint32_t kRefusalsMax = 16;      // in a row; they cost more than a recall
 
 }  // namespace
 

@@ -12,8 +12,6 @@ namespace dfs {
 
 class Contention {
  public:
-  static constexpr uint32_t kRefusalsMax = 16;  // in a row; they cost more than a recall
-
   void recalled(InodeId ino, uint64_t nowMs) { contended_[ino] = {.recalledMs = nowMs}; }
   void used(InodeId ino, SessionId session);
   bool mayOffer(InodeId ino, SessionId session);  // counts the refusal
