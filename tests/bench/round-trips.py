@@ -33,6 +33,10 @@ def run(*command, **how):
     subprocess.run(command, check=True, stdout=subprocess.DEVNULL, **how)
 
 
+def mount(path):
+    run(f'{BUILD}/fuse-client/dfs-mount', path, '--config', '/dev/null', '--nameserver', '127.0.0.1:7601')
+
+
 def each(count, step):
     return lambda: [step(i) for i in range(count)], count
 
@@ -90,6 +94,13 @@ def untar_under_default_acl(here, _):
 @workload
 def untar_into_root(here, _):
     return untar(os.path.dirname(here), 50)
+
+
+@workload
+def untar_into_root_as_sole_client(here, there):
+    run(f'{BUILD}/tools/dfs', 'umount', os.path.dirname(there))
+    FILES.callback(mount, os.path.dirname(there))
+    return untar(os.path.dirname(here), 300)
 
 
 @workload
@@ -251,10 +262,10 @@ def start_cluster(stack):
     daemon('nameserver/dfs-nameserver', 1, '--create', '--replicas', '2', '--nodes-expected', '2', '--http', '127.0.0.1:7610')
     for number in 2, 3:
         daemon('storaged/dfs-storaged', number, '--nameserver', '127.0.0.1:7601', '--name', f'store{number}')
-    for mount in f'{WORK}/mount1', f'{WORK}/mount2':
-        os.mkdir(mount)
-        run(f'{BUILD}/fuse-client/dfs-mount', mount, '--config', '/dev/null', '--nameserver', '127.0.0.1:7601')
-        stack.callback(run, f'{BUILD}/tools/dfs', 'umount', mount)
+    for path in f'{WORK}/mount1', f'{WORK}/mount2':
+        os.mkdir(path)
+        mount(path)
+        stack.callback(run, f'{BUILD}/tools/dfs', 'umount', path)
     synced_file(f'{WORK}/mount1/first')
     FILES.close()
 
