@@ -187,6 +187,19 @@ TEST(StoreCrash, ASyncKeepsAWriteThatHasOvertakenAnother) {
   }
 }
 
+TEST(StoreCrash, SyncsGoOnWhenTheirCallersHaveGone) {
+  for (int callers : {1, 2}) {
+    World w(1);
+    ASSERT_EQ(w.apply(kBlock, 1, 0, "text"), Errno::OK);
+    for (int i = 0; i < callers; ++i) (void)w.store->sync();
+    w.sim.pass(1000);
+    w.powerCut();
+    w.open();
+    w.store->accept(kBlock).wait(w.sim.scope);
+    EXPECT_EQ(w.all(kBlock), "text");
+  }
+}
+
 TEST(StoreCrash, AnOverwriteAndItsSyncShareOneSyncOfTheDisk) {
   for (uint64_t seed = 0; seed < 100; ++seed) {
     World w(seed);

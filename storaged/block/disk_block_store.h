@@ -17,6 +17,7 @@
 #include "storaged/block/format.h"
 #include "storaged/block/intent_log.h"
 #include "storaged/block/segments.h"
+#include "storaged/block/shared_sync.h"
 #include "storaged/block/small_writes.h"
 
 #include <map>
@@ -124,8 +125,6 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
 
   // disk_checkpoint.cc
   kj::Promise<Errno> syncInPlace();
-  kj::Promise<Errno> syncAfresh();
-  Task<Errno> syncTurn();
   Task<Errno> syncOnce();
   Task<Errno> syncSegments(uint64_t through);
   Task<Errno> syncLog(uint64_t through, SmallWrites::Units units);
@@ -173,8 +172,7 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   bool gateClosed_ = false;
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> gateWaiters_;
 
-  kj::Maybe<kj::ForkedPromise<Errno>> syncing_;
-  kj::Maybe<kj::ForkedPromise<Errno>> nextSync_;
+  SharedSync syncs_{[this]() -> kj::Promise<Errno> { return syncOnce(); }};
   bool checkpointWanted_ = false;
   bool changedSinceCheckpoint_ = false;
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> checkpointWaker_;

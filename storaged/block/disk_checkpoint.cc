@@ -38,39 +38,15 @@ void DiskBlockStore::openGate() {
 
 kj::Promise<Errno> DiskBlockStore::sync() {
   if (failed_) return Errno::IO;
-  if (sequence_ == synced_ && syncing_ == nullptr) return Errno::OK;
-  return syncAfresh();
+  if (sequence_ == synced_ && syncs_.idle()) return Errno::OK;
+  return syncs_.next();
 }
 
 kj::Promise<Errno> DiskBlockStore::syncInPlace() {
   if (failed_) return Errno::IO;
-  if (sequence_ == dataSynced_ && syncing_ == nullptr) return Errno::OK;
+  if (sequence_ == dataSynced_ && syncs_.idle()) return Errno::OK;
   small_.addMuch();
-  return syncAfresh();
-}
-
-kj::Promise<Errno> DiskBlockStore::syncAfresh() {
-  KJ_IF_MAYBE(next, nextSync_) return next->addBranch();
-  KJ_IF_MAYBE(current, syncing_) {
-    // It may have begun before what the caller wants covered: the one after it is shared by all who come meanwhile.
-    auto after = current->addBranch().then([this](Errno) -> kj::Promise<Errno> {
-      syncing_ = kj::mv(nextSync_);
-      nextSync_ = nullptr;
-      return syncTurn();
-    });
-    nextSync_ = after.fork();
-    return KJ_ASSERT_NONNULL(nextSync_).addBranch();
-  }
-  syncing_ = kj::Promise<Errno>(syncTurn()).fork();
-  return KJ_ASSERT_NONNULL(syncing_).addBranch();
-}
-
-Task<Errno> DiskBlockStore::syncTurn() {
-  // In a later turn, so that syncing_ is set before it ends.
-  co_await kj::evalLater([]() {});
-  auto err = co_await syncOnce();
-  if (nextSync_ == nullptr) syncing_ = nullptr;
-  co_return err;
+  return syncs_.next();
 }
 
 Task<Errno> DiskBlockStore::syncOnce() {
@@ -216,8 +192,8 @@ Task<Errno> DiskBlockStore::checkpoint() {
   KJ_DEFER(if (gateClosed_) openGate());
   while (!busy_.empty()) co_await lessBusy_.next();
   // A sync that others have begun may be under way: two of the segments at once are not allowed.
-  while (syncing_ != nullptr) {
-    auto other = KJ_ASSERT_NONNULL(syncing_).addBranch();
+  while (!syncs_.idle()) {
+    auto other = syncs_.current();
     co_await kj::mv(other);
   }
   while (!log_.idle()) {

@@ -321,8 +321,7 @@ Task<Errno> DiskBlockStore::update(BlockWrite write) {
   putEdit(edit, write);
   if (!logsUnits) addUnits(small_, edit, write);
   applied(*sequence, write.block, edit.creates || edit.movedFrom != nullptr);
-  bool isAllSynced =
-      logsUnits && small_.empty() && syncing_ == nullptr && appliedThrough() >= *sequence;
+  bool isAllSynced = logsUnits && small_.empty() && syncs_.idle() && appliedThrough() >= *sequence;
   if (isAllSynced) markSynced(*sequence);
   co_return Errno::OK;
 }

@@ -110,26 +110,12 @@ Task<void> IntentLog::pump() {
 
 kj::Promise<Errno> IntentLog::sync() {
   if (failed_ != Errno::OK) return failed_;
-  KJ_IF_MAYBE(next, nextSync_) return next->addBranch();
-  KJ_IF_MAYBE(current, syncing_) {
-    auto after = current->addBranch().then([this](Errno) -> kj::Promise<Errno> {
-      syncing_ = kj::mv(nextSync_);
-      nextSync_ = nullptr;
-      return syncNow();
-    });
-    nextSync_ = after.fork();
-    return KJ_ASSERT_NONNULL(nextSync_).addBranch();
-  }
-  syncing_ = kj::Promise<Errno>(syncNow()).fork();
-  return KJ_ASSERT_NONNULL(syncing_).addBranch();
+  return syncs_.next();
 }
 
 Task<Errno> IntentLog::syncNow() {
-  // In a later turn, so that syncing_ is set before it ends.
-  co_await kj::evalLater([]() {});
   auto err = co_await file_->sync();
   if (err != Errno::OK) failed_ = err;
-  if (nextSync_ == nullptr) syncing_ = nullptr;
   co_return err;
 }
 

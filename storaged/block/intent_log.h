@@ -14,6 +14,7 @@
 #include "common/base/env.h"
 #include "common/storage/ballast.h"
 #include "storaged/block/format.h"
+#include "storaged/block/shared_sync.h"
 
 #include <deque>
 
@@ -65,8 +66,7 @@ class IntentLog {
   Errno failed_ = Errno::OK;
   kj::Promise<void> pumping_ = nullptr;
   std::deque<kj::Own<kj::PromiseFulfiller<void>>> idleWaiters_;
-  kj::Maybe<kj::ForkedPromise<Errno>> syncing_;   // under way
-  kj::Maybe<kj::ForkedPromise<Errno>> nextSync_;  // begins when that ends
+  SharedSync syncs_{[this]() -> kj::Promise<Errno> { return syncNow(); }};
 };
 
 }  // namespace dfs::block

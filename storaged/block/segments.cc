@@ -201,7 +201,7 @@ Task<Errno> Segments::openNow(uint64_t segment) {
   if (opened.ok()) {
     f.file = kj::mv(*opened);
   } else {
-    f.opening = nullptr;  // room may come
+    f.failed = std::exchange(f.opening, nullptr);  // room may come
     co_return opened.err();
   }
   co_return Errno::OK;

@@ -80,6 +80,7 @@ class Segments {
   struct File {
     kj::Own<DiskFile> file;
     kj::Maybe<kj::ForkedPromise<Errno>> opening;
+    kj::Maybe<kj::ForkedPromise<Errno>> failed;  // openNow() must not drop its own promise
   };
   Task<Errno> open(uint64_t segment);
   Task<Errno> openNow(uint64_t segment);
