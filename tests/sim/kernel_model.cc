@@ -155,7 +155,9 @@ Task<Errno> KernelModel::fallocate(Vfs& vfs, InodeId ino, FileHandle handle, Spa
 Task<Outcome<uint64_t>> KernelModel::copyRange(Vfs& vfs, InodeId fromIno, FileHandle from,
                                                uint64_t fromOffset, InodeId toIno, FileHandle to,
                                                uint64_t toOffset, uint64_t bytes) {
-  if (vfs.leaveCopyToKernel(from, bytes)) {
+  // Linux asks for nothing past the size that it knows. The workload does, to check the whole range.
+  bool isWithinSize = fromOffset + bytes <= pages_[fromIno].size;
+  if (isWithinSize && vfs.leaveCopyToKernel(from, bytes)) {
     auto data = co_await readPages(vfs, fromIno, from, fromOffset, static_cast<uint32_t>(bytes));
     if (!data.ok()) co_return data.err();
     if (data->empty()) co_return uint64_t(0);

@@ -128,6 +128,8 @@ Task<void> ModelWorkload::openNamed(SimClient* c, uint32_t client, InodeId paren
   if ((flags & O_TRUNC) != 0) c->kernel->touched();
   if (!expect(what, opened, Errno::OK)) co_return;
   if ((flags & O_TRUNC) != 0) {
+    attr->size = 0;
+    c->kernel->knows(*attr);  // Linux empties the file itself
     node->bytes.clear();
     node->xattrs.erase(std::string(kCapabilityName));
   }

@@ -61,7 +61,7 @@ Task<void> SharedWorkload::readPiece(uint32_t client, uint32_t id, uint32_t file
     seen = strtoull(text.substr(10, 20).c_str(), nullptr, 10);
     bool sound = seen > 0 && seen < piece.writes.size() && text == contents(file, number, seen);
     // What no sync covered when the power went may be torn, as on a local disk (B4).
-    if (!sound && storesLost_ && piece.least() < piece.lastWeak()) {
+    if (!sound && storesLost_ && kj::min(least, piece.least()) < piece.lastWeak()) {
       journal_.note(what + " = torn by a power cut");
       co_return;
     }

@@ -74,6 +74,15 @@ TEST(Simulator, ANewLeaderSaysNoEnospcBeforeItHasHeardAllVoters) {
   for (auto& failure : runGroupSeed(7376, 0).failures) ADD_FAILURE() << failure;
 }
 
+TEST(Simulator, SeedsOfCancelledSyncsAndSmallCopies) {
+  // 2748, 3205: a store aborted when a sync's only caller had gone. 4868, 5140: the kernel model copied by a size that Linux would not
+  // have used. 8495: a read that began before a later write may find what a power cut has torn.
+  quietLog();
+  for (uint64_t seed : {2748, 3205, 4868, 5140, 8495}) {
+    for (auto& failure : runSeed(seed).failures) ADD_FAILURE() << failure << "\n  seed " << seed;
+  }
+}
+
 TEST(Simulator, SameSeedSameTrace) {
   quietLog();
   for (uint64_t seed = 1; seed <= 4; ++seed) {
