@@ -1,8 +1,9 @@
 #pragma once
 // The versions of files' contents (V7): (term, count), where equal means that the bytes are equal.
 //
-// Thread: the loop's. Owner: Sessions. Bounded: what is forgotten raises the floor, which moves the
-// versions of all that is not kept; spurious, and safe.
+// Thread: the loop's. Owner: Sessions. Bounded: what is forgotten raises the floor of its range of
+// inode numbers, which moves the versions of all that is not kept there; spurious, and safe. Files
+// created together share ranges, so writing elsewhere does not invalidate a cached data set.
 
 #include "common/base/ids.h"
 
@@ -43,12 +44,13 @@ class DataVersions {
     if (changing_.count(ino) != 0) moved(ino);
     auto found = kept_.find(ino);
     b.setTerm(term_);
-    b.setCount(found == kept_.end() ? floor_ : found->second.count);
+    b.setCount(found == kept_.end() ? floorOf(ino) : found->second.count);
     if (changing_.count(ino) == 0)
-      b.setRewrite(found == kept_.end() ? floor_ : found->second.rewrite);
+      b.setRewrite(found == kept_.end() ? floorOf(ino) : found->second.rewrite);
   }
 
  private:
+  static constexpr uint64_t kInodesPerRange = 1024, kRanges = 65536;
   struct Kept {
     uint64_t count = 0;
     uint64_t rewrite = 0;
@@ -56,11 +58,16 @@ class DataVersions {
     SessionId lastHolder;
   };
 
+  static uint64_t rangeOf(InodeId ino) { return ino.value / kInodesPerRange % kRanges; }
+  uint64_t floorOf(InodeId ino) const {
+    auto found = floors_.find(rangeOf(ino));
+    return found == floors_.end() ? 1 : found->second;
+  }
   Kept& keep(InodeId ino) {
     auto found = kept_.find(ino);
     if (found == kept_.end()) {
       if (kept_.size() >= keptMax_) forgetOldest();
-      found = kept_.emplace(ino, Kept{floor_, floor_, 0, SessionId()}).first;
+      found = kept_.emplace(ino, Kept{floorOf(ino), floorOf(ino), 0, SessionId()}).first;
     } else {
       byAge_.erase(found->second.age);
     }
@@ -71,14 +78,14 @@ class DataVersions {
   void forgetOldest() {
     auto oldest = byAge_.begin();
     kept_.erase(oldest->second);
+    floors_[rangeOf(oldest->second)] = ++counter_;  // above whatever was told of it
     byAge_.erase(oldest);
-    floor_ = ++counter_;  // above whatever was told of it
   }
 
   const uint64_t term_;
   const size_t keptMax_;
   uint64_t counter_ = 1;
-  uint64_t floor_ = 1;
+  std::map<uint64_t, uint64_t> floors_;  // by range
   uint64_t ages_ = 0;
   std::map<InodeId, Kept> kept_;
   std::map<uint64_t, InodeId> byAge_;
