@@ -7,6 +7,7 @@ constexpr Usage kCreditTarget{16U << 20, kOrderedMax};
 constexpr uint64_t kReportEveryMs = 250;
 constexpr uint64_t kCreditIdleMs = 1'000;  // then it is returned
 constexpr uint64_t kAskAgainMs = 20;
+constexpr uint64_t kOverdrawnBytesMax = kReservedBytesMax / 2;
 
 }  // namespace
 
@@ -88,6 +89,13 @@ Task<Outcome<QuotaCharge>> QuotaCredits::chargeBytes(InodeId quota,
   }
 }
 
+Outcome<QuotaCharge> QuotaCredits::overdraw(InodeId quota, uint64_t bytes) {
+  auto& overdrawn = overdrawnBytes_[quota];
+  if (overdrawn + bytes > kOverdrawnBytesMax) return Errno::QUOTA;
+  overdrawn += bytes;
+  return QuotaCharge(accountOf(quota), {bytes});
+}
+
 Task<Outcome<uint32_t>> QuotaCredits::report(QuotaAccount& account, uint64_t neededBytes) {
   auto target = targetOf(account);
   account.credit = account.credit.atMost(target);
@@ -104,6 +112,7 @@ Task<Outcome<uint32_t>> QuotaCredits::report(QuotaAccount& account, uint64_t nee
   auto answer = co_await session_.ask<schema::Session::ReserveResults>(make);
   if (answer.getErr() != Errno::OK) co_return answer.getErr();
   auto granted = fromWire(answer.getGranted());
+  if (granted.bytes != 0) overdrawnBytes_.erase(account.quota);
   account.tight = answer.getTight();
   account.credit = account.tight ? granted : account.credit + granted;
   account.starved = !granted.covers(wanted);

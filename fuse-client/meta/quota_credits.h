@@ -57,6 +57,9 @@ class QuotaCredits {
   Task<Outcome<QuotaCharge>> chargeBytes(InodeId quota, kj::Function<uint64_t()> needed);
   // Near a limit it waits until other clients have returned what they do not need. It calls
   // `needed` again then: other writes may have allocated a part meanwhile. QUOTA.
+  Outcome<QuotaCharge> overdraw(InodeId quota, uint64_t bytes);
+  // For what was refused but is acknowledged already (Q5). QUOTA: the allowance for that is used
+  // up, until the name server grants credit there again.
   uint64_t uncommittedBytes(InodeId quota) const;
   void dropCredit();  // the name server may not know of it any more
 
@@ -72,6 +75,7 @@ class QuotaCredits {
   Flush flush_;
   kj::TaskSet& tasks_;
   std::map<InodeId, kj::Own<QuotaAccount>> accounts_;
+  std::map<InodeId, uint64_t> overdrawnBytes_;  // outlives idle accounts
 };
 
 }  // namespace dfs

@@ -9,6 +9,21 @@ namespace {
 
 constexpr uint64_t kRecoveredBaseBytesMax =
     1u << 30;  // of a larger file only the unsaved writes are kept
+constexpr uint64_t kUnreservedHoleBytesMax = 16U << 20;
+
+bool isScattered(const Contents& contents) {
+  // In a copy, the hole before a write in its block counts against a quota too.
+  uint64_t blockBytes = contents.map().blockBytes(), holes = 0;
+  std::map<uint64_t, uint64_t> ends;
+  for (size_t at = 0; at < contents.journal().size();) {
+    auto change = contents.journal().read(at);
+    if (change.kind != FileChange::Kind::WRITE || change.bytes == 0) continue;
+    auto from = change.offset % blockBytes, last = change.offset + change.bytes - 1;
+    holes += from - kj::min(from, ends[change.offset / blockBytes]);
+    ends[last / blockBytes] = kj::max(ends[last / blockBytes], last % blockBytes + 1);
+  }
+  return holes > kUnreservedHoleBytesMax;
+}
 
 }  // namespace
 
@@ -125,6 +140,14 @@ Task<Outcome<std::string>> RecoveredCopies::saveIn(const UnsavedFile& unsaved, I
   }
   if (err == Errno::OK) err = co_await copyPublished(unsaved, handle);
   if (err == Errno::OK) err = co_await copyJournal(unsaved, handle);
+  if (err == Errno::QUOTA) {
+    partial_ = true;
+    name = recoveredName(unsaved.name.name + ".writes", unsaved.ino, session_.clock().wallTime());
+    rights.to.size = 0;
+    auto emptied = co_await setter_.setattr(ino, rights, handle, maker);
+    err = emptied.err();
+    if (err == Errno::OK) err = co_await packJournal(unsaved, handle);
+  }
   auto synced = co_await openFiles_.fsync(ino, false, handle);
   if (err == Errno::OK) err = synced;
   if (err == Errno::OK) {
@@ -162,16 +185,31 @@ Task<Errno> RecoveredCopies::copyPublished(const UnsavedFile& unsaved, FileHandl
 
 Task<Errno> RecoveredCopies::copyJournal(const UnsavedFile& unsaved, FileHandle to) {
   auto& journal = unsaved.contents.journal();
+  WriteHow how{.acknowledged = !isScattered(unsaved.contents)};
   auto err = Errno::OK;
   for (size_t at = 0; at < journal.size() && err == Errno::OK;) {
     auto change = journal.read(at);
     if (change.kind == FileChange::Kind::WRITE) {
-      WriteHow how{.acknowledged = true};
       err = co_await write(to, change.offset, kj::mv(change.data), how);
     } else if (change.kind == FileChange::Kind::ZERO) {
       err = co_await openFiles_.fallocate(to, SpaceChange::PUNCH, change.offset, change.bytes, true,
                                           nullptr);
     }
+  }
+  co_return err;
+}
+
+Task<Errno> RecoveredCopies::packJournal(const UnsavedFile& unsaved, FileHandle to) {
+  auto& journal = unsaved.contents.journal();
+  WriteHow how{.append = true, .acknowledged = true};
+  auto err = Errno::OK;
+  for (size_t at = 0; at < journal.size() && err == Errno::OK;) {
+    auto change = journal.read(at);
+    if (change.kind == FileChange::Kind::ALLOCATE || change.bytes == 0) continue;
+    bool hasData = change.kind == FileChange::Kind::WRITE;
+    auto line = kj::str(hasData ? "data " : "zero ", change.offset, ' ', change.bytes, '\n');
+    err = co_await write(to, 0, kj::heapArray<kj::byte>(line.asBytes()), how);
+    if (err == Errno::OK && hasData) err = co_await write(to, 0, kj::mv(change.data), how);
   }
   co_return err;
 }

@@ -52,6 +52,7 @@ class RecoveredCopies {
   Task<Outcome<InodeId>> fallbackDirectory(InodeId file, SetAttr rights);  // counts a lookup
   Task<Errno> copyPublished(const UnsavedFile& unsaved, FileHandle to);
   Task<Errno> copyJournal(const UnsavedFile& unsaved, FileHandle to);
+  Task<Errno> packJournal(const UnsavedFile& unsaved, FileHandle to);  // format: dfs-mount(8)
   Task<Errno> write(FileHandle to, uint64_t offset, kj::Array<kj::byte> data, WriteHow how);
 
   Session& session_;

@@ -214,14 +214,17 @@ bool BlockWriter::roomFor(File& file, uint64_t offset, uint64_t bytes) {
   return true;
 }
 
-Task<Outcome<QuotaCharge>> BlockWriter::charge(kj::Own<File> file, uint64_t offset,
-                                               uint64_t bytes) {
+Task<Outcome<QuotaCharge>> BlockWriter::charge(kj::Own<File> file, uint64_t offset, uint64_t bytes,
+                                               bool mayOverdraw) {
   uint64_t blockBytes = file->map().blockBytes();
   auto err = co_await ensureRows(metadata_, kj::addRef(*file), offset / blockBytes,
                                  (offset + bytes - 1) / blockBytes);
   if (err != Errno::OK) co_return err;
   auto growth = [&]() { return file->growthWith(offset, bytes) - file->growthWith(0, 0); };
-  co_return co_await credits_.chargeBytes(file->contents().quota(), growth);
+  auto quota = file->contents().quota();
+  auto charge = co_await credits_.chargeBytes(quota, growth);
+  if (charge.err() != Errno::QUOTA || !mayOverdraw) co_return kj::mv(charge);
+  co_return credits_.overdraw(quota, growth());
 }
 
 Task<Errno> BlockWriter::copyOld(kj::Own<File> file, FileRow old, BlockId to, const LeaseUse& use) {

@@ -31,7 +31,8 @@ class BlockWriter {
                           kj::ArrayPtr<const kj::byte> data, const LeaseUse& use, Old old);
   // REQUIRES: the block's lock; its row is known.
   bool roomFor(File& file, uint64_t offset, uint64_t bytes);
-  Task<Outcome<QuotaCharge>> charge(kj::Own<File> file, uint64_t offset, uint64_t bytes);
+  Task<Outcome<QuotaCharge>> charge(kj::Own<File> file, uint64_t offset, uint64_t bytes,
+                                    bool mayOverdraw = false);
   // For what a write of that range would allocate. QUOTA.
 
  private:

@@ -132,7 +132,12 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, KernelPages::Request& 
     file->appends().arrived();
   } else {
     // Overlapping ones in order of arrival, also where nobody waits for the earlier one any more (C6).
-    co_await file->pages().done(Which::WRITES, offset, offset + writing.data.size(), request.id());
+    auto from = offset;
+    // Concurrent ones would each count the same hole against the overdraft (Q5).
+    if (writing.how.fromWriteback && file->contents().quota() &&
+        file->growthWith(offset, writing.data.size()) != 0)
+      from -= offset % file->map().blockBytes();
+    co_await file->pages().done(Which::WRITES, from, offset + writing.data.size(), request.id());
     hold = co_await file->ops().shared();
   }
   if (!use->good() || !writing.requester.allowsEra(session_.era())) co_return Errno::IO;
@@ -166,7 +171,8 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, KernelPages::Request& 
 
   Outcome<QuotaCharge> charge = QuotaCharge();
   if (file->contents().quota() && !writing.how.acknowledged) {
-    charge = co_await blocks_.charge(kj::addRef(*file), offset, bytes.size());
+    charge =
+        co_await blocks_.charge(kj::addRef(*file), offset, bytes.size(), writing.how.fromWriteback);
     if (!use->good()) co_return Errno::IO;
     if (charge.err() == Errno::QUOTA && writing.how.fromWriteback) {
       file->pages().mix();

@@ -96,6 +96,18 @@ The recovered copy belongs to the file's owner, and gives others no more access 
 on top of the file's earlier blocks, including what others have overwritten in those blocks. Blocks that no longer exist, and the
 earlier blocks of a file larger than 1 GiB, read as zeros; the log reports this.
 
+If a copy with scattered writes does not fit into a quota, the writes alone are saved, as _NAME_.writes.recovered-_TIME_-_INODE_. Each is a
+line "data _OFFSET_ _LENGTH_" followed by its bytes, or a line "zero _OFFSET_ _LENGTH_". To apply them to a copy of the file:
+
+```
+while read -r kind offset length; do
+	case $kind in
+	data) head -c "$length" ;;
+	zero) head -c "$length" /dev/zero ;;
+	esac | dd of=COPY bs=1M seek="$offset" oflag=seek_bytes conv=notrunc
+done < NAME.writes.recovered-TIME-INODE
+```
+
 # FROM AN EMBEDDED CLUSTER TO SEVERAL MACHINES
 
 The daemons of an embedded cluster listen on Unix sockets only, so no other machine can join it. Unmount it and run

@@ -74,6 +74,18 @@ for way in clones linked mapped; do
   rm -r $way
 done
 
+say "stores into a mapping cannot be refused, so they are kept within the bound"
+mkdir mapped
+quota mapped 8M
+for _ in 1 2; do
+  python3 "$here/exceed_quota.py" mapped 15
+  equal "$(tr -cd x < "$M2/mapped/f" | wc -c)" $((60 * MIB))
+  exceeds fill mapped/more 1
+  rm mapped/*
+  until_true 10 fill mapped/more 1 || fail "deleting makes no room"
+done
+rm -r mapped
+
 say "copies and restores"
 exceeds cp free/dir/big q/copy
 rm q/copy

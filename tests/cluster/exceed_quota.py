@@ -1,4 +1,4 @@
-"""Puts 16 MiB into the directory that is named like one of the functions, in that function's way."""
+"""Puts at least 16 MiB into the directory that is named like one of the functions, in that function's way."""
 import mmap
 import os
 import sys
@@ -24,12 +24,12 @@ def linked():
         os.write(fd, BLOCK)
 
 
-def mapped():
+def mapped(blocks=20):
     fd = os.open('mapped/f', os.O_CREAT | os.O_RDWR)
-    os.ftruncate(fd, 4 * len(BLOCK))
+    os.ftruncate(fd, blocks * len(BLOCK))
     with mmap.mmap(fd, 0) as pages:
-        pages.write(4 * BLOCK)
+        pages.write(blocks * BLOCK)
     os.fsync(fd)
 
 
-globals()[sys.argv[1]]()
+globals()[sys.argv[1]](*map(int, sys.argv[2:]))

@@ -1,5 +1,6 @@
 // Histories of a client that returns after its session has ended (S8, D5), and of write errors (Y11). Client 0 is the one that leaves.
 
+#include "fuse-client/vfs/quotas.h"
 #include "tests/sim/history.h"
 
 namespace dfs {
@@ -68,6 +69,24 @@ struct Returning : History {
     return Errno::NO_ENT;
   }
 };
+
+TEST(RecoveryHistories, Q5ScatteredWritesThatExceedAQuotaAreKeptAsAList) {
+  Returning c;
+  auto image = c.saved("image", "old");
+  std::string expected;
+  for (uint64_t offset = kBlockBytes - 1; offset < uint64_t{6} * kBlockBytes;
+       offset += kBlockBytes) {
+    auto data = kj::heapArray(kj::StringPtr("x").asBytes());
+    ASSERT_TRUE(c.get(c.vfs(0).write(image.opened.handle, offset, kj::mv(data), {}, nullptr)).ok());
+    expected += "data " + std::to_string(offset) + " 1\nx";
+  }
+  c.leave();
+  ASSERT_EQ(c.write(1, c.other(image.attr.ino), "new"), Errno::OK);
+  ASSERT_EQ(c.get(c.vfs(1).quotas().set(c.home, {1}, {})), Errno::OK);
+  c.comeBack();
+  EXPECT_EQ(c.text(c.copyOf("image.writes")), expected);
+  EXPECT_FALSE(c.copyOf("image").ok());
+}
 
 TEST(RecoveryHistories, WritesThatNobodyOvertookAreCommitted) {
   for (int variant = 0; variant < 4; ++variant) {
