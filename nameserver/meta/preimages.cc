@@ -166,7 +166,7 @@ std::vector<NameSpan> namesInSnapshots(Store& store, InodeId ino, size_t max) {
   std::vector<NameSpan> names;
   auto add = [&](uint64_t parent, uint64_t cookie, uint64_t upTo) {
     auto after = newestPreimage(store, {InodeId(parent), Table::DIRENT, cookie}, upTo - 1);
-    names.push_back({InodeId(parent), after, upTo});
+    names.push_back({InodeId(parent), cookie, after, upTo});
   };
   auto current = key(ino.value);
   for (auto at = store.from(Table::LINK, current); names.size() < max && hasPrefix(*at, current);

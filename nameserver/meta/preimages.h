@@ -25,7 +25,7 @@ struct RecordId {
 struct NameSpan {
   // A name that an inode has in those snapshots of the directory with after < id <= upTo.
   InodeId directory;
-  uint64_t after, upTo;
+  uint64_t cookie, after, upTo;
 };
 std::vector<NameSpan> namesInSnapshots(Store& store, InodeId ino, size_t max);
 uint64_t newestContaining(Store& store, InodeId ino, uint64_t atMost = kNewest);

@@ -109,6 +109,14 @@ bool SnapshotQueries::permitsToday(const Rights& user, InodeId ino, uint32_t wan
   return true;
 }
 
+bool SnapshotQueries::mayReadSuccessor(const Rights& user, const meta::Inode& file,
+                                       InodeId directory, Bytes name) {
+  KJ_IF_MAYBE(successor, store_.findName(directory, name)) {
+    return file.uid == user.uid || permitsToday(user, successor->entry.ino, meta::kMayRead);
+  }
+  return true;
+}
+
 bool SnapshotQueries::mayOpen(uint64_t id, InodeId directory, Bytes name, const Rights& user,
                               InodeId root) {
   meta::SnapshotTree tree(store_, id);
@@ -118,10 +126,7 @@ bool SnapshotQueries::mayOpen(uint64_t id, InodeId directory, Bytes name, const 
   bool isPrivileged = (file->mode & kSetIdBits) != 0 && file->uid != user.uid;
   for (auto& xattr : tree.xattrs(file->ino)) isPrivileged |= xattr.name == kCapabilityName;
   if (isPrivileged || !permitsToday(user, file->ino, meta::kMayRead)) return false;
-  KJ_IF_MAYBE(successor, store_.findName(directory, name)) {
-    if (file->uid != user.uid && !permitsToday(user, successor->entry.ino, meta::kMayRead))
-      return false;
-  }
+  if (!mayReadSuccessor(user, *file, directory, name)) return false;
   for (auto& above : wayUp(id, directory, root)) {
     if (!permitsToday(user, above.ino, meta::kMaySearch)) return false;
   }
@@ -175,7 +180,13 @@ bool SnapshotQueries::mayRead(uint64_t id, InodeId ino) {
   for (auto& name : meta::namesInSnapshots(store_, ino, SIZE_MAX)) {
     if (id <= name.after || id > name.upTo || reach(id, name.directory) != Errno::OK) continue;
     auto inode = tree.inode(ino);
-    return inode && fixedUserMay(tree, *inode, meta::kMayRead);
+    if (!inode || !fixedUserMay(tree, *inode, meta::kMayRead)) return false;
+    auto& machine = within_->restrictions();
+    if (!machine.fixedUser) return true;
+    auto entry = tree.entry(name.directory, name.cookie);
+    if (entry && mayReadSuccessor({machine.uid, machine.gid, {}, 0}, *inode, name.directory,
+                                  meta::bytesOf(entry->name)))
+      return true;
   }
   return false;
 }

@@ -37,6 +37,7 @@ class SnapshotQueries {
   Errno reach(uint64_t id, InodeId directory);  // ACCESS: the fixed user cannot search the way
   bool fixedUserMay(meta::SnapshotTree& tree, const meta::Inode& inode, uint32_t want);
   bool permitsToday(const Rights& user, InodeId ino, uint32_t want);
+  bool mayReadSuccessor(const Rights& user, const meta::Inode& file, InodeId directory, Bytes name);
   bool hides(InodeId directory, Bytes name) { return within_ && within_->hides(directory, name); }
   PastInode shown(meta::SnapshotTree& tree, const meta::Inode& inode);
 

@@ -5,6 +5,7 @@
 
 #include "common/posix/inode_rules.h"
 #include "common/posix/xattr.h"
+#include "nameserver/meta/preimages.h"
 #include "nameserver/session/session_server.h"
 
 namespace dfs {
@@ -93,6 +94,23 @@ bool standsAsMade(Queries& queries, schema::Command::Reader command, InodeId ino
   return false;
 }
 
+std::vector<Touched> touchedNow(Queries& queries, schema::Command::Reader command) {
+  return touchedBy(command.getDo(), [&queries](InodeId directory, capnp::Data::Reader name) {
+    auto found = queries.lookup(directory, name);
+    return found.ok() ? found->ino : InodeId();
+  });
+}
+
+bool mayAddPreimages(Queries& queries, schema::Command::Reader command) {
+  // A directory has its own already if the file in it is newer than the snapshot.
+  if (queries.isAnswered(fromWire(command.getRequest()))) return false;
+  auto store = queries.store();
+  for (auto& one : touchedNow(queries, command)) {
+    if (one.name.empty() && meta::newestContaining(store, one.ino) != 0) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 struct Sessions::Applied {
@@ -151,6 +169,11 @@ Task<Errno> Sessions::prepareUnderQuotas(CallOrigin caller, schema::Command::Rea
   }
 }
 
+bool Sessions::isRecovered(CallOrigin caller, schema::Command::Reader command) {
+  return (command.getDo().isCreate() || command.getDo().isLink()) &&
+         recoversUnreserved(current(caller));
+}
+
 Errno Sessions::admit(CallOrigin caller, schema::Command::Reader command, const Needs& needs,
                       Applied& held) {
   auto machine = current(caller).machine;
@@ -158,10 +181,13 @@ Errno Sessions::admit(CallOrigin caller, schema::Command::Reader command, const 
   for (auto ino : needs.held) lacks |= leases_.holder(ino) != caller.session;
   for (auto ino : needs.free) lacks |= deniedTo(caller, ino);
   if (lacks) return Errno::STALE;
+  bool isExempt = QuotaAdmission::isExempt(command) || isRecovered(caller, command);
+  if (!isExempt && replicator_.status().full && mayAddPreimages(queries_, command))
+    return Errno::NO_SPACE;  // F1
   auto confinement = confinementOf(caller.session);
   if (!confinement) return Errno::OK;
   auto refusal = confinement->command(command);
-  if (refusal != Errno::OK || !QuotaAdmission::isExempt(command)) return refusal;
+  if (refusal != Errno::OK || !isExempt) return refusal;
   auto overdrafts = admission_.overdraw(machine, sessionsOf(machine), command);
   if (overdrafts.ok()) held.overdrafts = kj::mv(*overdrafts);
   return overdrafts.err();
@@ -309,17 +335,15 @@ Task<void> Sessions::apply(
   }
   std::vector<InodeId> forgot;
   for (auto ino : context.getParams().getForgot()) forgot.push_back(InodeId(ino));
-  auto touched = touchedBy(command.getDo(), [this](InodeId directory, capnp::Data::Reader name) {
-    auto found = queries_.lookup(directory, name);
-    return found.ok() ? found->ino : InodeId();
-  });
-  held->change = watches_.begin(kj::mv(touched), caller.session, kj::mv(forgot));
+  held->change = watches_.begin(touchedNow(queries_, command), caller.session, kj::mv(forgot));
   results.setCount(held->change->count());
   auto pair = kj::newPromiseAndFulfiller<kj::Own<Applied>>();
   bool later = current(caller).delaysNames && isOfNames(queries_, command);
-  tasks_.add(proposeHeld(caller, stamper_.stamp(command, holders_.active()), kj::mv(needs),
-                         kj::mv(held), later ? Durable::SOON : Durable::NOW,
-                         kj::mv(pair.fulfiller)));
+  auto stamped = stamper_.stamp(command, holders_.active());
+  if (isRecovered(caller, command))
+    stamped->getRoot<schema::Command>().getCredentials().setAcknowledged(true);
+  tasks_.add(proposeHeld(caller, kj::mv(stamped), kj::mv(needs), kj::mv(held),
+                         later ? Durable::SOON : Durable::NOW, kj::mv(pair.fulfiller)));
   auto applied = co_await kj::mv(pair.promise);
   kj::Own<LeaseTable::Hold> hold;
   auto outcome = applied->outcome->getRoot<schema::Outcome>().asReader();

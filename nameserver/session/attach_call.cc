@@ -118,6 +118,7 @@ Task<void> Sessions::attach(uint64_t connection, RpcCaller caller, AttachContext
   live->followsLeader = params.getFollowsLeader();
   live->isCommand = params.getIsCommand();
   live->reservesQuota = params.getReservesQuota();
+  if (born && params.getHeard().getIndex() != 0) live->recoveringMs = now();
   if (!live->followsLeader) holders_.note({InodeId(), id, true});
   watches_.attached(id, params.getRemembers());
   live->claiming.clear();

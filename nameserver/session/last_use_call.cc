@@ -10,6 +10,7 @@ Task<void> Sessions::lastUse(
   using Writer = schema::Session::Writer;
   co_await admitted(caller);
   co_await replicator_.confirm();
+  current(caller).recoveringMs = now();
   auto params = context.getParams();
   auto results = context.getResults();
   std::set<SessionId> own;

@@ -288,9 +288,7 @@ Task<void> Sessions::acquire(
     }
   } while (isBarred());
   attr = queries_.getattr(ino);
-  if (auto& live = current(caller);
-      !live.reservesQuota && admission_.needsReservations(ino, live.restrictions.has_value()))
-    attr = Errno::QUOTA;  // Q5
+  if (lacksReservations(current(caller), ino)) attr = Errno::QUOTA;  // Q5
   if (deniedTo(caller, ino)) attr = Errno::STALE;
   if (auto confinement = confinementOf(caller.session)) {
     if (auto refusal = confinement->lease(ino); refusal != Errno::OK) attr = refusal;

@@ -138,6 +138,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
     bool followsLeader = true;  // as in NameServer.attach
     bool isCommand = false;     // likewise
     bool reservesQuota = false;       // likewise
+    uint64_t recoveringMs = 0;        // when it last showed that it repeats evicted work (S8)
     std::set<InodeId> mayHaveLocked;  // under an earlier leader, until it has claimed
     uint32_t lockWaiters = 0;         // calls of others that wait for these claims
     uint64_t attach = 0;  // number of the connection that counts; 0: none yet in this term
@@ -277,6 +278,8 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
                      Holds* holds);
   Task<Errno> prepareUnderQuotas(CallOrigin caller, schema::Command::Reader command, Needs* needs,
                                  Applied* held);
+  bool isRecovered(CallOrigin caller, schema::Command::Reader command);
+  // It may be acknowledged work, which a client from before quotas does not mark as such.
   Errno admit(CallOrigin caller, schema::Command::Reader command, const Needs& needs,
               Applied& held);
   Task<void> proposeHeld(CallOrigin caller, CommandMessage command, Needs needs,
@@ -315,6 +318,8 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   template <auto service, typename P, typename R>
   Task<void> delegate(CallOrigin caller, Ctx<P, R> context);
   std::set<InodeId> allPinned();
+  bool recoversUnreserved(const Live& live);                // so quotas must not refuse it (Q5)
+  bool lacksReservations(const Live& live, InodeId file);   // so it gets no lease
   bool mayOffer(CallOrigin caller, const InodeAttr& attr);  // a lease that was not asked for
   void notePublished(SessionId session, schema::Publish::Reader publish);
   Task<void> repeatChore(kj::Function<kj::Promise<bool>()> step);  // true: there is more to do

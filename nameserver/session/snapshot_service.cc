@@ -80,10 +80,13 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::SnapshotsParams::Read
     looked.resize(kj::min(looked.size(), TreeRequests::kListedPerCall));
   }
   if (looked.size() == TreeRequests::kListedPerCall) results.setNext(looked.back().id);
+  meta::Caller user{rightsOf(params.getCredentials()), store};
   for (auto& snapshot : looked) {
     auto path = params.getBelow() ? pathOf(snapshot, client, params) : std::string();
-    if (client.restrictions &&
-        queries_.subtree(*client.restrictions).reach(snapshot.home) != Errno::OK) {
+    bool isClosed = path && params.getBelow() && snapshot.home == snapshot.directory &&
+                    !user.may(meta::heldInode(store, snapshot.home), meta::kMayRead);
+    if (isClosed || (client.restrictions &&
+                     queries_.subtree(*client.restrictions).reach(snapshot.home) != Errno::OK)) {
       snapshot.size = {};  // of more than it may see
       snapshot.heldBytes = 0;
     }

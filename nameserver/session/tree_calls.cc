@@ -7,6 +7,7 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kChoreIdleMs = 500;
+constexpr uint64_t kRecoveryGraceMs = 30'000;
 
 }  // namespace
 
@@ -14,6 +15,16 @@ std::set<InodeId> Sessions::allPinned() {
   std::set<InodeId> all;
   for (auto& [id, live] : live_) all.insert(live->pins.begin(), live->pins.end());
   return all;
+}
+
+bool Sessions::recoversUnreserved(const Live& live) {
+  return !live.reservesQuota && live.recoveringMs != 0 &&
+         now() < live.recoveringMs + kRecoveryGraceMs;
+}
+
+bool Sessions::lacksReservations(const Live& live, InodeId file) {
+  return !live.reservesQuota && !recoversUnreserved(live) &&
+         admission_.needsReservations(file, live.restrictions.has_value());
 }
 
 bool Sessions::mayOffer(CallOrigin caller, const InodeAttr& attr) {
@@ -30,8 +41,7 @@ void Sessions::notePublished(SessionId session, schema::Publish::Reader publish)
   auto live = find(session);
   if (live == nullptr) return;
   if (publish.getPins() && queries_.isOrphan(ino)) live->pins.insert(ino);
-  if (!live->reservesQuota && admission_.needsReservations(ino, live->restrictions.has_value()))
-    tasks_.add(settleOne(ino));  // Q5
+  if (lacksReservations(*live, ino)) tasks_.add(settleOne(ino));  // Q5
 }
 
 Task<void> Sessions::repeatChore(kj::Function<kj::Promise<bool>()> step) {

@@ -18,6 +18,10 @@ up --stores 2 --mounts 1 --replicas 2
 mkdir "$M1/d"
 for i in $(seq 200); do echo $i > "$M1/d/f$i"; done
 sync "$M1/d/f200"
+mkdir "$M1/kept"
+echo old > "$M1/kept/old"
+"$DFS" snapshot create "$M1/kept" s
+echo new > "$M1/kept/new"
 
 say "fill"
 # While much is being made, so that the store's next commits meet the full disk.
@@ -41,6 +45,14 @@ grep -qi 'no space left' "$ROOT/err" || { cat "$ROOT/err"; fail "it was told som
 rm "$M1/d/f1" || fail "no removal"
 "$DFS" health --root "$ROOT/c" > "$ROOT/out" && fail "health says $(cat "$ROOT/out")"
 "$DFS" status --root "$ROOT/c" | grep -q "disk of the name server name1 is full" || fail "status does not say why"
+
+say "what a snapshot would have to preserve leaves the reserve alone"
+[ "$(cat "$M1/kept/old")" = old ] || fail "no read under a snapshot"
+ends_with 1 'No space' rm "$M1/kept/old"
+ends_with 1 'No space' chmod 600 "$M1/kept/old"
+rm "$M1/kept/new"
+"$DFS" snapshot rm "$M1/kept" s
+rm "$M1/kept/old"
 
 say "restart"
 dev kill name1

@@ -182,6 +182,43 @@ TEST(QuotaHistories, Q5OlderClientsAreRefusedBeforeTheyWrite) {
   EXPECT_EQ(trusted->acquire(full), Errno::QUOTA);
 }
 
+TEST(QuotaHistories, Q5AnOlderClientRecoversItsWorkIntoAFullQuota) {
+  Restricted c;
+  auto file = c.put(c.in, "f", "x");
+  c.get(c.vfs(0).quotas().set(c.in, {1, 1}, {}));
+  auto older = c.raw(0);
+  auto create = [&](const char* name) {
+    return older->apply([&](What what) { fillCreate(what, c.in, name); });
+  };
+  older->id = ++c.sessions;
+  ASSERT_EQ(older->attach(older->id, true, older->attachedAt, /*reservesQuota=*/false), Errno::OK);
+  EXPECT_EQ(older->acquire(file), Errno::OK);
+  for (int second = 0; second < 31; ++second) {
+    c.pass(1000);
+    older->ask(older->server.renewRequest());
+  }
+  EXPECT_EQ(older->acquire(file), Errno::QUOTA);
+  EXPECT_EQ(create("new"), Errno::QUOTA);
+  older->about(older->server.lastUseRequest(), file);
+  EXPECT_EQ(create("f.recovered"), Errno::OK);
+}
+
+TEST(QuotaHistories, Q4AClientHasOneReservationInAQuotaWhicheverInodesItNames) {
+  Restricted c;
+  c.get(c.vfs(0).quotas().set(kRootInode, {2 * kReservedBytesMax}, {}));
+  auto greedy = c.raw(1), other = c.raw(0);
+  for (auto ino : {c.in, c.out, c.secret}) {
+    auto request = greedy->server.reserveRequest();
+    request.setQuota(ino.value);
+    request.initHeld().setBytes(kReservedBytesMax);
+    ASSERT_EQ(greedy->ask(request).getErr(), Errno::OK);
+  }
+  auto request = other->server.reserveRequest();
+  request.setQuota(kRootInode.value);
+  request.setNeededBytes(kQuotaBytes);
+  EXPECT_EQ(other->ask(request).getGranted().getBytes(), kQuotaBytes);
+}
+
 TEST(QuotaHistories, N7TheFirstQuotaWaitsForTheLastMembersUpgrade) {
   GroupHistory c(3, false);
   c.createWithOlderFormat(kNameStoreFormatOfSecurity);

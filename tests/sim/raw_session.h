@@ -36,6 +36,7 @@ class RawSession {
     toWire(heard, request.initHeard());
     auto answer = ask(request);
     if (answer.getErr() == Errno::OK) server = answer.getSession();
+    attachedAt = fromWire(answer.getMoment());
     return answer.getErr();
   }
 
@@ -113,7 +114,8 @@ class RawSession {
     return ask(request).getErr();
   }
 
-  const uint64_t id;
+  uint64_t id;
+  Moment attachedAt;
   uint32_t uid = 0;
   uint64_t lastSequence = 0;
   std::set<InodeId> askedAbout;  // by stillUsed

@@ -127,6 +127,32 @@ TEST(SnapshotHistories, F6ALaterChmodProtectsTheContents) {
   EXPECT_EQ(readInSnapshot(c, 1, c.out, "s", "secret", user), nameOf(Errno::ACCESS).cStr());
 }
 
+TEST(SnapshotHistories, F6AFixedUserCannotSkipTheCheckOfTheSuccessor) {
+  Restricted c;
+  auto block = c.raw(0)->firstBlock(c.put(c.in, "f", "old"));
+  ASSERT_TRUE(c.get(c.vfs(0).snapshots().create(kRootInode, "s", {})).ok());
+  c.remove(c.in, "f");
+  ASSERT_TRUE(c.get(c.vfs(0).past().purge({kRootInode, "", {}})).ok());
+  c.pass(40'000);
+  c.restrict({.path = "/in", .fixedUser = true, .uid = 5, .gid = 5});
+  EXPECT_TRUE(c.get(c.vfs(1).snapshots().visibleIn(c.in))->at(0).size.isZero());
+  auto before = c.raw(1), after = c.raw(1);
+  EXPECT_EQ(before->read(block, 3, before->id), "old");
+  c.put(c.in, "f", "new", 0600);
+  EXPECT_EQ(after->read(block, 3, after->id), kNoBlockText);
+}
+
+TEST(SnapshotHistories, AScheduleGoesOnAtTheLimitOfItsDirectory) {
+  History c;
+  auto& snapshots = c.vfs(0).snapshots();
+  for (uint32_t i = 1; i < kSnapshotsPerDirectoryMax; ++i)
+    ASSERT_TRUE(c.get(snapshots.create(kRootInode, "s" + std::to_string(i), {})).ok());
+  ASSERT_EQ(c.get(snapshots.schedule(kRootInode, {1, 1}, {})), Errno::OK);
+  c.pass(5'000);
+  EXPECT_EQ(c.get(snapshots.create(kRootInode, "more", {})).err(), Errno::OVERFLOW);
+  EXPECT_GT(c.get(snapshots.visibleIn(kRootInode))->back().id, kSnapshotsPerDirectoryMax);
+}
+
 TEST(SnapshotHistories, F6ARestrictedClientReadsItsPartAndWritesNone) {
   Restricted c;
   auto file = c.put(c.in, "f", "old");
