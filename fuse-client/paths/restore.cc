@@ -74,7 +74,10 @@ class Restorer {
 
 Task<Outcome<HeldInode>> Restorer::formerDirectory(std::string source) {
   // The snapshot's, or the last one that was there, or the most closed of several that are merged.
-  if (namesSnapshot(how_.at)) co_return co_await tree_.findAt(source + "/", how_.at);
+  if (namesSnapshot(how_.at)) {
+    auto found = co_await tree_.findAt(source + "/", how_.at);
+    if (found.err() != Errno::INVAL) co_return kj::mv(found);  // else it lay above the snapshot
+  }
   auto versions = co_await versionsOf(tree_, source);
   if (!versions.ok()) co_return versions.err();
   auto last = std::find_if(versions->begin(), versions->end(),

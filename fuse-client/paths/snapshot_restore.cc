@@ -1,11 +1,13 @@
 // Two walks: the first prunes the target, the second fills it. A changed file is replaced in one
-// step, for which both versions must fit. If a quota refuses that, both walks are repeated, and the
-// first then removes all changed files too: one may need the room that another gives up.
+// step, for which both versions must fit. If a quota refuses that although the result would fit,
+// both walks are repeated, and the first then removes all changed files too: one may need the room
+// that another gives up.
 
 #include "fuse-client/paths/snapshot_restore.h"
 
 #include "fuse-client/paths/copier.h"
 #include "fuse-client/paths/likeness.h"
+#include "fuse-client/paths/snapshot_fit.h"
 #include "fuse-client/vfs/past.h"
 
 #include <fcntl.h>
@@ -214,7 +216,8 @@ Task<Errno> SnapshotRestorer::run(HeldInode from, Spot to) {
   auto err = co_await pruneAndFill(from, to);
   if (err == Errno::OK && round_ == Round::OVER_QUOTA) {
     round_ = Round::SECOND;
-    err = co_await pruneAndFill(from, to);
+    if (to.inode) err = co_await checkSnapshotFits(tree_, from, *to.inode);
+    if (err == Errno::OK) err = co_await pruneAndFill(from, to);
   }
   descent_.note("", err);
   co_return descent_.firstError();

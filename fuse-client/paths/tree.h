@@ -53,7 +53,8 @@ class Tree {
                                   LastLink last = LastLink::FOLLOW);
   // What the path named at that time (a name in `.snap`), read-only; failing that, what lay there
   // in a directory that has been moved to this path since. An empty time: the present.
-  // The name of a snapshot is looked up in the nearest directory on the path that has one so named.
+  // The name of a snapshot is looked up in the nearest directory on the path that has one so named,
+  // or else among those of removed directories that were on it.
   // INVAL: it is neither a time nor such a name.
   Task<Outcome<Spot>> spotIn(HeldInode directory, std::string name);
   // One step; a link is not followed. INVAL: empty, "." or "..", or with "/" or NUL.
@@ -84,6 +85,7 @@ class Tree {
   Task<Outcome<HeldInode>> root();
   Task<Outcome<Tree>> belowAt(std::string path, std::string time);
   Task<Outcome<HeldInode>> findInSnapshot(std::string path, std::string name, LastLink last);
+  Task<Outcome<HeldInode>> findInRemoved(std::string path, std::string name, LastLink last);
   Task<Errno> follow(Walk& walk, Spot link);
 
   TreeHost* host_;

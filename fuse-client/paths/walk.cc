@@ -3,6 +3,7 @@
 #include "common/posix/xattr.h"
 #include "common/text/split.h"
 #include "common/text/time_text.h"
+#include "fuse-client/paths/snapshot_search.h"
 #include "fuse-client/paths/tree.h"
 #include "fuse-client/vfs/past.h"
 #include "fuse-client/vfs/permits.h"
@@ -178,8 +179,26 @@ Task<Outcome<HeldInode>> Tree::findInSnapshot(std::string path, std::string name
     } else if (then.err() != Errno::NO_ENT && then.err() != Errno::NOT_DIR) {
       co_return then.err();
     }
-    if (cut == 0) co_return kj::mv(best);
+    if (cut != 0) continue;
+    if (best.err() != Errno::INVAL || hidesHistory_) co_return kj::mv(best);
+    co_return co_await findInRemoved(path, name, last);
   }
+}
+
+Task<Outcome<HeldInode>> Tree::findInRemoved(std::string path, std::string name, LastLink last) {
+  auto nearby = co_await findSnapshots(*this, path);
+  if (!nearby.ok()) co_return nearby.err() == Errno::IO ? Errno::IO : Errno::INVAL;
+  const SnapshotInfo* nearest = nullptr;
+  for (auto& [id, one] : nearby->removed) {
+    if (one.name == name && (nearest == nullptr || one.path.size() <= nearest->path.size()))
+      nearest = &one;
+  }
+  if (nearest == nullptr) co_return Errno::INVAL;
+  auto top = co_await hold(host(), vfs().snapshots().enter(*nearest));
+  if (!top.ok()) co_return top.err();
+  Tree then = *this;
+  then.root_ = *top;
+  co_return co_await then.find(nearest->path + (path.ends_with("/") ? "/" : ""), last);
 }
 
 Task<Outcome<HeldInode>> Tree::findAt(std::string path, std::string time, LastLink last) {

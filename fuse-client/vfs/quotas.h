@@ -18,6 +18,11 @@ struct DirectoryUsage {
   bool complete = true;  // false: an upgraded cluster is still counting, so `used` is too low
 };
 
+inline bool exceeds(const Usage& used, const Usage& limit) {  // a limit of 0 is none
+  return (limit.bytes != 0 && used.bytes > limit.bytes) ||
+         (limit.inodes != 0 && used.inodes > limit.inodes);
+}
+
 class Quotas {
  public:
   virtual ~Quotas() noexcept(false) = default;

@@ -137,6 +137,7 @@ POST /path?restore&at=_TIME_
 GET /dir/?snapshots, GET /dir/.snap/_NAME_/path, GET /path?at=_NAME_
 	List the snapshots that contain the directory, as JSON or a page, and read one. Of two with the same name, ?at= takes that of the nearer
 	directory. POST with ?restore to either form copies the path back, and removes nothing. All snapshot requests need access to history.
+	The list includes the user's snapshots of deleted directories below; ?at= and ?remove-snapshot take their former paths.
 
 POST /dir/?create-snapshot=_NAME_, POST /dir/?remove-snapshot=_NAME_
 	Create (201) or remove (204) a snapshot of this directory, with the permissions that *dfs snapshot* requires.

@@ -77,6 +77,28 @@ diff -r tight tight/.snap/full
 quota tight 5M
 ends_with 1 'exceeds its quota' snapshot restore tight full
 
+say "a rollback that an inner or an outer quota stops has removed no changed file"
+mkdir -p outer/top/inner
+fill outer/top/inner/f 6
+snapshot create outer/top s
+echo newer > outer/top/inner/f
+for limited in outer outer/top/inner; do
+  quota $limited 2M
+  exceeds snapshot restore outer/top s
+  equal "$(cat outer/top/inner/f)" newer
+  "$DFS" quota rm $limited > /dev/null
+done
+ends_with 5 Read-only snapshot restore outer/top s --to outer/.snap/x
+
+say "one file from the snapshot of a removed directory"
+cp outer/top/.snap/s/inner/f "$ROOT/f"
+rm -r outer
+"$DFS" cat outer/top/inner/f --at s | cmp - "$ROOT/f"
+"$DFS" restore -q outer/top/inner/f --at s
+cmp outer/top/inner/f "$ROOT/f"
+snapshot rm outer/top s
+rm -r outer
+
 say "the root, without the gateways' state"
 mkdir -m 700 .dfs
 touch .dfs/revoked

@@ -71,3 +71,16 @@ expect 204 '/d/.snap/again/f?restore' -X POST && same "$(cat "$D/d/f")" one
 expect 204 "/d/?remove-snapshot=$odd" -X POST
 expect 404 "/d/?remove-snapshot=$odd" -X POST
 expect 404 "/d/.snap/$odd/f"
+
+say "of a deleted directory"
+expect 204 /d -X DELETE
+expect 200 '/?snapshots' && body_has '"url":"/d/?at=again"'
+expect 200 '/?snapshots' -H 'Accept: text/html' && body_has 'again (of the deleted folder /d)'
+expect 200 '/d/?at=again' -H 'Accept: text/html' && body_has '<a href="/">All files'
+TOKEN=$(ask token create 1501:1501 --path /home)
+expect 400 '/d/f?at=again'
+expect 404 '/d/?remove-snapshot=again' -X POST
+TOKEN=$own
+expect 204 '/d/?restore&at=again' -X POST && same "$(cat "$D/d/f")" one
+expect 204 '/d/?remove-snapshot=again' -X POST
+expect 400 '/d/f?at=again'

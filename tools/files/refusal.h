@@ -3,17 +3,11 @@
 //
 // Thread: the loop's. The job outlives the promise. Errors: thrown as failCommand() does.
 
-#include "common/base/usage.h"
 #include "tools/files/job.h"
 
 #include <initializer_list>
 
 namespace dfs {
-
-inline bool exceeds(const Usage& used, const Usage& limit) {  // a limit of 0 is none
-  return (limit.bytes != 0 && used.bytes > limit.bytes) ||
-         (limit.inodes != 0 && used.inodes > limit.inodes);
-}
 
 using Reasons = std::initializer_list<std::pair<Errno, const char*>>;
 

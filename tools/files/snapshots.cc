@@ -6,10 +6,10 @@
 #include "common/program/config.h"
 #include "common/text/name_text.h"
 #include "common/text/size_text.h"
-#include "common/text/split.h"
 #include "common/text/time_text.h"
 #include "fuse-client/paths/directory_reader.h"
 #include "fuse-client/paths/snapshot_restore.h"
+#include "fuse-client/paths/snapshot_search.h"
 #include "fuse-client/vfs/quotas.h"
 #include "tools/files/files.h"
 #include "tools/files/refusal.h"
@@ -20,47 +20,13 @@ namespace {
 constexpr const char* kWhoTakesSnapshots =
     "only its owner can take snapshots of it, and only an administrator where a quota applies";
 
-using SnapshotsById = std::map<uint64_t, SnapshotInfo>;
-
-Task<SnapshotsById> snapshotsUnder(Job& job, Operand operand) {
-  // Their paths go from the operand: "" or "/a/b". That of a removed directory is found from the
-  // ancestor that survived it, which may be any: the path may have been created again since.
-  SnapshotsById all;
-  auto names = split(operand.path, '/');
-  std::erase(names, ".");
-  for (std::string rest;; names.pop_back()) {
-    std::string path = "/";
-    for (auto& name : names) path += name + "/";
-    auto directory = co_await job.remote().answered<Outcome<HeldInode>>(job.tree().find(path));
-    std::vector<SnapshotInfo> found;
-    if (directory.ok()) {
-      if (job.tree().isPast(**directory))
-        failCommand(kExitUsage, operand.given + ": name the directory itself, without .snap");
-      co_await job.remote().demand(**directory, kToSearch, operand.given);
-      auto asked = job.tree().vfs().snapshots().below((*directory)->ino, job.tree().caller());
-      found = co_await unlessRefused(job, kj::mv(asked), operand);
-    } else if (directory.err() != Errno::NO_ENT && directory.err() != Errno::NOT_DIR) {
-      failErrno(operand.given, directory.err());
-    }
-    for (auto& one : found) {
-      if (!one.path.empty()) one.path.insert(0, "/");
-      if (one.path != rest && !one.path.starts_with(rest + "/")) continue;
-      one.path.erase(0, rest.size());
-      all.emplace(one.id, one);
-    }
-    if (names.empty() || names.back() == "..") co_return all;
-    rest.insert(0, "/" + names.back());
-  }
-}
-
-Task<std::optional<SnapshotInfo>> ownSnapshot(Job& job, Operand operand, std::string name) {
-  // Of the directory at that path; else the newest of a removed one that was there.
-  auto all = co_await snapshotsUnder(job, operand);
-  std::optional<SnapshotInfo> best;
-  for (auto& [id, one] : all) {
-    if (one.name == name && one.path.empty() && (!best || best->directoryRemoved)) best = one;
-  }
-  co_return best;
+Task<NearbySnapshots> snapshotsNear(Job& job, Operand operand) {
+  auto found = co_await job.remote().answered<Outcome<NearbySnapshots>>(
+      findSnapshots(job.tree(), operand.path));
+  if (found.err() == Errno::RO_FS)
+    failCommand(kExitUsage, operand.given + ": name the directory itself, without .snap");
+  explainRefusal(operand, found.err());
+  co_return kj::mv(*found);
 }
 
 [[noreturn]] void failNoSnapshot(const Operand& operand, const std::string& name) {
@@ -78,6 +44,8 @@ JsonRecord snapshotRecord(const SnapshotInfo& one, const Operand& place) {
 Task<Spot> emptyTarget(Job& job, Operand place) {
   auto spot =
       co_await job.remote().must(job.tree().locate(place.path, LastLink::FOLLOW), place.given);
+  if (job.tree().isPast(spot.inode ? **spot.inode : *spot.directory))
+    failErrno(place.given, Errno::RO_FS);
   if (!spot.inode) co_return spot;
   DirectoryReader reader(job.tree(), *spot.inode);
   auto page = co_await job.remote().must(reader.next(), place.given);
@@ -136,8 +104,8 @@ Task<void> takeSnapshot(Job& job, const FileOptions& options, Operand operand) {
 }
 
 Task<void> listSnapshots(Job& job, const FileOptions& options, Operand operand) {
-  auto under = co_await snapshotsUnder(job, operand);
-  auto all = under;
+  auto nearby = co_await snapshotsNear(job, operand);
+  auto all = nearby.below;
   auto directory = co_await job.tree().find(operand.path + "/");
   if (directory.ok()) {
     auto visible = co_await unlessRefused(
@@ -150,7 +118,7 @@ Task<void> listSnapshots(Job& job, const FileOptions& options, Operand operand) 
   std::string text;
   std::vector<Cells> rows = {{"NAME", "CREATED", "BY", "SIZE", "HELD", "DIRECTORY"}};
   for (auto& [id, one] : all) {
-    bool enclosing = !under.contains(id);
+    bool enclosing = !nearby.below.contains(id);
     auto place = enclosing ? operand : operand.below(one.path);
     if (options.json) {
       text += job.records().next(snapshotRecord(one, place).flag("enclosing", enclosing));
@@ -167,7 +135,8 @@ Task<void> listSnapshots(Job& job, const FileOptions& options, Operand operand) 
 }
 
 Task<void> deleteSnapshot(Job& job, const FileOptions& options, Operand operand) {
-  auto snapshot = co_await ownSnapshot(job, operand, options.snapshot);
+  auto nearby = co_await snapshotsNear(job, operand);
+  auto snapshot = nearby.own(options.snapshot);
   if (!snapshot) failNoSnapshot(operand, options.snapshot);
   auto err = co_await job.remote().answered(
       job.tree().vfs().snapshots().remove(snapshot->id, job.tree().caller()));
@@ -179,7 +148,8 @@ Task<void> deleteSnapshot(Job& job, const FileOptions& options, Operand operand)
 
 Task<void> revertToSnapshot(Job& job, const FileOptions& options, Operand operand) {
   auto& tree = job.tree();
-  auto own = co_await ownSnapshot(job, operand, options.snapshot);
+  auto nearby = co_await snapshotsNear(job, operand);
+  auto own = nearby.own(options.snapshot);
   // A symbolic link that has taken the directory's place must not redirect the removals.
   auto last = own && !own->directoryRemoved ? LastLink::FOLLOW : LastLink::KEEP;
   Outcome<HeldInode> from = Errno::NO_ENT;

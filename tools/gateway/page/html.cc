@@ -133,12 +133,14 @@ Html restoreForm(const std::string& path, const std::string& at, const std::stri
 }
 
 Html crumbs(const Context& context, bool directory) {
-  auto items = html(R"(<li><a href="{}">All files</a></li>)", urlOf("/", true, context.at));
+  size_t depth = 0;
+  auto nextAt = [&]() { return depth++ < context.foldersOutside ? "" : context.at; };
+  auto items = html(R"(<li><a href="{}">All files</a></li>)", urlOf("/", true, nextAt()));
   auto names = split(context.path, '/');
   std::string way;
   for (auto& name : names) {
     way += "/" + name;
-    auto url = urlOf(way, directory || &name != &names.back(), context.at);
+    auto url = urlOf(way, directory || &name != &names.back(), nextAt());
     items += html(R"(<li><a href="{}"><bdi>{}</bdi></a></li>)", url, name);
   }
   return html(R"(<nav class="crumbs" aria-label="Path"><ol>{}</ol></nav>)", items);

@@ -46,6 +46,7 @@ struct Context {
   bool seesStatus = true;  // the status page is offered
   std::string snapName = {};     // of a listing whose path leads through .snap/NAME
   std::string presentPath = {};  // that path without these two
+  size_t foldersOutside = 0;     // so many, from the root on, are not in the snapshot `at`
 };
 
 struct Fill {
@@ -95,6 +96,7 @@ struct Snapshot {
   bool inherited = false;  // taken of a parent; its sizes are not shown
   uint64_t bytes = 0, heldBytes = 0;
   bool removable = false;
+  std::string deletedFolder = {};  // its path from the user's root, if it is of one
 };
 
 std::string snapshots(const Context& directory, const std::vector<Snapshot>& newestFirst,

@@ -16,16 +16,20 @@ constexpr const char* kSnapshotPage = R"({}{}<h1>Snapshots</h1>{}<div id="view">
 data that was changed or deleted later. <code>dfs snapshot</code> also manages schedules.</p>{})";
 
 Html snapshotRow(const Context& directory, const Snapshot& snapshot) {
-  auto url = urlOf(directory.path + "/.snap/" + snapshot.name, true);
+  bool isDeleted = !snapshot.deletedFolder.empty();
+  auto folder = isDeleted ? snapshot.deletedFolder : directory.path;
+  auto url = isDeleted ? urlOf(folder, true, snapshot.name)
+                       : urlOf(folder + "/.snap/" + snapshot.name, true);
+  auto label = snapshot.name + (isDeleted ? " (of the deleted folder " + folder + ")" : "");
   auto size = snapshot.inherited ? "Of a parent folder"
                                  : sizeText(static_cast<double>(snapshot.bytes)) + ", holds " +
                                        sizeText(static_cast<double>(snapshot.heldBytes));
-  auto actions = downloadLink(url + "?archive", snapshot.name);
+  auto actions = downloadLink(url + (isDeleted ? "&archive" : "?archive"), snapshot.name);
   if (snapshot.removable)
     actions += actionButton("removeSnapshot", "delete", "Remove", snapshot.name);
-  return html(R"(<tr data-name="{}">{}<td class="size">{}</td><td>{}</td>)"
+  return html(R"(<tr data-name="{}" data-folder="{}">{}<td class="size">{}</td><td>{}</td>)"
               "<td class=\"actions\">{}</td></tr>\n",
-              escapeUrl(snapshot.name), nameCell({snapshot.name, Kind::DIRECTORY}, url), size,
+              escapeUrl(snapshot.name), urlOf(folder, true), nameCell({label, Kind::DIRECTORY}, url), size,
               moment(isoTime(snapshot.created)), actions);
 }
 

@@ -2,6 +2,7 @@
 
 #include "common/text/name_text.h"
 #include "common/text/time_text.h"
+#include "tools/gateway/page/escape.h"
 #include "tools/gateway/routes/call.h"
 
 #include <nlohmann/json.hpp>
@@ -81,8 +82,13 @@ std::string jsonSnapshots(const Names& directory, const std::vector<page::Snapsh
   std::string entries;
   for (auto& one : snapshots) {
     entries += entries.empty() ? "\n" : ",\n";
+    bool isDeleted = !one.deletedFolder.empty();
+    auto url = isDeleted
+                   ? page::escapeUrlPath(one.deletedFolder) + "/?at=" + page::escapeUrl(one.name)
+                   : urlOf(joined(directory, {kSnapName, one.name}), true);
     entries += dumped(Json{{"name", one.name},
-                           {"url", urlOf(joined(directory, {kSnapName, one.name}), true)},
+                           {"url", url},
+                           {"directoryRemoved", isDeleted},
                            {"created", isoTime(one.created)},
                            {"inherited", one.inherited},
                            {"bytes", one.inherited ? Json() : Json(one.bytes)},

@@ -111,6 +111,14 @@ Task<page::ListingPage> pageWithUsage(Call& call, HeldInode directory) {
   co_return picked;
 }
 
+Task<size_t> foldersAboveSnapshot(Call& call) {
+  for (Names names; names != call.target.names; names.push_back(call.target.names[names.size()])) {
+    auto found = co_await call.tree.findAt(pathOf(names), call.at);
+    if (found.ok()) co_return names.size();
+  }
+  co_return call.target.names.size();
+}
+
 page::Context listingContext(const Call& call, const Attr& directory) {
   auto context = call.pageContext();
   if (!call.at.empty() || !call.tree.isPast(directory)) return context;
@@ -144,7 +152,9 @@ Task<Response> getListing(Call& call, HeldInode directory) {
   }
   auto picked = co_await pageWithUsage(call, directory);
   bool isShort = picked.entries.size() <= kRowsSentWhole;
-  auto listing = kj::heap<HtmlListing>(listingContext(call, *directory), kj::mv(picked));
+  auto context = listingContext(call, *directory);
+  if (namesSnapshot(call.at)) context.foldersOutside = co_await foldersAboveSnapshot(call);
+  auto listing = kj::heap<HtmlListing>(kj::mv(context), kj::mv(picked));
   if (isShort) co_return Response(200, kHtmlType, listing->render(SIZE_MAX));
   Response response(200, kHtmlType);
   response.stream = kj::mv(listing);

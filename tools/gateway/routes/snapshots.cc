@@ -3,6 +3,8 @@
 
 #include "fuse-client/vfs/snapshots.h"
 
+#include "common/text/split.h"
+#include "fuse-client/paths/snapshot_search.h"
 #include "tools/gateway/routes/json.h"
 #include "tools/gateway/routes/routes.h"
 #include "tools/gateway/routes/usage.h"
@@ -44,14 +46,22 @@ Task<Response> getSnapshots(Call& call) {
   auto directory = co_await call.presentDirectory();
   auto found = co_await call.tree.vfs().snapshots().visibleIn(directory->ino);
   bool mayChange = found.ok() && !call.identity.readOnly;
-  if (found.err() == Errno::NOT_SUP) found = std::vector<SnapshotInfo>();
+  std::map<uint64_t, SnapshotInfo> all;
+  if (found.err() != Errno::NOT_SUP) {
+    auto nearby = co_await must(findSnapshots(call.tree, pathOf(call.target.names)));
+    all = kj::mv(nearby.below);
+    std::erase_if(all, [](auto& one) { return !one.second.directoryRemoved; });
+    for (auto& one : must(kj::mv(found))) all.emplace(one.id, one);
+  }
   bool administers = co_await isAdministrator(call);
   auto uid = call.tree.caller().uid;
   std::vector<page::Snapshot> snapshots;
-  for (auto& one : must(kj::mv(found))) {
-    bool own = one.directory == directory->ino;
+  for (auto& [id, one] : all) {
+    bool own = one.directory == directory->ino || one.directoryRemoved;
     snapshots.push_back({one.name, one.created.sec, !own, one.size.bytes, one.heldBytes,
                          own && mayChange && (administers || one.uid == uid)});
+    if (one.directoryRemoved)
+      snapshots.back().deletedFolder = pathOf(joined(call.target.names, split(one.path, '/')));
   }
   std::reverse(snapshots.begin(), snapshots.end());
   if (!wantsHtml(call.request))
@@ -72,15 +82,19 @@ Task<Response> createSnapshot(Call& call) {
 
 Task<Response> removeSnapshot(Call& call) {
   auto& snapshots = call.tree.vfs().snapshots();
-  auto directory = co_await call.presentDirectory();
-  auto visible = co_await must(snapshots.visibleIn(directory->ino));
-  for (auto& one : visible) {
-    if (one.name != call.target.query.at("remove-snapshot")) continue;
-    if (one.directory != directory->ino) refuse(403, "this snapshot belongs to a parent directory");
-    auto err = co_await snapshots.remove(one.id, call.tree.caller());
+  auto& name = call.target.query.at("remove-snapshot");
+  auto nearby = co_await findSnapshots(call.tree, pathOf(call.target.names));
+  if (auto own = nearby.ok() ? nearby->own(name) : std::nullopt) {
+    auto err = co_await snapshots.remove(own->id, call.tree.caller());
     if (err == Errno::PERM) refuse(403, "only its creator or an administrator may remove it");
     must(err);
     co_return Response(204);
+  }
+  auto directory = co_await call.presentDirectory();
+  must(nearby.err());
+  auto visible = co_await must(snapshots.visibleIn(directory->ino));
+  for (auto& one : visible) {
+    if (one.name == name) refuse(403, "this snapshot belongs to a parent directory");
   }
   refuse(404, "this directory has no such snapshot");
 }

@@ -1,0 +1,13 @@
+#pragma once
+// Whether a rollback stays within the quotas in and above its target.
+//
+// Thread: the loop's. The tree outlives the promise. It walks the snapshot once.
+
+#include "fuse-client/paths/tree.h"
+
+namespace dfs {
+
+Task<Errno> checkSnapshotFits(Tree& tree, HeldInode from, HeldInode to);
+// QUOTA: with the contents of `from` in place of its own, `to` would exceed one.
+
+}  // namespace dfs
