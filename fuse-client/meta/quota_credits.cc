@@ -89,9 +89,22 @@ Task<Outcome<QuotaCharge>> QuotaCredits::chargeBytes(InodeId quota,
   }
 }
 
-Outcome<QuotaCharge> QuotaCredits::overdraw(InodeId quota, uint64_t bytes) {
+Task<Outcome<QuotaCharge>> QuotaCredits::chargeOrOverdraw(InodeId quota,
+                                                          kj::Function<uint64_t()> needed) {
+  if (overdrawnBytes_.contains(quota)) {  // another refusal could take seconds
+    KJ_IF_MAYBE(charge, tryOverdraw(quota, needed())) co_return kj::mv(*charge);
+  }
+  auto reserved = co_await chargeBytes(quota, needed.reference());
+  if (reserved.err() == Errno::QUOTA) {
+    KJ_IF_MAYBE(charge, tryOverdraw(quota, needed())) co_return kj::mv(*charge);
+  }
+  co_return kj::mv(reserved);
+}
+
+kj::Maybe<QuotaCharge> QuotaCredits::tryOverdraw(InodeId quota, uint64_t bytes) {
+  KJ_IF_MAYBE(charge, tryCharge(quota, {bytes})) return kj::mv(*charge);
   auto& overdrawn = overdrawnBytes_[quota];
-  if (overdrawn + bytes > kOverdrawnBytesMax) return Errno::QUOTA;
+  if (overdrawn + bytes > kOverdrawnBytesMax) return nullptr;
   overdrawn += bytes;
   return QuotaCharge(accountOf(quota), {bytes});
 }

@@ -57,14 +57,15 @@ class QuotaCredits {
   Task<Outcome<QuotaCharge>> chargeBytes(InodeId quota, kj::Function<uint64_t()> needed);
   // Near a limit it waits until other clients have returned what they do not need. It calls
   // `needed` again then: other writes may have allocated a part meanwhile. QUOTA.
-  Outcome<QuotaCharge> overdraw(InodeId quota, uint64_t bytes);
-  // For what was refused but is acknowledged already (Q5). QUOTA: the allowance for that is used
-  // up, until the name server grants credit there again.
+  Task<Outcome<QuotaCharge>> chargeOrOverdraw(InodeId quota, kj::Function<uint64_t()> needed);
+  // For what is acknowledged already (Q5). QUOTA: the allowance for that is used up too, until the
+  // name server grants credit there again.
   uint64_t uncommittedBytes(InodeId quota) const;
   void dropCredit();  // the name server may not know of it any more
 
  private:
   QuotaAccount& accountOf(InodeId quota);
+  kj::Maybe<QuotaCharge> tryOverdraw(InodeId quota, uint64_t bytes);
   Usage targetOf(const QuotaAccount& account);
   Task<Outcome<uint32_t>> report(QuotaAccount& account, uint64_t neededBytes);
   // Returns Session.reserve's patienceMs. REQUIRES: the account's lock.

@@ -10,6 +10,7 @@ namespace {
 constexpr uint64_t kRecoveredBaseBytesMax =
     1u << 30;  // of a larger file only the unsaved writes are kept
 constexpr uint64_t kUnreservedHoleBytesMax = 16U << 20;
+constexpr size_t kListStemBytesMax = 200;  // so that recoveredName() cuts nothing off
 
 bool isScattered(const Contents& contents) {
   // In a copy, the hole before a write in its block counts against a quota too.
@@ -142,7 +143,11 @@ Task<Outcome<std::string>> RecoveredCopies::saveIn(const UnsavedFile& unsaved, I
   if (err == Errno::OK) err = co_await copyJournal(unsaved, handle);
   if (err == Errno::QUOTA) {
     partial_ = true;
-    name = recoveredName(unsaved.name.name + ".writes", unsaved.ino, session_.clock().wallTime());
+    name = recoveredName(unsaved.name.name.substr(0, kListStemBytesMax) + ".writes", unsaved.ino,
+                         session_.clock().wallTime());
+    KJ_LOG(WARNING,
+           "a recovered copy exceeds the quota, so it is a list of writes; see dfs-mount(8)",
+           name.c_str());
     rights.to.size = 0;
     auto emptied = co_await setter_.setattr(ino, rights, handle, maker);
     err = emptied.err();

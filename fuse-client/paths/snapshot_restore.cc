@@ -216,7 +216,8 @@ Task<Errno> SnapshotRestorer::run(HeldInode from, Spot to) {
   auto err = co_await pruneAndFill(from, to);
   if (err == Errno::OK && round_ == Round::OVER_QUOTA) {
     round_ = Round::SECOND;
-    if (to.inode) err = co_await checkSnapshotFits(tree_, from, *to.inode);
+    if (!unpruned_.empty()) err = Errno::QUOTA;  // their room cannot be counted on
+    if (err == Errno::OK && to.inode) err = co_await checkSnapshotFits(tree_, from, *to.inode);
     if (err == Errno::OK) err = co_await pruneAndFill(from, to);
   }
   descent_.note("", err);

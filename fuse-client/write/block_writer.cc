@@ -222,9 +222,8 @@ Task<Outcome<QuotaCharge>> BlockWriter::charge(kj::Own<File> file, uint64_t offs
   if (err != Errno::OK) co_return err;
   auto growth = [&]() { return file->growthWith(offset, bytes) - file->growthWith(0, 0); };
   auto quota = file->contents().quota();
-  auto charge = co_await credits_.chargeBytes(quota, growth);
-  if (charge.err() != Errno::QUOTA || !mayOverdraw) co_return kj::mv(charge);
-  co_return credits_.overdraw(quota, growth());
+  if (mayOverdraw) co_return co_await credits_.chargeOrOverdraw(quota, growth);
+  co_return co_await credits_.chargeBytes(quota, growth);
 }
 
 Task<Errno> BlockWriter::copyOld(kj::Own<File> file, FileRow old, BlockId to, const LeaseUse& use) {

@@ -170,8 +170,9 @@ Task<Errno> Sessions::prepareUnderQuotas(CallOrigin caller, schema::Command::Rea
 }
 
 bool Sessions::isRecovered(CallOrigin caller, schema::Command::Reader command) {
-  return (command.getDo().isCreate() || command.getDo().isLink()) &&
-         recoversUnreserved(current(caller));
+  auto& live = current(caller);
+  return recoversUnreserved(live) &&
+         (!live.restrictions || command.getDo().isCreate() || command.getDo().isLink());
 }
 
 Errno Sessions::admit(CallOrigin caller, schema::Command::Reader command, const Needs& needs,

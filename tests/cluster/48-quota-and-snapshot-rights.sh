@@ -27,6 +27,7 @@ manifest ann > "$ROOT/manifest"
 user_dfs 1001 snapshot create ann mine
 snapshot create private/inner hidden
 equal "$(user_dfs 1002 snapshot ls --json | jq -r '.entries[].name')" mine
+equal "$(user_dfs 1002 snapshot ls ann/fixed --json | jq '.entries[].inodes')" 0
 snapshot create private closed
 equal "$(user_dfs 1002 snapshot ls --json | jq '.entries[] | select(.name == "closed").inodes')" 0
 user 1001 sh -ec 'cd ann; echo new | tee public > fixed/f; chmod 600 later; cp -a fixed added'

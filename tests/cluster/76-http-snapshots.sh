@@ -82,5 +82,10 @@ expect 400 '/d/f?at=again'
 expect 404 '/d/?remove-snapshot=again' -X POST
 TOKEN=$own
 expect 204 '/d/?restore&at=again' -X POST && same "$(cat "$D/d/f")" one
+expect 201 '/d/?create-snapshot=again' -X POST
+expect 200 '/d/?snapshots' && body_has '"url":null'
+older=$(jq '.entries[] | select(.directoryRemoved).snapshotId' body)
+for status in 204 404; do expect $status "/d/?remove-snapshot=again&id=$older" -X POST; done
+expect 200 /d/.snap/again/f
 expect 204 '/d/?remove-snapshot=again' -X POST
 expect 400 '/d/f?at=again'

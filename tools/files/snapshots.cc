@@ -119,6 +119,10 @@ Task<void> listSnapshots(Job& job, const FileOptions& options, Operand operand) 
   std::vector<Cells> rows = {{"NAME", "CREATED", "BY", "SIZE", "HELD", "DIRECTORY"}};
   for (auto& [id, one] : all) {
     bool enclosing = !nearby.below.contains(id);
+    if (auto uid = job.tree().caller().uid; enclosing && uid != 0 && uid != one.uid) {
+      one.size = {};  // of a tree that may be closed to the user
+      one.heldBytes = 0;
+    }
     auto place = enclosing ? operand : operand.below(one.path);
     if (options.json) {
       text += job.records().next(snapshotRecord(one, place).flag("enclosing", enclosing));

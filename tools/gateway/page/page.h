@@ -96,6 +96,8 @@ struct Snapshot {
   bool inherited = false;  // taken of a parent; its sizes are not shown
   uint64_t bytes = 0, heldBytes = 0;
   bool removable = false;
+  uint64_t id = 0;
+  bool shadowed = false;  // its name leads to another snapshot
   std::string deletedFolder = {};  // its path from the user's root, if it is of one
 };
 

@@ -25,11 +25,16 @@ Html snapshotRow(const Context& directory, const Snapshot& snapshot) {
                                  : sizeText(static_cast<double>(snapshot.bytes)) + ", holds " +
                                        sizeText(static_cast<double>(snapshot.heldBytes));
   auto actions = downloadLink(url + (isDeleted ? "&archive" : "?archive"), snapshot.name);
+  if (snapshot.shadowed) {
+    label += ", hidden by another of this name";
+    url.clear();
+    actions = {};
+  }
   if (snapshot.removable)
     actions += actionButton("removeSnapshot", "delete", "Remove", snapshot.name);
-  return html(R"(<tr data-name="{}" data-folder="{}">{}<td class="size">{}</td><td>{}</td>)"
+  return html(R"(<tr data-name="{}" data-id="{}" data-folder="{}">{}<td class="size">{}</td><td>{}</td>)"
               "<td class=\"actions\">{}</td></tr>\n",
-              escapeUrl(snapshot.name), urlOf(folder, true), nameCell({label, Kind::DIRECTORY}, url), size,
+              escapeUrl(snapshot.name), std::to_string(snapshot.id), urlOf(folder, true), nameCell({label, Kind::DIRECTORY}, url), size,
               moment(isoTime(snapshot.created)), actions);
 }
 

@@ -87,7 +87,8 @@ std::string jsonSnapshots(const Names& directory, const std::vector<page::Snapsh
                    ? page::escapeUrlPath(one.deletedFolder) + "/?at=" + page::escapeUrl(one.name)
                    : urlOf(joined(directory, {kSnapName, one.name}), true);
     entries += dumped(Json{{"name", one.name},
-                           {"url", url},
+                           {"snapshotId", one.id},
+{"url", one.shadowed ? Json() : Json(url)},
                            {"directoryRemoved", isDeleted},
                            {"created", isoTime(one.created)},
                            {"inherited", one.inherited},

@@ -10,6 +10,7 @@
 #include "tools/gateway/routes/usage.h"
 
 #include <algorithm>
+#include <set>
 
 namespace dfs::gateway {
 namespace {
@@ -17,6 +18,25 @@ namespace {
 Task<bool> isAdministrator(Call& call) {
   auto root = co_await must(call.tree.vfs().getattr(kRootInode));
   co_return root.uid == call.tree.caller().uid;
+}
+
+std::set<uint64_t> shadowedAmong(const std::map<uint64_t, SnapshotInfo>& all) {
+  // Those of removed directories that Tree::findAt() may pass over for another of their name.
+  std::set<std::pair<std::string, std::string>> present, newer;
+  for (auto& [id, one] : all) {
+    if (!one.directoryRemoved) present.emplace(one.name, one.path);
+  }
+  std::set<uint64_t> shadowed;
+  for (auto next = all.rbegin(); next != all.rend(); ++next) {
+    auto& one = next->second;
+    if (!one.directoryRemoved) continue;
+    if (!newer.emplace(one.name, one.path).second) shadowed.insert(one.id);
+    for (auto path = one.path + "/"; !path.empty();) {
+      path.resize(path.rfind('/'));
+      if (present.contains({one.name, path})) shadowed.insert(one.id);
+    }
+  }
+  return shadowed;
 }
 
 void checkCreated(Errno err) {
@@ -50,16 +70,17 @@ Task<Response> getSnapshots(Call& call) {
   if (found.err() != Errno::NOT_SUP) {
     auto nearby = co_await must(findSnapshots(call.tree, pathOf(call.target.names)));
     all = kj::mv(nearby.below);
-    std::erase_if(all, [](auto& one) { return !one.second.directoryRemoved; });
-    for (auto& one : must(kj::mv(found))) all.emplace(one.id, one);
+    for (auto& one : must(kj::mv(found))) all.insert_or_assign(one.id, one);
   }
+  auto shadowed = shadowedAmong(all);
   bool administers = co_await isAdministrator(call);
   auto uid = call.tree.caller().uid;
   std::vector<page::Snapshot> snapshots;
   for (auto& [id, one] : all) {
+    if (!one.directoryRemoved && !one.path.empty()) continue;  // a subdirectory lists it
     bool own = one.directory == directory->ino || one.directoryRemoved;
     snapshots.push_back({one.name, one.created.sec, !own, one.size.bytes, one.heldBytes,
-                         own && mayChange && (administers || one.uid == uid)});
+                         own && mayChange && (administers || one.uid == uid), id, shadowed.contains(id)});
     if (one.directoryRemoved)
       snapshots.back().deletedFolder = pathOf(joined(call.target.names, split(one.path, '/')));
   }
@@ -84,6 +105,10 @@ Task<Response> removeSnapshot(Call& call) {
   auto& snapshots = call.tree.vfs().snapshots();
   auto& name = call.target.query.at("remove-snapshot");
   auto nearby = co_await findSnapshots(call.tree, pathOf(call.target.names));
+  if (nearby.ok() && call.asks("id")) {
+    auto& id = call.target.query.at("id");
+    std::erase_if(nearby->below, [&id](auto& one) { return std::to_string(one.first) != id; });
+  }
   if (auto own = nearby.ok() ? nearby->own(name) : std::nullopt) {
     auto err = co_await snapshots.remove(own->id, call.tree.caller());
     if (err == Errno::PERM) refuse(403, "only its creator or an administrator may remove it");
@@ -94,7 +119,7 @@ Task<Response> removeSnapshot(Call& call) {
   must(nearby.err());
   auto visible = co_await must(snapshots.visibleIn(directory->ino));
   for (auto& one : visible) {
-    if (one.name == name) refuse(403, "this snapshot belongs to a parent directory");
+    if (one.name == name && one.directory != directory->ino) refuse(403, "this snapshot belongs to a parent directory");
   }
   refuse(404, "this directory has no such snapshot");
 }

@@ -75,7 +75,7 @@ const actions = {
 
   async removeSnapshot(row) {
     if (!await choose(`Remove the snapshot ${nameOf(row)}?`, 'You cannot undo this.', ['Remove'], 'critical')) return '';
-    await request('POST', `${row.dataset.folder}?remove-snapshot=${row.dataset.name}`);
+    await request('POST', `${row.dataset.folder}?remove-snapshot=${row.dataset.name}&id=${row.dataset.id}`);
     return `Removed ${nameOf(row)}.`;
   },
 };
