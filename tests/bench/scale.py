@@ -12,6 +12,7 @@ import json
 import multiprocessing
 import os
 import random
+import resource
 import statistics
 import subprocess
 import sys
@@ -92,8 +93,9 @@ def mounts():
 
 
 def hold_page(file, pipes):
-    """References the file's cached page from a pipe. Some machines evict pages that were idle for a minute although memory is free.
-    They leave such a page alone, while an invalidation by the mount still removes it from the cache."""
+    """References the file's cached page from a pipe, and its inode from a descriptor that the mount does not see. Some machines evict
+    both when idle although memory is free. They leave these alone, while an invalidation by the mount still removes the page."""
+    os.open(file.name, os.O_PATH)
     pipes.append(os.pipe()[1] if len(pipes) % 16 == 0 else pipes[-1])
     os.splice(file.fileno(), pipes[-1], len(PAGE), offset_src=0)
 
@@ -102,6 +104,7 @@ def cache():
     def fetched():
         return json.loads(dfs('stats', reader, '--json', '--count', '1'))['client']['stores']['bytesRead']
 
+    resource.setrlimit(resource.RLIMIT_NOFILE, (8192, 8192))
     directories = int(os.environ.get('FILES', 500_000)) // 1000
     with cluster(2) as ([writer, reader], [_, pid]):
         for i in range(directories):
