@@ -304,13 +304,15 @@ std::vector<HealthSentence> Admin::health() {
   auto log = replicator_.status();
   if (log.full && log.members > 1) {
     sentences.push_back({true, "NAMES_FULL", "too few name servers have free disk space",
-                         "no files can be created", "files that are in no snapshot can still be removed",
+                         "no files can be created",
+                         "files that are in no snapshot can still be removed",
                          "free some space on the disks that `dfs group ls` shows as troubled", 0});
   } else if (log.full) {
     sentences.push_back({true, "NAMES_FULL",
                          "the disk of the name server " + options_.id +
                              " is full: " + std::to_string(log.freeBytes >> 20) + " MiB are free",
-                         "no files can be created", "files that are in no snapshot can still be removed",
+                         "no files can be created",
+                         "files that are in no snapshot can still be removed",
                          "free some space on that disk: other files may be using it", 0});
   }
   auto before = std::exchange(firstSaidMs_, {});

@@ -97,7 +97,7 @@ struct Snapshot {
   uint64_t bytes = 0, heldBytes = 0;
   bool removable = false;
   uint64_t id = 0;
-  bool shadowed = false;  // its name leads to another snapshot
+  bool shadowed = false;           // its name leads to another snapshot
   std::string deletedFolder = {};  // its path from the user's root, if it is of one
 };
 

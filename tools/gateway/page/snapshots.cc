@@ -32,10 +32,11 @@ Html snapshotRow(const Context& directory, const Snapshot& snapshot) {
   }
   if (snapshot.removable)
     actions += actionButton("removeSnapshot", "delete", "Remove", snapshot.name);
-  return html(R"(<tr data-name="{}" data-id="{}" data-folder="{}">{}<td class="size">{}</td><td>{}</td>)"
-              "<td class=\"actions\">{}</td></tr>\n",
-              escapeUrl(snapshot.name), std::to_string(snapshot.id), urlOf(folder, true), nameCell({label, Kind::DIRECTORY}, url), size,
-              moment(isoTime(snapshot.created)), actions);
+  return html(
+      R"(<tr data-name="{}" data-id="{}" data-folder="{}">{}<td class="size">{}</td><td>{}</td>)"
+      "<td class=\"actions\">{}</td></tr>\n",
+      escapeUrl(snapshot.name), std::to_string(snapshot.id), urlOf(folder, true),
+      nameCell({label, Kind::DIRECTORY}, url), size, moment(isoTime(snapshot.created)), actions);
 }
 
 }  // namespace

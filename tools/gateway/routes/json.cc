@@ -88,7 +88,7 @@ std::string jsonSnapshots(const Names& directory, const std::vector<page::Snapsh
                    : urlOf(joined(directory, {kSnapName, one.name}), true);
     entries += dumped(Json{{"name", one.name},
                            {"snapshotId", one.id},
-{"url", one.shadowed ? Json() : Json(url)},
+                           {"url", one.shadowed ? Json() : Json(url)},
                            {"directoryRemoved", isDeleted},
                            {"created", isoTime(one.created)},
                            {"inherited", one.inherited},

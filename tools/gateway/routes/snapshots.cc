@@ -80,7 +80,8 @@ Task<Response> getSnapshots(Call& call) {
     if (!one.directoryRemoved && !one.path.empty()) continue;  // a subdirectory lists it
     bool own = one.directory == directory->ino || one.directoryRemoved;
     snapshots.push_back({one.name, one.created.sec, !own, one.size.bytes, one.heldBytes,
-                         own && mayChange && (administers || one.uid == uid), id, shadowed.contains(id)});
+                         own && mayChange && (administers || one.uid == uid), id,
+                         shadowed.contains(id)});
     if (one.directoryRemoved)
       snapshots.back().deletedFolder = pathOf(joined(call.target.names, split(one.path, '/')));
   }
@@ -119,7 +120,8 @@ Task<Response> removeSnapshot(Call& call) {
   must(nearby.err());
   auto visible = co_await must(snapshots.visibleIn(directory->ino));
   for (auto& one : visible) {
-    if (one.name == name && one.directory != directory->ino) refuse(403, "this snapshot belongs to a parent directory");
+    if (one.name == name && one.directory != directory->ino)
+      refuse(403, "this snapshot belongs to a parent directory");
   }
   refuse(404, "this directory has no such snapshot");
 }
