@@ -22,7 +22,8 @@ target_compile_options(dfs_csi_messages PRIVATE -w -O0)
 list(REMOVE_DUPLICATES GRPC_LINK_LIBRARIES)
 target_link_libraries(dfs_csi_messages PUBLIC ${GRPC_LINK_LIBRARIES})
 
-add_compile_options(-O1) # it mostly waits, and this compiles faster
+# It mostly waits, and -O1 compiles faster. Unoptimized precompiled headers cannot be used with it.
+add_compile_options($<$<CONFIG:Release,RelWithDebInfo>:-O1>)
 dfs_library(dfs_csi . dfs_paths dfs_csi_messages)
 add_executable(dfs-csi main.cc)
 target_link_libraries(dfs-csi PRIVATE dfs_csi)
