@@ -45,10 +45,10 @@ Task<Outcome<Attr>> Attributes::stat(InodeId ino, int32_t tid) {
 Task<Outcome<Attr>> Attributes::get(InodeId ino, AttrPurpose purpose, int32_t tid) {
   auto found = files_.find(ino);
   kj::Own<File> file;
-  KJ_DEFER(if (file.get() != nullptr) file->kernelSize().getattrEnds());
+  KJ_DEFER(if (file.get() != nullptr) file->replyGuard().requestEnds());
   if (found != nullptr) {
     file = kj::addRef(*found);
-    file->kernelSize().getattrBegins();
+    file->replyGuard().requestBegins();
     bool waits = purpose == AttrPurpose::OWN || !file->mayReportEarlyWrites(tid);
     if (waits) co_await file->pages().done(Which::WRITES);  // V1
   }

@@ -3,8 +3,6 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kAnswerTakenMs =
-    20;  // until a program that was told something goes by it, on a busy machine too
 constexpr uint64_t kStorePatienceMs = 1'000;
 
 }  // namespace
@@ -34,9 +32,10 @@ Task<Outcome<Attr>> KernelSync::deliver(Attr attr, DataVersion version, uint64_t
   file->learnBlockBytes(attr.blockBytes);
   auto end = file->map().size();
   if (purpose != AttrPurpose::OWN) {
-    auto err = co_await dropBefore(kj::addRef(*file), attr, version, purpose);
+    auto err = co_await dropBefore(kj::addRef(*file), attr, version, purpose, tid);
     if (err != Errno::OK) co_return err;
-    if (mayMissOwnEnd(*file, tid)) {
+    bool mustBeAccepted = purpose == AttrPurpose::READ && file->pages().unsure();
+    if (!mustBeAccepted && mayMissOwnEnd(*file, tid)) {
       end = file->held() ? file->map().size() : attr.size;
       err = co_await tellOwnEnd(kj::addRef(*file), end, purpose);
       if (err != Errno::OK) co_return err;
@@ -54,7 +53,12 @@ Task<Outcome<Attr>> KernelSync::deliver(Attr attr, DataVersion version, uint64_t
 }
 
 Task<Errno> KernelSync::dropBefore(kj::Own<File> file, const Attr& attr, DataVersion version,
-                                   AttrPurpose purpose) {
+                                   AttrPurpose purpose, int32_t tid) {
+  auto& guard = file->replyGuard();
+  if (file->pages().unsure() && guard.blocks(tid)) {
+    if (purpose != AttrPurpose::LISTING) co_await guard.wait();
+    co_return Errno::STALE;
+  }
   auto size = file->held() ? file->map().size() : attr.size;
   if (file->kernelSize().telling()) {
     if (purpose == AttrPurpose::LISTING) co_return Errno::STALE;
@@ -76,20 +80,43 @@ Task<Errno> KernelSync::dropBefore(kj::Own<File> file, const Attr& attr, DataVer
     co_await answersTaken(kj::addRef(*file));
     if (file->leaseSequence() != sequence) co_return Errno::STALE;
   }
-  bool drop = pages.mayBe() && (other || pages.mixed() || pages.unsure());
-  bool shrunk = told.known() && size < told.size();
-  bool unsure = shrunk || (file->held() ? !(told.sure() && told.size() >= size)
-                                        : file->isOpen() && !told.known());
-  if (drop) pages.dropBefore(file->held() ? file->contents().mtime() : attr.mtime, unsure);
-  if (drop || file->held() || !pages.present()) pages.are(version);
-  if (!file->held()) file->noteKernelSize(size, told.known() && !shrunk && (told.sure() || drop));
+  if (purpose == AttrPurpose::READ && !file->held() && told.exceeds(size) &&
+      pages.any(Which::WRITES)) {
+    co_await pages.done(Which::WRITES);  // with their pages locked, the reply could not come first
+    co_return Errno::STALE;
+  }
+  invalidate(*file, {size, file->held() ? file->contents().mtime() : attr.mtime, version, other},
+             purpose, tid);
   co_await pages.dropped();
   co_return Errno::OK;
 }
 
+void KernelSync::invalidate(File& file, const Reply& reply, AttrPurpose purpose, int32_t tid) {
+  auto& pages = file.pages();
+  auto& told = file.kernelSize();
+  bool changed = reply.isOtherVersion || pages.mixed();
+  bool drop = pages.mayBe() && (changed || pages.unsure());
+  bool shrunk = told.exceeds(reply.size);
+  bool reliesOnReply = shrunk || (file.held() ? !(told.sure() && told.size() >= reply.size)
+                                              : file.isOpen() && !told.known());
+  if (purpose == AttrPurpose::READ) {
+    // If the kernel discards the reply, this read uses the old pages.
+    reliesOnReply = changed && (shrunk || !told.known()) && !file.replyGuard().isOvertaken();
+  }
+  if (drop) pages.dropBefore(reply.mtime, reliesOnReply);
+  // After a discarded reply a short READ corrects the size, unless a WRITE overtakes that too.
+  if (file.isOpen() && (shrunk || (changed && pages.unsure()))) file.replyGuard().begin(tid);
+  if (drop || file.held() || !pages.present()) pages.are(reply.version);
+  if (!file.held()) {
+    file.noteKernelSize(reply.size, told.known() && !shrunk && (told.sure() || drop));
+  } else if (shrunk) {
+    file.noteKernelSize(reply.size, false);
+  }
+}
+
 Task<void> KernelSync::answersTaken(kj::Own<File> file) {
   // One program takes what it was told before it asks again; of several it is not known who was told.
-  auto untaken = file->kernelSize().toldAtMs() + kAnswerTakenMs;
+  auto untaken = file->kernelSize().toldAtMs() + ReplyGuard::kProcessedMs;
   if (file->openCount() > 1 && env_.clock.bootMs() < untaken) {
     co_await env_.clock.timer().afterDelay((untaken - env_.clock.bootMs()) * kj::MILLISECONDS);
   }

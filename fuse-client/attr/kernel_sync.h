@@ -30,8 +30,17 @@ class KernelSync {
  private:
   using Which = KernelPages::Which;
 
+  struct Reply {
+    uint64_t size;
+    Time mtime;
+    DataVersion version;
+    bool isOtherVersion;  // than that of the kernel's pages
+  };
+
   Task<Errno> dropBefore(kj::Own<File> file, const Attr& attr, DataVersion version,
-                         AttrPurpose purpose);
+                         AttrPurpose purpose, int32_t tid);
+  void invalidate(File& file, const Reply& reply, AttrPurpose purpose, int32_t tid);
+  // Starts to drop stale pages, or leaves that to the kernel where it needs the reply for the size.
   Task<void> answersTaken(kj::Own<File> file);
   bool mustTellGrowth(File& file, uint64_t size);
   Task<Errno> tellGrowth(kj::Own<File> file, uint64_t size, DataVersion version,

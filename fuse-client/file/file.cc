@@ -127,7 +127,7 @@ void File::noteKernelSize(uint64_t size, bool sure) {
 
 void File::noteKernelWrite(const WriteHow& how, uint64_t kernelEnd) {
   // The kernel puts an append where it believed the end to be. If others have moved that, the next reply tells it of the growth.
-  bool passedOver = kernelSize_.firstAnswerUnderWay();
+  bool passedOver = !kernelSize_.known() && replyGuard_.hasRequests();
   kernelSize_.grownHere(kernelEnd, how.tid, kernel_.clock.bootMs());
   if (!isOpenForWrite()) kernelSize_.takeGrowth();
   if (how.append || passedOver || kernelEnd >= map().size())

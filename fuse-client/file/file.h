@@ -15,6 +15,7 @@
 #include "fuse-client/file/kernel_pages.h"
 #include "fuse-client/file/kernel_size.h"
 #include "fuse-client/file/known_xattrs.h"
+#include "fuse-client/file/reply_guard.h"
 #include "fuse-client/file/write_errors.h"
 #include "fuse-client/kernel/inode_map.h"
 
@@ -133,6 +134,7 @@ class File final : public kj::Refcounted {
   // --- what the kernel has of it (V7)
   KernelPages& pages() { return *pages_; }
   KernelSize& kernelSize() { return kernelSize_; }
+  ReplyGuard& replyGuard() { return replyGuard_; }
   void noteKernelSize(uint64_t size, bool sure);  // it has been told that size
   void noteKernelWrite(const WriteHow& how, uint64_t kernelEnd);
   // Of a WRITE that the kernel takes to end at kernelEnd. REQUIRES: the lease is kept.
@@ -182,6 +184,7 @@ class File final : public kj::Refcounted {
 
   kj::Own<KernelPages> pages_;
   KernelSize kernelSize_;
+  ReplyGuard replyGuard_{kernel_.clock};
 };
 
 }  // namespace dfs

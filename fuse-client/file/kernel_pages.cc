@@ -67,6 +67,8 @@ void KernelPages::Request::appendsAt(uint64_t offset, uint64_t bytes) {
 
 bool KernelPages::is(const Range& range, Which which) {
   switch (which) {
+    case Which::READS:
+      return !range.write;
     case Which::WRITES:
       return range.write;
     case Which::SERVED:
@@ -243,6 +245,13 @@ Task<void> KernelPages::droppedAll(uint64_t patienceMs) {
     auto late = clock.timer().afterDelay((until - clock.bootMs()) * kj::MILLISECONDS);
     co_await late.exclusiveJoin(moves_.next());
   }
+}
+
+Task<void> KernelPages::dropBeforeWriteReply(uint64_t patienceMs) {
+  auto self = kj::addRef(*this);
+  co_await done(Which::EARLY);  // else their pages would be dropped later, perhaps during a GETATTR
+  if (mixed_) side_.tasks.add(drop());
+  co_await droppedAll(patienceMs);
 }
 
 Task<void> KernelPages::dropTail(uint64_t end, uint64_t request) {

@@ -56,6 +56,7 @@ class KernelPages final : public kj::Refcounted {
 
   // --- requests
   enum class Which {
+    READS,
     WRITES,
     SERVED,      // writes that use the lease
     EARLY,       // writes that are answered
@@ -118,6 +119,8 @@ class KernelPages final : public kj::Refcounted {
   Task<void> dropped();  // no drop is under way
   Task<void> droppedAll(uint64_t patienceMs);
   // Nor does one wait for a request.
+  Task<void> dropBeforeWriteReply(uint64_t patienceMs);
+  // That WRITE may have a page locked, so the drop may go on afterwards.
   Task<void> dropTail(uint64_t end, uint64_t request);
   // Before a direct append.
   Task<void> store(uint64_t offset, kj::Array<kj::byte> bytes);

@@ -14,6 +14,7 @@ class KernelSize {
   bool known() const { return last_.known; }  // it was told one since the file was opened
   bool sure() const { return last_.sure; }    // it does not take the file to be shorter
   uint64_t size() const { return last_.size; }
+  bool exceeds(uint64_t size) const { return last_.known && size < last_.size; }
   uint64_t toldAtMs() const { return last_.atMs; }
 
   void told(uint64_t size, bool sure, uint64_t nowMs) { last_ = {size, true, sure, nowMs}; }
@@ -48,10 +49,6 @@ class KernelSize {
   bool telling() const { return telling_; }
   kj::Promise<void> tellingEnded() { return tellingEnded_.next(); }
 
-  void getattrBegins() { ++getattrs_; }
-  void getattrEnds() { --getattrs_; }
-  bool firstAnswerUnderWay() const { return !last_.known && getattrs_ > 0; }
-
  private:
   static constexpr uint64_t kGrowthTakenMs = 1'000;  // nobody waits for it, and a crowded machine may take as long
 
@@ -63,7 +60,6 @@ class KernelSize {
   } last_;
   int32_t grownBy_ = 0;  // 0: not known
   uint64_t grownMs_ = 0;
-  uint32_t getattrs_ = 0;
   bool telling_ = false;
   Signal tellingEnded_;
 };

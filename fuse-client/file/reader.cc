@@ -41,6 +41,7 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
   std::set<BlockId> refused;
   DataVersion refusedVersion;
   uint32_t refusals = 0;
+  bool isInOrder = false;
   for (;;) {
     if (file->recovering()) co_await file->recovered();
     auto drops = file->pages().drops();
@@ -79,6 +80,13 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
       // After a truncation, a store refuses a restricted session the end of a block that is still the file's (A15).
       if (session_.restrictions().any() && version != refusedVersion) refused.clear();
       refusedVersion = version;
+    }
+    if (slices.empty() && !isInOrder && file->pages().locked(0, offset, request.id())) {
+      // V7: the kernel takes the size from the first short READ, and pads later ones with zeros.
+      use = nullptr;
+      co_await file->pages().done(Which::READS, 0, offset, request.id());
+      isInOrder = true;
+      continue;
     }
     bool again = false;
     for (auto& slice : slices) {

@@ -9,6 +9,29 @@ namespace {
 
 constexpr uint64_t kLockedDropMs = 1'000;
 
+Task<Outcome<uint32_t>> writeGuarded(Writer& writer, WriteRequest request) {
+  // V7: a WRITE's reply can make the kernel discard the one that reports another mount's truncation.
+  auto file = kj::addRef(*request.file);
+  auto how = request.how;
+  bool isBufferedAppend = how.append && !request.direct;  // no size is accepted until it returns
+  bool isFirstAccess = !how.append && !file->kernelSize().known();
+  bool wasHeld = file->held();
+  auto result = co_await writer.write(kj::mv(request));
+  if (how.fromWriteback) co_return kj::mv(result);
+  auto& guard = file->replyGuard();
+  auto& pages = file->pages();
+  bool mayHaveShrunk = file->held() && (file->kernelSize().exceeds(file->map().size()) ||
+                                        (isFirstAccess && pages.mixed()));
+  if (mayHaveShrunk && guard.hasRequests()) {
+    if (!isBufferedAppend) guard.begin(0);
+  } else if (mayHaveShrunk && !wasHeld && pages.mixed()) {
+    co_await pages.dropBeforeWriteReply(ReplyGuard::kProcessedMs);
+  }
+  if (guard.blocks(how.tid)) co_await guard.wait();
+  guard.writeAnswered();
+  co_return kj::mv(result);
+}
+
 }  // namespace
 
 OpenFiles::OpenFiles(Env& env, Session& session, KernelCache& kernel, Accesses& accesses,
@@ -119,16 +142,17 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> OpenFiles::read(FileHandle handle, uin
     if (offset >= kFileBytesMax || bytes == 0) return Result(kj::Array<kj::byte>());
     auto losses = h->file->losses();
     kj::Promise<Result> work = reader_.read(kj::addRef(*h->file), offset, bytes);
-    return work.then(
-        [this, old, lockEra, losses, file = kj::addRef(*h->file)](Result&& result) -> Result {
-          if (lockEra != 0 && lockEra != session_.era())
-            return Errno::IO;  // not under the lock any more
-          // By the size that the kernel knows it would take what is lost for zeros.
-          if (losses != file->losses()) return Errno::IO;
-          // S3: a removed file that only the session that ended had held.
-          if (old && result.err() == Errno::STALE) return Errno::IO;
-          return kj::mv(result);
-        });
+    return work.then([this, old, lockEra, losses,
+                      file = kj::addRef(*h->file)](Result&& result) mutable -> Result {
+      file->replyGuard().readAnswered();
+      if (lockEra != 0 && lockEra != session_.era())
+        return Errno::IO;  // not under the lock any more
+      // By the size that the kernel knows it would take what is lost for zeros.
+      if (losses != file->losses()) return Errno::IO;
+      // S3: a removed file that only the session that ended had held.
+      if (old && result.err() == Errno::STALE) return Errno::IO;
+      return kj::mv(result);
+    });
   }
   return Result(Errno::INVAL);
 }
@@ -168,7 +192,7 @@ kj::Promise<Outcome<uint32_t>> OpenFiles::write(FileHandle handle, uint64_t offs
                          mayEarly,
                          h->direct};
     if (part.get() != nullptr) request.growth = part->growth();
-    return writer_.write(kj::mv(request))
+    return kj::Promise<Result>(writeGuarded(writer_, kj::mv(request)))
         .then([old, bytes, own = kj::mv(part)](Result&& result) mutable -> Result {
           auto part = kj::mv(own);  // ends before the kernel has its answer
           if (old && result.err() == Errno::STALE) return Errno::IO;  // S3

@@ -53,6 +53,66 @@ def a_page_beside_one_that_is_being_read_is_dropped_too():
     os.close(fb)
 
 
+def a_read_during_a_local_write_sees_an_earlier_remote_write():
+    a, b = both('overtaken')
+    fb = os.open(b, os.O_RDWR | os.O_CREAT)
+    os.pwrite(fb, bytes(16384), 0)
+    for i in range(rounds // 10):
+        fa = os.open(a, os.O_RDWR)
+        os.pread(fa, 8, 0)
+        data = b'%08d' % i
+        os.pwrite(fb, data, 0)
+        os.ftruncate(fb, rng.choice([12288, 16384]))
+        writer = threading.Thread(target=os.pwrite, args=(fa, bytes(4096), 4096))
+        writer.start()
+        time.sleep(0.001)  # the write now waits for the lease
+        seen = os.pread(fa, 8, 0)
+        writer.join()
+        os.close(fa)
+        assert seen == data, f'round {i}: read {seen}'
+    os.close(fb)
+
+
+def another_thread_sees_a_remote_resize_after_a_local_write():
+    a, b = both('handed-over')
+    fb = os.open(b, os.O_RDWR | os.O_CREAT)
+    for i in range(rounds // 20):
+        os.ftruncate(fb, 16384)
+        fa = os.open(a, os.O_RDWR)
+        os.pread(fa, 16384, 0)
+        if i % 2:
+            os.close(fa)
+            fa = os.open(a, os.O_RDWR)
+        data, size = b'%08d' % i, rng.choice([9000, 30000])
+        os.pwrite(fb, data, 0)
+        os.ftruncate(fb, size)
+        writer = threading.Thread(target=os.pwrite, args=(fa, b'own', 4096))
+        writer.start()
+        writer.join()
+        if rng.random() < 0.5:
+            assert os.lseek(fa, 0, os.SEEK_END) == size, f'round {i}'
+        seen = os.pread(fa, 40000, 0)
+        os.close(fa)
+        assert (seen[:8], len(seen)) == (data, size), f'round {i}: read {seen[:8]}, {len(seen)} bytes'
+    os.close(fb)
+
+
+def a_read_during_a_remote_truncation_returns_no_zeros():
+    a, b = both('shrinking')
+    size = 8 << 20
+    fb = os.open(b, os.O_RDWR | os.O_CREAT)
+    for i in range(rounds // 50):
+        os.pwrite(fb, b'x' * size, 0)
+        fa = os.open(a, os.O_RDONLY)
+        cutter = threading.Timer(rng.random() / 500, os.ftruncate, (fb, rng.randrange(size // 2, size)))
+        cutter.start()
+        zeros = os.pread(fa, size, 0).count(0)
+        cutter.join()
+        os.close(fa)
+        assert zeros == 0, f'round {i}: {zeros} zeros'
+    os.close(fb)
+
+
 def contents_and_sizes_by_name():
     a, b = both('named')
     for i in range(rounds):
@@ -432,6 +492,9 @@ def what_was_looked_at_a_moment_ago_is_seen_as_it_is_now():
 
 
 for check in (contents_through_open_descriptors, a_page_beside_one_that_is_being_read_is_dropped_too,
+              a_read_during_a_local_write_sees_an_earlier_remote_write,
+              another_thread_sees_a_remote_resize_after_a_local_write,
+              a_read_during_a_remote_truncation_returns_no_zeros,
               contents_and_sizes_by_name, truncation_is_seen_at_once,
               a_reader_at_the_end_goes_on_when_the_other_has_appended,
               several_readers_on_one_mount_read_up_to_the_size_that_they_were_told,

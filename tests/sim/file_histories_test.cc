@@ -287,6 +287,33 @@ TEST(FileHistories, V7WhatIsLostAtTheEndHidesNothingThatLiesBeforeIt) {
   EXPECT_EQ(readAll(), one + "two!!");
 }
 
+TEST(FileHistories, V7AReadDuringALocalWriteSeesAnotherMountsEarlierWrite) {
+  // Group seed 6434. The write completes while the read's GETATTR is pending, so the kernel discards that reply.
+  constexpr uint64_t kPage = 4096;
+  for (uint64_t newSize : {4 * kPage, 3 * kPage, 5 * kPage}) {
+    History h;
+    auto made = h.makeWritten("f", "old" + std::string(4 * kPage - 3, '.'));
+    auto ino = made.attr.ino;
+    auto handle = h.open(1, "f");
+    auto& kernel = *h.client(1).kernel;
+    auto read = [&](uint64_t offset) {
+      return *h.get<Outcome<std::string>>(kernel.read(h.vfs(1), ino, handle, offset, 3));
+    };
+    EXPECT_EQ(read(0), "old");
+    EXPECT_EQ(h.write(0, made.opened.handle, "new"), Errno::OK);
+    SetAttr resize;
+    resize.size = true;
+    resize.to.size = newSize;
+    EXPECT_TRUE(h.get(h.vfs(0).setattr(ino, resize, nullptr, {})).ok());
+    kj::Promise<Outcome<uint32_t>> writing =
+        kernel.write(h.vfs(1), ino, handle, kPage, "own", false);
+    EXPECT_EQ(read(0), "new") << newSize;
+    EXPECT_TRUE(h.get(kj::mv(writing)).ok());
+    EXPECT_EQ(read(kPage), "own") << newSize;
+    EXPECT_EQ(read(newSize - 1).size(), 1U) << newSize;
+  }
+}
+
 TEST(FileHistories, Y4AnFsyncWhoseFileAnotherClientWantsMeanwhileIsGood) {
   for (bool dataOnly : {false, true}) {
     FileCluster c;
