@@ -57,6 +57,12 @@ end = time.time() + 20
 while not 0 < look()[0] <= host.f_blocks * host.f_frsize / 2 * 1.01:
     assert time.time() < end, (look(), host)
     time.sleep(0.2)
+# The stores report the first file's space as free only with a later heartbeat.
+settled, end = None, time.time() + 30
+while settled is None or look()[1] > settled:
+    assert time.time() < end, (settled, look())
+    settled = look()[1]
+    time.sleep(3)
 size, free, inodes = look()
 with open(m + '/big', 'wb') as f:
     for _ in range(96):
