@@ -100,7 +100,7 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options)
       vfs_(newVfs(env, vfsOptionsOf(options, guard_.session()))),
       ops_(*vfs_, env.clock.timer(), callers_),
       channel_(io.unixEventPort, FuseOps::table(), &ops_, flagsOf(options)),
-      invalidator_(kj::heap<Invalidator>(channel_.session(), kernelAtLeast(6, 2))) {
+      invalidator_(kj::heap<Invalidator>(channel_.session(), ops_.places(), kernelAtLeast(6, 2))) {
   vfs_->setKernel(*invalidator_);
   vfs_->setCallers(callers_);
   ops_.countedBy(channel_.requests());

@@ -7,6 +7,20 @@ uint64_t DirectoryPlaces::nodeOf(InodeId directory) const {
   return other == renumbered_.end() ? directory.value : other->second.newest;
 }
 
+std::vector<uint64_t> DirectoryPlaces::laterNodesOf(InodeId directory) const {
+  auto numbers = renumbered_.find(directory.value);
+  if (numbers == renumbered_.end()) return {};
+  auto count = numbers->second.known - records_.count(directory.value);
+  std::vector<uint64_t> nodes;
+  // Downwards from the newest, since the numbers only grow, until they wrap around.
+  auto node = numbers->second.newest;
+  do {
+    if (node != directory.value && records_.contains(node)) nodes.push_back(node);
+    node -= uint64_t(1) << kNodeInodeBits;
+  } while (nodes.size() < count && node != numbers->second.newest);
+  return nodes;
+}
+
 uint64_t DirectoryPlaces::nodeAt(InodeId directory, const Place& place) {
   auto known = records_.find(nodeOf(directory));
   bool placed = known != records_.end() && known->second.place.first != 0;

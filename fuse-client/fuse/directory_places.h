@@ -18,6 +18,7 @@
 #include <string>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 namespace dfs {
 
@@ -39,6 +40,8 @@ class DirectoryPlaces {
   // An answer says so; the kernel gives each back one day.
   uint64_t nodeOf(InodeId directory) const;
   // The last one that it was told by.
+  std::vector<uint64_t> laterNodesOf(InodeId directory) const;
+  // All that the kernel knows, except number 0.
   void reached(uint64_t node);
   // The answer to a file handle names it, wherever it is. The kernel puts it where the directory is found next, so that is told by this
   // node too.

@@ -62,9 +62,11 @@ kj::Promise<void> Invalidator::endNames(InodeId directory, std::vector<std::stri
 }
 
 kj::Promise<void> Invalidator::dropName(InodeId directory, std::string name) {
-  auto node = nodeOf(directory);
-  return nameThreads_.run(node, [session = session_, node, name = kj::mv(name)](bool) {
-    check(node, fuse_lowlevel_notify_inval_entry(session, node, name.c_str(), name.size()));
+  auto nodes = places_.laterNodesOf(directory);  // V9
+  nodes.push_back(nodeOf(directory));
+  return nameThreads_.run(nodes.back(), [session = session_, nodes, name = kj::mv(name)](bool) {
+    for (auto node : nodes)
+      check(node, fuse_lowlevel_notify_inval_entry(session, node, name.c_str(), name.size()));
   });
 }
 

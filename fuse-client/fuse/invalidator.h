@@ -9,6 +9,7 @@
 //
 // Thread: the loop's; the notifications run on those of DropThreads. Owner: Mount; goes before the channel.
 
+#include "fuse-client/fuse/directory_places.h"
 #include "fuse-client/fuse/drop_threads.h"
 #include "fuse-client/vfs/vfs.h"
 
@@ -18,7 +19,8 @@ namespace dfs {
 
 class Invalidator final : public KernelCaches {
  public:
-  Invalidator(fuse_session* session, bool endsNames) : session_(session), endsNames_(endsNames) {}
+  Invalidator(fuse_session* session, const DirectoryPlaces& places, bool endsNames)
+      : session_(session), places_(places), endsNames_(endsNames) {}
   // On destruction it waits for the notifications that are under way. REQUIRES: requests are still answered until ended(), for they
   // may wait for some.
 
@@ -46,6 +48,7 @@ class Invalidator final : public KernelCaches {
   kj::Promise<void> drop(uint64_t node, int64_t offset, int64_t bytes);
 
   fuse_session* const session_;
+  const DirectoryPlaces& places_;
   const bool endsNames_;
   InodeId root_ = kRootInode;
   bool serves_ = true;

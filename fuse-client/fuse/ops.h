@@ -83,6 +83,7 @@ class FuseOps {
     return node == FUSE_ROOT_ID ? vfs_.root() : inodeOfNode(node);
   }
 
+  const DirectoryPlaces& places() const { return places_; }
   void countedBy(const RequestCounts& requests) { serving_.open.countedBy(requests); }
   // Outlives this object's work.
   std::string statistics();

@@ -6,6 +6,7 @@
 // after its last FORGET has been taken up.
 
 #include "common/base/ids.h"
+#include "fuse-client/kernel/inode_aliases.h"
 
 #include <rpc-schema/types.capnp.h>
 
@@ -35,6 +36,7 @@ class InodeMap {
   void named(InodeId ino, InodeId directory, const std::string& name);
   // By what the kernel knows it; the last one counts.
   kj::Maybe<const Name&> nameOf(InodeId ino) const;
+  InodeAliases& aliases() { return aliases_; }  // the names before the last one
 
   void pin(InodeId ino) { pinned_.insert(ino); }
   bool unpin(InodeId ino) { return pinned_.erase(ino) != 0; }
@@ -50,6 +52,7 @@ class InodeMap {
     Name name;
   };
   std::map<InodeId, Known> inodes_;
+  InodeAliases aliases_;
   std::set<InodeId> pinned_;
 };
 
@@ -61,8 +64,14 @@ inline void InodeMap::count(InodeId ino, schema::Kind kind, uint32_t blockBytes)
 }
 
 inline void InodeMap::named(InodeId ino, InodeId directory, const std::string& name) {
+  aliases_.remove({directory, name});
   auto found = inodes_.find(ino);
-  if (found != inodes_.end()) found->second.name = {directory, name};
+  if (found == inodes_.end()) return;
+  auto& last = found->second.name;
+  if (last.directory == directory && last.name == name) return;
+  if (found->second.kind == schema::Kind::FILE && !last.name.empty())
+    aliases_.add(ino, {last.directory, last.name});
+  last = {directory, name};
 }
 
 inline kj::Maybe<const InodeMap::Name&> InodeMap::nameOf(InodeId ino) const {
@@ -79,6 +88,7 @@ inline bool InodeMap::forget(InodeId ino, uint64_t lookups) {
     return false;
   }
   inodes_.erase(found);
+  aliases_.take(ino);
   return true;
 }
 

@@ -66,6 +66,8 @@ std::vector<InodeId> InodeRefs::stillUsed(const std::vector<InodeId>& inos) {
     KJ_IF_MAYBE(kernel, kernel_.caches()) {
       KJ_IF_MAYBE(known, kernel_.inodes().nameOf(ino))
         tasks_.add(kernel->dropName(known->directory, known->name));
+      for (const auto& [directory, name] : kernel_.inodes().aliases().take(ino))
+        tasks_.add(kernel->dropName(directory, name));
     }
   }
   ranges_.discard(kj::mv(unpublished));

@@ -25,4 +25,16 @@ until_true 30 freed 2 "$before" || fail "closed: there are $(inodes) inodes, $be
 head -c 40M /dev/zero > "$M1/never-synced"
 rm "$M1/never-synced"
 until_true 30 freed 2 "$before" || fail "a file that was removed before it was saved keeps $(used) MiB"
+
+say "files that the other mount has seen under several names"
+mkdir -p "$M1/old/dir"
+for name in old/dir/moved renamed linked; do head -c 4M /dev/zero > "$M1/$name"; done
+stat "$M2"/{old/dir/moved,renamed,linked} > /dev/null
+mv "$M1/old/dir" "$M1/dir"
+mv "$M1/renamed" "$M1/renamed.1"
+ln "$M1/linked" "$M1/link"
+stat "$M2"/{dir/moved,renamed.1,link} > /dev/null
+rm "$M1"/{dir/moved,renamed.1,linked,link}
+"$DFS" sync "$M1" > /dev/null
+until_true 30 freed 2 $((before + 2)) || fail "there are $(inodes) inodes, $before before, and $(used) MiB"
 fsck_clean
