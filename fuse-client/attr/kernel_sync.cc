@@ -3,7 +3,7 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kStorePatienceMs = 1'000;
+constexpr uint64_t kRaiseTimeoutMs = 1'000;
 
 }  // namespace
 
@@ -22,7 +22,7 @@ Task<Outcome<Attr>> KernelSync::deliver(Attr attr, DataVersion version, uint64_t
     co_return kj::mv(attr);
   }
   auto file = kj::addRef(*found);
-  auto sequence = file->leaseSequence();
+  auto transitions = file->lease().transitions();
   co_await file->pages().done(Which::EARLY);  // size and times are not known before
   if (file->recovering()) {
     if (purpose != AttrPurpose::LISTING) co_await file->recovered();
@@ -36,12 +36,13 @@ Task<Outcome<Attr>> KernelSync::deliver(Attr attr, DataVersion version, uint64_t
     if (err != Errno::OK) co_return err;
     bool mustBeAccepted = purpose == AttrPurpose::READ && file->pages().unsure();
     if (!mustBeAccepted && mayMissOwnEnd(*file, tid)) {
+      if (file->lease().transitions() != transitions) co_return Errno::STALE;
       end = file->held() ? file->map().size() : attr.size;
       err = co_await tellOwnEnd(kj::addRef(*file), end, purpose);
       if (err != Errno::OK) co_return err;
     }
   }
-  if (file->leaseSequence() != sequence)
+  if (file->lease().transitions() != transitions)
     co_return Errno::STALE;  // size and times are no longer known here
   if (file->held()) {
     // Not what has come since: of that the kernel may not know yet.
@@ -59,26 +60,26 @@ Task<Errno> KernelSync::dropBefore(kj::Own<File> file, const Attr& attr, DataVer
     if (purpose != AttrPurpose::LISTING) co_await guard.wait();
     co_return Errno::STALE;
   }
-  auto size = file->held() ? file->map().size() : attr.size;
+  auto transitions = file->lease().transitions();
   if (file->kernelSize().telling()) {
     if (purpose == AttrPurpose::LISTING) co_return Errno::STALE;
     bool told = co_await toldByAnother(kj::addRef(*file), purpose);
     if (!told) co_return Errno::OK;
-    if (!(file->pages().version() == version))
+    if (file->lease().transitions() != transitions || !(file->pages().version() == version))
       co_return Errno::STALE;  // perhaps older than what was told
   }
+  auto size = file->held() ? file->map().size() : attr.size;
   auto& told = file->kernelSize();
   if (mustTellGrowth(*file, size)) {
     if (purpose == AttrPurpose::LISTING) co_return Errno::STALE;
     auto err = co_await tellGrowth(kj::addRef(*file), size, version, purpose);
     co_return err;
   }
-  auto sequence = file->leaseSequence();
   auto& pages = file->pages();
   bool other = !file->held() && !(pages.version() == version);
   if (pages.mayBe() && (other || pages.unsure()) && !(told.known() && told.sure())) {
     co_await answersTaken(kj::addRef(*file));
-    if (file->leaseSequence() != sequence) co_return Errno::STALE;
+    if (file->lease().transitions() != transitions) co_return Errno::STALE;
   }
   if (purpose == AttrPurpose::READ && !file->held() && told.exceeds(size) &&
       pages.any(Which::WRITES)) {
@@ -123,8 +124,7 @@ Task<void> KernelSync::answersTaken(kj::Own<File> file) {
 }
 
 bool KernelSync::mustTellGrowth(File& file, uint64_t size) {
-  // Only what lies behind the end that the kernel knows is ever stored: no program has put anything there through a mapping.
-  // Of a file just opened that is not known: the answer does, but amid a WRITE it would be passed over.
+  // The kernel's size of a file just opened is not known. The reply sets it, but during a WRITE the kernel would discard the reply.
   bool known = file.kernelSize().known() || file.pages().any(Which::WRITES);
   return files_.hasKernel() && file.isOpen() && known && size > file.kernelSize().size();
 }
@@ -133,43 +133,38 @@ Task<Errno> KernelSync::tellGrowth(kj::Own<File> file, uint64_t size, DataVersio
                                    AttrPurpose purpose) {
   // The kernel takes the attributes of an answer only if since it asked for them it has not been told of others, by another answer
   // or a drop of ours, and no WRITE has ended. Where several programs are at the file one of them would go by a size that is over.
-  // What is stored in its cache makes the file longer for it whatever else is on its way.
+  // A notification raises its size regardless.
   auto telling = file->kernelSize().beginTelling();
-  auto sequence = file->leaseSequence();
+  auto transitions = file->lease().transitions();
   if (!file->kernelSize().sure()) co_await answersTaken(kj::addRef(*file));
-  if (file->leaseSequence() != sequence) co_return Errno::STALE;
+  if (file->lease().transitions() != transitions) co_return Errno::STALE;
   if (file->pages().mayBe()) tasks_.add(file->pages().drop());
   file->pages().are(version);
   co_await file->pages().dropped();
-  auto err = co_await storeEndFor(purpose, kj::addRef(*file), size);
-  if (file->leaseSequence() != sequence) co_return Errno::STALE;
-  if (err == Errno::OK) {
-    file->noteKernelSize(size, true);
-    file->kernelSize().takeGrowth();
-  }
+  auto err = co_await raiseSizeFor(purpose, kj::addRef(*file), size);
+  if (file->lease().transitions() != transitions) co_return Errno::STALE;
+  if (err == Errno::OK) file->noteKernelSize(size, true);
   // If it could not be had the next answer tries again.
   co_return err == Errno::STALE ? err : Errno::OK;
 }
 
 bool KernelSync::mayMissOwnEnd(File& file, int32_t tid) {
-  return files_.hasKernel() && file.isOpen() &&
-         file.kernelSize().mayMissGrowth(tid, env_.clock.bootMs());
+  return files_.hasKernel() && file.isOpen() && file.kernelSize().mayMissGrowth(tid);
 }
 
 Task<Errno> KernelSync::tellOwnEnd(kj::Own<File> file, uint64_t size, AttrPurpose purpose) {
   // Until then the kernel passes attributes over: the caller would be told an end up to which he could not read.
-  while (file->kernelSize().telling()) co_await file->kernelSize().tellingEnded();
-  auto grownMs = file->kernelSize().takeGrowth();
-  if (grownMs == 0 || size == 0) co_return Errno::OK;
+  if (size == 0) co_return Errno::OK;
+  auto growths = file->kernelSize().growths();
   auto telling = file->kernelSize().beginTelling();
-  auto err = co_await storeEndFor(purpose, kj::addRef(*file), size);
-  if (err != Errno::OK) file->kernelSize().returnGrowth(grownMs);
+  auto err = co_await raiseSizeFor(purpose, kj::addRef(*file), size);
+  if (err == Errno::OK) file->kernelSize().confirmGrowths(growths);
   co_return err == Errno::STALE ? err : Errno::OK;
 }
 
 Task<bool> KernelSync::toldByAnother(kj::Own<File> file, AttrPurpose purpose) {
   bool over = false;
-  auto late = env_.clock.timer().afterDelay(kStorePatienceMs * kj::MILLISECONDS).fork();
+  auto late = env_.clock.timer().afterDelay(kRaiseTimeoutMs * kj::MILLISECONDS).fork();
   auto mark = late.addBranch().then([&over]() { over = true; }).eagerlyEvaluate(nullptr);
   while (file->kernelSize().telling()) {
     if (over && purpose != AttrPurpose::READ) co_return false;
@@ -180,32 +175,30 @@ Task<bool> KernelSync::toldByAnother(kj::Own<File> file, AttrPurpose purpose) {
   co_return true;
 }
 
-Task<Errno> KernelSync::storeEndFor(AttrPurpose purpose, kj::Own<File> file, uint64_t size) {
-  auto storing = kj::Promise<Errno>(storeEnd(kj::mv(file), size));
+Task<Errno> KernelSync::raiseSizeFor(AttrPurpose purpose, kj::Own<File> file, uint64_t size) {
+  auto raising = kj::Promise<Errno>(raiseSize(kj::mv(file), size));
   if (purpose != AttrPurpose::READ) {
-    // Attributes are told all the same when the storage daemons do not answer.
-    auto late = env_.clock.timer().afterDelay(kStorePatienceMs * kj::MILLISECONDS);
-    storing = storing.exclusiveJoin(late.then([]() { return Errno::TIMED_OUT; }));
+    // A READ that waits for unreachable stores keeps its pages locked, and must not block a stat.
+    auto late = env_.clock.timer().afterDelay(kRaiseTimeoutMs * kj::MILLISECONDS);
+    raising = raising.exclusiveJoin(late.then([]() { return Errno::TIMED_OUT; }));
   }
-  co_return co_await kj::mv(storing);
+  co_return co_await kj::mv(raising);
 }
 
-Task<Errno> KernelSync::storeEnd(kj::Own<File> file, uint64_t size) {
-  auto last = size - 1;
-  auto sequence = file->leaseSequence();
+Task<Errno> KernelSync::raiseSize(kj::Own<File> file, uint64_t size) {
+  auto transitions = file->lease().transitions();
   auto before = file->pages().begun();
   // A READ under way has its pages locked, and the drop has left out those from where the file ended before.
   while (file->pages().locked(file->kernelSize().size(), size, before))
     co_await file->pages().next();
   auto drops = file->pages().drops();
-  auto data = co_await reader_.lastByte(kj::addRef(*file), size);
-  if (file->pages().drops() != drops || file->leaseSequence() != sequence) co_return Errno::STALE;
-  // A byte that is lost must not keep programs from what lies before it. A zero in its place is seen by nobody: the kernel asks for the
-  // page, unless it takes it for all of it.
-  bool lost = data.err() == Errno::NO_BLOCK || data.err() == Errno::IO;
-  if (lost && last != pageStart(last)) data = kj::heapArray<kj::byte>({0});
-  if (!data.ok()) co_return data.err();
-  co_await file->pages().store(last, kj::mv(*data));
+  auto err = co_await reader_.confirmSize(kj::addRef(*file), size);
+  if (file->pages().drops() != drops || file->lease().transitions() != transitions)
+    co_return Errno::STALE;
+  if (err != Errno::OK) co_return err;
+  co_await file->pages().raiseSize(size);
+  // After a local truncation meanwhile, the last page would read as zeros up to the raised size.
+  if (file->held() && file->map().size() < size) file->pages().mix();
   co_return Errno::OK;
 }
 

@@ -51,9 +51,9 @@ class KernelSync {
   // As tellGrowth().
   Task<bool> toldByAnother(kj::Own<File> file, AttrPurpose purpose);
   // False: not yet, and nobody will read.
-  Task<Errno> storeEndFor(AttrPurpose purpose, kj::Own<File> file, uint64_t size);
+  Task<Errno> raiseSizeFor(AttrPurpose purpose, kj::Own<File> file, uint64_t size);
   // TIMED_OUT: the storage daemons do not answer, and nobody will read.
-  Task<Errno> storeEnd(kj::Own<File> file, uint64_t size);
+  Task<Errno> raiseSize(kj::Own<File> file, uint64_t size);
 
   Env& env_;
   FileTable& files_;

@@ -316,10 +316,10 @@ TEST(Client, TheKernelHasAGrownFilesEndBeforeTheAnswerThatItMayPassOver) {
   EXPECT_EQ(w.size(), 8u);
   EXPECT_EQ(w.b.kernel.drops, w.before + 1);
   EXPECT_EQ(w.b.kernel.size, 8u);
-  EXPECT_EQ(w.b.kernel.stored, "e");
+  EXPECT_EQ(w.b.kernel.raises, 1u);
   EXPECT_EQ(w.size(), 8u);
   EXPECT_EQ(w.b.kernel.drops, w.before + 1);
-  EXPECT_EQ(w.b.kernel.stored, "e");
+  EXPECT_EQ(w.b.kernel.raises, 1u);
 }
 
 TEST(Client, OfSeveralWhoAskAtOnceNoneIsAnsweredBeforeTheKernelHasTheEnd) {
@@ -330,7 +330,7 @@ TEST(Client, OfSeveralWhoAskAtOnceNoneIsAnsweredBeforeTheKernelHasTheEnd) {
   EXPECT_EQ(w.world.wait(kj::mv(second))->size, 8u);
   EXPECT_EQ(w.b.kernel.size, 8u);
   EXPECT_EQ(w.world.wait(kj::mv(first))->size, 8u);
-  EXPECT_EQ(w.b.kernel.stored, "e");
+  EXPECT_EQ(w.b.kernel.raises, 1u);
 }
 
 TEST(Client, WhereTheEndOfAGrownFileIsLostItsAttributesAreToldAllTheSame) {
@@ -340,7 +340,7 @@ TEST(Client, WhereTheEndOfAGrownFileIsLostItsAttributesAreToldAllTheSame) {
   w.cluster.inodes[w.made.attr.ino.value].rows[0].block = BlockId(ChainId(1), 9999);
   EXPECT_EQ(w.world.wait(w.b.vfs->getattrToRead(w.made.attr.ino, w.handle))->size, 8u);
   EXPECT_EQ(w.size(), 8u);
-  EXPECT_EQ(w.b.kernel.stored, std::string(1, '\0'));  // a part of a page, which no program sees
+  EXPECT_EQ(w.b.kernel.size, 8u);
 }
 
 TEST(Client, TheAnswerToAChangeOfTheSizeWaitsForNothingThatTheKernelStoresOrDrops) {
@@ -411,6 +411,7 @@ TEST(Client, NothingIsStoredOfAFileThatNobodyHasOpen) {
   EXPECT_EQ(w.size(), 8u);
   EXPECT_EQ(w.b.kernel.drops, w.before + 1);
   EXPECT_EQ(w.b.kernel.stored, "");
+  EXPECT_EQ(w.b.kernel.raises, 0u);
 }
 
 TEST(Client, AShorterFileIsToldByTheAnswerAloneAndTheNextOneMakesSure) {
@@ -430,9 +431,10 @@ TEST(Client, BehindAnAppendElsewhereThanTheKernelTookItsEndToBeTheNextAnswerTell
   EXPECT_EQ(w.a.write(w.made.opened.handle, 4, "more"), Errno::OK);
   EXPECT_EQ(*w.world.wait(w.b.writing(w.handle, 4, "end", true)), 3u);
   EXPECT_EQ(w.b.kernel.stored, "");
+  EXPECT_EQ(w.b.kernel.raises, 0u);
   EXPECT_EQ(w.size(), 11u);
   EXPECT_EQ(w.b.kernel.size, 11u);
-  EXPECT_EQ(w.b.kernel.stored, "d");
+  EXPECT_EQ(w.b.kernel.raises, 1u);
   EXPECT_EQ(*w.b.read(w.handle, 0, 20), "datamoreend");
 }
 
@@ -442,7 +444,7 @@ TEST(Client, BehindAWriteInsideTheNextAnswerTellsTheEndThatOthersHaveMade) {
   EXPECT_EQ(w.b.write(w.handle, 0, "D"), Errno::OK);
   EXPECT_EQ(w.size(), 8u);
   EXPECT_EQ(w.b.kernel.size, 8u);
-  EXPECT_EQ(w.b.kernel.stored, "e");
+  EXPECT_EQ(w.b.kernel.raises, 1u);
   EXPECT_GT(w.b.kernel.drops, w.before);
 }
 
@@ -453,6 +455,7 @@ TEST(Client, AWritersOwnEndsAreNotStored) {
   EXPECT_EQ(*w.world.wait(w.a.writing(made.opened.handle, 16, "end", true)), 3u);
   EXPECT_EQ(w.a.write(made.opened.handle, 0, "D"), Errno::OK);
   EXPECT_EQ(w.a.kernel.stored, "");
+  EXPECT_EQ(w.a.kernel.raises, 0u);
   EXPECT_EQ(w.a.kernel.drops, 0u);
 }
 
@@ -471,13 +474,15 @@ TEST(Client, TheKernelHasAnEndOfThisMountsMakingBeforeAnotherProgramIsToldIt) {
   append(0, "one");
   EXPECT_EQ(size(7), 3u);
   EXPECT_EQ(w.a.kernel.stored, "");
+  EXPECT_EQ(w.a.kernel.raises, 0u);
   EXPECT_EQ(size(8), 3u);
   EXPECT_EQ(size(8), 3u);
-  EXPECT_EQ(w.a.kernel.stored, "e");
+  EXPECT_EQ(w.a.kernel.raises, 1u);
   append(3, "two");
   w.world.pass(1000);
   EXPECT_EQ(size(8), 6u);
-  EXPECT_EQ(w.a.kernel.stored, "e");
+  EXPECT_EQ(w.a.kernel.size, 6u);
+  EXPECT_TRUE(w.a.kernel.stored.empty());
   EXPECT_EQ(w.a.kernel.drops, 0u);
 }
 

@@ -78,7 +78,8 @@ void File::closed(FileHandle handle, int flags) {
   writers_ -= (flags & O_ACCMODE) != O_RDONLY;
   mappers_ -= (flags & O_ACCMODE) == O_RDWR;
   errors_.released(handle);
-  if (!isOpenForWrite()) kernelSize_.takeGrowth();  // every write(2) has returned
+  if (!isOpenForWrite())
+    kernelSize_.confirmGrowths(kernelSize_.growths());  // every write(2) has returned
 }
 
 void File::loseData(kj::StringPtr why, Errno err) {
@@ -128,8 +129,8 @@ void File::noteKernelSize(uint64_t size, bool sure) {
 void File::noteKernelWrite(const WriteHow& how, uint64_t kernelEnd) {
   // The kernel puts an append where it believed the end to be. If others have moved that, the next reply tells it of the growth.
   bool passedOver = !kernelSize_.known() && replyGuard_.hasRequests();
-  kernelSize_.grownHere(kernelEnd, how.tid, kernel_.clock.bootMs());
-  if (!isOpenForWrite()) kernelSize_.takeGrowth();
+  kernelSize_.grownHere(kernelEnd, how.tid);
+  if (!isOpenForWrite()) kernelSize_.confirmGrowths(kernelSize_.growths());
   if (how.append || passedOver || kernelEnd >= map().size())
     noteKernelSize(kj::max(kernelSize_.size(), kernelEnd), true);
 }
@@ -147,7 +148,7 @@ bool File::mayReportEarlyWrites(int32_t tid) const {
   if (kernelSize_.size() < contents_.map().size()) return false;
   // The kernel takes the size from a WRITE's reply only when the writing thread runs again.
   bool writersHaveRun = !isOpenForWrite() || pages_->allAnsweredTo(tid);
-  return writersHaveRun && !kernelSize_.mayMissGrowth(tid, kernel_.clock.bootMs());
+  return writersHaveRun && !kernelSize_.mayMissGrowth(tid);
 }
 
 void File::putWithEarlyWrites(Attr& attr) {

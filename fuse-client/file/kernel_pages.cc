@@ -289,6 +289,11 @@ Task<void> KernelPages::store(uint64_t offset, kj::Array<kj::byte> bytes) {
   }
 }
 
+kj::Promise<void> KernelPages::raiseSize(uint64_t size) {
+  KJ_IF_MAYBE(kernel, side_.caches) return kernel->raiseSize(ino_, size);
+  return kj::READY_NOW;
+}
+
 Task<void> KernelPages::clearBehind(uint64_t end, uint64_t grownTo) {
   // Of the last page a program can only have stored behind the end if it is mapped, and so whole. The kernel holds a page that is
   // not under the WRITE that makes the file longer; and while a change of the size is unanswered a drop may hold any: hence the

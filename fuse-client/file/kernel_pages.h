@@ -124,6 +124,7 @@ class KernelPages final : public kj::Refcounted {
   Task<void> dropTail(uint64_t end, uint64_t request);
   // Before a direct append.
   Task<void> store(uint64_t offset, kj::Array<kj::byte> bytes);
+  kj::Promise<void> raiseSize(uint64_t size);
   Task<void> clearBehind(uint64_t end, uint64_t grownTo);
   // What was stored through a mapping behind the end is no part of a file that grows. REQUIRES: the lease, now or just now.
 

@@ -21,6 +21,7 @@ struct Kernel : KernelCaches {
     return wait();
   }
   kj::Promise<void> storePages(InodeId, uint64_t, kj::Array<kj::byte>) override { return wait(); }
+  kj::Promise<void> raiseSize(InodeId, uint64_t) override { return wait(); }
   kj::Promise<void> wait() {
     auto pair = kj::newPromiseAndFulfiller<void>();
     held.push_back(kj::mv(pair.fulfiller));

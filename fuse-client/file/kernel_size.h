@@ -1,11 +1,9 @@
 #pragma once
 // How long the kernel takes one open file to be, as far as this mount can know (V7). It calls nobody; KernelSync tells the kernel.
 //
-// Thread: the loop's. Owner: File. Sizes are bytes, times bootMs. Invariant: one at a time stores the file's end in the kernel's pages.
+// Thread: the loop's. Owner: File. Sizes are bytes, times bootMs.
 
 #include "common/async/waiting.h"
-
-#include <utility>
 
 namespace dfs {
 
@@ -22,36 +20,34 @@ class KernelSize {
   void leasedWith(uint64_t size) { last_.sure = last_.sure && last_.size == size; }
   void forget() {
     last_ = {};
-    grownMs_ = 0;
+    confirmGrowths(growths_);
   }
 
   // --- A call of this mount has made the file longer. The kernel goes by that when the calling thread has run again.
-  void grownHere(uint64_t end, int32_t tid, uint64_t nowMs) {
+  void grownHere(uint64_t end, int32_t tid) {
     if (last_.size >= end) return;
     if (last_.known) last_.size = end;
     grownBy_ = tid;
-    grownMs_ = nowMs;
+    ++growths_;
   }
-  bool mayMissGrowth(int32_t tid, uint64_t nowMs) const {
-    return grownMs_ != 0 && tid != 0 && tid != grownBy_ && nowMs < grownMs_ + kGrowthTakenMs;
+  bool mayMissGrowth(int32_t tid) const {
+    return confirmed_ < growths_ && tid != 0 && tid != grownBy_;
   }
-  uint64_t takeGrowth() { return std::exchange(grownMs_, 0); }  // it is being told; when it was, or 0: there is none
-  void returnGrowth(uint64_t grownMs) { grownMs_ = grownMs_ == 0 ? grownMs : grownMs_; }  // it could not be told
+  uint64_t growths() const { return growths_; }
+  void confirmGrowths(uint64_t count) { confirmed_ = kj::max(confirmed_, count); }
+  // The kernel has the size that the file had when growths() returned `count`.
 
-  // --- Storing the end; it lasts as long as what this returns.
+  // --- Raising the kernel's size; it lasts as long as what this returns.
   [[nodiscard]] auto beginTelling() {
-    telling_ = true;
+    ++telling_;
     return kj::defer([this]() {
-      telling_ = false;
-      tellingEnded_.wake();
+      if (--telling_ == 0) tellingEnded_.wake();
     });
   }
-  bool telling() const { return telling_; }
+  bool telling() const { return telling_ > 0; }
   kj::Promise<void> tellingEnded() { return tellingEnded_.next(); }
 
  private:
-  static constexpr uint64_t kGrowthTakenMs = 1'000;  // nobody waits for it, and a crowded machine may take as long
-
   struct Told {
     uint64_t size = 0;
     bool known = false;
@@ -59,8 +55,9 @@ class KernelSize {
     uint64_t atMs = 0;
   } last_;
   int32_t grownBy_ = 0;  // 0: not known
-  uint64_t grownMs_ = 0;
-  bool telling_ = false;
+  uint64_t growths_ = 0;
+  uint64_t confirmed_ = 0;
+  uint32_t telling_ = 0;
   Signal tellingEnded_;
 };
 

@@ -118,29 +118,15 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
   }
 }
 
-Task<Outcome<kj::Array<kj::byte>>> Reader::lastByte(kj::Own<File> file, uint64_t size) {
-  auto last = size - 1;
-  auto index = last / file->blockBytes();
-  kj::Own<LeaseUse> use;
-  std::vector<ReadSlice> slices;
-  uint64_t view = 0;
+Task<Errno> Reader::confirmSize(kj::Own<File> file, uint64_t size) {
   if (file->held()) {
-    if (file->lease().leaving()) co_return Errno::STALE;
-    use = file->lease().use();
-    auto err = co_await ensureRows(metadata_, kj::addRef(*file), index, index);
-    if (err != Errno::OK) co_return err;
-    if (!use->good() || file->map().size() < size) co_return Errno::STALE;
-    slices = file->map().slices(last, 1);
-    view = file->lease().view();
-  } else {
-    auto rows = co_await rowsOf(*file, index, index + 1);
-    if (rows->err != Errno::OK) co_return rows->err;
-    if (rows->map.size() < size) co_return Errno::STALE;  // longer: the next answer tells that
-    slices = rows->map.slices(last, 1);
-    view = rows->view;
+    bool isStale = file->lease().leaving() || file->map().size() < size;
+    co_return isStale ? Errno::STALE : Errno::OK;
   }
-  auto data = co_await readSlices(slices, view);
-  co_return kj::mv(data);
+  auto index = (size - 1) / file->blockBytes();
+  auto rows = co_await rowsOf(*file, index, index + 1);
+  if (rows->err != Errno::OK) co_return rows->err;
+  co_return rows->map.size() < size ? Errno::STALE : Errno::OK;
 }
 
 Task<Outcome<kj::Array<kj::byte>>> Reader::readUnheld(InodeId ino, uint64_t offset,

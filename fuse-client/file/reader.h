@@ -23,8 +23,8 @@ class Reader {
 
   Task<Outcome<kj::Array<kj::byte>>> read(kj::Own<File> file, uint64_t offset, uint32_t bytes);
   // Into the kernel's pages. Shorter only at the end of the file.
-  Task<Outcome<kj::Array<kj::byte>>> lastByte(kj::Own<File> file, uint64_t size);
-  // STALE: the file has another size by now.
+  Task<Errno> confirmSize(kj::Own<File> file, uint64_t size);
+  // STALE: the file is shorter by now, or its lease is being returned. REQUIRES: size > 0.
   Task<Outcome<kj::Array<kj::byte>>> readSlices(std::vector<ReadSlice> slices, uint64_t viewMin);
   // NO_BLOCK: a block is missing or shorter than its row.
 

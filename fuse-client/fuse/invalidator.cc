@@ -6,6 +6,8 @@
 #include <errno.h>
 #include <fuse_lowlevel.h>
 #include <kj/debug.h>
+#include <linux/fuse.h>
+#include <sys/uio.h>
 
 namespace dfs {
 namespace {
@@ -15,6 +17,15 @@ void check(uint64_t node, int rc) {
   if (rc != 0 && rc != -ENOENT && rc != -ENODEV && rc != -ENOTCONN && rc != -ENOSYS) {
     KJ_LOG(ERROR, "the kernel refused to invalidate its cache", node, rc);
   }
+}
+
+int notifySize(int fd, uint64_t node, uint64_t size) {
+  // FUSE has no notification for a size. NOTIFY_STORE raises it before it copies the data, and ignores an empty store. Any real byte
+  // could overwrite one that a program has just stored through a mapping, so the byte has no address and the copy fails.
+  fuse_notify_store_out store{node, size - 1, 1, 0};
+  fuse_out_header header{sizeof header + sizeof store + 1, FUSE_NOTIFY_STORE, 0};
+  iovec pieces[] = {{&header, sizeof header}, {&store, sizeof store}, {nullptr, 1}};
+  return writev(fd, pieces, 3) < 0 && errno != EFAULT ? -errno : 0;
 }
 
 }  // namespace
@@ -80,6 +91,13 @@ kj::Promise<void> Invalidator::storePages(InodeId ino, uint64_t offset, kj::Arra
         check(node, fuse_lowlevel_notify_store(session, node, static_cast<off_t>(offset), &buffer,
                                                fuse_buf_copy_flags(0)));
       });
+}
+
+kj::Promise<void> Invalidator::raiseSize(InodeId ino, uint64_t size) {
+  auto node = nodeOf(ino);
+  return threads_.run(node, [fd = fuse_session_fd(session_), node, size](bool wanted) {
+    if (wanted) check(node, notifySize(fd, node, size));
+  });
 }
 
 }  // namespace dfs

@@ -34,13 +34,12 @@ Task<Outcome<uint32_t>> writeGuarded(Writer& writer, WriteRequest request) {
 
 }  // namespace
 
-OpenFiles::OpenFiles(Env& env, Session& session, KernelCache& kernel, Accesses& accesses,
-                     FileTable& files, Locks& locks, SqliteFence& sqlite, Flusher& flusher,
-                     Reader& reader, Seeker& seeker, Attributes& attributes,
-                     AttributeSetter& setter, Writer& writer, Allocator& allocator,
-                     RangeCopier& copier, InodeRefs& refs, kj::TaskSet& tasks, bool directAppends)
-    : env_(env),
-      session_(session),
+OpenFiles::OpenFiles(Session& session, KernelCache& kernel, Accesses& accesses, FileTable& files,
+                     Locks& locks, SqliteFence& sqlite, Flusher& flusher, Reader& reader,
+                     Seeker& seeker, Attributes& attributes, AttributeSetter& setter,
+                     Writer& writer, Allocator& allocator, RangeCopier& copier, InodeRefs& refs,
+                     kj::TaskSet& tasks, bool directAppends)
+    : session_(session),
       kernel_(kernel),
       accesses_(accesses),
       files_(files),
@@ -218,7 +217,7 @@ kj::Promise<Errno> OpenFiles::fallocate(FileHandle handle, SpaceChange change, u
         allocator_.fallocate(kj::addRef(*file), change, range, keepSize, kj::mv(requester));
     auto end = keepSize || change == SpaceChange::PUNCH ? 0 : range.second;
     return work.then([this, durable, end, file = kj::mv(file)](Errno err) mutable {
-      if (err == Errno::OK) file->kernelSize().grownHere(end, 0, env_.clock.bootMs());
+      if (err == Errno::OK) file->kernelSize().grownHere(end, 0);
       if (err != Errno::OK || !durable) return kj::Promise<Errno>(err);
       return flusher_.publish(kj::mv(file));
     });
@@ -265,9 +264,8 @@ kj::Promise<Outcome<uint64_t>> OpenFiles::copyRange(FileHandle from, uint64_t fr
       copy->requester = {kj::mv(unprivileged), kj::max(locks_.eraOf(from), locks_.eraOf(to))};
       copy->durable = (target->flags & (O_SYNC | O_DSYNC)) != 0;
       kj::Promise<Result> work = copier_.copyRange(kj::mv(copy));
-      return work.then([this, toOffset, file = kj::addRef(*target->file)](Result&& done) mutable {
-        if (done.ok() && *done > 0)
-          file->kernelSize().grownHere(toOffset + *done, 0, env_.clock.bootMs());
+      return work.then([toOffset, file = kj::addRef(*target->file)](Result&& done) mutable {
+        if (done.ok() && *done > 0) file->kernelSize().grownHere(toOffset + *done, 0);
         return kj::mv(done);
       });
     }

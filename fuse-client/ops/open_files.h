@@ -3,7 +3,6 @@
 //
 // Thread: the loop's. Owner: Client. Calls are as the Vfs's of the same name.
 
-#include "common/base/env.h"
 #include "fuse-client/attr/attribute_setter.h"
 #include "fuse-client/attr/attributes.h"
 #include "fuse-client/file/file_table.h"
@@ -24,7 +23,7 @@ namespace dfs {
 
 class OpenFiles {
  public:
-  OpenFiles(Env& env, Session& session, KernelCache& kernel, Accesses& accesses, FileTable& files,
+  OpenFiles(Session& session, KernelCache& kernel, Accesses& accesses, FileTable& files,
             Locks& locks, SqliteFence& sqlite, Flusher& flusher, Reader& reader, Seeker& seeker,
             Attributes& attributes, AttributeSetter& setter, Writer& writer, Allocator& allocator,
             RangeCopier& copier, InodeRefs& refs, kj::TaskSet& tasks, bool directAppends);
@@ -67,7 +66,6 @@ class OpenFiles {
   // That descriptor reads: an access, unless it was opened with O_NOATIME.
   Task<Errno> lockedPages(kj::Own<File> file, kj::Promise<Errno> locked, bool wasUndisturbed);
 
-  Env& env_;
   Session& session_;
   KernelCache& kernel_;
   Accesses& accesses_;

@@ -122,6 +122,8 @@ class KernelCaches {
   virtual kj::Promise<void> storePages(InodeId ino, uint64_t offset, kj::Array<kj::byte> data) = 0;
   // What the file holds there. It is at least that long for the kernel from then on, and answers to what it asked before
   // change nothing any more.
+  virtual kj::Promise<void> raiseSize(InodeId ino, uint64_t size) = 0;
+  // The same effect on the size, without changing a cached byte. Waits if the last page is locked. REQUIRES: size > 0.
   virtual kj::Maybe<kj::Promise<bool>> endTimeout(InodeId) { return nullptr; }
   // Of its attributes: from when it resolves the kernel asks for them; null: from now on. False: it does not know the inode
   // (yet).

@@ -10,11 +10,10 @@ constexpr uint32_t kBothTries = 8;
 
 }  // namespace
 
-RangeCopier::RangeCopier(Env& env, Session& session, Mutations& mutations, MetadataClient& metadata,
+RangeCopier::RangeCopier(Session& session, Mutations& mutations, MetadataClient& metadata,
                          FileTable& files, Flusher& flusher, FileLeases& leases, Reader& reader,
                          Privileges& privileges, Writer& writer, kj::TaskSet& tasks)
-    : env_(env),
-      session_(session),
+    : session_(session),
       mutations_(mutations),
       metadata_(metadata),
       files_(files),
@@ -149,8 +148,7 @@ Task<Outcome<uint64_t>> RangeCopier::cloneFromHistory(kj::Own<Copy> copy) {
   if (err != Errno::OK) co_return err;
   auto done = co_await cloneHeld(kj::mv(copy->from), copy->fromOffset, kj::addRef(to),
                                  copy->toOffset, copy->bytes, leases, copy->snapshot);
-  if (done.ok() && *done > 0)
-    to.kernelSize().grownHere(copy->toOffset + *done, 0, env_.clock.bootMs());
+  if (done.ok() && *done > 0) to.kernelSize().grownHere(copy->toOffset + *done, 0);
   co_return kj::mv(done);
 }
 

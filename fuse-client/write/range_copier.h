@@ -4,7 +4,6 @@
 // Thread: the loop's. Owner: Client.
 // Invariant: it never waits for one lease while it uses the other (G9): two mounts that copy crosswise would wait for each other for ever.
 
-#include "common/base/env.h"
 #include "fuse-client/file/file_leases.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/file/flusher.h"
@@ -19,9 +18,9 @@ namespace dfs {
 
 class RangeCopier {
  public:
-  RangeCopier(Env& env, Session& session, Mutations& mutations, MetadataClient& metadata,
-              FileTable& files, Flusher& flusher, FileLeases& leases, Reader& reader,
-              Privileges& privileges, Writer& writer, kj::TaskSet& tasks);
+  RangeCopier(Session& session, Mutations& mutations, MetadataClient& metadata, FileTable& files,
+              Flusher& flusher, FileLeases& leases, Reader& reader, Privileges& privileges,
+              Writer& writer, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(RangeCopier);
 
   struct Copy {
@@ -53,7 +52,6 @@ class RangeCopier {
                                     uint64_t toOffset, uint64_t bytes, const BothLeases& leases,
                                     uint64_t snapshot = 0);
 
-  Env& env_;
   Session& session_;
   Mutations& mutations_;
   MetadataClient& metadata_;

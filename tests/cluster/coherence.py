@@ -11,6 +11,7 @@ import sys
 import tempfile
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 one, two, rounds = sys.argv[1], sys.argv[2], int(sys.argv[3])
 rng = random.Random(7)
@@ -221,6 +222,52 @@ def an_end_that_was_told_is_there_while_the_writer_waits_for_a_processor():
         for p in busy:
             p.kill()
             p.wait()
+
+
+def a_size_reported_during_a_large_write_is_readable():
+    # The kernel raises its own size only when write(2) returns.
+    a, _ = both('large-write')
+    total = 32 << 20
+
+    def follow(fd):
+        while not written.is_set():
+            size = os.fstat(fd).st_size
+            assert size == 0 or os.pread(fd, 1, size - 1) == b'x', f'a read ends before {size}'
+
+    for _ in range(max(2, rounds // 200)):
+        fd = os.open(a, os.O_RDWR | os.O_CREAT)
+        written = threading.Event()
+        with ThreadPoolExecutor(4) as pool:
+            readers = [pool.submit(follow, fd) for _ in range(4)]
+            try:
+                assert os.write(fd, b'x' * total) == total
+            finally:
+                written.set()
+            for reader in readers:
+                reader.result()
+        os.close(fd)
+        os.unlink(a)
+
+
+def a_stat_keeps_what_a_mapping_stored_at_a_new_end():
+    a, b = both('mapped-end')
+    growths = {
+        'write': lambda fd, size: os.write(fd, bytes(size)),
+        'fallocate': lambda fd, size: os.posix_fallocate(fd, 0, size),
+        'truncate': os.ftruncate,
+    }
+    for name, grow in growths.items():
+        for size in (4097, 5000, 8192):
+            fd = os.open(a, os.O_RDWR | os.O_CREAT)
+            grow(fd, size)
+            with mmap.mmap(fd, size) as mapping, ThreadPoolExecutor(1) as other_thread:
+                mapping[-1:] = b'Z'
+                assert other_thread.submit(os.fstat, fd).result().st_size == size
+                mapping.flush()
+            os.close(fd)
+            with open(b, 'rb') as f:
+                assert f.read() == bytes(size - 1) + b'Z', f'after {name} to {size}'
+            os.unlink(a)
 
 
 def names_are_seen_at_once():
@@ -500,6 +547,7 @@ for check in (contents_through_open_descriptors, a_page_beside_one_that_is_being
               several_readers_on_one_mount_read_up_to_the_size_that_they_were_told,
               who_appends_and_reads_misses_nothing_that_was_there,
               an_end_that_was_told_is_there_while_the_writer_waits_for_a_processor,
+              a_size_reported_during_a_large_write_is_readable, a_stat_keeps_what_a_mapping_stored_at_a_new_end,
               names_are_seen_at_once, appends_from_both_are_all_there,
               an_append_is_whole_though_its_source_is_not_in_memory, a_reader_gets_appended_bytes_where_they_lie,
               who_looks_at_a_log_is_served_while_others_append,

@@ -248,6 +248,7 @@ TEST(GroupHistories, M7APlannedHandoverDoesNotWaitForTheKernelsNameTimeouts) {
     kj::Promise<void> dropAttributes(InodeId) override { return kj::READY_NOW; }
     kj::Promise<void> dropPages(InodeId, uint64_t, uint64_t) override { return kj::READY_NOW; }
     kj::Promise<void> storePages(InodeId, uint64_t, kj::Array<kj::byte>) override { return kj::READY_NOW; }
+    kj::Promise<void> raiseSize(InodeId, uint64_t) override { return kj::READY_NOW; }
     bool endsNames() const override { return true; }
     kj::Promise<void> endNames(InodeId, std::vector<std::string>) override { return kj::NEVER_DONE; }
   } kernel;

@@ -40,6 +40,12 @@ kj::Promise<void> KernelModel::storePages(InodeId ino, uint64_t offset, kj::Arra
   });
 }
 
+kj::Promise<void> KernelModel::raiseSize(InodeId ino, uint64_t size) {
+  return turn(200).then([this, ino, size]() {
+    if (pages_.count(ino) != 0 && pages_[ino].size < size) grown(ino, size);
+  });
+}
+
 bool KernelModel::take(const Attr& attr, uint64_t asked) {
   auto& known = pages_[attr.ino];
   if (known.version > asked || known.extending > 0) return false;

@@ -30,6 +30,7 @@ class KernelModel final : public KernelCaches {
   kj::Promise<void> dropAttributes(InodeId ino) override;
   kj::Promise<void> dropPages(InodeId ino, uint64_t offset, uint64_t bytes) override;
   kj::Promise<void> storePages(InodeId ino, uint64_t offset, kj::Array<kj::byte> data) override;
+  kj::Promise<void> raiseSize(InodeId ino, uint64_t size) override;
   kj::Maybe<kj::Promise<bool>> endTimeout(InodeId directory) override;
   bool endsNames() const override { return endsNames_; }
   kj::Promise<void> endNames(InodeId directory, std::vector<std::string> names) override;

@@ -26,8 +26,15 @@ struct Kernel final : public KernelCaches {
     if (!hold) return kj::READY_NOW;
     return held.next();
   }
+  kj::Promise<void> raiseSize(InodeId, uint64_t to) override {
+    size = kj::max(size, to);
+    ++raises;
+    if (!hold) return kj::READY_NOW;
+    return held.next();
+  }
   bool storedZeros() const { return stored.find_first_not_of('\0') == std::string::npos; }
   uint64_t drops = 0;
+  uint64_t raises = 0;
   uint64_t size = 0;
   std::string stored;
   bool hold = false;
