@@ -11,6 +11,16 @@ constexpr uint64_t kRestMs = 50;  // the kernel sends it at once, if it is given
 constexpr uint64_t kRestTickMs = 10;
 constexpr uint64_t kRestRunNs = 20'000'000;  // in the kernel, until the rest is sent
 
+bool mayBeSplit(const WriteRequest& request) {
+  // The kernel splits a write(2) at the largest request. It also splits a buffered one after a partly written page that it has not
+  // cached, which can only be the first page.
+  auto bytes = request.data.size();
+  bool isLargest = bytes + kernelPageBytes() > kWriteBytesMax;
+  if (request.direct) return isLargest;
+  return (request.offset + bytes) % kernelPageBytes() == 0 &&
+         (isLargest || bytes < kernelPageBytes());
+}
+
 }  // namespace
 
 struct Writer::Writing : WriteRequest {
@@ -199,10 +209,7 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, KernelPages::Request& 
     co_await file->clearBehind(end, offset);
     if (!use->good()) co_return Errno::IO;
   }
-  // Where the kernel may have cut what a program wrote in one call: at a page of its own that it lacked, or at the largest request.
-  bool mayBeCut = writing.direct ? asked + kernelPageBytes() > kWriteBytesMax
-                                 : (writing.offset + asked) % kernelPageBytes() == 0;
-  if (writing.how.append && mayBeCut) {
+  if (writing.how.append && mayBeSplit(writing)) {
     // Before it is answered, early perhaps.
     tasks_.add(awaitRest(file->lease().use(), kj::addRef(*file), request.id(), writing.how.tid));
   }

@@ -318,7 +318,7 @@ def appends_from_both_are_all_there():
 LONG_APPENDER = '''
 import os, sys
 path, tag, count = sys.argv[1], sys.argv[2].encode(), int(sys.argv[3])
-fd = os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o644)
+fd = os.open(path, int(sys.argv[4]) | os.O_APPEND | os.O_CREAT, 0o644)
 for i in range(count):
     bytes = (129, 5000, 4096, 777, 100000)[i % 5]
     record = tag + b'%06d%06d' % (i, bytes)
@@ -326,10 +326,10 @@ for i in range(count):
 '''
 
 
-def appended_records_of_any_length_are_whole():
-    a, b = both('records')
+def appended_records_of_any_length_are_whole(access=os.O_WRONLY):
+    a, b = both(f'records{access}')
     count = rounds // 10
-    programs = [subprocess.Popen([sys.executable, '-c', LONG_APPENDER, path, tag, str(count)])
+    programs = [subprocess.Popen([sys.executable, '-c', LONG_APPENDER, path, tag, str(count), str(access)])
                 for path, tag in ((a, 'a'), (b, 'b'), (a, 'c'), (b, 'd'))]
     for p in programs:
         assert p.wait() == 0
@@ -432,13 +432,13 @@ def a_reader_gets_appended_bytes_where_they_lie():
         os.unlink(a)
 
 
-def who_looks_at_a_log_is_served_while_others_append():
-    a, b = both('busy')
+def who_looks_at_a_log_is_served_while_others_append(access=os.O_WRONLY):
+    a, b = both(f'busy{access}')
     end = time.monotonic() + 5
     os.close(os.open(a, os.O_CREAT | os.O_WRONLY))
 
     def append(path):
-        fd = os.open(path, os.O_WRONLY | os.O_APPEND)
+        fd = os.open(path, access | os.O_APPEND)
         while time.monotonic() < end:
             os.write(fd, b'x' * 4096)
             time.sleep(0.001)
@@ -456,6 +456,11 @@ def who_looks_at_a_log_is_served_while_others_append():
     for t in threads:
         t.join()
     assert looks >= 10, f'{looks} looks in 5 s'
+
+
+def appends_through_the_page_cache_are_whole_and_starve_nobody():
+    appended_records_of_any_length_are_whole(os.O_RDWR)
+    who_looks_at_a_log_is_served_while_others_append(os.O_RDWR)
 
 
 def an_exclusive_create_has_one_winner():
@@ -550,7 +555,7 @@ for check in (contents_through_open_descriptors, a_page_beside_one_that_is_being
               a_size_reported_during_a_large_write_is_readable, a_stat_keeps_what_a_mapping_stored_at_a_new_end,
               names_are_seen_at_once, appends_from_both_are_all_there,
               an_append_is_whole_though_its_source_is_not_in_memory, a_reader_gets_appended_bytes_where_they_lie,
-              who_looks_at_a_log_is_served_while_others_append,
+              who_looks_at_a_log_is_served_while_others_append, appends_through_the_page_cache_are_whole_and_starve_nobody,
               appended_records_of_any_length_are_whole, two_writers_of_one_file_never_mix_a_write,
               an_exclusive_create_has_one_winner, a_file_removed_elsewhere_stays_readable_while_open,
               mapped_pages_are_dropped_by_a_remote_write, what_was_looked_at_a_moment_ago_is_seen_as_it_is_now):
