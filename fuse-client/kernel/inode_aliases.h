@@ -14,7 +14,11 @@ namespace dfs {
 
 class InodeAliases {
  public:
-  using Name = std::pair<InodeId, std::string>;  // the directory, and the name in it
+  struct Name {
+    InodeId directory;
+    std::string name;
+    auto operator<=>(const Name&) const = default;
+  };
   static constexpr size_t kPerInodeMax = 1024;   // further ones last until the kernel evicts them
 
   void add(InodeId ino, const Name& name) {

@@ -19,6 +19,9 @@ namespace dfs {
 
 class InodeMap {
  public:
+  InodeMap() = default;
+  KJ_DISALLOW_COPY(InodeMap);
+
   void count(InodeId ino, schema::Kind kind, uint32_t blockBytes);
   bool forget(InodeId ino, uint64_t lookups);
   // True: that was the last one.
@@ -29,14 +32,13 @@ class InodeMap {
     return found == inodes_.end() ? 0 : found->second.blockBytes;
   }  // 0: not known
 
-  struct Name {
-    InodeId directory;
-    std::string name;
-  };
+  using Name = InodeAliases::Name;
   void named(InodeId ino, InodeId directory, const std::string& name);
   // By what the kernel knows it; the last one counts.
   kj::Maybe<const Name&> nameOf(InodeId ino) const;
-  InodeAliases& aliases() { return aliases_; }  // the names before the last one
+  void removeAlias(const Name& name) { aliases_.remove(name); }
+  std::set<Name> takeNames(InodeId ino);
+  // Those that the kernel may cache for it, and that no other inode has had since. Its aliases are forgotten.
 
   void pin(InodeId ino) { pinned_.insert(ino); }
   bool unpin(InodeId ino) { return pinned_.erase(ino) != 0; }
@@ -51,7 +53,16 @@ class InodeMap {
     uint32_t blockBytes = 0;
     Name name;
   };
+  struct ByValue {
+    bool operator()(const Name* a, const Name* b) const { return *a < *b; }
+  };
+  bool ownsLastName(const Known& known) const {
+    auto found = lastNames_.find(&known.name);
+    return found != lastNames_.end() && *found == &known.name;
+  }
+
   std::map<InodeId, Known> inodes_;
+  std::set<const Name*, ByValue> lastNames_;  // into inodes_; of equal names, the latest
   InodeAliases aliases_;
   std::set<InodeId> pinned_;
 };
@@ -64,14 +75,25 @@ inline void InodeMap::count(InodeId ino, schema::Kind kind, uint32_t blockBytes)
 }
 
 inline void InodeMap::named(InodeId ino, InodeId directory, const std::string& name) {
-  aliases_.remove({directory, name});
+  Name next{directory, name};
+  aliases_.remove(next);
+  lastNames_.erase(&next);
   auto found = inodes_.find(ino);
   if (found == inodes_.end()) return;
-  auto& last = found->second.name;
-  if (last.directory == directory && last.name == name) return;
-  if (found->second.kind == schema::Kind::FILE && !last.name.empty())
-    aliases_.add(ino, {last.directory, last.name});
-  last = {directory, name};
+  auto& known = found->second;
+  if (ownsLastName(known)) {
+    lastNames_.erase(&known.name);
+    if (known.kind == schema::Kind::FILE) aliases_.add(ino, known.name);
+  }
+  known.name = std::move(next);
+  if (!known.name.name.empty()) lastNames_.insert(&known.name);
+}
+
+inline std::set<InodeMap::Name> InodeMap::takeNames(InodeId ino) {
+  auto names = aliases_.take(ino);
+  auto found = inodes_.find(ino);
+  if (found != inodes_.end() && ownsLastName(found->second)) names.insert(found->second.name);
+  return names;
 }
 
 inline kj::Maybe<const InodeMap::Name&> InodeMap::nameOf(InodeId ino) const {
@@ -87,6 +109,7 @@ inline bool InodeMap::forget(InodeId ino, uint64_t lookups) {
     found->second.lookups -= lookups;
     return false;
   }
+  if (ownsLastName(found->second)) lastNames_.erase(&found->second.name);
   inodes_.erase(found);
   aliases_.take(ino);
   return true;

@@ -64,9 +64,7 @@ std::vector<InodeId> InodeRefs::stillUsed(const std::vector<InodeId>& inos) {
     used.push_back(ino);
     // Another mount has removed it. The kernel would keep it for as long as it has memory, and so its space.
     KJ_IF_MAYBE(kernel, kernel_.caches()) {
-      KJ_IF_MAYBE(known, kernel_.inodes().nameOf(ino))
-        tasks_.add(kernel->dropName(known->directory, known->name));
-      for (const auto& [directory, name] : kernel_.inodes().aliases().take(ino))
+      for (const auto& [directory, name] : kernel_.inodes().takeNames(ino))
         tasks_.add(kernel->dropName(directory, name));
     }
   }

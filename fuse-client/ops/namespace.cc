@@ -196,7 +196,7 @@ Task<Errno> Namespace::sendRename(InodeId fromParent, std::string fromName, Inod
   };
   tell(fromParent, toParent, toName);
   if ((flags & kExchange) != 0) tell(toParent, fromParent, fromName);
-  if (applied.err == Errno::OK) kernel_.inodes().aliases().remove({fromParent, fromName});
+  if (applied.err == Errno::OK) kernel_.inodes().removeAlias({fromParent, fromName});
   KJ_IF_MAYBE(ino, moved) co_await kernel_.invalidateFile(*ino);
   KJ_IF_MAYBE(answer, applied.response) {
     // Programs save a file by its fsync and this rename, and few sync the directory too.

@@ -37,4 +37,22 @@ stat "$M2"/{dir/moved,renamed.1,link} > /dev/null
 rm "$M1"/{dir/moved,renamed.1,linked,link}
 "$DFS" sync "$M1" > /dev/null
 until_true 30 freed 2 $((before + 2)) || fail "there are $(inodes) inodes, $before before, and $(used) MiB"
+
+say "names that have passed to another file or directory"
+touch "$M1"/{log,place}
+exec 7< "$M2/log" 8< "$M2/place"
+mv "$M1/log" "$M1/log.1"
+touch "$M1/log"
+stat "$M2/log" > /dev/null
+mv "$M1/log" "$M1/log.2"
+mv "$M1/place" "$M1/place.1"
+mkdir "$M1/place"
+cd "$M2/place"
+stat "$M2"/{log.2,log.1,place.1} > /dev/null
+exec 7<&- 8<&-
+rm "$M1"/{log.2,place.1}
+"$DFS" sync "$M1" > /dev/null
+until_true 30 freed 2 $((before + 4)) || fail "there are $(inodes) inodes, $before before"
+[ "$(readlink /proc/self/cwd)" = "$M2/place" ] || fail "the working directory has lost its name"
+cd /
 fsck_clean
