@@ -143,6 +143,8 @@ Task<Outcome<Attr>> AttributeSetter::resize(kj::Own<File> file, SetAttr set, boo
   // Under the lease and alone.
   auto ino = file->ino();
   kj::Maybe<uint64_t> grownFrom;
+  kj::Own<void> shrinking;
+  file->kernelSize().endShrinking();          // the kernel sends one size change at a time
   co_await file->doneForSync(Which::WRITES);  // also those that were given up
   {
     auto got = co_await leases_.exclusive(kj::addRef(*file));
@@ -170,6 +172,8 @@ Task<Outcome<Attr>> AttributeSetter::resize(kj::Own<File> file, SetAttr set, boo
     if (applied.err != Errno::OK) co_return applied.err;
     if (use.get() != nullptr && use->good()) {
       if (set.to.size > file->map().size()) grownFrom = file->map().size();
+      if (set.to.size < file->map().size() && file->isOpen() && files_.hasKernel())
+        shrinking = kj::heap(file->kernelSize().beginShrinking()).attach(kj::addRef(*file));
       file->pages().mayBeWholeTo(kj::min(set.to.size, file->map().size()));
       file->contents().resized(set.to.size);
       file->kernelSize().cutTo(set.to.size);
@@ -180,13 +184,35 @@ Task<Outcome<Attr>> AttributeSetter::resize(kj::Own<File> file, SetAttr set, boo
   KJ_IF_MAYBE(from, grownFrom) {
     if (file->held()) co_await file->clearBehind(*from, set.to.size);
   }
+  if (shrinking.get() != nullptr && file->kernelSize().telling()) {
+    // V7: after the reply, that notification would undo the truncation in the kernel.
+    auto late = env_.clock.timer().afterDelay(ReplyGuard::kProcessedMs * kj::MILLISECONDS);
+    co_await late.exclusiveJoin(file->kernelSize().tellingEnded());
+  }
   // The kernel sends nothing that it would have to write before it drops pages until it has this answer, and takes its size
   // whatever came in between.
   auto answer = co_await attributes_.get(ino, AttrPurpose::OWN);
   if (answer.ok()) {
     KJ_IF_MAYBE(known, files_.find(ino)) known->noteKernelSize(answer->size, true);
   }
+  if (shrinking.get() != nullptr)
+    tasks_.add(kj::Promise<void>(replyProcessed(caller.tid)).attach(kj::mv(shrinking)));
   co_return kj::mv(answer);
+}
+
+Task<void> AttributeSetter::replyProcessed(int32_t tid) {
+  constexpr uint64_t kWaitMsMax = 1'000;
+  auto state = [this, tid]() {
+    KJ_IF_MAYBE(callers, kernel_.callers()) return callers->thread(tid).orDefault(ThreadState());
+    return ThreadState();
+  };
+  auto ranNs = state().ranNs;
+  auto deadlineMs = env_.clock.bootMs() + kWaitMsMax;
+  while (env_.clock.bootMs() < deadlineMs) {
+    co_await env_.clock.timer().afterDelay(1 * kj::MILLISECONDS);
+    auto now = state();
+    if (!now.runs || now.ranNs != ranNs) break;
+  }
 }
 
 Task<Outcome<Attr>> AttributeSetter::cutAfterWrite(kj::Own<File> file, kj::Own<Growth> growth,

@@ -32,10 +32,13 @@ Task<Outcome<Attr>> KernelSync::deliver(Attr attr, DataVersion version, uint64_t
   file->learnBlockBytes(attr.blockBytes);
   auto end = file->map().size();
   if (purpose != AttrPurpose::OWN) {
+    file->kernelSize().threadHasRun(tid);
+    auto deadlineMs = env_.clock.bootMs() + kRaiseTimeoutMs;
     auto err = co_await dropBefore(kj::addRef(*file), attr, version, purpose, tid);
     if (err != Errno::OK) co_return err;
     bool mustBeAccepted = purpose == AttrPurpose::READ && file->pages().unsure();
-    if (!mustBeAccepted && mayMissOwnEnd(*file, tid)) {
+    bool hasTimedOut = purpose != AttrPurpose::READ && env_.clock.bootMs() >= deadlineMs;
+    if (!mustBeAccepted && !hasTimedOut && mayMissOwnEnd(*file, tid)) {
       if (file->lease().transitions() != transitions) co_return Errno::STALE;
       end = file->held() ? file->map().size() : attr.size;
       err = co_await tellOwnEnd(kj::addRef(*file), end, purpose);
@@ -197,9 +200,9 @@ Task<Errno> KernelSync::raiseSize(kj::Own<File> file, uint64_t size) {
     co_return Errno::STALE;
   if (err != Errno::OK) co_return err;
   co_await file->pages().raiseSize(size);
-  // After a local truncation meanwhile, the last page would read as zeros up to the raised size.
-  if (file->held() && file->map().size() < size) file->pages().mix();
-  co_return Errno::OK;
+  if (!file->held() || file->map().size() >= size) co_return Errno::OK;
+  file->pages().mix();  // truncated meanwhile: the last page could read as zeros up to `size`
+  co_return Errno::STALE;
 }
 
 }  // namespace dfs

@@ -472,9 +472,6 @@ TEST(Client, TheKernelHasAnEndOfThisMountsMakingBeforeAnotherProgramIsToldIt) {
     return w.world.wait(w.a.vfs->getattrToRead(made.attr.ino, made.opened.handle, tid))->size;
   };
   append(0, "one");
-  EXPECT_EQ(size(7), 3u);
-  EXPECT_EQ(w.a.kernel.stored, "");
-  EXPECT_EQ(w.a.kernel.raises, 0u);
   EXPECT_EQ(size(8), 3u);
   EXPECT_EQ(size(8), 3u);
   EXPECT_EQ(w.a.kernel.raises, 1u);
@@ -482,7 +479,11 @@ TEST(Client, TheKernelHasAnEndOfThisMountsMakingBeforeAnotherProgramIsToldIt) {
   w.world.pass(1000);
   EXPECT_EQ(size(8), 6u);
   EXPECT_EQ(w.a.kernel.size, 6u);
-  EXPECT_TRUE(w.a.kernel.stored.empty());
+  append(6, "six");
+  EXPECT_EQ(size(7), 9u);  // so the writer has run
+  EXPECT_EQ(size(8), 9u);
+  EXPECT_EQ(w.a.kernel.raises, 2u);
+  EXPECT_EQ(w.a.kernel.stored, "");
   EXPECT_EQ(w.a.kernel.drops, 0u);
 }
 

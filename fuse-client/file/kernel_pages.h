@@ -91,7 +91,10 @@ class KernelPages final : public kj::Refcounted {
 
   void read(const DataVersion& version);  // it is about to get some of that version
   void written() { present_ = true; }     // a WRITE leaves pages as a READ does, and of the version that is held here
-  void mix() { mixed_ = true; }
+  void mix() {
+    mixed_ = true;
+    changed();
+  }
   void changed();
   // The contents, otherwise than by a WRITE.
   void leased(const DataVersion& version);

@@ -36,6 +36,23 @@ class KernelSize {
   uint64_t growths() const { return growths_; }
   void confirmGrowths(uint64_t count) { confirmed_ = kj::max(confirmed_, count); }
   // The kernel has the size that the file had when growths() returned `count`.
+  void threadHasRun(int32_t tid) {
+    if (tid != 0 && tid == grownBy_) confirmed_ = growths_;
+  }
+
+  // --- A call of this mount has made the file shorter. Until the calling thread has run again, the kernel pads short READs with zeros.
+  [[nodiscard]] auto beginShrinking() {
+    shrinking_ = true;
+    return kj::defer([this, number = ++shrinks_]() {
+      if (number == shrinks_) endShrinking();
+    });
+  }
+  void endShrinking() {
+    shrinking_ = false;
+    shrinkingEnded_.wake();
+  }
+  bool shrinking() const { return shrinking_; }
+  kj::Promise<void> shrinkingEnded() { return shrinkingEnded_.next(); }
 
   // --- Raising the kernel's size; it lasts as long as what this returns.
   [[nodiscard]] auto beginTelling() {
@@ -57,6 +74,9 @@ class KernelSize {
   int32_t grownBy_ = 0;  // 0: not known
   uint64_t growths_ = 0;
   uint64_t confirmed_ = 0;
+  uint64_t shrinks_ = 0;
+  bool shrinking_ = false;
+  Signal shrinkingEnded_;
   uint32_t telling_ = 0;
   Signal tellingEnded_;
 };

@@ -8,6 +8,7 @@ namespace dfs {
 namespace {
 
 constexpr uint32_t kReadRefusalsMax = 3;  // under the own lease, where nobody else can say more
+constexpr uint64_t kShrinkTimeoutMs = 2'000;
 constexpr uint64_t kGroupRows = MetadataCache::kRowsPerGroup;
 
 }  // namespace
@@ -42,6 +43,7 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
   DataVersion refusedVersion;
   uint32_t refusals = 0;
   bool isInOrder = false;
+  bool shrinkTimedOut = false;
   for (;;) {
     if (file->recovering()) co_await file->recovered();
     auto drops = file->pages().drops();
@@ -80,6 +82,16 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
       // After a truncation, a store refuses a restricted session the end of a block that is still the file's (A15).
       if (session_.restrictions().any() && version != refusedVersion) refused.clear();
       refusedVersion = version;
+    }
+    if (file->kernelSize().shrinking() && offset + bytes > file->kernelSize().size() &&
+        !shrinkTimedOut) {
+      // V7. Bounded: after a lost session the truncation waits for an invalidation, which may wait for this READ.
+      use = nullptr;
+      auto late = env_.clock.timer().afterDelay(kShrinkTimeoutMs * kj::MILLISECONDS).then([&]() {
+        shrinkTimedOut = true;
+      });
+      co_await late.exclusiveJoin(file->kernelSize().shrinkingEnded());
+      continue;
     }
     if (slices.empty() && !isInOrder && file->pages().locked(0, offset, request.id())) {
       // V7: the kernel takes the size from the first short READ, and pads later ones with zeros.

@@ -7,7 +7,11 @@
 #include <fuse_lowlevel.h>
 #include <kj/debug.h>
 #include <linux/fuse.h>
+#include <sys/mman.h>
 #include <sys/uio.h>
+
+#include <cstring>
+#include <memory>
 
 namespace dfs {
 namespace {
@@ -19,13 +23,21 @@ void check(uint64_t node, int rc) {
   }
 }
 
-int notifySize(int fd, uint64_t node, uint64_t size) {
-  // FUSE has no notification for a size. NOTIFY_STORE raises it before it copies the data, and ignores an empty store. Any real byte
-  // could overwrite one that a program has just stored through a mapping, so the byte has no address and the copy fails.
-  fuse_notify_store_out store{node, size - 1, 1, 0};
-  fuse_out_header header{sizeof header + sizeof store + 1, FUSE_NOTIFY_STORE, 0};
-  iovec pieces[] = {{&header, sizeof header}, {&store, sizeof store}, {nullptr, 1}};
+int notifyStore(int fd, uint64_t node, uint64_t offset, void* data, uint32_t bytes) {
+  // The kernel raises the file's size, locks the page, and only then reads `data`. If that is unreadable, no cached byte changes.
+  fuse_notify_store_out store{node, offset, bytes, 0};
+  fuse_out_header header{static_cast<uint32_t>(sizeof header + sizeof store + bytes),
+                         FUSE_NOTIFY_STORE, 0};
+  iovec pieces[] = {{&header, sizeof header}, {&store, sizeof store}, {data, bytes}};
   return writev(fd, pieces, 3) < 0 && errno != EFAULT ? -errno : 0;
+}
+
+std::shared_ptr<void> copyToOwnPages(kj::ArrayPtr<const kj::byte> data) {
+  void* pages =
+      mmap(nullptr, data.size(), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (pages == MAP_FAILED) KJ_FAIL_SYSCALL("mmap", errno);
+  memcpy(pages, data.begin(), data.size());
+  return {pages, [bytes = data.size()](void* start) { munmap(start, bytes); }};
 }
 
 }  // namespace
@@ -83,20 +95,21 @@ kj::Promise<void> Invalidator::dropName(InodeId directory, std::string name) {
 
 kj::Promise<void> Invalidator::storePages(InodeId ino, uint64_t offset, kj::Array<kj::byte> data) {
   auto node = nodeOf(ino);
-  return threads_.run(
-      node, [session = session_, node, offset, data = kj::mv(data)](bool wanted) mutable {
-        if (!wanted) return;  // nobody answers for what it is now
-        fuse_bufvec buffer = FUSE_BUFVEC_INIT(data.size());
-        buffer.buf[0].mem = data.begin();
-        check(node, fuse_lowlevel_notify_store(session, node, static_cast<off_t>(offset), &buffer,
-                                               fuse_buf_copy_flags(0)));
+  auto bytes = static_cast<uint32_t>(data.size());
+  auto source = copyToOwnPages(data);
+  auto stored = threads_.run(
+      node, [fd = fuse_session_fd(session_), node, offset, source, bytes](bool wanted) {
+        if (wanted) check(node, notifyStore(fd, node, offset, source.get(), bytes));
       });
+  // A cancelled store may already wait for the page lock. It must not overwrite what programs write from now on.
+  return stored.attach(kj::defer([source, bytes]() { mprotect(source.get(), bytes, PROT_NONE); }));
 }
 
 kj::Promise<void> Invalidator::raiseSize(InodeId ino, uint64_t size) {
+  // The kernel ignores an empty store, and a real byte could overwrite one that was just stored through a mapping.
   auto node = nodeOf(ino);
   return threads_.run(node, [fd = fuse_session_fd(session_), node, size](bool wanted) {
-    if (wanted) check(node, notifySize(fd, node, size));
+    if (wanted) check(node, notifyStore(fd, node, size - 1, nullptr, 1));
   });
 }
 

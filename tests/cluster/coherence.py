@@ -114,6 +114,26 @@ def a_read_during_a_remote_truncation_returns_no_zeros():
     os.close(fb)
 
 
+def a_read_during_a_local_truncation_returns_no_zeros():
+    a, _ = both('shrinking-here')
+    size = 1 << 20
+    fd = os.open(a, os.O_RDWR | os.O_CREAT)
+    os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_RANDOM)
+
+    def zeros_in(pages):
+        return sum(os.pread(fd, 4096, page * 4096).count(0) for page in pages)
+
+    for i in range(rounds // 10):
+        os.pwrite(fd, b'x' * size, 0)
+        os.fsync(fd)
+        os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_DONTNEED)
+        with ThreadPoolExecutor(4) as pool:
+            zeros = pool.map(zeros_in, [range(first, 200, 4) for first in range(1, 5)])
+            os.ftruncate(fd, 4096)
+            assert sum(zeros) == 0, f'round {i}'
+    os.close(fd)
+
+
 def contents_and_sizes_by_name():
     a, b = both('named')
     for i in range(rounds):
@@ -546,7 +566,7 @@ def what_was_looked_at_a_moment_ago_is_seen_as_it_is_now():
 for check in (contents_through_open_descriptors, a_page_beside_one_that_is_being_read_is_dropped_too,
               a_read_during_a_local_write_sees_an_earlier_remote_write,
               another_thread_sees_a_remote_resize_after_a_local_write,
-              a_read_during_a_remote_truncation_returns_no_zeros,
+              a_read_during_a_remote_truncation_returns_no_zeros, a_read_during_a_local_truncation_returns_no_zeros,
               contents_and_sizes_by_name, truncation_is_seen_at_once,
               a_reader_at_the_end_goes_on_when_the_other_has_appended,
               several_readers_on_one_mount_read_up_to_the_size_that_they_were_told,
