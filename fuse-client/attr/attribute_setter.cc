@@ -1,6 +1,7 @@
 #include "fuse-client/attr/attribute_setter.h"
 
 #include "common/async/detached.h"
+#include "fuse-client/attr/thread_progress.h"
 #include "fuse-client/vfs/wire_forms.h"
 
 #include <fcntl.h>
@@ -196,23 +197,9 @@ Task<Outcome<Attr>> AttributeSetter::resize(kj::Own<File> file, SetAttr set, boo
     KJ_IF_MAYBE(known, files_.find(ino)) known->noteKernelSize(answer->size, true);
   }
   if (shrinking.get() != nullptr)
-    tasks_.add(kj::Promise<void>(replyProcessed(caller.tid)).attach(kj::mv(shrinking)));
+    tasks_.add(kj::Promise<void>(untilThreadHasRun(env_.clock, kernel_.callers(), caller.tid))
+                   .attach(kj::mv(shrinking)));
   co_return kj::mv(answer);
-}
-
-Task<void> AttributeSetter::replyProcessed(int32_t tid) {
-  constexpr uint64_t kWaitMsMax = 1'000;
-  auto state = [this, tid]() {
-    KJ_IF_MAYBE(callers, kernel_.callers()) return callers->thread(tid).orDefault(ThreadState());
-    return ThreadState();
-  };
-  auto ranNs = state().ranNs;
-  auto deadlineMs = env_.clock.bootMs() + kWaitMsMax;
-  while (env_.clock.bootMs() < deadlineMs) {
-    co_await env_.clock.timer().afterDelay(1 * kj::MILLISECONDS);
-    auto now = state();
-    if (!now.runs || now.ranNs != ranNs) break;
-  }
 }
 
 Task<Outcome<Attr>> AttributeSetter::cutAfterWrite(kj::Own<File> file, kj::Own<Growth> growth,

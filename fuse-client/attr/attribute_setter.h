@@ -37,8 +37,6 @@ class AttributeSetter {
   Task<Outcome<Attr>> cutAfterWrite(kj::Own<File> file, kj::Own<Growth> growth, SetAttr set,
                                     bool openForWrite, Caller caller);
   // The truncation that follows a failed O_DIRECT write: the kernel's, or one that the program makes itself.
-  Task<void> replyProcessed(int32_t tid);
-  // Call just before a reply to that thread. Resolves when it has run since, or cannot be observed.
   Task<bool> isProgramsCut(kj::Own<File> file, uint64_t size, int32_t tid);
 
   Env& env_;

@@ -1,5 +1,7 @@
 #include "fuse-client/attr/kernel_sync.h"
 
+#include "fuse-client/attr/thread_progress.h"
+
 namespace dfs {
 namespace {
 
@@ -7,8 +9,9 @@ constexpr uint64_t kRaiseTimeoutMs = 1'000;
 
 }  // namespace
 
-KernelSync::KernelSync(Env& env, FileTable& files, Reader& reader, kj::TaskSet& tasks)
-    : env_(env), files_(files), reader_(reader), tasks_(tasks) {}
+KernelSync::KernelSync(Env& env, KernelCache& kernel, FileTable& files, Reader& reader,
+                       kj::TaskSet& tasks)
+    : env_(env), kernel_(kernel), files_(files), reader_(reader), tasks_(tasks) {}
 
 Task<Outcome<Attr>> KernelSync::deliver(Attr attr, DataVersion version, uint64_t asked,
                                         AttrPurpose purpose, int32_t tid) {
@@ -143,10 +146,12 @@ Task<Errno> KernelSync::tellGrowth(kj::Own<File> file, uint64_t size, DataVersio
   if (file->lease().transitions() != transitions) co_return Errno::STALE;
   if (file->pages().mayBe()) tasks_.add(file->pages().drop());
   file->pages().are(version);
+  auto begun = file->pages().begun();
   co_await file->pages().dropped();
-  auto err = co_await raiseSizeFor(purpose, kj::addRef(*file), size);
   if (file->lease().transitions() != transitions) co_return Errno::STALE;
-  if (err == Errno::OK) file->noteKernelSize(size, true);
+  auto err = co_await withTimeout(purpose, raiseToRemoteSize(kj::addRef(*file), size, begun));
+  if (err == Errno::TIMED_OUT) file->pages().mix();  // the second drop may be missing
+  if (file->lease().transitions() != transitions) co_return Errno::STALE;
   // If it could not be had the next answer tries again.
   co_return err == Errno::STALE ? err : Errno::OK;
 }
@@ -160,7 +165,7 @@ Task<Errno> KernelSync::tellOwnEnd(kj::Own<File> file, uint64_t size, AttrPurpos
   if (size == 0) co_return Errno::OK;
   auto growths = file->kernelSize().growths();
   auto telling = file->kernelSize().beginTelling();
-  auto err = co_await raiseSizeFor(purpose, kj::addRef(*file), size);
+  auto err = co_await withTimeout(purpose, raiseSize(kj::addRef(*file), size));
   if (err == Errno::OK) file->kernelSize().confirmGrowths(growths);
   co_return err == Errno::STALE ? err : Errno::OK;
 }
@@ -178,14 +183,24 @@ Task<bool> KernelSync::toldByAnother(kj::Own<File> file, AttrPurpose purpose) {
   co_return true;
 }
 
-Task<Errno> KernelSync::raiseSizeFor(AttrPurpose purpose, kj::Own<File> file, uint64_t size) {
-  auto raising = kj::Promise<Errno>(raiseSize(kj::mv(file), size));
-  if (purpose != AttrPurpose::READ) {
-    // A READ that waits for unreachable stores keeps its pages locked, and must not block a stat.
-    auto late = env_.clock.timer().afterDelay(kRaiseTimeoutMs * kj::MILLISECONDS);
-    raising = raising.exclusiveJoin(late.then([]() { return Errno::TIMED_OUT; }));
-  }
-  co_return co_await kj::mv(raising);
+kj::Promise<Errno> KernelSync::withTimeout(AttrPurpose purpose, kj::Promise<Errno> raising) {
+  if (purpose == AttrPurpose::READ) return raising;
+  // A READ that waits for unreachable stores keeps its pages locked, and must not block a stat.
+  auto late = env_.clock.timer().afterDelay(kRaiseTimeoutMs * kj::MILLISECONDS);
+  return raising.exclusiveJoin(late.then([]() { return Errno::TIMED_OUT; }));
+}
+
+Task<Errno> KernelSync::raiseToRemoteSize(kj::Own<File> file, uint64_t size, uint64_t begun) {
+  auto transitions = file->lease().transitions();
+  auto err = co_await raiseSize(kj::addRef(*file), size);
+  if (err != Errno::OK) co_return err;
+  if (file->lease().transitions() == transitions) file->noteKernelSize(size, true);
+  if (!file->isOpenForWrite()) co_return Errno::OK;
+  co_await file->pages().done(Which::READS);  // a writer may be waiting for one of their pages
+  if (auto writer = file->kernelSize().grownBy(); writer != 0)
+    co_await untilThreadHasRun(env_.clock, kernel_.callers(), writer);
+  co_await file->pages().dropAfterRacingWrite(begun);
+  co_return Errno::OK;
 }
 
 Task<Errno> KernelSync::raiseSize(kj::Own<File> file, uint64_t size) {

@@ -7,6 +7,7 @@
 #include "common/base/env.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/file/reader.h"
+#include "fuse-client/kernel/kernel_cache.h"
 
 namespace dfs {
 
@@ -19,7 +20,7 @@ enum class AttrPurpose {
 
 class KernelSync {
  public:
-  KernelSync(Env& env, FileTable& files, Reader& reader, kj::TaskSet& tasks);
+  KernelSync(Env& env, KernelCache& kernel, FileTable& files, Reader& reader, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(KernelSync);
 
   Task<Outcome<Attr>> deliver(Attr attr, DataVersion version, uint64_t asked,
@@ -51,11 +52,14 @@ class KernelSync {
   // As tellGrowth().
   Task<bool> toldByAnother(kj::Own<File> file, AttrPurpose purpose);
   // False: not yet, and nobody will read.
-  Task<Errno> raiseSizeFor(AttrPurpose purpose, kj::Own<File> file, uint64_t size);
+  kj::Promise<Errno> withTimeout(AttrPurpose purpose, kj::Promise<Errno> raising);
   // TIMED_OUT: the storage daemons do not answer, and nobody will read.
+  Task<Errno> raiseToRemoteSize(kj::Own<File> file, uint64_t size, uint64_t begun);
+  // `begun`: KernelPages::begun() when the old pages were dropped.
   Task<Errno> raiseSize(kj::Own<File> file, uint64_t size);
 
   Env& env_;
+  KernelCache& kernel_;
   FileTable& files_;
   Reader& reader_;
   kj::TaskSet& tasks_;

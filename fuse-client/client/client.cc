@@ -98,7 +98,7 @@ Client::Client(Env& env, VfsOptions options)
       bulkRelease_(env_.clock, directoryLeases_, files_, flusher_, leases_, tasks_),
       reader_(env_, session_, storage_, cache_, metadata_, files_.recentWrites(), tasks_),
       seeker_(session_, storage_, metadata_, flusher_),
-      kernelSync_(env_, files_, reader_, tasks_),
+      kernelSync_(env_, kernel_, files_, reader_, tasks_),
       attributes_(session_, kernel_, cache_, directoryLeases_, metadata_, accesses_, files_,
                   leases_, kernelSync_, options_.readOnly),
       setter_(env_, kernel_, mutations_, accesses_, files_, locks_, flusher_, leases_, attributes_,

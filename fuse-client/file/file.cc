@@ -21,6 +21,9 @@ void File::takeLease(schema::Grant::Reader grant, schema::Attr::Reader attr, uin
   if (attr.getBlockBytes() != 0) blockBytes_ = attr.getBlockBytes();
   touch();
   pages_->leased(fromWire(attr.getDataVersion()));
+  // V7: a call that extends the file makes the kernel zero cached bytes beyond the size it knows.
+  if (pages_->present() && kernelSize_.known() && kernelSize_.size() < attr.getSize())
+    pages_->mix();
 }
 
 void File::takeResult(schema::Attr::Reader attr) {
@@ -63,6 +66,7 @@ FifoLock& File::blockLock(uint64_t index) {
 void File::beginChange() {
   countChange();
   pages_->changed();
+  pages_->expectWrite(0);
 }
 
 // --- handles and their errors ---

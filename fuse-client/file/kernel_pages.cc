@@ -34,6 +34,8 @@ KernelPages::Request::Request(kj::Own<KernelPages> pages, uint64_t offset, uint6
   auto& p = *pages_;
   p.requests_[id_] = {offset, offset + bytes, offset + bytes, write};
   if (write) {
+    p.writeDueMs_ = 0;
+    ++p.writes_;
     for (auto& stored : p.storing_) {
       stored.overwritten |= offset < stored.end && stored.from < offset + bytes;
     }
@@ -252,6 +254,18 @@ Task<void> KernelPages::dropBeforeWriteReply(uint64_t patienceMs) {
   co_await done(Which::EARLY);  // else their pages would be dropped later, perhaps during a GETATTR
   if (mixed_) side_.tasks.add(drop());
   co_await droppedAll(patienceMs);
+}
+
+Task<void> KernelPages::dropAfterRacingWrite(uint64_t begunBefore) {
+  auto self = kj::addRef(*this);
+  auto deadlineMs = side_.clock.bootMs() + kWriteExpectedMsMax;
+  auto writes = writes_;
+  while (writes_ == writes && side_.clock.bootMs() < kj::min(writeDueMs_, deadlineMs))
+    co_await side_.clock.timer().afterDelay(1 * kj::MILLISECONDS);
+  if (begun() == begunBefore) co_return;
+  co_await done(Which::WRITES);
+  co_await drop();
+  co_await droppedAll(kClearPatienceMs);
 }
 
 Task<void> KernelPages::dropTail(uint64_t end, uint64_t request) {

@@ -77,6 +77,9 @@ class KernelPages final : public kj::Refcounted {
   uint64_t begun() const { return next_; }  // how many, and the number of the next one
   uint64_t endBefore(uint64_t size, uint64_t request) const;
   // Where the file ends for a program whose request that is: what earlier writes bring is in the kernel's pages, and perhaps in no map yet.
+  static constexpr uint64_t kWriteExpectedMsMax = 1'000;
+  void expectWrite(uint64_t withinMs) { writeDueMs_ = side_.clock.bootMs() + withinMs; }
+  // A write(2) seems to have begun in the kernel. 0: not any more.
 
   // --- pages
   const DataVersion& version() const { return version_; }
@@ -124,6 +127,8 @@ class KernelPages final : public kj::Refcounted {
   // Nor does one wait for a request.
   Task<void> dropBeforeWriteReply(uint64_t patienceMs);
   // That WRITE may have a page locked, so the drop may go on afterwards.
+  Task<void> dropAfterRacingWrite(uint64_t begunBefore);
+  // After the size was raised: a write(2) that began earlier changes cached pages by the old size. `begunBefore`: begun() at the last drop.
   Task<void> dropTail(uint64_t end, uint64_t request);
   // Before a direct append.
   Task<void> store(uint64_t offset, kj::Array<kj::byte> bytes);
@@ -163,6 +168,8 @@ class KernelPages final : public kj::Refcounted {
   uint64_t wholeEnd_ = 0;  // pages that begin before it may be whole there: read, or more than is left of them was written
   uint64_t readAtMs_ = 0;  // by the kernel, the last time
   Time toldTimeMax_;       // of all that the kernel was told since this was made
+  uint64_t writeDueMs_ = 0;
+  uint64_t writes_ = 0;
   uint64_t drops_ = 0;
   uint32_t dropping_ = 0;
   Signal moves_;

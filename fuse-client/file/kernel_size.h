@@ -33,6 +33,7 @@ class KernelSize {
   bool mayMissGrowth(int32_t tid) const {
     return confirmed_ < growths_ && tid != 0 && tid != grownBy_;
   }
+  int32_t grownBy() const { return grownBy_; }
   uint64_t growths() const { return growths_; }
   void confirmGrowths(uint64_t count) { confirmed_ = kj::max(confirmed_, count); }
   // The kernel has the size that the file had when growths() returned `count`.

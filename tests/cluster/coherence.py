@@ -269,6 +269,32 @@ def a_size_reported_during_a_large_write_is_readable():
         os.unlink(a)
 
 
+def readers_see_remote_growth_while_a_local_write_begins():
+    pattern = bytes(range(1, 252)) * 30
+
+    def follow(fd):
+        while not written.wait(0.0003):
+            size = os.fstat(fd).st_size
+            start = max(0, size - 6000)
+            assert os.pread(fd, size - start, start) == pattern[start % 251:][:size - start], f'wrong bytes before {size}'
+
+    for flags in (0, os.O_APPEND):
+        fds = [os.open(path, os.O_RDWR | os.O_CREAT | flags) for path in both(f'in-turns{flags}')]
+        written, end = threading.Event(), 0
+        with ThreadPoolExecutor(3) as pool:
+            readers = [pool.submit(follow, fds[0]) for _ in range(3)]
+            try:
+                for _ in range(rounds // 2):
+                    end += os.pwrite(rng.choice(fds), pattern[end % 251:][:rng.choice([7, 300, 5000])], end)
+                    time.sleep(rng.random() / 2000)
+            finally:
+                written.set()
+            for reader in readers:
+                reader.result()
+        for fd in fds:
+            os.close(fd)
+
+
 def a_stat_keeps_what_a_mapping_stored_at_a_new_end():
     a, b = both('mapped-end')
     growths = {
@@ -573,6 +599,7 @@ for check in (contents_through_open_descriptors, a_page_beside_one_that_is_being
               who_appends_and_reads_misses_nothing_that_was_there,
               an_end_that_was_told_is_there_while_the_writer_waits_for_a_processor,
               a_size_reported_during_a_large_write_is_readable, a_stat_keeps_what_a_mapping_stored_at_a_new_end,
+              readers_see_remote_growth_while_a_local_write_begins,
               names_are_seen_at_once, appends_from_both_are_all_there,
               an_append_is_whole_though_its_source_is_not_in_memory, a_reader_gets_appended_bytes_where_they_lie,
               who_looks_at_a_log_is_served_while_others_append, appends_through_the_page_cache_are_whole_and_starve_nobody,
