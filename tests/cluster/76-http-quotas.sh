@@ -66,8 +66,12 @@ expect 204 /q/kept -X DELETE
 same "$(ls -A "$D/q")" g
 
 say "usage"
-expect 207 / -X PROPFIND -H 'Depth: 1' -d '<propfind xmlns="DAV:"><prop><quota-available-bytes/><quota-used-bytes/></prop></propfind>'
-grep -q ">/q/<.*available-bytes>$((4 << 20))<.*used-bytes>$((6 << 20))<" body || fail "$(cat body)"
+reports_usage() {
+  expect 207 / -X PROPFIND -H 'Depth: 1' -d '<propfind xmlns="DAV:"><prop><quota-available-bytes/><quota-used-bytes/></prop></propfind>'
+  grep -q ">/q/<.*available-bytes>$((4 << 20))<.*used-bytes>$((6 << 20))<" body
+}
+# The deleted kept/f counts until the mount, which has seen it, releases its pin (Q6).
+until_true 5 reports_usage || fail "$(cat body)"
 expect 200 '/?quotas' && body_has '"bytes":{"limit":10485760,"used":6291456}' && body_has '"path":"/q"'
 ! grep -q foreign body || fail "a quota outside the token's directory is listed"
 expect 200 / -H 'Accept: text/html' && body_has '6.0 MiB of 10.0 MiB<progress' && body_has '>12.0 MiB<'
