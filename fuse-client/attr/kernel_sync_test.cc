@@ -81,5 +81,62 @@ TEST(KernelSync, NoThreadIsToldASizeThatTheKernelLacks) {
   }
 }
 
+struct PreemptedThread final : Callers {
+  kj::Maybe<ThreadState> thread(int32_t) override { return ThreadState{true, true, ranNs}; }
+  Truncating truncating(int32_t) override { return Truncating::YES; }
+  CallerRights rights(int32_t) override { return {}; }
+  uint64_t ranNs = 0;
+};
+
+TEST(KernelSync, AShortReadWaitsForTheTruncatingThread) {
+  PreemptedThread thread;
+  EarlyWorld w;
+  w.go();
+  w.a.vfs->setCallers(thread);
+  EXPECT_EQ(w.a.write(w.handle(), 1, "1234"), Errno::OK);
+  SetAttr set;
+  set.size = true;
+  set.to.size = 2;
+  EXPECT_TRUE(w.world.wait(w.a.vfs->setattr(w.made.attr.ino, set, w.handle(), {})).ok());
+  auto read = w.a.vfs->read(w.handle(), 0, 4096).eagerlyEvaluate(nullptr);
+  EXPECT_EQ(*w.a.read(w.handle(), 0, 2), "01");
+  EXPECT_TRUE(w.waits(read));
+  ++thread.ranNs;
+  w.world.pass(20);
+  ASSERT_TRUE(read.poll(w.world.scope));
+  EXPECT_EQ(w.world.wait(kj::mv(read))->size(), 2u);
+}
+
+TEST(KernelSync, ARemoteGrowthIsReportedAfterTheLocalWriteThatMissedIt) {
+  PreemptedThread thread;
+  World w;
+  Mount b(w.world, "b");
+  w.a.vfs->setCallers(thread);
+  auto made = w.a.create("f");
+  auto append = [&](uint64_t kernelEnd) {
+    return w.world.wait(w.a.vfs->write(made.opened.handle, kernelEnd,
+                                       kj::heapArray<kj::byte>({'a'}), {.append = true, .tid = 7},
+                                       nullptr));
+  };
+  EXPECT_TRUE(append(0).ok());
+  EXPECT_EQ(b.write(b.open("f"), 1, "b"), Errno::OK);
+  auto asked =
+      w.a.vfs->getattrToRead(made.attr.ino, made.opened.handle, 8).eagerlyEvaluate(nullptr);
+  w.world.pass(300);
+  EXPECT_EQ(w.a.kernel.size, 2u);
+  EXPECT_FALSE(asked.poll(w.world.scope));
+
+  EXPECT_EQ(w.world.wait(w.a.vfs->getxattr(made.attr.ino, "security.capability")).err(),
+            Errno::NO_DATA);
+  ++thread.ranNs;
+  w.world.pass(50);
+  EXPECT_FALSE(asked.poll(w.world.scope));
+
+  auto drops = w.a.kernel.drops;
+  EXPECT_TRUE(append(1).ok());
+  EXPECT_EQ(w.world.wait(kj::mv(asked))->size, 3u);
+  EXPECT_GT(w.a.kernel.drops, drops);
+}
+
 }  // namespace
 }  // namespace dfs::fake

@@ -17,7 +17,7 @@ class InodeAliases {
   struct Name {
     InodeId directory;
     std::string name;
-    auto operator<=>(const Name&) const = default;
+    auto operator<=>(const Name&) const = default;  // NOLINT(modernize-use-nullptr)
   };
   static constexpr size_t kPerInodeMax = 1024;   // further ones last until the kernel evicts them
 
