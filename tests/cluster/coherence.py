@@ -1,11 +1,16 @@
 #!/usr/bin/env python3
-"""coherence.py MOUNT1 MOUNT2 ROUNDS: what one mount writes the other must read next.
+"""coherence.py MOUNT1 MOUNT2 ROUNDS [CHECK...]: what one mount writes the other must read next.
 
 Each check states its claim in its name. Descriptors stay open over rounds where that is the harder case.
+Each runs in its own process, so that one that fails or hangs hides no other.
 """
+import contextlib
+import functools
 import mmap
+import multiprocessing
 import os
 import random
+import signal
 import subprocess
 import sys
 import tempfile
@@ -15,6 +20,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 one, two, rounds = sys.argv[1], sys.argv[2], int(sys.argv[3])
 rng = random.Random(7)
+SKIPPED = 77
+CHECK_SECONDS = max(300, rounds // 3)
 
 
 def both(name):
@@ -420,7 +427,12 @@ def two_writers_of_one_file_never_mix_a_write():
 def needs_direct_appends(check):
     # Older kernels keep their pages of what is written past them, so appends go through these.
     version = tuple(int(x) for x in os.uname().release.split('.')[:2])
-    return check if version >= (6, 6) else lambda: None
+
+    @functools.wraps(check)
+    def skip():
+        print(f'SKIPPED: {check.__name__} needs Linux 6.6')
+        sys.exit(SKIPPED)
+    return check if version >= (6, 6) else skip
 
 
 @needs_direct_appends
@@ -589,22 +601,71 @@ def what_was_looked_at_a_moment_ago_is_seen_as_it_is_now():
         assert now == look(a), f'{name}: {now}'
 
 
-for check in (contents_through_open_descriptors, a_page_beside_one_that_is_being_read_is_dropped_too,
-              a_read_during_a_local_write_sees_an_earlier_remote_write,
-              another_thread_sees_a_remote_resize_after_a_local_write,
-              a_read_during_a_remote_truncation_returns_no_zeros, a_read_during_a_local_truncation_returns_no_zeros,
-              contents_and_sizes_by_name, truncation_is_seen_at_once,
-              a_reader_at_the_end_goes_on_when_the_other_has_appended,
-              several_readers_on_one_mount_read_up_to_the_size_that_they_were_told,
-              who_appends_and_reads_misses_nothing_that_was_there,
-              an_end_that_was_told_is_there_while_the_writer_waits_for_a_processor,
-              a_size_reported_during_a_large_write_is_readable, a_stat_keeps_what_a_mapping_stored_at_a_new_end,
-              readers_see_remote_growth_while_a_local_write_begins,
-              names_are_seen_at_once, appends_from_both_are_all_there,
-              an_append_is_whole_though_its_source_is_not_in_memory, a_reader_gets_appended_bytes_where_they_lie,
-              who_looks_at_a_log_is_served_while_others_append, appends_through_the_page_cache_are_whole_and_starve_nobody,
-              appended_records_of_any_length_are_whole, two_writers_of_one_file_never_mix_a_write,
-              an_exclusive_create_has_one_winner, a_file_removed_elsewhere_stays_readable_while_open,
-              mapped_pages_are_dropped_by_a_remote_write, what_was_looked_at_a_moment_ago_is_seen_as_it_is_now):
+CHECKS = [
+    contents_through_open_descriptors,
+    a_page_beside_one_that_is_being_read_is_dropped_too,
+    a_read_during_a_local_write_sees_an_earlier_remote_write,
+    another_thread_sees_a_remote_resize_after_a_local_write,
+    a_read_during_a_remote_truncation_returns_no_zeros,
+    a_read_during_a_local_truncation_returns_no_zeros,
+    contents_and_sizes_by_name,
+    truncation_is_seen_at_once,
+    a_reader_at_the_end_goes_on_when_the_other_has_appended,
+    several_readers_on_one_mount_read_up_to_the_size_that_they_were_told,
+    who_appends_and_reads_misses_nothing_that_was_there,
+    an_end_that_was_told_is_there_while_the_writer_waits_for_a_processor,
+    a_size_reported_during_a_large_write_is_readable,
+    a_stat_keeps_what_a_mapping_stored_at_a_new_end,
+    readers_see_remote_growth_while_a_local_write_begins,
+    names_are_seen_at_once,
+    appends_from_both_are_all_there,
+    an_append_is_whole_though_its_source_is_not_in_memory,
+    a_reader_gets_appended_bytes_where_they_lie,
+    who_looks_at_a_log_is_served_while_others_append,
+    appends_through_the_page_cache_are_whole_and_starve_nobody,
+    appended_records_of_any_length_are_whole,
+    two_writers_of_one_file_never_mix_a_write,
+    an_exclusive_create_has_one_winner,
+    a_file_removed_elsewhere_stays_readable_while_open,
+    mapped_pages_are_dropped_by_a_remote_write,
+    what_was_looked_at_a_moment_ago_is_seen_as_it_is_now,
+]
+
+
+def in_own_group(check):
+    def thread_failed(error):
+        threading.__excepthook__(error)
+        os._exit(1)
+
+    os.setpgid(0, 0)
+    threading.excepthook = thread_failed
     check()
-    print('ok', check.__name__, flush=True)
+
+
+def passes(check):
+    start = time.monotonic()
+    process = multiprocessing.get_context('fork').Process(target=in_own_group, args=(check,))
+    process.start()
+    try:
+        process.join(CHECK_SECONDS)
+        code = process.exitcode
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)  # with the programs that a failed check leaves
+    if code != SKIPPED:
+        verdict = {0: 'ok', None: 'TIMED OUT'}.get(code, 'FAILED')
+        print(f'{verdict} {check.__name__} ({time.monotonic() - start:.1f} s)', flush=True)
+    return code in (0, SKIPPED)
+
+
+def main():
+    checks = {check.__name__: check for check in CHECKS}
+    names = sys.argv[4:] or checks
+    if unknown := [name for name in names if name not in checks]:
+        sys.exit(f'there is no check {unknown[0]}; the checks are:\n' + '\n'.join(checks))
+    signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
+    if failed := [name for name in names if not passes(checks[name])]:
+        sys.exit('failed: ' + ', '.join(failed))
+
+
+main()
