@@ -7,8 +7,8 @@ since=189463b
 build=$(realpath "${1:?usage: tests/lint.sh BUILD-FOLDER}")
 cd "$(dirname "$0")/.." || exit 1
 if ! git cat-file -e "$since" 2> /dev/null; then
-  echo "this is no clone with its history: nothing tells which files are new"
-  exit 0
+  echo "SKIPPED: this is no clone with its history: nothing tells which files are new"
+  exit 77
 fi
 # Renames are followed commit by commit: a file that has changed much and moved since is still an old one.
 mapfile -t new < <(

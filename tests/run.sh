@@ -1,39 +1,31 @@
 #!/bin/bash
 # Builds DFS and runs every test: sudo ./tests/run.sh
 #
-#   tests/run.sh              checks of the sources, unit tests under ASan+UBSan, the simulator, real clusters
-#   tests/run.sh quick        what a developer runs before each commit: sources and unit tests
-#   tests/run.sh workloads    compilers, databases, fio and archivers on real mounts, which the first form leaves out
-#   tests/run.sh cluster [N]  real processes and mounts only, workloads included (those whose name contains N)
-#   tests/run.sh sync [N]     the same with every change at the servers before its call returns, before a release
-#   tests/run.sh watched [N]  the same while another mount looks at everything, before a release
-#   tests/run.sh secure [N]   the same with secure clusters, over TLS, before a release
-#   tests/run.sh simulator    the simulator under ASan+UBSan, and with 1000 seeds of each kind, before a release
-#   tests/run.sh long [N]     what takes too long for each run: tests/cluster/long, before a release
-#   tests/run.sh fuzz [S]     the parsers of outside input under libFuzzer, all at once for S seconds (600)
+#   tests/run.sh                 checks of the sources, unit tests under ASan+UBSan, the simulator, real clusters
+#   tests/run.sh quick           before each commit: sources, unit tests and a few seeds; needs no root and installs nothing
+#   tests/run.sh one NAME [P]    one cluster script (under profile P), coherence check, Suite.Test, test program, seed-N or fuzz-TARGET
+#   tests/run.sh release         all of the below, broken rules and Debian 13; resumes until a file changes, or with --restart starts over
+#   tests/run.sh workloads       compilers, databases, fio and archivers on real mounts, which the first form leaves out
+#   tests/run.sh cluster [N]     real processes and mounts only, workloads included (those whose name contains N)
+#   tests/run.sh secure [N]      the same, only under the default profile: a secure group of three name servers
+#   tests/run.sh single [N]      the same on an open cluster with one name server
+#   tests/run.sh sync [N]        the same with every change at the servers before its call returns
+#   tests/run.sh watched [N]     the same while another mount looks at everything
+#   tests/run.sh container [N]   the same with mounts that are served from another PID namespace
+#   tests/run.sh simulator       the simulator under ASan+UBSan, and with 1000 seeds of each kind
+#   tests/run.sh long [N]        what takes too long for each run: tests/cluster/long
+#   tests/run.sh fuzz [S]        the parsers of outside input under libFuzzer, all at once for S seconds (600)
 #
-# SEEDS=N: how many seeds of each kind the simulator runs (75). Ends with "N passed, N failed"; non-zero if any failed.
+# SEEDS=N: how many seeds of each kind the simulator runs (75). docs/testing.md has the details.
+# Ends with "N passed, N failed, N skipped"; non-zero if any failed.
 set -uo pipefail
 export LC_ALL=C.UTF-8
 
 what=${1:-all}
-filter=${2:-}
-source=$(cd "$(dirname "$0")/.." && pwd)
-cd "$source" || exit 1
-results=$(mktemp -d)
-trap 'rm -rf "$results"' EXIT
-
-check() { # NAME COMMAND...: what it says comes when it ends
-  local name=$1 start=$SECONDS word=passed
-  "${@:2}" > "$results/$name.log" 2>&1 < /dev/null || word=FAILED
-  {
-    flock 9
-    echo "$word $name" >&9
-    printf '\n=== %s\n' "$name"
-    cat "$results/$name.log"
-    printf -- '--- %s: %s (%s s)\n' "$word" "$name" $((SECONDS - start))
-  } 9>> "$results/all"
-}
+cd "$(dirname "$0")/.." || exit 1
+. tests/runner/checks.sh
+. tests/runner/cluster.sh
+. tests/runner/one.sh
 
 build() { # PRESET TARGET...
   local preset=$1 log=build/$1.log options=()
@@ -48,16 +40,7 @@ build() { # PRESET TARGET...
   ! grep -A3 'warning:' "$log" # the release build is the quickstart's too, so it has no -Werror
 }
 
-side_by_side() ( # [JOBS]. stdin: NAME TAB COMMAND, one a line. So many at a time, or one per core
-  any=
-  while IFS=$'\t' read -r name command; do
-    while [ "$(jobs -rp | wc -l)" -ge "${1:-$(nproc)}" ]; do wait -n; done
-    check "$name" eval "$command" &
-    any=yes
-  done
-  wait
-  [ -n "$any" ] || check "nothing was there to run" false
-)
+built() { prerequisite "build $1" build "$@"; }
 
 unit_tests() { # PRESET: every test program of that build but the simulator's long run
   find "build/$1" -name '*_test' -type f -perm -u+x ! -name dfs_sim_test | sort | while read -r program; do
@@ -89,6 +72,7 @@ simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 of both ki
   side_by_side < "build/$1.tests"
 }
 
+fuzzer=build/fuzz/tests/fuzz/dfs_fuzz
 fuzz_target() { # NAME SECONDS: its totals, or what it has found
   local log=build/fuzz/$1.log corpus=build/fuzz/corpus/$1
   mkdir -p build/fuzz/findings
@@ -98,7 +82,8 @@ fuzz_target() { # NAME SECONDS: its totals, or what it has found
 }
 
 fuzz_targets() { # SECONDS
-  local fuzzer=build/fuzz/tests/fuzz/dfs_fuzz name
+  local name
+  built fuzz || return
   for name in $("$fuzzer"); do
     printf 'fuzz %s\tfuzz_target %s %s\n' "$name" "$name" "$1"
   done > build/fuzz.tests
@@ -107,98 +92,118 @@ fuzz_targets() { # SECONDS
 
 # What the clusters of the tests are made of, and what is run on them.
 cluster_parts=(dfs_programs dfs-csi man dfs_posix_tests dfs_posix_differential)
-workloads='cluster/(10-programs|81-posix-differential|8[6-9]-)'
 
-cluster_tests() { # FOLDER SECONDS-FOR-EACH [JOBS]. They mostly wait, so more run than there are cores
-  local script
-  export DFS_BUILD=$source/build/release
-  for script in "$1"/[0-9]*.sh; do
-    case $script in *"$filter"*) ;; *) continue ;; esac
-    if [[ $script =~ $workloads ]]; then [ "$what" != all ] || continue; else [ "$what" != workloads ] || continue; fi
-    # Each with mounts of its own: else a namespace that one test makes would keep another's file system mounted.
-    printf '%s\ttimeout -k 30 %s unshare --mount %s\n' "$(basename "$script" .sh)" "$2" "$script"
-  done > build/cluster.tests
-  side_by_side "${3:-$(($(nproc) + 1))}" < build/cluster.tests
+static_checks() { # NAME...: these need no build
+  local name
+  for name; do
+    case $name in
+      sources | docs) check "$name" python3 "tests/check-$name.py" ;;
+      table) check table check_table ;;
+      *) check "$name" timeout 600 "tests/runner/${name}_test.sh" ;;
+    esac
+  done
 }
 
-if [ "$(id -u)" -eq 0 ]; then
-  case $what in long) wanted=--long ;; *) wanted=--tests ;; esac
-  check "packages" packaging/install-deps.sh "$wanted"
-fi
-check "sources" python3 tests/check-sources.py
-check "docs" python3 tests/check-docs.py
+run_quick() {
+  built asan dfs_tests && unit_tests asan
+  built release dfs_sim_test && simulator release "${SEEDS:-30}"
+}
+
+run_simulator() {
+  built asan dfs_sim_test && simulator asan 4
+  built release dfs_sim_test && simulator release "${SEEDS:-1000}"
+}
+
+run_clusters() { built release "${cluster_parts[@]}" && cluster_tests "$@"; }
+
+run_ci() {
+  built release "${cluster_parts[@]}" || return
+  check "man pages" python3 tests/check-man.py build/release
+  # Real clusters mostly wait: what only computes takes the time that they leave.
+  (
+    chrt --idle --pid 0 "$BASHPID"
+    check "build simulator" build release dfs_sim_test &
+    built asan dfs_tests
+    wait
+    check "linters on new files" tests/lint.sh build/release &
+    simulator release "${SEEDS:-75}"
+    wait
+  ) &
+  local computing=$!
+  cluster_tests ci usual
+  wait $computing || check "the simulator and the linters came to their end" false
+  static_checks runner &
+  unit_tests asan # some use real timers, so not at idle priority
+  wait
+}
+
+fingerprint() { # of what decides the results: the files' contents and modes, and the number of seeds
+  {
+    echo "${SEEDS:-}"
+    find . \( -path './build*' -o -path ./out -o -name .git -o -name __pycache__ -o -name .mypy_cache \) -prune -o \
+      -type f ! -name '*.log' ! -name '*.out' ! -name '*.swp' -printf '%m %p\0' -fprint0 "$results/files" | sort -z
+    sort -z "$results/files" | xargs -0 sha256sum
+  } | sha256sum | cut -c 1-16
+}
+
+run_release() { # [--restart]
+  local sources rule
+  sources=$(fingerprint)
+  passed_before=build/passed/$sources
+  mkdir -p build/passed
+  [ -z "$1" ] || rm -f "$passed_before"
+  touch "$passed_before"
+  built release "${cluster_parts[@]}" && built asan dfs_tests || return
+  static_checks runner
+  check "man pages" python3 tests/check-man.py build/release
+  check "linters on new files" tests/lint.sh build/release
+  unit_tests asan
+  ROUNDS=1000 cluster_tests ci,workloads every
+  run_simulator
+  cluster_tests long every
+  fuzz_targets 600
+  for rule in $(tests/sim/broken_rules.sh --list); do check "broken rule $rule" tests/sim/broken_rules.sh "$rule"; done
+  check "Debian 13" tests/on-debian.sh trixie
+  prerequisite "no file has changed during the run" test "$(fingerprint)" = "$sources" || rm "$passed_before"
+}
+
+usage() { # [MESSAGE]
+  if [ $# -gt 0 ]; then echo "tests/run.sh: $1"; else sed -n '2,/^# Ends/s/^# \?//p' tests/run.sh; fi >&2
+  exit 2
+}
 
 case $what in
-  quick)
-    check "build asan" build asan dfs_tests
-    unit_tests asan
-    check "build release" build release dfs_sim_test
-    simulator release "${SEEDS:-30}"
-    ;;
-  simulator)
-    check "build release" build release dfs_sim_test
-    check "build asan" build asan dfs_sim_test
-    simulator asan 4
-    simulator release "${SEEDS:-1000}"
-    ;;
-  cluster | workloads)
-    check "build release" build release "${cluster_parts[@]}"
-    cluster_tests tests/cluster 900
-    ;;
-  sync)
-    check "build release" build release "${cluster_parts[@]}"
-    export DFS_OPTION=sync # of each mount that is told no others
-    cluster_tests tests/cluster 900
-    ;;
-  watched)
-    check "build release" build release "${cluster_parts[@]}"
-    export DFS_WATCHED=yes
-    cluster_tests tests/cluster 900
-    ;;
-  secure)
-    check "build release" build release "${cluster_parts[@]}"
-    export DFS_CLOSED=yes
-    cluster_tests tests/cluster 900
-    ;;
-  long)
-    check "build release" build release "${cluster_parts[@]}"
-    cluster_tests tests/cluster/long 3600 "$(nproc)"
-    ;;
+  all) action=(run_ci) ;;
+  quick | simulator) action=("run_$what") ;;
+  cluster) action=(run_clusters "ci,workloads" usual "${2:-}") ;;
+  workloads | long) action=(run_clusters "$what" usual "${2:-}") ;;
+  secure | single | sync | watched | container) action=(run_clusters "ci,workloads" "${what/secure/default}" "${2:-}") ;;
   fuzz)
-    [[ ${2:-600} =~ ^[1-9][0-9]*$ ]] || { echo "usage: tests/run.sh fuzz [SECONDS]" >&2; exit 2; }
-    check "build fuzz" build fuzz
-    grep -q '^FAILED build fuzz' "$results/all" || fuzz_targets "${2:-600}"
+    [[ ${2:-600} =~ ^[1-9][0-9]*$ ]] || usage "fuzz takes a number of seconds"
+    action=(fuzz_targets "${2:-600}")
     ;;
-  all)
-    check "build release" build release "${cluster_parts[@]}"
-    check "man pages" python3 tests/check-man.py build/release
-    # Real clusters mostly wait: what only computes takes the time that they leave.
-    (
-      chrt --idle --pid 0 "$BASHPID"
-      check "build simulator" build release dfs_sim_test &
-      check "build asan" build asan dfs_tests
-      wait
-      check "linters on new files" tests/lint.sh build/release &
-      simulator release "${SEEDS:-75}"
-      wait
-    ) &
-    computing=$!
-    cluster_tests tests/cluster 900
-    wait $computing || check "the simulator and the linters came to their end" false
-    unit_tests asan # some use real timers, so not at idle priority
+  release)
+    [[ ${2:-} == ?(--restart) ]] || usage "the only option of release is --restart"
+    [ "$(id -u)" -eq 0 ] || usage "release mounts file systems: run it with sudo"
+    action=(run_release "${2:-}")
     ;;
-  *)
-    sed -n '2,14p' "$0" >&2
-    exit 2
+  one)
+    [[ $# == [23] ]] || usage
+    profile=${3:-${DFS_PROFILE:-default}}
+    [[ $profile =~ ^($known_profiles)$ ]] || usage "there is no profile $profile; there are ${known_profiles//|/, }"
+    if ! find_one "$2" "$profile"; then
+      similar=$(cluster_scripts | grep -F -- "$2" | xargs)
+      usage "no test is named '$2'${similar:+ (similar: $similar)}; docs/testing.md lists the kinds of names"
+    fi
     ;;
+  *) usage ;;
 esac
 
-sed -n 's/^FAILED //p' "$results/all" | while read -r name; do # again, for who sees only the end of the output
-  printf '\n=== failed: %s\n' "$name"
-  tail -n 60 "$results/$name.log"
-done
-echo
-sed -n 's/^FAILED/failed:/p' "$results/all"
-failed=$(grep -c ^FAILED "$results/all")
-echo "$(grep -c ^passed "$results/all") passed, $failed failed"
-[ "$failed" -eq 0 ]
+main() {
+  local wanted=--tests
+  [[ $what != release && ${action[1]:-} != long?(/*) ]] || wanted=--long
+  if [ "$(id -u)" -eq 0 ] && [ "$what" != quick ]; then check "packages" packaging/install-deps.sh $wanted; fi
+  [ "$what" = one ] || static_checks sources docs table
+  "${action[@]}"
+}
+run_and_report main

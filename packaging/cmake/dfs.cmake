@@ -131,7 +131,10 @@ function(dfs_program name main)
 endfunction()
 
 # dfs_test(NAME SOURCE...): a GoogleTest program that ctest runs. The target dfs_tests is all of them but the simulator.
+# test-sources/NAME lists its sources, for `tests/run.sh one`.
+file(REMOVE_RECURSE ${CMAKE_BINARY_DIR}/test-sources)
 function(dfs_test name)
+  file(WRITE ${CMAKE_BINARY_DIR}/test-sources/${name} "${ARGN}")
   find_package(GTest REQUIRED)
   add_executable(${name} ${ARGN})
   target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})

@@ -6,6 +6,7 @@
 #   tests/bench/group.sh refill              a new member of a cluster with FILES (1000000) empty files; needs the target `loader`
 #
 # Needs root, and a machine on which nothing else runs.
+: "${DFS_PROFILE:=single}"
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../cluster/lib.sh"
 # shellcheck source=tests/cluster/group_lib.sh

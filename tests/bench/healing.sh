@@ -5,6 +5,7 @@
 #   tests/bench/healing.sh files    scrub, backup and restore at FILES (1000000) of 100 bytes; needs the target `loader`
 #
 # Needs root, fio, four times GIB of disk, and a machine on which nothing else runs.
+: "${DFS_PROFILE:=single}"
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../cluster/lib.sh"
 DFS_REPLACE_AFTER=1 DFS_BACKUP_EVERY=0 up --stores 3 --mounts 1 --replicas 2

@@ -9,6 +9,7 @@
 #
 # Each server is one process, and curl is the client. Cold: the contents of files are dropped from the page cache first.
 # MIB=1024, FILES=10000, CLIENTS=16: connections for the small files. Needs root, the package nginx-light, and a quiet machine.
+: "${DFS_PROFILE:=single}"
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../cluster/lib.sh"
 # shellcheck source=tests/cluster/http_lib.sh

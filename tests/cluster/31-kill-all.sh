@@ -5,6 +5,7 @@ up --stores 3 --mounts 2 --replicas 2
 for round in 1 2 3; do
   python3 "$here/load.py" "$M1/a$round" "$ROOT/j1.$round" 60 $round 2> /dev/null & first=$!
   python3 "$here/load.py" "$M2/b$round" "$ROOT/j2.$round" 60 $((round + 10)) 2> /dev/null & second=$!
+  for n in 1 2; do await_load "$ROOT/j$n.$round"; done
   sleep 5
   pids=$(python3 -c "
 import json

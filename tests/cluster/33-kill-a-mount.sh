@@ -4,6 +4,7 @@
 . "$(dirname "$0")/lib.sh"
 DFS_KEEP_GRACE=1s up --stores 3 --mounts 2 --replicas 2
 python3 "$here/load.py" "$M1/a" "$ROOT/j1" 60 1 2> /dev/null & load=$!
+await_load "$ROOT/j1"
 sleep 4
 dev kill mount1
 wait $load && fail "the load went on without its mount"

@@ -16,14 +16,15 @@ address=$(sed -n 's/.*"address": "\([^"]*\)".*/\1/p' "$ROOT/c/cluster.json" | he
 refused "$DFS_BUILD/nameserver/dfs-nameserver" "$ROOT/c/name1" --listen 127.0.0.1:0 --http 127.0.0.1:0
 refused "$DFS_BUILD/nameserver/dfs-nameserver" "$ROOT/c/name1" --create --listen 127.0.0.1:0 --http 127.0.0.1:0
 refused "$DFS_BUILD/storaged/dfs-storaged" "$ROOT/c/store1" --nameserver "${address:-127.0.0.1:7400}" --listen 127.0.0.1:0
+until_true 30 test -e "$M1/f11" || fail "the writer is stuck"
 rm "$ROOT/go"
 wait $! || fail "a program met an error"
 n=$(cat "$ROOT/done")
 [ "$n" -gt 10 ] || fail "nothing was written meanwhile"
 
 say "and all $n files are there after a restart of everything"
-for id in name1 store1 store2; do dev kill $id; done
-for id in name1 store1 store2; do dev start $id; done
+for id in $(name_servers) store1 store2; do dev kill $id; done
+for id in $(name_servers) store1 store2; do dev start $id; done
 until_true 60 healthy || fail "not healthy"
 [ "$(ls "$M1" | wc -l)" -eq "$n" ] || fail "files are missing"
 fsck_clean

@@ -39,11 +39,11 @@ for signal in HUP TERM QUIT; do
 done
 
 say "the process group while it is being mounted"
-dev stop name1
+each_name_server stop
 mnt env & waiting=$!
 until_true 10 eval '[ "$(pid_of "$A" | wc -l)" = 2 ]' || fail "no process that mounts"
 [ "$(for p in $(pid_of "$A"); do ps -o pgid= -p "$p"; done | sort -u | wc -l)" = 1 ] || fail "it mounts from another process group"
-dev cont name1
+each_name_server cont
 wait $waiting || fail "not mounted"
 pid=$(pid_of "$A")
 [ "$(ps -o sid= -p "$pid" | tr -d ' ')" = "$pid" ] || fail "it stays in the session of who has mounted it"

@@ -17,14 +17,15 @@ P
 }
 echo first > "$M1/first"
 "$DFS" sync "$M1"
-dev kill name1
-cp -a "$ROOT/c/name1" "$ROOT/copy"
-dev start name1
+each_name_server kill
+mkdir "$ROOT/copy"
+cp -a "$ROOT"/c/name? "$ROOT/copy"
+each_name_server start
 files later
-dev kill name1
-rm -rf "$ROOT/c/name1"
-cp -a "$ROOT/copy" "$ROOT/c/name1"
-dev start name1
+each_name_server kill
+rm -rf "$ROOT"/c/name?
+cp -a "$ROOT"/copy/* "$ROOT/c"
+each_name_server start
 put_back() { "$DFS" status --root "$ROOT/c" 2> /dev/null | grep -q "metadata was restored from an older copy"; }
 until_true 40 put_back || fail "the status does not say that the name server is an older one"
 until_true 20 test -e "$M2/first" || fail "the mount does not go on"

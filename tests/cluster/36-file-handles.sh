@@ -88,7 +88,7 @@ leads "$ROOT/sub" f text
 timeout 60 "$DFS" umount "$ROOT/sub"
 
 if ! command -v ganesha.nfsd > /dev/null || ! command -v nfs-ls > /dev/null; then
-  say "no NFS: nfs-ganesha-vfs and libnfs-utils are not installed"
+  skip_part "no NFS: nfs-ganesha-vfs and libnfs-utils are not installed"
   fsck_clean
   exit
 fi

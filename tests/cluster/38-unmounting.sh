@@ -25,12 +25,12 @@ done
 say "a client that dies while it saves is reported"
 start_mount
 echo unsaved > "$m/f"
-dev stop name1
+each_name_server stop
 ends_with 1 "not everything was saved" "$DFS" umount "$m" &
 until_true 20 grep -qs "still flushing" "$ROOT/said"
 kill -9 "$pid"
 wait $!
-dev cont name1
+each_name_server cont
 
 say "an embedded cluster has stopped"
 "$DFS_MOUNT" "$m" --data "$ROOT/data" --log-file "$ROOT/m.log"

@@ -10,7 +10,7 @@ mkdir "$ROOT/disk"
 truncate -s 300M "$ROOT/image"
 mkfs.ext4 -q -m 0 "$ROOT/image"
 mount -o loop "$ROOT/image" "$ROOT/disk"
-up --stores 2 --mounts 1 --replicas 2
+up --nameservers 1 --stores 2 --mounts 1 --replicas 2 # in a group another member takes over: 58-group-full-disk-and-refill.sh
 dev down > /dev/null
 mv "$ROOT/c/name1" "$ROOT/disk/data"
 ln -s "$ROOT/disk/data" "$ROOT/c/name1"
@@ -34,7 +34,7 @@ try:
 except OSError as e:
     sys.exit(0 if e.errno == errno.ENOSPC else str(e))
 END
-sleep 1.5
+until_true 60 test -e "$M1/many/500" || fail "nothing is being made"
 dd if=/dev/zero of="$ROOT/disk/ballast" bs=1M 2> /dev/null || true
 wait $maker || fail "what is made is not told that the disk is full"
 full() { ! mkdir "$M1/more" 2> "$ROOT/err" || { rmdir "$M1/more"; false; }; }

@@ -3,7 +3,6 @@
 # after restarts, until the file is gone.
 . "$(dirname "$0")/lib.sh"
 up --stores 2 --mounts 1 --replicas 2
-http() { python3 -c "import json; print(json.load(open('$ROOT/c/cluster.json'))['$1'][0]['http'])"; }
 state() { "$DFS" health --root "$ROOT/c" 2> "$ROOT/health" || true; }
 is() { [ "$(state)" = "$1" ]; }
 damage() { # STORE FILE: that store's bytes of it
@@ -42,16 +41,17 @@ for s in store1 store2; do damage $s "$ROOT/$name"; done
 reads "$name" 2> "$ROOT/err" && fail "damaged bytes were read"
 grep -q "Input/output error" "$ROOT/err" || fail "$(cat "$ROOT/err")"
 until_true 20 is critical || fail "health: $(state)"
-until_true 20 grep -q "1 block is lost.*(store[12], store[12])" <(sleep 0.3; state > /dev/null; cat "$ROOT/health") || fail "$(cat "$ROOT/health")"
+names_both() { is critical && grep -q "1 block is lost.*(store[12], store[12])" "$ROOT/health"; }
+until_true 20 names_both || fail "$(cat "$ROOT/health")"
 "$DFS" status --root "$ROOT/c" | grep -q "^CRITICAL  BLOCKS_LOST" || fail "$("$DFS" status --root "$ROOT/c")"
-status_page -f "http://$(http nameservers)/metrics" | grep "^dfs_nameserver_lost_blocks 1" > /dev/null || fail "metrics"
-status_page -f "http://$(http stores)/status" | python3 -c "import json, sys; assert json.load(sys.stdin)['lostBlocks'] == 1"
+status_page -f "http://$(of_leader http)/metrics" | grep "^dfs_nameserver_lost_blocks 1" > /dev/null || fail "metrics"
+status_page -f "http://$(member stores http)/status" | python3 -c "import json, sys; assert json.load(sys.stdin)['lostBlocks'] == 1"
 code=0; "$DFS" fsck --root "$ROOT/c" > "$ROOT/out" || code=$?
 [ $code = 4 ] && grep -qF "of /caf\\xe9 (piece 0) is lost" "$ROOT/out" || fail "fsck $code: $(cat "$ROOT/out")"
 
 say "after restarts"
-for d in store1 store2 name1; do dev kill $d; done
-for d in name1 store1 store2; do dev start $d; done
+for d in store1 store2 $(name_servers); do dev kill $d; done
+for d in $(name_servers) store1 store2; do dev start $d; done
 until_true 40 eval '"$DFS" status --root "$ROOT/c" | grep -q "BLOCKS_LOST"' || fail "forgotten: $("$DFS" status --root "$ROOT/c")"
 
 say "removed"

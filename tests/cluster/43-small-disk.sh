@@ -5,7 +5,7 @@
 extra_cleanup() {
   timeout 30 "$DFS" umount "$ROOT/m" > /dev/null 2>&1
   pkill -f -- "$ROOT/disk/data/"
-  sleep 1
+  until_true 1 eval '! pgrep -f -- "$ROOT/disk/data/" > /dev/null'
   umount -l "$ROOT/disk" 2> /dev/null
 }
 attach() { timeout 60 "$DFS_MOUNT" "$ROOT/m" --data "$ROOT/disk/data" --log-file "$ROOT/m.log" > /dev/null; }
@@ -46,5 +46,5 @@ fills_and_frees mkfs.ext4 -q -m 0
 if grep -qw btrfs /proc/filesystems; then
   fills_and_frees mkfs.btrfs -q -f
 else
-  echo "this kernel has no btrfs"
+  skip_part "this kernel has no btrfs"
 fi

@@ -15,12 +15,12 @@ for who in "stores store2" "nameservers name1"; do
   pid=$(process "$kind" "$id")
   strace -qq -f -p "$pid" -e trace=pwrite64,pwritev -e inject=pwrite64,pwritev:error=EDQUOT -o "$ROOT/trace" &
   tracer=$!
-  sleep 1
+  until_true 20 eval "! grep -q '^TracerPid:.0$' /proc/$pid/task/*/status" || fail "strace does not attach"
   timeout 4 sh -c "head -c 6000000 /dev/zero > '$M1/refused'; touch '$M1/more'" 2> /dev/null || true
-  sleep 1
+  until_true 20 grep -q INJECTED "$ROOT/trace" || fail "nothing was refused"
+  sleep 1 # retries fail too
   kill -INT $tracer
   wait $tracer || true
-  grep -q INJECTED "$ROOT/trace" || fail "nothing was refused"
   [ -d "/proc/$pid" ] || fail "$id has ended"
   writes() { timeout 10 sh -c "echo after > '$M1/$id' && sync '$M1/$id'" 2> /dev/null; }
   until_true 20 writes || fail "nothing can be written after the quota of $id"

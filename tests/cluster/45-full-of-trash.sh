@@ -9,10 +9,12 @@ mount -o loop "$ROOT/image" "$ROOT/disk"
 "$DFS_MOUNT" "$ROOT/m" --data "$ROOT/disk/data" --log-file "$ROOT/m.log"
 "$DFS" keep "$ROOT/m" --min-age 0s
 cd "$ROOT/m"
+reports() { "$DFS" status . --json | jq -e "$1" > /dev/null; }
 for command in "fallocate -l 100M new" "dd if=/dev/zero of=new bs=1M count=100 conv=fsync"; do
   for i in {1..40}; do dd if=/dev/zero of="old$i" bs=1M count=5 conv=fsync 2> /dev/null || break; done
   rm old*
-  sleep 2
+  "$DFS" sync .
+  until_true 30 reports '[.. | .orphans? | numbers] == [0]' || fail "the files do not reach the trash"
   say "$command"
   $command || fail "the trash has not given way"
   rm new
@@ -61,7 +63,7 @@ is_empty() { [ "$(held)" -le 4 ]; }
 until_true 40 is_empty || fail "an empty cluster holds $(held) MiB"
 head -c 60M /dev/urandom | dd of=kept bs=1M conv=fsync status=none
 free_mib() { df -m --output=avail . | tail -n 1; }
-sleep 2 # the stores report
+until_true 30 reports '[.stores[].heldBytes] | add / 1048576 | . >= 120 and . <= 124' || fail "the stores do not report both replicas"
 ends_with 1 "No space" fallocate -l $(($(free_mib) + 30))M new
 [ ! -s new ] || fail "without trash, more than is free must be refused at once"
 cd /

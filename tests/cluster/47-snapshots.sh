@@ -135,7 +135,7 @@ until_true 10 status_has 'snapshots 6.*schedules 1' || fail "the status lacks th
 fsck_clean
 ask dump "$ROOT/dump" > /dev/null
 dev down > /dev/null
-rm -r "$ROOT/c/name1"
+rm -r "$ROOT"/c/name?
 load_backup "$ROOT/dump" --data "$ROOT/c/name1" --yes > /dev/null
 up
 snapshot restore "$M1/$T" one

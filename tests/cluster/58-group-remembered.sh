@@ -4,7 +4,7 @@
 . "$(dirname "$0")/lib.sh"
 . "$here/group_lib.sh"
 . "$here/http_lib.sh"
-up --stores 1 --mounts 1
+up --nameservers 1 --stores 1 --mounts 1
 first=$(of name1 address)
 mkdir "$ROOT/m"
 mount_by_first() { "$DFS_MOUNT" "$ROOT/m" --nameserver "$first" --log-file "$ROOT/c/log/m.log"; }

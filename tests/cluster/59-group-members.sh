@@ -3,7 +3,7 @@
 # among them. Programs see no error, and the last member has everything.
 . "$(dirname "$0")/lib.sh"
 . "$here/group_lib.sh"
-up --stores 2 --mounts 2 --replicas 2
+up --nameservers 1 --stores 2 --mounts 2 --replicas 2
 make_files "$M1/early" 300
 ends_with 8 . ask group remove name1 --yes
 for ((n = 1; ; ++n)); do

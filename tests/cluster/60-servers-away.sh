@@ -4,7 +4,7 @@
 . "$(dirname "$0")/lib.sh"
 up --stores 3 --mounts 2 --replicas 2
 echo before > "$M1/f"
-dev stop name1
+each_name_server stop
 say "stopped the name server"
 python3 - "$M1" <<'P' & patient=$!
 import os, signal, sys, time
@@ -21,7 +21,7 @@ kill -9 $reader
 start=$(date +%s%N)
 wait $reader 2> /dev/null || true
 [ $(( ($(date +%s%N) - start) / 1000000 )) -le 1500 ] || fail "a killed process did not end"
-dev cont name1
+each_name_server cont
 wait $patient || fail "a signal made mkdir fail"
 [ "$(cat "$M1/f")" = before ]
 
@@ -69,7 +69,7 @@ until_true 20 healthy || fail "not healthy"
 
 say "2000 writers wait for all servers, and all go on"
 mkdir "$M1/many"
-for s in name1 store1 store2 store3; do dev stop $s; done
+for s in $(name_servers) store1 store2 store3; do dev stop $s; done
 python3 - "$M1/many" <<'P' & writers=$!
 import os, sys, threading
 
@@ -86,7 +86,7 @@ for writer in [threading.Thread(target=write, args=(number,)) for number in rang
     writer.start()
 P
 sleep 3
-for s in name1 store1 store2 store3; do dev cont $s; done
+for s in $(name_servers) store1 store2 store3; do dev cont $s; done
 until_true 60 eval '! kill -0 $writers 2> /dev/null' || fail "they still wait"
 [ "$(cat "$M2"/many/* | wc -c)" = 8000 ] || fail "something is missing"
 until_true 20 healthy || fail "not healthy"

@@ -36,8 +36,7 @@ of store3 's["scrub"]["periodSec"] == 3 * 86400' || fail "--scrub-days: $(ask sc
 say "a drain across a restart"
 python3 "$here/load.py" "$M1/a" "$ROOT/journal" 8 1 & load=$!
 ask node drain store1 --yes
-dev kill name1
-dev start name1
+restart_leader
 until_true 120 of store1 's["duty"] == "drained" and s["heldBytes"] == 0' || fail "$(ask node ls)"
 wait $load || fail "a program saw an error"
 ask node remove store1 --yes

@@ -6,7 +6,7 @@ DFS_BACKUP_EVERY=2s DFS_BACKUPS_KEPT=2 DFS_BACKUP_DIR=$ROOT/backups up --stores 
 C=$ROOT/c
 tree() { python3 "$here/../compat/tree.py" "$@"; }
 same_tree() { tree manifest "$1/tree" | diff "$ROOT/manifest" - || fail "the tree in $1 differs"; }
-disks() { find "$C"/name1 "$C"/store? -printf '%p %s %T@ %C@\n' | sort; }
+disks() { find "$C"/name? "$C"/store? -printf '%p %s %T@ %C@\n' | sort; }
 mkdir "$M1/tree"
 tree make "$M1/tree"
 python3 -c "import os; os.removexattr('$M1/tree/small/f011', 'user.long')" # more than a local disk takes
@@ -18,20 +18,22 @@ ask dump "$ROOT/names.dump"
 for _ in 1 2; do sleep 1; ask dump --to-stores; done
 two() { [ "$(find "$ROOT/backups" -name '*.dump' | wc -l)" = 2 ]; }
 until_true 10 two || fail "not two are kept: $(ls "$ROOT/backups")"
-dev kill name1
-DFS_BACKUP_EVERY=0 dev start name1
+each_name_server kill
+DFS_BACKUP_EVERY=0 each_name_server start
 
 say "all is killed amid writes"
 python3 "$here/load.py" "$M1/later" "$ROOT/journal" 60 1 2> /dev/null & load=$!
+await_load "$ROOT/journal"
 sleep 2
 echo "only after the backup" | dd of="$M1/note" conv=fsync status=none
+leader=$(of_leader data) # a follower may lag
 pkill -9 -f -- "--data $C/"
 dev kill mount1
 wait $load || true
 disks > "$ROOT/disks"
 
 say "rescue"
-"$DFS" rescue --data "$C"/name1 "$C"/store? --to "$ROOT/all"
+"$DFS" rescue --data "$leader" "$C"/store? --to "$ROOT/all"
 same_tree "$ROOT/all"
 python3 "$here/load.py" verify "$ROOT/all/later" "$ROOT/journal"
 "$DFS" rescue --data "$C"/store[23] --to "$ROOT/old"
@@ -52,7 +54,7 @@ same_tree "$ROOT/still"
 
 say "restore"
 ends_with 1 'is not empty' load_backup "$C/store2" --data "$C/name1" --yes
-rm -rf "$C/name1"
+rm -rf "$C"/name?
 head -c -20 "$ROOT/names.dump" > "$ROOT/cut.dump"
 ends_with 1 'is truncated' load_backup "$ROOT/cut.dump" --data "$C/name1" --yes
 ends_with 0 'repeat the command with --yes' load_backup "$ROOT"/backups/* --data "$C/name1"

@@ -21,8 +21,8 @@ for place in "$C"/store? "$ROOT/backups"; do until_true 30 loads "$place" || fai
 until_true 30 healthy || fail "not healthy"
 
 say "or reported, where automatic backups are off"
-dev kill name1
-DFS_BACKUP_EVERY=0 dev start name1
+each_name_server kill
+DFS_BACKUP_EVERY=0 each_name_server start
 until_true 40 healthy || fail "not healthy"
 for f in "$C"/store1/backups/*; do poke "$f"; done
 ask scrub start
@@ -41,7 +41,7 @@ mv "$M1/moved" "$M1/elsewhere"
 changed="edited punched shortened"
 lists "$changed" 0 load_backup "$C/store1" --data "$ROOT/while-stores-run" --yes
 dev down
-rm -r "$C/name1"
+rm -r "$C"/name?
 lists "$changed" 3 "$DFS" rescue --data "$C"/store? --to "$ROOT/rescued"
 lists "$changed" 0 load_backup "$C/store1" --data "$C/name1" --yes
 up

@@ -20,13 +20,14 @@ same_as_copies() {
     cmp <(listing "$copy") <(listing "$1/t/.snap/${copy##*/}") || fail "attributes at ${copy##*/} differ"
   done
 }
-victims=(store1 name1 store2 name1 store3)
+victims=(store1 leader store2 leader store3)
 for round in "${!victims[@]}"; do
   python3 "$here/churn.py" "$M1/t/$((round % 2 + 1))" "${SEED:-1}$round" 150 &
   one=$!
   python3 "$here/churn.py" "$M2/t/$((2 - round % 2))" "${SEED:-1}${round}0" 150 &
   two=$!
   sleep 0.2
+  [ "${victims[round]}" != leader ] || victims[round]=$(of_leader id)
   dev kill "${victims[round]}" > /dev/null
   dev start "${victims[round]}" > /dev/null
   same_as_copies "$M2"

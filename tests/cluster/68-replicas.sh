@@ -13,10 +13,10 @@ ends_with 8 'need 3 stores' ask replicas 3
 
 say "up"
 ends_with 0 'from 1 to 2' "$DFS" replicas 2 "$M1"
-dev kill name1
-DFS_REPLICAS=1 dev start name1
+each_name_server kill
+DFS_REPLICAS=1 each_name_server start
 until_true 120 copies 2 || fail "no second copy"
-grep 'replicas 1 is ignored' "$ROOT/c/log/name1.log" || fail "the name server does not warn"
+grep 'replicas 1 is ignored' "$ROOT"/c/log/name?.log || fail "the name server does not warn"
 fsck_clean
 
 say "down"

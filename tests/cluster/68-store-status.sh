@@ -22,7 +22,7 @@ while [ -d "$ROOT" ] && [ ! -e "$ROOT/enough" ] && kill -STOP $store; do
   sleep 0.05
 done &
 brake=$!
-metric_has() { grep -q "$1" <<< "$(status_page "http://$(member nameservers http)/metrics")"; }
+metric_has() { grep -q "$1" <<< "$(status_page "http://$(of_leader http)/metrics")"; }
 until_true 60 status_has "STORE_SLOW  $name is slow" || fail "it is not named"
 until_true 30 metric_has "^dfs_nameserver_store_slow{store=.$name.*} 1" || fail "no metric names it"
 metric_has '^dfs_nameserver_store_latency_seconds{store="store1"' || fail "no latency in the metrics"

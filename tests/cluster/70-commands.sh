@@ -92,7 +92,7 @@ dev stop store2
 "$DFS" dev status --root "$ROOT/c" | grep -q 'store2.*stopped'
 dev cont store2
 [ "$(code "$DFS" dev kill --root "$ROOT/c" store9)" = 4 ]
-grep -q 'no "store9"; it has name1, store1' "$ROOT/err" || fail "$(cat "$ROOT/err")"
+grep -q "no \"store9\"; it has $(name_servers | xargs printf '%s, ')store1" "$ROOT/err" || fail "$(cat "$ROOT/err")"
 df -B1 "$M1" | awk 'NR == 2 && $2 > 0 && $4 > 0 { ok = 1 } END { exit !ok }' || fail "df shows nothing"
 
 say "names are bytes, and stay text"
@@ -128,8 +128,8 @@ for place in "$ROOT/$odd" "$long"; do
   [ "$(code "$DFS" umount "$place")" = 0 ] || fail "umount: $(cat -v "$ROOT/err")"
 done
 rm -f /var/log/dfs/mount-*"${ROOT##*/}"* /var/log/dfs/mount-*yyyyy*
-grep -q "forged" "$ROOT/c/log/name1.log" || fail "the name server says nothing of that mount"
-grep "^flock  forged" "$ROOT/c/log/name1.log" && fail "a name makes a line of a log"
+grep -q "forged" "$ROOT"/c/log/name?.log || fail "the name server says nothing of that mount"
+grep "^flock  forged" "$ROOT"/c/log/name?.log && fail "a name makes a line of a log"
 
 say "a daemon that does not start says why, there and in its log"
 dev kill store3
@@ -161,7 +161,7 @@ grep -q "within 30 seconds: 127.0.0.1:1 (.*refused" "$ROOT/err" || fail "unreach
 say "a user without a home"
 cp "$DFS_MOUNT" "$ROOT/dfs-mount"
 install -d -o 65534 "$ROOT/n"
-nobody() { setpriv --reuid 65534 --clear-groups env HOME=/nonexistent "$@"; }
+nobody() { as_uid 65534 env HOME=/nonexistent "$@"; }
 extra_cleanup() { rm -rf /tmp/dfs-log-65534; }
 got=$(code nobody "$ROOT/dfs-mount" "$ROOT/n" --nameserver "$ns")
 if nobody test -w /dev/fuse; then

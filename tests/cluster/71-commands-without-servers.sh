@@ -32,7 +32,7 @@ code = subprocess.run([sys.argv[1], 'status', '.'], timeout=30).returncode
 assert code == 6 and time.time() - start < 7, (code, time.time() - start)
 P
 until_true 30 test -e "$ROOT/go.there" || fail "the waiter does not start"
-dev stop name1
+each_name_server stop
 within 7 6 "$DFS" status "$M1"
 grep -q "no answer within 5 seconds$handshake" "$ROOT/err" || fail "status says: $(cat "$ROOT/err")"
 within 7 6 "$DFS" status "$M1/f/../not-there"
@@ -73,16 +73,16 @@ done
 say "unmounting: at once if all is saved"
 within 10 0 "$DFS" umount "$M1"
 mounted "$M1" && fail "still mounted"
-dev cont name1
+each_name_server cont
 until_true 30 whole || fail "not whole"
 
 say "unmounting: what is not saved yet is saved when the server is back"
 echo unsaved > "$M2/g"
-dev stop name1
+each_name_server stop
 "$DFS" umount "$M2" 2> "$ROOT/err" & waiter=$!
 until_true 10 eval '! mounted "$M2"' || fail "not unmounted"
 until_true 10 grep -q "still flushing" "$ROOT/err" || fail "umount does not say what it waits for"
-dev cont name1
+each_name_server cont
 wait $waiter || fail "umount: $(cat "$ROOT/err")"
 waiter=
 until_true 30 whole || fail "not whole"
@@ -90,7 +90,7 @@ up
 [ "$(cat "$M1/g")" = unsaved ] || fail "what was written before umount is lost"
 
 say "all servers dead"
-for id in store1 store2 name1; do dev kill $id; done
+for id in store1 store2 $(name_servers); do dev kill $id; done
 within 7 6 "$DFS" status "$M2"
 within 7 3 "$DFS" health "$M2"
 start=$SECONDS

@@ -2,8 +2,8 @@
 # How many calls to the name server and to stores ordinary commands cost, as the mount counts them: none may come back unseen. Of 20
 # times the median counts, for a mount has work of its own beside them: what is made in a directory that it owns is told in calls for many.
 . "$(dirname "$0")/lib.sh"
-[ "${DFS_OPTION:-}" != sync ] || { say "with synced names each change is a call"; exit 0; }
-[ -z "${DFS_WATCHED:-}" ] || { say "what others look at is told in more calls"; exit 0; }
+[ "${DFS_OPTION:-}" != sync ] || skip "with synced names each change is a call"
+[ -z "${DFS_WATCHED:-}" ] || skip "what others look at is told in more calls"
 up --stores 2 --mounts 2 --replicas 2
 
 cat > "$ROOT/costs.py" <<'P'

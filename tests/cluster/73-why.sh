@@ -50,11 +50,11 @@ dev cont store2
 wait $reader
 
 say "the name server"
-dev stop name1
+each_name_server stop
 stat "$M2/d/none" > "$ROOT/out" 2>&1 & asker=$!
 waits $asker "waits for the name server"
 waits "$M2" "waits for the name server"
-dev cont name1
+each_name_server cont
 wait $asker && fail "there is a file that nobody made"
 
 say "a mount's pages"

@@ -77,11 +77,11 @@ dev kill store1 && dev kill store2
 expect 503 /big -m 15
 expect 503 /never -T /dev/zero -H 'Content-Length: 9000000000' -H Transfer-Encoding: --limit-rate 20M -m 15
 expect 200 /.dfs/status && body_has '"critical"'
-dev kill name1
+each_name_server kill
 expect 503 /never -X MKCOL -m 15 && same "$(field retry-after)" 5
 TOKEN='' expect 503 /readyz -m 2
 TOKEN='' expect 200 /healthz -m 2
-for server in name1 store1 store2; do dev start $server; done
+for server in $(name_servers) store1 store2; do dev start $server; done
 until_true 60 answers 200 /big
 cmp big body
 until_true 30 answers 204 /kept -d new

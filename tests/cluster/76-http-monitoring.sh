@@ -17,7 +17,7 @@ done
 sed -n 's/.*runbook_url: //p' $rules | while IFS='#' read -r file anchor; do
   grep -qiE "^#+ ${anchor//-/.}" "$file" || fail "no runbook at $file#$anchor"
 done
-exports() { grep -q "^$1" <<< "$(status_page -f "http://$(member nameservers http)/metrics" "$URL/.dfs/metrics")"; }
+exports() { grep -q "^$1" <<< "$(status_page -f "http://$(of_leader http)/metrics" "$URL/.dfs/metrics")"; }
 grep -oE '\bdfs_[a-z_]+' $rules | sort -u | while read -r metric; do
   exports "${metric}[ {]" || fail "nothing exports $metric"
 done

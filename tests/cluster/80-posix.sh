@@ -44,6 +44,7 @@ case $(stat -f -c %T "$ROOT") in
     begin "a local disk, a user" $user "$ROOT/local-user"
     ended
     ;;
+  *) skip_part "$ROOT is on no local disk to compare with" ;;
 esac
 up --stores 2 --mounts 2 --replicas 2
 chmod 755 "$ROOT/c"

@@ -26,9 +26,7 @@ expect_held /locks/job held 1
 flock "$M2/locks/job" true & second=$!
 expect_held /locks/job waits 1
 for i in 1 2; do
-  dev kill name1
-  sleep 1
-  dev start name1
+  restart_leader 1
   expect_held /locks/job held 1
   expect_held /locks/job waits 1
 done
@@ -88,10 +86,10 @@ end_of $first
 timeout 5 flock "$M2/locks/job" true || fail "the lock of a killed process is still there"
 flock "$M1/locks/job" sleep 60 & first=$!
 expect_held /locks/job held 1
-dev kill name1
+each_name_server kill
 end_of $first
 until_true 5 sh -c "! kill -0 $first 2> /dev/null" || fail "it does not die while the name server is away"
-dev start name1
+each_name_server start
 timeout 30 flock "$M2/locks/job" true || fail "the lock of a killed process is still there after a restart"
 
 say "the holder's mount is stopped, as if its machine were cut off"

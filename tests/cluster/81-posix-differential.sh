@@ -9,7 +9,7 @@ seed=${SEED:-1}
 program=$DFS_BUILD/tests/dfs_posix_differential
 case $(stat -f -c %T "$ROOT") in
   ext2/ext3 | xfs) ;;
-  *) say "$ROOT is on no local disk to compare with"; exit 0 ;;
+  *) skip "$ROOT is on no local disk to compare with" ;;
 esac
 up --stores 2 --mounts 2 --replicas 2
 chmod 755 "$ROOT" "$ROOT/c"

@@ -2,7 +2,7 @@
 # sqlite in rollback mode, written to by processes on two mounts at once, that read it by calls or through a mapping, also while the
 # name server is killed: nothing is lost, nothing is damaged.
 . "$(dirname "$0")/lib.sh"
-command -v sqlite3 > /dev/null || { echo "sqlite3 is not installed: skipped"; exit 0; }
+command -v sqlite3 > /dev/null || skip "sqlite3 is not installed"
 up --stores 2 --mounts 2 --replicas 2
 rows=${ROWS:-60}
 sqlite3 "$M1/db" 'PRAGMA journal_mode=DELETE; CREATE TABLE t(who INTEGER, n INTEGER, text TEXT, PRIMARY KEY(who, n)); CREATE INDEX i ON t(text);' > /dev/null
@@ -20,9 +20,9 @@ insert() { # MOUNT WHO MAPPED-BYTES: each row is a transaction of its own, and i
 insert "$M1" 1 100000000 > "$ROOT/1.out" 2>&1 & first=$!
 insert "$M2" 2 100000000 > "$ROOT/2.out" 2>&1 & second=$!
 insert "$M2" 3 0 > "$ROOT/3.out" 2>&1 & third=$!
-sleep 2
-dev kill name1
-dev start name1
+has_commits() { [ "$(od -An -j24 -N4 -tu4 --endian=big "$M1/db")" -ge 5 ]; } # the header's change counter, which needs no lock
+until_true 60 has_commits || fail "nothing is committed"
+restart_leader
 wait $first || { cat "$ROOT/1.out"; fail "the writer on mount1"; }
 wait $second || { cat "$ROOT/2.out"; fail "the first writer on mount2"; }
 wait $third || { cat "$ROOT/3.out"; fail "the second writer on mount2"; }

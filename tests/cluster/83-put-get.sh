@@ -191,7 +191,7 @@ rm "$M1"/d/.killed.*
 
 say "a store dies meanwhile"
 "$DFS" put huge "$ns:/d/again" & p=$!
-sleep 0.3
+until_true 20 eval '[ -n "$(find "$M1/d" -name "*again*" -size +1M)" ]' || fail "put does not begin"
 dev kill store2
 wait $p || fail "put failed"
 dev start store2

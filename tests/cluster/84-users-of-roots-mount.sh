@@ -57,7 +57,7 @@ mounts=1
 until_true 5 status_has "^clients  $mounts$" || fail "sessions are left"
 say "an embedded cluster"
 embed m
-restores m
+CLOSED='' restores m
 
 say "no more than the mount gives"
 echo outside > m/outside

@@ -53,7 +53,7 @@ diff <(find "$ROOT/stage" ! -type d -printf '/%P\n' | sort) <(sort "$ROOT/build/
 say "a cluster from the prefix"
 DFS=$ROOT/prefix/bin/dfs
 up --stores 2 --mounts 1
-[ "$(pgrep -cf "^$ROOT/prefix/bin/dfs-(nameserver|storaged) ")" = 3 ] || fail "other programs run: $(pgrep -af "$ROOT/")"
+[ "$(pgrep -cf "^$ROOT/prefix/bin/dfs-(nameserver|storaged) ")" = $((GROUP_SIZE + 2)) ] || fail "other programs run: $(pgrep -af "$ROOT/")"
 "$ROOT/prefix/sbin/mount.dfs" "$(member nameservers address)" "$ROOT/m" -o "log_file=$ROOT/mount.log"
 echo hello > "$ROOT/m/f"
 "$ROOT/prefix/sbin/umount.dfs" "$ROOT/m"

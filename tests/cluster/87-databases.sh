@@ -29,12 +29,12 @@ $((rows * 3))|$((rows * 3))" ] || fail "rows are missing"
   [ "$(sqlite3 "$M2/wal" 'PRAGMA journal_mode=DELETE; SELECT count(*) FROM t')" = "delete
 $((rows * 3))" ] || fail "the other mount does not see the rows"
 else
-  say "sqlite3 is not installed: skipped"
+  skip_part "sqlite3 is not installed"
 fi
 
 bin=$(find /usr/lib/postgresql -maxdepth 2 -name bin 2> /dev/null | sort -V | tail -n 1)
 if [ -z "$bin" ] || ! id postgres > /dev/null 2>&1; then
-  say "PostgreSQL is not installed: skipped"
+  skip_part "PostgreSQL is not installed"
   fsck_clean
   exit 0
 fi

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Programs cannot tell DFS from a local disk while stores and the name server are killed and started again, and while another mount
+# Programs cannot tell DFS from a local disk while stores and the leader are killed and started again, and while another mount
 # does the same in the same directory: they see pauses, no error.
 . "$(dirname "$0")/lib.sh"
 left_out=(
@@ -28,10 +28,10 @@ running() { kill -0 $first 2> /dev/null || kill -0 $second 2> /dev/null; }
 
 told() { "$DFS" status --root "$ROOT/c" | grep -q STORE_DOWN; }
 
-sleep 3
+until_true 60 grep -qs ' OK ' "$ROOT/0.out" || fail "the tests do not start"
 for ((round = 0; round < 6 || $(running && echo 1 || echo 0); ++round)); do
-  if ((round % 6 < 3)); then
-    store=store$((round % 6 + 1))
+  if ((round % 6 >= 3)); then
+    store=store$((round % 3 + 1))
     say "killing $store"
     dev kill $store
     # Its chains go on without it, but not soon after a start of the name server.
@@ -40,10 +40,8 @@ for ((round = 0; round < 6 || $(running && echo 1 || echo 0); ++round)); do
     dev start $store
     until_true 60 healthy || fail "not healthy a minute after $store is back"
   else
-    say "killing the name server"
-    dev kill name1
-    sleep 1
-    dev start name1
+    say "killing the leader"
+    restart_leader 1
     sleep 4
   fi
 done

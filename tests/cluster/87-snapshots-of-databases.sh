@@ -10,7 +10,7 @@ cd "$ROOT"
 mkdir "$M1/live"
 
 bin=$(find /usr/lib/postgresql -maxdepth 2 -name bin 2> /dev/null | sort -V | tail -n 1) || true
-[ -n "$bin" ] || say "PostgreSQL is not installed: skipped"
+[ -n "$bin" ] || skip_part "PostgreSQL is not installed"
 pg() { setpriv --reuid postgres --regid postgres --init-groups env PGHOST="$ROOT/pg" PGDATABASE=postgres "$bin/$1" "${@:2}"; }
 pg_start() { pg pg_ctl start -s -t 120 -D "$1" -l "$ROOT/pg/log" || fail "no start: $(tail pg/log)"; }
 extra_cleanup() { touch "$ROOT/stop"; }

@@ -5,7 +5,7 @@
 up --stores 2 --mounts 2 --replicas 2
 export HOME=$ROOT/home
 mkdir "$HOME"
-have() { command -v "$1" > /dev/null || { say "$1 is not installed: skipped"; return 1; }; }
+have() { command -v "$1" > /dev/null || { skip_part "$1 is not installed"; return 1; }; }
 git config --global user.name t
 git config --global user.email t@localhost
 git config --global gc.auto 0
@@ -118,7 +118,7 @@ if have ed; then
 fi
 vim=$(command -v vim || command -v vim.tiny || true)
 if [ -z "$vim" ]; then
-  say "vim is not installed: skipped"
+  skip_part "vim is not installed"
 else
   for copy in yes no auto; do
     for backup in backup nobackup; do

@@ -1,7 +1,7 @@
 #!/bin/bash
 # fio writes with each of its engines and finds what it has written, by its checksums: the same process, and another mount after it.
 . "$(dirname "$0")/lib.sh"
-command -v fio > /dev/null || { echo "fio is not installed: skipped"; exit 0; }
+command -v fio > /dev/null || skip "fio is not installed"
 up --stores 2 --mounts 2 --replicas 2
 cd "$ROOT"  # where fio leaves its notes
 
@@ -26,7 +26,7 @@ for engine in psync sync vsync pvsync pvsync2 libaio posixaio io_uring mmap spli
     libaio | posixaio) depth=8 ;;
     io_uring) # it may be switched off
       depth=8
-      fio --name=try --ioengine=io_uring --filename="$ROOT/try" --rw=write --size=4k > /dev/null 2>&1 || { say "no io_uring: skipped"; continue; }
+      fio --name=try --ioengine=io_uring --filename="$ROOT/try" --rw=write --size=4k > /dev/null 2>&1 || { skip_part "no io_uring"; continue; }
       ;;
   esac
   say "$engine"

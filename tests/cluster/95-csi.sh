@@ -8,7 +8,7 @@ up --closed --stores 2 --mounts 1 --replicas 2
 ask invite client 2> /dev/null | DFS_KEYS=$ROOT/client-keys "$DFS" join --key-only > /dev/null
 protoc -I "$here/../.." --python_out "$ROOT" "$here"/../../tools/csi/*.proto
 
-NAMESERVER=$(member nameservers address)
+NAMESERVER=$(name_servers address | paste -sd ,)
 export ROOT NAMESERVER DFS_BUILD
 PYTHONPATH=$ROOT python3 -B "$here/csi.py" --failfast "$@"
 fsck_clean

@@ -442,13 +442,16 @@ class Faults(CsiTest):
                 driver.restart('--timeout=1')
             until(lambda: status_of(volume_ids) == 'OK')
             (path / 'file').write_text('not synced')
-            dfs('dev', 'kill', '--root', ROOT / 'c', 'name1')
+            name_servers = [data.name for data in ROOT.glob('c/name?')]
+            for server in name_servers:
+                dfs('dev', 'kill', '--root', ROOT / 'c', server)
             late = Driver('late', '--controller', '--timeout=1')
             unpublish('a', 'pod')
             calls = [lambda: create('b'), lambda: take_snapshot('s', 'a'), lambda: controller.DeleteVolume(volume_id='doomed'),
                      late.GetCapacity, lambda: stage('a', 'staging2'), lambda: unstage('a')]
             self.assertEqual(list(background.map(status_of, calls)), ['UNAVAILABLE'] * len(calls))
-            dfs('dev', 'start', '--root', ROOT / 'c', 'name1')
+            for server in name_servers:
+                dfs('dev', 'start', '--root', ROOT / 'c', server)
             node.restart()
             for call in calls:
                 until(lambda: status_of(call) == 'OK')

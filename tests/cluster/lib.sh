@@ -1,7 +1,7 @@
 # What the tests of real clusters share. Source it; it makes $ROOT, and takes everything down at the end, however that comes.
 #
-# A test is a script NN-name.sh that exits 0 if what its head claims holds. DFS_BUILD names the build to test.
-# With DFS_CLOSED=yes, `up` makes a secure cluster.
+# A test is a script that exits 0 if what its head claims holds, or 77 if it is skipped. DFS_BUILD names the build to test, and
+# DFS_PROFILE the kind of cluster that `up` makes: by default a secure group of three name servers (docs/testing.md).
 set -euo pipefail
 export LC_ALL=C.UTF-8
 PATH=/usr/bin:/bin:$PATH # a wrapper around python3, as pyenv has it, takes longer than some tests wait
@@ -10,9 +10,19 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 DFS_BUILD=${DFS_BUILD:-$here/../../build/release}
 DFS=$DFS_BUILD/tools/dfs
 DFS_MOUNT=$DFS_BUILD/fuse-client/dfs-mount
-ROOT=$(mktemp -d /tmp/dfs-test.XXXXXX) # mktemp puts what nobody else has in the place of the X
-CLOSED=${DFS_CLOSED:-}
+PROFILE=${DFS_PROFILE:-default} CLOSED=yes GROUP_SIZE=3 CONTAINERS=()
+case $PROFILE in
+  default | container) ;;
+  single) CLOSED=${DFS_CLOSED:-} GROUP_SIZE=1 ;;
+  sync) export DFS_OPTION=sync ;; # for each mount that is given no other options
+  watched) DFS_WATCHED=yes ;;
+  *)
+    echo "DFS_PROFILE must be default, single, sync, watched or container, not $PROFILE" >&2
+    exit 2
+    ;;
+esac
 unset DFS_CLOSED # a name server would take it for its setting
+ROOT=$(mktemp -d /tmp/dfs-test.XXXXXX) # mktemp puts what nobody else has in the place of the X
 export DFS_STATE_DIR=$ROOT/state DFS_KEYS=$ROOT/keys
 if [ "$(id -u)" -ne 0 ]; then
   echo "tests of real clusters mount file systems: run them as root"
@@ -23,7 +33,7 @@ fi
 finish() {
   local code=$?
   set +e
-  if [ $code -ne 0 ]; then
+  if [ $code -ne 0 ] && [ $code -ne 77 ]; then
     echo "--- failed with $code; the ends of the logs:"
     "$DFS" status --root "$ROOT/c" 2>&1 | head -40
     for f in "$ROOT"/c/log/*.log "$ROOT"/c/log/*.out "$ROOT"/data/log/*.log; do
@@ -32,6 +42,7 @@ finish() {
     [ -n "${DFS_KEEP_LOGS:-}" ] && mkdir -p "$DFS_KEEP_LOGS" && cp -r "$ROOT"/c/log "$DFS_KEEP_LOGS/$(basename "$0" .sh)"
   fi
   declare -F extra_cleanup > /dev/null && extra_cleanup
+  [ ${#CONTAINERS[@]} -eq 0 ] || kill -9 "${CONTAINERS[@]}"
   [ -e "$ROOT/c/cluster.json" ] && timeout 60 "$DFS" dev down --root "$ROOT/c" > /dev/null 2>&1
   grep -F " $ROOT/" /proc/self/mountinfo | awk '{print $5}' | sort -r | while read -r m; do umount -l "$m"; done
   pkill -9 -f -- "$ROOT/" 2>/dev/null
@@ -43,10 +54,34 @@ trap finish EXIT
 
 fail() { echo "FAILED: $*" >&2; exit 1; }
 say() { echo "$(date +%T) $*"; }
-up() {
-  "$DFS" dev up --root "$ROOT/c" ${CLOSED:+--closed} "$@" > /dev/null
+skip_part() { echo "SKIPPED: $*"; } # REASON: tests/run.sh counts these lines
+skip() { skip_part "$@"; exit 77; }
+up() { # [--open] OPTION...: `dfs dev up`. --open, --closed and --nameservers override the profile
+  local options=() mounts=0 size='' n
+  [ -e "$ROOT/c/cluster.json" ] || size=$GROUP_SIZE
+  while [ $# -gt 0 ]; do
+    case $PROFILE:$1 in
+      *:--open) CLOSED= ;;
+      *:--closed) CLOSED=yes ;;
+      *:--nameservers) size=$2; shift ;;
+      container:--mounts) mounts=$2; options+=(--mounts 0); shift ;;
+      *) options+=("$1") ;;
+    esac
+    shift
+  done
+  "$DFS" dev up --root "$ROOT/c" ${CLOSED:+--closed} ${size:+--nameservers "$size"} "${options[@]}" > /dev/null
+  for n in $(seq "$mounts"); do mount_in_container "$ROOT/c/mount$n"; done
   [ -z "$CLOSED" ] || [ -s "$ROOT/phrase" ] || ask security phrase > "$ROOT/phrase"
   [ -z "${DFS_WATCHED:-}" ] || look_on
+}
+mount_in_container() { # DIRECTORY: dfs-mount gets its own PID namespace and /proc, so it cannot see the threads that call it
+  mkdir -p "$1"
+  mount --bind --make-shared "$1" "$1"
+  unshare --pid --fork --kill-child --mount-proc --propagation unchanged \
+    "$DFS_MOUNT" "$1" -f --config /dev/null --nameserver "$(name_servers address | paste -sd ,)" &> "$ROOT/c/log/${1##*/}.log" &
+  CONTAINERS+=($!)
+  disown $!
+  until_true 60 grep -q " $1 .* fuse.dfs " /proc/self/mountinfo || fail "the container does not mount $1"
 }
 look_on() { # Another mount reads names, attributes and beginnings of files all the time, so that nobody has anything to himself.
   local ns
@@ -92,8 +127,28 @@ status_page() { # CURL-ARGUMENT...: with that token
 }
 status_has() { grep -q "$1" <<< "$(ask status)"; }
 member() { # KIND FIELD: of the first of the cluster's nameservers, stores or mounts
-  python3 -c "import json, sys; print(json.load(open(sys.argv[1]))['$1'][0]['$2'])" "$ROOT/c/cluster.json"
+  jq -er ".$1[0].$2" "$ROOT/c/cluster.json"
 }
+name_servers() { jq -r ".nameservers[].${1:-id}" "$ROOT/c/cluster.json"; } # [FIELD]: one a line
+each_name_server() { # kill|stop|cont|start
+  local id
+  for id in $(name_servers); do dev "$1" "$id"; done
+}
+reported_leader() { "$DFS" status --root "$ROOT/c" --json 2> /dev/null | jq -r '.nameservers[] | select(.leading).id' | grep .; }
+of_leader() { # FIELD: waits until a name server leads
+  local id
+  id=$(until_true 60 reported_leader) || fail "no name server leads"
+  jq -er --arg id "$id" ".nameservers[] | select(.id == \$id).$1" "$ROOT/c/cluster.json"
+}
+restart_leader() { # [SECONDS]: kills it, and starts it after that time; in a group, not before another has taken over
+  local id
+  id=$(of_leader id)
+  dev kill "$id"
+  sleep "${1:-0}"
+  [ "$(name_servers)" = "$id" ] || of_leader id > /dev/null
+  dev start "$id"
+}
+await_load() { until_true 60 grep -qs synced "$1" || fail "load.py has synced nothing"; } # JOURNAL
 ends_with() { # CODE WORDS COMMAND...: its exit code, and what it says
   local code=0
   "${@:3}" > "$ROOT/said" 2>&1 || code=$?

@@ -2,7 +2,7 @@
 # Breaks a rule of the protocol in a copy of the sources, and looks whether the simulator notices: tests/sim/broken_rules.sh [RULE...]
 #
 # Each gets the histories of healing and of groups, then SEEDS=N seeds of both kinds (300).
-# Ends with 1 if a broken rule was not noticed. The first run builds all of the simulator.
+# Ends with 1 if a broken rule was not noticed. The first run builds all of the simulator. --list prints the rules.
 set -uo pipefail
 export LC_ALL=C.UTF-8
 cd "$(dirname "$0")/../.." || exit 1
@@ -33,6 +33,11 @@ Y9-groups-sync-every-entry	nameserver/raft/proposals.cc	configuration_.members.s
 N2-who-lost-entries-does-not-vote	nameserver/raft/pings.cc	lastIndex < found->second;|false;
 R
 }
+
+if [ "${1:-}" = --list ]; then
+  rules | cut -d- -f1 | sort -u
+  exit
+fi
 
 mkdir -p "$copy"
 noticed=0 missed=()

@@ -1,0 +1,88 @@
+# shellcheck shell=bash
+# Runs checks and counts their results. A check passes with exit code 0 and is skipped with 77. One that passes may name parts that it
+# skipped, in lines that begin with "SKIPPED: " or in GoogleTest's summary.
+results=$(mktemp -d)
+trap 'rm -rf "$results"' EXIT
+touch "$results/all"
+passed_before= # if set, a file that lists complete passes: these checks are not repeated
+
+check() { # NAME COMMAND...: its output comes when it ends. Fails if the command does
+  local name=$1 log=$results/${1//\//_}.log start=$SECONDS word skips=
+  if [ -n "$passed_before" ] && grep -qxF -- "$name" "$passed_before"; then
+    echo "passed $name" >> "$results/all"
+    echo "--- passed earlier: $name"
+    return
+  fi
+  "${@:2}" > "$log" 2>&1 < /dev/null
+  case $? in
+    0) word=passed skips=$(skipped_parts "$name" < "$log") ;;
+    77) word=skipped name="$name: $(sed -n 's/^SKIPPED: //p' "$log" | tail -n 1)" ;;
+    *) word=FAILED ;;
+  esac
+  {
+    flock 9
+    printf '%s\n' "$word $name" ${skips:+"$skips"} >&9
+    [ -z "$passed_before" ] || [ "$word$skips" != passed ] || echo "$name" >> "$passed_before"
+    printf '\n=== %s\n' "$1"
+    cat "$log"
+    printf -- '--- %s: %s (%s s)\n' "$word" "$1" $((SECONDS - start))
+  } 9>> "$results/all"
+  [ $word != FAILED ]
+}
+
+skipped_parts() { # NAME. stdin: its output
+  awk -v name="$1" '
+    sub(/^SKIPPED: /, "") { print "skipped part of " name ": " $0 }
+    /^\[  SKIPPED \] [0-9]+ test/ { for (i = 1; i <= $4; ++i) print "skipped part of " name ": test " i " of " $4 }'
+}
+
+prerequisite() { passed_before='' check "$@"; } # for what later checks need, which a resumed run therefore repeats
+
+side_by_side() ( # [JOBS]. stdin: NAME TAB COMMAND, one a line. So many at a time, or one per core
+  any=
+  while IFS=$'\t' read -r name command; do
+    while [ "$(jobs -rp | wc -l)" -ge "${1:-$(nproc)}" ]; do wait -n; done
+    check "$name" eval "$command" &
+    any=yes
+  done
+  wait
+  [ -n "$any" ] || check "nothing was there to run" false
+)
+
+terminate_tree() { # PID: parents first, so that they start and record nothing more. Prints the processes to wait for
+  local child children=
+  kill -STOP "$1" || return
+  [ "$(ps -o comm= -p "$1")" = timeout ] || children=$(pgrep -P "$1") # timeout passes the signal on, and its test cleans up
+  kill -TERM "$1"
+  kill -CONT "$1"
+  echo "$1"
+  for child in $children; do terminate_tree "$child"; done
+} 2> /dev/null
+
+has_exited() { [[ $(ps -o stat= -p "$1") == @(|Z*) ]]; }
+
+interrupted() { # PID
+  local pid
+  echo "interrupted: stopping the running tests" >&2
+  for pid in $(terminate_tree "$1"); do
+    until has_exited "$pid"; do sleep 0.1; done
+  done
+  exit 130
+}
+
+run_and_report() { # COMMAND...: which runs checks. Fails if any did
+  local name failed
+  { trap '' INT; "$@"; true; } & # in the background, or the shell would handle signals only afterwards
+  trap 'interrupted $!' INT TERM HUP
+  wait $! || check "the run came to its end" false
+  sed -n 's/^FAILED //p' "$results/all" | while read -r name; do # again, for those who see only the end of the output
+    printf '\n=== failed: %s\n' "$name"
+    tail -n 60 "$results/${name//\//_}.log"
+  done
+  echo
+  sed -n 's/^skipped/&:/p' "$results/all"
+  sed -n 's/^FAILED/failed:/p' "$results/all"
+  failed=$(grep -c ^FAILED "$results/all")
+  echo "$(grep -c ^passed "$results/all") passed, $failed failed, $(grep -c ^skipped "$results/all") skipped"
+  [ "$failed" -eq 0 ]
+}

@@ -1,0 +1,44 @@
+# shellcheck shell=bash
+# Selects and runs the scripts of tests/cluster, as tests/cluster/tiers.txt says.
+known_profiles='default|single|sync|watched|container'
+
+cluster_scripts() { grep -n -m 1 -H '' tests/cluster/{,long/}*.sh | sed -n 's,^tests/cluster/\(.*\)\.sh:1:#!.*,\1,p'; } # no libraries
+table_rows() { grep -v '^#\|^$' tests/cluster/tiers.txt; }
+
+check_table() {
+  local pattern tier usual further list="(-|($known_profiles)(,($known_profiles))*)"
+  while read -r pattern tier usual further; do
+    compgen -G "tests/cluster/$pattern.sh" > /dev/null || { echo "tiers.txt: no script matches $pattern"; return 1; }
+    [[ "$tier $usual $further" =~ ^(ci|workloads|long|helper)\ $list\ $list$ ]] ||
+      { echo "tiers.txt: $pattern has an unknown tier or profile"; return 1; }
+  done < <(table_rows)
+}
+
+cluster_job() { # SCRIPT PROFILE [ARGUMENT]: a line for side_by_side
+  local name="$1 ($2)" seconds=900
+  [[ $1 != long/* ]] || seconds=3600
+  # Each with mounts of its own: else a namespace that one test makes would keep another's file system mounted.
+  printf '%s\tDFS_PROFILE=%s timeout -k 30 %s unshare --mount tests/cluster/%q.sh %s\n' "${name% (default)}" "$2" $seconds "$1" "${3:-}"
+}
+
+cluster_jobs() { # TIERS usual|every|PROFILE [PART-OF-NAME]
+  local script pattern tier usual further profile rows
+  rows=$(table_rows)
+  for script in $(cluster_scripts); do
+    while read -r pattern tier usual further; do
+      # shellcheck disable=SC2053
+      [[ $script != $pattern ]] || break
+    done <<< "$rows"
+    [[ ,$1, == *,$tier,* && tests/cluster/$script.sh == *"${3:-}"* ]] || continue
+    [ "$2" != usual ] || further=
+    for profile in ${usual//[,-]/ } ${further//[,-]/ }; do
+      case $2 in usual | every | "$profile") cluster_job "$script" "$profile" ;; esac
+    done
+  done
+}
+
+cluster_tests() { # as cluster_jobs. They mostly wait, so more run than there are cores
+  local jobs=$(($(nproc) + 1))
+  [ "$1" != long ] || jobs=$(nproc)
+  cluster_jobs "$@" | DFS_BUILD=$PWD/build/release side_by_side "$jobs"
+}

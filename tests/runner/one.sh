@@ -1,0 +1,67 @@
+# shellcheck shell=bash
+# `tests/run.sh one NAME`: finds the test of that name, and builds only what it needs. PRESET chooses another build.
+
+one_script() { # SCRIPT PROFILE [ARGUMENT]
+  local preset=${PRESET:-release} parts
+  if [ -z "${DFS_BUILD:-}" ]; then
+    mapfile -t parts < <(grep -ow 'dfs-csi\|dfs_posix_[a-z]*\|man' "tests/cluster/$1.sh" | sort -u)
+    [[ $1 != long/* ]] || parts=(dfs-csi man)
+    built "$preset" dfs_programs "${parts[@]}" || return
+  fi
+  cluster_job "$@" | DFS_BUILD=$(realpath "${DFS_BUILD:-build/$preset}") side_by_side
+}
+
+one_program() { # TARGET [FILTER]
+  local preset=${PRESET:-asan}
+  [ "$1" != dfs_sim_test ] || preset=${PRESET:-release}
+  built "$preset" "$1" || return
+  check "$1${2:+ $2}" "$(find "build/$preset" -type f -name "$1" -perm -u+x)" "--gtest_filter=${2:-*}"
+}
+
+one_gtest() { # FILTER PROFILE SOURCE...
+  local source target targets preset=${PRESET:-asan} others=()
+  for source in "${@:3}"; do [[ $source == tests/posix/* ]] || others+=(-e "/$source"); done
+  [[ " ${*:3}" != *" tests/posix/"* ]] || POSIX_FILTER=$1 one_script 80-posix "$2"
+  [ ${#others[@]} -gt 0 ] || return 0
+  prerequisite "configure $preset" cmake --preset "$preset" --log-level=WARNING || return
+  targets=$(grep -rlF "${others[@]}" "build/$preset/test-sources") || check "a test program is built from ${*:3}" false
+  for target in $targets; do one_program "${target##*/}" "$1"; done
+}
+
+one_seed() { DFS_SIM_SEED=$1 one_program dfs_sim_test 'Simulator.*UnderFaults'; }
+one_fuzzer() { built fuzz && check "fuzz $1" fuzz_target "$1" 60; }
+one_lint() { built release dfs-csi dfs_programs && check lint tests/lint.sh build/release; }
+one_man() { built release dfs-csi dfs_programs man && check man python3 tests/check-man.py build/release; }
+
+gtest_sources() { # SUITE.TEST, with * and ?
+  local pattern=${1//\*/\\w*}
+  pattern=${pattern//\?/\\w}
+  grep -rlE --include='*_test.cc' --exclude-dir='build*' "^TEST(_F)?\(${pattern/./, }\)" -- *
+}
+
+# shellcheck disable=SC2034
+find_one() { # NAME PROFILE: sets `action`, or fails
+  local name=${1#*tests/cluster/} filter script found
+  name=${name%.sh}
+  [[ $name =~ ^[[:alnum:]_./*?-]+$ ]] || return
+  case $name in
+    sources | docs | table | runner | rebuild) action=(static_checks "$name"); return ;;
+    lint | man) action=("one_$name"); return ;;
+    dfs_*_test) action=(one_program "$name"); return ;;
+    fuzz-*) action=(one_fuzzer "${name#fuzz-}"); return ;;
+  esac
+  for script in $(cluster_scripts); do
+    [[ $script != ?(long/)?([0-9][0-9]-)"$name" ]] || { action=(one_script "$script" "$2"); return; }
+  done
+  if [[ $name == seed-+([0-9]) ]]; then
+    action=(one_seed "${name#seed-}")
+  elif grep -qxF "    $name," tests/cluster/coherence.py; then
+    action=(one_script 20-two-mounts "$2" "$name")
+  else
+    for filter in "$name" "$name.*" "*.$name"; do
+      mapfile -t found < <(gtest_sources "$filter")
+      [ ${#found[@]} -eq 0 ] || { action=(one_gtest "$filter" "$2" "${found[@]}"); return; }
+    done
+    return 1
+  fi
+}

@@ -1,0 +1,97 @@
+#!/bin/bash
+# tests/run.sh selects by the table, counts skips, finds single tests and resumes a release. It runs here in a tree of stubs, which
+# record their calls.
+set -euo pipefail
+unset DFS_BUILD DFS_PROFILE PRESET
+tests=$(realpath "$(dirname "$0")/..")
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+mkdir -p "$work/tree/tests"
+cd "$work/tree"
+cp -r "$tests"/{run.sh,runner} tests
+export PATH=$work/bin:$PATH SEEDS=1 work
+
+fail() { cat "$work/out"; echo "FAILED in line ${BASH_LINENO[-2]}: $*"; exit 1; }
+stub() { # PATH [COMMANDS]
+  printf '#!/bin/bash\necho "${0##*/}" ${DFS_PROFILE:-} "$@" >> "$work/calls"\n%s\n' "${2:-}" | install -D /dev/stdin "$1"
+}
+run() { # CODE ARGUMENT...
+  local code=0
+  : > "$work/calls"
+  tests/run.sh "${@:2}" &> "$work/out" || code=$?
+  [ "$code" = "$1" ] || fail "exit code $code"
+}
+said() { grep -q -- "$1" "$work/out" || fail "no '$1'"; }
+called() { for call; do grep -q -- "^$call" "$work/calls" || fail "no '$call' in: $(cat "$work/calls")"; done; }
+not_called() { for call; do ! grep -- "^$call" "$work/calls" || fail "that was not to run"; done; }
+
+stub "$work/bin/id" 'echo 0'
+stub "$work/bin/unshare" 'exec "${@:2}"'
+stub "$work/bin/cmake" '[ ! -e "$work/broken" ]'
+for path in "$work"/bin/{python3,chrt} packaging/install-deps.sh tests/{lint,on-debian,runner/{runner,rebuild}_test}.sh \
+  tests/cluster/{10-both,heavy,new}.sh build/{asan,release}/tests/dfs_sim_test build/asan/dfs_a_test; do
+  stub "$path"
+done
+stub build/fuzz/tests/fuzz/dfs_fuzz 'echo DONE'
+stub tests/sim/broken_rules.sh 'echo Y1'
+stub tests/cluster/absent.sh 'echo "SKIPPED: no fio"; exit 77'
+stub tests/cluster/partly.sh 'echo "SKIPPED: no vim"; echo "[  SKIPPED ] 2 tests."'
+stub tests/cluster/flaky.sh '[ ! -e "$work/fail" ]'
+stub tests/cluster/long/slow.sh '[ -e "$work/hang" ] || exit 0; trap "touch $work/cleaned" EXIT; rm "$work/hang"; sleep 600'
+touch tests/cluster/{lib.sh,coherence.py}
+mkdir build/asan/test-sources
+echo "$PWD/a_test.cc" > build/asan/test-sources/dfs_a_test
+echo 'TEST_F(Suite, Claim) {' > a_test.cc
+printf '%s\n' '10-both ci default,single sync' 'heavy workloads default -' 'long/* long default -' '* ci default -' > tests/cluster/tiers.txt
+
+echo "tiers, profiles and skips"
+run 0
+called '10-both.sh default' '10-both.sh single' 'new.sh default'
+not_called '10-both.sh sync' heavy slow
+said ' 0 failed, 4 skipped$'
+said '^skipped: absent: no fio'
+run 0 sync
+called '10-both.sh sync'
+not_called new '10-both.sh default'
+run 1 cluster nothing
+run 0 quick
+not_called install-deps unshare
+
+echo "one test"
+run 0 one both watched
+called '10-both.sh watched' 'cmake .*--target dfs_programs$'
+not_called new '10-both.sh default'
+for name in Suite Claim 'Suite.Cl*'; do
+  run 0 one "$name"
+  called 'cmake .*--target dfs_a_test$' "dfs_a_test --gtest_filter=.*$name"
+done
+run 2 one Suite.Missing
+run 2 one both loud
+
+echo "a release does not test the programs of an earlier build"
+touch "$work/broken"
+run 1 release
+not_called unshare dfs_a_test
+rm "$work/broken"
+
+echo "a release resumes with what failed, was skipped, was interrupted or had not begun"
+touch "$work"/{fail,hang}
+tests/run.sh release &> "$work/out" &
+while [ -e "$work/hang" ] && kill -0 $!; do sleep 0.1; done
+kill $!
+! wait $! || fail "an interrupted run has passed"
+[ -e "$work/cleaned" ] || fail "a test outlives the run"
+called '10-both.sh sync' heavy
+rm "$work/fail"
+run 0 release
+called flaky absent partly slow 'dfs_fuzz --target' 'broken_rules.sh Y1' on-debian cmake
+not_called 10-both dfs_a_test dfs_sim_test
+run 0 release --restart
+called 10-both
+echo >> a_test.cc
+run 0 release
+called 10-both
+
+echo "a row without a script"
+rm tests/cluster/heavy.sh
+run 1 one table
