@@ -1,5 +1,6 @@
 #include "fuse-client/file/reader.h"
 
+#include "fuse-client/file/read_retries.h"
 #include "fuse-client/file/rows.h"
 
 #include <string.h>
@@ -8,6 +9,8 @@ namespace dfs {
 namespace {
 
 constexpr uint32_t kReadRefusalsMax = 3;  // under the own lease, where nobody else can say more
+// A file that keeps changing may be truncated and extended between two fetches of its block map.
+constexpr uint32_t kChangingRefusalsMax = 16;
 constexpr uint64_t kShrinkTimeoutMs = 2'000;
 constexpr uint64_t kGroupRows = MetadataCache::kRowsPerGroup;
 
@@ -39,9 +42,8 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
   // Also those without an answer: the kernel has dropped their pages, or it would not ask, and keeps what this READ brings.
   co_await file->pages().done(Which::WRITES, offset, inside ? offset + bytes : KernelPages::kNoEnd,
                               request.id());
-  std::set<BlockId> refused;
+  ReadRetries retries;
   DataVersion refusedVersion;
-  uint32_t refusals = 0;
   bool isInOrder = false;
   bool shrinkTimedOut = false;
   for (;;) {
@@ -79,9 +81,6 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
       slices = rows->map.slices(offset, bytes);
       view = rows->view;
       version = rows->version;
-      // After a truncation, a store refuses a restricted session the end of a block that is still the file's (A15).
-      if (session_.restrictions().any() && version != refusedVersion) refused.clear();
-      refusedVersion = version;
     }
     if (file->kernelSize().shrinking() && offset + bytes > file->kernelSize().size() &&
         !shrinkTimedOut) {
@@ -100,15 +99,12 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
       isInOrder = true;
       continue;
     }
-    bool again = false;
-    for (auto& slice : slices) {
-      again = again || (slice.stored > 0 && refused.count(slice.block) != 0);
-    }
-    if (again && (use.get() == nullptr || ++refusals >= kReadRefusalsMax)) {
+    bool held = use.get() != nullptr;
+    auto triesMax = held ? kReadRefusalsMax : version == refusedVersion ? 1 : kChangingRefusalsMax;
+    if (retries.failuresOf(slices) >= triesMax) {
       KJ_LOG(ERROR, "a block of a file is missing", file->ino(), offset);
       co_return Errno::IO;
     }
-    bool held = use.get() != nullptr;
     auto data =
         co_await (held ? readSlices(slices, view) : readUnheld(file->ino(), offset, slices, view));
     if (use.get() != nullptr && use->good()) co_await session_.whenValid();
@@ -121,9 +117,8 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
     }
     if (data.err() != Errno::NO_BLOCK) co_return data.err();
     cache_.invalidate(file->ino());  // the next rows are asked for after this refusal (C9)
-    for (auto& slice : slices) {
-      if (slice.stored > 0) refused.insert(slice.block);
-    }
+    retries.noteMissing(kj::mv(slices));
+    refusedVersion = version;
     if (use.get() != nullptr) {
       co_await env_.clock.timer().afterDelay(100 * kj::MILLISECONDS);
     }
