@@ -14,7 +14,8 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kNameStoreFormat = 7;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormat = 8;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormatOfHolds = 8;
 inline constexpr uint32_t kNameStoreFormatOfSnapshots = 7;  // and of quotas
 inline constexpr uint32_t kNameStoreFormatOfSecurity = 6;
 inline constexpr uint32_t kNameStoreFormatOfGroups = 5;  // from the first join, or `dfs upgrade finalize`

@@ -160,8 +160,9 @@ uint32_t commonFormat(const GroupFacts& facts) {
 }
 
 uint32_t upgradeFormat(const GroupFacts& facts) {
-  if (commonFormat(facts) >= kNameStoreFormatOfSnapshots) return kNameStoreFormatOfSnapshots;
-  return std::max(std::min(commonFormat(facts), kNameStoreFormatOfGroups), facts.format);
+  auto common = std::min(commonFormat(facts), kNameStoreFormat);
+  if (common >= kNameStoreFormatOfSnapshots) return common;
+  return std::max(std::min(common, kNameStoreFormatOfGroups), facts.format);
 }
 
 }  // namespace dfs

@@ -11,6 +11,7 @@
 //      leader proposes when every member can read it. Until then a newer program must apply the log exactly as the older ones do.
 //   6: may be a secure cluster (access.h), which a program that does not know of it would serve to everybody.
 //   7: has directory totals (usage.h), and may have quotas and snapshots. A program that does not know of them would keep none up to date.
+//   8: may have snapshot holds. A program that does not know of them would remove a held snapshot.
 //
 // A crash leaves the old form, or the new one: nothing is committed in between, and each step may be done again.
 

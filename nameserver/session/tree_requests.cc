@@ -1,7 +1,6 @@
 #include "nameserver/session/tree_requests.h"
 
 #include "common/base/limits.h"
-#include "common/cluster/versions.h"
 #include "nameserver/meta/context.h"
 #include "nameserver/meta/past.h"
 #include "nameserver/meta/subtree.h"
@@ -13,13 +12,13 @@ bool TreeRequests::isAdministrator(const TreeClient& client, schema::Credentials
          (user.getUid() == 0 || user.getUid() == queries_.getattr(kRootInode)->uid);
 }
 
-bool TreeRequests::hasFormat() {
-  return KJ_ASSERT_NONNULL(queries_.cluster()).format >= kNameStoreFormatOfSnapshots;
+bool TreeRequests::hasFormat(uint32_t format) {
+  return KJ_ASSERT_NONNULL(queries_.cluster()).format >= format;
 }
 
-Task<Errno> TreeRequests::requireFormat(bool mayRaise) {
-  if (!hasFormat() && mayRaise && upgrade_) co_await upgrade_();
-  co_return hasFormat() ? Errno::OK : Errno::NOT_SUP;
+Task<Errno> TreeRequests::requireFormat(bool mayRaise, uint32_t format) {
+  if (!hasFormat(format) && mayRaise && upgrade_) co_await upgrade_();
+  co_return hasFormat(format) ? Errno::OK : Errno::NOT_SUP;
 }
 
 Errno TreeRequests::checkDirectory(InodeId ino) {

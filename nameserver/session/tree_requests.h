@@ -5,6 +5,7 @@
 // Thread: the loop's. Owner: Sessions, for one term.
 
 #include "common/async/task.h"
+#include "common/cluster/versions.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/replicator.h"
 
@@ -28,9 +29,10 @@ class TreeRequests {
   static constexpr size_t kListedPerCall = 256;  // with their paths they fit in a frame
 
   bool isAdministrator(const TreeClient& client, schema::Credentials::Reader user);
-  bool hasFormat();
-  Task<Errno> requireFormat(bool mayRaise);  // NOT_SUP
-  Errno checkDirectory(InodeId ino);         // STALE, NOT_DIR; NO_ENT: it was removed
+  bool hasFormat(uint32_t format = kNameStoreFormatOfSnapshots);
+  Task<Errno> requireFormat(bool mayRaise, uint32_t format = kNameStoreFormatOfSnapshots);
+  // NOT_SUP.
+  Errno checkDirectory(InodeId ino);  // STALE, NOT_DIR; NO_ENT: it was removed
   std::optional<std::string> pathTo(InodeId directory, InodeId from, const TreeClient& client,
                                     schema::Credentials::Reader user);
   // "a/b". None: it does not lie below, or the user cannot list the directories above it.
