@@ -103,6 +103,7 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
     bool answers = false;
     bool serves = false;
     bool knowsLeader = false;
+    bool mustRecover = false;  // only the halted leader knows: its followers report good health
     uint64_t member = 0;
     Uuid cluster;
     Rank rank;
@@ -197,6 +198,7 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
     contact.error.clear();
     contact.serves = state.getServing();
     contact.knowsLeader = state.getLeader() != 0;
+    contact.mustRecover = state.getMustRecover();
     contact.member = state.getSelf();
     contact.cluster = fromWire(state.getCluster());
     contact.rank = {state.getLeap(), state.getTerm()};
@@ -258,7 +260,7 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   static void forget(Contact& contact) {
-    contact.answers = contact.serves = contact.knowsLeader = false;
+    contact.answers = contact.serves = contact.knowsLeader = contact.mustRecover = false;
     contact.door = nullptr;
   }
 
@@ -270,7 +272,7 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
   Contact* bestAnswering() {
     Contact* best = nullptr;
     auto merit = [this](Contact& c) {
-      return std::tuple(c.cluster == cluster_, c.serves, c.knowsLeader, c.rank);
+      return std::tuple(c.cluster == cluster_, c.serves, c.knowsLeader, c.rank, c.mustRecover);
     };
     for (auto& contact : contacts_) {
       if (contact.answers && (best == nullptr || merit(contact) > merit(*best))) best = &contact;

@@ -26,6 +26,11 @@ each_name_server kill
 rm -rf "$ROOT"/c/name?
 cp -a "$ROOT"/copy/* "$ROOT/c"
 each_name_server start
+if [ "$GROUP_SIZE" -gt 1 ]; then # a group halts instead (N6), and says so whichever member is asked
+  until_true 40 status_has GROUP_MUST_RECOVER || fail "the status does not say that the group has halted"
+  for address in $(name_servers address); do ends_with 2 critical "$DFS" health --nameserver "$address"; done
+  ask group recover --yes
+fi
 put_back() { "$DFS" status --root "$ROOT/c" 2> /dev/null | grep -q "metadata was restored from an older copy"; }
 until_true 40 put_back || fail "the status does not say that the name server is an older one"
 until_true 20 test -e "$M2/first" || fail "the mount does not go on"
