@@ -269,7 +269,7 @@ Task<void> RaftReplicator::takeUpdate(RaftCoreUpdate* update) {
   if (update->termOrVote) {
     if (leading()) noteState();  // it has been deposed, however long the disk takes
     diskWaitBegins();
-    auto written = votes_->write(raftCoreTerm(core_), raftCoreVote(core_));
+    auto written = votes_->write(raftCoreTerm(core_), raftCoreVote(core_), &log_->ballast());
     co_await kj::mv(written);
     diskWaitEnds();
   }

@@ -1,6 +1,7 @@
 #include "nameserver/raft/vote_file.h"
 
 #include "common/base/checksum.h"
+#include "common/storage/ballast.h"
 
 #include <kj/debug.h>
 
@@ -69,25 +70,27 @@ Task<kj::Maybe<kj::Own<VoteFile>>> VoteFile::open(Disk& disk) {
   co_return kj::Maybe<kj::Own<VoteFile>>(kj::mv(file));
 }
 
-Task<void> VoteFile::write(uint64_t term, uint64_t votedFor) {
+Task<void> VoteFile::write(uint64_t term, uint64_t votedFor, Ballast* ballast) {
   KJ_ASSERT(term >= vote_.term, "a term never goes back", term, vote_.term);
   vote_.term = term;
   vote_.votedFor = votedFor;
-  co_await writeSlot(sequence_ + 1);
+  co_await writeSlot(sequence_ + 1, ballast);
 }
 
 Task<void> VoteFile::settle() {
   co_await writeSlot(sequence_);
 }
 
-Task<void> VoteFile::writeSlot(uint64_t sequence) {
+Task<void> VoteFile::writeSlot(uint64_t sequence, Ballast* ballast) {
   uint64_t words[kFields + 1] = {kMagic, sequence, vote_.server, vote_.term, vote_.votedFor, 0};
   words[kFields] = checksum(bytesOf(words, kFields));
   auto bytes = kj::heapArray<kj::byte>(2 * kCopy);
   memset(bytes.begin(), 0, bytes.size());
   memcpy(bytes.begin(), words, sizeof words);
   memcpy(bytes.begin() + kCopy, words, sizeof words);
-  auto wrote = co_await file_->write(sequence % 2 * kSlot, bytes);
+  auto once = [this, sequence, &bytes]() { return file_->write(sequence % 2 * kSlot, bytes); };
+  auto written = ballast == nullptr ? once() : ballast->insist(once);
+  auto wrote = co_await kj::mv(written);
   KJ_REQUIRE(wrote == Errno::OK, "cannot write term and vote", nameOf(wrote));
   auto synced = co_await file_->sync();
   KJ_REQUIRE(synced == Errno::OK, "cannot sync term and vote", nameOf(synced));

@@ -12,6 +12,8 @@
 
 namespace dfs {
 
+class Ballast;
+
 class VoteFile {
  public:
   struct Vote {
@@ -32,11 +34,12 @@ class VoteFile {
   // Once after open(), when it is sure that nothing else keeps this server from starting: writes
   // both copies of the newest slot again, for what was found may be half of a write that a killed
   // process began, and is believed from here on. vote() holds only after it.
-  Task<void> write(uint64_t term, uint64_t votedFor);
+  Task<void> write(uint64_t term, uint64_t votedFor, Ballast* ballast = nullptr);
   // Durable when it resolves. One at a time. Throws if the disk fails: then the process ends.
+  // With a ballast, which outlives the call, it waits for room on a full disk instead.
 
  private:
-  Task<void> writeSlot(uint64_t sequence);
+  Task<void> writeSlot(uint64_t sequence, Ballast* ballast = nullptr);
 
   kj::Own<DiskFile> file_;
   Vote vote_{0, 0, 0};
