@@ -30,7 +30,8 @@ say "both wait for the store when their mount is cut off"
 dev kill store1
 echo > "$ROOT/go1"
 echo > "$ROOT/go2"
-sleep 1
+waits_for_store() { grep -q 'write of .*waits for chain' <<< "$("$DFS" why "$1" | paste -s)"; }
+for pid in $longer $same; do until_true 20 waits_for_store "$pid" || fail "a write does not wait: $("$DFS" why "$pid")"; done
 dev stop mount1
 dev start store1
 timeout 60 dd if=/dev/zero of="$M2/longer" bs=1M count=1 oflag=append conv=notrunc,fsync status=none || fail "the append failed"

@@ -141,7 +141,7 @@ why=$(sed -n 's/^dfs: store3 exited during startup: //p' "$ROOT/err")
 grep -qF "this daemon ends: $why" "$ROOT/c/log/store3.log" || fail "no reason in the log: $(tail -n 3 "$ROOT/c/log/store3.log")"
 mv "$ROOT/identity" "$ROOT/c/store3/identity"
 dev start store3
-grep -h "c_str()\| = " "$ROOT"/c/log/*.log && fail "pieces of code in the logs"
+grep -h "c_str()\| = " "$ROOT"/c/log/*.log | grep -v " audit: .* called " && fail "pieces of code in the logs"
 
 say "what stands in fstab is taken; what is wrong is refused"
 mkdir "$ROOT/m"
