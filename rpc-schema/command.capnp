@@ -82,7 +82,14 @@ struct SnapshotChange {
       everySec @6 :UInt32;
       keep @7 :UInt32;         # 0: the schedule ends, and its snapshots stay
     }
+    # From format 8 on (F7). NO_ENT: there is no such snapshot.
+    hold @8 :UInt64;           # by id
+    release @9 :UInt64;
+    pin @10 :Pin;              # `directory`: one in the snapshot that the machine may see. OVERFLOW: too many pins
+    unpin @11 :Pin;
   }
+  force @12 :Bool;             # remove: also if it is pinned. Otherwise that is BUSY, as is a held one
+  struct Pin { snapshot @0 :UInt64; token @1 :UInt64; }  # token: random
 }
 
 struct Authority {

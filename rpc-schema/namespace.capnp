@@ -225,10 +225,20 @@ interface Session {
   # granted: up to `wanted`, and at least neededBytes unless they do not fit. Then patienceMs is how long asking again may help.
   # tight: the sender should commit what it has written there and return the rest.
 
-  snapshots @37 (directory :UInt64, credentials :T.Credentials, below :Bool, after :UInt64)
-      -> (err :T.Errno, snapshots :List(Snapshot), next :UInt64, schedules :List(SnapshotSchedule));
+  snapshots @37 (directory :UInt64, credentials :T.Credentials, below :Bool, after :UInt64, settingsOf :UInt64)
+      -> (err :T.Errno, snapshots :List(Snapshot), next :UInt64, schedules :List(SnapshotSchedule), settings :DirectorySettings);
   # Newest first: those in the directory's `.snap`, or with `below` those of its whole tree that the user can reach. schedules: its own.
-  changeSnapshots @38 (credentials :T.Credentials, change :C.SnapshotChange) -> (err :T.Errno, created :Snapshot);
+  # settingsOf: a directory that may have been removed; then `settings` is the answer, and is absent if they are unknown (F8).
+  changeSnapshots @38 (credentials :T.Credentials, change :C.SnapshotChange) -> (err :T.Errno, created :Snapshot, pin :PinHandle);
+  # A pin is renewed by repeating it. `created` then has only the snapshot's time.
+}
+
+interface PinHandle {}  # The client keeps it, which shows the leader that its connection is still open (F7).
+
+struct DirectorySettings {
+  limit @0 :T.Usage;
+  schedules @1 :List(SnapshotSchedule);
+  unknownUpTo @2 :T.Time;  # if there are none: a directory created up to this time may have had some
 }
 
 struct DirectoryUsage {
@@ -251,9 +261,11 @@ struct Snapshot {
   everySec @7 :UInt32;
   size @8 :T.Usage;
   heldBytes @9 :UInt64;
+  onHold @10 :Bool;
+  inUse @11 :Bool;
 }
 
-struct SnapshotSchedule { everySec @0 :UInt32; keep @1 :UInt32; }
+struct SnapshotSchedule { everySec @0 :UInt32; keep @1 :UInt32; uid @2 :UInt32; }
 
 struct PastScope {
   directory @0 :UInt64;

@@ -115,6 +115,10 @@ inline constexpr uint32_t kSnapshotsMax = 65536;  // users stop at a quarter, al
 inline constexpr uint32_t kSnapshotsPerDirectoryMax = 1024;
 inline constexpr uint32_t kSchedulesMax = 4096;
 inline constexpr uint32_t kScheduleKeepMax = 1000;
+inline constexpr uint32_t kSnapshotPinsMax = 8192;  // users stop at half
+inline constexpr uint32_t kSnapshotPinsPerUserMax = 256;
+inline constexpr uint64_t kSnapshotPinRenewMs = 3'000;
+inline constexpr uint32_t kRemovedSettingsMax = 16384;  // directories (F8)
 
 // Chains.
 inline constexpr uint32_t kChainsPerNode = 100;  // for each replica count (N5)

@@ -36,6 +36,11 @@ std::optional<PastTree::Node> PastTree::nodeOf(InodeId ino) const {
   return found == nodes_.end() ? std::nullopt : std::optional(found->second);
 }
 
+std::pair<uint64_t, InodeId> PastTree::snapshotOf(InodeId ino) const {
+  auto place = nodeOf(ino).value_or(Node()).place;
+  return {place.snapshot, place.directory};
+}
+
 InodeId PastTree::origin(InodeId ino) const {
   auto node = nodeOf(ino);
   return node ? node->origin : ino;

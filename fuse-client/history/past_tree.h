@@ -42,6 +42,9 @@ class PastTree {
   uint64_t timeoutMs(InodeId ino) const;
   // For its attributes and the names in it. `.snap` has none, so no path enters a removed snapshot.
 
+  std::pair<uint64_t, InodeId> snapshotOf(InodeId ino) const;
+  // The id of the snapshot that it is in, or 0, and its directory as the name server knows that.
+
   Task<Outcome<Attr>> getattr(InodeId ino);
   Task<Outcome<std::string>> readlink(InodeId ino);
   Task<Outcome<kj::Array<kj::byte>>> getxattr(InodeId ino, std::string name);

@@ -13,7 +13,17 @@ SnapshotInfo snapshotOf(schema::Snapshot::Reader r) {
   return {r.getId(),           textOf(r.getName()),     InodeId(r.getDirectory()),
           textOf(r.getPath()), r.getDirectoryRemoved(), fromWire(r.getCreated()),
           r.getUid(),          r.getEverySec(),         fromWire(r.getSize()),
-          r.getHeldBytes()};
+          r.getHeldBytes(),    r.getOnHold(),           r.getInUse()};
+}
+
+std::vector<SnapshotSchedule> schedulesOf(capnp::List<schema::SnapshotSchedule>::Reader list) {
+  std::vector<SnapshotSchedule> all;
+  for (auto one : list) all.push_back({one.getEverySec(), one.getKeep(), one.getUid()});
+  return all;
+}
+
+Errno errorOfHoldChange(Errno err) {
+  return err == Errno::INVAL ? Errno::NOT_SUP : err;  // an older name server does not know it
 }
 
 Task<SnapshotPage> askSnapshotPage(MetadataClient& metadata, InodeId directory,
@@ -49,8 +59,7 @@ Task<Outcome<std::vector<SnapshotInfo>>> askSnapshots(MetadataClient& metadata, 
   co_return kj::mv(all);
 }
 
-Task<Outcome<SnapshotInfo>> SnapshotClient::change(InodeId directory, Caller caller, Fill fill) {
-  if (readOnly_ || PastTree::has(directory)) co_return Errno::RO_FS;
+Task<SnapshotClient::Changed> SnapshotClient::send(InodeId directory, Caller caller, Fill fill) {
   auto make = [&](schema::Session::Client& session) {
     auto request = session.changeSnapshotsRequest();
     toWire(caller, request.initCredentials());
@@ -58,8 +67,12 @@ Task<Outcome<SnapshotInfo>> SnapshotClient::change(InodeId directory, Caller cal
     fill(request.getChange());
     return request;
   };
-  auto answer =
-      co_await soft_(askChecked<schema::Session::ChangeSnapshotsResults>(metadata_, make));
+  co_return co_await soft_(askChecked<schema::Session::ChangeSnapshotsResults>(metadata_, make));
+}
+
+Task<Outcome<SnapshotInfo>> SnapshotClient::change(InodeId directory, Caller caller, Fill fill) {
+  if (readOnly_ || PastTree::has(directory)) co_return Errno::RO_FS;
+  auto answer = co_await send(directory, kj::mv(caller), kj::mv(fill));
   if (!answer.ok()) co_return answer.err();
   co_return snapshotOf(answer->getCreated());
 }
@@ -74,8 +87,18 @@ kj::Promise<Outcome<SnapshotInfo>> SnapshotClient::create(InodeId directory, std
   return change(directory, kj::mv(caller), kj::mv(fill));
 }
 
-kj::Promise<Errno> SnapshotClient::remove(uint64_t id, Caller caller) {
-  return errorOfChange(change(InodeId(), kj::mv(caller), [id](auto to) { to.setRemove(id); }));
+kj::Promise<Errno> SnapshotClient::remove(uint64_t id, Caller caller, bool force) {
+  return errorOfChange(change(InodeId(), kj::mv(caller), [id, force](auto to) {
+    to.setRemove(id);
+    to.setForce(force);
+  }));
+}
+
+kj::Promise<Errno> SnapshotClient::setHold(uint64_t id, bool onHold, Caller caller) {
+  auto fill = [id, onHold](auto to) { onHold ? to.setHold(id) : to.setRelease(id); };
+  return errorOfChange(change(InodeId(), kj::mv(caller), kj::mv(fill))).then([](Errno err) {
+    return errorOfHoldChange(err);
+  });
 }
 
 kj::Promise<Errno> SnapshotClient::schedule(InodeId directory, SnapshotSchedule schedule,
@@ -103,10 +126,94 @@ kj::Promise<Outcome<std::vector<SnapshotSchedule>>> SnapshotClient::schedules(In
   return soft_(askSnapshotPage(metadata_, directory, std::nullopt, 0))
       .then([](SnapshotPage&& page) -> Outcome<std::vector<SnapshotSchedule>> {
         if (!page.ok()) return page.err();
-        std::vector<SnapshotSchedule> all;
-        for (auto one : page->getSchedules()) all.push_back({one.getEverySec(), one.getKeep()});
-        return kj::mv(all);
+        return schedulesOf(page->getSchedules());
       });
+}
+
+kj::Promise<Outcome<DirectorySettings>> SnapshotClient::settingsOf(InodeId directory, Time created,
+                                                                   InodeId root) {
+  auto make = [directory, root](schema::Session::Client& session) {
+    auto request = session.snapshotsRequest();
+    request.setDirectory(root.value);
+    request.setSettingsOf(directory.value);
+    return request;
+  };
+  return soft_(askChecked<schema::Session::SnapshotsResults>(metadata_, make))
+      .then([created](SnapshotPage&& page) -> Outcome<DirectorySettings> {
+        if (!page.ok()) return page.err();
+        auto told = page->getSettings();
+        auto unknownUpTo = fromWire(told.getUnknownUpTo());
+        if (!page->hasSettings() || (unknownUpTo != Time() && created <= unknownUpTo))
+          return Errno::NO_DATA;
+        return DirectorySettings{fromWire(told.getLimit()), schedulesOf(told.getSchedules())};
+      });
+}
+
+Task<Outcome<bool>> SnapshotClient::compareRows(InodeId inSnapshot, InodeId file) {
+  // A block that a snapshot has is never written again (F4).
+  for (uint64_t offset = 0;;) {
+    auto then = co_await tree_.rows(inSnapshot, offset, kFileBytesMax);
+    if (!then.ok()) co_return then.err();
+    auto make = [file, first = offset / then->map.blockBytes()](schema::Session::Client& session) {
+      auto request = session.rowsRequest();
+      request.setIno(file.value);
+      request.setFirst(first);
+      request.setCount(UINT32_MAX);
+      return request;
+    };
+    auto now = co_await askChecked<schema::Session::RowsResults>(metadata_, make);
+    if (!now.ok()) co_return now.err();
+    std::map<uint64_t, FileRow> rows;
+    for (auto row : now->getRows())
+      rows[row.getIndex()] = {BlockId(row.getBlock()), row.getEnd(), true};
+    if (now->getSize() != then->map.size() || rows != then->map.rows()) co_return false;
+    if (then->end == then->map.size()) co_return true;
+    offset = then->end;
+  }
+}
+
+class SnapshotClient::Pin final : public SnapshotPin {
+ public:
+  Pin(SnapshotClient& client, uint64_t snapshot, InodeId directory, Caller caller)
+      : client_(client),
+        snapshot_(snapshot),
+        token_(client.env_.random.next()),
+        directory_(directory),
+        caller_(kj::mv(caller)) {}
+
+  kj::Promise<Outcome<Time>> acquire() override {
+    kj::Promise<Changed> sent =
+        client_.send(directory_, caller_, [this](auto to) { describe(to.initPin()); });
+    return sent.then([this](Changed&& answer) -> Outcome<Time> {
+      if (!answer.ok()) return errorOfHoldChange(answer.err());
+      handle_ = answer->getPin();
+      return fromWire(answer->getCreated().getCreated());
+    });
+  }
+
+  kj::Promise<Errno> release() override {
+    kj::Promise<Changed> sent =
+        client_.send(directory_, caller_, [this](auto to) { describe(to.initUnpin()); });
+    return sent.then([](Changed&& answer) { return errorOfHoldChange(answer.err()); });
+  }
+
+ private:
+  void describe(schema::SnapshotChange::Pin::Builder to) const {
+    to.setSnapshot(snapshot_);
+    to.setToken(token_);
+  }
+
+  SnapshotClient& client_;
+  const uint64_t snapshot_, token_;
+  const InodeId directory_;
+  const Caller caller_;
+  schema::PinHandle::Client handle_ = nullptr;
+};
+
+kj::Own<SnapshotPin> SnapshotClient::newPin(InodeId inSnapshot, Caller caller) {
+  auto [snapshot, directory] = tree_.snapshotOf(inSnapshot);
+  if (snapshot == 0) return {};
+  return kj::heap<Pin>(*this, snapshot, directory, kj::mv(caller));
 }
 
 }  // namespace dfs

@@ -21,7 +21,14 @@ class SnapshotClient final : public Snapshots {
 
   kj::Promise<Outcome<SnapshotInfo>> create(InodeId directory, std::string name,
                                             Caller caller) override;
-  kj::Promise<Errno> remove(uint64_t id, Caller caller) override;
+  kj::Promise<Errno> remove(uint64_t id, Caller caller, bool force) override;
+  kj::Promise<Errno> setHold(uint64_t id, bool onHold, Caller caller) override;
+  kj::Own<SnapshotPin> newPin(InodeId inSnapshot, Caller caller) override;
+  kj::Promise<Outcome<bool>> sharesAllBlocks(InodeId inSnapshot, InodeId file) override {
+    return soft_(compareRows(inSnapshot, file));
+  }
+  kj::Promise<Outcome<DirectorySettings>> settingsOf(InodeId directory, Time created,
+                                                     InodeId root) override;
   kj::Promise<Outcome<std::vector<SnapshotInfo>>> visibleIn(InodeId directory) override;
   kj::Promise<Outcome<std::vector<SnapshotInfo>>> below(InodeId directory, Caller caller) override;
   kj::Promise<Outcome<Attr>> enter(SnapshotInfo snapshot) override;
@@ -29,8 +36,12 @@ class SnapshotClient final : public Snapshots {
   kj::Promise<Errno> schedule(InodeId directory, SnapshotSchedule schedule, Caller caller) override;
 
  private:
+  class Pin;
+  using Changed = Outcome<capnp::Response<schema::Session::ChangeSnapshotsResults>>;
   using Fill = kj::Function<void(schema::SnapshotChange::Builder)>;
   Task<Outcome<SnapshotInfo>> change(InodeId directory, Caller caller, Fill fill);
+  Task<Changed> send(InodeId directory, Caller caller, Fill fill);  // also if read-only
+  Task<Outcome<bool>> compareRows(InodeId inSnapshot, InodeId file);
 
   Env& env_;
   MetadataClient& metadata_;

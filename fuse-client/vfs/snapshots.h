@@ -23,11 +23,30 @@ struct SnapshotInfo {
   uint32_t everySec = 0;   // of the schedule that took it; 0: none did
   Usage size;              // of the tree in it
   uint64_t heldBytes = 0;  // of blocks that files and history have let go, and no newer one has
+  bool onHold = false;
+  bool inUse = false;  // pinned
 };
 
 struct SnapshotSchedule {
   uint32_t everySec = 0;  // a directory has one schedule for each interval
   uint32_t keep = 0;      // its oldest snapshots beyond this number are removed
+  uint32_t uid = 0;       // in answers: who set it
+};
+
+struct DirectorySettings {
+  Usage limit;  // of its own quota; 0: none
+  std::vector<SnapshotSchedule> schedules;
+};
+
+class SnapshotPin {
+  // Keeps a snapshot from being removed (F7). It outlives its promises, and goes before the Vfs.
+  // One that is dropped without release() expires.
+ public:
+  virtual ~SnapshotPin() noexcept(false) = default;
+  virtual kj::Promise<Outcome<Time>> acquire() = 0;
+  // Repeat it every kSnapshotPinRenewMs. Returns when the snapshot was taken. NO_ENT: it was
+  // removed. OVERFLOW: kSnapshotPinsMax, kSnapshotPinsPerUserMax.
+  virtual kj::Promise<Errno> release() = 0;
 };
 
 class Snapshots {
@@ -42,8 +61,15 @@ class Snapshots {
   // INVAL: no valid file name, or one that reads as a time. EXIST. OVERFLOW: kSnapshotsMax,
   // kSnapshotsPerDirectoryMax. NO_SPACE: less than a tenth of the cluster is free. BUSY: clients
   // did not return their leases within 20 seconds.
-  virtual kj::Promise<Errno> remove(uint64_t id, Caller caller) = 0;
+  virtual kj::Promise<Errno> remove(uint64_t id, Caller caller, bool force = false) = 0;
   // OK if it is gone already. PERM: it takes who created it, or an administrator.
+  // BUSY: it is on hold, or pinned. force overrides pins; an administrator's only for another.
+  virtual kj::Promise<Errno> setHold(uint64_t id, bool onHold, Caller caller) = 0;
+  // Idempotent. NO_ENT. PERM: as remove(); or a user releases an administrator's hold.
+  virtual kj::Own<SnapshotPin> newPin(InodeId inSnapshot, Caller caller) = 0;
+  // For the snapshot in which that inode was looked up; null if in none.
+  virtual kj::Promise<Outcome<bool>> sharesAllBlocks(InodeId inSnapshot, InodeId file) = 0;
+  // If so the two files have the same contents, but for this client's own unsynced writes.
 
   // Both oldest first.
   virtual kj::Promise<Outcome<std::vector<SnapshotInfo>>> visibleIn(InodeId directory) = 0;
@@ -64,7 +90,12 @@ class Snapshots {
   // The name server takes one at once, then at each multiple of the interval since 1970, named
   // like "auto-1h-20260131T120000Z". keep 0 ends the schedule, and leaves its snapshots.
   // PERM: as create(); or another user set it. INVAL: no interval, or above kScheduleKeepMax.
-  // OVERFLOW: kSchedulesMax.
+  // OVERFLOW: kSchedulesMax. AGAIN: before format 8, it would remove a pinned snapshot.
+
+  virtual kj::Promise<Outcome<DirectorySettings>> settingsOf(InodeId directory, Time created,
+                                                             InodeId root) = 0;
+  // Its current ones, or those that it had when it was removed (F8). created: its btime. root: that
+  // of the Vfs. NO_DATA: they are unknown.
 };
 
 }  // namespace dfs

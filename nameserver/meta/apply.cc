@@ -5,8 +5,10 @@
 // comes from no live session, executes nothing.
 
 #include "common/base/limits.h"
+#include "common/cluster/versions.h"
 #include "common/posix/file_time.h"
 #include "nameserver/meta/access.h"
+#include "nameserver/meta/directory_settings.h"
 #include "nameserver/meta/holders.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/preimages.h"
@@ -19,6 +21,15 @@
 namespace dfs {
 namespace meta {
 namespace {
+
+Errno raiseFormatAt(Context& c, uint32_t format) {
+  auto before = KJ_ASSERT_NONNULL(c.store.cluster()).raisedFormat;
+  auto err = applyRaiseFormat(c.store, format);
+  // That format has quotas and schedules, and forgets those of a removed directory.
+  if (err == Errno::OK && before == kNameStoreFormatOfSnapshots && format > before)
+    markSettingsUnknown(c.store, c.now);
+  return err;
+}
 
 Errno dispatch(Context& c, schema::Command::Reader command, Answer& out) {
   auto what = command.getDo();
@@ -84,7 +95,7 @@ Errno dispatch(Context& c, schema::Command::Reader command, Answer& out) {
     case Do::PURGE:
       return applyPurge(c, what.getPurge(), out);
     case Do::RAISE_FORMAT:
-      return applyRaiseFormat(c.store, what.getRaiseFormat());
+      return raiseFormatAt(c, what.getRaiseFormat());
     case Do::NOTE_HOLDERS:
       return applyNoteHolders(c.store, what.getNoteHolders());
     case Do::CHANGE_ACCESS:

@@ -88,6 +88,9 @@ enum class SnapshotKey : uint64_t {
   OWNED = 8,         // snapshot, ino, table, second number: its pre-images
   FORMER_NAME = 9,   // ino, parent, cookie, ~snapshot: a pre-image of DIRENT that names it
   MANY_NAMES = 10,   // ino: the last id, and the newest that contained it, when it got too many
+  HOLD = 11,         // snapshot: who holds it
+  PIN = 12,          // snapshot, token: who uses it
+  SETTINGS = 13,     // removed directory: its quota and schedules; 0: a summary of these records
 };
 enum class RangeKind : uint64_t { INODES = 0, BLOCKS = 1 };
 

@@ -269,6 +269,8 @@ PreimageCheck checkSnapshotRecord(Store& store, Bytes k) {
     return {has(Preimage{recordIdAt(k, 2), keyNumber(k, 1), {}}.ownKey())};
   if (section == SnapshotKey::OF_DIRECTORY || section == SnapshotKey::ADOPTED)
     return {has(key(SnapshotKey::RECORD, keyNumber(k, 2)))};
+  if (section == SnapshotKey::HOLD || section == SnapshotKey::PIN)
+    return {has(key(SnapshotKey::RECORD, ~keyNumber(k, 1)))};
   if (section != SnapshotKey::PREIMAGE) return {};
   auto preimage = loadPreimage(store, recordIdAt(k, 1), ~keyNumber(k, 4));
   bool whole = has(preimage.ownerKey()) && (has(key(SnapshotKey::RECORD, ~preimage.snapshot)) ||

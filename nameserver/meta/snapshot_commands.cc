@@ -1,8 +1,9 @@
-// Creating, removing and scheduling snapshots. None of them touches a file.
+// Creating, removing, holding and scheduling snapshots. None of them touches a file.
 
 #include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/quota.h"
+#include "nameserver/meta/snapshot_holds.h"
 #include "nameserver/meta/snapshot_table.h"
 
 namespace dfs::meta {
@@ -48,14 +49,16 @@ Outcome<uint64_t> checkCreation(Context& c, SnapshotChange::Reader r) {
   auto schedule = findSchedule(c.store, directory, create.getEverySec());
   if (create.getEverySec() != 0 && !schedule) return Errno::NO_ENT;
   uint32_t scheduled = 0;
+  bool replacesOne = false;
   auto others = snapshotsOn(c.store, directory);
   for (auto& other : others) {
-    scheduled += schedule && isOf(*schedule, other);
+    if (schedule && isOf(*schedule, other) && ++scheduled >= schedule->keep)
+      replacesOne = replacesOne || !isHeldOrPinned(c.store, other.id);
     if (other.name != textOf(create.getName())) continue;
     if (other.token != create.getToken()) return Errno::EXIST;
     return other.id;
   }
-  if (schedule && scheduled >= schedule->keep) return uint64_t{0};  // it replaces one
+  if (replacesOne) return uint64_t{0};
   if (others.size() >= limitFor(r, kSnapshotsPerDirectoryMax) ||
       snapshotSums(c.store).count >= limitFor(r, kSnapshotsMax))
     return Errno::OVERFLOW;
@@ -74,10 +77,39 @@ Errno checkSchedule(Context& c, SnapshotChange::Reader r) {
   return mayTakeSnapshots(c, r);
 }
 
+Errno checkRemoval(Context& c, SnapshotChange::Reader r, const SnapshotRecord& snapshot) {
+  auto caller = ownerOf(c, r);
+  if (!caller.mayChange(snapshot.owner)) return Errno::PERM;
+  for (auto& [pin, user] : pinsOn(c.store, snapshot.id)) {
+    if (!r.getForce() || (user.admin && !caller.admin)) return Errno::BUSY;
+  }
+  return holdOn(c.store, snapshot.id) ? Errno::BUSY : Errno::OK;
+}
+
+Errno checkHoldChange(Context& c, SnapshotChange::Reader r) {
+  auto snapshot = findSnapshot(c.store, r.isHold() ? r.getHold() : r.getRelease());
+  if (!snapshot) return Errno::NO_ENT;
+  auto owner = snapshot->owner;
+  if (r.isRelease()) owner = holdOn(c.store, snapshot->id).value_or(owner);
+  return ownerOf(c, r).mayChange(owner) ? Errno::OK : Errno::PERM;
+}
+
+Errno changeHolds(Context& c, SnapshotChange::Reader r) {
+  if (!supportsHolds(c.store)) return Errno::INVAL;
+  auto caller = ownerOf(c, r);
+  if (r.isHold() && caller.mayChange(holdOn(c.store, r.getHold()).value_or(caller)))
+    putHold(c.store, r.getHold(), caller);
+  if (r.isRelease()) eraseHold(c.store, r.getRelease());
+  if (r.isPin()) putPin(c.store, {r.getPin().getSnapshot(), r.getPin().getToken()}, caller);
+  if (r.isUnpin()) erasePin(c.store, {r.getUnpin().getSnapshot(), r.getUnpin().getToken()});
+  return Errno::OK;
+}
+
 void applyRetention(Store& store, const ScheduleRecord& schedule) {
   uint32_t kept = 0;
   for (auto& snapshot : snapshotsOn(store, schedule.directory)) {
-    if (isOf(schedule, snapshot) && ++kept > schedule.keep) removeSnapshot(store, snapshot);
+    if (isOf(schedule, snapshot) && ++kept > schedule.keep && !isHeldOrPinned(store, snapshot.id))
+      removeSnapshot(store, snapshot);
   }
 }
 
@@ -118,8 +150,11 @@ Outcome<uint64_t> checkSnapshotChange(Context& c, SnapshotChange::Reader r) {
   if (r.isRemove()) {
     auto snapshot = findSnapshot(c.store, r.getRemove());
     if (!snapshot) return r.getRemove();
-    err = ownerOf(c, r).mayChange(snapshot->owner) ? Errno::OK : Errno::PERM;
+    err = checkRemoval(c, r, *snapshot);
   }
+  if (r.isHold() || r.isRelease()) err = checkHoldChange(c, r);
+  if (r.isPin()) err = findSnapshot(c.store, r.getPin().getSnapshot()) ? Errno::OK : Errno::NO_ENT;
+  if (r.isUnpin()) err = Errno::OK;
   if (err != Errno::OK) return err;
   return uint64_t{0};
 }
@@ -131,7 +166,10 @@ Errno applySnapshotChange(Context& c, SnapshotChange::Reader r, Answer& out) {
     out.count = *done != 0 ? *done : createSnapshot(c, r);
   } else if (r.isSchedule()) {
     setSchedule(c, r);
+  } else if (!r.isRemove()) {
+    return changeHolds(c, r);
   } else if (auto snapshot = findSnapshot(c.store, r.getRemove())) {
+    for (auto& [pin, user] : pinsOn(c.store, snapshot->id)) erasePin(c.store, pin);
     removeSnapshot(c.store, *snapshot);
   }
   return Errno::OK;

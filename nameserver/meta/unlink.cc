@@ -1,6 +1,7 @@
 // Removing names: unlink and rmdir. What loses its last name becomes an orphan; `reap` frees it
 // when nobody holds it (G4).
 
+#include "nameserver/meta/directory_settings.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/quota.h"
 #include "nameserver/meta/snapshot_table.h"
@@ -9,6 +10,7 @@
 namespace dfs::meta {
 
 void dropName(Context& c, InodeId directory, Bytes name, Inode& victim, Answer& out) {
+  if (victim.directory()) saveSettings(c.store, victim);
   victim.nlink = victim.directory() ? 0 : victim.nlink - 1;
   stampChange(victim, c.now);
   c.store.putInode(victim);

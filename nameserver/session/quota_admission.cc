@@ -1,6 +1,7 @@
 #include "nameserver/session/quota_admission.h"
 
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/snapshot_holds.h"
 
 namespace dfs {
 namespace {
@@ -29,6 +30,10 @@ uint64_t bytesCloned(const meta::Inode& to, schema::Clone::Reader clone) {
   // At most: holes take nothing.
   auto start = clone.getToFirst() * to.blockBytes;
   return kj::min(clone.getCount() * to.blockBytes, kj::max(clone.getSize(), start) - start);
+}
+
+bool isPartOfRestore(meta::Store store, schema::Clone::Reader clone) {
+  return clone.getSnapshot() != 0 && !meta::pinsOn(store, clone.getSnapshot()).empty();
 }
 
 }  // namespace
@@ -100,6 +105,10 @@ Task<Errno> QuotaAdmission::checkClone(schema::Command::Reader command) {
     auto room = roomIn(quotas).bytes;
     // If that estimate exceeds the room, the state machine decides by the exact size.
     auto needed = growth.amount.bytes <= room ? growth.amount.bytes : uint64_t{room != 0};
+    // A rollback must be able to put back the open files that it has removed.
+    if (isPartOfRestore(queries_.store(), command.getDo().getClone())) {
+      for (auto& quota : quotas) quota.limit.bytes *= 2;
+    }
     if (needed <= roomIn(ledger_.withOpenFiles(quotas)).bytes ||
         queries_.isAnswered(fromWire(command.getRequest())))
       co_return Errno::OK;

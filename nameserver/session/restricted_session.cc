@@ -372,6 +372,8 @@ class RestrictedSession final : public schema::Session::Server {
     request.setCredentials(context.getParams().getCredentials());
     confinement_().rewrite(request.getCredentials());
     request.setChange(context.getParams().getChange());
+    if (request.getChange().isPin() || request.getChange().isUnpin())
+      return pass(context, kj::mv(request));  // a read-only machine copies from snapshots too
     return change(context, kj::mv(request), unlessReadOnly);
   }
 

@@ -75,6 +75,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
   tasks_.add(repeatChore([this]() { return quotas_.countSome(); }));
   tasks_.add(repeatChore([this]() { return snapshots_.takeScheduled(); }));
   tasks_.add(repeatChore([this]() { return snapshots_.collectSome(); }));
+  tasks_.add(repeatChore([this]() { return snapshots_.expirePins(); }));
 }
 
 Sessions::~Sessions() noexcept(false) {

@@ -1,6 +1,7 @@
 #include "nameserver/session/snapshot_service.h"
 
 #include "common/text/time_text.h"
+#include "nameserver/meta/directory_settings.h"
 #include "nameserver/meta/snapshot_queries.h"
 
 namespace dfs {
@@ -22,6 +23,29 @@ void describeSnapshot(const meta::SnapshotRecord& snapshot, schema::Snapshot::Bu
   to.setHeldBytes(snapshot.heldBytes);
 }
 
+void describeSchedules(const std::vector<meta::ScheduleRecord>& schedules,
+                       capnp::List<schema::SnapshotSchedule>::Builder to) {
+  for (unsigned i = 0; i < to.size(); ++i) {
+    to[i].setEverySec(schedules[i].everySec);
+    to[i].setKeep(schedules[i].keep);
+    to[i].setUid(schedules[i].owner.uid);
+  }
+}
+
+void describeSettings(const meta::DirectorySettings& settings,
+                      schema::DirectorySettings::Builder to) {
+  toWire(settings.limit, to.initLimit());
+  describeSchedules(settings.schedules, to.initSchedules(settings.schedules.size()));
+  toWire(settings.unknownUpTo, to.initUnknownUpTo());
+}
+
+std::optional<uint64_t> snapshotNamedBy(schema::SnapshotChange::Reader change) {
+  if (change.isRemove()) return change.getRemove();
+  if (change.isHold()) return change.getHold();
+  if (change.isRelease()) return change.getRelease();
+  return std::nullopt;
+}
+
 std::string scheduledName(uint32_t everySec, int64_t nowSec) {
   auto time = isoTime(nowSec);
   std::erase_if(time, [](char c) { return c == '-' || c == ':'; });
@@ -34,6 +58,8 @@ std::string whyNoSnapshot(Errno err) {
       return "the cluster is short of space";
     case Errno::BUSY:
       return "clients did not return their leases";
+    case Errno::AGAIN:
+      return "the one it replaces is in use, and the metadata format is older than 8";
     case Errno::OVERFLOW:
       return "there are too many snapshots";
     case Errno::PERM:
@@ -67,6 +93,11 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::SnapshotsParams::Read
   InodeId directory(params.getDirectory());
   if (auto err = requests_.checkDirectory(directory); err != Errno::OK) co_return err;
   auto store = queries_.store();
+  if (params.getSettingsOf() != 0) {
+    if (auto settings = meta::settingsOf(store, InodeId(params.getSettingsOf())))
+      describeSettings(*settings, results.initSettings());
+    co_return Errno::OK;
+  }
   auto atMost = params.getAfter() - 1;
   std::vector<meta::SnapshotRecord> looked, found;
   if (params.getBelow()) {
@@ -93,13 +124,13 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::SnapshotsParams::Read
     if (path) found.emplace_back(snapshot).path = *path;
   }
   auto list = results.initSnapshots(found.size());
-  for (unsigned i = 0; i < list.size(); ++i) describeSnapshot(found[i], list[i]);
-  auto own = meta::schedulesOn(store, directory);
-  auto schedules = results.initSchedules(own.size());
-  for (unsigned i = 0; i < schedules.size(); ++i) {
-    schedules[i].setEverySec(own[i].everySec);
-    schedules[i].setKeep(own[i].keep);
+  for (unsigned i = 0; i < list.size(); ++i) {
+    describeSnapshot(found[i], list[i]);
+    list[i].setOnHold(meta::holdOn(store, found[i].id).has_value());
+    list[i].setInUse(pins_.isInUse(found[i].id));
   }
+  auto own = meta::schedulesOn(store, directory);
+  describeSchedules(own, results.initSchedules(own.size()));
   co_return Errno::OK;
 }
 
@@ -111,11 +142,16 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::ChangeSnapshotsParams
   if (wanted.isCreate() && (wanted.getCreate().getEverySec() != 0 ||
                             parseTimeOrAge(meta::textOf(wanted.getCreate().getName()), {})))
     co_return Errno::INVAL;
+  if (wanted.isPin()) co_return co_await pins_.pin(client, params, results);
+  if (wanted.isUnpin()) {
+    meta::PinId pin(wanted.getUnpin().getSnapshot(), wanted.getUnpin().getToken());
+    co_return co_await pins_.unpin(pin);
+  }
   InodeId directory(wanted.getDirectory());
-  if (wanted.isRemove()) {
+  if (auto named = snapshotNamedBy(wanted)) {
     auto store = queries_.store();
-    auto snapshot = meta::findSnapshot(store, wanted.getRemove());
-    if (!snapshot) co_return Errno::OK;
+    auto snapshot = meta::findSnapshot(store, *named);
+    if (!snapshot) co_return wanted.isRemove() ? Errno::OK : Errno::NO_ENT;
     directory = snapshot->home;
   }
   if (client.restrictions && queries_.subtree(*client.restrictions).reach(directory) != Errno::OK)
@@ -142,9 +178,13 @@ Task<Outcome<uint64_t>> SnapshotService::change(CommandMessage command) {
   auto store = queries_.store();
   meta::Context c{store, {rightsOf(root.getCredentials()), store}, {}, {}};
   auto done = meta::checkSnapshotChange(c, wanted);
+  if (done.err() == Errno::BUSY) done = uint64_t{0};  // an unpin may be ahead of it in the log
   if (!done.ok() || *done != 0) co_return kj::mv(done);
+  if (pins_.blocks(wanted)) co_return wanted.isRemove() ? Errno::BUSY : Errno::AGAIN;
+  if (wanted.isRelease() && !meta::supportsHolds(store)) co_return uint64_t{0};
   if (wanted.isCreate() && isShortOfSpace()) co_return Errno::NO_SPACE;
-  auto err = co_await requests_.requireFormat(wanted.getAdmin());
+  auto format = wanted.isHold() ? kNameStoreFormatOfHolds : kNameStoreFormatOfSnapshots;
+  auto err = co_await requests_.requireFormat(wanted.getAdmin(), format);
   if (err != Errno::OK) co_return err;
   if (wanted.isCreate())
     co_return co_await barrier_.proposeDrained(InodeId(wanted.getDirectory()), kj::mv(command));

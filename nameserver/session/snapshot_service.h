@@ -8,6 +8,7 @@
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/meta/snapshot_table.h"
 #include "nameserver/session/lease_barrier.h"
+#include "nameserver/session/snapshot_pins.h"
 #include "nameserver/session/tree_requests.h"
 
 namespace dfs {
@@ -25,7 +26,8 @@ class SnapshotService {
         cluster_(cluster),
         stamper_(stamper),
         barrier_(barrier),
-        requests_(requests) {}
+        requests_(requests),
+        pins_(env, queries, stamper, requests) {}
   KJ_DISALLOW_COPY(SnapshotService);
 
   using Rpc = schema::Session;
@@ -37,6 +39,7 @@ class SnapshotService {
   // True: there is more to do.
   Task<bool> takeScheduled();
   Task<bool> collectSome();
+  Task<bool> expirePins() { return pins_.expire(); }
 
   SnapshotSummary summary();
   void addHealth(std::vector<HealthSentence>& sentences);
@@ -60,6 +63,7 @@ class SnapshotService {
   Stamper& stamper_;
   LeaseBarrier& barrier_;
   TreeRequests& requests_;
+  SnapshotPins pins_;
   std::map<std::pair<InodeId, uint32_t>, Failure> failures_;  // by directory and interval
 };
 

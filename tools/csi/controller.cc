@@ -217,6 +217,7 @@ Task<void> Controller::deleteSnapshot(const v1::DeleteSnapshotRequest& request, 
   auto snapshots = co_await snapshotsById();
   if (!snapshots.contains(id)) co_return;
   auto err = co_await vfs_->snapshots().remove(snapshots[id].id, directory_.tree().caller());
+  if (err == Errno::BUSY) fail(grpc::FAILED_PRECONDITION, "snapshot " + id + " is held or in use");
   check(err, "remove the snapshot");
   KJ_LOG(INFO, "snapshot deleted", id.c_str());
 }

@@ -56,8 +56,8 @@ Task<void> Sweeper::sweep() {
   auto snapshots = co_await directory_.snapshots(kClonePrefix);
   for (auto& snapshot : snapshots) {
     if (protected_.contains(snapshot.name)) continue;
-    auto err = co_await tree.vfs().snapshots().remove(snapshot.id, tree.caller());
-    check(err, "remove a temporary snapshot");
+    auto err = co_await tree.vfs().snapshots().remove(snapshot.id, tree.caller(), true);
+    if (err != Errno::BUSY) check(err, "remove a temporary snapshot");
   }
   auto deleted = co_await directory_.names(kDeletedArea);
   auto lastError = Errno::OK;

@@ -1,0 +1,83 @@
+#include "nameserver/meta/directory_settings.h"
+
+#include "common/base/limits.h"
+#include "common/cluster/versions.h"
+#include "nameserver/meta/quota.h"
+#include "nameserver/meta/record_bytes.h"
+#include "nameserver/meta/snapshot_holds.h"
+
+namespace dfs::meta {
+namespace {
+
+constexpr size_t kSavedSchedulesMax = 32;  // bounds the size of a record
+
+struct SettingsSummary {
+  uint32_t count = 0;
+  Time unknownUpTo;
+};
+
+SettingsSummary settingsSummary(Store& store) {
+  KJ_IF_MAYBE(value, store.get(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, 0))) {
+    Reader r(*value);
+    return {r.u32(), r.time()};
+  }
+  return {};
+}
+
+void changeSettingsSummary(Store& store, uint32_t added, Time unknownUpTo) {
+  auto old = settingsSummary(store);
+  store.put(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, 0),
+            Writer().u32(old.count + added).time(std::max(old.unknownUpTo, unknownUpTo)).done());
+}
+
+DirectorySettings currentSettings(Store& store, InodeId directory) {
+  return {quotaOn(store, directory).value_or(Quota()).limit, schedulesOn(store, directory), {}};
+}
+
+void dropOldestSettings(Store& store) {
+  auto oldest = store.from(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, 1));
+  auto created = Reader(oldest->value()).time();
+  store.erase(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, keyNumber(oldest->key(), 1)));
+  markSettingsUnknown(store, created);
+}
+
+}  // namespace
+
+std::optional<DirectorySettings> settingsOf(Store& store, InodeId directory) {
+  KJ_IF_MAYBE(inode, store.inode(directory)) {
+    if (inode->nlink > 0) return currentSettings(store, directory);
+  }
+  if (KJ_ASSERT_NONNULL(store.cluster()).raisedFormat == kNameStoreFormatOfSnapshots)
+    return std::nullopt;
+  KJ_IF_MAYBE(value, store.get(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, directory.value))) {
+    Reader r(*value);
+    r.time();
+    DirectorySettings saved{{r.u64(), r.u64()}, {}, {}};
+    while (!r.atEnd()) saved.schedules.push_back({directory, r.u32(), r.u32(), {r.u32()}});
+    return saved;
+  }
+  return DirectorySettings{{}, {}, settingsSummary(store).unknownUpTo};
+}
+
+void saveSettings(Store& store, const Inode& directory) {
+  if (!supportsHolds(store)) return;
+  auto settings = currentSettings(store, directory.ino);
+  if (settings.limit.isZero() && settings.schedules.empty()) return;
+  if (settings.schedules.size() > kSavedSchedulesMax)
+    return markSettingsUnknown(store, directory.btime);
+  if (settingsSummary(store).count < kRemovedSettingsMax) {
+    changeSettingsSummary(store, 1, {});
+  } else {
+    dropOldestSettings(store);
+  }
+  Writer w;
+  w.time(directory.btime).u64(settings.limit.bytes).u64(settings.limit.inodes);
+  for (auto& one : settings.schedules) w.u32(one.everySec).u32(one.keep).u32(one.owner.uid);
+  store.put(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, directory.ino.value), w.done());
+}
+
+void markSettingsUnknown(Store& store, Time createdUpTo) {
+  changeSettingsSummary(store, 0, createdUpTo);
+}
+
+}  // namespace dfs::meta

@@ -1,0 +1,24 @@
+#pragma once
+// The quota and schedules of a directory, kept after its removal so that a restore can set them
+// again (F8). PERSISTED from format 8 on: see README.md.
+//
+// Thread: the loop's. Functions of the store alone; results are copies.
+// Invariant: at most kRemovedSettingsMax are kept; those of the oldest directories go first.
+
+#include "nameserver/meta/snapshot_table.h"
+
+namespace dfs::meta {
+
+struct DirectorySettings {
+  Usage limit;
+  std::vector<ScheduleRecord> schedules;  // only everySec, keep and owner.uid are kept
+  Time unknownUpTo;  // if there are none: a directory created up to this time may have had some
+};
+
+std::optional<DirectorySettings> settingsOf(Store& store, InodeId directory);
+// Its current ones, or its last. None: it was removed, and the format keeps nothing.
+
+void saveSettings(Store& store, const Inode& directory);  // before its removal ends them
+void markSettingsUnknown(Store& store, Time createdUpTo);
+
+}  // namespace dfs::meta
