@@ -132,7 +132,7 @@ bool leadsThroughDfs(const std::vector<MountLine>& all, const std::string& path)
 
 }  // namespace
 
-std::string mountPath(const std::string& given) {
+std::string mountPath(const std::string& given, const LinkCheck& check) {
   // As the kernel walks a path, but that it stops to look where a mount of DFS begins. (The mount's root itself is safe: that it
   // is no link the kernel knows without asking.)
   std::error_code ec;
@@ -163,6 +163,7 @@ std::string mountPath(const std::string& given) {
     }
     ++links;
     std::string link(target, static_cast<size_t>(n));
+    if (check) check(next, link);
     if (link.starts_with("/")) path.clear();
     auto more = split(link, '/');
     parts.insert(parts.begin(), more.begin(), more.end());

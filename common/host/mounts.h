@@ -6,14 +6,17 @@
 #include <kj/common.h>
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
 namespace dfs {
 
-std::string mountPath(const std::string& given);
+using LinkCheck = std::function<void(const std::string& link, const std::string& target)>;
+
+std::string mountPath(const std::string& given, const LinkCheck& check = {});
 // Absolute and without symbolic links, as the kernel names mounts. Of a path in a mount of DFS what lies inside is taken as it is
-// written: to look at it would be to ask the servers.
+// written: to look at it would be to ask the servers. check: called before a link is followed; it may throw.
 
 struct MountLine {
   uint32_t major = 0, minor = 0;  // the device number that stat() shows there

@@ -1,7 +1,9 @@
 #include "fuse-client/paths/copier.h"
 
 #include "fuse-client/paths/likeness.h"
+#include "fuse-client/paths/restore_target.h"
 #include "fuse-client/paths/rights.h"
+#include "fuse-client/paths/snapshot_use.h"
 #include "fuse-client/vfs/past.h"
 
 #include <fcntl.h>
@@ -33,9 +35,9 @@ IfTaken Copier::ifTaken(const Attr& from, const Spot& to) const {
   return isAnothers ? IfTaken::DISPLACE : IfTaken::UPDATE;
 }
 
-bool Copier::wouldExpose(const Attr& old, const Attr& today) const {
+bool wouldExpose(const Caller& caller, const Attr& old, const Attr& today) {
   bool wasPublic = (old.mode & 05) == 05;
-  bool isAnothers = today.uid != old.uid && today.uid != tree_.caller().uid;
+  bool isAnothers = today.uid != old.uid && today.uid != caller.uid;
   return !wasPublic && (isAnothers || (today.mode & ~old.mode & 055) != 0);
 }
 
@@ -49,8 +51,10 @@ Task<Errno> Copier::any(HeldInode from, Spot to, std::string path) {
     bool merges = from.isDirectory() && to.inode->isDirectory();
     if (!merges && options_.ifTaken == IfTaken::REFUSE) co_return Errno::EXIST;
     if (!merges && from.isDirectory()) co_return Errno::NOT_DIR;
-    if (merges && options_.restores && !same && wouldExpose(*from, **to.inode))
+    if (merges && options_.restores && !same && wouldExpose(tree_.caller(), *from, **to.inode))
       co_return Errno::PERM;
+    if (merges && options_.restores && isAnotherUsersDirectory(tree_, *from, **to.inode))
+      co_return kRedirected;
   }
   observer_.begins(path, *from);
   auto work = from.isDirectory() ? directory(from, to, path) : fileOrLink(from, to);
@@ -103,6 +107,8 @@ Task<Errno> Copier::directory(HeldInode from, Spot to, std::string path) {
     if (!made.ok()) co_return made.err();
     to.inode = *made;
   }
+  if (options_.restores && identity(*from) != (*to.inode)->ino)
+    observer_.replacesDirectory({path, (*to.inode)->ino, identity(*from), from->btime});
   auto visit = [this, &to](const TreeEntry& entry, const std::string& inner) {
     return into(*to.inode, entry, inner);
   };
@@ -199,14 +205,16 @@ Task<Errno> copyTree(Tree& tree, HeldInode from, Spot to, CopyOptions options,
                      TreeObserver& observer) {
   Descent descent(tree, observer);
   Copier copier(tree, options, descent, observer);
-  auto err = Errno::OK;
-  if (from.isDirectory() && options.contents) {
+  SnapshotUse use(tree);
+  auto err = co_await use.begin(from);
+  if (err == Errno::OK && from.isDirectory() && options.contents) {
     auto inside = co_await tree.isInside(to.directory, from);
     err = inside.ok() && *inside ? Errno::INVAL : inside.err();
   }
   if (err == Errno::OK) err = co_await copier.any(from, to, "");
   if (err == Errno::OK) err = co_await tree.sync(to.directory);
   descent.note("", err);
+  co_await use.end();
   co_return descent.firstError();
 }
 

@@ -14,6 +14,9 @@ namespace dfs {
 bool isUnchangedSince(Vfs& vfs, const Attr& inSnapshot, const Attr& today);
 // The same inode, with the same contents and attributes.
 
+bool wouldExpose(const Caller& caller, const Attr& old, const Attr& today);
+// What was in a deleted directory, if it came back into the one that has its path today.
+
 class Copier {
  public:
   Copier(Tree& tree, CopyOptions options, Descent& descent, TreeObserver& observer)
@@ -26,8 +29,6 @@ class Copier {
   Task<Outcome<HeldInode>> emptyDirectory(Attr from, Spot to);
   // Its maker may fill it, whatever the mode of `from`, until settle().
   Task<Errno> settle(Attr from, Attr made);
-  bool wouldExpose(const Attr& old, const Attr& today) const;
-  // What was in a deleted directory, if it came back into the one that has its path today.
 
  private:
   struct Links {

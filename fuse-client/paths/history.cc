@@ -22,8 +22,7 @@ Task<Outcome<PastScope>> scopeOf(Tree& tree, std::string path, bool fromAbove) {
       auto found = co_await tree.find(way);
       if (found.ok() && tree.vfs().past().isPlaceholder((*found)->ino)) found = Errno::NO_ENT;
       if (found.ok()) co_return PastScope{(*found)->ino, rest, tree.caller(), {}, (*root)->ino};
-      bool gone = found.err() == Errno::NO_ENT || found.err() == Errno::NOT_DIR;
-      if (!gone || names.empty()) co_return found.err();
+      if (!leadsNowhere(found.err()) || names.empty()) co_return found.err();
     }
     if (names.back() == "..") co_return Errno::NO_ENT;
     rest.insert(0, names.back() + (rest.empty() ? "" : "/"));

@@ -5,6 +5,9 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
+#include <map>
+
 namespace dfs {
 namespace {
 
@@ -68,6 +71,31 @@ Task<Outcome<Attr>> giveOwners(Tree& tree, Attr from, Attr to) {
   co_return kj::mv(given);
 }
 
+using XattrValues = std::map<std::string, std::string>;
+
+Task<Outcome<XattrValues>> settableAttributes(Tree& tree, Attr of) {
+  XattrValues values;
+  if (!of.xattrs) co_return values;
+  auto names = co_await tree.vfs().listxattr(of.ino, tree.caller());
+  if (!names.ok()) co_return names.err();
+  for (auto& name : *names) {
+    if (isPrivileged(name) && tree.caller().uid != 0) continue;
+    auto value = co_await tree.vfs().getxattr(of.ino, name);
+    if (value.err() == Errno::NO_DATA) continue;
+    if (!value.ok()) co_return value.err();
+    values[name].assign(value->begin(), value->end());
+  }
+  co_return values;
+}
+
+Task<Outcome<uint32_t>> preservedMode(Tree& tree, Attr from, Attr to) {
+  if (to.gid == from.gid) co_return to.uid == from.uid ? from.mode : from.mode & ~uint32_t(S_ISUID);
+  auto acl = co_await tree.accessList(from);
+  if (!acl.ok()) co_return acl.err();
+  co_return (from.mode & S_ISVTX) |
+      permissionsOfCopy({from.mode, from.uid, from.gid}, *acl, to.gid);
+}
+
 }  // namespace
 
 Task<Errno> copyUserAttributes(Tree& tree, Attr from, Attr to) {
@@ -85,16 +113,11 @@ Task<Errno> preserve(Tree& tree, Attr from, Attr to) {
   set.to = from;
   set.atime = set.mtime = true;
   set.mode = from.kind != schema::Kind::SYMLINK;
-  if (owned->uid != from.uid) set.to.mode &= ~uint32_t(S_ISUID);
-  if (owned->gid == from.gid) {
-    err = co_await copyAttributes(tree, from, to, isList);
-    if (err != Errno::OK) co_return err;
-  } else {
-    auto acl = co_await tree.accessList(from);
-    if (!acl.ok()) co_return acl.err();
-    set.to.mode = (from.mode & S_ISVTX) |
-                  permissionsOfCopy({from.mode, from.uid, from.gid}, *acl, owned->gid);
-  }
+  auto mode = co_await preservedMode(tree, from, *owned);
+  if (!mode.ok()) co_return mode.err();
+  set.to.mode = *mode;
+  if (owned->gid == from.gid) err = co_await copyAttributes(tree, from, to, isList);
+  if (err != Errno::OK) co_return err;
   auto done = co_await tree.vfs().setattr(to.ino, set, nullptr, tree.caller());
   co_return done.err();
 }
@@ -116,6 +139,26 @@ Task<Errno> mirrorAttributes(Tree& tree, Attr from, Attr to) {
   auto err = co_await copyUserAttributes(tree, from, to);
   if (!failed(err)) err = co_await copyAttributes(tree, from, to, isPrivileged);
   co_return failed(err) ? err : Errno::OK;
+}
+
+Task<Outcome<bool>> hasAttributesOf(Tree& tree, Attr from, Attr to) {
+  auto& user = tree.caller();
+  bool setsOwner = user.has(Capability::CHOWN);
+  bool setsGroup =
+      setsOwner || user.gid == from.gid || std::ranges::count(user.groups, from.gid) > 0;
+  if (to.uid != from.uid && (setsOwner || to.uid != user.uid)) co_return false;
+  if (to.gid != from.gid && setsGroup) co_return false;
+  auto mode = co_await preservedMode(tree, from, to);
+  if (!mode.ok()) co_return mode.err();
+  // Only members of its group can set that bit.
+  bool sameMode = to.mode == *mode || (!setsGroup && (to.mode | S_ISGID) == *mode);
+  if (!sameMode && from.kind != schema::Kind::SYMLINK) co_return false;
+  auto wanted = co_await settableAttributes(tree, from);
+  if (!wanted.ok()) co_return wanted.err();
+  if (to.gid != from.gid) std::erase_if(*wanted, [](auto& one) { return isList(one.first); });
+  auto present = co_await settableAttributes(tree, to);
+  if (!present.ok()) co_return present.err();
+  co_return *wanted == *present;
 }
 
 Task<Errno> succeed(Tree& tree, Attr old, InodeId ino, std::optional<uint32_t> mode) {

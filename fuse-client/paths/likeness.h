@@ -17,6 +17,10 @@ Task<Errno> preserve(Tree& tree, Attr from, Attr to);
 Task<Errno> mirrorAttributes(Tree& tree, Attr from, Attr to);
 // Makes the extended attributes equal, except for ACLs and those that the user may not change.
 
+Task<Outcome<bool>> hasAttributesOf(Tree& tree, Attr from, Attr to);
+// Whether `to` has all that this user's preserve() and mirrorAttributes() would give a copy of
+// `from`, apart from times.
+
 Task<Errno> succeed(Tree& tree, Attr old, InodeId ino, std::optional<uint32_t> mode);
 // All that writing in place would have left of the old file: with root's rights, for it gives the
 // new one away. mode: as in modeOfSuccessor(); with it there is no access list.

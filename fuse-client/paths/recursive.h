@@ -12,6 +12,14 @@ namespace dfs {
 
 inline constexpr uint32_t kTreeDepthMax = 512;  // what lies deeper is NAME_TOO_LONG
 
+struct Successor {
+  // A directory into which another one is restored.
+  std::string path;
+  InodeId ino;  // none: in a preview, it does not exist yet
+  InodeId former;
+  Time formerCreated;
+};
+
 class TreeObserver {
   // As it is, it listens to nothing. Paths go from the top of the work: "" is that, then "/a/b".
  public:
@@ -20,6 +28,9 @@ class TreeObserver {
   virtual void copied(uint64_t /*bytes*/) {}
   virtual void done(const std::string& /*path*/) {}
   virtual void pruned(const std::string& /*path*/) {}  // removed, because a snapshot lacks it
+  virtual void kept(const std::string& /*path*/) {}    // by a rollback that might not get it back
+  virtual void planned(uint64_t /*entries*/) {}        // so many are going to be done or pruned
+  virtual void replacesDirectory(const Successor&) {}
   virtual void failed(const std::string& /*path*/, Errno) {}
 };
 
@@ -42,6 +53,6 @@ Task<Errno> copyTree(Tree& tree, HeldInode from, Spot to, CopyOptions options,
                      TreeObserver& observer);
 // A file, link or directory, also out of the past. Files share their blocks with the source, and
 // each is one whole version or not there. Names are on disk at the end. INVAL: onto or into itself.
-// kFileChanged: others kept writing to the source.
+// kFileChanged: others kept writing to the source. A snapshot is pinned meanwhile.
 
 }  // namespace dfs

@@ -5,6 +5,8 @@
 #include "fuse-client/paths/copier.h"
 #include "fuse-client/paths/history.h"
 #include "fuse-client/paths/last_removal.h"
+#include "fuse-client/paths/restore_target.h"
+#include "fuse-client/paths/snapshot_use.h"
 
 #include <algorithm>
 
@@ -24,7 +26,8 @@ class Restorer {
         to_(how.to.empty() ? from_ : withoutLastSlashes("/" + how.to)),
         observer_(observer),
         descent_(tree, observer),
-        copier_(tree, optionsOf(how), descent_, observer) {}
+        copier_(tree, optionsOf(how), descent_, observer),
+        use_(tree) {}
 
   Task<Errno> run();
 
@@ -66,6 +69,7 @@ class Restorer {
   TreeObserver& observer_;
   Descent descent_;
   Copier copier_;
+  SnapshotUse use_;
   std::map<std::string, HeldInode> directories_;
   Time oldest_;  // what comes back was there then, or later
   FifoLock makingWay_;
@@ -84,7 +88,7 @@ Task<Outcome<HeldInode>> Restorer::formerDirectory(std::string source) {
                            [](auto& one) { return one.attr.kind == schema::Kind::DIRECTORY; });
   if (last == versions->end()) co_return Errno::NOT_DIR;
   for (auto one = last; one != versions->end(); ++one) {
-    if (heldSome(*one) && copier_.wouldExpose(one->attr, last->attr)) last = one;
+    if (heldSome(*one) && wouldExpose(tree_.caller(), one->attr, last->attr)) last = one;
   }
   co_return co_await hold(tree_.host(), tree_.vfs().past().reach(*last));
 }
@@ -97,7 +101,11 @@ Task<Outcome<HeldInode>> Restorer::revive(std::string source, Spot spot, std::st
   if (err != Errno::OK) co_return err;
   spot.inode.reset();
   auto made = co_await copier_.emptyDirectory(**like, spot);
-  if (made.ok()) made_.push_back({path, *like, *made});
+  if (!made.ok()) co_return made.err();
+  made_.push_back({path, *like, *made});
+  for (auto at = source.size(); at < from_.size(); ++at) path += from_[at] == '/' ? "/.." : "";
+  observer_.replacesDirectory(
+      {path, (*made)->ino, tree_.vfs().past().origin((*like)->ino), (*like)->btime});
   co_return kj::mv(made);
 }
 
@@ -108,7 +116,7 @@ Task<Errno> Restorer::mayEnter(std::string source, Attr today) {
   if (versions.err() == Errno::IS_DIR || versions.err() == Errno::NO_ENT) co_return Errno::OK;
   if (!versions.ok()) co_return versions.err();
   for (auto& one : *versions) {
-    if (heldSome(one) && copier_.wouldExpose(one.attr, today)) co_return Errno::PERM;
+    if (heldSome(one) && wouldExpose(tree_.caller(), one.attr, today)) co_return Errno::PERM;
   }
   co_return Errno::OK;
 }
@@ -116,18 +124,23 @@ Task<Errno> Restorer::mayEnter(std::string source, Attr today) {
 Task<Outcome<Spot>> Restorer::topSpot() {
   // Above its own place, what is missing comes back too.
   auto end = how_.to.empty() ? to_.find('/', 1) : std::string::npos;
+  std::optional<HeldInode> parent;
   for (; end != std::string::npos; end = to_.find('/', end + 1)) {
-    auto spot = co_await tree_.locate(to_.substr(0, end), LastLink::KEEP);
+    auto spot = co_await locateBelow(tree_, parent, to_.substr(0, end));
     if (!spot.ok()) co_return spot.err();
     if (isTaken(*spot)) {
+      parent = spot->inode;
       auto err = co_await mayEnter(to_.substr(0, end), **spot->inode);
+      if (err == Errno::OK)
+        err = co_await checkNotReplaced(tree_, to_.substr(0, end), how_.at, *parent);
       if (err != Errno::OK) co_return err;
       continue;
     }
     auto made = co_await revive(to_.substr(0, end), *spot, "");
     if (!made.ok()) co_return made.err();
+    parent = *made;
   }
-  co_return co_await tree_.locate(to_, LastLink::KEEP);
+  co_return co_await locateBelow(tree_, parent, to_);
 }
 
 Task<Outcome<Spot>> Restorer::spotFor(std::string path) {
@@ -197,6 +210,8 @@ Task<Errno> Restorer::outOfTrash() {
 Task<Errno> Restorer::asItWas() {
   auto from = co_await tree_.findAt(from_, how_.at, LastLink::KEEP);
   if (!from.ok()) co_return from.err();
+  auto err = co_await use_.begin(*from);
+  if (err != Errno::OK) co_return err;
   oldest_ = parseTime(how_.at).value_or(Time());
   auto spot = co_await topSpot();
   if (!spot.ok()) co_return spot.err();
@@ -211,6 +226,7 @@ Task<Errno> Restorer::run() {
     auto settled = co_await copier_.settle(*made_.back().like, *made_.back().directory);
     descent_.note(made_.back().path, settled);
   }
+  co_await use_.end();
   if (err != Errno::OK || descent_.ended()) co_return descent_.firstError();
   auto top = co_await tree_.locate(to_, LastLink::KEEP);
   if (top.ok()) err = co_await tree_.sync(top->directory);

@@ -1,81 +1,141 @@
-// Two walks: the first prunes the target, the second fills it. A changed file is replaced in one
-// step, for which both versions must fit. If a quota refuses that although the result would fit,
-// both walks are repeated, and the first then removes all changed files too: one may need the room
-// that another gives up.
+// Carries out a RollbackPlan. Everything is restored before anything is pruned, and a changed file
+// is replaced in one step, so a failure leaves too much rather than too little. Only if a quota has
+// no room for that, although the result fits, is room made first: by pruning, and then by removing
+// the changed files, since one may need the room that another gives up.
 
 #include "fuse-client/paths/snapshot_restore.h"
 
 #include "fuse-client/paths/copier.h"
 #include "fuse-client/paths/likeness.h"
-#include "fuse-client/paths/snapshot_fit.h"
+#include "fuse-client/paths/rollback_plan.h"
+#include "fuse-client/paths/snapshot_use.h"
 #include "fuse-client/vfs/past.h"
 
-#include <fcntl.h>
 #include <sys/stat.h>
 
-#include <set>
+#include <algorithm>
 
 namespace dfs {
 namespace {
 
+using ChangeKind = PlannedChange::Kind;
+using ChangeVisit = kj::Function<void(PlannedChange change, const RollbackStep* step)>;
+
+void eachChange(const Removal& removal, const std::string& path, ChangeVisit& visit) {
+  for (auto& entry : removal.entries) eachChange(entry, path + "/" + entry.name, visit);
+  if (!removal.stays) visit({ChangeKind::REMOVE, path}, nullptr);
+}
+
+void eachChange(const RollbackStep& step, const std::string& path, ChangeVisit& visit) {
+  if (step.displaced) eachChange(*step.displaced, path, visit);
+  auto ofPresent = step.isDirectory ? ChangeKind::UPDATE : ChangeKind::REPLACE;
+  if (step.restores) visit({step.present ? ofPresent : ChangeKind::CREATE, path}, &step);
+  for (auto& one : step.steps) eachChange(one, path + "/" + one.name, visit);
+  for (auto& one : step.removals) eachChange(one, path + "/" + one.name, visit);
+}
+
+Errno resultOf(const Descent& descent, Outcome<RollbackPlan>& plan) {
+  if (descent.errors() > 0) return descent.firstError();
+  return plan->complete ? Errno::OK : Errno::ACCESS;
+}
+
 class SnapshotRestorer {
  public:
-  SnapshotRestorer(Tree& tree, TreeObserver& observer)
+  SnapshotRestorer(Tree& tree, RollbackPlan& plan, Descent& descent, TreeObserver& observer)
       : tree_(asNewProcess(tree)),
         vfs_(tree.vfs()),
+        plan_(plan),
         observer_(observer),
-        descent_(tree_, observer),
+        descent_(descent),
         copier_(tree_, {.preserve = true, .ifTaken = IfTaken::DISPLACE}, descent_, observer) {}
 
-  Task<Errno> run(HeldInode from, Spot to);
+  Task<Errno> run(HeldInode from, Spot to);  // REQUIRES: the plan has a top
 
  private:
-  enum class Round { FIRST, OVER_QUOTA, SECOND };
-  using Source = std::optional<HeldInode>;  // none: the snapshot has nothing there
-  struct Restored {
-    FifoLock turn;
-    InodeId ino;
-  };
+  enum class Phase { FILL, PRUNE, REMOVE_CHANGED, SETTLE };
+  template <typename Item>
+  using Work = kj::Function<kj::Promise<Errno>(Item& item, const std::string& path)>;
 
-  Task<Errno> pruneAndFill(HeldInode from, Spot to);
-  Task<Errno> prune(Source from, Spot to, std::string path);
-  Task<Errno> pruneEntries(Source from, HeldInode to, std::string path);
-  Task<Errno> fill(HeldInode from, Spot to, std::string path);
-  Task<Errno> fillDirectory(HeldInode from, Spot to, std::string path);
-  Task<Errno> fillOther(HeldInode from, Spot to, std::string path);
-  Task<Errno> settleDirectory(HeldInode from, HeldInode to);
+  Task<Errno> pass(Phase phase, HeldInode from, HeldInode to);
+  Task<Errno> inDirectory(RollbackStep& step, HeldInode from, HeldInode to, std::string path);
+  Task<Errno> onEntry(RollbackStep& step, HeldInode from, HeldInode to, std::string path);
+  Task<Outcome<HeldInode>> createDirectory(RollbackStep& step, HeldInode from, Spot to,
+                                           std::string path);
+  Task<Errno> restoreFile(LinkGroup group, HeldInode from, Spot to);
+  Task<Errno> remove(Removal& removal, HeldInode parent, std::string path);
+  Task<Errno> settle(RollbackStep& step, HeldInode from, HeldInode to, std::string path);
   Task<Outcome<HeldInode>> madeWritable(HeldInode directory);
-  Task<Outcome<Spot>> current(Spot spot);
+  Task<Outcome<Spot>> asPlanned(HeldInode parent, std::string name, InodeId expected);
 
-  Restored& restored(const HeldInode& from) { return restored_[vfs_.past().origin(from->ino)]; }
-  bool isGatewayState(const Source& from, const HeldInode& to, const std::string& name) {
-    return name == ".dfs" &&
-           (to->ino == kRootInode || (from && vfs_.past().origin((*from)->ino) == kRootInode));
+  template <typename Item>
+  Task<void> forEach(std::vector<Item>& items, std::string path, Work<Item> work);
+  // Directories one by one, others several at a time. Failures are noted.
+  template <typename Item>
+  Task<void> lane(std::vector<Item*>& left, std::string path, Work<Item>& work);
+  Task<void> removeAll(std::vector<Removal>& removals, HeldInode parent, std::string path) {
+    return forEach<Removal>(
+        removals, kj::mv(path),
+        [this, parent = kj::mv(parent)](Removal& one, const std::string& inner) {
+          return remove(one, parent, inner);
+        });
+  }
+  bool stopped() const {
+    return unreachable_ || (phase_ != Phase::SETTLE && (overQuota_ || descent_.ended()));
+  }
+  void restored(RollbackStep& step, const std::string& path) {
+    if (std::exchange(step.restores, false)) observer_.done(path);
   }
 
   Tree tree_;
   Vfs& vfs_;
+  RollbackPlan& plan_;
   TreeObserver& observer_;
-  Descent descent_;
+  Descent& descent_;
   Copier copier_;
-  Round round_ = Round::FIRST;
-  std::map<InodeId, Restored> restored_;  // by origin, which hard links share
-  std::set<std::string> unpruned_;        // paths that have failed, and so are not filled
+  Phase phase_ = Phase::FILL;
+  bool overQuota_ = false, unreachable_ = false;
+  std::map<LinkGroup, FifoLock> linking_;
 };
 
-Task<Outcome<Spot>> SnapshotRestorer::current(Spot spot) {
-  if (spot.name.empty()) {
-    auto top = co_await tree_.refreshed(spot.directory);
-    if (!top.ok()) co_return top.err();
-    co_return Spot{*top, "", *top};
+template <typename Item>
+Task<void> SnapshotRestorer::lane(std::vector<Item*>& left, std::string path, Work<Item>& work) {
+  while (!left.empty() && !stopped()) {
+    auto& item = *left.back();
+    left.pop_back();
+    auto inner = path + "/" + item.name;
+    auto err = co_await work(item, inner);
+    if (err == Errno::IO) unreachable_ = true;
+    if (err == Errno::QUOTA && phase_ == Phase::FILL) {
+      overQuota_ = true;
+    } else {
+      descent_.note(inner, err);
+    }
   }
-  auto now = co_await tree_.spotIn(spot.directory, spot.name);
-  if (now.ok() && now->inode && vfs_.past().isPlaceholder((*now->inode)->ino)) now->inode.reset();
-  co_return kj::mv(now);
+}
+
+template <typename Item>
+Task<void> SnapshotRestorer::forEach(std::vector<Item>& items, std::string path, Work<Item> work) {
+  std::vector<Item*> directories, others;
+  for (auto& item : items) (item.isDirectory ? directories : others).push_back(&item);
+  auto count = std::min<size_t>(others.size(), Descent::kLanes);
+  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(count);
+  for (size_t i = 0; i < count; ++i) lanes.add(lane(others, path, work));
+  co_await kj::joinPromises(lanes.finish());
+  co_await lane(directories, path, work);
+}
+
+Task<Outcome<Spot>> SnapshotRestorer::asPlanned(HeldInode parent, std::string name,
+                                                InodeId expected) {
+  // The name may have become free, but what the plan has not seen is not touched.
+  auto spot = co_await tree_.spotIn(parent, name);
+  if (!spot.ok() || !spot->inode || (*spot->inode)->ino == expected) co_return kj::mv(spot);
+  if (!vfs_.past().isPlaceholder((*spot->inode)->ino)) co_return kFileChanged;
+  spot->inode.reset();
+  co_return kj::mv(spot);
 }
 
 Task<Outcome<HeldInode>> SnapshotRestorer::madeWritable(HeldInode directory) {
-  // For its owner, until settleDirectory().
+  // For its owner, until settle().
   auto uid = tree_.caller().uid;
   SetAttr set;
   set.mode = true;
@@ -86,149 +146,193 @@ Task<Outcome<HeldInode>> SnapshotRestorer::madeWritable(HeldInode directory) {
   co_return directory.with(*attr);
 }
 
-Task<Errno> SnapshotRestorer::pruneEntries(Source from, HeldInode to, std::string path) {
-  // By a whole listing: to a lookup, a snapshot that is removed meanwhile would seem empty.
-  std::map<std::string, Source> wanted;
-  if (from) {
-    DirectoryReader reader(tree_, *from);
-    for (;;) {
-      auto page = co_await reader.next();
-      if (!page.ok()) co_return page.err();
-      if (page->empty()) break;
-      for (auto& entry : *page) wanted.emplace(entry.name, entry.inode);
-    }
+Task<Errno> SnapshotRestorer::remove(Removal& removal, HeldInode parent, std::string path) {
+  auto spot = co_await asPlanned(parent, removal.name, removal.ino);
+  if (!spot.ok() || !spot->inode) co_return spot.err();
+  observer_.begins(path, **spot->inode);
+  if (!removal.entries.empty()) {
+    auto directory = co_await madeWritable(*spot->inode);
+    if (!directory.ok()) co_return directory.err();
+    co_await removeAll(removal.entries, *directory, path);
   }
-  auto directory = co_await madeWritable(to);
-  if (!directory.ok()) co_return directory.err();
-  auto visit = [this, &from, &directory, &wanted](const TreeEntry& entry,
-                                                  const std::string& inner) -> kj::Promise<Errno> {
-    if (isGatewayState(from, *directory, entry.name)) return Errno::OK;
-    kj::Promise<Errno> pruning =
-        prune(wanted[entry.name], {*directory, entry.name, entry.inode}, inner);
-    return pruning.then([this, inner](Errno err) {
-      if (err != Errno::OK) unpruned_.insert(inner);
-      return err;
-    });
-  };
-  co_return co_await descent_.through(*directory, path, visit);
-}
-
-Task<Errno> SnapshotRestorer::prune(Source from, Spot to, std::string path) {
-  auto today = *to.inode;
-  if (from && from->isDirectory() != today.isDirectory()) from.reset();
-  if (today.isDirectory()) {
-    auto err = co_await pruneEntries(from, today, path);
-    if (err != Errno::OK || from) co_return err;
-  } else if (from) {
-    if (round_ == Round::FIRST || restored(*from).ino == today->ino ||
-        isUnchangedSince(vfs_, **from, *today))
-      co_return Errno::OK;
-    if (from->isFile()) {
-      auto replacement = co_await tree_.open(*from, O_RDONLY);
-      if (!replacement.ok()) co_return replacement.err();
-    }
-  }
-  auto err = co_await tree_.remove(to);
-  if (err == Errno::OK && !from) observer_.pruned(path);
+  if (removal.stays || stopped()) co_return Errno::OK;
+  auto err = co_await tree_.remove(*spot);
+  if (err == Errno::OK) observer_.pruned(path);
   co_return err == Errno::NO_ENT ? Errno::OK : err;
 }
 
-Task<Errno> SnapshotRestorer::fillOther(HeldInode from, Spot to, std::string path) {
-  auto& first = restored(from);
-  auto turn = co_await first.turn.alone();
-  if (to.inode) {
-    if (!first.ino && isUnchangedSince(vfs_, *from, **to.inode)) first.ino = (*to.inode)->ino;
-    if (first.ino == (*to.inode)->ino) co_return Errno::OK;
-  }
-  if (first.ino) {
-    auto link = [this, &first, &to](const std::string& name) {
-      return vfs_.link(first.ino, to.directory->ino, name, tree_.caller());
+Task<Errno> SnapshotRestorer::restoreFile(LinkGroup group, HeldInode from, Spot to) {
+  FifoLock unshared;
+  auto& lock = from->nlink > 1 ? linking_[group] : unshared;
+  auto turn = co_await lock.alone();
+  if (auto target = plan_.linkTargets.find(group); target != plan_.linkTargets.end()) {
+    auto link = [this, target, &to](const std::string& name) {
+      return vfs_.link(target->second, to.directory->ino, name, tree_.caller());
     };
     auto linked = co_await makeInPlace(tree_, to, link);
-    if (linked.ok()) observer_.done(path);
     if (linked.err() != Errno::X_DEV) co_return linked.err();  // else a quota separates the names
   }
   auto made = co_await copier_.nonDirectory(from, to);
   if (!made.ok()) co_return made.err();
-  if (!first.ino) first.ino = made->ino;
-  observer_.done(path);
+  if (from->nlink > 1) plan_.linkTargets.emplace(group, made->ino);
   co_return co_await mirrorAttributes(tree_, *from, *made);
 }
 
-Task<Errno> SnapshotRestorer::settleDirectory(HeldInode from, HeldInode to) {
-  auto today = co_await vfs_.getattr(to->ino);
-  if (!today.ok() || isUnchangedSince(vfs_, *from, *today)) co_return today.err();
-  auto err = co_await mirrorAttributes(tree_, *from, *today);
-  if (err == Errno::OK) err = co_await preserve(tree_, *from, *today);
-  co_return err == Errno::PERM ? Errno::OK : err;  // it is another user's
+Task<Outcome<HeldInode>> SnapshotRestorer::createDirectory(RollbackStep& step, HeldInode from,
+                                                           Spot to, std::string path) {
+  auto made = co_await copier_.emptyDirectory(*from, to);
+  if (!made.ok()) co_return made.err();
+  step.present = (*made)->ino;
+  observer_.replacesDirectory({path, step.present, step.group.second, step.created});
+  restored(step, path);
+  co_return kj::mv(made);
 }
 
-Task<Errno> SnapshotRestorer::fillDirectory(HeldInode from, Spot to, std::string path) {
-  auto err = co_await tree_.may(*from, kToRead | kToSearch);
-  if (err != Errno::OK) co_return err;
-  if (!to.inode) {
-    auto made = co_await copier_.emptyDirectory(*from, to);
+Task<Errno> SnapshotRestorer::settle(RollbackStep& step, HeldInode from, HeldInode to,
+                                     std::string path) {
+  auto today = co_await vfs_.getattr(to->ino);
+  if (!today.ok()) co_return today.err();
+  auto uid = tree_.caller().uid;
+  if (uid != 0 && uid != today->uid) co_return Errno::OK;
+  auto same = co_await hasAttributesOf(tree_, *from, *today);
+  auto err = same.err();
+  if (same.ok() && (!*same || today->mtime != from->mtime)) {
+    err = co_await mirrorAttributes(tree_, *from, *today);
+    if (err == Errno::OK) err = co_await preserve(tree_, *from, *today);
+  }
+  if (err == Errno::OK) restored(step, path);
+  co_return err == Errno::PERM ? Errno::OK : err;  // a restricted machine may act as another user
+}
+
+Task<Errno> SnapshotRestorer::onEntry(RollbackStep& step, HeldInode from, HeldInode to,
+                                      std::string path) {
+  bool fills = phase_ == Phase::FILL, clears = phase_ == Phase::REMOVE_CHANGED;
+  if (step.displaced && (fills || clears)) {
+    auto err = co_await remove(*step.displaced, to, path);
+    if (err != Errno::OK || stopped()) co_return err;
+    step.displaced.reset();
+  }
+  bool concerned = step.isDirectory ? fills || step.present : step.restores && (fills || clears);
+  if (!concerned) co_return Errno::OK;
+  auto source = co_await tree_.spotIn(from, step.name);
+  if (!source.ok()) co_return source.err();
+  if (!source->inode) co_return Errno::STALE;
+  auto spot = co_await asPlanned(to, step.name, step.present);
+  if (!spot.ok()) co_return spot.err();
+  observer_.begins(path, **source->inode);
+  if (!step.isDirectory) {
+    if (clears && !spot->inode) co_return Errno::OK;
+    if (clears) co_return co_await tree_.remove(*spot);
+    auto err = co_await restoreFile(step.group, *source->inode, *spot);
+    if (err == Errno::OK) restored(step, path);
+    co_return err;
+  }
+  if (!spot->inode) {
+    if (step.present) co_return kFileChanged;
+    auto made = co_await createDirectory(step, *source->inode, *spot, path);
     if (!made.ok()) co_return made.err();
-    to.inode = *made;
-    observer_.done(path);
-  } else if (!to.inode->isDirectory()) {
-    co_return Errno::NOT_DIR;
-  } else if (copier_.wouldExpose(*from, **to.inode)) {
+    spot->inode = *made;
+  }
+  co_return co_await inDirectory(step, *source->inode, *spot->inode, path);
+}
+
+Task<Errno> SnapshotRestorer::inDirectory(RollbackStep& step, HeldInode from, HeldInode to,
+                                          std::string path) {
+  auto directory = co_await madeWritable(to);
+  if (!directory.ok()) co_return directory.err();
+  if (phase_ == Phase::FILL && step.restores && wouldExpose(tree_.caller(), *from, *to)) {
     auto closed = *from;
     closed.mode |= S_IRWXU;
-    err = co_await preserve(tree_, closed, **to.inode);
+    auto err = co_await preserve(tree_, closed, *to);
     if (err != Errno::OK) co_return err;
   }
-  auto visit = [this, &from, &to](const TreeEntry& entry,
-                                  const std::string& inner) -> kj::Promise<Errno> {
-    if (isGatewayState(from, *to.inode, entry.name)) return Errno::OK;
-    return fill(entry.inode, {*to.inode, entry.name, std::nullopt}, inner);
+  if (phase_ == Phase::PRUNE) {
+    co_await removeAll(step.removals, *directory, path);
+    step.removals.clear();
+  }
+  auto work = [this, &from, &directory](RollbackStep& one, const std::string& inner) {
+    return onEntry(one, from, *directory, inner);
   };
-  err = co_await descent_.through(from, path, visit);
-  if (err != Errno::OK) co_return err;
-  co_return co_await settleDirectory(from, *to.inode);
+  co_await forEach<RollbackStep>(step.steps, path, work);
+  if (phase_ != Phase::SETTLE || stopped()) co_return Errno::OK;
+  co_return co_await settle(step, from, to, path);
 }
 
-Task<Errno> SnapshotRestorer::fill(HeldInode from, Spot to, std::string path) {
-  if (round_ == Round::OVER_QUOTA || unpruned_.contains(path)) co_return Errno::OK;
-  auto spot = co_await current(to);
-  if (!spot.ok()) co_return spot.err();
-  observer_.begins(path, *from);
-  auto work = from.isDirectory() ? fillDirectory(from, *spot, path) : fillOther(from, *spot, path);
-  auto err = co_await kj::mv(work);
-  if (err != Errno::QUOTA || round_ == Round::SECOND) co_return err;
-  round_ = Round::OVER_QUOTA;
-  co_return Errno::OK;
-}
-
-Task<Errno> SnapshotRestorer::pruneAndFill(HeldInode from, Spot to) {
-  auto spot = co_await current(to);
-  if (!spot.ok()) co_return spot.err();
-  if (!from.isDirectory() || (spot->inode && !spot->inode->isDirectory())) co_return Errno::NOT_DIR;
-  auto err = Errno::OK;
-  if (spot->inode) err = co_await pruneEntries(from, *spot->inode, "");
-  if (err == Errno::OK) err = co_await fill(from, to, "");
-  if (err == Errno::OK) err = co_await tree_.sync(to.directory);
-  co_return err;
+Task<Errno> SnapshotRestorer::pass(Phase phase, HeldInode from, HeldInode to) {
+  phase_ = phase;
+  overQuota_ = false;
+  auto top = co_await tree_.refreshed(to);
+  if (!top.ok()) co_return top.err();
+  auto err = co_await inDirectory(*plan_.top, from, *top, "");
+  co_return overQuota_ ? Errno::QUOTA : err;
 }
 
 Task<Errno> SnapshotRestorer::run(HeldInode from, Spot to) {
-  auto err = co_await pruneAndFill(from, to);
-  if (err == Errno::OK && round_ == Round::OVER_QUOTA) {
-    round_ = Round::SECOND;
-    if (!unpruned_.empty()) err = Errno::QUOTA;  // their room cannot be counted on
-    if (err == Errno::OK && to.inode) err = co_await checkSnapshotFits(tree_, from, *to.inode);
-    if (err == Errno::OK) err = co_await pruneAndFill(from, to);
+  uint64_t changes = 0;
+  ChangeVisit count = [&changes](const PlannedChange&, const RollbackStep*) { ++changes; };
+  eachChange(*plan_.top, "", count);
+  observer_.planned(changes);
+  if (!to.inode) {
+    auto made = co_await createDirectory(*plan_.top, from, to, "");
+    if (!made.ok()) co_return made.err();
+    to.inode = *made;
   }
-  descent_.note("", err);
-  co_return descent_.firstError();
+  auto foreseen = descent_.errors();
+  auto err = co_await pass(Phase::FILL, from, *to.inode);
+  for (auto makingRoom : {Phase::PRUNE, Phase::REMOVE_CHANGED}) {
+    // Whether the result fits is known only if nothing stays behind.
+    if (err != Errno::QUOTA || !plan_.complete || descent_.errors() > 0) break;
+    err = co_await pass(makingRoom, from, *to.inode);
+    if (err == Errno::OK) err = co_await pass(Phase::FILL, from, *to.inode);
+  }
+  if (err == Errno::OK && descent_.errors() == foreseen) {
+    err = co_await tree_.sync(to.directory);  // queued changes can still fail
+    if (err == Errno::OK) err = co_await pass(Phase::PRUNE, from, *to.inode);
+  }
+  if (err == Errno::IO || unreachable_) co_return Errno::IO;
+  auto settled = co_await pass(Phase::SETTLE, from, *to.inode);
+  if (settled == Errno::OK) settled = co_await tree_.sync(to.directory);
+  co_return err == Errno::OK ? settled : err;
+}
+
+Task<Outcome<RollbackPlan>> pinAndPlan(Tree& tree, SnapshotUse& use, HeldInode from,
+                                       std::optional<HeldInode> to, Descent& descent,
+                                       TreeObserver& observer) {
+  auto err = co_await use.begin(from);
+  if (err != Errno::OK) co_return err;
+  co_return co_await planRollback(tree, from, to, use.taken(), descent, observer);
 }
 
 }  // namespace
 
 Task<Errno> restoreSnapshot(Tree& tree, HeldInode from, Spot to, TreeObserver& observer) {
-  SnapshotRestorer restorer(tree, observer);
-  co_return co_await restorer.run(from, to);
+  SnapshotUse use(tree);
+  Descent descent(tree, observer);
+  auto plan = co_await pinAndPlan(tree, use, from, to.inode, descent, observer);
+  auto err = plan.err();
+  if (plan.ok() && plan->top) {
+    SnapshotRestorer restorer(tree, *plan, descent, observer);
+    err = co_await restorer.run(from, to);
+  }
+  descent.note("", err);
+  if (err != Errno::IO) co_await use.end();
+  co_return resultOf(descent, plan);
+}
+
+Task<Errno> previewRestore(Tree& tree, HeldInode from, std::optional<HeldInode> to,
+                           TreeObserver& observer, std::vector<PlannedChange>& changes) {
+  SnapshotUse use(tree);
+  Descent descent(tree, observer);
+  auto plan = co_await pinAndPlan(tree, use, from, to, descent, observer);
+  descent.note("", plan.err());
+  ChangeVisit add = [&changes, &observer](PlannedChange change, const RollbackStep* step) {
+    if (change.kind == ChangeKind::CREATE && step->isDirectory)
+      observer.replacesDirectory({change.path, InodeId(), step->group.second, step->created});
+    changes.push_back(kj::mv(change));
+  };
+  if (plan.ok() && plan->top) eachChange(*plan->top, "", add);
+  std::ranges::stable_sort(changes, {}, &PlannedChange::path);
+  co_return resultOf(descent, plan);
 }
 
 }  // namespace dfs

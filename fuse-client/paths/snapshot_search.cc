@@ -44,7 +44,7 @@ Task<Outcome<NearbySnapshots>> findSnapshots(Tree& tree, std::string path) {
       auto found = co_await tree.vfs().snapshots().below((*directory)->ino, tree.caller());
       if (!found.ok()) co_return found.err();
       for (auto& one : *found) addIfNearby(nearby, one, rest);
-    } else if (directory.err() != Errno::NO_ENT && directory.err() != Errno::NOT_DIR) {
+    } else if (!leadsNowhere(directory.err())) {
       co_return directory.err();
     }
     if (names.empty() || names.back() == "..") co_return kj::mv(nearby);

@@ -8,10 +8,12 @@
 //   1. The user sees and changes what he could through a mount.
 //   2. Nothing above the root is reached. In a path, ".." of the root is the root. A symbolic link
 //      that leads out of the root, or is absolute, is X_DEV.
+//   3. Other users cannot redirect root: a link that link_trust.h rejects is kRedirected.
 // Errors are Errnos. IO after a long wait: servers are away (VfsOptions::softTimeoutMs).
 
 #include "common/posix/acl.h"
 #include "fuse-client/paths/held.h"
+#include "fuse-client/paths/link_trust.h"
 
 #include <optional>
 #include <string>
@@ -23,6 +25,10 @@ inline constexpr uint32_t kToRead = 4, kToWrite = 2, kToSearch = 1;
 enum class LastLink { FOLLOW, KEEP };  // a symbolic link at the end of a path
 
 bool namesSnapshot(const std::string& at);  // a name in `.snap`: it is neither empty nor a time
+
+inline bool leadsNowhere(Errno err) {  // of a walk: only the past may have something at that path
+  return err == Errno::NO_ENT || err == Errno::NOT_DIR || err == kRedirected;
+}
 
 struct Spot {
   // A name in a directory that the user may search, and what it stood for when it was looked up.
@@ -39,6 +45,10 @@ class Tree {
   // The same user's tree whose root is that directory.
   void hideHistory() { hidesHistory_ = true; }
   // From now on no name leads from the present into the past. This does not restrict history.h.
+  void followOnlyTrustedLinks() { links_ = LinkPolicy::TRUSTED; }
+  void prepareForChanges() {  // root then no longer follows the links that are safe for reading
+    if (caller_.uid == 0) followOnlyTrustedLinks();
+  }
 
   TreeHost& host() const { return *host_; }
   Vfs& vfs() const { return host_->vfs(); }
@@ -82,6 +92,7 @@ class Tree {
 
  private:
   struct Walk;
+  Task<Outcome<Spot>> walkTo(Walk& walk, std::string path, LastLink last);
   Task<Outcome<HeldInode>> root();
   Task<Outcome<Tree>> belowAt(std::string path, std::string time);
   Task<Outcome<HeldInode>> findInSnapshot(std::string path, std::string name, LastLink last);
@@ -90,6 +101,7 @@ class Tree {
 
   TreeHost* host_;
   Caller caller_;
+  LinkPolicy links_ = caller_.uid == 0 ? LinkPolicy::SAME_OWNER : LinkPolicy::ALL;
   std::optional<HeldInode> root_;  // none: that of the Vfs
   bool hidesHistory_ = false;
 };

@@ -38,6 +38,7 @@ struct Tree::Walk {
 
   std::vector<HeldInode> way;  // directories from the root to where it stands
   std::vector<Step> ahead;     // the next one last
+  LinkTrust trust;
   uint32_t links = 0;
 };
 
@@ -100,20 +101,29 @@ Task<Errno> Tree::follow(Walk& walk, Spot link) {
   auto target = co_await vfs().readlink(attr.ino);
   if (!target.ok()) co_return target.err();
   if (target->starts_with("/")) co_return Errno::X_DEV;
+  if (!walk.trust.mayFollow(attr.uid, *target)) co_return kRedirected;
   walk.goFirst(*target, true);
   co_return Errno::OK;
 }
 
 Task<Outcome<Spot>> Tree::locate(std::string path, LastLink last) {
+  Walk walk{{}, {}, {links_, caller_.uid}};
+  auto spot = co_await walkTo(walk, kj::mv(path), last);
+  if (spot.ok() && !walk.trust.mayEndAt(spot->inode.value_or(spot->directory)->uid))
+    co_return kRedirected;
+  co_return kj::mv(spot);
+}
+
+Task<Outcome<Spot>> Tree::walkTo(Walk& walk, std::string path, LastLink last) {
   auto top = co_await root();
   if (!top.ok()) co_return top.err();
-  Walk walk;
   walk.way.push_back(*top);
   walk.goFirst(path, false);
   while (!walk.ahead.empty()) {
     auto step = kj::mv(walk.ahead.back());
     walk.ahead.pop_back();
     if (step.name == ".") continue;
+    walk.trust.passDirectory(walk.way.back()->uid, walk.way.back()->mode);
     if (step.name == "..") {
       auto err = co_await may(*walk.way.back(), kToSearch);
       if (err != Errno::OK) co_return err;
@@ -148,8 +158,11 @@ Task<Outcome<HeldInode>> Tree::find(std::string path, LastLink last) {
 Task<Outcome<Tree>> Tree::belowAt(std::string path, std::string time) {
   // Not by way of `.snap`: others may have stored anything under that name.
   if (hidesHistory_) co_return Errno::NO_ENT;
-  auto inner = co_await below(path);
+  Tree outer = *this;
+  outer.prepareForChanges();  // the path goes on from there, so its last owner is not known yet
+  auto inner = co_await outer.below(path);
   if (!inner.ok()) co_return inner.err();
+  inner->links_ = links_;
   auto today = *inner->root_;
   auto err = co_await may(*today, kToSearch);
   if (err != Errno::OK) co_return err;
@@ -163,9 +176,11 @@ Task<Outcome<HeldInode>> Tree::findInSnapshot(std::string path, std::string name
   path.insert(0, "/");
   auto today = co_await find(path, last);
   auto cut = today.ok() && today->isDirectory() ? path.size() : path.rfind('/');
+  bool redirected = false;
   // Up to the snapshot's own directory: those below it may have been renamed since.
   for (Outcome<HeldInode> best = Errno::INVAL;; cut = path.rfind('/', cut - 1)) {
     auto then = co_await belowAt(path.substr(0, cut), name);
+    redirected = redirected || then.err() == kRedirected;
     if (then.ok()) {
       auto found = co_await then->find(path.substr(cut), last);
       if (found.err() == Errno::IO) co_return Errno::IO;
@@ -176,12 +191,14 @@ Task<Outcome<HeldInode>> Tree::findInSnapshot(std::string path, std::string name
       for (auto& one : *visible) {
         if (one.name == name && one.directory == directory) co_return kj::mv(best);
       }
-    } else if (then.err() != Errno::NO_ENT && then.err() != Errno::NOT_DIR) {
+    } else if (!leadsNowhere(then.err())) {
       co_return then.err();
     }
     if (cut != 0) continue;
     if (best.err() != Errno::INVAL || hidesHistory_) co_return kj::mv(best);
-    co_return co_await findInRemoved(path, name, last);
+    best = co_await findInRemoved(path, name, last);
+    if (best.err() == Errno::INVAL && redirected) co_return kRedirected;
+    co_return kj::mv(best);
   }
 }
 

@@ -137,11 +137,13 @@ POST /path?restore&at=_TIME_
 GET /dir/?snapshots, GET /dir/.snap/_NAME_/path, GET /path?at=_NAME_
 	List the snapshots that contain the directory, as JSON or a page, and read one. Of two with the same name, ?at= takes that of the nearer
 	directory. POST with ?restore to either form copies the path back, and removes nothing. All snapshot requests need access to history.
+	If a restore cannot bring back a quota or a schedule, the header DFS-Warning says so, percent-encoded.
 	The list includes the user's snapshots of deleted directories below; ?at= and ?remove-snapshot take their former paths.
 
 POST /dir/?create-snapshot=_NAME_, POST /dir/?remove-snapshot=_NAME_
 	Create (201) or remove (204) a snapshot of this directory, with the permissions that *dfs snapshot* requires.
 	Where a deleted directory left one of the same name, add &id= with the list's snapshotId. Until then that one's url is null.
+	Removing one that the list shows as held or inUse is 409.
 
 GET /dir/?quotas
 	The 1000 fullest quotas at and below the directory, as JSON or a page.
@@ -199,6 +201,8 @@ name, mode or properties, and If-Range needs the ETag instead of a date. A downl
 it is at that moment, which may be incomplete.
 
 The path of a token's directory, or of *--anonymous-path*, must not contain a symbolic link (403).
+
+?restore and ?remove-snapshot follow no symbolic link that another user could have placed.
 
 Symbolic links are followed if they are relative and stay inside the token's directory. PROPFIND lists links to files as files, and
 omits links to directories and special files. Reading does not update access times.

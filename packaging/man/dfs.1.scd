@@ -528,6 +528,11 @@ They act with the permissions that you would have on a mount. Symbolic links tha
 followed. If one argument or entry fails, the others are still tried: the exit code is 3 if some succeeded, otherwise that of the
 first failure.
 
+Other users cannot redirect root, here or in *put* and *get*, also in local paths. Root does not follow their symbolic links (exit
+code 5), except to read something that belongs to the link's owner; a local link into a mount is refused even then. Below a directory that
+others can write, root's own links are followed only if they are relative and have no "..". Name the real path instead. For every user, the same
+applies to rollbacks and to changes of quotas, schedules and existing snapshots.
+
 Bytes of a name that are not UTF-8 or not printable are shown as \\xHH. *--json* prints {"schema":1,"entries":[...]} with one entry
 per line and times in UTC; there, a byte that is not UTF-8 is the character U+EF00 plus that byte. Other times are local unless they
 end in Z.
@@ -797,13 +802,19 @@ deleted. The directory's owner can take one; where a quota applies to any part o
 	Lists the snapshots at and below the directory, and the enclosing ones that contain it, oldest first. SIZE is that of the tree.
 	HELD is the data that neither files, history nor a newer snapshot use.
 
-*dfs snapshot rm* _DIR_ _NAME_
-	Permanently removes a snapshot of _DIR_ itself. Its creator or an administrator can do that.
+*dfs snapshot rm* _DIR_ _NAME_ [*-f* | *--force*]
+	Permanently removes a snapshot of _DIR_ itself. Its creator or an administrator can do that. It refuses one that is held, and
+	without *--force* one that a restore or a copy is using; *ls* shows these as STATE held and in-use.
 
-*dfs snapshot restore* _DIR_ _NAME_ [*--to* _PLACE_] [*-q* | *--quiet*] [*-v* | *--verbose*]
+*dfs snapshot hold* _DIR_ _NAME_, *dfs snapshot release* _DIR_ _NAME_
+	Protects a snapshot from *rm* and from its schedule, or ends that. Only an administrator can release an administrator's hold.
+
+*dfs snapshot restore* _DIR_ _NAME_ [*--to* _PLACE_] [*-n* | *--dry-run*] [*-q* | *--quiet*] [*-v* | *--verbose*]
 	Makes _DIR_, or the new or empty directory _PLACE_, equal to _DIR_ in the snapshot, which may be an enclosing one. Files that are
 	removed or replaced go to the history. This is not atomic: stop programs that use the directory first. Missing parents of _DIR_
-	are created with mode 0700.
+	are created with mode 0700. What you could not put back is kept and reported. Deleted directories get their quotas and schedules
+	back, or these are reported as gone. *--dry-run* lists what would be created, replaced, updated (a directory's attributes) and
+	removed. A terminal shows the progress.
 
 *dfs snapshot schedule* _DIR_ [*--every* _DURATION_] [*--keep* _N_ | *--off*]
 	Shows the schedules, or sets the one for an interval like 15m, 1h or 7d, which keeps its newest _N_ snapshots. *--off* ends that

@@ -255,6 +255,9 @@ def takes_and_browses_a_snapshot(b):
     b.look('in-snapshot')
     b.in_row('2026', '[download]')
     assert downloaded(b, '2026.zip') == {'2026/a.jpg': b'picture'}
+    b.in_row('2026', '.restore button')
+    b.shows('replaces every file in this folder', 'dialog')
+    b.answer('')
     b.in_row('plain.txt', '.restore button')
     b.answer('Restore')
     b.shows('Restored')

@@ -55,7 +55,7 @@ int dumpToStores(ClusterClient& cluster) {
 
 int dumpToFile(ClusterClient& cluster, const std::string& given) {
   bool stream = given == "-" || (fs::exists(given) && !fs::is_regular_file(given));
-  auto path = stream ? fs::path(given) : fs::weakly_canonical(fs::absolute(given));
+  auto path = stream ? fs::path(given) : fs::absolute(behindLinks(given));
   auto part = stream ? fs::path()
                      : path.parent_path() / partName(path.filename(), cluster.env().random.next());
   WorkerPool pool(1, "dfs-dump");

@@ -32,6 +32,7 @@ void readValues(FileVerb& verb) {
                   verb.minAgeText + " is not a valid duration; use a value like 0s, 15m or 2h");
   }
   if (verb.setsRule() || verb.keep) verb.effect = Effect::CHANGES;
+  if (verb.dryRun) verb.effect = Effect::READS;
 }
 
 std::vector<Operand> inOneTree(const std::vector<std::string>& words, std::vector<Place>& places) {
@@ -105,6 +106,7 @@ int runVerb(const Where& where, FileVerb& verb) {
   refuseClosedSockets(places[0].nameservers);
   Remote remote(places[0].nameservers, {places[0].subdir, places[0].top},
                 commandName(*verb.line).c_str());
+  if (verb.effect != Effect::READS) remote.tree().prepareForChanges();
   Job job(remote, kj::mv(operands), !verb.quiet);
   auto step = [&](const Operand& operand) { return verb.step(job, verb, operand); };
   remote.run(job.each(step, verb.json));

@@ -7,6 +7,7 @@
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/time_text.h"
+#include "tools/transfer/resolved_path.h"
 
 #include <sys/sysmacros.h>
 #include <unistd.h>
@@ -33,7 +34,7 @@ void refuseAsTheMount(const MountLine& mount, const std::string& given, bool cha
 }
 
 kj::Maybe<Place> inMount(const std::string& given, bool change) {
-  auto path = mountPath(given);
+  auto path = mountPath(given, refuseUntrustedLink);
   auto mount = dfsMountHolding(path);
   KJ_IF_MAYBE(m, mount) {
     refuseAsTheMount(*m, given, change);

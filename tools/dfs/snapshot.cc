@@ -63,9 +63,17 @@ void addSnapshot(Tool& tool) {
   ls.operands("Directories to search, including everything below them");
   ls.offerJson();
 
-  offerSnapshot(addVerb(tool, snapshot->add_subcommand("rm", "Permanently remove a snapshot"),
-                        deleteSnapshot, Effect::CHANGES,
-                        "dfs snapshot rm /mnt/dfs/db before-upgrade"));
+  auto& rm = addVerb(tool, snapshot->add_subcommand("rm", "Permanently remove a snapshot"),
+                     deleteSnapshot, Effect::CHANGES, "dfs snapshot rm /mnt/dfs/db before-upgrade");
+  offerSnapshot(rm);
+  rm.flag("-f,--force", rm.force, "Also if it is in use; copies from it then fail");
+
+  offerSnapshot(addVerb(tool, snapshot->add_subcommand("hold", "Protect a snapshot from removal"),
+                        holdSnapshot, Effect::CHANGES,
+                        "dfs snapshot hold /mnt/dfs/db before-upgrade"));
+  offerSnapshot(addVerb(tool, snapshot->add_subcommand("release", "End the hold on a snapshot"),
+                        releaseSnapshot, Effect::CHANGES,
+                        "dfs snapshot release /mnt/dfs/db before-upgrade"));
 
   auto& back = addVerb(
       tool,
@@ -74,6 +82,7 @@ void addSnapshot(Tool& tool) {
       "dfs snapshot restore /mnt/dfs/db before-upgrade --to /mnt/dfs/db.old");
   offerSnapshot(back);
   back.option("--to", back.to, "PLACE", "Restore into this new or empty directory instead");
+  back.flag("-n,--dry-run", back.dryRun, "List what would change, and change nothing");
   back.offerProgress();
 
   offerSchedule(addVerb(tool,

@@ -138,7 +138,8 @@ int runErrand(uint64_t device, uint64_t rootInode) {
   endWithPeer();
   Remote remote(note.nameservers, {note.subdir, note.top},
                 kj::str("dfs for user ", geteuid()).cStr(), &delegation);
-  Job job(remote, kj::mv(errand.operands), false);
+  if (errand.changes()) remote.tree().prepareForChanges();
+  Job job(remote, kj::mv(errand.operands), errand.columns > 0, errand.columns);
   remote.run(work(job, errand, note.path, InodeId(rootInode)));
   return job.exitCode();
 }

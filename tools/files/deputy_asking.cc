@@ -70,7 +70,9 @@ int askDeputy(uint64_t device, FileStep step, const FileOptions& options,
   const char* zone = getenv("TZ");
   auto connection = connectToMount(device);
   auto outputs = receiveOutputs(connection);
-  sendErrand(connection, encodeErrand({step, options, kj::mv(operands), mask, zone ? zone : ""}));
+  auto columns = static_cast<uint16_t>(options.quiet ? 0 : terminalColumns());
+  sendErrand(connection,
+             encodeErrand({step, options, kj::mv(operands), mask, zone ? zone : "", columns}));
   relay(outputs);
   uint8_t code = 0;
   if (read(connection, &code, 1) != 1) {

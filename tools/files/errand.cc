@@ -10,10 +10,11 @@ namespace dfs {
 namespace {
 
 constexpr const char* kForm = "errand 1";  // changes with the number or the fields of a step
-constexpr FileStep kSteps[] = {
-    listFiles,     describeFile, printFile,      listVersions,     listTrash,        restoreFile,
-    purgeTrash,    keepPast,     showUsage,      setQuota,         showQuota,        listQuotas,
-    listSnapshots, takeSnapshot, deleteSnapshot, revertToSnapshot, scheduleSnapshots};
+constexpr FileStep kSteps[] = {listFiles,         describeFile, printFile,      listVersions,
+                               listTrash,         restoreFile,  purgeTrash,     keepPast,
+                               showUsage,         setQuota,     showQuota,      listQuotas,
+                               listSnapshots,     takeSnapshot, deleteSnapshot, revertToSnapshot,
+                               scheduleSnapshots, holdSnapshot, releaseSnapshot};
 
 ptrdiff_t numberOf(FileStep step) {
   return std::ranges::find(kSteps, step) - kSteps;
@@ -74,6 +75,11 @@ void eachField(auto& coder, Errand& errand) {
   coder.fields(o.bytesMax, o.inodesMax, o.exactBytes, o.depth, o.snapshot, o.everySec, o.keep);
 }
 
+void eachOptionalField(auto& coder, Errand& errand) {
+  // They come last, and only if one is set: an older deputy refuses them.
+  coder.fields(errand.options.dryRun, errand.options.force, errand.columns);
+}
+
 bool namesFile(const std::string& zone) {
   return zone.starts_with('/') || zone.starts_with(':') || zone.find("..") != zone.npos;
 }
@@ -82,7 +88,9 @@ bool namesFile(const std::string& zone) {
 
 bool Errand::changes() const {
   constexpr FileStep kChanging[] = {restoreFile,  purgeTrash,     setQuota,
-                                    takeSnapshot, deleteSnapshot, revertToSnapshot};
+                                    takeSnapshot, deleteSnapshot, revertToSnapshot,
+                                    holdSnapshot, releaseSnapshot};
+  if (step == revertToSnapshot && options.dryRun) return false;
   return std::ranges::count(kChanging, step) > 0 || options.setsRule() || options.keep;
 }
 
@@ -96,6 +104,8 @@ std::string encodeErrand(Errand errand) {
   eachField(out, errand);
   out.field(errand.operands.size());
   for (auto& operand : errand.operands) out.field(operand);
+  if (errand.options.dryRun || errand.options.force || errand.columns > 0)
+    eachOptionalField(out, errand);
   return out.bytes;
 }
 
@@ -108,6 +118,7 @@ Errand decodeErrand(const std::string& bytes) {
   errand.step = kSteps[step];
   eachField(in, errand);
   for (auto n = in.next<size_t>(); n > 0; --n) errand.operands.push_back(in.next<Operand>());
+  if (!in.rest.empty()) eachOptionalField(in, errand);
   expect(in.rest.empty() && errand.options.days.value_or(0) <= kKeepDaysMax);
   if (namesFile(errand.zone)) errand.zone.clear();
   return errand;

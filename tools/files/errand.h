@@ -14,6 +14,7 @@ struct Errand {
   std::vector<Operand> operands;  // from the mount's root
   uint32_t umask = 0;
   std::string zone;  // as TZ; empty: the mount's
+  uint16_t columns = 0;  // of the user's terminal; 0: no progress is shown
 
   bool changes() const;
 };

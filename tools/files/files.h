@@ -30,6 +30,7 @@ struct FileOptions {
   bool exactBytes = false;                      // du
   uint32_t depth = 0;
   std::string snapshot;                    // its name
+  bool dryRun = false;                     // snapshot restore
   std::optional<uint32_t> everySec, keep;  // schedule; keep 0 ends it, or without everySec all
 
   bool setsRule() const { return inherit || days || minAgeSec; }
@@ -60,6 +61,8 @@ Task<void> listQuotas(Job& job, const FileOptions& options, Operand operand);
 Task<void> takeSnapshot(Job& job, const FileOptions& options, Operand operand);
 Task<void> listSnapshots(Job& job, const FileOptions& options, Operand operand);
 Task<void> deleteSnapshot(Job& job, const FileOptions& options, Operand operand);
+Task<void> holdSnapshot(Job& job, const FileOptions& options, Operand operand);
+Task<void> releaseSnapshot(Job& job, const FileOptions& options, Operand operand);
 Task<void> revertToSnapshot(Job& job, const FileOptions& options, Operand operand);
 Task<void> scheduleSnapshots(Job& job, const FileOptions& options, Operand operand);
 

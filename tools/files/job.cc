@@ -13,8 +13,10 @@ Operand Operand::below(const std::string& inner) const {
   return {join(given), join(path)};
 }
 
-Job::Job(Remote& remote, std::vector<Operand> operands, bool showsProgress)
-    : remote_(remote), operands_(kj::mv(operands)), progress_(remote.env(), showsProgress) {}
+Job::Job(Remote& remote, std::vector<Operand> operands, bool showsProgress, size_t relayedColumns)
+    : remote_(remote),
+      operands_(kj::mv(operands)),
+      progress_(remote.env(), showsProgress, relayedColumns) {}
 
 Task<HeldInode> Job::findDirectory(Operand operand, uint32_t want) {
   auto directory = co_await remote_.must(tree().find(operand.path + "/"), operand.given);
@@ -71,6 +73,13 @@ Task<Errno> Tally::watch(kj::Promise<Errno> work) {
   co_return ofTop_;
 }
 
+Task<void> Tally::restoreSettings(SettingsRestorer::Mode mode, bool quiet) {
+  auto notes = co_await settings_.run(mode);
+  for (auto& note : notes) {
+    if (note.lost || !quiet) job_.progress().say(top_.below(note.path).given + ": " + note.text);
+  }
+}
+
 void Tally::begins(const std::string& path, const Attr& attr) {
   job_.progress().name(top_.below(path).given);
 }
@@ -84,8 +93,15 @@ void Tally::done(const std::string& path) {
 
 void Tally::pruned(const std::string& path) {
   ++pruned_;
+  job_.progress().entryDone();
   job_.succeeded();
   if (word_ != nullptr) job_.progress().say("removed " + top_.below(path).given);
+}
+
+void Tally::kept(const std::string& path) {
+  job_.failed(kExitDenied, top_.below(path).given +
+                               ": kept, because you may not remove it or might not get it back; "
+                               "root can complete the rollback");
 }
 
 void Tally::failed(const std::string& path, Errno err) {
@@ -94,7 +110,7 @@ void Tally::failed(const std::string& path, Errno err) {
   } else if (err == Errno::EXIST) {
     job_.progress().say("dfs: " + top_.below(path).given + ": the name is taken; skipped");
   } else {
-    job_.failed(exitCodeOf(toHost(err)), top_.below(path).given + ": " + errorText(err));
+    job_.failed(exitCodeFor(err), top_.below(path).given + ": " + errorText(err));
   }
 }
 

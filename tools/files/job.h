@@ -6,6 +6,7 @@
 // cluster or the output ends the run.
 
 #include "fuse-client/paths/recursive.h"
+#include "fuse-client/paths/settings_restorer.h"
 #include "tools/files/report.h"
 #include "tools/transfer/local.h"
 #include "tools/transfer/remote.h"
@@ -21,7 +22,7 @@ struct Operand {
 
 class Job {
  public:
-  Job(Remote& remote, std::vector<Operand> operands, bool showsProgress);
+  Job(Remote& remote, std::vector<Operand> operands, bool showsProgress, size_t relayedColumns = 0);
 
   Remote& remote() { return remote_; }
   Tree& tree() { return remote_.tree(); }
@@ -65,10 +66,13 @@ class Job {
 class Tally final : public TreeObserver {
   // Tells the job how work on one tree goes. `word`: said with each entry that is done; null: nothing.
  public:
-  Tally(Job& job, Operand top, const char* word) : job_(job), top_(kj::mv(top)), word_(word) {}
+  Tally(Job& job, Operand top, const char* word)
+      : job_(job), top_(kj::mv(top)), word_(word), settings_(job.tree()) {}
 
   Task<Errno> watch(kj::Promise<Errno> work);
   // What has failed below the top is said. The result is what is wrong with the top itself.
+  Task<void> restoreSettings(SettingsRestorer::Mode mode, bool quiet);
+  // After a restore to the original place. quiet: says only what is gone.
   uint64_t entries() const { return entries_; }
   uint64_t entriesPruned() const { return pruned_; }
 
@@ -77,11 +81,15 @@ class Tally final : public TreeObserver {
   void copied(uint64_t bytes) override { job_.progress().moved(bytes); }
   void done(const std::string& path) override;
   void pruned(const std::string& path) override;
+  void kept(const std::string& path) override;
+  void planned(uint64_t entries) override { job_.progress().expectEntries(entries); }
+  void replacesDirectory(const Successor& directory) override { settings_.add(directory); }
   void failed(const std::string& path, Errno err) override;
 
   Job& job_;
   const Operand top_;
   const char* const word_;
+  SettingsRestorer settings_;
   uint64_t entries_ = 0, pruned_ = 0;
   Errno ofTop_ = Errno::OK;
 };

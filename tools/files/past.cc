@@ -177,6 +177,7 @@ Task<void> restoreFile(Job& job, const FileOptions& options, Operand operand) {
   }
   Tally tally(job, place, options.verbose ? "restored" : nullptr);
   auto err = co_await tally.watch(restore(job.tree(), operand.path, how, tally));
+  if (!options.target) co_await tally.restoreSettings(SettingsRestorer::Mode::APPLY, options.quiet);
   if (!options.target && (err == Errno::PERM || job.exitCode() == kExitDenied)) {
     job.progress().say(
         "cannot restore into a directory that is more permissive than the deleted one, or another "

@@ -75,6 +75,7 @@ Task<Operand> nameOfParent(Job& job, Operand place, InodeId parent) {
 }  // namespace
 
 Task<void> setQuota(Job& job, const FileOptions& options, Operand operand) {
+  job.tree().followOnlyTrustedLinks();  // an administrator need not be root
   auto directory = co_await job.findDirectory(operand);
   auto& quotas = job.tree().vfs().quotas();
   auto old = co_await job.remote().answered(quotas.usage(directory->ino, Freshness::COMMITTED));

@@ -24,4 +24,18 @@ void explainRefusal(const Operand& operand, Errno err, Reasons reasons) {
   failErrno(operand.given, err);
 }
 
+Task<NearbySnapshots> snapshotsNear(Job& job, Operand operand) {
+  auto found = co_await job.remote().answered<Outcome<NearbySnapshots>>(
+      findSnapshots(job.tree(), operand.path));
+  if (found.err() == Errno::RO_FS)
+    failCommand(kExitUsage, operand.given + ": name the directory itself, without .snap");
+  explainRefusal(operand, found.err());
+  co_return kj::mv(*found);
+}
+
+void failNoSnapshot(const Operand& operand, const std::string& name) {
+  failCommand(kExitNotFound, operand.given + " has no snapshot named " + name +
+                                 "; `dfs snapshot ls` lists them with their directories");
+}
+
 }  // namespace dfs

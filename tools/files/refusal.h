@@ -3,6 +3,7 @@
 //
 // Thread: the loop's. The job outlives the promise. Errors: thrown as failCommand() does.
 
+#include "fuse-client/paths/snapshot_search.h"
 #include "tools/files/job.h"
 
 #include <initializer_list>
@@ -13,6 +14,9 @@ using Reasons = std::initializer_list<std::pair<Errno, const char*>>;
 
 void explainRefusal(const Operand& operand, Errno err, Reasons reasons = {});
 // Throws unless `err` is OK. reasons: for errors that have a special meaning in that call.
+
+Task<NearbySnapshots> snapshotsNear(Job& job, Operand operand);  // as findSnapshots()
+[[noreturn]] void failNoSnapshot(const Operand& operand, const std::string& name);
 
 template <typename T>
 Task<T> unlessRefused(Job& job, kj::Promise<Outcome<T>> asked, Operand operand) {

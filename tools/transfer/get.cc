@@ -7,6 +7,7 @@
 #include "common/text/sentence.h"
 #include "fuse-client/paths/new_file.h"
 #include "fuse-client/paths/rights.h"
+#include "fuse-client/paths/snapshot_use.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,7 +15,6 @@
 #include <unistd.h>
 
 #include <cstring>
-#include <filesystem>
 
 namespace dfs {
 namespace {
@@ -57,22 +57,12 @@ bool isStream(const std::string& local) {
          (stat(local.c_str(), &info) == 0 && !S_ISREG(info.st_mode) && !S_ISDIR(info.st_mode));
 }
 
-std::string behindLinks(const std::string& local) {
-  // What a person names by a link is the file behind it (/dev/stdout).
-  std::error_code ec;
-  auto real = std::filesystem::canonical(local, ec);
-  return ec ? local : real.string();
-}
-
-std::string directoryOf(const std::string& path) {
-  auto slash = path.rfind('/');
-  return slash == std::string::npos ? "" : path.substr(0, slash + 1);
-}
-
 }  // namespace
 
 Task<void> Get::all(std::string path, std::string local) {
   auto found = co_await remote_.findAt(path, options_.at, LastLink::FOLLOW, path);
+  SnapshotUse use(remote_.tree());
+  co_await remote_.must(kj::Promise<Errno>(use.begin(found)), path);
   if (found.isDirectory()) {
     if (!options_.recursive) {
       failCommand(kExitUsage, path + " is a directory; -r copies it recursively");
@@ -200,18 +190,24 @@ Task<void> Get::makeDirectory(Attr like, std::string path, std::string local) {
   // Its owner must be able to fill it.
   auto acl = co_await remote_.accessList(like, path);
   auto mode = permissionsOfCopy(guarded(like), acl, groupFor(directoryOf(local))) | 0700;
-  if (mkdir(local.c_str(), mode) == 0 || isDirectory(local)) co_return;
+  if (local == to_ && isDirectory(ResolvedPath(local).get())) co_return;
+  // Below the top no link is followed: an earlier run may have copied it from a user's tree.
+  ResolvedPath parent(directoryOf(local));
+  auto made = parent.child(baseName(local));
+  if (mkdir(made.c_str(), mode) == 0) co_return;
   int reason = errno;
+  struct stat info {};
+  if (lstat(made.c_str(), &info) == 0 && S_ISDIR(info.st_mode)) co_return;
   failCommand(exitCodeOf(reason), local + ": " + strerror(reason));
 }
 
-Task<void> Get::setLike(Attr directory, std::string path, std::string local) {
+Task<void> Get::setLike(Attr directory, std::string path, std::string local, ResolvedPath made) {
   auto acl = co_await remote_.accessList(directory, path);
   // Set-id bits of a directory give nobody anything.
   auto info = infoOf(directory, modeOfCopy(guarded(directory), acl, directory.uid, directory.gid));
   timespec times[2] = {info.st_atim, info.st_mtim};
   bool done =
-      chmod(local.c_str(), info.st_mode) == 0 && utimensat(AT_FDCWD, local.c_str(), times, 0) == 0;
+      chmod(made.get(), info.st_mode) == 0 && utimensat(AT_FDCWD, made.get(), times, 0) == 0;
   if (done) co_return;
   ++failed_;
   progress_.say("dfs: " + local + ": " + strerror(errno));
@@ -229,6 +225,7 @@ Task<Errno> Get::measure(Descent& descent, HeldInode inode, std::string inner) {
 Task<void> Get::directory(Descent& descent, HeldInode inode, std::string inner) {
   auto path = from_ + inner + "/", local = to_ + inner;
   co_await makeDirectory(*inode, path, local);
+  ResolvedPath made(local + "/.");
   auto each = [this, &descent](const TreeEntry& entry, const std::string& below) {
     return visit(descent, entry.inode, below);
   };
@@ -237,7 +234,7 @@ Task<void> Get::directory(Descent& descent, HeldInode inode, std::string inner) 
   if (err != Errno::OK) failErrno(path, err);
   co_await saveNames(remote_.files(), local);
   // Last, for what is made in a directory moves its times.
-  if (options_.preserve) co_await setLike(*inode, path, local);
+  if (options_.preserve) co_await setLike(*inode, path, local, kj::mv(made));
 }
 
 Task<Errno> Get::visit(Descent& descent, HeldInode inode, std::string inner) {
@@ -262,9 +259,10 @@ Task<void> Get::entryTo(Descent& descent, HeldInode inode, std::string inner) {
     failCommand(kExitPartial, path + ": not a file, directory or symbolic link; skipped");
   }
   auto target = co_await remote_.must(remote_.vfs().readlink(inode->ino), path);
-  auto part = directoryOf(local) + partName(baseName(local), remote_.env().random.next());
-  bool made =
-      ::symlink(target.c_str(), part.c_str()) == 0 && rename(part.c_str(), local.c_str()) == 0;
+  ResolvedPath parent(directoryOf(local));
+  auto part = parent.child(partName(baseName(local), remote_.env().random.next()));
+  bool made = ::symlink(target.c_str(), part.c_str()) == 0 &&
+              rename(part.c_str(), parent.child(baseName(local)).c_str()) == 0;
   if (made) co_return;
   int reason = errno;
   unlink(part.c_str());

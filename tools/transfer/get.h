@@ -54,7 +54,7 @@ class Get {
   Task<void> pieces(Receiving& receiving);
   Task<void> tree(HeldInode top, std::string path, std::string local);
   Task<void> makeDirectory(Attr like, std::string path, std::string local);
-  Task<void> setLike(Attr directory, std::string path, std::string local);
+  Task<void> setLike(Attr directory, std::string path, std::string local, ResolvedPath made);
   // inner: "" or "/a/b", from the top of the tree.
   Task<Errno> measure(Descent& descent, HeldInode inode, std::string inner);
   Task<Errno> visit(Descent& descent, HeldInode inode, std::string inner);

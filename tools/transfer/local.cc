@@ -88,7 +88,22 @@ uint64_t dataBytesIn(int fd, uint64_t from, uint64_t to) {
   return bytes;
 }
 
+kj::AutoCloseFd openToResume(const std::string& part) {
+  // Its name can be predicted, so root discards one that another user may have put there.
+  kj::AutoCloseFd file(open(part.c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NOCTTY));
+  struct stat info {};
+  if (file.get() < 0 || geteuid() != 0) return file;
+  if (fstat(file, &info) == 0 && S_ISREG(info.st_mode) && info.st_uid == 0 && info.st_nlink == 1)
+    return file;
+  unlink(part.c_str());
+  return nullptr;
+}
+
 }  // namespace
+
+std::string directoryOf(const std::string& path) {
+  return path.substr(0, path.rfind('/') + 1);
+}
 
 std::string baseName(const std::string& path) {
   auto end = path.find_last_not_of('/');
@@ -102,7 +117,8 @@ std::string baseName(const std::string& path) {
 LocalSource::LocalSource(WorkerPool& pool, const std::string& path) : pool_(pool), path_(path) {
   bool standard = path == "-";
   int fd = standard ? fcntl(0, F_DUPFD_CLOEXEC, 3)
-                    : open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+                    : open(ResolvedPath(path, LinkPolicy::SAME_OWNER).get(),
+                           O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
   if (fd < 0) failWith(path, errno);
   file_ = kj::AutoCloseFd(fd);
   if (fstat(file_, &st_) != 0) failWith(path, errno);
@@ -176,24 +192,31 @@ Task<Chunk> LocalSource::next(const bool& stop) {
 
 LocalTarget::LocalTarget(WorkerPool& pool, const std::string& path, const std::string& temporary,
                          bool resume, mode_t mode)
-    : pool_(pool), path_(path), temporary_(temporary) {
-  if (temporary_.empty()) {
+    : pool_(pool), path_(path) {
+  if (temporary.empty()) {
     // A pipe that nobody reads is refused, not waited for.
-    int fd = path == "-" ? fcntl(1, F_DUPFD_CLOEXEC, 3)
-                         : open(path.c_str(), O_WRONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    int fd = path == "-"
+                 ? fcntl(1, F_DUPFD_CLOEXEC, 3)
+                 : open(ResolvedPath(path).get(), O_WRONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
     if (fd < 0) fail(errno);
     file_ = kj::AutoCloseFd(fd);
     if (path != "-" && fcntl(fd, F_SETFL, 0) != 0) fail(errno);
+    // A hard link to somebody's file may have taken the stream's place.
+    struct stat info {};
+    if (path != "-" && (fstat(fd, &info) != 0 || S_ISREG(info.st_mode))) fail(EEXIST);
     return;
   }
-  if (auto old = regularFileAt(path)) {
-    if (int reason = mayReplaceLocal(path, *old)) fail(reason);
+  directory_.emplace(directoryOf(path));
+  final_ = directory_->child(baseName(path));
+  temporary_ = directory_->child(baseName(temporary));
+  if (auto old = regularFileAt(final_)) {
+    if (int reason = mayReplaceLocal(final_, *old)) fail(reason);
     mode = 0600;  // until it inherits the old file's
   }
-  int flags = O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW | (resume ? 0 : O_EXCL);
-  int fd = open(temporary_.c_str(), flags, mode);
-  if (fd < 0) fail(errno);
-  file_ = kj::AutoCloseFd(fd);
+  if (resume) file_ = openToResume(temporary_);
+  if (file_.get() < 0)
+    file_ = kj::AutoCloseFd(open(temporary_.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode));
+  if (file_.get() < 0) fail(errno);
   if (!resume) return;
   if (flock(file_, LOCK_EX | LOCK_NB) != 0) {
     failCommand(kExitFailed, path_ + ": another `dfs get --resume` is working on it");
@@ -221,20 +244,20 @@ int LocalTarget::giveName(const struct stat& like, bool mode, bool times) const 
   timespec both[2] = {like.st_atim, like.st_mtim};
   if (times && futimens(file_, both) != 0) return errno;
   auto wanted = mode ? std::optional<uint32_t>(like.st_mode & 07777) : std::nullopt;
-  if (auto old = regularFileAt(path_)) {
-    int reason = inheritLocalRights(file_, path_, *old, wanted);
+  if (auto old = regularFileAt(final_)) {
+    int reason = inheritLocalRights(file_, final_, *old, wanted);
     if (reason == EPERM) {
-      if (int failed = overwriteLocal(file_, path_)) return failed;
+      if (int failed = overwriteLocal(file_, final_)) return failed;
       // Only its owner may do these.
-      if (mode) (void)fchmodat(AT_FDCWD, path_.c_str(), *wanted & 0777, AT_SYMLINK_NOFOLLOW);
-      if (times) (void)utimensat(AT_FDCWD, path_.c_str(), both, AT_SYMLINK_NOFOLLOW);
+      if (mode) (void)fchmodat(AT_FDCWD, final_.c_str(), *wanted & 0777, AT_SYMLINK_NOFOLLOW);
+      if (times) (void)utimensat(AT_FDCWD, final_.c_str(), both, AT_SYMLINK_NOFOLLOW);
       return unlink(temporary_.c_str()) == 0 ? 0 : errno;
     }
     if (reason != 0) return reason;
   } else if (mode && fchmod(file_, *wanted) != 0) {
     return errno;
   }
-  return fsync(file_) == 0 && rename(temporary_.c_str(), path_.c_str()) == 0 ? 0 : errno;
+  return fsync(file_) == 0 && rename(temporary_.c_str(), final_.c_str()) == 0 ? 0 : errno;
 }
 
 Task<void> LocalTarget::finish(uint64_t size, struct stat like, bool mode, bool times) {

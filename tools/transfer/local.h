@@ -7,6 +7,7 @@
 #include "common/async/waiting.h"
 #include "common/async/worker_pool.h"
 #include "common/posix/acl.h"
+#include "tools/transfer/resolved_path.h"
 
 #include <kj/array.h>
 #include <kj/io.h>
@@ -74,7 +75,8 @@ class LocalTarget {
 
   WorkerPool& pool_;
   const std::string path_;
-  const std::string temporary_;  // empty: a stream
+  std::optional<ResolvedPath> directory_;
+  std::string final_, temporary_;  // in that directory; empty: a stream
   kj::AutoCloseFd file_;
   uint64_t size_ = 0;
 };
@@ -86,6 +88,8 @@ Acl accessListOf(const std::string& path);  // empty: it has none
 
 uint32_t groupFor(const std::string& directory);
 // To which group belongs what this user makes in it.
+
+std::string directoryOf(const std::string& path);  // with its last "/"; may be empty
 
 std::string baseName(const std::string& path);
 // The last part of a path; "" of "/" and "..".

@@ -18,12 +18,13 @@ constexpr const char* kClearLine = "\r\033[K";
 constexpr size_t kBarColumns = 20;
 constexpr size_t kUsualColumns = 80;
 
+}  // namespace
+
 size_t terminalColumns() {
+  if (isatty(2) != 1) return 0;
   winsize size{};
   return ioctl(2, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : kUsualColumns;
 }
-
-}  // namespace
 
 std::string progressLine(const std::string& name, uint64_t done, uint64_t total, uint64_t moved,
                          uint64_t elapsedMs) {
@@ -57,8 +58,11 @@ std::string lastColumns(const std::string& text, size_t columns) {
   return "..." + text.substr(from);
 }
 
-Progress::Progress(Env& env, bool wanted)
-    : env_(env), shown_(wanted && isatty(2) == 1), beganMs_(env.clock.bootMs()) {
+Progress::Progress(Env& env, bool wanted, size_t relayedColumns)
+    : env_(env),
+      relayedColumns_(relayedColumns),
+      shown_(wanted && columns() > 0),
+      beganMs_(env.clock.bootMs()) {
   if (shown_) showing_ = kj::Promise<void>(show()).eagerlyEvaluate(nullptr);
 }
 
@@ -80,11 +84,21 @@ void Progress::draw() {
   auto elapsed = env_.clock.bootMs() - beganMs_;
   cleared_ = false;
   auto line = shown(name_);
-  if (entries_ > 1) line += "  " + std::to_string(entries_) + " entries";
+  if (entriesTotal_ > 0) {
+    line += "  " + std::to_string(entries_) + "/" + std::to_string(entriesTotal_) + " entries  " +
+            progressBar(entries_, entriesTotal_);
+  } else if (entries_ > 1) {
+    line += "  " + std::to_string(entries_) + " entries";
+  }
   if (total_ > 0) line += "  " + progressBar(done_, total_);
   if (total_ + done_ > 0) line = progressLine(line, done_, total_, moved_, elapsed);
   // A line that wraps cannot be rewritten.
-  std::cerr << kClearLine << lastColumns(line, terminalColumns() - 1) << std::flush;
+  std::cerr << kClearLine << lastColumns(line, columns() - 1) << std::flush;
+}
+
+void Progress::expectEntries(uint64_t entries) {
+  entriesTotal_ += entries;
+  if (shown_) draw();
 }
 
 void Progress::clear() {

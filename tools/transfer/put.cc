@@ -44,6 +44,7 @@ bool isThere(const Spot& to, const struct stat& info) {
 }  // namespace
 
 Task<void> Put::all(std::string local, std::string path) {
+  remote_.tree().prepareForChanges();
   struct stat info {};
   if (local != "-" && stat(local.c_str(), &info) != 0) {
     int reason = errno;

@@ -37,12 +37,14 @@ std::vector<Put::Entry> Put::walk(const std::string& top) {
     Entry entry;
     auto path = next->path().string();
     entry.path = path.substr(top.size() + (top.ends_with("/") ? 0 : 1));
-    int reason = lstat(path.c_str(), &entry.info) == 0 ? 0 : errno;
+    ResolvedPath parent(directoryOf(path), LinkPolicy::SAME_OWNER);
+    auto resolved = parent.child(baseName(path));
+    int reason = lstat(resolved.c_str(), &entry.info) == 0 ? 0 : errno;
     if (reason == ENOENT) continue;  // it went meanwhile
     if (reason != 0) failCommand(exitCodeOf(reason), path + ": " + strerror(reason));
     if (S_ISLNK(entry.info.st_mode)) {
       char target[PATH_MAX];
-      auto n = readlink(path.c_str(), target, sizeof target);
+      auto n = readlink(resolved.c_str(), target, sizeof target);
       if (n < 0) continue;
       entry.target.assign(target, static_cast<size_t>(n));
     }

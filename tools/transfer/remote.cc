@@ -72,6 +72,8 @@ const char* errorText(Errno err) {
   switch (err) {
     case kFileChanged:
       return "the file changed while it was read; try again";
+    case kRedirected:
+      return kRedirectedText;
     case Errno::QUOTA:
       return "Disk quota exceeded; `dfs quota get DIR` shows the limits of the destination";
     case Errno::X_DEV:
@@ -81,13 +83,17 @@ const char* errorText(Errno err) {
   }
 }
 
+int exitCodeFor(Errno err) {
+  return err == kRedirected ? kExitDenied : exitCodeOf(toHost(err));
+}
+
 void failErrno(const std::string& path, Errno err) {
   if (err == Errno::X_DEV) {
     failCommand(kExitNotFound, path +
                                    ": a symbolic link on the way is absolute or leaves the tree; "
                                    "it can be followed only inside a mount");
   }
-  failCommand(exitCodeOf(toHost(err)), path + ": " + errorText(err));
+  failCommand(exitCodeFor(err), path + ": " + errorText(err));
 }
 
 void failPast(const std::string& path, const std::string& at, Errno err) {

@@ -23,6 +23,7 @@
 namespace dfs {
 
 const char* errorText(Errno err);  // for a person; X_DEV: that of a link or rename
+int exitCodeFor(Errno err);
 
 [[noreturn]] void failErrno(const std::string& path, Errno err);
 // The command ends with the code of that error, and says it about that path.

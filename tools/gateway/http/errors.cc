@@ -17,6 +17,10 @@ Refusal refusalOf(Errno err) {
       return {403, "history is read-only; restore it or copy it"};
     case Errno::X_DEV:
       return {403, "a symbolic link on this path is absolute, or leads out of what you may see"};
+    case Errno::REFUSED:
+      return {403,
+              "a symbolic link or another user's directory on this path could redirect the "
+              "request; use the real path, or move that away"};
     case Errno::INVAL:
       return {403, "that cannot be done with this kind of file, or in this place"};
     case Errno::IS_DIR:

@@ -125,11 +125,18 @@ Html actionButton(const char* action, const char* symbol, const char* label,
       action, label, label, name, icon(symbol));
 }
 
-Html restoreForm(const std::string& path, const std::string& at, const std::string& what) {
+Html restoreForm(const std::string& path, const std::string& at, const std::string& what,
+                 std::optional<Kind> replaces) {
   auto url = urlOf(path, false) + "?restore" + (at.empty() ? "" : "&at=" + escapeUrl(at));
+  std::string effect = replaces ? "It replaces the current file." : "";
+  if (replaces == Kind::DIRECTORY) {
+    effect =
+        "It replaces every file in this folder and its subfolders that has changed since, and "
+        "brings back deleted ones. Files that were added since stay.";
+  }
   return html(R"(<form class="restore" method="post" action="{}">)"
-              R"(<button aria-label="Restore {}">{}Restore</button></form>)",
-              url, what, icon("restore"));
+              R"(<button aria-label="Restore {}" title="{}">{}Restore</button></form>)",
+              url, what, effect, icon("restore"));
 }
 
 Html crumbs(const Context& context, bool directory) {

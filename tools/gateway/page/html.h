@@ -49,8 +49,9 @@ Html sizeCell(const Entry& entry);
 Html downloadLink(const std::string& url, const std::string& what);
 Html actionButton(const char* action, const char* symbol, const char* label,
                   const std::string& name);  // action: of page.js
-Html restoreForm(const std::string& path, const std::string& at, const std::string& what);
-// at: empty for what lies in the trash, or below .snap.
+Html restoreForm(const std::string& path, const std::string& at, const std::string& what,
+                 std::optional<Kind> replaces);
+// at: empty for what lies in the trash, or below .snap. replaces: none for the trash.
 Html crumbs(const Context& context, bool directory);
 
 Html fillBar(Fill fill);     // empty without a limit

@@ -145,7 +145,7 @@ std::string listingRow(const Context& context, const Entry& entry) {
     actions += actionButton("rename", "rename", "Rename", entry.name);
     actions += actionButton("delete", "delete", "Delete", entry.name);
   } else if (context.writable) {
-    actions += restoreForm(path, context.at, entry.name);
+    actions += restoreForm(path, context.at, entry.name, entry.kind);
   }
   return html(R"(<tr data-name="{}" data-bytes="{}" data-modified="{}">{}{}{}<td>{}</td>)"
               "<td class=\"actions\">{}</td></tr>\n",

@@ -99,6 +99,7 @@ struct Snapshot {
   uint64_t id = 0;
   bool shadowed = false;           // its name leads to another snapshot
   std::string deletedFolder = {};  // its path from the user's root, if it is of one
+  bool onHold = false, inUse = false;
 };
 
 std::string snapshots(const Context& directory, const std::vector<Snapshot>& newestFirst,

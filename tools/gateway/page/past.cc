@@ -36,7 +36,7 @@ std::string versions(const Context& file, const std::vector<PastEntry>& newestFi
                       urlOf(file.path, past.entry.kind == Kind::DIRECTORY, past.at), icon("clock"),
                       moment(modified));
     rows += pastRow(file, file.path, past, first,
-                    restoreForm(file.path, past.at, "the version of " + modified));
+                    restoreForm(file.path, past.at, "the version of " + modified, past.entry.kind));
   }
   return html(kPastPage, pageBegin(file, "Versions of " + file.path), crumbs(file, false),
               "Versions", html(kPastTable, "Modified", "Replaced or deleted", rows),
@@ -55,7 +55,8 @@ std::string deleted(const Context& directory, const std::vector<PastEntry>& newe
     auto path = directory.path + "/" + entry.name;
     auto url = entry.kind == Kind::DIRECTORY ? urlOf(path, true) + "?deleted"
                                              : urlOf(path, false) + "?versions";
-    rows += pastRow(directory, path, past, nameCell(entry, url), restoreForm(path, "", entry.name));
+    rows += pastRow(directory, path, past, nameCell(entry, url),
+                    restoreForm(path, "", entry.name, std::nullopt));
   }
   auto view = rows.empty() ? html(R"(<p class="card empty">No deleted files are kept here.</p>)")
                            : html(kPastTable, "Name", "Deleted", rows);

@@ -30,13 +30,16 @@ Html snapshotRow(const Context& directory, const Snapshot& snapshot) {
     url.clear();
     actions = {};
   }
-  if (snapshot.removable)
+  auto created = moment(isoTime(snapshot.created));
+  if (snapshot.onHold) created += html(R"( <span class="badge ok">Held</span>)");
+  if (snapshot.inUse) created += html(R"( <span class="badge ok">In use</span>)");
+  if (snapshot.removable && !snapshot.onHold)
     actions += actionButton("removeSnapshot", "delete", "Remove", snapshot.name);
   return html(
       R"(<tr data-name="{}" data-id="{}" data-folder="{}">{}<td class="size">{}</td><td>{}</td>)"
       "<td class=\"actions\">{}</td></tr>\n",
       escapeUrl(snapshot.name), std::to_string(snapshot.id), urlOf(folder, true),
-      nameCell({label, Kind::DIRECTORY}, url), size, moment(isoTime(snapshot.created)), actions);
+      nameCell({label, Kind::DIRECTORY}, url), size, created, actions);
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 // ?archive: a directory, or some of its entries, as one download.
 
+#include "fuse-client/paths/snapshot_use.h"
 #include "tools/gateway/page/escape.h"
 #include "tools/gateway/page/pager.h"
 #include "tools/gateway/routes/archive_output.h"
@@ -74,10 +75,13 @@ Task<Response> getArchive(Call& call) {
   auto trees = selection.empty() ? std::vector{top} : selection;
   auto format = co_await chooseFormat(call, kj::mv(trees));
   bool isZip = format == ArchiveFormat::ZIP;
+  auto use = kj::heap<SnapshotUse>(call.tree);
+  co_await must(use->begin(directory));
   Response response(200, isZip ? "application/zip" : "application/x-tar");
   response.add("Content-Disposition", "attachment; filename*=UTF-8''" + page::escapeUrl(top.name) +
                                           (isZip ? ".zip" : ".tar"));
-  response.stream = kj::heap<ArchiveOutput>(call, format, top, kj::mv(selection));
+  response.stream =
+      kj::heap<ArchiveOutput>(call, format, top, kj::mv(selection)).attach(kj::mv(use));
   co_return response;
 }
 

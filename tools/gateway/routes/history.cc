@@ -1,7 +1,11 @@
 // Versions of a name, what was deleted in a directory, and bringing either back.
 
-#include "common/text/time_text.h"
 #include "fuse-client/paths/history.h"
+#include "common/text/name_text.h"
+#include "common/text/time_text.h"
+#include "fuse-client/paths/restore_target.h"
+#include "fuse-client/paths/settings_restorer.h"
+#include "tools/gateway/page/escape.h"
 #include "tools/gateway/routes/guard.h"
 #include "tools/gateway/routes/json.h"
 #include "tools/gateway/routes/routes.h"
@@ -53,6 +57,32 @@ class PastList {
   std::vector<page::PastEntry> rows_;
 };
 
+class RestoreObserver final : public TreeFailures {
+ public:
+  RestoreObserver(Tree& tree, const Names& top)
+      : TreeFailures(top), top_(top.empty() ? "" : pathOf(top)), settings_(tree) {}
+
+  void replacesDirectory(const Successor& directory) override { settings_.add(directory); }
+
+  Task<std::string> restoreSettings() {  // returns what is gone, short enough for a header
+    constexpr size_t kBytesMax = 1000;
+    auto notes = co_await settings_.run(SettingsRestorer::Mode::APPLY);
+    std::string lost;
+    for (auto& note : notes) {
+      if (!note.lost) continue;
+      auto sentence = top_ + note.path + ": " + note.text + ". ";
+      if (lost.size() + sentence.size() > kBytesMax)
+        co_return lost + "Further quotas or schedules are gone.";
+      lost += sentence;
+    }
+    co_return lost;
+  }
+
+ private:
+  const std::string top_;
+  SettingsRestorer settings_;
+};
+
 Task<std::optional<HeldInode>> findBelowSnap(Call& call) {
   // Nothing also below an ordinary directory that is named .snap.
   if (!call.at.empty() || !parseSnapPath(call.target.names)) co_return std::nullopt;
@@ -63,9 +93,13 @@ Task<std::optional<HeldInode>> findBelowSnap(Call& call) {
 }
 
 Task<Errno> copyBack(Call& call, HeldInode source, Names names, TreeObserver& observer) {
-  auto spot = co_await call.place(kj::mv(names), LastLink::KEEP);
+  auto spot = co_await call.place(names, LastLink::KEEP);
+  auto at = parseSnapPath(call.target.names)->name;
+  auto checked =
+      co_await must(locateRollbackTarget(call.tree, pathOf(names), at, MissingParents::REFUSE));
+  if (checked.directory->ino != spot.directory->ino) refuse(kRedirected);
   CopyOptions options{.preserve = true, .restores = true};
-  options.ofSnapshot = namesSnapshot(parseSnapPath(call.target.names)->name);
+  options.ofSnapshot = namesSnapshot(at);
   co_return co_await copyTree(call.tree, source, spot, options, observer);
 }
 
@@ -91,6 +125,7 @@ Task<Response> getDeleted(Call& call) {
 }
 
 Task<Response> postRestore(Call& call) {
+  call.tree.followOnlyTrustedLinks();
   auto source = co_await findBelowSnap(call);
   auto names = source ? parseSnapPath(call.target.names)->present : call.target.names;
   auto spot = co_await call.tree.locate(pathOf(names), LastLink::KEEP);
@@ -104,14 +139,16 @@ Task<Response> postRestore(Call& call) {
     co_await checkProgramLocks(call, now);
   }
   co_await checkDavLocks(call, names, Change::NAME);
-  TreeFailures failure(names);
+  RestoreObserver failure(call.tree, names);
   auto work = source ? copyBack(call, *source, names, failure)
                      : restore(call.tree, pathOf(names), Restoring{call.at}, failure);
   auto err = co_await kj::mv(work);
+  auto lost = co_await failure.restoreSettings();
   failure.refuseUnlessOk(err);
-  if (!wantsHtml(call.request)) co_return Response(204);
   if (!names.empty()) names.pop_back();
-  co_return redirect(303, urlOf(names, true));
+  auto response = wantsHtml(call.request) ? redirect(303, urlOf(names, true)) : Response(204);
+  if (!lost.empty()) response.add("DFS-Warning", page::escapeUrl(shown(lost)));
+  co_return response;
 }
 
 }  // namespace dfs::gateway

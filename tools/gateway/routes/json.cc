@@ -92,6 +92,8 @@ std::string jsonSnapshots(const Names& directory, const std::vector<page::Snapsh
                            {"directoryRemoved", isDeleted},
                            {"created", isoTime(one.created)},
                            {"inherited", one.inherited},
+                           {"held", one.onHold},
+                           {"inUse", one.inUse},
                            {"bytes", one.inherited ? Json() : Json(one.bytes)},
                            {"heldBytes", one.inherited ? Json() : Json(one.heldBytes)}});
   }

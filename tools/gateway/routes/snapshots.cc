@@ -82,6 +82,8 @@ Task<Response> getSnapshots(Call& call) {
     snapshots.push_back({one.name, one.created.sec, !own, one.size.bytes, one.heldBytes,
                          own && mayChange && (administers || one.uid == uid), id,
                          shadowed.contains(id)});
+    snapshots.back().onHold = one.onHold;
+    snapshots.back().inUse = one.inUse;
     if (one.directoryRemoved)
       snapshots.back().deletedFolder = pathOf(joined(call.target.names, split(one.path, '/')));
   }
@@ -103,6 +105,7 @@ Task<Response> createSnapshot(Call& call) {
 }
 
 Task<Response> removeSnapshot(Call& call) {
+  call.tree.followOnlyTrustedLinks();  // the user may be an administrator
   auto& snapshots = call.tree.vfs().snapshots();
   auto& name = call.target.query.at("remove-snapshot");
   auto nearby = co_await findSnapshots(call.tree, pathOf(call.target.names));
@@ -113,6 +116,10 @@ Task<Response> removeSnapshot(Call& call) {
   if (auto own = nearby.ok() ? nearby->own(name) : std::nullopt) {
     auto err = co_await snapshots.remove(own->id, call.tree.caller());
     if (err == Errno::PERM) refuse(403, "only its creator or an administrator may remove it");
+    if (err == Errno::BUSY) {
+      refuse(409, own->onHold ? "this snapshot is held; `dfs snapshot release` ends the hold"
+                              : "this snapshot is in use by a restore or a download; try later");
+    }
     must(err);
     co_return Response(204);
   }

@@ -9,7 +9,7 @@
 
 namespace dfs::gateway {
 
-class TreeFailures final : public TreeObserver {
+class TreeFailures : public TreeObserver {
  public:
   explicit TreeFailures(const Names& top) : TreeFailures(top, top) {}
   TreeFailures(Names source, Names target) : source_(kj::mv(source)), target_(kj::mv(target)) {}

@@ -82,13 +82,21 @@ const actions = {
 
 async function restore(form) {
   const path = form.getAttribute('action');
-  const overwrites = path.includes('&at=') || path.includes('/.snap/');
-  if (overwrites && !await choose('Restore this version?', 'It replaces the current file.', ['Restore'])) return '';
   const button = form.querySelector('button');
+  // The title says what restoring this file or folder will replace.
+  if (button.title &&
+      !await choose(`${button.getAttribute('aria-label')}?`, button.title, ['Restore']))
+    return '';
   button.disabled = true;
   say('Restoring…', '');
-  await request('POST', path).finally(() => { button.disabled = false; });
-  return 'Restored.';
+  let warning = '';
+  await request('POST', path, {
+    onWarning: (text) => { warning = text; }
+  }).finally(() => { button.disabled = false; });
+  if (!warning) return 'Restored.';
+  await refresh();
+  say(`Restored. ${warning}`, 'warn');
+  return '';
 }
 
 async function perform(action) {

@@ -10,7 +10,8 @@ export class Failure extends Error {
 
 // Resolves to the answer's text. Rejects with a Failure, or with the signal's reason.
 // Not by fetch(), which does not tell how far an upload is.
-export function request(method, path, { headers = {}, body = null, signal, onProgress, timeoutMs = 0 } = {}) {
+export function request(
+    method, path, {headers = {}, body = null, signal, onProgress, onWarning, timeoutMs = 0} = {}) {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
     const xhr = new XMLHttpRequest();
@@ -21,6 +22,8 @@ export function request(method, path, { headers = {}, body = null, signal, onPro
     if (onProgress) xhr.upload.onprogress = (event) => onProgress(event.loaded);
     xhr.onloadend = () => {
       signal?.removeEventListener('abort', abort);
+      const warning = xhr.getResponseHeader('DFS-Warning');
+      if (warning) onWarning?.(decodeURIComponent(warning));
       if (signal?.aborted) reject(signal.reason);
       else if (xhr.status === 207) reject(new Failure(207, 'Only a part of it could be done. Check your rights to the rest.'));
       else if (xhr.status >= 200 && xhr.status < 300) resolve(xhr.responseText);

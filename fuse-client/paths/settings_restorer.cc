@@ -1,0 +1,81 @@
+#include "fuse-client/paths/settings_restorer.h"
+
+#include "common/text/size_text.h"
+#include "common/text/time_text.h"
+#include "fuse-client/vfs/quotas.h"
+
+#include <algorithm>
+#include <cstring>
+
+namespace dfs {
+namespace {
+
+std::string describeLimit(Usage limit) {
+  auto bytes = sizeText(static_cast<double>(limit.bytes));
+  auto inodes = std::to_string(limit.inodes) + " inodes";
+  if (limit.bytes == 0) return inodes;
+  return limit.inodes == 0 ? bytes : bytes + ", " + inodes;
+}
+
+}  // namespace
+
+void SettingsRestorer::note(const Successor& directory, const std::string& what, Mode mode,
+                            Errno err, const char* command) {
+  std::string state = mode == Mode::APPLY ? " is restored" : " would be restored, if permitted";
+  if (err != Errno::OK) {
+    state = std::string(" is gone (") + strerror(toHost(err)) +
+            "); an administrator can set it again with `" + command + "`";
+  }
+  notes_.push_back({directory.path, "its " + what + state, err != Errno::OK});
+}
+
+Task<Errno> SettingsRestorer::setSchedule(InodeId directory, SnapshotSchedule schedule) {
+  // Root sets it in its owner's name, so that a user's schedule gains no rights.
+  auto caller = tree_.caller();
+  if (caller.uid == 0) caller.uid = caller.gid = schedule.uid;
+  if (caller.uid != schedule.uid) co_return Errno::PERM;
+  co_return co_await tree_.vfs().snapshots().schedule(directory, schedule, caller);
+}
+
+Task<Errno> SettingsRestorer::restore(Successor directory, Mode mode) {
+  auto& vfs = tree_.vfs();
+  auto old =
+      co_await vfs.snapshots().settingsOf(directory.former, directory.formerCreated, vfs.root());
+  if (!old.ok() || (old->limit.isZero() && old->schedules.empty())) co_return old.err();
+  Outcome<DirectorySettings> now = DirectorySettings();
+  if (directory.ino) now = co_await vfs.snapshots().settingsOf(directory.ino, Time(), vfs.root());
+  if (!now.ok()) co_return now.err();
+  auto err = Errno::OK;
+  if (!old->limit.isZero() && now->limit.isZero()) {
+    if (mode == Mode::APPLY)
+      err = co_await vfs.quotas().set(directory.ino, old->limit, tree_.caller());
+    note(directory, "quota (" + describeLimit(old->limit) + ")", mode, err, "dfs quota set");
+  }
+  for (auto& one : old->schedules) {
+    if (std::ranges::count(now->schedules, one.everySec, &SnapshotSchedule::everySec) > 0) continue;
+    if (mode == Mode::APPLY) err = co_await setSchedule(directory.ino, one);
+    auto what = "snapshot schedule (every " + exactDuration(one.everySec) + ", keeping " +
+                std::to_string(one.keep) + ")";
+    note(directory, what, mode, err, "dfs snapshot schedule");
+  }
+  co_return Errno::OK;
+}
+
+Task<std::vector<SettingsRestorer::Note>> SettingsRestorer::run(Mode mode) {
+  bool unknown = false;
+  for (auto& directory : directories_) {
+    auto err = co_await restore(directory, mode);
+    if (err == Errno::NOT_SUP) break;  // the cluster has neither
+    unknown = unknown || err != Errno::OK;
+    if (err == Errno::IO) break;
+  }
+  if (unknown) {
+    notes_.push_back({"",
+                      "if a deleted or renamed directory had a quota or a snapshot schedule, that "
+                      "is gone; check with `dfs quota ls` and `dfs snapshot schedule`",
+                      true});
+  }
+  co_return kj::mv(notes_);
+}
+
+}  // namespace dfs
