@@ -14,10 +14,8 @@
 #include <kj/debug.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
-#include <sys/utsname.h>
 #include <unistd.h>
 
-#include <cstdio>
 #include <cstring>
 #include <fstream>
 
@@ -49,23 +47,23 @@ MountFlags flagsOf(const MountOptions& options) {
   return flags;
 }
 
-bool kernelAtLeast(int major, int minor) {
-  utsname name;
-  int its[2] = {0, 0};
-  if (uname(&name) != 0 || sscanf(name.release, "%d.%d", &its[0], &its[1]) != 2) return false;
-  return its[0] > major || (its[0] == major && its[1] >= minor);
-}
-
 VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sessionAt) {
   char host[256] = "?";
   gethostname(host, sizeof host - 1);
-  return {options.nameservers,   host,
-          options.mountpoint,    options.softTimeoutMs,
-          options.readOnly,      options.subdir,
-          options.accessTimes,   options.accessTimesOfDirectories,
-          kernelAtLeast(6, 6),   options.names,
-          options.memoryBytes,   sessionAt,
-          /*recoversWork=*/true, options.snapName,
+  return {options.nameservers,
+          host,
+          options.mountpoint,
+          options.softTimeoutMs,
+          options.readOnly,
+          options.subdir,
+          options.accessTimes,
+          options.accessTimesOfDirectories,
+          options.directIo,
+          options.names,
+          options.memoryBytes,
+          sessionAt,
+          /*recoversWork=*/true,
+          options.snapName,
           groupMemoryFor(options.nameservers)};
 }
 
@@ -100,8 +98,10 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options)
       vfs_(newVfs(env, vfsOptionsOf(options, guard_.session()))),
       ops_(*vfs_, env.clock.timer(), callers_),
       channel_(io.unixEventPort, FuseOps::table(), &ops_, flagsOf(options)),
-      invalidator_(kj::heap<Invalidator>(channel_.session(), ops_.places(), kernelAtLeast(6, 2))) {
-  vfs_->setKernel(*invalidator_);
+      invalidator_(kj::heap<Invalidator>(channel_.session(), ops_.places(), channel_.features(),
+                                         env.clock.timer())) {
+  channel_.onInit([this]() { vfs_->setKernel(*invalidator_); });
+  ops_.setProbe(invalidator_->probe());
   vfs_->setCallers(callers_);
   ops_.countedBy(channel_.requests());
 }
@@ -137,6 +137,7 @@ Task<void> Mount::start() {
   auto found = channel_.line();
   KJ_IF_MAYBE(m, found) {
     raiseReadAhead(*m);
+    invalidator_->probe().mounted(*m);
     auto control = openFuseControl(m->minor);
     KJ_IF_MAYBE(fd, control) {
       guard_.watch(*fd);

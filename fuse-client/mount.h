@@ -29,6 +29,7 @@ struct MountOptions {
   bool accessTimesOfDirectories = true;
   schema::Names names = schema::Names::AS_THE_CLUSTER;
   bool readOnly = false;
+  bool directIo = false;
   bool allowOther = false;
   uint64_t softTimeoutMs = 0;
   std::string http;  // status pages; none if empty

@@ -98,6 +98,7 @@ const std::map<std::string, Plain>& plainWords() {
       {"soft", [](Reading& r) { r.soft = true; }},
       {"hard", [](Reading& r) { r.soft = false; }},
       {"allow_other", [](Reading& r) { r.a.mount.allowOther = true; }},
+      {"direct_io", [](Reading& r) { r.a.mount.directIo = true; }},
       {"noatime", [](Reading& r) { r.a.mount.accessTimes = AccessTimes::NEVER; }},
       {"relatime", [](Reading& r) { r.a.mount.accessTimes = AccessTimes::RELATIME; }},
       {"atime", [](Reading& r) { r.a.mount.accessTimes = AccessTimes::RELATIME; }},
@@ -190,6 +191,7 @@ std::vector<std::string> lasting(const MountOptions& m) {
   if (m.accessTimes == AccessTimes::NEVER) words.push_back("noatime");
   if (m.accessTimes == AccessTimes::STRICT) words.push_back("strictatime");
   if (!m.accessTimesOfDirectories) words.push_back("nodiratime");
+  if (m.directIo) words.push_back("direct_io");
   if (m.memoryBytes != kMountMemory) words.push_back("mem=" + std::to_string(m.memoryBytes));
   if (!m.http.empty()) words.push_back("http=" + m.http);
   if (m.snapName != kSnapName) words.push_back("snapdir=" + m.snapName);

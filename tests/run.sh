@@ -49,7 +49,7 @@ unit_tests() { # PRESET: every test program of that build but the simulator's lo
   side_by_side < "build/$1.tests"
 }
 
-simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 of both kinds, in pieces
+simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 of each kind, in pieces
   # Large pages that are never given back make it a sixth faster: it fills and drops much memory.
   local memory=thp:always,dirty_decay_ms:-1,oversize_threshold:0
   local pieces piece kind first each=$(($2 < 75 ? $2 : 75))
@@ -62,7 +62,7 @@ simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 of both ki
       printf '%s simulator, histories %s\tGTEST_TOTAL_SHARDS=%s GTEST_SHARD_INDEX=%s %s --gtest_filter=-%s\n' \
         "$1" $((piece + 1)) "$pieces" "$piece" "$program" "$left_out"
     done
-    for kind in Promises Group; do
+    for kind in Promises Group Pages; do
       for ((first = 1; first <= $2; first += each)); do
         printf '%s simulator, %s seeds from %s\tDFS_SIM_FIRST=%s DFS_SIM_SEEDS=%s %s --gtest_filter=Simulator.%s*\n' \
           "$1" "${kind,}" "$first" "$first" $((first + each > $2 ? $2 - first + 1 : each)) "$program" "$kind"

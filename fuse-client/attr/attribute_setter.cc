@@ -1,7 +1,6 @@
 #include "fuse-client/attr/attribute_setter.h"
 
 #include "common/async/detached.h"
-#include "fuse-client/attr/thread_progress.h"
 #include "fuse-client/vfs/wire_forms.h"
 
 #include <fcntl.h>
@@ -79,7 +78,7 @@ kj::Promise<Outcome<Attr>> AttributeSetter::setattr(InodeId ino, SetAttr set,
 Task<Outcome<Attr>> AttributeSetter::maybeBeforeWrite(InodeId ino, SetAttr set, Caller caller) {
   // chown(-1, -1), or what the kernel sends before a write, perhaps of somebody who was handed the open file. He must
   // not be refused; the write takes the bits away itself.
-  auto attr = co_await attributes_.get(ino);
+  auto attr = co_await attributes_.get(ino, AttrPurpose::OWN);
   if (!attr.ok() || (caller.uid != 0 && caller.uid != attr->uid)) co_return kj::mv(attr);
   auto done = co_await change(ino, set, false, kj::mv(caller));
   co_return kj::mv(done);
@@ -97,8 +96,8 @@ Task<Outcome<Attr>> AttributeSetter::change(InodeId ino, SetAttr set, bool openF
   if (times && found != nullptr && found->mayBeMapped()) {
     // What was stored through a mapping before was written before: the kernel sends it when it drops the pages.
     auto file = kj::addRef(*found);
-    co_await file->pages().drop();
-    co_await file->pages().done(Which::WRITES);
+    co_await file->kernel().invalidatePages();
+    co_await file->io().done(Which::WRITES);
     found = files_.find(ino);
   }
   if (set.size) {
@@ -114,7 +113,7 @@ Task<Outcome<Attr>> AttributeSetter::change(InodeId ino, SetAttr set, bool openF
     if (got.ok()) use = kj::mv(*got);
     publishing = co_await file->publishing().alone();
   }
-  auto asked = files_.leaseDrops();
+  auto asked = files_.ticket();
   auto applied =
       co_await mutations_.apply([ino, set, openForWrite, caller](schema::Command::Builder command) {
         fillSetattr(command, ino, set, openForWrite, caller);
@@ -144,8 +143,6 @@ Task<Outcome<Attr>> AttributeSetter::resize(kj::Own<File> file, SetAttr set, boo
   // Under the lease and alone.
   auto ino = file->ino();
   kj::Maybe<uint64_t> grownFrom;
-  kj::Own<void> shrinking;
-  file->kernelSize().endShrinking();          // the kernel sends one size change at a time
   co_await file->doneForSync(Which::WRITES);  // also those that were given up
   {
     auto got = co_await leases_.exclusive(kj::addRef(*file));
@@ -158,7 +155,7 @@ Task<Outcome<Attr>> AttributeSetter::resize(kj::Own<File> file, SetAttr set, boo
     auto alone = co_await file->lockAlone();
     auto publishing = co_await file->publishing().alone();
     if (undoes.get() != nullptr && !undoes->mayBeUndone(*file)) co_return Errno::AGAIN;
-    file->beginChange();
+    file->countChange();
     if (use.get() != nullptr) {
       if (!use->good()) co_return Errno::IO;
       auto err = co_await flusher_.publishNow(kj::addRef(*file), false);
@@ -173,33 +170,15 @@ Task<Outcome<Attr>> AttributeSetter::resize(kj::Own<File> file, SetAttr set, boo
     if (applied.err != Errno::OK) co_return applied.err;
     if (use.get() != nullptr && use->good()) {
       if (set.to.size > file->map().size()) grownFrom = file->map().size();
-      if (set.to.size < file->map().size() && file->isOpen() && files_.hasKernel())
-        shrinking = kj::heap(file->kernelSize().beginShrinking()).attach(kj::addRef(*file));
-      file->pages().mayBeWholeTo(kj::min(set.to.size, file->map().size()));
       file->contents().resized(set.to.size);
-      file->kernelSize().cutTo(set.to.size);
       if (set.to.size == 0) file->errors().discarded();
       files_.noteApplied(*file, applied.response);
     }
   }
   KJ_IF_MAYBE(from, grownFrom) {
-    if (file->held()) co_await file->clearBehind(*from, set.to.size);
+    if (file->held()) co_await file->kernel().zeroTail(*from, set.to.size);
   }
-  if (shrinking.get() != nullptr && file->kernelSize().telling()) {
-    // V7: after the reply, that notification would undo the truncation in the kernel.
-    auto late = env_.clock.timer().afterDelay(ReplyGuard::kProcessedMs * kj::MILLISECONDS);
-    co_await late.exclusiveJoin(file->kernelSize().tellingEnded());
-  }
-  // The kernel sends nothing that it would have to write before it drops pages until it has this answer, and takes its size
-  // whatever came in between.
-  auto answer = co_await attributes_.get(ino, AttrPurpose::OWN);
-  if (answer.ok()) {
-    KJ_IF_MAYBE(known, files_.find(ino)) known->noteKernelSize(answer->size, true);
-  }
-  if (shrinking.get() != nullptr)
-    tasks_.add(kj::Promise<void>(untilThreadHasRun(env_.clock, kernel_.callers(), caller.tid))
-                   .attach(kj::mv(shrinking)));
-  co_return kj::mv(answer);
+  co_return co_await attributes_.get(ino, AttrPurpose::OWN);
 }
 
 Task<Outcome<Attr>> AttributeSetter::cutAfterWrite(kj::Own<File> file, kj::Own<Growth> growth,
@@ -212,7 +191,7 @@ Task<Outcome<Attr>> AttributeSetter::cutAfterWrite(kj::Own<File> file, kj::Own<G
     auto done = co_await change(ino, set, openForWrite, kj::mv(caller));
     co_return kj::mv(done);
   }
-  co_await file->pages().done(Which::WRITES);  // also those that were given up
+  co_await file->io().done(Which::WRITES);  // also those that were given up
   SetAttr cut;
   cut.size = true;
   // Not what earlier calls have written while this one seemed to be under way.
@@ -222,22 +201,21 @@ Task<Outcome<Attr>> AttributeSetter::cutAfterWrite(kj::Own<File> file, kj::Own<G
     auto done = co_await resize(kj::addRef(*file), cut, true, Caller(), kj::addRef(*growth));
     if (done.err() != Errno::AGAIN) co_return kj::mv(done);
   }
-  auto answer = co_await attributes_.get(ino, AttrPurpose::OWN);
-  if (answer.ok()) file->noteKernelSize(answer->size, true);
-  co_return kj::mv(answer);
+  co_return co_await attributes_.get(ino, AttrPurpose::OWN);
 }
 
 Task<bool> AttributeSetter::isProgramsCut(kj::Own<File> file, uint64_t size, int32_t tid) {
   KJ_IF_MAYBE(callers, kernel_.callers()) {
     auto now = callers->truncating(tid);
-    while (now == Truncating::RUNS) {
+    while (now == InCall::RUNS) {
       co_await env_.clock.timer().afterDelay(1 * kj::MILLISECONDS);
       now = callers->truncating(tid);
     }
-    if (now != Truncating::UNSEEN) co_return now == Truncating::YES;
+    if (now != InCall::UNSEEN) co_return now == InCall::YES;
   }
   // The kernel cuts to the size that it was told.
-  co_return file->kernelSize().known() && file->kernelSize().size() != size;
+  auto& known = file->kernel().view().size();
+  co_return size<known.min || size> known.max;
 }
 
 }  // namespace dfs

@@ -30,7 +30,7 @@ class AttributeSetter {
   // undoes: AGAIN if somebody else has changed the file meanwhile.
 
  private:
-  using Which = KernelPages::Which;
+  using Which = PendingIo::Which;
 
   Task<Outcome<Attr>> change(InodeId ino, SetAttr set, bool openForWrite, Caller caller);
   Task<Outcome<Attr>> maybeBeforeWrite(InodeId ino, SetAttr set, Caller caller);

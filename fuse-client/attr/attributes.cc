@@ -9,16 +9,21 @@ constexpr uint32_t kStaleTries = 3;
 
 bool isSettled(File& file) {
   // No request, invalidation or recovery is under way or due.
-  return file.pages().idle() && file.pages().rest() && !file.kernelSize().telling() &&
-         !file.recovering();
+  return file.io().idle() && file.kernel().isSettled() && !file.recovering();
+}
+
+KernelFile::Target withLocalChanges(File& file, Attr attr, const DataVersion& version) {
+  if (!file.held()) return {attr, version, attr.size};
+  attr.size = file.map().size();
+  file.contents().putInto(attr);
+  return {attr, file.kernel().cache().version, file.io().answeredEnd(attr.size)};
 }
 
 }  // namespace
 
 Attributes::Attributes(Session& session, KernelCache& kernel, MetadataCache& cache,
                        DirectoryLeases& directoryLeases, MetadataClient& metadata,
-                       Accesses& accesses, FileTable& files, FileLeases& leases,
-                       KernelSync& kernelSync, bool readOnly)
+                       Accesses& accesses, FileTable& files, FileLeases& leases, bool readOnly)
     : session_(session),
       kernel_(kernel),
       cache_(cache),
@@ -27,7 +32,6 @@ Attributes::Attributes(Session& session, KernelCache& kernel, MetadataCache& cac
       accesses_(accesses),
       files_(files),
       leases_(leases),
-      kernelSync_(kernelSync),
       readOnly_(readOnly) {}
 
 bool Attributes::mustAwaitAccess(InodeId ino) {
@@ -45,12 +49,11 @@ Task<Outcome<Attr>> Attributes::stat(InodeId ino, int32_t tid) {
 Task<Outcome<Attr>> Attributes::get(InodeId ino, AttrPurpose purpose, int32_t tid) {
   auto found = files_.find(ino);
   kj::Own<File> file;
-  KJ_DEFER(if (file.get() != nullptr) file->replyGuard().requestEnds());
   if (found != nullptr) {
     file = kj::addRef(*found);
-    file->replyGuard().requestBegins();
+    file->kernel().threadReturned(tid);
     bool waits = purpose == AttrPurpose::OWN || !file->mayReportEarlyWrites(tid);
-    if (waits) co_await file->pages().done(Which::WRITES);  // V1
+    if (waits) co_await file->io().done(Which::WRITES);  // V1
   }
   kj::Own<LeaseUse> standstill;
   for (uint32_t tries = 0;; ++tries) {
@@ -66,15 +69,14 @@ Task<Outcome<Attr>> Attributes::get(InodeId ino, AttrPurpose purpose, int32_t ti
     if (purpose == AttrPurpose::READ && file.get() != nullptr && file->cachedAttr() != nullptr &&
         session_.leaseValid()) {
       // Before each read(2) the kernel wants to know where the file ends.
-      auto told =
-          co_await kernelSync_.deliver(KJ_ASSERT_NONNULL(file->cachedAttr()),
-                                       file->pages().version(), files_.leaseDrops(), purpose, tid);
+      auto told = co_await deliver(KJ_ASSERT_NONNULL(file->cachedAttr()),
+                                   file->kernel().cache().version, files_.ticket(), purpose, tid);
       if (told.ok() && session_.leaseValid()) {
         accesses_.seen(*told);
         co_return kj::mv(told);
       }
     }
-    auto asked = files_.leaseDrops();
+    auto asked = files_.ticket();
     Attr attr;
     DataVersion version;
     bool known = false;
@@ -92,10 +94,66 @@ Task<Outcome<Attr>> Attributes::get(InodeId ino, AttrPurpose purpose, int32_t ti
       attr = answer->first;
       version = answer->second;
     }
-    auto told = co_await kernelSync_.deliver(attr, version, asked, purpose, tid);
+    auto told = co_await deliver(attr, version, asked, purpose, tid);
     if (told.ok()) noteAttributes(*told);
     if (told.ok() || told.err() != Errno::STALE) co_return kj::mv(told);
   }
+}
+
+Task<Outcome<Attr>> Attributes::deliver(Attr attr, DataVersion version, uint64_t asked,
+                                        AttrPurpose purpose, int32_t tid) {
+  if (attr.kind != schema::Kind::FILE) co_return kj::mv(attr);
+  // Held when it was asked and not any more: the answer may be older than our own publish.
+  if (files_.droppedAfter(attr.ino, asked)) co_return Errno::STALE;
+  bool isForKernel = purpose != AttrPurpose::OWN && files_.hasKernel();
+  auto found = files_.find(attr.ino);
+  if (found == nullptr || (purpose != AttrPurpose::OWN && found->mayReportEarlyWrites(tid))) {
+    if (found != nullptr) found->putWithEarlyWrites(attr);
+    if (isForKernel) files_.attributesSent(attr);
+    co_return kj::mv(attr);
+  }
+  auto file = kj::addRef(*found);
+  auto& kernel = file->kernel();
+  co_await file->io().done(Which::EARLY);  // size and times are not known before
+  if (file->recovering()) {
+    if (purpose != AttrPurpose::LISTING) co_await file->recovered();
+    co_return Errno::STALE;
+  }
+  file->learnBlockBytes(attr.blockBytes);
+  std::optional<KernelFile::Target> target;
+  auto update = [&]() {
+    target = withLocalChanges(*file, attr, version);
+    if (file->recovering() || file->lease().droppedAfter(asked)) target.reset();
+    return target;
+  };
+  if (isForKernel && !file->isOpen() && update()) co_await kernel.invalidateOtherVersions(*target);
+  if (!update()) co_return Errno::STALE;
+  if (isForKernel && file->isOpen() && !kernel.isCurrent(*target)) {
+    auto err = co_await synchronize(kj::addRef(*file), update, asked, purpose, tid);
+    if (err != Errno::OK || !target) co_return Errno::STALE;
+  } else if (isForKernel) {
+    kernel.attributesSent(target->attr);
+  }
+  co_return kj::mv(target->attr);
+}
+
+Task<Errno> Attributes::synchronize(kj::Own<File> file, KernelFile::TargetSource source,
+                                    uint64_t asked, AttrPurpose purpose, int32_t tid) {
+  if (purpose == AttrPurpose::LISTING) co_return Errno::STALE;
+  auto& kernel = file->kernel();
+  if (purpose == AttrPurpose::READ)
+    co_return co_await kernel.synchronize(kj::mv(source), asked, true, tid);
+  if (purpose == AttrPurpose::STAT) {
+    // A READ that waits for unreachable stores keeps its pages locked, and must not block a stat.
+    kj::Promise<Errno> work = kernel.synchronize(kj::mv(source), asked, false, tid);
+    auto late = session_.clock().timer().afterDelay(files_.waits().statMs * kj::MILLISECONDS);
+    auto first = work.exclusiveJoin(late.then([]() { return Errno::TIMED_OUT; }));
+    auto err = co_await kj::mv(first);
+    if (err != Errno::TIMED_OUT) co_return err;
+    co_await kernel.pagesInvalidated();
+  }
+  co_await kernel.invalidateAttributes();
+  co_return Errno::OK;
 }
 
 Task<Outcome<Attr>> Attributes::afterCommand(Applied applied, InodeId ino, uint64_t asked) {
@@ -116,7 +174,7 @@ Task<Outcome<Attr>> Attributes::afterCommand(Applied applied, InodeId ino, uint6
   if (found != nullptr) {
     auto file = kj::addRef(*found);
     auto sequence = file->leaseSequence();
-    co_await file->pages().done(Which::WRITES);  // V1
+    co_await file->io().done(Which::WRITES);  // V1
     moved = file->leaseSequence() != sequence;
   }
   KJ_IF_MAYBE(response, applied.response) {
@@ -124,12 +182,12 @@ Task<Outcome<Attr>> Attributes::afterCommand(Applied applied, InodeId ino, uint6
     if (response->hasAttr() && !files_.hasStalePages() && !moved) {
       auto version = fromWire(response->getAttr().getDataVersion());
       auto told =
-          co_await kernelSync_.deliver(metadata_.attrOf(response->getAttr()), version, asked);
+          co_await deliver(metadata_.attrOf(response->getAttr()), version, asked, AttrPurpose::OWN);
       if (told.ok()) noteAttributes(*told);
       if (told.err() != Errno::STALE) co_return kj::mv(told);
     }
   }
-  auto answer = co_await get(ino);
+  auto answer = co_await get(ino, AttrPurpose::OWN);
   co_return kj::mv(answer);
 }
 
@@ -139,9 +197,12 @@ kj::Maybe<Attr> Attributes::cached(InodeId ino) {
   auto& kept = KJ_ASSERT_NONNULL(known);
   auto attr = metadata_.attrOf(kept);
   KJ_IF_MAYBE(file, files_.find(ino)) {
+    auto& cache = file->kernel().cache();
     bool same = file->held()
-                    ? file->kernelKnowsSize()
-                    : !file->isOpen() && file->pages().version() == fromWire(kept.getDataVersion());
+                    ? file->kernelKnowsSize() && (!file->isOpen() || !files_.hasKernel() ||
+                                                  file->kernel().view().size().isExact())
+                    : !file->isOpen() &&
+                          (!cache.present || cache.version == fromWire(kept.getDataVersion()));
     if (!isSettled(*file) || !same) return nullptr;
     if (file->held()) {
       attr.size = file->map().size();
@@ -155,7 +216,8 @@ bool Attributes::kernelPagesAreCurrent(File& file) {
   if (!isSettled(file) || files_.hasStalePages()) return false;
   if (file.held()) return session_.leaseValid() && file.kernelKnowsSize();
   KJ_IF_MAYBE(known, cache_.attributes(file.ino())) {
-    return file.pages().version() == fromWire(known->getDataVersion());
+    return file.kernel().cache().version == fromWire(known->getDataVersion()) &&
+           file.kernel().view().size().is(known->getSize());
   }
   return false;
 }

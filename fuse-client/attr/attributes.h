@@ -4,7 +4,6 @@
 //
 // Thread: the loop's. Owner: Client.
 
-#include "fuse-client/attr/kernel_sync.h"
 #include "fuse-client/file/file_leases.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/kernel/kernel_cache.h"
@@ -16,26 +15,41 @@
 
 namespace dfs {
 
+enum class AttrPurpose {
+  READ,     // the GETATTR before a read(2)
+  STAT,     // any other GETATTR
+  ENTRY,    // a reply with a name. The kernel has a directory locked, and asks again if need be
+  LISTING,  // the same, among many
+  OWN,      // not for the kernel, or for the reply to a KernelFile::Call
+};
+
 class Attributes {
  public:
   Attributes(Session& session, KernelCache& kernel, MetadataCache& cache,
              DirectoryLeases& directoryLeases, MetadataClient& metadata, Accesses& accesses,
-             FileTable& files, FileLeases& leases, KernelSync& kernelSync, bool readOnly);
+             FileTable& files, FileLeases& leases, bool readOnly);
   KJ_DISALLOW_COPY(Attributes);
 
   Task<Outcome<Attr>> stat(InodeId ino, int32_t tid);
   // With the access time of what was read here before.
   Task<Outcome<Attr>> get(InodeId ino, AttrPurpose purpose = AttrPurpose::STAT, int32_t tid = 0);
   Task<Outcome<Attr>> afterCommand(Applied applied, InodeId ino, uint64_t asked);
-  // From the reply to a command about that inode, if possible. `asked`: as in KernelSync::deliver.
+  // From the reply to a command about that inode, if possible. `asked`: as in deliver().
+  Task<Outcome<Attr>> deliver(Attr attr, DataVersion version, uint64_t asked, AttrPurpose purpose,
+                              int32_t tid = 0);
+  // What to tell the kernel: `attr` with this mount's unpublished size and times, once the kernel may have them (V7). `asked`:
+  // FileTable::ticket() when the request for them was sent. STALE: fetch them again; for a LISTING: not without waiting.
   kj::Maybe<Attr> cached(InodeId ino);
   // If they are known, and the kernel may take them as they are.
   bool kernelPagesAreCurrent(File& file);  // false also if that is not known
   uint64_t timeoutMs(Attr& attr);  // as Vfs::timeoutMs
 
  private:
-  using Which = KernelPages::Which;
+  using Which = PendingIo::Which;
 
+  Task<Errno> synchronize(kj::Own<File> file, KernelFile::TargetSource source, uint64_t asked,
+                          AttrPurpose purpose, int32_t tid);
+  // Of an open file that is not current in the kernel.
   bool mustAwaitAccess(InodeId ino);
   // This mount has read it, and others could ask before that is sent.
   void noteAttributes(const Attr& told);
@@ -48,7 +62,6 @@ class Attributes {
   Accesses& accesses_;
   FileTable& files_;
   FileLeases& leases_;
-  KernelSync& kernelSync_;
   const bool readOnly_;
 };
 

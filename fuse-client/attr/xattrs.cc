@@ -77,13 +77,6 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> Xattrs::get(InodeId ino, std::string n
   using Result = Outcome<kj::Array<kj::byte>>;
   auto space = xattrSpace(name);
   if (!space.ok()) return Result(space.err());
-  // V7: the kernel asks for this one during a write(2), after it has chosen an append's offset.
-  constexpr uint64_t kReplyToWriteMs = 100;
-  auto expectWrite = [this, ino, precedesWrite = name == kCapabilityName](uint64_t withinMs) {
-    auto* file = files_.find(ino);
-    if (precedesWrite && file != nullptr) file->pages().expectWrite(withinMs);
-  };
-  expectWrite(kReplyToWriteMs);
   KJ_IF_MAYBE(file, files_.find(ino)) {
     bool lacks = name == kCapabilityName ? file->lacksCapability() : file->lacksXattrs();
     if (lacks && session_.leaseValid()) return Result(Errno::NO_DATA);
@@ -91,11 +84,7 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> Xattrs::get(InodeId ino, std::string n
   KJ_IF_MAYBE(attr, cache_.attributes(ino)) {
     if (!attr->getXattrs()) return Result(Errno::NO_DATA);
   }
-  expectWrite(KernelPages::kWriteExpectedMsMax);
-  return kj::Promise<Result>(fetch(ino, kj::mv(name))).then([expectWrite](Result&& value) {
-    expectWrite(kReplyToWriteMs);
-    return kj::mv(value);
-  });
+  return fetch(ino, kj::mv(name));
 }
 
 Task<Outcome<kj::Array<kj::byte>>> Xattrs::fetch(InodeId ino, std::string name) {

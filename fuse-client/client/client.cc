@@ -88,7 +88,8 @@ Client::Client(Env& env, VfsOptions options)
                 [this](std::vector<Accesses::Access> all) {
                   return sendAccesses(mutations_, directoryLeases_, kj::mv(all));
                 }),
-      files_(session_.clock(), kernel_.inodes(), tasks_, options_.memoryBytes / 8),
+      files_(session_.clock(), kernel_.inodes(), tasks_, options_.memoryBytes / 8,
+             options_.kernelWaits),
       locks_(env, session_, oplog_, tasks_),
       sqlite_(locks_, kernel_.inodes()),
       flusher_(env_, session_, storage_, kernel_, oplog_, mutations_, metadata_, ranges_, accesses_,
@@ -98,9 +99,9 @@ Client::Client(Env& env, VfsOptions options)
       bulkRelease_(env_.clock, directoryLeases_, files_, flusher_, leases_, tasks_),
       reader_(env_, session_, storage_, cache_, metadata_, files_.recentWrites(), tasks_),
       seeker_(session_, storage_, metadata_, flusher_),
-      kernelSync_(env_, kernel_, files_, reader_, tasks_),
+      kernelCalls_(kernel_.inodes(), files_, reader_),
       attributes_(session_, kernel_, cache_, directoryLeases_, metadata_, accesses_, files_,
-                  leases_, kernelSync_, options_.readOnly),
+                  leases_, options_.readOnly),
       setter_(env_, kernel_, mutations_, accesses_, files_, locks_, flusher_, leases_, attributes_,
               tasks_),
       xattrs_(session_, kernel_, cache_, mutations_, metadata_, files_, tasks_),
@@ -116,16 +117,16 @@ Client::Client(Env& env, VfsOptions options)
       refs_(env_, session_, kernel_, directoryLeases_, ranges_, accesses_, files_, tasks_),
       openFiles_(session_, kernel_, accesses_, files_, locks_, sqlite_, flusher_, reader_, seeker_,
                  attributes_, setter_, writer_, allocator_, copier_, refs_, tasks_,
-                 options_.directAppends),
+                 options_.directIo),
       openRights_(session_, *this),
-      lookups_(kernel_, cache_, directoryLeases_, metadata_, accesses_, files_, kernelSync_,
-               attributes_, refs_, tasks_),
+      lookups_(kernel_, cache_, directoryLeases_, metadata_, accesses_, files_, attributes_, refs_,
+               tasks_),
       creator_(session_, kernel_, mutations_, metadata_, files_, sqlite_, leases_, setter_, xattrs_,
                refs_, openFiles_, lookups_),
       namespace_(session_, kernel_, cache_, oplog_, mutations_, metadata_, files_, sqlite_,
-                 flusher_, leases_, kernelSync_, attributes_, refs_),
-      directories_(kernel_, cache_, directoryLeases_, metadata_, accesses_, files_, kernelSync_,
-                   attributes_, refs_),
+                 flusher_, leases_, attributes_, refs_),
+      directories_(kernel_, cache_, directoryLeases_, metadata_, accesses_, files_, attributes_,
+                   refs_),
       copies_(session_, storage_, metadata_, setter_, xattrs_, refs_, openFiles_, lookups_,
               creator_, namespace_),
       recovery_(env_, session_, kernel_, metadata_, files_, locks_, sqlite_, flusher_, leases_,
@@ -159,6 +160,7 @@ void Client::setKernel(KernelCaches& kernel) {
 
 void Client::setCallers(Callers& callers) {
   kernel_.connect(callers);
+  files_.connect(callers);
 }
 
 // --- the mount ---
@@ -357,7 +359,10 @@ kj::Promise<Outcome<Attr>> Client::symlink(InodeId parent, std::string name, std
 kj::Promise<Outcome<Attr>> Client::link(InodeId ino, InodeId parent, std::string name,
                                         Caller caller) {
   if (isReadOnly() || isPast(ino)) return Outcome<Attr>(Errno::RO_FS);
-  if (!isPast(parent)) return soft_(namespace_.link(ino, parent, kj::mv(name), kj::mv(caller)));
+  if (!isPast(parent)) {
+    return soft_(kernelCalls_.setAttributes(
+        ino, caller.tid, [=, this]() { return namespace_.link(ino, parent, name, caller); }));
+  }
   return changeSnap<Outcome<Attr>>(
       parent, caller, [=, this](InodeId stored) { return link(ino, stored, name, caller); });
 }
@@ -413,7 +418,10 @@ kj::Promise<Outcome<Attr>> Client::getattrToRead(InodeId ino, FileHandle handle,
 kj::Promise<Outcome<Attr>> Client::setattr(InodeId ino, SetAttr set, kj::Maybe<FileHandle> handle,
                                            Caller caller) {
   if (isReadOnly()) return Outcome<Attr>(Errno::RO_FS);
-  if (!isPast(ino)) return soft_(setter_.setattr(ino, set, handle, kj::mv(caller)));
+  if (!isPast(ino)) {
+    return soft_(kernelCalls_.setAttributes(
+        ino, caller.tid, [=, this]() { return setter_.setattr(ino, set, handle, caller); }));
+  }
   auto change = [=, this](InodeId stored) {
     return numbered(ino, setattr(stored, set, nullptr, caller));
   };
@@ -466,13 +474,16 @@ kj::Promise<Outcome<Vfs::Opened>> Client::open(InodeId ino, int flags, Caller ca
 
 kj::Promise<Outcome<Vfs::Opened>> Client::openPermitted(InodeId ino, int flags, Caller caller) {
   if (isPast(ino)) {
-    return soft_(pastTree_.mayOpen(ino, kj::mv(caller))).then([ino](Errno err) {
-      return err == Errno::OK ? Outcome<Opened>(Opened{ino.value, false}) : err;
+    // Outside snapshots an old name may show later writes (P6), and no KernelFile guards its pages.
+    bool direct = options_.directIo;
+    KJ_IF_MAYBE(kernel, kernel_.caches()) {
+      direct = direct || (pastTree_.timeoutMs(ino) == 0 && kernel->mapsDirectFiles());
+    }
+    return soft_(pastTree_.mayOpen(ino, kj::mv(caller))).then([ino, direct](Errno err) {
+      return err == Errno::OK ? Outcome<Opened>(Opened{ino.value, false, direct}) : err;
     });
   }
-  auto opened = openFiles_.open(ino, flags, kj::mv(caller));
-  return (flags & O_TRUNC) != 0 ? soft_(kj::mv(opened))
-                                : kj::mv(opened);  // only a truncation waits for servers
+  return soft_(openFiles_.open(ino, flags, kj::mv(caller)));
 }
 
 kj::Promise<Errno> Client::release(FileHandle handle) {
@@ -492,9 +503,9 @@ kj::Promise<Errno> Client::fsync(InodeId ino, bool dataOnly, FileHandle handle) 
 }
 
 kj::Promise<Outcome<kj::Array<kj::byte>>> Client::read(FileHandle handle, uint64_t offset,
-                                                       uint32_t bytes) {
+                                                       uint32_t bytes, ReadHow how) {
   if (isPast(handle)) return soft_(history_.read(InodeId(handle), offset, bytes));
-  return soft_(openFiles_.read(handle, offset, bytes));
+  return soft_(openFiles_.read(handle, offset, bytes, how));
 }
 
 kj::Promise<Outcome<kj::Maybe<uint64_t>>> Client::seek(FileHandle handle, uint64_t offset,
@@ -507,24 +518,36 @@ kj::Promise<Outcome<uint32_t>> Client::write(FileHandle handle, uint64_t offset,
                                              kj::Array<kj::byte> data, WriteHow how,
                                              kj::Maybe<Caller> unprivileged) {
   if (isReadOnly()) return Outcome<uint32_t>(Errno::RO_FS);
-  return soft_(openFiles_.write(handle, offset, kj::mv(data), how, kj::mv(unprivileged)));
+  auto bytes = data.size();
+  auto work = [=, this, data = kj::mv(data), unprivileged = kj::mv(unprivileged)]() mutable {
+    return openFiles_.write(handle, offset, kj::mv(data), how, kj::mv(unprivileged));
+  };
+  return soft_(kernelCalls_.write(handle, offset, bytes, how, kj::mv(work)));
 }
 
 kj::Promise<Errno> Client::fallocate(FileHandle handle, SpaceChange change, uint64_t offset,
                                      uint64_t bytes, bool keepSize,
                                      kj::Maybe<Caller> unprivileged) {
   if (isReadOnly()) return Errno::RO_FS;
-  return soft_(openFiles_.fallocate(handle, change, offset, bytes, keepSize, kj::mv(unprivileged)));
+  uint64_t reach = keepSize || change == SpaceChange::PUNCH ? 0 : bytes;
+  auto work = [=, this]() {
+    return openFiles_.fallocate(handle, change, offset, bytes, keepSize, unprivileged)
+        .then([reach](Errno err) { return err == Errno::OK ? Outcome<uint64_t>(reach) : err; });
+  };
+  return soft_(kernelCalls_.extend(handle, offset, kj::mv(work))).then([](auto&& done) {
+    return done.err();
+  });
 }
 
 kj::Promise<Outcome<uint64_t>> Client::copyRange(FileHandle from, uint64_t fromOffset,
                                                  FileHandle to, uint64_t toOffset, uint64_t bytes,
                                                  kj::Maybe<Caller> unprivileged) {
   if (isReadOnly()) return Outcome<uint64_t>(Errno::RO_FS);
-  if (isPast(from))
-    return soft_(
-        history_.copyRange(InodeId(from), fromOffset, to, toOffset, bytes, kj::mv(unprivileged)));
-  return soft_(openFiles_.copyRange(from, fromOffset, to, toOffset, bytes, kj::mv(unprivileged)));
+  return soft_(kernelCalls_.extend(to, toOffset, [=, this]() -> kj::Promise<Outcome<uint64_t>> {
+    if (!isPast(from))
+      return openFiles_.copyRange(from, fromOffset, to, toOffset, bytes, unprivileged);
+    return history_.copyRange(InodeId(from), fromOffset, to, toOffset, bytes, unprivileged);
+  }));
 }
 
 bool Client::leaveCopyToKernel(FileHandle from, uint64_t bytes) {

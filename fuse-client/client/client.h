@@ -9,6 +9,7 @@
 #include "fuse-client/client/session_events.h"
 #include "fuse-client/history/history_view.h"
 #include "fuse-client/history/snapshot_client.h"
+#include "fuse-client/ops/kernel_calls.h"
 #include "fuse-client/ops/open_rights.h"
 #include "fuse-client/ops/quota_client.h"
 
@@ -55,8 +56,8 @@ class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
   kj::Promise<Outcome<Opened>> open(InodeId ino, int flags, Caller caller) override;
   kj::Promise<Errno> release(FileHandle handle) override;
   kj::Promise<Errno> flush(FileHandle handle, uint64_t lockOwner) override;
-  kj::Promise<Outcome<kj::Array<kj::byte>>> read(FileHandle handle, uint64_t offset,
-                                                 uint32_t bytes) override;
+  kj::Promise<Outcome<kj::Array<kj::byte>>> read(FileHandle handle, uint64_t offset, uint32_t bytes,
+                                                 ReadHow how) override;
   kj::Promise<Outcome<uint32_t>> write(FileHandle handle, uint64_t offset, kj::Array<kj::byte> data,
                                        WriteHow how, kj::Maybe<Caller> unprivileged) override;
   kj::Promise<Errno> fsync(InodeId ino, bool dataOnly, FileHandle handle) override;
@@ -132,7 +133,7 @@ class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
   Reader reader_;
   Seeker seeker_;
   // attr/
-  KernelSync kernelSync_;
+  KernelCalls kernelCalls_;
   Attributes attributes_;
   AttributeSetter setter_;
   Xattrs xattrs_;

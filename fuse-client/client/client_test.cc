@@ -414,16 +414,14 @@ TEST(Client, NothingIsStoredOfAFileThatNobodyHasOpen) {
   EXPECT_EQ(w.b.kernel.raises, 0u);
 }
 
-TEST(Client, AShorterFileIsToldByTheAnswerAloneAndTheNextOneMakesSure) {
-  // A drop of ours before it would make the kernel forget the answer, and nothing else makes a file shorter for it.
+TEST(Client, TheKernelHasAShorterFilesEndBeforeTheAnswerThatItMayPassOver) {
   GrowingWorld w;
   w.cut(2);
-  EXPECT_EQ(w.size(), 2u);
-  EXPECT_EQ(w.b.kernel.drops, w.before);
-  EXPECT_EQ(w.size(), 2u);
-  EXPECT_EQ(w.b.kernel.drops, w.before + 1);
-  EXPECT_EQ(w.size(), 2u);
-  EXPECT_EQ(w.b.kernel.drops, w.before + 1);
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_EQ(w.size(), 2u);
+    EXPECT_EQ(w.b.kernel.size, 2u);
+    EXPECT_EQ(w.b.kernel.drops, w.before + 1);
+  }
 }
 
 TEST(Client, BehindAnAppendElsewhereThanTheKernelTookItsEndToBeTheNextAnswerTellsTheGrowth) {

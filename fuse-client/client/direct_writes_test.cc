@@ -10,10 +10,10 @@ using namespace fake;
 constexpr int32_t kWriter = 7;
 
 struct FakeCallers final : Callers {
-  Truncating now = Truncating::NO;
+  InCall now = InCall::NO;
   kj::Maybe<ThreadState> thread(int32_t) override { return nullptr; }
   CallerRights rights(int32_t) override { return {}; }
-  Truncating truncating(int32_t) override { return now; }
+  InCall truncating(int32_t) override { return now; }
 };
 
 struct DirectWorld : World {
@@ -54,7 +54,7 @@ struct DirectWorld : World {
 };
 
 TEST(DirectWrites, WhatOthersHaveWrittenOutlivesTheKernelsCutAfterAFailure) {
-  for (auto seen : {Truncating::NO, Truncating::UNSEEN}) {
+  for (auto seen : {InCall::NO, InCall::UNSEEN}) {
     DirectWorld w;
     w.threads.now = seen;
     ASSERT_EQ(w.b.write(w.there, 4, "teen"), Errno::OK);
@@ -100,14 +100,14 @@ TEST(DirectWrites, AFileThatOthersHaveCutIsNotMadeLonger) {
 TEST(DirectWrites, AProgramCutsItsFileAfterAFailureAtOnce) {
   DirectWorld w;
   w.failToWrite(20'000);
-  w.threads.now = Truncating::YES;
+  w.threads.now = InCall::YES;
   EXPECT_EQ(w.cut(4), 4u);
   EXPECT_EQ(w.cut(3), 3u);
-  w.threads.now = Truncating::NO;  // it is asked for only right after a failure, and of that thread
+  w.threads.now = InCall::NO;  // it is asked for only right after a failure, and of that thread
   EXPECT_EQ(w.cut(2), 2u);
   w.failToWrite(20'000);
   EXPECT_EQ(w.cut(1, kWriter + 1), 1u);
-  w.threads.now = Truncating::UNSEEN;
+  w.threads.now = InCall::UNSEEN;
   EXPECT_EQ(w.cut(0), 0u);
 }
 

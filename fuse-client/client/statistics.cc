@@ -13,7 +13,7 @@ std::string statisticsJson(Session& session, const StorageClient& storage,
   uint64_t dirty = 0;
   auto recalled = Json::array();
   for (auto file : files.all()) {
-    if (file->dirty() || file->recovering() || !file->pages().idle()) ++dirty;
+    if (file->dirty() || file->recovering() || !file->io().idle()) ++dirty;
     if (file->lease().recalled()) recalled.push_back(file->ino().value);
   }
   Json json;

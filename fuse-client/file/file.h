@@ -12,10 +12,8 @@
 #include "fuse-client/file/contents.h"
 #include "fuse-client/file/file_lease.h"
 #include "fuse-client/file/growth.h"
-#include "fuse-client/file/kernel_pages.h"
-#include "fuse-client/file/kernel_size.h"
+#include "fuse-client/file/kernel_file.h"
 #include "fuse-client/file/known_xattrs.h"
-#include "fuse-client/file/reply_guard.h"
 #include "fuse-client/file/write_errors.h"
 #include "fuse-client/kernel/inode_map.h"
 
@@ -26,13 +24,12 @@ namespace dfs {
 
 class File final : public kj::Refcounted {
  public:
-  File(InodeId ino, KernelSide& kernel)
-      : ino_(ino), kernel_(kernel), pages_(kj::refcounted<KernelPages>(kernel, ino)) {}
+  File(InodeId ino, KernelSide& side) : ino_(ino), side_(side) {}
 
   InodeId ino() const { return ino_; }
   uint32_t blockBytes() const { return blockBytes_; }  // never changes; 0: not known yet
   void learnBlockBytes(uint32_t bytes) { blockBytes_ = blockBytes_ == 0 ? bytes : blockBytes_; }
-  void touch() { lastUsedMs_ = kernel_.clock.bootMs(); }
+  void touch() { lastUsedMs_ = side_.clock.bootMs(); }
   uint64_t lastUsedMs() const { return lastUsedMs_; }
   bool idle() const;  // clean, and nothing is in progress
 
@@ -67,6 +64,7 @@ class File final : public kj::Refcounted {
   // As last given to the kernel under this lease; only the access time may differ. Null while the lease is being returned.
 
   // --- work in progress
+  PendingIo& io() { return *io_; }
   FifoLock& ops() {
     return ops_;
   }  // writes share it; truncation and appends take it by lockAlone()
@@ -81,7 +79,6 @@ class File final : public kj::Refcounted {
     return changes_;
   }  // calls of this mount that have begun to change the contents
   void countChange() { ++changes_; }
-  void beginChange();                                // one that is not a WRITE
   uint64_t publishes() const { return publishes_; }  // commands sent
   void countPublish() { ++publishes_; }
   bool wasSynced() const {
@@ -99,16 +96,15 @@ class File final : public kj::Refcounted {
     File& file_;
   };
   bool expectsSync() const { return syncsExpected_ > 0; }
-  Task<void> doneForSync(KernelPages::Which which);  // pages().done(), before a sync
+  Task<void> doneForSync(PendingIo::Which which);  // io().done(), before a sync
 
   // --- open handles
   void opened(FileHandle handle, int flags);
   void closed(FileHandle handle, int flags);
   size_t openCount() const { return handles_.size(); }
   bool isOpen() const { return !handles_.empty(); }
-  bool isOpenForWrite() const { return writers_ > 0; }
-  bool mayBeMapped() const { return pages_->present() && mappers_ > 0; }
-  // Shared and writable: only then can the kernel's pages be newer than what this mount has seen (V2).
+  bool isOpenForWrite() const { return kernel_->isOpenForWrite(); }
+  bool mayBeMapped() const { return kernel_->mayBeMapped(); }
 
   // --- lost writes (Y11)
   WriteErrors& errors() { return errors_; }
@@ -132,24 +128,18 @@ class File final : public kj::Refcounted {
   void setLastName(const InodeMap::Name& name) { lastName_ = name; }
 
   // --- what the kernel has of it (V7)
-  KernelPages& pages() { return *pages_; }
-  KernelSize& kernelSize() { return kernelSize_; }
-  ReplyGuard& replyGuard() { return replyGuard_; }
-  void noteKernelSize(uint64_t size, bool sure);  // it has been told that size
-  void noteKernelWrite(const WriteHow& how, uint64_t kernelEnd);
-  // Of a WRITE that the kernel takes to end at kernelEnd. REQUIRES: the lease is kept.
+  KernelFile& kernel() { return *kernel_; }
+  std::optional<uint64_t> answeredSize() const;  // with early writes; null without the lease
   bool kernelKnowsSize() const;
   bool mayReportEarlyWrites(int32_t tid) const;
   // Some are in flight, and that thread may be told their outcome without waiting for them (V1).
   void putWithEarlyWrites(Attr& attr);  // size, space and times. REQUIRES: kernelKnowsSize()
   uint64_t growthWith(uint64_t offset, uint64_t bytes);
   // Of its allocated bytes, by these and by a write of that range.
-  kj::Promise<void> clearBehind(
-      uint64_t end, uint64_t grownTo);  // as KernelPages::clearBehind, if it may be mapped
 
  private:
   const InodeId ino_;
-  KernelSide& kernel_;
+  KernelSide& side_;
   uint32_t blockBytes_ = 0;
   uint64_t lastUsedMs_ = 0;
 
@@ -171,8 +161,6 @@ class File final : public kj::Refcounted {
   uint32_t syncsExpected_ = 0;
 
   std::set<FileHandle> handles_;
-  uint32_t writers_ = 0;  // of these
-  uint32_t mappers_ = 0;  // those open for reading and writing
   WriteErrors errors_;
   uint32_t losses_ = 0;
 
@@ -182,9 +170,8 @@ class File final : public kj::Refcounted {
   bool unlinked_ = false;
   InodeMap::Name lastName_;
 
-  kj::Own<KernelPages> pages_;
-  KernelSize kernelSize_;
-  ReplyGuard replyGuard_{kernel_.clock};
+  kj::Own<PendingIo> io_ = kj::refcounted<PendingIo>(side_.window);
+  kj::Own<KernelFile> kernel_ = kj::refcounted<KernelFile>(side_, ino_, *io_);
 };
 
 }  // namespace dfs

@@ -5,8 +5,6 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kDropPatienceMs = 20;     // of a recall, for the kernel to forget pages
-constexpr uint64_t kBusyDropPatienceMs = 2;  // where READs or WRITEs of ours hold some of them
 constexpr uint64_t kHoldMs = 100;            // from the grant, while a program keeps writing (G11)
 constexpr uint64_t kWritePauseMs = 3;        // after which it counts as having stopped
 constexpr uint32_t kPublishTries = 10;       // of a recall, when the name server refuses
@@ -130,7 +128,7 @@ Task<void> FileLeases::answerRecall(kj::Own<File> file) {
   auto sequence = file->leaseSequence();
   auto until = file->lease().takenAtMs() + kHoldMs;
   auto use = file->lease().use();
-  auto isWriting = [&file]() { return file->pages().any(KernelPages::Which::UNANSWERED); };
+  auto isWriting = [&file]() { return file->io().any(PendingIo::Which::UNANSWERED); };
   bool goesOn = isWriting() || env_.clock.bootMs() <= file->lastUsedMs() + kWritePauseMs;
   while (goesOn && file->isOpenForWrite() && env_.clock.bootMs() < until) {
     auto changes = file->changes();
@@ -181,9 +179,10 @@ Task<void> FileLeases::giveBack(kj::Own<File> file) {
   syncFollows = nullptr;
   // Without a wait since it was found clean.
   if (file->lease().era() == era) {
-    bool pages = file->pages().present();
+    bool pages = file->kernel().cache().present;
     files_.dropLease(*file);
     file->lease().giveUp(sequence);
+    file->kernel().leaseReturned();
     if (pages) co_await dropForRecall(kj::addRef(*file));
     file->lease().endRecall();
     co_await sendRelease(file->ino(), sequence);
@@ -193,12 +192,10 @@ Task<void> FileLeases::giveBack(kj::Own<File> file) {
 }
 
 Task<void> FileLeases::dropForRecall(kj::Own<File> file) {
-  // V6: whatever the times say. To the end if it can be: the answer to a GETATTR that the drop overtakes is forgotten
-  // (KernelPages::dropBefore), and then stores past the old end through a mapping would not be written. But a READ or WRITE holds its pages
-  // and would itself wait for this recall, so the drop is left alone once one comes (V3). One that is still on its way here
-  // cannot be seen: hence the time.
-  auto patience = file->pages().idle() ? kDropPatienceMs : kBusyDropPatienceMs;
-  auto dropped = file->pages().drop();
+  // V6: whatever the times say. A READ or WRITE holds its pages and would itself wait for this recall, so the wait ends when one
+  // comes (V3). The next GETATTR or lock waits for the rest.
+  auto patience = files_.waits().optionalMs / (file->io().idle() ? 1 : 10);
+  auto dropped = file->kernel().invalidatePages();
   auto comes = kj::Promise<void>(requestComes(kj::addRef(*file)));
   auto late = env_.clock.timer().afterDelay(patience * kj::MILLISECONDS);
   auto ended = dropped.exclusiveJoin(kj::mv(comes)).exclusiveJoin(kj::mv(late));
@@ -206,8 +203,8 @@ Task<void> FileLeases::dropForRecall(kj::Own<File> file) {
 }
 
 Task<void> FileLeases::requestComes(kj::Own<File> file) {
-  auto begun = file->pages().begun();
-  while (file->pages().begun() == begun) co_await file->pages().next();
+  auto begun = file->io().begun();
+  while (file->io().begun() == begun) co_await file->io().next();
 }
 
 Task<void> FileLeases::sayReleasing(kj::Own<File> file) {

@@ -7,9 +7,10 @@ File* FileTable::findActive(InodeId ino) {
   return found == files_.end() ? nullptr : found->second.get();
 }
 
-File* FileTable::add(InodeId ino) {
+File* FileTable::add(InodeId ino, const CachedPages::Summary& cache) {
   auto& file = files_[ino] = unlisted(ino);
   file->lease().drop(lastEvictedDrop_);
+  if (auto* view = inodes_.view(ino)) file->kernel().restore(*view, cache);
   return file.get();
 }
 
@@ -17,9 +18,8 @@ File* FileTable::find(InodeId ino) {
   if (auto* active = findActive(ino)) return active;
   auto summary = summaries_.extract(ino.value);
   if (summary.empty()) return nullptr;
-  auto* file = add(ino);
+  auto* file = add(ino, summary.mapped());
   file->learnBlockBytes(inodes_.blockBytes(ino));
-  file->pages().restore(summary.mapped());
   return file;
 }
 
@@ -42,10 +42,11 @@ std::vector<File*> FileTable::all(InodeId from, InodeId to) {
 void FileTable::evictIfUnused(File& file) {
   if (file.held() || file.isOpen() || file.isShared() || file.errors().unreported()) return;
   auto ino = file.ino();
-  auto& pages = file.pages();
-  if (inodes_.inUse(ino)) {
-    if (file.errors().any() || (pages.present() && pages.isShared())) return;
-    if (pages.present()) summaries_[ino.value] = pages.summary();
+  auto& kernel = file.kernel();
+  if (auto* view = inodes_.view(ino)) {
+    if (file.errors().any()) return;
+    *view = kernel.view().summary();
+    if (kernel.cache().present) summaries_[ino.value] = kernel.cache();
   }
   lastEvictedDrop_ = kj::max(lastEvictedDrop_, file.lease().dropNumber());
   written_.erase(ino);
@@ -54,9 +55,18 @@ void FileTable::evictIfUnused(File& file) {
 
 void FileTable::forgotten(InodeId ino) {
   summaries_.erase(ino.value);
-  if (auto* file = findActive(ino)) {
-    file->pages().gone();
-    file->kernelSize().forget();
+  auto* file = findActive(ino);
+  if (file != nullptr && !file->isOpen()) file->kernel().restore({}, {});
+}
+
+void FileTable::attributesSent(const Attr& attr) {
+  if (attr.kind != schema::Kind::FILE) return;
+  if (auto* file = findActive(attr.ino)) {
+    file->kernel().attributesSent(attr);
+  } else if (auto* summary = inodes_.view(attr.ino)) {
+    KernelView view(*summary);
+    view.attributesSent(attr);
+    *summary = view.summary();
   }
 }
 
@@ -124,8 +134,8 @@ bool FileTable::anyUnsaved() {
   std::erase_if(written_, [this](InodeId ino) {
     auto file = findActive(ino);
     if (file == nullptr) return true;
-    return !file->dirty() && !file->pages().any(KernelPages::Which::WRITES) &&
-           !file->recovering() && !file->errors().unreported();
+    return !file->dirty() && !file->io().any(PendingIo::Which::WRITES) && !file->recovering() &&
+           !file->errors().unreported();
   });
   return !written_.empty();
 }
@@ -139,10 +149,10 @@ kj::Maybe<bool> FileTable::holds(InodeId ino) {
 }
 
 void FileTable::dropLease(File& file) {
-  file.pages().outdate();  // a block read under this grant is thrown away (G3)
+  file.io().restartReads();  // a block read under this grant is thrown away (G3)
   file.contents().forget();
   recentWrites_.forget(file.ino());
-  file.lease().drop(++leaseDrops_);
+  file.lease().drop(++kernel_.ticket);
 }
 
 bool FileTable::droppedAfter(InodeId ino, uint64_t drops) {
@@ -151,12 +161,12 @@ bool FileTable::droppedAfter(InodeId ino, uint64_t drops) {
 }
 
 void FileTable::outdateSummaries() {
-  for (auto& [ino, summary] : summaries_) summary.mixed = true;
+  for (auto& [ino, summary] : summaries_) summary.stale = true;
 }
 
 void FileTable::dropStalePages(File& file) {
   ++staleDrops_;
-  kernel_.tasks.add(file.pages().drop().attach(kj::defer([this]() {
+  kernel_.tasks.add(file.kernel().invalidatePages().attach(kj::defer([this]() {
     --staleDrops_;
     staleDropped_.wake();
   })));

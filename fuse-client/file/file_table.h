@@ -19,21 +19,23 @@ namespace dfs {
 
 class FileTable {
  public:
-  FileTable(ClusterClock& clock, const InodeMap& inodes, kj::TaskSet& tasks,
-            uint64_t recentWriteBytes = 0)
+  FileTable(ClusterClock& clock, InodeMap& inodes, kj::TaskSet& tasks,
+            uint64_t recentWriteBytes = 0, KernelWaits waits = {})
       : clock_(clock),
         inodes_(inodes),
         window_(clock),
         recentWrites_(recentWriteBytes),
-        kernel_{clock, window_, tasks, nullptr} {}
+        kernel_{clock, window_, tasks, nullptr, nullptr, waits} {}
   KJ_DISALLOW_COPY(FileTable);
 
   void connect(KernelCaches& kernel) { kernel_.caches = kernel; }
+  void connect(Callers& callers) { kernel_.callers = callers; }
+  const KernelWaits& waits() const { return kernel_.waits; }
   bool hasKernel() const { return kernel_.caches != nullptr; }
   void beginClosing() {
-    kernel_.closing = true;
+    closing_ = true;
   }  // the tasks are about to be cancelled: no new ones may start
-  bool closing() const { return kernel_.closing; }
+  bool closing() const { return closing_; }
   WriteWindow& window() { return window_; }
   RecentWrites& recentWrites() { return recentWrites_; }
 
@@ -49,6 +51,7 @@ class FileTable {
   size_t size() const { return files_.size(); }
   void evictIfUnused(File& file);  // REQUIRES: file.idle()
   void forgotten(InodeId ino);     // by the kernel, with its pages
+  void attributesSent(const Attr& attr);  // as in KernelFile, also where there is no File
 
   // --- handles
   struct Handle {
@@ -78,9 +81,10 @@ class FileTable {
   // --- leases
   kj::Maybe<bool> holds(InodeId ino);  // null: no lease; false: it is recalled
   void dropLease(File& file);
-  uint64_t leaseDrops() const { return leaseDrops_; }
+  uint64_t ticket() const { return kernel_.ticket; }
+  // Rises with each event that can overtake attributes that are being fetched.
   bool droppedAfter(InodeId ino, uint64_t drops);
-  // Its lease may have been given back since leaseDrops() was that.
+  // Its lease may have been given back since ticket() was that.
 
   // --- pages of an ended session, which must be gone before the next one tells any attributes (S3)
   void dropStalePages(File& file);
@@ -89,20 +93,20 @@ class FileTable {
   kj::Promise<void> nextStaleDrop() { return staleDropped_.next(); }
 
  private:
-  File* add(InodeId ino);
+  File* add(InodeId ino, const CachedPages::Summary& cache = {});
 
   ClusterClock& clock_;
-  const InodeMap& inodes_;
+  InodeMap& inodes_;
   WriteWindow window_;
   RecentWrites recentWrites_;
   KernelSide kernel_;
   std::map<InodeId, kj::Own<File>> files_;
-  std::unordered_map<uint64_t, KernelPages::Summary> summaries_;  // by inode; none is in files_
+  std::unordered_map<uint64_t, CachedPages::Summary> summaries_;  // by inode; none is in files_
   std::map<FileHandle, Handle> handles_;
   uint64_t nextHandle_ = 1;
   std::set<InodeId> written_;  // since they were last seen clean
-  uint64_t leaseDrops_ = 0;
-  uint64_t lastEvictedDrop_ = 0;  // of these, among the Files that are gone
+  bool closing_ = false;
+  uint64_t lastEvictedDrop_ = 0;  // the latest ticket, among the Files that are gone
   uint32_t staleDrops_ = 0;
   Signal staleDropped_;
 };

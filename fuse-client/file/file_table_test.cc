@@ -46,7 +46,7 @@ TEST(FileTable, AFileStaysWhileItIsOpenOrHasAnUnreportedError) {
 TEST(FileTable, OnlyAHandleForReadingAndWritingMayHaveAMapping) {
   Table t;
   auto file = t.files.get(kTableFile);
-  file->pages().written();
+  file->kernel().restore({}, {.present = true});
   t.open(O_RDONLY);
   EXPECT_FALSE(file->isOpenForWrite());
   t.open(O_WRONLY | O_APPEND);

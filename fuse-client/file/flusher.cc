@@ -156,7 +156,7 @@ Task<Errno> Flusher::publishRows(kj::Own<File> file) {
     KJ_IF_MAYBE(response, applied.response) {
       if (response->hasAttr()) {
         // Our own change moved the version; the kernel's pages are of it.
-        file->pages().are(fromWire(response->getAttr().getDataVersion()));
+        file->kernel().committed(fromWire(response->getAttr().getDataVersion()));
         published = fromWire(response->getAttr().getMtime());
         contents.setQuota(InodeId(response->getAttr().getQuota()));
         if (pins && response->getAttr().getNlink() == 0) kernel_.inodes().pin(file->ino());
@@ -212,7 +212,7 @@ Task<Errno> Flusher::fsync(InodeId ino, bool dataOnly) {
 Task<Errno> Flusher::fsyncOnce(InodeId ino, bool dataOnly) {
   auto found = files_.find(ino);
   if (found == nullptr || !found->held()) {
-    if (found != nullptr) co_await found->pages().done(Which::WRITES);
+    if (found != nullptr) co_await found->io().done(Which::WRITES);
     // Y4: the holder, if there is one, syncs and publishes before this is answered.
     auto attr = co_await metadata_.getattr(ino);
     found = files_.find(ino);
@@ -251,7 +251,7 @@ Task<Errno> Flusher::fsyncAll() {
 Task<Errno> Flusher::syncFiles(bool isFsync) {
   auto inos = std::vector<InodeId>();
   for (auto file : files_.all()) {
-    if (file->dirty() || !file->pages().idle() || file->recovering()) {
+    if (file->dirty() || !file->io().idle() || file->recovering()) {
       inos.push_back(file->ino());
     }
   }

@@ -44,7 +44,7 @@ class Flusher {
   Task<Errno> syncFiles(bool isFsync);  // else errors that were reported before do not count
 
  private:
-  using Which = KernelPages::Which;
+  using Which = PendingIo::Which;
 
   Task<Errno> publishAnswered(kj::Own<File> file);
   Task<Errno> syncStamps(kj::Own<File> file);

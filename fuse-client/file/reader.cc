@@ -11,7 +11,6 @@ namespace {
 constexpr uint32_t kReadRefusalsMax = 3;  // under the own lease, where nobody else can say more
 // A file that keeps changing may be truncated and extended between two fetches of its block map.
 constexpr uint32_t kChangingRefusalsMax = 16;
-constexpr uint64_t kShrinkTimeoutMs = 2'000;
 constexpr uint64_t kGroupRows = MetadataCache::kRowsPerGroup;
 
 }  // namespace
@@ -26,32 +25,35 @@ Reader::Reader(Env& env, Session& session, StorageClient& storage, MetadataCache
       recentWrites_(recentWrites),
       tasks_(tasks) {}
 
-Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t offset,
-                                                uint32_t bytes) {
-  KernelPages::Request request(kj::addRef(file->pages()), offset, bytes, false);
+Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t offset, uint32_t bytes,
+                                                ReadHow how) {
+  using Kind = PendingIo::Kind;
+  PendingIo::Request request(file->io(), offset, bytes,
+                             how.cached ? Kind::CACHED_READ : Kind::READ);
+  KernelFile::Read pages(file->kernel(), offset, bytes, how);
   file->touch();
-  if (session_.leaseValid()) {
+  if (session_.leaseValid() && pages.mayAnswer(file->answeredSize().value_or(0))) {
     auto recent = recentWrites_.read(*file, offset, bytes);
     KJ_IF_MAYBE(data, recent) {
-      file->pages().read(file->pages().version());
+      pages.answered(data->size());
       co_return kj::mv(*data);
     }
   }
   // At the end of what is known the file may already be longer: what extends it is waited for too.
   bool inside = file->held() && offset + bytes <= file->map().size();
   // Also those without an answer: the kernel has dropped their pages, or it would not ask, and keeps what this READ brings.
-  co_await file->pages().done(Which::WRITES, offset, inside ? offset + bytes : KernelPages::kNoEnd,
-                              request.id());
+  co_await file->io().done(Which::WRITES, offset, inside ? offset + bytes : PendingIo::kNoEnd,
+                           request.id());
   ReadRetries retries;
   DataVersion refusedVersion;
-  bool isInOrder = false;
-  bool shrinkTimedOut = false;
   for (;;) {
+    while (request.takeOverwritten())
+      co_await file->io().done(Which::WRITES, offset, offset + bytes);
     if (file->recovering()) co_await file->recovered();
-    auto drops = file->pages().drops();
+    auto restarts = file->io().restarts();
     auto era = session_.era();
     std::vector<ReadSlice> slices;
-    uint64_t view = 0;
+    uint64_t view = 0, size = 0;
     DataVersion version;
     kj::Own<LeaseUse> use;
     // What is written here is not at the name server before the recall is done.
@@ -66,8 +68,9 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
       if (!use->good()) continue;
       if (err != Errno::OK) co_return err;
       slices = file->map().slices(offset, bytes);
+      size = file->map().size();
       view = file->lease().view();
-      version = file->pages().version();
+      version = file->kernel().cache().version;
     } else {
       if (file->blockBytes() == 0) {
         auto attr = co_await metadata_.getattr(file->ino());
@@ -79,26 +82,19 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
       auto rows = co_await rowsOf(*file, offset / unit, (offset + bytes - 1) / unit + 1);
       if (rows->err != Errno::OK) co_return rows->err;
       slices = rows->map.slices(offset, bytes);
+      size = rows->map.size();
       view = rows->view;
       version = rows->version;
     }
-    if (file->kernelSize().shrinking() && offset + bytes > file->kernelSize().size() &&
-        !shrinkTimedOut) {
-      // V7. Bounded: after a lost session the truncation waits for an invalidation, which may wait for this READ.
+    if (restarts != file->io().restarts()) continue;
+    if (!pages.mayAnswer(size)) {
       use = nullptr;
-      auto late = env_.clock.timer().afterDelay(kShrinkTimeoutMs * kj::MILLISECONDS).then([&]() {
-        shrinkTimedOut = true;
-      });
-      co_await late.exclusiveJoin(file->kernelSize().shrinkingEnded());
+      bool mayRetry = co_await pages.prepare(size);
+      if (!mayRetry) co_return Errno::INTR;
       continue;
     }
-    if (slices.empty() && !isInOrder && file->pages().locked(0, offset, request.id())) {
-      // V7: the kernel takes the size from the first short READ, and pads later ones with zeros.
-      use = nullptr;
-      co_await file->pages().done(Which::READS, 0, offset, request.id());
-      isInOrder = true;
-      continue;
-    }
+    pages.fetches(version);
+    restarts = file->io().restarts();
     bool held = use.get() != nullptr;
     auto triesMax = held ? kReadRefusalsMax : version == refusedVersion ? 1 : kChangingRefusalsMax;
     if (retries.failuresOf(slices) >= triesMax) {
@@ -108,11 +104,12 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
     auto data =
         co_await (held ? readSlices(slices, view) : readUnheld(file->ino(), offset, slices, view));
     if (use.get() != nullptr && use->good()) co_await session_.whenValid();
-    bool stale = drops != file->pages().drops() || era != session_.era() ||
+    bool stale = restarts != file->io().restarts() || request.isOverwritten() ||
+                 !pages.mayAnswer(size) || era != session_.era() ||
                  (use.get() != nullptr && !use->good());
     if (stale) continue;  // V7, G3: what was read belongs to a state that is over
     if (data.ok()) {
-      file->pages().read(version);
+      pages.answered(data->size());
       co_return kj::mv(data);
     }
     if (data.err() != Errno::NO_BLOCK) co_return data.err();
@@ -123,17 +120,6 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
       co_await env_.clock.timer().afterDelay(100 * kj::MILLISECONDS);
     }
   }
-}
-
-Task<Errno> Reader::confirmSize(kj::Own<File> file, uint64_t size) {
-  if (file->held()) {
-    bool isStale = file->lease().leaving() || file->map().size() < size;
-    co_return isStale ? Errno::STALE : Errno::OK;
-  }
-  auto index = (size - 1) / file->blockBytes();
-  auto rows = co_await rowsOf(*file, index, index + 1);
-  if (rows->err != Errno::OK) co_return rows->err;
-  co_return rows->map.size() < size ? Errno::STALE : Errno::OK;
 }
 
 Task<Outcome<kj::Array<kj::byte>>> Reader::readUnheld(InodeId ino, uint64_t offset,

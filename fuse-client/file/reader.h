@@ -21,15 +21,14 @@ class Reader {
          MetadataClient& metadata, RecentWrites& recentWrites, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Reader);
 
-  Task<Outcome<kj::Array<kj::byte>>> read(kj::Own<File> file, uint64_t offset, uint32_t bytes);
-  // Into the kernel's pages. Shorter only at the end of the file.
-  Task<Errno> confirmSize(kj::Own<File> file, uint64_t size);
-  // STALE: the file is shorter by now, or its lease is being returned. REQUIRES: size > 0.
+  Task<Outcome<kj::Array<kj::byte>>> read(kj::Own<File> file, uint64_t offset, uint32_t bytes,
+                                          ReadHow how = {});
+  // As Vfs::read.
   Task<Outcome<kj::Array<kj::byte>>> readSlices(std::vector<ReadSlice> slices, uint64_t viewMin);
   // NO_BLOCK: a block is missing or shorter than its row.
 
  private:
-  using Which = KernelPages::Which;
+  using Which = PendingIo::Which;
 
   struct RowsAnswer : public kj::Refcounted {
     // Of one call; serves the reads that arrived before it was sent (C9).

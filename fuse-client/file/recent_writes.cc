@@ -33,8 +33,8 @@ kj::Maybe<kj::Array<kj::byte>> RecentWrites::read(File& file, uint64_t offset, u
   if (found == byInode_.end()) return nullptr;
   auto& copy = *found->second;
   bool isCurrent = copy.changes == file.changes() && copy.losses == file.losses() &&
-                   copy.data.size() == file.pages().endBefore(file.map().size(), UINT64_MAX) &&
-                   !file.pages().any(KernelPages::Which::UNANSWERED);
+                   copy.data.size() == file.io().endBefore(file.map().size(), UINT64_MAX) &&
+                   !file.io().any(PendingIo::Which::UNANSWERED);
   if (!isCurrent || !file.held() || file.lease().leaving() || file.recovering()) return nullptr;
   auto from = kj::min(offset, copy.data.size());
   auto end = kj::min(offset + bytes, copy.data.size());

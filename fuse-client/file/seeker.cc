@@ -17,13 +17,13 @@ Seeker::Seeker(Session& session, StorageClient& storage, MetadataClient& metadat
     : session_(session), storage_(storage), metadata_(metadata), flusher_(flusher) {}
 
 Task<Outcome<kj::Maybe<uint64_t>>> Seeker::seek(kj::Own<File> file, uint64_t offset, bool data) {
-  co_await file->pages().done(Which::EARLY);
+  co_await file->io().done(Which::EARLY);
   bool passesHole = false;
   auto found = co_await seekOnce(kj::addRef(*file), offset, data, &passesHole);
   if (!found.ok() || !passesHole || !file->mayBeMapped()) co_return kj::mv(found);
   // A page stored into a hole is data. Dropping the pages makes the kernel write it to us first.
-  co_await file->pages().drop();
-  co_await file->pages().done(Which::WRITES);
+  co_await file->kernel().invalidatePages();
+  co_await file->io().done(Which::WRITES);
   found = co_await seekOnce(kj::mv(file), offset, data, &passesHole);
   co_return kj::mv(found);
 }

@@ -19,7 +19,7 @@ class Seeker {
                                           bool data);  // as Vfs::seek
 
  private:
-  using Which = KernelPages::Which;
+  using Which = PendingIo::Which;
 
   Task<Outcome<kj::Maybe<uint64_t>>> seekOnce(kj::Own<File> file, uint64_t offset, bool data,
                                               bool* passesHole);

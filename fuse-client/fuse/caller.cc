@@ -17,6 +17,7 @@ namespace {
 constexpr uint64_t kSigKillBit = 0x100;
 constexpr long kFtruncates[] = {SYS_ftruncate, 93, 194};
 // The last two are those of 32-bit programs. What else has these numbers changes no size.
+constexpr long kSeeks[] = {SYS_lseek, 140};  // likewise
 
 bool readStatus(int32_t tid, std::string& text) {
   std::ifstream file("/proc/" + std::to_string(tid) + "/status");
@@ -44,6 +45,18 @@ bool killPending(const std::string& text) {
     if (value != nullptr && (strtoull(value, nullptr, 16) & kSigKillBit) != 0) return true;
   }
   return false;
+}
+
+InCall isInCall(int32_t tid, kj::ArrayPtr<const long> numbers) {
+  std::string call;
+  if (tid == 0 || !(std::ifstream("/proc/" + std::to_string(tid) + "/syscall") >> call)) {
+    return InCall::UNSEEN;
+  }
+  if (call == "running") return InCall::RUNS;
+  for (auto number : numbers) {
+    if (call == std::to_string(number)) return InCall::YES;
+  }
+  return InCall::NO;
 }
 
 }  // namespace
@@ -114,16 +127,12 @@ kj::Maybe<ThreadState> ProcCallerStatus::thread(int32_t tid) {
   return state;
 }
 
-Truncating ProcCallerStatus::truncating(int32_t tid) {
-  std::string call;
-  if (tid == 0 || !(std::ifstream("/proc/" + std::to_string(tid) + "/syscall") >> call)) {
-    return Truncating::UNSEEN;
-  }
-  if (call == "running") return Truncating::RUNS;
-  for (auto number : kFtruncates) {
-    if (call == std::to_string(number)) return Truncating::YES;
-  }
-  return Truncating::NO;
+InCall ProcCallerStatus::truncating(int32_t tid) {
+  return isInCall(tid, kFtruncates);
+}
+
+InCall ProcCallerStatus::seeking(int32_t tid) {
+  return isInCall(tid, kSeeks);
 }
 
 }  // namespace dfs

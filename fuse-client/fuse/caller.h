@@ -36,7 +36,8 @@ class ProcCallerStatus final : public CallerStatus {
   bool isUmount(int32_t tid) override;
   CallerRights rights(int32_t tid) override;
   kj::Maybe<ThreadState> thread(int32_t tid) override;
-  Truncating truncating(int32_t tid) override;
+  InCall truncating(int32_t tid) override;
+  InCall seeking(int32_t tid) override;
   uint32_t process(int32_t tid) override;
 
  private:

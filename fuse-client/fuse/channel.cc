@@ -28,27 +28,34 @@ constexpr uint32_t kRequestsPerTurn = 16;  // then the loop's other work has its
 // loses set-id bits and capabilities by our work, and the kernel need not ask for security.capability before each write(2), but only
 // after it was told attributes. PARALLEL_DIROPS: libfuse 3.14 knows it and does not pass it on; without it a LOOKUP that waits makes
 // all others in that directory hang, where no signal reaches them.
-thread_local uint32_t initFlags = 0;
-constexpr uint32_t kInitFlagsWanted = FUSE_HANDLE_KILLPRIV_V2 | FUSE_PARALLEL_DIROPS;
+thread_local uint64_t initFlags = 0;
+constexpr uint64_t kHasExpireOnly = uint64_t(1) << 35;
+constexpr uint64_t kDirectIoAllowMmap = uint64_t(1) << 36;
+constexpr uint64_t kInitFlagsWanted =
+    FUSE_HANDLE_KILLPRIV_V2 | FUSE_PARALLEL_DIROPS | FUSE_INIT_EXT | kDirectIoAllowMmap;
 
 ssize_t writeAnswer(int fd, iovec* pieces, int count, void*) {
-  bool whole = count == 2 && pieces[1].iov_len >= offsetof(fuse_init_out, max_background);
-  if (initFlags != 0 && whole) static_cast<fuse_init_out*>(pieces[1].iov_base)->flags |= initFlags;
+  if (initFlags != 0 && count == 2 && pieces[1].iov_len >= sizeof(fuse_init_out)) {
+    auto& init = *static_cast<fuse_init_out*>(pieces[1].iov_base);
+    init.flags |= static_cast<uint32_t>(initFlags);
+    init.flags2 |= static_cast<uint32_t>(initFlags >> 32);
+  }
   return writev(fd, pieces, count);
 }
 ssize_t readRequest(int fd, void* into, size_t bytes, void*) {
   return read(fd, into, bytes);
 }
 
-uint32_t offeredIn(const fuse_buf& buf) {
-  // Of kInitFlagsWanted, if this is INIT.
+std::optional<uint64_t> offeredIn(const fuse_buf& buf) {
+  // The kernel's flags, if this is INIT.
   fuse_in_header head;
-  fuse_init_in init;
-  if (buf.size < sizeof head + offsetof(fuse_init_in, flags2)) return 0;
+  if (buf.size < sizeof head) return {};
   memcpy(&head, buf.mem, sizeof head);
-  if (head.opcode != FUSE_INIT) return 0;
-  memcpy(&init, static_cast<char*>(buf.mem) + sizeof head, offsetof(fuse_init_in, flags2));
-  return init.flags & kInitFlagsWanted;
+  if (head.opcode != FUSE_INIT) return {};
+  fuse_init_in init{};
+  memcpy(&init, static_cast<char*>(buf.mem) + sizeof head,
+         std::min(sizeof init, buf.size - sizeof head));
+  return init.flags | ((init.flags & FUSE_INIT_EXT) != 0 ? uint64_t(init.flags2) << 32 : 0);
 }
 
 }  // namespace
@@ -147,7 +154,11 @@ bool FuseChannel::receive() {
     if (!isOurs()) line_ = nullptr;
     return false;
   }
-  initFlags = offeredIn(buf);
+  if (auto offered = offeredIn(buf)) {
+    initFlags = *offered & kInitFlagsWanted;
+    features_ = {(*offered & kHasExpireOnly) != 0, (*offered & kDirectIoAllowMmap) != 0};
+    onInit_();
+  }
   if ((buf.flags & FUSE_BUF_IS_FD) == 0) {
     auto bytes = kj::arrayPtr(static_cast<kj::byte*>(buf.mem), buf.size);
     fuse_in_header head;

@@ -6,9 +6,11 @@
 
 #include "common/base/outcome.h"
 #include "common/host/mounts.h"
+#include "fuse-client/fuse/newer_requests.h"
 #include "fuse-client/fuse/request_counts.h"
 
 #include <kj/async-unix.h>
+#include <kj/function.h>
 #include <kj/io.h>
 #include <kj/memory.h>
 #include <kj/string.h>
@@ -46,6 +48,9 @@ class FuseChannel {
   // Serves what is there, without the loop; waits for it so long. For the end, when every request is answered at once.
   kj::Maybe<MountLine> line() const { return line_; }
   // Null if it is not mounted, or mounted where this process cannot see it.
+  const KernelFeatures& features() const { return features_; }
+  void onInit(kj::Function<void()> call) { onInit_ = kj::mv(call); }
+  // Called when the features are known, before any other request.
   fuse_session* session() { return session_; }
   const RequestCounts& requests() const { return requests_; }
   RequestCounts& requests() { return requests_; }
@@ -64,6 +69,8 @@ class FuseChannel {
   kj::Maybe<MountLine> line_;
   pid_t unmounter_ = 0;
   bool ended_ = false;
+  KernelFeatures features_;
+  kj::Function<void()> onInit_ = []() {};
   RequestCounts requests_;
   kj::Own<kj::UnixEventPort::FdObserver> observer_;
   struct Buffer;

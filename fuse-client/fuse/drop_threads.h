@@ -6,7 +6,7 @@
 // which their files came, and go on with the first that hangs no more: what a program is told stays right, but it is told late.
 //
 // Thread: made, used and destroyed on the loop's; the calls run on threads of their own, which are started when they are needed.
-// Owner: Invalidator.
+// Owner: Invalidator, InodeProbe.
 
 #include "common/base/limits.h"
 
@@ -31,6 +31,7 @@ class DropThreads {
   using Call = kj::Function<void(bool wanted)>;
   // wanted: somebody still waits for it.
   kj::Promise<void> run(uint64_t file, Call call);
+  kj::Promise<void> run(Call call) { return run(--lastUnordered_, kj::mv(call)); }  // in no order
   void end();
   // Starts nothing more: what waits in line counts as done, what is under way goes on. Returns at once.
   bool ended() const;
@@ -53,6 +54,7 @@ class DropThreads {
   void work();
 
   const uint32_t threadsMax_;
+  uint64_t lastUnordered_ = 0;  // counts down, to stay clear of node ids
   kj::MutexGuarded<Shared> shared_;
   std::vector<kj::Own<kj::Thread>> threads_;
 };

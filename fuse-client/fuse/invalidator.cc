@@ -9,8 +9,10 @@
 #include <linux/fuse.h>
 #include <sys/mman.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
 #include <cstring>
+#include <fstream>
 #include <memory>
 
 namespace dfs {
@@ -40,24 +42,62 @@ std::shared_ptr<void> copyToOwnPages(kj::ArrayPtr<const kj::byte> data) {
   return {pages, [bytes = data.size()](void* start) { munmap(start, bytes); }};
 }
 
+int32_t threadIdInProc() {
+  // Not gettid(): /proc may belong to another PID namespace.
+  char link[64] = "";
+  (void)!readlink("/proc/thread-self", link, sizeof link - 1);
+  const char* slash = strrchr(link, '/');
+  return slash == nullptr ? 0 : atoi(slash + 1);
+}
+
+bool waitsForPage(int32_t tid) {
+  // Within a notification, a thread sleeps only for a page or a semaphore. "-1" is a page fault.
+  auto read = [tid](const char* name) {
+    std::string line;
+    std::getline(std::ifstream("/proc/self/task/" + std::to_string(tid) + name), line);
+    return line;
+  };
+  auto sleeps = [&]() { return read("/stat").find(") D ") != std::string::npos; };
+  if (tid == 0 || !sleeps()) return false;
+  auto call = read("/syscall");
+  return !call.starts_with("-1") && call != "running" &&
+         read("/wchan").find("sem") == std::string::npos && sleeps();
+}
+
 }  // namespace
 
 uint64_t Invalidator::nodeOf(InodeId ino) const {
   return ino == root_ ? FUSE_ROOT_ID : ino.value;
 }
 
-kj::Promise<void> Invalidator::drop(uint64_t node, int64_t offset, int64_t bytes) {
-  return threads_.run(node, [session = session_, node, offset, bytes](bool) {
-    check(node, fuse_lowlevel_notify_inval_inode(session, node, offset, bytes));
-  });
+DropThreads::Call Invalidator::dropping(InodeId ino, uint64_t offset, uint64_t bytes) const {
+  return [session = session_, node = nodeOf(ino), offset, bytes](bool) {
+    check(node, fuse_lowlevel_notify_inval_inode(session, node, static_cast<off_t>(offset),
+                                                 static_cast<off_t>(bytes)));
+  };
 }
 
-kj::Promise<void> Invalidator::dropAttributes(InodeId ino) {
-  return drop(nodeOf(ino), -1, 0);
+Task<void> Invalidator::runUntilBlocked(DropThreads::Call call) {
+  auto thread = std::make_shared<std::atomic<int32_t>>(0);
+  auto running = rangeThreads_.run([thread, call = kj::mv(call)](bool wanted) mutable {
+    thread_local const auto tid = threadIdInProc();
+    *thread = tid;
+    call(wanted);
+  });
+  auto done = running.then([]() { return true; }).fork();
+  for (bool isOver = false; !isOver;) {
+    auto poll =
+        timer_.afterDelay(1 * kj::MILLISECONDS).then([&]() { return waitsForPage(*thread); });
+    isOver = co_await done.addBranch().exclusiveJoin(kj::mv(poll));
+  }
 }
 
 kj::Promise<void> Invalidator::dropPages(InodeId ino, uint64_t offset, uint64_t bytes) {
-  return drop(nodeOf(ino), static_cast<int64_t>(offset), static_cast<int64_t>(bytes));
+  return (bytes == 0 ? threads_ : rangeThreads_).run(dropping(ino, offset, bytes));
+}
+
+kj::Promise<void> Invalidator::dropUnlockedPages(InodeId ino, uint64_t offset, uint64_t bytes) {
+  return runUntilBlocked(dropping(ino, offset, bytes));
 }
 
 kj::Maybe<kj::Promise<bool>> Invalidator::endTimeout(InodeId ino) {
@@ -67,7 +107,7 @@ kj::Maybe<kj::Promise<bool>> Invalidator::endTimeout(InodeId ino) {
     check(node, rc);
     return rc != -ENOENT;
   };
-  if (threads_.idle() && nameThreads_.idle()) {
+  if (threads_.idle() && rangeThreads_.idle() && nameThreads_.idle()) {
     if (end()) return nullptr;
     return kj::Promise<bool>(false);
   }
@@ -97,18 +137,18 @@ kj::Promise<void> Invalidator::storePages(InodeId ino, uint64_t offset, kj::Arra
   auto node = nodeOf(ino);
   auto bytes = static_cast<uint32_t>(data.size());
   auto source = copyToOwnPages(data);
-  auto stored = threads_.run(
-      node, [fd = fuse_session_fd(session_), node, offset, source, bytes](bool wanted) {
+  kj::Promise<void> stored =
+      runUntilBlocked([fd = fuse_session_fd(session_), node, offset, source, bytes](bool wanted) {
         if (wanted) check(node, notifyStore(fd, node, offset, source.get(), bytes));
       });
-  // A cancelled store may already wait for the page lock. It must not overwrite what programs write from now on.
+  // The store may still wait for the page lock. It must not overwrite what programs write from now on.
   return stored.attach(kj::defer([source, bytes]() { mprotect(source.get(), bytes, PROT_NONE); }));
 }
 
 kj::Promise<void> Invalidator::raiseSize(InodeId ino, uint64_t size) {
   // The kernel ignores an empty store, and a real byte could overwrite one that was just stored through a mapping.
   auto node = nodeOf(ino);
-  return threads_.run(node, [fd = fuse_session_fd(session_), node, size](bool wanted) {
+  return runUntilBlocked([fd = fuse_session_fd(session_), node, size](bool wanted) {
     if (wanted) check(node, notifyStore(fd, node, size - 1, nullptr, 1));
   });
 }

@@ -11,51 +11,71 @@
 
 #include "fuse-client/fuse/directory_places.h"
 #include "fuse-client/fuse/drop_threads.h"
+#include "fuse-client/fuse/inode_probe.h"
+#include "fuse-client/fuse/newer_requests.h"
 #include "fuse-client/vfs/vfs.h"
-
-struct fuse_session;
 
 namespace dfs {
 
 class Invalidator final : public KernelCaches {
  public:
-  Invalidator(fuse_session* session, const DirectoryPlaces& places, bool endsNames)
-      : session_(session), places_(places), endsNames_(endsNames) {}
+  Invalidator(fuse_session* session, const DirectoryPlaces& places, const KernelFeatures& features,
+              kj::Timer& timer)
+      : session_(session), places_(places), features_(features), timer_(timer) {}
   // On destruction it waits for the notifications that are under way. REQUIRES: requests are still answered until ended(), for they
   // may wait for some.
 
   void end() {
     serves_ = false;
     threads_.end();
+    rangeThreads_.end();
     timeoutThreads_.end();
     nameThreads_.end();
+    probe_.end();
   }
   // Starts nothing more: what waits in line counts as done, what is under way goes on. Returns at once.
-  bool ended() const { return threads_.ended() && timeoutThreads_.ended() && nameThreads_.ended(); }
+  bool ended() const {
+    return threads_.ended() && rangeThreads_.ended() && timeoutThreads_.ended() &&
+           nameThreads_.ended() && probe_.ended();
+  }
   void setRoot(InodeId ino) { root_ = ino; }
   // The inode that is the kernel's number 1. REQUIRES: nothing has been dropped yet.
+  InodeProbe& probe() { return probe_; }
 
-  kj::Promise<void> dropAttributes(InodeId ino) override;
   kj::Promise<void> dropPages(InodeId ino, uint64_t offset, uint64_t bytes) override;
+  kj::Promise<void> dropUnlockedPages(InodeId ino, uint64_t offset, uint64_t bytes) override;
   kj::Promise<void> storePages(InodeId ino, uint64_t offset, kj::Array<kj::byte> data) override;
   kj::Promise<void> raiseSize(InodeId ino, uint64_t size) override;
+  kj::Promise<std::optional<uint64_t>> cachedSize(InodeId ino) override {
+    return probe_.cachedSize(ino);
+  }
+  kj::Promise<void> offerAttributes(InodeId ino, uint64_t size, kj::Maybe<Attr> others) override {
+    return probe_.offerAttributes(ino, size, others);
+  }
+  kj::Promise<kj::Own<InodeHold>> lockInode(InodeId ino) override { return probe_.lockInode(ino); }
+  bool mapsDirectFiles() const override { return features_.mapsDirectFiles; }
   kj::Maybe<kj::Promise<bool>> endTimeout(InodeId ino) override;
-  bool endsNames() const override { return endsNames_; }
+  bool endsNames() const override { return features_.expiresNames; }
   kj::Promise<void> endNames(InodeId directory, std::vector<std::string> names) override;
   kj::Promise<void> dropName(InodeId directory, std::string name) override;
 
  private:
   uint64_t nodeOf(InodeId ino) const;
-  kj::Promise<void> drop(uint64_t node, int64_t offset, int64_t bytes);
+  DropThreads::Call dropping(InodeId ino, uint64_t offset, uint64_t bytes) const;
+  Task<void> runUntilBlocked(DropThreads::Call call);
 
   fuse_session* const session_;
   const DirectoryPlaces& places_;
-  const bool endsNames_;
+  const KernelFeatures& features_;
+  kj::Timer& timer_;
   InodeId root_ = kRootInode;
   bool serves_ = true;
-  DropThreads threads_;
+  DropThreads threads_;  // for whole files, of which there may be many at once
+  DropThreads rangeThreads_{UINT32_MAX};
+  // For requests in progress, which bound their number. They must not queue behind calls that wait for those requests.
   DropThreads timeoutThreads_{1};
   DropThreads nameThreads_;  // each directory's wait for what programs do there
+  InodeProbe probe_{session_, *this, timer_};
 };
 
 }  // namespace dfs

@@ -18,6 +18,12 @@ namespace dfs {
 inline constexpr uint64_t kStatxHandle = ~uint64_t(0);
 inline constexpr const char* kUnnamed = "/";
 
+struct KernelFeatures {
+  // From INIT. Distributions backport them, so the kernel's version says nothing.
+  bool expiresNames = false;     // expireName()
+  bool mapsDirectFiles = false;  // MAP_SHARED works with FOPEN_DIRECT_IO
+};
+
 void translateNewer(kj::ArrayPtr<kj::byte> request);
 
 int expireName(int fd, uint64_t parent, const std::string& name);

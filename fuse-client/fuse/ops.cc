@@ -1,5 +1,6 @@
 #include "fuse-client/fuse/ops.h"
 
+#include "fuse-client/fuse/inode_probe.h"
 #include "fuse-client/fuse/newer_requests.h"
 
 #include <fcntl.h>
@@ -40,13 +41,15 @@ void init(void*, fuse_conn_info* connection) {
   // (AUTO_INVAL), for a stopped client cannot say that its lease has ended.
   connection->want &= ~(FUSE_CAP_WRITEBACK_CACHE | FUSE_CAP_EXPLICIT_INVAL_DATA |
                         FUSE_CAP_SPLICE_READ | FUSE_CAP_SPLICE_WRITE | FUSE_CAP_SPLICE_MOVE);
+  // With ATOMIC_O_TRUNC the kernel would set the size outside the inode lock, where nothing confirms it (V7).
+  connection->want &= ~FUSE_CAP_ATOMIC_O_TRUNC;
   // POSIX_ACL: the kernel asks for lists of access rights and goes by them. DONT_MASK: where a directory has a
   // default list the umask counts for nothing, and the name server knows that. HANDLE_KILLPRIV: without it the kernel takes set-id bits away by a chmod in the writer's name, who may
   // not do that. EXPORT_SUPPORT: by a file handle the kernel finds what it has forgotten too, for which it looks up `.` there.
   unsigned wanted = FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_ASYNC_READ | FUSE_CAP_EXPORT_SUPPORT |
-                    FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_READDIRPLUS | FUSE_CAP_READDIRPLUS_AUTO |
-                    FUSE_CAP_ASYNC_DIO | FUSE_CAP_HANDLE_KILLPRIV | FUSE_CAP_POSIX_LOCKS |
-                    FUSE_CAP_FLOCK_LOCKS | FUSE_CAP_POSIX_ACL | FUSE_CAP_DONT_MASK;
+                    FUSE_CAP_READDIRPLUS | FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_ASYNC_DIO |
+                    FUSE_CAP_HANDLE_KILLPRIV | FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS |
+                    FUSE_CAP_POSIX_ACL | FUSE_CAP_DONT_MASK;
   connection->want |= wanted & connection->capable;
   connection->max_write = kWriteBytesMax;
   connection->max_readahead = kReadAheadBytes;
@@ -55,6 +58,7 @@ void init(void*, fuse_conn_info* connection) {
 }
 
 void lookup(fuse_req_t req, fuse_ino_t parent, const char* name) {
+  if (auto* probe = opsOf(req).probe(); probe != nullptr && probe->lookup(req)) return;
   with(req, [&](FuseOps& o, Request& r) { return o.lookup(r, parent, name); });
 }
 void forget(fuse_req_t req, fuse_ino_t ino, uint64_t lookups) {
@@ -66,6 +70,7 @@ void forgetMulti(fuse_req_t req, size_t count, fuse_forget_data* forgets) {
   fuse_reply_none(req);
 }
 void getattr(fuse_req_t req, fuse_ino_t ino, fuse_file_info* fi) {
+  if (auto* probe = opsOf(req).probe(); probe != nullptr && probe->getattr(req, ino)) return;
   with(req, [&](FuseOps& o, Request& r) {
     if (fi != nullptr && fi->fh == kStatxHandle) return o.statx(r, o.inode(ino));
     // With a descriptor the kernel asks only before it reads, or seeks from the end.
@@ -75,6 +80,7 @@ void getattr(fuse_req_t req, fuse_ino_t ino, fuse_file_info* fi) {
   });
 }
 void setattr(fuse_req_t req, fuse_ino_t ino, struct stat* st, int toSet, fuse_file_info* fi) {
+  if (auto* probe = opsOf(req).probe(); probe != nullptr && probe->setattr(req)) return;
   SetAttr set;
   // Nothing at all: chown(-1, -1), or the kernel before a write, to have set-id bits taken away.
   set.killSetId = (toSet & kAttributes) == 0;
@@ -129,7 +135,9 @@ void create(fuse_req_t req, fuse_ino_t parent, const char* name, mode_t mode, fu
 }
 void read(fuse_req_t req, fuse_ino_t, size_t bytes, off_t offset, fuse_file_info* fi) {
   withBytes(req, *fi, InterruptWatch::Kind::READ, [&](FuseOps& o, Request& r) {
-    return o.read(r, fi->fh, static_cast<uint64_t>(offset), static_cast<uint32_t>(bytes));
+    // Only direct reads name a lock owner.
+    return o.read(r, fi->fh, static_cast<uint64_t>(offset), static_cast<uint32_t>(bytes),
+                  fi->lock_owner == 0);
   });
 }
 void write(fuse_req_t req, fuse_ino_t, const char* data, size_t bytes, off_t offset,
@@ -233,6 +241,7 @@ void setxattr(fuse_req_t req, fuse_ino_t ino, const char* name, const char* valu
   });
 }
 void getxattr(fuse_req_t req, fuse_ino_t ino, const char* name, size_t room) {
+  if (auto* probe = opsOf(req).probe(); probe != nullptr && probe->getxattr(req, ino)) return;
   with(
       req, [&](FuseOps& o, Request& r) { return o.getxattr(r, o.inode(ino), name, room); }, false);
 }
@@ -299,6 +308,7 @@ const fuse_lowlevel_ops& FuseOps::table() {
 
 void FuseOps::forget(fuse_ino_t node, uint64_t lookups) {
   if (node == FUSE_ROOT_ID) return;  // it was never looked up
+  if (probe_ != nullptr) lookups = probe_->forget(node, lookups);
   places_.forgot(node, lookups);
   vfs_.forget(inodeOfNode(node), lookups);
 }

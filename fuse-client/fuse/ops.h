@@ -15,6 +15,8 @@
 
 namespace dfs {
 
+class InodeProbe;
+
 class FuseOps {
  public:
   FuseOps(Vfs& vfs, kj::Timer& timer, CallerStatus& callers);
@@ -53,7 +55,7 @@ class FuseOps {
 
   Task<void> create(Request& r, fuse_ino_t parent, std::string name, mode_t mode, fuse_file_info fi);
   Task<void> open(Request& r, InodeId ino, fuse_file_info fi);
-  Task<void> read(Request& r, FileHandle handle, uint64_t offset, uint32_t bytes);
+  Task<void> read(Request& r, FileHandle handle, uint64_t offset, uint32_t bytes, bool cached);
   Task<void> write(Request& r, FileHandle handle, uint64_t offset, kj::Array<kj::byte> data,
                    WriteHow how);
   Task<void> flush(Request& r, FileHandle handle, uint64_t lockOwner);
@@ -86,6 +88,8 @@ class FuseOps {
   const DirectoryPlaces& places() const { return places_; }
   void countedBy(const RequestCounts& requests) { serving_.open.countedBy(requests); }
   // Outlives this object's work.
+  void setProbe(InodeProbe& probe) { probe_ = &probe; }  // likewise
+  InodeProbe* probe() { return probe_; }
   std::string statistics();
   // For kStatisticsName.
   Serving& serving() { return serving_; }
@@ -120,6 +124,7 @@ class FuseOps {
 
   Vfs& vfs_;
   CallerStatus& callers_;
+  InodeProbe* probe_ = nullptr;
   SeenAttributes seen_;
   DirectoryPlaces places_;
   NameListings nameListings_;

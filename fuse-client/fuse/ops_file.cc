@@ -51,8 +51,10 @@ Task<void> FuseOps::open(Request& r, InodeId ino, fuse_file_info fi) {
   if (err != Errno::OK) KJ_LOG(WARNING, "closing a file that nobody waited for", nameOf(err));
 }
 
-Task<void> FuseOps::read(Request& r, FileHandle handle, uint64_t offset, uint32_t bytes) {
-  auto data = co_await vfs_.read(handle, offset, bytes);
+Task<void> FuseOps::read(Request& r, FileHandle handle, uint64_t offset, uint32_t bytes,
+                         bool cached) {
+  ReadHow how{cached, r.context().pid};
+  auto data = co_await vfs_.read(handle, offset, bytes, how);
   if (!data.ok()) {
     r.error(data.err());
     co_return;

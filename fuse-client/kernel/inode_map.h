@@ -7,6 +7,7 @@
 
 #include "common/base/ids.h"
 #include "fuse-client/kernel/inode_aliases.h"
+#include "fuse-client/kernel/kernel_view.h"
 
 #include <rpc-schema/types.capnp.h>
 
@@ -31,6 +32,11 @@ class InodeMap {
     auto found = inodes_.find(ino);
     return found == inodes_.end() ? 0 : found->second.blockBytes;
   }  // 0: not known
+  KernelView::Summary* view(InodeId ino) {
+    // Of a file that has no KernelFile. Null: it is not in use.
+    auto found = inodes_.find(ino);
+    return found == inodes_.end() ? nullptr : &found->second.view;
+  }
 
   using Name = InodeAliases::Name;
   void named(InodeId ino, InodeId directory, const std::string& name);
@@ -52,6 +58,7 @@ class InodeMap {
     schema::Kind kind = schema::Kind::NONE;
     uint32_t blockBytes = 0;
     Name name;
+    KernelView::Summary view;
   };
   struct ByValue {
     bool operator()(const Name* a, const Name* b) const { return *a < *b; }

@@ -1,6 +1,6 @@
 #pragma once
 // The metadata that the kernel caches for this mount: its references to inodes, and the names and attributes that it may use without
-// asking (V4, V5). Its pages are tracked per file (file/kernel_pages.h).
+// asking (V4, V5). Its pages are tracked per file (file/kernel_file.h).
 //
 // Thread: the loop's. Owner: Client. Until connect() there is no kernel, and nothing gets a timeout.
 

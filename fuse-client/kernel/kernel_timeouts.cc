@@ -57,7 +57,9 @@ void KernelTimeouts::end(InodeId ino) {
   auto told = told_.find(ino.value);
   if (told == told_.end()) return;
   auto until = std::exchange(told->second.untilMs, 0);
-  if (clock_.bootMs() >= until) return;
+  if (until == 0) return;
+  // Even if it should be over: the thread that was answered may not have run yet.
+  until = kj::max(until, clock_.bootMs() + timeoutMs_);
   auto dropping = KJ_ASSERT_NONNULL(drop_)(ino);
   KJ_IF_MAYBE(dropped, dropping) {
     ending_.insert(++ends_);
@@ -67,7 +69,9 @@ void KernelTimeouts::end(InodeId ino) {
 
 void KernelTimeouts::endAll() {
   std::set<uint64_t> all;  // in an order that a seed repeats
-  for (auto& one : told_) all.insert(one.first);
+  for (auto& one : told_) {
+    if (clock_.bootMs() < one.second.untilMs) all.insert(one.first);
+  }
   for (auto ino : all) end(InodeId(ino));
 }
 

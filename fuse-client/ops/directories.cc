@@ -10,15 +10,14 @@ constexpr uint64_t kCookieDotDot = MetadataCache::kFirstCookie;
 
 Directories::Directories(KernelCache& kernel, MetadataCache& cache,
                          DirectoryLeases& directoryLeases, MetadataClient& metadata,
-                         Accesses& accesses, FileTable& files, KernelSync& kernelSync,
-                         Attributes& attributes, InodeRefs& refs)
+                         Accesses& accesses, FileTable& files, Attributes& attributes,
+                         InodeRefs& refs)
     : kernel_(kernel),
       cache_(cache),
       directoryLeases_(directoryLeases),
       metadata_(metadata),
       accesses_(accesses),
       files_(files),
-      kernelSync_(kernelSync),
       attributes_(attributes),
       refs_(refs) {}
 
@@ -66,7 +65,10 @@ kj::Maybe<std::vector<Listing>> Directories::cached(InodeId ino, uint64_t cookie
   }
   if (2 * lack > kept.entries.size()) return nullptr;
   for (auto& one : list) {
-    KJ_IF_MAYBE(attr, one.attr) InodeRefs::Counted(refs_, *attr).keep();
+    KJ_IF_MAYBE(attr, one.attr) {
+      InodeRefs::Counted(refs_, *attr).keep();
+      files_.attributesSent(*attr);
+    }
   }
   return kj::mv(list);
 }
@@ -86,7 +88,7 @@ Task<Outcome<std::vector<Listing>>> Directories::readPage(InodeId ino, uint64_t 
   // Names are cheap, and the cache keeps those that are not wanted yet.
   if (!attrs && cache_.listingEndsAt(ino, from)) wanted = kDirEntriesPerAnswerMax;
   wanted = kj::min(wanted, kDirEntriesPerAnswerMax);
-  auto asked = files_.leaseDrops();
+  auto asked = files_.ticket();
   auto page = co_await directoryLeases_.readdir(ino, from, wanted, attrs);
   auto& answer = page.answer;
   if (answer.getErr() != Errno::OK) co_return answer.getErr();
@@ -113,8 +115,8 @@ Task<Outcome<std::vector<Listing>>> Directories::readPage(InodeId ino, uint64_t 
       auto attr = entry.getAttr();
       // A listing waits for no file's writes (G10): whoever wants the attributes asks.
       auto file = files_.find(one.ino);
-      if (file == nullptr || !file->pages().any(Which::EARLY)) {
-        auto told = co_await kernelSync_.deliver(
+      if (file == nullptr || !file->io().any(Which::EARLY)) {
+        auto told = co_await attributes_.deliver(
             metadata_.attrOf(attr), fromWire(attr.getDataVersion()), asked, AttrPurpose::LISTING);
         if (told.ok()) {
           one.attr = kj::mv(*told);

@@ -4,7 +4,6 @@
 // Thread: the loop's. Owner: Client.
 
 #include "fuse-client/attr/attributes.h"
-#include "fuse-client/attr/kernel_sync.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/kernel/kernel_cache.h"
 #include "fuse-client/meta/accesses.h"
@@ -19,7 +18,7 @@ class Directories {
  public:
   Directories(KernelCache& kernel, MetadataCache& cache, DirectoryLeases& directoryLeases,
               MetadataClient& metadata, Accesses& accesses, FileTable& files,
-              KernelSync& kernelSync, Attributes& attributes, InodeRefs& refs);
+              Attributes& attributes, InodeRefs& refs);
   KJ_DISALLOW_COPY(Directories);
 
   DirHandle open();
@@ -29,7 +28,7 @@ class Directories {
                                                   bool attrs);  // as Vfs::readdir
 
  private:
-  using Which = KernelPages::Which;
+  using Which = PendingIo::Which;
 
   kj::Maybe<std::vector<Listing>> cached(InodeId ino, uint64_t cookie, uint32_t entriesMax,
                                          bool attrs);
@@ -42,7 +41,6 @@ class Directories {
   MetadataClient& metadata_;
   Accesses& accesses_;
   FileTable& files_;
-  KernelSync& kernelSync_;
   Attributes& attributes_;
   InodeRefs& refs_;
 

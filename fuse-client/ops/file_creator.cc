@@ -80,6 +80,7 @@ Task<Outcome<Vfs::Created>> FileCreator::createOrOpen(InodeId parent, std::strin
       lostCreates_.erase(caller.tid);
       if (sqlite_.refuses(caller.process, parent, name)) co_return Errno::IO;  // lost meanwhile
       counted.keep();
+      file->kernel().created(attr);
       co_return Created{attr, openFiles_.newHandle(kj::mv(file), flags)};
     }
     if (applied.err != Errno::EXIST) co_return applied.err;
@@ -122,7 +123,9 @@ Task<Outcome<Vfs::Created>> FileCreator::openExisting(InodeId parent, std::strin
     found = kj::mv(cut);
   }
   counted.keep();
-  co_return Created{*found, openFiles_.newHandle(files_.get(found->ino), flags)};
+  auto file = files_.get(found->ino);
+  file->kernel().created(*found);
+  co_return Created{*found, openFiles_.newHandle(kj::mv(file), flags)};
 }
 
 }  // namespace dfs

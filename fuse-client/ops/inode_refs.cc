@@ -45,7 +45,7 @@ std::vector<InodeId> InodeRefs::stillUsed(const std::vector<InodeId>& inos) {
     bool mine = kernel_.inodes().inUse(ino);
     KJ_IF_MAYBE(file, files_.find(ino)) {
       bool working = file->isOpen() || file->lease().busy() || file->recovering() ||
-                     !file->publishing().idle() || !file->pages().idle();
+                     !file->publishing().idle() || !file->io().idle();
       mine = mine || working;
       // Removed, closed and forgotten: the lease alone would keep its space. Nobody can ask for what was not published; the
       // name server takes the lease with this answer.

@@ -6,15 +6,13 @@ namespace dfs {
 
 Lookups::Lookups(KernelCache& kernel, MetadataCache& cache, DirectoryLeases& directoryLeases,
                  MetadataClient& metadata, Accesses& accesses, FileTable& files,
-                 KernelSync& kernelSync, Attributes& attributes, InodeRefs& refs,
-                 kj::TaskSet& tasks)
+                 Attributes& attributes, InodeRefs& refs, kj::TaskSet& tasks)
     : kernel_(kernel),
       cache_(cache),
       directoryLeases_(directoryLeases),
       metadata_(metadata),
       accesses_(accesses),
       files_(files),
-      kernelSync_(kernelSync),
       attributes_(attributes),
       refs_(refs),
       tasks_(tasks) {}
@@ -61,7 +59,7 @@ Task<Lookups::Found> Lookups::fetch(InodeId parent, std::string name, bool saved
 
 Task<Outcome<Attr>> Lookups::lookupEntry(InodeId parent, std::string name, bool saved) {
   for (bool again = false;; again = true) {
-    auto asked = files_.leaseDrops();
+    auto asked = files_.ticket();
     Found found;
     auto known = again ? nullptr : cached(parent, name);
     KJ_IF_MAYBE(k, known) {
@@ -75,12 +73,13 @@ Task<Outcome<Attr>> Lookups::lookupEntry(InodeId parent, std::string name, bool 
     InodeRefs::Counted counted(refs_, attr);
     Outcome<Attr> told = Errno::STALE;
     if (!found.isHeld) {
-      told = co_await kernelSync_.deliver(attr, found.version, asked);
+      told = co_await attributes_.deliver(attr, found.version, asked, AttrPurpose::ENTRY);
     } else if (isNew) {
       told = attr;
+      files_.attributesSent(attr);
     }
     if (told.err() == Errno::STALE) {
-      told = co_await attributes_.get(attr.ino);
+      told = co_await attributes_.get(attr.ino, AttrPurpose::ENTRY);
       if (told.err() == Errno::STALE) continue;  // the name may be another file's by now
     }
     if (told.ok()) {
@@ -106,7 +105,7 @@ Task<Outcome<Attr>> Lookups::lookupSelf(InodeId ino) {
   bool inside = !below || ino == below || answer.getIsBelow();
   if (attr.nlink == 0 || !inside) co_return Errno::STALE;
   InodeRefs::Counted counted(refs_, attr);
-  auto told = co_await attributes_.get(ino);
+  auto told = co_await attributes_.get(ino, AttrPurpose::ENTRY);
   if (told.ok()) counted.keep();
   co_return kj::mv(told);
 }

@@ -4,7 +4,6 @@
 // Thread: the loop's. Owner: Client. Calls are as the Vfs's of the same name.
 
 #include "fuse-client/attr/attributes.h"
-#include "fuse-client/attr/kernel_sync.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/kernel/kernel_cache.h"
 #include "fuse-client/meta/accesses.h"
@@ -19,8 +18,8 @@ namespace dfs {
 class Lookups {
  public:
   Lookups(KernelCache& kernel, MetadataCache& cache, DirectoryLeases& directoryLeases,
-          MetadataClient& metadata, Accesses& accesses, FileTable& files, KernelSync& kernelSync,
-          Attributes& attributes, InodeRefs& refs, kj::TaskSet& tasks);
+          MetadataClient& metadata, Accesses& accesses, FileTable& files, Attributes& attributes,
+          InodeRefs& refs, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Lookups);
 
   kj::Promise<Outcome<Attr>> lookup(InodeId parent, std::string name, bool saved = false);
@@ -45,7 +44,6 @@ class Lookups {
   MetadataClient& metadata_;
   Accesses& accesses_;
   FileTable& files_;
-  KernelSync& kernelSync_;
   Attributes& attributes_;
   InodeRefs& refs_;
   kj::TaskSet& tasks_;

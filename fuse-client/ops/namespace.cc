@@ -23,7 +23,7 @@ void advancePast(ClusterClock& clock, const Applied& applied) {
 Namespace::Namespace(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
                      Mutations& mutations, MetadataClient& metadata, FileTable& files,
                      SqliteFence& sqlite, Flusher& flusher, FileLeases& leases,
-                     KernelSync& kernelSync, Attributes& attributes, InodeRefs& refs)
+                     Attributes& attributes, InodeRefs& refs)
     : session_(session),
       kernel_(kernel),
       cache_(cache),
@@ -34,7 +34,6 @@ Namespace::Namespace(Session& session, KernelCache& kernel, MetadataCache& cache
       sqlite_(sqlite),
       flusher_(flusher),
       leases_(leases),
-      kernelSync_(kernelSync),
       attributes_(attributes),
       refs_(refs) {}
 
@@ -105,7 +104,7 @@ kj::Promise<Errno> Namespace::rename(InodeId fromParent, std::string fromName, I
 }
 
 Task<Outcome<Attr>> Namespace::addEntry(Caller caller, Mutations::Fill fill) {
-  auto asked = files_.leaseDrops();
+  auto asked = files_.ticket();
   auto applied = co_await mutations_.apply(
       [caller = kj::mv(caller), fill = kj::mv(fill)](schema::Command::Builder command) mutable {
         toWire(caller, command.initCredentials());
@@ -121,9 +120,9 @@ Task<Outcome<Attr>> Namespace::addEntry(Caller caller, Mutations::Fill fill) {
   if (granted) leases_.decline(attr.ino, grant.getSequence());  // nothing is opened here
   if (!attr.ino) co_return Errno::STALE;  // made, and removed by somebody else since
   InodeRefs::Counted counted(refs_, attr);
-  auto told =
-      co_await kernelSync_.deliver(attr, fromWire(response.getAttr().getDataVersion()), asked);
-  if (told.err() == Errno::STALE) told = co_await attributes_.get(attr.ino);
+  auto told = co_await attributes_.deliver(attr, fromWire(response.getAttr().getDataVersion()),
+                                           asked, AttrPurpose::ENTRY);
+  if (told.err() == Errno::STALE) told = co_await attributes_.get(attr.ino, AttrPurpose::ENTRY);
   if (told.ok()) counted.keep();
   co_return kj::mv(told);
 }

@@ -5,7 +5,6 @@
 // Invariant: a file's writes are durable before it gets another name or replaces something (O3).
 
 #include "fuse-client/attr/attributes.h"
-#include "fuse-client/attr/kernel_sync.h"
 #include "fuse-client/file/file_leases.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/file/flusher.h"
@@ -24,8 +23,7 @@ class Namespace {
  public:
   Namespace(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
             Mutations& mutations, MetadataClient& metadata, FileTable& files, SqliteFence& sqlite,
-            Flusher& flusher, FileLeases& leases, KernelSync& kernelSync, Attributes& attributes,
-            InodeRefs& refs);
+            Flusher& flusher, FileLeases& leases, Attributes& attributes, InodeRefs& refs);
   KJ_DISALLOW_COPY(Namespace);
 
   kj::Promise<Outcome<Attr>> mknod(InodeId parent, std::string name, schema::Kind kind,
@@ -60,7 +58,6 @@ class Namespace {
   SqliteFence& sqlite_;
   Flusher& flusher_;
   FileLeases& leases_;
-  KernelSync& kernelSync_;
   Attributes& attributes_;
   InodeRefs& refs_;
 };

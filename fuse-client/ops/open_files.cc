@@ -5,40 +5,12 @@
 #include <fcntl.h>
 
 namespace dfs {
-namespace {
-
-constexpr uint64_t kLockedDropMs = 1'000;
-
-Task<Outcome<uint32_t>> writeGuarded(Writer& writer, WriteRequest request) {
-  // V7: a WRITE's reply can make the kernel discard the one that reports another mount's truncation.
-  auto file = kj::addRef(*request.file);
-  auto how = request.how;
-  bool isBufferedAppend = how.append && !request.direct;  // no size is accepted until it returns
-  bool isFirstAccess = !how.append && !file->kernelSize().known();
-  bool wasHeld = file->held();
-  auto result = co_await writer.write(kj::mv(request));
-  if (how.fromWriteback) co_return kj::mv(result);
-  auto& guard = file->replyGuard();
-  auto& pages = file->pages();
-  bool mayHaveShrunk = file->held() && (file->kernelSize().exceeds(file->map().size()) ||
-                                        (isFirstAccess && pages.mixed()));
-  if (mayHaveShrunk && guard.hasRequests()) {
-    if (!isBufferedAppend) guard.begin(0);
-  } else if (mayHaveShrunk && !wasHeld && pages.mixed()) {
-    co_await pages.dropBeforeWriteReply(ReplyGuard::kProcessedMs);
-  }
-  if (guard.blocks(how.tid)) co_await guard.wait();
-  guard.writeAnswered();
-  co_return kj::mv(result);
-}
-
-}  // namespace
 
 OpenFiles::OpenFiles(Session& session, KernelCache& kernel, Accesses& accesses, FileTable& files,
                      Locks& locks, SqliteFence& sqlite, Flusher& flusher, Reader& reader,
                      Seeker& seeker, Attributes& attributes, AttributeSetter& setter,
                      Writer& writer, Allocator& allocator, RangeCopier& copier, InodeRefs& refs,
-                     kj::TaskSet& tasks, bool directAppends)
+                     kj::TaskSet& tasks, bool directIo)
     : session_(session),
       kernel_(kernel),
       accesses_(accesses),
@@ -55,13 +27,19 @@ OpenFiles::OpenFiles(Session& session, KernelCache& kernel, Accesses& accesses, 
       copier_(copier),
       refs_(refs),
       tasks_(tasks),
-      directAppends_(directAppends) {}
+      directIo_(directIo) {}
 
 Vfs::Opened OpenFiles::newHandle(kj::Own<File> file, int flags) {
-  // Nothing is lost: there is no mapping without the right to read.
-  bool appends = (flags & (O_ACCMODE | O_APPEND)) == (O_WRONLY | O_APPEND);
-  bool direct = directAppends_ && appends;
-  bool keepCache = !file->pages().mixed();
+  bool direct = false;
+  KJ_IF_MAYBE(kernel, kernel_.caches()) {
+    // There is no mapping without the right to read. O_DIRECT bypasses the pages already, and
+    // unlike this flag has the kernel ask for the size before an asynchronous read.
+    bool appends = (flags & O_APPEND) != 0 && (flags & O_ACCMODE) != O_RDONLY;
+    direct = (flags & O_ACCMODE) == O_WRONLY
+                 ? appends || directIo_
+                 : (flags & O_DIRECT) == 0 && (directIo_ || (appends && kernel->mapsDirectFiles()));
+  }
+  bool keepCache = !file->kernel().cache().stale;
   return {files_.open({kj::mv(file), flags, session_.era(), direct}), keepCache, direct};
 }
 
@@ -69,12 +47,7 @@ kj::Promise<Outcome<Vfs::Opened>> OpenFiles::open(InodeId ino, int flags, Caller
   bool truncates =
       (flags & O_TRUNC) != 0;  // whatever it is open for: the kernel has seen the right
   if (sqlite_.refuses(caller.process, ino)) return Outcome<Opened>(Errno::IO);
-  if (!truncates) {
-    auto opened = newHandle(files_.get(ino), flags);
-    // That somebody reads the kernel's pages is seen by its question alone.
-    if (!accesses_.due(ino)) return Outcome<Opened>(opened);
-    return kernel_.invalidateFile(ino).then([opened]() { return Outcome<Opened>(opened); });
-  }
+  if (!truncates) return openInKernel(ino, flags);
   SetAttr set;
   set.size = true;
   return setter_.setattr(ino, set, nullptr, kj::mv(caller))
@@ -82,6 +55,26 @@ kj::Promise<Outcome<Vfs::Opened>> OpenFiles::open(InodeId ino, int flags, Caller
         if (!done.ok()) return done.err();
         return newHandle(files_.get(ino), flags);
       });
+}
+
+Task<Outcome<Vfs::Opened>> OpenFiles::openInKernel(InodeId ino, int flags) {
+  auto file = files_.get(ino);
+  auto opened = newHandle(kj::addRef(*file), flags);
+  bool isReturned = false;
+  KJ_DEFER(if (!isReturned) files_.close(opened.handle));
+  auto& kernel = file->kernel();
+  bool isUncertain = kernel.cache().stale || !kernel.view().finalSize().isExact();
+  if (isUncertain && files_.hasKernel() && kernel_.inodes().inUse(ino) &&
+      (flags & O_ACCMODE) != O_WRONLY) {
+    // V7: replies about a closed file are not synchronized, and a mapping asks for nothing more.
+    auto attr = co_await attributes_.get(ino);
+    if (!attr.ok()) co_return attr.err();
+    opened.keepCache = !kernel.cache().stale;
+  }
+  // That somebody reads the kernel's pages is seen by its question alone.
+  if (accesses_.due(ino)) co_await kernel_.invalidateFile(ino);
+  isReturned = true;
+  co_return kj::mv(opened);
 }
 
 kj::Promise<Errno> OpenFiles::release(FileHandle handle) {
@@ -96,7 +89,7 @@ Task<Errno> OpenFiles::flush(FileHandle handle, uint64_t lockOwner) {
     // Before anything is waited for: the caller may be dying, and then nobody stays to do it later.
     unlocked = locks_.close(open->file->ino(), lockOwner);
     auto file = kj::addRef(*open->file);
-    if (!session_.delays()) co_await file->pages().done(Which::EARLY);
+    if (!session_.delays()) co_await file->io().done(Which::EARLY);
     if (file->recovering()) co_await file->recovered();
   }
   co_await kj::mv(unlocked);
@@ -129,7 +122,7 @@ kj::Promise<Outcome<Attr>> OpenFiles::getattrToRead(InodeId ino, FileHandle hand
 }
 
 kj::Promise<Outcome<kj::Array<kj::byte>>> OpenFiles::read(FileHandle handle, uint64_t offset,
-                                                          uint32_t bytes) {
+                                                          uint32_t bytes, ReadHow how) {
   using Result = Outcome<kj::Array<kj::byte>>;
   KJ_IF_MAYBE(h, files_.findHandle(handle)) {
     if (locks_.lost(handle)) return Result(Errno::IO);
@@ -140,10 +133,9 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> OpenFiles::read(FileHandle handle, uin
     bytes = kj::min(bytes, kReadBytesMax);
     if (offset >= kFileBytesMax || bytes == 0) return Result(kj::Array<kj::byte>());
     auto losses = h->file->losses();
-    kj::Promise<Result> work = reader_.read(kj::addRef(*h->file), offset, bytes);
+    kj::Promise<Result> work = reader_.read(kj::addRef(*h->file), offset, bytes, how);
     return work.then([this, old, lockEra, losses,
                       file = kj::addRef(*h->file)](Result&& result) mutable -> Result {
-      file->replyGuard().readAnswered();
       if (lockEra != 0 && lockEra != session_.era())
         return Errno::IO;  // not under the lock any more
       // By the size that the kernel knows it would take what is lost for zeros.
@@ -191,7 +183,7 @@ kj::Promise<Outcome<uint32_t>> OpenFiles::write(FileHandle handle, uint64_t offs
                          mayEarly,
                          h->direct};
     if (part.get() != nullptr) request.growth = part->growth();
-    return kj::Promise<Result>(writeGuarded(writer_, kj::mv(request)))
+    return writer_.write(kj::mv(request))
         .then([old, bytes, own = kj::mv(part)](Result&& result) mutable -> Result {
           auto part = kj::mv(own);  // ends before the kernel has its answer
           if (old && result.err() == Errno::STALE) return Errno::IO;  // S3
@@ -215,9 +207,7 @@ kj::Promise<Errno> OpenFiles::fallocate(FileHandle handle, SpaceChange change, u
     Requester requester{kj::mv(unprivileged), locks_.eraOf(handle)};
     kj::Promise<Errno> work =
         allocator_.fallocate(kj::addRef(*file), change, range, keepSize, kj::mv(requester));
-    auto end = keepSize || change == SpaceChange::PUNCH ? 0 : range.second;
-    return work.then([this, durable, end, file = kj::mv(file)](Errno err) mutable {
-      if (err == Errno::OK) file->kernelSize().grownHere(end, 0);
+    return work.then([this, durable, file = kj::mv(file)](Errno err) mutable {
       if (err != Errno::OK || !durable) return kj::Promise<Errno>(err);
       return flusher_.publish(kj::mv(file));
     });
@@ -231,7 +221,8 @@ bool OpenFiles::leaveCopyToKernel(FileHandle from, uint64_t bytes) {
   if (source == nullptr || bytes >= kCloneBytesMin || locks_.eraOf(from) != 0 || locks_.lost(from))
     return false;
   auto& file = *source->file;
-  if (!file.pages().wereRead() || !attributes_.kernelPagesAreCurrent(file)) return false;
+  auto& cache = file.kernel().cache();
+  if (!cache.present || !cache.wereRead || !attributes_.kernelPagesAreCurrent(file)) return false;
   readThrough(file.ino(), from);
   return true;
 }
@@ -263,11 +254,7 @@ kj::Promise<Outcome<uint64_t>> OpenFiles::copyRange(FileHandle from, uint64_t fr
       // Locks of either file are of the session that there is now.
       copy->requester = {kj::mv(unprivileged), kj::max(locks_.eraOf(from), locks_.eraOf(to))};
       copy->durable = (target->flags & (O_SYNC | O_DSYNC)) != 0;
-      kj::Promise<Result> work = copier_.copyRange(kj::mv(copy));
-      return work.then([toOffset, file = kj::addRef(*target->file)](Result&& done) mutable {
-        if (done.ok() && *done > 0) file->kernelSize().grownHere(toOffset + *done, 0);
-        return kj::mv(done);
-      });
+      return copier_.copyRange(kj::mv(copy));
     }
   }
   return Result(Errno::INVAL);
@@ -330,15 +317,15 @@ void OpenFiles::readThrough(InodeId ino, FileHandle handle) {
 
 Task<Errno> OpenFiles::lockedPages(kj::Own<File> file, kj::Promise<Errno> locked,
                                    bool wasUndisturbed) {
-  // Who has it reads what others wrote under theirs, also through a mapping, of which nobody hears: neither a recall waits for long
-  // until the kernel has forgotten the pages, nor is it sure that it takes the next answer (V7). It cannot forget a dirty one that has
-  // nowhere to go: hence the patience.
+  // Who has it reads what others wrote under theirs, also through a mapping, of which nobody hears; a recall does not wait for long
+  // until the kernel has forgotten the pages (V6).
   auto err = co_await kj::mv(locked);
   bool mayBeStale = !file->held() && !(wasUndisturbed && locks_.isUndisturbed(file->ino()));
-  if (err == Errno::OK && mayBeStale && file->pages().mayBe() && file->mayBeMapped()) {
-    tasks_.add(file->pages().drop());
-  }
-  if (err == Errno::OK) co_await file->pages().droppedAll(kLockedDropMs);
+  if (err != Errno::OK) co_return err;
+  if (mayBeStale && file->mayBeMapped()) (void)file->kernel().invalidatePages();
+  // The kernel cannot forget a dirty page that has nowhere to go.
+  auto late = session_.clock().timer().afterDelay(files_.waits().statMs * kj::MILLISECONDS);
+  co_await file->kernel().pagesInvalidated().exclusiveJoin(kj::mv(late));
   co_return err;
 }
 

@@ -26,7 +26,7 @@ class OpenFiles {
   OpenFiles(Session& session, KernelCache& kernel, Accesses& accesses, FileTable& files,
             Locks& locks, SqliteFence& sqlite, Flusher& flusher, Reader& reader, Seeker& seeker,
             Attributes& attributes, AttributeSetter& setter, Writer& writer, Allocator& allocator,
-            RangeCopier& copier, InodeRefs& refs, kj::TaskSet& tasks, bool directAppends);
+            RangeCopier& copier, InodeRefs& refs, kj::TaskSet& tasks, bool directIo);
   KJ_DISALLOW_COPY(OpenFiles);
 
   using Opened = Vfs::Opened;
@@ -37,8 +37,8 @@ class OpenFiles {
   kj::Promise<Errno> fsync(InodeId ino, bool dataOnly, FileHandle handle);
 
   kj::Promise<Outcome<Attr>> getattrToRead(InodeId ino, FileHandle handle, int32_t tid);
-  kj::Promise<Outcome<kj::Array<kj::byte>>> read(FileHandle handle, uint64_t offset,
-                                                 uint32_t bytes);
+  kj::Promise<Outcome<kj::Array<kj::byte>>> read(FileHandle handle, uint64_t offset, uint32_t bytes,
+                                                 ReadHow how = {});
   kj::Promise<Outcome<kj::Maybe<uint64_t>>> seek(FileHandle handle, uint64_t offset, bool data);
 
   kj::Promise<Outcome<uint32_t>> write(FileHandle handle, uint64_t offset, kj::Array<kj::byte> data,
@@ -59,8 +59,9 @@ class OpenFiles {
   kj::Promise<Outcome<FileLock>> testLock(FileHandle handle, FileLock lock);
 
  private:
-  using Which = KernelPages::Which;
+  using Which = PendingIo::Which;
 
+  Task<Outcome<Opened>> openInKernel(InodeId ino, int flags);
   Errno writeRefusal(FileHandle handle);
   void readThrough(InodeId ino, FileHandle handle);
   // That descriptor reads: an access, unless it was opened with O_NOATIME.
@@ -82,7 +83,7 @@ class OpenFiles {
   RangeCopier& copier_;
   InodeRefs& refs_;
   kj::TaskSet& tasks_;
-  const bool directAppends_;
+  const bool directIo_;
 };
 
 }  // namespace dfs

@@ -35,7 +35,7 @@ void Recovery::sessionEnded(SessionId session) {
     }
     file->lease().sessionEnded(session_.era());
     if (file->held()) files_.dropLease(*file);
-    if (file->pages().present()) files_.dropStalePages(*file);
+    if (file->kernel().cache().present) files_.dropStalePages(*file);
     KJ_IF_MAYBE(work, unsaved) tasks_.add(recover(kj::addRef(*file), kj::mv(*work)));
     leases_.wakeWaiters(*file);
   }
@@ -93,7 +93,7 @@ Task<Errno> Recovery::commitUnsaved(kj::Own<File> file, UnsavedFile& unsaved) {
     co_return Errno::BUSY;
 
   unsaved.origin.sessions.push_back(session_.id());
-  file->beginChange();
+  file->countChange();
   auto err = Errno::OK;
   if (!file->lacksCapability()) err = co_await privileges_.dropCapability(kj::addRef(*file), *use);
   auto& changes = unsaved.contents.journal();

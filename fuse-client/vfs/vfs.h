@@ -24,6 +24,7 @@
 #include <kj/debug.h>
 
 #include <atomic>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -98,6 +99,11 @@ struct FsStat {
   uint64_t bytesInQuota = 0;  // what the quotas leave once deleted files are closed
 };
 
+struct ReadHow {
+  bool cached = false;  // into the kernel's page cache, which pads a short reply with zeros
+  int32_t tid = 0;      // of the thread that reads; 0: unknown
+};
+
 struct WriteHow {
   bool append = false;  // at the end of the file, whatever the offset says
   bool fromWriteback = false;
@@ -111,19 +117,37 @@ struct WriteHow {
 
 enum class SpaceChange { ALLOCATE, PUNCH, ZERO };  // fallocate(2)
 
+struct InodeHold {};  // the kernel's lock of an inode is attached to it
+
 class KernelCaches {
   // What the kernel remembers of inodes, as seen from vfs. Implemented by fuse/invalidator on a
   // thread of its own (never from within a request: docs/design/pitfalls.md), by a model in tests. Nothing
   // here may be waited for by a request that the drop itself waits for: see V3.
  public:
-  virtual kj::Promise<void> dropAttributes(InodeId ino) = 0;
   virtual kj::Promise<void> dropPages(InodeId ino, uint64_t offset, uint64_t bytes) = 0;
-  // bytes 0: to the end.
-  virtual kj::Promise<void> storePages(InodeId ino, uint64_t offset, kj::Array<kj::byte> data) = 0;
-  // What the file holds there. It is at least that long for the kernel from then on, and answers to what it asked before
-  // change nothing any more.
+  // And the attributes. bytes 0: to the end. Waits for locked pages, and writes dirty ones back. Calls are not ordered.
+
+  // These three also resolve as soon as they have to wait for a page.
+  virtual kj::Promise<void> dropUnlockedPages(InodeId ino, uint64_t offset, uint64_t bytes) {
+    return dropPages(ino, offset, bytes);
+  }
   virtual kj::Promise<void> raiseSize(InodeId ino, uint64_t size) = 0;
-  // The same effect on the size, without changing a cached byte. Waits if the last page is locked. REQUIRES: size > 0.
+  // To at least that, without changing a cached byte. REQUIRES: size > 0.
+  virtual kj::Promise<void> storePages(InodeId ino, uint64_t offset, kj::Array<kj::byte> data) = 0;
+  // Raises the size likewise, then copies into one page, unless that is locked.
+
+  // These three are system calls on the file itself. If the mount cannot open it, they do nothing and return null.
+  virtual kj::Promise<std::optional<uint64_t>> cachedSize(InodeId) {
+    return std::optional<uint64_t>();
+  }
+  virtual kj::Promise<void> offerAttributes(InodeId, uint64_t size, kj::Maybe<Attr> others) {
+    return kj::READY_NOW;
+  }
+  // Resolves when the kernel has refused them, or has accepted them and truncated its pages.
+  virtual kj::Promise<kj::Own<InodeHold>> lockInode(InodeId) { return kj::Own<InodeHold>(); }
+  // Until the result goes, no write, truncation or other call with that lock is in progress.
+
+  virtual bool mapsDirectFiles() const { return false; }  // with MAP_SHARED; see Opened::direct
   virtual kj::Maybe<kj::Promise<bool>> endTimeout(InodeId) { return nullptr; }
   // Of its attributes: from when it resolves the kernel asks for them; null: from now on. False: it does not know the inode
   // (yet).
@@ -141,8 +165,8 @@ struct ThreadState {
   uint64_t ranNs = 0;  // of a processor's time, since it began
 };
 
-enum class Truncating { YES, NO, RUNS, UNSEEN };
-// Whether a thread is in ftruncate(2). RUNS: it is about to wait, look again. UNSEEN: it is gone or of another pid namespace, or this
+enum class InCall { YES, NO, RUNS, UNSEEN };
+// Whether a thread is in a certain system call. RUNS: it is about to wait, look again. UNSEEN: it is gone or of another pid namespace, or this
 // process may not look.
 
 struct CallerRights {
@@ -156,7 +180,8 @@ class Callers {
   virtual ~Callers() noexcept(false) {}
   virtual kj::Maybe<ThreadState> thread(int32_t tid) = 0;
   // Nothing if it is gone, or of another pid namespace (0).
-  virtual Truncating truncating(int32_t tid) = 0;
+  virtual InCall truncating(int32_t tid) = 0;                     // ftruncate(2)
+  virtual InCall seeking(int32_t tid) { return InCall::UNSEEN; }  // lseek(2)
   // REQUIRES: its request is not answered yet.
   virtual CallerRights rights(int32_t tid) = 0;
   // None if the thread is gone. REQUIRES: its request is not answered yet.
@@ -168,6 +193,15 @@ enum class AccessTimes { RELATIME, NEVER, STRICT };
 
 inline constexpr const char* kSnapName = ".snap";
 
+struct KernelWaits {
+  // All time limits on waits for a file's state in the kernel. V7 says what happens when each expires.
+  uint64_t optionalMs = 20;        // a wait that only saves later work
+  uint64_t unseenLockMs = 100;     // for the inode lock, if the caller may be holding it
+  uint64_t blockedWriterMs = 500;  // a READ's, if a writer may be waiting for its page
+  uint64_t statMs = 1'000;         // for a caller that needs no pages
+  uint64_t evidenceMs = 10'000;    // for a thread that only needs a processor
+};
+
 struct VfsOptions {
   std::vector<std::string> nameservers;  // "HOST:PORT" or "unix:/path"
   std::string host;                      // for `dfs status`
@@ -177,8 +211,7 @@ struct VfsOptions {
   std::string subdir;  // where the tree begins, from the cluster's root or the machine's subtree
   AccessTimes accessTimes = AccessTimes::RELATIME;
   bool accessTimesOfDirectories = true;
-  bool directAppends = false;
-  // The kernel drops its pages of what is written past them (Linux 6.6): what only appends may go that way.
+  bool directIo = false;                                // every file is opened past the page cache
   schema::Names names = schema::Names::AS_THE_CLUSTER;  // when what changes of them is on the disk
   uint64_t memoryBytes =
       kMountMemory;  // half for names and attributes, an eighth each for files and recent writes; a quarter for unsynced writes
@@ -189,6 +222,7 @@ struct VfsOptions {
   GroupMemory groupMemory = {};
   bool isCommand = false;  // as in NameServer.attach
   InodeId top = {};        // Vfs::top() of the mount whose paths it is given; 0: any will do
+  KernelWaits kernelWaits = {};
 };
 
 using FileHandle = uint64_t;  // an open file; never 0
@@ -276,14 +310,14 @@ class Vfs {
   // STALE if the name exists and O_EXCL is not set, EXIST if it is (G8; the second CREATE of the
   // same thread that loses again checks the mode and answers the inode or ACCESS).
   virtual kj::Promise<Outcome<Opened>> open(InodeId ino, int flags, Caller caller) = 0;
-  // O_TRUNC in flags truncates.
+  // O_TRUNC in flags truncates. A kernel sends a setattr instead, under the inode lock (V7).
   virtual kj::Promise<Errno> release(FileHandle handle) = 0;
   virtual kj::Promise<Errno> flush(FileHandle handle, uint64_t lockOwner = 0) = 0;
   // close(2): reports a write error, and leaves it (Y11). The POSIX locks of that owner on the file go, also if the answer is
   // not waited for: who is killed has closed too. The last close of an open file, release(), takes the others.
   virtual kj::Promise<Outcome<kj::Array<kj::byte>>> read(FileHandle handle, uint64_t offset,
-                                                         uint32_t bytes) = 0;
-  // At most kReadBytesMax; shorter only at the end of the file.
+                                                         uint32_t bytes, ReadHow how = {}) = 0;
+  // At most kReadBytesMax; shorter only at the end of the file. INTR, if cached: the kernel would show its padding (V7).
   virtual kj::Promise<Outcome<uint32_t>> write(FileHandle handle, uint64_t offset,
                                                kj::Array<kj::byte> data, WriteHow how,
                                                kj::Maybe<Caller> unprivileged) = 0;
@@ -341,7 +375,7 @@ class Vfs {
   virtual Snapshots& snapshots() { KJ_UNIMPLEMENTED("this file system has no snapshots"); }
 
   // --- the mount
-  virtual void setKernel(KernelCaches& kernel) = 0;
+  virtual void setKernel(KernelCaches& kernel) = 0;  // once its features are known
   virtual void setCallers(Callers& callers) = 0;  // without: nobody has any
   // Before the first call. Outlives the Vfs.
   virtual kj::Promise<void> attach() = 0;

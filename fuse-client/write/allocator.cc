@@ -129,7 +129,6 @@ Task<Errno> Allocator::allocatePiece(kj::Own<File> file, Range range, bool keepS
   auto hold = co_await file->ops().shared();
   if (!use->good() || !requester.allowsEra(session_.era())) co_return Errno::IO;
   growth->goesOn(*file);
-  file->pages().changed();
   auto err = co_await privileges_.drop(kj::addRef(*file), requester.unprivileged, *use);
   if (err != Errno::OK) co_return err;
   files_.noteModified(*file);
@@ -141,7 +140,7 @@ Task<Errno> Allocator::allocatePiece(kj::Own<File> file, Range range, bool keepS
     if (!charge.ok()) co_return charge.err();
   }
   if (end > file->map().size()) {
-    co_await file->clearBehind(file->map().size(), end);
+    co_await file->kernel().zeroTail(file->map().size(), end);
     if (!use->good()) co_return Errno::IO;
   }
   uint64_t blockBytes = file->map().blockBytes();
@@ -178,13 +177,13 @@ Task<Errno> Allocator::allocateBlock(kj::Own<File> file, uint64_t index, uint32_
 }
 
 Task<Outcome<Allocator::Locked>> Allocator::lockForChange(kj::Own<File> file, Requester requester) {
-  co_await file->pages().done(Which::WRITES);  // also those that were given up
+  co_await file->io().done(Which::WRITES);  // also those that were given up
   auto got = co_await leases_.exclusive(kj::addRef(*file));
   if (!got.ok()) co_return got.err();
   auto use = kj::mv(*got);
   auto alone = co_await file->lockAlone();
   if (!use->good() || !requester.allowsEra(session_.era())) co_return Errno::IO;
-  file->beginChange();
+  file->countChange();
   auto err = co_await privileges_.drop(kj::addRef(*file), requester.unprivileged, *use);
   if (err != Errno::OK) co_return err;
   co_return Locked{kj::mv(use), kj::mv(alone)};

@@ -41,7 +41,7 @@ class Allocator {
                        const LeaseUse& use);
 
  private:
-  using Which = KernelPages::Which;
+  using Which = PendingIo::Which;
   struct Locked {
     kj::Own<LeaseUse> use;
     kj::Own<FifoLock::Hold> alone;

@@ -101,8 +101,8 @@ Task<Outcome<uint64_t>> RangeCopier::cloneBlocks(kj::Own<File> from, uint64_t fr
     return file.blockBytes() != 0 && offset % file.blockBytes() != 0;
   };
   if (odd(*from, fromOffset) || odd(*to, toOffset)) co_return uint64_t(0);
-  co_await from->pages().done(Which::WRITES);
-  co_await to->pages().done(Which::WRITES);
+  co_await from->io().done(Which::WRITES);
+  co_await to->io().done(Which::WRITES);
   auto got = co_await exclusiveBoth(kj::addRef(*from), kj::addRef(*to));
   // A restricted session gets no lease on a source that it may only read.
   bool isRefused = got.err() == Errno::ACCESS || got.err() == Errno::PERM;
@@ -127,7 +127,7 @@ Task<Outcome<uint64_t>> RangeCopier::cloneBlocks(kj::Own<File> from, uint64_t fr
   if (from->map().size() <= fromOffset)
     co_return uint64_t(0);  // set-id bits stay where nothing comes
   auto& use = same ? *leases.from : *leases.to;
-  to->beginChange();
+  to->countChange();
   auto err = co_await privileges_.drop(kj::addRef(*to), requester.unprivileged, use);
   if (err != Errno::OK) co_return err;
   auto done = co_await cloneHeld(kj::mv(from), fromOffset, kj::mv(to), toOffset, bytes, leases);
@@ -136,19 +136,18 @@ Task<Outcome<uint64_t>> RangeCopier::cloneBlocks(kj::Own<File> from, uint64_t fr
 
 Task<Outcome<uint64_t>> RangeCopier::cloneFromHistory(kj::Own<Copy> copy) {
   auto& to = *copy->to;
-  co_await to.pages().done(Which::WRITES);
+  co_await to.io().done(Which::WRITES);
   auto use = co_await leases_.exclusive(kj::addRef(to));
   if (!use.ok()) co_return use.err();
   BothLeases leases{kj::mv(*use), {}};  // the source needs none
   auto ops = co_await to.lockAlone();
   auto publishing = co_await to.publishing().alone();
   if (!leases.good() || !copy->requester.allowsEra(session_.era())) co_return Errno::IO;
-  to.beginChange();
+  to.countChange();
   auto err = co_await privileges_.drop(kj::addRef(to), copy->requester.unprivileged, *leases.from);
   if (err != Errno::OK) co_return err;
   auto done = co_await cloneHeld(kj::mv(copy->from), copy->fromOffset, kj::addRef(to),
                                  copy->toOffset, copy->bytes, leases, copy->snapshot);
-  if (done.ok() && *done > 0) to.kernelSize().grownHere(copy->toOffset + *done, 0);
   co_return kj::mv(done);
 }
 
@@ -175,7 +174,7 @@ Task<Outcome<uint64_t>> RangeCopier::cloneHeld(kj::Own<File> from, uint64_t from
   if (err != Errno::OK) co_return err;
 
   if (toOffset > to->map().size()) {
-    co_await to->clearBehind(to->map().size(), toOffset);
+    co_await to->kernel().zeroTail(to->map().size(), toOffset);
     if (!leases.good()) co_return Errno::IO;
   }
   auto fromIno = from->ino();

@@ -38,7 +38,7 @@ class RangeCopier {
   // The source is an inode that only history has, or one in a snapshot, with its block list. 0: nothing here can go by reference.
 
  private:
-  using Which = KernelPages::Which;
+  using Which = PendingIo::Which;
 
   struct BothLeases {
     kj::Own<LeaseUse> from, to;  // one and the same file: `from` alone

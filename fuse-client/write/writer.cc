@@ -74,8 +74,8 @@ kj::Promise<Outcome<uint32_t>> Writer::write(WriteRequest request) {
 
 Task<void> Writer::run(kj::Own<Writing> writing, kj::Own<Reply> reply) {
   // Whoever waits for the write finds its error told.
-  KernelPages::Request request(kj::addRef(writing->file->pages()), writing->offset,
-                               writing->data.size(), true);
+  PendingIo::Request request(writing->file->io(), writing->offset, writing->data.size(),
+                             PendingIo::Kind::WRITE);
   files_.noteWriting(*writing->file);
   auto asked = static_cast<uint32_t>(writing->data.size());
   auto era = session_.era();
@@ -114,11 +114,11 @@ Task<void> Writer::run(kj::Own<Writing> writing, kj::Own<Reply> reply) {
   }
   if (err == Errno::OK) co_return;
   // The kernel's page holds what is nowhere else.
-  writing->file->pages().mix();
+  writing->file->kernel().markStale();
   writing->file->loseData("a write failed after it was answered", err);
 }
 
-Task<Outcome<uint32_t>> Writer::perform(Writing& writing, KernelPages::Request& request,
+Task<Outcome<uint32_t>> Writer::perform(Writing& writing, PendingIo::Request& request,
                                         Reply& reply) {
   auto& file = writing.file;
   auto offset = writing.offset;
@@ -137,7 +137,7 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, KernelPages::Request& 
     auto which = file->lease().recalled() ? Which::SERVED
                  : goesOn                 ? Which::UNANSWERED
                                           : Which::WRITES;
-    co_await file->pages().done(which, 0, KernelPages::kNoEnd, request.id());
+    co_await file->io().done(which, 0, PendingIo::kNoEnd, request.id());
     hold = co_await (goesOn ? file->ops().shared() : file->lockAlone());
     file->appends().arrived();
   } else {
@@ -147,7 +147,7 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, KernelPages::Request& 
     if (writing.how.fromWriteback && file->contents().quota() &&
         file->growthWith(offset, writing.data.size()) != 0)
       from -= offset % file->map().blockBytes();
-    co_await file->pages().done(Which::WRITES, from, offset + writing.data.size(), request.id());
+    co_await file->io().done(Which::WRITES, from, offset + writing.data.size(), request.id());
     hold = co_await file->ops().shared();
   }
   if (!use->good() || !writing.requester.allowsEra(session_.era())) co_return Errno::IO;
@@ -157,20 +157,16 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, KernelPages::Request& 
   } else {
     file->countChange();
   }
-  file->pages().written();
   auto asked = static_cast<uint32_t>(writing.data.size());
   kj::ArrayPtr<const kj::byte> bytes = writing.data;
   if (writing.how.append) {
-    // The kernel has put the bytes into its page where it took the end to be.
-    auto end = file->pages().endBefore(file->map().size(), request.id());
-    if (!writing.direct && offset != end) file->pages().mix();
-    offset = end;
+    offset = file->io().endBefore(file->map().size(), request.id());
     request.appendsAt(offset, asked);
   }
   if (writing.how.fromWriteback) {
     // V2: pages of a mapping never extend the file; an earlier write may be about to.
     if (offset + bytes.size() > file->map().size()) {
-      co_await file->pages().done(Which::EARLY, offset, KernelPages::kNoEnd, request.id());
+      co_await file->io().done(Which::EARLY, offset, PendingIo::kNoEnd, request.id());
       if (!use->good()) co_return Errno::IO;
     }
     if (offset >= file->map().size()) co_return asked;
@@ -185,7 +181,7 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, KernelPages::Request& 
         co_await blocks_.charge(kj::addRef(*file), offset, bytes.size(), writing.how.fromWriteback);
     if (!use->good()) co_return Errno::IO;
     if (charge.err() == Errno::QUOTA && writing.how.fromWriteback) {
-      file->pages().mix();
+      file->kernel().markStale();
       file->loseData("pages of a shared mapping do not fit into the quota", Errno::QUOTA);
     }
     if (!charge.ok()) co_return charge.err();
@@ -200,13 +196,9 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, KernelPages::Request& 
     auto err = co_await privileges_.dropCapability(kj::addRef(*file), *use);
     if (err != Errno::OK) co_return err;
   }
-  if (writing.direct) {
-    co_await file->pages().dropTail(offset, request.id());
-    if (!use->good()) co_return Errno::IO;
-  }
-  auto end = file->pages().endBefore(file->map().size(), request.id());
+  auto end = file->io().endBefore(file->map().size(), request.id());
   if (offset > end) {
-    co_await file->clearBehind(end, offset);
+    co_await file->kernel().zeroTail(end, offset);
     if (!use->good()) co_return Errno::IO;
   }
   if (writing.how.append && mayBeSplit(writing)) {
@@ -216,8 +208,8 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, KernelPages::Request& 
   if (!use->good()) co_return Errno::IO;
   files_.noteModified(*file, writing.how.append);
   if (files_.hasKernel())
-    files_.recentWrites().add(*file, file->pages().endBefore(file->map().size(), request.id()),
-                              offset, bytes);
+    files_.recentWrites().add(*file, file->io().endBefore(file->map().size(), request.id()), offset,
+                              bytes);
   if (writing.how.durable) file->markSynced();
   writing.era = session_.era();
   if (journals_.enabled()) {
@@ -246,9 +238,6 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, KernelPages::Request& 
   completeWrite(writing, done.ok() ? *done : 0);
   if (!done.ok()) co_return done.err();
   files_.noteCharged(*file, kj::mv(*charge));
-  if (!writing.how.fromWriteback) {
-    file->noteKernelWrite(writing.how, writing.offset + *done);
-  }
   hold = nullptr;
   if (throttled) {
     auto turn = co_await file->publishing().alone();  // a publish that is under way may free enough
@@ -319,8 +308,8 @@ Task<void> Writer::awaitRest(kj::Own<LeaseUse> use, kj::Own<File> file, uint64_t
   // call may come in two, and nobody's bytes belong in between (O_APPEND is atomic).
   auto seen = file->appends().count();
   auto expected = file->appends().expectRest();
-  auto next = [&file]() { return file->lease().next().exclusiveJoin(file->pages().next()); };
-  while (!file->pages().isAnswered(request) && use->good()) co_await next();
+  auto next = [&file]() { return file->lease().next().exclusiveJoin(file->io().next()); };
+  while (!file->io().isAnswered(request) && use->good()) co_await next();
   uint64_t ranNs = 0;
   KJ_IF_MAYBE(callers, kernel_.callers()) {
     KJ_IF_MAYBE(state, callers->thread(tid)) ranNs = state->ranNs;

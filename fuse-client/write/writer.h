@@ -1,6 +1,6 @@
 #pragma once
 // write(2): orders a file's writes, takes its lease, and sends them to the stores. Where these have plenty of room the caller is answered
-// first (file/write_window.h); until such a write is done its KernelPages::Request shows it, and an error is reported by flush and fsync.
+// first (file/write_window.h); until such a write is done its PendingIo::Request shows it, and an error is reported by flush and fsync.
 //
 // Thread: the loop's. Owner: Client.
 // Invariant: a write runs to its end even if its caller has gone, so its successor never meets it half done (C6).
@@ -39,7 +39,7 @@ class Writer {
   void sessionEnded() { batches_.clear(); }
 
  private:
-  using Which = KernelPages::Which;
+  using Which = PendingIo::Which;
 
   struct Writing;
   class Reply;
@@ -52,7 +52,7 @@ class Writer {
   };
 
   Task<void> run(kj::Own<Writing> writing, kj::Own<Reply> reply);
-  Task<Outcome<uint32_t>> perform(Writing& writing, KernelPages::Request& request, Reply& reply);
+  Task<Outcome<uint32_t>> perform(Writing& writing, PendingIo::Request& request, Reply& reply);
   void completeWrite(Writing& writing, uint32_t bytes);
   Task<Outcome<uint32_t>> writeBatched(kj::Own<File> file, uint64_t offset,
                                        kj::ArrayPtr<const kj::byte> bytes, uint64_t hurries);

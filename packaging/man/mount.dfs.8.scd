@@ -72,6 +72,10 @@ lets a machine's first mount succeed while one is down.
 *diratime*, *nodiratime*
 	Whether reading a directory updates its access time; by default it does.
 
+*direct_io*
+	Read and write past the kernel's page cache. This rules out a rare kernel race in reads of a file that grows meanwhile. Every read
+	goes to the stores, and before Linux 6.6 shared mappings fail with ENODEV.
+
 *sync*, *dirsync*, *async*
 	When this mount's metadata changes (create, remove, rename, set attributes) reach the name server's disk, or a majority in a group.
 	With *sync* and *dirsync*: before the call returns. With *async*: within a second, or before fsync(2) returns; until then a crash of

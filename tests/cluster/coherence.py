@@ -5,7 +5,7 @@ Each check states its claim in its name. Descriptors stay open over rounds where
 Each runs in its own process, so that one that fails or hangs hides no other.
 """
 import contextlib
-import functools
+import fcntl
 import mmap
 import multiprocessing
 import os
@@ -20,7 +20,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 one, two, rounds = sys.argv[1], sys.argv[2], int(sys.argv[3])
 rng = random.Random(7)
-SKIPPED = 77
 CHECK_SECONDS = max(300, rounds // 3)
 
 
@@ -369,9 +368,10 @@ def appends_from_both_are_all_there():
 
 
 LONG_APPENDER = '''
-import os, sys
+import fcntl, os, sys
 path, tag, count = sys.argv[1], sys.argv[2].encode(), int(sys.argv[3])
-fd = os.open(path, int(sys.argv[4]) | os.O_APPEND | os.O_CREAT, 0o644)
+fd = os.open(path, int(sys.argv[4]) | os.O_CREAT, 0o644)
+fcntl.fcntl(fd, fcntl.F_SETFL, os.O_APPEND)
 for i in range(count):
     bytes = (129, 5000, 4096, 777, 100000)[i % 5]
     record = tag + b'%06d%06d' % (i, bytes)
@@ -379,7 +379,7 @@ for i in range(count):
 '''
 
 
-def appended_records_of_any_length_are_whole(access=os.O_WRONLY):
+def appended_records_of_any_length_are_whole(access=os.O_WRONLY | os.O_APPEND):
     a, b = both(f'records{access}')
     count = rounds // 10
     programs = [subprocess.Popen([sys.executable, '-c', LONG_APPENDER, path, tag, str(count), str(access)])
@@ -424,18 +424,6 @@ def two_writers_of_one_file_never_mix_a_write():
     assert open(a, 'rb').read() == open(b, 'rb').read()
 
 
-def needs_direct_appends(check):
-    # Older kernels keep their pages of what is written past them, so appends go through these.
-    version = tuple(int(x) for x in os.uname().release.split('.')[:2])
-
-    @functools.wraps(check)
-    def skip():
-        print(f'SKIPPED: {check.__name__} needs Linux 6.6')
-        sys.exit(SKIPPED)
-    return check if version >= (6, 6) else skip
-
-
-@needs_direct_appends
 def an_append_is_whole_though_its_source_is_not_in_memory():
     # The kernel stops copying into a page of its own where the writer's memory faults.
     import mmap
@@ -464,7 +452,6 @@ def an_append_is_whole_though_its_source_is_not_in_memory():
             assert record in (b'a' * size, b'b' * size), 'a torn record'
 
 
-@needs_direct_appends
 def a_reader_gets_appended_bytes_where_they_lie():
     # One program reads a log while another of its mount appends behind what the other mount has just appended.
     a, b = both('place')
@@ -490,13 +477,14 @@ def a_reader_gets_appended_bytes_where_they_lie():
         os.unlink(a)
 
 
-def who_looks_at_a_log_is_served_while_others_append(access=os.O_WRONLY):
+def who_looks_at_a_log_is_served_while_others_append(access=os.O_WRONLY | os.O_APPEND):
     a, b = both(f'busy{access}')
     end = time.monotonic() + 5
     os.close(os.open(a, os.O_CREAT | os.O_WRONLY))
 
     def append(path):
-        fd = os.open(path, access | os.O_APPEND)
+        fd = os.open(path, access)
+        fcntl.fcntl(fd, fcntl.F_SETFL, os.O_APPEND)
         while time.monotonic() < end:
             os.write(fd, b'x' * 4096)
             time.sleep(0.001)
@@ -517,6 +505,7 @@ def who_looks_at_a_log_is_served_while_others_append(access=os.O_WRONLY):
 
 
 def appends_through_the_page_cache_are_whole_and_starve_nobody():
+    # A descriptor that gets O_APPEND after the open is buffered on every kernel.
     appended_records_of_any_length_are_whole(os.O_RDWR)
     who_looks_at_a_log_is_served_while_others_append(os.O_RDWR)
 
@@ -652,10 +641,9 @@ def passes(check):
     finally:
         with contextlib.suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)  # with the programs that a failed check leaves
-    if code != SKIPPED:
-        verdict = {0: 'ok', None: 'TIMED OUT'}.get(code, 'FAILED')
-        print(f'{verdict} {check.__name__} ({time.monotonic() - start:.1f} s)', flush=True)
-    return code in (0, SKIPPED)
+    verdict = {0: 'ok', None: 'TIMED OUT'}.get(code, 'FAILED')
+    print(f'{verdict} {check.__name__} ({time.monotonic() - start:.1f} s)', flush=True)
+    return code == 0
 
 
 def main():

@@ -89,9 +89,9 @@ TEST(CallerStatus, AThreadThatIsThereIsNotGone) {
 TEST(CallerStatus, AThreadThatSleepsDoesNotTruncate) {
   ProcCallerStatus status;
   Child c;
-  while (status.truncating(c.pid) == Truncating::RUNS) usleep(1000);
-  EXPECT_EQ(status.truncating(c.pid), Truncating::NO);
-  EXPECT_EQ(status.truncating(0), Truncating::UNSEEN);
+  while (status.truncating(c.pid) == InCall::RUNS) usleep(1000);
+  EXPECT_EQ(status.truncating(c.pid), InCall::NO);
+  EXPECT_EQ(status.truncating(0), InCall::UNSEEN);
 }
 
 TEST(CallerStatus, GroupsAreThoseOfTheProcess) {

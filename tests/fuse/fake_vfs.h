@@ -181,8 +181,8 @@ class FakeVfs final : public Vfs {
   kj::Promise<Errno> flush(FileHandle handle, uint64_t lockOwner) override {
     return err("flush", handle, lockOwner);
   }
-  kj::Promise<Outcome<kj::Array<kj::byte>>> read(FileHandle handle, uint64_t offset,
-                                                 uint32_t bytes) override {
+  kj::Promise<Outcome<kj::Array<kj::byte>>> read(FileHandle handle, uint64_t offset, uint32_t bytes,
+                                                 ReadHow) override {
     note("read", handle, offset, bytes);
     return datas.take([bytes]() {
       auto data = kj::heapArray<kj::byte>(bytes);

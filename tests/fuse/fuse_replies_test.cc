@@ -17,7 +17,7 @@ TEST(FuseInit, TheKernelKeepsNoWritesBackAndDropsPagesByThemselves) {
   // The mount always asks for it, but Debian 12's libfuse does not pass it on.
   EXPECT_EQ((out.flags & FUSE_HANDLE_KILLPRIV) != 0, fuse_version() >= 317);
   EXPECT_NE(out.flags & FUSE_AUTO_INVAL_DATA, 0u);
-  EXPECT_NE(out.flags & FUSE_ATOMIC_O_TRUNC, 0u);
+  EXPECT_EQ(out.flags & FUSE_ATOMIC_O_TRUNC, 0u);  // V7
   EXPECT_NE(out.flags & FUSE_DO_READDIRPLUS, 0u);
   EXPECT_NE(out.flags & FUSE_EXPORT_SUPPORT, 0u);
   EXPECT_NE(out.flags & FUSE_PARALLEL_DIROPS, 0u);

@@ -26,7 +26,7 @@ struct FakeCallers final : CallerStatus {
   }
   CallerRights rights(int32_t) override { return {{100, 27}, 1 << 3}; }
   kj::Maybe<ThreadState> thread(int32_t) override { return nullptr; }
-  Truncating truncating(int32_t) override { return Truncating::UNSEEN; }
+  InCall truncating(int32_t) override { return InCall::UNSEEN; }
 };
 
 inline const std::string nul(1, '\0');

@@ -18,6 +18,7 @@ M4-late-answers	fuse-client/meta/metadata_cache.cc	return keep.getCount() >= hea
 Y1-synced-before-it-is-seen	fuse-client/file/flusher.cc	auto err = co_await syncStamps(kj::addRef(*file));|auto err = Errno::OK;
 C4-the-right-to-serve	storaged/chain/view_keeper.cc	return env_.clock.bootMs() < rightUntilMs_;|return true;
 C9-behind-an-update	storaged/service/block_access.cc	  auto turn = co_await parts->turns.shared(block);|
+V7-no-padding-below-the-size	fuse-client/file/kernel_file.cc	if (end_ <= fileSize) return true;|return true;
 R1-ends	fuse-client/file/block_map.cc	if (to > plan.old.end) plan.clearFrom = plan.old.end;|
 B2-intent-first	storaged/block/disk_update.cc	err = co_await log_.sync();|err = Errno::OK;
 Y6-whole-before-it-serves	nameserver/cluster/healing.cc	{node, MemberState::WAITING, 0}|{node, lacks(chain) ? MemberState::WAITING : MemberState::SERVING, 0}

@@ -245,7 +245,6 @@ TEST(GroupHistories, O4AMemberWhoseClockIsAMonthAheadNeitherDatesFilesNorExpires
 
 TEST(GroupHistories, M7APlannedHandoverDoesNotWaitForTheKernelsNameTimeouts) {
   struct BusyDirectories final : KernelCaches {
-    kj::Promise<void> dropAttributes(InodeId) override { return kj::READY_NOW; }
     kj::Promise<void> dropPages(InodeId, uint64_t, uint64_t) override { return kj::READY_NOW; }
     kj::Promise<void> storePages(InodeId, uint64_t, kj::Array<kj::byte>) override { return kj::READY_NOW; }
     kj::Promise<void> raiseSize(InodeId, uint64_t) override { return kj::READY_NOW; }

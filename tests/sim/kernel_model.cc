@@ -2,7 +2,6 @@
 
 namespace dfs {
 namespace {
-constexpr uint64_t kPage = 4096;
 constexpr uint64_t kNamesLateMsMax = 20;  // from the answer to where its timeout begins
 }
 
@@ -12,171 +11,112 @@ kj::Promise<void> KernelModel::turn(uint64_t usMax) {
   return time_.timer.atTime(lastTurn_);
 }
 
-kj::Promise<void> KernelModel::dropAttributes(InodeId ino) {
-  return turn(60).then([this, ino]() {
-    if (pages_.count(ino) != 0) changed(pages_[ino]);
-  });
+// --- regular files ---
+
+InodeModel& KernelModel::inode(InodeId ino) {
+  auto& file = files_[ino];
+  if (file.get() == nullptr) file = kj::refcounted<InodeModel>(traits_, ino);
+  return *file;
+}
+
+Task<void> KernelModel::onThread(InodeId ino, kj::Function<kj::Promise<void>(InodeModel&)> call) {
+  if (!files_.contains(ino)) co_return;
+  auto file = kj::addRef(inode(ino));
+  co_await traits_.scheduled();
+  co_await call(*file);
+  co_await traits_.scheduled();
 }
 
 kj::Promise<void> KernelModel::dropPages(InodeId ino, uint64_t offset, uint64_t bytes) {
-  ++drops_;
-  return turn(200).then([this, ino, offset, bytes]() {
-    if (pages_.count(ino) == 0) return;
-    changed(pages_[ino]);
-    forgetRange(ino, offset, bytes);
+  return onThread(ino, [=](InodeModel& file) -> kj::Promise<void> {
+    file.invalidateAttributes();
+    return file.invalidate(offset, bytes == 0 ? UINT64_MAX : offset + bytes);
+  });
+}
+
+kj::Promise<void> KernelModel::dropUnlockedPages(InodeId ino, uint64_t offset, uint64_t bytes) {
+  return onThread(ino, [=, this](InodeModel& file) -> kj::Promise<void> {
+    file.invalidateAttributes();
+    blocked_.add(file.invalidate(offset, offset + bytes));
+    return kj::READY_NOW;
   });
 }
 
 kj::Promise<void> KernelModel::storePages(InodeId ino, uint64_t offset, kj::Array<kj::byte> data) {
-  return turn(200).then([this, ino, offset, stored = kj::mv(data)]() {
-    if (pages_.count(ino) == 0) return;
-    grown(ino, offset + stored.size());
-    auto& pages = pages_[ino].pages;
-    auto found = pages.find(offset / kPage);
-    if (found == pages.end()) return;
-    auto& page = found->second;
-    page.resize(kPage, '\0');
-    memcpy(&page[offset % kPage], stored.begin(), kj::min(stored.size(), kPage - offset % kPage));
+  return onThread(ino, [offset, data = kj::mv(data)](InodeModel& file) -> kj::Promise<void> {
+    file.store(offset, offset + data.size(), data);
+    return kj::READY_NOW;
   });
 }
 
 kj::Promise<void> KernelModel::raiseSize(InodeId ino, uint64_t size) {
-  return turn(200).then([this, ino, size]() {
-    if (pages_.count(ino) != 0 && pages_[ino].size < size) grown(ino, size);
+  return onThread(ino, [size](InodeModel& file) -> kj::Promise<void> {
+    file.store(size - 1, size, nullptr);
+    return kj::READY_NOW;
   });
 }
 
-bool KernelModel::take(const Attr& attr, uint64_t asked) {
-  auto& known = pages_[attr.ino];
-  if (known.version > asked || known.extending > 0) return false;
-  changed(known);
-  if (known.mtime != attr.mtime || known.size != attr.size) known.pages.clear();
-  known.mtime = attr.mtime;
-  known.size = attr.size;
-  return true;
+kj::Promise<std::optional<uint64_t>> KernelModel::cachedSize(InodeId ino) {
+  if (!files_.contains(ino)) return std::optional<uint64_t>();
+  return traits_.scheduled().then(
+      [file = kj::addRef(inode(ino))]() { return std::optional(file->size()); });
 }
 
-void KernelModel::grown(InodeId ino, uint64_t end) {
-  touched();
-  auto& known = pages_[ino];
-  changed(known);
-  known.size = kj::max(known.size, end);
+kj::Promise<void> KernelModel::offerAttributes(InodeId ino, uint64_t size, kj::Maybe<Attr>) {
+  return onThread(ino, [size](InodeModel& file) -> kj::Promise<void> { return file.offer(size); });
+}
+
+kj::Promise<kj::Own<InodeHold>> KernelModel::lockInode(InodeId ino) {
+  if (!files_.contains(ino)) return kj::Own<InodeHold>();
+  using Hold = kj::Own<FifoLock::Hold>;
+  return traits_.scheduled()
+      .then([file = kj::addRef(inode(ino))]() mutable -> kj::Promise<Hold> { return file->lock(); })
+      .then([](Hold hold) { return kj::heap<InodeHold>().attach(kj::mv(hold)); });
+}
+
+InCall KernelModel::seeking(int32_t tid) {
+  if (tid == 0) return InCall::UNSEEN;
+  return traits_.seeking.contains(tid) ? InCall::YES : InCall::NO;
+}
+
+void KernelModel::touched() {
+  for (auto& [ino, file] : files_) file->expireAttributes();
 }
 
 void KernelModel::knows(const Attr& attr) {
-  touched();
-  auto& known = pages_[attr.ino];
-  changed(known);
-  if (known.size != attr.size) known.pages.clear();
-  known.size = attr.size;
-}
-
-void KernelModel::forgetRange(InodeId ino, uint64_t offset, uint64_t bytes) {
-  auto found = pages_.find(ino);
-  if (found == pages_.end()) return;
-  auto& pages = found->second.pages;
-  auto end = bytes == 0 ? pages.end() : pages.lower_bound((offset + bytes + kPage - 1) / kPage);
-  pages.erase(pages.lower_bound(offset / kPage), end);
+  if (!files_.contains(attr.ino)) blocked_.add(inode(attr.ino).overwrite(attr));
 }
 
 Task<Outcome<std::string>> KernelModel::read(Vfs& vfs, InodeId ino, FileHandle handle,
                                              uint64_t offset, uint32_t bytes) {
-  auto asked = changes_;
-  auto told = files_.find(ino);
-  if (told == files_.end() || time_.nowNs() >= told->second.untilNs) {
-    auto attr = co_await vfs.getattrToRead(ino, handle);
-    if (!attr.ok()) co_return attr.err();
-    if (take(*attr, asked)) answered(vfs, *attr, asked);
-  }
-  co_return co_await readPages(vfs, ino, handle, offset, bytes);
-}
-
-Task<Outcome<std::string>> KernelModel::readPages(Vfs& vfs, InodeId ino, FileHandle handle,
-                                                  uint64_t offset, uint32_t bytes) {
-  auto& known = pages_[ino];
-  if (offset >= known.size || bytes == 0) co_return std::string();
-  uint64_t end = kj::min(offset + bytes, known.size);
-  std::string text;
-  bool all = true;
-  for (uint64_t page = offset / kPage; all && page * kPage < end; ++page) {
-    auto found = known.pages.find(page);
-    all = found != known.pages.end();
-    if (all) text += found->second;
-  }
-  if (all) {
-    text.resize(kj::min(text.size(), end - offset / kPage * kPage), '\0');
-    co_return text.substr(offset % kPage);
-  }
-  auto from = offset / kPage * kPage;
-  auto count = static_cast<uint32_t>((end + kPage - 1) / kPage * kPage - from);
-  auto writes = known.writes;
-  auto asked = changes_;
-  auto got = co_await vfs.read(handle, from, count);
-  if (!got.ok()) co_return got.err();
-  std::string data(reinterpret_cast<const char*>(got->begin()), got->size());
-  auto& now = pages_[ino];
-  if (data.size() < count && now.version <= asked && now.size > from + data.size()) {
-    changed(now);
-    now.size = from + data.size();
-  }
-  data.resize(count, '\0');
-  if (now.writes == writes) {
-    for (uint64_t at = 0; at < data.size(); at += kPage) {
-      now.pages[(from + at) / kPage] = data.substr(at, kPage);
-    }
-  }
-  if (now.size <= offset) co_return std::string();
-  co_return data.substr(offset - from, kj::min(end, now.size) - offset);
+  return inode(ino).read({vfs, handle}, offset, bytes);
 }
 
 Task<Outcome<uint32_t>> KernelModel::write(Vfs& vfs, InodeId ino, FileHandle handle,
                                            uint64_t offset, std::string data, bool append) {
-  auto bytes = kj::heapArray<kj::byte>(data.size());
-  memcpy(bytes.begin(), data.data(), data.size());
-  auto forget = [&]() {
-    ++pages_[ino].writes;
-    forgetRange(ino, append ? 0 : offset, append ? 0 : data.size());
-  };
-  if (append) offset = pages_[ino].size;
-  bool extends = offset + data.size() > pages_[ino].size;
-  forget();
-  pages_[ino].extending += extends;
-  auto done = co_await vfs.write(handle, offset, kj::mv(bytes), {.append = append}, nullptr);
-  pages_[ino].extending -= extends;
-  if (done.ok()) grown(ino, offset + *done);
-  forget();
-  co_return kj::mv(done);
+  return inode(ino).write({vfs, handle}, offset, kj::mv(data), append);
 }
 
 Task<Errno> KernelModel::fallocate(Vfs& vfs, InodeId ino, FileHandle handle, SpaceChange change,
                                    uint64_t offset, uint64_t bytes, bool keepSize) {
-  ++pages_[ino].writes;
-  auto err = co_await vfs.fallocate(handle, change, offset, bytes, keepSize, nullptr);
-  ++pages_[ino].writes;
-  if (err == Errno::OK && !keepSize) grown(ino, offset + bytes);
-  forgetRange(ino, offset, bytes);
-  co_return err;
+  return inode(ino).fallocate({vfs, handle}, change, offset, bytes, keepSize);
 }
 
 Task<Outcome<uint64_t>> KernelModel::copyRange(Vfs& vfs, InodeId fromIno, FileHandle from,
                                                uint64_t fromOffset, InodeId toIno, FileHandle to,
                                                uint64_t toOffset, uint64_t bytes) {
   // Linux asks for nothing past the size that it knows. The workload does, to check the whole range.
-  bool isWithinSize = fromOffset + bytes <= pages_[fromIno].size;
+  bool isWithinSize = fromOffset + bytes <= inode(fromIno).size();
+  Descriptor source{vfs, from}, target{vfs, to};
   if (isWithinSize && vfs.leaveCopyToKernel(from, bytes)) {
-    auto data = co_await readPages(vfs, fromIno, from, fromOffset, static_cast<uint32_t>(bytes));
+    auto data = co_await inode(fromIno).splice(source, fromOffset, static_cast<uint32_t>(bytes));
     if (!data.ok()) co_return data.err();
     if (data->empty()) co_return uint64_t(0);
     auto written = co_await write(vfs, toIno, to, toOffset, kj::mv(*data), false);
     if (!written.ok()) co_return written.err();
     co_return uint64_t(*written);
   }
-  ++pages_[toIno].writes;
-  auto done = co_await vfs.copyRange(from, fromOffset, to, toOffset, bytes, nullptr);
-  ++pages_[toIno].writes;
-  if (done.ok()) grown(toIno, toOffset + *done);
-  forgetRange(toIno, toOffset, bytes);
-  co_return kj::mv(done);
+  co_return co_await inode(toIno).copyFrom(target, from, fromOffset, toOffset, bytes);
 }
 
 Task<Outcome<Attr>> KernelModel::walk(Vfs& vfs, std::vector<std::string> names) {
@@ -209,7 +149,7 @@ void KernelModel::answered(Vfs& vfs, Attr& attr, uint64_t asked) {
   auto timeoutMs = vfs.timeoutMs(attr);
   if (timeoutMs > 0) vfs.timeoutGiven(attr.ino);
   if (attr.kind != schema::Kind::DIRECTORY) {
-    files_[attr.ino] = {attr, timeoutMs == 0 ? 0 : time_.nowNs() + timeoutMs * 1'000'000};
+    blocked_.add(inode(attr.ino).accept(attr, timeoutMs, asked));
     return;
   }
   Answer answer{attr, timeoutMs, asked};
@@ -233,7 +173,10 @@ void KernelModel::takeThoseLate() {
 kj::Maybe<kj::Promise<bool>> KernelModel::endTimeout(InodeId directory) {
   auto end = [this, directory]() {
     takeThoseLate();
-    if (files_.erase(directory) != 0) return true;
+    if (files_.contains(directory)) {
+      inode(directory).invalidateAttributes();
+      if (!directories_.contains(directory)) return true;
+    }
     auto known = directories_.find(directory);
     if (known == directories_.end()) return false;
     known->second.version = ++changes_;
@@ -264,11 +207,9 @@ Task<Outcome<Attr>> KernelModel::lookup(Vfs& vfs, InodeId parent, std::string na
   if (time_.nowNs() < known.untilNs) {
     ++namesUnasked_;
     if (!known.ino) co_return Errno::NO_ENT;
-    auto file = files_.find(known.ino);
-    if (file != files_.end() && time_.nowNs() < file->second.untilNs) co_return Attr(file->second.attr);
-    kj::Promise<Outcome<Attr>> answer = known.directory ? directory(vfs, known.ino) : vfs.getattr(known.ino);
+    kj::Promise<Outcome<Attr>> answer =
+        known.directory ? directory(vfs, known.ino) : inode(known.ino).stat({vfs, 0});
     auto attr = co_await kj::mv(answer);
-    if (attr.ok() && !known.directory) take(*attr, asked);
     if (attr.err() != Errno::STALE) co_return kj::mv(attr);
     asked = changes_;  // it walks anew then, and asks for each name
   }
@@ -285,8 +226,7 @@ Task<Outcome<Attr>> KernelModel::lookup(Vfs& vfs, InodeId parent, std::string na
   }
   if (!found.ok()) co_return kj::mv(found);
   counted(found->ino);
-  bool taken = take(*found, asked);
-  if (taken || found->kind == schema::Kind::DIRECTORY) answered(vfs, *found, asked);
+  answered(vfs, *found, asked);
   co_return kj::mv(found);
 }
 
@@ -299,7 +239,7 @@ void KernelModel::renamed(Place source, Place target, bool exchanged) {
 
 void KernelModel::counted(InodeId ino) {
   ++lookups_[ino];
-  pages_[ino];  // drops are for inodes that the kernel has
+  inode(ino);  // drops are for inodes that the kernel has
 }
 
 void KernelModel::unhold(InodeId ino) {
@@ -309,14 +249,14 @@ void KernelModel::unhold(InodeId ino) {
 
 void KernelModel::forgetAll(Vfs& vfs) {
   names_.clear();
-  files_.clear();
+  touched();
   auto known = kj::mv(lookups_);
   lookups_.clear();
   for (auto& [ino, count] : known) {
     if (holds_.count(ino) != 0) {
       lookups_[ino] = count;
     } else {
-      pages_.erase(ino);
+      files_.erase(ino);
       directories_.erase(ino);
       std::erase_if(late_, [gone = ino](auto& one) { return one.second.attr.ino == gone; });
       vfs.forget(ino, count);

@@ -111,9 +111,11 @@ TEST(MemoryHistories, V12ACopyIsLeftToTheKernelOnlyWhileItsPagesAreCurrent) {
   History c;
   auto made = c.makeWritten("f", "old");
   EXPECT_FALSE(c.vfs(0).leaveCopyToKernel(made.opened.handle, 3)) << "only written";
+  ASSERT_TRUE(c.get<Outcome<Attr>>(c.client(1).kernel->walk(c.vfs(1), {"f"})).ok());
   auto handle = c.open(1, "f");
   auto leftAfterRead = [&](const char* expected) {
-    EXPECT_EQ(c.read(1, handle), expected);
+    auto reading = c.client(1).kernel->read(c.vfs(1), made.attr.ino, handle, 0, 100);
+    EXPECT_EQ(*c.get<Outcome<std::string>>(kj::mv(reading)), expected);
     c.pass(5000);  // the access time is sent
     EXPECT_TRUE(c.get(c.vfs(1).getattr(made.attr.ino)).ok());
     return c.vfs(1).leaveCopyToKernel(handle, 3);

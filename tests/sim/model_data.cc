@@ -38,9 +38,8 @@ Task<void> ModelWorkload::onHandle(size_t number) {
     set.mode = true;
     set.to.mode = static_cast<uint32_t>(random_.below(512));
     h.node->mode = set.to.mode;
-    auto done = co_await c.call(c.vfs->setattr(h.ino, set, nullptr, {}));
-    c.kernel->touched();
-    if (done.ok()) c.kernel->knows(*done);
+    Descriptor byPath{*c.vfs, 0};
+    auto done = co_await c.call<Outcome<Attr>>(c.kernel->inode(h.ino).setattr(byPath, set));
     if (expect(what, done, Errno::OK)) expectAttr(what, *done, *h.node);
   } else if (kind < 18) {
     now_ = what += "fsync";
@@ -86,8 +85,8 @@ Task<void> ModelWorkload::truncate(SimClient* c, Open h, uint64_t offset, std::s
   SetAttr set;
   set.size = true;
   set.to.size = size;
-  auto done = co_await c->call(c->vfs->setattr(h.ino, set, h.handle, {}));
-  if (done.ok()) c->kernel->knows(*done);
+  Descriptor fd{*c->vfs, h.handle};
+  auto done = co_await c->call<Outcome<Attr>>(c->kernel->inode(h.ino).setattr(fd, set));
   h.node->bytes.resize(size, '\0');
   h.node->xattrs.erase(std::string(kCapabilityName));
   if (expect(what, done, Errno::OK)) expectAttr(what, *done, *h.node);

@@ -71,6 +71,7 @@ Task<void> ModelWorkload::changeNames(uint32_t client) {
       auto made = co_await c.call(c.vfs->link(found->ino, to->ino, toName, {}));
       c.kernel->gone({to->ino, toName});
       if (made.ok()) c.kernel->counted(made->ino);
+      if (made.ok()) co_await c.call<void>(c.kernel->inode(made->ino).overwrite(*made));
       if (expect(what, made, wanted)) expectAttr(what, *made, *node);
     }
   }
@@ -124,12 +125,11 @@ Task<void> ModelWorkload::openNamed(SimClient* c, uint32_t client, InodeId paren
   if (!expect(what + " lookup", attr, Errno::OK)) co_return;
   expectAttr(what, *attr, *node);
   int flags = random_.chance(20) ? O_RDWR | O_TRUNC : O_RDWR;
-  auto opened = co_await c->call(c->vfs->open(attr->ino, flags, {}));
-  if ((flags & O_TRUNC) != 0) c->kernel->touched();
+  Descriptor byPath{*c->vfs, 0};
+  auto opened =
+      co_await c->call<Outcome<Vfs::Opened>>(c->kernel->inode(attr->ino).open(byPath, flags));
   if (!expect(what, opened, Errno::OK)) co_return;
   if ((flags & O_TRUNC) != 0) {
-    attr->size = 0;
-    c->kernel->knows(*attr);  // Linux empties the file itself
     node->bytes.clear();
     node->xattrs.erase(std::string(kCapabilityName));
   }

@@ -23,4 +23,7 @@ RunResult runGroupSeed(uint64_t seed, uint32_t nameservers = 0);
 // A short run on the smallest cluster, with twice the rate of faults in the group of name servers and none in the stores.
 // 0: five for every third seed, else three.
 
+RunResult runPageRaces(uint64_t seed, uint32_t nameservers = 0);
+// One name server, and no faults but late threads in the clients' kernels (V7).
+
 }  // namespace dfs

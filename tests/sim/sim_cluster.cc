@@ -248,6 +248,8 @@ void SimCluster::startClient(uint32_t i) {
   o.what = "/mnt";
   o.recoversWork = shape_.recoversWork;
   o.memoryBytes = shape_.mountMemoryBytes;
+  o.directIo = shape_.directIo;
+  o.kernelWaits = shape_.kernelWaits;
   c.vfs = newVfs(c.process->env, o);
   c.vfs->setKernel(*c.kernel);
   c.attached = false;

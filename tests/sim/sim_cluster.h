@@ -36,6 +36,8 @@ struct SimShape {
   std::optional<SecurityMode> security = {};
   // None: no process knows of TLS. CLOSED: every machine begins with a server's key; keys are random, whatever the seed.
   uint64_t mountMemoryBytes = kMountMemory;
+  bool directIo = false;
+  KernelWaits kernelWaits = {};
 };
 
 struct SimClient {

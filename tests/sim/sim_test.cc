@@ -53,6 +53,10 @@ TEST(Simulator, GroupHoldsUnderFaults) {
   runSeeds(runGroupSeed);
 }
 
+TEST(Simulator, PagesHoldUnderFaults) {
+  runSeeds(runPageRaces);
+}
+
 TEST(Simulator, SeedsThatHaveFailedHoldNow) {
   // 15: a store lost its power, was brought up, and the other was killed: fsync answered IO.
   // 138: a block accepted after a crash was uncommitted for ever. 289: a holder killed amid another's fsync.

@@ -14,7 +14,6 @@ namespace dfs::fake {
 
 struct Kernel final : public KernelCaches {
   // Answers drops when told to, and remembers them.
-  kj::Promise<void> dropAttributes(InodeId) override { return kj::READY_NOW; }
   kj::Promise<void> dropPages(InodeId, uint64_t, uint64_t) override {
     ++drops;
     if (!hold) return kj::READY_NOW;
@@ -23,8 +22,21 @@ struct Kernel final : public KernelCaches {
   kj::Promise<void> storePages(InodeId, uint64_t offset, kj::Array<kj::byte> data) override {
     size = kj::max(size, offset + data.size());
     stored += std::string(reinterpret_cast<char*>(data.begin()), data.size());
-    if (!hold) return kj::READY_NOW;
-    return held.next();
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> dropUnlockedPages(InodeId, uint64_t, uint64_t) override {
+    ++drops;
+    return kj::READY_NOW;
+  }
+  kj::Promise<std::optional<uint64_t>> cachedSize(InodeId) override { return std::optional(size); }
+  kj::Promise<void> offerAttributes(InodeId, uint64_t to, kj::Maybe<Attr> others) override {
+    if (!isInCall) size = to;
+    KJ_IF_MAYBE(attr, others) offeredMode = attr->mode;
+    return kj::READY_NOW;
+  }
+  kj::Promise<kj::Own<InodeHold>> lockInode(InodeId) override {
+    auto free = isInCall ? callReturned.next() : kj::READY_NOW;
+    return free.then([]() { return kj::heap<InodeHold>(); });
   }
   kj::Promise<void> raiseSize(InodeId, uint64_t to) override {
     size = kj::max(size, to);
@@ -39,6 +51,9 @@ struct Kernel final : public KernelCaches {
   std::string stored;
   bool hold = false;
   Signal held;
+  uint32_t offeredMode = 0;
+  bool isInCall = false;  // a thread that has the inode lock, and keeps the size unstable
+  Signal callReturned;
 };
 
 struct Mount {
@@ -65,13 +80,13 @@ struct Mount {
                                          bool append = false) {
     auto data = kj::heapArray<kj::byte>(text.size());
     memcpy(data.begin(), text.data(), text.size());
-    return vfs->write(h, at, kj::mv(data), {.append = append}, nullptr);
+    return vfs->write(h, at, kj::mv(data), {.append = append, .tid = 1}, nullptr);
   }
   Errno write(FileHandle h, uint64_t at, std::string text) {
     return world.wait(writing(h, at, kj::mv(text))).err();
   }
   Outcome<std::string> read(FileHandle h, uint64_t at, uint32_t bytes) {
-    auto got = world.wait(vfs->read(h, at, bytes));
+    auto got = world.wait(vfs->read(h, at, bytes, {.cached = true, .tid = 1}));
     if (!got.ok()) return got.err();
     return std::string(reinterpret_cast<char*>(got->begin()), got->size());
   }

@@ -299,6 +299,7 @@ inline std::pair<Errno, uint64_t> SessionServer::perform(schema::Command::Reader
   }
   if (what.isSetattr()) {
     auto set = what.getSetattr();
+    if (set.getSet().getMode()) c_.inodes[set.getIno()].mode = set.getMode();
     auto& i = c_.inodes[set.getIno()];
     if (set.getSet().getSize()) {
       auto map = mapOf(i);

@@ -1,4 +1,4 @@
-#include "fuse-client/file/kernel_pages.h"
+#include "fuse-client/file/cached_pages.h"
 
 #include "tests/sim/world/world.h"
 
@@ -15,7 +15,6 @@ struct Kernel : KernelCaches {
   std::vector<std::pair<uint64_t, uint64_t>> dropped;
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> held;
 
-  kj::Promise<void> dropAttributes(InodeId) override { return kj::READY_NOW; }
   kj::Promise<void> dropPages(InodeId, uint64_t offset, uint64_t bytes) override {
     dropped.push_back({offset, bytes});
     return wait();
@@ -46,10 +45,12 @@ struct OneFile {
   Failures failures;
   kj::TaskSet tasks{failures};
   KernelSide side{process->env.clock, window, tasks, kernel};
-  kj::Own<KernelPages> pages = kj::refcounted<KernelPages>(side, InodeId(5));
+  kj::Own<PendingIo> io = kj::refcounted<PendingIo>(window);
+  kj::Own<CachedPages> pages = kj::refcounted<CachedPages>(side, InodeId(5), *io);
 
-  kj::Own<KernelPages::Request> request(uint64_t offset, uint64_t bytes, bool write) {
-    return kj::heap<KernelPages::Request>(kj::addRef(*pages), offset, bytes, write);
+  kj::Own<PendingIo::Request> request(uint64_t offset, uint64_t bytes, bool write) {
+    return kj::heap<PendingIo::Request>(
+        *io, offset, bytes, write ? PendingIo::Kind::WRITE : PendingIo::Kind::CACHED_READ);
   }
   void goOn() {
     for (int i = 0; i < 5; ++i) {
@@ -59,56 +60,56 @@ struct OneFile {
   }
 };
 
-TEST(KernelPages, ADropPassesOverARequestAndComesBackForItsPages) {
+TEST(CachedPages, ADropPassesOverAWriteAndComesBackForItsPages) {
   OneFile f;
-  auto read = f.request(kPage, 10, false);
-  auto drop = f.pages->drop();
+  auto write = f.request(kPage, 10, true);
+  auto drop = f.pages->invalidateAll();
   f.goOn();
   EXPECT_TRUE(drop.poll(f.world.scope));
   std::vector<std::pair<uint64_t, uint64_t>> around{{0, kPage}, {2 * kPage, 0}};
   EXPECT_EQ(f.kernel.dropped, around);
-  EXPECT_TRUE(f.pages->mayBe());
+  EXPECT_TRUE(f.pages->invalidating());
   f.kernel.dropped.clear();
-  read = nullptr;
+  write = nullptr;
   f.goOn();
   EXPECT_EQ(f.kernel.dropped, (std::vector<std::pair<uint64_t, uint64_t>>{{kPage, kPage}}));
 }
 
-TEST(KernelPages, AReadFromBeforeADropCountsForNothing) {
+TEST(CachedPages, AReadFromBeforeADropCountsForNothing) {
   OneFile f;
-  auto before = f.pages->drops();
-  auto drop = f.pages->drop();
-  EXPECT_NE(f.pages->drops(), before);
+  auto before = f.io->restarts();
+  auto drop = f.pages->invalidateAll();
+  EXPECT_NE(f.io->restarts(), before);
   f.goOn();
 }
 
-TEST(KernelPages, PagesOfTwoVersionsAreKnownToBeMixed) {
+TEST(CachedPages, PagesOfTwoVersionsAreKnownToBeMixed) {
   OneFile f;
-  f.pages->read(kOld);
-  f.pages->read(kOld);
-  EXPECT_FALSE(f.pages->mixed());
-  f.pages->read(kNew);
-  EXPECT_TRUE(f.pages->mixed());
-  auto drop = f.pages->drop();
-  EXPECT_FALSE(f.pages->mixed());
+  f.pages->fetching(kOld);
+  f.pages->fetching(kOld);
+  EXPECT_FALSE(f.pages->summary().stale);
+  f.pages->fetching(kNew);
+  EXPECT_TRUE(f.pages->summary().stale);
+  auto drop = f.pages->invalidateAll();
+  EXPECT_FALSE(f.pages->summary().stale);
   f.goOn();
 }
 
-TEST(KernelPages, WhatIsStoredWhereAProgramWritesMayBeMixed) {
+TEST(CachedPages, APageThatIsReadDuringAnInvalidationStillCounts) {
   OneFile f;
-  for (bool overwritten : {false, true}) {
-    auto storing = kj::Promise<void>(f.pages->store(100, kj::heapArray<kj::byte>(1))).eagerlyEvaluate(nullptr);
-    EXPECT_TRUE(f.pages->mixed()) << "until it is known";
-    if (overwritten) f.request(100, 10, true);
-    f.goOn();
-    EXPECT_EQ(f.pages->mixed(), overwritten);
-  }
+  f.pages->read(0, 3 * kPage, 3 * kPage, 7);
+  auto drop = f.pages->invalidateAll();
+  f.world.pass(1);
+  f.pages->read(0, kPage, kPage, 7);
+  EXPECT_EQ(f.pages->end(), 3 * kPage);
+  f.goOn();
+  EXPECT_EQ(f.pages->end(), kPage);
 }
 
-TEST(KernelPages, WhoWaitsForWritesDoesNotWaitForLaterOnes) {
+TEST(PendingIo, WhoWaitsForWritesDoesNotWaitForLaterOnes) {
   OneFile f;
   auto first = f.request(0, 10, true);
-  auto waiting = kj::Promise<void>(f.pages->done(KernelPages::Which::WRITES)).eagerlyEvaluate(nullptr);
+  auto waiting = kj::Promise<void>(f.io->done(PendingIo::Which::WRITES)).eagerlyEvaluate(nullptr);
   auto later = f.request(0, 10, true);
   f.world.pass(1);
   EXPECT_FALSE(waiting.poll(f.world.scope));

@@ -1,0 +1,66 @@
+#pragma once
+// System calls of the mount on its own files, for what no FUSE notification can do (V7): read the
+// kernel's size of a file, lower it, and take the inode lock.
+//
+//   statx(AT_STATX_DONT_SYNC)   returns the cached size, without a request
+//   statx(AT_STATX_FORCE_SYNC)  sends a GETATTR, and returns when its reply has been applied
+//   chown(-1, -1)               sends a SETATTR under the inode lock, which is held until the reply
+//
+// Their requests are recognized by thread id and answered here; the Vfs never sees them. A file is
+// opened by handle, or without CAP_DAC_READ_SEARCH by a name that exists only for these threads.
+// Both work for deleted files. Nothing stays open between calls, so the mount is not kept busy.
+//
+// Thread: the loop's; the calls run on those of DropThreads. Owner: Invalidator.
+
+#include "common/host/mounts.h"
+#include "fuse-client/fuse/drop_threads.h"
+#include "fuse-client/fuse/request.h"
+
+#include <map>
+#include <memory>
+
+namespace dfs {
+
+class InodeProbe {
+ public:
+  InodeProbe(fuse_session* session, KernelCaches& kernel, kj::Timer& timer);
+  ~InodeProbe() noexcept(false);
+  KJ_DISALLOW_COPY(InodeProbe);
+
+  void mounted(const MountLine& mount) { mount_ = mount; }  // until then no file can be opened
+  void end();                                               // as DropThreads::end; unlocks all
+  bool ended() const { return threads_.ended(); }
+
+  // As in KernelCaches.
+  Task<std::optional<uint64_t>> cachedSize(InodeId ino);
+  Task<void> offerAttributes(InodeId ino, uint64_t size, kj::Maybe<Attr> others);
+  Task<kj::Own<InodeHold>> lockInode(InodeId ino);
+
+  // True: the request is one of these calls', and is answered here.
+  bool lookup(fuse_req_t req);
+  bool getattr(fuse_req_t req, fuse_ino_t node);
+  bool setattr(fuse_req_t req);
+  bool getxattr(fuse_req_t req, fuse_ino_t node);
+  uint64_t forget(fuse_ino_t node, uint64_t lookups);  // returns those that the Vfs has counted
+
+ private:
+  struct Inode;
+  struct Job;
+  struct Progress;
+
+  Task<kj::Own<Inode>> open(InodeId ino);  // null: that is not possible
+  kj::Promise<void> start(kj::Own<Job> job, kj::Function<void(Progress&)> call);
+  Job* jobOf(fuse_req_t req);
+  Task<void> answerAlias(kj::Own<Request> request, InodeId ino);
+
+  fuse_session* const session_;
+  KernelCaches& kernel_;
+  kj::Timer& timer_;
+  std::optional<MountLine> mount_;
+  std::map<InodeId, Inode*> inodes_;           // open, or being opened
+  std::map<fuse_ino_t, uint64_t> aliasCount_;  // lookups that the kernel has counted for aliases
+  DropThreads threads_{UINT32_MAX};            // a call may wait for one that was started later
+  std::vector<kj::Own<Job>> jobs_;             // until their calls have returned
+};
+
+}  // namespace dfs
