@@ -53,6 +53,7 @@ interface Admin {
   # setReplicas concerns the whole cluster: it takes `replicas` and no node.
   discard @11 (blocks :List(UInt64), kept :Bool) -> ();
   # Those of them are deleted that nothing names; those from before a leap (N6) only with `kept`. At most kBlocksPerReclaimMax.
+  # With `kept`, the others lose their unreferenced tails (R7).
   dump @12 () -> (dump :Dump);
   interface Dump { next @0 () -> (data :Data); }
   # A backup of the names (dump.capnp) in pieces; an empty one is the end.
@@ -67,6 +68,11 @@ interface Admin {
     end @3 :UInt32;
     user @4 :User;
     backupEpoch @5 :UInt64;  # the block's chain entered this epoch as the loaded backup began (H7); 0: none
+    overwriteEpoch @6 :UInt64;  # a snapshot may have lost the block if it was written in this epoch or later (F7); 0: none
+    notLive @7 :Bool;           # only snapshots or history have this row
   }
   enum User { file @0; history @1; nobody @2; }
+  blockPaths @15 (use :BlockUse, fromByte :UInt32, writtenIn :UInt64) -> (paths :List(Data), more :UInt32);
+  # Where the block's bytes from that offset on appear through this row: the live file, then DIR/.snap/NAME/... for each snapshot.
+  # With writtenIn, only the snapshots that a write in that epoch has damaged. more: how many paths were left out.
 }

@@ -32,6 +32,7 @@ struct Update {
   clearFrom @6 :UInt32;      # bytes at or past this mean nothing until written (R1); block size: no clearing
   validEnd @7 :UInt32;       # the row's end before this write: what the block lacks below it is lost, not zeros (B5). 0: new, or not told
   sync @8 :Bool;             # each member syncs before it answers (Y2); older daemons do not
+  punch @9 :Bool;            # units that it leaves all zeros become holes; older daemons store the zeros
 }
 
 struct Write {

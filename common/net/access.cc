@@ -45,7 +45,7 @@ class MethodTable {
         members, {"usage", "quotas", "setQuota", "reserve", "snapshots", "changeSnapshots"});
     add<schema::Session>(clients, {"applyInOrder", "delegateLocks", "returnLocks"});
     add<schema::Admin>(clients, {"status", "view", "resolve", "rows", "paths", "locks"});
-    add<schema::Admin>(servers, {"check", "namedBlocks", "blockUses", "settle"});
+    add<schema::Admin>(servers, {"check", "namedBlocks", "blockUses", "blockPaths", "settle"});
     add<schema::Admin>(commands, {"giveUpDisk", "order", "discard", "dump", "backUp"});
     add<schema::Admin::Dump>(servers, {"next"});
     add<schema::Group>(members, {"watch"});
@@ -69,7 +69,8 @@ class MethodTable {
     // Dialers offer these to the name server that they have authenticated.
     add<schema::Callback>(
         servers, {"recall", "stillUsed", "viewChanged", "drop", "prepareHandover", "recallLocks"});
-    add<schema::NodeControl>(servers, {"remove", "inventory", "backups", "keepBackup", "intact"});
+    add<schema::NodeControl>(
+        servers, {"remove", "inventory", "backups", "keepBackup", "intact", "extents", "trim"});
   }
 
   const MethodEntry* find(uint64_t interfaceId, uint16_t methodId) const {

@@ -44,7 +44,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::SERVER, "NameDoor", "registry raft relayed"},
     {Access::SERVER, "Security", "invite revoke status prepare close rotate phrase token"},
     {Access::SERVER, "Admin",
-     "check namedBlocks blockUses settle giveUpDisk order discard dump backUp"},
+     "check namedBlocks blockUses blockPaths settle giveUpDisk order discard dump backUp"},
     {Access::SERVER, "Dump", "next"},
     {Access::SERVER, "Group", "join remove lead finalize recover snapshot"},
     {Access::SERVER, "Snapshot", "next"},
@@ -56,7 +56,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::SERVER, "BlockReplica",
      "apply install inventory remove fetch synced reserve applySmall"},
     {Access::SERVER, "Callback", "recall stillUsed viewChanged drop prepareHandover recallLocks"},
-    {Access::SERVER, "NodeControl", "remove inventory backups keepBackup intact"},
+    {Access::SERVER, "NodeControl", "remove inventory backups keepBackup intact extents trim"},
 };
 
 void collectInterfaces(capnp::Type type, std::map<uint64_t, capnp::InterfaceSchema>& found) {

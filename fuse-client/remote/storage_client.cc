@@ -261,9 +261,9 @@ Task<void> StorageClient::readSmallFrom(NodeId node, SmallRead& all, std::vector
 
 kj::Promise<Outcome<Written>> StorageClient::write(BlockId block, uint32_t offset,
                                                    kj::ArrayPtr<const kj::byte> data,
-                                                   uint32_t clearFrom, uint32_t validEnd,
-                                                   bool sync) {
-  return writeLoop(block, offset, data, clearFrom, validEnd, sync);
+                                                   uint32_t clearFrom, uint32_t validEnd, bool sync,
+                                                   bool punch) {
+  return writeLoop(block, offset, data, clearFrom, validEnd, sync, punch);
 }
 
 void StorageClient::fill(schema::Write::Builder write, const Writing& one) {
@@ -279,6 +279,7 @@ void StorageClient::fill(schema::Write::Builder write, const Writing& one) {
   update.setClearFrom(one.clearFrom);
   update.setValidEnd(one.validEnd);
   update.setSync(one.sync);
+  update.setPunch(one.punch);
 }
 
 StorageClient::WriteAnswer StorageClient::answerOf(schema::Written::Reader written) {
@@ -311,7 +312,8 @@ kj::Promise<std::vector<StorageClient::WriteAnswer>> StorageClient::sendSmall(st
 
 Task<Outcome<Written>> StorageClient::writeLoop(BlockId block, uint32_t offset,
                                                 kj::ArrayPtr<const kj::byte> data,
-                                                uint32_t clearFrom, uint32_t validEnd, bool sync) {
+                                                uint32_t clearFrom, uint32_t validEnd, bool sync,
+                                                bool punch) {
   auto era = session_.era();
   while (era == numberingEra_ && !window_.isOpen()) co_await window_.opens();
   if (era != session_.era()) co_return Errno::IO;
@@ -343,8 +345,8 @@ Task<Outcome<Written>> StorageClient::writeLoop(BlockId block, uint32_t offset,
     auto epoch = chain->epoch;
     auto path = chain->pathFrom(node);
     auto call = doors_.storage(node, bulk).then([&](schema::StorageDaemon::Client client) {
-      Writing one{kj::mv(client), epoch,    block,     offset,   data,
-                  sums,           sequence, clearFrom, validEnd, sync};
+      Writing one{kj::mv(client), epoch,     block,    offset, data, sums,
+                  sequence,       clearFrom, validEnd, sync,   punch};
       return std::exchange(together, false) ? small_.ask(path, kj::mv(one), data.size()) : sendWrite(one);
     });
     auto gone = [](kj::StringPtr why) {

@@ -76,10 +76,10 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
 
   kj::Promise<Outcome<Written>> write(BlockId block, uint32_t offset,
                                       kj::ArrayPtr<const kj::byte> data, uint32_t clearFrom,
-                                      uint32_t validEnd, bool sync = false);
+                                      uint32_t validEnd, bool sync = false, bool punch = false);
   // At most kWriteBytesMax, which live until it resolves. One at a time for a block: the caller's
   // work. REQUIRES: not dropped while somebody may write the block again. NO_SPACE: nothing was
-  // done. NO_BLOCK: likewise, because of lost bytes (B5, H6). validEnd, sync: see schema::Update.
+  // done. NO_BLOCK: likewise, because of lost bytes (B5, H6). validEnd, sync, punch: see schema::Update.
 
   kj::Promise<Outcome<SyncStamps>> sync(std::vector<ChainId> chains);
   // All that was answered on these chains before this call is on every serving member's disk.
@@ -131,7 +131,7 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
     uint64_t sequence;
     uint32_t clearFrom;
     uint32_t validEnd;
-    bool sync;
+    bool sync, punch;
   };
   struct WriteAnswer {
     Errno err = Errno::OK;
@@ -145,7 +145,7 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
   kj::Promise<std::vector<WriteAnswer>> sendSmall(std::vector<Writing*> all);
   Task<Outcome<Written>> writeLoop(BlockId block, uint32_t offset,
                                    kj::ArrayPtr<const kj::byte> data, uint32_t clearFrom,
-                                   uint32_t validEnd, bool sync);
+                                   uint32_t validEnd, bool sync, bool punch);
   Task<Outcome<SyncStamps>> syncLoop(std::vector<ChainId> chains);
   using SharedSync = std::shared_ptr<const SyncOne>;  // thousands may wait for the same answer
   kj::Promise<SharedSync> syncNode(NodeId node, std::vector<std::pair<ChainId, uint64_t>> chains);

@@ -231,7 +231,7 @@ Task<Errno> Allocator::zeroWhole(kj::Own<File> file, uint64_t index, const Lease
 }
 
 Task<Errno> Allocator::zeroPart(kj::Own<File> file, uint64_t index, uint32_t from, uint32_t to,
-                                const LeaseUse& use) {
+                                const LeaseUse& use, bool punch) {
   // Holes stay holes: trimming a thin image must not fill the disks.
   kj::Array<kj::byte> filled;
   auto rowEnd = file->map().endOf(index);
@@ -247,7 +247,7 @@ Task<Errno> Allocator::zeroPart(kj::Own<File> file, uint64_t index, uint32_t fro
     if (from >= to) break;
     auto end = kj::min(to, extent.offset + extent.bytes);
     auto data = zeros(kj::min(end - from, kWriteBytesMax - from % kWriteBytesMax));
-    auto err = co_await blocks_.writeBlock(kj::addRef(*file), index, from, data, use);
+    auto err = co_await blocks_.writeBlock(kj::addRef(*file), index, from, data, use, punch);
     if (err != Errno::OK) co_return err;
     from += static_cast<uint32_t>(data.size());
   }
@@ -283,7 +283,7 @@ Task<Errno> Allocator::punchHole(kj::Own<File> file, Range range, Requester requ
       file->map().cut(index, part.from);
       cut = part.from < rowEnd;
     } else {
-      err = co_await zeroPart(kj::addRef(*file), index, part.from, part.to, *use);
+      err = co_await zeroPart(kj::addRef(*file), index, part.from, part.to, *use, true);
       if (err != Errno::OK) co_return err;
     }
     journals_.addDone(*file, FileChange::Kind::ZERO, index, part.from, kj::min(part.to, rowEnd));

@@ -38,7 +38,7 @@ class Allocator {
   Task<Errno> allocateBlock(kj::Own<File> file, uint64_t index, uint32_t from, uint32_t to,
                             const LeaseUse& use);
   Task<Errno> zeroPart(kj::Own<File> file, uint64_t index, uint32_t from, uint32_t to,
-                       const LeaseUse& use);
+                       const LeaseUse& use, bool punch = false);
 
  private:
   using Which = PendingIo::Which;

@@ -81,7 +81,8 @@ Task<Outcome<uint32_t>> BlockWriter::write(kj::Own<File> file, uint64_t offset,
 }
 
 Task<Errno> BlockWriter::writeBlock(kj::Own<File> file, uint64_t index, uint32_t from,
-                                    kj::ArrayPtr<const kj::byte> data, const LeaseUse& use) {
+                                    kj::ArrayPtr<const kj::byte> data, const LeaseUse& use,
+                                    bool punch) {
   // The lease is looked at after each wait: the next session of this client is live too, so the fence
   // would let through what belongs to the last one (C3).
   QueuedWrites::Entry queued(queued_, {file->ino(), index}, from, data, use);
@@ -98,7 +99,7 @@ Task<Errno> BlockWriter::writeBlock(kj::Own<File> file, uint64_t index, uint32_t
     if (!use.good()) co_return Errno::IO;
   }
   if (queued.isWritten()) co_return Errno::OK;
-  err = co_await writeLocked(kj::mv(file), index, from, data, use, Old::KEPT);
+  err = co_await writeLocked(kj::mv(file), index, from, data, use, Old::KEPT, punch);
   co_return err;
 }
 
@@ -122,7 +123,7 @@ Task<void> BlockWriter::writeMerged(kj::Own<File> file, uint64_t index, QueuedWr
 
 Task<Errno> BlockWriter::writeLocked(kj::Own<File> file, uint64_t index, uint32_t from,
                                      kj::ArrayPtr<const kj::byte> data, const LeaseUse& use,
-                                     Old old) {
+                                     Old old, bool punch) {
   auto to = from + static_cast<uint32_t>(data.size());
   auto plan = file->map().plan(index, to);
   auto block = plan.block;
@@ -156,7 +157,8 @@ Task<Errno> BlockWriter::writeLocked(kj::Own<File> file, uint64_t index, uint32_
       bool sync = file->expectsSync() && !file->contents().hasUnsyncedOutside(block.chain()) &&
                   !queued_.hasOthers({file->ino(), index}, {from, to});
       auto before = file->contents().storeWrites();
-      auto written = co_await storage_.write(block, from, data, plan.clearFrom, validEnd, sync);
+      auto written =
+          co_await storage_.write(block, from, data, plan.clearFrom, validEnd, sync, punch);
       if (!use.good() || !stands()) co_return Errno::IO;
       if (written.ok()) {
         file->contents().addWritten(kj::mv(*written), before);

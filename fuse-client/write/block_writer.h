@@ -25,10 +25,13 @@ class BlockWriter {
   Task<Outcome<uint32_t>> write(kj::Own<File> file, uint64_t offset,
                                 kj::ArrayPtr<const kj::byte> bytes, const LeaseUse& use);
   Task<Errno> writeBlock(kj::Own<File> file, uint64_t index, uint32_t from,
-                         kj::ArrayPtr<const kj::byte> data, const LeaseUse& use);
+                         kj::ArrayPtr<const kj::byte> data, const LeaseUse& use,
+                         bool punch = false);
+  // punch: the data is zeros, which need no space.
   enum class Old { KEPT, CLEARED };  // what else the block holds
   Task<Errno> writeLocked(kj::Own<File> file, uint64_t index, uint32_t from,
-                          kj::ArrayPtr<const kj::byte> data, const LeaseUse& use, Old old);
+                          kj::ArrayPtr<const kj::byte> data, const LeaseUse& use, Old old,
+                          bool punch = false);
   // REQUIRES: the block's lock; its row is known.
   bool roomFor(File& file, uint64_t offset, uint64_t bytes);
   Task<Outcome<QuotaCharge>> charge(kj::Own<File> file, uint64_t offset, uint64_t bytes,

@@ -65,6 +65,7 @@ struct BlockWrite {
   uint32_t lostFirst = 0, lostEnd = 0;
   // These units become lost. REQUIRES: they lie below the write's, with no bytes to keep in between.
   bool syncFollows = false;  // a hint: a small overwrite may then do that sync's work with its own
+  bool punch = false;        // units that it leaves all zeros become holes
 };
 
 struct BlockPiece {

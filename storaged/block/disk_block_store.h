@@ -15,6 +15,7 @@
 #include "common/storage/ballast.h"
 #include "storaged/block/block_store.h"
 #include "storaged/block/format.h"
+#include "storaged/block/hole_puncher.h"
 #include "storaged/block/intent_log.h"
 #include "storaged/block/segments.h"
 #include "storaged/block/shared_sync.h"
@@ -62,6 +63,7 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
 
  private:
   friend class DiskInstall;
+  friend class HolePuncher;
   struct Replay;
   static constexpr BlockId kAllCounted{UINT64_MAX};
 
@@ -121,7 +123,7 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   // disk_room.cc
   bool roomFor(uint64_t bytes);
   bool shortOfRoom();
-  uint64_t bytesWanted(BlockId block, uint32_t offset, size_t bytes);
+  uint64_t bytesWanted(const BlockWrite& write);
 
   // disk_checkpoint.cc
   kj::Promise<Errno> syncInPlace();
@@ -145,6 +147,7 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   Segments segments_;
   SmallWrites small_;
   IntentLog log_;
+  HolePuncher puncher_{*this};
 
   uint64_t reserveBytes_ = 0;
   uint64_t logBytes_ = 0;

@@ -316,6 +316,7 @@ Task<void> DiskBlockStore::start() {
   tasks_.add(keepCheckpoints());
   tasks_.add(markSlots());
   tasks_.add(countUsage());
+  tasks_.add(puncher_.run());
 }
 
 Task<void> DiskBlockStore::restore(uint64_t slot, uint32_t unit, Bytes bytes) {
@@ -353,6 +354,7 @@ Task<void> DiskBlockStore::markSlots() {
     co_await env_.clock.timer().afterDelay(1 * kj::MILLISECONDS);
   }
   segments_.allMarked();
+  tasks_.add(puncher_.sweep());
 }
 
 namespace {

@@ -11,6 +11,8 @@
 
 #include <kj/debug.h>
 
+#include <algorithm>
+
 namespace dfs::block {
 namespace {
 
@@ -109,6 +111,7 @@ Task<Errno> DiskBlockStore::planEdit(Edit& edit, const BlockWrite& write) {
     memcpy(edit.tail.begin(), write.data.end() - n, n);
     edit.sums.back() = checksum(edit.tail);
   }
+  if (write.punch) std::replace(edit.sums.begin(), edit.sums.end(), zeroUnitSum(), uint64_t{0});
 
   uint32_t length = edit.lengthBefore = edit.record.length;
   if (write.clearFrom < length) {
@@ -270,16 +273,15 @@ Task<Errno> DiskBlockStore::update(BlockWrite write) {
   KJ_REQUIRE(write.data.size() > 0 && write.offset < kBlockBytes &&
              write.data.size() <= kBlockBytes - write.offset &&
              write.sums.size() == unitsTouched(write.offset, write.data.size()));
-  while (gateClosed_) {
-    auto open = gateOpen();
+  while (gateClosed_ || puncher_.isAt(write.block)) {
+    auto open = gateClosed_ ? gateOpen() : puncher_.movedOn();
     co_await kj::mv(open);
   }
   if (failed_) co_return Errno::IO;
   Busy busy(*this, write.block);
   bool reserved = reserved_.count(write.block) != 0;
   unreserve(write.block);
-  if (!reserved && !roomFor(bytesWanted(write.block, write.offset, write.data.size())))
-    co_return Errno::NO_SPACE;
+  if (!reserved && !roomFor(bytesWanted(write))) co_return Errno::NO_SPACE;
 
   Edit edit;
   auto err = co_await planEdit(edit, write);
@@ -319,6 +321,7 @@ Task<Errno> DiskBlockStore::update(BlockWrite write) {
     if (err != Errno::OK) co_return fail(err, "overwriting a block");
   }
   putEdit(edit, write);
+  if (edit.clears || write.punch) puncher_.noteCleared(write.block);
   if (!logsUnits) addUnits(small_, edit, write);
   applied(*sequence, write.block, edit.creates || edit.movedFrom != nullptr);
   bool isAllSynced = logsUnits && small_.empty() && syncs_.idle() && appliedThrough() >= *sequence;
@@ -337,7 +340,8 @@ SmallWrites::Units DiskBlockStore::unitsToLog(const Edit& edit, const BlockWrite
 }
 
 void DiskBlockStore::addUnits(SmallWrites& to, const Edit& edit, const BlockWrite& write) {
-  if (edit.movedFrom != nullptr || edit.count > SmallWrites::kUnitsMax) return to.addMuch();
+  if (edit.movedFrom != nullptr || write.punch || edit.count > SmallWrites::kUnitsMax)
+    return to.addMuch();
   KJ_IF_MAYBE(unit, edit.clearUnit) to.add(write.block, *unit, edit.clearSum, edit.clearBytes);
   for (uint32_t i = 0; i < edit.count; ++i) {
     Bytes unit;

@@ -95,6 +95,21 @@ uint64_t Segments::take(uint32_t bytes) {
   return slot;
 }
 
+std::vector<Segments::Freed> Segments::takeFree(uint64_t from, size_t max) {
+  std::vector<Freed> slots;
+  for (auto at = free_.lower_bound(from); at != free_.end() && slots.size() < max;
+       at = free_.erase(at))
+    slots.push_back({*at, 0});
+  return slots;
+}
+
+Task<Errno> Segments::punch(uint64_t slot, uint32_t offset, uint32_t bytes) {
+  auto segment = segmentOf(slot);
+  auto err = co_await open(segment);
+  if (err != Errno::OK) co_return err;
+  co_return co_await files_[segment].file->punch(fileOffset(slot, offset), bytes);
+}
+
 Task<Errno> Segments::release(std::vector<Freed> slots) {
   // Neighbours go together.
   std::sort(slots.begin(), slots.end(),

@@ -56,6 +56,10 @@ class Segments {
   }
   Task<Errno> release(std::vector<Freed> slots);
   // Punches them; then they are free.
+  bool hasFree() const { return !free_.empty(); }
+  std::vector<Freed> takeFree(uint64_t from, size_t max);
+  // Free slots from that one on, to be released once more: a crash may have kept their space.
+  Task<Errno> punch(uint64_t slot, uint32_t offset, uint32_t bytes);  // NOT_SUP, NO_SPACE
   uint64_t keptBytes() const { return keptBytes_; }
   // Of free slots that have their space still: what the disk does not call free, and the next blocks need not ask it for.
 

@@ -36,6 +36,7 @@ struct Payload : kj::Refcounted {
   uint32_t clearFrom = 0;
   uint32_t validEnd = 0;  // only at the head
   bool sync = false;
+  bool punch = false;
   bool syncedAfter = false;  // as the successor has answered
   kj::Own<Kept> kept;
 };
@@ -55,6 +56,7 @@ inline kj::Own<Payload> payloadOf(schema::Update::Reader r, kj::Own<Kept> kept) 
   bool extends = p->clearFrom < p->offset + p->data.size();
   p->validEnd = extends ? p->clearFrom : kj::min(r.getValidEnd(), kBlockBytes);
   p->sync = r.getSync();
+  p->punch = r.getPunch();
   p->kept = kj::mv(kept);
   return p;
 }
@@ -69,6 +71,7 @@ inline void toWire(const Payload& p, schema::Update::Builder b) {
   b.setWindowFrom(p.windowFrom);
   b.setClearFrom(p.clearFrom);
   b.setSync(p.sync);
+  b.setPunch(p.punch);
 }
 
 }  // namespace dfs

@@ -9,7 +9,13 @@ namespace {
 const kj::byte kNoBytes[kWriteBytesMax] = {};
 // Stands for bytes of a known size where space is reserved before they come.
 
-BlockWrite writeOf(Payload& p, BlockVersion at) {
+kj::Exception outcomeUnknown(BlockId block) {
+  return KJ_EXCEPTION(DISCONNECTED, "the chain has moved on without this member", block);
+}
+
+}  // namespace
+
+BlockWrite Updates::writeOf(Payload& p, BlockVersion at) {
   BlockWrite w;
   w.block = p.block;
   w.at = at;
@@ -19,14 +25,9 @@ BlockWrite writeOf(Payload& p, BlockVersion at) {
   w.request = p.request;
   w.clearFrom = p.clearFrom;
   w.syncFollows = p.sync;
+  w.punch = p.punch;
   return w;
 }
-
-kj::Exception outcomeUnknown(BlockId block) {
-  return KJ_EXCEPTION(DISCONNECTED, "the chain has moved on without this member", block);
-}
-
-}  // namespace
 
 Updates::Updates(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& forward,
                  BlockTurns& turns, BadBlocks& bad)

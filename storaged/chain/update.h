@@ -61,6 +61,8 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   kj::Promise<Errno> install(At at, kj::Own<InstallPiece> piece);
   kj::Promise<Errno> remove(At at, kj::Array<BlockId> blocks);
   // Extra ones, found by the predecessor during resync.
+  Task<Errno> trim(At at, BlockId block, BlockVersion expected, uint32_t length);
+  // At the head, as NodeControl.trim; throws as write(). update_trim.cc.
 
   kj::Promise<void> noneOfTheDead();
   // Resolves when no update of a session that is not live in the present view is uncommitted here
@@ -73,6 +75,7 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   uint64_t wholeBlockCount() const { return wholeBlocks_; }
 
  private:
+  static BlockWrite writeOf(Payload& p, BlockVersion at);
   bool roomy() const;
   std::vector<NodeId> successors(ChainId chain) const;
   void noteRoomAfter(ChainId chain, uint64_t epoch, bool roomy);

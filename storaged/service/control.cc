@@ -47,6 +47,13 @@ template <typename Context> kj::Promise<void> answer(Context context, kj::Promis
   return work.then([context](Errno err) mutable { context.getResults().setErr(err); });
 }
 
+At inEpoch(const ViewKeeper& keeper, uint64_t epoch) {
+  At at;
+  at.epoch = epoch;
+  at.cluster = keeper.view().cluster.low;
+  return at;
+}
+
 struct Page {
   std::vector<BlockId> blocks;
   bool atEnd;
@@ -93,6 +100,35 @@ kj::Promise<void> Control::intact(IntactContext context) {
       bytes.set(i, lost ? std::min(length, bad->second.intactBytes()) : length);
     }
     return kj::READY_NOW;
+  });
+}
+
+kj::Promise<void> Control::extents(ExtentsContext context) {
+  return calls_->run([this, context]() mutable -> kj::Promise<void> {
+    auto at = inEpoch(parts_.keeper, context.getParams().getChainEpoch());
+    auto blocks = context.getParams().getBlocks();
+    if (blocks.size() > kInventoryBlocksMax) return answer(context, Errno::INVAL);
+    auto list = context.getResults().initExtents(blocks.size());
+    for (uint32_t i = 0; i < blocks.size(); ++i) {
+      BlockId block(blocks[i]);
+      auto refusal = parts_.keeper.admits(at, block.chain());
+      if (refusal != Errno::OK) return answer(context, refusal);
+      auto stored = parts_.store.find(block).orDefault(StoredBlock());
+      list[i].setEpoch(stored.at.epoch);
+      list[i].setVersion(stored.at.version);
+      list[i].setLength(stored.length);
+    }
+    return kj::READY_NOW;
+  });
+}
+
+kj::Promise<void> Control::trim(TrimContext context) {
+  return calls_->run([this, context]() mutable {
+    auto params = context.getParams();
+    auto to = params.getTo();
+    auto at = inEpoch(parts_.keeper, params.getChainEpoch());
+    return answer(context, parts_.updates.trim(at, BlockId(params.getBlock()),
+                                               {to.getEpoch(), to.getVersion()}, to.getLength()));
   });
 }
 
