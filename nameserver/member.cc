@@ -22,7 +22,10 @@ Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& repli
                kj::mv(upgrade)),
       backups(env, kv, *cluster, options.backups),
       admin(env, kv, queries, replicator, *cluster, sessions, backups, {options.id, group.facts}),
-      machines(env, queries, replicator, *cluster, sessions, rosterSync, group) {}
+      machines(env, queries, replicator, *cluster, sessions, rosterSync, group),
+      observation(kv.observe([this](KvTable table, Bytes key, const kj::Maybe<Bytes>& next) {
+        sessions.beforeWrite(static_cast<meta::Table>(table), key, next);
+      })) {}
 
 Task<kj::Own<Member>> Member::open(Env& env, const NameServerOptions& options, bool create) {
   auto store = co_await env.disk.openKv("store");

@@ -68,7 +68,7 @@ interface Admin {
     end @3 :UInt32;
     user @4 :User;
     backupEpoch @5 :UInt64;  # the block's chain entered this epoch as the loaded backup began (H7); 0: none
-    overwriteEpoch @6 :UInt64;  # a snapshot may have lost the block if it was written in this epoch or later (F7); 0: none
+    overwriteEpoch @6 :UInt64;  # a snapshot may have lost the block if it was written in this epoch or later (F13); 0: none
     notLive @7 :Bool;           # only snapshots or history have this row
   }
   enum User { file @0; history @1; nobody @2; }

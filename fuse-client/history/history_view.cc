@@ -84,6 +84,23 @@ Task<Outcome<uint64_t>> HistoryView::copyRange(InodeId from, uint64_t fromOffset
   co_return uint64_t(*written);
 }
 
+kj::Promise<Errno> HistoryView::verify(InodeId fileInSnapshot) {
+  if (leapOf(metadata_.view().version, kVersionBits) == 0) return Errno::OK;
+  return soft_(verifyRows(fileInSnapshot));
+}
+
+Task<Errno> HistoryView::verifyRows(InodeId ino) {
+  for (uint64_t offset = 0;;) {
+    auto rows = co_await tree_.rows(ino, offset, kFileBytesMax);
+    if (!rows.ok()) co_return rows.err();
+    for (auto& [index, row] : rows->map.rows()) {
+      if (row.block.sequence() == 0) co_return Errno::IO;
+    }
+    offset = rows->end;
+    if (offset >= rows->map.size()) co_return Errno::OK;
+  }
+}
+
 Task<Outcome<Past::Purged>> HistoryView::purgeAll(PastScope scope) {
   // A deleted directory goes in the pass after what was in it.
   uint64_t purged = 0;

@@ -24,6 +24,7 @@ class HistoryView final : public Past {
   kj::Promise<Outcome<std::vector<PastEntry>>> versions(PastScope scope) override;
   kj::Promise<Outcome<Page>> deleted(PastScope scope, bool recursive, std::string cursor) override;
   kj::Promise<Outcome<Purged>> purge(PastScope scope) override { return purgeAll(kj::mv(scope)); }
+  kj::Promise<Errno> verify(InodeId fileInSnapshot) override;
   kj::Promise<Outcome<KeepRule>> keeping(InodeId directory) override;
   kj::Promise<Outcome<KeepRule>> keep(InodeId directory, KeepRule rule, Caller caller) override;
   kj::Promise<Outcome<Attr>> reach(PastEntry entry) override;
@@ -35,6 +36,7 @@ class HistoryView final : public Past {
 
  private:
   PastScope confined(PastScope scope);
+  Task<Errno> verifyRows(InodeId ino);
   Task<Outcome<Purged>> purgeAll(PastScope scope);
 
   MetadataClient& metadata_;

@@ -25,6 +25,7 @@ class MetadataClient {
 
   Attr attrOf(schema::Attr::Reader attr);
   // Every attribute record on its way to the kernel passes here: it advances the clock, and may end the kernel's timeouts (V5).
+  const View& view() { return session_.view(); }
   ClusterClock& clock() { return session_.clock(); }
 
  private:

@@ -46,6 +46,10 @@ Task<Errno> Copier::any(HeldInode from, Spot to, std::string path) {
   if (to.inode) {
     bool same = options_.restores && identity(*from) == (*to.inode)->ino;
     bool unchanged = same && (!options_.ofSnapshot || isUnchangedSince(vfs_, *from, **to.inode));
+    if (unchanged && options_.ofSnapshot && from.isFile()) {
+      auto state = co_await vfs_.past().verify(from->ino);
+      if (state == Errno::IO) co_return state;  // equal metadata would hide the loss (F13)
+    }
     if (unchanged && !from.isDirectory()) co_return Errno::OK;
     if (from->ino == (*to.inode)->ino) co_return Errno::INVAL;
     bool merges = from.isDirectory() && to.inode->isDirectory();

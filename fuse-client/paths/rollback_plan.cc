@@ -152,6 +152,11 @@ Task<Errno> RollbackPlanner::compare(RollbackStep& into, Parent parent, TreeEntr
                                      Present today, std::string path) {
   auto& old = from.inode;
   observer_.begins(path, *old);
+  if (old.isFile()) {
+    // Equal metadata would hide the loss (F13).
+    auto state = co_await vfs_.past().verify(old->ino);
+    if (state == Errno::IO) co_return state;
+  }
   auto origin = vfs_.past().origin(old->ino);
   RollbackStep step{.name = from.name,
                     .isDirectory = old.isDirectory(),

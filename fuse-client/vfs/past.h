@@ -61,6 +61,9 @@ class Past {
   virtual kj::Promise<Outcome<Purged>> purge(PastScope scope) = 0;
   // Forgets the caller's deleted files and old versions at and below the path; root's: everybody's.
 
+  virtual kj::Promise<Errno> verify(InodeId fileInSnapshot) = 0;
+  // IO: a restore of the metadata has brought it back without all of its data (F13). Reads no data.
+
   virtual kj::Promise<Outcome<KeepRule>> keeping(InodeId directory) = 0;
   virtual kj::Promise<Outcome<KeepRule>> keep(InodeId directory, KeepRule rule, Caller caller) = 0;
   // Answers what holds then. rule.inherited: its own rule goes (INVAL at the cluster's root). PERM: not its owner; or the cluster has no

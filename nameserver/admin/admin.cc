@@ -1,6 +1,7 @@
 #include "nameserver/admin/admin.h"
 
 #include "common/base/limits.h"
+#include "nameserver/meta/block_references.h"
 #include "nameserver/meta/past_queries.h"
 #include "nameserver/meta/preimages.h"
 
@@ -41,6 +42,7 @@ class Admin::Server final : public schema::Admin::Server {
   DFS_FORWARD(check, Check)
   DFS_FORWARD(namedBlocks, NamedBlocks)
   DFS_FORWARD(blockUses, BlockUses)
+  DFS_FORWARD(blockPaths, BlockPaths)
   DFS_FORWARD(paths, Paths)
   DFS_FORWARD(settle, Settle)
   DFS_FORWARD(locks, Locks)
@@ -190,6 +192,7 @@ Task<void> Admin::blockUses(
   auto uses =
       dfs::blockUses(kv_, {BlockId(after.getBlock()), InodeId(after.getIno()), after.getIndex()},
                      kInventoryBlocksMax);
+  auto store = queries_.store();
   auto list = context.getResults().initUses(static_cast<unsigned>(uses.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
     list[i].setBlock(uses[i].block.value);
@@ -198,7 +201,39 @@ Task<void> Admin::blockUses(
     list[i].setEnd(uses[i].end);
     list[i].setUser(userOf(kv_, uses[i]));
     list[i].setBackupEpoch(backupEpoch(kv_, uses[i].block.chain()));
+    list[i].setNotLive(meta::liveEnd(store, uses[i]) == 0);
+    if (store.fromBeforeLeap(uses[i].block) && meta::newestContaining(store, uses[i].ino) != 0)
+      list[i].setOverwriteEpoch(meta::overwriteEpoch(store, uses[i].block.chain(), 0));
   }
+}
+
+Task<void> Admin::blockPaths(
+    Ctx<schema::Admin::BlockPathsParams, schema::Admin::BlockPathsResults> context) {
+  constexpr size_t kPathBytesMax = 256U << 10;  // well within a frame
+  co_await replicator_.confirm();
+  auto params = context.getParams();
+  auto asked = params.getUse();
+  BlockUse use{BlockId(asked.getBlock()), InodeId(asked.getIno()), asked.getIndex()};
+  auto writtenIn = params.getWrittenIn();
+  auto store = queries_.store();
+  std::vector<std::string> paths;
+  if (writtenIn == 0 && meta::liveEnd(store, use) > params.getFromByte()) {
+    auto live = queries_.paths(use.ino);
+    if (live.ok() && !live->empty()) paths.push_back(live->front());
+  }
+  size_t bytes = 0, more = 0;
+  for (auto [snapshot, end] : meta::snapshotsUsing(store, use)) {
+    if (end <= params.getFromByte()) continue;
+    if (writtenIn != 0 && !meta::isOverwritten(store, use.block, writtenIn, snapshot)) continue;
+    if (bytes < kPathBytesMax) {
+      bytes += paths.emplace_back(meta::pathInSnapshot(kv_, snapshot, use.ino)).size();
+    } else {
+      ++more;
+    }
+  }
+  context.getResults().setMore(more);
+  auto list = context.getResults().initPaths(paths.size());
+  for (unsigned i = 0; i < list.size(); ++i) list.set(i, bytesOf(paths[i]));
 }
 
 Task<void> Admin::paths(Ctx<schema::Admin::PathsParams, schema::Admin::PathsResults> context) {

@@ -58,6 +58,8 @@ class Admin {
   Task<void> check(Ctx<schema::Admin::CheckParams, schema::Admin::CheckResults> context);
   Task<void> namedBlocks(
       Ctx<schema::Admin::NamedBlocksParams, schema::Admin::NamedBlocksResults> context);
+  Task<void> blockPaths(
+      Ctx<schema::Admin::BlockPathsParams, schema::Admin::BlockPathsResults> context);
   Task<void> blockUses(
       Ctx<schema::Admin::BlockUsesParams, schema::Admin::BlockUsesResults> context);
   Task<void> paths(Ctx<schema::Admin::PathsParams, schema::Admin::PathsResults> context);

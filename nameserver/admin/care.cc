@@ -65,6 +65,9 @@ Task<void> Admin::discard(
   for (auto block : listed) blocks.emplace_back(block);
   co_await sessions_.whenServing();
   co_await replicator_.confirm();
+  if (context.getParams().getKept()) {
+    for (auto block : blocks) sessions_.tails().discard(block);
+  }
   co_await cluster_.discard(kj::mv(blocks), context.getParams().getKept());
 }
 

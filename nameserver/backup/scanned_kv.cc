@@ -13,12 +13,20 @@ size_t weightOf(const KvRecord& record) {
 
 void ScannedKv::put(KvTable table, Bytes key, Bytes value) {
   for (auto scan : scans_) scan->changed(table, key, value);
+  if (observer_) observer_(table, key, value);
   ForwardingKv::put(table, key, value);
 }
 
 bool ScannedKv::erase(KvTable table, Bytes key) {
   for (auto scan : scans_) scan->changed(table, key, nullptr);
+  if (observer_) observer_(table, key, nullptr);
   return ForwardingKv::erase(table, key);
+}
+
+kj::Own<void> ScannedKv::observe(Observer observer) {
+  KJ_REQUIRE(!observer_, "the metadata has an observer already");
+  observer_ = kj::mv(observer);
+  return kj::heap(kj::defer([this]() { observer_ = nullptr; }));
 }
 
 KvScan::KvScan(ScannedKv& kv) : kv_(kv) {

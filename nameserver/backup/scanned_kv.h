@@ -9,6 +9,7 @@
 #include "common/storage/forwarding_kv.h"
 
 #include <deque>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -29,9 +30,14 @@ class ScannedKv final : public ForwardingKv {
   void put(KvTable table, Bytes key, Bytes value) override;
   bool erase(KvTable table, Bytes key) override;
 
+  using Observer = std::function<void(KvTable table, Bytes key, const kj::Maybe<Bytes>& next)>;
+  kj::Own<void> observe(Observer observer);
+  // It is called before each write until the result is dropped, and may only read. One at a time.
+
  private:
   friend class KvScan;
   std::vector<KvScan*> scans_;
+  Observer observer_;
 };
 
 class KvScan {

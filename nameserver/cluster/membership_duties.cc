@@ -111,13 +111,15 @@ kj::Promise<void> Membership::advanceEpochs() {
 }
 
 Task<void> Membership::writeEpochs() {
+  // A restored name server may move a chain a few times before it learns of the restore (F13).
+  constexpr uint64_t kEpochStride = 100;
   epochWaiters_.forgetCancelled();
   if (epochWaiters_.empty()) co_return;
   auto requests = epochRequests_;
   viewMayHaveChanged();
   std::vector<ChainInfo> chains;
   for (auto& [id, chain] : view_.chains) {
-    if (chain.servingCount() != 0) chains.emplace_back(chain).epoch += 1;
+    if (chain.servingCount() != 0) chains.emplace_back(chain).epoch += kEpochStride;
   }
   auto err = co_await putChains(kj::mv(chains));
   viewMayHaveChanged();

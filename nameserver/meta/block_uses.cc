@@ -1,5 +1,7 @@
 #include "nameserver/meta/block_uses.h"
 
+#include "common/cluster/versions.h"
+#include "nameserver/meta/block_references.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/preimages.h"
 #include "nameserver/meta/record_bytes.h"
@@ -49,15 +51,24 @@ BlockUser userOf(Kv& kv, const BlockUse& use, uint32_t fromByte) {
 
 void setBackupEpochs(Kv& kv, const ChainEpochs& epochs) {
   auto view = Queries(kv).view();
+  meta::Store store(kv);
+  // An older release may have overwritten a snapshot's blocks without a new epoch (F13).
+  bool wasFenced = KJ_ASSERT_NONNULL(store.cluster()).raisedFormat >= kNameStoreFormatOfHolds;
   for (auto& [id, chain] : view.chains) {
     auto found = epochs.find(id);
     auto epoch = found == epochs.end() ? chain.epoch + 1 : found->second;
-    meta::Store(kv).put(meta::Table::META, backupEpochKey(id), meta::Writer().u64(epoch).done());
+    meta::setOverwriteEpoch(store, id, wasFenced ? chain.epoch + 1 : epoch);
+    store.put(meta::Table::META, backupEpochKey(id), meta::Writer().u64(epoch).done());
   }
 }
 
 uint64_t backupEpoch(Kv& kv, ChainId chain) {
-  auto found = meta::Store(kv).get(meta::Table::META, backupEpochKey(chain));
+  meta::Store store(kv);
+  return backupEpoch(store, chain);
+}
+
+uint64_t backupEpoch(meta::Store& store, ChainId chain) {
+  auto found = store.get(meta::Table::META, backupEpochKey(chain));
   KJ_IF_MAYBE(value, found) return meta::Reader(*value).u64();
   return 0;
 }

@@ -29,6 +29,14 @@ using ChainEpochs = std::map<ChainId, uint64_t>;
 void setBackupEpochs(Kv& kv, const ChainEpochs& epochs);
 // Replaces those of an earlier load. A chain without an entry gets the epoch after its current one.
 uint64_t backupEpoch(Kv& kv, ChainId chain);  // 0: no loaded backup had this chain
+uint64_t backupEpoch(meta::Store& store, ChainId chain);
+
+inline bool mayHoldForgottenWrites(uint64_t blockEpoch, uint64_t epochOfBackup, uint64_t view) {
+  // Last written before a restore of the metadata, and perhaps after the restored copy was made.
+  // A newer copy may still turn up and reference the block's tail.
+  return leapOf(blockEpoch, kVersionBits) < leapOf(view, kVersionBits) &&
+         blockEpoch >= epochOfBackup;
+}
 
 inline bool writtenAfterBackup(BlockId block, uint64_t blockEpoch, uint64_t epochOfBackup) {
   bool inBackup = leapOf(block.sequence(), kSequenceBits) <= leapOf(epochOfBackup, kVersionBits);

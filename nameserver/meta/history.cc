@@ -5,7 +5,9 @@
 
 #include "common/base/limits.h"
 #include "common/cluster/moment.h"
+#include "common/cluster/versions.h"
 #include "nameserver/meta/access.h"
+#include "nameserver/meta/block_references.h"
 #include "nameserver/meta/may_be_behind.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/queries.h"
@@ -41,6 +43,8 @@ void leapChains(Store& store, uint32_t leap) {
   // Who has served last in the lost part of the history is not known here: each member may have the newest of some block.
   for (auto id : store.keysAbove(Table::CHAIN, 0, UINT32_MAX)) {
     auto chain = decodeChain(ChainId(id), KJ_ASSERT_NONNULL(store.get(Table::CHAIN, key(id))));
+    if (KJ_ASSERT_NONNULL(store.cluster()).raisedFormat >= kNameStoreFormatOfHolds)
+      setOverwriteEpoch(store, chain.id, chain.epoch + 1);
     chain.epoch = std::max(chain.epoch + 1, firstAfter(leap, kVersionBits));
     auto before = chain;
     for (auto& m : chain.members) m = toBeCompared(before, m);

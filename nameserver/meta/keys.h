@@ -65,7 +65,8 @@ enum class MetaKey : uint64_t {
   LOADED = 6,
   PAST = 7,
   GRACE = 8,
-  BACKUP_EPOCH = 9,  // followed by a chain
+  BACKUP_EPOCH = 9,      // followed by a chain
+  OVERWRITE_EPOCH = 20,  // followed by a chain and the newest snapshot at a restore
   HOLDERS_COMPLETE = 10,
   TIME = 11,
   ACCESS = 12,

@@ -315,6 +315,11 @@ Task<void> Sessions::apply(
     co_return;
   }
   co_await admitted(caller);
+  if (command.getDo().isClone()) refusal = co_await restoredBlocks_.checkClone(command);
+  if (refusal != Errno::OK) {
+    results.initOutcome().setErr(refusal);
+    co_return;
+  }
   Needs needs;
   auto held = kj::heap<Applied>();
   if (admission_.anyQuotas()) {

@@ -85,6 +85,8 @@ Task<void> Sessions::lookupAt(CallOrigin caller,
     co_await replicator_.confirm();  // no lease covers a snapshot
     results.setErr(
         lookUpInSnapshot(queries_.snapshots(current(caller).restrictions), params, results));
+    if (results.hasRows())
+      co_await restoredBlocks_.maskLost(results.getSnapshot(), results.getRows());
     results.setView(queries_.viewVersion());
     co_return;
   }

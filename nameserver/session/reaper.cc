@@ -43,7 +43,7 @@ uint64_t Sessions::bytesOfRemoved() {
   auto store = queries_.store();
   if (!queries_.trims(InodeId(), 1).empty() || meta::uncollectedSnapshot(store) != 0)
     return cluster_.space().bytes;
-  uint64_t bytes = queries_.counts().reclaimBlocks * kBlockBytes;
+  uint64_t bytes = queries_.counts().reclaimBlocks * kBlockBytes + tails_.bytesExpected();
   if (reapStalls_) return bytes;
   for (auto ino : queries_.orphans(InodeId(), kInodesPerReapMax)) {
     auto attr = queries_.getattr(ino);

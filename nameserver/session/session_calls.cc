@@ -235,6 +235,7 @@ Task<void> Sessions::rows(CallOrigin caller,
   auto params = context.getParams();
   InodeId ino(params.getIno());
   co_await admitted(caller);
+  if (leases_.holder(ino) == caller.session) co_await snapshotFence_.wait(ino);
   auto hold = co_await leases_.use(ino, caller.session);
   co_await replicator_.confirm();
   auto results = context.getResults();
@@ -250,6 +251,7 @@ Task<void> Sessions::rows(CallOrigin caller,
   results.setErr(rows.err());
   if (!rows.ok()) co_return;
   results.setSize(attr->size);
+  snapshotFence_.protect(ino, *rows);
   putRows(*rows, results);
   versions_.toWire(ino, results.initDataVersion());
   results.setView(queries_.viewVersion());
@@ -271,6 +273,10 @@ Task<void> Sessions::acquire(
                    : attr->kind == schema::Kind::DIRECTORY ? Errno::IS_DIR
                                                            : Errno::INVAL);
     co_return;
+  }
+  if (attr->allocated != 0 && snapshotFence_.covers(ino)) {
+    co_await snapshotFence_.wait(ino);
+    co_await replicator_.confirm();  // S4: after the wait
   }
   kj::Own<LeaseTable::Hold> hold;
   kj::Own<Watches::Change> change;
@@ -297,6 +303,7 @@ Task<void> Sessions::acquire(
   if (!attr.ok()) co_return;
   auto rows = queries_.rows(ino, 0, UINT64_MAX, kRowsPerAnswerMax);
   KJ_REQUIRE(rows.ok(), "a file without rows", ino, nameOf(rows.err()));
+  snapshotFence_.protect(ino, *rows);
   grantTo(caller, ino, results.initGrant());
   attrToWire(*attr, results.initAttr());
   putRows(*rows, results);

@@ -45,6 +45,8 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       treeRequests_(queries, replicator, kj::mv(upgrade)),
       quotas_(env, queries, stamper_, barrier_, ledger_, admission_, treeRequests_),
       snapshots_(env, queries, cluster, stamper_, barrier_, treeRequests_),
+      tails_(env, queries, replicator, cluster, leases_,
+             [this](SessionId id) { return find(id) == nullptr ? 0 : now() - find(id)->heardMs; }),
       attaches_(term_ << 32),
       failed_(nullptr),
       tasks_(*this) {
@@ -70,6 +72,9 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
   tasks_.add(hearWitnesses());
   tasks_.add(tickForever());
   tasks_.add(tellView());
+  tasks_.add(repeatChore([this]() { return snapshotFence_.advance(); }));
+  tasks_.add(repeatChore([this]() { return tails_.scanSome(); }));
+  tasks_.add(repeatChore([this]() { return tails_.trimSome(); }));
   tasks_.add(reapForever());
   tasks_.add(serving_.wait().then([this]() -> kj::Promise<void> { return expiry_.run(); }));
   tasks_.add(repeatChore([this]() { return quotas_.countSome(); }));
@@ -252,6 +257,7 @@ Task<void> Sessions::endOne(SessionId id, bool clean) {
     // It may have written in place without publishing.
     if (!clean && versions_.wasGrantedTo(ino, id)) writers_.note(ino, id);
   }
+  if (!clean && leases_.heldCount(id) != 0) tails_.rescan();  // for its uncommitted appends
   leases_.endSession(id);
   ledger_.endSession(id);
   locks_.endSession(id);

@@ -31,8 +31,11 @@
 #include "nameserver/session/lock_table.h"
 #include "nameserver/session/needs.h"
 #include "nameserver/session/quota_service.h"
+#include "nameserver/session/restored_blocks.h"
+#include "nameserver/session/snapshot_fence.h"
 #include "nameserver/session/snapshot_service.h"
 #include "nameserver/session/stamper.h"
+#include "nameserver/session/tail_trimmer.h"
 #include "nameserver/session/watches.h"
 
 #include <kj/function.h>
@@ -117,6 +120,12 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   std::vector<HealthSentence> health();
   QuotaSummary quotaSummary() { return quotas_.summary(); }
   SnapshotSummary snapshotSummary() { return snapshots_.summary(); }
+  void beforeWrite(meta::Table table, Bytes key, const kj::Maybe<Bytes>& next) {
+    // To the metadata. next: null for an erasure.
+    tails_.beforeWrite(table, key, next);
+    snapshotFence_.beforeWrite(table, key, next);
+  }
+  TailTrimmer& tails() { return tails_; }
   struct Counters {
     uint64_t calls = 0, commands = 0, grants = 0, recallsSent = 0, ended = 0, reaped = 0;
   };
@@ -364,6 +373,9 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
   TreeRequests treeRequests_;
   QuotaService quotas_;
   SnapshotService snapshots_;
+  SnapshotFence snapshotFence_{env_, queries_, cluster_};
+  RestoredBlocks restoredBlocks_{env_, queries_, cluster_};
+  TailTrimmer tails_;
   Gate serving_;
   Counters counters_;
   uint64_t attaches_;

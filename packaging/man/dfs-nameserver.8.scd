@@ -151,6 +151,7 @@ waits again for stores that were removed after the backup, until *dfs node remov
 
 Files that were modified in place after the backup may mix old and new contents; *dfs load* and *dfs fsck* list them. A block that
 is missing after a load accepts no partial write, because it may be on a store that has yet to return: replace or truncate its file.
+In a snapshot that was removed after the backup, blocks that were overwritten or deleted since return EIO.
 
 Each scrub verifies the backups. A damaged one is renamed to _NAME.damaged_ and a new one is made, unless *--backup-every* is 0; health
 warns until then. *dfs load* without *--yes* checks one.

@@ -243,6 +243,8 @@ with EIO, as most appends do. A loss that affects only deleted files or old vers
 After *dfs load*, each file that was modified in place since the backup is a warning, until these blocks are written again or the file is
 replaced.
 
+Damage in a snapshot is listed as _DIR_/.snap/_NAME_/_PATH_, and is an error until that snapshot is removed.
+
 *--repair*
 	Read every replica, rebuild bad, missing and differing ones from the newest good one, and delete unreferenced blocks. A file with a
 	block that has no good replica is listed, and kept.
@@ -252,6 +254,7 @@ replaced.
 
 *--discard-kept*
 	With *--repair*: also delete the blocks of files that were lost when the metadata was restored. *dfs rescue* can extract them first.
+	Data that was appended to blocks after the restored copy was made is freed too.
 
 *-v*, *--verbose*
 	List each affected block and its file.

@@ -1,6 +1,8 @@
 #pragma once
 // A history about the blocks of files: random contents, truncation, and the space on the stores.
 
+#include "fuse-client/vfs/past.h"
+#include "fuse-client/vfs/snapshots.h"
 #include "tests/sim/history.h"
 
 namespace dfs {
@@ -28,6 +30,31 @@ struct BlockHistory : History {
   }
   static std::string textOf(Outcome<kj::Array<kj::byte>> got) {
     return got.ok() ? std::string(got->begin(), got->end()) : nameOf(got.err()).cStr();
+  }
+  std::string contents(InodeId ino, uint64_t from = 0) {
+    // As client 1 reads them.
+    auto handle = get(vfs(1).open(ino, O_RDONLY, {}))->handle;
+    auto text = textOf(get(vfs(1).read(handle, from, 2 * kBlock)));
+    get(vfs(1).release(handle));
+    return text;
+  }
+  uint64_t snapshot(const char* name, InodeId directory = kRootInode) {
+    return get(vfs(1).snapshots().create(directory, name, {}))->id;
+  }
+  void removeSnapshot(uint64_t id) { EXPECT_EQ(get(vfs(1).snapshots().remove(id, {})), Errno::OK); }
+  InodeId inSnapshot(const char* snapshot, const char* name, InodeId directory = kRootInode) {
+    auto top = get(vfs(1).past().directoryAt(directory, snapshot));
+    return get(vfs(1).lookup(top->ino, name))->ino;
+  }
+  uint64_t unitsOnDisk() {
+    // Of the fuller store.
+    return std::max(machineOf("store1").disk.usedBytes("/segments/"),
+                    machineOf("store2").disk.usedBytes("/segments/")) /
+           kUnitBytes;
+  }
+  bool shrinksTo(uint64_t units, uint64_t ms = 15'000) {
+    for (; ms >= 500 && unitsOnDisk() > units; ms -= 500) pass(500);
+    return unitsOnDisk() == units;
   }
 };
 

@@ -1,6 +1,7 @@
 #include "tests/sim/cluster_check.h"
 
 #include "common/base/limits.h"
+#include "nameserver/meta/block_references.h"
 #include "storaged/block/disk_block_store.h"
 
 #include <rpc-schema/cluster.capnp.h>
@@ -9,6 +10,7 @@ namespace dfs {
 namespace {
 
 constexpr uint32_t kBlocksPerCall = 1000;
+constexpr uint64_t kTailsGoneMs = 700'000;  // beyond the period of the search for them
 
 bool lacksOnlyLostUnits(SimCluster& cluster, BlockStore& store, BlockId block, uint32_t length) {
   // Unsynced writes that a power cut took stay marked as lost (B5). Every other unit must read.
@@ -56,12 +58,41 @@ Task<void> askNamed(SimCluster& cluster, std::map<uint64_t, schema::Admin::Use>&
   }
 }
 
+std::vector<std::string> unreferencedTails(SimCluster& cluster) {
+  std::vector<std::string> tails;
+  auto leader = cluster.leader();
+  if (!leader) return {"no name server leads"};
+  auto& queries = cluster.member(*leader)->queries();
+  auto names = queries.store();
+  for (uint32_t i = 0; i < cluster.stores(); ++i) {
+    if (!cluster.storeRuns(i)) continue;
+    auto& store = cluster.store(i).store();
+    for (auto block : store.list(BlockId(), UINT32_MAX)) {
+      auto stored = KJ_ASSERT_NONNULL(store.find(block));
+      auto needed = meta::referencesTo(names, block).length;
+      if (needed == 0 || stored.length <= needed) continue;
+      if (mayHoldForgottenWrites(stored.at.epoch, backupEpoch(names, block.chain()),
+                                 queries.viewVersion()) ||
+          store.sums(block, needed / kUnitBytes - 1, 1)[0] == kLostSum)
+        continue;
+      tails.emplace_back(kj::str(cluster.storeName(i), " keeps ", stored.length, " bytes of block ",
+                                 block.value, ", of which ", needed, " are referenced")
+                             .cStr());
+    }
+  }
+  return tails;
+}
+
 }  // namespace
 
 std::vector<std::string> checkCluster(SimCluster& cluster, bool lostWritesExpected) {
   std::vector<std::string> problems;
   if (!cluster.done(60'000, askCheck(cluster, problems)))
     problems.push_back("the check does not end");
+  // R7: the stored bytes converge to the referenced ones.
+  for (uint64_t ms = 0; ms < kTailsGoneMs && !unreferencedTails(cluster).empty(); ms += 1000)
+    cluster.pass(1000);
+  for (auto& tail : unreferencedTails(cluster)) problems.push_back(tail);
   std::map<uint64_t, schema::Admin::Use> named;
   if (!cluster.done(60'000, askNamed(cluster, named)))
     problems.push_back("namedBlocks does not end");

@@ -3,6 +3,7 @@
 // The cluster goes on working meanwhile, so what looks wrong is looked at again: daemons are listed before the name server's
 // list is read, suspects of both kinds are asked about once more at the end, and only what is still wrong then is told.
 
+#include "common/base/checksum.h"
 #include "common/cluster/moment.h"
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
@@ -61,6 +62,8 @@ struct UsedBlock {
   BlockUse row;
   BlockUser user = BlockUser::FILE;
   uint64_t backupEpoch = 0;
+  uint64_t overwriteEpoch = 0;
+  bool isLive = true;
 };
 
 struct Picture {
@@ -81,6 +84,7 @@ struct Problem {
   uint64_t ino = 0;  // of the file that names it; 0: none
   uint64_t index = 0;
   bool note = false;  // a loss in history alone: neither error nor warning
+  uint32_t fromByte = 0;  // of the block: what lies before it is not affected
 };
 using Problems = std::map<std::string, Problem>;  // by a stable key, so that rounds can be compared
 
@@ -118,7 +122,9 @@ std::vector<UsedBlock> listUses(ClusterClient& cluster) {
     for (auto u : uses)
       used.push_back({{BlockId(u.getBlock()), InodeId(u.getIno()), u.getIndex(), u.getEnd()},
                       u.getUser(),
-                      u.getBackupEpoch()});
+                      u.getBackupEpoch(),
+                      u.getOverwriteEpoch(),
+                      !u.getNotLive()});
   }
 }
 
@@ -170,6 +176,28 @@ std::string pathOfInode(ClusterClient& cluster, uint64_t ino) {
     return "inode " + std::to_string(ino);
   auto path = answer.getPaths()[0];
   return std::string(path.asChars().begin(), path.size());
+}
+
+std::vector<std::string> pathsOfRow(ClusterClient& cluster, const BlockUse& row, uint32_t fromByte,
+                                    uint64_t writtenIn = 0) {
+  // As Admin.blockPaths; empty if the name server is older.
+  auto request = cluster.admin().blockPathsRequest();
+  request.getUse().setBlock(row.block.value);
+  request.getUse().setIno(row.ino.value);
+  request.getUse().setIndex(row.index);
+  request.setFromByte(fromByte);
+  request.setWrittenIn(writtenIn);
+  std::vector<std::string> paths;
+  auto failure = kj::runCatchingExceptions([&]() {
+    auto answer = cluster.ask(request.send());
+    for (auto path : answer.getPaths()) paths.emplace_back(path.asChars().begin(), path.size());
+    if (answer.getMore() != 0)
+      paths.back() += " (and " + std::to_string(answer.getMore()) + " older snapshots)";
+  });
+  KJ_IF_MAYBE(e, failure) {
+    if (errnoOf(*e) != Errno::NOT_SUP) kj::throwFatalException(kj::mv(*e));
+  }
+  return paths;
 }
 
 struct Copies {
@@ -232,13 +260,14 @@ void compareNamed(const Picture& picture, Problems& problems) {
     if (used.user == BlockUser::NOBODY) continue;
     auto& named = used.row;
     auto block = named.block;
-    auto say = [&](const std::string& kind, bool error, std::string one, std::string many) {
+    auto say = [&](const std::string& kind, bool error, std::string one, std::string many,
+                   uint32_t fromByte = 0) {
       // An error is told for each file that shares the block.
       auto key =
           kind + std::to_string(block.value) + (error ? "/" + std::to_string(named.ino.value) : "");
       bool note = error && used.user == BlockUser::HISTORY && !kind.starts_with("differ");
       problems[key] = {error && !note,  kj::mv(one), kj::mv(many), block,
-                       named.ino.value, named.index, note};
+                       named.ino.value, named.index, note,         fromByte};
     };
     auto chain = picture.view.chain(block.chain());
     if (chain == nullptr) {
@@ -256,10 +285,11 @@ void compareNamed(const Picture& picture, Problems& problems) {
           "cannot be checked: no store that has them is in service (" + away + ")");
     } else if (copies.intact < named.end && !copies.hope) {
       auto on = " matches its checksums (" + listed(copies.badOn) + ")";
-      say("lost", true, "is lost: no replica of it" + on, "are lost: no replica of them" + on);
+      say("lost", true, "is lost: no replica of it" + on, "are lost: no replica of them" + on,
+          copies.intact);
     } else if (copies.intact < named.end) {
       auto why = " be read: the only good replica may be on a store that is down (" + away + ")";
-      say("away", false, "cannot" + why, "cannot" + why);
+      say("away", false, "cannot" + why, "cannot" + why, copies.intact);
     } else if (copies.bad > 0 && !cutOff) {
       auto on = " a replica that fails its checksums and is being replaced (" +
                 listed(copies.badOn) + ")";
@@ -274,7 +304,7 @@ void compareNamed(const Picture& picture, Problems& problems) {
     }
     if (copies.whole != 0 && copies.longest < named.end) {
       say("short" + copies.versions, true, "is shorter than the metadata says",
-          "are shorter than the metadata says");
+          "are shorter than the metadata says", copies.longest);
     }
     if (copies.differ)
       say("differ" + copies.versions, true, "has replicas that differ",
@@ -285,14 +315,49 @@ void compareNamed(const Picture& picture, Problems& problems) {
 void findModified(const Picture& picture, Problems& problems) {
   // Between the backup that was loaded and its loading (H7).
   auto loadedAt = firstAfter(leapOf(picture.view.version, kVersionBits), kVersionBits);
-  for (auto& [row, user, epochOfBackup] : picture.used) {
+  for (auto& [row, user, epochOfBackup, overwriteEpoch, isLive] : picture.used) {
     auto chain = picture.view.chain(row.block.chain());
-    if (epochOfBackup == 0 || user != BlockUser::FILE || chain == nullptr) continue;
+    if (epochOfBackup == 0 || user != BlockUser::FILE || !isLive || chain == nullptr) continue;
     auto epoch = copiesOf(picture, row.block, *chain).epoch;
     if (epoch < loadedAt && writtenAfterBackup(row.block, epoch, epochOfBackup))
       problems["modified" + std::to_string(row.ino.value)] = {false, kModifiedInPlace, "",
                                                               BlockId(), row.ino.value};
   }
+}
+
+void findOverwritten(ClusterClient& cluster, const Picture& picture, Problems& problems) {
+  // In snapshots that a restore of the metadata has brought back (F13).
+  for (auto& used : picture.used) {
+    auto chain = picture.view.chain(used.row.block.chain());
+    if (used.overwriteEpoch == 0 || chain == nullptr) continue;
+    auto epoch = copiesOf(picture, used.row.block, *chain).epoch;
+    if (epoch < used.overwriteEpoch) continue;
+    for (auto& path : pathsOfRow(cluster, used.row, 0, epoch))
+      problems["overwritten" + path] = {true, path + ": " + kOverwrittenInSnapshot};
+  }
+}
+
+std::set<BlockId> findKeptTails(const Picture& picture, Problems& problems) {
+  // They may have been appended after the restored metadata was saved (R7).
+  std::set<BlockId> kept;
+  uint32_t end = 0;
+  for (auto used = picture.used.begin(); used != picture.used.end(); ++used) {
+    auto block = used->row.block;
+    end = std::max(end, used->row.end);
+    if (used + 1 != picture.used.end() && used[1].row.block == block) continue;
+    auto needed = unitsTouched(0, std::exchange(end, 0)) * kUnitBytes;
+    auto chain = picture.view.chain(block.chain());
+    if (chain == nullptr) continue;
+    auto copies = copiesOf(picture, block, *chain);
+    if (copies.longest > needed &&
+        mayHoldForgottenWrites(copies.epoch, used->backupEpoch, picture.view.version))
+      kept.insert(block);
+  }
+  if (!kept.empty())
+    problems["tails"] = {false, std::to_string(kept.size()) +
+                                    " blocks keep data past the end that the restored metadata "
+                                    "records; --repair --discard-kept frees it"};
+  return kept;
 }
 
 std::set<BlockId> compareStores(const Picture& picture, Problems& problems) {
@@ -359,8 +424,11 @@ void keepRepeated(Problems& before, const Problems& now) {
 std::string textOf(ClusterClient& cluster, const Problem& p) {
   if (p.block == BlockId()) return p.ino == 0 ? p.one : pathOfInode(cluster, p.ino) + ": " + p.one;
   auto text = "block " + std::to_string(p.block.value);
-  if (p.ino != 0)
-    text += " of " + pathOfInode(cluster, p.ino) + " (piece " + std::to_string(p.index) + ")";
+  if (p.ino != 0) {
+    auto paths = pathsOfRow(cluster, {p.block, InodeId(p.ino), p.index}, p.fromByte);
+    auto places = paths.empty() ? pathOfInode(cluster, p.ino) : kj::strArray(paths, ", ").cStr();
+    text += " of " + places + " (piece " + std::to_string(p.index) + ")";
+  }
   return text + " " + p.one;
 }
 
@@ -433,7 +501,9 @@ Checked check(ClusterClient& cluster) {
     auto found = checkNames(cluster, inodes, rows);
     compareNamed(picture, found);
     findModified(picture, found);
+    findOverwritten(cluster, picture, found);
     kept = compareStores(picture, found);
+    kept.merge(findKeptTails(picture, found));
     for (auto id : picture.silent) {
       auto node = picture.view.node(id);
       found["silent" + std::to_string(id.value)] = {

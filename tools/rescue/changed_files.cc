@@ -4,6 +4,7 @@
 #include "common/async/task.h"
 #include "common/net/wire.h"
 #include "common/text/name_text.h"
+#include "nameserver/meta/block_references.h"
 #include "tools/rescue/found_blocks.h"
 #include "tools/rescue/untouched_directory.h"
 
@@ -48,6 +49,9 @@ class ChangedFiles {
       if (!paths.ok()) continue;
       for (auto& path : *paths) std::cout << shown(path) << ": " << kModifiedInPlace << "\n";
     }
+    for (auto [snapshot, ino] : inSnapshots_)
+      std::cout << shown(meta::pathInSnapshot(names_, snapshot, ino)) << ": "
+                << kOverwrittenInSnapshot << "\n";
     std::string others;
     for (auto& [id, node] : view_.nodes) {
       if (checked_.count(id) == 0) others += (others.empty() ? "" : ", ") + node.name;
@@ -89,7 +93,12 @@ class ChangedFiles {
     if (!writtenAfterBackup(block, epoch, backupEpoch(names_, block.chain()))) return;
     for (auto next = blockUses(names_, {block}, 1); !next.empty() && next[0].block == block;
          next = blockUses(names_, next[0], 1)) {
-      if (userOf(names_, next[0]) == BlockUser::FILE) files_.insert(next[0].ino);
+      meta::Store store(names_);
+      if (meta::liveEnd(store, next[0]) != 0) files_.insert(next[0].ino);
+      for (auto& use : meta::snapshotsUsing(store, next[0])) {
+        if (meta::isOverwritten(store, block, epoch, use.snapshot))
+          inSnapshots_.emplace(use.snapshot, next[0].ino);
+      }
     }
   }
 
@@ -98,6 +107,7 @@ class ChangedFiles {
   const View view_;
   std::set<NodeId> checked_;
   std::set<InodeId> files_;
+  std::set<std::pair<uint64_t, InodeId>> inSnapshots_;
 };
 
 }  // namespace

@@ -13,6 +13,8 @@ namespace dfs {
 
 inline constexpr const char* kModifiedInPlace =
     "modified in place since the backup: it may mix old and new contents";
+inline constexpr const char* kOverwrittenInSnapshot =
+    "overwritten after the restored metadata was saved: these parts of the snapshot are lost";
 
 void listChangedFiles(Env& env, kj::WaitScope& scope, Kv& names,
                       const std::vector<std::string>& paths);

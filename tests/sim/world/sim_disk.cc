@@ -99,10 +99,11 @@ void SimDisk::refuseCommits(bool on) {
   for (auto& [name, kv] : kvs_) kv->full = on;
 }
 
-uint64_t SimDisk::usedBytes() {
+uint64_t SimDisk::usedBytes(std::string_view pathPart) {
   uint64_t used = 0;
   std::set<SimFile*> seen;
   for (auto& [name, file] : names_) {
+    if (name.find(pathPart) == std::string::npos) continue;
     if (seen.insert(file.get()).second) used += file->taken();
   }
   return used;

@@ -62,7 +62,7 @@ class SimDisk {
   std::vector<std::string> files();  // all paths
   kj::Array<kj::byte> contents(const std::string& path);
   uint64_t syncCount() const { return syncs_; }
-  uint64_t usedBytes();
+  uint64_t usedBytes(std::string_view pathPart = {});  // by the files whose path contains it
 
  private:
   friend class SimFile;

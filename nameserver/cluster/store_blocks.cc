@@ -1,0 +1,63 @@
+#include "nameserver/cluster/store_blocks.h"
+
+#include "common/async/retry.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kBlockCallMs = 3'000;
+
+Errno errorOfBlockCall(const kj::Exception& e) {
+  return errnoOf(e) == Errno::NOT_SUP ? Errno::NOT_SUP : Errno::AGAIN;
+}
+
+}  // namespace
+
+std::vector<ChainReplica> servingReplicas(const View& view, ChainId chain) {
+  std::vector<ChainReplica> replicas;
+  auto info = view.chain(chain);
+  if (info == nullptr) return replicas;
+  for (auto& member : info->members) {
+    if (member.state == MemberState::SERVING) replicas.push_back({member.node, info->epoch});
+  }
+  return replicas;
+}
+
+Task<Outcome<StoredExtents>> askExtents(Env& env, Cluster& cluster, ChainReplica replica,
+                                        std::vector<BlockId> blocks) {
+  using Answer = capnp::Response<schema::NodeControl::ExtentsResults>;
+  auto control = cluster.control(replica.node);
+  if (control == nullptr) co_return Errno::AGAIN;
+  auto request = KJ_ASSERT_NONNULL(control).extentsRequest();
+  request.setChainEpoch(replica.epoch);
+  auto list = request.initBlocks(blocks.size());
+  for (unsigned i = 0; i < list.size(); ++i) list.set(i, blocks[i].value);
+  auto tried = co_await attempt(withTimeout<Answer>(env, kBlockCallMs, request.send()));
+  KJ_IF_MAYBE(e, tried.failure) co_return errorOfBlockCall(*e);
+  auto& answer = KJ_ASSERT_NONNULL(tried.value);
+  auto told = answer.getExtents();
+  if (answer.getErr() != Errno::OK || told.size() != blocks.size()) co_return Errno::AGAIN;
+  StoredExtents extents;
+  extents.reserve(blocks.size());
+  for (auto one : told)
+    extents.push_back({blocks[extents.size()], one.getEpoch(), one.getVersion(), one.getLength()});
+  co_return kj::mv(extents);
+}
+
+Task<Errno> trimBlock(Env& env, Cluster& cluster, ChainReplica head, StoredExtent to) {
+  using Answer = capnp::Response<schema::NodeControl::TrimResults>;
+  auto control = cluster.control(head.node);
+  if (control == nullptr) co_return Errno::AGAIN;
+  auto request = KJ_ASSERT_NONNULL(control).trimRequest();
+  request.setChainEpoch(head.epoch);
+  request.setBlock(to.block.value);
+  request.getTo().setEpoch(to.epoch);
+  request.getTo().setVersion(to.version);
+  request.getTo().setLength(to.length);
+  auto tried = co_await attempt(withTimeout<Answer>(env, kBlockCallMs, request.send()));
+  KJ_IF_MAYBE(e, tried.failure) co_return errorOfBlockCall(*e);
+  auto err = KJ_ASSERT_NONNULL(tried.value).getErr();
+  co_return err == Errno::WRONG_EPOCH ? Errno::AGAIN : err;
+}
+
+}  // namespace dfs

@@ -1,0 +1,33 @@
+#pragma once
+// The name server's calls to one store about individual blocks.
+//
+// Thread: the loop's. `env` and `cluster` outlive each call.
+// Errors: AGAIN, the store did not answer or does not serve the chain in that epoch; NOT_SUP, it
+// runs an older release.
+
+#include "common/async/task.h"
+#include "nameserver/cluster/cluster.h"
+
+namespace dfs {
+
+struct ChainReplica {
+  NodeId node;
+  uint64_t epoch = 0;  // of the chain
+};
+std::vector<ChainReplica> servingReplicas(const View& view, ChainId chain);  // the head first
+
+struct StoredExtent {
+  BlockId block;
+  uint64_t epoch = 0, version = 0;  // of its last update
+  uint32_t length = 0;              // 0: it is not there
+};
+using StoredExtents = std::vector<StoredExtent>;
+
+Task<Outcome<StoredExtents>> askExtents(Env& env, Cluster& cluster, ChainReplica replica,
+                                        std::vector<BlockId> blocks);
+// In the order of `blocks`: at most kInventoryBlocksMax, all of one chain.
+
+Task<Errno> trimBlock(Env& env, Cluster& cluster, ChainReplica head, StoredExtent to);
+// As NodeControl.trim.
+
+}  // namespace dfs

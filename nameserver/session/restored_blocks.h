@@ -1,0 +1,35 @@
+#pragma once
+// Restored metadata may have snapshots and history whose blocks were overwritten or deleted after
+// the copy was made. This keeps such blocks from being read or cloned as if they were intact (F13).
+//
+// Thread: the loop's. Owner: Sessions; what it is given outlives it, and arguments outlive a call.
+// Both calls throw OVERLOADED while the stores cannot tell, and the client repeats its request.
+
+#include "nameserver/cluster/store_blocks.h"
+
+#include <set>
+
+namespace dfs {
+
+class RestoredBlocks {
+ public:
+  RestoredBlocks(Env& env, Queries& queries, Cluster& cluster)
+      : env_(env), queries_(queries), cluster_(cluster) {}
+  KJ_DISALLOW_COPY(RestoredBlocks);
+
+  Task<void> maskLost(uint64_t snapshot, capnp::List<schema::Row>::Builder rows);
+  // Replaces each lost block by sequence number 0 of its chain, which no store has.
+  Task<Errno> checkClone(schema::Command::Reader command);
+  // IO: it would copy a lost block out of a snapshot or history.
+
+ private:
+  using Ends = std::map<BlockId, uint32_t>;
+  Task<std::set<BlockId>> findLost(uint64_t snapshot, Ends ends);
+  Task<StoredExtents> bestExtents(ChainId chain, std::vector<BlockId> blocks);
+
+  Env& env_;
+  Queries& queries_;
+  Cluster& cluster_;
+};
+
+}  // namespace dfs
