@@ -8,6 +8,9 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kDrainMs = 20'000;  // long enough to evict a holder that has died (S2)
+// A tree reopens after this long, until its slow holders have answered or are evicted. Each further
+// try may take longer, so that busy writers cannot prevent a snapshot.
+constexpr uint64_t kFirstClosureMs = 1'000, kClosureGrowth = 4;
 constexpr size_t kRecallsAtOnce = kCallsPerSessionMax / 4;
 // Leased files may be moved into a tree faster than they are recalled. After so many rounds the
 // whole cluster is drained instead.
@@ -94,9 +97,23 @@ Task<void> LeaseBarrier::recallUntilFree(InodeId top, Closures& closures) {
 }
 
 kj::Promise<bool> LeaseBarrier::drain(InodeId top, Closures& closures, uint64_t patienceMs) {
-  kj::Promise<void> drained = recallUntilFree(top, closures);
+  return endsWithin(patienceMs, recallUntilFree(top, closures));
+}
+
+Task<bool> LeaseBarrier::drainWithBreaks(InodeId top, Closures& closures, uint64_t untilMs) {
+  auto leftMs = [this, untilMs]() { return untilMs - kj::min(untilMs, env_.clock.bootMs()); };
+  for (auto closedMs = kFirstClosureMs;; closedMs *= kClosureGrowth) {
+    bool drained = co_await drain(top, closures, kj::min(closedMs, leftMs()));
+    if (drained) co_return true;
+    closures.clear();
+    bool answered = co_await endsWithin(leftMs(), recallAll(top));
+    if (!answered || leftMs() == 0) co_return false;
+  }
+}
+
+kj::Promise<bool> LeaseBarrier::endsWithin(uint64_t patienceMs, kj::Promise<void> work) {
   auto late = env_.clock.timer().afterDelay(patienceMs * kj::MILLISECONDS);
-  return drained.then([]() { return true; }).exclusiveJoin(late.then([]() { return false; }));
+  return work.then([]() { return true; }).exclusiveJoin(late.then([]() { return false; }));
 }
 
 kj::Promise<Outcome<uint64_t>> LeaseBarrier::proposeDrained(InodeId top, CommandMessage command) {
@@ -109,7 +126,7 @@ Task<Outcome<uint64_t>> LeaseBarrier::drainAndPropose(InodeId top, CommandMessag
   kj::Maybe<kj::Promise<OutcomeMessage>> proposed;
   for (uint32_t round = 0; proposed == nullptr; ++round) {
     if (round == kDrainRoundsMax) top = kRootInode;
-    bool drained = co_await drain(top, closures, untilMs - kj::min(untilMs, env_.clock.bootMs()));
+    bool drained = co_await drainWithBreaks(top, closures, untilMs);
     if (!drained) co_return Errno::BUSY;
     ++pausing_;
     KJ_DEFER(--pausing_; changed_.wake());

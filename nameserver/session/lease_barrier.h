@@ -63,6 +63,8 @@ class LeaseBarrier {
   std::vector<InodeId> heldIn(InodeId top);
   Task<void> recall(std::vector<InodeId> inos);
   Task<void> recallUntilFree(InodeId top, Closures& closures);
+  Task<bool> drainWithBreaks(InodeId top, Closures& closures, uint64_t untilMs);
+  kj::Promise<bool> endsWithin(uint64_t patienceMs, kj::Promise<void> work);
   Task<Outcome<uint64_t>> drainAndPropose(InodeId top, CommandMessage command);
 
   Env& env_;
