@@ -247,6 +247,8 @@ struct DirectoryUsage {
   used @2 :T.Usage;
   limit @3 :T.Usage;     # of its own quota
   complete @4 :Bool;     # false while an upgraded cluster is still counting (Q2)
+  metadataBytes @5 :UInt64;       # both only if its own quota limits metadata (Q7)
+  metadataLimitBytes @6 :UInt64;
 }
 
 struct Snapshot {

@@ -7,7 +7,8 @@ namespace {
 
 DirectoryUsage usageOf(schema::DirectoryUsage::Reader r) {
   return {InodeId(r.getDirectory()), textOf(r.getPath()), fromWire(r.getUsed()),
-          fromWire(r.getLimit()), r.getComplete()};
+          fromWire(r.getLimit()),    r.getComplete(),     r.getMetadataBytes(),
+          r.getMetadataLimitBytes()};
 }
 
 }  // namespace

@@ -16,6 +16,7 @@ struct DirectoryUsage {
   Usage used;
   Usage limit;           // of its own quota; 0: none
   bool complete = true;  // false: an upgraded cluster is still counting, so `used` is too low
+  uint64_t metadataBytes = 0, metadataLimitBytes = 0;  // 0 unless its own quota limits metadata
 };
 
 inline bool exceeds(const Usage& used, const Usage& limit) {  // a limit of 0 is none

@@ -67,13 +67,14 @@ std::string State::encode() const {
   s.push_back(static_cast<char>(phase));
   s.push_back(static_cast<char>((moved ? 1 : 0) | (mixed ? 2 : 0)));
   for (auto v : {applied, inodes, orphans, reclaims, group, sum, pastRecords, pastBytes}) putBig(s, v);
-  for (auto v : {snapshotBytes, below.usage.bytes, below.usage.inodes, below.hardLinks})
+  for (auto v :
+       {snapshotBytes, below.usage.bytes, below.usage.inodes, below.hardLinks, below.extraBytes})
     putBig(s, v);
   return s + after;
 }
 
 State State::decode(Bytes cursor) {
-  constexpr size_t fixed = 2 + 12 * 8;
+  constexpr size_t fixed = 2 + 13 * 8;
   KJ_REQUIRE(cursor.size() >= fixed && cursor[0] <= static_cast<uint8_t>(Phase::DONE),
              "not a cursor of a check");
   State s;
@@ -90,7 +91,9 @@ State State::decode(Bytes cursor) {
   s.pastRecords = keyNumber(numbers, 6);
   s.pastBytes = keyNumber(numbers, 7);
   s.snapshotBytes = keyNumber(numbers, 8);
-  s.below = {{keyNumber(numbers, 9), keyNumber(numbers, 10)}, keyNumber(numbers, 11)};
+  s.below = {{keyNumber(numbers, 9), keyNumber(numbers, 10)},
+             keyNumber(numbers, 11),
+             keyNumber(numbers, 12)};
   auto after = cursor.slice(fixed, cursor.size());
   s.after.assign(reinterpret_cast<const char*>(after.begin()), after.size());
   return s;
@@ -215,6 +218,8 @@ void Checker::finish() {
 
 void Checker::compareUsage(InodeId directory, const Totals& found) {
   auto stored = totalsOf(store_, directory);
+  if (std::exchange(stored.extraBytes, found.extraBytes) != found.extraBytes)
+    problem("the metadata size of directory ", directory, " differs from that of its entries");
   if (stored == found) return;
   problem("the totals of directory ", directory, " say ", stored.usage.bytes, " bytes, ",
           stored.usage.inodes, " inodes and ", stored.hardLinks, " hard links; its entries have ",

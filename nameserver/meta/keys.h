@@ -70,13 +70,17 @@ enum class MetaKey : uint64_t {
   HOLDERS_COMPLETE = 10,
   TIME = 11,
   ACCESS = 12,
-  SECRETS = 13
+  SECRETS = 13,
+  AGE_CLOCK = 14,
+  COMPLETE_SINCE = 15,  // followed by a directory
 };
 enum class UsageKey : uint64_t {
-  SCAN = 1,    // -> the first inode that is not counted yet
-  TOTALS = 2,  // directory
-  QUOTA = 3,   // directory -> its limits
-  ORPHAN = 4,  // file without a name -> the quota that it lay under
+  SCAN = 1,         // -> the first inode that is not counted yet
+  TOTALS = 2,       // directory
+  QUOTA = 3,        // directory -> its limits
+  ORPHAN = 4,       // file without a name -> the quota that it lay under
+  EXTRAS = 5,       // ino -> its metadata of variable size
+  EXTRAS_SCAN = 6,  // -> the first inode whose extras may not be counted yet
 };
 enum class SnapshotKey : uint64_t {
   SUMS = 1,

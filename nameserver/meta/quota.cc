@@ -1,14 +1,36 @@
 #include "nameserver/meta/quota.h"
 
 #include "common/base/limits.h"
+#include "common/cluster/versions.h"
 #include "nameserver/meta/record_bytes.h"
 
 namespace dfs::meta {
 namespace {
 
-Errno fitsAll(const Context& c, const std::vector<Quota>& quotas, Usage growth) {
+uint64_t metadataLimitOf(Usage limit) {
+  constexpr uint64_t kLeastBytes = 1U << 20, kBaseBytes = 64U << 20, kShare = 16;
+  constexpr uint64_t kBytesPerInode = 1024, kInodesMax = uint64_t{1} << 48;
+  return std::clamp(limit.bytes, kLeastBytes, kBaseBytes + limit.bytes / kShare) +
+         std::min(limit.inodes, kInodesMax) * kBytesPerInode;
+}
+
+void limitMetadata(Quota& quota, uint64_t usedBytes) {
+  // Through the ceiling the limit also bounds reservations, so predicted creates and writes (Q4).
+  auto limit = metadataLimitOf(quota.limit);
+  auto exceeded = quota.used.less({1, 1});
+  quota.metadataBytes = usedBytes;
+  quota.metadataLimitBytes = limit;
+  quota.metadataCeiling.inodes = usedBytes > limit
+                                     ? exceeded.inodes
+                                     : quota.used.inodes + (limit - usedBytes) / kNameCostBytes;
+  if (usedBytes > 2 * limit) quota.metadataCeiling.bytes = exceeded.bytes;
+}
+
+Errno fitsAll(const Context& c, const std::vector<Quota>& quotas, Usage growth,
+              uint64_t metadataBytes = 0) {
+  if (c.acknowledged) return Errno::OK;
   for (auto& quota : quotas) {
-    if (!c.acknowledged && !quota.room().covers(growth)) return Errno::QUOTA;
+    if (!quota.room().covers(growth) || !quota.fitsMetadata(metadataBytes)) return Errno::QUOTA;
   }
   return Errno::OK;
 }
@@ -30,7 +52,11 @@ std::optional<Quota> quotaOn(Store& store, InodeId directory) {
     Reader r(*value);
     Usage limit{r.u64(), r.u64()};
     r.end();
-    return Quota{directory, limit, totalsOf(store, directory).usage};
+    auto totals = totalsOf(store, directory);
+    Quota quota{directory, limit, totals.usage};
+    if (limit.bytes != 0 && store.hasFormat(kNameStoreFormatOfHolds))
+      limitMetadata(quota, totals.metadataBytes());
+    return quota;
   }
   return std::nullopt;
 }
@@ -72,16 +98,33 @@ std::vector<Quota> quotasEntered(Store& store, InodeId from, InodeId to) {
 
 Totals totalsWith(Store& store, const Inode& inode) {
   bool isLinked = !inode.directory() && inode.nlink > 1;
-  return totalsOf(store, inode.ino) + Totals{{inode.allocated, 1}, isLinked ? 1U : 0U};
+  return totalsOf(store, inode.ino) +
+         Totals{{inode.allocated, 1}, isLinked ? 1U : 0U, extraBytesOf(store, inode.ino)};
 }
 
 Errno mayGrow(Context& c, InodeId ino, Usage growth) {
   return c.acknowledged ? Errno::OK : fitsAll(c, quotasOver(c.store, ino), growth);
 }
 
+uint64_t xattrGrowth(Store& store, InodeId ino, std::string_view name, size_t valueBytes) {
+  KJ_IF_MAYBE(old, store.xattr(ino, name)) return valueBytes - std::min(valueBytes, old->size());
+  return kXattrCostBytes + name.size() + valueBytes;
+}
+
+Errno maySetXattr(Context& c, const Inode& inode, std::string_view name, size_t valueBytes) {
+  auto quotas = quotasOver(c.store, inode.directory() ? inode.parent : inode.ino);
+  if (quotas.empty()) return Errno::OK;
+  return fitsAll(c, quotas, {}, xattrGrowth(c.store, inode.ino, name, valueBytes));
+}
+
 Errno mayLink(Context& c, const Inode& inode, InodeId to) {
-  if (inode.nlink == 0) return mayGrow(c, to, totalsWith(c.store, inode).usage);
-  return nearestQuota(c.store, inode.ino) == nearestQuota(c.store, to) ? Errno::OK : Errno::X_DEV;
+  auto quotas = quotasOver(c.store, to);
+  if (inode.nlink == 0) {
+    auto added = totalsWith(c.store, inode);
+    return fitsAll(c, quotas, added.usage, added.metadataBytes());
+  }
+  if (nearestQuota(c.store, inode.ino) != nearestQuota(c.store, to)) return Errno::X_DEV;
+  return fitsAll(c, quotas, {}, kNameCostBytes);
 }
 
 Errno mayMove(Context& c, const Inode& inode, InodeId from, InodeId to, const Inode* displaced) {
@@ -91,8 +134,9 @@ Errno mayMove(Context& c, const Inode& inode, InodeId from, InodeId to, const In
   // No hard link leads out of a directory with a quota of its own.
   if (moved.hardLinks != 0 && !quotaOn(c.store, inode.ino)) return Errno::X_DEV;
   bool frees = displaced != nullptr && (displaced->directory() || displaced->nlink == 1);
-  auto freed = frees ? totalsWith(c.store, *displaced).usage : Usage();
-  return fitsAll(c, quotasEntered(c.store, from, to), moved.usage.less(freed));
+  auto freed = frees ? totalsWith(c.store, *displaced) : Totals();
+  return fitsAll(c, quotasEntered(c.store, from, to), moved.usage.less(freed.usage),
+                 moved.metadataBytes() - std::min(moved.metadataBytes(), freed.metadataBytes()));
 }
 
 void noteOrphanQuota(Store& store, const Inode& orphan, InodeId directory) {

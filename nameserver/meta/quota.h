@@ -15,10 +15,16 @@ struct Quota {
   InodeId directory;
   Usage limit;  // 0: none
   Usage used;
+  uint64_t metadataBytes = 0;
+  uint64_t metadataLimitBytes = 0;     // 0: none (Q7)
+  Usage metadataCeiling = kUnlimited;  // as far as that limit lets the tree grow
 
   Usage ceiling() const {
-    return {limit.bytes == 0 ? kUnlimited.bytes : limit.bytes,
-            limit.inodes == 0 ? kUnlimited.inodes : limit.inodes};
+    return metadataCeiling.atMost({limit.bytes == 0 ? kUnlimited.bytes : limit.bytes,
+                                   limit.inodes == 0 ? kUnlimited.inodes : limit.inodes});
+  }
+  bool fitsMetadata(uint64_t bytes) const {
+    return bytes == 0 || metadataLimitBytes == 0 || metadataBytes + bytes <= metadataLimitBytes;
   }
   Usage room() const { return ceiling().less(used); }
 };
@@ -32,9 +38,11 @@ InodeId nearestQuota(Store& store, InodeId ino);  // of these; 0: none
 std::vector<Quota> quotasEntered(Store& store, InodeId from, InodeId to);
 // Those over `to` and not over `from`, which may be 0.
 Totals totalsWith(Store& store, const Inode& inode);  // it, and all below it
+uint64_t xattrGrowth(Store& store, InodeId ino, std::string_view name, size_t valueBytes);
 
 // These answer QUOTA, or X_DEV for hard links that would cross the border of one.
 Errno mayGrow(Context& c, InodeId ino, Usage growth);
+Errno maySetXattr(Context& c, const Inode& inode, std::string_view name, size_t valueBytes);
 Errno mayLink(Context& c, const Inode& inode, InodeId to);
 Errno mayMove(Context& c, const Inode& inode, InodeId from, InodeId to, const Inode* displaced);
 

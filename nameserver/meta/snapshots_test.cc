@@ -16,8 +16,8 @@ struct TreeWorld : TestWorld {
     nextBlock = allot(100, 0, 7, 100'000).firsts.at(0);
     if (raised) raise();
   }
-  void raise() {
-    run([](auto d) { d.setRaiseFormat(kNameStoreFormatOfSnapshots); });
+  void raise(uint32_t format = kNameStoreFormat) {
+    run([format](auto d) { d.setRaiseFormat(format); });
   }
   void writeBlocks(uint64_t ino, uint64_t first, uint64_t count) {
     std::vector<RowInfo> rows;
@@ -292,6 +292,66 @@ TEST(Quotas, RefuseWhatGrowsAndNothingElse) {
   EXPECT_EQ(w.rename(inner, "small", outer, "up").err, Errno::OK);
   EXPECT_EQ(w.unlink(outer, "up").err, Errno::OK);
   EXPECT_EQ(w.used(outer), (Usage{0, 2}));
+  EXPECT_EQ(w.problems(), "");
+}
+
+TEST(Quotas, Q7LimitEveryKindOfMetadata) {
+  for (int way = 0; way < 4; ++way) {
+    TreeWorld w;
+    w.watch = false;
+    auto home = w.mkdir(TreeWorld::kRoot, "home").ino, file = w.file(home, "file", 1);
+    w.limit(home, {1U << 20});
+    auto large = w.create(home, "large").ino;
+    for (int i = 0; i < 15; ++i)
+      w.xattr(large, "user." + std::to_string(i), std::string(65536, 'x'));
+    auto add = [&](const std::string& name) {
+      if (way == 0) return w.xattr(file, "user." + name, std::string(300, 'x'));
+      if (way == 1) return w.link(file, home, name);
+      if (way == 2) return w.create(home, name);
+      w.xattr(w.create(TreeWorld::kRoot, name).ino, "user.a", std::string(9000, 'x'));
+      return w.rename(TreeWorld::kRoot, name, home, name);
+    };
+    for (int i = 0; i < (way == 3 ? 10 : 260); ++i) add(std::to_string(i));
+    EXPECT_EQ(add("more").err, Errno::QUOTA) << way;
+    EXPECT_EQ(w.xattr(large, "user.0", "smaller").err, Errno::OK);
+    EXPECT_EQ(add("again").err, Errno::OK) << way;
+    EXPECT_EQ(w.problems(), "");
+  }
+}
+
+TEST(Quotas, Q7BlocksOfOneByteUseUpTheRoomForWrites) {
+  TreeWorld w;
+  w.watch = false;
+  w.limit(TreeWorld::kRoot, {1U << 20});
+  auto file = w.create(TreeWorld::kRoot, "sparse").ino;
+  for (uint64_t index = 0; index < 17'000;) {
+    std::vector<RowInfo> rows;
+    while (rows.size() < 500) rows.push_back({index++, BlockId(w.nextBlock++), 1, false});
+    w.publish(file, index * kB, rows);
+  }
+  auto store = w.q.store();
+  EXPECT_EQ(meta::quotaOn(store, kRootInode)->room(), Usage());
+  w.unlink(TreeWorld::kRoot, "sparse");
+  EXPECT_EQ(meta::quotaOn(store, kRootInode)->metadataBytes, 0U);
+}
+
+TEST(Quotas, Q7AttributesCountFromFormat8On) {
+  TreeWorld w(false);
+  w.watch = false;
+  w.raise(kNameStoreFormatOfSnapshots);
+  w.limit(TreeWorld::kRoot, {1U << 20});
+  for (int i = 0; i < 2100; ++i) w.create(TreeWorld::kRoot, "idle" + std::to_string(i));
+  for (int i = 0; i < 20; ++i) {
+    auto file = w.create(TreeWorld::kRoot, std::to_string(i)).ino;
+    ASSERT_EQ(w.xattr(file, "user.a", std::string(65536, 'x')).err, Errno::OK);
+  }
+  auto store = w.q.store();
+  EXPECT_FALSE(store.from(meta::Table::USAGE, meta::key(meta::UsageKey::EXTRAS))->valid());
+  w.raise();
+  w.unlink(TreeWorld::kRoot, "0");
+  while (meta::isCounting(store)) w.run([](auto d) { d.setCountUsage(); });
+  EXPECT_EQ(meta::totalsOf(store, kRootInode).extraBytes, 19 * (65536 + 6 + meta::kXattrCostBytes));
+  EXPECT_EQ(w.create(TreeWorld::kRoot, "more").err, Errno::QUOTA);
   EXPECT_EQ(w.problems(), "");
 }
 

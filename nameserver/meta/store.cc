@@ -73,6 +73,10 @@ kj::Maybe<ClusterRecord> Store::cluster() {
   return nullptr;
 }
 
+bool Store::hasFormat(uint32_t format) {
+  return cluster().orDefault(ClusterRecord()).format() >= format;
+}
+
 AppliedRecord Store::applied() {
   return metaRecord<AppliedRecord>(*this, MetaKey::APPLIED);
 }
@@ -124,6 +128,7 @@ void Store::putInode(const Inode& inode) {
 void Store::addInode(const Inode& inode) {
   KJ_ASSERT(!has(Table::INODE, key(inode.ino.value)), "an inode number is used twice", inode.ino);
   putInode(inode);
+  if (inode.kind == Kind::SYMLINK) countAttributes(*this, inode.ino);
   changeCounts([](CountsRecord& c) { c.inodes += 1; });
 }
 
@@ -137,6 +142,8 @@ void Store::keepInode(Inode inode) {
 void Store::eraseInode(const Inode& inode) {
   KJ_ASSERT(erase(Table::INODE, key(inode.ino.value)), "an inode is freed twice", inode.ino);
   eraseHome(inode.ino);
+  eraseIfThere(Table::USAGE, key(UsageKey::EXTRAS, inode.ino.value));
+  if (inode.directory()) eraseIfThere(Table::META, key(MetaKey::COMPLETE_SINCE, inode.ino.value));
   if (inode.kept) return changePast([&](PastSums& sums) { sums.bytes -= inode.allocated; });
   changeCounts([](CountsRecord& c) { c.inodes -= 1; });
 }
@@ -285,6 +292,7 @@ Errno Store::putXattr(InodeId ino, std::string_view name, std::string value) {
   KJ_IF_MAYBE(where, cookie) {
     put(Table::XATTR, key(ino.value, *where), record.encode());
     putXattrSums(ino, sums);
+    countAttributes(*this, ino);
     return Errno::OK;
   }
   return Errno::NO_SPACE;
@@ -296,6 +304,7 @@ bool Store::eraseXattr(InodeId ino, std::string_view name) {
     sums.take(old->record);
     KJ_ASSERT(erase(Table::XATTR, key(ino.value, old->cookie)), "an attribute went away", ino);
     putXattrSums(ino, sums);
+    countAttributes(*this, ino);
     return true;
   }
   return false;
@@ -338,11 +347,13 @@ kj::Maybe<RowRecord> Store::row(InodeId ino, uint64_t index) {
 }
 
 void Store::putRow(InodeId ino, uint64_t index, const RowRecord& row) {
+  countRow(*this, ino, index, row.end);
   put(Table::ROW, key(ino.value, index), row.encode());
   put(Table::BLOCK, key(row.block.value, ino.value, index), encodeMark());
 }
 
 void Store::eraseRow(InodeId ino, uint64_t index, BlockId block, uint64_t nowMs) {
+  countRow(*this, ino, index, 0);
   KJ_ASSERT(erase(Table::ROW, key(ino.value, index)), "no such row", ino, index);
   KJ_ASSERT(erase(Table::BLOCK, key(block.value, ino.value, index)), "a row's block is not known",
             ino, index, block);

@@ -51,6 +51,7 @@ class Store {
 
   // --- the few single records ---
   kj::Maybe<ClusterRecord> cluster();
+  bool hasFormat(uint32_t format);  // or a later one
   AppliedRecord applied();  // zeros in an empty store
   CountsRecord counts();
   NextRecord next();

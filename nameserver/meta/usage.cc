@@ -1,5 +1,6 @@
 #include "nameserver/meta/usage.h"
 
+#include "common/cluster/versions.h"
 #include "nameserver/meta/past.h"
 #include "nameserver/meta/record_bytes.h"
 
@@ -11,6 +12,26 @@ namespace {
 constexpr uint32_t kInodesPerCount = 2048;
 constexpr uint64_t kScanComplete = UINT64_MAX;
 constexpr Totals kOneHardLink{{}, 1};
+constexpr uint8_t kTotalsWithExtras = 2;
+constexpr uint64_t kFreeTargetBytes = 128;  // kNameCostBytes covers these
+constexpr uint32_t kSmallRowBytes = 4096;   // the byte limit bounds the number of larger rows
+
+struct Extras {
+  uint64_t attributeBytes = 0;
+  uint64_t smallRows = 0;  // without those from before format 8
+
+  uint64_t bytes() const { return attributeBytes + smallRows * kRowCostBytes; }
+};
+
+Extras extrasOf(Store& store, InodeId ino) {
+  KJ_IF_MAYBE(value, store.get(Table::USAGE, key(UsageKey::EXTRAS, ino.value))) {
+    Reader r(*value);
+    Extras extras{r.u64(), r.u64()};
+    r.end();
+    return extras;
+  }
+  return {};
+}
 
 uint64_t scanPosition(Store& store) {
   return store.number(Table::USAGE, key(UsageKey::SCAN));
@@ -26,8 +47,8 @@ std::vector<InodeId> parentsOf(Store& store, InodeId ino, size_t max) {
   return parents;
 }
 
-Totals ownTotals(const Inode& inode) {
-  return {{inode.allocated, 1}};
+Totals ownTotals(Store& store, const Inode& inode) {
+  return {{inode.allocated, 1}, 0, extraBytesOf(store, inode.ino)};
 }
 
 void addUpwards(Store& store, InodeId directory, const Totals& change) {
@@ -46,15 +67,39 @@ void addUpwards(Store& store, InodeId directory, const Totals& change) {
   }
 }
 
+void putExtras(Store& store, InodeId ino, const Extras& extras) {
+  auto change = extras.bytes() - extraBytesOf(store, ino);
+  if (change == 0 || !store.hasFormat(kNameStoreFormatOfHolds)) return;
+  auto k = key(UsageKey::EXTRAS, ino.value);
+  if (extras.bytes() == 0) {
+    store.erase(Table::USAGE, k);
+  } else {
+    store.put(Table::USAGE, k, Writer().u64(extras.attributeBytes).u64(extras.smallRows).done());
+  }
+  if (ino.value < scanPosition(store)) addUpwards(store, countedIn(store, ino), {{}, 0, change});
+}
+
+void scanExtras(Store& store) {
+  auto first = kj::max(store.number(Table::USAGE, key(UsageKey::EXTRAS_SCAN)), kRootInode.value);
+  auto inos = store.keysAbove(Table::INODE, first - 1, kInodesPerCount);
+  for (auto number : inos) countAttributes(store, InodeId(number));
+  auto next = inos.size() < kInodesPerCount ? kScanComplete : inos.back() + 1;
+  store.put(Table::USAGE, key(UsageKey::EXTRAS_SCAN), encodeNumber(next));
+}
+
 }  // namespace
 
 RecordBytes Totals::encode() const {
-  return Writer().u64(usage.bytes).u64(usage.inodes).u64(hardLinks).done();
+  Writer w(extraBytes == 0 ? kVersion : kTotalsWithExtras);
+  w.u64(usage.bytes).u64(usage.inodes).u64(hardLinks);
+  if (extraBytes != 0) w.u64(extraBytes);
+  return w.done();
 }
 
 Totals Totals::decode(Bytes value) {
-  Reader r(value);
+  Reader r(value, kTotalsWithExtras);
   Totals totals{{r.u64(), r.u64()}, r.u64()};
+  if (value[0] == kTotalsWithExtras) totals.extraBytes = r.u64();
   r.end();
   return totals;
 }
@@ -65,7 +110,13 @@ UsageState usageState(Store& store) {
   return position == kScanComplete ? UsageState::COMPLETE : UsageState::COUNTING;
 }
 
+bool isCounting(Store& store) {
+  auto extras = store.number(Table::USAGE, key(UsageKey::EXTRAS_SCAN));
+  return usageState(store) == UsageState::COUNTING || (extras != 0 && extras != kScanComplete);
+}
+
 void countUsage(Store& store) {
+  if (store.hasFormat(kNameStoreFormatOfHolds)) scanExtras(store);
   auto first = kj::max(scanPosition(store), kRootInode.value);
   auto inos = store.keysAbove(Table::INODE, first - 1, kInodesPerCount);
   auto next = inos.size() < kInodesPerCount ? kScanComplete : inos.back() + 1;
@@ -79,7 +130,7 @@ void countUsage(Store& store) {
     auto parents = parentsOf(store, InodeId(number), SIZE_MAX);
     names += parents.size();
     if (parents.empty()) continue;
-    found[parents[0]] = found[parents[0]] + ownTotals(heldInode(store, InodeId(number)));
+    found[parents[0]] = found[parents[0]] + ownTotals(store, heldInode(store, InodeId(number)));
     for (auto parent : parents) found[parent].hardLinks += parents.size() > 1;
   }
   for (auto& [directory, totals] : found) addUpwards(store, directory, totals);
@@ -97,7 +148,7 @@ Totals shareOfName(Store& store, InodeId ino, InodeId parent, uint64_t cookie) {
   auto share = totalsOf(store, ino);
   if (ino.value >= scanPosition(store)) return share;
   if (hasPrefix(*store.from(Table::LINK, key(ino.value)), key(ino.value, parent.value, cookie)))
-    share = share + ownTotals(heldInode(store, ino));
+    share = share + ownTotals(store, heldInode(store, ino));
   return parentsOf(store, ino, 2).size() > 1 ? share + kOneHardLink : share;
 }
 
@@ -112,7 +163,7 @@ void countName(Store& store, InodeId ino, InodeId parent, bool added) {
   };
   if (ino.value >= scanPosition(store)) return add(parent, totalsOf(store, ino));
   auto inode = heldInode(store, ino);
-  auto own = ownTotals(inode);
+  auto own = ownTotals(store, inode);
   std::vector<InodeId> others;
   if (!inode.directory() && inode.nlink > 1) others = parentsOf(store, ino, 2);
   if (others.empty()) return add(parent, own + totalsOf(store, ino));
@@ -126,8 +177,34 @@ void countGrowth(Store& store, const Inode& inode) {
   KJ_IF_MAYBE(old, store.anyInode(inode.ino)) {
     if (old->allocated == inode.allocated) return;
     if (auto directory = countedIn(store, inode.ino))
-      addUpwards(store, directory, ownTotals(inode) + -ownTotals(*old));
+      addUpwards(store, directory, {{inode.allocated - old->allocated, 0}});
   }
+}
+
+uint64_t extraBytesOf(Store& store, InodeId ino) {
+  return extrasOf(store, ino).bytes();
+}
+
+void countAttributes(Store& store, InodeId ino) {
+  auto sums = store.xattrSums(ino);
+  uint64_t targetBytes = store.anyInode(ino).orDefault(Inode()).target.size();
+  auto extras = extrasOf(store, ino);
+  extras.attributeBytes = sums.bytes + sums.count * kXattrCostBytes +
+                          (targetBytes > kFreeTargetBytes ? targetBytes : 0);
+  putExtras(store, ino, extras);
+}
+
+void countRow(Store& store, InodeId ino, uint64_t index, uint32_t end) {
+  if (index == 0) return;  // kNameCostBytes covers it
+  auto isSmall = [](uint32_t bytes) { return bytes != 0 && bytes < kSmallRowBytes; };
+  if (isSmall(end) == isSmall(store.row(ino, index).orDefault(RowRecord()).end)) return;
+  auto extras = extrasOf(store, ino);
+  if (isSmall(end)) {
+    ++extras.smallRows;
+  } else if (extras.smallRows != 0) {
+    --extras.smallRows;
+  }
+  putExtras(store, ino, extras);
 }
 
 }  // namespace dfs::meta

@@ -3,6 +3,7 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/quota.h"
 
 namespace dfs::meta {
 namespace {
@@ -52,7 +53,9 @@ Errno changeAcl(Context& c, Inode& inode, std::string_view name, schema::Setxatt
     if (c.store.eraseXattr(inode.ino, name)) stampChange(inode, c.now);
     return Errno::OK;
   }
-  auto refusal = c.store.putAcl(inode.ino, name, acl);
+  bool isStored = name != kAccessAclName || !acl.minimal();
+  auto refusal = isStored ? maySetXattr(c, inode, name, r.getValue().size()) : Errno::OK;
+  if (refusal == Errno::OK) refusal = c.store.putAcl(inode.ino, name, acl);
   if (refusal != Errno::OK) return refusal;
   if (name == kAccessAclName) setModeByAcl(c.caller, acl, inode);
   stampChange(inode, c.now);
@@ -70,7 +73,8 @@ Errno change(Context& c, Inode& inode, std::string_view name, schema::Setxattr::
     KJ_IF_MAYBE(value, old) {
       if (*value == textOf(r.getValue())) return Errno::OK;
     }
-    auto refusal = c.store.putXattr(inode.ino, name, textOf(r.getValue()));
+    auto refusal = maySetXattr(c, inode, name, r.getValue().size());
+    if (refusal == Errno::OK) refusal = c.store.putXattr(inode.ino, name, textOf(r.getValue()));
     if (refusal != Errno::OK) return refusal;
   }
   stampChange(inode, c.now);

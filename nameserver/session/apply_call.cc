@@ -159,6 +159,10 @@ Task<Errno> Sessions::prepareUnderQuotas(CallOrigin caller, schema::Command::Rea
       auto refusal = co_await admission_.checkClone(command);
       if (refusal != Errno::OK) co_return refusal;
     }
+    if (command.getDo().isSetxattr() && !QuotaAdmission::isExempt(command)) {
+      auto refusal = co_await admission_.checkSetxattr(caller.session, command);
+      if (refusal != Errno::OK) co_return refusal;
+    }
     co_await prepare(caller, command, needs, &held->holds);
     auto moved = admission_.crossing(command);
     std::erase_if(moved, [held](InodeId ino) { return held->closures.contains(ino); });

@@ -11,6 +11,8 @@ namespace {
 constexpr uint64_t kRoomWaitMs = 2'000;
 constexpr uint64_t kRoomPollMs = 20;
 constexpr uint64_t kRemovalsRecalledEveryMs = 1'000;
+constexpr uint64_t kLargeXattrBytes = 4096;
+constexpr uint64_t kOrphanSlackBytes = 8U << 20;
 
 InodeId namedBy(Queries& queries, uint64_t parent, Bytes name) {
   auto found = queries.lookup(InodeId(parent), name);
@@ -22,6 +24,15 @@ uint64_t bytesPublished(meta::Store& store, schema::Publish::Reader publish) {
   for (auto row : publish.getRows()) {
     auto old = store.row(InodeId(publish.getIno()), row.getIndex()).orDefault(meta::RowRecord());
     bytes += row.getEnd() - kj::min(row.getEnd(), old.end);
+  }
+  return bytes;
+}
+
+uint64_t orphanExtraBytes(meta::Store& store, InodeId quota) {
+  uint64_t bytes = 0;
+  for (auto ino : store.keysAbove(meta::Table::ORPHAN, 0, kInodesPerReapMax)) {
+    auto extraBytes = meta::extraBytesOf(store, InodeId(ino));
+    if (extraBytes != 0 && meta::nearestQuota(store, InodeId(ino)) == quota) bytes += extraBytes;
   }
   return bytes;
 }
@@ -117,6 +128,41 @@ Task<Errno> QuotaAdmission::checkClone(schema::Command::Reader command) {
   }
 }
 
+InodeId QuotaAdmission::quotaExceededBy(schema::Setxattr::Reader set) {
+  auto store = queries_.store();
+  auto inode = store.inode(InodeId(set.getIno())).orDefault({});
+  auto name = meta::textOf(set.getName());
+  if (set.getRemove() || !inode.ino) return {};
+  if (name == kAccessAclName) {
+    auto acl = Acl::parse(set.getValue());
+    if (!acl.ok() || acl->empty() || acl->minimal()) return {};
+  }
+  auto growth = meta::xattrGrowth(store, inode.ino, name, set.getValue().size());
+  auto quotas = quotasOf(InodeId(), inode.directory() ? inode.parent : inode.ino);
+  for (auto& quota : ledger_.withOpenFiles(quotas)) {
+    if (!quota.fitsMetadata(growth)) return quota.directory;
+    // It takes seconds until a deleted file is either pinned or freed.
+    if (growth >= kLargeXattrBytes && quota.metadataLimitBytes != 0 &&
+        orphanExtraBytes(store, quotas[0].directory) > quota.metadataLimitBytes + kOrphanSlackBytes)
+      return quota.directory;
+  }
+  return {};
+}
+
+Task<Errno> QuotaAdmission::checkSetxattr(SessionId session, schema::Command::Reader command) {
+  auto set = command.getDo().getSetxattr();
+  auto full = quotaExceededBy(set);
+  if (!full) co_return Errno::OK;
+  auto untilMs = env_.clock.bootMs() + kRoomWaitMs;
+  auto late = env_.clock.timer().afterDelay(kRoomWaitMs * kj::MILLISECONDS);
+  co_await barrier_.recallDirectories(full, session).exclusiveJoin(kj::mv(late));
+  while (quotaExceededBy(set) && !queries_.isAnswered(fromWire(command.getRequest()))) {
+    if (env_.clock.bootMs() >= untilMs || queries_.counts().orphans == 0) co_return Errno::QUOTA;
+    co_await env_.clock.timer().afterDelay(kRoomPollMs * kj::MILLISECONDS);
+  }
+  co_return Errno::OK;
+}
+
 Task<void> QuotaAdmission::makeRoom(SessionId session, schema::Command::Reader command) {
   auto growth = growthOf(command);
   co_await awaitRemovals(session, quotasOf(growth.from, growth.to), growth.amount);
@@ -143,6 +189,16 @@ Task<void> QuotaAdmission::awaitReservations(InodeId from, InodeId to, Usage nee
     co_await env_.clock.timer().afterDelay(kRoomPollMs * kj::MILLISECONDS);
 }
 
+bool QuotaAdmission::exceedsMetadataLimit(schema::Command::Reader command) {
+  auto what = command.getDo();
+  bool exceeds = what.isSetxattr() && quotaExceededBy(what.getSetxattr());
+  if (what.isLink() && !queries_.isOrphan(InodeId(what.getLink().getIno()))) {
+    for (auto& quota : quotasOf(InodeId(), InodeId(what.getLink().getParent())))
+      exceeds = exceeds || !quota.fitsMetadata(meta::kNameCostBytes);
+  }
+  return exceeds && !queries_.isAnswered(fromWire(command.getRequest()));
+}
+
 bool QuotaAdmission::isExempt(schema::Command::Reader command) {
   return command.getDo().isPublish() || command.getCredentials().getAcknowledged();
 }
@@ -151,6 +207,8 @@ Outcome<std::vector<kj::Own<QuotaAdmission::InFlight>>> QuotaAdmission::overdraw
     const MachineId& machine, size_t sessions, schema::Command::Reader command) {
   std::vector<kj::Own<InFlight>> admitted;
   auto growth = growthOf(command);
+  // No client acknowledges a stored attribute or a further name before the name server does.
+  if (exceedsMetadataLimit(command)) return Errno::QUOTA;
   if (growth.amount.isZero() || queries_.isAnswered(fromWire(command.getRequest())))
     return kj::mv(admitted);
   Usage allowed{sessions * kReservedBytesMax, sessions * kReservedInodesMax};

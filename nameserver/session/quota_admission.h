@@ -26,6 +26,7 @@ class QuotaAdmission {
 
   // Each waits two seconds at most.
   Task<Errno> checkClone(schema::Command::Reader command);  // QUOTA: open files take its room (Q6)
+  Task<Errno> checkSetxattr(SessionId session, schema::Command::Reader command);  // likewise
   Task<void> makeRoom(SessionId session, schema::Command::Reader command);
   kj::Promise<void> awaitRemovals(SessionId session, const QuotaLedger::Chain& quotas,
                                   Usage needed);
@@ -58,6 +59,8 @@ class QuotaAdmission {
   struct Overdraft {
     Usage inFlight, spent;
   };
+  InodeId quotaExceededBy(schema::Setxattr::Reader set);  // 0: none
+  bool exceedsMetadataLimit(schema::Command::Reader command);
   Growth growthOf(schema::Command::Reader command);
   QuotaLedger::Chain quotasOf(InodeId from, InodeId to);
 

@@ -67,10 +67,14 @@ QuotaLedger::Chain QuotaLedger::withOpenFiles(Chain quotas) {
   auto store = queries_.store();
   for (auto ino : pinned_()) {
     auto file = store.inode(ino).orDefault(meta::Inode());
-    if (file.nlink != 0 || file.allocated == 0) continue;
+    if (file.nlink != 0) continue;
+    auto extraBytes = meta::extraBytesOf(store, ino);
+    if (file.allocated == 0 && extraBytes == 0) continue;
     for (auto& charged : meta::quotasOver(store, ino)) {
       for (auto& quota : quotas) {
-        if (quota.directory == charged.directory) quota.used.bytes += file.allocated;
+        if (quota.directory != charged.directory) continue;
+        quota.used.bytes += file.allocated;
+        quota.metadataBytes += extraBytes;
       }
     }
   }

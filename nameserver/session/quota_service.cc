@@ -12,7 +12,11 @@ void QuotaService::describe(InodeId directory, schema::DirectoryUsage::Builder t
   auto store = queries_.store();
   to.setDirectory(directory.value);
   toWire(meta::totalsOf(store, directory).usage, to.initUsed());
-  if (auto quota = meta::quotaOn(store, directory)) toWire(quota->limit, to.initLimit());
+  if (auto quota = meta::quotaOn(store, directory)) {
+    toWire(quota->limit, to.initLimit());
+    to.setMetadataBytes(quota->metadataBytes);
+    to.setMetadataLimitBytes(quota->metadataLimitBytes);
+  }
   to.setComplete(meta::usageState(store) == meta::UsageState::COMPLETE);
 }
 
@@ -104,7 +108,7 @@ void QuotaService::narrow(InodeId ino, schema::Statfs::Builder stat) {
 
 Task<bool> QuotaService::countSome() {
   auto store = queries_.store();
-  if (meta::usageState(store) != meta::UsageState::COUNTING) co_return false;
+  if (!meta::isCounting(store)) co_return false;
   auto command = stamper_.own();
   command->getRoot<schema::Command>().getDo().setCountUsage();
   auto err = co_await requests_.propose(kj::mv(command));

@@ -46,11 +46,18 @@ Task<void> printQuotas(Job& job, bool json, const std::vector<DirectoryUsage>& q
       auto record = JsonRecord().text("path", quota.path);
       record.number("bytes", quota.used.bytes).number("inodes", quota.used.inodes);
       record.number("limitBytes", quota.limit.bytes).number("limitInodes", quota.limit.inodes);
+      record.number("metadataBytes", quota.metadataBytes);
+      record.number("limitMetadataBytes", quota.metadataLimitBytes);
       record.flag("complete", quota.complete).flag("enclosing", i >= firstEnclosing);
       records += job.records().next(record);
     } else {
       rows.push_back(quotaRow(quota));
       if (i >= firstEnclosing) rows.back().back() += " (enclosing)";
+      if (quota.metadataBytes > quota.metadataLimitBytes / 2) {
+        rows.back().back() += " (metadata: " + sizeText(static_cast<double>(quota.metadataBytes)) +
+                              " of " + sizeText(static_cast<double>(quota.metadataLimitBytes)) +
+                              ")";
+      }
     }
   }
   return job.print(json ? records : job.paragraph() + tableText(kj::mv(rows)));
