@@ -139,6 +139,9 @@ struct SetKeeping {
 struct Expire {
   # Drops up to kPastPerCommandMax entries of the past. outcome.count: how many.
   bytes @0 :UInt64;          # 0: those whose days are over; else the oldest, until files of that size have gone
+  # From format 8 on:
+  uncountedNs @1 :UInt64;    # so much time before this command adds to no entry's age (P8)
+  chosen @2 :List(PastId);   # if set, these expire early, and no others (P4)
 }
 
 struct PastId { ino @0 :UInt64; until @1 :UInt64; }

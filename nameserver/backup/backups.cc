@@ -124,6 +124,8 @@ Task<void> Backups::run() {
   auto every = static_cast<int64_t>(options_.everySec);
   auto lookSec = every == 0 ? kLookSec : kj::min(kLookSec, options_.everySec);
   auto firstMs = env_.clock.bootMs() + lookSec * 1000;
+  std::optional<BackupName> timed;
+  uint64_t staleMs = 0;  // by the boot clock, so that a jump replaces no backup (P8)
   for (;;) {
     bool scrubbed = false;
     for (uint64_t sec = 0; sec < lookSec && !scrubbed; ++sec) {
@@ -133,12 +135,21 @@ Task<void> Backups::run() {
     bool found = co_await look(scrubbed);
     damaged = damaged || found;
     auto& newest = status_.newest;
-    bool fresh = newest && newest->leap == queries_.lastLeap().number &&
-                 std::abs(env_.clock.wallTime().sec - newest->beganSec) < every;
+    if (newest && newest != timed) {
+      timed = newest;
+      auto ageSec = kj::min(std::abs(env_.clock.wallTime().sec - newest->beganSec), every);
+      staleMs = env_.clock.bootMs() + (every - ageSec) * 1000;
+    }
+    bool fresh =
+        newest && newest->leap == queries_.lastLeap().number && env_.clock.bootMs() < staleMs;
     bool due = damaged || (!fresh && env_.clock.bootMs() >= firstMs);
     if (every == 0 || !due || env_.clock.bootMs() < retryMs_) continue;
     damaged = false;
-    co_await backUp();
+    auto beganMs = env_.clock.bootMs();
+    bool written = co_await backUp();
+    if (!written) continue;
+    timed = newest;
+    staleMs = beganMs + every * 1000;
   }
 }
 

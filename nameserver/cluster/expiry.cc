@@ -2,8 +2,10 @@
 
 #include "common/async/retry.h"
 #include "common/async/waiting.h"
+#include "common/cluster/versions.h"
 #include "common/posix/file_time.h"
 #include "nameserver/meta/past_queries.h"
+#include "nameserver/meta/quota.h"
 
 namespace dfs {
 namespace {
@@ -16,11 +18,18 @@ constexpr uint64_t kWantedShare = 8;  // until an eighth is
 constexpr uint64_t kUsefulShare =
     100;  // of what is free: a smaller past is not what fills the disks
 constexpr uint64_t kFreedWithinMs = 3'000;  // by the stores, once they may
+// So little history goes only if writers would fail otherwise.
+constexpr uint64_t kSparedBytes = 1U << 20, kSparedMetadataBytes = 256U << 10;
+constexpr uint64_t kEntriesMeasuredPerMs = 4;  // on average, while no disk is full
 
 }  // namespace
 
 kj::Promise<void> Expiry::pause() {
   return env_.clock.timer().afterDelay(kLookMs * kj::MILLISECONDS);
+}
+
+kj::Promise<void> Expiry::yield() {
+  return env_.clock.timer().afterDelay(kj::MILLISECONDS);
 }
 
 Task<void> Expiry::run() {
@@ -34,31 +43,53 @@ Task<void> Expiry::run() {
 }
 
 Task<void> Expiry::round() {
-  while (isTimeToExpire()) {
-    bool any = co_await expire(0);
-    if (!any) break;
-    nextByAgeMs_ = 0;
-  }
+  co_await expireByAge();
   if (queries_.past().sums().entries == 0) co_return;
-  if (replicator_.status().full) co_await expire(UINT64_MAX);
+  if (choosesConsumers()) {
+    co_await limitMetadata();
+  } else if (replicator_.status().full) {
+    co_await expire(clock_.read(), UINT64_MAX, {});
+  }
   // Sparse and cloned files free less than they count for, so ask for more while writers wait.
   for (auto bytes = bytesLacking(); bytes != 0; bytes = kj::min(bytes, UINT64_MAX / 2) * 2) {
     co_await makeRoom(bytes);
+    co_await expireByAge();
     if (!isFull() || bytesLacking() == 0) break;
   }
 }
 
-bool Expiry::isTimeToExpire() {
-  auto wall = env_.clock.wallTime();
-  auto now = env_.clock.bootMs();
-  auto boot = wall.sec - static_cast<int64_t>(now / 1000);
-  auto jump = boot - std::exchange(bootSec_, boot).value_or(boot);
-  // A clock that jumps ahead would empty the past at a stroke: there is an hour to put it right.
-  if (jump > kHourSec) nextByAgeMs_ = now + kHourSec * 1000;
-  if (jump < -kHourSec) nextByAgeMs_ = 0;
-  if (now < nextByAgeMs_) return false;
-  nextByAgeMs_ = now + kByAgeMs;
-  return queries_.past().expiryIsDue(nanosOf(wall));
+Task<void> Expiry::expireByAge() {
+  if (env_.clock.bootMs() < nextByAgeMs_) co_return;
+  nextByAgeMs_ = env_.clock.bootMs() + kByAgeMs;
+  for (auto now = clock_.read(); clock_.isDue(now); now = clock_.read()) {
+    bool any = co_await expire(now, 0, {});
+    if (!any) break;
+  }
+}
+
+Task<void> Expiry::limitMetadata() {
+  auto store = queries_.store();
+  auto sums = store.past();
+  bool diskIsFull = replicator_.status().full;
+  bool mayHaveGrown = sums.last != measuredUpTo_ && meta::hasQuotas(store);
+  if (!diskIsFull && (!mayHaveGrown || env_.clock.bootMs() < nextMeasureMs_)) co_return;
+  auto shares = co_await measure(HistoryCost::METADATA);
+  auto cuts = diskIsFull
+                  ? takeFromLargest(shares, totalOf(shares) / kWantedShare, kSparedMetadataBytes)
+                  : excessOverQuotas(queries_.store(), shares);
+  co_await dropShares(HistoryCost::METADATA, kj::mv(cuts));
+  measuredUpTo_ = sums.last;
+  nextMeasureMs_ = env_.clock.bootMs() + sums.entries / kEntriesMeasuredPerMs;
+  // A store may be on the same disk.
+  if (diskIsFull && sums.bytes > kSparedBytes) co_await makeRoom(sums.bytes / 2);
+}
+
+bool Expiry::choosesConsumers() {
+  return queries_.store().hasFormat(kNameStoreFormatOfHolds);
+}
+
+bool Expiry::isFreeing() {
+  return queries_.counts().reclaimBlocks != 0 || !queries_.trims(InodeId(), 1).empty();
 }
 
 bool Expiry::isFull() {
@@ -78,44 +109,109 @@ uint64_t Expiry::bytesLacking() {
 }
 
 Task<void> Expiry::makeRoom(uint64_t bytes) {
-  KJ_DEFER(freeing_ = 0);
-  for (bool any = true; any && freeing_ < bytes;) {
-    auto before = queries_.past().sums().bytes;
-    if (before == 0) break;
-    any = co_await expire(bytes - freeing_);
-    freeing_ += before - std::min(before, queries_.past().sums().bytes);
+  bytesBeforeFreeing_ = queries_.past().sums().bytes;
+  KJ_DEFER(bytesBeforeFreeing_ = 0);
+  if (choosesConsumers()) {
+    auto shares = co_await measure(HistoryCost::DATA);
+    auto cuts = takeFromLargest(shares, bytes, kSparedBytes);
+    if (cuts.empty() && isFull() && !isFreeing()) cuts = takeFromLargest(shares, bytes, 0);
+    co_await dropShares(HistoryCost::DATA, kj::mv(cuts));
+  } else {
+    co_await dropOldest(bytes);
   }
   // No more goes before the stores have told what this has brought.
   auto began = env_.clock.bootMs();
-  auto isUnderWay = [this]() {
-    return queries_.counts().reclaimBlocks != 0 || !queries_.trims(InodeId(), 1).empty();
-  };
-  while (isUnderWay() &&
+  while (isFreeing() &&
          env_.clock.bootMs() < began + kFreedWithinMs + (isFull() ? 0 : kReclaimGraceMs))
     co_await pause();
   co_await pause();
 }
 
-Task<bool> Expiry::expire(uint64_t bytes) {
+Task<void> Expiry::dropOldest(uint64_t bytes) {
+  uint64_t freed = 0;
+  for (bool any = true; any && freed < bytes;) {
+    auto before = queries_.past().sums().bytes;
+    if (before == 0) break;
+    any = co_await expire(clock_.read(), bytes - freed, {});
+    freed += before - std::min(before, queries_.past().sums().bytes);
+  }
+}
+
+Task<HistoryShares> Expiry::measure(HistoryCost cost) {
+  HistoryShares shares;
+  for (bool inGrace : {true, false}) {
+    for (HistoryScan scan(queries_.store(), cost, inGrace); !scan.done();) {
+      for (auto& entry : scan.next(queries_.store())) shares[entry.consumer] += entry.bytes;
+      co_await yield();
+    }
+  }
+  co_return kj::mv(shares);
+}
+
+Task<void> Expiry::dropShares(HistoryCost cost, HistoryShares cuts) {
+  for (bool inGrace : {true, false}) {
+    for (HistoryScan scan(queries_.store(), cost, inGrace); !scan.done() && totalOf(cuts) != 0;) {
+      std::vector<HistoryScan::Entry> chosen;
+      for (auto& entry : scan.next(queries_.store())) {
+        auto cut = cuts.find(entry.consumer);
+        if (cut == cuts.end() || cut->second == 0) continue;
+        entry.bytes = std::min(entry.bytes, cut->second);
+        cut->second -= entry.bytes;
+        chosen.push_back(entry);
+      }
+      if (!chosen.empty()) co_await expire(clock_.read(), 0, chosen);
+      for (auto& entry : chosen) {
+        // Thinning keeps some (P2).
+        if (queries_.store().has(meta::Table::PAST_LINK, meta::key(entry.ino.value, ~entry.until)))
+          cuts[entry.consumer] += entry.bytes;
+      }
+      co_await yield();
+    }
+  }
+}
+
+Task<bool> Expiry::expire(ExpiryClock::Reading now, uint64_t bytes,
+                          std::vector<HistoryScan::Entry> chosen) {
   auto command = proposer_.command();
-  command->getRoot<schema::Command>().getDo().initExpire().setBytes(bytes);
+  auto root = command->getRoot<schema::Command>();
+  toWire(timeOfNanos(now.wallNs), root.initTime());
+  auto what = root.getDo().initExpire();
+  what.setBytes(bytes);
+  what.setUncountedNs(now.uncountedNs);
+  if (!chosen.empty()) {
+    auto ids = what.initChosen(chosen.size());
+    for (unsigned i = 0; i < ids.size(); ++i) {
+      ids[i].setIno(chosen[i].ino.value);
+      ids[i].setUntil(chosen[i].until);
+    }
+  }
   auto outcome = co_await proposer_.propose(kj::mv(command));
+  clock_.recorded(now);
   co_return outcome->getRoot<schema::Outcome>().getCount() != 0;
 }
 
 uint64_t Expiry::bytesThatGiveWay() {
-  return queries_.past().sums().bytes + freeing_;
+  return std::max(queries_.past().sums().bytes, bytesBeforeFreeing_);
 }
 
 std::vector<HealthSentence> Expiry::health() {
+  std::vector<HealthSentence> all;
+  if (clock_.isPaused()) {
+    all.push_back({false, "EXPIRY_PAUSED",
+                   "the clock has jumped ahead, or the cluster was off for long",
+                   "history expires only for lack of space",
+                   "expiry resumes after one retention period without a restart",
+                   "check the clock; after `dfs upgrade finalize` no pause is needed", 0, true});
+  }
   auto crowded = timeOfNanos(queries_.past().sums().crowded).sec;
-  if (crowded == 0 || std::abs(env_.clock.wallTime().sec - crowded) > 24 * kHourSec) return {};
-  return {{false, "PAST_CUT_SHORT",
-           "deleted files and old versions were dropped early, for lack of space",
-           "history does not reach as far back as `dfs keep` says",
-           "the oldest are dropped whenever less than a tenth of the space is free; this notice "
-           "stays for a day",
-           "add a store, or keep less: `dfs keep DIR --days N`", 0, true, crowded}};
+  if (crowded == 0 || std::abs(env_.clock.wallTime().sec - crowded) > 24 * kHourSec) return all;
+  all.push_back({false, "PAST_CUT_SHORT",
+                 "deleted files and old versions were dropped early, for lack of space",
+                 "history does not reach as far back as `dfs keep` says",
+                 "that happens whenever less than a tenth of the space is free, or a quota's "
+                 "history has too much metadata; this notice stays for a day",
+                 "add a store, or keep less: `dfs keep DIR --days N`", 0, true, crowded});
+  return all;
 }
 
 }  // namespace dfs

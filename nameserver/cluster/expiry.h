@@ -5,6 +5,8 @@
 // Invariant: in a cluster without a past it proposes nothing: an older program could not read that in the log.
 
 #include "nameserver/cluster/cluster.h"
+#include "nameserver/cluster/expiry_clock.h"
+#include "nameserver/cluster/history_shares.h"
 #include "nameserver/cluster/proposer.h"
 
 namespace dfs {
@@ -16,7 +18,8 @@ class Expiry {
         queries_(queries),
         replicator_(replicator),
         cluster_(cluster),
-        proposer_(env, replicator) {}
+        proposer_(env, replicator),
+        clock_(env.clock, queries) {}
   KJ_DISALLOW_COPY(Expiry);
 
   Task<void> run();             // for ever
@@ -25,11 +28,20 @@ class Expiry {
 
  private:
   Task<void> round();
-  bool isTimeToExpire();
+  Task<void> expireByAge();
+  Task<void> limitMetadata();
+  bool choosesConsumers();
+  bool isFreeing();
   bool isFull();
   uint64_t bytesLacking();
   Task<void> makeRoom(uint64_t bytes);
-  Task<bool> expire(uint64_t bytes);  // false: nothing went
+  Task<void> dropOldest(uint64_t bytes);
+  Task<HistoryShares> measure(HistoryCost cost);
+  Task<void> dropShares(HistoryCost cost, HistoryShares cuts);
+  Task<bool> expire(ExpiryClock::Reading now, uint64_t bytes,
+                    std::vector<HistoryScan::Entry> chosen);
+  // False: nothing went.
+  kj::Promise<void> yield();
   kj::Promise<void> pause();
 
   Env& env_;
@@ -37,9 +49,11 @@ class Expiry {
   Replicator& replicator_;
   Cluster& cluster_;
   Proposer proposer_;
-  uint64_t freeing_ = 0;  // bytes
+  ExpiryClock clock_;
+  uint64_t bytesBeforeFreeing_ = 0;
   uint64_t nextByAgeMs_ = 0;
-  std::optional<int64_t> bootSec_;  // by the wall clock: moves when that is set
+  uint64_t nextMeasureMs_ = 0;
+  uint64_t measuredUpTo_ = 0;  // PastSums::last
 };
 
 }  // namespace dfs

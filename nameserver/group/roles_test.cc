@@ -80,6 +80,10 @@ TEST(Roles, TheFormatRisesOnlyToWhatEveryMemberIsKnownToRead) {
   facts.progress[3].pong.format = 6;
   EXPECT_EQ(commonFormat(facts), 6u);
   EXPECT_EQ(upgradeFormat(facts), 5u) << "an open cluster does not need that of secure ones";
+  facts.progress[3].pong.format = 8;
+  EXPECT_EQ(upgradeFormat(facts), 7u);
+  facts.progress[1].pong.format = facts.progress[2].pong.format = 8;
+  EXPECT_EQ(upgradeFormat(facts), 8u);
   facts.progress[3].reachable = false;
   EXPECT_EQ(commonFormat(facts), 5u);
 }

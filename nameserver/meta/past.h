@@ -76,5 +76,9 @@ void eraseRule(Store& store, InodeId directory);  // there or not
 uint64_t graceNanos(Store& store);
 // 0 while the log of a release without a grace period is applied: its rules hold then.
 bool expiryIsDue(Store& store, uint64_t now);  // an `expire` of that time would do something
+bool expiryIsPlausible(Store& store, uint64_t now, uint64_t steadyNanos);
+// False: an entry is long overdue, and the clock has not been steady for as long as it is kept (P8).
+uint64_t completeSince(Store& store, InodeId directory);
+// The end of the newest entry in its tree that was chosen to expire early (P4); 0: none.
 
 }  // namespace dfs::meta

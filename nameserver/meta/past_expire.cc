@@ -3,7 +3,9 @@
 // Each rule has a queue of entries by age. So a change of its days holds for all of them at once, and the oldest entry of all is at the
 // head of one of few queues. Short-lived entries wait in a second queue of their rule until the grace period ends (P2).
 
+#include "common/cluster/versions.h"
 #include "common/posix/file_time.h"
+#include "nameserver/meta/age_clock.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past_thin.h"
 
@@ -23,11 +25,17 @@ struct Head {
   }
 };
 
+uint64_t retentionOf(Store& store, InodeId queue) {
+  constexpr uint64_t kNanosPerDay = 86'400 * kNanosPerSec;
+  auto kept = ruleOf(store, InodeId(queue.value % kGraceQueue)).days * kNanosPerDay;
+  return queue.value >= kGraceQueue ? std::min(kept, graceNanos(store)) : kept;
+}
+
 class Queues {
   // The entries that are to go: those in their grace period, then the others, each oldest first. early: all are.
  public:
   Queues(Store& store, uint64_t now, bool early)
-      : store_(store), sums_(store.past()), now_(now), early_(early) {
+      : store_(store), sums_(store.past()), clock_(store), now_(now), early_(early) {
     for (auto head = from(InodeId(), 0); head; head = from(InodeId(head->queue.value + 1), 0))
       look(head->queue);
   }
@@ -44,11 +52,9 @@ class Queues {
   }
 
   bool isOver(InodeId queue, uint64_t until) {
-    constexpr uint64_t kNanosPerDay = 86'400 * kNanosPerSec;
     if (early_) return true;
-    auto kept = ruleOf(store_, InodeId(queue.value % kGraceQueue)).days * kNanosPerDay;
-    if (queue.value >= kGraceQueue) kept = std::min(kept, graceNanos(store_));
-    return trusted(sums_, until) + kept <= now_;
+    auto ended = trusted(sums_, until);
+    return ended + retentionOf(store_, queue) + clock_.uncountedAfter(ended) <= now_;
   }
 
  private:
@@ -61,6 +67,7 @@ class Queues {
 
   Store& store_;
   const PastSums sums_;
+  const AgeClock clock_;
   const uint64_t now_;
   const bool early_;
   std::set<Head> heads_;
@@ -110,7 +117,57 @@ void expireOne(Context& c, Queues& queues, const PastItem& item) {
   drop(c, item);
 }
 
+void markIncomplete(Store& store, InodeId directory, uint64_t until) {
+  while (directory) {
+    auto inode = store.anyInode(directory).orDefault(Inode());
+    if (inode.directory() && completeSince(store, directory) < until)
+      store.put(Table::META, key(MetaKey::COMPLETE_SINCE, directory.value), encodeNumber(until));
+    directory = directory == kRootInode ? InodeId() : inode.parent;
+  }
+}
+
+uint64_t expireChosen(Context& c, capnp::List<schema::PastId>::Reader ids) {
+  Queues queues(c.store, nanosOf(c.now), true);
+  std::map<InodeId, uint64_t> incomplete;  // directories, and up to when
+  uint64_t count = 0;
+  for (auto id : ids) {
+    auto item = holderOf(c.store, InodeId(id.getIno()), id.getUntil());
+    if (!item || item->until != id.getUntil()) continue;
+    ++count;
+    if (item->inGrace()) {
+      expireOne(c, queues, *item);
+      continue;
+    }
+    // It may be the only path to other consumers' entries.
+    if (heldInode(c.store, item->ino).directory() && firstPast(c.store, item->ino) &&
+        placeOf(c.store, item->ino).value().until == item->until)
+      continue;
+    if (auto name = item->cookie == kCookieHead ? placeOf(c.store, item->of) : item)
+      incomplete[name->of] = std::max(incomplete[name->of], trusted(c.store.past(), item->until));
+    drop(c, *item);
+  }
+  for (auto [directory, until] : incomplete) markIncomplete(c.store, directory, until);
+  if (!incomplete.empty())
+    c.store.changePast([&](PastSums& sums) { sums.crowded = nanosOf(c.now); });
+  return count;
+}
+
 }  // namespace
+
+uint64_t completeSince(Store& store, InodeId directory) {
+  return trusted(store.past(),
+                 store.number(Table::META, key(MetaKey::COMPLETE_SINCE, directory.value)));
+}
+
+bool expiryIsPlausible(Store& store, uint64_t now, uint64_t steadyNanos) {
+  for (Queues queues(store, now, false); !queues.empty();) {
+    auto head = queues.take();
+    auto kept = retentionOf(store, head.queue);
+    if (steadyNanos < kept && trusted(store.past(), head.until) + kept + kept / 4 < now)
+      return false;
+  }
+  return true;
+}
 
 bool expiryIsDue(Store& store, uint64_t now) {
   return clockWasWrong(store, now) || !Queues(store, now, false).empty();
@@ -118,8 +175,18 @@ bool expiryIsDue(Store& store, uint64_t now) {
 
 Errno applyExpire(Context& c, schema::Expire::Reader r, Answer& out) {
   auto now = nanosOf(c.now);
+  if (r.getChosen().size() > kPastPerCommandMax) return Errno::INVAL;
   if (clockWasWrong(c.store, now))
     c.store.changePast([now](PastSums& sums) { sums.last = sums.corrected = now; });
+  if (c.store.hasFormat(kNameStoreFormatOfHolds)) {
+    AgeClock clock(c.store);
+    clock.advance(now, r.getUncountedNs());
+    c.store.putMeta(MetaKey::AGE_CLOCK, clock);
+    if (r.hasChosen()) {
+      out.count = expireChosen(c, r.getChosen());
+      return Errno::OK;
+    }
+  }
   bool early = r.getBytes() != 0;
   auto before = c.store.past().bytes;
   bool crowded = false;

@@ -1,5 +1,6 @@
 // What goes into the past, and the rules that say so (P1, P2).
 
+#include "common/cluster/versions.h"
 #include "common/posix/file_time.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past_thin.h"
@@ -21,6 +22,9 @@ uint64_t timeOf(Context& c) {
 
 bool hasStood(Context& c, const Rule& rule, uint64_t since) {
   auto now = timeOf(c);
+  // The clock was set back since, so the age is unknown.
+  if (farAhead(timeOfNanos(since), timeOfNanos(now)) && c.store.hasFormat(kNameStoreFormatOfHolds))
+    return rule.days != 0;
   return rule.isLongLived(trusted(c.store.past(), since), now);
 }
 
@@ -153,7 +157,8 @@ void keepContents(Context& c, Inode& file) {
   if (now == 0) return;
   auto rule = ruleOfContents(c.store, file.ino);
   auto since = trusted(c.store.past(), file.contentsSince);
-  bool isShort = rule.days != 0 && !hasStood(c, rule, since != 0 ? since : nanosOf(file.btime));
+  bool isShort =
+      rule.days != 0 && !hasStood(c, rule, since != 0 ? file.contentsSince : nanosOf(file.btime));
   if (isShort && (!hasGrace(c) || file.size == 0 || file.nlink == 0)) return;
   file.contentsSince = now;
   auto ino = checkInodeNumber(c, InodeId());

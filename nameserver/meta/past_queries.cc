@@ -75,6 +75,7 @@ Outcome<meta::Rule> PastQueries::rule(InodeId directory) {
   auto found = meta::ruleOf(store_, directory);
   found.wholeSince = std::max(meta::trusted(sums(), found.wholeSince),
                               meta::trusted(sums(), nanosOf(inode->btime)));
+  found.wholeSince = std::max(found.wholeSince, meta::completeSince(store_, directory));
   if (sums().rules == 0) found.minAgeSec = kKeepMinAgeSec;
   return found;
 }

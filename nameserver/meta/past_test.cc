@@ -1,5 +1,6 @@
 // The past in the state machine: what is kept, what it reads as, who sees it, and how it goes.
 
+#include "common/cluster/versions.h"
 #include "tests/support/nameserver/test_past_world.h"
 
 #include <random>
@@ -287,6 +288,40 @@ TEST(Past, AnOlderClusterKeepsItsFormatUntilTheOwnerOfItsRootSetsARule) {
   w.unlink(d, "f");
   EXPECT_EQ(w.sizeAt(d, "f", when), 2);
   EXPECT_EQ(w.sizeAt(d, "", before), -1);
+}
+
+TEST(Past, P8OnlyRunningTimeCountsHoweverOftenTheClockJumps) {
+  PastWorld w(7, 0);
+  w.run([](auto d) { d.setRaiseFormat(kNameStoreFormat); });
+  w.file(kTop, "f", 1);
+  w.unlink(kTop, "f");
+  w.pass(1);
+  for (int hour = 0; hour < 7 * 24; ++hour) {
+    w.now.sec += 30 * kDay;
+    w.run([](auto d) { d.initExpire().setUncountedNs(30 * kDay * meta::kNanosPerSec); });
+    ASSERT_EQ(w.trash(), Names{"f"}) << hour;
+    w.pass(kHour);
+  }
+  EXPECT_EQ(w.trash(), Names());
+}
+
+TEST(Past, P4AChosenEntryShortensOnlyTheHistoryOfItsOwnTree) {
+  PastWorld w(7, 0);
+  w.run([](auto d) { d.setRaiseFormat(kNameStoreFormat); });
+  auto one = w.mkdir(kTop, "one").ino, other = w.mkdir(kTop, "other").ino;
+  auto file = w.file(one, "f", 1);
+  auto when = w.pass(10);
+  w.pass(10);
+  w.unlink(one, "f");
+  auto store = w.q.store();
+  w.run([&](auto d) {
+    auto id = d.initExpire().initChosen(1)[0];
+    id.setIno(file);
+    id.setUntil(meta::holderOf(store, InodeId(file))->until);
+  });
+  EXPECT_EQ(w.sizeAt(one, "", when), -1);
+  EXPECT_EQ(w.sizeAt(kTop, "", when), -1);
+  EXPECT_NE(w.sizeAt(other, "", when), -1);
 }
 
 }  // namespace

@@ -11,7 +11,8 @@
 //      leader proposes when every member can read it. Until then a newer program must apply the log exactly as the older ones do.
 //   6: may be a secure cluster (access.h), which a program that does not know of it would serve to everybody.
 //   7: has directory totals (usage.h), and may have quotas and snapshots. A program that does not know of them would keep none up to date.
-//   8: may have snapshot holds. A program that does not know of them would remove a held snapshot.
+//   8: may have snapshot holds, counts metadata against quotas (Q7), ages history by running time (P8) and drops it by consumer (P4).
+//      A program that does not know of these would apply the log differently.
 //
 // A crash leaves the old form, or the new one: nothing is committed in between, and each step may be done again.
 

@@ -94,12 +94,14 @@ rule of the parent.
 # SPACE
 
 History counts as used space in *df*, but against no quota; *dfs status* shows its size.
-When less than a tenth of the space is free, the grace period is
-shortened until an eighth is free. If that is not enough, the oldest entries are dropped, and *dfs status* reports it. A write to
+When less than a tenth of the space is free, history is dropped until an eighth is free, beginning with the quota or user that has
+the most. Its grace period is shortened first. If that is not enough, its oldest entries are dropped, and *dfs status* reports it. A write to
 full disks waits for this, and fails only when the history is empty. *dfs trash purge* frees space within 20 seconds.
 
-Retention is measured by the name server's clock. If the clock jumps forward while the server runs, nothing expires for an hour,
-which leaves time to correct it.
+Retention counts only the time during which the cluster runs, so neither downtime nor a clock jump expires anything.
+
+Before *dfs upgrade finalize* has raised the format to 8, the oldest entries of all users go first, and a jump or downtime of more than
+a quarter of the retention may pause expiry.
 
 # OLDER CLUSTERS
 

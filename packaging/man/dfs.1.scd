@@ -780,6 +780,7 @@ unrestricted machine.
 
 *dfs quota get* [_DIR_...]
 	Shows the directory's usage and limits, then each enclosing quota, nearest first.
+	A byte limit also limits metadata, such as names and extended attributes; that is shown once half is used, and always with *--json*.
 
 *dfs quota ls* [_DIR_...]
 	Lists the quotas at and below the directory. Usage may lack the writes of the last five seconds.
@@ -803,7 +804,7 @@ deleted. The directory's owner can take one; where a quota applies to any part o
 
 *dfs snapshot ls* [_DIR_...]
 	Lists the snapshots at and below the directory, and the enclosing ones that contain it, oldest first. SIZE is that of the tree.
-	HELD is the data that neither files, history nor a newer snapshot use.
+	HELD is the data that neither files, history nor a newer snapshot use; shared blocks count once.
 
 *dfs snapshot rm* _DIR_ _NAME_ [*-f* | *--force*]
 	Permanently removes a snapshot of _DIR_ itself. Its creator or an administrator can do that. It refuses one that is held, and

@@ -91,24 +91,6 @@ TEST(PastHistories, AWriterGetsTheRoomOfTheOldestTrashAndNoMore) {
   EXPECT_EQ(c.trash().size(), 0u);
 }
 
-TEST(PastHistories, AClockThatJumpsAheadForAWhileTakesNothingButDaysDo) {
-  WithTrash c;
-  c.remove(c.makeWritten("f", "text"), "f");
-  c.pass(8000);
-  auto& offset = c.machineOf("names").clock.wallOffsetSec;
-  for (int64_t days : {400, 0}) {
-    offset = days * 86'400;
-    c.pass(10'000);
-    EXPECT_EQ(c.trash().size(), 1u);
-  }
-  c.killNames();
-  offset = int64_t(8) * 86'400;
-  c.startNames();
-  c.pass(20'000);
-  EXPECT_EQ(c.trash().size(), 0u);
-  EXPECT_EQ(c.store(0).store().list(BlockId(), 10).size(), 0u);
-}
-
 TEST(PastHistories, WhatPeopleHaveStoredAsSnapStaysTheirs) {
   WithTrash c;
   EXPECT_EQ(c.get(c.vfs(1).lookup(kRootInode, kSnapName))->kind, schema::Kind::DIRECTORY);

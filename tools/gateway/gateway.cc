@@ -1,5 +1,6 @@
 #include "tools/gateway/gateway.h"
 
+#include "common/base/clock_watch.h"
 #include "common/host/group_memory.h"
 #include "common/net/address.h"
 #include "common/net/trust.h"
@@ -191,7 +192,10 @@ class RunningGateway final : public Gateway {
 
   Task<void> tidy() {
     co_await cluster_.whenReady();
-    co_await removeUploadsBefore(state_, state_.nowSec() - int64_t(options_.uploadLifeSec));
+    // A clock that is wrong at the start gets an hour to be corrected.
+    auto steadySec = clockWatch_.steadyMs() / 1000;
+    if (steadySec >= options_.uploadLifeSec || (!clockWatch_.hasJumped() && steadySec >= 3'600))
+      co_await removeUploadsBefore(state_, state_.nowSec() - int64_t(options_.uploadLifeSec));
     co_await state_.prepare();
   }
 
@@ -218,6 +222,7 @@ class RunningGateway final : public Gateway {
                         groupMemoryFor(options_.nameservers)};
   State state_{host_};
   DavLocks locks_{state_};
+  ClockWatch clockWatch_{env_.clock};
   Services services_{state_, locks_, buffers_, types_, options_.patienceMs, options_.uploadLifeSec};
   std::map<unsigned, uint64_t> answers_;  // by status
   Histogram waits_;

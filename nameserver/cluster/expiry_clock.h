@@ -1,0 +1,37 @@
+#pragma once
+// The leader's part of P8: measures how much of the cluster's time has really passed, and decides
+// when an `expire` command is due.
+//
+// Thread: the loop's. Owner: Expiry, for one term.
+
+#include "common/base/clock_watch.h"
+#include "nameserver/meta/queries.h"
+
+namespace dfs {
+
+class ExpiryClock {
+ public:
+  ExpiryClock(Clock& clock, Queries& queries);
+  KJ_DISALLOW_COPY(ExpiryClock);
+
+  struct Reading {
+    uint64_t wallNs = 0, bootMs = 0;
+    uint64_t uncountedNs = 0;  // as in schema::Expire
+  };
+  Reading read();
+  bool isDue(const Reading& now);  // something has expired, or the reading must be recorded
+  void recorded(const Reading& reading) { last_ = reading; }
+  bool isPaused() const { return paused_; }  // only before format 8
+
+ private:
+  uint64_t expectedNs(const Reading& now) const;
+
+  Clock& clock_;
+  Queries& queries_;
+  ClockWatch watch_;
+  const uint64_t beganMs_;
+  Reading last_;
+  bool paused_ = false;
+};
+
+}  // namespace dfs
