@@ -206,6 +206,12 @@ std::optional<uint64_t> nextRecord(Store& store, const RecordId& from) {
   return next;
 }
 
+std::optional<RowRecord> ownedRow(Store& store, Bytes ownedKey) {
+  auto id = recordIdAt(ownedKey, 2);
+  return id.table == Table::ROW ? loadPreimage(store, id, keyNumber(ownedKey, 1)).row()
+                                : std::nullopt;
+}
+
 uint32_t preservedEnd(Store& store, BlockId block, InodeId ino, uint64_t index) {
   uint64_t end = 0;
   for (auto at = store.from(Table::BLOCK, key(block.value, ino.value, index, 0));

@@ -35,6 +35,7 @@ std::optional<std::string> recordIn(Store& store, uint64_t snapshot, const Recor
 std::optional<uint64_t> nextRecord(Store& store, const RecordId& from);
 // The least second number from there on that has a current record or a pre-image.
 
+std::optional<RowRecord> ownedRow(Store& store, Bytes ownedKey);  // if that pre-image is one
 uint32_t preservedEnd(Store& store, BlockId block, InodeId ino, uint64_t index);
 // The largest end with which pre-images of that row name the block; 0: none does.
 bool isInSnapshot(Store& store, InodeId ino, uint64_t index, BlockId block);

@@ -36,10 +36,6 @@ Errno mayTakeSnapshots(Context& c, SnapshotChange::Reader r) {
   return may ? Errno::OK : Errno::PERM;
 }
 
-bool isOf(const ScheduleRecord& schedule, const SnapshotRecord& snapshot) {
-  return snapshot.everySec == schedule.everySec && schedule.owner.mayChange(snapshot.owner);
-}
-
 Outcome<uint64_t> checkCreation(Context& c, SnapshotChange::Reader r) {
   if (auto err = mayTakeSnapshots(c, r); err != Errno::OK) return err;
   auto create = r.getCreate();
@@ -52,7 +48,7 @@ Outcome<uint64_t> checkCreation(Context& c, SnapshotChange::Reader r) {
   bool replacesOne = false;
   auto others = snapshotsOn(c.store, directory);
   for (auto& other : others) {
-    if (schedule && isOf(*schedule, other) && ++scheduled >= schedule->keep)
+    if (schedule && schedule->owns(other) && ++scheduled >= schedule->keep)
       replacesOne = replacesOne || !isHeldOrPinned(c.store, other.id);
     if (other.name != textOf(create.getName())) continue;
     if (other.token != create.getToken()) return Errno::EXIST;
@@ -108,7 +104,7 @@ Errno changeHolds(Context& c, SnapshotChange::Reader r) {
 void applyRetention(Store& store, const ScheduleRecord& schedule) {
   uint32_t kept = 0;
   for (auto& snapshot : snapshotsOn(store, schedule.directory)) {
-    if (isOf(schedule, snapshot) && ++kept > schedule.keep && !isHeldOrPinned(store, snapshot.id))
+    if (schedule.owns(snapshot) && ++kept > schedule.keep && !isHeldOrPinned(store, snapshot.id))
       removeSnapshot(store, snapshot);
   }
 }

@@ -46,6 +46,9 @@ struct ScheduleRecord {
   SnapshotOwner owner;
   uint64_t lastSec = 0;  // when it took its last snapshot; 0: never
 
+  bool owns(const SnapshotRecord& snapshot) const {
+    return snapshot.everySec == everySec && owner.mayChange(snapshot.owner);
+  }
   RecordBytes encode() const;
   static ScheduleRecord decode(Bytes k, Bytes value);
 };

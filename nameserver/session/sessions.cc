@@ -78,6 +78,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
   tasks_.add(reapForever());
   tasks_.add(serving_.wait().then([this]() -> kj::Promise<void> { return expiry_.run(); }));
   tasks_.add(repeatChore([this]() { return quotas_.countSome(); }));
+  tasks_.add(repeatChore([this]() { return snapshots_.measureSome(); }));
   tasks_.add(repeatChore([this]() { return snapshots_.takeScheduled(); }));
   tasks_.add(repeatChore([this]() { return snapshots_.collectSome(); }));
   tasks_.add(repeatChore([this]() { return snapshots_.expirePins(); }));

@@ -8,7 +8,8 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kFreeShareForSnapshots = 10;
-constexpr uint64_t kScheduleRetryMs = 60'000;  // a try may hold up writers for a third of that
+constexpr uint64_t kScheduleRetryMs = 60'000;
+constexpr uint64_t kClockSettleMsMax = 3'600'000;
 
 void describeSnapshot(const meta::SnapshotRecord& snapshot, schema::Snapshot::Builder to) {
   to.setId(snapshot.id);
@@ -114,6 +115,7 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::SnapshotsParams::Read
   meta::Caller user{rightsOf(params.getCredentials()), store};
   for (auto& snapshot : looked) {
     auto path = params.getBelow() ? pathOf(snapshot, client, params) : std::string();
+    snapshot.heldBytes = held_.bytesOf(snapshot);
     bool isClosed = path && params.getBelow() && snapshot.home == snapshot.directory &&
                     !user.may(meta::heldInode(store, snapshot.home), meta::kMayRead);
     if (isClosed || (client.restrictions &&
@@ -171,7 +173,7 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::ChangeSnapshotsParams
   co_return created ? Errno::OK : Errno::NO_ENT;
 }
 
-Task<Outcome<uint64_t>> SnapshotService::change(CommandMessage command) {
+Task<Outcome<uint64_t>> SnapshotService::change(CommandMessage command, bool needsSpace) {
   // What would be refused recalls nothing, and does not raise the format.
   auto root = command->getRoot<schema::Command>().asReader();
   auto wanted = root.getDo().getChangeSnapshots();
@@ -182,7 +184,7 @@ Task<Outcome<uint64_t>> SnapshotService::change(CommandMessage command) {
   if (!done.ok() || *done != 0) co_return kj::mv(done);
   if (pins_.blocks(wanted)) co_return wanted.isRemove() ? Errno::BUSY : Errno::AGAIN;
   if (wanted.isRelease() && !meta::supportsHolds(store)) co_return uint64_t{0};
-  if (wanted.isCreate() && isShortOfSpace()) co_return Errno::NO_SPACE;
+  if (wanted.isCreate() && needsSpace && isShortOfSpace()) co_return Errno::NO_SPACE;
   auto format = wanted.isHold() ? kNameStoreFormatOfHolds : kNameStoreFormatOfSnapshots;
   auto err = co_await requests_.requireFormat(wanted.getAdmin(), format);
   if (err != Errno::OK) co_return err;
@@ -201,12 +203,28 @@ bool SnapshotService::isShortOfSpace() {
 
 // --- background work ---
 
+std::vector<meta::SnapshotRecord> SnapshotService::takenBy(const meta::ScheduleRecord& schedule) {
+  auto store = queries_.store();
+  auto all = meta::snapshotsOn(store, schedule.directory);
+  std::erase_if(all, [&](auto& snapshot) { return !schedule.owns(snapshot); });
+  return all;
+}
+
+bool SnapshotService::trustsClock(const meta::ScheduleRecord& schedule) {
+  // P8. A jump before this term shows only as intervals without a snapshot.
+  if (clockWatch_.steadyMs() >= std::min(schedule.everySec * uint64_t{1000}, kClockSettleMsMax))
+    return true;
+  auto interval = static_cast<uint64_t>(stamper_.now().sec) / schedule.everySec;
+  return !clockWatch_.hasJumped() && interval == schedule.lastSec / schedule.everySec + 1;
+}
+
 bool SnapshotService::isDue(const meta::ScheduleRecord& schedule) {
   auto failure = failures_.find({schedule.directory, schedule.everySec});
   if (failure != failures_.end() && env_.clock.bootMs() < failure->second.retryMs) return false;
   auto nowSec = static_cast<uint64_t>(stamper_.now().sec);
-  return schedule.lastSec == 0 ||
-         nowSec / schedule.everySec != schedule.lastSec / schedule.everySec;
+  if (schedule.lastSec == 0) return true;
+  if (nowSec / schedule.everySec == schedule.lastSec / schedule.everySec) return false;
+  return trustsClock(schedule) || takenBy(schedule).size() < schedule.keep;
 }
 
 CommandMessage SnapshotService::commandOf(const meta::ScheduleRecord& schedule) {
@@ -222,7 +240,32 @@ CommandMessage SnapshotService::commandOf(const meta::ScheduleRecord& schedule) 
   return command;
 }
 
+Task<bool> SnapshotService::removeScheduled(meta::ScheduleRecord schedule, uint64_t id) {
+  auto command = commandOf(schedule);
+  command->getRoot<schema::Command>().getDo().getChangeSnapshots().setRemove(id);
+  auto removed = co_await change(kj::mv(command));
+  co_return removed.ok();
+}
+
+Task<void> SnapshotService::ageOut(meta::ScheduleRecord schedule) {
+  // F12: removes one snapshot that the missed ones would have replaced.
+  auto isOver = [&schedule, nowSec = stamper_.now().sec](const meta::SnapshotRecord& snapshot) {
+    return std::abs(nowSec / schedule.everySec - snapshot.created.sec / schedule.everySec) >=
+           schedule.keep;
+  };
+  auto taken = takenBy(schedule);
+  for (; taken.size() > 1; taken.pop_back()) {
+    if (!isOver(taken.back())) continue;
+    bool removed = co_await removeScheduled(schedule, taken.back().id);
+    if (removed) co_return;
+  }
+  if (taken.empty() || !isOver(taken[0]) || held_.bytesOf(taken[0]) == 0) co_return;
+  auto successor = co_await change(commandOf(schedule), false);
+  if (successor.ok() && *successor > taken[0].id) co_await removeScheduled(schedule, taken[0].id);
+}
+
 Task<bool> SnapshotService::takeScheduled() {
+  clockWatch_.steadyMs();  // notices a jump when it happens
   auto store = queries_.store();
   std::erase_if(failures_, [&store](auto& one) {
     return !meta::findSchedule(store, one.first.first, one.first.second);
@@ -231,8 +274,23 @@ Task<bool> SnapshotService::takeScheduled() {
     if (!isDue(schedule)) continue;
     auto id = co_await change(commandOf(schedule));
     std::pair key(schedule.directory, schedule.everySec);
-    failures_.erase(key);
-    if (!id.ok()) failures_[key] = {id.err(), env_.clock.bootMs() + kScheduleRetryMs};
+    if (id.ok()) {
+      failures_.erase(key);
+      continue;
+    }
+    auto& failure = failures_[key];
+    failure.err = id.err();
+    failure.retryMs = env_.clock.bootMs() + kScheduleRetryMs;
+    if (id.err() != Errno::NO_SPACE) continue;
+    auto nowSec = static_cast<uint64_t>(stamper_.now().sec);
+    auto interval = nowSec / schedule.everySec;
+    auto nextMs = env_.clock.bootMs() + ((interval + 1) * schedule.everySec - nowSec) * 1000;
+    failure.retryMs = std::min(failure.retryMs, nextMs);
+    // It may have been changed during the wait.
+    auto current = meta::findSchedule(store, schedule.directory, schedule.everySec);
+    if (current && trustsClock(*current) &&
+        std::exchange(failure.agedInterval, interval) != interval)
+      co_await ageOut(*current);
   }
   co_return false;
 }
@@ -251,7 +309,8 @@ Task<bool> SnapshotService::collectSome() {
 SnapshotSummary SnapshotService::summary() {
   auto store = queries_.store();
   auto sums = meta::snapshotSums(store);
-  return {sums.count, sums.heldBytes, meta::schedulesOn(store, InodeId()).size(), failures_.size()};
+  return {sums.count, held_.totalBytes(), meta::schedulesOn(store, InodeId()).size(),
+          failures_.size()};
 }
 
 void SnapshotService::addHealth(std::vector<HealthSentence>& sentences) {
@@ -264,7 +323,7 @@ void SnapshotService::addHealth(std::vector<HealthSentence>& sentences) {
       {false, "SNAPSHOT_MISSED",
        "a scheduled snapshot of " + paths->front() + " failed: " + whyNoSnapshot(failure.err) +
            (others == 0 ? "" : "; " + std::to_string(others) + " other schedules fail too"),
-       "recent changes are in no snapshot; the older snapshots stay", "it is retried every minute",
+       "recent changes are in no snapshot; the newest snapshot stays", "it is retried every minute",
        "remove the cause, or end the schedule: `dfs snapshot schedule DIR --off`", 0});
 }
 

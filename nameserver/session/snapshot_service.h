@@ -5,8 +5,10 @@
 // Thread: the loop's. Owner: Sessions, for one term.
 // REQUIRES for calls: the session is admitted, and leadership was confirmed (S4).
 
+#include "common/base/clock_watch.h"
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/meta/snapshot_table.h"
+#include "nameserver/session/held_space.h"
 #include "nameserver/session/lease_barrier.h"
 #include "nameserver/session/snapshot_pins.h"
 #include "nameserver/session/tree_requests.h"
@@ -37,6 +39,7 @@ class SnapshotService {
                     Rpc::ChangeSnapshotsResults::Builder results);
 
   // True: there is more to do.
+  kj::Promise<bool> measureSome() { return held_.scanSome(); }
   Task<bool> takeScheduled();
   Task<bool> collectSome();
   Task<bool> expirePins() { return pins_.expire(); }
@@ -48,12 +51,18 @@ class SnapshotService {
   struct Failure {
     Errno err;
     uint64_t retryMs;
+    uint64_t agedInterval;  // the last in which ageOut() ran
   };
 
   std::optional<std::string> pathOf(const meta::SnapshotRecord& snapshot, const TreeClient& client,
                                     Rpc::SnapshotsParams::Reader params);
-  Task<Outcome<uint64_t>> change(CommandMessage command);  // the id of what it creates
+  Task<Outcome<uint64_t>> change(CommandMessage command, bool needsSpace = true);
+  // The id of what it creates.
   bool isShortOfSpace();
+  std::vector<meta::SnapshotRecord> takenBy(const meta::ScheduleRecord& schedule);  // newest first
+  bool trustsClock(const meta::ScheduleRecord& schedule);
+  Task<void> ageOut(meta::ScheduleRecord schedule);
+  Task<bool> removeScheduled(meta::ScheduleRecord schedule, uint64_t id);
   bool isDue(const meta::ScheduleRecord& schedule);
   CommandMessage commandOf(const meta::ScheduleRecord& schedule);
 
@@ -65,6 +74,8 @@ class SnapshotService {
   TreeRequests& requests_;
   SnapshotPins pins_;
   std::map<std::pair<InodeId, uint32_t>, Failure> failures_;  // by directory and interval
+  ClockWatch clockWatch_{env_.clock};
+  HeldSpace held_{env_.clock, queries_};
 };
 
 }  // namespace dfs
