@@ -13,6 +13,8 @@
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/usage.h"
 
+#include <utility>
+
 namespace dfs {
 namespace meta {
 namespace {
