@@ -49,7 +49,8 @@ class SnapshotRestorer {
         descent_(descent),
         copier_(tree_, {.preserve = true, .ifTaken = IfTaken::DISPLACE}, descent_, observer) {}
 
-  Task<Errno> run(HeldInode from, Spot to);  // REQUIRES: the plan has a top
+  Task<Errno> run(HeldInode from, Spot& to);
+  // `to` outlives the promise, and gets the directory that this creates. REQUIRES: the plan has a top.
 
  private:
   enum class Phase { FILL, PRUNE, REMOVE_CHANGED, SETTLE };
@@ -267,7 +268,7 @@ Task<Errno> SnapshotRestorer::pass(Phase phase, HeldInode from, HeldInode to) {
   co_return overQuota_ ? Errno::QUOTA : err;
 }
 
-Task<Errno> SnapshotRestorer::run(HeldInode from, Spot to) {
+Task<Errno> SnapshotRestorer::run(HeldInode from, Spot& to) {
   uint64_t changes = 0;
   ChangeVisit count = [&changes](const PlannedChange&, const RollbackStep*) { ++changes; };
   eachChange(*plan_.top, "", count);
@@ -295,35 +296,67 @@ Task<Errno> SnapshotRestorer::run(HeldInode from, Spot to) {
   co_return err == Errno::OK ? settled : err;
 }
 
-Task<Outcome<RollbackPlan>> pinAndPlan(Tree& tree, SnapshotUse& use, HeldInode from,
-                                       std::optional<HeldInode> to, Descent& descent,
-                                       TreeObserver& observer) {
-  auto err = co_await use.begin(from);
-  if (err != Errno::OK) co_return err;
-  co_return co_await planRollback(tree, from, to, use.taken(), descent, observer);
-}
+class AttemptFailures final : public TreeObserver {
+  // Holds failures back until it is known whether the rollback starts over.
+ public:
+  void failed(const std::string& path, Errno err) override { all_.emplace_back(path, err); }
+  bool mayBeOfLostSession() const {
+    return std::ranges::any_of(
+        all_, [](auto& one) { return one.second == Errno::IO || one.second == Errno::STALE; });
+  }
+  void report(TreeObserver& observer) const {
+    for (auto& [path, err] : all_) observer.failed(path, err);
+  }
 
-}  // namespace
+ private:
+  std::vector<std::pair<std::string, Errno>> all_;
+};
 
-Task<Errno> restoreSnapshot(Tree& tree, HeldInode from, Spot to, TreeObserver& observer) {
-  SnapshotUse use(tree);
-  Descent descent(tree, observer);
-  auto plan = co_await pinAndPlan(tree, use, from, to.inode, descent, observer);
+Task<Errno> attemptRestore(Tree& tree, HeldInode from, Spot& to, std::optional<Time> taken,
+                           TreeObserver& observer, AttemptFailures& failures) {
+  Descent descent(tree, failures);
+  auto plan = co_await planRollback(tree, from, to.inode, taken, descent, observer);
   auto err = plan.err();
   if (plan.ok() && plan->top) {
     SnapshotRestorer restorer(tree, *plan, descent, observer);
     err = co_await restorer.run(from, to);
   }
   descent.note("", err);
-  if (err != Errno::IO) co_await use.end();
   co_return resultOf(descent, plan);
+}
+
+}  // namespace
+
+Task<Errno> restoreSnapshot(Tree& tree, HeldInode from, Spot to, TreeObserver& observer) {
+  // A command that was suspended has lost its session and the calls in flight (S3), but not its
+  // pin. So it plans again, rather than give up a snapshot that would then expire.
+  constexpr uint32_t kAttemptsMax = 3;
+  SnapshotUse use(tree);
+  auto err = co_await use.begin(from);
+  if (err != Errno::OK) observer.failed("", err);
+  for (uint32_t attempts = 1; err == Errno::OK; ++attempts) {
+    AttemptFailures failures;
+    auto result = co_await attemptRestore(tree, from, to, use.taken(), observer, failures);
+    if (failures.mayBeOfLostSession() && attempts < kAttemptsMax) {
+      auto top = co_await tree.refreshed(to.inode.value_or(to.directory));
+      if (top.ok() && to.inode) to.inode = *top;
+      if (top.ok()) continue;
+    }
+    failures.report(observer);
+    if (result != Errno::IO) co_await use.end();
+    co_return result;
+  }
+  co_return err;
 }
 
 Task<Errno> previewRestore(Tree& tree, HeldInode from, std::optional<HeldInode> to,
                            TreeObserver& observer, std::vector<PlannedChange>& changes) {
   SnapshotUse use(tree);
   Descent descent(tree, observer);
-  auto plan = co_await pinAndPlan(tree, use, from, to, descent, observer);
+  auto err = co_await use.begin(from);
+  descent.note("", err);
+  if (err != Errno::OK) co_return err;
+  auto plan = co_await planRollback(tree, from, to, use.taken(), descent, observer);
   descent.note("", plan.err());
   ChangeVisit add = [&changes, &observer](PlannedChange change, const RollbackStep* step) {
     if (change.kind == ChangeKind::CREATE && step->isDirectory)

@@ -143,7 +143,7 @@ GET /dir/?snapshots, GET /dir/.snap/_NAME_/path, GET /path?at=_NAME_
 POST /dir/?create-snapshot=_NAME_, POST /dir/?remove-snapshot=_NAME_
 	Create (201) or remove (204) a snapshot of this directory, with the permissions that *dfs snapshot* requires.
 	Where a deleted directory left one of the same name, add &id= with the list's snapshotId. Until then that one's url is null.
-	Removing one that the list shows as held or inUse is 409.
+	Removing one that the list shows as held or pinned (in use) is 409.
 
 GET /dir/?quotas
 	The 1000 fullest quotas at and below the directory, as JSON or a page.

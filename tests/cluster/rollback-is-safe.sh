@@ -112,7 +112,7 @@ snapshot release team s
 user_dfs 1001 snapshot rm team s
 
 say "a copy holds its snapshot"
-in_use() { [ "$(fields 'select(.inUse).name' snapshot ls tight)" = s ]; }
+in_use() { [ "$(fields 'select(.pinned).name' snapshot ls tight)" = s ]; }
 exec 7< <("$DFS" get tight/f - --at s 2> /dev/null)
 until_true 30 in_use || fail "the snapshot is not in use"
 ends_with 1 'in use' snapshot rm tight s

@@ -20,7 +20,7 @@ constexpr const char* kWhoTakesSnapshots =
 JsonRecord snapshotRecord(const SnapshotInfo& one, const Operand& place) {
   auto record = JsonRecord().text("path", place.given).text("name", one.name).number("id", one.id);
   record.moment("created", one.created).number("uid", one.uid).number("everySec", one.everySec);
-  record.flag("held", one.onHold).flag("inUse", one.inUse);
+  record.flag("held", one.onHold).flag("pinned", one.inUse);
   record.number("bytes", one.size.bytes).number("inodes", one.size.inodes);
   return record.number("heldBytes", one.heldBytes).flag("directoryRemoved", one.directoryRemoved);
 }

@@ -97,7 +97,7 @@ void Progress::draw() {
 }
 
 void Progress::expectEntries(uint64_t entries) {
-  entriesTotal_ += entries;
+  entriesTotal_ = entries_ + entries;
   if (shown_) draw();
 }
 

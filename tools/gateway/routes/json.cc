@@ -93,7 +93,7 @@ std::string jsonSnapshots(const Names& directory, const std::vector<page::Snapsh
                            {"created", isoTime(one.created)},
                            {"inherited", one.inherited},
                            {"held", one.onHold},
-                           {"inUse", one.inUse},
+                           {"pinned", one.inUse},
                            {"bytes", one.inherited ? Json() : Json(one.bytes)},
                            {"heldBytes", one.inherited ? Json() : Json(one.heldBytes)}});
   }
