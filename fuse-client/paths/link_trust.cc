@@ -14,7 +14,7 @@ bool LinkTrust::mayFollow(uint32_t owner, const std::string& target) {
   if (policy_ == LinkPolicy::ALL) return true;
   if (trusts(owner)) {
     bool leaves = target.starts_with('/') || ("/" + target + "/").find("/../") != std::string::npos;
-    return !leaves || !othersCanWrite_;
+    if (!leaves || !othersCanWrite_) return true;
   }
   if (policy_ == LinkPolicy::TRUSTED || !mayEndAt(owner)) return false;
   requiredOwner_ = owner;

@@ -20,7 +20,7 @@ inline constexpr const char* kRedirectedText =
 
 enum class LinkPolicy {
   ALL,
-  SAME_OWNER,  // for reading: also another user's, if the path ends at something of that user
+  SAME_OWNER,  // for reading: also any other, if the path ends at something of its owner
   TRUSTED,
 };
 

@@ -533,7 +533,7 @@ first failure.
 
 Other users cannot redirect root, here or in *put* and *get*, also in local paths. Root does not follow their symbolic links (exit
 code 5), except to read something that belongs to the link's owner; a local link into a mount is refused even then. Below a directory that
-others can write, root's own links are followed only if they are relative and have no "..". Name the real path instead. For every user, the same
+others can write, the same applies to root's own links, unless they are relative and have no "..". Name the real path instead. For every user, the same
 applies to rollbacks and to changes of quotas, schedules and existing snapshots.
 
 Bytes of a name that are not UTF-8 or not printable are shown as \\xHH. *--json* prints {"schema":1,"entries":[...]} with one entry
