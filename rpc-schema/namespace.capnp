@@ -181,8 +181,8 @@ interface Session {
   # What the name stood for then. Recalls that file from anybody, the sender too. attr.ino: what has these contents now; isKept: only the
   # past has that, so it does not change. An empty name: the directory itself, NO_ENT unless its past reaches back to `at`.
   # root: the directory to which the reader is confined; a file that was last written outside it is NO_ENT (P6). 0: `directory`.
-  # snapshot, or snapshotName as in the directory's `.snap`: in place of `at`; the answer has its id. opener: ACCESS unless the file's
-  # current permissions let that user read it too (F6).
+  # snapshot, or snapshotName as in the directory's `.snap`: in place of `at`; the answer has its id. opener: ACCESS unless that user
+  # may read the file (P5), or with an empty name enter the directory, or with "." list it; "." is otherwise NO_ENT.
   struct Xattr { name @0 :Data; value @1 :Data; }
   readdirAt @25 (directory :UInt64, at :UInt64, cookie :UInt64, entriesMax :UInt32, root :UInt64, snapshot :UInt64)
       -> (err :T.Errno, entries :List(DirEntry), next :UInt64);

@@ -96,6 +96,10 @@ enum class SnapshotKey : uint64_t {
   HOLD = 11,         // snapshot: who holds it
   PIN = 12,          // snapshot, token: who uses it
   SETTINGS = 13,     // removed directory: its quota and schedules; 0: a summary of these records
+  // SavedPermissions, which history uses too:
+  FORMER_PERMISSIONS = 16,  // directory: its earlier ones, and those of its earlier ancestors
+  LAST_PERMISSIONS = 17,    // removed inode: its own, and those of its location and later versions
+  PATH_PERMISSIONS = 18,    // snapshot: those of the directories above it when it was taken
 };
 enum class RangeKind : uint64_t { INODES = 0, BLOCKS = 1 };
 

@@ -47,6 +47,7 @@ void freeInode(Context& c, const Inode& inode);  // REQUIRES: it is no orphan an
 Errno applyReap(Context& c, schema::Reap::Reader r);
 Errno applyTrim(Context& c, schema::Trim::Reader r, Answer& out);
 // past_keep.cc
+uint64_t historyTime(Context& c);  // of this command (P3); 0: the cluster keeps no history
 void beginName(Context& c, InodeId directory, uint64_t cookie, Dirent entry);
 // Since now, unless the entry says otherwise.
 uint64_t endName(Context& c, InodeId directory, uint64_t cookie, const Inode& named, schema::Ending how,

@@ -8,6 +8,7 @@
 #include "nameserver/meta/age_clock.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past_thin.h"
+#include "nameserver/meta/permission_saving.h"
 
 #include <set>
 #include <tuple>
@@ -78,6 +79,7 @@ bool clockWasWrong(Store& store, uint64_t now) {
 }
 
 void drop(Context& c, const PastItem& item) {
+  savePermissionsAtDrop(c.store, item);
   erasePast(c.store, item);
   auto inode = heldInode(c.store, item.ino);
   if (inode.kept && !holderOf(c.store, item.ino)) freeInode(c, inode);

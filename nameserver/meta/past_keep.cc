@@ -4,6 +4,7 @@
 #include "common/posix/file_time.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past_thin.h"
+#include "nameserver/meta/permission_saving.h"
 
 namespace dfs::meta {
 namespace {
@@ -121,6 +122,10 @@ Outcome<bool> checkKeeping(Context& c, schema::SetKeeping::Reader r) {
   return rules != 0 || (isNew && r.getDays() != 0);
 }
 
+uint64_t historyTime(Context& c) {
+  return timeOf(c);
+}
+
 void beginName(Context& c, InodeId directory, uint64_t cookie, Dirent entry) {
   if (entry.since == 0) entry.since = timeOf(c);
   if (entry.since != 0) entry.process = processOf(c);
@@ -131,6 +136,7 @@ uint64_t endName(Context& c, InodeId directory, uint64_t cookie, const Inode& na
                  const Inode* successor) {
   auto entry =
       Dirent::decode(KJ_ASSERT_NONNULL(c.store.get(Table::DIRENT, key(directory.value, cookie))));
+  savePermissionsAtNameEnd(c, directory, entry);
   c.store.eraseName(directory, cookie, named.ino);
   auto now = timeOf(c);
   if (now == 0) return 0;

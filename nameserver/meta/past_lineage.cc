@@ -38,12 +38,12 @@ bool isSameName(const PastItem& a, const PastItem& b) {
   return a.of == b.of && a.name == b.name;
 }
 
-PastItem newestOfName(Store& store, PastItem known) {
+PastItem newestOfName(Store& store, PastItem known, uint64_t before = UINT64_MAX) {
   // Cursors do not go backwards, hence a bisection over time.
-  for (auto high = store.past().last; known.until < high;) {
+  for (auto high = std::min(store.past().last, before - 1); known.until < high;) {
     auto middle = high - (high - known.until) / 2;
     auto later = firstPast(store, known.of, known.cookie, middle);
-    if (later && later->cookie == known.cookie) {
+    if (later && later->cookie == known.cookie && later->until < before) {
       known = *later;
     } else {
       high = middle - 1;
@@ -70,8 +70,7 @@ class DocumentWalk {
       versions.push_back(item);
     });
     if (versions.empty() || heldInode(store_, versions.back().ino).directory()) return;
-    for (auto [prefix, suffix] : kEditorCopies) {
-      auto copyName = std::string(prefix) + name + std::string(suffix);
+    for (auto& copyName : editorCopiesOf(name)) {
       eachOfName(store_, directory, copyName, [&](const PastItem& copy) {
         if (goesOn_ && copy.until > since && copy.since < until && isLastName(copy))
           wholeInode(copy.ino);
@@ -189,6 +188,20 @@ std::vector<PastItem> laterVersions(Store& store, const PastItem& name) {
 void eachEntryOfDocument(Store& store, InodeId directory, const std::string& name,
                          kj::FunctionParam<bool(const PastItem&)> visit) {
   DocumentWalk(store, visit).name(directory, name, UINT64_MAX, 0);
+}
+
+std::optional<PastItem> lastEndedBefore(Store& store, InodeId directory, const std::string& name,
+                                        uint64_t before) {
+  auto first = firstPast(store, directory, firstCookie(bytesOf(name)));
+  if (!first || first->name != name || first->until >= before) return std::nullopt;
+  return newestOfName(store, *first, before);
+}
+
+std::vector<std::string> editorCopiesOf(const std::string& name) {
+  std::vector<std::string> names;
+  for (auto [prefix, suffix] : kEditorCopies)
+    names.push_back(std::string(prefix) + name + std::string(suffix));
+  return names;
 }
 
 }  // namespace dfs::meta

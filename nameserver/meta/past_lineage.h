@@ -24,4 +24,8 @@ void eachEntryOfDocument(Store& store, InodeId directory, const std::string& nam
 // Until `visit` returns false. An entry comes before those by which it was found, so a purge can stop
 // anywhere and start again. It may come more than once.
 
+std::optional<PastItem> lastEndedBefore(Store& store, InodeId directory, const std::string& name,
+                                        uint64_t before);
+std::vector<std::string> editorCopiesOf(const std::string& name);  // its backup and swap files
+
 }  // namespace dfs::meta

@@ -85,7 +85,8 @@ class Scope {
         path(textOf(r.getPath())),
         store_(store),
         within_(within),
-        before_(r.getBefore()) {}
+        before_(r.getBefore()),
+        access_(store, caller, top, within ? within->top() : InodeId()) {}
 
   Errno check() {
     if (path.size() > kPathBytesMax) return Errno::NAME_TOO_LONG;
@@ -99,6 +100,14 @@ class Scope {
   bool shows(const PastItem& item) {
     if (item.cookie == kCookieHead) return shows(item.ino);
     return shows(item.of) && !(within_ && within_->hides(item.of, bytesOf(item.name)));
+  }
+  bool couldSee(const PastItem& item, bool byListing) {
+    // When it ended.
+    if (item.until == 0) return true;
+    OldView view{.at = trusted(store_.past(), item.until) - 1};
+    bool isOwner = heldInode(store_, item.ino).uid == caller.uid;
+    return access_.couldAccess(view, item.of, kMaySearch, isOwner) &&
+           (!byListing || isOwner || access_.couldAccess(view, item.of, kMayRead));
   }
   bool isEarlyEnough(const PastItem& item) const { return before_ == 0 || endOf(item) < before_; }
   bool covers(const std::string& other) const {
@@ -154,6 +163,7 @@ class Scope {
   Store& store_;
   std::optional<Subtree>& within_;
   const uint64_t before_;
+  OldDataAccess access_;
   std::map<InodeId, Where> known_;
 };
 
@@ -270,7 +280,7 @@ Outcome<std::vector<PastVersion>> PastQueries::versions(schema::PastScope::Reade
   if (!directories.ok()) return directories.err();
   std::multimap<uint64_t, std::pair<meta::PastItem, InodeId>> newest;
   auto take = [&](const meta::PastItem& item, InodeId contents) {
-    if (!scope.shows(contents)) return;
+    if (!scope.shows(contents) || !scope.couldSee(item, false)) return;
     if (scope.isEarlyEnough(item)) newest.emplace(meta::endOf(item), std::pair(item, contents));
     if (newest.size() > kVersionsPerAnswerMax) newest.erase(newest.begin());
   };
@@ -300,7 +310,8 @@ Outcome<PastPiece> PastQueries::deleted(schema::PastScope::Reader r, bool recurs
     auto path = meta::joined(*where.path, item.name);
     bool wanted =
         (where.listed ? scope.covers(path) : path == scope.path) && scope.isEarlyEnough(item);
-    if (!wanted || !scope.shows(item) || !meta::isTrash(store_, item, where.today))
+    if (!wanted || !scope.shows(item) || !meta::isTrash(store_, item, where.today) ||
+        !scope.couldSee(item, path != scope.path))
       return meta::Next::ENTRY;
     std::optional<std::pair<meta::PastItem, InodeId>> last;
     meta::eachVersion(store_, item, [&](const meta::PastItem& part, InodeId contents) {

@@ -39,6 +39,16 @@ std::optional<PastItem> nameAt(Store& store, InodeId directory, uint64_t cookie,
   return entryAt(store, directory, cookie, at);
 }
 
+std::optional<PastItem> nameAt(Store& store, InodeId directory, Bytes name, uint64_t at) {
+  auto first = firstCookie(name);
+  for (auto cookie = first; cookie < first + kTiebreaks;
+       cookie = nextCookie(store, directory, cookie + 1)) {
+    auto stood = nameAt(store, directory, cookie, at);
+    if (stood && bytesOf(stood->name) == name) return stood;
+  }
+  return std::nullopt;
+}
+
 Outcome<PastInode> inodeAt(Store& store, const PastItem& name, uint64_t at, InodeId root) {
   auto inode = heldInode(store, name.ino);
   if (trusted(store.past(), inode.contentsSince) > at) {
@@ -104,16 +114,33 @@ Outcome<PastInode> PastQueries::lookupAt(InodeId directory, Bytes name, uint64_t
     if (!reaches && !isSnapDirectory) return Errno::NO_ENT;
     return PastInode{attrOf(store_, *parent), parent->kept, ""};
   }
-  auto first = meta::firstCookie(name);
-  for (auto cookie = first; cookie < first + meta::kTiebreaks;
-       cookie = meta::nextCookie(store_, directory, cookie + 1)) {
-    auto stood = meta::nameAt(store_, directory, cookie, at);
-    if (!stood || meta::bytesOf(stood->name) != name) continue;
-    auto inode = meta::inodeAt(store_, *stood, at, root);
-    if (!shows(*stood, inode)) return Errno::NO_ENT;
-    return inode;
-  }
-  return Errno::NO_ENT;
+  if (!fixedUserMayOpen(directory, "", at)) return Errno::ACCESS;
+  auto stood = meta::nameAt(store_, directory, name, at);
+  if (!stood) return Errno::NO_ENT;
+  auto inode = meta::inodeAt(store_, *stood, at, root);
+  if (!shows(*stood, inode)) return Errno::NO_ENT;
+  return inode;
+}
+
+bool PastQueries::mayOpen(InodeId directory, Bytes name, uint64_t at, const Rights& user,
+                          InodeId root) {
+  auto parent = meta::anyDirectory(store_, directory);
+  if (!parent.ok() || !shows(directory)) return true;
+  meta::OldDataAccess access(store_, user, root ? root : directory,
+                             within_ ? within_->top() : InodeId());
+  if (name.size() == 0) return access.mayEnter({.at = at}, directory);
+  if (meta::lastName(name) == meta::LastName::DOT)
+    return access.couldAccess({.at = at}, directory, meta::kMayRead, parent->uid == user.uid);
+  auto stood = meta::nameAt(store_, directory, name, at);
+  if (!stood) return true;
+  auto inode = meta::inodeAt(store_, *stood, at, root);
+  if (!shows(*stood, inode)) return true;
+  return access.mayRead(*stood, meta::heldInode(store_, inode->attr.ino), at);
+}
+
+bool PastQueries::fixedUserMayOpen(InodeId directory, std::string_view name, uint64_t at) {
+  auto user = within_ ? within_->fixedUser() : std::nullopt;
+  return !user || mayOpen(directory, meta::bytesOf(name), at, *user, within_->top());
 }
 
 Outcome<PastListing> PastQueries::readdirAt(InodeId directory, uint64_t at, uint64_t cookie,
@@ -121,6 +148,7 @@ Outcome<PastListing> PastQueries::readdirAt(InodeId directory, uint64_t at, uint
   if (!shows(directory)) return Errno::STALE;
   auto parent = meta::anyDirectory(store_, directory);
   if (!parent.ok()) return parent.err();
+  if (!fixedUserMayOpen(directory, ".", at)) return Errno::ACCESS;
   PastListing listing;
   for (uint32_t i = 0; i < meta::kCookiesPerListing && listing.entries.size() < entriesMax; ++i) {
     if (cookie != UINT64_MAX) cookie = meta::nextCookie(store_, directory, cookie + 1);

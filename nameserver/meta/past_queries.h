@@ -55,6 +55,8 @@ class PastQueries {
   Outcome<PastInode> lookupAt(InodeId directory, Bytes name, uint64_t at, InodeId root = {});
   Outcome<PastListing> readdirAt(InodeId directory, uint64_t at, uint64_t cookie,
                                  uint32_t entriesMax, InodeId root = {});
+  bool mayOpen(InodeId directory, Bytes name, uint64_t at, const Rights& user, InodeId root);
+  // By the rule of past_rights.h; `name` as for `opener` in namespace.capnp. True if it is not there.
   std::vector<meta::XattrRecord> xattrs(const PastInode& inode);
 
   // past_lists.cc: across times, by path
@@ -65,6 +67,7 @@ class PastQueries {
   std::string lastPath(InodeId ino);  // of what only the past has, for people; empty: none
 
  private:
+  bool fixedUserMayOpen(InodeId directory, std::string_view name, uint64_t at);
   bool shows(InodeId ino) { return !within_ || within_->contains(ino); }
   bool shows(const meta::PastItem& name, Outcome<PastInode>& inode);
 

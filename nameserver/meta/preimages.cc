@@ -212,6 +212,24 @@ std::optional<RowRecord> ownedRow(Store& store, Bytes ownedKey) {
                                 : std::nullopt;
 }
 
+bool hasInodeOrPreimage(Store& store, InodeId ino) {
+  return store.has(Table::INODE, key(ino.value)) || newestPreimage(store, {ino, Table::INODE}) != 0;
+}
+
+std::vector<Dirent> formerEntries(Store& store, InodeId directory, const std::string& name) {
+  std::vector<Dirent> entries;
+  auto first = firstCookie(bytesOf(name));
+  auto prefix = key(SnapshotKey::PREIMAGE, directory.value, Table::DIRENT);
+  for (auto at = store.from(Table::SNAPSHOT, preimagesOf({directory, Table::DIRENT, first}));
+       hasPrefix(*at, prefix) && keyNumber(at->key(), 3) < first + kTiebreaks; at->next()) {
+    auto value = Reader(at->value()).longText();
+    if (value.empty()) continue;
+    if (auto entry = Dirent::decode(bytesOf(value)); entry.name == name)
+      entries.push_back(kj::mv(entry));
+  }
+  return entries;
+}
+
 uint32_t preservedEnd(Store& store, BlockId block, InodeId ino, uint64_t index) {
   uint64_t end = 0;
   for (auto at = store.from(Table::BLOCK, key(block.value, ino.value, index, 0));
@@ -261,6 +279,8 @@ void collectSnapshots(Store& store, uint64_t nowMs) {
     if (heir > newestPreimage(store, id, removed - 1))
       addPreimage(store, {id, heir, preimage.value});
     erasePreimage(store, preimage);
+    if (id.table == Table::INODE && !hasInodeOrPreimage(store, id.ino))
+      store.eraseIfThere(Table::SNAPSHOT, key(SnapshotKey::LAST_PERMISSIONS, id.ino.value));
     if (auto row = preimage.row(); row && !store.isNamed(row->block))
       store.addReclaim(row->block, nowMs);
   }
@@ -275,7 +295,12 @@ PreimageCheck checkSnapshotRecord(Store& store, Bytes k) {
     return {has(Preimage{recordIdAt(k, 2), keyNumber(k, 1), {}}.ownKey())};
   if (section == SnapshotKey::OF_DIRECTORY || section == SnapshotKey::ADOPTED)
     return {has(key(SnapshotKey::RECORD, keyNumber(k, 2)))};
-  if (section == SnapshotKey::HOLD || section == SnapshotKey::PIN)
+  if (section == SnapshotKey::FORMER_PERMISSIONS)
+    return {store.has(Table::INODE, key(keyNumber(k, 1)))};
+  if (section == SnapshotKey::LAST_PERMISSIONS)
+    return {hasInodeOrPreimage(store, InodeId(keyNumber(k, 1)))};
+  if (section == SnapshotKey::HOLD || section == SnapshotKey::PIN ||
+      section == SnapshotKey::PATH_PERMISSIONS)
     return {has(key(SnapshotKey::RECORD, ~keyNumber(k, 1)))};
   if (section != SnapshotKey::PREIMAGE) return {};
   auto preimage = loadPreimage(store, recordIdAt(k, 1), ~keyNumber(k, 4));

@@ -34,6 +34,9 @@ uint64_t newestContaining(Store& store, InodeId ino, uint64_t atMost = kNewest);
 std::optional<std::string> recordIn(Store& store, uint64_t snapshot, const RecordId& id);
 std::optional<uint64_t> nextRecord(Store& store, const RecordId& from);
 // The least second number from there on that has a current record or a pre-image.
+bool hasInodeOrPreimage(Store& store, InodeId ino);
+std::vector<Dirent> formerEntries(Store& store, InodeId directory, const std::string& name);
+// The pre-images of that name.
 
 std::optional<RowRecord> ownedRow(Store& store, Bytes ownedKey);  // if that pre-image is one
 uint32_t preservedEnd(Store& store, BlockId block, InodeId ino, uint64_t index);

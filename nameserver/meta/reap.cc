@@ -14,6 +14,7 @@
 #include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past.h"
+#include "nameserver/meta/permission_saving.h"
 
 #include <algorithm>
 
@@ -94,6 +95,7 @@ bool eraseXattrs(Store& store, InodeId ino, size_t max) {
 
 void freeInode(Context& c, const Inode& inode) {
   c.store.eraseInode(inode);
+  savePermissionsAtFree(c.store, inode);
   if (inode.directory()) eraseRule(c.store, inode.ino);
   auto batch = batchFrom(c.store, inode.ino, 0, kRowsAtReap);
   auto xattrs = c.store.xattrSums(inode.ino).count;

@@ -2,6 +2,7 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/permission_saving.h"
 #include "nameserver/meta/quota.h"
 
 namespace dfs::meta {
@@ -94,6 +95,7 @@ void move(Context& c, Ends& e, Bytes toName, Answer& out) {
   beginName(c, e.to().ino, e.toCookie, {e.source.ino, e.source.kind, text(toName), since});
   if (e.source.directory()) {
     e.to().nlink += 1;
+    savePermissionsAtMove(c, e.source, e.to().ino);
     e.source.parent = e.to().ino;
   }
   stampChange(e.source, c.now);
@@ -116,11 +118,13 @@ void exchangeNames(Context& c, Ends& e, Inode& target, Bytes fromName, Bytes toN
   if (e.source.directory()) {
     e.from().nlink -= 1;
     e.to().nlink += 1;
+    savePermissionsAtMove(c, e.source, e.to().ino);
     e.source.parent = e.to().ino;
   }
   if (target.directory()) {
     e.to().nlink -= 1;
     e.from().nlink += 1;
+    savePermissionsAtMove(c, target, e.from().ino);
     target.parent = e.from().ino;
   }
   stampChange(e.source, c.now);

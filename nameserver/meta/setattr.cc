@@ -3,6 +3,7 @@
 #include "common/base/limits.h"
 #include "common/posix/file_time.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/permission_saving.h"
 
 namespace dfs::meta {
 namespace {
@@ -148,8 +149,10 @@ Errno applySetattr(Context& c, schema::Setattr::Reader r, Answer& out) {
     if (set.getSize() && r.getSize() == 0) keepContents(c, *inode);
     if (set.getMtime()) noteTouch(c, *inode);
     if (set.getUid()) noteChown(c, *inode, r.getUid());
+    auto permissions = Permissions::of(c.store, *inode);
     setModeAndOwner(c.caller, r, inode->directory(), *inode);
     followRights(c, *inode, r);
+    savePermissionsAtChange(c, permissions, *inode);
     if (set.getSize()) {
       if (r.getSize() < inode->size) cutRows(c, *inode, r.getSize());
       inode->size = r.getSize();

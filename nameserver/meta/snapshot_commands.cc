@@ -2,6 +2,7 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/permission_saving.h"
 #include "nameserver/meta/quota.h"
 #include "nameserver/meta/snapshot_holds.h"
 #include "nameserver/meta/snapshot_table.h"
@@ -120,6 +121,7 @@ uint64_t createSnapshot(Context& c, SnapshotChange::Reader r) {
                                   .token = create.getToken(),
                                   .everySec = create.getEverySec(),
                                   .size = totalsOf(c.store, directory).usage});
+  savePermissionsAtSnapshot(c.store, id, directory);
   if (auto schedule = findSchedule(c.store, directory, create.getEverySec())) {
     schedule->lastSec = c.now.sec;
     putSchedule(c.store, *schedule);

@@ -102,62 +102,48 @@ std::vector<meta::XattrRecord> SnapshotQueries::xattrs(uint64_t id, InodeId ino)
 
 // --- permissions ---
 
-bool SnapshotQueries::permitsToday(const Rights& user, InodeId ino, uint32_t want) {
-  KJ_IF_MAYBE(today, store_.anyInode(ino)) {
-    return today->uid == user.uid || meta::Caller{user, store_}.may(*today, want);
-  }
-  return true;
-}
-
-bool SnapshotQueries::mayReadSuccessor(const Rights& user, const meta::Inode& file,
-                                       InodeId directory, Bytes name) {
-  KJ_IF_MAYBE(successor, store_.findName(directory, name)) {
-    return file.uid == user.uid || permitsToday(user, successor->entry.ino, meta::kMayRead);
-  }
-  return true;
+meta::OldDataAccess SnapshotQueries::accessOf(uint64_t id, const Rights& user, InodeId root) {
+  // The snapshot of a removed directory is entered from the ancestor that has adopted it.
+  auto snapshot = meta::findSnapshot(store_, id).value();
+  return {store_, user, root == snapshot.directory ? snapshot.home : root,
+          within_ ? within_->top() : InodeId()};
 }
 
 bool SnapshotQueries::mayOpen(uint64_t id, InodeId directory, Bytes name, const Rights& user,
                               InodeId root) {
+  if (user.has(Capability::DAC_READ_SEARCH) || reach(id, directory) != Errno::OK) return true;
+  auto access = accessOf(id, user, root);
+  if (name.size() == 0 || meta::lastName(name) == meta::LastName::DOT)
+    return access.mayEnter({.snapshot = id}, directory);
   meta::SnapshotTree tree(store_, id);
-  auto file = tree.inode(tree.lookup(directory, name).value_or(meta::Dirent()).ino);
-  if (!file || user.has(Capability::DAC_READ_SEARCH)) return true;
+  auto entry = tree.lookup(directory, name).value_or(meta::Dirent());
+  auto file = tree.inode(entry.ino);
+  if (!file || hides(directory, name)) return true;
   // The kernel also opens a program to execute it. An old one may have flaws that were fixed since.
   bool isPrivileged = (file->mode & kSetIdBits) != 0 && file->uid != user.uid;
   for (auto& xattr : tree.xattrs(file->ino)) isPrivileged |= xattr.name == kCapabilityName;
-  if (isPrivileged || !permitsToday(user, file->ino, meta::kMayRead)) return false;
-  if (!mayReadSuccessor(user, *file, directory, name)) return false;
-  for (auto& above : wayUp(id, directory, root)) {
-    if (!permitsToday(user, above.ino, meta::kMaySearch)) return false;
-  }
-  return true;
+  return !isPrivileged && access.mayRead(id, directory, entry);
 }
 
 bool SnapshotQueries::fixedUserMay(meta::SnapshotTree& tree, const meta::Inode& inode,
                                    uint32_t want) {
-  if (!within_ || !within_->restrictions().fixedUser) return true;
-  Rights user{within_->restrictions().uid, within_->restrictions().gid, {}, 0};
-  return (inode.uid == user.uid || tree.permits(user, inode, want)) &&
-         permitsToday(user, inode.ino, want);
-}
-
-std::vector<meta::Inode> SnapshotQueries::wayUp(uint64_t id, InodeId directory, InodeId top) {
-  meta::SnapshotTree tree(store_, id);
-  auto last = meta::findSnapshot(store_, id).value().directory;
-  std::vector<meta::Inode> way;
-  std::set<InodeId> seen;  // contains() may have guessed
-  for (auto at = tree.inode(directory); at && seen.insert(at->ino).second;
-       at = tree.inode(way.back().parent)) {
-    way.push_back(*at);
-    if (at->ino == top || at->ino == last) return way;
+  // What an honest client's kernel checks, for the inode as it was and as it is.
+  auto user = fixedUser();
+  if (!user || user->uid == 0) return true;
+  meta::Requirements today;
+  meta::PermissionSources(store_).addInode(today, inode.ino, inode.parent);
+  for (auto& paths : today) {
+    for (auto& one : paths.front()) {
+      if (one.ino == inode.ino && !one.allow(*user, want)) return false;
+    }
   }
-  return {};
+  return meta::Permissions::of(inode, tree.accessAcl(inode.ino)).allow(*user, want);
 }
 
 Errno SnapshotQueries::reach(uint64_t id, InodeId directory) {
   meta::SnapshotTree tree(store_, id);
   if (!tree.contains(directory)) return Errno::NO_ENT;
-  auto way = wayUp(id, directory, within_ ? within_->top() : InodeId());
+  auto way = tree.pathUp(directory, within_ ? within_->top() : InodeId());
   if (way.empty()) return Errno::NO_ENT;
   if (!way[0].directory()) return Errno::NOT_DIR;
   if (!within_) return Errno::OK;
@@ -171,6 +157,9 @@ Errno SnapshotQueries::reach(uint64_t id, InodeId directory) {
     if (hidden && hidden->ino == above.ino) return Errno::NO_ENT;
     if (!fixedUserMay(tree, above, meta::kMaySearch)) return Errno::ACCESS;
   }
+  auto user = fixedUser();
+  if (user && !accessOf(id, *user, within_->top()).mayEnter({.snapshot = id}, directory))
+    return Errno::ACCESS;
   return Errno::OK;
 }
 
@@ -179,13 +168,12 @@ bool SnapshotQueries::mayRead(uint64_t id, InodeId ino) {
   meta::SnapshotTree tree(store_, id);
   for (auto& name : meta::namesInSnapshots(store_, ino, SIZE_MAX)) {
     if (id <= name.after || id > name.upTo || reach(id, name.directory) != Errno::OK) continue;
-    auto inode = tree.inode(ino);
-    if (!inode || !fixedUserMay(tree, *inode, meta::kMayRead)) return false;
-    auto& machine = within_->restrictions();
-    if (!machine.fixedUser) return true;
+    if (!tree.inode(ino)) return false;
+    auto user = fixedUser();
+    if (!user) return true;
     auto entry = tree.entry(name.directory, name.cookie);
-    if (entry && mayReadSuccessor({machine.uid, machine.gid, {}, 0}, *inode, name.directory,
-                                  meta::bytesOf(entry->name)))
+    if (entry && entry->ino == ino &&
+        accessOf(id, *user, within_->top()).mayRead(id, name.directory, *entry))
       return true;
   }
   return false;

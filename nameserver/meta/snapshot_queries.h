@@ -5,6 +5,7 @@
 // NO_ENT: there is no such snapshot, or it does not contain the directory, or not for this client.
 
 #include "nameserver/meta/past_queries.h"
+#include "nameserver/meta/past_rights.h"
 #include "nameserver/meta/snapshot_tree.h"
 
 namespace dfs {
@@ -21,8 +22,7 @@ class SnapshotQueries {
   Outcome<PastListing> readdir(uint64_t id, InodeId directory, uint64_t cookie,
                                uint32_t entriesMax);
   bool mayOpen(uint64_t id, InodeId directory, Bytes name, const Rights& user, InodeId root);
-  // By the current permissions of the file, and of the directories below `root` that it lay in.
-  // REQUIRES: lookup() has found it.
+  // By the rule of past_rights.h; `name` as for `opener` in namespace.capnp. True if it is not there.
 
   // REQUIRES: lookup() has found the inode.
   std::vector<RowInfo> rows(uint64_t id, InodeId file, uint64_t first, uint64_t count);
@@ -32,12 +32,10 @@ class SnapshotQueries {
   uint32_t readableBytes(BlockId block);   // through any snapshot, for a restricted one (A15)
 
  private:
-  std::vector<meta::Inode> wayUp(uint64_t id, InodeId directory, InodeId top);
-  // To `top`, or else to the snapshot's own directory; empty: it leads to neither.
+  meta::OldDataAccess accessOf(uint64_t id, const Rights& user, InodeId root);
+  std::optional<Rights> fixedUser() const { return within_ ? within_->fixedUser() : std::nullopt; }
   Errno reach(uint64_t id, InodeId directory);  // ACCESS: the fixed user cannot search the way
   bool fixedUserMay(meta::SnapshotTree& tree, const meta::Inode& inode, uint32_t want);
-  bool permitsToday(const Rights& user, InodeId ino, uint32_t want);
-  bool mayReadSuccessor(const Rights& user, const meta::Inode& file, InodeId directory, Bytes name);
   bool hides(InodeId directory, Bytes name) { return within_ && within_->hides(directory, name); }
   PastInode shown(meta::SnapshotTree& tree, const meta::Inode& inode);
 

@@ -137,6 +137,7 @@ void removeSnapshot(Store& store, const SnapshotRecord& snapshot) {
   store.erase(Table::SNAPSHOT,
               key(SnapshotKey::OF_DIRECTORY, snapshot.directory.value, ~snapshot.id));
   store.eraseIfThere(Table::SNAPSHOT, adoptionKey(snapshot));
+  store.eraseIfThere(Table::SNAPSHOT, key(SnapshotKey::PATH_PERMISSIONS, snapshot.id));
   store.put(Table::SNAPSHOT, key(SnapshotKey::REMOVED, snapshot.id), encodeMark());
   changeSnapshotSums(store, [](SnapshotSums& sums) { sums.count -= 1; });
   store.snapshotCache().clear();

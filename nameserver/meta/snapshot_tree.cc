@@ -1,5 +1,7 @@
 #include "nameserver/meta/snapshot_tree.h"
 
+#include <set>
+
 namespace dfs::meta {
 
 template <typename Visit> void SnapshotTree::each(RecordId from, uint64_t end, Visit visit) {
@@ -61,15 +63,36 @@ std::vector<XattrRecord> SnapshotTree::xattrs(InodeId ino) {
   return all;
 }
 
-bool SnapshotTree::permits(const Rights& user, const Inode& inode, uint32_t want) {
-  if (user.has(Capability::DAC_READ_SEARCH)) return true;
+Acl SnapshotTree::accessAcl(InodeId ino) {
   Acl acl;
-  for (auto& xattr : xattrs(inode.ino)) {
-    if (xattr.name == kAccessAclName) acl = *Acl::parse(bytesOf(xattr.value));
+  auto first = firstCookie(bytesOf(kAccessAclName));
+  each({ino, Table::XATTR, first}, first + kTiebreaks, [&acl](uint64_t, Bytes value) {
+    if (auto xattr = XattrRecord::decode(value); xattr.name == kAccessAclName)
+      acl = *Acl::parse(bytesOf(xattr.value));
+    return acl.empty();
+  });
+  return acl;
+}
+
+std::vector<Inode> SnapshotTree::pathUp(InodeId directory, InodeId top) {
+  auto last = findSnapshot(store_, id_).value().directory;
+  std::vector<Inode> path;
+  std::set<InodeId> seen;  // contains() may have guessed
+  for (auto at = inode(directory); at && seen.insert(at->ino).second;
+       at = inode(path.back().parent)) {
+    path.push_back(*at);
+    if (at->ino == top || at->ino == last) return path;
   }
-  return dfs::permits(
-      {inode.mode, inode.uid, inode.gid}, acl, user.uid,
-      [&user](uint32_t group) { return user.in(group); }, want);
+  return {};
+}
+
+std::string SnapshotTree::nameOf(const Inode& directory) {
+  if (!contains(directory.parent)) return "";
+  for (auto& name : namesInSnapshots(store_, directory.ino, kNamesFollowedMax)) {
+    if (name.directory == directory.parent && name.after < id_ && id_ <= name.upTo)
+      return entry(name.directory, name.cookie).value_or(Dirent()).name;
+  }
+  return "";
 }
 
 }  // namespace dfs::meta

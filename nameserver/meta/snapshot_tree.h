@@ -22,7 +22,10 @@ class SnapshotTree {
   // Without dead ones.
   bool hasXattrs(InodeId ino);
   std::vector<XattrRecord> xattrs(InodeId ino);
-  bool permits(const Rights& user, const Inode& inode, uint32_t want);  // to read or search
+  Acl accessAcl(InodeId ino);
+  std::vector<Inode> pathUp(InodeId directory, InodeId top = {});
+  // From there to `top`, or else to the snapshot's own directory; empty: it leads to neither.
+  std::string nameOf(const Inode& directory);  // empty if the snapshot lacks its parent
 
  private:
   template <typename Visit> void each(RecordId from, uint64_t end, Visit visit);

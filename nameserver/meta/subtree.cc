@@ -36,6 +36,14 @@ uint32_t modeOfKept(Store& store, const Inode& kept) {
   return name ? modeInThePast(store, *name, kept, UINT64_MAX, kRootInode).value_or(0) : 0;
 }
 
+bool mayReadKept(Store& store, const Rights& user, const Inode& removed, InodeId top) {
+  auto last = holderOf(store, removed.ino);
+  auto name = last->cookie == kCookieHead ? placeOf(store, last->of) : last;
+  if (!name) return false;
+  auto at = std::max(last->until - 1, name->since);
+  return OldDataAccess(store, user, top, top).mayRead(*name, removed, at);
+}
+
 }  // namespace
 
 RecordBytes HomeRecord::encode() const {
@@ -172,9 +180,16 @@ std::string Subtree::path(InodeId ino) {
 
 // --- permissions ---
 
+std::optional<Rights> Subtree::fixedUser() const {
+  if (!restrictions_.fixedUser) return std::nullopt;
+  return Rights{restrictions_.uid, restrictions_.gid, {}, 0};
+}
+
 bool Subtree::permits(meta::Inode inode, uint32_t want) {
   constexpr uint32_t kOwnerMayRead = 0400;
   if (!restrictions_.fixedUser) return true;
+  bool isOthersOldFile = inode.kept && !inode.directory() && inode.uid != restrictions_.uid;
+  if (isOthersOldFile && !meta::mayReadKept(store_, *fixedUser(), inode, top_)) return false;
   auto mode = inode.mode;
   if (inode.kept) inode.mode = meta::modeOfKept(store_, inode);
   bool wasGivenAway = (mode & ~inode.mode & kOwnerMayRead) != 0;

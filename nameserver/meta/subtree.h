@@ -10,6 +10,7 @@
 #include "nameserver/meta/store.h"
 
 #include <map>
+#include <optional>
 
 namespace dfs {
 
@@ -23,6 +24,7 @@ class Subtree {
   Subtree(Kv& kv, Restrictions restrictions);
 
   const Restrictions& restrictions() const { return restrictions_; }
+  std::optional<Rights> fixedUser() const;
   InodeId top() const { return top_; }
 
   Errno reach(InodeId ino);

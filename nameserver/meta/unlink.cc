@@ -3,6 +3,7 @@
 
 #include "nameserver/meta/directory_settings.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/permission_saving.h"
 #include "nameserver/meta/quota.h"
 #include "nameserver/meta/snapshot_table.h"
 #include "nameserver/meta/subtree.h"
@@ -16,6 +17,7 @@ void dropName(Context& c, InodeId directory, Bytes name, Inode& victim, Answer& 
   c.store.putInode(victim);
   if (victim.nlink == 0) {
     c.store.addOrphan(victim.ino);
+    savePermissionsAtRemoval(c.store, victim.ino, directory);
     noteHome(c.store, victim.ino, directory);
     noteOrphanQuota(c.store, victim, directory);
   }

@@ -3,6 +3,7 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/permission_saving.h"
 #include "nameserver/meta/quota.h"
 
 namespace dfs::meta {
@@ -94,8 +95,10 @@ Errno applySetxattr(Context& c, schema::Setxattr::Reader r, Answer& out) {
     auto refusal = mayChange(c, *inode, *space, r);
     if (refusal != Errno::OK) return refusal;
     bool acl = *space == XattrSpace::ACCESS_ACL || *space == XattrSpace::DEFAULT_ACL;
+    auto permissions = Permissions::of(c.store, *inode);
     refusal = acl ? changeAcl(c, *inode, name, r) : change(c, *inode, name, r);
     if (refusal != Errno::OK) return refusal;
+    savePermissionsAtChange(c, permissions, *inode);
     if (*space == XattrSpace::USER && !r.getRemove()) noteTouch(c, *inode);
     c.store.putInode(*inode);
     out.ino = inode->ino;

@@ -39,13 +39,13 @@ Errno lookUpInSnapshot(SnapshotQueries snapshots, Session::LookupAtParams::Reade
   InodeId directory(params.getDirectory());
   auto id = params.getSnapshot();
   if (params.hasSnapshotName()) id = snapshots.named(directory, params.getSnapshotName());
-  auto found = snapshots.lookup(id, directory, params.getName());
-  if (!found.ok()) return found.err();
-  auto ino = found->attr.ino;
   if (params.hasOpener() &&
       !snapshots.mayOpen(id, directory, params.getName(), rightsOf(params.getOpener()),
                          InodeId(params.getRoot())))
     return Errno::ACCESS;
+  auto found = snapshots.lookup(id, directory, params.getName());
+  if (!found.ok()) return found.err();
+  auto ino = found->attr.ino;
   if (auto count = params.getRowCount()) {
     if (!snapshots.mayRead(id, ino)) return Errno::ACCESS;
     putRows(snapshots.rows(id, ino, params.getFirstRow(), count), results);
@@ -55,6 +55,14 @@ Errno lookUpInSnapshot(SnapshotQueries snapshots, Session::LookupAtParams::Reade
   results.setTarget(meta::bytesOf(found->target));
   if (params.getXattrs()) putXattrs(snapshots.xattrs(id, ino), results);
   return Errno::OK;
+}
+
+Outcome<PastInode> lookUpInHistory(PastQueries past, Session::LookupAtParams::Reader params) {
+  InodeId directory(params.getDirectory()), root(params.getRoot());
+  if (params.hasOpener() && !past.mayOpen(directory, params.getName(), params.getAt(),
+                                          rightsOf(params.getOpener()), root))
+    return Errno::ACCESS;
+  return past.lookupAt(directory, params.getName(), params.getAt(), root);
 }
 
 SessionId whoMayHold(const InodeAttr& attr, CallOrigin caller) {
@@ -75,10 +83,7 @@ Task<void> Sessions::lookupAt(CallOrigin caller,
                               Ctx<Session::LookupAtParams, Session::LookupAtResults> context) {
   auto params = context.getParams();
   InodeId directory(params.getDirectory());
-  auto look = [&]() {
-    return pastFor(caller).lookupAt(directory, params.getName(), params.getAt(),
-                                    InodeId(params.getRoot()));
-  };
+  auto look = [&]() { return lookUpInHistory(pastFor(caller), params); };
   auto results = context.getResults();
   co_await admitted(caller);
   if (params.getSnapshot() != 0 || params.hasSnapshotName()) {

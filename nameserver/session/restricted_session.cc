@@ -253,6 +253,7 @@ class RestrictedSession final : public schema::Session::Server {
     auto params = context.getParams();
     InodeId directory(params.getDirectory());
     bool isSelf = params.getName().size() == 0;
+    bool opens = params.hasOpener() && !isSelf;
     auto request = inner_.lookupAtRequest();
     request.setDirectory(directory.value);
     request.setName(params.getName());
@@ -261,13 +262,13 @@ class RestrictedSession final : public schema::Session::Server {
     request.setRowCount(params.getRowCount());
     request.setXattrs(params.getXattrs());
     request.setRoot(confinement_().historyRoot(InodeId(params.getRoot())).value);
+    if (params.hasOpener()) {
+      request.setOpener(params.getOpener());
+      confinement_().rewrite(request.getOpener());
+    }
     if (params.getSnapshot() != 0 || params.hasSnapshotName()) {
       request.setSnapshot(params.getSnapshot());
       if (params.hasSnapshotName()) request.setSnapshotName(params.getSnapshotName());
-      if (params.hasOpener()) {
-        request.setOpener(params.getOpener());
-        confinement_().rewrite(request.getOpener());
-      }
       return pass(context, kj::mv(request));
     }
     return query(
@@ -275,9 +276,13 @@ class RestrictedSession final : public schema::Session::Server {
         [directory, isSelf](Confinement& c) {
           return isSelf ? c.see(directory) : c.search(directory);
         },
-        [](Confinement& c, auto& answer, auto results) {
+        [opens](Confinement& c, auto& answer, auto results) {
           InodeId ino(answer.getAttr().getIno());
-          if (c.read(ino) != Errno::OK) results.initRows(0);
+          if (c.read(ino) != Errno::OK) {
+            results.initRows(0);
+            bool wouldReadZeros = answer.getRows().size() != 0;
+            if ((opens && ino) || wouldReadZeros) results.setErr(Errno::ACCESS);
+          }
           copyIf(
               answer.getXattrs(), [&](unsigned size) { return results.initXattrs(size); },
               [&](auto xattr) { return c.readXattr(ino, xattr.getName()) == Errno::OK; });
