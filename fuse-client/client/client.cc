@@ -135,7 +135,7 @@ Client::Client(Env& env, VfsOptions options)
       pastTree_(metadata_),
       snaps_(attributes_, setter_, refs_, lookups_, namespace_, directories_, pastTree_,
              options_.snapName),
-      history_(metadata_, reader_, refs_, openFiles_, pastTree_, snaps_, soft_),
+      history_(metadata_, reader_, refs_, openFiles_, pastTree_, snaps_, *this, soft_),
       snapshots_(env_, metadata_, pastTree_, soft_, options_.readOnly),
       housekeeper_(env_, oplog_, files_, locks_, flusher_, leases_, refs_, tasks_,
                    options_.memoryBytes / 8),
@@ -290,8 +290,8 @@ void Client::timeoutGiven(InodeId ino) {
 
 uint64_t Client::nameTimeoutMs(InodeId directory, const std::string& name, InodeId ino,
                                bool mayEnd) {
-  if (isPast(directory)) return pastTree_.timeoutMs(directory);
-  if (isPast(ino) || snaps_.isName(name) || (!ino && snaps_.isStored(directory))) return 0;
+  if (isPast(directory)) return pastTree_.nameTimeoutMs(directory);
+  if (isPast(ino) || snaps_.isName(name) || snaps_.isStored(directory)) return 0;
   kernel_.inodes().named(ino, directory, name);
   return cache_.nameTimeoutMs(directory, name, ino, mayEnd);
 }
@@ -479,6 +479,8 @@ kj::Promise<Outcome<Vfs::Opened>> Client::openPermitted(InodeId ino, int flags, 
     KJ_IF_MAYBE(kernel, kernel_.caches()) {
       direct = direct || (pastTree_.timeoutMs(ino) == 0 && kernel->mapsDirectFiles());
     }
+    if (caller.uid == 0 && !session_.restrictions().any())
+      return Outcome<Opened>(Opened{ino.value, false, direct});
     return soft_(pastTree_.mayOpen(ino, kj::mv(caller))).then([ino, direct](Errno err) {
       return err == Errno::OK ? Outcome<Opened>(Opened{ino.value, false, direct}) : err;
     });

@@ -78,6 +78,11 @@ class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
                                                      uint32_t entriesMax, bool attrs) override;
   void releasedir(DirHandle handle) override;
   Past& past() override { return history_; }
+  bool dependsOnCaller(InodeId directory) override {
+    return pastTree_.isGuarded(directory) || pastTree_.isPlaceholder(directory) ||
+           snaps_.isStored(directory);
+  }
+  bool isSnapName(const std::string& name) override { return snaps_.isName(name); }
   Quotas& quotas() override { return quotas_; }
   Snapshots& snapshots() override { return snapshots_; }
   void setKernel(KernelCaches& kernel) override;

@@ -1,5 +1,6 @@
 #include "fuse-client/fuse/newer_requests.h"
 #include "fuse-client/fuse/ops.h"
+#include "fuse-client/vfs/past.h"
 
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -99,6 +100,15 @@ double FuseOps::timeoutSec(fuse_ino_t node, Attr& attr) {
 
 Task<void> FuseOps::getattr(Request& r, fuse_ino_t node, kj::Maybe<FileHandle> toRead) {
   auto ino = inode(node);
+  if (vfs_.dependsOnCaller(ino)) {
+    // The kernel asks before each permission check. A failed lookup would instead drop the name
+    // for all users, and detach what is mounted below it.
+    auto err = co_await vfs_.past().userView().mayEnter(ino, callerOf(r));
+    if (err != Errno::OK) {
+      r.error(err);
+      co_return;
+    }
+  }
   auto tid = r.context().pid;
   Outcome<Attr> attr = Errno::IO;
   KJ_IF_MAYBE(handle, toRead) {

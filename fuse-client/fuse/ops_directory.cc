@@ -1,4 +1,5 @@
 #include "fuse-client/fuse/ops.h"
+#include "fuse-client/vfs/past.h"
 
 #include <algorithm>
 #include <vector>
@@ -12,6 +13,13 @@ constexpr uint32_t kPlusBytesLeast = 160;  // with them
 }  // namespace
 
 Task<void> FuseOps::opendir(Request& r, InodeId ino, fuse_file_info fi) {
+  if (vfs_.dependsOnCaller(ino)) {
+    auto err = co_await vfs_.past().userView().mayList(ino, callerOf(r));
+    if (err != Errno::OK) {
+      r.error(err);
+      co_return;
+    }
+  }
   auto opened = co_await vfs_.opendir(ino);
   if (!opened.ok()) {
     r.error(opened.err());
@@ -27,7 +35,10 @@ Task<void> FuseOps::readdir(Request& r, fuse_ino_t node, DirHandle handle, uint6
   most = std::min(most, kDirEntriesPerAnswerMax);
   if (plus && cookie != 0) nameListings_.usedAttributes(node);
   bool attrs = plus && !nameListings_.contains(node);
-  auto listed = co_await vfs_.readdir(inode(node), handle, cookie, most, attrs);
+  auto listing = vfs_.dependsOnCaller(inode(node))
+                     ? vfs_.past().userView().readdir(inode(node), cookie, most, attrs, callerOf(r))
+                     : vfs_.readdir(inode(node), handle, cookie, most, attrs);
+  auto listed = co_await kj::mv(listing);
   if (!listed.ok()) {
     r.error(listed.err());
     co_return;
@@ -68,6 +79,7 @@ Task<void> FuseOps::readdir(Request& r, fuse_ino_t node, DirHandle handle, uint6
       if (counted) vfs_.forget(entry.ino, 1);
     } else {
       used += size;
+      if (vfs_.isSnapName(entry.name)) vfs_.past().userView().listedSnap(inode(node), callerOf(r));
       if (counted) given.push_back({entry.ino, e});
       bool directory = counted && entry.kind == schema::Kind::DIRECTORY;
       if (directory) places_.told(e.ino, {node, entry.name});

@@ -1,4 +1,5 @@
 #include "fuse-client/fuse/ops.h"
+#include "fuse-client/vfs/past.h"
 
 #include <stdio.h>
 
@@ -44,7 +45,10 @@ void FuseOps::replyEntry(Request& r, Outcome<Attr> made, fuse_ino_t parent,
 
 Task<void> FuseOps::lookup(Request& r, fuse_ino_t parent, std::string name) {
   nameListings_.usedAttributes(parent);
-  auto found = co_await vfs_.lookup(inode(parent), name, true);
+  auto looking = vfs_.isSnapName(name) || vfs_.dependsOnCaller(inode(parent))
+                     ? vfs_.past().userView().lookup(inode(parent), name, true, callerOf(r))
+                     : vfs_.lookup(inode(parent), name, true);
+  auto found = co_await kj::mv(looking);
   if (found.err() == Errno::NO_ENT) {
     fuse_entry_param absent{};
     absent.entry_timeout = nameTimeoutSec(parent, name, InodeId());

@@ -5,14 +5,16 @@
 namespace dfs {
 
 HistoryView::HistoryView(MetadataClient& metadata, Reader& reader, InodeRefs& refs,
-                         OpenFiles& openFiles, PastTree& tree, StoredSnaps& snaps, SoftTimeout soft)
+                         OpenFiles& openFiles, PastTree& tree, StoredSnaps& snaps, Vfs& vfs,
+                         SoftTimeout soft)
     : metadata_(metadata),
       reader_(reader),
       refs_(refs),
       openFiles_(openFiles),
       tree_(tree),
       snaps_(snaps),
-      soft_(soft) {}
+      soft_(soft),
+      userView_(metadata, tree, snaps, vfs, soft) {}
 
 PastScope HistoryView::confined(PastScope scope) {
   scope.directory = snaps_.resolve(scope.directory);

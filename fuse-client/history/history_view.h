@@ -3,7 +3,7 @@
 //
 // Thread: the loop's. Owner: Client.
 
-#include "fuse-client/history/stored_snaps.h"
+#include "fuse-client/history/snap_view.h"
 #include "fuse-client/ops/open_files.h"
 #include "fuse-client/vfs/soft_timeout.h"
 
@@ -12,7 +12,7 @@ namespace dfs {
 class HistoryView final : public Past {
  public:
   HistoryView(MetadataClient& metadata, Reader& reader, InodeRefs& refs, OpenFiles& openFiles,
-              PastTree& tree, StoredSnaps& snaps, SoftTimeout soft);
+              PastTree& tree, StoredSnaps& snaps, Vfs& vfs, SoftTimeout soft);
   KJ_DISALLOW_COPY(HistoryView);
 
   // As the Vfs's, for inodes of the PastTree. They do not time out.
@@ -29,6 +29,7 @@ class HistoryView final : public Past {
   kj::Promise<Outcome<KeepRule>> keep(InodeId directory, KeepRule rule, Caller caller) override;
   kj::Promise<Outcome<Attr>> reach(PastEntry entry) override;
   kj::Promise<Outcome<Attr>> directoryAt(InodeId directory, std::string time) override;
+  UserView& userView() override { return userView_; }
   bool isPlaceholder(InodeId ino) override { return tree_.isPlaceholder(snaps_.resolve(ino)); }
   InodeId origin(InodeId ino) override {
     return snaps_.resolve(ino) != ino ? ino : tree_.origin(ino);
@@ -46,6 +47,7 @@ class HistoryView final : public Past {
   PastTree& tree_;
   StoredSnaps& snaps_;
   const SoftTimeout soft_;
+  SnapView userView_;
 };
 
 }  // namespace dfs

@@ -47,7 +47,22 @@ InodeId PastTree::origin(InodeId ino) const {
 }
 
 uint64_t PastTree::timeoutMs(InodeId ino) const {
-  return nodeOf(ino).value_or(Node()).place.snapshot == 0 ? 0 : kSnapshotTimeoutMs;
+  return isGuarded(ino) ? 0 : nameTimeoutMs(ino);
+}
+
+uint64_t PastTree::nameTimeoutMs(InodeId directory) const {
+  return nodeOf(directory).value_or(Node()).place.snapshot == 0 ? 0 : kSnapshotTimeoutMs;
+}
+
+bool PastTree::isGuarded(InodeId ino) const {
+  // A snapshot has the old modes of all directories below the one where it is entered.
+  auto node = has(ino) ? nodeOf(ino) : std::nullopt;
+  if (!node || !node->isDirectory || node->place.at == kNoTime) return false;
+  return node->place.snapshot == 0 || node->place.name.empty();
+}
+
+bool PastTree::isSubstitute(InodeId ino) const {
+  return isPlaceholder(ino) && nodes_.at(ino).place.label.empty();
 }
 
 bool PastTree::isPlaceholder(InodeId ino) const {
@@ -67,7 +82,8 @@ InodeId PastTree::numberOf(const Place& place) const {
 Attr PastTree::count(const Place& place, schema::Attr::Reader told) {
   auto ino = numberOf(place);
   auto& node = nodes_[ino];
-  node = {place, InodeId(told.getIno()), told.getBlockBytes(), node.lookups + 1};
+  node = {place, InodeId(told.getIno()), told.getBlockBytes(), node.lookups + 1,
+          told.getKind() == schema::Kind::DIRECTORY};
   return shownAs(ino, told, place.snapshot);
 }
 
@@ -116,6 +132,10 @@ Task<Outcome<Attr>> PastTree::snapOf(InodeId directory) {
   return enter({directory, kSnapName, directory, "", kNoTime, directory});
 }
 
+Task<Outcome<Attr>> PastTree::substituteSnapOf(InodeId directory) {
+  return enter({directory, "", directory, "", kNoTime, directory});
+}
+
 Task<Outcome<Attr>> PastTree::reach(const PastEntry& entry) {
   auto name = entry.path.substr(entry.path.rfind('/') + 1);
   auto last = entry.until == Time() ? nanosOf(entry.at) : nanosOf(entry.until) - 1;
@@ -137,10 +157,17 @@ Task<Outcome<Attr>> PastTree::topOf(const SnapshotInfo& snapshot) {
 }
 
 Task<Errno> PastTree::mayOpen(InodeId ino, Caller caller) {
-  if (nodeOf(ino).value_or(Node()).place.snapshot == 0 || caller.uid == 0) co_return Errno::OK;
   Wanted wanted{0, 0, false, &caller};
   auto answer = co_await askOf(ino, wanted);
   co_return answer.err();
+}
+
+Task<Errno> PastTree::mayAccess(InodeId directory, Access access, Caller caller) {
+  if (caller.uid == 0 || !isGuarded(directory)) co_return Errno::OK;
+  auto place = placeIn(directory, nodes_.at(directory), access == Access::LIST ? "." : "");
+  Wanted wanted{0, 0, false, &caller};
+  auto answer = co_await ask(kj::mv(place), wanted);
+  co_return answer.err() == Errno::NO_ENT ? Errno::OK : answer.err();
 }
 
 PastTree::Place PastTree::placeIn(InodeId parent, const Node& node, const std::string& name) const {
@@ -234,15 +261,19 @@ Task<Outcome<std::vector<Listing>>> PastTree::readdir(InodeId ino, uint64_t cook
   co_return kj::mv(list);
 }
 
+Listing PastTree::listingOf(const SnapshotInfo& snapshot, InodeId snap, InodeId directory) const {
+  Place place{snap, snapshot.name, directory, "", 0, directory, snapshot.id};
+  return {snapshot.name, numberOf(place), schema::Kind::DIRECTORY,
+          MetadataCache::kFirstCookie + snapshot.id, nullptr};
+}
+
 Task<Errno> PastTree::listSnapshots(InodeId snap, Node node, uint64_t cookie, uint32_t entriesMax,
                                     std::vector<Listing>& list) {
   auto all = co_await askSnapshots(metadata_, node.origin, std::nullopt);
   if (!all.ok()) co_return all.err();
   for (auto& snapshot : *all) {
-    auto own = MetadataCache::kFirstCookie + snapshot.id;
-    if (own <= cookie || list.size() >= entriesMax) continue;
-    Place place{snap, snapshot.name, node.origin, "", 0, node.origin, snapshot.id};
-    list.push_back({snapshot.name, numberOf(place), schema::Kind::DIRECTORY, own, nullptr});
+    auto entry = listingOf(snapshot, snap, node.origin);
+    if (entry.cookie > cookie && list.size() < entriesMax) list.push_back(kj::mv(entry));
   }
   co_return Errno::OK;
 }

@@ -29,18 +29,27 @@ class PastTree {
   static constexpr bool has(InodeId ino) { return leapOf(ino.value, kInodeBits) > kLeapsMax; }
 
   Task<Outcome<Attr>> snapOf(InodeId directory);  // counts. NO_ENT: nothing is kept there
+  Task<Outcome<Attr>> substituteSnapOf(InodeId directory);
+  // Likewise, but read-only: it is shown in place of a stored `.snap`.
+  bool isSubstitute(InodeId ino) const;
   Task<Outcome<Attr>> lookup(InodeId parent, std::string name);
   Task<Outcome<Attr>> reach(const PastEntry& entry);
   Task<Outcome<Attr>> directoryAt(InodeId directory, std::string time, InodeId shownIn);
   // time: or the name of a snapshot.
   Task<Outcome<Attr>> topOf(const SnapshotInfo& snapshot);
-  Task<Errno> mayOpen(InodeId ino, Caller caller);  // beyond what its mode says (F6)
+  Task<Errno> mayOpen(InodeId ino, Caller caller);  // beyond what its mode says (P5)
+  bool isGuarded(InodeId ino) const;  // a directory whose mode does not say who could access it
+  enum class Access { ENTER, LIST };
+  Task<Errno> mayAccess(InodeId directory, Access access,
+                        Caller caller);  // OK if it is not guarded
   void countAgain(InodeId ino) { nodes_.at(ino).lookups += 1; }
   void forget(InodeId ino, uint64_t lookups);
   bool isPlaceholder(InodeId ino) const;  // it came from snapOf(), and is not forgotten
   InodeId origin(InodeId ino) const;
   uint64_t timeoutMs(InodeId ino) const;
-  // For its attributes and the names in it. `.snap` has none, so no path enters a removed snapshot.
+  // For its attributes. A guarded directory has none, so the kernel asks for each user who enters it.
+  uint64_t nameTimeoutMs(InodeId directory) const;
+  // For the names in it. `.snap` has none, so no path enters a removed snapshot.
 
   std::pair<uint64_t, InodeId> snapshotOf(InodeId ino) const;
   // The id of the snapshot that it is in, or 0, and its directory as the name server knows that.
@@ -51,6 +60,8 @@ class PastTree {
   Task<Outcome<std::vector<std::string>>> listxattr(InodeId ino, bool trusted);
   Task<Outcome<std::vector<Listing>>> readdir(InodeId ino, uint64_t cookie, uint32_t entriesMax,
                                               bool attrs);
+  Listing listingOf(const SnapshotInfo& snapshot, InodeId snap, InodeId directory) const;
+  // Its entry in `snap`, the `.snap` of that directory.
   Task<Outcome<kj::Maybe<uint64_t>>> seek(InodeId ino, uint64_t offset, bool data);
 
   struct Rows {
@@ -78,6 +89,7 @@ class PastTree {
     InodeId origin;
     uint32_t blockBytes = 0;
     uint64_t lookups = 0;
+    bool isDirectory = false;
   };
   struct Wanted {
     uint64_t firstRow;

@@ -5,7 +5,7 @@
 namespace dfs {
 
 InodeId StoredSnaps::resolve(InodeId ino) const {
-  if (!tree_.isPlaceholder(ino)) return ino;
+  if (!tree_.isPlaceholder(ino) || tree_.isSubstitute(ino)) return ino;
   auto alias = aliases_.find(tree_.origin(ino));
   return alias == aliases_.end() ? ino : alias->second.stored;
 }
@@ -50,24 +50,22 @@ Task<Outcome<Attr>> StoredSnaps::lookupIn(InodeId stored, std::string name, bool
     auto directory = co_await attributes_.stat(parent, 0);
     if (found->uid == 0 || !directory.ok() || found->uid == directory->uid) co_return kj::mv(found);
   }
-  auto past = co_await historyAt(parent, stored, name, saved);
+  auto past = co_await historyAt(stored, name);
   if (!found.ok()) co_return kj::mv(past);
   if (!past.ok()) co_return kj::mv(found);
   refs_.forget(found->ino, 1);
   co_return kj::mv(past);
 }
 
-Task<Outcome<Attr>> StoredSnaps::historyAt(InodeId parent, InodeId stored, std::string time,
-                                           bool saved) {
-  auto named = co_await lookups_.lookup(parent, name_, saved);
-  if (!named.ok()) co_return named.err() == Errno::STALE ? Errno::NO_ENT : named.err();
-  refs_.forget(named->ino, 1);
-  if (named->ino != stored) co_return Errno::NO_ENT;  // it was renamed
-  co_return co_await tree_.directoryAt(parent, time, stored);
+Task<Outcome<Attr>> StoredSnaps::historyAt(InodeId stored, std::string time) {
+  auto parent = co_await parentOf(stored);
+  if (!parent.ok()) co_return parent.err();
+  co_return co_await tree_.directoryAt(*parent, time, stored);
 }
 
 Task<Errno> StoredSnaps::store(InodeId placeholder, Caller caller, Cause cause) {
   // With the mode and the owner that were shown: a program that found them right does not set them.
+  if (tree_.isSubstitute(placeholder)) co_return Errno::ACCESS;
   auto parent = tree_.origin(placeholder);
   auto shown = co_await tree_.getattr(placeholder);
   if (!shown.ok()) co_return shown.err();
@@ -89,6 +87,16 @@ Task<Errno> StoredSnaps::store(InodeId placeholder, Caller caller, Cause cause) 
   set.to = *shown;
   auto given = co_await setter_.setattr(made->ino, set, nullptr, caller);
   co_return given.err();
+}
+
+Task<Outcome<InodeId>> StoredSnaps::parentOf(InodeId stored) {
+  if (!isStored(stored)) co_return Errno::NO_ENT;
+  auto parent = parents_.at(stored);
+  auto named = co_await lookups_.lookup(parent, name_, true);
+  if (!named.ok()) co_return named.err() == Errno::STALE ? Errno::NO_ENT : named.err();
+  refs_.forget(named->ino, 1);
+  if (named->ino != stored) co_return Errno::NO_ENT;  // it was renamed
+  co_return parent;
 }
 
 bool StoredSnaps::affectsListing(InodeId directory) const {

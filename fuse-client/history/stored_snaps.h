@@ -39,6 +39,7 @@ class StoredSnaps {
   Task<Outcome<Attr>> lookupIn(InodeId stored, std::string name, bool saved);
   // What is stored there, or else the parent's history if `name` is a time. Counts.
   // What others than root and the parent's owner have stored does not hide history.
+  Task<Outcome<InodeId>> parentOf(InodeId stored);  // NO_ENT: it is no `.snap`, or no longer
   enum class Cause { NEW_ENTRY, NEW_ATTRIBUTES };
   Task<Errno> store(InodeId placeholder, Caller caller, Cause cause);  // errors of mkdir
   void release(InodeId placeholder);
@@ -48,7 +49,7 @@ class StoredSnaps {
                                               uint32_t entriesMax, bool attrs);
 
  private:
-  Task<Outcome<Attr>> historyAt(InodeId parent, InodeId stored, std::string time, bool saved);
+  Task<Outcome<Attr>> historyAt(InodeId stored, std::string time);
   void remember(InodeId stored, InodeId parent);
 
   struct Alias {

@@ -1,5 +1,7 @@
 #include "fuse-client/paths/directory_reader.h"
 
+#include "fuse-client/vfs/past.h"
+
 namespace dfs {
 namespace {
 
@@ -9,12 +11,16 @@ struct Page {
   uint64_t cookie = 0;            // 0: the end
 };
 
-Task<Outcome<Page>> readPage(Vfs& vfs, HeldInode directory, uint64_t cookie, uint32_t entriesMax) {
+Task<Outcome<Page>> readPage(Vfs& vfs, HeldInode directory, uint64_t cookie, uint32_t entriesMax,
+                             std::optional<Caller> viewer) {
   // Cookies outlast a handle (N4), so none stays open between pages.
   auto handle = co_await vfs.opendir(directory->ino);
   if (!handle.ok()) co_return handle.err();
   KJ_DEFER(vfs.releasedir(*handle));
-  auto listed = co_await vfs.readdir(directory->ino, *handle, cookie, entriesMax, true);
+  auto listing =
+      viewer ? vfs.past().userView().readdir(directory->ino, cookie, entriesMax, true, *viewer)
+             : vfs.readdir(directory->ino, *handle, cookie, entriesMax, true);
+  auto listed = co_await kj::mv(listing);
   if (!listed.ok()) co_return listed.err();
   Page page;
   for (auto& one : *listed) {
@@ -35,13 +41,20 @@ Task<Outcome<std::vector<TreeEntry>>> DirectoryReader::next(uint32_t entriesMax)
   if (!directory_.isDirectory()) co_return Errno::NOT_DIR;
   auto err = co_await tree_.may(*directory_, kToRead | kToSearch);
   if (err != Errno::OK) co_return err;
+  auto& vfs = tree_.vfs();
+  std::optional<Caller> viewer;
+  if (entries_ == Entries::WITH_SNAPSHOTS && !tree_.hidesHistory() &&
+      vfs.dependsOnCaller(directory_->ino))
+    viewer = tree_.caller();
   for (;;) {
-    kj::Promise<Outcome<Page>> reading = readPage(tree_.vfs(), directory_, cookie_, entriesMax);
+    kj::Promise<Outcome<Page>> reading = readPage(vfs, directory_, cookie_, entriesMax, viewer);
     auto page = co_await tree_.host().toTheEnd(kj::mv(reading));
     if (!page.ok()) co_return page.err();
     if (page->cookie == 0) co_return std::vector<TreeEntry>();
     for (auto& name : page->bare) {
-      auto found = co_await hold(tree_.host(), tree_.vfs().lookup(directory_->ino, name));
+      auto looking = viewer ? vfs.past().userView().lookup(directory_->ino, name, false, *viewer)
+                            : vfs.lookup(directory_->ino, name);
+      auto found = co_await hold(tree_.host(), kj::mv(looking));
       if (found.err() == Errno::NO_ENT) continue;  // it went meanwhile
       if (!found.ok()) co_return found.err();
       page->entries.push_back({name, *found});

@@ -17,7 +17,9 @@ struct TreeEntry {
 
 class DirectoryReader {
  public:
-  DirectoryReader(Tree& tree, HeldInode directory) : tree_(tree), directory_(kj::mv(directory)) {}
+  enum class Entries { STORED, WITH_SNAPSHOTS };  // of a real directory named `.snap`
+  DirectoryReader(Tree& tree, HeldInode directory, Entries entries = Entries::STORED)
+      : tree_(tree), directory_(kj::mv(directory)), entries_(entries) {}
 
   Task<Outcome<std::vector<TreeEntry>>> next(uint32_t entriesMax = 256);
   // Without "." and ".."; empty: the end. NOT_DIR; ACCESS unless the user may read and search it.
@@ -25,6 +27,7 @@ class DirectoryReader {
  private:
   Tree& tree_;
   HeldInode directory_;
+  Entries entries_;
   uint64_t cookie_ = 0;
 };
 

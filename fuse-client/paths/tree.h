@@ -55,6 +55,7 @@ class Tree {
   const Caller& caller() const { return caller_; }
 
   // --- paths: names with "/" between them, from the root. One that ends in "/" names no file.
+  bool hidesHistory() const { return hidesHistory_; }
   Task<Outcome<Spot>> locate(std::string path, LastLink last);
   // All but the last name must be there: NO_ENT, NOT_DIR, ACCESS, LOOP, X_DEV, NAME_TOO_LONG.
   Task<Outcome<HeldInode>> find(std::string path, LastLink last = LastLink::FOLLOW);
@@ -97,6 +98,8 @@ class Tree {
   Task<Outcome<Tree>> belowAt(std::string path, std::string time);
   Task<Outcome<HeldInode>> findInSnapshot(std::string path, std::string name, LastLink last);
   Task<Outcome<HeldInode>> findInRemoved(std::string path, std::string name, LastLink last);
+  bool mayHideSnapshots(const Spot& spot, bool isLast) const;  // it is stored in or as `.snap`
+  Task<Outcome<Spot>> asUserSees(Spot spot);
   Task<Errno> follow(Walk& walk, Spot link);
 
   TreeHost* host_;

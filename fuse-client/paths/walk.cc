@@ -71,6 +71,20 @@ Task<Outcome<Spot>> Tree::spotIn(HeldInode directory, std::string name) {
   co_return Spot{directory, name, *found};
 }
 
+bool Tree::mayHideSnapshots(const Spot& spot, bool isLast) const {
+  if (hidesHistory_ || !spot.inode || isPast(**spot.inode)) return false;
+  if (vfs().isSnapName(spot.name)) return !isLast || spot.inode->isDirectory();
+  return vfs().dependsOnCaller(spot.directory->ino);
+}
+
+Task<Outcome<Spot>> Tree::asUserSees(Spot spot) {
+  auto& view = vfs().past().userView();
+  auto found = co_await hold(host(), view.lookup(spot.directory->ino, spot.name, false, caller_));
+  if (!found.ok()) co_return found.err();
+  spot.inode = *found;
+  co_return kj::mv(spot);
+}
+
 Task<Outcome<HeldInode>> Tree::refreshed(HeldInode inode) {
   auto attr = co_await vfs().getattr(inode->ino);
   if (!attr.ok()) co_return attr.err();
@@ -133,6 +147,7 @@ Task<Outcome<Spot>> Tree::walkTo(Walk& walk, std::string path, LastLink last) {
     }
     auto spot = co_await spotIn(walk.way.back(), step.name);
     bool ends = walk.ahead.empty();
+    if (spot.ok() && mayHideSnapshots(*spot, ends)) spot = co_await asUserSees(*spot);
     if (!spot.ok() || (ends && !spot->inode)) co_return kj::mv(spot);
     if (!spot->inode) co_return Errno::NO_ENT;
     if (spot->inode->isSymlink()) {
@@ -250,7 +265,11 @@ Task<Errno> Tree::may(Attr attr, uint32_t want) {
     if (!found.ok()) co_return found.err();
     acl = kj::mv(*found);
   }
-  co_return permits(attr, acl, caller_, want) ? Errno::OK : Errno::ACCESS;
+  if (!permits(attr, acl, caller_, want)) co_return Errno::ACCESS;
+  if (!vfs().dependsOnCaller(attr.ino)) co_return Errno::OK;
+  auto err = co_await vfs().past().userView().mayEnter(attr.ino, caller_);
+  if (err != Errno::OK || (want & kToRead) == 0) co_return err;
+  co_return co_await vfs().past().userView().mayList(attr.ino, caller_);
 }
 
 }  // namespace dfs

@@ -39,6 +39,26 @@ struct KeepRule {
   Time since = {};         // how far the past reaches back
 };
 
+class UserView {
+  // `.snap` and its contents as one user sees them. The Vfs's own calls show what is stored, and
+  // check no more than a mode can say.
+ public:
+  virtual ~UserView() noexcept(false) = default;
+
+  virtual kj::Promise<Errno> mayEnter(InodeId directory, Caller caller) = 0;
+  virtual kj::Promise<Errno> mayList(InodeId directory, Caller caller) = 0;
+  // ACCESS: the user could not at the time that it shows (P5). Its mode must be checked as well.
+
+  virtual kj::Promise<Outcome<Attr>> lookup(InodeId parent, std::string name, bool saved,
+                                            Caller caller) = 0;
+  virtual kj::Promise<Outcome<std::vector<Listing>>> readdir(InodeId directory, uint64_t cookie,
+                                                             uint32_t entriesMax, bool attrs,
+                                                             Caller caller) = 0;
+  // As the Vfs's, but nothing that is stored in or as `.snap` hides a snapshot.
+  virtual void listedSnap(InodeId parent, const Caller& caller) = 0;
+  // The caller's process has found a stored `.snap` by listing that directory.
+};
+
 class Past {
  public:
   virtual ~Past() noexcept(false) = default;
@@ -73,6 +93,7 @@ class Past {
   // As a lookup below `.snap`: counts.
   virtual kj::Promise<Outcome<Attr>> directoryAt(InodeId directory, std::string time) = 0;
   // As a lookup of `.snap/TIME` or `.snap/SNAPSHOT`, whatever is stored under these names: counts.
+  virtual UserView& userView() = 0;
   virtual bool isPlaceholder(InodeId ino) = 0;
   // It is a `.snap` whose name is free.
   virtual InodeId origin(InodeId ino) = 0;

@@ -369,6 +369,9 @@ class Vfs {
 
   virtual Past& past() { KJ_UNIMPLEMENTED("this file system has no history"); }
   // What newVfs() makes has one, and shows it as DIR/.snap/TIME to all calls above (past.h).
+  virtual bool dependsOnCaller(InodeId /*directory*/) { return false; }
+  virtual bool isSnapName(const std::string& /*name*/) { return false; }
+  // What a user sees in such a directory, or under such a name, is answered by past().userView().
   virtual Quotas& quotas() { KJ_UNIMPLEMENTED("this file system has no quotas"); }
   // Calls above that would exceed one answer QUOTA. Hard links cannot cross its border: X_DEV from
   // link(), and from a rename() of anything that has some.

@@ -54,7 +54,9 @@ struct DirectoryContents {
 Task<DirectoryContents> listContents(Job& job, const FileOptions& options, HeldInode directory,
                           Operand place) {
   DirectoryContents contents;
-  DirectoryReader reader(job.tree(), directory);
+  using Entries = DirectoryReader::Entries;
+  DirectoryReader reader(job.tree(), directory,
+                         options.recursive ? Entries::STORED : Entries::WITH_SNAPSHOTS);
   for (;;) {
     auto page = co_await job.remote().must(reader.next(kDirEntriesPerAnswerMax), place.given);
     if (page.empty()) break;

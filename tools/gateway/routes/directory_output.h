@@ -11,7 +11,9 @@ namespace dfs::gateway {
 class DirectoryOutput : public Output {
  public:
   DirectoryOutput(Call& call, HeldInode directory)
-      : call_(call), directory_(*directory), reader_(call.tree, kj::mv(directory)) {}
+      : call_(call),
+        directory_(*directory),
+        reader_(call.tree, kj::mv(directory), DirectoryReader::Entries::WITH_SNAPSHOTS) {}
 
   static Task<Response> answer(Response head, kj::Own<DirectoryOutput> rest);
   // The head's text comes first. A short listing is sent whole, with its length.

@@ -80,7 +80,7 @@ Task<page::ListingPage> pickPage(Call& call, HeldInode directory, bool withUsage
   auto paging = pagingOf(call);
   bool bySize = paging.sort == "bytes";  // else only the directories on the page are measured
   page::Pager pager(paging);
-  DirectoryReader reader(call.tree, directory);
+  DirectoryReader reader(call.tree, directory, DirectoryReader::Entries::WITH_SNAPSHOTS);
   for (;;) {
     auto found = co_await must(reader.next());
     if (found.empty()) break;
