@@ -64,11 +64,18 @@ with "File exists", which stops *cp -a* of a tree that contains one. The mount o
 name, and *snapdir=none* hides it; *.snap* is then an ordinary name. *dfs*(1) and the gateway always use *.snap*; their *--at* and
 *?at=* do not depend on it.
 
+A real *.snap* hides no snapshot. Snapshots are listed beside its entries, and win over an entry of the same name. If it is a file, or
+a directory that a user cannot list, that user sees only the snapshots, except its owner. A program that finds *.snap* by listing
+the parent, as *rm -r*, *du* and backups do, sees only what is stored there.
+
 An unchanged file has the same inode number and times at every _TIME_, so backup programs skip it. restic finds its previous
 snapshot by path, so specify it: *cd .snap/*_TIME_ *&& restic backup --parent* _ID_ *tree*. Directories have a different inode
 number at each _TIME_.
 
 # PERMISSIONS
+
+An old file, in history or in a snapshot, is shown only to users who could reach it then through all its ancestors. Reading it also
+takes its current permissions, or its last ones: deleting or purging a file never widens access.
 
 An old version has the owner and mode that it last had. Its group and others lose any permission that they lack today: on that file,
 on its later versions, or in the directory that these were moved to. So *chmod 600* or an ACL also restricts old versions, and
@@ -84,8 +91,8 @@ _DIR_*/.snap*. The same applies to the directory of a token or of a *subdir=* mo
 attribute counts as writing. It still appears in the history of a directory above both locations. Data written after the last link
 is removed is visible only from the cluster's root, to its owner.
 
-A directory's history moves with it. *Purge a directory before you open it to others*: they can read the files deleted there, if the
-files' own modes allow it. Nothing is restored into a directory that is more permissive than the deleted directory of that path.
+A directory's history moves with it. Opening a directory, or moving it to a public place, does not show others what was deleted while it was
+closed to them, unless that happened before metadata format 8. Nothing is restored into a directory that is more permissive than the deleted directory of that path.
 
 A file's owner can purge it. A directory's owner sets its retention rule, on up to 256 directories, or up to 16 once the cluster has
 4096 rules. Lowering the days of a rule drops older entries at once. A new rule with fewer days leaves earlier deletions under the
