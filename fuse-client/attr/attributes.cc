@@ -57,14 +57,8 @@ Task<Outcome<Attr>> Attributes::get(InodeId ino, AttrPurpose purpose, int32_t ti
   }
   kj::Own<LeaseUse> standstill;
   for (uint32_t tries = 0;; ++tries) {
-    if (tries == kStaleTries && file.get() != nullptr && !readOnly_) {
-      // Others change it faster than it can be told: under the lease it stands still.
-      auto use = co_await leases_.exclusive(kj::addRef(*file));
-      if (use.ok()) {
-        standstill = kj::mv(*use);
-        standstill->tells();
-      }
-    }
+    if (tries == kStaleTries && file.get() != nullptr && !readOnly_)
+      standstill = co_await leases_.holdStill(kj::addRef(*file));
     while (files_.hasStalePages()) co_await files_.nextStaleDrop();  // S3
     if (purpose == AttrPurpose::READ && file.get() != nullptr && file->cachedAttr() != nullptr &&
         session_.leaseValid()) {

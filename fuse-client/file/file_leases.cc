@@ -54,6 +54,13 @@ Task<Outcome<kj::Own<LeaseUse>>> FileLeases::useLease(kj::Own<File> file, bool a
   }
 }
 
+Task<kj::Own<LeaseUse>> FileLeases::holdStill(kj::Own<File> file) {
+  auto use = co_await exclusive(kj::mv(file));
+  if (!use.ok()) co_return kj::Own<LeaseUse>();
+  (*use)->tells();
+  co_return kj::mv(*use);
+}
+
 void FileLeases::wakeWaiters(File& file) {
   // What came during a recall asks for the lease anew.
   if (file.lease().beginAsking()) tasks_.add(acquire(kj::addRef(file)));

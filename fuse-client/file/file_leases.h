@@ -32,6 +32,8 @@ class FileLeases {
   // Acquires the lease if need be. append: the rest of a split append may go on during a recall.
   Task<Outcome<kj::Own<LeaseUse>>> useLease(kj::Own<File> file, bool append);
   // The same without waiting for a recovery.
+  Task<kj::Own<LeaseUse>> holdStill(kj::Own<File> file);
+  // For a request that changes keep overtaking: under the lease, other mounts wait. Null: it was refused.
   void wakeWaiters(File& file);  // acquires the lease if somebody waits for it
 
   void install(File& file, schema::Grant::Reader grant, schema::Attr::Reader attr);

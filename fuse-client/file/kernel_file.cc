@@ -271,7 +271,7 @@ bool KernelFile::Read::mayAnswer(uint64_t fileSize) const {
 Task<bool> KernelFile::Read::prepare(uint64_t fileSize) {
   auto& view = file_.view_;
   bool isTooLarge = view.size().max > std::min(fileSize, view.offered().value_or(UINT64_MAX));
-  if (isTooLarge && lock_.get() == nullptr && file_.mayHaveCalls()) lock_ = file_.lockInode();
+  if (isTooLarge) excludeWriters();
   // These may wait for the servers, so their time does not count.
   auto& io = *file_.io_;
   if (io.any(Which::WRITES) || io.any(Which::CACHED_READS, end_, end_ + 1)) {
@@ -290,6 +290,10 @@ Task<bool> KernelFile::Read::prepare(uint64_t fileSize) {
   co_await timer.afterDelay(1 * kj::MILLISECONDS + waited_ / 8);
   waited_ += timer.now() - since;
   co_return waited_ < limitMs* kj::MILLISECONDS || mayAnswer(fileSize);
+}
+
+void KernelFile::Read::excludeWriters() {
+  if (lock_.get() == nullptr && file_.mayHaveCalls()) lock_ = file_.lockInode();
 }
 
 void KernelFile::Read::fetches(const DataVersion& version) {

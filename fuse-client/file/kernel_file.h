@@ -76,6 +76,7 @@ class KernelFile final : public kj::Refcounted {
     Task<bool> prepare(uint64_t fileSize);
     // One step towards mayAnswer(). False: give up. REQUIRES: reads have not been restarted since
     // that size was fetched.
+    void excludeWriters();  // from soon on, so that they cannot overtake it for ever
     void fetches(const DataVersion& version);
     void answered(uint64_t bytes);
 

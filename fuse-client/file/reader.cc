@@ -11,19 +11,22 @@ namespace {
 constexpr uint32_t kReadRefusalsMax = 3;  // under the own lease, where nobody else can say more
 // A file that keeps changing may be truncated and extended between two fetches of its block map.
 constexpr uint32_t kChangingRefusalsMax = 16;
+constexpr uint64_t kReadRestartsMax = 6;  // a lease that comes and goes makes three
 constexpr uint64_t kGroupRows = MetadataCache::kRowsPerGroup;
 
 }  // namespace
 
 Reader::Reader(Env& env, Session& session, StorageClient& storage, MetadataCache& cache,
-               MetadataClient& metadata, RecentWrites& recentWrites, kj::TaskSet& tasks)
+               MetadataClient& metadata, RecentWrites& recentWrites, kj::TaskSet& tasks,
+               FileLeases* leases)
     : env_(env),
       session_(session),
       storage_(storage),
       cache_(cache),
       metadata_(metadata),
       recentWrites_(recentWrites),
-      tasks_(tasks) {}
+      tasks_(tasks),
+      leases_(leases) {}
 
 Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t offset, uint32_t bytes,
                                                 ReadHow how) {
@@ -46,9 +49,17 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
                            request.id());
   ReadRetries retries;
   DataVersion refusedVersion;
+  auto standstillAt = file->io().restarts() + kReadRestartsMax;
+  kj::Own<LeaseUse> standstill;
   for (;;) {
-    while (request.takeOverwritten())
+    if (leases_ != nullptr && file->io().restarts() >= standstillAt) {
+      standstillAt = UINT64_MAX;
+      standstill = co_await leases_->holdStill(kj::addRef(*file));
+    }
+    while (request.takeOverwritten()) {
+      pages.excludeWriters();
       co_await file->io().done(Which::WRITES, offset, offset + bytes);
+    }
     if (file->recovering()) co_await file->recovered();
     auto restarts = file->io().restarts();
     auto era = session_.era();

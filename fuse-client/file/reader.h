@@ -5,7 +5,7 @@
 // Thread: the loop's. Owner: Client.
 
 #include "common/base/env.h"
-#include "fuse-client/file/file.h"
+#include "fuse-client/file/file_leases.h"
 #include "fuse-client/file/file_prefetch.h"
 #include "fuse-client/file/recent_writes.h"
 #include "fuse-client/meta/metadata_cache.h"
@@ -18,7 +18,8 @@ namespace dfs {
 class Reader {
  public:
   Reader(Env& env, Session& session, StorageClient& storage, MetadataCache& cache,
-         MetadataClient& metadata, RecentWrites& recentWrites, kj::TaskSet& tasks);
+         MetadataClient& metadata, RecentWrites& recentWrites, kj::TaskSet& tasks,
+         FileLeases* leases = nullptr);  // null: this client takes none
   KJ_DISALLOW_COPY(Reader);
 
   Task<Outcome<kj::Array<kj::byte>>> read(kj::Own<File> file, uint64_t offset, uint32_t bytes,
@@ -59,6 +60,7 @@ class Reader {
   MetadataClient& metadata_;
   RecentWrites& recentWrites_;
   kj::TaskSet& tasks_;
+  FileLeases* const leases_;
 
   FilePrefetch prefetch_{cache_, storage_};
   // By file and group; not sent yet.

@@ -314,6 +314,24 @@ TEST(FileHistories, V7AReadDuringALocalWriteSeesAnotherMountsEarlierWrite) {
   }
 }
 
+TEST(FileHistories, V7AppendsWithoutAPauseDoNotStarveARead) {
+  // Linux 6.1 does not make a direct write wait for the page that is being read.
+  History h;
+  auto ino = h.makeWritten("f", "first").attr.ino;
+  auto& kernel = *h.client(1).kernel;
+  kernel.traits().release = KernelTraits::LINUX_6_1;
+  ASSERT_TRUE(h.get<Outcome<Attr>>(kernel.walk(h.vfs(1), {"f"})).ok());
+  Descriptor reader{h.vfs(1), h.open(1, "f")};
+  Descriptor log{h.vfs(1), h.get(h.vfs(1).open(ino, O_WRONLY | O_APPEND, {}))->handle, true};
+  auto& file = kernel.inode(ino);
+  std::function<kj::Promise<void>()> append = [&]() {
+    kj::Promise<Outcome<uint32_t>> written = file.write(log, 0, "x", true);
+    return written.then([&](auto&&) { return append(); });
+  };
+  auto appending = append().eagerlyEvaluate(nullptr);
+  EXPECT_LT(h.get<Outcome<std::string>>(file.read(reader, 0, 4096))->size(), 2000U);
+}
+
 TEST(FileHistories, Y4AnFsyncWhoseFileAnotherClientWantsMeanwhileIsGood) {
   for (bool dataOnly : {false, true}) {
     FileCluster c;
