@@ -101,7 +101,8 @@ Task<Outcome<Attr>> Attributes::deliver(Attr attr, DataVersion version, uint64_t
   if (files_.droppedAfter(attr.ino, asked)) co_return Errno::STALE;
   bool isForKernel = purpose != AttrPurpose::OWN && files_.hasKernel();
   auto found = files_.find(attr.ino);
-  if (found == nullptr || (purpose != AttrPurpose::OWN && found->mayReportEarlyWrites(tid))) {
+  if (found == nullptr || (purpose != AttrPurpose::OWN && found->mayReportEarlyWrites(tid) &&
+                           (!isForKernel || found->kernel().view().hasPermissionsOf(attr)))) {
     if (found != nullptr) found->putWithEarlyWrites(attr);
     if (isForKernel) files_.attributesSent(attr);
     co_return kj::mv(attr);

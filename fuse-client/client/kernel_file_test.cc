@@ -83,10 +83,13 @@ TEST(KernelFile, NoThreadIsToldASizeThatTheKernelLacks) {
   }
 }
 
+constexpr int32_t kFaults = 9;
+
 struct Reading final : Callers {
   kj::Maybe<ThreadState> thread(int32_t) override { return nullptr; }
   InCall truncating(int32_t) override { return InCall::UNSEEN; }
   InCall seeking(int32_t tid) override { return tid == 0 ? InCall::UNSEEN : InCall::NO; }
+  InCall reading(int32_t tid) override { return tid == kFaults ? InCall::NO : InCall::YES; }
   CallerRights rights(int32_t) override { return {}; }
 };
 
@@ -136,6 +139,32 @@ TEST(KernelFile, AShortReadFailsIfTheKernelRefusesTheSmallerSize) {
   w.run();
   EXPECT_EQ(*w.a.read(w.handle, 0, 4096), "aa");
   EXPECT_EQ(w.a.kernel.size, 2U);
+}
+
+TEST(KernelFile, APageFaultIsAnsweredThoughTheKernelRefusesTheSmallerSize) {
+  // An exception of V7. The padded page goes before the next read.
+  LateThread w;
+  w.set(w.b, {.size = true, .to = {.size = 2}});
+  EXPECT_EQ(w.world.wait(w.a.vfs->read(w.handle, 0, 4096, {true, kFaults}))->size(), 2U);
+  auto drops = w.a.kernel.drops;
+  w.run();
+  EXPECT_TRUE(w.world.wait(w.a.vfs->getattrToRead(w.ino, w.handle, 8)).ok());
+  EXPECT_GT(w.a.kernel.drops, drops);
+}
+
+TEST(KernelFile, AnOfferThatWaitsForAPageHoldsUpNeitherASmallerOneNorACall) {
+  LateThread w;
+  w.run();
+  w.a.kernel.holdOffers = true;
+  for (uint64_t size : {3, 2}) {
+    w.set(w.b, {.size = true, .to = {.size = size}});
+    EXPECT_EQ(*w.a.read(w.handle, 0, 4096), std::string(size, 'a'));
+  }
+  auto withdrawals = w.a.kernel.withdrawals;
+  auto drops = w.a.kernel.drops;
+  EXPECT_EQ(w.a.write(w.handle, 2, std::string(9000, 'b')), Errno::OK);
+  EXPECT_GT(w.a.kernel.withdrawals, withdrawals);
+  EXPECT_GT(w.a.kernel.drops, drops) << "a program could dirty pages that the offer then discards";
 }
 
 TEST(KernelFile, ARemoteGrowthIsReportedAfterTheLocalWriteThatMissedIt) {

@@ -24,7 +24,7 @@ bool KernelFile::idle() const {
 }
 
 bool KernelFile::isSettled() const {
-  return !cache().stale && !pages_->invalidating() && !synchronizing_ && !view_.offered();
+  return !cache().stale && !pages_->invalidating() && !synchronizing_ && offers_.empty();
 }
 
 kj::Promise<void> KernelFile::nextEvent(uint64_t withinMs) {
@@ -49,11 +49,7 @@ void KernelFile::closed(int flags) {
 
 void KernelFile::attributesSent(const Attr& attr) {
   // The size of an open file can differ only by later writes, which overrule this reply.
-  if (isOpenForRead() || isOpenForWrite()) {
-    view_.permissionsSent(attr);
-  } else {
-    view_.attributesSent(attr);
-  }
+  if (!isOpenForRead() && !isOpenForWrite()) view_.attributesSent(attr);
 }
 
 void KernelFile::leased(uint64_t size, const DataVersion& version) {
@@ -74,8 +70,9 @@ void KernelFile::leaseReturned() {
 
 Task<void> KernelFile::zeroTail(uint64_t size, uint64_t newSize) {
   auto end = std::min(newSize, pageEnd(size));
-  // If the kernel's size is smaller, the page is invalidated before the reply instead.
-  if (!mayBeMapped() || end <= size || size >= pages_->end() || view_.finalSize().min < size)
+  // If the kernel's size may be smaller, the page is invalidated before the reply instead.
+  if (!mayBeMapped() || end <= size || size >= pages_->end() || view_.finalSize().min < size ||
+      lowestOffer() <= size)
     co_return;
   auto zeros = kj::heapArray<kj::byte>(end - size);
   std::fill(zeros.begin(), zeros.end(), 0);
@@ -132,7 +129,7 @@ bool KernelFile::hasSizeOf(const Target& target) const {
 
 bool KernelFile::isCurrent(const Target& target) const {
   return isSettled() && hasSizeOf(target) && view_.size().min >= target.attr.size &&
-         !pages_->differFrom(target.version);
+         !pages_->differFrom(target.version) && view_.hasPermissionsOf(target.attr);
 }
 
 bool KernelFile::mayHaveCalls() const {
@@ -159,21 +156,38 @@ Task<void> KernelFile::invalidateOtherVersions(Target target) {
 
 Task<Errno> KernelFile::synchronize(TargetSource source, uint64_t ticket, bool forRead,
                                     int32_t tid) {
-  constexpr uint64_t kPollMs = 5;
+  constexpr int kOffersMax = 8;
   auto lastCall = callsBegun_;
   while (!calls_.empty() && calls_.begin()->first <= lastCall) co_await changed_.next();
   Exclusion exclusion(*this, forRead, tid);
+  std::optional<Target> last;
+  TargetSource remembered = [&]() { return last = source(); };
+  // Beside a writer, the kernel accepts new permissions only while the mount has the inode lock.
+  for (int offers = 0; offers < kOffersMax; ++offers) {
+    auto err = co_await synchronizeOnce(remembered, ticket, exclusion, offers > 0);
+    if (err != Errno::OK || view_.hasPermissionsOf(last->attr)) co_return err;
+  }
+  view_.permissionsSent(last->attr);  // there is no route to the file: the next reply carries them
+  co_return Errno::OK;
+}
+
+Task<Errno> KernelFile::synchronizeOnce(TargetSource& source, uint64_t ticket, Exclusion& exclusion,
+                                        bool alwaysExcludes) {
+  constexpr uint64_t kPollMs = 5;
+  auto mustWait = [&](const Target& target) {
+    return (alwaysExcludes || !hasSizeOf(target)) && mayHaveCalls() && exclusion.mustWait();
+  };
   for (;;) {
-    while (synchronizing_ || view_.offered()) co_await changed_.next();
+    while (synchronizing_ || !offers_.empty()) co_await changed_.next();
     auto target = source();
     if (!target) co_return Errno::STALE;
     if (isSettled() && hasSizeOf(*target) && !pages_->differFrom(target->version) &&
-        !view_.mayAcceptSize()) {
+        !view_.mayAcceptSize() && view_.hasPermissionsOf(target->attr)) {
       // At most, the thread that has extended the file has not run since.
       if (view_.size().min < target->attr.size) co_await raiseSize(target->attr.size);
       co_return Errno::OK;
     }
-    if (hasSizeOf(*target) || !mayHaveCalls() || !exclusion.mustWait()) break;
+    if (!mustWait(*target)) break;
     co_await nextEvent(kPollMs);
   }
 
@@ -191,7 +205,7 @@ Task<Errno> KernelFile::synchronize(TargetSource source, uint64_t ticket, bool f
   bool mayBeOlder = target->version.term != synchronizedVersion_.term ||
                     target->version.count < synchronizedVersion_.count;
   if (synchronizedTicket_ > ticket && mayBeOlder) co_return Errno::STALE;
-  if (!hasSizeOf(*target) && mayHaveCalls() && exclusion.mustWait()) co_return Errno::STALE;
+  if (mustWait(*target)) co_return Errno::STALE;
   synchronizedTicket_ = ++side_.ticket;
   synchronizedVersion_ = target->version;
   co_return co_await apply(*target, exclusion.isHeld());
@@ -211,7 +225,7 @@ Task<Errno> KernelFile::apply(Target target, bool excludesCalls) {
 
   // Reads are right even if this fails, by invariant 1. Appends and SEEK_END need it.
   if (resizes && isUndisturbed()) co_await lowerSize(target.sizeMax);
-  while (view_.offered()) co_await changed_.next();
+  while (!offers_.empty()) co_await changed_.next();
   if (view_.size().min < size) {
     if (watch.isPaddedBelow(size)) co_return Errno::STALE;  // truncated again
     if (!isUndisturbed() && !unreachable_ && view_.finalSize().min < size) co_return Errno::STALE;
@@ -223,9 +237,10 @@ Task<Errno> KernelFile::apply(Target target, bool excludesCalls) {
     co_await raiseSize(size);
   }
   // The kernel discards the caller's reply, and would check an open against the old permissions.
-  if (!view_.hasPermissionsOf(target.attr) && view_.size().is(size) && !view_.offered()) {
+  if (!view_.hasPermissionsOf(target.attr) && view_.size().is(size) && offers_.empty() &&
+      isUndisturbed()) {
     side_.tasks.add(runOffer(size, target.attr));
-    while (view_.offered()) co_await changed_.next();
+    while (!offers_.empty()) co_await changed_.next();
   }
   co_return Errno::OK;
 }
@@ -235,13 +250,13 @@ Task<void> KernelFile::lowerSize(uint64_t size) {
   auto calls = callsBegun_;
   for (int step = 0; step < kStepsMax && view_.size().max > size && callsBegun_ == calls; ++step) {
     startLowering(size);
-    while (observing_ || raises_ > 0 || view_.offered()) co_await changed_.next();
+    while (observing_ || raises_ > 0 || !offers_.empty()) co_await changed_.next();
     if (unreachable_) break;
   }
 }
 
 void KernelFile::startLowering(uint64_t size) {
-  if (raises_ > 0 || observing_) return;
+  if (raises_ > 0 || observing_ || preparingOffer_) return;
   if (view_.needsOffer(size)) {
     side_.tasks.add(runOffer(size, nullptr));
   } else {
@@ -259,9 +274,9 @@ KernelFile::Read::~Read() noexcept(false) = default;
 bool KernelFile::Read::mayAnswer(uint64_t fileSize) const {
   if (!how_.cached) return true;
   auto sizeMax = file_.view_.size().max;
-  // The kernel zeroes and discards pages beyond an offered size some time after it has accepted it.
-  auto offered = file_.view_.offered().value_or(UINT64_MAX);
-  if (end_ > file_.unsafeFrom_ || (end_ > offered && sizeMax > offered)) return false;
+  if (std::min({end_, sizeMax, fileSize}) > file_.lowestOffer()) return false;
+  if (mayPad_) return true;
+  if (end_ > file_.unsafeFrom_) return false;
   if (end_ <= fileSize) return true;
   // A reader that waits for the next page would hold this one until the file has grown again.
   return sizeMax <= std::max(offset_, fileSize) &&
@@ -270,7 +285,7 @@ bool KernelFile::Read::mayAnswer(uint64_t fileSize) const {
 
 Task<bool> KernelFile::Read::prepare(uint64_t fileSize) {
   auto& view = file_.view_;
-  bool isTooLarge = view.size().max > std::min(fileSize, view.offered().value_or(UINT64_MAX));
+  bool isTooLarge = view.size().max > std::min(fileSize, file_.lowestOffer());
   if (isTooLarge) excludeWriters();
   // These may wait for the servers, so their time does not count.
   auto& io = *file_.io_;
@@ -280,8 +295,10 @@ Task<bool> KernelFile::Read::prepare(uint64_t fileSize) {
     co_return true;
   }
   // A writer may be waiting for this READ's page, and keep the kernel from accepting a size.
-  bool mayBlockWriter = file_.isOpenForWrite() && !view.isPending(KernelView::Effect::SET) &&
-                        (lock_.get() == nullptr || !lock_->isHeld());
+  bool mayShrinkByItself =
+      view.isPending(KernelView::Effect::SET) && view.finalSize().max <= fileSize;
+  bool mayBlockWriter =
+      file_.mayHaveCalls() && !mayShrinkByItself && (lock_.get() == nullptr || !lock_->isHeld());
   auto& waits = file_.side_.waits;
   auto limitMs = mayBlockWriter || file_.unreachable_ ? waits.blockedWriterMs : waits.evidenceMs;
   if (isTooLarge) file_.startLowering(fileSize);
@@ -289,7 +306,16 @@ Task<bool> KernelFile::Read::prepare(uint64_t fileSize) {
   auto since = timer.now();
   co_await timer.afterDelay(1 * kj::MILLISECONDS + waited_ / 8);
   waited_ += timer.now() - since;
-  co_return waited_ < limitMs* kj::MILLISECONDS || mayAnswer(fileSize);
+  auto limit = limitMs * kj::MILLISECONDS;
+  if (waited_ < limit || mayAnswer(fileSize)) co_return true;
+  // The kernel repeats a failed READ for one page. If that fails in a page fault, the program dies.
+  KJ_IF_MAYBE(callers, file_.side_.callers) {
+    mayPad_ = end_ - offset_ <= kernelPageBytes() && callers->reading(how_.tid) == InCall::NO;
+  }
+  KJ_LOG(WARNING, "a read has timed out waiting for the kernel to accept a file's size", file_.ino_,
+         fileSize);
+  if (mayPad_) co_await file_.invalidateAttributes();  // so that no new read gets to the page
+  co_return mayAnswer(fileSize);
 }
 
 void KernelFile::Read::excludeWriters() {
@@ -301,6 +327,7 @@ void KernelFile::Read::fetches(const DataVersion& version) {
 }
 
 void KernelFile::Read::answered(uint64_t bytes) {
+  if (mayPad_) file_.markStale();
   if (how_.cached) file_.pages_->read(offset_, end_ - offset_, offset_ + bytes, how_.tid);
 }
 
@@ -332,7 +359,8 @@ Task<void> KernelFile::Call::wrote(uint64_t bytes) {
   Exposure exposure{.newBytesAreRight = write_->buffered && sizeAgrees_};
   if (isMisplaced || racedWithRead_ || write_->leavesOldPages) exposure.wrongFrom = offset;
   // The kernel keeps a partly written last page locked, unless it holds data.
-  if (write_->buffered) exposure.lockedFrom = end - 1;
+  if (write_->buffered && (end != pageStart(end) || bytes < kernelPageBytes()))
+    exposure.lockedFrom = end - 1;
   return answer(KernelView::Effect::RAISE, end, exposure);
 }
 
@@ -352,20 +380,25 @@ Task<void> KernelFile::Call::set(Attr attr) {
 Task<void> KernelFile::Call::answer(KernelView::Effect effect, uint64_t size, Exposure exposure) {
   auto& view = file_.view_;
   auto& pages = *file_.pages_;
-  // An offer may be waiting for this call. While it overlaps the call's effect, READs wait instead.
+  // An offer may be waiting for this call. Where it outlasts the call, no page beyond it may hold
+  // data: those are invalidated here, and READs wait.
   auto& clock = file_.side_.clock;
-  auto waitMs = file_.side_.waits.optionalMs;
-  for (auto untilMs = clock.bootMs() + waitMs; view.offered() && clock.bootMs() < untilMs;)
-    co_await file_.nextEvent(waitMs);
+  auto untilMs = clock.bootMs() + file_.side_.waits.optionalMs;
+  auto mayBlockOffer = [&]() {
+    return exposure.lockedFrom != PendingIo::kNoEnd && !file_.io_->any(Which::CACHED_READS);
+  };
+  while (!file_.offers_.empty() && !(mayBlockOffer() && clock.bootMs() >= untilMs))
+    co_await file_.nextEvent(1 + file_.side_.waits.optionalMs);
   for (bool isRaised = false;;) {
     // A raise that came after the reply would undo it.
     while (effect == KernelView::Effect::SET && file_.raises_ > 0) co_await file_.changed_.next();
     auto oldSize = exposure.newBytesAreRight ? size : view.finalSize().min;
-    auto from = std::min(oldSize, exposure.wrongFrom);
+    auto from = std::min({oldSize, exposure.wrongFrom, file_.lowestOffer()});
     if (from < std::min(size, pages.end())) {
       CachedPages::Watch watch(pages);
       co_await pages.invalidate(from, size, exposure.lockedFrom);
-      if (watch.isPaddedBelow(size) || (!write_ && file_.raises_ > 0)) {
+      if (watch.isPaddedBelow(size) || file_.lowestOffer() < from ||
+          (!write_ && file_.raises_ > 0)) {
         while (file_.raises_ > 0) co_await file_.changed_.next();
         exposure.newBytesAreRight = false;
         continue;
@@ -376,6 +409,7 @@ Task<void> KernelFile::Call::answer(KernelView::Effect effect, uint64_t size, Ex
     co_await file_.raiseSize(size);
     isRaised = true;
   }
+  if (!file_.offers_.empty()) file_.withdrawOffers();
   continues_ = false;
   view.callAnswered(effect, SizeBounds::exactly(size), tid_);
 }
@@ -395,7 +429,7 @@ std::pair<uint64_t, uint64_t> KernelFile::Call::pinnedRange() const {
 
 Task<void> KernelFile::Call::repair(uint64_t offset, kj::Array<kj::byte> data) {
   // Page by page, because each store raises the size before it copies.
-  for (uint64_t at = 0; at < data.size();) {
+  for (uint64_t at = 0; at < data.size() && file_.offers_.empty();) {
     auto end = std::min<uint64_t>(data.size(), pageEnd(offset + at + 1) - offset);
     co_await file_.raiseSize(offset + end, kj::heapArray<kj::byte>(data.slice(at, end)));
     at = end;
@@ -434,7 +468,7 @@ Task<void> KernelFile::raiseSize(uint64_t size, kj::Array<kj::byte> lastBytes) {
 Task<bool> KernelFile::runRaise(uint64_t size, kj::Array<kj::byte> lastBytes) {
   auto self = kj::addRef(*this);
   view_.mayRaiseTo(size);
-  bool overlapsOffer = view_.offered().has_value();
+  bool overlapsOffer = !offers_.empty();
   ++raises_;
   KJ_DEFER({
     --raises_;
@@ -453,15 +487,33 @@ Task<bool> KernelFile::runRaise(uint64_t size, kj::Array<kj::byte> lastBytes) {
 
 Task<void> KernelFile::runOffer(uint64_t size, kj::Maybe<Attr> attr) {
   auto self = kj::addRef(*this);
-  bool shrinks = view_.size().max > size;
-  view_.offerBegins(size);
+  auto place = offers_.insert(size);
   KJ_DEFER({
-    view_.offerEnds();
+    offers_.erase(place);
+    if (offers_.empty()) view_.offerEnds();
     changed_.wake();
   });
-  if (shrinks) co_await detachLastPage(size);
-  co_await kernel().offerAttributes(ino_, size, attr);
-  KJ_IF_MAYBE(offered, attr) view_.permissionsSent(*offered);
+  withdrawOffers();  // an earlier one may be waiting for the READ that needs this one
+  auto number = currentOffer_;
+  {
+    preparingOffer_ = true;
+    KJ_DEFER(preparingOffer_ = false);
+    if (offers_.size() > 1) co_await invalidateAttributes();
+    if (view_.size().max > size) co_await detachLastPage(size);
+  }
+  if (currentOffer_ != number) co_return;
+  view_.offerBegins(size);
+  bool hasPermissions = co_await kernel().offerAttributes(ino_, size, attr);
+  if (currentOffer_ != number) co_return;
+  view_.offerEnds();
+  KJ_IF_MAYBE(offered, attr) {
+    if (hasPermissions) view_.permissionsSent(*offered);
+  }
+}
+
+void KernelFile::withdrawOffers() {
+  ++currentOffer_;
+  kernel().withdrawOffers(ino_);
 }
 
 Task<void> KernelFile::runObservation() {

@@ -5,7 +5,8 @@
 // Thread: the loop's. Owner: File. Callers keep the File alive while they wait; background work keeps
 // a reference of its own. Without a kernel, only the methods of the first two groups may be called.
 // Invariants:
-//   1. A READ is answered short only if the kernel's size cannot exceed the data.
+//   1. A READ is answered short only if the kernel's size cannot exceed the data. A page
+//      fault that would otherwise fail is the exception.
 //   2. Before the kernel's size rises, the pages that this exposes are right or invalidated.
 //   3. The GETATTR before a read is answered only when no older page is cached, and the kernel's
 //      size is at least the file's.
@@ -17,6 +18,8 @@
 #include "fuse-client/kernel/kernel_view.h"
 
 #include <kj/function.h>
+
+#include <set>
 
 namespace dfs {
 
@@ -85,6 +88,7 @@ class KernelFile final : public kj::Refcounted {
     const uint64_t offset_, end_;
     const ReadHow how_;
     kj::Own<InodeLock> lock_;
+    bool mayPad_ = false;
     kj::Duration waited_ = 0 * kj::SECONDS;
   };
 
@@ -145,6 +149,10 @@ class KernelFile final : public kj::Refcounted {
   KernelCaches& kernel() { return KJ_ASSERT_NONNULL(side_.caches); }
   kj::Promise<void> nextEvent(uint64_t withinMs);
   bool hasSizeOf(const Target& target) const;
+  uint64_t lowestOffer() const { return offers_.empty() ? UINT64_MAX : *offers_.begin(); }
+  void withdrawOffers();
+  Task<Errno> synchronizeOnce(TargetSource& source, uint64_t ticket, Exclusion& exclusion,
+                              bool alwaysExcludes);
   bool mayHaveCalls() const;
   Task<Errno> apply(Target target, bool excludesCalls);
   Task<void> lowerSize(uint64_t size);
@@ -172,6 +180,10 @@ class KernelFile final : public kj::Refcounted {
   InodeLock* wantedLock_ = nullptr;  // requested, and not yet held
   uint64_t unsafeFrom_ = UINT64_MAX;
   // The size was raised from this without the inode lock, so a writer may yet change pages beyond it.
+  std::multiset<uint64_t> offers_;
+  // In progress. Some time after accepting one, the kernel zeroes and discards the pages beyond it.
+  uint64_t currentOffer_ = 0;  // rises when one begins or is withdrawn
+  bool preparingOffer_ = false;
   uint32_t raises_ = 0;
   bool observing_ = false;
   bool unreachable_ = false;  // at the last attempt, the mount could not open the inode

@@ -100,6 +100,12 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
     if (restarts != file->io().restarts()) continue;
     if (!pages.mayAnswer(size)) {
       use = nullptr;
+      // Beside local writers, the kernel's size could otherwise chase the file's for long.
+      if (leases_ != nullptr && file->isOpenForWrite() && standstillAt != UINT64_MAX) {
+        pages.excludeWriters();
+        standstillAt = 0;
+        continue;
+      }
       bool mayRetry = co_await pages.prepare(size);
       if (!mayRetry) co_return Errno::INTR;
       continue;

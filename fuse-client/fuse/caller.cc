@@ -18,6 +18,10 @@ constexpr uint64_t kSigKillBit = 0x100;
 constexpr long kFtruncates[] = {SYS_ftruncate, 93, 194};
 // The last two are those of 32-bit programs. What else has these numbers changes no size.
 constexpr long kSeeks[] = {SYS_lseek, 140};  // likewise
+constexpr long kReads[] = {
+    SYS_read,   SYS_pread64,         SYS_readv,     SYS_preadv,         SYS_preadv2, SYS_sendfile,
+    SYS_splice, SYS_copy_file_range, SYS_io_submit, SYS_io_uring_enter, 3,           145,
+    180};
 
 bool readStatus(int32_t tid, std::string& text) {
   std::ifstream file("/proc/" + std::to_string(tid) + "/status");
@@ -129,6 +133,10 @@ kj::Maybe<ThreadState> ProcCallerStatus::thread(int32_t tid) {
 
 InCall ProcCallerStatus::truncating(int32_t tid) {
   return isInCall(tid, kFtruncates);
+}
+
+InCall ProcCallerStatus::reading(int32_t tid) {
+  return isInCall(tid, kReads);
 }
 
 InCall ProcCallerStatus::seeking(int32_t tid) {

@@ -37,6 +37,7 @@ class ProcCallerStatus final : public CallerStatus {
   CallerRights rights(int32_t tid) override;
   kj::Maybe<ThreadState> thread(int32_t tid) override;
   InCall truncating(int32_t tid) override;
+  InCall reading(int32_t tid) override;
   InCall seeking(int32_t tid) override;
   uint32_t process(int32_t tid) override;
 

@@ -160,19 +160,28 @@ Task<std::optional<uint64_t>> InodeProbe::cachedSize(InodeId ino) {
   co_return kj::mv(size);
 }
 
-Task<void> InodeProbe::offerAttributes(InodeId ino, uint64_t size, kj::Maybe<Attr> others) {
+Task<bool> InodeProbe::offerAttributes(InodeId ino, uint64_t size, kj::Maybe<Attr> others) {
+  auto job = kj::refcounted<Job>(ino);
+  offers_.insert(job.get());
+  KJ_DEFER(offers_.erase(job.get()));
   auto inode = co_await open(ino);
   auto cached = inode.get() == nullptr ? std::nullopt : cachedStat(*inode->fd);
-  if (!cached) co_return;
-  auto job = kj::refcounted<Job>(ino);
+  if (!cached) co_return false;
   job->offer = attrOfStatx(*cached);
   KJ_IF_MAYBE(attr, others) job->offer = *attr;
   job->offer->size = size;
-  auto returned = start(kj::mv(job), [fd = inode->fd](Progress&) {
+  auto returned = start(kj::addRef(*job), [fd = inode->fd](Progress&) {
     struct statx st {};
     (void)statx(*fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_SIZE, &st);
   });
   co_await kj::mv(returned);
+  cached = cachedStat(*inode->fd);
+  co_return cached && cached->stx_mode == modeOf(*job->offer) &&
+      attrOfStatx(*cached).ctime == job->offer->ctime;
+}
+
+void InodeProbe::withdrawOffers(InodeId ino) {
+  std::erase_if(offers_, [ino](Job* job) { return job->ino == ino; });
 }
 
 Task<kj::Own<InodeHold>> InodeProbe::lockInode(InodeId ino) {
@@ -227,7 +236,8 @@ Task<void> InodeProbe::answerAlias(kj::Own<Request> request, InodeId ino) {
 bool InodeProbe::getattr(fuse_req_t req, fuse_ino_t node) {
   auto* job = jobOf(req);
   if (job == nullptr || !job->offer || node != job->ino.value) return false;
-  Request(req).attr(toStat(*job->offer));
+  Request request(req);  // fails unless it is answered
+  if (offers_.contains(job)) request.attr(toStat(*job->offer));
   return true;
 }
 

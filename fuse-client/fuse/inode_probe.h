@@ -18,6 +18,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 
 namespace dfs {
 
@@ -33,7 +34,8 @@ class InodeProbe {
 
   // As in KernelCaches.
   Task<std::optional<uint64_t>> cachedSize(InodeId ino);
-  Task<void> offerAttributes(InodeId ino, uint64_t size, kj::Maybe<Attr> others);
+  Task<bool> offerAttributes(InodeId ino, uint64_t size, kj::Maybe<Attr> others);
+  void withdrawOffers(InodeId ino);
   Task<kj::Own<InodeHold>> lockInode(InodeId ino);
 
   // True: the request is one of these calls', and is answered here.
@@ -61,6 +63,7 @@ class InodeProbe {
   std::map<fuse_ino_t, uint64_t> aliasCount_;  // lookups that the kernel has counted for aliases
   DropThreads threads_{UINT32_MAX};            // a call may wait for one that was started later
   std::vector<kj::Own<Job>> jobs_;             // until their calls have returned
+  std::set<Job*> offers_;                      // not withdrawn
 };
 
 }  // namespace dfs

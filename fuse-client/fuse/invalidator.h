@@ -49,10 +49,11 @@ class Invalidator final : public KernelCaches {
   kj::Promise<std::optional<uint64_t>> cachedSize(InodeId ino) override {
     return probe_.cachedSize(ino);
   }
-  kj::Promise<void> offerAttributes(InodeId ino, uint64_t size, kj::Maybe<Attr> others) override {
+  kj::Promise<bool> offerAttributes(InodeId ino, uint64_t size, kj::Maybe<Attr> others) override {
     return probe_.offerAttributes(ino, size, others);
   }
   kj::Promise<kj::Own<InodeHold>> lockInode(InodeId ino) override { return probe_.lockInode(ino); }
+  void withdrawOffers(InodeId ino) override { probe_.withdrawOffers(ino); }
   bool mapsDirectFiles() const override { return features_.mapsDirectFiles; }
   kj::Maybe<kj::Promise<bool>> endTimeout(InodeId ino) override;
   bool endsNames() const override { return features_.expiresNames; }

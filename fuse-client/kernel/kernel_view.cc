@@ -97,8 +97,8 @@ void KernelView::offerEnds() {
 }
 
 bool KernelView::needsOffer(uint64_t size) const {
-  // An offer would hide the evidence that a visible effect has been applied.
-  return size_.min > size && !offered_ && !effectIsVisible_;
+  // A pending call could undo it.
+  return size_.min > size && !(hasPendingCall() && effectSize_.max > size);
 }
 
 void KernelView::observed(uint64_t size, uint64_t revision) {

@@ -70,9 +70,8 @@ class KernelView {
   // --- the mount's own actions
   void mayRaiseTo(uint64_t size);
   void raisedTo(uint64_t size);     // REQUIRES: mayRaiseTo() came first
-  void offerBegins(uint64_t size);  // of attributes, which the kernel accepts or not
-  void offerEnds();
-  std::optional<uint64_t> offered() const { return offered_; }
+  void offerBegins(uint64_t size);  // REQUIRES: the kernel can accept no earlier one
+  void offerEnds();                 // it can no longer accept this one
   bool needsOffer(uint64_t size) const;  // the size is above that, and no pending call lowers it
   uint64_t revision() const { return revision_; }
   void observed(uint64_t size, uint64_t revision);

@@ -322,7 +322,8 @@ Task<Errno> OpenFiles::lockedPages(kj::Own<File> file, kj::Promise<Errno> locked
   auto err = co_await kj::mv(locked);
   bool mayBeStale = !file->held() && !(wasUndisturbed && locks_.isUndisturbed(file->ino()));
   if (err != Errno::OK) co_return err;
-  if (mayBeStale && file->mayBeMapped()) (void)file->kernel().invalidatePages();
+  if (file->kernel().cache().stale || (mayBeStale && file->mayBeMapped()))
+    (void)file->kernel().invalidatePages();
   // The kernel cannot forget a dirty page that has nowhere to go.
   auto late = session_.clock().timer().afterDelay(files_.waits().statMs * kj::MILLISECONDS);
   co_await file->kernel().pagesInvalidated().exclusiveJoin(kj::mv(late));

@@ -140,13 +140,14 @@ class KernelCaches {
   virtual kj::Promise<std::optional<uint64_t>> cachedSize(InodeId) {
     return std::optional<uint64_t>();
   }
-  virtual kj::Promise<void> offerAttributes(InodeId, uint64_t size, kj::Maybe<Attr> others) {
-    return kj::READY_NOW;
+  virtual kj::Promise<bool> offerAttributes(InodeId, uint64_t size, kj::Maybe<Attr> others) {
+    return false;
   }
-  // Resolves when the kernel has refused them, or has accepted them and truncated its pages.
+  // Resolves when the kernel has refused them, or has accepted them and truncated its pages. True: it has the others.
   virtual kj::Promise<kj::Own<InodeHold>> lockInode(InodeId) { return kj::Own<InodeHold>(); }
   // Until the result goes, no write, truncation or other call with that lock is in progress.
 
+  virtual void withdrawOffers(InodeId) {}  // those for which the kernel has not asked yet
   virtual bool mapsDirectFiles() const { return false; }  // with MAP_SHARED; see Opened::direct
   virtual kj::Maybe<kj::Promise<bool>> endTimeout(InodeId) { return nullptr; }
   // Of its attributes: from when it resolves the kernel asks for them; null: from now on. False: it does not know the inode
@@ -182,6 +183,7 @@ class Callers {
   // Nothing if it is gone, or of another pid namespace (0).
   virtual InCall truncating(int32_t tid) = 0;                     // ftruncate(2)
   virtual InCall seeking(int32_t tid) { return InCall::UNSEEN; }  // lseek(2)
+  virtual InCall reading(int32_t tid) { return InCall::UNSEEN; }  // read(2) or the like
   // REQUIRES: its request is not answered yet.
   virtual CallerRights rights(int32_t tid) = 0;
   // None if the thread is gone. REQUIRES: its request is not answered yet.

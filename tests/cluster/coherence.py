@@ -590,7 +590,38 @@ def what_was_looked_at_a_moment_ago_is_seen_as_it_is_now():
         assert now == look(a), f'{name}: {now}'
 
 
+def a_lock_holder_sees_remote_writes_in_its_mapping_after_a_write_elsewhere():
+    a, b = both('locked-mapping')
+    fb = os.open(b, os.O_CREAT | os.O_RDWR)
+    os.ftruncate(fb, 3 * mmap.PAGESIZE)
+    fa = os.open(a, os.O_RDWR)
+    with mmap.mmap(fa, mmap.PAGESIZE) as mapped:
+        assert mapped[0] == 0
+        os.pwrite(fb, b'new', 0)
+        os.pwrite(fa, b'x', 2 * mmap.PAGESIZE)
+        fcntl.flock(fa, fcntl.LOCK_EX)
+        assert mapped[:3] == b'new'
+
+
+def a_remote_chmod_counts_beside_a_local_writer():
+    a, b = both('guarded')
+    fd, done = os.open(a, os.O_CREAT | os.O_WRONLY), threading.Event()
+
+    def write():
+        while not done.is_set():
+            os.write(fd, b'x')
+    writer = threading.Thread(target=write, daemon=True)
+    writer.start()
+    for i in range(30):
+        os.chmod(b, 0o755 if i % 2 else 0o644)
+        assert os.access(a, os.X_OK) == bool(i % 2), f'round {i}'
+    done.set()
+    writer.join()
+
+
 CHECKS = [
+    a_lock_holder_sees_remote_writes_in_its_mapping_after_a_write_elsewhere,
+    a_remote_chmod_counts_beside_a_local_writer,
     contents_through_open_descriptors,
     a_page_beside_one_that_is_being_read_is_dropped_too,
     a_read_during_a_local_write_sees_an_earlier_remote_write,

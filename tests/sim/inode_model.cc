@@ -137,13 +137,18 @@ Task<void> InodeModel::overwrite(Attr attr) {
   co_await invalidate();
 }
 
-Task<void> InodeModel::offer(uint64_t size) {
+Task<bool> InodeModel::offer(uint64_t size, kj::Maybe<Attr> others) {
   auto self = kj::addRef(*this);
-  auto asked = kernel_.attrVersion;
-  auto attr = attr_;
+  auto withdrawals = withdrawals_;
+  Attr attr = others.orDefault(attr_);
   attr.size = size;
   co_await kernel_.scheduled();
+  if (withdrawals_ != withdrawals) co_return false;
+  auto asked = kernel_.attrVersion;
+  co_await kernel_.scheduled();
   co_await accept(attr, 0, asked);
+  co_await kernel_.scheduled();
+  co_return attr_.mode == attr.mode;
 }
 
 Task<kj::Own<FifoLock::Hold>> InodeModel::lock() {

@@ -66,7 +66,8 @@ class InodeModel final : public kj::Refcounted {
   void invalidateAttributes();
   Task<void> invalidate(uint64_t from = 0, uint64_t end = UINT64_MAX);
   void store(uint64_t offset, uint64_t end, kj::ArrayPtr<const kj::byte> data);
-  Task<void> offer(uint64_t size);
+  Task<bool> offer(uint64_t size, kj::Maybe<Attr> others);
+  void withdrawOffers() { ++withdrawals_; }
   Task<kj::Own<FifoLock::Hold>> lock();
 
  private:
@@ -95,6 +96,7 @@ class InodeModel final : public kj::Refcounted {
   Attr attr_;
   uint64_t version_ = 0;
   uint64_t validUntilNs_ = 0;
+  uint64_t withdrawals_ = 0;
   bool isSizeUnstable_ = false;
   FifoLock lock_;
   std::map<uint64_t, kj::Own<Page>> pages_;

@@ -62,8 +62,13 @@ kj::Promise<std::optional<uint64_t>> KernelModel::cachedSize(InodeId ino) {
       [file = kj::addRef(inode(ino))]() { return std::optional(file->size()); });
 }
 
-kj::Promise<void> KernelModel::offerAttributes(InodeId ino, uint64_t size, kj::Maybe<Attr>) {
-  return onThread(ino, [size](InodeModel& file) -> kj::Promise<void> { return file.offer(size); });
+kj::Promise<bool> KernelModel::offerAttributes(InodeId ino, uint64_t size, kj::Maybe<Attr> others) {
+  if (!files_.contains(ino)) return false;
+  return inode(ino).offer(size, others);
+}
+
+void KernelModel::withdrawOffers(InodeId ino) {
+  if (files_.contains(ino)) inode(ino).withdrawOffers();
 }
 
 kj::Promise<kj::Own<InodeHold>> KernelModel::lockInode(InodeId ino) {

@@ -28,7 +28,8 @@ class KernelModel final : public KernelCaches, public Callers, private kj::TaskS
   kj::Promise<void> raiseSize(InodeId ino, uint64_t size) override;
   kj::Promise<void> dropUnlockedPages(InodeId ino, uint64_t offset, uint64_t bytes) override;
   kj::Promise<std::optional<uint64_t>> cachedSize(InodeId ino) override;
-  kj::Promise<void> offerAttributes(InodeId ino, uint64_t size, kj::Maybe<Attr> others) override;
+  kj::Promise<bool> offerAttributes(InodeId ino, uint64_t size, kj::Maybe<Attr> others) override;
+  void withdrawOffers(InodeId ino) override;
   kj::Promise<kj::Own<InodeHold>> lockInode(InodeId ino) override;
   kj::Maybe<kj::Promise<bool>> endTimeout(InodeId directory) override;
   bool mapsDirectFiles() const override { return traits_.release != KernelTraits::LINUX_6_1; }

@@ -29,11 +29,13 @@ struct Kernel final : public KernelCaches {
     return kj::READY_NOW;
   }
   kj::Promise<std::optional<uint64_t>> cachedSize(InodeId) override { return std::optional(size); }
-  kj::Promise<void> offerAttributes(InodeId, uint64_t to, kj::Maybe<Attr> others) override {
-    if (!isInCall) size = to;
+  kj::Promise<bool> offerAttributes(InodeId, uint64_t to, kj::Maybe<Attr> others) override {
+    if (isInCall) return false;
+    size = to;
     KJ_IF_MAYBE(attr, others) offeredMode = attr->mode;
-    return kj::READY_NOW;
+    return holdOffers ? held.next().then([]() { return true; }) : true;
   }
+  void withdrawOffers(InodeId) override { ++withdrawals; }
   kj::Promise<kj::Own<InodeHold>> lockInode(InodeId) override {
     auto free = isInCall ? callReturned.next() : kj::READY_NOW;
     return free.then([]() { return kj::heap<InodeHold>(); });
@@ -51,6 +53,8 @@ struct Kernel final : public KernelCaches {
   std::string stored;
   bool hold = false;
   Signal held;
+  bool holdOffers = false;  // once accepted
+  uint32_t withdrawals = 0;
   uint32_t offeredMode = 0;
   bool isInCall = false;  // a thread that has the inode lock, and keeps the size unstable
   Signal callReturned;
