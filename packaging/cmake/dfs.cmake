@@ -19,6 +19,7 @@ endif()
 find_library(DFS_RAFT_ARCHIVE libraft.a HINTS ${RAFT_LIBRARY_DIRS} REQUIRED)
 set_target_properties(PkgConfig::RAFT PROPERTIES INTERFACE_LINK_LIBRARIES ${DFS_RAFT_ARCHIVE})
 
+include(${CMAKE_CURRENT_LIST_DIR}/system_headers.cmake)
 find_program(DFS_CCACHE ccache)
 if(DFS_CCACHE)
   set(CMAKE_C_COMPILER_LAUNCHER ${DFS_CCACHE})
