@@ -107,10 +107,12 @@ class KernelFile::Exclusion {
       calls_ = file_.callsBegun_;
     }
     if (lock_->isUnavailable) return false;
-    bool othersHadLock = !file_.calls_.empty() || file_.callsBegun_ != calls_;
+    // A call suggests that the caller does not have the lock, but asynchronous writes outlast theirs.
+    bool othersHadLock = file_.callsBegun_ != calls_;
+    if (!file_.calls_.empty() || (othersHadLock && seeks_ == InCall::NO)) return true;
     auto& waits = file_.side_.waits;
-    return othersHadLock ||
-           nowMs < sinceMs_ + (seeks_ == InCall::UNSEEN ? waits.unseenLockMs : waits.evidenceMs);
+    bool mayHoldLock = seeks_ == InCall::UNSEEN && !othersHadLock;
+    return nowMs < sinceMs_ + (mayHoldLock ? waits.unseenLockMs : waits.evidenceMs);
   }
 
  private:
