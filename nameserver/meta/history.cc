@@ -125,7 +125,8 @@ bool Queries::knows(const Moment& heard) {
     if (meta::TermRecord::decode(*value).name != heard.name) return false;
     auto next = store.from(Table::TERM, key(heard.term + 1));
     if (!next->valid()) return heard.index <= store.applied().index;
-    return heard.index < meta::TermRecord::decode(next->value()).first;
+    // A leader's barrier precedes its first command, so the earlier term never had that index.
+    return heard.index < meta::TermRecord::decode(next->value()).first - 1;
   }
   // Of those that are no longer kept nothing can be said.
   auto kept = store.keysAbove(Table::TERM, 0, kTermsKept);

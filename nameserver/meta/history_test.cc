@@ -10,6 +10,8 @@ namespace {
 
 struct World : TestWorld {
   Result beginTerm(uint64_t term, uint64_t name) {
+    ++index;  // the leader's barrier
+    for (auto* one : {&machine, &twin}) one->skip(index, term);
     return run([&](auto d) {
       auto begin = d.initBeginTerm();
       begin.setTerm(term);
@@ -41,7 +43,8 @@ TEST(History, KnowsItsOwnMomentsAndNoOther) {
   EXPECT_EQ(w.beginTerm(4, 44).err, Errno::STALE);
   EXPECT_EQ(w.q.moment().name, 55u);
   EXPECT_TRUE(w.q.knows(early));
-  EXPECT_TRUE(w.q.knows({0, 3, 33, begun - 1}));
+  EXPECT_TRUE(w.q.knows({0, 3, 33, begun - 2}));
+  EXPECT_FALSE(w.q.knows({0, 3, 33, begun - 1})) << "the barrier has replaced a lost entry";
   EXPECT_FALSE(w.q.knows({0, 3, 33, begun})) << "that term had ended by then";
   EXPECT_TRUE(w.q.knows(w.q.moment()));
 }

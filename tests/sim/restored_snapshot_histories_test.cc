@@ -106,8 +106,7 @@ TEST(RestoredSnapshots, R7WhatWasAppendedStaysForANewerCopyOfTheMetadata) {
   auto log = c.make(0, "log");
   auto text = c.put(log, 0, 100);
   auto older = c.copyNames();
-  text += c.put(log, 100, 50'000);
-  c.save(0, "forgotten");
+  text += c.put(log, 100, 50'000);  // the older copy lacks only this log entry
   auto newer = c.copyNames();
   c.putBack(older);
   c.pass(35'000);
