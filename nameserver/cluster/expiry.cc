@@ -50,6 +50,7 @@ Task<void> Expiry::round() {
   } else if (replicator_.status().full) {
     co_await expire(clock_.read(), UINT64_MAX, {});
   }
+  co_await awaitRemovedData();
   // Sparse and cloned files free less than they count for, so ask for more while writers wait.
   for (auto bytes = bytesLacking(); bytes != 0; bytes = kj::min(bytes, UINT64_MAX / 2) * 2) {
     co_await makeRoom(bytes);
@@ -106,6 +107,18 @@ uint64_t Expiry::bytesLacking() {
   if (isShort) return space.bytes / kWantedShare - space.bytesFree;
   // Stores of unequal size: the room that is left may lie on one alone.
   return isFull() ? std::max<uint64_t>(held / kWantedShare, kBlockBytes) : 0;
+}
+
+Task<void> Expiry::awaitRemovedData() {
+  // Otherwise one user's truncations would push out the history of others. The estimate may be far
+  // too high, so the wait is bounded, and short while writers are blocked.
+  auto lacking = bytesLacking();
+  if (lacking == 0 || bytesOfRemoved_() + cluster_.space().bytesJustDeleted < lacking) co_return;
+  auto untilMs = env_.clock.bootMs() + kReclaimGraceMs + kFreedWithinMs;
+  while (bytesLacking() != 0 && env_.clock.bootMs() < untilMs) {
+    if (isFull()) untilMs = std::min(untilMs, env_.clock.bootMs() + kFreedWithinMs);
+    co_await env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);
+  }
 }
 
 Task<void> Expiry::makeRoom(uint64_t bytes) {

@@ -9,15 +9,19 @@
 #include "nameserver/cluster/history_shares.h"
 #include "nameserver/cluster/proposer.h"
 
+#include <functional>
+
 namespace dfs {
 
 class Expiry {
  public:
-  Expiry(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster)
+  Expiry(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
+         std::function<uint64_t()> bytesOfRemoved)
       : env_(env),
         queries_(queries),
         replicator_(replicator),
         cluster_(cluster),
+        bytesOfRemoved_(kj::mv(bytesOfRemoved)),
         proposer_(env, replicator),
         clock_(env.clock, queries) {}
   KJ_DISALLOW_COPY(Expiry);
@@ -34,6 +38,7 @@ class Expiry {
   bool isFreeing();
   bool isFull();
   uint64_t bytesLacking();
+  Task<void> awaitRemovedData();
   Task<void> makeRoom(uint64_t bytes);
   Task<void> dropOldest(uint64_t bytes);
   Task<HistoryShares> measure(HistoryCost cost);
@@ -48,6 +53,7 @@ class Expiry {
   Queries& queries_;
   Replicator& replicator_;
   Cluster& cluster_;
+  std::function<uint64_t()> bytesOfRemoved_;  // an upper bound of what is about to be freed
   Proposer proposer_;
   ExpiryClock clock_;
   uint64_t bytesBeforeFreeing_ = 0;

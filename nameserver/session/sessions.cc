@@ -38,7 +38,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       watches_(env, [this](SessionId id, uint64_t count,
                            const std::vector<InodeId>& inos) { return sendDrop(id, count, inos); }),
       versions_(term_),
-      expiry_(env, queries, replicator, cluster),
+      expiry_(env, queries, replicator, cluster, [this]() { return bytesOfRemoved(); }),
       barrier_(env, queries, replicator, stamper_, leases_, tasks_),
       ledger_(env.clock, queries, [this]() { return allPinned(); }),
       admission_(env, queries, barrier_, ledger_),

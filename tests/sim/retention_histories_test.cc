@@ -137,6 +137,27 @@ TEST(RetentionHistories, P4TheLargestConsumerLosesItsHistoryFirst) {
   }
 }
 
+TEST(RetentionHistories, P4TruncatedDataIsFreedBeforeAnyHistory) {
+  Retention c;
+  c.keep(7, 0);
+  auto busy = c.home("busy", 20U << 20), quiet = c.home("quiet");
+  c.put(quiet, "thesis", 5, 5);
+  c.remove(quiet, "thesis");
+  c.pass(2'000);
+  for (int i = 0; i < 80; ++i) {
+    auto made = c.begin(busy, std::to_string(i).c_str());
+    auto handle = made.opened.handle;
+    for (uint64_t at = 0; at < kBlockBytes; at += 1U << 20)
+      ASSERT_TRUE(c.get(c.vfs(0).write(handle, at, c.filler(1U << 20), {}, nullptr)).ok());
+    ASSERT_EQ(c.get(c.vfs(0).fsync(made.attr.ino, false)), Errno::OK);
+    SetAttr set{.size = true, .to = {.size = 100}};
+    ASSERT_TRUE(c.get(c.vfs(0).setattr(made.attr.ino, set, handle, {})).ok());
+    c.close(made);
+  }
+  c.pass(15'000);
+  EXPECT_EQ(c.trash(quiet), 1U);
+}
+
 TEST(RetentionHistories, Q7DeletedFilesHoldBoundedMetadata) {
   Retention c;
   c.keep(7, 0);
