@@ -76,6 +76,7 @@ class RollbackPlanner {
   std::set<InodeId> quotas_;     // in the target
   std::set<InodeId> claimed_;    // matching files that have several names today
   std::set<InodeId> comesBack_;  // inodes of the snapshot that will have a copy
+  uint64_t kept_ = 0;            // entries that dropUnsafe() has left in place
   bool creates_ = false;
   bool leavesGaps_ = false;  // a name that cannot be restored is missing from the tree
 };
@@ -208,6 +209,7 @@ Task<Errno> RollbackPlanner::compareDirectory(RollbackStep& into, Parent parent,
     if (!same.ok()) co_return same.err();
     step.present = now.ino;
     step.restores = !*same;
+    step.addedMode = from->mode & ~now.mode & (S_IRWXG | S_IRWXO);
     timeDiffers = owns(now) && now.mtime != from->mtime;
     self = co_await asParent(*today, parent);
     entries = co_await list(*today);
@@ -267,6 +269,7 @@ bool RollbackPlanner::dropUnsafe(Removal& removal, const std::string& path) {
   removal.stays = removal.stays || keepsEntries || mayBeUnrestored(removal);
   if (!removal.stays) return false;
   plan_.complete = false;
+  ++kept_;
   if (!keepsEntries) observer_.kept(path);
   return removal.entries.empty();
 }
@@ -280,8 +283,11 @@ bool RollbackPlanner::dropUnsafe(RollbackStep& step, const std::string& path) {
   auto isDropped = [this, &path](auto& one) {
     return this->dropUnsafe(one, path + "/" + one.name);
   };
+  auto keptBefore = kept_;
   std::erase_if(step.steps, isDropped);
   std::erase_if(step.removals, isDropped);
+  step.keepsEntries = kept_ != keptBefore;
+  if (step.keepsEntries && step.addedMode != 0) step.restores = false;  // it stays closed
   return false;
 }
 

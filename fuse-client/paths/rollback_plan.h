@@ -38,6 +38,8 @@ struct RollbackStep {
   std::optional<Removal> displaced = {};  // anything else that has its name, and goes first
   std::vector<RollbackStep> steps = {};
   std::vector<Removal> removals = {};  // its entries that the snapshot lacks
+  uint32_t addedMode = 0;  // of a reused directory: the bits that its group and others would gain
+  bool keepsEntries = false;  // something stays below it that the snapshot lacks
 };
 
 struct RollbackPlan {

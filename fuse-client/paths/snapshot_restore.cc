@@ -94,7 +94,7 @@ class SnapshotRestorer {
   Descent& descent_;
   Copier copier_;
   Phase phase_ = Phase::FILL;
-  bool overQuota_ = false, unreachable_ = false;
+  bool overQuota_ = false, unreachable_ = false, pruned_ = false;
   std::map<LinkGroup, FifoLock> linking_;
 };
 
@@ -195,11 +195,14 @@ Task<Errno> SnapshotRestorer::settle(RollbackStep& step, HeldInode from, HeldIno
   if (!today.ok()) co_return today.err();
   auto uid = tree_.caller().uid;
   if (uid != 0 && uid != today->uid) co_return Errno::OK;
-  auto same = co_await hasAttributesOf(tree_, *from, *today);
+  // Newer files that stay behind may rely on the directory being closed.
+  auto wanted = *from;
+  if (step.keepsEntries || !pruned_) wanted.mode &= ~step.addedMode;
+  auto same = co_await hasAttributesOf(tree_, wanted, *today);
   auto err = same.err();
   if (same.ok() && (!*same || today->mtime != from->mtime)) {
     err = co_await mirrorAttributes(tree_, *from, *today);
-    if (err == Errno::OK) err = co_await preserve(tree_, *from, *today);
+    if (err == Errno::OK) err = co_await preserve(tree_, wanted, *today);
   }
   if (err == Errno::OK) restored(step, path);
   co_return err == Errno::PERM ? Errno::OK : err;  // a restricted machine may act as another user
@@ -241,9 +244,10 @@ Task<Errno> SnapshotRestorer::inDirectory(RollbackStep& step, HeldInode from, He
                                           std::string path) {
   auto directory = co_await madeWritable(to);
   if (!directory.ok()) co_return directory.err();
-  if (phase_ == Phase::FILL && step.restores && wouldExpose(tree_.caller(), *from, *to)) {
+  if (phase_ == Phase::FILL && (step.restores || step.addedMode != 0) &&
+      wouldExpose(tree_.caller(), *from, *to)) {
     auto closed = *from;
-    closed.mode |= S_IRWXU;
+    closed.mode = (closed.mode | S_IRWXU) & ~step.addedMode;
     auto err = co_await preserve(tree_, closed, *to);
     if (err != Errno::OK) co_return err;
   }
@@ -291,6 +295,7 @@ Task<Errno> SnapshotRestorer::run(HeldInode from, Spot& to) {
     if (err == Errno::OK) err = co_await pass(Phase::PRUNE, from, *to.inode);
   }
   if (err == Errno::IO || unreachable_) co_return Errno::IO;
+  pruned_ = err == Errno::OK && descent_.errors() == foreseen;
   auto settled = co_await pass(Phase::SETTLE, from, *to.inode);
   if (settled == Errno::OK) settled = co_await tree_.sync(to.directory);
   co_return err == Errno::OK ? settled : err;

@@ -52,6 +52,17 @@ equal "$(inodes team)" "$before"
 snapshot restore team s
 diff -r team team/.snap/s
 
+say "files that are kept stay private"
+install -d -o 1001 -g 1001 closed closed/sub closed/other
+install -o 1002 -m 600 /dev/null closed/his
+snapshot create closed s
+user 1001 sh -ec 'cd closed; chmod 700 . other; rm -f his; echo secret > sub/new'
+ends_with 3 'sub/new: kept' user_dfs 1001 snapshot restore closed s
+equal "$(stat -c %a closed closed/other | xargs)" "700 755"
+ends_with 5 '0 entries restored, 0 removed' user_dfs 1001 snapshot restore closed s
+snapshot restore closed s
+equal "$(stat -c %a closed)" 755
+
 say "quotas that are too small, or filled by an open file"
 mkdir tight
 fill tight/f 6
