@@ -3,15 +3,21 @@
 #include "common/text/split.h"
 #include "fuse-client/vfs/past.h"
 
+#include <sys/stat.h>
+
 namespace dfs {
 
 bool isAnotherUsersDirectory(const Tree& tree, const Attr& old, const Attr& today) {
-  return tree.caller().uid == 0 && today.uid != 0 && today.uid != old.uid &&
+  // One of root's counts if it has writers that the old one did not have.
+  uint32_t writers = today.gid == 0 ? S_IWOTH : S_IWOTH | S_IWGRP;
+  bool isOfUsers = today.uid != 0 || (today.mode & ~old.mode & writers) != 0;
+  return tree.caller().uid == 0 && isOfUsers && today.uid != old.uid &&
          tree.vfs().past().origin(old.ino) != today.ino;
 }
 
 Task<Errno> checkNotReplaced(Tree& tree, std::string path, std::string at, HeldInode today) {
-  bool mayBeAnothers = today.isDirectory() && tree.caller().uid == 0 && today->uid != 0;
+  bool mayBeAnothers = today.isDirectory() && tree.caller().uid == 0 &&
+                       (today->uid != 0 || (today->mode & (S_IWGRP | S_IWOTH)) != 0);
   if (at.empty() || !(today.isSymlink() || mayBeAnothers)) co_return Errno::OK;
   auto old = co_await tree.findAt(path, at, LastLink::KEEP);
   if (old.err() == Errno::IO || old.err() == kRedirected) co_return old.err();

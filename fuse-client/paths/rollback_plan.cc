@@ -2,6 +2,7 @@
 
 #include "fuse-client/paths/copier.h"
 #include "fuse-client/paths/likeness.h"
+#include "fuse-client/paths/new_file.h"
 #include "fuse-client/paths/restore_target.h"
 #include "fuse-client/paths/snapshot_fit.h"
 #include "fuse-client/paths/snapshot_match.h"
@@ -53,6 +54,7 @@ class RollbackPlanner {
   Task<Outcome<Entries>> list(HeldInode directory);
   Task<Parent> asParent(HeldInode directory, Parent above);
   bool mayReuse(const Attr& old, const Attr& today) const;
+  bool isRedirected(const Attr& old, const Attr& today) const;  // of the top, after the comparison
   bool claim(const LinkGroup& group, const Attr& from, const Attr& today);
 
   bool mayBeUnrestored(const Removal& removal) const;
@@ -76,7 +78,8 @@ class RollbackPlanner {
   std::set<InodeId> quotas_;     // in the target
   std::set<InodeId> claimed_;    // matching files that have several names today
   std::set<InodeId> comesBack_;  // inodes of the snapshot that will have a copy
-  uint64_t kept_ = 0;            // entries that dropUnsafe() has left in place
+  std::set<uint32_t> affectedUsers_;  // owners of what is removed or replaced
+  uint64_t kept_ = 0;                 // entries that dropUnsafe() has left in place
   bool creates_ = false;
   bool leavesGaps_ = false;  // a name that cannot be restored is missing from the tree
 };
@@ -101,6 +104,7 @@ Task<RollbackPlanner::Parent> RollbackPlanner::asParent(HeldInode directory, Par
 Task<Removal> RollbackPlanner::removalOf(Parent parent, TreeEntry entry, std::string path) {
   auto& inode = entry.inode;
   observer_.begins(path, *inode);
+  if (!isPartName(entry.name)) affectedUsers_.insert(inode->uid);
   Removal removal{entry.name, inode->ino, inode.isDirectory(), !owns(*inode),
                   !taken_ || inode->btime <= *taken_};
   removal.stays = !parent.writable || (parent.protectsOthers && removal.isOthers);
@@ -138,6 +142,14 @@ bool RollbackPlanner::mayReuse(const Attr& old, const Attr& today) const {
   bool moved = vfs_.past().origin(old.ino) != today.ino && taken_ && today.btime <= *taken_;
   return !isAnotherUsersDirectory(tree_, old, today) &&
          !(uid_ == 0 && moved && today.uid != old.uid);
+}
+
+bool RollbackPlanner::isRedirected(const Attr& old, const Attr& today) const {
+  // A directory with other users' files may have been renamed to this name, whoever owns it.
+  if (uid_ != 0 || vfs_.past().origin(old.ino) == today.ino) return false;
+  bool isRecreated = today.uid == old.uid && !(taken_ && today.btime <= *taken_);
+  auto isOther = [&old](uint32_t uid) { return uid != 0 && uid != old.uid; };
+  return !isRecreated && std::ranges::any_of(affectedUsers_, isOther);
 }
 
 bool RollbackPlanner::claim(const LinkGroup& group, const Attr& from, const Attr& today) {
@@ -318,6 +330,7 @@ Task<Outcome<RollbackPlan>> RollbackPlanner::run(HeldInode from, Present to) {
   TreeEntry top{"", from};
   auto err = co_await compare(above, Parent(), top, to, "");
   if (err == Errno::OK && descent_.ended()) err = descent_.firstError();
+  if (err == Errno::OK && to && isRedirected(*from, **to)) err = kRedirected;
   if (err == Errno::OK && to && creates_) err = co_await checkQuotas(from, *to);
   if (err != Errno::OK) co_return err;
   plan_.complete = descent_.errors() == 0;

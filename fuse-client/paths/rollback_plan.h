@@ -53,6 +53,6 @@ Task<Outcome<RollbackPlan>> planRollback(Tree& tree, HeldInode from, std::option
                                          TreeObserver& observer);
 // taken: the snapshot's time, if known. What cannot be restored is noted in the descent, and the
 // observer is told what is kept. NOT_DIR; kRedirected: `to` is another user's directory, and not
-// empty. QUOTA: the result would not fit.
+// empty, or an unrelated one with other users' files. QUOTA: the result would not fit.
 
 }  // namespace dfs

@@ -54,6 +54,20 @@ equal "$(stat -c %u ann/own) $(cat ann/own/f)" "1002 his"
 snapshot restore ann s
 diff -r --no-dereference ann .snap/s/ann
 
+say "a shared directory under her directory's name"
+install -d -o 1001 -g 1001 team team/{a,b,c,hers}
+user 1001 touch team/{a,b,c}/f
+snapshot create team t
+mkdir -m 1777 team/drop
+mkdir team/roots
+for name in drop roots hers; do install -o 1002 -m 600 "$L/bob/f" team/$name/f; done
+user 1001 sh -ec 'cd team; rm -r a b c; mv drop a; mv roots b; mv hers c'
+for name in a b c; do refused snapshot restore team/$name t; done
+refused restore team/a --at t
+refused restore team/a/f --at t
+equal "$(cat team/{a,b,c}/f | xargs)" "his his his"
+snapshot rm team t
+
 say "local paths"
 user 1001 sh -ec "cd $L/ann; ln -s ../bob own; ln -s ../bob/f f; ln -s $M1/bob mount"
 refused get ann/own/f "$L/ann"
