@@ -201,6 +201,8 @@ Task<Outcome<Attr>> Copier::special(HeldInode from, Spot to) {
   auto made = co_await makeInPlace(tree_, to, make);
   auto err = made.err();
   if (err == Errno::OK && options_.preserve) err = co_await preserve(tree_, *from, **made);
+  if (err == Errno::OK && !options_.preserve && from.isSymlink())
+    err = co_await keepLinkOwner(tree_, **made, from->uid, *target);
   if (err != Errno::OK) co_return err;
   co_return **made;
 }

@@ -24,6 +24,9 @@ enum class LinkPolicy {
   TRUSTED,
 };
 
+bool linkCopyKeepsOwner(uint32_t copier, uint32_t owner, const std::string& target);
+// Root's copy of another user's link would otherwise be trusted, wherever it leads.
+
 class LinkTrust {
  public:
   LinkTrust(LinkPolicy policy, uint32_t user) : policy_(policy), user_(user) {}

@@ -534,7 +534,8 @@ first failure.
 Other users cannot redirect root, here or in *put* and *get*, also in local paths. Root does not follow their symbolic links (exit
 code 5), except to read something that belongs to the link's owner; a local link into a mount is refused even then. Below a directory that
 others can write, the same applies to root's own links, unless they are relative and have no "..". Name the real path instead. For every user, the same
-applies to rollbacks and to changes of quotas, schedules and existing snapshots.
+applies to rollbacks and to changes of quotas, schedules and existing snapshots. Root's copy of a link that is absolute or has ".." keeps
+the original's owner.
 
 Bytes of a name that are not UTF-8 or not printable are shown as \\xHH. *--json* prints {"schema":1,"entries":[...]} with one entry
 per line and times in UTC; there, a byte that is not UTF-8 is the character U+EF00 plus that byte. Other times are local unless they

@@ -68,6 +68,14 @@ refused restore team/a/f --at t
 equal "$(cat team/{a,b,c}/f | xargs)" "his his his"
 snapshot rm team t
 
+say "root's copies of her links"
+user 1001 sh -ec 'mkdir ann/links; ln -s ../bob/p/src ann/links/d; ln -s ../f ann/links/f'
+"$DFS" cp -r ann/links copied
+"$DFS" get -r ann/links "$L/fetched"
+"$DFS" put -r "$L/fetched" uploaded
+for copy in copied uploaded; do refused cp ann/own/f $copy/d/f; done
+refused put "$L/fetched/f" ann/leak
+
 say "local paths"
 user 1001 sh -ec "cd $L/ann; ln -s ../bob own; ln -s ../bob/f f; ln -s $M1/bob mount"
 refused get ann/own/f "$L/ann"

@@ -261,9 +261,11 @@ Task<void> Get::entryTo(Descent& descent, HeldInode inode, std::string inner) {
   auto target = co_await remote_.must(remote_.vfs().readlink(inode->ino), path);
   ResolvedPath parent(directoryOf(local));
   auto part = parent.child(partName(baseName(local), remote_.env().random.next()));
-  bool made = ::symlink(target.c_str(), part.c_str()) == 0 &&
-              rename(part.c_str(), parent.child(baseName(local)).c_str()) == 0;
-  if (made) co_return;
+  bool made = ::symlink(target.c_str(), part.c_str()) == 0;
+  // This fails where root is squashed, or the owner is not mapped.
+  if (made && linkCopyKeepsOwner(geteuid(), inode->uid, target))
+    (void)lchown(part.c_str(), inode->uid, static_cast<gid_t>(-1));
+  if (made && rename(part.c_str(), parent.child(baseName(local)).c_str()) == 0) co_return;
   int reason = errno;
   unlink(part.c_str());
   failCommand(exitCodeOf(reason), local + ": " + strerror(reason));

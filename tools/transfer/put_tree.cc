@@ -3,6 +3,7 @@
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/sentence.h"
+#include "fuse-client/paths/likeness.h"
 #include "fuse-client/paths/new_file.h"
 #include "fuse-client/vfs/past.h"
 #include "tools/transfer/put.h"
@@ -133,7 +134,9 @@ Task<void> Put::entryTo(std::string local, const Entry& entry) {
   auto link = [this, &to, &entry](const std::string& name) {
     return remote_.vfs().symlink(to.directory->ino, name, entry.target, remote_.caller());
   };
-  co_await remote_.must(makeInPlace(remote_.tree(), to, link), entry.path);
+  auto made = co_await remote_.must(makeInPlace(remote_.tree(), to, link), entry.path);
+  auto err = co_await keepLinkOwner(remote_.tree(), *made, entry.info.st_uid, entry.target);
+  if (err != Errno::OK) failErrno(entry.path, err);
 }
 
 }  // namespace dfs
