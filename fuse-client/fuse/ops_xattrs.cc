@@ -1,6 +1,7 @@
 #include "common/host/mounts.h"
 #include "common/posix/xattr.h"
 #include "fuse-client/fuse/ops.h"
+#include "fuse-client/vfs/old_xattrs.h"
 
 #include <sys/xattr.h>
 
@@ -68,6 +69,10 @@ Task<void> FuseOps::getxattr(Request& r, InodeId ino, std::string name, size_t r
     co_return;
   }
   auto value = co_await vfs_.getxattr(ino, kj::mv(name));
+  if (value.ok() && space.ok() && *space == XattrSpace::USER && vfs_.past().origin(ino) != ino) {
+    auto err = co_await mayReadOldXattrs(vfs_, ino, callerOf(r));
+    if (err != Errno::OK) value = err;
+  }
   if (!value.ok()) {
     r.error(value.err());
   } else if (room == 0) {

@@ -92,7 +92,8 @@ std::vector<meta::XattrRecord> SnapshotQueries::xattrs(uint64_t id, InodeId ino)
   auto all = tree.xattrs(ino);
   if (!within_ || !within_->restrictions().fixedUser || within_->restrictions().uid == 0)
     return all;
-  bool reads = fixedUserMay(tree, tree.inode(ino).value(), meta::kMayRead);
+  auto inode = tree.inode(ino).value();
+  bool reads = fixedUserMay(tree, inode, meta::kMayRead) && (inode.directory() || mayRead(id, ino));
   std::erase_if(all, [reads](auto& xattr) {
     auto space = *xattrSpace(xattr.name);
     return space == XattrSpace::TRUSTED || (space == XattrSpace::USER && !reads);

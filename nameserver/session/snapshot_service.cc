@@ -118,6 +118,14 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::SnapshotsParams::Read
     snapshot.heldBytes = held_.bytesOf(snapshot);
     bool isClosed = path && params.getBelow() && snapshot.home == snapshot.directory &&
                     !user.may(meta::heldInode(store, snapshot.home), meta::kMayRead);
+    if (path && params.getBelow() && !isClosed) {
+      auto rights = rightsOf(params.getCredentials());
+      auto top = client.restrictions ? queries_.subtree(*client.restrictions).top() : InodeId();
+      meta::OldDataAccess access(store, rights, snapshot.home, top);
+      isClosed = rights.uid != snapshot.owner.uid &&
+                 !access.couldAccess({.snapshot = snapshot.id}, snapshot.directory,
+                                     meta::kMayRead | meta::kMaySearch);
+    }
     if (isClosed || (client.restrictions &&
                      queries_.subtree(*client.restrictions).reach(snapshot.home) != Errno::OK)) {
       snapshot.size = {};  // of more than it may see

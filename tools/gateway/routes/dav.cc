@@ -1,5 +1,7 @@
 #include "tools/gateway/routes/dav.h"
 
+#include "fuse-client/vfs/old_xattrs.h"
+
 #include <algorithm>
 
 namespace dfs::gateway {
@@ -68,6 +70,8 @@ bool isWin32Mtime(const XmlName& name) {
 Task<Properties> readProperties(Call& call, Attr attr) {
   if (!attr.xattrs) co_return Properties();
   auto err = co_await call.tree.may(attr, kToRead);
+  if (err == Errno::OK && call.tree.isPast(attr))
+    err = co_await mayReadOldXattrs(call.tree.vfs(), attr.ino, call.tree.caller());
   Outcome<kj::Array<kj::byte>> value = err == Errno::OK ? Errno::NO_DATA : err;
   if (err == Errno::OK) value = co_await call.tree.vfs().getxattr(attr.ino, kPropertiesAttribute);
   if (value.err() == Errno::IO) refuse(Errno::IO);
