@@ -814,12 +814,13 @@ deleted. The directory's owner can take one; where a quota applies to any part o
 *dfs snapshot hold* _DIR_ _NAME_, *dfs snapshot release* _DIR_ _NAME_
 	Protects a snapshot from *rm* and from its schedule, or ends that. Only an administrator can release an administrator's hold.
 
-*dfs snapshot restore* _DIR_ _NAME_ [*--to* _PLACE_] [*-n* | *--dry-run*] [*-q* | *--quiet*] [*-v* | *--verbose*]
+*dfs snapshot restore* _DIR_ _NAME_ [*--to* _PLACE_] [*-n* | *--dry-run*] [*-f* | *--force*] [*-q* | *--quiet*] [*-v* | *--verbose*]
 	Makes _DIR_, or the new or empty directory _PLACE_, equal to _DIR_ in the snapshot, which may be an enclosing one. Files that are
 	removed or replaced go to the history. This is not atomic: stop programs that use the directory first. Missing parents of _DIR_
 	are created with mode 0700. What you could not put back is kept and reported. Deleted directories get their quotas and schedules
 	back, or these are reported as gone. *--dry-run* lists what would be created, replaced, updated (a directory's attributes) and
-	removed. A terminal shows the progress.
+	removed. A terminal shows the progress. If another user may have changed which snapshot _NAME_ means, by taking one or by renaming
+	a directory, the exit code is 8; *--force* uses the nearest snapshot of that name.
 
 *dfs snapshot schedule* _DIR_ [*--every* _DURATION_] [*--keep* _N_ | *--off*]
 	Shows the schedules, or sets the one for an interval like 15m, 1h or 7d, which keeps its newest _N_ snapshots. *--off* ends that

@@ -83,6 +83,7 @@ void addSnapshot(Tool& tool) {
   offerSnapshot(back);
   back.option("--to", back.to, "PLACE", "Restore into this new or empty directory instead");
   back.flag("-n,--dry-run", back.dryRun, "List what would change, and change nothing");
+  back.flag("-f,--force", back.force, "If the name is ambiguous, use the nearest snapshot");
   back.offerProgress();
 
   offerSchedule(addVerb(tool,

@@ -7,12 +7,104 @@
 #include "fuse-client/paths/directory_reader.h"
 #include "fuse-client/paths/restore_target.h"
 #include "fuse-client/paths/snapshot_restore.h"
+#include "fuse-client/vfs/past.h"
 #include "fuse-client/vfs/quotas.h"
 #include "tools/files/files.h"
 #include "tools/files/refusal.h"
 
+#include <sys/stat.h>
+
+#include <algorithm>
+
 namespace dfs {
 namespace {
+
+struct PathStep {
+  std::string path;
+  Spot spot;                             // of an existing directory
+  std::optional<SnapshotInfo> snapshot;  // what the snapshot's name means there
+};
+
+Task<std::vector<PathStep>> stepsTo(Job& job, Operand operand, std::string snapshot) {
+  // From the root, as far as the path exists.
+  std::vector<PathStep> steps;
+  for (size_t end = 0;; end = std::min(operand.path.find('/', end + 1), operand.path.size())) {
+    auto path = operand.path.substr(0, end);
+    auto spot = co_await job.tree().locate(path, LastLink::FOLLOW);
+    if (!spot.ok() && !leadsNowhere(spot.err())) failErrno(operand.given, spot.err());
+    if (!spot.ok() || !spot->inode || !spot->inode->isDirectory()) break;
+    auto visible = co_await unlessRefused(
+        job, job.tree().vfs().snapshots().visibleIn((*spot->inode)->ino), operand);
+    steps.push_back({path, *spot, std::nullopt});
+    for (auto& one : visible) {
+      if (one.name == snapshot) steps.back().snapshot = one;
+    }
+    if (end == operand.path.size()) break;
+  }
+  co_return steps;
+}
+
+Task<bool> shadows(Tree& tree, SnapshotInfo chosen, PathStep above, std::string path) {
+  // Whether another user's snapshot hides one of the caller's or root's that also has the path.
+  auto isTrusted = [&tree](uint32_t uid) { return uid == 0 || uid == tree.caller().uid; };
+  if (!above.snapshot || isTrusted(chosen.uid) || !isTrusted(above.snapshot->uid)) co_return false;
+  // The name server names scheduled snapshots by their time, so these show the same second.
+  if (chosen.everySec != 0 && above.snapshot->everySec != 0) co_return false;
+  path.insert(above.path.size(), std::string("/") + kSnapName + "/" + chosen.name);
+  auto found = co_await tree.find(path);
+  co_return found.err() != Errno::NO_ENT;
+}
+
+Task<bool> mayBeSwapped(Tree& tree, Spot spot, uint32_t owner, Time taken) {
+  // Whether it got its name after `taken`, where others than `owner` and root can rename.
+  auto& parent = *spot.directory;
+  auto& directory = **spot.inode;
+  auto isOther = [owner](uint32_t uid) { return uid != 0 && uid != owner; };
+  bool isShared = (parent.mode & (S_IWGRP | S_IWOTH)) != 0 &&
+                  ((parent.mode & S_ISVTX) == 0 || isOther(directory.uid));
+  if (spot.name.empty() || !(isShared || isOther(parent.uid))) co_return false;
+  PastScope scope{parent.ino, spot.name, tree.caller()};
+  auto versions = co_await tree.vfs().past().versions(scope);
+  auto named = directory.ctime;  // at the latest
+  if (versions.ok()) {
+    for (auto& one : *versions) {
+      if (one.ending == schema::Ending::NONE && one.attr.ino == directory.ino &&
+          one.since != Time())
+        named = one.since;
+    }
+  }
+  co_return taken < named;
+}
+
+Task<void> refuseIfAmbiguous(Job& job, Operand operand, std::string name, uint32_t owner,
+                             std::optional<SnapshotInfo> chosen) {
+  auto& tree = job.tree();
+  auto steps = co_await stepsTo(job, operand, name);
+  for (auto step = steps.rbegin(); step != steps.rend() && !chosen; ++step) chosen = step->snapshot;
+  if (!chosen) co_return;
+  auto ambiguous = operand.given + ": the snapshot name " + name + " is ambiguous: ";
+  bool swapped = false;
+  for (auto& step : steps) {
+    bool hides = co_await shadows(tree, *chosen, step, operand.path);
+    if (hides) {
+      failCommand(kExitUnsafe,
+                  ambiguous + "one taken by " + job.owners().user(chosen->uid) +
+                      " hides that of an enclosing directory; use it with --force, or remove it "
+                      "with `dfs snapshot rm` to use the enclosing one");
+    }
+    if (!swapped && tree.caller().uid == 0 && !chosen->directoryRemoved)
+      swapped = co_await mayBeSwapped(tree, step.spot, owner, chosen->created);
+    if ((*step.spot.inode)->ino == chosen->directory) break;
+  }
+  if (!swapped) co_return;
+  auto all = co_await unlessRefused(
+      job, tree.vfs().snapshots().below(tree.vfs().root(), tree.caller()), operand);
+  if (std::ranges::count(all, name, &SnapshotInfo::name) < 2) co_return;
+  failCommand(kExitUnsafe,
+              ambiguous + "this directory of " + job.owners().user(owner) +
+                  " may have been moved here since, and another has a snapshot of that name; find "
+                  "the right one with `dfs snapshot ls`, and confirm it with --force");
+}
 
 Task<Spot> emptyTarget(Job& job, Operand place) {
   auto spot =
@@ -124,6 +216,7 @@ Task<void> revertToSnapshot(Job& job, const FileOptions& options, Operand operan
   if (!from->isDirectory())
     failCommand(kExitUsage,
                 operand.given + " is not a directory; use `dfs restore FILE --at NAME`");
+  if (!options.force) co_await refuseIfAmbiguous(job, operand, options.snapshot, (*from)->uid, own);
 
   auto place = options.target.value_or(operand);
   auto to = co_await rollbackTarget(job, options, place, own);
