@@ -57,6 +57,8 @@ class RollbackPlanner {
   bool isRedirected(const Attr& old, const Attr& today) const;  // of the top, after the comparison
   bool claim(const LinkGroup& group, const Attr& from, const Attr& today);
 
+  bool keepMovedIn(Removal& removal);  // true: it is or contains such a directory
+  void keepMovedIn(RollbackStep& step);
   bool mayBeUnrestored(const Removal& removal) const;
   bool dropUnsafe(Removal& removal, const std::string& path);  // true: nothing of it is left to do
   bool dropUnsafe(RollbackStep& step, const std::string& path);
@@ -80,6 +82,10 @@ class RollbackPlanner {
   std::set<InodeId> comesBack_;  // inodes of the snapshot that will have a copy
   std::set<uint32_t> affectedUsers_;  // owners of what is removed or replaced
   uint64_t kept_ = 0;                 // entries that dropUnsafe() has left in place
+
+  uint32_t treeOwner_ = 0;
+  std::set<InodeId> foreign_;    // directories to remove: of other owners, older than the snapshot
+  std::set<InodeId> misplaced_;  // directories of the snapshot that are not under their name
   bool creates_ = false;
   bool leavesGaps_ = false;  // a name that cannot be restored is missing from the tree
 };
@@ -110,6 +116,8 @@ Task<Removal> RollbackPlanner::removalOf(Parent parent, TreeEntry entry, std::st
   removal.stays = !parent.writable || (parent.protectsOthers && removal.isOthers);
   auto err = Errno::OK;
   if (inode.isDirectory()) {
+    if (uid_ == 0 && taken_ && removal.predatesSnapshot && inode->uid != treeOwner_)
+      foreign_.insert(inode->ino);
     auto self = co_await asParent(inode, parent);
     auto visit = [this, self, &removal](const TreeEntry& child, const std::string& inner) {
       return kj::Promise<Removal>(removalOf(self, child, inner)).then([&removal](Removal&& one) {
@@ -210,6 +218,7 @@ Task<Errno> RollbackPlanner::compare(RollbackStep& into, Parent parent, TreeEntr
 Task<Errno> RollbackPlanner::compareDirectory(RollbackStep& into, Parent parent, RollbackStep step,
                                               HeldInode from, Present today, std::string path) {
   auto origin = step.group.second;
+  if (!today || (*today)->ino != origin) misplaced_.insert(origin);
   Parent self{.certain = parent.certain, .quota = parent.quota};
   Outcome<Entries> entries = Entries();
   bool timeDiffers = false;
@@ -265,9 +274,27 @@ Task<Errno> RollbackPlanner::compareEntries(RollbackStep& step, Parent self, Hel
   co_return Errno::OK;
 }
 
+bool RollbackPlanner::keepMovedIn(Removal& removal) {
+  // Moving a directory takes no right to remove its contents.
+  if (foreign_.contains(removal.ino) && !misplaced_.contains(removal.ino)) {
+    removal.stays = true;
+    removal.entries.clear();
+    return true;
+  }
+  bool found = false;
+  for (auto& entry : removal.entries) found = keepMovedIn(entry) || found;
+  return found;
+}
+
+void RollbackPlanner::keepMovedIn(RollbackStep& step) {
+  if (step.displaced && keepMovedIn(*step.displaced)) leavesGaps_ = true;
+  for (auto& inner : step.steps) keepMovedIn(inner);
+  for (auto& removal : step.removals) keepMovedIn(removal);
+}
+
 bool RollbackPlanner::mayBeUnrestored(const Removal& removal) const {
   // A file that was moved and then saved by an editor is a new inode under a new name.
-  if (descent_.errors() == 0 || comesBack_.contains(removal.ino)) return false;
+  if ((descent_.errors() == 0 && !leavesGaps_) || comesBack_.contains(removal.ino)) return false;
   return leavesGaps_ || removal.predatesSnapshot || removal.isOthers;
 }
 
@@ -326,6 +353,7 @@ Task<Outcome<RollbackPlan>> RollbackPlanner::run(HeldInode from, Present to) {
     if (!quotas.ok()) co_return quotas.err();
     for (auto& quota : *quotas) quotas_.insert(quota.directory);
   }
+  treeOwner_ = from->uid;
   RollbackStep above;
   TreeEntry top{"", from};
   auto err = co_await compare(above, Parent(), top, to, "");
@@ -334,6 +362,7 @@ Task<Outcome<RollbackPlan>> RollbackPlanner::run(HeldInode from, Present to) {
   if (err == Errno::OK && to && creates_) err = co_await checkQuotas(from, *to);
   if (err != Errno::OK) co_return err;
   plan_.complete = descent_.errors() == 0;
+  keepMovedIn(above);
   if (!above.steps.empty()) dropUnsafe(plan_.top.emplace(kj::mv(above.steps.front())), "");
   co_return kj::mv(plan_);
 }

@@ -8,6 +8,8 @@
 //   2. It neither removes nor replaces another user's file that this user cannot read.
 //   3. If a part of the snapshot cannot be restored, whatever might be that part under another name
 //      stays too.
+//   4. Root does not remove a directory that was elsewhere when the snapshot was taken, unless it
+//      belongs to the owner of the tree.
 
 #include "fuse-client/paths/descent.h"
 

@@ -63,6 +63,22 @@ ends_with 5 '0 entries restored, 0 removed' user_dfs 1001 snapshot restore close
 snapshot restore closed s
 equal "$(stat -c %a closed)" 755
 
+say "a colleague's directory that was moved in"
+install -d -o 1001 -g 1001 outside outside/hers home home/d
+install -d -o 1002 -g 1001 -m 775 outside/his home/inside
+user 1002 sh -ec 'umask 077; mkdir outside/his/private; echo his > outside/his/private/f'
+user 1001 touch home/d/f
+snapshot create home s
+user 1001 sh -ec 'mv outside/* home; mv home/inside home/renamed'
+ends_with 3 'home/his: kept.*move it away' snapshot restore home s
+equal "$(echo home/*)" "home/d home/his home/inside"
+user 1001 sh -ec 'cd home; mv d e; mv his d'
+ends_with 5 'home/d: kept' snapshot restore home s
+equal "$(cat home/d/private/f home/e/f)" his
+mv home/d outside/his
+snapshot restore home s
+diff -r home home/.snap/s
+
 say "quotas that are too small, or filled by an open file"
 mkdir tight
 fill tight/f 6

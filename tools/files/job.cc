@@ -99,9 +99,11 @@ void Tally::pruned(const std::string& path) {
 }
 
 void Tally::kept(const std::string& path) {
-  job_.failed(kExitDenied, top_.below(path).given +
-                               ": kept, because you may not remove it or might not get it back; "
-                               "root can complete the rollback");
+  const char* reason =
+      job_.tree().caller().uid == 0
+          ? "the rollback could not put it back; move it away or remove it, and run this again"
+          : "you may not remove it or might not get it back; root can complete the rollback";
+  job_.failed(kExitDenied, top_.below(path).given + ": kept, because " + reason);
 }
 
 void Tally::failed(const std::string& path, Errno err) {
