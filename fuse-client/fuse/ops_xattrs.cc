@@ -69,7 +69,7 @@ Task<void> FuseOps::getxattr(Request& r, InodeId ino, std::string name, size_t r
     co_return;
   }
   auto value = co_await vfs_.getxattr(ino, kj::mv(name));
-  if (value.ok() && space.ok() && *space == XattrSpace::USER && vfs_.past().origin(ino) != ino) {
+  if (value.ok() && space.ok() && *space == XattrSpace::USER && isOldInode(ino)) {
     auto err = co_await mayReadOldXattrs(vfs_, ino, callerOf(r));
     if (err != Errno::OK) value = err;
   }

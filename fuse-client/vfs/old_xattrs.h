@@ -3,11 +3,16 @@
 //
 // Thread: the loop's. The Vfs outlives the promise.
 
+#include "common/cluster/moment.h"
 #include "fuse-client/vfs/past.h"
 
 #include <fcntl.h>
 
 namespace dfs {
+
+constexpr bool isOldInode(InodeId ino) {
+  return leapOf(ino.value, kInodeBits) > kLeapsMax;
+}
 
 inline Task<Errno> mayReadOldXattrs(Vfs& vfs, InodeId ino, Caller caller) {
   // ACCESS: the user may not open or list it. The mode must be checked as well.
