@@ -354,11 +354,16 @@ KernelFile::Call::~Call() noexcept(false) {
   file_.changed_.wake();
 }
 
+bool KernelFile::Call::agreesWithFile() const {
+  // The size may have been lowered since an append chose its offset. The gap is then no hole.
+  return sizeAgrees_ && (!write_->append || file_.view_.finalSize().is(write_->offset));
+}
+
 Task<void> KernelFile::Call::wrote(uint64_t bytes) {
   auto offset = write_->offset, end = offset + bytes;
-  bool isMisplaced = write_->append && !(sizeAgrees_ && file_.view_.finalSize().is(offset));
+  bool isMisplaced = write_->append && !agreesWithFile();
   if (isMisplaced && file_.pages_->end() > 0) file_.markStale();
-  Exposure exposure{.newBytesAreRight = write_->buffered && sizeAgrees_};
+  Exposure exposure{.newBytesAreRight = write_->buffered && agreesWithFile()};
   if (isMisplaced || racedWithRead_ || write_->leavesOldPages) exposure.wrongFrom = offset;
   // The kernel keeps a partly written last page locked, unless it holds data.
   if (write_->buffered && (end != pageStart(end) || bytes < kernelPageBytes()))
@@ -423,7 +428,7 @@ Task<void> KernelFile::Call::writeBackOldPages() {
 std::pair<uint64_t, uint64_t> KernelFile::Call::pinnedRange() const {
   auto from = file_.view_.finalSize().min, end = write_->offset + write_->bytes;
   bool isAdjacent = pageStart(write_->offset) <= pageEnd(from);
-  if (!write_->buffered || (sizeAgrees_ && !racedWithRead_) || !isAdjacent ||
+  if (!write_->buffered || (agreesWithFile() && !racedWithRead_) || !isAdjacent ||
       !file_.isOpenForRead() || from >= file_.pages_->end())
     return {};
   return {from, pageStart(end - 1)};

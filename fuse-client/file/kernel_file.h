@@ -125,6 +125,7 @@ class KernelFile final : public kj::Refcounted {
       uint64_t wrongFrom = UINT64_MAX;          // cached bytes from here on may be wrong anyway
       uint64_t lockedFrom = PendingIo::kNoEnd;  // as in CachedPages::invalidate
     };
+    bool agreesWithFile() const;  // the kernel's size did, and it has put an append at that end
     Task<void> answer(KernelView::Effect effect, uint64_t size, Exposure exposure);
 
     KernelFile& file_;

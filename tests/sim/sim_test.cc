@@ -57,6 +57,11 @@ TEST(Simulator, PagesHoldUnderFaults) {
   runSeeds(runPageRaces);
 }
 
+TEST(Simulator, AnAppendAtAStaleEndExposesNoPadding) {
+  quietLog();
+  for (auto& failure : runPageRaces(38, 0).failures) ADD_FAILURE() << failure;
+}
+
 TEST(Simulator, SeedsThatHaveFailedHoldNow) {
   // 15: a store lost its power, was brought up, and the other was killed: fsync answered IO.
   // 138: a block accepted after a crash was uncommitted for ever. 289: a holder killed amid another's fsync.
