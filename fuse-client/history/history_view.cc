@@ -86,20 +86,20 @@ Task<Outcome<uint64_t>> HistoryView::copyRange(InodeId from, uint64_t fromOffset
   co_return uint64_t(*written);
 }
 
-kj::Promise<Errno> HistoryView::verify(InodeId fileInSnapshot) {
-  if (leapOf(metadata_.view().version, kVersionBits) == 0) return Errno::OK;
-  return soft_(verifyRows(fileInSnapshot));
+kj::Promise<Outcome<bool>> HistoryView::isDamaged(InodeId fileInSnapshot) {
+  if (leapOf(metadata_.view().version, kVersionBits) == 0) return Outcome<bool>(false);
+  return soft_(hasLostBlocks(fileInSnapshot));
 }
 
-Task<Errno> HistoryView::verifyRows(InodeId ino) {
+Task<Outcome<bool>> HistoryView::hasLostBlocks(InodeId ino) {
   for (uint64_t offset = 0;;) {
     auto rows = co_await tree_.rows(ino, offset, kFileBytesMax);
     if (!rows.ok()) co_return rows.err();
     for (auto& [index, row] : rows->map.rows()) {
-      if (row.block.sequence() == 0) co_return Errno::IO;
+      if (row.block.sequence() == 0) co_return true;
     }
     offset = rows->end;
-    if (offset >= rows->map.size()) co_return Errno::OK;
+    if (offset >= rows->map.size()) co_return false;
   }
 }
 

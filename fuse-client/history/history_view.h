@@ -24,7 +24,7 @@ class HistoryView final : public Past {
   kj::Promise<Outcome<std::vector<PastEntry>>> versions(PastScope scope) override;
   kj::Promise<Outcome<Page>> deleted(PastScope scope, bool recursive, std::string cursor) override;
   kj::Promise<Outcome<Purged>> purge(PastScope scope) override { return purgeAll(kj::mv(scope)); }
-  kj::Promise<Errno> verify(InodeId fileInSnapshot) override;
+  kj::Promise<Outcome<bool>> isDamaged(InodeId fileInSnapshot) override;
   kj::Promise<Outcome<KeepRule>> keeping(InodeId directory) override;
   kj::Promise<Outcome<KeepRule>> keep(InodeId directory, KeepRule rule, Caller caller) override;
   kj::Promise<Outcome<Attr>> reach(PastEntry entry) override;
@@ -37,7 +37,7 @@ class HistoryView final : public Past {
 
  private:
   PastScope confined(PastScope scope);
-  Task<Errno> verifyRows(InodeId ino);
+  Task<Outcome<bool>> hasLostBlocks(InodeId ino);
   Task<Outcome<Purged>> purgeAll(PastScope scope);
 
   MetadataClient& metadata_;

@@ -43,13 +43,18 @@ bool wouldExpose(const Caller& caller, const Attr& old, const Attr& today) {
 
 Task<Errno> Copier::any(HeldInode from, Spot to, std::string path) {
   if (to.inode && vfs_.past().isPlaceholder((*to.inode)->ino)) to.inode.reset();
+  if (options_.ofSnapshot && from.isFile()) {
+    // Equal metadata would hide the loss (F13).
+    auto damaged = co_await vfs_.past().isDamaged(from->ino);
+    if (damaged.err() == Errno::IO) co_return Errno::IO;
+    if (damaged.ok() && *damaged) {
+      descent_.skip(path, Errno::IO);
+      co_return Errno::OK;
+    }
+  }
   if (to.inode) {
     bool same = options_.restores && identity(*from) == (*to.inode)->ino;
     bool unchanged = same && (!options_.ofSnapshot || isUnchangedSince(vfs_, *from, **to.inode));
-    if (unchanged && options_.ofSnapshot && from.isFile()) {
-      auto state = co_await vfs_.past().verify(from->ino);
-      if (state == Errno::IO) co_return state;  // equal metadata would hide the loss (F13)
-    }
     if (unchanged && !from.isDirectory()) co_return Errno::OK;
     if (from->ino == (*to.inode)->ino) co_return Errno::INVAL;
     bool merges = from.isDirectory() && to.inode->isDirectory();
@@ -194,15 +199,14 @@ Task<Outcome<Attr>> Copier::special(HeldInode from, Spot to) {
   if (!target.ok()) co_return target.err();
   auto mode = co_await permissions(*from, *to.directory);
   if (!mode.ok()) co_return mode.err();
-  auto make = [this, &from, &to, &target, &mode](const std::string& name) {
-    if (from.isSymlink()) return vfs_.symlink(to.directory->ino, name, *target, tree_.caller());
+  auto make = [this, &from, &to, &mode](const std::string& name) {
     return vfs_.mknod(to.directory->ino, name, from->kind, *mode, from->rdev, tree_.caller());
   };
-  auto made = co_await makeInPlace(tree_, to, make);
+  auto making =
+      from.isSymlink() ? copySymlink(tree_, to, *target, from->uid) : makeInPlace(tree_, to, make);
+  auto made = co_await kj::mv(making);
   auto err = made.err();
   if (err == Errno::OK && options_.preserve) err = co_await preserve(tree_, *from, **made);
-  if (err == Errno::OK && !options_.preserve && from.isSymlink())
-    err = co_await keepLinkOwner(tree_, **made, from->uid, *target);
   if (err != Errno::OK) co_return err;
   co_return **made;
 }

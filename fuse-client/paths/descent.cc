@@ -5,9 +5,13 @@
 namespace dfs {
 
 void Descent::note(const std::string& path, Errno err) {
+  skip(path, err);
+  ended_ = ended_ || err == Errno::IO || err == Errno::NO_SPACE || err == Errno::QUOTA;
+}
+
+void Descent::skip(const std::string& path, Errno err) {
   if (err == Errno::OK || ended_) return;
   if (errors_++ == 0) first_ = err;
-  ended_ = err == Errno::IO || err == Errno::NO_SPACE || err == Errno::QUOTA;
   observer_.failed(path, err);
 }
 

@@ -19,7 +19,8 @@ class Descent {
   Task<Errno> through(HeldInode directory, std::string path, Visit visit);
   // Visits each entry and notes how that ends: directories one by one, others several at a time.
   // The result is that of listing.
-  void note(const std::string& path, Errno err);
+  void note(const std::string& path, Errno err);  // an error of the whole cluster ends the work
+  void skip(const std::string& path, Errno err);  // an error of this entry alone
 
   Errno firstError() const { return first_; }
   bool ended() const { return ended_; }

@@ -122,14 +122,6 @@ Task<Errno> preserve(Tree& tree, Attr from, Attr to) {
   co_return done.err();
 }
 
-Task<Errno> keepLinkOwner(Tree& tree, Attr copy, uint32_t owner, std::string target) {
-  if (!linkCopyKeepsOwner(tree.caller().uid, owner, target)) co_return Errno::OK;
-  auto wanted = copy;
-  wanted.uid = owner;
-  auto owned = co_await giveOwners(tree, wanted, copy);
-  co_return owned.err();
-}
-
 Task<Errno> mirrorAttributes(Tree& tree, Attr from, Attr to) {
   auto failed = [](Errno err) {
     return err != Errno::OK && err != Errno::PERM && err != Errno::ACCESS && err != Errno::NO_DATA;

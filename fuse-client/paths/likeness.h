@@ -14,9 +14,6 @@ Task<Errno> preserve(Tree& tree, Attr from, Attr to);
 // As cp -p: owner and group where the user may give them, times, mode and access lists. If the group
 // is another, the mode is narrowed instead (rights.h).
 
-Task<Errno> keepLinkOwner(Tree& tree, Attr copy, uint32_t owner, std::string target);
-// Gives the copy of a symbolic link the original's owner, where link_trust.h requires that.
-
 Task<Errno> mirrorAttributes(Tree& tree, Attr from, Attr to);
 // Makes the extended attributes equal, except for ACLs and those that the user may not change.
 

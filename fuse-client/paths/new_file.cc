@@ -1,6 +1,7 @@
 #include "fuse-client/paths/new_file.h"
 
 #include "fuse-client/paths/likeness.h"
+#include "fuse-client/paths/link_trust.h"
 #include "fuse-client/vfs/past.h"
 
 #include <sys/stat.h>
@@ -35,11 +36,21 @@ Task<Outcome<bool>> inheritsRights(Tree& tree, Spot spot, IfTaken ifTaken) {
   co_return true;
 }
 
+Spot partOf(Tree& tree, const Spot& spot) {
+  return {spot.directory, partName(spot.name, tree.host().env().random.next()), std::nullopt};
+}
+
 Task<Outcome<HeldInode>> renamePart(Tree tree, Spot part, Spot spot,
-                                    kj::Promise<Outcome<Attr>> making) {
+                                    kj::Promise<Outcome<Attr>> making,
+                                    std::optional<uint32_t> owner = std::nullopt) {
   auto made = co_await hold(tree.host(), kj::mv(making));
   auto err = made.err();
-  if (err == Errno::OK) err = co_await tree.move(part, spot, true);
+  if (err == Errno::OK && owner) {
+    SetAttr set{.uid = true, .to = {.uid = *owner}};
+    auto given = co_await tree.vfs().setattr((*made)->ino, set, nullptr, tree.caller());
+    if (given.err() != Errno::PERM) err = given.err();  // PERM: root is squashed
+  }
+  if (err == Errno::OK) err = co_await tree.move(part, spot, spot.inode.has_value());
   if (err != Errno::OK) {
     auto removed = tree.vfs().unlink(part.directory->ino, part.name, tree.caller());
     tree.host().inBackground(removed.ignoreResult().attach(kj::mv(part)));
@@ -84,8 +95,19 @@ bool isPartName(std::string_view name) {
 
 kj::Promise<Outcome<HeldInode>> makeInPlace(Tree& tree, const Spot& spot, MakeName make) {
   if (!spot.inode) return hold(tree.host(), make(spot.name));
-  Spot part{spot.directory, partName(spot.name, tree.host().env().random.next()), std::nullopt};
+  auto part = partOf(tree, spot);
   return tree.host().toTheEnd<Outcome<HeldInode>>(renamePart(tree, part, spot, make(part.name)));
+}
+
+kj::Promise<Outcome<HeldInode>> copySymlink(Tree& tree, const Spot& spot, const std::string& target,
+                                            uint32_t owner) {
+  auto make = [&](const std::string& name) {
+    return tree.vfs().symlink(spot.directory->ino, name, target, tree.caller());
+  };
+  if (!linkCopyKeepsOwner(tree.caller().uid, owner, target)) return makeInPlace(tree, spot, make);
+  auto part = partOf(tree, spot);
+  return tree.host().toTheEnd<Outcome<HeldInode>>(
+      renamePart(tree, part, spot, make(part.name), owner));
 }
 
 Task<Errno> mayTake(Tree& tree, Spot spot, IfTaken ifTaken) {

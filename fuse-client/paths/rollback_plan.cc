@@ -175,8 +175,13 @@ Task<Errno> RollbackPlanner::compare(RollbackStep& into, Parent parent, TreeEntr
   observer_.begins(path, *old);
   if (old.isFile()) {
     // Equal metadata would hide the loss (F13).
-    auto state = co_await vfs_.past().verify(old->ino);
-    if (state == Errno::IO) co_return state;
+    auto damaged = co_await vfs_.past().isDamaged(old->ino);
+    if (damaged.err() == Errno::IO) co_return Errno::IO;
+    if (damaged.ok() && *damaged) {
+      descent_.skip(path, Errno::IO);
+      leavesGaps_ = leavesGaps_ || !today || !today->isFile();
+      co_return Errno::OK;
+    }
   }
   auto origin = vfs_.past().origin(old->ino);
   RollbackStep step{.name = from.name,

@@ -81,8 +81,8 @@ class Past {
   virtual kj::Promise<Outcome<Purged>> purge(PastScope scope) = 0;
   // Forgets the caller's deleted files and old versions at and below the path; root's: everybody's.
 
-  virtual kj::Promise<Errno> verify(InodeId fileInSnapshot) = 0;
-  // IO: a restore of the metadata has brought it back without all of its data (F13). Reads no data.
+  virtual kj::Promise<Outcome<bool>> isDamaged(InodeId fileInSnapshot) = 0;
+  // A restore of the metadata has brought it back without all of its data (F13). Reads no data.
 
   virtual kj::Promise<Outcome<KeepRule>> keeping(InodeId directory) = 0;
   virtual kj::Promise<Outcome<KeepRule>> keep(InodeId directory, KeepRule rule, Caller caller) = 0;

@@ -32,8 +32,11 @@ ends_with 4 '^error: /d/.snap/monday/sub/overwritten: overwritten' ask fsck -v
 said '^error: block [0-9]* of /d/.snap/monday/replaced (piece 0) is lost'
 said '1 blocks keep data past the end'
 
+echo other > "$D/same"
 "$DFS" snapshot restore "$D" monday &> "$ROOT/said" && fail "the rollback reports success"
 said sub/overwritten
+said d/replaced
+[ "$(cat "$D/same")" = same ] || fail "damaged files keep an intact one from being restored"
 cmp "$D/replaced" "$ROOT/replaced" || fail "the rollback has replaced an intact file"
 
 "$DFS" snapshot rm "$D" monday

@@ -27,7 +27,7 @@ struct OlderMetadata : BlockHistory {
   }
   void expectLost(InodeId ino) {
     EXPECT_TRUE(contents(ino) == "io");
-    EXPECT_EQ(get(vfs(1).past().verify(ino)), Errno::IO);
+    EXPECT_TRUE(*get(vfs(1).past().isDamaged(ino)));
     EXPECT_EQ(cloneOf(ino), Errno::IO);
   }
 

@@ -3,7 +3,6 @@
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/sentence.h"
-#include "fuse-client/paths/likeness.h"
 #include "fuse-client/paths/new_file.h"
 #include "fuse-client/vfs/past.h"
 #include "tools/transfer/put.h"
@@ -131,12 +130,8 @@ Task<void> Put::entryTo(std::string local, const Entry& entry) {
   if (!S_ISLNK(entry.info.st_mode)) {
     failCommand(kExitPartial, local + ": not a file, directory or symbolic link; skipped");
   }
-  auto link = [this, &to, &entry](const std::string& name) {
-    return remote_.vfs().symlink(to.directory->ino, name, entry.target, remote_.caller());
-  };
-  auto made = co_await remote_.must(makeInPlace(remote_.tree(), to, link), entry.path);
-  auto err = co_await keepLinkOwner(remote_.tree(), *made, entry.info.st_uid, entry.target);
-  if (err != Errno::OK) failErrno(entry.path, err);
+  co_await remote_.must(copySymlink(remote_.tree(), to, entry.target, entry.info.st_uid),
+                        entry.path);
 }
 
 }  // namespace dfs
