@@ -10,11 +10,11 @@ namespace {
 
 constexpr uint64_t kHistoryMetadataBytesMin = 16U << 20;  // that a quota may have
 
-InodeId byteQuotaOver(meta::Store& store, InodeId directory) {
+InodeId quotaOver(meta::Store& store, InodeId directory) {
   // Unlike meta::quotasOver(), also of removed directories.
   if (!meta::hasQuotas(store)) return {};
   for (auto at = directory; at; at = store.anyInode(at).orDefault({}).parent) {
-    if (auto quota = meta::quotaOn(store, at); quota && quota->limit.bytes != 0) return at;
+    if (meta::quotaOn(store, at)) return at;
     if (at == kRootInode) break;
   }
   return {};
@@ -83,7 +83,7 @@ std::vector<HistoryScan::Entry> HistoryScan::next(meta::Store store) {
     if (!item || item->until != until) continue;
     auto name = item->cookie == meta::kCookieHead ? meta::placeOf(store, item->of) : item;
     auto [quota, isNew] = quotas.try_emplace(name ? name->of : InodeId());
-    if (isNew) quota->second = byteQuotaOver(store, quota->first);
+    if (isNew) quota->second = quotaOver(store, quota->first);
     auto inode = meta::heldInode(store, item->ino);
     entries.push_back(
         {item->ino, until, {quota->second, inode.uid}, costOf(store, *item, inode, cost_)});

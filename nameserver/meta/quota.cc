@@ -7,16 +7,18 @@
 namespace dfs::meta {
 namespace {
 
-uint64_t metadataLimitOf(Usage limit) {
+uint64_t metadataLimitOf(Usage limit, Usage used) {
   constexpr uint64_t kLeastBytes = 1U << 20, kBaseBytes = 64U << 20, kShare = 16;
   constexpr uint64_t kBytesPerInode = 1024, kInodesMax = uint64_t{1} << 48;
-  return std::clamp(limit.bytes, kLeastBytes, kBaseBytes + limit.bytes / kShare) +
-         std::min(limit.inodes, kInodesMax) * kBytesPerInode;
+  auto byBytes = limit.bytes == 0
+                     ? kBaseBytes + used.bytes / kShare
+                     : std::clamp(limit.bytes, kLeastBytes, kBaseBytes + limit.bytes / kShare);
+  return byBytes + std::min(limit.inodes, kInodesMax) * kBytesPerInode;
 }
 
 void limitMetadata(Quota& quota, uint64_t usedBytes) {
   // Through the ceiling the limit also bounds reservations, so predicted creates and writes (Q4).
-  auto limit = metadataLimitOf(quota.limit);
+  auto limit = metadataLimitOf(quota.limit, quota.used);
   auto exceeded = quota.used.less({1, 1});
   quota.metadataBytes = usedBytes;
   quota.metadataLimitBytes = limit;
@@ -54,8 +56,7 @@ std::optional<Quota> quotaOn(Store& store, InodeId directory) {
     r.end();
     auto totals = totalsOf(store, directory);
     Quota quota{directory, limit, totals.usage};
-    if (limit.bytes != 0 && store.hasFormat(kNameStoreFormatOfHolds))
-      limitMetadata(quota, totals.metadataBytes());
+    if (store.hasFormat(kNameStoreFormatOfHolds)) limitMetadata(quota, totals.metadataBytes());
     return quota;
   }
   return std::nullopt;

@@ -173,7 +173,13 @@ TEST(Snapshots, NeverChangeAndLeaveNothingBehind) {
     ASSERT_EQ(w.problems(), "");
     for (auto& [id, was] : taken) w.removeSnapshot(id);
     while (w.collect()) continue;
-    EXPECT_FALSE(w.q.store().from(meta::Table::SNAPSHOT, meta::key(2))->valid());
+    // History has saved permissions in this table too; problems() finds those without an inode.
+    auto store = w.q.store();
+    for (auto at = store.from(meta::Table::SNAPSHOT, meta::key(2)); at->valid(); at->next()) {
+      auto section = static_cast<meta::SnapshotKey>(meta::keyNumber(at->key(), 0));
+      EXPECT_TRUE(seed % 2 == 0 && (section == meta::SnapshotKey::FORMER_PERMISSIONS ||
+                                    section == meta::SnapshotKey::LAST_PERMISSIONS));
+    }
     EXPECT_EQ(w.problems(), "");
   }
 }
@@ -293,6 +299,15 @@ TEST(Quotas, RefuseWhatGrowsAndNothingElse) {
   EXPECT_EQ(w.unlink(outer, "up").err, Errno::OK);
   EXPECT_EQ(w.used(outer), (Usage{0, 2}));
   EXPECT_EQ(w.problems(), "");
+}
+
+TEST(Quotas, Q7AnInodeLimitAloneLimitsMetadata) {
+  TreeWorld w;
+  w.watch = false;
+  auto home = w.mkdir(TreeWorld::kRoot, "home").ino;
+  w.limit(home, {0, 1024});
+  auto store = w.q.store();
+  EXPECT_EQ(meta::quotaOn(store, InodeId(home))->metadataLimitBytes, 65U << 20);
 }
 
 TEST(Quotas, Q7LimitEveryKindOfMetadata) {
