@@ -50,7 +50,8 @@ Task<void> Expiry::round() {
   } else if (replicator_.status().full) {
     co_await expire(clock_.read(), UINT64_MAX, {});
   }
-  co_await awaitRemovedData();
+  bool suffices = co_await removedDataSuffices();
+  if (suffices) co_return;
   // Sparse and cloned files free less than they count for, so ask for more while writers wait.
   for (auto bytes = bytesLacking(); bytes != 0; bytes = kj::min(bytes, UINT64_MAX / 2) * 2) {
     co_await makeRoom(bytes);
@@ -97,28 +98,28 @@ bool Expiry::isFull() {
   return cluster_.place(1).err() == Errno::NO_SPACE;
 }
 
-uint64_t Expiry::bytesLacking() {
+uint64_t Expiry::bytesLacking(uint64_t bytesExpected) {
   auto held = queries_.past().sums().bytes;
   if (held == 0) return 0;
   auto space = cluster_.space();
   if (!space.settled) return 0;
+  space.bytesFree += bytesExpected;
   bool isShort =
       space.bytesFree < space.bytes / kShortShare && held > space.bytesFree / kUsefulShare;
   if (isShort) return space.bytes / kWantedShare - space.bytesFree;
   // Stores of unequal size: the room that is left may lie on one alone.
-  return isFull() ? std::max<uint64_t>(held / kWantedShare, kBlockBytes) : 0;
+  return isFull() && bytesExpected == 0 ? std::max<uint64_t>(held / kWantedShare, kBlockBytes) : 0;
 }
 
-Task<void> Expiry::awaitRemovedData() {
+Task<bool> Expiry::removedDataSuffices() {
   // Otherwise one user's truncations would push out the history of others. The estimate may be far
-  // too high, so the wait is bounded, and short while writers are blocked.
-  auto lacking = bytesLacking();
-  if (lacking == 0 || bytesOfRemoved_() + cluster_.space().bytesJustDeleted < lacking) co_return;
-  auto untilMs = env_.clock.bootMs() + kReclaimGraceMs + kFreedWithinMs;
-  while (bytesLacking() != 0 && env_.clock.bootMs() < untilMs) {
-    if (isFull()) untilMs = std::min(untilMs, env_.clock.bootMs() + kFreedWithinMs);
+  // too high, so blocked writers do not wait for it long.
+  if (bytesLacking() == 0) co_return true;
+  if (bytesLacking(bytesOfRemoved_() + cluster_.space().bytesJustDeleted) != 0) co_return false;
+  auto untilMs = env_.clock.bootMs() + kFreedWithinMs;
+  while (isFull() && env_.clock.bootMs() < untilMs)
     co_await env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);
-  }
+  co_return !isFull();
 }
 
 Task<void> Expiry::makeRoom(uint64_t bytes) {

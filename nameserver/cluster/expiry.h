@@ -37,8 +37,8 @@ class Expiry {
   bool choosesConsumers();
   bool isFreeing();
   bool isFull();
-  uint64_t bytesLacking();
-  Task<void> awaitRemovedData();
+  uint64_t bytesLacking(uint64_t bytesExpected = 0);
+  Task<bool> removedDataSuffices();
   Task<void> makeRoom(uint64_t bytes);
   Task<void> dropOldest(uint64_t bytes);
   Task<HistoryShares> measure(HistoryCost cost);

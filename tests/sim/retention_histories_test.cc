@@ -158,6 +158,24 @@ TEST(RetentionHistories, P4TruncatedDataIsFreedBeforeAnyHistory) {
   EXPECT_EQ(c.trash(quiet), 1U);
 }
 
+TEST(RetentionHistories, P4EndlessChurnOnANearlyFullClusterLeavesOthersTheirHistory) {
+  Retention c;
+  c.keep(7, 0);
+  auto busy = c.home("busy", 20U << 20), quiet = c.home("quiet");
+  ASSERT_TRUE(c.get(c.vfs(0).past().keep(busy, {0, 0}, {})).ok());
+  c.put(quiet, "thesis", 5, 5);
+  c.remove(quiet, "thesis");
+  c.pass(5'000);
+  auto space = *c.get(c.vfs(0).statfs(kRootInode));
+  ASSERT_TRUE(c.put(quiet, "ballast", (space.bytesFree - space.bytes / 10) / (1U << 20) - 2, 5));
+  for (int i = 0; i < 1000; ++i) {
+    ASSERT_TRUE(c.put(busy, "scratch", 1));
+    c.remove(busy, "scratch");
+    c.pass(20);
+  }
+  EXPECT_EQ(c.trash(quiet), 1U);
+}
+
 TEST(RetentionHistories, Q7DeletedFilesHoldBoundedMetadata) {
   Retention c;
   c.keep(7, 0);
