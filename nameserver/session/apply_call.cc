@@ -324,6 +324,8 @@ Task<void> Sessions::apply(
     results.initOutcome().setErr(refusal);
     co_return;
   }
+  for (auto directory : directoriesOpenedBy(queries_, command))
+    co_await barrier_.recallDirectories(directory, caller.session);
   Needs needs;
   auto held = kj::heap<Applied>();
   if (admission_.anyQuotas()) {

@@ -15,6 +15,7 @@ constexpr size_t kRecallsAtOnce = kCallsPerSessionMax / 4;
 // Leased files may be moved into a tree faster than they are recalled. After so many rounds the
 // whole cluster is drained instead.
 constexpr uint32_t kDrainRoundsMax = 16;
+constexpr uint32_t kEntriesPerPage = 64;
 
 class TreeMembers {
   // Must not be kept across a wait.
@@ -41,6 +42,25 @@ class TreeMembers {
   std::map<InodeId, bool> directories_;
 };
 
+std::optional<std::vector<InodeId>> directoriesIn(Queries& queries, InodeId top,
+                                                  size_t entriesMax) {
+  // Null if the tree has that many entries.
+  std::vector directories{top};
+  for (size_t i = 0; i < directories.size(); ++i) {
+    for (uint64_t cookie = 0;;) {
+      auto page = queries.readdir(directories[i], cookie, kEntriesPerPage);
+      if (!page.ok() || page->empty()) break;
+      if (page->size() >= entriesMax) return std::nullopt;
+      entriesMax -= page->size();
+      cookie = page->back().cookie;
+      for (auto& entry : *page) {
+        if (entry.kind == schema::Kind::DIRECTORY) directories.push_back(entry.ino);
+      }
+    }
+  }
+  return directories;
+}
+
 }  // namespace
 
 LeaseBarrier::Closure::~Closure() noexcept(false) {
@@ -66,7 +86,10 @@ std::vector<InodeId> LeaseBarrier::heldIn(InodeId top) {
 }
 
 kj::Promise<void> LeaseBarrier::recallDirectories(InodeId top, SessionId except) {
-  auto held = heldIn(top);
+  if (leases_.heldCount(except) == leases_.size()) return kj::READY_NOW;
+  // Whichever is smaller, so that `chmod -R` does not go through all leases for each directory.
+  auto directories = directoriesIn(queries_, top, leases_.size());
+  auto held = directories ? kj::mv(*directories) : heldIn(top);
   std::erase_if(held, [&](InodeId ino) {
     auto attr = queries_.getattr(ino);
     return leases_.holder(ino) == except || !attr.ok() || attr->kind != schema::Kind::DIRECTORY;

@@ -1,6 +1,7 @@
 #include "nameserver/session/needs.h"
 
 #include "common/base/limits.h"
+#include "common/posix/xattr.h"
 #include "nameserver/meta/past_queries.h"
 
 namespace dfs {
@@ -120,6 +121,31 @@ Needs needsOf(Queries& queries, schema::Command::Reader command) {
       break;
   }
   return needs;
+}
+
+std::vector<InodeId> directoriesOpenedBy(Queries& queries, schema::Command::Reader command) {
+  constexpr uint32_t kOthersSearch = 011;
+  std::vector<InodeId> opened;
+  auto add = [&opened](auto attr) {
+    if (attr.ok() && attr->kind == schema::Kind::DIRECTORY) opened.push_back(attr->ino);
+  };
+  auto what = command.getDo();
+  if (what.isSetattr()) {
+    auto r = what.getSetattr();
+    auto set = r.getSet();
+    auto attr = queries.getattr(InodeId(r.getIno()));
+    if (!attr.ok() || (!attr->xattrs && (~attr->mode & kOthersSearch) == 0)) return {};
+    if (set.getMode() || set.getUid() || set.getGid()) add(kj::mv(attr));
+  } else if (what.isSetxattr()) {
+    auto r = what.getSetxattr();
+    if (nameKey(0, r.getName()).second == kAccessAclName) add(queries.getattr(InodeId(r.getIno())));
+  } else if (what.isRename()) {
+    auto r = what.getRename();
+    if (r.getFromParent() == r.getToParent()) return {};
+    add(queries.lookup(InodeId(r.getFromParent()), r.getFromName()));
+    if (r.getExchange()) add(queries.lookup(InodeId(r.getToParent()), r.getToName()));
+  }
+  return opened;
 }
 
 bool mayBeOrdered(schema::Command::Reader command) {

@@ -35,6 +35,9 @@ Errno checkClientCommand(schema::Command::Reader command, SessionId session);
 // INVAL: not a command that a client may send, not its own, or too large for the log.
 Needs needsOf(Queries& queries, schema::Command::Reader command);
 
+std::vector<InodeId> directoriesOpenedBy(Queries& queries, schema::Command::Reader command);
+// Those that more users may be able to enter afterwards (P7).
+
 bool mayBeOrdered(schema::Command::Reader command);
 // Who holds exclusively what it needs can know what comes of it (applyInOrder).
 

@@ -1,5 +1,6 @@
 // Histories of names that a client answers before the name server has them (D).
 
+#include "fuse-client/vfs/past.h"
 #include "tests/sim/history.h"
 
 namespace dfs {
@@ -57,6 +58,28 @@ struct Ahead : History {
     }
   }
 };
+
+TEST(AheadHistories, P7AQueuedRemovalPrecedesAnotherMountsOpeningOfAnAncestor) {
+  for (bool moves : {false, true}) {
+    Ahead c;
+    ASSERT_TRUE(c.get(c.vfs(1).past().keep(kRootInode, {7, 0}, {})).ok());
+    auto top = c.directory(0, c.own, "top"), inner = c.directory(0, top, "inner");
+    ASSERT_TRUE(c.get(c.vfs(0).symlink(inner, "secret", "text", {})).ok());
+    ASSERT_TRUE(c.look(1, c.look(1, kRootInode, "own")->ino, "top").ok());
+    auto chmod = [&](uint32_t mode) {
+      return c.get(c.vfs(1).setattr(top, {.mode = true, .to = {.mode = mode}}, nullptr, {})).err();
+    };
+    ASSERT_EQ(chmod(0700), Errno::OK);
+    c.pass(200);
+    auto removed = c.vfs(0).unlink(inner, "secret", {});
+    ASSERT_TRUE(removed.poll(c.world.scope)) << "the removal is not queued";
+    ASSERT_EQ(moves ? c.get(c.vfs(1).rename(c.own, "top", kRootInode, "top", 0, {})) : chmod(0755),
+              Errno::OK);
+    auto opened = c.get(c.vfs(1).getattr(top))->ctime;
+    auto trash = c.get(c.vfs(1).past().deleted({top, "", {}}, true, ""));
+    EXPECT_TRUE(trash->entries.at(0).until < opened) << moves;
+  }
+}
 
 TEST(AheadHistories, WhatOneIsToldAtOnceAllSeeNext) {
   Ahead c;
