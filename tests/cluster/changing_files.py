@@ -61,7 +61,7 @@ def read_by_name():
 
 def append(path, mode):
     with open(path, mode, buffering=0) as f:
-        for n in change_rounds(8):
+        for n in change_rounds(50 if reads_min else 8):
             f.write(f'{os.getpid()} {n}'.encode().ljust(149) + b'\n')
 
 
