@@ -1,20 +1,11 @@
 #include "common/text/size_parser.h"
 
-#include <cctype>
-#include <string>
+#include "common/text/quantity.h"
 
 namespace dfs {
 namespace {
 
-std::string_view takePrefix(std::string_view& text, std::string_view characters) {
-  auto prefix = text.substr(0, text.find_first_not_of(characters));
-  text.remove_prefix(prefix.size());
-  return prefix;
-}
-
-uint64_t bytesOfUnit(std::string unit) {  // 0: it is none
-  for (auto& c : unit) c = static_cast<char>(tolower(static_cast<unsigned char>(c)));
-  unit.erase(unit.find_last_not_of(' ') + 1);
+uint64_t bytesOfUnit(const std::string& unit) {  // 0: it is none
   if (unit.empty() || unit == "b") return 1;
   uint64_t binary = 1, decimal = 1;
   for (std::string prefix : {"k", "m", "g", "t", "p", "e"}) {
@@ -30,12 +21,13 @@ uint64_t bytesOfUnit(std::string unit) {  // 0: it is none
 
 Outcome<uint64_t> parseSize(std::string_view text) {
   constexpr std::string_view kDigits = "0123456789";
-  takePrefix(text, " ");
+  auto plain = withPlainSpaces(text);
+  text = plain;
   auto whole = takePrefix(text, kDigits);
   auto point = takePrefix(text, ".");
   auto fraction = takePrefix(text, kDigits);
   takePrefix(text, " ");
-  auto unit = bytesOfUnit(std::string(text));
+  auto unit = bytesOfUnit(inLowerCase(text));
   if (unit == 0 || point.size() > 1 || (whole.empty() && fraction.empty())) return Errno::INVAL;
   if (unit == 1 && !point.empty()) return Errno::INVAL;
 

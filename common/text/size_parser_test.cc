@@ -8,6 +8,8 @@ namespace {
 TEST(SizeParser, ReadsUnitsAndFractionsExactly) {
   for (auto text : {"10G", "10 GiB", "10gi", " 10240 m ", "10737418240", "10737418240B"})
     EXPECT_EQ(*parseSize(text), 10ULL << 30) << text;
+  for (auto text : {"10G\r", "10\u00a0GiB", "\t10\u202fG\r\n"})
+    EXPECT_EQ(*parseSize(text), 10ULL << 30) << text;
   EXPECT_EQ(*parseSize("1.5t"), 3ULL << 39);
   EXPECT_EQ(*parseSize(".5K"), 512U);
   EXPECT_EQ(*parseSize("4.35MB"), 4'350'000U);

@@ -1,5 +1,7 @@
 #include "common/text/time_text.h"
 
+#include "common/text/quantity.h"
+
 #include <charconv>
 #include <ctime>
 #include <utility>
@@ -84,6 +86,17 @@ std::optional<Time> scanCalendar(Scanner& in) {
   return time;
 }
 
+uint64_t secondsOfUnit(std::string_view given) {  // 0: it is none
+  if (given == "M") return 0;                     // it may mean months
+  auto unit = inLowerCase(given);
+  if (unit.size() > 2 && unit.back() == 's') unit.pop_back();
+  if (unit == "s" || unit == "sec" || unit == "second") return 1;
+  if (unit == "m" || unit == "min" || unit == "minute") return kMinute;
+  if (unit == "h" || unit == "hr" || unit == "hour") return kHour;
+  if (unit == "d" || unit == "day") return kDay;
+  return unit == "w" || unit == "week" ? 7 * kDay : 0;
+}
+
 }  // namespace
 
 std::string isoTime(int64_t since1970) {
@@ -111,21 +124,21 @@ std::string exactDuration(uint64_t seconds) {
 }
 
 std::optional<uint64_t> parseDuration(std::string_view text) {
+  auto plain = withPlainSpaces(text), word = inLowerCase(plain);
+  if (word == "hourly" || word == "daily" || word == "weekly") plain = "1" + word.substr(0, 1);
+  constexpr std::string_view kDigits = "0123456789";
+  if (plain.find_first_not_of(kDigits) == std::string::npos) plain += 's';
   uint64_t sum = 0;
-  const char* at = text.data();
-  const char* end = at + text.size();
-  do {
+  for (text = plain; !text.empty(); takePrefix(text, " ")) {
+    auto digits = takePrefix(text, kDigits);
+    takePrefix(text, " ");
+    auto unit = text.substr(0, text.find_first_of(" 0123456789"));
+    text.remove_prefix(unit.size());
     uint32_t count = 0;
-    auto [behind, err] = std::from_chars(at, end, count);
-    bool bare = behind == end;
-    if (err != std::errc() || (bare && at != text.data())) return std::nullopt;
-    auto unit = std::string_view("smhd").find(bare ? 's' : *behind);
-    if (unit == std::string_view::npos) return std::nullopt;
-    constexpr uint64_t kUnits[] = {1, kMinute, kHour, kDay};
-    sum += count * kUnits[unit];
-    if (sum > kLongest) return std::nullopt;
-    at = bare ? end : behind + 1;
-  } while (at != end);
+    auto read = std::from_chars(digits.data(), digits.data() + digits.size(), count);
+    sum += count * secondsOfUnit(unit);
+    if (read.ec != std::errc() || secondsOfUnit(unit) == 0 || sum > kLongest) return std::nullopt;
+  }
   return sum;
 }
 
@@ -146,9 +159,13 @@ std::optional<Time> parseTime(std::string_view text) {
 std::optional<Time> parseTimeOrAge(std::string_view text, Time now) {
   if (text == "now") return now;
   if (auto time = parseTime(text)) return time;
-  if (text.ends_with(" ago")) text.remove_suffix(4);
+  if (text.ends_with(" ago")) {
+    text.remove_suffix(4);
+  } else if (text.find_first_not_of("0123456789smhd") != std::string_view::npos) {
+    return std::nullopt;  // "daily" and "1week" are names of snapshots
+  }
   auto age = parseDuration(text);
-  if (!age || text.find_first_of("smhd") == std::string_view::npos) return std::nullopt;
+  if (!age || text.find_first_not_of("0123456789 ") == std::string_view::npos) return std::nullopt;
   return Time{now.sec - static_cast<int64_t>(*age), now.nsec};
 }
 

@@ -16,7 +16,7 @@ std::string isoTime(int64_t since1970);      // "2026-01-31T12:00:00Z"; empty if
 std::string durationText(uint64_t seconds);  // rounded: "45 s", "12 min", "3 h", "14 days"
 std::string exactDuration(uint64_t seconds);  // in the largest unit that divides it: "90m", "7d"
 std::optional<uint64_t> parseDuration(std::string_view text);
-// "90s", "15m", "1h30m", "2d"; a number alone is seconds. Nothing if it is none of these, or more than ten years.
+// "90s", "15m", "1h30m", "2 Days", "weekly"; a number alone is seconds. Nothing if it is none of these, or more than ten years.
 
 std::string exactTime(Time time);  // as isoTime(), with the fraction if there is one: parseTime() gives it back
 std::optional<Time> parseTime(std::string_view text);

@@ -7,6 +7,15 @@ namespace {
 
 constexpr int64_t kNoon = 1'769'860'800;  // 2026-01-31, UTC
 
+TEST(Durations, AcceptWhatIsUnambiguous) {
+  for (auto text : {"1H", "1 hour", "Hourly", "60 mins", "3600\r", "1\u00a0h", "30m 1800 s"})
+    EXPECT_EQ(parseDuration(text), 3600U) << text;
+  EXPECT_EQ(parseDuration("daily"), 86'400U);
+  EXPECT_EQ(parseDuration("2 weeks"), 14 * 86'400U);
+  for (auto text : {"", "h", "1M", "5ms", "1 month", "1h30", "1 0s", "-1h", "1.5h", "9999w"})
+    EXPECT_EQ(parseDuration(text), std::nullopt) << text;
+}
+
 TEST(TimeText, EveryFormNamesTheSameMoment) {
   setenv("TZ", "EAST-2", 1);
   for (auto text : {"2026-01-31T12:00Z", "2026-01-31 14:00:00", "2026-01-31T13:00:00+01:00",
