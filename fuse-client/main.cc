@@ -194,6 +194,7 @@ kj::Maybe<int> readSettings(Arguments& a, Shape& shape, bool& onlyChecks, int ar
                 "Name server addresses; without any, an embedded cluster runs on this machine");
   settings.text(a.mount.subdir, "subdir", "PATH",
                 "Mount this directory of the cluster; nothing above it can be reached");
+  settings.text(a.mount.zone, "zone", "NAME", "Prefer to read from the stores of this zone");
   settings.text(a.mount.snapName, "snapdir", "NAME",
                 "Name of the hidden history directory; none disables it");
   settings.text(

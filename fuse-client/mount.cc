@@ -50,21 +50,23 @@ MountFlags flagsOf(const MountOptions& options) {
 VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sessionAt) {
   char host[256] = "?";
   gethostname(host, sizeof host - 1);
-  return {options.nameservers,
-          host,
-          options.mountpoint,
-          options.softTimeoutMs,
-          options.readOnly,
-          options.subdir,
-          options.accessTimes,
-          options.accessTimesOfDirectories,
-          options.directIo,
-          options.names,
-          options.memoryBytes,
-          sessionAt,
-          /*recoversWork=*/true,
-          options.snapName,
-          groupMemoryFor(options.nameservers)};
+  VfsOptions vfs{options.nameservers,
+                 host,
+                 options.mountpoint,
+                 options.softTimeoutMs,
+                 options.readOnly,
+                 options.subdir,
+                 options.accessTimes,
+                 options.accessTimesOfDirectories,
+                 options.directIo,
+                 options.names,
+                 options.memoryBytes,
+                 sessionAt,
+                 /*recoversWork=*/true,
+                 options.snapName,
+                 groupMemoryFor(options.nameservers)};
+  vfs.zone = options.zone;
+  return vfs;
 }
 
 }  // namespace

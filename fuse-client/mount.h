@@ -36,6 +36,7 @@ struct MountOptions {
   uint64_t memoryBytes = kMountMemory;
   uint64_t attachMsMax = 30'000;  // how long a cluster may take to answer before mounting fails
   std::string snapName = kSnapName;  // empty: history is not shown
+  std::string zone;
 };
 
 class Deputies;

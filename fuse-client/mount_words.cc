@@ -133,6 +133,7 @@ const std::map<std::string, Valued>& valuedWords() {
          r.a.mount.nameservers.push_back(value);
        }},
       {"subdir", [](Reading& r, const std::string& value) { r.a.mount.subdir = value; }},
+      {"zone", [](Reading& r, const std::string& value) { r.a.mount.zone = value; }},
       {"snapdir", [](Reading& r, const std::string& value) { r.a.mount.snapName = value; }},
       {"http", [](Reading& r, const std::string& value) { r.a.mount.http = value; }},
       {"mem",
@@ -194,6 +195,7 @@ std::vector<std::string> lasting(const MountOptions& m) {
   if (m.directIo) words.push_back("direct_io");
   if (m.memoryBytes != kMountMemory) words.push_back("mem=" + std::to_string(m.memoryBytes));
   if (!m.http.empty()) words.push_back("http=" + m.http);
+  if (!m.zone.empty()) words.push_back("zone=" + m.zone);
   if (m.snapName != kSnapName) words.push_back("snapdir=" + m.snapName);
   for (auto& option : m.fuseOptions) {
     if (!isFlagOfTheMount(option)) words.push_back(option);

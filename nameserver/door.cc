@@ -54,7 +54,26 @@ class GroupServer final : public schema::Group::Server {
                                        "the name servers that lead are another group, "
                                        "as after `dfs group recover` or `dfs load`"});
     }
-    return tell(context, member().manager().join(applicantOf(params), params.getIsNew()));
+    auto applicant = applicantOf(params);
+    auto reachedAt = member().transport().addressesOf(applicant.member.id);
+    if (member().transport().heardLately(applicant.member.id) &&
+        reachedAt != callableFromAnywhere(applicant.member.addresses)) {
+      return tell(context, GroupAnswer{Errno::AGAIN, "that member runs at another address"});
+    }
+    return tell(context, member().manager().join(kj::mv(applicant), params.getIsNew()));
+  }
+  kj::Promise<void> introduce(IntroduceContext context) override {
+    constexpr size_t kAddressesMax = 64;
+    kj::Vector<kj::Promise<void>> tries;
+    for (auto address : context.getParams().getAddresses()) {
+      if (tries.size() == kAddressesMax) break;
+      tries.add(attempt(kj::Promise<void>(member().transport().introduce(address))).ignoreResult());
+    }
+    return member().whileOpen(kj::joinPromises(tries.releaseAsArray()));
+  }
+  kj::Promise<void> reserve(ReserveContext context) override {
+    auto params = context.getParams();
+    return tell(context, member().manager().reserve(params.getName(), params.getMembersMax()));
   }
   kj::Promise<void> remove(RemoveContext context) override {
     auto params = context.getParams();

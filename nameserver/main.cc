@@ -3,6 +3,7 @@
 #include "common/cluster/cluster_source.h"
 #include "common/host/data_owner.h"
 #include "common/host/key_directory.h"
+#include "common/host/own_address.h"
 #include "common/host/real_env.h"
 #include "common/host/service_manager.h"
 #include "common/net/address.h"
@@ -203,6 +204,14 @@ int run(Flags& f) {
   if (!f.server.backups.directory.empty()) {
     backups.emplace(f.server.backups.directory);
     f.server.backups.openDirectory = [&backups]() { return backups->open(); };
+  }
+  AddressFollower follower(f.data);
+  if (!f.server.advertise.empty()) {
+    f.server.currentAddresses = [&]() {
+      auto addresses = follower.current(f.server.advertise);
+      follower.save();
+      return addresses;
+    };
   }
   kj::Own<NameServer> server;
   StatusPages pages{[&server]() { return server->statusJson(); },

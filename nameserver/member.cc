@@ -31,6 +31,7 @@ Task<kj::Own<Member>> Member::open(Env& env, const NameServerOptions& options, b
   auto store = co_await env.disk.openKv("store");
   auto member = kj::heap<Member>(env, options, kj::mv(store), create);
   auto& m = *member;
+  co_await m.supersession_.load();
   m.replicator_ = co_await RaftReplicator::open(env, m.kv_, m.applier_, options.log, &m.transport_);
   m.self_.id = m.replicator_->self();
   m.run_ = m.terms_.wrap<void>(m.run()).fork();
@@ -47,7 +48,7 @@ Member::Member(Env& env, const NameServerOptions& options, kj::Own<Kv> store, bo
       applier_(machine_),
       queries_(kv_),
       rosterSync_(env, queries_),
-      transport_(env, queries_) {}
+      transport_(env, queries_, supersession_) {}
 
 Member::~Member() noexcept(false) {
   auto gone = KJ_EXCEPTION(DISCONNECTED, "the name server stops");
@@ -58,12 +59,29 @@ Member::~Member() noexcept(false) {
 void Member::start(MemberInfo self) {
   self_ = kj::mv(self);
   self_.id = replicator_->self();
+  if (options_.currentAddresses) followingAddresses_ = followAddresses();
   transport_.start(*replicator_, self_.addresses);
   manager_ = kj::heap<GroupManager>(
       env_, *replicator_, [this]() { return facts(); }, [this]() { return prepareHandover(); });
   follower_ =
       kj::heap<Follower>(env_, *replicator_, transport_, self_, options_.join, options_.log.format);
   snapshots_ = kj::heap<SnapshotSources>(env_, kv_, *replicator_);
+}
+
+Task<void> Member::followAddresses() {
+  for (;;) {
+    if (auto addresses = options_.currentAddresses(); addresses != self_.addresses) {
+      KJ_LOG(WARNING, "the advertised address has left this machine; using another", addresses[0]);
+      transport_.moveTo(self_.addresses = addresses);
+    }
+    co_await env_.clock.timer().afterDelay(kj::SECONDS);
+  }
+}
+
+kj::Promise<Moment> Member::superseded() {
+  if (isAlone()) return kj::NEVER_DONE;
+  kj::Promise<uint32_t> later = supersession_.exceeds(queries_.lastLeap().number);
+  return later.then([](uint32_t leap) { return Moment{.leap = leap}; });
 }
 
 kj::Promise<void> Member::failed() {
@@ -135,11 +153,16 @@ Task<void> Member::lead() {
         kj::heap<Leader>(env_, kv_, queries_, *replicator_, options_, rosterSync_, group, upgrade);
     changed_.wake();
     auto failed = leader_->sessions.failed().then([]() -> Moment { KJ_UNREACHABLE; });
-    auto seen = co_await leader_->cluster->outrun().exclusiveJoin(kj::mv(failed));
+    auto seen = co_await leader_->cluster->outrun()
+                    .exclusiveJoin(kj::mv(failed))
+                    .exclusiveJoin(superseded());
     leader_ = nullptr;
     changed_.wake();
     co_await replicator_->confirm();  // it may merely have been deposed
-    if (!isAlone() || seen.inGroup) {
+    auto leap = queries_.lastLeap().number;
+    if (!isAlone() || seen.inGroup || seen.leap < leap) {
+      if (seen.leap > leap) supersession_.note(seen.leap);
+      hasRival_ = seen.leap != leap;
       KJ_LOG(ERROR,
              "a store or client has seen newer metadata than this group has; `dfs status` says "
              "what to do");
@@ -202,7 +225,7 @@ Task<void> Member::beginTerm() {
 Task<void> Member::leapAhead(uint32_t seen) {
   // Clients may hold leases of the lost part of the history, which this server cannot know. They are over by then; a crash before the leap
   // leaves an older name server that is told again.
-  auto leap = kj::max(seen, queries_.lastLeap().number) + 1;
+  auto leap = kj::max(seen, latestLeap()) + 1;
   KJ_LOG(WARNING,
          "this name server was restored from an older copy of its data: later changes are "
          "missing. All sessions end, and it continues with ids that were never used",
@@ -254,6 +277,7 @@ void Member::state(schema::GroupState::Builder b) {
 
 GroupFacts Member::facts() {
   GroupFacts facts{replicator_->configuration(), self_.id, replicator_->leader(), 0, {}};
+  facts.linksAreSlow = transport_.allLinksAreSlow();
   facts.committed = replicator_->configurationCommitted();
   KJ_IF_MAYBE(cluster, queries_.cluster()) facts.format = cluster->format;
   if (auto listed = facts.configuration.find(self_.id)) {
@@ -284,6 +308,7 @@ std::string Member::statusJson() {
       {}, replicator_->leaderlessMs(), ready(), mustRecover_, replicator_->diverged()};
   KJ_IF_MAYBE(cluster, queries_.cluster()) condition.cluster = cluster->uuid;
   if (follower_.get() != nullptr) condition.refusal = follower_->refusal();
+  condition.hasRival = hasRival_;
   return memberStatusJson(env_.clock, facts(), condition);
 }
 

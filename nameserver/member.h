@@ -50,6 +50,7 @@ class Member {
   kj::Promise<void> changed();  // state() may differ
   void state(schema::GroupState::Builder b);
   bool mustRecover() const { return mustRecover_; }
+  uint32_t latestLeap() { return kj::max(queries_.lastLeap().number, supersession_.leap()); }
   void allowLeap() { leapAllowed_.wake(); }
 
   template <typename T> kj::Promise<T> whileOpen(kj::Promise<T> promise) {
@@ -74,6 +75,8 @@ class Member {
   kj::Promise<void> prepareHandover();
   Task<void> run();
   Task<void> lead();
+  kj::Promise<Moment> superseded();
+  Task<void> followAddresses();
   Task<Errno> proposeOwn(kj::Function<void(schema::Command::Do::Builder)> fill);
   Task<void> makeCluster();
   Task<void> beginTerm();
@@ -89,6 +92,7 @@ class Member {
   StateMachineApplier applier_;
   Queries queries_;
   RosterSync rosterSync_;
+  Supersession supersession_{env_.disk};
   RpcTransport transport_;
   kj::Own<RaftReplicator> replicator_;
   kj::Own<GroupManager> manager_;
@@ -96,6 +100,8 @@ class Member {
   kj::Own<SnapshotSources> snapshots_;
   kj::Own<Leader> leader_;
   bool mustRecover_ = false;
+  bool hasRival_ = false;  // as in MemberCondition
+  kj::Promise<void> followingAddresses_ = nullptr;
   Signal leapAllowed_;
   Signal changed_;
   kj::Canceler terms_;

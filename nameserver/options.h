@@ -35,6 +35,7 @@ struct NameServerOptions {
   bool newestFormat = true;  // false: as a release without groups would, to test upgrades
   ReplicatorOptions log = {};
   std::optional<Founding> founding = {};  // none: it is open
+  std::function<std::vector<std::string>()> currentAddresses = {};  // of `advertise` (N11)
 };
 
 }  // namespace dfs

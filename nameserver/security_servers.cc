@@ -50,6 +50,11 @@ class SecurityServer final : public schema::Security::Server {
     return answer(
         context, [this](Machines& m) { return m.leave(caller_); }, noValue);
   }
+  kj::Promise<void> rename(RenameContext context) override {
+    std::string name = context.getParams().getName();
+    return answer(
+        context, [this, name](Machines& m) { return m.rename(caller_, name); }, noValue);
+  }
   kj::Promise<void> invite(InviteContext context) override {
     auto p = context.getParams();
     InviteRequest request{p.getRole(), fromWire(p.getRestrictions()), p.getCount(), p.getSeconds()};

@@ -122,7 +122,7 @@ Task<void> NameServer::becomeGroupOfOne() {
   auto applied = member_->replicator().status().appliedIndex;
   capnp::MallocMessageBuilder message;
   auto command = message.initRoot<schema::Command>();
-  command.getDo().setLeapAhead(member_->queries().lastLeap().number + 1);
+  command.getDo().setLeapAhead(member_->latestLeap() + 1);
   member_ = nullptr;
   KJ_LOG(WARNING, "recovering: this name server becomes a group of one, and all sessions end");
   // Until the leases are over that the old group may have given.

@@ -41,7 +41,7 @@ interface Registry {
   # version, heard: as in NameServer.attach, of what daemons and name servers say to each other.
   # holds: the chains of which it has blocks (H6). Absent: an older daemon, which sends no Report either.
   # revoked: every machine that it knows to be revoked (A12).
-  view @1 (known :UInt64) -> (err :T.Errno, view :T.View);
+  view @1 (known :UInt64, acceptsDelta :Bool) -> (err :T.Errno, view :T.View);
   # Answered when newer than `known`; at once for 0.
   newStore @2 (name :Text, host :Text, word :Text) -> (err :T.Errno);
   # Asked by a daemon whose data directory is empty, before it makes a store there. EXIST: the newest
@@ -63,7 +63,7 @@ struct Space {
 interface Registration {
   beat @0 (sequence :UInt64, viewInstalled :UInt64, viewSettled :UInt64, space :Space,
            synced :List(SyncedChain), broken :Text, bad :List(BadBlock), report :Report)
-      -> (err :T.Errno, leaseMs :UInt32, view :UInt64, index :UInt64);
+      -> (err :T.Errno, leaseMs :UInt32, view :UInt64, index :UInt64, activeMs :UInt64);
   # Every 200 ms. The daemon counts its right to serve from when it sent the one that was answered
   # (C4). viewSettled: the newest view at which every session that had ended by then has no
   # uncommitted update here and what it wrote is synced (C3). synced: chains for which it asks to
@@ -85,6 +85,9 @@ interface Registration {
     mendedAt @9 :Int64;           # the last of them
     diskProbesUs @10 :List(UInt32);  # how long the last few small writes with a sync took
     traffic @11 :Traffic;         # absent: an older daemon
+    dropsLarge @12 :List(UInt32); # those of `unreached` that answer small probes
+    slow @13 :List(UInt32);       # other nodes, to which its link is very slow
+    diskStalls @14 :Bool;         # a recent disk probe has taken several seconds, or still does
   }
   struct Traffic {
     # Client requests since the daemon started. A write counts only at the head of its chain.

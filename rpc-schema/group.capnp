@@ -31,7 +31,7 @@ struct GroupState {
 
 interface Group {
   # Of one member; never relayed. `text` says what was done, or why not and what to do.
-  # All calls but watch() and recover() answer NOT_LEADER unless this member leads. AGAIN: repeat it in a moment.
+  # All calls but watch(), recover() and introduce() answer NOT_LEADER unless this member leads. AGAIN: repeat it in a moment.
 
   watch @0 (known :UInt64) -> (state :GroupState);
   # Answered when the stamp differs from `known`.
@@ -56,6 +56,11 @@ interface Group {
   # The metadata, for a member that is new or behind the start of the leader's log. Refuses a new one as join() would.
   interface Snapshot { next @0 () -> (data :Data); }
   # A backup (dump.capnp) with its position in the log, in pieces; an empty one is the end.
+
+  introduce @7 (addresses :List(Text)) -> ();
+  # Other members may be at these addresses now (N11). Answered when each was tried.
+  reserve @8 (name :Text, membersMax :UInt32) -> (err :T.Errno, text :Text);
+  # Keeps a place for a minute for a name server that is about to join. REFUSED: members and reservations are that many already.
 }
 
 struct RaftMessage {
@@ -105,9 +110,10 @@ struct RaftPong {
 
 interface RaftPeer {
   # Of one connection, on which calls keep their order.
-  hello @0 (group :UInt64, from :GroupMember, to :UInt64, cluster :T.Uuid, leap :UInt32) -> ();
+  hello @0 (group :UInt64, from :GroupMember, to :UInt64, cluster :T.Uuid, leap :UInt32, instance :UInt64, padding :Data)
+      -> (instance :UInt64, padding :Data);
   # The first call; throws unless the receiver is that member of that group. It carries addresses, because the receiver's log may not
-  # name the sender yet.
+  # name the sender yet. instance: random for each start, to tell a member from its clone. Padding is sent back, also by ping() (L3).
   send @1 (message :RaftMessage) -> ();
-  ping @2 (ping :RaftPing) -> (pong :RaftPong);
+  ping @2 (ping :RaftPing, padding :Data) -> (pong :RaftPong, padding :Data);
 }

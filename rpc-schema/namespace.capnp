@@ -68,8 +68,9 @@ interface Session {
   struct Claim { ino @0 :UInt64; sequence @1 :UInt64; lease @2 :Lease; pinned @3 :Bool; isNew @4 :Bool; }
   # isNew: made by applyInOrder(), and not answered yet: the inode may not be there.
 
-  renew @1 () -> (err :T.Errno, leaseMs :UInt32, view :UInt64, now :T.Time, index :UInt64,
-                  drop :UInt64, room :Bool);
+  renew @1 (stalledChain :UInt32) -> (err :T.Errno, leaseMs :UInt32, view :UInt64, now :T.Time, index :UInt64,
+                  drop :UInt64, room :Bool, activeMs :UInt64);
+  # stalledChain: one for which a request has waited for several seconds, or 0. activeMs: as in Moment.
   # The client counts its lease from when it sent this. STALE: the session has ended. now: as in attach.
   # index: of the moment, which has moved on. drop: the last that was sent; only who has handled it may go on answering from memory.
   # room: new names find some, also such as come later by applyInOrder().
@@ -137,7 +138,7 @@ interface Session {
   # blockBytes: of new files.
   statfs @14 (ino :UInt64) -> (err :T.Errno, stat :Statfs);
   # ino: within the quotas that apply to it; 0: the whole cluster.
-  view @15 (known :UInt64) -> (err :T.Errno, view :T.View);
+  view @15 (known :UInt64, acceptsDelta :Bool) -> (err :T.Errno, view :T.View);
   # Answered when the view is newer than `known`; at once for 0.
   end @16 () -> (err :T.Errno);
   # A clean unmount: the end of the session is committed before the answer (S5).

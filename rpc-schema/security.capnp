@@ -35,4 +35,6 @@ interface Security {
   phrase @8 () -> (err :T.Errno, text :Text, phrase :Text);
   token @9 (renew :Bool) -> (err :T.Errno, text :Text, token :Text);
   # For status pages.
+  rename @10 (name :Text) -> (err :T.Errno, text :Text);
+  # The calling machine. It has no effect before metadata format 8.
 }

@@ -152,7 +152,8 @@ interface StoreDoor {
   # What a connection to a storage daemon starts with.
   storage @0 () -> (storage :StorageDaemon);
   replica @1 () -> (replica :BlockReplica);
-  admin @2 () -> (admin :StoreAdmin);
+  admin @2 (padding :Data) -> (admin :StoreAdmin, padding :Data);
+  # The padding is sent back, so that the call can probe a link (H4). Older daemons ignore it.
   via @3 (node :UInt32) -> (door :StoreDoor);
   # The door of another daemon, which the caller cannot reach: this one passes the calls on. Waits until it is connected with that one.
 }

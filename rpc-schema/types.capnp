@@ -86,6 +86,7 @@ struct Moment {
   name @2 :UInt64;       # of the term: random, so that no other history has it. 0: none was ever told
   index @3 :UInt64;      # of the log: whatever was told with it lies at or below
   inGroup @4 :Bool;      # when it is told back: the teller knows this cluster as a group of several name servers
+  activeMs @5 :UInt64;   # when it is told back: when a leader whose clients had changed something last answered; ms since 1970 (N10)
 }
 
 struct Credentials {
@@ -236,4 +237,7 @@ struct View {
   chains @3 :List(Chain);       # sorted by id
   sessions @4 :List(UInt64);    # the live ones, sorted: a daemon serves no other (S7)
   roster @5 :Roster;            # absent: the cluster is open
+  base @6 :UInt64;              # not 0: a delta. The four fields above hold only what is new or changed since that version
+  removedNodes @7 :List(UInt32);
+  endedSessions @8 :List(UInt64);
 }

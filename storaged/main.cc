@@ -6,6 +6,7 @@
 #include "common/host/data_owner.h"
 #include "common/host/key_directory.h"
 #include "common/host/launch.h"
+#include "common/host/own_address.h"
 #include "common/host/real_env.h"
 #include "common/host/service_manager.h"
 #include "common/net/address.h"
@@ -161,6 +162,15 @@ int serve(Options& o) {
   options.repairPercent = static_cast<uint32_t>(o.repairShare);
   options.zone = o.zone;
   options.diskId = dfs::diskIdOf(o.data);
+  dfs::AddressFollower follower(o.data);
+  options.nameserver = follower.current(o.nameserver);
+  if (!o.advertise.empty()) {
+    options.currentAddresses = [&]() {
+      auto addresses = follower.current(o.advertise);
+      follower.save();
+      return addresses;
+    };
+  }
   dfs::StorageServer server(real.env, kj::mv(options));
   kj::Own<dfs::HttpServer> http;
   if (!o.http.empty()) {

@@ -19,6 +19,8 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kDiskAskedMs = 5'000;
+constexpr uint64_t kSlowCallMs = 1'000;  // makes it probe the disk early
+constexpr uint64_t kDiskStallsMs = 4'000;
 constexpr uint64_t kDiskSilentMs = 20'000;
 constexpr size_t kDiskProbesKept = 3;
 constexpr uint64_t kViaMs = 3'000;  // for a connection with the daemon that is asked for
@@ -49,6 +51,7 @@ class Door final : public schema::StoreDoor::Server {
   }
   kj::Promise<void> admin(AdminContext context) override {
     context.getResults().setAdmin(admin_);
+    context.getResults().setPadding(context.getParams().getPadding());
     return kj::READY_NOW;
   }
   kj::Promise<void> via(ViaContext context) override {
@@ -98,6 +101,7 @@ struct StorageServer::Impl final : private kj::TaskSet::ErrorHandler {
   StoreStart started;
   std::string broken;
   std::vector<uint32_t> diskProbesUs;  // of watchDisk(), oldest first
+  std::optional<uint64_t> diskProbedMs;  // when the unanswered one began
   kj::PromiseFulfillerPair<void> failed = kj::newPromiseAndFulfiller<void>();
 
   // Destroyed from the last to the first: first who calls us, then who works, then the store.
@@ -184,6 +188,7 @@ Task<void> StorageServer::Impl::start() {
     servers.push_back(kj::mv(server));
   }
   if (!options.advertise.empty()) a.addresses = options.advertise;
+  a.currentAddresses = options.currentAddresses;
   a.identity = identity;
   a.start = started;
   a.name = options.name;
@@ -220,7 +225,13 @@ Task<void> StorageServer::Impl::watchDisk() {
   kj::Own<DiskFile> file;
   static constexpr kj::byte kText[] = {'a', 'l', 'i', 'v', 'e', '\n'};
   for (;;) {
-    co_await env.clock.timer().afterDelay(kDiskAskedMs * kj::MILLISECONDS);
+    for (uint64_t waitedMs = 0; waitedMs < kDiskAskedMs; waitedMs += kSlowCallMs) {
+      auto begun = calls->begun();
+      co_await env.clock.timer().afterDelay(kSlowCallMs * kj::MILLISECONDS);
+      if (!calls->haveEnded(begun)) break;
+    }
+    diskProbedMs = env.clock.bootMs();
+    KJ_DEFER(diskProbedMs.reset());
     if (file.get() == nullptr) {
       auto opened = co_await env.disk.open("alive", OpenMode::CREATE);
       if (!opened.ok()) continue;  // a full disk has no room for it yet, and is in order
@@ -274,10 +285,19 @@ Task<void> StorageServer::Impl::stop() {
 }
 
 void StorageServer::Impl::report(schema::Registration::Report::Builder b) {
-  auto nodes = links->unreached();
-  auto unreached = b.initUnreached(static_cast<uint32_t>(nodes.size()));
-  for (uint32_t i = 0; i < nodes.size(); ++i)
-    unreached.set(i, static_cast<uint32_t>(nodes[i].value));
+  kj::Vector<uint32_t> unreached, dropsLarge, slow;
+  for (auto [node, fault] : links->faults()) {
+    (fault == LinkFault::SLOW ? slow : unreached).add(node.value);
+    if (fault == LinkFault::DROPS_LARGE) dropsLarge.add(node.value);
+  }
+  b.setUnreached(unreached.asPtr());
+  b.setDropsLarge(dropsLarge.asPtr());
+  b.setSlow(slow.asPtr());
+  auto hasStalled = [](uint32_t us) { return us > kDiskStallsMs * 1000; };
+  auto probes = diskProbesUs;
+  auto unansweredMs = diskProbedMs ? env.clock.bootMs() - *diskProbedMs : 0;
+  if (unansweredMs >= kSlowCallMs) probes.push_back(kj::min(unansweredMs, kDiskSilentMs) * 1000);
+  b.setDiskStalls(std::ranges::any_of(probes, hasStalled));
   b.setBlocks(store->blockCount());
   b.setScrubPeriod(options.scrubSec);
   b.setScrubBegan(scrub->progress().beganSec);
@@ -286,7 +306,7 @@ void StorageServer::Impl::report(schema::Registration::Report::Builder b) {
   b.setScrubHurried(scrub->hurried());
   b.setMended(bad->repairedBlocks());
   b.setMendedAt(bad->repairedAtSec());
-  b.setDiskProbesUs(kj::arrayPtr(diskProbesUs.data(), diskProbesUs.size()));
+  b.setDiskProbesUs(kj::arrayPtr(probes.data(), probes.size()));
   auto fill = [](auto counters, uint64_t bytes, const RequestTimes& times) {
     counters.setBytes(bytes);
     counters.setRequests(times.requests);

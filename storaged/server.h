@@ -27,6 +27,7 @@ struct StorageOptions {
       25;                 // of the time that copying and scrubbing get while clients are at work
   std::string zone = {};  // failure domain above the host
   uint64_t diskId = 0;    // diskIdOf(); 0: unknown
+  std::function<std::vector<std::string>()> currentAddresses = {};  // of `advertise` (N11)
 };
 
 struct StoreSeam {

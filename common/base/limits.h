@@ -123,7 +123,9 @@ inline constexpr uint32_t kRemovedSettingsMax = 16384;  // directories (F8)
 // Chains.
 inline constexpr uint32_t kChainsPerNode = 100;  // for each replica count (N5)
 inline constexpr uint32_t kReplicasMax = 7;
-inline constexpr uint32_t kNodesMax = 4096;
+inline constexpr uint32_t kNodesMax = 4096;   // records, with those of removed stores
+inline constexpr uint32_t kStoresMax = 1024;  // in the view, which must fit into a frame
+inline constexpr uint32_t kProbePaddingBytes = 10U << 10;  // more than a jumbo frame
 
 inline constexpr size_t kSmallWriteBytes = 64u << 10;
 // Up to here writes of one moment to the same daemons go together in one call.

@@ -16,10 +16,16 @@ struct Moment {
   uint64_t name = 0;  // of the term; 0: none was ever told
   uint64_t index = 0;
   bool inGroup = false;  // as in schema::Moment
+  uint64_t activeMs = 0;  // likewise
   bool operator==(const Moment&) const = default;
+
+  void moveTo(Moment told) {  // by a new leader
+    if (told.leap == leap && told.activeMs == 0) told.activeMs = activeMs;
+    *this = told;
+  }
 };
 inline Moment fromWire(schema::Moment::Reader r) {
-  return {r.getLeap(), r.getTerm(), r.getName(), r.getIndex(), r.getInGroup()};
+  return {r.getLeap(), r.getTerm(), r.getName(), r.getIndex(), r.getInGroup(), r.getActiveMs()};
 }
 inline void toWire(const Moment& m, schema::Moment::Builder b) {
   b.setLeap(m.leap);
@@ -27,6 +33,7 @@ inline void toWire(const Moment& m, schema::Moment::Builder b) {
   b.setName(m.name);
   b.setIndex(m.index);
   b.setInGroup(m.inGroup);
+  b.setActiveMs(m.activeMs);
 }
 
 inline constexpr unsigned kLeapBits = 7;

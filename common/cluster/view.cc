@@ -2,6 +2,8 @@
 
 #include "common/net/trust.h"
 
+#include <kj/debug.h>
+
 namespace dfs {
 namespace {
 
@@ -146,13 +148,21 @@ void noteView(Env& env, const View& view) {
 
 View fromWire(schema::View::Reader r) {
   View view;
+  update(view, r);
+  return view;
+}
+
+void update(View& view, schema::View::Reader r) {
+  if (r.getBase() == 0) view = View();
+  KJ_REQUIRE(r.getBase() == view.version, "a delta of another view", r.getBase(), view.version);
   view.version = r.getVersion();
   view.cluster = fromWire(r.getCluster());
-  for (auto n : r.getNodes()) view.nodes.emplace(NodeId(n.getId()), fromWire(n));
-  for (auto c : r.getChains()) view.chains.emplace(ChainId(c.getId()), fromWire(c));
+  for (auto n : r.getNodes()) view.nodes[NodeId(n.getId())] = fromWire(n);
+  for (auto c : r.getChains()) view.chains[ChainId(c.getId())] = fromWire(c);
   for (auto s : r.getSessions()) view.sessions.insert(SessionId(s));
-  view.roster = fromWire(r.getRoster());
-  return view;
+  for (auto n : r.getRemovedNodes()) view.nodes.erase(NodeId(n));
+  for (auto s : r.getEndedSessions()) view.sessions.erase(SessionId(s));
+  if (r.hasRoster()) view.roster = fromWire(r.getRoster());
 }
 
 void toWire(const View& view, schema::View::Builder b) {

@@ -19,6 +19,8 @@ namespace dfs {
 using schema::Duty;
 using schema::MemberState;
 
+enum class LinkFault { NONE, SLOW, DROPS_LARGE, NO_ANSWER };  // between two stores (H4)
+
 struct ChainMember {
   NodeId node;
   MemberState state = MemberState::OFFLINE;
@@ -94,6 +96,7 @@ void toWire(const ChainInfo& chain, schema::Chain::Builder b);
 NodeInfo fromWire(schema::Node::Reader r);
 void toWire(const NodeInfo& node, schema::Node::Builder b);
 View fromWire(schema::View::Reader r);
+void update(View& view, schema::View::Reader r);  // by a whole view, or a delta from its version
 void toWire(const View& view, schema::View::Builder b);
 
 }  // namespace dfs

@@ -32,8 +32,8 @@ class MethodTable {
     // The name server writes the audit lines for these, with their outcomes.
     add<schema::Security>(anybody, {"enroll"});
     add<schema::Security>(members, {"leave"});
-    add<schema::Security>(
-        servers, {"invite", "revoke", "status", "prepare", "close", "rotate", "phrase", "token"});
+    add<schema::Security>(servers, {"invite", "revoke", "status", "prepare", "close", "rotate",
+                                    "phrase", "token", "rename"});
     add<schema::NameServer>(members, {"attach", "died"});
     add<schema::Session>(members,
                          {"claim",     "renew",    "lookup",   "getattr",    "readdir", "readlink",
@@ -49,7 +49,7 @@ class MethodTable {
     add<schema::Admin>(commands, {"giveUpDisk", "order", "discard", "dump", "backUp"});
     add<schema::Admin::Dump>(servers, {"next"});
     add<schema::Group>(members, {"watch"});
-    add<schema::Group>(servers, {"join"});
+    add<schema::Group>(servers, {"join", "introduce", "reserve"});
     add<schema::Group>(commands, {"remove", "lead", "finalize", "recover", "snapshot"});
     add<schema::Group::Snapshot>(servers, {"next"});
     add<schema::RaftPeer>(servers, {"hello", "send", "ping"});

@@ -59,7 +59,7 @@ Client::Client(Env& env, VfsOptions options)
       journalBudget_(options_.memoryBytes / 4),
       session_(env,
                {options_.nameservers, options_.host, options_.what, options_.names,
-                options_.sessionAt, options_.groupMemory, options_.isCommand},
+                options_.sessionAt, options_.groupMemory, options_.isCommand, options_.zone},
                tasks_),
       soft_(env.clock, options_.softTimeoutMs, session_.lockout()),
       storage_(env, session_),

@@ -228,7 +228,7 @@ Task<bool> Session::attachOnce() {
                  "install the newer dfs-mount");
   }
   cluster_ = cluster;
-  if (answer.hasMoment()) heard_ = term_ = fromWire(answer.getMoment());
+  if (answer.hasMoment()) heard_.moveTo(term_ = fromWire(answer.getMoment()));
   auto topBefore = top();
   restrictions_ = fromWire(answer.getRestrictions());
   if (attachCount_ > 0 && top() != topBefore) {
@@ -303,7 +303,9 @@ Task<void> Session::renewFor(uint64_t number, schema::Session::Client client) {
     }
     uint64_t sentMs = env_.clock.bootMs();
     uint64_t mine = ++renewalsSent_;
-    kj::Promise<capnp::Response<schema::Session::RenewResults>> sent = client.renewRequest().send();
+    auto request = client.renewRequest();
+    request.setStalledChain(static_cast<uint32_t>(chainWaits_.stalled(sentMs).value));
+    kj::Promise<capnp::Response<schema::Session::RenewResults>> sent = request.send();
     auto answer = co_await withTimeout(env_, kSilenceMs, kj::mv(sent));
     if (number != attachCount_) co_return;
     if (answer.getErr() == Errno::STALE || answer.getErr() == Errno::NOT_LIVE) {
@@ -316,6 +318,7 @@ Task<void> Session::renewFor(uint64_t number, schema::Session::Client client) {
     listener_->renewed(sentMs, answer.getDrop(), answer.getRoom());
     if (answer.hasNow()) clock_.told(fromWire(answer.getNow()));
     heard_.index = kj::max(heard_.index, answer.getIndex());
+    if (answer.getActiveMs() != 0) heard_.activeMs = answer.getActiveMs();
     renewalsAnswered_ = mine;
     changed_.wake();
   }
@@ -355,7 +358,7 @@ Session::Request::~Request() noexcept(false) {
 
 void Session::takeView(schema::View::Reader reader) {
   if (reader.getVersion() <= view_.version) return;
-  view_ = fromWire(reader);
+  update(view_, reader);
   noteView(env_, view_);
   viewChanged_.wake();
 }
@@ -364,6 +367,7 @@ Task<void> Session::followView(uint64_t number, schema::Session::Client client) 
   for (;;) {
     auto request = client.viewRequest();
     request.setKnown(view_.version);
+    request.setAcceptsDelta(true);
     kj::Promise<capnp::Response<schema::Session::ViewResults>> sent = request.send();
     auto tried = co_await attempt(kj::mv(sent));
     if (number != attachCount_) co_return;

@@ -16,6 +16,7 @@
 #include "common/cluster/leader_link.h"
 #include "common/cluster/moment.h"
 #include "common/cluster/view.h"
+#include "fuse-client/remote/chain_waits.h"
 #include "fuse-client/remote/cluster_clock.h"
 #include "fuse-client/remote/request_window.h"
 #include "fuse-client/remote/session_listener.h"
@@ -38,6 +39,7 @@ struct SessionOptions {
   // Where the session's number is kept for whoever outlives this process, if anywhere; 0: it has ended.
   GroupMemory groupMemory = {};
   bool isCommand = false;  // as in NameServer.attach
+  std::string zone = {};
 };
 
 class Session {
@@ -78,6 +80,8 @@ class Session {
   bool takesGranted() const {
     return takesGranted_;
   }  // commands may carry acknowledgements of grants
+  const SessionOptions& options() const { return options_; }
+  ChainWaits& chainWaits() { return chainWaits_; }
   const Restrictions& restrictions() const { return restrictions_; }  // of this machine
   InodeId top() const { return restrictions_.subtree ? restrictions_.subtree : kRootInode; }
   Lockout& lockout() { return lockout_; }
@@ -140,6 +144,7 @@ class Session {
 
   Env& env_;
   const SessionOptions options_;
+  ChainWaits chainWaits_;
   kj::TaskSet& tasks_;
   SessionListener* listener_ = nullptr;
   LeaderLink leader_;

@@ -1,6 +1,9 @@
 #include "fuse-client/remote/storage_client.h"
 
+#include "common/net/trust.h"
+
 #include <algorithm>
+#include <list>
 
 namespace dfs {
 namespace {
@@ -77,26 +80,24 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> StorageClient::lostUnits(BlockId block
 }
 
 std::vector<NodeId> StorageClient::readOrder(const ChainInfo& chain, Reading what) {
-  // A daemon on this host first; otherwise blocks spread over the members.
-  std::vector<NodeId> local, others;
+  // The nearest first; among equals, blocks spread over the members.
+  auto& view = session_.view();
+  auto* trust = env_.network.trust();
+  locality_.update(view, trust == nullptr ? MachineId() : trust->self());
+  std::vector<NodeId> order;
   for (auto& member : chain.members) {
-    if (member.state != MemberState::SERVING) continue;
-    auto info = session_.view().node(member.node);
-    if (info == nullptr) continue;
-    bool isLocal = !info->addresses.empty() && info->addresses[0].rfind("unix:", 0) == 0;
-    (isLocal ? local : others).push_back(member.node);
+    if (member.state == MemberState::SERVING && view.node(member.node) != nullptr)
+      order.push_back(member.node);
   }
   uint64_t hash = what.block.value * 0x9E3779B97F4A7C15u >> 32;
-  for (auto* list : {&local, &others}) {
-    if (!list->empty())
-      std::rotate(list->begin(), list->begin() + hash % list->size(), list->end());
-  }
-  local.insert(local.end(), others.begin(), others.end());
-  KJ_IF_MAYBE(slow, latency_.demoteSlow(local, env_.clock.bootMs())) {
+  if (!order.empty()) std::rotate(order.begin(), order.begin() + hash % order.size(), order.end());
+  std::ranges::stable_sort(order, {},
+                           [&](NodeId id) { return locality_.distance(*view.node(id)); });
+  KJ_IF_MAYBE(slow, latency_.demoteSlow(order, env_.clock.bootMs())) {
     kj::Promise<Outcome<kj::Array<kj::byte>>> probe = readFrom(*slow, what, chain.epoch, kReadPatienceMs);
     tasks_.add(attempt(kj::mv(probe)).ignoreResult());
   }
-  return local;
+  return order;
 }
 
 Task<Outcome<kj::Array<kj::byte>>> StorageClient::readFrom(NodeId node, Reading what,
@@ -145,6 +146,7 @@ Task<Outcome<kj::Array<kj::byte>>> StorageClient::readLoop(Reading what, uint64_
   auto era = session_.era();
   uint64_t patienceMs = kReadPatienceMs;
   uint32_t badPasses = 0;
+  ChainWaits::Wait waiting(session_.chainWaits(), block.chain(), env_.clock.bootMs());
   for (;;) {
     auto viewWanted = kj::max(viewMin, session_.sessionView());
     co_await session_.viewAtLeast(viewWanted);
@@ -189,8 +191,6 @@ Task<Outcome<kj::Array<kj::byte>>> StorageClient::readLoop(Reading what, uint64_
     if (!order.empty() && absent == order.size()) co_return Errno::NO_BLOCK;
     if (!order.empty() && absent + bad == order.size() && ++badPasses >= 3) co_return Errno::IO;
     patienceMs = kj::min(patienceMs * 2, uint64_t(60'000));
-    auto waiting = waiting_.insert(block.chain());
-    KJ_DEFER(waiting_.erase(waiting));
     co_await backoff.wait().exclusiveJoin(session_.viewAfter(viewSeen));
   }
 }
@@ -328,8 +328,7 @@ Task<Outcome<Written>> StorageClient::writeLoop(BlockId block, uint32_t offset,
   uint32_t diskErrors = 0;
   bool together = !bulk;  // on the first try: what has failed once makes no others wait
   Backoff backoff(env_, 20, 1000);
-  auto waiting = waiting_.insert(block.chain());
-  KJ_DEFER(waiting_.erase(waiting));
+  ChainWaits::Wait waiting(session_.chainWaits(), block.chain(), env_.clock.bootMs());
 
   for (;;) {
     co_await session_.viewAtLeast(session_.sessionView());
@@ -439,6 +438,7 @@ Task<Outcome<SyncStamps>> StorageClient::syncLoop(std::vector<ChainId> chains) {
   std::set<ChainId> left(chains.begin(), chains.end());
   SyncStamps result;
   Backoff backoff(env_, 20, 1000);
+  auto beganMs = env_.clock.bootMs();
   while (!left.empty()) {
     co_await session_.viewAtLeast(session_.sessionView());
     if (era != session_.era()) co_return Errno::IO;
@@ -455,9 +455,8 @@ Task<Outcome<SyncStamps>> StorageClient::syncLoop(std::vector<ChainId> chains) {
         }
       }
     }
-    std::vector<std::multiset<ChainId>::iterator> waits;
-    for (auto id : left) waits.push_back(waiting_.insert(id));
-    KJ_DEFER(for (auto& wait : waits) waiting_.erase(wait));
+    std::list<ChainWaits::Wait> waits;
+    for (auto id : left) waits.emplace_back(session_.chainWaits(), id, beganMs);
     if (wanted.empty()) {
       co_await session_.viewAfter(viewSeen);
       continue;
@@ -576,8 +575,8 @@ Task<StorageClient::SyncOne> StorageClient::syncCall(NodeId node,
 }
 
 std::string StorageClient::waitsFor() const {
-  if (waiting_.empty()) return "";
-  return "chain " + std::to_string(waiting_.begin()->value);
+  auto chain = session_.chainWaits().longest();
+  return chain ? "chain " + std::to_string(chain.value) : "";
 }
 
 void StorageClient::taskFailed(kj::Exception&& exception) {

@@ -11,6 +11,7 @@
 
 #include "common/async/gathered.h"
 #include "common/base/checksum.h"
+#include "fuse-client/remote/locality.h"
 #include "fuse-client/remote/read_latency.h"
 #include "fuse-client/remote/request_window.h"
 #include "fuse-client/remote/session.h"
@@ -168,7 +169,7 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
   uint64_t numberingEra_ = 0;
   RequestWindow window_{kBlockWindow};
   Gathered<std::vector<NodeId>, Writing, WriteAnswer> small_;  // to: the members that they pass, the head first
-  std::multiset<ChainId> waiting_;
+  Locality locality_{session_.options().host, session_.options().zone};
   std::map<NodeId, uint64_t> roomyUntilMs_;  // 0: it has said the opposite
   ReadLatency latency_;
   Counts counts_;

@@ -225,6 +225,7 @@ struct VfsOptions {
   bool isCommand = false;  // as in NameServer.attach
   InodeId top = {};        // Vfs::top() of the mount whose paths it is given; 0: any will do
   KernelWaits kernelWaits = {};
+  std::string zone = {};  // whose replicas it prefers to read (H11)
 };
 
 using FileHandle = uint64_t;  // an open file; never 0

@@ -221,7 +221,16 @@ Task<SecurityReply> Machines::enroll(RpcCaller caller, std::string secret, std::
   }
   auto invitation = fingerprint(secret), id = fingerprint(publicKey);
   auto err = queries_.access().checkEnrollment(invitation, id, nowSec());
-  bool isNew = err == Errno::OK && !queries_.access().machine(id);
+  auto listed = queries_.access().machine(id);
+  bool isNew = err == Errno::OK && !listed;
+  if (err == Errno::EXIST && !listed->revoked) {
+    // A machine that has these rights already keeps its key, and spends nothing.
+    auto open = queries_.access().invitations();
+    auto offer = open.find(invitation);
+    if (offer != open.end() && offer->second.isOpen(nowSec()) &&
+        offer->second.role == listed->role && offer->second.restrictions == listed->restrictions)
+      err = Errno::OK;
+  }
   if (isNew && authority->subject().kind == CertificateKind::CONVERTING_AUTHORITY &&
       queries_.access().invitations().at(invitation).role != Role::SERVER &&
       runsServer(facts(), name)) {
@@ -249,6 +258,18 @@ Task<SecurityReply> Machines::enroll(RpcCaller caller, std::string secret, std::
   auto kind = machine.role == Role::SERVER ? CertificateKind::SERVER : CertificateKind::CLIENT;
   co_return SecurityReply{.certificates = authority->issue(publicKey, kind, machine.name),
                           .machine = machine};
+}
+
+Task<SecurityReply> Machines::rename(RpcCaller caller, std::string name) {
+  auto machine = queries_.access().machine(caller.machine);
+  if (!machine || !isMachineName(name))
+    co_return SecurityReply{Errno::INVAL, "no such name or key"};
+  if (machine->name == name) co_return SecurityReply();
+  auto changes = AccessChanges().enroll(machine->invitation, caller.machine, name);
+  auto err = co_await commit(kj::mv(changes));
+  if (queries_.access().machine(caller.machine)->name == name)  // from format 8 on
+    audit(caller.text() + " is now called " + name);
+  co_return SecurityReply{err};
 }
 
 Task<void> Machines::listServersForever() {
@@ -377,7 +398,14 @@ bool Machines::awaitsRevocations(const RpcCaller& caller) {
 // --- the cluster's key ---
 
 Task<SecurityReply> Machines::status() {
-  co_return SecurityReply{.value = securityJson(facts(), queries_.access(), nowSec())};
+  auto known = facts();
+  for (auto& [id, machine] : known.machines) {
+    auto& rights = machine.restrictions;
+    if (!rights.subtree) continue;
+    auto paths = queries_.paths(rights.subtree);
+    rights.path = paths.ok() && !paths->empty() ? paths->front() : rights.path + " (deleted)";
+  }
+  co_return SecurityReply{.value = securityJson(known, queries_.access(), nowSec())};
 }
 
 Task<SecurityReply> Machines::prepare(RpcCaller caller) {

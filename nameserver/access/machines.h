@@ -54,6 +54,7 @@ class Machines {
 
   Task<SecurityReply> enroll(RpcCaller caller, std::string secret, std::string publicKey,
                              std::string name);
+  Task<SecurityReply> rename(RpcCaller caller, std::string name);
   Task<SecurityReply> leave(RpcCaller caller);
   Task<SecurityReply> invite(RpcCaller caller, InviteRequest request);
   Task<SecurityReply> revoke(RpcCaller caller, RevokeRequest request);

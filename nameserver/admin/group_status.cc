@@ -1,5 +1,6 @@
 #include "nameserver/admin/group_status.h"
 
+#include "common/net/access.h"
 #include "common/program/config.h"
 #include "common/text/name_text.h"
 #include "common/text/time_text.h"
@@ -74,6 +75,20 @@ HealthSentence noQuorum(const GroupFacts& facts, uint64_t sinceMs) {
 std::vector<HealthSentence> ownHealth(uint64_t nowMs, const GroupFacts& facts,
                                       const MemberCondition& condition) {
   auto sinceMs = nowMs - condition.leaderlessMs;
+  if (isRevocation(condition.refusal)) {
+    return {{true, "NOT_A_MEMBER", "this machine was revoked", "the others serve without it", "",
+             "to use it again, run `dfs join` with a new invitation", sinceMs}};
+  }
+  if (condition.mustRecover && condition.hasRival) {
+    return {
+        {true, "GROUP_MUST_RECOVER",
+         "after `dfs group recover` or `dfs load`, this cluster has two groups of name servers",
+         "this group serves nobody, and keeps its metadata", "",
+         "if the other group serves, run `dfs join` with one of its machines here. If both have "
+         "halted, each has changes that the other lacks: stop the name servers and stores of "
+         "the side to discard, and run `dfs group recover` on the side to keep",
+         nowMs}};
+  }
   if (!condition.refusal.empty()) {
     return {{true, "NOT_A_MEMBER", "this name server is not a member: " + condition.refusal,
              "the others serve without it", "",
@@ -99,6 +114,14 @@ std::vector<HealthSentence> ownHealth(uint64_t nowMs, const GroupFacts& facts,
   if (condition.caughtUp) return {};
   return {{true, "NAMESERVER_RESYNCING", "this name server is catching up", "it cannot serve yet",
            "it applies the log or loads a snapshot", "none needed", nowMs}};
+}
+
+bool sharesMachine(const MemberInfo& member, const NodeInfo& store) {
+  auto hostOf = [](const std::vector<std::string>& addresses) {
+    auto address = addresses.empty() ? "" : callableFromAnywhere(addresses)[0];
+    return address.substr(0, address.rfind(':'));
+  };
+  return member.name == store.host || hostOf(member.addresses) == hostOf(store.addresses);
 }
 
 }  // namespace
@@ -170,7 +193,7 @@ void addGroupMetrics(const GroupFacts& facts, MetricsWriter& out) {
             [](auto& progress) { return progress.lagEntries; });
 }
 
-void addGroupHealth(const GroupFacts& facts, std::vector<HealthSentence>& all) {
+void addGroupHealth(const GroupFacts& facts, uint64_t nowMs, std::vector<HealthSentence>& all) {
   auto& members = facts.configuration.members;
   std::set<std::string> versions;
   for (auto& member : members) {
@@ -186,7 +209,7 @@ void addGroupHealth(const GroupFacts& facts, std::vector<HealthSentence>& all) {
            "start it; if its disk is lost, run `dfs join` there (or start it with --join); if "
            "it is gone for good: `dfs group remove " +
                member.name + "`",
-           0});
+           nowMs - progress.silentMs});
     } else if (progress.pong.diverged) {
       all.push_back(divergence(member.name, 0));
     } else if (progress.pong.diskTrouble) {
@@ -211,6 +234,45 @@ void addGroupHealth(const GroupFacts& facts, std::vector<HealthSentence>& all) {
     all.push_back({false, "UPGRADE_PENDING", "an upgrade of the name servers is not finished",
                    "features that need a newer metadata format are off", "",
                    "`dfs upgrade status` says what is left", 0, true});
+  }
+}
+
+void addFailoverHealth(const GroupFacts& facts, const View& view,
+                       std::vector<HealthSentence>& all) {
+  auto& members = facts.configuration.members;
+  std::set<std::string> spare;
+  std::map<std::string, std::set<MemberId>> votersIn;  // by zone
+  for (auto& entry : view.nodes) {
+    auto& store = entry.second;
+    if (!store.online || store.role.duty == Duty::DRAINING || onlyItCalls(store.addresses))
+      continue;
+    auto member =
+        std::ranges::find_if(members, [&](auto& one) { return sharesMachine(one, store); });
+    if (member == members.end()) spare.insert(store.host);
+    if (store.zone.empty()) continue;
+    auto& voters = votersIn[store.zone];
+    if (member != members.end() && member->voter) voters.insert(member->id);
+  }
+  constexpr size_t kForFailover = 3;
+  auto leader = callableFromAnywhere(facts.configuration.find(facts.self)->addresses);
+  auto command = "`dfs join " + (leader.empty() ? "HOST" : leader[0]) + " --with-nameserver`";
+  if (members.size() < kForFailover && members.size() + spare.size() >= kForFailover) {
+    auto hosts = *spare.begin() + (members.size() == 1 ? " and " + *++spare.begin() : "");
+    // A cluster that never had a second name server was set up that way.
+    all.push_back({false, "FEW_NAMESERVERS",
+                   "the cluster has the machines for three name servers, but runs " +
+                       std::to_string(members.size()),
+                   "if the voter fails, all calls wait", "", "on " + hosts + " run " + command, 0,
+                   facts.configuration.group == 0});
+  }
+  if (members.size() < kForFailover || votersIn.size() < kForFailover) return;
+  for (auto& [zone, voters] : votersIn) {
+    if (voters.size() < facts.configuration.quorum()) continue;
+    all.push_back({false, "VOTERS_TOGETHER", "zone " + zone + " has a majority of the voters",
+                   "if it fails, all calls wait", "",
+                   "in a zone without a name server run " + command +
+                       ", then `dfs group remove` for one in this zone",
+                   0});
   }
 }
 

@@ -13,8 +13,10 @@ nlohmann::ordered_json nameserversJson(const GroupFacts& facts);
 nlohmann::ordered_json groupJson(const GroupFacts& facts);
 void addGroupMetrics(const GroupFacts& facts, MetricsWriter& out);
 
-void addGroupHealth(const GroupFacts& facts, std::vector<HealthSentence>& all);
+void addGroupHealth(const GroupFacts& facts, uint64_t nowMs, std::vector<HealthSentence>& all);
 // As the leader sees it: NAMESERVER_DOWN, NAMESERVER_DISK, NAMESERVER_DIVERGED, and the notices NAMESERVER_RESYNCING, NO_FAILOVER, UPGRADE_PENDING.
+void addFailoverHealth(const GroupFacts& facts, const View& view, std::vector<HealthSentence>& all);
+// Where the machines could tolerate a failure and do not: FEW_NAMESERVERS, VOTERS_TOGETHER.
 
 nlohmann::ordered_json healthJson(Clock& clock, const std::vector<HealthSentence>& sentences);
 std::string sinceText(Clock& clock, uint64_t sinceMs);
@@ -27,6 +29,7 @@ struct MemberCondition {
   bool mustRecover = false;
   bool diverged = false;     // as in Pong
   std::string refusal = {};  // Follower::refusal()
+  bool hasRival = false;     // why it must recover: there are two groups (N10)
 };
 std::string memberStatusJson(Clock& clock, const GroupFacts& facts,
                              const MemberCondition& condition);

@@ -299,7 +299,8 @@ std::vector<HealthSentence> Admin::health() {
   for (auto& s : sessions_.health()) sentences.push_back(s);
   putBack(env_, queries_, sentences);
   backups_.addHealth(sentences);
-  addGroupHealth(options_.group(), sentences);
+  addGroupHealth(options_.group(), env_.clock.bootMs(), sentences);
+  addFailoverHealth(options_.group(), cluster_.view(), sentences);
   damage_.amendHealth(sentences);
   auto log = replicator_.status();
   if (log.full && log.members > 1) {

@@ -44,9 +44,9 @@ class Maker {
                        [&](NodeId n) { return inAnyChain_.at(n) < kChainsPerNode / 2; });
   }
 
-  std::vector<ChainInfo> make() {
+  std::vector<ChainInfo> make(size_t countMax) {
     std::vector<ChainInfo> chains;
-    while (lastId_ < kChainIdMax) {
+    while (lastId_ < kChainIdMax && chains.size() < countMax) {
       auto first = *std::min_element(nodes_.begin(), nodes_.end(), [&](NodeId a, NodeId b) {
         return std::pair(used_.at(a), tie(a)) < std::pair(used_.at(b), tie(b));
       });
@@ -131,6 +131,11 @@ ChainPlan planFor(const View& view, uint8_t wantedReplicas) {
   return {static_cast<uint8_t>(wanted), static_cast<uint32_t>(members)};
 }
 
+size_t chainsMax(uint32_t replicas) {
+  constexpr size_t kChainBytes = 32, kMemberBytes = 16;  // on the wire
+  return kFrameBytesMax / 2 / (kChainBytes + replicas * kMemberBytes);
+}
+
 bool inPlan(const ChainInfo& chain, const ChainPlan& plan) {
   return chain.replicas == plan.replicas && chain.members.size() >= plan.members;
 }
@@ -138,9 +143,10 @@ bool inPlan(const ChainInfo& chain, const ChainPlan& plan) {
 std::vector<ChainInfo> missingChains(const View& view, const std::vector<NodeId>& usable,
                                      const ChainPlan& plan, uint64_t seed) {
   if (usable.empty() || usable.size() < plan.members) return {};
+  if (view.chains.size() >= chainsMax(plan.replicas)) return {};
   Maker maker(view, usable, plan, seed);
   if (!maker.needed()) return {};
-  return maker.make();
+  return maker.make(chainsMax(plan.replicas) - view.chains.size());
 }
 
 }  // namespace dfs

@@ -15,6 +15,7 @@ struct ChainPlan {
 ChainPlan planFor(const View& view, uint8_t wantedReplicas);
 // wantedReplicas 0 is auto: 2 once two daemons are registered.
 
+size_t chainsMax(uint32_t replicas);  // that are created: they take a MiB of the view
 bool inPlan(const ChainInfo& chain, const ChainPlan& plan);
 // Whether new blocks go there: its wanted count is the plan's, and it has as many members as the
 // largest chain with that count.

@@ -169,8 +169,10 @@ class Step {
                  presence(*before) == Presence::ALIVE && presence(m) == Presence::ALIVE;
       if (cut) {
         bool served = m.state == MemberState::SERVING;
-        retire(served && report(before->node).apart.size() > report(m.node).apart.size() ? *before
-                                                                                         : m);
+        auto blame = [this](NodeId n) {
+          return std::pair(report(n).suspicion, report(n).apart.size());
+        };
+        retire(served && blame(before->node) > blame(m.node) ? *before : m);
         return served;
       }
       before = &m;

@@ -22,6 +22,7 @@
 // disk that lies about its flushes), and what only another one has would be removed there.
 
 #include "common/cluster/view.h"
+#include "nameserver/cluster/suspicion.h"
 
 namespace dfs {
 
@@ -42,6 +43,7 @@ struct MemberReport {
   uint64_t incarnation = 0;     // grows with each start
   std::set<NodeId> apart = {};  // stores that it does not reach, or they it (H4)
   bool lacksRoom = false;       // for what another member has more of this chain
+  Suspicion suspicion = {};
 };
 
 using ChainReports = std::map<NodeId, MemberReport>;

@@ -10,13 +10,14 @@ ClusterParts::ClusterParts(Env& env, kj::Own<ClusterState> state, Replicator& re
     : env_(env),
       options_(options),
       state_(kj::mv(state)),
-      witnesses_(*state_),
+      witnesses_(*state_, env.clock),
       book_(env.clock, options.predecessorMs),
       proposer_(env, replicator),
       membership_(env, *state_, proposer_, book_, options),
       reclaim_(env, *state_, proposer_, book_, membership_),
       leash_(
-          kj::refcounted<Leash>(Leash::Ends{membership_, book_, replicator, *state_, witnesses_})) {}
+          kj::refcounted<Leash>(Leash::Ends{membership_, book_, replicator, *state_, witnesses_})) {
+}
 
 ClusterParts::~ClusterParts() noexcept(false) {
   leash_->cut();

@@ -16,6 +16,7 @@
 #include "common/net/address.h"
 #include "nameserver/cluster/latency.h"
 #include "nameserver/cluster/progress.h"
+#include "nameserver/cluster/view_changes.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/replicator.h"
 
@@ -115,12 +116,15 @@ class Cluster {
   virtual kj::Promise<void> viewAfter(uint64_t version) = 0;  // resolves when the view is newer
   virtual void viewMayHaveChanged() = 0;
   // After a command that others proposed and that changes the view (sessions).
+  virtual void writeView(uint64_t base, Audience audience, schema::View::Builder b) = 0;
 
   virtual bool admits(const Moment& heard) = 0;
   // False: who was told that has seen more than this name server knows, for it was put back from an
   // older copy (N6). outrun() resolves, and nobody may be served.
   virtual Moment moment() = 0;
   // To be told.
+  virtual void noteClientChange() = 0;
+  virtual uint64_t activeMs() = 0;  // as in schema::Moment
   virtual kj::Promise<Moment> outrun() = 0;
   // Once, with what the witness has seen.
   virtual kj::Promise<void> witnessed() = 0;

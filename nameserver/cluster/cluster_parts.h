@@ -27,6 +27,11 @@ class ClusterParts final : public Cluster {
   }
   kj::Promise<void> viewAfter(uint64_t version) override { return membership_.viewAfter(version); }
   void viewMayHaveChanged() override { membership_.viewMayHaveChanged(); }
+  void writeView(uint64_t base, Audience audience, schema::View::Builder b) override {
+    membership_.writeView(base, audience, b);
+  }
+  void noteClientChange() override { witnesses_.noteClientChange(); }
+  uint64_t activeMs() override { return witnesses_.activeMs(); }
   bool admits(const Moment& heard) override { return witnesses_.admits(heard); }
   Moment moment() override { return state_->moment(); }
   kj::Promise<Moment> outrun() override { return witnesses_.outrun(); }

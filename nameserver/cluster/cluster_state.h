@@ -16,6 +16,7 @@ class ClusterState {
   virtual kj::Maybe<ClusterInfo> cluster() = 0;
   virtual bool knows(const Moment& heard) = 0;  // N6
   virtual Moment moment() = 0;                  // the last that may be told: it is on the disk
+  virtual Queries::Leap lastLeap() { return {}; }
   virtual uint64_t viewVersion() = 0;
   virtual View view() = 0;
   virtual std::vector<SessionId> endedSessions() = 0;
@@ -42,6 +43,7 @@ class QueriesState final : public ClusterState {
     now.index = std::min(now.index, replicator_.durableIndex());
     return now;
   }
+  Queries::Leap lastLeap() override { return queries_.lastLeap(); }
   uint64_t viewVersion() override { return queries_.viewVersion(); }
   View view() override { return queries_.view(); }
   std::vector<SessionId> endedSessions() override { return queries_.endedSessions(); }

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <unordered_map>
 
 namespace dfs {
 namespace {
@@ -16,6 +17,8 @@ constexpr double kUneven = 0.10;
 constexpr uint64_t kSpareBytes = uint64_t(32)
                                  << 20;  // left to a store that takes a chain without need
 constexpr size_t kMembersMax = size_t(2) * kReplicasMax;
+constexpr size_t kTakersMax = 16;  // that are the emptiest, and as many again from different zones
+constexpr double kNearlyFull = 0.9;
 
 using Nodes = std::vector<NodeId>;
 
@@ -43,6 +46,7 @@ Nodes without(Nodes nodes, NodeId node) {
 
 struct Store {
   // As it will be when all that is under way is done.
+  NodeId id;
   const StoreLook& look;
   Duty duty;
   double capacity;  // bytes: what it holds and what it can still take
@@ -51,6 +55,10 @@ struct Store {
   uint64_t comingBytes = 0;
   size_t coming[2] = {};  // chains, by whether they lack a copy
 
+  void count(uint64_t bytes) {
+    load += bytes;
+    places += 1;
+  }
   bool takes() const { return look.alive && duty != Duty::DRAINING; }
   bool full() const { return look.alive && look.room < kBlockBytes; }
   double fill(double moreBytes = 0) const {
@@ -63,11 +71,17 @@ class Healer {
   Healer(const View& view, const StoreLooks& looks, uint8_t replicasMin, uint8_t replicasMax)
       : view_(view), spread_(view) {
     for (auto& [id, look] : looks) {
-      stores_.emplace(id, Store{look, view.nodes.at(id).role.duty,
+      stores_.emplace(id, Store{id, look, view.nodes.at(id).role.duty,
                                 static_cast<double>(look.heldBytes() + look.room + 1)});
+      all_.push_back(byNumber_[id.value] = &stores_.at(id));
       counted_ = counted_ && (look.counted || !look.alive);
     }
     for (auto& [id, chain] : view.chains) {
+      if (chain.replicas >= replicasMin && chain.replicas <= replicasMax && atRest(chain)) {
+        auto bytes = resting_.emplace_back(&chain, bytesOf(chain)).second;
+        for (auto& m : chain.members) store(m.node).count(bytes);
+        continue;
+      }
       auto& next = chains_.emplace_back(chain);
       if (chain.servingCount() != 0)
         next.replicas = std::clamp(next.replicas, replicasMin, replicasMax);
@@ -84,9 +98,7 @@ class Healer {
       }
     }
     findMean();
-    for (auto& chain : chains_) {
-      if (counted_ && atRest(chain) && !spreadOut(chain)) evenOut(chain);
-    }
+    if (counted_) rebalance();
     for (auto& chain : chains_) tally(chain);
     tallyFilling();
     for (auto& chain : chains_) {
@@ -100,7 +112,7 @@ class Healer {
  private:
   // --- how things stand
 
-  Store& store(NodeId node) { return stores_.at(node); }
+  Store& store(NodeId node) { return *byNumber_.at(node.value); }
   static bool lacks(const ChainInfo& chain) { return chain.servingCount() < chain.replicas; }
 
   uint64_t bytesOf(const ChainInfo& chain) {
@@ -150,8 +162,7 @@ class Healer {
 
   void enter(const ChainInfo& chain, const ChainMember& m) {
     auto& s = store(m.node);
-    s.load += bytesOf(chain);
-    s.places += 1;
+    s.count(bytesOf(chain));
     if (!comes(chain, m) || atSource(chain) != Obstacle::NONE) return;
     s.comingBytes += missingAt(chain, m.node);
     s.coming[lacks(chain)] += s.look.apart.count(KJ_ASSERT_NONNULL(chain.tail())) == 0;
@@ -171,7 +182,6 @@ class Healer {
       capacity += s.capacity;
     }
     mean_ = load / capacity;
-    for (auto& [id, s] : stores_) anyWants_ = anyWants_ || wants(s);
   }
   bool wants(const Store& s) const {
     return s.takes() && (s.duty == Duty::FILLING || s.fill() < mean_ - kUneven);
@@ -229,22 +239,32 @@ class Healer {
     Obstacle why = Obstacle::NO_STORE;  // there is none
   };
 
-  template <typename Fits> Choice emptiest(const ChainInfo& chain, uint64_t spareBytes, Fits fits) {
+  template <typename Fits>
+  Choice emptiest(const std::vector<Store*>& among, const ChainInfo& chain, uint64_t spareBytes,
+                  Fits fits) {
     Choice best;
     auto bytes = bytesOf(chain);
-    auto score = [bytes](const Store& s) {
-      return std::pair(bytes == 0 ? 0 : s.fill(static_cast<double>(bytes)), s.places);
+    // In a large cluster a rebuild is fastest if each store takes little. It is evened out later.
+    bool spreadsWork = lacks(chain) && all_.size() > kTakersMax;
+    auto score = [bytes, spreadsWork](const Store& s) {
+      auto fill = bytes == 0 ? 0 : s.fill(static_cast<double>(bytes));
+      return std::tuple(fill > kNearlyFull, spreadsWork ? s.coming[1] : 0, fill, s.places);
     };
-    for (auto& [id, s] : stores_) {
-      if (!s.takes() || chain.stateOf(id) != nullptr) continue;
+    std::optional<decltype(score(*among[0]))> bestScore;
+    for (auto* candidate : among) {
+      auto& s = *candidate;
+      auto id = s.id;
+      if (!s.takes() || (bestScore && score(s) >= *bestScore) || chain.stateOf(id) != nullptr)
+        continue;
       auto apart = [&look = s.look](auto& m) { return serves(m) && look.apart.count(m.node) != 0; };
       auto why = Obstacle::NONE;
       if (s.look.room < s.comingBytes + missingAt(chain, id) + spareBytes) why = Obstacle::NO_ROOM;
       if (std::any_of(chain.members.begin(), chain.members.end(), apart)) why = Obstacle::APART;
       if (!fits(id)) why = Obstacle::SPREAD;
       best.why = std::max(best.why, why);
-      if (why == Obstacle::NONE && (!best.node || score(s) < score(store(best.node))))
-        best.node = id;
+      if (why != Obstacle::NONE) continue;
+      best.node = id;
+      bestScore = score(s);
     }
     return best;
   }
@@ -265,7 +285,7 @@ class Healer {
     auto staying = membersOf(chain, [&](auto& m) { return stays(chain, m); });
     if (staying.size() < chain.replicas) {
       auto lack = spread_.lack(staying, chain.replicas);
-      auto choice = emptiest(chain, kBlockBytes, [&](NodeId id) {
+      auto choice = emptiest(all_, chain, kBlockBytes, [&](NodeId id) {
         return spread_.lack(with(staying, id), chain.replicas) <= lack;
       });
       if (!add(chain, choice.node)) untaken_[chain.id] = choice.why;
@@ -280,6 +300,53 @@ class Healer {
       std::swap(syncing->node, next->node);
   }
 
+  void chooseTakers() {
+    auto sorted = all_;
+    std::erase_if(sorted, [](auto* s) { return !s->takes(); });
+    std::ranges::stable_sort(
+        sorted, {}, [this](auto* s) { return std::tuple(!wants(*s), s->fill(), s->places); });
+    std::set<size_t> zones;
+    for (auto* s : sorted) {
+      bool addsZone = zones.size() < kTakersMax && zones.insert(spread_.zoneOf(s->id)).second;
+      if (takers_.size() < kTakersMax || addsZone) takers_.push_back(s);
+    }
+  }
+
+  bool mayMove(const ChainInfo& chain, uint64_t bytes) {
+    // Rules out most chains quickly.
+    auto isIdle = [](auto* s) { return s->coming[0] < kChainsComingMax; };
+    if (std::ranges::none_of(takers_, isIdle)) return false;
+    for (auto& m : chain.members) {
+      auto& from = store(m.node);
+      for (auto* to : takers_) {
+        if (isIdle(to) && wouldEven(from, *to, static_cast<double>(bytes))) return true;
+      }
+    }
+    return spread_.lack(membersOf(chain, serves), chain.replicas) != 0;
+  }
+
+  bool wouldEven(const Store& from, const Store& to, double bytes) const {
+    if (from.duty == Duty::FILLING && to.duty != Duty::FILLING)
+      return false;  // the taker would be the one to leave
+    // New blocks come with places in chains, also in empty ones.
+    if (bytes == 0)
+      return to.duty == Duty::FILLING && to.places < kChainsPerNode && to.places + 1 < from.places;
+    return (wants(to) || overfull(from)) && to.fill(bytes) <= from.fill(-bytes);
+  }
+
+  void rebalance() {
+    chooseTakers();
+    for (auto& chain : chains_) {
+      if (atRest(chain) && !spreadOut(chain)) evenOut(chain);
+    }
+    for (auto [chain, bytes] : resting_) {
+      if (!mayMove(*chain, bytes)) continue;
+      auto next = *chain;
+      if (!spreadOut(next)) evenOut(next);
+      if (next != *chain) chains_.push_back(kj::mv(next));
+    }
+  }
+
   bool spreadOut(ChainInfo& chain) {
     auto members = membersOf(chain, serves);
     auto lack = spread_.lack(members, chain.replicas);
@@ -288,30 +355,23 @@ class Healer {
       auto all = with(members, id);
       return spread_.lack(without(all, leaver(chain, all)), chain.replicas) < lack;
     };
-    return add(chain, emptiest(chain, kSpareBytes, better).node);
+    return add(chain, emptiest(takers_, chain, kSpareBytes, better).node);
   }
 
   void evenOut(ChainInfo& chain) {
     auto members = membersOf(chain, serves);
-    if (!anyWants_ && std::none_of(members.begin(), members.end(),
-                                   [&](NodeId id) { return overfull(store(id)); }))
-      return;
     auto lack = spread_.lack(members, chain.replicas);
     auto bytes = static_cast<double>(bytesOf(chain));
     auto evens = [&](NodeId id) {
+      auto mayGive = [&](NodeId from) { return wouldEven(store(from), store(id), bytes); };
+      bool othersWait = all_.size() > kTakersMax && store(id).coming[0] >= kChainsComingMax;
+      if (othersWait || std::ranges::none_of(members, mayGive)) return false;
       auto all = with(members, id);
       auto giver = leaver(chain, all);
-      auto &from = store(giver), &to = store(id);
-      if (spread_.lack(without(all, giver), chain.replicas) > lack) return false;
-      if (from.duty == Duty::FILLING && to.duty != Duty::FILLING)
-        return false;  // the taker would be the one to leave
-      // New blocks come with places in chains, also in empty ones.
-      if (bytes == 0)
-        return to.duty == Duty::FILLING && to.places < kChainsPerNode &&
-               to.places + 1 < from.places;
-      return (wants(to) || overfull(from)) && to.fill(bytes) <= from.fill(-bytes);
+      return wouldEven(store(giver), store(id), bytes) &&
+             spread_.lack(without(all, giver), chain.replicas) <= lack;
     };
-    add(chain, emptiest(chain, kSpareBytes, evens).node);
+    add(chain, emptiest(takers_, chain, kSpareBytes, evens).node);
   }
 
   // --- what is left to do
@@ -358,10 +418,12 @@ class Healer {
   const View& view_;
   const Spread spread_;
   std::map<NodeId, Store> stores_;
-  std::vector<ChainInfo> chains_;
+  std::unordered_map<uint64_t, Store*> byNumber_;
+  std::vector<Store*> all_, takers_;
+  std::vector<std::pair<const ChainInfo*, uint64_t>> resting_;  // chains at rest, and their bytes
+  std::vector<ChainInfo> chains_;                               // the others
   std::map<ChainId, Obstacle> untaken_;  // they need a member, and no store can be one
   double mean_ = 0;                      // how full the stores are together
-  bool anyWants_ = false;
   bool counted_ = true;
   bool underWay_ = false, othersAway_ = false;  // of some chain
   Healing result_;

@@ -11,6 +11,7 @@
 //   3. No move brings copies closer together (spread.h).
 //   4. A move that evens out leaves the giver at least as full as the taker, so nothing moves back.
 //   5. A store gets kChainsComingMax chains at a time that lack a copy, and as many others. A chain that is stuck takes no such place.
+//   6. A call takes time in proportion to the chains: only a few stores are considered for moves without need.
 
 #include "nameserver/cluster/store_look.h"
 

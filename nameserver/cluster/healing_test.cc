@@ -77,6 +77,19 @@ struct HealingWorld {
   }
 };
 
+TEST(Healing, InALargeClusterAnEmptyDiskGetsNoMoreOfARebuildThanOthers) {
+  std::string hosts;
+  for (char host = 1; host <= 60; ++host) hosts += host;
+  HealingWorld w(hosts);
+  for (uint64_t id = 3; id <= 60; ++id) w.chain(id, {{id, SERVING}, {1, OFFLINE}}, kGib);
+  for (uint64_t id = 3; id <= 60; ++id)
+    w.chain(100 + id, {{id, SERVING}, {63 - id, SERVING}}, 9 * kGib);
+  w.lose(1);
+  std::map<NodeId, int> received;
+  for (auto& chain : heal(w.view, w.stores, 2).changed) ++received[chain.members.back().node];
+  EXPECT_EQ(received.size(), 58U);
+}
+
 TEST(Healing, AStoreThatIsLostGetsAnotherInItsPlaceAndIsForgottenWhenThatServes) {
   HealingWorld w("abc");
   w.chain(1, {{1, SERVING}, {2, OFFLINE}});

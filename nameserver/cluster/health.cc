@@ -1,6 +1,7 @@
 #include "nameserver/cluster/health.h"
 
 #include "common/text/time_text.h"
+#include "nameserver/cluster/partial_failures.h"
 #include "nameserver/meta/may_be_behind.h"
 
 #include <algorithm>
@@ -97,8 +98,14 @@ void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const 
   } else {
     s.code = "STORE_DOWN";
     s.what = node.name + " is unreachable";
+    if (auto symptom = symptomOf(view, book, node.id); !symptom.empty()) s.what += ": " + symptom;
     s.doing = "when it returns, it resyncs and serves again";
     s.advice = "start dfs-storaged on " + node.host + ", or check the network to it";
+    if (view.roster.roleOf(node.machine) == Role::REVOKED) {
+      s.what = node.name + " is on a revoked machine";
+      s.advice = "to use it again, run `dfs join INVITATION` on " + node.host +
+                 "; otherwise `dfs node remove " + node.name + "`";
+    }
   }
   if (effect.chains != 0) {
     addReplacement(s, f, node);

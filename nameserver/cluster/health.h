@@ -21,7 +21,7 @@ std::vector<HealthSentence> clusterHealth(const HealthFacts& facts);
 // BLOCKS_LOST, BLOCKS_BAD, CHAINS_WAITING, FEW_STORES; and those of upkeep().
 
 void upkeep(std::vector<HealthSentence>& all, const HealthFacts& facts);
-// STORES_APART, STORE_SLOW, CHAINS_SHORT, SCRUB_LATE; STORE_DRAINING, a notice while it gets on; and the notices STORE_DRAINED, STORE_FILLING,
+// STORE_IMPAIRED, STORES_APART, REPLICAS_TOGETHER, STORE_SLOW, CHAINS_SHORT, SCRUB_LATE; STORE_DRAINING, a notice while it gets on; and the notices STORE_DRAINED, STORE_FILLING,
 // STORE_MAINTAINED, STORE_NEARLY_FULL, DATA_MOVING, SCRUB_RUNNING, BLOCKS_MENDED.
 
 }  // namespace dfs

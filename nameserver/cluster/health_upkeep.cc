@@ -3,6 +3,8 @@
 #include "common/text/size_text.h"
 #include "common/text/time_text.h"
 #include "nameserver/cluster/health.h"
+#include "nameserver/cluster/partial_failures.h"
+#include "nameserver/cluster/spread.h"
 
 #include <algorithm>
 
@@ -91,8 +93,23 @@ void apart(Sentences& all, const HealthFacts& f) {
     doing += "; after " + durationText(f.options.replaceAfterMs / 1000) +
              " another store takes its place, where there is one";
   }
-  for (auto& [id, others] : f.book.apart(f.view)) {
-    for (auto& [other, sinceMs] : others) {
+  auto failures = partialFailures(f.view, f.book);
+  for (auto& [id, failure] : failures) {
+    if (!isToBlame(failures, id)) continue;
+    auto& node = f.view.nodes.at(id);
+    all.push_back(
+        {false, "STORE_IMPAIRED",
+         node.name + " on " + node.host + " is impaired: " + symptomOf(f.view, f.book, id),
+         "its chains continue without it wherever they have another replica",
+         "it resyncs when the fault is repaired",
+         (failure.suspicion.diskStalls ? "check that disk on "
+                                       : "check the firewall, MTU and cabling of ") +
+             node.host,
+         failure.apart.begin()->second});
+  }
+  for (auto& [id, failure] : failures) {
+    for (auto& [other, sinceMs] : failure.apart) {
+      if (failure.suspicion.diskStalls || failures.at(other).suspicion.diskStalls) continue;
       auto &one = f.view.nodes.at(id), &two = f.view.nodes.at(other);
       if (std::pair(two.name, other) < std::pair(one.name, id)) continue;
       all.push_back(
@@ -102,6 +119,35 @@ void apart(Sentences& all, const HealthFacts& f) {
                ", and the addresses that they advertise",
            sinceMs});
     }
+  }
+}
+
+void replicasTogether(Sentences& all, const HealthFacts& f) {
+  Spread spread(f.view);
+  std::map<std::string, size_t> chains;  // by the host or zone that they share
+  for (auto& [id, chain] : f.view.chains) {
+    std::vector<NodeId> serving;
+    bool hasData = false;
+    for (auto& member : chain.members) {
+      if (member.state == MemberState::SERVING) serving.push_back(member.node);
+      hasData = hasData || f.looks.at(member.node).heldOf(id) != 0;
+    }
+    if (!hasData || spread.lack(serving, chain.replicas) == 0) continue;
+    std::set<std::string> seen, shared;
+    for (auto one : serving) {
+      auto& node = f.view.nodes.at(one);
+      for (auto& domain : {"host " + node.host, "zone " + node.zone}) {
+        if (!seen.insert(domain).second) shared.insert(domain);
+      }
+    }
+    if (!shared.empty()) chains[*shared.begin()] += 1;
+  }
+  for (auto& [domain, count] : chains) {
+    all.push_back({false, "REPLICAS_TOGETHER",
+                   domain + " holds several replicas of " + std::to_string(count) + " chains",
+                   "its failure would take them all",
+                   "they move apart as far as stores elsewhere have room",
+                   "if no data is moving, add a store outside " + domain, 0});
   }
 }
 
@@ -126,6 +172,7 @@ void slowStores(Sentences& all, const HealthFacts& f) {
 
 void upkeep(Sentences& all, const HealthFacts& f) {
   apart(all, f);
+  replicasTogether(all, f);
   slowStores(all, f);
   for (auto& [id, node] : f.view.nodes) {
     duty(all, f, node);

@@ -68,10 +68,15 @@ Membership::Membership(Env& env, ClusterState& state, Proposer& proposer, NodeBo
 
 void Membership::viewMayHaveChanged() {
   if (state_.viewVersion() == view_.version) return;
-  view_ = state_.view();
-  dirty_ = true;
+  auto before = std::exchange(view_, state_.view());
+  if (changes_.record(before, view_)) dirty_ = true;
   viewWaiters_.reached(view_.version);
   checkReady();
+}
+
+void Membership::writeView(uint64_t base, Audience audience, schema::View::Builder b) {
+  viewMayHaveChanged();
+  changes_.write(view_, base, audience, b);
 }
 
 kj::Promise<void> Membership::viewAfter(uint64_t version) {
@@ -162,6 +167,7 @@ Task<void> Membership::run() {
     auto before = book_.nowMs();
     co_await kj::mv(next);
     if (book_.nowMs() > before + kTickMs + kStandstillMs) book_.stoodStill();
+    book_.checkOverload();
     kick_ = nullptr;
     if (!proposer_.leading()) {
       stepFailed(KJ_EXCEPTION(DISCONNECTED, "this name server does not lead"));
@@ -256,7 +262,8 @@ void Membership::admitOrRefuse(Enrolling& e) {
     return refuse(
         e, Errno::INVAL,
         e.node.name +
-            " was removed from this cluster; to use its disk for a new store, empty its directory");
+            " was removed from this cluster; to use its disk for a new store, empty its directory. "
+            "But keep it while `dfs fsck` reports lost blocks, which `dfs rescue` may find there");
   }
   for (auto& other : enrolling_) {
     // Of two for one store the newer start counts, or the call that came last.
@@ -266,13 +273,18 @@ void Membership::admitOrRefuse(Enrolling& e) {
     return refuse(e, Errno::STALE, "a newer registration of this store came at the same time");
   }
   auto known = byUuid(view_, e.node.uuid);
+  if (known == nullptr && view_.nodes.size() >= kStoresMax) {
+    return refuse(e, Errno::INVAL,
+                  "the cluster has " + std::to_string(kStoresMax) +
+                      " stores, which is the limit; remove one, or combine disks into one store");
+  }
   if (known == nullptr) return;
   bool newStart = e.node.incarnation != known->incarnation;
   bool olderDisk = newStart && e.disk.olderThan(known->incarnation);
   auto heard = book_.find(known->id);
   bool served = book_.presence(*known) != Presence::GONE && heard != nullptr &&
                 heard->registration != 0 && heard->connected;
-  bool elsewhere = !newStart && known->addresses != e.node.addresses;
+  bool elsewhere = known->addresses != e.node.addresses;  // a clone, or it has just moved
   if (served && (olderDisk || elsewhere || e.node.incarnation < known->incarnation)) {
     return refuse(e, Errno::REFUSED,
                   "the store " + std::string(toString(e.node.uuid).cStr()) +
@@ -325,6 +337,7 @@ ChainReports Membership::reportsFor(const ChainInfo& chain, const StoreLooks& st
     report.presence = known == seen_.end() ? Presence::UNKNOWN : known->second;
     auto& look = stores.at(m.node);
     for (auto& [other, forLong] : look.apart) report.apart.insert(other);
+    report.suspicion = look.suspicion;
     report.lacksRoom = look.counted && look.heldOf(chain.id) < most &&
                        look.heldOf(chain.id) + look.room < most + kBlockBytes;
     auto heard = book_.find(m.node);
@@ -354,7 +367,21 @@ ChainReports Membership::reportsFor(const ChainInfo& chain, const StoreLooks& st
 Task<void> Membership::moveChains() {
   std::vector<ChainInfo> moved;
   auto stores = looks();
+  std::set<NodeId> troubled;
+  for (auto& [id, presence] : seen_) {
+    bool isApart = stores.contains(id) && !stores.at(id).apart.empty();
+    if (presence != Presence::ALIVE || isApart) troubled.insert(id);
+  }
+  bool restores = false;
+  for (auto& e : enrolling_) {
+    if (auto node = byUuid(view_, e.node.uuid)) troubled.insert(node->id);
+    restores = restores || !e.disk.forgotten.empty();
+  }
+  auto isWell = [&](auto& m) {
+    return m.state == MemberState::SERVING && !troubled.contains(m.node);
+  };
   for (auto& [id, chain] : view_.chains) {
+    if (!restores && std::ranges::all_of(chain.members, isWell)) continue;
     auto next = chain;
     for (auto& e : enrolling_) {
       auto node = e.taken && !e.refused && e.disk.forgotten.count(id) != 0

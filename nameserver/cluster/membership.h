@@ -64,6 +64,7 @@ class Membership final : private kj::TaskSet::ErrorHandler {
 
   const View& view() const { return view_; }
   void viewMayHaveChanged();
+  void writeView(uint64_t base, Audience audience, schema::View::Builder b);
   kj::Promise<void> viewAfter(uint64_t version);
   kj::Promise<void> settled(uint64_t version);
   std::string unsettledBecause(uint64_t version);
@@ -136,6 +137,7 @@ class Membership final : private kj::TaskSet::ErrorHandler {
   NodeBook& book_;
   const ClusterOptions options_;
   View view_;
+  ViewChanges changes_;
   std::map<NodeId, Presence> seen_;  // what the last whole step knew
   Moves moves_;
   uint64_t healedMs_ = 0;  // when healChains() ran last

@@ -3,6 +3,7 @@
 #include "nameserver/cluster/membership.h"
 
 #include "common/cluster/moment.h"
+#include "nameserver/cluster/partial_failures.h"
 
 namespace dfs {
 
@@ -27,8 +28,9 @@ StoreLooks Membership::looks() const {
       if (!lost) look.bad.insert(block.chain());  // no member needs to stay for a lost one
     }
   }
-  for (auto& [id, others] : book_.apart(view_)) {
-    for (auto& [other, sinceMs] : others)
+  for (auto& [id, failure] : partialFailures(view_, book_)) {
+    stores[id].suspicion = failure.suspicion;
+    for (auto& [other, sinceMs] : failure.apart)
       stores[id].apart[other] = tooLong(book_.nowMs() - sinceMs);
   }
   return stores;
@@ -185,7 +187,8 @@ NodeRole Membership::nextRole(const NodeInfo& node, const StoreLook& look) {
     return NodeRole{duty, duty == Duty::NORMAL ? 0 : now, 0, role.maintainedUntilSec};
   };
   if (role.duty == Duty::NORMAL && look.lost) return becomes(Duty::FILLING);  // should it come back
-  if (role.duty == Duty::FILLING && look.alive && !work) return becomes(Duty::NORMAL);
+  if (role.duty == Duty::FILLING && look.alive && look.apart.empty() && !work)
+    return becomes(Duty::NORMAL);
   if (role.duty == Duty::SUPERSEDED && look.alive) return becomes(Duty::FILLING);
   if (role.duty == Duty::SUPERSEDED && look.lost && !work) return becomes(Duty::FORGOTTEN);
   return role;

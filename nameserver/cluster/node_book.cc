@@ -5,8 +5,7 @@ namespace {
 
 constexpr uint64_t kToldMs = 10'000;
 // Who waits for its disk, or is sent away with an older one, says so every few seconds.
-constexpr uint64_t kAllHaveAskedMs = 2'500;
-// Stores ask each other in rounds of their own (storaged/chain/links.h): the first report alone does not tell whose fault a cut is.
+constexpr size_t kLateStoresMin = 5;
 constexpr uint64_t kLeaseOverMs = kNodeLeaseMs * (1000 + kDriftPerMille) / 1000 + kLeaseMarginMs;
 static_assert(kInDoubtMs >= 4 * kBeatMs && kLeaseOverMs > kInDoubtMs);
 constexpr uint64_t kFindsLeaderMs = 1'500;
@@ -55,19 +54,17 @@ uint64_t NodeBook::goneMs(NodeId node) const {
   return heard == nullptr || heard->silentSinceMs == 0 ? 0 : clock_.bootMs() - heard->silentSinceMs;
 }
 
-std::map<NodeId, std::map<NodeId, uint64_t>> NodeBook::apart(const View& view) const {
-  std::map<NodeId, std::map<NodeId, uint64_t>> all;
-  bool allHeard = false;
-  auto alive = [&](NodeId id) { return view.node(id) != nullptr && usable(*view.node(id)); };
+void NodeBook::checkOverload() {
+  size_t registered = 0, late = 0;
   for (auto& [id, heard] : heard_) {
-    for (auto& [other, sinceMs] : heard.unreached) {
-      if (id == other || !alive(id) || !alive(other)) continue;
-      all[id][other] = all[other][id] = sinceMs;
-      allHeard = allHeard || nowMs() >= sinceMs + kAllHaveAskedMs;
-    }
+    if (heard.registration == 0) continue;
+    auto silent = nowMs() - heard.lastBeatMs;
+    ++registered;
+    late +=
+        silent >= kInDoubtMs && silent < kHearAgainMs;  // so a real outage is noticed in the end
   }
-  if (!allHeard) all.clear();
-  return all;
+  if (late >= kLateStoresMin && 2 * late > registered)
+    deafUntilMs_ = kj::max(deafUntilMs_, nowMs() + kNodeSilentMs);
 }
 
 std::map<NodeId, StoreLatency> NodeBook::latencies(const View& view) const {

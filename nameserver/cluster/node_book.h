@@ -38,6 +38,11 @@ inline StoreSpace fromWire(schema::Space::Reader r) {
   return {r.getTotal(), r.getFree(), r.getReserve(), kj::max(1u, r.getSharers()), r.getDisk()};
 }
 
+struct FaultyLink {
+  LinkFault fault;
+  uint64_t sinceMs;
+};
+
 struct Heard {
   uint64_t registration = 0;  // 0: none; grows with each
   bool connected = false;
@@ -56,7 +61,9 @@ struct Heard {
   std::set<ChainId> untouched;           // chains in which it stands as it was stopped cleanly
   std::map<ChainId, uint64_t> held;      // bytes
   bool counting = false;                 // `held` is yet to come
-  std::map<NodeId, uint64_t> unreached;  // since when
+  std::map<NodeId, FaultyLink> faultyLinks;
+  uint64_t diskStallsMs = 0;  // since when; 0: it does not
+  uint32_t lastDiskProbeUs = 0;
   ScrubReport scrub;
   std::optional<StoreTraffic> traffic;
   LatencySamples latency;  // outlives a registration: a slow store often loses it
@@ -74,11 +81,11 @@ class NodeBook {
   bool usable(const NodeInfo& node) const;  // alive, with a store in order
   uint64_t silentMs(NodeId node) const;     // since its last beat, or since this server's start
   uint64_t goneMs(NodeId node) const;       // since it was heard in order; 0: it was not found GONE
-  std::map<NodeId, std::map<NodeId, uint64_t>> apart(const View& view) const;
-  // Of stores that are alive: those that each does not reach, or they it, and since when.
   std::map<NodeId, StoreLatency> latencies(const View& view) const;  // of those not GONE
   void stoodStill() { deafUntilMs_ = nowMs() + kHearAgainMs; }
   // This process (SIGSTOP, a suspended machine): nobody was heard, so nobody is gone for that yet.
+  void checkOverload();
+  // Likewise while most of many connected stores are late: the cause is then unlikely to be theirs.
   uint64_t startMs() const { return startMs_; }
   uint64_t nowMs() const { return clock_.bootMs(); }
 

@@ -180,6 +180,10 @@ OrderAnswer judgeReplicas(const NodeOrder& order, const View& view, const StoreL
     if (wanted == 1) text += ". With one replica, any failed disk or damaged block loses data";
     return {Errno::OK, text};
   }
+  if (view.chains.size() > chainsMax(wanted) * 3 / 2) {
+    return {Errno::INVAL, "a cluster of this size cannot change to " + std::to_string(wanted) +
+                              " replicas: its view would exceed the largest message"};
+  }
   auto shortage = shortageFor(wanted, dataBytes, view, stores, book);
   if (!shortage.empty() && !order.force) return {Errno::BUSY, shortage};
   return {Errno::OK, text + " will be copied in the background; " +

@@ -36,6 +36,7 @@ bool noteReport(Heard& heard, schema::Registration::Report::Reader told) {
                  told.getMended(),    told.getMendedAt()};
   std::vector<uint32_t> probes;
   for (auto us : told.getDiskProbesUs()) probes.push_back(us);
+  heard.lastDiskProbeUs = probes.empty() ? 0 : probes.back();
   heard.latency.noteDiskProbes(kj::mv(probes));
   if (told.hasTraffic()) heard.traffic = trafficOf(told.getTraffic());
   if (told.hasHeld()) {
@@ -43,12 +44,20 @@ bool noteReport(Heard& heard, schema::Registration::Report::Reader told) {
     heard.held.clear();
     for (auto held : told.getHeld()) heard.held[ChainId(held.getChain())] = held.getBytes();
   }
-  auto before = std::exchange(heard.unreached, {});
-  for (auto number : told.getUnreached()) {
-    auto known = before.find(NodeId(number));
-    heard.unreached[NodeId(number)] = known == before.end() ? heard.lastBeatMs : known->second;
-  }
-  return !heard.unreached.empty() || !before.empty();
+  auto before = std::exchange(heard.faultyLinks, {});
+  auto note = [&](auto numbers, LinkFault fault) {
+    for (auto number : numbers) {
+      auto known = before.find(NodeId(number));
+      heard.faultyLinks[NodeId(number)] = {
+          fault, known == before.end() ? heard.lastBeatMs : known->second.sinceMs};
+    }
+  };
+  note(told.getSlow(), LinkFault::SLOW);
+  note(told.getUnreached(), LinkFault::NO_ANSWER);
+  note(told.getDropsLarge(), LinkFault::DROPS_LARGE);
+  bool diskChanged = told.getDiskStalls() != (heard.diskStallsMs != 0);
+  if (diskChanged) heard.diskStallsMs = told.getDiskStalls() ? heard.lastBeatMs : 0;
+  return !heard.faultyLinks.empty() || !before.empty() || diskChanged;
 }
 
 class RegistrationServer final : public schema::Registration::Server {
@@ -82,8 +91,7 @@ class RegistrationServer final : public schema::Registration::Server {
       if (params.getSynced().size() > kAsksMax) return Errno::INVAL;
       for (auto ask : params.getSynced()) asks[ChainId(ask.getChain())] = ask.getEpoch();
       std::string broken(params.getBroken().begin(), params.getBroken().size());
-      bool news = asks != heard->asks || broken != heard->broken ||
-                  heard->viewInstalled != params.getViewInstalled();
+      bool news = asks != heard->asks || broken != heard->broken;
       if (broken.empty() && !heard->broken.empty()) {
         heard->silentSinceMs = 0;
         heard->outAt = 0;
@@ -122,6 +130,7 @@ class RegistrationServer final : public schema::Registration::Server {
       ends->membership.viewMayHaveChanged();
       results.setView(ends->membership.view().version);
       results.setIndex(ends->state.moment().index);
+      results.setActiveMs(ends->witnesses.activeMs());
     } else {
       results.setErr(Errno::NOT_LEADER);
     }
@@ -254,12 +263,12 @@ class RegistryServer final : public schema::Registry::Server {
 
   Task<void> answerView(ViewContext context) {
     auto waited = newer(context.getParams().getKnown());
+    auto base = context.getParams().getAcceptsDelta() ? context.getParams().getKnown() : 0;
     context.releaseParams();
     co_await kj::mv(waited);
     auto results = context.getResults();
     KJ_IF_MAYBE(ends, leash_->ends()) {
-      ends->membership.viewMayHaveChanged();
-      toWire(ends->membership.view(), results.initView());
+      ends->membership.writeView(base, Audience::STORE, results.initView());
     } else {
       results.setErr(Errno::NOT_LEADER);
     }

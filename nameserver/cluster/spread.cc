@@ -13,7 +13,7 @@ Spread::Spread(const View& view) {
   for (auto& [id, node] : view.nodes) {
     auto host = number("host " + node.host);
     auto zone = node.zone.empty() ? host : number("zone " + node.zone);
-    of_[id] = {host, zone};
+    of_[id.value] = {host, zone};
     if (node.role.duty == Duty::DRAINING || node.role.duty == Duty::SUPERSEDED) continue;
     hosts.insert(host);
     zones.insert(zone);
@@ -27,7 +27,7 @@ uint32_t Spread::lack(const std::vector<NodeId>& nodes, size_t copies) const {
     size_t distinct = copies - std::min(copies, nodes.size());
     for (auto node = nodes.begin(); node != nodes.end(); ++node) {
       distinct += std::none_of(nodes.begin(), node, [&](NodeId other) {
-        return of_.at(other)[level] == of_.at(*node)[level];
+        return of_.at(other.value)[level] == of_.at(node->value)[level];
       });
     }
     auto wanted = std::min(copies, counts_[level]);

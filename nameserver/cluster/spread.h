@@ -6,6 +6,7 @@
 #include "common/cluster/view.h"
 
 #include <array>
+#include <unordered_map>
 
 namespace dfs {
 
@@ -16,13 +17,13 @@ class Spread {
   uint32_t lack(const std::vector<NodeId>& nodes, size_t copies) const;
   // How many hosts and zones these have too few, even if the rest of `copies` came to lie in the best places. 0: as it should be.
 
-  size_t hostOf(NodeId node) const { return of_.at(node)[0]; }
-  size_t zoneOf(NodeId node) const { return of_.at(node)[1]; }
+  size_t hostOf(NodeId node) const { return of_.at(node.value)[0]; }
+  size_t zoneOf(NodeId node) const { return of_.at(node.value)[1]; }
   // Numbers that are equal for the stores of one host, or of one zone.
 
  private:
   using Domains = std::array<size_t, 2>;  // host, zone
-  std::map<NodeId, Domains> of_;
+  std::unordered_map<uint64_t, Domains> of_;
   Domains counts_{};
 };
 

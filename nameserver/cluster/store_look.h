@@ -2,6 +2,7 @@
 // What decisions about chains go by of a store, beside the view: values, taken from the NodeBook at one moment.
 
 #include "common/cluster/view.h"
+#include "nameserver/cluster/suspicion.h"
 
 namespace dfs {
 
@@ -15,6 +16,7 @@ struct StoreLook {
   std::set<ChainId> bad = {};             // chains of which it has a bad copy
   std::map<NodeId, bool> apart = {};
   // Stores that it does not reach, or they it; whether for as long as makes a store lost.
+  Suspicion suspicion = {};
 
   uint64_t heldOf(ChainId chain) const {
     auto found = held.find(chain);

@@ -3,6 +3,7 @@
 //
 // Thread: the loop's. Owner: the cluster.
 
+#include "common/base/env.h"
 #include "nameserver/cluster/cluster_state.h"
 
 #include <kj/async.h>
@@ -12,11 +13,14 @@ namespace dfs {
 
 class Witnesses {
  public:
-  explicit Witnesses(ClusterState& state) : state_(state) {}
+  Witnesses(ClusterState& state, Clock& clock) : state_(state), clock_(clock) {}
   KJ_DISALLOW_COPY(Witnesses);
 
   bool admits(const Moment& heard) {
-    if (state_.knows(heard)) return true;
+    // N10: the group that this one has replaced was still at work afterwards.
+    auto leap = state_.lastLeap();
+    bool isSplit = heard.leap + 1 == leap.number && heard.activeMs > leap.ms;
+    if (!isSplit && state_.knows(heard)) return true;
     KJ_LOG(WARNING,
            "a peer has seen newer metadata: this name server was restored from an older copy",
            heard.leap, heard.term, heard.index);
@@ -26,8 +30,13 @@ class Witnesses {
   kj::Promise<Moment> outrun() { return kj::mv(outrun_.promise); }
   // Once. With what this witness has seen.
 
+  void noteClientChange() { hasChanges_ = true; }
+  uint64_t activeMs() { return hasChanges_ ? clock_.wallTime().sec * 1000 : 0; }
+
  private:
   ClusterState& state_;
+  Clock& clock_;
+  bool hasChanges_ = false;
   kj::PromiseFulfillerPair<Moment> outrun_ = kj::newPromiseAndFulfiller<Moment>();
 };
 

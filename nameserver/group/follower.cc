@@ -64,12 +64,12 @@ Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo se
   co_await VoteFile::create(env.disk, vote);
 }
 
-Follower::Follower(Env& env, RaftReplicator& replicator, RpcTransport& transport, MemberInfo self,
-                   std::vector<std::string> joinAddresses, uint32_t format)
+Follower::Follower(Env& env, RaftReplicator& replicator, RpcTransport& transport,
+                   const MemberInfo& self, std::vector<std::string> joinAddresses, uint32_t format)
     : env_(env),
       replicator_(replicator),
       transport_(transport),
-      self_(kj::mv(self)),
+      self_(self),
       joinAddresses_(kj::mv(joinAddresses)),
       format_(format),
       announcing_(announceForever()) {}
@@ -77,7 +77,7 @@ Follower::Follower(Env& env, RaftReplicator& replicator, RpcTransport& transport
 std::vector<std::string> Follower::otherAddresses() const {
   auto all = joinAddresses_;
   for (auto& member : replicator_.configuration().members) {
-    auto addresses = callableFromAnywhere(member.addresses);
+    auto addresses = transport_.addressesOf(member.id);
     if (member.id != self_.id) all.insert(all.end(), addresses.begin(), addresses.end());
   }
   return all;
@@ -93,6 +93,7 @@ bool Follower::isListed() const {
 
 Task<GroupAnswer> Follower::announce() {
   LeaderLink leader(env_, otherAddresses());
+  KJ_DEFER(if (isRevocation(leader.lastError())) refusal_ = leader.lastError());
   auto door = co_await leader.connected();
   auto request = door.castAs<schema::NameDoor>().groupRequest().send().getGroup().joinRequest();
   toWire(self_, request.initMember());

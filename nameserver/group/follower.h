@@ -15,7 +15,7 @@ Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo se
 
 class Follower {
  public:
-  Follower(Env& env, RaftReplicator& replicator, RpcTransport& transport, MemberInfo self,
+  Follower(Env& env, RaftReplicator& replicator, RpcTransport& transport, const MemberInfo& self,
            std::vector<std::string> joinAddresses, uint32_t format);
   KJ_DISALLOW_COPY(Follower);
 
@@ -34,7 +34,7 @@ class Follower {
   Env& env_;
   RaftReplicator& replicator_;
   RpcTransport& transport_;
-  const MemberInfo self_;
+  const MemberInfo& self_;  // the Member's
   const std::vector<std::string> joinAddresses_;
   const uint32_t format_;
   std::string refusal_;

@@ -6,6 +6,8 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kMaintainMs = 200;
+constexpr uint64_t kSlowHandoverEveryMs = 600'000;  // the whole network may be that slow
+constexpr uint64_t kReservationMs = 60'000;
 constexpr uint64_t kMembersHeardMs = 1'000;  // after an election, until roles are judged
 
 GroupAnswer notLeader() {
@@ -68,8 +70,22 @@ Task<GroupAnswer> GroupManager::finalize(bool planOnly) {
   return inTurn([this, planOnly]() { return finalizeNow(planOnly); });
 }
 
+GroupAnswer GroupManager::reserve(const std::string& name, uint32_t membersMax) {
+  if (!replicator_.leading()) return notLeader();
+  auto nowMs = env_.clock.bootMs();
+  std::erase_if(reservedUntilMs_, [nowMs](auto& one) { return one.second <= nowMs; });
+  reservedUntilMs_.erase(name);
+  auto& members = replicator_.configuration().members;
+  for (auto& member : members) reservedUntilMs_.erase(member.name);
+  if (members.size() + reservedUntilMs_.size() >= kj::min(membersMax, kGroupMembersMax))
+    return {Errno::REFUSED, "enough name servers are joining"};
+  reservedUntilMs_[name] = nowMs + kReservationMs;
+  return {};
+}
+
 Task<void> GroupManager::change(Configuration next) {
   co_await replicator_.reconfigure(next);
+  for (auto& member : next.members) reservedUntilMs_.erase(member.name);
   KJ_LOG(INFO, "the group has changed", rolesText(next));
 }
 
@@ -183,7 +199,7 @@ Task<GroupAnswer> GroupManager::maintain() {
 }
 
 Task<void> GroupManager::maintainForever() {
-  for (uint64_t ledMs = 0;;) {
+  for (uint64_t ledMs = 0, staysUntilMs = 0;;) {
     co_await env_.clock.timer().afterDelay(kMaintainMs * kj::MILLISECONDS);
     ledMs = replicator_.leading() ? ledMs + kMaintainMs : 0;
     if (ledMs == 0 || replicator_.configuration().group == 0) continue;
@@ -194,6 +210,9 @@ Task<void> GroupManager::maintainForever() {
     if (successor != nullptr &&
         (facts.of(self).pong.diskTrouble || (self.tieBreaker && !successor->tieBreaker))) {
       co_await handOver();
+    } else if (successor != nullptr && facts.linksAreSlow && env_.clock.bootMs() >= staysUntilMs) {
+      co_await handOver();
+      if (!replicator_.leading()) staysUntilMs = env_.clock.bootMs() + kSlowHandoverEveryMs;
     } else if (ledMs >= kMembersHeardMs && turn_.idle()) {
       maintenance_ = inTurn([this]() { return maintain(); });
     }

@@ -22,6 +22,7 @@ class GroupManager {
   Task<GroupAnswer> remove(MemberId member, bool planOnly);
   Task<GroupAnswer> lead(MemberId member);
   Task<GroupAnswer> finalize(bool planOnly);
+  GroupAnswer reserve(const std::string& name, uint32_t membersMax);
 
   Task<void> handOver();  // to whoever can lead best, if it leads and there is one
 
@@ -42,6 +43,7 @@ class GroupManager {
   RaftReplicator& replicator_;
   const std::function<GroupFacts()> facts_;
   const std::function<kj::Promise<void>()> prepareHandover_;  // before lead() transfers (M7)
+  std::map<std::string, uint64_t> reservedUntilMs_;
   FifoLock turn_;
   kj::Promise<GroupAnswer> maintenance_ = nullptr;
   kj::Promise<void> maintaining_;

@@ -9,10 +9,11 @@ constexpr uint64_t kVoterReplacedAfterMs = 60'000;  // by a standby
 constexpr size_t kMemberNameBytesMax = 255;
 
 bool standsInPlaceOf(const MemberInfo& newer, const MemberInfo& older) {
+  // A voter is not new: it may merely have been given the address of one that is off.
   auto ours = callableFromAnywhere(newer.addresses), theirs = callableFromAnywhere(older.addresses);
   bool sameAddress =
       std::find_first_of(theirs.begin(), theirs.end(), ours.begin(), ours.end()) != theirs.end();
-  return newer.id != older.id && (newer.name == older.name || sameAddress);
+  return newer.id != older.id && (newer.name == older.name || (sameAddress && !newer.voter));
 }
 
 bool isWellFormed(const MemberInfo& member) {

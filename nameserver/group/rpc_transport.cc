@@ -10,6 +10,9 @@ namespace {
 constexpr uint64_t kPeerDialMs = 2'000;
 constexpr uint64_t kPeerAnswerMs = 5'000;
 constexpr uint64_t kHeardLatelyMs = 2'000;
+constexpr uint64_t kPaddedPingEveryMs = 2'000;
+constexpr uint64_t kSlowPingMs = 300;
+constexpr uint32_t kSlowPingsMin = 3;
 constexpr size_t kUnansweredBytesMax = 32u << 20;
 constexpr size_t kMessageOverheadBytes = 4096;
 
@@ -26,6 +29,8 @@ class RpcTransport::Channel final : private kj::TaskSet::ErrorHandler {
   KJ_DISALLOW_COPY(Channel);
 
   kj::Promise<void> broken() { return broken_.next(); }
+  bool isSlow() const { return slowPings_ >= kSlowPingsMin; }
+  void close() { broken_.wake(); }
 
   void send(const PeerMessage& message) {
     auto bytes = kMessageOverheadBytes;
@@ -40,8 +45,14 @@ class RpcTransport::Channel final : private kj::TaskSet::ErrorHandler {
   kj::Promise<Pong> ping(const Ping& ping) {
     auto request = peer_.pingRequest();
     toWire(ping, request.initPing());
+    bool padded = env_.clock.bootMs() >= paddedMs_ + kPaddedPingEveryMs;
+    if (padded) {
+      paddedMs_ = env_.clock.bootMs();
+      request.initPadding(kProbePaddingBytes);
+    }
     auto pair = kj::newPromiseAndFulfiller<Pong>();
-    await(request.send().then([done = kj::mv(pair.fulfiller)](auto&& answer) mutable {
+    await(request.send().then([this, padded, done = kj::mv(pair.fulfiller)](auto&& answer) mutable {
+      if (padded) slowPings_ = env_.clock.bootMs() >= paddedMs_ + kSlowPingMs ? slowPings_ + 1 : 0;
       done->fulfill(fromWire(answer.getPong()));
     }));
     return kj::mv(pair.promise);
@@ -59,6 +70,8 @@ class RpcTransport::Channel final : private kj::TaskSet::ErrorHandler {
   Link& link_;
   schema::RaftPeer::Client peer_;
   size_t unansweredBytes_ = 0;
+  uint64_t paddedMs_ = env_.clock.bootMs();
+  uint32_t slowPings_ = 0;  // in a row
   Signal broken_;
   kj::TaskSet calls_;
 };
@@ -80,11 +93,17 @@ class RpcTransport::Server final : public schema::RaftPeer::Server {
     if (group == 0 || params.getGroup() != group || params.getTo() != self.self_.id) {
       return KJ_EXCEPTION(DISCONNECTED, "another name server answers at this address");
     }
-    auto from = fromWire(params.getFrom());
-    from_ = from.id;
-    self.connect(from_, kj::mv(from.addresses));
-    self.links_.at(from_).machine = machine_;
-    return kj::READY_NOW;
+    auto id = params.getFrom().getId();
+    auto* channel = self.channelTo(id);
+    if (channel == nullptr || self.links_.at(id).instance == params.getInstance() ||
+        self.addressesOf(id) == callableFromAnywhere(fromWire(params.getFrom()).addresses)) {
+      accept(context);
+      return kj::READY_NOW;
+    }
+    return attempt(channel->ping(Ping())).then([this, context](Tried<Pong> tried) {
+      if (tried.value == nullptr) return accept(context);
+      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "that member runs at another address"));
+    });
   }
   kj::Promise<void> send(SendContext context) override {
     receiver().receive(fromWire(context.getParams().getMessage(), from_));
@@ -93,10 +112,20 @@ class RpcTransport::Server final : public schema::RaftPeer::Server {
   kj::Promise<void> ping(PingContext context) override {
     auto pong = receiver().answer(fromWire(context.getParams().getPing()));
     toWire(pong, context.getResults().initPong());
+    context.getResults().setPadding(context.getParams().getPadding());
     return kj::READY_NOW;
   }
 
  private:
+  void accept(HelloContext context) {
+    auto& self = transport();
+    auto from = fromWire(context.getParams().getFrom());
+    from_ = from.id;
+    self.connect(from_, kj::mv(from.addresses));
+    self.links_.at(from_).machine = machine_;
+    context.getResults().setInstance(self.instance_);
+    context.getResults().setPadding(context.getParams().getPadding());
+  }
   RpcTransport& transport() {
     if (handle_->transport == nullptr) {
       kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "this name server is not running"));
@@ -121,7 +150,8 @@ class RpcTransport::Server final : public schema::RaftPeer::Server {
 
 RpcTransport::Link::Link(Env& env) : backoff(env, 20, 500) {}
 
-RpcTransport::RpcTransport(Env& env, Queries& queries) : env_(env), queries_(queries) {}
+RpcTransport::RpcTransport(Env& env, Queries& queries, Supersession& supersession)
+    : env_(env), queries_(queries), supersession_(supersession) {}
 
 RpcTransport::~RpcTransport() noexcept(false) {
   handle_->transport = nullptr;
@@ -132,6 +162,31 @@ void RpcTransport::start(RaftReplicator& receiver, std::vector<std::string> ownA
   self_.addresses = kj::mv(ownAddresses);
   handle_->transport = this;
   configure(self_.id, std::exchange(configuration_, {}));
+}
+
+void RpcTransport::moveTo(std::vector<std::string> ownAddresses) {
+  self_.addresses = kj::mv(ownAddresses);
+  for (auto& [member, link] : links_) {
+    if (link.channel != nullptr) link.channel->close();
+  }
+}
+
+Task<MemberId> RpcTransport::identify(capnp::Capability::Client door) {
+  auto group = door.castAs<schema::NameDoor>().groupRequest().send().getGroup();
+  kj::Promise<capnp::Response<schema::Group::WatchResults>> sent = group.watchRequest().send();
+  auto answer = co_await withTimeout(env_, kPeerDialMs, kj::mv(sent));
+  auto state = answer.getState();
+  if (fromWire(state.getCluster()) != cluster()) co_return 0;
+  // A member of this group may be ahead too, but then this one catches up before it can lead.
+  if (state.getLeap() > queries_.lastLeap().number) supersession_.note(state.getLeap());
+  co_return configuration_.find(state.getSelf()) == nullptr ? 0 : state.getSelf();
+}
+
+Task<void> RpcTransport::introduce(std::string address) {
+  std::vector addresses{kj::mv(address)};
+  auto connection = co_await dial(env_, textsOf(addresses), kPeerDialMs);
+  auto member = co_await identify(connection->bootstrap());
+  if (member != 0 && member != self_.id && !heardLately(member)) connect(member, addresses);
 }
 
 schema::RaftPeer::Client RpcTransport::newServer(MachineId caller) {
@@ -190,7 +245,18 @@ Task<void> RpcTransport::talk(MemberId member, Link& link) {
   toWire(cluster(), hello.initCluster());
   hello.setLeap(queries_.lastLeap().number);
   toWire(self_, hello.initFrom());
-  co_await withTimeout(env_, kPeerAnswerMs, hello.send().ignoreResult());
+  hello.setInstance(instance_);
+  hello.initPadding(kProbePaddingBytes);
+  auto greeted =
+      hello.send().then([&link](auto&& answer) { link.instance = answer.getInstance(); });
+  auto refusal = co_await attempt(withTimeout(env_, kPeerAnswerMs, kj::mv(greeted)));
+  if (refusal != nullptr) {
+    // Members may have got each other's addresses.
+    auto other = co_await identify(connection->bootstrap());
+    if (other != 0 && other != member && other != self_.id && channelTo(other) == nullptr)
+      links_.at(other).addresses = {connection->address().cStr()};
+    co_return;
+  }
   Channel channel(env_, link, kj::mv(peer));
   co_await channel.broken().exclusiveJoin(connection->onDisconnect());
 }
@@ -208,6 +274,15 @@ Uuid RpcTransport::cluster() {
 std::vector<std::string> RpcTransport::addressesOf(MemberId member) const {
   auto found = links_.find(member);
   return found == links_.end() ? std::vector<std::string>() : found->second.addresses;
+}
+
+bool RpcTransport::allLinksAreSlow() const {
+  size_t slow = 0;
+  for (auto& [member, link] : links_) {
+    if (link.channel != nullptr && !link.channel->isSlow()) return false;
+    slow += link.channel != nullptr;
+  }
+  return slow >= 2;
 }
 
 bool RpcTransport::heardLately(MemberId member) const {

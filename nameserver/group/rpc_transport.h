@@ -6,9 +6,11 @@
 // Invariants:
 //   1. It talks only to members of the same group, under the id that they were dialed for.
 //   2. A connection on which a call stays unanswered for seconds is dialed anew.
+//   3. A member may call from any address, unless another process still answers under its id (N11).
 
 #include "common/async/retry.h"
 #include "common/net/wire.h"
+#include "nameserver/group/supersession.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/raft_replicator.h"
 
@@ -18,14 +20,17 @@ namespace dfs {
 
 class RpcTransport final : public PeerTransport {
  public:
-  RpcTransport(Env& env, Queries& queries);
+  RpcTransport(Env& env, Queries& queries, Supersession& supersession);
   ~RpcTransport() noexcept(false) override;
   KJ_DISALLOW_COPY(RpcTransport);
 
   void start(RaftReplicator& receiver, std::vector<std::string> ownAddresses);
   // Nothing is sent or received before. REQUIRES: no turn of the loop lies between the receiver's end and this one's.
+  void moveTo(std::vector<std::string> ownAddresses);
+  Task<void> introduce(std::string address);  // whichever member answers there is dialed there
   schema::RaftPeer::Client newServer(MachineId caller);  // for one connection
   MachineId machineOf(MemberId member) const;  // whose key it connected with last; zero: none
+  bool allLinksAreSlow() const;  // by the last few padded pings; false with fewer than two
   bool heardLately(MemberId member) const;
   std::vector<std::string> addressesOf(MemberId member) const;  // none: unknown
   kj::Promise<void> outdated() { return outdated_.addBranch(); }
@@ -51,17 +56,21 @@ class RpcTransport final : public PeerTransport {
     bool kept = false;
     uint64_t heardMs = 0;
     MachineId machine;
+    uint64_t instance = 0;  // at the other end of the channel; 0: an older program
     kj::Promise<void> keeping = nullptr;
   };
 
   void connect(MemberId member, std::vector<std::string> addresses);
   Task<void> keep(MemberId member, Link& link);
   Task<void> talk(MemberId member, Link& link);
+  Task<MemberId> identify(capnp::Capability::Client door);  // 0: no member of this group
   Uuid cluster();
   Channel* channelTo(MemberId member);
 
   Env& env_;
   Queries& queries_;
+  Supersession& supersession_;
+  const uint64_t instance_ = env_.random.next() | 1;
   kj::PromiseFulfillerPair<void> foundOutdated_ = kj::newPromiseAndFulfiller<void>();
   kj::ForkedPromise<void> outdated_ = foundOutdated_.promise.fork();
   RaftReplicator* receiver_ = nullptr;

@@ -100,7 +100,12 @@ Errno enrollMachine(Context& c, schema::AccessChange::Enroll::Reader r) {
   AccessTables tables(c.store);
   auto id = fromWire(r.getMachine()), invitationId = fromWire(r.getInvitation());
   auto refusal = tables.checkEnrollment(invitationId, id, c.now.sec);
-  if (refusal != Errno::OK || tables.machine(id)) return refusal;
+  if (refusal != Errno::OK) return refusal;
+  if (auto listed = tables.machine(id)) {
+    listed->name = r.getName();
+    if (c.store.hasFormat(kNameStoreFormatOfHolds)) putMachine(c.store, id, *listed);
+    return Errno::OK;
+  }
   MachineRecord machine{Role::SERVER, r.getName(), {}, invitationId, c.now.sec};
   if (auto invitation =
           recordAt<InvitationRecord>(c.store, Table::INVITATION, keyOfId(invitationId))) {

@@ -340,6 +340,7 @@ Task<void> Sessions::apply(
   }
 
   counters_.commands += 1;
+  cluster_.noteClientChange();
   namesInFlight_.insert(needs.names.begin(), needs.names.end());
   if (needs.contents) {
     versions_.beginChange(needs.contents);

@@ -53,6 +53,7 @@ kj::Promise<void> Sessions::proposeOrdered(CallOrigin caller, capnp::List<schema
     auto create = commands[i].getCommand().getDo();
     InodeId made(create.isCreate() ? create.getCreate().getIno() : 0);
     counters_.commands += 1;
+    cluster_.noteClientChange();
     applied.add(replicator_.propose(kj::mv(all.commands[i]), Durable::ANSWERED)
                     .then([this, &all, i, made, session = caller.session, grant = commands[i].getGrant()](OutcomeMessage&& outcome) {
                       all.outcomes[i] = outcome->getRoot<schema::Outcome>().getErr();

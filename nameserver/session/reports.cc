@@ -33,6 +33,19 @@ std::vector<RecallReport> Sessions::recalls() {
   return all;
 }
 
+static HealthSentence stalledClient(const std::string& host, const View& view, ChainId chain) {
+  std::string stores;
+  for (auto& member : view.chain(chain)->members)
+    stores += (stores.empty() ? "" : " or ") + view.nodes.at(member.node).name;
+  return {false,
+          "CLIENT_STALLED",
+          host + " has a client that waits for " + stores,
+          "its programs wait",
+          "it keeps trying",
+          "if these stores are healthy, check the firewall and MTU between them and " + host,
+          0};
+}
+
 std::vector<HealthSentence> Sessions::health() {
   constexpr uint64_t kRecallPatienceMs = 5'000;
   auto all = expiry_.health();
@@ -54,8 +67,17 @@ std::vector<HealthSentence> Sessions::health() {
     uint32_t clients = 0;
     uint64_t sinceMs = 0;
     std::string what;
+    bool replaced = true;  // each by a new session, as after a reboot
   };
   std::map<std::string, Silent> silentOn;
+  std::set<std::tuple<std::string, std::string, MachineId>> running;
+  std::map<std::string, ChainId> stalledOn;
+  for (auto& [id, live] : live_) {
+    if (live->ending || silent(*live)) continue;
+    running.emplace(live->host, live->what, live->machine);
+    if (cluster_.view().chain(live->stalledChain)) stalledOn[live->host] = live->stalledChain;
+  }
+  for (auto& [host, chain] : stalledOn) all.push_back(stalledClient(host, cluster_.view(), chain));
   for (auto& [id, live] : live_) {
     // As after each unmount for a moment.
     if (live->ending && now() - live->heardMs < kRecallPatienceMs) continue;
@@ -67,6 +89,7 @@ std::vector<HealthSentence> Sessions::health() {
       auto& on = silentOn[live->host];
       if (on.clients++ == 0 || live->heardMs < on.sinceMs) on.sinceMs = live->heardMs;
       on.what = live->what;
+      on.replaced = on.replaced && running.contains({live->host, live->what, live->machine});
     }
   }
   for (auto& [host, silent] : silentOn) {
@@ -79,7 +102,7 @@ std::vector<HealthSentence> Sessions::health() {
          "they may reconnect; each is evicted when another client needs what it holds, or after an "
          "hour",
          "nothing if they were killed; otherwise check that machine and its network",
-         silent.sinceMs});
+         silent.sinceMs, silent.replaced});
   }
   if (!serving() && (unclaimed_.empty() || servesUnclaimed_)) {
     auto awaited = cluster_.unsettledBecause(queries_.viewVersion());

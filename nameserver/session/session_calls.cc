@@ -58,9 +58,10 @@ template <typename To> void Sessions::tellFewRows(const InodeAttr& attr, To to) 
 Task<void> Sessions::renew(
     CallOrigin caller, Ctx<schema::Session::RenewParams, schema::Session::RenewResults> context) {
   co_await replicator_.confirm();
-  current(caller);  // not ended meanwhile
+  current(caller).stalledChain = ChainId(context.getParams().getStalledChain());
   auto results = context.getResults();
   results.setErr(Errno::OK);
+  results.setActiveMs(cluster_.activeMs());
   results.setLeaseMs(kSessionLeaseMs);
   results.setView(queries_.viewVersion());
   toWire(stamper_.now(), results.initNow());
@@ -430,11 +431,8 @@ Task<void> Sessions::viewCall(
   }
   auto results = context.getResults();
   results.setErr(Errno::OK);
-  auto view = queries_.view();
-  std::erase_if(view.roster.machines, [](auto& one) {  // nobody dials a client
-    return one.second.role != Role::SERVER && one.second.role != Role::REVOKED;
-  });
-  toWire(view, results.initView());
+  cluster_.writeView(context.getParams().getAcceptsDelta() ? known : 0, Audience::CLIENT,
+                     results.initView());
 }
 
 }  // namespace dfs

@@ -148,6 +148,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
     bool isCommand = false;     // likewise
     bool reservesQuota = false;       // likewise
     uint64_t recoveringMs = 0;        // when it last showed that it repeats evicted work (S8)
+    ChainId stalledChain;             // as in Session.renew
     std::set<InodeId> mayHaveLocked;  // under an earlier leader, until it has claimed
     uint32_t lockWaiters = 0;         // calls of others that wait for these claims
     uint64_t attach = 0;  // number of the connection that counts; 0: none yet in this term

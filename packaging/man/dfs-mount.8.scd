@@ -36,6 +36,9 @@ daemons on this machine. They are created at the first mount and stopped after t
 *--nameserver* _HOST:PORT_[,...]
 	The name servers of the cluster; any one member of a group is enough. _unix:/PATH_ names a socket. May be repeated.
 
+*--zone* _NAME_
+	Prefer to read from the stores of this zone. The default is that of a store on this machine.
+
 *--snapdir* _NAME_
 	Name of the hidden history directory (_.snap_); *none* disables it. See *dfs-past*(7).
 

@@ -64,7 +64,7 @@ That user needs write permission in *backup_dir*, and in the directory of *log_f
 
 # CLIENT.TOML
 
-*subdir*, *snapdir*, *http*, *data*, *log_level*, *log_file*
+*subdir*, *snapdir*, *zone*, *http*, *data*, *log_level*, *log_file*
 	Strings.
 
 *nameserver*, *option*

@@ -41,6 +41,9 @@ lets a machine's first mount succeed while one is down.
 *ro*, *rw*
 	Read-only or read-write. On a read-only mount every change fails with EROFS, and nothing is written, not even access times.
 
+*zone=*_NAME_
+	Prefer to read from the stores of this zone.
+
 *snapdir=*_NAME_
 	Show history under this name instead of _.snap_, which becomes an ordinary name; "none" hides it. See *dfs-past*(7).
 

@@ -1,11 +1,15 @@
 #include "storaged/chain/links.h"
 
 #include "common/async/retry.h"
+#include "common/base/limits.h"
 
 namespace dfs {
 namespace {
 
-constexpr uint64_t kProbeMs = 2'000;
+constexpr uint64_t kProbeMs = 1'500;    // a round
+constexpr uint64_t kSuspiciousMs = 20;  // that a padded probe takes longer than the fastest
+constexpr uint32_t kBulkProbeBytes = 128U << 10;
+constexpr uint64_t kBulkProbeEveryMs = 15'000;  // so that probes do not use up a slow link
 constexpr uint32_t kRoundsUntilTold = 2;
 constexpr uint32_t kRoundsUntilEnded = 3;  // the connection for data
 
@@ -20,54 +24,100 @@ Links::Links(Env& env, ViewKeeper& keeper, Peers& data)
         KJ_LOG(ERROR, "connections to other stores are no longer monitored", e);
       })) {}
 
-std::vector<NodeId> Links::unreached() const {
-  std::vector<NodeId> all;
-  for (auto& [life, rounds] : missed_) {
-    if (rounds >= kRoundsUntilTold) all.push_back(life.first);
+std::map<NodeId, LinkFault> Links::faults() const {
+  std::map<NodeId, LinkFault> all;
+  for (auto& [node, link] : links_) {
+    auto* info = keeper_.view().node(node);
+    bool isSame = info != nullptr && info->incarnation == link.incarnation;
+    if (isSame && link.failedRounds >= kRoundsUntilTold) all[node] = link.fault;
   }
   return all;
 }
 
-std::vector<Links::Life> Links::toAsk() const {
-  std::vector<Life> all;
-  if (!keeper_.mayServe()) return all;  // its view may be old
-  std::set<NodeId> nodes;
-  for (auto& [life, rounds] : missed_) nodes.insert(life.first);
-  for (auto& [id, chain] : keeper_.view().chains) {
-    nodes.insert(chain.successorOf(keeper_.self()).orDefault(NodeId()));
+void Links::chooseLinks() {
+  auto before = std::exchange(links_, {});
+  auto& view = keeper_.view();
+  for (auto& [id, chain] : view.chains) {
+    if (chain.stateOf(keeper_.self()) == nullptr) continue;
+    for (auto& member : chain.members) {
+      auto* node = view.node(member.node);
+      if (node != nullptr && node->online) links_[member.node].incarnation = node->incarnation;
+    }
   }
-  for (auto id : nodes) {
-    auto node = keeper_.view().node(id);
-    if (node != nullptr && node->online) all.emplace_back(id, node->incarnation);
+  links_.erase(keeper_.self());
+  for (auto& [id, link] : before) {
+    auto* node = view.node(id);
+    if (node == nullptr || node->incarnation != link.incarnation) continue;
+    // One that is offline and half reachable may register again at any time.
+    bool isFaulty = link.failedRounds > 0 && (node->online || link.fault != LinkFault::NO_ANSWER);
+    if (isFaulty || links_.contains(id)) links_[id] = link;
   }
-  return all;
 }
 
-kj::Promise<bool> Links::answers(NodeId node) {
+NodeId Links::nextToPad() const {
+  // A link that seems to work and leaves this host, so that a fault of this host shows at once.
+  auto& view = keeper_.view();
+  auto* self = view.node(keeper_.self());
+  auto rank = [&](auto& entry) {
+    bool isLocal = self != nullptr && view.node(entry.first)->host == self->host;
+    return std::tuple(entry.second.failedRounds > 0, isLocal, entry.first <= padded_);
+  };
+  return links_.empty() ? NodeId() : std::ranges::min_element(links_, {}, rank)->first;
+}
+
+Task<std::optional<uint64_t>> Links::probe(NodeId node, uint32_t bytes, uint64_t untilMs) {
+  auto beganMs = env_.clock.bootMs();
   kj::Promise<schema::StoreDoor::Client> door = own_.door(node);
-  auto asked = door.then(
-      [](schema::StoreDoor::Client opened) { return opened.adminRequest().send().ignoreResult(); });
-  return withTimeout(env_, kProbeMs, kj::mv(asked))
-      .then([]() { return true; }, [](kj::Exception&&) { return false; });
+  auto asked = door.then([bytes](schema::StoreDoor::Client opened) {
+    auto request = opened.adminRequest();
+    request.initPadding(bytes);
+    return request.send().ignoreResult();
+  });
+  auto failure =
+      co_await attempt(withTimeout(env_, untilMs - kj::min(untilMs, beganMs), kj::mv(asked)));
+  if (failure == nullptr) co_return env_.clock.bootMs() - beganMs;
+  own_.silent(node);
+  co_return std::nullopt;
+}
+
+Task<LinkFault> Links::examine(NodeId node, bool padded) {
+  auto& link = links_.at(node);
+  auto untilMs = env_.clock.bootMs() + kProbeMs;
+  auto ms = co_await probe(node, 0, untilMs);
+  // A new connection's handshake has large packets too.
+  if (!ms) co_return link.fault == LinkFault::DROPS_LARGE ? link.fault : LinkFault::NO_ANSWER;
+  link.fastestMs = kj::min(link.fastestMs, *ms);
+  if (!padded && link.failedRounds == 0) co_return LinkFault::NONE;
+  ms = co_await probe(node, kProbePaddingBytes, untilMs);
+  if (!ms) co_return LinkFault::DROPS_LARGE;
+  bool wasSlow = link.fault == LinkFault::SLOW;
+  if (!wasSlow && *ms < link.fastestMs + kSuspiciousMs) co_return LinkFault::NONE;
+  if (env_.clock.bootMs() < link.nextBulkMs && (wasSlow || link.failedRounds == 0))
+    co_return link.fault;
+  ms = co_await probe(node, kBulkProbeBytes, untilMs);
+  if (ms || link.failedRounds > 0) link.nextBulkMs = untilMs + kBulkProbeEveryMs;
+  co_return ms ? LinkFault::NONE : LinkFault::SLOW;
+}
+
+Task<void> Links::check(NodeId node, bool padded) {
+  auto fault = co_await examine(node, padded);
+  auto& link = links_.at(node);
+  link.fault = fault;
+  link.failedRounds = fault == LinkFault::NONE ? 0 : link.failedRounds + 1;
+  if (link.failedRounds != kRoundsUntilEnded || fault == LinkFault::SLOW) co_return;
+  KJ_LOG(WARNING, "a store that is online cannot be reached from here", node);
+  data_.silent(node);
 }
 
 Task<void> Links::run() {
-  for (;;) {
+  for (bool padsAll = false;;) {
     auto over = env_.clock.timer().afterDelay(kProbeMs * kj::MILLISECONDS);
-    auto lives = toAsk();
-    auto asked = kj::heapArrayBuilder<kj::Promise<bool>>(lives.size());
-    for (auto& life : lives) asked.add(answers(life.first));
-    auto answered = co_await kj::joinPromises(asked.finish());
-    auto before = std::exchange(missed_, {});
-    for (size_t i = 0; i < lives.size(); ++i) {
-      if (answered[i]) continue;
-      auto node = lives[i].first;
-      auto rounds = missed_[lives[i]] = before[lives[i]] + 1;
-      own_.silent(node);
-      if (rounds != kRoundsUntilEnded) continue;
-      KJ_LOG(WARNING, "a store that is online cannot be reached from here", node);
-      data_.silent(node);
-    }
+    chooseLinks();
+    padded_ = nextToPad();
+    auto checks = kj::heapArrayBuilder<kj::Promise<void>>(links_.size());
+    for (auto& [node, link] : links_) checks.add(check(node, padsAll || node == padded_));
+    co_await kj::joinPromises(checks.finish());
+    padsAll = padded_ && links_.at(padded_).failedRounds > 0;
     co_await kj::mv(over);
   }
 }

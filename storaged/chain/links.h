@@ -1,10 +1,12 @@
 #pragma once
-// Which of the stores that this one forwards to do not answer it, though the name server has them online (H4).
+// Which stores of its chains this one cannot exchange data with (H4).
 //
-// They are asked every two seconds on connections of their own, where no question waits behind data; all in one round, so that a store
-// which reaches nobody says so of all at once.
+// They are probed in rounds, on connections of their own, where no probe waits behind data. Every
+// round sends each a small probe, and one of them in turn a padded one. Only a link that is slow
+// with that gets a bulk probe.
 //
-// Thread: the loop's. Owner: Server. Invariant: one that is unreached is asked on, also when no chain leads there any more.
+// Thread: the loop's. Owner: Server.
+// Invariant: a reported link is probed until it works, also when no chain leads there any more.
 
 #include "storaged/chain/peers.h"
 
@@ -16,20 +18,31 @@ class Links {
   // data: the connections that updates take; those to an unreached store are ended.
   KJ_DISALLOW_COPY(Links);
 
-  std::vector<NodeId> unreached() const;
+  std::map<NodeId, LinkFault> faults() const;
 
  private:
-  using Life = std::pair<NodeId, uint64_t>;  // with its incarnation
+  struct Link {
+    uint64_t incarnation = 0;
+    LinkFault fault = LinkFault::NONE;
+    uint32_t failedRounds = 0;  // in a row
+    uint64_t fastestMs = UINT32_MAX;
+    uint64_t nextBulkMs = 0;
+  };
 
   Task<void> run();
-  std::vector<Life> toAsk() const;
-  kj::Promise<bool> answers(NodeId node);
+  void chooseLinks();
+  NodeId nextToPad() const;
+  Task<void> check(NodeId node, bool padded);
+  Task<LinkFault> examine(NodeId node, bool padded);
+  Task<std::optional<uint64_t>> probe(NodeId node, uint32_t bytes, uint64_t untilMs);
+  // Its time in ms; null: no answer by then.
 
   Env& env_;
   ViewKeeper& keeper_;
   Peers& data_;
   Peers own_;
-  std::map<Life, uint32_t> missed_;  // rounds in a row
+  std::map<NodeId, Link> links_;  // changes only between rounds
+  NodeId padded_;
   kj::Promise<void> running_;
 };
 

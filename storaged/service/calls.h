@@ -12,6 +12,8 @@
 #include <kj/debug.h>
 #include <kj/refcount.h>
 
+#include <set>
+
 namespace dfs {
 
 class Calls final : public kj::Refcounted, private kj::TaskSet::ErrorHandler {
@@ -19,6 +21,8 @@ class Calls final : public kj::Refcounted, private kj::TaskSet::ErrorHandler {
   template <typename F> kj::Promise<void> run(F start) {
     if (tasks_.get() == nullptr) return KJ_EXCEPTION(DISCONNECTED, "this daemon is stopping");
     kj::Promise<void> work = start();
+    auto place = open_.insert(open_.end(), ++begun_);
+    work = work.attach(kj::defer([this, place]() { open_.erase(place); }));
     auto paf = kj::newPromiseAndFulfiller<void>();
     auto fulfiller = kj::refcounted<Fulfiller>();
     fulfiller->own = kj::mv(paf.fulfiller);
@@ -30,6 +34,8 @@ class Calls final : public kj::Refcounted, private kj::TaskSet::ErrorHandler {
     return kj::mv(paf.promise);
   }
   void close() { tasks_ = nullptr; }
+  uint64_t begun() const { return begun_; }
+  bool haveEnded(uint64_t first) const { return open_.empty() || *open_.begin() > first; }
 
  private:
   struct Fulfiller : kj::Refcounted {
@@ -37,6 +43,8 @@ class Calls final : public kj::Refcounted, private kj::TaskSet::ErrorHandler {
   };
   void taskFailed(kj::Exception&& e) override { KJ_LOG(ERROR, "a call ended", e); }
 
+  uint64_t begun_ = 0;
+  std::set<uint64_t> open_;
   kj::Own<kj::TaskSet> tasks_ = kj::heap<kj::TaskSet>(static_cast<kj::TaskSet::ErrorHandler&>(*this));
 };
 

@@ -11,10 +11,11 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kAnswerMs = 1'000;  // a beat without an answer by then is lost
+constexpr uint64_t kAnswerMs = kNodeLeaseMs;  // a later answer to a beat is of no use
 constexpr uint64_t kCountMs = 2'000;   // after which those on the same disk are counted again
 constexpr uint64_t kReportMs = 1'000;
 constexpr uint64_t kRememberMs = 3'000;  // what was heard is on the disk soon after
+constexpr uint64_t kRememberIdleMs = 600'000;  // if only its time has moved on
 constexpr uint64_t kRegisterMs = 5'000;  // it is put into the log before it is answered
 
 template <typename T>
@@ -115,8 +116,9 @@ Task<void> Heartbeat::remember() {
   auto kept = heard_;
   for (;;) {
     co_await env_.clock.timer().afterDelay(kRememberMs * kj::MILLISECONDS);
-    if (heard_ == kept) continue;
-    auto now = heard_;
+    auto now = heard_, sameTime = heard_;
+    sameTime.activeMs = kept.activeMs;
+    if (sameTime == kept && now.activeMs < kept.activeMs + kRememberIdleMs) continue;
     auto err = co_await writeMoment(&env_, now);
     if (err == Errno::OK) kept = now;
   }
@@ -166,6 +168,7 @@ Task<bool> Heartbeat::registerAnew() {
   node.setIncarnation(announcement_.start.incarnation);
   node.setSince(store_.since());
   node.setOnline(true);
+  if (announcement_.currentAddresses) announcement_.addresses = announcement_.currentAddresses();
   auto addresses = node.initAddresses(static_cast<uint32_t>(announcement_.addresses.size()));
   for (uint32_t i = 0; i < announcement_.addresses.size(); ++i) {
     addresses.set(i, announcement_.addresses[i]);
@@ -220,7 +223,7 @@ Task<bool> Heartbeat::registerAnew() {
     co_return false;
   }
   if (answer.getMoment().getLeap() != heard_.leap) announcement_.start.wasClean = false;  // H6
-  if (answer.hasMoment()) heard_ = fromWire(answer.getMoment());
+  if (answer.hasMoment()) heard_.moveTo(fromWire(answer.getMoment()));
   auto cluster = fromWire(answer.getCluster());
   auto id = NodeId(answer.getId());
   auto& own = announcement_.identity.cluster;
@@ -251,9 +254,11 @@ Task<bool> Heartbeat::registerAnew() {
 Task<bool> Heartbeat::fetchView(uint64_t known) {
   auto req = KJ_ASSERT_NONNULL(registry_).viewRequest();
   req.setKnown(known);
+  req.setAcceptsDelta(true);
   auto answer = co_await req.send();
   if (answer.getErr() != Errno::OK) co_return false;
-  auto view = fromWire(answer.getView());
+  auto view = keeper_.view();
+  update(view, answer.getView());
   noteView(env_, view);
   // Before the view counts as settled, which `dfs machine revoke` waits for.
   if (security_.isBehind()) co_await security_.save();
@@ -312,6 +317,7 @@ Task<bool> Heartbeat::beat() {
   if (answer.getErr() != Errno::OK) co_return false;
   badTold_ = badNow;
   heard_.index = kj::max(heard_.index, answer.getIndex());
+  if (answer.getActiveMs() != 0) heard_.activeMs = answer.getActiveMs();
   if (hadRight_ && !keeper_.mayServe() && broken_.empty()) {
     // It lapsed. What happened meanwhile is known only after a new registration and its view.
     KJ_LOG(WARNING, "this store's lease has expired; registering again");

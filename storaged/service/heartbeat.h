@@ -36,6 +36,7 @@ struct Announcement {
   std::string zone;
   std::string http;
   std::vector<std::string> addresses;  // best first
+  std::function<std::vector<std::string>()> currentAddresses;  // none: they never change
   std::vector<std::string> nameservers;
   std::function<uint32_t()> sharers;  // how many stores lie on this disk; none: this one alone
   uint64_t diskId = 0;                // diskIdOf()

@@ -7,12 +7,12 @@ namespace {
 
 constexpr const char* kMomentFile = "moment";
 constexpr uint64_t kMagic = 0x544e4d4f4d534644;
-constexpr size_t kNumbers = 6;
+constexpr size_t kNumbers = 8;  // older daemons read and write the first six
 
 struct Encoded {
   kj::byte bytes[kNumbers * 8];
   kj::ArrayPtr<kj::byte> all() { return kj::arrayPtr(bytes, sizeof(bytes)); }
-  uint64_t sum() { return checksum(all().slice(0, (kNumbers - 1) * 8)); }
+  uint64_t sum(size_t numbers) { return checksum(all().slice(0, numbers * 8)); }
   uint64_t get(size_t i) const {
     uint64_t number = 0;
     for (size_t b = 8; b-- > 0;) number = number << 8 | bytes[i * 8 + b];
@@ -30,9 +30,10 @@ Task<Moment> readMoment(Env* env) {
   if (!opened.ok()) co_return Moment();
   Encoded e{};
   auto n = co_await (*opened)->read(0, e.all());
-  bool whole = n.ok() && *n == sizeof(e.bytes) && e.get(0) == kMagic && e.get(5) == e.sum();
+  bool whole = n.ok() && e.get(0) == kMagic && e.get(5) == e.sum(5);
   if (!whole) co_return Moment();
-  co_return Moment{static_cast<uint32_t>(e.get(1)), e.get(2), e.get(3), e.get(4)};
+  co_return Moment{static_cast<uint32_t>(e.get(1)),    e.get(2), e.get(3), e.get(4), false,
+                   e.get(7) == e.sum(7) ? e.get(6) : 0};
 }
 
 Task<Errno> writeMoment(Env* env, Moment moment) {
@@ -44,7 +45,9 @@ Task<Errno> writeMoment(Env* env, Moment moment) {
   e.set(2, moment.term);
   e.set(3, moment.name);
   e.set(4, moment.index);
-  e.set(5, e.sum());
+  e.set(5, e.sum(5));
+  e.set(6, moment.activeMs);
+  e.set(7, e.sum(7));
   auto err = co_await (*opened)->write(0, e.all());
   if (err == Errno::OK) err = co_await (*opened)->sync();
   if (err == Errno::OK) err = co_await env->disk.syncDirectory("");

@@ -1,6 +1,7 @@
 #pragma once
-// The file `moment`: the last moment of the cluster's history that this store was told (N6). 48 bytes, little-endian: magic "DFSMOMNT",
-// leap, term, name, index, checksum. Written in place: a crash leaves the old one, the new one, or none.
+// The file `moment`: the last moment of the cluster's history that this store was told (N6). 64 bytes, little-endian: magic "DFSMOMNT",
+// leap, term, name, index, checksum, activeMs, checksum.
+// Written in place: a crash leaves the old one, the new one, or none.
 //
 // Thread: the loop's. The Env outlives the call.
 

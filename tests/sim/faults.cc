@@ -30,7 +30,7 @@ constexpr const char* kNames[] = {"kill-names", "power-names", "kill-store", "po
                                   "cut-client", "slow-disk",   "full-disk",  "lose-answers",
                                   "roll-back",  "lose-store",  "lose-disk",  "add-store",
                                   "drain",      "part-stores", "rot"};
-constexpr uint32_t kStoresMax = 5;
+constexpr uint32_t kSimStoresMax = 5;
 constexpr uint64_t kSettledNs = 30'000'000'000;
 constexpr uint64_t kMovedOnNs = 4'000'000'000;  // until chains have gone on without a store
 
@@ -416,7 +416,7 @@ void Faults::loseDisk() {
 }
 
 void Faults::addStore() {
-  if (cluster_.stores() < kStoresMax && away_.empty())
+  if (cluster_.stores() < kSimStoresMax && away_.empty())
     journal_.note(cluster_.storeName(cluster_.addStore()) + " is added");
 }
 

@@ -10,8 +10,12 @@ constexpr size_t kWindowBytes = 4 << 20;  // what a socket takes before the writ
 class SimHalf final : public kj::Refcounted {
   // One direction of a connection.
  public:
-  SimHalf(SimNetwork& net, std::string from, std::string to)
-      : net_(net), from_(kj::mv(from)), to_(kj::mv(to)), number_(++net.halfCount_) {
+  SimHalf(SimNetwork& net, std::string from, std::string to, bool fromCaller)
+      : net_(net),
+        from_(kj::mv(from)),
+        to_(kj::mv(to)),
+        fromCaller_(fromCaller),
+        number_(++net.halfCount_) {
     net_.halves_.insert({number_, this});
   }
   ~SimHalf() noexcept(false) { net_.halves_.erase({number_, this}); }
@@ -24,6 +28,7 @@ class SimHalf final : public kj::Refcounted {
     if (readerGone_) return KJ_EXCEPTION(DISCONNECTED, "the peer has closed the connection");
     buffered_ += bytes.size();
     uint64_t due = kj::max(lastDue_, net_.time_.nowNs() + net_.delayNs());
+    due += net_.transferNs(from_, bytes.size()) + net_.transferNs(to_, bytes.size());
     lastDue_ = due;
     chunks_.push_back({kj::mv(bytes), due, 0});
     wakeReader();
@@ -57,7 +62,7 @@ class SimHalf final : public kj::Refcounted {
   }
 
   kj::Promise<size_t> read(kj::byte* into, size_t least, size_t most, size_t done) {
-    bool stalled = net_.isCut(from_, to_);
+    bool stalled = isStalled();
     uint64_t now = net_.time_.nowNs();
     while (!stalled && done < most && !chunks_.empty() && chunks_.front().due <= now) {
       auto& c = chunks_.front();
@@ -68,6 +73,7 @@ class SimHalf final : public kj::Refcounted {
       buffered_ -= n;
       net_.note(now ^ n << 40 ^ number_);
       if (c.used == c.bytes.size()) chunks_.pop_front();
+      stalled = isStalled();
     }
     if (buffered_ <= kWindowBytes) {
       for (auto& w : writers_) w->fulfill();
@@ -109,6 +115,13 @@ class SimHalf final : public kj::Refcounted {
     uint64_t due;
     size_t used;
   };
+  bool isStalled() const {
+    if (net_.isCut(from_, to_)) return true;
+    if (net_.faults_.empty()) return false;
+    auto most = kj::min(net_.faultOf(from_).packetBytesMax, net_.faultOf(to_).packetBytesMax);
+    return (fromCaller_ && net_.isFiltered(from_, to_)) ||
+           (!chunks_.empty() && chunks_.front().bytes.size() > most);
+  }
   kj::Promise<void> at(uint64_t ns) {
     return net_.time_.timer.atTime(kj::origin<kj::TimePoint>() + ns * kj::NANOSECONDS);
   }
@@ -116,6 +129,7 @@ class SimHalf final : public kj::Refcounted {
   SimNetwork& net_;
   const std::string from_;
   const std::string to_;
+  const bool fromCaller_;
   const uint64_t number_;
   std::deque<Chunk> chunks_;
   size_t buffered_ = 0;
@@ -218,7 +232,7 @@ class SimMachineNetwork final : public Network {
     return delay.then([&net, from, to, host]() -> kj::Promise<kj::Own<kj::AsyncIoStream>> {
       auto found = net.listeners_.find(keyOf(host.empty() ? from : host, to));
       std::string peer = host.empty() ? from : host;
-      if (net.isCut(from, peer) || net.isCut(peer, from)) {
+      if (net.isCut(from, peer) || net.isCut(peer, from) || net.isFiltered(from, peer)) {
         return net.time_.timer.afterDelay(1 * kj::SECONDS).then([]() -> kj::Own<kj::AsyncIoStream> {
           kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "no route"));
         });
@@ -226,8 +240,8 @@ class SimMachineNetwork final : public Network {
       if (found == net.listeners_.end()) {
         return KJ_EXCEPTION(DISCONNECTED, "connection refused", to);
       }
-      auto up = kj::refcounted<SimHalf>(net, from, peer);
-      auto down = kj::refcounted<SimHalf>(net, peer, from);
+      auto up = kj::refcounted<SimHalf>(net, from, peer, true);
+      auto down = kj::refcounted<SimHalf>(net, peer, from, false);
       auto ours = kj::heap<SimStream>(kj::addRef(*down), kj::addRef(*up));
       found->second->arrive(kj::heap<SimStream>(kj::mv(up), kj::mv(down)));
       return kj::Own<kj::AsyncIoStream>(kj::mv(ours));
@@ -275,6 +289,32 @@ void SimNetwork::heal(const std::string& from, const std::string& to) {
 void SimNetwork::healAll() {
   auto cuts = cuts_;
   for (auto& [from, to] : cuts) heal(from, to);
+}
+
+void SimNetwork::setFault(const std::string& machine, std::optional<PortFault> fault) {
+  faults_.erase(machine);
+  if (fault) faults_[machine] = *fault;
+  for (auto& [number, half] : halves_) half->wakeReader();
+}
+
+PortFault SimNetwork::faultOf(const std::string& machine) const {
+  auto found = faults_.find(machine);
+  return found == faults_.end() ? PortFault() : found->second;
+}
+
+bool SimNetwork::isFiltered(const std::string& caller, const std::string& called) const {
+  return faultOf(caller).cannotCall || faultOf(called).refusesCalls;
+}
+
+uint64_t SimNetwork::transferNs(const std::string& machine, size_t bytes) {
+  constexpr uint64_t kPacketBytes = 1400, kRetransmitNs = 200'000'000;
+  auto fault = faultOf(machine);
+  uint64_t ns = fault.bytesPerSec == 0 ? 0 : bytes * 1'000'000'000 / fault.bytesPerSec;
+  for (size_t sent = 0; fault.lossPercent != 0 && sent < bytes; sent += kPacketBytes) {
+    for (auto timeout = kRetransmitNs; random_.chance(fault.lossPercent); timeout *= 2)
+      ns += timeout;
+  }
+  return ns;
 }
 
 bool SimNetwork::isCut(const std::string& from, const std::string& to) const {

@@ -15,10 +15,19 @@
 
 #include <deque>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
 namespace dfs {
+
+struct PortFault {
+  // Of one machine's switch port or firewall.
+  size_t packetBytesMax = SIZE_MAX;               // a connection stalls at the first larger write
+  bool refusesCalls = false, cannotCall = false;  // such connections stall, also existing ones
+  uint64_t bytesPerSec = 0;                       // of each connection; 0: no limit
+  uint32_t lossPercent = 0;                       // of packets, each of which costs a timeout
+};
 
 class SimNetwork {
  public:
@@ -28,6 +37,7 @@ class SimNetwork {
   void cut(const std::string& from, const std::string& to);  // one direction
   void heal(const std::string& from, const std::string& to);
   void healAll();
+  void setFault(const std::string& machine, std::optional<PortFault> fault);
   bool isCut(const std::string& from, const std::string& to) const;
   void setDelayUs(uint64_t low, uint64_t high);  // of each chunk; 20..300 at first
   uint64_t traceHash() const { return trace_; }
@@ -41,6 +51,9 @@ class SimNetwork {
   friend class SimListener;
   friend class SimMachineNetwork;
 
+  PortFault faultOf(const std::string& machine) const;
+  bool isFiltered(const std::string& caller, const std::string& called) const;
+  uint64_t transferNs(const std::string& machine, size_t bytes);
   uint64_t delayNs() { return random_.between(delayLowUs_, delayHighUs_) * 1000; }
   void note(uint64_t value) { trace_ = (trace_ ^ value) * 0x100000001b3; }
 
@@ -51,6 +64,7 @@ class SimNetwork {
   uint64_t trace_ = 0xcbf29ce484222325;
   uint16_t nextPort_ = 30000;
   std::set<std::pair<std::string, std::string>> cuts_;
+  std::map<std::string, PortFault> faults_;
   std::map<std::string, class SimListener*> listeners_;  // by "machine|address"
   std::set<std::pair<uint64_t, class SimHalf*>>
       halves_;  // by number of creation: an order for heal()

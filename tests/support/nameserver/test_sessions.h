@@ -79,6 +79,11 @@ class FakeCluster final : public dfs::Cluster {
   }
   kj::Promise<void> viewAfter(uint64_t) override { return kj::NEVER_DONE; }
   void viewMayHaveChanged() override {}
+  void writeView(uint64_t, Audience audience, schema::View::Builder b) override {
+    ViewChanges().write(view(), 0, audience, b);
+  }
+  void noteClientChange() override {}
+  uint64_t activeMs() override { return 0; }
   bool admits(const Moment& heard) override { return queries_.knows(heard); }
   Moment moment() override { return queries_.moment(); }
   kj::Promise<Moment> outrun() override { return kj::NEVER_DONE; }

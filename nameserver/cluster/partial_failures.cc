@@ -1,0 +1,108 @@
+#include "nameserver/cluster/partial_failures.h"
+
+#include <algorithm>
+
+namespace dfs {
+namespace {
+
+// Stores probe in rounds of their own: the first report alone does not tell whose fault it is.
+constexpr uint64_t kAllHaveProbedMs = 2'500;
+constexpr uint32_t kHealthyDiskUs = 500'000;
+
+using LiveStores = std::map<NodeId, const Heard*>;
+
+void addLinkFaults(PartialFailures& all, const View& view, const LiveStores& live, uint64_t nowMs) {
+  std::map<NodeId, std::set<std::string>> hosts;
+  auto forEachFault = [&live](auto visit) {
+    for (auto [id, heard] : live) {
+      for (auto& [other, link] : heard->faultyLinks) {
+        if (id != other && live.contains(other)) visit(id, other, link);
+      }
+    }
+  };
+  forEachFault([&](NodeId from, NodeId to, auto&) {
+    hosts[from].insert(view.node(to)->host);
+    hosts[to].insert(view.node(from)->host);
+  });
+  bool allHaveProbed = false;
+  forEachFault([&](NodeId from, NodeId to, auto& link) {
+    if (link.fault == LinkFault::SLOW && (hosts[from].size() > 1) == (hosts[to].size() > 1)) return;
+    all[from].apart[to] = all[to].apart[from] = link.sinceMs;
+    all[to].suspicion.accusers += 1;
+    allHaveProbed = allHaveProbed || nowMs >= link.sinceMs + kAllHaveProbedMs;
+  });
+  if (!allHaveProbed) all.clear();
+  for (auto& [id, one] : all) {
+    one.suspicion.hosts = hosts[id].size();
+    one.suspicion.stores = one.apart.size();
+  }
+}
+
+void addStalledDisks(PartialFailures& all, const View& view, const LiveStores& live) {
+  std::set<std::string> hosts;
+  for (auto [id, heard] : live) {
+    if (heard->diskStallsMs != 0) hosts.insert(view.node(id)->host);
+  }
+  if (hosts.size() != 1) return;
+  for (auto [id, stalled] : live) {
+    if (stalled->diskStallsMs == 0) continue;
+    std::vector<NodeId> healthy;
+    size_t slow = 0;
+    for (auto [other, heard] : live) {
+      bool sharesDisk = heard->space.disk != 0 && heard->space.disk == stalled->space.disk;
+      if (heard->diskStallsMs != 0 || sharesDisk) continue;
+      if (heard->lastDiskProbeUs > kHealthyDiskUs) {
+        ++slow;
+      } else {
+        healthy.push_back(other);
+      }
+    }
+    if (slow >= healthy.size()) continue;
+    for (auto other : healthy) {
+      all[id].apart[other] = all[other].apart[id] = stalled->diskStallsMs;
+      all[id].suspicion.diskStalls = true;
+    }
+  }
+}
+
+}  // namespace
+
+PartialFailures partialFailures(const View& view, const NodeBook& book) {
+  LiveStores live;
+  for (auto& [id, node] : view.nodes) {
+    if (book.usable(node)) live[id] = book.find(id);
+  }
+  PartialFailures all;
+  addLinkFaults(all, view, live, book.nowMs());
+  addStalledDisks(all, view, live);
+  return all;
+}
+
+bool isToBlame(const PartialFailures& all, NodeId node) {
+  auto& one = all.at(node);
+  return std::ranges::all_of(
+      one.apart, [&](auto& other) { return all.at(other.first).suspicion < one.suspicion; });
+}
+
+std::string symptomOf(const View& view, const NodeBook& book, NodeId node) {
+  std::set<LinkFault> faults;
+  bool inbound = false, outbound = false;
+  for (auto& [id, info] : view.nodes) {
+    if (!book.usable(info)) continue;
+    if (id == node && book.find(id)->diskStallsMs != 0) return "its disk takes seconds to sync";
+    for (auto& [other, link] : book.find(id)->faultyLinks) {
+      if (id != node && other != node) continue;
+      faults.insert(link.fault);
+      (id == node ? outbound : inbound) = true;
+    }
+  }
+  if (faults.contains(LinkFault::SLOW)) return "its network link is very slow, or loses packets";
+  if (faults.contains(LinkFault::DROPS_LARGE))
+    return "small packets pass and large ones do not, as with a wrong MTU";
+  if (faults.empty() || !book.usable(*view.node(node))) return "";
+  if (inbound && outbound) return "it reaches the leader, but is cut off from other stores";
+  return inbound ? "it can connect to others, but they cannot connect to it, as behind a firewall"
+                 : "others can connect to it, but it cannot connect to them";
+}
+
+}  // namespace dfs

@@ -1,0 +1,22 @@
+#pragma once
+// Which live stores cannot work together, and which of them is to blame (H4). Pure.
+//
+// Invariant: slowness counts only if it is confined to one host. Where everything is slow, taking
+// stores out would not help.
+
+#include "nameserver/cluster/node_book.h"
+
+namespace dfs {
+
+struct PartialFailure {
+  std::map<NodeId, uint64_t> apart;  // from these stores, since then (bootMs)
+  Suspicion suspicion;
+};
+using PartialFailures = std::map<NodeId, PartialFailure>;
+
+PartialFailures partialFailures(const View& view, const NodeBook& book);
+bool isToBlame(const PartialFailures& all, NodeId node);  // more than all that it is apart from
+std::string symptomOf(const View& view, const NodeBook& book, NodeId node);
+// As it and the others report it, for people; empty if nothing is reported.
+
+}  // namespace dfs

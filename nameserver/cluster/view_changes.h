@@ -1,0 +1,32 @@
+#pragma once
+// What the last versions of the view have changed, so that its followers get only that (C12).
+//
+// Thread: the loop's. Owner: Membership. It keeps ids, of a bounded number of versions.
+
+#include "common/cluster/view.h"
+
+#include <deque>
+
+namespace dfs {
+
+enum class Audience { STORE, CLIENT };  // a client is not told the keys of other clients
+
+class ViewChanges {
+ public:
+  bool record(const View& before, const View& after);  // true: stores or chains differ
+  void write(const View& view, uint64_t base, Audience audience, schema::View::Builder b) const;
+  // A delta from that version, or the whole view if it is not kept. REQUIRES: `view` is the last
+  // that was recorded.
+
+ private:
+  struct Change {
+    uint64_t base;
+    std::vector<NodeId> nodes;
+    std::vector<ChainId> chains;
+    std::vector<SessionId> sessions;
+    bool roster;
+  };
+  std::deque<Change> changes_;
+};
+
+}  // namespace dfs
