@@ -48,6 +48,9 @@ option that contradicts them is an error.
 	The name or IP address at which other machines reach this one. The default is the address of its host name or, if that is loopback,
 	of the interface with the default route.
 
+*--zone* _NAME_
+	This machine's rack, room or site. Replicas are spread over zones, and a mount prefers to read in its own.
+
 *--name* _NAME_
 	The name of this machine's name server, store and failure domain. The default is the host name.
 
@@ -78,10 +81,12 @@ input, which keeps it out of the process list and the shell's history. Spaces an
 invitation the machine only mounts. One that is used up, expired or mistyped gives exit code 5.
 
 The invitation is spent after the checks that need no key. If a later step fails, the key stays, and the same command can be repeated
-at any time. A different invitation gives the machine a new key and revokes the old one; its mount is made again. A server keeps its
-working key if it is given a client invitation or a refused one.
+at any time. A server keeps its working key, and so does a client that is invited again with the same rights. With other rights it gets a
+new key, the old one is revoked, and its mount is made again. Under another name the old key stays valid, since the machine may be a clone.
+A clone of a running server is refused (exit code 8).
 
 For an open cluster, or on a machine that has its key, _HOST_[:_PORT_] names a name server; several may be given, separated by commas.
+After the cluster has moved, this tells the machine the new addresses.
 
 It works like
 *dfs init*, and also checks that this machine can connect to every daemon. If the cluster then cannot connect to the new daemons,
@@ -92,11 +97,14 @@ If this machine's name server is no longer a member, its data is renamed to _DIR
 disabled, by the same rule. On a machine that is already set up, the daemons are started even if _HOST_ is down or there is no
 leader; without a leader the exit code is 6.
 
-*--advertise* _HOST_, *--name* _NAME_, *--port* _PORT_, *--name-data* _DIR_, *--store-data* _DIR_, *--mount* _DIR_, *--no-mount*, *--no-systemd*
+*--advertise* _HOST_, *--name* _NAME_, *--zone* _NAME_, *--port* _PORT_, *--name-data* _DIR_, *--store-data* _DIR_, *--mount* _DIR_, *--no-mount*, *--no-systemd*
 	As above. The default address is the one from which this machine reaches the cluster.
 
 *--with-nameserver*, *--no-nameserver*
 	Run a name server, or do not, regardless of how many there are.
+
+*--new-key*
+	Replace this machine's key even if it works. The old one is revoked, and the mount is made again.
 
 *--tie-breaker*
 	Run only a name server that hands over leadership: the third vote for a cluster of two machines.
@@ -111,6 +119,18 @@ leader; without a leader the exit code is 6.
 *--key-only*
 	Only get the key. Without root it is saved in your own key directory (see *FILES*). This is implied while the cluster is being
 	converted.
+
+# DFS LEAVE
+
+Takes this machine out of its cluster: unmounts, waits until its data has moved to other stores, and removes its stores, name server and
+key. Units and lines of _/etc/fstab_ are disabled, settings are renamed to _FILE.removed_, and data directories stay. Repeat it after an
+interruption. It exits with 8 rather than lose a last replica or the quorum.
+
+*-y*, *--yes*
+	Proceed; without this only the plan is shown.
+
+*--no-systemd*
+	As for *dfs init*.
 
 # DFS INVITE ROLE [PATH]
 
@@ -150,8 +170,12 @@ Manages the machines of a secure cluster. A path inside a mount may follow each 
 
 	A server may know the cluster's key, so revoking one rotates that key and prints a new recovery phrase, unless *--keep-key* is given.
 
+*dfs machine remove* _NAME_
+	Remove a machine for good, also from an open cluster: its stores, which are drained first if they run, its name server, and all its
+	keys. Repeat it after an interruption. Refused (exit code 8) if a last replica or the quorum would be lost.
+
 *-y*, *--yes*
-	Proceed. Without this, *revoke* only shows its plan.
+	Proceed. Without this, *revoke* and *remove* only show their plan.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.
@@ -851,6 +875,9 @@ Declares the disk that _STORE_ last used permanently lost. *dfs status* lists th
 they are down, or have returned with an older disk (a restored copy). Blocks whose last complete replica was on that disk fall back
 to the newest remaining data, on an older disk of that store or on other stores. Later writes are lost, and files may mix old and
 new contents. If the store is in service, or no data is waiting for it, nothing is changed.
+
+*-y*, *--yes*
+	Do not ask first. It asks only on a terminal.
 
 *--root* _DIR_, *--nameserver* _HOST:PORT_
 	As above.

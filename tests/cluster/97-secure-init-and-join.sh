@@ -121,7 +121,7 @@ says host4 "dfs join $(invite host1 client)" '/mnt/dfs: mounted$'
 says host4 "cat /mnt/dfs/home/g" '^before$'
 
 say "a server changes its key, is revoked, and joins again"
-says host2 "dfs join $(invite host1 server)" 'no longer valid'
+says host2 "dfs join --new-key $(invite host1 server)" 'no longer valid'
 members_are host2 host1 host2 host3
 ends_with 8 'another server' on host2 "dfs machine revoke host2 --yes"
 becomes host1 "s['health']['state'] == 'ok'"

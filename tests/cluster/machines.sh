@@ -102,6 +102,14 @@ said_join() { grep -o 'dfs join dfs-invite-.*' "$ROOT/said" | sed -n "${1:-1}s/d
 said_phrase() { grep -A2 'RECOVERY PHRASE' "$ROOT/said" | sed -n '3s/ //gp' | remember; }
 invite() { on "$1" "dfs invite ${*:2}" 2> /dev/null | sed 's/^dfs join //' | remember; } # MACHINE ROLE OPTION...
 denied() { ends_with 5 "$3" on "$1" "$2"; }                                              # MACHINE COMMAND WORDS
+servers() { # COUNT: host1 ... form a secure cluster
+  local n
+  on host1 "dfs init" > /dev/null
+  for n in $(seq 2 "$1"); do on "host$n" "dfs join $(invite host1 server)" > /dev/null; done
+  settles host1
+}
+settles() { becomes "$1" "s['health']['state'] == 'ok' and all(o['duty'] == 'normal' for o in s['stores'])"; }
+reports() { becomes "$1" "'$2' in [i['code'] for i in s['health']['issues']]"; } # MACHINE CODE
 no_secret_in_logs() { # [FILE...]: nor in these
   local found
   sed -n 's/.*"privateKey": *"\([^"]*\)".*/\1/p' "$ROOT"/host?/etc/dfs/keys/*/machine.json >> "$ROOT/secrets"

@@ -3,13 +3,31 @@
 #include "common/program/command_failure.h"
 #include "tools/dfs/verb.h"
 
+#include <unistd.h>
+
 #include <iostream>
 #include <memory>
 
 namespace dfs {
 namespace {
 
-int run(const Where& where, const std::string& store) {
+void confirmGivingUp(const Where& where, const std::string& store) {
+  ClusterClient cluster(where);
+  auto request = cluster.admin().orderRequest();
+  request.setNode(static_cast<uint32_t>(storeCalled(cluster.view(), store).id.value));
+  request.setOrder(schema::Admin::Order::GIVE_UP_DISK);
+  request.setPlanOnly(true);
+  reportOrder(cluster.ask(request.send()), false);
+  std::cout << "Writes that only this disk has will be lost. Give it up? [y/N] " << std::flush;
+  std::string reply;
+  std::getline(std::cin, reply);
+  if (reply != "y" && reply != "Y" && reply != "yes")
+    failCommand(kExitFailed, "nothing is changed");
+}
+
+int run(const Where& where, const std::string& store, bool yes) {
+  if (!yes && isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0)
+    confirmGivingUp(where, store);
   ClusterClient cluster(where);
   auto request = cluster.admin().giveUpDiskRequest();
   request.setStore(store.c_str());
@@ -35,6 +53,7 @@ void addGiveUpDisk(Tool& tool) {
                               "Declare a disk with the last current replicas permanently lost"),
       false);
   verb->add_option("store", *store, "Store name or uuid, as shown by `dfs status`")->required();
+  auto* yes = verb->add_flag("-y,--yes", "Do not ask first on a terminal");
   verb->footer(
       "Blocks whose last current replica was on that disk fall back to the newest remaining data: "
       "a copy\n"
@@ -43,8 +62,9 @@ void addGiveUpDisk(Tool& tool) {
       "new contents.\n"
       "Example:\n"
       "  dfs give-up-disk store1 --nameserver host1:7400");
-  verb->callback(
-      [&tool, store]() { tool.action = [&tool, store]() { return run(tool.where, *store); }; });
+  verb->callback([&tool, store, yes]() {
+    tool.action = [&tool, store, yes]() { return run(tool.where, *store, yes->count() > 0); };
+  });
 }
 
 }  // namespace dfs

@@ -62,6 +62,19 @@ class Survey {
     return found == survivors_.end() ? nullptr : &found->second;
   }
 
+  void refuseRivals() {
+    std::map<uint32_t, std::string> halted;  // by leap
+    for (auto& [id, one] : survivors_) {
+      if (one.state().getMustRecover()) halted[one.state().getLeap()] = one.name();
+    }
+    if (halted.size() < 2) return;
+    failCommand(kExitUnsafe,
+                "there are two groups: the earlier one of " + halted.begin()->second +
+                    " and the recovered one of " + halted.rbegin()->second +
+                    ". Only one can keep its changes: stop the name servers and stores of the "
+                    "other, and repeat the command");
+  }
+
   Survivor& newest() {
     Survivor* best = nullptr;
     for (auto& [id, one] : survivors_) {
@@ -188,6 +201,7 @@ int recoverGroup(const Where& where, bool planOnly) {
   }
   Survey survey(cluster, parseUuid(status["cluster"].value("uuid", "")).orDefault(Uuid()));
   survey.ask(addresses);
+  survey.refuseRivals();
 
   auto& newest = survey.newest();
   auto* leader = leaderToRecover(survey, newest.state());

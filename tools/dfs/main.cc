@@ -39,7 +39,7 @@ void groupVerbs(CLI::App& app) {
   auto group = [&app](const char* heading, std::initializer_list<const char*> verbs) {
     for (auto verb : verbs) app.get_subcommand(verb)->group(heading);
   };
-  group("Setup commands", {"init", "join", "config"});
+  group("Setup commands", {"init", "join", "leave", "config"});
   group("Security commands", {"invite", "machine", "security"});
   group("Status and diagnosis commands",
         {"status", "health", "where", "stats", "why", "locks", "bench", "version"});

@@ -2,6 +2,7 @@
 
 #include "common/host/group_memory.h"
 #include "common/host/mount_note.h"
+#include "common/host/mounts.h"
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
 #include "common/text/time_text.h"
@@ -11,10 +12,12 @@
 #include "tools/security/machine_key.h"
 #include "tools/security/secret_input.h"
 #include "tools/security/security_client.h"
+#include "tools/setup/retirement.h"
 
 #include <nlohmann/json.hpp>
 
 #include <charconv>
+#include <filesystem>
 #include <iostream>
 #include <set>
 
@@ -69,9 +72,21 @@ int inviteMachine(const Where& where, const SecurityRequest& asked) {
   if (server && (restrictions.any() || !restrictions.path.empty())) {
     failCommand(kExitUsage, "only a client can be restricted; use `dfs invite client`");
   }
-  SecurityCommand command(where);
-  auto answer = command.security.invite(server ? Role::SERVER : Role::CLIENT, restrictions,
-                                        asked.count, static_cast<uint32_t>(seconds));
+  auto nameservers = findNameservers(where);
+  SecurityCommand command(nameservers);
+  auto invite = [&]() {
+    return command.security.invite(server ? Role::SERVER : Role::CLIENT, restrictions, asked.count,
+                                   static_cast<uint32_t>(seconds));
+  };
+  auto answer = invite();
+  if (answer.err == Errno::NO_ENT && dfsMountHolding(mountPath(restrictions.path)) != nullptr) {
+    Where local{"", {}, restrictions.path};
+    auto note = mountNoteOf(placeOf(local.path)).orDefault(MountNote());
+    if (std::ranges::find_first_of(note.nameservers, nameservers) != note.nameservers.end()) {
+      restrictions.path = std::filesystem::path(pathInCluster(local)).lexically_normal();
+      answer = invite();
+    }
+  }
   answer.orFail();
   auto limits = restrictionsText(restrictions);
   std::cerr << "This admits " << asked.count << " " << asked.role << (asked.count == 1 ? "" : "s")
@@ -310,8 +325,7 @@ void addInvite(Tool& tool) {
 
 void addMachine(Tool& tool) {
   auto asked = std::make_shared<SecurityRequest>();
-  auto machine =
-      tool.app.add_subcommand("machine", "List or revoke the machines of a secure cluster");
+  auto machine = tool.app.add_subcommand("machine", "List, revoke or remove machines");
   machine->require_subcommand(1);
   machine->footer("Example:\n  dfs machine ls; dfs machine revoke web7 --yes");
   auto list = machine->add_subcommand("ls", "Show each machine's role and restrictions");
@@ -327,6 +341,15 @@ void addMachine(Tool& tool) {
   revoke->add_flag("--keep-key", asked->keepKey,
                    "Do not rotate the cluster's key, which a revoked server may know");
   attachAction(tool, revoke, asked, revokeMachine);
+
+  auto remove = machine->add_subcommand("remove", "Remove a machine's stores, name server and key");
+  remove->add_option("machine", asked->machine, "Its name")->type_name("NAME")->required();
+  remove->add_flag("-y,--yes", asked->yes, "Proceed; without this only the plan is shown");
+  attachAction(tool, remove, asked, [](const Where& where, const SecurityRequest& request) {
+    removeMachine(findNameservers(where), request.machine, !request.yes);
+    if (!request.yes) std::cout << kPlanOnly;
+    return kExitOk;
+  });
 }
 
 }  // namespace

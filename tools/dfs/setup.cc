@@ -8,6 +8,7 @@
 #include "tools/dfs/verb.h"
 #include "tools/security/machine_key.h"
 #include "tools/security/secret_input.h"
+#include "tools/setup/leave.h"
 
 #include <unistd.h>
 
@@ -55,6 +56,9 @@ void addMachineOptions(CLI::App* verb, SetupRequest& request) {
   verb->add_option("--name", request.name, "Name of this machine in the cluster (the host name)")
       ->type_name("NAME")
       ->check(wrongMachineName);
+  verb->add_option("--zone", request.zone, "Rack, room or site of this machine")
+      ->type_name("NAME")
+      ->check(wrongMachineName);
   verb->add_option("--port", request.port, "Name server port (7400); the store uses PORT+10")
       ->type_name("PORT")
       ->check(CLI::Range(1, kPortMax).description(""));
@@ -78,14 +82,15 @@ int initCluster(const SetupCommand& command) {
   return kExitOk;
 }
 
-int fetchKey(const Invitation& invitation, const std::string& name) {
+int fetchKey(const Invitation& invitation, const SetupRequest& request) {
   if (invitation.converting && invitation.role == Role::SERVER && keyDirectoryInUse().empty()) {
     failCommand(kExitDenied, "only root can give this machine's daemons their key; use sudo");
   }
   auto io = kj::setupAsyncIo();
   RealEnv real(io, {"", "", 1});
-  auto result =
-      MachineKey(io, real.env).join(invitation, name.empty() ? defaultMachineName() : name);
+  auto result = MachineKey(io, real.env)
+                    .join(invitation, request.name.empty() ? defaultMachineName() : request.name,
+                          request.newKey);
   std::cout << shown(result.text) << "\n";
   return kExitOk;
 }
@@ -95,7 +100,7 @@ int joinCluster(SetupCommand& command) {
   for (auto& word : command.words) host += (host.empty() ? "" : " ") + word;
   if (command.words.empty() || looksLikeInvitation(host)) {
     auto invitation = command.words.empty() ? askInvitation() : invitationIn(host);
-    if (command.keyOnly || invitation.converting) return fetchKey(invitation, command.request.name);
+    if (command.keyOnly || invitation.converting) return fetchKey(invitation, command.request);
     if (geteuid() != 0) {
       failCommand(kExitDenied,
                   "only root can set up a machine; use sudo, or --key-only for a key of your own");
@@ -115,6 +120,21 @@ int joinCluster(SetupCommand& command) {
   command.request.join = source.nameservers;
   setUpMachine(command.request);
   return kExitOk;
+}
+
+void addLeave(Tool& tool) {
+  auto* leave = tool.app.add_subcommand("leave", "Take this machine out of its cluster");
+  auto* yes = leave->add_flag("-y,--yes", "Proceed; without this only the plan is shown");
+  auto* noSystemd = leave->add_flag("--no-systemd", "The daemons are background processes");
+  leave->footer(
+      "Unmounts, moves its data to other stores, and removes its daemons and its key. Repeat it "
+      "after an interruption.\nExample:\n  dfs leave --yes");
+  auto action = [yes, noSystemd]() {
+    leaveCluster(yes->count() == 0, noSystemd->count() > 0);
+    if (yes->count() == 0) std::cout << kPlanOnly;
+    return kExitOk;
+  };
+  leave->callback([&tool, action]() { tool.action = action; });
 }
 
 }  // namespace
@@ -155,6 +175,7 @@ void addSetup(Tool& tool) {
       ->excludes("--store-data", "--new-store");
   join->add_flag("--tie-breaker", request.tieBreaker, "Run only a name server that avoids leading")
       ->excludes("--no-nameserver", "--store-data", "--new-store", "--mount");
+  join->add_flag("--new-key", request.newKey, "Replace this machine's key even if it works");
   join->add_flag("--key-only", command->keyOnly,
                  "Only get this machine's key or, without root, your own");
   join->footer(
@@ -162,6 +183,7 @@ void addSetup(Tool& tool) {
       "mounts. It is safe to repeat.\nExample:\n  dfs join dfs-invite-...\n  dfs join host1");
   join->callback(
       [&tool, command]() { tool.action = [command]() { return joinCluster(*command); }; });
+  addLeave(tool);
 }
 
 }  // namespace dfs

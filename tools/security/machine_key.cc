@@ -59,6 +59,10 @@ std::string defaultMachineName() {
   return name.substr(0, kMachineNameBytesMax);
 }
 
+std::string nameOfKey(const MachineKeys& keys) {
+  return leafOf(keys.certificates).value_or(Subject()).name;
+}
+
 std::string restrictionsText(const Restrictions& r) {
   std::string text;
   auto add = [&text](const std::string& part) { text += (text.empty() ? "" : ", ") + part; };
@@ -87,10 +91,12 @@ MachineKey::Verdict MachineKey::tryKey(const MachineKeys& keys,
 }
 
 MachineKey::Result MachineKey::join(const Invitation& invitation, const std::string& name,
+                                    bool replaces,
                                     const std::function<void(bool)>& beforeReplacing) {
   auto old = directory_.find(invitation.cluster);
   if (old && old->invitation == invitation.id()) return kept(*old);
-  bool works = old && tryKey(*old, invitation.addresses) == Verdict::ACCEPTED;
+  auto verdict = old ? tryKey(*old, invitation.addresses) : Verdict::DENIED;
+  bool works = verdict == Verdict::ACCEPTED;
   bool isServer = works && old->role == Role::SERVER;
   if (isServer && invitation.role != Role::SERVER) {
     // During a conversion a server may well be given both lines.
@@ -101,19 +107,35 @@ MachineKey::Result MachineKey::join(const Invitation& invitation, const std::str
                     keyId(*old) + "` on another server first");
   }
 
-  auto key = directory_.pendingKey(invitation.cluster, invitation.id());
-  Env plain{env_.clock, env_.random, *plain_, env_.disk};
-  io_.waitScope.poll();
-  auto result = enroll(plain, invitation, key, name, kEnrollMs).wait(io_.waitScope);
-  if (result.err == Errno::ACCESS && isServer) return kept(*old, "; the invitation is not needed");
+  if (isServer && !replaces) return kept(*old, "; the invitation is not needed");
+
+  auto enrollKey = [&](const std::string& key) {
+    Env plain{env_.clock, env_.random, *plain_, env_.disk};
+    io_.waitScope.poll();
+    return enroll(plain, invitation, key, name, kEnrollMs).wait(io_.waitScope);
+  };
+  bool isAnothers = verdict != Verdict::DENIED && nameOfKey(*old) != name;
+  if (verdict != Verdict::DENIED && old->role == invitation.role && !isAnothers && !replaces) {
+    auto same = enrollKey(old->privateKey);
+    if (same.err == Errno::OK) return kept(*old, ", with these rights");
+    if (same.err != Errno::ACCESS) SecurityAnswer{same.err, same.why}.orFail();
+  }
+  auto result = enrollKey(directory_.pendingKey(invitation.cluster, invitation.id()));
   SecurityAnswer{result.err, result.why}.orFail();
 
   if (old && beforeReplacing) beforeReplacing(works);
   auto limits = restrictionsText(result.restrictions);
   std::string role = result.keys.role == Role::SERVER ? "a server" : "a client";
-  return install(kj::mv(result.keys), kj::mv(old),
-                 name + " has joined as " + role + (limits.empty() ? "" : " (" + limits + ")"),
-                 invitation.addresses);
+  auto joined =
+      install(kj::mv(result.keys), isAnothers ? std::nullopt : old,
+              name + " has joined as " + role + (limits.empty() ? "" : " (" + limits + ")"),
+              invitation.addresses);
+  if (isAnothers) {
+    joined.text += "; the previous key is that of " + nameOfKey(*old) +
+                   " and stays valid. Unless this machine is a clone, run `dfs machine revoke " +
+                   keyId(*old) + "` on a server";
+  }
+  return joined;
 }
 
 MachineKey::Result MachineKey::recover(const RecoveryPhrase& phrase,

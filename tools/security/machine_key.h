@@ -14,6 +14,7 @@
 namespace dfs {
 
 std::string defaultMachineName();  // the host name; for an ordinary user, USER.HOST
+std::string nameOfKey(const MachineKeys& keys);  // under which it was issued
 
 class MachineKey {
  public:
@@ -26,10 +27,10 @@ class MachineKey {
     std::string text;  // one line for a person
   };
 
-  Result join(const Invitation& invitation, const std::string& name,
+  Result join(const Invitation& invitation, const std::string& name, bool replaces = false,
               const std::function<void(bool oldKeyWorks)>& beforeReplacing = {});
-  // Spends the invitation unless the machine has joined with it already. A server whose key works also keeps that key if the
-  // invitation is refused.
+  // Unless `replaces`, keeps a key that works and has the invitation's rights. A replaced key is retired, unless it was
+  // issued under another name: this machine may be a clone.
 
   Result recover(const RecoveryPhrase& phrase, std::vector<std::string> nameservers,
                  const std::string& name, bool force);

@@ -142,6 +142,14 @@ SecurityAnswer SecurityClient::leave() {
   return ask([](schema::NameDoor::Client door) { return sent(securityOf(door).leaveRequest()); });
 }
 
+SecurityAnswer SecurityClient::rename(const std::string& name) {
+  return ask([&name](schema::NameDoor::Client door) {
+    auto request = securityOf(door).renameRequest();
+    request.setName(name);
+    return sent(kj::mv(request));
+  });
+}
+
 SecurityAnswer SecurityClient::prepare() {
   return ask([](schema::NameDoor::Client door) { return sent(securityOf(door).prepareRequest()); });
 }

@@ -32,6 +32,7 @@ class SecurityClient {
   SecurityAnswer invite(Role role, const Restrictions& restrictions = {}, uint32_t count = 1,
                         uint32_t seconds = kInvitationSec);
   SecurityAnswer leave();
+  SecurityAnswer rename(const std::string& name);
   SecurityAnswer prepare();
   SecurityAnswer phrase();
   SecurityAnswer token(bool renew);

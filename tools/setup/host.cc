@@ -1,6 +1,7 @@
 #include "tools/setup/host.h"
 
 #include "common/host/launch.h"
+#include "common/host/own_address.h"
 #include "common/host/whole_file.h"
 #include "common/net/address.h"
 #include "common/net/resolver.h"
@@ -9,10 +10,8 @@
 #include "common/text/split.h"
 
 #include <arpa/inet.h>
-#include <ifaddrs.h>
 #include <kj/debug.h>
 #include <kj/io.h>
-#include <net/if.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -23,21 +22,6 @@
 
 namespace dfs {
 namespace {
-
-std::string usableNumber(const sockaddr* address) {
-  // Empty for loopback, link-local IPv6 and other families.
-  char text[INET6_ADDRSTRLEN] = "";
-  std::string number;
-  if (address->sa_family == AF_INET) {
-    number = inet_ntop(AF_INET, &reinterpret_cast<const sockaddr_in*>(address)->sin_addr, text,
-                       sizeof text);
-  } else if (address->sa_family == AF_INET6) {
-    auto* ip = &reinterpret_cast<const sockaddr_in6*>(address)->sin6_addr;
-    if (IN6_IS_ADDR_LINKLOCAL(ip)) return "";
-    number = std::string("[") + inet_ntop(AF_INET6, ip, text, sizeof text) + "]";
-  }
-  return isLoopback(number.c_str()) ? "" : number;
-}
 
 std::string sourceOfRouteTo(const std::string& number) {
   sockaddr_storage storage{};
@@ -62,29 +46,28 @@ std::string defaultInterface() {
     auto fields = split(line, '\t');
     if (fields.size() > 1 && fields[1] == "00000000") return fields[0];
   }
+  for (auto& line : split(contentsOf("/proc/net/ipv6_route"), '\n')) {
+    auto fields = split(line, ' ');
+    if (fields.size() > 1 && fields[1] == "00" && fields.back() != "lo") return fields.back();
+  }
   return "";
 }
 
+bool isContainerBridge(const std::string& interface) {
+  constexpr std::array kPrefixes{"docker", "br-", "virbr", "podman", "cni", "lxcbr", "lxdbr"};
+  return std::ranges::any_of(kPrefixes, [&](auto* one) { return interface.starts_with(one); });
+}
+
 std::string bestInterfaceAddress() {
-  ifaddrs* all = nullptr;
-  KJ_SYSCALL(getifaddrs(&all));
-  KJ_DEFER(freeifaddrs(all));
   auto named = lookUpHost(hostName()).numbers;
   auto routed = defaultInterface();
-  std::string best;
-  std::tuple<bool, bool, bool> bestRank;
-  for (auto* one = all; one != nullptr; one = one->ifa_next) {
-    if (one->ifa_addr == nullptr || (one->ifa_flags & IFF_UP) == 0) continue;
-    auto number = usableNumber(one->ifa_addr);
-    if (number.empty()) continue;
-    std::tuple rank(one->ifa_addr->sa_family == AF_INET,
-                    std::find(named.begin(), named.end(), number) != named.end(),
-                    routed == one->ifa_name);
-    if (!best.empty() && rank <= bestRank) continue;
-    best = number;
-    bestRank = rank;
-  }
-  return best;
+  auto rank = [&](const LocalAddress& one) {
+    bool isRouted = one.interface == routed;
+    return std::tuple(isRouted || !isContainerBridge(one.interface), !one.isIpv6(),
+                      std::ranges::count(named, one.number) > 0, isRouted);
+  };
+  auto all = localAddresses();
+  return all.empty() ? "" : std::ranges::max(all, {}, rank).number;
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include "common/cluster/cluster_source.h"
 #include "common/host/mounts.h"
 #include "common/net/address.h"
+#include "common/net/resolver.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "tools/setup/host.h"
@@ -22,6 +23,15 @@ constexpr uint32_t kHttpPortOffset = 80;
 Daemon storeOf(const std::string& instance) {
   if (instance.empty()) return {"dfs-storaged", "dfs-storaged", ConfigFile("store", "store")};
   return {"dfs-storaged", "dfs-storaged@" + instance, ConfigFile("store", "store-" + instance)};
+}
+
+bool needsIpv6(const std::string& host) {
+  auto isIpv6 = [](const std::string& number) { return number.starts_with("["); };
+  if (host.empty() || isIpv6(host)) return !host.empty();
+  auto numbers = lookUpHost(host).numbers;
+  std::erase_if(numbers, [](auto& number) { return isLoopback((number + ":1").c_str()); });
+  // Debian resolves a machine's own name to loopback.
+  return numbers.empty() ? isIpv6(ownAddress("")) : std::ranges::all_of(numbers, isIpv6);
 }
 
 class Planner {
@@ -85,7 +95,7 @@ class Planner {
                   "this machine has no network address that others could connect to. For a cluster "
                   "on one machine use `dfs-mount /mnt/dfs`");
     }
-    auto listen = (host_.starts_with("[") ? "[::]:" : "0.0.0.0:") + port;
+    auto listen = (needsIpv6(host_) ? "[::]:" : "0.0.0.0:") + port;
     config.suggest("listen", listen);
     config.suggest("advertise", host_ + ":" + port);
     if (portOf(daemon.listen()[0]) != port) config.require("listen", listen, "--port");

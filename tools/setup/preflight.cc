@@ -26,15 +26,36 @@ void refuseForeign(const std::string& what) {
                                "longer needed");
 }
 
+void refuseIfClone(Probe& probe, const std::vector<std::string>& cluster, const Daemon& store) {
+  if (!store.hasData() || !store.config.exists()) return;
+  auto uuid = probe.identityOfStore(store.data()).store;
+  std::string original;
+  auto isItself = [&]() {
+    auto report = probe.askCluster(cluster).value_or(ClusterReport());
+    auto* listed = findListed(report.stores, [uuid](auto& one) { return one.uuid == uuid; });
+    if (listed == nullptr || !listed->online) return true;
+    original = listed->name + ", which runs at " + joined(listed->addresses);
+    return probe.storeServes(store.localAddress());
+  };
+  if (waitUntil(kDeathNoticedMs, isItself)) return;
+  failCommand(kExitUnsafe,
+              "this machine is a clone of " + original +
+                  ". To make it a machine of its own, stop dfs-nameserver and dfs-storaged here, "
+                  "delete their data directories and /etc/dfs, and join with a new invitation");
+}
+
 void Preflight::checkMachine(std::optional<ClusterReport> given) {
   given_ = kj::mv(given);
   checkPlaces(machine_);
+  for (auto& keys : KeyDirectory().load()) earlierKeys_.push_back(keys.cluster);
   if (request_.joinsByHost()) checkGivenHost();
   if (!request_.noNameServer && (request_.isInit() || nameServer_.hasData())) checkOwnNameServer();
   for (auto& store : machine_.stores) {
     checkDaemon(store);
     if (!store.hasData()) checkNewData(store);
     if (given_) checkStoreBelongs(store, given_->cluster);
+    if (given_ ? given_->serving : request_.invitation.has_value())
+      refuseIfClone(probe_, request_.join, store);
   }
   if (request_.invitation) checkInvited(request_.invitation->cluster);
   if (machine_.mountPoint.empty()) return;
@@ -159,7 +180,7 @@ void Preflight::checkStoreBelongs(const Daemon& store, const Uuid& cluster) {
 }
 
 void Preflight::checkCluster(bool joins, bool hasNameServer) {
-  hasOwnData_ = hasOwnData_ || hasNameServer;
+  hasOwnData_ = hasOwnData_ || hasNameServer || earlierKeys_ == std::vector{cluster_->cluster};
   for (auto& store : machine_.stores) checkStoreBelongs(store, cluster_->cluster);
   checkAddresses(machine_.client);
   for (auto& store : machine_.stores) checkAddresses(store.config);
@@ -186,9 +207,16 @@ void Preflight::checkAddresses(const ConfigFile& config) {
   if (addresses.empty()) return;
   auto known = cluster_.memberAddresses();
   auto isKnown = [&](auto& address) { return std::count(known.begin(), known.end(), address); };
-  if (std::any_of(addresses.begin(), addresses.end(), isKnown)) return;
+  bool isListed = std::any_of(addresses.begin(), addresses.end(), isKnown);
+  if (isListed && !hasOwnData_) return;  // otherwise the list may not have caught up with a move
   auto other = probe_.askCluster(addresses);
-  if (other ? other->cluster != cluster_->cluster : !hasOwnData_) refuseForeign(config.path());
+  if (other && other->cluster != cluster_->cluster) refuseForeign(config.path());
+  if (!other && !hasOwnData_) {
+    failCommand(kExitUnsafe,
+                config.path() +
+                    " belongs to another cluster, or to this one before it moved. Move "
+                    "it away if it is no longer needed");
+  }
   if (!other) outdated_.push_back(config.path());
 }
 

@@ -10,6 +10,9 @@
 
 namespace dfs {
 
+void refuseIfClone(Probe& probe, const std::vector<std::string>& cluster, const Daemon& store);
+// Throws (unsafe) if another process serves this machine's store.
+
 class Preflight {
  public:
   Preflight(const SetupRequest& request, const Machine& machine, Services& services, Probe& probe,
@@ -59,6 +62,7 @@ class Preflight {
   std::optional<ClusterReport> given_;
   std::string refusal_;                // why there is no given_
   std::vector<std::string> outdated_;  // paths of settings
+  std::vector<Uuid> earlierKeys_;      // the clusters for which it had one before this run
   bool hasOwnData_ = false;            // of this cluster, and described by /etc/dfs
 };
 

@@ -15,6 +15,7 @@
 
 #include <fcntl.h>
 #include <rpc-schema/cluster.capnp.h>
+#include <rpc-schema/storage.capnp.h>
 #include <nlohmann/json.hpp>
 
 namespace dfs {
@@ -42,6 +43,7 @@ void readStatus(const nlohmann::json& status, ClusterReport& state) {
     state.security = mode == "closed" ? SecurityMode::CLOSED : SecurityMode::CONVERTING;
   }
   state.hasChains = status.value("chains", none).value("total", 0) > 0;
+  state.replicas = status.value("cluster", none).value("effectiveReplicas", 1);
   state.voters = status.value("group", none).value("voters", 1);
   state.tolerates = status.value("group", none).value("tolerates", 0);
   for (auto& issue : status.value("health", none).value("issues", none)) {
@@ -59,6 +61,13 @@ void readStatus(const nlohmann::json& status, ClusterReport& state) {
         one.value("state", "") == "online" && one.value("silentMs", uint64_t(0)) < kSilentStoreMs;
     state.stores.push_back({one.value("name", ""), one.value("addresses", nowhere), online, 0,
                             uuidIn(one), one.value("id", 0U), one.value("duty", "") == "lost"});
+    auto& store = state.stores.back();
+    store.host = one.value("host", "");
+    store.drained = one.value("duty", "") == "drained";
+    if (auto moving = one.value("moving", nlohmann::json()); moving.is_object()) {
+      store.moving = moving.value("text", "");
+      store.stuck = moving["chains"] != 0 && moving["stuckChains"] == moving["chains"];
+    }
   }
 }
 
@@ -194,28 +203,76 @@ void Probe::checkOwnAddress(const std::string& listen, const std::string& advert
                                     lastError_ + "). Name its address with --advertise");
 }
 
-void Probe::removeMember(const std::vector<std::string>& cluster, uint64_t member) {
+bool Probe::storeServes(const std::string& address) {
+  bool serves = false;
+  succeeds([&]() {
+    auto connection = await(dial(real_.env, textsOf({address}), kProbeDialMs));
+    auto admin =
+        connection->bootstrap().castAs<schema::StoreDoor>().adminRequest().send().getAdmin();
+    serves =
+        parsed(await(answerTo(admin.statusRequest().send())).getJson()).value("mayServe", false);
+  });
+  return serves;
+}
+
+void Probe::introduce(const std::string& member, const std::vector<std::string>& others) {
+  (void)kj::runCatchingExceptions([&]() {
+    io_.waitScope.poll();
+    auto connection = await(dial(real_.env, textsOf({member}), kProbeDialMs));
+    auto door = connection->bootstrap();
+    auto request = groupOf(door).introduceRequest();
+    auto list = request.initAddresses(others.size());
+    for (unsigned i = 0; i < list.size(); ++i) list.set(i, others[i]);
+    await(answerTo(request.send()));
+  });
+}
+
+bool Probe::reservePlace(const std::vector<std::string>& cluster, const std::string& name,
+                         uint32_t membersMax) {
+  auto err = Errno::OK;
+  succeeds([&]() {
+    err = withLeader(cluster, [&](auto& door) {
+      auto request = groupOf(door).reserveRequest();
+      request.setName(name);
+      request.setMembersMax(membersMax);
+      return await(answerTo(request.send())).getErr();
+    });
+  });
+  return err != Errno::REFUSED;
+}
+
+std::string Probe::removeMember(const std::vector<std::string>& cluster, uint64_t member,
+                                bool planOnly) {
   for (uint32_t tries = 1;; ++tries) {
-    auto answer = withLeader(cluster, [&](auto& door) {
+    auto ask = [&](auto& door) {
       auto request = groupOf(door).removeRequest();
       request.setMember(member);
+      request.setPlanOnly(planOnly);
       auto results = await(answerTo(request.send()));
       return std::pair<Errno, std::string>(results.getErr(), results.getText());
-    });
-    if (answer.first == Errno::OK || answer.first == Errno::NO_ENT) return;
+    };
+    std::pair<Errno, std::string> answer;
+    // A leader that is to be removed hands over first, which may end the connection.
+    if (!succeeds([&]() { answer = withLeader(cluster, ask); }))
+      answer = {Errno::AGAIN, lastError_};
+    if (answer.first == Errno::OK || answer.first == Errno::NO_ENT) return answer.second;
+    if (answer.first == Errno::BUSY) failCommand(kExitUnsafe, answer.second);
     bool transient = answer.first == Errno::AGAIN || answer.first == Errno::NOT_LEADER;
     if (!transient || tries == kRemoveTries) failCommand(kExitFailed, answer.second);
     await(real_.env.clock.timer().afterDelay(kRemovePause));
   }
 }
 
-void Probe::removeStore(const std::vector<std::string>& cluster, uint32_t node) {
-  withLeader(cluster, [&](auto& door) {
+std::string Probe::orderStore(const std::vector<std::string>& cluster, uint32_t node,
+                              schema::Admin::Order order, bool planOnly) {
+  return withLeader(cluster, [&](auto& door) {
     auto request = adminOf(door).orderRequest();
     request.setNode(node);
-    request.setOrder(schema::Admin::Order::REMOVE);
+    request.setOrder(order);
+    request.setPlanOnly(planOnly);
     auto answer = await(answerTo(request.send()));
-    if (answer.getErr() != Errno::OK) failCommand(kExitFailed, answer.getText());
+    if (answer.getErr() == Errno::OK) return std::string(answer.getText());
+    failCommand(answer.getErr() == Errno::BUSY ? kExitUnsafe : kExitFailed, answer.getText());
   });
 }
 

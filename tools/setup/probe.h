@@ -7,6 +7,7 @@
 #include "common/host/real_env.h"
 
 #include <capnp/capability.h>
+#include <rpc-schema/admin.capnp.h>
 
 #include <optional>
 #include <string>
@@ -24,6 +25,11 @@ struct ListedDaemon {
   uint32_t node = 0;       // of a store
   bool lost = false;       // of a store: another has taken its place
   bool resyncing = false;  // of a name server
+  // Of a store:
+  std::string host = {};
+  bool drained = false;
+  std::string moving = {};  // progress, for people
+  bool stuck = false;       // all that is left to move
 };
 
 struct ClusterReport {
@@ -38,6 +44,7 @@ struct ClusterReport {
   std::vector<ListedDaemon> stores;
   std::vector<std::string> storesApart;  // "A and B cannot reach each other"
   bool hasChains = false;
+  uint32_t replicas = 1;
   uint32_t voters = 1;
   uint32_t tolerates = 0;
 };
@@ -60,9 +67,16 @@ class Probe {
   void checkOwnAddress(const std::string& listen, const std::string& advertised);
   // Listens for a moment, and throws unless a connection to `advertised` arrives here.
 
-  void removeMember(const std::vector<std::string>& cluster, uint64_t member);
-  void removeStore(const std::vector<std::string>& cluster, uint32_t node);
-  // Both throw with the leader's reason if it refuses.
+  bool storeServes(const std::string& address);
+  void introduce(const std::string& member, const std::vector<std::string>& others);  // if it can
+  bool reservePlace(const std::vector<std::string>& cluster, const std::string& name,
+                    uint32_t membersMax);  // false only if the leader refuses
+
+  std::string removeMember(const std::vector<std::string>& cluster, uint64_t member,
+                           bool planOnly = false);
+  std::string orderStore(const std::vector<std::string>& cluster, uint32_t node,
+                         schema::Admin::Order order, bool planOnly = false);
+  // Both return the leader's text, or throw it if that refuses.
 
   struct Identity {
     Uuid store;

@@ -67,7 +67,15 @@ void SecuritySetup::enroll(const std::string& mountPoint) {
     failCommand(kExitFailed, mountPoint + " cannot be unmounted: " + result.lastLine);
   };
   MachineKey key(probe_.io(), probe_.env());
-  printStep(key.join(*request_.invitation, machineName(), unmount).text);
+  printStep(key.join(*request_.invitation, machineName(), request_.newKey, unmount).text);
+}
+
+void SecuritySetup::applyName() {
+  auto keys = KeyDirectory().find(cluster_->cluster);
+  if (!keys || request_.isClient || request_.name.empty() || request_.name == nameOfKey(*keys))
+    return;
+  // An older name server goes on listing the first name.
+  (void)kj::runCatchingExceptions([this]() { connect().rename(request_.name); });
 }
 
 void SecuritySetup::checkMode() const {

@@ -21,6 +21,7 @@ class SecuritySetup {
   // With the request's invitation. A mount there that uses an earlier key is unmounted: its session and its root belong to that key.
 
   // These need the leader's report.
+  void applyName();        // of --name, to a server that has its key already
   void checkMode() const;  // `dfs init` leaves no cluster open unless it was told to
   void convertEmbedded();  // if the request asks for it; the daemons are running
   bool isSecure() const { return converted_ || cluster_->security != SecurityMode::OPEN; }

@@ -105,6 +105,33 @@ class Systemd final : public Services {
     reload();
   }
 
+  void replaceMountSource(const std::string& mountPoint, const std::string& source,
+                          Rollback& rollback) override {
+    auto before = contentsOf(kFstab);
+    std::string text;
+    std::istringstream lines(before);
+    for (std::string line; std::getline(lines, line); text += line + "\n") {
+      std::string old, point, type;
+      std::istringstream(line) >> old >> point >> type;
+      if (point.ends_with('/')) point.pop_back();
+      if (old.starts_with('#') || point != fstabField(mountPoint) || !type.ends_with("dfs"))
+        continue;
+      if (source.empty()) {
+        line.insert(0, "# ");
+      } else if (auto end = old.find(":/"); end != std::string::npos) {
+        line.replace(line.find(old), end, source);
+      }
+    }
+    if (text == before) return;
+    if (source.empty()) {
+      auto unit = runProgram({"systemd-escape", "--path", "--suffix=automount", mountPoint});
+      if (unit.ok) runProgram({"systemctl", "stop", unit.lastLine});
+    }
+    rollback.keepFile(kFstab);
+    rewriteFile(kFstab, text);
+    mustRun({"systemctl", "daemon-reload"}, "systemd cannot reload");
+  }
+
   void mount(const std::string& mountPoint) override {
     if (runProgram({"systemctl", "restart", mountPoint}).ok) return;
     failCommand(kExitFailed, mountPoint + " cannot be mounted: " + journalOf(mountPoint));
@@ -157,6 +184,8 @@ class Background final : public Services {
   void startAtBoot(const Daemon& daemon, bool wanted, Rollback& rollback) override {}
   void mountAtBoot(const std::string& source, const std::string& mountPoint,
                    Rollback& rollback) override {}
+  void replaceMountSource(const std::string& mountPoint, const std::string& source,
+                          Rollback& rollback) override {}
 
   void mount(const std::string& mountPoint) override {
     mustRun({"dfs-mount", mountPoint}, mountPoint + " cannot be mounted");

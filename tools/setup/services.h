@@ -30,6 +30,9 @@ class Services {
   virtual void startAtBoot(const Daemon& daemon, bool wanted, Rollback& rollback) = 0;
   virtual void mountAtBoot(const std::string& source, const std::string& mountPoint,
                            Rollback& rollback) = 0;
+  virtual void replaceMountSource(const std::string& mountPoint, const std::string& source,
+                                  Rollback& rollback) = 0;
+  // The name servers in its line of fstab; none: the line is commented out.
   virtual void mount(const std::string& mountPoint) = 0;
   // REQUIRES: mountAtBoot() was called, and client.toml names the cluster.
 };

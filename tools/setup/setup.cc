@@ -54,6 +54,8 @@ class Setup {
     if (created_) member_.createCluster(request_.replicas, !request_.open);
     if (nameServer_.hasData() && !request_.noNameServer) member_.resume(preflight_.given());
     if (request_.isInit() && !created_) resumeStores();
+    if (member_.own() && !request_.isInit())
+      probe_.introduce(nameServer_.localAddress(), request_.join);
     findLeader();
     security_.checkMode();
 
@@ -63,11 +65,19 @@ class Setup {
     if (leftOut) member_.retire(joins);
     if (joins) member_.joinGroup();
     if (member_.own()) services_->startAtBoot(nameServer_, true, rollback_);
-    writeAddresses(machine_.client);
+    for (auto& store : machine_.stores) {
+      if (preflight_.isOutdated(store.config) && store.hasData())
+        startStore(store);  // a mount waits for it
+    }
+    writeSettings(machine_.client);
+    if (!machine_.mountPoint.empty() && preflight_.isOutdated(machine_.client))
+      services_->replaceMountSource(machine_.mountPoint, machine_.client.get("nameserver"),
+                                    rollback_);
     if (!machine_.mountPoint.empty()) mount();
     // Last, because data moves to a store as soon as it has registered.
     for (auto& store : machine_.stores) startStore(store);
     throwIfInterrupted();
+    security_.applyName();
     security_.convertEmbedded();
     summarize();
   }
@@ -126,16 +136,27 @@ class Setup {
     if (request_.noNameServer) return false;
     return request_.withNameServer || request_.tieBreaker ||
            cluster_.memberLike(nameServer_) != nullptr ||
-           cluster_->nameServers.size() < kMembersWanted;
+           (cluster_->nameServers.size() < kMembersWanted &&
+            probe_.reservePlace(cluster_.addresses(), nameServer_.config.get("id", hostName()),
+                                kMembersWanted));
   }
 
-  void writeAddresses(ConfigFile& config) {
-    auto addresses = joined(cluster_.memberAddresses());
+  bool writeSettings(ConfigFile& config) {
+    // True: a running program has outdated ones.
+    auto before = std::pair(config.get("nameserver"), config.get("zone"));
+    bool existed = config.exists();
+    // Just after a move, the leader may still list old addresses.
+    auto isStale = [this](auto& one) { return one.online && !probe_.canCall(one.addresses); };
+    bool usesGiven = preflight_.isOutdated(config) && !request_.isInit() &&
+                     std::ranges::any_of(cluster_->nameServers, isStale);
+    auto addresses = joined(usesGiven ? request_.join : cluster_.memberAddresses());
     config.suggest("nameserver", addresses);
     config.write(rollback_);
     if (preflight_.isOutdated(config) || config.list("nameserver").empty()) {
       config.change("nameserver", addresses, rollback_);
     }
+    if (!request_.zone.empty()) config.change("zone", request_.zone, rollback_);
+    return existed && before != std::pair(config.get("nameserver"), config.get("zone"));
   }
 
   void mount() {
@@ -154,7 +175,11 @@ class Setup {
   void startStore(Daemon& store) {
     bool isNew = !store.hasData();
     bool wasSetUp = !isNew && store.config.exists();
-    writeAddresses(store.config);
+    auto* known = listedStore(store);
+    bool movesZone = !request_.zone.empty() && request_.zone != store.config.get("zone");
+    bool isLost = known == nullptr || !known->online;
+    if (writeSettings(store.config) && (movesZone || isLost) && services_->runs(store))
+      services_->stop(store);
     if (isNew) {
       if (services_->runs(store)) services_->stop(store);
       rollback_.keepEmpty(store.data());
@@ -194,7 +219,8 @@ class Setup {
   void withdrawStore(const Daemon& store) {
     if (!store.hasData()) return;
     KJ_REQUIRE(cluster_.refresh(), "the cluster does not say whether it needs the new store");
-    if (auto* listed = listedStore(store)) probe_.removeStore(cluster_.addresses(), listed->node);
+    if (auto* listed = listedStore(store))
+      probe_.orderStore(cluster_.addresses(), listed->node, schema::Admin::Order::REMOVE);
   }
 
   void summarize() {
@@ -278,11 +304,15 @@ void forgetSettingsOfTheEnvironment() {
 
 }  // namespace
 
-void setUpMachine(const SetupRequest& request) {
+kj::AutoCloseFd beginSetup() {
   if (geteuid() != 0) failCommand(kExitDenied, "only root can set up a machine; use sudo");
   umask(022);
   forgetSettingsOfTheEnvironment();
-  auto lock = lockSetup();
+  return lockSetup();
+}
+
+void setUpMachine(const SetupRequest& request) {
+  auto lock = beginSetup();
   DeferredSignals deferred;
   Probe probe;
   // Asked once: the role and the checks must go by the same answer.

@@ -10,6 +10,8 @@
 
 #include "common/crypto/invitation.h"
 
+#include <kj/io.h>
+
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -22,6 +24,7 @@ struct SetupRequest {
   std::optional<Invitation> invitation;  // `join` has its addresses
   bool open = false;                     // `dfs init --open`
   std::string name;
+  std::string zone;
   std::string advertise;  // a host name or an IP address, without a port
   uint16_t port = 0;
   std::string nameData;
@@ -34,6 +37,7 @@ struct SetupRequest {
   bool tieBreaker = false;
   bool noStore = false;
   bool newStore = false;
+  bool newKey = false;
   bool noMount = false;
   bool noSystemd = false;
   bool isClient = false;  // by its key or invitation; setUpMachine() finds that out
@@ -41,6 +45,9 @@ struct SetupRequest {
   bool isInit() const { return join.empty(); }
   bool joinsByHost() const { return !isInit() && !invitation; }
 };
+
+kj::AutoCloseFd beginSetup();
+// Requires root, clears the environment of settings, and locks out other setups until the result goes.
 
 void setUpMachine(const SetupRequest& request);
 // Prints each step on stdout.

@@ -1,0 +1,142 @@
+#include "tools/setup/leave.h"
+
+#include "common/host/mount_note.h"
+#include "common/host/mounts.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "tools/security/machine_key.h"
+#include "tools/security/security_client.h"
+#include "tools/setup/host.h"
+#include "tools/setup/preflight.h"
+#include "tools/setup/retirement.h"
+#include "tools/setup/starter.h"
+
+#include <mntent.h>
+
+#include <set>
+
+namespace dfs {
+namespace {
+
+class Departure {
+ public:
+  explicit Departure(bool noSystemd) : services_(newServices(noSystemd)) {
+    for (auto& store : machine_.stores) daemons_.push_back(&store);
+    daemons_.push_back(&machine_.nameServer);
+    std::erase_if(daemons_, [](auto* daemon) { return !daemon->config.exists(); });
+  }
+
+  void run(bool planOnly) {
+    auto addresses = machine_.client.list("nameserver");
+    if (addresses.empty()) return printStep("this machine is in no cluster");
+    cluster_.askAt(withRemembered(addresses));
+    std::optional<Retirement> retirement;
+    // Of a revoked machine, only the local part is left to do.
+    if (cluster_.refresh() || !isRevocation(probe_.lastError())) retirement.emplace(findDaemons());
+    if (retirement) retirement->plan();
+    auto points = mountPoints();
+    for (auto& point : points)
+      printStep("plan: " + point + " is unmounted, and no longer mounted at boot");
+    printStep("plan: this machine's daemons, settings and key are disabled");
+    if (planOnly) return;
+
+    for (auto& point : points) unmount(point);
+    if (retirement) {
+      machine_.client.change("nameserver", joined(cluster_.memberAddresses()), kept_);
+      retirement->run();
+    }
+    for (auto* daemon : daemons_) disable(*daemon);
+    if (retirement) retireKey();
+    machine_.client.disable(kept_);
+    printStep("this machine has left the cluster");
+  }
+
+ private:
+  Retirement findDaemons() {
+    awaitLeader(probe_, cluster_);
+    std::set<Uuid> stores;
+    for (auto& store : machine_.stores) {
+      if (!store.config.exists()) continue;
+      refuseIfClone(probe_, cluster_.addresses(), store);
+      auto identity = probe_.identityOfStore(store.data());
+      if (identity.cluster != cluster_->cluster) {
+        failCommand(kExitUnsafe, store.data() +
+                                     " holds no store of this cluster. Mount its disk, or run `dfs "
+                                     "machine remove` on another server first");
+      }
+      stores.insert(identity.store);
+    }
+    auto& own = machine_.nameServer;
+    return {probe_, cluster_, [&](auto& store) { return stores.contains(store.uuid); },
+            [&](auto& member) { return own.config.exists() && member.name == own.name(); }};
+  }
+
+  std::set<std::string> mountPoints() {
+    auto namesCluster = [this](const std::string& source) {
+      return std::ranges::any_of(cluster_.addresses(), [&](auto& address) {
+        return ("," + source).find("," + address) != std::string::npos;
+      });
+    };
+    std::set<std::string> points;
+    for (auto& mount : dfsMounts()) {
+      if (namesCluster(joined(mountNoteOf(mount.point).orDefault(MountNote()).nameservers)))
+        points.insert(mount.point);
+    }
+    if (auto* table = setmntent("/etc/fstab", "re")) {
+      while (auto* line = getmntent(table)) {
+        if (namesCluster(line->mnt_fsname)) points.insert(line->mnt_dir);
+      }
+      endmntent(table);
+    }
+    return points;
+  }
+
+  void unmount(const std::string& point) {
+    if (mountedAt(point).orDefault(MountLine()).isDfs())
+      mustRun({"dfs", "umount", point}, point + " cannot be unmounted");
+    services_->replaceMountSource(point, "", kept_);
+    printStep(point + ": unmounted");
+  }
+
+  void disable(Daemon& daemon) {
+    services_->startAtBoot(daemon, false, kept_);
+    services_->stop(daemon);
+    daemon.config.disable(kept_);
+    printStep(daemon.title() + ": stopped; its directory " + daemon.data() + " is left as it is");
+  }
+
+  void retireKey() {
+    auto keys = KeyDirectory().find(cluster_->cluster);
+    if (!keys) return;
+    if (keys->role != Role::SERVER && nameOfKey(*keys) != defaultMachineName()) {
+      return printStep("the key is that of " + nameOfKey(*keys) +
+                       "; unless this machine is a clone, run `dfs machine revoke` on a server");
+    }
+    SecurityClient security(probe_.env(), probe_.io().waitScope, cluster_.addresses());
+    auto failure = kj::runCatchingExceptions([&]() { security.leave().orFail(); });
+    KJ_IF_MAYBE(e, failure) {
+      // The revocation may cut the connection before the answer.
+      if (!isDenial(e->getDescription().cStr())) kj::throwFatalException(kj::mv(*e));
+    }
+    if (keys->role == Role::SERVER)
+      printStep(
+          "Before its disks leave your hands, erase them, or run `dfs security rotate` on a "
+          "server.");
+  }
+
+  const std::unique_ptr<Services> services_;
+  Machine machine_{SetupRequest(), true};
+  std::vector<Daemon*> daemons_;  // that are set up
+  Probe probe_;
+  KnownCluster cluster_{probe_};
+  Rollback kept_;  // never run
+};
+
+}  // namespace
+
+void leaveCluster(bool planOnly, bool noSystemd) {
+  auto lock = beginSetup();
+  Departure(noSystemd).run(planOnly);
+}
+
+}  // namespace dfs

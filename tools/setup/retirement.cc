@@ -1,0 +1,138 @@
+#include "tools/setup/retirement.h"
+
+#include "common/host/group_memory.h"
+#include "common/net/trust.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "tools/security/security_client.h"
+#include "tools/setup/starter.h"
+
+#include <nlohmann/json.hpp>
+
+#include <iostream>
+#include <thread>
+
+namespace dfs {
+namespace {
+
+using StoreOrder = schema::Admin::Order;
+
+constexpr uint32_t kElectionWaitMs = 10'000;
+constexpr int kStuckSecMax = 30, kProgressEverySec = 5;
+
+}  // namespace
+
+std::vector<std::string> withRemembered(std::vector<std::string> nameservers) {
+  std::ranges::copy(groupMemoryFor(nameservers).remembered.addresses,
+                    std::back_inserter(nameservers));
+  return nameservers;
+}
+
+void awaitLeader(Probe& probe, KnownCluster& cluster) {
+  if (cluster.refresh()) return;
+  if (!cluster.hasAnswered() && isDenial(probe.lastError()))
+    failCommand(kExitDenied, firstDenialIn(probe.lastError()));
+  if (waitUntil(kElectionWaitMs, [&]() { return cluster.refresh(); })) return;
+  failCommand(kExitUnreachable, "no name server leads; `dfs status` says why");
+}
+
+Retirement::Retirement(Probe& probe, KnownCluster& cluster, const Filter& isItsStore,
+                       const Filter& isItsMember)
+    : probe_(probe), cluster_(cluster) {
+  std::ranges::copy_if(cluster->stores, std::back_inserter(stores_), isItsStore);
+  std::ranges::copy_if(cluster->nameServers, std::back_inserter(members_), isItsMember);
+}
+
+std::string Retirement::order(const ListedDaemon& store, StoreOrder what, bool planOnly) {
+  return probe_.orderStore(cluster_.addresses(), store.node, what, planOnly);
+}
+
+void Retirement::plan() {
+  for (auto& store : stores_) {
+    auto text = order(store, store.online ? StoreOrder::DRAIN : StoreOrder::REMOVE, true);
+    auto remaining = cluster_->stores.size() - stores_.size();
+    if (store.online && remaining < cluster_->replicas) {
+      failCommand(kExitUnsafe, "only " + std::to_string(remaining) + " stores would remain for " +
+                                   std::to_string(cluster_->replicas) +
+                                   " replicas; add a store first, or lower `dfs replicas`");
+    }
+    printStep("plan: " + text);
+  }
+  for (auto& member : members_)
+    printStep("plan: " + probe_.removeMember(cluster_.addresses(), member.member, true));
+}
+
+void Retirement::awaitDrain(const ListedDaemon& store) {
+  for (int seconds = 0, stuckSec = 0;; ++seconds) {
+    awaitLeader(probe_, cluster_);
+    auto* now = findListed(cluster_->stores, [&](auto& one) { return one.uuid == store.uuid; });
+    if (now == nullptr || now->drained) return;
+    auto progress =
+        "store " + store.name + ": " + (now->moving.empty() ? "not draining" : now->moving);
+    stuckSec = now->stuck || now->moving.empty() ? stuckSec + 1 : 0;
+    if (stuckSec == kStuckSecMax) {
+      failCommand(kExitUnsafe, progress +
+                                   ". Nothing is lost. Repair that and repeat the command, " +
+                                   "or run `dfs node drain " + store.name + " --cancel`");
+    }
+    if (seconds % kProgressEverySec == 0) printStep(progress);
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+  }
+}
+
+void Retirement::run() {
+  // All at once, or data would move from one of them to the next.
+  for (auto& store : stores_) {
+    if (store.online) order(store, StoreOrder::DRAIN, false);
+  }
+  for (auto& store : stores_) {
+    if (store.online) awaitDrain(store);
+    printStep(order(store, StoreOrder::REMOVE, false));
+  }
+  for (auto& member : members_) {
+    probe_.removeMember(cluster_.addresses(), member.member);
+    printStep("name server " + member.name + ": removed from the group");
+  }
+}
+
+void removeMachine(const std::vector<std::string>& nameservers, const std::string& name,
+                   bool planOnly) {
+  Probe probe;
+  KnownCluster cluster(probe);
+  cluster.askAt(withRemembered(nameservers));
+  awaitLeader(probe, cluster);
+  auto security = [&]() {
+    return SecurityClient(probe.env(), probe.io().waitScope, cluster.addresses());
+  };
+  std::vector<std::string> keys;  // a reinstalled machine has several
+  auto status = security().status();
+  bool isKnown = false;
+  for (auto& machine : status["machines"]) {
+    if (machine["name"] != name) continue;
+    isKnown = true;
+    if (machine["revoked"] == false) keys.push_back(machine["id"]);
+    if (machine["id"] == toString(probe.env().network.trust()->self()).cStr())
+      failCommand(kExitUsage, name + " is this machine; use `dfs leave`");
+  }
+  Retirement retirement(
+      probe, cluster, [&](auto& store) { return store.host == name; },
+      [&](auto& member) { return member.name == name; });
+  if (retirement.isEmpty() && !isKnown) {
+    failCommand(kExitNotFound,
+                "there is no machine " + name + "; `dfs machine ls` and `dfs node ls` list them");
+  }
+  retirement.plan();
+  for (auto& key : keys) printStep("plan: its key " + key.substr(0, 8) + " is revoked");
+  if (planOnly) return;
+  retirement.run();
+  std::string phrase;
+  for (auto& key : keys) {
+    auto answer = security().revoke(key, false, false, false).orFail();
+    printStep(answer.text);
+    if (!answer.value.empty()) phrase = answer.value;
+  }
+  if (!phrase.empty()) std::cout << recoveryPhraseNotice(phrase, true) << "\n";
+  printStep(name + " is removed");
+}
+
+}  // namespace dfs
