@@ -132,6 +132,18 @@ TEST(KernelFile, AShortReadWaitsForTheTruncatingThread) {
   EXPECT_EQ(w.world.wait(kj::mv(read))->size(), 2U);
 }
 
+TEST(KernelFile, AShortReadNeedsNoInodeLockOnceAWriteWasSeenToReturn) {
+  LateThread w;
+  ASSERT_EQ(w.a.write(w.handle, 5, "line"), Errno::OK);
+  auto asked = w.a.vfs->getattrToRead(w.ino, w.handle, 7);
+  EXPECT_TRUE(w.waits(asked, 10));
+  w.a.kernel.size = 9;  // the writer runs, and begins its next call
+  EXPECT_EQ(w.world.wait(kj::mv(asked))->size, 9U);
+  w.set(w.b, {.size = true, .to = {.size = 2}});
+  w.a.kernel.size = 2;  // a direct write does not keep the kernel from accepting that
+  EXPECT_EQ(w.a.read(w.handle, 0, 4096).err(), Errno::OK);
+}
+
 TEST(KernelFile, AShortReadFailsIfTheKernelRefusesTheSmallerSize) {
   LateThread w;
   w.set(w.b, {.size = true, .to = {.size = 2}});

@@ -186,6 +186,10 @@ Task<Errno> KernelFile::synchronizeOnce(TargetSource& source, uint64_t ticket, E
     if (isSettled() && hasSizeOf(*target) && !pages_->differFrom(target->version) &&
         !view_.mayAcceptSize() && view_.hasPermissionsOf(target->attr)) {
       // At most, the thread that has extended the file has not run since.
+      if (view_.raiseWouldHideCall(target->attr.size)) {
+        co_await letWriterRaise(target->attr.size);
+        if (!isSettled() || view_.finalSize().min < target->attr.size) continue;
+      }
       if (view_.size().min < target->attr.size) co_await raiseSize(target->attr.size);
       co_return Errno::OK;
     }
@@ -224,6 +228,7 @@ Task<Errno> KernelFile::apply(Target target, bool excludesCalls) {
   if (pages_->differFrom(target.version) || (resizes && pages_->end() > 0)) (void)invalidatePages();
   pages_->relabel(target.version);
   co_await pagesInvalidated();
+  co_await letWriterRaise(size);
 
   // Reads are right even if this fails, by invariant 1. Appends and SEEK_END need it.
   if (resizes && isUndisturbed()) co_await lowerSize(target.sizeMax);
@@ -245,6 +250,16 @@ Task<Errno> KernelFile::apply(Target target, bool excludesCalls) {
     while (!offers_.empty()) co_await changed_.next();
   }
   co_return Errno::OK;
+}
+
+Task<void> KernelFile::letWriterRaise(uint64_t size) {
+  auto untilMs = side_.clock.bootMs() + side_.waits.blockedWriterMs;
+  while (view_.raiseWouldHideCall(size) && side_.clock.bootMs() < untilMs) {
+    if (!observing_ && raises_ == 0) side_.tasks.add(runObservation());
+    while (observing_) co_await changed_.next();
+    if (unreachable_) break;
+    if (view_.raiseWouldHideCall(size)) co_await nextEvent(1);
+  }
 }
 
 Task<void> KernelFile::lowerSize(uint64_t size) {

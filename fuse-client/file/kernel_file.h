@@ -156,6 +156,9 @@ class KernelFile final : public kj::Refcounted {
                               bool alwaysExcludes);
   bool mayHaveCalls() const;
   Task<Errno> apply(Target target, bool excludesCalls);
+  Task<void> letWriterRaise(uint64_t size);
+  // Waits briefly to see the pending call do it. If the mount does, a later truncation leaves a short
+  // READ without evidence of that call's end, while the writer may be waiting for the READ's page.
   Task<void> lowerSize(uint64_t size);
   void startLowering(uint64_t size);
   Task<void> detachLastPage(uint64_t newSize);

@@ -62,6 +62,9 @@ class KernelView {
   void callAnswered(Effect effect, const SizeBounds& size, int32_t tid);
   bool hasPendingCall() const { return effect_ != Effect::NONE; }
   bool isPending(Effect effect) const { return effect_ == effect; }
+  bool raiseWouldHideCall(uint64_t size) const {  // an observation could no longer confirm it
+    return effectIsVisible_ && size >= effectSize_.max;
+  }
   void callReturned();               // evidence: somebody else has the inode lock
   void threadReturned(int32_t tid);  // it makes another system call. 0: an unknown thread
   bool writeArrived(uint64_t offset);

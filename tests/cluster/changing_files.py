@@ -3,6 +3,8 @@
 
 With READS, readers seldom pause, and each race goes on until that many reads have returned data.
 """
+import ctypes
+import errno
 import itertools
 import multiprocessing
 import os
@@ -15,6 +17,8 @@ reads_min = int(sys.argv[4]) if sys.argv[4:] else 0
 context = multiprocessing.get_context('fork')
 finished, failed = context.RawValue('q'), context.RawValue('b')
 reads, changes = context.RawArray('q', 8), context.RawArray('q', 8)  # by process
+libc, buffer = ctypes.CDLL(None, use_errno=True), ctypes.create_string_buffer(1 << 16)
+interrupted = context.Value('q')
 
 
 def rounds(pause_ms, pause_every=1):
@@ -38,7 +42,12 @@ def change_rounds(pause_ms):
 
 
 def read(fd, offset=0):
-    data = os.pread(fd, 1 << 16, offset)
+    # os.pread would hide EINTR.
+    while (count := libc.pread(fd, buffer, ctypes.c_size_t(len(buffer)), ctypes.c_int64(offset))) < 0:
+        assert ctypes.get_errno() == errno.EINTR, os.strerror(ctypes.get_errno())
+        with interrupted.get_lock():
+            interrupted.value += 1
+    data = buffer[:count]
     assert 0 not in data, f'{data.count(0)} zeros among {len(data)} bytes at {offset}'
     reads[slot] += bool(data)
     return data
@@ -123,6 +132,7 @@ RACES = {
 }
 for name in sys.argv[5:] or RACES:
     open(here, 'w').close()
+    interrupted.value = 0
     reads[:] = changes[:] = [0] * len(reads)
     processes = [context.Process(target=run, args=job) for job in RACES[name]]
     for slot, process in enumerate(processes):
@@ -130,4 +140,4 @@ for name in sys.argv[5:] or RACES:
     for process in processes:
         process.join()
     assert not any(process.exitcode for process in processes), name
-    print(f'{name}: {sum(reads)} reads, {sum(changes)} changes', flush=True)
+    print(f'{name}: {sum(reads)} reads, {sum(changes)} changes, {interrupted.value} EINTR', flush=True)
