@@ -43,7 +43,7 @@ bool wouldExpose(const Caller& caller, const Attr& old, const Attr& today) {
 
 Task<Errno> Copier::any(HeldInode from, Spot to, std::string path) {
   if (to.inode && vfs_.past().isPlaceholder((*to.inode)->ino)) to.inode.reset();
-  if (options_.ofSnapshot && from.isFile()) {
+  if (tree_.isPast(*from) && from.isFile()) {
     // Equal metadata would hide the loss (F13).
     auto damaged = co_await vfs_.past().isDamaged(from->ino);
     if (damaged.err() == Errno::IO) co_return Errno::IO;

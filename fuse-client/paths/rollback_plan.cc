@@ -179,7 +179,7 @@ Task<Errno> RollbackPlanner::compare(RollbackStep& into, Parent parent, TreeEntr
     if (damaged.err() == Errno::IO) co_return Errno::IO;
     if (damaged.ok() && *damaged) {
       descent_.skip(path, Errno::IO);
-      leavesGaps_ = leavesGaps_ || !today || !today->isFile();
+      leavesGaps_ = leavesGaps_ || !today || (*today)->ino != vfs_.past().origin(old->ino);
       co_return Errno::OK;
     }
   }

@@ -306,15 +306,19 @@ class AttemptFailures final : public TreeObserver {
  public:
   void failed(const std::string& path, Errno err) override { all_.emplace_back(path, err); }
   bool mayBeOfLostSession() const {
-    return std::ranges::any_of(
-        all_, [](auto& one) { return one.second == Errno::IO || one.second == Errno::STALE; });
+    // A damaged file is IO too, but does not end the walk.
+    return std::ranges::any_of(all_, [this](auto& one) {
+      return (ended_ && one.second == Errno::IO) || one.second == Errno::STALE;
+    });
   }
+  void noteEnd(const Descent& descent) { ended_ = descent.ended(); }
   void report(TreeObserver& observer) const {
     for (auto& [path, err] : all_) observer.failed(path, err);
   }
 
  private:
   std::vector<std::pair<std::string, Errno>> all_;
+  bool ended_ = false;
 };
 
 Task<Errno> attemptRestore(Tree& tree, HeldInode from, Spot& to, std::optional<Time> taken,
@@ -327,6 +331,7 @@ Task<Errno> attemptRestore(Tree& tree, HeldInode from, Spot& to, std::optional<T
     err = co_await restorer.run(from, to);
   }
   descent.note("", err);
+  failures.noteEnd(descent);
   co_return resultOf(descent, plan);
 }
 
@@ -348,7 +353,7 @@ Task<Errno> restoreSnapshot(Tree& tree, HeldInode from, Spot to, TreeObserver& o
       if (top.ok()) continue;
     }
     failures.report(observer);
-    if (result != Errno::IO) co_await use.end();
+    if (result != Errno::IO || !failures.mayBeOfLostSession()) co_await use.end();
     co_return result;
   }
   co_return err;
