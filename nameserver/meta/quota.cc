@@ -7,18 +7,18 @@
 namespace dfs::meta {
 namespace {
 
-uint64_t metadataLimitOf(Usage limit, Usage used) {
+uint64_t metadataLimitOf(Usage limit) {
   constexpr uint64_t kLeastBytes = 1U << 20, kBaseBytes = 64U << 20, kShare = 16;
   constexpr uint64_t kBytesPerInode = 1024, kInodesMax = uint64_t{1} << 48;
   auto byBytes = limit.bytes == 0
-                     ? kBaseBytes + used.bytes / kShare
+                     ? kBaseBytes
                      : std::clamp(limit.bytes, kLeastBytes, kBaseBytes + limit.bytes / kShare);
   return byBytes + std::min(limit.inodes, kInodesMax) * kBytesPerInode;
 }
 
 void limitMetadata(Quota& quota, uint64_t usedBytes) {
   // Through the ceiling the limit also bounds reservations, so predicted creates and writes (Q4).
-  auto limit = metadataLimitOf(quota.limit, quota.used);
+  auto limit = metadataLimitOf(quota.limit);
   auto exceeded = quota.used.less({1, 1});
   quota.metadataBytes = usedBytes;
   quota.metadataLimitBytes = limit;
