@@ -22,6 +22,19 @@ void addVictim(Queries& queries, Needs& needs, uint64_t parent, capnp::Data::Rea
   if (mayBeHeld) needs.free.insert(found->ino);
 }
 
+bool isSearchableByAll(const InodeAttr& directory) {
+  constexpr uint32_t kOthersSearch = 011;
+  return !directory.xattrs && (~directory.mode & kOthersSearch) == 0;
+}
+
+bool isReachableByAll(Queries& queries, InodeId directory) {
+  for (auto attr = queries.getattr(directory); attr.ok() && isSearchableByAll(*attr);) {
+    if (attr->ino == kRootInode) return true;
+    attr = queries.getattr(queries.store().inode(attr->ino).orDefault({}).parent);
+  }
+  return false;
+}
+
 bool namespaceCommand(Do::Which which) {
   switch (which) {
     case Do::CREATE:
@@ -124,7 +137,6 @@ Needs needsOf(Queries& queries, schema::Command::Reader command) {
 }
 
 std::vector<InodeId> directoriesOpenedBy(Queries& queries, schema::Command::Reader command) {
-  constexpr uint32_t kOthersSearch = 011;
   std::vector<InodeId> opened;
   auto add = [&opened](auto attr) {
     if (attr.ok() && attr->kind == schema::Kind::DIRECTORY) opened.push_back(attr->ino);
@@ -134,16 +146,20 @@ std::vector<InodeId> directoriesOpenedBy(Queries& queries, schema::Command::Read
     auto r = what.getSetattr();
     auto set = r.getSet();
     auto attr = queries.getattr(InodeId(r.getIno()));
-    if (!attr.ok() || (!attr->xattrs && (~attr->mode & kOthersSearch) == 0)) return {};
-    if (set.getMode() || set.getUid() || set.getGid()) add(kj::mv(attr));
+    if (!attr.ok() || isSearchableByAll(*attr)) return {};
+    // An empty mask switches an ACL off, so with one even fewer bits may admit more users.
+    bool widens = set.getMode() && (attr->xattrs || (r.getMode() & ~attr->mode) != 0);
+    if (widens || set.getUid() || set.getGid()) add(kj::mv(attr));
   } else if (what.isSetxattr()) {
     auto r = what.getSetxattr();
     if (nameKey(0, r.getName()).second == kAccessAclName) add(queries.getattr(InodeId(r.getIno())));
   } else if (what.isRename()) {
     auto r = what.getRename();
     if (r.getFromParent() == r.getToParent()) return {};
-    add(queries.lookup(InodeId(r.getFromParent()), r.getFromName()));
-    if (r.getExchange()) add(queries.lookup(InodeId(r.getToParent()), r.getToName()));
+    if (!isReachableByAll(queries, InodeId(r.getFromParent())))
+      add(queries.lookup(InodeId(r.getFromParent()), r.getFromName()));
+    if (r.getExchange() && !isReachableByAll(queries, InodeId(r.getToParent())))
+      add(queries.lookup(InodeId(r.getToParent()), r.getToName()));
   }
   return opened;
 }

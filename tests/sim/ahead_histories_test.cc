@@ -67,7 +67,10 @@ TEST(AheadHistories, P7AQueuedRemovalPrecedesAnotherMountsOpeningOfAnAncestor) {
     ASSERT_TRUE(c.get(c.vfs(0).symlink(inner, "secret", "text", {})).ok());
     ASSERT_TRUE(c.look(1, c.look(1, kRootInode, "own")->ino, "top").ok());
     auto chmod = [&](uint32_t mode) {
-      return c.get(c.vfs(1).setattr(top, {.mode = true, .to = {.mode = mode}}, nullptr, {})).err();
+      return c
+          .get(c.vfs(1).setattr(moves ? c.own : top, {.mode = true, .to = {.mode = mode}}, nullptr,
+                                {}))
+          .err();
     };
     ASSERT_EQ(chmod(0700), Errno::OK);
     c.pass(200);
