@@ -137,7 +137,7 @@ TEST(Backup, AShelfKeepsTheNewestWholeOnesOfEachCluster) {
 TEST(Backup, ItsPeriodIsATimeAsPeopleTypeIt) {
   EXPECT_EQ(parseDuration("90"), 90u);
   EXPECT_EQ(parseDuration("1d1h30m5s"), 91'805u);
-  for (auto wrong : {"", "h", "-1h", "1h30", "1.5h", "1w", "99999d", "99999999999s"})
+  for (auto wrong : {"", "h", "-1h", "1h30", "1.5h", "1y", "99999d", "99999999999s"})
     EXPECT_FALSE(parseDuration(wrong)) << wrong;
 }
 
