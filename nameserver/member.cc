@@ -2,6 +2,7 @@
 
 #include "common/base/checksum.h"
 #include "common/program/replica_setting.h"
+#include "common/storage/clone_mark.h"
 
 namespace dfs {
 namespace {
@@ -28,6 +29,7 @@ Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& repli
       })) {}
 
 Task<kj::Own<Member>> Member::open(Env& env, const NameServerOptions& options, bool create) {
+  co_await refuseIfMarked(env.disk);
   auto store = co_await env.disk.openKv("store");
   auto member = kj::heap<Member>(env, options, kj::mv(store), create);
   auto& m = *member;
@@ -91,7 +93,12 @@ kj::Promise<void> Member::failed() {
         "have newer metadata. Empty its data directory and start it with --join. To use this data "
         "instead, stop all other name servers first");
   });
-  return run_.addBranch().exclusiveJoin(replicator_->failed()).exclusiveJoin(kj::mv(outdated));
+  auto cloned = transport_.foundClone().then(
+      [this]() -> kj::Promise<void> { return markAsClone(env_.disk); });
+  return run_.addBranch()
+      .exclusiveJoin(kj::mv(cloned))
+      .exclusiveJoin(replicator_->failed())
+      .exclusiveJoin(kj::mv(outdated));
 }
 
 kj::Promise<void> Member::prepareHandover() {

@@ -50,17 +50,25 @@ std::vector<std::string> AddressFollower::current(std::vector<std::string> addre
   for (auto& address : addresses) {
     auto host = address.substr(0, address.rfind(':'));
     auto found = std::ranges::find(local, host, &LocalAddress::number);
-    if (found != local.end()) interfaces_[host] = found->interface;
+    if (found != local.end()) {
+      std::erase_if(interfaces_, [&](auto& known) { return known.second == found->interface; });
+      for (auto& one : local) {
+        if (one.interface == found->interface) interfaces_[one.number] = one.interface;
+      }
+    }
     if (!interfaces_.contains(host)) continue;
     auto& successor = successors_.try_emplace(host, host).first->second;
-    auto succeeds = [&](const LocalAddress& one) {
+    auto fits = [&](const LocalAddress& one) {
       return one.interface == interfaces_[host] && one.isIpv6() == host.starts_with('[') &&
              !one.number.starts_with("169.254.");  // what a machine has while DHCP fails
     };
+    auto succeeds = [&](auto& one) { return fits(one) && !interfaces_.contains(one.number); };
     if (found == local.end()) found = std::ranges::find(local, successor, &LocalAddress::number);
     if (found == local.end()) found = std::ranges::find_if(local, succeeds);
     if (found != local.end()) successor = found->number;
-    address.replace(0, host.size(), successor);
+    // One that was there beside it may be a floating address, so it serves only until a new one comes.
+    if (found == local.end()) found = std::ranges::find_if(local, fits);
+    address.replace(0, host.size(), found == local.end() ? successor : found->number);
   }
   return addresses;
 }

@@ -27,12 +27,12 @@ class AddressFollower {
 
   std::vector<std::string> current(std::vector<std::string> addresses,
                                    const std::vector<LocalAddress>& local = localAddresses());
-  // Replaces the host of each HOST:PORT that has left its interface by one that is there now.
+  // Replaces the host of each HOST:PORT that has left its interface by one that is new there.
   void save();  // blocks on the disk if something is new; after a failure the next call tries again
 
  private:
   std::string path_;
-  std::map<std::string, std::string> interfaces_, saved_;  // by number
+  std::map<std::string, std::string> interfaces_, saved_;  // by number; also of those beside it
   std::map<std::string, std::string> successors_;
 };
 

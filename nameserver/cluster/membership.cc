@@ -286,7 +286,8 @@ void Membership::admitOrRefuse(Enrolling& e) {
                 heard->registration != 0 && heard->connected;
   bool elsewhere = known->addresses != e.node.addresses;  // a clone, or it has just moved
   if (served && (olderDisk || elsewhere || e.node.incarnation < known->incarnation)) {
-    return refuse(e, Errno::REFUSED,
+    bool isClone = elsewhere && book_.isClone(known->id, addressText(e.node));
+    return refuse(e, isClone ? Errno::EXIST : Errno::REFUSED,
                   "the store " + std::string(toString(e.node.uuid).cStr()) +
                       " is already served by " + known->name + " at " + addressText(*known) +
                       "; if its directory was copied, remove the copy");

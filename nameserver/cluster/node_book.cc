@@ -127,6 +127,16 @@ void NodeBook::foundOlderDisk(NodeId node) {
   lose(node);
 }
 
+bool NodeBook::isClone(NodeId node, const std::string& address) {
+  auto& heard = heard_[node];
+  std::erase_if(heard.rivals,
+                [this](auto& one) { return nowMs() > one.second.lastTriedMs + kToldMs; });
+  auto& rival = heard.rivals.try_emplace(address, Heard::Rival{heard.beats}).first->second;
+  rival.lastTriedMs = nowMs();
+  // The last beat of a store that has moved may arrive late, but a second one cannot follow.
+  return heard.beats > rival.firstBeats + 1;
+}
+
 bool NodeBook::hasOlderDisk(const Heard& heard) const {
   return heard.olderDiskMs != 0 && nowMs() - heard.olderDiskMs < kToldMs;
 }

@@ -67,6 +67,11 @@ struct Heard {
   ScrubReport scrub;
   std::optional<StoreTraffic> traffic;
   LatencySamples latency;  // outlives a registration: a slow store often loses it
+  uint64_t beats = 0;
+  struct Rival {
+    uint64_t firstBeats = 0, lastTriedMs = 0;
+  };
+  std::map<std::string, Rival> rivals;  // that try to register as this store, by address
   uint64_t fullSinceMs = 0;
   uint64_t olderDiskMs = 0;  // when it came last with an older disk and was sent away
   kj::Maybe<schema::NodeControl::Client> control;
@@ -95,6 +100,8 @@ class NodeBook {
   void dropped(NodeId node, uint64_t registration);       // its connection broke
   void lose(NodeId node);                                 // found GONE: invariant 2
   void foundOlderDisk(NodeId node);                       // invariant 3
+  bool isClone(NodeId node, const std::string& address);
+  // A registration from there was refused. True: the store has gone on beating since the first one.
   bool hasOlderDisk(const Heard& heard) const;            // and comes again each second
   void awaited(NodeId node);  // it will be let in at its next try: UNKNOWN for a moment
   Heard& heard(NodeId node) { return heard_[node]; }

@@ -98,7 +98,7 @@ std::string symptomOf(const View& view, const NodeBook& book, NodeId node) {
   }
   if (faults.contains(LinkFault::SLOW)) return "its network link is very slow, or loses packets";
   if (faults.contains(LinkFault::DROPS_LARGE))
-    return "small packets pass and large ones do not, as with a wrong MTU";
+    return "small packets pass and large ones do not, as with a wrong MTU or a very bad link";
   if (faults.empty() || !book.usable(*view.node(node))) return "";
   if (inbound && outbound) return "it reaches the leader, but is cut off from other stores";
   return inbound ? "it can connect to others, but they cannot connect to it, as behind a firewall"

@@ -96,6 +96,7 @@ class RegistrationServer final : public schema::Registration::Server {
         heard->silentSinceMs = 0;
         heard->outAt = 0;
       }
+      heard->beats += 1;
       heard->lastBeatMs = ends->book.nowMs();
       heard->latency.noteHeartbeat(heard->lastBeatMs, node->incarnation);
       heard->viewInstalled = params.getViewInstalled();

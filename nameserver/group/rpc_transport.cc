@@ -13,6 +13,8 @@ constexpr uint64_t kHeardLatelyMs = 2'000;
 constexpr uint64_t kPaddedPingEveryMs = 2'000;
 constexpr uint64_t kSlowPingMs = 300;
 constexpr uint32_t kSlowPingsMin = 3;
+constexpr const char* kRunsElsewhere =
+    "that member runs at another address";  // callers look for it
 constexpr size_t kUnansweredBytesMax = 32u << 20;
 constexpr size_t kMessageOverheadBytes = 4096;
 
@@ -102,7 +104,7 @@ class RpcTransport::Server final : public schema::RaftPeer::Server {
     }
     return attempt(channel->ping(Ping())).then([this, context](Tried<Pong> tried) {
       if (tried.value == nullptr) return accept(context);
-      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "that member runs at another address"));
+      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, kRunsElsewhere));
     });
   }
   kj::Promise<void> send(SendContext context) override {
@@ -250,7 +252,8 @@ Task<void> RpcTransport::talk(MemberId member, Link& link) {
   auto greeted =
       hello.send().then([&link](auto&& answer) { link.instance = answer.getInstance(); });
   auto refusal = co_await attempt(withTimeout(env_, kPeerAnswerMs, kj::mv(greeted)));
-  if (refusal != nullptr) {
+  KJ_IF_MAYBE(e, refusal) {
+    if (strstr(e->getDescription().cStr(), kRunsElsewhere) != nullptr) foundClone_.wake();
     // Members may have got each other's addresses.
     auto other = co_await identify(connection->bootstrap());
     if (other != 0 && other != member && other != self_.id && channelTo(other) == nullptr)

@@ -33,6 +33,7 @@ class RpcTransport final : public PeerTransport {
   bool allLinksAreSlow() const;  // by the last few padded pings; false with fewer than two
   bool heardLately(MemberId member) const;
   std::vector<std::string> addressesOf(MemberId member) const;  // none: unknown
+  kj::Promise<void> foundClone() { return foundClone_.next(); }  // this one, again at each dial
   kj::Promise<void> outdated() { return outdated_.addBranch(); }
   // Resolves when a group of this cluster that this member knows nothing of calls it as one of its own: its data was restored from a
   // copy made before that group began.
@@ -73,6 +74,7 @@ class RpcTransport final : public PeerTransport {
   const uint64_t instance_ = env_.random.next() | 1;
   kj::PromiseFulfillerPair<void> foundOutdated_ = kj::newPromiseAndFulfiller<void>();
   kj::ForkedPromise<void> outdated_ = foundOutdated_.promise.fork();
+  Signal foundClone_;
   RaftReplicator* receiver_ = nullptr;
   MemberInfo self_;
   Configuration configuration_;

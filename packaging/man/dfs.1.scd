@@ -171,8 +171,8 @@ Manages the machines of a secure cluster. A path inside a mount may follow each 
 	A server may know the cluster's key, so revoking one rotates that key and prints a new recovery phrase, unless *--keep-key* is given.
 
 *dfs machine remove* _NAME_
-	Remove a machine for good, also from an open cluster: its stores, which are drained first if they run, its name server, and all its
-	keys. Repeat it after an interruption. Refused (exit code 8) if a last replica or the quorum would be lost.
+	Remove a machine for good, also from an open cluster: its stores, which are drained first if they run, its name server, and its
+	key. Repeat it after an interruption. Refused (exit code 8) if a last replica or the quorum would be lost.
 
 *-y*, *--yes*
 	Proceed. Without this, *revoke* and *remove* only show their plan.

@@ -3,6 +3,7 @@
 #include "common/base/limits.h"
 #include "common/cluster/versions.h"
 #include "common/net/trust.h"
+#include "common/storage/clone_mark.h"
 #include "storaged/chain/strays.h"
 #include "storaged/service/known_members.h"
 
@@ -80,6 +81,7 @@ Task<void> Heartbeat::linkToLeader() {
 }
 
 Task<void> Heartbeat::run() {
+  co_await refuseIfMarked(env_.disk);
   auto heard = co_await readMoment(&env_);
   heard_ = heard;
   tasks_.add(remember());
@@ -96,6 +98,7 @@ Task<void> Heartbeat::run() {
           leader_->disconnect();
         });
     auto ok = co_await kj::mv(tried);
+    if (isClone_) co_await markAsClone(env_.disk);
     if (!ok) {
       co_await backoff_.wait();
       continue;
@@ -195,6 +198,7 @@ Task<bool> Heartbeat::registerAnew() {
   }
   auto answer = co_await req.send();
   auto err = answer.getErr();
+  isClone_ = err == Errno::EXIST;
   if (err == Errno::WRONG_CLUSTER) {
     auto why = kj::str("this store belongs to another cluster: ", answer.getWhy());
     if (failed_.fulfiller->isWaiting()) {
@@ -291,6 +295,9 @@ Task<void> Heartbeat::beats() {
 
 Task<bool> Heartbeat::beat() {
   auto sentMs = env_.clock.bootMs();
+  if (sentMs >= reportAtMs_ && announcement_.currentAddresses &&
+      announcement_.currentAddresses() != announcement_.addresses)
+    co_return false;
   auto req = KJ_ASSERT_NONNULL(registration_).beatRequest();
   req.setSequence(++sequence_);
   req.setViewInstalled(keeper_.view().version);

@@ -100,6 +100,7 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
   kj::Maybe<schema::Registry::Client> registry_;
   kj::Maybe<schema::Registration::Client> registration_;
   bool registered_ = false;
+  bool isClone_ = false;
   bool hadRight_ = false;
   uint64_t sequence_ = 0;
   uint64_t badTold_ = 0;  // the change of `bad_` up to which this registration has heard

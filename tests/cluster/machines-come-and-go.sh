@@ -22,7 +22,11 @@ on host6 "tar -xf $ROOT/image -C / && sed -i '/^advertise/s/10.77.0../10.77.0.6/
 on host6 "setsid -f dfs-nameserver --user dfs; setsid -f dfs-storaged --user dfs" &> "$ROOT/clone"
 ends_with 8 "clone of $voter" on host6 "dfs join $(invite host1 server)"
 ends_with 8 "clone of $voter" on host6 "dfs leave --yes"
-grep -q 'already served' "$ROOT/clone" || fail "the clone's store has not tried to register: $(cat "$ROOT/clone")"
+until_true 30 on host6 "test -e /srv/dfs/store/cloned -a -e /var/lib/dfs/name/cloned" || fail "no mark: $(cat "$ROOT/clone")"
+crash "$voter"
+becomes host1 "any(o['state'] == 'offline' for o in s['stores'])"
+on "$voter" "dfs join host1" > /dev/null
+settles host1
 status_is host1 "'10.77.0.6' not in str(s)" || fail "the clone has taken the original's place"
 crash host6
 on host6 "$(documented docs/machines.md '^rm -rf')"
@@ -34,7 +38,8 @@ says host6 "dfs join $(invite host1 client --path /share)" 'has its key already'
 says host2 "dfs join $(invite host1 server)" 'has its key already'
 [ "$(key host6; key host2)" = "$before" ] || fail "a key or a mount was replaced"
 says host1 "mv /mnt/dfs/share /mnt/dfs/archive && dfs machine ls" '^host6 .*/archive'
-says host6 "dfs leave --yes" 'has left'
+on host6 "mkdir /mnt/dfs/inner && dfs-mount /mnt/dfs/inner --nameserver host1:7400"
+says host6 "dfs leave --yes && ! grep ' /mnt/dfs' /proc/mounts" 'has left'
 
 say "the first machine leaves, with an interruption"
 says host1 "$(documented docs/machines.md '^dfs leave$')" 'plan: .* move from host1'

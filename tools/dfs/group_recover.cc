@@ -182,9 +182,10 @@ void explainRecovery(const Survivor& chosen, bool keepsMembers) {
 void explainNextSteps(Survivor& chosen, bool keepsMembers) {
   std::cout << "Run `dfs fsck`: it reports files that the lost changes affect.\n";
   if (keepsMembers) return;
-  std::cout << "The cluster has one name server now. Keep these off until every store is online: "
+  std::cout << "The cluster has one name server now. Keep it running when these return: "
             << otherMembers(chosen.state())
-            << ".\nThen run `dfs join` on each. By hand: empty its data directory and start it with --join "
+            << ".\nThen run `dfs join` on each. By hand: empty its data directory and start it "
+               "with --join "
             << shown(chosen.connection->address().cStr()) << ".\n";
 }
 

@@ -1,5 +1,6 @@
 #include "tools/setup/leave.h"
 
+#include "common/cluster/cluster_source.h"
 #include "common/host/mount_note.h"
 #include "common/host/mounts.h"
 #include "common/program/command_failure.h"
@@ -42,6 +43,7 @@ class Departure {
 
     for (auto& point : points) unmount(point);
     if (retirement) {
+      awaitLeader(probe_, cluster_);
       machine_.client.change("nameserver", joined(cluster_.memberAddresses()), kept_);
       retirement->run();
     }
@@ -54,15 +56,23 @@ class Departure {
  private:
   Retirement findDaemons() {
     awaitLeader(probe_, cluster_);
+    for (auto* daemon : daemons_) refuseIfClone(probe_, cluster_.addresses(), *daemon);
     std::set<Uuid> stores;
     for (auto& store : machine_.stores) {
       if (!store.config.exists()) continue;
-      refuseIfClone(probe_, cluster_.addresses(), store);
       auto identity = probe_.identityOfStore(store.data());
       if (identity.cluster != cluster_->cluster) {
         failCommand(kExitUnsafe, store.data() +
                                      " holds no store of this cluster. Mount its disk, or run `dfs "
                                      "machine remove` on another server first");
+      }
+      auto isDown = [&](auto& one) {
+        return one.uuid == identity.store && !one.online && !one.drained;
+      };
+      if (findListed(cluster_->stores, isDown) != nullptr) {
+        failCommand(kExitUnsafe, store.title() +
+                                     " is not in service. Start it, so that its data can "
+                                     "move, or run `dfs node remove` first");
       }
       stores.insert(identity.store);
     }
@@ -71,20 +81,26 @@ class Departure {
             [&](auto& member) { return own.config.exists() && member.name == own.name(); }};
   }
 
-  std::set<std::string> mountPoints() {
-    auto namesCluster = [this](const std::string& source) {
-      return std::ranges::any_of(cluster_.addresses(), [&](auto& address) {
-        return ("," + source).find("," + address) != std::string::npos;
-      });
-    };
-    std::set<std::string> points;
+  bool namesCluster(const std::vector<std::string>& addresses) {
+    if (addresses.empty()) return false;
+    if (std::ranges::find_first_of(addresses, cluster_.addresses()) != addresses.end()) return true;
+    auto report = probe_.askCluster(addresses);
+    return report && report->cluster == cluster_->cluster;
+  }
+
+  using Points = std::set<std::string, std::greater<>>;  // inner ones first
+  Points mountPoints() {
+    Points points;
     for (auto& mount : dfsMounts()) {
-      if (namesCluster(joined(mountNoteOf(mount.point).orDefault(MountNote()).nameservers)))
+      if (namesCluster(mountNoteOf(mount.point).orDefault(MountNote()).nameservers))
         points.insert(mount.point);
     }
     if (auto* table = setmntent("/etc/fstab", "re")) {
       while (auto* line = getmntent(table)) {
-        if (namesCluster(line->mnt_fsname)) points.insert(line->mnt_dir);
+        std::string_view type = line->mnt_type;
+        if ((type == "dfs" || type == "fuse.dfs") &&
+            namesCluster(parseClusterSource(line->mnt_fsname).nameservers))
+          points.insert(line->mnt_dir);
       }
       endmntent(table);
     }

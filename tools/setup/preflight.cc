@@ -7,6 +7,7 @@
 #include "common/net/access.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
+#include "common/storage/clone_mark.h"
 #include "tools/setup/checks.h"
 #include "tools/setup/host.h"
 
@@ -26,22 +27,28 @@ void refuseForeign(const std::string& what) {
                                "longer needed");
 }
 
-void refuseIfClone(Probe& probe, const std::vector<std::string>& cluster, const Daemon& store) {
-  if (!store.hasData() || !store.config.exists()) return;
-  auto uuid = probe.identityOfStore(store.data()).store;
-  std::string original;
+void refuseIfClone(Probe& probe, const std::vector<std::string>& cluster, const Daemon& daemon) {
+  if (!daemon.hasData() || !daemon.config.exists()) return;
   auto isItself = [&]() {
     auto report = probe.askCluster(cluster).value_or(ClusterReport());
-    auto* listed = findListed(report.stores, [uuid](auto& one) { return one.uuid == uuid; });
-    if (listed == nullptr || !listed->online) return true;
-    original = listed->name + ", which runs at " + joined(listed->addresses);
-    return probe.storeServes(store.localAddress());
+    if (daemon.isNameServer()) {
+      // A clone that runs finds that out by itself.
+      auto runs = [&](auto& one) { return one.online && one.name == daemon.name(); };
+      return daemon.dataInUse() || findListed(report.nameServers, runs) == nullptr;
+    }
+    auto uuid = probe.identityOfStore(daemon.data()).store;
+    auto runs = [uuid](auto& one) { return one.online && one.uuid == uuid; };
+    return findListed(report.stores, runs) == nullptr || probe.storeServes(daemon.localAddress());
   };
-  if (waitUntil(kDeathNoticedMs, isItself)) return;
-  failCommand(kExitUnsafe,
-              "this machine is a clone of " + original +
-                  ". To make it a machine of its own, stop dfs-nameserver and dfs-storaged here, "
-                  "delete their data directories and /etc/dfs, and join with a new invitation");
+  if (!std::filesystem::exists(daemon.data() + "/" + kCloneMark) &&
+      waitUntil(kDeathNoticedMs, isItself))
+    return;
+  failCommand(
+      kExitUnsafe,
+      "this machine is a clone of " + daemon.name() +
+          ". To make it a machine of its own, check that the cluster is healthy without it; "
+          "then stop dfs-nameserver and dfs-storaged here, delete their data directories "
+          "and /etc/dfs, and join with a new invitation");
 }
 
 void Preflight::checkMachine(std::optional<ClusterReport> given) {
@@ -50,12 +57,13 @@ void Preflight::checkMachine(std::optional<ClusterReport> given) {
   for (auto& keys : KeyDirectory().load()) earlierKeys_.push_back(keys.cluster);
   if (request_.joinsByHost()) checkGivenHost();
   if (!request_.noNameServer && (request_.isInit() || nameServer_.hasData())) checkOwnNameServer();
+  bool mayBeClone = given_ ? given_->serving : request_.invitation.has_value();
+  if (mayBeClone && !request_.noNameServer) refuseIfClone(probe_, request_.join, nameServer_);
   for (auto& store : machine_.stores) {
     checkDaemon(store);
     if (!store.hasData()) checkNewData(store);
     if (given_) checkStoreBelongs(store, given_->cluster);
-    if (given_ ? given_->serving : request_.invitation.has_value())
-      refuseIfClone(probe_, request_.join, store);
+    if (mayBeClone) refuseIfClone(probe_, request_.join, store);
   }
   if (request_.invitation) checkInvited(request_.invitation->cluster);
   if (machine_.mountPoint.empty()) return;

@@ -10,8 +10,8 @@
 
 namespace dfs {
 
-void refuseIfClone(Probe& probe, const std::vector<std::string>& cluster, const Daemon& store);
-// Throws (unsafe) if another process serves this machine's store.
+void refuseIfClone(Probe& probe, const std::vector<std::string>& cluster, const Daemon& daemon);
+// Throws (unsafe) if another process runs, or was seen running, with that daemon's identity.
 
 class Preflight {
  public:

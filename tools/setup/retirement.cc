@@ -48,9 +48,11 @@ std::string Retirement::order(const ListedDaemon& store, StoreOrder what, bool p
 }
 
 void Retirement::plan() {
+  auto isUseful = [](auto& store) { return store.online && !store.drained; };
+  auto remaining =
+      std::ranges::count_if(cluster_->stores, isUseful) - std::ranges::count_if(stores_, isUseful);
   for (auto& store : stores_) {
     auto text = order(store, store.online ? StoreOrder::DRAIN : StoreOrder::REMOVE, true);
-    auto remaining = cluster_->stores.size() - stores_.size();
     if (store.online && remaining < cluster_->replicas) {
       failCommand(kExitUnsafe, "only " + std::to_string(remaining) + " stores would remain for " +
                                    std::to_string(cluster_->replicas) +
@@ -104,7 +106,7 @@ void removeMachine(const std::vector<std::string>& nameservers, const std::strin
   auto security = [&]() {
     return SecurityClient(probe.env(), probe.io().waitScope, cluster.addresses());
   };
-  std::vector<std::string> keys;  // a reinstalled machine has several
+  std::vector<std::string> keys;
   auto status = security().status();
   bool isKnown = false;
   for (auto& machine : status["machines"]) {
@@ -113,6 +115,11 @@ void removeMachine(const std::vector<std::string>& nameservers, const std::strin
     if (machine["revoked"] == false) keys.push_back(machine["id"]);
     if (machine["id"] == toString(probe.env().network.trust()->self()).cStr())
       failCommand(kExitUsage, name + " is this machine; use `dfs leave`");
+  }
+  if (keys.size() > 1) {
+    failCommand(kExitUsage,
+                "several machines are called " + name +
+                    "; see `dfs machine ls`, and revoke those that are gone by their id");
   }
   Retirement retirement(
       probe, cluster, [&](auto& store) { return store.host == name; },
@@ -125,13 +132,11 @@ void removeMachine(const std::vector<std::string>& nameservers, const std::strin
   for (auto& key : keys) printStep("plan: its key " + key.substr(0, 8) + " is revoked");
   if (planOnly) return;
   retirement.run();
-  std::string phrase;
   for (auto& key : keys) {
     auto answer = security().revoke(key, false, false, false).orFail();
     printStep(answer.text);
-    if (!answer.value.empty()) phrase = answer.value;
+    if (!answer.value.empty()) std::cout << recoveryPhraseNotice(answer.value, true) << "\n";
   }
-  if (!phrase.empty()) std::cout << recoveryPhraseNotice(phrase, true) << "\n";
   printStep(name + " is removed");
 }
 

@@ -33,6 +33,6 @@ std::vector<std::string> withRemembered(std::vector<std::string> nameservers);  
 void awaitLeader(Probe& probe, KnownCluster& cluster);  // throws (unreachable, denied)
 void removeMachine(const std::vector<std::string>& nameservers, const std::string& name,
                    bool planOnly);
-// `dfs machine remove`: this, and the machine's keys.
+// `dfs machine remove`: this, and the machine's key.
 
 }  // namespace dfs
