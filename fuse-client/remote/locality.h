@@ -6,6 +6,7 @@
 #include "common/cluster/view.h"
 
 #include <tuple>
+#include <utility>
 
 namespace dfs {
 

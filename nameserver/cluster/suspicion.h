@@ -10,6 +10,7 @@ struct Suspicion {
   bool diskStalls = false;
   size_t hosts = 0, stores = 0;  // with which it has a faulty link
   size_t accusers = 0;           // that report it
+  // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 misreads the generated comparison with 0
   auto operator<=>(const Suspicion&) const = default;
 };
 

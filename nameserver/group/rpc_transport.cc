@@ -102,7 +102,7 @@ class RpcTransport::Server final : public schema::RaftPeer::Server {
       accept(context);
       return kj::READY_NOW;
     }
-    return attempt(channel->ping(Ping())).then([this, context](Tried<Pong> tried) {
+    return attempt(channel->ping(Ping())).then([this, context](const Tried<Pong>& tried) {
       if (tried.value == nullptr) return accept(context);
       kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, kRunsElsewhere));
     });

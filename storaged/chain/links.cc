@@ -3,6 +3,8 @@
 #include "common/async/retry.h"
 #include "common/base/limits.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
