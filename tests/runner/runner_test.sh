@@ -12,7 +12,7 @@ cp -r "$tests"/{run.sh,runner} tests
 export PATH=$work/bin:$PATH SEEDS=1 work
 
 fail() { cat "$work/out"; echo "FAILED in line ${BASH_LINENO[-2]}: $*"; exit 1; }
-stub() { # PATH [COMMANDS]
+stub() { # PATH [COMMANDS]: a test double, because only the runner is under test here
   printf '#!/bin/bash\necho "${0##*/}" ${DFS_PROFILE:-} "$@" >> "$work/calls"\n%s\n' "${2:-}" | install -D /dev/stdin "$1"
 }
 run() { # CODE ARGUMENT...
