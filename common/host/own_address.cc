@@ -2,6 +2,7 @@
 
 #include "common/host/whole_file.h"
 #include "common/net/address.h"
+#include "common/net/host_port.h"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
@@ -48,7 +49,7 @@ AddressFollower::AddressFollower(const std::string& directory) : path_(directory
 std::vector<std::string> AddressFollower::current(std::vector<std::string> addresses,
                                                   const std::vector<LocalAddress>& local) {
   for (auto& address : addresses) {
-    auto host = address.substr(0, address.rfind(':'));
+    auto host = hostOf(address);
     auto found = std::ranges::find(local, host, &LocalAddress::number);
     if (found != local.end()) {
       std::erase_if(interfaces_, [&](auto& known) { return known.second == found->interface; });

@@ -1,6 +1,7 @@
 #include "nameserver/admin/group_status.h"
 
 #include "common/net/access.h"
+#include "common/net/host_port.h"
 #include "common/program/config.h"
 #include "common/text/name_text.h"
 #include "common/text/time_text.h"
@@ -117,11 +118,10 @@ std::vector<HealthSentence> ownHealth(uint64_t nowMs, const GroupFacts& facts,
 }
 
 bool sharesMachine(const MemberInfo& member, const NodeInfo& store) {
-  auto hostOf = [](const std::vector<std::string>& addresses) {
-    auto address = addresses.empty() ? "" : callableFromAnywhere(addresses)[0];
-    return address.substr(0, address.rfind(':'));
+  auto firstHost = [](const std::vector<std::string>& addresses) {
+    return addresses.empty() ? "" : hostOf(callableFromAnywhere(addresses)[0]);
   };
-  return member.name == store.host || hostOf(member.addresses) == hostOf(store.addresses);
+  return member.name == store.host || firstHost(member.addresses) == firstHost(store.addresses);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "common/host/own_address.h"
 #include "common/host/whole_file.h"
 #include "common/net/address.h"
+#include "common/net/host_port.h"
 #include "common/net/resolver.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
@@ -137,14 +138,6 @@ bool isCalledFromElsewhere(const std::string& port) {
     }
   }
   return false;
-}
-
-std::string hostOf(const std::string& address) {
-  return address.substr(0, address.rfind(':'));
-}
-
-std::string portOf(const std::string& address) {
-  return address.substr(address.rfind(':') + 1);
 }
 
 std::string joined(const std::vector<std::string>& list) {

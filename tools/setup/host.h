@@ -34,8 +34,6 @@ std::string ownAddress(const std::string& peer);
 bool isCalledFromElsewhere(const std::string& port);
 // Another machine has a TCP connection to this port.
 
-std::string hostOf(const std::string& address);  // of "HOST:PORT"
-std::string portOf(const std::string& address);
 std::string joined(const std::vector<std::string>& list);  // with commas
 
 }  // namespace dfs

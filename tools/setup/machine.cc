@@ -3,6 +3,7 @@
 #include "common/cluster/cluster_source.h"
 #include "common/host/mounts.h"
 #include "common/net/address.h"
+#include "common/net/host_port.h"
 #include "common/net/resolver.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"

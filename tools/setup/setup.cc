@@ -5,6 +5,7 @@
 #include "common/host/mounts.h"
 #include "common/host/whole_file.h"
 #include "common/net/address.h"
+#include "common/net/host_port.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/split.h"
