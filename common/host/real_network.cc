@@ -4,6 +4,7 @@
 #include "common/async/waiting.h"
 #include "common/net/address.h"
 #include "common/net/resolver.h"
+#include "common/text/sentence.h"
 
 #include <errno.h>
 #include <kj/debug.h>
@@ -142,8 +143,8 @@ class RealNetwork final : public Network {
         })
         .catch_([text = kj::str(address)](kj::Exception&& e) -> kj::Own<kj::AsyncIoStream> {
           // Whatever the reason (refused, no such file, no such host), to try again may help.
-          kj::throwFatalException(
-              KJ_EXCEPTION(DISCONNECTED, "nobody answers", text, e.getDescription()));
+          kj::throwFatalException(kj::Exception(kj::Exception::Type::DISCONNECTED, __FILE__,
+                                                __LINE__, kj::str(text, ": ", sentenceOf(e))));
         });
   }
 

@@ -325,11 +325,15 @@ Task<kj::Own<Connection>> dialAny(Env& env, kj::Array<kj::String> addresses, uin
       auto stream = co_await kj::mv(dialed);
       co_return kj::heap<DialedConnection>(kj::mv(stream), kj::str(address));
     } catch (const kj::Exception& e) {
-      reasons =
-          kj::str(reasons, reasons.size() == 0 ? "" : "; ", address, ": ", e.getDescription());
+      auto prefix = kj::str(address, ": ");
+      auto why = e.getDescription();
+      if (why.startsWith(prefix)) why = why.slice(prefix.size());
+      reasons = kj::str(reasons, reasons.size() == 0 ? "" : "; ", prefix, why);
     }
   }
-  kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "no address of the peer answers", reasons));
+  if (addresses.size() == 0) reasons = kj::str("the peer has no address");
+  kj::throwFatalException(
+      kj::Exception(kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__, kj::mv(reasons)));
 }
 
 }  // namespace
