@@ -99,11 +99,8 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options)
       guard_(options.nameservers),
       vfs_(newVfs(env, vfsOptionsOf(options, guard_.session()))),
       ops_(*vfs_, env.clock.timer(), callers_),
-      channel_(io.unixEventPort, FuseOps::table(), &ops_, flagsOf(options)),
-      invalidator_(kj::heap<Invalidator>(channel_.session(), ops_.places(), channel_.features(),
-                                         env.clock.timer())) {
+      channel_(io.unixEventPort, FuseOps::table(), &ops_, flagsOf(options)) {
   channel_.onInit([this]() { vfs_->setKernel(*invalidator_); });
-  ops_.setProbe(invalidator_->probe());
   vfs_->setCallers(callers_);
   ops_.countedBy(channel_.requests());
 }
@@ -118,18 +115,30 @@ Mount::~Mount() noexcept(false) {
   // may hold it up for one of these. Then the Vfs goes, whose drops the invalidator was to make.
   ending_ = nullptr;
   ops_.stop();
-  invalidator_->end();
-  while (!invalidator_->ended()) channel_.drain(kDrainMs);
+  if (invalidator_.get() != nullptr) {
+    invalidator_->end();
+    while (!invalidator_->ended()) channel_.drain(kDrainMs);
+  }
   vfs_ = nullptr;
+}
+
+void Mount::mountInKernel() {
+  if (vfs_->isReadOnly() && !options_.readOnly) {
+    auto flags = flagsOf(options_);
+    flags.options.emplace_back("ro");
+    channel_.configure(FuseOps::table(), &ops_, flags);
+  }
+  invalidator_ = kj::heap<Invalidator>(channel_.session(), ops_.places(), channel_.features(),
+                                       env_.clock.timer());
+  invalidator_->setRoot(vfs_->root());
+  ops_.setProbe(invalidator_->probe());
+  channel_.mount(options_.mountpoint.c_str());
 }
 
 Task<void> Mount::start() {
   auto attached = withTimeout(env_, options_.attachMsMax, vfs_->attach());
   auto failure = co_await attempt(kj::mv(attached));
-  if (failure == nullptr) {
-    invalidator_->setRoot(vfs_->root());
-    failure = kj::runCatchingExceptions([this]() { channel_.mount(options_.mountpoint.c_str()); });
-  }
+  if (failure == nullptr) failure = kj::runCatchingExceptions([this]() { mountInKernel(); });
   KJ_IF_MAYBE(e, failure) {
     // Or this session would count as a client that has fallen silent. If that fails it does.
     auto ended = withTimeout(env_, kEndMs, vfs_->detach());

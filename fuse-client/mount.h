@@ -59,6 +59,7 @@ class Mount {
   // Makes serve() end when the last user is gone; soon if nobody uses it.
 
  private:
+  void mountInKernel();
   Task<void> offerDeputies(MountNote note);
 
   const MountOptions options_;
@@ -68,7 +69,7 @@ class Mount {
   kj::Own<Vfs> vfs_;
   FuseOps ops_;
   FuseChannel channel_;
-  kj::Own<Invalidator> invalidator_;
+  kj::Own<Invalidator> invalidator_;    // null until it has a session
   kj::Promise<void> ending_ = nullptr;  // answers what comes while finish() saves
   kj::Own<Deputies> deputies_;          // null unless users need them
   kj::Promise<void> offering_ = nullptr;

@@ -221,6 +221,14 @@ Task<void> Client::findRoot() {
   }
 }
 
+bool Client::isIdle() {
+  for (auto file : files_.all()) {
+    if (file->dirty() || !file->io().idle() || file->recovering() || file->errors().any())
+      return false;
+  }
+  return oplog_.empty();
+}
+
 kj::Promise<void> Client::syncAll() {
   return unlessLockedOut(detached<Errno>(tasks_, flusher_.syncFiles(false)).then([](Errno err) {
     KJ_REQUIRE(err == Errno::OK, "some files could not be saved", nameOf(err));

@@ -90,6 +90,8 @@ class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
   kj::Promise<void> attach() override;
   InodeId root() const override { return refs_.root(); }
   InodeId top() const override { return session_.top(); }
+  bool isReadOnly() const override { return options_.readOnly || session_.restrictions().readOnly; }
+  bool isIdle() override;
   kj::Promise<void> syncAll() override;
   kj::Promise<void> detach() override;
   std::string describe() override;
@@ -100,7 +102,6 @@ class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
                      StoredSnaps::Cause cause = StoredSnaps::Cause::NEW_ENTRY);
   // Makes a `.snap` placeholder a real directory, and calls `change` with that. RO_FS for anything else in history.
   kj::Promise<Errno> remove(InodeId parent, std::string name, bool directory, Caller caller);
-  bool isReadOnly() const { return options_.readOnly || session_.restrictions().readOnly; }
   kj::Promise<Outcome<Opened>> openPermitted(InodeId ino, int flags, Caller caller);
   kj::Promise<void> unlessLockedOut(kj::Promise<void> saving);
   // Throws if a lockout leaves something unsaved.

@@ -68,14 +68,20 @@ struct FuseChannel::Buffer {
 FuseChannel::FuseChannel(kj::UnixEventPort& port, const fuse_lowlevel_ops& ops, void* userdata,
                          const MountFlags& flags)
     : port_(port), buffer_(kj::heap<Buffer>()) {
+  configure(ops, userdata, flags);
+}
+
+void FuseChannel::configure(const fuse_lowlevel_ops& ops, void* userdata, const MountFlags& flags) {
   fuse_args args = FUSE_ARGS_INIT(0, nullptr);
   KJ_DEFER(fuse_opt_free_args(&args));
   KJ_REQUIRE(fuse_opt_add_arg(&args, "dfs-mount") == 0);
   for (auto& option : flags.options) {
     KJ_REQUIRE(fuse_opt_add_arg(&args, ("-o" + option).c_str()) == 0);
   }
-  session_ = fuse_session_new(&args, &ops, sizeof ops, userdata);
-  KJ_REQUIRE(session_ != nullptr, "a mount option is not known to FUSE (its message is above)");
+  auto* session = fuse_session_new(&args, &ops, sizeof ops, userdata);
+  KJ_REQUIRE(session != nullptr, "a mount option is not known to FUSE (its message is above)");
+  if (session_ != nullptr) fuse_session_destroy(session_);
+  session_ = session;
 }
 
 FuseChannel::~FuseChannel() noexcept(false) {

@@ -35,6 +35,8 @@ class FuseChannel {
   // Unmounts, if it is mounted still: whoever uses it gets errors.
   KJ_DISALLOW_COPY(FuseChannel);
 
+  void configure(const fuse_lowlevel_ops& ops, void* userdata, const MountFlags& flags);
+  // Replaces session(). REQUIRES: it is not mounted yet.
   void mount(kj::StringPtr mountpoint);
   // Throws with the reason. After it run() must be called for anything to be answered.
   void attach(kj::AutoCloseFd fd);
@@ -64,7 +66,7 @@ class FuseChannel {
   void watch();
 
   kj::UnixEventPort& port_;
-  fuse_session* session_;
+  fuse_session* session_ = nullptr;
   std::string mountpoint_;  // empty: never mounted
   kj::Maybe<MountLine> line_;
   pid_t unmounter_ = 0;

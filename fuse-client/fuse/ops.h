@@ -99,6 +99,9 @@ class FuseOps {
   // REQUIRES: not called by that work.
 
  private:
+  Task<void> syncForUmount();
+  kj::Promise<Outcome<Attr>> getattrOfRoot(int32_t tid);
+  // Neither keeps umount(8) waiting for the servers of an idle mount.
   class Errors final : public kj::TaskSet::ErrorHandler {
     void taskFailed(kj::Exception&& e) override {
       KJ_LOG(ERROR, "a request could not be answered", e);

@@ -12,6 +12,7 @@ namespace {
 
 constexpr uint32_t kStatBlockBytes = 512;
 constexpr uint32_t kFragmentBytes = 4096;
+constexpr auto kUmountPatience = 500 * kj::MILLISECONDS;
 
 timespec toHost(const Time& t) {
   return {t.sec, t.nsec};
@@ -98,6 +99,27 @@ double FuseOps::timeoutSec(fuse_ino_t node, Attr& attr) {
   return static_cast<double>(vfs_.timeoutMs(attr)) / 1000;
 }
 
+Task<void> FuseOps::syncForUmount() {
+  bool isIdle = vfs_.isIdle();
+  auto synced = vfs_.fsync(vfs_.root(), false);
+  if (isIdle) {
+    synced = synced.exclusiveJoin(
+        serving_.timer.afterDelay(kUmountPatience).then([]() { return Errno::OK; }));
+  }
+  auto err = co_await kj::mv(synced);
+  if (err != Errno::OK) unreportedSyncError_ = err;
+}
+
+kj::Promise<Outcome<Attr>> FuseOps::getattrOfRoot(int32_t tid) {
+  // umount(8) begins with a stat(). After an error it goes by the mount table, without a statfs().
+  auto givenUp =
+      serving_.timer.afterDelay(kUmountPatience).then([this, tid]() -> kj::Promise<Outcome<Attr>> {
+        if (vfs_.isIdle() && serving_.callers.isUmount(tid)) return Outcome<Attr>(Errno::NOT_SUP);
+        return kj::NEVER_DONE;
+      });
+  return vfs_.getattr(inode(FUSE_ROOT_ID), tid).exclusiveJoin(kj::mv(givenUp));
+}
+
 Task<void> FuseOps::getattr(Request& r, fuse_ino_t node, kj::Maybe<FileHandle> toRead) {
   auto ino = inode(node);
   if (vfs_.dependsOnCaller(ino)) {
@@ -113,6 +135,8 @@ Task<void> FuseOps::getattr(Request& r, fuse_ino_t node, kj::Maybe<FileHandle> t
   Outcome<Attr> attr = Errno::IO;
   KJ_IF_MAYBE(handle, toRead) {
     attr = co_await vfs_.getattrToRead(ino, *handle, tid);
+  } else if (node == FUSE_ROOT_ID) {
+    attr = co_await getattrOfRoot(tid);
   } else {
     attr = co_await vfs_.getattr(ino, tid);
   }
@@ -150,8 +174,7 @@ Task<void> FuseOps::statfs(Request& r, InodeId ino) {
   if (serving_.callers.isUmount(r.context().pid)) {
     // The kernel never announces an unmount. This request does: umount(8) asks for the type of an absolute path, and would call no
     // helper for "fuse". After an error it reads the mount table instead, and finds ours if that is installed.
-    auto err = co_await vfs_.fsync(vfs_.root(), false);
-    if (err != Errno::OK) unreportedSyncError_ = err;
+    co_await syncForUmount();
     r.error(Errno::NOT_SUP);
     co_return;
   }

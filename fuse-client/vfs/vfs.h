@@ -392,6 +392,8 @@ class Vfs {
   // Where the tree begins: nothing above it can be reached, and its ".." is itself. Known after
   // attach(). It stays in use until the end, also when somebody removes it.
   virtual InodeId top() const { return kRootInode; }  // the root, or this machine's subtree (A14)
+  virtual bool isReadOnly() const { return false; }   // by option or by key; known after attach()
+  virtual bool isIdle() { return false; }  // it has no change to send, and no write error to report
   virtual kj::Promise<void> syncAll() = 0;
   virtual kj::Promise<void> detach() = 0;
   // A clean unmount: all is synced and published, the session is ended. Throws if data could not be

@@ -123,6 +123,7 @@ still mounted elsewhere (a bind mount, a container).
 
 It fails if some writes could not be flushed. *umount -l* also waits if the mount is not in use, but for at most three seconds.
 Given an absolute path, *umount* waits even if the helper is not installed. systemd waits when it stops a mount unit.
+A mount with nothing to flush is unmounted even while its servers are unreachable.
 
 Linux does not notify a FUSE file system before an unmount. So *fusermount3 -u*, *umount -f* and a direct *umount*(2) return at
 once, while the mount's process flushes the remaining writes. Run *dfs sync* before them if the machine may lose power right

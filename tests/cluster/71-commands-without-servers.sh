@@ -18,6 +18,11 @@ up --stores 2 --mounts 2 --replicas 2
 echo saved > "$M1/f"
 sync "$M1/f"
 ln -s "$M1" "$ROOT/link"
+for idle in "$ROOT"/{early,late}; do
+  mkdir "$idle"
+  "$DFS_MOUNT" "$idle" --nameserver "$(member nameservers address)" --log-file "$idle.log"
+  stat "$idle" > /dev/null
+done
 
 say "the name server is stopped"
 # One that stands in the mount already; not this shell, which would ask its directory about every command.
@@ -33,6 +38,7 @@ assert code == 6 and time.time() - start < 7, (code, time.time() - start)
 P
 until_true 30 test -e "$ROOT/go.there" || fail "the waiter does not start"
 each_name_server stop
+within 10 0 umount "$ROOT/early" # while the kernel still has its attributes
 within 7 6 "$DFS" status "$M1"
 grep -q "no answer within 5 seconds$handshake" "$ROOT/err" || fail "status says: $(cat "$ROOT/err")"
 within 7 6 "$DFS" status "$M1/f/../not-there"
@@ -71,6 +77,7 @@ P
 done
 
 say "unmounting: at once if all is saved"
+within 10 0 umount "$ROOT/late"
 within 10 0 "$DFS" umount "$M1"
 mounted "$M1" && fail "still mounted"
 each_name_server cont
@@ -92,6 +99,7 @@ up
 say "all servers dead"
 for id in store1 store2 $(name_servers); do dev kill $id; done
 within 7 6 "$DFS" status "$M2"
+[ "$(grep -oF "$(member nameservers address):" "$ROOT/err" | wc -l)" = 1 ] && ! grep -q answers "$ROOT/err" || fail "$(cat "$ROOT/err")"
 within 7 3 "$DFS" health "$M2"
 start=$SECONDS
 "$DFS" umount "$M2" 2> "$ROOT/err" & waiter=$!

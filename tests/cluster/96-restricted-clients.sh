@@ -77,6 +77,8 @@ cp "$W/id" "$W/id-copy"
 say "read-only"
 mount_as reader --path /projects/x --read-only
 cmp "$ROOT/big" "$ROOT/reader/big"
+ends_with 0 '^ro,' findmnt -no OPTIONS "$ROOT/reader"
+mount -i -o remount,rw "$ROOT/reader" # the kernel is not what enforces it
 ends_with 1 "Read-only" touch "$ROOT/reader/new"
 ends_with 1 "Read-only" append "$ROOT/reader/big"
 
