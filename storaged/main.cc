@@ -15,6 +15,7 @@
 #include "common/program/http.h"
 #include "common/program/log.h"
 #include "common/program/process.h"
+#include "common/text/sentence.h"
 #include "storaged/disk_share.h"
 #include "storaged/new_store.h"
 #include "storaged/server.h"
@@ -36,6 +37,7 @@ struct Options {
   std::string http;
   std::string name = "store1";
   std::string host;
+  bool hostIsDefault = false;
   std::string zone;
   uint64_t scrubDays = 14;
   uint64_t repairShare = dfs::StorageOptions().repairPercent;
@@ -88,6 +90,7 @@ kj::Maybe<int> readSettings(Options& o, int argc, char** argv) {
     char name[256] = {};
     KJ_SYSCALL(gethostname(name, sizeof(name) - 1));
     o.host = name;
+    o.hostIsDefault = true;
   }
   o.log.who = o.name;
   if (settings.onlyChecks()) return dfs::kExitOk;
@@ -105,7 +108,9 @@ dfs::Task<kj::Own<dfs::RealEnv>> enter(kj::AsyncIoContext* io, Options* o) {
     place.keys = dfs::KeyDirectory().load();  // while it may be root
     auto real = kj::heap<dfs::RealEnv>(*io, place);
     std::string word = "touch " + o->data + "/" + dfs::kNewStoreWord;
-    dfs::NewStoreQuestion question{o->name, o->host, word, o->nameserver};
+    dfs::NewStoreQuestion question{
+        o->name,       o->host,          word,
+        o->nameserver, o->hostIsDefault, o->advertise.empty() ? o->listen : o->advertise};
     auto answer = co_await dfs::mayBeginStore(real->env, kj::mv(question));
     if (answer == dfs::NewStore::MAY_BEGIN) {
       // Only now is it known whose disk this is.
@@ -197,7 +202,11 @@ int serve(Options& o) {
   auto signal = ended.exclusiveJoin(kj::mv(refused)).wait(io.waitScope);
   KJ_LOG(INFO, "stopping", signal);
   if (failed == dfs::kExitOk) server.stop().wait(io.waitScope);
-  KJ_IF_MAYBE(e, refusal) kj::throwFatalException(kj::mv(*e));
+  KJ_IF_MAYBE(e, refusal) {
+    if (!dfs::hasServiceManager()) kj::throwFatalException(kj::mv(*e));
+    KJ_LOG(ERROR, "this daemon ends", dfs::sentenceOf(*e));
+    return dfs::kExitUsage;  // which the unit does not restart: it would be refused again
+  }
   return failed;
 }
 

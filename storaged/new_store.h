@@ -21,6 +21,9 @@ struct NewStoreQuestion {
   std::string host;
   std::string word;  // the command that makes the file, for people
   std::vector<std::string> nameservers;
+  bool mayBeRenamed =
+      false;  // `host` is the host name, so a store with this machine's key or address counts too
+  std::vector<std::string> addresses = {};
 };
 
 kj::Promise<NewStore> mayBeginStore(Env& env, NewStoreQuestion question);

@@ -10,6 +10,11 @@
 
 namespace dfs {
 
+bool hasServiceManager() {
+  const char* path = getenv("NOTIFY_SOCKET");
+  return path != nullptr && *path != 0;
+}
+
 void notifyStarted(const std::string& status) {
   const char* path = getenv("NOTIFY_SOCKET");
   if (path == nullptr || *path == 0) return;

@@ -20,6 +20,8 @@ the disk is lost, confirm this once in the new directory:
 
 	touch _DIR_/new-store
 
+Without *--host*, a store with this machine's key or address counts as on this host, which may have been renamed.
+
 In a secure cluster the machine needs a server key; see *dfs join* in *dfs*(1). An open one authenticates nobody: keep its ports on a
 trusted network.
 
@@ -106,7 +108,8 @@ SIGTERM, SIGHUP, SIGINT, SIGQUIT and SIGPWR stop it. It may be killed at any tim
 
 # EXIT STATUS
 
-*0* stopped on request, *1* failed, *2* usage.
+*0* stopped on request, *1* failed, *2* usage. A store that the cluster refuses, as after *dfs node remove*, exits with 1, or under
+systemd with 2, so that it is not restarted.
 
 # SEE ALSO
 
