@@ -50,5 +50,5 @@ start_mount() { # DESCRIPTION RESTART OPTION...
   on_node systemd-run --unit $unit --collect --description "$1" --setenv LD_LIBRARY_PATH="$copy" --setenv DFS_KEYS="$programs/keys" \
     -p After=network-online.target -p After=network.target -p Before=kubelet.service -p RequiresMountsFor="$programs" \
     -p Restart="$2" -p RestartSec=3 -p OOMScoreAdjust=-999 -p SyslogIdentifier="${unit%.service}" \
-    "$copy/dfs-mount" "$mountpoint" --foreground --config /dev/null "${@:3}"
+    "$copy/dfs-mount" "$mountpoint" --foreground --config /dev/null ${DFS_ZONE:+"--zone=$DFS_ZONE"} "${@:3}"
 }

@@ -24,6 +24,7 @@ spec:
           env:
             - {name: DFS_NAMESERVER, value: "dfs-nameserver-0:7400,dfs-nameserver-1:7400,dfs-nameserver-2:7400"}
             - {name: DFS_KEYS, value: /keys}
+            - {name: DFS_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}} # as --zone
             - {name: NODE_MOUNTPOINT, value: /mnt/dfs}
             - {name: NODE_PROGRAMS, value: /opt/dfs-node}
           readinessProbe:

@@ -62,6 +62,12 @@ spec:
       priorityClassName: dfs-server
       automountServiceAccountToken: false
       enableServiceLinks: false # the programs read variables named DFS_* as settings
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: dfs-nameserver}
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:

@@ -24,3 +24,12 @@ refused 's/name: csi.dfs/name: other/; s/ClassName: dfs/&x/; s/^kind: ClusterRol
 refused 's/replicas: 3/replicas: 4/' 'no Service leads to dfs-nameserver-3' 'store is not told all name servers'
 refused 's/optional: true/optional: false/; s/secretName: dfs-client-key/secretName: dfs-server-key/' \
   'dfs-store cannot start without dfs-server-key' 'gateway does not use dfs-client-key'
+refused 's/DFS_ZONE/OTHER/' {store,mount,driver}' is not told its zone'
+
+say "the zone reaches the programs"
+node_mount() { bash -c '. "$0"; on_node() { echo "$@"; }; start_mount mount no' "$here/../../packaging/containers/dfs-node-lib.sh"; }
+DFS_ZONE=east ends_with 0 'dfs-mount .* --zone=east$' node_mount
+DFS_ZONE='' ends_with 0 '/dev/null$' node_mount
+for zone in east ''; do
+  DFS_ZONE=$zone ends_with 0 "zone = \"$zone\"" "$DFS_BUILD/storaged/dfs-storaged" --data "$ROOT" --nameserver "unix:$ROOT/name" --settings show
+done

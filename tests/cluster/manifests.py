@@ -99,6 +99,13 @@ def key_faults(workload):
             yield f"container {c['name']} does not use {wanted}"
 
 
+def zone_faults(workload):
+    for c in workload['spec']['template']['spec']['containers']:
+        needs_zone = c.get('command', [''])[0] in ('dfs-storaged', 'dfs-node-mount', 'dfs-csi-node')
+        if needs_zone and 'DFS_ZONE' not in [e['name'] for e in c['env']]:
+            yield f"container {c['name']} is not told its zone"
+
+
 def references(value):
     """The kind and name of each object that it names, at any depth."""
     if isinstance(value, dict):
@@ -118,6 +125,7 @@ def reference_faults(objects):
     for workload in workloads:
         yield from pod_faults(workload['spec'])
         yield from key_faults(workload)
+        yield from zone_faults(workload)
     for item in objects:
         spec = item.get('spec', {})
         selector = spec.get('selector', spec.get('podSelector', {}))

@@ -29,6 +29,7 @@ spec:
           env:
             - {name: DFS_NAMESERVER, value: "dfs-nameserver-0:7400,dfs-nameserver-1:7400,dfs-nameserver-2:7400"}
             - {name: DFS_KEYS, value: /keys}
+            - {name: DFS_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}} # as --zone
             - {name: NODE_PROGRAMS, value: /opt/dfs-csi}
             - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
           readinessProbe: # an update stops at the first node where the driver does not start

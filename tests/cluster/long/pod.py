@@ -79,7 +79,8 @@ def probe(container, which, name, ip):
 
 def main(container_name, what, name, node, ip):
     pod, container = find(container_name)
-    fields = {'metadata.name': name, 'metadata.namespace': 'dfs', 'spec.nodeName': node, 'status.podIP': ip}
+    fields = {'metadata.name': name, 'metadata.namespace': 'dfs', 'spec.nodeName': node, 'status.podIP': ip,
+              "metadata.labels['topology.kubernetes.io/zone']": ''}
     print(*(run(pod, container, fields) if what == 'run' else probe(container, what, name, ip)), sep='\n')
 
 
