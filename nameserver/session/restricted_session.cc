@@ -49,7 +49,9 @@ class RestrictedSession final : public schema::Session::Server {
     return pass(context, kj::mv(request));
   }
   kj::Promise<void> renew(RenewContext context) override {
-    return pass(context, inner_.renewRequest());
+    auto request = inner_.renewRequest();
+    request.setStalledChain(context.getParams().getStalledChain());
+    return pass(context, kj::mv(request));
   }
   kj::Promise<void> granted(GrantedContext context) override {
     auto request = inner_.grantedRequest();

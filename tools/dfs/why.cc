@@ -5,6 +5,7 @@
 
 #include "common/host/mount_note.h"
 #include "common/host/mounts.h"
+#include "common/net/access.h"
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
 #include "common/text/sentence.h"
@@ -135,7 +136,12 @@ class Cluster {
 };
 
 std::string reasonOf(const OrderedJson& call, const OrderedJson& client, Cluster& cluster, const std::vector<std::string>& paths) {
-  if (!client.at("name").at("attached").get<bool>() || !cluster.answers()) {
+  auto stores = client.value("waitsFor", "");
+  bool attached = client.at("name").at("attached");
+  // A restricted client may not ask the name server.
+  if (attached && !stores.empty() && isDenial(cluster.trouble()))
+    return "the stores of " + stores + "; `dfs status` on a server names them";
+  if (!attached || !cluster.answers()) {
     auto why = cluster.answers() ? client.at("name").value("trouble", "") : cluster.trouble();
     return "the name server" + (why.empty() ? "" : ": " + why);
   }
@@ -146,7 +152,6 @@ std::string reasonOf(const OrderedJson& call, const OrderedJson& client, Cluster
   }
   auto holder = cluster.holder(ino, paths);
   if (!holder.empty()) return holder;
-  auto stores = client.value("waitsFor", "");
   return stores.empty() ? "a reply in transit" : cluster.chain(stores);
 }
 
