@@ -70,6 +70,8 @@ dev kill store1
 put_back store1
 dev start store1 || true
 until_true 20 told STORE_DISK_OLDER || fail "nobody tells that the disk is older"
+ends_with 1 'nothing is changed' answering n "$DFS" give-up-disk store1 --root "$ROOT/c"
+grep -q 'Give it up?' "$ROOT/said" || fail "no question: $(cat "$ROOT/said")"
 "$DFS" give-up-disk store1 --root "$ROOT/c"
 reads word2 || fail "what is left is not served"
 dev start store2

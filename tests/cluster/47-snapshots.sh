@@ -109,12 +109,21 @@ equal "$(fields '.restored, .removed' snapshot restore . all)" "0 1"
 equal "$(ls .dfs)" issued
 snapshot rm . all
 
+say "a person is asked before a removal, and a script is not"
+mkdir asked
+for name in a b; do snapshot create asked $name; done
+ends_with 1 'nothing is changed' answering n "$DFS" snapshot rm asked a
+ends_with 0 'Remove it?' answering y "$DFS" snapshot rm asked a
+answering n sh -ec '"$0" snapshot rm asked b; read -r unused' "$DFS"
+equal "$(fields .name snapshot ls asked)" ""
+
 say "schedules"
 mkdir timed
 snapshot create timed manual
 ends_with 2 'requires --keep' snapshot schedule timed --every 1h
 ends_with 2 'not a valid interval' snapshot schedule timed --every 0s --keep 1
-snapshot schedule timed --every 1d --keep 7
+ends_with 2 'not a valid interval' snapshot schedule timed --every 60 --keep 1
+for every in 24H '1 day' DAILY 1d; do snapshot schedule timed --every "$every" --keep 7; done
 snapshot schedule timed --every 1s --keep 2
 four_seen() {
   ls timed/.snap >> "$ROOT/seen"

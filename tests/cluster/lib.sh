@@ -149,6 +149,7 @@ restart_leader() { # [SECONDS]: kills it, and starts it after that time; in a gr
   dev start "$id"
 }
 await_load() { until_true 60 grep -qs synced "$1" || fail "load.py has synced nothing"; } # JOURNAL
+answering() { SHELL=/bin/bash script -qec "$(printf '%q ' "${@:2}")" /dev/null <<< "$1"; } # REPLY COMMAND...: typed on a terminal
 ends_with() { # CODE WORDS COMMAND...: its exit code, and what it says
   local code=0
   "${@:3}" > "$ROOT/said" 2>&1 || code=$?

@@ -1,9 +1,8 @@
 // dfs give-up-disk: a person's word that what a store served with last is lost for good.
 
 #include "common/program/command_failure.h"
+#include "tools/dfs/confirmation.h"
 #include "tools/dfs/verb.h"
-
-#include <unistd.h>
 
 #include <iostream>
 #include <memory>
@@ -18,16 +17,11 @@ void confirmGivingUp(const Where& where, const std::string& store) {
   request.setOrder(schema::Admin::Order::GIVE_UP_DISK);
   request.setPlanOnly(true);
   reportOrder(cluster.ask(request.send()), false);
-  std::cout << "Writes that only this disk has will be lost. Give it up? [y/N] " << std::flush;
-  std::string reply;
-  std::getline(std::cin, reply);
-  if (reply != "y" && reply != "Y" && reply != "yes")
-    failCommand(kExitFailed, "nothing is changed");
+  confirm("Writes that only this disk has will be lost. Give it up?");
 }
 
 int run(const Where& where, const std::string& store, bool yes) {
-  if (!yes && isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0)
-    confirmGivingUp(where, store);
+  if (!yes && isOnTerminal()) confirmGivingUp(where, store);
   ClusterClient cluster(where);
   auto request = cluster.admin().giveUpDiskRequest();
   request.setStore(store.c_str());

@@ -2,8 +2,10 @@
 
 #include "common/program/command_failure.h"
 #include "common/text/time_text.h"
+#include "tools/dfs/confirmation.h"
 #include "tools/dfs/file_verb.h"
 
+#include <algorithm>
 #include <memory>
 
 namespace dfs {
@@ -18,8 +20,9 @@ void offerSnapshot(FileVerb& verb) {
 void readInterval(const std::string& every, FileOptions& options) {
   if (every.empty()) return;
   options.everySec = parseDuration(every);
+  auto isLetter = [](unsigned char c) { return isalpha(c) != 0; };
   // A bare number would mean seconds, which is rarely the intention.
-  if (options.everySec.value_or(0) == 0 || every.find_first_of("smhd") == std::string::npos)
+  if (options.everySec.value_or(0) == 0 || std::ranges::none_of(every, isLetter))
     failCommand(kExitUsage, every + " is not a valid interval; use one like 15m, 1h or 7d");
   if (!options.keep) failCommand(kExitUsage, "--every requires --keep or --off");
 }
@@ -67,6 +70,11 @@ void addSnapshot(Tool& tool) {
                      deleteSnapshot, Effect::CHANGES, "dfs snapshot rm /mnt/dfs/db before-upgrade");
   offerSnapshot(rm);
   rm.flag("-f,--force", rm.force, "Also if it is in use; copies from it then fail");
+  rm.flag("-y,--yes", rm.yes, "Do not ask first on a terminal");
+  rm.prepare = [&rm]() {
+    if (!rm.yes && !rm.force && isTypedOnTerminal())
+      confirm("Data that only the snapshot " + rm.snapshot + " has will be lost. Remove it?");
+  };
 
   offerSnapshot(addVerb(tool, snapshot->add_subcommand("hold", "Protect a snapshot from removal"),
                         holdSnapshot, Effect::CHANGES,
