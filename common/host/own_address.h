@@ -29,6 +29,7 @@ class AddressFollower {
                                    const std::vector<LocalAddress>& local = localAddresses());
   // Replaces the host of each HOST:PORT that has left its interface by one that is new there.
   void save();  // blocks on the disk if something is new; after a failure the next call tries again
+  const std::string& path() const { return path_; }
 
  private:
   std::string path_;

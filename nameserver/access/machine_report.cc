@@ -123,6 +123,7 @@ std::string securityJson(const MachineFacts& facts, meta::AccessTables tables, i
                         {"revoked", machine.revoked},
                         {"joined", timeOrNull(machine.joinedSec)},
                         {"revokedAt", timeOrNull(machine.revokedSec)},
+                        {"inUse", facts.inUse.contains(id)},
                         {"sessions", sessions[id]},
                         {"stores", stores[id]},
                         {"path", r.path.empty() ? OrderedJson() : OrderedJson(r.path)},

@@ -16,6 +16,7 @@ struct MachineFacts {
   std::vector<SessionInfo> sessions;
   GroupFacts group;
   std::map<MemberId, MachineId> members;  // zero: it has not connected with a key
+  std::set<MachineId> inUse = {};         // by a session, store or name server that answers
 };
 
 struct Keyless {

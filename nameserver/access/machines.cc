@@ -39,6 +39,16 @@ std::string listOf(const std::vector<std::string>& all) {
   return text;
 }
 
+std::string keysText(const MachineFacts& facts, const std::vector<MachineId>& ids) {
+  std::vector<std::string> all;
+  all.reserve(ids.size());
+  for (auto& id : ids) {
+    all.push_back(shortId(id) + " (joined " + isoTime(facts.machines.at(id).joinedSec) +
+                  (facts.inUse.contains(id) ? ", in use)" : ", not in use)"));
+  }
+  return listOf(all);
+}
+
 bool isMachineName(const std::string& name) {
   auto allowed = [](unsigned char c) {
     return isalnum(c) != 0 || c == '-' || c == '.' || c == '_';
@@ -130,6 +140,13 @@ MachineFacts Machines::facts() {
   for (auto& member : facts.group.configuration.members) {
     bool isSelf = member.id == facts.group.self && trust != nullptr;
     facts.members[member.id] = isSelf ? trust->self() : group_.machineOf(member.id);
+    if (facts.group.of(member).reachable) facts.inUse.insert(facts.members[member.id]);
+  }
+  for (auto& [id, node] : facts.view.nodes) {
+    if (node.online) facts.inUse.insert(node.machine);
+  }
+  for (auto& session : sessions_.status()) {
+    if (!session.ending && session.silentMs < kSessionLeaseMs) facts.inUse.insert(session.machine);
   }
   return facts;
 }
@@ -265,6 +282,10 @@ Task<SecurityReply> Machines::rename(RpcCaller caller, std::string name) {
   if (!machine || !isMachineName(name))
     co_return SecurityReply{Errno::INVAL, "no such name or key"};
   if (machine->name == name) co_return SecurityReply();
+  for (auto& [id, other] : queries_.access().machines()) {
+    if (!other.revoked && other.name == name)
+      co_return SecurityReply{Errno::EXIST, "the key " + shortId(id) + " has the name " + name};
+  }
   auto changes = AccessChanges().enroll(machine->invitation, caller.machine, name);
   auto err = co_await commit(kj::mv(changes));
   if (queries_.access().machine(caller.machine)->name == name)  // from format 8 on
@@ -302,6 +323,15 @@ Task<void> Machines::listServer(MachineId id, std::string name) {
 Task<SecurityReply> Machines::leave(RpcCaller caller) {
   if (!caller.overTls)
     co_return SecurityReply{Errno::INVAL, "only the holder of a key can retire it"};
+  // A client may be a clone. A server's clone is told by its data, and its own mounts use several addresses.
+  for (auto& session : sessions_.status()) {
+    if (caller.access == Access::SERVER || session.machine != caller.machine || session.ending ||
+        session.address == caller.address)
+      continue;
+    co_return SecurityReply{Errno::BUSY,
+                            "it is in use on " + session.host +
+                                (session.address.empty() ? "" : " at " + session.address)};
+  }
   auto changes = AccessChanges().revoke({caller.machine});
   auto err = co_await commit(kj::mv(changes));
   if (err == Errno::OK) audit(caller.text() + " retired its key");
@@ -344,7 +374,7 @@ Task<SecurityReply> Machines::revoke(RpcCaller caller, RevokeRequest request) {
         ids.empty() ? Errno::NO_ENT : Errno::INVAL,
         ids.empty() ? "there is no machine " + request.machine + "; `dfs machine ls` lists them"
                     : "several machines are called " + request.machine +
-                          "; name one by the id that `dfs machine ls` shows"};
+                          "; name one by its id: " + keysText(facts(), ids)};
   }
   auto id = ids[0];
   auto machine = queries_.access().machine(id).value();

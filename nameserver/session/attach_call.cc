@@ -112,6 +112,7 @@ Task<void> Sessions::attach(uint64_t connection, RpcCaller caller, AttachContext
   live->attach = ++attaches_;
   live->connection = connection;
   live->callback = params.getCallback();
+  live->address = caller.address;
   live->canceler = kj::heap<kj::Canceler>();
   live->delaysNames = delaysNames(params.getNames());
   live->ownsDirectories = live->delaysNames && params.getOwnsDirectories() && !live->restrictions;

@@ -9,7 +9,7 @@ std::vector<SessionStatus> Sessions::status() {
   for (auto& [id, live] : live_) {
     all.push_back({id, live->host, live->what, now() - live->heardMs, live->callback != nullptr,
                    live->claimed->isOpen(), live->ending, leases_.heldCount(id), live->pins.size(),
-                   locks_.locksOf(id)});
+                   locks_.locksOf(id), live->machine, live->address});
   }
   return all;
 }

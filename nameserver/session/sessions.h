@@ -69,6 +69,8 @@ struct SessionStatus {
   size_t leases;
   size_t pins;
   size_t locks;
+  MachineId machine;
+  std::string address;
 };
 
 struct LockReport {
@@ -142,6 +144,7 @@ class Sessions final : private RecallSender, private kj::TaskSet::ErrorHandler {
     std::string host;
     std::string what;
     uint64_t heardMs;
+    std::string address;  // from which it attached last; empty until it has at this leader
     MachineId machine;                         // zero: it has not attached with a key (A9)
     std::optional<Restrictions> restrictions;  // of that machine
     bool followsLeader = true;  // as in NameServer.attach

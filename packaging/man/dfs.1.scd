@@ -82,16 +82,17 @@ invitation the machine only mounts. One that is used up, expired or mistyped giv
 
 The invitation is spent after the checks that need no key. If a later step fails, the key stays, and the same command can be repeated
 at any time. A server keeps its working key, and so does a client that is invited again with the same rights. With other rights it gets a
-new key, the old one is revoked, and its mount is made again. Under another name the old key stays valid, since the machine may be a clone.
-A clone of a running server is refused (exit code 8).
+new key, the old one is revoked, and its mount is made again. Under another name, or if it has a session at another address, the old key
+stays valid, since the machine may be a clone. A clone of a running server is refused (exit code 8). A reinstalled server that takes over or
+replaces its store revokes its previous key, unless that is in use. Other keys with its name are reported.
 
 For an open cluster, or on a machine that has its key, _HOST_[:_PORT_] names a name server; several may be given, separated by commas.
-After the cluster has moved, this tells the machine the new addresses.
+After the cluster has moved, this tells the machine the new addresses, and updates *advertise* in its settings.
 
 It works like
 *dfs init*, and also checks that this machine can connect to every daemon. If the cluster then cannot connect to the new daemons,
 they are removed again. It starts a store and mounts. It also runs a name server if the cluster has fewer than three, or has an
-unreachable one with this machine's name, which is replaced.
+unreachable one with this machine's name, which is replaced. It waits up to 10 seconds for missing replicas to reach a new store.
 
 If this machine's name server is no longer a member, its data is renamed to _DIR.removed_, and it either joins as a new member or is
 disabled, by the same rule. On a machine that is already set up, the daemons are started even if _HOST_ is down or there is no
@@ -831,9 +832,10 @@ deleted. The directory's owner can take one; where a quota applies to any part o
 	Lists the snapshots at and below the directory, and the enclosing ones that contain it, oldest first. SIZE is that of the tree.
 	HELD is the data that neither files, history nor a newer snapshot use; shared blocks count once.
 
-*dfs snapshot rm* _DIR_ _NAME_ [*-f* | *--force*]
+*dfs snapshot rm* _DIR_ _NAME_ [*-f* | *--force*] [*-y* | *--yes*]
 	Permanently removes a snapshot of _DIR_ itself. Its creator or an administrator can do that. It refuses one that is held, and
-	without *--force* one that a restore or a copy is using; *ls* shows these as STATE held and in-use.
+	without *--force* one that a restore or a copy is using; *ls* shows these as STATE held and in-use. Typed on a terminal
+	without either option, it asks first; as a step of a script it does not.
 
 *dfs snapshot hold* _DIR_ _NAME_, *dfs snapshot release* _DIR_ _NAME_
 	Protects a snapshot from *rm* and from its schedule, or ends that. Only an administrator can release an administrator's hold.

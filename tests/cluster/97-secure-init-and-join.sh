@@ -31,6 +31,7 @@ join=$(documented README.md '^dfs join')
 says host3 "${join/INVITATION/\' $servers
 \'}" 'tolerates the loss of 1 name server'
 also_said 'has its key already'
+says host1 "dfs health" '^ok$'
 says host3 "cat /mnt/dfs/first" first
 state() { on "$1" "pgrep -a ^dfs-; cat /etc/dfs/*.toml; grep -h privateKey /etc/dfs/keys/*/machine.json"; }
 before=$(state host1; state host2)

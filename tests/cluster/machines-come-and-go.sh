@@ -2,7 +2,7 @@
 # Joins may run in parallel and repeatedly, and a clone harms nobody. Machines leave or are removed without loss, and health says when the
 # rest could tolerate a failure and do not.
 . "$(dirname "$0")/machines.sh"
-machines 6
+machines 7
 key() { on "$1" "grep -h privateKey /etc/dfs/keys/*/machine.json; pgrep ^dfs-mount"; }
 with_systemd host1
 on host1 "dfs init --zone a && for n in \$(seq 40); do echo \$n > /mnt/dfs/f\$n; done; mkdir /mnt/dfs/share" > /dev/null
@@ -38,6 +38,23 @@ says host6 "dfs join $(invite host1 client --path /share)" 'has its key already'
 says host2 "dfs join $(invite host1 server)" 'has its key already'
 [ "$(key host6; key host2)" = "$before" ] || fail "a key or a mount was replaced"
 says host1 "mv /mnt/dfs/share /mnt/dfs/archive && dfs machine ls" '^host6 .*/archive'
+
+say "a restricted client that cannot reach the only store of a zone"
+settles host1
+on host6 "ip rule add to 10.77.0.1 dport 7410 prohibit"
+on host6 "head -c 9M /dev/urandom > /mnt/dfs/stalled && sync /mnt/dfs/stalled" & writer=$!
+reports host1 CLIENT_STALLED
+says host6 "dfs why /mnt/dfs" 'waits for the stores of chain'
+on host6 "ip rule del to 10.77.0.1 dport 7410 prohibit"
+wait $writer
+
+say "a clone of a client, with the same host name"
+on host6 "tar -cf $ROOT/image -C / etc/dfs"
+on host7 "hostname host6 && tar -xf $ROOT/image -C /"
+says host7 "dfs leave --yes" 'stays valid: it is in use on host6 at 10.77.0.6'
+says host7 "dfs join $(invite host1 client --read-only)" 'stays valid: it is in use on host6 at 10.77.0.6'
+ends_with 1 'by its id: .*joined .*, in use.*joined' on host1 "dfs machine revoke host6"
+on host7 "dfs leave --yes" > /dev/null
 on host6 "mkdir /mnt/dfs/inner && dfs-mount /mnt/dfs/inner --nameserver host1:7400"
 says host6 "dfs leave --yes && ! grep ' /mnt/dfs' /proc/mounts" 'has left'
 

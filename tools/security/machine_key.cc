@@ -63,6 +63,10 @@ std::string nameOfKey(const MachineKeys& keys) {
   return leafOf(keys.certificates).value_or(Subject()).name;
 }
 
+std::string revokeUnlessClone(const MachineKeys& keys) {
+  return "Unless this machine is a clone, run `dfs machine revoke " + keyId(keys) + "` on a server";
+}
+
 std::string restrictionsText(const Restrictions& r) {
   std::string text;
   auto add = [&text](const std::string& part) { text += (text.empty() ? "" : ", ") + part; };
@@ -131,9 +135,8 @@ MachineKey::Result MachineKey::join(const Invitation& invitation, const std::str
               name + " has joined as " + role + (limits.empty() ? "" : " (" + limits + ")"),
               invitation.addresses);
   if (isAnothers) {
-    joined.text += "; the previous key is that of " + nameOfKey(*old) +
-                   " and stays valid. Unless this machine is a clone, run `dfs machine revoke " +
-                   keyId(*old) + "` on a server";
+    joined.text += "; the previous key is that of " + nameOfKey(*old) + " and stays valid. " +
+                   revokeUnlessClone(*old);
   }
   return joined;
 }
@@ -191,8 +194,11 @@ std::string MachineKey::retire(MachineKeys old, const MachineKeys& successor,
   EnvWithKey with(env_, *plain_, old);
   SecurityClient security(with.env, io_.waitScope, nameservers);
   if (old.role == Role::SERVER) security.pause(kSwitchMs);
-  auto failure = kj::runCatchingExceptions([&]() { security.leave().orFail(); });
+  SecurityAnswer answer;
+  auto failure = kj::runCatchingExceptions([&]() { (answer = security.leave()).orFail(); });
   auto what = "the previous key " + keyId(old);
+  if (answer.err == Errno::BUSY)
+    return what + " stays valid: " + answer.text + ". " + revokeUnlessClone(old);
   KJ_IF_MAYBE(e, failure) {
     if (isDenial(e->getDescription().cStr())) return what + " is no longer valid";
     return what + " is still valid (" + sentenceOfFailure(*e) + "): run `dfs machine revoke " +

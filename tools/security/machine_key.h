@@ -15,6 +15,7 @@ namespace dfs {
 
 std::string defaultMachineName();  // the host name; for an ordinary user, USER.HOST
 std::string nameOfKey(const MachineKeys& keys);  // under which it was issued
+std::string revokeUnlessClone(const MachineKeys& keys);  // advice for a key that was not retired
 
 class MachineKey {
  public:
@@ -30,7 +31,7 @@ class MachineKey {
   Result join(const Invitation& invitation, const std::string& name, bool replaces = false,
               const std::function<void(bool oldKeyWorks)>& beforeReplacing = {});
   // Unless `replaces`, keeps a key that works and has the invitation's rights. A replaced key is retired, unless it was
-  // issued under another name: this machine may be a clone.
+  // issued under another name or has a session at another address: this machine may be a clone.
 
   Result recover(const RecoveryPhrase& phrase, std::vector<std::string> nameservers,
                  const std::string& name, bool force);

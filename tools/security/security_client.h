@@ -31,7 +31,7 @@ class SecurityClient {
   // As in security.capnp.
   SecurityAnswer invite(Role role, const Restrictions& restrictions = {}, uint32_t count = 1,
                         uint32_t seconds = kInvitationSec);
-  SecurityAnswer leave();
+  SecurityAnswer leave();  // BUSY: a client's key has a session at another address
   SecurityAnswer rename(const std::string& name);
   SecurityAnswer prepare();
   SecurityAnswer phrase();

@@ -129,7 +129,10 @@ class Departure {
                        "; unless this machine is a clone, run `dfs machine revoke` on a server");
     }
     SecurityClient security(probe_.env(), probe_.io().waitScope, cluster_.addresses());
-    auto failure = kj::runCatchingExceptions([&]() { security.leave().orFail(); });
+    SecurityAnswer answer;
+    auto failure = kj::runCatchingExceptions([&]() { (answer = security.leave()).orFail(); });
+    if (answer.err == Errno::BUSY)
+      return printStep("the key stays valid: " + answer.text + ". " + revokeUnlessClone(*keys));
     KJ_IF_MAYBE(e, failure) {
       // The revocation may cut the connection before the answer.
       if (!isDenial(e->getDescription().cStr())) kj::throwFatalException(kj::mv(*e));

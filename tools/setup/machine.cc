@@ -2,6 +2,7 @@
 
 #include "common/cluster/cluster_source.h"
 #include "common/host/mounts.h"
+#include "common/host/own_address.h"
 #include "common/net/address.h"
 #include "common/net/host_port.h"
 #include "common/net/resolver.h"
@@ -67,9 +68,8 @@ class Planner {
     auto host = request_.advertise;
     if (host.find(':') != std::string::npos && !host.starts_with("[")) return "[" + host + "]";
     if (!host.empty()) return host;
-    auto known = machine.nameServer.config.list("advertise");
-    if (known.empty() && !machine.stores.empty())
-      known = machine.stores[0].config.list("advertise");
+    auto known = machine.nameServer.advertised();
+    if (known.empty() && !machine.stores.empty()) known = machine.stores[0].advertised();
     if (!known.empty()) return hostOf(known[0]);
     return ownAddress(request_.join.empty() ? "" : request_.join[0]);
   }
@@ -100,7 +100,8 @@ class Planner {
     config.suggest("listen", listen);
     config.suggest("advertise", host_ + ":" + port);
     if (portOf(daemon.listen()[0]) != port) config.require("listen", listen, "--port");
-    if (!request_.advertise.empty()) config.require("advertise", host_ + ":" + port, "--advertise");
+    if (!request_.advertise.empty() && joined(daemon.advertised()) != host_ + ":" + port)
+      config.require("advertise", host_ + ":" + port, "--advertise");
   }
 
   const SetupRequest& request_;
@@ -140,8 +141,12 @@ std::string Daemon::localAddress() const {
   return (address.starts_with("[") ? "[::1]:" : "127.0.0.1:") + portOf(address);
 }
 
+std::vector<std::string> Daemon::advertised() const {
+  return AddressFollower(data()).current(config.list("advertise"));
+}
+
 std::string Daemon::publicAddress() const {
-  auto addresses = config.list("advertise");
+  auto addresses = advertised();
   if (addresses.empty()) addresses = listen();
   for (auto& address : addresses) {
     if (isLoopback(address.c_str())) continue;

@@ -21,6 +21,7 @@ struct Daemon {
   bool dataInUse() const;  // by a running daemon
 
   std::vector<std::string> listen() const;
+  std::vector<std::string> advertised() const;  // the setting, after any change of address (N11)
   std::string localAddress() const;   // how this machine calls it
   std::string publicAddress() const;  // how others do
 };

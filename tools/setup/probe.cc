@@ -47,8 +47,9 @@ void readStatus(const nlohmann::json& status, ClusterReport& state) {
   state.voters = status.value("group", none).value("voters", 1);
   state.tolerates = status.value("group", none).value("tolerates", 0);
   for (auto& issue : status.value("health", none).value("issues", none)) {
-    if (issue.value("code", "") == "STORES_APART")
-      state.storesApart.push_back(issue.value("what", ""));
+    auto code = issue.value("code", "");
+    if (code == "STORE_SYNCING" || code == "CHAINS_SHORT") state.isReplicating = true;
+    if (code == "STORES_APART") state.storesApart.push_back(issue.value("what", ""));
   }
   for (auto& one : status.value("nameservers", none)) {
     auto word = one.value("state", "online");
@@ -273,6 +274,12 @@ std::string Probe::orderStore(const std::vector<std::string>& cluster, uint32_t 
     auto answer = await(answerTo(request.send()));
     if (answer.getErr() == Errno::OK) return std::string(answer.getText());
     failCommand(answer.getErr() == Errno::BUSY ? kExitUnsafe : kExitFailed, answer.getText());
+  });
+}
+
+View Probe::view(const std::vector<std::string>& cluster) {
+  return withLeader(cluster, [&](auto& door) {
+    return fromWire(await(answerTo(adminOf(door).viewRequest().send())).getView());
   });
 }
 

@@ -4,6 +4,7 @@
 // Thread: main's, which has no other loop. Owner: setUpMachine().
 
 #include "common/base/identity.h"
+#include "common/cluster/view.h"
 #include "common/host/real_env.h"
 
 #include <capnp/capability.h>
@@ -44,6 +45,7 @@ struct ClusterReport {
   std::vector<ListedDaemon> stores;
   std::vector<std::string> storesApart;  // "A and B cannot reach each other"
   bool hasChains = false;
+  bool isReplicating = false;  // chains are getting replicas that they lack
   uint32_t replicas = 1;
   uint32_t voters = 1;
   uint32_t tolerates = 0;
@@ -77,6 +79,8 @@ class Probe {
   std::string orderStore(const std::vector<std::string>& cluster, uint32_t node,
                          schema::Admin::Order order, bool planOnly = false);
   // Both return the leader's text, or throw it if that refuses.
+
+  View view(const std::vector<std::string>& cluster);
 
   struct Identity {
     Uuid store;

@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include <iostream>
+#include <set>
 #include <thread>
 
 namespace dfs {
@@ -47,7 +48,33 @@ std::string Retirement::order(const ListedDaemon& store, StoreOrder what, bool p
   return probe_.orderStore(cluster_.addresses(), store.node, what, planOnly);
 }
 
+void Retirement::refuseLastReplicas() {
+  // The leader judges one store at a time, and counts on a silent one until it has taken that out of service.
+  std::set<NodeId> dead, answering;
+  for (auto& store : stores_) {
+    if (!store.online) dead.emplace(store.node);
+  }
+  if (dead.empty()) return;
+  for (auto& store : cluster_->stores) {
+    if (store.online) answering.emplace(store.node);
+  }
+  auto isDead = [&](auto& one) { return dead.contains(one.node); };
+  auto remains = [&](auto& one) {
+    return one.state == MemberState::SERVING && answering.contains(one.node);
+  };
+  auto lost = std::ranges::count_if(probe_.view(cluster_.addresses()).chains, [&](auto& chain) {
+    return std::ranges::any_of(chain.second.members, isDead) &&
+           std::ranges::none_of(chain.second.members, remains);
+  });
+  if (lost == 0) return;
+  failCommand(kExitUnsafe, "the machine's stores hold the last replicas of " +
+                               std::to_string(lost) +
+                               " chains. Start them, or the other stores of these chains; `dfs "
+                               "node remove --force` gives the data up");
+}
+
 void Retirement::plan() {
+  refuseLastReplicas();
   auto isUseful = [](auto& store) { return store.online && !store.drained; };
   auto remaining =
       std::ranges::count_if(cluster_->stores, isUseful) - std::ranges::count_if(stores_, isUseful);
@@ -89,8 +116,8 @@ void Retirement::run() {
   }
   for (auto& store : stores_) {
     if (store.online) awaitDrain(store);
-    printStep(order(store, StoreOrder::REMOVE, false));
   }
+  for (auto& store : stores_) printStep(order(store, StoreOrder::REMOVE, false));
   for (auto& member : members_) {
     probe_.removeMember(cluster_.addresses(), member.member);
     printStep("name server " + member.name + ": removed from the group");

@@ -22,6 +22,7 @@ class Retirement {
 
  private:
   std::string order(const ListedDaemon& store, schema::Admin::Order what, bool planOnly);
+  void refuseLastReplicas();
   void awaitDrain(const ListedDaemon& store);
 
   Probe& probe_;

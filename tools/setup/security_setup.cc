@@ -1,6 +1,7 @@
 #include "tools/setup/security_setup.h"
 
 #include "common/host/mounts.h"
+#include "common/net/trust.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "tools/security/machine_key.h"
@@ -9,6 +10,9 @@
 #include "tools/setup/host.h"
 #include "tools/setup/starter.h"
 
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
 #include <iostream>
 
 namespace dfs {
@@ -75,7 +79,48 @@ void SecuritySetup::applyName() {
   if (!keys || request_.isClient || request_.name.empty() || request_.name == nameOfKey(*keys))
     return;
   // An older name server goes on listing the first name.
-  (void)kj::runCatchingExceptions([this]() { connect().rename(request_.name); });
+  (void)kj::runCatchingExceptions([this]() {
+    auto answer = connect().rename(request_.name);
+    if (answer.err == Errno::EXIST)
+      printStep("this machine's key keeps its name, because " + answer.text);
+  });
+}
+
+nlohmann::json SecuritySetup::namesakes() {
+  auto machines = connect().status()["machines"];
+  std::string self = toString(probe_.env().network.trust()->self()).cStr();
+  auto found = nlohmann::json::array();
+  for (auto& one : machines) {
+    if (one["name"] == machineName() && one["id"] != self && one["revoked"] == false)
+      found.push_back(one);
+  }
+  return found;
+}
+
+void SecuritySetup::findPredecessors(const std::string& store) {
+  if (!request_.invitation) return;
+  for (auto& one : namesakes()) {
+    if (std::count(one["stores"].begin(), one["stores"].end(), store) != 0)
+      predecessors_.push_back(one["id"]);
+  }
+}
+
+void SecuritySetup::retirePredecessors() {
+  if (!request_.invitation || request_.isClient) return;
+  tryToPrint("dfs machine ls", [this]() {
+    for (auto& one : namesakes()) {
+      std::string id = one["id"];
+      bool isReplaced = std::ranges::count(predecessors_, id) != 0 && one["inUse"] == false;
+      if (isReplaced && connect().revoke(id, false, false, /*keepKey=*/true).err == Errno::OK) {
+        printStep("the key " + id.substr(0, 8) +
+                  " of the previous installation is revoked. If its disk has left your hands, run "
+                  "`dfs security rotate`");
+      } else {
+        printStep("another key has the name " + machineName() +
+                  ". If its machine is gone, run `dfs machine revoke " + id.substr(0, 8) + "`");
+      }
+    }
+  });
 }
 
 void SecuritySetup::checkMode() const {

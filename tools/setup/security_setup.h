@@ -5,6 +5,8 @@
 
 #include "tools/setup/known_cluster.h"
 
+#include <nlohmann/json_fwd.hpp>
+
 namespace dfs {
 
 class SecurityClient;
@@ -22,6 +24,9 @@ class SecuritySetup {
 
   // These need the leader's report.
   void applyName();        // of --name, to a server that has its key already
+  void findPredecessors(const std::string& store);
+  // Other keys of this machine's name that have a store so called. REQUIRES: it has not started here yet.
+  void retirePredecessors();  // revokes those that nothing uses, and reports other namesakes
   void checkMode() const;  // `dfs init` leaves no cluster open unless it was told to
   void convertEmbedded();  // if the request asks for it; the daemons are running
   bool isSecure() const { return converted_ || cluster_->security != SecurityMode::OPEN; }
@@ -29,12 +34,14 @@ class SecuritySetup {
   void printNextStep();
 
  private:
+  nlohmann::json namesakes();
   SecurityClient connect();
   std::string machineName() const;
 
   const SetupRequest& request_;
   Probe& probe_;
   KnownCluster& cluster_;
+  std::vector<std::string> predecessors_;  // ids
   bool converted_ = false;
 };
 

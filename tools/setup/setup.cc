@@ -3,6 +3,7 @@
 #include "common/cluster/cluster_source.h"
 #include "common/host/launch.h"
 #include "common/host/mounts.h"
+#include "common/host/own_address.h"
 #include "common/host/whole_file.h"
 #include "common/net/address.h"
 #include "common/net/host_port.h"
@@ -30,6 +31,7 @@ namespace {
 
 constexpr uint32_t kLeaderWaitMs = 15'000;  // covers the start of a restored name server (N6)
 constexpr uint32_t kPromotionWaitMs = 10'000;
+constexpr uint32_t kReplicasWaitMs = 10'000;  // enough for a new cluster
 
 std::string counted(size_t count, const std::string& noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
@@ -75,9 +77,16 @@ class Setup {
       services_->replaceMountSource(machine_.mountPoint, machine_.client.get("nameserver"),
                                     rollback_);
     if (!machine_.mountPoint.empty()) mount();
+    bool addsStore =
+        !request_.isInit() && !machine_.stores.empty() && !machine_.stores[0].config.exists();
+    if (addsStore) security_.findPredecessors(machine_.stores[0].name());
     // Last, because data moves to a store as soon as it has registered.
     for (auto& store : machine_.stores) startStore(store);
+    if (addsStore) awaitReplicas();
     throwIfInterrupted();
+    recordAddress(nameServer_);
+    for (auto& store : machine_.stores) recordAddress(store);
+    security_.retirePredecessors();
     security_.applyName();
     security_.convertEmbedded();
     summarize();
@@ -94,7 +103,7 @@ class Setup {
         store.config.suggest("nameserver", nameServer_.publicAddress());
         store.config.write(rollback_);
       }
-      auto addresses = store.config.list("nameserver");
+      auto addresses = AddressFollower(store.data()).current(store.config.list("nameserver"));
       bool callsHere = std::ranges::count(addresses, nameServer_.publicAddress()) > 0;
       if (!store.config.exists() || !store.hasData() || !callsHere) continue;
       if (starter_.start(store, isAdopted)) resumed_.insert(store.unit);
@@ -210,6 +219,26 @@ class Setup {
       }
       return false;
     });
+  }
+
+  void awaitReplicas() {
+    // So that a new cluster is healthy when the command returns.
+    if (!std::ranges::all_of(cluster_->stores, &ListedDaemon::online)) return;
+    if (!waitUntil(kReplicasWaitMs,
+                   [this]() { return !cluster_.refresh() || !cluster_->isReplicating; }))
+      printStep("replicas are still being copied; `dfs status` warns until that is done");
+  }
+
+  void recordAddress(Daemon& daemon) {
+    if (!daemon.config.exists() || !daemon.hasData()) return;
+    auto current = daemon.advertised();
+    if (current == daemon.config.list("advertise")) return;
+    daemon.config.change("advertise", joined(current), rollback_);
+    // The running daemon knows only the old setting, and the address may change again before it restarts.
+    AddressFollower follower(daemon.data());
+    follower.current(current);
+    rollback_.keepFile(follower.path());
+    follower.save();
   }
 
   const ListedDaemon* listedStore(const Daemon& store) {
