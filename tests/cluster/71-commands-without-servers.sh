@@ -99,7 +99,7 @@ up
 say "all servers dead"
 for id in store1 store2 $(name_servers); do dev kill $id; done
 within 7 6 "$DFS" status "$M2"
-[ "$(grep -oF "$(member nameservers address):" "$ROOT/err" | wc -l)" = 1 ] && ! grep -q answers "$ROOT/err" || fail "$(cat "$ROOT/err")"
+grep -Eq 'be reached(; [^ ]+: connect: Connection refused)+$' "$ROOT/err" || fail "status says: $(cat "$ROOT/err")"
 within 7 3 "$DFS" health "$M2"
 start=$SECONDS
 "$DFS" umount "$M2" 2> "$ROOT/err" & waiter=$!
