@@ -416,7 +416,9 @@ class RealDisk final : public Disk {
   Outcome<SpaceInfo> space() override {
     struct statvfs st {};
     if (fstatvfs(root_, &st) != 0) return fromHost(errno);
-    return SpaceInfo{st.f_blocks * st.f_frsize, st.f_bavail * st.f_frsize};
+    // As df's percentage: blocks that are reserved for root are neither used nor free.
+    auto reserved = st.f_bfree - kj::min(st.f_bfree, st.f_bavail);
+    return SpaceInfo{(st.f_blocks - reserved) * st.f_frsize, st.f_bavail * st.f_frsize};
   }
 
   kj::Promise<kj::Own<Kv>> openKv(kj::StringPtr directory) override {
