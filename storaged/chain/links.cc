@@ -13,6 +13,7 @@ constexpr uint64_t kSuspiciousMs = 20;  // that a padded probe takes longer than
 constexpr uint32_t kBulkProbeBytes = 128U << 10;
 constexpr uint64_t kBulkProbeEveryMs = 15'000;  // so that probes do not use up a slow link
 constexpr uint32_t kRoundsUntilTold = 2;
+constexpr uint32_t kProbationRounds = 8;
 constexpr uint32_t kRoundsUntilEnded = 3;  // the connection for data
 
 }  // namespace
@@ -31,6 +32,7 @@ std::map<NodeId, LinkFault> Links::faults() const {
   for (auto& [node, link] : links_) {
     auto* info = keeper_.view().node(node);
     bool isSame = info != nullptr && info->incarnation == link.incarnation;
+    if (isSame && link.flaps) all[node] = LinkFault::SLOW;
     if (isSame && link.failedRounds >= kRoundsUntilTold) all[node] = link.fault;
   }
   return all;
@@ -52,7 +54,7 @@ void Links::chooseLinks() {
     if (node == nullptr || node->incarnation != link.incarnation) continue;
     // One that is offline and half reachable may register again at any time.
     bool isFaulty = link.failedRounds > 0 && (node->online || link.fault != LinkFault::NO_ANSWER);
-    if (isFaulty || links_.contains(id)) links_[id] = link;
+    if (isFaulty || link.flaps || links_.contains(id)) links_[id] = link;
   }
 }
 
@@ -85,17 +87,19 @@ Task<std::optional<uint64_t>> Links::probe(NodeId node, uint32_t bytes, uint64_t
 Task<LinkFault> Links::examine(NodeId node, bool padded) {
   auto& link = links_.at(node);
   auto untilMs = env_.clock.bootMs() + kProbeMs;
+  if (data_.takeFailedDial(node)) own_.silent(node);  // a firewall may let old connections live
   auto ms = co_await probe(node, 0, untilMs);
   // A new connection's handshake has large packets too.
   if (!ms) co_return link.fault == LinkFault::DROPS_LARGE ? link.fault : LinkFault::NO_ANSWER;
   link.fastestMs = kj::min(link.fastestMs, *ms);
-  if (!padded && link.failedRounds == 0) co_return LinkFault::NONE;
+  if (!padded && link.probation == 0) co_return LinkFault::NONE;
   ms = co_await probe(node, kProbePaddingBytes, untilMs);
   if (!ms) co_return LinkFault::DROPS_LARGE;
   bool wasSlow = link.fault == LinkFault::SLOW;
   if (!wasSlow && *ms < link.fastestMs + kSuspiciousMs) co_return LinkFault::NONE;
-  if (env_.clock.bootMs() < link.nextBulkMs && (wasSlow || link.failedRounds == 0))
-    co_return link.fault;
+  bool isAsBefore = wasSlow || (link.probation == 0 && *ms < 2 * link.paddedMs);
+  if (isAsBefore && env_.clock.bootMs() < link.nextBulkMs) co_return link.fault;
+  link.paddedMs = *ms;
   ms = co_await probe(node, kBulkProbeBytes, untilMs);
   if (ms || link.failedRounds > 0) link.nextBulkMs = untilMs + kBulkProbeEveryMs;
   co_return ms ? LinkFault::NONE : LinkFault::SLOW;
@@ -105,8 +109,14 @@ Task<void> Links::check(NodeId node, bool padded) {
   auto fault = co_await examine(node, padded);
   auto& link = links_.at(node);
   link.fault = fault;
-  link.failedRounds = fault == LinkFault::NONE ? 0 : link.failedRounds + 1;
-  if (link.failedRounds != kRoundsUntilEnded || fault == LinkFault::SLOW) co_return;
+  if (fault == LinkFault::NONE) {
+    link.failedRounds = 0;
+    if (link.probation > 0 && --link.probation == 0) link.flaps = false;
+    co_return;
+  }
+  if (link.failedRounds == 0 && link.probation > 0) link.flaps = true;
+  link.probation = kProbationRounds;
+  if (++link.failedRounds != kRoundsUntilEnded || fault == LinkFault::SLOW) co_return;
   KJ_LOG(WARNING, "a store that is online cannot be reached from here", node);
   data_.silent(node);
 }

@@ -3,7 +3,7 @@
 //
 // They are probed in rounds, on connections of their own, where no probe waits behind data. Every
 // round sends each a small probe, and one of them in turn a padded one. Only a link that is slow
-// with that gets a bulk probe.
+// with that gets a bulk probe. One that fails on and off counts as slow until it has worked for a while.
 //
 // Thread: the loop's. Owner: Server.
 // Invariant: a reported link is probed until it works, also when no chain leads there any more.
@@ -25,8 +25,11 @@ class Links {
     uint64_t incarnation = 0;
     LinkFault fault = LinkFault::NONE;
     uint32_t failedRounds = 0;  // in a row
+    uint32_t probation = 0;     // rounds that it has yet to work after a failure
+    bool flaps = false;         // it has worked, and failed again during probation
     uint64_t fastestMs = UINT32_MAX;
     uint64_t nextBulkMs = 0;
+    uint64_t paddedMs = 0;  // just before the last bulk probe
   };
 
   Task<void> run();

@@ -24,7 +24,9 @@ Task<schema::StoreDoor::Client> Peers::door(NodeId node) {
     e.peer = kj::heap<Peer>(env_, textsOf(info->addresses));
     e.peer->demandStore(info->uuid);
   }
+  e.dialing = true;
   auto root = co_await e.peer->connected();
+  e.dialing = false;
   co_return root.castAs<schema::StoreDoor>();
 }
 
@@ -37,6 +39,11 @@ Task<schema::BlockReplica::Client> Peers::replica(NodeId node) {
     e.replica = opened.replicaRequest().send().getReplica();
   }
   co_return KJ_ASSERT_NONNULL(e.replica);
+}
+
+bool Peers::takeFailedDial(NodeId node) {
+  auto it = entries_.find(node);
+  return it != entries_.end() && std::exchange(it->second.dialing, false);
 }
 
 void Peers::silent(NodeId node) {

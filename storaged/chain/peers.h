@@ -23,12 +23,15 @@ class Peers {
   // no such node.
   void silent(NodeId node);
   // It did not answer in time: the next use dials anew.
+  bool takeFailedDial(NodeId node);
+  // Whether somebody has asked for a connection since the last call, and not got it.
 
  private:
   struct Entry {
     kj::Own<Peer> peer;
     std::vector<std::string> addresses;  // of the peer
     uint64_t connection = 0;
+    bool dialing = false;
     kj::Maybe<schema::BlockReplica::Client> replica;  // of that connection
   };
 
