@@ -25,6 +25,8 @@ Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& repli
       admin(env, kv, queries, replicator, *cluster, sessions, backups, {options.id, group.facts}),
       machines(env, queries, replicator, *cluster, sessions, rosterSync, group),
       observation(kv.observe([this](KvTable table, Bytes key, const kj::Maybe<Bytes>& next) {
+        if (static_cast<meta::Table>(table) == meta::Table::CHAIN)
+          cluster->chainWritten(ChainId(meta::keyNumber(key, 0)));
         sessions.beforeWrite(static_cast<meta::Table>(table), key, next);
       })) {}
 
@@ -64,7 +66,8 @@ void Member::start(MemberInfo self) {
   if (options_.currentAddresses) followingAddresses_ = followAddresses();
   transport_.start(*replicator_, self_.addresses);
   manager_ = kj::heap<GroupManager>(
-      env_, *replicator_, [this]() { return facts(); }, [this]() { return prepareHandover(); });
+      env_, *replicator_, [this]() { return facts(); }, [this]() { return prepareHandover(); },
+      [this]() { transport_.fallSilent(); });
   follower_ =
       kj::heap<Follower>(env_, *replicator_, transport_, self_, options_.join, options_.log.format);
   snapshots_ = kj::heap<SnapshotSources>(env_, kv_, *replicator_);
@@ -284,7 +287,7 @@ void Member::state(schema::GroupState::Builder b) {
 
 GroupFacts Member::facts() {
   GroupFacts facts{replicator_->configuration(), self_.id, replicator_->leader(), 0, {}};
-  facts.linksAreSlow = transport_.allLinksAreSlow();
+  facts.linksAreImpaired = transport_.allLinksAreImpaired();
   facts.committed = replicator_->configurationCommitted();
   KJ_IF_MAYBE(cluster, queries_.cluster()) facts.format = cluster->format;
   if (auto listed = facts.configuration.find(self_.id)) {

@@ -29,7 +29,7 @@ struct Leader {
   Backups backups;
   Admin admin;
   Machines machines;
-  kj::Own<void> observation;  // of the metadata, for the sessions
+  kj::Own<void> observation;  // of the metadata, for cluster and sessions
 };
 
 class Member {

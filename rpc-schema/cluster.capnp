@@ -41,8 +41,8 @@ interface Registry {
   # version, heard: as in NameServer.attach, of what daemons and name servers say to each other.
   # holds: the chains of which it has blocks (H6). Absent: an older daemon, which sends no Report either.
   # revoked: every machine that it knows to be revoked (A12).
-  view @1 (known :UInt64, acceptsDelta :Bool) -> (err :T.Errno, view :T.View);
-  # Answered when newer than `known`; at once for 0.
+  view @1 (known :UInt64, acceptsDelta :Bool, base :UInt64) -> (err :T.Errno, view :T.View);
+  # Answered when newer than `known`; at once for 0, and then perhaps as a delta from `base`.
   newStore @2 (name :Text, host :Text, word :Text) -> (err :T.Errno);
   # Asked by a daemon whose data directory is empty, before it makes a store there. EXIST: the newest
   # store by that name on that host is not in service, so this may be the mount point of its disk.
@@ -62,7 +62,7 @@ struct Space {
 
 interface Registration {
   beat @0 (sequence :UInt64, viewInstalled :UInt64, viewSettled :UInt64, space :Space,
-           synced :List(SyncedChain), broken :Text, bad :List(BadBlock), report :Report)
+           synced :List(SyncedChain), broken :Text, bad :List(BadBlock), report :Report, activity :Activity)
       -> (err :T.Errno, leaseMs :UInt32, view :UInt64, index :UInt64, activeMs :UInt64);
   # Every 200 ms. The daemon counts its right to serve from when it sent the one that was answered
   # (C4). viewSettled: the newest view at which every session that had ended by then has no
@@ -72,6 +72,11 @@ interface Registration {
   # in this registration, or none.
   # report: once a second; absent: as told last.
   # STALE: register anew.
+  enum Activity {
+    busy @0;      # or an older daemon
+    idle @1;      # no update is under way
+    blocked @2;   # an update waits until an absent member no longer counts as up to date (C13)
+  }
   struct Report {
     held @0 :List(Held);          # absent: still being counted, or as told last
     unreached @1 :List(UInt32);   # nodes that are online and do not answer it (H4)

@@ -15,6 +15,7 @@ interface Security {
   # certificates: the machine's, then the authorities'. leader: with NOT_LEADER, its addresses if they are known.
   leave @1 () -> (err :T.Errno, text :Text);
   # Revokes the caller's own key, after its machine has joined again with another. The connection may end before the answer.
+  # BUSY: a client's key has a session from another address.
 
   invite @2 (role :T.Role, restrictions :T.Restrictions, count :UInt32, seconds :UInt32)
       -> (err :T.Errno, text :Text, invitation :Text);
@@ -36,5 +37,5 @@ interface Security {
   token @9 (renew :Bool) -> (err :T.Errno, text :Text, token :Text);
   # For status pages.
   rename @10 (name :Text) -> (err :T.Errno, text :Text);
-  # The calling machine. It has no effect before metadata format 8.
+  # The calling machine. It has no effect before metadata format 8. EXIST: a valid key has that name.
 }

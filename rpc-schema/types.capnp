@@ -191,6 +191,7 @@ struct Member {
   # The epoch since which it has every acknowledged write of the chain (Y3): its own, where it has served
   # without a break (a restart of the last serving member with an unchanged `since` is none); that of
   # the member it was brought up from, where it joined later (Y6).
+  # 2^64 - 2, of an offline or waiting member: no update was committed since it left (C13).
 }
 
 struct Chain {

@@ -7,6 +7,8 @@ dfs_library(dfs_fuse_tests fuse dfs_mount)
 # Measured by hand: ninja wire_bench && tests/wire_bench, in a release build.
 add_executable(wire_bench EXCLUDE_FROM_ALL bench/wire_bench.cc)
 target_link_libraries(wire_bench PRIVATE dfs_common)
+add_executable(placement_bench EXCLUDE_FROM_ALL bench/placement_bench.cc)
+target_link_libraries(placement_bench PRIVATE dfs_sim)
 add_executable(loader EXCLUDE_FROM_ALL bench/loader.cc)
 target_link_libraries(loader PRIVATE dfs_transfer)
 

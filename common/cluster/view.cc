@@ -4,6 +4,8 @@
 
 #include <kj/debug.h>
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
@@ -21,6 +23,10 @@ size_t ChainInfo::servingCount() const {
   size_t count = 0;
   for (auto& m : members) count += m.state == MemberState::SERVING;
   return count;
+}
+
+bool ChainInfo::isReadOnly() const {
+  return std::ranges::count(members, kUpToDate, &ChainMember::servedFrom) != 0;
 }
 
 kj::Maybe<NodeId> ChainInfo::head() const {
@@ -166,6 +172,10 @@ void update(View& view, schema::View::Reader r) {
 }
 
 void toWire(const View& view, schema::View::Builder b) {
+  toWire(view, view.roster, b);
+}
+
+void toWire(const View& view, const Roster& roster, schema::View::Builder b) {
   b.setVersion(view.version);
   toWire(view.cluster, b.initCluster());
   uint32_t i = 0;
@@ -177,7 +187,7 @@ void toWire(const View& view, schema::View::Builder b) {
   i = 0;
   auto sessions = b.initSessions(static_cast<uint32_t>(view.sessions.size()));
   for (auto session : view.sessions) sessions.set(i++, session.value);
-  if (view.roster.mode != SecurityMode::OPEN) toWire(view.roster, b.initRoster());
+  if (roster.mode != SecurityMode::OPEN) toWire(roster, b.initRoster());
 }
 
 }  // namespace dfs

@@ -21,10 +21,12 @@ using schema::MemberState;
 
 enum class LinkFault { NONE, SLOW, DROPS_LARGE, NO_ANSWER };  // between two stores (H4)
 
+inline constexpr uint64_t kUpToDate = UINT64_MAX - 1;  // PERSISTED, as in schema::Member
+
 struct ChainMember {
   NodeId node;
   MemberState state = MemberState::OFFLINE;
-  uint64_t servedFrom = 0;  // epoch; 0: does not serve
+  uint64_t servedFrom = 0;  // epoch; 0: does not serve; or kUpToDate
   bool operator==(const ChainMember&) const = default;
 };
 
@@ -37,6 +39,7 @@ struct ChainInfo {
   bool operator==(const ChainInfo&) const = default;
 
   size_t servingCount() const;
+  bool isReadOnly() const;         // a member that does not serve counts as up to date (C13)
   kj::Maybe<NodeId> head() const;  // the first serving one
   kj::Maybe<NodeId> tail() const;  // the last serving one
   kj::Maybe<NodeId> successorOf(NodeId node) const;
@@ -98,5 +101,6 @@ void toWire(const NodeInfo& node, schema::Node::Builder b);
 View fromWire(schema::View::Reader r);
 void update(View& view, schema::View::Reader r);  // by a whole view, or a delta from its version
 void toWire(const View& view, schema::View::Builder b);
+void toWire(const View& view, const Roster& roster, schema::View::Builder b);  // with that roster
 
 }  // namespace dfs

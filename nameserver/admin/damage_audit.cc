@@ -1,6 +1,7 @@
 #include "nameserver/admin/damage_audit.h"
 
 #include "common/async/retry.h"
+#include "common/async/work_budget.h"
 #include "common/base/limits.h"
 
 #include <algorithm>
@@ -14,6 +15,7 @@ constexpr uint64_t kAuditAnswerMs = 5'000;
 constexpr uint64_t kAuditCatchUpMs = 500;
 constexpr uint64_t kAuditRestPerWork = 4;
 constexpr uint32_t kAuditRowsAtOnce = 1024;
+constexpr size_t kAuditChainsPerSlice = 512;
 constexpr size_t kDamagedPerChainMax = 4096;
 static_assert(kAuditRowsAtOnce <= kInventoryBlocksMax);
 
@@ -42,7 +44,9 @@ Task<void> DamageAudit::run() {
         .exclusiveJoin(wanted_.next());
     auto beganMs = env_.clock.bootMs();
     auto chains = due(false);
+    WorkBudget budget(env_.clock.timer(), kAuditChainsPerSlice);
     for (auto& chain : chains) {
+      co_await budget.spend(1);
       auto failure = co_await attempt(kj::Promise<void>(check(chain.first, kj::mv(chain.second))));
       KJ_IF_MAYBE(e, failure) {
         if (!mayRetry(*e))
@@ -54,22 +58,32 @@ Task<void> DamageAudit::run() {
   }
 }
 
-std::map<ChainId, DamageAudit::Blocks> DamageAudit::due(bool onlyChanged) {
-  std::map<ChainId, Blocks> reported, chains;
+std::vector<std::pair<ChainId, DamageAudit::Blocks>> DamageAudit::due(bool onlyChanged) {
+  std::map<ChainId, Blocks> reported;
+  std::set<NodeId> unreachable;
   for (auto& node : cluster_.nodes()) {
+    if (!node.beating) unreachable.insert(node.id);
     for (auto& [block, lost] : node.bad) {
       if (lost) reported[block.chain()].insert(block);
     }
   }
+  auto hinders = [&](auto& m) {
+    return m.state == MemberState::SERVING && unreachable.contains(m.node);
+  };
+  std::vector<std::pair<ChainId, Blocks>> chains;
+  auto nowMs = env_.clock.bootMs();
+  auto next = results_.begin();
   for (auto& [id, chain] : cluster_.view().chains) {
-    auto& last = results_[id];
-    auto& lost = reported[id];
+    next = results_.try_emplace(next, id);
+    auto& last = next++->second;
+    auto lost = reported.contains(id) ? reported[id] : Blocks();
     bool changed = last.epoch != chain.epoch || last.reported != lost;
     bool again = !last.files.empty() || !last.history.empty() || !lost.empty() ||
-                 env_.clock.bootMs() >= last.atMs + kAuditPeriodMs;
-    if (changed || (again && !onlyChanged)) chains[id] = kj::mv(lost);
+                 nowMs >= last.atMs + kAuditPeriodMs;
+    if (!changed && (!again || onlyChanged)) continue;
+    if (chain.servingCount() != 0 && std::ranges::none_of(chain.members, hinders))
+      chains.emplace_back(id, kj::mv(lost));
   }
-  std::erase_if(chains, [this](auto& chain) { return servers(chain.first).empty(); });
   return chains;
 }
 

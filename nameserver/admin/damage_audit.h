@@ -42,7 +42,7 @@ class DamageAudit {
   };
 
   Task<void> run();
-  std::map<ChainId, Blocks> due(bool onlyChanged);  // each with its reported blocks
+  std::vector<std::pair<ChainId, Blocks>> due(bool onlyChanged);  // each with its reported blocks
   std::vector<NodeId> servers(ChainId chain);       // empty unless all of them are reachable
   Task<void> check(ChainId chain, Blocks reported);
   Task<void> ask(NodeId node, const Blocks& reported, std::vector<Suspect>& suspects);

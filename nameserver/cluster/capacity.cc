@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <unordered_set>
 
 namespace dfs {
 namespace {
@@ -27,9 +28,13 @@ template <typename DomainOf>
 size_t fewestDomains(const View& view, size_t replicas, DomainOf domainOf) {
   // A chain that could not spread out still takes blocks. Members that are yet to come are assumed to lie apart.
   auto fewest = replicas;
+  std::vector<uint64_t> domains;
   for (auto& [id, chain] : view.chains) {
-    std::set<uint64_t> domains;
-    for (auto& m : chain.members) domains.insert(domainOf(m.node));
+    domains.clear();
+    for (auto& m : chain.members) {
+      auto domain = domainOf(m.node);
+      if (std::ranges::count(domains, domain) == 0) domains.push_back(domain);
+    }
     fewest = std::min(fewest, domains.size() + replicas - std::min(replicas, chain.members.size()));
   }
   return fewest;
@@ -61,14 +66,15 @@ Space usableSpace(const View& view, const std::map<NodeId, StoreSpace>& stores, 
 }
 
 Space totalSpace(const View& view, const NodeBook& book, const ChainPlan& plan) {
-  std::set<NodeId> members;
+  std::unordered_set<uint64_t> members;
   for (auto& [id, chain] : view.chains) {
-    for (auto& m : chain.members) members.insert(m.node);
+    for (auto& m : chain.members) members.insert(m.node.value);
+    if (members.size() == view.nodes.size()) break;
   }
   bool settled = true;
   std::map<NodeId, StoreSpace> stores;
   for (auto& [id, node] : view.nodes) {
-    if (!members.empty() && members.count(id) == 0) continue;  // replaced or drained
+    if (!members.empty() && members.count(id.value) == 0) continue;  // replaced or drained
     auto heard = book.find(id);
     if (heard != nullptr && heard->space.total != 0) stores[id] = heard->space;
     if (heard == nullptr && node.online && book.nowMs() - book.startMs() < kSpaceSettleMs)

@@ -2,7 +2,6 @@
 
 #include "common/base/limits.h"
 #include "common/cluster/moment.h"
-#include "nameserver/cluster/spread.h"
 
 #include <kj/debug.h>
 #include <algorithm>
@@ -11,6 +10,7 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kChainIdMax = (1u << kChainBits) - 1;
+constexpr size_t kCandidatesMax = 64;  // for a member: the least used that lie apart
 
 uint64_t mixed(uint64_t x) {
   // The finalizer of splitmix64 (Steele, Lea, Flood 2014).
@@ -20,110 +20,107 @@ uint64_t mixed(uint64_t x) {
   return x ^ (x >> 31);
 }
 
-class Maker {
- public:
-  Maker(const View& view, const std::vector<NodeId>& usable, const ChainPlan& plan, uint64_t seed)
-      : spread_(view),
-        plan_(plan),
-        seed_(seed),
-        nodes_(usable),
-        lastId_(firstAfter(leapOf(view.version, kVersionBits), kChainBits)) {
-    for (auto node : nodes_) used_[node] = inAnyChain_[node] = 0;
-    for (auto& [id, chain] : view.chains) {
-      lastId_ = std::max(lastId_, id.value);
-      if (inPlan(chain, plan)) count(chain);
-      for (auto& m : chain.members) inAnyChain_[m.node] += 1;
-    }
-  }
-
-  bool needed() const {
-    uint64_t places = 0;
-    for (auto& [node, count] : used_) places += count;
-    return places < nodes_.size() * kChainsPerNode &&
-           std::any_of(nodes_.begin(), nodes_.end(),
-                       [&](NodeId n) { return inAnyChain_.at(n) < kChainsPerNode / 2; });
-  }
-
-  std::vector<ChainInfo> make(size_t countMax) {
-    std::vector<ChainInfo> chains;
-    while (lastId_ < kChainIdMax && chains.size() < countMax) {
-      auto first = *std::min_element(nodes_.begin(), nodes_.end(), [&](NodeId a, NodeId b) {
-        return std::pair(used_.at(a), tie(a)) < std::pair(used_.at(b), tie(b));
-      });
-      if (used_.at(first) >= kChainsPerNode) break;
-      chains.push_back(chainFrom(first));
-    }
-    return chains;
-  }
-
- private:
-  uint64_t tie(NodeId node) const { return mixed(seed_ ^ mixed(lastId_ << 32 ^ node.value)); }
-  uint64_t pairs(NodeId a, NodeId b) const {
-    auto found = pairs_.find(std::minmax(a, b));
-    return found == pairs_.end() ? 0 : found->second;
-  }
-
-  void count(const ChainInfo& chain) {
+bool chainsAreMissing(const View& view, const std::vector<NodeId>& usable, const ChainPlan& plan) {
+  if (usable.empty() || usable.size() < plan.members) return false;
+  if (view.chains.size() >= chainsMax(plan.replicas)) return false;
+  struct Count {
+    uint64_t planned = 0, all = 0;  // all: also those that healing has yet to fit to the plan
+  };
+  std::unordered_map<uint64_t, Count> counts;
+  for (auto& [id, chain] : view.chains) {
     for (auto& m : chain.members) {
-      if (used_.count(m.node) != 0) used_[m.node] += 1;
-      for (auto& other : chain.members) {
-        if (m.node < other.node) pairs_[{m.node, other.node}] += 1;
-      }
+      auto& count = counts[m.node.value];
+      count = {count.planned + inPlan(chain, plan), count.all + 1};
     }
-    if (!chain.members.empty()) heads_[chain.members[0].node] += 1;
   }
-
-  kj::Maybe<NodeId> partner(const std::vector<NodeId>& chosen) const {
-    kj::Maybe<NodeId> best;
-    std::tuple<uint32_t, uint64_t, uint64_t, uint64_t> bestScore;
-    for (auto node : nodes_) {
-      if (std::find(chosen.begin(), chosen.end(), node) != chosen.end()) continue;
-      uint64_t together = 0;
-      for (auto c : chosen) together += pairs(c, node);
-      auto with = chosen;
-      with.push_back(node);
-      auto score = std::tuple(spread_.lack(with, with.size()), together, used_.at(node), tie(node));
-      if (best == nullptr || score < bestScore) {
-        best = node;
-        bestScore = score;
-      }
-    }
-    return best;
-  }
-
-  ChainInfo chainFrom(NodeId first) {
-    std::vector<NodeId> chosen{first};
-    while (chosen.size() < plan_.members) {
-      chosen.push_back(KJ_ASSERT_NONNULL(partner(chosen), "too few daemons for a chain"));
-    }
-    std::sort(chosen.begin(), chosen.end(), [&](NodeId a, NodeId b) {
-      auto headsOf = [&](NodeId n) { return heads_.count(n) == 0 ? 0 : heads_.at(n); };
-      return std::pair(headsOf(a), tie(a)) < std::pair(headsOf(b), tie(b));
-    });
-    ChainInfo chain{ChainId(++lastId_), 1, plan_.replicas, {}};
-    for (auto node : chosen) chain.members.push_back({node, MemberState::SERVING, 1});
-    count(chain);
-    return chain;
-  }
-
-  const Spread spread_;
-  const ChainPlan plan_;
-  const uint64_t seed_;
-  const std::vector<NodeId> nodes_;
-  std::map<NodeId, uint64_t> used_;
-  std::map<NodeId, uint64_t> inAnyChain_;  // also those that healing has yet to fit to the plan
-  std::map<NodeId, uint64_t> heads_;
-  std::map<std::pair<NodeId, NodeId>, uint64_t> pairs_;
-  uint64_t lastId_;
-};
+  uint64_t places = 0;
+  for (auto node : usable) places += counts[node.value].planned;
+  return places < usable.size() * kChainsPerNode && std::ranges::any_of(usable, [&](NodeId n) {
+           return counts[n.value].all < kChainsPerNode / 2;
+         });
+}
 
 }  // namespace
+
+ChainMaker::ChainMaker(const View& view, const std::vector<NodeId>& usable, const ChainPlan& plan,
+                       uint64_t seed)
+    : spread_(view),
+      plan_(plan),
+      seed_(seed),
+      lastId_(firstAfter(leapOf(view.version, kVersionBits), kChainBits)) {
+  if (!chainsAreMissing(view, usable, plan)) return;
+  chainsLeft_ = chainsMax(plan.replicas) - view.chains.size();
+  for (auto node : usable) uses_[node.value] = {};
+  for (auto& [id, chain] : view.chains) {
+    lastId_ = std::max(lastId_, id.value);
+    if (inPlan(chain, plan)) count(chain);
+  }
+  for (auto node : usable) byPlaces_.insert(rankOf(node));
+}
+
+uint64_t ChainMaker::tie(NodeId node) const {
+  return mixed(seed_ ^ mixed(lastId_ << 32 ^ node.value));
+}
+
+ChainMaker::Rank ChainMaker::rankOf(NodeId node) const {
+  auto places = uses_.at(node.value).places;
+  return {places, mixed(places << 32 ^ node.value), node};
+}
+
+void ChainMaker::count(const ChainInfo& chain) {
+  for (auto& m : chain.members) {
+    auto& use = uses_[m.node.value];
+    use.places += 1;
+    use.heads += m.node == chain.members[0].node;
+    for (auto& other : chain.members) {
+      if (other.node != m.node) use.partners.push_back(other.node);
+    }
+  }
+}
+
+NodeId ChainMaker::nextMember(std::vector<NodeId> chosen) const {
+  std::optional<std::tuple<uint32_t, uint64_t, uint64_t, uint64_t, NodeId>> best;
+  size_t candidates = 0;
+  for (auto [places, order, node] : byPlaces_) {
+    if (std::ranges::count(chosen, node) != 0) continue;
+    chosen.push_back(node);
+    auto lack = spread_.lack(chosen, chosen.size());
+    chosen.pop_back();
+    if (best && lack > std::get<0>(*best)) continue;
+    uint64_t together = 0;
+    for (auto other : chosen) together += std::ranges::count(uses_.at(other.value).partners, node);
+    auto score = std::tuple(lack, together, places, tie(node), node);
+    if (!best || score < *best) best = score;
+    if (lack == 0 && ++candidates == kCandidatesMax) break;
+  }
+  KJ_ASSERT(best.has_value(), "too few daemons for a chain");
+  return std::get<NodeId>(*best);
+}
+
+std::optional<ChainInfo> ChainMaker::next() {
+  if (chainsLeft_ == 0 || lastId_ >= kChainIdMax) return std::nullopt;
+  if (std::get<0>(*byPlaces_.begin()) >= kChainsPerNode) return std::nullopt;
+  --chainsLeft_;
+  std::vector<NodeId> chosen;
+  while (chosen.size() < plan_.members) chosen.push_back(nextMember(chosen));
+  std::ranges::sort(chosen, {},
+                    [this](NodeId n) { return std::pair(uses_.at(n.value).heads, tie(n)); });
+  ChainInfo chain{ChainId(++lastId_), 1, plan_.replicas, {}};
+  for (auto node : chosen) {
+    chain.members.push_back({node, MemberState::SERVING, 1});
+    byPlaces_.erase(rankOf(node));
+  }
+  count(chain);
+  for (auto node : chosen) byPlaces_.insert(rankOf(node));
+  return chain;
+}
 
 ChainPlan planFor(const View& view, uint8_t wantedReplicas) {
   uint32_t wanted = wantedReplicas != 0 ? wantedReplicas : view.nodes.size() >= 2 ? 2 : 1;
   wanted = std::min(wanted, kReplicasMax);
   auto members = std::min<size_t>(wanted, std::max<size_t>(1, view.nodes.size()));
   for (auto& [id, chain] : view.chains) {
+    if (members == wanted) break;
     // While one takes the place of another there is one more.
     if (chain.replicas == wanted)
       members = std::max(members, std::min<size_t>(chain.members.size(), wanted));
@@ -142,11 +139,10 @@ bool inPlan(const ChainInfo& chain, const ChainPlan& plan) {
 
 std::vector<ChainInfo> missingChains(const View& view, const std::vector<NodeId>& usable,
                                      const ChainPlan& plan, uint64_t seed) {
-  if (usable.empty() || usable.size() < plan.members) return {};
-  if (view.chains.size() >= chainsMax(plan.replicas)) return {};
-  Maker maker(view, usable, plan, seed);
-  if (!maker.needed()) return {};
-  return maker.make(chainsMax(plan.replicas) - view.chains.size());
+  ChainMaker maker(view, usable, plan, seed);
+  std::vector<ChainInfo> chains;
+  while (auto chain = maker.next()) chains.push_back(kj::mv(*chain));
+  return chains;
 }
 
 }  // namespace dfs

@@ -3,7 +3,9 @@
 //
 // Invariant: deterministic; ties are broken by a hash of the seed.
 
-#include "common/cluster/view.h"
+#include "nameserver/cluster/spread.h"
+
+#include <optional>
 
 namespace dfs {
 
@@ -20,10 +22,38 @@ bool inPlan(const ChainInfo& chain, const ChainPlan& plan);
 // Whether new blocks go there: its wanted count is the plan's, and it has as many members as the
 // largest chain with that count.
 
+class ChainMaker {
+  // Chains are missing when one of the `usable` daemons is in fewer than half of kChainsPerNode chains, and all of them on
+  // average in fewer than kChainsPerNode of the plan (else it gets places in those that are there: healing.h): so many that each of them is in kChainsPerNode.
+  // Members as far apart as they can be (spread.h); pairs and heads spread evenly.
+ public:
+  ChainMaker(const View& view, const std::vector<NodeId>& usable, const ChainPlan& plan,
+             uint64_t seed);
+  std::optional<ChainInfo> next();  // none: nothing more is missing, or too few daemons
+
+ private:
+  struct Use {
+    uint64_t places = 0, heads = 0;
+    std::vector<NodeId> partners;  // once for each common chain
+  };
+  using Rank = std::tuple<uint64_t, uint64_t, NodeId>;
+
+  uint64_t tie(NodeId node) const;
+  Rank rankOf(NodeId node) const;
+  void count(const ChainInfo& chain);
+  NodeId nextMember(std::vector<NodeId> chosen) const;
+
+  const Spread spread_;
+  const ChainPlan plan_;
+  const uint64_t seed_;
+  uint64_t lastId_;
+  size_t chainsLeft_ = 0;
+  std::unordered_map<uint64_t, Use> uses_;
+  std::set<Rank> byPlaces_;  // the usable daemons
+};
+
 std::vector<ChainInfo> missingChains(const View& view, const std::vector<NodeId>& usable,
                                      const ChainPlan& plan, uint64_t seed);
-// Made when one of the `usable` daemons is in fewer than half of kChainsPerNode chains, and all of them on
-// average in fewer than kChainsPerNode of the plan (else it gets places in those that are there: healing.h): so many that each of them is in kChainsPerNode.
-// Members as far apart as they can be (spread.h); pairs and heads spread evenly. Empty: nothing is missing, or too few daemons.
+// All that a ChainMaker makes.
 
 }  // namespace dfs

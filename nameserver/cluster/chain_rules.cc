@@ -2,6 +2,8 @@
 
 #include "nameserver/meta/may_be_behind.h"
 
+#include <kj/debug.h>
+
 #include <algorithm>
 #include <tuple>
 
@@ -27,6 +29,7 @@ class Step {
   }
 
   ChainInfo run(const ChainInfo& before) {
+    judgeUpToDate();
     forgetLostMemory();
     bool moved = judgeChosen();
     moved |= judgeServing();
@@ -55,8 +58,30 @@ class Step {
     m.servedFrom = 0;
   }
 
+  void judgeUpToDate() {
+    bool blocked =
+        std::ranges::any_of(next_.members, [this](auto& m) { return report(m.node).blocked; });
+    for (auto& m : next_.members) {
+      if (m.servedFrom != kUpToDate) continue;
+      bool returns = presence(m) == Presence::RESTARTED ||
+                     (presence(m) == Presence::ALIVE && m.state == MemberState::OFFLINE);
+      // After a crash it may lack writes that the others have synced since.
+      if (blocked || (returns && !report(m.node).untouched)) m.servedFrom = 0;
+      if (returns) m.state = MemberState::WAITING;
+    }
+  }
+
+  bool serveUpToDate() {
+    auto found = std::ranges::find_if(
+        next_.members, [this](auto& m) { return m.servedFrom == kUpToDate && here(presence(m)); });
+    if (found == next_.members.end()) return false;
+    serveWithout(*found);
+    return true;
+  }
+
   void forgetLostMemory() {
     for (auto& m : next_.members) {
+      if (m.servedFrom == kUpToDate) continue;
       if (presence(m) == Presence::RESTARTED && report(m.node).sinceChanged && !behind(m))
         m.servedFrom = 0;
     }
@@ -66,9 +91,11 @@ class Step {
     // True if the set of serving members is no longer the same.
     size_t alive = 0;
     size_t lost = 0;
+    bool othersIdle = true;
     for (auto& m : next_.members) {
       if (m.state != MemberState::SERVING) continue;
       alive += presence(m) == Presence::ALIVE;
+      othersIdle = othersIdle && (presence(m) == Presence::GONE || report(m.node).idle);
       lost += presence(m) == Presence::GONE || presence(m) == Presence::RESTARTED;
     }
     if (lost == 0) return false;
@@ -78,6 +105,7 @@ class Step {
         m.state = MemberState::LAST_SERVING;
       } else if (presence(m) == Presence::GONE || presence(m) == Presence::RESTARTED) {
         retire(m);
+        if (othersIdle && presence(m) == Presence::GONE) m.servedFrom = kUpToDate;
       }
     }
     return true;
@@ -126,6 +154,7 @@ class Step {
       if (presence(m) == Presence::UNKNOWN) return false;  // invariant 3: not too early
       if (here(presence(m))) back.push_back(&m);
     }
+    if (back.empty()) return serveUpToDate();
     auto all = [&](auto is) { return std::all_of(back.begin(), back.end(), is); };
     if (all([](auto m) { return behind(*m); })) return false;
     if (all([&](auto m) { return report(m->node).untouched && !behind(*m); })) {
@@ -165,15 +194,17 @@ class Step {
     for (auto& m : next_.members) {
       if (m.state != MemberState::SERVING && (m.state != MemberState::SYNCING || before == nullptr))
         continue;
-      bool cut = before != nullptr && apart(before->node, m.node) &&
-                 presence(*before) == Presence::ALIVE && presence(m) == Presence::ALIVE;
-      if (cut) {
+      if (before != nullptr && apart(before->node, m.node)) {
         bool served = m.state == MemberState::SERVING;
         auto blame = [this](NodeId n) {
           return std::pair(report(n).suspicion, report(n).apart.size());
         };
-        retire(served && blame(before->node) > blame(m.node) ? *before : m);
-        return served;
+        bool firstGoes = served && blame(before->node) > blame(m.node);
+        // The one to blame may well be late with its heartbeats too.
+        if (presence(firstGoes ? m : *before) == Presence::ALIVE) {
+          retire(firstGoes ? *before : m);
+          return served;
+        }
       }
       before = &m;
     }
@@ -217,7 +248,9 @@ class Step {
       if (m.state != MemberState::WAITING || !here(presence(m)) ||
           apart(next_.tail().orDefault(NodeId()), m.node))
         continue;
-      m.state = MemberState::SYNCING;
+      bool hasSource = report(KJ_ASSERT_NONNULL(next_.tail())).presence == Presence::ALIVE;
+      if (m.servedFrom == kUpToDate && !hasSource) continue;
+      m = {m.node, MemberState::SYNCING};
       return;
     }
   }
@@ -232,7 +265,14 @@ class Step {
                                  [&](auto& m) { return presence(m) == Presence::RESTARTED; });
     if (!restarted && next_ == before) return before;
     next_.epoch = before.epoch + 1;
+    // One that begins to serve may commit what an outage has left, or be an older daemon.
+    bool anyBegins = std::ranges::any_of(next_.members, [&](auto& m) {
+      return m.state == MemberState::SERVING &&
+             (presence(m) == Presence::RESTARTED ||
+              KJ_ASSERT_NONNULL(before.stateOf(m.node)) != m.state);
+    });
     for (auto& m : next_.members) {
+      if (anyBegins && m.servedFrom == kUpToDate) m.servedFrom = 0;
       if (m.state == MemberState::SERVING && (m.servedFrom == 0 || behind(m)))
         m.servedFrom = next_.epoch;
     }
@@ -276,6 +316,7 @@ ChainInfo withForgottenCopy(const ChainInfo& chain, NodeId node) {
     if (m.state == MemberState::SYNCING && chain.servingCount() != 0)
       m.state = MemberState::WAITING;
     bool out = m.state == MemberState::WAITING || m.state == MemberState::OFFLINE;
+    if (out) m.servedFrom = 0;
     if (!out || m.node == node) m = toBeCompared(chain, m);
   }
   next.epoch += 1;

@@ -4,7 +4,7 @@
 // Invariants:
 //   1. The epoch grows with every change, and with every new start of a member (C4).
 //   2. A member whose state is OFFLINE, WAITING or SYNCING serves again only by way of SYNCING and
-//      its own word that all it was given is on its disk (Y6). At most one is SYNCING.
+//      its own word that all it was given is on its disk (Y6), or by 7. At most one is SYNCING.
 //   3. LAST_SERVING members are exactly those that served together when service ended. Nothing was
 //      acknowledged after that, for an acknowledgement needs each of them; so each is whole, and the
 //      chain goes on with any one of them and with nobody else. They and SERVING ones never stand
@@ -13,6 +13,8 @@
 //   5. A SYNCING member beside LAST_SERVING ones is the chosen one of them: it compares what it has
 //      with theirs before it serves, and is one of them again if it goes.
 //   6. Of two neighbours that are alive and apart one waits, and is not brought up behind one from which it is apart.
+//   7. A member that leaves an idle chain is kUpToDate, and the others commit nothing while it is (C13). If it returns
+//      from a clean stop and all that served last are gone, it serves in their place.
 //
 // Why one whole member is enough after all have restarted (C5): what was published had been synced
 // on each of them (Y1), and what was not is kept by its writers, whom Y3 tells to write it again.
@@ -44,6 +46,7 @@ struct MemberReport {
   std::set<NodeId> apart = {};  // stores that it does not reach, or they it (H4)
   bool lacksRoom = false;       // for what another member has more of this chain
   Suspicion suspicion = {};
+  bool idle = false, blocked = false;  // as in schema::Registration::Activity
 };
 
 using ChainReports = std::map<NodeId, MemberReport>;
@@ -63,6 +66,6 @@ ChainInfo nextChain(const ChainInfo& chain, const ChainReports& reports);
 // The same if nothing changes, else with epoch + 1. A member without a report is UNKNOWN.
 //
 // servedFrom: of a SERVING member as in the schema; of a LAST_SERVING one kept while its since is
-// unchanged and 0 after that; 0 otherwise.
+// unchanged and 0 after that; otherwise 0 or kUpToDate.
 
 }  // namespace dfs

@@ -15,9 +15,8 @@ ClusterParts::ClusterParts(Env& env, kj::Own<ClusterState> state, Replicator& re
       proposer_(env, replicator),
       membership_(env, *state_, proposer_, book_, options),
       reclaim_(env, *state_, proposer_, book_, membership_),
-      leash_(
-          kj::refcounted<Leash>(Leash::Ends{membership_, book_, replicator, *state_, witnesses_})) {
-}
+      leash_(kj::refcounted<Leash>(
+          Leash::Ends{membership_, book_, replicator, *state_, witnesses_, viewBudget_})) {}
 
 ClusterParts::~ClusterParts() noexcept(false) {
   leash_->cut();

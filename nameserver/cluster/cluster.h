@@ -116,6 +116,7 @@ class Cluster {
   virtual kj::Promise<void> viewAfter(uint64_t version) = 0;  // resolves when the view is newer
   virtual void viewMayHaveChanged() = 0;
   // After a command that others proposed and that changes the view (sessions).
+  virtual void chainWritten(ChainId id) = 0;  // to the metadata: only such chains are read again
   virtual void writeView(uint64_t base, Audience audience, schema::View::Builder b) = 0;
 
   virtual bool admits(const Moment& heard) = 0;

@@ -27,6 +27,7 @@ class ClusterParts final : public Cluster {
   }
   kj::Promise<void> viewAfter(uint64_t version) override { return membership_.viewAfter(version); }
   void viewMayHaveChanged() override { membership_.viewMayHaveChanged(); }
+  void chainWritten(ChainId id) override { state_->chainWritten(id); }
   void writeView(uint64_t base, Audience audience, schema::View::Builder b) override {
     membership_.writeView(base, audience, b);
   }
@@ -36,7 +37,8 @@ class ClusterParts final : public Cluster {
   Moment moment() override { return state_->moment(); }
   kj::Promise<Moment> outrun() override { return witnesses_.outrun(); }
   kj::Promise<void> witnessed() override {
-    return membership_.settled(state_->viewVersion())
+    // After a failover it is enough that they have registered: one may be crawling (H4).
+    return membership_.settled(options_.predecessorMs == 0 ? state_->viewVersion() : 0)
         .exclusiveJoin(env_.clock.timer().afterDelay(kNodesSettleMs * kj::MILLISECONDS));
   }
   kj::Promise<void> settled(uint64_t version) override { return membership_.settled(version); }
@@ -66,6 +68,7 @@ class ClusterParts final : public Cluster {
   Proposer proposer_;
   Membership membership_;
   Reclaim reclaim_;
+  WorkBudget viewBudget_{env_.clock.timer(), kRecordsPerSlice / 2};
   kj::Own<Leash> leash_;
 };
 

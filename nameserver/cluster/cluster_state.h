@@ -19,6 +19,8 @@ class ClusterState {
   virtual Queries::Leap lastLeap() { return {}; }
   virtual uint64_t viewVersion() = 0;
   virtual View view() = 0;
+  virtual void chainWritten(ChainId) {}
+  virtual View changedView() { return view(); }  // may lack chains not written since the last call
   virtual std::vector<SessionId> endedSessions() = 0;
   virtual std::vector<SessionId> unfencedSessions() = 0;
   virtual std::vector<std::pair<BlockId, BlockId>> blockRanges(SessionId session) = 0;
@@ -46,6 +48,8 @@ class QueriesState final : public ClusterState {
   Queries::Leap lastLeap() override { return queries_.lastLeap(); }
   uint64_t viewVersion() override { return queries_.viewVersion(); }
   View view() override { return queries_.view(); }
+  void chainWritten(ChainId id) override { written_.insert(id); }
+  View changedView() override { return queries_.viewWith(std::exchange(written_, {})); }
   std::vector<SessionId> endedSessions() override { return queries_.endedSessions(); }
   std::vector<SessionId> unfencedSessions() override { return queries_.unfencedSessions(); }
   std::vector<std::pair<BlockId, BlockId>> blockRanges(SessionId session) override {
@@ -73,6 +77,7 @@ class QueriesState final : public ClusterState {
  private:
   Queries& queries_;
   Replicator& replicator_;
+  std::set<ChainId> written_;
 };
 
 }  // namespace dfs

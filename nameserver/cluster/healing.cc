@@ -6,6 +6,7 @@
 #include <kj/debug.h>
 
 #include <algorithm>
+#include <functional>
 #include <tuple>
 #include <unordered_map>
 
@@ -18,6 +19,8 @@ constexpr uint64_t kSpareBytes = uint64_t(32)
                                  << 20;  // left to a store that takes a chain without need
 constexpr size_t kMembersMax = size_t(2) * kReplicasMax;
 constexpr size_t kTakersMax = 16;  // that are the emptiest, and as many again from different zones
+constexpr size_t kWindowStores = 64;  // among which a replacement is looked for first
+constexpr size_t kFullSearchesMax = 32;
 constexpr double kNearlyFull = 0.9;
 
 using Nodes = std::vector<NodeId>;
@@ -52,6 +55,7 @@ struct Store {
   double capacity;  // bytes: what it holds and what it can still take
   uint64_t load = 0;
   uint64_t places = 0;
+  uint64_t fairPlaces = 0;  // the mean of the cluster, or of its zone if that is less
   uint64_t comingBytes = 0;
   size_t coming[2] = {};  // chains, by whether they lack a copy
 
@@ -69,47 +73,83 @@ struct Store {
 class Healer {
  public:
   Healer(const View& view, const StoreLooks& looks, uint8_t replicasMin, uint8_t replicasMax)
-      : view_(view), spread_(view) {
+      : view_(view),
+        spread_(view),
+        replicasMin_(replicasMin),
+        replicasMax_(replicasMax),
+        window_(view.version) {
     for (auto& [id, look] : looks) {
       stores_.emplace(id, Store{id, look, view.nodes.at(id).role.duty,
                                 static_cast<double>(look.heldBytes() + look.room + 1)});
       all_.push_back(byNumber_[id.value] = &stores_.at(id));
       counted_ = counted_ && (look.counted || !look.alive);
     }
-    for (auto& [id, chain] : view.chains) {
-      if (chain.replicas >= replicasMin && chain.replicas <= replicasMax && atRest(chain)) {
-        auto bytes = resting_.emplace_back(&chain, bytesOf(chain)).second;
-        for (auto& m : chain.members) store(m.node).count(bytes);
-        continue;
-      }
-      auto& next = chains_.emplace_back(chain);
-      if (chain.servingCount() != 0)
-        next.replicas = std::clamp(next.replicas, replicasMin, replicasMax);
-      for (auto& m : chain.members) enter(next, m);
-    }
   }
 
-  Healing run() {
-    for (auto& chain : chains_) letGo(chain);
-    for (auto& chain : chains_) expectLeaver(chain);
-    for (bool lacking : {true, false}) {
-      for (auto& chain : chains_) {
-        if (lacks(chain) == lacking) replace(chain);
-      }
-    }
-    findMean();
-    if (counted_) rebalance();
-    for (auto& chain : chains_) tally(chain);
-    tallyFilling();
-    for (auto& chain : chains_) {
-      if (chain == view_.chains.at(chain.id)) continue;
-      chain.epoch += 1;
-      result_.changed.push_back(kj::mv(chain));
-    }
-    return kj::mv(result_);
+  size_t advance() {
+    // Does a little, and tells how much, in records visited. 0: it is done.
+    work_ = 1;
+    while (pass_ < passes_.size() && !passes_[pass_]()) ++pass_;
+    return pass_ < passes_.size() ? work_ : 0;
   }
+  Healing result() { return kj::mv(result_); }
 
  private:
+  using Pass = std::function<bool()>;  // takes one step; false: there was none left
+
+  template <typename Items, typename Visit> Pass each(Items& items, Visit visit) {
+    return [&items, visit, next = std::optional<decltype(items.begin())>()]() mutable {
+      if (!next) next = items.begin();
+      if (*next == items.end()) return false;
+      visit(*(*next)++);
+      return true;
+    };
+  }
+  Pass once(void (Healer::*step)()) {
+    return [this, step]() {
+      (this->*step)();
+      return false;
+    };
+  }
+
+  std::vector<Pass> makePasses() {
+    auto replaceIf = [this](bool lacking) {
+      return [this, lacking](ChainInfo& chain) {
+        if (lacks(chain) == lacking) replace(chain);
+      };
+    };
+    return {each(view_.chains, [this](auto& entry) { survey(entry.second); }),
+            each(chains_, [this](auto& chain) { letGo(chain); }),
+            each(chains_, [this](auto& chain) { expectLeaver(chain); }),
+            each(chains_, replaceIf(true)),
+            each(chains_, replaceIf(false)),
+            once(&Healer::findMeans),
+            once(&Healer::chooseTakers),
+            each(chains_, [this](auto& chain) { rebalance(chain); }),
+            each(resting_, [this](auto& one) { rebalanceResting(*one.first, one.second); }),
+            each(chains_, [this](auto& chain) { tally(chain); }),
+            once(&Healer::tallyFilling),
+            each(chains_, [this](auto& chain) { collect(chain); })};
+  }
+
+  void survey(const ChainInfo& chain) {
+    if (chain.replicas >= replicasMin_ && chain.replicas <= replicasMax_ && atRest(chain)) {
+      auto bytes = resting_.emplace_back(&chain, bytesOf(chain)).second;
+      for (auto& m : chain.members) store(m.node).count(bytes);
+      return;
+    }
+    auto& next = chains_.emplace_back(chain);
+    if (chain.servingCount() != 0)
+      next.replicas = std::clamp(next.replicas, replicasMin_, replicasMax_);
+    for (auto& m : chain.members) enter(next, m);
+  }
+
+  void collect(ChainInfo& chain) {
+    if (chain == view_.chains.at(chain.id)) return;
+    chain.epoch += 1;
+    result_.changed.push_back(kj::mv(chain));
+  }
+
   // --- how things stand
 
   Store& store(NodeId node) { return *byNumber_.at(node.value); }
@@ -174,14 +214,24 @@ class Healer {
     s.places -= 1;
   }
 
-  void findMean() {
+  void findMeans() {
+    struct Sum {
+      uint64_t places = 0, stores = 0;
+    } all;
+    std::map<size_t, Sum> zones;
     double load = 0, capacity = 1;
     for (auto& [id, s] : stores_) {
       if (!s.takes()) continue;
       load += static_cast<double>(s.load);
       capacity += s.capacity;
+      for (auto* sum : {&all, &zones[spread_.zoneOf(id)]})
+        *sum = {sum->places + s.places, sum->stores + 1};
     }
     mean_ = load / capacity;
+    for (auto& [id, s] : stores_) {
+      auto zone = zones[spread_.zoneOf(id)];
+      if (s.takes()) s.fairPlaces = std::min(all.places / all.stores, zone.places / zone.stores);
+    }
   }
   bool wants(const Store& s) const {
     return s.takes() && (s.duty == Duty::FILLING || s.fill() < mean_ - kUneven);
@@ -243,6 +293,7 @@ class Healer {
   Choice emptiest(const std::vector<Store*>& among, const ChainInfo& chain, uint64_t spareBytes,
                   Fits fits) {
     Choice best;
+    work_ += among.size() / 2;
     auto bytes = bytesOf(chain);
     // In a large cluster a rebuild is fastest if each store takes little. It is evened out later.
     bool spreadsWork = lacks(chain) && all_.size() > kTakersMax;
@@ -269,6 +320,18 @@ class Healer {
     return best;
   }
 
+  template <typename Fits> Choice replacement(const ChainInfo& chain, Fits fits) {
+    if (all_.size() > kWindowStores) {
+      std::vector<Store*> some;
+      window_ += 1;
+      for (size_t i = 0; i < kWindowStores; ++i)
+        some.push_back(all_[(window_ + i * all_.size() / kWindowStores) % all_.size()]);
+      auto choice = emptiest(some, chain, kBlockBytes, fits);
+      if (choice.node || ++fullSearches_ > kFullSearchesMax) return choice;
+    }
+    return emptiest(all_, chain, kBlockBytes, fits);
+  }
+
   bool add(ChainInfo& chain, NodeId node) {
     // True also if it has to wait for its turn.
     if (!node) return false;
@@ -285,7 +348,7 @@ class Healer {
     auto staying = membersOf(chain, [&](auto& m) { return stays(chain, m); });
     if (staying.size() < chain.replicas) {
       auto lack = spread_.lack(staying, chain.replicas);
-      auto choice = emptiest(all_, chain, kBlockBytes, [&](NodeId id) {
+      auto choice = replacement(chain, [&](NodeId id) {
         return spread_.lack(with(staying, id), chain.replicas) <= lack;
       });
       if (!add(chain, choice.node)) untaken_[chain.id] = choice.why;
@@ -297,7 +360,7 @@ class Healer {
       return m.state == MemberState::WAITING && comes(chain, m) && store(m.node).look.apart.empty();
     });
     if (syncing != chain.members.end() && next != chain.members.end() && hopeless(chain, *syncing))
-      std::swap(syncing->node, next->node);
+      *next = {std::exchange(syncing->node, next->node), MemberState::WAITING, 0};
   }
 
   void chooseTakers() {
@@ -330,21 +393,20 @@ class Healer {
       return false;  // the taker would be the one to leave
     // New blocks come with places in chains, also in empty ones.
     if (bytes == 0)
-      return to.duty == Duty::FILLING && to.places < kChainsPerNode && to.places + 1 < from.places;
+      return to.duty == Duty::FILLING && to.places < kChainsPerNode &&
+             to.places + 1 < from.places && from.places > from.fairPlaces;
     return (wants(to) || overfull(from)) && to.fill(bytes) <= from.fill(-bytes);
   }
 
-  void rebalance() {
-    chooseTakers();
-    for (auto& chain : chains_) {
-      if (atRest(chain) && !spreadOut(chain)) evenOut(chain);
-    }
-    for (auto [chain, bytes] : resting_) {
-      if (!mayMove(*chain, bytes)) continue;
-      auto next = *chain;
-      if (!spreadOut(next)) evenOut(next);
-      if (next != *chain) chains_.push_back(kj::mv(next));
-    }
+  void rebalance(ChainInfo& chain) {
+    if (counted_ && atRest(chain) && !spreadOut(chain)) evenOut(chain);
+  }
+
+  void rebalanceResting(const ChainInfo& chain, uint64_t bytes) {
+    if (!counted_ || !mayMove(chain, bytes)) return;
+    auto next = chain;
+    rebalance(next);
+    if (next != chain) chains_.push_back(kj::mv(next));
   }
 
   bool spreadOut(ChainInfo& chain) {
@@ -417,6 +479,8 @@ class Healer {
 
   const View& view_;
   const Spread spread_;
+  const uint8_t replicasMin_, replicasMax_;
+  size_t window_, fullSearches_ = 0;
   std::map<NodeId, Store> stores_;
   std::unordered_map<uint64_t, Store*> byNumber_;
   std::vector<Store*> all_, takers_;
@@ -427,12 +491,25 @@ class Healer {
   bool counted_ = true;
   bool underWay_ = false, othersAway_ = false;  // of some chain
   Healing result_;
+  std::vector<Pass> passes_ = makePasses();
+  size_t pass_ = 0, work_ = 0;
 };
 
 }  // namespace
 
 Healing heal(const View& view, const StoreLooks& stores, uint8_t replicasMin, uint8_t replicasMax) {
-  return Healer(view, stores, replicasMin, replicasMax).run();
+  Healer healer(view, stores, replicasMin, replicasMax);
+  while (healer.advance() != 0) continue;
+  return healer.result();
+}
+
+Task<Healing> healInSlices(const View& view, const StoreLooks& stores, uint8_t replicasMin,
+                           uint8_t replicasMax, WorkBudget& budget) {
+  Healer healer(view, stores, replicasMin, replicasMax);
+  for (auto work = view.chains.size() + 1; work != 0; work = healer.advance()) {
+    if (budget.exhausts(work)) co_await budget.pause();
+  }
+  co_return healer.result();
 }
 
 }  // namespace dfs

@@ -11,8 +11,10 @@
 //   3. No move brings copies closer together (spread.h).
 //   4. A move that evens out leaves the giver at least as full as the taker, so nothing moves back.
 //   5. A store gets kChainsComingMax chains at a time that lack a copy, and as many others. A chain that is stuck takes no such place.
-//   6. A call takes time in proportion to the chains: only a few stores are considered for moves without need.
+//   6. A call takes time in proportion to the chains: in a large cluster only some stores are considered for each.
 
+#include "common/async/task.h"
+#include "common/async/work_budget.h"
 #include "nameserver/cluster/store_look.h"
 
 namespace dfs {
@@ -49,5 +51,8 @@ struct Healing {
 Healing heal(const View& view, const StoreLooks& stores, uint8_t replicasMin,
              uint8_t replicasMax = UINT8_MAX);
 // The replica count of each serving chain is first brought within these bounds.
+Task<Healing> healInSlices(const View& view, const StoreLooks& stores, uint8_t replicasMin,
+                           uint8_t replicasMax, WorkBudget& budget);
+// REQUIRES: the arguments outlive it, and the view's chains do not change meanwhile.
 
 }  // namespace dfs

@@ -2,6 +2,7 @@
 
 #include "nameserver/cluster/healing.h"
 
+#include "nameserver/cluster/chain_maker.h"
 #include "nameserver/cluster/progress.h"
 #include "nameserver/cluster/spread.h"
 #include "tests/sim/world/sim_random.h"
@@ -88,6 +89,33 @@ TEST(Healing, InALargeClusterAnEmptyDiskGetsNoMoreOfARebuildThanOthers) {
   std::map<NodeId, int> received;
   for (auto& chain : heal(w.view, w.stores, 2).changed) ++received[chain.members.back().node];
   EXPECT_EQ(received.size(), 58U);
+}
+
+TEST(Healing, StoresThatJoinOneByOneGetAboutAsManyChainsEach) {
+  HealingWorld w("a");
+  std::vector<NodeId> all{NodeId(1)};
+  for (uint64_t id = 2; id <= 16; ++id) {
+    all.emplace_back(id);
+    w.node(id) = {.id = NodeId(id), .host = std::to_string(id), .role = {Duty::FILLING}};
+    w.store(id) = w.store(1);
+    for (auto& chain : missingChains(w.view, all, planFor(w.view, 2), 1)) w.put(chain, 0);
+    w.settle();
+    w.node(id).role = {};
+  }
+  std::map<NodeId, int> places;
+  for (auto& [id, chain] : w.view.chains) {
+    for (auto& member : chain.members) ++places[member.node];
+  }
+  for (auto [node, count] : places) EXPECT_NEAR(count, 100, 20) << node.value;
+}
+
+TEST(Healing, InALargeClusterTheOnlyStoreThatFitsIsFound) {
+  HealingWorld w("bb" + std::string(200, 'a'));
+  for (uint64_t id = 3; id < 3 + kChainsComingMax; ++id) w.chain(id, {{id, SERVING}, {1, OFFLINE}});
+  w.lose(1);
+  auto changed = heal(w.view, w.stores, 2).changed;
+  EXPECT_EQ(changed.size(), kChainsComingMax);
+  for (auto& chain : changed) EXPECT_EQ(chain.members.back().node, NodeId(2));
 }
 
 TEST(Healing, AStoreThatIsLostGetsAnotherInItsPlaceAndIsForgottenWhenThatServes) {

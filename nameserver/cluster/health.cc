@@ -5,25 +5,63 @@
 #include "nameserver/meta/may_be_behind.h"
 
 #include <algorithm>
+#include <unordered_map>
 
 namespace dfs {
 namespace {
+
+constexpr size_t kForecastChainsMax = 256;
 
 struct Effect {
   size_t chains = 0;
   size_t fewer = 0;    // serve with fewer copies than wanted
   size_t waiting = 0;  // serve nobody
+  size_t toResync = 0;
+  std::string symptom;
+  Work replacement;  // if it does not come back; of a sample of its chains
 };
+using Effects = std::unordered_map<uint64_t, Effect>;  // by node
 
-Effect effectOf(const View& view, NodeId node) {
-  Effect effect;
-  for (auto& [id, chain] : view.chains) {
-    if (chain.stateOf(node) == nullptr) continue;
-    effect.chains += 1;
-    effect.waiting += chain.servingCount() == 0;
-    effect.fewer += chain.servingCount() != 0 && chain.servingCount() < chain.replicas;
+void forecastReplacements(Effects& effects, const HealthFacts& f) {
+  std::set<NodeId> awaited;
+  for (auto& [id, look] : f.looks) {
+    if (look.gone && !look.lost) awaited.insert(id);
   }
-  return effect;
+  if (awaited.empty()) return;
+  View sample{.nodes = f.view.nodes};
+  StoreLooks then;
+  for (auto& [id, look] : f.looks) {
+    then[id] = {look.alive, look.gone, look.gone, false, look.room, {}, look.bad, look.apart};
+  }
+  for (auto& [id, chain] : f.view.chains) {
+    if (sample.chains.size() == kForecastChainsMax) break;
+    if (std::ranges::none_of(chain.members, [&](auto& m) { return awaited.contains(m.node); }))
+      continue;
+    sample.chains[id] = chain;
+    for (auto& m : chain.members) then[m.node].held[id] = f.looks.at(m.node).heldOf(id);
+  }
+  for (auto& [id, work] : heal(sample, then, 0).ofStore) effects[id.value].replacement = work;
+}
+
+Effects effectsOf(const HealthFacts& f) {
+  Effects effects;
+  for (auto& [id, chain] : f.view.chains) {
+    auto serving = chain.servingCount();
+    for (auto& m : chain.members) {
+      auto& effect = effects[m.node.value];
+      effect.chains += 1;
+      if (serving >= chain.replicas) continue;  // at most it moves
+      (serving == 0 ? effect.waiting : effect.fewer) += 1;
+      effect.toResync += m.state == MemberState::SYNCING || m.state == MemberState::WAITING;
+    }
+  }
+  for (auto& [id, symptom] : symptoms(f.view, f.book)) effects[id.value].symptom = symptom;
+  auto failures = partialFailures(f.view, f.book);
+  for (auto& [id, failure] : failures) {
+    if (isToBlame(failures, id)) effects[id.value].toResync = 0;  // not before it is repaired
+  }
+  forecastReplacements(effects, f);
+  return effects;
 }
 
 std::string effectText(const Effect& e) {
@@ -37,7 +75,8 @@ std::string effectText(const Effect& e) {
   return text.empty() ? "all data available" : text + "; all data available";
 }
 
-void addReplacement(HealthSentence& s, const HealthFacts& f, const NodeInfo& node) {
+void addReplacement(HealthSentence& s, const HealthFacts& f, const NodeInfo& node,
+                    const Work& work) {
   // What becomes of the copies of a store that is away, unless it comes back before.
   auto moving = f.moves.ofStore.find(node.id);
   if (moving != f.moves.ofStore.end()) {
@@ -56,12 +95,9 @@ void addReplacement(HealthSentence& s, const HealthFacts& f, const NodeInfo& nod
     s.doing +=
         "; it is in maintenance, and not replaced before " + isoTime(node.role.maintainedUntilSec);
   } else if (f.options.replaceAfterMs != 0) {
-    auto then = f.looks;
-    then[node.id].lost = true;
-    auto work = heal(f.view, then, 0).ofStore[node.id];
     auto waits =
         f.options.replaceAfterMs - std::min(f.options.replaceAfterMs, f.book.goneMs(node.id));
-    if (work.stuck == work.chains) {
+    if (work.stuck != 0 && work.stuck == work.chains) {
       s.doing += std::string("; it cannot be replaced: ") + wordsOf(work.why).reason;
       return;
     }
@@ -71,11 +107,11 @@ void addReplacement(HealthSentence& s, const HealthFacts& f, const NodeInfo& nod
   }
 }
 
-void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const NodeInfo& node) {
+void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const NodeInfo& node,
+                  const Effect& effect) {
   auto& view = f.view;
   auto& book = f.book;
   auto heard = book.find(node.id);
-  auto effect = effectOf(view, node.id);
   if (effect.chains == 0 && node.role.duty == Duty::DRAINING) return;
   uint64_t since = book.nowMs() - book.silentMs(node.id);
   HealthSentence s;
@@ -98,7 +134,7 @@ void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const 
   } else {
     s.code = "STORE_DOWN";
     s.what = node.name + " is unreachable";
-    if (auto symptom = symptomOf(view, book, node.id); !symptom.empty()) s.what += ": " + symptom;
+    if (!effect.symptom.empty()) s.what += ": " + effect.symptom;
     s.doing = "when it returns, it resyncs and serves again";
     s.advice = "start dfs-storaged on " + node.host + ", or check the network to it";
     if (view.roster.roleOf(node.machine) == Role::REVOKED) {
@@ -108,7 +144,7 @@ void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const 
     }
   }
   if (effect.chains != 0) {
-    addReplacement(s, f, node);
+    addReplacement(s, f, node, effect.replacement);
   } else {
     s.doing = "other stores have its replicas; when it returns, it is used again";
     s.advice += "; if it is gone for good: dfs node remove " + node.name + " --yes";
@@ -117,23 +153,21 @@ void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const 
   all.push_back(kj::mv(s));
 }
 
-void unheard(std::vector<HealthSentence>& all, const View& view, const NodeBook& book,
+void unheard(std::vector<HealthSentence>& all, const Effect& effect, const NodeBook& book,
              const NodeInfo& node) {
   // A short silence is nothing yet; but after a start of this server nobody can say that all is well before the store has spoken.
   auto heard = book.find(node.id);
   if (heard != nullptr && heard->lastBeatMs != 0) return;
   all.push_back({false, "STORE_UNHEARD",
-                 node.name + " has not reported since this name server started",
-                 effectText(effectOf(view, node.id)),
+                 node.name + " has not reported since this name server started", effectText(effect),
                  "it counts as down " + std::to_string(kNodesSettleMs / 1000) +
                      " s after the start unless it reports",
                  "wait", book.startMs()});
 }
 
-bool waitsForItsDisk(std::vector<HealthSentence>& all, const View& view, const NodeBook& book,
+bool waitsForItsDisk(std::vector<HealthSentence>& all, const Effect& effect, const NodeBook& book,
                      const NodeInfo& node) {
   KJ_IF_MAYBE(word, book.emptyWord(node.id)) {
-    auto effect = effectOf(view, node.id);
     all.push_back({effect.waiting != 0, "STORE_EMPTY",
                    "dfs-storaged finds an empty directory where " + node.name + " should be",
                    effectText(effect), "it waits, and continues as soon as the disk is mounted",
@@ -145,19 +179,13 @@ bool waitsForItsDisk(std::vector<HealthSentence>& all, const View& view, const N
   return false;
 }
 
-void inService(std::vector<HealthSentence>& all, const View& view, const NodeBook& book,
+void inService(std::vector<HealthSentence>& all, const Effect& effect, const NodeBook& book,
                const NodeInfo& node) {
-  size_t toGo = 0;
-  for (auto& [id, chain] : view.chains) {
-    if (chain.servingCount() >= chain.replicas) continue;  // it only moves
-    KJ_IF_MAYBE(state, chain.stateOf(node.id)) {
-      toGo += *state == MemberState::SYNCING || *state == MemberState::WAITING;
-    }
-  }
-  if (toGo != 0) {
-    all.push_back({false, "STORE_SYNCING",
-                   node.name + " is resyncing: " + std::to_string(toGo) + " chains remaining",
-                   effectText(effectOf(view, node.id)), "it catches up automatically", "wait", 0});
+  if (effect.toResync != 0) {
+    all.push_back(
+        {false, "STORE_SYNCING",
+         node.name + " is resyncing: " + std::to_string(effect.toResync) + " chains remaining",
+         effectText(effect), "it catches up automatically", "wait", 0});
   }
   auto heard = book.find(node.id);
   if (heard != nullptr && heard->registration != 0 && heard->space.full()) {
@@ -268,21 +296,23 @@ std::vector<HealthSentence> clusterHealth(const HealthFacts& facts) {
   std::vector<HealthSentence> all;
   waitingChains(all, view, book);
   badBlocks(all, view, book);
+  auto effects = effectsOf(facts);
   for (auto& [id, node] : view.nodes) {
+    auto& effect = effects[id.value];
     auto presence = book.presence(node);
-    if (presence != Presence::ALIVE && waitsForItsDisk(all, view, book, node)) continue;
+    if (presence != Presence::ALIVE && waitsForItsDisk(all, effect, book, node)) continue;
     // A person has said that it is lost: who waits for "ok" after changing a disk must not hear it before the copies are made.
     if (presence == Presence::UNKNOWN && node.role.duty == Duty::SUPERSEDED)
       presence = Presence::GONE;
     switch (presence) {
       case Presence::GONE:
-        outOfService(all, facts, node);
+        outOfService(all, facts, node, effect);
         break;
       case Presence::UNKNOWN:
-        unheard(all, view, book, node);
+        unheard(all, effect, book, node);
         break;
       default:
-        inService(all, view, book, node);
+        inService(all, effect, book, node);
         break;
     }
   }

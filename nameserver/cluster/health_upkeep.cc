@@ -94,18 +94,18 @@ void apart(Sentences& all, const HealthFacts& f) {
              " another store takes its place, where there is one";
   }
   auto failures = partialFailures(f.view, f.book);
+  auto texts = symptoms(f.view, f.book);
   for (auto& [id, failure] : failures) {
     if (!isToBlame(failures, id)) continue;
     auto& node = f.view.nodes.at(id);
-    all.push_back(
-        {false, "STORE_IMPAIRED",
-         node.name + " on " + node.host + " is impaired: " + symptomOf(f.view, f.book, id),
-         "its chains continue without it wherever they have another replica",
-         "it resyncs when the fault is repaired",
-         (failure.suspicion.diskStalls ? "check that disk on "
-                                       : "check the firewall, MTU and cabling of ") +
-             node.host,
-         failure.apart.begin()->second});
+    all.push_back({false, "STORE_IMPAIRED",
+                   node.name + " on " + node.host + " is impaired: " + texts.at(id),
+                   "its chains continue without it wherever they have another replica",
+                   "it resyncs when the fault is repaired",
+                   (failure.suspicion.diskStalls ? "check that disk on "
+                                                 : "check the firewall, MTU and cabling of ") +
+                       node.host,
+                   failure.apart.begin()->second});
   }
   for (auto& [id, failure] : failures) {
     for (auto& [other, sinceMs] : failure.apart) {
@@ -125,14 +125,15 @@ void apart(Sentences& all, const HealthFacts& f) {
 void replicasTogether(Sentences& all, const HealthFacts& f) {
   Spread spread(f.view);
   std::map<std::string, size_t> chains;  // by the host or zone that they share
+  std::vector<NodeId> serving;
   for (auto& [id, chain] : f.view.chains) {
-    std::vector<NodeId> serving;
-    bool hasData = false;
+    serving.clear();
     for (auto& member : chain.members) {
       if (member.state == MemberState::SERVING) serving.push_back(member.node);
-      hasData = hasData || f.looks.at(member.node).heldOf(id) != 0;
     }
-    if (!hasData || spread.lack(serving, chain.replicas) == 0) continue;
+    auto hasData = [&f, of = id](auto& m) { return f.looks.at(m.node).heldOf(of) != 0; };
+    if (spread.lack(serving, chain.replicas) == 0 || std::ranges::none_of(chain.members, hasData))
+      continue;
     std::set<std::string> seen, shared;
     for (auto one : serving) {
       auto& node = f.view.nodes.at(one);

@@ -1,5 +1,6 @@
 #include "nameserver/cluster/membership.h"
 
+#include "common/cluster/versions.h"
 #include "nameserver/cluster/fence.h"
 #include "nameserver/cluster/standstill.h"
 
@@ -12,6 +13,7 @@ constexpr uint64_t kTickMs = 100;
 constexpr uint64_t kHealMs = 1'000;
 // How long stores are away, and how full, changes without an event.
 constexpr size_t kChainsPerCommand = 1000;  // some 150 bytes each: below kEntryBytesMax
+constexpr size_t kRecordsPerMove = 8;  // that are visited in the time that a chain's rules take
 static_assert(kChainsPerCommand * 250 <= kEntryBytesMax);
 
 std::string addressText(const NodeInfo& node) {
@@ -26,32 +28,6 @@ const NodeInfo* byUuid(const View& view, const Uuid& uuid) {
 }
 
 }  // namespace
-
-kj::Promise<void> Waiters::wait(uint64_t number) {
-  if (waiting_.size() >= kSessionsMax + kNodesMax) {
-    forgetCancelled();
-    if (waiting_.size() >= kSessionsMax + kNodesMax) {
-      return KJ_EXCEPTION(OVERLOADED, "too many wait for the view");
-    }
-  }
-  auto paf = kj::newPromiseAndFulfiller<void>();
-  waiting_.emplace(number, kj::mv(paf.fulfiller));
-  return kj::mv(paf.promise);
-}
-
-void Waiters::reached(uint64_t number) {
-  while (!waiting_.empty() && waiting_.begin()->first <= number) {
-    auto fulfiller = kj::mv(waiting_.begin()->second);
-    waiting_.erase(waiting_.begin());
-    fulfiller->fulfill();
-  }
-}
-
-void Waiters::forgetCancelled() {
-  for (auto it = waiting_.begin(); it != waiting_.end();) {
-    it = it->second->isWaiting() ? std::next(it) : waiting_.erase(it);
-  }
-}
 
 Membership::Membership(Env& env, ClusterState& state, Proposer& proposer, NodeBook& book,
                        ClusterOptions options)
@@ -68,8 +44,7 @@ Membership::Membership(Env& env, ClusterState& state, Proposer& proposer, NodeBo
 
 void Membership::viewMayHaveChanged() {
   if (state_.viewVersion() == view_.version) return;
-  auto before = std::exchange(view_, state_.view());
-  if (changes_.record(before, view_)) dirty_ = true;
+  if (changes_.advance(view_, state_.changedView())) dirty_ = true;
   viewWaiters_.reached(view_.version);
   checkReady();
 }
@@ -204,7 +179,11 @@ void Membership::stepFailed(kj::Exception&& e) {
 Task<void> Membership::step() {
   viewMayHaveChanged();
   for (auto& e : enrolling_) e.taken = true;
-  for (auto& e : enrolling_) admitOrRefuse(e);
+  for (auto& e : enrolling_) {
+    if (!e.taken) break;
+    admitOrRefuse(e);
+    co_await budget_.spend(view_.nodes.size() / kRecordsPerMove);
+  }
   std::map<NodeId, Presence> now;
   for (auto& [id, node] : view_.nodes) now[id] = book_.presence(node);
   if (!dirty_ && now == seen_) {
@@ -278,7 +257,8 @@ void Membership::admitOrRefuse(Enrolling& e) {
                   "the cluster has " + std::to_string(kStoresMax) +
                       " stores, which is the limit; remove one, or combine disks into one store");
   }
-  if (known == nullptr) return;
+  e.isNew = known == nullptr;
+  if (e.isNew) return;
   bool newStart = e.node.incarnation != known->incarnation;
   bool olderDisk = newStart && e.disk.olderThan(known->incarnation);
   auto heard = book_.find(known->id);
@@ -305,9 +285,7 @@ Task<void> Membership::enrollNewStores() {
   // Unknown stores get their numbers; they are in no chain yet.
   std::vector<NodeInfo> fresh;
   for (auto& e : enrolling_) {
-    if (!e.taken || e.refused || byUuid(view_, e.node.uuid) != nullptr ||
-        view_.removed.count(e.node.uuid) != 0)
-      continue;
+    if (!e.isNew) continue;
     auto node = e.node;
     node.id = NodeId();
     node.online = true;
@@ -323,7 +301,23 @@ Task<void> Membership::enrollNewStores() {
   viewMayHaveChanged();
 }
 
-ChainReports Membership::reportsFor(const ChainInfo& chain, const StoreLooks& stores) {
+Membership::Admitted Membership::admitted() const {
+  std::map<Uuid, const Enrolling*> taken;
+  for (auto& e : enrolling_) {
+    if (e.taken && !e.refused) taken[e.node.uuid] = &e;
+  }
+  Admitted all;
+  for (auto& [id, node] : view_.nodes) {
+    if (taken.contains(node.uuid)) all[id] = taken.at(node.uuid);
+  }
+  return all;
+}
+
+ChainReports Membership::reportsFor(const ChainInfo& chain, const StoreLooks& stores,
+                                    const Admitted& arriving) {
+  using Activity = schema::Registration::Activity;
+  // An older leader would never end a read-only state.
+  bool mayBeReadOnly = KJ_ASSERT_NONNULL(state_.cluster()).format >= kNameStoreFormatOfHolds;
   ChainReports reports;
   uint64_t most = 0;
   for (auto& m : chain.members) {
@@ -337,7 +331,7 @@ ChainReports Membership::reportsFor(const ChainInfo& chain, const StoreLooks& st
     auto known = seen_.find(m.node);
     report.presence = known == seen_.end() ? Presence::UNKNOWN : known->second;
     auto& look = stores.at(m.node);
-    for (auto& [other, forLong] : look.apart) report.apart.insert(other);
+    for (auto& [other, forLong] : look.apart) report.apart.insert(report.apart.end(), other);
     report.suspicion = look.suspicion;
     report.lacksRoom = look.counted && look.heldOf(chain.id) < most &&
                        look.heldOf(chain.id) + look.room < most + kBlockBytes;
@@ -347,9 +341,11 @@ ChainReports Membership::reportsFor(const ChainInfo& chain, const StoreLooks& st
       report.asksToServe = ask != heard->asks.end() && ask->second == chain.epoch;
       report.canCompare = heard->canCompare;
       report.untouched = heard->untouched.count(chain.id) != 0;
+      report.idle = mayBeReadOnly && heard->activity == Activity::IDLE;
+      report.blocked = heard->activity == Activity::BLOCKED;
     }
-    for (auto& e : enrolling_) {
-      if (!e.taken || e.refused || e.node.uuid != node->uuid) continue;
+    if (arriving.contains(m.node)) {
+      auto& e = *arriving.at(m.node);
       bool sinceChanged = e.node.since != node->since;
       bool restarted = e.node.incarnation != node->incarnation || sinceChanged;
       if (restarted) {
@@ -365,33 +361,47 @@ ChainReports Membership::reportsFor(const ChainInfo& chain, const StoreLooks& st
   return reports;
 }
 
-Task<void> Membership::moveChains() {
-  std::vector<ChainInfo> moved;
-  auto stores = looks();
+std::vector<ChainId> Membership::chainsThatMayMove(const StoreLooks& stores,
+                                                   const Admitted& arriving) {
   std::set<NodeId> troubled;
   for (auto& [id, presence] : seen_) {
     bool isApart = stores.contains(id) && !stores.at(id).apart.empty();
-    if (presence != Presence::ALIVE || isApart) troubled.insert(id);
+    if (presence == Presence::GONE || isApart) troubled.insert(id);
   }
   bool restores = false;
-  for (auto& e : enrolling_) {
-    if (auto node = byUuid(view_, e.node.uuid)) troubled.insert(node->id);
-    restores = restores || !e.disk.forgotten.empty();
+  for (auto [id, e] : arriving) {
+    auto& known = view_.nodes.at(id);
+    if (e->node.incarnation != known.incarnation || e->node.since != known.since)
+      troubled.insert(id);
+    restores = restores || !e->disk.forgotten.empty();
   }
   auto isWell = [&](auto& m) {
     return m.state == MemberState::SERVING && !troubled.contains(m.node);
   };
+  std::vector<ChainId> chains;
   for (auto& [id, chain] : view_.chains) {
-    if (!restores && std::ranges::all_of(chain.members, isWell)) continue;
-    auto next = chain;
-    for (auto& e : enrolling_) {
-      auto node = e.taken && !e.refused && e.disk.forgotten.count(id) != 0
-                      ? byUuid(view_, e.node.uuid)
-                      : nullptr;
-      if (node != nullptr && !e.olderDisk) next = withForgottenCopy(next, node->id);
-    }
-    next = nextChain(next, reportsFor(next, stores));
-    if (next.epoch != chain.epoch) moved.push_back(kj::mv(next));
+    if (restores || !std::ranges::all_of(chain.members, isWell)) chains.push_back(id);
+  }
+  return chains;
+}
+
+Task<void> Membership::moveChains() {
+  std::vector<ChainInfo> moved;
+  auto stores = looks();
+  auto arriving = admitted();
+  std::map<ChainId, std::vector<NodeId>> forgotten;
+  for (auto [id, e] : arriving) {
+    if (e->olderDisk) continue;
+    for (auto chain : e->disk.forgotten) forgotten[chain].push_back(id);
+  }
+  auto chains = chainsThatMayMove(stores, arriving);
+  co_await budget_.spend(view_.chains.size());
+  for (auto id : chains) {
+    auto next = view_.chains.at(id);
+    for (auto node : forgotten[id]) next = withForgottenCopy(next, node);
+    next = nextChain(next, reportsFor(next, stores, arriving));
+    if (next.epoch != view_.chains.at(id).epoch) moved.push_back(kj::mv(next));
+    co_await budget_.spend(kRecordsPerMove);
   }
   if (!moved.empty()) {
     KJ_LOG(INFO, "chains are reconfigured", moved.size());
@@ -474,9 +484,11 @@ Task<void> Membership::finishEnrolling() {
         answer.why = "the name server refused the record of this daemon";
       }
     }
+    auto work = (e.disk.untouched ? view_.chains.size() : view_.nodes.size()) / kRecordsPerMove;
     e.done->fulfill(kj::mv(answer));
     enrolling_.pop_front();
     dirty_ = true;  // it is alive now
+    co_await budget_.spend(work);
   }
 }
 
@@ -499,7 +511,13 @@ std::vector<NodeId> Membership::usableNodes() const {
 Task<void> Membership::makeChains() {
   auto usable = usableNodes();
   if (view_.chains.empty() && usable.size() < options_.nodesExpected) co_return;
-  auto chains = missingChains(view_, usable, plan(), view_.cluster.low ^ view_.cluster.high);
+  ChainMaker maker(view_, usable, plan(), view_.cluster.low ^ view_.cluster.high);
+  co_await budget_.spend(view_.chains.size());
+  std::vector<ChainInfo> chains;
+  while (auto chain = maker.next()) {
+    chains.push_back(kj::mv(*chain));
+    co_await budget_.spend(usable.size() / kRecordsPerMove);
+  }
   if (chains.empty()) co_return;
   KJ_LOG(INFO, "new chains", chains.size(), usable.size());
   auto err = co_await putChains(kj::mv(chains));
@@ -517,6 +535,7 @@ Task<Errno> Membership::putChains(std::vector<ChainInfo> chains) {
     auto outcome = co_await proposer_.propose(kj::mv(message));
     auto err = outcome->getRoot<schema::Outcome>().getErr();
     if (err != Errno::OK) co_return err;
+    viewMayHaveChanged();
   }
   co_return Errno::OK;
 }

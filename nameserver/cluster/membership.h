@@ -9,17 +9,22 @@
 //      answered (C4): a leader that dies between the two leaves a record by which the next one sees
 //      the new incarnation again.
 
+#include "common/async/work_budget.h"
 #include "nameserver/cluster/chain_maker.h"
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/cluster/cluster_state.h"
 #include "nameserver/cluster/node_book.h"
 #include "nameserver/cluster/orders.h"
 #include "nameserver/cluster/proposer.h"
+#include "nameserver/cluster/waiters.h"
 
 #include <algorithm>
 #include <list>
 
 namespace dfs {
+
+inline constexpr size_t kRecordsPerSlice =
+    4096;  // chains or nodes that are visited without a pause
 
 struct Enrolled {
   Errno err = Errno::OK;
@@ -41,19 +46,6 @@ struct DiskReport {
     return !saw.empty() && saw[0] < incarnation &&
            std::find(saw.begin(), saw.end(), incarnation) == saw.end();
   }
-};
-
-class Waiters {
-  // Those who wait for a number to be reached: a version of the view, a fence.
- public:
-  kj::Promise<void> wait(uint64_t number);  // OVERLOADED beyond kSessionsMax + kNodesMax
-  bool empty() const { return waiting_.empty(); }
-  uint64_t least() const { return waiting_.begin()->first; }
-  void reached(uint64_t number);  // wakes all at or below
-  void forgetCancelled();
-
- private:
-  std::multimap<uint64_t, kj::Own<kj::PromiseFulfiller<void>>> waiting_;
 };
 
 class Membership final : private kj::TaskSet::ErrorHandler {
@@ -92,8 +84,10 @@ class Membership final : private kj::TaskSet::ErrorHandler {
     kj::Own<kj::PromiseFulfiller<Enrolled>> done;
     bool taken = false;  // by the step that runs
     bool refused = false;
+    bool isNew = false;
     bool olderDisk = false;  // C11
   };
+  using Admitted = std::map<NodeId, const Enrolling*>;  // by the step that runs
   struct Ordered {
     NodeOrder order;
     kj::Own<kj::PromiseFulfiller<OrderAnswer>> done;
@@ -114,7 +108,10 @@ class Membership final : private kj::TaskSet::ErrorHandler {
   void refuse(Enrolling& e, Errno err, std::string why);
   void noteLost();
   void noteDisk(NodeId node, const DiskReport& disk);
-  ChainReports reportsFor(const ChainInfo& chain, const StoreLooks& stores);
+  Admitted admitted() const;
+  std::vector<ChainId> chainsThatMayMove(const StoreLooks& stores, const Admitted& arriving);
+  ChainReports reportsFor(const ChainInfo& chain, const StoreLooks& stores,
+                          const Admitted& arriving);
   std::vector<NodeId> usableNodes() const;
   void checkFences();
   void checkReady();
@@ -123,7 +120,8 @@ class Membership final : private kj::TaskSet::ErrorHandler {
   // membership_duties.cc
   Task<void> followOrders();
   Task<OrderAnswer> setReplicas(NodeOrder order);
-  Healing planHealing(const StoreLooks& stores);
+  Task<std::vector<ChainInfo>> planHealing(const StoreLooks& stores);
+  // The chains to change; it updates moves(). The caller keeps `stores`.
   Task<void> writeEpochs();
   Task<Errno> carryOut(Verdict verdict);
   void takeDiskAsItIs(NodeId node);
@@ -138,6 +136,7 @@ class Membership final : private kj::TaskSet::ErrorHandler {
   const ClusterOptions options_;
   View view_;
   ViewChanges changes_;
+  WorkBudget budget_{env_.clock.timer(), kRecordsPerSlice};
   std::map<NodeId, Presence> seen_;  // what the last whole step knew
   Moves moves_;
   uint64_t healedMs_ = 0;  // when healChains() ran last

@@ -66,7 +66,8 @@ Task<void> Membership::followOrders() {
       KJ_REQUIRE(err == Errno::OK, "an order could not be written", nameOf(err));
       if (order.what == schema::Admin::Order::GIVE_UP_DISK) takeDiskAsItIs(order.node);
       // Who asks next sees what follows from it.
-      moves_.see(planHealing(looks()), book_.nowMs());
+      auto stores = looks();
+      co_await planHealing(stores);
     }
     orders_.front().done->fulfill(kj::mv(answer));
   }
@@ -84,16 +85,20 @@ Task<OrderAnswer> Membership::setReplicas(NodeOrder order) {
   KJ_REQUIRE(err == Errno::OK, "the replica count could not be written", nameOf(err));
   viewMayHaveChanged();
   // Health must not say "ok" between this answer and the first new replica.
-  moves_.see(planHealing(looks()), book_.nowMs());
+  auto stores = looks();
+  co_await planHealing(stores);
   co_return answer;
 }
 
-Healing Membership::planHealing(const StoreLooks& stores) {
+Task<std::vector<ChainInfo>> Membership::planHealing(const StoreLooks& stores) {
   auto replicas = plan().replicas;
+  uint8_t replicasMax = UINT8_MAX;  // "auto" never lowers the count of a chain
   KJ_IF_MAYBE(cluster, state_.cluster()) {
-    if (cluster->replicas != 0) return heal(view_, stores, replicas, replicas);
+    if (cluster->replicas != 0) replicasMax = replicas;
   }
-  return heal(view_, stores, replicas);  // "auto" never lowers the count of a chain
+  auto healing = co_await healInSlices(view_, stores, replicas, replicasMax, budget_);
+  moves_.see(healing, book_.nowMs());
+  co_return kj::mv(healing.changed);
 }
 
 Task<Errno> Membership::carryOut(Verdict verdict) {
@@ -161,13 +166,10 @@ Task<void> Membership::adoptChains() {
   // Those that were made after the backup: their blocks are kept (N6), so they must be mended and moved like others.
   std::map<ChainId, ChainInfo> found;
   auto epoch = firstAfter(leapOf(view_.version, kVersionBits), kVersionBits);
-  for (auto& e : enrolling_) {
-    for (auto& [id, node] : view_.nodes) {
-      if (!e.taken || e.refused || e.olderDisk || node.uuid != e.node.uuid) continue;
-      for (auto chain : e.disk.forgotten) {
-        if (view_.chain(chain) == nullptr)
-          found[chain] = {chain, epoch, plan().replicas, {{id, MemberState::LAST_SERVING, 0}}};
-      }
+  for (auto [id, e] : admitted()) {
+    for (auto chain : e->disk.forgotten) {
+      if (!e->olderDisk && view_.chain(chain) == nullptr)
+        found[chain] = {chain, epoch, plan().replicas, {{id, MemberState::LAST_SERVING, 0}}};
     }
   }
   std::vector<ChainInfo> chains;
@@ -197,15 +199,14 @@ NodeRole Membership::nextRole(const NodeInfo& node, const StoreLook& look) {
 Task<void> Membership::healChains() {
   healedMs_ = book_.nowMs();
   auto stores = looks();
-  auto healing = planHealing(stores);
-  moves_.see(healing, healedMs_);
+  auto changed = co_await planHealing(stores);
   std::vector<NodeInfo> nodes;
   for (auto& [id, node] : view_.nodes) {
     auto role = nextRole(node, stores.at(id));
     if (role != node.role) nodes.emplace_back(node).role = role;
   }
-  if (!healing.changed.empty()) KJ_LOG(INFO, "chains get or lose a member", healing.changed.size());
-  auto err = co_await putChains(kj::mv(healing.changed));
+  if (!changed.empty()) KJ_LOG(INFO, "chains get or lose a member", changed.size());
+  auto err = co_await putChains(kj::mv(changed));
   for (auto& node : nodes) {
     if (err == Errno::OK) err = co_await putNode(node);
   }

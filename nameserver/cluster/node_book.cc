@@ -43,6 +43,12 @@ bool NodeBook::usable(const NodeInfo& node) const {
   return presence(node) == Presence::ALIVE;
 }
 
+bool NodeBook::isHeard(const NodeInfo& node) const {
+  auto now = presence(node);
+  if (now != Presence::UNKNOWN) return now == Presence::ALIVE;
+  return nowMs() >= deafUntilMs_ && find(node.id) != nullptr && find(node.id)->registration != 0;
+}
+
 uint64_t NodeBook::silentMs(NodeId node) const {
   auto heard = find(node);
   bool never = heard == nullptr || heard->lastBeatMs == 0;

@@ -53,6 +53,7 @@ struct Heard {
   uint64_t outAt = 0;  // the view by which a daemon that is gone had left its chains; 0: not yet
   StoreSpace space;
   std::string broken;
+  schema::Registration::Activity activity = {};
   std::map<BlockId, bool>
       bad;  // copies there that do not match their sums; whether no other is good
   uint64_t badSinceMs = 0;
@@ -84,6 +85,7 @@ class NodeBook {
 
   Presence presence(const NodeInfo& node) const;
   bool usable(const NodeInfo& node) const;  // alive, with a store in order
+  bool isHeard(const NodeInfo& node) const;  // or only late, for reasons of its own
   uint64_t silentMs(NodeId node) const;     // since its last beat, or since this server's start
   uint64_t goneMs(NodeId node) const;       // since it was heard in order; 0: it was not found GONE
   std::map<NodeId, StoreLatency> latencies(const View& view) const;  // of those not GONE

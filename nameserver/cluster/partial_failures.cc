@@ -12,7 +12,7 @@ constexpr uint32_t kHealthyDiskUs = 500'000;
 using LiveStores = std::map<NodeId, const Heard*>;
 
 void addLinkFaults(PartialFailures& all, const View& view, const LiveStores& live, uint64_t nowMs) {
-  std::map<NodeId, std::set<std::string>> hosts;
+  std::map<NodeId, std::set<std::string>> hosts, accusers;
   auto forEachFault = [&live](auto visit) {
     for (auto [id, heard] : live) {
       for (auto& [other, link] : heard->faultyLinks) {
@@ -23,15 +23,22 @@ void addLinkFaults(PartialFailures& all, const View& view, const LiveStores& liv
   forEachFault([&](NodeId from, NodeId to, auto&) {
     hosts[from].insert(view.node(to)->host);
     hosts[to].insert(view.node(from)->host);
+    accusers[to].insert(view.node(from)->host);
   });
+  auto isConfined = [&](NodeId a, NodeId b) {
+    return (hosts[a].size() > 1) != (hosts[b].size() > 1);
+  };
   bool allHaveProbed = false;
   forEachFault([&](NodeId from, NodeId to, auto& link) {
-    if (link.fault == LinkFault::SLOW && (hosts[from].size() > 1) == (hosts[to].size() > 1)) return;
-    all[from].apart[to] = all[to].apart[from] = link.sinceMs;
-    all[to].suspicion.accusers += 1;
+    if (link.fault == LinkFault::SLOW && !isConfined(from, to)) return;
     allHaveProbed = allHaveProbed || nowMs >= link.sinceMs + kAllHaveProbedMs;
   });
-  if (!allHaveProbed) all.clear();
+  forEachFault([&](NodeId from, NodeId to, auto& link) {
+    if (link.fault == LinkFault::SLOW && !isConfined(from, to)) return;
+    if (!allHaveProbed && !(isConfined(from, to) && accusers[to].size() > 1)) return;
+    all[from].apart[to] = all[to].apart[from] = link.sinceMs;
+    all[to].suspicion.accusers += 1;
+  });
   for (auto& [id, one] : all) {
     one.suspicion.hosts = hosts[id].size();
     one.suspicion.stores = one.apart.size();
@@ -65,12 +72,28 @@ void addStalledDisks(PartialFailures& all, const View& view, const LiveStores& l
   }
 }
 
+struct ReportedFaults {
+  std::set<LinkFault> links;
+  bool inbound = false, outbound = false, diskStalls = false;
+
+  const char* text(bool reachesLeader) const {
+    if (diskStalls) return "its disk takes seconds to sync";
+    if (links.contains(LinkFault::SLOW)) return "its network link is very slow, or loses packets";
+    if (links.contains(LinkFault::DROPS_LARGE))
+      return "small packets pass and large ones do not, as with a wrong MTU or a very bad link";
+    if (links.empty() || !reachesLeader) return "";
+    if (inbound && outbound) return "it reaches the leader, but is cut off from other stores";
+    return inbound ? "it can connect to others, but they cannot connect to it, as behind a firewall"
+                   : "others can connect to it, but it cannot connect to them";
+  }
+};
+
 }  // namespace
 
 PartialFailures partialFailures(const View& view, const NodeBook& book) {
   LiveStores live;
   for (auto& [id, node] : view.nodes) {
-    if (book.usable(node)) live[id] = book.find(id);
+    if (book.isHeard(node)) live[id] = book.find(id);
   }
   PartialFailures all;
   addLinkFaults(all, view, live, book.nowMs());
@@ -84,25 +107,19 @@ bool isToBlame(const PartialFailures& all, NodeId node) {
       one.apart, [&](auto& other) { return all.at(other.first).suspicion < one.suspicion; });
 }
 
-std::string symptomOf(const View& view, const NodeBook& book, NodeId node) {
-  std::set<LinkFault> faults;
-  bool inbound = false, outbound = false;
-  for (auto& [id, info] : view.nodes) {
-    if (!book.usable(info)) continue;
-    if (id == node && book.find(id)->diskStallsMs != 0) return "its disk takes seconds to sync";
+std::map<NodeId, std::string> symptoms(const View& view, const NodeBook& book) {
+  std::map<NodeId, ReportedFaults> reported;
+  for (auto& [id, node] : view.nodes) {
+    if (!book.isHeard(node)) continue;
+    reported[id].diskStalls = book.find(id)->diskStallsMs != 0;
     for (auto& [other, link] : book.find(id)->faultyLinks) {
-      if (id != node && other != node) continue;
-      faults.insert(link.fault);
-      (id == node ? outbound : inbound) = true;
+      for (auto end : {id, other}) reported[end].links.insert(link.fault);
+      reported[id].outbound = reported[other].inbound = true;
     }
   }
-  if (faults.contains(LinkFault::SLOW)) return "its network link is very slow, or loses packets";
-  if (faults.contains(LinkFault::DROPS_LARGE))
-    return "small packets pass and large ones do not, as with a wrong MTU or a very bad link";
-  if (faults.empty() || !book.usable(*view.node(node))) return "";
-  if (inbound && outbound) return "it reaches the leader, but is cut off from other stores";
-  return inbound ? "it can connect to others, but they cannot connect to it, as behind a firewall"
-                 : "others can connect to it, but it cannot connect to them";
+  std::map<NodeId, std::string> all;
+  for (auto& [id, node] : view.nodes) all[id] = reported[id].text(book.isHeard(node));
+  return all;
 }
 
 }  // namespace dfs

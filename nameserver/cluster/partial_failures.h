@@ -16,7 +16,7 @@ using PartialFailures = std::map<NodeId, PartialFailure>;
 
 PartialFailures partialFailures(const View& view, const NodeBook& book);
 bool isToBlame(const PartialFailures& all, NodeId node);  // more than all that it is apart from
-std::string symptomOf(const View& view, const NodeBook& book, NodeId node);
-// As it and the others report it, for people; empty if nothing is reported.
+std::map<NodeId, std::string> symptoms(const View& view, const NodeBook& book);
+// As each store and the others report them, for people; empty if nothing is reported.
 
 }  // namespace dfs

@@ -7,6 +7,7 @@ namespace dfs {
 namespace {
 
 constexpr int kBalancingRounds = 16;
+constexpr size_t kWeighedChainsMax = 4096;  // of more, a random sample is taken
 
 struct Candidate {
   ChainId chain;
@@ -100,6 +101,10 @@ Outcome<Places> placeBlocks(const View& view, const NodeBook& book, const ChainP
   auto& from = whole.empty() ? partial : whole;
   if (from.empty()) return serving ? Errno::NO_SPACE : Errno::AGAIN;
 
+  while (from.size() > kWeighedChainsMax) {
+    from[random.next() % from.size()] = from.back();
+    from.pop_back();
+  }
   balanceWeights(view, book, from);
   for (auto& candidate : from) {
     // Efraimidis and Spirakis (2006): the smallest of -log(u) / weight are a weighted sample.

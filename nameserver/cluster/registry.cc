@@ -9,6 +9,7 @@ namespace {
 
 constexpr uint32_t kAsksMax = 65536;  // chains in one beat
 constexpr size_t kWordBytesMax = 8192;
+constexpr size_t kRecordsPerAnswer = 64;  // that take as long as sending any answer
 constexpr uint32_t kDiskSawMax = 1024;
 constexpr size_t kBadBlocksMax = 1024;  // that a store tells of
 
@@ -91,7 +92,9 @@ class RegistrationServer final : public schema::Registration::Server {
       if (params.getSynced().size() > kAsksMax) return Errno::INVAL;
       for (auto ask : params.getSynced()) asks[ChainId(ask.getChain())] = ask.getEpoch();
       std::string broken(params.getBroken().begin(), params.getBroken().size());
-      bool news = asks != heard->asks || broken != heard->broken;
+      heard->activity = params.getActivity();
+      bool news = asks != heard->asks || broken != heard->broken ||
+                  heard->activity == schema::Registration::Activity::BLOCKED;
       if (broken.empty() && !heard->broken.empty()) {
         heard->silentSinceMs = 0;
         heard->outAt = 0;
@@ -263,13 +266,18 @@ class RegistryServer final : public schema::Registry::Server {
   }
 
   Task<void> answerView(ViewContext context) {
-    auto waited = newer(context.getParams().getKnown());
-    auto base = context.getParams().getAcceptsDelta() ? context.getParams().getKnown() : 0;
+    auto params = context.getParams();
+    auto waited = newer(params.getKnown());
+    auto base = params.getAcceptsDelta() ? kj::max(params.getKnown(), params.getBase()) : 0;
     context.releaseParams();
     co_await kj::mv(waited);
+    auto turn = co_await leash_->viewAnswers.alone();
     auto results = context.getResults();
     KJ_IF_MAYBE(ends, leash_->ends()) {
-      ends->membership.writeView(base, Audience::STORE, results.initView());
+      auto view = results.initView();
+      ends->membership.writeView(base, Audience::STORE, view);
+      co_await ends->viewBudget.spend(kRecordsPerAnswer + view.getChains().size() +
+                                      view.getNodes().size());
     } else {
       results.setErr(Errno::NOT_LEADER);
     }

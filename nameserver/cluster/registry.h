@@ -4,6 +4,7 @@
 // Thread: the loop's. Owner: the connections; it outlives the cluster, which it reaches through a
 // leash that is cut when the term ends. From then on it answers NOT_LEADER.
 
+#include "common/async/waiting.h"
 #include "nameserver/cluster/membership.h"
 #include "nameserver/cluster/witnesses.h"
 
@@ -19,11 +20,14 @@ class Leash final : public kj::Refcounted {
     Replicator& replicator;
     ClusterState& state;
     Witnesses& witnesses;
+    WorkBudget& viewBudget;
   };
   Leash() = default;
   explicit Leash(Ends ends) : ends_(ends) {}
   void cut() { ends_ = nullptr; }
   kj::Maybe<Ends&> ends() { return ends_; }
+
+  FifoLock viewAnswers;  // all stores ask for each view at the same moment
 
  private:
   kj::Maybe<Ends> ends_;

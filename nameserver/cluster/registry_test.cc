@@ -7,6 +7,15 @@ namespace {
 
 using namespace cluster_test;
 
+TEST(Registry, ANewStoreBeyondTheLimitIsRefused) {
+  TestCluster t;
+  for (uint64_t n = 1; n <= kStoresMax; ++n)
+    t.state.now.nodes[NodeId(n)] = {.id = NodeId(n), .uuid = {.low = n}};
+  t.start();
+  EXPECT_EQ(t.enroll(kStoresMax + 1), Errno::INVAL);
+  EXPECT_EQ(t.enroll(kStoresMax), Errno::OK);
+}
+
 TEST(Registry, ServesOnlyWhenTheExpectedDaemonsAreIn) {
   TestCluster t(2);
   EXPECT_EQ(t.enroll(1), Errno::OK);

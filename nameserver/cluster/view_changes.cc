@@ -5,7 +5,7 @@
 namespace dfs {
 namespace {
 
-constexpr size_t kViewChangesKept = 128;
+constexpr size_t kViewChangesKept = 1024;
 
 template <typename Map> auto differingKeys(const Map& a, const Map& b) {
   std::vector<typename Map::key_type> keys;
@@ -19,37 +19,43 @@ template <typename Map> auto differingKeys(const Map& a, const Map& b) {
   return keys;
 }
 
-void writeFor(Audience audience, View view, schema::View::Builder b) {
-  std::erase_if(view.roster.machines, [audience](auto& one) {  // nobody dials a client
+void writeFor(Audience audience, const View& view, schema::View::Builder b) {
+  auto roster = view.roster;
+  std::erase_if(roster.machines, [audience](auto& one) {  // nobody dials a client
     return audience == Audience::CLIENT && one.second.role != Role::SERVER &&
            one.second.role != Role::REVOKED;
   });
-  toWire(view, b);
+  toWire(view, roster, b);
 }
 
 }  // namespace
 
-bool ViewChanges::record(const View& before, const View& after) {
+bool ViewChanges::advance(View& view, View next) {
   if (changes_.size() == kViewChangesKept) changes_.pop_front();
-  auto& change = changes_.emplace_back(Change{before.version,
-                                              differingKeys(before.nodes, after.nodes),
-                                              differingKeys(before.chains, after.chains),
-                                              {},
-                                              before.roster != after.roster});
-  std::ranges::set_symmetric_difference(before.sessions, after.sessions,
+  auto& change = changes_.emplace_back(Change{
+      view.version, differingKeys(view.nodes, next.nodes), {}, {}, view.roster != next.roster});
+  std::ranges::set_symmetric_difference(view.sessions, next.sessions,
                                         std::back_inserter(change.sessions));
+  for (auto& [id, chain] : next.chains) {
+    if (std::exchange(view.chains[id], chain) != chain) change.chains.push_back(id);
+  }
+  next.chains = kj::mv(view.chains);
+  view = kj::mv(next);
   return !change.nodes.empty() || !change.chains.empty();
 }
 
 void ViewChanges::write(const View& view, uint64_t base, Audience audience,
                         schema::View::Builder b) const {
   auto change = std::ranges::find(changes_, base, &Change::base);
-  if (base == 0 || change == changes_.end()) return writeFor(audience, view, b);
+  bool isKept = base != 0 && (change != changes_.end() || base == view.version);
+  if (!isKept) return writeFor(audience, view, b);
+  std::vector<ChainId> chains;
   View delta{view.version, view.cluster, {}, {}, {}, {}};
   kj::Vector<uint32_t> removedNodes;
   kj::Vector<uint64_t> endedSessions;
   for (; change != changes_.end(); ++change) {
-    for (auto id : change->chains) delta.chains.try_emplace(id, view.chains.at(id));
+    chains.insert(chains.end(), change->chains.begin(), change->chains.end());
+    if (chains.size() > view.chains.size()) return writeFor(audience, view, b);
     for (auto id : change->nodes) {
       if (auto* node = view.node(id)) {
         delta.nodes.try_emplace(id, *node);
@@ -66,7 +72,10 @@ void ViewChanges::write(const View& view, uint64_t base, Audience audience,
     }
     if (change->roster) delta.roster = view.roster;
   }
-  writeFor(audience, kj::mv(delta), b);
+  writeFor(audience, delta, b);
+  std::ranges::sort(chains);
+  auto list = b.initChains(std::unique(chains.begin(), chains.end()) - chains.begin());
+  for (uint32_t i = 0; i < list.size(); ++i) toWire(view.chains.at(chains[i]), list[i]);
   b.setBase(base);
   b.setRemovedNodes(removedNodes.asPtr());
   b.setEndedSessions(endedSessions.asPtr());

@@ -13,10 +13,11 @@ enum class Audience { STORE, CLIENT };  // a client is not told the keys of othe
 
 class ViewChanges {
  public:
-  bool record(const View& before, const View& after);  // true: stores or chains differ
+  bool advance(View& view, View next);
+  // `next` may lack chains that are unchanged. True: stores or chains differ.
   void write(const View& view, uint64_t base, Audience audience, schema::View::Builder b) const;
-  // A delta from that version, or the whole view if it is not kept. REQUIRES: `view` is the last
-  // that was recorded.
+  // A delta from that version, or the whole view if it is not kept. REQUIRES: `view` has
+  // changed only by advance().
 
  private:
   struct Change {

@@ -11,8 +11,9 @@ namespace {
 TEST(ViewChanges, AFollowerAtAnyVersionGetsTheSameView) {
   SimRandom random(1);
   ViewChanges changes;
+  View leader;
   std::vector<View> views(1);
-  for (uint64_t version = 1; version < 400; ++version) {
+  for (uint64_t version = 1; version < 1400; ++version) {
     auto view = views.back();
     view.version = version;
     auto n = random.between(1, 8);
@@ -21,12 +22,12 @@ TEST(ViewChanges, AFollowerAtAnyVersionGetsTheSameView) {
     if (random.chance(30)) view.chains[ChainId(n)] = {ChainId(n), version, 2, {}};
     if (view.sessions.erase(SessionId(n)) == 0) view.sessions.insert(SessionId(n));
     if (random.chance(5)) view.roster = {SecurityMode::CLOSED, {}, std::to_string(version)};
-    changes.record(views.back(), view);
+    changes.advance(leader, view);
 
     auto follower = views[random.below(views.size())];
     capnp::MallocMessageBuilder message;
     auto wire = message.initRoot<schema::View>();
-    changes.write(view, follower.version, Audience::STORE, wire);
+    changes.write(leader, follower.version, Audience::STORE, wire);
     update(follower, wire);
     auto parts = [](auto& v) {
       return std::tie(v.version, v.nodes, v.chains, v.sessions, v.roster);
@@ -43,11 +44,13 @@ TEST(ViewChanges, ANewSessionCostsLittleWhateverTheClustersSize) {
   after.version = 2;
   after.sessions.insert(SessionId(7));
   ViewChanges changes;
-  EXPECT_FALSE(changes.record(before, after));
+  EXPECT_FALSE(changes.advance(before, after));
   capnp::MallocMessageBuilder message;
   auto wire = message.initRoot<schema::View>();
   changes.write(after, 1, Audience::CLIENT, wire);
   EXPECT_LT(wire.totalSize().wordCount * sizeof(capnp::word), 200U);
+  changes.write(after, 2, Audience::STORE, wire = message.initRoot<schema::View>());
+  EXPECT_EQ(wire.getChains().size(), 0U);
 }
 
 }  // namespace

@@ -94,6 +94,11 @@ bool Follower::isListed() const {
 Task<GroupAnswer> Follower::announce() {
   LeaderLink leader(env_, otherAddresses());
   KJ_DEFER(if (isRevocation(leader.lastError())) refusal_ = leader.lastError());
+  auto revoked = kj::Promise<std::string>(leader.refused())
+                     .then([this](std::string why) {
+                       if (isRevocation(why)) refusal_ = kj::mv(why);
+                     })
+                     .eagerlyEvaluate(nullptr);
   auto door = co_await leader.connected();
   auto request = door.castAs<schema::NameDoor>().groupRequest().send().getGroup().joinRequest();
   toWire(self_, request.initMember());

@@ -6,7 +6,8 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kMaintainMs = 200;
-constexpr uint64_t kSlowHandoverEveryMs = 600'000;  // the whole network may be that slow
+// Until it gives up again because of its links: the whole network may be that slow.
+constexpr uint64_t kStaysMsMin = 10'000, kStaysMsMax = 600'000;
 constexpr uint64_t kReservationMs = 60'000;
 constexpr uint64_t kMembersHeardMs = 1'000;  // after an election, until roles are judged
 
@@ -25,11 +26,13 @@ std::string rolesText(const Configuration& configuration) {
 }  // namespace
 
 GroupManager::GroupManager(Env& env, RaftReplicator& replicator, std::function<GroupFacts()> facts,
-                           std::function<kj::Promise<void>()> prepareHandover)
+                           std::function<kj::Promise<void>()> prepareHandover,
+                           std::function<void()> fallSilent)
     : env_(env),
       replicator_(replicator),
       facts_(kj::mv(facts)),
       prepareHandover_(kj::mv(prepareHandover)),
+      fallSilent_(kj::mv(fallSilent)),
       maintaining_(maintainForever()) {}
 
 Task<GroupAnswer> GroupManager::inTurn(Step step) {
@@ -199,7 +202,7 @@ Task<GroupAnswer> GroupManager::maintain() {
 }
 
 Task<void> GroupManager::maintainForever() {
-  for (uint64_t ledMs = 0, staysUntilMs = 0;;) {
+  for (uint64_t ledMs = 0, staysUntilMs = 0, staysMs = kStaysMsMin;;) {
     co_await env_.clock.timer().afterDelay(kMaintainMs * kj::MILLISECONDS);
     ledMs = replicator_.leading() ? ledMs + kMaintainMs : 0;
     if (ledMs == 0 || replicator_.configuration().group == 0) continue;
@@ -210,9 +213,13 @@ Task<void> GroupManager::maintainForever() {
     if (successor != nullptr &&
         (facts.of(self).pong.diskTrouble || (self.tieBreaker && !successor->tieBreaker))) {
       co_await handOver();
-    } else if (successor != nullptr && facts.linksAreSlow && env_.clock.bootMs() >= staysUntilMs) {
-      co_await handOver();
-      if (!replicator_.leading()) staysUntilMs = env_.clock.bootMs() + kSlowHandoverEveryMs;
+    } else if (facts.linksAreImpaired && env_.clock.bootMs() >= staysUntilMs) {
+      KJ_LOG(WARNING, "the other name servers hardly reach this one; it gives up leadership");
+      if (successor != nullptr) co_await replicator_.transferTo(successor->id);
+      if (replicator_.leading()) fallSilent_();
+      if (env_.clock.bootMs() > staysUntilMs + staysMs) staysMs = kStaysMsMin;
+      staysUntilMs =
+          env_.clock.bootMs() + std::exchange(staysMs, kj::min(2 * staysMs, kStaysMsMax));
     } else if (ledMs >= kMembersHeardMs && turn_.idle()) {
       maintenance_ = inTurn([this]() { return maintain(); });
     }

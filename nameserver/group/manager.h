@@ -13,7 +13,8 @@ namespace dfs {
 class GroupManager {
  public:
   GroupManager(Env& env, RaftReplicator& replicator, std::function<GroupFacts()> facts,
-               std::function<kj::Promise<void>()> prepareHandover);
+               std::function<kj::Promise<void>()> prepareHandover,
+               std::function<void()> fallSilent);
   KJ_DISALLOW_COPY(GroupManager);
 
   // As the methods of schema::Group.
@@ -43,6 +44,7 @@ class GroupManager {
   RaftReplicator& replicator_;
   const std::function<GroupFacts()> facts_;
   const std::function<kj::Promise<void>()> prepareHandover_;  // before lead() transfers (M7)
+  const std::function<void()> fallSilent_;
   std::map<std::string, uint64_t> reservedUntilMs_;
   FifoLock turn_;
   kj::Promise<GroupAnswer> maintenance_ = nullptr;

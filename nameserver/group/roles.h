@@ -21,7 +21,7 @@ struct GroupFacts {
   uint32_t format = 0;                          // that is committed
   std::map<MemberId, MemberProgress> progress;  // of every member; a follower knows `reachable`
   bool committed = true;                        // the configuration
-  bool linksAreSlow = false;                    // from this member to all others
+  bool linksAreImpaired = false;                // from this member to all others
 
   const MemberProgress& of(const MemberInfo& member) const { return progress.at(member.id); }
 };

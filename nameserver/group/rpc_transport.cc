@@ -12,7 +12,9 @@ constexpr uint64_t kPeerAnswerMs = 5'000;
 constexpr uint64_t kHeardLatelyMs = 2'000;
 constexpr uint64_t kPaddedPingEveryMs = 2'000;
 constexpr uint64_t kSlowPingMs = 300;
-constexpr uint32_t kSlowPingsMin = 3;
+constexpr uint64_t kSlowForMs = 2'000;
+constexpr uint64_t kTestDialEveryMs = 3'000;
+constexpr uint64_t kSilenceMs = 2'000;
 constexpr const char* kRunsElsewhere =
     "that member runs at another address";  // callers look for it
 constexpr size_t kUnansweredBytesMax = 32u << 20;
@@ -31,7 +33,12 @@ class RpcTransport::Channel final : private kj::TaskSet::ErrorHandler {
   KJ_DISALLOW_COPY(Channel);
 
   kj::Promise<void> broken() { return broken_.next(); }
-  bool isSlow() const { return slowPings_ >= kSlowPingsMin; }
+  bool isImpaired() const {
+    // By more than one ping, for this process may have stood still.
+    auto nowMs = env_.clock.bootMs();
+    bool isLate = pingedMs_ && nowMs >= *pingedMs_ + kSlowPingMs;
+    return cannotDial_ || (slowPings_ + isLate > 1 && nowMs >= slowSinceMs_ + kSlowForMs);
+  }
   void close() { broken_.wake(); }
 
   void send(const PeerMessage& message) {
@@ -47,14 +54,17 @@ class RpcTransport::Channel final : private kj::TaskSet::ErrorHandler {
   kj::Promise<Pong> ping(const Ping& ping) {
     auto request = peer_.pingRequest();
     toWire(ping, request.initPing());
-    bool padded = env_.clock.bootMs() >= paddedMs_ + kPaddedPingEveryMs;
-    if (padded) {
-      paddedMs_ = env_.clock.bootMs();
+    auto sentMs = pingedMs_.emplace(env_.clock.bootMs());
+    if (slowPings_ != 0 || sentMs >= paddedMs_ + kPaddedPingEveryMs) {
+      paddedMs_ = sentMs;
       request.initPadding(kProbePaddingBytes);
     }
     auto pair = kj::newPromiseAndFulfiller<Pong>();
-    await(request.send().then([this, padded, done = kj::mv(pair.fulfiller)](auto&& answer) mutable {
-      if (padded) slowPings_ = env_.clock.bootMs() >= paddedMs_ + kSlowPingMs ? slowPings_ + 1 : 0;
+    await(request.send().then([this, sentMs, done = kj::mv(pair.fulfiller)](auto&& answer) mutable {
+      pingedMs_.reset();
+      if (slowPings_ == 0) slowSinceMs_ = sentMs;
+      slowPings_ = env_.clock.bootMs() >= sentMs + kSlowPingMs ? slowPings_ + 1 : 0;
+      cannotDial_ = answer.getCannotDial();
       done->fulfill(fromWire(answer.getPong()));
     }));
     return kj::mv(pair.promise);
@@ -73,7 +83,10 @@ class RpcTransport::Channel final : private kj::TaskSet::ErrorHandler {
   schema::RaftPeer::Client peer_;
   size_t unansweredBytes_ = 0;
   uint64_t paddedMs_ = env_.clock.bootMs();
+  std::optional<uint64_t> pingedMs_;  // of the unanswered ping
+  uint64_t slowSinceMs_ = 0;
   uint32_t slowPings_ = 0;  // in a row
+  bool cannotDial_ = false;
   Signal broken_;
   kj::TaskSet calls_;
 };
@@ -114,6 +127,10 @@ class RpcTransport::Server final : public schema::RaftPeer::Server {
   kj::Promise<void> ping(PingContext context) override {
     auto pong = receiver().answer(fromWire(context.getParams().getPing()));
     toWire(pong, context.getResults().initPong());
+    auto& link = transport().links_.at(from_);
+    if (transport().env_.clock.bootMs() >= link.nextTestDialMs)
+      link.testingDial = transport().testDial(link);
+    context.getResults().setCannotDial(link.cannotDial);
     context.getResults().setPadding(context.getParams().getPadding());
     return kj::READY_NOW;
   }
@@ -264,6 +281,19 @@ Task<void> RpcTransport::talk(MemberId member, Link& link) {
   co_await channel.broken().exclusiveJoin(connection->onDisconnect());
 }
 
+Task<void> RpcTransport::testDial(Link& link) {
+  // A firewall may let old connections live, and keep new clients from the leader.
+  if (env_.clock.bootMs() > link.nextTestDialMs + kTestDialEveryMs) link.cannotDial = false;
+  link.nextTestDialMs = UINT64_MAX;
+  bool failed = true;
+  for (int tries = 0; tries < 2 && failed; ++tries) {
+    auto tried = co_await attempt(dial(env_, textsOf(link.addresses), kPeerDialMs));
+    failed = tried.value == nullptr;
+  }
+  link.cannotDial = failed;
+  link.nextTestDialMs = env_.clock.bootMs() + kTestDialEveryMs;
+}
+
 RpcTransport::Channel* RpcTransport::channelTo(MemberId member) {
   auto found = links_.find(member);
   return found == links_.end() ? nullptr : found->second.channel;
@@ -279,13 +309,17 @@ std::vector<std::string> RpcTransport::addressesOf(MemberId member) const {
   return found == links_.end() ? std::vector<std::string>() : found->second.addresses;
 }
 
-bool RpcTransport::allLinksAreSlow() const {
-  size_t slow = 0;
+void RpcTransport::fallSilent() {
+  silentUntilMs_ = env_.clock.bootMs() + kSilenceMs;
+}
+
+bool RpcTransport::allLinksAreImpaired() const {
+  size_t impaired = 0;
   for (auto& [member, link] : links_) {
-    if (link.channel != nullptr && !link.channel->isSlow()) return false;
-    slow += link.channel != nullptr;
+    if (link.channel != nullptr && !link.channel->isImpaired()) return false;
+    impaired += link.channel != nullptr;
   }
-  return slow >= 2;
+  return impaired >= 2;
 }
 
 bool RpcTransport::heardLately(MemberId member) const {
@@ -295,6 +329,7 @@ bool RpcTransport::heardLately(MemberId member) const {
 }
 
 void RpcTransport::send(PeerMessage message) {
+  if (env_.clock.bootMs() < silentUntilMs_) return;
   if (auto channel = channelTo(message.fields.peer)) channel->send(message);
 }
 

@@ -30,7 +30,9 @@ class RpcTransport final : public PeerTransport {
   Task<void> introduce(std::string address);  // whichever member answers there is dialed there
   schema::RaftPeer::Client newServer(MachineId caller);  // for one connection
   MachineId machineOf(MemberId member) const;  // whose key it connected with last; zero: none
-  bool allLinksAreSlow() const;  // by the last few padded pings; false with fewer than two
+  bool allLinksAreImpaired() const;
+  // Pings are slow, or the others cannot open new connections to this member. False with fewer than two links.
+  void fallSilent();  // for long enough that the others elect a leader
   bool heardLately(MemberId member) const;
   std::vector<std::string> addressesOf(MemberId member) const;  // none: unknown
   kj::Promise<void> foundClone() { return foundClone_.next(); }  // this one, again at each dial
@@ -58,12 +60,15 @@ class RpcTransport final : public PeerTransport {
     uint64_t heardMs = 0;
     MachineId machine;
     uint64_t instance = 0;  // at the other end of the channel; 0: an older program
-    kj::Promise<void> keeping = nullptr;
+    uint64_t nextTestDialMs = 0;
+    bool cannotDial = false;
+    kj::Promise<void> keeping = nullptr, testingDial = nullptr;
   };
 
   void connect(MemberId member, std::vector<std::string> addresses);
   Task<void> keep(MemberId member, Link& link);
   Task<void> talk(MemberId member, Link& link);
+  Task<void> testDial(Link& link);
   Task<MemberId> identify(capnp::Capability::Client door);  // 0: no member of this group
   Uuid cluster();
   Channel* channelTo(MemberId member);
@@ -76,6 +81,7 @@ class RpcTransport final : public PeerTransport {
   kj::ForkedPromise<void> outdated_ = foundOutdated_.promise.fork();
   Signal foundClone_;
   RaftReplicator* receiver_ = nullptr;
+  uint64_t silentUntilMs_ = 0;
   MemberInfo self_;
   Configuration configuration_;
   kj::Own<Handle> handle_ = kj::refcounted<Handle>();

@@ -132,6 +132,7 @@ class Queries {
 
   uint64_t viewVersion();
   View view();
+  View viewWith(const std::set<ChainId>& chains);  // and no other chains
   kj::Maybe<SessionInfo> session(SessionId id);
   std::vector<SessionInfo> sessions();
   bool isAnswered(RequestId request);         // so it would not be executed again (X1)

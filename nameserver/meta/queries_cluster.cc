@@ -37,6 +37,16 @@ uint64_t Queries::viewVersion() {
 View Queries::view() {
   // As large as the view: kNodesMax nodes, their chains, kSessionsMax sessions.
   Store store(kv_);
+  auto view = viewWith({});
+  for (auto cursor = store.from(Table::CHAIN, key(0)); cursor->valid(); cursor->next()) {
+    ChainId id(keyNumber(cursor->key(), 0));
+    view.chains.emplace(id, meta::decodeChain(id, cursor->value()));
+  }
+  return view;
+}
+
+View Queries::viewWith(const std::set<ChainId>& chains) {
+  Store store(kv_);
   View view;
   view.version = viewVersion();
   auto record = store.cluster();
@@ -52,9 +62,10 @@ View Queries::view() {
       view.nodes.emplace(id, kj::mv(node));
     }
   }
-  for (auto cursor = store.from(Table::CHAIN, key(0)); cursor->valid(); cursor->next()) {
-    ChainId id(keyNumber(cursor->key(), 0));
-    view.chains.emplace(id, meta::decodeChain(id, cursor->value()));
+  for (auto id : chains) {
+    KJ_IF_MAYBE(value, store.get(Table::CHAIN, key(id.value))) {
+      view.chains.emplace(id, meta::decodeChain(id, *value));
+    }
   }
   for (auto cursor = store.from(Table::SESSION, key(0)); cursor->valid(); cursor->next()) {
     view.sessions.insert(SessionId(keyNumber(cursor->key(), 0)));

@@ -51,8 +51,10 @@ void TailTrimmer::add(BlockId block, uint32_t formerLength, bool truncated) {
 
 Task<bool> TailTrimmer::scanSome() {
   std::vector<ChainId> chains;
+  auto next = scans_.begin();
   for (auto& [id, chain] : cluster_.view().chains) {
-    auto& scan = scans_[id];
+    next = scans_.try_emplace(next, id);
+    auto& scan = next++->second;
     bool isOutdated = scan.epoch != chain.epoch || scan.rescans != rescans_;
     auto dueMs = scan.beganMs + (isOutdated ? kTailScanGapMs : kTailScanPeriodMs);
     if (scan.above == BlockId() && (scan.epoch == 0 || now() >= dueMs))

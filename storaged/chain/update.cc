@@ -238,6 +238,12 @@ Task<void> Updates::finish(BlockId block, kj::Maybe<kj::Own<Payload>> payload, B
       kj::throwFatalException(outcomeUnknown(block));
     }
     auto epoch = keeper_.epochOf(id);
+    if (keeper_.view().chain(id)->isReadOnly()) {
+      ++blocked_;
+      KJ_DEFER(--blocked_);
+      co_await keeper_.moved(id, epoch);
+      continue;
+    }
     auto next = keeper_.view().chain(id)->successorOf(keeper_.self());
     if (next == nullptr) break;
     kj::Maybe<kj::Own<Payload>> bytes;

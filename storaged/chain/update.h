@@ -70,6 +70,7 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   bool roomyFrom(ChainId chain, uint64_t epoch);
   // This member and all after it in that epoch have kRoomyBytes free, as last heard.
   size_t pendingCount() const { return pending_.size(); }
+  bool isBlocked() const { return blocked_ != 0; }  // one of them, by a read-only chain (C13)
   uint64_t committedCount() const { return committed_; }
   uint64_t writesSeen() const { return writesSeen_; }  // of clients, at any place in a chain
   uint64_t wholeBlockCount() const { return wholeBlocks_; }
@@ -131,6 +132,7 @@ class Updates final : private kj::TaskSet::ErrorHandler {
 
   std::map<BlockId, RequestId> pending_;
   Signal pendingLess_;
+  size_t blocked_ = 0;
   std::map<NodeId, uint64_t> roomyUntilMs_;  // of stores that come after this one in some chain
   std::map<ChainId, uint64_t> epochs_;  // as of the last view, to see chains move
   std::map<ChainId, std::set<BlockId>> reserved_;  // and not applied yet

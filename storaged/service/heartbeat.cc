@@ -259,6 +259,7 @@ Task<bool> Heartbeat::fetchView(uint64_t known) {
   auto req = KJ_ASSERT_NONNULL(registry_).viewRequest();
   req.setKnown(known);
   req.setAcceptsDelta(true);
+  req.setBase(keeper_.view().version);
   auto answer = co_await req.send();
   if (answer.getErr() != Errno::OK) co_return false;
   auto view = keeper_.view();
@@ -310,6 +311,9 @@ Task<bool> Heartbeat::beat() {
     synced[i].setEpoch(asks[i].second);
   }
   req.setBroken(broken_);
+  if (updates_.isBlocked()) req.setActivity(schema::Registration::Activity::BLOCKED);
+  if (updates_.pendingCount() == 0 && keeper_.recovering().empty())
+    req.setActivity(schema::Registration::Activity::IDLE);
   if (sentMs >= reportAtMs_) fill(req.initReport());
   auto badNow = bad_.changes();
   if (badNow != badTold_) {

@@ -1,7 +1,7 @@
 """pause.py DIR COMMAND...: the longest pause, in ms, that a program sees when the command causes a fault.
 
 The program makes a file in DIR, writes 4 KiB, syncs and removes it, over and over. It ends when the command has ended and two seconds
-have passed without a slow step.
+have passed without a slow step. With BLOCKS=N in the environment it writes to N blocks, and so to several chains.
 """
 import os
 import subprocess
@@ -10,12 +10,14 @@ import time
 
 SLOW = 0.1
 CALM = 2
+BLOCKS = int(os.environ.get('BLOCKS', 1))
 
 
 def step(path):
     start = time.monotonic()
     file = os.open(path, os.O_WRONLY | os.O_CREAT)
-    os.write(file, bytes(4096))
+    for block in range(BLOCKS):
+        os.pwrite(file, bytes(4096), block << 22)
     os.fsync(file)
     os.close(file)
     os.unlink(path)

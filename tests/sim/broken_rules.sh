@@ -24,9 +24,10 @@ B2-intent-first	storaged/block/disk_update.cc	err = co_await log_.sync();|err = 
 Y6-whole-before-it-serves	nameserver/cluster/healing.cc	{node, MemberState::WAITING, 0}|{node, lacks(chain) ? MemberState::WAITING : MemberState::SERVING, 0}
 H2-forgotten-last	nameserver/cluster/healing.cc	if (without(sound, node).size() < chain.replicas) continue;|
 H2-only-strays-go	storaged/chain/strays.cc	chain->stateOf(keeper_.self()) == nullptr|keeper_.stateIn(id) != MemberState::SERVING
-H4-stores-that-are-apart	nameserver/cluster/chain_rules.cc	if (cut) {|if (false) {
+H4-stores-that-are-apart	nameserver/cluster/chain_rules.cc	if (before != nullptr && apart(before->node, m.node)) {|if (false) {
+C13-read-only-chains	storaged/chain/update.cc	keeper_.view().chain(id)->isReadOnly()|false
 H5-scrub	storaged/chain/scrub.cc	bad_.found(block);|
-H6-a-restore-finds-what-has-moved	nameserver/cluster/membership.cc	next = withForgottenCopy(next, node->id);|{}
+H6-a-restore-finds-what-has-moved	nameserver/cluster/membership.cc	next = withForgottenCopy(next, node);|{}
 S4-rights-need-a-leader	nameserver/raft/pings.cc	if (quorum_ == 1) return kj::READY_NOW;|return kj::READY_NOW;
 S9-the-log-says-who-may-hold-what	nameserver/session/sessions.cc	leases_.presume(holder.ino, holder.session);|
 S10-waits-count-from-the-last-word	nameserver/session/sessions.cc	predecessorMs) + kMemoryPeriodMs;|predecessorMs);
@@ -59,7 +60,7 @@ P
     tail -20 "$log"
     exit 1
   fi
-  "$copy/build/tests/dfs_sim_test" --gtest_filter='HealingHistories.*:GroupHistories.*' --gtest_fail_fast > "$log" 2>&1
+  "$copy/build/tests/dfs_sim_test" --gtest_filter='HealingHistories.*:GroupHistories.*:ShutdownHistories.*' --gtest_fail_fast > "$log" 2>&1
   by=$(grep -a -m1 '^\[  FAILED' "$log" | grep -o '[A-Za-z]*Histories[.A-Za-z0-9]*')
   for ((first = 1; first <= ${SEEDS:-300} && !${#by}; first += 20)); do
     DFS_SIM_FIRST=$first DFS_SIM_SEEDS=20 "$copy/build/tests/dfs_sim_test" --gtest_filter='Simulator.*UnderFaults' > "$log" 2>&1

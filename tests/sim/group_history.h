@@ -8,14 +8,14 @@
 namespace dfs {
 
 struct GroupHistory : History {
-  explicit GroupHistory(uint32_t members = 3, bool begun = true)
+  explicit GroupHistory(uint32_t members = 3, bool begun = true, uint64_t seed = 7)
       : History({.stores = 3,
                  .clients = 3,
                  .replicas = 2,
                  .delaysNames = true,
                  .nameservers = members,
                  .shortLog = true},
-                begun) {
+                begun, seed) {
     if (begun) pass(1000);  // until the log has the holders
   }
   ~GroupHistory() noexcept(false) { EXPECT_EQ(unexpectedEnds, std::vector<std::string>()); }

@@ -11,8 +11,9 @@
 namespace dfs {
 
 struct History : SimCluster {
-  explicit History(SimShape shape = {.stores = 2, .clients = 2, .replicas = 2}, bool begun = true)
-      : SimCluster(7, shape) {
+  explicit History(SimShape shape = {.stores = 2, .clients = 2, .replicas = 2}, bool begun = true,
+                   uint64_t seed = 7)
+      : SimCluster(seed, shape) {
     if (begun) create();
   }
   template <typename T> T get(kj::Promise<T> promise, uint64_t ms = 60'000) {

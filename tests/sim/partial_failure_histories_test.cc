@@ -8,6 +8,8 @@ namespace {
 constexpr uint64_t kPauseMsMax = 10'000;
 
 struct PartialFailureHistory : GroupHistory {
+  explicit PartialFailureHistory(uint64_t seed = 7) : GroupHistory(3, true, seed) {}
+
   uint64_t longestPauseMs(uint64_t forMs) {
     uint64_t longest = 0;
     auto timed = [&](auto call) {
@@ -88,6 +90,54 @@ TEST(PartialFailures, ADiskCrawls) {
     uint64_t syncUs = on ? 12'000'000 : 1'000;
     c.machineOf(machine).disk.setDelayUs(5, 60, syncUs, syncUs);
   });
+}
+
+TEST(PartialFailures, AFirewallRefusesOnlyNewConnections) {
+  // The probes have their connections already; data has none yet.
+  PartialFailureHistory c;
+  c.pass(5'000);
+  c.world.network.setFault(c.storeName(2), PortFault{.refusesNewCalls = true});
+  EXPECT_LE(c.longestPauseMs(30'000), kPauseMsMax);
+  EXPECT_NE(c.issues().find("behind a firewall"), std::string::npos) << c.issues();
+}
+
+TEST(PartialFailures, ALeaderThatNewClientsCannotReachGivesWay) {
+  PartialFailureHistory c;
+  auto faulty = c.leading();
+  c.world.network.setFault(c.nameMachine(faulty), PortFault{.refusesNewCalls = true});
+  c.pass(kPauseMsMax);
+  EXPECT_NE(c.leading(), faulty);
+}
+
+TEST(PartialFailures, ALinkThatFailsOnAndOffStaysOut) {
+  PartialFailureHistory c;
+  for (int round = 0; round < 8; ++round) {
+    c.world.network.setFault(c.storeName(2), PortFault{.refusesCalls = true});
+    c.pass(3'500);
+    c.world.network.setFault(c.storeName(2), std::nullopt);
+    c.pass(4'500);
+    EXPECT_TRUE(round < 2 || c.says(c.leading(), "STORE_IMPAIRED")) << c.issues();
+  }
+  c.expectWhole();
+}
+
+TEST(PartialFailures, RandomFaultsOfOneMachine) {
+  auto* wanted = getenv("DFS_SIM_SEEDS");
+  for (uint64_t seed = 1; seed <= (wanted == nullptr ? 6 : std::stoul(wanted)); ++seed) {
+    PartialFailureHistory c(seed);
+    auto& random = c.world.random;
+    PortFault faults[] = {{.packetBytesMax = random.between(600, 8'000)},
+                          {.refusesCalls = true},
+                          {.cannotCall = true},
+                          {.bytesPerSec = random.between(5'000, 150'000)},
+                          {.lossPercent = static_cast<uint32_t>(random.between(5, 50))},
+                          {.refusesNewCalls = true}};
+    auto faulty = static_cast<uint32_t>(random.below(c.stores()));
+    c.longestPauseMs(random.below(5'000));
+    for (auto& machine : {c.nameMachine(faulty), c.storeName(faulty)})
+      c.world.network.setFault(machine, faults[seed % std::size(faults)]);
+    EXPECT_LE(c.longestPauseMs(25'000), kPauseMsMax) << "seed " << seed << c.issues();
+  }
 }
 
 TEST(PartialFailures, NoStoreIsTakenOutWhereAllAreSlow) {

@@ -232,7 +232,8 @@ class SimMachineNetwork final : public Network {
     return delay.then([&net, from, to, host]() -> kj::Promise<kj::Own<kj::AsyncIoStream>> {
       auto found = net.listeners_.find(keyOf(host.empty() ? from : host, to));
       std::string peer = host.empty() ? from : host;
-      if (net.isCut(from, peer) || net.isCut(peer, from) || net.isFiltered(from, peer)) {
+      if (net.isCut(from, peer) || net.isCut(peer, from) || net.isFiltered(from, peer) ||
+          net.faultOf(peer).refusesNewCalls) {
         return net.time_.timer.afterDelay(1 * kj::SECONDS).then([]() -> kj::Own<kj::AsyncIoStream> {
           kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "no route"));
         });

@@ -27,6 +27,7 @@ struct PortFault {
   bool refusesCalls = false, cannotCall = false;  // such connections stall, also existing ones
   uint64_t bytesPerSec = 0;                       // of each connection; 0: no limit
   uint32_t lossPercent = 0;                       // of packets, each of which costs a timeout
+  bool refusesNewCalls = false;
 };
 
 class SimNetwork {

@@ -82,6 +82,7 @@ class FakeCluster final : public dfs::Cluster {
   void writeView(uint64_t, Audience audience, schema::View::Builder b) override {
     ViewChanges().write(view(), 0, audience, b);
   }
+  void chainWritten(ChainId) override {}
   void noteClientChange() override {}
   uint64_t activeMs() override { return 0; }
   bool admits(const Moment& heard) override { return queries_.knows(heard); }

@@ -1,0 +1,235 @@
+// placement_bench [DISKS]: a real name server in virtual time, and stores that only speak the
+// registry's protocol. For each phase it prints the leader's longest step: the CPU time between two
+// polls of the event loop. That includes the stores' own work, which is small.
+
+#include "tests/sim/sim_cluster.h"
+
+#include <rpc-schema/cluster.capnp.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <ctime>
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kDiskBytes = 8'000'000'000'000;
+constexpr uint64_t kResyncMs = 2'000;
+
+double cpuMs() {
+  return 1000.0 * static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
+}
+
+struct SilentControl final : schema::NodeControl::Server {
+  kj::Promise<void> backups(BackupsContext) override { return kj::NEVER_DONE; }
+  kj::Promise<void> inventory(InventoryContext) override { return kj::NEVER_DONE; }
+};
+
+class ModelStore {
+ public:
+  ModelStore(SimCluster& cluster, uint64_t number, const uint64_t& chainBytes)
+      : cluster_(cluster), number_(number), chainBytes_(chainBytes) {}
+
+  void start() {
+    ++incarnation_;
+    version_ = 0;
+    reconnect();
+  }
+  void reconnect() { running_ = run(); }
+  void stop() { running_ = nullptr; }
+  uint64_t zone() const { return number_ / 10 % 5; }
+  size_t places() const { return chains_.size(); }
+
+  size_t resyncs = 0, viewBytes = 0;
+
+ private:
+  struct Place {
+    uint64_t epoch, syncedAtMs;
+    MemberState state;
+  };
+
+  uint64_t nowMs() const { return cluster_.world.time.nowNs() / 1'000'000; }
+  kj::Promise<void> sleep(uint64_t us) {
+    return cluster_.world.time.timer.afterDelay(us * kj::MICROSECONDS);
+  }
+  void fill(schema::Space::Builder space) const {
+    space.setTotal(kDiskBytes);
+    space.setFree(kDiskBytes - std::min(kDiskBytes, places() * chainBytes_));
+  }
+
+  Task<void> run() {
+    for (;;) {
+      co_await sleep(cluster_.world.random.below(kBeatMs * 1000));
+      auto registry = cluster_.member(0)->leader()->cluster->registry(Origin::HERE);
+      auto request = registry.registerRequest();
+      auto name = "disk" + std::to_string(number_);
+      toWire(NodeInfo{.uuid = {1, number_},
+                      .host = "host" + std::to_string(number_ / 10),
+                      .addresses = {name + ":7410"},
+                      .incarnation = incarnation_,
+                      .name = name,
+                      .zone = std::to_string(zone())},
+             request.initNode());
+      fill(request.initSpace());
+      request.setControl(kj::heap<SilentControl>());
+      auto answer = co_await request.send();
+      if (answer.getErr() != Errno::OK) continue;
+      kj::Promise<void> following = follow(registry, answer.getId());
+      co_await beat(answer.getRegistration());
+    }
+  }
+
+  Task<void> follow(schema::Registry::Client registry, uint32_t id) {
+    for (uint64_t known = 0;; known = version_) {
+      co_await sleep(100 + cluster_.world.random.below(1000));
+      auto request = registry.viewRequest();
+      request.setKnown(known);
+      request.setBase(version_);
+      request.setAcceptsDelta(true);
+      auto answer = co_await request.send();
+      co_await sleep(100 + cluster_.world.random.below(1000));
+      version_ = answer.getView().getVersion();
+      viewBytes += answer.totalSize().wordCount * sizeof(capnp::word);
+      for (auto chain : answer.getView().getChains()) {
+        chains_.erase(chain.getId());
+        for (auto member : chain.getMembers()) {
+          if (member.getNode() != id) continue;
+          chains_[chain.getId()] = {chain.getEpoch(), nowMs() + kResyncMs, member.getState()};
+          resyncs +=
+              member.getState() == MemberState::SYNCING && fromWire(chain).servingCount() < 2;
+        }
+      }
+    }
+  }
+
+  Task<void> beat(schema::Registration::Client registration) {
+    for (std::map<uint32_t, uint64_t> told;;) {
+      auto request = registration.beatRequest();
+      request.setViewInstalled(version_);
+      request.setViewSettled(version_);
+      fill(request.initSpace());
+      std::map<uint32_t, uint64_t> held, synced;
+      for (auto [chain, place] : chains_) {
+        if (place.state == MemberState::SERVING) held[chain] = chainBytes_;
+        if (place.state == MemberState::SYNCING && place.syncedAtMs < nowMs())
+          synced[chain] = place.epoch;
+      }
+      auto asks = request.initSynced(synced.size());
+      for (uint32_t i = 0; auto [chain, epoch] : synced) {
+        asks[i].setChain(chain);
+        asks[i++].setEpoch(epoch);
+      }
+      if (std::exchange(told, held) != held) {
+        auto list = request.initReport().initHeld(held.size());
+        for (uint32_t i = 0; auto [chain, bytes] : held) {
+          list[i].setChain(chain);
+          list[i++].setBytes(bytes);
+        }
+      }
+      auto answer = co_await request.send();
+      if (answer.getErr() != Errno::OK) co_return;
+      co_await sleep(kBeatMs * 1000);
+    }
+  }
+
+  SimCluster& cluster_;
+  const uint64_t number_;
+  const uint64_t& chainBytes_;
+  uint64_t incarnation_ = 0, version_ = 0;
+  std::map<uint32_t, Place> chains_;
+  kj::Promise<void> running_ = nullptr;
+};
+
+class PlacementBench {
+ public:
+  explicit PlacementBench(uint32_t disks) {
+    cluster_.configureName = [disks](uint32_t, NameServerOptions& o) { o.nodesExpected = disks; };
+    startLeader();
+    while (stores_.size() < disks) addStore();
+  }
+
+  void run() {
+    phase("all join", 15);
+    chainBytes_ = kDiskBytes / 4 * stores_.size() / leader().view().chains.size();
+    phase("half full, at rest", 2);
+    cluster_.startClient(0);
+    phase("a session begins", 1);
+    requests();
+    stores_[17].stop();
+    addStore();
+    phase("one disk lost, one new", 20);
+    stores_[42].stop();
+    phase("one disk lost", 14);
+    for (auto& store : stores_) store.stop();
+    cluster_.killNames();
+    startLeader();
+    for (auto& store : stores_) store.reconnect();
+    phase("a new leader", 5);
+    for (auto& store : stores_) {
+      if (store.zone() == 0) store.stop();
+    }
+    phase("a zone is down", 4);
+    requests();
+    phase("it is rebuilt", 14);
+  }
+
+ private:
+  Cluster& leader() { return *cluster_.member(0)->leader()->cluster; }
+  void addStore() { stores_.emplace_back(cluster_, stores_.size(), chainBytes_).start(); }
+  void startLeader() {
+    cluster_.startNames();
+    KJ_REQUIRE(cluster_.passUntil([this]() { return cluster_.leader().has_value(); }, 10'000));
+  }
+
+  void phase(const char* name, uint64_t seconds) {
+    auto& world = cluster_.world;
+    double longestMs = 0;
+    for (auto endNs = world.time.nowNs() + seconds * 1'000'000'000; world.time.nowNs() < endNs;) {
+      auto beganMs = cpuMs();
+      world.time.wait();
+      world.scope.poll();
+      longestMs = std::max(longestMs, cpuMs() - beganMs);
+    }
+    size_t resyncs = 0, resyncsMax = 0, viewBytes = 0;
+    for (auto& store : stores_) {
+      resyncsMax = std::max(resyncsMax, store.resyncs);
+      resyncs += std::exchange(store.resyncs, 0);
+      viewBytes += std::exchange(store.viewBytes, 0);
+    }
+    auto& chains = leader().view().chains;
+    auto degraded =
+        std::ranges::count_if(chains, [](auto& c) { return c.second.servingCount() < 2; });
+    printf(
+        "%-24s %5.1f ms; %zu view bytes a store; %zu resyncs, at most %zu a store; %td of %zu "
+        "chains degraded\n",
+        name, longestMs, viewBytes / stores_.size(), resyncs, resyncsMax, degraded, chains.size());
+  }
+
+  void requests() {
+    auto timed = [](const char* name, auto request) {
+      auto beganMs = cpuMs();
+      (void)request();
+      printf("  %-22s %5.1f ms\n", name, cpuMs() - beganMs);
+    };
+    timed("placing 256 blocks", [this]() { return leader().place(256); });
+    timed("statfs", [this]() { return leader().space(); });
+    timed("health", [this]() { return leader().health(); });
+    timed("status", [this]() { return cluster_.name(0).statusJson(); });
+  }
+
+  SimCluster cluster_{1, {.stores = 0, .clients = 1, .replicas = 2, .replaceAfterMs = 8'000}};
+  uint64_t chainBytes_ = 0;
+  std::deque<ModelStore> stores_;
+};
+
+}  // namespace
+}  // namespace dfs
+
+int main(int argc, char** argv) {
+  auto disks = argc > 1 ? strtoul(argv[1], nullptr, 10) : 1000;
+  if (disks < 50 || disks >= dfs::kStoresMax) {
+    (void)fputs("usage: placement_bench [DISKS], from 50 to 1023\n", stderr);
+    return 2;
+  }
+  dfs::PlacementBench(disks).run();
+}
