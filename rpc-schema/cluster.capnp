@@ -93,6 +93,7 @@ interface Registration {
     dropsLarge @12 :List(UInt32); # those of `unreached` that answer small probes
     slow @13 :List(UInt32);       # other nodes, to which its link is very slow
     diskStalls @14 :Bool;         # a recent disk probe has taken several seconds, or still does
+    congested @15 :Bool;          # its network interface has carried much data while probes failed
   }
   struct Traffic {
     # Client requests since the daemon started. A write counts only at the head of its chain.

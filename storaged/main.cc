@@ -176,6 +176,7 @@ int serve(Options& o) {
       return addresses;
     };
   }
+  options.interfaceBytes = [&]() { return dfs::interfaceBytes(follower.current(o.advertise)); };
   dfs::StorageServer server(real.env, kj::mv(options));
   kj::Own<dfs::HttpServer> http;
   if (!o.http.empty()) {

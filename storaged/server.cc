@@ -168,7 +168,7 @@ Task<void> StorageServer::Impl::start() {
   resync = kj::heap<Resync>(env, keeper, *store, *forward, *peers, turns, *bad, pace);
   scrub = kj::heap<Scrub>(env, *store, turns, *bad, pace, backups, options.scrubSec);
   strays = kj::heap<Strays>(env, keeper, *store, turns);
-  links = kj::heap<Links>(env, keeper, *peers);
+  links = kj::heap<Links>(env, keeper, *peers, options.interfaceBytes);
   parts = kj::heap<AccessParts>(AccessParts{env, keeper, *store, *updates, *resync, turns,
                                             admission, counts, *bad, *scrub, *strays, backups});
   schema::StoreAdmin::Client admin = kj::heap<AdminAccess>(
@@ -293,6 +293,7 @@ void StorageServer::Impl::report(schema::Registration::Report::Builder b) {
   b.setUnreached(unreached.asPtr());
   b.setDropsLarge(dropsLarge.asPtr());
   b.setSlow(slow.asPtr());
+  b.setCongested(links->isCongested());
   auto hasStalled = [](uint32_t us) { return us > kDiskStallsMs * 1000; };
   auto probes = diskProbesUs;
   auto unansweredMs = diskProbedMs ? env.clock.bootMs() - *diskProbedMs : 0;

@@ -28,6 +28,7 @@ struct StorageOptions {
   std::string zone = {};  // failure domain above the host
   uint64_t diskId = 0;    // diskIdOf(); 0: unknown
   std::function<std::vector<std::string>()> currentAddresses = {};  // of `advertise` (N11)
+  std::function<uint64_t()> interfaceBytes = []() { return 0; };    // of this machine, so far (H4)
 };
 
 struct StoreSeam {

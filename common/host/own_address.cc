@@ -9,7 +9,9 @@
 #include <net/if.h>
 
 #include <algorithm>
+#include <array>
 #include <fstream>
+#include <sstream>
 
 namespace dfs {
 
@@ -38,6 +40,24 @@ std::vector<LocalAddress> localAddresses() {
     if (!number.empty()) all.push_back({number, one->ifa_name});
   }
   return all;
+}
+
+uint64_t interfaceBytes(const std::vector<std::string>& addresses) {
+  auto local = localAddresses();
+  auto isOther = [&](auto& one) { return addresses.empty() || one.number != hostOf(addresses[0]); };
+  if (!std::ranges::all_of(local, isOther)) std::erase_if(local, isOther);
+  uint64_t bytes = 0;
+  std::ifstream table("/proc/self/net/dev");
+  for (std::string line; std::getline(table, line);) {
+    std::istringstream row(line);
+    std::string name;
+    std::getline(row >> std::ws, name, ':');
+    if (std::ranges::count(local, name, &LocalAddress::interface) == 0) continue;
+    std::array<uint64_t, 9> columns{};  // from the bytes received to the bytes sent
+    for (auto& column : columns) row >> column;
+    bytes += columns.front() + columns.back();
+  }
+  return bytes;
 }
 
 AddressFollower::AddressFollower(const std::string& directory) : path_(directory + "/interfaces") {

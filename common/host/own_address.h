@@ -5,6 +5,7 @@
 
 #include <sys/socket.h>
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
@@ -18,6 +19,8 @@ struct LocalAddress {
 std::string usableNumber(const sockaddr* address);
 // Empty for loopback, link-local addresses of IPv6, and other families.
 std::vector<LocalAddress> localAddresses();  // the usable ones of the interfaces that are up
+uint64_t interfaceBytes(const std::vector<std::string>& addresses);
+// Received and sent so far on the interface of the first HOST:PORT; if that is unknown, on all with a usable address.
 
 class AddressFollower {
   // Remembers on which interface an address was seen, in the file `interfaces` of a data directory.

@@ -83,11 +83,6 @@ schema::Admin::Client Admin::client() {
   return kj::heap<Server>(kj::addRef(*link_));
 }
 
-Task<void> Admin::status(Ctx<schema::Admin::StatusParams, schema::Admin::StatusResults> context) {
-  co_await damage_.catchUp();
-  context.getResults().setJson(statusJson().c_str());
-}
-
 Task<void> Admin::view(Ctx<schema::Admin::ViewParams, schema::Admin::ViewResults> context) {
   co_await replicator_.confirm();
   toWire(queries_.view(), context.getResults().initView());

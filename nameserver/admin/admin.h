@@ -49,7 +49,9 @@ class Admin {
   };
   template <typename P, typename R> using Ctx = capnp::CallContext<P, R>;
 
-  std::vector<HealthSentence> health();
+  std::vector<HealthSentence> health(
+      std::vector<HealthSentence> sentences);  // adds to the cluster's
+  std::string statusWith(const std::vector<HealthSentence>& sentences, const std::string& stores);
   Task<void> status(Ctx<schema::Admin::StatusParams, schema::Admin::StatusResults> context);
   Task<void> view(Ctx<schema::Admin::ViewParams, schema::Admin::ViewResults> context);
   Task<Outcome<InodeAttr>> resolvePath(Bytes path);
@@ -81,6 +83,7 @@ class Admin {
   Backups& backups_;
   const AdminOptions options_;
   DamageAudit damage_;
+  FifoLock statusTurn_;
   std::map<std::string, uint64_t> firstSaidMs_;  // of the sentences that name no time of their own
   std::map<const Dump*, kj::Own<DumpWriter>> dumps_;
   kj::Own<Link> link_;

@@ -1,18 +1,19 @@
 // The status object and the metrics. The object's schema number moves when a member changes its
 // meaning; members are added without.
 
+#include "common/async/work_budget.h"
 #include "common/program/config.h"
 #include "common/program/metrics.h"
 #include "common/text/name_text.h"
 #include "common/text/time_text.h"
 #include "nameserver/admin/admin.h"
+#include "nameserver/admin/store_list.h"
 #include "nameserver/cluster/chain_maker.h"
 #include "nameserver/meta/past_queries.h"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <cmath>
 
 namespace dfs {
 namespace {
@@ -20,26 +21,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr size_t kSessionsShown = 1000;
-constexpr size_t kStoresShown = 4096;
-
-Json timeJson(int64_t sec) {
-  return sec == 0 ? Json() : Json(isoTime(sec));
-}
-
-const char* nameOfState(schema::MemberState state) {
-  switch (state) {
-    case schema::MemberState::SERVING:
-      return "serving";
-    case schema::MemberState::SYNCING:
-      return "syncing";
-    case schema::MemberState::WAITING:
-      return "waiting";
-    case schema::MemberState::LAST_SERVING:
-      return "lastServing";
-    default:
-      return "offline";
-  }
-}
+constexpr size_t kStoresPerSlice = 128;
 
 struct ChainCounts {
   size_t total = 0, full = 0, degraded = 0, waiting = 0;
@@ -61,59 +43,6 @@ ChainCounts countChains(const View& view, Queries& queries) {
     }
   }
   return counts;
-}
-
-const char* dutyOf(const NodeInfo& node, bool inChains) {
-  switch (node.role.duty) {
-    case Duty::DRAINING:
-      return inChains ? "draining" : "drained";
-    case Duty::FILLING:
-      return node.online ? "filling" : inChains ? "lost" : "replaced";
-    case Duty::SUPERSEDED:
-      return "lost";
-    default:
-      return "normal";
-  }
-}
-
-Json movingJson(const NodeInfo& node, const std::optional<MoveProgress>& moving) {
-  if (!moving) return nullptr;
-  auto& work = moving->work();
-  auto whole = node.role.bytes;
-  auto left = moving->secondsLeft();
-  return {{"chains", work.chains},
-          {"bytes", work.bytes},
-          {"percent", whole == 0 ? Json()
-                                 : Json(std::min<uint64_t>(
-                                       99, (whole - std::min(whole, work.bytes)) * 100 / whole))},
-          {"secondsLeft", left ? Json(*left) : Json()},
-          {"stuckChains", work.stuck},
-          {"reason", wordsOf(work.why).reason},
-          {"text", moving->text()}};
-}
-
-Json scrubJson(const ScrubReport& scrub) {
-  return {{"periodSec", scrub.periodSec}, {"began", timeJson(scrub.beganSec)},
-          {"blocksRead", scrub.read},     {"blocks", scrub.blocks},
-          {"hurried", scrub.hurried},     {"lastEnded", timeJson(scrub.endedSec)},
-          {"mended", scrub.mended}};
-}
-
-Json latencyJson(const StoreLatency& latency) {
-  auto ms = [](const Latency& of) { return of.ms ? Json(std::round(*of.ms * 10) / 10) : Json(); };
-  return {
-      {"responseMs", ms(latency.response)}, {"diskMs", ms(latency.disk)}, {"slow", latency.slow()}};
-}
-
-Json trafficJson(const NodeInfo& node, const std::optional<StoreTraffic>& traffic) {
-  if (!traffic) return nullptr;
-  auto counters = [](const StoreTraffic::Counters& of) -> Json {
-    return {{"bytes", of.bytes}, {"requests", of.requests}, {"totalUs", of.totalUs}};
-  };
-  return {{"incarnation", node.incarnation},
-          {"clockMs", traffic->clockMs},
-          {"read", counters(traffic->read)},
-          {"write", counters(traffic->write)}};
 }
 
 void latencyMetrics(MetricsWriter& out, Cluster& cluster) {
@@ -182,52 +111,6 @@ Json snapshotsJson(const SnapshotSummary& snapshots) {
           {"schedules", snapshots.schedules}};
 }
 
-Json storesJson(const View& view, Cluster& cluster) {
-  std::map<NodeId, std::map<std::string, uint64_t>> members;
-  for (auto& [id, chain] : view.chains) {
-    for (auto& member : chain.members) members[member.node][nameOfState(member.state)] += 1;
-  }
-  std::map<NodeId, NodeStatus> nodes;
-  for (auto& status : cluster.nodes()) nodes[status.id] = status;
-  Json stores = Json::array();
-  for (auto& [id, node] : view.nodes) {
-    if (stores.size() == kStoresShown) break;
-    NodeStatus status{};
-    if (nodes.count(id) != 0) status = nodes[id];
-    auto duty = dutyOf(node, members.count(id) != 0);
-    Json chains;
-    for (auto name : {"serving", "syncing", "waiting", "offline", "lastServing"}) {
-      chains[name] = members[id][name];
-    }
-    stores.push_back({{"id", id.value},
-                      {"name", node.name},
-                      {"uuid", toString(node.uuid).cStr()},
-                      {"host", node.host},
-                      {"state", !status.broken.empty() ? "broken"
-                                : node.online          ? "online"
-                                                       : "offline"},
-                      {"broken", status.broken},
-                      {"silentMs", status.silentMs},
-                      {"addresses", node.addresses},
-                      {"http", node.http},
-                      {"totalBytes", status.totalBytes},
-                      {"freeBytes", status.freeBytes},
-                      {"badBlocks", status.bad.size()},
-                      {"viewInstalled", status.viewInstalled},
-                      {"viewSettled", status.viewSettled},
-                      {"chains", chains},
-                      {"zone", node.zone},
-                      {"duty", duty},
-                      {"maintainedUntil", timeJson(node.role.maintainedUntilSec)},
-                      {"heldBytes", status.heldBytes},
-                      {"latency", latencyJson(status.latency)},
-                      {"traffic", trafficJson(node, status.traffic)},
-                      {"moving", movingJson(node, status.moving)},
-                      {"scrub", scrubJson(status.scrub)}});
-  }
-  return stores;
-}
-
 std::pair<size_t, size_t> badBlocks(Cluster& cluster) {
   // Those with a copy that does not match its sums, and of these the ones without a good one.
   std::set<BlockId> bad, lost;
@@ -294,8 +177,7 @@ void putBack(Env& env, Queries& queries, std::vector<HealthSentence>& all) {
 
 }  // namespace
 
-std::vector<HealthSentence> Admin::health() {
-  auto sentences = cluster_.health();
+std::vector<HealthSentence> Admin::health(std::vector<HealthSentence> sentences) {
   for (auto& s : sessions_.health()) sentences.push_back(s);
   putBack(env_, queries_, sentences);
   backups_.addHealth(sentences);
@@ -326,6 +208,32 @@ std::vector<HealthSentence> Admin::health() {
 }
 
 std::string Admin::statusJson() {
+  StoreList stores(cluster_);
+  while (stores.addNext()) continue;
+  return statusWith(health(cluster_.health()), stores.text());
+}
+
+Task<void> Admin::status(Ctx<schema::Admin::StatusParams, schema::Admin::StatusResults> context) {
+  co_await damage_.catchUp();
+  if (cluster_.view().nodes.size() < kStoresPerSlice) {
+    context.getResults().setJson(statusJson().c_str());
+    co_return;
+  }
+  auto turn = co_await statusTurn_.alone();
+  WorkBudget budget(env_.clock.timer(), kStoresPerSlice);
+  co_await budget.pause();
+  StoreList stores(cluster_);
+  while (stores.addNext()) co_await budget.spend(1);
+  co_await budget.pause();
+  auto sentences = cluster_.health();
+  co_await budget.pause();
+  sentences = health(kj::mv(sentences));
+  co_await budget.pause();
+  context.getResults().setJson(statusWith(sentences, stores.text()).c_str());
+}
+
+std::string Admin::statusWith(const std::vector<HealthSentence>& sentences,
+                              const std::string& stores) {
   auto& view = cluster_.view();
   auto group = options_.group();
   auto chains = countChains(view, queries_);
@@ -344,10 +252,10 @@ std::string Admin::statusJson() {
                  {"version", versionText()},
                  {"cluster", cluster},
                  {"ready", cluster_.ready() && sessions_.serving()},
-                 {"health", healthJson(env_.clock, health())},
+                 {"health", healthJson(env_.clock, sentences)},
                  {"nameservers", nameserversJson(group)},
                  {"group", groupJson(group)},
-                 {"stores", storesJson(view, cluster_)},
+                 {"stores", Json::array()},
                  {"chains",
                   {{"total", chains.total},
                    {"full", chains.full},
@@ -369,7 +277,9 @@ std::string Admin::statusJson() {
                  {"security", securityJson(view, group)},
                  {"backup", backupJson(backups_)},
                  {"recalls", recallsJson(env_, sessions_)}};
-  return dumped(kj::mv(status), 2) + "\n";
+  auto text = dumped(kj::mv(status), 2) + "\n";
+  std::string_view key = "\n  \"stores\": [";  // no string has a raw line break
+  return text.insert(text.find(key) + key.size(), stores);
 }
 
 std::string Admin::metrics() {
@@ -414,7 +324,7 @@ std::string Admin::metrics() {
   gauge("dfs_nameserver_unclaimed_sessions",
         "Sessions that have not reconnected during the grace period after a start",
         sessions_.phaseOneWaits());
-  auto sentences = health();
+  auto sentences = health(cluster_.health());
   gauge("dfs_nameserver_issues", "Issues in the health report",
         std::count_if(sentences.begin(), sentences.end(), [](auto& s) { return !s.notice; }));
   gauge("dfs_nameserver_critical_issues", "Issues that make data or service unavailable",

@@ -66,7 +66,8 @@ class Step {
       bool returns = presence(m) == Presence::RESTARTED ||
                      (presence(m) == Presence::ALIVE && m.state == MemberState::OFFLINE);
       // After a crash it may lack writes that the others have synced since.
-      if (blocked || (returns && !report(m.node).untouched)) m.servedFrom = 0;
+      if (blocked || report(m.node).otherDisk || (returns && !report(m.node).untouched))
+        m.servedFrom = 0;
       if (returns) m.state = MemberState::WAITING;
     }
   }
@@ -105,7 +106,8 @@ class Step {
         m.state = MemberState::LAST_SERVING;
       } else if (presence(m) == Presence::GONE || presence(m) == Presence::RESTARTED) {
         retire(m);
-        if (othersIdle && presence(m) == Presence::GONE) m.servedFrom = kUpToDate;
+        if (othersIdle && presence(m) == Presence::GONE && !report(m.node).otherDisk)
+          m.servedFrom = kUpToDate;
       }
     }
     return true;

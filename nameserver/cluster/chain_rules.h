@@ -47,6 +47,7 @@ struct MemberReport {
   bool lacksRoom = false;       // for what another member has more of this chain
   Suspicion suspicion = {};
   bool idle = false, blocked = false;  // as in schema::Registration::Activity
+  bool otherDisk = false;  // its disk is older than the one that served, or that was given up (C11)
 };
 
 using ChainReports = std::map<NodeId, MemberReport>;

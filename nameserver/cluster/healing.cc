@@ -505,6 +505,7 @@ Healing heal(const View& view, const StoreLooks& stores, uint8_t replicasMin, ui
 
 Task<Healing> healInSlices(const View& view, const StoreLooks& stores, uint8_t replicasMin,
                            uint8_t replicasMax, WorkBudget& budget) {
+  co_await budget.spend(view.chains.size());
   Healer healer(view, stores, replicasMin, replicasMax);
   for (auto work = view.chains.size() + 1; work != 0; work = healer.advance()) {
     if (budget.exhausts(work)) co_await budget.pause();

@@ -194,7 +194,7 @@ Task<void> Membership::step() {
     co_await healChains();
     co_return;
   }
-  dirty_ = false;
+  dirty_ = !enrolling_.empty() && !enrolling_.back().taken;
   seen_ = kj::mv(now);
 
   noteLost();
@@ -285,7 +285,7 @@ Task<void> Membership::enrollNewStores() {
   // Unknown stores get their numbers; they are in no chain yet.
   std::vector<NodeInfo> fresh;
   for (auto& e : enrolling_) {
-    if (!e.isNew) continue;
+    if (!e.isNew || e.refused) continue;
     auto node = e.node;
     node.id = NodeId();
     node.online = true;
@@ -354,8 +354,9 @@ ChainReports Membership::reportsFor(const ChainInfo& chain, const StoreLooks& st
       }
       if (!restarted && !e.disk.forgotten.empty())
         report.presence = Presence::UNKNOWN;  // whatever it was: it is waited for
-      if (e.olderDisk) report = {Presence::GONE};
+      if (e.olderDisk) report = {.presence = Presence::GONE, .otherDisk = true};
     }
+    if (node->incarnation == 0) report.otherDisk = true;
     reports[m.node] = report;
   }
   return reports;
@@ -388,6 +389,7 @@ std::vector<ChainId> Membership::chainsThatMayMove(const StoreLooks& stores,
 Task<void> Membership::moveChains() {
   std::vector<ChainInfo> moved;
   auto stores = looks();
+  co_await budget_.spend(view_.chains.size());
   auto arriving = admitted();
   std::map<ChainId, std::vector<NodeId>> forgotten;
   for (auto [id, e] : arriving) {

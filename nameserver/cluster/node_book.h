@@ -63,6 +63,7 @@ struct Heard {
   std::map<ChainId, uint64_t> held;      // bytes
   bool counting = false;                 // `held` is yet to come
   std::map<NodeId, FaultyLink> faultyLinks;
+  bool congested = false;
   uint64_t diskStallsMs = 0;  // since when; 0: it does not
   uint32_t lastDiskProbeUs = 0;
   ScrubReport scrub;

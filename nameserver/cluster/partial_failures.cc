@@ -28,13 +28,17 @@ void addLinkFaults(PartialFailures& all, const View& view, const LiveStores& liv
   auto isConfined = [&](NodeId a, NodeId b) {
     return (hosts[a].size() > 1) != (hosts[b].size() > 1);
   };
+  auto isOverload = [&](NodeId a, NodeId b, auto& link) {
+    return link.fault == LinkFault::SLOW &&
+           (!isConfined(a, b) || live.at(hosts[a].size() > 1 ? a : b)->congested);
+  };
   bool allHaveProbed = false;
   forEachFault([&](NodeId from, NodeId to, auto& link) {
-    if (link.fault == LinkFault::SLOW && !isConfined(from, to)) return;
+    if (isOverload(from, to, link)) return;
     allHaveProbed = allHaveProbed || nowMs >= link.sinceMs + kAllHaveProbedMs;
   });
   forEachFault([&](NodeId from, NodeId to, auto& link) {
-    if (link.fault == LinkFault::SLOW && !isConfined(from, to)) return;
+    if (isOverload(from, to, link)) return;
     if (!allHaveProbed && !(isConfined(from, to) && accusers[to].size() > 1)) return;
     all[from].apart[to] = all[to].apart[from] = link.sinceMs;
     all[to].suspicion.accusers += 1;

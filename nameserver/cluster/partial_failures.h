@@ -1,8 +1,8 @@
 #pragma once
 // Which live stores cannot work together, and which of them is to blame (H4). Pure.
 //
-// Invariant: slowness counts only if it is confined to one host. Where everything is slow, taking
-// stores out would not help.
+// Invariant: slowness counts only if it is confined to one host whose link carries little.
+// Where everything is slow, or a link is merely full, taking stores out would not help.
 
 #include "nameserver/cluster/node_book.h"
 

@@ -56,6 +56,7 @@ bool noteReport(Heard& heard, schema::Registration::Report::Reader told) {
   note(told.getSlow(), LinkFault::SLOW);
   note(told.getUnreached(), LinkFault::NO_ANSWER);
   note(told.getDropsLarge(), LinkFault::DROPS_LARGE);
+  heard.congested = told.getCongested();
   bool diskChanged = told.getDiskStalls() != (heard.diskStallsMs != 0);
   if (diskChanged) heard.diskStallsMs = told.getDiskStalls() ? heard.lastBeatMs : 0;
   return !heard.faultyLinks.empty() || !before.empty() || diskChanged;

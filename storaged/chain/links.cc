@@ -12,17 +12,19 @@ constexpr uint64_t kProbeMs = 1'500;    // a round
 constexpr uint64_t kSuspiciousMs = 20;  // that a padded probe takes longer than the fastest
 constexpr uint32_t kBulkProbeBytes = 128U << 10;
 constexpr uint64_t kBulkProbeEveryMs = 15'000;  // so that probes do not use up a slow link
+constexpr uint64_t kCongestedBytesPerMs = 750;  // both directions together
 constexpr uint32_t kRoundsUntilTold = 2;
 constexpr uint32_t kProbationRounds = 8;
 constexpr uint32_t kRoundsUntilEnded = 3;  // the connection for data
 
 }  // namespace
 
-Links::Links(Env& env, ViewKeeper& keeper, Peers& data)
+Links::Links(Env& env, ViewKeeper& keeper, Peers& data, std::function<uint64_t()> interfaceBytes)
     : env_(env),
       keeper_(keeper),
       data_(data),
       own_(env, keeper),
+      interfaceBytes_(kj::mv(interfaceBytes)),
       running_(kj::Promise<void>(run()).eagerlyEvaluate([](kj::Exception&& e) {
         KJ_LOG(ERROR, "connections to other stores are no longer monitored", e);
       })) {}
@@ -36,6 +38,10 @@ std::map<NodeId, LinkFault> Links::faults() const {
     if (isSame && link.failedRounds >= kRoundsUntilTold) all[node] = link.fault;
   }
   return all;
+}
+
+bool Links::isCongested() const {
+  return env_.clock.bootMs() < congestedUntilMs_;
 }
 
 void Links::chooseLinks() {
@@ -54,7 +60,7 @@ void Links::chooseLinks() {
     if (node == nullptr || node->incarnation != link.incarnation) continue;
     // One that is offline and half reachable may register again at any time.
     bool isFaulty = link.failedRounds > 0 && (node->online || link.fault != LinkFault::NO_ANSWER);
-    if (isFaulty || link.flaps || links_.contains(id)) links_[id] = link;
+    if (isFaulty || link.flaps || links_.contains(id)) links_[id] = kj::mv(link);
   }
 }
 
@@ -77,32 +83,64 @@ Task<std::optional<uint64_t>> Links::probe(NodeId node, uint32_t bytes, uint64_t
     request.initPadding(bytes);
     return request.send().ignoreResult();
   });
-  auto failure =
-      co_await attempt(withTimeout(env_, untilMs - kj::min(untilMs, beganMs), kj::mv(asked)));
-  if (failure == nullptr) co_return env_.clock.bootMs() - beganMs;
+  auto& link = links_.at(node);
+  link.unanswered = Probe{bytes, asked.fork()};
+  bool answered = co_await awaitProbe(link, untilMs);
+  if (!answered) co_return std::nullopt;
+  co_return env_.clock.bootMs() - beganMs;
+}
+
+Task<bool> Links::awaitProbe(Link& link, uint64_t untilMs) {
+  auto ended = attempt(link.unanswered->answered.addBranch());
+  auto leftMs = untilMs - kj::min(untilMs, env_.clock.bootMs());
+  auto tried = co_await attempt(withTimeout(env_, leftMs, kj::mv(ended)));
+  KJ_IF_MAYBE(failure, tried.value) {
+    link.unanswered.reset();
+    if (*failure == nullptr) co_return true;
+    link.fault = LinkFault::NO_ANSWER;
+  }
+  if (link.fault == LinkFault::NONE) link.fault = LinkFault::SLOW;
+  co_return false;
+}
+
+LinkFault Links::abandonProbe(NodeId node) {
+  auto& link = links_.at(node);
+  auto bytes = link.unanswered ? link.unanswered->bytes : 0;
+  link.unanswered.reset();
   own_.silent(node);
-  co_return std::nullopt;
+  if (bytes == kBulkProbeBytes) return LinkFault::SLOW;
+  // A new connection's handshake has large packets too.
+  bool dropsLarge = bytes != 0 || link.fault == LinkFault::DROPS_LARGE;
+  return dropsLarge ? LinkFault::DROPS_LARGE : LinkFault::NO_ANSWER;
 }
 
 Task<LinkFault> Links::examine(NodeId node, bool padded) {
   auto& link = links_.at(node);
   auto untilMs = env_.clock.bootMs() + kProbeMs;
-  if (data_.takeFailedDial(node)) own_.silent(node);  // a firewall may let old connections live
+  if (link.unanswered) {
+    bool answered = co_await awaitProbe(link, untilMs);
+    if (!answered) co_return abandonProbe(node);
+    link.fault = LinkFault::SLOW;
+  }
+  // A firewall may let old connections live.
+  if (data_.takeFailedDial(node)) own_.silent(node);
   auto ms = co_await probe(node, 0, untilMs);
-  // A new connection's handshake has large packets too.
-  if (!ms) co_return link.fault == LinkFault::DROPS_LARGE ? link.fault : LinkFault::NO_ANSWER;
+  if (!ms) co_return link.fault;
   link.fastestMs = kj::min(link.fastestMs, *ms);
   if (!padded && link.probation == 0) co_return LinkFault::NONE;
   ms = co_await probe(node, kProbePaddingBytes, untilMs);
-  if (!ms) co_return LinkFault::DROPS_LARGE;
-  bool wasSlow = link.fault == LinkFault::SLOW;
-  if (!wasSlow && *ms < link.fastestMs + kSuspiciousMs) co_return LinkFault::NONE;
-  bool isAsBefore = wasSlow || (link.probation == 0 && *ms < 2 * link.paddedMs);
-  if (isAsBefore && env_.clock.bootMs() < link.nextBulkMs) co_return link.fault;
-  link.paddedMs = *ms;
-  ms = co_await probe(node, kBulkProbeBytes, untilMs);
-  if (ms || link.failedRounds > 0) link.nextBulkMs = untilMs + kBulkProbeEveryMs;
-  co_return ms ? LinkFault::NONE : LinkFault::SLOW;
+  if (!ms) co_return link.fault;
+  if (*ms < link.fastestMs + kSuspiciousMs && !link.bulkFailed) co_return LinkFault::NONE;
+  // The last bulk probe stands for a while, unless the link has clearly changed.
+  bool isAsBefore =
+      link.bulkFailed ? 4 * *ms > link.paddedMs : link.probation == 0 && *ms < 2 * link.paddedMs;
+  if (!isAsBefore || env_.clock.bootMs() >= link.nextBulkMs) {
+    link.paddedMs = *ms;
+    ms = co_await probe(node, kBulkProbeBytes, untilMs);
+    link.nextBulkMs = ms || link.bulkFailed ? untilMs + kBulkProbeEveryMs : 0;
+    link.bulkFailed = !ms;
+  }
+  co_return link.bulkFailed ? LinkFault::SLOW : LinkFault::NONE;
 }
 
 Task<void> Links::check(NodeId node, bool padded) {
@@ -124,6 +162,8 @@ Task<void> Links::check(NodeId node, bool padded) {
 Task<void> Links::run() {
   for (bool padsAll = false;;) {
     auto over = env_.clock.timer().afterDelay(kProbeMs * kj::MILLISECONDS);
+    auto beganMs = env_.clock.bootMs();
+    auto bytes = interfaceBytes_();
     chooseLinks();
     padded_ = nextToPad();
     auto checks = kj::heapArrayBuilder<kj::Promise<void>>(links_.size());
@@ -131,6 +171,11 @@ Task<void> Links::run() {
     co_await kj::joinPromises(checks.finish());
     padsAll = padded_ && links_.at(padded_).failedRounds > 0;
     co_await kj::mv(over);
+    auto nowMs = env_.clock.bootMs();
+    bool failed =
+        std::ranges::any_of(links_, [](auto& one) { return one.second.failedRounds > 0; });
+    if (failed && interfaceBytes_() > bytes + kCongestedBytesPerMs * (nowMs - beganMs))
+      congestedUntilMs_ = nowMs + kBulkProbeEveryMs + kProbationRounds * kProbeMs;
   }
 }
 

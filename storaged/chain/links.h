@@ -3,24 +3,33 @@
 //
 // They are probed in rounds, on connections of their own, where no probe waits behind data. Every
 // round sends each a small probe, and one of them in turn a padded one. Only a link that is slow
-// with that gets a bulk probe. One that fails on and off counts as slow until it has worked for a while.
+// with that gets a bulk probe. A link that answers a round late counts as slow, and so does one
+// that fails on and off, until it has worked for a while.
 //
 // Thread: the loop's. Owner: Server.
 // Invariant: a reported link is probed until it works, also when no chain leads there any more.
 
 #include "storaged/chain/peers.h"
 
+#include <functional>
+#include <optional>
+
 namespace dfs {
 
 class Links {
  public:
-  Links(Env& env, ViewKeeper& keeper, Peers& data);
+  Links(Env& env, ViewKeeper& keeper, Peers& data, std::function<uint64_t()> interfaceBytes);
   // data: the connections that updates take; those to an unreached store are ended.
   KJ_DISALLOW_COPY(Links);
 
   std::map<NodeId, LinkFault> faults() const;
+  bool isCongested() const;  // this machine has lately moved much data while probes failed
 
  private:
+  struct Probe {
+    uint32_t bytes;
+    kj::ForkedPromise<void> answered;
+  };
   struct Link {
     uint64_t incarnation = 0;
     LinkFault fault = LinkFault::NONE;
@@ -30,6 +39,8 @@ class Links {
     uint64_t fastestMs = UINT32_MAX;
     uint64_t nextBulkMs = 0;
     uint64_t paddedMs = 0;  // just before the last bulk probe
+    bool bulkFailed = false;
+    std::optional<Probe> unanswered;
   };
 
   Task<void> run();
@@ -37,6 +48,8 @@ class Links {
   NodeId nextToPad() const;
   Task<void> check(NodeId node, bool padded);
   Task<LinkFault> examine(NodeId node, bool padded);
+  LinkFault abandonProbe(NodeId node);
+  Task<bool> awaitProbe(Link& link, uint64_t untilMs);
   Task<std::optional<uint64_t>> probe(NodeId node, uint32_t bytes, uint64_t untilMs);
   // Its time in ms; null: no answer by then.
 
@@ -44,6 +57,8 @@ class Links {
   ViewKeeper& keeper_;
   Peers& data_;
   Peers own_;
+  const std::function<uint64_t()> interfaceBytes_;
+  uint64_t congestedUntilMs_ = 0;
   std::map<NodeId, Link> links_;  // changes only between rounds
   NodeId padded_;
   kj::Promise<void> running_;

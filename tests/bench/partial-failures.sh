@@ -3,6 +3,9 @@
 # A fault is mtu, firewall, new-connections, outbound, lossPERCENT or a rate such as 256kbit.
 . "$(dirname "$0")/../cluster/machines.sh"
 machines 4
+for n in 1 2 3 4; do # Debian's default, whatever this machine has
+  on "host$n" 'ip route | while read -r route; do ip route change $route congctl cubic; done'
+done
 servers 3
 on host4 "dfs join $(invite host1 client)" > /dev/null
 ends=(host3:to{1,2,4} host{1,2,4}:to3) # of the cables of host3

@@ -213,8 +213,10 @@ class PlacementBench {
     };
     timed("placing 256 blocks", [this]() { return leader().place(256); });
     timed("statfs", [this]() { return leader().space(); });
-    timed("health", [this]() { return leader().health(); });
-    timed("status", [this]() { return cluster_.name(0).statusJson(); });
+    timed("HTTP /status", [this]() { return cluster_.name(0).statusJson(); });
+    kj::Promise<std::string> status = cluster_.status();
+    phase("  dfs status", 1);
+    KJ_REQUIRE(!cluster_.world.wait(kj::mv(status)).empty());
   }
 
   SimCluster cluster_{1, {.stores = 0, .clients = 1, .replicas = 2, .replaceAfterMs = 8'000}};

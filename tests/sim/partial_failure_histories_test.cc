@@ -152,6 +152,19 @@ TEST(PartialFailures, NoStoreIsTakenOutWhereAllAreSlow) {
   }
 }
 
+TEST(PartialFailures, ALinkThatIsSlowBecauseItIsFullStaysInService) {
+  GroupHistory c(3, false);
+  c.configureStore = [&c](StorageOptions& options) {
+    options.interfaceBytes = [&c]() { return c.nowMs() * 2'500; };
+  };
+  c.create();
+  c.world.network.setFault(c.storeName(2), PortFault{.bytesPerSec = 50'000});
+  for (int second = 0; second < 60; ++second) {
+    c.pass(1'000);
+    ASSERT_EQ(c.statusOf(c.leading())["chains"]["degraded"], 0);
+  }
+}
+
 TEST(PartialFailures, ManyStoresThatAreLateTogetherStayInService) {
   History c({.stores = 6, .clients = 1, .replicas = 2});
   auto before = c.member(0)->queries().view();

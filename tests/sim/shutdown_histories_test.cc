@@ -54,6 +54,28 @@ TEST(ShutdownHistories, AStoreThatLostPowerWaits) {
   EXPECT_FALSE(allChainsServe(c));
 }
 
+TEST(ShutdownHistories, AnOlderCopyOfADiskThatWasGivenUpIsNotUpToDate) {
+  History c({.stores = 3, .clients = 2, .replicas = 2});
+  auto& disk = c.machineOf("store2").disk;
+  c.stopStore(1);
+  auto copy = disk.copy();
+  c.startStore(1);
+  ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
+  for (int n = 0; n < 20; ++n) c.save(0, std::to_string(n));
+  for (uint32_t i = 0; i < 3; ++i) {
+    c.pass(1'000);
+    c.stopStore(i);
+    c.pass(5'000);
+  }
+  EXPECT_EQ(c.get<Errno>(c.giveUpDisk("store2")), Errno::OK);
+  disk.putBack(copy);
+  for (uint32_t i = 0; i < 3; ++i) {
+    c.startStore(i);
+    c.pass(5'000);
+  }
+  for (int n = 0; n < 20; ++n) c.expectSaved(1, std::to_string(n));
+}
+
 TEST(ShutdownHistories, NoChainIsReadOnlyWhileAnOlderNameServerMayLead) {
   GroupHistory c(3, false);
   c.createWithOlderFormat(kNameStoreFormatOfSnapshots);

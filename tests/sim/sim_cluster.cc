@@ -219,6 +219,7 @@ void SimCluster::startStore(uint32_t i) {
   o.listen = {storeName(i) + ":7401"};
   o.nameserver = {nameAddress(i % shape_.nameservers)};
   o.scrubSec = shape_.scrubSec;
+  if (configureStore) configureStore(o);
   s.server = kj::heap<StorageServer>(s.process->env, o);
   watch(s, storeName(i));
 }

@@ -96,6 +96,7 @@ class SimCluster {
   std::string nameMachine(uint32_t i) const { return i == 0 ? "names" : "names" + std::to_string(i + 1); }
   std::string nameAddress(uint32_t i) const { return nameMachine(i) + ":7400"; }
   std::function<void(uint32_t i, NameServerOptions&)> configureName;  // at each start
+  std::function<void(StorageOptions&)> configureStore;
   bool storeRuns(uint32_t i) const { return stores_[i].server.get() != nullptr; }
   StorageServer& store(uint32_t i) { return *stores_[i].server; }
   SimClient& client(uint32_t i) { return clients_[i]; }
