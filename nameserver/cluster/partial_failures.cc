@@ -39,7 +39,8 @@ void addLinkFaults(PartialFailures& all, const View& view, const LiveStores& liv
   });
   forEachFault([&](NodeId from, NodeId to, auto& link) {
     if (isOverload(from, to, link)) return;
-    if (!allHaveProbed && !(isConfined(from, to) && accusers[to].size() > 1)) return;
+    bool isClear = link.fault != LinkFault::SLOW && isConfined(from, to) && accusers[to].size() > 1;
+    if (!allHaveProbed && !isClear) return;
     all[from].apart[to] = all[to].apart[from] = link.sinceMs;
     all[to].suspicion.accusers += 1;
   });
