@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <cmath>
 
 namespace dfs {
@@ -69,7 +70,7 @@ Json trafficJson(const NodeInfo& node, const std::optional<StoreTraffic>& traffi
 
 Json storeJson(const NodeInfo& node, const NodeStatus& status,
                const StoreList::ChainsByState& counts) {
-  auto duty = dutyOf(node, counts != StoreList::ChainsByState());
+  auto duty = dutyOf(node, std::ranges::max(counts) != 0);
   Json chains;
   for (size_t state = 0; auto name : {"serving", "syncing", "waiting", "offline", "lastServing"})
     chains[name] = counts.at(state++);
