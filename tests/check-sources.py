@@ -11,6 +11,8 @@ import sys
 CLIENT_LAYERS = ['fuse-client/' + layer for layer in 'vfs remote kernel meta file attr write ops history client'.split()]
 CLIENT_LIBRARY = ['fuse-client/paths', 'fuse-client/vfs']  # how programs without a mount read and write files
 
+SESSION_LAYERS = ['nameserver/session/' + layer for layer in 'base leases locks quotas snapshots space calls commands'.split()]
+
 # Which folders a folder may include, beside itself and rpc-schema. All outside common/ may include all of it. Tests may include
 # everything, and nothing else may include tests.
 ALLOWED = {
@@ -27,7 +29,8 @@ ALLOWED = {
     'nameserver/meta': [],
     'nameserver/raft': ['nameserver/meta'],
     'nameserver/cluster': ['nameserver/raft', 'nameserver/meta'],
-    'nameserver/session': ['nameserver/cluster', 'nameserver/raft', 'nameserver/meta'],
+    **{layer: [*SESSION_LAYERS[:i], 'nameserver/cluster', 'nameserver/raft', 'nameserver/meta']
+       for i, layer in enumerate([*SESSION_LAYERS, 'nameserver/session'])},
     'nameserver/backup': ['nameserver/cluster', 'nameserver/raft', 'nameserver/meta'],
     'nameserver/group': ['nameserver/backup', 'nameserver/raft', 'nameserver/meta'],
     'nameserver/admin': ['nameserver/group', 'nameserver/backup', 'nameserver/session', 'nameserver/cluster', 'nameserver/raft',

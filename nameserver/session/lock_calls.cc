@@ -4,8 +4,8 @@
 // the caller has gone by then it stays in the table: what the client does not claim at its next attach
 // is taken back.
 
+#include "nameserver/session/locks/sqlite_wal.h"
 #include "nameserver/session/session_server.h"
-#include "nameserver/session/sqlite_wal.h"
 
 namespace dfs {
 

@@ -1,6 +1,6 @@
 #include "nameserver/session/restricted_session.h"
 
-#include "nameserver/session/needs.h"
+#include "nameserver/session/commands/needs.h"
 
 #include <functional>
 

@@ -9,7 +9,7 @@
 //   3. A query is checked again with its answer. Calls that change something are checked again
 //      by Sessions, after their last wait.
 
-#include "nameserver/session/confinement.h"
+#include "nameserver/session/leases/confinement.h"
 
 #include <kj/function.h>
 

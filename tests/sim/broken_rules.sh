@@ -12,7 +12,7 @@ export CCACHE_BASEDIR=$copy CCACHE_NOHASHDIR=1
 # Rule, file, and what stands there | what stands there instead.
 rules() {
   cat <<'R'
-M1-told-before-it-changes	nameserver/session/watches.cc	change->forgotten_ = kj::joinPromises(drops.finish());|tasks_.add(kj::joinPromises(drops.finish()));
+M1-told-before-it-changes	nameserver/session/leases/watches.cc	change->forgotten_ = kj::joinPromises(drops.finish());|tasks_.add(kj::joinPromises(drops.finish()));
 M2-three-seconds	fuse-client/meta/metadata_cache.h	return clock_.bootMs() < untilMs_;|return untilMs_ != 0;
 M4-late-answers	fuse-client/meta/metadata_cache.cc	return keep.getCount() >= heard_ && |return 
 Y1-synced-before-it-is-seen	fuse-client/file/flusher.cc	auto err = co_await syncStamps(kj::addRef(*file));|auto err = Errno::OK;

@@ -1,6 +1,6 @@
 // Which rights a restricted client has inside its subtree, and in the cluster (A17, A18, A20).
 
-#include "nameserver/session/confinement.h"
+#include "nameserver/session/leases/confinement.h"
 #include "tests/sim/restricted_history.h"
 
 namespace dfs {

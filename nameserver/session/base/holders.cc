@@ -1,0 +1,127 @@
+#include "nameserver/session/base/holders.h"
+
+#include "common/async/retry.h"
+#include "common/base/limits.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kHoldersSweepMs = 2'000;
+constexpr uint64_t kHolderKeptMs = 3'000;  // after it was last seen to hold
+
+void toWire(const Holder& holder, schema::NoteHolders::Holder::Builder b) {
+  b.setIno(holder.ino.value);
+  b.setSession(holder.session.value);
+  b.setLock(holder.lock);
+}
+
+}  // namespace
+
+Holders::Holders(Env& env, Queries& queries, Replicator& replicator, Stamper& stamper, Holds holds)
+    : env_(env),
+      queries_(queries),
+      replicator_(replicator),
+      stamper_(stamper),
+      holds_(kj::mv(holds)),
+      active_(queries.holdersComplete()) {
+  for (auto& holder : queries.holders())
+    records_[keyOf(holder)] = {holder.session, env.clock.bootMs()};
+}
+
+Task<void> Holders::run() {
+  co_await kj::Promise<void>(proposeForever()).exclusiveJoin(sweepForever());
+}
+
+void Holders::activate(const std::vector<Holder>& all) {
+  active_ = toComplete_ = true;
+  for (auto& holder : all) note(holder);
+  queued_.wake();
+}
+
+void Holders::note(const Holder& holder) {
+  if (!active_) return;
+  auto& record = records_[keyOf(holder)];
+  if (record.session != holder.session || record.leaving) enqueue(holder, true);
+  record = {holder.session, env_.clock.bootMs()};
+}
+
+void Holders::noteCreated(InodeId ino) {
+  if (!active_) return;
+  auto session = queries_.leaseHolder(ino);
+  if (session) records_.try_emplace({ino, SessionId()}, Record{session, env_.clock.bootMs()});
+}
+
+Task<void> Holders::committed(SessionId session) {
+  auto found = awaited_.find(session);
+  auto wanted = found == awaited_.end() ? 0 : found->second;
+  while (committed_ < wanted) co_await progressed_.next();
+}
+
+void Holders::enqueue(const Holder& holder, bool added) {
+  changes_.push_back({holder, added});
+  if (added) awaited_[holder.session] = committed_ + changes_.size();
+  queued_.wake();
+}
+
+Task<void> Holders::sweepForever() {
+  for (;;) {
+    co_await env_.clock.timer().afterDelay(kHoldersSweepMs * kj::MILLISECONDS);
+    auto nowMs = env_.clock.bootMs();
+    for (auto& [key, record] : records_) {
+      Holder holder{key.first, record.session, static_cast<bool>(key.second)};
+      if (record.leaving) continue;
+      if (holds_(holder)) record.heldMs = nowMs;
+      record.leaving = nowMs - record.heldMs >= kHolderKeptMs;
+      if (record.leaving) enqueue(holder, false);
+    }
+  }
+}
+
+CommandMessage Holders::commandOf(size_t& count) {
+  // A command removes before it adds, so it ends where a removal follows an addition.
+  auto end = changes_.begin() + kj::min(changes_.size(), size_t(kHoldersPerCommandMax));
+  auto firstAdded = std::find_if(changes_.begin(), end, [](auto& c) { return c.added; });
+  end = std::find_if(firstAdded, end, [](auto& c) { return !c.added; });
+  count = end - changes_.begin();
+  auto command = stamper_.own();
+  auto note = command->getRoot<schema::Command>().getDo().initNoteHolders();
+  auto removed = note.initRemoved(firstAdded - changes_.begin());
+  auto added = note.initAdded(end - firstAdded);
+  for (unsigned i = 0; i < removed.size(); ++i) toWire(changes_[i].holder, removed[i]);
+  for (unsigned i = 0; i < added.size(); ++i) toWire(firstAdded[i].holder, added[i]);
+  note.setComplete(toComplete_ && count == changes_.size());
+  return command;
+}
+
+Task<void> Holders::proposeForever() {
+  for (Backoff backoff(env_, 20, 1'000);;) {
+    while (changes_.empty() && !toComplete_) co_await queued_.next();
+    size_t count = 0;
+    auto tried = co_await attempt(replicator_.propose(commandOf(count)));
+    KJ_IF_MAYBE(failure, tried.failure) {
+      if (failure->getType() != kj::Exception::Type::OVERLOADED)
+        kj::throwFatalException(kj::mv(*failure));
+    }
+    auto err = Errno::OVERLOADED;
+    KJ_IF_MAYBE(outcome, tried.value) err = (*outcome)->getRoot<schema::Outcome>().getErr();
+    if (err == Errno::OK) {
+      applied(count);
+      backoff.reset();
+    } else {
+      co_await backoff.wait();
+    }
+  }
+}
+
+void Holders::applied(size_t count) {
+  for (; count > 0; --count, ++committed_, changes_.pop_front()) {
+    auto found = records_.find(keyOf(changes_.front().holder));
+    if (!changes_.front().added && found != records_.end() && found->second.leaving)
+      records_.erase(found);
+  }
+  toComplete_ = toComplete_ && !queries_.holdersComplete();
+  std::erase_if(awaited_, [this](auto& one) { return one.second <= committed_; });
+  progressed_.wake();
+}
+
+}  // namespace dfs

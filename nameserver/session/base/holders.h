@@ -1,0 +1,76 @@
+#pragma once
+// Keeps in the log which sessions may hold which leases and locks (S9), so that the next leader can serve everything else at once.
+//
+// Thread: the loop's. Owner: Sessions, for one term. It is active from the second member of a group until the next leap.
+// Invariants:
+//   1. The store lists at least the holders that have been told; committed() says when a session may be.
+//   2. A record stays for some seconds after its lease or lock has gone, so taking it again costs nothing.
+//   3. Changes are proposed in their order, one command at a time. For an inode that is not kept here none is under way.
+
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "nameserver/meta/queries.h"
+#include "nameserver/raft/replicator.h"
+#include "nameserver/session/base/stamper.h"
+
+#include <deque>
+#include <map>
+
+namespace dfs {
+
+class Holders {
+ public:
+  using Holds = kj::Function<bool(const Holder&)>;  // at this moment
+
+  Holders(Env& env, Queries& queries, Replicator& replicator, Stamper& stamper, Holds holds);
+  KJ_DISALLOW_COPY(Holders);
+
+  Task<void> run();  // for ever
+
+  bool active() const { return active_; }
+  void activate(const std::vector<Holder>& all);
+  // REQUIRES: every session has claimed, and `all` is what they hold.
+
+  void note(const Holder& holder);
+  void noteCreated(InodeId ino);  // after a create that may have recorded its holder itself
+  bool pending(SessionId session) const { return awaited_.contains(session); }
+  Task<void> committed(SessionId session);  // all that was noted of it so far
+
+ private:
+  using Key = std::pair<InodeId, SessionId>;  // of a lease: session 0
+  struct Record {
+    SessionId session;
+    uint64_t heldMs = 0;
+    bool leaving = false;  // its removal is queued or proposed
+  };
+  struct Change {
+    Holder holder;
+    bool added;
+  };
+
+  static Key keyOf(const Holder& holder) {
+    return {holder.ino, holder.lock ? holder.session : SessionId()};
+  }
+  void enqueue(const Holder& holder, bool added);
+  Task<void> sweepForever();
+  Task<void> proposeForever();
+  CommandMessage commandOf(size_t& count);
+  void applied(size_t count);
+
+  Env& env_;
+  Queries& queries_;
+  Replicator& replicator_;
+  Stamper& stamper_;
+  Holds holds_;
+  bool active_;
+  bool toComplete_ = false;  // the store does not say yet that its list is complete
+  std::map<Key, Record> records_;
+  std::deque<Change> changes_;  // not committed yet
+  uint64_t committed_ = 0;      // changes so far
+  std::map<SessionId, uint64_t>
+      awaited_;  // the number of its last addition, until that is committed
+  Signal queued_;
+  Signal progressed_;
+};
+
+}  // namespace dfs

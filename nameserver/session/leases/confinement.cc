@@ -1,0 +1,242 @@
+#include "nameserver/session/leases/confinement.h"
+
+#include "common/text/split.h"
+#include "nameserver/meta/snapshot_queries.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint32_t kNobodyId = 65534;
+
+uint32_t squashed(uint32_t id) {
+  return id == 0 ? kNobodyId : id;
+}
+
+Errno firstError(Errno first, Errno second) {
+  return first != Errno::OK ? first : second;
+}
+
+Errno accessIf(bool permitted) {
+  return permitted ? Errno::OK : Errno::ACCESS;
+}
+
+}  // namespace
+
+// --- reading ---
+
+Errno Confinement::see(InodeId ino) {
+  return holds(ino) ? Errno::OK : tree_.reach(ino);
+}
+
+Errno Confinement::seeInside(InodeId ino) {
+  return tree_.reach(ino) == Errno::STALE ? Errno::STALE : see(ino);
+}
+
+Errno Confinement::search(InodeId directory) {
+  bool isPermitted = tree_.maySearch(directory) || !tree_.isDirectory(directory);
+  return firstError(tree_.reach(directory), accessIf(isPermitted));
+}
+
+Errno Confinement::read(InodeId ino) {
+  return firstError(see(ino), accessIf(tree_.mayRead(ino)));
+}
+
+Errno Confinement::list(InodeId directory) {
+  return firstError(search(directory), read(directory));
+}
+
+Errno Confinement::readXattr(InodeId ino, Bytes name) {
+  auto space = xattrSpace(meta::textOf(name));
+  if (space.ok() && *space == XattrSpace::USER) return read(ino);
+  auto& restrictions = tree_.restrictions();
+  bool isHidden = space.ok() && *space == XattrSpace::TRUSTED && restrictions.fixedUser &&
+                  restrictions.uid != 0;
+  return firstError(see(ino), isHidden ? Errno::NO_DATA : Errno::OK);
+}
+
+Errno Confinement::scope(schema::PastScope::Reader scope) {
+  InodeId directory(scope.getDirectory());
+  if (auto err = search(directory); err != Errno::OK) return err;
+  auto names = split(meta::textOf(scope.getPath()), '/');
+  for (auto& name : names) {
+    if (name == "." || name == "..") return Errno::NO_ENT;
+  }
+  bool isHidden = !names.empty() && tree_.hides(directory, meta::bytesOf(names.front()));
+  return isHidden ? Errno::NO_ENT : Errno::OK;
+}
+
+BlockRight Confinement::blockRight(BlockId block) {
+  auto right = tree_.blockRight(block, session_, [this](InodeId ino) { return holds(ino); });
+  if (right.readableBytes == kBlockBytes) return right;
+  auto inSnapshots = queries_.snapshots(tree_.restrictions()).readableBytes(block);
+  return {kj::max(right.readableBytes, inSnapshots), right.writable};
+}
+
+// --- leases and locks ---
+
+Errno Confinement::lease(InodeId ino) {
+  if (isReadOnly()) return Errno::RO_FS;
+  // The holder copies parts of blocks, so writing takes the right to read.
+  if (auto err = read(ino); err != Errno::OK) return err;
+  if (!tree_.mayWrite(ino)) return Errno::ACCESS;
+  return tree_.isPrivileged(ino) ? Errno::PERM : Errno::OK;
+}
+
+std::vector<InodeId> Confinement::leasesOutside() {
+  auto held = leases_.heldBy(session_);
+  std::erase_if(held, [this](InodeId ino) { return tree_.reach(ino) != Errno::STALE; });
+  return held;
+}
+
+bool Confinement::mayClaim(schema::Session::Claim::Reader claim, uint64_t firstSequence) {
+  InodeId ino(claim.getIno());
+  // An invented sequence would move the numbering of everybody's grants.
+  bool wasGranted =
+      claim.getSequence() < firstSequence || leases_.isHeld(ino, session_, claim.getSequence());
+  return wasGranted && !claim.getIsNew() && !tree_.isDirectory(ino) && lease(ino) == Errno::OK;
+}
+
+Errno Confinement::lock(const FileLock& lock) {
+  if (lock.kind == LockKind::NONE) return Errno::OK;
+  if (auto err = read(lock.ino); err != Errno::OK || lock.kind == LockKind::READ) return err;
+  if (isReadOnly()) return Errno::RO_FS;
+  return accessIf(lock.space == LockSpace::FLOCK || tree_.mayWrite(lock.ino));
+}
+
+// --- commands ---
+
+Errno Confinement::command(schema::Command::Reader command) {
+  using What = schema::Command::Do;
+  if (isReadOnly()) return Errno::RO_FS;
+  auto what = command.getDo();
+  switch (what.which()) {
+    case What::CREATE:
+      return create(what.getCreate());
+    case What::LINK:
+      return link(what.getLink());
+    case What::UNLINK:
+      return changeName(what.getUnlink().getParent(), what.getUnlink().getName());
+    case What::RENAME: {
+      auto r = what.getRename();
+      return firstError(changeName(r.getFromParent(), r.getFromName()),
+                        changeName(r.getToParent(), r.getToName()));
+    }
+    case What::SETATTR:
+      return setattr(what.getSetattr());
+    case What::SETXATTR:
+      return setxattr(what.getSetxattr());
+    case What::PUBLISH:
+      return lease(InodeId(what.getPublish().getIno()));
+    case What::PUNCH:
+      return lease(InodeId(what.getPunch().getIno()));
+    case What::CLONE:
+      return firstError(readSource(what.getClone()), lease(InodeId(what.getClone().getTo())));
+    case What::ACCESSED:
+    case What::DELETE_ORPHANS:
+      return Errno::OK;  // rewrite() takes out what is not the session's
+    default:
+      return Errno::INVAL;
+  }
+}
+
+Errno Confinement::readSource(schema::Clone::Reader clone) {
+  InodeId from(clone.getFrom());
+  if (clone.getSnapshot() == 0) return read(from);
+  bool may = queries_.snapshots(tree_.restrictions()).mayRead(clone.getSnapshot(), from);
+  return may ? Errno::OK : Errno::STALE;
+}
+
+Errno Confinement::changeName(uint64_t directory, Bytes name) {
+  InodeId ino(directory);
+  return firstError(search(ino), accessIf(!tree_.hides(ino, name)));
+}
+
+Errno Confinement::create(schema::Create::Reader create) {
+  using schema::Kind;
+  auto kind = create.getKind();
+  bool isDevice =
+      kind == Kind::BLOCK_DEVICE || (kind == Kind::CHAR_DEVICE && create.getRdev() != 0);
+  bool isSetId = kind == Kind::FILE && (create.getMode() & kSetIdBits) != 0;
+  return firstError(changeName(create.getParent(), create.getName()),
+                    isDevice || isSetId || create.getReplayed() ? Errno::PERM : Errno::OK);
+}
+
+Errno Confinement::link(schema::Link::Reader link) {
+  // A lease is not enough: the link would bring back a file that was moved out.
+  InodeId ino(link.getIno());
+  auto err = firstError(tree_.reach(ino), changeName(link.getParent(), link.getName()));
+  return firstError(err, tree_.isPrivileged(ino) ? Errno::PERM : Errno::OK);
+}
+
+Errno Confinement::setattr(schema::Setattr::Reader setattr) {
+  InodeId ino(setattr.getIno());
+  auto set = setattr.getSet();
+  // A lease on a file that was moved out covers its contents, not who may use it.
+  bool setsRights = set.getMode() || set.getUid() || set.getGid();
+  if (auto err = setsRights ? seeInside(ino) : see(ino); err != Errno::OK) return err;
+  auto attr = queries_.getattr(ino);
+  if (!attr.ok()) return attr.err();
+  if (setattr.getOpenForWrite() && !tree_.mayWrite(ino)) return Errno::ACCESS;
+  bool isFile = attr->kind == schema::Kind::FILE;
+  if (isFile && set.getMode() && (setattr.getMode() & kSetIdBits) != 0) return Errno::PERM;
+  if (!tree_.isPrivileged(ino)) return Errno::OK;
+  bool endsPrivilege = isFile && !queries_.getxattr(ino, kCapabilityName).ok();
+  bool isRefused =
+      set.getUid() || set.getGid() || set.getSize() || (set.getMode() && !endsPrivilege);
+  return isRefused ? Errno::PERM : Errno::OK;
+}
+
+Errno Confinement::setxattr(schema::Setxattr::Reader setxattr) {
+  InodeId ino(setxattr.getIno());
+  if (auto err = seeInside(ino); err != Errno::OK) return err;
+  auto space = xattrSpace(meta::textOf(setxattr.getName()));
+  if (!space.ok() || *space == XattrSpace::USER) return space.err();
+  bool isAcl = *space == XattrSpace::ACCESS_ACL || *space == XattrSpace::DEFAULT_ACL;
+  return isAcl && !tree_.isPrivileged(ino) ? Errno::OK : Errno::PERM;
+}
+
+// --- what the client asserts ---
+
+void Confinement::rewrite(schema::Credentials::Builder credentials) const {
+  auto& restrictions = tree_.restrictions();
+  if (restrictions.fixedUser) {
+    credentials.setUid(restrictions.uid);
+    credentials.setGid(restrictions.gid);
+    credentials.initGroups(0);
+    credentials.setCapabilities(0);
+  } else if (restrictions.rootSquash) {
+    credentials.setUid(squashed(credentials.getUid()));
+    credentials.setGid(squashed(credentials.getGid()));
+    auto groups = credentials.getGroups();
+    for (unsigned i = 0; i < groups.size(); ++i) groups.set(i, squashed(groups[i]));
+    credentials.setCapabilities(0);
+  }
+}
+
+void Confinement::rewrite(schema::Command::Builder command) {
+  rewrite(command.getCredentials());
+  auto what = command.getDo();
+  if (!what.isCreate() && !what.isLink()) command.getCredentials().setAcknowledged(false);
+  if (what.isAccessed()) {
+    for (auto access : what.getAccessed()) {
+      if (read(InodeId(access.getIno())) != Errno::OK) access.setIno(0);
+    }
+  } else if (what.isDeleteOrphans()) {
+    auto blocks = what.getDeleteOrphans();
+    for (unsigned i = 0; i < blocks.size(); ++i) {
+      if (queries_.handedOutTo(BlockId(blocks[i])).orDefault(SessionId()) != session_)
+        blocks.set(i, 0);
+    }
+  }
+}
+
+void Confinement::rewrite(schema::PastScope::Builder scope) {
+  rewrite(scope.getCredentials());
+  scope.setRoot(historyRoot(InodeId(scope.getRoot())).value);
+}
+
+InodeId Confinement::historyRoot(InodeId wanted) {
+  return !wanted || tree_.contains(wanted) ? wanted : tree_.top();
+}
+
+}  // namespace dfs

@@ -1,0 +1,34 @@
+#include "nameserver/session/leases/data_versions.h"
+
+#include <capnp/message.h>
+#include <gtest/gtest.h>
+
+namespace dfs {
+namespace {
+
+uint64_t dataVersionOf(DataVersions& versions, uint64_t ino) {
+  capnp::MallocMessageBuilder message;
+  auto version = message.initRoot<schema::DataVersion>();
+  versions.toWire(InodeId(ino), version);
+  return version.getCount();
+}
+
+TEST(DataVersions, WritingManyNewFilesDoesNotInvalidateOlderOnes) {
+  DataVersions versions(1, 16);
+  auto before = dataVersionOf(versions, 5);
+  for (uint64_t ino = 10'000; ino < 20'000; ++ino) versions.moved(InodeId(ino));
+  EXPECT_EQ(dataVersionOf(versions, 5), before);
+}
+
+TEST(DataVersions, AForgottenChangeStillInvalidates) {
+  DataVersions versions(1, 1);
+  for (int round = 0; round < 3; ++round) {
+    auto before = dataVersionOf(versions, 5);
+    versions.moved(InodeId(5));
+    versions.moved(InodeId(10'000));
+    EXPECT_GT(dataVersionOf(versions, 5), before);
+  }
+}
+
+}  // namespace
+}  // namespace dfs

@@ -1,0 +1,162 @@
+#include "nameserver/session/leases/watches.h"
+
+#include "common/base/limits.h"
+#include "tests/sim/world/world.h"
+
+#include <gtest/gtest.h>
+
+namespace dfs {
+namespace {
+
+constexpr SessionId kFirst(1), kSecond(2);
+constexpr InodeId kFile(10), kDirectory(11);
+
+struct Clients {
+  SimWorld world{1};
+  kj::Own<SimProcess> process = world.machine("names").process("/data");
+  std::vector<std::pair<SessionId, std::vector<InodeId>>> told;
+  std::vector<kj::Own<kj::PromiseFulfiller<void>>> silent;
+  bool answers = true;
+  Watches watches{process->env,
+                  [this](SessionId id, uint64_t, const std::vector<InodeId>& what) -> kj::Promise<void> {
+                    told.push_back({id, what});
+                    if (answers) return kj::READY_NOW;
+                    auto pair = kj::newPromiseAndFulfiller<void>();
+                    silent.push_back(kj::mv(pair.fulfiller));
+                    return kj::mv(pair.promise);
+                  }};
+
+  Clients() {
+    watches.attached(kFirst, 1);
+    watches.attached(kSecond, 1);
+  }
+  kj::Own<Watches::Change> change(InodeId ino, SessionId by) { return watches.begin({{ino, "", false}}, by); }
+  uint64_t waitedMs(kj::Own<Watches::Change> made) {
+    auto from = world.time.nowNs();
+    made->forgotten().wait(world.scope);
+    return (world.time.nowNs() - from) / 1'000'000;
+  }
+};
+
+TEST(Watches, WhoWasToldForgetsFirstAndWhoChangesItDoesSoItself) {
+  Clients c;
+  EXPECT_FALSE(c.change(kFile, kFirst)->waits());
+  EXPECT_TRUE(c.watches.mayKeep(kFirst, kFile));
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
+  c.answers = false;
+  auto change = c.change(kFile, kFirst);
+  auto forgotten = change->forgotten().eagerlyEvaluate(nullptr);
+  EXPECT_FALSE(forgotten.poll(c.world.scope));
+  EXPECT_FALSE(c.watches.mayKeep(kFirst, kFile));
+  ASSERT_EQ(c.told.size(), 1u);
+  EXPECT_EQ(c.told[0].first, kSecond);
+  c.silent[0]->fulfill();
+  EXPECT_TRUE(forgotten.poll(c.world.scope));
+  EXPECT_FALSE(c.watches.mayKeep(kSecond, kFile));
+  change = nullptr;
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
+}
+
+TEST(Watches, ASilentClientIsWaitedForAsLongAsItMayRemember) {
+  Clients c;
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kDirectory));
+  c.answers = false;
+  c.world.pass(1000);
+  auto waited = c.waitedMs(c.change(kFile, kFirst));
+  EXPECT_GE(waited, kMemoryMs - 1000);
+  EXPECT_LE(waited, kMemoryMs);
+  EXPECT_EQ(c.waitedMs(c.change(kDirectory, kFirst)), 0u);
+  // It has been told to forget everything; what it is told from now on counts from its next renewal.
+  c.world.pass(10);
+  EXPECT_TRUE(c.told.back().second.empty());
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
+  c.watches.renewed(kSecond);
+  EXPECT_GE(c.waitedMs(c.change(kFile, kFirst)), kMemoryMs);
+}
+
+TEST(Watches, OfADeadClientOnlyItsKernelIsWaitedFor) {
+  Clients c;
+  EXPECT_TRUE(c.watches.mayKeep(kFirst, kFile));
+  EXPECT_TRUE(c.watches.mayKeep(kFirst, kDirectory));
+  c.answers = false;
+  auto before = c.change(kFile, kSecond);
+  c.watches.died(kFirst);
+  EXPECT_LE(c.waitedMs(kj::mv(before)), 500u);
+  EXPECT_LE(c.waitedMs(c.change(kDirectory, kSecond)), 1u);
+}
+
+TEST(Watches, WhoAttachesAgainHasForgottenAll) {
+  Clients c;
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
+  c.answers = false;
+  auto change = c.change(kFile, kFirst);
+  auto forgotten = change->forgotten().eagerlyEvaluate(nullptr);
+  c.watches.attached(kSecond, 2);
+  EXPECT_TRUE(forgotten.poll(c.world.scope));
+  EXPECT_EQ(c.watches.size(), 0u);
+  EXPECT_TRUE(c.watches.overtaken(kSecond, 1));
+  EXPECT_FALSE(c.watches.overtaken(kSecond, 3));
+  c.watches.attached(kSecond, 0);
+  EXPECT_FALSE(c.watches.mayKeep(kSecond, kDirectory));
+}
+
+TEST(Watches, WhoHasUnmountedIsNotWaitedFor) {
+  Clients c;
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
+  c.watches.ended(kSecond, true);
+  EXPECT_FALSE(c.change(kFile, kFirst)->waits());
+  // Another end says nothing of what its client still tells.
+  EXPECT_TRUE(c.watches.mayKeep(kFirst, kFile));
+  c.answers = false;
+  c.watches.ended(kFirst, false);
+  EXPECT_GE(c.waitedMs(c.change(kFile, kSecond)), kMemoryMs);
+}
+
+TEST(Watches, AnInodeThatTheSenderDidNotExpectIsToldToItToo) {
+  Clients c;
+  EXPECT_TRUE(c.watches.mayKeep(kFirst, kFile));
+  EXPECT_FALSE(c.watches.begin({{kFile, "", true}}, kFirst, {kFile})->waits());
+  EXPECT_TRUE(c.watches.begin({{kFile, "", true}}, kFirst)->waits());
+  EXPECT_EQ(c.told.size(), 1u);
+}
+
+TEST(Watches, TheOldestAreEvictedBeforeTheLimit) {
+  Clients c;
+  for (uint64_t i = 100; i < 2 * kWatchesMax; ++i) {
+    ASSERT_TRUE(c.watches.mayKeep(kFirst, InodeId(i)));
+    if (i % 1000 != 0) continue;
+    ASSERT_TRUE(c.watches.mayKeep(kFirst, kFile));
+    c.world.pass(1);
+  }
+  for (auto& [session, inos] : c.told) EXPECT_FALSE(inos.empty());
+  EXPECT_GT(c.watches.size(), kWatchesMax * 3 / 4);
+  EXPECT_TRUE(c.watches.watchedByOther(kSecond, kFile));
+  EXPECT_FALSE(c.watches.watchedByOther(kSecond, InodeId(100)));
+}
+
+TEST(Watches, WhoRemembersTooMuchBeginsAnew) {
+  Clients c;
+  for (uint64_t i = 1; i <= kWatchesMax; ++i) ASSERT_TRUE(c.watches.mayKeep(kFirst, InodeId(i)));
+  EXPECT_FALSE(c.watches.mayKeep(kFirst, InodeId(kWatchesMax + 1)));
+  c.world.pass(10);
+  ASSERT_EQ(c.told.size(), 2u) << "the oldest, and all when these were not forgotten in time";
+  EXPECT_TRUE(c.told[1].second.empty());
+  EXPECT_EQ(c.watches.size(), 0u);
+  EXPECT_TRUE(c.watches.mayKeep(kFirst, kFile));
+}
+
+TEST(Watches, ADeadClientMayBeForgottenWhileADropWaitsForIt) {
+  Clients c;
+  c.answers = false;
+  ASSERT_TRUE(c.watches.mayKeep(kFirst, kFile));
+  c.watches.ended(kFirst, false);
+  auto change = c.watches.begin({{kFile, "", false}}, kSecond);
+  auto ticked = c.process->env.clock.timer().afterDelay(500 * kj::MILLISECONDS).then([&c]() { c.watches.tick(); }).eagerlyEvaluate(nullptr);
+  c.watches.died(kFirst);
+  c.world.wait(change->forgotten());
+  EXPECT_EQ(c.told.size(), 1u);
+}
+
+}  // namespace
+}  // namespace dfs

@@ -1,0 +1,17 @@
+#pragma once
+// Keeps an SQLite database in WAL mode to one mount at a time (V11). Its connections share the file DATABASE-shm as memory, which is
+// coherent within one kernel only. FUSE does not report mappings, so SQLite is recognised by its locks.
+//
+// Thread: the loop's. No state of its own.
+
+#include "nameserver/meta/queries.h"
+#include "nameserver/session/locks/lock_table.h"
+
+namespace dfs {
+
+std::vector<SessionId> otherWalUsers(Queries& queries, const LockTable& locks, SessionId session,
+                                     const FileLock& lock);
+// If SQLite takes this lock to begin using a database: the other sessions that have it open in WAL mode. The lock must be refused
+// if there are any.
+
+}  // namespace dfs

@@ -1,0 +1,130 @@
+#include "nameserver/session/quotas/quota_service.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kUsageSettleMs = 3'000;
+constexpr uint64_t kQuotaNearlyFullShare = 20;  // of a limit that is left
+
+}  // namespace
+
+void QuotaService::describe(InodeId directory, schema::DirectoryUsage::Builder to) {
+  auto store = queries_.store();
+  to.setDirectory(directory.value);
+  toWire(meta::totalsOf(store, directory).usage, to.initUsed());
+  if (auto quota = meta::quotaOn(store, directory)) {
+    toWire(quota->limit, to.initLimit());
+    to.setMetadataBytes(quota->metadataBytes);
+    to.setMetadataLimitBytes(quota->metadataLimitBytes);
+  }
+  to.setComplete(meta::usageState(store) == meta::UsageState::COMPLETE);
+}
+
+Task<Errno> QuotaService::serve(TreeClient, Rpc::UsageParams::Reader params,
+                                Rpc::UsageResults::Builder results) {
+  InodeId directory(params.getDirectory());
+  if (!requests_.hasFormat()) co_return Errno::NOT_SUP;
+  if (params.getSettle()) {
+    // The second round finds the files whose creation was queued.
+    auto recalled = barrier_.recallAll(directory).then(
+        [this, directory]() { return barrier_.recallAll(directory); });
+    auto late = env_.clock.timer().afterDelay(kUsageSettleMs * kj::MILLISECONDS);
+    co_await recalled.exclusiveJoin(kj::mv(late));
+  }
+  describe(directory, results.initUsage());
+  co_return requests_.checkDirectory(directory);
+}
+
+Task<Errno> QuotaService::serve(TreeClient client, Rpc::QuotasParams::Reader params,
+                                Rpc::QuotasResults::Builder results) {
+  InodeId directory(params.getDirectory());
+  auto store = queries_.store();
+  auto looked = meta::quotasAfter(store, InodeId(params.getAfter()), TreeRequests::kListedPerCall);
+  if (looked.size() == TreeRequests::kListedPerCall) results.setNext(looked.back().directory.value);
+  std::vector<std::pair<InodeId, std::string>> found;
+  for (auto& quota : looked) {
+    if (auto path = requests_.pathTo(quota.directory, directory, client, params.getCredentials()))
+      found.emplace_back(quota.directory, *path);
+  }
+  auto list = results.initQuotas(found.size());
+  for (unsigned i = 0; i < list.size(); ++i) {
+    describe(found[i].first, list[i]);
+    list[i].setPath(meta::bytesOf(found[i].second));
+  }
+  co_return requests_.checkDirectory(directory);
+}
+
+Task<Errno> QuotaService::serve(TreeClient client, Rpc::SetQuotaParams::Reader params,
+                                Rpc::SetQuotaResults::Builder) {
+  InodeId directory(params.getSet().getDirectory());
+  auto limit = fromWire(params.getSet().getLimit());
+  if (!requests_.isAdministrator(client, params.getCredentials())) co_return Errno::PERM;
+  auto err = requests_.checkDirectory(directory);
+  if (err == Errno::OK) err = co_await requests_.requireFormat(!limit.isZero());
+  if (err != Errno::OK) co_return err;
+  auto command = stamper_.own();
+  auto set = command->getRoot<schema::Command>().getDo().initSetQuota();
+  set.setDirectory(directory.value);
+  toWire(limit, set.initLimit());
+  if (limit.isZero() || admission_.quotaOf(directory) == directory) {
+    err = co_await requests_.propose(kj::mv(command));
+    co_await admission_.awaitReservations(InodeId(), directory, {1, 1});  // under the old limit
+    co_return err;
+  }
+  auto applied = co_await barrier_.proposeDrained(directory, kj::mv(command));
+  co_return applied.err();
+}
+
+Task<Errno> QuotaService::serve(TreeClient client, Rpc::ReserveParams::Reader params,
+                                Rpc::ReserveResults::Builder results) {
+  QuotaLedger::Request request{InodeId(params.getQuota()),
+                               fromWire(params.getHeld()),
+                               {params.getNeededBytes()},
+                               fromWire(params.getWanted())};
+  auto store = queries_.store();
+  auto quotas = meta::quotasOver(store, request.quota);
+  co_await admission_.awaitRemovals(client.session, quotas, request.needed);
+  auto reply = ledger_.reserve(client.session, request);
+  toWire(reply.granted, results.initGranted());
+  results.setTight(reply.tight);
+  results.setPatienceMs(reply.patienceMs);
+  co_return Errno::OK;
+}
+
+void QuotaService::narrow(InodeId ino, schema::Statfs::Builder stat) {
+  auto store = queries_.store();
+  auto quotas = meta::quotasOver(store, ino);
+  if (quotas.empty()) return;
+  stat.setBytesInQuota(roomIn(quotas).bytes);
+  auto size = kUnlimited, room = roomIn(ledger_.withOpenFiles(quotas));
+  for (auto& quota : quotas) size = size.atMost(quota.ceiling());
+  stat.setQuota(quotas[0].directory.value);
+  if (size.bytes != kUnlimited.bytes) stat.setBytes(size.bytes);
+  if (size.inodes != kUnlimited.inodes) stat.setInodes(size.inodes);
+  stat.setBytesFree(kj::min(stat.getBytesFree(), room.bytes));
+  stat.setBytesPast(kj::min(stat.getBytesPast(), room.bytes - stat.getBytesFree()));
+  stat.setInodesFree(kj::min(stat.getInodesFree(), room.inodes));
+}
+
+Task<bool> QuotaService::countSome() {
+  auto store = queries_.store();
+  if (!meta::isCounting(store)) co_return false;
+  auto command = stamper_.own();
+  command->getRoot<schema::Command>().getDo().setCountUsage();
+  auto err = co_await requests_.propose(kj::mv(command));
+  co_return err == Errno::OK;
+}
+
+QuotaSummary QuotaService::summary() {
+  auto store = queries_.store();
+  QuotaSummary summary{.usage = meta::usageState(store)};
+  for (auto& quota : meta::quotasAfter(store, InodeId(), kQuotasMax)) {
+    auto room = quota.room();
+    summary.count += 1;
+    summary.full += room.bytes <= quota.limit.bytes / kQuotaNearlyFullShare ||
+                    room.inodes <= quota.limit.inodes / kQuotaNearlyFullShare;
+  }
+  return summary;
+}
+
+}  // namespace dfs

@@ -1,0 +1,58 @@
+#pragma once
+// The calls of a session about usage and quotas, as in namespace.capnp, and the counting of an
+// upgraded cluster (Q2).
+//
+// Thread: the loop's. Owner: Sessions, for one term.
+// REQUIRES for calls: the session is admitted, and leadership was confirmed (S4).
+
+#include "nameserver/session/base/tree_requests.h"
+#include "nameserver/session/quotas/quota_admission.h"
+
+namespace dfs {
+
+struct QuotaSummary {
+  uint64_t count = 0;
+  uint64_t full = 0;  // 95 % or more of a limit is used
+  meta::UsageState usage = meta::UsageState::OFF;
+};
+
+class QuotaService {
+ public:
+  QuotaService(Env& env, Queries& queries, Stamper& stamper, LeaseBarrier& barrier,
+               QuotaLedger& ledger, QuotaAdmission& admission, TreeRequests& requests)
+      : env_(env),
+        queries_(queries),
+        stamper_(stamper),
+        barrier_(barrier),
+        ledger_(ledger),
+        admission_(admission),
+        requests_(requests) {}
+  KJ_DISALLOW_COPY(QuotaService);
+
+  using Rpc = schema::Session;
+  Task<Errno> serve(TreeClient client, Rpc::UsageParams::Reader params,
+                    Rpc::UsageResults::Builder results);
+  Task<Errno> serve(TreeClient client, Rpc::QuotasParams::Reader params,
+                    Rpc::QuotasResults::Builder results);
+  Task<Errno> serve(TreeClient client, Rpc::SetQuotaParams::Reader params,
+                    Rpc::SetQuotaResults::Builder results);
+  Task<Errno> serve(TreeClient client, Rpc::ReserveParams::Reader params,
+                    Rpc::ReserveResults::Builder results);
+  void narrow(InodeId ino, schema::Statfs::Builder stat);  // to the quotas over it
+
+  Task<bool> countSome();  // true: there is more to do
+  QuotaSummary summary();
+
+ private:
+  void describe(InodeId directory, schema::DirectoryUsage::Builder to);
+
+  Env& env_;
+  Queries& queries_;
+  Stamper& stamper_;
+  LeaseBarrier& barrier_;
+  QuotaLedger& ledger_;
+  QuotaAdmission& admission_;
+  TreeRequests& requests_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,53 @@
+#pragma once
+// Grants pins on snapshots, and ends those whose client is gone (F7).
+//
+// Thread: the loop's. Owner: SnapshotService, for one term.
+// Invariants:
+//   1. A pin is committed before it is granted, so every later leader knows it. Before format 8 it
+//      exists only here, and a new leader learns it from the next renewal.
+//   2. A pin is tied to a connection, not to a session: a suspended command loses its session as
+//      soon as the next scheduled snapshot recalls its leases.
+
+#include "nameserver/meta/snapshot_holds.h"
+#include "nameserver/session/base/stamper.h"
+#include "nameserver/session/base/tree_requests.h"
+
+#include <kj/refcount.h>
+#include <rpc-schema/namespace.capnp.h>
+
+namespace dfs {
+
+class SnapshotPins {
+ public:
+  SnapshotPins(Env& env, Queries& queries, Stamper& stamper, TreeRequests& requests)
+      : env_(env), queries_(queries), stamper_(stamper), requests_(requests) {}
+  KJ_DISALLOW_COPY(SnapshotPins);
+
+  Task<Errno> pin(TreeClient client, schema::Session::ChangeSnapshotsParams::Reader params,
+                  schema::Session::ChangeSnapshotsResults::Builder results);
+  // Also renews. NO_ENT, ACCESS: the machine cannot see the snapshot. OVERFLOW: too many pins.
+  Task<Errno> unpin(meta::PinId id);
+  Task<bool> expire();  // call every few seconds; always false
+
+  bool isInUse(uint64_t snapshot);
+  bool blocks(schema::SnapshotChange::Reader change);
+  // Whether it would remove a pinned snapshot, because the format has no pins.
+
+ private:
+  struct Lease {
+    meta::SnapshotOwner user;
+    uint64_t renewedMs = 0;
+    uint64_t expiresMs = 0;
+    kj::Own<kj::Refcounted> handles = kj::refcounted<kj::Refcounted>();  // shared with each one
+  };
+
+  bool hasRoomFor(meta::SnapshotOwner user) const;
+
+  Env& env_;
+  Queries& queries_;
+  Stamper& stamper_;
+  TreeRequests& requests_;
+  std::map<meta::PinId, Lease> leases_;
+};
+
+}  // namespace dfs

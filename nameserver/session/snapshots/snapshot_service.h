@@ -1,0 +1,81 @@
+#pragma once
+// The calls of a session that list and change snapshots, as in namespace.capnp; schedules; and
+// freeing what removed snapshots held (F5).
+//
+// Thread: the loop's. Owner: Sessions, for one term.
+// REQUIRES for calls: the session is admitted, and leadership was confirmed (S4).
+
+#include "common/base/clock_watch.h"
+#include "nameserver/cluster/cluster.h"
+#include "nameserver/meta/snapshot_table.h"
+#include "nameserver/session/base/tree_requests.h"
+#include "nameserver/session/leases/lease_barrier.h"
+#include "nameserver/session/snapshots/held_space.h"
+#include "nameserver/session/snapshots/snapshot_pins.h"
+
+namespace dfs {
+
+struct SnapshotSummary {
+  uint64_t count, heldBytes, schedules, failingSchedules;
+};
+
+class SnapshotService {
+ public:
+  SnapshotService(Env& env, Queries& queries, Cluster& cluster, Stamper& stamper,
+                  LeaseBarrier& barrier, TreeRequests& requests)
+      : env_(env),
+        queries_(queries),
+        cluster_(cluster),
+        stamper_(stamper),
+        barrier_(barrier),
+        requests_(requests),
+        pins_(env, queries, stamper, requests) {}
+  KJ_DISALLOW_COPY(SnapshotService);
+
+  using Rpc = schema::Session;
+  Task<Errno> serve(TreeClient client, Rpc::SnapshotsParams::Reader params,
+                    Rpc::SnapshotsResults::Builder results);
+  Task<Errno> serve(TreeClient client, Rpc::ChangeSnapshotsParams::Reader params,
+                    Rpc::ChangeSnapshotsResults::Builder results);
+
+  // True: there is more to do.
+  kj::Promise<bool> measureSome() { return held_.scanSome(); }
+  Task<bool> takeScheduled();
+  Task<bool> collectSome();
+  Task<bool> expirePins() { return pins_.expire(); }
+
+  SnapshotSummary summary();
+  void addHealth(std::vector<HealthSentence>& sentences);
+
+ private:
+  struct Failure {
+    Errno err;
+    uint64_t retryMs;
+    uint64_t agedInterval;  // the last in which ageOut() ran
+  };
+
+  std::optional<std::string> pathOf(const meta::SnapshotRecord& snapshot, const TreeClient& client,
+                                    Rpc::SnapshotsParams::Reader params);
+  Task<Outcome<uint64_t>> change(CommandMessage command, bool needsSpace = true);
+  // The id of what it creates.
+  bool isShortOfSpace();
+  std::vector<meta::SnapshotRecord> takenBy(const meta::ScheduleRecord& schedule);  // newest first
+  bool trustsClock(const meta::ScheduleRecord& schedule);
+  Task<void> ageOut(meta::ScheduleRecord schedule);
+  Task<bool> removeScheduled(meta::ScheduleRecord schedule, uint64_t id);
+  bool isDue(const meta::ScheduleRecord& schedule);
+  CommandMessage commandOf(const meta::ScheduleRecord& schedule);
+
+  Env& env_;
+  Queries& queries_;
+  Cluster& cluster_;
+  Stamper& stamper_;
+  LeaseBarrier& barrier_;
+  TreeRequests& requests_;
+  SnapshotPins pins_;
+  std::map<std::pair<InodeId, uint32_t>, Failure> failures_;  // by directory and interval
+  ClockWatch clockWatch_{env_.clock};
+  HeldSpace held_{env_.clock, queries_};
+};
+
+}  // namespace dfs
