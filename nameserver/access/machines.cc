@@ -99,7 +99,7 @@ Machines::Machines(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       group_(kj::mv(group)) {
   if (env.network.trust() == nullptr) return;
   rosterSync_.update();
-  sessions_.endRevoked();
+  sessions_.evictRevoked();
   listing_ = listServersForever();
 }
 
@@ -129,7 +129,7 @@ Task<Errno> Machines::commit(AccessChanges changes) {
   auto outcome = co_await replicator_.propose(kj::mv(command));
   rosterSync_.update();
   cluster_.viewMayHaveChanged();
-  sessions_.endRevoked();
+  sessions_.evictRevoked();
   co_return outcome->getRoot<schema::Outcome>().getErr();
 }
 
@@ -145,7 +145,7 @@ MachineFacts Machines::facts() {
   for (auto& [id, node] : facts.view.nodes) {
     if (node.online) facts.inUse.insert(node.machine);
   }
-  for (auto& session : sessions_.status()) {
+  for (auto& session : sessions_.reports().status()) {
     if (!session.ending && session.silentMs < kSessionLeaseMs) facts.inUse.insert(session.machine);
   }
   return facts;
@@ -184,7 +184,7 @@ Task<SecurityReply> Machines::invite(RpcCaller caller, InviteRequest request) {
   rights.subtree = {};
   if (!rights.path.empty()) {
     co_await sessions_
-        .settleAll();  // the directory may be known only to the mount that made it (D3)
+        .recallAllLeases();  // the directory may be known only to the mount that made it (D3)
     auto directory = directoryAt(rights.path);
     if (directory.err() == Errno::ACCESS) {
       co_return SecurityReply{Errno::ACCESS, "/.dfs holds the gateways' tokens; name another path"};
@@ -324,7 +324,7 @@ Task<SecurityReply> Machines::leave(RpcCaller caller) {
   if (!caller.overTls)
     co_return SecurityReply{Errno::INVAL, "only the holder of a key can retire it"};
   // A client may be a clone. A server's clone is told by its data, and its own mounts use several addresses.
-  for (auto& session : sessions_.status()) {
+  for (auto& session : sessions_.reports().status()) {
     if (caller.access == Access::SERVER || session.machine != caller.machine || session.ending ||
         session.address == caller.address)
       continue;

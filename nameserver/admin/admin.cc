@@ -96,7 +96,7 @@ Task<Outcome<InodeAttr>> Admin::resolvePath(Bytes path) {
     while (end < path.size() && path[end] != '/') ++end;
     if (end > i) {
       if (!at.ok()) co_return kj::mv(at);
-      co_await sessions_.settleOne(at->ino);
+      co_await sessions_.recallLease(at->ino);
       auto found = queries_.lookup(at->ino, path.slice(i, end));
       if (!found.ok()) co_return found.err();
       at = queries_.getattr(found->ino);
@@ -253,18 +253,18 @@ Task<void> Admin::paths(Ctx<schema::Admin::PathsParams, schema::Admin::PathsResu
 Task<void> Admin::settle(Ctx<schema::Admin::SettleParams, schema::Admin::SettleResults> context) {
   co_await sessions_.whenServing();
   co_await replicator_.confirm();
-  co_await sessions_.settleAll();
+  co_await sessions_.recallAllLeases();
   context.getResults().setErr(Errno::OK);
 }
 
 Task<void> Admin::locks(Ctx<schema::Admin::LocksParams, schema::Admin::LocksResults> context) {
   auto params = context.getParams();
   co_await sessions_.whenServing();
-  co_await sessions_.settleLocks();
+  co_await sessions_.recallLockDelegations();
   co_await replicator_.confirm();
   auto max = std::min(params.getLocksMax(), kLocksAskedMax);
   if (max == 0) max = kLocksAskedMax;
-  auto locks = sessions_.locks(InodeId(params.getAbove()), max);
+  auto locks = sessions_.reports().locks(InodeId(params.getAbove()), max);
   auto results = context.getResults();
   results.setAtEnd(locks.empty());
   if (locks.size() > kLocksOfOneMax) locks.resize(kLocksOfOneMax);

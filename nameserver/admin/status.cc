@@ -125,7 +125,7 @@ std::pair<size_t, size_t> badBlocks(Cluster& cluster) {
 
 Json sessionsJson(Sessions& sessions) {
   Json all = Json::array();
-  for (auto& s : sessions.status()) {
+  for (auto& s : sessions.reports().status()) {
     if (all.size() == kSessionsShown) break;
     all.push_back({{"id", s.id.value},
                    {"host", s.host},
@@ -144,7 +144,7 @@ Json sessionsJson(Sessions& sessions) {
 
 Json recallsJson(Env& env, Sessions& sessions) {
   Json all = Json::array();
-  for (auto& r : sessions.recalls()) {
+  for (auto& r : sessions.reports().recalls()) {
     all.push_back({{"ino", r.recall.ino.value},
                    {"path", r.path},
                    {"holder", r.recall.holder.value},
@@ -288,7 +288,7 @@ std::string Admin::metrics() {
   auto counts = queries_.counts();
   auto chains = countChains(cluster_.view(), queries_);
   auto space = cluster_.space();
-  auto& c = sessions_.counters();
+  auto c = sessions_.counters();
   auto gauge = [&out](const char* name, const char* help, uint64_t value) {
     out.gauge(name, help, static_cast<double>(value));
   };
@@ -317,13 +317,13 @@ std::string Admin::metrics() {
   gauge("dfs_nameserver_lost_blocks", "Blocks with no replica that matches its checksums", lost);
   gauge("dfs_nameserver_space_bytes", "Capacity for file data", space.bytes);
   gauge("dfs_nameserver_space_free_bytes", "Free space for file data", space.bytesFree);
-  gauge("dfs_nameserver_sessions", "Live sessions", sessions_.status().size());
-  gauge("dfs_nameserver_leases", "Inodes that are leased, in use or waited for",
-        sessions_.leaseCount());
-  gauge("dfs_nameserver_recalls", "Lease recalls that block a request", sessions_.recalls().size());
+  gauge("dfs_nameserver_sessions", "Live sessions", sessions_.reports().status().size());
+  gauge("dfs_nameserver_leases", "Inodes that are leased, in use or waited for", c.leases);
+  gauge("dfs_nameserver_recalls", "Lease recalls that block a request",
+        sessions_.reports().recalls().size());
   gauge("dfs_nameserver_unclaimed_sessions",
         "Sessions that have not reconnected during the grace period after a start",
-        sessions_.phaseOneWaits());
+        c.awaitedSessions);
   auto sentences = health(cluster_.health());
   gauge("dfs_nameserver_issues", "Issues in the health report",
         std::count_if(sentences.begin(), sentences.end(), [](auto& s) { return !s.notice; }));

@@ -156,7 +156,7 @@ class Cluster {
   virtual kj::Promise<void> discard(std::vector<BlockId> blocks,
                                     bool kept) = 0;  // as Admin.discard
   virtual void pauseReclaim(
-      bool pause) = 0;  // S5: while the first phase lasts nothing is reclaimed or collected
+      bool pause) = 0;  // S5: while the grace period lasts nothing is reclaimed or collected
 };
 
 kj::Own<Cluster> newCluster(Env& env, Queries& queries, Replicator& replicator,

@@ -1,7 +1,7 @@
 #pragma once
 // Ends what the past keeps: when its days are over, and sooner where room is short (P4).
 //
-// Thread: the loop's. Owner: Sessions, which runs it while it serves.
+// Thread: the loop's. Owner: FreeSpace, which runs it after the grace period.
 // Invariant: in a cluster without a past it proposes nothing: an older program could not read that in the log.
 
 #include "nameserver/cluster/cluster.h"

@@ -1,34 +1,49 @@
-// What people are told of sessions: who is there, what is recalled, what is wrong.
-
-#include "nameserver/session/sessions.h"
+#include "nameserver/session/reports.h"
 
 namespace dfs {
 
-std::vector<SessionStatus> Sessions::status() {
+static constexpr uint64_t kRecallPatienceMs = 5'000;
+
+std::string SessionReports::pathOf(InodeId ino) {
+  auto paths = queries_.paths(ino);
+  return paths.ok() && !paths->empty() ? paths->front() : "";
+}
+
+std::vector<SessionStatus> SessionReports::status() {
   std::vector<SessionStatus> all;
-  for (auto& [id, live] : live_) {
-    all.push_back({id, live->host, live->what, now() - live->heardMs, live->callback != nullptr,
-                   live->claimed->isOpen(), live->ending, leases_.heldCount(id), live->pins.size(),
-                   locks_.locksOf(id), live->machine, live->address});
+  for (auto& [id, live] : sessions_.all()) {
+    all.push_back({id, live.host, live.what, now() - live.heardMs, live.callback != nullptr,
+                   live.reclaimed->isOpen(), live.ending, leases_.heldCount(id), pins_.countOf(id),
+                   locks_.table().locksOf(id), live.machine, live.address});
   }
   return all;
 }
 
-std::vector<RecallReport> Sessions::recalls() {
+std::vector<RecallReport> SessionReports::recalls() {
   constexpr size_t kReportsMax = 100;
   std::vector<RecallReport> all;
   for (auto& recall : leases_.recalls()) {
     if (all.size() == kReportsMax) break;
     RecallReport report;
     report.recall = recall;
-    auto paths = queries_.paths(recall.ino);
-    if (paths.ok() && !paths->empty()) report.path = (*paths)[0];
-    auto live = find(recall.holder);
-    if (live != nullptr) {
-      report.host = live->host;
-      if (live->endedVersion != 0) report.fencing = cluster_.unsettledBecause(live->endedVersion);
+    report.path = pathOf(recall.ino);
+    if (auto holder = sessions_.find(recall.holder)) {
+      report.host = holder->host;
+      if (holder->endedVersion != 0)
+        report.fencing = cluster_.unsettledBecause(holder->endedVersion);
     }
     all.push_back(kj::mv(report));
+  }
+  return all;
+}
+
+std::vector<LockReport> SessionReports::locks(InodeId above, size_t locksMax) {
+  std::vector<LockReport> all;
+  for (auto& lock : locks_.table().list(above, locksMax)) {
+    bool sameFile = !all.empty() && all.back().lock.lock.ino == lock.lock.ino;
+    auto owner = sessions_.find(lock.session);
+    all.push_back({lock, sameFile ? all.back().path : pathOf(lock.lock.ino),
+                   owner == nullptr ? "" : owner->host, owner == nullptr ? "" : owner->what});
   }
   return all;
 }
@@ -46,10 +61,13 @@ static HealthSentence stalledClient(const std::string& host, const View& view, C
           0};
 }
 
-std::vector<HealthSentence> Sessions::health() {
-  constexpr uint64_t kRecallPatienceMs = 5'000;
-  auto all = expiry_.health();
-  snapshots_.addHealth(all);
+void SessionReports::addHealth(std::vector<HealthSentence>& all) {
+  addRecallHealth(all);
+  addClientHealth(all);
+  if (!grace_.isOver()) addGraceHealth(all);
+}
+
+void SessionReports::addRecallHealth(std::vector<HealthSentence>& all) {
   for (auto& r : recalls()) {
     if (now() - r.recall.sinceMs < kRecallPatienceMs) continue;
     auto file = r.path.empty() ? "inode " + std::to_string(r.recall.ino.value) : r.path;
@@ -63,6 +81,9 @@ std::vector<HealthSentence> Sessions::health() {
                        std::to_string(kSessionLeaseMs / 1000) + " s is evicted automatically",
                    r.recall.sinceMs});
   }
+}
+
+void SessionReports::addClientHealth(std::vector<HealthSentence>& all) {
   struct Silent {
     uint32_t clients = 0;
     uint64_t sinceMs = 0;
@@ -72,24 +93,24 @@ std::vector<HealthSentence> Sessions::health() {
   std::map<std::string, Silent> silentOn;
   std::set<std::tuple<std::string, std::string, MachineId>> running;
   std::map<std::string, ChainId> stalledOn;
-  for (auto& [id, live] : live_) {
-    if (live->ending || silent(*live)) continue;
-    running.emplace(live->host, live->what, live->machine);
-    if (cluster_.view().chain(live->stalledChain)) stalledOn[live->host] = live->stalledChain;
+  for (auto& [id, live] : sessions_.all()) {
+    if (live.ending || sessions_.isUnresponsive(live)) continue;
+    running.emplace(live.host, live.what, live.machine);
+    if (cluster_.view().chain(live.stalledChain)) stalledOn[live.host] = live.stalledChain;
   }
   for (auto& [host, chain] : stalledOn) all.push_back(stalledClient(host, cluster_.view(), chain));
-  for (auto& [id, live] : live_) {
+  for (auto& [id, live] : sessions_.all()) {
     // As after each unmount for a moment.
-    if (live->ending && now() - live->heardMs < kRecallPatienceMs) continue;
-    if (live->ending && live->endedVersion != 0) {
-      all.push_back({false, "SESSION_ENDING", "the session of " + live->host + " is being fenced",
+    if (live.ending && now() - live.heardMs < kRecallPatienceMs) continue;
+    if (live.ending && live.endedVersion != 0) {
+      all.push_back({false, "SESSION_ENDING", "the session of " + live.host + " is being fenced",
                      "its leases and locks are not granted to others yet",
-                     cluster_.unsettledBecause(live->endedVersion), "none needed", live->heardMs});
-    } else if (silent(*live)) {
-      auto& on = silentOn[live->host];
-      if (on.clients++ == 0 || live->heardMs < on.sinceMs) on.sinceMs = live->heardMs;
-      on.what = live->what;
-      on.replaced = on.replaced && running.contains({live->host, live->what, live->machine});
+                     cluster_.unsettledBecause(live.endedVersion), "none needed", live.heardMs});
+    } else if (sessions_.isUnresponsive(live)) {
+      auto& on = silentOn[live.host];
+      if (on.clients++ == 0 || live.heardMs < on.sinceMs) on.sinceMs = live.heardMs;
+      on.what = live.what;
+      on.replaced = on.replaced && running.contains({live.host, live.what, live.machine});
     }
   }
   for (auto& [host, silent] : silentOn) {
@@ -104,22 +125,24 @@ std::vector<HealthSentence> Sessions::health() {
          "nothing if they were killed; otherwise check that machine and its network",
          silent.sinceMs, silent.replaced});
   }
-  if (!serving() && (unclaimed_.empty() || servesUnclaimed_)) {
+}
+
+void SessionReports::addGraceHealth(std::vector<HealthSentence>& all) {
+  if (!grace_.waitsForClients()) {
     auto awaited = cluster_.unsettledBecause(queries_.viewVersion());
     all.push_back({true, "STORES_AWAITED",
                    "storage daemons that were in service have not reconnected since the start",
                    "requests wait", awaited.empty() ? "they resume in a moment" : awaited,
-                   "none needed", startMs_});
-  } else if (!serving()) {
+                   "none needed", grace_.startMs()});
+  } else {
     all.push_back(
         {true, "SESSIONS_CLAIMING",
-         std::to_string(unclaimed_.size()) + " clients have not reconnected since the start",
+         std::to_string(grace_.awaitedCount()) + " clients have not reconnected since the start",
          "requests wait",
          "those that do not reconnect are evicted after " +
              std::to_string(kSessionPeriodMs / 1000) + " s if others are waiting",
-         "none needed", startMs_});
+         "none needed", grace_.startMs()});
   }
-  return all;
 }
 
 }  // namespace dfs

@@ -39,7 +39,7 @@ class RestrictedSession final : public schema::Session::Server {
       : inner_(kj::mv(inner)), id_(id), confinement_(kj::mv(confinement)) {}
 
  protected:
-  // --- what the session holds already; Sessions checks the claims ---
+  // --- what the session holds already; ClientRecovery checks the claims ---
 
   kj::Promise<void> claim(ClaimContext context) override {
     auto request = inner_.claimRequest();

@@ -7,7 +7,7 @@
 //   1. A method that is not written out here is not offered.
 //   2. Calls are passed on at once or not at all, so they keep their order.
 //   3. A query is checked again with its answer. Calls that change something are checked again
-//      by Sessions, after their last wait.
+//      by their handlers, after their last wait.
 
 #include "nameserver/session/leases/confinement.h"
 

@@ -21,7 +21,7 @@ TEST(SessionLocks, AreHeldWaitedForCancelledAndShown) {
   EXPECT_EQ(w.locked(w.b, 12345, kReadLock), Errno::STALE);
   auto waiting = w.lock(w.b, ino, kReadLock, true, 5);
   EXPECT_FALSE(w.done(waiting));
-  auto shown = w.sessions->locks(InodeId(), 10);
+  auto shown = w.sessions->reports().locks(InodeId(), 10);
   ASSERT_EQ(shown.size(), 2u);
   EXPECT_EQ(shown[0].path, "/f");
   EXPECT_EQ(shown[0].host, "hosta");

@@ -1,475 +1,332 @@
 #include "nameserver/session/sessions.h"
 
 #include "common/async/retry.h"
-#include "nameserver/cluster/standstill.h"
-#include "nameserver/meta/access.h"
-#include "nameserver/session/session_server.h"
+#include "nameserver/session/restricted_session.h"
 
 namespace dfs {
 namespace {
 
-constexpr uint64_t kTickMs = 250;
-constexpr uint64_t kViewToldMs = 50;
+constexpr uint64_t kBackgroundIdleMs = 500;
 
-kj::Exception gone(kj::StringPtr why) {
-  return KJ_EXCEPTION(DISCONNECTED, why);
+template <typename Results>
+kj::Promise<void> replyWith(Results results, kj::Promise<Errno> handled) {
+  return handled.then([results](Errno err) mutable { results.setErr(err); });
+}
+
+Task<Errno> afterHoldersCommitted(kj::Promise<Errno> handled, Holders& holders, SessionId id) {
+  auto err = co_await kj::mv(handled);
+  // With nothing pending the reply leaves at once, before the session's end can cancel it.
+  if (holders.pending(id)) co_await holders.committed(id);
+  co_return err;
 }
 
 }  // namespace
 
-Task<void> afterHoldersCommitted(kj::Promise<void> work, Holders& holders, SessionId session) {
-  co_await kj::mv(work);
-  if (holders.pending(session)) co_await holders.committed(session);
-}
+struct Sessions::WeakRef final : public kj::Refcounted {
+  // For the capabilities, which belong to their connection and may outlive the term.
+  Sessions* sessions = nullptr;
+
+  Sessions& get() {
+    if (sessions == nullptr)
+      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the name server stops"));
+    return *sessions;
+  }
+};
 
 Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
                    uint64_t predecessorMs, FormatUpgrade upgrade)
-    : env_(env),
-      queries_(queries),
+    : clock_(env.clock),
       replicator_(replicator),
-      cluster_(cluster),
-      term_(firstAfter(queries.moment().leap, kTermBits) + replicator.term()),
-      startMs_(env.clock.bootMs()),
-      link_(kj::refcounted<Link>(*this)),
-      stamper_(env.clock),
-      leases_(env, *this, (term_ << 32) + 1),
-      holders_(env, queries, replicator, stamper_,
-               [this](const Holder& holder) { return holds(holder); }),
-      watches_(env, [this](SessionId id, uint64_t count,
-                           const std::vector<InodeId>& inos) { return sendDrop(id, count, inos); }),
-      versions_(term_),
-      expiry_(env, queries, replicator, cluster, [this]() { return bytesOfRemoved(); }),
-      barrier_(env, queries, replicator, stamper_, leases_, tasks_),
-      ledger_(env.clock, queries, [this]() { return allPinned(); }),
-      admission_(env, queries, barrier_, ledger_),
+      self_(kj::refcounted<WeakRef>()),
+      stamper_(clock_),
+      table_(env, queries, replicator, cluster, stamper_, tasks_),
+      grace_(clock_, queries, cluster, table_),
+      holders_(env, queries, replicator, stamper_, table_),
+      pins_(table_),
       treeRequests_(queries, replicator, kj::mv(upgrade)),
-      quotas_(env, queries, stamper_, barrier_, ledger_, admission_, treeRequests_),
+      leases_(env, queries, table_, grace_, holders_, tasks_),
+      caches_(env, table_, leases_.table()),
+      barrier_(env, queries, replicator, stamper_, leases_.table(), tasks_),
+      locks_(clock_, queries, replicator, table_, grace_, holders_, pins_),
+      ledger_(clock_, queries, table_, pins_),
+      quotaAdmission_(env, queries, barrier_, ledger_),
+      quotas_(env, queries, stamper_, barrier_, ledger_, quotaAdmission_, treeRequests_),
       snapshots_(env, queries, cluster, stamper_, barrier_, treeRequests_),
-      tails_(env, queries, replicator, cluster, leases_,
-             [this](SessionId id) { return find(id) == nullptr ? 0 : now() - find(id)->heardMs; }),
-      attaches_(term_ << 32),
-      failed_(nullptr),
-      tasks_(*this) {
-  auto pair = kj::newPromiseAndFulfiller<void>();
-  failFulfiller_ = kj::mv(pair.fulfiller);
-  failed_ = pair.promise.fork();
-  for (auto& info : queries_.sessions()) {
-    live_[info.id] = kj::heap<Live>(info.id, info.host, info.what, startMs_);
-    bind(*live_[info.id], info.machine);
-    unclaimed_.insert(info.id);
-  }
-  if (holders_.active()) {
-    presumeHolders();
-    auto overMs = (predecessorMs == 0 ? startMs_ : predecessorMs) + kMemoryPeriodMs;
-    auto over = env.clock.timer().afterDelay((overMs - kj::min(overMs, startMs_)) * kj::MILLISECONDS);
-    tasks_.add(over.then([this]() {
-      servesUnclaimed_ = true;
-      maybeServe();
-    }));
-  }
-  cluster_.pauseReclaim(true);
-  tasks_.add(holders_.run());
-  tasks_.add(hearWitnesses());
-  tasks_.add(tickForever());
-  tasks_.add(tellView());
-  tasks_.add(repeatChore([this]() { return snapshotFence_.advance(); }));
-  tasks_.add(repeatChore([this]() { return tails_.scanSome(); }));
-  tasks_.add(repeatChore([this]() { return tails_.trimSome(); }));
-  tasks_.add(reapForever());
-  tasks_.add(serving_.wait().then([this]() -> kj::Promise<void> { return expiry_.run(); }));
-  tasks_.add(repeatChore([this]() { return quotas_.countSome(); }));
-  tasks_.add(repeatChore([this]() { return snapshots_.measureSome(); }));
-  tasks_.add(repeatChore([this]() { return snapshots_.takeScheduled(); }));
-  tasks_.add(repeatChore([this]() { return snapshots_.collectSome(); }));
-  tasks_.add(repeatChore([this]() { return snapshots_.expirePins(); }));
+      snapshotFence_(env, queries, cluster),
+      restoredBlocks_(env, queries, cluster),
+      tails_(env, queries, replicator, cluster, table_, leases_.table()),
+      reaper_(env, queries, replicator, cluster, stamper_, table_, grace_, pins_, leases_),
+      freeSpace_(env, queries, replicator, cluster, grace_, quotas_, tails_, reaper_),
+      lifecycle_(clock_, queries, replicator, cluster, stamper_, table_, holders_, caches_),
+      recovery_(clock_, queries, replicator, table_, grace_, pins_, leases_, locks_),
+      storage_(clock_, queries, replicator, cluster, stamper_, table_, grace_, leases_),
+      grants_(queries, stamper_, table_, leases_, caches_, barrier_, quotaAdmission_),
+      reads_(queries, replicator, grace_, pins_, leases_.table(), caches_, grants_),
+      blockMaps_(queries, replicator, grace_, pins_, leases_, caches_, barrier_, snapshotFence_,
+                 grants_),
+      history_(queries, replicator, stamper_, table_, grace_, leases_, barrier_, restoredBlocks_),
+      admission_(queries, replicator, table_, pins_, leases_, barrier_, quotaAdmission_,
+                 restoredBlocks_),
+      proposer_(queries, replicator, stamper_, table_, holders_, leases_, barrier_, quotaAdmission_,
+                tasks_),
+      replies_(queries, pins_, leases_, caches_, grants_),
+      commands_(queries, replicator, cluster, grace_, leases_, caches_, admission_, proposer_,
+                replies_),
+      ordered_(queries, replicator, cluster, stamper_, table_, grace_, leases_, caches_, tasks_),
+      reports_(clock_, queries, cluster, table_, grace_, pins_, leases_.table(), locks_) {
+  self_->sessions = this;
+  startBackgroundWork(predecessorMs == 0 ? grace_.startMs() : predecessorMs);
 }
 
 Sessions::~Sessions() noexcept(false) {
-  link_->sessions = nullptr;
-  for (auto& [id, live] : live_) live->canceler->cancel(gone("the name server stops"));
-  calls_.cancel(gone("the name server stops"));
+  self_->sessions = nullptr;
+  table_.disconnectAll();
+  calls_.cancel(KJ_EXCEPTION(DISCONNECTED, "the name server stops"));
 }
 
-void Sessions::taskFailed(kj::Exception&& exception) {
-  // What lost the leadership with its replicator is over anyway; the rest must not be passed over.
-  if (exception.getType() == kj::Exception::Type::DISCONNECTED) return;
-  KJ_LOG(ERROR, "the session layer failed", exception);
-  failFulfiller_->reject(kj::mv(exception));
+void Sessions::beforeWrite(meta::Table table, Bytes key, const kj::Maybe<Bytes>& next) {
+  tails_.beforeWrite(table, key, next);
+  snapshotFence_.beforeWrite(table, key, next);
 }
 
-// --- finding the caller ---
-
-Sessions::Live* Sessions::find(SessionId id) {
-  auto found = live_.find(id);
-  return found == live_.end() ? nullptr : found->second.get();
+kj::Promise<void> Sessions::recallAllLeases() {
+  return calls_.wrap(leases_.recall(leases_.table().allHeld(InodeId(), leases_.table().size())));
 }
 
-Sessions::Live& Sessions::current(CallOrigin caller) {
-  auto live = find(caller.session);
-  if (live == nullptr || live->ending || live->attach != caller.attach) {
-    kj::throwFatalException(gone("the session goes on elsewhere, or has ended"));
-  }
-  return *live;
+Sessions::Counters Sessions::counters() {
+  return {.calls = callCount_,
+          .commands = commands_.commandCount() + ordered_.commandCount(),
+          .grants = grants_.grantCount(),
+          .recallsSent = leases_.recallsSent(),
+          .ended = table_.endedCount(),
+          .reaped = reaper_.reapedCount(),
+          .leases = leases_.table().size(),
+          .awaitedSessions = grace_.awaitedCount()};
 }
 
-bool Sessions::silent(const Live& live) {
-  if (now() < deafUntilMs_) return false;
-  bool searches = !live.followsLeader && live.attach == 0;
-  return now() - live.heardMs > (searches ? 2 : 1) * kSessionPeriodMs;
+std::vector<HealthSentence> Sessions::health() {
+  auto all = freeSpace_.health();
+  snapshots_.addHealth(all);
+  reports_.addHealth(all);
+  return all;
 }
 
-void Sessions::detach(Live& live, kj::StringPtr why) {
-  live.callback = nullptr;
-  live.connection = 0;
-  leases_.detached(live.id);
-  live.canceler->cancel(gone(why));
+// --- background work ---
+
+void Sessions::startBackgroundWork(uint64_t predecessorMs) {
+  tasks_.add(grace_.awaitCacheExpiry(predecessorMs + kMemoryPeriodMs));
+  tasks_.add(holders_.run());
+  tasks_.add(grace_.awaitStores());
+  tasks_.add(tickForever());
+  tasks_.add(storage_.announceViews());
+  tasks_.add(repeat([this]() { return snapshotFence_.advance(); }));
+  tasks_.add(repeat([this]() { return tails_.scanSome(); }));
+  tasks_.add(repeat([this]() { return tails_.trimSome(); }));
+  tasks_.add(reaper_.run());
+  tasks_.add(freeSpace_.expireHistory());
+  tasks_.add(repeat([this]() { return quotas_.countSome(); }));
+  tasks_.add(repeat([this]() { return snapshots_.measureSome(); }));
+  tasks_.add(repeat([this]() { return snapshots_.takeScheduled(); }));
+  tasks_.add(repeat([this]() { return snapshots_.collectSome(); }));
+  tasks_.add(repeat([this]() { return snapshots_.expirePins(); }));
 }
-
-void Sessions::connectionGone(uint64_t connection) {
-  for (auto& [id, live] : live_) {
-    if (live->connection == connection) detach(*live, "the connection has gone");
-  }
-}
-
-// --- the first phase ---
-
-void Sessions::claimedOrEnded(SessionId id) {
-  unclaimed_.erase(id);
-  if (auto live = find(id)) live->mayHaveLocked.clear();
-  claimsChanged_.wake();
-  maybeServe();
-}
-
-void Sessions::presumeHolders() {
-  for (auto& holder : queries_.holders()) {
-    auto live = find(holder.session);
-    if (live == nullptr) continue;
-    if (!holder.lock) {
-      leases_.presume(holder.ino, holder.session);
-    } else if (holder.ino) {
-      live->mayHaveLocked.insert(holder.ino);
-    } else {
-      live->followsLeader = false;
-    }
-  }
-}
-
-bool Sessions::holds(const Holder& holder) {
-  if (!holder.lock) return leases_.holder(holder.ino) == holder.session;
-  auto live = find(holder.session);
-  if (live == nullptr) return false;
-  if (!holder.ino) return !live->followsLeader;
-  return live->mayHaveLocked.contains(holder.ino) || delegates_.of(holder.ino) == holder.session ||
-         locks_.holds(holder.session, holder.ino);
-}
-
-void Sessions::activateHolders() {
-  std::vector<Holder> all;
-  for (auto ino : leases_.allHeld(InodeId(), leases_.size())) all.push_back({ino, leases_.holder(ino)});
-  for (auto& lock : locks_.list(InodeId(), SIZE_MAX)) {
-    if (!lock.waiting) all.push_back({lock.lock.ino, lock.session, true});
-  }
-  for (auto ino : delegates_.files()) all.push_back({ino, delegates_.of(ino), true});
-  for (auto& [id, live] : live_) {
-    if (!live->followsLeader) all.push_back({InodeId(), id, true});
-  }
-  holders_.activate(all);
-}
-
-Task<void> Sessions::hearWitnesses() {
-  co_await cluster_.witnessed();
-  if (!queries_.unfencedSessions().empty()) {
-    // An earlier leader ended sessions that may still write somewhere.
-    co_await cluster_.settled(queries_.viewVersion());
-  }
-  witnessed_ = true;
-  maybeServe();
-}
-
-void Sessions::maybeServe() {
-  if ((!unclaimed_.empty() && !servesUnclaimed_) || !witnessed_ || serving()) return;
-  auto tookMs = now() - startMs_;
-  KJ_LOG(INFO, "sessions and stores are accounted for: serving", tookMs, unclaimed_.size());
-  cluster_.pauseReclaim(false);
-  serving_.open();
-}
-
-kj::Promise<void> Sessions::servingGate() {
-  if (serving()) return kj::READY_NOW;
-  gateWaiters_ += 1;
-  return serving_.wait().attach(kj::defer([this]() { gateWaiters_ -= 1; }));
-}
-
-kj::Promise<void> Sessions::admitted(CallOrigin caller) {
-  // Their own claims come first: the first phase cannot end before them.
-  auto& live = current(caller);
-  if (live.claimed->isOpen()) return servingGate();
-  return live.claimed->wait().then([this]() { return servingGate(); });
-}
-
-// --- the end of sessions ---
-
-void Sessions::beginEnd(SessionId id, bool clean, kj::StringPtr why) {
-  auto live = find(id);
-  if (live == nullptr || live->ending) return;
-  live->ending = true;
-  counters_.ended += 1;
-  if (!clean) {
-    KJ_LOG(WARNING, "a session is ended", id, live->host.c_str(), live->what.c_str(), why);
-  }
-  tasks_.add(endOne(id, clean));
-}
-
-Task<void> Sessions::endOne(SessionId id, bool clean) {
-  // Its calls go first, in a turn of the loop of their own: one of them may have asked for this.
-  co_await kj::evalLater([]() {});
-  auto& live = KJ_ASSERT_NONNULL(find(id), "a session went away before its end", id);
-  detach(live, "the session is being ended");
-  Backoff backoff(env_, 20, 1000);
-  for (;;) {
-    auto command = stamper_.own();
-    auto end = command->getRoot<schema::Command>().getDo().initEndSession();
-    end.setId(id.value);
-    end.setClean(clean);
-    kj::Maybe<kj::Exception> failure;
-    auto proposed = replicator_.propose(kj::mv(command))
-                        .then([](OutcomeMessage&& outcome) {
-                          auto err = outcome->getRoot<schema::Outcome>().getErr();
-                          // STALE: it has ended before.
-                          KJ_REQUIRE(err == Errno::OK || err == Errno::STALE,
-                                     "cannot end a session", nameOf(err));
-                        })
-                        .catch_([&failure](kj::Exception&& e) { failure = kj::mv(e); });
-    co_await kj::mv(proposed);
-    bool overloaded = false;
-    KJ_IF_MAYBE(e, failure) {
-      overloaded = e->getType() == kj::Exception::Type::OVERLOADED;
-      if (!overloaded) kj::throwFatalException(kj::mv(*e));
-    }
-    if (!overloaded) break;
-    co_await backoff.wait();
-  }
-  cluster_.viewMayHaveChanged();
-  live.endedVersion = queries_.viewVersion();
-  live.ended->open();
-  watches_.ended(id, clean);
-  co_await cluster_.settled(live.endedVersion);
-  for (auto ino : leases_.heldBy(id)) {
-    // It may have written in place without publishing.
-    if (!clean && versions_.wasGrantedTo(ino, id)) writers_.note(ino, id);
-  }
-  if (!clean && leases_.heldCount(id) != 0) tails_.rescan();  // for its uncommitted appends
-  leases_.endSession(id);
-  ledger_.endSession(id);
-  locks_.endSession(id);
-  for (auto ino : delegates_.files(id)) delegates_.remove(ino);
-  tellLocks();
-  silentCallbacks_.erase(id);
-  live_.erase(id);
-  claimedOrEnded(id);
-}
-
-Task<void> Sessions::end(CallOrigin caller,
-                         Ctx<schema::Session::EndParams, schema::Session::EndResults> context) {
-  // Runs outside the session's own calls, which its end cancels.
-  auto live = find(caller.session);
-  if (live != nullptr && !live->ending && live->attach != caller.attach) {
-    kj::throwFatalException(gone("the session goes on elsewhere"));
-  }
-  if (live != nullptr) {
-    beginEnd(caller.session, true, "a clean end");
-    co_await live->ended->wait();
-  }
-  context.getResults().setErr(Errno::OK);
-}
-
-Task<void> Sessions::died(RpcCaller caller, DiedContext context) {
-  SessionId id(context.getParams().getSession());
-  auto results = context.getResults();
-  if (!replicator_.leading()) {
-    results.setErr(Errno::NOT_LEADER);
-    co_return;
-  }
-  auto live = find(id);
-  if (live == nullptr || !belongsTo(*live, caller)) {
-    results.setErr(Errno::STALE);
-    co_return;
-  }
-  watches_.died(id);
-  beginEnd(id, false, "its process has died");
-  co_await live->ended->wait();
-}
-
-void Sessions::endRevoked() {
-  for (auto& [id, live] : live_) {
-    auto machine = queries_.access().machine(live->machine);
-    if (machine && machine->revoked) beginEnd(id, false, "its machine is revoked");
-  }
-}
-
-// --- time ---
 
 Task<void> Sessions::tickForever() {
   for (;;) {
-    auto before = now();
-    co_await env_.clock.timer().afterDelay(kTickMs * kj::MILLISECONDS);
-    // After a standstill timers come before all that was sent meanwhile.
-    if (now() > before + kTickMs + kStandstillMs) deafUntilMs_ = now() + kHearAgainMs;
-    tick();
-  }
-}
-
-void Sessions::tick() {
-  endUnclaimed();
-  if (serving()) {
-    if (!holders_.active() && replicator_.status().members > 1) activateHolders();
+    co_await table_.nextTick();
+    grace_.tick();
     leases_.tick();
-    ledger_.tick();
-    endSilentHolders();
-    if (std::exchange(directoryMoved_, false)) recallLeasesOutside();
-    locks_.tick(now());
-    delegates_.tick(now());
-    pollers_.tick(now());
-    tellLocks();
-    endSilentLockers();
-  }
-  watches_.tick();
-  for (auto& [id, live] : live_) {
-    if (now() - live->heardMs > kSessionIdleEndMs) beginEnd(id, false, "unreachable for an hour");
-    if (live->isCommand && live->callback == nullptr && silent(*live)) beginEnd(id, false, "its command has gone");
+    if (grace_.isOver()) {
+      holders_.activateInGroup();
+      ledger_.tick();
+      locks_.tick();
+    }
+    caches_.watches().tick();
+    table_.evictAbandoned();
   }
 }
 
-void Sessions::endUnclaimed() {
-  if (unclaimed_.empty()) return;
-  std::set<SessionId> awaited;
-  for (auto& recall : leases_.recalls()) awaited.insert(recall.holder);
-  for (auto id : std::set<SessionId>(unclaimed_)) {
-    auto& live = KJ_ASSERT_NONNULL(find(id), "a session that is to claim is not there", id);
-    bool waitedFor = (gateWaiters_ > 0 && !holders_.active()) || live.lockWaiters > 0 || awaited.contains(id);
-    if (!waitedFor) continue;
-    // One that is heard may still be at its claims; not for ever.
-    bool over = now() - startMs_ > 3 * kSessionPeriodMs && !live.claimed->isOpen();
-    if (silent(live) || over) beginEnd(id, false, "others wait and it has not claimed");
-  }
-}
-
-void Sessions::endSilentHolders() {
-  for (auto& recall : leases_.recalls()) {
-    auto live = find(recall.holder);
-    if (live == nullptr || live->ending) continue;
-    bool mute = now() >= deafUntilMs_ && recall.sent && live->callback != nullptr &&
-                now() - recall.lastSignMs > kSessionPeriodMs;
-    if (silent(*live)) beginEnd(live->id, false, "silent, and others wait for what it holds");
-    if (mute) beginEnd(live->id, false, "it does not answer a recall, and others wait");
-  }
-}
-
-// --- calls to the client ---
-
-void Sessions::sendRecall(SessionId session, InodeId ino, uint64_t sequence) {
-  auto live = find(session);
-  if (live == nullptr) return;
-  KJ_IF_MAYBE(callback, live->callback) {
-    counters_.recallsSent += 1;
-    auto request = callback->recallRequest();
-    request.setIno(ino.value);
-    request.setSequence(sequence);
-    auto answered = request.send().ignoreResult().then(
-        [this, session, ino, sequence]() { leases_.recallAnswered(ino, session, sequence); },
-        [session, ino](kj::Exception&& e) {
-          // Its session is judged by silence, and told again when it has attached anew.
-          KJ_LOG(INFO, "a recall was not answered", session, ino, e.getDescription());
-        });
-    tasks_.add(kj::mv(answered));
-  }
-}
-
-kj::Promise<void> Sessions::sendDrop(SessionId session, uint64_t count,
-                                     const std::vector<InodeId>& inos) {
-  auto live = find(session);
-  if (live == nullptr || live->callback == nullptr) return kj::NEVER_DONE;
-  auto request = KJ_ASSERT_NONNULL(live->callback).dropRequest();
-  request.setCount(count);
-  auto list = request.initInos(static_cast<unsigned>(inos.size()));
-  for (unsigned i = 0; i < list.size(); ++i) list.set(i, inos[i].value);
-  // Not with whoever waits for it: a call that is given up may never arrive.
-  auto pair = kj::newPromiseAndFulfiller<void>();
-  tasks_.add(request.send().ignoreResult().then(
-      [done = kj::mv(pair.fulfiller)]() mutable { done->fulfill(); }, [](kj::Exception&&) {}));
-  return kj::mv(pair.promise);
-}
-
-Task<void> Sessions::tellView() {
-  uint64_t version = queries_.viewVersion();
+Task<void> Sessions::repeat(kj::Function<kj::Promise<bool>()> step) {
+  co_await grace_.whenOver();
   for (;;) {
-    co_await cluster_.viewAfter(version);
-    version = cluster_.view().version;
-    for (auto& [id, live] : live_) {
-      KJ_IF_MAYBE(callback, live->callback) {
-        auto request = callback->viewChangedRequest();
-        request.setVersion(version);
-        // A hint: who misses it asks with view().
-        tasks_.add(request.send().ignoreResult().catch_([](kj::Exception&&) {}));
-      }
+    auto beganMs = clock_.bootMs();
+    auto tried = co_await attempt(step());
+    KJ_IF_MAYBE(e, tried.failure) {
+      if (!mayRetry(*e)) kj::throwFatalException(kj::mv(*e));
     }
-    co_await env_.clock.timer().afterDelay(kViewToldMs * kj::MILLISECONDS);
+    // Clients get at least half of the time.
+    auto pauseMs = tried.value.orDefault(false) ? clock_.bootMs() - beganMs : kBackgroundIdleMs;
+    co_await clock_.timer().afterDelay(kj::min(pauseMs, kBackgroundIdleMs) * kj::MILLISECONDS);
   }
 }
 
-kj::Promise<void> Sessions::prepareHandover() {
-  kj::Vector<kj::Promise<void>> answers;
-  for (auto& [id, live] : live_) {
-    KJ_IF_MAYBE(callback, live->callback) {
-      answers.add(callback->prepareHandoverRequest().send().ignoreResult().catch_([](kj::Exception&&) {}));
-    }
-  }
-  return kj::joinPromises(answers.releaseAsArray()).exclusiveJoin(env_.clock.timer().afterDelay(kKernelMs * kj::MILLISECONDS));
+void Sessions::taskFailed(kj::Exception&& exception) {
+  if (exception.getType() == kj::Exception::Type::DISCONNECTED) return;  // the term is over anyway
+  KJ_LOG(ERROR, "the session layer failed", exception);
+  failure_.fulfiller->reject(kj::mv(exception));
 }
 
-Task<void> Sessions::proposeOwn(CommandMessage command, kj::StringPtr what) {
-  auto outcome = co_await replicator_.propose(kj::mv(command));
-  auto err = outcome->getRoot<schema::Outcome>().getErr();
-  KJ_REQUIRE(err == Errno::OK, "the name server's own command was refused", what, nameOf(err));
-}
+// --- routing ---
 
-Task<void> Sessions::settleOne(InodeId ino) {
-  auto hold = co_await leases_.use(ino, SessionId());
-}
-
-kj::Promise<void> Sessions::settleAll() {
-  auto waits = kj::heapArrayBuilder<kj::Promise<void>>(leases_.size());
-  for (auto ino : leases_.allHeld(InodeId(), leases_.size())) waits.add(settleOne(ino));
-  return calls_.wrap(kj::joinPromises(waits.finish()));
-}
-
-// --- capabilities ---
-
-class Sessions::NameServerServer final : public schema::NameServer::Server {
+class Sessions::SessionRouter final : public schema::Session::Server {
+  // The Session capability of one attach.
  public:
-  NameServerServer(kj::Own<Link> link, uint64_t connection, RpcCaller caller)
-      : link_(kj::mv(link)), connection_(connection), caller_(kj::mv(caller)) {}
+  SessionRouter(WeakRef& owner, CallOrigin caller) : owner_(kj::addRef(owner)), caller_(caller) {}
 
  protected:
-  kj::Promise<void> attach(AttachContext context) override {
-    if (link_->sessions == nullptr) return gone("the name server stops");
-    auto& sessions = *link_->sessions;
-    return sessions.calls_.wrap<void>(sessions.attach(connection_, caller_, context));
+#define DFS_ROUTE(method, Name, handler)                             \
+  kj::Promise<void> method(Name##Context context) override {         \
+    return route(context, [this](auto params, auto results) {        \
+      return owner_->get().handler.method(caller_, params, results); \
+    });                                                              \
   }
-  kj::Promise<void> died(DiedContext context) override {
-    if (link_->sessions == nullptr) return gone("the name server stops");
-    auto& sessions = *link_->sessions;
-    return sessions.calls_.wrap<void>(sessions.died(caller_, context));
+#define DFS_ROUTE_CONFIRMED(method, Name, handler)                                      \
+  kj::Promise<void> method(Name##Context context) override {                            \
+    return route(context, [this](auto params, auto results) {                           \
+      return confirmed(owner_->get(), caller_, owner_->get().handler, params, results); \
+    });                                                                                 \
+  }
+  DFS_ROUTE(renew, Renew, lifecycle_)
+  DFS_ROUTE(claim, Claim, recovery_)
+  DFS_ROUTE(lastUse, LastUse, recovery_)
+  DFS_ROUTE(lookup, Lookup, reads_)
+  DFS_ROUTE(getattr, Getattr, reads_)
+  DFS_ROUTE(readdir, Readdir, reads_)
+  DFS_ROUTE(readlink, Readlink, reads_)
+  DFS_ROUTE(getxattr, Getxattr, reads_)
+  DFS_ROUTE(listxattr, Listxattr, reads_)
+  DFS_ROUTE(rows, Rows, blockMaps_)
+  DFS_ROUTE(acquire, Acquire, blockMaps_)
+  DFS_ROUTE(granted, Granted, leases_)
+  DFS_ROUTE(release, Release, leases_)
+  DFS_ROUTE(releasing, Releasing, leases_)
+  DFS_ROUTE(apply, Apply, commands_)
+  DFS_ROUTE(sync, Sync, commands_)
+  DFS_ROUTE(applyInOrder, ApplyInOrder, ordered_)
+  DFS_ROUTE(unpin, Unpin, pins_)
+  DFS_ROUTE(allot, Allot, storage_)
+  DFS_ROUTE(view, View, storage_)
+  DFS_ROUTE(statfs, Statfs, freeSpace_)
+  DFS_ROUTE(lock, Lock, locks_)
+  DFS_ROUTE(testLock, TestLock, locks_)
+  DFS_ROUTE(cancelLock, CancelLock, locks_)
+  DFS_ROUTE(delegateLocks, DelegateLocks, locks_)
+  DFS_ROUTE(returnLocks, ReturnLocks, locks_)
+  DFS_ROUTE(lookupAt, LookupAt, history_)
+  DFS_ROUTE(readdirAt, ReaddirAt, history_)
+  DFS_ROUTE(versions, Versions, history_)
+  DFS_ROUTE(deleted, Deleted, history_)
+  DFS_ROUTE(purge, Purge, history_)
+  DFS_ROUTE(keeping, Keeping, history_)
+  DFS_ROUTE_CONFIRMED(usage, Usage, quotas_)
+  DFS_ROUTE_CONFIRMED(quotas, Quotas, quotas_)
+  DFS_ROUTE_CONFIRMED(setQuota, SetQuota, quotas_)
+  DFS_ROUTE_CONFIRMED(reserve, Reserve, quotas_)
+  DFS_ROUTE_CONFIRMED(snapshots, Snapshots, snapshots_)
+  DFS_ROUTE_CONFIRMED(changeSnapshots, ChangeSnapshots, snapshots_)
+#undef DFS_ROUTE
+#undef DFS_ROUTE_CONFIRMED
+
+  kj::Promise<void> end(EndContext context) override {
+    auto& owner = owner_->get();
+    return owner.calls_.wrap(replyWith(context.getResults(), owner.lifecycle_.end(caller_)));
   }
 
  private:
-  kj::Own<Link> link_;
+  enum class CallKind { ORDINARY, RENEWAL, LOCK };
+
+  template <typename Context, typename Handle>
+  kj::Promise<void> route(Context context, Handle handle) {
+    auto kind = CallKind::ORDINARY;
+    if (std::is_same_v<Context, RenewContext>) kind = CallKind::RENEWAL;
+    if (std::is_same_v<Context, LockContext>) kind = CallKind::LOCK;
+    auto results = context.getResults();
+    return replyWith(results, run(kind, [&]() -> kj::Promise<Errno> {
+                       return handle(context.getParams(), results);
+                     }));
+  }
+
+  kj::Promise<Errno> run(CallKind kind, kj::FunctionParam<kj::Promise<Errno>()> handle) {
+    auto& owner = owner_->get();
+    if (owner.table_.find(caller_.session) == nullptr) return Errno::STALE;
+    auto& session = owner.table_.current(caller_);
+    session.heardMs = owner.clock_.bootMs();
+    owner.callCount_ += 1;
+    bool isLock = kind == CallKind::LOCK;
+    auto& inFlight = isLock ? session.lockCalls : session.calls;
+    if (inFlight >= (isLock ? kLockCallsPerSessionMax : kCallsPerSessionMax))
+      return Errno::OVERLOADED;
+    auto handled = handle();
+    if (kind != CallKind::RENEWAL)
+      handled = afterHoldersCommitted(kj::mv(handled), owner.holders_, session.id);
+    inFlight += 1;  // a session's calls are cancelled before it leaves the table
+    return session.canceler.wrap(handled.attach(kj::defer([&inFlight]() { inFlight -= 1; })));
+  }
+
+  template <typename Service, typename Params, typename Results>
+  static Task<Errno> confirmed(Sessions& owner, CallOrigin caller, Service& service, Params params,
+                               Results results) {
+    co_await owner.grace_.admit(caller);
+    co_await owner.replicator_.confirm();
+    TreeClient client{caller.session, owner.table_.current(caller).restrictions};
+    co_return co_await service.serve(client, params, results);
+  }
+
+  kj::Own<WeakRef> owner_;
+  const CallOrigin caller_;
+};
+
+class Sessions::NameServerRouter final : public schema::NameServer::Server {
+  // The NameServer capability of one connection.
+ public:
+  NameServerRouter(WeakRef& owner, uint64_t connection, RpcCaller peer)
+      : owner_(kj::addRef(owner)), connection_(connection), peer_(kj::mv(peer)) {}
+
+ protected:
+  kj::Promise<void> attach(AttachContext context) override {
+    auto& owner = owner_->get();
+    auto results = context.getResults();
+    kj::Promise<Outcome<Attached>> attaching =
+        owner.lifecycle_.attach(connection_, peer_, context.getParams(), results);
+    return owner.calls_.wrap(
+        attaching.then([&owner, results](Outcome<Attached>&& attached) mutable {
+          results.setErr(attached.err());
+          if (attached.ok()) results.setSession(capabilityFor(*owner.self_, *attached));
+        }));
+  }
+
+  kj::Promise<void> died(DiedContext context) override {
+    auto& owner = owner_->get();
+    SessionId id(context.getParams().getSession());
+    return owner.calls_.wrap(replyWith(context.getResults(), owner.lifecycle_.died(peer_, id)));
+  }
+
+ private:
+  using Attached = SessionLifecycle::Attached;
+
+  static schema::Session::Client capabilityFor(WeakRef& owner, Attached attached) {
+    auto caller = attached.origin;
+    schema::Session::Client ordinary = kj::heap<SessionRouter>(owner, caller);
+    if (!attached.restricted) return ordinary;
+    return newRestrictedSession(
+        kj::mv(ordinary), caller.session, [weak = kj::addRef(owner), caller]() mutable {
+          auto& sessions = weak->get();
+          return sessions.leases_.confinementOf(sessions.table_.current(caller).id).value();
+        });
+  }
+
+  kj::Own<WeakRef> owner_;
   const uint64_t connection_;
-  const RpcCaller caller_;
+  const RpcCaller peer_;
 };
 
 schema::NameServer::Client Sessions::nameServer(uint64_t connection, const RpcCaller& caller) {
-  return kj::heap<NameServerServer>(kj::addRef(*link_), connection, caller);
+  return kj::heap<NameServerRouter>(*self_, connection, caller);
+}
+
+kj::Promise<void> Sessions::blockRights(BlockRightsContext context) {
+  auto results = context.getResults();
+  return calls_.wrap(replyWith(results, storage_.blockRights(context.getParams(), results)));
 }
 
 }  // namespace dfs

@@ -322,6 +322,15 @@ TEST(Sessions, AnAttributeIsSetWhenNobodyElseHoldsTheFileAndReadAtOnce) {
   EXPECT_EQ(other.wait(w.world.scope).getOutcome().getErr(), Errno::OK);
 }
 
+TEST(Sessions, AllLeasesCanBeRecalledWhileACommandUsesAnUnleasedInode) {
+  World w;
+  w.attach(w.a);
+  w.replicator.held = true;
+  auto created = w.create(w.a, "f");
+  EXPECT_FALSE(w.done(created));
+  EXPECT_NO_THROW(w.world.wait(w.sessions->recallAllLeases()));
+}
+
 TEST(Sessions, ACommandKeepsItsPlaceWhenItsCallerHasGone) {
   World w;
   w.attach(w.a);

@@ -29,8 +29,8 @@ C13-read-only-chains	storaged/chain/update.cc	keeper_.view().chain(id)->isReadOn
 H5-scrub	storaged/chain/scrub.cc	bad_.found(block);|
 H6-a-restore-finds-what-has-moved	nameserver/cluster/membership.cc	next = withForgottenCopy(next, node);|{}
 S4-rights-need-a-leader	nameserver/raft/pings.cc	if (quorum_ == 1) return kj::READY_NOW;|return kj::READY_NOW;
-S9-the-log-says-who-may-hold-what	nameserver/session/sessions.cc	leases_.presume(holder.ino, holder.session);|
-S10-waits-count-from-the-last-word	nameserver/session/sessions.cc	predecessorMs) + kMemoryPeriodMs;|predecessorMs);
+S9-the-log-says-who-may-hold-what	nameserver/session/leases/lease_service.cc	table_.presume(holder.ino, holder.session);|
+S10-waits-count-from-the-last-word	nameserver/session/sessions.cc	(predecessorMs + kMemoryPeriodMs)|(predecessorMs)
 Y9-groups-sync-every-entry	nameserver/raft/proposals.cc	configuration_.members.size() == 1 &&|
 N2-who-lost-entries-does-not-vote	nameserver/raft/pings.cc	lastIndex < found->second;|false;
 R

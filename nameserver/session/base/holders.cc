@@ -17,25 +17,56 @@ void toWire(const Holder& holder, schema::NoteHolders::Holder::Builder b) {
 
 }  // namespace
 
-Holders::Holders(Env& env, Queries& queries, Replicator& replicator, Stamper& stamper, Holds holds)
+Holders::Holders(Env& env, Queries& queries, Replicator& replicator, Stamper& stamper,
+                 SessionTable& sessions)
     : env_(env),
       queries_(queries),
       replicator_(replicator),
       stamper_(stamper),
-      holds_(kj::mv(holds)),
+      sessions_(sessions),
       active_(queries.holdersComplete()) {
   for (auto& holder : queries.holders())
     records_[keyOf(holder)] = {holder.session, env.clock.bootMs()};
+  for (auto& holder : inherited()) {
+    if (holder.lock && !holder.ino) sessions.find(holder.session)->followsLeader = false;
+  }
+}
+
+std::vector<Holder> Holders::inherited() {
+  std::vector<Holder> all;
+  if (!active_) return all;
+  for (auto& [key, record] : records_) {
+    if (sessions_.find(record.session) != nullptr)
+      all.push_back({key.first, record.session, static_cast<bool>(key.second)});
+  }
+  return all;
 }
 
 Task<void> Holders::run() {
   co_await kj::Promise<void>(proposeForever()).exclusiveJoin(sweepForever());
 }
 
-void Holders::activate(const std::vector<Holder>& all) {
+void Holders::activateInGroup() {
+  if (active_ || replicator_.status().members <= 1) return;
   active_ = toComplete_ = true;
+  std::vector<Holder> all;
+  for (auto source : sources_) source->listHolders(all);
   for (auto& holder : all) note(holder);
+  for (auto& [id, session] : sessions_.all()) noteAttached(session);
   queued_.wake();
+}
+
+bool Holders::holds(const Holder& holder) {
+  if (holder.lock && !holder.ino) {
+    auto session = sessions_.find(holder.session);
+    return session != nullptr && !session->followsLeader;
+  }
+  return std::any_of(sources_.begin(), sources_.end(),
+                     [&holder](Source* source) { return source->holds(holder); });
+}
+
+void Holders::noteAttached(const LiveSession& session) {
+  if (!session.followsLeader) note({InodeId(), session.id, true});
 }
 
 void Holders::note(const Holder& holder) {
@@ -70,7 +101,7 @@ Task<void> Holders::sweepForever() {
     for (auto& [key, record] : records_) {
       Holder holder{key.first, record.session, static_cast<bool>(key.second)};
       if (record.leaving) continue;
-      if (holds_(holder)) record.heldMs = nowMs;
+      if (holds(holder)) record.heldMs = nowMs;
       record.leaving = nowMs - record.heldMs >= kHolderKeptMs;
       if (record.leaving) enqueue(holder, false);
     }

@@ -11,7 +11,7 @@
 #include "common/async/waiting.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/replicator.h"
-#include "nameserver/session/base/stamper.h"
+#include "nameserver/session/base/session_table.h"
 
 #include <deque>
 #include <map>
@@ -20,18 +20,27 @@ namespace dfs {
 
 class Holders {
  public:
-  using Holds = kj::Function<bool(const Holder&)>;  // at this moment
+  class Source {
+    // Knows who holds leases, or locks, at this moment.
+   public:
+    virtual bool holds(const Holder& holder) = 0;
+    virtual void listHolders(std::vector<Holder>& all) = 0;  // appends
+  };
 
-  Holders(Env& env, Queries& queries, Replicator& replicator, Stamper& stamper, Holds holds);
+  Holders(Env& env, Queries& queries, Replicator& replicator, Stamper& stamper,
+          SessionTable& sessions);
   KJ_DISALLOW_COPY(Holders);
 
+  void addSource(Source& source) { sources_.push_back(&source); }  // it outlives run()
+  std::vector<Holder> inherited();  // at the start of a term: what live sessions may hold
   Task<void> run();  // for ever
 
   bool active() const { return active_; }
-  void activate(const std::vector<Holder>& all);
-  // REQUIRES: every session has claimed, and `all` is what they hold.
+  void activateInGroup();  // if it has several members. REQUIRES: the grace period is over.
 
   void note(const Holder& holder);
+  void noteAttached(const LiveSession& session);
+  // A client that does not follow the leader is recorded as a lock on inode 0.
   void noteCreated(InodeId ino);  // after a create that may have recorded its holder itself
   bool pending(SessionId session) const { return awaited_.contains(session); }
   Task<void> committed(SessionId session);  // all that was noted of it so far
@@ -51,6 +60,7 @@ class Holders {
   static Key keyOf(const Holder& holder) {
     return {holder.ino, holder.lock ? holder.session : SessionId()};
   }
+  bool holds(const Holder& holder);
   void enqueue(const Holder& holder, bool added);
   Task<void> sweepForever();
   Task<void> proposeForever();
@@ -61,7 +71,8 @@ class Holders {
   Queries& queries_;
   Replicator& replicator_;
   Stamper& stamper_;
-  Holds holds_;
+  SessionTable& sessions_;
+  std::vector<Source*> sources_;
   bool active_;
   bool toComplete_ = false;  // the store does not say yet that its list is complete
   std::map<Key, Record> records_;

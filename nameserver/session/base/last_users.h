@@ -1,7 +1,7 @@
 #pragma once
 // Which sessions used an inode last, in one respect (writing, locking).
 //
-// Thread: the loop's. Owner: Sessions. Memory only and bounded: it knows at least the kGeneration inodes that were used last.
+// Thread: the loop's. Owner: LeaseService, LockService. Memory only and bounded: it knows at least the kGeneration inodes that were used last.
 
 #include "common/base/ids.h"
 

@@ -136,6 +136,13 @@ Needs needsOf(Queries& queries, schema::Command::Reader command) {
   return needs;
 }
 
+std::vector<Touched> touchedNow(Queries& queries, schema::Command::Reader command) {
+  return touchedBy(command.getDo(), [&queries](InodeId directory, capnp::Data::Reader name) {
+    auto found = queries.lookup(directory, name);
+    return found.ok() ? found->ino : InodeId();
+  });
+}
+
 std::vector<InodeId> directoriesOpenedBy(Queries& queries, schema::Command::Reader command) {
   std::vector<InodeId> opened;
   auto add = [&opened](auto attr) {

@@ -9,10 +9,13 @@
 //   setattr    the inode; nothing for a time of access                none
 //   setxattr   the inode: a holder knows whether there are any       none
 //   publish    the inode, which the sender itself must hold          none
+//   punch      likewise                                              none
+//   clone      both inodes, which the sender itself must hold        none
 //
 // Thread: the loop's. A function of the applied state: names change, so it is asked again after
 // every wait.
 
+#include "common/posix/touched.h"
 #include "nameserver/meta/queries.h"
 
 #include <rpc-schema/command.capnp.h>
@@ -34,6 +37,8 @@ struct Needs {
 Errno checkClientCommand(schema::Command::Reader command, SessionId session);
 // INVAL: not a command that a client may send, not its own, or too large for the log.
 Needs needsOf(Queries& queries, schema::Command::Reader command);
+std::vector<Touched> touchedNow(Queries& queries, schema::Command::Reader command);
+// What clients must drop from their caches before it is applied.
 
 std::vector<InodeId> directoriesOpenedBy(Queries& queries, schema::Command::Reader command);
 // Those that more users may be able to enter afterwards (P7).

@@ -1,7 +1,7 @@
 #pragma once
 // The versions of files' contents (V7): (term, count), where equal means that the bytes are equal.
 //
-// Thread: the loop's. Owner: Sessions. Bounded: what is forgotten raises the floor of its range of
+// Thread: the loop's. Owner: LeaseService. Bounded: what is forgotten raises the floor of its range of
 // inode numbers, which moves the versions of all that is not kept there; spurious, and safe. Files
 // created together share ranges, so writing elsewhere does not invalidate a cached data set.
 

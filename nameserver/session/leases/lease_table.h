@@ -1,7 +1,7 @@
 #pragma once
 // Who holds which file exclusively, who waits for it, and how far each recall is.
 //
-// Thread: the loop's. Owner: Sessions; outlives every Hold.
+// Thread: the loop's. Owner: LeaseService; outlives every Hold.
 // Invariants:
 //   1. One session at most holds an inode, and no grant is made while another session's request uses
 //      the inode (G2): a Hold of kind USE lasts from the end of the recalls until the request is
@@ -97,7 +97,7 @@ class LeaseTable {
   void recallAnswered(InodeId ino, SessionId session, uint64_t sequence);
   bool claim(InodeId ino, SessionId session, uint64_t sequence, bool mayTake);
   // False: it is another's, or another grant's; the session is to be told by a recall. mayTake: what
-  // nobody holds may be taken (the first phase), and of two claims the later grant wins: the release of the earlier one went unanswered.
+  // nobody holds may be taken (the grace period), and of two claims the later grant wins: the release of the earlier one went unanswered.
   void presume(InodeId ino, SessionId session);
   // It may hold the inode under an earlier leader's grant, until its claims tell (S9). No recall is sent before.
   void detached(SessionId session);

@@ -2,7 +2,7 @@
 // What clients answer from memory (M): of each inode the sessions that were told of it and may say so again without asking. Before it
 // changes they are told to forget it, and are waited for.
 //
-// Thread: the loop's. Owner: Sessions. Begins empty with each term: nothing changes before every client has attached again or can answer
+// Thread: the loop's. Owner: ClientCaches. Begins empty with each term: nothing changes before every client has attached again or can answer
 // nothing from memory any more (S5), and who attaches has forgotten all.
 // Invariants:
 //   1. While a Change of an inode lives nobody may keep what he is told of it.

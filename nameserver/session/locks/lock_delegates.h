@@ -1,7 +1,7 @@
 #pragma once
 // Which session decides on the POSIX locks of which file by itself (G13). What LockTable has of such a file is out of date.
 //
-// Thread: the loop's. Owner: Sessions. Memory only: a client's claims end its delegations. Times are bootMs.
+// Thread: the loop's. Owner: LockService. Memory only: a client's claims end its delegations. Times are bootMs.
 
 #include "common/async/waiting.h"
 #include "common/base/ids.h"

@@ -2,7 +2,7 @@
 // Sessions that poll for a lock in vain (G14). A holder that locks again as soon as it has unlocked would starve them, so now and then
 // it yields: its next request waits until a poller has had its turn.
 //
-// Thread: the loop's. Owner: Sessions. Memory only. Times are bootMs.
+// Thread: the loop's. Owner: LockService. Memory only. Times are bootMs.
 // Invariant: nobody yields on a file for longer than kYieldMs at a time, or more often than every kStarvedMs.
 
 #include "common/async/waiting.h"

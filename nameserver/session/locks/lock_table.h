@@ -1,7 +1,7 @@
 #pragma once
 // Who has locked which files, and who waits for that: flock(2) and fcntl(2) between all sessions.
 //
-// Thread: the loop's. Owner: Sessions. Memory only: after a start it is made anew from claims (S5).
+// Thread: the loop's. Owner: LockService. Memory only: after a start it is made anew from claims (S5).
 // Knows no clock: whoever calls says what time it is, in milliseconds.
 // Invariants:
 //   1. No two owners hold ranges of one file and space that conflict.

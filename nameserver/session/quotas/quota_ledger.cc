@@ -65,7 +65,7 @@ bool QuotaLedger::reclaim(const Chain& quotas, Usage needed) {
 QuotaLedger::Chain QuotaLedger::withOpenFiles(Chain quotas) {
   if (quotas.empty()) return quotas;
   auto store = queries_.store();
-  for (auto ino : pinned_()) {
+  for (auto ino : pins_.all()) {
     auto file = store.inode(ino).orDefault(meta::Inode());
     if (file.nlink != 0) continue;
     auto extraBytes = meta::extraBytesOf(store, ino);
@@ -108,7 +108,7 @@ template <typename Which> void QuotaLedger::releaseIf(Which which) {
   for (auto& key : keys) set(key, {});
 }
 
-void QuotaLedger::endSession(SessionId session) {
+void QuotaLedger::sessionFenced(SessionId session, bool) {
   releaseIf([session](SessionId holder, uint64_t) { return holder == session; });
 }
 

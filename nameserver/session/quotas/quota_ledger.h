@@ -9,16 +9,18 @@
 #include "common/base/env.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/quota.h"
+#include "nameserver/session/base/orphan_pins.h"
 
 namespace dfs {
 
-class QuotaLedger {
+class QuotaLedger final : private SessionObserver {
  public:
-  using Pinned = kj::Function<std::set<InodeId>()>;  // by any session
   using Chain = std::vector<meta::Quota>;
 
-  QuotaLedger(Clock& clock, Queries& queries, Pinned pinned)
-      : clock_(clock), queries_(queries), pinned_(kj::mv(pinned)) {}
+  QuotaLedger(Clock& clock, Queries& queries, SessionTable& sessions, OrphanPins& pins)
+      : clock_(clock), queries_(queries), pins_(pins) {
+    sessions.observe(*this);
+  }
   KJ_DISALLOW_COPY(QuotaLedger);
 
   struct Request {
@@ -36,7 +38,6 @@ class QuotaLedger {
   // True if reservations are in the way; their holders are then asked to return them.
   Chain withOpenFiles(Chain quotas);  // added to what they use
 
-  void endSession(SessionId session);
   void tick();  // forgets the reservations of silent clients
 
  private:
@@ -47,13 +48,14 @@ class QuotaLedger {
     uint64_t heardMs = 0;
   };
 
+  void sessionFenced(SessionId session, bool) override;
   void set(const Key& key, Reservation reservation);
   template <typename Which> void releaseIf(Which which);
   Usage reservedUnder(InodeId quota) const;
 
   Clock& clock_;
   Queries& queries_;
-  Pinned pinned_;
+  OrphanPins& pins_;
   std::map<Key, Reservation> reservations_;
   std::map<InodeId, Usage> reserved_;  // their sums, by each quota that applies
   std::map<InodeId, uint64_t> tightUntilMs_;

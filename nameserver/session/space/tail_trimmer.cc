@@ -42,6 +42,11 @@ void TailTrimmer::beforeWrite(meta::Table table, Bytes key, const kj::Maybe<Byte
   if (dropped && dropped->end > kUnitBytes) add(dropped->block, dropped->end, true);
 }
 
+void TailTrimmer::sessionFenced(SessionId id, bool clean) {
+  // LeaseService is notified later, so the session still has its leases.
+  if (!clean && leases_.heldCount(id) != 0) rescan();  // for its uncommitted appends
+}
+
 void TailTrimmer::add(BlockId block, uint32_t formerLength, bool truncated) {
   if (tails_.size() >= kTailsMax && !tails_.contains(block)) return rescan();
   auto& tail = tails_.try_emplace(block, Tail{.sinceMs = now()}).first->second;
@@ -133,7 +138,8 @@ Task<bool> TailTrimmer::trimSome() {
 
 bool TailTrimmer::mayRecall(InodeId ino) {
   // Waiting for an unreachable holder evicts it (S2), which only a lack of space justifies.
-  return silentMs_(leases_.holder(ino)) < kHolderSilentMs || isShortOfSpace();
+  auto holder = sessions_.find(leases_.holder(ino));
+  return holder == nullptr || now() - holder->heardMs < kHolderSilentMs || isShortOfSpace();
 }
 
 Task<void> TailTrimmer::untilSilent(InodeId ino) {

@@ -10,28 +10,28 @@
 
 #include "nameserver/cluster/store_blocks.h"
 #include "nameserver/meta/keys.h"
+#include "nameserver/session/base/session_table.h"
 #include "nameserver/session/leases/lease_table.h"
-
-#include <functional>
 
 namespace dfs {
 
-class TailTrimmer {
+class TailTrimmer final : private SessionObserver {
  public:
   TailTrimmer(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
-              LeaseTable& leases, std::function<uint64_t(SessionId)> silentMs)
+              SessionTable& sessions, LeaseTable& leases)
       : env_(env),
         queries_(queries),
         replicator_(replicator),
         cluster_(cluster),
-        leases_(leases),
-        silentMs_(kj::mv(silentMs)) {}
+        sessions_(sessions),
+        leases_(leases) {
+    sessions.observe(*this);
+  }
   KJ_DISALLOW_COPY(TailTrimmer);
 
   void beforeWrite(meta::Table table, Bytes key, const kj::Maybe<Bytes>& next);
   void discard(BlockId block) { add(block, kBlockBytes, true); }
   // Its tail goes even if it dates from before a restore of the metadata (N6).
-  void rescan() { ++rescans_; }  // tails may exist that no write to the metadata has shown
   uint64_t bytesExpected();      // an upper bound of what truncations are about to free
 
   // Each does one bounded step; true: there is more. REQUIRES: the holders of leases are known (S5).
@@ -51,6 +51,8 @@ class TailTrimmer {
     uint64_t epoch = 0, rescans = 0, beganMs = 0;
   };
 
+  void sessionFenced(SessionId id, bool clean) override;
+  void rescan() { ++rescans_; }  // tails may exist that no write to the metadata has shown
   void add(BlockId block, uint32_t formerLength, bool truncated);
   bool isShortOfSpace();
   Task<bool> scanPage(ChainId chain);  // false: its head did not answer
@@ -66,8 +68,8 @@ class TailTrimmer {
   Queries& queries_;
   Replicator& replicator_;
   Cluster& cluster_;
+  SessionTable& sessions_;
   LeaseTable& leases_;
-  std::function<uint64_t(SessionId)> silentMs_;  // since that session was last heard
 
   std::map<BlockId, Tail> tails_;  // bounded; the scan finds what does not fit
   BlockId trimCursor_;

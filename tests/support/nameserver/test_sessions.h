@@ -123,12 +123,19 @@ struct Client {
   struct Seen {
     std::vector<std::pair<uint64_t, uint64_t>> recalls;  // ino, sequence
     std::set<uint64_t> uses;
-    size_t asked = 0;
+    size_t asked = 0, invalidations = 0, lockRecalls = 0;
   };
   class Callback final : public schema::Callback::Server {
    public:
     explicit Callback(Seen& seen) : seen_(seen) {}
-    kj::Promise<void> drop(DropContext) override { return kj::READY_NOW; }
+    kj::Promise<void> drop(DropContext) override {
+      seen_.invalidations += 1;
+      return kj::READY_NOW;
+    }
+    kj::Promise<void> recallLocks(RecallLocksContext) override {
+      seen_.lockRecalls += 1;
+      return kj::READY_NOW;
+    }
     kj::Promise<void> recall(RecallContext context) override {
       auto p = context.getParams();
       seen_.recalls.push_back({p.getIno(), p.getSequence()});
@@ -156,17 +163,16 @@ struct Client {
   schema::Session::Client& s() { return KJ_ASSERT_NONNULL(session); }
 };
 
-struct World {
+struct Backend {
   SimWorld world{1};
   kj::Own<SimProcess> process = world.machine("name1").process("/data");
   TestKv kv;
   Queries queries{kv};
   FakeReplicator replicator{kv};
   FakeCluster cluster{queries};
-  kj::Own<Sessions> sessions;
   Client a{101, {}, 0, nullptr}, b{102, {}, 0, nullptr};
 
-  explicit World(uint32_t keepDays = 0) {
+  explicit Backend(uint32_t keepDays = 0) {
     auto command = kj::heap<capnp::MallocMessageBuilder>();
     auto create = command->initRoot<schema::Command>().getDo().initCreateCluster();
     toWire(Uuid{1, 2}, create.initUuid());
@@ -174,8 +180,14 @@ struct World {
     create.setBlockBytes(4096);
     create.setKeepDays(keepDays);
     world.wait(replicator.propose(kj::mv(command)).ignoreResult());
-    start();
   }
+  template <typename P> bool done(P& promise) { return promise.poll(world.scope); }
+};
+
+struct World : Backend {
+  kj::Own<Sessions> sessions;
+
+  explicit World(uint32_t keepDays = 0) : Backend(keepDays) { start(); }
   void start() {
     cluster.witnesses->open();
     sessions = nullptr;
@@ -287,7 +299,6 @@ struct World {
     return request.send().wait(world.scope).getErr();
   }
   void renew(Client& c) { c.s().renewRequest().send().wait(world.scope); }
-  template <typename P> bool done(P& promise) { return promise.poll(world.scope); }
 };
 
 }  // namespace dfs::sessions_test

@@ -1,13 +1,11 @@
-// The methods of a session that concern the past. Clients remember nothing of it, so there are no watches here.
+#include "nameserver/session/calls/history_service.h"
 
 #include "common/text/split.h"
 #include "nameserver/meta/snapshot_queries.h"
-#include "nameserver/session/session_server.h"
+#include "nameserver/session/calls/rows_to_wire.h"
 
 namespace dfs {
 namespace {
-
-using Session = schema::Session;
 
 template <typename Results> void putEntries(const std::vector<PastVersion>& all, Results results) {
   auto list = results.initEntries(static_cast<unsigned>(all.size()));
@@ -26,7 +24,7 @@ template <typename Results> void putEntries(const std::vector<PastVersion>& all,
 }
 
 void putXattrs(const std::vector<meta::XattrRecord>& all,
-               Session::LookupAtResults::Builder results) {
+               schema::Session::LookupAtResults::Builder results) {
   auto list = results.initXattrs(static_cast<unsigned>(all.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
     list[i].setName(meta::bytesOf(all[i].name));
@@ -34,8 +32,8 @@ void putXattrs(const std::vector<meta::XattrRecord>& all,
   }
 }
 
-Errno lookUpInSnapshot(SnapshotQueries snapshots, Session::LookupAtParams::Reader params,
-                       Session::LookupAtResults::Builder results) {
+Errno lookUpInSnapshot(SnapshotQueries snapshots, schema::Session::LookupAtParams::Reader params,
+                       schema::Session::LookupAtResults::Builder results) {
   InodeId directory(params.getDirectory());
   auto id = params.getSnapshot();
   if (params.hasSnapshotName()) id = snapshots.named(directory, params.getSnapshotName());
@@ -57,7 +55,8 @@ Errno lookUpInSnapshot(SnapshotQueries snapshots, Session::LookupAtParams::Reade
   return Errno::OK;
 }
 
-Outcome<PastInode> lookUpInHistory(PastQueries past, Session::LookupAtParams::Reader params) {
+Outcome<PastInode> lookUpInHistory(PastQueries past,
+                                   schema::Session::LookupAtParams::Reader params) {
   InodeId directory(params.getDirectory()), root(params.getRoot());
   if (params.hasOpener() && !past.mayOpen(directory, params.getName(), params.getAt(),
                                           rightsOf(params.getOpener()), root))
@@ -66,46 +65,49 @@ Outcome<PastInode> lookUpInHistory(PastQueries past, Session::LookupAtParams::Re
 }
 
 SessionId whoMayHold(const InodeAttr& attr, CallOrigin caller) {
-  // While it is told. The caller's names come before his question (D3); his bytes do not.
+  // The caller has sent its namespace changes before this request (D3), but not its dirty data.
   return attr.kind == schema::Kind::FILE ? SessionId() : caller.session;
-}
-
-kj::Promise<void> saved(Sessions& sessions, const std::vector<PastVersion>& all) {
-  // Whoever has just written and removed a file may know its size alone.
-  auto each = kj::heapArrayBuilder<kj::Promise<void>>(all.size());
-  for (auto& one : all) each.add(sessions.settleOne(one.attr.ino));
-  return kj::joinPromises(each.finish());
 }
 
 }  // namespace
 
-Task<void> Sessions::lookupAt(CallOrigin caller,
-                              Ctx<Session::LookupAtParams, Session::LookupAtResults> context) {
-  auto params = context.getParams();
+PastQueries HistoryService::historyFor(CallOrigin caller) {
+  auto& restrictions = sessions_.current(caller).restrictions;
+  return restrictions ? queries_.past(*restrictions) : queries_.past();
+}
+
+kj::Promise<void> HistoryService::recallWriters(const std::vector<PastVersion>& entries) {
+  // Only the client that has just written and removed a file may know its size.
+  std::vector<InodeId> inos;
+  inos.reserve(entries.size());
+  for (auto& entry : entries) inos.push_back(entry.attr.ino);
+  return leases_.recall(inos);
+}
+
+Task<Errno> HistoryService::lookupAt(CallOrigin caller, Rpc::LookupAtParams::Reader params,
+                                     Rpc::LookupAtResults::Builder results) {
   InodeId directory(params.getDirectory());
-  auto look = [&]() { return lookUpInHistory(pastFor(caller), params); };
-  auto results = context.getResults();
-  co_await admitted(caller);
+  auto look = [&]() { return lookUpInHistory(historyFor(caller), params); };
+  co_await grace_.admit(caller);
   if (params.getSnapshot() != 0 || params.hasSnapshotName()) {
     co_await replicator_.confirm();  // no lease covers a snapshot
-    results.setErr(
-        lookUpInSnapshot(queries_.snapshots(current(caller).restrictions), params, results));
+    auto err = lookUpInSnapshot(queries_.snapshots(sessions_.current(caller).restrictions), params,
+                                results);
     if (results.hasRows())
       co_await restoredBlocks_.maskLost(results.getSnapshot(), results.getRows());
     results.setView(queries_.viewVersion());
-    co_return;
+    co_return err;
   }
-  auto hold = co_await leases_.use(directory, caller.session);
+  auto hold = co_await leases_.table().use(directory, caller.session);
   co_await replicator_.confirm();
   auto found = look();
-  if (found.ok() && leases_.holder(found->attr.ino)) {
+  if (found.ok() && leases_.table().holder(found->attr.ino)) {
     hold = nullptr;
-    hold = co_await leases_.use(found->attr.ino, whoMayHold(found->attr, caller));
+    hold = co_await leases_.table().use(found->attr.ino, whoMayHold(found->attr, caller));
     co_await replicator_.confirm();
     found = look();
   }
-  results.setErr(found.err());
-  if (!found.ok()) co_return;
+  if (!found.ok()) co_return found.err();
   toWire(found->attr, results.initAttr());
   results.setIsKept(found->kept);
   results.setTarget(meta::bytesOf(found->target));
@@ -114,27 +116,25 @@ Task<void> Sessions::lookupAt(CallOrigin caller,
     putRows(*queries_.rows(found->attr.ino, params.getFirstRow(), count, kRowsPerAnswerMax),
             results);
   }
-  if (params.getXattrs()) putXattrs(pastFor(caller).xattrs(*found), results);
+  if (params.getXattrs()) putXattrs(historyFor(caller).xattrs(*found), results);
+  co_return Errno::OK;
 }
 
-Task<void> Sessions::readdirAt(CallOrigin caller,
-                               Ctx<Session::ReaddirAtParams, Session::ReaddirAtResults> context) {
-  auto params = context.getParams();
+Task<Errno> HistoryService::readdirAt(CallOrigin caller, Rpc::ReaddirAtParams::Reader params,
+                                      Rpc::ReaddirAtResults::Builder results) {
   InodeId directory(params.getDirectory());
-  co_await admitted(caller);
+  co_await grace_.admit(caller);
   auto snapshot = params.getSnapshot();
   kj::Own<LeaseTable::Hold> hold;
-  if (snapshot == 0) hold = co_await leases_.use(directory, caller.session);
+  if (snapshot == 0) hold = co_await leases_.table().use(directory, caller.session);
   co_await replicator_.confirm();
   auto max = std::clamp(params.getEntriesMax(), 1u, kDirEntriesPerAnswerMax);
   auto listing = snapshot != 0
-                     ? queries_.snapshots(current(caller).restrictions)
+                     ? queries_.snapshots(sessions_.current(caller).restrictions)
                            .readdir(snapshot, directory, params.getCookie(), max)
-                     : pastFor(caller).readdirAt(directory, params.getAt(), params.getCookie(), max,
-                                                 InodeId(params.getRoot()));
-  auto results = context.getResults();
-  results.setErr(listing.err());
-  if (!listing.ok()) co_return;
+                     : historyFor(caller).readdirAt(directory, params.getAt(), params.getCookie(),
+                                                    max, InodeId(params.getRoot()));
+  if (!listing.ok()) co_return listing.err();
   results.setNext(listing->next);
   auto list = results.initEntries(static_cast<unsigned>(listing->entries.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
@@ -143,68 +143,63 @@ Task<void> Sessions::readdirAt(CallOrigin caller,
     list[i].setIno(inode.attr.ino.value);
     list[i].setKind(inode.attr.kind);
     list[i].setCookie(cookie);
-    if (snapshot != 0 || !leases_.holder(inode.attr.ino))
+    if (snapshot != 0 || !leases_.table().holder(inode.attr.ino))
       toWire(inode.attr, list[i].initAttr());  // G10
   }
+  co_return Errno::OK;
 }
 
-Task<void> Sessions::versions(CallOrigin caller,
-                              Ctx<Session::VersionsParams, Session::VersionsResults> context) {
-  auto scope = context.getParams().getScope();
-  co_await admitted(caller);
+Task<Errno> HistoryService::versions(CallOrigin caller, Rpc::VersionsParams::Reader params,
+                                     Rpc::VersionsResults::Builder results) {
+  auto scope = params.getScope();
+  co_await grace_.admit(caller);
   auto names = split(meta::textOf(scope.getPath()), '/');
   InodeId at(scope.getDirectory());
   for (size_t i = 0; at; ++i) {  // along the path, as far as it is there
-    co_await settleOne(at);
+    co_await leases_.recall(at);
     if (i == names.size()) break;
     auto found = queries_.lookup(at, meta::bytesOf(names[i]));
     at = found.ok() ? found->ino : InodeId();
   }
   co_await replicator_.confirm();
-  auto all = pastFor(caller).versions(scope);
-  if (all.ok()) co_await saved(*this, *all);
-  all = pastFor(caller).versions(scope);
-  auto results = context.getResults();
-  results.setErr(all.err());
+  auto all = historyFor(caller).versions(scope);
+  if (all.ok()) co_await recallWriters(*all);
+  all = historyFor(caller).versions(scope);
   if (all.ok()) putEntries(*all, results);
+  co_return all.err();
 }
 
-Task<void> Sessions::deleted(CallOrigin caller,
-                             Ctx<Session::DeletedParams, Session::DeletedResults> context) {
-  auto params = context.getParams();
+Task<Errno> HistoryService::deleted(CallOrigin caller, Rpc::DeletedParams::Reader params,
+                                    Rpc::DeletedResults::Builder results) {
   auto look = [&]() {
-    return pastFor(caller).deleted(params.getScope(), params.getRecursive(), params.getCursor());
+    return historyFor(caller).deleted(params.getScope(), params.getRecursive(), params.getCursor());
   };
-  co_await admitted(caller);
+  co_await grace_.admit(caller);
   if (params.getCursor().size() == 0)
     co_await barrier_.recallDirectories(InodeId(params.getScope().getDirectory()), caller.session);
   co_await replicator_.confirm();
   auto piece = look();
   if (piece.ok() && !piece->found.empty()) {
-    co_await saved(*this, piece->found);
+    co_await recallWriters(piece->found);
     piece = look();
   }
-  auto results = context.getResults();
-  results.setErr(piece.err());
-  if (!piece.ok()) co_return;
+  if (!piece.ok()) co_return piece.err();
   putEntries(piece->found, results);
   results.setNext(meta::bytesOf(piece->next));
+  co_return Errno::OK;
 }
 
-Task<void> Sessions::purge(CallOrigin caller,
-                           Ctx<Session::PurgeParams, Session::PurgeResults> context) {
-  auto params = context.getParams();
-  co_await admitted(caller);
+Task<Errno> HistoryService::purge(CallOrigin caller, Rpc::PurgeParams::Reader params,
+                                  Rpc::PurgeResults::Builder results) {
+  co_await grace_.admit(caller);
   if (params.getCursor().size() == 0)
     co_await barrier_.recallDirectories(InodeId(params.getScope().getDirectory()), caller.session);
   co_await replicator_.confirm();
-  auto piece = pastFor(caller).purgeable(params.getScope(), params.getCursor());
-  auto results = context.getResults();
-  results.setErr(piece.err());
-  if (!piece.ok()) co_return;
+  auto piece = historyFor(caller).purgeable(params.getScope(), params.getCursor());
+  if (!piece.ok()) co_return piece.err();
   results.setDenied(piece->denied);
   results.setNext(meta::bytesOf(piece->next));
-  if (piece->found.empty()) co_return;
+  if (piece->found.empty()) co_return Errno::OK;
   auto command = stamper_.own();
   auto ids = command->getRoot<schema::Command>().getDo().initPurge(
       static_cast<unsigned>(piece->found.size()));
@@ -213,40 +208,38 @@ Task<void> Sessions::purge(CallOrigin caller,
     ids[i].setUntil(piece->found[i].item.until);
   }
   auto outcome = co_await replicator_.propose(kj::mv(command));
-  results.setErr(outcome->getRoot<schema::Outcome>().getErr());
   results.setPurged(outcome->getRoot<schema::Outcome>().getCount());
+  co_return outcome->getRoot<schema::Outcome>().getErr();
 }
 
-Task<void> Sessions::keeping(CallOrigin caller,
-                             Ctx<Session::KeepingParams, Session::KeepingResults> context) {
-  auto params = context.getParams();
-  auto results = context.getResults();
+Task<Errno> HistoryService::keeping(CallOrigin caller, Rpc::KeepingParams::Reader params,
+                                    Rpc::KeepingResults::Builder results) {
   InodeId directory(params.getDirectory());
-  co_await admitted(caller);
+  co_await grace_.admit(caller);
   if (params.hasSet())
     co_await barrier_.recallDirectories(directory,
                                         caller.session);  // queued removals fall under the old rule
   co_await replicator_.confirm();
-  // The program from before could not read this command in its log, so only one that does something gets there.
+  // An older version could not read this command in its log, so it is logged only if it has an effect.
   auto changes = params.hasSet()
-                     ? pastFor(caller).wouldChange(params.getCredentials(), params.getSet())
+                     ? historyFor(caller).wouldChange(params.getCredentials(), params.getSet())
                      : Outcome<bool>(false);
-  results.setErr(changes.err());
-  if (changes.ok() && *changes) {
+  if (!changes.ok()) co_return changes.err();
+  if (*changes) {
     auto command = stamper_.own();
     command->getRoot<schema::Command>().setCredentials(params.getCredentials());
     command->getRoot<schema::Command>().getDo().setSetKeeping(params.getSet());
     auto outcome = co_await replicator_.propose(kj::mv(command));
-    results.setErr(outcome->getRoot<schema::Outcome>().getErr());
+    auto err = outcome->getRoot<schema::Outcome>().getErr();
+    if (err != Errno::OK) co_return err;
   }
-  if (results.getErr() != Errno::OK) co_return;
-  auto rule = pastFor(caller).rule(directory);
-  results.setErr(rule.err());
-  if (!rule.ok()) co_return;
+  auto rule = historyFor(caller).rule(directory);
+  if (!rule.ok()) co_return rule.err();
   results.setDays(rule->days);
   results.setMinAge(rule->minAgeSec);
   results.setInherited(rule->directory != directory);
   results.setSince(rule->days == 0 ? 0 : rule->wholeSince);
+  co_return Errno::OK;
 }
 
 }  // namespace dfs

@@ -1,0 +1,136 @@
+#pragma once
+// The live sessions: their identity, connection, timeout, eviction and fencing (S1, S2).
+//
+// Thread: the loop's. Owner: Sessions, for one term. Times are bootMs.
+// Invariants:
+//   1. A session leaves the table only after its end is committed and every store has fenced it (C3).
+//   2. Calls of an older attach, or of a session that is ending, fail with DISCONNECTED (G1, S1).
+
+#include "common/async/task.h"
+#include "common/base/limits.h"
+#include "common/net/access.h"
+#include "nameserver/cluster/cluster.h"
+#include "nameserver/session/base/gate.h"
+#include "nameserver/session/base/stamper.h"
+
+#include <rpc-schema/namespace.capnp.h>
+
+#include <map>
+#include <set>
+
+namespace dfs {
+
+inline constexpr uint64_t kSessionPeriodMs =
+    kSessionLeaseMs * (1000 + kDriftPerMille) / 1000 + kLeaseMarginMs;
+// A client that was not heard for longer has stopped using its leases.
+
+struct CallOrigin {
+  SessionId session;
+  uint64_t attach = 0;
+};
+
+struct LiveSession {
+  SessionId id;
+  std::string host, what;
+  MachineId machine;                         // zero: it has not attached with a key (A9)
+  std::optional<Restrictions> restrictions;  // of that machine
+
+  // As agreed in NameServer.attach.
+  bool followsLeader = true;
+  bool isCommand = false;
+  bool reservesQuota = false;
+  bool delaysNames = false;
+  bool ownsDirectories = false;
+
+  // Of the latest attach.
+  uint64_t attach = 0;  // 0: none in this term
+  uint64_t connection = 0;
+  std::string address;
+  kj::Maybe<schema::Callback::Client> callback;  // null: disconnected
+  kj::Own<Gate> reclaimed = kj::heap<Gate>();
+  kj::Canceler canceler;              // of its calls
+  uint32_t calls = 0, lockCalls = 0;  // in flight; lock() has its own limit because it may block
+
+  uint64_t heardMs = 0;
+  uint64_t recoveringMs = 0;  // when it last showed that it repeats evicted work (S8)
+  ChainId stalledChain;       // as in Session.renew
+
+  bool ending = false;
+  Gate ended;                 // opens when the end is committed
+  uint64_t endedVersion = 0;  // of the first view without it; 0 until then
+};
+
+class SessionObserver {
+  // For objects that keep state by session. The session is still in the table during each event.
+ public:
+  virtual void sessionDetached(SessionId id) {}
+  virtual void sessionEnded(SessionId id, bool clean) {}   // in the log; it may still be writing
+  virtual void sessionFenced(SessionId id, bool clean) {}  // what it held may pass to others
+};
+
+class SessionTable {
+ public:
+  SessionTable(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
+               Stamper& stamper, kj::TaskSet& tasks);
+  // Starts with the sessions of the replicated state, all disconnected.
+  KJ_DISALLOW_COPY(SessionTable);
+
+  void observe(SessionObserver& observer) { observers_.insert(observers_.begin(), &observer); }
+  // The newest is notified first, so what it is built on is still unchanged.
+  // REQUIRES: it outlives `tasks`.
+
+  uint64_t term() const { return term_; }  // never repeats, even after a restore (N6)
+  std::map<SessionId, LiveSession>& all() { return sessions_; }
+  LiveSession* find(SessionId id);
+  LiveSession& current(CallOrigin caller);         // throws DISCONNECTED (invariant 2)
+  size_t countOf(const MachineId& machine) const;  // including those that are starting
+  uint64_t endedCount() const { return endedCount_; }
+  bool recoversUnreserved(const LiveSession& session) const;
+  // It predates quotas and repeats acknowledged work, which they must not refuse (Q5).
+
+  // --- connections
+  Task<Errno> start(SessionId id, std::string host, std::string what, MachineId machine);
+  // Logs a new session, or binds an existing one to its machine.
+  CallOrigin attach(LiveSession& session, uint64_t connection, schema::Callback::Client callback);
+  void connectionGone(uint64_t connection);
+  void disconnectAll();  // cancels every call; no callback is sent afterwards
+  schema::Callback::Client* callbackOf(SessionId id);  // null: disconnected or gone
+  void sendHint(kj::Promise<void> callback);           // keeps it running and ignores its failure
+
+  // --- timeouts
+  Task<void> nextTick();  // a fixed pause; a late wake-up shows that this process was stalled
+  bool timedOut(uint64_t sinceMs) const;  // kSessionPeriodMs has passed; never just after a stall
+  bool isUnresponsive(const LiveSession& session) const;
+
+  // --- ends; these return at once, and ignore a session that is ending or gone
+  void end(SessionId id) { beginEnd(id, true); }
+  void evict(SessionId id, kj::StringPtr why);
+  void evictIfUnresponsive(SessionId id, kj::StringPtr why);
+  void evictAbandoned();  // even if nobody needs what they hold (S2)
+  void evictRevoked();    // A11
+
+ private:
+  LiveSession& add(SessionId id, std::string host, std::string what);
+  void bind(LiveSession& session, MachineId machine);
+  void detach(LiveSession& session, kj::StringPtr why);
+  bool beginEnd(SessionId id, bool clean);
+  Task<void> finishEnd(LiveSession& session, bool clean);
+  Task<void> commitEnd(SessionId id, bool clean);
+  uint64_t now() const { return env_.clock.bootMs(); }
+
+  Env& env_;
+  Queries& queries_;
+  Replicator& replicator_;
+  Cluster& cluster_;
+  Stamper& stamper_;
+  kj::TaskSet& tasks_;
+  const uint64_t term_;
+  uint64_t lastAttach_;
+  uint64_t endedCount_ = 0;
+  uint64_t noTimeoutsUntilMs_ = 0;
+  std::map<SessionId, LiveSession> sessions_;
+  std::multiset<MachineId> starting_;
+  std::vector<SessionObserver*> observers_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,86 @@
+#include "nameserver/session/calls/block_maps.h"
+
+#include "nameserver/session/calls/rows_to_wire.h"
+
+namespace dfs {
+
+Outcome<InodeAttr> BlockMaps::regularFile(CallOrigin caller, InodeId ino) {
+  if (pins_.isStaleFor(caller, ino)) return Errno::STALE;
+  auto attr = queries_.getattr(ino);
+  if (!attr.ok() || attr->kind == schema::Kind::FILE) return attr;
+  return attr->kind == schema::Kind::DIRECTORY ? Errno::IS_DIR : Errno::INVAL;
+}
+
+Task<Errno> BlockMaps::rows(CallOrigin caller, Rpc::RowsParams::Reader params,
+                            Rpc::RowsResults::Builder results) {
+  InodeId ino(params.getIno());
+  co_await grace_.admit(caller);
+  if (leases_.table().holder(ino) == caller.session) co_await snapshotFence_.wait(ino);
+  auto hold = co_await leases_.table().use(ino, caller.session);
+  co_await replicator_.confirm();
+  auto attr = regularFile(caller, ino);
+  if (!attr.ok()) co_return attr.err();
+  auto map = queries_.rows(ino, params.getFirst(), params.getCount(), kRowsPerAnswerMax);
+  if (!map.ok()) co_return map.err();
+  results.setSize(attr->size);
+  snapshotFence_.protect(ino, *map);
+  putRows(*map, results);
+  leases_.versions().toWire(ino, results.initDataVersion());
+  results.setView(queries_.viewVersion());
+  caches_.allowNames(caller.session, InodeId(), results.initKeep());
+  results.getKeep().setAttr(caches_.allowAttributes(caller.session, *attr));
+  co_return Errno::OK;
+}
+
+Task<Errno> BlockMaps::acquire(CallOrigin caller, Rpc::AcquireParams::Reader params,
+                               Rpc::AcquireResults::Builder results) {
+  InodeId ino(params.getIno());
+  co_await grace_.admit(caller);
+  co_await replicator_.confirm();
+  auto attr = regularFile(caller, ino);
+  if (!attr.ok()) co_return attr.err();
+  if (attr->allocated != 0 && snapshotFence_.covers(ino)) {
+    co_await snapshotFence_.wait(ino);
+    co_await replicator_.confirm();
+  }
+  kj::Own<LeaseTable::Hold> hold;
+  kj::Own<Watches::Change> invalidation;
+  auto isHolder = [&]() { return leases_.table().holder(ino) == caller.session; };
+  auto isBarred = [&]() { return !isHolder() && barrier_.blocks(ino); };
+  do {
+    invalidation = nullptr;
+    hold = nullptr;
+    while (isBarred()) co_await barrier_.changed();
+    bool isNew = !isHolder();
+    if (isNew) hold = co_await leases_.table().toGrant(ino, caller.session);
+    invalidation = caches_.watches().begin({{ino, "", false}}, caller.session);
+    if (isNew) {
+      co_await invalidation->forgotten();
+      co_await replicator_.confirm();
+    }
+  } while (isBarred());
+  auto err = replyWithLease(caller, ino, results);
+  if (err == Errno::OK) results.setCount(invalidation->count());
+  co_return err;
+}
+
+Errno BlockMaps::replyWithLease(CallOrigin caller, InodeId ino,
+                                Rpc::AcquireResults::Builder results) {
+  auto attr = queries_.getattr(ino);
+  if (grants_.lacksReservations(caller.session, ino)) attr = Errno::QUOTA;
+  if (pins_.isStaleFor(caller, ino)) attr = Errno::STALE;
+  if (auto confinement = leases_.confinementOf(caller.session)) {
+    if (auto refusal = confinement->lease(ino); refusal != Errno::OK) return refusal;
+  }
+  if (!attr.ok()) return attr.err();
+  auto map = queries_.rows(ino, 0, UINT64_MAX, kRowsPerAnswerMax);
+  KJ_REQUIRE(map.ok(), "a file without a block map", ino, nameOf(map.err()));
+  snapshotFence_.protect(ino, *map);
+  grants_.grant(caller.session, ino, results.initGrant());
+  grants_.describe(*attr, results.initAttr());
+  putRows(*map, results);
+  results.setRowsComplete(map->size() < kRowsPerAnswerMax);
+  return Errno::OK;
+}
+
+}  // namespace dfs

@@ -1,0 +1,58 @@
+#pragma once
+// The RPCs that read past states and snapshots, list versions and trash, purge them, and set
+// retention rules (P, F). Clients do not cache these replies, so nothing is registered.
+//
+// Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
+
+#include "nameserver/meta/past_queries.h"
+#include "nameserver/session/leases/lease_barrier.h"
+#include "nameserver/session/leases/lease_service.h"
+#include "nameserver/session/snapshots/restored_blocks.h"
+
+namespace dfs {
+
+class HistoryService {
+ public:
+  using Rpc = schema::Session;
+
+  HistoryService(Queries& queries, Replicator& replicator, Stamper& stamper, SessionTable& sessions,
+                 GracePeriod& grace, LeaseService& leases, LeaseBarrier& barrier,
+                 RestoredBlocks& restoredBlocks)
+      : queries_(queries),
+        replicator_(replicator),
+        stamper_(stamper),
+        sessions_(sessions),
+        grace_(grace),
+        leases_(leases),
+        barrier_(barrier),
+        restoredBlocks_(restoredBlocks) {}
+  KJ_DISALLOW_COPY(HistoryService);
+
+  Task<Errno> lookupAt(CallOrigin caller, Rpc::LookupAtParams::Reader params,
+                       Rpc::LookupAtResults::Builder results);
+  Task<Errno> readdirAt(CallOrigin caller, Rpc::ReaddirAtParams::Reader params,
+                        Rpc::ReaddirAtResults::Builder results);
+  Task<Errno> versions(CallOrigin caller, Rpc::VersionsParams::Reader params,
+                       Rpc::VersionsResults::Builder results);
+  Task<Errno> deleted(CallOrigin caller, Rpc::DeletedParams::Reader params,
+                      Rpc::DeletedResults::Builder results);
+  Task<Errno> purge(CallOrigin caller, Rpc::PurgeParams::Reader params,
+                    Rpc::PurgeResults::Builder results);
+  Task<Errno> keeping(CallOrigin caller, Rpc::KeepingParams::Reader params,
+                      Rpc::KeepingResults::Builder results);
+
+ private:
+  PastQueries historyFor(CallOrigin caller);
+  kj::Promise<void> recallWriters(const std::vector<PastVersion>& entries);
+
+  Queries& queries_;
+  Replicator& replicator_;
+  Stamper& stamper_;
+  SessionTable& sessions_;
+  GracePeriod& grace_;
+  LeaseService& leases_;
+  LeaseBarrier& barrier_;
+  RestoredBlocks& restoredBlocks_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,52 @@
+#include "nameserver/session/calls/lease_grants.h"
+
+namespace dfs {
+
+void LeaseGrants::grant(SessionId id, InodeId ino, schema::Grant::Builder to) {
+  if (leases_.table().holder(ino) != id) grantCount_ += 1;
+  to.setSequence(leases_.table().grant(ino, id));
+  leases_.versions().granted(ino, id);  // also after an offer: only now may the data change
+  to.setLease(schema::Lease::EXCLUSIVE);
+  to.setView(queries_.viewVersion());
+  toWire(stamper_.now(), to.initNow());
+}
+
+bool LeaseGrants::mayGrantToCreator(SessionId id, const InodeAttr& attr) {
+  auto session = sessions_.find(id);
+  bool wanted =
+      attr.kind != schema::Kind::DIRECTORY || (session != nullptr && session->ownsDirectories);
+  // A retried create may come late, when others already use the inode (S6).
+  return wanted && leases_.table().mayGrant(attr.ino, id) && mayGrantUnasked(id, attr);
+}
+
+uint64_t LeaseGrants::offer(SessionId id, const InodeAttr& attr, schema::Attr::Builder replied) {
+  // Every path begins at the root, where all other clients would wait for a holder that has died.
+  if (attr.ino == kRootInode && sessions_.all().size() > 1) return 0;
+  if (!mayGrantUnasked(id, attr)) return 0;
+  if (attr.kind == schema::Kind::DIRECTORY) replied.setQuota(quotas_.quotaOf(attr.ino).value);
+  return leases_.table().offer(attr.ino, id);
+}
+
+bool LeaseGrants::mayGrantUnasked(SessionId id, const InodeAttr& attr) {
+  bool isFile = attr.kind == schema::Kind::FILE;
+  if ((!isFile && attr.kind != schema::Kind::DIRECTORY) || attr.nlink == 0) return false;
+  if (caches_.watches().watchedByOther(id, attr.ino) || barrier_.blocks(attr.ino)) return false;
+  auto session = sessions_.find(id);
+  if (session != nullptr && session->reservesQuota) return true;
+  return isFile ? !quotas_.needsReservations(attr.ino, session != nullptr && session->restrictions)
+                : !quotas_.quotaOf(attr.ino);
+}
+
+bool LeaseGrants::lacksReservations(SessionId id, InodeId file) {
+  auto session = sessions_.find(id);
+  return session != nullptr && !session->reservesQuota && !sessions_.recoversUnreserved(*session) &&
+         quotas_.needsReservations(file, session->restrictions.has_value());
+}
+
+void LeaseGrants::describe(const InodeAttr& attr, schema::Attr::Builder to) {
+  toWire(attr, to);
+  if (attr.kind == schema::Kind::FILE) leases_.versions().toWire(attr.ino, to.initDataVersion());
+  if (leases_.table().holder(attr.ino)) to.setQuota(quotas_.quotaOf(attr.ino).value);
+}
+
+}  // namespace dfs

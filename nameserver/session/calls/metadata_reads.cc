@@ -1,0 +1,149 @@
+#include "nameserver/session/calls/metadata_reads.h"
+
+#include "nameserver/meta/store.h"
+#include "nameserver/session/calls/rows_to_wire.h"
+
+namespace dfs {
+
+template <typename Reply>
+void MetadataReads::addBlockMapIfSmall(const InodeAttr& attr, Reply reply) {
+  // This saves an RPC if the client reads the file next.
+  KJ_IF_MAYBE(cluster, queries_.cluster()) {
+    if (attr.kind != schema::Kind::FILE || attr.size == 0 || attr.size > cluster->blockBytes)
+      return;
+    auto rows = queries_.rows(attr.ino, 0, 1, 1);
+    if (rows.ok()) putRows(*rows, reply);
+  }
+}
+
+Task<Errno> MetadataReads::lookup(CallOrigin caller, Rpc::LookupParams::Reader params,
+                                  Rpc::LookupResults::Builder results) {
+  constexpr uint32_t kLookupTriesMax = 64;  // the name may change during each recall
+  InodeId parent(params.getParent());
+  co_await grace_.admit(caller);
+  kj::Own<LeaseTable::Hold> childHold;
+  for (uint32_t tries = 0; tries < kLookupTriesMax; ++tries) {
+    auto parentHold = co_await leases_.use(parent, caller.session);
+    co_await replicator_.confirm();
+    if (pins_.isStaleFor(caller, parent)) co_return Errno::STALE;
+    auto found = queries_.lookup(parent, params.getName());
+    if (found.err() == Errno::NO_ENT)
+      caches_.allowNames(caller.session, parent, results.initKeep());
+    if (!found.ok()) co_return found.err();
+    auto ino = found->ino;
+    bool held = leases_.heldByOther(ino, caller.session);
+    if (!held || params.getSaved()) {
+      results.setIsHeld(held);
+      co_return replyFound(caller.session, ino, params, results);
+    }
+    parentHold = nullptr;
+    childHold = nullptr;
+    childHold = co_await leases_.use(ino, caller.session);
+  }
+  co_return Errno::OVERLOADED;
+}
+
+Errno MetadataReads::replyFound(SessionId id, InodeId ino, Rpc::LookupParams::Reader params,
+                                Rpc::LookupResults::Builder results) {
+  InodeId parent(params.getParent());
+  auto attr = queries_.getattr(ino);
+  if (!attr.ok()) return attr.err();
+  grants_.describe(*attr, results.initAttr());
+  caches_.allowNames(id, parent, results.initKeep());
+  results.getKeep().setAttr(caches_.allowAttributes(id, *attr));
+  if (results.getKeep().getAttr()) addBlockMapIfSmall(*attr, results);
+  results.setView(queries_.viewVersion());
+  if (params.getOwn() && leases_.holder(parent) == id)
+    results.setGrant(grants_.offer(id, *attr, results.getAttr()));
+  return Errno::OK;
+}
+
+Task<Errno> MetadataReads::getattr(CallOrigin caller, Rpc::GetattrParams::Reader params,
+                                   Rpc::GetattrResults::Builder results) {
+  InodeId ino(params.getIno()), below(params.getBelow());
+  co_await grace_.admit(caller);
+  auto hold = co_await leases_.use(ino, caller.session);
+  co_await replicator_.confirm();
+  if (pins_.isStaleFor(caller, ino)) co_return Errno::STALE;
+  auto attr = queries_.getattr(ino);
+  if (!attr.ok()) co_return attr.err();
+  grants_.describe(*attr, results.initAttr());
+  caches_.allowNames(caller.session, InodeId(), results.initKeep());
+  results.getKeep().setAttr(caches_.allowAttributes(caller.session, *attr));
+  if (below) results.setIsBelow(queries_.isBelow(ino, below));
+  co_return Errno::OK;
+}
+
+Task<Errno> MetadataReads::readdir(CallOrigin caller, Rpc::ReaddirParams::Reader params,
+                                   Rpc::ReaddirResults::Builder results) {
+  InodeId ino(params.getIno());
+  co_await grace_.admit(caller);
+  auto hold = co_await leases_.use(ino, caller.session);
+  co_await replicator_.confirm();
+  if (pins_.isStaleFor(caller, ino)) co_return Errno::STALE;
+  auto max = std::min(params.getEntriesMax(), kDirEntriesPerAnswerMax);
+  if (max == 0) max = kDirEntriesPerAnswerMax;
+  auto directory = queries_.getattr(ino);
+  auto entries = queries_.readdir(ino, params.getCookie(), max);
+  if (!entries.ok() || !directory.ok()) co_return entries.err();
+  results.setAtEnd(entries->size() < max);
+  results.setParent(directory->parent.value);
+  results.setView(queries_.viewVersion());
+  caches_.allowNames(caller.session, ino, results.initKeep());
+  bool offers = params.getOwn() && leases_.holder(ino) == caller.session;
+  auto list = results.initEntries(entries->size());
+  for (unsigned i = 0; i < list.size(); ++i) {
+    auto& entry = (*entries)[i];
+    list[i].setName(meta::bytesOf(entry.name));
+    list[i].setIno(entry.ino.value);
+    list[i].setKind(entry.kind);
+    list[i].setCookie(entry.cookie);
+    if (!params.getAttrs() || leases_.heldByOther(entry.ino, caller.session)) continue;  // G10
+    auto attr = queries_.getattr(entry.ino);
+    if (!attr.ok()) continue;
+    grants_.describe(*attr, list[i].initAttr());
+    list[i].setKeepAttr(caches_.allowAttributes(caller.session, *attr));
+    if (list[i].getKeepAttr()) addBlockMapIfSmall(*attr, list[i]);
+    if (offers) list[i].setGrant(grants_.offer(caller.session, *attr, list[i].getAttr()));
+  }
+  co_return Errno::OK;
+}
+
+Task<Errno> MetadataReads::readlink(CallOrigin caller, Rpc::ReadlinkParams::Reader params,
+                                    Rpc::ReadlinkResults::Builder results) {
+  InodeId ino(params.getIno());
+  co_await grace_.admit(caller);
+  co_await replicator_.confirm();
+  if (pins_.isStaleFor(caller, ino)) co_return Errno::STALE;
+  auto target = queries_.readlink(ino);
+  if (target.ok()) results.setTarget(meta::bytesOf(*target));
+  co_return target.err();
+}
+
+Task<Errno> MetadataReads::getxattr(CallOrigin caller, Rpc::GetxattrParams::Reader params,
+                                    Rpc::GetxattrResults::Builder results) {
+  // No recall: even a lease holder changes extended attributes by commands.
+  InodeId ino(params.getIno());
+  co_await grace_.admit(caller);
+  co_await replicator_.confirm();
+  if (pins_.isStaleFor(caller, ino)) co_return Errno::STALE;
+  auto name = params.getName().asChars();
+  auto value = queries_.getxattr(ino, std::string_view(name.begin(), name.size()));
+  if (value.ok()) results.setValue(meta::bytesOf(*value));
+  co_return value.err();
+}
+
+Task<Errno> MetadataReads::listxattr(CallOrigin caller, Rpc::ListxattrParams::Reader params,
+                                     Rpc::ListxattrResults::Builder results) {
+  InodeId ino(params.getIno());
+  co_await grace_.admit(caller);
+  co_await replicator_.confirm();
+  if (pins_.isStaleFor(caller, ino)) co_return Errno::STALE;
+  auto names = queries_.listxattr(ino);
+  if (!names.ok()) co_return names.err();
+  auto list = results.initNames(names->size());
+  for (unsigned i = 0; i < list.size(); ++i) list.set(i, meta::bytesOf((*names)[i]));
+  co_return Errno::OK;
+}
+
+}  // namespace dfs

@@ -1,0 +1,54 @@
+#pragma once
+// The RPCs that read names and attributes. Each recalls the leases that could hide a change,
+// confirms leadership (S4), and then builds its reply without another wait.
+//
+// Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
+
+#include "nameserver/session/base/orphan_pins.h"
+#include "nameserver/session/calls/lease_grants.h"
+
+namespace dfs {
+
+class MetadataReads {
+ public:
+  using Rpc = schema::Session;
+
+  MetadataReads(Queries& queries, Replicator& replicator, GracePeriod& grace, OrphanPins& pins,
+                LeaseTable& leases, ClientCaches& caches, LeaseGrants& grants)
+      : queries_(queries),
+        replicator_(replicator),
+        grace_(grace),
+        pins_(pins),
+        leases_(leases),
+        caches_(caches),
+        grants_(grants) {}
+  KJ_DISALLOW_COPY(MetadataReads);
+
+  Task<Errno> lookup(CallOrigin caller, Rpc::LookupParams::Reader params,
+                     Rpc::LookupResults::Builder results);
+  Task<Errno> getattr(CallOrigin caller, Rpc::GetattrParams::Reader params,
+                      Rpc::GetattrResults::Builder results);
+  Task<Errno> readdir(CallOrigin caller, Rpc::ReaddirParams::Reader params,
+                      Rpc::ReaddirResults::Builder results);
+  Task<Errno> readlink(CallOrigin caller, Rpc::ReadlinkParams::Reader params,
+                       Rpc::ReadlinkResults::Builder results);
+  Task<Errno> getxattr(CallOrigin caller, Rpc::GetxattrParams::Reader params,
+                       Rpc::GetxattrResults::Builder results);
+  Task<Errno> listxattr(CallOrigin caller, Rpc::ListxattrParams::Reader params,
+                        Rpc::ListxattrResults::Builder results);
+
+ private:
+  Errno replyFound(SessionId id, InodeId ino, Rpc::LookupParams::Reader params,
+                   Rpc::LookupResults::Builder results);
+  template <typename Reply> void addBlockMapIfSmall(const InodeAttr& attr, Reply reply);
+
+  Queries& queries_;
+  Replicator& replicator_;
+  GracePeriod& grace_;
+  OrphanPins& pins_;
+  LeaseTable& leases_;
+  ClientCaches& caches_;
+  LeaseGrants& grants_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,66 @@
+#include "nameserver/session/commands/command_pipeline.h"
+
+namespace dfs {
+
+Task<Errno> CommandPipeline::apply(CallOrigin caller, Rpc::ApplyParams::Reader params,
+                                   Rpc::ApplyResults::Builder results) {
+  auto id = caller.session;
+  auto command = params.getCommand();
+  for (auto one : params.getGranted()) {
+    leases_.table().acknowledged(InodeId(one.getIno()), id, one.getSequence());
+  }
+  auto refusal = checkClientCommand(command, id);
+  if (refusal != Errno::OK) co_return refusal;
+  co_await grace_.admit(caller);
+
+  auto pending = kj::heap<PendingCommand>();
+  refusal = co_await admission_.prepare(caller, command, *pending);
+  if (refusal == Errno::OK) refusal = admission_.admit(caller, command, *pending);
+  if (refusal != Errno::OK) {
+    results.initOutcome().setErr(refusal);
+    co_return Errno::OK;
+  }
+  commandCount_ += 1;
+  cluster_.noteClientChange();
+  pending->invalidation = invalidate(id, params);
+  results.setCount(pending->invalidation->count());
+  auto when = proposer_.durabilityOf(caller, command);
+  auto applied = co_await proposer_.propose(id, command, when, kj::mv(pending));
+
+  kj::Own<LeaseTable::Hold> hold;
+  if (auto ino =
+          createdButLeasedToOther(id, command, applied->outcome->getRoot<schema::Outcome>())) {
+    // After a retry. The creator gets its file all the same.
+    hold = co_await leases_.table().use(ino, id);
+    co_await replicator_.confirm();  // S4: after the wait
+  }
+  replies_.build(id, params, *applied, results);
+  if (when == Durable::SOON) results.setIndex(queries_.moment().index);
+  co_return Errno::OK;
+}
+
+kj::Own<Watches::Change> CommandPipeline::invalidate(SessionId id,
+                                                     Rpc::ApplyParams::Reader params) {
+  std::vector<InodeId> forgot;
+  for (auto ino : params.getForgot()) forgot.emplace_back(ino);
+  return caches_.watches().begin(touchedNow(queries_, params.getCommand()), id, kj::mv(forgot));
+}
+
+InodeId CommandPipeline::createdButLeasedToOther(SessionId id, schema::Command::Reader command,
+                                                 schema::Outcome::Reader outcome) {
+  InodeId ino(outcome.getIno());
+  if (!command.getDo().isCreate() || outcome.getErr() != Errno::OK) return {};
+  if (!leases_.table().heldByOther(ino, id)) return {};
+  auto confinement = leases_.confinementOf(id);
+  return !confinement || confinement->concerns(ino) ? ino : InodeId();
+}
+
+Task<Errno> CommandPipeline::sync(CallOrigin caller, Rpc::SyncParams::Reader params,
+                                  Rpc::SyncResults::Builder results) {
+  co_await grace_.admit(caller);
+  co_await replicator_.settled();
+  // A power failure may have lost the command before this call came.
+  co_return queries_.knows(fromWire(params.getMade())) ? Errno::OK : Errno::IO;
+}
+
+}  // namespace dfs

@@ -1,0 +1,54 @@
+#pragma once
+// Session.apply: takes one mutation through its stages: prepare, admit, invalidate, propose, reply.
+// Session.sync waits until the applied ones are durable.
+//
+// Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
+
+#include "nameserver/session/commands/command_proposer.h"
+#include "nameserver/session/commands/command_replies.h"
+
+namespace dfs {
+
+class CommandPipeline {
+ public:
+  using Rpc = schema::Session;
+
+  CommandPipeline(Queries& queries, Replicator& replicator, Cluster& cluster, GracePeriod& grace,
+                  LeaseService& leases, ClientCaches& caches, CommandAdmission& admission,
+                  CommandProposer& proposer, CommandReplies& replies)
+      : queries_(queries),
+        replicator_(replicator),
+        cluster_(cluster),
+        grace_(grace),
+        leases_(leases),
+        caches_(caches),
+        admission_(admission),
+        proposer_(proposer),
+        replies_(replies) {}
+  KJ_DISALLOW_COPY(CommandPipeline);
+
+  Task<Errno> apply(CallOrigin caller, Rpc::ApplyParams::Reader params,
+                    Rpc::ApplyResults::Builder results);
+  // Returns an error only for a malformed command. Other refusals are in the outcome.
+  Task<Errno> sync(CallOrigin caller, Rpc::SyncParams::Reader params,
+                   Rpc::SyncResults::Builder results);
+  uint64_t commandCount() const { return commandCount_; }
+
+ private:
+  kj::Own<Watches::Change> invalidate(SessionId id, Rpc::ApplyParams::Reader params);
+  InodeId createdButLeasedToOther(SessionId id, schema::Command::Reader command,
+                                  schema::Outcome::Reader outcome);
+
+  Queries& queries_;
+  Replicator& replicator_;
+  Cluster& cluster_;
+  GracePeriod& grace_;
+  LeaseService& leases_;
+  ClientCaches& caches_;
+  CommandAdmission& admission_;
+  CommandProposer& proposer_;
+  CommandReplies& replies_;
+  uint64_t commandCount_ = 0;
+};
+
+}  // namespace dfs

@@ -1,0 +1,104 @@
+#include "nameserver/session/commands/command_proposer.h"
+
+#include "common/posix/inode_rules.h"
+#include "common/posix/xattr.h"
+
+namespace dfs {
+namespace {
+
+bool maySyncLater(Queries& queries, schema::Command::Reader command) {
+  // Nothing that survives a power failure depends on it: no data, no block map, and no privilege
+  // of a program whose contents are about to change.
+  using Do = schema::Command::Do;
+  auto what = command.getDo();
+  switch (what.which()) {
+    case Do::CREATE:
+    case Do::LINK:
+    case Do::UNLINK:
+    case Do::RENAME:
+    case Do::ACCESSED:
+      return true;
+    case Do::SETXATTR:
+      return std::string_view(reinterpret_cast<const char*>(what.getSetxattr().getName().begin()),
+                              what.getSetxattr().getName().size()) != kCapabilityName;
+    case Do::SETATTR: {
+      auto r = what.getSetattr();
+      auto attr = queries.getattr(InodeId(r.getIno()));
+      return !r.getSet().getSize() && attr.ok() && (attr->mode & kSetIdBits) == 0;
+    }
+    default:
+      return false;
+  }
+}
+
+bool movesDirectory(Queries& queries, schema::Command::Reader command) {
+  if (!command.getDo().isRename()) return false;
+  auto r = command.getDo().getRename();
+  if (r.getFromParent() == r.getToParent()) return false;
+  auto moved = queries.lookup(InodeId(r.getFromParent()), r.getFromName());
+  return r.getExchange() || (moved.ok() && moved->kind == schema::Kind::DIRECTORY);
+}
+
+}  // namespace
+
+Durable CommandProposer::durabilityOf(CallOrigin caller, schema::Command::Reader command) {
+  bool later = sessions_.current(caller).delaysNames && maySyncLater(queries_, command);
+  return later ? Durable::SOON : Durable::NOW;
+}
+
+kj::Promise<kj::Own<PendingCommand>> CommandProposer::propose(SessionId id,
+                                                              schema::Command::Reader command,
+                                                              Durable when,
+                                                              kj::Own<PendingCommand> pending) {
+  auto stamped = stamper_.stamp(command, holders_.active());
+  if (pending->recovered)
+    stamped->getRoot<schema::Command>().getCredentials().setAcknowledged(true);
+  auto pair = kj::newPromiseAndFulfiller<kj::Own<PendingCommand>>();
+  tasks_.add(run(id, kj::mv(stamped), when, kj::mv(pending), kj::mv(pair.fulfiller)));
+  return kj::mv(pair.promise);
+}
+
+Task<void> CommandProposer::run(SessionId id, CommandMessage command, Durable when,
+                                kj::Own<PendingCommand> pending, Done done) {
+  auto inFlight = kj::mv(pending->inFlight);  // ends after `done`, whose waiter so runs first
+  auto reader = command->getRoot<schema::Command>().asReader();
+  bool creates = reader.getDo().isCreate();
+  bool relinks = reader.getDo().isLink() || reader.getDo().isRename();
+  if (pending->invalidation->waits() || (relinks && barrier_.pausesMoves())) {
+    co_await pending->invalidation->forgotten();
+    while (relinks && barrier_.pausesMoves()) co_await barrier_.changed();
+    KJ_IF_MAYBE(e, recheck(id, reader)) {
+      done->reject(kj::mv(*e));
+      co_return;
+    }
+    stamper_.stampAnew(*command);
+  }
+  bool moves = movesDirectory(queries_, reader);
+  auto entersQuota = quotas_.linkedAcross(reader);
+  auto proposed = replicator_.propose(kj::mv(command), when);
+  if (relinks) proposed = barrier_.trackMove(kj::mv(proposed));
+  auto tried = co_await attempt(kj::mv(proposed));
+  KJ_IF_MAYBE(e, tried.failure) {
+    done->reject(kj::mv(*e));
+    co_return;
+  }
+  if (moves) leases_.noteDirectoryMoved();
+  if (entersQuota) leases_.startRecall(entersQuota);
+  pending->outcome = kj::mv(KJ_ASSERT_NONNULL(tried.value));
+  if (creates) holders_.noteCreated(InodeId(pending->outcome->getRoot<schema::Outcome>().getIno()));
+  pending->closures.clear();
+  pending->overdrafts.clear();
+  done->fulfill(kj::mv(pending));
+}
+
+kj::Maybe<kj::Exception> CommandProposer::recheck(SessionId id, schema::Command::Reader command) {
+  auto session = sessions_.find(id);
+  if (session == nullptr || session->ending)
+    return KJ_EXCEPTION(DISCONNECTED, "the session has ended");
+  auto confinement = leases_.confinementOf(id);
+  if (confinement && confinement->command(command) != Errno::OK)
+    return KJ_EXCEPTION(OVERLOADED, "the session's rights changed while a command waited");
+  return nullptr;
+}
+
+}  // namespace dfs

@@ -1,0 +1,118 @@
+#include "nameserver/session/commands/command_replies.h"
+
+namespace dfs {
+namespace {
+
+struct ReplySubject {
+  InodeId ino, parent;  // the reply has their attributes
+  bool created = false;
+};
+
+ReplySubject subjectOf(schema::Command::Reader command, InodeId outcome) {
+  using Do = schema::Command::Do;
+  auto what = command.getDo();
+  switch (what.which()) {
+    case Do::CREATE:
+      return {outcome, InodeId(what.getCreate().getParent()), !what.getCreate().getReplayed()};
+    case Do::LINK:
+      return {InodeId(what.getLink().getIno()), InodeId(what.getLink().getParent())};
+    case Do::UNLINK:
+      return {outcome, InodeId(what.getUnlink().getParent())};
+    case Do::RENAME:
+      return {outcome, InodeId(what.getRename().getToParent())};
+    case Do::SETATTR:
+      return {InodeId(what.getSetattr().getIno()), InodeId()};
+    case Do::SETXATTR:
+      return {InodeId(what.getSetxattr().getIno()), InodeId()};
+    case Do::PUBLISH:
+      return {InodeId(what.getPublish().getIno()), InodeId()};
+    case Do::PUNCH:
+      return {InodeId(what.getPunch().getIno()), InodeId()};
+    case Do::CLONE:
+      return {InodeId(what.getClone().getTo()), InodeId()};
+    default:
+      return {};
+  }
+}
+
+bool isEntryUnchanged(Queries& queries, schema::Command::Reader command, InodeId ino) {
+  // The directory entry that the command created or removed, which others may have changed since.
+  auto what = command.getDo();
+  auto is = [&queries](uint64_t parent, capnp::Data::Reader name, InodeId expected) {
+    auto found = queries.lookup(InodeId(parent), name);
+    return found.ok() ? found->ino == expected : !expected && found.err() == Errno::NO_ENT;
+  };
+  if (what.isCreate()) return is(what.getCreate().getParent(), what.getCreate().getName(), ino);
+  if (what.isLink()) return is(what.getLink().getParent(), what.getLink().getName(), ino);
+  if (what.isUnlink())
+    return is(what.getUnlink().getParent(), what.getUnlink().getName(), InodeId());
+  return false;
+}
+
+}  // namespace
+
+void CommandReplies::build(SessionId id, Rpc::ApplyParams::Reader params, PendingCommand& applied,
+                           Rpc::ApplyResults::Builder results) {
+  auto command = params.getCommand();
+  auto what = command.getDo();
+  auto outcome = applied.outcome->getRoot<schema::Outcome>().asReader();
+  results.setOutcome(outcome);
+  if (outcome.getErr() != Errno::OK) return;
+  if (what.isAccessed()) {
+    applied.invalidation = nullptr;
+    return addAccessed(id, what.getAccessed(), results);
+  }
+  if (what.isPublish()) notePublished(id, what.getPublish());
+  auto subject = subjectOf(command, InodeId(outcome.getIno()));
+  auto attr = queries_.getattr(subject.ino);
+  bool hasAttr = attr.ok() && addInode(id, *attr, subject.created, results);
+  auto parent = queries_.getattr(subject.parent);
+  if (parent.ok()) grants_.describe(*parent, results.initParent());
+
+  // The reply shows the state after the change, which may be cached again.
+  bool uncontended = !applied.invalidation->waits();
+  applied.invalidation = nullptr;
+  applied.holds.erase(subject.parent);
+  if (params.getOwn() && uncontended && parent.ok())
+    results.setParentGrant(grants_.offer(id, *parent, results.getParent()));
+  bool hasName = parent.ok() && isEntryUnchanged(queries_, command, subject.ino);
+  auto keep = results.initKeep();
+  caches_.allowNames(id, hasName ? subject.parent : InodeId(), keep);
+  keep.setAttr(hasAttr && attr->nlink != 0 && caches_.allowAttributes(id, *attr));
+  bool isMkdir = keep.getAttr() && what.isCreate() && attr->kind == schema::Kind::DIRECTORY;
+  keep.setEmpty(isMkdir && queries_.readdir(attr->ino, 0, 1)->empty());
+}
+
+bool CommandReplies::addInode(SessionId id, const InodeAttr& attr, bool created,
+                              Rpc::ApplyResults::Builder results) {
+  if (leases_.table().heldByOther(attr.ino, id)) return false;
+  // The stored outcome of a repeated request may be that of any earlier command.
+  auto confinement = leases_.confinementOf(id);
+  if (confinement && confinement->see(attr.ino) != Errno::OK) return false;
+  bool mayLease = created && (!confinement || confinement->lease(attr.ino) == Errno::OK);
+  if (mayLease && grants_.mayGrantToCreator(id, attr))
+    grants_.grant(id, attr.ino, results.initGrant());
+  grants_.describe(attr, results.initAttr());
+  return true;
+}
+
+void CommandReplies::addAccessed(SessionId id, capnp::List<schema::Access>::Reader accesses,
+                                 Rpc::ApplyResults::Builder results) {
+  caches_.allowNames(id, InodeId(), results.initKeep());
+  std::vector<InodeAttr> cacheable;
+  for (auto one : accesses) {
+    auto attr = queries_.getattr(InodeId(one.getIno()));
+    if (attr.ok() && attr->nlink != 0 && caches_.allowAttributes(id, *attr))
+      cacheable.push_back(kj::mv(*attr));
+  }
+  auto list = results.initAccessed(cacheable.size());
+  for (unsigned i = 0; i < list.size(); ++i) grants_.describe(cacheable[i], list[i]);
+}
+
+void CommandReplies::notePublished(SessionId id, schema::Publish::Reader publish) {
+  InodeId ino(publish.getIno());
+  if (publish.getPins() && queries_.isOrphan(ino)) pins_.pin(id, ino);
+  if (grants_.lacksReservations(id, ino)) leases_.startRecall(ino);
+}
+
+}  // namespace dfs

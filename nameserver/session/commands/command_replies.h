@@ -1,0 +1,39 @@
+#pragma once
+// The last stage of CommandPipeline: adds attributes, leases and the right to cache to an outcome.
+//
+// Thread: the loop's. Owner: Sessions, for one term.
+// Invariant: these come from the current state, because the outcome of a retry may be old (S6).
+
+#include "nameserver/session/calls/lease_grants.h"
+#include "nameserver/session/commands/command_admission.h"
+
+namespace dfs {
+
+class CommandReplies {
+ public:
+  using Rpc = schema::Session;
+
+  CommandReplies(Queries& queries, OrphanPins& pins, LeaseService& leases, ClientCaches& caches,
+                 LeaseGrants& grants)
+      : queries_(queries), pins_(pins), leases_(leases), caches_(caches), grants_(grants) {}
+  KJ_DISALLOW_COPY(CommandReplies);
+
+  void build(SessionId id, Rpc::ApplyParams::Reader params, PendingCommand& applied,
+             Rpc::ApplyResults::Builder results);
+
+ private:
+  void notePublished(SessionId id, schema::Publish::Reader publish);
+  void addAccessed(SessionId id, capnp::List<schema::Access>::Reader accesses,
+                   Rpc::ApplyResults::Builder results);
+  bool addInode(SessionId id, const InodeAttr& attr, bool created,
+                Rpc::ApplyResults::Builder results);
+  // False: another client holds it, or the session may not see it.
+
+  Queries& queries_;
+  OrphanPins& pins_;
+  LeaseService& leases_;
+  ClientCaches& caches_;
+  LeaseGrants& grants_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,121 @@
+#include "nameserver/session/commands/ordered_commands.h"
+
+#include "nameserver/session/commands/needs.h"
+
+#include <algorithm>
+
+namespace dfs {
+
+struct OrderedCommands::Batch {
+  std::vector<CommandMessage> commands;  // up to the first that lacks a lease
+  std::vector<Errno> outcomes;           // of all
+  std::vector<kj::Own<Watches::Change>> invalidations;
+  std::set<InodeId> touched, created;
+};
+
+Task<Errno> OrderedCommands::applyInOrder(CallOrigin caller, Rpc::ApplyInOrderParams::Reader params,
+                                          Rpc::ApplyInOrderResults::Builder results) {
+  auto id = caller.session;
+  auto commands = params.getCommands();
+  if (commands.size() > kOrderedMax) co_return Errno::INVAL;
+  for (auto one : commands) {
+    auto refusal = checkClientCommand(one.getCommand(), id);
+    if (refusal != Errno::OK) co_return refusal;
+  }
+  co_await grace_.admit(caller);
+  sessions_.current(caller);
+
+  auto batch = kj::heap<Batch>();
+  batch->outcomes.resize(commands.size(), Errno::STALE);
+  for (auto one : commands) {
+    if (!add(id, one, *batch)) break;  // the later ones depend on it
+  }
+  for (auto& invalidation : batch->invalidations) {
+    if (invalidation->waits()) co_await invalidation->forgotten();
+  }
+  sessions_.current(caller);
+  auto applied = propose(id, commands, *batch);
+  auto pair = kj::newPromiseAndFulfiller<kj::Own<Batch>>();
+  tasks_.add(keepUntilApplied(kj::mv(applied), kj::mv(batch), kj::mv(pair.fulfiller)));
+  auto done = co_await kj::mv(pair.promise);
+
+  bool allOk = std::all_of(done->outcomes.begin(), done->outcomes.end(),
+                           [](Errno err) { return err == Errno::OK; });
+  if (!allOk) {
+    auto outcomes = results.initOutcomes(commands.size());
+    for (uint32_t i = 0; i < outcomes.size(); ++i) outcomes.set(i, done->outcomes[i]);
+  }
+  done->invalidations.clear();
+  results.setCount(caches_.watches().count(id));
+  results.setIndex(queries_.moment().index);
+  results.setKeep(allOk && allowCaching(id, *done));
+  co_return Errno::OK;
+}
+
+bool OrderedCommands::add(SessionId id, Rpc::Ordered::Reader one, Batch& batch) {
+  auto command = one.getCommand();
+  auto what = command.getDo();
+  auto& table = leases_.table();
+  if (!mayBeOrdered(command)) return false;
+  for (auto ino : needsOf(queries_, command).free) {
+    if (table.holder(ino) != id) return false;
+  }
+  InodeId leased(what.isCreate() && one.getGrant() != 0 ? what.getCreate().getIno() : 0);
+  if (leased && !table.isHeld(leased, id, one.getGrant())) {
+    // Others may be using an inode that exists already.
+    if (queries_.getattr(leased).ok() || !table.take(leased, id, one.getGrant())) return false;
+    leases_.versions().created(leased, id);
+  }
+  auto touched = touchedNow(queries_, command);
+  for (auto& inode : touched) {
+    inode.named = false;  // the sender knows the entries of its leased directories
+    batch.touched.insert(inode.ino);
+  }
+  if (what.isCreate()) batch.created.insert(InodeId(what.getCreate().getIno()));
+  batch.invalidations.push_back(caches_.watches().begin(kj::mv(touched), id));
+  batch.commands.push_back(stamper_.asStamped(command));
+  return true;
+}
+
+kj::Promise<void> OrderedCommands::propose(SessionId id, capnp::List<Rpc::Ordered>::Reader commands,
+                                           Batch& batch) {
+  auto applied = kj::heapArrayBuilder<kj::Promise<void>>(batch.commands.size());
+  for (uint32_t i = 0; i < batch.commands.size(); ++i) {
+    auto what = commands[i].getCommand().getDo();
+    InodeId created(what.isCreate() ? what.getCreate().getIno() : 0);
+    auto grant = commands[i].getGrant();
+    commandCount_ += 1;
+    cluster_.noteClientChange();
+    auto proposed = replicator_.propose(kj::mv(batch.commands[i]), Durable::ANSWERED);
+    applied.add(proposed.then([this, &batch, i, id, created, grant](OutcomeMessage&& outcome) {
+      batch.outcomes[i] = outcome->getRoot<schema::Outcome>().getErr();
+      if (batch.outcomes[i] != Errno::OK && created) leases_.table().released(created, id, grant);
+    }));
+  }
+  return kj::joinPromises(applied.finish());
+}
+
+Task<void> OrderedCommands::keepUntilApplied(kj::Promise<void> applied, kj::Own<Batch> batch,
+                                             kj::Own<kj::PromiseFulfiller<kj::Own<Batch>>> done) {
+  // Even if the RPC is cancelled, nobody may cache what is about to change.
+  auto failure = co_await attempt(kj::mv(applied));
+  KJ_IF_MAYBE(e, failure) {
+    done->reject(kj::mv(*e));
+  } else {
+    done->fulfill(kj::mv(batch));
+  }
+}
+
+bool OrderedCommands::allowCaching(SessionId id, const Batch& batch) {
+  bool allowed = true;
+  for (auto ino : batch.created) allowed &= caches_.watches().mayKeep(id, ino);
+  for (auto ino : batch.touched) {
+    if (batch.created.contains(ino)) continue;
+    auto attr = queries_.getattr(ino);
+    bool removed = !attr.ok() || attr->nlink == 0;  // the client has dropped it from its cache
+    allowed &= removed || caches_.allowAttributes(id, *attr);
+  }
+  return allowed;
+}
+
+}  // namespace dfs

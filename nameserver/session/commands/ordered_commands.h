@@ -1,0 +1,58 @@
+#pragma once
+// Session.applyInOrder: a batch of write-back commands. The client has acknowledged them to its
+// applications already, because it holds the leases of all that they touch (D).
+//
+// Thread: the loop's. Owner: Sessions, for one term; it outlives its promises and `tasks`.
+// Invariants:
+//   1. They are proposed without a wait between them, so they are applied in order.
+//   2. They never wait for a lease. The client answers a recall only after them, so that could deadlock.
+
+#include "nameserver/session/leases/client_caches.h"
+#include "nameserver/session/leases/lease_service.h"
+
+namespace dfs {
+
+class OrderedCommands {
+ public:
+  using Rpc = schema::Session;
+
+  OrderedCommands(Queries& queries, Replicator& replicator, Cluster& cluster, Stamper& stamper,
+                  SessionTable& sessions, GracePeriod& grace, LeaseService& leases,
+                  ClientCaches& caches, kj::TaskSet& tasks)
+      : queries_(queries),
+        replicator_(replicator),
+        cluster_(cluster),
+        stamper_(stamper),
+        sessions_(sessions),
+        grace_(grace),
+        leases_(leases),
+        caches_(caches),
+        tasks_(tasks) {}
+  KJ_DISALLOW_COPY(OrderedCommands);
+
+  Task<Errno> applyInOrder(CallOrigin caller, Rpc::ApplyInOrderParams::Reader params,
+                           Rpc::ApplyInOrderResults::Builder results);
+  uint64_t commandCount() const { return commandCount_; }
+
+ private:
+  struct Batch;
+
+  bool add(SessionId id, Rpc::Ordered::Reader one, Batch& batch);  // false: a lease is missing
+  kj::Promise<void> propose(SessionId id, capnp::List<Rpc::Ordered>::Reader commands, Batch& batch);
+  static Task<void> keepUntilApplied(kj::Promise<void> applied, kj::Own<Batch> batch,
+                                     kj::Own<kj::PromiseFulfiller<kj::Own<Batch>>> done);
+  bool allowCaching(SessionId id, const Batch& batch);
+
+  Queries& queries_;
+  Replicator& replicator_;
+  Cluster& cluster_;
+  Stamper& stamper_;
+  SessionTable& sessions_;
+  GracePeriod& grace_;
+  LeaseService& leases_;
+  ClientCaches& caches_;
+  kj::TaskSet& tasks_;
+  uint64_t commandCount_ = 0;
+};
+
+}  // namespace dfs

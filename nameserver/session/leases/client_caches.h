@@ -1,0 +1,37 @@
+#pragma once
+// Decides which metadata in a reply the client may cache, and sends the invalidations (M).
+//
+// Thread: the loop's. Owner: Sessions, for one term.
+
+#include "nameserver/session/base/session_table.h"
+#include "nameserver/session/leases/lease_table.h"
+#include "nameserver/session/leases/watches.h"
+
+namespace dfs {
+
+class ClientCaches final : private SessionObserver {
+ public:
+  ClientCaches(Env& env, SessionTable& sessions, LeaseTable& leases);
+  KJ_DISALLOW_COPY(ClientCaches);
+
+  Watches& watches() { return watches_; }
+
+  // Both register what they allow, so it is invalidated before it changes.
+  bool allowAttributes(SessionId id, const InodeAttr& attr);
+  void allowNames(SessionId id, InodeId directory, schema::Keep::Builder keep);
+  // directory 0: the reply has no names. Also sets the count that every Keep needs.
+
+  kj::Promise<void> prepareHandover();
+  // Notifies all clients (M7), and waits half a second at most. May outlive this object.
+
+ private:
+  void sessionEnded(SessionId id, bool clean) override { watches_.ended(id, clean); }
+  kj::Promise<void> invalidate(SessionId id, uint64_t count, const std::vector<InodeId>& inos);
+
+  Env& env_;
+  SessionTable& sessions_;
+  LeaseTable& leases_;
+  Watches watches_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,155 @@
+#include "nameserver/session/leases/lease_service.h"
+
+namespace dfs {
+
+LeaseService::LeaseService(Env& env, Queries& queries, SessionTable& sessions, GracePeriod& grace,
+                           Holders& holders, kj::TaskSet& tasks)
+    : queries_(queries),
+      sessions_(sessions),
+      grace_(grace),
+      holders_(holders),
+      tasks_(tasks),
+      sequenceBase_(sessions.term() << 32),
+      table_(env, *this, sequenceBase_ + 1),
+      versions_(sessions.term()) {
+  sessions.observe(*this);
+  holders.addSource(*this);
+  for (auto& holder : holders.inherited()) {
+    if (holder.lock) continue;
+    table_.presume(holder.ino, holder.session);
+  }
+}
+
+std::optional<Confinement> LeaseService::confinementOf(SessionId id) {
+  auto session = sessions_.find(id);
+  if (session == nullptr || !session->restrictions) return std::nullopt;
+  return Confinement(queries_, table_, id, *session->restrictions);
+}
+
+bool LeaseService::holds(const Holder& holder) {
+  return !holder.lock && table_.holder(holder.ino) == holder.session;
+}
+
+void LeaseService::listHolders(std::vector<Holder>& all) {
+  for (auto ino : table_.allHeld(InodeId(), table_.size()))
+    all.push_back({ino, table_.holder(ino)});
+}
+
+// --- messages from holders ---
+
+Errno LeaseService::granted(CallOrigin caller, Rpc::GrantedParams::Reader params,
+                            Rpc::GrantedResults::Builder results) {
+  table_.acknowledged(InodeId(params.getIno()), caller.session, params.getSequence());
+  return Errno::OK;
+}
+
+Errno LeaseService::release(CallOrigin caller, Rpc::ReleaseParams::Reader params,
+                            Rpc::ReleaseResults::Builder results) {
+  // `pinned` is ignored: OrphanReaper asks before it frees anything (G4).
+  for (auto one : params.getLeases()) {
+    table_.released(InodeId(one.getIno()), caller.session, one.getSequence());
+  }
+  return Errno::OK;
+}
+
+Errno LeaseService::releasing(CallOrigin caller, Rpc::ReleasingParams::Reader params,
+                              Rpc::ReleasingResults::Builder results) {
+  constexpr size_t kWaitsForMax = 200;
+  std::string waitsFor = params.getWaitsFor().cStr();
+  if (waitsFor.size() > kWaitsForMax) waitsFor.resize(kWaitsForMax);
+  table_.sign(InodeId(params.getIno()), caller.session, params.getSequence(), kj::mv(waitsFor));
+  return Errno::OK;
+}
+
+bool LeaseService::reclaim(SessionId id, Rpc::Claim::Reader claim,
+                           std::optional<Confinement>& confinement) {
+  InodeId ino(claim.getIno());
+  bool first = grace_.awaits(id);
+  auto attr = queries_.getattr(ino);
+  bool isLeasable =
+      attr.ok() && (attr->kind == schema::Kind::FILE || attr->kind == schema::Kind::DIRECTORY);
+  bool isPlausible = (claim.getIsNew() || isLeasable) &&
+                     (!confinement || confinement->mayClaim(claim, sequenceBase_));
+  // If the log lists the possible holders, only an inode that it does not know yet can be taken.
+  bool mayTake = holders_.active() ? first && claim.getIsNew() : !grace_.isOver();
+  if (!isPlausible || !table_.claim(ino, id, claim.getSequence(), mayTake)) {
+    if (!claim.getIsNew()) sendRecall(id, ino, claim.getSequence());
+    return false;
+  }
+  // It may cover uncommitted writes, which the trash wants if the file is removed (P1).
+  if (first) versions_.created(ino, id);
+  return true;
+}
+
+void LeaseService::finishReclaim(SessionId id, const std::set<InodeId>& reclaimed) {
+  for (auto ino : table_.heldBy(id)) {
+    if (!reclaimed.contains(ino)) table_.released(ino, id, table_.sequence(ino));
+  }
+  table_.attachedAgain(id);
+}
+
+// --- recalls ---
+
+Task<void> LeaseService::recall(InodeId ino) {
+  auto hold = co_await table_.use(ino, SessionId());
+}
+
+kj::Promise<void> LeaseService::recall(const std::vector<InodeId>& inos) {
+  auto recalls = kj::heapArrayBuilder<kj::Promise<void>>(inos.size());
+  for (auto ino : inos) recalls.add(recall(ino));
+  return kj::joinPromises(recalls.finish());
+}
+
+void LeaseService::sendRecall(SessionId session, InodeId ino, uint64_t sequence) {
+  auto callback = sessions_.callbackOf(session);
+  if (callback == nullptr) return;
+  recallsSent_ += 1;
+  auto request = callback->recallRequest();
+  request.setIno(ino.value);
+  request.setSequence(sequence);
+  tasks_.add(request.send().ignoreResult().then(
+      [this, session, ino, sequence]() { table_.recallAnswered(ino, session, sequence); },
+      [session, ino](kj::Exception&& e) {
+        // The session times out, or gets the recall again when it reattaches.
+        KJ_LOG(INFO, "a recall was not answered", session, ino, e.getDescription());
+      }));
+}
+
+void LeaseService::recallLeasesOutsideSubtrees() {
+  for (auto& [id, session] : sessions_.all()) {
+    if (auto confinement = confinementOf(id)) {
+      for (auto ino : confinement->leasesOutside()) startRecall(ino);
+    }
+  }
+}
+
+// --- eviction ---
+
+void LeaseService::tick() {
+  if (grace_.awaitedCount() != 0) {
+    for (auto& pending : table_.recalls()) grace_.evictIfOverdue(pending.holder);
+  }
+  if (!grace_.isOver()) return;
+  table_.tick();
+  evictBlockingHolders();
+  if (std::exchange(directoryMoved_, false)) recallLeasesOutsideSubtrees();
+}
+
+void LeaseService::evictBlockingHolders() {
+  for (auto& pending : table_.recalls()) {
+    sessions_.evictIfUnresponsive(pending.holder, "unresponsive; other clients need its leases");
+    if (pending.sent && sessions_.callbackOf(pending.holder) != nullptr &&
+        sessions_.timedOut(pending.lastSignMs))
+      sessions_.evict(pending.holder, "it ignores a lease recall; other clients are waiting");
+  }
+}
+
+void LeaseService::sessionFenced(SessionId id, bool clean) {
+  for (auto ino : table_.heldBy(id)) {
+    // It may have written in place without committing.
+    if (!clean && versions_.wasGrantedTo(ino, id)) writers_.note(ino, id);
+  }
+  table_.endSession(id);
+}
+
+}  // namespace dfs

@@ -1,0 +1,71 @@
+#pragma once
+// Connects the lease table to the clients: recalls, releases, reclaims, and the eviction of holders
+// that block others (G, S2). LeaseGrants decides who gets a new lease.
+//
+// Thread: the loop's. Owner: Sessions, for one term; it outlives its promises and `tasks`.
+// Invariant: a lease passes on only when its holder has released it or is fenced (S1).
+
+#include "nameserver/session/base/grace_period.h"
+#include "nameserver/session/base/holders.h"
+#include "nameserver/session/base/last_users.h"
+#include "nameserver/session/leases/confinement.h"
+#include "nameserver/session/leases/data_versions.h"
+
+namespace dfs {
+
+class LeaseService final : private RecallSender, private SessionObserver, private Holders::Source {
+ public:
+  using Rpc = schema::Session;
+
+  LeaseService(Env& env, Queries& queries, SessionTable& sessions, GracePeriod& grace,
+               Holders& holders, kj::TaskSet& tasks);
+  KJ_DISALLOW_COPY(LeaseService);
+
+  LeaseTable& table() { return table_; }
+  DataVersions& versions() { return versions_; }
+  LastUsers& writers() { return writers_; }
+  std::optional<Confinement> confinementOf(SessionId id);  // none: unrestricted, or gone
+  uint64_t recallsSent() const { return recallsSent_; }
+
+  Errno granted(CallOrigin caller, Rpc::GrantedParams::Reader params,
+                Rpc::GrantedResults::Builder results);
+  Errno release(CallOrigin caller, Rpc::ReleaseParams::Reader params,
+                Rpc::ReleaseResults::Builder results);
+  Errno releasing(CallOrigin caller, Rpc::ReleasingParams::Reader params,
+                  Rpc::ReleasingResults::Builder results);
+
+  bool reclaim(SessionId id, Rpc::Claim::Reader claim, std::optional<Confinement>& confinement);
+  // False: the session does not hold that lease, and a recall tells it so.
+  void finishReclaim(SessionId id, const std::set<InodeId>& reclaimed);  // releases the others
+
+  Task<void> recall(InodeId ino);  // resolves once nobody has held it for a moment
+  kj::Promise<void> recall(const std::vector<InodeId>& inos);
+  void startRecall(InodeId ino) { tasks_.add(recall(ino)); }
+  void noteDirectoryMoved() { directoryMoved_ = true; }
+  // The next tick recalls the leases that have left a restricted session's subtree (A14).
+  void tick();
+
+ private:
+  void sendRecall(SessionId session, InodeId ino, uint64_t sequence) override;
+  void nowHolds(SessionId session, InodeId ino) override { holders_.note({ino, session}); }
+  void sessionDetached(SessionId id) override { table_.detached(id); }
+  void sessionFenced(SessionId id, bool clean) override;
+  bool holds(const Holder& holder) override;
+  void listHolders(std::vector<Holder>& all) override;
+  void evictBlockingHolders();
+  void recallLeasesOutsideSubtrees();
+
+  Queries& queries_;
+  SessionTable& sessions_;
+  GracePeriod& grace_;
+  Holders& holders_;
+  kj::TaskSet& tasks_;
+  const uint64_t sequenceBase_;  // above the grants of earlier terms, below those of this one
+  LeaseTable table_;
+  DataVersions versions_;
+  LastUsers writers_;
+  bool directoryMoved_ = false;
+  uint64_t recallsSent_ = 0;
+};
+
+}  // namespace dfs

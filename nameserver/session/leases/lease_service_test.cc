@@ -1,0 +1,43 @@
+#include "nameserver/session/leases/lease_service.h"
+
+#include "tests/support/nameserver/session_layers.h"
+
+namespace dfs::sessions_test {
+namespace {
+
+TEST(LeaseService, EvictsAHolderThatRenewsButIgnoresARecall) {
+  Rig<LeaseLayer> r;
+  auto caller = r.connect(r.a);
+  r.hold(kSessionA, kFileF);
+  r.leases.versions().granted(kFileF, kSessionA);
+  kj::Promise<void> recalled = r.leases.recall(kFileF);
+  for (bool overdue : {false, true}) {
+    r.world.pass(kSessionPeriodMs * 2 / 3);
+    r.table.current(caller).heardMs = r.env.clock.bootMs();
+    r.leases.tick();
+    EXPECT_EQ(r.isEvicted(kSessionA), overdue);
+  }
+  EXPECT_EQ(r.a.seen.recalls.size(), 1U);
+  EXPECT_FALSE(r.done(recalled));
+  r.fence();
+  EXPECT_TRUE(r.done(recalled));
+  EXPECT_EQ(r.leases.writers().lastExcept(kFileF, kSessionB), kSessionA);
+}
+
+TEST(LeaseService, ALoggedLeaseIsHeldUntilItsSessionsReclaimOmitsIt) {
+  Rig<LeaseLayer> r({{kSessionA, kSessionB}, std::vector<Holder>{{kFileF, kSessionA}}});
+  r.connect(r.b);
+  auto claim = r.make<Rpc::Claim>();
+  claim.setIno(kFileF.value);
+  claim.setSequence(7);
+  std::optional<Confinement> unrestricted;
+  EXPECT_FALSE(r.leases.reclaim(kSessionB, claim, unrestricted));
+  kj::Promise<void> recalled = r.leases.recall(kFileF);
+  EXPECT_FALSE(r.done(recalled));
+  EXPECT_EQ(r.b.seen.recalls.size(), 1U);
+  r.leases.finishReclaim(kSessionA, {});
+  EXPECT_TRUE(r.done(recalled));
+}
+
+}  // namespace
+}  // namespace dfs::sessions_test

@@ -1,0 +1,76 @@
+#pragma once
+// What status, health checks and `dfs locks` show of the sessions. It changes nothing.
+//
+// Thread: the loop's. Owner: Sessions, for one term.
+
+#include "nameserver/session/leases/lease_table.h"
+#include "nameserver/session/locks/lock_service.h"
+
+namespace dfs {
+
+struct SessionStatus {
+  SessionId id;
+  std::string host;
+  std::string what;
+  uint64_t silentMs;
+  bool attached;
+  bool claimed;
+  bool ending;
+  size_t leases;
+  size_t pins;
+  size_t locks;
+  MachineId machine;
+  std::string address;
+};
+
+struct LockReport {
+  LockTable::Report lock;
+  std::string path;  // empty: it has no name any more
+  std::string host;
+  std::string mount;
+};
+
+struct RecallReport {
+  LeaseTable::RecallStatus recall;
+  std::string path;     // of the inode; empty: it has no name any more
+  std::string host;     // of the holder
+  std::string fencing;  // the daemons that the end of the holder waits for; empty: it does not end
+};
+
+class SessionReports {
+ public:
+  SessionReports(Clock& clock, Queries& queries, Cluster& cluster, SessionTable& sessions,
+                 GracePeriod& grace, OrphanPins& pins, LeaseTable& leases, LockService& locks)
+      : clock_(clock),
+        queries_(queries),
+        cluster_(cluster),
+        sessions_(sessions),
+        grace_(grace),
+        pins_(pins),
+        leases_(leases),
+        locks_(locks) {}
+  KJ_DISALLOW_COPY(SessionReports);
+
+  std::vector<SessionStatus> status();
+  std::vector<RecallReport> recalls();                            // a hundred at most
+  std::vector<LockReport> locks(InodeId above, size_t locksMax);  // as LockTable::list
+  void addHealth(std::vector<HealthSentence>& all);
+
+ private:
+  std::string pathOf(InodeId ino);
+  void addRecallHealth(std::vector<HealthSentence>& all);
+  void addClientHealth(std::vector<HealthSentence>& all);
+  void addGraceHealth(std::vector<HealthSentence>& all);
+  uint64_t now() { return clock_.bootMs(); }
+
+  Clock& clock_;
+  Queries& queries_;
+  Cluster& cluster_;
+  SessionTable& sessions_;
+  GracePeriod& grace_;
+  OrphanPins& pins_;
+  LeaseTable& leases_;
+  LockService& locks_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,54 @@
+#include "nameserver/session/space/free_space.h"
+
+#include "nameserver/meta/snapshot_table.h"
+
+namespace dfs {
+
+FreeSpace::FreeSpace(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
+                     GracePeriod& grace, QuotaService& quotas, TailTrimmer& tails,
+                     OrphanReaper& reaper)
+    : queries_(queries),
+      replicator_(replicator),
+      cluster_(cluster),
+      grace_(grace),
+      quotas_(quotas),
+      tails_(tails),
+      reaper_(reaper),
+      expiry_(env, queries, replicator, cluster, [this]() { return bytesOfRemoved(); }) {}
+
+Task<void> FreeSpace::expireHistory() {
+  co_await grace_.whenOver();
+  co_await expiry_.run();
+}
+
+uint64_t FreeSpace::bytesOfRemoved() {
+  auto store = queries_.store();
+  if (!queries_.trims(InodeId(), 1).empty() || meta::uncollectedSnapshot(store) != 0)
+    return cluster_.space().bytes;
+  return queries_.counts().reclaimBlocks * kBlockBytes + tails_.bytesExpected() +
+         reaper_.bytesExpected();
+}
+
+Task<Errno> FreeSpace::statfs(CallOrigin caller, Rpc::StatfsParams::Reader params,
+                              Rpc::StatfsResults::Builder results) {
+  constexpr uint64_t kInodesMax = uint64_t(1) << 40;
+  co_await grace_.admit(caller);
+  co_await replicator_.confirm();
+  auto space = cluster_.space();
+  if (!space.settled) co_return Errno::AGAIN;
+  auto counts = queries_.counts();
+  auto stat = results.initStat();
+  stat.setBytes(space.bytes);
+  stat.setBytesFree(space.bytesFree);
+  stat.setBytesPast(expiry_.bytesThatGiveWay() + bytesOfRemoved() + space.bytesJustDeleted);
+  stat.setInodes(kInodesMax);
+  stat.setInodesFree(kInodesMax - std::min(kInodesMax, counts.inodes));
+  stat.setNameBytesMax(kNameBytesMax);
+  KJ_IF_MAYBE(cluster, queries_.cluster()) {
+    stat.setBlockBytes(cluster->blockBytes);
+  }
+  quotas_.narrow(InodeId(params.getIno()), stat);
+  co_return Errno::OK;
+}
+
+}  // namespace dfs
