@@ -15,7 +15,7 @@ if(NOT DEFINED CMAKE_C_COMPILER AND NOT DEFINED ENV{CC})
   endif()
 endif()
 
-project(dfs VERSION 0.2.0 LANGUAGES C CXX)
+project(dfs VERSION 0.3.0 LANGUAGES C CXX)
 
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   message(FATAL_ERROR "DFS is built with clang: g++ compiles C++20 coroutines wrongly (12) or not at all (14). "
@@ -32,10 +32,7 @@ endif()
 option(DFS_WARNINGS_AS_ERRORS "For developers; not for what a user builds" OFF)
 option(DFS_TESTS "Build the tests" ON)
 option(DFS_CSI "Build dfs-csi, the driver for Kubernetes volumes, which needs gRPC" OFF)
-set(DFS_VERSION "" CACHE STRING "What the programs call their version, if not ${PROJECT_VERSION}")
-if(NOT DFS_VERSION)
-  set(DFS_VERSION ${PROJECT_VERSION})
-endif()
+set(DFS_VERSION "" CACHE STRING "What the programs call their version, if not what packaging/version.sh prints")
 set(DFS_SANITIZE "" CACHE STRING "e.g. address,undefined")
 
 include(packaging/cmake/dfs.cmake)

@@ -1,7 +1,7 @@
 # One library of all folders: each compilation costs seconds. tests/check-sources.py keeps them in layers.
 dfs_library(dfs_common * dfs_schema PkgConfig::XXHASH PkgConfig::SPDLOG PkgConfig::MICROHTTPD PkgConfig::LMDB
             PkgConfig::TOML PkgConfig::GNUTLS Threads::Threads)
-set_source_files_properties(program/config.cc PROPERTIES COMPILE_DEFINITIONS "DFS_VERSION=\"${DFS_VERSION}\"")
+set_source_files_properties(program/config.cc PROPERTIES COMPILE_DEFINITIONS "DFS_VERSION=\"${PROJECT_VERSION}\"")
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
   dfs_compile_alone(base/checksum_avx2.cc -mavx2)
 endif()

@@ -132,7 +132,7 @@ run_ci() {
   local computing=$!
   cluster_tests ci usual
   wait $computing || check "the simulator and the linters came to their end" false
-  static_checks runner rebuild &
+  static_checks runner rebuild version &
   unit_tests asan # some use real timers, so not at idle priority
   wait
 }
@@ -154,7 +154,7 @@ run_release() { # [--restart]
   [ -z "$1" ] || rm -f "$passed_before"
   touch "$passed_before"
   built release "${cluster_parts[@]}" && built asan dfs_tests || return
-  static_checks runner rebuild
+  static_checks runner rebuild version
   check "man pages" python3 tests/check-man.py build/release
   check "linters on new files" tests/lint.sh build/release
   unit_tests asan

@@ -145,7 +145,8 @@ void checkAhead(const Setting& s) {
 
 }  // namespace
 
-const char* versionText() {
+// Programs override this (packaging/cmake/version.cmake). Tests do not: a simulator seed must not depend on the commit.
+[[gnu::weak]] const char* versionText() {
   return DFS_VERSION;
 }
 
@@ -285,7 +286,7 @@ Settings::Settings(std::string program, std::string about, std::string defaultFi
     : impl_(std::make_unique<Impl>(program, about)) {
   impl_->program = program;
   impl_->defaultFile = defaultFile;
-  impl_->app.set_version_flag("--version", program + " " + DFS_VERSION,
+  impl_->app.set_version_flag("--version", program + " " + versionText(),
                               "Print the version and exit");
   auto help =
       "Read settings from this TOML file" +

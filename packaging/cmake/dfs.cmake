@@ -70,6 +70,8 @@ endif()
 set_property(GLOBAL PROPERTY JOB_POOLS compilers=${compilers})
 set(CMAKE_JOB_POOL_COMPILE compilers)
 
+include(${CMAKE_CURRENT_LIST_DIR}/version.cmake)
+
 # dfs_compile_alone(SOURCE OPTION...): for a source that needs compiler options of its own.
 function(dfs_compile_alone source)
   set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS "${ARGN}" SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
@@ -125,7 +127,7 @@ endfunction()
 add_custom_target(dfs_programs)
 function(dfs_program name main)
   add_executable(${name} ${main})
-  target_link_libraries(${name} PRIVATE ${ARGN})
+  target_link_libraries(${name} PRIVATE dfs_version ${ARGN})
   target_precompile_headers(${name} REUSE_FROM dfs_schema)
   add_dependencies(dfs_programs ${name})
   install(TARGETS ${name})

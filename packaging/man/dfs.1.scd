@@ -957,7 +957,7 @@ file in /etc/dfs.
 
 # DFS VERSION
 
-Prints the version.
+Prints the version: the release, followed by the time (UTC) and id of the commit that was built.
 
 *--json*
 	Print JSON.

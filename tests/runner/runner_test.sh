@@ -28,7 +28,7 @@ not_called() { for call; do ! grep -- "^$call" "$work/calls" || fail "that was n
 stub "$work/bin/id" 'echo 0'
 stub "$work/bin/unshare" 'exec "${@:2}"'
 stub "$work/bin/cmake" '[ ! -e "$work/broken" ]'
-for path in "$work"/bin/{python3,chrt} packaging/install-deps.sh tests/{lint,on-debian,runner/{runner,rebuild}_test}.sh \
+for path in "$work"/bin/{python3,chrt} packaging/install-deps.sh tests/{lint,on-debian,runner/{runner,rebuild,version}_test}.sh \
   tests/cluster/{10-both,heavy,new}.sh build/{asan,release}/tests/dfs_sim_test build/asan/dfs_a_test; do
   stub "$path"
 done

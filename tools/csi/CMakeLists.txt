@@ -26,7 +26,7 @@ target_link_libraries(dfs_csi_messages PUBLIC ${GRPC_LINK_LIBRARIES})
 add_compile_options($<$<CONFIG:Release,RelWithDebInfo>:-O1>)
 dfs_library(dfs_csi . dfs_paths dfs_csi_messages)
 add_executable(dfs-csi main.cc)
-target_link_libraries(dfs-csi PRIVATE dfs_csi)
+target_link_libraries(dfs-csi PRIVATE dfs_version dfs_csi)
 target_link_options(dfs-csi PRIVATE LINKER:--as-needed)
 target_precompile_headers(dfs-csi REUSE_FROM dfs_schema)
 set_target_properties(dfs-csi PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tools) # beside dfs, which it runs
