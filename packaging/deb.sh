@@ -1,5 +1,5 @@
 #!/bin/bash
-# Builds the Debian package for the release that it runs on (12 or 13).
+# Builds the Debian package for the system that it runs on, which must offer the build dependencies in debian/control.
 #
 #   packaging/deb.sh [--version VERSION]              the last commit of this checkout, into its out/
 #   packaging/deb.sh [--version VERSION] URL [REF]    a branch, tag or commit of a git repository, into ./out/
@@ -29,7 +29,8 @@ ref=${2:-HEAD}
 
 # shellcheck source=/dev/null
 . /etc/os-release
-[[ $ID = debian && ${VERSION_ID:-} = 1[23] ]] || die "this is $PRETTY_NAME: run it on Debian 12 or 13, or in a container of one"
+system=${ID/#debian/deb}${VERSION_ID:-} # for the package's version, as in deb12 or ubuntu24.04
+command -v dpkg > /dev/null || die "dpkg is missing: docs/installation.md describes an archive for systems without it"
 command -v git > /dev/null || die "git is missing: apt-get install git ca-certificates"
 
 if [ -n "$url" ]; then
@@ -68,7 +69,7 @@ if [ -z "$version" ]; then
 fi
 cp -r packaging/debian debian
 cat > debian/changelog << TEXT
-dfs ($version~deb$VERSION_ID) $VERSION_CODENAME; urgency=medium
+dfs ($version~${system//[^a-z0-9.]/}) ${VERSION_CODENAME:-unstable}; urgency=medium
 
   * Built from commit $commit.
 

@@ -1,8 +1,8 @@
 #!/bin/bash
-# Installs what DFS needs to be built and run, with apt-get, on Debian 12 and 13; with --tests also the programs that are run on
+# Installs what DFS needs to be built and run, with apt-get; with --tests also the programs that are run on
 # mounts by tests/cluster; with --long those of tests/cluster/long besides; with --package only what deb.sh needs;
-# with --csi also what the CSI driver needs to be built.
-# Run as root. Does nothing if all of it is there.
+# with --csi also what the CSI driver needs to be built; with --archive also what archive.sh needs.
+# Run as root. Does nothing if all of it is there. Without apt-get it only lists the packages, and CMake finds what is missing.
 set -euo pipefail
 
 to_build=(
@@ -22,42 +22,74 @@ for_csi=(libgrpc++-dev libprotobuf-dev protobuf-compiler)
 case ${1:-} in
   "") ;;
   --csi) packages+=("${for_csi[@]}") ;;
+  --archive) packages+=(patchelf) ;;
   --package) packages=("${to_build[@]}" build-essential debhelper) ;;
   --tests | --long)
     packages+=(ed fio vim postgresql nfs-ganesha nfs-ganesha-vfs libnfs-utils strace btrfs-progs zstd clang-tidy flake8 mypy shellcheck)
-    packages+=(litmus davfs2 rclone haproxy openssl bash-completion zsh fish)
+    packages+=(litmus davfs2 rclone haproxy openssl bash-completion zsh fish patchelf busybox-static)
     packages+=(python3-kubernetes python3-yaml "${for_csi[@]}" python3-grpcio python3-protobuf)
-    if ! command -v kubectl > /dev/null; then
-      if grep -q '^12' /etc/debian_version; then packages+=(kubernetes-client); else packages+=(kubectl); fi
-    fi
+    command -v kubectl > /dev/null || packages+=(kubectl)
     [ "$1" = --tests ] || packages+=(mmdebstrap podman podman-compose runc netavark aardvark-dns iptables nftables)
-    if grep -q '^12' /etc/debian_version; then packages+=(prometheus unzip); else packages+=(promtool unzip); fi
-    packages+=(chromium chromium-driver python3-selenium)
-    [ "$1" = --tests ] || packages+=(qemu-system-x86 busybox-static kmod systemd)
+    command -v promtool > /dev/null || packages+=(promtool)
+    packages+=(chromium chromium-driver python3-selenium unzip)
+    [ "$1" = --tests ] || packages+=(qemu-system-x86 kmod systemd)
     ;;
   *)
-    echo "usage: install-deps.sh [--tests|--long|--package|--csi]" >&2
+    echo "usage: install-deps.sh [--tests|--long|--package|--csi|--archive]" >&2
     exit 2
     ;;
 esac
 
+if ! command -v apt-get > /dev/null; then
+  echo "install-deps.sh: there is no apt-get, so nothing is installed. DFS needs the equivalents of: ${packages[*]}" >&2
+  exit 0
+fi
+
 missing=()
 for p in "${packages[@]}"; do
+  # It may have been built from source, which will do unless its licence is to be packed.
+  if [[ $p = libraft-dev && ${1:-} != --@(package|archive) ]] && pkg-config --exact-version=0.22.1 raft 2> /dev/null; then continue; fi
   state=$(dpkg-query -W -f '${db:Status-Status}' "$p" 2>/dev/null || true)
-  [ "$state" = installed ] || missing+=("$p")
+  [[ $state = installed && ($p != libraft-dev || $(dpkg-query -W -f '${Version}' "$p") = 0.22.*) ]] || missing+=("$p")
 done
-raft=$(dpkg-query -W -f '${Version}' libraft-dev 2>/dev/null || true)
-case $raft in
-  0.22.*) ;;
-  "") ;;
-  *) missing+=(libraft-dev) ;;
-esac
 [ ${#missing[@]} -eq 0 ] && exit 0
 
 if [ "$(id -u)" -ne 0 ]; then
   echo "install-deps.sh: these packages are missing and only root can install them: ${missing[*]}" >&2
   exit 1
 fi
+
+export DEBIAN_FRONTEND=noninteractive
+apt=(apt-get -o DPkg::Lock::Timeout=600 -o Acquire::Retries=3)
+offered() { apt-cache madison "$1" | awk -v prefix="${2:-}" '/Packages$/ && $3 ~ "^" prefix && !n++ { print $3 }' | grep .; } # PACKAGE [VERSION]
+
+add_backports() { # Debian 12's own libraft loses entries; the good one is in its backports, from the mirror this machine uses already.
+  local mirror
+  mirror=$(apt-get indextargets --format '$(REPO_URI) $(CODENAME) $(ORIGIN)' 'Created-By: Packages' |
+           awk '$2 == "bookworm" && $3 == "Debian" && !n++ { print $1 }')
+  [ -n "$mirror" ] || return 0
+  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror bookworm-backports main" \
+    > /etc/apt/sources.list.d/dfs-backports.list
+  "${apt[@]}" update -q
+}
+
+"${apt[@]}" update -q
+for i in "${!missing[@]}"; do
+  case ${missing[i]} in
+    kubectl) offered kubectl > /dev/null || missing[i]=kubernetes-client ;;
+    promtool) offered promtool > /dev/null || missing[i]=prometheus ;;
+    libraft-dev)
+      offered libraft-dev 0.22.1 > /dev/null || add_backports
+      raft=$(offered libraft-dev 0.22.1) || {
+        echo "install-deps.sh: apt offers no libraft-dev 0.22.1 (Debian 12 has it in bookworm-backports)." \
+          "Build libraft from source, or use the archive that docs/installation.md describes" >&2
+        exit 1
+      }
+      missing[i]=libraft-dev=$raft # with its shared library, which apt would not take from backports unasked
+      missing+=("$(apt-cache depends "libraft-dev=$raft" | grep -o 'libraft[0-9]\w*' | sed -n 1p)=$raft")
+      ;;
+  esac
+done
 
 case " ${missing[*]} " in
   *" postgresql "*) # the tests make servers of their own: none is to start with the machine
@@ -78,25 +110,4 @@ for p in haproxy prometheus; do # likewise
   mkdir -p /etc/systemd/system
   [ -e "/etc/systemd/system/$p.service" ] || ln -sfn /dev/null "/etc/systemd/system/$p.service"
 done
-export DEBIAN_FRONTEND=noninteractive
-apt=(apt-get -o DPkg::Lock::Timeout=600 -o Acquire::Retries=3)
-"${apt[@]}" update -q
-. /etc/os-release
-release=()
-if [ "${VERSION_ID:-}" = 12 ] && ! apt-cache policy libraft-dev | grep -q ' 0\.22\.'; then
-  # Debian 12's own libraft loses entries; the good one is in its backports, from the mirror this machine uses already.
-  mirror=$(apt-get indextargets --format '$(REPO_URI) $(CODENAME)' 'Created-By: Packages' |
-           awk '$2 == "bookworm" { print $1; exit }')
-  if [ -z "$mirror" ]; then
-    echo "install-deps.sh: apt knows no mirror of bookworm; add bookworm-backports to its sources by hand" >&2
-    exit 1
-  fi
-  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror bookworm-backports main" \
-    > /etc/apt/sources.list.d/dfs-backports.list
-  "${apt[@]}" update -q
-fi
-[ "${VERSION_ID:-}" = 12 ] && release=(-t bookworm-backports)
-others=()
-for p in "${missing[@]}"; do [ "$p" = libraft-dev ] || others+=("$p"); done
-[ ${#others[@]} -eq 0 ] || "${apt[@]}" install -y -q --no-install-recommends "${others[@]}"
-"${apt[@]}" install -y -q --no-install-recommends "${release[@]}" libraft-dev
+"${apt[@]}" install -y -q --no-install-recommends "${missing[@]}"

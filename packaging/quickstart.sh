@@ -1,5 +1,5 @@
 #!/bin/bash
-# From a fresh Debian 12 or 13 to a mounted, replicated file system:
+# From a fresh Debian 12 or 13, or any system with the dependencies in docs/installation.md, to a mounted, replicated file system:
 #
 #   sudo ./packaging/quickstart.sh /mnt/dfs [DATA-DIRECTORY]
 #

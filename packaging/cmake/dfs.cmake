@@ -15,9 +15,21 @@ if(NOT RAFT_VERSION VERSION_EQUAL "0.22.1")
   message(FATAL_ERROR "DFS needs libraft 0.22.1 and found ${RAFT_VERSION}: older versions lose entries. "
                       "packaging/install-deps.sh installs it (on Debian 12 from bookworm-backports).")
 endif()
+if(FUSE3_VERSION VERSION_LESS 3.14)
+  message(FATAL_ERROR "DFS needs libfuse 3.14 or later and found ${FUSE3_VERSION}. docs/installation.md describes an archive that includes it.")
+endif()
+find_path(DFS_CLI11_HEADERS CLI/CLI.hpp HINTS ${CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES} REQUIRED)
+find_path(DFS_JSON_HEADERS nlohmann/json.hpp HINTS ${CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES} REQUIRED)
+
+# dfs_prefer_static(PREFIX FILE DEPENDENCY...): PkgConfig::PREFIX links the static library FILE, if it lies beside the shared one.
+function(dfs_prefer_static prefix file)
+  set(libraries ${${prefix}_LIBDIR}/${file} ${ARGN})
+  if(DFS_PREFER_STATIC AND EXISTS ${${prefix}_LIBDIR}/${file})
+    set_target_properties(PkgConfig::${prefix} PROPERTIES INTERFACE_LINK_LIBRARIES "${libraries}")
+  endif()
+endfunction()
 # Statically, so that the programs run on a Debian 12 without backports. Its core, which is all that is used, needs no other library.
-find_library(DFS_RAFT_ARCHIVE libraft.a HINTS ${RAFT_LIBRARY_DIRS} REQUIRED)
-set_target_properties(PkgConfig::RAFT PROPERTIES INTERFACE_LINK_LIBRARIES ${DFS_RAFT_ARCHIVE})
+dfs_prefer_static(RAFT libraft.a)
 
 include(${CMAKE_CURRENT_LIST_DIR}/system_headers.cmake)
 find_program(DFS_CCACHE ccache)

@@ -1,8 +1,7 @@
 pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
 pkg_check_modules(ARCHIVE REQUIRED IMPORTED_TARGET libarchive)
 # Linked statically, because the shared library needs libxml2 and ICU, which would bloat the container image.
-find_library(DFS_ARCHIVE_STATIC libarchive.a HINTS ${ARCHIVE_LIBRARY_DIRS} REQUIRED)
-set_target_properties(PkgConfig::ARCHIVE PROPERTIES INTERFACE_LINK_LIBRARIES "${DFS_ARCHIVE_STATIC};nettle;z")
+dfs_prefer_static(ARCHIVE libarchive.a nettle z)
 set_target_properties(PkgConfig::ARCHIVE PROPERTIES INTERFACE_LINK_OPTIONS LINKER:--gc-sections) # drops the formats that need them
 
 dfs_library(dfs_http http dfs_page dfs_common PkgConfig::EXPAT)
