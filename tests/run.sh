@@ -97,7 +97,7 @@ static_checks() { # NAME...: these need no build
   local name
   for name; do
     case $name in
-      sources | docs) check "$name" python3 "tests/check-$name.py" ;;
+      sources | docs | releases) check "$name" python3 "tests/check-$name.py" ;;
       table) check table check_table ;;
       *) check "$name" timeout 600 "tests/runner/${name}_test.sh" ;;
     esac
@@ -203,7 +203,7 @@ main() {
   local wanted=--tests
   [[ $what != release && ${action[1]:-} != long?(/*) ]] || wanted=--long
   if [ "$(id -u)" -eq 0 ] && [ "$what" != quick ]; then check "packages" packaging/install-deps.sh $wanted; fi
-  [ "$what" = one ] || static_checks sources docs table
+  [ "$what" = one ] || static_checks sources docs releases table
   "${action[@]}"
 }
 run_and_report main

@@ -45,7 +45,7 @@ find_one() { # NAME PROFILE: sets `action`, or fails
   name=${name%.sh}
   [[ $name =~ ^[[:alnum:]_./*?-]+$ ]] || return
   case $name in
-    sources | docs | table | runner | rebuild | version) action=(static_checks "$name"); return ;;
+    sources | docs | releases | table | runner | rebuild | version) action=(static_checks "$name"); return ;;
     lint | man) action=("one_$name"); return ;;
     dfs_*_test) action=(one_program "$name"); return ;;
     fuzz-*) action=(one_fuzzer "${name#fuzz-}"); return ;;
