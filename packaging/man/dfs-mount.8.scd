@@ -114,7 +114,7 @@ done < NAME.writes.recovered-TIME-INODE
 # FROM AN EMBEDDED CLUSTER TO SEVERAL MACHINES
 
 The daemons of an embedded cluster listen on Unix sockets only, so no other machine can join it. Unmount it and run
-*dfs init --open --embedded* _DIR_, which starts ordinary daemons on the same data; then *dfs join* on the other machines.
+*dfs init --embedded* _DIR_, which starts a secure cluster on the same data and prints the *dfs join* command for the other machines.
 
 # UNMOUNTING
 

@@ -68,9 +68,10 @@ A real *.snap* hides no snapshot. Snapshots are listed beside its entries, and w
 a directory that a user cannot list, that user sees only the snapshots, except its owner. A program that finds *.snap* by listing
 the parent, as *rm -r*, *du* and backups do, sees only what is stored there.
 
-An unchanged file has the same inode number and times at every _TIME_, so backup programs skip it. restic finds its previous
-snapshot by path, so specify it: *cd .snap/*_TIME_ *&& restic backup --parent* _ID_ *tree*. Directories have a different inode
-number at each _TIME_.
+Back up from a snapshot (*.snap/*_NAME_), because a _TIME_ also shows later writes in place. An unchanged file has the same times
+everywhere, and the same inode number at every _TIME_, but a different one in each snapshot. Tell the backup program to ignore inode
+numbers, or it reads every file again. restic also finds its previous backup by path, so specify that:
+*cd .snap/*_NAME_ *&& restic backup --ignore-inode --parent* _ID_ *tree*. Directories have a different inode number at each _TIME_ too.
 
 # PERMISSIONS
 

@@ -48,7 +48,7 @@ That user needs write permission in *backup_dir*, and in the directory of *log_f
 *nodes_expected*, *replace_after*, *backups_kept*, *keep_days*, *root_uid*, *root_gid*
 	Numbers.
 
-*create*, *create_only*, *durable_names*
+*create*, *create_only*, *closed*, *durable_names*
 	True or false. These are better given on the command line, because a cluster is created only once.
 
 # STORE.TOML

@@ -11,8 +11,8 @@ say "an embedded cluster grows"
 head -c 5M /dev/urandom > "$ROOT/file"
 on host1 "mkdir /mnt/dfs && dfs-mount /mnt/dfs && cp $ROOT/file /mnt/dfs/" > /dev/null
 ends_with 8 '--embedded' on host1 "dfs init --open"
-ends_with 8 'is in use' on host1 "$(manual --embedded)"
-says host1 "$(manual '^dfs umount') && $(manual --embedded)" '1 name server and 3 stores'
+ends_with 8 'is in use' on host1 "$(manual --embedded) --open"
+says host1 "$(manual '^dfs umount') && $(manual --embedded) --open" '1 name server and 3 stores'
 says host2 "$join" '2 name servers and 4 stores'
 says host3 "$(manual --tie-breaker)" 'tolerates the loss of 1'
 says host3 "$join; ls /etc/dfs | xargs" '^client.toml name.toml$'
