@@ -228,7 +228,9 @@ void addGroupHealth(const GroupFacts& facts, uint64_t nowMs, std::vector<HealthS
     all.push_back(
         {false, "NO_FAILOVER", "two name servers cannot fail over by themselves",
          "the standby has a copy of the metadata, but all calls wait while the voter is down", "",
-         "add a third; on a small machine: `dfs join HOST --tie-breaker`", 0, true});
+         "add a third: run `dfs invite server`, then on a small machine `dfs join INVITATION "
+         "--tie-breaker` (in an open cluster: `dfs join HOST --tie-breaker`)",
+         0, true});
   }
   if (members.size() > 1 && (versions.size() > 1 || upgradeFormat(facts) > facts.format)) {
     all.push_back({false, "UPGRADE_PENDING", "an upgrade of the name servers is not finished",

@@ -124,8 +124,10 @@ void addGroup(Tool& tool) {
   auto group = tool.app.add_subcommand("group", "List, remove or recover name servers");
   group->require_subcommand(1);
   group->footer(
-      "To add a name server, run `dfs join HOST` or `dfs-nameserver --join HOST:PORT` on its "
-      "machine.\nExample:\n  dfs group ls; dfs group lead host2; dfs group remove host1 --yes");
+      "To add a name server, run `dfs join INVITATION --with-nameserver` on its machine;\n"
+      "`dfs invite server` prints an invitation. In an open cluster, or on a server that has\n"
+      "joined already, a member's address replaces it, and `dfs-nameserver --join` works too.\n"
+      "Example:\n  dfs group ls; dfs group lead host2; dfs group remove host1 --yes");
   auto asked = std::make_shared<GroupRequest>();
   auto add = [&](const char* name, const char* help, bool ofMember,
                  int (*run)(const Where&, const GroupRequest&)) {
