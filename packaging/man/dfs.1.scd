@@ -352,7 +352,10 @@ _NAME_ is a name or an id; a path inside a mount may follow. *dfs join* and *dfs
 # DFS UPGRADE
 
 To upgrade without an outage, install the new version and restart one daemon at a time, name servers first, each when *dfs health* says ok.
-Until the upgrade is finalized, the metadata keeps its format and you can roll back to the old version.
+
+You can roll back only to a version that reads the stored formats, and these can rise before *finalize*: with the first use of a feature
+that needs a newer one, such as a quota, snapshot or hold, and for some old data when a daemon starts. docs/releases.md
+lists the formats and rollback limits of each version.
 
 *dfs upgrade status* [*--json*]
 	Show the version of each name server, store and gateway, the metadata format, and the remaining steps.
