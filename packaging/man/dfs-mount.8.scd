@@ -84,8 +84,9 @@ Only that user can see the mount, unless *-o allow_other* is given, which root p
 
 # AFTER A SUSPEND OR A NETWORK OUTAGE
 
-A mount that is unreachable for 10 seconds while other clients need its files loses its session and its locks. When it reconnects,
-however much later, it commits the writes that programs had not synced. Open files keep working.
+A mount that is unreachable for the session timeout (see docs/consistency.md) while other clients need its files
+loses its session and its locks. When it reconnects, however much later, it commits the writes that programs had not synced.
+Open files keep working.
 
 It does not commit writes to a file that has been modified or removed since. Nor does it commit writes made while holding a lock, on
 any file, that another mount has taken since; shared locks on both sides do not count, nor do SQLite's locks on other databases. In
