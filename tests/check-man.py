@@ -65,7 +65,9 @@ def compare(what, page_names, program_names, problems):
 def check_dfs(build, problems):
     program = os.path.join(build, 'tools/dfs')
     text = sections(page('dfs.1'))
-    compare('dfs', told(text['DESCRIPTION']) - {'--root', '--nameserver'}, offered(program), problems)
+    common = {'--root', '--nameserver'}
+    without_common = re.findall(r'\*([a-z-]+)\*', re.search(r'All commands take [^:]* except ([^:]*):', text['DESCRIPTION']).group(1))
+    compare('dfs', told(text['DESCRIPTION']) - common, offered(program), problems)
     seen = {heading.split()[1].lower() for heading in text if heading.startswith('DFS ')}
     compare('dfs', seen, set(verbs(program)), problems)
     usual = {'-h', '--help'}
@@ -80,6 +82,8 @@ def check_dfs(build, problems):
             if f'dfs {verb} {sub}*' not in section[0]:
                 problems.append(f'dfs {verb}: {sub} is not in the man page')
         mentioned = set(re.findall(r'\*(--?[A-Za-z][a-z-]*)', section[0])) - usual
+        if verb not in without_common:
+            mentioned |= common
         compare(f'dfs {verb}', mentioned, options - usual, problems)
 
 

@@ -19,7 +19,8 @@ The cluster is selected by *--root*, *--nameserver*, a path inside a mount, DFS_
 *--version*
 	Print the version and exit.
 
-These options are common to the commands that contact a cluster:
+All commands take the next two options, except *init*, *join*, *leave*, *load*, *rescue*, *stats*, *bench*, *why*, *sync*, *umount*,
+*dev*, *config* and *version*:
 
 *--root* _DIR_
 	The cluster created by *dfs dev up --root* _DIR_.
@@ -27,7 +28,7 @@ These options are common to the commands that contact a cluster:
 *--nameserver* _HOST:PORT_[,...]
 	A name server of the cluster. Any member of a group will do: the others are discovered from it and cached (see *FILES*).
 
-In a secure cluster they need this machine's key, which only root can read. A path inside a mount selects that mount's key.
+In a secure cluster, commands need this machine's key, which only root can read. A path inside a mount selects that mount's key.
 
 # DFS INIT
 
@@ -99,7 +100,7 @@ disabled, by the same rule. On a machine that is already set up, the daemons are
 leader; without a leader the exit code is 6.
 
 *--advertise* _HOST_, *--name* _NAME_, *--zone* _NAME_, *--port* _PORT_, *--name-data* _DIR_, *--store-data* _DIR_, *--mount* _DIR_, *--no-mount*, *--no-systemd*
-	As above. The default address is the one from which this machine reaches the cluster.
+	As for *dfs init*. The default address is the one from which this machine reaches the cluster.
 
 *--with-nameserver*, *--no-nameserver*
 	Run a name server, or do not, regardless of how many there are.
@@ -154,9 +155,6 @@ trusted with all data. A restricted one cannot see the cluster's status. This co
 *--count* _N_; *--for* _TIME_
 	How many machines can join with it (1); for how long it is valid (1h).
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 # DFS MACHINE
 
 Manages the machines of a secure cluster. A path inside a mount may follow each command.
@@ -177,9 +175,6 @@ Manages the machines of a secure cluster. A path inside a mount may follow each 
 
 *-y*, *--yes*
 	Proceed. Without this, *revoke* and *remove* only show their plan.
-
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
 
 # DFS SECURITY
 
@@ -213,9 +208,6 @@ gives access to all data. Keep it secret, and outside the cluster.
 	Read the recovery phrase from standard input, and give this machine a server key, as after the loss of /etc. A key that works is
 	kept. If no name server answers to confirm the phrase, an existing key is replaced only with *--force*.
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 # DFS STATUS [PATH]
 
 Shows health, security mode and stores. For each issue it gives the problem (*CRITICAL* if data or service is unavailable, otherwise *WARN*), its
@@ -230,9 +222,6 @@ system count it once.
 For each store, *latency* is the mean delay of its heartbeats over 5 seconds (network and process), and *disk* the time of a small synced
 write, measured every 5 seconds. *STORE_SLOW* names a store where either is repeatedly above 100 ms and five times that of the others.
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 *--json*
 	Print JSON.
 
@@ -240,16 +229,10 @@ write, measured every 5 seconds. *STORE_SLOW* names a store where either is repe
 
 Prints one word for scripts, and exits with *0* ok, *1* warning, *2* critical or *3* unknown. Issues are printed on stderr.
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 # DFS WHERE PATH
 
 Shows a file's blocks, their chains, and the stores that hold them. With *--root* or *--nameserver* the path is relative to the
 cluster's root. Data that has not been synced yet is not shown.
-
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
 
 *--json*
 	Print JSON.
@@ -284,9 +267,6 @@ Damage in a snapshot is listed as _DIR_/.snap/_NAME_/_PATH_, and is an error unt
 *-v*, *--verbose*
 	List each affected block and its file.
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 *--json*
 	Print JSON.
 
@@ -311,9 +291,6 @@ Manages the stores. _STORE_ is a name, a number or a uuid; a path inside a mount
 
 *-y*, *--yes*
 	Proceed. Without this, *drain* and *remove* only show their plan.
-
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
 
 # DFS GROUP
 
@@ -346,9 +323,6 @@ _NAME_ is a name or an id; a path inside a mount may follow. *dfs join* and *dfs
 *-y*, *--yes*
 	Proceed. Without this, *remove* and *recover* only show their plan.
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 # DFS UPGRADE
 
 To upgrade without an outage, install the new version and restart one daemon at a time, name servers first, each when *dfs health* says ok.
@@ -367,9 +341,6 @@ lists the formats and rollback limits of each version.
 *-y*, *--yes*
 	Proceed. Without this, *finalize* only shows its plan.
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 # DFS REPLICAS [N] [PATH]
 
 Prints the number of replicas of each block, or changes it to _N_ (1 to 7) while the cluster is online. The change covers existing
@@ -384,9 +355,6 @@ The count is part of the metadata: *dfs load* restores the count of the backup.
 *--force*
 	Raise the count even if the stores in service are too few or too small. Without this, that is refused (exit code 8).
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 # DFS SCRUB
 
 Each store reads all its blocks within its period (*dfs-storaged*(8)), and repairs bad replicas in units of 4 KiB. Each round also verifies
@@ -398,9 +366,6 @@ the metadata backups.
 *dfs scrub start* [_STORE_]
 	Start a scrub now, as fast as client load allows.
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 # DFS DUMP FILE [PATH]
 
 Writes a metadata backup to _FILE_, or to standard output (*-*), while the cluster is online. It is a consistent snapshot of the
@@ -408,9 +373,6 @@ namespace, attributes and block lists. File data stays on the stores.
 
 *--to-stores*
 	Run the scheduled backup (*dfs-nameserver*(8)) now, instead of writing _FILE_.
-
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
 
 # DFS LOAD BACKUP...
 
@@ -496,9 +458,6 @@ Lists the *flock*(2) and *fcntl*(2) locks that programs hold or wait for: call, 
 and path. Given a file, it shows the locks on that file; given a directory or no path, all locks in the cluster. With *--root*
 or *--nameserver* the path is relative to the cluster's root. After a restart of the name server, times count from the restart.
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 *--json*
 	Print JSON.
 
@@ -517,9 +476,6 @@ reduced. Permissions are checked as on a mount; absolute symbolic links are not 
 
 A file appears under its name only when it is complete and on disk on all its replicas. Until then it has a hidden name ending in
 _.dfs-part_ in the same directory, and is removed if the command fails or is interrupted (except by SIGKILL).
-
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
 
 *-r*, *--recursive*
 	Copy a directory's contents recursively. Anything other than files, directories and symbolic links is skipped and reported.
@@ -542,9 +498,6 @@ Copies a file or a directory (*-r*) from a cluster to this machine, or to standa
 Each copy is one consistent version of its source. If the source is written to meanwhile, other than with O_APPEND, the copy starts
 over; it fails after four tries, or if a part has already gone to standard output. If you cannot give a new file the owner or group
 of the one it replaces, the finished download is copied into that file in place; this last step is not atomic.
-
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
 
 *-r*, *--recursive*; *-p*, *--preserve*; *--resume*; *-q*, *--quiet*
 	As with *dfs put*.
@@ -591,9 +544,6 @@ Lists directories, sorted by name. The default is the working directory if it is
 *--json*
 	Print JSON: all names, with their attributes.
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 # DFS CAT PLACE...
 
 Writes files to standard output. If a file is written to meanwhile, its output ends early and the command fails.
@@ -601,18 +551,12 @@ Writes files to standard output. If a file is written to meanwhile, its output e
 *--at* _TIME_
 	Print the contents at this time.
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 # DFS INFO PLACE...
 
 Shows type, size, permissions, times, ACL and the names of extended attributes. Symbolic links are not followed.
 
 *--at* _TIME_; *--json*
 	Show the state at this time; print JSON.
-
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
 
 # DFS CP SOURCE... TARGET
 
@@ -645,9 +589,6 @@ its owner, mode, ACL and attributes; its other hard links keep the old contents.
 *-q*, *--quiet*; *-v*, *--verbose*
 	Do not show progress on a terminal; print each entry on stderr.
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 # DFS MV SOURCE... TARGET
 
 Renames each source, or moves it into a directory, atomically.
@@ -657,9 +598,6 @@ Renames each source, or moves it into a directory, atomically.
 
 *-f*, *--force*
 	Has no effect: the command never prompts.
-
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
 
 # DFS RM PLACE...
 
@@ -674,9 +612,6 @@ Removes files, and symbolic links themselves. It refuses the root, "." and "..".
 *-q*, *--quiet*; *-v*, *--verbose*
 	As with *dfs cp*.
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 # DFS MKDIR PLACE...
 
 Creates directories.
@@ -686,9 +621,6 @@ Creates directories.
 
 *-m*, *--mode* _MODE_
 	The mode, in octal; the umask does not apply.
-
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
 
 # HISTORY
 
@@ -727,9 +659,6 @@ as one user. Other commands that contact such a cluster need root.
 *-q*, *--quiet*; *-v*, *--verbose*; *--json*
 	As with *dfs restore*.
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 # DFS LOG PLACE...
 
 Lists the versions of a file, which may be deleted, newest first. The first column is the _TIME_ to use for reading or restoring
@@ -737,9 +666,6 @@ each version.
 
 *--json*
 	Print JSON.
-
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
 
 # DFS RESTORE PLACE...
 
@@ -755,9 +681,6 @@ a version.
 
 *-q*, *--quiet*; *-v*, *--verbose*; *--json*
 	Show no progress or summary; print each entry on stderr; print JSON.
-
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
 
 # DFS KEEP DIR...
 
@@ -776,9 +699,6 @@ Shows the retention rule for a directory and everything below it. With options, 
 *--json*
 	Print JSON.
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 # DFS DU [PLACE...]
 
 Shows the allocated bytes and the number of inodes below each directory, or of a file. One replica is counted, and a file with hard
@@ -793,9 +713,6 @@ Where it has none (below .snap, or before an upgrade is finalized and counted), 
 
 *--json*
 	Print JSON: path, bytes, inodes.
-
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
 
 # DFS QUOTA
 
@@ -819,9 +736,6 @@ unrestricted machine.
 
 *--json*
 	Print JSON: path, bytes, inodes, limitBytes and limitInodes (0: none), enclosing, and complete (false while still counting).
-
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
 
 # DFS SNAPSHOT
 
@@ -858,9 +772,6 @@ deleted. The directory's owner can take one; where a quota applies to any part o
 *--json*
 	Print JSON.
 
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
-
 # DFS SYNC PATH
 
 Flushes all writes of the mount that contains _PATH_ to stable storage. *sync*(1) does not reach a FUSE file system.
@@ -883,9 +794,6 @@ new contents. If the store is in service, or no data is waiting for it, nothing 
 
 *-y*, *--yes*
 	Do not ask first. It asks only on a terminal.
-
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
 
 # DFS SERVE
 
@@ -912,9 +820,6 @@ of the cluster's root directory manages the tokens for that same user.
 *dfs token revoke* _ID_ [_PATH_]
 	Once this returns, no gateway accepts the token, and uploads in progress fail. Downloads in progress run to completion. The token
 	itself may be given as _ID_.
-
-*--root* _DIR_, *--nameserver* _HOST:PORT_
-	As above.
 
 # DFS DEV
 
