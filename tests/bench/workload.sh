@@ -103,7 +103,8 @@ step() {
 settle() { sync; }
 cold() {
   sync
-  if [ -n "${BENCH_COLD_CMD:-}" ]; then eval "$BENCH_COLD_CMD" > "$tmp/cold" 2>&1 || say "cold: $(tail -1 "$tmp/cold")"; fi
+  # After a failed remount, later steps would measure the disk below the mount point.
+  eval "${BENCH_COLD_CMD:-}" > "$tmp/cold" 2>&1 || { say "cold: $(tail -1 "$tmp/cold")"; exit 1; }
   sync
   [ "${BENCH_DROP_CACHES:-1}" = 0 ] || echo 3 > /proc/sys/vm/drop_caches
 }
