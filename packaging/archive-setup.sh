@@ -61,6 +61,9 @@ install_files() {
     mkdir -p "/usr/local/${file%/*}"
     cp -Pf "local/$file" "/usr/local/$file"
   done
+  for unit in /etc/systemd/system/dfs*.service; do # as a build from source installs them
+    [ ! -f "$unit" ] || echo "setup.sh: warning: $unit overrides the archive's unit; remove it unless you want that" >&2
+  done
   cp -Pf local/sbin/* /sbin/ # where mount(8) looks
   if command -v systemd-sysusers > /dev/null; then systemd-sysusers dfs.conf; fi
   if command -v systemd-tmpfiles > /dev/null; then systemd-tmpfiles --create dfs.conf; fi

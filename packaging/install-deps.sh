@@ -26,7 +26,8 @@ case ${1:-} in
   --package) packages=("${to_build[@]}" build-essential debhelper) ;;
   --tests | --long)
     packages+=(ed fio vim postgresql nfs-ganesha nfs-ganesha-vfs libnfs-utils strace btrfs-progs zstd clang-tidy flake8 mypy shellcheck)
-    packages+=(litmus davfs2 rclone haproxy openssl bash-completion zsh fish patchelf busybox-static)
+    packages+=(litmus davfs2 rclone haproxy openssl bash-completion zsh fish patchelf)
+    if [ "$1" = --long ] || ! command -v busybox > /dev/null; then packages+=(busybox-static); fi # it replaces the package busybox
     packages+=(python3-kubernetes python3-yaml "${for_csi[@]}" python3-grpcio python3-protobuf)
     command -v kubectl > /dev/null || packages+=(kubectl)
     [ "$1" = --tests ] || packages+=(mmdebstrap podman podman-compose runc netavark aardvark-dns iptables nftables)

@@ -28,7 +28,7 @@ export LC_ALL=C
 self=$(readlink -f "$0")
 here=$(dirname "$self")
 ROOT=$(realpath -m "${PEERS_ROOT:-/var/tmp/dfs-peers}")
-DFS_BUILD=$(realpath -m "${DFS_BUILD:-$here/../../build/release}")
+DFS_BUILD=$(realpath -m "${DFS_BUILD:-${BUILD:-$here/../../build/release}}")
 export PEERS_ROOT=$ROOT DFS_BUILD # absolute, because workload.sh calls this script from another directory
 verb=${1:-} name=${2:-}
 home=$ROOT/$name mnt=$ROOT/$name/mount
