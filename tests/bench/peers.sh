@@ -7,7 +7,7 @@
 #   tests/bench/peers.sh flushes NAME             count each daemon's disk flushes during 200 appends with fsync
 #   tests/bench/peers.sh up|remount|pids|kill|down NAME    the single steps; `down` deletes its data
 #
-#   dfs         a secure cluster of three name servers and two stores, from DFS_BUILD (build/release)
+#   dfs         a secure cluster of three name servers and two stores, from DFS_BUILD or BUILD (build/release); also `dfsgroup`
 #   dfsopen     one name server and two stores, without TLS
 #   cephfs      a monitor, a manager, a metadata server and two BlueStore OSDs, pools of size 2, ceph-fuse
 #   moosefs     one master and two chunkservers, goal 2
@@ -31,6 +31,7 @@ ROOT=$(realpath -m "${PEERS_ROOT:-/var/tmp/dfs-peers}")
 DFS_BUILD=$(realpath -m "${DFS_BUILD:-${BUILD:-$here/../../build/release}}")
 export PEERS_ROOT=$ROOT DFS_BUILD # absolute, because workload.sh calls this script from another directory
 verb=${1:-} name=${2:-}
+name=${name/#dfsgroup/dfs}
 home=$ROOT/$name mnt=$ROOT/$name/mount
 [[ $name != dfs* ]] || mnt=$home/cluster/mount1
 umask 022
@@ -429,7 +430,8 @@ flushes)
   count_flushes ;;
 compare)
   [ $# -gt 2 ] || set -- "$@" dfs cephfs moosefs glusterfs seaweedfs ext4
-  compare "${@:2}" ;;
+  systems=("${@:3}")
+  compare "$2" "${systems[@]/#dfsgroup/dfs}" ;;
 *)
   usage ;;
 esac
