@@ -13,12 +13,12 @@
 #include "common/program/process.h"
 #include "common/text/name_text.h"
 #include "common/text/sentence.h"
-#include "fuse-client/arguments.h"
-#include "fuse-client/last_word.h"
-#include "fuse-client/mount_helper.h"
-#include "fuse-client/mount_words.h"
-#include "fuse-client/permission.h"
-#include "fuse-client/serve.h"
+#include "fuse-client/mount/serve.h"
+#include "fuse-client/options/arguments.h"
+#include "fuse-client/options/mount_helper.h"
+#include "fuse-client/options/mount_words.h"
+#include "fuse-client/options/permission.h"
+#include "fuse-client/process/last_word.h"
 
 #include <kj/debug.h>
 #include <sys/stat.h>

@@ -89,7 +89,7 @@ def check_dfs(build, problems):
 
 def check_mount_words(problems):
     """The words after -o, as the table of the program has them."""
-    source = os.path.join(PAGES, '../../fuse-client/mount_words.cc')
+    source = os.path.join(PAGES, '../../fuse-client/options/mount_words.cc')
     with open(source, encoding='utf-8') as f:
         code = f.read()
     tables = code[code.index('const Words& flagsOfTheMount'):code.index('struct Reading')]

@@ -44,7 +44,11 @@ ALLOWED = {
     'storaged': ['storaged/service', 'storaged/chain', 'storaged/block'],
     **{layer: CLIENT_LAYERS[:i] for i, layer in enumerate(CLIENT_LAYERS)},
     'fuse-client/fuse': ['fuse-client/vfs'],
-    'fuse-client': ['fuse-client/fuse', 'fuse-client/vfs'],
+    'fuse-client/embedded': [],
+    'fuse-client/process': [],
+    'fuse-client/mount': ['fuse-client/process', 'fuse-client/fuse', 'fuse-client/vfs'],
+    'fuse-client/options': ['fuse-client/mount', 'fuse-client/embedded'],
+    'fuse-client': ['fuse-client/options', 'fuse-client/mount', 'fuse-client/process', 'fuse-client/embedded'],
     'fuse-client/paths': ['fuse-client/vfs'],
     'tools/bench': [],
     'tools/dev': [],
@@ -81,7 +85,7 @@ HOST_CALLS = re.compile(
     r'\b(std::random_device|std::rand\b|\brand\(\)|std::chrono::\w+_clock::now|clock_gettime\(|gettimeofday\(|'
     r'\btime\(nullptr\)|\btime\(NULL\))')
 HOST_FILES = ('common/host/real_', 'common/async/worker_pool', 'common/storage/lmdb_kv', 'common/host/launch', 'common/host/stopwatch.h',
-              'fuse-client/keeper.cc', 'fuse-client/main.cc', 'tools/', 'tests/')
+              'fuse-client/embedded/keeper.cc', 'fuse-client/main.cc', 'tools/', 'tests/')
 
 
 def folder_of(path):

@@ -1,6 +1,6 @@
 #pragma once
 // A deputy runs one verb for a user to whom the cluster's Unix sockets are closed. A mount of root's
-// starts it (fuse-client/deputies.h). It sends two pipes, its output and its errors, reads an errand
+// starts it (fuse-client/mount/deputies.h). It sends two pipes, its output and its errors, reads an errand
 // up to the end of the stream, and answers with one byte, the exit code.
 //
 // Thread: main's, before it has a loop. Owner: the process, whose identity serveAsDeputy() changes.

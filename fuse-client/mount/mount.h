@@ -10,7 +10,7 @@
 #include "fuse-client/fuse/channel.h"
 #include "fuse-client/fuse/invalidator.h"
 #include "fuse-client/fuse/ops.h"
-#include "fuse-client/guard.h"
+#include "fuse-client/process/guard.h"
 #include "fuse-client/vfs/vfs.h"
 
 #include <string>

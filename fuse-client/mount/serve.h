@@ -3,10 +3,13 @@
 //
 // Thread: main's; makes the loop and blocks until the end.
 
-#include "fuse-client/background.h"
-#include "fuse-client/mount.h"
+#include "fuse-client/mount/mount.h"
+#include "fuse-client/process/background.h"
 
 namespace dfs {
+
+inline constexpr int kMountUsage = 1;  // as mount(8) has them
+inline constexpr int kMountFailed = 32;
 
 int serveMount(const MountOptions& wanted, Report report);
 // The exit code. Says through `report` that the mount answers, or why there is none.

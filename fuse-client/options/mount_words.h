@@ -3,7 +3,7 @@
 //
 // Thread: any. Pure, but for warnings to stderr about words that are passed over.
 
-#include "fuse-client/arguments.h"
+#include "fuse-client/options/arguments.h"
 
 #include <kj/string.h>
 

@@ -1,4 +1,4 @@
-#include "fuse-client/mount_pages.h"
+#include "fuse-client/mount/mount_pages.h"
 
 #include "common/program/metrics.h"
 #include "fuse-client/fuse/ops.h"

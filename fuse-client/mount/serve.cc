@@ -1,4 +1,4 @@
-#include "fuse-client/serve.h"
+#include "fuse-client/mount/serve.h"
 
 #include "common/async/retry.h"
 #include "common/async/waiting.h"
@@ -8,7 +8,6 @@
 #include "common/program/http.h"
 #include "common/program/process.h"
 #include "common/text/sentence.h"
-#include "fuse-client/arguments.h"
 #include "fuse-client/fuse/busy_poll.h"
 
 #include <kj/debug.h>

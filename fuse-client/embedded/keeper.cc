@@ -7,7 +7,7 @@
 #include "common/host/serving.h"
 #include "common/host/whole_file.h"
 #include "common/text/sentence.h"
-#include "fuse-client/embedded.h"
+#include "fuse-client/embedded/embedded.h"
 
 #include <fcntl.h>
 #include <kj/debug.h>

@@ -1,4 +1,4 @@
-#include "fuse-client/last_word.h"
+#include "fuse-client/process/last_word.h"
 
 #include "common/async/retry.h"
 #include "common/async/task.h"

@@ -1,4 +1,4 @@
-#include "fuse-client/mount.h"
+#include "fuse-client/mount/mount.h"
 
 #include "common/async/retry.h"
 #include "common/async/waiting.h"
@@ -7,8 +7,8 @@
 #include "common/host/mount_answers.h"
 #include "common/host/mounts.h"
 #include "common/net/trust.h"
-#include "fuse-client/deputies.h"
-#include "fuse-client/mount_pages.h"
+#include "fuse-client/mount/deputies.h"
+#include "fuse-client/mount/mount_pages.h"
 
 #include <errno.h>
 #include <kj/debug.h>

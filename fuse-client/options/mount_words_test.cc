@@ -1,7 +1,7 @@
-#include "fuse-client/mount_words.h"
+#include "fuse-client/options/mount_words.h"
 
-#include "fuse-client/mount_helper.h"
-#include "fuse-client/permission.h"
+#include "fuse-client/options/mount_helper.h"
+#include "fuse-client/options/permission.h"
 
 #include <gtest/gtest.h>
 

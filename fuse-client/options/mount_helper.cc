@@ -1,9 +1,9 @@
-#include "fuse-client/mount_helper.h"
+#include "fuse-client/options/mount_helper.h"
 
 #include "common/cluster/cluster_source.h"
 #include "common/host/mount_note.h"
 #include "common/host/mounts.h"
-#include "fuse-client/mount_words.h"
+#include "fuse-client/options/mount_words.h"
 
 #include <errno.h>
 #include <kj/debug.h>

@@ -1,4 +1,4 @@
-#include "fuse-client/background.h"
+#include "fuse-client/process/background.h"
 
 #include "common/host/mount_answers.h"
 #include "common/program/process.h"

@@ -1,4 +1,4 @@
-#include "fuse-client/embedded.h"
+#include "fuse-client/embedded/embedded.h"
 
 #include "common/host/launch.h"
 #include "common/host/stopwatch.h"

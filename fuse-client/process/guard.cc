@@ -1,7 +1,7 @@
-#include "fuse-client/guard.h"
+#include "fuse-client/process/guard.h"
 
-#include "fuse-client/background.h"
-#include "fuse-client/last_word.h"
+#include "fuse-client/process/background.h"
+#include "fuse-client/process/last_word.h"
 
 #include <errno.h>
 #include <fcntl.h>

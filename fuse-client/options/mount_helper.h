@@ -4,7 +4,7 @@
 //
 // Thread: main's, before the loop.
 
-#include "fuse-client/arguments.h"
+#include "fuse-client/options/arguments.h"
 
 #include <string>
 #include <vector>

@@ -1,4 +1,4 @@
-#include "fuse-client/mount_words.h"
+#include "fuse-client/options/mount_words.h"
 
 #include "common/net/address.h"
 #include "common/program/config.h"

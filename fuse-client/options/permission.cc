@@ -1,4 +1,4 @@
-#include "fuse-client/permission.h"
+#include "fuse-client/options/permission.h"
 
 #include <errno.h>
 #include <kj/debug.h>

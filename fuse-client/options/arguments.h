@@ -4,16 +4,13 @@
 // Thread: main's, before the loop. Owner: main().
 
 #include "common/program/log.h"
-#include "fuse-client/embedded.h"
-#include "fuse-client/mount.h"
+#include "fuse-client/embedded/embedded.h"
+#include "fuse-client/mount/mount.h"
 
 #include <string>
 #include <vector>
 
 namespace dfs {
-
-inline constexpr int kMountUsage = 1;  // as mount(8) has them
-inline constexpr int kMountFailed = 32;
 
 struct Arguments {
   MountOptions mount;

@@ -4,7 +4,7 @@
 //
 // Thread: main's, before the loop.
 
-#include "fuse-client/mount.h"
+#include "fuse-client/mount/mount.h"
 
 namespace dfs {
 

@@ -1,4 +1,4 @@
-#include "fuse-client/deputies.h"
+#include "fuse-client/mount/deputies.h"
 
 #include "common/host/descriptors.h"
 #include "common/host/launch.h"
