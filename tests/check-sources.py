@@ -85,7 +85,7 @@ HOST_CALLS = re.compile(
     r'\b(std::random_device|std::rand\b|\brand\(\)|std::chrono::\w+_clock::now|clock_gettime\(|gettimeofday\(|'
     r'\btime\(nullptr\)|\btime\(NULL\))')
 HOST_FILES = ('common/host/real_', 'common/async/worker_pool', 'common/storage/lmdb_kv', 'common/host/launch', 'common/host/stopwatch.h',
-              'fuse-client/embedded/keeper.cc', 'fuse-client/main.cc', 'tools/', 'tests/')
+              'fuse-client/main.cc', 'tools/', 'tests/')
 
 
 def folder_of(path):

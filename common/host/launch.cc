@@ -1,6 +1,7 @@
 #include "common/host/launch.h"
 
 #include "common/base/checksum.h"
+#include "common/host/stopwatch.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -11,7 +12,6 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <cstring>
@@ -24,13 +24,10 @@ namespace {
 constexpr size_t kSocketNameBytes =
     24;  // room that a socket's file name may take below its directory
 
+constexpr uint32_t kExitPollMs = 10;
+constexpr uint32_t kKillMs = 5000;
 constexpr uint32_t kConnectMs = 1000;
 constexpr size_t kAnswerBytesMax = 64 << 20;  // of a status page
-
-void pauseMs(uint32_t ms) {
-  timespec t{ms / 1000, static_cast<long>(ms % 1000) * 1'000'000};
-  nanosleep(&t, nullptr);
-}
 
 void limitTime(int fd, uint32_t timeoutMs) {
   // Of connecting too (socket(7)). A system that refuses it only waits longer.
@@ -137,16 +134,9 @@ bool stopProcess(const ProcessId& process, uint32_t graceMs, int signal) {
   };
   if (gone()) return true;
   kill(process.pid, signal);
-  for (uint32_t waited = 0; waited < graceMs; waited += 10) {
-    if (gone()) return true;
-    pauseMs(10);
-  }
+  if (pollUntil(graceMs, gone, kExitPollMs)) return true;
   kill(process.pid, SIGKILL);
-  for (int i = 0; i < 500; ++i) {
-    if (gone()) return true;
-    pauseMs(10);
-  }
-  return false;
+  return pollUntil(kKillMs, gone, kExitPollMs);
 }
 
 std::string programBeside(const std::string& name) {

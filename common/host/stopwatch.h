@@ -3,6 +3,8 @@
 //
 // Thread: any, outside event loops, which have Env's clock.
 
+#include <unistd.h>
+
 #include <chrono>
 #include <cstdint>
 
@@ -19,5 +21,14 @@ class Stopwatch {
  private:
   const std::chrono::steady_clock::time_point start_ = std::chrono::steady_clock::now();
 };
+
+template <typename Condition>
+bool pollUntil(uint32_t limitMs, const Condition& condition, uint32_t intervalMs = 20) {
+  // False on timeout. Checks at least once.
+  for (Stopwatch waited; !condition(); usleep(intervalMs * 1000)) {
+    if (waited.ms() >= limitMs) return false;
+  }
+  return true;
+}
 
 }  // namespace dfs

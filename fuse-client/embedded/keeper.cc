@@ -3,9 +3,10 @@
 // No signal ends it or its daemons (heedEndSignals() has blocked them here, and nobody waits for them): who ends a session, or all
 // processes of a machine, asks each at the same moment, and a mount must still save what was written.
 
-#include "common/host/launch.h"
 #include "common/host/serving.h"
+#include "common/host/stopwatch.h"
 #include "common/host/whole_file.h"
+#include "common/program/local_daemon.h"
 #include "common/text/sentence.h"
 #include "fuse-client/embedded/embedded.h"
 
@@ -20,6 +21,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <vector>
 
 namespace dfs {
@@ -29,15 +31,8 @@ namespace fs = std::filesystem;
 
 constexpr uint32_t kReadyMsMax = 50'000;
 constexpr uint32_t kStopMs = 15'000;
-constexpr uint32_t kAgainMsLeast =
-    100;  // before a daemon that died is started again; doubles up to
-constexpr uint32_t kAgainMsMost = 10'000;
-
-uint64_t nowMs() {
-  timespec t;
-  clock_gettime(CLOCK_MONOTONIC, &t);
-  return static_cast<uint64_t>(t.tv_sec) * 1000 + static_cast<uint64_t>(t.tv_nsec) / 1'000'000;
-}
+constexpr uint32_t kBackoffMsMin = 100;  // between two starts of a daemon; doubles each time
+constexpr uint32_t kBackoffMsMax = 10'000;
 
 class Keeper {
  public:
@@ -50,27 +45,21 @@ class Keeper {
 
   void start() {
     stopLeftOver();
-    uint32_t stores = shape_["stores"];
-    if (creating_) {
+    for (uint32_t i = 0; i <= number("stores"); ++i) {
+      daemons_.push_back({i == 0 ? "name1" : "store" + std::to_string(i), data_ + "/log"});
       // What an interrupted creation left has never been seen by anybody.
-      fs::remove_all(data_ + "/name1");
-      for (uint32_t i = 1; i <= stores; ++i) fs::remove_all(data_ + "/store" + std::to_string(i));
+      if (creating_) fs::remove_all(data_ + "/" + daemons_.back().name);
     }
-    daemons_.push_back(nameServer());
-    for (uint32_t i = 1; i <= stores; ++i) daemons_.push_back(store("store" + std::to_string(i)));
     for (auto& d : daemons_) startOne(d);
-    awaitReady();
+    std::string why;
+    auto serves = [&]() { return (why = whyNotServing(address("name1.http"))).empty(); };
+    KJ_REQUIRE(awaitReady(daemons_, kReadyMsMax, serves), "the name server does not become ready",
+               why.c_str());
     if (creating_) {
       replaceFile(data_ + "/embedded.json", shape_.dump() + "\n");
       fs::remove(data_ + "/creating");
       syncDirectory(data_);
-      // From now on the name server is started, not made.
-      daemons_[0] = [&]() {
-        creating_ = false;
-        auto running = nameServer();
-        running.process = daemons_[0].process;
-        return running;
-      }();
+      creating_ = false;
     }
     std::ofstream(run_ + "/ready") << getpid() << "\n";
   }
@@ -80,97 +69,51 @@ class Keeper {
     for (int status; waitpid(-1, &status, WNOHANG) > 0;) {
     }
     for (auto& d : daemons_) {
-      if (isAlive(d.process)) {
-        if (nowMs() > d.startedMs + kAgainMsMost) d.againMs = kAgainMsLeast;
+      auto& backoff = backoffs_[d.name];
+      auto sinceStartMs = clock_.ms() - backoff.startedMs;
+      if (d.runs()) {
+        if (sinceStartMs > kBackoffMsMax) backoff.delayMs = kBackoffMsMin;
         continue;
       }
-      if (nowMs() < d.startedMs + d.againMs) continue;
+      if (sinceStartMs < backoff.delayMs) continue;
       KJ_LOG(WARNING, "a daemon has ended and is started again", d.name.c_str());
-      d.againMs = kj::min(d.againMs * 2, kAgainMsMost);
+      backoff.delayMs = kj::min(backoff.delayMs * 2, kBackoffMsMax);
       startOne(d);
     }
   }
 
   void stop() {
     fs::remove(run_ + "/ready");
-    // Stores first: each may still have something to tell the name server. All at once, then one after the other to be sure.
-    for (size_t i = daemons_.size(); i-- > 1;) {
-      if (isAlive(daemons_[i].process)) kill(daemons_[i].process.pid, SIGINT);
-    }
-    for (size_t i = daemons_.size(); i-- > 0;) {
-      if (!stopProcess(daemons_[i].process, kStopMs, SIGINT)) {
-        KJ_LOG(ERROR, "a daemon does not end", daemons_[i].name.c_str(), daemons_[i].process.pid);
-      }
+    if (daemons_.empty()) return;
+    // Stores first: each may still have something to tell the name server.
+    for (auto group : {std::span(daemons_).subspan(1), std::span(daemons_).first(1)}) {
+      auto survivor = stopDaemons(group, kStopMs, SIGINT);
+      if (!survivor.empty()) KJ_LOG(ERROR, "a daemon does not end", survivor.c_str());
     }
   }
 
   void fail(const std::string& why) { note("failed", why); }
 
  private:
-  struct Daemon {
-    std::string name;
-    std::vector<std::string> argv;
-    ProcessId process;
+  struct Backoff {
     uint64_t startedMs = 0;
-    uint64_t saidBefore = 0;  // bytes of its output, by earlier runs
-    uint32_t againMs = kAgainMsLeast;
+    uint32_t delayMs = kBackoffMsMin;
   };
 
-  std::string number(const char* key) { return shape_.contains(key) ? shape_[key].dump() : "0"; }
-  std::string logOf(const std::string& name) { return data_ + "/log/" + name + ".log"; }
-  std::string outputOf(const std::string& name) { return data_ + "/log/" + name + ".out"; }
+  uint32_t number(const char* key) const { return shape_.value(key, 0u); }
+  std::string address(const std::string& socket) const { return "unix:" + run_ + "/" + socket; }
 
-  Daemon nameServer() {
-    Daemon d;
-    d.name = "name1";
-    d.argv = {programBeside("dfs-nameserver"),
-              "--data",
-              data_ + "/name1",
-              "--id",
-              "name1",
-              "--listen",
-              "unix:" + run_ + "/name1.sock",
-              "--http",
-              "unix:" + run_ + "/name1.http",
-              "--nodes-expected",
-              number("stores"),
-              "--log-file",
-              logOf("name1")};
-    if (creating_) {
-      for (auto& a : {std::string("--create"), std::string("--replicas"), number("replicas"),
-                      std::string("--root-uid"), number("rootUid"), std::string("--root-gid"),
-                      number("rootGid")}) {
-        d.argv.push_back(a);
-      }
-    }
-    return d;
-  }
-
-  Daemon store(const std::string& name) {
-    Daemon d;
-    d.name = name;
-    d.argv = {programBeside("dfs-storaged"),
-              "--data",
-              data_ + "/" + name,
-              "--name",
-              name,
-              "--nameserver",
-              "unix:" + run_ + "/name1.sock",
-              "--listen",
-              "unix:" + run_ + "/" + name + ".sock",
-              "--http",
-              "unix:" + run_ + "/" + name + ".http",
-              "--log-file",
-              logOf(name)};
-    return d;
-  }
-
-  void startOne(Daemon& d) {
-    d.saidBefore = sizeOf(outputOf(d.name));
-    auto argv = d.argv;
-    argv.insert(argv.end(), {"--config", "/dev/null"});  // not the settings of this machine's own daemons
-    d.process = launch({kj::mv(argv), outputOf(d.name), true, true});
-    d.startedMs = nowMs();
+  void startOne(LocalDaemon& d) {
+    bool isNameServer = d.name == "name1";
+    auto data = data_ + "/" + d.name;
+    auto argv = isNameServer ? nameServerArgv(d.name, data, number("stores"))
+                             : storeArgv(d.name, data, address("name1.sock"));
+    argv.insert(argv.end(),
+                {"--listen", address(d.name + ".sock"), "--http", address(d.name + ".http")});
+    if (isNameServer && creating_)
+      addCreateFlags(argv, number("replicas"), number("rootUid"), number("rootGid"));
+    d.start(kj::mv(argv), /*sigintOnly=*/true);
+    backoffs_[d.name].startedMs = clock_.ms();
     notePids();
   }
 
@@ -199,23 +142,13 @@ class Keeper {
     }
   }
 
-  void awaitReady() {
-    auto until = nowMs() + kReadyMsMax;
-    for (std::string why; !(why = whyNotServing("unix:" + run_ + "/name1.http")).empty();) {
-      for (auto& d : daemons_) {
-        KJ_REQUIRE(isAlive(d.process), "a daemon ended at its start", d.name.c_str(),
-                   lastWords(outputOf(d.name), d.saidBefore).c_str());
-      }
-      KJ_REQUIRE(nowMs() < until, "the name server does not become ready", why.c_str());
-      usleep(20'000);
-    }
-  }
-
   const std::string data_;
   const std::string run_;
   nlohmann::json shape_;
   bool creating_ = false;
-  std::vector<Daemon> daemons_;  // the name server first
+  std::vector<LocalDaemon> daemons_;         // the name server first
+  std::map<std::string, Backoff> backoffs_;  // by name
+  Stopwatch clock_;
 };
 
 bool lockWithout(int fd) {

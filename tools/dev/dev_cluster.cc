@@ -1,7 +1,6 @@
 #include "tools/dev/dev_cluster.h"
 
 #include "common/host/key_directory.h"
-#include "common/host/launch.h"
 #include "common/host/mount_answers.h"
 #include "common/host/mount_note.h"
 #include "common/host/mounts.h"
@@ -210,12 +209,10 @@ void DevCluster::joinNameServers() {
     if (!isJoining(m)) continue;
     std::string id = m["id"];
     if (!runs(m)) launchAny(m);
-    for (Stopwatch waited; !hasAdmitted(leaderStatus(), id);) {
-      refuseEnded(m);
-      KJ_REQUIRE(waited.ms() < kServeMsMax, "a name server has not joined yet; see its log",
-                 log(id).c_str());
-      usleep(20'000);
-    }
+    auto daemon = daemonOf(m);
+    auto admitted = [&]() { return hasAdmitted(leaderStatus(), id); };
+    KJ_REQUIRE(awaitReady({daemon}, kServeMsMax, admitted),
+               "a name server has not joined yet; see its log", daemon.log.c_str());
     m.erase("joining");
     save();
   }
@@ -345,21 +342,12 @@ void DevCluster::launchNameServer(Json& m) {
   std::string id = m["id"];
   if (interrupted_) emptyOut(m["data"]);
   if (interrupted_ && !cluster_.contains("keys")) emptyOut(keyDirectory());
-  std::vector<std::string> argv = {programBeside("dfs-nameserver"),
-                                   "--data",
-                                   m["data"],
-                                   "--id",
-                                   id,
-                                   "--nodes-expected",
-                                   std::to_string(cluster_["stores"].size()),
-                                   "--log-file",
-                                   log(id)};
+  auto argv = nameServerArgv(id, m["data"], cluster_["stores"].size());
   addListeners(argv, m);
   bool creates = creating_ && !isJoining(m);
   if (creates) {
     if (isClosed()) argv.push_back("--closed");
-    argv.insert(argv.end(), {"--create", "--replicas", cluster_["replicas"].dump(), "--root-uid",
-                             std::to_string(getuid()), "--root-gid", std::to_string(getgid())});
+    addCreateFlags(argv, cluster_["replicas"], getuid(), getgid());
   } else if (cluster_["nameservers"].size() > 1) {
     argv.insert(argv.end(), {"--join", nameServerAddresses(id)});
   }
@@ -368,77 +356,62 @@ void DevCluster::launchNameServer(Json& m) {
 }
 
 void DevCluster::launchStore(Json& m) {
-  std::string id = m["id"];
   if (interrupted_) emptyOut(m["data"]);
-  std::vector<std::string> argv = {programBeside("dfs-storaged"), "--data", m["data"]};
-  argv.insert(argv.end(),
-              {"--name", id, "--nameserver", nameServerAddresses(), "--log-file", log(id)});
+  auto argv = storeArgv(m["id"], m["data"], nameServerAddresses());
   addListeners(argv, m);
   run(m, kj::mv(argv));
 }
 
 void DevCluster::launchMount(Json& m) {
-  std::string id = m["id"];
   std::string path = m["path"];
   std::error_code ec;
   fs::create_directories(path,
                          ec);  // a dead mount cannot even be looked at: dfs-mount cleans it up
-  run(m, {programBeside("dfs-mount"), path, "-f", "--nameserver", nameServerAddresses(),
-          "--log-file", log(id)});
+  run(m, {"dfs-mount", path, "-f", "--nameserver", nameServerAddresses()});
 }
 
-void DevCluster::run(Json& m, std::vector<std::string> argv) {
+LocalDaemon DevCluster::daemonOf(const Json& m) const {
   std::string id = m["id"];
-  auto output = root_ + "/log/" + id + ".out";
-  saidBefore_[id] = sizeOf(output);
-  // The files in /etc/dfs describe the machine's own daemons: their addresses would be taken for this one's.
-  argv.insert(argv.end(), {"--config", "/dev/null"});
-  auto process = launch({kj::mv(argv), output, true});
-  m["pid"] = process.pid;
-  m["born"] = process.born;
+  return started_.contains(id) ? started_.at(id) : LocalDaemon{id, root_ + "/log", processOf(m)};
+}
+
+void DevCluster::run(Json& m, Argv argv) {
+  auto daemon = daemonOf(m);
+  daemon.start(kj::mv(argv));
+  started_[daemon.name] = daemon;
+  m["pid"] = daemon.process.pid;
+  m["born"] = daemon.process.born;
   save();
 }
 
-void DevCluster::refuseEnded(const Json& m) {
-  if (runs(m)) return;
-  std::string id = m["id"];
-  failCommand(kExitFailed, id + " exited during startup: " +
-                               lastWords(root_ + "/log/" + id + ".out", saidBefore_[id]));
-}
-
 void DevCluster::awaitServing() {
-  for (Stopwatch waited;;) {
-    auto http = leaderHttp();
-    auto why = http.empty() ? "the name servers have no leader" : whyNotServing(http);
-    if (why.empty()) return;
-    for (auto list : {"nameservers", "stores"}) {
-      for (auto& m : cluster_[list]) {
-        if (!isJoining(m)) refuseEnded(m);
-      }
+  std::vector<LocalDaemon> daemons;
+  for (auto list : {"nameservers", "stores"}) {
+    for (auto& m : cluster_[list]) {
+      if (!isJoining(m)) daemons.push_back(daemonOf(m));
     }
-    KJ_REQUIRE(waited.ms() < kServeMsMax, "the cluster does not serve yet", why.c_str());
-    usleep(20'000);
   }
+  std::string why;
+  bool serves = awaitReady(daemons, kServeMsMax, [&]() {
+    auto http = leaderHttp();
+    why = http.empty() ? "the name servers have no leader" : whyNotServing(http);
+    return why.empty();
+  });
+  KJ_REQUIRE(serves, "the cluster does not serve yet", why.c_str());
 }
 
 void DevCluster::awaitStarted(const Json& m) {
   // Until it takes calls: whether it can serve depends on others, too.
-  for (Stopwatch waited; waited.ms() < kStartMsMax;) {
-    refuseEnded(m);
-    if (takesConnections(m["address"])) return;
-    usleep(20'000);
-  }
+  auto listens = [&]() { return runs(m) && takesConnections(m["address"]); };
+  awaitReady({daemonOf(m)}, kStartMsMax, listens);
 }
 
 void DevCluster::awaitMount(const Json& m) {
   std::string path = m["path"];
   // Asked twice: a dead mount of before may go in between, and then the directory below has answered.
   auto answers = [&path]() { return isMountPoint(path) && answerOf(path, 5000) == Answer::YES && isMountPoint(path); };
-  for (Stopwatch waited; !answers();) {
-    refuseEnded(m);
-    KJ_REQUIRE(waited.ms() < kServeMsMax, "a mount does not answer", path.c_str());
-    usleep(20'000);
-  }
+  KJ_REQUIRE(awaitReady({daemonOf(m)}, kServeMsMax, answers), "a mount does not answer",
+             path.c_str());
 }
 
 void DevCluster::down() {
@@ -457,14 +430,11 @@ void DevCluster::down() {
     m["pid"] = 0;
   }
   for (auto list : {"stores", "nameservers"}) {
-    for (auto& m : cluster_[list]) {
-      if (runs(m)) ::kill(m["pid"].get<pid_t>(), SIGTERM);
-    }
-    for (auto& m : cluster_[list]) {
-      std::string id = m["id"];
-      KJ_REQUIRE(stopProcess(processOf(m), kStopMs), "a process does not end", id.c_str());
-      m["pid"] = 0;
-    }
+    std::vector<LocalDaemon> daemons;
+    for (auto& m : cluster_[list]) daemons.push_back(daemonOf(m));
+    auto survivor = stopDaemons(daemons, kStopMs);
+    KJ_REQUIRE(survivor.empty(), "a process does not end", survivor.c_str());
+    for (auto& m : cluster_[list]) m["pid"] = 0;
   }
   save();
 }
@@ -493,7 +463,7 @@ void DevCluster::resume(const std::string& id) {
 void DevCluster::start(const std::string& id, bool anew) {
   auto& m = member(id);
   // One that was just killed needs a moment to end.
-  for (Stopwatch waited; runs(m) && waited.ms() < kEndMs;) usleep(20'000);
+  pollUntil(kEndMs, [&]() { return !runs(m); });
   KJ_REQUIRE(!runs(m), "it runs already", id.c_str(), m["pid"].dump().c_str());
   if (anew) {
     allowNewStore(m, id);

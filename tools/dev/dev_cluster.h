@@ -12,7 +12,7 @@
 //
 // Thread: main's, blocking. One command at a time for one DIR: a lock on DIR/lock.
 
-#include "common/host/launch.h"
+#include "common/program/local_daemon.h"
 
 #include <kj/io.h>
 #include <nlohmann/json.hpp>
@@ -65,8 +65,8 @@ class DevCluster {
   void save();
   Json& member(const std::string& id);
   bool runs(const Json& member) const;
-  void run(Json& member, std::vector<std::string> argv);
-  void refuseEnded(const Json& member);
+  LocalDaemon daemonOf(const Json& member) const;
+  void run(Json& member, Argv argv);
   void launchNameServer(Json& member);
   void launchStore(Json& member);
   void launchMount(Json& member);
@@ -76,7 +76,6 @@ class DevCluster {
   void awaitStarted(const Json& member);
   void awaitMount(const Json& member);
   void signal(const std::string& id, int number, const char* what);
-  std::string log(const std::string& id) const { return root_ + "/log/" + id + ".log"; }
   std::string unixAddress(const std::string& id) const {
     return "unix:" + run_ + "/" + id + ".sock";
   }
@@ -89,8 +88,7 @@ class DevCluster {
   bool interrupted_ = false;  // an earlier command was making it
   Json cluster_;
   std::set<std::string> given_;  // addresses, by this command
-  std::map<std::string, uint64_t>
-      saidBefore_;  // bytes of a member's output, before this command ran it
+  std::map<std::string, LocalDaemon> started_;  // by this command
 };
 
 bool isMountPoint(const std::string& path);

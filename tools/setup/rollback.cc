@@ -60,13 +60,12 @@ std::string Rollback::run() {
 }
 
 bool waitUntil(uint32_t limitMs, const std::function<bool()>& condition) {
-  constexpr uint32_t kPollUs = 100'000;
-  for (Stopwatch waited;;) {
+  constexpr uint32_t kPollMs = 100;
+  auto check = [&]() {
     throwIfInterrupted();
-    if (condition()) return true;
-    if (waited.ms() >= limitMs) return false;
-    usleep(kPollUs);
-  }
+    return condition();
+  };
+  return pollUntil(limitMs, check, kPollMs);
 }
 
 }  // namespace dfs

@@ -1,8 +1,8 @@
 #include "tools/setup/services.h"
 
-#include "common/host/launch.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
+#include "common/program/local_daemon.h"
 #include "common/text/split.h"
 #include "tools/setup/host.h"
 
@@ -157,17 +157,14 @@ class Background final : public Services {
   void checkInstalled(const Daemon& daemon) override { programBeside(daemon.program); }
   void checkMountPoint(const std::string& mountPoint) override { programBeside("dfs-mount"); }
 
-  bool runs(const Daemon& daemon) override {
-    return daemon.dataInUse() || isAlive(processOf(daemon));
-  }
+  bool runs(const Daemon& daemon) override { return daemon.dataInUse() || localOf(daemon).runs(); }
 
   void start(const Daemon& daemon) override {
     std::filesystem::create_directories(kDaemonLogs);
-    std::filesystem::remove(outputOf(daemon));
-    auto process = launch({{programBeside(daemon.program), "--config", daemon.config.path(),
-                            "--log-file", logOf(daemon)},
-                           outputOf(daemon)});
-    rewriteFile(pidFileOf(daemon), std::to_string(process.pid) + "\n");
+    auto local = localOf(daemon);
+    std::filesystem::remove(local.output());
+    local.start({daemon.program});
+    rewriteFile(pidFileOf(daemon), std::to_string(local.process.pid) + "\n");
   }
 
   void stop(const Daemon& daemon) override {
@@ -177,8 +174,9 @@ class Background final : public Services {
   }
 
   std::string lastMessage(const Daemon& daemon) override {
-    auto file = sizeOf(outputOf(daemon)) > 0 ? outputOf(daemon) : logOf(daemon);
-    return lastWords(file, 0) + " (see " + logOf(daemon) + ")";
+    auto local = localOf(daemon);
+    auto file = sizeOf(local.output()) > 0 ? local.output() : local.log;
+    return lastWords(file, 0) + " (see " + local.log + ")";
   }
 
   void startAtBoot(const Daemon& daemon, bool wanted, Rollback& rollback) override {}
@@ -192,11 +190,11 @@ class Background final : public Services {
   }
 
  private:
-  static std::string outputOf(const Daemon& daemon) {
-    return kDaemonLogs + ("/" + daemon.unit + ".out");
-  }
-  static std::string logOf(const Daemon& daemon) {
-    return daemon.config.get("log_file", kDaemonLogs + ("/" + daemon.unit + ".log"));
+  static LocalDaemon localOf(const Daemon& daemon) {
+    LocalDaemon local{daemon.unit, kDaemonLogs, processOf(daemon)};
+    local.log = daemon.config.get("log_file", local.log);
+    local.config = daemon.config.path();
+    return local;
   }
   static std::string pidFileOf(const Daemon& daemon) {
     return kSetupRunDirectory + ("/" + daemon.unit + ".pid");
