@@ -7,3 +7,5 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
 endif()
 dfs_compile_alone(async/task_test.cc -O1) # its deep chains of tasks need frames of the usual size
 set_source_files_properties(base/outcome.cc base/outcome_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON) # <netdb.h> defines NO_DATA
+# Without pkg-config's include paths: <libmount/libmount.h> needs none, and the compile flags stay those of the precompiled header.
+target_link_libraries(dfs_common PRIVATE ${MOUNT_LINK_LIBRARIES})

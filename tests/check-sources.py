@@ -72,6 +72,7 @@ ALLOWED = {
 WRAPPED = {
     'raft.h': ['nameserver/raft/raft_core.c'],
     'lmdb.h': ['common/storage/lmdb_kv.cc'],
+    'libmount/libmount.h': ['common/host/mount_table.cc'],
     'fuse_lowlevel.h': None,  # fuse-client/fuse only, see below
     'microhttpd.h': ['common/program/http.cc', 'tools/gateway/http/exchange.h'],
     'fuse-client/client/client.h': ['fuse-client/client/client.cc'],

@@ -1,5 +1,6 @@
 #include "common/host/mounts.h"
 
+#include "common/host/mount_table.h"
 #include "common/text/split.h"
 
 #include <errno.h>
@@ -9,8 +10,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cstdio>
-#include <cstdlib>
 #include <deque>
 #include <filesystem>
 #include <fstream>
@@ -23,20 +22,6 @@ namespace dfs {
 namespace {
 
 constexpr int kSymlinksMax = 40;  // as the kernel
-
-std::string unescaped(const std::string& text) {
-  // mountinfo writes blank, tab, newline and backslash as \ooo.
-  std::string plain;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '\\' && i + 3 < text.size()) {
-      plain += static_cast<char>(strtol(text.substr(i + 1, 3).c_str(), nullptr, 8));
-      i += 3;
-    } else {
-      plain += text[i];
-    }
-  }
-  return plain;
-}
 
 std::vector<MountLine> visible(const std::map<int, int>& parents, std::map<int, MountLine>& mounts) {
   // What lies below a later mount keeps its line, and no path leads to it. So each path is walked as the kernel does: from the
@@ -70,34 +55,11 @@ std::vector<MountLine> allMounts() {
   // Those that a path leads to: one at most for each directory.
   std::map<int, int> parents;  // the mount that each lies in
   std::map<int, MountLine> mounts;
-  std::ifstream file("/proc/self/mountinfo");
-  std::string line;
-  while (std::getline(file, line)) {
-    std::istringstream words(line);
-    // Blanks alone separate: other white space stands in a name as it is.
-    auto next = [&words]() {
-      std::string word;
-      std::getline(words, word, ' ');
-      return word;
-    };
-    MountLine m;
-    int id = atoi(next().c_str()), parent = atoi(next().c_str());
-    auto device = next(), root = next(), point = next();
-    m.options = next();
-    if (sscanf(device.c_str(), "%u:%u", &m.major, &m.minor) != 2) continue;
-    while (words && next() != "-") continue;
-    m.type = next();
-    next();  // what is mounted
-    auto options = next();
-    m.readOnly = ("," + options + ",").find(",ro,") != std::string::npos;
-    auto owner = ("," + options).find(",user_id=");
-    if (owner != std::string::npos) {
-      m.owner = static_cast<uint32_t>(strtoul(options.c_str() + owner + 8, nullptr, 10));
-    }
-    m.point = unescaped(point);
-    m.root = root == "/" ? "" : unescaped(root);
+  std::ostringstream text;
+  text << std::ifstream("/proc/self/mountinfo").rdbuf();
+  for (auto& [id, parent, mount] : parseMountInfo(text.str())) {
     parents[id] = parent;
-    mounts[id] = kj::mv(m);
+    mounts[id] = kj::mv(mount);
   }
   return visible(parents, mounts);
 }

@@ -32,6 +32,16 @@ kill -9 "$pid"
 wait $!
 each_name_server cont
 
+say "finding a mount in the mount table does not access it, whether it hangs or is dead"
+start_mount
+for signal in STOP KILL; do
+  kill -"$signal" "$pid"
+  timeout -s KILL 20 strace -f -e trace=%file -o "$ROOT/calls" "$DFS" status "$m/x" &> "$ROOT/said" || [ $? -lt 124 ] || fail "dfs status hangs"
+  grep -q /proc/self/mountinfo "$ROOT/calls" || fail "the mount table was not read: $(cat "$ROOT/said")"
+  ! grep -v execve "$ROOT/calls" | grep "\"${m}[/\"]" || fail "these calls access the mount"
+done
+umount -cil "$m"
+
 say "an embedded cluster has stopped"
 "$DFS_MOUNT" "$m" --data "$ROOT/data" --log-file "$ROOT/m.log"
 cp -r "$ROOT/files" "$m"

@@ -1,6 +1,7 @@
 #include "tools/setup/leave.h"
 
 #include "common/cluster/cluster_source.h"
+#include "common/host/fstab.h"
 #include "common/host/mount_note.h"
 #include "common/host/mounts.h"
 #include "common/program/command_failure.h"
@@ -11,8 +12,6 @@
 #include "tools/setup/preflight.h"
 #include "tools/setup/retirement.h"
 #include "tools/setup/starter.h"
-
-#include <mntent.h>
 
 #include <set>
 
@@ -95,14 +94,9 @@ class Departure {
       if (namesCluster(mountNoteOf(mount.point).orDefault(MountNote()).nameservers))
         points.insert(mount.point);
     }
-    if (auto* table = setmntent("/etc/fstab", "re")) {
-      while (auto* line = getmntent(table)) {
-        std::string_view type = line->mnt_type;
-        if ((type == "dfs" || type == "fuse.dfs") &&
-            namesCluster(parseClusterSource(line->mnt_fsname).nameservers))
-          points.insert(line->mnt_dir);
-      }
-      endmntent(table);
+    for (auto& entry : fstabEntries(contentsOf(kFstab))) {
+      if (entry.isDfs() && namesCluster(parseClusterSource(entry.source).nameservers))
+        points.insert(entry.point);
     }
     return points;
   }

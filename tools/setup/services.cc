@@ -1,5 +1,6 @@
 #include "tools/setup/services.h"
 
+#include "common/host/fstab.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/program/local_daemon.h"
@@ -9,13 +10,11 @@
 #include <kj/debug.h>
 
 #include <filesystem>
-#include <iomanip>
 #include <sstream>
 
 namespace dfs {
 namespace {
 
-constexpr const char* kFstab = "/etc/fstab";
 constexpr const char* kDaemonLogs = "/var/log/dfs";
 constexpr uint32_t kDaemonStopMs = 30'000;
 
@@ -23,29 +22,6 @@ void requireStopped(const Daemon& daemon) {
   if (!daemon.dataInUse()) return;
   failCommand(kExitFailed,
               daemon.title() + " was started by other means; stop it, and repeat the command");
-}
-
-std::string fstabField(const std::string& text) {
-  std::ostringstream out;
-  for (char c : text) {
-    if (c == ' ' || c == '\t' || c == '\n' || c == '\\') {
-      out << '\\' << std::oct << std::setw(3) << std::setfill('0') << static_cast<int>(c);
-    } else {
-      out << c;
-    }
-  }
-  return out.str();
-}
-
-std::string fstabTypeOf(const std::string& mountPoint) {
-  // Empty: there is no line for it.
-  for (auto& line : split(contentsOf(kFstab), '\n')) {
-    std::string source, point, type;
-    std::istringstream(line) >> source >> point >> type;
-    if (point.ends_with('/')) point.pop_back();
-    if (!source.starts_with('#') && point == fstabField(mountPoint)) return type;
-  }
-  return "";
 }
 
 class Systemd final : public Services {
@@ -58,8 +34,8 @@ class Systemd final : public Services {
 
   void checkMountPoint(const std::string& mountPoint) override {
     if (!std::filesystem::exists("/sbin/mount.dfs")) notInstalled("/sbin/mount.dfs");
-    auto type = fstabTypeOf(mountPoint);
-    if (type.empty() || type == "dfs" || type == "fuse.dfs") return;
+    auto entry = fstabEntryAt(contentsOf(kFstab), mountPoint);
+    if (!entry || entry->isDfs()) return;
     failCommand(kExitUnsafe, "/etc/fstab mounts another file system at " + mountPoint +
                                  "; choose another directory with --mount");
   }
@@ -94,13 +70,11 @@ class Systemd final : public Services {
                    Rollback& rollback) override {
     // An automount, because after a power failure the quorum may come later than this machine.
     auto reload = []() { mustRun({"systemctl", "daemon-reload"}, "systemd cannot reload"); };
-    if (fstabTypeOf(mountPoint).empty()) {
+    if (auto text = contentsOf(kFstab); !fstabEntryAt(text, mountPoint)) {
       rollback.add(reload);
       rollback.keepFile(kFstab);
-      auto text = contentsOf(kFstab);
-      if (!text.empty() && !text.ends_with('\n')) text += "\n";
-      rewriteFile(kFstab, text + source + "  " + fstabField(mountPoint) +
-                              "  dfs  _netdev,nofail,x-systemd.automount  0 0\n");
+      rewriteFile(kFstab, withFstabEntry(text, {source, mountPoint, "dfs"},
+                                         "_netdev,nofail,x-systemd.automount"));
     }
     reload();
   }
@@ -108,20 +82,7 @@ class Systemd final : public Services {
   void replaceMountSource(const std::string& mountPoint, const std::string& source,
                           Rollback& rollback) override {
     auto before = contentsOf(kFstab);
-    std::string text;
-    std::istringstream lines(before);
-    for (std::string line; std::getline(lines, line); text += line + "\n") {
-      std::string old, point, type;
-      std::istringstream(line) >> old >> point >> type;
-      if (point.ends_with('/')) point.pop_back();
-      if (old.starts_with('#') || point != fstabField(mountPoint) || !type.ends_with("dfs"))
-        continue;
-      if (source.empty()) {
-        line.insert(0, "# ");
-      } else if (auto end = old.find(":/"); end != std::string::npos) {
-        line.replace(line.find(old), end, source);
-      }
-    }
+    auto text = withFstabNameServers(before, mountPoint, source);
     if (text == before) return;
     if (source.empty()) {
       auto unit = runProgram({"systemd-escape", "--path", "--suffix=automount", mountPoint});
