@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 
 namespace dfs {
 
@@ -18,10 +19,21 @@ class LogRetention {
   }
   bool resyncs(MemberId member) const { return snapshots_.contains(member); }
   bool anyResyncs() const { return !snapshots_.empty(); }
-  void clear() { snapshots_.clear(); }
 
-  uint64_t keepFrom(std::map<MemberId, uint64_t> acknowledged, uint64_t nowMs) {
-    // The entries above it are still needed.
+  void lead(std::map<MemberId, uint64_t> matchIndexes) {
+    // Of the other members; call again whenever they change.
+    matchIndexes_ = std::move(matchIndexes);
+  }
+  void stopLeading() {
+    matchIndexes_.reset();
+    snapshots_.clear();
+  }
+  void follow(uint64_t leaderKeepsFrom) { leaderKeepsFrom_ = leaderKeepsFrom; }
+
+  uint64_t keepFrom(uint64_t nowMs) {
+    // The entries above it are still needed. Followers keep what the leader keeps: one of them will be the next.
+    if (!matchIndexes_) return leaderKeepsFrom_;
+    auto acknowledged = *matchIndexes_;
     std::erase_if(snapshots_, [&](auto& one) {
       auto found = acknowledged.find(one.first);
       bool loaded = found != acknowledged.end() && found->second >= one.second.index;
@@ -40,6 +52,8 @@ class LogRetention {
     uint64_t untilMs;
   };
   std::map<MemberId, Snapshot> snapshots_;
+  std::optional<std::map<MemberId, uint64_t>> matchIndexes_;  // while this member leads
+  uint64_t leaderKeepsFrom_ = 0;
 };
 
 }  // namespace dfs

@@ -49,7 +49,8 @@ int RaftReplicator::stepMessage(PeerMessage& message, RaftCoreUpdate* update) {
       if (!trimToRoom(message, *log_)) break;
       noRoomMs_ = nowMs();
       if (std::exchange(makingRoom_, true)) break;
-      tasks_->add(kj::Promise<void>(makeLogRoom(0)).then([this]() { makingRoom_ = false; }));
+      tasks_->add(
+          kj::Promise<void>(committer_.makeLogRoom(0)).then([this]() { makingRoom_ = false; }));
       break;
     default:
       break;
@@ -126,27 +127,29 @@ bool RaftReplicator::has(uint64_t index, uint64_t term) const {
 // --- pings ---
 
 Ping RaftReplicator::describe() {
-  Ping ping{.term = leadTerm_, .commit = raftCoreCommitIndex(core_), .keepFrom = keepFrom()};
+  Ping ping{.term = leadTerm_,
+            .commit = raftCoreCommitIndex(core_),
+            .keepFrom = retention_.keepFrom(nowMs())};
   for (auto& member : configuration_.members) {
     ping.logs[member.id] = kj::min(ping.commit, raftCoreMatch(core_, member.id));
   }
   return ping;
 }
 
-uint64_t RaftReplicator::keepFrom() {
-  // Followers keep what the leader keeps: one of them will be the next.
-  if (!leading()) return pings_.lastPing().keepFrom;
+void RaftReplicator::noteMatchIndexes() {
+  if (!leading()) return;
   std::map<MemberId, uint64_t> acknowledged;
   for (auto& member : configuration_.members) {
     if (member.id != self()) acknowledged[member.id] = raftCoreMatch(core_, member.id);
   }
-  return retention_.keepFrom(kj::mv(acknowledged), nowMs());
+  retention_.lead(kj::mv(acknowledged));
 }
 
 Pong RaftReplicator::answer(const Ping& ping) {
   auto pong = pings_.answer(ping, term());
+  retention_.follow(pings_.lastPing().keepFrom);
   pong.applied = applied_;
-  pong.durable = durable_;
+  pong.durable = committer_.durableIndex();
   pong.logBytes = log_->bytes();
   bool hangs = persisting_ > 0 && nowMs() - diskWaitMs_ > kDiskHangsMs;
   bool drops = noRoomMs_ != 0 && nowMs() - noRoomMs_ < kDiskHangsMs;
@@ -216,7 +219,7 @@ int RaftReplicator::stepConfiguration(Event& event, RaftCoreUpdate* update) {
     event.done->reject(KJ_EXCEPTION(OVERLOADED, "another change of the group is under way"));
     return RAFT_CORE_OK;
   }
-  submitted_.emplace_back().add(kj::mv(event.done));
+  proposals_.addWaiter(log_->lastIndex() + 1, kj::mv(event.done));
   auto& body = event.configuration;
   RaftCoreEntry entry{leadTerm_, RAFT_CORE_CHANGE, body.begin(), body.size()};
   return raftCoreSubmit(core_, nowMs(), &entry, 1, update);

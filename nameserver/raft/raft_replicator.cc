@@ -124,18 +124,24 @@ RaftReplicator::RaftReplicator(Env& env, Kv& kv, Applier& applier, ReplicatorOpt
                                PeerTransport* transport, kj::Own<VoteFile> votes,
                                kj::Own<RaftLog> log)
     : env_(env),
-      kv_(kv),
       applier_(applier),
       options_(options),
       transport_(transport),
       votes_(kj::mv(votes)),
+      proposals_(options.entryBytesMax, options.waitingMax),
       applied_(applier.appliedIndex()),
-      durable_(applied_),
       failed_(nullptr),
       termChange_(nullptr),
       log_(kj::mv(log)),
       clock_(env.clock),
-      pings_(env, transport, clock_, [this]() { return describe(); }) {
+      pings_(env, transport, clock_, [this]() { return describe(); }),
+      committer_(env, kv, *log_, retention_,
+                 {.commitBytes = options.commitBytes,
+                  .commitMs = options.commitMs,
+                  .reserveBytes = options.reserveBytes,
+                  .retainBytes = options.retainBytes,
+                  .entryBytesMax = options.entryBytesMax},
+                 applied_) {
   persisted_ = log_->lastIndex();
   clock_.notBefore(applier.lastTime());
   auto failPaf = kj::newPromiseAndFulfiller<void>();
@@ -146,6 +152,7 @@ RaftReplicator::RaftReplicator(Env& env, Kv& kv, Applier& applier, ReplicatorOpt
   termChange_ = termPaf.promise.fork();
   onTaskFailed_ = kj::heap<TaskErrors>([this](kj::Exception&& e) { fail(kj::mv(e)); });
   tasks_ = kj::heap<kj::TaskSet>(*onTaskFailed_);
+  tasks_->add(reportCompactions());  // replay in open() may commit before start()
 
   auto address = kj::str(self());
   RaftCoreOptions core{self(), address.cStr(), static_cast<uint32_t>(env.random.next() | 1),
@@ -158,17 +165,24 @@ RaftReplicator::RaftReplicator(Env& env, Kv& kv, Applier& applier, ReplicatorOpt
 RaftReplicator::~RaftReplicator() noexcept(false) {
   tasks_ = nullptr;  // what may call us goes first
   runs_ = nullptr;
-  commits_ = nullptr;
   timer_ = nullptr;
-  commit_ = nullptr;
   raftCoreFree(core_);
 }
 
 void RaftReplicator::start() {
   runs_ = kj::Promise<void>(run()).eagerlyEvaluate([this](kj::Exception&& e) { fail(kj::mv(e)); });
-  commits_ = kj::Promise<void>(commitRegularly()).eagerlyEvaluate([this](kj::Exception&& e) {
-    fail(kj::mv(e));
-  });
+  tasks_->add(commitRegularly());
+}
+
+Task<void> RaftReplicator::commitRegularly() {
+  while (failure_ == nullptr) co_await committer_.tick();
+}
+
+Task<void> RaftReplicator::reportCompactions() {
+  for (;;) {
+    co_await committer_.nextCompaction();
+    push(Event{Event::CUT});
+  }
 }
 
 // --- the loop that steps the core ---
@@ -193,7 +207,7 @@ Task<void> RaftReplicator::run() {
       // libraft makes no entry of the new term when a lone voter elects itself; without one nothing
       // older counts as committed (Raft, 5.4.2).
       RaftCoreEntry barrier{leadTerm_, RAFT_CORE_BARRIER, "\0\0\0\0\0\0\0", 8};
-      auto done = submitEntry(barrier);
+      auto done = submitEntry(barrier, Durable::NOW);
       co_await kj::mv(done);
     } else if (!events_.empty()) {
       Event event = kj::mv(events_.front());
@@ -217,13 +231,13 @@ Task<void> RaftReplicator::run() {
   }
 }
 
-Task<void> RaftReplicator::submitEntry(RaftCoreEntry entry) {
+Task<void> RaftReplicator::submitEntry(RaftCoreEntry entry, Durable when) {
   // The entry's bytes are copied before this waits.
   RaftCoreUpdate update;
   int code = raftCoreSubmit(core_, nowMs(), &entry, 1, &update);
   KJ_DEFER(raftCoreUpdateFree(&update));
   if (code != RAFT_CORE_OK) stepFailed(code);
-  auto taken = takeUpdate(&update);
+  auto taken = takeUpdate(&update, when);
   co_await kj::mv(taken);
 }
 
@@ -265,7 +279,7 @@ void RaftReplicator::stepFailed(int code) {
       KJ_EXCEPTION(FAILED, "the consensus engine failed", raftCoreProblem(core_, code), code));
 }
 
-Task<void> RaftReplicator::takeUpdate(RaftCoreUpdate* update) {
+Task<void> RaftReplicator::takeUpdate(RaftCoreUpdate* update, Durable when) {
   if (update->termOrVote) {
     if (leading()) noteState();  // it has been deposed, however long the disk takes
     diskWaitBegins();
@@ -273,7 +287,8 @@ Task<void> RaftReplicator::takeUpdate(RaftCoreUpdate* update) {
     co_await kj::mv(written);
     diskWaitEnds();
   }
-  if (update->entriesChanged) takeEntries(*update);
+  if (update->entriesChanged) takeEntries(*update, when);
+  noteMatchIndexes();
   if (update->messageCount > 0) {
     auto sent = sendMessages(update);
     co_await kj::mv(sent);
@@ -286,19 +301,15 @@ Task<void> RaftReplicator::takeUpdate(RaftCoreUpdate* update) {
   if (update->timeoutMoved) armTimer();
 }
 
-void RaftReplicator::takeEntries(const RaftCoreUpdate& update) {
+void RaftReplicator::takeEntries(const RaftCoreUpdate& update, Durable when) {
   bool reconfigures = update.entriesIndex <= log_->lastIndex();
   if (update.entriesIndex <= log_->lastIndex()) {
     ++truncations_;
     persisted_ = kj::min(persisted_, update.entriesIndex - 1);
     KJ_ASSERT(update.entriesIndex > applied_, "an applied entry would be replaced");
-    auto cutOff = tail_.lower_bound(update.entriesIndex);
-    for (auto it = cutOff; it != tail_.end(); ++it) {
-      for (auto& p : it->second.proposals) {
-        p->reject(KJ_EXCEPTION(DISCONNECTED, "another name server leads and has replaced this"));
-      }
-    }
-    tail_.erase(cutOff, tail_.end());
+    auto replaced = KJ_EXCEPTION(DISCONNECTED, "another name server leads and has replaced this");
+    proposals_.rejectInFlight(update.entriesIndex, replaced);
+    tail_.erase(tail_.lower_bound(update.entriesIndex), tail_.end());
     auto err = log_->truncate(update.entriesIndex);
     KJ_REQUIRE(err == Errno::OK, "cannot truncate the log", nameOf(err));
   }
@@ -309,17 +320,12 @@ void RaftReplicator::takeEntries(const RaftCoreUpdate& update) {
     auto& e = update.entries[i];
     reconfigures |= e.type == RAFT_CORE_CHANGE;
     auto body = kj::heapArray<kj::byte>(static_cast<const kj::byte*>(e.data), e.bytes);
-    Tail tail{e.term, static_cast<RecordType>(e.type), kj::heapArray<kj::byte>(body.asPtr()), {}};
-    if (!submitted_.empty()) {
-      tail.proposals = kj::mv(submitted_.front());
-      submitted_.pop_front();
-    }
+    Tail tail{e.term, static_cast<RecordType>(e.type), kj::heapArray<kj::byte>(body.asPtr())};
     tail_.insert(std::make_pair(update.entriesIndex + i, kj::mv(tail)));
     entries.add(LogEntry{e.term, static_cast<RecordType>(e.type), kj::mv(body)});
   }
   uint64_t last = update.entriesIndex + update.entryCount - 1;
   diskWaitBegins();
-  auto when = std::exchange(submittedWhen_, Durable::NOW);
   bool synced = when == Durable::NOW || !mayBeSyncedLater();
   tasks_->add(persisted(log_->append(entries.finish(), synced), last));
   if (reconfigures) noteConfiguration();
@@ -351,25 +357,26 @@ Task<void> RaftReplicator::applyCommitted() {
     auto found = tail_.find(index);
     if (found == tail_.end()) {
       auto entry = co_await log_->read(index);
-      Tail tail{entry.term, entry.type, kj::mv(entry.body), {}};
+      Tail tail{entry.term, entry.type, kj::mv(entry.body)};
       applyEntry(index, tail);
     } else {
       auto tail = kj::mv(found->second);
       tail_.erase(found);
       applyEntry(index, tail);
     }
-    maybeCommit();
+    committer_.applied(index);
   }
   if (leadTerm_ != 0 && ownTermIndex_ != 0) {
     for (auto& c : confirms_) c->fulfill();
     confirms_.clear();
   }
-  if (tail_.empty() && waiting_.empty()) {
+  if (tail_.empty() && proposals_.empty()) {
     KJ_IF_MAYBE(q, quiet_) (*q)->fulfill();
   }
 }
 
 void RaftReplicator::applyEntry(uint64_t index, Tail& tail) {
+  auto waiters = proposals_.takeWaiters(index);
   if (tail.type == RecordType::COMMAND) {
     EntryReader reader(tail.body);
     auto entry = reader.get();
@@ -377,16 +384,16 @@ void RaftReplicator::applyEntry(uint64_t index, Tail& tail) {
       for (auto command : entry.getCommands()) clock_.notBefore(fromWire(command.getTime()));
     }
     applier_.apply(index, tail.term, entry, [&](uint32_t command, schema::Outcome::Reader outcome) {
-      if (tail.proposals.empty()) return;  // another run's, or another server's
-      KJ_ASSERT(command < tail.proposals.size());
+      if (waiters.empty()) return;  // another run's, or another server's
+      KJ_ASSERT(command < waiters.size());
       auto message = kj::heap<capnp::MallocMessageBuilder>(
           static_cast<uint32_t>(outcome.totalSize().wordCount + 1));
       message->setRoot(outcome);
-      tail.proposals[command]->fulfill(kj::mv(message));
+      waiters[command]->fulfill(kj::mv(message));
     });
   } else {
     applier_.skip(index, tail.term);
-    for (auto& p : tail.proposals) p->fulfill(kj::heap<capnp::MallocMessageBuilder>());
+    for (auto& waiter : waiters) waiter->fulfill(kj::heap<capnp::MallocMessageBuilder>());
   }
   applied_ = index;
   raftCoreApplied(core_, index);
@@ -408,11 +415,11 @@ void RaftReplicator::noteState() {
   ownTermIndex_ = 0;
   if (lost) {
     pings_.stopLeading();
-    retention_.clear();
-    rejectWaiting(KJ_EXCEPTION(DISCONNECTED, "this name server no longer leads"));
-    rejectInFlight(KJ_EXCEPTION(DISCONNECTED, "this name server no longer leads"));
+    retention_.stopLeading();
+    rejectPending(KJ_EXCEPTION(DISCONNECTED, "this name server no longer leads"));
     KJ_IF_MAYBE(q, quiet_) (*q)->fulfill();
   }
+  noteMatchIndexes();
   if (leading()) pings_.lead(self(), leadTerm_, configuration_);
   auto paf = kj::newPromiseAndFulfiller<void>();
   auto old = kj::mv(termFulfiller_);
@@ -437,9 +444,7 @@ void RaftReplicator::fail(kj::Exception&& exception) {
   failure_ = kj::cp(exception);
   leadTerm_ = 0;
   pings_.stopLeading();
-  auto gone = KJ_EXCEPTION(DISCONNECTED, "this name server has failed");
-  rejectWaiting(kj::cp(gone));
-  rejectInFlight(kj::cp(gone));
+  rejectPending(KJ_EXCEPTION(DISCONNECTED, "this name server has failed"));
   KJ_IF_MAYBE(q, quiet_) (*q)->reject(kj::cp(exception));
   failFulfiller_->reject(kj::mv(exception));
   wake();
@@ -465,10 +470,10 @@ LogStatus RaftReplicator::status() {
           log_->lastIndex(),
           raftCoreCommitIndex(core_),
           applied_,
-          durable_,
+          committer_.durableIndex(),
           log_->bytes(),
           full,
-          freeBytes_,
+          committer_.freeBytes(),
           configuration_.members.size()};
 }
 

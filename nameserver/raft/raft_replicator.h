@@ -18,8 +18,10 @@
 #include "common/cluster/versions.h"
 #include "nameserver/raft/log_retention.h"
 #include "nameserver/raft/pings.h"
+#include "nameserver/raft/proposal_queue.h"
 #include "nameserver/raft/raft_log.h"
 #include "nameserver/raft/replicator.h"
+#include "nameserver/raft/store_committer.h"
 #include "nameserver/raft/vote_file.h"
 
 #include <capnp/serialize.h>
@@ -116,8 +118,6 @@ class RaftReplicator final : public Replicator {
   kj::Promise<void> failed() override;
   kj::Promise<void> stop() override;
 
-  uint64_t logSyncs() const { return log_->syncCount(); }
-
   // The group.
   MemberId self() const { return votes_->vote().server; }
   const Configuration& configuration() const { return configuration_; }  // the latest in the log
@@ -148,19 +148,11 @@ class RaftReplicator final : public Replicator {
   void snapshotTaken(MemberId member) { retention_.snapshotTaken(member, applied_, nowMs()); }
 
  private:
-  struct Proposal {
-    CommandMessage command;
-    size_t bytes;
-    bool needsRoom;
-    Durable when;
-    kj::Own<kj::PromiseFulfiller<OutcomeMessage>> done;
-  };
   struct Tail {
     // An entry that is not applied yet.
     uint64_t term;
     RecordType type;
     kj::Array<kj::byte> body;
-    kj::Vector<kj::Own<kj::PromiseFulfiller<OutcomeMessage>>> proposals;
   };
   struct Event {
     enum { PERSISTED, TIMEOUT, RECEIVE, CUT, RECONFIGURE, TRANSFER } kind;
@@ -168,15 +160,17 @@ class RaftReplicator final : public Replicator {
     uint64_t truncations = 0;  // PERSISTED: before it was appended
     PeerMessage message = {};
     kj::Array<kj::byte> configuration = nullptr;
-    kj::Own<kj::PromiseFulfiller<OutcomeMessage>> done = {};
+    ProposalQueue::Waiter done = {};
   };
 
   // raft_replicator.cc
   void start();
   Task<void> run();
-  Task<void> submitEntry(RaftCoreEntry entry);
-  Task<void> takeUpdate(RaftCoreUpdate* update);
-  void takeEntries(const RaftCoreUpdate& update);
+  Task<void> commitRegularly();
+  Task<void> reportCompactions();
+  Task<void> submitEntry(RaftCoreEntry entry, Durable when);
+  Task<void> takeUpdate(RaftCoreUpdate* update, Durable when = Durable::NOW);
+  void takeEntries(const RaftCoreUpdate& update, Durable when);
   Task<void> persisted(kj::Promise<Errno> appended, uint64_t index);
   void diskWaitBegins();
   void diskWaitEnds();
@@ -201,30 +195,17 @@ class RaftReplicator final : public Replicator {
   void askForSnapshot(MemberId member, uint64_t index);
   void noteConfiguration();
   Ping describe();
-  uint64_t keepFrom();
+  void noteMatchIndexes();
 
   // proposals.cc
   bool canSubmit();
   Task<void> submit();
-  Task<void> makeLogRoom(uint32_t spareSegments);
-  Task<void> refuseWithoutRoom();
-  void rejectWaiting(kj::Exception exception);
-  void rejectInFlight(kj::Exception exception);
-  bool belowReserve();
+  void rejectPending(const kj::Exception& reason);
   bool diskFull();
   bool quorumLacksRoom();
   bool mayBeSyncedLater();
-  kj::Array<kj::byte> takeBatch(
-      kj::Vector<kj::Own<kj::PromiseFulfiller<OutcomeMessage>>>* proposals);
-
-  // store_commit.cc
-  Task<void> commitRegularly();
-  Task<void> commitStore();
-  void maybeCommit();
-  void startCommit();
 
   Env& env_;
-  Kv& kv_;
   Applier& applier_;
   const ReplicatorOptions options_;
   PeerTransport* const transport_;
@@ -239,15 +220,10 @@ class RaftReplicator final : public Replicator {
   LogRetention retention_;
 
   std::deque<Event> events_;
-  std::deque<Proposal> waiting_;
-  size_t roomNeeded_ = 0;  // of waiting_, how many need room
+  ProposalQueue proposals_;
   std::map<uint64_t, Tail> tail_;
-  std::deque<kj::Vector<kj::Own<kj::PromiseFulfiller<OutcomeMessage>>>> submitted_;
-  // Of the step under way: who waits for each of its entries.
-  Durable submittedWhen_ = Durable::NOW;  // and when it has to be on the disk
 
   uint64_t applied_;
-  uint64_t durable_;           // of the store
   uint64_t persisted_ = 0;     // of the log, as the core has heard
   uint64_t truncations_ = 0;
   uint64_t persisting_ = 0;    // writes of entries or of the vote that are under way
@@ -268,19 +244,12 @@ class RaftReplicator final : public Replicator {
   kj::ForkedPromise<void> failed_;
   kj::Own<kj::PromiseFulfiller<void>> termFulfiller_;
   kj::ForkedPromise<void> termChange_;
-  uint64_t spaceAskedMs_ = 0;
-  bool spaceLow_ = false;
-  uint64_t freeBytes_ = 0;
 
   kj::Own<RaftLog> log_;  // before what waits for it, so that it goes after
   GroupClock clock_;
   Pings pings_;
-  kj::ForkedPromise<void> commit_ = kj::Promise<void>(kj::READY_NOW).fork();
-  bool committing_ = false;
-  bool commitBegins_ = false;
-  bool diskFull_ = false;  // at the last commit: the next one comes by time, not by size
+  StoreCommitter committer_;
   kj::Promise<void> timer_ = kj::READY_NOW;
-  kj::Promise<void> commits_ = kj::READY_NOW;
   kj::Promise<void> runs_ = kj::READY_NOW;
   kj::Own<kj::TaskSet::ErrorHandler> onTaskFailed_;
   kj::Own<kj::TaskSet> tasks_;
