@@ -6,7 +6,6 @@
 #include "common/text/time_text.h"
 #include "tools/dfs/verb.h"
 #include "tools/files/report.h"
-#include "tools/gateway/state/secrets.h"
 #include "tools/gateway/state/tokens.h"
 #include "tools/transfer/remote.h"
 
@@ -89,7 +88,7 @@ Task<void> listAll(State& state, const Caller& self, const TokenArguments& a) {
 Task<void> revokeOne(State& state, const Caller& self, const TokenArguments& a) {
   auto tokens = co_await listTokens(state);
   for (auto& token : tokens) {
-    bool meant = tokenId(token.hash) == a.word || token.hash == sha256Hex(a.word);
+    bool meant = tokenId(token.hash) == a.word || token.hash == tokenHash(a.word);
     if (!meant || !isOwnedBy(token.identity, self)) continue;
     co_await revokeToken(state, token.hash);
     std::cout << "revoked " << tokenId(token.hash) << " of " << shown(token.identity.user) << "\n";

@@ -1,9 +1,9 @@
 // GET and HEAD of a file. A body is of the version that its ETag names, or is cut off.
 
+#include "common/crypto/secrets.h"
 #include "tools/gateway/page/escape.h"
 #include "tools/gateway/routes/file_output.h"
 #include "tools/gateway/routes/routes.h"
-#include "tools/gateway/state/secrets.h"
 
 #include <fcntl.h>
 
@@ -23,7 +23,7 @@ std::deque<Section> layOut(Response& response, const std::vector<ByteRange>& ran
     if (response.status == 206) response.add("Content-Range", rangeText(ranges[0], size));
     return {{"", ranges[0]}};
   }
-  auto boundary = randomHex(16);
+  auto boundary = newToken();
   response.add("Content-Type", "multipart/byteranges; boundary=" + boundary);
   auto head = "\r\n--" + boundary + "\r\nContent-Type: " + type + "\r\nContent-Range: ";
   std::deque<Section> sections;

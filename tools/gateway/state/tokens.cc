@@ -1,14 +1,16 @@
 #include "tools/gateway/state/tokens.h"
 
+#include "common/crypto/secrets.h"
 #include "tools/gateway/http/fields.h"
-#include "tools/gateway/state/secrets.h"
+
+#include <kj/encoding.h>
 
 #include <algorithm>
 
 namespace dfs::gateway {
 namespace {
 
-constexpr size_t kSecretBytes = 20;
+constexpr size_t kTokenBytes = 20;
 
 std::optional<Token> tokenIn(Record record) {
   auto created = parseNumber(record.values["created"]);
@@ -20,10 +22,14 @@ std::optional<Token> tokenIn(Record record) {
 
 }  // namespace
 
+std::string tokenHash(std::string_view secret) {
+  return kj::encodeHex(asBytes(sha256(secret))).cStr();
+}
+
 Task<std::string> createToken(State& state, Identity identity, uint64_t lifeSec) {
   co_await treeOf(state.tree().host(), identity);
-  auto secret = "dfs_" + randomHex(kSecretBytes);
-  Record record{sha256Hex(secret), valuesOf(identity)};
+  auto secret = std::string("dfs_") + kj::encodeHex(asBytes(newSecret(kTokenBytes))).cStr();
+  Record record{tokenHash(secret), valuesOf(identity)};
   record.values["created"] = std::to_string(state.nowSec());
   record.values["expires"] = std::to_string(lifeSec == 0 ? 0 : state.nowSec() + lifeSec);
 
@@ -34,7 +40,7 @@ Task<std::string> createToken(State& state, Identity identity, uint64_t lifeSec)
 }
 
 Task<std::optional<Identity>> findToken(State& state, std::string secret) {
-  auto hash = sha256Hex(secret);
+  auto hash = tokenHash(secret);
   auto values = co_await state.read(Shelf::TOKENS, hash);
   if (!values) co_return std::nullopt;
   auto token = tokenIn({kj::mv(hash), kj::mv(*values)});

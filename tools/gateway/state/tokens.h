@@ -16,6 +16,7 @@ struct Token {
   int64_t expires = 0;  // 0: never
 };
 
+std::string tokenHash(std::string_view secret);        // its stored name: SHA-256 in lower-case hex
 inline std::string tokenId(const std::string& hash) {  // by which people name one
   return hash.substr(0, 12);
 }

@@ -1,14 +1,14 @@
 #include "tools/gateway/state/uploads.h"
 
+#include "common/crypto/secrets.h"
 #include "common/text/split.h"
 #include "tools/gateway/http/message.h"
-#include "tools/gateway/state/secrets.h"
 
 namespace dfs::gateway {
 namespace {
 
 constexpr const char* kNoteAttribute = "trusted.dfs.upload";
-constexpr size_t kIdBytes = 16;
+constexpr size_t kIdBytes = kSecretBytes;  // of newToken()
 
 std::string partOf(const std::string& id) {
   return id + ".part";
@@ -17,7 +17,7 @@ std::string partOf(const std::string& id) {
 }  // namespace
 
 Task<void> addUpload(State& state, Upload& upload) {
-  upload.id = randomHex(kIdBytes);
+  upload.id = newToken();
   auto& tree = state.tree();
   auto shelf = co_await state.shelf(Shelf::UPLOADS);
   auto linked = tree.vfs().link((*upload.part)->ino, shelf->ino, partOf(upload.id), Caller());
