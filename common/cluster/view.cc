@@ -62,16 +62,6 @@ std::vector<NodeId> ChainInfo::pathFrom(NodeId node) const {
   return path;
 }
 
-kj::Maybe<NodeId> ChainInfo::predecessorOf(NodeId node) const {
-  kj::Maybe<NodeId> before;
-  for (auto& m : members) {
-    if (!takesUpdates(m.state)) continue;
-    if (m.node == node) return before;
-    before = m.node;
-  }
-  return nullptr;
-}
-
 kj::Maybe<MemberState> ChainInfo::stateOf(NodeId node) const {
   for (auto& m : members) {
     if (m.node == node) return m.state;

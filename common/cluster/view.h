@@ -47,7 +47,6 @@ struct ChainInfo {
   // that neither serves nor syncs.
   std::vector<NodeId> pathFrom(NodeId node) const;
   // `node` and those who get an update after it, in order.
-  kj::Maybe<NodeId> predecessorOf(NodeId node) const;
   kj::Maybe<MemberState> stateOf(NodeId node) const;  // null: not a member
 };
 

@@ -13,6 +13,13 @@ namespace {
 
 constexpr size_t kAuditedParamsBytesMax = 300;
 
+struct MethodRule {
+  bool client = false, restricted = false,
+       stranger = false;  // servers may call all that has a rule
+  bool audited = false;   // an administrative command
+  std::string name;       // "Admin.order"
+};
+
 struct MethodEntry {
   MethodRule rule;
   capnp::StructSchema params;
@@ -179,11 +186,6 @@ std::string RpcCaller::text() const {
   auto who = !machine ? "a caller without a key"
                       : (name.empty() ? "an unknown key" : name) + " (" + shortId(machine) + ")";
   return address.empty() ? who : who + " at " + address;
-}
-
-const MethodRule* ruleOfMethod(uint64_t interfaceId, uint16_t methodId) {
-  auto* entry = methodTable().find(interfaceId, methodId);
-  return entry == nullptr ? nullptr : &entry->rule;
 }
 
 capnp::Capability::Client enforceAccess(capnp::Capability::Client root, const RpcCaller& caller,

@@ -32,15 +32,6 @@ struct RpcCaller {
   std::string text() const;  // for the audit log: "web7 (1a2b3c4d) at 10.0.0.7"
 };
 
-struct MethodRule {
-  bool client = false, restricted = false,
-       stranger = false;  // servers may call all that has a rule
-  bool audited = false;   // an administrative command
-  std::string name;       // "Admin.order"
-};
-const MethodRule* ruleOfMethod(uint64_t interfaceId,
-                               uint16_t methodId);  // null: nobody may call it
-
 class AuditLog;
 capnp::Capability::Client enforceAccess(capnp::Capability::Client root, const RpcCaller& caller,
                                         AuditLog& audit);

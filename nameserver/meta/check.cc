@@ -117,7 +117,6 @@ class Checker {
   }
 
   CheckStep run();
-  State& state() { return s_; }
 
  private:
   template <typename... Parts> void problem(Parts&&... parts) {

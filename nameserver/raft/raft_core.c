@@ -203,8 +203,6 @@ static int step(RaftCore* core, uint64_t nowMs, struct raft_event* event, RaftCo
   if (rv != 0) return rv;
   update->termOrVote =
       (from.flags & (RAFT_UPDATE_CURRENT_TERM)) != 0 || (from.flags & (RAFT_UPDATE_VOTED_FOR)) != 0;
-  update->stateChanged = (from.flags & (RAFT_UPDATE_STATE)) != 0;
-  update->commitMoved = (from.flags & (RAFT_UPDATE_COMMIT_INDEX)) != 0;
   update->timeoutMoved = (from.flags & (RAFT_UPDATE_TIMEOUT)) != 0;
   if ((from.flags & (RAFT_UPDATE_ENTRIES)) != 0 && !fillEntries(&from, update)) return RAFT_NOMEM;
   if ((from.flags & (RAFT_UPDATE_MESSAGES)) != 0 && from.messages.n > 0) {

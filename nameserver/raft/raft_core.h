@@ -65,8 +65,6 @@ typedef struct {
   unsigned entryCount;
   RaftCoreMessage* messages;
   unsigned messageCount;
-  bool stateChanged;
-  bool commitMoved;
   bool timeoutMoved;
   void* batch;
 } RaftCoreUpdate;

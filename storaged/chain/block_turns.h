@@ -44,7 +44,6 @@ class BlockTurns {
     auto found = queues_.find(block);
     return found != queues_.end() && (found->second.writer || !found->second.waiters.empty());
   }
-  size_t busyCount() const { return queues_.size(); }
 
  private:
   struct Waiter {

@@ -37,7 +37,6 @@ class Admission {
   // place in the queue. Throws OVERLOADED at once if the queue is full: the client backs off.
   // REQUIRES: bytes <= bytesMax.
   size_t bytesHeld() const { return bytesMax_ - bytesFree_; }
-  size_t waiters() const { return waiters_.size(); }
 
  private:
   struct Waiter {

@@ -62,7 +62,6 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
   bool registered() const { return registered_; }
   kj::Maybe<schema::Registry::Client> registry() { return registry_; }  // may be disconnected
   uint64_t settledView() const { return settled_; }
-  uint64_t beatCount() const { return sequence_; }
   const std::string& lastError() const { return lastError_; }
 
  private:

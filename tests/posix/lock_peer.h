@@ -52,8 +52,6 @@ class Peer {
   Peer(const Peer&) = delete;
   Peer& operator=(const Peer&) = delete;
 
-  pid_t pid() const { return pid_; }
-
   int open(const std::string& path, int flags = O_RDWR) {
     return call({'o', flags, 0, {}}, path).result;
   }

@@ -136,7 +136,6 @@ class SimDiskFile final : public DiskFile {
   }
 
   kj::Promise<Errno> write(uint64_t offset, Bytes data) override {
-    if (disk_.failWrites_) return Errno::IO;
     auto needs = disk_.copiesOnWrite_ ? data.size() : file_->wouldTake(offset, data.size());
     if (disk_.usedBytes() + needs > disk_.capacity_) {
       return disk_.delay().then([]() { return Errno::NO_SPACE; });

@@ -55,7 +55,6 @@ class SimDisk {
   void refuseCommits(bool on);                    // of its stores: NO_SPACE
   void loseStores() { kvs_.clear(); }             // REQUIRES: nobody has one open
   void failSyncs(bool on) { failSyncs_ = on; }    // EIO
-  void failWrites(bool on) { failWrites_ = on; }  // EIO
   void setDelayUs(uint64_t low, uint64_t high, uint64_t syncLow, uint64_t syncHigh);
   bool flipBit(const std::string& path, uint64_t offset,
                uint8_t bit);         // on the platter; false: no such byte
@@ -88,7 +87,6 @@ class SimDisk {
   bool copiesOnWrite_ = false;
   bool punches_ = true;
   bool failSyncs_ = false;
-  bool failWrites_ = false;
   uint64_t delayUs_[2] = {5, 60};
   uint64_t syncDelayUs_[2] = {100, 3000};
   uint64_t syncs_ = 0;

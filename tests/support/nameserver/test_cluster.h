@@ -13,8 +13,6 @@ struct FakeState final : public ClusterState, public Replicator {
   View now;
   uint8_t replicas = 0;
   bool leads = true;
-  uint32_t confirms = 0;
-  uint32_t settles = 0;
   bool confirmsHang = false;
   std::vector<SessionId> ended;
   std::vector<SessionId> unfenced;
@@ -25,7 +23,6 @@ struct FakeState final : public ClusterState, public Replicator {
   std::vector<uint64_t> orphansDeleted;
   std::vector<uint64_t> forgotten;
   uint64_t trimsLeft = 0;
-  uint32_t putNodes = 0;
   uint32_t putChains = 0;
 
   FakeState() {
@@ -70,7 +67,6 @@ struct FakeState final : public ClusterState, public Replicator {
       if (!node.id) node.id = NodeId(now.nodes.size() + 1);
       now.nodes[node.id] = node;
       now.version += 1;
-      putNodes += 1;
     } else if (c.isPutChains()) {
       for (auto r : c.getPutChains().getChains()) {
         auto chain = fromWire(r);
@@ -93,13 +89,9 @@ struct FakeState final : public ClusterState, public Replicator {
       KJ_FAIL_REQUIRE("a command that this module does not propose");
     }
   }
-  kj::Promise<void> settled() override {
-    settles += 1;
-    return kj::READY_NOW;
-  }
+  kj::Promise<void> settled() override { return kj::READY_NOW; }
   uint64_t durableIndex() override { return 100; }
   kj::Promise<void> confirm() override {
-    confirms += 1;
     if (confirmsHang) return kj::NEVER_DONE;
     return kj::evalLater([]() {});
   }
