@@ -7,7 +7,7 @@
 namespace dfs::fake {
 namespace {
 
-struct Told {
+struct Told : Accesses::Listener {
   SimWorld world{1};
   kj::Own<SimProcess> process = world.machine("m").process("/data");
   Clock& clock = process->env.clock;
@@ -18,12 +18,16 @@ struct Told {
   Accesses times;
 
   explicit Told(AccessTimes rule = AccessTimes::RELATIME, bool ofDirectories = true)
-      : times(clock, rule, ofDirectories, [this](std::vector<Accesses::Access> all) -> kj::Promise<void> {
-          for (auto& one : all) told.push_back(one.ino.value);
-          last = all.back().at;
-          if (hold) return go.next();
-          return kj::READY_NOW;
-        }) {}
+      : times(clock, rule, ofDirectories) {
+    times.setListener(*this);
+  }
+
+  kj::Promise<void> accessesDue(std::vector<Accesses::Access> all) override {
+    for (auto& one : all) told.push_back(one.ino.value);
+    last = all.back().at;
+    if (hold) return go.next();
+    return kj::READY_NOW;
+  }
 
   Attr attr(int64_t accessSecAgo, int64_t changeSecAgo, schema::Kind kind = schema::Kind::FILE) {
     Attr a;

@@ -38,13 +38,6 @@ bool isPast(FileHandle handle) {
   return PastTree::has(InodeId(handle));
 }
 
-kj::Promise<Outcome<Attr>> numbered(InodeId ino, kj::Promise<Outcome<Attr>> asked) {
-  return asked.then([ino](Outcome<Attr>&& attr) {
-    if (attr.ok()) attr->ino = ino;
-    return kj::mv(attr);
-  });
-}
-
 }  // namespace
 
 kj::Own<Vfs> newVfs(Env& env, VfsOptions options) {
@@ -64,43 +57,31 @@ Client::Client(Env& env, VfsOptions options)
       soft_(env.clock, options_.softTimeoutMs, session_.lockout()),
       storage_(env, session_),
       kernel_(env.clock),
-      cache_(env.clock, kernel_,
-             [&files = files_](InodeId ino) {
-               if (auto file = files.findActive(ino)) file->invalidateAttr();
-             }),
-      credits_(
-          session_, [&flusher = flusher_](InodeId quota) { return flusher.commitCharged(quota); },
-          tasks_),
+      cache_(env.clock, kernel_, leaseRegistry_),
+      credits_(session_, tasks_),
+      accesses_(session_.clock(), options_.readOnly ? AccessTimes::NEVER : options_.accessTimes,
+                options_.accessTimesOfDirectories),
       oplog_(session_, cache_, tasks_),
-      directoryLeases_(
-          session_, kernel_, cache_, oplog_,
-          [&files = files_](InodeId ino) { return files.holds(ino); },
-          [&accesses = accesses_](InodeId ino) { return accesses.known(ino); }, tasks_),
+      directoryLeases_(session_, kernel_, cache_, oplog_, leaseRegistry_, accesses_, tasks_),
       writeBehind_(session_, cache_, oplog_, directoryLeases_, credits_, tasks_),
-      mutations_(
-          session_, kernel_, cache_, oplog_, directoryLeases_, writeBehind_,
-          [&leases = leases_](InodeId ino, uint64_t sequence) { leases.recall(ino, sequence); },
-          tasks_),
+      mutations_(session_, kernel_, cache_, oplog_, directoryLeases_, writeBehind_, tasks_),
       metadata_(session_, kernel_, cache_, oplog_),
       ranges_(session_, mutations_, tasks_),
-      accesses_(session_.clock(), options_.readOnly ? AccessTimes::NEVER : options_.accessTimes,
-                options_.accessTimesOfDirectories,
-                [this](std::vector<Accesses::Access> all) {
-                  return sendAccesses(mutations_, directoryLeases_, kj::mv(all));
-                }),
-      files_(session_.clock(), kernel_.inodes(), tasks_, options_.memoryBytes / 8,
+      accessSender_(directoryLeases_, mutations_),
+      files_(session_.clock(), kernel_.inodes(), leaseRegistry_, tasks_, options_.memoryBytes / 8,
              options_.kernelWaits),
       locks_(env, session_, oplog_, tasks_),
       sqlite_(locks_, kernel_.inodes()),
       flusher_(env_, session_, storage_, kernel_, oplog_, mutations_, metadata_, ranges_, accesses_,
                files_, tasks_),
-      leases_(env_, session_, storage_, kernel_, cache_, oplog_, directoryLeases_, mutations_,
-              metadata_, accesses_, files_, flusher_, tasks_),
-      bulkRelease_(env_.clock, directoryLeases_, files_, flusher_, leases_, tasks_),
+      leases_(env_, session_, cache_, directoryLeases_, mutations_, metadata_, files_, flusher_,
+              tasks_),
+      recalls_(env_, session_, storage_, kernel_, oplog_, directoryLeases_, metadata_, accesses_,
+               files_, flusher_, leases_, tasks_),
+      bulkRelease_(env_.clock, directoryLeases_, files_, flusher_, recalls_, tasks_),
       reader_(env_, session_, storage_, cache_, metadata_, files_.recentWrites(), tasks_,
               options_.readOnly ? nullptr : &leases_),
       seeker_(session_, storage_, metadata_, flusher_),
-      kernelCalls_(kernel_.inodes(), files_, reader_),
       attributes_(session_, kernel_, cache_, directoryLeases_, metadata_, accesses_, files_,
                   leases_, options_.readOnly),
       setter_(env_, kernel_, mutations_, accesses_, files_, locks_, flusher_, leases_, attributes_,
@@ -115,17 +96,17 @@ Client::Client(Env& env, VfsOptions options)
                  setter_, privileges_, journals_, blocks_, tasks_),
       copier_(session_, mutations_, metadata_, files_, flusher_, leases_, reader_, privileges_,
               writer_, tasks_),
+      kernelCalls_(kernel_.inodes(), files_, reader_),
       refs_(env_, session_, kernel_, directoryLeases_, ranges_, accesses_, files_, tasks_),
       openFiles_(session_, kernel_, accesses_, files_, locks_, sqlite_, flusher_, reader_, seeker_,
                  attributes_, setter_, writer_, allocator_, copier_, refs_, tasks_,
                  options_.directIo),
-      openRights_(session_, *this),
       lookups_(kernel_, cache_, directoryLeases_, metadata_, accesses_, files_, attributes_, refs_,
                tasks_),
       creator_(session_, kernel_, mutations_, metadata_, files_, sqlite_, leases_, setter_, xattrs_,
                refs_, openFiles_, lookups_),
       namespace_(session_, kernel_, cache_, oplog_, mutations_, metadata_, files_, sqlite_,
-                 flusher_, leases_, attributes_, refs_),
+                 flusher_, recalls_, attributes_, refs_),
       directories_(kernel_, cache_, directoryLeases_, metadata_, accesses_, files_, attributes_,
                    refs_),
       copies_(session_, storage_, metadata_, setter_, xattrs_, refs_, openFiles_, lookups_,
@@ -136,13 +117,18 @@ Client::Client(Env& env, VfsOptions options)
       pastTree_(metadata_),
       snaps_(attributes_, setter_, refs_, lookups_, namespace_, directories_, pastTree_,
              options_.snapName),
-      history_(metadata_, reader_, refs_, openFiles_, pastTree_, snaps_, *this, soft_),
+      router_(attributes_, xattrs_, refs_, lookups_, pastTree_, snaps_, soft_),
+      history_(metadata_, reader_, refs_, openFiles_, pastTree_, snaps_, router_, soft_),
       snapshots_(env_, metadata_, pastTree_, soft_, options_.readOnly),
-      housekeeper_(env_, oplog_, files_, locks_, flusher_, leases_, refs_, tasks_,
+      openRights_(session_, router_),
+      housekeeper_(env_, oplog_, files_, locks_, flusher_, recalls_, refs_, tasks_,
                    options_.memoryBytes / 8),
       events_(session_, kernel_, cache_, oplog_, directoryLeases_, writeBehind_, mutations_, locks_,
-              leases_, bulkRelease_, writer_, refs_, recovery_),
-      tasks_(*this) {
+              recalls_, bulkRelease_, writer_, refs_, recovery_),
+      tasks_(failureLog_) {
+  credits_.setListener(flusher_);
+  accesses_.setListener(accessSender_);
+  mutations_.setListener(recalls_);
   cache_.limit(options_.memoryBytes / 2 / kBytesPerName);
 }
 
@@ -150,7 +136,7 @@ Client::~Client() noexcept(false) {
   files_.beginClosing();
 }
 
-void Client::taskFailed(kj::Exception&& exception) {
+void Client::FailureLog::taskFailed(kj::Exception&& exception) {
   KJ_LOG(ERROR, "background work of the client failed", exception);
 }
 
@@ -271,22 +257,15 @@ kj::Promise<Outcome<FsStat>> Client::statfs(InodeId ino) {
 // --- lookups and the kernel's caches ---
 
 kj::Promise<Outcome<Attr>> Client::lookup(InodeId parent, std::string name, bool saved) {
-  if (name != ".") parent = snaps_.resolve(parent);
-  if (isPast(parent)) return soft_(pastTree_.lookup(parent, kj::mv(name)));
-  if (snaps_.isName(name)) return soft_(snaps_.lookup(parent, saved));
-  if (snaps_.isStored(parent)) return soft_(snaps_.lookupIn(parent, kj::mv(name), saved));
-  return soft_(lookups_.lookup(parent, kj::mv(name), saved));
+  return router_.lookup(parent, kj::mv(name), saved);
 }
 
 void Client::forget(InodeId ino, uint64_t lookups) {
-  if (!isPast(ino)) return refs_.forget(ino, lookups);
-  bool wasAlias = snaps_.resolve(ino) != ino;
-  pastTree_.forget(ino, lookups);
-  if (wasAlias && !pastTree_.isPlaceholder(ino)) snaps_.release(ino);
+  router_.forget(ino, lookups);
 }
 
 kj::Promise<Outcome<std::string>> Client::readlink(InodeId ino) {
-  return soft_(isPast(ino) ? pastTree_.readlink(ino) : lookups_.readlink(ino));
+  return router_.readlink(ino);
 }
 
 uint64_t Client::timeoutMs(Attr& attr) {
@@ -415,8 +394,7 @@ kj::Promise<Errno> Client::rename(InodeId fromParent, std::string fromName, Inod
 // --- attributes ---
 
 kj::Promise<Outcome<Attr>> Client::getattr(InodeId ino, int32_t tid) {
-  if (auto stored = snaps_.resolve(ino); stored != ino) return numbered(ino, getattr(stored, tid));
-  return soft_(isPast(ino) ? pastTree_.getattr(ino) : attributes_.stat(ino, tid));
+  return router_.getattr(ino, tid);
 }
 
 kj::Promise<Outcome<Attr>> Client::getattrToRead(InodeId ino, FileHandle handle, int32_t tid) {
@@ -438,15 +416,11 @@ kj::Promise<Outcome<Attr>> Client::setattr(InodeId ino, SetAttr set, kj::Maybe<F
 }
 
 kj::Promise<Outcome<kj::Array<kj::byte>>> Client::getxattr(InodeId ino, std::string name) {
-  ino = snaps_.resolve(ino);
-  if (isPast(ino)) return soft_(pastTree_.getxattr(ino, kj::mv(name)));
-  return soft_(xattrs_.get(ino, kj::mv(name)));
+  return router_.getxattr(ino, kj::mv(name));
 }
 
 kj::Promise<Outcome<std::vector<std::string>>> Client::listxattr(InodeId ino, Caller caller) {
-  ino = snaps_.resolve(ino);
-  if (isPast(ino)) return soft_(pastTree_.listxattr(ino, caller.uid == 0));
-  return soft_(xattrs_.list(ino, caller));
+  return router_.listxattr(ino, caller);
 }
 
 kj::Promise<Errno> Client::setxattr(InodeId ino, std::string name, kj::Array<kj::byte> value,

@@ -3,19 +3,20 @@
 // `soft`), and sends calls on inodes below `.snap` to history. Nothing refers back to it, and only client.cc includes this.
 //
 // Thread: the loop's. Owner: whoever called newVfs.
-// Invariant: each member uses only those declared before it, apart from the listeners that the constructor passes down.
+// Invariant: each member uses only those declared before it, apart from tasks_ and the listeners that are set after construction.
 
 #include "fuse-client/client/housekeeper.h"
+#include "fuse-client/client/open_rights.h"
 #include "fuse-client/client/session_events.h"
 #include "fuse-client/history/history_view.h"
 #include "fuse-client/history/snapshot_client.h"
+#include "fuse-client/meta/access_sender.h"
 #include "fuse-client/ops/kernel_calls.h"
-#include "fuse-client/ops/open_rights.h"
 #include "fuse-client/ops/quota_client.h"
 
 namespace dfs {
 
-class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
+class Client final : public Vfs {
  public:
   Client(Env& env, VfsOptions options);
   ~Client() noexcept(false) override;
@@ -97,6 +98,10 @@ class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
   std::string describe() override;
 
  private:
+  struct FailureLog final : kj::TaskSet::ErrorHandler {
+    void taskFailed(kj::Exception&& exception) override;
+  };
+
   template <typename T>
   Task<T> changeSnap(InodeId ino, Caller caller, kj::Function<kj::Promise<T>(InodeId)> change,
                      StoredSnaps::Cause cause = StoredSnaps::Cause::NEW_ENTRY);
@@ -109,7 +114,6 @@ class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
   Task<void> enterSubtree();
   Task<void> findRoot();
   Task<void> stop();
-  void taskFailed(kj::Exception&& exception) override;
 
   Env& env_;
   const VfsOptions options_;
@@ -120,26 +124,28 @@ class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
   StorageClient storage_;
   KernelCache kernel_;
   // meta/
+  LeaseRegistry leaseRegistry_;
   MetadataCache cache_;
   QuotaCredits credits_;
+  Accesses accesses_;
   OpLog oplog_;
   DirectoryLeases directoryLeases_;
   WriteBehind writeBehind_;
   Mutations mutations_;
   MetadataClient metadata_;
   Ranges ranges_;
-  Accesses accesses_;
+  AccessSender accessSender_;
   // file/
   FileTable files_;
   Locks locks_;
   SqliteFence sqlite_;
   Flusher flusher_;
   FileLeases leases_;
+  LeaseRecalls recalls_;
   BulkRelease bulkRelease_;
   Reader reader_;
   Seeker seeker_;
   // attr/
-  KernelCalls kernelCalls_;
   Attributes attributes_;
   AttributeSetter setter_;
   Xattrs xattrs_;
@@ -151,9 +157,9 @@ class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
   Allocator allocator_;
   RangeCopier copier_;
   // ops/
+  KernelCalls kernelCalls_;
   InodeRefs refs_;
   OpenFiles openFiles_;
-  OpenRights openRights_;
   Lookups lookups_;
   FileCreator creator_;
   Namespace namespace_;
@@ -164,11 +170,14 @@ class Client final : public Vfs, private kj::TaskSet::ErrorHandler {
   // history/
   PastTree pastTree_;
   StoredSnaps snaps_;
+  InodeRouter router_;
   HistoryView history_;
   SnapshotClient snapshots_;
   // client/
+  OpenRights openRights_;
   Housekeeper housekeeper_;
   SessionEvents events_;
+  FailureLog failureLog_;
   kj::TaskSet tasks_;  // the background work of all of them, so it is destroyed first
 };
 

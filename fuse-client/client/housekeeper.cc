@@ -13,14 +13,14 @@ constexpr uint64_t kBytesPerFile = 2'000;
 }  // namespace
 
 Housekeeper::Housekeeper(Env& env, OpLog& oplog, FileTable& files, Locks& locks, Flusher& flusher,
-                         FileLeases& leases, InodeRefs& refs, kj::TaskSet& tasks,
+                         LeaseRecalls& recalls, InodeRefs& refs, kj::TaskSet& tasks,
                          uint64_t memoryBytes)
     : env_(env),
       oplog_(oplog),
       files_(files),
       locks_(locks),
       flusher_(flusher),
-      leases_(leases),
+      recalls_(recalls),
       refs_(refs),
       tasks_(tasks),
       memoryBytes_(memoryBytes) {}
@@ -46,7 +46,7 @@ void Housekeeper::sweep() {
       tasks_.add(flusher_.publish(kj::addRef(*file)).ignoreResult());  // the file keeps its errors
     if (!file->idle()) continue;
     bool unused = now >= file->lastUsedMs() + (tight ? kTightReleaseMs : kIdleReleaseMs);
-    if (unused && file->held()) leases_.releaseIdle(*file);
+    if (unused && file->held()) recalls_.releaseIdle(*file);
     files_.evictIfUnused(*file);
   }
   locks_.forgetReleasedBefore(unsavedSinceMs);

@@ -4,9 +4,9 @@
 // Thread: the loop's. Owner: Client.
 
 #include "common/base/env.h"
-#include "fuse-client/file/file_leases.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/file/flusher.h"
+#include "fuse-client/file/lease_recalls.h"
 #include "fuse-client/file/locks.h"
 #include "fuse-client/meta/op_log.h"
 #include "fuse-client/ops/inode_refs.h"
@@ -16,7 +16,7 @@ namespace dfs {
 class Housekeeper {
  public:
   Housekeeper(Env& env, OpLog& oplog, FileTable& files, Locks& locks, Flusher& flusher,
-              FileLeases& leases, InodeRefs& refs, kj::TaskSet& tasks, uint64_t memoryBytes);
+              LeaseRecalls& recalls, InodeRefs& refs, kj::TaskSet& tasks, uint64_t memoryBytes);
   KJ_DISALLOW_COPY(Housekeeper);
 
   Task<void> run();  // for ever
@@ -29,7 +29,7 @@ class Housekeeper {
   FileTable& files_;
   Locks& locks_;
   Flusher& flusher_;
-  FileLeases& leases_;
+  LeaseRecalls& recalls_;
   InodeRefs& refs_;
   kj::TaskSet& tasks_;
   const uint64_t memoryBytes_;

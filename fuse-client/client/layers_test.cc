@@ -1,6 +1,6 @@
 // The client's lower layers against the fake cluster, without the objects above them.
 
-#include "fuse-client/file/file_leases.h"
+#include "fuse-client/file/lease_recalls.h"
 #include "fuse-client/file/reader.h"
 #include "fuse-client/write/block_writer.h"
 #include "tests/support/client/fake_cluster.h"
@@ -80,6 +80,8 @@ TEST(Session, ItsEndBeginsAnotherEraWithNewRequestIds) {
 
 struct DataPath : SessionAlone {
   DataPath() {
+    credits.setListener(flusher);
+    mutations.setListener(recalls);
     cluster.inodes[2].mode = 0644;
     start();
   }
@@ -97,28 +99,22 @@ struct DataPath : SessionAlone {
 
   StorageClient storage{env, session};
   KernelCache kernel{env.clock};
-  MetadataCache cache{env.clock, kernel};
+  LeaseRegistry registry;
+  MetadataCache cache{env.clock, kernel, registry};
+  QuotaCredits credits{session, *tasks};
+  Accesses accesses{env.clock, AccessTimes::NEVER, false};
   OpLog oplog{session, cache, *tasks};
-  DirectoryLeases directories{session,
-                              kernel,
-                              cache,
-                              oplog,
-                              [](InodeId) { return kj::Maybe<bool>(); },
-                              [](InodeId) { return kj::READY_NOW; },
-                              *tasks};
-  QuotaCredits credits{session, [](InodeId) { return kj::READY_NOW; }, *tasks};
+  DirectoryLeases directories{session, kernel, cache, oplog, registry, accesses, *tasks};
   WriteBehind writeBehind{session, cache, oplog, directories, credits, *tasks};
-  Mutations mutations{
-      session, kernel, cache, oplog, directories, writeBehind, [](InodeId, uint64_t) {}, *tasks};
+  Mutations mutations{session, kernel, cache, oplog, directories, writeBehind, *tasks};
   MetadataClient metadata{session, kernel, cache, oplog};
   Ranges ranges{session, mutations, *tasks};
-  Accesses accesses{env.clock, AccessTimes::NEVER, false,
-                    [](const std::vector<Accesses::Access>&) { return kj::READY_NOW; }};
-  FileTable files{session.clock(), kernel.inodes(), *tasks};
+  FileTable files{session.clock(), kernel.inodes(), registry, *tasks};
   Flusher flusher{env,      session, storage,  kernel, oplog, mutations,
                   metadata, ranges,  accesses, files,  *tasks};
-  FileLeases leases{env,       session,  storage,  kernel, cache,   oplog, directories,
-                    mutations, metadata, accesses, files,  flusher, *tasks};
+  FileLeases leases{env, session, cache, directories, mutations, metadata, files, flusher, *tasks};
+  LeaseRecalls recalls{env,      session,  storage, kernel,  oplog,  directories,
+                       metadata, accesses, files,   flusher, leases, *tasks};
   Reader reader{env, session, storage, cache, metadata, files.recentWrites(), *tasks};
   BlockWriter blocks{env, session, storage, kernel, oplog, metadata, ranges, credits, files};
 };
@@ -138,7 +134,7 @@ TEST(FileLeases, ARecallPublishesBeforeItReleases) {
   d.write("hello");
   EXPECT_EQ(d.read(), "hello");
   EXPECT_EQ(d.cluster.inodes[2].size, 0u);
-  d.leases.recall(InodeId(2), d.file()->leaseSequence());
+  d.recalls.recall(InodeId(2), d.file()->leaseSequence());
   d.world.pass(1000);
   EXPECT_EQ(d.cluster.inodes[2].holder, 0u);
   EXPECT_EQ(d.cluster.inodes[2].size, 5u);

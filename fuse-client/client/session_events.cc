@@ -7,7 +7,7 @@ namespace dfs {
 SessionEvents::SessionEvents(Session& session, KernelCache& kernel, MetadataCache& cache,
                              OpLog& oplog, DirectoryLeases& directoryLeases,
                              WriteBehind& writeBehind, Mutations& mutations, Locks& locks,
-                             FileLeases& leases, BulkRelease& bulkRelease, Writer& writer,
+                             LeaseRecalls& recalls, BulkRelease& bulkRelease, Writer& writer,
                              InodeRefs& refs, Recovery& recovery)
     : session_(session),
       kernel_(kernel),
@@ -17,7 +17,7 @@ SessionEvents::SessionEvents(Session& session, KernelCache& kernel, MetadataCach
       writeBehind_(writeBehind),
       mutations_(mutations),
       locks_(locks),
-      leases_(leases),
+      recalls_(recalls),
       bulkRelease_(bulkRelease),
       writer_(writer),
       refs_(refs),
@@ -34,7 +34,7 @@ void SessionEvents::attached(bool allowsWriteBehind) {
 
 Claims SessionEvents::claims() {
   Claims all;
-  leases_.addClaims(all);
+  recalls_.addClaims(all);
   directoryLeases_.addClaims(all);
   oplog_.addClaims(all);
   all.locks = locks_.claims();
@@ -75,7 +75,7 @@ kj::Maybe<OpLog::Replay> SessionEvents::replayFor(SessionId ended) {
 
 void SessionEvents::recall(InodeId ino, uint64_t sequence) {
   bulkRelease_.recalled(ino);
-  if (!directoryLeases_.recall(ino, sequence)) leases_.recall(ino, sequence);
+  if (!directoryLeases_.recall(ino, sequence)) recalls_.recall(ino, sequence);
 }
 
 std::vector<InodeId> SessionEvents::stillUsed(const std::vector<InodeId>& inos) {

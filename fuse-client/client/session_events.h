@@ -4,7 +4,7 @@
 // Thread: the loop's. Owner: Client.
 
 #include "fuse-client/file/bulk_release.h"
-#include "fuse-client/file/file_leases.h"
+#include "fuse-client/file/lease_recalls.h"
 #include "fuse-client/file/locks.h"
 #include "fuse-client/kernel/kernel_cache.h"
 #include "fuse-client/meta/directory_leases.h"
@@ -23,7 +23,7 @@ class SessionEvents final : public SessionListener {
  public:
   SessionEvents(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
                 DirectoryLeases& directoryLeases, WriteBehind& writeBehind, Mutations& mutations,
-                Locks& locks, FileLeases& leases, BulkRelease& bulkRelease, Writer& writer,
+                Locks& locks, LeaseRecalls& recalls, BulkRelease& bulkRelease, Writer& writer,
                 InodeRefs& refs, Recovery& recovery);
   KJ_DISALLOW_COPY(SessionEvents);
 
@@ -50,7 +50,7 @@ class SessionEvents final : public SessionListener {
   WriteBehind& writeBehind_;
   Mutations& mutations_;
   Locks& locks_;
-  FileLeases& leases_;
+  LeaseRecalls& recalls_;
   BulkRelease& bulkRelease_;
   Writer& writer_;
   InodeRefs& refs_;

@@ -37,7 +37,7 @@ Task<void> BulkRelease::releaseBetween(InodeId from, InodeId to) {
   }
   co_await kj::joinPromises(publishes.releaseAsArray());
   for (auto* file : files_.all(from, to)) {
-    if (isUnused(*file) && file->idle()) leases_.releaseIdle(*file);
+    if (isUnused(*file) && file->idle()) recalls_.releaseIdle(*file);
   }
   directoryLeases_.releaseIdleFiles(from, to);
 }

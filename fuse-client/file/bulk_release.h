@@ -4,19 +4,19 @@
 // Thread: the loop's. Owner: Client.
 // Invariant: a lease goes only as an idle one would: published first, and with the kernel's attributes expired.
 
-#include "fuse-client/file/file_leases.h"
+#include "fuse-client/file/lease_recalls.h"
 
 namespace dfs {
 
 class BulkRelease {
  public:
   BulkRelease(Clock& clock, DirectoryLeases& directoryLeases, FileTable& files, Flusher& flusher,
-              FileLeases& leases, kj::TaskSet& tasks)
+              LeaseRecalls& recalls, kj::TaskSet& tasks)
       : clock_(clock),
         directoryLeases_(directoryLeases),
         files_(files),
         flusher_(flusher),
-        leases_(leases),
+        recalls_(recalls),
         tasks_(tasks) {}
   KJ_DISALLOW_COPY(BulkRelease);
 
@@ -29,7 +29,7 @@ class BulkRelease {
   DirectoryLeases& directoryLeases_;
   FileTable& files_;
   Flusher& flusher_;
-  FileLeases& leases_;
+  LeaseRecalls& recalls_;
   kj::TaskSet& tasks_;
 
   uint64_t streakEndsMs_ = 0;  // bootMs

@@ -28,11 +28,11 @@ void File::takeResult(schema::Attr::Reader attr) {
 
 void File::cacheAttr(const Attr& attr) {
   attr_ = attr;
-  attrSequence_ = lease_->sequence();
+  lease_->attributesCached();
 }
 
 kj::Maybe<const Attr&> File::cachedAttr() const {
-  if (!held() || lease_->leaving() || attrSequence_ != lease_->sequence()) return nullptr;
+  if (!lease_->coversAttributes()) return nullptr;
   return attr_;
 }
 

@@ -10,12 +10,12 @@
 
 #include "fuse-client/file/appends.h"
 #include "fuse-client/file/contents.h"
-#include "fuse-client/file/file_lease.h"
 #include "fuse-client/file/growth.h"
 #include "fuse-client/file/kernel_file.h"
 #include "fuse-client/file/known_xattrs.h"
 #include "fuse-client/file/write_errors.h"
 #include "fuse-client/kernel/inode_map.h"
+#include "fuse-client/meta/file_lease.h"
 
 #include <map>
 #include <set>
@@ -24,7 +24,8 @@ namespace dfs {
 
 class File final : public kj::Refcounted {
  public:
-  File(InodeId ino, KernelSide& side) : ino_(ino), side_(side) {}
+  File(InodeId ino, KernelSide& side, kj::Own<FileLease> lease)
+      : ino_(ino), side_(side), lease_(kj::mv(lease)) {}
 
   InodeId ino() const { return ino_; }
   uint32_t blockBytes() const { return blockBytes_; }  // never changes; 0: not known yet
@@ -59,7 +60,6 @@ class File final : public kj::Refcounted {
   bool lacksCapability() const { return held() && xattrs_.noCapability(); }
 
   void cacheAttr(const Attr& attr);
-  void invalidateAttr() { attrSequence_ = 0; }
   kj::Maybe<const Attr&> cachedAttr() const;
   // As last given to the kernel under this lease; only the access time may differ. Null while the lease is being returned.
 
@@ -143,12 +143,11 @@ class File final : public kj::Refcounted {
   uint32_t blockBytes_ = 0;
   uint64_t lastUsedMs_ = 0;
 
-  kj::Own<FileLease> lease_ = kj::refcounted<FileLease>();
+  kj::Own<FileLease> lease_;
   Contents contents_;
   Ownership ownership_;
   KnownXattrs xattrs_;
   Attr attr_;
-  uint64_t attrSequence_ = 0;  // of the lease under which attr_ was cached
 
   FifoLock ops_;
   FifoLock publishing_;

@@ -8,7 +8,7 @@ File* FileTable::findActive(InodeId ino) {
 }
 
 File* FileTable::add(InodeId ino, const CachedPages::Summary& cache) {
-  auto& file = files_[ino] = unlisted(ino);
+  auto& file = files_[ino] = kj::refcounted<File>(ino, kernel_, leases_.add(ino));
   file->lease().drop(lastEvictedDrop_);
   if (auto* view = inodes_.view(ino)) file->kernel().restore(*view, cache);
   return file.get();
@@ -50,6 +50,7 @@ void FileTable::evictIfUnused(File& file) {
   }
   lastEvictedDrop_ = kj::max(lastEvictedDrop_, file.lease().dropNumber());
   written_.erase(ino);
+  leases_.remove(ino);
   files_.erase(ino);
 }
 
@@ -141,12 +142,6 @@ bool FileTable::anyUnsaved() {
 }
 
 // --- leases ---
-
-kj::Maybe<bool> FileTable::holds(InodeId ino) {
-  auto file = findActive(ino);
-  if (file == nullptr || !file->held()) return nullptr;
-  return !file->lease().recalled();
-}
 
 void FileTable::dropLease(File& file) {
   file.io().restartReads();  // a block read under this grant is thrown away (G3)

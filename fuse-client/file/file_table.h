@@ -9,6 +9,7 @@
 
 #include "fuse-client/file/file.h"
 #include "fuse-client/file/recent_writes.h"
+#include "fuse-client/meta/lease_registry.h"
 #include "fuse-client/remote/cluster_clock.h"
 
 #include <map>
@@ -19,10 +20,11 @@ namespace dfs {
 
 class FileTable {
  public:
-  FileTable(ClusterClock& clock, InodeMap& inodes, kj::TaskSet& tasks,
+  FileTable(ClusterClock& clock, InodeMap& inodes, LeaseRegistry& leases, kj::TaskSet& tasks,
             uint64_t recentWriteBytes = 0, KernelWaits waits = {})
       : clock_(clock),
         inodes_(inodes),
+        leases_(leases),
         window_(clock),
         recentWrites_(recentWriteBytes),
         kernel_{clock, window_, tasks, nullptr, nullptr, waits} {}
@@ -44,7 +46,7 @@ class FileTable {
   File* findActive(InodeId ino);   // null also if there is only a summary
   kj::Own<File> get(InodeId ino);  // creates it if need be
   kj::Own<File> unlisted(InodeId ino) {
-    return kj::refcounted<File>(ino, kernel_);
+    return kj::refcounted<File>(ino, kernel_, kj::refcounted<FileLease>());
   }                          // find() does not return it
   std::vector<File*> all(InodeId from = InodeId(), InodeId to = InodeId(UINT64_MAX));
   // The active ones, by inode number; valid until the next wait.
@@ -79,7 +81,6 @@ class FileTable {
   bool anyUnsaved();  // or has an error that was not reported
 
   // --- leases
-  kj::Maybe<bool> holds(InodeId ino);  // null: no lease; false: it is recalled
   void dropLease(File& file);
   uint64_t ticket() const { return kernel_.ticket; }
   // Rises with each event that can overtake attributes that are being fetched.
@@ -97,6 +98,7 @@ class FileTable {
 
   ClusterClock& clock_;
   InodeMap& inodes_;
+  LeaseRegistry& leases_;
   WriteWindow window_;
   RecentWrites recentWrites_;
   KernelSide kernel_;

@@ -24,7 +24,8 @@ struct Table : kj::TaskSet::ErrorHandler {
   ClusterClock clock{process->env.clock};
   InodeMap inodes;
   kj::TaskSet tasks{*this};
-  FileTable files{clock, inodes, tasks};
+  LeaseRegistry leases;
+  FileTable files{clock, inodes, leases, tasks};
 };
 
 TEST(FileTable, AFileStaysWhileItIsOpenOrHasAnUnreportedError) {

@@ -17,7 +17,7 @@
 
 namespace dfs {
 
-class Flusher {
+class Flusher final : public QuotaCredits::Listener {
  public:
   Flusher(Env& env, Session& session, StorageClient& storage, KernelCache& kernel, OpLog& oplog,
           Mutations& mutations, MetadataClient& metadata, Ranges& ranges, Accesses& accesses,
@@ -26,7 +26,7 @@ class Flusher {
 
   kj::Promise<Errno> publish(kj::Own<File> file);
   // All writes that were answered before this call. Runs to its end even if the promise is dropped. Does nothing without the lease.
-  kj::Promise<void> commitCharged(InodeId quota);  // as QuotaCredits::Flush
+  kj::Promise<void> commitCharged(InodeId quota) override;
   Task<Errno> publishNow(kj::Own<File> file, bool lock);
   // Does not wait for writes in flight. lock: false if the caller holds file->publishing().
   bool mayLeaveMetadata(File& file);

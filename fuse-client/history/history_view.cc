@@ -5,8 +5,8 @@
 namespace dfs {
 
 HistoryView::HistoryView(MetadataClient& metadata, Reader& reader, InodeRefs& refs,
-                         OpenFiles& openFiles, PastTree& tree, StoredSnaps& snaps, Vfs& vfs,
-                         SoftTimeout soft)
+                         OpenFiles& openFiles, PastTree& tree, StoredSnaps& snaps,
+                         InodeRouter& router, SoftTimeout soft)
     : metadata_(metadata),
       reader_(reader),
       refs_(refs),
@@ -14,7 +14,7 @@ HistoryView::HistoryView(MetadataClient& metadata, Reader& reader, InodeRefs& re
       tree_(tree),
       snaps_(snaps),
       soft_(soft),
-      userView_(metadata, tree, snaps, vfs, soft) {}
+      userView_(metadata, tree, snaps, router, soft) {}
 
 PastScope HistoryView::confined(PastScope scope) {
   scope.directory = snaps_.resolve(scope.directory);

@@ -12,7 +12,7 @@ namespace dfs {
 class HistoryView final : public Past {
  public:
   HistoryView(MetadataClient& metadata, Reader& reader, InodeRefs& refs, OpenFiles& openFiles,
-              PastTree& tree, StoredSnaps& snaps, Vfs& vfs, SoftTimeout soft);
+              PastTree& tree, StoredSnaps& snaps, InodeRouter& router, SoftTimeout soft);
   KJ_DISALLOW_COPY(HistoryView);
 
   // As the Vfs's, for inodes of the PastTree. They do not time out.

@@ -55,7 +55,7 @@ kj::Promise<Outcome<Attr>> SnapView::lookup(InodeId parent, std::string name, bo
                                             Caller caller) {
   auto directory = snaps_.resolve(parent);
   if (PastTree::has(directory) || name == "." || name == ".." || parseTime(name))
-    return vfs_.lookup(parent, kj::mv(name), saved);
+    return router_.lookup(parent, kj::mv(name), saved);
   if (snaps_.isName(name)) return soft_(lookupSnap(directory, kj::mv(name), saved, kj::mv(caller)));
   return soft_(lookupInStored(directory, kj::mv(name), saved, kj::mv(caller)));
 }
@@ -66,7 +66,7 @@ Task<bool> SnapView::hidesSnapshots(InodeId parent, Attr stored, Caller caller) 
   if (stored.kind == schema::Kind::DIRECTORY) {
     Outcome<Acl> acl = Acl();
     if (stored.xattrs) {
-      auto value = co_await vfs_.getxattr(stored.ino, std::string(kAccessAclName));
+      auto value = co_await router_.getxattr(stored.ino, std::string(kAccessAclName));
       if (value.ok()) acl = Acl::parse(*value);
     }
     if (acl.ok() && permits(stored, *acl, caller, R_OK | X_OK)) co_return false;
@@ -79,10 +79,10 @@ Task<bool> SnapView::hidesSnapshots(InodeId parent, Attr stored, Caller caller) 
 
 Task<Outcome<Attr>> SnapView::lookupSnap(InodeId parent, std::string name, bool saved,
                                          Caller caller) {
-  auto found = co_await vfs_.lookup(parent, name, saved);
+  auto found = co_await router_.lookup(parent, name, saved);
   if (!found.ok()) co_return found.err();
   bool isReturned = false;
-  KJ_DEFER(if (!isReturned) vfs_.forget(found->ino, 1));
+  KJ_DEFER(if (!isReturned) router_.forget(found->ino, 1));
   bool hides = co_await hidesSnapshots(parent, *found, caller);
   if (hides) co_return co_await tree_.substituteSnapOf(parent);
   isReturned = true;
@@ -96,7 +96,7 @@ Task<Outcome<Attr>> SnapView::lookupInStored(InodeId stored, std::string name, b
     auto snapshot = co_await tree_.directoryAt(*parent, name, stored);
     if (snapshot.err() != Errno::NO_ENT) co_return kj::mv(snapshot);
   }
-  co_return co_await vfs_.lookup(stored, name, saved);
+  co_return co_await router_.lookup(stored, name, saved);
 }
 
 // --- listings ---

@@ -9,6 +9,7 @@
 //
 // Thread: the loop's. Owner: HistoryView; the arguments outlive it.
 
+#include "fuse-client/history/inode_router.h"
 #include "fuse-client/history/stored_snaps.h"
 #include "fuse-client/vfs/soft_timeout.h"
 
@@ -18,8 +19,9 @@ namespace dfs {
 
 class SnapView final : public UserView {
  public:
-  SnapView(MetadataClient& metadata, PastTree& tree, StoredSnaps& snaps, Vfs& vfs, SoftTimeout soft)
-      : metadata_(metadata), tree_(tree), snaps_(snaps), vfs_(vfs), soft_(soft) {}
+  SnapView(MetadataClient& metadata, PastTree& tree, StoredSnaps& snaps, InodeRouter& router,
+           SoftTimeout soft)
+      : metadata_(metadata), tree_(tree), snaps_(snaps), router_(router), soft_(soft) {}
   KJ_DISALLOW_COPY(SnapView);
 
   kj::Promise<Errno> mayEnter(InodeId directory, Caller caller) override;
@@ -50,7 +52,7 @@ class SnapView final : public UserView {
   MetadataClient& metadata_;
   PastTree& tree_;
   StoredSnaps& snaps_;
-  Vfs& vfs_;
+  InodeRouter& router_;
   const SoftTimeout soft_;
   std::map<Walker, Walk> walks_;
   std::deque<Walker> walkOrder_;  // the keys of walks_, oldest first; bounded

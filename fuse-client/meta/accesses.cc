@@ -2,7 +2,6 @@
 
 #include "common/base/limits.h"
 #include "common/posix/file_time.h"
-#include "fuse-client/meta/mutations.h"
 
 #include <utility>
 
@@ -14,12 +13,8 @@ constexpr int64_t kOldSec = 24 * 3600;
 
 }  // namespace
 
-Accesses::Accesses(Clock& clock, AccessTimes rule, bool ofDirectories, Tell tell)
-    : clock_(clock),
-      rule_(rule),
-      ofDirectories_(ofDirectories),
-      tell_(kj::mv(tell)),
-      tasks_(*this) {}
+Accesses::Accesses(Clock& clock, AccessTimes rule, bool ofDirectories)
+    : clock_(clock), rule_(rule), ofDirectories_(ofDirectories), tasks_(*this) {}
 
 void Accesses::taskFailed(kj::Exception&& e) {
   KJ_LOG(ERROR, "an access time could not be updated", e);
@@ -81,7 +76,8 @@ Task<void> Accesses::tellSome() {
     untold_.erase(first);
     order_.pop_front();
   }
-  co_await tell_(kj::mv(some));
+  auto& listener = KJ_ASSERT_NONNULL(listener_);
+  co_await listener.accessesDue(kj::mv(some));
 }
 
 bool Accesses::pending(kj::Maybe<InodeId> ino) const {
@@ -105,21 +101,6 @@ Task<void> Accesses::awaitKnown(kj::Maybe<InodeId> ino) {
   // What is read meanwhile is not waited for: that may never end.
   auto until = rounds_ + 2 + order_.size() / kAccessesPerCommandMax;
   while (pending(ino) && rounds_ < until) co_await told_.next();
-}
-
-Task<void> sendAccesses(Mutations& mutations, DirectoryLeases& leases,
-                        std::vector<Accesses::Access> all) {
-  // The name server drops an access from before the last change. Predicted changes do not wait for it, but it may have been shown.
-  for (auto& one : all) one.at = kj::max(one.at, leases.lastOwnChange(one.ino));
-  co_await mutations.apply([all = kj::mv(all)](schema::Command::Builder command) {
-    command.initCredentials();
-    auto list = command.getDo().initAccessed(static_cast<uint32_t>(all.size()));
-    for (uint32_t i = 0; i < list.size(); ++i) {
-      list[i].setIno(all[i].ino.value);
-      toWire(all[i].at, list[i].initAt());
-    }
-  });
-  // Not told: the session has ended. Nobody has been promised a time of access.
 }
 
 }  // namespace dfs

@@ -30,10 +30,14 @@ class Accesses : private kj::TaskSet::ErrorHandler {
     InodeId ino;
     Time at;
   };
-  using Tell = kj::Function<kj::Promise<void>(std::vector<Access>)>;
-  // At most kAccessesPerCommandMax, to the name server. Its errors are its own matter.
+  class Listener {
+   public:
+    virtual kj::Promise<void> accessesDue(std::vector<Access> all) = 0;
+    // Sends at most kAccessesPerCommandMax to the name server, and handles its own errors.
+  };
 
-  Accesses(Clock& clock, AccessTimes rule, bool ofDirectories, Tell tell);
+  Accesses(Clock& clock, AccessTimes rule, bool ofDirectories);
+  void setListener(Listener& listener) { listener_ = listener; }  // before the first access
 
   void disable() { rule_ = AccessTimes::NEVER; }
   void seen(Attr attr);
@@ -55,7 +59,7 @@ class Accesses : private kj::TaskSet::ErrorHandler {
   Clock& clock_;
   AccessTimes rule_;
   const bool ofDirectories_;
-  Tell tell_;
+  kj::Maybe<Listener&> listener_;
   std::map<InodeId, Time> due_;  // with the last change that was seen
   std::map<InodeId, Time> untold_;
   std::deque<InodeId> order_;  // of these, as they came
@@ -67,10 +71,5 @@ class Accesses : private kj::TaskSet::ErrorHandler {
   Signal told_;
   kj::TaskSet tasks_;
 };
-
-class DirectoryLeases;
-class Mutations;
-Task<void> sendAccesses(Mutations& mutations, DirectoryLeases& leases,
-                        std::vector<Accesses::Access> all);  // a Tell
 
 }  // namespace dfs

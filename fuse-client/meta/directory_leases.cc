@@ -151,7 +151,7 @@ void DirectoryLeases::removed(InodeId ino) {
 Task<void> DirectoryLeases::giveBack(std::vector<Lease> leaving) {
   auto era = session_.era();
   auto accesses = KJ_MAP(lease, leaving) {
-    return accessSent_(lease.ino);
+    return accesses_.known(lease.ino);
   };
   co_await oplog_.caughtUp();
   co_await kj::joinPromises(kj::mv(accesses));
@@ -205,7 +205,7 @@ kj::Maybe<bool> DirectoryLeases::holds(InodeId ino) {
 
 bool DirectoryLeases::isExclusive(InodeId ino) {
   KJ_IF_MAYBE(held, holds(ino)) return *held;
-  return holdsFile_(ino).orDefault(false);
+  return fileLeases_.isExclusive(ino);
 }
 
 Time DirectoryLeases::lastOwnChange(InodeId ino) {
@@ -221,7 +221,7 @@ kj::Maybe<kj::Promise<void>> DirectoryLeases::accessesSent(schema::Command::Read
   if (!ofNames && !what.isSetxattr()) return nullptr;
   kj::Vector<kj::Promise<void>> sent;
   for (auto& one : cache_.touched(command)) {
-    if (isLeased(one.ino)) sent.add(accessSent_(one.ino));
+    if (isLeased(one.ino)) sent.add(accesses_.known(one.ino));
   }
   if (sent.empty()) return nullptr;
   return kj::joinPromises(sent.releaseAsArray());

@@ -5,9 +5,11 @@
 // Thread: the loop's. Owner: Client.
 // Invariants:
 //   1. A lease that is being returned no longer counts as held. It is released after all commands that were queued under it.
-//   2. A file that is being written has its lease in FileLeases, not here.
+//   2. A file that is being written has its lease in the LeaseRegistry, not here.
 
 #include "common/posix/acl.h"
+#include "fuse-client/meta/accesses.h"
+#include "fuse-client/meta/lease_registry.h"
 #include "fuse-client/meta/op_log.h"
 
 #include <map>
@@ -19,16 +21,14 @@ namespace dfs {
 class DirectoryLeases {
  public:
   DirectoryLeases(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
-                  kj::Function<kj::Maybe<bool>(InodeId)> holdsFile,
-                  kj::Function<kj::Promise<void>(InodeId)> accessSent, kj::TaskSet& tasks)
+                  const LeaseRegistry& fileLeases, Accesses& accesses, kj::TaskSet& tasks)
       : session_(session),
         kernel_(kernel),
         cache_(cache),
         oplog_(oplog),
-        holdsFile_(kj::mv(holdsFile)),
-        accessSent_(kj::mv(accessSent)),
+        fileLeases_(fileLeases),
+        accesses_(accesses),
         tasks_(tasks) {}
-  // holdsFile: FileTable::holds(). accessSent: Accesses::known().
   KJ_DISALLOW_COPY(DirectoryLeases);
 
   class Question {
@@ -107,7 +107,7 @@ class DirectoryLeases {
   };
 
   bool hasRoom() const;
-  bool isLeased(InodeId ino) { return find(ino) != nullptr || holdsFile_(ino) != nullptr; }
+  bool isLeased(InodeId ino) { return find(ino) != nullptr || fileLeases_.isHeld(ino); }
   kj::Maybe<bool> holds(InodeId ino);  // null: it is none of these
   void put(InodeId ino, uint64_t sequence, InodeId in);
   One* find(InodeId ino);
@@ -121,8 +121,8 @@ class DirectoryLeases {
   KernelCache& kernel_;
   MetadataCache& cache_;
   OpLog& oplog_;
-  kj::Function<kj::Maybe<bool>(InodeId)> holdsFile_;
-  kj::Function<kj::Promise<void>(InodeId)> accessSent_;
+  const LeaseRegistry& fileLeases_;
+  Accesses& accesses_;
   kj::TaskSet& tasks_;
   std::map<InodeId, One> all_;
   uint32_t questions_ = 0;

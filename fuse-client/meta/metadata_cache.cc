@@ -327,7 +327,8 @@ void MetadataCache::Change::answered(schema::Command::Reader command,
   auto attr = answer.getAttr();
   auto parent = answer.getParent();
   InodeId ino(attr.getIno()), directory(parent.getIno());
-  cache_.moved_(ino);  // the command may have known it by a name alone
+  // The command may have known it by a name alone.
+  KJ_IF_MAYBE(leases, cache_.leases_) leases->invalidateAttributes(ino);
   cache_.makeRoom();
   for (auto one : answer.getAccessed()) {
     if (cache_.mayKeep(keep, InodeId(one.getIno()))) cache_.keepAttributes(one);
@@ -407,7 +408,7 @@ void MetadataCache::forgetInode(uint64_t ino) {
   auto directory = directories_.find(ino);
   if (directory != directories_.end()) forgetListing(directory->second);
   kernel_.directoryTimeouts().end(InodeId(ino));
-  moved_(InodeId(ino));
+  KJ_IF_MAYBE(leases, leases_) leases->invalidateAttributes(InodeId(ino));
 }
 
 void MetadataCache::forgetNames(uint64_t ino) {

@@ -13,6 +13,7 @@
 #include "common/base/env.h"
 #include "common/posix/touched.h"
 #include "fuse-client/kernel/kernel_cache.h"
+#include "fuse-client/meta/lease_registry.h"
 
 #include <rpc-schema/namespace.capnp.h>
 
@@ -43,9 +44,9 @@ class MetadataCache {
     const bool predicted_;
   };
 
-  MetadataCache(Clock& clock, KernelCache& kernel, kj::Function<void(InodeId)> moved = [](InodeId) {})
-      : clock_(clock), kernel_(kernel), moved_(kj::mv(moved)) {}
-  // moved: hears of each inode whose attributes may be others from now on.
+  MetadataCache(Clock& clock, KernelCache& kernel, kj::Maybe<LeaseRegistry&> leases = nullptr)
+      : clock_(clock), kernel_(kernel), leases_(leases) {}
+  // leases: attributes that are cached under these are invalidated together with those here.
   void limit(size_t most) { most_ = most; }
   // Names, inodes, targets of links, of each so many: then the eighth that was used least recently is evicted.
   KJ_DISALLOW_COPY(MetadataCache);
@@ -173,7 +174,7 @@ class MetadataCache {
   Clock& clock_;
   KernelCache& kernel_;
   size_t most_ = 100'000;
-  kj::Function<void(InodeId)> moved_;
+  kj::Maybe<LeaseRegistry&> leases_;
   uint64_t answers_ = 0;
   uint64_t prefetchHits_ = 0;
   uint64_t lastSince_ = 0;

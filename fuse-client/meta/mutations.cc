@@ -17,15 +17,13 @@ bool isTriedAgain(Errno err) {
 }  // namespace
 
 Mutations::Mutations(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
-                     DirectoryLeases& leases, WriteBehind& writeBehind, Decline decline,
-                     kj::TaskSet& tasks)
+                     DirectoryLeases& leases, WriteBehind& writeBehind, kj::TaskSet& tasks)
     : session_(session),
       directoryTimeouts_(kernel.directoryTimeouts()),
       cache_(cache),
       oplog_(oplog),
       leases_(leases),
       writeBehind_(writeBehind),
-      decline_(kj::mv(decline)),
       tasks_(tasks) {}
 
 kj::Promise<Applied> Mutations::apply(Fill fill, kj::Maybe<uint64_t> onlyEra) {
@@ -201,7 +199,7 @@ void Mutations::takeGrant(schema::Session::ApplyResults::Reader answer, bool isW
     acknowledge(ino, grant.getSequence(), true);
   } else if (!isWanted) {
     // Whoever asked has gone: nobody would ever acknowledge the grant, or give it back.
-    decline_(ino, grant.getSequence());
+    KJ_ASSERT_NONNULL(listener_).grantAbandoned(ino, grant.getSequence());
   }
 }
 

@@ -11,13 +11,16 @@ namespace dfs {
 class Mutations {
  public:
   using Fill = kj::Function<void(schema::Command::Builder)>;
-  using Decline = kj::Function<void(
-      InodeId file,
-      uint64_t sequence)>;  // returns a lease that was granted to a caller who has gone
+  class Listener {
+   public:
+    virtual void grantAbandoned(InodeId file, uint64_t sequence) = 0;
+    // A lease was granted to a caller who has gone, and must be released.
+  };
 
   Mutations(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
-            DirectoryLeases& leases, WriteBehind& writeBehind, Decline decline, kj::TaskSet& tasks);
+            DirectoryLeases& leases, WriteBehind& writeBehind, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Mutations);
+  void setListener(Listener& listener) { listener_ = listener; }  // before the first mutation
 
   kj::Promise<Applied> apply(Fill fill, kj::Maybe<uint64_t> onlyEra = nullptr);
   // Dropping the promise does not stop what has been sent. onlyEra: what depends on a lease must not be sent by a later session (IO).
@@ -54,7 +57,7 @@ class Mutations {
   OpLog& oplog_;
   DirectoryLeases& leases_;
   WriteBehind& writeBehind_;
-  Decline decline_;
+  kj::Maybe<Listener&> listener_;
   kj::TaskSet& tasks_;
   std::vector<Grant> grants_;  // to be acknowledged with the next command
   bool sendingGrants_ = false;

@@ -84,7 +84,7 @@ Task<Outcome<QuotaCharge>> QuotaCredits::chargeBytes(InodeId quota,
     } else {
       refusedMs = now;
       // The queue may also wait for this write.
-      co_await flush_(quota).exclusiveJoin(after(kPublishAfterMs));
+      co_await listener().commitCharged(quota).exclusiveJoin(after(kPublishAfterMs));
     }
   }
 }
@@ -130,7 +130,7 @@ Task<Outcome<uint32_t>> QuotaCredits::report(QuotaAccount& account, uint64_t nee
   account.credit = account.tight ? granted : account.credit + granted;
   account.starved = !granted.covers(wanted);
   if (account.tight || account.charged.bytes > kReservedBytesMax / 2)
-    tasks_.add(flush_(account.quota));
+    tasks_.add(listener().commitCharged(account.quota));
   co_return answer.getPatienceMs();
 }
 

@@ -44,12 +44,15 @@ class QuotaCharge {
 
 class QuotaCredits {
  public:
-  using Flush = kj::Function<kj::Promise<void>(InodeId quota)>;
-  // Begins to commit all that is charged there. Resolves when queued removals have been sent.
+  class Listener {
+   public:
+    virtual kj::Promise<void> commitCharged(InodeId quota) = 0;
+    // Begins to commit all that is charged there. Resolves when queued removals have been sent.
+  };
 
-  QuotaCredits(Session& session, Flush flush, kj::TaskSet& tasks)
-      : session_(session), flush_(kj::mv(flush)), tasks_(tasks) {}
+  QuotaCredits(Session& session, kj::TaskSet& tasks) : session_(session), tasks_(tasks) {}
   KJ_DISALLOW_COPY(QuotaCredits);
+  void setListener(Listener& listener) { listener_ = listener; }  // before the first charge
 
   // `quota` is the nearest one, as a lease names it; under 0 everything is free.
   kj::Maybe<QuotaCharge> tryCharge(InodeId quota, Usage amount);
@@ -64,6 +67,7 @@ class QuotaCredits {
   void dropCredit();  // the name server may not know of it any more
 
  private:
+  Listener& listener() { return KJ_ASSERT_NONNULL(listener_); }
   QuotaAccount& accountOf(InodeId quota);
   kj::Maybe<QuotaCharge> tryOverdraw(InodeId quota, uint64_t bytes);
   Usage targetOf(const QuotaAccount& account);
@@ -73,7 +77,7 @@ class QuotaCredits {
   kj::Promise<void> after(uint64_t ms);
 
   Session& session_;
-  Flush flush_;
+  kj::Maybe<Listener&> listener_;
   kj::TaskSet& tasks_;
   std::map<InodeId, kj::Own<QuotaAccount>> accounts_;
   std::map<InodeId, uint64_t> overdrawnBytes_;  // outlives idle accounts

@@ -22,7 +22,7 @@ void advancePast(ClusterClock& clock, const Applied& applied) {
 
 Namespace::Namespace(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
                      Mutations& mutations, MetadataClient& metadata, FileTable& files,
-                     SqliteFence& sqlite, Flusher& flusher, FileLeases& leases,
+                     SqliteFence& sqlite, Flusher& flusher, LeaseRecalls& recalls,
                      Attributes& attributes, InodeRefs& refs)
     : session_(session),
       kernel_(kernel),
@@ -33,7 +33,7 @@ Namespace::Namespace(Session& session, KernelCache& kernel, MetadataCache& cache
       files_(files),
       sqlite_(sqlite),
       flusher_(flusher),
-      leases_(leases),
+      recalls_(recalls),
       attributes_(attributes),
       refs_(refs) {}
 
@@ -117,7 +117,7 @@ Task<Outcome<Attr>> Namespace::addEntry(Caller caller, Mutations::Fill fill) {
   auto grant = response.getGrant();
   bool granted = grant.getLease() == schema::Lease::EXCLUSIVE && applied.era == session_.era() &&
                  attr.kind == schema::Kind::FILE;
-  if (granted) leases_.decline(attr.ino, grant.getSequence());  // nothing is opened here
+  if (granted) recalls_.decline(attr.ino, grant.getSequence());  // nothing is opened here
   if (!attr.ino) co_return Errno::STALE;  // made, and removed by somebody else since
   InodeRefs::Counted counted(refs_, attr);
   auto told = co_await attributes_.deliver(attr, fromWire(response.getAttr().getDataVersion()),

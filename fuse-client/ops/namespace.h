@@ -5,9 +5,9 @@
 // Invariant: a file's writes are durable before it gets another name or replaces something (O3).
 
 #include "fuse-client/attr/attributes.h"
-#include "fuse-client/file/file_leases.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/file/flusher.h"
+#include "fuse-client/file/lease_recalls.h"
 #include "fuse-client/file/sqlite_fence.h"
 #include "fuse-client/kernel/kernel_cache.h"
 #include "fuse-client/meta/metadata_cache.h"
@@ -23,7 +23,7 @@ class Namespace {
  public:
   Namespace(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
             Mutations& mutations, MetadataClient& metadata, FileTable& files, SqliteFence& sqlite,
-            Flusher& flusher, FileLeases& leases, Attributes& attributes, InodeRefs& refs);
+            Flusher& flusher, LeaseRecalls& recalls, Attributes& attributes, InodeRefs& refs);
   KJ_DISALLOW_COPY(Namespace);
 
   kj::Promise<Outcome<Attr>> mknod(InodeId parent, std::string name, schema::Kind kind,
@@ -57,7 +57,7 @@ class Namespace {
   FileTable& files_;
   SqliteFence& sqlite_;
   Flusher& flusher_;
-  FileLeases& leases_;
+  LeaseRecalls& recalls_;
   Attributes& attributes_;
   InodeRefs& refs_;
 };

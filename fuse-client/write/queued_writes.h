@@ -5,7 +5,7 @@
 // Thread: the loop's. Owner: BlockWriter, for longer than any Entry. Offsets are within the block.
 // Invariant: a write is merged at most once, and only while its lease is good.
 
-#include "fuse-client/file/file_lease.h"
+#include "fuse-client/meta/file_lease.h"
 
 #include <list>
 #include <map>

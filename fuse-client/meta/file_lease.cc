@@ -1,4 +1,4 @@
-#include "fuse-client/file/file_lease.h"
+#include "fuse-client/meta/file_lease.h"
 
 #include <utility>
 

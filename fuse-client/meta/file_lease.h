@@ -4,7 +4,7 @@
 //
 //   none -> asked for -> held -> recalled -> none
 //
-// Thread: the loop's. Owner: File, and each LeaseUse. Times are bootMs; an era counts the mount's sessions.
+// Thread: the loop's. Owner: LeaseRegistry, File, and each LeaseUse. Times are bootMs; an era counts the mount's sessions.
 // Invariants:
 //   1. It is asked for once at a time, and not while it is being given back.
 //   2. A grant that was given up, or whose recall came first, is never taken (G1).
@@ -37,6 +37,11 @@ class FileLease : public kj::Refcounted {
   kj::Promise<void> next() { return changed_.next(); }
   // Its last use has ended, it was dropped, or a recall is over.
 
+  // --- whether the attributes that File has cached are still current
+  void attributesCached() { attrSequence_ = sequence_; }
+  void invalidateAttributes() { attrSequence_ = 0; }
+  bool coversAttributes() const { return held() && !leaving() && attrSequence_ == sequence_; }
+
   // --- getting it
   kj::Own<LeaseUse> use();  // REQUIRES: held()
   kj::Promise<Outcome<kj::Own<LeaseUse>>> awaitUse();  // until endAsking()
@@ -56,6 +61,7 @@ class FileLease : public kj::Refcounted {
   friend class LeaseUse;
 
   uint64_t sequence_ = 0;
+  uint64_t attrSequence_ = 0;  // of the grant under which attributes were cached
   uint64_t transitions_ = 0;
   uint64_t givenUp_ = 0;
   uint64_t era_ = 0;

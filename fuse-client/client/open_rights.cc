@@ -1,4 +1,4 @@
-#include "fuse-client/ops/open_rights.h"
+#include "fuse-client/client/open_rights.h"
 
 #include "common/posix/inode_rules.h"
 #include "common/posix/xattr.h"
@@ -36,14 +36,14 @@ bool OpenRights::applies(int flags, const Caller& caller) const {
 }
 
 Task<Errno> OpenRights::check(InodeId ino, int flags, Caller caller) {
-  auto attr = co_await vfs_.getattr(ino);
+  auto attr = co_await router_.getattr(ino);
   if (!attr.ok()) co_return attr.err();
   bool writes = opensToWrite(flags);
   auto user = mapped(caller);
   if (user && user->uid != attr->uid) {
     Acl acl;
     if (attr->xattrs) {
-      auto value = co_await vfs_.getxattr(ino, std::string(kAccessAclName));
+      auto value = co_await router_.getxattr(ino, std::string(kAccessAclName));
       if (!value.ok() && value.err() != Errno::NO_DATA) co_return value.err();
       auto parsed = value.ok() ? Acl::parse(*value) : Outcome<Acl>(Acl());
       if (!parsed.ok()) co_return parsed.err();
@@ -57,7 +57,7 @@ Task<Errno> OpenRights::check(InodeId ino, int flags, Caller caller) {
   if (!writes) co_return Errno::OK;
   if ((attr->mode & kSetIdBits) != 0) co_return Errno::PERM;
   if (!attr->xattrs) co_return Errno::OK;
-  auto capability = co_await vfs_.getxattr(ino, std::string(kCapabilityName));
+  auto capability = co_await router_.getxattr(ino, std::string(kCapabilityName));
   co_return capability.ok() ? Errno::PERM : Errno::OK;
 }
 

@@ -4,14 +4,14 @@
 //
 // Thread: the loop's. Owner: Client.
 
+#include "fuse-client/history/inode_router.h"
 #include "fuse-client/remote/session.h"
-#include "fuse-client/vfs/vfs.h"
 
 namespace dfs {
 
 class OpenRights {
  public:
-  OpenRights(Session& session, Vfs& vfs) : session_(session), vfs_(vfs) {}
+  OpenRights(Session& session, InodeRouter& router) : session_(session), router_(router) {}
 
   bool applies(int flags, const Caller& caller) const;  // otherwise check() would say OK
   Task<Errno> check(InodeId ino, int flags, Caller caller);
@@ -22,7 +22,7 @@ class OpenRights {
       const Caller& caller) const;  // none: the servers see the caller as it is
 
   Session& session_;
-  Vfs& vfs_;
+  InodeRouter& router_;
 };
 
 }  // namespace dfs

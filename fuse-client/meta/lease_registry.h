@@ -1,0 +1,28 @@
+#pragma once
+// The state of this mount's file leases, by inode. The file layer acquires and releases them; the
+// metadata layer below it reads them to decide what it can answer locally (D1).
+//
+// Thread: the loop's. Owner: Client.
+// Invariant: it has one entry for each File in the FileTable.
+
+#include "common/base/ids.h"
+#include "fuse-client/meta/file_lease.h"
+
+#include <unordered_map>
+
+namespace dfs {
+
+class LeaseRegistry {
+ public:
+  kj::Own<FileLease> add(InodeId ino);  // not held yet
+  void remove(InodeId ino) { leases_.erase(ino.value); }
+
+  bool isHeld(InodeId ino) const;
+  bool isExclusive(InodeId ino) const;     // held, and not recalled
+  void invalidateAttributes(InodeId ino);  // those cached under its lease, if any
+
+ private:
+  std::unordered_map<uint64_t, kj::Own<FileLease>> leases_;
+};
+
+}  // namespace dfs
