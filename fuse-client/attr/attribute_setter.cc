@@ -1,52 +1,23 @@
 #include "fuse-client/attr/attribute_setter.h"
 
 #include "common/async/detached.h"
-#include "fuse-client/vfs/wire_forms.h"
+#include "fuse-client/attr/setattr_command.h"
 
 #include <fcntl.h>
 
 namespace dfs {
-namespace {
 
-void fillSetattr(schema::Command::Builder command, InodeId ino, const SetAttr& set,
-                 bool openForWrite, const Caller& caller) {
-  toWire(caller, command.initCredentials());
-  auto to = command.getDo().initSetattr();
-  to.setIno(ino.value);
-  auto which = to.initSet();
-  which.setMode(set.mode);
-  which.setUid(set.uid);
-  which.setGid(set.gid);
-  which.setSize(set.size);
-  which.setAtime(set.atime && !set.atimeNow);
-  which.setMtime(set.mtime && !set.mtimeNow);
-  which.setAtimeNow(set.atimeNow);
-  which.setMtimeNow(set.mtimeNow);
-  to.setMode(set.to.mode & 07777);
-  to.setUid(set.to.uid);
-  to.setGid(set.to.gid);
-  to.setSize(set.to.size);
-  toWire(set.to.atime, to.initAtime());
-  toWire(set.to.mtime, to.initMtime());
-  to.setOpenForWrite(openForWrite);
-  to.setKillSetId(set.killSetId || (set.size && !caller.has(Capability::FSETID)));
-}
-
-}  // namespace
-
-AttributeSetter::AttributeSetter(Env& env, KernelCache& kernel, Mutations& mutations,
-                                 Accesses& accesses, FileTable& files, Locks& locks,
-                                 Flusher& flusher, FileLeases& leases, Attributes& attributes,
-                                 kj::TaskSet& tasks)
-    : env_(env),
-      kernel_(kernel),
+AttributeSetter::AttributeSetter(KernelCache& kernel, Mutations& mutations, Accesses& accesses,
+                                 FileTable& files, Locks& locks, FileLeases& leases,
+                                 Attributes& attributes, Truncator& truncator, kj::TaskSet& tasks)
+    : kernel_(kernel),
       mutations_(mutations),
       accesses_(accesses),
       files_(files),
       locks_(locks),
-      flusher_(flusher),
       leases_(leases),
       attributes_(attributes),
+      truncator_(truncator),
       tasks_(tasks) {}
 
 kj::Promise<Outcome<Attr>> AttributeSetter::setattr(InodeId ino, SetAttr set,
@@ -101,17 +72,18 @@ Task<Outcome<Attr>> AttributeSetter::change(InodeId ino, SetAttr set, bool openF
     found = files_.find(ino);
   }
   if (set.size) {
-    auto done = co_await resize(files_.get(ino), set, openForWrite, kj::mv(caller));
+    auto done = co_await truncator_.resize(files_.get(ino), set, openForWrite, kj::mv(caller));
     co_return kj::mv(done);
   }
-  kj::Own<LeaseUse> use;
-  kj::Own<FifoLock::Hold> publishing;
+  kj::Own<LeasedFile> leased;
+  bool hasLease = false;
   if (times && found != nullptr && found->held()) {
     // A publish under way tells the time of an earlier write, and would come behind these. A later one leaves them.
     auto file = kj::addRef(*found);
     auto got = co_await leases_.exclusive(kj::addRef(*file));
-    if (got.ok()) use = kj::mv(*got);
-    publishing = co_await file->publishing().alone();
+    hasLease = got.ok();
+    leased = kj::heap(leases_.guard(*file, hasLease ? kj::mv(*got) : kj::Own<LeaseUse>()));
+    co_await leased->lockCommits();  // the command itself needs no lease
   }
   auto asked = files_.ticket();
   auto applied =
@@ -124,98 +96,28 @@ Task<Outcome<Attr>> AttributeSetter::change(InodeId ino, SetAttr set, bool openF
       if (file->held() && response->hasAttr()) {
         file->takeOwnership(response->getAttr());
         // Without a use: the lease has come meanwhile, with older ones.
-        if (use.get() != nullptr || (times && !file->contents().mtimeDirty())) {
-          file->contents().takeTimes(response->getAttr());
+        if (hasLease || (times && !file->contents().mtimeDirty())) {
+          file->loadTimes(response->getAttr());
         }
       }
     }
   }
-  publishing = nullptr;
-  use = nullptr;
+  leased = nullptr;
   auto answer = co_await attributes_.afterCommand(kj::mv(applied), ino, asked);
   if (answer.ok())
     kernel_.timeouts(answer->kind).hasOnly(ino, answer->mode, answer->uid, answer->gid);
   co_return kj::mv(answer);
 }
 
-Task<Outcome<Attr>> AttributeSetter::resize(kj::Own<File> file, SetAttr set, bool openForWrite,
-                                            Caller caller, kj::Own<Growth> undoes) {
-  // Under the lease and alone.
-  auto ino = file->ino();
-  kj::Maybe<uint64_t> grownFrom;
-  co_await file->doneForSync(Which::WRITES);  // also those that were given up
-  {
-    auto got = co_await leases_.exclusive(kj::addRef(*file));
-    if (!got.ok()) {
-      // Not a file: the name server has the right word for a size of anything else.
-      if (got.err() == Errno::STALE || got.err() == Errno::IO) co_return got.err();
-    }
-    kj::Own<LeaseUse> use;
-    if (got.ok()) use = kj::mv(*got);
-    auto alone = co_await file->lockAlone();
-    auto publishing = co_await file->publishing().alone();
-    if (undoes.get() != nullptr && !undoes->mayBeUndone(*file)) co_return Errno::AGAIN;
-    file->countChange();
-    if (use.get() != nullptr) {
-      if (!use->good()) co_return Errno::IO;
-      auto err = co_await flusher_.publishNow(kj::addRef(*file), false);
-      if (err != Errno::OK) co_return err;
-    }
-    kj::Maybe<uint64_t> onlyEra;
-    if (set.onlyEra != 0) onlyEra = set.onlyEra;
-    auto fill = [ino, set, openForWrite, caller](schema::Command::Builder command) {
-      fillSetattr(command, ino, set, openForWrite, caller);
-    };
-    auto applied = co_await mutations_.apply(kj::mv(fill), onlyEra);
-    if (applied.err != Errno::OK) co_return applied.err;
-    if (use.get() != nullptr && use->good()) {
-      if (set.to.size > file->map().size()) grownFrom = file->map().size();
-      file->contents().resized(set.to.size);
-      if (set.to.size == 0) file->errors().discarded();
-      files_.noteApplied(*file, applied.response);
-    }
-  }
-  KJ_IF_MAYBE(from, grownFrom) {
-    if (file->held()) co_await file->kernel().zeroTail(*from, set.to.size);
-  }
-  co_return co_await attributes_.get(ino, AttrPurpose::OWN);
-}
-
 Task<Outcome<Attr>> AttributeSetter::cutAfterWrite(kj::Own<File> file, kj::Own<Growth> growth,
                                                    SetAttr set, bool openForWrite, Caller caller) {
-  // V10. Others may have extended the file by now, so only what the failed call wrote behind the end is removed, and only if nobody has
-  // changed the file since.
   auto ino = file->ino();
-  bool programs = co_await isProgramsCut(kj::addRef(*file), set.to.size, caller.tid);
+  bool programs = co_await truncator_.isProgramsCut(kj::addRef(*file), set.to.size, caller.tid);
   if (programs) {
     auto done = co_await change(ino, set, openForWrite, kj::mv(caller));
     co_return kj::mv(done);
   }
-  co_await file->io().done(Which::WRITES);  // also those that were given up
-  SetAttr cut;
-  cut.size = true;
-  // Not what earlier calls have written while this one seemed to be under way.
-  cut.to.size = kj::max(set.to.size, growth->sizeBefore());
-  cut.onlyEra = set.onlyEra;
-  if (growth->mayBeUndone(*file) && cut.to.size < file->map().size()) {
-    auto done = co_await resize(kj::addRef(*file), cut, true, Caller(), kj::addRef(*growth));
-    if (done.err() != Errno::AGAIN) co_return kj::mv(done);
-  }
-  co_return co_await attributes_.get(ino, AttrPurpose::OWN);
-}
-
-Task<bool> AttributeSetter::isProgramsCut(kj::Own<File> file, uint64_t size, int32_t tid) {
-  KJ_IF_MAYBE(callers, kernel_.callers()) {
-    auto now = callers->truncating(tid);
-    while (now == InCall::RUNS) {
-      co_await env_.clock.timer().afterDelay(1 * kj::MILLISECONDS);
-      now = callers->truncating(tid);
-    }
-    if (now != InCall::UNSEEN) co_return now == InCall::YES;
-  }
-  // The kernel cuts to the size that it was told.
-  auto& known = file->kernel().view().size();
-  co_return size<known.min || size> known.max;
+  co_return co_await truncator_.undoWrite(kj::mv(file), kj::mv(growth), set);
 }
 
 }  // namespace dfs

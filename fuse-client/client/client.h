@@ -147,15 +147,20 @@ class Client final : public Vfs {
   Seeker seeker_;
   // attr/
   Attributes attributes_;
+  Truncator truncator_;
   AttributeSetter setter_;
   Xattrs xattrs_;
   // write/
   Privileges privileges_;
   Journals journals_;
   BlockWriter blocks_;
+  ZeroWriter zeros_;
+  WriteBatcher batcher_;
+  SplitAppends splitAppends_;
   Writer writer_;
   Allocator allocator_;
   RangeCopier copier_;
+  JournalReplay replay_;
   // ops/
   KernelCalls kernelCalls_;
   InodeRefs refs_;

@@ -82,15 +82,21 @@ struct DataPath : SessionAlone {
   DataPath() {
     credits.setListener(flusher);
     mutations.setListener(recalls);
-    cluster.inodes[2].mode = 0644;
+    cluster.inodes[2].mode = cluster.inodes[3].mode = 0644;
     start();
   }
   ~DataPath() noexcept(false) { tasks = nullptr; }
   kj::Own<File> file() { return files.get(InodeId(2)); }
+  LeasedFile acquire(uint64_t ino = 2) {
+    return kj::mv(*world.wait(leases.acquire(*files.get(InodeId(ino)))));
+  }
   void write(kj::StringPtr text) {
-    auto use = world.wait<Outcome<kj::Own<LeaseUse>>>(leases.exclusive(file()));
-    ASSERT_TRUE(use.ok());
-    EXPECT_TRUE(world.wait<Outcome<uint32_t>>(blocks.write(file(), 0, text.asBytes(), **use)).ok());
+    auto leased = acquire();
+    EXPECT_TRUE(world.wait(leased.wait(blocks.write(leased, 0, text.asBytes()))).ok());
+  }
+  void loseLease() {
+    file()->lease().sessionEnded(session.era() + 1);
+    files.dropLease(*file());
   }
   std::string read() {
     auto data = world.wait<Outcome<kj::Array<kj::byte>>>(reader.read(file(), 0, 100));
@@ -140,6 +146,108 @@ TEST(FileLeases, ARecallPublishesBeforeItReleases) {
   EXPECT_EQ(d.cluster.inodes[2].size, 5u);
   EXPECT_EQ(d.read(), "hello");
   EXPECT_EQ(d.cluster.rowsCalls, 1u);
+}
+
+constexpr auto kSharedLock = LeasedFile::Mode::SHARED;
+constexpr auto kExclusiveLock = LeasedFile::Mode::EXCLUSIVE;
+
+TEST(LeasedFile, ARecallWaitsForTheGuard) {
+  DataPath d;
+  {
+    auto leased = d.acquire();
+    EXPECT_TRUE(d.directories.isExclusive(InodeId(2)));
+    d.recalls.recall(InodeId(2), d.file()->leaseSequence());
+    d.world.pass(200);
+    EXPECT_TRUE(leased.valid());
+    EXPECT_TRUE(d.registry.isHeld(InodeId(2)));
+    EXPECT_FALSE(d.directories.isExclusive(InodeId(2)));
+  }
+  d.world.pass(200);
+  EXPECT_FALSE(d.registry.isHeld(InodeId(2)));
+  EXPECT_EQ(d.cluster.inodes[2].holder, 0U);
+}
+
+TEST(LeasedFile, AnExclusiveLockWaitsForAllSharedOnes) {
+  DataPath d;
+  auto first = d.acquire(), last = d.acquire();
+  auto second = kj::heap(first.share());
+  EXPECT_EQ(d.world.wait(first.lock(kSharedLock)), Errno::OK);
+  EXPECT_EQ(d.world.wait(second->lock(kSharedLock)), Errno::OK);
+  auto locked = last.lock(kExclusiveLock);
+  first.unlock();
+  EXPECT_FALSE(locked.poll(d.world.scope));
+  second = nullptr;
+  EXPECT_EQ(d.world.wait(kj::mv(locked)), Errno::OK);
+}
+
+TEST(LeasedFile, NoticesALossBetweenTheEndOfAStepAndItsCaller) {
+  using Step = kj::Promise<Errno> (*)(LeasedFile&);
+  const Step steps[] = {
+      [](LeasedFile& f) { return f.wait(kj::Promise<Errno>(Errno::OK)); },
+      [](LeasedFile& f) { return f.lock(kSharedLock); },
+      [](LeasedFile& f) { return f.lockCommits(); },
+      [](LeasedFile& f) { return f.lockForClone(f, 0); },
+      [](LeasedFile& f) { return f.lockBlock(0).then([](auto&& lock) { return lock.err(); }); },
+      [](LeasedFile& f) { return f.loadRows(0, 0); },
+      [](LeasedFile& f) { return f.zeroGap(0, 1); },
+      [](LeasedFile& f) { return f.commit(); },
+      [](LeasedFile& f) { return f.sync(false); },
+  };
+  for (const auto& step : steps) {
+    SCOPED_TRACE(&step - steps);
+    DataPath d;
+    auto leased = d.acquire();
+    EXPECT_EQ(d.world.wait(step(leased)), Errno::OK);
+    leased.unlock();
+    auto result = step(leased);
+    ASSERT_TRUE(result.poll(d.world.scope));
+    d.loseLease();
+    EXPECT_EQ(d.world.wait(kj::mv(result)), Errno::IO);
+  }
+}
+
+TEST(LeasedFile, ChangesNothingUnderTheNextSessionsLease) {
+  DataPath d;
+  auto old = d.acquire();
+  auto oldEra = d.session.era();
+  d.loseLease();
+  d.cluster.endSession(d.session.id().value);
+  d.world.wait(d.session.renewal());
+  auto next = d.acquire();
+  EXPECT_TRUE(next.valid());
+  EXPECT_FALSE(old.valid());
+  EXPECT_ANY_THROW(old.updateMtime());
+  EXPECT_ANY_THROW(old.blockWritten(0, BlockId(1), 1));
+  EXPECT_ANY_THROW(old.share());
+  EXPECT_FALSE(d.file()->dirty());
+  EXPECT_EQ(d.world.wait(next.lock(kSharedLock, oldEra)), Errno::IO);
+}
+
+TEST(LeasedFile, UnderTheCommitLockItCommitsButTakesNoOtherLock) {
+  DataPath d;
+  d.write("hello");
+  auto leased = d.acquire();
+  EXPECT_EQ(d.world.wait(leased.lockCommits()), Errno::OK);
+  EXPECT_ANY_THROW((void)leased.lock(kSharedLock));
+  EXPECT_ANY_THROW((void)leased.lockBlock(0));
+  EXPECT_ANY_THROW((void)leased.sync(false));
+  EXPECT_EQ(d.world.wait(leased.commit()), Errno::OK);
+  EXPECT_EQ(d.cluster.inodes[2].size, 5U);
+}
+
+TEST(LeasedFile, OppositeClonesDoNotDeadlockAndNeedBothLeases) {
+  DataPath d;
+  auto from = d.acquire(3), to = d.acquire(2), backFrom = d.acquire(2), backTo = d.acquire(3);
+  auto forth = to.lockForClone(from, 0);
+  auto back = backTo.lockForClone(backFrom, 0);
+  ASSERT_TRUE(forth.poll(d.world.scope));
+  EXPECT_FALSE(back.poll(d.world.scope));
+  to.unlock();
+  from.unlock();
+  EXPECT_EQ(d.world.wait(kj::mv(back)), Errno::OK);
+  d.loseLease();
+  EXPECT_TRUE(from.valid());
+  EXPECT_FALSE(backTo.valid());
 }
 
 }  // namespace

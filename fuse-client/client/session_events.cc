@@ -7,7 +7,7 @@ namespace dfs {
 SessionEvents::SessionEvents(Session& session, KernelCache& kernel, MetadataCache& cache,
                              OpLog& oplog, DirectoryLeases& directoryLeases,
                              WriteBehind& writeBehind, Mutations& mutations, Locks& locks,
-                             LeaseRecalls& recalls, BulkRelease& bulkRelease, Writer& writer,
+                             LeaseRecalls& recalls, BulkRelease& bulkRelease, WriteBatcher& batcher,
                              InodeRefs& refs, Recovery& recovery)
     : session_(session),
       kernel_(kernel),
@@ -19,7 +19,7 @@ SessionEvents::SessionEvents(Session& session, KernelCache& kernel, MetadataCach
       locks_(locks),
       recalls_(recalls),
       bulkRelease_(bulkRelease),
-      writer_(writer),
+      batcher_(batcher),
       refs_(refs),
       recovery_(recovery) {}
 
@@ -57,7 +57,7 @@ void SessionEvents::ended(SessionId session) {
   writeBehind_.sessionEnded();
   oplog_.sessionEnded(replayFor(session));
   refs_.sessionEnded();
-  writer_.sessionEnded();
+  batcher_.sessionEnded();
   recovery_.sessionEnded(session);
 }
 

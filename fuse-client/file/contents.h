@@ -3,7 +3,7 @@
 // published yet (Y1 to Y4).
 //
 // Thread: the loop's; a value. Owner: File. Times in ms are bootMs.
-// Invariant: without the lease it is as forget() leaves it.
+// Invariant: without the lease it is empty.
 
 #include "fuse-client/file/block_map.h"
 #include "fuse-client/file/write_journal.h"
@@ -36,7 +36,6 @@ class Contents {
   // By a command of this mount, which has published all that it changed.
   void resized(uint64_t size);                  // by such a command
   void discardMtime() { mtimeDirty_ = false; }  // likewise
-  void forget() { *this = Contents(); }
 
   // --- writes
   void written(uint64_t nowMs);

@@ -1,5 +1,7 @@
 #include "fuse-client/file/file.h"
 
+#include "fuse-client/file/rows.h"
+
 namespace dfs {
 
 bool File::idle() const {
@@ -20,6 +22,16 @@ void File::takeLease(schema::Grant::Reader grant, schema::Attr::Reader attr, uin
   kernel_->leased(attr.getSize(), fromWire(attr.getDataVersion()));
 }
 
+void File::loadMap(schema::Attr::Reader attr, Rows rows, bool complete) {
+  contents_.map().reset(attr.getSize(), attr.getBlockBytes(), complete);
+  putRows(contents_.map(), rows);
+}
+
+void File::loadRowGroup(uint64_t group, Rows rows) {
+  putRows(contents_.map(), rows);
+  contents_.map().setKnown(group);
+}
+
 void File::takeResult(schema::Attr::Reader attr) {
   contents_.changed(attr);
   takeOwnership(attr);
@@ -37,11 +49,6 @@ kj::Maybe<const Attr&> File::cachedAttr() const {
 }
 
 // --- work in progress ---
-
-kj::Promise<kj::Own<FifoLock::Hold>> File::lockAlone() {
-  side_.window.hurry();
-  return ops_.alone();
-}
 
 Task<void> File::doneForSync(PendingIo::Which which) {
   SyncExpected expected(*this);

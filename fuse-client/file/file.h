@@ -6,7 +6,7 @@
 //   1. While the lease is held, contents() is the truth about the file, unless it is recovering().
 //   2. Nothing is dirty without the lease.
 //   3. A recall is answered when no LeaseUse is left and nothing is dirty.
-// Lock order: a LeaseUse, ops(), then publishing() or a blockLock(). Of two files, the lower inode number first.
+//   4. Only LeasedFile changes the contents, and only Flusher commits them. The lock order is in leased_file.h.
 
 #include "fuse-client/file/appends.h"
 #include "fuse-client/file/contents.h"
@@ -40,11 +40,16 @@ class File final : public kj::Refcounted {
   uint64_t leaseSequence() const { return lease_->sequence(); }
   void takeLease(schema::Grant::Reader grant, schema::Attr::Reader attr, uint64_t era);
 
-  Contents& contents() { return contents_; }
-  BlockMap& map() { return contents_.map(); }
+  const Contents& contents() const { return contents_; }
+  const BlockMap& map() const { return contents_.map(); }
   bool dirty() const { return contents_.dirty(); }
-  void takeResult(schema::Attr::Reader attr);
-  // Of a command of this mount that has changed the published contents.
+  Contents takeContents() { return std::exchange(contents_, {}); }  // when the lease ends
+
+  // What the name server has sent.
+  using Rows = capnp::List<schema::Row>::Reader;
+  void loadMap(schema::Attr::Reader attr, Rows rows, bool complete);
+  void loadRowGroup(uint64_t group, Rows rows);
+  void loadTimes(schema::Attr::Reader attr) { contents_.takeTimes(attr); }
 
   struct Ownership {
     uint32_t mode = 0, uid = 0, gid = 0;
@@ -65,20 +70,12 @@ class File final : public kj::Refcounted {
 
   // --- work in progress
   PendingIo& io() { return *io_; }
-  FifoLock& ops() {
-    return ops_;
-  }  // writes share it; truncation and appends take it by lockAlone()
-  kj::Promise<kj::Own<FifoLock::Hold>> lockAlone();
-  FifoLock& publishing() {
-    return publishing_;
-  }  // one publish, or command that needs one, at a time
-  FifoLock& blockLock(uint64_t index);
+  const FifoLock& publishing() const { return publishing_; }
   Appends& appends() { return appends_; }
   DirectWrites& directWrites() { return directWrites_; }
   uint64_t changes() const {
     return changes_;
   }  // calls of this mount that have begun to change the contents
-  void countChange() { ++changes_; }
   uint64_t publishes() const { return publishes_; }  // commands sent
   void countPublish() { ++publishes_; }
   bool wasSynced() const {
@@ -138,6 +135,13 @@ class File final : public kj::Refcounted {
   // Of its allocated bytes, by these and by a write of that range.
 
  private:
+  friend class Flusher;
+  friend class LeasedFile;
+
+  FifoLock& blockLock(uint64_t index);
+  void takeResult(schema::Attr::Reader attr);
+  // Of a command of this mount that has changed the published contents.
+
   const InodeId ino_;
   KernelSide& side_;
   uint32_t blockBytes_ = 0;
@@ -149,8 +153,8 @@ class File final : public kj::Refcounted {
   KnownXattrs xattrs_;
   Attr attr_;
 
-  FifoLock ops_;
-  FifoLock publishing_;
+  FifoLock ops_;         // the I/O lock: writes share it; truncation and appends do not
+  FifoLock publishing_;  // the commit lock: one publish, or command after one, at a time
   std::map<uint64_t, kj::Own<FifoLock>> blockLocks_;
   Appends appends_;
   DirectWrites directWrites_;

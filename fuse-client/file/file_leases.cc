@@ -1,7 +1,5 @@
 #include "fuse-client/file/file_leases.h"
 
-#include "fuse-client/file/rows.h"
-
 namespace dfs {
 
 FileLeases::FileLeases(Env& env, Session& session, MetadataCache& cache,
@@ -17,6 +15,19 @@ FileLeases::FileLeases(Env& env, Session& session, MetadataCache& cache,
       files_(files),
       flusher_(flusher),
       tasks_(tasks) {}
+
+kj::Promise<Outcome<LeasedFile>> FileLeases::acquire(File& file, bool append) {
+  kj::Promise<Outcome<kj::Own<LeaseUse>>> granted = exclusive(kj::addRef(file), append);
+  return granted.then([this, kept = kj::addRef(file)](
+                          Outcome<kj::Own<LeaseUse>>&& use) mutable -> Outcome<LeasedFile> {
+    if (!use.ok()) return use.err();
+    return guard(*kept, kj::mv(*use));
+  });
+}
+
+LeasedFile FileLeases::guard(File& file, kj::Own<LeaseUse> use) {
+  return {file, kj::mv(use), mutations_, metadata_, files_, flusher_};
+}
 
 Task<Outcome<kj::Own<LeaseUse>>> FileLeases::exclusive(kj::Own<File> file, bool append) {
   for (;;) {
@@ -52,10 +63,10 @@ Task<kj::Own<LeaseUse>> FileLeases::holdStill(kj::Own<File> file) {
 
 void FileLeases::wakeWaiters(File& file) {
   // What came during a recall asks for the lease anew.
-  if (file.lease().beginAsking()) tasks_.add(acquire(kj::addRef(file)));
+  if (file.lease().beginAsking()) tasks_.add(requestGrant(kj::addRef(file)));
 }
 
-Task<void> FileLeases::acquire(kj::Own<File> file) {
+Task<void> FileLeases::requestGrant(kj::Own<File> file) {
   Backoff backoff(env_, 5, 200);
   Errno err = Errno::OK;
   while (!file->held()) {
@@ -88,11 +99,23 @@ Task<void> FileLeases::acquire(kj::Own<File> file) {
     install(*file, grant, answer.getAttr());
     mutations_.acknowledge(file->ino(), file->leaseSequence(), false);
     file->xattrs().told(answer.getAttr().getXattrs(), mark);
-    file->map().reset(answer.getAttr().getSize(), answer.getAttr().getBlockBytes(),
-                      answer.getRowsComplete());
-    putRows(file->map(), answer.getRows());
+    file->loadMap(answer.getAttr(), answer.getRows(), answer.getRowsComplete());
   }
   file->lease().endAsking(err);
+}
+
+void FileLeases::takeCreated(File& file, schema::Session::ApplyResults::Reader reply,
+                             uint64_t era) {
+  auto grant = reply.getGrant();
+  auto attr = reply.getAttr();
+  bool ours = file.lease().mayTake(grant.getSequence()) && !file.held() && era == session_.era() &&
+              grant.getLease() == schema::Lease::EXCLUSIVE;
+  if (!ours) return;
+  install(file, grant, attr);
+  mutations_.acknowledge(file.ino(), file.leaseSequence(), true);
+  bool isAsCreated = fromWire(attr.getCtime()) == fromWire(attr.getBtime());
+  if (isAsCreated) file.xattrs().toldNoCapability(file.xattrs().mark());
+  file.loadMap(attr, {}, attr.getSize() == 0);
 }
 
 void FileLeases::install(File& file, schema::Grant::Reader grant, schema::Attr::Reader attr) {

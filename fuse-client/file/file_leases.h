@@ -7,6 +7,7 @@
 #include "common/base/env.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/file/flusher.h"
+#include "fuse-client/file/leased_file.h"
 #include "fuse-client/meta/directory_leases.h"
 #include "fuse-client/meta/metadata_cache.h"
 #include "fuse-client/meta/metadata_client.h"
@@ -22,6 +23,10 @@ class FileLeases {
              kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(FileLeases);
 
+  kj::Promise<Outcome<LeasedFile>> acquire(File& file, bool append = false);
+  // exclusive(), then guard(). The guard's first lock validates the lease.
+  LeasedFile guard(File& file, kj::Own<LeaseUse> use);
+
   Task<Outcome<kj::Own<LeaseUse>>> exclusive(kj::Own<File> file, bool append = false);
   // Acquires the lease if need be. append: the rest of a split append may go on during a recall.
   Task<Outcome<kj::Own<LeaseUse>>> useLease(kj::Own<File> file, bool append);
@@ -30,10 +35,12 @@ class FileLeases {
   // For a request that changes keep overtaking: under the lease, other mounts wait. Null: it was refused.
   void wakeWaiters(File& file);  // acquires the lease if somebody waits for it
 
-  void install(File& file, schema::Grant::Reader grant, schema::Attr::Reader attr);
+  void takeCreated(File& file, schema::Session::ApplyResults::Reader reply, uint64_t era);
+  // The lease in the reply to a create of that era, unless it is void by now.
 
  private:
-  Task<void> acquire(kj::Own<File> file);
+  Task<void> requestGrant(kj::Own<File> file);
+  void install(File& file, schema::Grant::Reader grant, schema::Attr::Reader attr);
 
   Env& env_;
   Session& session_;

@@ -100,31 +100,6 @@ void FileTable::noteWriting(File& file) {
   file.touch();
 }
 
-void FileTable::noteWritten(File& file) {
-  noteWriting(file);
-  file.contents().written(clock_.bootMs());
-}
-
-void FileTable::noteCharged(File& file, QuotaCharge charge) {
-  if (charge.isEmpty()) return;
-  file.contents().addCharge(kj::mv(charge));
-  noteWritten(file);
-}
-
-void FileTable::noteModified(File& file, bool append) {
-  noteWritten(file);
-  file.contents().modified(nextMtime(file), clock_.bootMs(), append);
-}
-
-void FileTable::noteApplied(
-    File& file, const kj::Maybe<capnp::Response<schema::Session::ApplyResults>>& reply) {
-  KJ_IF_MAYBE(results, reply) {
-    if (results->hasAttr()) file.takeResult(results->getAttr());
-  }
-  file.contents().discardMtime();
-  file.touch();
-}
-
 Time FileTable::nextMtime(File& file) {
   auto next = file.contents().nextMtime(clock_.wallTime());
   clock_.seenChange(next);  // whatever changes after it is later
@@ -145,7 +120,7 @@ bool FileTable::anyUnsaved() {
 
 void FileTable::dropLease(File& file) {
   file.io().restartReads();  // a block read under this grant is thrown away (G3)
-  file.contents().forget();
+  file.takeContents();
   recentWrites_.forget(file.ino());
   file.lease().drop(++kernel_.ticket);
 }

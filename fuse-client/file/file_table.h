@@ -45,9 +45,6 @@ class FileTable {
   File* find(InodeId ino);
   File* findActive(InodeId ino);   // null also if there is only a summary
   kj::Own<File> get(InodeId ino);  // creates it if need be
-  kj::Own<File> unlisted(InodeId ino) {
-    return kj::refcounted<File>(ino, kernel_, kj::refcounted<FileLease>());
-  }                          // find() does not return it
   std::vector<File*> all(InodeId from = InodeId(), InodeId to = InodeId(UINT64_MAX));
   // The active ones, by inode number; valid until the next wait.
   size_t size() const { return files_.size(); }
@@ -70,13 +67,6 @@ class FileTable {
 
   // --- writes
   void noteWriting(File& file);  // a write has begun
-  void noteWritten(File& file);
-  void noteCharged(File& file, QuotaCharge charge);  // for a write that is done
-  void noteModified(File& file, bool append = false);
-  // Once for each call, before it is answered: whatever its program does next has a later time.
-  void noteApplied(File& file,
-                   const kj::Maybe<capnp::Response<schema::Session::ApplyResults>>& reply);
-  // A command of this mount has changed the published contents.
   Time nextMtime(File& file);
   bool anyUnsaved();  // or has an error that was not reported
 

@@ -60,19 +60,22 @@ TEST(FileTable, OnlyAHandleForReadingAndWritingMayHaveAMapping) {
   EXPECT_EQ(file->openCount(), 2u);
 }
 
-TEST(FileTable, AWriteDuringAPublishKeepsTheFileDirty) {
+TEST(Contents, AWriteDuringAPublishKeepsTheFileDirty) {
   Table t;
-  auto file = t.files.get(kTableFile);
-  t.files.noteModified(*file);
-  auto first = file->contents().beginPublish();
-  t.files.noteModified(*file);
-  EXPECT_TRUE(first.mtime < file->contents().mtime());
-  file->contents().endPublish(first, first.mtime);
-  EXPECT_TRUE(file->dirty());
+  Contents contents;
+  auto modify = [&]() {
+    contents.modified(contents.nextMtime(t.clock.wallTime()), t.clock.bootMs());
+  };
+  modify();
+  auto first = contents.beginPublish();
+  modify();
+  EXPECT_TRUE(first.mtime < contents.mtime());
+  contents.endPublish(first, first.mtime);
+  EXPECT_TRUE(contents.dirty());
 
-  auto second = file->contents().beginPublish();
-  file->contents().endPublish(second, second.mtime);
-  EXPECT_FALSE(file->dirty());
+  auto second = contents.beginPublish();
+  contents.endPublish(second, second.mtime);
+  EXPECT_FALSE(contents.dirty());
 }
 
 }  // namespace

@@ -32,7 +32,7 @@ kj::Promise<Errno> Flusher::publish(kj::Own<File> file) {
 kj::Promise<void> Flusher::commitCharged(InodeId quota) {
   files_.window().hurry();
   for (auto* file : files_.all()) {
-    auto& contents = file->contents();
+    auto& contents = file->contents_;
     if (contents.quota() == quota && contents.isCharged() && file->publishing().idle())
       tasks_.add(publish(kj::addRef(*file)).ignoreResult());  // the file keeps its errors
   }
@@ -61,19 +61,19 @@ Task<Errno> Flusher::publishAnswered(kj::Own<File> file) {
 
 Task<Errno> Flusher::publishNow(kj::Own<File> file, bool lock) {
   kj::Own<FifoLock::Hold> hold;
-  if (lock) hold = co_await file->publishing().alone();
+  if (lock) hold = co_await file->publishing_.alone();
   if (!file->held() || !file->dirty()) co_return Errno::OK;
   LeaseUse use(file->lease());  // while its bytes are synced it may look clean
   auto era = file->lease().era();
   // What is published was there before the sync began: later writes are the next one's.
   auto err = co_await publishRows(kj::addRef(*file));
   if (file->lease().era() != era || !file->held()) co_return Errno::IO;
-  file->contents().restartDirtyTimer(env_.clock.bootMs());
+  file->contents_.restartDirtyTimer(env_.clock.bootMs());
   co_return err;
 }
 
 Task<Errno> Flusher::syncStamps(kj::Own<File> file) {
-  auto stamps = file->contents().takeUnsynced();
+  auto stamps = file->contents_.takeUnsynced();
   if (stamps.empty()) co_return Errno::OK;
   auto era = file->lease().era();
   std::set<ChainId> chains;
@@ -82,7 +82,7 @@ Task<Errno> Flusher::syncStamps(kj::Own<File> file) {
   auto synced = co_await storage_.sync(kj::mv(list));
   if (file->lease().era() != era || !file->held()) co_return Errno::IO;
   if (!synced.ok()) {
-    file->contents().returnUnsynced(stamps);
+    file->contents_.returnUnsynced(stamps);
     co_return synced.err();
   }
   std::set<ChainId> lost;
@@ -91,7 +91,7 @@ Task<Errno> Flusher::syncStamps(kj::Own<File> file) {
   }
   if (lost.empty()) co_return Errno::OK;
   // Y3.
-  file->map().lost(lost);
+  file->contents_.map().lost(lost);
   file->loseData("its storage daemons lost what they had not synced");
   // Once: whoever asks again gets what is left. A rename does not put it in a good file's place.
   co_return Errno::IO;
@@ -101,7 +101,7 @@ Task<Errno> Flusher::publishRows(kj::Own<File> file) {
   auto era = file->lease().era();
   // What was read before this has an earlier time. It is sent while the stores sync.
   auto accessed = accesses_.known(file->ino());
-  auto& contents = file->contents();
+  auto& contents = file->contents_;
   auto blockBytes = contents.map().blockBytes();
   auto pending = contents.beginPublish();
   auto& rows = pending.rows;
@@ -184,10 +184,10 @@ Task<Errno> Flusher::saveInPlace(kj::Own<File> file) {
 }
 
 Task<Errno> Flusher::saveBytes(kj::Own<File> file) {
-  auto hold = co_await file->publishing().alone();
+  auto hold = co_await file->publishing_.alone();
   if (!file->held()) co_return Errno::OK;  // given back meanwhile, with all that was written synced
   LeaseUse use(file->lease());
-  auto& contents = file->contents();
+  auto& contents = file->contents_;
   bool inPlace = contents.onlyOverwritten();
   auto journaled = contents.journal().mark();
   auto err = co_await syncStamps(kj::addRef(*file));
@@ -237,7 +237,7 @@ Task<Errno> Flusher::fsyncOnce(InodeId ino, bool dataOnly) {
     // One that was sent since is on the disk with all that came before it.
     if (err == Errno::OK && (file->publishes() == publishes || oplog_.inDoubt()))
       err = co_await oplog_.durable();
-    file->contents().setMetadataDurable(err == Errno::OK && file->held());
+    file->contents_.setMetadataDurable(err == Errno::OK && file->held());
   }
   co_return err;
 }

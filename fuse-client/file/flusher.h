@@ -28,7 +28,7 @@ class Flusher final : public QuotaCredits::Listener {
   // All writes that were answered before this call. Runs to its end even if the promise is dropped. Does nothing without the lease.
   kj::Promise<void> commitCharged(InodeId quota) override;
   Task<Errno> publishNow(kj::Own<File> file, bool lock);
-  // Does not wait for writes in flight. lock: false if the caller holds file->publishing().
+  // Does not wait for writes in flight. lock: false if the caller holds the commit lock.
   bool mayLeaveMetadata(File& file);
   // Since an fsync its bytes were only overwritten in place: saveInPlace() makes them durable, and the mtime may wait.
   Task<Errno> saveInPlace(kj::Own<File> file);  // the writes that are done

@@ -4,8 +4,7 @@
 
 namespace dfs {
 
-void Growth::goesOn(File& file) {
-  file.countChange();
+void Growth::goesOn(const File& file) {
   if (sequence_ == 0) {
     sizeBefore_ = file.map().size();
     sequence_ = file.leaseSequence();

@@ -13,8 +13,8 @@ class File;
 
 class Growth final : public kj::Refcounted {
  public:
-  void goesOn(File& file);
-  // Before each part of the call. REQUIRES: the lease, and a hold of file.ops().
+  void goesOn(const File& file);
+  // Before each part of the call, by LeasedFile::beginChange(). REQUIRES: the lease and the I/O lock.
   bool mayBeUndone(const File& file) const;  // nobody else has changed the file since it began
   uint64_t sizeBefore() const { return sizeBefore_; }
 

@@ -25,8 +25,7 @@ Task<Errno> ensureRows(MetadataClient& metadata, kj::Own<File> file, uint64_t fi
       --group;  // asked before a truncation: once more
       continue;
     }
-    putRows(file->map(), answer.getRows());
-    file->map().setKnown(group);
+    file->loadRowGroup(group, answer.getRows());
   }
   co_return Errno::OK;
 }

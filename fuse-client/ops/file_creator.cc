@@ -22,12 +22,11 @@ bool mayOpen(const Attr& attr, const Acl& acl, int flags, const Caller& caller) 
 
 }  // namespace
 
-FileCreator::FileCreator(Session& session, KernelCache& kernel, Mutations& mutations,
-                         MetadataClient& metadata, FileTable& files, SqliteFence& sqlite,
-                         FileLeases& leases, AttributeSetter& setter, Xattrs& xattrs,
-                         InodeRefs& refs, OpenFiles& openFiles, Lookups& lookups)
-    : session_(session),
-      kernel_(kernel),
+FileCreator::FileCreator(KernelCache& kernel, Mutations& mutations, MetadataClient& metadata,
+                         FileTable& files, SqliteFence& sqlite, FileLeases& leases,
+                         AttributeSetter& setter, Xattrs& xattrs, InodeRefs& refs,
+                         OpenFiles& openFiles, Lookups& lookups)
+    : kernel_(kernel),
       mutations_(mutations),
       metadata_(metadata),
       files_(files),
@@ -67,16 +66,7 @@ Task<Outcome<Vfs::Created>> FileCreator::createOrOpen(InodeId parent, std::strin
       InodeRefs::Counted counted(refs_, attr);
       kernel_.inodes().named(attr.ino, parent, name);
       auto file = files_.get(attr.ino);
-      auto grant = response.getGrant();
-      bool ours = file->lease().mayTake(grant.getSequence()) && !file->held() &&
-                  applied.era == session_.era() && grant.getLease() == schema::Lease::EXCLUSIVE;
-      if (ours) {
-        leases_.install(*file, grant, response.getAttr());
-        mutations_.acknowledge(file->ino(), file->leaseSequence(), true);
-        bool isAsCreated = attr.ctime == fromWire(response.getAttr().getBtime());
-        if (isAsCreated) file->xattrs().toldNoCapability(file->xattrs().mark());
-        file->map().reset(attr.size, attr.blockBytes, attr.size == 0);
-      }
+      leases_.takeCreated(*file, response, applied.era);
       lostCreates_.erase(caller.tid);
       if (sqlite_.refuses(caller.process, parent, name)) co_return Errno::IO;  // lost meanwhile
       counted.keep();

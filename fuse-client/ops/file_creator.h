@@ -14,15 +14,14 @@
 #include "fuse-client/ops/inode_refs.h"
 #include "fuse-client/ops/lookups.h"
 #include "fuse-client/ops/open_files.h"
-#include "fuse-client/remote/session.h"
 
 namespace dfs {
 
 class FileCreator {
  public:
-  FileCreator(Session& session, KernelCache& kernel, Mutations& mutations, MetadataClient& metadata,
-              FileTable& files, SqliteFence& sqlite, FileLeases& leases, AttributeSetter& setter,
-              Xattrs& xattrs, InodeRefs& refs, OpenFiles& openFiles, Lookups& lookups);
+  FileCreator(KernelCache& kernel, Mutations& mutations, MetadataClient& metadata, FileTable& files,
+              SqliteFence& sqlite, FileLeases& leases, AttributeSetter& setter, Xattrs& xattrs,
+              InodeRefs& refs, OpenFiles& openFiles, Lookups& lookups);
   KJ_DISALLOW_COPY(FileCreator);
 
   using Created = Vfs::Created;
@@ -34,7 +33,6 @@ class FileCreator {
                                       Caller caller);
   Task<Outcome<Created>> openExisting(InodeId parent, std::string name, int flags, Caller caller);
 
-  Session& session_;
   KernelCache& kernel_;
   Mutations& mutations_;
   MetadataClient& metadata_;

@@ -268,13 +268,10 @@ kj::Promise<Outcome<uint64_t>> OpenFiles::cloneKept(InodeId from, uint64_t snaps
   KJ_IF_MAYBE(target, files_.findHandle(to)) {
     if (auto err = writeRefusal(to); err != Errno::OK) return Result(err);
     if (fromOffset % rows.blockBytes() != 0 || toOffset % rows.blockBytes() != 0) return Result(0u);
-    auto source = files_.unlisted(from);
-    source->map() = kj::mv(rows);
     Requester requester{kj::mv(unprivileged), locks_.eraOf(to)};
-    RangeCopier::Copy copy{kj::mv(source), fromOffset, kj::addRef(*target->file),
-                           toOffset,       bytes,      kj::mv(requester),
-                           false,          snapshot};
-    return detached<Result>(tasks_, copier_.cloneFromHistory(kj::heap(kj::mv(copy))));
+    return detached<Result>(tasks_, copier_.cloneFromHistory({from, snapshot, kj::mv(rows)},
+                                                             fromOffset, kj::addRef(*target->file),
+                                                             toOffset, bytes, kj::mv(requester)));
   }
   return Result(Errno::INVAL);
 }

@@ -43,11 +43,6 @@ RecoveredCopies::RecoveredCopies(Session& session, StorageClient& storage, Metad
       creator_(creator),
       namespace_(tree) {}
 
-bool UnsavedFile::isUnmodified(const Contents& now, schema::Session::Writer writer) const {
-  if (writer == schema::Session::Writer::UNKNOWN) return contents.wasPublishedAs(now);
-  return writer == schema::Session::Writer::CALLER;
-}
-
 Task<void> RecoveredCopies::keep(const UnsavedFile& unsaved) {
   auto turn = co_await copying_.alone();
   auto path = co_await pathForLog(session_, unsaved.name.directory, unsaved.name.name);

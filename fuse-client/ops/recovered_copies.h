@@ -18,21 +18,9 @@
 #include "fuse-client/remote/last_use.h"
 #include "fuse-client/remote/session.h"
 #include "fuse-client/remote/storage_client.h"
+#include "fuse-client/write/journal_replay.h"
 
 namespace dfs {
-
-struct UnsavedFile {
-  // A file as it was when its session ended.
-  InodeId ino;
-  Contents contents;
-  WorkOrigin origin;
-  InodeMap::Name name;  // the last one known here; may be empty
-  File::Ownership owner;
-  bool mayHaveAcl;
-
-  bool isUnmodified(const Contents& now, schema::Session::Writer writer) const;
-  // By others. Size and mtime decide where the name server does not remember who wrote last.
-};
 
 class RecoveredCopies {
  public:

@@ -2,7 +2,6 @@
 
 #include "common/base/sparse.h"
 #include "common/cluster/moment.h"
-#include "fuse-client/file/rows.h"
 
 namespace dfs {
 namespace {
@@ -58,74 +57,67 @@ BlockWriter::BlockWriter(Env& env, Session& session, StorageClient& storage, Ker
       credits_(credits),
       files_(files) {}
 
-Task<Outcome<uint32_t>> BlockWriter::write(kj::Own<File> file, uint64_t offset,
-                                           kj::ArrayPtr<const kj::byte> bytes,
-                                           const LeaseUse& use) {
+Task<Outcome<uint32_t>> BlockWriter::write(LeasedFile& leased, uint64_t offset,
+                                           kj::ArrayPtr<const kj::byte> bytes) {
   // As many as could be written; an error only if none could.
   uint32_t done = 0;
   Errno err = Errno::OK;
   while (done < bytes.size() && err == Errno::OK) {
     uint64_t at = offset + done;
-    uint64_t blockBytes = file->map().blockBytes();
+    uint64_t blockBytes = leased.map().blockBytes();
     auto from = static_cast<uint32_t>(at % blockBytes);
     // Pieces end where a unit of the largest write ends, so that few units are written twice.
     uint64_t piece = kj::min(blockBytes - from, uint64_t(kWriteBytesMax - from % kWriteBytesMax));
     piece = kj::min(piece, bytes.size() - done);
-    err = co_await writeBlock(kj::addRef(*file), at / blockBytes, from,
-                              bytes.slice(done, done + piece), use);
-    if (!use.good()) err = Errno::IO;
+    err = co_await leased.wait(
+        writeBlock(leased, at / blockBytes, from, bytes.slice(done, done + piece)));
     if (err == Errno::OK) done += static_cast<uint32_t>(piece);
   }
   if (done == 0) co_return err;
   co_return done;
 }
 
-Task<Errno> BlockWriter::writeBlock(kj::Own<File> file, uint64_t index, uint32_t from,
-                                    kj::ArrayPtr<const kj::byte> data, const LeaseUse& use,
-                                    bool punch) {
-  // The lease is looked at after each wait: the next session of this client is live too, so the fence
-  // would let through what belongs to the last one (C3).
-  QueuedWrites::Entry queued(queued_, {file->ino(), index}, from, data, use);
-  auto lock = co_await file->blockLock(index).alone();
-  if (!use.good()) co_return Errno::IO;
-  auto err = co_await ensureRows(metadata_, kj::addRef(*file), index, index);
+Task<Errno> BlockWriter::writeBlock(LeasedFile& leased, uint64_t index, uint32_t from,
+                                    kj::ArrayPtr<const kj::byte> data, bool punch) {
+  QueuedWrites::Entry queued(queued_, {leased.file().ino(), index}, from, data, leased);
+  auto lock = co_await leased.lockBlock(index);
+  if (!lock.ok()) co_return lock.err();
+  auto err = co_await leased.loadRows(index, index);
   if (err != Errno::OK) co_return err;
-  if (!use.good()) co_return Errno::IO;
-  auto row = file->map().plan(index, from);
+  auto row = leased.map().plan(index, from);
   bool inPlace = row.block.value != 0 && storage_.roomy(row.block.chain());
   auto others = inPlace ? queued_.select(queued, row.old.end) : nullptr;
   KJ_IF_MAYBE(span, others) {
-    co_await writeMerged(kj::addRef(*file), index, *span, use);
-    if (!use.good()) co_return Errno::IO;
+    err = co_await leased.wait(writeMerged(leased, index, *span));
+    if (err != Errno::OK) co_return err;
   }
   if (queued.isWritten()) co_return Errno::OK;
-  err = co_await writeLocked(kj::mv(file), index, from, data, use, Old::KEPT, punch);
+  err = co_await writeLocked(leased, index, from, data, Old::KEPT, punch);
   co_return err;
 }
 
-Task<void> BlockWriter::writeMerged(kj::Own<File> file, uint64_t index, QueuedWrites::Span span,
-                                    const LeaseUse& use) {
-  QueuedWrites::Block key(file->ino(), index);
+Task<void> BlockWriter::writeMerged(LeasedFile& leased, uint64_t index, QueuedWrites::Span span) {
+  QueuedWrites::Block key(leased.file().ino(), index);
   KJ_DEFER(queued_.deselect(key));
-  auto block = file->map().blockOf(index);
-  auto stands = [&]() { return use.good() && file->map().blockOf(index) == block; };
-  auto bytes = co_await storage_.read(block, span.from, span.end - span.from, file->lease().view());
+  auto block = leased.map().blockOf(index);
+  auto stands = [&]() { return leased.valid() && leased.map().blockOf(index) == block; };
+  auto bytes =
+      co_await storage_.read(block, span.from, span.end - span.from, leased.file().lease().view());
   if (!bytes.ok() || bytes->size() != span.end - span.from) co_return;
   auto runs = queued_.merge(key, span, *bytes);
   for (auto run : runs) {
     if (!stands()) co_return;
     auto data = bytes->slice(run.from - span.from, run.end - span.from);
-    auto err = co_await writeLocked(kj::addRef(*file), index, run.from, data, use, Old::KEPT);
+    auto err = co_await writeLocked(leased, index, run.from, data, Old::KEPT);
     if (err != Errno::OK) co_return;
     queued_.written(key, run);
   }
 }
 
-Task<Errno> BlockWriter::writeLocked(kj::Own<File> file, uint64_t index, uint32_t from,
-                                     kj::ArrayPtr<const kj::byte> data, const LeaseUse& use,
-                                     Old old, bool punch) {
+Task<Errno> BlockWriter::writeLocked(LeasedFile& leased, uint64_t index, uint32_t from,
+                                     kj::ArrayPtr<const kj::byte> data, Old old, bool punch) {
   auto to = from + static_cast<uint32_t>(data.size());
-  auto plan = file->map().plan(index, to);
+  auto plan = leased.map().plan(index, to);
   auto block = plan.block;
   bool fresh = block.value == 0;
   bool covers = from == 0 && to >= plan.old.end;
@@ -134,34 +126,35 @@ Task<Errno> BlockWriter::writeLocked(kj::Own<File> file, uint64_t index, uint32_
   const auto inPlace = plan;
   uint64_t batch = 0;
   // Not after a loss that has brought the block before it back.
-  auto stands = [&]() { return file->map().blockOf(index) == plan.old.block; };
+  auto stands = [&]() { return leased.valid() && leased.map().blockOf(index) == plan.old.block; };
   kj::Maybe<ChainId> notOn;
   SpaceWait spaceWait;
   for (uint32_t refusals = 0;;) {
     auto err = Errno::OK;
     if (fresh) {
-      auto place = co_await ranges_.next(file->ino(), notOn);
+      auto place = co_await ranges_.next(leased.file().ino(), notOn);
       err = place.err();
       if (place.ok()) {
         block = place->block;
         batch = place->batch;
-        plan.clearFrom = keeps && to > plan.old.end ? plan.old.end : file->map().blockBytes();
+        plan.clearFrom = keeps && to > plan.old.end ? plan.old.end : leased.map().blockBytes();
       }
     }
     bool placed = err == Errno::OK;
-    if (placed && fresh && keeps) err = co_await copyOld(kj::addRef(*file), plan.old, block, use);
-    if (!use.good() || !stands()) co_return Errno::IO;
+    if (placed && fresh && keeps) err = co_await copyOld(leased, plan.old, block);
+    if (!stands()) co_return Errno::IO;
     if (err == Errno::OK) {
       uint32_t validEnd = keeps ? plan.old.end : 0;
       // Only where it can save the sync's round trip.
-      bool sync = file->expectsSync() && !file->contents().hasUnsyncedOutside(block.chain()) &&
-                  !queued_.hasOthers({file->ino(), index}, {from, to});
-      auto before = file->contents().storeWrites();
+      bool sync = leased.file().expectsSync() &&
+                  !leased.file().contents().hasUnsyncedOutside(block.chain()) &&
+                  !queued_.hasOthers({leased.file().ino(), index}, {from, to});
+      auto before = leased.file().contents().storeWrites();
       auto written =
           co_await storage_.write(block, from, data, plan.clearFrom, validEnd, sync, punch);
-      if (!use.good() || !stands()) co_return Errno::IO;
+      if (!stands()) co_return Errno::IO;
       if (written.ok()) {
-        file->contents().addWritten(kj::mv(*written), before);
+        leased.addUnsynced(kj::mv(*written), before);
         break;
       }
       err = written.err();
@@ -182,7 +175,7 @@ Task<Errno> BlockWriter::writeLocked(kj::Own<File> file, uint64_t index, uint32_
     fresh = true;
     if (placed && ++refusals < kRefusalsMax) continue;
     // This write is all that keeps such a file's own space from being freed.
-    if (file->unlinked() && !file->isOpen()) co_return err;
+    if (leased.file().unlinked() && !leased.file().isOpen()) co_return err;
     auto expected = co_await expectedSpace();
     auto pauseMs = spaceWait.pauseMs(expected);
     if (pauseMs == nullptr) co_return err;
@@ -194,12 +187,10 @@ Task<Errno> BlockWriter::writeLocked(kj::Own<File> file, uint64_t index, uint32_
     notOn = nullptr;
     refusals = 0;
   }
-  if (fresh && plan.block.value != 0) file->contents().addReplaced(plan.block);
-  if (fresh) file->map().replaced(index);
+  if (fresh) leased.replaceBlock(index, plan.block);
   // A copy of what was there has all of the old bytes.
-  if (fresh && keeps) file->map().written(index, block, plan.old.end);
-  file->map().written(index, block, to);
-  files_.noteWritten(*file);
+  if (fresh && keeps) leased.blockWritten(index, block, plan.old.end);
+  leased.blockWritten(index, block, to);
   co_return Errno::OK;
 }
 
@@ -216,21 +207,22 @@ bool BlockWriter::roomFor(File& file, uint64_t offset, uint64_t bytes) {
   return true;
 }
 
-Task<Outcome<QuotaCharge>> BlockWriter::charge(kj::Own<File> file, uint64_t offset, uint64_t bytes,
+Task<Outcome<QuotaCharge>> BlockWriter::charge(LeasedFile& leased, uint64_t offset, uint64_t bytes,
                                                bool mayOverdraw) {
-  uint64_t blockBytes = file->map().blockBytes();
-  auto err = co_await ensureRows(metadata_, kj::addRef(*file), offset / blockBytes,
-                                 (offset + bytes - 1) / blockBytes);
+  uint64_t blockBytes = leased.map().blockBytes();
+  auto err = co_await leased.loadRows(offset / blockBytes, (offset + bytes - 1) / blockBytes);
   if (err != Errno::OK) co_return err;
-  auto growth = [&]() { return file->growthWith(offset, bytes) - file->growthWith(0, 0); };
-  auto quota = file->contents().quota();
+  auto growth = [&]() {
+    return leased.file().growthWith(offset, bytes) - leased.file().growthWith(0, 0);
+  };
+  auto quota = leased.file().contents().quota();
   if (mayOverdraw) co_return co_await credits_.chargeOrOverdraw(quota, growth);
   co_return co_await credits_.chargeBytes(quota, growth);
 }
 
-Task<Errno> BlockWriter::copyOld(kj::Own<File> file, FileRow old, BlockId to, const LeaseUse& use) {
+Task<Errno> BlockWriter::copyOld(LeasedFile& leased, FileRow old, BlockId to) {
   // Holes stay holes. Lost bytes are left out, so they are lost in the copy too (B5).
-  auto view = file->lease().view();
+  auto view = leased.file().lease().view();
   kj::Array<kj::byte> filled, lost;
   if (old.end > kCopiedHoleBytesMin) {
     auto map = co_await storage_.filled(old.block, old.end, view);
@@ -244,7 +236,7 @@ Task<Errno> BlockWriter::copyOld(kj::Own<File> file, FileRow old, BlockId to, co
     }
     auto piece = nextDataExtent(filled, at, limit, kCopiedHoleBytesMin);
     auto data = co_await storage_.read(old.block, piece.offset, piece.bytes, view);
-    if (!use.good()) co_return Errno::IO;
+    if (!leased.valid()) co_return Errno::IO;
     if (data.err() == Errno::IO && lost.size() == 0) {
       auto map = co_await storage_.lostUnits(old.block, view);
       if (!map.ok() || map->size() == 0) co_return Errno::IO;
@@ -257,11 +249,10 @@ Task<Errno> BlockWriter::copyOld(kj::Own<File> file, FileRow old, BlockId to, co
     if (data.err() == Errno::NO_BLOCK && !mayReturn) break;
     if (!data.ok()) co_return data.err();
     if (data->size() == 0) break;
-    auto written =
-        co_await storage_.write(to, piece.offset, *data, file->map().blockBytes(), lostEnd);
-    if (!use.good()) co_return Errno::IO;
+    auto written = co_await leased.wait(
+        storage_.write(to, piece.offset, *data, leased.map().blockBytes(), lostEnd));
     if (!written.ok()) co_return written.err();
-    file->contents().addWritten(kj::mv(*written), 0);
+    leased.addUnsynced(kj::mv(*written), 0);
     if (data->size() != piece.bytes) break;
     at = piece.offset + piece.bytes;
   }

@@ -2,10 +2,11 @@
 // Writes bytes into a file's blocks and keeps its block list in step: allocates blocks, copies shared ones (G7), moves off full chains
 // (R6), and waits for space that is about to be freed (P4).
 //
-// Thread: the loop's. Owner: Client. All calls need the file's lease; their references and bytes outlive them. IO: the session has ended.
+// Thread: the loop's. Owner: Client. Await calls through LeasedFile::wait(); their references and bytes outlive them. IO: the session has ended.
 
 #include "common/base/env.h"
 #include "fuse-client/file/file_table.h"
+#include "fuse-client/file/leased_file.h"
 #include "fuse-client/kernel/kernel_cache.h"
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/meta/op_log.h"
@@ -22,27 +23,24 @@ class BlockWriter {
               MetadataClient& metadata, Ranges& ranges, QuotaCredits& credits, FileTable& files);
   KJ_DISALLOW_COPY(BlockWriter);
 
-  Task<Outcome<uint32_t>> write(kj::Own<File> file, uint64_t offset,
-                                kj::ArrayPtr<const kj::byte> bytes, const LeaseUse& use);
-  Task<Errno> writeBlock(kj::Own<File> file, uint64_t index, uint32_t from,
-                         kj::ArrayPtr<const kj::byte> data, const LeaseUse& use,
-                         bool punch = false);
+  Task<Outcome<uint32_t>> write(LeasedFile& leased, uint64_t offset,
+                                kj::ArrayPtr<const kj::byte> bytes);
+  Task<Errno> writeBlock(LeasedFile& leased, uint64_t index, uint32_t from,
+                         kj::ArrayPtr<const kj::byte> data, bool punch = false);
   // punch: the data is zeros, which need no space.
   enum class Old { KEPT, CLEARED };  // what else the block holds
-  Task<Errno> writeLocked(kj::Own<File> file, uint64_t index, uint32_t from,
-                          kj::ArrayPtr<const kj::byte> data, const LeaseUse& use, Old old,
-                          bool punch = false);
+  Task<Errno> writeLocked(LeasedFile& leased, uint64_t index, uint32_t from,
+                          kj::ArrayPtr<const kj::byte> data, Old old, bool punch = false);
   // REQUIRES: the block's lock; its row is known.
   bool roomFor(File& file, uint64_t offset, uint64_t bytes);
-  Task<Outcome<QuotaCharge>> charge(kj::Own<File> file, uint64_t offset, uint64_t bytes,
+  Task<Outcome<QuotaCharge>> charge(LeasedFile& leased, uint64_t offset, uint64_t bytes,
                                     bool mayOverdraw = false);
   // For what a write of that range would allocate. QUOTA.
 
  private:
-  Task<void> writeMerged(kj::Own<File> file, uint64_t index, QueuedWrites::Span span,
-                         const LeaseUse& use);
+  Task<void> writeMerged(LeasedFile& leased, uint64_t index, QueuedWrites::Span span);
   // The selected writes, as far as it succeeds. REQUIRES: the block's lock.
-  Task<Errno> copyOld(kj::Own<File> file, FileRow old, BlockId to, const LeaseUse& use);
+  Task<Errno> copyOld(LeasedFile& leased, FileRow old, BlockId to);
   // The block of a row into a new one.
   Task<uint64_t> expectedSpace();
   // On full disks: at most so many bytes are about to be freed, of history and of what was just removed or truncated.

@@ -4,15 +4,15 @@
 //
 // Thread: the loop's. Owner: Client.
 
-#include "common/base/env.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/file/flusher.h"
+#include "fuse-client/file/leased_file.h"
 
 namespace dfs {
 
 class Journals {
  public:
-  Journals(Env& env, FileTable& files, Flusher& flusher, kj::TaskSet& tasks, JournalBudget& budget,
+  Journals(FileTable& files, Flusher& flusher, kj::TaskSet& tasks, JournalBudget& budget,
            bool enabled);
   KJ_DISALLOW_COPY(Journals);
 
@@ -20,12 +20,12 @@ class Journals {
   bool overBudget() const {
     return budget_.exceeded();
   }  // writers publish before they are answered
-  kj::Own<WriteJournal::Entry> add(File& file, FileChange change);  // REQUIRES: enabled()
-  void addDone(File& file, FileChange::Kind kind, uint64_t index, uint32_t from, uint32_t to);
+  kj::Own<WriteJournal::Entry> add(LeasedFile& leased, FileChange change);  // REQUIRES: enabled()
+  void addDone(LeasedFile& leased, FileChange::Kind kind, uint64_t index, uint32_t from,
+               uint32_t to);
   // A range of one block that has been zeroed or allocated.
 
  private:
-  Env& env_;
   FileTable& files_;
   Flusher& flusher_;
   kj::TaskSet& tasks_;

@@ -9,38 +9,35 @@ namespace dfs {
 Privileges::Privileges(KernelCache& kernel, Mutations& mutations, Xattrs& xattrs)
     : kernel_(kernel), mutations_(mutations), xattrs_(xattrs) {}
 
-Task<Errno> Privileges::drop(kj::Own<File> file, const kj::Maybe<Caller>& unprivileged,
-                             const LeaseUse& use) {
-  if (!file->lacksCapability()) {
-    auto err = co_await dropCapability(kj::addRef(*file), use);
-    if (err != Errno::OK) co_return err;
-  }
-  KJ_IF_MAYBE(caller, unprivileged) {
-    if ((file->ownership().mode & kSetIdBits) != 0) {
-      auto err = co_await dropSetId(kj::mv(file), *caller, use);
-      co_return err;
-    }
+bool Privileges::mustDropSetId(const File& file, const Requester& requester) {
+  return requester.unprivileged != nullptr && (file.ownership().mode & kSetIdBits) != 0;
+}
+
+Task<Errno> Privileges::drop(LeasedFile& leased, const Requester& requester) {
+  auto err = Errno::OK;
+  if (!leased.file().lacksCapability()) err = co_await leased.wait(dropCapability(leased));
+  if (err == Errno::OK && mustDropSetId(leased.file(), requester))
+    err = co_await dropSetId(leased, requester);
+  co_return err;
+}
+
+Task<Errno> Privileges::dropCapability(LeasedFile& leased) {
+  auto mark = leased.file().xattrs().mark();
+  auto value = co_await xattrs_.fetch(leased.file().ino(), std::string(kCapabilityName));
+  if (value.ok()) {
+    auto err = co_await xattrs_.remove(leased.file().ino(), std::string(kCapabilityName), Caller());
+    if (err != Errno::OK && err != Errno::NO_DATA) co_return err;
+  } else if (value.err() != Errno::NO_DATA) {
+    co_return value.err();
+  } else if (leased.valid()) {
+    leased.file().xattrs().toldNoCapability(mark);
   }
   co_return Errno::OK;
 }
 
-Task<Errno> Privileges::dropCapability(kj::Own<File> file, const LeaseUse& use) {
-  auto mark = file->xattrs().mark();
-  auto value = co_await xattrs_.fetch(file->ino(), std::string(kCapabilityName));
-  if (value.ok()) {
-    auto err = co_await xattrs_.remove(file->ino(), std::string(kCapabilityName), Caller());
-    if (err != Errno::OK && err != Errno::NO_DATA) co_return err;
-  } else if (value.err() != Errno::NO_DATA) {
-    co_return value.err();
-  } else if (use.good()) {
-    file->xattrs().toldNoCapability(mark);
-  }
-  co_return use.good() ? Errno::OK : Errno::IO;
-}
-
-Task<Errno> Privileges::dropSetId(kj::Own<File> file, const Caller& by, const LeaseUse& use) {
-  auto ino = file->ino();
-  auto caller = by;
+Task<Errno> Privileges::dropSetId(LeasedFile& leased, const Requester& requester) {
+  auto ino = leased.file().ino();
+  auto caller = KJ_ASSERT_NONNULL(requester.unprivileged);
   KJ_IF_MAYBE(callers, kernel_.callers()) {
     // The set-gid bit stays if the writer is of that group and it may not execute the file.
     auto rights = callers->rights(caller.tid);
@@ -56,8 +53,8 @@ Task<Errno> Privileges::dropSetId(kj::Own<File> file, const Caller& by, const Le
     set.setKillSetId(true);
   });
   if (applied.err != Errno::OK) co_return applied.err;
-  if (!use.good()) co_return Errno::IO;
-  KJ_IF_MAYBE(response, applied.response) file->setMode(response->getAttr().getMode());
+  if (!leased.valid()) co_return Errno::IO;
+  KJ_IF_MAYBE(response, applied.response) leased.file().setMode(response->getAttr().getMode());
   co_return Errno::OK;
 }
 

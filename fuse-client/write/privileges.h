@@ -1,9 +1,10 @@
 #pragma once
 // Removes a file's set-id bits and capabilities before it is modified, as a local file system does.
 //
-// Thread: the loop's. Owner: Client. All calls need the file's lease; their references outlive them.
+// Thread: the loop's. Owner: Client. Await calls through LeasedFile::wait(); their references outlive them.
 
 #include "fuse-client/attr/xattrs.h"
+#include "fuse-client/file/leased_file.h"
 #include "fuse-client/kernel/kernel_cache.h"
 #include "fuse-client/meta/mutations.h"
 
@@ -22,10 +23,12 @@ class Privileges {
   Privileges(KernelCache& kernel, Mutations& mutations, Xattrs& xattrs);
   KJ_DISALLOW_COPY(Privileges);
 
-  Task<Errno> drop(kj::Own<File> file, const kj::Maybe<Caller>& unprivileged,
-                   const LeaseUse& use);                                // both of the following
-  Task<Errno> dropCapability(kj::Own<File> file, const LeaseUse& use);  // also for root
-  Task<Errno> dropSetId(kj::Own<File> file, const Caller& by, const LeaseUse& use);
+  static bool mustDropSetId(const File& file, const Requester& requester);
+
+  Task<Errno> drop(LeasedFile& leased, const Requester& requester);  // both of the following
+  Task<Errno> dropCapability(LeasedFile& leased);                    // also for root
+  Task<Errno> dropSetId(LeasedFile& leased, const Requester& requester);
+  // REQUIRES: mustDropSetId()
 
  private:
   KernelCache& kernel_;

@@ -20,12 +20,12 @@ bool holdsHole(kj::ArrayPtr<const kj::byte> bytes) {
 }  // namespace
 
 QueuedWrites::Entry::Entry(QueuedWrites& all, Block block, uint32_t from,
-                           kj::ArrayPtr<const kj::byte> data, const LeaseUse& use)
+                           kj::ArrayPtr<const kj::byte> data, const LeasedFile& leased)
     : all_(all),
       block_(block),
       span_{from, from + static_cast<uint32_t>(data.size())},
       data_(data),
-      use_(use) {
+      leased_(leased) {
   auto& queue = all_.blocks_[block_];
   at_ = queue.insert(queue.end(), this);
 }
@@ -40,7 +40,7 @@ kj::Maybe<QueuedWrites::Span> QueuedWrites::select(const Entry& first, uint32_t 
   auto pieceFrom = first.span_.from / kWriteBytesMax * kWriteBytesMax;
   Span piece{pieceFrom, std::min(validEnd, pieceFrom + kWriteBytesMax)};
   auto joins = [piece](const Entry& one) {
-    return one.state_ == Entry::State::WAITING && one.liesIn(piece) && one.use_.good();
+    return one.state_ == Entry::State::WAITING && one.liesIn(piece) && one.leased_.valid();
   };
   if (!joins(first)) return nullptr;
   auto& queue = blocks_.at(first.block_);

@@ -3,9 +3,9 @@
 // are merged: the bytes between them are read, and written again with them.
 //
 // Thread: the loop's. Owner: BlockWriter, for longer than any Entry. Offsets are within the block.
-// Invariant: a write is merged at most once, and only while its lease is good.
+// Invariant: a write is merged at most once, and only while its lease is valid.
 
-#include "fuse-client/meta/file_lease.h"
+#include "fuse-client/file/leased_file.h"
 
 #include <list>
 #include <map>
@@ -23,7 +23,7 @@ class QueuedWrites {
   class Entry {
    public:
     Entry(QueuedWrites& all, Block block, uint32_t from, kj::ArrayPtr<const kj::byte> data,
-          const LeaseUse& use);
+          const LeasedFile& leased);
     ~Entry() noexcept(false);
     KJ_DISALLOW_COPY(Entry);
     bool isWritten() const { return state_ == State::WRITTEN; }  // with others
@@ -37,7 +37,7 @@ class QueuedWrites {
     const Block block_;
     const Span span_;
     const kj::ArrayPtr<const kj::byte> data_;
-    const LeaseUse& use_;
+    const LeasedFile& leased_;
     State state_ = State::WAITING;
     std::list<Entry*>::iterator at_;
   };

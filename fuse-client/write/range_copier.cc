@@ -1,7 +1,6 @@
 #include "fuse-client/write/range_copier.h"
 
 #include "common/async/detached.h"
-#include "fuse-client/file/rows.h"
 
 namespace dfs {
 namespace {
@@ -10,14 +9,9 @@ constexpr uint32_t kBothTries = 8;
 
 }  // namespace
 
-RangeCopier::RangeCopier(Session& session, Mutations& mutations, MetadataClient& metadata,
-                         FileTable& files, Flusher& flusher, FileLeases& leases, Reader& reader,
+RangeCopier::RangeCopier(Session& session, FileLeases& leases, Reader& reader,
                          Privileges& privileges, Writer& writer, kj::TaskSet& tasks)
     : session_(session),
-      mutations_(mutations),
-      metadata_(metadata),
-      files_(files),
-      flusher_(flusher),
       leases_(leases),
       reader_(reader),
       privileges_(privileges),
@@ -82,8 +76,8 @@ Task<Outcome<RangeCopier::BothLeases>> RangeCopier::exclusiveBoth(kj::Own<File> 
     bool second = same || (to->held() && !to->recovering() && !to->lease().recalled() &&
                            session_.leaseValid());
     if (second) {
-      both.from = kj::mv(*first);
-      if (!same) both.to = to->lease().use();
+      if (!same) both.from = kj::heap(leases_.guard(*from, kj::mv(*first)));
+      both.to = kj::heap(leases_.guard(*to, same ? kj::mv(*first) : to->lease().use()));
       co_return kj::mv(both);
     }
     *first = nullptr;  // not while the other is waited for
@@ -108,99 +102,60 @@ Task<Outcome<uint64_t>> RangeCopier::cloneBlocks(kj::Own<File> from, uint64_t fr
   bool isRefused = got.err() == Errno::ACCESS || got.err() == Errno::PERM;
   if (got.err() == Errno::AGAIN || isRefused) co_return uint64_t(0);
   if (!got.ok()) co_return got.err();
-  auto leases = kj::mv(*got);
   uint64_t blockBytes = to->map().blockBytes();
   if (from->map().blockBytes() != blockBytes) co_return uint64_t(0);
   if (fromOffset % blockBytes != 0 || toOffset % blockBytes != 0) co_return uint64_t(0);
 
-  // In the order of inodes, so that no two wait for each other.
-  bool same = from.get() == to.get();
-  auto& low = from->ino() < to->ino() ? *from : *to;
-  auto& high = from->ino() < to->ino() ? *to : *from;
-  auto lowOps = co_await low.lockAlone();
-  kj::Own<FifoLock::Hold> highOps, highPublishing;
-  if (!same) highOps = co_await high.lockAlone();
-  auto lowPublishing = co_await low.publishing().alone();
-  if (!same) highPublishing = co_await high.publishing().alone();
-  if (!leases.good() || !requester.allowsEra(session_.era())) co_return Errno::IO;
-
-  if (from->map().size() <= fromOffset)
+  auto& target = *got->to;
+  auto& source = from.get() == to.get() ? target : *got->from;
+  auto err = co_await target.lockForClone(source, requester.onlyEra);
+  if (err != Errno::OK) co_return err;
+  if (source.map().size() <= fromOffset)
     co_return uint64_t(0);  // set-id bits stay where nothing comes
-  auto& use = same ? *leases.from : *leases.to;
-  to->countChange();
-  auto err = co_await privileges_.drop(kj::addRef(*to), requester.unprivileged, use);
-  if (err != Errno::OK) co_return err;
-  auto done = co_await cloneHeld(kj::mv(from), fromOffset, kj::mv(to), toOffset, bytes, leases);
-  co_return kj::mv(done);
+  co_return co_await cloneLocked({from->ino(), source.map(), &source}, fromOffset, target, toOffset,
+                                 bytes, requester);
 }
 
-Task<Outcome<uint64_t>> RangeCopier::cloneFromHistory(kj::Own<Copy> copy) {
-  auto& to = *copy->to;
-  co_await to.io().done(Which::WRITES);
-  auto use = co_await leases_.exclusive(kj::addRef(to));
-  if (!use.ok()) co_return use.err();
-  BothLeases leases{kj::mv(*use), {}};  // the source needs none
-  auto ops = co_await to.lockAlone();
-  auto publishing = co_await to.publishing().alone();
-  if (!leases.good() || !copy->requester.allowsEra(session_.era())) co_return Errno::IO;
-  to.countChange();
-  auto err = co_await privileges_.drop(kj::addRef(to), copy->requester.unprivileged, *leases.from);
+Task<Outcome<uint64_t>> RangeCopier::cloneFromHistory(OldFile from, uint64_t fromOffset,
+                                                      kj::Own<File> to, uint64_t toOffset,
+                                                      uint64_t bytes, Requester requester) {
+  co_await to->io().done(Which::WRITES);
+  auto target = co_await leases_.acquire(*to);
+  if (!target.ok()) co_return target.err();
+  auto err = co_await target->lock(LeasedFile::Mode::EXCLUSIVE, requester.onlyEra);
+  if (err == Errno::OK) err = co_await target->lockCommits();
   if (err != Errno::OK) co_return err;
-  auto done = co_await cloneHeld(kj::mv(copy->from), copy->fromOffset, kj::addRef(to),
-                                 copy->toOffset, copy->bytes, leases, copy->snapshot);
-  co_return kj::mv(done);
+  co_return co_await cloneLocked({from.ino, from.map, nullptr, from.snapshot}, fromOffset, *target,
+                                 toOffset, bytes, requester);
 }
 
-Task<Outcome<uint64_t>> RangeCopier::cloneHeld(kj::Own<File> from, uint64_t fromOffset,
-                                               kj::Own<File> to, uint64_t toOffset, uint64_t bytes,
-                                               const BothLeases& leases, uint64_t snapshot) {
-  uint64_t blockBytes = to->map().blockBytes();
-  auto left = from->map().size() > fromOffset ? from->map().size() - fromOffset : 0;
+Task<Outcome<uint64_t>> RangeCopier::cloneLocked(LeasedFile::CloneSource from, uint64_t fromOffset,
+                                                 LeasedFile& to, uint64_t toOffset, uint64_t bytes,
+                                                 const Requester& requester) {
+  to.beginChange();
+  auto err = co_await to.wait(privileges_.drop(to, requester));
+  if (err != Errno::OK) co_return err;
+
+  uint64_t blockBytes = to.map().blockBytes();
+  auto left = from.map.size() > fromOffset ? from.map.size() - fromOffset : 0;
   bytes = kj::min(bytes, left);
   // A part of a block goes with the rest of it, so only where nothing comes after it.
-  bool tail = bytes % blockBytes != 0 && to->map().size() <= toOffset + bytes;
+  bool tail = bytes % blockBytes != 0 && to.map().size() <= toOffset + bytes;
   auto count = kj::min(bytes / blockBytes + (tail ? 1 : 0), uint64_t(kRowsPerTrim));
   if (count == 0) co_return uint64_t(0);
   bytes = kj::min(bytes, count * blockBytes);
   auto fromFirst = fromOffset / blockBytes;
-  auto toFirst = toOffset / blockBytes;
-  auto size = toOffset + bytes;
 
-  auto err = co_await ensureRows(metadata_, kj::addRef(*from), fromFirst, fromFirst + count - 1);
-  if (err == Errno::OK && leases.good())
-    err = co_await flusher_.publishNow(kj::addRef(*from), false);
-  if (err == Errno::OK && leases.good()) err = co_await flusher_.publishNow(kj::addRef(*to), false);
-  if (!leases.good()) co_return Errno::IO;
-  if (err != Errno::OK) co_return err;
-
-  if (toOffset > to->map().size()) {
-    co_await to->kernel().zeroTail(to->map().size(), toOffset);
-    if (!leases.good()) co_return Errno::IO;
+  if (from.leased != nullptr) {
+    err = co_await to.wait(from.leased->loadRows(fromFirst, fromFirst + count - 1));
+    if (err == Errno::OK) err = co_await to.wait(from.leased->commit());
   }
-  auto fromIno = from->ino();
-  auto toIno = to->ino();
-  auto mtime = files_.nextMtime(*to);
-  auto applied = co_await mutations_.apply(
-      [fromIno, fromFirst, count, toIno, toFirst, size, mtime,
-       snapshot](schema::Command::Builder command) {
-        auto clone = command.getDo().initClone();
-        clone.setFrom(fromIno.value);
-        clone.setFromFirst(fromFirst);
-        clone.setCount(count);
-        clone.setTo(toIno.value);
-        clone.setToFirst(toFirst);
-        clone.setSize(size);
-        clone.setSnapshot(snapshot);
-        toWire(mtime, clone.initMtime());
-      },
-      to->lease().era());
-  if (!leases.good()) co_return Errno::IO;
-  if (applied.err != Errno::OK) co_return applied.err;
-  to->map().clone(from->map(), fromFirst, count, toFirst, size);
-  from->map().share(fromFirst, count);
-  to->contents().publishedPart(to->map().size());
-  to->contents().setMetadataDurable(false);
-  files_.noteApplied(*to, applied.response);
+  if (err == Errno::OK) err = co_await to.commit();
+  if (err == Errno::OK && toOffset > to.map().size())
+    err = co_await to.zeroGap(to.map().size(), toOffset);
+  if (err == Errno::OK)
+    err = co_await to.cloneBlocks(from, fromFirst, count, toOffset / blockBytes, toOffset + bytes);
+  if (err != Errno::OK) co_return err;
   co_return bytes;
 }
 

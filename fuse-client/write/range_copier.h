@@ -5,11 +5,7 @@
 // Invariant: it never waits for one lease while it uses the other (G9): two mounts that copy crosswise would wait for each other for ever.
 
 #include "fuse-client/file/file_leases.h"
-#include "fuse-client/file/file_table.h"
-#include "fuse-client/file/flusher.h"
 #include "fuse-client/file/reader.h"
-#include "fuse-client/meta/metadata_client.h"
-#include "fuse-client/meta/mutations.h"
 #include "fuse-client/remote/session.h"
 #include "fuse-client/write/privileges.h"
 #include "fuse-client/write/writer.h"
@@ -18,8 +14,7 @@ namespace dfs {
 
 class RangeCopier {
  public:
-  RangeCopier(Session& session, Mutations& mutations, MetadataClient& metadata, FileTable& files,
-              Flusher& flusher, FileLeases& leases, Reader& reader, Privileges& privileges,
+  RangeCopier(Session& session, FileLeases& leases, Reader& reader, Privileges& privileges,
               Writer& writer, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(RangeCopier);
 
@@ -31,32 +26,34 @@ class RangeCopier {
     uint64_t bytes;
     Requester requester;
     bool durable;
-    uint64_t snapshot = 0;  // that has the source
   };
   Task<Outcome<uint64_t>> copyRange(kj::Own<Copy> copy);  // as Vfs::copyRange
-  Task<Outcome<uint64_t>> cloneFromHistory(kj::Own<Copy> copy);
-  // The source is an inode that only history has, or one in a snapshot, with its block list. 0: nothing here can go by reference.
+
+  struct OldFile {
+    // An inode that only history has, or one in a snapshot.
+    InodeId ino;
+    uint64_t snapshot;
+    BlockMap map;  // has the rows of the range that is copied
+  };
+  Task<Outcome<uint64_t>> cloneFromHistory(OldFile from, uint64_t fromOffset, kj::Own<File> to,
+                                           uint64_t toOffset, uint64_t bytes, Requester requester);
+  // 0: nothing here can go by reference.
 
  private:
   using Which = PendingIo::Which;
 
   struct BothLeases {
-    kj::Own<LeaseUse> from, to;  // one and the same file: `from` alone
-    bool good() const { return from->good() && (to.get() == nullptr || to->good()); }
+    kj::Own<LeasedFile> from, to;  // one and the same file: `to` alone
   };
   Task<Outcome<BothLeases>> exclusiveBoth(kj::Own<File> from, kj::Own<File> to);
   Task<Outcome<uint64_t>> copyBytes(Copy& copy, uint64_t bytes);
   Task<Outcome<uint64_t>> cloneBlocks(kj::Own<File> from, uint64_t fromOffset, kj::Own<File> to,
                                       uint64_t toOffset, uint64_t bytes, Requester requester);
-  Task<Outcome<uint64_t>> cloneHeld(kj::Own<File> from, uint64_t fromOffset, kj::Own<File> to,
-                                    uint64_t toOffset, uint64_t bytes, const BothLeases& leases,
-                                    uint64_t snapshot = 0);
+  Task<Outcome<uint64_t>> cloneLocked(LeasedFile::CloneSource from, uint64_t fromOffset,
+                                      LeasedFile& to, uint64_t toOffset, uint64_t bytes,
+                                      const Requester& requester);
 
   Session& session_;
-  Mutations& mutations_;
-  MetadataClient& metadata_;
-  FileTable& files_;
-  Flusher& flusher_;
   FileLeases& leases_;
   Reader& reader_;
   Privileges& privileges_;

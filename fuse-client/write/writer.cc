@@ -1,33 +1,54 @@
 #include "fuse-client/write/writer.h"
 
-#include "common/async/detached.h"
-#include "common/posix/inode_rules.h"
-
 namespace dfs {
 namespace {
 
-constexpr uint32_t kTogetherBytesMax = 64u << 10;  // of a write that goes with others
-constexpr uint64_t kRestMs = 50;  // the kernel sends it at once, if it is given a processor
-constexpr uint64_t kRestTickMs = 10;
-constexpr uint64_t kRestRunNs = 20'000'000;  // in the kernel, until the rest is sent
+struct WriteOrder {
+  // The earlier writes that a write waits for, and the lock that it takes then.
+  PendingIo::Which after;
+  LeasedFile::Mode mode;
+  uint64_t from = 0, end = PendingIo::kNoEnd;
+};
 
-bool mayBeSplit(const WriteRequest& request) {
-  // The kernel splits a write(2) at the largest request. It also splits a buffered one after a partly written page that it has not
-  // cached, which can only be the first page.
-  auto bytes = request.data.size();
-  bool isLargest = bytes + kernelPageBytes() > kWriteBytesMax;
-  if (request.direct) return isLargest;
-  return (request.offset + bytes) % kernelPageBytes() == 0 &&
-         (isLargest || bytes < kernelPageBytes());
+WriteOrder orderOf(File& file, const WriteRequest& write) {
+  using Which = PendingIo::Which;
+  using Mode = LeasedFile::Mode;
+  if (write.how.append) {
+    // Writes that wait for the end of a recall come after the second half of a split append.
+    if (file.lease().recalled()) return {Which::SERVED, Mode::EXCLUSIVE};
+    // The end of the file is known once all earlier writes are answered, so it can be batched with them.
+    if (write.mayEarly) return {Which::UNANSWERED, Mode::SHARED};
+    return {Which::WRITES, Mode::EXCLUSIVE};
+  }
+  // Overlapping writes go in order of arrival, even if the earlier one's caller has gone (C6).
+  auto from = write.offset;
+  // Concurrent ones would each count the same hole against the overdraft (Q5).
+  if (write.how.fromWriteback && file.contents().quota() &&
+      file.growthWith(write.offset, write.data.size()) != 0)
+    from -= write.offset % file.map().blockBytes();
+  return {Which::WRITES, Mode::SHARED, from, write.offset + write.data.size()};
+}
+
+void loseCachedWrite(File& file, kj::StringPtr why, Errno err) {
+  file.kernel().markStale();  // its pages hold data that is stored nowhere
+  file.loseData(why, err);
 }
 
 }  // namespace
 
 struct Writer::Writing : WriteRequest {
-  uint32_t losses = 0;  // of the file, when it was asked
-  uint64_t era = 0;     // in which it got its place in the file; 0: not yet
-  kj::Own<WriteJournal::Entry> entry =
-      {};  // has the data from then on, if this client keeps journals
+  const uint32_t asked = static_cast<uint32_t>(data.size());
+  const uint32_t losses = file->losses();   // when it arrived
+  uint64_t hurries = 0;                     // of the WriteWindow, when this attempt began
+  uint64_t era = 0;                         // in which it was accepted; 0: not yet
+  kj::Own<WriteJournal::Entry> entry = {};  // has the data from then on, if there are journals
+
+  void complete(LeasedFile& leased, uint32_t bytes) {
+    // After the end of its session the entry stays whole, for the next one to replay.
+    if (entry.get() == nullptr || !leased.valid()) return;
+    entry->change.bytes = bytes;
+    leased.completeInJournal(*entry);
+  }
 };
 
 class Writer::Reply : public kj::Refcounted {
@@ -50,24 +71,22 @@ class Writer::Reply : public kj::Refcounted {
   bool given_ = false;
 };
 
-Writer::Writer(Env& env, Session& session, KernelCache& kernel, FileTable& files, Flusher& flusher,
-               FileLeases& leases, Privileges& privileges, Journals& journals, BlockWriter& blocks,
-               kj::TaskSet& tasks)
-    : env_(env),
-      session_(session),
-      kernel_(kernel),
+Writer::Writer(Session& session, FileTable& files, FileLeases& leases, Privileges& privileges,
+               Journals& journals, BlockWriter& blocks, WriteBatcher& batcher,
+               SplitAppends& splitAppends, kj::TaskSet& tasks)
+    : session_(session),
       files_(files),
-      flusher_(flusher),
       leases_(leases),
       privileges_(privileges),
       journals_(journals),
       blocks_(blocks),
+      batcher_(batcher),
+      splitAppends_(splitAppends),
       tasks_(tasks) {}
 
 kj::Promise<Outcome<uint32_t>> Writer::write(WriteRequest request) {
   auto writing = kj::heap<Writing>(Writing{kj::mv(request)});
   auto pair = kj::newPromiseAndFulfiller<Outcome<uint32_t>>();
-  writing->losses = writing->file->losses();
   tasks_.add(run(kj::mv(writing), kj::refcounted<Reply>(kj::mv(pair.fulfiller))));
   return kj::mv(pair.promise);
 }
@@ -77,11 +96,14 @@ Task<void> Writer::run(kj::Own<Writing> writing, kj::Own<Reply> reply) {
   PendingIo::Request request(writing->file->io(), writing->offset, writing->data.size(),
                              PendingIo::Kind::WRITE);
   files_.noteWriting(*writing->file);
-  auto asked = static_cast<uint32_t>(writing->data.size());
+  auto asked = writing->asked;
   auto era = session_.era();
   kj::Promise<Outcome<uint32_t>> work = perform(*writing, request, *reply);
   auto tried = co_await attempt(kj::mv(work));
-  if (tried.failure != nullptr) completeWrite(*writing, 0);
+  if (tried.failure != nullptr && writing->era == session_.era() && writing->file->held()) {
+    auto leased = leases_.guard(*writing->file, writing->file->lease().use());
+    writing->complete(leased, 0);
+  }
   bool interrupted = false;  // by the end of the session
   bool isWhole = false;
   KJ_IF_MAYBE(result, tried.value) {
@@ -113,226 +135,119 @@ Task<void> Writer::run(kj::Own<Writing> writing, kj::Own<Reply> reply) {
     if (part) err = Errno::IO;
   }
   if (err == Errno::OK) co_return;
-  // The kernel's page holds what is nowhere else.
-  writing->file->kernel().markStale();
-  writing->file->loseData("a write failed after it was answered", err);
+  loseCachedWrite(*writing->file, "a write failed after it was answered", err);
 }
 
 Task<Outcome<uint32_t>> Writer::perform(Writing& writing, PendingIo::Request& request,
                                         Reply& reply) {
-  auto& file = writing.file;
-  auto offset = writing.offset;
-  auto hurries = files_.window().hurries();
-  // A page of the old session: not before it has been dropped (S3).
-  if (writing.how.fromWriteback && files_.hasStalePages()) co_return Errno::IO;
-  auto got = co_await leases_.exclusive(kj::addRef(*file), writing.how.append);
-  if (!got.ok()) co_return got.err();
-  auto use = kj::mv(*got);
-  request.served();
-  kj::Own<FifoLock::Hold> hold;
-  if (writing.how.append) {
-    // Behind writes that are answered it may go at once, and together with them. Else the end of the file is where nobody else is
-    // writing. What waits for a recall comes after the rest of an append.
-    bool goesOn = writing.mayEarly && !file->lease().recalled();
-    auto which = file->lease().recalled() ? Which::SERVED
-                 : goesOn                 ? Which::UNANSWERED
-                                          : Which::WRITES;
-    co_await file->io().done(which, 0, PendingIo::kNoEnd, request.id());
-    hold = co_await (goesOn ? file->ops().shared() : file->lockAlone());
-    file->appends().arrived();
-  } else {
-    // Overlapping ones in order of arrival, also where nobody waits for the earlier one any more (C6).
-    auto from = offset;
-    // Concurrent ones would each count the same hole against the overdraft (Q5).
-    if (writing.how.fromWriteback && file->contents().quota() &&
-        file->growthWith(offset, writing.data.size()) != 0)
-      from -= offset % file->map().blockBytes();
-    co_await file->io().done(Which::WRITES, from, offset + writing.data.size(), request.id());
-    hold = co_await file->ops().shared();
-  }
-  if (!use->good() || !writing.requester.allowsEra(session_.era())) co_return Errno::IO;
-  if (writing.losses != file->losses() && !writing.how.fromWriteback) co_return Errno::IO;  // Y11
-  if (writing.growth.get() != nullptr) {
-    writing.growth->goesOn(*file);
-  } else {
-    file->countChange();
-  }
-  auto asked = static_cast<uint32_t>(writing.data.size());
-  kj::ArrayPtr<const kj::byte> bytes = writing.data;
-  if (writing.how.append) {
-    offset = file->io().endBefore(file->map().size(), request.id());
-    request.appendsAt(offset, asked);
-  }
-  if (writing.how.fromWriteback) {
-    // V2: pages of a mapping never extend the file; an earlier write may be about to.
-    if (offset + bytes.size() > file->map().size()) {
-      co_await file->io().done(Which::EARLY, offset, PendingIo::kNoEnd, request.id());
-      if (!use->good()) co_return Errno::IO;
-    }
-    if (offset >= file->map().size()) co_return asked;
-    bytes = bytes.slice(0, kj::min(bytes.size(), file->map().size() - offset));
-  }
-  if (offset >= kFileBytesMax) co_return Errno::TOO_LARGE;
-  bytes = bytes.slice(0, kj::min(bytes.size(), kFileBytesMax - offset));
+  // A step that has nothing to do is skipped here, since each co_await costs a turn of the loop.
+  auto& file = *writing.file;
+  const auto& how = writing.how;
+  auto endOfFile = [&]() { return file.io().endBefore(file.map().size(), request.id()); };
+  writing.hurries = files_.window().hurries();
+  if (how.fromWriteback && files_.hasStalePages()) co_return Errno::IO;  // an ended session's (S3)
 
+  // Take the lease, wait for earlier writes, and lock.
+  auto acquired = co_await leases_.acquire(file, how.append);
+  if (!acquired.ok()) co_return acquired.err();
+  auto& leased = *acquired;
+  request.served();
+  auto order = orderOf(file, writing);
+  co_await file.io().done(order.after, order.from, order.end, request.id());
+  auto err = co_await leased.lock(order.mode, writing.requester.onlyEra);
+  if (how.append) file.appends().arrived();
+  if (err != Errno::OK) co_return err;
+  if (writing.losses != file.losses() && !how.fromWriteback) co_return Errno::IO;  // Y11
+  leased.beginChange(writing.growth.get());
+
+  // Find the range. Pages of a mapping never extend the file, but an earlier write may be about to (V2).
+  auto offset = how.append ? endOfFile() : writing.offset;
+  if (how.append) request.appendsAt(offset, writing.asked);
+  if (how.fromWriteback && offset + writing.asked > file.map().size())
+    err =
+        co_await leased.wait(file.io().done(Which::EARLY, offset, PendingIo::kNoEnd, request.id()));
+  if (err != Errno::OK) co_return err;
+  uint64_t limit = how.fromWriteback ? file.map().size() : kFileBytesMax;
+  if (offset >= limit)
+    co_return how.fromWriteback ? Outcome<uint32_t>(writing.asked) : Errno::TOO_LARGE;
+  Extent extent{offset, writing.data.slice(0, std::min<uint64_t>(writing.asked, limit - offset))};
+
+  // Reserve quota, drop privileges, and zero the gap before the range.
   Outcome<QuotaCharge> charge = QuotaCharge();
-  if (file->contents().quota() && !writing.how.acknowledged) {
-    charge =
-        co_await blocks_.charge(kj::addRef(*file), offset, bytes.size(), writing.how.fromWriteback);
-    if (!use->good()) co_return Errno::IO;
-    if (charge.err() == Errno::QUOTA && writing.how.fromWriteback) {
-      file->kernel().markStale();
-      file->loseData("pages of a shared mapping do not fit into the quota", Errno::QUOTA);
-    }
-    if (!charge.ok()) co_return charge.err();
+  if (file.contents().quota() && !how.acknowledged)
+    charge = co_await leased.wait(
+        blocks_.charge(leased, offset, extent.bytes.size(), how.fromWriteback));
+  err = charge.err();
+  if (err == Errno::QUOTA && how.fromWriteback)
+    loseCachedWrite(file, "pages of a shared mapping do not fit into the quota", err);
+  if (err == Errno::OK && Privileges::mustDropSetId(file, writing.requester))
+    err = co_await leased.wait(privileges_.dropSetId(leased, writing.requester));
+  if (err == Errno::OK && !file.lacksCapability())
+    err = co_await leased.wait(privileges_.dropCapability(leased));
+  if (err == Errno::OK && offset > endOfFile()) err = co_await leased.zeroGap(endOfFile(), offset);
+  if (err != Errno::OK) co_return err;
+
+  accept(leased, writing, extent, request.id());
+  co_return co_await store(leased, writing, extent, kj::mv(*charge), request, reply);
+}
+
+void Writer::accept(LeasedFile& leased, Writing& writing, Extent extent, uint64_t request) {
+  auto& file = leased.file();
+  if (writing.how.append && SplitAppends::mayBeSplit(writing.offset, writing.asked, writing.direct))
+    splitAppends_.expectRest(leased, request, writing.how.tid);
+  leased.updateMtime(writing.how.append);
+  if (files_.hasKernel()) {
+    auto end = file.io().endBefore(file.map().size(), request);
+    files_.recentWrites().add(file, end, extent.offset, extent.bytes);
   }
-  KJ_IF_MAYBE(caller, writing.requester.unprivileged) {
-    if ((file->ownership().mode & kSetIdBits) != 0) {
-      auto err = co_await privileges_.dropSetId(kj::addRef(*file), *caller, *use);
-      if (err != Errno::OK) co_return err;
-    }
+  if (writing.how.durable) file.markSynced();
+  writing.era = session_.era();
+  if (!journals_.enabled()) return;
+  auto size = static_cast<uint32_t>(extent.bytes.size());
+  writing.entry =
+      journals_.add(leased, {FileChange::Kind::WRITE, extent.offset, size, kj::mv(writing.data)});
+}
+
+Task<Outcome<uint32_t>> Writer::store(LeasedFile& leased, Writing& writing, Extent extent,
+                                      QuotaCharge charge, PendingIo::Request& request,
+                                      Reply& reply) {
+  auto& file = leased.file();
+  const auto& how = writing.how;
+  bool throttled = journals_.overBudget();
+  bool early = writing.mayEarly && !throttled && extent.bytes.size() == writing.asked &&
+               blocks_.roomFor(file, extent.offset, writing.asked);
+  kj::Maybe<WriteWindow::Place> place;
+  if (early) {
+    place.emplace(files_.window(), writing.asked, [&request, &reply, &writing]() {
+      request.answeredEarly(writing.how.tid);
+      reply.give(writing.asked);
+    });
   }
-  if (!file->lacksCapability()) {
-    auto err = co_await privileges_.dropCapability(kj::addRef(*file), *use);
+  kj::Maybe<File::SyncExpected> syncFollows;
+  if (how.durable) syncFollows.emplace(file);
+
+  bool batched = early && !file.lease().recalled() && session_.delays() &&
+                 writing.asked <= WriteBatcher::kBytesMax;
+  auto hurries = reply.given() ? writing.hurries : WriteWindow::kHurried;
+  auto sent = batched ? batcher_.write(leased, extent.offset, extent.bytes, hurries)
+                      : blocks_.write(leased, extent.offset, extent.bytes);
+  auto done = co_await leased.wait(kj::mv(sent));
+  writing.complete(leased, done.ok() ? *done : 0);
+  if (!done.ok()) co_return done.err();
+  leased.addCharge(kj::mv(charge));
+  leased.unlock();
+
+  if (throttled) {
+    co_await leased.lockCommits();  // a running commit may free enough journal memory
+    leased.unlock();
+  }
+  if (how.durable || (throttled && journals_.overBudget())) {
+    auto err = co_await leased.sync(how.dataOnly && !throttled);
     if (err != Errno::OK) co_return err;
   }
-  auto end = file->io().endBefore(file->map().size(), request.id());
-  if (offset > end) {
-    co_await file->kernel().zeroTail(end, offset);
-    if (!use->good()) co_return Errno::IO;
-  }
-  if (writing.how.append && mayBeSplit(writing)) {
-    // Before it is answered, early perhaps.
-    tasks_.add(awaitRest(file->lease().use(), kj::addRef(*file), request.id(), writing.how.tid));
-  }
-  if (!use->good()) co_return Errno::IO;
-  files_.noteModified(*file, writing.how.append);
-  if (files_.hasKernel())
-    files_.recentWrites().add(*file, file->io().endBefore(file->map().size(), request.id()), offset,
-                              bytes);
-  if (writing.how.durable) file->markSynced();
-  writing.era = session_.era();
-  if (journals_.enabled()) {
-    writing.entry =
-        journals_.add(*file, {FileChange::Kind::WRITE, offset, static_cast<uint32_t>(bytes.size()),
-                              kj::mv(writing.data)});
-  }
-  bool throttled = journals_.overBudget();
-  kj::Maybe<kj::Own<WriteWindow::Place>> place;
-  if (writing.mayEarly && !throttled && bytes.size() == asked &&
-      blocks_.roomFor(*file, offset, asked)) {
-    place = kj::heap<WriteWindow::Place>(files_.window(), asked,
-                                         [&request, &reply, asked, tid = writing.how.tid]() {
-                                           request.answeredEarly(tid);
-                                           reply.give(asked);
-                                         });
-  }
-  bool waits = !file->lease().recalled() && place != nullptr && session_.delays() &&
-               asked <= kTogetherBytesMax;
-  if (!reply.given()) hurries = WriteWindow::kHurried;
-  kj::Own<File::SyncExpected> syncFollows;
-  if (writing.how.durable) syncFollows = kj::heap<File::SyncExpected>(*file);
-  auto done = waits ? co_await writeBatched(kj::addRef(*file), offset, bytes, hurries)
-                    : co_await blocks_.write(kj::addRef(*file), offset, bytes, *use);
-  if (!use->good()) co_return Errno::IO;
-  completeWrite(writing, done.ok() ? *done : 0);
-  if (!done.ok()) co_return done.err();
-  files_.noteCharged(*file, kj::mv(*charge));
-  hold = nullptr;
-  if (throttled) {
-    auto turn = co_await file->publishing().alone();  // a publish that is under way may free enough
-  }
-  if (writing.how.durable || (throttled && journals_.overBudget())) {
-    if (!use->good()) co_return Errno::IO;
-    bool inPlace = writing.how.durable && writing.how.dataOnly && !throttled &&
-                   flusher_.mayLeaveMetadata(*file);
-    kj::Promise<Errno> saving =
-        inPlace ? flusher_.saveInPlace(kj::addRef(*file)) : flusher_.publish(kj::addRef(*file));
-    auto saved = co_await kj::mv(saving);
-    if (!use->good()) co_return Errno::IO;
-    if (saved != Errno::OK) co_return saved;
-  }
-  bool cut = writing.how.fromWriteback && *done == bytes.size();
-  if (cut) co_return asked;  // what lies past the end is no part of the file
+  // What a mapping's last page holds past the end of the file counts as written.
+  if (how.fromWriteback && *done == extent.bytes.size()) co_return writing.asked;
   co_return *done;
-}
-
-void Writer::completeWrite(Writing& writing, uint32_t bytes) {
-  if (writing.entry.get() == nullptr || writing.era != session_.era() || !writing.file->held())
-    return;
-  writing.entry->change.bytes = bytes;
-  writing.file->contents().journal().complete(*writing.entry);
-  files_.noteWritten(*writing.file);  // so that a publish follows and trims it
-}
-
-Task<Outcome<uint32_t>> Writer::writeBatched(kj::Own<File> file, uint64_t offset,
-                                             kj::ArrayPtr<const kj::byte> bytes, uint64_t hurries) {
-  auto& last = batches_[file->ino()];
-  bool goesOn = last.get() != nullptr && last->offset + last->data.size() == offset &&
-                last->data.size() + bytes.size() <= kWriteBytesMax;
-  if (!goesOn) last = kj::refcounted<Batch>(offset);
-  auto all = kj::addRef(*last);
-  auto before = all->data.size();
-  all->data.addAll(bytes);
-  if (!goesOn) {
-    // Detached, for it holds what holds the promise.
-    all->written =
-        detached(tasks_,
-                 kj::Promise<Outcome<uint32_t>>(sendBatch(kj::mv(file), kj::addRef(*all), hurries)))
-            .fork();
-  }
-  auto written = co_await all->written.addBranch();
-  if (!written.ok()) co_return written.err();
-  if (*written <= before) co_return Errno::IO;
-  co_return static_cast<uint32_t>(kj::min(*written - before, bytes.size()));
-}
-
-Task<Outcome<uint32_t>> Writer::sendBatch(kj::Own<File> file, kj::Own<Batch> all,
-                                          uint64_t hurries) {
-  LeaseUse use(file->lease());
-  co_await files_.window().departure(hurries);
-  // While the one before it is on its way, what goes on where this ends still joins it.
-  auto isOpen = [&]() {
-    auto open = batches_.find(file->ino());
-    return open != batches_.end() && open->second.get() == all.get();
-  };
-  if (isOpen()) co_await file->blockLock(all->offset / file->map().blockBytes()).alone();
-  if (isOpen()) batches_.erase(file->ino());
-  auto written = co_await blocks_.write(kj::mv(file), all->offset, all->data, use);
-  co_return kj::mv(written);
-}
-
-Task<void> Writer::awaitRest(kj::Own<LeaseUse> use, kj::Own<File> file, uint64_t request,
-                             int32_t tid) {
-  // The kernel ends a WRITE where a page ends that it does not have: what a program has appended in one
-  // call may come in two, and nobody's bytes belong in between (O_APPEND is atomic).
-  auto seen = file->appends().count();
-  auto expected = file->appends().expectRest();
-  auto next = [&file]() { return file->lease().next().exclusiveJoin(file->io().next()); };
-  while (!file->io().isAnswered(request) && use->good()) co_await next();
-  uint64_t ranNs = 0;
-  KJ_IF_MAYBE(callers, kernel_.callers()) {
-    KJ_IF_MAYBE(state, callers->thread(tid)) ranNs = state->ranNs;
-  }
-  auto from = env_.clock.bootMs();
-  auto until = from + kRestMs;
-  while (env_.clock.bootMs() < until && file->appends().count() == seen && use->good()) {
-    auto late = env_.clock.timer().afterDelay((until - env_.clock.bootMs()) * kj::MILLISECONDS);
-    co_await late.exclusiveJoin(file->lease().next()).exclusiveJoin(file->appends().next());
-    // On a busy machine it may not have had a processor yet.
-    if (env_.clock.bootMs() >= until && env_.clock.bootMs() < from + Appends::kRestsMsMax &&
-        mayBeInCall(tid, ranNs)) {
-      until = env_.clock.bootMs() + kRestTickMs;
-    }
-  }
-}
-
-bool Writer::mayBeInCall(int32_t tid, uint64_t ranNs) {
-  KJ_IF_MAYBE(callers, kernel_.callers()) {
-    auto state = callers->thread(tid);
-    KJ_IF_MAYBE(s, state) return s->ready && s->ranNs < ranNs + kRestRunNs;
-  }
-  return false;
 }
 
 }  // namespace dfs

@@ -5,15 +5,14 @@
 // Thread: the loop's. Owner: Client.
 // Invariant: a write runs to its end even if its caller has gone, so its successor never meets it half done (C6).
 
-#include "common/base/env.h"
 #include "fuse-client/file/file_leases.h"
 #include "fuse-client/file/file_table.h"
-#include "fuse-client/file/flusher.h"
-#include "fuse-client/kernel/kernel_cache.h"
 #include "fuse-client/remote/session.h"
 #include "fuse-client/write/block_writer.h"
 #include "fuse-client/write/journals.h"
 #include "fuse-client/write/privileges.h"
+#include "fuse-client/write/split_appends.h"
+#include "fuse-client/write/write_batcher.h"
 
 namespace dfs {
 
@@ -30,49 +29,41 @@ struct WriteRequest {
 
 class Writer {
  public:
-  Writer(Env& env, Session& session, KernelCache& kernel, FileTable& files, Flusher& flusher,
-         FileLeases& leases, Privileges& privileges, Journals& journals, BlockWriter& blocks,
+  Writer(Session& session, FileTable& files, FileLeases& leases, Privileges& privileges,
+         Journals& journals, BlockWriter& blocks, WriteBatcher& batcher, SplitAppends& splitAppends,
          kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Writer);
 
   kj::Promise<Outcome<uint32_t>> write(WriteRequest request);  // how many bytes
-  void sessionEnded() { batches_.clear(); }
 
  private:
   using Which = PendingIo::Which;
 
   struct Writing;
   class Reply;
-  struct Batch : public kj::Refcounted {
-    // Small writes that continue each other: one write for the stores.
-    explicit Batch(uint64_t from) : offset(from) {}
-    const uint64_t offset;
-    kj::Vector<kj::byte> data;
-    kj::ForkedPromise<Outcome<uint32_t>> written = nullptr;  // how many bytes
+  struct Extent {
+    // The part of a write that goes into the file, and where.
+    uint64_t offset;
+    kj::ArrayPtr<const kj::byte> bytes;
   };
 
   Task<void> run(kj::Own<Writing> writing, kj::Own<Reply> reply);
   Task<Outcome<uint32_t>> perform(Writing& writing, PendingIo::Request& request, Reply& reply);
-  void completeWrite(Writing& writing, uint32_t bytes);
-  Task<Outcome<uint32_t>> writeBatched(kj::Own<File> file, uint64_t offset,
-                                       kj::ArrayPtr<const kj::byte> bytes, uint64_t hurries);
-  Task<Outcome<uint32_t>> sendBatch(kj::Own<File> file, kj::Own<Batch> all, uint64_t hurries);
-  Task<void> awaitRest(kj::Own<LeaseUse> use, kj::Own<File> file, uint64_t request, int32_t tid);
-  bool mayBeInCall(int32_t tid, uint64_t ranNs);
-  // A thread that had run so long when its WRITE was answered: perhaps it has not gone on yet.
+  void accept(LeasedFile& leased, Writing& writing, Extent extent, uint64_t request);
+  // Does all that must precede the reply: mtime, read cache and journal.
+  Task<Outcome<uint32_t>> store(LeasedFile& leased, Writing& writing, Extent extent,
+                                QuotaCharge charge, PendingIo::Request& request, Reply& reply);
+  // Replies early if it may, sends the data, and syncs it if it must.
 
-  Env& env_;
   Session& session_;
-  KernelCache& kernel_;
   FileTable& files_;
-  Flusher& flusher_;
   FileLeases& leases_;
   Privileges& privileges_;
   Journals& journals_;
   BlockWriter& blocks_;
+  WriteBatcher& batcher_;
+  SplitAppends& splitAppends_;
   kj::TaskSet& tasks_;
-
-  std::map<InodeId, kj::Own<Batch>> batches_;  // not sent yet
 };
 
 }  // namespace dfs

@@ -1,0 +1,64 @@
+#include "fuse-client/write/journal_replay.h"
+
+#include "common/posix/inode_rules.h"
+
+namespace dfs {
+
+bool UnsavedFile::isUnmodified(const Contents& now, schema::Session::Writer writer) const {
+  if (writer == schema::Session::Writer::UNKNOWN) return contents.wasPublishedAs(now);
+  return writer == schema::Session::Writer::CALLER;
+}
+
+JournalReplay::JournalReplay(Session& session, MetadataClient& metadata, FileLeases& leases,
+                             Privileges& privileges, BlockWriter& blocks, ZeroWriter& zeros)
+    : session_(session),
+      metadata_(metadata),
+      leases_(leases),
+      privileges_(privileges),
+      blocks_(blocks),
+      zeros_(zeros) {}
+
+Task<Errno> JournalReplay::commit(kj::Own<File> file, UnsavedFile& unsaved) {
+  // The lease comes first: whoever takes a lock after the check waits for the commit before seeing the file.
+  auto got = co_await leases_.useLease(kj::addRef(*file), false);
+  if (!got.ok()) co_return got.err();
+  auto leased = leases_.guard(*file, kj::mv(*got));
+  auto now = co_await metadata_.getattr(file->ino());
+  auto last = co_await askLastUse(session_, file->ino(), unsaved.origin);
+  if (!leased.valid() || !now.ok()) co_return Errno::IO;
+  bool removed = now->first.nlink == 0 && !file->unlinked();
+  // As a write would have cleared them, set-id bits that came since must not cover these bytes.
+  bool trusted = (file->ownership().mode & ~unsaved.owner.mode & (kSetUid | kSetGid)) != 0;
+  if (removed || trusted || last.lockPassed || !unsaved.isUnmodified(file->contents(), last.writer))
+    co_return Errno::BUSY;
+
+  unsaved.origin.sessions.push_back(session_.id());
+  leased.beginChange();
+  auto err = Errno::OK;
+  if (!file->lacksCapability()) err = co_await leased.wait(privileges_.dropCapability(leased));
+  auto& changes = unsaved.contents.journal();
+  for (size_t at = 0; at < changes.size() && err == Errno::OK;) {
+    err = co_await leased.wait(repeatChange(leased, changes.read(at)));
+  }
+  if (err != Errno::OK) co_return err;
+  if (unsaved.contents.mtimeDirty()) leased.restoreMtime(unsaved.contents.mtime());
+  err = co_await leased.commit();
+  if (err == Errno::OK)
+    KJ_LOG(INFO, "unsynced writes of the ended session are committed", last.path.c_str());
+  co_return err;
+}
+
+Task<Errno> JournalReplay::repeatChange(LeasedFile& leased, FileChange change) {
+  if (change.bytes == 0) co_return Errno::OK;
+  if (change.kind == FileChange::Kind::WRITE) {
+    auto written = co_await blocks_.write(leased, change.offset, change.data);
+    co_return written.ok() && *written < change.bytes ? Errno::IO : written.err();
+  }
+  auto index = change.offset / leased.map().blockBytes();
+  auto from = static_cast<uint32_t>(change.offset % leased.map().blockBytes());
+  if (change.kind == FileChange::Kind::ZERO)
+    co_return co_await zeros_.zeroPart(leased, index, from, from + change.bytes);
+  co_return co_await zeros_.allocateBlock(leased, index, from, from + change.bytes);
+}
+
+}  // namespace dfs

@@ -1,0 +1,50 @@
+#pragma once
+// Repeats and commits the unsynced writes of an ended session, unless they conflict with what others did since (S8).
+//
+// Thread: the loop's. Owner: Client.
+
+#include "fuse-client/file/file_leases.h"
+#include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/remote/last_use.h"
+#include "fuse-client/remote/session.h"
+#include "fuse-client/write/block_writer.h"
+#include "fuse-client/write/privileges.h"
+#include "fuse-client/write/zero_writer.h"
+
+namespace dfs {
+
+struct UnsavedFile {
+  // A file as it was when its session ended.
+  InodeId ino;
+  Contents contents;
+  WorkOrigin origin;
+  InodeMap::Name name;  // the last one known here; may be empty
+  File::Ownership owner;
+  bool mayHaveAcl;
+
+  bool isUnmodified(const Contents& now, schema::Session::Writer writer) const;
+  // By others. Size and mtime decide where the name server does not remember who wrote last.
+};
+
+class JournalReplay {
+ public:
+  JournalReplay(Session& session, MetadataClient& metadata, FileLeases& leases,
+                Privileges& privileges, BlockWriter& blocks, ZeroWriter& zeros);
+  KJ_DISALLOW_COPY(JournalReplay);
+
+  Task<Errno> commit(kj::Own<File> file, UnsavedFile& unsaved);
+  // BUSY: others have modified or removed the file, or a lock has passed on.
+  // REQUIRES: the file is recovering(), which keeps other changes out; `unsaved` outlives the task.
+
+ private:
+  Task<Errno> repeatChange(LeasedFile& leased, FileChange change);
+
+  Session& session_;
+  MetadataClient& metadata_;
+  FileLeases& leases_;
+  Privileges& privileges_;
+  BlockWriter& blocks_;
+  ZeroWriter& zeros_;
+};
+
+}  // namespace dfs

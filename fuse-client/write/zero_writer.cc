@@ -1,0 +1,77 @@
+#include "fuse-client/write/zero_writer.h"
+
+#include "common/base/sparse.h"
+
+#include <string.h>
+
+namespace dfs {
+namespace {
+
+constexpr uint32_t kBlindZeroBytesMax = 16u << 10;  // written without asking where the holes are
+
+kj::Array<kj::byte> zeroBytes(size_t bytes) {
+  auto array = kj::heapArray<kj::byte>(bytes);
+  memset(array.begin(), 0, array.size());
+  return array;
+}
+
+}  // namespace
+
+ZeroWriter::ZeroWriter(StorageClient& storage, Journals& journals, BlockWriter& blocks)
+    : storage_(storage), journals_(journals), blocks_(blocks) {}
+
+Task<Errno> ZeroWriter::allocateBlock(LeasedFile& leased, uint64_t index, uint32_t from,
+                                      uint32_t to) {
+  for (;;) {
+    auto lock = co_await leased.lockBlock(index);
+    if (!lock.ok()) co_return lock.err();
+    auto err = co_await leased.loadRows(index, index);
+    if (err != Errno::OK) co_return err;
+    auto at = kj::max(from, leased.map().endOf(index));
+    if (at >= to) co_return Errno::OK;
+    auto data = zeroBytes(kj::min(to - at, kWriteBytesMax - at % kWriteBytesMax));
+    err =
+        co_await leased.wait(blocks_.writeLocked(leased, index, at, data, BlockWriter::Old::KEPT));
+    if (err != Errno::OK) co_return err;
+    journals_.addDone(leased, FileChange::Kind::ALLOCATE, index, at, at + data.size());
+  }
+}
+
+Task<Errno> ZeroWriter::zeroWhole(LeasedFile& leased, uint64_t index) {
+  // Its last bytes are written, all before them are forgotten by the storage daemons.
+  auto lock = co_await leased.lockBlock(index);
+  if (!lock.ok()) co_return lock.err();
+  auto end = leased.map().endOf(index);
+  auto data = zeroBytes(kj::min(end, kUnitBytes));
+  auto at = end - static_cast<uint32_t>(data.size());
+  auto err =
+      co_await leased.wait(blocks_.writeLocked(leased, index, at, data, BlockWriter::Old::CLEARED));
+  co_return err;
+}
+
+Task<Errno> ZeroWriter::zeroPart(LeasedFile& leased, uint64_t index, uint32_t from, uint32_t to,
+                                 bool punch) {
+  // Holes stay holes: trimming a thin image must not fill the disks.
+  kj::Array<kj::byte> filled;
+  auto rowEnd = leased.map().endOf(index);
+  if (to - from > kBlindZeroBytesMax && to <= rowEnd) {
+    auto map =
+        co_await storage_.filled(leased.map().blockOf(index), rowEnd, leased.file().lease().view());
+    if (!leased.valid()) co_return Errno::IO;
+    if (map.ok()) filled = kj::mv(*map);
+  }
+  while (from < to) {
+    auto extent =
+        nextDataExtent(filled, from / kUnitBytes * kUnitBytes, kj::max(rowEnd, to), kUnitBytes);
+    from = kj::max(from, extent.offset);
+    if (from >= to) break;
+    auto end = kj::min(to, extent.offset + extent.bytes);
+    auto data = zeroBytes(kj::min(end - from, kWriteBytesMax - from % kWriteBytesMax));
+    auto err = co_await leased.wait(blocks_.writeBlock(leased, index, from, data, punch));
+    if (err != Errno::OK) co_return err;
+    from += static_cast<uint32_t>(data.size());
+  }
+  co_return Errno::OK;
+}
+
+}  // namespace dfs
