@@ -72,8 +72,8 @@ Client::Client(Env& env, VfsOptions options)
              options_.kernelWaits),
       locks_(env, session_, oplog_, tasks_),
       sqlite_(locks_, kernel_.inodes()),
-      flusher_(env_, session_, storage_, kernel_, oplog_, mutations_, metadata_, ranges_, accesses_,
-               files_, tasks_),
+      flusher_(session_, storage_, kernel_, oplog_, mutations_, ranges_, accesses_, files_, tasks_),
+      syncer_(session_, kernel_, oplog_, metadata_, files_, flusher_),
       leases_(env_, session_, cache_, directoryLeases_, mutations_, metadata_, files_, flusher_,
               tasks_),
       recalls_(env_, session_, storage_, kernel_, oplog_, directoryLeases_, metadata_, accesses_,
@@ -102,9 +102,11 @@ Client::Client(Env& env, VfsOptions options)
       replay_(session_, metadata_, leases_, privileges_, blocks_, zeros_),
       kernelCalls_(kernel_.inodes(), files_, reader_),
       refs_(env_, session_, kernel_, directoryLeases_, ranges_, accesses_, files_, tasks_),
-      openFiles_(session_, kernel_, accesses_, files_, locks_, sqlite_, flusher_, reader_, seeker_,
-                 attributes_, setter_, writer_, allocator_, copier_, refs_, tasks_,
+      openFiles_(session_, kernel_, accesses_, files_, locks_, sqlite_, attributes_, setter_,
                  options_.directIo),
+      reads_(session_, files_, reader_, seeker_, attributes_, openFiles_),
+      writes_(files_, flusher_, syncer_, writer_, allocator_, copier_, refs_, openFiles_, tasks_),
+      lockCalls_(session_.clock(), files_, locks_, openFiles_),
       lookups_(kernel_, cache_, directoryLeases_, metadata_, accesses_, files_, attributes_, refs_,
                tasks_),
       creator_(kernel_, mutations_, metadata_, files_, sqlite_, leases_, setter_, xattrs_, refs_,
@@ -113,8 +115,8 @@ Client::Client(Env& env, VfsOptions options)
                  flusher_, recalls_, attributes_, refs_),
       directories_(kernel_, cache_, directoryLeases_, metadata_, accesses_, files_, attributes_,
                    refs_),
-      copies_(session_, storage_, metadata_, setter_, xattrs_, refs_, openFiles_, lookups_,
-              creator_, namespace_),
+      copyWriter_(session_.clock(), storage_, setter_, xattrs_, writes_),
+      copies_(session_, metadata_, refs_, openFiles_, lookups_, creator_, namespace_, copyWriter_),
       recovery_(session_, kernel_, files_, locks_, sqlite_, leases_, replay_, copies_, tasks_,
                 options_.recoversWork),
       quotas_(metadata_, credits_, soft_, options_.readOnly),
@@ -122,7 +124,7 @@ Client::Client(Env& env, VfsOptions options)
       snaps_(attributes_, setter_, refs_, lookups_, namespace_, directories_, pastTree_,
              options_.snapName),
       router_(attributes_, xattrs_, refs_, lookups_, pastTree_, snaps_, soft_),
-      history_(metadata_, reader_, refs_, openFiles_, pastTree_, snaps_, router_, soft_),
+      history_(metadata_, reader_, refs_, writes_, pastTree_, snaps_, router_, soft_),
       snapshots_(env_, metadata_, pastTree_, soft_, options_.readOnly),
       openRights_(session_, router_),
       housekeeper_(env_, oplog_, files_, locks_, flusher_, recalls_, refs_, tasks_,
@@ -220,7 +222,7 @@ bool Client::isIdle() {
 }
 
 kj::Promise<void> Client::syncAll() {
-  return unlessLockedOut(detached<Errno>(tasks_, flusher_.syncFiles(false)).then([](Errno err) {
+  return unlessLockedOut(detached<Errno>(tasks_, syncer_.syncFiles(false)).then([](Errno err) {
     KJ_REQUIRE(err == Errno::OK, "some files could not be saved", nameOf(err));
   }));
 }
@@ -403,7 +405,7 @@ kj::Promise<Outcome<Attr>> Client::getattr(InodeId ino, int32_t tid) {
 
 kj::Promise<Outcome<Attr>> Client::getattrToRead(InodeId ino, FileHandle handle, int32_t tid) {
   if (isPast(ino)) return soft_(pastTree_.getattr(ino));
-  return soft_(openFiles_.getattrToRead(ino, handle, tid));
+  return soft_(reads_.getattrToRead(ino, handle, tid));
 }
 
 kj::Promise<Outcome<Attr>> Client::setattr(InodeId ino, SetAttr set, kj::Maybe<FileHandle> handle,
@@ -488,19 +490,19 @@ kj::Promise<Errno> Client::flush(FileHandle handle, uint64_t lockOwner) {
 kj::Promise<Errno> Client::fsync(InodeId ino, bool dataOnly, FileHandle handle) {
   ino = snaps_.resolve(ino);
   if (isPast(ino)) return Errno::OK;
-  return soft_(openFiles_.fsync(ino, dataOnly, handle));
+  return soft_(writes_.fsync(ino, dataOnly, handle));
 }
 
 kj::Promise<Outcome<kj::Array<kj::byte>>> Client::read(FileHandle handle, uint64_t offset,
                                                        uint32_t bytes, ReadHow how) {
   if (isPast(handle)) return soft_(history_.read(InodeId(handle), offset, bytes));
-  return soft_(openFiles_.read(handle, offset, bytes, how));
+  return soft_(reads_.read(handle, offset, bytes, how));
 }
 
 kj::Promise<Outcome<kj::Maybe<uint64_t>>> Client::seek(FileHandle handle, uint64_t offset,
                                                        bool data) {
   if (isPast(handle)) return soft_(pastTree_.seek(InodeId(handle), offset, data));
-  return soft_(openFiles_.seek(handle, offset, data));
+  return soft_(reads_.seek(handle, offset, data));
 }
 
 kj::Promise<Outcome<uint32_t>> Client::write(FileHandle handle, uint64_t offset,
@@ -509,7 +511,7 @@ kj::Promise<Outcome<uint32_t>> Client::write(FileHandle handle, uint64_t offset,
   if (isReadOnly()) return Outcome<uint32_t>(Errno::RO_FS);
   auto bytes = data.size();
   auto work = [=, this, data = kj::mv(data), unprivileged = kj::mv(unprivileged)]() mutable {
-    return openFiles_.write(handle, offset, kj::mv(data), how, kj::mv(unprivileged));
+    return writes_.write(handle, offset, kj::mv(data), how, kj::mv(unprivileged));
   };
   return soft_(kernelCalls_.write(handle, offset, bytes, how, kj::mv(work)));
 }
@@ -520,7 +522,7 @@ kj::Promise<Errno> Client::fallocate(FileHandle handle, SpaceChange change, uint
   if (isReadOnly()) return Errno::RO_FS;
   uint64_t reach = keepSize || change == SpaceChange::PUNCH ? 0 : bytes;
   auto work = [=, this]() {
-    return openFiles_.fallocate(handle, change, offset, bytes, keepSize, unprivileged)
+    return writes_.fallocate(handle, change, offset, bytes, keepSize, unprivileged)
         .then([reach](Errno err) { return err == Errno::OK ? Outcome<uint64_t>(reach) : err; });
   };
   return soft_(kernelCalls_.extend(handle, offset, kj::mv(work))).then([](auto&& done) {
@@ -534,26 +536,26 @@ kj::Promise<Outcome<uint64_t>> Client::copyRange(FileHandle from, uint64_t fromO
   if (isReadOnly()) return Outcome<uint64_t>(Errno::RO_FS);
   return soft_(kernelCalls_.extend(to, toOffset, [=, this]() -> kj::Promise<Outcome<uint64_t>> {
     if (!isPast(from))
-      return openFiles_.copyRange(from, fromOffset, to, toOffset, bytes, unprivileged);
+      return writes_.copyRange(from, fromOffset, to, toOffset, bytes, unprivileged);
     return history_.copyRange(InodeId(from), fromOffset, to, toOffset, bytes, unprivileged);
   }));
 }
 
 bool Client::leaveCopyToKernel(FileHandle from, uint64_t bytes) {
-  return !isPast(from) && openFiles_.leaveCopyToKernel(from, bytes);
+  return !isPast(from) && reads_.leaveCopyToKernel(from, bytes);
 }
 
 kj::Promise<Errno> Client::lock(FileHandle handle, FileLock lock, bool wait,
                                 kj::Promise<void> interrupted) {
   if (isPast(handle)) return Errno::OK;
-  auto set = openFiles_.lock(handle, lock, wait, kj::mv(interrupted));
+  auto set = lockCalls_.lock(handle, lock, wait, kj::mv(interrupted));
   // A wait for others is no failure of the servers.
   return wait ? session_.lockout().guard(kj::mv(set)) : soft_(kj::mv(set));
 }
 
 kj::Promise<Outcome<FileLock>> Client::testLock(FileHandle handle, FileLock lock) {
   if (isPast(handle)) return Outcome<FileLock>(FileLock());
-  return soft_(openFiles_.testLock(handle, lock));
+  return soft_(lockCalls_.testLock(handle, lock));
 }
 
 }  // namespace dfs

@@ -12,7 +12,9 @@
 #include "fuse-client/history/snapshot_client.h"
 #include "fuse-client/meta/access_sender.h"
 #include "fuse-client/ops/kernel_calls.h"
+#include "fuse-client/ops/lock_calls.h"
 #include "fuse-client/ops/quota_client.h"
+#include "fuse-client/ops/read_calls.h"
 
 namespace dfs {
 
@@ -140,6 +142,7 @@ class Client final : public Vfs {
   Locks locks_;
   SqliteFence sqlite_;
   Flusher flusher_;
+  FileSyncer syncer_;
   FileLeases leases_;
   LeaseRecalls recalls_;
   BulkRelease bulkRelease_;
@@ -165,10 +168,14 @@ class Client final : public Vfs {
   KernelCalls kernelCalls_;
   InodeRefs refs_;
   OpenFiles openFiles_;
+  ReadCalls reads_;
+  WriteCalls writes_;
+  LockCalls lockCalls_;
   Lookups lookups_;
   FileCreator creator_;
   Namespace namespace_;
   Directories directories_;
+  RecoveredCopyWriter copyWriter_;
   RecoveredCopies copies_;
   Recovery recovery_;
   QuotaClient quotas_;

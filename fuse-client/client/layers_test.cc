@@ -116,8 +116,7 @@ struct DataPath : SessionAlone {
   MetadataClient metadata{session, kernel, cache, oplog};
   Ranges ranges{session, mutations, *tasks};
   FileTable files{session.clock(), kernel.inodes(), registry, *tasks};
-  Flusher flusher{env,      session, storage,  kernel, oplog, mutations,
-                  metadata, ranges,  accesses, files,  *tasks};
+  Flusher flusher{session, storage, kernel, oplog, mutations, ranges, accesses, files, *tasks};
   FileLeases leases{env, session, cache, directories, mutations, metadata, files, flusher, *tasks};
   LeaseRecalls recalls{env,      session,  storage, kernel,  oplog,  directories,
                        metadata, accesses, files,   flusher, leases, *tasks};

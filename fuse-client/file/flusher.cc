@@ -3,22 +3,15 @@
 #include "common/async/detached.h"
 
 namespace dfs {
-namespace {
 
-constexpr size_t kFilesAtOnce = 256;  // that are saved: they share the syncs of their stores
-
-}  // namespace
-
-Flusher::Flusher(Env& env, Session& session, StorageClient& storage, KernelCache& kernel,
-                 OpLog& oplog, Mutations& mutations, MetadataClient& metadata, Ranges& ranges,
-                 Accesses& accesses, FileTable& files, kj::TaskSet& tasks)
-    : env_(env),
-      session_(session),
+Flusher::Flusher(Session& session, StorageClient& storage, KernelCache& kernel, OpLog& oplog,
+                 Mutations& mutations, Ranges& ranges, Accesses& accesses, FileTable& files,
+                 kj::TaskSet& tasks)
+    : session_(session),
       storage_(storage),
       kernel_(kernel),
       oplog_(oplog),
       mutations_(mutations),
-      metadata_(metadata),
       ranges_(ranges),
       accesses_(accesses),
       files_(files),
@@ -68,7 +61,7 @@ Task<Errno> Flusher::publishNow(kj::Own<File> file, bool lock) {
   // What is published was there before the sync began: later writes are the next one's.
   auto err = co_await publishRows(kj::addRef(*file));
   if (file->lease().era() != era || !file->held()) co_return Errno::IO;
-  file->contents_.restartDirtyTimer(env_.clock.bootMs());
+  file->contents_.restartDirtyTimer(session_.clock().bootMs());
   co_return err;
 }
 
@@ -195,84 +188,15 @@ Task<Errno> Flusher::saveBytes(kj::Own<File> file) {
   co_return err;
 }
 
-Task<Errno> Flusher::fsync(InodeId ino, bool dataOnly) {
-  if (kernel_.inodes().kind(ino) == schema::Kind::DIRECTORY) {
-    co_return co_await oplog_.durable();
-  }
-  for (;;) {
-    auto era = session_.era();
-    KJ_IF_MAYBE(file, files_.find(ino)) co_await file->recovered();
-    auto err = co_await fsyncOnce(ino, dataOnly);
-    bool recovers = false;
-    KJ_IF_MAYBE(file, files_.find(ino)) recovers = file->recoveryEra() > era;
-    if (!recovers) co_return err;
-  }
-}
-
-Task<Errno> Flusher::fsyncOnce(InodeId ino, bool dataOnly) {
-  auto found = files_.find(ino);
-  if (found == nullptr || !found->held()) {
-    if (found != nullptr) co_await found->io().done(Which::WRITES);
-    // Y4: the holder, if there is one, syncs and publishes before this is answered.
-    auto attr = co_await metadata_.getattr(ino);
-    found = files_.find(ino);
-    // Gone with the session that had it: what it lost is in its write errors.
-    bool over = attr.err() == Errno::STALE && found != nullptr && !found->isOpen();
-    if (over) co_return Errno::OK;
-    if (!attr.ok()) co_return attr.err();
-  }
-  found = files_.find(ino);
-  if (found == nullptr) co_return co_await oplog_.durable();
-  auto file = kj::addRef(*found);
-  file->markSynced();
-  files_.recentWrites().forget(ino);  // a program that verifies its data reads what the stores have
-  oplog_.hurry();  // its making, say, while the stores sync
-  co_await file->doneForSync(Which::WRITES);
+Task<Errno> Flusher::makeDurable(kj::Own<File> file, bool dataOnly) {
+  if (dataOnly && mayLeaveMetadata(*file)) co_return co_await saveInPlace(kj::addRef(*file));
   auto publishes = file->publishes();
-  auto err = Errno::OK;
-  if (dataOnly && mayLeaveMetadata(*file)) {
-    err = co_await saveInPlace(kj::addRef(*file));
-  } else {
-    err = co_await publish(kj::addRef(*file));
-    // One that was sent since is on the disk with all that came before it.
-    if (err == Errno::OK && (file->publishes() == publishes || oplog_.inDoubt()))
-      err = co_await oplog_.durable();
-    file->contents_.setMetadataDurable(err == Errno::OK && file->held());
-  }
+  auto err = co_await publish(kj::addRef(*file));
+  // One that was sent since is on the disk with all that came before it.
+  if (err == Errno::OK && (file->publishes() == publishes || oplog_.inDoubt()))
+    err = co_await oplog_.durable();
+  file->contents_.setMetadataDurable(err == Errno::OK && file->held());
   co_return err;
-}
-
-Task<Errno> Flusher::fsyncAll() {
-  auto files = co_await syncFiles(true);
-  auto names = co_await oplog_.durable();
-  co_return files == Errno::OK ? names : files;
-}
-
-Task<Errno> Flusher::syncFiles(bool isFsync) {
-  auto inos = std::vector<InodeId>();
-  for (auto file : files_.all()) {
-    if (file->dirty() || !file->io().idle() || file->recovering()) {
-      inos.push_back(file->ino());
-    }
-  }
-  Errno result = Errno::OK;
-  size_t next = 0;
-  auto lane = [](Flusher& self, std::vector<InodeId>& all, size_t& from,
-                 Errno& worst) -> Task<void> {
-    while (from < all.size()) {
-      auto err = co_await self.fsync(all[from++], false);
-      if (err != Errno::OK) worst = err;
-    }
-  };
-  auto count = kj::min(kFilesAtOnce, inos.size());
-  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(count);
-  for (size_t i = 0; i < count; ++i) lanes.add(lane(*this, inos, next, result));
-  co_await kj::joinPromises(lanes.finish());
-  for (auto file : files_.all()) {
-    if (isFsync ? file->errors().any() : file->errors().unreported())
-      result = file->errors().takeForSync(0);
-  }
-  co_return result;
 }
 
 }  // namespace dfs

@@ -4,11 +4,9 @@
 // Thread: the loop's. Owner: Client.
 // Invariant: nothing is published before it is synced.
 
-#include "common/base/env.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/kernel/kernel_cache.h"
 #include "fuse-client/meta/accesses.h"
-#include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/meta/mutations.h"
 #include "fuse-client/meta/op_log.h"
 #include "fuse-client/meta/ranges.h"
@@ -19,9 +17,9 @@ namespace dfs {
 
 class Flusher final : public QuotaCredits::Listener {
  public:
-  Flusher(Env& env, Session& session, StorageClient& storage, KernelCache& kernel, OpLog& oplog,
-          Mutations& mutations, MetadataClient& metadata, Ranges& ranges, Accesses& accesses,
-          FileTable& files, kj::TaskSet& tasks);
+  Flusher(Session& session, StorageClient& storage, KernelCache& kernel, OpLog& oplog,
+          Mutations& mutations, Ranges& ranges, Accesses& accesses, FileTable& files,
+          kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Flusher);
 
   kj::Promise<Errno> publish(kj::Own<File> file);
@@ -34,14 +32,8 @@ class Flusher final : public QuotaCredits::Listener {
   Task<Errno> saveInPlace(kj::Own<File> file);  // the writes that are done
   Task<Errno> publishForName(kj::Own<File> file);
   // Before the file gets a name (O3): also across the end of a session. Fails for a loss that has not been reported.
-
-  Task<Errno> fsync(
-      InodeId ino,
-      bool dataOnly);  // of a directory too; leaves the file's write errors to the caller
-
-  // These report and clear them.
-  Task<Errno> fsyncAll();               // files and metadata (Y5)
-  Task<Errno> syncFiles(bool isFsync);  // else errors that were reported before do not count
+  Task<Errno> makeDurable(kj::Own<File> file, bool dataOnly);
+  // The writes that are done, and the metadata changes before them.
 
  private:
   using Which = PendingIo::Which;
@@ -49,17 +41,14 @@ class Flusher final : public QuotaCredits::Listener {
   Task<Errno> publishAnswered(kj::Own<File> file);
   Task<Errno> syncStamps(kj::Own<File> file);
   Task<Errno> publishRows(kj::Own<File> file);
-  Task<Errno> fsyncOnce(InodeId ino, bool dataOnly);
   Task<Errno> saveBytes(kj::Own<File> file);
   // Those in places that the name server knows.
 
-  Env& env_;
   Session& session_;
   StorageClient& storage_;
   KernelCache& kernel_;
   OpLog& oplog_;
   Mutations& mutations_;
-  MetadataClient& metadata_;
   Ranges& ranges_;
   Accesses& accesses_;
   FileTable& files_;

@@ -5,12 +5,12 @@
 namespace dfs {
 
 HistoryView::HistoryView(MetadataClient& metadata, Reader& reader, InodeRefs& refs,
-                         OpenFiles& openFiles, PastTree& tree, StoredSnaps& snaps,
+                         WriteCalls& writes, PastTree& tree, StoredSnaps& snaps,
                          InodeRouter& router, SoftTimeout soft)
     : metadata_(metadata),
       reader_(reader),
       refs_(refs),
-      openFiles_(openFiles),
+      writes_(writes),
       tree_(tree),
       snaps_(snaps),
       soft_(soft),
@@ -74,14 +74,14 @@ Task<Outcome<uint64_t>> HistoryView::copyRange(InodeId from, uint64_t fromOffset
   if (fromOffset >= rows->end || bytes == 0) co_return uint64_t(0);
   bytes = kj::min(bytes, rows->end - fromOffset);
   if (rows->kept) {
-    auto cloned = co_await openFiles_.cloneKept(rows->kept, rows->snapshot, kj::mv(rows->map),
-                                                fromOffset, to, toOffset, bytes, unprivileged);
+    auto cloned = co_await writes_.cloneKept(rows->kept, rows->snapshot, kj::mv(rows->map),
+                                             fromOffset, to, toOffset, bytes, unprivileged);
     if (!cloned.ok() || *cloned > 0) co_return kj::mv(cloned);
   }
   auto data =
       co_await read(from, fromOffset, kj::min(bytes, kWriteBytesMax - toOffset % kWriteBytesMax));
   if (!data.ok()) co_return data.err();
-  auto written = co_await openFiles_.write(to, toOffset, kj::mv(*data), {}, kj::mv(unprivileged));
+  auto written = co_await writes_.write(to, toOffset, kj::mv(*data), {}, kj::mv(unprivileged));
   if (!written.ok()) co_return written.err();
   co_return uint64_t(*written);
 }

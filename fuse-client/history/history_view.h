@@ -4,14 +4,14 @@
 // Thread: the loop's. Owner: Client.
 
 #include "fuse-client/history/snap_view.h"
-#include "fuse-client/ops/open_files.h"
+#include "fuse-client/ops/write_calls.h"
 #include "fuse-client/vfs/soft_timeout.h"
 
 namespace dfs {
 
 class HistoryView final : public Past {
  public:
-  HistoryView(MetadataClient& metadata, Reader& reader, InodeRefs& refs, OpenFiles& openFiles,
+  HistoryView(MetadataClient& metadata, Reader& reader, InodeRefs& refs, WriteCalls& writes,
               PastTree& tree, StoredSnaps& snaps, InodeRouter& router, SoftTimeout soft);
   KJ_DISALLOW_COPY(HistoryView);
 
@@ -43,7 +43,7 @@ class HistoryView final : public Past {
   MetadataClient& metadata_;
   Reader& reader_;
   InodeRefs& refs_;
-  OpenFiles& openFiles_;
+  WriteCalls& writes_;
   PastTree& tree_;
   StoredSnaps& snaps_;
   const SoftTimeout soft_;

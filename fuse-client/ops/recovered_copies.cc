@@ -1,47 +1,20 @@
 #include "fuse-client/ops/recovered_copies.h"
 
-#include "common/posix/xattr.h"
-
 #include <fcntl.h>
 
 namespace dfs {
-namespace {
 
-constexpr uint64_t kRecoveredBaseBytesMax =
-    1u << 30;  // of a larger file only the unsaved writes are kept
-constexpr uint64_t kUnreservedHoleBytesMax = 16U << 20;
-constexpr size_t kListStemBytesMax = 200;  // so that recoveredName() cuts nothing off
-
-bool isScattered(const Contents& contents) {
-  // In a copy, the hole before a write in its block counts against a quota too.
-  uint64_t blockBytes = contents.map().blockBytes(), holes = 0;
-  std::map<uint64_t, uint64_t> ends;
-  for (size_t at = 0; at < contents.journal().size();) {
-    auto change = contents.journal().read(at);
-    if (change.kind != FileChange::Kind::WRITE || change.bytes == 0) continue;
-    auto from = change.offset % blockBytes, last = change.offset + change.bytes - 1;
-    holes += from - kj::min(from, ends[change.offset / blockBytes]);
-    ends[last / blockBytes] = kj::max(ends[last / blockBytes], last % blockBytes + 1);
-  }
-  return holes > kUnreservedHoleBytesMax;
-}
-
-}  // namespace
-
-RecoveredCopies::RecoveredCopies(Session& session, StorageClient& storage, MetadataClient& metadata,
-                                 AttributeSetter& setter, Xattrs& xattrs, InodeRefs& refs,
+RecoveredCopies::RecoveredCopies(Session& session, MetadataClient& metadata, InodeRefs& refs,
                                  OpenFiles& openFiles, Lookups& lookups, FileCreator& creator,
-                                 Namespace& tree)
+                                 Namespace& names, RecoveredCopyWriter& copyWriter)
     : session_(session),
-      storage_(storage),
       metadata_(metadata),
-      setter_(setter),
-      xattrs_(xattrs),
       refs_(refs),
       openFiles_(openFiles),
       lookups_(lookups),
       creator_(creator),
-      namespace_(tree) {}
+      namespace_(names),
+      copyWriter_(copyWriter) {}
 
 Task<void> RecoveredCopies::keep(const UnsavedFile& unsaved) {
   auto turn = co_await copying_.alone();
@@ -124,32 +97,7 @@ Task<Outcome<std::string>> RecoveredCopies::saveIn(const UnsavedFile& unsaved, I
   auto ino = made->attr.ino;
   auto handle = made->opened.handle;
   auto name = recoveredName(unsaved.name.name, unsaved.ino, session_.clock().wallTime());
-  rights.size = true;
-  rights.to.size = unsaved.contents.map().size();
-
-  auto err = Errno::OK;
-  if (made->attr.xattrs)
-    err = co_await xattrs_.remove(ino, std::string(kAccessAclName), maker);  // inherited
-  if (err == Errno::OK) {
-    auto set = co_await setter_.setattr(ino, rights, handle, maker);
-    err = set.err();
-  }
-  if (err == Errno::OK) err = co_await copyPublished(unsaved, handle);
-  if (err == Errno::OK) err = co_await copyJournal(unsaved, handle);
-  if (err == Errno::QUOTA) {
-    partial_ = true;
-    name = recoveredName(unsaved.name.name.substr(0, kListStemBytesMax) + ".writes", unsaved.ino,
-                         session_.clock().wallTime());
-    KJ_LOG(WARNING,
-           "a recovered copy exceeds the quota, so it is a list of writes; see dfs-mount(8)",
-           name.c_str());
-    rights.to.size = 0;
-    auto emptied = co_await setter_.setattr(ino, rights, handle, maker);
-    err = emptied.err();
-    if (err == Errno::OK) err = co_await packJournal(unsaved, handle);
-  }
-  auto synced = co_await openFiles_.fsync(ino, false, handle);
-  if (err == Errno::OK) err = synced;
+  auto err = co_await copyWriter_.fill(unsaved, *made, rights, maker, name, partial_);
   if (err == Errno::OK) {
     auto linked = co_await namespace_.link(ino, directory, name, maker);
     err = linked.err();
@@ -158,67 +106,6 @@ Task<Outcome<std::string>> RecoveredCopies::saveIn(const UnsavedFile& unsaved, I
   refs_.forget(ino, err == Errno::OK ? 2 : 1);
   if (err != Errno::OK) co_return err;
   co_return co_await pathForLog(session_, directory, name);
-}
-
-Task<Errno> RecoveredCopies::copyPublished(const UnsavedFile& unsaved, FileHandle to) {
-  // The old blocks, as far as they still exist.
-  auto& map = unsaved.contents.map();
-  auto size = unsaved.contents.publishedSize();
-  partial_ = !map.complete() || map.allocated() > kRecoveredBaseBytesMax;
-  if (partial_) co_return Errno::OK;
-  auto rows = map.rowsBeforeReplacement();
-  for (auto& [index, row] : rows) {
-    uint64_t start = index * map.blockBytes();
-    if (start >= size) break;
-    auto end = static_cast<uint32_t>(kj::min(uint64_t(row.end), size - start));
-    for (uint32_t at = 0; at < end; at += kReadBytesMax) {
-      auto data = co_await storage_.read(row.block, at, kj::min(end - at, kReadBytesMax), 0);
-      partial_ |= !data.ok() || data->size() < kj::min(end - at, kReadBytesMax);
-      if (!data.ok()) break;
-      auto err = co_await write(to, start + at, kj::mv(*data), WriteHow());
-      partial_ |= err == Errno::QUOTA;
-      if (err != Errno::OK) co_return err == Errno::QUOTA ? Errno::OK : err;
-    }
-  }
-  co_return Errno::OK;
-}
-
-Task<Errno> RecoveredCopies::copyJournal(const UnsavedFile& unsaved, FileHandle to) {
-  auto& journal = unsaved.contents.journal();
-  WriteHow how{.acknowledged = !isScattered(unsaved.contents)};
-  auto err = Errno::OK;
-  for (size_t at = 0; at < journal.size() && err == Errno::OK;) {
-    auto change = journal.read(at);
-    if (change.kind == FileChange::Kind::WRITE) {
-      err = co_await write(to, change.offset, kj::mv(change.data), how);
-    } else if (change.kind == FileChange::Kind::ZERO) {
-      err = co_await openFiles_.fallocate(to, SpaceChange::PUNCH, change.offset, change.bytes, true,
-                                          nullptr);
-    }
-  }
-  co_return err;
-}
-
-Task<Errno> RecoveredCopies::packJournal(const UnsavedFile& unsaved, FileHandle to) {
-  auto& journal = unsaved.contents.journal();
-  WriteHow how{.append = true, .acknowledged = true};
-  auto err = Errno::OK;
-  for (size_t at = 0; at < journal.size() && err == Errno::OK;) {
-    auto change = journal.read(at);
-    if (change.kind == FileChange::Kind::ALLOCATE || change.bytes == 0) continue;
-    bool hasData = change.kind == FileChange::Kind::WRITE;
-    auto line = kj::str(hasData ? "data " : "zero ", change.offset, ' ', change.bytes, '\n');
-    err = co_await write(to, 0, kj::heapArray<kj::byte>(line.asBytes()), how);
-    if (err == Errno::OK && hasData) err = co_await write(to, 0, kj::mv(change.data), how);
-  }
-  co_return err;
-}
-
-Task<Errno> RecoveredCopies::write(FileHandle to, uint64_t offset, kj::Array<kj::byte> data,
-                                   WriteHow how) {
-  auto bytes = data.size();
-  auto written = co_await openFiles_.write(to, offset, kj::mv(data), how, nullptr);
-  co_return written.ok() && *written < bytes ? Errno::IO : written.err();
 }
 
 }  // namespace dfs

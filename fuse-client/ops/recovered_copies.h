@@ -7,26 +7,24 @@
 //   2. It belongs to the original's owner. Others get access only while the original is still in the same place, without an ACL, and
 //      only what they had both when it was written and now.
 
-#include "fuse-client/attr/attribute_setter.h"
-#include "fuse-client/attr/xattrs.h"
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/ops/file_creator.h"
 #include "fuse-client/ops/inode_refs.h"
 #include "fuse-client/ops/lookups.h"
 #include "fuse-client/ops/namespace.h"
 #include "fuse-client/ops/open_files.h"
+#include "fuse-client/ops/recovered_copy_writer.h"
 #include "fuse-client/remote/last_use.h"
 #include "fuse-client/remote/session.h"
-#include "fuse-client/remote/storage_client.h"
 #include "fuse-client/write/journal_replay.h"
 
 namespace dfs {
 
 class RecoveredCopies {
  public:
-  RecoveredCopies(Session& session, StorageClient& storage, MetadataClient& metadata,
-                  AttributeSetter& setter, Xattrs& xattrs, InodeRefs& refs, OpenFiles& openFiles,
-                  Lookups& lookups, FileCreator& creator, Namespace& tree);
+  RecoveredCopies(Session& session, MetadataClient& metadata, InodeRefs& refs, OpenFiles& openFiles,
+                  Lookups& lookups, FileCreator& creator, Namespace& names,
+                  RecoveredCopyWriter& copyWriter);
   KJ_DISALLOW_COPY(RecoveredCopies);
 
   Task<void> keep(const UnsavedFile& unsaved);
@@ -38,21 +36,15 @@ class RecoveredCopies {
   // The copy's path. `original`: as it is now.
   Task<Outcome<std::string>> saveIn(const UnsavedFile& unsaved, InodeId directory, SetAttr rights);
   Task<Outcome<InodeId>> fallbackDirectory(InodeId file, SetAttr rights);  // counts a lookup
-  Task<Errno> copyPublished(const UnsavedFile& unsaved, FileHandle to);
-  Task<Errno> copyJournal(const UnsavedFile& unsaved, FileHandle to);
-  Task<Errno> packJournal(const UnsavedFile& unsaved, FileHandle to);  // format: dfs-mount(8)
-  Task<Errno> write(FileHandle to, uint64_t offset, kj::Array<kj::byte> data, WriteHow how);
 
   Session& session_;
-  StorageClient& storage_;
   MetadataClient& metadata_;
-  AttributeSetter& setter_;
-  Xattrs& xattrs_;
   InodeRefs& refs_;
   OpenFiles& openFiles_;
   Lookups& lookups_;
   FileCreator& creator_;
   Namespace& namespace_;
+  RecoveredCopyWriter& copyWriter_;
 
   FifoLock copying_;      // one at a time
   bool partial_ = false;  // of that one: some older contents are missing and read as zeros

@@ -1,0 +1,88 @@
+#include "fuse-client/file/file_syncer.h"
+
+namespace dfs {
+namespace {
+
+constexpr size_t kFilesAtOnce = 256;  // that are saved: they share the syncs of their stores
+
+}  // namespace
+
+FileSyncer::FileSyncer(Session& session, KernelCache& kernel, OpLog& oplog,
+                       MetadataClient& metadata, FileTable& files, Flusher& flusher)
+    : session_(session),
+      kernel_(kernel),
+      oplog_(oplog),
+      metadata_(metadata),
+      files_(files),
+      flusher_(flusher) {}
+
+Task<Errno> FileSyncer::fsync(InodeId ino, bool dataOnly) {
+  if (kernel_.inodes().kind(ino) == schema::Kind::DIRECTORY) {
+    co_return co_await oplog_.durable();
+  }
+  for (;;) {
+    auto era = session_.era();
+    KJ_IF_MAYBE(file, files_.find(ino)) co_await file->recovered();
+    auto err = co_await fsyncOnce(ino, dataOnly);
+    bool recovers = false;
+    KJ_IF_MAYBE(file, files_.find(ino)) recovers = file->recoveryEra() > era;
+    if (!recovers) co_return err;
+  }
+}
+
+Task<Errno> FileSyncer::fsyncOnce(InodeId ino, bool dataOnly) {
+  auto found = files_.find(ino);
+  if (found == nullptr || !found->held()) {
+    if (found != nullptr) co_await found->io().done(Which::WRITES);
+    // Y4: the holder, if there is one, syncs and publishes before this is answered.
+    auto attr = co_await metadata_.getattr(ino);
+    found = files_.find(ino);
+    // Gone with the session that had it: what it lost is in its write errors.
+    bool over = attr.err() == Errno::STALE && found != nullptr && !found->isOpen();
+    if (over) co_return Errno::OK;
+    if (!attr.ok()) co_return attr.err();
+  }
+  found = files_.find(ino);
+  if (found == nullptr) co_return co_await oplog_.durable();
+  auto file = kj::addRef(*found);
+  file->markSynced();
+  files_.recentWrites().forget(ino);  // a program that verifies its data reads what the stores have
+  oplog_.hurry();                     // its making, say, while the stores sync
+  co_await file->doneForSync(Which::WRITES);
+  co_return co_await flusher_.makeDurable(kj::mv(file), dataOnly);
+}
+
+Task<Errno> FileSyncer::fsyncAll() {
+  auto files = co_await syncFiles(true);
+  auto names = co_await oplog_.durable();
+  co_return files == Errno::OK ? names : files;
+}
+
+Task<Errno> FileSyncer::syncFiles(bool isFsync) {
+  auto inos = std::vector<InodeId>();
+  for (auto file : files_.all()) {
+    if (file->dirty() || !file->io().idle() || file->recovering()) {
+      inos.push_back(file->ino());
+    }
+  }
+  Errno result = Errno::OK;
+  size_t next = 0;
+  auto lane = [](FileSyncer& self, std::vector<InodeId>& all, size_t& from,
+                 Errno& worst) -> Task<void> {
+    while (from < all.size()) {
+      auto err = co_await self.fsync(all[from++], false);
+      if (err != Errno::OK) worst = err;
+    }
+  };
+  auto count = kj::min(kFilesAtOnce, inos.size());
+  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(count);
+  for (size_t i = 0; i < count; ++i) lanes.add(lane(*this, inos, next, result));
+  co_await kj::joinPromises(lanes.finish());
+  for (auto file : files_.all()) {
+    if (isFsync ? file->errors().any() : file->errors().unreported())
+      result = file->errors().takeForSync(0);
+  }
+  co_return result;
+}
+
+}  // namespace dfs

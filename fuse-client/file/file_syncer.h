@@ -1,0 +1,40 @@
+#pragma once
+// fsync of a file, a directory or the whole mount, whoever holds the lease (Y4, Y5).
+//
+// Thread: the loop's. Owner: Client.
+
+#include "fuse-client/file/file_table.h"
+#include "fuse-client/file/flusher.h"
+#include "fuse-client/kernel/kernel_cache.h"
+#include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/meta/op_log.h"
+#include "fuse-client/remote/session.h"
+
+namespace dfs {
+
+class FileSyncer {
+ public:
+  FileSyncer(Session& session, KernelCache& kernel, OpLog& oplog, MetadataClient& metadata,
+             FileTable& files, Flusher& flusher);
+  KJ_DISALLOW_COPY(FileSyncer);
+
+  Task<Errno> fsync(InodeId ino, bool dataOnly);  // leaves the file's write errors to the caller
+
+  // These report and clear them.
+  Task<Errno> fsyncAll();               // files and metadata (Y5)
+  Task<Errno> syncFiles(bool isFsync);  // else errors that were reported before do not count
+
+ private:
+  using Which = PendingIo::Which;
+
+  Task<Errno> fsyncOnce(InodeId ino, bool dataOnly);
+
+  Session& session_;
+  KernelCache& kernel_;
+  OpLog& oplog_;
+  MetadataClient& metadata_;
+  FileTable& files_;
+  Flusher& flusher_;
+};
+
+}  // namespace dfs

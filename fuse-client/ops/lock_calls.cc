@@ -1,0 +1,41 @@
+#include "fuse-client/ops/lock_calls.h"
+
+namespace dfs {
+
+LockCalls::LockCalls(Clock& clock, FileTable& files, Locks& locks, OpenFiles& openFiles)
+    : clock_(clock), files_(files), locks_(locks), openFiles_(openFiles) {}
+
+kj::Promise<Errno> LockCalls::lock(FileHandle handle, FileLock lock, bool wait,
+                                   kj::Promise<void> interrupted) {
+  auto open = openFiles_.resolve(handle);
+  if (!open.ok()) return open.err();
+  lock.ino = open->file.ino();
+  bool isUndisturbed = lock.space == LockSpace::POSIX && locks_.isUndisturbed(lock.ino);
+  auto set = locks_.set(handle, lock, wait, kj::mv(interrupted));
+  if (lock.kind == LockKind::NONE) return set;
+  return lockedPages(kj::addRef(open->file), kj::mv(set), isUndisturbed);
+}
+
+kj::Promise<Outcome<FileLock>> LockCalls::testLock(FileHandle handle, FileLock lock) {
+  auto open = openFiles_.resolve(handle);
+  if (!open.ok()) return Outcome<FileLock>(open.err());
+  lock.ino = open->file.ino();
+  return locks_.test(lock);
+}
+
+Task<Errno> LockCalls::lockedPages(kj::Own<File> file, kj::Promise<Errno> locked,
+                                   bool wasUndisturbed) {
+  // Who has it reads what others wrote under theirs, also through a mapping, of which nobody hears; a recall does not wait for long
+  // until the kernel has forgotten the pages (V6).
+  auto err = co_await kj::mv(locked);
+  bool mayBeStale = !file->held() && !(wasUndisturbed && locks_.isUndisturbed(file->ino()));
+  if (err != Errno::OK) co_return err;
+  if (file->kernel().cache().stale || (mayBeStale && file->mayBeMapped()))
+    (void)file->kernel().invalidatePages();
+  // The kernel cannot forget a dirty page that has nowhere to go.
+  auto late = clock_.timer().afterDelay(files_.waits().statMs * kj::MILLISECONDS);
+  co_await file->kernel().pagesInvalidated().exclusiveJoin(kj::mv(late));
+  co_return err;
+}
+
+}  // namespace dfs

@@ -1,0 +1,31 @@
+#pragma once
+// File locks through a handle. Taking one also invalidates the kernel's stale pages of the file (V6).
+//
+// Thread: the loop's. Owner: Client. Calls are as the Vfs's of the same name.
+
+#include "common/base/env.h"
+#include "fuse-client/file/file_table.h"
+#include "fuse-client/file/locks.h"
+#include "fuse-client/ops/open_files.h"
+
+namespace dfs {
+
+class LockCalls {
+ public:
+  LockCalls(Clock& clock, FileTable& files, Locks& locks, OpenFiles& openFiles);
+  KJ_DISALLOW_COPY(LockCalls);
+
+  kj::Promise<Errno> lock(FileHandle handle, FileLock lock, bool wait,
+                          kj::Promise<void> interrupted);
+  kj::Promise<Outcome<FileLock>> testLock(FileHandle handle, FileLock lock);
+
+ private:
+  Task<Errno> lockedPages(kj::Own<File> file, kj::Promise<Errno> locked, bool wasUndisturbed);
+
+  Clock& clock_;
+  FileTable& files_;
+  Locks& locks_;
+  OpenFiles& openFiles_;
+};
+
+}  // namespace dfs

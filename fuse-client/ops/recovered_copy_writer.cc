@@ -1,0 +1,129 @@
+#include "fuse-client/ops/recovered_copy_writer.h"
+
+#include "common/posix/xattr.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kRecoveredBaseBytesMax =
+    1u << 30;  // of a larger file only the unsaved writes are kept
+constexpr uint64_t kUnreservedHoleBytesMax = 16U << 20;
+constexpr size_t kListStemBytesMax = 200;  // so that recoveredName() cuts nothing off
+
+bool isScattered(const Contents& contents) {
+  // In a copy, the hole before a write in its block counts against a quota too.
+  uint64_t blockBytes = contents.map().blockBytes(), holes = 0;
+  std::map<uint64_t, uint64_t> ends;
+  for (size_t at = 0; at < contents.journal().size();) {
+    auto change = contents.journal().read(at);
+    if (change.kind != FileChange::Kind::WRITE || change.bytes == 0) continue;
+    auto from = change.offset % blockBytes, last = change.offset + change.bytes - 1;
+    holes += from - kj::min(from, ends[change.offset / blockBytes]);
+    ends[last / blockBytes] = kj::max(ends[last / blockBytes], last % blockBytes + 1);
+  }
+  return holes > kUnreservedHoleBytesMax;
+}
+
+}  // namespace
+
+RecoveredCopyWriter::RecoveredCopyWriter(Clock& clock, StorageClient& storage,
+                                         AttributeSetter& setter, Xattrs& xattrs,
+                                         WriteCalls& writes)
+    : clock_(clock), storage_(storage), setter_(setter), xattrs_(xattrs), writes_(writes) {}
+
+Task<Errno> RecoveredCopyWriter::fill(const UnsavedFile& unsaved, Vfs::Created copy, SetAttr rights,
+                                      Caller maker, std::string& name, bool& partial) {
+  auto ino = copy.attr.ino;
+  auto handle = copy.opened.handle;
+  rights.size = true;
+  rights.to.size = unsaved.contents.map().size();
+
+  auto err = Errno::OK;
+  if (copy.attr.xattrs)
+    err = co_await xattrs_.remove(ino, std::string(kAccessAclName), maker);  // inherited
+  if (err == Errno::OK) {
+    auto set = co_await setter_.setattr(ino, rights, handle, maker);
+    err = set.err();
+  }
+  if (err == Errno::OK) err = co_await copyPublished(unsaved, handle, partial);
+  if (err == Errno::OK) err = co_await copyJournal(unsaved, handle);
+  if (err == Errno::QUOTA) {
+    partial = true;
+    name = recoveredName(unsaved.name.name.substr(0, kListStemBytesMax) + ".writes", unsaved.ino,
+                         clock_.wallTime());
+    KJ_LOG(WARNING,
+           "a recovered copy exceeds the quota, so it is a list of writes; see dfs-mount(8)",
+           name.c_str());
+    rights.to.size = 0;
+    auto emptied = co_await setter_.setattr(ino, rights, handle, maker);
+    err = emptied.err();
+    if (err == Errno::OK) err = co_await packJournal(unsaved, handle);
+  }
+  auto synced = co_await writes_.fsync(ino, false, handle);
+  if (err == Errno::OK) err = synced;
+  co_return err;
+}
+
+Task<Errno> RecoveredCopyWriter::copyPublished(const UnsavedFile& unsaved, FileHandle to,
+                                               bool& partial) {
+  // The old blocks, as far as they still exist.
+  auto& map = unsaved.contents.map();
+  auto size = unsaved.contents.publishedSize();
+  partial = !map.complete() || map.allocated() > kRecoveredBaseBytesMax;
+  if (partial) co_return Errno::OK;
+  auto rows = map.rowsBeforeReplacement();
+  for (auto& [index, row] : rows) {
+    uint64_t start = index * map.blockBytes();
+    if (start >= size) break;
+    auto end = static_cast<uint32_t>(kj::min(uint64_t(row.end), size - start));
+    for (uint32_t at = 0; at < end; at += kReadBytesMax) {
+      auto data = co_await storage_.read(row.block, at, kj::min(end - at, kReadBytesMax), 0);
+      partial |= !data.ok() || data->size() < kj::min(end - at, kReadBytesMax);
+      if (!data.ok()) break;
+      auto err = co_await write(to, start + at, kj::mv(*data), WriteHow());
+      partial |= err == Errno::QUOTA;
+      if (err != Errno::OK) co_return err == Errno::QUOTA ? Errno::OK : err;
+    }
+  }
+  co_return Errno::OK;
+}
+
+Task<Errno> RecoveredCopyWriter::copyJournal(const UnsavedFile& unsaved, FileHandle to) {
+  auto& journal = unsaved.contents.journal();
+  WriteHow how{.acknowledged = !isScattered(unsaved.contents)};
+  auto err = Errno::OK;
+  for (size_t at = 0; at < journal.size() && err == Errno::OK;) {
+    auto change = journal.read(at);
+    if (change.kind == FileChange::Kind::WRITE) {
+      err = co_await write(to, change.offset, kj::mv(change.data), how);
+    } else if (change.kind == FileChange::Kind::ZERO) {
+      err = co_await writes_.fallocate(to, SpaceChange::PUNCH, change.offset, change.bytes, true,
+                                       nullptr);
+    }
+  }
+  co_return err;
+}
+
+Task<Errno> RecoveredCopyWriter::packJournal(const UnsavedFile& unsaved, FileHandle to) {
+  auto& journal = unsaved.contents.journal();
+  WriteHow how{.append = true, .acknowledged = true};
+  auto err = Errno::OK;
+  for (size_t at = 0; at < journal.size() && err == Errno::OK;) {
+    auto change = journal.read(at);
+    if (change.kind == FileChange::Kind::ALLOCATE || change.bytes == 0) continue;
+    bool hasData = change.kind == FileChange::Kind::WRITE;
+    auto line = kj::str(hasData ? "data " : "zero ", change.offset, ' ', change.bytes, '\n');
+    err = co_await write(to, 0, kj::heapArray<kj::byte>(line.asBytes()), how);
+    if (err == Errno::OK && hasData) err = co_await write(to, 0, kj::mv(change.data), how);
+  }
+  co_return err;
+}
+
+Task<Errno> RecoveredCopyWriter::write(FileHandle to, uint64_t offset, kj::Array<kj::byte> data,
+                                       WriteHow how) {
+  auto bytes = data.size();
+  auto written = co_await writes_.write(to, offset, kj::mv(data), how, nullptr);
+  co_return written.ok() && *written < bytes ? Errno::IO : written.err();
+}
+
+}  // namespace dfs

@@ -1,0 +1,39 @@
+#pragma once
+// Writes a recovered copy (S8): the file's old blocks, then its journal.
+//
+// Thread: the loop's. Owner: Client.
+
+#include "common/base/env.h"
+#include "fuse-client/attr/attribute_setter.h"
+#include "fuse-client/attr/xattrs.h"
+#include "fuse-client/ops/write_calls.h"
+#include "fuse-client/remote/storage_client.h"
+#include "fuse-client/write/journal_replay.h"
+
+namespace dfs {
+
+class RecoveredCopyWriter {
+ public:
+  RecoveredCopyWriter(Clock& clock, StorageClient& storage, AttributeSetter& setter, Xattrs& xattrs,
+                      WriteCalls& writes);
+  KJ_DISALLOW_COPY(RecoveredCopyWriter);
+
+  Task<Errno> fill(const UnsavedFile& unsaved, Vfs::Created copy, SetAttr rights, Caller maker,
+                   std::string& name, bool& partial);
+  // Sets owner and mode of the empty `copy`, fills it and syncs it. Over quota it holds a list of the writes
+  // instead, and `name` is changed to say so. partial: older contents are missing. References outlive the task.
+
+ private:
+  Task<Errno> copyPublished(const UnsavedFile& unsaved, FileHandle to, bool& partial);
+  Task<Errno> copyJournal(const UnsavedFile& unsaved, FileHandle to);
+  Task<Errno> packJournal(const UnsavedFile& unsaved, FileHandle to);  // format: dfs-mount(8)
+  Task<Errno> write(FileHandle to, uint64_t offset, kj::Array<kj::byte> data, WriteHow how);
+
+  Clock& clock_;
+  StorageClient& storage_;
+  AttributeSetter& setter_;
+  Xattrs& xattrs_;
+  WriteCalls& writes_;
+};
+
+}  // namespace dfs

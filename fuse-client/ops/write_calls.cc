@@ -1,0 +1,141 @@
+#include "fuse-client/ops/write_calls.h"
+
+#include "common/async/detached.h"
+
+#include <fcntl.h>
+
+namespace dfs {
+namespace {
+
+Errno writeRefusal(const ResolvedHandle& open) {
+  return open.lostLocks ? Errno::IO : open.file.errors().of(open.number);
+}
+
+bool isSynchronous(const ResolvedHandle& open) {
+  return (open.flags & (O_SYNC | O_DSYNC)) != 0;
+}
+
+}  // namespace
+
+WriteCalls::WriteCalls(FileTable& files, Flusher& flusher, FileSyncer& syncer, Writer& writer,
+                       Allocator& allocator, RangeCopier& copier, InodeRefs& refs,
+                       OpenFiles& openFiles, kj::TaskSet& tasks)
+    : files_(files),
+      flusher_(flusher),
+      syncer_(syncer),
+      writer_(writer),
+      allocator_(allocator),
+      copier_(copier),
+      refs_(refs),
+      openFiles_(openFiles),
+      tasks_(tasks) {}
+
+kj::Promise<Outcome<uint32_t>> WriteCalls::write(FileHandle handle, uint64_t offset,
+                                                 kj::Array<kj::byte> data, WriteHow how,
+                                                 kj::Maybe<Caller> unprivileged) {
+  using Result = Outcome<uint32_t>;
+  auto open = openFiles_.resolve(handle);
+  if (!open.ok()) return Result(open.err());
+  auto bytes = data.size();
+  if (bytes == 0) return Result(0U);
+  if (bytes > (1U << 30)) return Result(Errno::INVAL);
+  kj::Own<DirectWrites::Part> part;
+  if (how.direct || open->direct)
+    part = kj::heap<DirectWrites::Part>(open->file.directWrites(), handle, how.tid);
+  if (open->lostLocks) return Result(Errno::IO);
+  // For write-back the kernel picks any handle of the file.
+  if (auto err = writeRefusal(*open); err != Errno::OK && !how.fromWriteback) return Result(err);
+  how.dataOnly = (how.dataOnly || !how.durable) && (open->flags & O_SYNC) != O_SYNC;
+  how.durable = how.durable || isSynchronous(*open);
+  bool mayEarly = !how.durable && !how.fromWriteback && (open->flags & O_DIRECT) == 0;
+  Requester requester{kj::mv(unprivileged), open->lockEra};
+  WriteRequest request{kj::addRef(open->file), offset,   kj::mv(data), how,
+                       kj::mv(requester),      mayEarly, open->direct};
+  if (part.get() != nullptr) request.growth = part->growth();
+  bool old = open->outlivedSession;
+  return writer_.write(kj::mv(request))
+      .then([old, bytes, own = kj::mv(part)](Result&& result) mutable -> Result {
+        auto part = kj::mv(own);  // ends before the kernel has its answer
+        if (old && result.err() == Errno::STALE) return Errno::IO;  // S3
+        if (part.get() != nullptr && result.ok() && *result == bytes) part->succeeded();
+        return kj::mv(result);
+      });
+}
+
+kj::Promise<Errno> WriteCalls::fallocate(FileHandle handle, SpaceChange change, uint64_t offset,
+                                         uint64_t bytes, bool keepSize,
+                                         kj::Maybe<Caller> unprivileged) {
+  if (bytes == 0) return Errno::INVAL;
+  if (bytes > kFileBytesMax || offset > kFileBytesMax - bytes) return Errno::TOO_LARGE;
+  auto open = openFiles_.resolve(handle);
+  if (!open.ok()) return open.err();
+  if (auto err = writeRefusal(*open); err != Errno::OK) return err;
+  bool durable = isSynchronous(*open);
+  kj::Promise<Errno> work =
+      allocator_.fallocate(kj::addRef(open->file), change, {offset, offset + bytes}, keepSize,
+                           {kj::mv(unprivileged), open->lockEra});
+  return work.then([this, durable, file = kj::addRef(open->file)](Errno err) mutable {
+    if (err != Errno::OK || !durable) return kj::Promise<Errno>(err);
+    return flusher_.publish(kj::mv(file));
+  });
+}
+
+kj::Promise<Outcome<uint64_t>> WriteCalls::copyRange(FileHandle from, uint64_t fromOffset,
+                                                     FileHandle to, uint64_t toOffset,
+                                                     uint64_t bytes,
+                                                     kj::Maybe<Caller> unprivileged) {
+  using Result = Outcome<uint64_t>;
+  auto source = openFiles_.resolve(from);
+  if (!source.ok()) return Result(source.err());
+  auto target = openFiles_.resolve(to);
+  if (!target.ok()) return Result(target.err());
+  if (source->lostLocks) return Result(Errno::IO);
+  if (auto err = writeRefusal(*target); err != Errno::OK) return Result(err);
+  if (fromOffset >= kFileBytesMax || bytes == 0) return Result(0U);
+  bytes = kj::min(bytes, kFileBytesMax - fromOffset);
+  if (toOffset >= kFileBytesMax) return Result(Errno::TOO_LARGE);
+  bytes = kj::min(bytes, kFileBytesMax - toOffset);
+  bool same = &source->file == &target->file;
+  if (same && fromOffset < toOffset + bytes && toOffset < fromOffset + bytes)
+    return Result(Errno::INVAL);
+  openFiles_.noteRead(*source);
+  auto copy = kj::heap<RangeCopier::Copy>();
+  copy->from = kj::addRef(source->file);
+  copy->fromOffset = fromOffset;
+  copy->to = kj::addRef(target->file);
+  copy->toOffset = toOffset;
+  copy->bytes = bytes;
+  // Locks of either file are of the session that there is now.
+  copy->requester = {kj::mv(unprivileged), kj::max(source->lockEra, target->lockEra)};
+  copy->durable = isSynchronous(*target);
+  return copier_.copyRange(kj::mv(copy));
+}
+
+kj::Promise<Outcome<uint64_t>> WriteCalls::cloneKept(InodeId from, uint64_t snapshot, BlockMap rows,
+                                                     uint64_t fromOffset, FileHandle to,
+                                                     uint64_t toOffset, uint64_t bytes,
+                                                     kj::Maybe<Caller> unprivileged) {
+  using Result = Outcome<uint64_t>;
+  auto target = openFiles_.resolve(to);
+  if (!target.ok()) return Result(target.err());
+  if (auto err = writeRefusal(*target); err != Errno::OK) return Result(err);
+  if (fromOffset % rows.blockBytes() != 0 || toOffset % rows.blockBytes() != 0) return Result(0U);
+  auto work =
+      copier_.cloneFromHistory({from, snapshot, kj::mv(rows)}, fromOffset, kj::addRef(target->file),
+                               toOffset, bytes, {kj::mv(unprivileged), target->lockEra});
+  return detached<Result>(tasks_, kj::mv(work));
+}
+
+kj::Promise<Errno> WriteCalls::fsync(InodeId ino, bool dataOnly, FileHandle handle) {
+  kj::Promise<Errno> work = ino == refs_.root() ? syncer_.fsyncAll() : syncer_.fsync(ino, dataOnly);
+  return detached(tasks_, kj::mv(work)).then([this, ino, handle](Errno err) {
+    // Here, so that an fsync whose caller has gone clears nothing.
+    KJ_IF_MAYBE(file, files_.find(ino)) {
+      if (auto lost = file->errors().takeForSync(handle); lost != Errno::OK) return lost;
+    }
+    auto open = openFiles_.resolve(handle);
+    return err == Errno::OK && open.ok() && open->lostLocks ? Errno::IO : err;
+  });
+}
+
+}  // namespace dfs
