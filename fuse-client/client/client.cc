@@ -111,8 +111,9 @@ Client::Client(Env& env, VfsOptions options)
                tasks_),
       creator_(kernel_, mutations_, metadata_, files_, sqlite_, leases_, setter_, xattrs_, refs_,
                openFiles_, lookups_),
-      namespace_(session_, kernel_, cache_, oplog_, mutations_, metadata_, files_, sqlite_,
-                 flusher_, recalls_, attributes_, refs_),
+      namespace_(session_, mutations_, metadata_, files_, sqlite_, flusher_, recalls_, attributes_,
+                 refs_),
+      renamer_(session_, kernel_, cache_, oplog_, mutations_, metadata_, files_, flusher_),
       directories_(kernel_, cache_, directoryLeases_, metadata_, accesses_, files_, attributes_,
                    refs_),
       copyWriter_(session_.clock(), storage_, setter_, xattrs_, writes_),
@@ -390,8 +391,8 @@ kj::Promise<Errno> Client::rename(InodeId fromParent, std::string fromName, Inod
   fromParent = snaps_.resolve(fromParent);
   if (isReadOnly() || isPast(fromParent)) return Errno::RO_FS;
   if (!isPast(toParent))
-    return soft_(namespace_.rename(fromParent, kj::mv(fromName), toParent, kj::mv(toName), flags,
-                                   kj::mv(caller)));
+    return soft_(renamer_.rename(fromParent, kj::mv(fromName), toParent, kj::mv(toName), flags,
+                                 kj::mv(caller)));
   return changeSnap<Errno>(toParent, caller, [=, this](InodeId stored) {
     return rename(fromParent, fromName, stored, toName, flags, caller);
   });

@@ -15,6 +15,7 @@
 #include "fuse-client/ops/lock_calls.h"
 #include "fuse-client/ops/quota_client.h"
 #include "fuse-client/ops/read_calls.h"
+#include "fuse-client/ops/renamer.h"
 
 namespace dfs {
 
@@ -174,6 +175,7 @@ class Client final : public Vfs {
   Lookups lookups_;
   FileCreator creator_;
   Namespace namespace_;
+  Renamer renamer_;
   Directories directories_;
   RecoveredCopyWriter copyWriter_;
   RecoveredCopies copies_;

@@ -1,19 +1,16 @@
 #pragma once
-// Changes to the directory tree: mknod, mkdir, symlink, link, unlink, rmdir and rename.
+// Changes to the directory tree: mknod, mkdir, symlink, link, unlink and rmdir.
 //
 // Thread: the loop's. Owner: Client. Calls are as the Vfs's of the same name.
-// Invariant: a file's writes are durable before it gets another name or replaces something (O3).
+// Invariant: a file's writes are durable before it gets another name (O3).
 
 #include "fuse-client/attr/attributes.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/file/flusher.h"
 #include "fuse-client/file/lease_recalls.h"
 #include "fuse-client/file/sqlite_fence.h"
-#include "fuse-client/kernel/kernel_cache.h"
-#include "fuse-client/meta/metadata_cache.h"
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/meta/mutations.h"
-#include "fuse-client/meta/op_log.h"
 #include "fuse-client/ops/inode_refs.h"
 #include "fuse-client/remote/session.h"
 
@@ -21,9 +18,9 @@ namespace dfs {
 
 class Namespace {
  public:
-  Namespace(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
-            Mutations& mutations, MetadataClient& metadata, FileTable& files, SqliteFence& sqlite,
-            Flusher& flusher, LeaseRecalls& recalls, Attributes& attributes, InodeRefs& refs);
+  Namespace(Session& session, Mutations& mutations, MetadataClient& metadata, FileTable& files,
+            SqliteFence& sqlite, Flusher& flusher, LeaseRecalls& recalls, Attributes& attributes,
+            InodeRefs& refs);
   KJ_DISALLOW_COPY(Namespace);
 
   kj::Promise<Outcome<Attr>> mknod(InodeId parent, std::string name, schema::Kind kind,
@@ -34,24 +31,13 @@ class Namespace {
   kj::Promise<Outcome<Attr>> link(InodeId ino, InodeId parent, std::string name, Caller caller);
   kj::Promise<Errno> remove(InodeId parent, std::string name, bool directory,
                             Caller caller);  // unlink, rmdir
-  kj::Promise<Errno> rename(InodeId fromParent, std::string fromName, InodeId toParent,
-                            std::string toName, uint32_t flags, Caller caller);
 
  private:
   Task<Outcome<Attr>> addEntry(Caller caller, Mutations::Fill fill);
   Task<Errno> removeEntry(Mutations::Fill fill);
   Task<Outcome<Attr>> flushAndLink(InodeId ino, InodeId parent, std::string name, Caller caller);
-  Task<Errno> flushAndRename(InodeId fromParent, std::string fromName, InodeId toParent,
-                             std::string toName, uint32_t flags, Caller caller);
-  Task<Errno> sendRename(InodeId fromParent, std::string fromName, InodeId toParent,
-                         std::string toName, uint32_t flags, Caller caller);
-  Task<Errno> publishNamed(InodeId parent, std::string name);
-  void noteLinks(const Applied& applied);
 
   Session& session_;
-  KernelCache& kernel_;
-  MetadataCache& cache_;
-  OpLog& oplog_;
   Mutations& mutations_;
   MetadataClient& metadata_;
   FileTable& files_;
