@@ -13,11 +13,11 @@ Task<Outcome<Attr>> Truncator::resize(kj::Own<File> file, SetAttr set, bool open
     fillSetattr(command, file->ino(), set, openForWrite, caller);
   };
   co_await file->doneForSync(Which::WRITES);  // also those that were given up
-  auto use = co_await leases_.exclusive(kj::addRef(*file));
-  // After any other refusal the command goes without a lease, and the name server picks the error.
-  if (use.err() == Errno::STALE || use.err() == Errno::IO) co_return use.err();
-  uint64_t oldSize = 0;
-  {
+  Outcome<uint64_t> oldSize = Errno::NOT_LIVE;
+  while (oldSize.err() == Errno::NOT_LIVE) {
+    auto use = co_await leases_.exclusive(kj::addRef(*file));
+    // After any other refusal the command goes without a lease, and the name server picks the error.
+    if (use.err() == Errno::STALE || use.err() == Errno::IO) co_return use.err();
     auto leased = leases_.guard(*file, use.ok() ? kj::mv(*use) : kj::Own<LeaseUse>());
     co_await leased.lock(LeasedFile::Mode::EXCLUSIVE);
     co_await leased.lockCommits();
@@ -27,11 +27,11 @@ Task<Outcome<Attr>> Truncator::resize(kj::Own<File> file, SetAttr set, bool open
       auto err = co_await leased.commit();  // also fails if the lease was lost while locking
       if (err != Errno::OK) co_return err;
     }
-    auto resized = co_await leased.resize(set.to.size, fill, set.onlyEra);
-    if (!resized.ok()) co_return resized.err();
-    oldSize = *resized;
+    oldSize = co_await leased.resize(set.to.size, fill, set.onlyEra);
   }
-  if (set.to.size > oldSize && file->held()) co_await file->kernel().zeroTail(oldSize, set.to.size);
+  if (!oldSize.ok()) co_return oldSize.err();
+  if (set.to.size > *oldSize && file->held())
+    co_await file->kernel().zeroTail(*oldSize, set.to.size);
   co_return co_await attributes_.get(file->ino(), AttrPurpose::OWN);
 }
 

@@ -57,6 +57,37 @@ struct SpaceWorld : World {
     EXPECT_EQ(KJ_ASSERT_NONNULL(found), uint64_t(wanted)); \
   } while (false)
 
+TEST(Space, AWriteDoesNotUndoATruncationThatMovedToTheNextSession) {
+  SpaceWorld w;
+  auto made = w.a.create("f");
+  auto h = made.opened.handle;
+  ASSERT_EQ(w.a.write(h, 0, std::string(2 * kB, 'x')), Errno::OK);
+  ASSERT_EQ(w.world.wait(w.a.vfs->fsync(made.attr.ino, false, h)), Errno::OK);
+  w.cluster.endSession(w.cluster.sessions.begin()->first);
+  w.cluster.applyMs = 2000;
+  auto truncated = w.a.vfs->setattr(made.attr.ino, {.size = true}, h, {});
+  while (w.cluster.sessions.empty()) w.world.pass(10);
+  w.world.pass(500);
+  ASSERT_EQ(w.a.write(h, 0, "y"), Errno::OK);
+  ASSERT_EQ(w.world.wait(kj::mv(truncated)).err(), Errno::OK);
+  ASSERT_EQ(w.world.wait(w.a.vfs->fsync(made.attr.ino, false, h)), Errno::OK);
+  EXPECT_EQ(w.cluster.inodes[made.attr.ino.value].size, 1U);
+  EXPECT_EQ(*w.a.read(h, 0, 10), "y");
+}
+
+TEST(Space, APunchThatFailsInItsLastBlockLeavesItsFirstOneAsCommitted) {
+  SpaceWorld w;
+  auto made = w.a.create("f");
+  auto h = made.opened.handle;
+  ASSERT_EQ(w.a.write(h, 0, std::string(2 * kB, 'x')), Errno::OK);
+  ASSERT_EQ(w.world.wait(w.a.vfs->fsync(made.attr.ino, false, h)), Errno::OK);
+  w.cluster.full = {1, 2};
+  ASSERT_EQ(w.punch(h, kB / 2, kB), Errno::NO_SPACE);
+  // Otherwise the next write would cut the stored block below its committed end (B5).
+  auto& committed = w.cluster.inodes[made.attr.ino.value].rows;
+  EXPECT_EQ(w.stat(w.a, made.attr.ino).allocated, committed[0].end + committed[1].end);
+}
+
 TEST(Space, APunchFreesWholeBlocksAndDrawsInTheEndsOfOthers) {
   SpaceWorld w;
   auto made = w.a.create("f");

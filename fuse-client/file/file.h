@@ -153,7 +153,7 @@ class File final : public kj::Refcounted {
   KnownXattrs xattrs_;
   Attr attr_;
 
-  FifoLock ops_;         // the I/O lock: writes share it; truncation and appends do not
+  FifoLock ops_;         // the I/O lock: most writes share it
   FifoLock publishing_;  // the commit lock: one publish, or command after one, at a time
   std::map<uint64_t, kj::Own<FifoLock>> blockLocks_;
   Appends appends_;

@@ -173,9 +173,12 @@ void LeasedFile::takeResult(const Applied& applied) {
 kj::Promise<Outcome<uint64_t>> LeasedFile::resize(uint64_t size, Mutations::Fill setattr,
                                                   uint64_t onlyEra) {
   kj::Maybe<uint64_t> era;
+  // In a later session another call could acquire the lease first, and keep the old block map.
+  if (valid()) era = file_->lease().era();
   if (onlyEra != 0) era = onlyEra;
   auto sent = mutations_.apply(kj::mv(setattr), era);
-  return sent.then([this, size](Applied&& applied) -> Outcome<uint64_t> {
+  return sent.then([this, size, onlyEra](Applied&& applied) -> Outcome<uint64_t> {
+    if (applied.skipped && onlyEra == 0) return Errno::NOT_LIVE;
     if (applied.err != Errno::OK) return applied.err;
     if (!valid()) return size;
     auto oldSize = map().size();

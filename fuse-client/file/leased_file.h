@@ -1,7 +1,7 @@
 #pragma once
 // The guard under which one operation changes a file. It keeps the lease from being released, takes
-// the file's locks in order, and revalidates the lease after each wait. File gives others only read
-// access to its contents.
+// the file's locks in order, and revalidates the lease after each wait. Others can only read a File's
+// contents, load them from the name server, or drop them with the lease.
 //
 // A lease in use is still lost when its session ends. The stores would accept what the operation
 // sends afterwards as the next session's (C3), so it must stop at once.
@@ -78,6 +78,7 @@ class LeasedFile {
   // --- changes by a command to the name server. REQUIRES: the exclusive I/O lock, the commit lock, and commit().
   kj::Promise<Outcome<uint64_t>> resize(uint64_t size, Mutations::Fill setattr, uint64_t onlyEra);
   // Yields the previous size. Unlike the others it can succeed without the lease, and then yields `size`.
+  // NOT_LIVE: the session ended before it took effect; repeat it with a new guard.
   kj::Promise<Errno> removeBlocks(uint64_t first, uint64_t end);
   struct CloneSource {
     InodeId ino;

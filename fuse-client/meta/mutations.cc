@@ -93,7 +93,7 @@ Task<void> Mutations::mutate(kj::Own<capnp::MallocMessageBuilder> message,
   if (!fulfiller->isWaiting()) co_return;  // given up before it was sent: it never happened
   auto era = session_.era();
   if (onlyEra.orDefault(era) != era) {
-    fulfiller->fulfill(Applied());
+    fulfiller->fulfill(Applied{.skipped = true});
     co_return;
   }
   auto mine = kj::heap<Session::Request>(session_);
@@ -187,6 +187,7 @@ Task<void> Mutations::mutate(kj::Own<capnp::MallocMessageBuilder> message,
   // S3: the session went and took the answer with it.
   Applied unknown;
   unknown.era = era;
+  unknown.skipped = !mayHaveHappened;
   fulfiller->fulfill(kj::mv(unknown));
 }
 

@@ -14,6 +14,7 @@ struct Applied {
   kj::Maybe<capnp::Response<schema::Session::ApplyResults>> response;  // there if it was answered
   uint64_t era = 0;
   bool predicted = false;  // the command is in the OpLog
+  bool skipped = false;    // with IO: the session that it was bound to ended before it took effect
 };
 
 class WriteBehind {

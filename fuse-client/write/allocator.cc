@@ -194,7 +194,8 @@ Task<Errno> Allocator::punchHole(LeasedFile& leased, Range range) {
   auto first = (range.first + blockBytes - 1) / blockBytes;
   auto last = (end - 1) / blockBytes;
   auto rowsEnd = end / blockBytes;
-  const uint64_t ends[] = {range.first / blockBytes, last};
+  // Only the first block can be shortened, and nothing may fail between that and the commit.
+  const uint64_t ends[] = {last, range.first / blockBytes};
   bool cut = false;
   for (auto index : ends) {
     auto part = partAt(kj::max(range.first, index * blockBytes), end, blockBytes);
@@ -211,7 +212,7 @@ Task<Errno> Allocator::punchHole(LeasedFile& leased, Range range) {
       if (err != Errno::OK) co_return err;
     }
     journals_.addDone(leased, FileChange::Kind::ZERO, index, part.from, kj::min(part.to, rowEnd));
-    if (index == last) break;  // one block: once
+    if (index == ends[1]) break;  // one block: once
   }
   auto row = leased.map().rows().lower_bound(first);
   bool any = row != leased.map().rows().end() && row->first < rowsEnd;

@@ -237,6 +237,7 @@ class SessionServer final : public schema::Session::Server {
     b.setView(c_.view.version);
   }
   std::pair<Errno, uint64_t> perform(schema::Command::Reader command);
+  kj::Promise<void> applyNow(ApplyContext x);
 
   Cluster& c_;
   const uint64_t id_;
@@ -338,6 +339,12 @@ inline std::pair<Errno, uint64_t> SessionServer::perform(schema::Command::Reader
 }
 
 inline kj::Promise<void> SessionServer::apply(ApplyContext x) {
+  if (c_.applyMs == 0 || gone()) return applyNow(x);
+  auto logged = c_.process->env.clock.timer().afterDelay(c_.applyMs * kj::MILLISECONDS);
+  return logged.then([this, x]() { return applyNow(x); });
+}
+
+inline kj::Promise<void> SessionServer::applyNow(ApplyContext x) {
   auto r = x.getResults();
   if (gone()) {
     r.setErr(Errno::STALE);

@@ -72,6 +72,7 @@ class Cluster {
   bool holdWrites = false;                 // until writesGo
   Signal writesGo;
   Signal changed;
+  uint64_t applyMs = 0;  // from the arrival of a command until it is applied
 
   uint64_t creates = 0;
   uint64_t claimed = 0, rowsCalls = 0, published = 0, xattrCalls = 0;
