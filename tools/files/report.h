@@ -3,6 +3,7 @@
 //
 // Thread: main's. Strings come in as bytes and leave as common/text/name_text.h has it.
 
+#include "common/text/table_text.h"
 #include "fuse-client/vfs/vfs.h"
 
 #include <map>
@@ -10,11 +11,6 @@
 #include <vector>
 
 namespace dfs {
-
-using Cells = std::vector<std::string>;
-
-std::string tableText(std::vector<Cells> rows, size_t numbers = SIZE_MAX);
-// In columns; that of `numbers` is flush right. An empty cell is "-".
 
 const char* kindWord(schema::Kind kind);  // "file", "directory", "symlink", ...
 std::string modeText(const Attr& attr);   // "drwxr-xr-x"

@@ -1,0 +1,17 @@
+#pragma once
+// Tables for a terminal. Cells may hold any bytes: they go through shown().
+//
+// Thread: any; values only.
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace dfs {
+
+using Cells = std::vector<std::string>;
+
+std::string tableText(std::vector<Cells> rows, size_t numbers = SIZE_MAX);
+// In columns; that of `numbers` is flush right. An empty cell is "-".
+
+}  // namespace dfs
