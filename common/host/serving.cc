@@ -2,8 +2,7 @@
 
 #include "common/host/launch.h"
 #include "common/host/mount_note.h"
-
-#include <nlohmann/json.hpp>
+#include "common/status/cluster.h"
 
 #include <filesystem>
 #include <fstream>
@@ -29,20 +28,19 @@ std::string statusPageAt(const std::string& http, uint32_t timeoutMs) {
 }
 
 std::string whyNotServing(const std::string& http) {
-  using Json = nlohmann::json;
   if (!quickGet(http, "/readyz", kAnswerMs).empty()) return "";
-  auto status = Json::parse(statusPageAt(http, kAnswerMs), nullptr, false);
-  if (!status.is_object() || !status.contains("health")) return "it does not answer";
+  auto report = status::tryParse<status::Cluster>(statusPageAt(http, kAnswerMs));
+  if (!report || !report->health.state.isReported()) return "it does not answer";
   std::string why;
   bool claiming = false;
-  for (auto& issue : status["health"].value("issues", Json::array())) {
-    if (!issue.value("critical", false)) continue;
-    if (issue.value("code", "") == kClaiming) {
+  for (auto& issue : report->health.issues) {
+    if (!issue.critical) continue;
+    if (issue.code == kClaiming) {
       claiming = true;
       continue;
     }
     if (!why.empty()) why += "; ";
-    why += issue.value("what", "?") + " (" + issue.value("effect", "") + ")";
+    why += issue.what + " (" + issue.effect + ")";
   }
   if (!why.empty()) return why;
   return claiming ? "" : "it has just been started";

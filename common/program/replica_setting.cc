@@ -1,16 +1,14 @@
 #include "common/program/replica_setting.h"
 
 #include "common/host/serving.h"
-
-#include <nlohmann/json.hpp>
+#include "common/status/cluster.h"
 
 namespace dfs {
 
 std::optional<uint32_t> replicaCountAt(const std::string& http) {
   constexpr uint32_t kStatusMs = 3'000;
-  auto status = nlohmann::json::parse(statusPageAt(http, kStatusMs), nullptr, false);
-  if (!status.contains("cluster") || !status["cluster"].contains("replicas")) return std::nullopt;
-  return status["cluster"]["replicas"].get<uint32_t>();
+  auto report = status::tryParse<status::Cluster>(statusPageAt(http, kStatusMs));
+  return report ? report->settings.replicas : std::nullopt;
 }
 
 std::string ignoredReplicasWarning(uint32_t given, uint32_t actual) {

@@ -1,0 +1,231 @@
+#pragma once
+// A name server's status: the reply to Admin.status, and its page /status.
+//
+// Defaults are what a missing key means in the status of an older server.
+// Thread: any; values only.
+
+#include "common/status/security.h"
+
+#include <vector>
+
+namespace dfs::status {
+
+enum class NameDurability { DURABLE, DELAYED };
+enum class HealthState { OK, WARN, CRITICAL };
+enum class NameServerRole { VOTER, STANDBY };
+enum class NameServerState { ONLINE, RESYNCING, DISK_TROUBLE, DIVERGED, UNREACHABLE, UNKNOWN };
+enum class StoreState { ONLINE, OFFLINE, BROKEN };
+enum class StoreDuty { NORMAL, DRAINING, DRAINED, FILLING, LOST, REPLACED };
+enum class SessionState { CLAIMING, LIVE, ENDING };
+enum class UsageState { OFF, COUNTING, COMPLETE };
+
+template <> const char* enumName(NameDurability value);
+template <> const char* enumName(HealthState value);
+template <> const char* enumName(NameServerRole value);
+template <> const char* enumName(NameServerState value);
+template <> const char* enumName(StoreState value);
+template <> const char* enumName(StoreDuty value);
+template <> const char* enumName(SessionState value);
+template <> const char* enumName(UsageState value);
+
+struct Settings {
+  std::optional<Uuid> uuid;          // all that a follower reports
+  std::optional<uint32_t> replicas;  // 0: automatic
+  std::optional<uint32_t> effectiveReplicas;
+  std::optional<uint64_t> blockBytes;
+  std::optional<OpenEnum<NameDurability>> names;
+};
+
+struct Issue {
+  std::string code;  // see docs/health-codes.md
+  bool critical = false;
+  std::string what, effect;
+  Timestamp since;
+  std::string doing, advice;
+};
+
+struct Health {
+  OpenEnum<HealthState> state;
+  std::vector<Issue> issues;
+  std::vector<Issue> notices;  // they do not affect the state
+};
+
+struct NameServer {
+  std::string name;
+  uint64_t member = 1;  // its id in the group
+  bool leading = false;
+  OpenEnum<NameServerRole> role = NameServerRole::VOTER;
+  bool tieBreaker = false;
+  OpenEnum<NameServerState> state = NameServerState::ONLINE;
+  uint64_t term = 0, applied = 0, durable = 0, logBytes = 0, lagEntries = 0, silentMs = 0;
+  std::string version;
+  uint32_t format = 0;  // the highest metadata format that it reads
+  std::string http;
+  std::vector<std::string> addresses;
+};
+
+struct Group {
+  std::optional<std::string> leader;
+  uint64_t members = 1, voters = 1;
+  bool quorum = false;
+  std::optional<uint32_t> tolerates;  // further failures; a follower does not know
+  uint32_t format = 0;                // of the metadata
+  uint32_t formatMax = 0;             // after `dfs upgrade finalize`
+};
+
+struct StoreChains {
+  // The number of chains in which a store has each MemberState.
+  uint64_t serving = 0, syncing = 0, waiting = 0, offline = 0, lastServing = 0;
+};
+
+struct Latency {
+  std::optional<double> responseMs, diskMs;
+  bool slow = false;
+};
+
+struct TrafficCounters {
+  uint64_t bytes = 0, requests = 0, totalUs = 0;
+};
+
+struct Traffic {
+  // Cumulative within one incarnation, as of a time on the store's own clock.
+  uint64_t incarnation = 0, clockMs = 0;
+  TrafficCounters read, write;
+};
+
+struct Migration {
+  uint64_t chains = 0, bytes = 0;  // still to move
+  std::optional<uint64_t> percent, secondsLeft;
+  uint64_t stuckChains = 0;
+  std::string reason;  // why those are stuck
+  std::string text;    // the progress, for people
+};
+
+struct Scrub {
+  uint64_t periodSec = 0;  // 0: off
+  Timestamp began;
+  uint64_t blocksRead = 0, blocks = 0;
+  bool hurried = false;  // started by `dfs scrub start`
+  Timestamp lastEnded;
+  uint64_t mended = 0;
+};
+
+struct Store {
+  uint64_t id = 0;
+  std::string name;
+  Uuid uuid;
+  std::string host;
+  OpenEnum<StoreState> state;
+  std::string broken;  // the reason
+  uint64_t silentMs = 0;
+  std::vector<std::string> addresses;
+  std::string http;
+  uint64_t totalBytes = 0, freeBytes = 0, badBlocks = 0, viewInstalled = 0, viewSettled = 0;
+  StoreChains chains;
+  std::string zone;
+  OpenEnum<StoreDuty> duty = StoreDuty::NORMAL;
+  Timestamp maintainedUntil;
+  uint64_t heldBytes = 0;
+  Latency latency;
+  std::optional<Traffic> traffic;
+  std::optional<Migration> moving;
+  Scrub scrub;
+};
+
+struct Chains {
+  uint64_t total = 0, full = 0, degraded = 0, waiting = 0;
+};
+
+struct Space {
+  uint64_t bytes = 0, bytesFree = 0;  // for file data
+};
+
+struct Session {
+  uint64_t id = 0;
+  std::string host, what;
+  uint64_t silentMs = 0;
+  bool attached = false;
+  OpenEnum<SessionState> state;
+  uint64_t leases = 0, pins = 0, locks = 0;
+};
+
+struct Counts {
+  uint64_t inodes = 0, orphans = 0, reclaimBlocks = 0;
+  uint64_t damagedFiles = 0, badBlocks = 0, lostBlocks = 0;
+};
+
+struct History {
+  bool begun = false;
+  uint64_t days = 0;  // the root's retention
+  uint64_t rules = 0, entries = 0, bytes = 0;
+};
+
+struct Quotas {
+  uint64_t count = 0, full = 0;
+  OpenEnum<UsageState> usage = UsageState::OFF;
+};
+
+struct Snapshots {
+  uint64_t count = 0, heldBytes = 0, schedules = 0;
+};
+
+struct SecuritySummary {
+  OpenEnum<SecurityMode> mode = SecurityMode::OPEN;
+  bool exposed = false;  // other machines can reach it without authentication
+};
+
+struct Backup {
+  uint64_t everySec = 0;  // 0: off
+  std::optional<std::string> newest;
+  Timestamp time;
+  std::vector<std::string> places;
+  std::string trouble;
+};
+
+struct Recall {
+  uint64_t ino = 0;
+  std::string path;
+  uint64_t holder = 0;  // a session
+  std::string host, since;
+  bool sent = false;
+  std::string waitsFor, fencing;
+  uint64_t waiters = 0;
+};
+
+struct Cluster {
+  uint32_t schema = kSchema;
+  std::string version;
+  Settings settings;
+  bool ready = false;
+  Health health;
+  std::vector<NameServer> nameservers;
+  std::optional<Group> group;  // none: the server is too old to form one
+
+  // Only the leader reports the rest, and an older one not every section.
+  std::vector<Store> stores;
+  std::optional<Chains> chains;
+  uint64_t view = 0;
+  Space space;
+  std::vector<Session> sessions;
+  std::optional<Counts> counts;
+  std::optional<History> history;
+  std::optional<Quotas> quotas;
+  std::optional<Snapshots> snapshots;
+  std::optional<SecuritySummary> security;
+  std::optional<Backup> backup;
+  std::vector<Recall> recalls;
+
+  bool fromLeader() const { return chains || !group; }
+  Uuid uuid() const { return settings.uuid.value_or(Uuid()); }
+};
+
+std::string toJson(const Cluster& cluster);
+std::string startingJson(const std::string& name);  // until a name server has opened its metadata
+
+// For --json. These work on a server's own text, so that keys which this version does not know survive. Keys come out sorted.
+// REQUIRES: tryParse() accepts `json`.
+std::string withNotice(const std::string& json, const std::optional<Issue>& notice);
+std::string groupExcerpt(const std::string& json);
+std::string storesExcerpt(const std::string& json, NodeId only);  // zero: all
+
+}  // namespace dfs::status

@@ -1,0 +1,48 @@
+#pragma once
+// What all status documents share: enums that tolerate unknown values, and parsing.
+//
+// Readers may be older or newer than writers. Unknown keys are ignored, and a member whose key is
+// missing, null or of another type keeps its default. Strings hold raw bytes (common/text/name_text.h).
+//
+// Thread: any; values only.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace dfs::status {
+
+inline constexpr uint32_t kSchema = 1;  // raised when a key changes its meaning, not for new keys
+
+using Timestamp = std::optional<std::string>;  // ISO 8601, UTC
+Timestamp timestamp(int64_t unixSec);          // none for 0
+
+template <typename E> const char* enumName(E value);  // as in JSON; specialized for each enum
+
+template <typename E> class OpenEnum {
+  // A value of E, or one that only a newer version knows. That equals no E, but can be printed.
+ public:
+  OpenEnum() = default;
+  OpenEnum(E value) : name_(enumName(value)) {}
+  explicit OpenEnum(std::string name) : name_(std::move(name)) {}
+
+  bool operator==(E value) const { return name_ == enumName(value); }
+  bool isReported() const { return !name_.empty(); }
+  const std::string& name() const { return name_; }
+
+ private:
+  std::string name_;
+};
+
+template <typename Document> std::optional<Document> tryParse(const std::string& json);
+// None unless it is a JSON object.
+
+[[noreturn]] void throwMalformed();
+
+template <typename Document> Document parse(const std::string& json) {
+  auto document = tryParse<Document>(json);
+  if (!document) throwMalformed();
+  return std::move(*document);
+}
+
+}  // namespace dfs::status

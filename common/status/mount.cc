@@ -1,0 +1,62 @@
+#include "common/status/mount.h"
+
+#include "common/status/codec.h"
+
+namespace dfs::status {
+
+void fields(auto& io, Is<ClientMetadata> auto& s) {
+  io("session", s.session);
+  io("attached", s.attached);
+  io("leaseValid", s.leaseValid);
+  io("view", s.view);
+  io("calls", s.calls);
+  io("fromMemory", s.fromMemory);
+  io("ahead", s.ahead);
+  io("contradicted", s.contradicted);
+  io("mutationsInFlight", s.mutationsInFlight);
+  io("trouble", s.trouble);
+}
+
+void fields(auto& io, Is<ClientStorage> auto& s) {
+  io("calls", s.calls);
+  io("bytesRead", s.bytesRead);
+  io("bytesWritten", s.bytesWritten);
+}
+
+void fields(auto& io, Is<Client> auto& s) {
+  io("name", s.metadata);
+  io("stores", s.stores);
+  io("waitsFor", s.waitsFor);
+  io("files", s.files);
+  io("dirtyFiles", s.dirtyFiles);
+  io("handles", s.handles);
+  io("recalled", s.recalled);
+}
+
+void fields(auto& io, Is<PendingRequest> auto& s) {
+  io("request", s.request);
+  io("thread", s.thread);
+  io("inode", s.inode);
+  io("ms", s.ms);
+}
+
+void fields(auto& io, Is<Mount> auto& s) {
+  io(kSchemaKey, s.schema);
+  io("requests", s.requests);
+  io("client", s.client);
+  io("waiting", s.waiting);
+}
+
+template std::optional<Client> tryParse(const std::string& json);
+
+std::string toJson(const Client& client) {
+  return JsonWriter::text(client, JsonWriter::Layout::COMPACT);
+}
+
+template std::optional<Mount> tryParse(const std::string& json);
+
+std::string toJson(const Mount& mount) {
+  return JsonWriter::text(mount, JsonWriter::Layout::COMPACT);
+}
+
+}  // namespace dfs::status
