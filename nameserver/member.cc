@@ -319,7 +319,7 @@ std::string Member::statusJson() {
   KJ_IF_MAYBE(cluster, queries_.cluster()) condition.cluster = cluster->uuid;
   if (follower_.get() != nullptr) condition.refusal = follower_->refusal();
   condition.hasRival = hasRival_;
-  return memberStatusJson(env_.clock, facts(), condition);
+  return toJson(followerStatus(env_.clock, facts(), condition));
 }
 
 std::string Member::metrics() {

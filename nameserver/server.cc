@@ -1,10 +1,8 @@
 #include "nameserver/server.h"
 
-#include "common/text/name_text.h"
+#include "common/status/cluster.h"
 #include "nameserver/raft/log_names.h"
 #include "nameserver/raft/offline_log.h"
-
-#include <nlohmann/json.hpp>
 
 namespace dfs {
 
@@ -143,12 +141,7 @@ bool NameServer::ready() {
 
 std::string NameServer::statusJson() {
   if (member() != nullptr) return member_->statusJson();
-  nlohmann::ordered_json status = {
-      {"schema", 1},
-      {"ready", false},
-      {"health", {{"state", "critical"}, {"issues", nlohmann::ordered_json::array()}}},
-      {"nameservers", nlohmann::ordered_json::array({{{"id", options_.id}, {"leading", false}}})}};
-  return dumped(kj::mv(status), 2) + "\n";
+  return status::startingJson(options_.id);
 }
 
 std::string NameServer::metrics() {

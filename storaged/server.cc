@@ -6,14 +6,12 @@
 #include "common/net/wire.h"
 #include "common/program/config.h"
 #include "common/program/metrics.h"
-#include "common/text/name_text.h"
+#include "common/status/store_daemon.h"
 #include "storaged/chain/links.h"
 #include "storaged/service/control.h"
 #include "storaged/service/heartbeat.h"
 #include "storaged/service/restricted_access.h"
 #include "storaged/service/starts.h"
-
-#include <nlohmann/json.hpp>
 
 namespace dfs {
 namespace {
@@ -90,7 +88,7 @@ struct StorageServer::Impl final : private kj::TaskSet::ErrorHandler {
   void fail(kj::Exception e);
   void taskFailed(kj::Exception&& e) override { fail(kj::mv(e)); }
   void report(schema::Registration::Report::Builder b);
-  nlohmann::ordered_json scrubJson();
+  status::DaemonScrub describeScrub();
   std::string statusJson();
   std::string metrics();
 
@@ -319,14 +317,13 @@ void StorageServer::Impl::report(schema::Registration::Report::Builder b) {
   fill(traffic.initWrite(), counts.writeBytes, counts.writeTimes);
 }
 
-nlohmann::ordered_json StorageServer::Impl::scrubJson() {
-  // Times in seconds since 1970; 0: never yet.
+status::DaemonScrub StorageServer::Impl::describeScrub() {
   Scrub::Progress p;
   if (scrub.get() != nullptr) p = scrub->progress();
-  return {{"periodSec", options.scrubSec},
-          {"began", p.beganSec},
-          {"blocksRead", p.read},
-          {"lastEnded", p.endedSec}};
+  return {.periodSec = options.scrubSec,
+          .beganSec = p.beganSec,
+          .blocksRead = p.read,
+          .lastEndedSec = p.endedSec};
 }
 
 std::string StorageServer::Impl::statusJson() {
@@ -342,35 +339,32 @@ std::string StorageServer::Impl::statusJson() {
                state != MemberState::SYNCING;
     head += c.second.head().orDefault(NodeId()) == keeper.self() && keeper.self();
   }
-  return dumped(nlohmann::ordered_json{{"schema", 1},
-                                       {"what", "store"},
-                                       {"name", options.name},
-                                       {"store", toString(identity.store).cStr()},
-                                       {"cluster", toString(identity.cluster).cStr()},
-                                       {"node", keeper.self().value},
-                                       {"incarnation", started.incarnation},
-                                       {"registered", open && heartbeat->registered()},
-                                       {"mayServe", keeper.mayServe()},
-                                       {"version", versionText()},
-                                       {"view", keeper.view().version},
-                                       {"viewSettled", open ? heartbeat->settledView() : 0},
-                                       {"broken", broken},
-                                       {"trouble", open ? heartbeat->lastError() : ""},
-                                       {"bytes", space.totalBytes},
-                                       {"bytesFree", space.freeBytes},
-                                       {"blocks", open ? store->blockCount() : 0},
-                                       {"badBlocks", open ? bad->all().size() : 0},
-                                       {"lostBlocks", open ? bad->lost() : 0},
-                                       {"scrub", scrubJson()},
-                                       {"chains",
-                                        {{"serving", serving},
-                                         {"syncing", syncing},
-                                         {"waiting", waiting},
-                                         {"head", head},
-                                         {"recovering", keeper.recovering().size()},
-                                         {"bringingUp", open ? resync->running() : 0}}},
-                                       {"uncommitted", open ? updates->pendingCount() : 0},
-                                       {"bytesInMemory", admission.bytesHeld()}});
+  return toJson(status::StoreDaemon{.name = options.name,
+                                    .store = identity.store,
+                                    .cluster = identity.cluster,
+                                    .node = keeper.self().value,
+                                    .incarnation = started.incarnation,
+                                    .registered = open && heartbeat->registered(),
+                                    .mayServe = keeper.mayServe(),
+                                    .version = versionText(),
+                                    .view = keeper.view().version,
+                                    .viewSettled = open ? heartbeat->settledView() : 0,
+                                    .broken = broken,
+                                    .trouble = open ? heartbeat->lastError() : "",
+                                    .bytes = space.totalBytes,
+                                    .bytesFree = space.freeBytes,
+                                    .blocks = open ? store->blockCount() : 0,
+                                    .badBlocks = open ? bad->all().size() : 0,
+                                    .lostBlocks = open ? bad->lost() : 0,
+                                    .scrub = describeScrub(),
+                                    .chains = {.serving = serving,
+                                               .syncing = syncing,
+                                               .waiting = waiting,
+                                               .head = head,
+                                               .recovering = keeper.recovering().size(),
+                                               .bringingUp = open ? resync->running() : 0},
+                                    .uncommitted = open ? updates->pendingCount() : 0,
+                                    .bytesInMemory = admission.bytesHeld()});
 }
 
 std::string StorageServer::Impl::metrics() {

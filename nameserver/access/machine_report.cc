@@ -1,25 +1,16 @@
 #include "nameserver/access/machine_report.h"
 
-#include "common/text/name_text.h"
-#include "common/text/time_text.h"
-
-#include <nlohmann/json.hpp>
+#include "common/status/security.h"
 
 #include <algorithm>
 
 namespace dfs {
 namespace {
 
-using OrderedJson = nlohmann::ordered_json;
-
 constexpr size_t kIdPrefixMin = 8;
 
 std::string userText(const Restrictions& r) {
   return std::to_string(r.uid) + ":" + std::to_string(r.gid);
-}
-
-OrderedJson timeOrNull(int64_t sec) {
-  return sec == 0 ? OrderedJson() : OrderedJson(isoTime(sec));
 }
 
 }  // namespace
@@ -114,36 +105,30 @@ std::string securityJson(const MachineFacts& facts, meta::AccessTables tables, i
   std::map<MachineId, std::vector<std::string>> stores;
   for (auto& session : facts.sessions) sessions[session.machine] += 1;
   for (auto& [id, node] : facts.view.nodes) stores[node.machine].push_back(node.name);
-  auto machines = OrderedJson::array();
+  status::Security security{.mode = tables.record().mode};
   for (auto& [id, machine] : facts.machines) {
     auto& r = machine.restrictions;
-    machines.push_back({{"id", toString(id).cStr()},
-                        {"name", machine.name},
-                        {"role", roleText(machine.role)},
-                        {"revoked", machine.revoked},
-                        {"joined", timeOrNull(machine.joinedSec)},
-                        {"revokedAt", timeOrNull(machine.revokedSec)},
-                        {"inUse", facts.inUse.contains(id)},
-                        {"sessions", sessions[id]},
-                        {"stores", stores[id]},
-                        {"path", r.path.empty() ? OrderedJson() : OrderedJson(r.path)},
-                        {"readOnly", r.readOnly},
-                        {"rootSquash", r.rootSquash},
-                        {"user", r.fixedUser ? OrderedJson(userText(r)) : OrderedJson()}});
+    security.machines.push_back({.id = id,
+                                 .name = machine.name,
+                                 .role = machine.role,
+                                 .revoked = machine.revoked,
+                                 .joined = status::timestamp(machine.joinedSec),
+                                 .revokedAt = status::timestamp(machine.revokedSec),
+                                 .inUse = facts.inUse.contains(id),
+                                 .sessions = sessions[id],
+                                 .stores = stores[id],
+                                 .path = r.path.empty() ? std::nullopt : std::optional(r.path),
+                                 .readOnly = r.readOnly,
+                                 .rootSquash = r.rootSquash,
+                                 .user = r.fixedUser ? std::optional(userText(r)) : std::nullopt});
   }
   auto keyless = keylessOf(facts);
-  keyless.others.insert(keyless.others.begin(), keyless.nameServers.begin(),
-                        keyless.nameServers.end());
-  auto authority = tables.authority();
+  security.keyless = keyless.nameServers;
+  security.keyless.insert(security.keyless.end(), keyless.others.begin(), keyless.others.end());
+  if (auto authority = tables.authority()) security.authority = authority->subject().key;
   auto isOpen = [nowSec](auto& one) { return one.second.isOpen(nowSec); };
-  return dumped(
-      OrderedJson{{"schema", 1},
-                  {"mode", modeText(tables.record().mode)},
-                  {"authority", authority ? OrderedJson(toString(authority->subject().key).cStr())
-                                          : OrderedJson()},
-                  {"keyless", keyless.others},
-                  {"invitations", std::ranges::count_if(tables.invitations(), isOpen)},
-                  {"machines", machines}});
+  security.invitations = std::ranges::count_if(tables.invitations(), isOpen);
+  return toJson(security);
 }
 
 }  // namespace dfs

@@ -36,7 +36,6 @@ class Admin {
 
   schema::Admin::Client client();
   std::string statusJson();
-  // Schema number 1.
   std::string metrics();
 
  private:
@@ -51,7 +50,8 @@ class Admin {
 
   std::vector<HealthSentence> health(
       std::vector<HealthSentence> sentences);  // adds to the cluster's
-  std::string statusWith(const std::vector<HealthSentence>& sentences, const std::string& stores);
+  status::Cluster statusWith(const std::vector<HealthSentence>& sentences,
+                             std::vector<status::Store> stores);
   Task<void> status(Ctx<schema::Admin::StatusParams, schema::Admin::StatusResults> context);
   Task<void> view(Ctx<schema::Admin::ViewParams, schema::Admin::ViewResults> context);
   Task<Outcome<InodeAttr>> resolvePath(Bytes path);

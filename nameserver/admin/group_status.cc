@@ -3,7 +3,6 @@
 #include "common/net/access.h"
 #include "common/net/host_port.h"
 #include "common/program/config.h"
-#include "common/text/name_text.h"
 #include "common/text/time_text.h"
 
 #include <set>
@@ -11,16 +10,15 @@
 namespace dfs {
 namespace {
 
-using OrderedJson = nlohmann::ordered_json;
-
-const char* stateOf(const GroupFacts& facts, const MemberInfo& member) {
+status::NameServerState stateOf(const GroupFacts& facts, const MemberInfo& member) {
+  using State = status::NameServerState;
   auto& progress = facts.of(member);
   // Followers hear only the leader.
   bool known = facts.leader == 0 || facts.leader == facts.self;
-  if (!progress.reachable) return known ? "unreachable" : "unknown";
-  if (progress.pong.diverged) return "diverged";
-  if (progress.pong.diskTrouble) return "disk trouble";
-  return progress.resyncing ? "resyncing" : "online";
+  if (!progress.reachable) return known ? State::UNREACHABLE : State::UNKNOWN;
+  if (progress.pong.diverged) return State::DIVERGED;
+  if (progress.pong.diskTrouble) return State::DISK_TROUBLE;
+  return progress.resyncing ? State::RESYNCING : State::ONLINE;
 }
 
 int toleratedOf(const GroupFacts& facts) {
@@ -126,41 +124,40 @@ bool sharesMachine(const MemberInfo& member, const NodeInfo& store) {
 
 }  // namespace
 
-OrderedJson nameserversJson(const GroupFacts& facts) {
-  auto all = OrderedJson::array();
+std::vector<status::NameServer> describeNameServers(const GroupFacts& facts) {
+  using status::NameServerRole;
+  std::vector<status::NameServer> all;
   for (auto& member : facts.configuration.members) {
     auto& progress = facts.of(member);
-    all.push_back({{"id", member.name},
-                   {"member", member.id},
-                   {"leading", member.id == facts.leader},
-                   {"role", member.voter ? "voter" : "standby"},
-                   {"tieBreaker", member.tieBreaker},
-                   {"state", stateOf(facts, member)},
-                   {"term", progress.pong.term},
-                   {"applied", progress.pong.applied},
-                   {"durable", progress.pong.durable},
-                   {"logBytes", progress.pong.logBytes},
-                   {"lagEntries", progress.lagEntries},
-                   {"silentMs", progress.silentMs},
-                   {"version", progress.pong.version},
-                   {"format", progress.pong.format},
-                   {"http", member.http},
-                   {"addresses", member.addresses}});
+    all.push_back({.name = member.name,
+                   .member = member.id,
+                   .leading = member.id == facts.leader,
+                   .role = member.voter ? NameServerRole::VOTER : NameServerRole::STANDBY,
+                   .tieBreaker = member.tieBreaker,
+                   .state = stateOf(facts, member),
+                   .term = progress.pong.term,
+                   .applied = progress.pong.applied,
+                   .durable = progress.pong.durable,
+                   .logBytes = progress.pong.logBytes,
+                   .lagEntries = progress.lagEntries,
+                   .silentMs = progress.silentMs,
+                   .version = progress.pong.version,
+                   .format = progress.pong.format,
+                   .http = member.http,
+                   .addresses = member.addresses});
   }
   return all;
 }
 
-OrderedJson groupJson(const GroupFacts& facts) {
-  auto leader = facts.configuration.find(facts.leader);
-  return {{"leader", leader == nullptr ? OrderedJson() : OrderedJson(leader->name)},
-          {"members", facts.configuration.members.size()},
-          {"voters", facts.configuration.voters()},
-          {"quorum", facts.leader != 0},
-          {"tolerates", facts.leader == facts.self || facts.leader == 0
-                            ? OrderedJson(toleratedOf(facts))
-                            : OrderedJson()},
-          {"format", facts.format},
-          {"formatMax", upgradeFormat(facts)}};
+status::Group describeGroup(const GroupFacts& facts) {
+  status::Group group{.members = facts.configuration.members.size(),
+                      .voters = facts.configuration.voters(),
+                      .quorum = facts.leader != 0,
+                      .format = facts.format,
+                      .formatMax = upgradeFormat(facts)};
+  if (auto leader = facts.configuration.find(facts.leader)) group.leader = leader->name;
+  if (facts.leader == facts.self || facts.leader == 0) group.tolerates = toleratedOf(facts);
+  return group;
 }
 
 void addGroupMetrics(const GroupFacts& facts, MetricsWriter& out) {
@@ -285,38 +282,33 @@ std::string sinceText(Clock& clock, uint64_t sinceMs) {
   return isoTime(time.sec);
 }
 
-OrderedJson healthJson(Clock& clock, const std::vector<HealthSentence>& sentences) {
-  auto issues = OrderedJson::array(), notices = OrderedJson::array();
+status::Health describeHealth(Clock& clock, const std::vector<HealthSentence>& sentences) {
+  using status::HealthState;
+  status::Health health{.state = HealthState::OK};
   bool critical = false;
   for (auto& s : sentences) {
     critical = critical || s.critical;
-    auto& listed = s.notice ? notices : issues;
-    listed.push_back(
-        {{"code", s.code},
-         {"critical", s.critical},
-         {"what", s.what},
-         {"effect", s.effect},
-         {"since", s.sinceSec != 0 ? isoTime(s.sinceSec) : sinceText(clock, s.sinceMs)},
-         {"doing", s.doing},
-         {"advice", s.advice}});
+    auto& listed = s.notice ? health.notices : health.issues;
+    listed.push_back({.code = s.code,
+                      .critical = s.critical,
+                      .what = s.what,
+                      .effect = s.effect,
+                      .since = s.sinceSec != 0 ? isoTime(s.sinceSec) : sinceText(clock, s.sinceMs),
+                      .doing = s.doing,
+                      .advice = s.advice});
   }
-  auto state = issues.empty() ? "ok" : critical ? "critical" : "warn";
-  return {{"state", state}, {"issues", issues}, {"notices", notices}};
+  if (!health.issues.empty()) health.state = critical ? HealthState::CRITICAL : HealthState::WARN;
+  return health;
 }
 
-std::string memberStatusJson(Clock& clock, const GroupFacts& facts,
-                             const MemberCondition& condition) {
-  OrderedJson status = {{"schema", 1},
-                        {"version", versionText()},
-                        {"cluster", {{"uuid", toString(condition.cluster).cStr()}}},
-                        {"ready", condition.caughtUp},
-                        {"health", healthJson(clock, ownHealth(clock.bootMs(), facts, condition))},
-                        {"nameservers", nameserversJson(facts)},
-                        {"group", groupJson(facts)},
-                        {"stores", OrderedJson::array()},
-                        {"chains", OrderedJson::object()},
-                        {"counts", OrderedJson::object()}};
-  return dumped(kj::mv(status), 2) + "\n";
+status::Cluster followerStatus(Clock& clock, const GroupFacts& facts,
+                               const MemberCondition& condition) {
+  return {.version = versionText(),
+          .settings = {.uuid = condition.cluster},
+          .ready = condition.caughtUp,
+          .health = describeHealth(clock, ownHealth(clock.bootMs(), facts, condition)),
+          .nameservers = describeNameServers(facts),
+          .group = describeGroup(facts)};
 }
 
 }  // namespace dfs

@@ -2,15 +2,14 @@
 // The group of name servers in the status object, the health report and the metrics. Pure.
 
 #include "common/program/metrics.h"
+#include "common/status/cluster.h"
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/group/roles.h"
 
-#include <nlohmann/json.hpp>
-
 namespace dfs {
 
-nlohmann::ordered_json nameserversJson(const GroupFacts& facts);
-nlohmann::ordered_json groupJson(const GroupFacts& facts);
+std::vector<status::NameServer> describeNameServers(const GroupFacts& facts);
+status::Group describeGroup(const GroupFacts& facts);
 void addGroupMetrics(const GroupFacts& facts, MetricsWriter& out);
 
 void addGroupHealth(const GroupFacts& facts, uint64_t nowMs, std::vector<HealthSentence>& all);
@@ -18,7 +17,7 @@ void addGroupHealth(const GroupFacts& facts, uint64_t nowMs, std::vector<HealthS
 void addFailoverHealth(const GroupFacts& facts, const View& view, std::vector<HealthSentence>& all);
 // Where the machines could tolerate a failure and do not: FEW_NAMESERVERS, VOTERS_TOGETHER.
 
-nlohmann::ordered_json healthJson(Clock& clock, const std::vector<HealthSentence>& sentences);
+status::Health describeHealth(Clock& clock, const std::vector<HealthSentence>& sentences);
 std::string sinceText(Clock& clock, uint64_t sinceMs);
 
 struct MemberCondition {
@@ -31,8 +30,8 @@ struct MemberCondition {
   std::string refusal = {};  // Follower::refusal()
   bool hasRival = false;     // why it must recover: there are two groups (N10)
 };
-std::string memberStatusJson(Clock& clock, const GroupFacts& facts,
-                             const MemberCondition& condition);
-// Its own view, with the keys of the leader's object: NO_QUORUM, NOT_A_MEMBER, GROUP_MUST_RECOVER, NAMESERVER_RESYNCING.
+status::Cluster followerStatus(Clock& clock, const GroupFacts& facts,
+                               const MemberCondition& condition);
+// Its own view: NO_QUORUM, NOT_A_MEMBER, GROUP_MUST_RECOVER, NAMESERVER_RESYNCING.
 
 }  // namespace dfs

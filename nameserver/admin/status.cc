@@ -1,36 +1,24 @@
-// The status object and the metrics. The object's schema number moves when a member changes its
-// meaning; members are added without.
+// The leader's status and metrics.
 
-#include "common/async/work_budget.h"
 #include "common/program/config.h"
 #include "common/program/metrics.h"
-#include "common/text/name_text.h"
-#include "common/text/time_text.h"
 #include "nameserver/admin/admin.h"
 #include "nameserver/admin/store_list.h"
 #include "nameserver/cluster/chain_maker.h"
 #include "nameserver/meta/past_queries.h"
-
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 
 namespace dfs {
 namespace {
 
-using Json = nlohmann::ordered_json;
-
 constexpr size_t kSessionsShown = 1000;
-constexpr size_t kStoresPerSlice = 128;
+constexpr size_t kLargeClusterStores = 128;  // from here on, Admin.status yields between its steps
 
-struct ChainCounts {
-  size_t total = 0, full = 0, degraded = 0, waiting = 0;
-};
-
-ChainCounts countChains(const View& view, Queries& queries) {
+status::Chains countChains(const View& view, Queries& queries) {
   uint8_t wanted = 0;  // chains follow a raised count a moment later
   KJ_IF_MAYBE(cluster, queries.cluster()) wanted = cluster->replicas;
-  ChainCounts counts;
+  status::Chains counts;
   for (auto& [id, chain] : view.chains) {
     counts.total += 1;
     auto serving = chain.servingCount();
@@ -64,17 +52,30 @@ void latencyMetrics(MetricsWriter& out, Cluster& cluster) {
            [](auto& latency) { return latency.slow() ? 1.0 : 0.0; });
 }
 
-Json backupJson(const Backups& backups) {
-  auto& status = backups.status();
-  return {{"everySec", backups.options().everySec},
-          {"newest", status.newest ? Json(status.newest->text()) : Json()},
-          {"time", timeJson(status.newest ? status.newest->beganSec : 0)},
-          {"places", status.places},
-          {"trouble", status.trouble}};
+status::Settings describeSettings(const View& view, Queries& queries) {
+  using status::NameDurability;
+  KJ_IF_MAYBE(info, queries.cluster()) {
+    return {.uuid = info->uuid,
+            .replicas = info->replicas,
+            .effectiveReplicas = planFor(view, info->replicas).replicas,
+            .blockBytes = info->blockBytes,
+            .names = info->delaysNames ? NameDurability::DELAYED : NameDurability::DURABLE};
+  }
+  return {};
 }
 
-Json securityJson(const View& view, const GroupFacts& group) {
-  // exposed: anybody who reaches one of its addresses has all rights.
+status::Backup describeBackup(const Backups& backups) {
+  auto& last = backups.status();
+  status::Backup backup{
+      .everySec = backups.options().everySec, .places = last.places, .trouble = last.trouble};
+  if (last.newest) {
+    backup.newest = last.newest->text();
+    backup.time = status::timestamp(last.newest->beganSec);
+  }
+  return backup;
+}
+
+status::SecuritySummary describeSecurity(const View& view, const GroupFacts& group) {
   std::vector<std::string> addresses;
   for (auto& member : group.configuration.members) {
     addresses.insert(addresses.end(), member.addresses.begin(), member.addresses.end());
@@ -84,31 +85,28 @@ Json securityJson(const View& view, const GroupFacts& group) {
   }
   bool local =
       std::all_of(addresses.begin(), addresses.end(), [](auto& one) { return isLoopback(one); });
-  return {{"mode", modeText(view.roster.mode)},
-          {"exposed", view.roster.mode != SecurityMode::CLOSED && !local}};
+  return {.mode = view.roster.mode, .exposed = view.roster.mode != SecurityMode::CLOSED && !local};
 }
 
-Json pastJson(PastQueries past) {
+status::History describeHistory(PastQueries past) {
   auto sums = past.sums();
   auto root = past.rule(kRootInode);
-  return {{"begun", sums.rules != 0},
-          {"days", root.ok() ? root->days : 0},
-          {"rules", sums.rules},
-          {"entries", sums.entries},
-          {"bytes", sums.bytes}};
+  return {.begun = sums.rules != 0,
+          .days = root.ok() ? root->days : 0U,
+          .rules = sums.rules,
+          .entries = sums.entries,
+          .bytes = sums.bytes};
 }
 
-Json quotasJson(const QuotaSummary& quotas) {
-  const char* states[] = {"off", "counting", "complete"};
-  return {{"count", quotas.count},
-          {"full", quotas.full},
-          {"usage", states[static_cast<size_t>(quotas.usage)]}};
+status::Quotas describeQuotas(const QuotaSummary& quotas) {
+  auto usage = quotas.usage == meta::UsageState::OFF        ? status::UsageState::OFF
+               : quotas.usage == meta::UsageState::COUNTING ? status::UsageState::COUNTING
+                                                            : status::UsageState::COMPLETE;
+  return {.count = quotas.count, .full = quotas.full, .usage = usage};
 }
 
-Json snapshotsJson(const SnapshotSummary& snapshots) {
-  return {{"count", snapshots.count},
-          {"heldBytes", snapshots.heldBytes},
-          {"schedules", snapshots.schedules}};
+status::Snapshots describeSnapshots(const SnapshotSummary& summary) {
+  return {.count = summary.count, .heldBytes = summary.heldBytes, .schedules = summary.schedules};
 }
 
 std::pair<size_t, size_t> badBlocks(Cluster& cluster) {
@@ -123,37 +121,38 @@ std::pair<size_t, size_t> badBlocks(Cluster& cluster) {
   return {bad.size(), lost.size()};
 }
 
-Json sessionsJson(Sessions& sessions) {
-  Json all = Json::array();
+std::vector<status::Session> describeSessions(Sessions& sessions) {
+  using status::SessionState;
+  std::vector<status::Session> all;
   for (auto& s : sessions.reports().status()) {
     if (all.size() == kSessionsShown) break;
-    all.push_back({{"id", s.id.value},
-                   {"host", s.host},
-                   {"what", s.what},
-                   {"silentMs", s.silentMs},
-                   {"attached", s.attached},
-                   {"state", s.ending    ? "ending"
-                             : s.claimed ? "live"
-                                         : "claiming"},
-                   {"leases", s.leases},
-                   {"pins", s.pins},
-                   {"locks", s.locks}});
+    all.push_back({.id = s.id.value,
+                   .host = s.host,
+                   .what = s.what,
+                   .silentMs = s.silentMs,
+                   .attached = s.attached,
+                   .state = s.ending    ? SessionState::ENDING
+                            : s.claimed ? SessionState::LIVE
+                                        : SessionState::CLAIMING,
+                   .leases = s.leases,
+                   .pins = s.pins,
+                   .locks = s.locks});
   }
   return all;
 }
 
-Json recallsJson(Env& env, Sessions& sessions) {
-  Json all = Json::array();
+std::vector<status::Recall> describeRecalls(Env& env, Sessions& sessions) {
+  std::vector<status::Recall> all;
   for (auto& r : sessions.reports().recalls()) {
-    all.push_back({{"ino", r.recall.ino.value},
-                   {"path", r.path},
-                   {"holder", r.recall.holder.value},
-                   {"host", r.host},
-                   {"since", sinceText(env.clock, r.recall.sinceMs)},
-                   {"sent", r.recall.sent},
-                   {"waitsFor", r.recall.waitsFor},
-                   {"fencing", r.fencing},
-                   {"waiters", r.recall.waiters}});
+    all.push_back({.ino = r.recall.ino.value,
+                   .path = r.path,
+                   .holder = r.recall.holder.value,
+                   .host = r.host,
+                   .since = sinceText(env.clock, r.recall.sinceMs),
+                   .sent = r.recall.sent,
+                   .waitsFor = r.recall.waitsFor,
+                   .fencing = r.fencing,
+                   .waiters = r.recall.waiters});
   }
   return all;
 }
@@ -208,78 +207,59 @@ std::vector<HealthSentence> Admin::health(std::vector<HealthSentence> sentences)
 }
 
 std::string Admin::statusJson() {
-  StoreList stores(cluster_);
-  while (stores.addNext()) continue;
-  return statusWith(health(cluster_.health()), stores.text());
+  return toJson(statusWith(health(cluster_.health()), describeStores(cluster_)));
 }
 
 Task<void> Admin::status(Ctx<schema::Admin::StatusParams, schema::Admin::StatusResults> context) {
   co_await damage_.catchUp();
-  if (cluster_.view().nodes.size() < kStoresPerSlice) {
+  if (cluster_.view().nodes.size() < kLargeClusterStores) {
     context.getResults().setJson(statusJson().c_str());
     co_return;
   }
   auto turn = co_await statusTurn_.alone();
-  WorkBudget budget(env_.clock.timer(), kStoresPerSlice);
-  co_await budget.pause();
-  StoreList stores(cluster_);
-  while (stores.addNext()) co_await budget.spend(1);
-  co_await budget.pause();
+  auto pause = [this]() { return env_.clock.timer().afterDelay(kj::MILLISECONDS); };
+  co_await pause();
+  auto stores = describeStores(cluster_);
+  co_await pause();
   auto sentences = cluster_.health();
-  co_await budget.pause();
+  co_await pause();
   sentences = health(kj::mv(sentences));
-  co_await budget.pause();
-  context.getResults().setJson(statusWith(sentences, stores.text()).c_str());
+  co_await pause();
+  auto report = statusWith(sentences, kj::mv(stores));
+  co_await pause();
+  context.getResults().setJson(toJson(report).c_str());
 }
 
-std::string Admin::statusWith(const std::vector<HealthSentence>& sentences,
-                              const std::string& stores) {
+status::Cluster Admin::statusWith(const std::vector<HealthSentence>& sentences,
+                                  std::vector<status::Store> stores) {
   auto& view = cluster_.view();
   auto group = options_.group();
-  auto chains = countChains(view, queries_);
   auto counts = queries_.counts();
   auto [bad, lost] = badBlocks(cluster_);
   auto space = cluster_.space();
-  Json cluster = Json::object();
-  KJ_IF_MAYBE(info, queries_.cluster()) {
-    cluster = {{"uuid", toString(info->uuid).cStr()},
-               {"replicas", info->replicas},
-               {"effectiveReplicas", planFor(view, info->replicas).replicas},
-               {"blockBytes", info->blockBytes},
-               {"names", info->delaysNames ? "delayed" : "durable"}};
-  }
-  Json status = {{"schema", 1},
-                 {"version", versionText()},
-                 {"cluster", cluster},
-                 {"ready", cluster_.ready() && sessions_.serving()},
-                 {"health", healthJson(env_.clock, sentences)},
-                 {"nameservers", nameserversJson(group)},
-                 {"group", groupJson(group)},
-                 {"stores", Json::array()},
-                 {"chains",
-                  {{"total", chains.total},
-                   {"full", chains.full},
-                   {"degraded", chains.degraded},
-                   {"waiting", chains.waiting}}},
-                 {"view", view.version},
-                 {"space", {{"bytes", space.bytes}, {"bytesFree", space.bytesFree}}},
-                 {"sessions", sessionsJson(sessions_)},
-                 {"counts",
-                  {{"inodes", counts.inodes},
-                   {"orphans", counts.orphans},
-                   {"reclaimBlocks", counts.reclaimBlocks},
-                   {"damagedFiles", damage_.damagedFiles()},
-                   {"badBlocks", bad},
-                   {"lostBlocks", lost}}},
-                 {"past", pastJson(queries_.past())},
-                 {"quotas", quotasJson(sessions_.quotaSummary())},
-                 {"snapshots", snapshotsJson(sessions_.snapshotSummary())},
-                 {"security", securityJson(view, group)},
-                 {"backup", backupJson(backups_)},
-                 {"recalls", recallsJson(env_, sessions_)}};
-  auto text = dumped(kj::mv(status), 2) + "\n";
-  std::string_view key = "\n  \"stores\": [";  // no string has a raw line break
-  return text.insert(text.find(key) + key.size(), stores);
+  return {.version = versionText(),
+          .settings = describeSettings(view, queries_),
+          .ready = cluster_.ready() && sessions_.serving(),
+          .health = describeHealth(env_.clock, sentences),
+          .nameservers = describeNameServers(group),
+          .group = describeGroup(group),
+          .stores = kj::mv(stores),
+          .chains = countChains(view, queries_),
+          .view = view.version,
+          .space = {.bytes = space.bytes, .bytesFree = space.bytesFree},
+          .sessions = describeSessions(sessions_),
+          .counts = status::Counts{.inodes = counts.inodes,
+                                   .orphans = counts.orphans,
+                                   .reclaimBlocks = counts.reclaimBlocks,
+                                   .damagedFiles = damage_.damagedFiles(),
+                                   .badBlocks = bad,
+                                   .lostBlocks = lost},
+          .history = describeHistory(queries_.past()),
+          .quotas = describeQuotas(sessions_.quotaSummary()),
+          .snapshots = describeSnapshots(sessions_.snapshotSummary()),
+          .security = describeSecurity(view, group),
+          .backup = describeBackup(backups_),
+          .recalls = describeRecalls(env_, sessions_)};
 }
 
 std::string Admin::metrics() {
