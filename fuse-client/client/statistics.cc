@@ -1,43 +1,36 @@
 #include "fuse-client/client/statistics.h"
 
-#include "common/text/name_text.h"
-
-#include <nlohmann/json.hpp>
+#include "common/status/mount.h"
 
 namespace dfs {
 
 std::string statisticsJson(Session& session, const StorageClient& storage,
                            const MetadataCache& cache, const OpLog& oplog,
                            const WriteBehind& writeBehind, FileTable& files) {
-  using Json = nlohmann::ordered_json;
-  uint64_t dirty = 0;
-  auto recalled = Json::array();
+  status::Client client;
   for (auto file : files.all()) {
-    if (file->dirty() || file->recovering() || !file->io().idle()) ++dirty;
-    if (file->lease().recalled()) recalled.push_back(file->ino().value);
+    if (file->dirty() || file->recovering() || !file->io().idle()) ++client.dirtyFiles;
+    if (file->lease().recalled()) client.recalled.push_back(file->ino().value);
   }
-  Json json;
-  auto& name = json["name"];
-  name["session"] = std::to_string(session.id().value);
-  name["attached"] = session.attached();
-  name["leaseValid"] = session.leaseValid();
-  name["view"] = session.view().version;
-  name["calls"] = session.calls();
-  name["fromMemory"] = cache.answers();
-  name["ahead"] = writeBehind.answers();
-  name["contradicted"] = oplog.contradicted();
-  name["mutationsInFlight"] = session.requestsInFlight();
-  name["trouble"] = session.trouble();
-  auto& stores = json["stores"];
-  stores["calls"] = storage.counts().calls;
-  stores["bytesRead"] = storage.counts().bytesRead;
-  stores["bytesWritten"] = storage.counts().bytesWritten;
-  json["waitsFor"] = storage.waitsFor();
-  json["files"] = files.size();
-  json["dirtyFiles"] = dirty;
-  json["handles"] = files.handleCount();
-  json["recalled"] = kj::mv(recalled);
-  return dumped(kj::mv(json));
+  auto& metadata = client.metadata;
+  metadata.session = std::to_string(session.id().value);
+  metadata.attached = session.attached();
+  metadata.leaseValid = session.leaseValid();
+  metadata.view = session.view().version;
+  metadata.calls = session.calls();
+  metadata.fromMemory = cache.answers();
+  metadata.ahead = writeBehind.answers();
+  metadata.contradicted = oplog.contradicted();
+  metadata.mutationsInFlight = session.requestsInFlight();
+  metadata.trouble = session.trouble();
+  auto& stores = client.stores;
+  stores.calls = storage.counts().calls;
+  stores.bytesRead = storage.counts().bytesRead;
+  stores.bytesWritten = storage.counts().bytesWritten;
+  client.waitsFor = storage.waitsFor();
+  client.files = files.size();
+  client.handles = files.handleCount();
+  return toJson(client);
 }
 
 }  // namespace dfs

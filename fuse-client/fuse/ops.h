@@ -6,6 +6,7 @@
 // kernel's page cache stays on (AUTO_INVAL_DATA; the Vfs drops pages itself when contents have changed).
 
 #include "common/base/limits.h"
+#include "common/status/mount.h"
 #include "fuse-client/fuse/directory_places.h"
 #include "fuse-client/fuse/name_listings.h"
 #include "fuse-client/fuse/request.h"
@@ -90,7 +91,7 @@ class FuseOps {
   // Outlives this object's work.
   void setProbe(InodeProbe& probe) { probe_ = &probe; }  // likewise
   InodeProbe* probe() { return probe_; }
-  std::string statistics();
+  status::Mount statistics();
   // For kStatisticsName.
   Serving& serving() { return serving_; }
   SeenAttributes& seen() { return seen_; }
@@ -122,8 +123,6 @@ class FuseOps {
   void saw(const Request& r, const Attr& attr) {
     seen_.told(r.context().pid, attr.ino, attr.xattrs);
   }
-
-  std::string waiting();
 
   Vfs& vfs_;
   CallerStatus& callers_;

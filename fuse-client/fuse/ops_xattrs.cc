@@ -31,28 +31,26 @@ Task<void> FuseOps::setxattr(Request& r, InodeId ino, std::string name, kj::Arra
   r.error(err);
 }
 
-std::string FuseOps::statistics() {
-  std::string requests = "{}";
-  KJ_IF_MAYBE(counts, serving_.open.counts()) requests = counts->json();
-  return "{\"schema\":1,\"requests\":" + requests + ",\"client\":" + vfs_.describe() + ",\"waiting\":[" + waiting() + "]}";
-}
-
-std::string FuseOps::waiting() {
-  std::string list;
-  size_t count = 0;
-  for (auto& one : serving_.open.all()) {
-    if (++count > kWaitingMax) break;
-    auto ms = static_cast<uint64_t>((serving_.timer.now() - one.since) / kj::MILLISECONDS);
-    list += (list.empty() ? "" : ",") + std::string("{\"request\":\"") + RequestCounts::nameOf(one.opcode) +
-            "\",\"thread\":" + std::to_string(one.tid) + ",\"inode\":" + std::to_string(inode(one.node).value) +
-            ",\"ms\":" + std::to_string(ms) + "}";
+status::Mount FuseOps::statistics() {
+  status::Mount mount{.client = status::parse<status::Client>(vfs_.describe())};
+  KJ_IF_MAYBE(counts, serving_.open.counts()) {
+    mount.requests = counts->byKind();
+    mount.requests[status::kAllRequests] = counts->all();
   }
-  return list;
+  for (auto& one : serving_.open.all()) {
+    if (mount.waiting.size() == kWaitingMax) break;
+    auto ms = static_cast<uint64_t>((serving_.timer.now() - one.since) / kj::MILLISECONDS);
+    mount.waiting.push_back({.request = RequestCounts::nameOf(one.opcode),
+                             .thread = one.tid,
+                             .inode = inode(one.node).value,
+                             .ms = ms});
+  }
+  return mount;
 }
 
 Task<void> FuseOps::getxattr(Request& r, InodeId ino, std::string name, size_t room) {
   if (ino == vfs_.root() && (name == kStatisticsName || name == kStatisticsOldName)) {
-    auto text = statistics();
+    auto text = toJson(statistics());
     if (room == 0) {
       r.room(text.size() + kStatisticsGrow);
     } else if (text.size() > room) {

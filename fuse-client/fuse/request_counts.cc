@@ -33,14 +33,12 @@ const char* RequestCounts::nameOf(uint32_t opcode) {
   return "call";
 }
 
-std::string RequestCounts::json() const {
-  std::string text = "{\"all\":" + std::to_string(all_);
+std::map<std::string, uint64_t> RequestCounts::byKind() const {
   std::map<std::string, uint64_t> kinds;  // several opcodes may be of one
-  for (auto& [opcode, name] : kKinds) kinds[name] += counts_[opcode];
-  for (auto& [name, count] : kinds) {
-    if (count != 0) text += ",\"" + name + "\":" + std::to_string(count);
+  for (auto& [opcode, name] : kKinds) {
+    if (counts_[opcode] != 0) kinds[name] += counts_[opcode];
   }
-  return text + "}";
+  return kinds;
 }
 
 }  // namespace dfs

@@ -7,6 +7,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <string>
 
 namespace dfs {
@@ -30,8 +31,7 @@ class RequestCounts {
   }
   const Last& last() const { return last_; }
   static const char* nameOf(uint32_t opcode);
-  std::string json() const;
-  // {"all":3,"lookup":2,"getattr":1}: those that have come.
+  std::map<std::string, uint64_t> byKind() const;  // only those that have come
 
  private:
   std::array<uint64_t, 64> counts_{};
