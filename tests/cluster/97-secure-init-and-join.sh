@@ -11,7 +11,7 @@ says host1 "$(documented README.md '^dfs init')" 'created a secure cluster'
 servers=$(said_join)
 phrase=$(said_phrase)
 [ "$(on host1 "dfs security phrase")" = "$phrase" ] || fail "init has not printed the phrase"
-says host1 "dfs status" '^security closed'
+says host1 "dfs status" '^security enabled'
 on host1 "echo first > /mnt/dfs/first && install -d -o 1500 -g 1500 /mnt/dfs/home"
 expired=$(invite host1 client --for 1s)
 

@@ -38,7 +38,7 @@ on host1 "dfs init --no-mount" > /dev/null 2>&1 & # it waits for the store of ho
 until_true 20 on host1 "dfs invite server" > /dev/null 2>&1
 says host2 "dfs join --key-only $(invite host1 server)" 'joined as a server'
 wait $!
-says host1 "dfs status" '^security closed'
+says host1 "dfs status" '^security enabled'
 says host2 "dfs cat host1:/f" kept
 
 say "a key from the phrase is listed"

@@ -76,13 +76,14 @@ bool isJoining(const nlohmann::json& member) {
   return member.value("joining", false);
 }
 
-bool hasAdmitted(const nlohmann::json& status, const std::string& id) {
+bool hasAdmitted(const status::Cluster& status, const std::string& id) {
   // And has settled: a group keeps an odd number of voters.
-  if (!status.contains("group")) return false;
-  auto& members = status["nameservers"];
-  bool online = std::any_of(members.begin(), members.end(),
-                            [&id](auto& m) { return m["id"] == id && m["state"] == "online"; });
-  size_t voters = status["group"]["voters"];
+  if (!status.group) return false;
+  auto& members = status.nameservers;
+  bool online = std::any_of(members.begin(), members.end(), [&id](auto& m) {
+    return m.name == id && m.state == status::NameServerState::ONLINE;
+  });
+  size_t voters = status.group->voters;
   return online && voters % 2 == 1 && voters + 1 >= members.size();
 }
 
@@ -218,14 +219,14 @@ void DevCluster::joinNameServers() {
   }
 }
 
-DevCluster::Json DevCluster::leaderStatus() const {
-  // Null if nobody leads.
+status::Cluster DevCluster::leaderStatus() const {
+  // Without a group if nobody leads.
   for (auto& m : cluster_["nameservers"]) {
     if (!runs(m)) continue;
-    auto status = parsed(statusPageAt(m["http"], kStatusMs));
-    if (status.contains("group") && status["group"]["leader"] == m["id"]) return status;
+    auto status = status::tryParse<status::Cluster>(statusPageAt(m["http"], kStatusMs));
+    if (status && status->group && status->group->leader == m.value("id", "")) return *status;
   }
-  return nullptr;
+  return {};
 }
 
 std::string DevCluster::leaderHttp() const {
@@ -234,7 +235,7 @@ std::string DevCluster::leaderHttp() const {
   if (all.size() == 1) return all[0]["http"];
   auto status = leaderStatus();
   for (auto& m : all) {
-    if (!status.is_null() && status["group"]["leader"] == m["id"]) return m["http"];
+    if (status.group && status.group->leader == m.value("id", "")) return m["http"];
   }
   return "";
 }

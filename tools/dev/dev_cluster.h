@@ -13,6 +13,7 @@
 // Thread: main's, blocking. One command at a time for one DIR: a lock on DIR/lock.
 
 #include "common/program/local_daemon.h"
+#include "common/status/cluster.h"
 
 #include <kj/io.h>
 #include <nlohmann/json.hpp>
@@ -56,7 +57,7 @@ class DevCluster {
   Json newDaemon(const std::string& id);
   void addNameServers(uint32_t count);
   void joinNameServers();
-  Json leaderStatus() const;
+  status::Cluster leaderStatus() const;
   std::string leaderHttp() const;
   bool isClosed() const { return cluster_.value("closed", false); }
   std::string keyDirectory() const { return cluster_.value("keys", root_ + "/keys"); }

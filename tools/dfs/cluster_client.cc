@@ -10,7 +10,6 @@
 #include "tools/dfs/verb.h"
 
 #include <kj/debug.h>
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <map>
@@ -122,12 +121,12 @@ schema::Group::Client ClusterClient::group() {
   return KJ_ASSERT_NONNULL(impl_->door).groupRequest().send().getGroup();
 }
 
-nlohmann::json ClusterClient::status() {
+std::string ClusterClient::statusJson() {
   for (int tries = 1;; ++tries) {
     std::string text;
     auto failed =
         kj::runCatchingExceptions([&]() { text = ask(admin().statusRequest().send()).getJson(); });
-    if (failed == nullptr) return nlohmann::json::parse(text);
+    if (failed == nullptr) return text;
     auto& reason = KJ_ASSERT_NONNULL(failed);
     if (impl_->timedOut || !mayRetry(reason) || tries == kStatusTries)
       kj::throwFatalException(kj::mv(reason));

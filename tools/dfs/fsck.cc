@@ -9,6 +9,7 @@
 #include "common/text/name_text.h"
 #include "tools/dfs/fsck_repair.h"
 #include "tools/rescue/changed_files.h"
+#include "tools/status/store_text.h"
 
 #include <kj/debug.h>
 #include <nlohmann/json.hpp>

@@ -6,15 +6,12 @@
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
 #include "tools/dfs/group_status.h"
-
-#include <nlohmann/json.hpp>
+#include "tools/status/group_text.h"
 
 #include <iostream>
 
 namespace dfs {
 namespace {
-
-using Json = nlohmann::json;
 
 constexpr uint64_t kGroupRetryMs = 100;
 
@@ -28,11 +25,11 @@ uint64_t memberCalled(ClusterClient& cluster, const std::string& word) {
   requireLeader(status);
   std::vector<uint64_t> meant;
   std::string list;
-  for (auto& member : status["nameservers"]) {
-    if (member["id"] != word && member["member"].dump() != word) continue;
-    meant.push_back(member["member"]);
-    list += (list.empty() ? "" : ", ") + member["member"].dump() + " (" +
-            member.value("state", "?") + ")";
+  for (auto& member : status.nameservers) {
+    auto id = std::to_string(member.member);
+    if (member.name != word && id != word) continue;
+    meant.push_back(member.member);
+    list += (list.empty() ? "" : ", ") + id + " (" + member.state.name() + ")";
   }
   if (meant.empty()) {
     failCommand(kExitNotFound,
@@ -47,21 +44,14 @@ uint64_t memberCalled(ClusterClient& cluster, const std::string& word) {
 
 int listMembers(const Where& where, const GroupRequest& asked) {
   ClusterClient cluster(where, kGlanceMs);
-  auto status = groupStatus(cluster);
+  auto json = cluster.statusJson();
+  auto report = status::parse<status::Cluster>(json);
+  requireGroup(report);
   if (asked.json) {
-    Json all{{"schema", 1}, {"group", status["group"]}, {"nameservers", status["nameservers"]}};
-    std::cout << all.dump() << "\n";
-    return kExitOk;
+    std::cout << status::groupExcerpt(json) << "\n";
+  } else {
+    std::cout << memberTable(report.nameservers) << shown(groupSummary(*report.group)) << "\n";
   }
-  std::vector<Cells> rows{{"NAME", "ID", "ROLE", "STATE", "LAG", "ADDRESS"}};
-  for (auto& member : status["nameservers"]) {
-    std::string addresses;
-    for (auto& address : member["addresses"])
-      addresses += (addresses.empty() ? "" : ",") + address.get<std::string>();
-    rows.push_back({member["id"], member["member"].dump(), memberRole(member), member["state"],
-                    memberLag(member), addresses});
-  }
-  std::cout << tableText(kj::mv(rows)) << shown(groupSummary(status)) << "\n";
   return kExitOk;
 }
 

@@ -7,8 +7,7 @@
 #include "common/text/name_text.h"
 #include "tools/dfs/group.h"
 #include "tools/dfs/group_status.h"
-
-#include <nlohmann/json.hpp>
+#include "tools/files/report.h"
 
 #include <iostream>
 #include <map>
@@ -197,10 +196,10 @@ int recoverGroup(const Where& where, bool planOnly) {
   auto addresses = findNameservers(where);
   auto remembered = groupMemoryFor(addresses).remembered.addresses;
   addresses.insert(addresses.end(), remembered.begin(), remembered.end());
-  for (auto& member : status["nameservers"]) {
-    for (auto& address : member["addresses"]) addresses.push_back(address);
+  for (auto& member : status.nameservers) {
+    for (auto& address : member.addresses) addresses.push_back(address);
   }
-  Survey survey(cluster, parseUuid(status["cluster"].value("uuid", "")).orDefault(Uuid()));
+  Survey survey(cluster, status.uuid());
   survey.ask(addresses);
   survey.refuseRivals();
 

@@ -3,9 +3,9 @@
 #include "common/posix/file_lock.h"
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
+#include "common/text/table_text.h"
 #include "common/text/time_text.h"
 #include "tools/dfs/verb.h"
-#include "tools/files/report.h"
 
 #include <kj/debug.h>
 #include <sys/stat.h>
@@ -23,31 +23,57 @@ std::string timeText(uint64_t ms) {
   return isoTime(static_cast<int64_t>(ms / 1000));
 }
 
-std::string rangeText(const OrderedJson& lock) {
-  auto start = lock["start"].get<uint64_t>();
-  if (lock["end"].is_null()) return start == 0 ? "all" : std::to_string(start) + "-";
-  return std::to_string(start) + "-" + std::to_string(lock["end"].get<uint64_t>());
+struct ListedLock {
+  uint64_t ino;
+  std::string path, host, mount;
+  int64_t pid;
+  std::string call, kind;
+  uint64_t start;
+  std::optional<uint64_t> end;  // none: to the end of the file, however far
+  bool waiting;
+  std::string since;
+};
+
+std::string rangeText(const ListedLock& lock) {
+  if (!lock.end) return lock.start == 0 ? "all" : std::to_string(lock.start) + "-";
+  return std::to_string(lock.start) + "-" + std::to_string(*lock.end);
 }
 
-OrderedJson jsonOf(schema::Admin::Lock::Reader lock, const std::string& path) {
-  OrderedJson end = nullptr;  // to the end of the file, however far
-  if (lock.getEnd() < kLockEnd) end = lock.getEnd();
-  return {{"ino", lock.getIno()},
-          {"path", path},
-          {"host", lock.getHost().cStr()},
-          {"mount", lock.getMount().cStr()},
-          {"pid", lock.getPid()},
-          {"call", lock.getFlock() ? "flock" : "fcntl"},
-          {"kind", lock.getWrite() ? "write" : "read"},
-          {"start", lock.getStart()},
-          {"end", end},
-          {"waiting", lock.getWaiting()},
-          {"since", timeText(lock.getSinceMs())}};
+ListedLock listedLock(schema::Admin::Lock::Reader lock, const std::string& path) {
+  return {.ino = lock.getIno(),
+          .path = path,
+          .host = lock.getHost().cStr(),
+          .mount = lock.getMount().cStr(),
+          .pid = lock.getPid(),
+          .call = lock.getFlock() ? "flock" : "fcntl",
+          .kind = lock.getWrite() ? "write" : "read",
+          .start = lock.getStart(),
+          .end = lock.getEnd() < kLockEnd ? std::optional(lock.getEnd()) : std::nullopt,
+          .waiting = lock.getWaiting(),
+          .since = timeText(lock.getSinceMs())};
 }
 
-OrderedJson allLocks(ClusterClient& cluster, uint64_t only) {
+OrderedJson locksJson(const std::vector<ListedLock>& locks) {
+  auto list = OrderedJson::array();
+  for (auto& lock : locks) {
+    list.push_back({{"ino", lock.ino},
+                    {"path", lock.path},
+                    {"host", lock.host},
+                    {"mount", lock.mount},
+                    {"pid", lock.pid},
+                    {"call", lock.call},
+                    {"kind", lock.kind},
+                    {"start", lock.start},
+                    {"end", lock.end ? OrderedJson(*lock.end) : OrderedJson()},
+                    {"waiting", lock.waiting},
+                    {"since", lock.since}});
+  }
+  return list;
+}
+
+std::vector<ListedLock> allLocks(ClusterClient& cluster, uint64_t only) {
   // only: an inode; 0: all.
-  auto all = OrderedJson::array();
+  std::vector<ListedLock> all;
   uint64_t above = only == 0 ? 0 : only - 1;
   for (;;) {
     auto request = cluster.admin().locksRequest();
@@ -58,24 +84,24 @@ OrderedJson allLocks(ClusterClient& cluster, uint64_t only) {
     for (auto lock : answer.getLocks()) {
       if (lock.getIno() != above) path = lock.getPath().cStr();
       above = lock.getIno();
-      if (only == 0 || above == only) all.push_back(jsonOf(lock, path));
+      if (only == 0 || above == only) all.push_back(listedLock(lock, path));
     }
     if (answer.getAtEnd() || answer.getLocks().size() == 0 || only != 0) return all;
   }
 }
 
-void printLocks(const OrderedJson& locks) {
+void printLocks(const std::vector<ListedLock>& locks) {
   if (locks.empty()) {
     std::cout << "no file is locked\n";
     return;
   }
   std::vector<Cells> rows{{"CALL", "KIND", "STATE", "RANGE", "PID", "SINCE", "MOUNT", "PATH"}};
   for (auto& lock : locks) {
-    auto path = lock["path"].get<std::string>();
-    auto place = lock["host"].get<std::string>() + ":" + lock["mount"].get<std::string>();
-    if (path.empty()) path = "(removed, inode " + std::to_string(lock["ino"].get<uint64_t>()) + ")";
-    rows.push_back({lock["call"], lock["kind"], lock["waiting"].get<bool>() ? "waits" : "held",
-                    rangeText(lock), lock["pid"].dump(), lock["since"], place, path});
+    auto path = lock.path;
+    auto place = lock.host + ":" + lock.mount;
+    if (path.empty()) path = "(removed, inode " + std::to_string(lock.ino) + ")";
+    rows.push_back({lock.call, lock.kind, lock.waiting ? "waits" : "held", rangeText(lock),
+                    std::to_string(lock.pid), lock.since, place, path});
   }
   std::cout << tableText(kj::mv(rows));
 }
@@ -115,7 +141,7 @@ void addLocks(Tool& tool) {
       ClusterClient cluster(tool.where, kGlanceMs);
       auto locks = allLocks(cluster, lockedInode(cluster, tool.where));
       if (*json) {
-        std::cout << dumped(OrderedJson{{"schema", 1}, {"locks", locks}}) << "\n";
+        std::cout << dumped(OrderedJson{{"schema", 1}, {"locks", locksJson(locks)}}) << "\n";
       } else {
         printLocks(locks);
       }

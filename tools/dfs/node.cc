@@ -2,17 +2,16 @@
 
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
-#include "common/text/size_text.h"
 #include "common/text/time_text.h"
 #include "tools/dfs/group_status.h"
 #include "tools/dfs/store_table.h"
+#include "tools/status/store_text.h"
 
 #include <iostream>
 
 namespace dfs {
 namespace {
 
-using Json = nlohmann::json;
 using Order = schema::Admin::Order;
 
 struct NodeRequest {
@@ -21,38 +20,17 @@ struct NodeRequest {
   bool yes = false, force = false, back = false, json = false;
 };
 
-Json storesOf(const Where& where, const std::string& only) {
+int showStores(const Where& where, const NodeRequest& asked, StoreRenderer render) {
   ClusterClient cluster(where, kGlanceMs);
-  auto status = cluster.status();
-  requireLeader(status);
-  if (!status.contains("backup"))
+  auto json = cluster.statusJson();
+  auto report = status::parse<status::Cluster>(json);
+  requireLeader(report);
+  if (!report.backup)
     failCommand(kExitFailed, "this name server is too old for that; `dfs status` lists its stores");
-  auto id = only.empty() ? NodeId() : storeCalled(cluster.view(), only).id;
-  auto stores = Json::array();
-  for (auto& store : status["stores"]) {
-    if (!id || store["id"] == id.value) stores.push_back(store);
-  }
-  return stores;
-}
-
-Cells nodeRow(const Json& store) {
-  std::string doing = store["duty"] == "normal" ? "" : store["duty"].get<std::string>();
-  if (auto& moving = store["moving"]; !moving.is_null()) {
-    if (!moving["percent"].is_null()) doing += ", " + moving["percent"].dump() + "%";
-    doing += ": " + moving["text"].get<std::string>();
-  }
-  if (auto& until = store["maintainedUntil"]; !until.is_null()) {
-    doing += (doing.empty() ? "" : "; ") + ("in maintenance until " + until.get<std::string>());
-  }
-  return {store["name"],
-          store["id"].dump(),
-          store["host"],
-          store["zone"],
-          store["state"],
-          sizeText(store["heldBytes"]),
-          sizeText(store["freeBytes"]),
-          store["chains"]["serving"].dump(),
-          doing};
+  auto only = asked.store.empty() ? NodeId() : storeCalled(cluster.view(), asked.store).id;
+  if (only) std::erase_if(report.stores, [only](auto& store) { return store.id != only.value; });
+  std::cout << (asked.json ? status::storesExcerpt(json, only) + "\n" : render(report.stores));
+  return kExitOk;
 }
 
 int give(const Where& where, const NodeRequest& asked, Order order) {
@@ -79,24 +57,16 @@ int reportOrder(schema::Admin::OrderResults::Reader answer, bool planOnly) {
   return kExitOk;
 }
 
-void listStores(Tool& tool, CLI::App* verb, const Cells& heads, Cells (*rowOf)(const Json& store)) {
+void listStores(Tool& tool, CLI::App* verb, StoreRenderer render) {
   auto asked = std::make_shared<NodeRequest>();
   addClusterOptions(tool, verb, false);
   verb->add_option("store", asked->store,
                    "Show only this store; or, with a slash, a path inside a mount of the cluster");
   verb->add_flag("--json", asked->json, "Print JSON");
-  auto action = [&tool, asked, heads, rowOf]() {
+  auto action = [&tool, asked, render]() {
     if (asked->store.find('/') != std::string::npos)
       tool.where.path = std::exchange(asked->store, "");
-    auto stores = storesOf(tool.where, asked->store);
-    if (asked->json) {
-      std::cout << Json{{"schema", 1}, {"stores", stores}}.dump() << "\n";
-      return kExitOk;
-    }
-    std::vector<Cells> rows{heads};
-    for (auto& store : stores) rows.push_back(rowOf(store));
-    std::cout << tableText(kj::mv(rows));
-    return kExitOk;
+    return showStores(tool.where, *asked, render);
   };
   verb->callback([&tool, action]() { tool.action = action; });
 }
@@ -109,7 +79,7 @@ void addNode(Tool& tool) {
       "Example:\n"
       "  dfs node drain store4 --yes; dfs node ls; dfs node remove store4 --yes");
   listStores(tool, node->add_subcommand("ls", "Show each store's state, usage and activity"),
-             {"NAME", "ID", "HOST", "ZONE", "STATE", "HOLDS", "FREE", "CHAINS", "DOING"}, nodeRow);
+             nodeTable);
 
   auto asked = std::make_shared<NodeRequest>();
   auto add = [&](const char* name, const char* help, Order order, Order back) {

@@ -3,8 +3,7 @@
 #include "common/async/retry.h"
 #include "common/async/task.h"
 #include "common/net/trust.h"
-
-#include <nlohmann/json.hpp>
+#include "common/status/store_daemon.h"
 
 #include <cstring>
 #include <map>
@@ -12,61 +11,55 @@
 namespace dfs {
 namespace {
 
-using Json = nlohmann::json;
-
 constexpr uint64_t kAskMs = 500;
 constexpr size_t kNamedMax = 20;
 
-Task<void> askStore(Env* env, Json store, std::string* version) {
-  auto addresses = textsOf(store["addresses"].get<std::vector<std::string>>());
+Task<void> askStore(Env* env, status::Store store, std::string* version) {
+  auto addresses = textsOf(store.addresses);
   auto connection = co_await dial(*env, addresses, kAskMs);
   auto admin = connection->bootstrap().castAs<schema::StoreDoor>().adminRequest().send().getAdmin();
   kj::Promise<capnp::Response<schema::StoreAdmin::StatusResults>> asked =
       admin.statusRequest().send();
   auto answer = co_await kj::mv(asked);
-  auto told = Json::parse(answer.getJson().cStr(), nullptr, false);
-  *version = told.contains("version") ? told["version"] : "0.1.0";  // that one told none
+  *version = status::parse<status::StoreDaemon>(answer.getJson()).version;
 }
 
-std::vector<DaemonVersion> nameServerVersions(const Json& status) {
+std::vector<DaemonVersion> nameServerVersions(const status::Cluster& status) {
   std::vector<DaemonVersion> all;
-  for (auto member : status.value("nameservers", Json::array())) {
-    auto name = member.value("id", "?");
-    DaemonVersion daemon{"nameserver", name, "name server " + name, ""};
-    if (member["version"].is_string() && member["state"] != "unreachable") {
-      daemon.version = member["version"];
-    }
-    if (member["format"].is_number()) daemon.format = member["format"];
+  for (auto& member : status.nameservers) {
+    DaemonVersion daemon{"nameserver", member.name, "name server " + member.name, ""};
+    if (member.state != status::NameServerState::UNREACHABLE) daemon.version = member.version;
+    daemon.format = member.format;
     all.push_back(kj::mv(daemon));
   }
   if (all.size() == 1) {
     all[0].title = "the name server";
-    all[0].version = status.value("version", "");
+    all[0].version = status.version;
   }
   return all;
 }
 
 }  // namespace
 
-std::vector<DaemonVersion> daemonVersions(ClusterClient& cluster, const Json& status) {
+std::vector<DaemonVersion> daemonVersions(ClusterClient& cluster, const status::Cluster& status) {
   auto all = nameServerVersions(status);
-  auto stores = status.value("stores", Json::array());
+  auto& stores = status.stores;
   if (cluster.env().network.trust()->hasKeys() && !stores.empty()) {
     (void)kj::runCatchingExceptions([&]() { cluster.view(); });  // its roster authenticates stores
   }
   all.reserve(all.size() + stores.size());  // the calls write into it
   kj::Vector<kj::Promise<void>> asked;
   for (auto& store : stores) {
-    auto name = store.value("name", "?");
-    all.push_back({"store", name, "store " + name + " on " + store.value("host", "?"), ""});
-    if (store.value("state", "") != "online") continue;
+    auto& name = store.name;
+    all.push_back({"store", name, "store " + name + " on " + store.host, ""});
+    if (store.state != status::StoreState::ONLINE) continue;
     kj::Promise<void> one = askStore(&cluster.env(), store, &all.back().version);
     asked.add(withTimeout(cluster.env(), kAskMs, kj::mv(one)).catch_([](kj::Exception&&) {}));
   }
   kj::joinPromises(asked.releaseAsArray()).wait(cluster.scope());
-  for (auto& session : status.value("sessions", Json::array())) {
-    auto what = session.value("what", ""), host = session.value("host", "?");
-    if (!what.starts_with("dfs-http ") || !session.value("attached", false)) continue;
+  for (auto& session : status.sessions) {
+    auto what = session.what, host = session.host;
+    if (!what.starts_with("dfs-http ") || !session.attached) continue;
     all.push_back({"gateway", host, "the gateway on " + host, what.substr(what.rfind(' ') + 1)});
   }
   return all;
@@ -80,7 +73,8 @@ std::string newestVersion(const std::vector<DaemonVersion>& daemons) {
   return newest;
 }
 
-void noteOlderDaemons(ClusterClient& cluster, Json& status) {
+std::optional<status::Issue> olderDaemonsNotice(ClusterClient& cluster,
+                                                const status::Cluster& status) {
   auto daemons = daemonVersions(cluster, status);
   std::multimap<std::string, std::string> versions;  // by who runs it
   for (auto& daemon : daemons) {
@@ -92,18 +86,16 @@ void noteOlderDaemons(ClusterClient& cluster, Json& status) {
     if (version == newest || ++older > kNamedMax) continue;
     names += kj::str(older == 1 ? "" : ", ", who, " (", version, ")").cStr();
   }
-  if (older == 0) return;
+  if (older == 0) return std::nullopt;
   if (older > kNamedMax) names += ", and " + std::to_string(older - kNamedMax) + " more";
-  status["health"]["notices"].push_back(
-      {{"code", "OLDER_VERSION"},
-       {"critical", false},
-       {"what", "older than " + newest + ": " + names},
-       {"effect", "they keep working, without the new features"},
-       {"since", nullptr},
-       {"doing", "nothing: an upgrade restarts no daemon"},
-       {"advice",
-        "upgrade and restart the name servers, then the stores, one at a time, each when `dfs "
-        "health` says ok; an embedded cluster: unmount it and mount it again"}});
+  return status::Issue{
+      .code = "OLDER_VERSION",
+      .what = "older than " + newest + ": " + names,
+      .effect = "they keep working, without the new features",
+      .doing = "nothing: an upgrade restarts no daemon",
+      .advice =
+          "upgrade and restart the name servers, then the stores, one at a time, each when `dfs "
+          "health` says ok; an embedded cluster: unmount it and mount it again"};
 }
 
 }  // namespace dfs

@@ -5,8 +5,6 @@
 
 #include "tools/dfs/verb.h"
 
-#include <nlohmann/json_fwd.hpp>
-
 namespace dfs {
 
 struct DaemonVersion {
@@ -17,11 +15,12 @@ struct DaemonVersion {
   uint32_t format = 0;  // of a name server: the highest metadata format that it reads
 };
 
-std::vector<DaemonVersion> daemonVersions(ClusterClient& cluster, const nlohmann::json& status);
+std::vector<DaemonVersion> daemonVersions(ClusterClient& cluster, const status::Cluster& status);
 // The name server may be too old to know, so stores are asked from here, for half a second at most.
 std::string newestVersion(const std::vector<DaemonVersion>& daemons);  // or this program's
 
-void noteOlderDaemons(ClusterClient& cluster, nlohmann::json& status);
-// Adds a notice to the name server's status if any is older than this program or than another one.
+std::optional<status::Issue> olderDaemonsNotice(ClusterClient& cluster,
+                                                const status::Cluster& status);
+// OLDER_VERSION, if any is older than this program or than another one.
 
 }  // namespace dfs

@@ -4,8 +4,6 @@
 #include "tools/dfs/group_status.h"
 #include "tools/dfs/verb.h"
 
-#include <nlohmann/json.hpp>
-
 #include <charconv>
 #include <iostream>
 
@@ -30,10 +28,10 @@ uint8_t parseReplicaCount(const std::string& text) {
 uint32_t currentReplicas(ClusterClient& cluster) {
   auto status = cluster.status();
   requireLeader(status);
-  auto count = status["cluster"]["effectiveReplicas"];
-  if (!count.is_number())
+  auto count = status.settings.effectiveReplicas;
+  if (!count)
     failCommand(kExitFailed, "this name server is too old for that: upgrade and restart it");
-  return count;
+  return *count;
 }
 
 int runReplicas(Where where, ReplicasRequest asked) {

@@ -2,8 +2,8 @@
 
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
-#include "common/text/time_text.h"
 #include "tools/dfs/store_table.h"
+#include "tools/status/store_text.h"
 
 #include <iostream>
 
@@ -12,19 +12,6 @@ namespace {
 
 constexpr uint64_t kReportedMs = 1'500;
 // Until the name server has heard of it, so that `dfs scrub status` shows this round.
-
-Cells scrubRow(const nlohmann::json& store) {
-  auto& scrub = store["scrub"];
-  std::string pace = scrub["periodSec"] == 0 ? "off" : "within " + durationText(scrub["periodSec"]);
-  if (scrub["hurried"] == true) pace = "running now";
-  if (store["state"] != "online") pace = store["state"];
-  return {store["name"],
-          pace,
-          scrub["blocksRead"].dump() + " of " + scrub["blocks"].dump(),
-          scrub["lastEnded"].is_null() ? "never" : scrub["lastEnded"].get<std::string>(),
-          scrub["mended"].dump(),
-          store["badBlocks"].dump()};
-}
 
 int start(Where where, std::string store) {
   if (store.find('/') != std::string::npos) where.path = std::exchange(store, "");
@@ -60,8 +47,7 @@ void addScrub(Tool& tool) {
       "Example:\n"
       "  dfs scrub start store2; dfs scrub status");
   listStores(tool, scrub->add_subcommand("status", "Show each store's scrub progress and results"),
-             {"NAME", "ROUND", "BLOCKS READ", "LAST ROUND ENDED", "REPAIRED", "STILL BAD"},
-             scrubRow);
+             scrubTable);
   auto store = std::make_shared<std::string>();
   auto verb = scrub->add_subcommand("start", "Start a scrub now, as fast as client load allows");
   verb->add_option("store", *store, "Only this store");

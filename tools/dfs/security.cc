@@ -8,11 +8,11 @@
 #include "common/text/time_text.h"
 #include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
-#include "tools/files/report.h"
 #include "tools/security/machine_key.h"
 #include "tools/security/secret_input.h"
 #include "tools/security/security_client.h"
 #include "tools/setup/retirement.h"
+#include "tools/status/security_text.h"
 
 #include <nlohmann/json.hpp>
 
@@ -23,8 +23,6 @@
 
 namespace dfs {
 namespace {
-
-using Json = nlohmann::json;
 
 struct SecurityRequest {
   std::string role, user, time = "1h";
@@ -45,11 +43,6 @@ struct SecurityCommand {
   RealEnv real{io, {"", "", 1}};
   SecurityClient security;
 };
-
-Uuid clusterIn(const Json& status) {
-  auto uuid = status["cluster"].value("uuid", "");
-  return parseUuid(uuid.c_str()).orDefault(Uuid());
-}
 
 void readFixedUser(const std::string& text, Restrictions& into) {
   auto number = [](std::string_view digits, uint32_t& value) {
@@ -96,41 +89,10 @@ int inviteMachine(const Where& where, const SecurityRequest& asked) {
   return kExitOk;
 }
 
-std::string cellOf(const Json& value) {
-  if (value.is_string()) return value;
-  if (value.is_null() || value == 0) return "";
-  if (!value.is_array()) return value.dump();
-  std::string list;
-  for (auto& item : value) list += (list.empty() ? "" : ",") + cellOf(item);
-  return list;
-}
-
-Cells machineRow(Json machine) {
-  Restrictions restrictions{
-      {}, cellOf(machine["path"]), machine["readOnly"] == true, machine["rootSquash"] == true};
-  if (auto user = cellOf(machine["user"]); !user.empty()) readFixedUser(user, restrictions);
-  return {cellOf(machine["name"]),   cellOf(machine["id"]).substr(0, 8),
-          cellOf(machine["role"]),   machine["revoked"] == true ? "revoked" : "active",
-          cellOf(machine["joined"]), cellOf(machine["sessions"]),
-          cellOf(machine["stores"]), restrictionsText(restrictions)};
-}
-
-constexpr const char* kOpenCluster =
-    "the cluster is open: nobody is authenticated. `dfs security prepare` begins its conversion\n";
-
 int listMachines(const Where& where, const SecurityRequest& asked) {
-  auto status = SecurityCommand(where).security.status();
-  auto machines = status.value("machines", Json::array());
-  if (asked.json) {
-    std::cout << dumped(Json{{"schema", 1}, {"machines", machines}}) << "\n";
-  } else if (status["mode"] == "open") {
-    std::cout << kOpenCluster;
-  } else {
-    std::vector<Cells> rows{
-        {"NAME", "ID", "ROLE", "STATE", "JOINED", "SESSIONS", "STORES", "RESTRICTIONS"}};
-    for (auto& machine : machines) rows.push_back(machineRow(machine));
-    std::cout << tableText(kj::mv(rows));
-  }
+  auto json = SecurityCommand(where).security.statusJson();
+  auto security = status::parse<status::Security>(json);
+  std::cout << (asked.json ? status::machinesExcerpt(json) + "\n" : machineTable(security));
   return kExitOk;
 }
 
@@ -153,45 +115,25 @@ int revokeMachine(const Where& where, const SecurityRequest& asked) {
 }
 
 int showSecurity(const Where& where, const SecurityRequest& asked) {
-  auto status = SecurityCommand(where).security.status();
-  if (asked.json) {
-    std::cout << dumped(status, 2) << "\n";
-    return kExitOk;
-  }
-  if (status["mode"] == "open") {
-    std::cout << "mode         open\n\n" << kOpenCluster;
-    return kExitOk;
-  }
-  size_t revoked = 0;
-  for (auto& machine : status["machines"]) revoked += machine["revoked"] == true ? 1 : 0;
-  std::cout << "mode         " << cellOf(status["mode"]) << "\n"
-            << "authority    " << cellOf(status["authority"]) << "\n"
-            << "machines     " << status["machines"].size() - revoked << " active, " << revoked
-            << " revoked\n"
-            << "invitations  " << status["invitations"] << " open\n";
-  if (status["mode"] != "converting") return kExitOk;
-  auto& keyless = status["keyless"];
-  std::cout << (keyless.empty()
-                    ? "\nEverything uses a key; `dfs security on` ends the conversion.\n"
-                    : "\nNot using a key yet:\n");
-  for (auto& sentence : keyless) std::cout << "  " << shown(cellOf(sentence)) << "\n";
+  auto json = SecurityCommand(where).security.statusJson();
+  auto security = status::parse<status::Security>(json);
+  std::cout << (asked.json ? dumped(parsed(json), 2) + "\n" : securityText(security));
   return kExitOk;
 }
 
-bool hasListedKey(const Uuid& cluster, Json status) {
+bool hasListedKey(const Uuid& cluster, const status::Security& security) {
   auto keys = KeyDirectory().find(cluster);
   if (!keys || keys->role != Role::SERVER) return false;
-  auto id = shortId(machineOf(keys->privateKey));
-  return std::any_of(status["machines"].begin(), status["machines"].end(), [&](Json& machine) {
-    return cellOf(machine["id"]).starts_with(id) && machine["revoked"] != true;
-  });
+  auto id = machineOf(keys->privateKey);
+  return std::ranges::any_of(security.machines,
+                             [&](auto& machine) { return machine.id == id && !machine.revoked; });
 }
 
-void printConversionSteps(SecurityClient& security, Json status) {
+void printConversionSteps(SecurityClient& security, const status::Cluster& status) {
   std::set<std::string> servers, clients;
-  for (auto& member : status["nameservers"]) servers.insert(cellOf(member["id"]));
-  for (auto& store : status["stores"]) servers.insert(cellOf(store["host"]));
-  for (auto& session : status["sessions"]) clients.insert(cellOf(session["host"]));
+  for (auto& member : status.nameservers) servers.insert(member.name);
+  for (auto& store : status.stores) servers.insert(store.host);
+  for (auto& session : status.sessions) clients.insert(session.host);
   std::erase_if(clients, [&](auto& host) { return servers.contains(host); });
   auto line = [&](Role role, std::set<std::string> hosts) {
     hosts.erase(defaultMachineName());
@@ -213,19 +155,19 @@ int prepareConversion(const Where& where, const SecurityRequest&) {
   if (keyDirectoryInUse().empty()) {
     failCommand(kExitDenied, "only root can give this machine's daemons their key; use sudo");
   }
-  if (security.status()["mode"] == "closed") {
+  if (security.status().mode == SecurityMode::CLOSED) {
     std::cout << "the cluster is secure already; `dfs invite` adds machines\n";
     return kExitOk;
   }
   auto prepared = security.whileBusy([&]() { return security.prepare(); });
   std::cout << shown(prepared.orFail().text) << std::endl;
   auto status = security.clusterStatus();
-  if (!hasListedKey(clusterIn(status), security.status())) {
+  if (!hasListedKey(status.uuid(), security.status())) {
     auto invitation = invitationIn(security.invite(Role::SERVER).orFail().value);
     MachineKey key(command.io, command.real.env);
     std::cout << shown(key.join(invitation, defaultMachineName()).text) << std::endl;
   }
-  printConversionSteps(security, kj::mv(status));
+  printConversionSteps(security, status);
   return kExitOk;
 }
 
@@ -233,7 +175,7 @@ void saveStatusToken(SecurityClient& security, const std::string& token) {
   // Best effort: the file is a convenience.
   (void)kj::runCatchingExceptions([&]() {
     KeyDirectory directory;
-    auto cluster = clusterIn(security.clusterStatus());
+    auto cluster = security.clusterStatus().uuid();
     if (directory.find(cluster)) directory.saveToken(cluster, token);
   });
 }
@@ -242,8 +184,8 @@ int closeCluster(const Where& where, const SecurityRequest& asked) {
   SecurityCommand command(where);
   auto& security = command.security;
   auto status = security.status();
-  if (status["mode"] == "converting" &&
-      !hasListedKey(clusterIn(security.clusterStatus()), status)) {
+  if (status.mode == SecurityMode::CONVERTING &&
+      !hasListedKey(security.clusterStatus().uuid(), status)) {
     failCommand(kExitDenied,
                 "this machine has no server key, and would be locked out. Run the command as root "
                 "where `dfs security prepare` was run");

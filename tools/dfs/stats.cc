@@ -1,13 +1,13 @@
 // dfs stats: what a mount is at, a line for each second.
 
 #include "common/host/mounts.h"
+#include "common/status/mount.h"
 #include "common/text/name_text.h"
 #include "common/text/size_text.h"
 #include "tools/dfs/mount_statistics.h"
 #include "tools/dfs/verb.h"
 
 #include <unistd.h>
-#include <nlohmann/json.hpp>
 
 #include <iomanip>
 #include <iostream>
@@ -16,28 +16,27 @@
 namespace dfs {
 namespace {
 
-using OrderedJson = nlohmann::ordered_json;
-
 constexpr uint32_t kHeadEvery = 20;  // lines
 
 struct Sums {
   double requests = 0, memory = 0, names = 0, stores = 0, read = 0, written = 0;
 
-  explicit Sums(const OrderedJson& all) {
-    auto& client = all.at("client");
-    requests = all.at("requests").value("all", 0.0);
-    memory = client.at("name").value("fromMemory", 0.0);
-    names = client.at("name").value("calls", 0.0);
-    stores = client.at("stores").value("calls", 0.0);
-    read = client.at("stores").value("bytesRead", 0.0);
-    written = client.at("stores").value("bytesWritten", 0.0);
+  explicit Sums(const status::Mount& all) {
+    auto& client = all.client;
+    if (all.requests.contains(status::kAllRequests))
+      requests = all.requests.at(status::kAllRequests);
+    memory = client.metadata.fromMemory;
+    names = client.metadata.calls;
+    stores = client.stores.calls;
+    read = client.stores.bytesRead;
+    written = client.stores.bytesWritten;
   }
 };
 
-std::string waitsFor(const OrderedJson& all) {
-  auto& client = all.at("client");
-  if (!client.at("name").value("attached", true)) return "the name server";
-  return shown(client.value("waitsFor", ""));
+std::string waitsFor(const status::Mount& all) {
+  auto& client = all.client;
+  if (!client.metadata.attached) return "the name server";
+  return shown(client.waitsFor);
 }
 
 void print(const Sums& now, const Sums& before, const std::string& waits) {
@@ -63,14 +62,14 @@ int run(const std::string& path, uint64_t count, bool json) {
     }
     return kExitOk;
   }
-  Sums before(OrderedJson::parse(statisticsOf(point)));
+  Sums before(status::parse<status::Mount>(statisticsOf(point)));
   for (uint64_t i = 0; std::cout && (count == 0 || i < count); ++i) {
     if (i % kHeadEvery == 0) {
       std::cout << " requests   cached metadata   stores       read    written  waits for"
                 << std::endl;
     }
     sleep(1);
-    auto all = OrderedJson::parse(statisticsOf(point));
+    auto all = status::parse<status::Mount>(statisticsOf(point));
     Sums now(all);
     print(now, before, waitsFor(all));
     before = now;

@@ -4,14 +4,12 @@
 // Thread: main's.
 
 #include "tools/dfs/verb.h"
-#include "tools/files/report.h"
-
-#include <nlohmann/json.hpp>
 
 namespace dfs {
 
-void listStores(Tool& tool, CLI::App* verb, const Cells& heads,
-                Cells (*rowOf)(const nlohmann::json& store));
+using StoreRenderer = std::string (*)(const std::vector<status::Store>& stores);
+
+void listStores(Tool& tool, CLI::App* verb, StoreRenderer render);
 // Gives the verb its options and its action. Defined in node.cc.
 
 }  // namespace dfs

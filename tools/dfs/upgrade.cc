@@ -1,6 +1,7 @@
 // dfs upgrade: which versions run, and the last step of a rolling upgrade.
 
 #include "common/text/name_text.h"
+#include "common/text/table_text.h"
 #include "tools/dfs/group.h"
 #include "tools/dfs/group_status.h"
 #include "tools/dfs/older_daemons.h"
@@ -18,7 +19,7 @@ int showUpgrade(const Where& where, bool json) {
   requireLeader(status);
   auto daemons = daemonVersions(cluster, status);
   auto newest = newestVersion(daemons);
-  uint32_t format = status["group"]["format"], formatMax = status["group"]["formatMax"];
+  uint32_t format = status.group->format, formatMax = status.group->formatMax;
   auto listed = nlohmann::json::array();
   std::vector<Cells> rows{{"DAEMON", "VERSION", "READS FORMAT"}};
   size_t older = 0, silent = 0;
@@ -39,7 +40,7 @@ int showUpgrade(const Where& where, bool json) {
                        {"formatMax", formatMax},
                        {"newest", newest},
                        {"daemons", listed}};
-    std::cout << all.dump() << "\n";
+    std::cout << dumped(all) << "\n";
     return kExitOk;
   }
   std::cout << tableText(kj::mv(rows)) << "metadata format " << format << "\n";

@@ -12,12 +12,12 @@
 #include "common/program/cli11.h"
 #include "common/program/config.h"
 #include "common/program/finder.h"
+#include "common/status/cluster.h"
 
 #include <kj/async-io.h>
 #include <kj/debug.h>
 #include <rpc-schema/cluster.capnp.h>
 #include <rpc-schema/storage.capnp.h>
-#include <nlohmann/json_fwd.hpp>
 
 #include <functional>
 #include <string>
@@ -64,7 +64,6 @@ CLI::App* addClusterOptions(Tool& tool, CLI::App* verb, bool withPath);
 // --root, --nameserver and, withPath, a path inside a mount as an optional argument.
 
 const char* wordOf(MemberState state);  // of a store in a chain, as a JSON value
-const char* memberStateText(MemberState state);  // the same for people: "resyncing"
 
 NodeInfo storeCalled(const View& view, const std::string& word);
 // By its name, uuid or number. Throws (not found, usage) unless that means exactly one.
@@ -89,7 +88,8 @@ class ClusterClient {
   void reconnect();  // after the leader has changed; throws as the constructor does
   schema::Admin::Client& admin();
   schema::Group::Client group();
-  nlohmann::json status();  // Admin.status; asked again if the leader changes meanwhile
+  std::string statusJson();  // Admin.status; asked again if the leader changes meanwhile
+  status::Cluster status() { return status::parse<status::Cluster>(statusJson()); }
   kj::WaitScope& scope();
   Env& env();
   View view();

@@ -2,6 +2,7 @@
 #include "common/text/name_text.h"
 #include "tools/dfs/aside.h"
 #include "tools/dfs/verb.h"
+#include "tools/status/store_text.h"
 
 #include <errno.h>
 #include <kj/debug.h>
@@ -50,12 +51,18 @@ uint64_t inodeOf(ClusterClient& cluster, const Where& where) {
   return answer.getAttr().getIno();
 }
 
-Json describe(const View& view, schema::Row::Reader row, bool json) {
-  BlockId id(row.getBlock());
-  Json block = {{"index", row.getIndex()},
+struct FileBlock {
+  uint64_t index;
+  BlockId id;
+  uint32_t bytes;
+};
+
+Json blockJson(const View& view, const FileBlock& row) {
+  auto id = row.id;
+  Json block = {{"index", row.index},
                 {"block", id.value},
                 {"chain", id.chain().value},
-                {"bytes", row.getEnd()},
+                {"bytes", row.bytes},
                 {"copies", Json::array()}};
   if (auto chain = view.chain(id.chain())) {
     block["epoch"] = chain->epoch;
@@ -63,10 +70,23 @@ Json describe(const View& view, schema::Row::Reader row, bool json) {
       auto node = view.node(m.node);
       block["copies"].push_back({{"store", node == nullptr ? "?" : node->name},
                                  {"host", node == nullptr ? "?" : node->host},
-                                 {"state", json ? wordOf(m.state) : memberStateText(m.state)}});
+                                 {"state", wordOf(m.state)}});
     }
   }
   return block;
+}
+
+void printBlock(const View& view, const FileBlock& block) {
+  std::cout << "  block " << block.index << "  id " << block.id.value << "  " << block.bytes
+            << " bytes  chain " << block.id.chain().value;
+  if (auto chain = view.chain(block.id.chain())) {
+    for (auto& m : chain->members) {
+      auto node = view.node(m.node);
+      std::cout << "  " << (node == nullptr ? "?" : node->name) << " (" << memberStateText(m.state)
+                << ")";
+    }
+  }
+  std::cout << "\n";
 }
 
 int run(const Where& where, bool json) {
@@ -76,7 +96,7 @@ int run(const Where& where, bool json) {
     failCommand(kExitNotFound, "there is no " + where.path);
   }
   auto view = cluster.view();
-  Json all = {{"schema", 1}, {"path", where.path}, {"inode", ino}, {"blocks", Json::array()}};
+  std::vector<FileBlock> blocks;
   uint64_t next = 0;
   for (bool atEnd = false; !atEnd;) {
     auto request = cluster.admin().rowsRequest();
@@ -90,26 +110,20 @@ int run(const Where& where, bool json) {
     }
     KJ_REQUIRE(answer.getErr() == Errno::OK, "the name server does not know this inode", ino);
     for (auto row : answer.getRows()) {
-      all["blocks"].push_back(describe(view, row, json));
+      blocks.push_back({row.getIndex(), BlockId(row.getBlock()), row.getEnd()});
       next = row.getIndex() + 1;
     }
     atEnd = answer.getAtEnd() || answer.getRows().size() == 0;
   }
   if (json) {
+    auto list = Json::array();
+    for (auto& block : blocks) list.push_back(blockJson(view, block));
+    Json all = {{"schema", 1}, {"path", where.path}, {"inode", ino}, {"blocks", list}};
     std::cout << dumped(all) << "\n";
     return kExitOk;
   }
-  std::cout << shown(where.path) << ": inode " << ino << ", " << all["blocks"].size()
-            << " blocks\n";
-  for (auto& b : all["blocks"]) {
-    std::cout << "  block " << b["index"] << "  id " << b["block"] << "  " << b["bytes"]
-              << " bytes  chain " << b["chain"];
-    for (auto& c : b["copies"]) {
-      std::cout << "  " << c["store"].get<std::string>() << " (" << c["state"].get<std::string>()
-                << ")";
-    }
-    std::cout << "\n";
-  }
+  std::cout << shown(where.path) << ": inode " << ino << ", " << blocks.size() << " blocks\n";
+  for (auto& block : blocks) printBlock(view, block);
   return kExitOk;
 }
 
@@ -127,22 +141,6 @@ const char* wordOf(MemberState state) {
       return "away";
     case MemberState::LAST_SERVING:
       return "away, and the only one with all of it";
-  }
-  return "in a state of a newer version";
-}
-
-const char* memberStateText(MemberState state) {
-  switch (state) {
-    case MemberState::SERVING:
-      return "serving";
-    case MemberState::SYNCING:
-      return "resyncing";
-    case MemberState::WAITING:
-      return "waiting to resync";
-    case MemberState::OFFLINE:
-      return "down";
-    case MemberState::LAST_SERVING:
-      return "down, with the only complete replica";
   }
   return "in a state of a newer version";
 }

@@ -7,10 +7,13 @@
 #include "common/host/mounts.h"
 #include "common/net/access.h"
 #include "common/program/command_failure.h"
+#include "common/status/cluster.h"
+#include "common/status/mount.h"
 #include "common/text/name_text.h"
 #include "common/text/sentence.h"
 #include "tools/dfs/mount_statistics.h"
 #include "tools/dfs/verb.h"
+#include "tools/status/store_text.h"
 
 #include <kj/debug.h>
 #include <sys/sysmacros.h>
@@ -58,7 +61,8 @@ class Cluster {
       Where where;
       where.path = mountpoint;
       client_ = kj::heap<ClusterClient>(where, kGlanceMs);
-      status_ = OrderedJson::parse(client_->ask(client_->admin().statusRequest().send()).getJson().cStr());
+      auto answer = client_->ask(client_->admin().statusRequest().send());
+      recalls_ = status::parse<status::Cluster>(answer.getJson()).recalls;
       view_ = client_->view();
     });
     KJ_IF_MAYBE(e, failed) {
@@ -83,17 +87,16 @@ class Cluster {
 
   std::string holder(uint64_t ino, const std::vector<std::string>& paths) const {
     // Who is asked to give back what the call is about, or a name in that directory.
-    auto concerns = [&](const OrderedJson& recall) {
-      if (recall.at("ino") == ino) return true;
-      auto path = recall.at("path").get<std::string>();
+    auto concerns = [&](const status::Recall& recall) {
+      if (recall.ino == ino) return true;
+      auto& path = recall.path;
       return std::any_of(paths.begin(), paths.end(), [&path](auto& above) { return path.starts_with(above == "/" ? above : above + "/"); });
     };
-    for (auto& recall : status_.at("recalls")) {
+    for (auto& recall : recalls_) {
       if (!concerns(recall)) continue;
-      auto waits = recall.at("waitsFor").get<std::string>();
-      return recall.at("host").get<std::string>() + " holds an exclusive lease on " +
-             recall.at("path").get<std::string>() + ", which is being recalled (" +
-             recall.at("since").get<std::string>() + "); " +
+      auto& waits = recall.waitsFor;
+      return recall.host + " holds an exclusive lease on " + recall.path +
+             ", which is being recalled (" + recall.since + "); " +
              (waits.empty() ? "if it does not respond, its session ends after 10 seconds"
                             : "that waits for " + chain(waits));
     }
@@ -130,23 +133,24 @@ class Cluster {
 
  private:
   kj::Own<ClusterClient> client_;
-  OrderedJson status_;
+  std::vector<status::Recall> recalls_;
   View view_;
   std::string trouble_;
 };
 
-std::string reasonOf(const OrderedJson& call, const OrderedJson& client, Cluster& cluster, const std::vector<std::string>& paths) {
-  auto stores = client.value("waitsFor", "");
-  bool attached = client.at("name").at("attached");
+std::string reasonOf(const status::PendingRequest& call, const status::Client& client,
+                     Cluster& cluster, const std::vector<std::string>& paths) {
+  auto& stores = client.waitsFor;
+  bool attached = client.metadata.attached;
   // A restricted client may not ask the name server.
   if (attached && !stores.empty() && isDenial(cluster.trouble()))
     return "the stores of " + stores + "; `dfs status` on a server names them";
   if (!attached || !cluster.answers()) {
-    auto why = cluster.answers() ? client.at("name").value("trouble", "") : cluster.trouble();
+    auto why = cluster.answers() ? client.metadata.trouble : cluster.trouble();
     return "the name server" + (why.empty() ? "" : ": " + why);
   }
-  auto ino = call.at("inode").get<uint64_t>();
-  if (call.at("request") == "lock") {
+  auto ino = call.inode;
+  if (call.request == "lock") {
     auto lockers = cluster.lockers(ino);
     if (!lockers.empty()) return lockers;
   }
@@ -174,32 +178,34 @@ std::vector<std::string> inMount(const std::vector<std::string>& paths, const Mo
 struct Asked {
   std::string place;             // in a mount; empty: a process was named
   std::set<int32_t> threads;
-  bool means(const OrderedJson& call, const std::vector<std::string>& paths) const {
-    if (place.empty()) return threads.count(call.at("thread")) != 0;
+  bool means(const status::PendingRequest& call, const std::vector<std::string>& paths) const {
+    if (place.empty()) return threads.count(call.thread) != 0;
     return std::any_of(paths.begin(), paths.end(), [this](auto& path) {
       return path == place || path.starts_with(place + "/") || place.starts_with(path + "/");
     });
   }
 };
 
-OrderedJson callsIn(const MountLine& mount, const OrderedJson& statistics, const Asked& asked) {
-  auto all = OrderedJson::array();
-  auto waiting = statistics.value("waiting", OrderedJson::array());
+struct BlockedCall {
+  Program program;
+  status::PendingRequest pending;
+  std::string path;  // empty: unknown
+  std::string waitsFor;
+};
+
+std::vector<BlockedCall> callsIn(const MountLine& mount, const status::Mount& statistics,
+                                 const Asked& asked) {
+  std::vector<BlockedCall> all;
+  auto& waiting = statistics.waiting;
   if (waiting.empty()) return all;
   Cluster cluster(mount.point);
   for (auto& call : waiting) {
-    auto known = cluster.paths(call.at("inode"));
+    auto known = cluster.paths(call.inode);
     auto paths = inMount(known, mount);
     // Without the name server nobody knows which file it is about.
     if (!asked.means(call, paths) && (asked.place.empty() || cluster.answers())) continue;
-    auto program = programOf(call.at("thread"));
-    all.push_back({{"pid", program.pid},
-                   {"program", program.name},
-                   {"request", call.at("request")},
-                   {"path", paths.empty() ? "" : paths.front()},
-                   {"inode", call.at("inode")},
-                   {"ms", call.at("ms")},
-                   {"waitsFor", reasonOf(call, statistics.at("client"), cluster, known)}});
+    all.push_back({programOf(call.thread), call, paths.empty() ? "" : paths.front(),
+                   reasonOf(call, statistics.client, cluster, known)});
   }
   return all;
 }
@@ -213,22 +219,35 @@ std::set<int32_t> threadsOf(const std::string& pid) {
   return all;
 }
 
-void print(const OrderedJson& calls) {
+void print(const std::vector<BlockedCall>& calls) {
   if (calls.empty()) std::cout << "no calls are waiting there\n";
-  for (auto& call : calls) {
-    auto pid = call.at("pid").get<int32_t>();
-    auto path = call.at("path").get<std::string>();
-    std::cout << (pid == 0 ? "a program that cannot be seen from here" : shown(call.at("program").get<std::string>()) + " (" + std::to_string(pid) + ")")
-              << ": " << call.at("request").get<std::string>() << " of "
-              << (path.empty() ? "inode " + std::to_string(call.at("inode").get<uint64_t>()) : shown(path)) << ", for " << std::fixed
-              << std::setprecision(1) << call.at("ms").get<double>() / 1000 << " s\n  waits for "
-              << shown(call.at("waitsFor").get<std::string>()) << "\n";
+  for (auto& [program, pending, path, reason] : calls) {
+    std::cout << (program.pid == 0 ? "a program that cannot be seen from here"
+                                   : shown(program.name) + " (" + std::to_string(program.pid) + ")")
+              << ": " << pending.request << " of "
+              << (path.empty() ? "inode " + std::to_string(pending.inode) : shown(path)) << ", for "
+              << std::fixed << std::setprecision(1) << static_cast<double>(pending.ms) / 1000
+              << " s\n  waits for " << shown(reason) << "\n";
   }
 }
 
-OrderedJson waitingCalls(const std::vector<MountLine>& mounts, const Asked& asked) {
+void printJson(const std::vector<BlockedCall>& calls) {
+  auto all = OrderedJson::array();
+  for (auto& [program, pending, path, reason] : calls) {
+    all.push_back({{"pid", program.pid},
+                   {"program", program.name},
+                   {"request", pending.request},
+                   {"path", path},
+                   {"inode", pending.inode},
+                   {"ms", pending.ms},
+                   {"waitsFor", reason}});
+  }
+  std::cout << dumped(OrderedJson{{"schema", 1}, {"calls", all}}) << "\n";
+}
+
+std::vector<BlockedCall> waitingCalls(const std::vector<MountLine>& mounts, const Asked& asked) {
   // All are asked at once. Who has found the calls of a process does not wait for a mount that is stopped.
-  auto calls = OrderedJson::array();
+  std::vector<BlockedCall> calls;
   std::vector<std::unique_ptr<MountStatistics>> asking;
   asking.reserve(mounts.size());
   for (auto& mount : mounts) asking.push_back(std::make_unique<MountStatistics>(mount.point));
@@ -239,7 +258,8 @@ OrderedJson waitingCalls(const std::vector<MountLine>& mounts, const Asked& aske
       auto failed = kj::runCatchingExceptions([&]() {
         auto answer = asking[i]->within(kLookMs);
         KJ_IF_MAYBE(text, answer) {
-          for (auto& call : callsIn(mounts[i], OrderedJson::parse(*text), asked)) calls.push_back(call);
+          for (auto& call : callsIn(mounts[i], status::parse<status::Mount>(*text), asked))
+            calls.push_back(call);
         } else if (waited >= kGlanceMs) {
           asking[i]->failSilent();
         } else {
@@ -273,7 +293,7 @@ int run(const std::string& what, bool json) {
   }
   auto calls = waitingCalls(mounts, asked);
   if (json) {
-    std::cout << dumped(OrderedJson{{"schema", 1}, {"calls", calls}}) << "\n";
+    printJson(calls);
   } else {
     print(calls);
   }

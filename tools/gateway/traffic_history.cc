@@ -1,7 +1,8 @@
 #include "tools/gateway/traffic_history.h"
 
-#include "common/text/name_text.h"
-#include "tools/gateway/page/status_value.h"
+#include "common/status/cluster.h"
+
+#include <utility>
 
 namespace dfs::gateway {
 
@@ -23,16 +24,17 @@ bool TrafficHistory::Reading::follows(const Reading& earlier) const {
 }
 
 TrafficHistory::Readings TrafficHistory::readingsIn(const std::string& adminStatus) {
-  auto counters = [](page::Value of) {
-    return Counters{of["bytes"].number(), of["requests"].number(), of["totalUs"].number()};
+  auto counters = [](const status::TrafficCounters& of) {
+    return Counters{of.bytes, of.requests, of.totalUs};
   };
-  auto status = parsed(adminStatus);
+  auto cluster = status::tryParse<status::Cluster>(adminStatus);
+  if (!cluster) return {};
   Readings readings;
-  for (auto store : page::Value(&status)["stores"].items()) {
-    auto traffic = store["traffic"];
-    if (!traffic.isThere()) continue;
-    readings[store["id"].number()] = {traffic["incarnation"].number(), traffic["clockMs"].number(),
-                                      counters(traffic["read"]), counters(traffic["write"])};
+  for (auto& store : cluster->stores) {
+    if (auto& traffic = store.traffic) {
+      readings[store.id] = {traffic->incarnation, traffic->clockMs, counters(traffic->read),
+                            counters(traffic->write)};
+    }
   }
   return readings;
 }

@@ -7,6 +7,7 @@
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "tools/security/security_client.h"
+#include "tools/status/security_text.h"
 
 #include <pwd.h>
 #include <unistd.h>
@@ -65,16 +66,6 @@ std::string nameOfKey(const MachineKeys& keys) {
 
 std::string revokeUnlessClone(const MachineKeys& keys) {
   return "Unless this machine is a clone, run `dfs machine revoke " + keyId(keys) + "` on a server";
-}
-
-std::string restrictionsText(const Restrictions& r) {
-  std::string text;
-  auto add = [&text](const std::string& part) { text += (text.empty() ? "" : ", ") + part; };
-  if (!r.path.empty() && r.path != "/") add("only " + r.path);
-  if (r.readOnly) add("read-only");
-  if (r.fixedUser) add("as " + std::to_string(r.uid) + ":" + std::to_string(r.gid));
-  if (r.rootSquash) add("root squashed");
-  return text;
 }
 
 MachineKey::MachineKey(kj::AsyncIoContext& io, Env& env)

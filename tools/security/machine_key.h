@@ -51,7 +51,4 @@ class MachineKey {
   KeyDirectory directory_;
 };
 
-std::string restrictionsText(const Restrictions& restrictions);
-// "only /projects/x, read-only"; empty if there are none.
-
 }  // namespace dfs

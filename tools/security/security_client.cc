@@ -4,10 +4,7 @@
 #include "common/net/access.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
-#include "common/text/name_text.h"
 #include "common/text/sentence.h"
-
-#include <nlohmann/json.hpp>
 
 namespace dfs {
 namespace {
@@ -115,13 +112,13 @@ SecurityAnswer SecurityClient::whileBusy(const std::function<SecurityAnswer()>& 
 }
 
 SecurityAnswer SecurityClient::askRotating(const Call& call) {
-  auto before = status()["authority"];
+  auto before = status().authority;
   auto answer = ask(call);
   if (answer.err != Errno::OK) return answer;
   // A new connection shows the new authority. The command has succeeded even if none can be made.
   (void)kj::runCatchingExceptions([&]() {
     link_.disconnect();
-    if (status()["authority"] != before && answer.value.empty()) answer.value = phrase().value;
+    if (status().authority != before && answer.value.empty()) answer.value = phrase().value;
   });
   return answer;
 }
@@ -166,19 +163,23 @@ SecurityAnswer SecurityClient::token(bool renew) {
   });
 }
 
-nlohmann::json SecurityClient::status() {
+std::string SecurityClient::statusJson() {
   auto answer =
       ask([](schema::NameDoor::Client door) { return sent(securityOf(door).statusRequest()); });
-  return parsed(answer.orFail().value);
+  return answer.orFail().value;
 }
 
-nlohmann::json SecurityClient::clusterStatus() {
+status::Security SecurityClient::status() {
+  return status::parse<status::Security>(statusJson());
+}
+
+status::Cluster SecurityClient::clusterStatus() {
   auto answer = ask([](schema::NameDoor::Client door) {
     return door.adminRequest().send().getAdmin().statusRequest().send().then([](auto&& response) {
       return SecurityAnswer{Errno::OK, "", response.getJson()};
     });
   });
-  return parsed(answer.value);
+  return status::parse<status::Cluster>(answer.value);
 }
 
 SecurityAnswer SecurityClient::revoke(const std::string& machine, bool planOnly, bool force,

@@ -7,9 +7,9 @@
 
 #include "common/base/identity.h"
 #include "common/cluster/leader_link.h"
+#include "common/status/cluster.h"
 
 #include <rpc-schema/cluster.capnp.h>
-#include <nlohmann/json_fwd.hpp>
 
 namespace dfs {
 
@@ -36,8 +36,9 @@ class SecurityClient {
   SecurityAnswer prepare();
   SecurityAnswer phrase();
   SecurityAnswer token(bool renew);
-  nlohmann::json status();
-  nlohmann::json clusterStatus();  // Admin.status
+  std::string statusJson();
+  status::Security status();
+  status::Cluster clusterStatus();  // Admin.status
 
   // The value of these is the new recovery phrase if the authority has changed, also when an answer was lost. They return when this
   // machine has stored the new authority.

@@ -8,7 +8,8 @@
 #include "common/net/wire.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
-#include "common/text/name_text.h"
+#include "common/status/cluster.h"
+#include "common/status/store_daemon.h"
 #include "common/text/sentence.h"
 #include "storaged/block/block_store.h"
 #include "tools/setup/host.h"
@@ -16,7 +17,6 @@
 #include <fcntl.h>
 #include <rpc-schema/cluster.capnp.h>
 #include <rpc-schema/storage.capnp.h>
-#include <nlohmann/json.hpp>
 
 namespace dfs {
 namespace {
@@ -30,46 +30,44 @@ constexpr uint64_t kArrivalMs = 1'000;
 constexpr uint32_t kRemoveTries = 25;
 constexpr auto kRemovePause = 200 * kj::MILLISECONDS;
 
-Uuid uuidIn(const nlohmann::json& object) {
-  return parseUuid(object.value("uuid", "").c_str()).orDefault(Uuid());
+ListedDaemon listedStore(const status::Store& store) {
+  auto& moving = store.moving;
+  return {.name = store.name,
+          .addresses = store.addresses,
+          .online = store.state == status::StoreState::ONLINE && store.silentMs < kSilentStoreMs,
+          .uuid = store.uuid,
+          .node = static_cast<uint32_t>(store.id),
+          .lost = store.duty == status::StoreDuty::LOST,
+          .host = store.host,
+          .drained = store.duty == status::StoreDuty::DRAINED,
+          .moving = moving ? moving->text : "",
+          .stuck = moving && moving->chains != 0 && moving->stuckChains == moving->chains};
 }
 
-void readStatus(const nlohmann::json& status, ClusterReport& state) {
-  auto none = nlohmann::json::object();
-  std::vector<std::string> nowhere;
-  state.cluster = uuidIn(status.value("cluster", none));
-  auto mode = status.value("security", none).value("mode", "open");
-  if (mode != "open") {
-    state.security = mode == "closed" ? SecurityMode::CLOSED : SecurityMode::CONVERTING;
+void readStatus(const status::Cluster& cluster, ClusterReport& state) {
+  state.cluster = cluster.uuid();
+  if (cluster.security && cluster.security->mode != SecurityMode::OPEN) {
+    bool closed = cluster.security->mode == SecurityMode::CLOSED;
+    state.security = closed ? SecurityMode::CLOSED : SecurityMode::CONVERTING;
   }
-  state.hasChains = status.value("chains", none).value("total", 0) > 0;
-  state.replicas = status.value("cluster", none).value("effectiveReplicas", 1);
-  state.voters = status.value("group", none).value("voters", 1);
-  state.tolerates = status.value("group", none).value("tolerates", 0);
-  for (auto& issue : status.value("health", none).value("issues", none)) {
-    auto code = issue.value("code", "");
-    if (code == "STORE_SYNCING" || code == "CHAINS_SHORT") state.isReplicating = true;
-    if (code == "STORES_APART") state.storesApart.push_back(issue.value("what", ""));
+  state.hasChains = cluster.chains && cluster.chains->total > 0;
+  state.replicas = cluster.settings.effectiveReplicas.value_or(1);
+  if (cluster.group) {
+    state.voters = cluster.group->voters;
+    state.tolerates = cluster.group->tolerates.value_or(0);
   }
-  for (auto& one : status.value("nameservers", none)) {
-    auto word = one.value("state", "online");
-    state.nameServers.push_back({one.value("id", ""), one.value("addresses", nowhere),
-                                 word != "unreachable", one.value("member", uint64_t(1))});
-    state.nameServers.back().resyncing = word == "resyncing";
+  for (auto& issue : cluster.health.issues) {
+    if (issue.code == "STORE_SYNCING" || issue.code == "CHAINS_SHORT") state.isReplicating = true;
+    if (issue.code == "STORES_APART") state.storesApart.push_back(issue.what);
   }
-  for (auto& one : status.value("stores", none)) {
-    bool online =
-        one.value("state", "") == "online" && one.value("silentMs", uint64_t(0)) < kSilentStoreMs;
-    state.stores.push_back({one.value("name", ""), one.value("addresses", nowhere), online, 0,
-                            uuidIn(one), one.value("id", 0U), one.value("duty", "") == "lost"});
-    auto& store = state.stores.back();
-    store.host = one.value("host", "");
-    store.drained = one.value("duty", "") == "drained";
-    if (auto moving = one.value("moving", nlohmann::json()); moving.is_object()) {
-      store.moving = moving.value("text", "");
-      store.stuck = moving["chains"] != 0 && moving["stuckChains"] == moving["chains"];
-    }
+  for (auto& one : cluster.nameservers) {
+    state.nameServers.push_back({.name = one.name,
+                                 .addresses = one.addresses,
+                                 .online = one.state != status::NameServerState::UNREACHABLE,
+                                 .member = one.member,
+                                 .resyncing = one.state == status::NameServerState::RESYNCING});
   }
+  for (auto& store : cluster.stores) state.stores.push_back(listedStore(store));
 }
 
 void readMembers(schema::GroupState::Reader group, ClusterReport& state) {
@@ -155,7 +153,9 @@ ClusterReport Probe::stateAt(capnp::Capability::Client door) {
   }
   if (state.serving) {
     auto answer = await(answerTo(adminOf(door).statusRequest().send()));
-    readStatus(parsed(answer.getJson()), state);
+    auto cluster = status::parse<status::Cluster>(answer.getJson());
+    state.serving = cluster.fromLeader();  // it may have stepped down meanwhile
+    if (state.serving) readStatus(cluster, state);
   }
   return state;
 }
@@ -210,8 +210,8 @@ bool Probe::storeServes(const std::string& address) {
     auto connection = await(dial(real_.env, textsOf({address}), kProbeDialMs));
     auto admin =
         connection->bootstrap().castAs<schema::StoreDoor>().adminRequest().send().getAdmin();
-    serves =
-        parsed(await(answerTo(admin.statusRequest().send())).getJson()).value("mayServe", false);
+    auto answer = await(answerTo(admin.statusRequest().send()));
+    serves = status::parse<status::StoreDaemon>(answer.getJson()).mayServe;
   });
   return serves;
 }

@@ -7,8 +7,6 @@
 #include "tools/security/security_client.h"
 #include "tools/setup/starter.h"
 
-#include <nlohmann/json.hpp>
-
 #include <iostream>
 #include <set>
 #include <thread>
@@ -136,11 +134,11 @@ void removeMachine(const std::vector<std::string>& nameservers, const std::strin
   std::vector<std::string> keys;
   auto status = security().status();
   bool isKnown = false;
-  for (auto& machine : status["machines"]) {
-    if (machine["name"] != name) continue;
+  for (auto& machine : status.machines) {
+    if (machine.name != name) continue;
     isKnown = true;
-    if (machine["revoked"] == false) keys.push_back(machine["id"]);
-    if (machine["id"] == toString(probe.env().network.trust()->self()).cStr())
+    if (!machine.revoked) keys.push_back(toString(machine.id).cStr());
+    if (machine.id == probe.env().network.trust()->self())
       failCommand(kExitUsage, name + " is this machine; use `dfs leave`");
   }
   if (keys.size() > 1) {

@@ -10,8 +10,6 @@
 #include "tools/setup/host.h"
 #include "tools/setup/starter.h"
 
-#include <nlohmann/json.hpp>
-
 #include <algorithm>
 #include <iostream>
 
@@ -86,13 +84,12 @@ void SecuritySetup::applyName() {
   });
 }
 
-nlohmann::json SecuritySetup::namesakes() {
-  auto machines = connect().status()["machines"];
-  std::string self = toString(probe_.env().network.trust()->self()).cStr();
-  auto found = nlohmann::json::array();
+std::vector<status::Machine> SecuritySetup::namesakes() {
+  auto machines = connect().status().machines;
+  auto self = probe_.env().network.trust()->self();
+  std::vector<status::Machine> found;
   for (auto& one : machines) {
-    if (one["name"] == machineName() && one["id"] != self && one["revoked"] == false)
-      found.push_back(one);
+    if (one.name == machineName() && one.id != self && !one.revoked) found.push_back(one);
   }
   return found;
 }
@@ -100,8 +97,7 @@ nlohmann::json SecuritySetup::namesakes() {
 void SecuritySetup::findPredecessors(const std::string& store) {
   if (!request_.invitation) return;
   for (auto& one : namesakes()) {
-    if (std::count(one["stores"].begin(), one["stores"].end(), store) != 0)
-      predecessors_.push_back(one["id"]);
+    if (std::ranges::count(one.stores, store) != 0) predecessors_.push_back(one.id);
   }
 }
 
@@ -109,8 +105,8 @@ void SecuritySetup::retirePredecessors() {
   if (!request_.invitation || request_.isClient) return;
   tryToPrint("dfs machine ls", [this]() {
     for (auto& one : namesakes()) {
-      std::string id = one["id"];
-      bool isReplaced = std::ranges::count(predecessors_, id) != 0 && one["inUse"] == false;
+      std::string id = toString(one.id).cStr();
+      bool isReplaced = std::ranges::count(predecessors_, one.id) != 0 && !one.inUse;
       if (isReplaced && connect().revoke(id, false, false, /*keepKey=*/true).err == Errno::OK) {
         printStep("the key " + id.substr(0, 8) +
                   " of the previous installation is revoked. If its disk has left your hands, run "

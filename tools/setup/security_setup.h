@@ -3,9 +3,8 @@
 //
 // Thread: main's; everything here blocks. Owner: setUpMachine(). Errors: those of common/program/command_failure.h.
 
+#include "common/status/security.h"
 #include "tools/setup/known_cluster.h"
-
-#include <nlohmann/json_fwd.hpp>
 
 namespace dfs {
 
@@ -34,14 +33,14 @@ class SecuritySetup {
   void printNextStep();
 
  private:
-  nlohmann::json namesakes();
+  std::vector<status::Machine> namesakes();
   SecurityClient connect();
   std::string machineName() const;
 
   const SetupRequest& request_;
   Probe& probe_;
   KnownCluster& cluster_;
-  std::vector<std::string> predecessors_;  // ids
+  std::vector<MachineId> predecessors_;
   bool converted_ = false;
 };
 

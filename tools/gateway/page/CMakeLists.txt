@@ -11,4 +11,4 @@ endforeach()
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/page_assets.new "${rows}")
 configure_file(${CMAKE_CURRENT_BINARY_DIR}/page_assets.new ${CMAKE_BINARY_DIR}/generated/page_assets.inc COPYONLY)
 
-dfs_library(dfs_page . dfs_common)
+dfs_library(dfs_page . dfs_reports)

@@ -1,0 +1,161 @@
+#include "tools/status/cluster_text.h"
+
+#include "common/text/name_text.h"
+#include "common/text/size_text.h"
+#include "common/text/table_text.h"
+#include "common/text/time_text.h"
+#include "tools/status/group_text.h"
+
+#include <iomanip>
+#include <sstream>
+#include <utility>
+
+namespace dfs {
+namespace {
+
+std::string upper(std::string text) {
+  for (auto& c : text) c = static_cast<char>(toupper(c));
+  return text;
+}
+
+std::string freeText(uint64_t free, uint64_t total) {
+  return sizeText(free) + " of " + sizeText(total) + " free";
+}
+
+std::string latencyText(const status::Latency& latency) {
+  if (!latency.responseMs) return "";
+  std::ostringstream out;
+  out << std::fixed << std::setprecision(1) << "latency " << *latency.responseMs << " ms";
+  if (latency.diskMs) out << ", disk " << *latency.diskMs << " ms";
+  return out.str();
+}
+
+void printStores(std::ostream& out, const std::vector<status::Store>& stores) {
+  std::vector<Cells> rows;
+  for (auto& store : stores) {
+    auto doing = "serves " + std::to_string(store.chains.serving) + " chains";
+    if (store.chains.syncing != 0) doing += ", resyncing " + std::to_string(store.chains.syncing);
+    if (store.duty != status::StoreDuty::NORMAL) doing += ", " + store.duty.name();
+    if (store.latency.slow) doing += ", slow";
+    rows.push_back({"  " + store.name, store.state.name(),
+                    freeText(store.freeBytes, store.totalBytes), latencyText(store.latency),
+                    doing});
+  }
+  out << "stores\n" << tableText(std::move(rows));
+}
+
+std::string replicasText(const status::Settings& settings) {
+  if (auto fixed = settings.replicas.value_or(0)) return std::to_string(fixed);
+  auto effective = settings.effectiveReplicas.value_or(0);
+  return effective == 0 ? "auto" : std::to_string(effective) + " (auto)";
+}
+
+void printBackup(std::ostream& out, const status::Backup& backup) {
+  out << "backup   " << (backup.time ? "of metadata at " + shown(*backup.time) : "none yet");
+  const char* between = " on ";
+  for (auto& place : backup.places) out << std::exchange(between, ", ") << shown(place);
+  auto every = backup.everySec;
+  out << (every == 0 ? "; automatic backups are off" : "; every " + durationText(every)) << "\n";
+}
+
+void printHistory(std::ostream& out, const status::History& history) {
+  out << "history  ";
+  if (!history.begun) {
+    out << "not kept; `dfs keep MOUNTPOINT --days 7` enables it (older versions of DFS then "
+           "refuse this cluster)\n";
+    return;
+  }
+  out << "kept for " << history.days << (history.days == 1 ? " day" : " days");
+  if (history.rules > 1) out << " by default";
+  out << ": " << history.entries << " entries and versions, " << sizeText(history.bytes) << "\n";
+}
+
+void printQuotasAndSnapshots(std::ostream& out, const status::Quotas& quotas,
+                             const status::Snapshots& snapshots) {
+  if (quotas.usage == status::UsageState::OFF) {
+    out << "quotas   off, as are snapshots; `dfs upgrade finalize` enables both\n";
+    return;
+  }
+  out << "quotas   " << quotas.count;
+  if (quotas.full != 0) out << " (" << quotas.full << " full)";
+  if (quotas.usage == status::UsageState::COUNTING) out << ", usage is still being counted";
+  out << "; snapshots " << snapshots.count;
+  if (snapshots.heldBytes != 0) out << ", holding " << sizeText(snapshots.heldBytes);
+  if (snapshots.schedules != 0) out << "; schedules " << snapshots.schedules;
+  out << "\n";
+}
+
+void printSecurity(std::ostream& out, const status::SecuritySummary& security) {
+  auto& mode = security.mode;
+  out << "security " << (mode == SecurityMode::CLOSED ? "enabled" : shown(mode.name()));
+  if (mode == SecurityMode::CONVERTING) {
+    out << ": still open to all; `dfs security status` shows what is left";
+  } else if (security.exposed) {
+    out << ": whoever reaches its ports can read and change all data; see `dfs security`";
+  }
+  out << "\n";
+}
+
+void printIssue(std::ostream& out, const status::Issue& issue, const char* level) {
+  out << "\n"
+      << (issue.critical ? "CRITICAL" : level) << "  " << shown(issue.code) << "  "
+      << shown(issue.what);
+  if (issue.since) out << " (since " << *issue.since << ")";
+  out << "\n";
+  if (!issue.effect.empty()) out << "      effect : " << shown(issue.effect) << "\n";
+  if (!issue.doing.empty()) out << "      doing  : " << shown(issue.doing) << "\n";
+  if (!issue.advice.empty()) out << "      you can: " << shown(issue.advice) << "\n";
+}
+
+void printNameServers(std::ostream& out, const status::Cluster& cluster) {
+  auto& members = cluster.nameservers;
+  if (members.size() == 1 && cluster.fromLeader()) {
+    auto& only = members[0];
+    out << "metadata " << shown(only.name) << (only.leading ? ", leader" : "") << ", term "
+        << only.term << ", " << only.applied << " entries applied\n";
+    return;
+  }
+  std::vector<Cells> rows;
+  rows.reserve(members.size());
+  for (auto& one : members)
+    rows.push_back({"  " + one.name, memberRole(one), one.state.name(), memberLag(one)});
+  out << "metadata " << shown(groupSummary(cluster.group.value_or(status::Group()))) << "\n"
+      << tableText(std::move(rows));
+}
+
+void printContents(std::ostream& out, const status::Cluster& cluster) {
+  auto chains = cluster.chains.value_or(status::Chains());
+  auto counts = cluster.counts.value_or(status::Counts());
+  out << "replicas " << replicasText(cluster.settings) << "\n"
+      << "space    " << freeText(cluster.space.bytesFree, cluster.space.bytes) << " for files\n"
+      << "chains   " << chains.total << ": " << chains.full << " full, " << chains.degraded
+      << " with fewer copies, " << chains.waiting << " waiting\n"
+      << "data     " << counts.inodes << " inodes, " << counts.reclaimBlocks
+      << " freed blocks to delete\n"
+      << "clients  " << cluster.sessions.size() << "\n";
+  if (cluster.history) printHistory(out, *cluster.history);
+  if (cluster.quotas)
+    printQuotasAndSnapshots(out, *cluster.quotas, cluster.snapshots.value_or(status::Snapshots()));
+  if (cluster.backup) printBackup(out, *cluster.backup);
+  printStores(out, cluster.stores);
+}
+
+}  // namespace
+
+std::string clusterText(const status::Cluster& cluster) {
+  std::ostringstream out;
+  auto& health = cluster.health;
+  out << "cluster  " << (cluster.settings.uuid ? toString(cluster.uuid()).cStr() : "?")
+      << "   version " << cluster.version << "   HEALTH " << upper(health.state.name());
+  if (auto count = health.issues.size())
+    out << "  " << count << (count == 1 ? " issue" : " issues");
+  out << "\n";
+  if (cluster.security) printSecurity(out, *cluster.security);
+  printNameServers(out, cluster);
+  if (cluster.fromLeader()) printContents(out, cluster);
+  for (auto& issue : health.issues) printIssue(out, issue, "WARN");
+  for (auto& notice : health.notices) printIssue(out, notice, "NOTE");
+  return out.str();
+}
+
+}  // namespace dfs
