@@ -7,7 +7,7 @@
 
 #include <iostream>
 
-namespace dfs {
+namespace dfs::fsck {
 namespace {
 
 using schema::StoreAdmin;
@@ -48,14 +48,6 @@ void discard(ClusterClient& cluster, const std::set<BlockId>& blocks, bool kept)
 
 }  // namespace
 
-std::string Repairs::text() const {
-  auto text = std::to_string(copies.size()) + " missing or differing replicas are rebuilt, " +
-              std::to_string(unnamed.size()) + " unreferenced blocks are deleted";
-  return kept.empty()
-             ? text
-             : text + ", and so are the " + std::to_string(kept.size()) + " that were kept";
-}
-
 uint64_t readAllCopies(ClusterClient& cluster) {
   uint64_t bad = 0;
   kj::Vector<kj::Promise<void>> all;
@@ -85,4 +77,4 @@ void repair(ClusterClient& cluster, const View& view, const Repairs& repairs) {
   discard(cluster, repairs.kept, true);
 }
 
-}  // namespace dfs
+}  // namespace dfs::fsck

@@ -4,15 +4,9 @@
 // Thread: main's.
 
 #include "tools/dfs/verb.h"
+#include "tools/fsck/repair_plan.h"
 
-namespace dfs {
-
-struct Repairs {
-  std::map<std::pair<BlockId, NodeId>, NodeId> copies;  // a block, on that store, from that one
-  std::set<BlockId> unnamed, kept;                      // to be deleted
-
-  std::string text() const;
-};
+namespace dfs::fsck {
 
 uint64_t readAllCopies(ClusterClient& cluster);
 // On all stores at once. How many are bad; their stores replace them. A store that does not answer is named on stderr.
@@ -20,4 +14,4 @@ uint64_t readAllCopies(ClusterClient& cluster);
 void repair(ClusterClient& cluster, const View& view, const Repairs& repairs);
 // What could not be done the next check finds again.
 
-}  // namespace dfs
+}  // namespace dfs::fsck

@@ -1,0 +1,46 @@
+#include "tools/fsck/picture.h"
+
+#include "common/base/limits.h"
+#include "tools/status/store_text.h"
+
+namespace dfs::fsck {
+
+Copies copiesOf(const Picture& picture, BlockId block, const ChainInfo& chain) {
+  Copies copies;
+  const Copy* first = nullptr;
+  for (auto& m : chain.members) {
+    auto node = picture.view.node(m.node);
+    std::string name = node == nullptr ? "?" : node->name;
+    auto store = picture.stores.find(m.node);
+    if (store == picture.stores.end()) {
+      copies.away.insert(name + " does not answer");
+      copies.hope = true;
+      continue;
+    }
+    auto copy = store->second.find(block);
+    if (m.state != MemberState::SERVING) {
+      copies.away.insert(name + " is " + memberStateText(m.state));
+      copies.hope = copies.hope || (copy != store->second.end() && !copy->second.bad);
+      continue;
+    }
+    if (copy == store->second.end()) {
+      copies.lacking.insert(name);
+      continue;
+    }
+    ++copies.whole;
+    copies.longest = std::max(copies.longest, copy->second.length);
+    copies.versions += std::to_string(copy->second.version) + " ";
+    copies.bad += copy->second.bad;
+    copies.epoch = std::max(copies.epoch, copy->second.epoch);
+    copies.intact = std::max(copies.intact, copy->second.bad ? copy->second.intact : kBlockBytes);
+    if (copy->second.bad) {
+      copies.badOn.insert(name);
+      continue;  // the marks of lost units change its digest
+    }
+    if (first == nullptr) first = &copy->second;
+    copies.differ = copies.differ || !first->sameAs(copy->second);
+  }
+  return copies;
+}
+
+}  // namespace dfs::fsck

@@ -1,0 +1,65 @@
+#pragma once
+// The input of `dfs fsck`: the blocks that the stores hold, and those that the metadata references.
+//
+// Thread: any; values only.
+
+#include "common/cluster/view.h"
+#include "nameserver/meta/block_uses.h"
+
+#include <map>
+#include <set>
+
+namespace dfs::fsck {
+
+struct Copy {
+  uint64_t epoch = 0;
+  uint64_t version = 0;
+  bool committed = false;
+  uint64_t digest = 0;
+  bool bad = false;  // does not match its sums
+  uint32_t length = 0;
+  uint32_t intact = 0;  // of a bad one: bytes before the first unit that cannot be repaired
+  bool sameAs(const Copy& other) const {
+    return epoch == other.epoch && version == other.version && committed == other.committed &&
+           digest == other.digest;
+  }
+};
+
+struct Named {
+  uint64_t ino;
+  uint64_t index;
+  schema::Admin::Use use;
+  uint32_t end;
+};
+
+struct UsedBlock {
+  BlockUse row;
+  BlockUser user = BlockUser::FILE;
+  uint64_t backupEpoch = 0;
+  uint64_t overwriteEpoch = 0;
+  bool isLive = true;
+};
+
+struct Picture {
+  // One look at the whole cluster.
+  View view;
+  std::map<NodeId, std::map<BlockId, Copy>> stores;  // of those that answered
+  std::map<BlockId, Named> named;
+  std::vector<UsedBlock> used;
+  std::set<NodeId> silent;
+};
+
+struct Copies {
+  // Of one block, by what its chain's members hold.
+  uint32_t whole = 0, bad = 0;
+  std::set<std::string> badOn, lacking, away;  // stores; of those that are away with the reason
+  bool differ = false;
+  bool hope = false;                 // one that is away may have a good one
+  uint32_t longest = 0, intact = 0;  // bytes, of the best
+  uint64_t epoch = 0;                // of the last write
+  std::string versions;              // they move while it is being written
+};
+
+Copies copiesOf(const Picture& picture, BlockId block, const ChainInfo& chain);
+
+}  // namespace dfs::fsck

@@ -1,0 +1,45 @@
+#include "tools/fsck/repair_plan.h"
+
+namespace dfs::fsck {
+namespace {
+
+void planCopies(const Picture& picture, BlockId block, Repairs& repairs) {
+  // Every serving member gets the newest copy that matches its sums; of equally new ones that of the first in the chain.
+  auto chain = picture.view.chain(block.chain());
+  if (chain == nullptr) return;
+  std::map<NodeId, const Copy*> good;
+  NodeId best;
+  auto age = [&](NodeId id) { return std::pair(good[id]->epoch, good[id]->version); };
+  for (auto& m : chain->members) {
+    auto store = picture.stores.find(m.node);
+    if (m.state != MemberState::SERVING || store == picture.stores.end()) continue;
+    auto copy = store->second.find(block);
+    good[m.node] = copy == store->second.end() || copy->second.bad ? nullptr : &copy->second;
+    if (good[m.node] != nullptr && (!best || age(m.node) > age(best))) best = m.node;
+  }
+  for (auto& [id, copy] : good) {
+    if (best && (copy == nullptr || !copy->sameAs(*good[best]))) repairs.copies[{block, id}] = best;
+  }
+}
+
+}  // namespace
+
+std::string Repairs::text() const {
+  auto text = std::to_string(copies.size()) + " missing or differing replicas are rebuilt, " +
+              std::to_string(unnamed.size()) + " unreferenced blocks are deleted";
+  return kept.empty()
+             ? text
+             : text + ", and so are the " + std::to_string(kept.size()) + " that were kept";
+}
+
+Repairs planRepairs(const Checked& checked, bool discardKept) {
+  Repairs repairs;
+  for (auto& [key, p] : checked.problems) {
+    if (p.ino != 0) planCopies(checked.picture, p.block, repairs);
+    if (p.ino == 0 && p.block != BlockId()) repairs.unnamed.insert(p.block);
+  }
+  if (discardKept) repairs.kept = checked.kept;
+  return repairs;
+}
+
+}  // namespace dfs::fsck
