@@ -192,7 +192,7 @@ class Client final : public Vfs {
   Housekeeper housekeeper_;
   SessionEvents events_;
   FailureLog failureLog_;
-  kj::TaskSet tasks_;  // the background work of all of them, so it is destroyed first
+  kj::TaskSet tasks_;  // shared background work, so it is destroyed first
 };
 
 }  // namespace dfs

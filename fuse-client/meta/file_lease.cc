@@ -24,7 +24,6 @@ bool FileLease::beginAsking() {
 void FileLease::take(uint64_t sequence, uint64_t era, uint64_t view, uint64_t nowMs) {
   takenAtMs_ = nowMs;
   sequence_ = sequence;
-  ++transitions_;
   era_ = era;
   view_ = view;
   recalled_ = false;
@@ -53,7 +52,6 @@ void FileLease::endRecall() {
 
 void FileLease::drop(uint64_t number) {
   sequence_ = 0;
-  ++transitions_;
   dropNumber_ = number;
   changed_.wake();
 }

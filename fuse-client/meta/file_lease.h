@@ -21,8 +21,6 @@ class FileLease : public kj::Refcounted {
  public:
   bool held() const { return sequence_ != 0; }
   uint64_t sequence() const { return sequence_; }  // of the grant; 0: none
-  uint64_t transitions() const { return transitions_; }
-  // Grants and drops so far. Unlike sequence(), it reveals a lease that came and went during a wait.
   uint64_t era() const { return era_; }
   uint64_t view() const { return view_; }  // no older view is used for its blocks (G3)
   bool recalled() const { return recalled_; }
@@ -62,7 +60,6 @@ class FileLease : public kj::Refcounted {
 
   uint64_t sequence_ = 0;
   uint64_t attrSequence_ = 0;  // of the grant under which attributes were cached
-  uint64_t transitions_ = 0;
   uint64_t givenUp_ = 0;
   uint64_t era_ = 0;
   uint64_t view_ = 0;
