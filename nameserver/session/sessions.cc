@@ -180,11 +180,11 @@ class Sessions::SessionRouter final : public schema::Session::Server {
       return owner_->get().handler.method(caller_, params, results); \
     });                                                              \
   }
-#define DFS_ROUTE_CONFIRMED(method, Name, handler)                                      \
-  kj::Promise<void> method(Name##Context context) override {                            \
-    return route(context, [this](auto params, auto results) {                           \
-      return confirmed(owner_->get(), caller_, owner_->get().handler, params, results); \
-    });                                                                                 \
+#define DFS_ROUTE_CONFIRMED(method, Name, handler)              \
+  kj::Promise<void> method(Name##Context context) override {    \
+    return route(context, [this](auto params, auto results) {   \
+      return confirmed(owner_->get().handler, params, results); \
+    });                                                         \
   }
   DFS_ROUTE(renew, Renew, lifecycle_)
   DFS_ROUTE(claim, Claim, recovery_)
@@ -264,8 +264,9 @@ class Sessions::SessionRouter final : public schema::Session::Server {
   }
 
   template <typename Service, typename Params, typename Results>
-  static Task<Errno> confirmed(Sessions& owner, CallOrigin caller, Service& service, Params params,
-                               Results results) {
+  Task<Errno> confirmed(Service& service, Params params, Results results) {
+    auto& owner = owner_->get();
+    auto caller = caller_;
     co_await owner.grace_.admit(caller);
     co_await owner.replicator_.confirm();
     TreeClient client{caller.session, owner.table_.current(caller).restrictions};
