@@ -40,7 +40,7 @@ tidy() { # FILE...: as one source, for nearly all the time goes into the librari
     --extra-arg=-I/usr/include/fuse3 --extra-arg=-Wno-everything --extra-arg=-Wreserved-identifier \
     "${others[@]/#/--extra-arg=-include$PWD/}" "$1" 2> /dev/null) && return 0
   if [ $# -gt 1 ] && [[ $said == *clang-diagnostic-error* ]]; then
-    echo "slower, in halves: $(grep -m1 clang-diagnostic-error <<< "$said")"
+    echo "slower, in halves: $(grep -m2 clang-diagnostic-error <<< "$said")"
     tidy "${@:1:$#/2}" && tidy "${@:$#/2+1}"
   else
     echo "${said:-clang-tidy has failed on $*}"
@@ -50,6 +50,7 @@ tidy() { # FILE...: as one source, for nearly all the time goes into the librari
 by_component() { # stdin: sources. Those of a component on one line, its tests on another; the longest lines first
   awk -F/ '{
     key = $2 == "gateway" || $2 == "csi" ? $2 : $1
+    if ($1 == "tests" && !/_test.cc$/) key = $2 == "bench" ? $0 : $2 # separate programs
     if (/_test.cc$/) key = key " tests " ($2 == "meta") # its fixtures have the names of others
     of[key] = of[key] " " $0
   } END { for (key in of) print length(of[key]) of[key] }' | sort -rn | cut -d' ' -f2-
