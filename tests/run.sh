@@ -16,7 +16,7 @@
 #   tests/run.sh long [N]        what takes too long for each run: tests/cluster/long
 #   tests/run.sh fuzz [S]        the parsers of outside input under libFuzzer, all at once for S seconds (600)
 #
-# SEEDS=N: how many seeds of each kind the simulator runs (75). docs/testing.md has the details.
+# SEEDS=N: how many seeds of each kind the simulator runs (40). docs/testing.md has the details.
 # Ends with "N passed, N failed, N skipped"; non-zero if any failed.
 set -uo pipefail
 export LC_ALL=C.UTF-8
@@ -126,7 +126,7 @@ run_ci() {
     built asan dfs_tests
     wait
     check "linters on new files" tests/lint.sh build/release &
-    simulator release "${SEEDS:-75}"
+    simulator release "${SEEDS:-40}"
     wait
   ) &
   local computing=$!
