@@ -51,7 +51,7 @@ by_component() { # stdin: sources. Those of a component on one line, its tests o
   awk -F/ '{
     key = $2 == "gateway" || $2 == "csi" ? $2 : $1
     if ($1 == "tests" && !/_test.cc$/) key = $2 == "bench" ? $0 : $2 # separate programs
-    if (/_test.cc$/) key = key " tests " ($2 == "meta") # its fixtures have the names of others
+    if (/_test.cc$/) key = key " tests " ($2 == "meta" || $2 == "session" ? $2 : "") # their fixtures have the names of others
     of[key] = of[key] " " $0
   } END { for (key in of) print length(of[key]) of[key] }' | sort -rn | cut -d' ' -f2-
 }
