@@ -130,12 +130,12 @@ interface Session {
   unpin @12 (inos :List(UInt64)) -> (err :T.Errno);
   # FORGET of inodes that stillUsed said were pinned.
 
-  allot @13 (inodes :UInt32, blocks :UInt32, forFile :UInt64)
+  allot @13 (inodes :UInt32, blocks :UInt32, forFile :UInt64, onChains :List(UInt32))
       -> (err :T.Errno, firstInode :UInt64, ranges :List(T.BlockRange), firstGrant :UInt64,
           blockBytes :UInt32);
   # Block ids for new blocks of a file under its placement policy, spread over chains with room.
   # NO_SPACE: none has any. firstInode: of as many numbers for inodes, each with a number for the grant of it, from firstGrant on.
-  # blockBytes: of new files.
+  # blockBytes: of new files. onChains: the ids are wanted on these chains, for copies of their blocks (B7); older name servers ignore it.
   statfs @14 (ino :UInt64) -> (err :T.Errno, stat :Statfs);
   # ino: within the quotas that apply to it; 0: the whole cluster.
   view @15 (known :UInt64, acceptsDelta :Bool) -> (err :T.Errno, view :T.View);

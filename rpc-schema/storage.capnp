@@ -20,6 +20,9 @@ struct Stamp {
   servedFrom @2 :UInt64;     # as in Member
 }
 
+struct Span { offset @0 :UInt32; bytes @1 :UInt32; }
+# Within a block.
+
 struct Update {
   # A write to one block: [offset, offset + size of data). sums: xxh3-64 of each 4 KiB-aligned unit
   # that it touches, of the touched part alone (B1).
@@ -33,6 +36,15 @@ struct Update {
   validEnd @7 :UInt32;       # the row's end before this write: what the block lacks below it is lost, not zeros (B5). 0: new, or not told
   sync @8 :Bool;             # each member syncs before it answers (Y2); older daemons do not
   punch @9 :Bool;            # units that it leaves all zeros become holes; older daemons store the zeros
+
+  # Older daemons would ignore the following, so they count only in StorageDaemon.update and BlockReplica.applyUpdates. There `data` may be
+  # empty if there is a hole or an allocation. The update is atomic, in this order: base, clearFrom, hole, data, allocate.
+  spans @10 :List(Span);     # instead of `offset`: ascending, disjoint, not empty. `data` and `sums` are theirs, one after the other;
+                             # at most kUnitsPerWriteMax sums
+  base @11 :UInt64;          # the block is new, and starts as a copy of this one of the same chain, sharing its units (B7).
+                             # clearFrom says how much is copied
+  hole @12 :Span;            # becomes zeros, and units left all zeros lose their space. It does not lengthen the block
+  allocate @13 :Span;        # holes that it touches get space (R9). It lengthens the block to its end
 }
 
 struct Write {
@@ -47,6 +59,7 @@ struct Written {
   stamps @2 :List(Stamp);
   roomy @3 :Bool;          # every member has so much free that a client may tell its programs of a success before it has the answer
   synced @4 :Bool;         # as by sync() at every member, in the epoch of the request
+  allocated @5 :UInt32;    # 1 + the number of the block's units that have space now; 0: not told
 }
 
 struct Apply {
@@ -56,6 +69,8 @@ struct Apply {
   version @2 :UInt64;
   baseEpoch @3 :UInt64;
   epoch @4 :UInt64;
+  copiedEpoch @5 :UInt64;    # at which Update.base must stand
+  copiedVersion @6 :UInt64;
 }
 
 struct Applied {
@@ -67,12 +82,13 @@ struct Applied {
 
 interface StorageDaemon {
   read @0 (at :At, block :UInt64, offset :UInt32, bytes :UInt32, map :Bool, validEnd :UInt32)
-      -> (err :T.Errno, data :Data, sums :List(UInt64), filled :Data, lost :Data);
+      -> (err :T.Errno, data :Data, sums :List(UInt64), filled :Data, lost :Data, allocated :Data);
   # At most kReadBytesMax. Shorter data than asked for: the rest of the block was never written; the
   # caller's row says whether zeros are right (R1). sums as in Update, of what is sent. CORRUPT: this
   # copy is bad, ask another; NO_BLOCK (C9). map: instead of data, `filled`: one bit for each
   # unit of the block, lowest first: whether it holds more than zeros. Without it (an older daemon) all of them may.
   # What the block lacks below validEnd (0: its length) counts as filled. lost, with map: one bit for each unit that no replica can read (B5).
+  # allocated, with map: one bit for each unit that has space; older daemons leave it out.
 
   write @1 Write -> Written;
   # To the head of the chain; REFUSED elsewhere never happens: WRONG_EPOCH. Answered when every
@@ -92,6 +108,19 @@ interface StorageDaemon {
   writeSmall @4 (writes :List(Write)) -> (written :List(Written));
   # Each as by write(), kWriteBytesMax together; answered when the last one is, so they should go along chains of the same members.
   # AGAIN there: its outcome is not known, repeat it by write(). Older daemons do not know this call.
+
+  update @5 (writes :List(Write)) -> (written :List(Written));
+  # As writeSmall, with all fields of Update; AGAIN: repeat it by this call. NOT_SUP: nothing was done, because the base is missing, too
+  # short or unreadable, or the update meets lost data (B5); plain writes handle these cases. Older daemons do not know this call.
+}
+
+struct SharedUnits {
+  # Units that a block has in common with another (B7).
+  other @0 :UInt64;
+  epoch @1 :UInt64;
+  version @2 :UInt64;
+  units @3 :Data;        # a bitmap
+  digest @4 :UInt64;     # of their sums
 }
 
 struct BlockState {
@@ -114,12 +143,14 @@ interface BlockReplica {
   # when it is forwarded again after the chain has moved (C2).
 
   install @1 (at :At, state :BlockState, offset :UInt32, data :Data, sums :List(UInt64), last :Bool,
-              request :T.RequestId, requestVersion :UInt64, hole :UInt32)
-      -> (err :T.Errno, stamps :List(Stamp), acceptsHoles :Bool);
+              request :T.RequestId, requestVersion :UInt64, hole :UInt32, sharing :List(SharedUnits), allocated :Data)
+      -> (err :T.Errno, stamps :List(Stamp), acceptsHoles :Bool, shared :Data);
   # A whole block in pieces, in order; it replaces what is here with `last`. request: the update that
   # is part of these bytes, if any, so that its repeat is known.
   # hole: bytes of zeros left out between the previous piece and `offset`; only after an answer with acceptsHoles.
   # A lost unit comes as zeros with kLostSum (B5); older daemons refuse that as CORRUPT.
+  # sharing, with the first piece: the answer's `shared` is a bitmap of the units that the receiver has taken from those blocks; they may be
+  # left out like holes. allocated, with the last piece: a bitmap of the units that have space.
 
   inventory @2 (at :At, chain :UInt32, above :UInt64, blocksMax :UInt32)
       -> (err :T.Errno, blocks :List(BlockState), atEnd :Bool);
@@ -129,23 +160,28 @@ interface BlockReplica {
   # The predecessor has found that these are not in the chain.
 
   fetch @4 (at :At, block :UInt64, offset :UInt32, bytes :UInt32, asItLies :Bool, salvage :Bool)
-      -> (err :T.Errno, state :BlockState, data :Data, sums :List(UInt64), expected :List(UInt64));
+      -> (err :T.Errno, state :BlockState, data :Data, sums :List(UInt64), expected :List(UInt64),
+          sharing :List(SharedUnits), allocated :Data);
   # A piece of a copy, for repair of a bad one: install only if `state` still stands (C7). asItLies: nobody has it whole; a copy that an
   # outage has left in doubt is accepted first (B4). CORRUPT otherwise.
   # salvage: waits for no update, and unreadable units come as in install; `expected` has the stored sum of each unit.
+  # sharing, allocated: as in install, with the piece at offset 0.
 
   synced @5 (at :At, chain :UInt32) -> (err :T.Errno);
   # All of the chain has been sent in this epoch: make it durable (Y6) and tell the name server that
   # this member can serve.
 
-  reserve @6 (at :At, block :UInt64, offset :UInt32, bytes :UInt32, clearFrom :UInt32)
+  reserve @6 (at :At, block :UInt64, offset :UInt32, bytes :UInt32, clearFrom :UInt32, update :Update)
       -> (err :T.Errno, roomy :Bool);
   # Makes room for an update here and at all members after this one, before any applies it (C8).
   # NO_SPACE: nowhere. roomy: this member and all after it have so much free that the head may leave
-  # this step out for a while in this epoch.
+  # this step out for a while in this epoch. update: one that uses the newer fields, without data and sums.
 
   applySmall @7 (updates :List(Apply)) -> (applied :List(Applied));
   # As StorageDaemon.writeSmall to write. Only the first try of an update comes so: whoever waits for an earlier one makes nobody else wait.
+
+  applyUpdates @8 (updates :List(Apply)) -> (applied :List(Applied));
+  # As applySmall, with all fields of Update. An older daemon gets the whole block instead.
 }
 
 interface StoreDoor {

@@ -241,4 +241,5 @@ struct View {
   base @6 :UInt64;              # not 0: a delta. The four fields above hold only what is new or changed since that version
   removedNodes @7 :List(UInt32);
   endedSessions @8 :List(UInt64);
+  format @9 :UInt32;            # of the metadata, also in a delta; 0: below 9
 }

@@ -14,7 +14,8 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kNameStoreFormat = 8;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormat = 9;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormatOfSharedUnits = 9;  // and of holes within blocks
 inline constexpr uint32_t kNameStoreFormatOfHolds = 8;
 inline constexpr uint32_t kNameStoreFormatOfSnapshots = 7;  // and of quotas
 inline constexpr uint32_t kNameStoreFormatOfSecurity = 6;
@@ -22,8 +23,8 @@ inline constexpr uint32_t kNameStoreFormatOfGroups = 5;  // from the first join,
 inline constexpr uint32_t kNameStoreFormatWithGrace = 4;
 inline constexpr uint32_t kNameStoreFormatWithoutGrace = 3;
 inline constexpr uint32_t kNameStoreFormatWithoutPast = 2;  // until a person says `dfs keep`
-inline constexpr uint32_t kIntentLogFormat = 3;
-// Of a storage daemon, with its index; 1 had slots of 4 MiB alone, 2 no bytes in the log.
+inline constexpr uint32_t kIntentLogFormat = 4;
+// Of a storage daemon, with its index; 1 had slots of 4 MiB alone, 2 no bytes in the log, 3 one slot for each block.
 inline constexpr uint32_t kDumpFormat = 1;      // rpc-schema/dump.capnp
 inline constexpr uint32_t kSessionVersion = 1;  // NameServer.attach, and all calls of a session
 inline constexpr uint32_t kRegistryVersion = 1;

@@ -153,6 +153,7 @@ void update(View& view, schema::View::Reader r) {
   KJ_REQUIRE(r.getBase() == view.version, "a delta of another view", r.getBase(), view.version);
   view.version = r.getVersion();
   view.cluster = fromWire(r.getCluster());
+  view.format = r.getFormat();
   for (auto n : r.getNodes()) view.nodes[NodeId(n.getId())] = fromWire(n);
   for (auto c : r.getChains()) view.chains[ChainId(c.getId())] = fromWire(c);
   for (auto s : r.getSessions()) view.sessions.insert(SessionId(s));
@@ -168,6 +169,7 @@ void toWire(const View& view, schema::View::Builder b) {
 void toWire(const View& view, const Roster& roster, schema::View::Builder b) {
   b.setVersion(view.version);
   toWire(view.cluster, b.initCluster());
+  b.setFormat(view.format);
   uint32_t i = 0;
   auto nodes = b.initNodes(static_cast<uint32_t>(view.nodes.size()));
   for (auto& [id, node] : view.nodes) toWire(node, nodes[i++]);

@@ -83,6 +83,7 @@ struct View {
   std::set<SessionId> sessions;
   std::set<Uuid> removed;  // stores that are refused; only the name server knows them
   Roster roster = {};
+  uint32_t format = 0;  // of the metadata; 0: below 9
 
   const ChainInfo* chain(ChainId id) const;  // null: none
   const NodeInfo* node(NodeId id) const;     // null: none

@@ -66,9 +66,10 @@ class MethodTable {
     add<schema::StoreDoor>(members, {"storage", "admin"});
     add<schema::StoreDoor>(clients, {"via"});
     add<schema::StoreDoor>(servers, {"replica"});
-    add<schema::StorageDaemon>(members, {"read", "write", "sync", "readSmall", "writeSmall"});
+    add<schema::StorageDaemon>(members,
+                               {"read", "write", "sync", "readSmall", "writeSmall", "update"});
     add<schema::BlockReplica>(servers, {"apply", "install", "inventory", "remove", "fetch",
-                                        "synced", "reserve", "applySmall"});
+                                        "synced", "reserve", "applySmall", "applyUpdates"});
     add<schema::StoreAdmin>(members, {"status"});
     add<schema::StoreAdmin>(servers, {"blocks", "verify"});
     add<schema::StoreAdmin>(commands, {"scrub", "mend"});

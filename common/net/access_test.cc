@@ -36,7 +36,7 @@ constexpr RoleRow kRoleRows[] = {
      "versions deleted purge keeping lastUse"},
     {Access::RESTRICTED, "StoreDoor", "storage admin"},
     {Access::RESTRICTED, "StoreAdmin", "status"},
-    {Access::RESTRICTED, "StorageDaemon", "read write sync readSmall writeSmall"},
+    {Access::RESTRICTED, "StorageDaemon", "read write sync readSmall writeSmall update"},
     {Access::CLIENT, "NameDoor", "admin"},
     {Access::CLIENT, "Admin", "status view resolve rows paths locks"},
     {Access::CLIENT, "Session", "applyInOrder delegateLocks returnLocks"},
@@ -54,7 +54,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::SERVER, "StoreDoor", "replica"},
     {Access::SERVER, "StoreAdmin", "blocks verify scrub mend"},
     {Access::SERVER, "BlockReplica",
-     "apply install inventory remove fetch synced reserve applySmall"},
+     "apply install inventory remove fetch synced reserve applySmall applyUpdates"},
     {Access::SERVER, "Callback", "recall stillUsed viewChanged drop prepareHandover recallLocks"},
     {Access::SERVER, "NodeControl", "remove inventory backups keepBackup intact extents trim"},
 };

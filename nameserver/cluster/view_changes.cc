@@ -72,6 +72,7 @@ void ViewChanges::write(const View& view, uint64_t base, Audience audience,
     }
     if (change->roster) delta.roster = view.roster;
   }
+  delta.format = view.format;
   writeFor(audience, delta, b);
   std::ranges::sort(chains);
   auto list = b.initChains(std::unique(chains.begin(), chains.end()) - chains.begin());

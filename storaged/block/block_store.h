@@ -22,6 +22,7 @@
 
 #include "common/base/env.h"
 #include "common/base/limits.h"
+#include "common/base/unit_set.h"
 
 #include <kj/array.h>
 #include <kj/async.h>
@@ -66,6 +67,20 @@ struct BlockWrite {
   // These units become lost. REQUIRES: they lie below the write's, with no bytes to keep in between.
   bool syncFollows = false;  // a hint: a small overwrite may then do that sync's work with its own
   bool punch = false;        // units that it leaves all zeros become holes
+
+  // As in schema::Update, which has their order and bounds. With these `data` may be empty.
+  std::vector<BlockSpan> spans;
+  BlockId base;  // REQUIRES: it is of the same chain; `block` does not exist
+  BlockSpan hole;
+  BlockSpan allocate;
+};
+
+struct SharedUnits {
+  // Units that a block has in common with another one, stored once (B7).
+  BlockId other;
+  BlockVersion at;  // of the other one
+  UnitSet units;
+  uint64_t digest = 0;  // of their checksums
 };
 
 struct BlockPiece {
@@ -80,9 +95,15 @@ class BlockInstall {
   // before: it never was.
  public:
   virtual ~BlockInstall() noexcept(false) {}
+  virtual kj::Promise<UnitSet> share(std::vector<SharedUnits> offers) { return UnitSet(); }
+  // Before the first write(): takes units from the blocks here that match another store's sharing().
+  // Returns them; they need not be written, and write() skips them.
   virtual kj::Promise<Errno> write(uint32_t offset, Bytes data,
                                    kj::ArrayPtr<const uint64_t> sums) = 0;
-  // In order, without overlap. A gap reads as zeros. A unit with kLostSum becomes lost.
+  // In order, without overlap. A gap reads as zeros. A unit with kLostSum becomes lost. Units that
+  // the replaced block shares stay shared if they hold the same bytes. NO_SPACE.
+  virtual kj::Promise<Errno> allocate(UnitSet units) { return Errno::OK; }
+  // After the last write(): those that are still holes get space, as by allocated() at the source.
   virtual kj::Promise<Errno> finish(BlockVersion at, bool committed, uint32_t length,
                                     RequestId request) = 0;
 };
@@ -94,11 +115,13 @@ class BlockStore {
   virtual kj::Maybe<StoredBlock> find(BlockId block) = 0;
   virtual kj::Promise<Errno> reserve(const BlockWrite& write) = 0;
   // Makes room for this update, so that apply() of it cannot meet NO_SPACE (C8). NO_SPACE: nothing
-  // happened. What is reserved for a block is given back by its next apply(), or by unreserve().
+  // happened. With `spans` it needs neither data nor sums.
+  // What is reserved for a block is given back by its next apply(), or by unreserve().
   virtual void unreserve(BlockId block) = 0;
   virtual kj::Promise<Errno> apply(BlockWrite write) = 0;
   // Works also without reserve(); then NO_SPACE is possible and nothing happened. CORRUPT: the
-  // write touches a part of a unit whose old bytes fail their sum; nothing happened.
+  // write touches a part of a unit whose old bytes fail their sum; nothing happened. NO_BLOCK: the
+  // base is missing or doubtful. The caller keeps updates off the base meanwhile.
   virtual void commit(BlockId block, BlockVersion at) = 0;
   // Marks it committed if it still stands at `at`. Durable with the next sync(), or never: then it
   // counts as uncommitted, which costs a comparison.
@@ -109,6 +132,15 @@ class BlockStore {
   // NO_BLOCK, CORRUPT (also where the disk cannot read it), IO. Shorter than asked at `length`.
   virtual Outcome<kj::Array<kj::byte>> filled(BlockId block) = 0;
   // One bit for each unit of a block, lowest first: whether it holds more than zeros. NO_BLOCK, IO.
+  virtual UnitSet allocated(BlockId block) { return unitRange(0, unitsUpTo(find(block).orDefault({}).length)); }
+  // The units that have space: written or preallocated, shared or not. Cheap.
+  virtual std::vector<SharedUnits> sharing(BlockId block) { return {}; }
+  // A selection of the blocks with which it shares units. Each unit that it shares with a lower id is
+  // named with one such block, and likewise for higher ids. So copies made in order of ids keep all sharing.
+  virtual uint64_t position(BlockId block) { return block.value; }
+  // Reading blocks in this order takes the fewest seeks.
+  virtual void finalizeFormat() {}
+  // No older release will open this store again (B9). To be repeated after each start.
   virtual kj::Promise<Errno> sync() = 0;
   virtual bool unsynced(BlockId block) = 0;
   // There is an update of it that no sync() has covered (C9: another session's unit is synced
@@ -126,8 +158,8 @@ class BlockStore {
   // As stored: of whole units, padded with zeros. 0: a hole.
   virtual uint64_t digest(BlockId block) = 0;
   // Of its sums and length: equal for equal bytes.
-  virtual kj::Promise<Errno> verify(BlockId block) = 0;
-  // Reads all of it from the disk, past the page cache.
+  virtual kj::Promise<Errno> verify(BlockId block, UnitSet skipped = {}) = 0;
+  // Reads all other units from the disk, past the page cache.
   virtual uint64_t since() = 0;  // Y8
   virtual SpaceInfo space() = 0;
   virtual uint64_t reserveBytes() = 0;  // below this much free, reserve() and apply() of what needs

@@ -208,7 +208,7 @@ Task<Outcome<BlockPiece>> DiskBlockStore::readOnce(BlockId block, BlockRecord r,
   co_return kj::mv(piece);
 }
 
-kj::Promise<Errno> DiskBlockStore::verify(BlockId block) {
+kj::Promise<Errno> DiskBlockStore::verify(BlockId block, UnitSet skipped) {
   return verifyAll(block);
 }
 

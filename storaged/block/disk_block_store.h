@@ -50,7 +50,7 @@ class DiskBlockStore final : public BlockStore, private kj::TaskSet::ErrorHandle
   std::vector<BlockId> uncertain() override;
   std::vector<uint64_t> sums(BlockId block, uint32_t firstUnit, uint32_t count) override;
   uint64_t digest(BlockId block) override;
-  kj::Promise<Errno> verify(BlockId block) override;
+  kj::Promise<Errno> verify(BlockId block, UnitSet skipped) override;
   uint64_t since() override { return cell_->since(); }
   SpaceInfo space() override;
   uint64_t reserveBytes() override { return reserveBytes_; }

@@ -19,10 +19,6 @@ namespace {
 constexpr uint64_t kRefusedMs = 1'000;  // so long a disk counts as full that has refused a write
 constexpr uint32_t kTogetherUnitsMax = 16;
 
-uint32_t unitsUpTo(uint32_t bytes) {
-  return (bytes + kUnitBytes - 1) / kUnitBytes;
-}
-
 }  // namespace
 
 struct DiskBlockStore::Edit {

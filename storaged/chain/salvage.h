@@ -6,11 +6,7 @@
 #include "common/async/task.h"
 #include "storaged/block/block_store.h"
 
-#include <bitset>
-
 namespace dfs {
-
-using UnitSet = std::bitset<kUnitsPerBlock>;
 
 Task<Outcome<BlockPiece>> salvage(BlockStore& store, BlockId block, uint32_t offset,
                                   uint32_t bytes);

@@ -172,7 +172,7 @@ class MemoryBlockStore final : public BlockStore {
     auto& b = disk_->blocks.at(block);
     return checksum(Bytes(reinterpret_cast<const kj::byte*>(b.bytes.data()), b.bytes.size()));
   }
-  kj::Promise<Errno> verify(BlockId block) override {
+  kj::Promise<Errno> verify(BlockId block, UnitSet skipped) override {
     auto it = disk_->blocks.find(block);
     if (it == disk_->blocks.end()) return Errno::NO_BLOCK;
     return it->second.bad ? Errno::CORRUPT : Errno::OK;
