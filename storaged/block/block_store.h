@@ -13,8 +13,8 @@
 //   2. When sync() has resolved, all that had been applied when it was called survives a power cut,
 //   also where
 //      later unsynced writes hit the same place.
-//   3. What a power cut has torn is detected: a read of it is CORRUPT or the block is `doubtful`,
-//   never wrong.
+//   3. A power cut leaves each block as it was after one of its updates. Only the log of an older
+//      release can leave one `doubtful`.
 //   4. Every byte that is read is verified against its sums.
 //   5. After the first failed write or sync broken() resolves and nothing is taken or served any
 //   more.
@@ -57,22 +57,21 @@ struct BlockWrite {
   BlockId block;
   BlockVersion at;  // the state after this update
   uint32_t offset = 0;
-  Bytes data;                         // must live until apply() has resolved
-  kj::ArrayPtr<const uint64_t> sums;  // as in schema::Update; already verified by the caller
-  RequestId request;
+  Bytes data = {};                         // must live until apply() has resolved
+  kj::ArrayPtr<const uint64_t> sums = {};  // as in schema::Update; already verified by the caller
+  RequestId request = {};
   uint32_t clearFrom = kBlockBytes;
   // Bytes from here on mean nothing: those of them below `offset` become zeros, whole units without
   // touching the disk (R1). Equal to the block size: no clearing.
   uint32_t lostFirst = 0, lostEnd = 0;
   // These units become lost. REQUIRES: they lie below the write's, with no bytes to keep in between.
-  bool syncFollows = false;  // a hint: a small overwrite may then do that sync's work with its own
   bool punch = false;        // units that it leaves all zeros become holes
 
   // As in schema::Update, which has their order and bounds. With these `data` may be empty.
-  std::vector<BlockSpan> spans;
-  BlockId base;  // REQUIRES: it is of the same chain; `block` does not exist
-  BlockSpan hole;
-  BlockSpan allocate;
+  std::vector<BlockSpan> spans = {};
+  BlockId base = {};  // REQUIRES: it is of the same chain; `block` does not exist
+  BlockSpan hole = {};
+  BlockSpan allocate = {};
 };
 
 struct SharedUnits {
@@ -95,14 +94,14 @@ class BlockInstall {
   // before: it never was.
  public:
   virtual ~BlockInstall() noexcept(false) {}
-  virtual kj::Promise<UnitSet> share(std::vector<SharedUnits> offers) { return UnitSet(); }
+  virtual kj::Promise<UnitSet> share(std::vector<SharedUnits> offers) = 0;
   // Before the first write(): takes units from the blocks here that match another store's sharing().
   // Returns them; they need not be written, and write() skips them.
   virtual kj::Promise<Errno> write(uint32_t offset, Bytes data,
                                    kj::ArrayPtr<const uint64_t> sums) = 0;
   // In order, without overlap. A gap reads as zeros. A unit with kLostSum becomes lost. Units that
   // the replaced block shares stay shared if they hold the same bytes. NO_SPACE.
-  virtual kj::Promise<Errno> allocate(UnitSet units) { return Errno::OK; }
+  virtual kj::Promise<Errno> allocate(UnitSet units) = 0;
   // After the last write(): those that are still holes get space, as by allocated() at the source.
   virtual kj::Promise<Errno> finish(BlockVersion at, bool committed, uint32_t length,
                                     RequestId request) = 0;
@@ -132,14 +131,14 @@ class BlockStore {
   // NO_BLOCK, CORRUPT (also where the disk cannot read it), IO. Shorter than asked at `length`.
   virtual Outcome<kj::Array<kj::byte>> filled(BlockId block) = 0;
   // One bit for each unit of a block, lowest first: whether it holds more than zeros. NO_BLOCK, IO.
-  virtual UnitSet allocated(BlockId block) { return unitRange(0, unitsUpTo(find(block).orDefault({}).length)); }
+  virtual UnitSet allocated(BlockId block) = 0;
   // The units that have space: written or preallocated, shared or not. Cheap.
-  virtual std::vector<SharedUnits> sharing(BlockId block) { return {}; }
+  virtual std::vector<SharedUnits> sharing(BlockId block) = 0;
   // A selection of the blocks with which it shares units. Each unit that it shares with a lower id is
   // named with one such block, and likewise for higher ids. So copies made in order of ids keep all sharing.
-  virtual uint64_t position(BlockId block) { return block.value; }
+  virtual uint64_t position(BlockId block) = 0;
   // Reading blocks in this order takes the fewest seeks.
-  virtual void finalizeFormat() {}
+  virtual void finalizeFormat() = 0;
   // No older release will open this store again (B9). To be repeated after each start.
   virtual kj::Promise<Errno> sync() = 0;
   virtual bool unsynced(BlockId block) = 0;
@@ -166,11 +165,11 @@ class BlockStore {
                                         // room say NO_SPACE
   virtual uint64_t blockCount() = 0;
   virtual kj::Maybe<ChainBytes> held() = 0;
-  // Bytes of each chain's written units; holes do not count. Null while the index of an older release is being counted.
+  // Bytes of each chain's allocated units; shared ones count once. Null while the index of an older release is being counted.
   virtual kj::Promise<void> broken() = 0;
   // Throws with the reason (a sentence) when the store goes out of service.
   virtual kj::Promise<void> close() = 0;
-  // A clean end: all is synced and the index is up to date.
+  // A clean end: all is synced and the index is up to date. Later updates fail.
 };
 
 struct StoreIdentity {

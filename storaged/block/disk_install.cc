@@ -1,121 +1,136 @@
-// Whole blocks that arrive in pieces.
-//
-// They go into a slot of their own; one intent switches the block to it. A crash before that leaves a slot that nobody names. A power
-// cut after it may have lost bytes of the new slot: then replay goes back to what the block was before, and marks it doubtful.
+#include "storaged/block/disk_install.h"
 
 #include "common/base/checksum.h"
-#include "storaged/block/disk_block_store.h"
-
-#include <kj/debug.h>
-
-#include <algorithm>
+#include "storaged/block/sharing.h"
 
 namespace dfs::block {
 
-class DiskInstall final : public BlockInstall {
- public:
-  DiskInstall(DiskBlockStore& store, BlockId block, uint64_t slot)
-      : store_(store), block_(block), slot_(slot) {}
-  ~DiskInstall() noexcept(false) {
-    if (finished_) return;
-    store_.segments_.free(slot_, next_);
-  }
+DiskInstall::DiskInstall(StoreParts& parts, Journal& journal, BlockReader& reader,
+                         BlockLocks& locks, BlockId block, uint32_t length)
+    : parts_(parts),
+      journal_(journal),
+      reader_(reader),
+      locks_(locks),
+      claim_(parts.allocator, block) {
+  intent_.block = block;
+  intent_.record.length = length;
+  intent_.changed = unitRange(0, unitsUpTo(length));
+  intent_.sums.resize(unitsUpTo(length));
+}
 
-  kj::Promise<Errno> write(uint32_t offset, Bytes data,
-                           kj::ArrayPtr<const uint64_t> sums) override {
-    if (offset % kUnitBytes != 0 || offset < next_ || data.size() == 0 ||
-        offset >= bytesIn(slot_) || data.size() > bytesIn(slot_) - offset ||
-        sums.size() != unitsTouched(offset, data.size())) {
-      return Errno::INVAL;
-    }
-    return writeNow(offset, data, sums);
-  }
+kj::Promise<UnitSet> DiskInstall::share(std::vector<SharedUnits> offers) {
+  return shareAll(kj::mv(offers));
+}
 
-  kj::Promise<Errno> finish(BlockVersion at, bool committed, uint32_t length,
-                            RequestId request) override {
-    return finishNow(at, committed, length, request);
+Task<UnitSet> DiskInstall::shareAll(std::vector<SharedUnits> offers) {
+  for (auto& offer : offers) {
+    auto wanted = offer.units & intent_.changed & ~intent_.record.layout.units();
+    if (wanted.none() || offer.other.chain() != intent_.block.chain()) continue;
+    while (locks_.isLocked(offer.other)) co_await locks_.nextUnlock();
+    auto other = parts_.index.find(offer.other).orDefault(BlockRecord());
+    bool matches = other.at == offer.at && !other.doubtful &&
+                   parts_.index.sums().digest(offer.other, offer.units) == offer.digest;
+    if (matches) co_await borrow(offer.other, other.layout.only(wanted), nullptr);
   }
+  co_return intent_.record.layout.units();
+}
 
- private:
-  Task<Errno> writeNow(uint32_t offset, Bytes data, kj::ArrayPtr<const uint64_t> sums) {
-    uint32_t first = offset / kUnitBytes;
-    uint32_t end = offset + static_cast<uint32_t>(data.size());
-    if (sums_.size() < first + sums.size()) sums_.resize(first + sums.size(), 0);
-    // Holes arrive as zeros. They stay holes: a sparse file must not fill the disk of its new copy.
-    auto kept = sums_.begin() + first;
-    std::replace_copy(sums.begin(), sums.end(), kept, zeroUnitSum(), uint64_t(0));
-    size_t rest = data.size() % kUnitBytes;
-    uint32_t whole = static_cast<uint32_t>(data.size() / kUnitBytes);
-    for (uint32_t from = 0, to = 0; from < whole; from = ++to) {
-      while (to < whole && sums_[first + to] != 0 && sums_[first + to] != kLostSum) ++to;
-      if (to == from) continue;
-      auto run = data.slice(from * kUnitBytes, to * kUnitBytes);
-      auto err = co_await store_.segments_.write(slot_, offset + from * kUnitBytes, run);
-      if (err != Errno::OK) co_return taken(err);
-    }
-    if (rest > 0 && sums.back() != kLostSum) {
-      // The last unit of the block: what follows are zeros.
-      auto unit = kj::heapArray<kj::byte>(kUnitBytes);
-      memset(unit.begin(), 0, unit.size());
-      memcpy(unit.begin(), data.end() - rest, rest);
-      sums_.back() = checksum(unit);
-      auto err = co_await store_.segments_.write(slot_, end - static_cast<uint32_t>(rest), unit);
-      if (err != Errno::OK) co_return taken(err);
-    }
-    next_ = (end + kUnitBytes - 1) / kUnitBytes * kUnitBytes;
-    co_return Errno::OK;
+Task<void> DiskInstall::borrow(BlockId source, Layout places, const NewUnits* equalTo) {
+  auto units = places.units();
+  if (units.none()) co_return;
+  parts_.index.markShared(source);
+  claim_.add(places);
+  auto sums = parts_.index.sums().get(source, units);
+  auto good = units;
+  if (parts_.index.peek(intent_.block) != nullptr) {  // this may be a repair
+    UnitBuffer old(units);
+    auto bad = co_await reader_.readUnits(places, units, sums, old, Segments::From::DISK);
+    if (!bad.ok()) co_return;
+    good &= ~*bad;
+    for (auto unit : unitsIn(equalTo == nullptr ? UnitSet() : good))
+      good[unit] = memcmp(old.at(unit).begin(), equalTo->bytesOf(unit).begin(), kUnitBytes) == 0;
   }
-
-  Errno taken(Errno err) {
-    return err == Errno::NO_SPACE ? err : store_.fail(err, "installing a block");
+  if (good.none()) co_return;
+  auto sum = sums.begin();
+  for (auto unit : unitsIn(units)) {
+    if (good[unit]) intent_.sums[unit] = *sum;
+    intent_.record.preallocated = intent_.record.preallocated || *sum == 0;
+    ++sum;
   }
+  intent_.record.shared = true;
+  intent_.record.layout.add(places.only(good));
+  intent_.sources.push_back(source);
+}
 
-  Task<Errno> finishNow(BlockVersion at, bool committed, uint32_t length, RequestId request) {
-    while (store_.gateClosed_) {
-      auto open = store_.gateOpen();
-      co_await kj::mv(open);
-    }
-    if (store_.failed_) co_return Errno::IO;
-    DiskBlockStore::Busy busy(store_, block_);
-    Intent intent;
-    intent.kind = IntentKind::INSTALL;
-    intent.block = block_;
-    intent.record = {slot_, at, length, committed, false, request};
-    intent.sums = sums_;
-    auto r = intent.record;
-    auto sequence = co_await store_.appendIntent(kj::mv(intent));
-    if (!sequence.ok()) co_return sequence.err();
-    finished_ = true;
-    auto old = store_.record(block_);
-    KJ_IF_MAYBE(o, old) {
-      store_.segments_.free(o->slot, store_.storedBytes(block_));
+kj::Promise<Errno> DiskInstall::write(uint32_t offset, Bytes data,
+                                      kj::ArrayPtr<const uint64_t> sums) {
+  auto length = intent_.record.length;
+  if (offset % kUnitBytes != 0 || offset < nextOffset_ || data.size() == 0 || offset >= length ||
+      data.size() > length - offset || sums.size() != unitsTouched(offset, data.size())) {
+    return Errno::INVAL;
+  }
+  nextOffset_ = offset + sums.size() * kUnitBytes;
+  auto shared = intent_.record.layout.units();
+  NewUnits units;
+  for (uint32_t i = 0, unit = offset / kUnitBytes; i < sums.size(); ++i, ++unit) {
+    if (shared[unit]) continue;
+    auto bytes = data.slice(i * kUnitBytes, kj::min(data.size(), (i + 1) * kUnitBytes));
+    if (sums[i] == kLostSum) {
+      intent_.sums[unit] = kLostSum;
+    } else if (bytes.size() == kUnitBytes) {
+      units.add(unit, bytes, sums[i]);
     } else {
-      ++store_.blockCount_;
+      auto padded = kj::heapArray<kj::byte>(kUnitBytes);
+      expandUnit(stringOf(bytes), padded.begin());
+      units.add(unit, padded, checksum(padded));
+      units.keep(kj::mv(padded));
     }
-    store_.eraseSums(block_, 0);
-    store_.putSums(block_, 0, kj::arrayPtr(sums_.data(), sums_.size()));
-    store_.put(block_, r);
-    store_.recent_.erase(block_);
-    store_.small_.addMuch();
-    store_.applied(*sequence, block_, true);
-    co_return Errno::OK;
   }
+  return writeUnits(kj::mv(units));
+}
 
-  DiskBlockStore& store_;
-  const BlockId block_;
-  const uint64_t slot_;
-  uint32_t next_ = 0;
-  std::vector<uint64_t> sums_;
-  bool finished_ = false;
-};
+Task<Errno> DiskInstall::writeUnits(NewUnits units) {
+  while (locks_.isLocked(intent_.block)) co_await locks_.nextUnlock();
+  auto replaced = parts_.index.peek(intent_.block).orDefault(BlockRecord());
+  co_await borrow(intent_.block, sharedPart(parts_.index, replaced).only(units.set()), &units);
+  // Holes arrive as zeros. They stay holes: a sparse file must not fill the disk of its new copy.
+  units.remove(intent_.record.layout.units() | units.zeros());
+  auto wanted = units.set();
+  for (auto unit : unitsIn(wanted)) intent_.sums[unit] = units.sumOf(unit);
+  intent_.written |= wanted;
+  co_return co_await store(kj::mv(units), wanted);
+}
 
-kj::Promise<Outcome<kj::Own<BlockInstall>>> DiskBlockStore::install(BlockId block,
-                                                                    uint32_t length) {
-  using Result = Outcome<kj::Own<BlockInstall>>;
-  if (failed_) return Result(Errno::IO);
-  if (length > kBlockBytes) return Result(Errno::INVAL);
-  if (!roomFor(length)) return Result(Errno::NO_SPACE);
-  return Result(kj::Own<BlockInstall>(kj::heap<DiskInstall>(*this, block, segments_.take(length))));
+kj::Promise<Errno> DiskInstall::allocate(UnitSet units) {
+  units &= intent_.changed & ~intent_.record.layout.units();
+  for (auto unit : unitsIn(units)) units[unit] = intent_.sums[unit] == 0;
+  if (units.none() || !parts_.index.isFinalized()) return Errno::OK;
+  intent_.record.preallocated = true;
+  return store(NewUnits(), units);
+}
+
+Task<Errno> DiskInstall::store(NewUnits units, UnitSet wanted) {
+  if (!parts_.room.fits(wanted.count() * kUnitBytes)) co_return Errno::NO_SPACE;
+  auto places = parts_.allocator.assign(claim_, intent_.record, wanted);
+  intent_.record.layout.add(places);
+  auto err = co_await units.write(parts_.segments, kj::mv(places));
+  co_return parts_.health.check(err, "installing a block");
+}
+
+kj::Promise<Errno> DiskInstall::finish(BlockVersion at, bool committed, uint32_t length,
+                                       RequestId request) {
+  if (length != intent_.record.length) return Errno::INVAL;
+  intent_.record.at = at;
+  intent_.record.committed = committed;
+  intent_.record.request = request;
+  return replace();
+}
+
+Task<Errno> DiskInstall::replace() {
+  while (locks_.isLocked(intent_.block)) co_await locks_.nextUnlock();
+  auto lock = locks_.lock(intent_.block);
+  parts_.allocator.ensureSlot(claim_, intent_.record);
+  co_return co_await journal_.append(intent_, claim_, nullptr);
 }
 
 }  // namespace dfs::block

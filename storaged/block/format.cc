@@ -1,85 +1,19 @@
 #include "storaged/block/format.h"
 
 #include "common/base/checksum.h"
-#include "common/cluster/versions.h"
 
 #include <kj/debug.h>
-
-#include <utility>
 
 namespace dfs::block {
 namespace {
 
-constexpr uint32_t kIntentMagic = 0x49534644;  // "DFSI"
-constexpr uint8_t kRecordVersion = 1;
+constexpr uint8_t kRecordWithSlot = 1;
+constexpr uint8_t kRecordWithLayout = 2;
 constexpr uint8_t kCommittedFlag = 1;
 constexpr uint8_t kDoubtfulFlag = 2;
-
-class Writer {
- public:
-  template <typename T> Writer& put(T value) {
-    for (size_t i = 0; i < sizeof(T); ++i) {
-      text_.push_back(static_cast<char>(static_cast<uint64_t>(value) >> (8 * i)));
-    }
-    return *this;
-  }
-  std::string finish() { return std::move(text_); }
-
- private:
-  std::string text_;
-};
-
-class Reader {
- public:
-  explicit Reader(Bytes bytes) : bytes_(bytes) {}
-  template <typename T> T get() {
-    KJ_REQUIRE(at_ + sizeof(T) <= bytes_.size(), "a record of the block index is too short",
-               bytes_.size());
-    uint64_t value = 0;
-    for (size_t i = 0; i < sizeof(T); ++i) value |= uint64_t(bytes_[at_ + i]) << (8 * i);
-    at_ += sizeof(T);
-    return static_cast<T>(value);
-  }
-  std::string rest() {
-    auto left = bytes_.slice(std::exchange(at_, bytes_.size()), bytes_.size());
-    return std::string(reinterpret_cast<const char*>(left.begin()), left.size());
-  }
-  bool atEnd() const { return at_ == bytes_.size(); }
-
- private:
-  Bytes bytes_;
-  size_t at_ = 0;
-};
-
-void put(Writer& w, const BlockRecord& r) {
-  uint8_t flags = (r.committed ? kCommittedFlag : 0) | (r.doubtful ? kDoubtfulFlag : 0);
-  w.put(r.slot)
-      .put(r.at.epoch)
-      .put(r.at.version)
-      .put(r.request.client)
-      .put(r.request.sequence)
-      .put(r.length);
-  w.put(kRecordVersion).put(flags).put(uint16_t(0));
-}
-
-BlockRecord getRecord(Reader& r) {
-  BlockRecord record;
-  record.slot = r.get<uint64_t>();
-  record.at.epoch = r.get<uint64_t>();
-  record.at.version = r.get<uint64_t>();
-  record.request.client = r.get<uint64_t>();
-  record.request.sequence = r.get<uint64_t>();
-  record.length = r.get<uint32_t>();
-  auto version = r.get<uint8_t>();
-  KJ_REQUIRE(version == kRecordVersion,
-             "a record of the block index is of a version that this program does not know",
-             version);
-  auto flags = r.get<uint8_t>();
-  record.committed = (flags & kCommittedFlag) != 0;
-  record.doubtful = (flags & kDoubtfulFlag) != 0;
-  r.get<uint16_t>();
-  return record;
-}
+constexpr uint8_t kExactFlag = 4;  // older releases ignore it, and clear it with each change
+constexpr uint8_t kSharedFlag = 8;
+constexpr uint8_t kPreallocatedFlag = 16;
 
 std::string bigEndian(uint64_t value) {
   std::string key(8, 0);
@@ -87,60 +21,125 @@ std::string bigEndian(uint64_t value) {
   return key;
 }
 
-size_t padded(size_t bytes) {
-  return (bytes + 7) / 8 * 8;
-}
-
 }  // namespace
 
+bool BlockRecord::fitsOneSlot() const {
+  return !shared && !preallocated && layout.slots.size() == 1 &&
+         length <= bytesIn(layout.slots.begin()->first);
+}
+
+void putRecord(Encoder& to, const BlockRecord& r) {
+  bool isShort = !r.exact || (r.fitsOneSlot() && r.isDense());
+  uint8_t flags = (r.committed ? kCommittedFlag : 0) | (r.doubtful ? kDoubtfulFlag : 0) |
+                  (r.exact ? kExactFlag : 0) | (r.shared ? kSharedFlag : 0) |
+                  (r.preallocated ? kPreallocatedFlag : 0);
+  to.put<uint64_t>(isShort ? r.layout.slots.begin()->first : r.layout.slots.size());
+  to.put(r.at.epoch).put(r.at.version).put(r.request.client).put(r.request.sequence).put(r.length);
+  to.put(isShort ? kRecordWithSlot : kRecordWithLayout).put(flags).put(uint16_t(0));
+  if (isShort) return;
+  for (auto& [slot, units] : r.layout.slots) to.put(slot).putUnits(units);
+}
+
+BlockRecord getRecord(Decoder& from) {
+  BlockRecord record;
+  auto slotOrCount = from.get<uint64_t>();
+  record.at.epoch = from.get<uint64_t>();
+  record.at.version = from.get<uint64_t>();
+  record.request.client = from.get<uint64_t>();
+  record.request.sequence = from.get<uint64_t>();
+  record.length = from.get<uint32_t>();
+  auto version = from.get<uint8_t>();
+  KJ_REQUIRE(version == kRecordWithSlot || version == kRecordWithLayout,
+             "a record of the block index is of a version that this program does not know",
+             version);
+  auto flags = from.get<uint8_t>();
+  record.committed = (flags & kCommittedFlag) != 0;
+  record.doubtful = (flags & kDoubtfulFlag) != 0;
+  record.exact = (flags & kExactFlag) != 0;
+  record.shared = (flags & kSharedFlag) != 0;
+  record.preallocated = (flags & kPreallocatedFlag) != 0;
+  from.get<uint16_t>();
+  if (version == kRecordWithSlot) {
+    record.layout.slots[slotOrCount] = unitRange(0, unitsUpTo(record.length));
+    return record;
+  }
+  for (uint64_t i = 0; i < slotOrCount; ++i) {
+    auto slot = from.get<uint64_t>();
+    record.layout.slots[slot] = from.getUnits();
+  }
+  return record;
+}
+
 std::string encode(const BlockRecord& record) {
-  Writer w;
-  put(w, record);
+  Encoder w;
+  putRecord(w, record);
   return w.finish();
 }
 
 BlockRecord decodeRecord(Bytes bytes) {
-  Reader r(bytes);
+  Decoder r(bytes);
   auto record = getRecord(r);
   KJ_REQUIRE(r.atEnd() && record.length <= kBlockBytes, "a record of the block index is malformed");
   return record;
 }
 
 std::string encode(const Group& group) {
-  Writer w;
+  Encoder w;
   for (auto sum : group) w.put(sum);
   return w.finish();
 }
 
 Group decodeGroup(Bytes bytes) {
   KJ_REQUIRE(bytes.size() == sizeof(Group), "a group of sums has a wrong size", bytes.size());
-  Reader r(bytes);
+  Decoder r(bytes);
   Group group;
   for (auto& sum : group) sum = r.get<uint64_t>();
   return group;
 }
 
+std::string encode(const UnitCounts& counts) {
+  Encoder w;
+  for (auto run : counts) w.put<uint16_t>(run.end).put(run.blocks);
+  return w.finish();
+}
+
+UnitCounts decodeCounts(Bytes bytes) {
+  Decoder r(bytes);
+  UnitCounts counts;
+  while (!r.atEnd()) counts.push_back({r.get<uint16_t>(), r.get<uint32_t>()});
+  return counts;
+}
+
 std::string encode(const Meta& meta) {
-  Writer w;
-  w.put(meta.log).put(meta.sequence).put(uint64_t(kIntentLogFormat));
+  Encoder w;
+  w.put(meta.log).put(meta.sequence).put(meta.format);
+  if (meta.format <= kSingleSlotFormat) return w.finish();
+  w.put(meta.redoLog).put(meta.salt).put(meta.countedBelow.value).put<uint64_t>(meta.finalized);
+  for (auto sequence : meta.rejected) w.put(sequence);
   return w.finish();
 }
 
 Meta decodeMeta(Bytes bytes) {
-  Reader r(bytes);
+  Decoder r(bytes);
   Meta meta;
   meta.log = r.get<uint64_t>();
   meta.sequence = r.get<uint64_t>();
-  auto version = r.get<uint64_t>();
-  if (version > kIntentLogFormat) {
-    refuseTooNew("this block store", static_cast<uint32_t>(version), kIntentLogFormat,
+  meta.format = r.get<uint64_t>();
+  if (meta.format > kIntentLogFormat) {
+    refuseTooNew("this block store", static_cast<uint32_t>(meta.format), kIntentLogFormat,
                  "start the dfs-storaged that used it last, or a newer one; nothing was changed");
   }
+  if (meta.format <= kSingleSlotFormat) return meta;
+  meta.redoLog = r.get<uint64_t>();
+  meta.salt = r.get<uint64_t>();
+  meta.countedBelow = BlockId(r.get<uint64_t>());
+  meta.finalized = r.get<uint64_t>() != 0;
+  while (!r.atEnd()) meta.rejected.insert(r.get<uint64_t>());
   return meta;
 }
 
 std::string encode(const Survey& survey) {
-  Writer w;
+  Encoder w;
   w.put(survey.blocks).put(uint64_t(survey.ends.size()));
   for (auto end : survey.ends) w.put(end);
   for (auto block : survey.uncertain) w.put(block.value);
@@ -148,7 +147,7 @@ std::string encode(const Survey& survey) {
 }
 
 Survey decodeSurvey(Bytes bytes) {
-  Reader r(bytes);
+  Decoder r(bytes);
   Survey survey;
   survey.blocks = r.get<uint64_t>();
   auto kinds = r.get<uint64_t>();
@@ -159,14 +158,14 @@ Survey decodeSurvey(Bytes bytes) {
 }
 
 std::string encode(const Usage& usage) {
-  Writer w;
+  Encoder w;
   w.put(usage.log);
   for (auto& [chain, bytes] : usage.held) w.put(chain.value).put(bytes);
   return w.finish();
 }
 
 Usage decodeUsage(Bytes bytes) {
-  Reader r(bytes);
+  Decoder r(bytes);
   Usage usage{r.get<uint64_t>(), {}};
   while (!r.atEnd()) {
     ChainId chain(r.get<uint64_t>());
@@ -192,20 +191,8 @@ std::string sumKey(BlockId block, uint32_t group) {
   return key;
 }
 
-std::string encode(const Intent& intent, uint64_t log) {
-  Writer body;
-  body.put(intent.sequence).put(intent.dataSynced).put(intent.logSynced).put(intent.block.value);
-  put(body, intent.record);
-  body.put(static_cast<uint32_t>(intent.kind)).put(intent.firstUnit).put(intent.clearFirst);
-  body.put(static_cast<uint32_t>(intent.sums.size()));
-  body.put(intent.settled).put(uint64_t(0));
-  for (auto sum : intent.sums) body.put(sum);
-  auto text = body.finish() + intent.bytes;
-  Writer head;
-  head.put(kIntentMagic).put(static_cast<uint32_t>(text.size())).put(checksum(bytesOf(text), log));
-  auto all = head.finish() + text;
-  all.resize(padded(all.size()), 0);
-  return all;
+std::string slotKey(uint64_t slot) {
+  return bigEndian(slot);
 }
 
 uint64_t zeroUnitSum() {
@@ -214,55 +201,6 @@ uint64_t zeroUnitSum() {
     return checksum(kj::arrayPtr(zeros, sizeof zeros));
   }();
   return sum;
-}
-
-bool looksLikeIntent(const kj::byte* bytes) {
-  return bytes[0] == (kIntentMagic & 0xff) && bytes[1] == (kIntentMagic >> 8 & 0xff) &&
-         bytes[2] == (kIntentMagic >> 16 & 0xff) && bytes[3] == kIntentMagic >> 24;
-}
-
-bool holdsIntentMagic(Bytes bytes) {
-  // What follows the fixed parts of a record lies at a multiple of 8 of its log, as each record does.
-  for (size_t at = 0; at + sizeof(kIntentMagic) <= bytes.size(); at += 8) {
-    if (looksLikeIntent(bytes.begin() + at)) return true;
-  }
-  return false;
-}
-
-kj::Maybe<Intent> decodeIntent(Bytes bytes, uint64_t log, size_t& used) {
-  constexpr size_t kPrefix = 16;
-  if (bytes.size() < kIntentHeadBytes) return nullptr;
-  Reader head(bytes.slice(0, kPrefix));
-  if (head.get<uint32_t>() != kIntentMagic) return nullptr;
-  size_t size = head.get<uint32_t>();
-  auto sum = head.get<uint64_t>();
-  if (size < kIntentHeadBytes - kPrefix || size > bytes.size() - kPrefix ||
-      size > kIntentHeadBytes + kUnitsPerBlock * sizeof(uint64_t) + kUnitBytes) {
-    return nullptr;
-  }
-  auto body = bytes.slice(kPrefix, kPrefix + size);
-  if (checksum(body, log) != sum) return nullptr;
-  Reader r(body);
-  Intent intent;
-  intent.sequence = r.get<uint64_t>();
-  intent.dataSynced = r.get<uint64_t>();
-  intent.logSynced = r.get<uint64_t>();
-  intent.block = BlockId(r.get<uint64_t>());
-  intent.record = getRecord(r);
-  intent.kind = static_cast<IntentKind>(r.get<uint32_t>());
-  intent.firstUnit = r.get<uint32_t>();
-  intent.clearFirst = r.get<uint32_t>();
-  auto count = r.get<uint32_t>();
-  intent.settled = r.get<uint64_t>();
-  r.get<uint64_t>();
-  KJ_REQUIRE(count <= kUnitsPerBlock && intent.firstUnit + count <= kUnitsPerBlock,
-             "an intent with a good checksum is malformed");
-  for (uint32_t i = 0; i < count; ++i) intent.sums.push_back(r.get<uint64_t>());
-  intent.bytes = r.rest();
-  KJ_REQUIRE(intent.bytes.size() <= kUnitBytes && (intent.kind != IntentKind::BYTES || count == 1),
-             "an intent with a good checksum is malformed");
-  used = padded(kPrefix + size);
-  return intent;
 }
 
 }  // namespace dfs::block

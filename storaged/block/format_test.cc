@@ -1,6 +1,6 @@
 #include "storaged/block/format.h"
 
-#include "common/base/checksum.h"
+#include "storaged/block/intent.h"
 
 #include <gtest/gtest.h>
 #include <kj/debug.h>
@@ -22,7 +22,8 @@ std::string hex(const std::string& bytes) {
 
 BlockRecord sample() {
   BlockRecord r;
-  r.slot = 0x0102030405060708;
+  r.layout.slots[0x0102030405060708] = unitRange(0, 3);
+  r.exact = false;
   r.at = {0x11, 0x22};
   r.length = 0x3000;
   r.committed = true;
@@ -40,7 +41,7 @@ TEST(Format, ARecordHasTheseBytes) {
             "00300000"
             "01010000");
   auto back = decodeRecord(bytesOf(encode(sample())));
-  EXPECT_EQ(back.slot, sample().slot);
+  EXPECT_EQ(back.layout, sample().layout);
   EXPECT_EQ(back.at, sample().at);
   EXPECT_EQ(back.request, sample().request);
   EXPECT_TRUE(back.committed);
@@ -54,11 +55,11 @@ TEST(Format, TheIndexNamesItsVersionAndANewerOneIsRefused) {
             "0200000000000000"
             "0300000000000000");
   EXPECT_EQ(decodeMeta(bytesOf(bytes)).sequence, 2u);
-  bytes[16] = 4;
+  bytes[16] = 5;
   KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { decodeMeta(bytesOf(bytes)); })) {
     std::string why = e->getDescription().cStr();
-    EXPECT_NE(why.find("version 4"), std::string::npos) << why;
-    EXPECT_NE(why.find("up to 3"), std::string::npos) << why;
+    EXPECT_NE(why.find("version 5"), std::string::npos) << why;
+    EXPECT_NE(why.find("up to 4"), std::string::npos) << why;
   } else {
     ADD_FAILURE() << "it was read";
   }
@@ -87,83 +88,69 @@ TEST(Format, KeysSortLikeTheirNumbers) {
   EXPECT_EQ(blockOfKey(bytesOf(sumKey(BlockId(7), 63))), BlockId(7));
 }
 
+BlockRecord sharingSample() {
+  auto r = sample();
+  r.exact = r.shared = true;
+  r.layout.slots = {{7, unitRange(0, 1) | unitRange(2, 3)}, {9, unitRange(1, 2)}};
+  return r;
+}
+
+TEST(Format, ARecordWithALayoutHasTheseBytes) {
+  auto r = sharingSample();
+  EXPECT_EQ(hex(encode(r)),
+            "0200000000000000"
+            "1100000000000000220000000000000033000000000000004400000000000000"
+            "00300000020d0000"
+            "0700000000000000020000010002000300"
+            "09000000000000000101000200");
+  for (uint32_t unit = 4; unit < kUnitsPerBlock; unit += 2) r.layout.slots[9].set(unit);
+  EXPECT_EQ(hex(encode(r).substr(73)), "ff52" + std::string(254, '5'));
+  EXPECT_EQ(decodeRecord(bytesOf(encode(r))).layout, r.layout);
+}
+
+TEST(Format, CountsAndTheMetaRecordHaveTheseBytes) {
+  EXPECT_EQ(hex(encode(UnitCounts{{3, 2}, {kUnitsPerBlock, 0}})), "030002000000000400000000");
+  auto bytes = encode(Meta{1, 2, 4, 5, 6, BlockId(7), true, {8}});
+  EXPECT_EQ(hex(bytes),
+            "0100000000000000020000000000000004000000000000000500000000000000"
+            "0600000000000000070000000000000001000000000000000800000000000000");
+  EXPECT_EQ(encode(decodeMeta(bytesOf(bytes))), bytes);
+}
+
 TEST(Format, AnIntentHasTheseBytesAndComesBack) {
   Intent intent;
   intent.sequence = 5;
-  intent.dataSynced = 3;
-  intent.logSynced = 4;
-  intent.kind = IntentKind::WRITE;
+  intent.synced = 3;
   intent.block = BlockId(ChainId(1), 2);
-  intent.record = sample();
-  intent.firstUnit = 6;
-  intent.clearFirst = 9;
+  intent.record = sharingSample();
+  intent.sources = {BlockId(6)};
+  intent.changed = unitRange(1, 3);
+  intent.written = unitRange(1, 2);
   intent.sums = {0xaa, 0xbb};
-  auto bytes = encode(intent, 77);
-  ASSERT_EQ(bytes.size(), kIntentHeadBytes + 16);
-  EXPECT_EQ(hex(bytes.substr(0, 8)), "4446534980000000");
-  EXPECT_EQ(hex(bytes.substr(16)),
-            "050000000000000003000000000000000400000000000000"
-            "0200000000010000" +
-                hex(encode(sample())) +
-                "01000000060000000900000002000000"
-                "00000000000000000000000000000000"
-                "aa00000000000000bb00000000000000");
-  size_t used = 0;
-  auto back = KJ_ASSERT_NONNULL(decodeIntent(bytesOf(bytes), 77, used));
-  EXPECT_EQ(used, bytes.size());
-  EXPECT_EQ(back.sums, intent.sums);
-  EXPECT_EQ(back.block, intent.block);
-  EXPECT_EQ(back.clearFirst, 9u);
+  intent.units[{7, 2}] = "contents";
+  auto body = encode(intent);
+  EXPECT_EQ(hex(body), "05000000000000000300000000000000010200000000010000" +
+                           hex(encode(intent.record)) +
+                           "010000000600000000000000"
+                           "0001010003000101000200"
+                           "aa00000000000000bb00000000000000"
+                           "070000000000000002000800636f6e74656e7473");
+  EXPECT_EQ(encode(decodeIntent(bytesOf(body))), body);
+  EXPECT_EQ(hex(frame("body", logKey(1, 2))), "9dc7000e04000000b39ad301389bfe4d626f647900000000");
 }
 
-TEST(Format, WhatASyncKeepsInTheLogHasTheseBytes) {
-  Intent kept;
-  kept.sequence = 5;
-  kept.settled = 9;
-  kept.kind = IntentKind::BYTES;
-  kept.block = BlockId(ChainId(1), 2);
-  kept.firstUnit = 6;
-  kept.sums = {0xaa};
-  kept.bytes = "contents";
-  auto bytes = encode(kept, 77);
-  EXPECT_EQ(hex(bytes.substr(kIntentHeadBytes - 32)),
-            "06000000060000000004000001000000"
-            "09000000000000000000000000000000"
-            "aa00000000000000"
-            "636f6e74656e7473");
-  size_t used = 0;
-  auto back = KJ_ASSERT_NONNULL(decodeIntent(bytesOf(bytes), 77, used));
-  EXPECT_EQ(used, bytes.size());
-  EXPECT_EQ(back.bytes, kept.bytes);
-  EXPECT_EQ(back.settled, 9u);
-  EXPECT_TRUE(holdsIntentMagic(bytesOf(bytes)));
-  EXPECT_FALSE(holdsIntentMagic(bytesOf(bytes.substr(1))));
-}
-
-TEST(Format, NoDamageAndNoOtherLogPassesForAnIntent) {
-  Intent intent;
-  intent.kind = IntentKind::COMMIT;
-  intent.sequence = 1;
-  auto bytes = encode(intent, 1);
-  size_t used = 0;
-  EXPECT_EQ(bytes.size(), kIntentHeadBytes);
-  EXPECT_TRUE(decodeIntent(bytesOf(bytes), 1, used) != nullptr)
-      << "one without sums is the shortest";
-  EXPECT_TRUE(decodeIntent(bytesOf(bytes), 2, used) == nullptr) << "what an older log has left";
+TEST(Format, NoDamageAndNoOtherLogPassesForARecord) {
+  auto key = logKey(1, 1);
+  auto bytes = frame("contents", key);
+  EXPECT_TRUE(unframe(bytesOf(bytes), key) != nullptr);
+  EXPECT_TRUE(unframe(bytesOf(bytes), logKey(1, 2)) == nullptr) << "what an older log has left";
+  EXPECT_TRUE(unframe(bytesOf(bytes), logKey(2, 1)) == nullptr) << "file data";
   for (size_t i = 0; i < bytes.size(); ++i) {
     auto bad = bytes;
     bad[i] = static_cast<char>(bad[i] ^ 0x10);
-    EXPECT_TRUE(decodeIntent(bytesOf(bad), 1, used) == nullptr) << i;
-    EXPECT_TRUE(decodeIntent(bytesOf(bytes.substr(0, i)), 1, used) == nullptr) << i;
+    EXPECT_TRUE(unframe(bytesOf(bad), key) == nullptr) << i;
+    EXPECT_TRUE(unframe(bytesOf(bytes.substr(0, i)), key) == nullptr) << i;
   }
-}
-
-TEST(Format, ALargeIntentIsBounded) {
-  Intent intent;
-  intent.kind = IntentKind::INSTALL;
-  intent.sums.assign(kUnitsPerBlock, 1);
-  size_t used = 0;
-  EXPECT_TRUE(decodeIntent(bytesOf(encode(intent, 1)), 1, used) != nullptr);
 }
 
 }  // namespace

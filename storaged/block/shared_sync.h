@@ -18,10 +18,10 @@ class SharedSync {
   KJ_DISALLOW_COPY(SharedSync);
 
   kj::Promise<Errno> next();  // one that begins after this call
-  bool idle() const { return current_ == nullptr; }
-  kj::Promise<Errno> current() { return KJ_ASSERT_NONNULL(current_).addBranch(); }
 
  private:
+  bool idle() const { return current_ == nullptr; }
+  kj::Promise<Errno> current() { return KJ_ASSERT_NONNULL(current_).addBranch(); }
   Task<Errno> run();
 
   kj::Function<kj::Promise<Errno>()> sync_;

@@ -1,5 +1,5 @@
 #pragma once
-// Slots: places on a store's disk, each for one block. A slot is as large as its block needs now. So small blocks lie side by side in
+// Slots: places on a store's disk, usually for one block each. A slot is as large as its block needs now. So small blocks lie side by side in
 // few files, are written, synced and read ahead together, and a block that outgrows its slot moves to a larger one.
 //
 // The number of a slot, as the index keeps it: its kind in the upper 16 bits, and which of that kind. A segment file has slots of one kind.

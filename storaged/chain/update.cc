@@ -24,7 +24,6 @@ BlockWrite Updates::writeOf(Payload& p, BlockVersion at) {
   w.sums = p.sums;
   w.request = p.request;
   w.clearFrom = p.clearFrom;
-  w.syncFollows = p.sync;
   w.punch = p.punch;
   return w;
 }

@@ -20,7 +20,7 @@ C4-the-right-to-serve	storaged/chain/view_keeper.cc	return env_.clock.bootMs() <
 C9-behind-an-update	storaged/service/block_access.cc	  auto turn = co_await parts->turns.shared(block);|
 V7-no-padding-below-the-size	fuse-client/file/kernel_file.cc	if (end_ <= fileSize) return true;|return true;
 R1-ends	fuse-client/file/block_map.cc	if (to > plan.old.end) plan.clearFrom = plan.old.end;|
-B2-intent-first	storaged/block/disk_update.cc	err = co_await log_.sync();|err = Errno::OK;
+B2-overwrites-go-into-the-log	storaged/block/block_updater.cc	update.source, own, occupiesDisk) : own;|update.source, own, occupiesDisk) : UnitSet();
 Y6-whole-before-it-serves	nameserver/cluster/healing.cc	{node, MemberState::WAITING, 0}|{node, lacks(chain) ? MemberState::WAITING : MemberState::SERVING, 0}
 H2-forgotten-last	nameserver/cluster/healing.cc	if (without(sound, node).size() < chain.replicas) continue;|
 H2-only-strays-go	storaged/chain/strays.cc	chain->stateOf(keeper_.self()) == nullptr|keeper_.stateIn(id) != MemberState::SERVING

@@ -2,7 +2,7 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/block_references.h"
-#include "storaged/block/disk_block_store.h"
+#include "tests/support/storaged/index_audit.h"
 
 #include <rpc-schema/cluster.capnp.h>
 
@@ -106,14 +106,10 @@ std::vector<std::string> checkCluster(SimCluster& cluster, bool lostWritesExpect
   std::set<uint64_t> lying;
   for (uint32_t i = 0; i < cluster.stores(); ++i) {
     if (!cluster.storeRuns(i)) continue;
-    auto& blocks = kj::downcast<block::DiskBlockStore>(cluster.store(i).store());
-    ChainBytes held;
-    for (auto block : blocks.list(BlockId(), UINT32_MAX)) {
-      lying.insert(block.value);
-      if (auto bytes = blocks.storedBytes(block)) held[block.chain()] += bytes;
-    }
-    if (KJ_ASSERT_NONNULL(blocks.held()) != held)
-      problems.push_back(cluster.storeName(i) + " has miscounted what it holds");
+    auto& blocks = cluster.store(i).store();
+    for (auto block : blocks.list(BlockId(), UINT32_MAX)) lying.insert(block.value);
+    if (auto wrong = auditIndex(blocks); !wrong.empty())
+      problems.push_back(cluster.storeName(i) + ": " + wrong);
   }
   for (auto& [block, use] : named) {
     if (use == schema::Admin::Use::ROW && lying.count(block) == 0) {

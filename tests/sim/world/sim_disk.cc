@@ -11,10 +11,12 @@ SimDisk::SimDisk(VirtualTime& time, SimRandom& random) : time_(time), random_(ra
 SimDisk::~SimDisk() noexcept(false) {}
 
 kj::Promise<void> SimDisk::delay() {
+  if (onStep_) onStep_();
   return time_.timer.afterDelay(random_.between(delayUs_[0], delayUs_[1]) * kj::MICROSECONDS);
 }
 
 kj::Promise<void> SimDisk::syncDelay() {
+  if (onStep_) onStep_();
   ++syncs_;
   return time_.timer.afterDelay(random_.between(syncDelayUs_[0], syncDelayUs_[1]) *
                                 kj::MICROSECONDS);

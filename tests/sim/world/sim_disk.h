@@ -47,6 +47,9 @@ class SimDisk {
   void putBack(const Copy& copy);
   // The disk is as it was then; what the machine has in its memory stays (Y8). REQUIRES: as powerCut().
 
+  void onStep(std::function<void()> hook) { onStep_ = kj::mv(hook); }
+  // Called when any read, write, sync or change of a name begins.
+
   // Faults.
   void setCapacity(uint64_t bytes) { capacity_ = bytes; }
   void setCopiesOnWrite(bool on) { copiesOnWrite_ = on; }
@@ -90,6 +93,7 @@ class SimDisk {
   uint64_t delayUs_[2] = {5, 60};
   uint64_t syncDelayUs_[2] = {100, 3000};
   uint64_t syncs_ = 0;
+  std::function<void()> onStep_;
   Names names_;
   Names durableNames_;
   std::vector<std::function<void(Names&)>> unsyncedSteps_;

@@ -43,18 +43,23 @@ struct World {
   kj::Promise<Errno> applyLater(BlockId block, uint64_t version, uint32_t offset,
                                 const std::string& text, uint32_t clearFrom = kBlockBytes,
                                 uint64_t sequence = 0) {
-    auto data =
-        kj::heapArray<kj::byte>(reinterpret_cast<const kj::byte*>(text.data()), text.size());
-    auto sums = unitSums(offset, data);
-    BlockWrite write;
-    write.block = block;
-    write.at = {1, version};
-    write.offset = offset;
-    write.data = data;
-    write.sums = sums;
+    BlockWrite write{block, {1, version}, offset};
     write.request = {77, sequence == 0 ? version : sequence};
     write.clearFrom = clearFrom;
-    write.syncFollows = syncFollows;
+    return applyLater(write, text);
+  }
+  kj::Promise<Errno> applyLater(BlockWrite write, const std::string& text) {
+    auto data =
+        kj::heapArray<kj::byte>(reinterpret_cast<const kj::byte*>(text.data()), text.size());
+    kj::Vector<uint64_t> sums;
+    if (write.spans.empty() && !text.empty()) sums.addAll(unitSums(write.offset, data));
+    size_t at = 0;
+    for (auto span : write.spans) {
+      sums.addAll(unitSums(span.offset, data.slice(at, at + span.bytes)));
+      at += span.bytes;
+    }
+    write.data = data;
+    write.sums = sums.asPtr();
     auto applied = store->apply(write);
     return applied.attach(kj::mv(data), kj::mv(sums));
   }
@@ -62,6 +67,7 @@ struct World {
               uint32_t clearFrom = kBlockBytes) {
     return applyLater(block, version, offset, text, clearFrom).wait(sim.scope);
   }
+  uint64_t unitsOnDisk() { return machine().disk.usedBytes("/segments/") / kUnitBytes; }
   Errno sync() { return store->sync().wait(sim.scope); }
 
   Outcome<std::string> read(BlockId block, uint32_t offset, uint32_t bytes) {
@@ -85,7 +91,6 @@ struct World {
   SimWorld sim;
   kj::Own<SimProcess> process;
   kj::Own<BlockStore> store;
-  bool syncFollows = false;  // of each write
 };
 
 const BlockId kBlock(ChainId(5), 9);

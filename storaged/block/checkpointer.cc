@@ -1,0 +1,102 @@
+#include "storaged/block/checkpointer.h"
+
+namespace dfs::block {
+namespace {
+
+constexpr uint64_t kLookEveryMs = 500;
+constexpr uint64_t kCheckpointEveryMs = 30'000;  // while there is something to do
+constexpr uint64_t kFreeSoonBytes = 1 << 20;
+
+}  // namespace
+
+Task<void> Checkpointer::run() {
+  auto& clock = parts_.env.clock;
+  for (auto lastMs = clock.bootMs(); !closing_ && !parts_.health.failed();) {
+    if (parts_.allocator.droppedBytes() >= kFreeSoonBytes) parts_.checkpoint.soon();
+    bool hasWork = parts_.index.isDirty() || parts_.allocator.hasDropped();
+    if (parts_.checkpoint.isDue() || (hasWork && clock.bootMs() >= lastMs + kCheckpointEveryMs)) {
+      auto err = co_await checkpoint();
+      lastMs = clock.bootMs();
+      if (err == Errno::NO_SPACE) co_await waitForRoom();
+    } else {
+      auto later = clock.timer().afterDelay(kLookEveryMs * kj::MILLISECONDS);
+      co_await later.exclusiveJoin(parts_.checkpoint.nextUrgent());
+    }
+  }
+}
+
+Task<void> Checkpointer::waitForRoom() {
+  KJ_LOG(WARNING, "no room for the block index or its log: free some space on this disk");
+  co_await parts_.ballast.drop();
+  co_await parts_.env.clock.timer().afterDelay(1 * kj::SECONDS);
+}
+
+Task<Errno> Checkpointer::prepareLog() {
+  auto err = co_await parts_.log.prepare(parts_.log.number() + 1);
+  if (err == Errno::NO_SPACE) {
+    co_await parts_.ballast.drop();
+    err = co_await parts_.log.prepare(parts_.log.number() + 1);
+  }
+  // Most of what the pause has to sync.
+  if (err == Errno::OK) err = co_await parts_.segments.sync();
+  if (err == Errno::OK) err = co_await journal_.sync();
+  co_return parts_.health.check(err, "preparing a checkpoint");
+}
+
+Task<Errno> Checkpointer::checkpoint() {
+  auto turn = co_await turn_.alone();
+  auto err = unfinished_;
+  if (err == Errno::OK) err = co_await prepareLog();
+  if (err == Errno::OK) err = co_await journal_.pause();
+  if (err != Errno::OK) co_return err;
+
+  auto& log = parts_.log;
+  auto oldLog = log.number();
+  log.use(log.salt());
+  parts_.checkpoint.reset();
+  parts_.writeBack.beginCheckpoint();
+  parts_.allocator.beginCheckpoint();
+  auto committed = parts_.index.commit(
+      {log.number(), journal_.sequence(), kIntentLogFormat, oldLog, log.salt()});
+  journal_.resume();
+
+  unfinished_ = Errno::IO;  // if it throws
+  err = co_await complete(kj::mv(committed), oldLog);
+  unfinished_ = parts_.health.check(err, "completing a checkpoint");
+  co_return unfinished_;
+}
+
+Task<Errno> Checkpointer::complete(kj::Promise<Errno> committed, uint64_t oldLog) {
+  auto err = co_await kj::mv(committed);
+  while (err == Errno::NO_SPACE && !closing_) {
+    co_await waitForRoom();
+    // Without what came since: it may name bytes that are not on the disk yet.
+    err = co_await parts_.index.retryCommit();
+  }
+  if (err != Errno::OK) co_return err;
+  while (parts_.writeBack.hasDue()) {
+    err = co_await parts_.writeBack.writeSome();
+    if (err != Errno::OK && (err != Errno::NO_SPACE || closing_)) co_return err;
+    if (err == Errno::NO_SPACE) co_await waitForRoom();
+    journal_.resume();
+  }
+  err = co_await parts_.log.retire(oldLog);
+  if (err == Errno::OK) err = co_await parts_.allocator.reclaim();
+  if (err != Errno::OK) co_return parts_.health.fail(err, "freeing space");
+  co_await parts_.ballast.hold();
+  co_return Errno::OK;
+}
+
+Task<Errno> Checkpointer::close() {
+  closing_ = true;
+  journal_.stop();
+  auto err = co_await checkpoint();
+  if (err != Errno::OK || parts_.index.isFinalized()) co_return err;
+  err = co_await parts_.log.wipe();
+  if (err != Errno::OK) co_return err;
+  Meta meta{parts_.log.number(), journal_.sequence(), kSingleSlotFormat};
+  if (parts_.index.isFinalized()) co_return Errno::OK;
+  co_return co_await parts_.index.commit(kj::mv(meta));
+}
+
+}  // namespace dfs::block

@@ -1,0 +1,38 @@
+#pragma once
+// Checkpoints: the index becomes durable, overwritten units reach their places, and dropped space returns.
+//
+// The steps, and what recovery does after a crash in each:
+//   1. the next log is made; intents pause; all is synced   replays the old log
+//   2. the index is committed; intents go to the next log   replays both logs, or as in 3
+//   3. units are written back                               takes only the units from the old log, and replays the next one
+//   4. the old log is retired; dropped places are freed     replays the next log; the sweep frees the rest
+//
+// Thread: the loop's. Owner: DiskBlockStore.
+
+#include "storaged/block/journal.h"
+
+namespace dfs::block {
+
+class Checkpointer {
+ public:
+  Checkpointer(StoreParts& parts, Journal& journal) : parts_(parts), journal_(journal) {}
+  KJ_DISALLOW_COPY(Checkpointer);
+
+  Task<void> run();
+  Task<Errno> close();
+  // The last checkpoint; it leaves the previous format where that is possible (B9). NO_SPACE: the next start completes it.
+
+ private:
+  Task<Errno> checkpoint();
+  Task<Errno> prepareLog();
+  Task<Errno> complete(kj::Promise<Errno> committed, uint64_t oldLog);
+  Task<void> waitForRoom();
+
+  StoreParts& parts_;
+  Journal& journal_;
+  FifoLock turn_;
+  bool closing_ = false;
+  Errno unfinished_ = Errno::OK;  // why one has stopped after step 1: there can be no other
+};
+
+}  // namespace dfs::block

@@ -1,0 +1,84 @@
+#pragma once
+// The fields of stored records. Numbers are little-endian. A set of units is a count of runs and their bounds, or 255 and a bitmap.
+//
+// Thread: any. A Decoder throws if its bytes end early.
+
+#include "common/base/kv.h"
+#include "common/base/unit_set.h"
+
+#include <kj/debug.h>
+
+#include <string>
+
+namespace dfs::block {
+
+inline Bytes bytesOf(const std::string& text) {
+  return {reinterpret_cast<const kj::byte*>(text.data()), text.size()};
+}
+inline std::string stringOf(Bytes bytes) {
+  return {bytes.asChars().begin(), bytes.size()};
+}
+
+inline constexpr uint8_t kBitmapFollows = 255;
+
+class Encoder {
+ public:
+  template <typename T> Encoder& put(T value) {
+    char bytes[sizeof(T)];
+    for (size_t i = 0; i < sizeof(T); ++i)
+      bytes[i] = static_cast<char>(static_cast<uint64_t>(value) >> (8 * i));
+    text_.append(bytes, sizeof(T));
+    return *this;
+  }
+  Encoder& putBytes(Bytes bytes) {
+    text_.append(bytes.asChars().begin(), bytes.size());
+    return *this;
+  }
+  Encoder& putUnits(const UnitSet& units) {
+    auto runs = runsOf(units);
+    if (runs.size() * 4 > kUnitsPerBlock / 8) return put(kBitmapFollows).putBytes(toBitmap(units));
+    put<uint8_t>(runs.size());
+    for (auto run : runs) put<uint16_t>(run.first).put<uint16_t>(run.end);
+    return *this;
+  }
+  std::string finish() { return std::move(text_); }
+
+ private:
+  std::string text_;
+};
+
+class Decoder {
+ public:
+  explicit Decoder(Bytes bytes) : left_(bytes) {}
+  template <typename T> T get() {
+    const auto* bytes = getBytes(sizeof(T)).begin();
+    uint64_t value = 0;
+    for (size_t i = 0; i < sizeof(T); ++i) value |= uint64_t(bytes[i]) << (8 * i);
+    return static_cast<T>(value);
+  }
+  Bytes getBytes(size_t count) {
+    if (count > left_.size()) tooShort();
+    Bytes bytes(left_.begin(), count);
+    left_ = Bytes(bytes.end(), left_.end());
+    return bytes;
+  }
+  UnitSet getUnits() {
+    auto runs = get<uint8_t>();
+    if (runs == kBitmapFollows) return fromBitmap(getBytes(kUnitsPerBlock / 8));
+    UnitSet units;
+    for (; runs > 0; --runs) {
+      auto first = get<uint16_t>();
+      units |= unitRange(first, get<uint16_t>());
+    }
+    return units;
+  }
+  Bytes rest() { return getBytes(left_.size()); }
+  bool atEnd() const { return left_.size() == 0; }
+
+ private:
+  static void tooShort() { KJ_FAIL_REQUIRE("a record of the block store is too short"); }
+
+  Bytes left_;
+};
+
+}  // namespace dfs::block

@@ -1,0 +1,42 @@
+#pragma once
+// A whole block that arrives in pieces. They go to free places, and one intent switches the block to them; a crash before that leaves
+// places that nothing refers to.
+//
+// Thread: the loop's. Owner: the caller of BlockStore::install; the store outlives it.
+
+#include "storaged/block/block_locks.h"
+#include "storaged/block/block_reader.h"
+#include "storaged/block/journal.h"
+#include "storaged/block/new_units.h"
+
+namespace dfs::block {
+
+class DiskInstall final : public BlockInstall {
+ public:
+  DiskInstall(StoreParts& parts, Journal& journal, BlockReader& reader, BlockLocks& locks,
+              BlockId block, uint32_t length);
+
+  kj::Promise<UnitSet> share(std::vector<SharedUnits> offers) override;
+  kj::Promise<Errno> write(uint32_t offset, Bytes data, kj::ArrayPtr<const uint64_t> sums) override;
+  kj::Promise<Errno> allocate(UnitSet units) override;
+  kj::Promise<Errno> finish(BlockVersion at, bool committed, uint32_t length,
+                            RequestId request) override;
+
+ private:
+  Task<UnitSet> shareAll(std::vector<SharedUnits> offers);
+  Task<void> borrow(BlockId source, Layout places, const NewUnits* equalTo);
+  // Shares those that are intact, and equal to these units if any are given.
+  Task<Errno> writeUnits(NewUnits units);
+  Task<Errno> store(NewUnits units, UnitSet wanted);
+  Task<Errno> replace();
+
+  StoreParts& parts_;
+  Journal& journal_;
+  BlockReader& reader_;
+  BlockLocks& locks_;
+  UnitAllocator::Claim claim_;
+  Intent intent_;  // with a sum for each unit
+  uint32_t nextOffset_ = 0;
+};
+
+}  // namespace dfs::block

@@ -1,0 +1,59 @@
+#pragma once
+// Puts the changes of a store in order, and makes them durable (B3).
+//
+// Thread: the loop's. Owner: DiskBlockStore.
+// Invariants:
+//   1. An intent is numbered, queued for the log and applied to the index in one step, so recovery repeats the same changes.
+//   2. What an intent has written in place is in the page cache before that step.
+//   3. Units in the log and units that are due for write-back together fit into one log. Overwrites wait for that, in order.
+
+#include "storaged/block/store_parts.h"
+
+namespace dfs::block {
+
+class Journal {
+ public:
+  static constexpr size_t kCopiedUnitsMax = 32;
+
+  explicit Journal(StoreParts& parts) : parts_(parts), tasks_(parts.health) {}
+  KJ_DISALLOW_COPY(Journal);
+
+  void start(uint64_t sequence);  // of the last intent, which is durable
+  uint64_t sequence() const { return sequence_; }
+
+  Task<Errno> append(Intent intent, UnitAllocator::Claim& claim, kj::Maybe<LoggedUnits> copies);
+  // Resolves when a killed process would keep it, and ends the claim. IO. `copies`: all that was done to the segments for this
+  // intent; with them a sync may need the log alone.
+  void commit(BlockId block, BlockVersion at);
+  kj::Promise<Errno> sync();
+  bool isUnsynced(BlockId block) const { return unsynced_.contains(block); }
+
+  kj::Promise<Errno> pause();  // holds back all intents, and syncs both the log and the segments
+  void resume();               // also after write-back has made room
+  void stop();                 // intents fail from now on
+
+ private:
+  bool hasRoom(uint64_t bytes) const {
+    return parts_.log.bytes() + bytes <= parts_.log.capacity() / 4 * 3;
+  }
+  bool admits(uint64_t unitBytes);
+  kj::Promise<Errno> log(Intent& intent);
+  void apply(Intent& intent);
+  void addCopies(kj::Maybe<LoggedUnits> copies);
+  Task<Errno> syncOnce();
+
+  StoreParts& parts_;
+  uint64_t sequence_ = 0;
+  uint64_t synced_ = 0;
+  std::map<BlockId, uint64_t> unsynced_;  // with their last intents
+  LoggedUnits copies_;                    // since the last sync began
+  bool needsSegments_ = false;            // the copies are incomplete
+  bool paused_ = false;
+  bool stopped_ = false;
+  FifoLock overwrites_;  // that wait
+  Signal resumed_;
+  SharedSync syncs_{[this]() -> kj::Promise<Errno> { return syncOnce(); }};
+  kj::TaskSet tasks_;
+};
+
+}  // namespace dfs::block

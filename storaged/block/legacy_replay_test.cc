@@ -1,0 +1,92 @@
+// Method: a store that was closed in format 3 gets the log and the segment that an older release leaves at a power cut.
+
+#include "storaged/block/legacy_replay.h"
+
+#include "tests/support/storaged/test_store.h"
+
+namespace dfs::store_test {
+namespace {
+
+struct OlderStore : World {
+  static constexpr uint32_t kWrite = 1, kBytes = 6;
+
+  OlderStore() : World(1) {
+    EXPECT_EQ(apply(kBlock, 1, 0, std::string(64 << 10, 'a')), Errno::OK);
+    stop();
+  }
+  void stop() {
+    store->close().wait(sim.scope);
+    store = nullptr;
+    auto index = process->env.disk.openKv("index").wait(sim.scope);
+    meta =
+        block::decodeMeta(KJ_ASSERT_NONNULL(index->get(block::kMetaTable, block::bytesOf("meta"))));
+    record = block::stringOf(KJ_ASSERT_NONNULL(
+        index->get(block::kRecordTable, block::bytesOf(block::recordKey(kBlock)))));
+  }
+  void addIntent(uint32_t kind, const std::string& firstUnit) {
+    block::Encoder body;
+    body.put(meta.sequence + 1).put(meta.sequence).put(meta.sequence).put(kBlock.value);
+    body.putBytes(block::bytesOf(record)).put(kind).put(0U).put(kUnitsPerBlock).put(1U);
+    body.put(meta.sequence).put(0UL).put(checksum(block::bytesOf(firstUnit)));
+    log += block::frame(body.finish() + (kind == kBytes ? firstUnit : ""),
+                        block::legacyLogKey(meta.log));
+  }
+  void crashWith(const std::string& inPlace) {
+    put(block::IntentLog::nameOf(meta.log), log);
+    put("segments/64k-000000", inPlace);
+    powerCut();
+    open();
+  }
+  void put(kj::StringPtr name, const std::string& text) {
+    auto file = process->env.disk.open(name, OpenMode::MUST_EXIST).wait(sim.scope);
+    ASSERT_EQ((*file)->writeAndSync(0, block::bytesOf(text)).wait(sim.scope), Errno::OK);
+  }
+  bool isDoubtful() { return store->find(kBlock).orDefault(StoredBlock()).doubtful; }
+
+  block::Meta meta;
+  std::string record, log;
+};
+
+TEST(OlderFormat, IsLeftByACleanStopUntilTheUpgradeIsFinal) {
+  OlderStore w;
+  w.open();
+  ASSERT_EQ(w.apply(kBlock, 2, 2 << 20, std::string(1 << 20, 'b')), Errno::OK);
+  ASSERT_EQ(w.apply(kBlock, 3, 2 << 20, std::string(1 << 19, 'c')), Errno::OK);
+  w.stop();
+  EXPECT_EQ(w.meta.format, 3U);
+  EXPECT_EQ(w.record.size(), 48U);
+  w.open();
+  EXPECT_EQ(*w.read(kBlock, (5 << 19) - 1, 2), "cb");
+  w.store->finalizeFormat();
+  w.stop();
+  EXPECT_EQ(w.meta.format, kIntentLogFormat);
+}
+
+TEST(OlderFormat, ATornUnitIsRestoredFromTheLog) {
+  OlderStore w;
+  std::string unit(kUnitBytes, 'b');
+  w.addIntent(OlderStore::kWrite, unit);
+  w.addIntent(OlderStore::kBytes, unit);
+  w.crashWith(unit.substr(0, 512));
+  EXPECT_FALSE(w.isDoubtful());
+  EXPECT_EQ(w.all(kBlock), unit + std::string(15 * kUnitBytes, 'a'));
+}
+
+TEST(OlderFormat, AcceptingATornUnitMakesNoOtherBadOneGood) {
+  // B4: what lies under no unsynced intent and does not match its sum is corrupt, and stays so.
+  OlderStore w;
+  ASSERT_TRUE(w.machine().disk.flipBit("/store/segments/64k-000000", 10 * kUnitBytes + 5, 3));
+  w.addIntent(OlderStore::kWrite, std::string(kUnitBytes, 'b'));
+  w.crashWith(std::string(512, 'b'));
+  EXPECT_TRUE(w.isDoubtful());
+  EXPECT_EQ(w.read(kBlock, 0, 100).err(), Errno::CORRUPT);
+  w.store->accept(kBlock).wait(w.sim.scope);
+  w.kill();
+  w.open();
+  EXPECT_FALSE(w.isDoubtful());
+  EXPECT_EQ(*w.read(kBlock, 511, 2), "ba");
+  EXPECT_EQ(w.read(kBlock, 10 * kUnitBytes, 100).err(), Errno::CORRUPT);
+}
+
+}  // namespace
+}  // namespace dfs::store_test

@@ -1,0 +1,202 @@
+// Method: seeded updates of every kind overlap with each other, with syncs and with checkpoints. At each step of the disk a copy is
+// taken as a power cut would leave it, torn sectors included. Each copy is then opened, and cut again during that recovery. Every
+// block must be exactly as after one of its updates, and no older than at the last sync. DFS_SIM_SEEDS runs more seeds.
+
+#include "tests/support/storaged/index_audit.h"
+#include "tests/support/storaged/test_store.h"
+
+namespace dfs::store_test {
+namespace {
+
+class PowerCuts {
+ public:
+  explicit PowerCuts(uint64_t seed)
+      : w_(seed, 128 << 20), final_(seed % 4 != 0), reach_(seed % 3 == 0 ? 400'000 : 40'000) {
+    if (final_) w_.store->finalizeFormat();
+    for (auto& states : states_) states.emplace_back();
+  }
+
+  void run(uint32_t rounds) {
+    auto& disk = w_.machine().disk;
+    std::vector<Cut> cuts;
+    disk.onStep([&]() { cuts.push_back({disk.copy(), synced_}); });
+    for (uint32_t i = 0; i < rounds; ++i) round();
+    install_ = nullptr;
+    check(latest());
+    EXPECT_EQ(kj::downcast<block::DiskBlockStore>(*w_.store).index().isFinalized(), final_);
+    disk.onStep(nullptr);
+    checkSpace();
+    for (auto& cut : cuts) {
+      if (!testing::Test::HasFailure()) recoverFrom(cut);
+    }
+  }
+
+ private:
+  static constexpr size_t kBlocks = 6;
+  using Versions = std::array<uint64_t, kBlocks>;
+  struct Cut {
+    SimDisk::Copy disk;
+    Versions synced;
+  };
+
+  static BlockId idOf(size_t i) { return {ChainId(1), i + 1}; }
+  uint32_t below(uint64_t bound) { return w_.sim.random.below(bound); }
+  Versions latest() const {
+    Versions versions;
+    for (size_t i = 0; i < kBlocks; ++i) versions[i] = states_[i].size() - 1;
+    return versions;
+  }
+  BlockSpan someSpan(uint32_t from = 0) {
+    BlockSpan span{from + below(reach_ / 3), 1 + below(below(3) == 0 && from == 0 ? reach_ : 9000)};
+    if (below(2) == 0)
+      span = {unitsUpTo(span.offset) * kUnitBytes, unitsUpTo(span.bytes) * kUnitBytes};
+    return span;
+  }
+
+  void round() {
+    auto first = below(kBlocks);
+    auto before = latest();
+    kj::Vector<kj::Promise<Errno>> work;
+    for (size_t i = 0, count = 1 + below(3); i < count; ++i)
+      work.add(change((first + i) % kBlocks, (first + 3 + below(3)) % kBlocks));
+    if (below(4) == 0) {
+      work.add(w_.store->sync().then([this, before](Errno err) {
+        synced_ = before;
+        return err;
+      }));
+    }
+    for (auto err : kj::joinPromises(work.releaseAsArray()).wait(w_.sim.scope))
+      ASSERT_EQ(err, Errno::OK);
+    if (below(2) == 0) w_.store->commit(idOf(first), {1, latest()[first]});
+    if (below(4) == 0) advanceInstall();
+    if (below(8) == 0) {  // up to the beginning of a checkpoint, if one comes
+      auto syncs = w_.machine().disk.syncCount();
+      for (int ms = 0; ms < 6000 && w_.machine().disk.syncCount() == syncs; ms += 5) w_.sim.pass(5);
+    }
+    if (below(20) != 0) return;
+    install_ = nullptr;
+    if (below(2) == 0) w_.store->close().wait(w_.sim.scope);
+    w_.kill();
+    w_.open();
+    if (final_) w_.store->finalizeFormat();
+    check(latest());
+  }
+
+  kj::Promise<Errno> change(size_t i, size_t base) {
+    auto text = states_[i].back();
+    if (!text.empty() && below(6) == 0) {
+      states_[i].emplace_back();
+      return w_.store->erase(idOf(i));
+    }
+    BlockWrite write{idOf(i), {1, states_[i].size()}};
+    if (final_ && text.empty() && !states_[base].back().empty()) {
+      write.base = idOf(base);
+      text = states_[base].back();
+    }
+    if (below(6) == 0) text.resize(write.clearFrom = below(text.size() + 1));
+    if (below(6) == 0) write.hole = someSpan();
+    for (auto at = write.hole.offset; at < kj::min(write.hole.end(), text.size()); ++at)
+      text[at] = 0;
+    std::string data;
+    for (uint32_t count = below(3) + (text.empty() || write.hole.bytes == 0), from = 0; count > 0;
+         --count) {
+      auto span = write.spans.emplace_back(someSpan(from));
+      auto byte = static_cast<char>(below(8) == 0 ? 0 : below(256));
+      from = span.end();
+      text.resize(kj::max(text.size(), from));
+      text.replace(span.offset, span.bytes, span.bytes, byte);
+      data.append(span.bytes, byte);
+    }
+    write.punch = below(4) == 0;
+    if (final_ && below(6) == 0) write.allocate = someSpan();
+    text.resize(kj::max(text.size(), write.allocate.end()));
+    states_[i].push_back(text);
+    return w_.applyLater(write, data);
+  }
+
+  void advanceInstall() {
+    // One block becomes a copy of what another was some rounds ago.
+    auto& scope = w_.sim.scope;
+    if (install_.get() != nullptr) {
+      auto install = kj::mv(install_);
+      if (below(5) == 0) return;
+      states_[installed_].push_back(installedText_);
+      EXPECT_EQ(
+          install->finish({1, latest()[installed_]}, true, installedText_.size(), {}).wait(scope),
+          Errno::OK);
+      return;
+    }
+    auto source = below(kBlocks);
+    installed_ = below(kBlocks);
+    installedText_ = states_[source].back();
+    if (installedText_.empty()) return;
+    install_ = kj::mv(*w_.store->install(idOf(installed_), installedText_.size()).wait(scope));
+    if (below(3) != 0) install_->share(w_.store->sharing(idOf(source))).wait(scope);
+    auto data = block::bytesOf(installedText_);
+    EXPECT_EQ(install_->write(0, data, unitSums(0, data)).wait(scope), Errno::OK);
+    EXPECT_EQ(install_->allocate(w_.store->allocated(idOf(source))).wait(scope), Errno::OK);
+  }
+
+  void check(const Versions& oldest) {
+    for (size_t i = 0; i < kBlocks; ++i) {
+      auto& states = states_[i];
+      auto found = w_.store->find(idOf(i)).orDefault(StoredBlock());
+      if (found.at.version == 0) {
+        ASSERT_NE(std::find(states.begin() + oldest[i], states.end(), ""), states.end()) << i;
+        continue;
+      }
+      ASSERT_FALSE(found.doubtful);
+      ASSERT_GE(found.at.version, oldest[i]) << i;
+      ASSERT_TRUE(w_.all(idOf(i)) == states.at(found.at.version))
+          << i << " at " << found.at.version;
+    }
+    ASSERT_EQ(auditIndex(*w_.store), "");
+  }
+
+  void checkSpace() {
+    w_.sim.pass(70'000);
+    EXPECT_EQ(w_.unitsOnDisk() * kUnitBytes, w_.store->held().orDefault({})[ChainId(1)]);
+  }
+
+  void recoverFrom(const Cut& cut) {
+    auto& disk = w_.machine().disk;
+    auto open = [&](const SimDisk::Copy& copy) {
+      w_.powerCut();
+      disk.putBack(copy);
+      w_.open();
+      disk.onStep(nullptr);
+      check(cut.synced);
+    };
+    SimDisk::Copy during;
+    uint32_t steps = 0;
+    disk.onStep([&]() {
+      if (below(++steps) == 0) during = disk.copy();
+    });
+    open(cut.disk);
+    if (below(3) == 0) open(during);
+    if (below(10) != 0) return;
+    checkSpace();
+    check(cut.synced);
+  }
+
+  World w_;
+  const bool final_;  // otherwise the store must stay within the previous format
+  const uint32_t reach_;
+  std::array<std::vector<std::string>, kBlocks> states_;  // by version; empty: there is no block
+  Versions synced_{};
+  kj::Own<BlockInstall> install_;
+  size_t installed_ = 0;
+  std::string installedText_;
+};
+
+TEST(StoreCrash, APowerCutAtAnyStepLosesNothingSyncedAndChangesNoOtherBlock) {
+  const char* seeds = getenv("DFS_SIM_SEEDS");
+  for (uint64_t seed = 1; seed <= (seeds == nullptr ? 4 : std::stoul(seeds)) && !HasFailure();
+       ++seed) {
+    SCOPED_TRACE(seed);
+    PowerCuts(seed).run(40);
+  }
+}
+
+}  // namespace
+}  // namespace dfs::store_test

@@ -1,0 +1,208 @@
+#include "storaged/block/recovery.h"
+
+#include "storaged/block/legacy_replay.h"
+
+namespace dfs::block {
+namespace {
+
+RecordOrder orderOfIntent(Bytes body) {
+  Decoder from(body);
+  auto sequence = from.get<uint64_t>();
+  return {sequence - 1, sequence, from.get<uint64_t>()};
+}
+
+class Recovery {
+ public:
+  Recovery(StoreParts& parts, BlockReader& reader)
+      : parts_(parts), reader_(reader), disk_(parts.env.disk) {}
+
+  Task<uint64_t> run() {
+    co_await loadIndex();
+    co_await loadLogs();
+    if (isLegacy()) {
+      meta_.sequence = co_await replayLegacyLogs(parts_, logs_, meta_.sequence);
+    } else {
+      loadDueUnits();
+      co_await replay();
+    }
+    logs_.clear();
+    dueLogs_.clear();
+    auto& cell = *parts_.cell;
+    if (!isRemembered(cell, meta_.sequence) || !rolledBack_.empty())
+      cell.reset(parts_.env.random.next() | 1);
+    co_await checkpoint();
+    cell.setSequence(meta_.sequence);
+    // What was written there without an intent.
+    for (auto unused : parts_.pool.ends()) co_await parts_.segments.punchFrom(unused);
+    co_return meta_.sequence;
+  }
+
+ private:
+  bool isLegacy() const { return meta_.format <= kSingleSlotFormat; }
+  Task<void> loadIndex();
+  Task<void> loadLogs();
+  void loadDueUnits();
+  Task<void> replay();
+  Task<bool> hasItsData(const Intent& intent);
+  void addUnits(Intent& intent);
+  Task<void> checkpoint();
+
+  StoreParts& parts_;
+  BlockReader& reader_;
+  Disk& disk_;
+  Meta meta_;
+  std::set<uint64_t> numbers_;          // of all logs
+  kj::Vector<LogFile> dueLogs_, logs_;  // before and from Meta::log
+  std::set<BlockId> rolledBack_;
+};
+
+Task<void> Recovery::loadIndex() {
+  for (const auto* name : {"segments", "intents"}) {
+    auto made = co_await disk_.makeDirectory(name);
+    KJ_REQUIRE(made == Errno::OK, "the store's directories cannot be made", name, nameOf(made));
+  }
+  auto synced = co_await disk_.syncDirectory("");
+  KJ_REQUIRE(synced == Errno::OK, "the data directory cannot be synced", nameOf(synced));
+  auto stored = parts_.index.load();
+  KJ_IF_MAYBE(meta, stored) {
+    meta_ = kj::mv(*meta);
+    co_return;
+  }
+  auto segments = co_await disk_.list("segments");
+  KJ_REQUIRE(segments.ok() && segments->size() == 0,
+             "the block index is empty, but there are blocks: the file index/data.mdb was lost or "
+             "cut. This store is left as it is. Its data is on the other members of its chains: "
+             "move the data directory away and start the daemon on an empty one");
+}
+
+Task<void> Recovery::loadLogs() {
+  auto names = co_await disk_.list("intents");
+  KJ_REQUIRE(names.ok(), "the intent logs cannot be listed", nameOf(names.err()));
+  for (auto& name : *names) numbers_.insert(strtoull(name.cStr(), nullptr, 10));
+  for (auto number : numbers_) {
+    if (number < (isLegacy() ? meta_.log : meta_.redoLog)) continue;
+    auto name = IntentLog::nameOf(number);
+    auto file = co_await disk_.open(name, OpenMode::MUST_EXIST);
+    KJ_REQUIRE(file.ok(), "an intent log cannot be opened", name, nameOf(file.err()));
+    auto bytes = kj::heapArray<kj::byte>((*file)->size());
+    auto n = co_await (*file)->read(0, bytes);
+    KJ_REQUIRE(n.ok() && *n == bytes.size(), "an intent log cannot be read", name, nameOf(n.err()));
+    auto synced = co_await (*file)->sync();  // a killed process has left it in the page cache
+    KJ_REQUIRE(synced == Errno::OK, "the store cannot be synced", name);
+    auto key = isLegacy() ? legacyLogKey(number) : logKey(meta_.salt, number);
+    (number < meta_.log ? dueLogs_ : logs_).add(LogFile{number, key, kj::mv(bytes)});
+  }
+}
+
+void Recovery::addUnits(Intent& intent) {
+  // A copy is of the first bytes that its place got, however late it was logged.
+  if (intent.kind == Intent::Kind::COPY) {
+    parts_.writeBack.addOlder(kj::mv(intent.units));
+  } else {
+    parts_.writeBack.add(kj::mv(intent.units));
+  }
+}
+
+void Recovery::loadDueUnits() {
+  // If these logs are damaged, some units fail their sums and are repaired like any others.
+  for (auto& file : dueLogs_) {
+    for (auto body : leadingRecords(file)) {
+      auto intent = decodeIntent(body);
+      if (intent.sequence <= meta_.sequence && !meta_.rejected.contains(intent.sequence))
+        addUnits(intent);
+    }
+  }
+}
+
+Task<void> Recovery::replay() {
+  auto bodies = recordsAfter(meta_.sequence, logs_, orderOfIntent);
+  if (bodies.empty()) co_return;
+  auto last = orderOfIntent(bodies.back());
+  meta_.sequence = last.sequence;
+  auto trusted = last.synced;
+  if (isRemembered(*parts_.cell, last.sequence))
+    trusted = kj::max(trusted, parts_.cell->sequence());
+  for (auto body : bodies) {  // first, for hasItsData()
+    auto intent = decodeIntent(body);
+    if (intent.kind == Intent::Kind::COPY) addUnits(intent);
+  }
+  for (auto body : bodies) {
+    auto intent = decodeIntent(body);
+    if (intent.kind == Intent::Kind::COPY) continue;
+    parts_.pool.wereUsed(intent.record.layout);
+    bool counts = !rolledBack_.contains(intent.block);
+    for (auto source : intent.sources) counts = counts && !rolledBack_.contains(source);
+    if (counts && intent.sequence > trusted) counts = co_await hasItsData(intent);
+    if (!counts) {
+      rolledBack_.insert(intent.block);
+      meta_.rejected.insert(intent.sequence);
+      continue;
+    }
+    parts_.index.apply(intent);
+    addUnits(intent);
+    for (auto& [slot, units] : intent.record.layout.slots) parts_.segments.markDirty(slot);
+  }
+  if (!rolledBack_.empty())
+    KJ_LOG(WARNING, "unsynced writes to blocks were incomplete and are undone", rolledBack_.size());
+}
+
+Task<bool> Recovery::hasItsData(const Intent& intent) {
+  for (auto& [slot, units] : intent.record.layout.slots) {
+    // The file system may have lost the preallocation. If it is full now, the data still counts.
+    if (intent.record.preallocated) co_await parts_.segments.allocate(slot, units);
+  }
+  if (intent.written.none()) co_return true;
+  std::vector<uint64_t> sums;
+  auto sum = intent.sums.begin();
+  for (auto unit : unitsIn(intent.changed)) {
+    if (intent.written[unit]) sums.push_back(*sum);
+    ++sum;
+  }
+  UnitBuffer buffer(intent.written);
+  auto bad = co_await reader_.readUnits(intent.record.layout, intent.written, kj::mv(sums), buffer);
+  KJ_REQUIRE(bad.ok(), "a block cannot be read", intent.block.value);
+  co_return bad->none();
+}
+
+Task<void> Recovery::checkpoint() {
+  // The index goes first, as in Checkpointer: a second replay would miss the data that write-back has overwritten.
+  auto& log = parts_.log;
+  meta_.log = kj::max(meta_.log, numbers_.empty() ? 0 : *numbers_.rbegin()) + 1;
+  if (isLegacy()) {
+    meta_.format = kIntentLogFormat;
+    meta_.redoLog = meta_.log;
+    meta_.salt = parts_.env.random.next() ^ parts_.env.clock.wallTime().nsec;
+  }
+  auto err = co_await parts_.segments.sync();
+  KJ_REQUIRE(err == Errno::OK, "the store cannot be synced");
+  err = co_await parts_.index.commit(meta_);
+  KJ_REQUIRE(err == Errno::OK, "there is no room for the block index: free some space on this disk",
+             nameOf(err));
+  parts_.writeBack.beginCheckpoint();
+  while (err == Errno::OK && parts_.writeBack.hasDue()) {
+    auto written = parts_.ballast.insist(
+        [this]() -> kj::Promise<Errno> { return parts_.writeBack.writeSome(); });
+    err = co_await kj::mv(written);
+  }
+  auto prepared = co_await log.prepare(meta_.log);
+  for (auto number : numbers_) {  // oldest first, so that none is redone without the later ones
+    if (err == Errno::OK) err = co_await log.retire(number);
+  }
+  KJ_REQUIRE(err == Errno::OK, "what the intent log holds cannot be written to its place",
+             nameOf(err));
+  if (prepared == Errno::NO_SPACE) prepared = co_await log.prepare(meta_.log);
+  KJ_REQUIRE(prepared == Errno::OK,
+             "there is no room for the intent log: free some space on this disk", nameOf(prepared));
+  log.use(meta_.salt);
+  co_await log.holdSpare();
+  co_await parts_.ballast.hold();
+}
+
+}  // namespace
+
+Task<uint64_t> recover(StoreParts& parts, BlockReader& reader) {
+  Recovery recovery(parts, reader);
+  co_return co_await recovery.run();
+}
+
+}  // namespace dfs::block

@@ -1,0 +1,14 @@
+#pragma once
+// Describes which units a block shares, in terms that another store can follow (B7).
+//
+// Thread: the loop's.
+
+#include "storaged/block/block_index.h"
+
+namespace dfs::block {
+
+Layout sharedPart(BlockIndex& index,
+                  const BlockRecord& record);  // what other blocks refer to as well
+std::vector<SharedUnits> describeSharing(BlockIndex& index, BlockId block);  // BlockStore::sharing
+
+}  // namespace dfs::block

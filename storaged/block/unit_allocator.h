@@ -1,0 +1,81 @@
+#pragma once
+// Finds places for new units, and returns the space of those that nothing refers to any more (B8, R8).
+//
+// Thread: the loop's. Owner: DiskBlockStore; outlives its claims.
+// Invariants:
+//   1. A place is free unless the index refers to it, an operation under way has claimed it, or a block has dropped it so recently
+//      that a crash could bring the reference back: until the end of the next checkpoint.
+//   2. Only free places are punched, one slot at a time, and none is handed out meanwhile.
+
+#include "storaged/block/block_index.h"
+
+#include <optional>
+
+namespace dfs::block {
+
+class UnitAllocator {
+ public:
+  UnitAllocator(BlockIndex& index, SlotPool& pool, Segments& segments)
+      : index_(index), pool_(pool), segments_(segments) {}
+  KJ_DISALLOW_COPY(UnitAllocator);
+
+  class Claim {
+    // Places that an operation on a block needs unchanged. Those that it does not use in the end are reclaimed.
+   public:
+    Claim(UnitAllocator& allocator, BlockId block) : allocator_(allocator), block_(block) {}
+    ~Claim() noexcept(false) { end({}); }
+    KJ_DISALLOW_COPY(Claim);
+
+    void add(const Layout& places);
+    void end(const Layout& used);  // the index refers to these now
+
+   private:
+    UnitAllocator& allocator_;
+    const BlockId block_;
+    Layout places_;
+  };
+
+  Layout assign(Claim& claim, const BlockRecord& record, const UnitSet& units);
+  // Free places for these units, where possible in the slots that the block has.
+  void ensureSlot(Claim& claim, BlockRecord& record);
+  // A block of holes alone has a slot too, because older formats need one (B9).
+  UnitSet exclusive(const BlockRecord& record);  // units that it may overwrite
+  Layout reusable(const BlockRecord& record);
+  // Places of its holes that it has just dropped. It may overwrite them too.
+  bool isPunching(const Layout& layout) const {
+    return punching_ && layout.slots.contains(punching_->first);
+  }
+  kj::Promise<void> punched() { return punched_.next(); }
+
+  void drop(BlockId block, const Layout& places);
+  bool hasDropped() const { return !dropped_.empty(); }
+  uint64_t droppedBytes() const { return droppedBytes_; }
+  void beginCheckpoint();
+  Task<Errno> reclaim();  // what was dropped before that. REQUIRES: no crash can bring it back
+  Task<Errno> sweep(BlockId block);  // punches all free places in its slots
+
+ private:
+  struct Dropped {
+    BlockId block;       // if the slot is not shared: its owner
+    UnitSet units;       // to be punched if they are free by then
+    UnitSet referenced;  // those among them that the index has referred to
+  };
+  Dropped& noteUnused(BlockId block, uint64_t slot, const UnitSet& units);
+  UnitSet recentlyDropped(uint64_t slot) const;
+  UnitSet held(uint64_t slot) const;                       // not free, whatever the index says
+  kj::Maybe<UnitSet> inUse(uint64_t slot, BlockId owner);  // null: nor is the slot itself
+  Task<Errno> punch(uint64_t slot, UnitSet units);
+
+  BlockIndex& index_;
+  SlotPool& pool_;
+  Segments& segments_;
+  std::multimap<uint64_t, const Layout*> claims_;  // by slot
+  std::map<uint64_t, Dropped> dropped_;
+  std::map<uint64_t, Dropped> reclaiming_;  // dropped before the checkpoint under way
+  uint64_t droppedBytes_ = 0;
+  FifoLock punchTurn_;
+  std::optional<std::pair<uint64_t, UnitSet>> punching_;
+  Signal punched_;
+};
+
+}  // namespace dfs::block
