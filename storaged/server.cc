@@ -158,6 +158,9 @@ Task<void> StorageServer::Impl::start() {
   started = start;
   auto opened = co_await seam.open(env);
   store = kj::mv(opened);
+  keeper.onInstall([this]() {
+    if (keeper.isFormatFinal()) store->finalizeFormat();
+  });
   peers = kj::heap<Peers>(env, keeper);
   forward = kj::heap<Forward>(env, keeper, *peers, *store);
   bad = kj::heap<BadBlocks>(env, keeper, *store, *forward, turns);

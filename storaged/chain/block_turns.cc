@@ -20,6 +20,16 @@ kj::Promise<kj::Own<BlockTurns::Turn>> BlockTurns::enter(BlockId block, bool exc
   return kj::mv(paf.promise);
 }
 
+kj::Promise<kj::Own<BlockTurns::Turn>> BlockTurns::forUpdate(BlockId block, BlockId base) {
+  if (base == BlockId()) return exclusive(block);
+  BlockId low = kj::min(block, base), high = kj::max(block, base);
+  return enter(low, low == block).then([this, high, block](kj::Own<Turn> first) {
+    return enter(high, high == block).then([first = kj::mv(first)](kj::Own<Turn> second) mutable {
+      return second.attach(kj::mv(first));
+    });
+  });
+}
+
 kj::Maybe<kj::Own<BlockTurns::Turn>> BlockTurns::tryExclusive(BlockId block) {
   if (queues_.count(block) != 0) return nullptr;
   queues_[block].writer = true;

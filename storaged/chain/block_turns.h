@@ -7,6 +7,7 @@
 // Thread: the loop's. Owner: Server; outlives every Turn. Invariants:
 //   1. An exclusive turn of a block is the only one of it.
 //   2. Nobody overtakes: a stream of reads does not starve an update.
+//   3. Whoever holds two turns has taken them in order of id, so nobody waits in a ring.
 
 #include "common/base/ids.h"
 
@@ -37,6 +38,8 @@ class BlockTurns {
 
   kj::Promise<kj::Own<Turn>> exclusive(BlockId block) { return enter(block, true); }
   kj::Promise<kj::Own<Turn>> shared(BlockId block) { return enter(block, false); }
+  kj::Promise<kj::Own<Turn>> forUpdate(BlockId block, BlockId base);
+  // The exclusive turn of `block` together with a shared one of `base`, which is another block or zero.
   kj::Maybe<kj::Own<Turn>> tryExclusive(BlockId block);
   // Null if anybody has it or waits for it.
   bool updated(BlockId block) const {

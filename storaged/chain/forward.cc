@@ -4,11 +4,14 @@
 #include "common/base/checksum.h"
 #include "common/base/sparse.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
 constexpr uint32_t kHeldBlocksMax = 512;  // in one answer
 constexpr uint32_t kSkippedHoleBytesMin = 128u << 10;  // fewer zeros cost less than another call
+constexpr size_t kWireBytesPerSpan = 16;               // with its sum
 
 RoomAnswer silentAnswer() {
   return {Errno::AGAIN, false};
@@ -64,10 +67,13 @@ void Forward::fill(schema::Apply::Builder b, const Update& update) const {
   b.setVersion(step.at.version);
   b.setEpoch(step.at.epoch);
   b.setBaseEpoch(step.baseEpoch);
+  b.setCopiedEpoch(update.payload->copiedAt.epoch);
+  b.setCopiedVersion(update.payload->copiedAt.version);
 }
 
 Task<RoomAnswer> Forward::sendUpdate(NodeId to, kj::Own<Payload> payload, Step step) {
-  auto bytes = payload->data.size();
+  auto bytes =
+      payload->data.size() + (payload->isPlain() ? 0 : payload->spans.size() * kWireBytesPerSpan);
   bool gathers = step.first && bytes <= kSmallWriteBytes;
   std::vector<NodeId> path;
   if (gathers) path = keeper_.view().chain(payload->block.chain())->pathFrom(to);
@@ -79,6 +85,14 @@ Task<RoomAnswer> Forward::sendUpdate(NodeId to, kj::Own<Payload> payload, Step s
 }
 
 kj::Promise<RoomAnswer> Forward::sendAlone(Update& update) {
+  if (!update.payload->isPlain()) {
+    return sendSmall({&update}).then(
+        [](std::vector<RoomAnswer>&& all) { return all.empty() ? silentAnswer() : all[0]; },
+        [](kj::Exception&& e) {
+          if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) kj::throwFatalException(kj::mv(e));
+          return RoomAnswer{Errno::STALE, false};
+        });
+  }
   auto req =
       update.replica.applyRequest(capnp::MessageSize{update.payload->data.size() / 8 + 600, 0});
   fill(req, update);
@@ -90,15 +104,20 @@ kj::Promise<RoomAnswer> Forward::sendAlone(Update& update) {
 kj::Promise<std::vector<RoomAnswer>> Forward::sendSmall(const std::vector<Update*>& updates) {
   uint64_t words = 100;
   for (auto update : updates) words += update->payload->data.size() / 8 + 100;
-  auto req = updates[0]->replica.applySmallRequest(capnp::MessageSize{words, 0});
-  auto list = req.initUpdates(static_cast<uint32_t>(updates.size()));
-  for (uint32_t i = 0; i < updates.size(); ++i) fill(list[i], *updates[i]);
-  return req.send().then([](auto&& answer) {
-    std::vector<RoomAnswer> all;
-    for (auto one : answer.getApplied())
-      all.push_back({one.getErr(), one.getRoomy(), one.getSynced()});
-    return all;
-  });
+  auto send = [&](auto req) {
+    auto list = req.initUpdates(static_cast<uint32_t>(updates.size()));
+    for (uint32_t i = 0; i < updates.size(); ++i) fill(list[i], *updates[i]);
+    return req.send().then([](auto&& answer) {
+      std::vector<RoomAnswer> all;
+      for (auto one : answer.getApplied())
+        all.push_back({one.getErr(), one.getRoomy(), one.getSynced()});
+      return all;
+    });
+  };
+  auto& replica = updates[0]->replica;
+  if (std::ranges::all_of(updates, [](auto update) { return update->payload->isPlain(); }))
+    return send(replica.applySmallRequest(capnp::MessageSize{words, 0}));
+  return send(replica.applyUpdatesRequest(capnp::MessageSize{words, 0}));
 }
 
 Task<Errno> Forward::whole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost) {
@@ -149,22 +168,22 @@ Task<Errno> Forward::sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet
   }
 }
 
-Task<RoomAnswer> Forward::reserve(NodeId to, uint64_t epoch, BlockId block, uint32_t offset,
-                                  uint32_t bytes, uint32_t clearFrom) {
-  kj::Promise<RoomAnswer> sent = sendReserve(to, epoch, block, offset, bytes, clearFrom);
+Task<RoomAnswer> Forward::reserve(NodeId to, uint64_t epoch, UpdateShape shape) {
+  kj::Promise<RoomAnswer> sent = sendReserve(to, epoch, kj::mv(shape));
   auto answer = co_await bounded(to, kForwardTryMs, kj::mv(sent), silentAnswer());
   co_return answer;
 }
 
-Task<RoomAnswer> Forward::sendReserve(NodeId to, uint64_t epoch, BlockId block, uint32_t offset,
-                                      uint32_t bytes, uint32_t clearFrom) {
+Task<RoomAnswer> Forward::sendReserve(NodeId to, uint64_t epoch, UpdateShape shape) {
   auto replica = co_await peers_.replica(to);
   auto req = replica.reserveRequest();
   fillAt(req.initAt(), epoch);
-  req.setBlock(block.value);
-  req.setOffset(offset);
-  req.setBytes(bytes);
-  req.setClearFrom(clearFrom);
+  auto first = shape.spans.empty() ? BlockSpan{0, 1} : shape.spans[0];  // an older daemon needs one
+  req.setBlock(shape.block.value);
+  req.setOffset(first.offset);
+  req.setBytes(first.bytes);
+  req.setClearFrom(shape.clearFrom);
+  if (!shape.isPlain()) toWire(shape, req.initUpdate());
   auto answer = co_await req.send();
   co_return RoomAnswer{answer.getErr(), answer.getRoomy()};
 }

@@ -54,12 +54,12 @@ class Forward {
     bool first;  // of this update: it may go together with others
   };
   Task<RoomAnswer> update(NodeId to, kj::Own<Payload> payload, Step step);
-  // NO_BLOCK, STALE: the successor needs the whole block. AGAIN after kForwardTryMs.
+  // NO_BLOCK, STALE: the successor needs the whole block, perhaps because it is of an older release.
+  // AGAIN after kForwardTryMs.
   Task<Errno> whole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost);
   // The block as it lies here. CORRUPT: a unit that is not among `lost` cannot be read.
   // REQUIRES: the caller has the block's exclusive turn.
-  Task<RoomAnswer> reserve(NodeId to, uint64_t epoch, BlockId block, uint32_t offset,
-                           uint32_t bytes, uint32_t clearFrom);
+  Task<RoomAnswer> reserve(NodeId to, uint64_t epoch, UpdateShape shape);
   Task<FetchedPiece> fetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
                            Fetch how = Fetch::VERIFIED);
   // Its sums have been compared. AGAIN after kFetchTryMs.
@@ -87,8 +87,7 @@ class Forward {
   kj::Promise<std::vector<RoomAnswer>> sendSmall(const std::vector<Update*>& updates);
   void fill(schema::Apply::Builder b, const Update& update) const;
   Task<Errno> sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost);
-  Task<RoomAnswer> sendReserve(NodeId to, uint64_t epoch, BlockId block, uint32_t offset,
-                               uint32_t bytes, uint32_t clearFrom);
+  Task<RoomAnswer> sendReserve(NodeId to, uint64_t epoch, UpdateShape shape);
   Task<FetchedPiece> sendFetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
                                Fetch how);
   Task<HeldBlocks> askHeld(NodeId by, BlockId above);

@@ -19,6 +19,7 @@ Task<Errno> Updates::installPiece(At at, kj::Own<InstallPiece> piece) {
     auto fresh = kj::refcounted<Incoming>();
     fresh->epoch = at.epoch;
     fresh->at = piece->state.at;
+    space_.release(block);  // it comes instead of the update
     auto opened = co_await store_.install(block, piece->state.length);
     if (!opened.ok()) co_return opened.err();
     if (keeper_.epochOf(block.chain()) != at.epoch) co_return Errno::WRONG_EPOCH;

@@ -7,6 +7,7 @@
 #include "common/base/ids.h"
 #include "common/base/kv.h"
 #include "common/base/limits.h"
+#include "storaged/block/block_store.h"
 
 #include <rpc-schema/storage.capnp.h>
 
@@ -26,52 +27,47 @@ template <typename T> kj::Own<Kept> keep(T value) {
   return kj::heap<KeptOf<T>>(kj::mv(value));
 }
 
-struct Payload : kj::Refcounted {
+enum class UpdateFields { PLAIN, ALL };  // that count in a call; the others are ignored
+
+struct UpdateShape {
+  // What an update does to its block, without the bytes. As in schema::Update.
   BlockId block;
-  uint32_t offset = 0;
+  std::vector<BlockSpan> spans;  // of the data, also if there is only one
+  uint32_t clearFrom = kBlockBytes;
+  BlockId base = {};
+  BlockSpan hole = {}, allocate = {};
+
+  uint32_t end() const;  // the block is at least so long afterwards
+  bool isPlain() const;  // one span and nothing else, which daemons of any release understand
+  bool hasBase() const { return base != BlockId(); }
+  bool needsFinalFormat() const { return hasBase() || allocate.bytes != 0; }
+  Errno check() const;  // INVAL, TOO_LARGE
+  BlockWrite toWrite() const;
+};
+
+struct Payload : kj::Refcounted, UpdateShape {
+  explicit Payload(UpdateShape shape) : UpdateShape(kj::mv(shape)) {}
+
   Bytes data;  // in `kept`
   kj::Array<uint64_t> sums;
   RequestId request;
   uint64_t windowFrom = 0;
-  uint32_t clearFrom = 0;
   uint32_t validEnd = 0;  // only at the head
+  BlockVersion copiedAt;  // of `base`, as the head found it
   bool sync = false;
   bool punch = false;
   bool syncedAfter = false;  // as the successor has answered
   kj::Own<Kept> kept;
+
+  const UpdateShape& shape() const { return *this; }
+  Errno verify() const;  // as check(); CORRUPT: the sums do not match
+  BlockWrite writeAt(BlockVersion at) const;
 };
 
-inline kj::Own<Payload> payloadOf(schema::Update::Reader r, kj::Own<Kept> kept) {
-  auto p = kj::refcounted<Payload>();
-  p->block = BlockId(r.getBlock());
-  p->offset = r.getOffset();
-  p->data = r.getData();
-  auto sums = r.getSums();
-  p->sums = kj::heapArray<uint64_t>(sums.size());
-  for (uint32_t i = 0; i < sums.size(); ++i) p->sums[i] = sums[i];
-  p->request = fromWire(r.getRequest());
-  p->windowFrom = r.getWindowFrom();
-  p->clearFrom = r.getClearFrom();
-  // Older clients name the row's end only in a write that goes beyond it.
-  bool extends = p->clearFrom < p->offset + p->data.size();
-  p->validEnd = extends ? p->clearFrom : kj::min(r.getValidEnd(), kBlockBytes);
-  p->sync = r.getSync();
-  p->punch = r.getPunch();
-  p->kept = kj::mv(kept);
-  return p;
-}
-
-inline void toWire(const Payload& p, schema::Update::Builder b) {
-  b.setBlock(p.block.value);
-  b.setOffset(p.offset);
-  b.setData(p.data);
-  auto sums = b.initSums(p.sums.size());
-  for (uint32_t i = 0; i < p.sums.size(); ++i) sums.set(i, p.sums[i]);
-  toWire(p.request, b.initRequest());
-  b.setWindowFrom(p.windowFrom);
-  b.setClearFrom(p.clearFrom);
-  b.setSync(p.sync);
-  b.setPunch(p.punch);
-}
+UpdateShape shapeOf(schema::Update::Reader r, size_t dataBytes, UpdateFields fields);
+kj::Own<Payload> payloadOf(schema::Update::Reader r, UpdateFields fields, kj::Own<Kept> kept);
+// Both are unchecked.
+void toWire(const UpdateShape& shape, schema::Update::Builder b);
+void toWire(const Payload& p, schema::Update::Builder b);
 
 }  // namespace dfs

@@ -3,31 +3,25 @@
 #include "common/base/limits.h"
 #include "common/cluster/moment.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
-const kj::byte kNoBytes[kWriteBytesMax] = {};
-// Stands for bytes of a known size where space is reserved before they come.
+bool cannotBeRefused(const UpdateShape& shape, bool isNew) {
+  // Room has been made along the chain, and what meets no old bytes meets no bad ones.
+  if (shape.needsFinalFormat() || shape.hole.bytes != 0) return false;
+  auto isWhole = [](BlockSpan s) {
+    return s.offset % kUnitBytes == 0 && s.bytes % kUnitBytes == 0;
+  };
+  return isNew || (shape.clearFrom % kUnitBytes == 0 && std::ranges::all_of(shape.spans, isWhole));
+}
 
 kj::Exception outcomeUnknown(BlockId block) {
   return KJ_EXCEPTION(DISCONNECTED, "the chain has moved on without this member", block);
 }
 
 }  // namespace
-
-BlockWrite Updates::writeOf(Payload& p, BlockVersion at) {
-  BlockWrite w;
-  w.block = p.block;
-  w.at = at;
-  w.offset = p.offset;
-  w.data = p.data;
-  w.sums = p.sums;
-  w.request = p.request;
-  w.clearFrom = p.clearFrom;
-  w.syncFollows = p.sync;
-  w.punch = p.punch;
-  return w;
-}
 
 Updates::Updates(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& forward,
                  BlockTurns& turns, BadBlocks& bad)
@@ -37,6 +31,7 @@ Updates::Updates(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& forwa
       forward_(forward),
       turns_(turns),
       bad_(bad),
+      space_(env, keeper, store, forward),
       tasks_(*this) {
   keeper_.onInstall([this]() { viewChanged(); });
 }
@@ -46,11 +41,6 @@ Updates::~Updates() noexcept(false) {}
 void Updates::taskFailed(kj::Exception&& e) {
   // Each update reports to who asked for it; what ends here is a defect.
   KJ_LOG(ERROR, "work on updates ended", e);
-}
-
-bool Updates::roomy() const {
-  auto space = store_.space();
-  return space.freeBytes >= store_.reserveBytes() + kRoomyBytes;
 }
 
 // --- the head ---
@@ -111,22 +101,20 @@ Task<WriteAnswer> Updates::repeated(At at, RequestId request, BlockId block) {
 Task<WriteAnswer> Updates::writeOnce(At at, kj::Own<Payload> payload) {
   auto block = payload->block;
   auto request = payload->request;
-  auto turn = co_await turns_.exclusive(block);
+  auto turn = co_await turns_.forUpdate(block, payload->base);
   auto refusal = keeper_.admitsHead(at, block.chain());
   if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
 
-  BlockVersion base;
   uint32_t length = 0;
   KJ_IF_MAYBE(stored, store_.find(block)) {
-    base = stored->at;
     length = stored->length;
     if (stored->request == request) {
       // Done before the chain moved, or before this process started.
       if (!stored->committed) {
         Pending pending(*this, block, request);
-        co_await finish(block, nullptr, base, 0, request, nullptr);
+        co_await finish(block, nullptr, stored->at, 0, request, nullptr);
       }
-      co_return WriteAnswer{Errno::OK, base.version};
+      co_return WriteAnswer{Errno::OK, stored->at.version};
     }
     if (!stored->committed)
       co_return WriteAnswer{Errno::WRONG_EPOCH, 0};  // recovery did not settle it
@@ -135,86 +123,64 @@ Task<WriteAnswer> Updates::writeOnce(At at, kj::Own<Payload> payload) {
       if (err != Errno::OK) co_return WriteAnswer{err, 0};
     }
   }
-  if (length < payload->validEnd) {
-    refusal = co_await takeLonger(block);
-    if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
-    auto now = store_.find(block).orDefault(StoredBlock());
-    base = now.at;
-    length = now.length;
-  }
+  if (!payload->hasBase() && length < payload->validEnd) refusal = co_await takeLonger(block);
+  if (refusal == Errno::OK && !payload->isPlain()) refusal = checkExtended(*payload);
+  if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
+  co_return co_await writeInTurn(at, kj::mv(payload));
+}
+
+Task<WriteAnswer> Updates::writeInTurn(At at, kj::Own<Payload> payload) {
+  auto block = payload->block;
+  auto request = payload->request;
+  auto before = store_.find(block).orDefault(StoredBlock());
   // No session can have been given that number anew. Its bytes may lie on a store that is still away, and would lose against these (H6).
   bool beforeLeap =
       leapOf(block.sequence(), kSequenceBits) < leapOf(keeper_.view().version, kVersionBits);
   if (beforeLeap && store_.find(block) == nullptr) co_return WriteAnswer{Errno::NO_BLOCK, 0};
-  BlockVersion next{at.epoch, base.version + 1};
-  auto write = writeOf(*payload, next);
-  if (!markGap(write, length, payload->validEnd)) co_return WriteAnswer{Errno::NO_BLOCK, 0};
-  refusal = co_await makeRoom(at, kj::addRef(*payload));
+  BlockVersion next{at.epoch, before.at.version + 1};
+  if (payload->hasBase())
+    payload->copiedAt = store_.find(payload->base).orDefault(StoredBlock()).at;
+  auto write = payload->writeAt(next);
+  if (payload->isPlain() && !markGap(write, before.length, payload->validEnd))
+    co_return WriteAnswer{Errno::NO_BLOCK, 0};
+  auto refusal = co_await space_.makeRoom(at.epoch, payload->shape());
   if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
   // Asked after the waits: session and epoch may have ended meanwhile.
   refusal = keeper_.admitsHead(at, block.chain());
-  if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
+  // An older successor would need room for the whole block, which nobody has reserved.
+  if (refusal == Errno::OK && !payload->isPlain() && !keeper_.isFormatFinal() &&
+      !space_.roomyFrom(block.chain(), at.epoch))
+    refusal = Errno::NOT_SUP;
+  if (refusal != Errno::OK) {
+    space_.release(block);
+    co_return WriteAnswer{refusal, 0};
+  }
 
   Pending pending(*this, block, request);
   kj::Maybe<EarlySend> early;
-  if (write.lostEnd == 0) early = sendEarly(*payload, next, base.epoch);
+  if (write.lostEnd == 0) early = sendEarly(*payload, next, before.at.epoch);
   auto err = co_await store_.apply(write);
-  reserved_[block.chain()].erase(block);
-  if (err == Errno::CORRUPT) err = co_await repairAndApply(write, payload->validEnd);
+  space_.release(block);
+  if (err == Errno::CORRUPT) err = co_await repairAndApply(write, *payload);
   if (err != Errno::OK) co_return WriteAnswer{err, 0};
   if (write.lostEnd != 0) bad_.holdsLostUnits(block);
   // If more was done here than the update says, the others get the whole block.
   kj::Maybe<kj::Own<Payload>> update;
   if (write.lostEnd == 0 && write.clearFrom == payload->clearFrom) update = kj::addRef(*payload);
   auto syncing = beginSync(*payload);
-  co_await finish(block, kj::mv(update), next, base.epoch, request, kj::mv(early));
+  co_await finish(block, kj::mv(update), next, before.at.epoch, request, kj::mv(early));
   err = co_await kj::mv(syncing);
   co_return WriteAnswer{Errno::OK, next.version,
                         err == Errno::OK && isSyncedAfter(*payload, at.epoch)};
-}
-
-Task<Errno> Updates::makeRoom(At at, kj::Own<Payload> payload) {
-  auto chain = payload->block.chain();
-  if (roomyFrom(chain, at.epoch)) co_return Errno::OK;
-  auto here = writeOf(*payload, BlockVersion{});
-  auto err = co_await store_.reserve(here);
-  if (err != Errno::OK) co_return err;
-  auto block = payload->block;
-  if (keeper_.epochOf(chain) != at.epoch) {
-    store_.unreserve(block);
-    co_return Errno::WRONG_EPOCH;
-  }
-  reserved_[chain].insert(block);
-  auto next = keeper_.view().chain(chain)->successorOf(keeper_.self());
-  KJ_IF_MAYBE(successor, next) {
-    kj::Promise<RoomAnswer> asked =
-        forward_.reserve(*successor, at.epoch, block, payload->offset,
-                         static_cast<uint32_t>(payload->data.size()), payload->clearFrom);
-    auto moved = keeper_.moved(chain, at.epoch).then([]() {
-      return RoomAnswer{Errno::WRONG_EPOCH, false};
-    });
-    auto answer = co_await asked.exclusiveJoin(kj::mv(moved));
-    if (answer.err == Errno::OK) {
-      noteRoomAfter(chain, at.epoch, answer.roomy);
-    } else {
-      if (reserved_[chain].erase(block) != 0) store_.unreserve(block);
-      // Nothing is done: the client comes again with the same or a newer view.
-      if (answer.err != Errno::NO_SPACE) co_return Errno::WRONG_EPOCH;
-    }
-    co_return answer.err;
-  }
-  co_return Errno::OK;
 }
 
 // --- all members ---
 
 kj::Maybe<Updates::EarlySend> Updates::sendEarly(Payload& payload, BlockVersion version,
                                                  uint64_t baseEpoch) {
-  // Room has been made along the chain, and what meets no old bytes meets no bad ones, so applying it here fails only with the disk:
-  // then this member leaves the chain, and those behind it are right to have it.
-  bool wholeUnits = payload.offset % kUnitBytes == 0 && payload.data.size() % kUnitBytes == 0;
-  bool meetsOld = version.version > 1 && (!wholeUnits || payload.clearFrom < payload.offset);
-  if (meetsOld) return nullptr;
+  // Applying it here may fail only with the disk: then this member leaves the chain, and those
+  // behind it are right to have it.
+  if (!cannotBeRefused(payload, version.version == 1)) return nullptr;
   auto id = payload.block.chain();
   auto next = keeper_.view().chain(id)->successorOf(keeper_.self());
   if (next == nullptr) return nullptr;
@@ -289,7 +255,9 @@ kj::Promise<Errno> Updates::beginSync(const Payload& payload) {
 
 bool Updates::isSyncedAfter(const Payload& payload, uint64_t epoch) const {
   auto chain = payload.block.chain();
-  return keeper_.epochOf(chain) == epoch && (payload.syncedAfter || successors(chain).empty());
+  return keeper_.epochOf(chain) == epoch &&
+         (payload.syncedAfter ||
+          keeper_.view().chain(chain)->successorOf(keeper_.self()) == nullptr);
 }
 
 Task<Errno> Updates::sendOn(NodeId next, kj::Maybe<kj::Own<Payload>> payload, BlockId block,
@@ -301,8 +269,8 @@ Task<Errno> Updates::sendOn(NodeId next, kj::Maybe<kj::Own<Payload>> payload, Bl
     auto answer = co_await forward_.update(next, kj::addRef(**p), step);
     (*p)->syncedAfter = answer.synced;
     bool lacks = answer.err == Errno::NO_BLOCK || answer.err == Errno::STALE;
-    if (answer.err == Errno::OK) noteRoomAfter(block.chain(), step.epoch, answer.roomy);
-    if (lacks && !syncing) {
+    if (answer.err == Errno::OK) space_.noteRoomAfter(block.chain(), step.epoch, answer.roomy);
+    if (lacks && !syncing && (*p)->isPlain()) {
       KJ_LOG(ERROR, "a serving member lacks a block's last state and gets it whole", block, next);
     }
     if (!lacks || step.first) co_return answer.err;
@@ -326,7 +294,7 @@ Task<RoomAnswer> Updates::applyOne(At at, kj::Own<Payload> payload, BlockVersion
   auto windowFrom = payload->windowFrom;
   auto refusal = co_await keeper_.caughtUp(at);
   if (refusal != Errno::OK) co_return RoomAnswer{refusal, false};
-  auto turn = co_await turns_.exclusive(block);
+  auto turn = co_await turns_.forUpdate(block, payload->base);
   refusal = keeper_.admitsReplica(at, block.chain());
   if (refusal != Errno::OK) co_return RoomAnswer{refusal, false};
 
@@ -340,7 +308,7 @@ Task<RoomAnswer> Updates::applyOne(At at, kj::Own<Payload> payload, BlockVersion
         co_await finish(block, kj::mv(payload), version, baseEpoch, request, nullptr);
       }
       noteFresh(block, version);
-      co_return RoomAnswer{Errno::OK, roomyFrom(block.chain(), at.epoch)};
+      co_return RoomAnswer{Errno::OK, space_.roomyFrom(block.chain(), at.epoch)};
     }
     BlockVersion base{baseEpoch, version.version - 1};
     bool same = stored->at == base && stored->committed && !stored->doubtful;
@@ -353,12 +321,16 @@ Task<RoomAnswer> Updates::applyOne(At at, kj::Own<Payload> payload, BlockVersion
     }
   }
   if (!there && version.version != 1) co_return RoomAnswer{Errno::NO_BLOCK, false};
+  if ((payload->needsFinalFormat() && !keeper_.isFormatFinal()) ||
+      (payload->hasBase() && intactBase(*payload).orDefault(BlockVersion()) != payload->copiedAt))
+    co_return RoomAnswer{Errno::STALE, false};
 
   Pending pending(*this, block, request);
   auto early = sendEarly(*payload, version, baseEpoch);
-  auto write = writeOf(*payload, version);
+  auto write = payload->writeAt(version);
   auto err = co_await store_.apply(kj::mv(write));
-  reserved_[block.chain()].erase(block);
+  space_.release(block);
+  if (err == Errno::CORRUPT && payload->hasBase()) bad_.found(payload->base);
   if (err == Errno::CORRUPT) err = Errno::STALE;  // the whole block mends it
   if (err != Errno::OK) co_return RoomAnswer{err, false};
   windows_.applied(request, block, version.version, windowFrom);
@@ -366,67 +338,8 @@ Task<RoomAnswer> Updates::applyOne(At at, kj::Own<Payload> payload, BlockVersion
   auto syncing = beginSync(*payload);
   co_await finish(block, kj::addRef(*payload), version, baseEpoch, request, kj::mv(early));
   err = co_await kj::mv(syncing);
-  co_return RoomAnswer{Errno::OK, roomyFrom(block.chain(), at.epoch),
+  co_return RoomAnswer{Errno::OK, space_.roomyFrom(block.chain(), at.epoch),
                        err == Errno::OK && isSyncedAfter(*payload, at.epoch)};
-}
-
-std::vector<NodeId> Updates::successors(ChainId chain) const {
-  auto info = keeper_.view().chain(chain);
-  auto path = info == nullptr ? std::vector<NodeId>() : info->pathFrom(keeper_.self());
-  if (!path.empty()) path.erase(path.begin());
-  return path;
-}
-
-bool Updates::roomyFrom(ChainId chain, uint64_t epoch) {
-  if (keeper_.epochOf(chain) != epoch) return false;
-  for (auto node : successors(chain)) {
-    if (roomyUntilMs_[node] <= env_.clock.bootMs()) return false;
-  }
-  return roomy();
-}
-
-void Updates::noteRoomAfter(ChainId chain, uint64_t epoch, bool roomy) {
-  if (keeper_.epochOf(chain) != epoch) return;
-  // Not for longer: while nothing is written, others may fill their disks.
-  for (auto node : successors(chain))
-    roomyUntilMs_[node] = roomy ? env_.clock.bootMs() + kRoomyForMs : 0;
-}
-
-kj::Promise<RoomAnswer> Updates::reserve(At at, BlockId block, uint32_t offset, uint32_t bytes,
-                                         uint32_t clearFrom) {
-  kj::Promise<RoomAnswer> work = reserveOne(at, block, offset, bytes, clearFrom);
-  return work;
-}
-
-Task<RoomAnswer> Updates::reserveOne(At at, BlockId block, uint32_t offset, uint32_t bytes,
-                                     uint32_t clearFrom) {
-  auto id = block.chain();
-  auto refusal = co_await keeper_.caughtUp(at);
-  if (refusal == Errno::OK) refusal = keeper_.admitsReplica(at, id);
-  if (refusal != Errno::OK) co_return RoomAnswer{refusal, false};
-  BlockWrite w;
-  w.block = block;
-  w.offset = offset;
-  w.data = kj::arrayPtr(kNoBytes, bytes);
-  w.clearFrom = clearFrom;
-  auto err = co_await store_.reserve(w);
-  if (err != Errno::OK) co_return RoomAnswer{err, false};
-  if (keeper_.epochOf(id) != at.epoch) {
-    store_.unreserve(block);
-    co_return RoomAnswer{Errno::WRONG_EPOCH, false};
-  }
-  reserved_[id].insert(block);
-  auto next = keeper_.view().chain(id)->successorOf(keeper_.self());
-  KJ_IF_MAYBE(successor, next) {
-    auto answer = co_await forward_.reserve(*successor, at.epoch, block, offset, bytes, clearFrom);
-    if (answer.err == Errno::OK) {
-      noteRoomAfter(id, at.epoch, answer.roomy);
-    } else if (reserved_[id].erase(block) != 0) {
-      store_.unreserve(block);
-    }
-    co_return RoomAnswer{answer.err, answer.roomy && roomy()};
-  }
-  co_return RoomAnswer{Errno::OK, roomy()};
 }
 
 // --- the view ---
@@ -439,11 +352,7 @@ void Updates::viewChanged() {
     if (epochs_[id] == epoch) continue;
     epochs_[id] = epoch;
     fresh_.erase(id);
-    auto reserved = reserved_.find(id);
-    if (reserved != reserved_.end()) {
-      for (auto block : reserved->second) store_.unreserve(block);
-      reserved_.erase(reserved);
-    }
+    space_.releaseAll(id);
     for (auto it = incoming_.begin(); it != incoming_.end();) {
       it = it->first.chain() == id ? incoming_.erase(it) : std::next(it);
     }

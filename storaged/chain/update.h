@@ -5,11 +5,8 @@
 // forward to the successor and wait; commit; answer. It is answered when every member after this one
 // has it, and one update of a block is under way at a time.
 //
-// Space (C8). The head reserves along the chain (BlockReplica.reserve goes down the chain, and back)
-// before it applies, so NO_SPACE is said before any member has applied anything. The step is left
-// out while every member has said lately, in any chain, that it has kRoomyBytes free: more than all
-// heads can have in flight here. Should a member be full in spite of that, the update is not given
-// up: it is tried again until there is room there or the chain has moved on.
+// Should a member be full in spite of ChainSpace, the update is not given up: it is tried again until
+// there is room there or the chain has moved on.
 //
 // Epoch changes (C2). What is applied and not committed keeps its turn, is sent to the new successor
 // under the new epoch with the epoch of its own, or committed if there is none. So it goes before
@@ -20,11 +17,13 @@
 //   1. A block is uncommitted in the store of a serving member only while somebody has its turn.
 //   2. `pending_` names exactly the updates that are applied here and not committed, and whose chain
 //      this member has not lost.
-//   3. An update is applied at a member only on the same base as at its predecessor.
+//   3. An update is applied at a member only to the same version as at its predecessor, and copies
+//      the same version of its base. Any other member gets the whole block.
 
 #include "storaged/block/block_store.h"
 #include "storaged/chain/bad_blocks.h"
 #include "storaged/chain/block_turns.h"
+#include "storaged/chain/chain_space.h"
 #include "storaged/chain/forward.h"
 #include "storaged/chain/request_windows.h"
 #include "storaged/chain/view_keeper.h"
@@ -53,11 +52,10 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   // At the head. REQUIRES: sums compared, fields within bounds, room in memory. Refusals: WRONG_EPOCH,
   // NOT_LIVE, WRONG_CLUSTER, NO_SPACE: nothing is done; STALE: below the window; CORRUPT: its old
   // bytes cannot be repaired yet; NO_BLOCK: lost and good bytes would have to share a unit (B5).
+  // NOT_SUP: it is not plain and nothing is done; see StorageDaemon.update.
   // DISCONNECTED is thrown if the outcome is unknown: repeat it.
   kj::Promise<RoomAnswer> apply(At at, kj::Own<Payload> payload, BlockVersion version,
                                 uint64_t baseEpoch);
-  kj::Promise<RoomAnswer> reserve(At at, BlockId block, uint32_t offset, uint32_t bytes,
-                                  uint32_t clearFrom);
   kj::Promise<Errno> install(At at, kj::Own<InstallPiece> piece);
   kj::Promise<Errno> remove(At at, kj::Array<BlockId> blocks);
   // Extra ones, found by the predecessor during resync.
@@ -67,8 +65,7 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   kj::Promise<void> noneOfTheDead();
   // Resolves when no update of a session that is not live in the present view is uncommitted here
   // (C3).
-  bool roomyFrom(ChainId chain, uint64_t epoch);
-  // This member and all after it in that epoch have kRoomyBytes free, as last heard.
+  ChainSpace& space() { return space_; }
   size_t pendingCount() const { return pending_.size(); }
   bool isBlocked() const { return blocked_ != 0; }  // one of them, by a read-only chain (C13)
   uint64_t committedCount() const { return committed_; }
@@ -76,10 +73,6 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   uint64_t wholeBlockCount() const { return wholeBlocks_; }
 
  private:
-  static BlockWrite writeOf(Payload& p, BlockVersion at);
-  bool roomy() const;
-  std::vector<NodeId> successors(ChainId chain) const;
-  void noteRoomAfter(ChainId chain, uint64_t epoch, bool roomy);
   struct Incoming : kj::Refcounted {
     uint64_t epoch = 0;  // of the chain
     BlockVersion at;
@@ -90,21 +83,20 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   class Pending;  // an entry of pending_, for as long as it lives
 
   Task<WriteAnswer> writeOnce(At at, kj::Own<Payload> payload);
+  Task<WriteAnswer> writeInTurn(At at, kj::Own<Payload> payload);
   Task<void> ended(RequestId request, kj::Promise<WriteAnswer> answer);
   Task<WriteAnswer> repeated(At at, RequestId request, BlockId block);
   Task<RoomAnswer> applyOne(At at, kj::Own<Payload> payload, BlockVersion version,
                             uint64_t baseEpoch);
-  Task<RoomAnswer> reserveOne(At at, BlockId block, uint32_t offset, uint32_t bytes,
-                              uint32_t clearFrom);
   Task<Errno> installPiece(At at, kj::Own<InstallPiece> piece);
   Task<Errno> finishInstall(At at, kj::Own<InstallPiece> piece, kj::Own<Incoming> incoming);
   Task<Errno> removeAll(At at, kj::Array<BlockId> blocks);
-  Task<Errno> makeRoom(At at, kj::Own<Payload> payload);
 
-  // update_loss.cc, at the head and in the block's turn. The references live in writeOnce().
+  // update_loss.cc, at the head and in the block's turn. The references live in writeInTurn().
+  Errno checkExtended(const Payload& payload);  // one that is not plain. NOT_SUP
   Task<Errno> takeLonger(BlockId block);  // from a serving member that has more of it
   static bool markGap(BlockWrite& write, uint32_t length, uint32_t validEnd);  // false: refused
-  Task<Errno> repairAndApply(BlockWrite& write, uint32_t validEnd);
+  Task<Errno> repairAndApply(BlockWrite& write, const Payload& payload);
 
   struct EarlySend {
     // An update is forwarded while it is applied here, where that is right: its first try, made in that epoch.
@@ -118,6 +110,7 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   bool isSyncedAfter(const Payload& payload, uint64_t epoch) const;  // at all later members
   Task<Errno> sendOn(NodeId next, kj::Maybe<kj::Own<Payload>> payload, BlockId block,
                      Forward::Step step, UnitSet lost);
+  kj::Maybe<BlockVersion> intactBase(const UpdateShape& shape);  // null: it cannot be copied here
   void viewChanged();
   void noteFresh(BlockId block, BlockVersion at);
   bool overtaken(BlockId block, BlockVersion at);
@@ -129,13 +122,12 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   Forward& forward_;
   BlockTurns& turns_;
   BadBlocks& bad_;
+  ChainSpace space_;
 
   std::map<BlockId, RequestId> pending_;
   Signal pendingLess_;
   size_t blocked_ = 0;
-  std::map<NodeId, uint64_t> roomyUntilMs_;  // of stores that come after this one in some chain
   std::map<ChainId, uint64_t> epochs_;  // as of the last view, to see chains move
-  std::map<ChainId, std::set<BlockId>> reserved_;  // and not applied yet
   std::map<BlockId, kj::Own<Incoming>> incoming_;
   std::map<ChainId, std::map<BlockId, BlockVersion>> fresh_;
   // Live updates in the present epoch of chains in which this member is syncing: a delayed piece of

@@ -3,7 +3,30 @@
 #include "common/base/checksum.h"
 #include "storaged/chain/update.h"
 
+#include <algorithm>
+
 namespace dfs {
+
+kj::Maybe<BlockVersion> Updates::intactBase(const UpdateShape& shape) {
+  auto base = store_.find(shape.base).orDefault(StoredBlock());
+  if (!base.committed || base.doubtful || base.length < shape.clearFrom) return nullptr;
+  auto sums = store_.sums(shape.base, 0, unitsUpTo(shape.clearFrom));
+  if (bad_.all().contains(shape.base) || std::ranges::count(sums, kLostSum) != 0) return nullptr;
+  return base.at;
+}
+
+Errno Updates::checkExtended(const Payload& payload) {
+  if (payload.needsFinalFormat() && !keeper_.isFormatFinal()) return Errno::NOT_SUP;
+  bool isPossible = false;
+  KJ_IF_MAYBE(stored, store_.find(payload.block)) {
+    isPossible = !payload.hasBase() && stored->length >= payload.validEnd;
+  } else if (payload.hasBase()) {
+    isPossible = intactBase(payload) != nullptr;
+  } else {
+    isPossible = payload.validEnd == 0 && payload.end() != 0;
+  }
+  return isPossible ? Errno::OK : Errno::NOT_SUP;
+}
 
 Task<Errno> Updates::takeLonger(BlockId block) {
   auto members = keeper_.view().chain(block.chain())->members;
@@ -29,7 +52,12 @@ bool Updates::markGap(BlockWrite& write, uint32_t length, uint32_t validEnd) {
   return length % kUnitBytes == 0 && write.lostEnd <= write.offset / kUnitBytes;
 }
 
-Task<Errno> Updates::repairAndApply(BlockWrite& write, uint32_t validEnd) {
+Task<Errno> Updates::repairAndApply(BlockWrite& write, const Payload& payload) {
+  if (!payload.isPlain()) {
+    bad_.found(payload.hasBase() ? payload.base : payload.block);
+    co_return Errno::NOT_SUP;
+  }
+  auto validEnd = payload.validEnd;
   auto repaired = co_await bad_.repairInTurn(write.block);
   if (repaired.err != Errno::OK) co_return Errno::CORRUPT;
   // The rest of the row's last unit means nothing, so it need not be readable.

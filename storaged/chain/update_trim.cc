@@ -20,22 +20,20 @@ Task<Errno> Updates::trim(At at, BlockId block, BlockVersion expected, uint32_t 
   auto last = co_await store_.read(block, length - kUnitBytes, kUnitBytes);
   if (last.err() == Errno::CORRUPT) bad_.found(block);
   if (!last.ok()) co_return last.err();
-  auto payload = kj::refcounted<Payload>();
-  payload->block = block;
-  payload->offset = length - kUnitBytes;
+  auto payload =
+      kj::refcounted<Payload>(UpdateShape{block, {{length - kUnitBytes, kUnitBytes}}, length});
   payload->data = last->data;
   payload->sums = kj::mv(last->sums);
   payload->request = stored.request;
-  payload->clearFrom = length;
   payload->kept = keep(kj::mv(last->data));
-  err = co_await makeRoom(at, kj::addRef(*payload));
+  err = co_await space_.makeRoom(at.epoch, payload->shape());
   if (err == Errno::OK) err = keeper_.admitsHead(at, block.chain());
   if (err != Errno::OK) co_return err;
 
   BlockVersion next{expected.epoch, expected.version + 1};
   Pending pending(*this, block, stored.request);
-  err = co_await store_.apply(writeOf(*payload, next));
-  reserved_[block.chain()].erase(block);
+  err = co_await store_.apply(payload->writeAt(next));
+  space_.release(block);
   if (err != Errno::OK) co_return err;
   co_await finish(block, kj::mv(payload), next, expected.epoch, stored.request, nullptr);
   co_return Errno::OK;

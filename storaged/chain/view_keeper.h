@@ -11,6 +11,7 @@
 #include "common/async/task.h"
 #include "common/async/waiting.h"
 #include "common/base/env.h"
+#include "common/cluster/versions.h"
 #include "common/cluster/view.h"
 
 #include <rpc-schema/storage.capnp.h>
@@ -50,6 +51,8 @@ class ViewKeeper {
 
   const View& view() const { return view_; }
   NodeId self() const { return self_; }
+  bool isFormatFinal() const { return view_.format >= kNameStoreFormatOfSharedUnits; }
+  // Units may be shared and preallocated: no older release will open this store again.
   bool mayServe() const;
   kj::Promise<void> changed() { return changed_.next(); }
   // The next installed view, or the end of a recovery.

@@ -11,8 +11,6 @@ namespace {
 using ReadContext =
     capnp::CallContext<schema::StorageDaemon::ReadParams, schema::StorageDaemon::ReadResults>;
 using WriteContext = capnp::CallContext<schema::Write, schema::Written>;
-using WriteSmallContext = capnp::CallContext<schema::StorageDaemon::WriteSmallParams,
-                                             schema::StorageDaemon::WriteSmallResults>;
 using ReadSmallContext = capnp::CallContext<schema::StorageDaemon::ReadSmallParams,
                                             schema::StorageDaemon::ReadSmallResults>;
 using SyncContext =
@@ -53,10 +51,7 @@ Errno checkWrite(const At& at, Payload& p) {
   // The cheap refusals, in one place.
   if (!at.session) return Errno::NOT_LIVE;
   if (p.request.client != at.session.value || p.request.sequence == 0) return Errno::INVAL;
-  if (!p.block.chain() || p.windowFrom > p.request.sequence) return Errno::INVAL;
-  if (p.data.size() == 0 || p.data.size() > kWriteBytesMax) return Errno::INVAL;
-  if (p.offset > kBlockBytes - p.data.size() || p.clearFrom > kBlockBytes) return Errno::TOO_LARGE;
-  return sumsMatch(p.offset, p.data, p.sums.asPtr()) ? Errno::OK : Errno::CORRUPT;
+  return p.windowFrom > p.request.sequence ? Errno::INVAL : p.verify();
 }
 
 kj::Exception noLongerEntitled() {
@@ -104,13 +99,15 @@ void answerWrite(AccessParts& parts, schema::Write::Reader write, WriteAnswer an
     ++parts.counts.refused;
     return;
   }
-  ChainId chain = BlockId(write.getUpdate().getBlock()).chain();
+  BlockId block(write.getUpdate().getBlock());
+  auto chain = block.chain();
   ++parts.counts.writes;
   parts.counts.writeBytes += write.getUpdate().getData().size();
   results.setVersion(answer.version);
   results.setSynced(answer.synced);
   parts.counts.syncs += answer.synced;
-  results.setRoomy(parts.updates.roomyFrom(chain, write.getAt().getEpoch()));
+  results.setAllocated(1 + parts.store.allocated(block).count());
+  results.setRoomy(parts.updates.space().roomyFrom(chain, write.getAt().getEpoch()));
   fillStamps(parts, *parts.keeper.view().chain(chain), results);
 }
 
@@ -119,7 +116,7 @@ Task<void> writeOne(AccessParts* parts, WriteContext context) {
   RequestTimer timer(parts->env.clock, parts->counts.writeTimes);
   auto params = context.getParams();
   auto at = fromWire(params.getAt());
-  auto payload = payloadOf(params.getUpdate(), keep(context));
+  auto payload = payloadOf(params.getUpdate(), UpdateFields::PLAIN, keep(context));
   WriteAnswer answer{checkWrite(at, *payload), 0};
   kj::Own<Admission::Room> room;
   if (answer.err == Errno::OK) {
@@ -130,21 +127,27 @@ Task<void> writeOne(AccessParts* parts, WriteContext context) {
   answerWrite(*parts, params, answer, context.getResults(capnp::MessageSize{64, 0}));
 }
 
-Task<void> writeSmallAll(AccessParts* parts, WriteSmallContext context) {
+template <typename Context>
+Task<void> writeAll(AccessParts* parts, Context context, UpdateFields fields) {
   RequestTimer timer(parts->env.clock, parts->counts.writeTimes);
   auto writes = context.getParams().getWrites();
-  uint64_t bytes = 0;
-  for (auto write : writes) bytes += write.getUpdate().getData().size();
-  if (bytes == 0 || bytes > kWriteBytesMax) {
+  uint64_t bytes = 0, spans = 0;
+  for (auto write : writes) {
+    bytes += write.getUpdate().getData().size();
+    spans += kj::max(write.getUpdate().getSpans().size(), 1U);
+  }
+  if (writes.size() > kBlockWindow || bytes > kWriteBytesMax) {
     ++parts->counts.refused;
     co_return;
   }
   // For all at once, until all are answered: as long as their message lies here.
-  auto room = co_await parts->admission.reserve(bytes);
+  // However short, a span may take a unit of memory and disk.
+  auto weight = std::clamp<uint64_t>(spans * kUnitBytes, bytes, kAdmissionBytesMax);
+  auto room = co_await parts->admission.reserve(weight);
   auto works = kj::heapArrayBuilder<kj::Promise<WriteAnswer>>(writes.size());
   for (auto write : writes) {
     auto at = fromWire(write.getAt());
-    auto payload = payloadOf(write.getUpdate(), keep(context));
+    auto payload = payloadOf(write.getUpdate(), fields, keep(context));
     auto refusal = checkWrite(at, *payload);
     if (refusal != Errno::OK) {
       works.add(WriteAnswer{refusal, 0});
@@ -238,6 +241,7 @@ Task<void> readOne(AccessParts* parts, ReadContext context) {
       context.getResults(capnp::MessageSize{bytes.data.size() / 8 + bytes.sums.size() + 32, 0});
   if (params.getMap()) {
     results.setFilled(bytes.data);
+    results.setAllocated(toBitmap(parts->store.allocated(block)));
     tellLostUnits(parts->bad.stillBad(block), results);
   } else {
     results.setData(bytes.data);
@@ -344,7 +348,15 @@ kj::Promise<void> BlockAccess::read(ReadContext context) {
 }
 
 kj::Promise<void> BlockAccess::writeSmall(WriteSmallContext context) {
-  return calls_->run([this, context]() -> kj::Promise<void> { return writeSmallAll(&parts_, context); });
+  return calls_->run([this, context]() -> kj::Promise<void> {
+    return writeAll(&parts_, context, UpdateFields::PLAIN);
+  });
+}
+
+kj::Promise<void> BlockAccess::update(UpdateContext context) {
+  return calls_->run([this, context]() -> kj::Promise<void> {
+    return writeAll(&parts_, context, UpdateFields::ALL);
+  });
 }
 
 kj::Promise<void> BlockAccess::readSmall(ReadSmallContext context) {

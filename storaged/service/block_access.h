@@ -54,6 +54,7 @@ class BlockAccess final : public schema::StorageDaemon::Server {
   kj::Promise<void> sync(SyncContext context) override;
   kj::Promise<void> readSmall(ReadSmallContext context) override;
   kj::Promise<void> writeSmall(WriteSmallContext context) override;
+  kj::Promise<void> update(UpdateContext context) override;
 
  private:
   AccessParts& parts_;

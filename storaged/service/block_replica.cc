@@ -8,7 +8,6 @@ namespace {
 
 using S = schema::BlockReplica;
 using ApplyContext = capnp::CallContext<schema::Apply, schema::Applied>;
-using ApplySmallContext = capnp::CallContext<S::ApplySmallParams, S::ApplySmallResults>;
 using InstallContext = capnp::CallContext<S::InstallParams, S::InstallResults>;
 using InventoryContext = capnp::CallContext<S::InventoryParams, S::InventoryResults>;
 using RemoveContext = capnp::CallContext<S::RemoveParams, S::RemoveResults>;
@@ -28,16 +27,14 @@ template <typename Results> void stampSelf(AccessParts& parts, ChainId chain, Re
 }
 
 Errno checkApply(schema::Apply::Reader apply, Payload& p) {
-  bool bad = p.data.size() == 0 || p.data.size() > kWriteBytesMax ||
-             p.offset > kBlockBytes - p.data.size() || p.clearFrom > kBlockBytes ||
-             apply.getVersion() == 0 || !p.block.chain();
-  if (bad) return Errno::INVAL;
-  return sumsMatch(p.offset, p.data, p.sums.asPtr()) ? Errno::OK : Errno::CORRUPT;
+  bool badCopy = p.hasBase() && (apply.getVersion() != 1 || p.copiedAt.version == 0);
+  return badCopy || apply.getVersion() == 0 ? Errno::INVAL : p.verify();
 }
 
 kj::Promise<RoomAnswer> applyOne(AccessParts& parts, schema::Apply::Reader apply,
-                                 kj::Own<Kept> kept) {
-  auto payload = payloadOf(apply.getUpdate(), kj::mv(kept));
+                                 UpdateFields fields, kj::Own<Kept> kept) {
+  auto payload = payloadOf(apply.getUpdate(), fields, kj::mv(kept));
+  payload->copiedAt = {apply.getCopiedEpoch(), apply.getCopiedVersion()};
   auto refusal = checkApply(apply, *payload);
   if (refusal != Errno::OK) return RoomAnswer{refusal, false};
   BlockVersion version{apply.getEpoch(), apply.getVersion()};
@@ -56,15 +53,16 @@ void answerApply(AccessParts& parts, schema::Apply::Reader apply, RoomAnswer ans
 
 Task<void> applyAlone(AccessParts* parts, ApplyContext context) {
   auto params = context.getParams();
-  auto answer = co_await applyOne(*parts, params, keep(context));
+  auto answer = co_await applyOne(*parts, params, UpdateFields::PLAIN, keep(context));
   answerApply(*parts, params, answer, context.getResults());
 }
 
-Task<void> applySmallAll(AccessParts* parts, ApplySmallContext context) {
+template <typename Context>
+Task<void> applyAll(AccessParts* parts, Context context, UpdateFields fields) {
   auto updates = context.getParams().getUpdates();
   auto works = kj::heapArrayBuilder<kj::Promise<RoomAnswer>>(updates.size());
   for (auto update : updates) {
-    auto work = applyOne(*parts, update, keep(context));
+    auto work = applyOne(*parts, update, fields, keep(context));
     works.add(work.catch_([](kj::Exception&&) { return RoomAnswer{Errno::AGAIN, false}; }));
   }
   auto answers = co_await kj::joinPromises(works.finish());
@@ -243,16 +241,14 @@ Task<void> syncedOne(AccessParts* parts, SyncedContext context) {
 Task<void> reserveOne(AccessParts* parts, ReserveContext context) {
   auto params = context.getParams();
   auto at = fromWire(params.getAt());
-  BlockId block(params.getBlock());
-  bool bad = !block.chain() || params.getBytes() == 0 || params.getBytes() > kWriteBytesMax ||
-             params.getOffset() > kBlockBytes - params.getBytes() ||
-             params.getClearFrom() > kBlockBytes;
-  if (bad) {
+  UpdateShape shape{
+      BlockId(params.getBlock()), {{params.getOffset(), params.getBytes()}}, params.getClearFrom()};
+  if (params.hasUpdate()) shape = shapeOf(params.getUpdate(), 0, UpdateFields::ALL);
+  if (shape.check() != Errno::OK) {
     context.getResults().setErr(Errno::INVAL);
     co_return;
   }
-  auto answer = co_await parts->updates.reserve(at, block, params.getOffset(), params.getBytes(),
-                                                params.getClearFrom());
+  auto answer = co_await parts->updates.space().reserve(at, kj::mv(shape));
   context.getResults().setErr(answer.err);
   context.getResults().setRoomy(answer.roomy);
 }
@@ -274,8 +270,14 @@ kj::Promise<void> BlockReplica::apply(ApplyContext context) {
       [this, context]() -> kj::Promise<void> { return applyAlone(&parts_, context); });
 }
 kj::Promise<void> BlockReplica::applySmall(ApplySmallContext context) {
-  return calls_->run(
-      [this, context]() -> kj::Promise<void> { return applySmallAll(&parts_, context); });
+  return calls_->run([this, context]() -> kj::Promise<void> {
+    return applyAll(&parts_, context, UpdateFields::PLAIN);
+  });
+}
+kj::Promise<void> BlockReplica::applyUpdates(ApplyUpdatesContext context) {
+  return calls_->run([this, context]() -> kj::Promise<void> {
+    return applyAll(&parts_, context, UpdateFields::ALL);
+  });
 }
 kj::Promise<void> BlockReplica::install(InstallContext context) {
   return calls_->run(

@@ -14,6 +14,7 @@ class BlockReplica final : public schema::BlockReplica::Server {
 
   kj::Promise<void> apply(ApplyContext context) override;
   kj::Promise<void> applySmall(ApplySmallContext context) override;
+  kj::Promise<void> applyUpdates(ApplyUpdatesContext context) override;
   kj::Promise<void> install(InstallContext context) override;
   kj::Promise<void> inventory(InventoryContext context) override;
   kj::Promise<void> remove(RemoveContext context) override;

@@ -10,6 +10,25 @@ void clearUnitsFrom(capnp::Data::Builder bits, uint64_t bytes) {
     bits[unit / 8] &= ~(1 << unit % 8);
 }
 
+uint64_t sessionOfAll(capnp::List<schema::Write>::Reader writes) {
+  // 0 if they differ.
+  auto session = writes[0].getAt().getSession();
+  for (auto write : writes) {
+    if (write.getAt().getSession() != session) return 0;
+  }
+  return session;
+}
+
+std::vector<BlockRights::Need> needsOfAll(capnp::List<schema::Write>::Reader writes) {
+  std::vector<BlockRights::Need> needs;
+  for (auto write : writes) {
+    auto update = write.getUpdate();
+    needs.push_back({BlockId(update.getBlock()), 0, true});
+    if (update.getBase() != 0) needs.push_back({BlockId(update.getBase()), update.getClearFrom()});
+  }
+  return needs;
+}
+
 }  // namespace
 
 kj::Promise<void> RestrictedAccess::guarded(uint64_t session, std::vector<BlockRights::Need> needs,
@@ -40,6 +59,7 @@ kj::Promise<void> RestrictedAccess::read(ReadContext context) {
         if (!isMap) return inner_.read(context);
         return inner_.read(context).then([context, validEnd]() mutable {
           clearUnitsFrom(context.getResults().getFilled(), validEnd);
+          clearUnitsFrom(context.getResults().getAllocated(), validEnd);
         });
       },
       [context](Errno err) mutable {
@@ -82,15 +102,23 @@ kj::Promise<void> RestrictedAccess::writeSmall(WriteSmallContext context) {
     // The client repeats each by write(), which says why.
     for (auto written : context.getResults().initWritten(count)) written.setErr(Errno::AGAIN);
   };
-  auto session = writes[0].getAt().getSession();
-  std::vector<BlockRights::Need> needs;
-  for (auto write : writes) {
-    if (write.getAt().getSession() != session) session = 0;
-    needs.push_back({BlockId(write.getUpdate().getBlock()), 0, true});
-  }
   return guarded(
-      session, kj::mv(needs), [this, context]() { return inner_.writeSmall(context); },
-      kj::mv(refuse));
+      sessionOfAll(writes), needsOfAll(writes),
+      [this, context]() { return inner_.writeSmall(context); }, kj::mv(refuse));
+}
+
+kj::Promise<void> RestrictedAccess::update(UpdateContext context) {
+  auto writes = context.getParams().getWrites();
+  if (writes.size() == 0 || writes.size() > kBlocksPerQuestionMax) return kj::READY_NOW;
+  auto refuse = [context, writes](Errno err) mutable {
+    // Of several, the client repeats each alone. A base that is denied looks like an absent one.
+    if (writes.size() > 1) err = Errno::AGAIN;
+    if (err == Errno::ACCESS && writes[0].getUpdate().getBase() != 0) err = Errno::NOT_SUP;
+    for (auto written : context.getResults().initWritten(writes.size())) written.setErr(err);
+  };
+  return guarded(
+      sessionOfAll(writes), needsOfAll(writes),
+      [this, context]() { return inner_.update(context); }, kj::mv(refuse));
 }
 
 }  // namespace dfs

@@ -3,7 +3,7 @@
 // disk outlives a process: dropping the store is kill -9.
 //
 // Thread: the loop's. Owner: the test. Each call takes a little virtual time, so that others come in
-// between.
+// between. A block that has a base is a full copy of it: no units are shared.
 
 #include "common/base/checksum.h"
 #include "storaged/block/block_store.h"
@@ -21,6 +21,7 @@ struct MemoryBlocks {
     std::string bytes;
     bool synced = false;
     bool bad = false;  // reads are CORRUPT
+    UnitSet allocated;
   };
   std::map<BlockId, Block> blocks;
   std::set<BlockId> reserved;
@@ -30,6 +31,7 @@ struct MemoryBlocks {
   uint64_t applyMs = 0;  // that each takes longer
   uint64_t syncs = 0;
   bool failed = false;
+  bool isFormatFinal = false;
 
   uint64_t used() const { return (blocks.size() + reserved.size()) * uint64_t(kBlockBytes); }
 };
@@ -61,20 +63,19 @@ class MemoryBlockStore final : public BlockStore {
       disk_->reserved.erase(write.block);
       bool need = disk_->blocks.count(write.block) == 0;
       if (need && disk_->used() + kBlockBytes > disk_->capacity) return Errno::NO_SPACE;
+      bool copies = write.base != BlockId();
+      if (copies && find(write.base) == nullptr) return Errno::NO_BLOCK;
+      KJ_REQUIRE(!copies || (need && disk_->isFormatFinal));
+      auto spans = write.spans;
+      if (spans.empty() && write.data.size() != 0)
+        spans.push_back({write.offset, static_cast<uint32_t>(write.data.size())});
+      auto& old = disk_->blocks[copies ? write.base : write.block];
+      for (auto span : spans) {
+        if (old.bad && unitsTouchedBy(span) != unitsCoveredBy(span)) return Errno::CORRUPT;
+      }
       auto& b = disk_->blocks[write.block];
-      bool part = write.offset % kUnitBytes != 0 || write.data.size() % kUnitBytes != 0;
-      if (b.bad && part) return Errno::CORRUPT;
-      if (write.clearFrom < b.bytes.size()) {
-        for (size_t i = write.clearFrom; i < b.bytes.size() && i < write.offset; ++i) {
-          b.bytes[i] = 0;
-        }
-      }
-      if (b.bytes.size() < write.offset + write.data.size()) {
-        b.bytes.resize(write.offset + write.data.size());
-      }
-      for (size_t i = 0; i < write.data.size(); ++i) {
-        b.bytes[write.offset + i] = static_cast<char>(write.data[i]);
-      }
+      if (copies) b = old;
+      edit(b, write, spans);
       b.bad = b.bad || write.lostEnd != 0;
       b.state.at = write.at;
       b.state.committed = false;
@@ -110,14 +111,15 @@ class MemoryBlockStore final : public BlockStore {
   Outcome<kj::Array<kj::byte>> filled(BlockId block) override {
     auto it = disk_->blocks.find(block);
     if (it == disk_->blocks.end()) return Errno::NO_BLOCK;
-    auto& all = it->second.bytes;
-    auto bits = kj::heapArray<kj::byte>(kUnitsPerBlock / 8);
-    memset(bits.begin(), 0, bits.size());
-    for (size_t i = 0; i < all.size(); ++i) {
-      if (all[i] != 0) bits[i / kUnitBytes / 8] |= 1 << i / kUnitBytes % 8;
-    }
-    return kj::mv(bits);
+    return toBitmap(filledIn(it->second.bytes));
   }
+  UnitSet allocated(BlockId block) override {
+    auto it = disk_->blocks.find(block);
+    return it == disk_->blocks.end() ? UnitSet() : it->second.allocated;
+  }
+  std::vector<SharedUnits> sharing(BlockId block) override { return {}; }
+  uint64_t position(BlockId block) override { return block.value; }
+  void finalizeFormat() override { disk_->isFormatFinal = true; }
   kj::Promise<Errno> sync() override {
     std::set<BlockId> now;
     for (auto& b : disk_->blocks) now.insert(b.first);
@@ -196,6 +198,11 @@ class MemoryBlockStore final : public BlockStore {
   class Install final : public BlockInstall {
    public:
     Install(MemoryBlockStore& store, BlockId block) : store_(store), block_(block) {}
+    kj::Promise<UnitSet> share(std::vector<SharedUnits> offers) override { return UnitSet(); }
+    kj::Promise<Errno> allocate(UnitSet units) override {
+      allocated_ = units;
+      return store_.soon(Errno::OK);
+    }
     kj::Promise<Errno> write(uint32_t offset, Bytes data,
                              kj::ArrayPtr<const uint64_t> sums) override {
       for (auto sum : sums) lost_ = lost_ || sum == kLostSum;
@@ -208,6 +215,7 @@ class MemoryBlockStore final : public BlockStore {
       bytes_.resize(length);
       auto& b = store_.disk_->blocks[block_];
       b.bytes = bytes_;
+      b.allocated = allocated_ | filledIn(bytes_);
       b.state = {at, committed, false, length, request};
       b.synced = false;
       b.bad = lost_;
@@ -219,8 +227,37 @@ class MemoryBlockStore final : public BlockStore {
     MemoryBlockStore& store_;
     const BlockId block_;
     std::string bytes_;
+    UnitSet allocated_;
     bool lost_ = false;
   };
+
+  static UnitSet filledIn(const std::string& bytes) {
+    UnitSet units;
+    for (auto at = bytes.find_first_not_of('\0'); at != std::string::npos;) {
+      units.set(at / kUnitBytes);
+      at = bytes.find_first_not_of('\0', (at / kUnitBytes + 1) * kUnitBytes);
+    }
+    return units;
+  }
+  static void edit(MemoryBlocks::Block& b, const BlockWrite& write,
+                   const std::vector<BlockSpan>& spans) {
+    if (write.clearFrom < b.bytes.size()) b.bytes.resize(write.clearFrom);
+    b.allocated &= unitRange(0, unitsUpTo(write.clearFrom));
+    for (size_t i = write.hole.offset; i < write.hole.end() && i < b.bytes.size(); ++i)
+      b.bytes[i] = 0;
+    auto punched = unitsTouchedBy(write.hole);
+    if (punched.any()) b.allocated &= ~punched | filledIn(b.bytes);
+    auto next = write.data.begin();
+    for (auto span : spans) {
+      if (b.bytes.size() < span.end()) b.bytes.resize(span.end());
+      memcpy(&b.bytes[span.offset], next, span.bytes);
+      next += span.bytes;
+      b.allocated |= unitsTouchedBy(span);
+      if (write.punch) b.allocated &= ~unitsTouchedBy(span) | filledIn(b.bytes);
+    }
+    if (b.bytes.size() < write.allocate.end()) b.bytes.resize(write.allocate.end());
+    b.allocated |= unitsTouchedBy(write.allocate);
+  }
 
   kj::Promise<void> delay() {
     return env_.clock.timer().afterDelay((10 + env_.random.below(200)) * kj::MICROSECONDS);
