@@ -92,10 +92,8 @@ Client::Client(Env& env, VfsOptions options)
       journals_(files_, flusher_, tasks_, journalBudget_, options_.recoversWork),
       blocks_(env_, session_, storage_, kernel_, oplog_, metadata_, ranges_, credits_, files_),
       zeros_(storage_, journals_, blocks_),
-      batcher_(files_, blocks_, tasks_),
       splitAppends_(session_.clock(), kernel_, tasks_),
-      writer_(session_, files_, leases_, privileges_, journals_, blocks_, batcher_, splitAppends_,
-              tasks_),
+      writer_(session_, files_, leases_, privileges_, journals_, blocks_, splitAppends_, tasks_),
       allocator_(metadata_, leases_, attributes_, truncator_, privileges_, journals_, blocks_,
                  zeros_, tasks_),
       copier_(session_, leases_, reader_, privileges_, writer_, tasks_),
@@ -131,7 +129,7 @@ Client::Client(Env& env, VfsOptions options)
       housekeeper_(env_, oplog_, files_, locks_, flusher_, recalls_, refs_, tasks_,
                    options_.memoryBytes / 8),
       events_(session_, kernel_, cache_, oplog_, directoryLeases_, writeBehind_, mutations_, locks_,
-              recalls_, bulkRelease_, batcher_, refs_, recovery_),
+              recalls_, bulkRelease_, refs_, recovery_),
       tasks_(failureLog_) {
   credits_.setListener(flusher_);
   accesses_.setListener(accessSender_);

@@ -159,7 +159,6 @@ class Client final : public Vfs {
   Journals journals_;
   BlockWriter blocks_;
   ZeroWriter zeros_;
-  WriteBatcher batcher_;
   SplitAppends splitAppends_;
   Writer writer_;
   Allocator allocator_;

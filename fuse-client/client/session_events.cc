@@ -7,8 +7,8 @@ namespace dfs {
 SessionEvents::SessionEvents(Session& session, KernelCache& kernel, MetadataCache& cache,
                              OpLog& oplog, DirectoryLeases& directoryLeases,
                              WriteBehind& writeBehind, Mutations& mutations, Locks& locks,
-                             LeaseRecalls& recalls, BulkRelease& bulkRelease, WriteBatcher& batcher,
-                             InodeRefs& refs, Recovery& recovery)
+                             LeaseRecalls& recalls, BulkRelease& bulkRelease, InodeRefs& refs,
+                             Recovery& recovery)
     : session_(session),
       kernel_(kernel),
       cache_(cache),
@@ -19,7 +19,6 @@ SessionEvents::SessionEvents(Session& session, KernelCache& kernel, MetadataCach
       locks_(locks),
       recalls_(recalls),
       bulkRelease_(bulkRelease),
-      batcher_(batcher),
       refs_(refs),
       recovery_(recovery) {}
 
@@ -57,7 +56,6 @@ void SessionEvents::ended(SessionId session) {
   writeBehind_.sessionEnded();
   oplog_.sessionEnded(replayFor(session));
   refs_.sessionEnded();
-  batcher_.sessionEnded();
   recovery_.sessionEnded(session);
 }
 

@@ -15,7 +15,6 @@
 #include "fuse-client/ops/inode_refs.h"
 #include "fuse-client/ops/recovery.h"
 #include "fuse-client/remote/session.h"
-#include "fuse-client/write/write_batcher.h"
 
 namespace dfs {
 
@@ -23,8 +22,8 @@ class SessionEvents final : public SessionListener {
  public:
   SessionEvents(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
                 DirectoryLeases& directoryLeases, WriteBehind& writeBehind, Mutations& mutations,
-                Locks& locks, LeaseRecalls& recalls, BulkRelease& bulkRelease,
-                WriteBatcher& batcher, InodeRefs& refs, Recovery& recovery);
+                Locks& locks, LeaseRecalls& recalls, BulkRelease& bulkRelease, InodeRefs& refs,
+                Recovery& recovery);
   KJ_DISALLOW_COPY(SessionEvents);
 
   kj::Promise<void> attaching() override;
@@ -52,7 +51,6 @@ class SessionEvents final : public SessionListener {
   Locks& locks_;
   LeaseRecalls& recalls_;
   BulkRelease& bulkRelease_;
-  WriteBatcher& batcher_;
   InodeRefs& refs_;
   Recovery& recovery_;
 };

@@ -25,7 +25,7 @@ WriteWindow::Place::~Place() noexcept(false) {
 }
 
 kj::Promise<void> WriteWindow::departure(uint64_t since) {
-  if (since != hurries_) return kj::READY_NOW;
+  if (since != hurries_ || !waiting_.empty()) return kj::READY_NOW;
   if (gathered_++ == 0) {
     // One timer for all: what departs in the same turn of the loop goes to its store in one call.
     due_ = clock_.timer().afterDelay(kTogetherMs * kj::MILLISECONDS).then([this]() { depart(); }).eagerlyEvaluate(nullptr);

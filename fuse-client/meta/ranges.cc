@@ -33,6 +33,7 @@ void Ranges::forgetOldSession() {
   if (era_ == session_.era()) return;
   era_ = session_.era();
   ranges_.clear();
+  forCopies_.clear();
   left_ = 0;
 }
 
@@ -111,6 +112,53 @@ Task<Errno> Ranges::fetch(InodeId file) {
   }
   batch_ = kj::min(batch_ * 2, kBatchMax);
   co_return Errno::OK;
+}
+
+Task<Outcome<BlockId>> Ranges::nextOn(ChainId chain,
+                                      kj::Function<std::vector<ChainId>()> upcoming) {
+  kj::Own<FifoLock::Hold> alone;
+  for (forgetOldSession(); forCopies_[chain].empty(); forgetOldSession()) {
+    if (alone.get() == nullptr) {
+      awaitedChains_.insert(chain);
+      alone = co_await fetchingForCopies_.alone();
+      continue;
+    }
+    auto err = co_await fetchOn(chain, upcoming());
+    if (err != Errno::OK) co_return err;
+  }
+  auto& ids = forCopies_[chain];
+  auto block = ids.front();
+  ids.erase(ids.begin());
+  co_return block;
+}
+
+Task<Errno> Ranges::fetchOn(ChainId chain, std::vector<ChainId> upcoming) {
+  upcoming.insert(upcoming.begin(), awaitedChains_.begin(), awaitedChains_.end());
+  awaitedChains_.clear();
+  std::set<ChainId> chains{chain};
+  for (auto other : upcoming) {
+    if (chains.size() < kBatchMax && forCopies_[other].size() <= kIdsPerChain / 2)
+      chains.insert(other);
+  }
+  auto era = session_.era();
+  auto ask = [chains](schema::Session::Client& session) {
+    auto request = session.allotRequest();
+    auto list = request.initOnChains(static_cast<uint32_t>(chains.size()));
+    uint32_t i = 0;
+    for (auto one : chains) list.set(i++, static_cast<uint32_t>(one.value));
+    request.setBlocks(list.size() * kIdsPerChain);
+    return request;
+  };
+  auto answer = co_await session_.ask<schema::Session::AllotResults>(kj::mv(ask));
+  if (answer.getErr() != Errno::OK) co_return answer.getErr();
+  if (era != session_.era()) co_return Errno::IO;
+  for (auto range : answer.getRanges()) {
+    ChainId on(range.getChain());
+    if (chains.erase(on) == 0) continue;
+    for (uint32_t i = 0; i < std::min(range.getCount(), kIdsPerChain); ++i)
+      forCopies_[on].emplace_back(on, range.getFirst() + i);
+  }
+  co_return forCopies_[chain].empty() ? Errno::NOT_SUP : Errno::OK;
 }
 
 }  // namespace dfs

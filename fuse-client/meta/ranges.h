@@ -9,6 +9,8 @@
 #include "fuse-client/meta/mutations.h"
 
 #include <deque>
+#include <map>
+#include <set>
 
 namespace dfs {
 
@@ -24,6 +26,9 @@ class Ranges {
   };
   kj::Promise<Outcome<Fresh>> next(InodeId file, kj::Maybe<ChainId> notOn);
   // NO_SPACE: no chain has room (or only `notOn`). Waits while the name server is away.
+  Task<Outcome<BlockId>> nextOn(ChainId chain, kj::Function<std::vector<ChainId>()> upcoming);
+  // For the copy of a block of that chain (B7). If the name server must be asked, it is also asked for the chains that will
+  // probably be wanted next. Fewer than 2 * kIdsPerChain are kept for a chain.
   void refused(uint64_t batch);
   // A chain of that batch is full, and others may be whose ids came then or before: these are dropped, and the
   // name server is asked where there is room now.
@@ -41,9 +46,11 @@ class Ranges {
   };
   static constexpr uint32_t kBatchMin = 16;
   static constexpr uint32_t kBatchMax = 256;
+  static constexpr uint32_t kIdsPerChain = 16;
 
   Task<Outcome<Fresh>> take(InodeId file, kj::Maybe<ChainId> notOn);
   Task<Errno> fetch(InodeId file);
+  Task<Errno> fetchOn(ChainId chain, std::vector<ChainId> upcoming);
   kj::Maybe<Fresh> pop(kj::Maybe<ChainId> notOn);
   void forgetOldSession();
 
@@ -58,6 +65,9 @@ class Ranges {
   uint32_t batch_ = kBatchMin;
   FifoLock fetching_;
   bool aheadRuns_ = false;
+  std::map<ChainId, std::vector<BlockId>> forCopies_;  // ascending
+  std::set<ChainId> awaitedChains_;
+  FifoLock fetchingForCopies_;
 };
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #include "fuse-client/remote/storage_client.h"
 
+#include "common/cluster/versions.h"
 #include "common/net/trust.h"
 
 #include <algorithm>
@@ -11,6 +12,22 @@ namespace {
 constexpr uint64_t kReadPatienceMs = 2'000;  // then another copy is tried
 constexpr uint32_t kSmallBytes = 64u << 10;  // up to here the control connection takes it
 constexpr uint32_t kDiskErrorsMax = 20;
+
+kj::Array<uint64_t> sumsOfSpans(const BlockChange& change) {
+  if (change.spans.size() == 1) return unitSums(change.spans[0].offset, change.data);
+  kj::Vector<uint64_t> sums;
+  size_t at = 0;
+  for (auto span : change.spans) {
+    sums.addAll(unitSums(span.offset, change.data.slice(at, at + span.bytes)));
+    at += span.bytes;
+  }
+  return sums.releaseAsArray();
+}
+
+void fillSpan(schema::Span::Builder to, BlockSpan span) {
+  to.setOffset(span.offset);
+  to.setBytes(span.bytes);
+}
 
 }  // namespace
 
@@ -259,31 +276,42 @@ Task<void> StorageClient::readSmallFrom(NodeId node, SmallRead& all, std::vector
 
 // --- writing ---
 
-kj::Promise<Outcome<Written>> StorageClient::write(BlockId block, uint32_t offset,
-                                                   kj::ArrayPtr<const kj::byte> data,
-                                                   uint32_t clearFrom, uint32_t validEnd, bool sync,
-                                                   bool punch) {
-  return writeLoop(block, offset, data, clearFrom, validEnd, sync, punch);
+kj::Promise<Outcome<Written>> StorageClient::write(BlockUpdate update) {
+  return writeLoop(kj::mv(update));
+}
+
+bool StorageClient::sharesUnits() const {
+  return session_.view().format >= kNameStoreFormatOfSharedUnits;
 }
 
 void StorageClient::fill(schema::Write::Builder write, const Writing& one) {
   fillAt(write.initAt(), one.epoch);
   auto update = write.initUpdate();
-  update.setBlock(one.block.value);
-  update.setOffset(one.offset);
-  update.setData(one.data);
+  const auto& change = one.update->change;
+  update.setBlock(one.update->block.value);
+  update.setData(change.data);
   auto list = update.initSums(static_cast<uint32_t>(one.sums.size()));
   for (uint32_t i = 0; i < one.sums.size(); ++i) list.set(i, one.sums[i]);
   toWire(RequestId{session_.id().value, one.sequence}, update.initRequest());
   update.setWindowFrom(window_.oldest());
-  update.setClearFrom(one.clearFrom);
-  update.setValidEnd(one.validEnd);
-  update.setSync(one.sync);
-  update.setPunch(one.punch);
+  update.setClearFrom(one.update->clearFrom);
+  update.setValidEnd(one.update->validEnd);
+  update.setSync(one.update->sync);
+  update.setPunch(change.punch);
+  update.setBase(one.update->base.value);
+  if (change.hole.bytes != 0) fillSpan(update.initHole(), change.hole);
+  if (change.allocate.bytes != 0) fillSpan(update.initAllocate(), change.allocate);
+  if (change.spans.size() == 1) {
+    update.setOffset(change.spans[0].offset);
+  } else if (!change.spans.empty()) {
+    auto spans = update.initSpans(static_cast<uint32_t>(change.spans.size()));
+    for (uint32_t i = 0; i < spans.size(); ++i) fillSpan(spans[i], change.spans[i]);
+  }
 }
 
 StorageClient::WriteAnswer StorageClient::answerOf(schema::Written::Reader written) {
   WriteAnswer answer{written.getErr(), {}, written.getRoomy(), written.getSynced()};
+  if (written.getAllocated() != 0) answer.allocatedUnits = written.getAllocated() - 1;
   for (auto member : written.getStamps()) {
     answer.members.push_back({NodeId(member.getNode()), member.getSince(), member.getServedFrom()});
   }
@@ -292,6 +320,17 @@ StorageClient::WriteAnswer StorageClient::answerOf(schema::Written::Reader writt
 }
 
 kj::Promise<StorageClient::WriteAnswer> StorageClient::sendWrite(Writing& one) {
+  if (!one.update->isPlain()) {
+    return sendSmall({&one}).then(
+        [](std::vector<WriteAnswer>&& each) {
+          return each.empty() ? WriteAnswer{Errno::IO, {}} : kj::mv(each[0]);
+        },
+        [this, chain = one.update->block.chain(), epoch = one.epoch](kj::Exception&& e) {
+          if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) kj::throwFatalException(kj::mv(e));
+          plainOnly_[chain] = epoch;
+          return WriteAnswer{Errno::NOT_SUP, {}};
+        });
+  }
   ++counts_.calls;
   auto request = one.head.writeRequest();
   fill(request, one);
@@ -300,20 +339,47 @@ kj::Promise<StorageClient::WriteAnswer> StorageClient::sendWrite(Writing& one) {
 
 kj::Promise<std::vector<StorageClient::WriteAnswer>> StorageClient::sendSmall(std::vector<Writing*> all) {
   ++counts_.calls;
-  auto request = all[0]->head.writeSmallRequest();
-  auto writes = request.initWrites(static_cast<uint32_t>(all.size()));
-  for (uint32_t i = 0; i < all.size(); ++i) fill(writes[i], *all[i]);
-  return request.send().then([](auto&& answers) {
-    std::vector<WriteAnswer> each;
-    for (auto written : answers.getWritten()) each.push_back(answerOf(written));
-    return each;
-  });
+  auto send = [&](auto request) -> kj::Promise<std::vector<WriteAnswer>> {
+    auto writes = request.initWrites(static_cast<uint32_t>(all.size()));
+    for (uint32_t i = 0; i < all.size(); ++i) fill(writes[i], *all[i]);
+    return request.send().then([](auto&& answers) {
+      std::vector<WriteAnswer> each;
+      for (auto written : answers.getWritten()) each.push_back(answerOf(written));
+      return each;
+    });
+  };
+  bool plain = std::ranges::all_of(all, [](Writing* one) { return one->update->isPlain(); });
+  return plain ? send(all[0]->head.writeSmallRequest()) : send(all[0]->head.updateRequest());
 }
 
-Task<Outcome<Written>> StorageClient::writeLoop(BlockId block, uint32_t offset,
-                                                kj::ArrayPtr<const kj::byte> data,
-                                                uint32_t clearFrom, uint32_t validEnd, bool sync,
-                                                bool punch) {
+kj::Promise<StorageClient::WriteAnswer> StorageClient::tryWrite(const ChainInfo& chain, Writing one,
+                                                                bool isFirstTry) {
+  auto id = one.update->block.chain();
+  auto older = plainOnly_.find(id);
+  if (older != plainOnly_.end() && older->second == chain.epoch && !one.update->isPlain())
+    return WriteAnswer{Errno::NOT_SUP, {}};
+  auto node = KJ_ASSERT_NONNULL(chain.head());
+  const auto& change = one.update->change;
+  bool bulk = change.data.size() > kSmallBytes;
+  bool together = isFirstTry && !bulk;  // what has failed once makes no others wait
+  auto bytes = change.data.size() + change.spans.size() * (sizeof(BlockSpan) + sizeof(uint64_t));
+  auto send = [this, together, bytes, path = chain.pathFrom(node),
+               writing = kj::mv(one)](schema::StorageDaemon::Client client) mutable {
+    writing.head = kj::mv(client);
+    return together ? small_.ask(path, kj::mv(writing), bytes) : sendWrite(writing);
+  };
+  auto call = doors_.storage(node, bulk).then(kj::mv(send));
+  auto gone = [](kj::StringPtr why) {
+    return [why]() -> kj::Promise<WriteAnswer> { return KJ_EXCEPTION(DISCONNECTED, why); };
+  };
+  auto moved =
+      session_.epochAfter(id, chain.epoch, session_.era()).then(gone("the chain was reconfigured"));
+  kj::Promise<void> silence = doors_.watchSilence(node, bulk);
+  return call.exclusiveJoin(kj::mv(moved)).exclusiveJoin(silence.then(gone("unreachable")));
+}
+
+Task<Outcome<Written>> StorageClient::writeLoop(BlockUpdate update) {
+  auto block = update.block;
   auto era = session_.era();
   while (era == numberingEra_ && !window_.isOpen()) co_await window_.opens();
   if (era != session_.era()) co_return Errno::IO;
@@ -323,10 +389,9 @@ Task<Outcome<Written>> StorageClient::writeLoop(BlockId block, uint32_t offset,
   }
   auto sequence = window_.take();
   KJ_DEFER(if (era == numberingEra_) window_.answered(sequence));
-  auto sums = unitSums(offset, data);
-  bool bulk = data.size() > kSmallBytes;
+  auto sums = sumsOfSpans(update.change);
   uint32_t diskErrors = 0;
-  bool together = !bulk;  // on the first try: what has failed once makes no others wait
+  bool isFirstTry = true;
   Backoff backoff(env_, 20, 1000);
   ChainWaits::Wait waiting(session_.chainWaits(), block.chain(), env_.clock.bootMs());
 
@@ -342,19 +407,9 @@ Task<Outcome<Written>> StorageClient::writeLoop(BlockId block, uint32_t offset,
     }
     auto node = KJ_ASSERT_NONNULL(head);
     auto epoch = chain->epoch;
-    auto path = chain->pathFrom(node);
-    auto call = doors_.storage(node, bulk).then([&](schema::StorageDaemon::Client client) {
-      Writing one{kj::mv(client), epoch,     block,    offset, data, sums,
-                  sequence,       clearFrom, validEnd, sync,   punch};
-      return std::exchange(together, false) ? small_.ask(path, kj::mv(one), data.size()) : sendWrite(one);
-    });
-    auto gone = [](kj::StringPtr why) {
-      return [why]() -> kj::Promise<WriteAnswer> { return KJ_EXCEPTION(DISCONNECTED, why); };
-    };
-    auto moved = session_.epochAfter(block.chain(), epoch, era).then(gone("the chain was reconfigured"));
-    kj::Promise<void> silence = doors_.watchSilence(node, bulk);
-    auto raced = call.exclusiveJoin(kj::mv(moved)).exclusiveJoin(silence.then(gone("unreachable")));
-    auto tried = co_await attempt(kj::mv(raced));
+    auto sent = tryWrite(*chain, {nullptr, epoch, &update, sums, sequence},
+                         std::exchange(isFirstTry, false));
+    auto tried = co_await attempt(kj::mv(sent));
     if (era != session_.era()) co_return Errno::IO;
     KJ_IF_MAYBE(failure, tried.failure) {
       if (!mayRetry(*failure)) kj::throwFatalException(kj::mv(*failure));
@@ -366,10 +421,10 @@ Task<Outcome<Written>> StorageClient::writeLoop(BlockId block, uint32_t offset,
     auto& answer = KJ_ASSERT_NONNULL(tried.value);
     switch (answer.err) {
       case Errno::OK: {
-        counts_.bytesWritten += data.size();
+        counts_.bytesWritten += update.change.data.size();
         WriteStamp stamp{block.chain(), epoch, kj::mv(answer.members)};
         noteRoom(stamp, answer.roomy);
-        co_return Written{kj::mv(stamp), answer.synced};
+        co_return Written{kj::mv(stamp), answer.synced, answer.allocatedUnits};
       }
       case Errno::WRONG_EPOCH:
       case Errno::NOT_LIVE:
@@ -383,7 +438,8 @@ Task<Outcome<Written>> StorageClient::writeLoop(BlockId block, uint32_t offset,
         noteFull(block.chain());
         co_return Errno::NO_SPACE;
       case Errno::NO_BLOCK:
-        co_return Errno::NO_BLOCK;
+      case Errno::NOT_SUP:
+        co_return answer.err;
       case Errno::ACCESS:
         co_return Errno::IO;  // a restricted session has lost the lease
       default:

@@ -11,6 +11,7 @@
 
 #include "common/async/gathered.h"
 #include "common/base/checksum.h"
+#include "fuse-client/remote/block_update.h"
 #include "fuse-client/remote/locality.h"
 #include "fuse-client/remote/read_latency.h"
 #include "fuse-client/remote/request_window.h"
@@ -21,6 +22,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 
 namespace dfs {
 
@@ -43,6 +45,7 @@ struct Written {
   WriteStamp stamp;
   // With all that was answered on its chain and in its epoch before it was sent.
   bool synced = false;
+  std::optional<uint32_t> allocatedUnits = {};  // of the block now; older daemons do not tell
 };
 
 using SyncStamps = std::map<ChainId, std::vector<BlockStamp>>;
@@ -75,12 +78,11 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
   kj::Promise<Outcome<kj::Array<kj::byte>>> lostUnits(BlockId block, uint64_t viewMin);
   // Likewise: whether no replica can read it (B5). Known after a failed read; empty if there is none.
 
-  kj::Promise<Outcome<Written>> write(BlockId block, uint32_t offset,
-                                      kj::ArrayPtr<const kj::byte> data, uint32_t clearFrom,
-                                      uint32_t validEnd, bool sync = false, bool punch = false);
-  // At most kWriteBytesMax, which live until it resolves. One at a time for a block: the caller's
-  // work. REQUIRES: not dropped while somebody may write the block again. NO_SPACE: nothing was
-  // done. NO_BLOCK: likewise, because of lost bytes (B5, H6). validEnd, sync, punch: see schema::Update.
+  kj::Promise<Outcome<Written>> write(BlockUpdate update);
+  // Its data lives until it resolves. One at a time for a block: the caller's work. REQUIRES: not
+  // dropped while somebody may write the block again. NO_SPACE: nothing was done. NO_BLOCK: likewise,
+  // because of lost bytes (B5, H6). NOT_SUP: it is not plain, and plain ones must do its work.
+  bool sharesUnits() const;  // the cluster's format allows `base` and `allocate` (B9)
 
   kj::Promise<Outcome<SyncStamps>> sync(std::vector<ChainId> chains);
   // All that was answered on these chains before this call is on every serving member's disk.
@@ -125,28 +127,23 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
     // One try. What it points to lives as long as somebody waits for the answer.
     schema::StorageDaemon::Client head;
     uint64_t epoch;
-    BlockId block;
-    uint32_t offset;
-    kj::ArrayPtr<const kj::byte> data;
+    const BlockUpdate* update;
     kj::ArrayPtr<const uint64_t> sums;
     uint64_t sequence;
-    uint32_t clearFrom;
-    uint32_t validEnd;
-    bool sync, punch;
   };
   struct WriteAnswer {
     Errno err = Errno::OK;
     std::vector<BlockStamp> members;
     bool roomy = false;
     bool synced = false;
+    std::optional<uint32_t> allocatedUnits = {};
   };
   static WriteAnswer answerOf(schema::Written::Reader written);
   void fill(schema::Write::Builder write, const Writing& one);
   kj::Promise<WriteAnswer> sendWrite(Writing& one);
   kj::Promise<std::vector<WriteAnswer>> sendSmall(std::vector<Writing*> all);
-  Task<Outcome<Written>> writeLoop(BlockId block, uint32_t offset,
-                                   kj::ArrayPtr<const kj::byte> data, uint32_t clearFrom,
-                                   uint32_t validEnd, bool sync, bool punch);
+  kj::Promise<WriteAnswer> tryWrite(const ChainInfo& chain, Writing one, bool isFirstTry);
+  Task<Outcome<Written>> writeLoop(BlockUpdate update);
   Task<Outcome<SyncStamps>> syncLoop(std::vector<ChainId> chains);
   using SharedSync = std::shared_ptr<const SyncOne>;  // thousands may wait for the same answer
   kj::Promise<SharedSync> syncNode(NodeId node, std::vector<std::pair<ChainId, uint64_t>> chains);
@@ -171,6 +168,7 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
   Gathered<std::vector<NodeId>, Writing, WriteAnswer> small_;  // to: the members that they pass, the head first
   Locality locality_{session_.options().host, session_.options().zone};
   std::map<NodeId, uint64_t> roomyUntilMs_;  // 0: it has said the opposite
+  std::map<ChainId, uint64_t> plainOnly_;    // the epoch in which its head was of an older release
   ReadLatency latency_;
   Counts counts_;
   kj::TaskSet tasks_;

@@ -42,7 +42,32 @@ uint32_t nextLostByte(kj::ArrayPtr<const kj::byte> lost, uint32_t from, uint32_t
   return end;
 }
 
+std::vector<ChainId> chainsOfSharedRows(const BlockMap& map, uint64_t index) {
+  // From that row on, and then from the start.
+  constexpr size_t kRowsMax = 1024;
+  const auto& rows = map.rows();
+  std::vector<ChainId> chains;
+  auto row = rows.lower_bound(index);
+  for (auto left = std::min(rows.size(), kRowsMax); left > 0; --left, ++row) {
+    if (row == rows.end()) row = rows.begin();
+    if (row->second.shared) chains.push_back(row->second.block.chain());
+  }
+  return chains;
+}
+
 }  // namespace
+
+struct BlockWriter::Updating {
+  LeasedFile& leased;
+  const uint64_t index;
+  const BlockChange change;
+  const Old old;
+  const WritePlan plan = leased.map().plan(index, change.end());
+  const bool keeps = plan.old.end > 0 && old == Old::KEPT && !change.overwrites(plan.old.end);
+
+  // Not after a loss that has brought the block before it back.
+  bool stands() const { return leased.valid() && leased.map().blockOf(index) == plan.old.block; }
+};
 
 BlockWriter::BlockWriter(Env& env, Session& session, StorageClient& storage, KernelCache& kernel,
                          OpLog& oplog, MetadataClient& metadata, Ranges& ranges,
@@ -58,7 +83,7 @@ BlockWriter::BlockWriter(Env& env, Session& session, StorageClient& storage, Ker
       files_(files) {}
 
 Task<Outcome<uint32_t>> BlockWriter::write(LeasedFile& leased, uint64_t offset,
-                                           kj::ArrayPtr<const kj::byte> bytes) {
+                                           kj::ArrayPtr<const kj::byte> bytes, uint64_t hurries) {
   // As many as could be written; an error only if none could.
   uint32_t done = 0;
   Errno err = Errno::OK;
@@ -66,11 +91,13 @@ Task<Outcome<uint32_t>> BlockWriter::write(LeasedFile& leased, uint64_t offset,
     uint64_t at = offset + done;
     uint64_t blockBytes = leased.map().blockBytes();
     auto from = static_cast<uint32_t>(at % blockBytes);
-    // Pieces end where a unit of the largest write ends, so that few units are written twice.
-    uint64_t piece = kj::min(blockBytes - from, uint64_t(kWriteBytesMax - from % kWriteBytesMax));
-    piece = kj::min(piece, bytes.size() - done);
-    err = co_await leased.wait(
-        writeBlock(leased, at / blockBytes, from, bytes.slice(done, done + piece)));
+    uint64_t piece = kj::min(blockBytes - from, bytes.size() - done);
+    // Large pieces end where a unit of the largest write ends, so that few units are written twice.
+    if (piece > kSmallWriteBytes)
+      piece = std::min<uint64_t>(piece, kWriteBytesMax - from % kWriteBytesMax);
+    bool deferred = hurries != WriteWindow::kHurried && piece == bytes.size();
+    QueuedWrites::Write one{from, bytes.slice(done, done + piece), false, deferred};
+    err = co_await leased.wait(writeQueued(leased, at / blockBytes, one, hurries));
     if (err == Errno::OK) done += static_cast<uint32_t>(piece);
   }
   if (done == 0) co_return err;
@@ -79,118 +106,116 @@ Task<Outcome<uint32_t>> BlockWriter::write(LeasedFile& leased, uint64_t offset,
 
 Task<Errno> BlockWriter::writeBlock(LeasedFile& leased, uint64_t index, uint32_t from,
                                     kj::ArrayPtr<const kj::byte> data, bool punch) {
-  QueuedWrites::Entry queued(queued_, {leased.file().ino(), index}, from, data, leased);
-  auto lock = co_await leased.lockBlock(index);
-  if (!lock.ok()) co_return lock.err();
-  auto err = co_await leased.loadRows(index, index);
-  if (err != Errno::OK) co_return err;
-  auto row = leased.map().plan(index, from);
-  bool inPlace = row.block.value != 0 && storage_.roomy(row.block.chain());
-  auto others = inPlace ? queued_.select(queued, row.old.end) : nullptr;
-  KJ_IF_MAYBE(span, others) {
-    err = co_await leased.wait(writeMerged(leased, index, *span));
-    if (err != Errno::OK) co_return err;
-  }
-  if (queued.isWritten()) co_return Errno::OK;
-  err = co_await writeLocked(leased, index, from, data, Old::KEPT, punch);
-  co_return err;
+  return writeQueued(leased, index, {from, data, punch}, WriteWindow::kHurried);
 }
 
-Task<void> BlockWriter::writeMerged(LeasedFile& leased, uint64_t index, QueuedWrites::Span span) {
-  QueuedWrites::Block key(leased.file().ino(), index);
-  KJ_DEFER(queued_.deselect(key));
-  auto block = leased.map().blockOf(index);
-  auto stands = [&]() { return leased.valid() && leased.map().blockOf(index) == block; };
-  auto bytes =
-      co_await storage_.read(block, span.from, span.end - span.from, leased.file().lease().view());
-  if (!bytes.ok() || bytes->size() != span.end - span.from) co_return;
-  auto runs = queued_.merge(key, span, *bytes);
-  for (auto run : runs) {
-    if (!stands()) co_return;
-    auto data = bytes->slice(run.from - span.from, run.end - span.from);
-    auto err = co_await writeLocked(leased, index, run.from, data, Old::KEPT);
-    if (err != Errno::OK) co_return;
-    queued_.written(key, run);
+Task<Errno> BlockWriter::writeQueued(LeasedFile& leased, uint64_t index, QueuedWrites::Write write,
+                                     uint64_t hurries) {
+  QueuedWrites::Entry queued(queued_, {leased.file().ino(), index}, write, leased);
+  if (!queued.isFirst()) co_await queued.next();
+  while (!queued.result()) {
+    if (!queued.isDue() && leased.valid())
+      co_await files_.window().departure(hurries).exclusiveJoin(queued.next());
+    auto lock = co_await leased.lockBlock(index);
+    if (!lock.ok()) co_return lock.err();
+    auto err = co_await leased.loadRows(index, index);
+    if (err != Errno::OK) co_return err;
+    auto group = queued.gather();
+    err = co_await updateLocked(leased, index, group.change);
+    queued.finish(group, err);
   }
+  co_return *queued.result();
 }
 
 Task<Errno> BlockWriter::writeLocked(LeasedFile& leased, uint64_t index, uint32_t from,
                                      kj::ArrayPtr<const kj::byte> data, Old old, bool punch) {
-  auto to = from + static_cast<uint32_t>(data.size());
-  auto plan = leased.map().plan(index, to);
-  auto block = plan.block;
-  bool fresh = block.value == 0;
-  bool covers = from == 0 && to >= plan.old.end;
-  bool keeps = plan.old.end > 0 && old == Old::KEPT && !covers;
-  if (!fresh && old == Old::CLEARED) plan.clearFrom = 0;
-  const auto inPlace = plan;
-  uint64_t batch = 0;
-  // Not after a loss that has brought the block before it back.
-  auto stands = [&]() { return leased.valid() && leased.map().blockOf(index) == plan.old.block; };
-  kj::Maybe<ChainId> notOn;
-  SpaceWait spaceWait;
-  for (uint32_t refusals = 0;;) {
+  return updateLocked(leased, index, BlockChange::write(from, data, punch), old);
+}
+
+Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockChange change,
+                                      Old old) {
+  if (change.allocate.bytes != 0 && !storage_.sharesUnits()) co_return Errno::NOT_SUP;
+  if (change.end() == 0 && leased.map().endOf(index) == 0) co_return Errno::OK;
+  Updating updating{leased, index, kj::mv(change), old};
+  for (SpaceWait spaceWait;;) {
+    // The block's own chain is tried first: a move needs the room twice.
     auto err = Errno::OK;
-    if (fresh) {
-      auto place = co_await ranges_.next(leased.file().ino(), notOn);
-      err = place.err();
-      if (place.ok()) {
-        block = place->block;
-        batch = place->batch;
-        plan.clearFrom = keeps && to > plan.old.end ? plan.old.end : leased.map().blockBytes();
-      }
+    if (updating.plan.block.value != 0) {
+      err = co_await updateInPlace(updating);
+      if (err == Errno::NO_BLOCK && updating.keeps) co_return Errno::IO;
+      if (err != Errno::NO_BLOCK && err != Errno::NO_SPACE) co_return err;
+    } else if (updating.keeps && storage_.sharesUnits()) {
+      err = co_await updateOnBase(updating);
+      if (err != Errno::NOT_SUP && err != Errno::NO_SPACE) co_return err;
     }
-    bool placed = err == Errno::OK;
-    if (placed && fresh && keeps) err = co_await copyOld(leased, plan.old, block);
-    if (!stands()) co_return Errno::IO;
-    if (err == Errno::OK) {
-      uint32_t validEnd = keeps ? plan.old.end : 0;
-      // Only where it can save the sync's round trip.
-      bool sync = leased.file().expectsSync() &&
-                  !leased.file().contents().hasUnsyncedOutside(block.chain()) &&
-                  !queued_.hasOthers({leased.file().ino(), index}, {from, to});
-      auto before = leased.file().contents().storeWrites();
-      auto written =
-          co_await storage_.write(block, from, data, plan.clearFrom, validEnd, sync, punch);
-      if (!stands()) co_return Errno::IO;
-      if (written.ok()) {
-        leased.addUnsynced(kj::mv(*written), before);
-        break;
-      }
-      err = written.err();
-    }
-    if (err == Errno::NO_BLOCK && !keeps && !fresh) {
-      fresh = true;  // nothing of the lost block is needed
-      continue;
-    }
-    if (err == Errno::NO_BLOCK) {
-      if (fresh) ranges_.discard({block});
-      co_return Errno::IO;
-    }
+    kj::Maybe<ChainId> full;
+    if (err == Errno::NO_SPACE) full = updating.plan.old.block.chain();
+    err = co_await updateElsewhere(updating, full);
     if (err != Errno::NO_SPACE) co_return err;
-    // That chain is full; others may not be. What stands in the block moves there with it.
-    if (fresh && placed && keeps) ranges_.discard({block});
-    if (fresh) ranges_.refused(batch);
-    notOn = block.chain();
-    fresh = true;
-    if (placed && ++refusals < kRefusalsMax) continue;
     // This write is all that keeps such a file's own space from being freed.
     if (leased.file().unlinked() && !leased.file().isOpen()) co_return err;
     auto expected = co_await expectedSpace();
     auto pauseMs = spaceWait.pauseMs(expected);
     if (pauseMs == nullptr) co_return err;
     co_await env_.clock.timer().afterDelay(KJ_ASSERT_NONNULL(pauseMs) * kj::MILLISECONDS);
-    // In place is tried first again: a move needs the room twice.
-    plan = inPlace;
-    block = plan.block;
-    fresh = block.value == 0;
-    notOn = nullptr;
-    refusals = 0;
   }
-  if (fresh) leased.replaceBlock(index, plan.block);
-  // A copy of what was there has all of the old bytes.
-  if (fresh && keeps) leased.blockWritten(index, block, plan.old.end);
-  leased.blockWritten(index, block, to);
+}
+
+Task<Errno> BlockWriter::updateInPlace(Updating& updating) {
+  return send(updating, updating.plan.block,
+              updating.old == Old::CLEARED ? 0 : updating.plan.clearFrom);
+}
+
+Task<Errno> BlockWriter::updateOnBase(Updating& updating) {
+  auto old = updating.plan.old;
+  auto upcoming = [&]() { return chainsOfSharedRows(updating.leased.map(), updating.index); };
+  auto block = co_await ranges_.nextOn(old.block.chain(), upcoming);
+  if (!block.ok()) co_return Errno::NOT_SUP;
+  auto err = co_await send(updating, *block, old.end, old.block);
+  if (err != Errno::NOT_SUP && err != Errno::NO_BLOCK) co_return err;
+  ranges_.discard({*block});  // an earlier try may have made it
+  co_return Errno::NOT_SUP;
+}
+
+Task<Errno> BlockWriter::updateElsewhere(Updating& updating, kj::Maybe<ChainId> notOn) {
+  auto& leased = updating.leased;
+  auto old = updating.plan.old;
+  bool extends = updating.keeps && updating.change.end() > old.end;
+  for (uint32_t refusals = notOn == nullptr ? 0 : 1; refusals < kRefusalsMax; ++refusals) {
+    auto place = co_await ranges_.next(leased.file().ino(), notOn);
+    if (!updating.stands()) co_return Errno::IO;
+    if (!place.ok()) co_return place.err();
+    auto err = Errno::OK;
+    if (updating.keeps) err = co_await leased.wait(copyOld(leased, old, place->block));
+    auto clearFrom = extends ? old.end : leased.map().blockBytes();
+    if (err == Errno::OK) err = co_await send(updating, place->block, clearFrom);
+    bool refused = err == Errno::NO_BLOCK || err == Errno::NOT_SUP;
+    if (refused || (err == Errno::NO_SPACE && updating.keeps)) ranges_.discard({place->block});
+    if (err != Errno::NO_SPACE) co_return err == Errno::NO_BLOCK ? Errno::IO : err;
+    // That chain is full; others may not be.
+    ranges_.refused(place->batch);
+    notOn = place->block.chain();
+  }
+  co_return Errno::NO_SPACE;
+}
+
+Task<Errno> BlockWriter::send(Updating& updating, BlockId block, uint32_t clearFrom, BlockId base) {
+  auto& leased = updating.leased;
+  auto& file = leased.file();
+  auto index = updating.index;
+  if (!updating.stands()) co_return Errno::IO;
+  uint32_t validEnd = updating.keeps ? updating.plan.old.end : 0;
+  // Only where it can save the sync's round trip.
+  bool sync = file.expectsSync() && !file.contents().hasUnsyncedOutside(block.chain()) &&
+              !queued_.hasWaiting({file.ino(), index});
+  auto before = file.contents().storeWrites();
+  auto sent = storage_.write({block, updating.change, base, clearFrom, validEnd, sync});
+  auto written = co_await kj::mv(sent);
+  if (!updating.stands()) co_return Errno::IO;
+  if (!written.ok()) co_return written.err();
+  if (block != updating.plan.block) leased.replaceBlock(index, updating.plan.block);
+  leased.blockWritten(index, block, std::max(validEnd, updating.change.end()));
+  leased.addUnsynced(kj::mv(*written), before);
   co_return Errno::OK;
 }
 
@@ -249,8 +274,9 @@ Task<Errno> BlockWriter::copyOld(LeasedFile& leased, FileRow old, BlockId to) {
     if (data.err() == Errno::NO_BLOCK && !mayReturn) break;
     if (!data.ok()) co_return data.err();
     if (data->size() == 0) break;
-    auto written = co_await leased.wait(
-        storage_.write(to, piece.offset, *data, leased.map().blockBytes(), lostEnd));
+    BlockUpdate copy{
+        to, BlockChange::write(piece.offset, *data), {}, leased.map().blockBytes(), lostEnd};
+    auto written = co_await leased.wait(storage_.write(kj::mv(copy)));
     if (!written.ok()) co_return written.err();
     leased.addUnsynced(kj::mv(*written), 0);
     if (data->size() != piece.bytes) break;

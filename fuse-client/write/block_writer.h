@@ -24,7 +24,9 @@ class BlockWriter {
   KJ_DISALLOW_COPY(BlockWriter);
 
   Task<Outcome<uint32_t>> write(LeasedFile& leased, uint64_t offset,
-                                kj::ArrayPtr<const kj::byte> bytes);
+                                kj::ArrayPtr<const kj::byte> bytes,
+                                uint64_t hurries = WriteWindow::kHurried);
+  // hurries: for WriteWindow::departure(), of a write that may be deferred.
   Task<Errno> writeBlock(LeasedFile& leased, uint64_t index, uint32_t from,
                          kj::ArrayPtr<const kj::byte> data, bool punch = false);
   // punch: the data is zeros, which need no space.
@@ -32,14 +34,25 @@ class BlockWriter {
   Task<Errno> writeLocked(LeasedFile& leased, uint64_t index, uint32_t from,
                           kj::ArrayPtr<const kj::byte> data, Old old, bool punch = false);
   // REQUIRES: the block's lock; its row is known.
+  Task<Errno> updateLocked(LeasedFile& leased, uint64_t index, BlockChange change,
+                           Old old = Old::KEPT);
+  // The same for any change. The row grows to change.end(), which with CLEARED must reach the row's end.
+  // NOT_SUP: the row is unchanged, and plain writes must do the work.
   bool roomFor(File& file, uint64_t offset, uint64_t bytes);
   Task<Outcome<QuotaCharge>> charge(LeasedFile& leased, uint64_t offset, uint64_t bytes,
                                     bool mayOverdraw = false);
   // For what a write of that range would allocate. QUOTA.
 
  private:
-  Task<void> writeMerged(LeasedFile& leased, uint64_t index, QueuedWrites::Span span);
-  // The selected writes, as far as it succeeds. REQUIRES: the block's lock.
+  struct Updating;
+
+  Task<Errno> writeQueued(LeasedFile& leased, uint64_t index, QueuedWrites::Write write,
+                          uint64_t hurries);
+  // Each of these tries one place, and changes the row if it succeeds.
+  Task<Errno> updateInPlace(Updating& updating);
+  Task<Errno> updateOnBase(Updating& updating);  // a new block that shares the old one's units (B7)
+  Task<Errno> updateElsewhere(Updating& updating, kj::Maybe<ChainId> notOn);
+  Task<Errno> send(Updating& updating, BlockId block, uint32_t clearFrom, BlockId base = {});
   Task<Errno> copyOld(LeasedFile& leased, FileRow old, BlockId to);
   // The block of a row into a new one.
   Task<uint64_t> expectedSpace();

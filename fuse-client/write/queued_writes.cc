@@ -1,100 +1,133 @@
 #include "fuse-client/write/queued_writes.h"
 
-#include "common/base/sparse.h"
+#include "common/base/checksum.h"
 
 #include <algorithm>
 
 namespace dfs {
 namespace {
 
-constexpr uint32_t kMergedMin = 4;
-constexpr uint32_t kSpanBytesPerWrite = 64U << 10;  // copying these costs about as much as a write
+class DisjointWrites {
+  // As many as one update holds.
+ public:
+  bool add(const QueuedWrites::Write& write) {
+    auto span = write.span();
+    auto units = units_ + unitsTouched(span.offset, span.bytes);
+    auto after = writes_.lower_bound(span.offset);
+    if (after != writes_.end() && after->first < span.end()) return false;
+    if (after != writes_.begin()) {
+      auto end = std::prev(after)->second->span().end();
+      if (end > span.offset) return false;
+      if (end == span.offset && end % kUnitBytes != 0) --units;
+    }
+    if (units > kUnitsPerWriteMax || bytes_ + span.bytes > kWriteBytesMax) return false;
+    writes_.emplace_hint(after, span.offset, &write);
+    units_ = units;
+    bytes_ += span.bytes;
+    return true;
+  }
 
-bool holdsHole(kj::ArrayPtr<const kj::byte> bytes) {
-  uint32_t zeros = 0;
-  for (const auto* at = bytes.begin(); at != bytes.end() && zeros < kCopiedHoleBytesMin; ++at)
-    zeros = *at == 0 ? zeros + 1 : 0;
-  return zeros == kCopiedHoleBytesMin;
-}
+  void copyTo(QueuedWrites::Group& group) const {
+    group.buffer = kj::heapArray<kj::byte>(bytes_);
+    group.change.data = group.buffer;
+    auto& spans = group.change.spans;
+    spans.clear();
+    auto* to = group.buffer.begin();
+    for (auto [offset, write] : writes_) {
+      if (spans.empty() || spans.back().end() != offset) spans.push_back({offset, 0});
+      spans.back().bytes += write->span().bytes;
+      to = std::copy(write->data.begin(), write->data.end(), to);
+    }
+  }
+
+ private:
+  std::map<uint32_t, const QueuedWrites::Write*> writes_;
+  uint32_t units_ = 0;
+  uint32_t bytes_ = 0;
+};
 
 }  // namespace
 
-QueuedWrites::Entry::Entry(QueuedWrites& all, Block block, uint32_t from,
-                           kj::ArrayPtr<const kj::byte> data, const LeasedFile& leased)
+QueuedWrites::Entry::Entry(QueuedWrites& all, Block block, Write write, const LeasedFile& leased)
     : all_(all),
       block_(block),
-      span_{from, from + static_cast<uint32_t>(data.size())},
-      data_(data),
-      leased_(leased) {
-  auto& queue = all_.blocks_[block_];
-  at_ = queue.insert(queue.end(), this);
+      queue_(all.queues_[block]),
+      write_(write),
+      leased_(leased),
+      at_(queue_.entries.insert(queue_.entries.end(), this)) {
+  queue_.bytes += write_.data.size();
+  queue_.urgent += !write_.deferred;
+  if (isDue()) queue_.entries.front()->changed_.wake();
 }
 
 QueuedWrites::Entry::~Entry() noexcept(false) {
-  auto queue = all_.blocks_.find(block_);
-  queue->second.erase(at_);
-  if (queue->second.empty()) all_.blocks_.erase(queue);
+  if (!result_) leave();
 }
 
-kj::Maybe<QueuedWrites::Span> QueuedWrites::select(const Entry& first, uint32_t validEnd) {
-  auto pieceFrom = first.span_.from / kWriteBytesMax * kWriteBytesMax;
-  Span piece{pieceFrom, std::min(validEnd, pieceFrom + kWriteBytesMax)};
-  auto joins = [piece](const Entry& one) {
-    return one.state_ == Entry::State::WAITING && one.liesIn(piece) && one.leased_.valid();
-  };
-  if (!joins(first)) return nullptr;
-  auto& queue = blocks_.at(first.block_);
-  auto span = first.span_;
-  uint32_t count = 0;
-  for (auto* one : queue) {
-    if (!joins(*one)) continue;
-    span = {std::min(span.from, one->span_.from), std::max(span.end, one->span_.end)};
-    ++count;
-  }
-  if (count < kMergedMin || span.end - span.from > count * kSpanBytesPerWrite) return nullptr;
-  for (auto* one : queue) {
-    if (joins(*one)) one->state_ = Entry::State::SELECTED;
-  }
-  return span;
-}
-
-std::vector<QueuedWrites::Span> QueuedWrites::merge(Block block, Span span,
-                                                    kj::ArrayPtr<kj::byte> bytes) {
-  std::vector<Span> writes;
-  for (auto* one : blocks_.at(block)) {
-    if (one->state_ != Entry::State::SELECTED) continue;
-    std::copy(one->data_.begin(), one->data_.end(), bytes.begin() + (one->span_.from - span.from));
-    writes.push_back(one->span_);
-  }
-  std::sort(writes.begin(), writes.end(), [](Span a, Span b) { return a.from < b.from; });
-  std::vector<Span> runs;
-  for (auto write : writes) {
-    auto gapFrom = runs.empty() ? write.from : std::min(runs.back().end, write.from);
-    if (runs.empty() || holdsHole(bytes.slice(gapFrom - span.from, write.from - span.from)))
-      runs.push_back(write);
-    runs.back().end = std::max(runs.back().end, write.end);
-  }
-  return runs;
-}
-
-void QueuedWrites::written(Block block, Span run) {
-  for (auto* one : blocks_.at(block)) {
-    if (one->state_ == Entry::State::SELECTED && one->liesIn(run))
-      one->state_ = Entry::State::WRITTEN;
+void QueuedWrites::Entry::leave() {
+  bool wasFirst = isFirst();
+  queue_.entries.erase(at_);
+  queue_.bytes -= write_.data.size();
+  queue_.urgent -= !write_.deferred;
+  if (queue_.entries.empty()) {
+    all_.queues_.erase(block_);
+  } else if (wasFirst) {
+    queue_.entries.front()->changed_.wake();
   }
 }
 
-void QueuedWrites::deselect(Block block) {
-  for (auto* one : blocks_.at(block)) {
-    if (one->state_ == Entry::State::SELECTED) one->state_ = Entry::State::ALONE;
+bool QueuedWrites::Entry::isFirst() const {
+  return queue_.entries.front() == this;
+}
+
+bool QueuedWrites::Entry::isDue() const {
+  return retried_ || queue_.urgent > 0 || queue_.bytes >= kWriteBytesMax;
+}
+
+bool QueuedWrites::Entry::continues(const Entry& previous) const {
+  return write_.deferred && previous.write_.deferred &&
+         previous.write_.span().end() == write_.offset;
+}
+
+QueuedWrites::Group QueuedWrites::Entry::gather() {
+  Group group{BlockChange::write(write_.offset, write_.data, write_.punch)};
+  DisjointWrites writes;
+  writes.add(write_);
+  gathered_ = true;
+  const Entry* last = this;
+  auto at = std::next(at_);
+  for (; at != queue_.entries.end(); ++at) {
+    auto& one = **at;
+    bool continued = one.continues(*last);
+    if (retried_ && !continued) break;
+    if (one.write_.punch != write_.punch || !one.leased_.valid() || !writes.add(one.write_)) break;
+    group.failsTogether &= continued;
+    one.gathered_ = true;
+    last = &one;
+  }
+  // Left over from a group whose first write was cancelled.
+  for (; at != queue_.entries.end() && (*at)->gathered_; ++at) (*at)->gathered_ = false;
+  if (last != this) writes.copyTo(group);
+  return group;
+}
+
+void QueuedWrites::Entry::finish(const Group& group, Errno err) {
+  auto end = std::ranges::find(queue_.entries, false, &Entry::gathered_);
+  std::vector<Entry*> members(queue_.entries.begin(), end);
+  for (auto* one : members) {
+    if (err == Errno::OK || group.failsTogether) {
+      one->result_ = err;
+      one->leave();  // which wakes the next
+    } else {
+      one->gathered_ = false;
+      one->retried_ = true;
+    }
   }
 }
 
-bool QueuedWrites::hasOthers(Block block, Span span) const {
-  auto queue = blocks_.find(block);
-  return queue != blocks_.end() &&
-         std::any_of(queue->second.begin(), queue->second.end(),
-                     [span](Entry* one) { return !one->isWritten() && !one->liesIn(span); });
+bool QueuedWrites::hasWaiting(Block block) const {
+  auto queue = queues_.find(block);
+  return queue != queues_.end() && !queue->second.entries.back()->gathered_;
 }
 
 }  // namespace dfs

@@ -1,59 +1,83 @@
 #pragma once
-// The writes that wait for the lock of a block. A block takes one write at a time (C6), so many small overwrites that lie close together
-// are merged: the bytes between them are read, and written again with them.
+// The writes that wait for a block. A block takes one update at a time (C6), so the first write in its queue takes those behind it along.
 //
 // Thread: the loop's. Owner: BlockWriter, for longer than any Entry. Offsets are within the block.
-// Invariant: a write is merged at most once, and only while its lease is valid.
+// Invariants:
+//   1. Writes leave in order of arrival. Those of one group do not overlap, and their leases were valid when it was formed.
+//   2. A write fails because of another only if both are deferred and one continues the other.
 
 #include "fuse-client/file/leased_file.h"
+#include "fuse-client/remote/block_update.h"
 
 #include <list>
 #include <map>
-#include <vector>
+#include <optional>
 
 namespace dfs {
 
 class QueuedWrites {
+  struct Queue;
+
  public:
   using Block = std::pair<InodeId, uint64_t>;  // with its index in the file
-  struct Span {
-    uint32_t from = 0, end = 0;
+
+  struct Write {
+    uint32_t offset;
+    kj::ArrayPtr<const kj::byte> data;
+    bool punch = false;
+    bool deferred = false;  // it is answered, and may wait for others
+    BlockSpan span() const { return {offset, static_cast<uint32_t>(data.size())}; }
+  };
+
+  struct Group {
+    BlockChange change;
+    kj::Array<kj::byte> buffer = {};  // holds the data of several writes
+    bool failsTogether = true;
   };
 
   class Entry {
    public:
-    Entry(QueuedWrites& all, Block block, uint32_t from, kj::ArrayPtr<const kj::byte> data,
-          const LeasedFile& leased);
+    Entry(QueuedWrites& all, Block block, Write write, const LeasedFile& leased);
     ~Entry() noexcept(false);
     KJ_DISALLOW_COPY(Entry);
-    bool isWritten() const { return state_ == State::WRITTEN; }  // with others
+
+    std::optional<Errno> result() const { return result_; }
+    bool isFirst() const;  // REQUIRES: no result
+    kj::Promise<void> next() { return changed_.next(); }
+    // It has a result or has become the first; for the first, isDue() has become true.
+
+    // These are for the first.
+    bool isDue() const;  // the queue fills an update, or has a write that is not deferred
+    Group gather();
+    void finish(const Group& group, Errno err);
+    // Gives the group's writes their result, or leaves them queued for smaller groups.
 
    private:
     friend class QueuedWrites;
-    enum class State { WAITING, SELECTED, WRITTEN, ALONE };
-    bool liesIn(Span span) const { return span.from <= span_.from && span_.end <= span.end; }
+    bool continues(const Entry& previous) const;
+    void leave();
 
     QueuedWrites& all_;
     const Block block_;
-    const Span span_;
-    const kj::ArrayPtr<const kj::byte> data_;
+    Queue& queue_;  // until it has a result
+    const Write write_;
     const LeasedFile& leased_;
-    State state_ = State::WAITING;
-    std::list<Entry*>::iterator at_;
+    const std::list<Entry*>::iterator at_;
+    bool gathered_ = false;
+    bool retried_ = false;
+    std::optional<Errno> result_;
+    Signal changed_;
   };
 
-  // These are for the holder of the block's lock, in this order.
-  kj::Maybe<Span> select(const Entry& first, uint32_t validEnd);
-  // The span of the writes that go with `first`. Null: too few, or too far apart.
-  std::vector<Span> merge(Block block, Span span, kj::ArrayPtr<kj::byte> bytes);
-  // Copies them into what was read of the span. Returns the runs to write: holes stay holes.
-  void written(Block block, Span run);
-  void deselect(Block block);  // those that were not written go alone
-
-  bool hasOthers(Block block, Span span) const;  // unwritten ones outside the span
+  bool hasWaiting(Block block) const;  // writes that are in no group yet
 
  private:
-  std::map<Block, std::list<Entry*>> blocks_;
+  struct Queue {
+    std::list<Entry*> entries;
+    uint64_t bytes = 0;
+    uint32_t urgent = 0;  // entries that are not deferred
+  };
+  std::map<Block, Queue> queues_;
 };
 
 }  // namespace dfs

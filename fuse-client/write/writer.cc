@@ -72,15 +72,14 @@ class Writer::Reply : public kj::Refcounted {
 };
 
 Writer::Writer(Session& session, FileTable& files, FileLeases& leases, Privileges& privileges,
-               Journals& journals, BlockWriter& blocks, WriteBatcher& batcher,
-               SplitAppends& splitAppends, kj::TaskSet& tasks)
+               Journals& journals, BlockWriter& blocks, SplitAppends& splitAppends,
+               kj::TaskSet& tasks)
     : session_(session),
       files_(files),
       leases_(leases),
       privileges_(privileges),
       journals_(journals),
       blocks_(blocks),
-      batcher_(batcher),
       splitAppends_(splitAppends),
       tasks_(tasks) {}
 
@@ -226,12 +225,10 @@ Task<Outcome<uint32_t>> Writer::store(LeasedFile& leased, Writing& writing, Exte
   kj::Maybe<File::SyncExpected> syncFollows;
   if (how.durable) syncFollows.emplace(file);
 
-  bool batched = early && !file.lease().recalled() && session_.delays() &&
-                 writing.asked <= WriteBatcher::kBytesMax;
-  auto hurries = reply.given() ? writing.hurries : WriteWindow::kHurried;
-  auto sent = batched ? batcher_.write(leased, extent.offset, extent.bytes, hurries)
-                      : blocks_.write(leased, extent.offset, extent.bytes);
-  auto done = co_await leased.wait(kj::mv(sent));
+  bool deferred = reply.given() && !file.lease().recalled() && session_.delays() &&
+                  writing.asked <= kSmallWriteBytes;
+  auto hurries = deferred ? writing.hurries : WriteWindow::kHurried;
+  auto done = co_await leased.wait(blocks_.write(leased, extent.offset, extent.bytes, hurries));
   writing.complete(leased, done.ok() ? *done : 0);
   if (!done.ok()) co_return done.err();
   leased.addCharge(kj::mv(charge));

@@ -12,7 +12,6 @@
 #include "fuse-client/write/journals.h"
 #include "fuse-client/write/privileges.h"
 #include "fuse-client/write/split_appends.h"
-#include "fuse-client/write/write_batcher.h"
 
 namespace dfs {
 
@@ -30,8 +29,7 @@ struct WriteRequest {
 class Writer {
  public:
   Writer(Session& session, FileTable& files, FileLeases& leases, Privileges& privileges,
-         Journals& journals, BlockWriter& blocks, WriteBatcher& batcher, SplitAppends& splitAppends,
-         kj::TaskSet& tasks);
+         Journals& journals, BlockWriter& blocks, SplitAppends& splitAppends, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Writer);
 
   kj::Promise<Outcome<uint32_t>> write(WriteRequest request);  // how many bytes
@@ -61,7 +59,6 @@ class Writer {
   Privileges& privileges_;
   Journals& journals_;
   BlockWriter& blocks_;
-  WriteBatcher& batcher_;
   SplitAppends& splitAppends_;
   kj::TaskSet& tasks_;
 };

@@ -110,6 +110,7 @@ class RestrictedSession final : public schema::Session::Server {
   kj::Promise<void> allot(AllotContext context) override {
     auto request = inner_.allotRequest();
     request.setBlocks(context.getParams().getBlocks());  // inode numbers are for write-behind
+    request.setOnChains(context.getParams().getOnChains());
     return change(context, kj::mv(request), unlessReadOnly);
   }
 

@@ -1,10 +1,26 @@
 #include "nameserver/session/calls/storage_calls.h"
 
+#include <set>
+
 namespace dfs {
 namespace {
 
 constexpr uint32_t kIdsPerAllotMax = 4096;
 constexpr uint64_t kViewAnnouncementGapMs = 50;
+
+Outcome<std::vector<std::pair<ChainId, uint32_t>>> spreadOver(capnp::List<uint32_t>::Reader chains,
+                                                              uint32_t blocks, const View& view) {
+  // Whether they have room is for their stores to say: a copy that shares its units needs little.
+  if (chains.size() > std::min<uint32_t>(blocks, kRowsPerAnswerMax)) return Errno::INVAL;
+  std::vector<std::pair<ChainId, uint32_t>> wanted;
+  std::set<uint32_t> seen;
+  for (auto chain : chains) {
+    if (view.chain(ChainId(chain)) != nullptr && seen.insert(chain).second)
+      wanted.emplace_back(ChainId(chain), blocks / chains.size());
+  }
+  if (wanted.empty()) return Errno::INVAL;
+  return wanted;
+}
 
 }  // namespace
 
@@ -16,7 +32,9 @@ Task<Errno> StorageCalls::allot(CallOrigin caller, Rpc::AllotParams::Reader para
   co_await grace_.admit(caller);
   std::vector<std::pair<ChainId, uint32_t>> wanted;
   if (params.getBlocks() != 0) {
-    auto placed = cluster_.place(params.getBlocks());
+    auto chains = params.getOnChains();
+    auto placed = chains.size() == 0 ? cluster_.place(params.getBlocks())
+                                     : spreadOver(chains, params.getBlocks(), cluster_.view());
     if (!placed.ok()) co_return placed.err();
     wanted = kj::mv(*placed);
   }
