@@ -29,15 +29,55 @@ kj::Promise<Outcome<Ranges::Fresh>> Ranges::next(InodeId file, kj::Maybe<ChainId
   return take(file, notOn);
 }
 
+kj::Promise<Outcome<Ranges::Fresh>> Ranges::nextForSmallFile(InodeId file) {
+  forgetOldSession();
+  if (--filesUntilRunsFetch_ == 0) {
+    // Early enough that the next batch is here before this one is used up.
+    filesUntilRunsFetch_ = kFilesPerRun * kRunsPerBatch / (runs_.empty() ? 2 : 1);
+    tasks_.add(kj::Promise<void>(fetchRuns()).catch_([](kj::Exception&& e) {
+      KJ_LOG(WARNING, "block ids could not be prefetched", e);
+    }));
+  }
+  if (runs_.empty()) return take(file, nullptr);
+  auto& run = runs_.front();
+  Fresh fresh{BlockId(run.chain, run.first++), run.batch};
+  if (--run.count == 0) runs_.pop_front();
+  return Outcome<Fresh>(fresh);
+}
+
+Task<void> Ranges::fetchRuns() {
+  // The name server chooses the chains with a first, small allotment. An older one spreads the second over all chains.
+  auto era = session_.era();
+  std::vector<uint32_t> chains;
+  auto ask = [&chains](schema::Session::Client& session) {
+    auto request = session.allotRequest();
+    request.setOnChains(kj::arrayPtr(chains.data(), chains.size()));
+    request.setBlocks(kRunsPerBatch * (chains.empty() ? 1 : kFilesPerRun));
+    return request;
+  };
+  auto placed = co_await session_.ask<schema::Session::AllotResults>(kj::cp(ask));
+  for (auto range : placed.getRanges()) chains.push_back(range.getChain());
+  if (chains.empty()) co_return;
+  auto answer = co_await session_.ask<schema::Session::AllotResults>(kj::cp(ask));
+  if (answer.getErr() != Errno::OK || era != session_.era()) co_return;
+  ++batches_;
+  for (auto range : answer.getRanges()) {
+    if (range.getCount() != 0)
+      runs_.push_back({ChainId(range.getChain()), range.getFirst(), range.getCount(), batches_});
+  }
+}
+
 void Ranges::forgetOldSession() {
   if (era_ == session_.era()) return;
   era_ = session_.era();
+  runs_.clear();
   ranges_.clear();
   forCopies_.clear();
   left_ = 0;
 }
 
 void Ranges::refused(uint64_t batch) {
+  std::erase_if(runs_, [&](const Range& run) { return run.batch <= batch; });
   std::erase_if(ranges_, [&](const Range& range) {
     if (range.batch > batch) return false;
     left_ -= range.count;

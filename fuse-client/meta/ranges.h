@@ -29,6 +29,8 @@ class Ranges {
   Task<Outcome<BlockId>> nextOn(ChainId chain, kj::Function<std::vector<ChainId>()> upcoming);
   // For the copy of a block of that chain (B7). If the name server must be asked, it is also asked for the chains that will
   // probably be wanted next. Fewer than 2 * kIdsPerChain are kept for a chain.
+  kj::Promise<Outcome<Fresh>> nextForSmallFile(InodeId file);
+  // As next(). Once this mount has written many, a run of them goes to one chain, so that a resync finds them side by side (H12).
   void refused(uint64_t batch);
   // A chain of that batch is full, and others may be whose ids came then or before: these are dropped, and the
   // name server is asked where there is room now.
@@ -44,6 +46,8 @@ class Ranges {
     uint32_t count;
     uint64_t batch;
   };
+  static constexpr uint32_t kFilesPerRun = 64;
+  static constexpr uint32_t kRunsPerBatch = 8;
   static constexpr uint32_t kBatchMin = 16;
   static constexpr uint32_t kBatchMax = 256;
   static constexpr uint32_t kIdsPerChain = 16;
@@ -52,6 +56,7 @@ class Ranges {
   Task<Errno> fetch(InodeId file);
   Task<Errno> fetchOn(ChainId chain, std::vector<ChainId> upcoming);
   kj::Maybe<Fresh> pop(kj::Maybe<ChainId> notOn);
+  Task<void> fetchRuns();
   void forgetOldSession();
 
   Session& session_;
@@ -59,6 +64,8 @@ class Ranges {
   kj::TaskSet& tasks_;
   uint64_t era_ = 0;
   std::deque<Range> ranges_;
+  std::deque<Range> runs_;  // for small files; not part of left_
+  uint32_t filesUntilRunsFetch_ = kBatchMax;
   uint64_t left_ = 0;
   uint64_t batches_ = 0;
   uint64_t blocksDiscarding_ = 0;

@@ -182,7 +182,12 @@ Task<Errno> BlockWriter::updateElsewhere(Updating& updating, kj::Maybe<ChainId> 
   auto old = updating.plan.old;
   bool extends = updating.keeps && updating.change.end() > old.end;
   for (uint32_t refusals = notOn == nullptr ? 0 : 1; refusals < kRefusalsMax; ++refusals) {
-    auto place = co_await ranges_.next(leased.file().ino(), notOn);
+    auto ino = leased.file().ino();
+    bool isSmall =
+        updating.index == 0 && std::max(old.end, updating.change.end()) <= kSmallWriteBytes;
+    auto next =
+        isSmall && notOn == nullptr ? ranges_.nextForSmallFile(ino) : ranges_.next(ino, notOn);
+    auto place = co_await kj::mv(next);
     if (!updating.stands()) co_return Errno::IO;
     if (!place.ok()) co_return place.err();
     auto err = Errno::OK;
