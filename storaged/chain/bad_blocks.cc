@@ -118,8 +118,21 @@ Task<void> BadBlocks::mend(BlockId block, BlockVersion at) {
   if (still && keeper_.serves(block.chain())) co_await repairInTurn(block);
 }
 
+Task<void> BadBlocks::checkSharers(std::vector<SharedUnits> sharing) {
+  for (auto& shared : sharing) {
+    // Only those that are news, or two would keep each other repairing.
+    if (bad_.contains(shared.other) || bad_.size() >= kBadBlocksMax) continue;
+    auto err = co_await verify(shared.other, ~shared.units);
+    if (err == Errno::CORRUPT) found(shared.other);
+  }
+}
+
 Task<Repaired> BadBlocks::repairInTurn(BlockId block) {
+  auto sharing = store_.sharing(block);  // the repair ends that of the bad units
   auto result = co_await units_.repair(block);
+  auto before = stillBad(block);
+  if (before == nullptr || !before->triedMs || result.whole())
+    tasks_.add(checkSharers(kj::mv(sharing)));
   if (result.whole()) {
     KJ_LOG(INFO, "repaired a bad replica of a block", block);
     repaired(block);
@@ -189,9 +202,9 @@ Task<void> BadBlocks::recheck(BlockId block) {
   }
 }
 
-Task<Errno> BadBlocks::verify(BlockId block) {
+Task<Errno> BadBlocks::verify(BlockId block, UnitSet skipped) {
   auto turn = co_await turns_.shared(block);
-  co_return co_await store_.verify(block);
+  co_return co_await store_.verify(block, skipped);
 }
 
 Task<void> BadBlocks::save() {

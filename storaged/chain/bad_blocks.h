@@ -5,6 +5,7 @@
 //   1. Nothing is forgotten but what has become good or was deleted, up to kBadBlocksMax; what is found beyond that is found again
 //      by the next read.
 //   2. A copy is replaced only if it is still the one that was found bad (C7), once per block at a time.
+//   3. The blocks that share units with a bad one are verified too.
 //
 // File `bad-blocks`, so that a restart forgets none: text, the first line says "1", each other one is a block's id and, if no other
 // member has a good copy, " lost". Written as bad-blocks.new, synced, renamed; what a crash loses of it costs no data, and an entry
@@ -62,10 +63,11 @@ class BadBlocks final : private kj::TaskSet::ErrorHandler {
   void forget(BlockId block);
   void repaired(BlockId block);
   Task<void> mend(BlockId block, BlockVersion at);
+  Task<void> checkSharers(std::vector<SharedUnits> sharing);
   Task<void> tend();
   Task<Repaired> takeTurnAndRepair(BlockId block);
   Task<void> recheck(BlockId block);
-  Task<Errno> verify(BlockId block);
+  Task<Errno> verify(BlockId block, UnitSet skipped = {});
   Task<void> save();  // unless the file is up to date
   void taskFailed(kj::Exception&& e) override;
 

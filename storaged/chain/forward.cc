@@ -2,7 +2,6 @@
 
 #include "common/async/retry.h"
 #include "common/base/checksum.h"
-#include "common/base/sparse.h"
 
 #include <algorithm>
 
@@ -10,7 +9,7 @@ namespace dfs {
 namespace {
 
 constexpr uint32_t kHeldBlocksMax = 512;  // in one answer
-constexpr uint32_t kSkippedHoleBytesMin = 128u << 10;  // fewer zeros cost less than another call
+constexpr uint32_t kFirstFetchBytes = 64U << 10;       // before it is known which units are shared
 constexpr size_t kWireBytesPerSpan = 16;               // with its sum
 
 RoomAnswer silentAnswer() {
@@ -134,10 +133,14 @@ Task<Errno> Forward::sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet
   } else {
     co_return Errno::NO_BLOCK;
   }
-  auto filled = store_.filled(block);
-  if (!filled.ok()) co_return filled.err();
+  auto bitmap = store_.filled(block);
+  if (!bitmap.ok()) co_return bitmap.err();
+  UnitSet filled = fromBitmap(*bitmap), shared;
+  auto layout = layoutOf(store_, block);
   for (uint32_t offset = 0;;) {
-    auto extent = nextDataExtent(*filled, offset, stored.length, kSkippedHoleBytesMin);
+    auto extent = nextPieceToCopy(filled, shared, offset, stored.length);
+    bool offers = offset == 0 && !layout.sharing.empty();
+    if (offers) extent.bytes = kj::min(extent.bytes, kUnitBytes);  // the answer says what is needed
     uint32_t hole = extent.offset - offset, bytes = extent.bytes;
     offset = extent.offset;
     auto piece = co_await salvage(store_, block, offset, bytes);
@@ -160,11 +163,17 @@ Task<Errno> Forward::sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet
     offset += bytes;
     bool last = offset >= stored.length;
     req.setLast(last);
+    toWire(layout.sharing, req.initSharing(layout.sharing.size()));
+    if (last) req.setAllocated(toBitmap(layout.allocated & ~lost));
     toWire(stored.request, req.initRequest());
     req.setRequestVersion(stored.at.version);
     auto answer = co_await req.send();
     if (answer.getErr() != Errno::OK || last) co_return answer.getErr();
-    if (!answer.getAcceptsHoles()) *filled = nullptr;  // an older daemon gets the zeros too
+    if (offers) {
+      shared = fromBitmap(answer.getShared());
+      layout.sharing = {{layout.sharing[0].other, {}, shared}};
+    }
+    if (!answer.getAcceptsHoles()) filled.set();  // an older daemon gets the zeros too
   }
 }
 
@@ -219,6 +228,11 @@ Task<FetchedPiece> Forward::sendFetch(NodeId from, BlockId block, uint32_t offse
   piece.sums = kj::heapArray<uint64_t>(sums.size());
   for (uint32_t i = 0; i < sums.size(); ++i) piece.sums[i] = sums[i];
   for (auto sum : answer.getExpected()) piece.expected.push_back(sum);
+  if (keeper_.isFormatFinal())
+    piece.layout =
+        layoutFromWire(block, piece.state.length, answer.getSharing(), answer.getAllocated());
+  // A replica that is replaced keeps its sharing anyway, and must not get its bad units back.
+  if (store_.find(block) != nullptr) piece.layout.sharing.clear();
   if (data.size() > bytes || piece.state.length > kBlockBytes ||
       !sumsMatchOrLost(offset, data, piece.sums))
     piece.err = how == Fetch::SALVAGE ? Errno::AGAIN : Errno::CORRUPT;
@@ -263,37 +277,32 @@ Task<Errno> Forward::repair(BlockId block, kj::Own<std::vector<NodeId>> from, Bl
 
 Task<Errno> Forward::installFrom(NodeId from, BlockId block, BlockVersion atLeast, bool committed,
                                  bool asItLies) {
-  kj::Maybe<kj::Own<BlockInstall>> install;
-  StoredBlock first;
   auto how = asItLies ? Fetch::AS_IT_LIES : Fetch::VERIFIED;
-  for (uint32_t offset = 0;;) {
-    auto piece = co_await fetch(from, block, offset, kReadBytesMax, how);
+  DataExtent extent{0, kFirstFetchBytes};
+  auto piece = co_await fetch(from, block, 0, extent.bytes, how);
+  if (piece.err != Errno::OK) co_return piece.err;
+  auto first = piece.state;
+  auto layout = kj::mv(piece.layout);
+  if (older(first.at, atLeast)) co_return Errno::STALE;
+  auto opened = co_await store_.install(block, first.length);
+  if (!opened.ok()) co_return opened.err();
+  auto& install = **opened;
+  auto shared = co_await install.share(kj::mv(layout.sharing));
+  for (extent.bytes = kj::min(extent.bytes, first.length); extent.bytes != 0;) {
+    if (piece.data.size() != extent.bytes) co_return Errno::CORRUPT;
+    auto err = co_await install.write(extent.offset, piece.data, piece.sums);
+    if (err != Errno::OK) co_return err;
+    if (extent.offset + extent.bytes == first.length) break;
+    extent = nextPieceToCopy(~UnitSet(), shared, extent.offset + extent.bytes, first.length);
+    piece = co_await fetch(from, block, extent.offset, extent.bytes, how);
     if (piece.err != Errno::OK) co_return piece.err;
-    if (install == nullptr) {
-      first = piece.state;
-      if (older(first.at, atLeast)) co_return Errno::STALE;
-      auto opened = co_await store_.install(block, first.length);
-      if (!opened.ok()) co_return opened.err();
-      install = kj::mv(*opened);
-    }
-    bool changed = !(piece.state.at == first.at) || piece.state.length != first.length;
-    if (changed) co_return Errno::STALE;
-    uint32_t want = kj::min(kReadBytesMax, first.length - offset);
-    if (piece.data.size() != want) co_return Errno::CORRUPT;
-    if (want > 0) {
-      auto err = co_await KJ_ASSERT_NONNULL(install)->write(offset, piece.data, piece.sums);
-      if (err != Errno::OK) co_return err;
-    }
-    offset += want;
-    if (offset < first.length) continue;
-    RequestId request;
-    KJ_IF_MAYBE(s, store_.find(block)) {
-      if (s->at == first.at) request = s->request;
-    }
-    bool whole = committed || first.committed;
-    auto done = co_await KJ_ASSERT_NONNULL(install)->finish(first.at, whole, first.length, request);
-    co_return done;
+    if (piece.state.at != first.at || piece.state.length != first.length) co_return Errno::STALE;
   }
+  auto err = co_await install.allocate(layout.allocated);
+  if (err != Errno::OK) co_return err;
+  auto here = store_.find(block).orDefault(StoredBlock());
+  auto request = here.at == first.at ? here.request : RequestId();
+  co_return co_await install.finish(first.at, committed || first.committed, first.length, request);
 }
 
 }  // namespace dfs

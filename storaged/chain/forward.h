@@ -8,6 +8,7 @@
 
 #include "common/async/gathered.h"
 #include "storaged/block/block_store.h"
+#include "storaged/chain/block_layout.h"
 #include "storaged/chain/payload.h"
 #include "storaged/chain/peers.h"
 #include "storaged/chain/salvage.h"
@@ -32,6 +33,7 @@ struct FetchedPiece {
   kj::Array<kj::byte> data;
   kj::Array<uint64_t> sums;
   std::vector<uint64_t> expected;
+  BlockLayout layout;  // with the piece at offset 0, as far as this store should adopt it
 };
 
 enum class Fetch { VERIFIED, AS_IT_LIES, SALVAGE };  // see BlockReplica.fetch

@@ -4,33 +4,45 @@
 
 namespace dfs {
 
-kj::Promise<Errno> Updates::install(At at, kj::Own<InstallPiece> piece) {
-  kj::Promise<Errno> work = installPiece(at, kj::mv(piece));
-  return work;
+Task<Errno> Updates::beginInstall(At at, BlockId block, StoredBlock state,
+                                  std::vector<SharedUnits> offers) {
+  auto fresh = kj::refcounted<Incoming>();
+  fresh->epoch = at.epoch;
+  fresh->at = state.at;
+  space_.release(block);  // it comes instead of the update
+  auto opened = co_await store_.install(block, state.length);
+  if (!opened.ok()) co_return opened.err();
+  // Offers are matched by checksums, which a bad unit still has.
+  std::erase_if(offers, [&](const SharedUnits& offer) {
+    return bad_.all().contains(block) || bad_.all().contains(offer.other);
+  });
+  fresh->shared = co_await (*opened)->share(kj::mv(offers));
+  if (keeper_.epochOf(block.chain()) != at.epoch) co_return Errno::WRONG_EPOCH;
+  fresh->install = kj::mv(*opened);
+  incoming_[block] = kj::mv(fresh);
+  co_return Errno::OK;
 }
 
-Task<Errno> Updates::installPiece(At at, kj::Own<InstallPiece> piece) {
+Task<Outcome<UnitSet>> Updates::install(At at, kj::Own<InstallPiece> piece) {
   auto block = piece->block;
   auto refusal = co_await keeper_.caughtUp(at);
   if (refusal == Errno::OK) refusal = keeper_.admitsReplica(at, block.chain());
   if (refusal != Errno::OK) co_return refusal;
   if (overtaken(block, piece->state.at)) co_return Errno::STALE;
+  if (!keeper_.isFormatFinal()) piece->layout = {};
   if (piece->offset == 0) {
-    auto fresh = kj::refcounted<Incoming>();
-    fresh->epoch = at.epoch;
-    fresh->at = piece->state.at;
-    space_.release(block);  // it comes instead of the update
-    auto opened = co_await store_.install(block, piece->state.length);
-    if (!opened.ok()) co_return opened.err();
-    if (keeper_.epochOf(block.chain()) != at.epoch) co_return Errno::WRONG_EPOCH;
-    fresh->install = kj::mv(*opened);
-    incoming_[block] = kj::mv(fresh);
+    auto offers = std::exchange(piece->layout.sharing, {});
+    refusal = co_await beginInstall(at, block, piece->state, kj::mv(offers));
+    if (refusal != Errno::OK) co_return refusal;
   }
   auto it = incoming_.find(block);
   if (it == incoming_.end()) co_return Errno::STALE;
   auto incoming = kj::addRef(*it->second);
   bool fits = incoming->epoch == at.epoch && incoming->at == piece->state.at &&
               uint64_t(incoming->next) + piece->hole == piece->offset;
+  // A delayed piece of another try may have begun it, and have shared less than this sender leaves out.
+  for (auto& leftOut : piece->layout.sharing)
+    fits = fits && (leftOut.units & ~incoming->shared).none();
   if (!fits) co_return Errno::STALE;
   incoming->next = piece->offset + static_cast<uint32_t>(piece->data.size());
   incoming->lostUnits = incoming->lostUnits || lostIn(piece->offset, piece->sums).any();
@@ -39,12 +51,14 @@ Task<Errno> Updates::installPiece(At at, kj::Own<InstallPiece> piece) {
                    ->write(piece->offset, piece->data, piece->sums);
     if (err != Errno::OK) co_return err;
   }
-  if (!piece->last) co_return Errno::OK;
+  if (!piece->last) co_return incoming->shared;
   if (incoming->next != piece->state.length) co_return Errno::INVAL;
-  auto err = co_await finishInstall(at, kj::mv(piece), kj::addRef(*incoming));
+  auto err = co_await KJ_ASSERT_NONNULL(incoming->install)->allocate(piece->layout.allocated);
+  if (err == Errno::OK) err = co_await finishInstall(at, kj::mv(piece), kj::addRef(*incoming));
   auto mine = incoming_.find(block);
   if (mine != incoming_.end() && mine->second.get() == incoming.get()) incoming_.erase(mine);
-  co_return err;
+  if (err != Errno::OK) co_return err;
+  co_return incoming->shared;
 }
 
 Task<Errno> Updates::finishInstall(At at, kj::Own<InstallPiece> piece, kj::Own<Incoming> incoming) {

@@ -3,10 +3,14 @@
 #include "common/async/retry.h"
 #include "common/base/limits.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
 constexpr uint32_t kTriesPerWarning = 600;
+constexpr size_t kReadAheadBlocks = 64;
+static_assert(kReadAheadBlocks % kResyncBlocksAtOnce == 0);
 
 }  // namespace
 
@@ -144,27 +148,65 @@ Task<Errno> Resync::walk(ChainId chain, Goal goal) {
       auto err = co_await removeThere(chain, goal, kj::mv(list));
       if (err != Errno::OK) co_return err;
     }
-    for (size_t i = 0; i < differ.size(); i += kResyncBlocksAtOnce) {
-      co_await pace_.turn();
-      auto sends = kj::heapArrayBuilder<kj::Promise<Errno>>(
-          kj::min(size_t(kResyncBlocksAtOnce), differ.size() - i));
-      for (size_t j = i; j < differ.size() && j < i + kResyncBlocksAtOnce; ++j) {
-        sends.add(sendBlock(differ[j], goal));
-      }
-      auto all = kj::joinPromises(sends.finish());
-      auto results = co_await kj::mv(all);
-      for (auto err : results) {
-        // One that is bad here does not keep all others from having two copies.
-        bad = bad || err == Errno::CORRUPT;
-        if (err != Errno::OK && err != Errno::CORRUPT) co_return err;
-      }
-    }
+    auto err = co_await sendPage(kj::mv(differ), goal);
+    bad = bad || err == Errno::CORRUPT;
+    if (err != Errno::OK && err != Errno::CORRUPT) co_return err;
     if (end.chain() != chain) break;  // nothing of either side lies further up
     above = end;
   }
   if (bad) co_return Errno::CORRUPT;
   auto err = co_await sayDone(chain, goal);
   co_return err;
+}
+
+Task<Errno> Resync::sendPage(std::vector<BlockId> blocks, Goal goal) {
+  std::vector<BlockId> sharers, others;
+  std::multimap<uint64_t, BlockId> byPosition;
+  for (auto block : blocks) {
+    if (store_.sharing(block).empty()) {
+      byPosition.emplace(store_.position(block), block);
+    } else {
+      sharers.push_back(block);
+    }
+  }
+  others.reserve(byPosition.size());
+  for (auto& entry : byPosition) others.push_back(entry.second);
+  auto first = co_await sendInOrder(kj::mv(others), kResyncBlocksAtOnce, goal);
+  if (first != Errno::OK && first != Errno::CORRUPT) co_return first;
+  auto second = co_await sendInOrder(kj::mv(sharers), 1, goal);
+  co_return second == Errno::OK ? first : second;
+}
+
+Task<Errno> Resync::sendInOrder(std::vector<BlockId> blocks, size_t atOnce, Goal goal) {
+  auto slice = [&](size_t from, size_t count) {
+    return std::vector(blocks.data() + from, blocks.data() + std::min(from + count, blocks.size()));
+  };
+  auto result = Errno::OK;
+  for (size_t i = 0; i < blocks.size(); i += atOnce) {
+    if (atOnce > 1 && i % kReadAheadBlocks == 0) co_await readAhead(slice(i, kReadAheadBlocks));
+    co_await pace_.turn();
+    kj::Vector<kj::Promise<Errno>> sends;
+    for (auto block : slice(i, atOnce)) sends.add(sendBlock(block, goal));
+    auto all = kj::joinPromises(sends.releaseAsArray());
+    auto results = co_await kj::mv(all);
+    for (auto err : results) {
+      // One that is bad here does not keep all others from having two copies.
+      if (err != Errno::OK && err != Errno::CORRUPT) co_return err;
+      if (err == Errno::CORRUPT) result = err;
+    }
+  }
+  co_return result;
+}
+
+Task<void> Resync::readAhead(std::vector<BlockId> blocks) {
+  // Small blocks, into the page cache. One chain at a time, or the disk would seek between them.
+  std::erase_if(blocks, [this](BlockId block) { return !isSmallBlock(store_, block); });
+  if (blocks.size() < 2) co_return;
+  auto alone = co_await readingAhead_.alone();
+  for (auto block : blocks) {
+    co_await pace_.turn();
+    (void)co_await store_.read(block, 0, kReadBytesMax);  // a failure shows when it is sent
+  }
 }
 
 bool Resync::same(BlockId block, const Page& theirs) {

@@ -7,6 +7,8 @@
 // Each other one is sent whole under its exclusive turn, so that it is in order with live writes;
 // what we do not have is removed there. Then `synced`: the successor syncs its disk and asks to
 // serve (Y6). A new epoch starts it over, which is cheap: what is equal is skipped.
+// Within a page, blocks go as they lie on the disk; those that share units go one by one in order of
+// id, so that each finds the earlier ones there (C14).
 // A block that is bad here is repaired first, also from the successor; its lost units go as such (B5).
 //
 // Recovery: a chain's first member after an outage commits what it has; a doubtful block is taken
@@ -56,6 +58,10 @@ class Resync final : private kj::TaskSet::ErrorHandler {
   Task<Errno> walkInTurn(ChainId chain, Goal goal);
   Task<Errno> walk(ChainId chain, Goal goal);
   Task<Page> inventory(ChainId chain, Goal goal, BlockId above);
+  Task<Errno> sendPage(std::vector<BlockId> blocks, Goal goal);
+  Task<Errno> sendInOrder(std::vector<BlockId> blocks, size_t atOnce, Goal goal);
+  // CORRUPT: one is bad here; all others were sent.
+  Task<void> readAhead(std::vector<BlockId> blocks);
   Task<Errno> sendBlock(BlockId block, Goal goal);
   Task<Errno> sendInTurn(BlockId block, Goal goal, UnitSet lost);
   Task<Errno> removeThere(ChainId chain, Goal goal, kj::Array<BlockId> extras);
@@ -83,6 +89,7 @@ class Resync final : private kj::TaskSet::ErrorHandler {
   std::map<ChainId, Goal> running_;
   uint32_t walking_ = 0;  // of these
   FifoLock nextToWalk_;
+  FifoLock readingAhead_;
   Signal walkEnded_;
   std::set<ChainId> recovering_;
   std::map<ChainId, uint64_t> synced_;  // epoch in which the chain is complete and durable here

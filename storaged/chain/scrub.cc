@@ -1,5 +1,6 @@
 #include "storaged/chain/scrub.h"
 
+#include <algorithm>
 #include <cinttypes>
 #include <cstdio>
 
@@ -8,6 +9,8 @@ namespace {
 
 constexpr const char* kScrubFile = "scrub";
 constexpr uint64_t kSaveMs = 60'000;
+constexpr uint64_t kBurstBlocksMax = 64;
+constexpr uint64_t kBurstsPerRoundMin = 256;
 
 }  // namespace
 
@@ -31,7 +34,8 @@ void Scrub::start() {
 }
 
 void Scrub::hurry() {
-  progress_ = {env_.clock.wallTime().sec, BlockId(), 0, progress_.endedSec};
+  progress_ = {env_.clock.wallTime().sec, 0, progress_.endedSec};
+  order_.seek({});
   hurried_ = true;
   asked_.wake();
 }
@@ -42,17 +46,24 @@ Task<void> Scrub::run() {
   if (periodSec_ != 0) tasks_.add(followFinds());
   for (;;) {
     co_await pause();
-    auto next = store_.list(progress_.last, 1);
-    if (!next.empty()) co_await check(next[0]);
-    if (store_.list(progress_.last, 1).empty()) {
+    // Small neighbours are read in bursts: after a pause, each would cost a seek.
+    auto burst = std::clamp<uint64_t>(store_.blockCount() / kBurstsPerRoundMin, 1, kBurstBlocksMax);
+    co_await order_.prepare();
+    while (auto next = order_.take()) {
+      co_await check(*next);
+      co_await order_.prepare();
+      if (--burst == 0 || !isSmallBlock(store_, *next)) break;
+    }
+    if (order_.isAtEnd()) {
       auto failure = co_await attempt(kj::Promise<void>(backups_.verify()));
       KJ_IF_MAYBE(e, failure) KJ_LOG(WARNING, "the metadata backups cannot be verified", *e);
     }
-    bool ends = store_.list(progress_.last, 1).empty();
+    bool ends = order_.isAtEnd();
     if (ends) {
       auto now = env_.clock.wallTime().sec;
       if (progress_.read != 0) KJ_LOG(INFO, "the scrub is complete", progress_.read);
-      progress_ = {now, BlockId(), 0, now};
+      progress_ = {now, 0, now};
+      order_.seek({});
       hurried_ = false;
     }
     if (ends || env_.clock.bootMs() >= savedMs_ + kSaveMs) co_await save();
@@ -67,14 +78,23 @@ Task<void> Scrub::followFinds() {
 }
 
 Task<void> Scrub::check(BlockId block) {
-  progress_.last = block;
   ++progress_.read;
   ++read_;
   auto turn = co_await turns_.shared(block);
-  auto err = co_await store_.verify(block);
+  auto err = co_await store_.verify(block, checkedWithOthers(block));
   if (err != Errno::CORRUPT) co_return;
   KJ_LOG(ERROR, "a block no longer matches its checksums", block);
   bad_.found(block);
+}
+
+UnitSet Scrub::checkedWithOthers(BlockId block) {
+  // Only a large block comes after all lower ids. A full list may lack bad ones.
+  UnitSet units;
+  if (isSmallBlock(store_, block) || bad_.all().size() >= kBadBlocksMax) return units;
+  for (auto& shared : store_.sharing(block)) {
+    if (shared.other < block && !bad_.all().contains(shared.other)) units |= shared.units;
+  }
+  return units;
 }
 
 uint64_t Scrub::aheadMs() {
@@ -101,25 +121,32 @@ Task<void> Scrub::pause() {
 
 Task<void> Scrub::load() {
   progress_.beganSec = env_.clock.wallTime().sec;
-  char text[128] = {};
+  char text[160] = {};
   auto opened = co_await env_.disk.open(kScrubFile, OpenMode::MUST_EXIST);
   if (!opened.ok()) co_return;
   auto got =
       co_await (*opened)->read(0, kj::arrayPtr(reinterpret_cast<kj::byte*>(text), sizeof text - 1));
   Progress was;
-  uint64_t last = 0;
-  bool whole = got.ok() && sscanf(text, "%" SCNd64 " %" SCNu64 " %" SCNu64 " %" SCNd64 " end",
-                                  &was.beganSec, &last, &was.read, &was.endedSec) == 4;
-  if (!whole || was.beganSec > progress_.beganSec) co_return;
-  was.last = BlockId(last);
+  ScrubOrder::Cursor at;
+  int fields =
+      sscanf(text, "%" SCNd64 " %" SCNu64 " %" SCNu64 " %" SCNd64 " end, %" SCNu64 " %" SCNu64,
+             &was.beganSec, &at.lastLarge.value, &was.read, &was.endedSec, &at.lastSmall.first,
+             &at.lastSmall.second.value);
+  // Older releases write four.
+  if (!got.ok() || (fields != 4 && fields != 6) || was.beganSec > progress_.beganSec) co_return;
+  order_.seek(at);
   progress_ = was;
 }
 
 Task<void> Scrub::save() {
   savedMs_ = env_.clock.bootMs();
-  char text[128];
-  snprintf(text, sizeof text, "%20" PRId64 " %20" PRIu64 " %20" PRIu64 " %20" PRId64 " end\n",
-           progress_.beganSec, progress_.last.value, progress_.read, progress_.endedSec);
+  char text[160];
+  auto at = order_.cursor();
+  snprintf(text, sizeof text,
+           "%20" PRId64 " %20" PRIu64 " %20" PRIu64 " %20" PRId64 " end, %20" PRIu64 " %20" PRIu64
+           "\n",
+           progress_.beganSec, at.lastLarge.value, progress_.read, progress_.endedSec,
+           at.lastSmall.first, at.lastSmall.second.value);
   auto opened = co_await env_.disk.open(kScrubFile, OpenMode::CREATE);
   if (opened.ok()) (void)co_await (*opened)->write(0, kj::StringPtr(text).asBytes());
 }

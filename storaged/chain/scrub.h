@@ -1,16 +1,18 @@
 #pragma once
 // Reads every block of this store again within a period, so that a copy that has gone bad is found while another one is good.
 //
-// It goes through the blocks in order of id, at an even pace, and lets clients go first (repair_pace). What it finds is
+// It goes through the blocks in ScrubOrder, at an even pace, and lets clients go first (repair_pace). What it finds is
 // bad_blocks' matter; bad copies seldom come alone, so the first one makes it hurry. A round ends with the metadata backups.
-// Where it stands is in the file `scrub`, text: when the round began (seconds), the last block, how many were read,
-// when the last whole round ended. A crash may tear it: then the round begins anew.
+// Where it stands is in the file `scrub`, text: when the round began (seconds), the last large block, how many were read,
+// when the last whole round ended; after "end,", position and id of the last small block.
+// A crash may tear it: then the round begins anew.
 //
 // Thread: the loop's. Owner: Server. Invariant: one block is read at a time.
 
 #include "common/storage/backup_shelf.h"
 #include "storaged/chain/bad_blocks.h"
 #include "storaged/chain/repair_pace.h"
+#include "storaged/chain/scrub_order.h"
 
 namespace dfs {
 
@@ -18,7 +20,6 @@ class Scrub final : private kj::TaskSet::ErrorHandler {
  public:
   struct Progress {
     int64_t beganSec = 0;
-    BlockId last;
     uint64_t read = 0;     // blocks of this round
     int64_t endedSec = 0;  // the round before; 0: there was none
   };
@@ -40,6 +41,7 @@ class Scrub final : private kj::TaskSet::ErrorHandler {
   uint64_t aheadMs();  // of the time at which the next block is due
   Task<void> pause();
   Task<void> check(BlockId block);
+  UnitSet checkedWithOthers(BlockId block);
   Task<void> load();
   Task<void> save();
   void taskFailed(kj::Exception&& e) override;
@@ -54,6 +56,7 @@ class Scrub final : private kj::TaskSet::ErrorHandler {
   bool hurried_ = false;
   Signal asked_;
   Progress progress_;
+  ScrubOrder order_{env_.clock, store_};
   uint64_t savedMs_ = 0;
   uint64_t read_ = 0;
   kj::TaskSet tasks_;

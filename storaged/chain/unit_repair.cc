@@ -14,6 +14,7 @@ struct UnitRepair::Image {
   kj::Array<kj::byte> data;        // whole units
   std::vector<uint64_t> expected;  // sums; kLostSum: unknown
   UnitSet missing;
+  BlockLayout layout;
 
   void offer(uint32_t unit, Bytes bytes, bool sameVersion) {
     auto into = data.slice(unit * kUnitBytes, (unit + 1) * kUnitBytes);
@@ -33,6 +34,7 @@ Task<FetchedPiece> UnitRepair::pieceOf(NodeId node, BlockId block, uint32_t offs
   if (!read.ok()) co_return kj::mv(piece);
   piece.state = store_.find(block).orDefault(StoredBlock());
   piece.expected = store_.sums(block, offset / kUnitBytes, read->sums.size());
+  if (keeper_.isFormatFinal()) piece.layout.allocated = store_.allocated(block);
   piece.data = kj::mv(read->data);
   piece.sums = kj::mv(read->sums);
   co_return kj::mv(piece);
@@ -44,6 +46,7 @@ Task<Errno> UnitRepair::load(Image& image, NodeId from) {
     if (piece.err != Errno::OK) co_return piece.err;
     if (offset == 0) {
       image.state = piece.state;
+      image.layout = kj::mv(piece.layout);
       image.data = kj::heapArray<kj::byte>(unitsTouched(0, piece.state.length) * kUnitBytes);
     }
     auto wanted = std::min(kReadBytesMax, image.state.length - offset);
@@ -104,6 +107,7 @@ Task<Errno> UnitRepair::install(Image& image) {
   auto& state = image.state;
   auto opened = co_await store_.install(image.block, state.length);
   if (!opened.ok()) co_return opened.err();
+  (void)co_await (*opened)->share(image.layout.sharing);
   for (uint32_t offset = 0; offset < state.length; offset += kWriteBytesMax) {
     auto data = image.data.slice(offset, std::min(state.length, offset + kWriteBytesMax));
     auto sums = unitSums(offset, data);
@@ -113,7 +117,9 @@ Task<Errno> UnitRepair::install(Image& image) {
     auto err = co_await (*opened)->write(offset, data, sums);
     if (err != Errno::OK) co_return err;
   }
-  auto err = co_await (*opened)->finish(state.at, state.committed, state.length, state.request);
+  auto err = co_await (*opened)->allocate(image.layout.allocated & ~image.missing);
+  if (err != Errno::OK) co_return err;
+  err = co_await (*opened)->finish(state.at, state.committed, state.length, state.request);
   if (err != Errno::OK) co_return err;
   co_return co_await store_.sync();
 }

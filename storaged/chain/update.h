@@ -38,6 +38,7 @@ struct InstallPiece {
   Bytes data;
   kj::Array<uint64_t> sums;
   bool last = false;
+  BlockLayout layout;
   kj::Own<Kept> kept;  // the bytes
 };
 
@@ -56,7 +57,8 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   // DISCONNECTED is thrown if the outcome is unknown: repeat it.
   kj::Promise<RoomAnswer> apply(At at, kj::Own<Payload> payload, BlockVersion version,
                                 uint64_t baseEpoch);
-  kj::Promise<Errno> install(At at, kj::Own<InstallPiece> piece);
+  Task<Outcome<UnitSet>> install(At at, kj::Own<InstallPiece> piece);
+  // The units that it has taken from other blocks here.
   kj::Promise<Errno> remove(At at, kj::Array<BlockId> blocks);
   // Extra ones, found by the predecessor during resync.
   Task<Errno> trim(At at, BlockId block, BlockVersion expected, uint32_t length);
@@ -77,6 +79,7 @@ class Updates final : private kj::TaskSet::ErrorHandler {
     uint64_t epoch = 0;  // of the chain
     BlockVersion at;
     uint32_t next = 0;
+    UnitSet shared;
     bool lostUnits = false;
     kj::Maybe<kj::Own<BlockInstall>> install;
   };
@@ -88,7 +91,8 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   Task<WriteAnswer> repeated(At at, RequestId request, BlockId block);
   Task<RoomAnswer> applyOne(At at, kj::Own<Payload> payload, BlockVersion version,
                             uint64_t baseEpoch);
-  Task<Errno> installPiece(At at, kj::Own<InstallPiece> piece);
+  Task<Errno> beginInstall(At at, BlockId block, StoredBlock state,
+                           std::vector<SharedUnits> offers);
   Task<Errno> finishInstall(At at, kj::Own<InstallPiece> piece, kj::Own<Incoming> incoming);
   Task<Errno> removeAll(At at, kj::Array<BlockId> blocks);
 

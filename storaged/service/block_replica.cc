@@ -103,10 +103,14 @@ Task<void> installOne(AccessParts* parts, InstallContext context) {
     results.setErr(Errno::CORRUPT);
     co_return;
   }
-  auto err = co_await parts->updates.install(at, kj::mv(piece));
+  piece->layout =
+      layoutFromWire(block, state.getLength(), params.getSharing(), params.getAllocated());
+  auto shared = co_await parts->updates.install(at, kj::mv(piece));
   results.setAcceptsHoles(true);
-  results.setErr(err);
-  if (err == Errno::OK) stampSelf(*parts, block.chain(), results);
+  results.setErr(shared.err());
+  if (!shared.ok()) co_return;
+  if (shared->any()) results.setShared(toBitmap(*shared));
+  stampSelf(*parts, block.chain(), results);
 }
 
 Task<void> inventoryOne(AccessParts* parts, InventoryContext context) {
@@ -160,6 +164,12 @@ Task<void> acceptDoubtful(AccessParts* parts, BlockId block) {
   if (doubtful) co_await parts->store.accept(block);
 }
 
+void tellLayout(BlockStore& store, BlockId block, S::FetchResults::Builder results) {
+  auto layout = layoutOf(store, block);
+  toWire(layout.sharing, results.initSharing(layout.sharing.size()));
+  results.setAllocated(toBitmap(layout.allocated));
+}
+
 Task<void> salvageOne(AccessParts* parts, FetchContext context) {
   // Without the block's turn: this member may hold it while it waits for the one that asks.
   auto params = context.getParams();
@@ -171,6 +181,7 @@ Task<void> salvageOne(AccessParts* parts, FetchContext context) {
   results.setErr(changed ? Errno::AGAIN : piece.err());
   if (changed || !piece.ok()) co_return;
   describe(parts->store, block, stored, results.initState());
+  if (params.getOffset() == 0) tellLayout(parts->store, block, results);
   results.setData(piece->data);
   results.setSums(piece->sums.asPtr());
   auto expected = parts->store.sums(block, params.getOffset() / kUnitBytes, piece->sums.size());
@@ -225,6 +236,7 @@ Task<void> fetchOne(AccessParts* parts, FetchContext context) {
   results.setErr(err);
   KJ_IF_MAYBE(p, piece) {
     describe(parts->store, block, stored, results.initState());
+    if (params.getOffset() == 0) tellLayout(parts->store, block, results);
     results.setData(p->data);
     auto sums = results.initSums(static_cast<uint32_t>(p->sums.size()));
     for (uint32_t i = 0; i < p->sums.size(); ++i) sums.set(i, p->sums[i]);

@@ -276,5 +276,31 @@ TEST(RestrictedHistories, TheStateOfGatewaysIsNeverInside) {
   EXPECT_EQ(c.unsynced(c.in, "squashed").attr.uid, 65534u);
 }
 
+TEST(RestrictedHistories, A15ACopyAtTheStoresNeedsTheRightToReadWhatItCopies) {
+  Restricted c;
+  ASSERT_TRUE(c.get(c.vfs(0).past().keep(c.in, {0, 0}, {})).ok());  // a version would show the tail
+  auto own = c.put(c.in, "own", "own, and a tail");
+  c.truncate(own, 3);
+  c.restrict({.path = "/in"});
+  auto s = c.raw(1), full = c.raw(0);
+  auto copy = [&](InodeId ino, uint32_t bytes) {
+    auto base = full->firstBlock(ino);
+    auto allot = s->server.allotRequest();
+    allot.setBlocks(1);
+    allot.initOnChains(1).set(0, base.chain().value);
+    BlockId block(base.chain(), s->ask(allot).getRanges()[0].getFirst());
+    auto request = s->head(block).updateRequest();
+    auto write = request.initWrites(1)[0];
+    s->fillWrite(write, block, s->id);
+    write.getAt().setView(s->view().version);
+    write.getUpdate().setBase(base.value);
+    write.getUpdate().setClearFrom(bytes);
+    return s->ask(request).getWritten()[0].getErr();
+  };
+  EXPECT_EQ(copy(c.secret, 6), Errno::NOT_SUP);
+  EXPECT_EQ(copy(own, 10), Errno::NOT_SUP);
+  EXPECT_EQ(copy(own, 3), Errno::OK);
+}
+
 }  // namespace
 }  // namespace dfs

@@ -131,6 +131,7 @@ class SimDiskFile final : public DiskFile {
   SimDiskFile(SimDisk& disk, std::shared_ptr<SimFile> file) : disk_(disk), file_(kj::mv(file)) {}
 
   kj::Promise<Outcome<size_t>> read(uint64_t offset, kj::ArrayPtr<kj::byte> into) override {
+    disk_.bytesRead_ += into.size();
     return disk_.delay().then(
         [file = file_, offset, into]() -> Outcome<size_t> { return file->read(offset, into); });
   }

@@ -61,6 +61,7 @@ class SimDisk {
   std::vector<std::string> files();  // all paths
   kj::Array<kj::byte> contents(const std::string& path);
   uint64_t syncCount() const { return syncs_; }
+  uint64_t bytesRead() const { return bytesRead_; }
   uint64_t usedBytes(std::string_view pathPart = {});  // by the files whose path contains it
 
  private:
@@ -90,6 +91,7 @@ class SimDisk {
   uint64_t delayUs_[2] = {5, 60};
   uint64_t syncDelayUs_[2] = {100, 3000};
   uint64_t syncs_ = 0;
+  uint64_t bytesRead_ = 0;
   Names names_;
   Names durableNames_;
   std::vector<std::function<void(Names&)>> unsyncedSteps_;

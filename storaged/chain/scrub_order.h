@@ -1,0 +1,52 @@
+#pragma once
+// The order in which a scrub visits the blocks: first the small ones as they lie on the disk, then
+// the others by id.
+//
+// The index is ordered by id, so it is scanned for each batch of small blocks. A batch is a fixed
+// fraction of all blocks: a round takes about ten scans and two bytes of memory per block. A block
+// that is created, moved or cut short behind the cursor waits for the next round.
+//
+// Thread: the loop's. Owner: Scrub.
+
+#include "common/async/task.h"
+#include "storaged/block/block_store.h"
+
+#include <optional>
+
+namespace dfs {
+
+class ScrubOrder {
+ public:
+  using Place = std::pair<uint64_t, BlockId>;  // with BlockStore::position()
+  struct Cursor {
+    Place lastSmall;
+    BlockId lastLarge;
+  };
+
+  ScrubOrder(Clock& clock, BlockStore& store, size_t batchMin = 65'536)
+      : clock_(clock), store_(store), batchMin_(batchMin) {}
+  KJ_DISALLOW_COPY(ScrubOrder);
+
+  Task<void> prepare();           // finds the next block, or the end. One call at a time
+  std::optional<BlockId> take();  // null: none is prepared
+  bool isAtEnd() const { return isAtEnd_; }
+
+  const Cursor& cursor() const { return cursor_; }
+  void seek(Cursor to);  // at any time
+
+ private:
+  Task<void> listSmall();
+  void findLarge();  // within one page of the index
+
+  Clock& clock_;
+  BlockStore& store_;
+  const size_t batchMin_;
+  Cursor cursor_;
+  std::vector<Place> small_;  // a heap, the nearest on top
+  std::optional<BlockId> large_;
+  uint32_t shortBatches_ = 0;
+  uint64_t seeks_ = 0;
+  bool isAtEnd_ = false;
+};
+
+}  // namespace dfs
