@@ -5,6 +5,7 @@ namespace {
 
 constexpr uint32_t kSkippedHoleBytesMin = 128U << 10;  // fewer cost less than another call
 constexpr size_t kExactPiecesMax = 64;
+constexpr size_t kOffersMax = 3 * kUnitsPerBlock;
 constexpr uint32_t kLargeBlockBytesMin = 256U << 10;
 
 }  // namespace
@@ -17,7 +18,7 @@ BlockLayout layoutFromWire(BlockId block, uint32_t length,
                            capnp::List<schema::SharedUnits>::Reader sharing, Bytes allocated) {
   auto inside = unitRange(0, unitsUpTo(length));
   BlockLayout layout{{}, fromBitmap(allocated) & inside};
-  if (sharing.size() > 2 * kUnitsPerBlock) return layout;
+  if (sharing.size() > kOffersMax) return layout;
   for (auto one : sharing) {
     BlockId other(one.getOther());
     auto units = fromBitmap(one.getUnits());
