@@ -7,13 +7,21 @@ namespace dfs {
 PendingIo::Request::Request(PendingIo& io, uint64_t offset, uint64_t bytes, Kind kind)
     : io_(kj::addRef(io)), id_(io.next_++) {
   io.requests_[id_] = {offset, offset + bytes, offset + bytes, kind};
+  io.unanswered_.insert(id_);
   io.cachedReads_ += kind == Kind::CACHED_READ;
   if (kind == Kind::WRITE) io.markOverwritten(offset, offset + bytes);
   io.changed_.wake();
 }
 
 PendingIo::Request::~Request() noexcept(false) {
-  io_->cachedReads_ -= io_->requests_.extract(id_).mapped().kind == Kind::CACHED_READ;
+  auto range = io_->requests_.extract(id_).mapped();
+  io_->cachedReads_ -= range.kind == Kind::CACHED_READ;
+  io_->unanswered_.erase(id_);
+  if (range.early) {
+    io_->earlyByFrom_.erase({range.from, id_});
+    io_->earlyByFileEnd_.erase({range.fileEnd, id_});
+    io_->countEarly(range, -1);
+  }
   io_->changed_.wake();
 }
 
@@ -21,6 +29,22 @@ void PendingIo::Request::answeredEarly(int32_t tid) {
   auto& range = io_->requests_.at(id_);
   range.early = true;
   range.tid = tid;
+  io_->unanswered_.erase(id_);
+  io_->earlyByFrom_.emplace(range.from, id_);
+  io_->earlyByFileEnd_.emplace(range.fileEnd, id_);
+  io_->countEarly(range, 1);
+}
+
+void PendingIo::countEarly(const Range& range, int step) {
+  auto add = [](auto& counts, auto key, int amount) {
+    auto at = counts.try_emplace(key).first;
+    at->second += amount;
+    if (at->second == 0) counts.erase(at);
+  };
+  add(earlyEdges_, range.from, step);
+  add(earlyEdges_, range.fileEnd, -step);
+  add(earlyByLength_, range.end - range.from, step);
+  add(earlyByThread_, range.tid, step);
 }
 
 void PendingIo::Request::appendsAt(uint64_t offset, uint64_t bytes) {
@@ -33,8 +57,10 @@ void PendingIo::Request::appendsAt(uint64_t offset, uint64_t bytes) {
 
 void PendingIo::markOverwritten(uint64_t from, uint64_t end) {
   if (cachedReads_ == 0) return;
-  for (auto& [id, range] : requests_)
+  for (auto id : unanswered_) {
+    auto& range = requests_.at(id);
     range.overwritten |= is(range, Which::CACHED_READS, from, end);
+  }
 }
 
 bool PendingIo::is(const Range& range, Which which, uint64_t from, uint64_t end) {
@@ -54,32 +80,47 @@ bool PendingIo::is(const Range& range, Which which, uint64_t from, uint64_t end)
   KJ_UNREACHABLE;
 }
 
-bool PendingIo::any(Which which, uint64_t from, uint64_t end) const {
-  return std::ranges::any_of(requests_,
-                             [&](auto& one) { return is(one.second, which, from, end); });
+template <typename Visit>
+bool PendingIo::findAny(Which which, uint64_t from, uint64_t end, Visit visit) const {
+  auto isFound = [&](uint64_t id) {
+    const auto& range = requests_.at(id);
+    return is(range, which, from, end) && visit(id, range);
+  };
+  if (std::ranges::any_of(unanswered_, isFound)) return true;
+  if (which == Which::CACHED_READS || which == Which::UNANSWERED || earlyByFrom_.empty())
+    return false;
+  auto longest = earlyByLength_.rbegin()->first;
+  auto at = earlyByFrom_.lower_bound({from - std::min(from, longest), 0});
+  for (; at != earlyByFrom_.end() && at->first < end; ++at) {
+    if (isFound(at->second)) return true;
+  }
+  return false;
 }
 
-bool PendingIo::allAnswered() const {
-  return std::ranges::all_of(requests_, [](auto& one) { return one.second.early; });
+bool PendingIo::any(Which which, uint64_t from, uint64_t end) const {
+  return findAny(which, from, end, [](uint64_t, const Range&) { return true; });
 }
 
 bool PendingIo::allAnsweredTo(int32_t tid) const {
-  auto isAnsweredToIt = [tid](auto& one) { return one.second.early && one.second.tid == tid; };
-  return tid != 0 && std::ranges::all_of(requests_, isAnsweredToIt);
+  return tid != 0 && allAnswered() && earlyByThread_.size() == earlyByThread_.count(tid);
 }
 
 PendingIo::Ranges PendingIo::ranges(Which which) const {
   Ranges all;
-  for (auto& [id, range] : requests_) {
-    if (is(range, which)) all.emplace_back(range.from, range.end);
-  }
+  findAny(which, 0, kNoEnd, [&](uint64_t, const Range& range) {
+    all.emplace_back(range.from, range.end);
+    return false;
+  });
   return all;
 }
 
 PendingIo::Ranges PendingIo::earlyWrites() const {
   Ranges all;
-  for (auto& [id, range] : requests_) {
-    if (range.early) all.emplace_back(range.from, range.fileEnd);
+  int depth = 0;
+  for (auto [offset, step] : earlyEdges_) {
+    if (depth == 0) all.emplace_back(offset, offset);
+    all.back().second = offset;
+    depth += step;
   }
   return all;
 }
@@ -93,9 +134,10 @@ Task<void> PendingIo::done(Which which, uint64_t from, uint64_t end, uint64_t be
   auto self = kj::addRef(*this);
   // Not what comes later.
   std::vector<uint64_t> now;
-  for (auto& [id, range] : requests_) {
-    if (id < before && is(range, which, from, end)) now.push_back(id);
-  }
+  findAny(which, from, end, [&](uint64_t id, const Range&) {
+    if (id < before) now.push_back(id);
+    return false;
+  });
   if (!now.empty()) window_.hurry();
   for (auto id : now) {
     while (requests_.contains(id)) co_await changed_.next();
@@ -103,17 +145,18 @@ Task<void> PendingIo::done(Which which, uint64_t from, uint64_t end, uint64_t be
 }
 
 uint64_t PendingIo::endBefore(uint64_t size, uint64_t request) const {
-  for (auto& [id, range] : requests_) {
-    if (range.kind == Kind::WRITE && id < request) size = kj::max(size, range.fileEnd);
+  findAny(Which::UNANSWERED, 0, kNoEnd, [&](uint64_t id, const Range& range) {
+    if (id < request) size = std::max(size, range.fileEnd);
+    return false;
+  });
+  for (auto at = earlyByFileEnd_.rbegin(); at != earlyByFileEnd_.rend() && at->first > size; ++at) {
+    if (at->second < request) return at->first;
   }
   return size;
 }
 
 uint64_t PendingIo::answeredEnd(uint64_t size) const {
-  for (auto& [id, range] : requests_) {
-    if (range.early) size = kj::max(size, range.fileEnd);
-  }
-  return size;
+  return earlyByFileEnd_.empty() ? size : std::max(size, earlyByFileEnd_.rbegin()->first);
 }
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #pragma once
-// The reads and writes of one file that are in progress, in order of arrival.
+// The reads and writes of one file that are in progress, in order of arrival. There may be thousands of early
+// writes, so those are indexed; the kernel bounds the number of the others.
 //
 // Thread: the loop's. Owner: File; each Request and waiter keeps a reference of its own.
 
@@ -10,6 +11,7 @@
 #include <kj/refcount.h>
 
 #include <map>
+#include <set>
 #include <vector>
 
 namespace dfs {
@@ -56,12 +58,13 @@ class PendingIo final : public kj::Refcounted {
   // Those of that range that are under way now, and came before that one.
   bool idle() const { return requests_.empty(); }
   bool any(Which which, uint64_t from = 0, uint64_t end = kNoEnd) const;
-  bool allAnswered() const;
+  bool allAnswered() const { return unanswered_.empty(); }
   bool allAnsweredTo(int32_t tid) const;
   bool isAnswered(uint64_t request) const;
   using Ranges = std::vector<std::pair<uint64_t, uint64_t>>;  // from, end
   Ranges ranges(Which which) const;
-  Ranges earlyWrites() const;               // an append ends where it does in the file
+  Ranges earlyWrites() const;  // their union; an append ends where it does in the file
+  size_t earlyRuns() const { return earlyEdges_.size() / 2; }  // at least as many as that has
   uint64_t begun() const { return next_; }  // how many, and the number of the next one
   uint64_t endBefore(uint64_t size, uint64_t request) const;
   // Where the file ends for a program whose request that is: what earlier writes bring is in the
@@ -86,9 +89,18 @@ class PendingIo final : public kj::Refcounted {
 
   static bool is(const Range& range, Which which, uint64_t from = 0, uint64_t end = kNoEnd);
   void markOverwritten(uint64_t from, uint64_t end);
+  template <typename Visit>
+  bool findAny(Which which, uint64_t from, uint64_t end, Visit visit) const;
+  // Calls visit(id, range) in no particular order, until it returns true.
+  void countEarly(const Range& range, int step);
 
   WriteWindow& window_;  // who waits for writes hurries them
   std::map<uint64_t, Range> requests_;
+  std::set<uint64_t> unanswered_;
+  std::set<std::pair<uint64_t, uint64_t>> earlyByFrom_, earlyByFileEnd_;  // with the id
+  std::map<uint64_t, int> earlyEdges_;  // how many more of them begin than end there; never 0
+  std::map<uint64_t, int> earlyByLength_;
+  std::map<int32_t, int> earlyByThread_;
   uint64_t next_ = 1;
   uint64_t restarts_ = 0;
   uint32_t cachedReads_ = 0;

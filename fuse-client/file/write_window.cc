@@ -3,12 +3,15 @@
 namespace dfs {
 namespace {
 constexpr uint64_t kTogetherMs = 20;
-constexpr uint32_t kTogetherMax = kEarlyWritesMax / 4;  // while they are on their way, the next ones gather
+constexpr uint32_t kTogetherMax =
+    WriteWindow::kBlocksMax / 4;  // while they are on their way, the next ones gather
 }  // namespace
 
-WriteWindow::Place::Place(WriteWindow& window, uint64_t bytes, kj::Function<void()> answer)
+WriteWindow::Place::Place(WriteWindow& window, Block block, uint64_t bytes,
+                          kj::Function<void()> answer)
     : window_(window),
-      bytes_(bytes),
+      block_(block),
+      bytes_(std::max(bytes, kPlaceBytesMin)),
       answer_(kj::mv(answer)),
       at_(window.waiting_.insert(window.waiting_.end(), this)) {
   window_.pump();
@@ -17,7 +20,7 @@ WriteWindow::Place::Place(WriteWindow& window, uint64_t bytes, kj::Function<void
 WriteWindow::Place::~Place() noexcept(false) {
   if (answered_) {
     window_.bytes_ -= bytes_;
-    --window_.places_;
+    if (--window_.places_.at(block_) == 0) window_.places_.erase(block_);
   } else {
     window_.waiting_.erase(at_);
   }
@@ -48,11 +51,12 @@ void WriteWindow::depart() {
 void WriteWindow::pump() {
   while (!waiting_.empty()) {
     auto& next = *waiting_.front();
-    if (bytes_ + next.bytes_ > kEarlyBytesMax || places_ >= kEarlyWritesMax) return depart();
+    bool blockFits = places_.size() < kBlocksMax || places_.contains(next.block_);
+    if (bytes_ + next.bytes_ > kBytesMax || !blockFits) return depart();
     waiting_.pop_front();
     next.answered_ = true;
     bytes_ += next.bytes_;
-    ++places_;
+    ++places_[next.block_];
     next.answer_();
   }
 }

@@ -4,31 +4,40 @@
 // arrival, or when it is done, whatever comes first.
 //
 // Thread: the loop's. Owner: FileTable, for longer than any Place.
-// Invariant: the bytes of places that were answered never exceed kEarlyBytesMax.
+// Invariant: places that were answered have at most kBytesMax, and begin in at most kBlocksMax blocks.
 
 #include "common/async/waiting.h"
 #include "common/base/env.h"
+#include "common/base/ids.h"
 #include "common/base/limits.h"
 
 #include <kj/common.h>
 #include <kj/function.h>
 
 #include <list>
+#include <map>
 
 namespace dfs {
 
 class WriteWindow {
  public:
+  // A block takes kWriteBytesMax per round trip, so a stream needs several blocks in flight.
+  static constexpr uint64_t kBytesMax = 16U << 20;
+  static constexpr uint64_t kPlaceBytesMin = 4096;  // for the memory that any write takes
+  static constexpr uint32_t kBlocksMax = 256;
+  using Block = std::pair<InodeId, uint64_t>;  // with its index in the file
+
   class Place {
     // Of one write, from when it may be answered until it is done.
    public:
-    Place(WriteWindow& window, uint64_t bytes, kj::Function<void()> answer);
+    Place(WriteWindow& window, Block block, uint64_t bytes, kj::Function<void()> answer);
     ~Place() noexcept(false);
     KJ_DISALLOW_COPY(Place);
 
    private:
     friend class WriteWindow;
     WriteWindow& window_;
+    const Block block_;
     const uint64_t bytes_;
     kj::Function<void()> answer_;
     bool answered_ = false;
@@ -56,7 +65,7 @@ class WriteWindow {
   Signal departs_;
   uint64_t hurries_ = 0;
   uint64_t bytes_ = 0;
-  uint32_t places_ = 0;
+  std::map<Block, uint32_t> places_;  // that were answered
   std::list<Place*> waiting_;
 };
 

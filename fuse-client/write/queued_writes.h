@@ -19,7 +19,7 @@ class QueuedWrites {
   struct Queue;
 
  public:
-  using Block = std::pair<InodeId, uint64_t>;  // with its index in the file
+  using Block = WriteWindow::Block;
 
   struct Write {
     uint32_t offset;

@@ -3,6 +3,8 @@
 namespace dfs {
 namespace {
 
+constexpr size_t kChargedRunsMax = 256;  // of early writes under a quota: each charge looks at all
+
 struct WriteOrder {
   // The earlier writes that a write waits for, and the lock that it takes then.
   PendingIo::Which after;
@@ -213,11 +215,15 @@ Task<Outcome<uint32_t>> Writer::store(LeasedFile& leased, Writing& writing, Exte
   auto& file = leased.file();
   const auto& how = writing.how;
   bool throttled = journals_.overBudget();
-  bool early = writing.mayEarly && !throttled && extent.bytes.size() == writing.asked &&
+  bool scattered = file.contents().quota() && file.io().earlyRuns() >= kChargedRunsMax;
+  if (scattered) files_.window().hurry();
+  bool early = writing.mayEarly && !throttled && !scattered &&
+               extent.bytes.size() == writing.asked &&
                blocks_.roomFor(file, extent.offset, writing.asked);
   kj::Maybe<WriteWindow::Place> place;
   if (early) {
-    place.emplace(files_.window(), writing.asked, [&request, &reply, &writing]() {
+    WriteWindow::Block block(file.ino(), extent.offset / file.map().blockBytes());
+    place.emplace(files_.window(), block, writing.asked, [&request, &reply, &writing]() {
       request.answeredEarly(writing.how.tid);
       reply.give(writing.asked);
     });
