@@ -1,5 +1,6 @@
 // Writes that are answered before the storage daemons have them.
 
+#include "fuse-client/file/write_window.h"
 #include "tests/support/client/client_world.h"
 
 namespace dfs {
@@ -75,6 +76,33 @@ TEST(EarlyWrites, OnlySoMuchIsAnsweredEarly) {
   w.go();
   EXPECT_EQ(w.world.wait(kj::mv(more)).err(), Errno::OK);
   EXPECT_EQ(w.world.wait(w.a.vfs->getattr(w.made.attr.ino))->size, WriteWindow::kBytesMax + 1);
+}
+
+TEST(EarlyWrites, SmallOnesAreCountedByBytes) {
+  EarlyWorld w;
+  constexpr auto kWrites = WriteWindow::kBytesMax / WriteWindow::kPlaceBytesMin;
+  for (uint64_t i = 0; i < kWrites; ++i) ASSERT_EQ(w.a.write(w.handle(), i, "x"), Errno::OK);
+  auto more = w.a.writing(w.handle(), kWrites, "x");
+  EXPECT_TRUE(w.waits(more));
+  w.go();
+  EXPECT_EQ(*w.a.read(w.handle(), 0, 2 * kWrites), std::string(kWrites + 1, 'x'));
+  EXPECT_LE(w.cluster.updates, 4U);
+}
+
+TEST(EarlyWrites, QueuedOnesGoTogetherUnlessTheStoresAreOlder) {
+  for (bool knowsUpdate : {true, false}) {
+    EarlyWorld w;
+    w.cluster.knowsUpdate = knowsUpdate;
+    w.cluster.updates = 0;
+    for (int at : {1, 7, 3, 5}) {
+      EXPECT_EQ(w.a.write(w.handle(), at, std::to_string(at)), Errno::OK);
+      w.world.pass(50);
+    }
+    w.go();
+    EXPECT_EQ(w.world.wait(w.a.vfs->fsync(w.made.attr.ino, false)), Errno::OK);
+    EXPECT_EQ(*w.a.read(w.handle(), 0, 10), std::string({'0', '1', 0, '3', 0, '5', 0, '7'}));
+    EXPECT_EQ(w.cluster.updates, knowsUpdate ? 2U : 4U);
+  }
 }
 
 TEST(EarlyWrites, WithoutPlentyOfRoomOrForSyncedWritesTheWriterWaits) {

@@ -70,6 +70,8 @@ class Cluster {
   uint64_t bytesFree = 1u << 30;           // as statfs says
   bool roomy = false;                      // said in the answers to writes
   bool holdWrites = false;                 // until writesGo
+  bool knowsUpdate = true;                 // else the stores are of an older release
+  uint32_t updates = 0;                    // that were applied
   Signal writesGo;
   Signal changed;
   uint64_t applyMs = 0;  // from the arrival of a command until it is applied

@@ -4,6 +4,7 @@
 // Thread: the test's. Owner: the RPC system.
 
 #include "common/base/checksum.h"
+#include "common/base/unit_set.h"
 #include "tests/support/client/fake_state.h"
 
 #include <rpc-schema/storage.capnp.h>
@@ -44,33 +45,51 @@ class StoreServer final : public schema::StorageDaemon::Server {
     return kj::READY_NOW;
   }
   kj::Promise<void> write(WriteContext x) override {
-    if (!c_.holdWrites) return writeNow(x);
-    return c_.writesGo.next().then([this, x]() mutable { return writeNow(x); });
+    return unlessHeld([this, x]() mutable { apply(x.getParams().getUpdate(), x.getResults()); });
   }
-  kj::Promise<void> writeNow(WriteContext x) {
-    auto update = x.getParams().getUpdate();
+  kj::Promise<void> update(UpdateContext x) override {
+    if (!c_.knowsUpdate) return KJ_EXCEPTION(UNIMPLEMENTED, "an older daemon");
+    return unlessHeld([this, x]() mutable {
+      auto writes = x.getParams().getWrites();
+      auto written = x.getResults().initWritten(writes.size());
+      for (uint32_t i = 0; i < writes.size(); ++i) apply(writes[i].getUpdate(), written[i]);
+    });
+  }
+  kj::Promise<void> unlessHeld(kj::Function<void()> work) {
+    if (c_.holdWrites) return c_.writesGo.next().then(kj::mv(work));
+    work();
+    return kj::READY_NOW;
+  }
+  void apply(schema::Update::Reader update, schema::Written::Builder written) {
     BlockId block(update.getBlock());
-    if (c_.full.count(block.chain().value) != 0) {
-      x.getResults().setErr(Errno::NO_SPACE);
-      return kj::READY_NOW;
-    }
+    if (c_.full.count(block.chain().value) != 0) return written.setErr(Errno::NO_SPACE);
+    if (update.hasHole() || update.hasAllocate()) return written.setErr(Errno::NOT_SUP);
+    auto base = update.getBase();
+    if (base != 0 && !c_.stores[number_].blocks.contains(base))
+      return written.setErr(Errno::NOT_SUP);
     auto data = update.getData();
-    x.getResults().setRoomy(c_.roomy);
-    auto list = x.getResults().initStamps(c_.stores.size());
+    std::vector<BlockSpan> spans;
+    for (auto span : update.getSpans()) spans.push_back({span.getOffset(), span.getBytes()});
+    if (spans.empty()) spans.push_back({update.getOffset(), static_cast<uint32_t>(data.size())});
+    ++c_.updates;
+    written.setRoomy(c_.roomy);
+    auto list = written.initStamps(c_.stores.size());
     for (size_t n = 0; n < c_.stores.size(); ++n) {
       auto& bytes = c_.stores[n].blocks[block.value];
+      if (base != 0) bytes = c_.stores[n].blocks.at(base);
       if (update.getClearFrom() < bytes.size()) {
         memset(bytes.data() + update.getClearFrom(), 0, bytes.size() - update.getClearFrom());
       }
-      if (bytes.size() < update.getOffset() + data.size()) {
-        bytes.resize(update.getOffset() + data.size());
+      if (bytes.size() < spans.back().end()) bytes.resize(spans.back().end());
+      const auto* from = data.begin();
+      for (auto span : spans) {
+        memcpy(bytes.data() + span.offset, from, span.bytes);
+        from += span.bytes;
       }
-      memcpy(bytes.data() + update.getOffset(), data.begin(), data.size());
       list[n].setNode(n + 1);
       list[n].setSince(c_.stores[n].since);
       list[n].setServedFrom(c_.stores[n].servedFrom);
     }
-    return kj::READY_NOW;
   }
   kj::Promise<void> sync(SyncContext x) override {
     c_.onSync();
