@@ -101,7 +101,7 @@ Client::Client(Env& env, VfsOptions options)
       kernelCalls_(kernel_.inodes(), files_, reader_),
       refs_(env_, session_, kernel_, directoryLeases_, ranges_, accesses_, files_, tasks_),
       openFiles_(session_, kernel_, accesses_, files_, locks_, sqlite_, attributes_, setter_,
-                 options_.directIo),
+                 options_),
       reads_(session_, files_, reader_, seeker_, attributes_, openFiles_),
       writes_(files_, flusher_, syncer_, writer_, allocator_, copier_, refs_, openFiles_, tasks_),
       lockCalls_(session_.clock(), files_, locks_, openFiles_),

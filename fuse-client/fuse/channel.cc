@@ -35,6 +35,7 @@ constexpr uint64_t kInitFlagsWanted =
     FUSE_HANDLE_KILLPRIV_V2 | FUSE_PARALLEL_DIROPS | FUSE_INIT_EXT | kDirectIoAllowMmap;
 
 ssize_t writeAnswer(int fd, iovec* pieces, int count, void*) {
+  ParallelWritesFlag::addTo(pieces[count - 1]);
   if (initFlags != 0 && count == 2 && pieces[1].iov_len >= sizeof(fuse_init_out)) {
     auto& init = *static_cast<fuse_init_out*>(pieces[1].iov_base);
     init.flags |= static_cast<uint32_t>(initFlags);

@@ -9,6 +9,8 @@
 namespace dfs {
 namespace {
 
+thread_local bool answersWithParallelWrites = false;
+
 struct Header {  // fuse_in_header
   uint32_t bytes, opcode;
   uint64_t unique, node;
@@ -61,6 +63,25 @@ void translateNewer(kj::ArrayPtr<kj::byte> request) {
     return;
   }
   memcpy(request.begin(), &header, sizeof header);
+}
+
+ParallelWritesFlag::ParallelWritesFlag(bool set) {
+  answersWithParallelWrites = set;
+}
+
+ParallelWritesFlag::~ParallelWritesFlag() {
+  answersWithParallelWrites = false;
+}
+
+void ParallelWritesFlag::addTo(const iovec& lastPiece) {
+  if (!answersWithParallelWrites) return;
+  constexpr uint32_t kFlag = 1U << 6;
+  constexpr size_t kFromEnd = 8;  // both answers end with fuse_open_out
+  auto* at = static_cast<char*>(lastPiece.iov_base) + lastPiece.iov_len - kFromEnd;
+  uint32_t flags = 0;
+  memcpy(&flags, at, sizeof flags);
+  flags |= kFlag;
+  memcpy(at, &flags, sizeof flags);
 }
 
 int expireName(int fd, uint64_t parent, const std::string& name) {

@@ -5,10 +5,11 @@
 //   TMPFILE (Linux 6.1)  a CREATE of the name "/", which no other CREATE has
 //   STATX (Linux 6.6)    a GETATTR with the descriptor kStatxHandle, which no open file has
 //
-// Thread: any; functions only. What the kernel sends is checked by libfuse afterwards, as any request.
+// Thread: any. What the kernel sends is checked by libfuse afterwards, as any request.
 
 #include <kj/array.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 
 #include <cstdint>
 #include <string>
@@ -25,6 +26,15 @@ struct KernelFeatures {
 };
 
 void translateNewer(kj::ArrayPtr<kj::byte> request);
+
+class ParallelWritesFlag {
+  // FOPEN_PARALLEL_DIRECT_WRITES, which libfuse 3.14 cannot set. It lives while this thread answers one OPEN or CREATE.
+ public:
+  explicit ParallelWritesFlag(bool set);
+  ~ParallelWritesFlag();
+  KJ_DISALLOW_COPY(ParallelWritesFlag);
+  static void addTo(const iovec& lastPiece);  // of any answer on its way out
+};
 
 int expireName(int fd, uint64_t parent, const std::string& name);
 // From now on the kernel asks before it goes by that name (Linux 6.2). 0 or -errno, ENOENT: it has none. Waits for calls of programs that are

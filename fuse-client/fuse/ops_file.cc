@@ -31,7 +31,7 @@ Task<void> FuseOps::create(Request& r, fuse_ino_t parent, std::string name, mode
   entry.entry_timeout = nameTimeoutSec(parent, name, made->attr.ino);
   entry.attr_timeout = timeoutSec(entry.ino, made->attr);
   auto tid = r.context().pid;
-  bool taken = r.created(entry, fi);
+  bool taken = r.created(entry, fi, made->opened.parallelWrites);
   noteTimeouts(tid, entry, made->attr.ino);
   if (taken) co_return;
   vfs_.forget(made->attr.ino, 1);
@@ -46,7 +46,7 @@ Task<void> FuseOps::open(Request& r, InodeId ino, fuse_file_info fi) {
     co_return;
   }
   fill(fi, *opened);
-  if (r.opened(fi)) co_return;
+  if (r.opened(fi, opened->parallelWrites)) co_return;
   auto err = co_await vfs_.release(opened->handle);
   if (err != Errno::OK) KJ_LOG(WARNING, "closing a file that nobody waited for", nameOf(err));
 }

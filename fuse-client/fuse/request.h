@@ -17,6 +17,7 @@
 #include "common/base/outcome.h"
 #include "fuse-client/fuse/background_room.h"
 #include "fuse-client/fuse/caller.h"
+#include "fuse-client/fuse/newer_requests.h"
 #include "fuse-client/fuse/open_requests.h"
 
 #define FUSE_USE_VERSION 314
@@ -45,10 +46,15 @@ class Request {
   // The results of those below: false if the kernel had given the request up, so that it holds no new
   // reference to an inode or a handle, and none will be released.
   [[nodiscard]] bool entry(const fuse_entry_param& e) { return fuse_reply_entry(take(), &e) == 0; }
-  [[nodiscard]] bool created(const fuse_entry_param& e, const fuse_file_info& fi) {
+  [[nodiscard]] bool created(const fuse_entry_param& e, const fuse_file_info& fi,
+                             bool parallelWrites) {
+    ParallelWritesFlag flag(parallelWrites);
     return fuse_reply_create(take(), &e, &fi) == 0;
   }
-  [[nodiscard]] bool opened(const fuse_file_info& fi) { return fuse_reply_open(take(), &fi) == 0; }
+  [[nodiscard]] bool opened(const fuse_file_info& fi, bool parallelWrites = false) {
+    ParallelWritesFlag flag(parallelWrites);
+    return fuse_reply_open(take(), &fi) == 0;
+  }
   [[nodiscard]] bool listed(kj::ArrayPtr<const char> bytes) {
     return fuse_reply_buf(take(), bytes.begin(), bytes.size()) == 0;
   }

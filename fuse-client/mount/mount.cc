@@ -65,6 +65,7 @@ VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sess
                  /*recoversWork=*/true,
                  options.snapName,
                  groupMemoryFor(options.nameservers)};
+  vfs.parallelDirectWrites = options.parallelDirectWrites;
   vfs.zone = options.zone;
   return vfs;
 }

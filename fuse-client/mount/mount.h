@@ -30,6 +30,7 @@ struct MountOptions {
   schema::Names names = schema::Names::AS_THE_CLUSTER;
   bool readOnly = false;
   bool directIo = false;
+  bool parallelDirectWrites = false;
   bool allowOther = false;
   uint64_t softTimeoutMs = 0;
   std::string http;  // status pages; none if empty

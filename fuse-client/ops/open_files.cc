@@ -6,7 +6,7 @@ namespace dfs {
 
 OpenFiles::OpenFiles(Session& session, KernelCache& kernel, Accesses& accesses, FileTable& files,
                      Locks& locks, SqliteFence& sqlite, Attributes& attributes,
-                     AttributeSetter& setter, bool directIo)
+                     AttributeSetter& setter, const VfsOptions& options)
     : session_(session),
       kernel_(kernel),
       accesses_(accesses),
@@ -15,10 +15,11 @@ OpenFiles::OpenFiles(Session& session, KernelCache& kernel, Accesses& accesses, 
       sqlite_(sqlite),
       attributes_(attributes),
       setter_(setter),
-      directIo_(directIo) {}
+      directIo_(options.directIo),
+      parallelDirectWrites_(options.parallelDirectWrites) {}
 
 Vfs::Opened OpenFiles::newHandle(kj::Own<File> file, int flags) {
-  bool direct = false;
+  bool direct = false, parallel = false;
   KJ_IF_MAYBE(kernel, kernel_.caches()) {
     // There is no mapping without the right to read. O_DIRECT bypasses the pages already, and
     // unlike this flag has the kernel ask for the size before an asynchronous read.
@@ -26,9 +27,12 @@ Vfs::Opened OpenFiles::newHandle(kj::Own<File> file, int flags) {
     direct = (flags & O_ACCMODE) == O_WRONLY
                  ? appends || directIo_
                  : (flags & O_DIRECT) == 0 && (directIo_ || (appends && kernel->mapsDirectFiles()));
+    parallel = parallelDirectWrites_ && (flags & (O_DIRECT | O_APPEND)) == O_DIRECT &&
+               (flags & O_ACCMODE) != O_RDONLY && kernel->mapsDirectFiles();
+    direct = direct || parallel;
   }
   bool keepCache = !file->kernel().cache().stale;
-  return {files_.open({kj::mv(file), flags, session_.era(), direct}), keepCache, direct};
+  return {files_.open({kj::mv(file), flags, session_.era(), direct}), keepCache, direct, parallel};
 }
 
 kj::Promise<Outcome<Vfs::Opened>> OpenFiles::open(InodeId ino, int flags, Caller caller) {

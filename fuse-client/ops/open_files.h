@@ -29,7 +29,7 @@ class OpenFiles {
  public:
   OpenFiles(Session& session, KernelCache& kernel, Accesses& accesses, FileTable& files,
             Locks& locks, SqliteFence& sqlite, Attributes& attributes, AttributeSetter& setter,
-            bool directIo);
+            const VfsOptions& options);
   KJ_DISALLOW_COPY(OpenFiles);
 
   using Opened = Vfs::Opened;
@@ -55,6 +55,7 @@ class OpenFiles {
   Attributes& attributes_;
   AttributeSetter& setter_;
   const bool directIo_;
+  const bool parallelDirectWrites_;
 };
 
 }  // namespace dfs

@@ -99,6 +99,7 @@ const std::map<std::string, Plain>& plainWords() {
       {"hard", [](Reading& r) { r.soft = false; }},
       {"allow_other", [](Reading& r) { r.a.mount.allowOther = true; }},
       {"direct_io", [](Reading& r) { r.a.mount.directIo = true; }},
+      {"parallel_direct_writes", [](Reading& r) { r.a.mount.parallelDirectWrites = true; }},
       {"noatime", [](Reading& r) { r.a.mount.accessTimes = AccessTimes::NEVER; }},
       {"relatime", [](Reading& r) { r.a.mount.accessTimes = AccessTimes::RELATIME; }},
       {"atime", [](Reading& r) { r.a.mount.accessTimes = AccessTimes::RELATIME; }},
@@ -193,6 +194,7 @@ std::vector<std::string> lasting(const MountOptions& m) {
   if (m.accessTimes == AccessTimes::STRICT) words.push_back("strictatime");
   if (!m.accessTimesOfDirectories) words.push_back("nodiratime");
   if (m.directIo) words.push_back("direct_io");
+  if (m.parallelDirectWrites) words.push_back("parallel_direct_writes");
   if (m.memoryBytes != kMountMemory) words.push_back("mem=" + std::to_string(m.memoryBytes));
   if (!m.http.empty()) words.push_back("http=" + m.http);
   if (!m.zone.empty()) words.push_back("zone=" + m.zone);

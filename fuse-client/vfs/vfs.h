@@ -223,6 +223,7 @@ struct VfsOptions {
   std::string snapName = kSnapName;            // under which history is shown; empty: it is not
   GroupMemory groupMemory = {};
   bool isCommand = false;  // as in NameServer.attach
+  bool parallelDirectWrites = false;  // the mount option
   InodeId top = {};        // Vfs::top() of the mount whose paths it is given; 0: any will do
   KernelWaits kernelWaits = {};
   std::string zone = {};  // whose replicas it prefers to read (H11)
@@ -302,6 +303,7 @@ class Vfs {
     bool direct = false;
     // What goes through it leaves no pages in the kernel: of an append it would put them where it takes the end to be, and would
     // cut it in two where a page of the writer's memory is missing.
+    bool parallelWrites = false;  // with `direct`: writes within the size share the inode lock
   };
   struct Created {
     Attr attr;  // counts

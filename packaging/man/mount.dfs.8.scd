@@ -79,6 +79,11 @@ lets a machine's first mount succeed while one is down.
 	Read and write past the kernel's page cache. This rules out a rare kernel race in reads of a file that grows meanwhile. Every read
 	goes to the stores, and before Linux 6.6 shared mappings fail with ENODEV.
 
+*parallel_direct_writes*
+	Let several threads overwrite one file through O_DIRECT at once, for databases and disk images that one machine uses at a time.
+	Asynchronous reads through a writable O_DIRECT descriptor then end at the size that this machine last saw, so call fstat after another
+	has extended the file. A large synchronous call goes 1 MiB at a time. No effect before Linux 6.6.
+
 *sync*, *dirsync*, *async*
 	When this mount's metadata changes (create, remove, rename, set attributes) reach the name server's disk, or a majority in a group.
 	With *sync* and *dirsync*: before the call returns. With *async*: within a second, or before fsync(2) returns; until then a crash of

@@ -11,6 +11,7 @@ using AccessMode = v1::VolumeCapability::AccessMode;
 
 constexpr const char* kAllowedOptions =
     "ro rw hard soft timeo mem snapdir atime noatime relatime strictatime diratime nodiratime "
+    "parallel_direct_writes "
     "suid nosuid dev nodev exec noexec symfollow nosymfollow sync dirsync async";
 
 }  // namespace
