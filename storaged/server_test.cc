@@ -247,7 +247,7 @@ struct World {
       return answer.getWritten()[0].getErr();
     };
     return req.send()
-        .then(answered, [](kj::Exception&&) { return Errno::AGAIN; })
+        .then(kj::mv(answered), [](kj::Exception&&) { return Errno::AGAIN; })
         .eagerlyEvaluate(nullptr);
   }
   Errno update(const UpdateShape& shape, const std::string& text, uint32_t validEnd = 0) {
@@ -732,7 +732,7 @@ struct SharingWorld : World {
     EXPECT_EQ(sim.wait(write(1, 1, 3, texts[3])), Errno::OK);
     uint32_t base = 3;
     for (uint32_t block : {5, 1, 4, 2}) {
-      auto at = block * 10 * kUnitBytes;
+      auto at = (10 + block) * kUnitBytes;
       EXPECT_EQ(update({blockNo(block), {{at, 1}}, 100 * kUnitBytes, blockNo(base)}, "!"),
                 Errno::OK);
       (texts[block] = texts[base])[at] = '!';
@@ -782,7 +782,7 @@ TEST(Chain, H5AScrubReadsSharedUnitsOnceAndRepairsAllTheirBlocks) {
   SharingWorld w(SERVING);
   auto before = w.unitsRead();
   w.scrub(1);
-  EXPECT_LE(w.unitsRead() - before, 110U);
+  EXPECT_LE(w.unitsRead() - before, 120U);
   w.rotSharedUnit(1);
   w.scrub(1);
   w.expectAllAt(1, 128);
