@@ -151,6 +151,7 @@ interface BlockReplica {
   # A lost unit comes as zeros with kLostSum (B5); older daemons refuse that as CORRUPT.
   # sharing, with the first piece: the answer's `shared` is a bitmap of the units that the receiver has taken from those blocks; they may be
   # left out like holes. allocated, with the last piece: a bitmap of the units that have space.
+  # sharing, with later pieces: one entry whose `units` repeat that answer. STALE if another try has begun meanwhile and has taken fewer.
 
   inventory @2 (at :At, chain :UInt32, above :UInt64, blocksMax :UInt32)
       -> (err :T.Errno, blocks :List(BlockState), atEnd :Bool);
