@@ -92,10 +92,8 @@ Client::Client(Env& env, VfsOptions options)
       journals_(files_, flusher_, tasks_, journalBudget_, options_.recoversWork),
       blocks_(env_, session_, storage_, kernel_, oplog_, metadata_, ranges_, credits_, files_),
       zeros_(storage_, journals_, blocks_),
-      batcher_(files_, blocks_, tasks_),
       splitAppends_(session_.clock(), kernel_, tasks_),
-      writer_(session_, files_, leases_, privileges_, journals_, blocks_, batcher_, splitAppends_,
-              tasks_),
+      writer_(session_, files_, leases_, privileges_, journals_, blocks_, splitAppends_, tasks_),
       allocator_(metadata_, leases_, attributes_, truncator_, privileges_, journals_, blocks_,
                  zeros_, tasks_),
       copier_(session_, leases_, reader_, privileges_, writer_, tasks_),
@@ -103,7 +101,7 @@ Client::Client(Env& env, VfsOptions options)
       kernelCalls_(kernel_.inodes(), files_, reader_),
       refs_(env_, session_, kernel_, directoryLeases_, ranges_, accesses_, files_, tasks_),
       openFiles_(session_, kernel_, accesses_, files_, locks_, sqlite_, attributes_, setter_,
-                 options_.directIo),
+                 options_),
       reads_(session_, files_, reader_, seeker_, attributes_, openFiles_),
       writes_(files_, flusher_, syncer_, writer_, allocator_, copier_, refs_, openFiles_, tasks_),
       lockCalls_(session_.clock(), files_, locks_, openFiles_),
@@ -131,7 +129,7 @@ Client::Client(Env& env, VfsOptions options)
       housekeeper_(env_, oplog_, files_, locks_, flusher_, recalls_, refs_, tasks_,
                    options_.memoryBytes / 8),
       events_(session_, kernel_, cache_, oplog_, directoryLeases_, writeBehind_, mutations_, locks_,
-              recalls_, bulkRelease_, batcher_, refs_, recovery_),
+              recalls_, bulkRelease_, refs_, recovery_),
       tasks_(failureLog_) {
   credits_.setListener(flusher_);
   accesses_.setListener(accessSender_);

@@ -29,14 +29,55 @@ kj::Promise<Outcome<Ranges::Fresh>> Ranges::next(InodeId file, kj::Maybe<ChainId
   return take(file, notOn);
 }
 
+kj::Promise<Outcome<Ranges::Fresh>> Ranges::nextForSmallFile(InodeId file) {
+  forgetOldSession();
+  if (--filesUntilRunsFetch_ == 0) {
+    // Early enough that the next batch is here before this one is used up.
+    filesUntilRunsFetch_ = kFilesPerRun * kRunsPerBatch / (runs_.empty() ? 2 : 1);
+    tasks_.add(kj::Promise<void>(fetchRuns()).catch_([](kj::Exception&& e) {
+      KJ_LOG(WARNING, "block ids could not be prefetched", e);
+    }));
+  }
+  if (runs_.empty()) return take(file, nullptr);
+  auto& run = runs_.front();
+  Fresh fresh{BlockId(run.chain, run.first++), run.batch};
+  if (--run.count == 0) runs_.pop_front();
+  return Outcome<Fresh>(fresh);
+}
+
+Task<void> Ranges::fetchRuns() {
+  // The name server chooses the chains with a first, small allotment. An older one spreads the second over all chains.
+  auto era = session_.era();
+  std::vector<uint32_t> chains;
+  auto ask = [&chains](schema::Session::Client& session) {
+    auto request = session.allotRequest();
+    request.setOnChains(kj::arrayPtr(chains.data(), chains.size()));
+    request.setBlocks(kRunsPerBatch * (chains.empty() ? 1 : kFilesPerRun));
+    return request;
+  };
+  auto placed = co_await session_.ask<schema::Session::AllotResults>(kj::cp(ask));
+  for (auto range : placed.getRanges()) chains.push_back(range.getChain());
+  if (chains.empty()) co_return;
+  auto answer = co_await session_.ask<schema::Session::AllotResults>(kj::cp(ask));
+  if (answer.getErr() != Errno::OK || era != session_.era()) co_return;
+  ++batches_;
+  for (auto range : answer.getRanges()) {
+    if (range.getCount() != 0)
+      runs_.push_back({ChainId(range.getChain()), range.getFirst(), range.getCount(), batches_});
+  }
+}
+
 void Ranges::forgetOldSession() {
   if (era_ == session_.era()) return;
   era_ = session_.era();
+  runs_.clear();
   ranges_.clear();
+  forCopies_.clear();
   left_ = 0;
 }
 
 void Ranges::refused(uint64_t batch) {
+  std::erase_if(runs_, [&](const Range& run) { return run.batch <= batch; });
   std::erase_if(ranges_, [&](const Range& range) {
     if (range.batch > batch) return false;
     left_ -= range.count;
@@ -111,6 +152,53 @@ Task<Errno> Ranges::fetch(InodeId file) {
   }
   batch_ = kj::min(batch_ * 2, kBatchMax);
   co_return Errno::OK;
+}
+
+Task<Outcome<BlockId>> Ranges::nextOn(ChainId chain,
+                                      kj::Function<std::vector<ChainId>()> upcoming) {
+  kj::Own<FifoLock::Hold> alone;
+  for (forgetOldSession(); forCopies_[chain].empty(); forgetOldSession()) {
+    if (alone.get() == nullptr) {
+      awaitedChains_.insert(chain);
+      alone = co_await fetchingForCopies_.alone();
+      continue;
+    }
+    auto err = co_await fetchOn(chain, upcoming());
+    if (err != Errno::OK) co_return err;
+  }
+  auto& ids = forCopies_[chain];
+  auto block = ids.front();
+  ids.erase(ids.begin());
+  co_return block;
+}
+
+Task<Errno> Ranges::fetchOn(ChainId chain, std::vector<ChainId> upcoming) {
+  upcoming.insert(upcoming.begin(), awaitedChains_.begin(), awaitedChains_.end());
+  awaitedChains_.clear();
+  std::set<ChainId> chains{chain};
+  for (auto other : upcoming) {
+    if (chains.size() < kBatchMax && forCopies_[other].size() <= kIdsPerChain / 2)
+      chains.insert(other);
+  }
+  auto era = session_.era();
+  auto ask = [chains](schema::Session::Client& session) {
+    auto request = session.allotRequest();
+    auto list = request.initOnChains(static_cast<uint32_t>(chains.size()));
+    uint32_t i = 0;
+    for (auto one : chains) list.set(i++, static_cast<uint32_t>(one.value));
+    request.setBlocks(list.size() * kIdsPerChain);
+    return request;
+  };
+  auto answer = co_await session_.ask<schema::Session::AllotResults>(kj::mv(ask));
+  if (answer.getErr() != Errno::OK) co_return answer.getErr();
+  if (era != session_.era()) co_return Errno::IO;
+  for (auto range : answer.getRanges()) {
+    ChainId on(range.getChain());
+    if (chains.erase(on) == 0) continue;
+    for (uint32_t i = 0; i < std::min(range.getCount(), kIdsPerChain); ++i)
+      forCopies_[on].emplace_back(on, range.getFirst() + i);
+  }
+  co_return forCopies_[chain].empty() ? Errno::NOT_SUP : Errno::OK;
 }
 
 }  // namespace dfs

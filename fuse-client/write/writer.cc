@@ -3,6 +3,8 @@
 namespace dfs {
 namespace {
 
+constexpr size_t kChargedRunsMax = 256;  // of early writes under a quota: each charge looks at all
+
 struct WriteOrder {
   // The earlier writes that a write waits for, and the lock that it takes then.
   PendingIo::Which after;
@@ -72,15 +74,14 @@ class Writer::Reply : public kj::Refcounted {
 };
 
 Writer::Writer(Session& session, FileTable& files, FileLeases& leases, Privileges& privileges,
-               Journals& journals, BlockWriter& blocks, WriteBatcher& batcher,
-               SplitAppends& splitAppends, kj::TaskSet& tasks)
+               Journals& journals, BlockWriter& blocks, SplitAppends& splitAppends,
+               kj::TaskSet& tasks)
     : session_(session),
       files_(files),
       leases_(leases),
       privileges_(privileges),
       journals_(journals),
       blocks_(blocks),
-      batcher_(batcher),
       splitAppends_(splitAppends),
       tasks_(tasks) {}
 
@@ -214,11 +215,15 @@ Task<Outcome<uint32_t>> Writer::store(LeasedFile& leased, Writing& writing, Exte
   auto& file = leased.file();
   const auto& how = writing.how;
   bool throttled = journals_.overBudget();
-  bool early = writing.mayEarly && !throttled && extent.bytes.size() == writing.asked &&
+  bool scattered = file.contents().quota() && file.io().earlyRuns() >= kChargedRunsMax;
+  if (scattered) files_.window().hurry();
+  bool early = writing.mayEarly && !throttled && !scattered &&
+               extent.bytes.size() == writing.asked &&
                blocks_.roomFor(file, extent.offset, writing.asked);
   kj::Maybe<WriteWindow::Place> place;
   if (early) {
-    place.emplace(files_.window(), writing.asked, [&request, &reply, &writing]() {
+    WriteWindow::Block block(file.ino(), extent.offset / file.map().blockBytes());
+    place.emplace(files_.window(), block, writing.asked, [&request, &reply, &writing]() {
       request.answeredEarly(writing.how.tid);
       reply.give(writing.asked);
     });
@@ -226,12 +231,10 @@ Task<Outcome<uint32_t>> Writer::store(LeasedFile& leased, Writing& writing, Exte
   kj::Maybe<File::SyncExpected> syncFollows;
   if (how.durable) syncFollows.emplace(file);
 
-  bool batched = early && !file.lease().recalled() && session_.delays() &&
-                 writing.asked <= WriteBatcher::kBytesMax;
-  auto hurries = reply.given() ? writing.hurries : WriteWindow::kHurried;
-  auto sent = batched ? batcher_.write(leased, extent.offset, extent.bytes, hurries)
-                      : blocks_.write(leased, extent.offset, extent.bytes);
-  auto done = co_await leased.wait(kj::mv(sent));
+  bool deferred = reply.given() && !file.lease().recalled() && session_.delays() &&
+                  writing.asked <= kSmallWriteBytes;
+  auto hurries = deferred ? writing.hurries : WriteWindow::kHurried;
+  auto done = co_await leased.wait(blocks_.write(leased, extent.offset, extent.bytes, hurries));
   writing.complete(leased, done.ok() ? *done : 0);
   if (!done.ok()) co_return done.err();
   leased.addCharge(kj::mv(charge));
