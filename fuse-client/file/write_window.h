@@ -22,7 +22,7 @@ namespace dfs {
 class WriteWindow {
  public:
   // A block takes kWriteBytesMax per round trip, so a stream needs several blocks in flight.
-  static constexpr uint64_t kBytesMax = 16U << 20;
+  static constexpr uint64_t kBytesMax = 24U << 20;
   static constexpr uint64_t kPlaceBytesMin = 4096;  // for the memory that any write takes
   static constexpr uint32_t kBlocksMax = 256;
   using Block = std::pair<InodeId, uint64_t>;  // with its index in the file
