@@ -134,9 +134,9 @@ inline constexpr size_t kSmallWriteBytes = 64u << 10;
 inline constexpr size_t kAdmissionBytesMax = 256u << 20;  // client writes held by one daemon
 inline constexpr uint32_t kAdmissionWaitersMax = 4096;
 
+// A block takes kWriteBytesMax per round trip, so a stream needs several blocks in flight.
 inline constexpr uint64_t kEarlyBytesMax =
-    8u << 20;  // a mount's writes that are answered before they are done
-inline constexpr uint32_t kEarlyWritesMax = 256;
+    24u << 20;  // a mount's writes that are answered before they are done
 inline constexpr uint64_t kRoomyForMs =
     2'000;  // how long a client goes by a daemon's word that it has room
 

@@ -68,19 +68,19 @@ TEST(EarlyWrites, AnAnsweredWriteThatFailsIsToldWithItsErrnoByFlushAndFsync) {
 
 TEST(EarlyWrites, OnlySoMuchIsAnsweredEarly) {
   EarlyWorld w;
-  for (uint64_t i = 0; i < WriteWindow::kBytesMax >> 20; ++i) {
+  for (uint64_t i = 0; i < kEarlyBytesMax >> 20; ++i) {
     EXPECT_EQ(w.a.write(w.handle(), i << 20, std::string(1 << 20, 'x')), Errno::OK);
   }
-  auto more = w.a.writing(w.handle(), WriteWindow::kBytesMax, "y");
+  auto more = w.a.writing(w.handle(), kEarlyBytesMax, "y");
   EXPECT_TRUE(w.waits(more));
   w.go();
   EXPECT_EQ(w.world.wait(kj::mv(more)).err(), Errno::OK);
-  EXPECT_EQ(w.world.wait(w.a.vfs->getattr(w.made.attr.ino))->size, WriteWindow::kBytesMax + 1);
+  EXPECT_EQ(w.world.wait(w.a.vfs->getattr(w.made.attr.ino))->size, kEarlyBytesMax + 1);
 }
 
 TEST(EarlyWrites, SmallOnesAreCountedByBytes) {
   EarlyWorld w;
-  constexpr auto kWrites = WriteWindow::kBytesMax / WriteWindow::kPlaceBytesMin;
+  constexpr auto kWrites = kEarlyBytesMax / WriteWindow::kPlaceBytesMin;
   for (uint64_t i = 0; i < kWrites; ++i) ASSERT_EQ(w.a.write(w.handle(), i, "x"), Errno::OK);
   auto more = w.a.writing(w.handle(), kWrites, "x");
   EXPECT_TRUE(w.waits(more));

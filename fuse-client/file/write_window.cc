@@ -52,7 +52,7 @@ void WriteWindow::pump() {
   while (!waiting_.empty()) {
     auto& next = *waiting_.front();
     bool blockFits = places_.size() < kBlocksMax || places_.contains(next.block_);
-    if (bytes_ + next.bytes_ > kBytesMax || !blockFits) return depart();
+    if (bytes_ + next.bytes_ > kEarlyBytesMax || !blockFits) return depart();
     waiting_.pop_front();
     next.answered_ = true;
     bytes_ += next.bytes_;

@@ -4,7 +4,7 @@
 // arrival, or when it is done, whatever comes first.
 //
 // Thread: the loop's. Owner: FileTable, for longer than any Place.
-// Invariant: places that were answered have at most kBytesMax, and begin in at most kBlocksMax blocks.
+// Invariant: places that were answered have at most kEarlyBytesMax, and begin in at most kBlocksMax blocks.
 
 #include "common/async/waiting.h"
 #include "common/base/env.h"
@@ -21,8 +21,6 @@ namespace dfs {
 
 class WriteWindow {
  public:
-  // A block takes kWriteBytesMax per round trip, so a stream needs several blocks in flight.
-  static constexpr uint64_t kBytesMax = 24U << 20;
   static constexpr uint64_t kPlaceBytesMin = 4096;  // for the memory that any write takes
   static constexpr uint32_t kBlocksMax = 256;
   using Block = std::pair<InodeId, uint64_t>;  // with its index in the file

@@ -21,7 +21,8 @@ struct WrittenImage {
     text.replace(offset, bytes, part);
     auto data = kj::heapArray<kj::byte>(asBytes(part));
     EXPECT_EQ(
-        c.world.wait(c.vfs(client).write(file.opened.handle, offset, kj::mv(data), {}, nullptr)).err(),
+        c.world.wait(c.vfs(client).write(file.opened.handle, offset, kj::mv(data), {}, nullptr))
+            .err(),
         Errno::OK);
   }
   void sync(bool dataOnly = true) {

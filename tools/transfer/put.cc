@@ -4,7 +4,6 @@
 #include "common/base/limits.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
-#include "fuse-client/file/write_window.h"
 #include "fuse-client/paths/new_file.h"
 #include "fuse-client/paths/rights.h"
 #include "fuse-client/paths/version_reader.h"
@@ -22,7 +21,7 @@ namespace {
 constexpr uint64_t kCheckedBytes = 64u << 20;
 // Of what an interrupted run has sent its end is compared: there it may have holes, where writes were
 // under way. More than a client ever has under way; the source's holes do not count.
-static_assert(kCheckedBytes > WriteWindow::kBytesMax + uint64_t(kPieces) * kWriteBytesMax);
+static_assert(kCheckedBytes > kEarlyBytesMax + uint64_t(kPieces) * kWriteBytesMax);
 
 Time timeOf(const timespec& t) {
   return {t.tv_sec, static_cast<uint32_t>(t.tv_nsec)};
