@@ -4,7 +4,7 @@
 #   packaging/deb.sh [--version VERSION]              the last commit of this checkout, into its out/
 #   packaging/deb.sh [--version VERSION] URL [REF]    a branch, tag or commit of a git repository, into ./out/
 #
-# It needs root only to install what the build lacks. Unless told, VERSION is like 0.3.0+git20260131.1200.abc1234, from the commit.
+# It needs root only to install what the build lacks. Unless told, VERSION is like 0.4.0+git20260131.1200.abc1234, from the commit.
 set -euo pipefail
 umask 022
 
@@ -17,7 +17,7 @@ while [[ ${1:-} == -* ]]; do
     -h | --help) usage; exit 0 ;;
     --version)
       version=${2:-}
-      [[ $version =~ ^[0-9][0-9A-Za-z.+]*$ ]] || die "--version takes a digit followed by letters, digits, . and +, such as 0.3.0+site1"
+      [[ $version =~ ^[0-9][0-9A-Za-z.+]*$ ]] || die "--version takes a digit followed by letters, digits, . and +, such as 0.4.0+site1"
       shift 2
       ;;
     *) usage >&2; exit 2 ;;

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Prints the version of these sources: the release, and the UTC time and id of the commit, as in 0.3.0+git20260131.1200.abc1234.
+# Prints the version of these sources: the release, and the UTC time and id of the commit, as in 0.4.0+git20260131.1200.abc1234.
 # Where the commit is unknown, the release alone. Programs of all releases take it as one word and order it with strverscmp(3).
 set -euo pipefail
 source=$(dirname "$0")/..

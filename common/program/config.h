@@ -29,7 +29,7 @@ inline constexpr int kExitTimeout = 7;
 inline constexpr int kExitUnsafe = 8;
 
 const char* versionText();
-// "0.3.0+git20260131.1200.abc1234" (packaging/version.sh), or what a package calls it
+// "0.4.0+git20260131.1200.abc1234" (packaging/version.sh), or what a package calls it
 
 class Settings {
  public:
