@@ -124,7 +124,8 @@ interface NodeControl {
   # WRONG_EPOCH: this store does not serve the chain of one of them.
   extents @5 (chainEpoch :UInt64, blocks :List(UInt64)) -> (err :T.Errno, extents :List(Extent));
   # Of at most kInventoryBlocksMax blocks; all zeros if one is not here. WRONG_EPOCH: this store does not serve their chain in that epoch.
-  struct Extent { epoch @0 :UInt64; version @1 :UInt64; length @2 :UInt32; }
+  struct Extent { epoch @0 :UInt64; version @1 :UInt64; length @2 :UInt32; tellsHoles @3 :Bool; holes @4 :Data; }
+  # holes: below `length`, as in Row. Older daemons do not tell them.
   trim @6 (chainEpoch :UInt64, block :UInt64, to :Extent) -> (err :T.Errno);
   # To the head: all members cut the block to that length, a positive multiple of 4 KiB (R7). STALE: it no longer has that epoch and
   # version. CORRUPT: the last unit that would remain cannot be read. Older daemons know neither of these two calls.

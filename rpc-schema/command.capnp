@@ -61,8 +61,13 @@ struct Command {
     setQuota @35 :SetQuota;
     changeSnapshots @36 :SnapshotChange;
     collectSnapshots @37 :Void;  # frees some records of removed snapshots (F5)
+    # from format 9 on
+    correctHoles @38 :List(HoleCorrection);  # at most kSparseRowsPerCommandMax (Q9)
   }
 }
+
+struct HoleCorrection { ino @0 :UInt64; row @1 :T.Row; }
+# Sets the holes of that row, if it still has this block and end. No time moves.
 
 struct SetQuota { directory @0 :UInt64; limit @1 :T.Usage; }
 # Without any limit the quota is removed. NO_SPACE: kQuotasMax.
@@ -232,6 +237,7 @@ struct Publish {
   obsoleteKillSetId @5 :Bool;
   appendsOnly @6 :Bool;      # every write went through O_APPEND, so a download may go on
   pins @7 :Bool;             # it is open under a quota: if it has no name, the sender pins it (Q6)
+  tellsHoles @8 :Bool;       # otherwise each row keeps the holes of the one that it replaces. Below format 9 there are none
 }
 
 struct Setxattr {

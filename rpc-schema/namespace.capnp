@@ -30,7 +30,8 @@ enum Names { durable @0; asTheCluster @1; delayed @2; }  # older clients know of
 interface NameServer {
   attach @0 (session :UInt64, fresh :Bool, callback :Callback, host :Text, what :Text,
              version :UInt32, heard :T.Moment, remembers :UInt64, cluster :T.Uuid, names :Names,
-             ownsDirectories :Bool, followsLeader :Bool, isCommand :Bool, reservesQuota :Bool)
+             ownsDirectories :Bool, followsLeader :Bool, isCommand :Bool, reservesQuota :Bool,
+             chargesHoles :Bool)
       -> (err :T.Errno, attach :UInt64, session :Session, leaseMs :UInt32, claimsWanted :Bool,
           lastSequence :UInt64, cluster :T.Uuid, leader :Text, view :UInt64, now :T.Time,
           version :UInt32, why :Text, moment :T.Moment, takesGranted :Bool, delaysNames :Bool,
@@ -53,6 +54,7 @@ interface NameServer {
   # followsLeader: it watches the group (group.capnp). Older clients try one address after the other, and get more time to come back.
   # isCommand: it gives up when servers are away, so its session need not outlast a lost connection for long (S2).
   # reservesQuota: it calls Session.reserve, and repeats a command whose outcome is AGAIN (Q4).
+  # chargesHoles: it also reserves for writes into holes within blocks (Q8).
   # restrictions: of the caller's machine, empty if it has none; absent: the caller has no key.
 
   died @1 (session :UInt64) -> (err :T.Errno);

@@ -136,6 +136,7 @@ struct Row {
   block @1 :UInt64;      # BlockId: chain in the upper 24 bits, sequence in the lower 40
   end @2 :UInt32;        # bytes of the block that mean anything, 1..blockBytes
   shared @3 :Bool;       # another file has it too: never written in place (G7)
+  holes @4 :Data;        # units below `end` that take no space (common/base/hole_map.h); for accounting only (Q8)
 }
 
 struct BlockRange {

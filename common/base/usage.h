@@ -10,7 +10,7 @@
 namespace dfs {
 
 struct Usage {
-  uint64_t bytes = 0;   // allocated, as du(1) counts: one replica, and no blocks that are holes
+  uint64_t bytes = 0;   // allocated, as du(1) counts: one replica, without holes
   uint64_t inodes = 0;  // files, directories and the rest; without the tree's own directory
 
   bool operator==(const Usage&) const = default;

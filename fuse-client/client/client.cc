@@ -502,7 +502,7 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> Client::read(FileHandle handle, uint64
 
 kj::Promise<Outcome<kj::Maybe<uint64_t>>> Client::seek(FileHandle handle, uint64_t offset,
                                                        bool data) {
-  if (isPast(handle)) return soft_(pastTree_.seek(InodeId(handle), offset, data));
+  if (isPast(handle)) return soft_(pastTree_.seek(seeker_, InodeId(handle), offset, data));
   return soft_(reads_.seek(handle, offset, data));
 }
 

@@ -11,7 +11,7 @@ void BlockMap::reset(uint64_t size, uint32_t blockBytes, bool complete) {
   complete_ = complete;
 }
 
-uint64_t BlockMap::allocated() const {
+uint64_t BlockMap::storedBytes() const {
   uint64_t sum = 0;
   for (auto& [index, row] : rows_) sum += row.end;
   return sum;
@@ -51,18 +51,54 @@ WritePlan BlockMap::plan(uint64_t index, uint32_t to) const {
   return plan;
 }
 
-void BlockMap::written(uint64_t index, BlockId block, uint32_t to) {
+HoleMap BlockMap::holesAfter(const FileRow& row, const UnitSet& units, uint32_t to) const {
+  auto holes = row.holes.units();
+  if (tracksHoles_) holes |= unitRange(unitsUpTo(row.end), unitsUpTo(to));
+  return HoleMap(holes & ~units);
+}
+
+uint32_t BlockMap::growth(uint64_t index, const UnitSet& units, uint32_t to) const {
+  auto found = rows_.find(index);
+  auto row = found == rows_.end() ? FileRow() : found->second;
+  return holesAfter(row, units, to).allocated(kj::max(row.end, to)) - row.allocated();
+}
+
+void BlockMap::reshape(FileRow& row, uint32_t end, HoleMap holes) {
+  delta_ += int64_t{holes.allocated(end)} - row.allocated();
+  row.end = end;
+  row.holes = kj::mv(holes);
+}
+
+void BlockMap::written(uint64_t index, BlockId block, BlockSpan span) {
+  auto to = span.end();
   KJ_ASSERT(to > 0 && to <= blockBytes_, to);
   auto& row = rows_[index];
-  auto before = row.end;
   if (row.block != block || to > row.end) {
     row.block = block;
     row.shared = false;
-    row.end = kj::max(row.end, to);
     dirty_.insert(index);
   }
-  delta_ += int64_t(row.end) - before;
+  bool staysDense = row.holes.empty() && span.offset <= row.end;
+  auto holes = staysDense ? HoleMap() : holesAfter(row, unitsTouchedBy(span), to);
+  if (holes != row.holes) recounted_.insert(index);
+  reshape(row, kj::max(row.end, to), kj::mv(holes));
   size_ = kj::max(size_, index * blockBytes_ + to);
+}
+
+void BlockMap::punched(uint64_t index, BlockSpan span) {
+  if (!tracksHoles_) return;
+  auto& row = rows_.at(index);
+  reshape(row, row.end, HoleMap(row.holes.units() | unitsCoveredBy(span)).below(row.end));
+  recounted_.insert(index);
+}
+
+void BlockMap::shorten(uint64_t index, uint32_t end) {
+  if (auto row = rows_.find(index); row != rows_.end() && row->second.end > end)
+    reshape(row->second, end, row->second.holes.below(end));
+  if (auto old = replaced_.find(index); old != replaced_.end() && old->second.end > end) {
+    old->second.end = end;
+    old->second.holes = old->second.holes.below(end);
+  }
 }
 
 void BlockMap::replaced(uint64_t index) {
@@ -77,7 +113,7 @@ void BlockMap::lost(const std::set<ChainId>& chains) {
       ++i;
       continue;
     }
-    delta_ += int64_t(i->second.end) - row.end;
+    delta_ += int64_t{i->second.allocated()} - row.allocated();
     row = i->second;
     dirty_.insert(i->first);
     i = replaced_.erase(i);
@@ -97,29 +133,17 @@ BlockId BlockMap::blockOf(uint64_t index) const {
 
 void BlockMap::resize(uint64_t size) {
   if (size < size_) {
-    ++cuts_;
     uint64_t last = size / blockBytes_;
     auto within = static_cast<uint32_t>(size % blockBytes_);
-    replaced_.erase(replaced_.lower_bound(within > 0 ? last + 1 : last), replaced_.end());
-    auto before = replaced_.find(last);
-    if (before != replaced_.end()) before->second.end = kj::min(before->second.end, within);
-    auto from = rows_.lower_bound(last);
-    if (from != rows_.end() && from->first == last && within > 0) {
-      if (from->second.end > within) {
-        delta_ -= from->second.end - within;
-        from->second.end = within;
-      }
-      ++from;
-    }
-    for (auto i = from; i != rows_.end(); ++i) delta_ -= i->second.end;
-    if (from != rows_.end()) dirty_.erase(dirty_.lower_bound(from->first), dirty_.end());
-    rows_.erase(from, rows_.end());
+    punch(within > 0 ? last + 1 : last, UINT64_MAX);
+    if (within > 0) shorten(last, within);
   }
   size_ = size;
 }
 
 std::map<uint64_t, FileRow>::iterator BlockMap::drop(std::map<uint64_t, FileRow>::iterator row) {
-  delta_ -= row->second.end;
+  delta_ -= row->second.allocated();
+  recounted_.erase(row->first);
   dirty_.erase(row->first);
   replaced_.erase(row->first);
   return rows_.erase(row);
@@ -134,11 +158,8 @@ void BlockMap::cut(uint64_t index, uint32_t end) {
   auto found = rows_.find(index);
   if (found == rows_.end() || found->second.end <= end) return;
   KJ_ASSERT(end > 0, index);
-  delta_ -= found->second.end - end;
-  found->second.end = end;
+  shorten(index, end);
   dirty_.insert(index);
-  auto before = replaced_.find(index);
-  if (before != replaced_.end()) before->second.end = kj::min(before->second.end, end);
 }
 
 void BlockMap::share(uint64_t first, uint64_t count) {
@@ -160,7 +181,8 @@ void BlockMap::clone(const BlockMap& from, uint64_t fromFirst, uint64_t count, u
     if (index * blockBytes_ >= size_) break;
     row.shared = true;
     row.end = static_cast<uint32_t>(kj::min(uint64_t(row.end), size_ - index * blockBytes_));
-    delta_ += row.end;
+    row.holes = row.holes.below(row.end);
+    delta_ += row.allocated();
     rows_[index] = row;
   }
 }
@@ -197,7 +219,9 @@ uint64_t BlockMap::nextHole(uint64_t offset) const {
 
 void BlockMap::clean(uint64_t index, const FileRow& published) {
   auto found = rows_.find(index);
-  if (found == rows_.end() || found->second == published) dirty_.erase(index);
+  auto& row = found == rows_.end() ? published : found->second;
+  if (row.block == published.block && row.end == published.end) dirty_.erase(index);
+  if (row.holes == published.holes) recounted_.erase(index);
   auto before = replaced_.find(index);
   if (found == rows_.end() || before == replaced_.end()) return;
   if (found->second.block == published.block) {

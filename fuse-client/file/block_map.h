@@ -8,6 +8,7 @@
 //      only.
 //   3. What `groupKnown` says no to is not known: neither a row nor a hole.
 
+#include "common/base/hole_map.h"
 #include "common/base/ids.h"
 #include "common/base/limits.h"
 
@@ -23,6 +24,9 @@ struct FileRow {
   BlockId block;
   uint32_t end = 0;
   bool shared = false;
+  HoleMap holes = {};  // all below `end`
+
+  uint32_t allocated() const { return holes.allocated(end); }
   bool operator==(const FileRow&) const = default;
 };
 
@@ -44,12 +48,17 @@ struct WritePlan {
 class BlockMap {
  public:
   void reset(uint64_t size, uint32_t blockBytes, bool complete);
-  void put(uint64_t index, FileRow row) { rows_.emplace(index, row); }
+  void put(uint64_t index, FileRow row) { rows_.emplace(index, kj::mv(row)); }
   // As the name server knows it; what is known here is newer.
 
   uint64_t size() const { return size_; }
   uint32_t blockBytes() const { return blockBytes_; }
-  uint64_t allocated() const;  // REQUIRES: everything is known; else what of it is
+  uint64_t storedBytes() const;  // the ends of the rows that are known
+  void setTracksHoles(bool tracks) { tracksHoles_ = tracks; }
+  // Otherwise new holes within blocks count as allocated, as they do before format 9.
+  bool tracksHoles() const { return tracksHoles_; }
+  uint32_t growth(uint64_t index, const UnitSet& units, uint32_t to) const;
+  // Of the allocated bytes, by writes to these units that end at `to`.
   int64_t allocatedDelta() const { return delta_; }  // against what was fetched
   void clearDelta() { delta_ = 0; }
 
@@ -64,7 +73,8 @@ class BlockMap {
 
   WritePlan plan(uint64_t index, uint32_t to) const;
   // For bytes that end at `to` of the block (exclusive).
-  void written(uint64_t index, BlockId block, uint32_t to);
+  void written(uint64_t index, BlockId block, BlockSpan span);  // or preallocated
+  void punched(uint64_t index, BlockSpan span);                 // REQUIRES: it has a row
   void replaced(uint64_t index);
   // Before written(): a new block takes the place of this row's, with all that stands in it.
   void lost(const std::set<ChainId>& chains);
@@ -94,20 +104,26 @@ class BlockMap {
   std::map<uint64_t, FileRow> rowsBeforeReplacement() const;
   // With the published block wherever an unpublished one has taken its place.
   const std::set<uint64_t>& dirty() const { return dirty_; }
+  const std::set<uint64_t>& recounted() const { return recounted_; }
+  // Rows whose holes have changed. They are published too, but no data depends on that.
   void clean(uint64_t index, const FileRow& published);
   // Unless it has changed again.
 
  private:
+  HoleMap holesAfter(const FileRow& row, const UnitSet& units, uint32_t to) const;
+  void reshape(FileRow& row, uint32_t end, HoleMap holes);
+  void shorten(uint64_t index, uint32_t end);
   uint64_t dataEnd(uint64_t index, const FileRow& row) const;
   std::map<uint64_t, FileRow>::iterator drop(std::map<uint64_t, FileRow>::iterator row);
 
   uint64_t size_ = 0;
   uint32_t blockBytes_ = kBlockBytes;
   bool complete_ = false;
+  bool tracksHoles_ = false;
   int64_t delta_ = 0;
   uint64_t cuts_ = 0;
   std::map<uint64_t, FileRow> rows_;
-  std::set<uint64_t> dirty_;
+  std::set<uint64_t> dirty_, recounted_;
   std::map<uint64_t, FileRow> replaced_;  // rows as they stood before blocks that are not published yet
   std::set<uint64_t> knownGroups_;
 };

@@ -89,7 +89,9 @@ Contents::Publish Contents::beginPublish() {
                   .appendsOnly = appendsOnly_.value_or(false),
                   .dataDirty = std::exchange(dataDirty_, false),
                   .charges = std::exchange(charges_, {})};
-  for (auto index : map_.dirty()) publish.rows.push_back({index, map_.rows().at(index)});
+  auto changed = map_.dirty();
+  changed.insert(map_.recounted().begin(), map_.recounted().end());
+  for (auto index : changed) publish.rows.push_back({index, map_.rows().at(index)});
   return publish;
 }
 

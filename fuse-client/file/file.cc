@@ -142,15 +142,22 @@ void File::putWithEarlyWrites(Attr& attr) {
 
 uint64_t File::growthWith(uint64_t offset, uint64_t bytes) {
   uint64_t blockBytes = map().blockBytes(), growth = 0;
-  std::map<uint64_t, uint64_t> ends;
+  std::map<uint64_t, std::pair<UnitSet, uint32_t>> blocks;  // the units written, and their end
   auto add = [&](uint64_t from, uint64_t end) {
-    for (auto index = from / blockBytes; index * blockBytes < end; ++index) {
-      ends[index] = kj::max(ends[index], kj::min(end - index * blockBytes, blockBytes));
+    for (auto index = from / blockBytes; from < end; from = ++index * blockBytes) {
+      auto to = static_cast<uint32_t>(kj::min(end - index * blockBytes, blockBytes));
+      auto& [units, last] = blocks[index];
+      units |= unitRange(from % blockBytes / kUnitBytes, unitsUpTo(to));
+      last = kj::max(last, to);
     }
   };
-  for (auto [from, end] : io_->earlyWrites()) add(from, end);
-  if (bytes != 0) add(offset, offset + bytes);
-  for (auto [index, end] : ends) growth += end - kj::min(end, uint64_t(map().endOf(index)));
+  std::pair run(offset, offset + bytes);
+  for (auto [from, end] : io_->earlyWrites()) {
+    if (from != run.second) add(std::exchange(run.first, from), run.second);
+    run.second = end;
+  }
+  add(run.first, run.second);
+  for (auto& [index, block] : blocks) growth += map().growth(index, block.first, block.second);
   return growth;
 }
 

@@ -107,9 +107,11 @@ Task<Errno> Flusher::publishRows(kj::Own<File> file) {
   }
 
   auto published = pending.mtime;
-  size_t from = 0;
+  bool isSparse =
+      std::any_of(rows.begin(), rows.end(), [](auto& one) { return !one.row.holes.empty(); });
+  size_t from = 0, rowsMax = isSparse ? kSparseRowsPerCommandMax : kRowsPerPublishMax;
   do {
-    size_t end = kj::min(from + kRowsPerPublishMax, rows.size());
+    size_t end = kj::min(from + rowsMax, rows.size());
     bool last = end == rows.size();
     std::vector<Contents::Publish::Row> piece(rows.begin() + from, rows.begin() + end);
     // A crash between two pieces leaves no row past the size.
@@ -129,12 +131,14 @@ Task<Errno> Flusher::publishRows(kj::Own<File> file) {
           to.setSetMtime(pending.setMtime);
           to.setAppendsOnly(pending.appendsOnly);
           to.setPins(pins);
+          to.setTellsHoles(true);
           auto list = to.initRows(piece.size());
           for (size_t i = 0; i < piece.size(); ++i) {
             list[i].setIndex(piece[i].index);
             list[i].setBlock(piece[i].row.block.value);
             list[i].setEnd(piece[i].row.end);
             list[i].setShared(piece[i].row.shared);
+            if (!piece[i].row.holes.empty()) list[i].setHoles(piece[i].row.holes.bytes());
           }
         },
         era);

@@ -1,5 +1,6 @@
 #include "fuse-client/file/leased_file.h"
 
+#include "common/cluster/versions.h"
 #include "fuse-client/file/rows.h"
 
 // Checks are continuations, not coroutines: KJ runs a continuation when its result is fetched, whereas
@@ -82,6 +83,7 @@ void LeasedFile::unlock() {
 
 void LeasedFile::beginChange(Growth* growth) {
   ++file_->changes_;
+  file_->contents_.map().setTracksHoles(metadata_.view().format >= kNameStoreFormatOfSharedUnits);
   if (growth != nullptr) growth->goesOn(*file_);
 }
 
@@ -142,8 +144,13 @@ void LeasedFile::replaceBlock(uint64_t index, BlockId unshared) {
   contents().map().replaced(index);
 }
 
-void LeasedFile::blockWritten(uint64_t index, BlockId block, uint32_t end) {
-  contents().map().written(index, block, end);
+void LeasedFile::blockWritten(uint64_t index, BlockId block, BlockSpan span) {
+  contents().map().written(index, block, span);
+  markDirty();
+}
+
+void LeasedFile::blockPunched(uint64_t index, BlockSpan span) {
+  contents().map().punched(index, span);
   markDirty();
 }
 

@@ -5,7 +5,8 @@ namespace dfs {
 void putRows(BlockMap& map, capnp::List<schema::Row>::Reader rows, uint64_t first, uint64_t end) {
   for (auto row : rows) {
     if (row.getIndex() < first || row.getIndex() >= end) continue;
-    map.put(row.getIndex(), {BlockId(row.getBlock()), row.getEnd(), row.getShared()});
+    map.put(row.getIndex(), {BlockId(row.getBlock()), row.getEnd(), row.getShared(),
+                             HoleMap::decode(row.getHoles())});
   }
 }
 

@@ -17,6 +17,9 @@ class Seeker {
 
   Task<Outcome<kj::Maybe<uint64_t>>> seek(kj::Own<File> file, uint64_t offset,
                                           bool data);  // as Vfs::seek
+  Task<Outcome<kj::Maybe<uint64_t>>> seekUnits(const BlockMap& map, uint64_t offset, bool data,
+                                               uint64_t view);
+  // The map outlives it, and may change meanwhile.
 
  private:
   using Which = PendingIo::Which;
@@ -25,9 +28,6 @@ class Seeker {
                                               bool* passesHole);
   Task<Outcome<kj::Maybe<uint64_t>>> seekRows(kj::Own<File> file, uint64_t offset, bool data,
                                               bool* passesHole);
-  Task<Outcome<kj::Maybe<uint64_t>>> seekUnits(const BlockMap& map, uint64_t offset, bool data,
-                                               uint64_t view);
-  // The map outlives it, and may change meanwhile.
 
   Session& session_;
   StorageClient& storage_;

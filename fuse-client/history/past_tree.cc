@@ -289,7 +289,8 @@ Task<Outcome<PastTree::Rows>> PastTree::rows(InodeId ino, uint64_t offset, uint6
   found.map.reset(answer->getAttr().getSize(), blockBytes, true);
   auto told = answer->getRows();
   for (auto row : told)
-    found.map.put(row.getIndex(), {BlockId(row.getBlock()), row.getEnd(), true});
+    found.map.put(row.getIndex(),
+                  {BlockId(row.getBlock()), row.getEnd(), true, HoleMap::decode(row.getHoles())});
   auto end =
       told.size() < kRowsPerAnswerMax ? first + wanted : told[told.size() - 1].getIndex() + 1;
   found.end = std::min(end * blockBytes, found.map.size());
@@ -299,14 +300,16 @@ Task<Outcome<PastTree::Rows>> PastTree::rows(InodeId ino, uint64_t offset, uint6
   co_return kj::mv(found);
 }
 
-Task<Outcome<kj::Maybe<uint64_t>>> PastTree::seek(InodeId ino, uint64_t offset, bool data) {
+Task<Outcome<kj::Maybe<uint64_t>>> PastTree::seek(Seeker& seeker, InodeId ino, uint64_t offset,
+                                                  bool data) {
   for (;;) {
     auto found = co_await rows(ino, offset, kFileBytesMax);
     if (!found.ok()) co_return found.err();
     auto& map = found->map;
     if (offset >= map.size()) co_return kj::Maybe<uint64_t>();
-    auto next = data ? map.nextData(offset) : kj::Maybe<uint64_t>(map.nextHole(offset));
-    if (next.orDefault(found->end) < found->end || found->end == map.size()) co_return next;
+    auto next = co_await seeker.seekUnits(map, offset, data, found->view);
+    if (!next.ok() || next->orDefault(found->end) < found->end || found->end == map.size())
+      co_return kj::mv(next);
     offset = found->end;
   }
 }

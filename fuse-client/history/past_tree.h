@@ -13,6 +13,7 @@
 //      diff(1) would take two times of it for equal. In each snapshot a file has a number of its own.
 
 #include "fuse-client/file/block_map.h"
+#include "fuse-client/file/seeker.h"
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/vfs/past.h"
 #include "fuse-client/vfs/snapshots.h"
@@ -62,7 +63,8 @@ class PastTree {
                                               bool attrs);
   Listing listingOf(const SnapshotInfo& snapshot, InodeId snap, InodeId directory) const;
   // Its entry in `snap`, the `.snap` of that directory.
-  Task<Outcome<kj::Maybe<uint64_t>>> seek(InodeId ino, uint64_t offset, bool data);
+  Task<Outcome<kj::Maybe<uint64_t>>> seek(Seeker& seeker, InodeId ino, uint64_t offset,
+                                          bool data);  // `seeker` outlives it
 
   struct Rows {
     BlockMap map;

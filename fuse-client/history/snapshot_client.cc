@@ -166,7 +166,9 @@ Task<Outcome<bool>> SnapshotClient::compareRows(InodeId inSnapshot, InodeId file
     std::map<uint64_t, FileRow> rows;
     for (auto row : now->getRows())
       rows[row.getIndex()] = {BlockId(row.getBlock()), row.getEnd(), true};
-    if (now->getSize() != then->map.size() || rows != then->map.rows()) co_return false;
+    auto saved = then->map.rows();
+    for (auto& one : saved) one.second.holes = {};  // they may have been corrected since (Q9)
+    if (now->getSize() != then->map.size() || rows != saved) co_return false;
     if (then->end == then->map.size()) co_return true;
     offset = then->end;
   }

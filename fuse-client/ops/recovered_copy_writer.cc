@@ -11,7 +11,7 @@ constexpr uint64_t kUnreservedHoleBytesMax = 16U << 20;
 constexpr size_t kListStemBytesMax = 200;  // so that recoveredName() cuts nothing off
 
 bool isScattered(const Contents& contents) {
-  // In a copy, the hole before a write in its block counts against a quota too.
+  // Then a copy may count far more than was reserved: whole units, and before format 9 holes too.
   uint64_t blockBytes = contents.map().blockBytes(), holes = 0;
   std::map<uint64_t, uint64_t> ends;
   for (size_t at = 0; at < contents.journal().size();) {
@@ -69,7 +69,7 @@ Task<Errno> RecoveredCopyWriter::copyPublished(const UnsavedFile& unsaved, FileH
   // The old blocks, as far as they still exist.
   auto& map = unsaved.contents.map();
   auto size = unsaved.contents.publishedSize();
-  partial = !map.complete() || map.allocated() > kRecoveredBaseBytesMax;
+  partial = !map.complete() || map.storedBytes() > kRecoveredBaseBytesMax;
   if (partial) co_return Errno::OK;
   auto rows = map.rowsBeforeReplacement();
   for (auto& [index, row] : rows) {
@@ -80,7 +80,7 @@ Task<Errno> RecoveredCopyWriter::copyPublished(const UnsavedFile& unsaved, FileH
       auto data = co_await storage_.read(row.block, at, kj::min(end - at, kReadBytesMax), 0);
       partial |= !data.ok() || data->size() < kj::min(end - at, kReadBytesMax);
       if (!data.ok()) break;
-      auto err = co_await write(to, start + at, kj::mv(*data), WriteHow());
+      auto err = co_await writeSparse(to, start + at, kj::mv(*data));
       partial |= err == Errno::QUOTA;
       if (err != Errno::OK) co_return err == Errno::QUOTA ? Errno::OK : err;
     }
@@ -117,6 +117,24 @@ Task<Errno> RecoveredCopyWriter::packJournal(const UnsavedFile& unsaved, FileHan
     if (err == Errno::OK && hasData) err = co_await write(to, 0, kj::mv(change.data), how);
   }
   co_return err;
+}
+
+Task<Errno> RecoveredCopyWriter::writeSparse(FileHandle to, uint64_t offset,
+                                             kj::Array<kj::byte> data) {
+  auto part = [&data](UnitRun run) {
+    return data.slice(run.span().offset, std::min<size_t>(run.span().end(), data.size()));
+  };
+  UnitSet filled;
+  for (uint32_t unit = 0; unit < unitsUpTo(data.size()); ++unit) {
+    auto bytes = part({unit, unit + 1});
+    filled[unit] = std::any_of(bytes.begin(), bytes.end(), [](auto byte) { return byte != 0; });
+  }
+  auto runs = runsOf(filled);
+  for (auto run : runs) {
+    auto err = co_await write(to, offset + run.span().offset, kj::heapArray(part(run)), WriteHow());
+    if (err != Errno::OK) co_return err;
+  }
+  co_return Errno::OK;
 }
 
 Task<Errno> RecoveredCopyWriter::write(FileHandle to, uint64_t offset, kj::Array<kj::byte> data,

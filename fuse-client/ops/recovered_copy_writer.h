@@ -27,6 +27,7 @@ class RecoveredCopyWriter {
   Task<Errno> copyPublished(const UnsavedFile& unsaved, FileHandle to, bool& partial);
   Task<Errno> copyJournal(const UnsavedFile& unsaved, FileHandle to);
   Task<Errno> packJournal(const UnsavedFile& unsaved, FileHandle to);  // format: dfs-mount(8)
+  Task<Errno> writeSparse(FileHandle to, uint64_t offset, kj::Array<kj::byte> data);
   Task<Errno> write(FileHandle to, uint64_t offset, kj::Array<kj::byte> data, WriteHow how);
 
   Clock& clock_;

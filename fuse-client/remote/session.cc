@@ -176,6 +176,7 @@ Task<bool> Session::attachOnce() {
   request.setFollowsLeader(true);
   request.setIsCommand(options_.isCommand);
   request.setReservesQuota(true);
+  request.setChargesHoles(true);
   // For people; of a long path its end says more.
   auto& what = options_.what;
   bool fits = what.size() <= kWhatBytesMax;

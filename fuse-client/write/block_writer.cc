@@ -189,8 +189,8 @@ Task<Errno> BlockWriter::writeLocked(LeasedFile& leased, uint64_t index, uint32_
   }
   if (fresh) leased.replaceBlock(index, plan.block);
   // A copy of what was there has all of the old bytes.
-  if (fresh && keeps) leased.blockWritten(index, block, plan.old.end);
-  leased.blockWritten(index, block, to);
+  if (fresh && keeps) leased.blockWritten(index, block, {plan.old.end, 0});
+  leased.blockWritten(index, block, {from, to - from});
   co_return Errno::OK;
 }
 

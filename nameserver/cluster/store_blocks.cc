@@ -39,8 +39,10 @@ Task<Outcome<StoredExtents>> askExtents(Env& env, Cluster& cluster, ChainReplica
   if (answer.getErr() != Errno::OK || told.size() != blocks.size()) co_return Errno::AGAIN;
   StoredExtents extents;
   extents.reserve(blocks.size());
-  for (auto one : told)
+  for (auto one : told) {
     extents.push_back({blocks[extents.size()], one.getEpoch(), one.getVersion(), one.getLength()});
+    if (one.getTellsHoles()) extents.back().holes = HoleMap::decode(one.getHoles());
+  }
   co_return kj::mv(extents);
 }
 

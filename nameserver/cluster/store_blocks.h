@@ -6,7 +6,10 @@
 // runs an older release.
 
 #include "common/async/task.h"
+#include "common/base/hole_map.h"
 #include "nameserver/cluster/cluster.h"
+
+#include <optional>
 
 namespace dfs {
 
@@ -20,6 +23,7 @@ struct StoredExtent {
   BlockId block;
   uint64_t epoch = 0, version = 0;  // of its last update
   uint32_t length = 0;              // 0: it is not there
+  std::optional<HoleMap> holes = {};  // none: it is not there, or the store is too old to tell
 };
 using StoredExtents = std::vector<StoredExtent>;
 

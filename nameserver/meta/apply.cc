@@ -110,6 +110,8 @@ Errno dispatch(Context& c, schema::Command::Reader command, Answer& out) {
     case Do::COLLECT_SNAPSHOTS:
       collectSnapshots(c.store, c.nowMs());
       return Errno::OK;
+    case Do::CORRECT_HOLES:
+      return applyCorrectHoles(c, what.getCorrectHoles());
   }
   KJ_FAIL_REQUIRE("the log holds a command that this version does not know",
                   (unsigned)what.which());

@@ -328,7 +328,9 @@ void Checker::rowRecord(Bytes k, Bytes value) {
   auto index = keyNumber(k, 1);
   auto row = RowRecord::decode(value);
   begin(ino.value);
-  s_.sum += row.end;
+  s_.sum += row.allocated();
+  if (row.holes != row.holes.below(row.end))
+    problem("block ", row.block, " of file ", ino, " has holes beyond its end");
   step_.rows += 1;
   if (!store_.names(row.block, ino, index)) {
     problem("block ", row.block, " of file ", ino, " is not recorded as referenced");

@@ -59,7 +59,7 @@ std::vector<IndexedRow> clonedRows(Store& store, const Inode& from, const Inode&
     auto start = index * to.blockBytes;
     if (start >= to.size) break;
     auto end = static_cast<uint32_t>(std::min<uint64_t>(source.row.end, to.size - start));
-    clones.push_back({index, {source.row.block, end, true, to.cuts}});
+    clones.push_back({index, {source.row.block, end, true, to.cuts, source.row.holes.below(end)}});
   }
   return clones;
 }
@@ -79,8 +79,8 @@ Errno applyClone(Context& c, schema::Clone::Reader r, Answer& out) {
   auto replaced =
       rowsIn(c.store, to.ino, r.getToFirst(), r.getToFirst() + r.getCount(), kRowsPerTrim);
   Usage counted{to.nlink == 0 ? 0 : to.allocated};
-  for (auto& old : replaced) to.allocated -= old.row.end;
-  for (auto& one : rows) to.allocated += one.row.end;
+  for (auto& old : replaced) to.allocated -= old.row.allocated();
+  for (auto& one : rows) to.allocated += one.row.allocated();
   refusal = mayGrow(c, to.ino, Usage{to.allocated}.less(counted));
   if (refusal != Errno::OK) return refusal;
 

@@ -95,7 +95,7 @@ Inode takeContents(Context& c, Inode& file, const std::vector<IndexedRow>& rows,
     if (deadRow(c.store, file, index, row)) continue;
     c.store.putRow(ino, index, row);
     c.store.eraseRow(file.ino, index, row.block, c.nowMs());
-    version.allocated += row.end;
+    version.allocated += row.allocated();
   }
   file.allocated -= version.allocated;
   for (auto& name : c.store.xattrNames(file.ino)) {

@@ -76,7 +76,7 @@ void addPreimage(Store& store, const Preimage& preimage) {
   if (auto k = preimage.nameKey()) store.put(Table::SNAPSHOT, *k, encodeMark());
   if (auto row = preimage.row()) {
     store.put(Table::BLOCK, preimage.blockKey(row->block), encodeNumber(row->end));
-    addHeldBytes(store, preimage.snapshot, row->end);
+    addHeldBytes(store, preimage.snapshot, row->allocated());
   }
 }
 
@@ -86,7 +86,7 @@ void erasePreimage(Store& store, const Preimage& preimage) {
   if (auto k = preimage.nameKey()) store.erase(Table::SNAPSHOT, *k);
   if (auto row = preimage.row()) {
     store.erase(Table::BLOCK, preimage.blockKey(row->block));
-    addHeldBytes(store, preimage.snapshot, -int64_t{row->end});
+    addHeldBytes(store, preimage.snapshot, -int64_t{row->allocated()});
   }
 }
 
@@ -308,7 +308,7 @@ PreimageCheck checkSnapshotRecord(Store& store, Bytes k) {
                                             has(key(SnapshotKey::REMOVED, preimage.snapshot)));
   if (auto name = preimage.nameKey()) return {whole && has(*name)};
   if (auto row = preimage.row())
-    return {whole && store.has(Table::BLOCK, preimage.blockKey(row->block)), row->end};
+    return {whole && store.has(Table::BLOCK, preimage.blockKey(row->block)), row->allocated()};
   return {whole};
 }
 

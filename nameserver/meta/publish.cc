@@ -5,6 +5,7 @@
 // reclaim and is never named again.
 
 #include "common/base/limits.h"
+#include "common/cluster/versions.h"
 #include "common/posix/file_time.h"
 #include "nameserver/meta/operations.h"
 
@@ -50,18 +51,19 @@ Errno checkRows(Context& c, const Inode& file, uint64_t size,
   return Errno::OK;
 }
 
-void putRows(Context& c, Inode& file, capnp::List<schema::Row>::Reader rows) {
-  for (auto row : rows) {
-    RowRecord record{BlockId(row.getBlock()), row.getEnd(), false, file.cuts};
+void putRows(Context& c, Inode& file, schema::Publish::Reader publish) {
+  for (auto row : publish.getRows()) {
+    RowRecord record{BlockId(row.getBlock()), row.getEnd(), false, file.cuts,
+                     publishedHoles(c.store, file, publish, row)};
     KJ_IF_MAYBE(old, c.store.row(file.ino, row.getIndex())) {
-      file.allocated -= old->end;
+      file.allocated -= old->allocated();
       if (old->block == record.block) {
         record.shared = old->shared;
       } else {
         c.store.eraseRow(file.ino, row.getIndex(), old->block, c.nowMs());
       }
     }
-    file.allocated += record.end;
+    file.allocated += record.allocated();
     c.store.putRow(file.ino, row.getIndex(), record);
   }
 }
@@ -89,6 +91,17 @@ bool deadRow(Store& store, const Inode& file, uint64_t index, const RowRecord& r
   return false;
 }
 
+HoleMap publishedHoles(Store& store, const Inode& file, schema::Publish::Reader publish,
+                       schema::Row::Reader row) {
+  if (!publish.getTellsHoles()) {
+    // An older mount has reserved only for what lies past the old end.
+    auto old = store.row(file.ino, row.getIndex()).orDefault({});
+    return deadRow(store, file, row.getIndex(), old) ? HoleMap() : old.holes.below(row.getEnd());
+  }
+  if (!row.hasHoles() || !store.hasFormat(kNameStoreFormatOfSharedUnits)) return {};
+  return HoleMap::decode(row.getHoles()).below(row.getEnd());
+}
+
 void setWriteTimes(Inode& file, Time written, const Time& now) {
   // The time of the last write is what the client has been showing since then (O4): told again with
   // more rows it does not move. An older client stamps by its own clock, and the cluster's may have been wrong then.
@@ -113,7 +126,7 @@ Errno applyPublish(Context& c, schema::Publish::Reader r, Answer& out) {
     auto refusal = checkRows(c, *file, size, r.getRows());
     if (refusal != Errno::OK) return refusal;
 
-    putRows(c, *file, r.getRows());
+    putRows(c, *file, r);
     file->size = size;
     if (r.getSetMtime()) setWriteTimes(*file, written, c.now);
     c.store.putInode(*file);
@@ -121,6 +134,26 @@ Errno applyPublish(Context& c, schema::Publish::Reader r, Answer& out) {
     return Errno::OK;
   }
   return Errno::STALE;
+}
+
+Errno applyCorrectHoles(Context& c, capnp::List<schema::HoleCorrection>::Reader all) {
+  if (all.size() > kSparseRowsPerCommandMax || !c.store.hasFormat(kNameStoreFormatOfSharedUnits))
+    return Errno::INVAL;
+  for (auto one : all) {
+    auto wanted = one.getRow();
+    auto file = c.store.anyInode(InodeId(one.getIno())).orDefault({});
+    KJ_IF_MAYBE(row, c.store.row(file.ino, wanted.getIndex())) {
+      if (row->block.value != wanted.getBlock() || row->end != wanted.getEnd()) continue;
+      uint64_t before = row->allocated();
+      row->holes = HoleMap::decode(wanted.getHoles()).below(row->end);
+      uint64_t change = row->allocated() - before;  // wraps around
+      c.store.putRow(file.ino, wanted.getIndex(), *row);
+      file.allocated += change;
+      if (file.kept) c.store.changePast([change](PastSums& sums) { sums.bytes += change; });
+      c.store.putInode(file);
+    }
+  }
+  return Errno::OK;
 }
 
 }  // namespace dfs::meta

@@ -18,7 +18,7 @@ Errno applyPunch(Context& c, schema::Punch::Reader r, Answer& out) {
     if (out.count != 0) rows.pop_back();
     for (auto& one : rows) {
       // Dead ones too: trim looks for what is there.
-      file->allocated -= one.row.end;
+      file->allocated -= one.row.allocated();
       c.store.eraseRow(file->ino, one.index, one.row.block, c.nowMs());
     }
     setWriteTimes(*file, written, c.now);

@@ -110,10 +110,12 @@ void toWire(const RowInfo& row, schema::Row::Builder b) {
   b.setBlock(row.block.value);
   b.setEnd(row.end);
   b.setShared(row.shared);
+  if (!row.holes.empty()) b.setHoles(row.holes.bytes());
 }
 
 RowInfo fromWire(schema::Row::Reader r) {
-  return {r.getIndex(), BlockId(r.getBlock()), r.getEnd(), r.getShared()};
+  return {r.getIndex(), BlockId(r.getBlock()), r.getEnd(), r.getShared(),
+          HoleMap::decode(r.getHoles()).below(r.getEnd())};
 }
 
 Outcome<InodeAttr> Queries::getattr(InodeId ino) {
@@ -201,7 +203,7 @@ Outcome<std::vector<RowInfo>> Queries::rows(InodeId ino, uint64_t first, uint64_
     auto row = meta::RowRecord::decode(cursor->value());
     if (trim.dead(index, row)) continue;
     bool shared = row.shared || meta::isInSnapshot(store, ino, index, row.block);
-    rows.push_back({index, row.block, row.end, shared});
+    rows.push_back({index, row.block, row.end, shared, row.holes});
   }
   return rows;
 }

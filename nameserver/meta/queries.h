@@ -4,6 +4,7 @@
 //
 // Thread: the loop's. Owner: Server. Results are copies: they outlive the next write.
 
+#include "common/base/hole_map.h"
 #include "common/base/kv.h"
 #include "common/base/outcome.h"
 #include "common/cluster/moment.h"
@@ -64,6 +65,7 @@ struct RowInfo {
   BlockId block;
   uint32_t end;
   bool shared;
+  HoleMap holes = {};
 };
 void toWire(const RowInfo& row, schema::Row::Builder b);
 RowInfo fromWire(schema::Row::Reader r);

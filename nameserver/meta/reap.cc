@@ -60,8 +60,9 @@ void cutEnd(Context& c, Inode& file, const TrimRecord& trim, uint64_t size) {
   auto index = size / file.blockBytes;
   KJ_IF_MAYBE(row, c.store.row(file.ino, index)) {
     if (row->end <= within || trim.dead(index, *row)) return;
-    file.allocated -= row->end - within;
+    file.allocated -= row->allocated() - row->holes.allocated(within);
     row->end = within;
+    row->holes = row->holes.below(within);
     c.store.putRow(file.ino, index, *row);
   }
 }
@@ -126,7 +127,7 @@ void cutRows(Context& c, Inode& file, uint64_t size) {
   do {
     batch = batchFrom(c.store, file.ino, from, kRowsPerTrim);
     for (auto& one : batch.rows) {
-      file.allocated -= one.row.end;
+      file.allocated -= one.row.allocated();
       c.store.eraseRow(file.ino, one.index, one.row.block, c.nowMs());
     }
   } while (batch.more && trim.cuts.size() >= kCutsMax);
@@ -163,7 +164,7 @@ Errno applyTrim(Context& c, schema::Trim::Reader r, Answer& out) {
   uint64_t bytes = 0;
   for (auto& one : batch.rows) {
     if (!trim.dead(one.index, one.row)) continue;
-    bytes += one.row.end;
+    bytes += one.row.allocated();
     c.store.eraseRow(ino, one.index, one.row.block, c.nowMs());
   }
   trim.next = batch.next;

@@ -84,16 +84,23 @@ Dirent Dirent::decode(Bytes value) {
 }
 
 RecordBytes RowRecord::encode() const {
-  return Writer().u64(block.value).u32(end).u8(shared ? 1 : 0).u32(cuts).done();
+  Writer w(holes.empty() ? 1 : 2);
+  w.u64(block.value).u32(end).u8(shared ? 1 : 0).u32(cuts);
+  if (!holes.empty()) w.text({holes.bytes().begin(), holes.bytes().end()});
+  return w.done();
 }
 
 RowRecord RowRecord::decode(Bytes value) {
-  Reader r(value);
+  Reader r(value, 2);
   RowRecord row;
   row.block = BlockId(r.u64());
   row.end = r.u32();
   row.shared = r.u8() != 0;
   row.cuts = r.u32();
+  if (value[0] == 2) {
+    auto holes = r.text();
+    row.holes = HoleMap::decode(kj::arrayPtr(holes.data(), holes.size()).asBytes());
+  }
   r.end();
   return row;
 }

@@ -5,6 +5,7 @@
 // Thread: any; values only. Decoding throws if the bytes are not a record of a known version: the
 // store is then not ours to interpret, and the process ends.
 
+#include "common/base/hole_map.h"
 #include "common/base/ids.h"
 #include "common/base/kv.h"
 #include "common/base/outcome.h"
@@ -30,7 +31,7 @@ struct Inode : InodeState {
   uint32_t cuts = 0;  // truncations that left dead rows; new rows carry this number
   uint64_t rdev = 0;
   uint64_t size = 0;
-  uint64_t allocated = 0;  // sum of the ends of all rows, dead ones too
+  uint64_t allocated = 0;  // sum over all rows, dead ones too
   InodeId parent;          // of a directory; the root's is the root
   Time btime;
   std::string target;  // of a symlink
@@ -62,7 +63,9 @@ struct RowRecord {
   uint32_t end = 0;
   bool shared = false;
   uint32_t cuts = 0;  // of the inode when the row was published
+  HoleMap holes = {};  // version 2, if there are any; all below `end`
 
+  uint32_t allocated() const { return holes.allocated(end); }
   RecordBytes encode() const;
   static RowRecord decode(Bytes value);
 };

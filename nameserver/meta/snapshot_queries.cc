@@ -83,7 +83,7 @@ std::vector<RowInfo> SnapshotQueries::rows(uint64_t id, InodeId file, uint64_t f
   meta::SnapshotTree tree(store_, id);
   std::vector<RowInfo> found;
   for (auto& [index, row] : tree.rows(tree.inode(file).value(), first, count, kRowsPerAnswerMax))
-    found.push_back({index, row.block, row.end, true});
+    found.push_back({index, row.block, row.end, true, row.holes});
   return found;
 }
 

@@ -33,7 +33,7 @@ struct SnapshotRecord {
   uint64_t token = 0;     // of the request
   uint32_t everySec = 0;  // of its schedule
   Usage size;
-  uint64_t heldBytes = 0;  // the ends of the rows among its pre-images
+  uint64_t heldBytes = 0;  // allocated by the rows among its pre-images
 
   RecordBytes encode() const;
   static SnapshotRecord decode(uint64_t id, Bytes value);

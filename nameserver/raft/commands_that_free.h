@@ -18,6 +18,7 @@ inline bool needsRoom(schema::Command::Reader command) {
     case schema::Command::Do::ALLOT:
     case schema::Command::Do::CLONE:
     case schema::Command::Do::COUNT_USAGE:
+    case schema::Command::Do::CORRECT_HOLES:
       return true;
     case schema::Command::Do::SETXATTR:
       return !what.getSetxattr().getRemove();

@@ -54,7 +54,9 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       snapshots_(env, queries, cluster, stamper_, barrier_, treeRequests_),
       snapshotFence_(env, queries, cluster),
       restoredBlocks_(env, queries, cluster),
-      tails_(env, queries, replicator, cluster, table_, leases_.table()),
+      holes_(env, queries, replicator, cluster, stamper_, table_, leases_, caches_.watches(),
+             quotaAdmission_),
+      tails_(env, queries, replicator, cluster, table_, leases_.table(), holes_),
       reaper_(env, queries, replicator, cluster, stamper_, table_, grace_, pins_, leases_),
       freeSpace_(env, queries, replicator, cluster, grace_, quotas_, tails_, reaper_),
       lifecycle_(clock_, queries, replicator, cluster, stamper_, table_, holders_, caches_),
@@ -68,7 +70,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       admission_(queries, replicator, table_, pins_, leases_, barrier_, quotaAdmission_,
                  restoredBlocks_),
       proposer_(queries, replicator, stamper_, table_, holders_, leases_, barrier_, quotaAdmission_,
-                tasks_),
+                holes_, tasks_),
       replies_(queries, pins_, leases_, caches_, grants_),
       commands_(queries, replicator, cluster, grace_, leases_, caches_, admission_, proposer_,
                 replies_),
@@ -122,6 +124,7 @@ void Sessions::startBackgroundWork(uint64_t predecessorMs) {
   tasks_.add(repeat([this]() { return snapshotFence_.advance(); }));
   tasks_.add(repeat([this]() { return tails_.scanSome(); }));
   tasks_.add(repeat([this]() { return tails_.trimSome(); }));
+  tasks_.add(repeat([this]() { return holes_.checkSome(); }));
   tasks_.add(reaper_.run());
   tasks_.add(freeSpace_.expireHistory());
   tasks_.add(repeat([this]() { return quotas_.countSome(); }));

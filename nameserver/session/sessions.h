@@ -92,6 +92,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   SnapshotService snapshots_;
   SnapshotFence snapshotFence_;
   RestoredBlocks restoredBlocks_;
+  HoleAudit holes_;
   TailTrimmer tails_;
   OrphanReaper reaper_;
   FreeSpace freeSpace_;

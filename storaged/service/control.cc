@@ -1,5 +1,6 @@
 #include "storaged/service/control.h"
 
+#include "common/base/hole_map.h"
 #include "common/base/limits.h"
 
 namespace dfs {
@@ -117,6 +118,10 @@ kj::Promise<void> Control::extents(ExtentsContext context) {
       list[i].setEpoch(stored.at.epoch);
       list[i].setVersion(stored.at.version);
       list[i].setLength(stored.length);
+      if (stored.length == 0) continue;
+      HoleMap holes(unitRange(0, unitsUpTo(stored.length)) & ~parts_.store.allocated(block));
+      list[i].setTellsHoles(true);
+      if (!holes.empty()) list[i].setHoles(holes.bytes());
     }
     return kj::READY_NOW;
   });

@@ -54,6 +54,9 @@ Task<void> ModelWorkload::compareTotals(SimClient* c) {
     }
   }
   if (told->used == found) co_return;
+  // The leader may have corrected holes during the walk (Q9).
+  auto again = co_await c->call(c->vfs->quotas().usage(kRootInode, Quotas::Freshness::CURRENT));
+  if (again.ok() && again->used.bytes != told->used.bytes) co_return co_await compareTotals(c);
   journal_.fail(kj::str("the totals are ", told->used.bytes, " bytes and ", told->used.inodes,
                         " inodes, and not ", found.bytes, " and ", found.inodes)
                     .cStr());

@@ -199,7 +199,8 @@ TEST(Security, NoRoleCanSendTheNameServersOwnCommands) {
                                              "countUsage",
                                              "setQuota",
                                              "changeSnapshots",
-                                             "collectSnapshots"};
+                                             "collectSnapshots",
+                                             "correctHoles"};
   for (auto field : capnp::Schema::from<schema::Command::Do>().getUnionFields()) {
     std::string name = field.getProto().getName();
     ASSERT_EQ(ofClients.count(name) + ofTheLeader.count(name), 1) << name << " has no row";

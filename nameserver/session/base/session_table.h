@@ -39,6 +39,7 @@ struct LiveSession {
   bool followsLeader = true;
   bool isCommand = false;
   bool reservesQuota = false;
+  bool chargesHoles = false;
   bool delaysNames = false;
   bool ownsDirectories = false;
 

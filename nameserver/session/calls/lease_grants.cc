@@ -32,14 +32,17 @@ bool LeaseGrants::mayGrantUnasked(SessionId id, const InodeAttr& attr) {
   if ((!isFile && attr.kind != schema::Kind::DIRECTORY) || attr.nlink == 0) return false;
   if (caches_.watches().watchedByOther(id, attr.ino) || barrier_.blocks(attr.ino)) return false;
   auto session = sessions_.find(id);
-  if (session != nullptr && session->reservesQuota) return true;
+  if (session != nullptr && session->reservesQuota) return !lacksReservations(id, attr.ino);
   return isFile ? !quotas_.needsReservations(attr.ino, session != nullptr && session->restrictions)
                 : !quotas_.quotaOf(attr.ino);
 }
 
 bool LeaseGrants::lacksReservations(SessionId id, InodeId file) {
   auto session = sessions_.find(id);
-  return session != nullptr && !session->reservesQuota && !sessions_.recoversUnreserved(*session) &&
+  if (session == nullptr || sessions_.recoversUnreserved(*session)) return false;
+  if ((session->restrictions || !session->chargesHoles) && quotas_.forbidsFilling(file))
+    return true;
+  return !session->reservesQuota &&
          quotas_.needsReservations(file, session->restrictions.has_value());
 }
 

@@ -92,6 +92,7 @@ void SessionLifecycle::negotiate(LiveSession& session, AttachParams params) {
   session.followsLeader = params.getFollowsLeader();
   session.isCommand = params.getIsCommand();
   session.reservesQuota = params.getReservesQuota();
+  session.chargesHoles = params.getChargesHoles();
   holders_.noteAttached(session);
   caches_.watches().attached(session.id, params.getRemembers());
 }

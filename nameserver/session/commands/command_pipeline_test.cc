@@ -23,8 +23,10 @@ struct PipelineAlone : GrantLayer {
   Rpc::ApplyResults::Builder reply = nullptr;
   CommandAdmission admission{queries, replicator, table,  pins,
                              leases,  barrier,    quotas, restoredBlocks};
+  HoleAudit holes{env,   queries, replicator,       cluster, stamper,
+                  table, leases,  caches.watches(), quotas};
   CommandProposer proposer{queries, replicator, stamper, table, holders,
-                           leases,  barrier,    quotas,  *tasks};
+                           leases,  barrier,    quotas,  holes, *tasks};
   CommandReplies replies{queries, pins, leases, caches, grants};
   CommandPipeline pipeline{queries, replicator, cluster,  grace,  leases,
                            caches,  admission,  proposer, replies};

@@ -64,7 +64,9 @@ Task<void> CommandProposer::run(SessionId id, CommandMessage command, Durable wh
   auto reader = command->getRoot<schema::Command>().asReader();
   bool creates = reader.getDo().isCreate();
   bool relinks = reader.getDo().isLink() || reader.getDo().isRename();
-  if (pending->invalidation->waits() || (relinks && barrier_.pausesMoves())) {
+  bool reviews = holes_.distrusts(id, reader);
+  if (reviews) co_await holes_.review(command->getRoot<schema::Command>().getDo().getPublish());
+  if (reviews || pending->invalidation->waits() || (relinks && barrier_.pausesMoves())) {
     co_await pending->invalidation->forgotten();
     while (relinks && barrier_.pausesMoves()) co_await barrier_.changed();
     KJ_IF_MAYBE(e, recheck(id, reader)) {

@@ -7,6 +7,7 @@
 // because it may be applied at any time.
 
 #include "nameserver/session/commands/command_admission.h"
+#include "nameserver/session/space/hole_audit.h"
 
 namespace dfs {
 
@@ -14,7 +15,8 @@ class CommandProposer {
  public:
   CommandProposer(Queries& queries, Replicator& replicator, Stamper& stamper,
                   SessionTable& sessions, Holders& holders, LeaseService& leases,
-                  LeaseBarrier& barrier, QuotaAdmission& quotas, kj::TaskSet& tasks)
+                  LeaseBarrier& barrier, QuotaAdmission& quotas, HoleAudit& holes,
+                  kj::TaskSet& tasks)
       : queries_(queries),
         replicator_(replicator),
         stamper_(stamper),
@@ -23,6 +25,7 @@ class CommandProposer {
         leases_(leases),
         barrier_(barrier),
         quotas_(quotas),
+        holes_(holes),
         tasks_(tasks) {}
   KJ_DISALLOW_COPY(CommandProposer);
 
@@ -46,6 +49,7 @@ class CommandProposer {
   LeaseService& leases_;
   LeaseBarrier& barrier_;
   QuotaAdmission& quotas_;
+  HoleAudit& holes_;
   kj::TaskSet& tasks_;
 };
 

@@ -61,10 +61,16 @@ Errno checkClientCommand(schema::Command::Reader command, SessionId session) {
   auto request = fromWire(command.getRequest());
   if (request.client != session.value || request.sequence == 0) return Errno::INVAL;
   if (command.getCredentials().getGroups().size() > kGroupsMax) return Errno::INVAL;
-  if (command.totalSize().wordCount * sizeof(capnp::word) > kEntryBytesMax - 4096) {
-    return Errno::INVAL;
+  auto bytes = command.totalSize().wordCount * sizeof(capnp::word);
+  if (command.getDo().isPublish()) {
+    // The leader may replace holes by a longer map (Q9).
+    for (auto row : command.getDo().getPublish().getRows()) {
+      auto mapBytes = row.getHoles().size();
+      if (mapBytes > HoleMap::kBytesMax) return Errno::INVAL;
+      if (mapBytes != 0) bytes += HoleMap::kBytesMax - mapBytes;
+    }
   }
-  return Errno::OK;
+  return bytes > kEntryBytesMax - 4096 ? Errno::INVAL : Errno::OK;
 }
 
 Needs needsOf(Queries& queries, schema::Command::Reader command) {

@@ -1,5 +1,6 @@
 #include "nameserver/session/quotas/quota_admission.h"
 
+#include "common/cluster/versions.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/snapshot_holds.h"
 
@@ -21,9 +22,11 @@ InodeId namedBy(Queries& queries, uint64_t parent, Bytes name) {
 
 uint64_t bytesPublished(meta::Store& store, schema::Publish::Reader publish) {
   uint64_t bytes = 0;
+  auto file = store.inode(InodeId(publish.getIno())).orDefault({});
   for (auto row : publish.getRows()) {
     auto old = store.row(InodeId(publish.getIno()), row.getIndex()).orDefault(meta::RowRecord());
-    bytes += row.getEnd() - kj::min(row.getEnd(), old.end);
+    auto allocated = meta::publishedHoles(store, file, publish, row).allocated(row.getEnd());
+    bytes += allocated - kj::min(allocated, old.allocated());
   }
   return bytes;
 }
@@ -67,6 +70,18 @@ QuotaLedger::Chain QuotaAdmission::quotasOf(InodeId from, InodeId to) {
 bool QuotaAdmission::needsReservations(InodeId file, bool restricted) {
   auto quotas = quotasOf(InodeId(), file);
   return restricted ? !quotas.empty() : roomIn(quotas).bytes == 0;
+}
+
+bool QuotaAdmission::forbidsFilling(InodeId file) {
+  auto store = queries_.store();
+  auto inode = store.inode(file).orDefault({});
+  if (inode.kind != schema::Kind::FILE || inode.allocated >= inode.size ||
+      !store.hasFormat(kNameStoreFormatOfSharedUnits))
+    return false;
+  auto quotas = ledger_.withOpenFiles(quotasOf(InodeId(), file));
+  return std::any_of(quotas.begin(), quotas.end(), [](auto& quota) {
+    return quota.used.less(quota.ceiling()).bytes > kReservedBytesMax;
+  });
 }
 
 QuotaAdmission::Growth QuotaAdmission::growthOf(schema::Command::Reader command) {

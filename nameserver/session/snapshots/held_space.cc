@@ -51,14 +51,14 @@ void HeldSpace::step() {
       running_.next = meta::textOf(at->key());
       return;
     }
-    if (auto row = meta::ownedRow(store, at->key())) countBlock(store, row->block);
+    if (auto row = meta::ownedRow(store, at->key())) countBlock(store, row->block, row->holes);
   }
   finished_ = std::exchange(running_, {});
   finished_.counted.clear();
   nextScanMs_ = clock_.bootMs() + finished_.steps * kRestPerScanStepMs;
 }
 
-void HeldSpace::countBlock(meta::Store& store, BlockId block) {
+void HeldSpace::countBlock(meta::Store& store, BlockId block, const HoleMap& holes) {
   if (running_.counted.contains(block)) return;
   std::map<uint64_t, uint64_t, std::greater<>> ends;  // by snapshot
   uint64_t covered = 0, preimages = 0;
@@ -77,8 +77,9 @@ void HeldSpace::countBlock(meta::Store& store, BlockId block) {
   if (preimages > 1) running_.counted.insert(block);
   for (auto [snapshot, end] : ends) {
     if (end <= covered) continue;
-    running_.bytes[snapshot] += end - covered;
-    running_.totalBytes += end - covered;
+    auto bytes = holes.allocated(end) - holes.allocated(covered);
+    running_.bytes[snapshot] += bytes;
+    running_.totalBytes += bytes;
     covered = end;
   }
 }

@@ -33,7 +33,7 @@ class HeldSpace {
   bool isOutdated();
   void refreshIfCheap();
   void step();
-  void countBlock(meta::Store& store, BlockId block);
+  void countBlock(meta::Store& store, BlockId block, const HoleMap& holes);
 
   Clock& clock_;
   Queries& queries_;

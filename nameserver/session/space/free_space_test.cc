@@ -10,7 +10,9 @@ struct SpaceAlone : GrantLayer {
 
   TreeRequests requests{queries, replicator, {}};
   QuotaService quotaService{env, queries, stamper, barrier, ledger, quotas, requests};
-  TailTrimmer tails{env, queries, replicator, cluster, table, leases.table()};
+  HoleAudit holes{env,   queries, replicator,       cluster, stamper,
+                  table, leases,  caches.watches(), quotas};
+  TailTrimmer tails{env, queries, replicator, cluster, table, leases.table(), holes};
   OrphanReaper reaper{env, queries, replicator, cluster, stamper, table, grace, pins, leases};
   FreeSpace space{env, queries, replicator, cluster, grace, quotaService, tails, reaper};
 };

@@ -55,6 +55,7 @@ void TailTrimmer::add(BlockId block, uint32_t formerLength, bool truncated) {
 }
 
 Task<bool> TailTrimmer::scanSome() {
+  if (std::exchange(scannedFormat_, cluster_.view().format) != cluster_.view().format) rescan();
   std::vector<ChainId> chains;
   auto next = scans_.begin();
   for (auto& [id, chain] : cluster_.view().chains) {
@@ -96,6 +97,7 @@ Task<bool> TailTrimmer::scanPage(ChainId chain) {
         !mayHoldForgottenWrites(stored.epoch, backupEpoch(current, chain), cluster_.view().version))
       add(stored.block, stored.length, false);
   }
+  co_await holes_.compare(kj::mv(*extents));
   co_return true;
 }
 

@@ -2,7 +2,7 @@
 // Frees the tails of blocks: the stored bytes past the end of every reference (R7).
 //
 // It learns of them from the writes to the metadata, and by comparing each chain with its head.
-// Nothing is persisted, so a new leader starts with that comparison.
+// Nothing is persisted, so a new leader starts with that comparison. HoleAudit sees its answers too.
 //
 // Thread: the loop's. Owner: Sessions, for one term; what it is given outlives it.
 // Invariant: a trim names a version of the block that was read before a moment at which nobody held
@@ -12,19 +12,21 @@
 #include "nameserver/meta/keys.h"
 #include "nameserver/session/base/session_table.h"
 #include "nameserver/session/leases/lease_table.h"
+#include "nameserver/session/space/hole_audit.h"
 
 namespace dfs {
 
 class TailTrimmer final : private SessionObserver {
  public:
   TailTrimmer(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
-              SessionTable& sessions, LeaseTable& leases)
+              SessionTable& sessions, LeaseTable& leases, HoleAudit& holes)
       : env_(env),
         queries_(queries),
         replicator_(replicator),
         cluster_(cluster),
         sessions_(sessions),
-        leases_(leases) {
+        leases_(leases),
+        holes_(holes) {
     sessions.observe(*this);
   }
   KJ_DISALLOW_COPY(TailTrimmer);
@@ -70,12 +72,14 @@ class TailTrimmer final : private SessionObserver {
   Cluster& cluster_;
   SessionTable& sessions_;
   LeaseTable& leases_;
+  HoleAudit& holes_;
 
   std::map<BlockId, Tail> tails_;  // bounded; the scan finds what does not fit
   BlockId trimCursor_;
   uint64_t trimmedBytes_ = 0, reportedMs_ = 0;  // heartbeats have shown them by then
   std::map<ChainId, Scan> scans_;
   uint64_t rescans_ = 0;
+  uint32_t scannedFormat_ = 0;
   std::set<BlockId> recalling_;
   std::map<BlockId, kj::Promise<void>> recalls_;  // also finished ones, until the next step
 };

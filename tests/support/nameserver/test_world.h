@@ -206,6 +206,7 @@ struct TestWorld {
       for (uint32_t i = 0; i < rows.size(); ++i) toWire(rows[i], list[i]);
       toWire(mtime, c.initMtime());
       c.setSetMtime(true);
+      c.setTellsHoles(true);
     });
   }
   Result punch(uint64_t ino, uint64_t first, uint64_t end, Time mtime = {2'000'000, 0}) {

@@ -1,0 +1,82 @@
+#pragma once
+// Keeps the holes in rows true to the stores (Q9). They differ after writes of an older mount, of one
+// that died before its commit, or of one that lies; and in files from before format 9.
+//
+// Thread: the loop's. Owner: Sessions, for one term; what it is given outlives it.
+// Invariant: a unit is corrected only if two answers of the stores contradict the row. Unless the
+// block is shared, they lie further apart than a writer takes to commit (Y4). A corrected row is
+// compared again, so a correction that has raced with a commit does not last.
+
+#include "nameserver/cluster/store_blocks.h"
+#include "nameserver/session/base/stamper.h"
+#include "nameserver/session/leases/lease_service.h"
+#include "nameserver/session/leases/watches.h"
+#include "nameserver/session/quotas/quota_admission.h"
+
+namespace dfs {
+
+class HoleAudit {
+ public:
+  HoleAudit(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster, Stamper& stamper,
+            SessionTable& sessions, LeaseService& leases, Watches& watches, QuotaAdmission& quotas)
+      : env_(env),
+        queries_(queries),
+        replicator_(replicator),
+        cluster_(cluster),
+        stamper_(stamper),
+        sessions_(sessions),
+        leases_(leases),
+        watches_(watches),
+        quotas_(quotas) {}
+  KJ_DISALLOW_COPY(HoleAudit);
+
+  bool distrusts(SessionId id, schema::Command::Reader command);  // only ever a commit
+  Task<void> review(schema::Publish::Builder publish);
+  // Of such a commit, which outlives the call: drops the new holes that the stores do not have, and
+  // has the file's other holes compared soon.
+  Task<void> compare(StoredExtents extents);  // with all rows of these blocks
+  Task<bool> checkSome();                     // one bounded step; false: rest before the next
+
+ private:
+  using RowId = std::pair<InodeId, uint64_t>;
+  using StoredHoles = std::map<BlockId, HoleMap>;
+  struct Suspect {
+    std::optional<HoleMap> seen;  // at the stores
+    uint64_t dueMs = 0;
+  };
+  struct Sweep {
+    uint64_t dueMs = 0;
+    uint64_t next = 0;   // row
+    bool again = false;  // there was a commit since it began
+  };
+  struct Correction {
+    InodeId ino;
+    RowInfo row;
+  };
+
+  bool isActive();
+  void suspectIfOther(RowId id, const meta::RowRecord& row, const HoleMap& stored);
+  void sweepSome();
+  std::map<RowId, Suspect> takeDue();
+  Task<StoredHoles> askStores(std::set<BlockId> blocks);  // without those that nobody tells
+  Task<void> correct(std::vector<Correction> corrections);
+  uint64_t now() { return env_.clock.bootMs(); }
+
+  Env& env_;
+  Queries& queries_;
+  Replicator& replicator_;
+  Cluster& cluster_;
+  Stamper& stamper_;
+  SessionTable& sessions_;
+  LeaseService& leases_;
+  Watches& watches_;
+  QuotaAdmission& quotas_;
+
+  // Both are bounded; the next scan finds what does not fit.
+  std::map<RowId, Suspect> suspects_;
+  std::map<InodeId, Sweep> sweeps_;
+  RowId suspectCursor_;
+  InodeId sweepCursor_;
+};
+
+}  // namespace dfs
