@@ -51,16 +51,17 @@ WritePlan BlockMap::plan(uint64_t index, uint32_t to) const {
   return plan;
 }
 
-HoleMap BlockMap::holesAfter(const FileRow& row, const UnitSet& units, uint32_t to) const {
+HoleMap BlockMap::holesAfter(const FileRow& row, uint32_t end, const UnitSet& filled, const UnitSet& punched) const {
   auto holes = row.holes.units();
-  if (tracksHoles_) holes |= unitRange(unitsUpTo(row.end), unitsUpTo(to));
-  return HoleMap(holes & ~units);
+  if (tracksHoles_) holes |= punched | unitRange(unitsUpTo(row.end), kUnitsPerBlock);
+  return HoleMap(holes & ~filled & unitRange(0, unitsUpTo(end)));
 }
 
 uint32_t BlockMap::growth(uint64_t index, const UnitSet& units, uint32_t to) const {
   auto found = rows_.find(index);
   auto row = found == rows_.end() ? FileRow() : found->second;
-  return holesAfter(row, units, to).allocated(kj::max(row.end, to)) - row.allocated();
+  auto end = kj::max(row.end, to);
+  return holesAfter(row, end, units, {}).allocated(end) - row.allocated();
 }
 
 void BlockMap::reshape(FileRow& row, uint32_t end, HoleMap holes) {
@@ -69,27 +70,19 @@ void BlockMap::reshape(FileRow& row, uint32_t end, HoleMap holes) {
   row.holes = kj::mv(holes);
 }
 
-void BlockMap::written(uint64_t index, BlockId block, BlockSpan span) {
-  auto to = span.end();
-  KJ_ASSERT(to > 0 && to <= blockBytes_, to);
+void BlockMap::written(uint64_t index, BlockId block, uint32_t to, const UnitSet& filled, const UnitSet& punched) {
   auto& row = rows_[index];
-  if (row.block != block || to > row.end) {
+  auto end = kj::max(row.end, to);
+  KJ_ASSERT(end > 0 && end <= blockBytes_, end);
+  if (row.block != block || end > row.end) {
     row.block = block;
     row.shared = false;
     dirty_.insert(index);
   }
-  bool staysDense = row.holes.empty() && span.offset <= row.end;
-  auto holes = staysDense ? HoleMap() : holesAfter(row, unitsTouchedBy(span), to);
+  auto holes = holesAfter(row, end, filled, punched);
   if (holes != row.holes) recounted_.insert(index);
-  reshape(row, kj::max(row.end, to), kj::mv(holes));
-  size_ = kj::max(size_, index * blockBytes_ + to);
-}
-
-void BlockMap::punched(uint64_t index, BlockSpan span) {
-  if (!tracksHoles_) return;
-  auto& row = rows_.at(index);
-  reshape(row, row.end, HoleMap(row.holes.units() | unitsCoveredBy(span)).below(row.end));
-  recounted_.insert(index);
+  reshape(row, end, kj::mv(holes));
+  size_ = kj::max(size_, index * blockBytes_ + end);
 }
 
 void BlockMap::shorten(uint64_t index, uint32_t end) {

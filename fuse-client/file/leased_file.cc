@@ -144,13 +144,16 @@ void LeasedFile::replaceBlock(uint64_t index, BlockId unshared) {
   contents().map().replaced(index);
 }
 
-void LeasedFile::blockWritten(uint64_t index, BlockId block, BlockSpan span) {
-  contents().map().written(index, block, span);
-  markDirty();
-}
-
-void LeasedFile::blockPunched(uint64_t index, BlockSpan span) {
-  contents().map().punched(index, span);
+void LeasedFile::blockWritten(uint64_t index, BlockId block, const BlockChange& change) {
+  auto filled = unitsTouchedBy(change.allocate), punched = unitsCoveredBy(change.hole);
+  for (auto span : change.spans) {
+    if (change.punch) {
+      punched |= unitsCoveredBy(span);
+    } else {
+      filled |= unitsTouchedBy(span);
+    }
+  }
+  contents().map().written(index, block, change.end(), filled, punched);
   markDirty();
 }
 

@@ -1,9 +1,8 @@
 #pragma once
 // fallocate: allocates space, zeroes ranges and punches holes.
 //
-// Space is taken by writing zeros: only then do the stores have it, and overwriting it needs none. What lies below a row's end counts as
-// allocated, also where nothing was written. Work goes in pieces, each with a lease and locks of its own, so that a large request holds up
-// neither a recall nor another writer, and ends where it is when its caller is killed.
+// Work goes in pieces, each with a lease and locks of its own, so that a large request holds up neither a recall nor another writer,
+// and ends where it is when its caller is killed.
 //
 // Thread: the loop's. Owner: Client.
 

@@ -56,6 +56,31 @@ TEST(Punch, TakesRowsAndFreesTheirBlocks) {
   EXPECT_EQ(w.problems(), "");
 }
 
+TEST(Holes, Q8CountBelowFormat9AndACorrectionNeedsTheSameRow) {
+  SpaceWorld w;
+  auto f = w.file("f", 1);
+  auto row = w.row(f, 0);
+  auto correct = [&]() {
+    return w.run([&](auto d) {
+      auto one = d.initCorrectHoles(1)[0];
+      one.setIno(f);
+      toWire(row, one.initRow());
+    });
+  };
+  row.holes = HoleMap(unitRange(1, 3));
+  w.run([](auto d) { d.setRaiseFormat(8); });
+  EXPECT_EQ(w.publish(f, kB, {row}).err, Errno::OK);
+  EXPECT_EQ(correct().err, Errno::INVAL);
+  EXPECT_EQ(w.attr(f).allocated, kB);
+  w.run([](auto d) { d.setRaiseFormat(9); });
+  EXPECT_EQ(correct().err, Errno::OK);
+  row.holes = {};
+  row.end -= 1;
+  EXPECT_EQ(correct().err, Errno::OK);
+  EXPECT_EQ(w.attr(f).allocated, kB - uint64_t{2} * kUnitBytes);
+  EXPECT_EQ(w.problems(), "");
+}
+
 TEST(Punch, IsRefusedWhereThereIsNoFile) {
   SpaceWorld w;
   auto f = w.file("f", 1);
