@@ -25,7 +25,8 @@ TEST(HoleMap, CountsTheOtherBytesAndAtLeastOneUnit) {
 
 TEST(HoleMap, MalformedRunsAreNormalized) {
   const kj::byte bytes[] = {9, 0, 2, 0, 0, 1, 255, 255, 255, 255, 255, 255, 1};
-  EXPECT_EQ(HoleMap::decode(kj::arrayPtr(bytes, sizeof bytes)), HoleMap(unitRange(256, kUnitsPerBlock)));
+  EXPECT_EQ(HoleMap::decode(kj::arrayPtr(bytes, sizeof bytes)),
+            HoleMap(unitRange(256, kUnitsPerBlock)));
 }
 
 }  // namespace

@@ -51,7 +51,8 @@ WritePlan BlockMap::plan(uint64_t index, uint32_t to) const {
   return plan;
 }
 
-HoleMap BlockMap::holesAfter(const FileRow& row, uint32_t end, const UnitSet& filled, const UnitSet& punched) const {
+HoleMap BlockMap::holesAfter(const FileRow& row, uint32_t end, const UnitSet& filled,
+                             const UnitSet& punched) const {
   auto holes = row.holes.units();
   if (tracksHoles_) holes |= punched | unitRange(unitsUpTo(row.end), kUnitsPerBlock);
   return HoleMap(holes & ~filled & unitRange(0, unitsUpTo(end)));
@@ -70,7 +71,8 @@ void BlockMap::reshape(FileRow& row, uint32_t end, HoleMap holes) {
   row.holes = kj::mv(holes);
 }
 
-void BlockMap::written(uint64_t index, BlockId block, uint32_t to, const UnitSet& filled, const UnitSet& punched) {
+void BlockMap::written(uint64_t index, BlockId block, uint32_t to, const UnitSet& filled,
+                       const UnitSet& punched) {
   auto& row = rows_[index];
   auto end = kj::max(row.end, to);
   KJ_ASSERT(end > 0 && end <= blockBytes_, end);

@@ -73,7 +73,8 @@ class BlockMap {
 
   WritePlan plan(uint64_t index, uint32_t to) const;
   // For bytes that end at `to` of the block (exclusive).
-  void written(uint64_t index, BlockId block, uint32_t to, const UnitSet& filled, const UnitSet& punched);
+  void written(uint64_t index, BlockId block, uint32_t to, const UnitSet& filled,
+               const UnitSet& punched);
   // The row reaches at least to `to`. A unit in both sets is filled.
   void replaced(uint64_t index);
   // Before written(): a new block takes the place of this row's, with all that stands in it.
@@ -110,7 +111,8 @@ class BlockMap {
   // Unless it has changed again.
 
  private:
-  HoleMap holesAfter(const FileRow& row, uint32_t end, const UnitSet& filled, const UnitSet& punched) const;
+  HoleMap holesAfter(const FileRow& row, uint32_t end, const UnitSet& filled,
+                     const UnitSet& punched) const;
   void reshape(FileRow& row, uint32_t end, HoleMap holes);
   void shorten(uint64_t index, uint32_t end);
   uint64_t dataEnd(uint64_t index, const FileRow& row) const;

@@ -171,7 +171,8 @@ Task<Errno> Allocator::zero(LeasedFile& leased, Range range) {
     auto to = kj::min(part.to, rowEnd);
     auto charge = co_await leased.wait(blocks_.charge(leased, at, to - part.from));
     if (!charge.ok()) co_return charge.err();
-    err = co_await leased.wait(zeros_.erase(leased, part.index, part.from, to, ZeroWriter::Space::ALLOCATED));
+    err = co_await leased.wait(
+        zeros_.erase(leased, part.index, part.from, to, ZeroWriter::Space::ALLOCATED));
     if (err != Errno::OK) co_return err;
     leased.addCharge(kj::mv(*charge));
     journals_.addDone(leased, FileChange::Kind::ZERO, part.index, part.from, to);
@@ -207,7 +208,8 @@ Task<Errno> Allocator::punchHole(LeasedFile& leased, Range range) {
       leased.shortenBlock(index, part.from);
       cut = part.from < rowEnd;
     } else {
-      err = co_await leased.wait(zeros_.erase(leased, index, part.from, part.to, ZeroWriter::Space::FREED));
+      err = co_await leased.wait(
+          zeros_.erase(leased, index, part.from, part.to, ZeroWriter::Space::FREED));
       if (err != Errno::OK) co_return err;
     }
     journals_.addDone(leased, FileChange::Kind::ZERO, index, part.from, kj::min(part.to, rowEnd));

@@ -96,17 +96,12 @@ Task<Outcome<uint32_t>> BlockWriter::write(LeasedFile& leased, uint64_t offset,
     if (piece > kSmallWriteBytes)
       piece = std::min<uint64_t>(piece, kWriteBytesMax - from % kWriteBytesMax);
     bool deferred = hurries != WriteWindow::kHurried && piece == bytes.size();
-    QueuedWrites::Write one{from, bytes.slice(done, done + piece), false, deferred};
+    QueuedWrites::Write one{from, bytes.slice(done, done + piece), deferred};
     err = co_await leased.wait(writeQueued(leased, at / blockBytes, one, hurries));
     if (err == Errno::OK) done += static_cast<uint32_t>(piece);
   }
   if (done == 0) co_return err;
   co_return done;
-}
-
-Task<Errno> BlockWriter::writeBlock(LeasedFile& leased, uint64_t index, uint32_t from,
-                                    kj::ArrayPtr<const kj::byte> data, bool punch) {
-  return writeQueued(leased, index, {from, data, punch}, WriteWindow::kHurried);
 }
 
 Task<Errno> BlockWriter::writeQueued(LeasedFile& leased, uint64_t index, QueuedWrites::Write write,
@@ -290,7 +285,8 @@ Task<Errno> BlockWriter::copyOld(LeasedFile& leased, FileRow old, BlockId to) {
 Task<Errno> BlockWriter::copyPreallocation(LeasedFile& leased, FileRow old, BlockId to) {
   if (old.shared || !storage_.sharesUnits()) co_return Errno::OK;
   // Lost units count as filled, so they stay lost (B5).
-  auto filled = co_await leased.wait(storage_.filled(old.block, old.end, leased.file().lease().view()));
+  auto filled =
+      co_await leased.wait(storage_.filled(old.block, old.end, leased.file().lease().view()));
   if (!filled.ok()) co_return Errno::OK;
   auto runs = runsOf(unitsCoveredBy({0, old.end}) & ~old.holes.units() & ~fromBitmap(*filled));
   for (auto run : runs) {

@@ -27,13 +27,10 @@ class BlockWriter {
                                 kj::ArrayPtr<const kj::byte> bytes,
                                 uint64_t hurries = WriteWindow::kHurried);
   // hurries: for WriteWindow::departure(), of a write that may be deferred.
-  Task<Errno> writeBlock(LeasedFile& leased, uint64_t index, uint32_t from,
-                         kj::ArrayPtr<const kj::byte> data, bool punch = false);
-  // punch: the data is zeros, which need no space.
   enum class Old { KEPT, CLEARED };  // what else the block holds
   Task<Errno> writeLocked(LeasedFile& leased, uint64_t index, uint32_t from,
                           kj::ArrayPtr<const kj::byte> data, Old old, bool punch = false);
-  // REQUIRES: the block's lock; its row is known.
+  // REQUIRES: the block's lock; its row is known. punch: the data is zeros, which need no space.
   Task<Errno> updateLocked(LeasedFile& leased, uint64_t index, BlockChange change,
                            Old old = Old::KEPT);
   // The same for any change. The row grows to change.end(), which with CLEARED must reach the row's end.

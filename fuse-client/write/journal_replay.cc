@@ -57,7 +57,8 @@ Task<Errno> JournalReplay::repeatChange(LeasedFile& leased, FileChange change) {
   auto index = change.offset / leased.map().blockBytes();
   auto from = static_cast<uint32_t>(change.offset % leased.map().blockBytes());
   if (change.kind == FileChange::Kind::ZERO)
-    co_return co_await zeros_.erase(leased, index, from, from + change.bytes, ZeroWriter::Space::FREED);
+    co_return co_await zeros_.erase(leased, index, from, from + change.bytes,
+                                    ZeroWriter::Space::FREED);
   co_return co_await zeros_.allocateBlock(leased, index, from, from + change.bytes);
 }
 

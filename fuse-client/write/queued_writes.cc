@@ -90,7 +90,7 @@ bool QueuedWrites::Entry::continues(const Entry& previous) const {
 }
 
 QueuedWrites::Group QueuedWrites::Entry::gather() {
-  Group group{BlockChange::write(write_.offset, write_.data, write_.punch)};
+  Group group{BlockChange::write(write_.offset, write_.data)};
   DisjointWrites writes;
   writes.add(write_);
   gathered_ = true;
@@ -100,7 +100,7 @@ QueuedWrites::Group QueuedWrites::Entry::gather() {
     auto& one = **at;
     bool continued = one.continues(*last);
     if (retried_ && !continued) break;
-    if (one.write_.punch != write_.punch || !one.leased_.valid() || !writes.add(one.write_)) break;
+    if (!one.leased_.valid() || !writes.add(one.write_)) break;
     group.failsTogether &= continued;
     one.gathered_ = true;
     last = &one;

@@ -24,7 +24,6 @@ class QueuedWrites {
   struct Write {
     uint32_t offset;
     kj::ArrayPtr<const kj::byte> data;
-    bool punch = false;
     bool deferred = false;  // it is answered, and may wait for others
     BlockSpan span() const { return {offset, static_cast<uint32_t>(data.size())}; }
   };

@@ -37,7 +37,8 @@ Task<Errno> ZeroWriter::allocateBlock(LeasedFile& leased, uint64_t index, uint32
   co_return err;
 }
 
-Task<Errno> ZeroWriter::erase(LeasedFile& leased, uint64_t index, uint32_t from, uint32_t to, Space space) {
+Task<Errno> ZeroWriter::erase(LeasedFile& leased, uint64_t index, uint32_t from, uint32_t to,
+                              Space space) {
   auto lock = co_await leased.lockBlock(index);
   if (!lock.ok()) co_return lock.err();
   auto err = co_await leased.loadRows(index, index);
@@ -56,7 +57,8 @@ Task<Errno> ZeroWriter::erase(LeasedFile& leased, uint64_t index, uint32_t from,
   co_return co_await zeroPart(leased, index, from, to, space == Space::FREED);
 }
 
-Task<Errno> ZeroWriter::appendZeros(LeasedFile& leased, uint64_t index, uint32_t from, uint32_t to) {
+Task<Errno> ZeroWriter::appendZeros(LeasedFile& leased, uint64_t index, uint32_t from,
+                                    uint32_t to) {
   for (;;) {
     auto at = kj::max(from, leased.map().endOf(index));
     if (at >= to) co_return Errno::OK;
@@ -90,13 +92,13 @@ Task<Errno> ZeroWriter::zeroPart(LeasedFile& leased, uint64_t index, uint32_t fr
     if (map.ok()) filled = kj::mv(*map);
   }
   while (from < to) {
-    auto extent =
-        nextDataExtent(filled, from / kUnitBytes * kUnitBytes, rowEnd, kUnitBytes);
+    auto extent = nextDataExtent(filled, from / kUnitBytes * kUnitBytes, rowEnd, kUnitBytes);
     from = kj::max(from, extent.offset);
     if (from >= to) break;
     auto end = kj::min(to, extent.offset + extent.bytes);
     auto data = zeroBytes(kj::min(end - from, kWriteBytesMax - from % kWriteBytesMax));
-    auto err = co_await leased.wait(blocks_.writeLocked(leased, index, from, data, BlockWriter::Old::KEPT, punch));
+    auto err = co_await leased.wait(
+        blocks_.writeLocked(leased, index, from, data, BlockWriter::Old::KEPT, punch));
     if (err != Errno::OK) co_return err;
     from += static_cast<uint32_t>(data.size());
   }

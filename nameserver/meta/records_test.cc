@@ -70,7 +70,8 @@ TEST(Records, HaveTheBytesOfVersionOne) {
   EXPECT_EQ(hex(row.encode()), "010200000000010000030000000104000000");
   row.holes = HoleMap(unitRange(1, 258));
   EXPECT_EQ(hex(row.encode()), "020200000000010000030000000104000000040001000201");
-  EXPECT_EQ(RowRecord::decode(kj::arrayPtr(row.encode().data(), row.encode().size())).holes, row.holes);
+  EXPECT_EQ(RowRecord::decode(kj::arrayPtr(row.encode().data(), row.encode().size())).holes,
+            row.holes);
   BlockRecord block{InodeId(1), 2};
   EXPECT_EQ(hex(block.encode()), "0101000000000000000200000000000000");
   TrimRecord trim{false, 5, {{6, 7}}};

@@ -20,7 +20,8 @@ struct ThinFile {
 
   Errno write(uint64_t unit) {
     auto data = kj::heapArray<kj::byte>(asBytes(std::string(kHoleUnit, 'x')));
-    return c.get(c.vfs(0).write(made.opened.handle, unit * kHoleUnit, kj::mv(data), {}, nullptr)).err();
+    return c.get(c.vfs(0).write(made.opened.handle, unit * kHoleUnit, kj::mv(data), {}, nullptr))
+        .err();
   }
   Errno change(SpaceChange how, uint64_t unit, uint64_t count) {
     return c.get(c.vfs(0).fallocate(made.opened.handle, how, unit * kHoleUnit, count * kHoleUnit,
@@ -83,7 +84,8 @@ TEST(HoleHistories, Q8RandomChangesCountWhatTheStoresHold) {
   ThinFile f{c};
   std::string expected(2 * kBlockUnits * kHoleUnit, 0);
   for (int step = 0; step < 150; ++step) {
-    auto unit = c.world.random.next() % (2 * kBlockUnits - 20), count = 1 + c.world.random.next() % 20;
+    auto unit = c.world.random.next() % (2 * kBlockUnits - 20),
+         count = 1 + c.world.random.next() % 20;
     auto kind = c.world.random.next() % 7;
     if (kind < 3) {
       auto how = std::array{SpaceChange::ALLOCATE, SpaceChange::PUNCH, SpaceChange::ZERO}[kind];
