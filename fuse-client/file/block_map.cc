@@ -216,7 +216,11 @@ void BlockMap::clean(uint64_t index, const FileRow& published) {
   auto found = rows_.find(index);
   auto& row = found == rows_.end() ? published : found->second;
   if (row.block == published.block && row.end == published.end) dirty_.erase(index);
-  if (row.holes == published.holes) recounted_.erase(index);
+  if (row.holes == published.holes) {
+    recounted_.erase(index);
+  } else {
+    recounted_.insert(index);
+  }
   auto before = replaced_.find(index);
   if (found == rows_.end() || before == replaced_.end()) return;
   if (found->second.block == published.block) {

@@ -38,13 +38,17 @@ Task<void> HoleAudit::review(schema::Publish::Builder publish) {
   InodeId ino(publish.getIno());
   auto store = queries_.store();
   std::set<BlockId> claimed;
+  bool cutsHoles = false;
   for (auto sent : publish.asReader().getRows()) {
     auto row = fromWire(sent);
-    if (row.holes.empty()) continue;
     auto old = store.row(ino, row.index).orDefault({});
+    cutsHoles |= old.holes.below(row.end) != old.holes;
+    if (row.holes.empty()) continue;
     if (old.block != row.block || (row.holes.units() & ~old.holes.units()).any())
       claimed.insert(row.block);
   }
+  // An older mount has subtracted them from st_blocks, and shows that as long as it has the lease.
+  if (cutsHoles && !publish.getTellsHoles()) leases_.startRecall(ino);
   auto file = store.inode(ino).orDefault({});
   if ((file.allocated < file.size || !claimed.empty()) && sweeps_.size() < kHoleSuspectsMax) {
     auto& sweep = sweeps_.try_emplace(ino, Sweep{now() + kPublishAfterMs}).first->second;
