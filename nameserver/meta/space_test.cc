@@ -57,9 +57,11 @@ TEST(Punch, TakesRowsAndFreesTheirBlocks) {
 }
 
 TEST(Holes, Q8CountBelowFormat9AndACorrectionNeedsTheSameRow) {
-  SpaceWorld w;
-  auto f = w.file("f", 1);
-  auto row = w.row(f, 0);
+  TestWorld w(false);
+  w.createCluster(kBlockBytes);
+  w.storage();
+  auto f = w.create(1, "f").ino;
+  RowInfo row{0, BlockId(w.allot(100, 0, 7, 1).firsts.at(0)), kBlockBytes, false};
   auto correct = [&]() {
     return w.run([&](auto d) {
       auto one = d.initCorrectHoles(1)[0];
@@ -69,15 +71,18 @@ TEST(Holes, Q8CountBelowFormat9AndACorrectionNeedsTheSameRow) {
   };
   row.holes = HoleMap(unitRange(1, 3));
   w.run([](auto d) { d.setRaiseFormat(8); });
-  EXPECT_EQ(w.publish(f, kB, {row}).err, Errno::OK);
+  EXPECT_EQ(w.publish(f, kBlockBytes, {row}).err, Errno::OK);
   EXPECT_EQ(correct().err, Errno::INVAL);
-  EXPECT_EQ(w.attr(f).allocated, kB);
+  EXPECT_EQ(w.attr(f).allocated, kBlockBytes);
   w.run([](auto d) { d.setRaiseFormat(9); });
   EXPECT_EQ(correct().err, Errno::OK);
   row.holes = {};
   row.end -= 1;
   EXPECT_EQ(correct().err, Errno::OK);
-  EXPECT_EQ(w.attr(f).allocated, kB - uint64_t{2} * kUnitBytes);
+  EXPECT_EQ(w.attr(f).allocated, kBlockBytes - uint64_t{2} * kUnitBytes);
+  auto copy = w.create(1, "copy").ino;
+  EXPECT_EQ(w.clone(f, 0, 1, copy, 0, 3 * kUnitBytes + 5).err, Errno::OK);
+  EXPECT_EQ(w.attr(copy).allocated, kUnitBytes + 5);
   EXPECT_EQ(w.problems(), "");
 }
 

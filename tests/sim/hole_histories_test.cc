@@ -71,7 +71,7 @@ TEST(HoleHistories, Q8SnapshotsAndVersionsCountNoHoles) {
   EXPECT_EQ(f.seek(c.inSnapshot("s", "thin"), 21, true), 50U);
   EXPECT_EQ(f.seek(c.inSnapshot("s", "thin"), 9, false), 10U);
   EXPECT_EQ(nlohmann::json::parse(c.name(0).statusJson())["snapshots"]["heldBytes"], 3 * kHoleUnit);
-  c.get(c.vfs(0).past().keep(kRootInode, {7, 0}, {}));
+  ASSERT_TRUE(c.get(c.vfs(0).past().keep(kRootInode, {7, 0}, {})).ok());
   c.pass(1000);
   c.resize(f.made, 0);
   EXPECT_EQ(c.member(0)->queries().store().past().bytes, 4 * kHoleUnit);

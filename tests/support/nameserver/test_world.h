@@ -95,12 +95,12 @@ struct TestWorld {
   }
   template <typename Fill> Result run(Fill&& fill) { return apply(*command(fill)); }
 
-  Result createCluster() {
-    return run([](auto d) {
+  Result createCluster(uint32_t blockBytes = kTestBlockBytes) {
+    return run([blockBytes](auto d) {
       auto c = d.initCreateCluster();
       toWire(Uuid{1, 2}, c.initUuid());
       c.setRootMode(0755);
-      c.setBlockBytes(kTestBlockBytes);
+      c.setBlockBytes(blockBytes);
     });
   }
   Result create(uint64_t parent, const std::string& name, schema::Kind kind = schema::Kind::FILE,
