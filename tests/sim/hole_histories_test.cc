@@ -130,6 +130,7 @@ TEST(HoleHistories, R9FallocateTakesSpaceAndSendsNoZeros) {
 TEST(HoleHistories, Q9ASyncedWriteIntoAHoleNeedsNoCommitAndSurvivesItsWriter) {
   History c;
   ThinFile f{c};
+  c.pass(25'000);  // until no scan is due
   f.write(100);
   f.sync();
   auto calls = c.nameCalls(0);
@@ -137,6 +138,7 @@ TEST(HoleHistories, Q9ASyncedWriteIntoAHoleNeedsNoCommitAndSurvivesItsWriter) {
   f.sync(true);
   EXPECT_EQ(c.nameCalls(0), calls);
   c.killClient(0);
+  EXPECT_EQ(c.member(0)->queries().getattr(f.ino)->allocated, kHoleUnit);
   EXPECT_EQ(f.seek(f.ino, 0, true), 7U);
   EXPECT_EQ(f.units(), 1U);
   c.pass(35'000);
