@@ -168,15 +168,14 @@ Task<Errno> Allocator::zero(LeasedFile& leased, Range range) {
     if (err != Errno::OK) co_return err;
     auto rowEnd = leased.map().endOf(part.index);
     if (rowEnd <= part.from) continue;
-    if (part.from == 0 && part.to >= rowEnd) {
-      err = co_await leased.wait(zeros_.zeroWhole(leased, part.index));
-    } else {
-      err = co_await leased.wait(
-          zeros_.zeroPart(leased, part.index, part.from, kj::min(part.to, rowEnd)));
-    }
+    auto to = kj::min(part.to, rowEnd);
+    auto charge = co_await leased.wait(blocks_.charge(leased, at, to - part.from));
+    if (!charge.ok()) co_return charge.err();
+    err = co_await leased.wait(
+        zeros_.erase(leased, part.index, part.from, to, ZeroWriter::Space::ALLOCATED));
     if (err != Errno::OK) co_return err;
-    journals_.addDone(leased, FileChange::Kind::ZERO, part.index, part.from,
-                      kj::min(part.to, rowEnd));
+    leased.addCharge(kj::mv(*charge));
+    journals_.addDone(leased, FileChange::Kind::ZERO, part.index, part.from, to);
   }
   leased.updateMtime();
   co_return Errno::OK;
@@ -184,7 +183,7 @@ Task<Errno> Allocator::zero(LeasedFile& leased, Range range) {
 
 Task<Errno> Allocator::punchHole(LeasedFile& leased, Range range) {
   // Rows that the range covers go by a command; of a row at its ends the end is drawn in, or, in the
-  // middle of it, zeros are written: 8 MiB at most.
+  // middle of it, the stores make a hole.
   auto err = Errno::OK;
   leased.updateMtime();  // also where nothing changes
   auto end = kj::min(range.second, leased.map().size());
@@ -197,6 +196,7 @@ Task<Errno> Allocator::punchHole(LeasedFile& leased, Range range) {
   // Only the first block can be shortened, and nothing may fail between that and the commit.
   const uint64_t ends[] = {last, range.first / blockBytes};
   bool cut = false;
+  auto before = leased.map().allocatedDelta();
   for (auto index : ends) {
     auto part = partAt(kj::max(range.first, index * blockBytes), end, blockBytes);
     err = co_await leased.loadRows(index, index);
@@ -208,7 +208,8 @@ Task<Errno> Allocator::punchHole(LeasedFile& leased, Range range) {
       leased.shortenBlock(index, part.from);
       cut = part.from < rowEnd;
     } else {
-      err = co_await leased.wait(zeros_.zeroPart(leased, index, part.from, part.to, true));
+      err = co_await leased.wait(
+          zeros_.erase(leased, index, part.from, part.to, ZeroWriter::Space::FREED));
       if (err != Errno::OK) co_return err;
     }
     journals_.addDone(leased, FileChange::Kind::ZERO, index, part.from, kj::min(part.to, rowEnd));
@@ -220,8 +221,9 @@ Task<Errno> Allocator::punchHole(LeasedFile& leased, Range range) {
     err = co_await leased.lockCommits();
     if (err == Errno::OK) err = co_await leased.commit();
     if (err == Errno::OK) err = co_await leased.removeBlocks(first, rowsEnd);
-  } else if (cut) {
+  } else if (cut || (leased.file().contents().quota() && leased.map().allocatedDelta() < before)) {
     // The next write may shorten the block, and a block shorter than its published row is lost (B5).
+    // A quota gets its room back only with the commit.
     err = co_await leased.commit();
   }
   co_return err;

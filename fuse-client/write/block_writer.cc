@@ -96,17 +96,12 @@ Task<Outcome<uint32_t>> BlockWriter::write(LeasedFile& leased, uint64_t offset,
     if (piece > kSmallWriteBytes)
       piece = std::min<uint64_t>(piece, kWriteBytesMax - from % kWriteBytesMax);
     bool deferred = hurries != WriteWindow::kHurried && piece == bytes.size();
-    QueuedWrites::Write one{from, bytes.slice(done, done + piece), false, deferred};
+    QueuedWrites::Write one{from, bytes.slice(done, done + piece), deferred};
     err = co_await leased.wait(writeQueued(leased, at / blockBytes, one, hurries));
     if (err == Errno::OK) done += static_cast<uint32_t>(piece);
   }
   if (done == 0) co_return err;
   co_return done;
-}
-
-Task<Errno> BlockWriter::writeBlock(LeasedFile& leased, uint64_t index, uint32_t from,
-                                    kj::ArrayPtr<const kj::byte> data, bool punch) {
-  return writeQueued(leased, index, {from, data, punch}, WriteWindow::kHurried);
 }
 
 Task<Errno> BlockWriter::writeQueued(LeasedFile& leased, uint64_t index, QueuedWrites::Write write,
@@ -192,6 +187,8 @@ Task<Errno> BlockWriter::updateElsewhere(Updating& updating, kj::Maybe<ChainId> 
     if (!place.ok()) co_return place.err();
     auto err = Errno::OK;
     if (updating.keeps) err = co_await leased.wait(copyOld(leased, old, place->block));
+    if (err == Errno::OK && updating.keeps)
+      err = co_await leased.wait(copyPreallocation(leased, old, place->block));
     auto clearFrom = extends ? old.end : leased.map().blockBytes();
     if (err == Errno::OK) err = co_await send(updating, place->block, clearFrom);
     bool refused = err == Errno::NO_BLOCK || err == Errno::NOT_SUP;
@@ -219,7 +216,7 @@ Task<Errno> BlockWriter::send(Updating& updating, BlockId block, uint32_t clearF
   if (!updating.stands()) co_return Errno::IO;
   if (!written.ok()) co_return written.err();
   if (block != updating.plan.block) leased.replaceBlock(index, updating.plan.block);
-  leased.blockWritten(index, block, std::max(validEnd, updating.change.end()));
+  leased.blockWritten(index, block, updating.change);
   leased.addUnsynced(kj::mv(*written), before);
   co_return Errno::OK;
 }
@@ -286,6 +283,22 @@ Task<Errno> BlockWriter::copyOld(LeasedFile& leased, FileRow old, BlockId to) {
     leased.addUnsynced(kj::mv(*written), 0);
     if (data->size() != piece.bytes) break;
     at = piece.offset + piece.bytes;
+  }
+  co_return Errno::OK;
+}
+
+Task<Errno> BlockWriter::copyPreallocation(LeasedFile& leased, FileRow old, BlockId to) {
+  if (old.shared || !storage_.sharesUnits()) co_return Errno::OK;
+  // Lost units count as filled, so they stay lost (B5).
+  auto filled =
+      co_await leased.wait(storage_.filled(old.block, old.end, leased.file().lease().view()));
+  if (!filled.ok()) co_return Errno::OK;
+  auto runs = runsOf(unitsCoveredBy({0, old.end}) & ~old.holes.units() & ~fromBitmap(*filled));
+  for (auto run : runs) {
+    BlockUpdate update{to, {.allocate = run.span()}, {}, leased.map().blockBytes(), old.end};
+    auto written = co_await leased.wait(storage_.write(kj::mv(update)));
+    if (!written.ok()) co_return written.err() == Errno::NO_SPACE ? Errno::NO_SPACE : Errno::OK;
+    leased.addUnsynced(kj::mv(*written), 0);
   }
   co_return Errno::OK;
 }

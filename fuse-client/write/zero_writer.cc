@@ -22,15 +22,48 @@ ZeroWriter::ZeroWriter(StorageClient& storage, Journals& journals, BlockWriter& 
 
 Task<Errno> ZeroWriter::allocateBlock(LeasedFile& leased, uint64_t index, uint32_t from,
                                       uint32_t to) {
+  auto lock = co_await leased.lockBlock(index);
+  if (!lock.ok()) co_return lock.err();
+  auto err = co_await leased.loadRows(index, index);
+  if (err != Errno::OK) co_return err;
+  BlockChange change{.allocate = {from, to - from}};
+  auto row = leased.map().plan(index, to).old;
+  // A new block would share all of these units too.
+  if (row.shared && to <= row.end && (row.holes.units() & unitsTouchedBy(change.allocate)).none())
+    co_return Errno::OK;
+  err = co_await leased.wait(blocks_.updateLocked(leased, index, kj::mv(change)));
+  if (err == Errno::NOT_SUP) co_return co_await appendZeros(leased, index, from, to);
+  if (err == Errno::OK) journals_.addDone(leased, FileChange::Kind::ALLOCATE, index, from, to);
+  co_return err;
+}
+
+Task<Errno> ZeroWriter::erase(LeasedFile& leased, uint64_t index, uint32_t from, uint32_t to,
+                              Space space) {
+  auto lock = co_await leased.lockBlock(index);
+  if (!lock.ok()) co_return lock.err();
+  auto err = co_await leased.loadRows(index, index);
+  to = kj::min(to, leased.map().endOf(index));
+  if (err != Errno::OK || from >= to) co_return err;
+  bool replacesAll = space == Space::ALLOCATED && from == 0 && to == leased.map().endOf(index);
+  if (storage_.sharesUnits()) {
+    BlockChange change;
+    if (!replacesAll) change.hole = {from, to - from};
+    if (space == Space::ALLOCATED) change.allocate = {from, to - from};
+    auto old = replacesAll ? BlockWriter::Old::CLEARED : BlockWriter::Old::KEPT;
+    err = co_await leased.wait(blocks_.updateLocked(leased, index, kj::mv(change), old));
+    if (err != Errno::NOT_SUP) co_return err;
+  }
+  if (replacesAll) co_return co_await zeroWhole(leased, index);
+  co_return co_await zeroPart(leased, index, from, to, space == Space::FREED);
+}
+
+Task<Errno> ZeroWriter::appendZeros(LeasedFile& leased, uint64_t index, uint32_t from,
+                                    uint32_t to) {
   for (;;) {
-    auto lock = co_await leased.lockBlock(index);
-    if (!lock.ok()) co_return lock.err();
-    auto err = co_await leased.loadRows(index, index);
-    if (err != Errno::OK) co_return err;
     auto at = kj::max(from, leased.map().endOf(index));
     if (at >= to) co_return Errno::OK;
     auto data = zeroBytes(kj::min(to - at, kWriteBytesMax - at % kWriteBytesMax));
-    err =
+    auto err =
         co_await leased.wait(blocks_.writeLocked(leased, index, at, data, BlockWriter::Old::KEPT));
     if (err != Errno::OK) co_return err;
     journals_.addDone(leased, FileChange::Kind::ALLOCATE, index, at, at + data.size());
@@ -39,8 +72,6 @@ Task<Errno> ZeroWriter::allocateBlock(LeasedFile& leased, uint64_t index, uint32
 
 Task<Errno> ZeroWriter::zeroWhole(LeasedFile& leased, uint64_t index) {
   // Its last bytes are written, all before them are forgotten by the storage daemons.
-  auto lock = co_await leased.lockBlock(index);
-  if (!lock.ok()) co_return lock.err();
   auto end = leased.map().endOf(index);
   auto data = zeroBytes(kj::min(end, kUnitBytes));
   auto at = end - static_cast<uint32_t>(data.size());
@@ -54,20 +85,20 @@ Task<Errno> ZeroWriter::zeroPart(LeasedFile& leased, uint64_t index, uint32_t fr
   // Holes stay holes: trimming a thin image must not fill the disks.
   kj::Array<kj::byte> filled;
   auto rowEnd = leased.map().endOf(index);
-  if (to - from > kBlindZeroBytesMax && to <= rowEnd) {
+  if (to - from > kBlindZeroBytesMax) {
     auto map =
         co_await storage_.filled(leased.map().blockOf(index), rowEnd, leased.file().lease().view());
     if (!leased.valid()) co_return Errno::IO;
     if (map.ok()) filled = kj::mv(*map);
   }
   while (from < to) {
-    auto extent =
-        nextDataExtent(filled, from / kUnitBytes * kUnitBytes, kj::max(rowEnd, to), kUnitBytes);
+    auto extent = nextDataExtent(filled, from / kUnitBytes * kUnitBytes, rowEnd, kUnitBytes);
     from = kj::max(from, extent.offset);
     if (from >= to) break;
     auto end = kj::min(to, extent.offset + extent.bytes);
     auto data = zeroBytes(kj::min(end - from, kWriteBytesMax - from % kWriteBytesMax));
-    auto err = co_await leased.wait(blocks_.writeBlock(leased, index, from, data, punch));
+    auto err = co_await leased.wait(
+        blocks_.writeLocked(leased, index, from, data, BlockWriter::Old::KEPT, punch));
     if (err != Errno::OK) co_return err;
     from += static_cast<uint32_t>(data.size());
   }

@@ -1,5 +1,5 @@
 #pragma once
-// Writes zeros into one block of a file, to allocate space or to erase data.
+// Allocates space or erases data in one block of a file. It sends the range (R9), or else zeros.
 //
 // Thread: the loop's. Owner: Client. Await calls through LeasedFile::wait(). Offsets are within the block.
 
@@ -15,13 +15,17 @@ class ZeroWriter {
   KJ_DISALLOW_COPY(ZeroWriter);
 
   Task<Errno> allocateBlock(LeasedFile& leased, uint64_t index, uint32_t from, uint32_t to);
-  // Fills what lies past the block's end, and records that in the journal.
-  Task<Errno> zeroWhole(LeasedFile& leased, uint64_t index);  // REQUIRES: its row is loaded
-  Task<Errno> zeroPart(LeasedFile& leased, uint64_t index, uint32_t from, uint32_t to,
-                       bool punch = false);
-  // punch: the stores may free the space.
+  // Also records that in the journal.
+  enum class Space { ALLOCATED, FREED };
+  Task<Errno> erase(LeasedFile& leased, uint64_t index, uint32_t from, uint32_t to, Space space);
+  // Up to the row's end at most.
 
  private:
+  Task<Errno> appendZeros(LeasedFile& leased, uint64_t index, uint32_t from, uint32_t to);
+  Task<Errno> zeroWhole(LeasedFile& leased, uint64_t index);
+  Task<Errno> zeroPart(LeasedFile& leased, uint64_t index, uint32_t from, uint32_t to, bool punch);
+  // These send zeros. REQUIRES: the block's lock; its row is loaded.
+
   StorageClient& storage_;
   Journals& journals_;
   BlockWriter& blocks_;
