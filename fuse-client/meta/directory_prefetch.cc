@@ -5,7 +5,7 @@ namespace {
 
 constexpr uint32_t kFirst = 4;  // questions, then the first page
 constexpr uint32_t kEach = 32;  // for another one: a page costs the name server about as much
-constexpr uint32_t kPagesMax = 16;
+constexpr uint32_t kPagesMax = 16;  // of names alone, while a program waits
 constexpr size_t kDirectoriesMax = 1000;
 // An entry of a page costs about a tenth of a lookup.
 constexpr PrefetchBudget::Rates kRates{.itemsMax = 30'000, .perHit = 5, .perMiss = 1};
@@ -17,14 +17,17 @@ DirectoryPrefetch::DirectoryPrefetch(MetadataCache& cache, DirectoryLeases& leas
     : cache_(cache), leases_(leases), tasks_(tasks), budget_(kRates) {}
 
 void DirectoryPrefetch::missed(InodeId directory) {
-  budget_.hit(cache_.takePrefetchHits());
+  auto hits = cache_.takePrefetchHits();
+  budget_.hit(hits);
   budget_.missed();
   if (directories_.size() >= kDirectoriesMax) directories_.clear();
   auto& seen = directories_[directory];
   ++seen.questions;
-  if (seen.listing || seen.pages >= kPagesMax || seen.questions < kFirst + seen.pages * kEach)
-    return;
-  if (!budget_.allows()) return;
+  seen.hits += hits;
+  bool wasUsed = seen.hasPage && seen.hits >= kDirEntriesPerAnswerMax / 2;
+  bool isDue = wasUsed || seen.questions >= (seen.hasPage ? kEach : kFirst);
+  if (seen.listing || !isDue || !budget_.allows()) return;
+  seen.questions = seen.hits = 0;
   seen.listing = true;
   tasks_.add(list(directory));
 }
@@ -54,7 +57,7 @@ Task<void> DirectoryPrefetch::list(InodeId directory) {
   if (found == directories_.end()) co_return;
   auto& seen = found->second;
   seen.listing = false;
-  seen.pages += 1;
+  seen.hasPage = true;
   if (got.kept) seen.listedTo = got.upTo;
   // To its end: what is asked from now on is new, or was forgotten.
   if (got.answer.getAtEnd()) directories_.erase(found);

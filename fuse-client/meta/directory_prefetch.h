@@ -24,8 +24,8 @@ class DirectoryPrefetch {
 
  private:
   struct Seen {
-    uint32_t questions = 0;
-    uint32_t pages = 0;
+    uint64_t questions = 0, hits = 0;  // since the last page was asked for
+    bool hasPage = false;
     uint64_t listedTo = 0;
     bool listing = false;
   };
