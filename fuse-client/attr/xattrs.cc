@@ -5,6 +5,17 @@
 #include "fuse-client/vfs/wire_forms.h"
 
 namespace dfs {
+namespace {
+
+std::vector<std::string> visibleXattrs(std::vector<std::string> names, bool trusted) {
+  std::erase_if(names, [trusted](const std::string& name) {
+    auto space = xattrSpace(name);
+    return !space.ok() || (!trusted && *space == XattrSpace::TRUSTED);
+  });
+  return names;
+}
+
+}  // namespace
 
 Xattrs::Xattrs(Session& session, KernelCache& kernel, MetadataCache& cache, Mutations& mutations,
                MetadataClient& metadata, FileTable& files, kj::TaskSet& tasks)
@@ -84,10 +95,16 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> Xattrs::get(InodeId ino, std::string n
   KJ_IF_MAYBE(attr, cache_.attributes(ino)) {
     if (!attr->getXattrs()) return Result(Errno::NO_DATA);
   }
+  const auto* cached = cache_.xattrs(ino);
+  if (const auto* value = cached == nullptr ? nullptr : cached->value(name)) {
+    if (!*value) return Result(Errno::NO_DATA);
+    return Result(kj::heapArray<kj::byte>(asBytes(**value)));
+  }
   return fetch(ino, kj::mv(name));
 }
 
 Task<Outcome<kj::Array<kj::byte>>> Xattrs::fetch(InodeId ino, std::string name) {
+  auto since = cache_.attributesSince(ino);
   auto answer = co_await metadata_.ask<schema::Session::GetxattrResults>(
       [ino, name](schema::Session::Client& session) {
         auto request = session.getxattrRequest();
@@ -95,8 +112,11 @@ Task<Outcome<kj::Array<kj::byte>>> Xattrs::fetch(InodeId ino, std::string name) 
         request.setName(dataOf(name));
         return request;
       });
+  if (answer.getErr() == Errno::NO_DATA)
+    cache_.insertXattrs(ino, since, [&](CachedXattrs& to) { to.putValue(name, std::nullopt); });
   if (answer.getErr() != Errno::OK) co_return answer.getErr();
   auto value = answer.getValue();
+  cache_.insertXattrs(ino, since, [&](CachedXattrs& to) { to.putValue(name, textOf(value)); });
   co_return kj::heapArray<kj::byte>(value.begin(), value.size());
 }
 
@@ -105,10 +125,17 @@ kj::Promise<Outcome<std::vector<std::string>>> Xattrs::list(InodeId ino, const C
   KJ_IF_MAYBE(file, files_.find(ino)) {
     if (file->lacksXattrs() && session_.leaseValid()) return Result(std::vector<std::string>());
   }
-  return fetchList(ino, caller.uid == 0);
+  KJ_IF_MAYBE(attr, cache_.attributes(ino)) {
+    if (!attr->getXattrs()) return Result(std::vector<std::string>());
+  }
+  bool trusted = caller.uid == 0;
+  const auto* cached = cache_.xattrs(ino);
+  if (cached != nullptr && cached->names()) return Result(visibleXattrs(*cached->names(), trusted));
+  return fetchList(ino, trusted);
 }
 
 Task<Outcome<std::vector<std::string>>> Xattrs::fetchList(InodeId ino, bool trusted) {
+  auto since = cache_.attributesSince(ino);
   auto answer = co_await metadata_.ask<schema::Session::ListxattrResults>(
       [ino](schema::Session::Client& session) {
         auto request = session.listxattrRequest();
@@ -117,13 +144,9 @@ Task<Outcome<std::vector<std::string>>> Xattrs::fetchList(InodeId ino, bool trus
       });
   if (answer.getErr() != Errno::OK) co_return answer.getErr();
   std::vector<std::string> names;
-  for (auto bytes : answer.getNames()) {
-    auto name = textOf(bytes);
-    auto space = xattrSpace(name);
-    bool shown = space.ok() && (trusted || *space != XattrSpace::TRUSTED);
-    if (shown) names.push_back(kj::mv(name));
-  }
-  co_return kj::mv(names);
+  for (auto bytes : answer.getNames()) names.push_back(textOf(bytes));
+  cache_.insertXattrs(ino, since, [&](CachedXattrs& to) { to.putNames(names); });
+  co_return visibleXattrs(kj::mv(names), trusted);
 }
 
 Task<Outcome<Acl>> Xattrs::accessAclOf(Attr attr) {

@@ -1,5 +1,5 @@
 #pragma once
-// Extended attributes, ACLs among them. Values are not cached; that an inode has none is known from the cache or under the lease (V8).
+// Extended attributes, ACLs among them. They are cached with the inode's attributes (M9); under the lease it is known if a file has none (V8).
 //
 // Thread: the loop's. Owner: Client.
 

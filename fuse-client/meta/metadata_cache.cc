@@ -10,6 +10,7 @@
 namespace dfs {
 namespace {
 constexpr size_t kInodesPerRowGroup = 5;  // that take as much memory
+constexpr size_t kXattrBytesPerInode = 512;  // likewise
 constexpr size_t kEvictedShare = 8;
 constexpr size_t kListedMax = 20'000;  // of one directory; a longer one is asked for each time
 }
@@ -121,6 +122,16 @@ kj::Maybe<schema::Attr::Reader> MetadataCache::attributes(InodeId ino) {
   return *known->attributes;
 }
 
+const CachedXattrs* MetadataCache::xattrs(InodeId ino) {
+  auto* known = useInode(ino);
+  return known == nullptr ? nullptr : known->xattrs.get();
+}
+
+uint64_t MetadataCache::attributesSince(InodeId ino) {
+  auto* known = useInode(ino);
+  return known == nullptr ? 0 : known->attributesSince;
+}
+
 void MetadataCache::markPrefetched(InodeId ino) {
   auto found = inodes_.find(ino.value);
   if (found != inodes_.end()) found->second.prefetched = true;
@@ -192,7 +203,8 @@ MetadataCache::Directory& MetadataCache::addDirectory(InodeId ino) {
 void MetadataCache::makeRoom() {
   // The kernel may go on: of what was told once a drop comes in any case.
   auto lastUse = [](auto& entry) { return entry.lastUse; };
-  if (inodes_.size() + rowGroups_ * kInodesPerRowGroup >= most_) {
+  if (inodes_.size() + rowGroups_ * kInodesPerRowGroup + xattrBytes_ / kXattrBytesPerInode >=
+      most_) {
     for (auto ino : oldestKeys(inodes_, inodes_.size() / kEvictedShare + 1, lastUse))
       evictInode(ino);
   }
@@ -216,7 +228,23 @@ void MetadataCache::keepName(InodeId parent, const std::string& name, InodeId in
 }
 
 void MetadataCache::keepAttributes(schema::Attr::Reader attr) {
-  addInode(attr.getIno()).attributes = capnp::clone(attr);
+  auto& known = addInode(attr.getIno());
+  known.attributes = capnp::clone(attr);
+  if (known.attributesSince == 0) known.attributesSince = ++lastSince_;
+}
+
+void MetadataCache::insertXattrs(InodeId ino, uint64_t since,
+                                 kj::FunctionParam<void(CachedXattrs&)> put) {
+  if (since == 0 || since != attributesSince(ino)) return;
+  auto& kept = inodes_.at(ino.value).xattrs;
+  if (kept.get() == nullptr) {
+    kept = kj::heap<CachedXattrs>();
+  } else {
+    xattrBytes_ -= kept->bytes();
+  }
+  put(*kept);
+  xattrBytes_ += kept->bytes();
+  makeRoom();
 }
 
 void MetadataCache::keepRows(schema::Attr::Reader attr, capnp::List<schema::Row>::Reader rows, uint64_t view) {
@@ -400,6 +428,7 @@ void MetadataCache::evictInode(uint64_t ino) {
   auto found = inodes_.find(ino);
   if (found == inodes_.end()) return;
   forgetRows(found->second);
+  if (found->second.xattrs.get() != nullptr) xattrBytes_ -= found->second.xattrs->bytes();
   inodes_.erase(found);
 }
 
@@ -422,7 +451,7 @@ void MetadataCache::forgetNames(uint64_t ino) {
 void MetadataCache::invalidateAll() {
   inodes_.clear();
   directories_.clear();
-  names_ = rowGroups_ = 0;
+  names_ = rowGroups_ = xattrBytes_ = 0;
   kernel_.invalidateAll();
 }
 

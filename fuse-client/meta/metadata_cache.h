@@ -1,5 +1,5 @@
 #pragma once
-// The client's cache of metadata (M): names, absent ones too, attributes, listings, symlink targets and the block lists of small files.
+// The client's cache of metadata (M): names, absent ones too, attributes, extended attributes, listings, symlink targets and block lists.
 // The name server invalidates an entry before it changes, so a hit is as good as an RPC.
 //
 // Thread: the loop's. Owner: Client.
@@ -13,6 +13,7 @@
 #include "common/base/env.h"
 #include "common/posix/touched.h"
 #include "fuse-client/kernel/kernel_cache.h"
+#include "fuse-client/meta/cached_xattrs.h"
 #include "fuse-client/meta/lease_registry.h"
 
 #include <rpc-schema/namespace.capnp.h>
@@ -54,7 +55,8 @@ class MetadataCache {
   kj::Maybe<InodeId> lookup(InodeId parent, const std::string& name);
   // 0: there is no such name. Null: not known.
   kj::Maybe<schema::Attr::Reader> attributes(InodeId ino);
-  // This and rows(): until the next call of this object.
+  const CachedXattrs* xattrs(InodeId ino);  // null: none are cached
+  // These and rows(): until the next call of this object.
   static constexpr uint32_t kRowsPerGroup = 256;
   kj::Maybe<schema::Session::RowsResults::Reader> rows(InodeId ino, uint64_t group);
   // At least those from group * kRowsPerGroup up to the next group.
@@ -102,6 +104,10 @@ class MetadataCache {
   // from: the cookie that was asked with; kFirstCookie begins a listing. False: something changes there, and nothing was kept.
   void insert(InodeId ino, uint64_t group, schema::Session::RowsResults::Reader answer);
   void insert(InodeId link, std::string target);
+  uint64_t attributesSince(InodeId ino);
+  // Equal for as long as they stay cached, and so the inode unchanged. 0: they are not cached.
+  void insertXattrs(InodeId ino, uint64_t since, kj::FunctionParam<void(CachedXattrs&)> put);
+  // since: attributesSince() before the request was sent. Nothing is kept if it differs now (M9).
   void invalidate(InodeId ino) { forgetInode(ino.value); }
   // An answer contradicts what is known of it.
 
@@ -143,6 +149,8 @@ class MetadataCache {
   };
   struct Inode {
     kj::Own<schema::Attr::Reader> attributes;
+    uint64_t attributesSince = 0;
+    kj::Own<CachedXattrs> xattrs;
     // By group; all of one data version.
     std::map<uint64_t, kj::Own<schema::Session::RowsResults::Reader>> rows;
     bool hasAllRows = false;  // in group 0
@@ -180,6 +188,7 @@ class MetadataCache {
   uint64_t lastSince_ = 0;
   uint64_t uses_ = 0;
   size_t rowGroups_ = 0;  // of all inodes, without their first
+  size_t xattrBytes_ = 0;
   uint64_t untilMs_ = 0;
   uint64_t heard_ = 0;    // Keep.count of the last change that this mount knows of
   uint64_t dropped_ = 0;  // of the last drop

@@ -61,6 +61,34 @@ TEST(MetadataCache, EvictsWhatWasUsedLeastRecently) {
   EXPECT_TRUE(r.cache.attributes(InodeId(500)) == nullptr);
 }
 
+TEST(MetadataCache, KeepsNoExtendedAttributeThatAChangeHasOvertaken) {
+  Remembering r;
+  auto put = [](CachedXattrs& to) { to.putValue("user.a", "old"); };
+  r.told("f", kFile);
+  auto since = r.cache.attributesSince(kFile);
+  r.drop(1, kFile);
+  r.told("f", kFile, 1);
+  r.cache.insertXattrs(kFile, since, put);
+  EXPECT_EQ(r.cache.xattrs(kFile), nullptr);
+  r.cache.insertXattrs(kFile, r.cache.attributesSince(kFile), put);
+  EXPECT_NE(r.cache.xattrs(kFile), nullptr);
+  r.cache.lost();
+  EXPECT_EQ(r.cache.xattrs(kFile), nullptr);
+}
+
+TEST(MetadataCache, ExtendedAttributesCountAgainstItsLimit) {
+  Remembering r;
+  r.cache.limit(200);
+  for (InodeId ino(100); ino.value < 200; ++ino.value) {
+    r.told("f", ino);
+    r.cache.insertXattrs(ino, r.cache.attributesSince(ino), [](CachedXattrs& to) {
+      for (int i = 0; i < 200; ++i) to.putValue("user." + std::to_string(i), std::nullopt);
+    });
+    ASSERT_LE(r.cache.xattrs(ino)->bytes(), CachedXattrs::kBytesMax);
+  }
+  EXPECT_LE(r.cache.size(), 10U);
+}
+
 TEST(MetadataCache, KnowsNamesAbsentOnesAndAttributesUntilTheyAreDropped) {
   Remembering r;
   r.told("f", kFile);

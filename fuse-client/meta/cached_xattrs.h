@@ -1,0 +1,52 @@
+#pragma once
+// What the name server has said about one inode's extended attributes: values, absences, and the list of names.
+//
+// Thread: the loop's; a value. Owner: MetadataCache, with the inode's attributes.
+// Invariant: bytes() <= kBytesMax. What does not fit is not kept.
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace dfs {
+
+class CachedXattrs {
+ public:
+  using Value = std::optional<std::string>;  // null: there is no such attribute
+  using Names = std::vector<std::string>;    // of all namespaces, whoever may see them
+  static constexpr size_t kBytesMax = 16U << 10;
+
+  const Value* value(const std::string& name) const {
+    // Null: not known.
+    auto found = values_.find(name);
+    return found == values_.end() ? nullptr : &found->second;
+  }
+  const std::optional<Names>& names() const { return names_; }
+  size_t bytes() const { return bytes_; }  // of memory, roughly
+
+  void putValue(const std::string& name, const Value& value) {
+    if (!values_.contains(name) && reserve(kEntryBytes + name.size() + (value ? value->size() : 0)))
+      values_.emplace(name, value);
+  }
+  void putNames(const Names& names) {
+    size_t bytes = 0;
+    for (const auto& name : names) bytes += kEntryBytes + name.size();
+    if (!names_ && reserve(bytes)) names_ = names;
+  }
+
+ private:
+  static constexpr size_t kEntryBytes = 128;
+
+  bool reserve(size_t bytes) {
+    if (bytes_ + bytes > kBytesMax) return false;
+    bytes_ += bytes;
+    return true;
+  }
+
+  std::map<std::string, Value> values_;
+  std::optional<Names> names_;
+  size_t bytes_ = kEntryBytes;
+};
+
+}  // namespace dfs
