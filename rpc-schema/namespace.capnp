@@ -81,10 +81,11 @@ interface Session {
   # own: the sender holds the directory, and takes `exclusive` on what is in it where nobody else has to do with that. grant: the number
   # of one that came so; 0: none. A recall may come before this answer: it is answered by a release, and then the grant counts for nothing.
   # rows, view: as of rows(), if they may be kept and the file has no more than one block.
-  getattr @3 (ino :UInt64, below :UInt64) -> (err :T.Errno, attr :T.Attr, isBelow :Bool, keep :Keep);
+  getattr @3 (ino :UInt64, below :UInt64, takesReport :Bool) -> (err :T.Errno, attr :T.Attr, isBelow :Bool, keep :Keep);
   # STALE: freed, or this session said in `stillUsed` that it does not use it (G4). A file that
   # another session holds exclusively is recalled first, so size and times are the last ones.
   # isBelow: one of its names lies in the tree of the directory `below`, if that is given.
+  # takesReport: the holder may keep its lease and its unsynced data, if it reports what they change (G15).
   readdir @4 (ino :UInt64, cookie :UInt64, entriesMax :UInt32, attrs :Bool, own :Bool)
       -> (err :T.Errno, entries :List(DirEntry), atEnd :Bool, parent :UInt64, keep :Keep, view :UInt64);
   # Entries with keys above `cookie` (0: from the start). `.` and `..` are the client's work. own: as in lookup(), with `attrs`.
@@ -105,7 +106,7 @@ interface Session {
   # One answer holds all that a read without a lease needs (C9). Rows with first <= index <
   # first + count, at most kRowsPerAnswerMax. Recalls another session's `exclusive` first. keep.attr: size and rows.
 
-  apply @7 (command :C.Command, forgot :List(UInt64), granted :List(Claim), own :Bool)
+  apply @7 (command :C.Command, forgot :List(UInt64), granted :List(Claim), own :Bool, wantsParent :Bool)
       -> (err :T.Errno, outcome :C.Outcome, attr :T.Attr, parent :T.Attr, grant :Grant,
           count :UInt64, keep :Keep, accessed :List(T.Attr), index :UInt64, parentGrant :UInt64);
   # One mutation. Recalls what it conflicts with, goes through the log, and is answered when it is
@@ -116,6 +117,7 @@ interface Session {
   # that they stand for it is told by a drop. count: as in Keep, with this change. keep.name: of the directory's names, and `parent`.
   # granted: grants that came before, acknowledged as by granted(). accessed: after a command of that name, what of it may be kept.
   # index: of the moment, if this is not on the disk yet. own: as in lookup(), of the directory `parent`, by parentGrant.
+  # wantsParent: a setattr has a `parent` too (D6). Older name servers ignore it.
 
   acquire @8 (ino :UInt64) -> (err :T.Errno, grant :Grant, attr :T.Attr, rows :List(T.Row),
                                rowsComplete :Bool, count :UInt64);
@@ -329,4 +331,11 @@ interface Callback {
   # Another name server is about to lead (M7). Answered when the kernel caches no names; it gets none for a few seconds. Only a hint.
   recallLocks @5 (ino :UInt64) -> ();
   # Answered at once; Session.returnLocks follows. It may overtake the answer to delegateLocks.
+  report @6 (ino :UInt64, sequence :UInt64) -> (report :WriterReport);
+  # Of a file that is held under that grant (G15). Absent: recall it instead. Older clients do not know this call.
+  struct WriterReport {
+    size @0 :UInt64;
+    allocated @1 :UInt64;
+    mtime @2 :T.Time;  # of the last write; absent: that is committed
+  }
 }

@@ -75,8 +75,8 @@ class MethodTable {
     add<schema::StoreAdmin>(commands, {"scrub", "mend"});
 
     // Dialers offer these to the name server that they have authenticated.
-    add<schema::Callback>(
-        servers, {"recall", "stillUsed", "viewChanged", "drop", "prepareHandover", "recallLocks"});
+    add<schema::Callback>(servers, {"recall", "stillUsed", "viewChanged", "drop", "prepareHandover",
+                                    "recallLocks", "report"});
     add<schema::NodeControl>(
         servers, {"remove", "inventory", "backups", "keepBackup", "intact", "extents", "trim"});
   }

@@ -55,7 +55,8 @@ constexpr RoleRow kRoleRows[] = {
     {Access::SERVER, "StoreAdmin", "blocks verify scrub mend"},
     {Access::SERVER, "BlockReplica",
      "apply install inventory remove fetch synced reserve applySmall applyUpdates"},
-    {Access::SERVER, "Callback", "recall stillUsed viewChanged drop prepareHandover recallLocks"},
+    {Access::SERVER, "Callback",
+     "recall stillUsed viewChanged drop prepareHandover recallLocks report"},
     {Access::SERVER, "NodeControl", "remove inventory backups keepBackup intact extents trim"},
 };
 

@@ -53,7 +53,7 @@ Task<Outcome<Attr>> Attributes::get(InodeId ino, AttrPurpose purpose, int32_t ti
     file = kj::addRef(*found);
     file->kernel().threadReturned(tid);
     bool waits = purpose == AttrPurpose::OWN || !file->mayReportEarlyWrites(tid);
-    if (waits) co_await file->io().done(Which::WRITES);  // V1
+    if (waits && !passesWrites(*file, purpose)) co_await file->io().done(Which::WRITES);  // V1
   }
   kj::Own<LeaseUse> standstill;
   for (uint32_t tries = 0;; ++tries) {
@@ -82,7 +82,7 @@ Task<Outcome<Attr>> Attributes::get(InodeId ino, AttrPurpose purpose, int32_t ti
       }
     }
     if (!known) {
-      auto answer = co_await metadata_.getattr(ino);
+      auto answer = co_await metadata_.getattr(ino, isForStat(purpose));
       if (!answer.ok()) co_return answer.err();
       if (files_.hasStalePages()) continue;
       attr = answer->first;
@@ -109,6 +109,10 @@ Task<Outcome<Attr>> Attributes::deliver(Attr attr, DataVersion version, uint64_t
   }
   auto file = kj::addRef(*found);
   auto& kernel = file->kernel();
+  if (passesWrites(*file, purpose)) {
+    auto told = co_await besideWrites(kj::addRef(*file), attr, asked, purpose);
+    if (told) co_return kj::mv(*told);
+  }
   co_await file->io().done(Which::EARLY);  // size and times are not known before
   if (file->recovering()) {
     if (purpose != AttrPurpose::LISTING) co_await file->recovered();
@@ -130,6 +134,35 @@ Task<Outcome<Attr>> Attributes::deliver(Attr attr, DataVersion version, uint64_t
     kernel.attributesSent(target->attr);
   }
   co_return kj::mv(target->attr);
+}
+
+bool Attributes::isForStat(AttrPurpose purpose) const {
+  return files_.hasKernel() && (purpose == AttrPurpose::STAT || purpose == AttrPurpose::ENTRY);
+}
+
+bool Attributes::passesWrites(File& file, AttrPurpose purpose) const {
+  return isForStat(purpose) && file.isOpen() && file.io().any(Which::WRITES) &&
+         file.knowsEarlyWrites();
+}
+
+Task<std::optional<Attr>> Attributes::besideWrites(kj::Own<File> file, Attr attr, uint64_t asked,
+                                                   AttrPurpose purpose) {
+  auto& kernel = file->kernel();
+  auto update = [&]() -> std::optional<KernelFile::Target> {
+    if (!file->isOpen() || !file->knowsEarlyWrites() || file->lease().droppedAfter(asked))
+      return std::nullopt;
+    file->putWithEarlyWrites(attr);
+    return KernelFile::Target{attr, kernel.cache().version, attr.size};
+  };
+  if (purpose == AttrPurpose::STAT) {
+    bool confirmed = co_await kernel.confirm(update);
+    if (!confirmed) co_return std::nullopt;
+  } else {
+    auto target = update();
+    if (!target) co_return std::nullopt;
+    if (!kernel.isCurrent(*target)) co_await kernel.invalidateAttributes();
+  }
+  co_return kj::mv(attr);
 }
 
 Task<Errno> Attributes::synchronize(kj::Own<File> file, KernelFile::TargetSource source,

@@ -47,6 +47,11 @@ class Attributes {
  private:
   using Which = PendingIo::Which;
 
+  bool isForStat(AttrPurpose purpose) const;  // of the kernel, which asks again before it reads
+  bool passesWrites(File& file, AttrPurpose purpose) const;
+  Task<std::optional<Attr>> besideWrites(kj::Own<File> file, Attr attr, uint64_t asked,
+                                         AttrPurpose purpose);
+  // As deliver(), without waiting for the stores (V1). Null: that is not possible.
   Task<Errno> synchronize(kj::Own<File> file, KernelFile::TargetSource source, uint64_t asked,
                           AttrPurpose purpose, int32_t tid);
   // Of an open file that is not current in the kernel.

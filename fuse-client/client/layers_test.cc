@@ -22,6 +22,9 @@ struct SessionAlone : SessionListener, kj::TaskSet::ErrorHandler {
   kj::Promise<void> invalidate(schema::Callback::DropParams::Reader) override {
     return note("invalidate");
   }
+  kj::Promise<void> report(InodeId, uint64_t, schema::Callback::ReportResults::Builder) override {
+    return kj::READY_NOW;
+  }
   void recallLocks(InodeId) override {}
   kj::Promise<void> prepareHandover() override { return note("handover"); }
   void taskFailed(kj::Exception&& e) override { ADD_FAILURE() << e.getDescription().cStr(); }

@@ -19,7 +19,7 @@ TEST(EarlyWrites, WhereThereIsRoomAWriterDoesNotWaitForTheChainAndItsReaderDoes)
   EXPECT_EQ(std::string(reinterpret_cast<char*>(got->begin()), got->size()), "new");
 }
 
-TEST(EarlyWrites, NothingThatTellsOfAnAnsweredWriteIsAnsweredBeforeItIsDone) {
+TEST(EarlyWrites, OnlyALocalStatTellsOfAnAnsweredWriteBeforeItIsDone) {
   EarlyWorld w;
   Mount b(w.world, "b");
   auto other = b.open("f");
@@ -33,8 +33,8 @@ TEST(EarlyWrites, NothingThatTellsOfAnAnsweredWriteIsAnsweredBeforeItIsDone) {
   SetAttr cut;
   cut.size = true;
   cut.to.size = 2;
-  EXPECT_TRUE(w.waits(looked));
-  EXPECT_TRUE(w.waits(stat) && w.waits(flush) && w.waits(sync) && w.waits(rename));
+  EXPECT_FALSE(w.waits(looked) || w.waits(stat));
+  EXPECT_TRUE(w.waits(flush) && w.waits(sync) && w.waits(rename));
   EXPECT_TRUE(w.waits(read));
   auto truncate = w.a.vfs->setattr(w.made.attr.ino, cut, w.handle(), {});
   EXPECT_TRUE(w.waits(truncate));

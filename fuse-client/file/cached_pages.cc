@@ -90,11 +90,11 @@ Task<void> CachedPages::invalidateInTurn(kj::Own<kj::PromiseFulfiller<void>> mos
   auto turn = co_await turn_.alone();
   Watch watch(*this);
   auto writes = io_->ranges(Which::UNANSWERED);
-  auto writesDone = io_->done(Which::UNANSWERED);
+  auto answered = io_->writesAnswered();
   co_await invalidateExcept(0, PendingIo::kNoEnd, writes);
   mostAreGone->fulfill();
   turn = nullptr;
-  co_await kj::mv(writesDone);
+  co_await kj::mv(answered);
   for (auto [from, end] : writes) co_await invalidateExcept(pageStart(from), pageEnd(end), {});
   state_.end = std::min(state_.end, watch.end_);
 }

@@ -77,7 +77,7 @@ class CachedPages final : public kj::Refcounted {
 
   kj::Promise<void> invalidateAll();
   // Dirty pages are written back first. Resolves when only the pages of unanswered WRITEs are left,
-  // which follow when those are done. It goes on if the promise is dropped.
+  // which follow when those are answered. It goes on if the promise is dropped.
   Task<void> invalidated();  // no invalidateAll() is in progress
   Task<void> invalidate(uint64_t from, uint64_t end, uint64_t lockedFrom = PendingIo::kNoEnd);
   // Beside the others. From the page of `lockedFrom` on, it stops at the first one that is locked.

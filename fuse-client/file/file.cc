@@ -133,9 +133,22 @@ bool File::mayReportEarlyWrites(int32_t tid) const {
   return writersHaveRun && (side_.caches == nullptr || kernel_->view().size().isExact());
 }
 
+bool File::knowsEarlyWrites() const {
+  if (!held() || recovering_) return false;
+  // A write goes on after its caller has been killed.
+  if (!kernel_->hasCalls() && io_->any(PendingIo::Which::UNANSWERED, *answeredSize())) return false;
+  if (map().complete()) return true;
+  auto isKnown = [this](uint64_t offset) {
+    return map().groupKnown(BlockMap::groupOf(offset / map().blockBytes()));
+  };
+  return std::ranges::all_of(io_->earlyWrites(), [&](const auto& range) {
+    return isKnown(range.first) && isKnown(range.second - 1);
+  });
+}
+
 void File::putWithEarlyWrites(Attr& attr) {
   contents_.putInto(attr);
-  attr.size = io_->endBefore(map().size(), UINT64_MAX);
+  attr.size = io_->answeredEnd(map().size());
   // Archivers take a file without blocks for one large hole.
   attr.allocated += growthWith(0, 0);
 }

@@ -130,7 +130,9 @@ class File final : public kj::Refcounted {
   bool kernelKnowsSize() const;
   bool mayReportEarlyWrites(int32_t tid) const;
   // Some are in flight, and that thread may be told their outcome without waiting for them (V1).
-  void putWithEarlyWrites(Attr& attr);  // size, space and times. REQUIRES: kernelKnowsSize()
+  bool knowsEarlyWrites() const;
+  // The lease is held, and the size and space that all finished calls will leave can be computed.
+  void putWithEarlyWrites(Attr& attr);  // size, space and times. REQUIRES: the lease
   uint64_t growthWith(uint64_t offset, uint64_t bytes);
   // Of its allocated bytes, by these and by a write of that range.
 

@@ -156,6 +156,33 @@ Task<void> KernelFile::invalidateOtherVersions(Target target) {
   co_await pagesInvalidated();
 }
 
+bool KernelFile::agreesWith(const Target& target) const {
+  return isSettled() && hasSizeOf(target) && !pages_->differFrom(target.version) &&
+         !view_.mayAcceptSize() && view_.hasPermissionsOf(target.attr);
+}
+
+Task<bool> KernelFile::reachSize(uint64_t size) {
+  if (view_.raiseWouldHideCall(size)) {
+    co_await letWriterRaise(size);
+    if (!isSettled() || view_.finalSize().min < size) co_return false;
+  }
+  if (view_.size().min < size) co_await raiseSize(size);
+  co_return true;
+}
+
+Task<bool> KernelFile::confirm(TargetSource source) {
+  if (cache().stale) (void)invalidatePages();  // as is usual after a grant
+  if (pages_->invalidating()) co_await pagesInvalidated();
+  for (auto lastCall = callsBegun_;;) {
+    auto target = source();
+    if (!target) co_return false;
+    if (isCurrent(*target)) co_return true;
+    if (agreesWith(*target)) co_return co_await reachSize(target->attr.size);
+    if (calls_.empty() || calls_.begin()->first > lastCall) co_return false;
+    co_await changed_.next();
+  }
+}
+
 Task<Errno> KernelFile::synchronize(TargetSource source, uint64_t ticket, bool forRead,
                                     int32_t tid) {
   constexpr int kOffersMax = 8;
@@ -183,14 +210,9 @@ Task<Errno> KernelFile::synchronizeOnce(TargetSource& source, uint64_t ticket, E
     while (synchronizing_ || !offers_.empty()) co_await changed_.next();
     auto target = source();
     if (!target) co_return Errno::STALE;
-    if (isSettled() && hasSizeOf(*target) && !pages_->differFrom(target->version) &&
-        !view_.mayAcceptSize() && view_.hasPermissionsOf(target->attr)) {
-      // At most, the thread that has extended the file has not run since.
-      if (view_.raiseWouldHideCall(target->attr.size)) {
-        co_await letWriterRaise(target->attr.size);
-        if (!isSettled() || view_.finalSize().min < target->attr.size) continue;
-      }
-      if (view_.size().min < target->attr.size) co_await raiseSize(target->attr.size);
+    if (agreesWith(*target)) {
+      bool reached = co_await reachSize(target->attr.size);
+      if (!reached) continue;
       co_return Errno::OK;
     }
     if (!mustWait(*target)) break;

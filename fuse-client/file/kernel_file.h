@@ -37,6 +37,7 @@ class KernelFile final : public kj::Refcounted {
   bool isSettled() const;  // nor is anything due, as far as this mount knows
   bool mayBeMapped() const { return cache().present && mappers_ > 0; }
   // Shared and writable: only then can the kernel's pages be newer than what this mount has seen (V2).
+  bool hasCalls() const { return !calls_.empty(); }
   bool isOpenForRead() const { return readers_ > 0; }
   bool isOpenForWrite() const { return writers_ > 0; }
 
@@ -68,6 +69,9 @@ class KernelFile final : public kj::Refcounted {
   Task<Errno> synchronize(TargetSource source, uint64_t ticket, bool forRead, int32_t tid);
   // Establishes invariant 3 for a GETATTR of that thread, which may then be answered with the last
   // target. `ticket`: from before the attributes were fetched. STALE: fetch them again.
+  Task<bool> confirm(TargetSource source);
+  // The same where this mount's own writes have kept the kernel's size up to date. It waits for no
+  // answered write. False: it takes synchronize().
 
   // --- READs; one that is not cached may always be answered
   class Read {
@@ -150,6 +154,9 @@ class KernelFile final : public kj::Refcounted {
   KernelCaches& kernel() { return KJ_ASSERT_NONNULL(side_.caches); }
   kj::Promise<void> nextEvent(uint64_t withinMs);
   bool hasSizeOf(const Target& target) const;
+  bool agreesWith(const Target& target) const;
+  // At most, the thread that has extended the file has not run since.
+  Task<bool> reachSize(uint64_t size);  // of such a target. False: it no longer agrees
   uint64_t lowestOffer() const { return offers_.empty() ? UINT64_MAX : *offers_.begin(); }
   void withdrawOffers();
   Task<Errno> synchronizeOnce(TargetSource& source, uint64_t ticket, Exclusion& exclusion,

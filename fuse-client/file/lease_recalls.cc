@@ -7,6 +7,15 @@ constexpr uint64_t kHoldMs = 100;       // from the grant, while a program keeps
 constexpr uint64_t kWritePauseMs = 3;   // after which it counts as having stopped
 constexpr uint32_t kPublishTries = 10;  // of a recall, when the name server refuses
 
+bool isReportable(File* file, uint64_t sequence) {
+  if (file == nullptr || !file->knowsEarlyWrites() || file->leaseSequence() != sequence)
+    return false;
+  // Any other is better returned, so that its attributes can be cached.
+  bool isWritten = file->io().any(PendingIo::Which::WRITES) ||
+                   (file->isOpenForWrite() && (file->dirty() || !file->publishing().idle()));
+  return isWritten && file->answeredSize() == file->contents().publishedSize();
+}
+
 }  // namespace
 
 LeaseRecalls::LeaseRecalls(Env& env, Session& session, StorageClient& storage, KernelCache& kernel,
@@ -44,6 +53,21 @@ void LeaseRecalls::recall(InodeId ino, uint64_t sequence) {
     if (file->leaseSequence() < sequence) file->lease().giveUp(sequence);
   }
   tasks_.add(sendRelease(ino, sequence));
+}
+
+Task<void> LeaseRecalls::report(InodeId ino, uint64_t sequence,
+                                schema::Callback::ReportResults::Builder results) {
+  if (!isReportable(files_.find(ino), sequence)) co_return;
+  co_await oplog_.caughtUp();
+  co_await accesses_.known(ino);
+  auto* file = files_.find(ino);
+  if (!isReportable(file, sequence)) co_return;
+  Attr attr;
+  file->putWithEarlyWrites(attr);
+  auto to = results.initReport();
+  to.setSize(attr.size);
+  to.setAllocated(attr.allocated);
+  if (file->contents().mtimeDirty()) toWire(attr.mtime, to.initMtime());
 }
 
 Task<void> LeaseRecalls::answerRecall(kj::Own<File> file) {

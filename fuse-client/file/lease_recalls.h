@@ -28,6 +28,9 @@ class LeaseRecalls final : public Mutations::Listener {
 
   void decline(InodeId ino, uint64_t sequence);
   void recall(InodeId ino, uint64_t sequence);
+  Task<void> report(InodeId ino, uint64_t sequence,
+                    schema::Callback::ReportResults::Builder results);
+  // In place of a recall, if the file is being written and keeps its committed size (G15).
   void releaseIdle(File& file);    // REQUIRES: held, and file.idle()
   void addClaims(Claims& claims);  // leases and pins
   void grantAbandoned(InodeId file, uint64_t sequence) override { recall(file, sequence); }

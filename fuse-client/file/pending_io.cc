@@ -20,6 +20,7 @@ PendingIo::Request::~Request() noexcept(false) {
 void PendingIo::Request::answeredEarly(int32_t tid) {
   auto& range = io_->requests_.at(id_);
   range.early = true;
+  io_->answeredEarly_.wake();
   range.tid = tid;
 }
 
@@ -87,6 +88,18 @@ PendingIo::Ranges PendingIo::earlyWrites() const {
 bool PendingIo::isAnswered(uint64_t request) const {
   auto found = requests_.find(request);
   return found == requests_.end() || found->second.early;
+}
+
+Task<void> PendingIo::writesAnswered() {
+  auto self = kj::addRef(*this);
+  std::vector<uint64_t> writes;
+  for (auto& [id, range] : requests_) {
+    if (is(range, Which::UNANSWERED)) writes.push_back(id);
+  }
+  if (!writes.empty()) window_.hurry();
+  for (auto id : writes) {
+    while (!isAnswered(id)) co_await changed_.next().exclusiveJoin(answeredEarly_.next());
+  }
 }
 
 Task<void> PendingIo::done(Which which, uint64_t from, uint64_t end, uint64_t before) {

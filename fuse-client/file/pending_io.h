@@ -52,6 +52,7 @@ class PendingIo final : public kj::Refcounted {
     UNANSWERED,  // writes that are not
   };
   static constexpr uint64_t kNoEnd = ~uint64_t(0);
+  Task<void> writesAnswered();  // those that are under way now
   Task<void> done(Which which, uint64_t from = 0, uint64_t end = kNoEnd, uint64_t before = kNoEnd);
   // Those of that range that are under way now, and came before that one.
   bool idle() const { return requests_.empty(); }
@@ -92,7 +93,7 @@ class PendingIo final : public kj::Refcounted {
   uint64_t next_ = 1;
   uint64_t restarts_ = 0;
   uint32_t cachedReads_ = 0;
-  Signal changed_;
+  Signal changed_, answeredEarly_;
 };
 
 }  // namespace dfs

@@ -7,6 +7,7 @@ namespace dfs {
 namespace {
 
 constexpr size_t kOwnedMax = 16'384;
+constexpr size_t kChangedFilesMax = kOwnedMax / 8;
 constexpr uint64_t kIdleMs = 30'000;  // then a directory is given back
 constexpr uint64_t kTidyMs = 5'000;
 constexpr uint32_t kPagesAtOnce = 4;  // of a listing, while a program waits
@@ -29,8 +30,12 @@ void DirectoryLeases::sessionEnded() {
 
 // --- grants ---
 
-DirectoryLeases::Question::Question(DirectoryLeases& leases, bool wants)
-    : leases_(leases), wants_(wants && leases.hasRoom()), era_(leases.session_.era()) {
+DirectoryLeases::Question::Question(DirectoryLeases& leases, schema::Command::Reader command,
+                                    bool wants)
+    : leases_(leases),
+      wants_(wants && leases.hasRoom()),
+      wantsParent_(wants_ && leases.run_.isLong() && leases.lacksLeaseForSetattr(command.getDo())),
+      era_(leases.session_.era()) {
   ++leases_.questions_;
 }
 
@@ -57,6 +62,7 @@ void DirectoryLeases::Question::take(schema::Attr::Reader attr, uint64_t sequenc
 
 void DirectoryLeases::Question::answered(schema::Session::ApplyResults::Reader answer) {
   take(answer.getParent(), answer.getParentGrant());
+  if (wantsParent_) leases_.runDirectory_ = InodeId(answer.getParent().getIno());
 }
 
 void DirectoryLeases::Question::answered(schema::Session::LookupResults::Reader answer) {
@@ -146,6 +152,22 @@ void DirectoryLeases::removed(InodeId ino) {
   all_.erase(ino);
   if (!leaving.empty())
     tasks_.add(giveBack(kj::mv(leaving)));  // files that have another directory now
+}
+
+void DirectoryLeases::setattrQueued(InodeId ino) {
+  auto* one = find(ino);
+  if (one == nullptr || !one->in || (!changedFiles_.empty() && changedFiles_.back() == ino)) return;
+  if (auto* directory = find(one->in)) directory->usedMs = session_.clock().bootMs();
+  if (changedFiles_.size() >= kChangedFilesMax) {
+    // A second pass over a small tree still finds its leases.
+    if (all_.size() < kOwnedMax / 4) changedFiles_.clear();
+    std::vector<Lease> leaving;
+    for (auto file : std::exchange(changedFiles_, {})) {
+      if (holds(file).orDefault(false)) leave(file, leaving);
+    }
+    if (!leaving.empty()) tasks_.add(giveBack(kj::mv(leaving)));
+  }
+  changedFiles_.push_back(ino);
 }
 
 Task<void> DirectoryLeases::giveBack(std::vector<Lease> leaving) {
@@ -285,8 +307,25 @@ Task<void> DirectoryLeases::fetchAcl(InodeId directory) {
   if (acl.ok()) one->defaultAcl = std::make_shared<const Acl>(kj::mv(*acl));
 }
 
+bool DirectoryLeases::lacksLeaseForSetattr(schema::Command::Do::Reader what) {
+  if (!what.isSetattr()) return false;
+  auto setattr = what.getSetattr();
+  return !setattr.getSet().getSize() && !setattr.getAccess() &&
+         !isLeased(InodeId(setattr.getIno()));
+}
+
+bool DirectoryLeases::mayListMore(InodeId directory) {
+  auto* one = find(directory);
+  return one != nullptr && !one->leaving && !one->listed && hasRoom();
+}
+
 kj::Maybe<kj::Promise<void>> DirectoryLeases::learn(schema::Command::Reader command) {
   auto what = command.getDo();
+  if (lacksLeaseForSetattr(what)) {
+    run_.add(InodeId(what.getSetattr().getIno()), session_.clock().bootMs());
+    if (!run_.isLong() || !mayListMore(runDirectory_)) return nullptr;
+    return kj::Promise<void>(list(runDirectory_));
+  }
   if (what.isCreate()) {
     InodeId parent(what.getCreate().getParent());
     if (!holds(parent).orDefault(false) || defaultAcl(parent) != nullptr || cache_.isBusy(parent))
@@ -300,8 +339,7 @@ kj::Maybe<kj::Promise<void>> DirectoryLeases::learn(schema::Command::Reader comm
   if (!what.isUnlink() && !renames) return nullptr;
   InodeId directory(renames ? what.getRename().getFromParent() : what.getUnlink().getParent());
   auto name = textOf(renames ? what.getRename().getFromName() : what.getUnlink().getName());
-  auto one = find(directory);
-  if (one == nullptr || one->leaving || one->listed || !hasRoom()) return nullptr;
+  if (!mayListMore(directory)) return nullptr;
   InodeId ino = cache_.lookup(directory, name).orDefault(InodeId());
   if (ino && cache_.attributes(ino) != nullptr && isExclusive(ino)) return nullptr;
   return kj::Promise<void>(list(directory));
@@ -319,7 +357,8 @@ Task<void> DirectoryLeases::list(InodeId directory) {
     if (left != nullptr) left->listing = false;
     moved_.wake();
   });
-  for (uint32_t page = 0; page < kPagesAtOnce && one != nullptr && !one->listed; ++page) {
+  for (uint32_t page = 0; page < kPagesAtOnce && one != nullptr && !one->listed && hasRoom();
+       ++page) {
     auto got = co_await readdir(directory, one->listedTo);
     one = find(directory);
     if (one == nullptr) break;

@@ -11,6 +11,7 @@
 #include "fuse-client/meta/accesses.h"
 #include "fuse-client/meta/lease_registry.h"
 #include "fuse-client/meta/op_log.h"
+#include "fuse-client/meta/setattr_run.h"
 
 #include <map>
 #include <memory>
@@ -34,11 +35,12 @@ class DirectoryLeases {
   class Question {
     // One whose answer may bring grants. A recall may overtake it.
    public:
-    Question(DirectoryLeases& leases, bool wants);
+    Question(DirectoryLeases& leases, schema::Command::Reader command, bool wants);
     Question(DirectoryLeases& leases, InodeId directory);  // about what is in it
     ~Question() noexcept(false);
     KJ_DISALLOW_COPY(Question);
     bool wants() const { return wants_; }
+    bool wantsParent() const { return wantsParent_; }  // as in Session.apply
     void answered(schema::Session::ApplyResults::Reader answer);
     void answered(schema::Session::LookupResults::Reader answer);
     void answered(schema::Session::ReaddirResults::Reader answer);
@@ -49,6 +51,7 @@ class DirectoryLeases {
     DirectoryLeases& leases_;
     const InodeId directory_;
     const bool wants_;
+    const bool wantsParent_ = false;
     const uint64_t era_;
   };
 
@@ -61,6 +64,8 @@ class DirectoryLeases {
   // It is not here any more, and a lease on it may be asked for.
   void removed(InodeId ino);
   // And the name server was told that nobody uses it here.
+  void setattrQueued(InodeId ino);
+  // Such files are returned by the thousand, which leaves room for the rest of a large tree.
   void sessionEnded();
   void addClaims(Claims& claims) const;
 
@@ -108,6 +113,8 @@ class DirectoryLeases {
 
   bool hasRoom() const;
   bool isLeased(InodeId ino) { return find(ino) != nullptr || fileLeases_.isHeld(ino); }
+  bool lacksLeaseForSetattr(schema::Command::Do::Reader what);
+  bool mayListMore(InodeId directory);
   kj::Maybe<bool> holds(InodeId ino);  // null: it is none of these
   void put(InodeId ino, uint64_t sequence, InodeId in);
   One* find(InodeId ino);
@@ -127,6 +134,9 @@ class DirectoryLeases {
   std::map<InodeId, One> all_;
   uint32_t questions_ = 0;
   std::map<InodeId, uint64_t> refused_;  // recalls during questions, of what is not here
+  SetattrRun run_;
+  InodeId runDirectory_;  // where it last needed the name server
+  std::vector<InodeId> changedFiles_;
   Signal moved_;
   bool tidying_ = false;
 };

@@ -4,10 +4,11 @@
 
 namespace dfs {
 
-Task<Outcome<std::pair<Attr, DataVersion>>> MetadataClient::getattr(InodeId ino) {
-  auto answer =
-      co_await ask<schema::Session::GetattrResults>([ino](schema::Session::Client& session) {
+Task<Outcome<std::pair<Attr, DataVersion>>> MetadataClient::getattr(InodeId ino, bool takesReport) {
+  auto answer = co_await ask<schema::Session::GetattrResults>(
+      [ino, takesReport](schema::Session::Client& session) {
         auto request = session.getattrRequest();
+        request.setTakesReport(takesReport);
         request.setIno(ino.value);
         return request;
       });

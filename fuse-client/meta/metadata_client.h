@@ -17,8 +17,8 @@ class MetadataClient {
     // As Session::ask.
     return oplog_.askAfter<Results>(kj::mv(make));
   }
-  Task<Outcome<std::pair<Attr, DataVersion>>> getattr(
-      InodeId ino);  // always an RPC; caches the reply
+  Task<Outcome<std::pair<Attr, DataVersion>>> getattr(InodeId ino, bool takesReport = false);
+  // Always an RPC; caches the reply. Another mount that writes the file flushes it, unless a report is taken (G15).
   Task<capnp::Response<schema::Session::RowsResults>> rows(InodeId ino, uint64_t first,
                                                            uint32_t count);
   Task<Outcome<FsStat>> statfs(InodeId ino = {}, bool afterQueued = true);

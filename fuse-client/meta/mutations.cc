@@ -102,7 +102,8 @@ Task<void> Mutations::mutate(kj::Own<capnp::MallocMessageBuilder> message,
   auto forgot = change->forgot();
   if (directoryTimeouts_.ending()) co_await directoryTimeouts_.ended();
   auto granted = session_.takesGranted() ? std::exchange(grants_, {}) : std::vector<Grant>();
-  DirectoryLeases::Question question(leases_, writeBehind_.allowed() && order == Order::AFTER_ALL);
+  DirectoryLeases::Question question(leases_, command,
+                                     writeBehind_.allowed() && order == Order::AFTER_ALL);
 
   auto backoff = session_.backoff();
   bool mayHaveHappened = false;
@@ -114,6 +115,7 @@ Task<void> Mutations::mutate(kj::Own<capnp::MallocMessageBuilder> message,
     auto request = client.applyRequest();
     request.setCommand(command.asReader());
     request.setOwn(question.wants());
+    request.setWantsParent(question.wantsParent());
     auto list = request.initForgot(static_cast<uint32_t>(forgot.size()));
     for (uint32_t i = 0; i < list.size(); ++i) list.set(i, forgot[i].value);
     auto grants = request.initGranted(static_cast<uint32_t>(granted.size()));

@@ -65,6 +65,7 @@ kj::Maybe<Applied> WriteBehind::answer(kj::Own<capnp::MallocMessageBuilder>& mes
     logged.charge = kj::mv(KJ_ASSERT_NONNULL(charged));
     if (what.isCreate()) assignInode(logged, answer);
     oplog_.append(kj::mv(logged), answer.asReader(), prediction.source.get());
+    if (what.isSetattr()) leases_.setattrQueued(InodeId(answer.getAttr().getIno()));
   }
   capnp::Response<schema::Session::ApplyResults> response(
       answer.asReader(), kj::heap<MadeHere>(kj::mv(prediction.message)));

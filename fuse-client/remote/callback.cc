@@ -13,6 +13,13 @@ kj::Promise<void> Session::CallbackServer::recallLocks(RecallLocksContext contex
   return kj::READY_NOW;
 }
 
+kj::Promise<void> Session::CallbackServer::report(ReportContext context) {
+  if (!isCurrent()) return kj::READY_NOW;
+  auto params = context.getParams();
+  return session_.listener_->report(InodeId(params.getIno()), params.getSequence(),
+                                    context.getResults());
+}
+
 kj::Promise<void> Session::CallbackServer::stillUsed(StillUsedContext context) {
   // After everything that has already arrived has been seen: an answer to a lookup that came before
   // this call counts as use (G4).

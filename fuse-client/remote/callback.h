@@ -1,5 +1,5 @@
 #pragma once
-// What the name server calls on a client. Only invalidations of caches wait; a recall is answered at once (G5).
+// What the name server calls on a client. Only invalidations of caches and reports wait; a recall is answered at once (G5).
 //
 // Thread: the loop's. Owner: the connection that it was passed on. One for each attach: calls through one whose session has ended do
 // nothing (G1).
@@ -18,6 +18,7 @@ class Session::CallbackServer final : public schema::Callback::Server {
   kj::Promise<void> viewChanged(ViewChangedContext context) override;
   kj::Promise<void> drop(DropContext context) override;
   kj::Promise<void> recallLocks(RecallLocksContext context) override;
+  kj::Promise<void> report(ReportContext context) override;
   kj::Promise<void> prepareHandover(PrepareHandoverContext context) override;
 
  private:

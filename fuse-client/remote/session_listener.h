@@ -38,6 +38,8 @@ class SessionListener {
 
   // As the methods of schema::Callback.
   virtual void recall(InodeId ino, uint64_t sequence) = 0;
+  virtual kj::Promise<void> report(InodeId ino, uint64_t sequence,
+                                   schema::Callback::ReportResults::Builder results) = 0;
   virtual void recallLocks(InodeId ino) = 0;
   virtual std::vector<InodeId> stillUsed(const std::vector<InodeId>& inos) = 0;
   virtual kj::Promise<void> invalidate(schema::Callback::DropParams::Reader what) = 0;

@@ -133,6 +133,7 @@ class RestrictedSession final : public schema::Session::Server {
     InodeId ino(context.getParams().getIno()), below(context.getParams().getBelow());
     auto request = inner_.getattrRequest();
     request.setIno(ino.value);
+    request.setTakesReport(context.getParams().getTakesReport());
     if (below && confinement_().tree().contains(below)) request.setBelow(below.value);
     return query(context, kj::mv(request), [ino](Confinement& c) { return c.see(ino); });
   }

@@ -99,6 +99,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   ClientRecovery recovery_;
   StorageCalls storage_;
   LeaseGrants grants_;
+  WriterReports writerReports_;
   MetadataReads reads_;
   BlockMaps blockMaps_;
   HistoryService history_;

@@ -73,6 +73,11 @@ cp "$M2"/d/f* "$M2/copies"
 [ "$(fetched)" = "$before" ] || fail "cp fetched files that the kernel has cached"
 cmp "$M1/d/f7" "$M1/copies/f7"
 
+mkdir "$M1/large" "$M1/team"
+python3 -c 'import os, sys; [os.mknod(f"{sys.argv[1]}/{i}", 0o644) for i in range(20000)]' "$M1/large"
+setfacl -dm g:50:rwx "$M1/team"
+touch "$M1"/team/{1..20}
+
 # In a tree from before this mount: once it is looked at, a file is read by one call to a store, and once names change there no change is a call.
 dev down > /dev/null
 up
@@ -83,6 +88,22 @@ costs "$M1" <<'C'
 0 0 mv $M/d/l$i $M/d/k$i
 0 0 mkdir $M/d/n$i
 C
+
+# A directory with more files than a mount may lease at once.
+name_calls() { "$DFS" stats "$M1" --json --count 1 | python3 -c 'import json, sys; print(json.load(sys.stdin)["client"]["name"]["calls"])'; }
+walks() { # MOST COMMAND...
+  local spent
+  spent=$(name_calls)
+  "${@:2}" > /dev/null
+  spent=$(($(name_calls) - spent))
+  echo "$2: $spent to the name server"
+  [ "$spent" -le "$1" ] || fail "too many calls"
+}
+walks 1200 du "$M1/large"
+walks 2500 find "$M1/large" -type f -exec chmod g+w {} +
+costs "$M2" <<< "0 0 ls -l $M2/team"
+setfacl -m g:51:r "$M1/team/7"
+getfacl -pn "$M2/team/7" | grep -q group:51:r || fail "a cached ACL is stale"
 
 # How often the kernel asks for each of 200 files in a tree: more than twice as often if it went by nothing that it has been told (V4, V5).
 cat > "$ROOT/asks.py" <<'P'

@@ -48,7 +48,7 @@ struct CallCosts : History {
   InodeId home;
 };
 
-TEST(CallCosts, OnlyTheWritersOwnStatPassesItsWrites) {
+TEST(CallCosts, AStatPassesAnsweredWrites) {
   CallCosts c;
   auto made = c.createIn(c.home, "f");
   c.cutOffStores();
@@ -56,7 +56,7 @@ TEST(CallCosts, OnlyTheWritersOwnStatPassesItsWrites) {
   auto own = c.get(c.vfs(0).getattr(made.attr.ino, 7), 10);
   EXPECT_EQ(own->size, 5U);
   EXPECT_EQ(own->allocated, 5U);
-  EXPECT_TRUE(c.within<Outcome<Attr>>(100, c.vfs(0).getattr(made.attr.ino, 8)) == nullptr);
+  EXPECT_EQ(c.get(c.vfs(0).getattr(made.attr.ino, 8), 10)->size, 5U);
   ASSERT_EQ(c.get(c.vfs(0).release(made.opened.handle)), Errno::OK);
   EXPECT_EQ(c.get(c.vfs(0).getattr(made.attr.ino, 8), 10)->size, 5U);
 }

@@ -191,6 +191,7 @@ class PageRaces {
     while (goesOn()) {
       if (thread.fd.handle == 0) co_await reopen(&thread, O_RDONLY);
       if (random_.chance(10)) (void)co_await thread.inode.seekToEnd(thread.fd);
+      if (random_.chance(30)) co_await stat(&thread);
       auto before = finished_;
       note(thread, "read");
       auto text = co_await thread.inode.read(thread.fd, 0, kReadBytes);
@@ -201,6 +202,16 @@ class PageRaces {
       if (random_.chance(closePercent_)) co_await close(&thread);
       co_await pause();
     }
+  }
+
+  Task<void> stat(Thread* thread) {
+    auto before = finished_;
+    auto byPath = thread->fd;
+    byPath.handle = 0;
+    auto attr = co_await thread->inode.stat(byPath);
+    bool onlyGrows = scenario_ == Scenario::APPENDS || scenario_ == Scenario::SLOTS;
+    if (!attr.ok() || (onlyGrows && attr->size < before.written.size() * kSlotBytes))
+      fail("a stat misses a finished write");
   }
 
   struct Finished {

@@ -58,10 +58,29 @@ Errno MetadataReads::replyFound(SessionId id, InodeId ino, Rpc::LookupParams::Re
   return Errno::OK;
 }
 
+Task<bool> MetadataReads::replyWithReport(CallOrigin caller, InodeId ino,
+                                          Rpc::GetattrResults::Builder results) {
+  auto attr = queries_.getattr(ino);
+  if (!attr.ok() || attr->kind != schema::Kind::FILE || attr->size == 0) co_return false;
+  auto report = co_await reports_.ask(ino);
+  if (!report) co_return false;
+  co_await replicator_.confirm();
+  attr = queries_.getattr(ino);
+  if (!attr.ok() || pins_.isStaleFor(caller, ino) || !reports_.apply(*report, *attr))
+    co_return false;
+  grants_.describe(*attr, results.initAttr());
+  results.getAttr().setQuota(0);  // only for the holder
+  co_return true;
+}
+
 Task<Errno> MetadataReads::getattr(CallOrigin caller, Rpc::GetattrParams::Reader params,
                                    Rpc::GetattrResults::Builder results) {
   InodeId ino(params.getIno()), below(params.getBelow());
   co_await grace_.admit(caller);
+  if (params.getTakesReport() && !below && leases_.heldByOther(ino, caller.session)) {
+    bool replied = co_await replyWithReport(caller, ino, results);
+    if (replied) co_return Errno::OK;
+  }
   auto hold = co_await leases_.use(ino, caller.session);
   co_await replicator_.confirm();
   if (pins_.isStaleFor(caller, ino)) co_return Errno::STALE;

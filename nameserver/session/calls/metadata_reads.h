@@ -6,6 +6,7 @@
 
 #include "nameserver/session/base/orphan_pins.h"
 #include "nameserver/session/calls/lease_grants.h"
+#include "nameserver/session/leases/writer_reports.h"
 
 namespace dfs {
 
@@ -14,14 +15,16 @@ class MetadataReads {
   using Rpc = schema::Session;
 
   MetadataReads(Queries& queries, Replicator& replicator, GracePeriod& grace, OrphanPins& pins,
-                LeaseTable& leases, ClientCaches& caches, LeaseGrants& grants)
+                LeaseTable& leases, ClientCaches& caches, LeaseGrants& grants,
+                WriterReports& reports)
       : queries_(queries),
         replicator_(replicator),
         grace_(grace),
         pins_(pins),
         leases_(leases),
         caches_(caches),
-        grants_(grants) {}
+        grants_(grants),
+        reports_(reports) {}
   KJ_DISALLOW_COPY(MetadataReads);
 
   Task<Errno> lookup(CallOrigin caller, Rpc::LookupParams::Reader params,
@@ -38,6 +41,8 @@ class MetadataReads {
                         Rpc::ListxattrResults::Builder results);
 
  private:
+  Task<bool> replyWithReport(CallOrigin caller, InodeId ino, Rpc::GetattrResults::Builder results);
+  // False: the lease has to be recalled (G15).
   Errno replyFound(SessionId id, InodeId ino, Rpc::LookupParams::Reader params,
                    Rpc::LookupResults::Builder results);
   template <typename Reply> void addBlockMapIfSmall(const InodeAttr& attr, Reply reply);
@@ -49,6 +54,7 @@ class MetadataReads {
   LeaseTable& leases_;
   ClientCaches& caches_;
   LeaseGrants& grants_;
+  WriterReports& reports_;
 };
 
 }  // namespace dfs

@@ -7,7 +7,8 @@ namespace {
 
 struct ReadsAlone : GrantLayer {
   using GrantLayer::GrantLayer;
-  MetadataReads reads{queries, replicator, grace, pins, leases.table(), caches, grants};
+  WriterReports reports{env.clock, stamper, table, leases};
+  MetadataReads reads{queries, replicator, grace, pins, leases.table(), caches, grants, reports};
 };
 
 TEST(MetadataReads, ALookupResolvesTheNameAgainAfterARecall) {
@@ -21,6 +22,37 @@ TEST(MetadataReads, ALookupResolvesTheNameAgainAfterARecall) {
   r.commit(StoredState::unlinkF);
   r.release(kSessionB, kFileF);
   EXPECT_EQ(r.finish(kj::mv(lookup)), Errno::NO_ENT);
+}
+
+TEST(MetadataReads, AWriterThatKnowsNoReportsIsRecalled) {
+  Rig<ReadsAlone> r;
+  r.commit([](auto what) {
+    what.initPublish().setIno(kFileF.value);
+    what.getPublish().setSize(1);
+  });
+  r.connect(r.b);
+  r.hold(kSessionB, kFileF);
+  auto params = r.make<Rpc::GetattrParams>();
+  params.setIno(kFileF.value);
+  params.setTakesReport(true);
+  kj::Promise<Errno> stat = r.reads.getattr(r.connect(r.a), params, r.make<Rpc::GetattrResults>());
+  EXPECT_FALSE(r.done(stat));
+  EXPECT_EQ(r.b.seen.recalls.size(), 1U);
+  r.release(kSessionB, kFileF);
+  EXPECT_EQ(r.finish(kj::mv(stat)), Errno::OK);
+}
+
+TEST(MetadataReads, AnOutdatedOrImplausibleReportIsIgnored) {
+  Rig<ReadsAlone> r;
+  r.hold(kSessionB, kFileF);
+  auto sequence = r.leases.table().sequence(kFileF);
+  auto attr = *r.queries.getattr(kFileF);
+  auto now = r.stamper.now();
+  EXPECT_TRUE(r.reports.apply({kSessionB, sequence, 0, 0, now}, attr));
+  EXPECT_FALSE(r.reports.apply({kSessionB, sequence, 1, 0, now}, attr));
+  EXPECT_FALSE(r.reports.apply({kSessionB, sequence, 0, 0, Time{now.sec + 86'400, 0}}, attr));
+  r.release(kSessionB, kFileF);
+  EXPECT_FALSE(r.reports.apply({kSessionB, sequence, 0, 0, now}, attr));
 }
 
 TEST(MetadataReads, AListingOmitsTheAttributesOfLeasedFilesInsteadOfRecallingThem) {

@@ -1,5 +1,7 @@
 #include "nameserver/session/commands/command_replies.h"
 
+#include "nameserver/meta/usage.h"
+
 namespace dfs {
 namespace {
 
@@ -66,6 +68,10 @@ void CommandReplies::build(SessionId id, Rpc::ApplyParams::Reader params, Pendin
   auto subject = subjectOf(command, InodeId(outcome.getIno()));
   auto attr = queries_.getattr(subject.ino);
   bool hasAttr = attr.ok() && addInode(id, *attr, subject.created, results);
+  if (params.getWantsParent() && what.isSetattr() && hasAttr && attr->kind == schema::Kind::FILE) {
+    auto store = queries_.store();
+    subject.parent = meta::countedIn(store, subject.ino);
+  }
   auto parent = queries_.getattr(subject.parent);
   if (parent.ok()) grants_.describe(*parent, results.initParent());
 
