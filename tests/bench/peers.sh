@@ -400,7 +400,10 @@ case $verb in install | compare) ;; *) known ;; esac
 
 case $verb in
 install)
-  need fio git gcc libc6-dev iproute2 strace util-linux || exit 1
+  if [ ! -d /usr/lib/postgresql ]; then # its default server would start with the machine
+    install -D -m 644 <(echo 'create_main_cluster = false') /etc/postgresql-common/createcluster.d/dfs.conf
+  fi
+  need fio git gcc libc6-dev iproute2 postgresql strace util-linux || exit 1
   for name in "${@:2}"; do known; "${name}_install" || exit 1; done ;;
 up)
   [ -e "$home" ] && fail "already up ($home)"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # The workloads of RESULTS.md, in a directory of any file system. peers.sh sets up file systems and runs this on each.
 #
-#   tests/bench/workload.sh DIR [GROUP...]    of: fio md small tar git (all)
+#   tests/bench/workload.sh DIR [GROUP...]    of: fio md small tar git pg (all)
 #
 # Works in DIR/bench.PID and prints one JSON object per step: name, value, unit, secs (wall time), and the CPU seconds of the
 # daemons, the workload and the whole machine. A step that fails or times out has the value null and a note.
@@ -12,13 +12,14 @@
 #   BENCH_N             files in the metadata and small-file steps (2000)
 #   BENCH_MB            size of the fio file in MiB (1024)
 #   BENCH_SECS          length of the random I/O steps, at least 2 (3); synced steps take half, rounded down
+#   BENCH_PG_SECS       length of each pgbench run (8); the group needs root, PostgreSQL, and that its user can reach DIR
 #   BENCH_TREE          files of /usr/include that make the tree (5000)
 #   BENCH_LIMIT         timeout of one step in seconds (120)
 set -u
 export LC_ALL=C
 
 top=${1:?usage: workload.sh DIR [GROUP...]}; shift
-groups=" ${*:-fio md small tar git} "
+groups=" ${*:-fio md small tar git pg} "
 here=$(cd "$(dirname "$0")" && pwd)
 N=${BENCH_N:-2000} MB=${BENCH_MB:-1024} SECS=${BENCH_SECS:-3} TREE=${BENCH_TREE:-5000}
 LIMIT=${BENCH_LIMIT:-120}
@@ -28,7 +29,7 @@ tmp=$(mktemp -d) || exit 1
 D=$(realpath "$top")/bench.$$
 SRC=$tmp/src
 cd /
-cleanup() { rm -rf "$D" "$tmp"; }
+cleanup() { [ ! -e "$tmp/pg" ] || pg_stop; rm -rf "$D" "$tmp"; }
 trap cleanup EXIT
 mkdir -p "$D" || exit 1
 gcc -O2 -o "$tmp/mdbench" "$here/mdbench.c" || exit 1
@@ -205,6 +206,30 @@ group_git() {
   rm -rf "$D/clone"
 }
 
-for g in fio md small tar git; do
+# ---- PostgreSQL --------------------------------------------------------------
+# Default settings, so every commit is synced. The socket and the log are on local disk.
+PG_BIN=$(find /usr/lib/postgresql -maxdepth 2 -name bin 2> /dev/null | sort -V | tail -n 1)
+as_postgres=(setpriv --reuid postgres --regid postgres --init-groups
+  env -i PATH="$PG_BIN:/usr/bin:/bin" PGHOST="$tmp/pg" PGDATA="$D/pg")
+pg_start() {
+  chmod a+x "$tmp" && install -d -o postgres -g postgres -m 700 "$tmp/pg" "$D/pg" &&
+    timeout -k 5 "$LIMIT" "${as_postgres[@]}" initdb --no-sync --auth=peer > /dev/null &&
+    "${as_postgres[@]}" pg_ctl start --silent --log "$tmp/pg/log" -o "-c listen_addresses= -k '$tmp/pg'"
+}
+pg_stop() { "${as_postgres[@]}" pg_ctl stop --silent --mode immediate; rm -rf "$D/pg" "$tmp/pg"; }
+
+group_pg() {
+  local clients
+  pg_start || say "PostgreSQL did not start" # the steps then fail with a note
+  settle; step pgbench_init s "${as_postgres[@]}" pgbench --initialize --quiet --scale 4
+  for clients in 1 8; do
+    settle; step pgbench_c$clients TPS "${as_postgres[@]}" bash -o pipefail -c 'pgbench "$@" | sed -n "s/^tps = //p"' _ \
+      --no-vacuum --client $clients --time "${BENCH_PG_SECS:-8}"
+  done
+  step pg_checkpoint s "${as_postgres[@]}" psql -qX -c CHECKPOINT
+  pg_stop
+}
+
+for g in fio md small tar git pg; do
   case $groups in *" $g "*) group_$g ;; esac
 done
