@@ -184,6 +184,7 @@ interface Session {
   # root: the directory to which the reader is confined; a file that was last written outside it is NO_ENT (P6). 0: `directory`.
   # snapshot, or snapshotName as in the directory's `.snap`: in place of `at`; the answer has its id. opener: ACCESS unless that user
   # may read the file (P5), or with an empty name enter the directory, or with "." list it; "." is otherwise NO_ENT.
+  # isKept in a snapshot: Callback.drop will name inode 2^64 - 1, or all, before any snapshot is removed (F14).
   struct Xattr { name @0 :Data; value @1 :Data; }
   readdirAt @25 (directory :UInt64, at :UInt64, cookie :UInt64, entriesMax :UInt32, root :UInt64, snapshot :UInt64)
       -> (err :T.Errno, entries :List(DirEntry), next :UInt64);

@@ -28,7 +28,7 @@ inline constexpr uint32_t kUnitsPerBlock = kBlockBytes / kUnitBytes;
 inline constexpr uint32_t kUnitsPerGroup = 16;     // sums are stored in groups of this many units
 inline constexpr uint32_t kWriteBytesMax = 1u << 20;
 inline constexpr uint32_t kReadBytesMax = 1u << 20;
-inline constexpr uint32_t kReadAheadBytes = 4 * kReadBytesMax;  // of the kernel, for one open file
+inline constexpr uint32_t kReadAheadBytes = kReadBytesMax;  // of the kernel, and of a page fault
 static_assert(kBlockBytes % kWriteBytesMax == 0);
 static_assert(kWriteBytesMax % (kUnitBytes * kUnitsPerGroup) == 0);
 

@@ -17,6 +17,9 @@ inline std::string textOf(capnp::Data::Reader name) {
   return std::string(reinterpret_cast<const char*>(name.begin()), name.size());
 }
 
+inline constexpr InodeId kAllSnapshots{UINT64_MAX};
+// No inode: in cache registrations and invalidations it stands for the existence of every snapshot (F14).
+
 struct Touched {
   InodeId ino;        // its attributes
   std::string name;   // and this name in it; empty: none

@@ -80,7 +80,7 @@ Client::Client(Env& env, VfsOptions options)
                files_, flusher_, leases_, tasks_),
       bulkRelease_(env_.clock, directoryLeases_, files_, flusher_, recalls_, tasks_),
       reader_(env_, session_, storage_, cache_, metadata_, files_.recentWrites(), tasks_,
-              options_.readOnly ? nullptr : &leases_),
+              options_.readOnly ? nullptr : &leases_, options_.readAheadPieceBytes),
       seeker_(session_, storage_, metadata_, flusher_),
       attributes_(session_, kernel_, cache_, directoryLeases_, metadata_, accesses_, files_,
                   leases_, options_.readOnly),
@@ -121,11 +121,11 @@ Client::Client(Env& env, VfsOptions options)
       recovery_(session_, kernel_, files_, locks_, sqlite_, leases_, replay_, copies_, tasks_,
                 options_.recoversWork),
       quotas_(metadata_, credits_, soft_, options_.readOnly),
-      pastTree_(metadata_),
+      pastTree_(metadata_, cache_),
       snaps_(attributes_, setter_, refs_, lookups_, namespace_, directories_, pastTree_,
              options_.snapName),
       router_(attributes_, xattrs_, refs_, lookups_, pastTree_, snaps_, soft_),
-      history_(metadata_, reader_, refs_, writes_, pastTree_, snaps_, router_, soft_),
+      history_(metadata_, reader_.readAhead(), refs_, writes_, pastTree_, snaps_, router_, soft_),
       snapshots_(env_, metadata_, pastTree_, soft_, options_.readOnly),
       openRights_(session_, router_),
       housekeeper_(env_, oplog_, files_, locks_, flusher_, recalls_, refs_, tasks_,
@@ -469,17 +469,24 @@ kj::Promise<Outcome<Vfs::Opened>> Client::openPermitted(InodeId ino, int flags, 
     KJ_IF_MAYBE(kernel, kernel_.caches()) {
       direct = direct || (pastTree_.timeoutMs(ino) == 0 && kernel->mapsDirectFiles());
     }
-    if (caller.uid == 0 && !session_.restrictions().any())
-      return Outcome<Opened>(Opened{ino.value, false, direct});
-    return soft_(pastTree_.mayOpen(ino, kj::mv(caller))).then([ino, direct](Errno err) {
-      return err == Errno::OK ? Outcome<Opened>(Opened{ino.value, false, direct}) : err;
+    Opened opened{ino.value, pastTree_.isInSnapshot(ino), direct};
+    bool mayOpenAll = caller.uid == 0 && !session_.restrictions().any();
+    // The kernel's pages must not outlive their snapshot.
+    if (mayOpenAll && (!opened.keepCache || pastTree_.isCached(ino)))
+      return Outcome<Opened>(opened);
+    return soft_(pastTree_.mayOpen(ino, kj::mv(caller))).then([opened](Errno err) {
+      return err == Errno::OK ? Outcome<Opened>(opened) : err;
     });
   }
   return soft_(openFiles_.open(ino, flags, kj::mv(caller)));
 }
 
 kj::Promise<Errno> Client::release(FileHandle handle) {
-  if (isPast(handle)) return Errno::OK;
+  if (isPast(handle)) {
+    reader_.readAhead().release(InodeId(handle));
+    return Errno::OK;
+  }
+  reads_.closing(handle);
   return session_.lockout().guard(openFiles_.release(handle), []() { return Errno::OK; });
 }
 
@@ -496,7 +503,7 @@ kj::Promise<Errno> Client::fsync(InodeId ino, bool dataOnly, FileHandle handle) 
 
 kj::Promise<Outcome<kj::Array<kj::byte>>> Client::read(FileHandle handle, uint64_t offset,
                                                        uint32_t bytes, ReadHow how) {
-  if (isPast(handle)) return soft_(history_.read(InodeId(handle), offset, bytes));
+  if (isPast(handle)) return soft_(history_.read(InodeId(handle), offset, bytes, how));
   return soft_(reads_.read(handle, offset, bytes, how));
 }
 

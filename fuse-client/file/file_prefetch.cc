@@ -42,7 +42,7 @@ Task<kj::Maybe<kj::Array<kj::byte>>> FilePrefetch::wait(kj::Own<Piece> piece, ui
   KJ_IF_MAYBE(file, now) {
     if (file->since == piece->file.since) {
       if (piece->data.size() > 0)
-        co_return kj::heapArray<kj::byte>(piece->data.slice(from, from + bytes));
+        co_return piece->data.slice(from, from + bytes).attach(kj::addRef(*piece));
     }
   }
   co_return nullptr;

@@ -3,8 +3,6 @@
 #include "fuse-client/file/read_retries.h"
 #include "fuse-client/file/rows.h"
 
-#include <string.h>
-
 namespace dfs {
 namespace {
 
@@ -18,7 +16,7 @@ constexpr uint64_t kGroupRows = MetadataCache::kRowsPerGroup;
 
 Reader::Reader(Env& env, Session& session, StorageClient& storage, MetadataCache& cache,
                MetadataClient& metadata, RecentWrites& recentWrites, kj::TaskSet& tasks,
-               FileLeases* leases)
+               FileLeases* leases, uint32_t readAheadPieceBytes)
     : env_(env),
       session_(session),
       storage_(storage),
@@ -26,10 +24,11 @@ Reader::Reader(Env& env, Session& session, StorageClient& storage, MetadataCache
       metadata_(metadata),
       recentWrites_(recentWrites),
       tasks_(tasks),
-      leases_(leases) {}
+      leases_(leases),
+      readAhead_(env.clock, storage, recentWrites, readAheadPieceBytes) {}
 
 Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t offset, uint32_t bytes,
-                                                ReadHow how) {
+                                                ReadHow how, bool readsAhead) {
   using Kind = PendingIo::Kind;
   PendingIo::Request request(file->io(), offset, bytes,
                              how.cached ? Kind::CACHED_READ : Kind::READ);
@@ -67,6 +66,7 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
     uint64_t view = 0, size = 0;
     DataVersion version;
     kj::Own<LeaseUse> use;
+    kj::Own<RowsAnswer> rows;
     // What is written here is not at the name server before the recall is done.
     while (file->held() && file->lease().leaving()) co_await file->lease().next();
     if (file->held() && !file->lease().leaving()) {
@@ -90,7 +90,8 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
         continue;
       }
       uint64_t unit = file->blockBytes();
-      auto rows = co_await rowsOf(*file, offset / unit, (offset + bytes - 1) / unit + 1);
+      auto extra = readsAhead ? readAhead_.windowBytesMax() / unit + 1 : 0;
+      rows = co_await rowsOf(*file, offset / unit, (offset + bytes - 1) / unit + 1, extra);
       if (rows->err != Errno::OK) co_return rows->err;
       slices = rows->map.slices(offset, bytes);
       size = rows->map.size();
@@ -118,8 +119,12 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
       KJ_LOG(ERROR, "a block of a file is missing", file->ino(), offset);
       co_return Errno::IO;
     }
-    auto data =
-        co_await (held ? readSlices(slices, view) : readUnheld(file->ino(), offset, slices, view));
+    ReadAhead::Version contents{version, era, restarts, file->changes(), file->losses()};
+    auto stream = readsAhead && !file->isChanging() ? file->ino() : InodeId();
+    ReadAhead::Request wanted{stream, offset, bytes, view, contents};
+    kj::Promise<ReadResult> reading =
+        held ? readAhead_.read(wanted, file->map()) : readUnheld(file->ino(), wanted, kj::mv(rows));
+    auto data = co_await kj::mv(reading);
     if (use.get() != nullptr && use->good()) co_await session_.whenValid();
     bool stale = restarts != file->io().restarts() || request.isOverwritten() ||
                  !pages.mayAnswer(size) || era != session_.era() ||
@@ -139,74 +144,25 @@ Task<Outcome<kj::Array<kj::byte>>> Reader::read(kj::Own<File> file, uint64_t off
   }
 }
 
-Task<Outcome<kj::Array<kj::byte>>> Reader::readUnheld(InodeId ino, uint64_t offset,
-                                                      std::vector<ReadSlice> slices,
-                                                      uint64_t viewMin) {
-  if (slices.size() == 1 && slices[0].stored == slices[0].bytes) {
-    auto early = co_await prefetch_.read(ino, offset, slices[0].bytes);
-    KJ_IF_MAYBE(data, early) co_return kj::mv(*data);
-  }
-  co_return co_await readSlices(kj::mv(slices), viewMin);
+Task<ReadResult> Reader::readUnheld(InodeId ino, ReadAhead::Request request,
+                                    kj::Own<RowsAnswer> rows) {
+  auto slices = rows->map.slices(request.offset, request.bytes);
+  kj::Promise<kj::Maybe<kj::Array<kj::byte>>> prefetched = kj::Maybe<kj::Array<kj::byte>>();
+  if (slices.size() == 1 && slices[0].stored == slices[0].bytes)
+    prefetched = prefetch_.read(ino, request.offset, slices[0].bytes);
+  auto early = co_await kj::mv(prefetched);  // in any case, or sequential reads would be reordered
+  KJ_IF_MAYBE(data, early) co_return kj::mv(*data);
+  co_return co_await readAhead_.read(request, rows->map);
 }
 
-Task<Outcome<kj::Array<kj::byte>>> Reader::readSlices(std::vector<ReadSlice> slices,
-                                                      uint64_t viewMin) {
-  if (slices.size() == 1 && slices[0].stored == slices[0].bytes) {
-    // The usual one: what came is the answer.
-    auto& only = slices[0];
-    auto data = co_await storage_.read(only.block, only.from, only.stored, viewMin);
-    if (data.ok() && data->size() != only.stored) co_return Errno::NO_BLOCK;
-    co_return kj::mv(data);
-  }
-  size_t total = 0;
-  for (auto& slice : slices) total += slice.bytes;
-  auto into = kj::heapArray<kj::byte>(total);
-  memset(into.begin(), 0, into.size());
-  struct Piece {
-    kj::ArrayPtr<kj::byte> to;
-    Errno err = Errno::OK;
-  };
-  std::vector<Piece> pieces;
-  std::vector<kj::Promise<void>> reads;
-  pieces.reserve(slices.size());
-  size_t at = 0;
-  for (auto& slice : slices) {
-    auto to = into.slice(at, at + slice.stored);
-    at += slice.bytes;
-    if (slice.stored == 0) continue;
-    pieces.push_back({to, Errno::OK});
-    auto& piece = pieces.back();
-    reads.push_back(storage_.read(slice.block, slice.from, slice.stored, viewMin)
-                        .then([&piece](Outcome<kj::Array<kj::byte>>&& data) {
-                          if (!data.ok()) {
-                            piece.err = data.err();
-                          } else if (data->size() != piece.to.size()) {
-                            // The row promises more than the block holds: never zeros for that.
-                            piece.err = Errno::NO_BLOCK;
-                          } else {
-                            memcpy(piece.to.begin(), data->begin(), data->size());
-                          }
-                        }));
-  }
-  auto list = kj::heapArrayBuilder<kj::Promise<void>>(reads.size());
-  for (auto& one : reads) list.add(kj::mv(one));
-  co_await kj::joinPromises(list.finish());
-  for (auto& piece : pieces) {
-    if (piece.err != Errno::OK && piece.err != Errno::NO_BLOCK) co_return piece.err;
-  }
-  for (auto& piece : pieces) {
-    if (piece.err != Errno::OK) co_return piece.err;
-  }
-  co_return kj::mv(into);
-}
-
-kj::Promise<kj::Own<Reader::RowsAnswer>> Reader::rowsOf(File& file, uint64_t first, uint64_t end) {
+kj::Promise<kj::Own<Reader::RowsAnswer>> Reader::rowsOf(File& file, uint64_t first, uint64_t end,
+                                                        uint64_t extra) {
   auto group = first / kGroupRows;
   kj::Own<RowsBatch> alone;
   bool isGroup = (end - 1) / kGroupRows == group;
   if (isGroup) {
     KJ_IF_MAYBE(known, cache_.rows(file.ino(), group))
-      return rowsIn(*known, file.blockBytes(), first, end);
+      return rowsIn(*known, file.blockBytes(), first, end + extra);
   }
   // Reads that arrive before the call is sent share it.
   auto& batch = isGroup ? batches_[{file.ino(), group}] : alone;

@@ -7,6 +7,7 @@
 #include "common/base/env.h"
 #include "fuse-client/file/file_leases.h"
 #include "fuse-client/file/file_prefetch.h"
+#include "fuse-client/file/read_ahead.h"
 #include "fuse-client/file/recent_writes.h"
 #include "fuse-client/meta/metadata_cache.h"
 #include "fuse-client/meta/metadata_client.h"
@@ -19,14 +20,14 @@ class Reader {
  public:
   Reader(Env& env, Session& session, StorageClient& storage, MetadataCache& cache,
          MetadataClient& metadata, RecentWrites& recentWrites, kj::TaskSet& tasks,
-         FileLeases* leases = nullptr);  // null: this client takes none
+         FileLeases* leases = nullptr,  // null: this client takes none
+         uint32_t readAheadPieceBytes = kReadBytesMax);
   KJ_DISALLOW_COPY(Reader);
 
   Task<Outcome<kj::Array<kj::byte>>> read(kj::Own<File> file, uint64_t offset, uint32_t bytes,
-                                          ReadHow how = {});
+                                          ReadHow how = {}, bool readsAhead = false);
   // As Vfs::read.
-  Task<Outcome<kj::Array<kj::byte>>> readSlices(std::vector<ReadSlice> slices, uint64_t viewMin);
-  // NO_BLOCK: a block is missing or shorter than its row.
+  ReadAhead& readAhead() { return readAhead_; }
 
  private:
   using Which = PendingIo::Which;
@@ -46,9 +47,9 @@ class Reader {
     std::vector<kj::Own<kj::PromiseFulfiller<kj::Own<RowsAnswer>>>> waiters;
   };
 
-  Task<Outcome<kj::Array<kj::byte>>> readUnheld(InodeId ino, uint64_t offset,
-                                                std::vector<ReadSlice> slices, uint64_t viewMin);
-  kj::Promise<kj::Own<RowsAnswer>> rowsOf(File& file, uint64_t first, uint64_t end);
+  Task<ReadResult> readUnheld(InodeId ino, ReadAhead::Request request, kj::Own<RowsAnswer> rows);
+  kj::Promise<kj::Own<RowsAnswer>> rowsOf(File& file, uint64_t first, uint64_t end, uint64_t extra);
+  // With up to `extra` further rows, if they cost no RPC.
   Task<void> sendRows(kj::Own<File> file, kj::Own<RowsBatch> batch);
   static kj::Own<RowsAnswer> rowsIn(schema::Session::RowsResults::Reader answer,
                                     uint32_t blockBytes, uint64_t first, uint64_t end);
@@ -63,6 +64,7 @@ class Reader {
   FileLeases* const leases_;
 
   FilePrefetch prefetch_{cache_, storage_};
+  ReadAhead readAhead_;
   // By file and group; not sent yet.
   std::map<std::pair<InodeId, uint64_t>, kj::Own<RowsBatch>> batches_;
 };

@@ -25,7 +25,12 @@ void RecentWrites::add(File& file, uint64_t sizeBefore, uint64_t offset,
   copy.changes = file.changes();
   copy.losses = file.losses();
   bytes_ += copy.cost();
-  while (bytes_ > bytesMax_) forget(copies_.front().ino);
+  leaveRoom(otherBytes_);
+}
+
+void RecentWrites::leaveRoom(uint64_t bytes) {
+  otherBytes_ = bytes;
+  while (bytes_ + otherBytes_ > bytesMax_) forget(copies_.front().ino);
 }
 
 kj::Maybe<kj::Array<kj::byte>> RecentWrites::read(File& file, uint64_t offset, uint32_t bytes) {

@@ -28,6 +28,10 @@ class RecentWrites {
   // Null: ask the stores. A read up to the end drops the copy: the kernel has it then. REQUIRES: the session's lease is valid.
   void forget(InodeId ino);
 
+  uint64_t bytesMax() const { return bytesMax_; }
+  void leaveRoom(
+      uint64_t bytes);  // so much of the budget, at most all, is in other use from now on
+
  private:
   struct Copy {
     InodeId ino;
@@ -40,6 +44,7 @@ class RecentWrites {
 
   const uint64_t bytesMax_;
   uint64_t bytes_ = 0;
+  uint64_t otherBytes_ = 0;
   std::list<Copy> copies_;  // the oldest first
   std::unordered_map<uint64_t, std::list<Copy>::iterator> byInode_;
 };

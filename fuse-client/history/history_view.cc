@@ -4,11 +4,11 @@
 
 namespace dfs {
 
-HistoryView::HistoryView(MetadataClient& metadata, Reader& reader, InodeRefs& refs,
+HistoryView::HistoryView(MetadataClient& metadata, ReadAhead& readAhead, InodeRefs& refs,
                          WriteCalls& writes, PastTree& tree, StoredSnaps& snaps,
                          InodeRouter& router, SoftTimeout soft)
     : metadata_(metadata),
-      reader_(reader),
+      readAhead_(readAhead),
       refs_(refs),
       writes_(writes),
       tree_(tree),
@@ -48,20 +48,49 @@ kj::Promise<Outcome<Attr>> HistoryView::directoryAt(InodeId directory, std::stri
   return soft_(tree_.directoryAt(directory, kj::mv(time), directory));
 }
 
-Task<Outcome<kj::Array<kj::byte>>> HistoryView::read(InodeId ino, uint64_t offset, uint32_t bytes) {
+Task<Outcome<kj::Own<HistoryView::ReadRows>>> HistoryView::rowsToRead(InodeId ino, uint64_t offset,
+                                                                      uint64_t bytes) {
+  constexpr size_t kFilesKept = 256;
+  constexpr uint64_t kBytesMapped = uint64_t{64} * kBlockBytes;
+  bool isCached = tree_.isCached(ino);
+  if (auto found = snapshotRows_.find(ino); isCached && found != snapshotRows_.end()) {
+    auto& known = *found->second;
+    auto end = kj::min(offset + bytes, known.rows.map.size());
+    if (known.generation == tree_.generation() && known.from <= offset && end <= known.rows.end)
+      co_return kj::addRef(known);
+  }
+  auto fetched = kj::refcounted<ReadRows>();
+  fetched->from = offset;
+  fetched->generation = tree_.generation();
+  if (isCached) bytes += kBytesMapped;
+  auto rows = co_await tree_.rows(ino, offset, bytes);
+  if (!rows.ok()) co_return rows.err();
+  fetched->rows = kj::mv(*rows);
+  if (snapshotRows_.size() >= kFilesKept) snapshotRows_.clear();
+  if (isCached) snapshotRows_[ino] = kj::addRef(*fetched);
+  co_return kj::mv(fetched);
+}
+
+Task<Outcome<kj::Array<kj::byte>>> HistoryView::read(InodeId ino, uint64_t offset, uint32_t bytes,
+                                                     ReadHow how) {
   constexpr int kTries =
       3;  // a block may have been replaced or have expired since its row was told (C9)
   bytes = kj::min(bytes, kReadBytesMax);
+  auto stream = how.cached && tree_.isInSnapshot(ino) ? ino : InodeId();
+  auto reach = bytes + (stream ? readAhead_.windowBytesMax() : 0);
   for (int i = 0; i < kTries; ++i) {
-    auto rows = co_await tree_.rows(ino, offset, bytes);
-    if (!rows.ok()) co_return rows.err();
-    auto data = co_await reader_.readSlices(rows->map.slices(offset, bytes), rows->view);
-    if (data.ok() && (!rows->kept || rows->snapshot != 0)) {
+    auto found = co_await rowsToRead(ino, offset, reach);
+    if (!found.ok()) co_return found.err();
+    auto& rows = (*found)->rows;
+    ReadAhead::Request request{stream, offset, bytes, rows.view, {.era = (*found)->generation}};
+    auto data = co_await readAhead_.read(request, rows.map);
+    if (data.ok() && (!rows.kept || rows.snapshot != 0)) {
       // Meanwhile the file may have been moved away and written (P6), or lost its snapshot.
       auto still = co_await tree_.getattr(ino);
       if (!still.ok()) co_return still.err();
     }
     if (data.err() != Errno::NO_BLOCK) co_return kj::mv(data);
+    snapshotRows_.erase(ino);
   }
   co_return Errno::IO;
 }

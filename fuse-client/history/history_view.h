@@ -11,12 +11,13 @@ namespace dfs {
 
 class HistoryView final : public Past {
  public:
-  HistoryView(MetadataClient& metadata, Reader& reader, InodeRefs& refs, WriteCalls& writes,
+  HistoryView(MetadataClient& metadata, ReadAhead& readAhead, InodeRefs& refs, WriteCalls& writes,
               PastTree& tree, StoredSnaps& snaps, InodeRouter& router, SoftTimeout soft);
   KJ_DISALLOW_COPY(HistoryView);
 
   // As the Vfs's, for inodes of the PastTree. They do not time out.
-  Task<Outcome<kj::Array<kj::byte>>> read(InodeId ino, uint64_t offset, uint32_t bytes);
+  Task<Outcome<kj::Array<kj::byte>>> read(InodeId ino, uint64_t offset, uint32_t bytes,
+                                          ReadHow how = {});
   Task<Outcome<uint64_t>> copyRange(InodeId from, uint64_t fromOffset, FileHandle to,
                                     uint64_t toOffset, uint64_t bytes,
                                     kj::Maybe<Caller> unprivileged);
@@ -36,18 +37,26 @@ class HistoryView final : public Past {
   }
 
  private:
+  struct ReadRows : public kj::Refcounted {
+    PastTree::Rows rows;
+    uint64_t from = 0;        // bytes
+    uint64_t generation = 0;  // of PastTree, when they were requested
+  };
+
+  Task<Outcome<kj::Own<ReadRows>>> rowsToRead(InodeId ino, uint64_t offset, uint64_t bytes);
   PastScope confined(PastScope scope);
   Task<Outcome<bool>> hasLostBlocks(InodeId ino);
   Task<Outcome<Purged>> purgeAll(PastScope scope);
 
   MetadataClient& metadata_;
-  Reader& reader_;
+  ReadAhead& readAhead_;
   InodeRefs& refs_;
   WriteCalls& writes_;
   PastTree& tree_;
   StoredSnaps& snaps_;
   const SoftTimeout soft_;
   SnapView userView_;
+  std::map<InodeId, kj::Own<ReadRows>> snapshotRows_;  // of files that were read lately; bounded
 };
 
 }  // namespace dfs

@@ -57,7 +57,8 @@ uint64_t PastTree::nameTimeoutMs(InodeId directory) const {
 bool PastTree::isGuarded(InodeId ino) const {
   // A snapshot has the old modes of all directories below the one where it is entered.
   auto node = has(ino) ? nodeOf(ino) : std::nullopt;
-  if (!node || !node->isDirectory || node->place.at == kNoTime) return false;
+  if (!node || node->attr.kind != schema::Kind::DIRECTORY || node->place.at == kNoTime)
+    return false;
   return node->place.snapshot == 0 || node->place.name.empty();
 }
 
@@ -82,9 +83,8 @@ InodeId PastTree::numberOf(const Place& place) const {
 Attr PastTree::count(const Place& place, schema::Attr::Reader told) {
   auto ino = numberOf(place);
   auto& node = nodes_[ino];
-  node = {place, InodeId(told.getIno()), told.getBlockBytes(), node.lookups + 1,
-          told.getKind() == schema::Kind::DIRECTORY};
-  return shownAs(ino, told, place.snapshot);
+  node = {place, InodeId(told.getIno()), shownAs(ino, told, place.snapshot), node.lookups + 1};
+  return node.attr;
 }
 
 void PastTree::forget(InodeId ino, uint64_t lookups) {
@@ -94,7 +94,28 @@ void PastTree::forget(InodeId ino, uint64_t lookups) {
   if (found->second.lookups == 0) nodes_.erase(found);
 }
 
+std::optional<Attr> PastTree::cachedAttr(InodeId ino) const {
+  if (isCached(ino)) return nodes_.at(ino).attr;
+  if (!isPlaceholder(ino)) return std::nullopt;
+  KJ_IF_MAYBE(attr, known_.snapAttributes(origin(ino))) return shownAs(ino, *attr, 0);
+  return std::nullopt;
+}
+
+bool PastTree::lacksXattrs(InodeId ino) const {
+  auto attr = cachedAttr(ino);
+  return attr && !attr->xattrs;
+}
+
 Task<PastTree::Answer> PastTree::ask(Place place, Wanted wanted) {
+  auto askedIn = known_.generation();
+  auto directory = place.directory;
+  auto answer = co_await send(kj::mv(place), wanted);
+  if (answer.ok() && answer->getSnapshot() != 0 && answer->getIsKept())
+    known_.add(askedIn, answer->getSnapshot(), directory);
+  co_return kj::mv(answer);
+}
+
+Task<PastTree::Answer> PastTree::send(Place place, Wanted wanted) {
   return askChecked<schema::Session::LookupAtResults>(
       metadata_, [place = kj::mv(place), wanted](schema::Session::Client& session) {
         auto request = session.lookupAtRequest();
@@ -121,6 +142,12 @@ Task<PastTree::Answer> PastTree::askOf(InodeId ino, Wanted wanted) {
 }
 
 Task<Outcome<Attr>> PastTree::enter(Place place) {
+  if (place.at == kNoTime && place.name.empty()) {
+    KJ_IF_MAYBE(attr, known_.snapAttributes(place.directory)) co_return count(place, *attr);
+  } else if (auto ino = numberOf(place); isCached(ino)) {
+    countAgain(ino);
+    co_return nodes_.at(ino).attr;
+  }
   auto answer = co_await ask(place, {});
   if (!answer.ok()) co_return answer.err() == Errno::NOT_SUP ? Errno::NO_ENT : answer.err();
   if (place.snapshot != 0 && answer->getSnapshot() == 0) co_return Errno::NO_ENT;  // an old server
@@ -185,6 +212,7 @@ Task<Outcome<Attr>> PastTree::lookup(InodeId parent, std::string name) {
 }
 
 Task<Outcome<Attr>> PastTree::getattr(InodeId ino) {
+  if (auto attr = cachedAttr(ino)) co_return *attr;
   auto answer = co_await askOf(ino, {});
   if (!answer.ok()) co_return answer.err();
   co_return shownAs(ino, answer->getAttr(), answer->getSnapshot());
@@ -199,7 +227,7 @@ Task<Outcome<std::string>> PastTree::readlink(InodeId ino) {
 
 Task<Outcome<kj::Array<kj::byte>>> PastTree::getxattr(InodeId ino, std::string name) {
   // A placeholder has the rights of its directory, and nothing else of it.
-  if (isPlaceholder(ino) && name != kAccessAclName) co_return Errno::NO_DATA;
+  if ((isPlaceholder(ino) && name != kAccessAclName) || lacksXattrs(ino)) co_return Errno::NO_DATA;
   auto answer = co_await askOf(ino, {0, 0, true});
   if (!answer.ok()) co_return answer.err();
   for (auto one : answer->getXattrs()) {
@@ -209,7 +237,7 @@ Task<Outcome<kj::Array<kj::byte>>> PastTree::getxattr(InodeId ino, std::string n
 }
 
 Task<Outcome<std::vector<std::string>>> PastTree::listxattr(InodeId ino, bool trusted) {
-  if (isPlaceholder(ino)) co_return std::vector<std::string>();
+  if (isPlaceholder(ino) || lacksXattrs(ino)) co_return std::vector<std::string>();
   auto answer = co_await askOf(ino, {0, 0, true});
   if (!answer.ok()) co_return answer.err();
   std::vector<std::string> all;
@@ -279,7 +307,7 @@ Task<Errno> PastTree::listSnapshots(InodeId snap, Node node, uint64_t cookie, ui
 }
 
 Task<Outcome<PastTree::Rows>> PastTree::rows(InodeId ino, uint64_t offset, uint64_t bytes) {
-  uint64_t blockBytes = nodeOf(ino).value_or(Node()).blockBytes;
+  uint64_t blockBytes = nodeOf(ino).value_or(Node()).attr.blockBytes;
   if (blockBytes == 0) co_return Errno::INVAL;
   auto first = offset / blockBytes;
   auto wanted = static_cast<uint32_t>(std::min<uint64_t>(bytes / blockBytes + 2, UINT32_MAX));

@@ -1,8 +1,9 @@
 #pragma once
 // The directories `.snap`, and the trees of the past in them, as inodes.
 //
-// Such an inode is a name in a directory at a time, or in a snapshot. Every call asks the name server what that stood for: it may expire, be closed by
-// today's rights, or be a file that is still written in place. So nothing is cached here, and in the kernel only what is in a snapshot.
+// Such an inode is a name in a directory at a time, or in a snapshot. For a time, every call asks the name server what that stood for: it may
+// expire, be closed by today's rights, or be a file that is still written in place. Attributes in a snapshot are cached while it is known to
+// exist (F14). A snapshot's name and a user's rights are always asked for.
 //
 // Thread: the loop's. Owner: Client. Calls are as the Vfs's of the same name; STALE: it has expired, or was forgotten.
 // Invariants:
@@ -13,6 +14,7 @@
 //      diff(1) would take two times of it for equal. In each snapshot a file has a number of its own.
 
 #include "fuse-client/file/block_map.h"
+#include "fuse-client/history/known_snapshots.h"
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/vfs/past.h"
 #include "fuse-client/vfs/snapshots.h"
@@ -23,7 +25,7 @@ namespace dfs {
 
 class PastTree {
  public:
-  explicit PastTree(MetadataClient& metadata) : metadata_(metadata) {}
+  PastTree(MetadataClient& metadata, MetadataCache& cache) : metadata_(metadata), known_(cache) {}
   KJ_DISALLOW_COPY(PastTree);
 
   static constexpr bool has(InodeId ino) { return leapOf(ino.value, kInodeBits) > kLeapsMax; }
@@ -53,6 +55,11 @@ class PastTree {
 
   std::pair<uint64_t, InodeId> snapshotOf(InodeId ino) const;
   // The id of the snapshot that it is in, or 0, and its directory as the name server knows that.
+  bool isInSnapshot(InodeId ino) const { return snapshotOf(ino).first != 0; }
+  bool isCached(InodeId ino) const { return known_.exists(snapshotOf(ino).first); }
+  uint64_t generation() const {
+    return known_.generation();
+  }  // as MetadataCache::snapshotGeneration()
 
   Task<Outcome<Attr>> getattr(InodeId ino);
   Task<Outcome<std::string>> readlink(InodeId ino);
@@ -87,9 +94,8 @@ class PastTree {
   struct Node {
     Place place;
     InodeId origin;
-    uint32_t blockBytes = 0;
+    Attr attr;  // as last shown
     uint64_t lookups = 0;
-    bool isDirectory = false;
   };
   struct Wanted {
     uint64_t firstRow;
@@ -101,7 +107,10 @@ class PastTree {
   static constexpr uint64_t kNoTime = INT64_MAX;
   static constexpr uint64_t kByLabel = UINT64_MAX;
 
+  Task<Answer> send(Place place, Wanted wanted);
   Task<Answer> ask(Place place, Wanted wanted);
+  bool lacksXattrs(InodeId ino) const;  // false also if that is not known
+  std::optional<Attr> cachedAttr(InodeId ino) const;
   Task<Answer> askOf(InodeId ino, Wanted wanted);
   Task<Outcome<Attr>> enter(Place place);
   Task<Errno> listSnapshots(InodeId snap, Node node, uint64_t cookie, uint32_t entriesMax,
@@ -112,6 +121,7 @@ class PastTree {
   std::optional<Node> nodeOf(InodeId ino) const;
 
   MetadataClient& metadata_;
+  KnownSnapshots known_;
   std::map<InodeId, Node> nodes_;
 };
 

@@ -420,6 +420,7 @@ void MetadataCache::forgetNames(uint64_t ino) {
 }
 
 void MetadataCache::invalidateAll() {
+  ++snapshotGeneration_;
   inodes_.clear();
   directories_.clear();
   names_ = rowGroups_ = 0;
@@ -430,6 +431,7 @@ void MetadataCache::invalidate(schema::Callback::DropParams::Reader what) {
   dropped_ = what.getCount();
   heard_ = kj::max(heard_, dropped_);
   for (auto ino : what.getInos()) {
+    if (ino == kAllSnapshots.value) ++snapshotGeneration_;
     forgetInode(ino);
     forgetNames(ino);
     kernel_.fileTimeouts().end(InodeId(ino));

@@ -95,6 +95,8 @@ class MetadataCache {
   bool isAttributes(InodeId ino, const Time& ctime);
   // Those of the last change: the kernel may go by them.
   uint64_t rightEndsMs() const { return untilMs_; }
+  uint64_t snapshotGeneration() { return valid() ? snapshotGeneration_ : 0; }
+  // Changes when kAllSnapshots is invalidated. 0: nothing may be served now.
 
   void insert(InodeId parent, const std::string& name, schema::Session::LookupResults::Reader answer);
   void insert(schema::Session::GetattrResults::Reader answer);
@@ -181,6 +183,7 @@ class MetadataCache {
   uint64_t uses_ = 0;
   size_t rowGroups_ = 0;  // of all inodes, without their first
   uint64_t untilMs_ = 0;
+  uint64_t snapshotGeneration_ = 1;
   uint64_t heard_ = 0;    // Keep.count of the last change that this mount knows of
   uint64_t dropped_ = 0;  // of the last drop
   size_t names_ = 0;      // of all directories and listings, and the directories

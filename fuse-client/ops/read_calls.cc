@@ -33,7 +33,9 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> ReadCalls::read(FileHandle handle, uin
   bytes = kj::min(bytes, kReadBytesMax);
   if (offset >= kFileBytesMax || bytes == 0) return Result(kj::Array<kj::byte>());
   auto losses = open->file.losses();
-  kj::Promise<Result> work = reader_.read(kj::addRef(open->file), offset, bytes, how);
+  // Programs that use O_DIRECT, and the users of this library, do their own read-ahead.
+  bool readsAhead = (how.cached || open->direct) && (open->flags & O_DIRECT) == 0;
+  kj::Promise<Result> work = reader_.read(kj::addRef(open->file), offset, bytes, how, readsAhead);
   return work.then([this, old = open->outlivedSession, lockEra = open->lockEra, losses,
                     file = kj::addRef(open->file)](Result&& result) mutable -> Result {
     if (lockEra != 0 && lockEra != session_.era()) return Errno::IO;  // not under the lock any more
@@ -50,6 +52,12 @@ kj::Promise<Outcome<kj::Maybe<uint64_t>>> ReadCalls::seek(FileHandle handle, uin
   auto open = openFiles_.resolve(handle);
   if (!open.ok()) return Outcome<kj::Maybe<uint64_t>>(open.err());
   return seeker_.seek(kj::addRef(open->file), offset, data);
+}
+
+void ReadCalls::closing(FileHandle handle) {
+  auto* open = files_.findHandle(handle);
+  if (open != nullptr && open->file->openCount() == 1)
+    reader_.readAhead().release(open->file->ino());
 }
 
 bool ReadCalls::leaveCopyToKernel(FileHandle from, uint64_t bytes) {

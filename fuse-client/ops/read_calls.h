@@ -23,6 +23,7 @@ class ReadCalls {
                                                  ReadHow how = {});
   kj::Promise<Outcome<kj::Maybe<uint64_t>>> seek(FileHandle handle, uint64_t offset, bool data);
   bool leaveCopyToKernel(FileHandle from, uint64_t bytes);
+  void closing(FileHandle handle);  // before its release
 
  private:
   Session& session_;

@@ -137,7 +137,9 @@ Task<Outcome<kj::Array<kj::byte>>> StorageClient::readFrom(NodeId node, Reading 
   if (data.size() > what.bytes) co_return Errno::CORRUPT;
   if (data.size() > 0 && !sumsMatch(what.offset, data, answer.getSums())) co_return Errno::CORRUPT;
   counts_.bytesRead += data.size();
-  co_return kj::heapArray<kj::byte>(data);
+  // Keeping the message delays its Finish, which costs a small read more than the copy.
+  if (data.size() <= kSmallBytes) co_return kj::heapArray<kj::byte>(data);
+  co_return kj::arrayPtr(const_cast<kj::byte*>(data.begin()), data.size()).attach(kj::mv(answer));
 }
 
 Task<Outcome<kj::Array<kj::byte>>> StorageClient::readLoop(Reading what, uint64_t viewMin) {

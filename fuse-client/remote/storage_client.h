@@ -60,7 +60,7 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
   kj::Promise<Outcome<kj::Array<kj::byte>>> read(BlockId block, uint32_t offset, uint32_t bytes,
                                                  uint64_t viewMin);
   // Shorter than asked for: never written beyond. NO_BLOCK: no serving member has it (C9). IO: every
-  // copy is bad, or the session ended.
+  // copy is bad, or the session ended. The result may own an RPC message: free it on the loop's thread.
 
   struct SmallBlock {
     BlockId block;

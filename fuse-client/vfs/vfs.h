@@ -216,7 +216,7 @@ struct VfsOptions {
   bool directIo = false;                                // every file is opened past the page cache
   schema::Names names = schema::Names::AS_THE_CLUSTER;  // when what changes of them is on the disk
   uint64_t memoryBytes =
-      kMountMemory;  // half for names and attributes, an eighth each for files and recent writes; a quarter for unsynced writes
+      kMountMemory;  // half for names and attributes, an eighth each for files and for contents; a quarter for unsynced writes
   std::atomic<uint64_t>* sessionAt = nullptr;  // as of SessionOptions
   bool recoversWork = false;
   // What an ended session had not committed is repeated by the next (S8). Not for clients that sync before they report success.
@@ -226,6 +226,7 @@ struct VfsOptions {
   InodeId top = {};        // Vfs::top() of the mount whose paths it is given; 0: any will do
   KernelWaits kernelWaits = {};
   std::string zone = {};  // whose replicas it prefers to read (H11)
+  uint32_t readAheadPieceBytes = kReadBytesMax;  // scales all of M10
 };
 
 using FileHandle = uint64_t;  // an open file; never 0
@@ -321,6 +322,7 @@ class Vfs {
   virtual kj::Promise<Outcome<kj::Array<kj::byte>>> read(FileHandle handle, uint64_t offset,
                                                          uint32_t bytes, ReadHow how = {}) = 0;
   // At most kReadBytesMax; shorter only at the end of the file. INTR, if cached: the kernel would show its padding (V7).
+  // The result may share memory with the client: do not change it, and free it on the loop's thread.
   virtual kj::Promise<Outcome<uint32_t>> write(FileHandle handle, uint64_t offset,
                                                kj::Array<kj::byte> data, WriteHow how,
                                                kj::Maybe<Caller> unprivileged) = 0;

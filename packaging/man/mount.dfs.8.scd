@@ -63,7 +63,8 @@ lets a machine's first mount succeed while one is down.
 *mem=*_SIZE_
 	Memory limit for the caches of *dfs-mount*, with a margin for requests in progress (256M). Half is for the metadata cache, which
 	evicts what was used least recently. An eighth is for the state of files with a lease: above that, those that have been idle for a second
-	give it back. An eighth holds small files that were just written. The last quarter holds unsynced writes; the mount syncs early to stay
+	give it back. An eighth holds read-ahead and small files that were just written.
+	The last quarter holds unsynced writes; the mount syncs early to stay
 	within it. Each inode that the kernel caches takes about 250 bytes beside that.
 
 *allow_other*

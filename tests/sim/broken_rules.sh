@@ -14,6 +14,7 @@ rules() {
   cat <<'R'
 M1-told-before-it-changes	nameserver/session/leases/watches.cc	change->forgotten_ = kj::joinPromises(drops.finish());|tasks_.add(kj::joinPromises(drops.finish()));
 M2-three-seconds	fuse-client/meta/metadata_cache.h	return clock_.bootMs() < untilMs_;|return untilMs_ != 0;
+M10-read-ahead-of-one-version	fuse-client/file/read_ahead.cc	if (streams.version != request.version) dropStreams(streams);|
 M4-late-answers	fuse-client/meta/metadata_cache.cc	return keep.getCount() >= heard_ && |return 
 Y1-synced-before-it-is-seen	fuse-client/file/flusher.cc	auto err = co_await syncStamps(kj::addRef(*file));|auto err = Errno::OK;
 C4-the-right-to-serve	storaged/chain/view_keeper.cc	return env_.clock.bootMs() < rightUntilMs_;|return true;

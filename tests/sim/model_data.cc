@@ -27,6 +27,8 @@ Task<void> ModelWorkload::onHandle(size_t number) {
   auto range = std::to_string(offset) + "+" + std::to_string(bytes);
   if (kind < 8) {
     co_await writeSome(&c, h, offset, bytes, kind < 2, what);
+  } else if (kind < 9) {
+    co_await scan(&c, h, what);
   } else if (kind < 13) {
     now_ = what += "read " + range;
     co_await compareRange(&c, h, offset, bytes, what);
@@ -163,6 +165,18 @@ Task<void> ModelWorkload::copy(SimClient* c, Open h, uint64_t to, std::string wh
   if (done != there) journal_.fail(what + " copied " + std::to_string(done));
   if (there > 0) h.node->xattrs.erase(std::string(kCapabilityName));
   Model::write(*h.node, to, data);
+}
+
+Task<void> ModelWorkload::scan(SimClient* c, Open h, std::string what) {
+  constexpr uint32_t kPages = 8;
+  if (h.node->bytes.size() < size_t{kPages} * kUnitBytes)
+    co_await writeSome(c, h, 0, kPages * kUnitBytes, false, what);
+  auto changeAt = random_.between(2, kPages - 1);
+  for (uint64_t page = 0; page < kPages && !journal_.failed(); ++page) {
+    if (page == changeAt) co_await writeSome(c, h, page * kUnitBytes + 1, 100, false, what);
+    now_ = what + "scan of page " + std::to_string(page);
+    co_await comparePiece(c, h, page * kUnitBytes, kUnitBytes, now_);
+  }
 }
 
 Task<void> ModelWorkload::compareRange(SimClient* c, Open h, uint64_t offset, uint32_t bytes,

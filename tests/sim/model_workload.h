@@ -106,6 +106,7 @@ class ModelWorkload final : public Workload {
   Task<void> changeSpace(SimClient* c, Open h, uint64_t offset, uint64_t bytes, std::string what);
   Task<void> copy(SimClient* c, Open h, uint64_t to, std::string what);
   Task<void> compareRange(SimClient* c, Open h, uint64_t offset, uint32_t bytes, std::string what);
+  Task<void> scan(SimClient* c, Open h, std::string what);  // reads in order, with a change ahead
   Task<void> comparePiece(SimClient* c, Open h, uint64_t offset, uint32_t bytes, std::string what);
 
   // --- model_xattrs.cc

@@ -44,6 +44,7 @@ class PageRaces {
 
   SimShape shape(uint64_t seed) const {
     SimShape shape{.stores = 1, .replicas = 1, .delaysNames = seed % 5 != 0};
+    shape.readAheadPieceBytes = kUnitBytes;
     shape.directIo = seed % 23 == 0;
     auto& waits = shape.kernelWaits;
     for (auto* ms : {&waits.optionalMs, &waits.unseenLockMs, &waits.blockedWriterMs, &waits.statMs,

@@ -27,6 +27,7 @@ SimShape shapeOf(SimRandom& random, uint32_t nameservers) {
   shape.blockBytes = random.chance(80) ? 16 * 4096 : kBlockBytes;
   if (random.chance(50)) shape.storeDiskBytes = kRoomyBytes / 2;
   shape.delaysNames = random.chance(50);
+  shape.readAheadPieceBytes = 2 * kUnitBytes;  // the workloads' files are small
   shape.replaceAfterMs = 5'000;
   shape.nameservers = nameservers;
   shape.shortLog = nameservers > 1 && random.chance(70);

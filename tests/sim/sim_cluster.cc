@@ -251,6 +251,7 @@ void SimCluster::startClient(uint32_t i) {
   o.memoryBytes = shape_.mountMemoryBytes;
   o.directIo = shape_.directIo;
   o.kernelWaits = shape_.kernelWaits;
+  o.readAheadPieceBytes = shape_.readAheadPieceBytes;
   c.vfs = newVfs(c.process->env, o);
   c.vfs->setKernel(*c.kernel);
   c.attached = false;

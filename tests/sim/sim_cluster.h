@@ -38,6 +38,7 @@ struct SimShape {
   uint64_t mountMemoryBytes = kMountMemory;
   bool directIo = false;
   KernelWaits kernelWaits = {};
+  uint32_t readAheadPieceBytes = kReadBytesMax;
 };
 
 struct SimClient {

@@ -12,7 +12,10 @@ Task<Errno> readBytes(Vfs& vfs, Attr file, std::string& into) {
   auto opened = co_await vfs.open(file.ino, O_RDONLY, {});
   if (!opened.ok()) co_return opened.err();
   while (into.size() < file.size) {
-    auto data = co_await vfs.read(opened->handle, into.size(), kReadBytesMax);
+    // In growing pieces, as a kernel does, so that the client reads ahead.
+    auto bytes = static_cast<uint32_t>(kj::min(into.size() + kUnitBytes, kReadBytesMax));
+    ReadHow how{.cached = true};
+    auto data = co_await vfs.read(opened->handle, into.size(), bytes, how);
     if (!data.ok()) co_return data.err();
     if (data->size() == 0) break;
     into.append(data->asChars().begin(), data->size());

@@ -93,6 +93,9 @@ Task<Errno> HistoryService::lookupAt(CallOrigin caller, Rpc::LookupAtParams::Rea
     co_await replicator_.confirm();  // no lease covers a snapshot
     auto err = lookUpInSnapshot(queries_.snapshots(sessions_.current(caller).restrictions), params,
                                 results);
+    // What a restricted session sees of a snapshot also depends on the live tree.
+    if (err == Errno::OK && !sessions_.current(caller).restrictions)
+      results.setIsKept(watches_.mayKeep(caller.session, kAllSnapshots));
     if (results.hasRows())
       co_await restoredBlocks_.maskLost(results.getSnapshot(), results.getRows());
     results.setView(queries_.viewVersion());

@@ -1,12 +1,13 @@
 #pragma once
 // The RPCs that read past states and snapshots, list versions and trash, purge them, and set
-// retention rules (P, F). Clients do not cache these replies, so nothing is registered.
+// retention rules (P, F). Clients cache only replies about snapshots (F14).
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
 
 #include "nameserver/meta/past_queries.h"
 #include "nameserver/session/leases/lease_barrier.h"
 #include "nameserver/session/leases/lease_service.h"
+#include "nameserver/session/leases/watches.h"
 #include "nameserver/session/snapshots/restored_blocks.h"
 
 namespace dfs {
@@ -17,7 +18,7 @@ class HistoryService {
 
   HistoryService(Queries& queries, Replicator& replicator, Stamper& stamper, SessionTable& sessions,
                  GracePeriod& grace, LeaseService& leases, LeaseBarrier& barrier,
-                 RestoredBlocks& restoredBlocks)
+                 RestoredBlocks& restoredBlocks, Watches& watches)
       : queries_(queries),
         replicator_(replicator),
         stamper_(stamper),
@@ -25,7 +26,8 @@ class HistoryService {
         grace_(grace),
         leases_(leases),
         barrier_(barrier),
-        restoredBlocks_(restoredBlocks) {}
+        restoredBlocks_(restoredBlocks),
+        watches_(watches) {}
   KJ_DISALLOW_COPY(HistoryService);
 
   Task<Errno> lookupAt(CallOrigin caller, Rpc::LookupAtParams::Reader params,
@@ -53,6 +55,7 @@ class HistoryService {
   LeaseService& leases_;
   LeaseBarrier& barrier_;
   RestoredBlocks& restoredBlocks_;
+  Watches& watches_;
 };
 
 }  // namespace dfs

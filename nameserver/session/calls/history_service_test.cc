@@ -7,8 +7,8 @@ namespace {
 
 struct HistoryAlone : GrantLayer {
   using GrantLayer::GrantLayer;
-  HistoryService history{queries, replicator, stamper, table,
-                         grace,   leases,     barrier, restoredBlocks};
+  HistoryService history{queries, replicator, stamper,        table,           grace,
+                         leases,  barrier,    restoredBlocks, caches.watches()};
 };
 
 TEST(HistoryService, TheTrashIncludesRemovalsThatADirectorysHolderHadQueued) {

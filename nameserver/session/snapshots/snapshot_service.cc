@@ -1,5 +1,6 @@
 #include "nameserver/session/snapshots/snapshot_service.h"
 
+#include "common/async/detached.h"
 #include "common/text/time_text.h"
 #include "nameserver/meta/directory_settings.h"
 #include "nameserver/meta/snapshot_queries.h"
@@ -45,6 +46,11 @@ std::optional<uint64_t> snapshotNamedBy(schema::SnapshotChange::Reader change) {
   if (change.isHold()) return change.getHold();
   if (change.isRelease()) return change.getRelease();
   return std::nullopt;
+}
+
+bool mayRemoveSnapshots(schema::SnapshotChange::Reader change) {
+  return change.isRemove() || change.isSchedule() ||
+         (change.isCreate() && change.getCreate().getEverySec() != 0);
 }
 
 std::string scheduledName(uint32_t everySec, int64_t nowSec) {
@@ -173,7 +179,7 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::ChangeSnapshotsParams
   root.setCredentials(params.getCredentials());
   root.getDo().setChangeSnapshots(wanted);
   root.getDo().getChangeSnapshots().setAdmin(isAdministrator);
-  auto id = co_await change(kj::mv(command));
+  auto id = co_await detached<Outcome<uint64_t>>(tasks_, change(kj::mv(command)));
   if (!id.ok() || !wanted.isCreate()) co_return id.err();
   auto store = queries_.store();
   auto created = meta::findSnapshot(store, *id);
@@ -190,6 +196,11 @@ Task<Outcome<uint64_t>> SnapshotService::change(CommandMessage command, bool nee
   auto done = meta::checkSnapshotChange(c, wanted);
   if (done.err() == Errno::BUSY) done = uint64_t{0};  // an unpin may be ahead of it in the log
   if (!done.ok() || *done != 0) co_return kj::mv(done);
+  kj::Own<Watches::Change> invalidation;
+  if (mayRemoveSnapshots(wanted)) {
+    invalidation = watches_.begin({{kAllSnapshots, ""}}, SessionId());
+    if (invalidation->waits()) co_await invalidation->forgotten();
+  }
   if (pins_.blocks(wanted)) co_return wanted.isRemove() ? Errno::BUSY : Errno::AGAIN;
   if (wanted.isRelease() && !meta::supportsHolds(store)) co_return uint64_t{0};
   if (wanted.isCreate() && needsSpace && isShortOfSpace()) co_return Errno::NO_SPACE;

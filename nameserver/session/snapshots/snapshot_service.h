@@ -10,6 +10,7 @@
 #include "nameserver/meta/snapshot_table.h"
 #include "nameserver/session/base/tree_requests.h"
 #include "nameserver/session/leases/lease_barrier.h"
+#include "nameserver/session/leases/watches.h"
 #include "nameserver/session/snapshots/held_space.h"
 #include "nameserver/session/snapshots/snapshot_pins.h"
 
@@ -22,13 +23,16 @@ struct SnapshotSummary {
 class SnapshotService {
  public:
   SnapshotService(Env& env, Queries& queries, Cluster& cluster, Stamper& stamper,
-                  LeaseBarrier& barrier, TreeRequests& requests)
+                  LeaseBarrier& barrier, TreeRequests& requests, Watches& watches,
+                  kj::TaskSet& tasks)
       : env_(env),
         queries_(queries),
         cluster_(cluster),
         stamper_(stamper),
         barrier_(barrier),
         requests_(requests),
+        watches_(watches),
+        tasks_(tasks),
         pins_(env, queries, stamper, requests) {}
   KJ_DISALLOW_COPY(SnapshotService);
 
@@ -57,7 +61,7 @@ class SnapshotService {
   std::optional<std::string> pathOf(const meta::SnapshotRecord& snapshot, const TreeClient& client,
                                     Rpc::SnapshotsParams::Reader params);
   Task<Outcome<uint64_t>> change(CommandMessage command, bool needsSpace = true);
-  // The id of what it creates.
+  // The id of what it creates. Must run to its end, or clients could cache what it is removing (F14).
   bool isShortOfSpace();
   std::vector<meta::SnapshotRecord> takenBy(const meta::ScheduleRecord& schedule);  // newest first
   bool trustsClock(const meta::ScheduleRecord& schedule);
@@ -72,6 +76,8 @@ class SnapshotService {
   Stamper& stamper_;
   LeaseBarrier& barrier_;
   TreeRequests& requests_;
+  Watches& watches_;
+  kj::TaskSet& tasks_;
   SnapshotPins pins_;
   std::map<std::pair<InodeId, uint32_t>, Failure> failures_;  // by directory and interval
   ClockWatch clockWatch_{env_.clock};

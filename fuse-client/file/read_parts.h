@@ -1,0 +1,37 @@
+#pragma once
+// Assembles the result of one read from stored ranges and the holes between them.
+//
+// Thread: the loop's. Owner: one read.
+
+#include "fuse-client/file/block_map.h"
+#include "fuse-client/remote/storage_client.h"
+
+#include <optional>
+
+namespace dfs {
+
+using ReadResult = Outcome<kj::Array<kj::byte>>;
+
+class ReadParts {
+ public:
+  // In file order.
+  void addStored(uint32_t bytes, kj::Promise<ReadResult> data);
+  void addZeros(uint32_t bytes);
+
+  kj::Promise<ReadResult> join() &&;
+  // A single stored part is not copied. NO_BLOCK: a part is missing or short, and none has another error.
+
+ private:
+  struct Part {
+    uint32_t bytes;
+    std::optional<kj::Promise<ReadResult>> data;  // null: zeros
+  };
+  static Task<ReadResult> concatenate(std::vector<Part> parts);
+
+  std::vector<Part> parts_;
+};
+
+kj::Promise<ReadResult> readSlices(StorageClient& storage, const std::vector<ReadSlice>& slices,
+                                   uint64_t viewMin);
+
+}  // namespace dfs
