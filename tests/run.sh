@@ -13,6 +13,7 @@
 #   tests/run.sh watched [N]     the same while another mount looks at everything
 #   tests/run.sh container [N]   the same with mounts that are served from another PID namespace
 #   tests/run.sh simulator       the simulator under ASan+UBSan, and with 1000 seeds of each kind
+#   tests/run.sh threads         the worker pool and the network threads under ThreadSanitizer
 #   tests/run.sh long [N]        what takes too long for each run: tests/cluster/long
 #   tests/run.sh fuzz [S]        the parsers of outside input under libFuzzer, all at once for S seconds (600)
 #
@@ -114,6 +115,13 @@ run_simulator() {
   built release dfs_sim_test && simulator release "${SEEDS:-1000}"
 }
 
+run_threads() {
+  built tsan dfs_common_test || return
+  # Without address randomisation: newer kernels use more of it than clang 14's runtime allows.
+  check "tsan dfs_common_test" timeout 600 setarch -R build/tsan/common/dfs_common_test --gtest_brief=1 --gtest_repeat=10 \
+    '--gtest_filter=*BulkTransfers.*:WorkerPool*'
+}
+
 run_clusters() { built release "${cluster_parts[@]}" && cluster_tests "$@"; }
 
 run_ci() {
@@ -160,6 +168,7 @@ run_release() { # [--restart]
   unit_tests asan
   ROUNDS=1000 cluster_tests ci,workloads every
   run_simulator
+  run_threads
   cluster_tests long every
   fuzz_targets 600
   for rule in $(tests/sim/broken_rules.sh --list); do check "broken rule $rule" tests/sim/broken_rules.sh "$rule"; done
@@ -174,7 +183,7 @@ usage() { # [MESSAGE]
 
 case $what in
   all) action=(run_ci) ;;
-  quick | simulator) action=("run_$what") ;;
+  quick | simulator | threads) action=("run_$what") ;;
   cluster) action=(run_clusters "ci,workloads" usual "${2:-}") ;;
   workloads | long) action=(run_clusters "$what" usual "${2:-}") ;;
   secure | single | sync | watched | container) action=(run_clusters "ci,workloads" "${what/secure/default}" "${2:-}") ;;

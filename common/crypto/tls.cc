@@ -1,5 +1,7 @@
 #include "common/crypto/tls.h"
 
+#include "common/async/bulk_io.h"
+#include "common/async/waiting.h"
 #include "common/crypto/gnutls_handles.h"
 
 #include <cerrno>
@@ -15,6 +17,7 @@ constexpr size_t kRecordBytes = 16 << 10;
 constexpr size_t kHandshakeBytesMax = 64 << 10;
 constexpr size_t kInputBytesFirst = 4 << 10;
 constexpr size_t kTransferBytesMax = 256 << 10;  // of one system call: it stays in the CPU's cache
+constexpr size_t kTransfersPerJobMax = 16;       // a peer may send records that are all padding
 
 void checkTls(ssize_t result) {
   if (result >= 0) return;
@@ -29,8 +32,10 @@ gnutls::Handle<gnutls_session_int> newTlsSession(TlsSide side) {
   return {session, gnutls_deinit};
 }
 
-class TlsStream final : public kj::AsyncIoStream {
+class TlsStream final : public BulkStream, private BulkIo {
   // GnuTLS reads from `input_` and appends to `output_`; the coroutines move both to and from the socket.
+  // A key update involves both directions, so the session has one owner: a job while `lent_`, otherwise the loop. `output_` goes with the
+  // session, `input_` and `unread_` with the reader, and `beingSent_` and `unsent_` with the writer.
  public:
   TlsStream(kj::Own<kj::AsyncIoStream> inner, TlsSide side, kj::Own<TlsIdentity> identity)
       : inner_(kj::mv(inner)), identity_(kj::mv(identity)), session_(newTlsSession(side)) {
@@ -51,10 +56,10 @@ class TlsStream final : public kj::AsyncIoStream {
     for (size_t received = 0;;) {
       int result = gnutls_handshake(session_.get());
       if (result != GNUTLS_E_AGAIN) checkTls(result);
-      co_await flush();
+      co_await send(takeOutput());
       if (result == 0) break;
       if (unread_.size() > 0) continue;
-      co_await fill();
+      co_await fill(0);
       received += unread_.size();
       if (unread_.size() == 0) checkTls(GNUTLS_E_PREMATURE_TERMINATION);
       if (received > kHandshakeBytesMax) checkTls(GNUTLS_E_HANDSHAKE_TOO_LARGE);
@@ -63,6 +68,7 @@ class TlsStream final : public kj::AsyncIoStream {
     auto* sent = gnutls_certificate_get_peers(session_.get(), &count);
     Certificates chain;
     for (unsigned i = 0; i < count; ++i) chain.push_back(asString({sent[i].data, sent[i].size}));
+    innerBulk_ = bulkIoOf(*inner_);
     co_return chain;
   }
 
@@ -78,6 +84,7 @@ class TlsStream final : public kj::AsyncIoStream {
   kj::Promise<void> whenWriteDisconnected() override { return inner_->whenWriteDisconnected(); }
   void shutdownWrite() override { inner_->shutdownWrite(); }
   void abortRead() override { inner_->abortRead(); }
+  BulkIo* bulkIo() override { return innerBulk_ == nullptr ? nullptr : static_cast<BulkIo*>(this); }
 
  private:
   static ssize_t pull(gnutls_transport_ptr_t pointer, void* into, size_t size) {
@@ -97,37 +104,93 @@ class TlsStream final : public kj::AsyncIoStream {
     return static_cast<ssize_t>(size);
   }
 
-  Task<void> fill() {
-    // The buffer grows only on connections that fill it.
-    if (std::exchange(inputWasFull_, false) && input_.size() < kTransferBytesMax) {
-      input_ = kj::heapArray<kj::byte>(input_.size() * 4);
-    }
-    auto size = co_await inner_->tryRead(input_.begin(), 1, input_.size());
-    inputWasFull_ = size == input_.size();
-    unread_ = input_.slice(0, size);
+  kj::Promise<void> run(kj::Function<void()> job) override { return lendSession(kj::mv(job)); }
+
+  Task<void> lendSession(kj::Function<void()> job) {
+    while (lent_) co_await returned_.next();
+    lent_ = true;
+    KJ_DEFER(lent_ = false; returned_.wake());
+    co_await innerBulk_->run(kj::mv(job));
   }
 
-  kj::Promise<void> flush() {
-    if (output_.empty()) return kj::READY_NOW;
+  size_t readNow(kj::ArrayPtr<kj::byte> into) override {
+    size_t done = decrypt(into);
+    for (size_t i = 0; i < kTransfersPerJobMax && done < into.size(); ++i) {
+      if (closed_) checkTls(GNUTLS_E_PREMATURE_TERMINATION);
+      auto room = inputRoom(into.size() - done);
+      unread_ = room.slice(0, innerBulk_->readNow(room));
+      if (unread_.size() == 0) break;
+      done += decrypt(into.slice(done, into.size()));
+    }
+    return done;
+  }
+
+  bool writeNow(BytePieces& pieces) override {
+    for (;;) {
+      BytePieces left(&unsent_, 1);
+      if (unsent_.size() > 0 && !innerBulk_->writeNow(left)) return false;
+      unsent_ = nullptr;
+      if (pieces.empty()) return true;
+      unsent_ = encryptSome(pieces);
+    }
+  }
+
+  kj::Promise<void> whenReadable(size_t bytes) override {
+    // GnuTLS may hold the rest of one record and the start of another.
+    size_t buffered = unread_.size() + 2 * kRecordBytes;
+    if (closed_ || (bytes <= buffered && !starved_)) return kj::READY_NOW;
+    return innerBulk_->whenReadable(bytes > buffered ? bytes - buffered : 1);
+  }
+  kj::Promise<void> whenWritable() override { return innerBulk_->whenWritable(); }
+
+  kj::ArrayPtr<kj::byte> inputRoom(size_t wanted) {
+    // The buffer grows only on connections that need it. Little is read ahead: it may be the body of a large frame, which is a job's work.
+    size_t size =
+        kj::min(wanted + (inputWasFull_ ? 2 * kRecordBytes : kInputBytesFirst), kTransferBytesMax);
+    if (input_.size() < size) input_ = kj::heapArray<kj::byte>(size);
+    return input_.slice(0, size);
+  }
+
+  Task<void> fill(size_t wanted) {
+    auto room = inputRoom(wanted);
+    auto size = co_await inner_->tryRead(room.begin(), 1, room.size());
+    inputWasFull_ = inputWasFull_ || size == room.size();
+    unread_ = room.slice(0, size);
+  }
+
+  Bytes takeOutput() {
     beingSent_.clear();
     std::swap(beingSent_, output_);
-    return inner_->write(beingSent_.data(), beingSent_.size());
+    return asBytes(beingSent_);
+  }
+
+  kj::Promise<void> send(Bytes records) {
+    if (records.size() == 0) return kj::READY_NOW;
+    return inner_->write(records.begin(), records.size());
+  }
+
+  size_t decrypt(kj::ArrayPtr<kj::byte> into) {
+    size_t done = 0;
+    while (done < into.size() && !closed_) {
+      starved_ = unread_.size() == 0 && gnutls_record_check_pending(session_.get()) == 0;
+      if (starved_) break;
+      auto size = gnutls_record_recv(session_.get(), into.begin() + done, into.size() - done);
+      if (size == GNUTLS_E_AGAIN) continue;
+      checkTls(size);
+      closed_ = size == 0;
+      done += static_cast<size_t>(size);
+    }
+    return done;
   }
 
   Task<size_t> readRecords(kj::ArrayPtr<kj::byte> into, size_t minBytes) {
-    size_t done = 0;
-    while (done < minBytes) {
-      if (unread_.size() == 0 && gnutls_record_check_pending(session_.get()) == 0) {
-        co_await fill();
-        if (unread_.size() == 0) break;
-      }
-      auto size = gnutls_record_recv(session_.get(), into.begin() + done, into.size() - done);
-      if (size == 0) break;
-      if (size == GNUTLS_E_AGAIN) continue;
-      checkTls(size);
-      done += static_cast<size_t>(size);
+    for (size_t done = 0;;) {
+      while (lent_) co_await returned_.next();
+      done += decrypt(into.slice(done, into.size()));
+      if (done >= minBytes || closed_) co_return done;
+      co_await fill(minBytes - done);
+      if (unread_.size() == 0) co_return done;
     }
-    co_return done;
   }
 
   void encrypt(Bytes record) {
@@ -139,30 +202,42 @@ class TlsStream final : public kj::AsyncIoStream {
     }
   }
 
-  Task<void> writeRecords(std::vector<Bytes> pieces) {
+  Bytes encryptSome(BytePieces& pieces) {
     std::string small;  // such pieces share a record
-    for (auto piece : pieces) {
-      if (small.size() + piece.size() <= kRecordBytes) {
-        small.append(piece.asChars().begin(), piece.size());
-        continue;
-      }
-      encrypt(asBytes(std::exchange(small, {})));
-      for (size_t at = 0; at < piece.size(); at += kRecordBytes) {
-        encrypt(piece.slice(at, kj::min(at + kRecordBytes, piece.size())));
-        if (output_.size() >= kTransferBytesMax) co_await flush();
+    while (!pieces.empty() && output_.size() < kTransferBytesMax) {
+      auto part = pieces[0].slice(0, kj::min(pieces[0].size(), kRecordBytes));
+      dropFront(pieces, part.size());
+      if (small.size() + part.size() > kRecordBytes) encrypt(asBytes(std::exchange(small, {})));
+      if (small.empty() && (part.size() == kRecordBytes || pieces.empty())) {
+        encrypt(part);
+      } else {
+        small.append(part.asChars().begin(), part.size());
       }
     }
     encrypt(asBytes(small));
-    co_await flush();
+    return takeOutput();
+  }
+
+  Task<void> writeRecords(std::vector<Bytes> pieces) {
+    for (BytePieces left(pieces); !left.empty();) {
+      while (lent_) co_await returned_.next();
+      co_await send(encryptSome(left));
+    }
   }
 
   kj::Own<kj::AsyncIoStream> inner_;
+  BulkIo* innerBulk_ = nullptr;
   kj::Own<TlsIdentity> identity_;
   gnutls::Handle<gnutls_session_int> session_;
-  kj::Array<kj::byte> input_ = kj::heapArray<kj::byte>(kInputBytesFirst);
+  bool lent_ = false;
+  Signal returned_;
+  kj::Array<kj::byte> input_;
   Bytes unread_;  // of input_
   bool inputWasFull_ = false;
+  bool starved_ = false;  // nothing can be decrypted without more input
+  bool closed_ = false;   // by the peer's alert
   std::string output_, beingSent_;
+  Bytes unsent_;  // of beingSent_, between jobs
 };
 
 }  // namespace

@@ -4,7 +4,7 @@
 // The handshake proves that the peer has the key of its first certificate. Whether to trust that is the caller's decision, before it
 // sends or reads anything. The stream does not tell a cut from a clean end: frames do.
 //
-// Thread: the loop's. A stream's failures are DISCONNECTED.
+// Thread: the loop's. A stream's failures are DISCONNECTED. It has BulkIo if the stream below has.
 
 #include "common/async/task.h"
 #include "common/crypto/certificates.h"

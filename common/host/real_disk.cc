@@ -110,10 +110,8 @@ Errno allBytesNow(int fd, uint64_t offset, Bytes data) {
   return err;
 }
 
-Errno allBytesDirect(const OpenFile& direct, const OpenFile& cached, uint64_t offset, Bytes data,
-                     kj::byte* buffer) {
-  memcpy(buffer, data.begin(), data.size());
-  auto err = allBytes(direct.fd, offset, buffer, data.size());
+Errno allBytesDirect(const OpenFile& direct, const OpenFile& cached, uint64_t offset, Bytes data) {
+  auto err = allBytes(direct.fd, offset, data.begin(), data.size());
   // Blocks of this disk may be larger than our units.
   return err == Errno::INVAL ? allBytesNow(cached.fd, offset, data) : err;
 }
@@ -168,10 +166,16 @@ class RealFile final : public DiskFile {
       return pool_.run(
           [file = file_, offset, data]() { return allBytesNow(file->fd, offset, data); });
     }
+    if (reinterpret_cast<uintptr_t>(data.begin()) % kUnitBytes == 0) {
+      return pool_.run([direct = direct_, file = file_, offset, data]() {
+        return allBytesDirect(*direct, *file, offset, data);
+      });
+    }
     auto buffer = buffers_->take();
     return pool_
         .run([direct = direct_, file = file_, offset, data, buffer]() {
-          return allBytesDirect(*direct, *file, offset, data, buffer.get());
+          memcpy(buffer.get(), data.begin(), data.size());
+          return allBytesDirect(*direct, *file, offset, {buffer.get(), data.size()});
         })
         .then([buffers = buffers_, buffer](Errno err) {
           buffers->giveBack(buffer);

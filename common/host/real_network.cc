@@ -2,11 +2,13 @@
 
 #include "common/async/task.h"
 #include "common/async/waiting.h"
+#include "common/host/tcp_stream.h"
 #include "common/net/address.h"
 #include "common/net/resolver.h"
 #include "common/text/sentence.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <kj/debug.h>
 #include <kj/io.h>
 #include <netinet/in.h>
@@ -25,6 +27,7 @@ constexpr int kUserTimeoutMs = 10'000;  // unacknowledged for so long: the peer 
 constexpr int kKeepIdleSec = 5;
 constexpr int kKeepEverySec = 2;
 constexpr int kKeepTries = 3;
+constexpr uint32_t kNetworkThreadsMax = 4;  // more than one loop can keep busy
 
 void tune(kj::AsyncIoStream& stream) {
   // All are improvements: where one is refused (Unix sockets) the connection works without.
@@ -38,6 +41,27 @@ void tune(kj::AsyncIoStream& stream) {
   set(IPPROTO_TCP, TCP_KEEPCNT, kKeepTries);
   set(IPPROTO_TCP, TCP_USER_TIMEOUT, kUserTimeoutMs);
 }
+
+class TcpStreams {
+  // Turns KJ's TCP streams into ours. They have threads of their own, so that no transfer waits behind a disk. Unix sockets stay as they are:
+  // they buffer too little to pay for a trip to a thread.
+ public:
+  explicit TcpStreams(kj::UnixEventPort& port)
+      : port_(port),
+        pool_(std::clamp(std::thread::hardware_concurrency(), 1U, kNetworkThreadsMax), "dfs-net") {}
+
+  kj::Own<kj::AsyncIoStream> adopt(kj::Own<kj::AsyncIoStream> stream) {
+    tune(*stream);
+    int fd = KJ_ASSERT_NONNULL(stream->getFd());
+    int copy;
+    KJ_SYSCALL(copy = fcntl(fd, F_DUPFD_CLOEXEC, 0));
+    return newTcpStream(port_, pool_, kj::AutoCloseFd(copy));
+  }
+
+ private:
+  kj::UnixEventPort& port_;
+  WorkerPool pool_;
+};
 
 bool isUnix(kj::StringPtr address) {
   return address.startsWith("unix:");
@@ -67,21 +91,21 @@ void removeStale(kj::StringPtr path) {
 
 class RealListener final : public Listener {
  public:
-  RealListener(kj::Own<kj::ConnectionReceiver> receiver, kj::String address)
-      : receiver_(kj::mv(receiver)), address_(kj::mv(address)) {}
+  RealListener(kj::Own<kj::ConnectionReceiver> receiver, kj::String address, TcpStreams& tcp)
+      : tcp_(tcp), receiver_(kj::mv(receiver)), address_(kj::mv(address)) {}
   ~RealListener() noexcept(false) {
     if (isUnix(address_)) unlink(address_.cStr() + 5);
   }
 
   kj::Promise<kj::Own<kj::AsyncIoStream>> accept() override {
-    return receiver_->accept().then([unix = isUnix(address_)](kj::Own<kj::AsyncIoStream> stream) {
-      if (!unix) tune(*stream);
-      return stream;
-    });
+    if (isUnix(address_)) return receiver_->accept();
+    return receiver_->accept().then(
+        [&tcp = tcp_](kj::Own<kj::AsyncIoStream> stream) { return tcp.adopt(kj::mv(stream)); });
   }
   kj::StringPtr address() override { return address_; }
 
  private:
+  TcpStreams& tcp_;
   kj::Own<kj::ConnectionReceiver> receiver_;
   kj::String address_;
 };
@@ -99,7 +123,7 @@ Task<kj::Own<kj::AsyncIoStream>> connectToAny(kj::Network& network, Resolver& re
   kj::throwFatalException(kj::mv(KJ_ASSERT_NONNULL(failure)));
 }
 
-Task<kj::Own<Listener>> listenTcp(kj::Network& network, kj::String address) {
+Task<kj::Own<Listener>> listenTcp(kj::Network& network, TcpStreams& tcp, kj::String address) {
   // KJ looks names up here and may block: nothing is served yet.
   auto colon = KJ_REQUIRE_NONNULL(address.findLast(':'), "an address needs a port", address);
   auto place = co_await network.parseAddress(address);
@@ -124,22 +148,24 @@ Task<kj::Own<Listener>> listenTcp(kj::Network& network, kj::String address) {
                                                  [](kj::Exception&&) {});
   co_await kj::mv(asked);
   if (!known) called = kj::str(address.slice(0, colon), ":", receiver->getPort());
-  co_return kj::heap<RealListener>(kj::mv(receiver), kj::mv(called));
+  co_return kj::heap<RealListener>(kj::mv(receiver), kj::mv(called), tcp);
 }
 
 class RealNetwork final : public Network {
  public:
   explicit RealNetwork(kj::AsyncIoContext& io)
-      : io_(io), network_(io.provider->getNetwork()), resolver_(*io.lowLevelProvider) {}
+      : io_(io),
+        network_(io.provider->getNetwork()),
+        resolver_(*io.lowLevelProvider),
+        tcp_(io.unixEventPort) {}
 
   kj::Promise<kj::Own<kj::AsyncIoStream>> connect(kj::StringPtr address) override {
     bool unix = isUnix(address);
     if (unix) unixAddress(address.slice(5));
     return kj::Promise<kj::Own<kj::AsyncIoStream>>(
                connectToAny(network_, resolver_, address.cStr()))
-        .then([unix](kj::Own<kj::AsyncIoStream> stream) {
-          if (!unix) tune(*stream);
-          return stream;
+        .then([this, unix](kj::Own<kj::AsyncIoStream> stream) {
+          return unix ? kj::mv(stream) : tcp_.adopt(kj::mv(stream));
         })
         .catch_([text = kj::str(address)](kj::Exception&& e) -> kj::Own<kj::AsyncIoStream> {
           // Whatever the reason (refused, no such file, no such host), to try again may help.
@@ -162,15 +188,16 @@ class RealNetwork final : public Network {
       auto receiver = io_.lowLevelProvider->wrapListenSocketFd(
           kj::mv(own), kj::LowLevelAsyncIoProvider::ALREADY_CLOEXEC |
                            kj::LowLevelAsyncIoProvider::ALREADY_NONBLOCK);
-      return kj::Own<Listener>(kj::heap<RealListener>(kj::mv(receiver), kj::str(address)));
+      return kj::Own<Listener>(kj::heap<RealListener>(kj::mv(receiver), kj::str(address), tcp_));
     }
-    return listenTcp(network_, kj::str(address));
+    return listenTcp(network_, tcp_, kj::str(address));
   }
 
  private:
   kj::AsyncIoContext& io_;
   kj::Network& network_;
   Resolver resolver_;
+  TcpStreams tcp_;
 };
 
 }  // namespace

@@ -1,6 +1,7 @@
 // The accepting end of RPC connections: authenticates them, bounds strangers (A8), and ends those that lose their rights (A7).
 
 #include "common/async/retry.h"
+#include "common/net/rpc_network.h"
 #include "common/net/trust.h"
 #include "common/net/wire.h"
 
@@ -36,11 +37,9 @@ class ListeningServer final : public RpcServer, private kj::TaskSet::ErrorHandle
  private:
   struct Served {
     Served(kj::Own<capnp::MessageStream> framed, capnp::Capability::Client root)
-        : stream(kj::mv(framed)),
-          network(*stream, capnp::rpc::twoparty::Side::SERVER, rpcSendOptions()),
-          rpc(capnp::makeRpcServer(network, kj::mv(root))) {}
-    kj::Own<capnp::MessageStream> stream;
-    capnp::TwoPartyVatNetwork network;
+        : network(newRpcNetwork(kj::mv(framed), capnp::rpc::twoparty::Side::SERVER)),
+          rpc(capnp::makeRpcServer(*network, kj::mv(root))) {}
+    kj::Own<RpcNetwork> network;
     capnp::RpcSystem<capnp::rpc::twoparty::VatId> rpc;
   };
   struct Incoming {
@@ -133,7 +132,7 @@ class ListeningServer final : public RpcServer, private kj::TaskSet::ErrorHandle
     if (trust_ != nullptr) root = enforceAccess(kj::mv(root), caller, trust_->auditLog());
     incoming.served = kj::heap<Served>(
         newFramedStream(kj::mv(stream), stranger ? kStrangerBytesMax : UINT64_MAX), kj::mv(root));
-    auto gone = incoming.served->network.onDisconnect().catch_([](kj::Exception&& e) {
+    auto gone = incoming.served->network->onDisconnect().catch_([](kj::Exception&& e) {
       if (e.getType() != kj::Exception::Type::DISCONNECTED) {
         KJ_LOG(WARNING, "a connection has ended", e);
       }

@@ -1,5 +1,6 @@
 #include "common/net/trust.h"
 
+#include "common/async/bulk_io.h"
 #include "common/crypto/tls.h"
 
 #include <algorithm>
@@ -16,7 +17,7 @@ std::string denial(const std::string& why) {
   return std::string(kDenied) + why;
 }
 
-class PeekedStream final : public kj::AsyncIoStream {
+class PeekedStream final : public BulkStream {
   // Gives its first byte once more.
  public:
   PeekedStream(kj::Own<kj::AsyncIoStream> inner, kj::byte first)
@@ -41,6 +42,7 @@ class PeekedStream final : public kj::AsyncIoStream {
   kj::Promise<void> whenWriteDisconnected() override { return inner_->whenWriteDisconnected(); }
   void shutdownWrite() override { inner_->shutdownWrite(); }
   void abortRead() override { inner_->abortRead(); }
+  BulkIo* bulkIo() override { return first_ ? nullptr : bulkIoOf(*inner_); }
 
  private:
   kj::Own<kj::AsyncIoStream> inner_;

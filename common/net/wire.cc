@@ -1,9 +1,12 @@
 #include "common/net/wire.h"
 
+#include "common/async/bulk_io.h"
 #include "common/async/retry.h"
 #include "common/async/task.h"
 #include "common/async/waiting.h"
 #include "common/base/checksum.h"
+#include "common/base/shared_bytes.h"
+#include "common/net/rpc_network.h"
 
 #include <capnp/rpc-twoparty.h>
 #include <capnp/serialize.h>
@@ -11,7 +14,6 @@
 #include <kj/vector.h>
 
 #include <cstring>
-#include <deque>
 #include <vector>
 
 namespace dfs {
@@ -19,8 +21,7 @@ namespace {
 
 constexpr uint32_t kMagic = 0x31534644;  // "DFS1"
 constexpr uint16_t kProtocol = 1;
-constexpr size_t kSpareBuffersMax = 4;         // of one connection, for the frames to come
-constexpr size_t kSmallFrameBytes = 16 << 10;  // smaller ones get memory of their own
+constexpr size_t kBulkFrameBytes = 512 << 10;  // smaller ones are not worth a trip to a thread
 constexpr size_t kGatheredEach = 8 << 10;      // messages up to here are written together
 constexpr size_t kGatheredMax = 64 << 10;      // then they wait for the peer
 constexpr size_t kAheadBytes = 4096;           // read at once, so that a small frame costs one call
@@ -53,57 +54,109 @@ capnp::ReaderOptions readerOptions() {
   return options;
 }
 
-class BufferPool final : public kj::Refcounted {
-  // Memory of large frames, used again: fresh memory is faulted in page by page, which costs more
-  // than the copy. Small frames get none of it: a small request may wait for long, and would hold
-  // the memory of a large one.
- public:
-  kj::Array<capnp::word> take(size_t words) {
-    if (words * sizeof(capnp::word) < kSmallFrameBytes) return kj::heapArray<capnp::word>(words);
-    for (auto& spare : spares_) {
-      if (spare.size() >= words && spare.size() / 4 <= words) {
-        auto taken = kj::mv(spare);
-        if (&spare != &spares_.back()) spare = kj::mv(spares_.back());
-        spares_.removeLast();
-        return taken;
-      }
-    }
-    return kj::heapArray<capnp::word>(words);
-  }
-  void give(kj::Array<capnp::word> buffer) {
-    if (spares_.size() < kSpareBuffersMax) spares_.add(kj::mv(buffer));
-  }
-
- private:
-  kj::Vector<kj::Array<capnp::word>> spares_;
-};
-
 class FrameReader final : public capnp::MessageReader {
-  // A message that lies in one buffer.
+  // A message that lies in one buffer. It has no segments before verify().
  public:
-  FrameReader(kj::Own<BufferPool> pool, kj::Array<capnp::word> buffer,
-              kj::Array<kj::ArrayPtr<const capnp::word>> segments)
-      : MessageReader(readerOptions()),
-        pool_(kj::mv(pool)),
-        buffer_(kj::mv(buffer)),
-        segments_(kj::mv(segments)) {}
-  ~FrameReader() noexcept(false) {
-    if (buffer_.size() * sizeof(capnp::word) >= kSmallFrameBytes) pool_->give(kj::mv(buffer_));
+  explicit FrameReader(const Header& header)
+      : MessageReader(readerOptions()), header_(header), body_(sharedBytes(header.bytes)) {}
+
+  kj::ArrayPtr<kj::byte> body() { return body_; }
+
+  void verify() {
+    auto segments = kj::heapArrayBuilder<kj::ArrayPtr<const capnp::word>>(header_.segments);
+    size_t at = tableBytes(header_.segments);
+    uint64_t sum = checksum(body_.slice(0, at), headerSum(header_));
+    for (uint32_t i = 0; i < header_.segments; ++i) {
+      uint32_t words;
+      memcpy(&words, body_.begin() + i * sizeof words, sizeof words);
+      size_t size = size_t(words) * sizeof(capnp::word);
+      KJ_REQUIRE(size <= body_.size() - at, "a frame whose segments are longer than itself");
+      sum = checksum(body_.slice(at, at + size), sum);
+      segments.add(reinterpret_cast<const capnp::word*>(body_.begin() + at), words);
+      at += size;
+    }
+    KJ_REQUIRE(at == body_.size(), "a frame that is longer than its segments");
+    KJ_REQUIRE(sum == header_.sum, "a frame was damaged on its way");
+    segments_ = segments.finish();
   }
+
   kj::ArrayPtr<const capnp::word> getSegment(unsigned id) override {
     return id < segments_.size() ? segments_[id] : kj::ArrayPtr<const capnp::word>();
   }
 
  private:
-  kj::Own<BufferPool> pool_;
-  kj::Array<capnp::word> buffer_;
+  const Header header_;
+  kj::Array<kj::byte> body_;
   kj::Array<kj::ArrayPtr<const capnp::word>> segments_;
 };
+
+class FrameWriter {
+  // The frame of a message, which is not copied: its words must outlive this, but not the list of its segments.
+ public:
+  explicit FrameWriter(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments)
+      : head_(sizeof(Header) + tableBytes(segments.size())), bytes_(tableBytes(segments.size())) {
+    pieces_.reserve(segments.size() + 1);
+    pieces_.emplace_back(head_.data(), head_.size());
+    auto* sizes = head_.data() + sizeof(Header);
+    for (auto& segment : segments) {
+      auto words = static_cast<uint32_t>(segment.size());
+      memcpy(sizes, &words, sizeof words);
+      sizes += sizeof words;
+      bytes_ += pieces_.emplace_back(segment.asBytes()).size();
+    }
+  }
+  FrameWriter(FrameWriter&&) = default;
+
+  size_t bytes() const { return bytes_; }
+
+  BytePieces seal() {
+    // Once. Completes the header, and returns all that is to be sent.
+    auto segments = BytePieces(pieces_).subspan(1);
+    KJ_REQUIRE(!segments.empty() && segments.size() <= kFrameSegmentsMax,
+               "a message in too many segments", segments.size());
+    KJ_REQUIRE(bytes_ <= kFrameBytesMax, "a message is larger than a frame may be", bytes_);
+    Header h{kMagic, kProtocol, uint16_t(segments.size()), uint32_t(bytes_), 0, 0};
+    h.sum = checksum(pieces_[0].slice(sizeof h, head_.size()), headerSum(h));
+    for (auto segment : segments) h.sum = checksum(segment, h.sum);
+    memcpy(head_.data(), &h, sizeof h);
+    std::erase_if(pieces_, [](Bytes piece) { return piece.size() == 0; });
+    return pieces_;
+  }
+
+ private:
+  std::vector<kj::byte> head_;  // header and table
+  size_t bytes_;
+  std::vector<Bytes> pieces_;
+};
+
+Task<void> readOnThreads(BulkIo& bulk, FrameReader& frame, kj::ArrayPtr<kj::byte> left) {
+  auto read = [&bulk, &frame, &left]() {
+    left = left.slice(bulk.readNow(left), left.size());
+    if (left.size() == 0) frame.verify();
+  };
+  while (left.size() > 0) {
+    co_await bulk.whenReadable(left.size());
+    co_await bulk.run(read);
+  }
+}
+
+Task<void> writeOnThreads(BulkIo& bulk, FrameWriter& frame) {
+  std::optional<BytePieces> left;
+  bool done = false;
+  auto write = [&bulk, &frame, &left, &done]() {
+    if (!left) left = frame.seal();
+    done = bulk.writeNow(*left);
+  };
+  while (!done) {
+    co_await bulk.whenWritable();
+    co_await bulk.run(write);
+  }
+}
 
 class FramedStream final : public capnp::MessageStream {
  public:
   FramedStream(kj::Own<kj::AsyncIoStream> stream, uint64_t bytesMax)
-      : stream_(kj::mv(stream)), pool_(kj::refcounted<BufferPool>()), bytesLeft_(bytesMax) {}
+      : stream_(kj::mv(stream)), bytesLeft_(bytesMax) {}
 
   using MessageStream::tryReadMessage;
   using MessageStream::writeMessage;
@@ -118,15 +171,20 @@ class FramedStream final : public capnp::MessageStream {
       kj::ArrayPtr<const int> fds,
       kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) override {
     KJ_REQUIRE(fds.size() == 0, "descriptors do not cross connections");
-    size_t words = 0;
-    for (auto& s : segments) words += s.size();
-    if (words * sizeof(capnp::word) <= kGatheredEach) return gather(segments);
-    return send(kj::arrayPtr(&segments, 1));
+    FrameWriter frame(segments);
+    if (frame.bytes() <= kGatheredEach) return gather(frame);
+    return send(kj::mv(frame));
   }
 
   kj::Promise<void> writeMessages(
       kj::ArrayPtr<kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>>> messages) override {
-    return send(messages);
+    kj::Promise<void> written = kj::READY_NOW;
+    for (auto segments : messages) {
+      written = written.then([this, frame = FrameWriter(segments)]() mutable -> kj::Promise<void> {
+        return send(kj::mv(frame));
+      });
+    }
+    return written;
   }
 
   kj::Maybe<int> getSendBufferSize() override { return nullptr; }
@@ -138,13 +196,13 @@ class FramedStream final : public capnp::MessageStream {
  private:
   // Small messages go together once nothing else is left to do: each write is a call of the kernel, and wakes the other side.
 
-  kj::Promise<void> gather(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
-    Frame frame;
-    KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { frame.add(segments); })) {
+  kj::Promise<void> gather(FrameWriter& frame) {
+    BytePieces pieces;
+    KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { pieces = frame.seal(); })) {
       endBothWays();
       return kj::mv(*e);
     }
-    for (auto& piece : frame.pieces) gathered_.insert(gathered_.end(), piece.begin(), piece.end());
+    for (auto& piece : pieces) gathered_.insert(gathered_.end(), piece.begin(), piece.end());
     if (!std::exchange(writing_, true)) {
       writer_ = kj::Promise<void>(writeGathered()).eagerlyEvaluate(nullptr);
     }
@@ -176,52 +234,23 @@ class FramedStream final : public capnp::MessageStream {
     kj::runCatchingExceptions([this]() { stream_->abortRead(); });
   }
 
-  struct Frame {
-    // Headers of some messages, and where the bytes of all lie: nothing is copied.
-    std::deque<kj::Array<kj::byte>> headers;
-    kj::Vector<kj::ArrayPtr<const kj::byte>> pieces;
+  BulkIo* bulkIoFor(size_t frameBytes) {
+    return frameBytes < kBulkFrameBytes ? nullptr : bulkIoOf(*stream_);
+  }
 
-    void add(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
-      KJ_REQUIRE(segments.size() >= 1 && segments.size() <= kFrameSegmentsMax,
-                 "a message in too many segments", segments.size());
-      size_t table = tableBytes(segments.size());
-      auto head = kj::heapArray<kj::byte>(sizeof(Header) + table);
-      memset(head.begin(), 0, head.size());
-      size_t bytes = table;
-      auto sizes = head.begin() + sizeof(Header);
-      for (auto& s : segments) {
-        auto words = static_cast<uint32_t>(s.size());
-        memcpy(sizes, &words, sizeof words);
-        sizes += sizeof words;
-        bytes += s.asBytes().size();
+  Task<void> send(FrameWriter frame) {
+    try {
+      co_await behindGathered();
+      if (auto* bulk = bulkIoFor(frame.bytes())) {
+        co_await writeOnThreads(*bulk, frame);
+      } else {
+        auto pieces = frame.seal();
+        co_await stream_->write(kj::arrayPtr(pieces.data(), pieces.size()));
       }
-      KJ_REQUIRE(bytes <= kFrameBytesMax, "a message is larger than a frame may be", bytes);
-      Header h{
-          kMagic, kProtocol, static_cast<uint16_t>(segments.size()), static_cast<uint32_t>(bytes),
-          0,      0};
-      h.sum = checksum(head.slice(sizeof(Header), head.size()), headerSum(h));
-      for (auto& s : segments) h.sum = checksum(s.asBytes(), h.sum);
-      memcpy(head.begin(), &h, sizeof h);
-      pieces.add(head.asPtr());
-      headers.push_back(kj::mv(head));
-      for (auto& s : segments) {
-        if (s.size() > 0) pieces.add(s.asBytes());
-      }
-    }
-  };
-
-  kj::Promise<void> send(
-      kj::ArrayPtr<const kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>>> messages) {
-    // The words live until it is written, the lists of them only for this call.
-    auto frame = kj::heap<Frame>();
-    auto written = kj::evalNow([&]() {
-      for (auto& segments : messages) frame->add(segments);
-      return behindGathered().then([this, &all = *frame]() { return stream_->write(all.pieces.asPtr()); });
-    });
-    return written.attach(kj::mv(frame)).catch_([this](kj::Exception&& e) {
+    } catch (const kj::Exception&) {
       endBothWays();
-      kj::throwFatalException(kj::mv(e));
-    });
+      throw;
+    }
   }
 
   Task<kj::Maybe<capnp::MessageReaderAndFds>> readFrame() {
@@ -247,36 +276,24 @@ class FramedStream final : public capnp::MessageStream {
                "a frame of a wrong length", h.bytes);
     KJ_REQUIRE(sizeof h + h.bytes <= bytesLeft_, "the peer sends more than a stranger may");
     bytesLeft_ -= sizeof h + h.bytes;
-    auto buffer = pool_->take(h.bytes / sizeof(capnp::word));
-    auto bytes = buffer.asBytes().slice(0, h.bytes);
+    auto reader = kj::heap<FrameReader>(h);
+    auto bytes = reader->body();
     auto known = kj::min(ahead_.size(), bytes.size());
     if (known > 0) memcpy(bytes.begin(), ahead_.begin(), known);
     ahead_ = ahead_.slice(known, ahead_.size());
-    if (known < bytes.size()) {
-      auto left = bytes.slice(known, bytes.size());
-      size_t n = co_await stream_->tryRead(left.begin(), left.size(), left.size());
+    auto left = bytes.slice(known, bytes.size());
+    if (auto* bulk = bulkIoFor(h.bytes)) {
+      co_await bulkRead_.wrap<void>(readOnThreads(*bulk, *reader, left));
+    } else {
+      size_t n = 0;
+      if (left.size() > 0) n = co_await stream_->tryRead(left.begin(), left.size(), left.size());
       KJ_REQUIRE(n == left.size(), "a frame ends in its body");
+      reader->verify();
     }
-    auto segments = kj::heapArrayBuilder<kj::ArrayPtr<const capnp::word>>(h.segments);
-    uint64_t sum = checksum(bytes.slice(0, table), headerSum(h));
-    size_t at = table;
-    for (uint32_t i = 0; i < h.segments; ++i) {
-      uint32_t words;
-      memcpy(&words, bytes.begin() + i * sizeof words, sizeof words);
-      size_t size = size_t(words) * sizeof(capnp::word);
-      KJ_REQUIRE(size <= bytes.size() - at, "a frame whose segments are longer than itself");
-      sum = checksum(bytes.slice(at, at + size), sum);
-      segments.add(buffer.begin() + at / sizeof(capnp::word), words);
-      at += size;
-    }
-    KJ_REQUIRE(at == bytes.size(), "a frame that is longer than its segments");
-    KJ_REQUIRE(sum == h.sum, "a frame was damaged on its way");
-    auto reader = kj::heap<FrameReader>(kj::addRef(*pool_), kj::mv(buffer), segments.finish());
     co_return capnp::MessageReaderAndFds{kj::mv(reader), nullptr};
   }
 
   kj::Own<kj::AsyncIoStream> stream_;
-  kj::Own<BufferPool> pool_;
   uint64_t bytesLeft_;  // that the peer may send
   std::vector<kj::byte> gathered_, beingWritten_;
   bool writing_ = false;  // or about to
@@ -285,18 +302,18 @@ class FramedStream final : public capnp::MessageStream {
   kj::Promise<void> writer_ = nullptr;
   kj::byte buffer_[kAheadBytes];
   kj::ArrayPtr<kj::byte> ahead_ = kj::arrayPtr(buffer_, 0);  // what has come and belongs to the next frames
+  kj::Canceler bulkRead_;  // the RPC system may keep the promise of a read beyond the stream
 };
 
-using VatNetwork = capnp::TwoPartyVatNetwork;
 using Rpc = capnp::RpcSystem<capnp::rpc::twoparty::VatId>;
 
 class DialedConnection final : public Connection {
  public:
   DialedConnection(kj::Own<kj::AsyncIoStream> stream, kj::String address)
       : address_(kj::mv(address)),
-        stream_(newFramedStream(kj::mv(stream))),
-        network_(*stream_, capnp::rpc::twoparty::Side::CLIENT, rpcSendOptions()),
-        rpc_(capnp::makeRpcClient(network_)) {
+        network_(
+            newRpcNetwork(newFramedStream(kj::mv(stream)), capnp::rpc::twoparty::Side::CLIENT)),
+        rpc_(capnp::makeRpcClient(*network_)) {
     // Now and once: asking on a connection that has ended aborts the process (Cap'n Proto 0.9).
     capnp::MallocMessageBuilder message(4);
     auto id = message.initRoot<capnp::rpc::twoparty::VatId>();
@@ -305,14 +322,13 @@ class DialedConnection final : public Connection {
   }
 
   capnp::Capability::Client bootstrap() override { return root_; }
-  kj::Promise<void> onDisconnect() override { return network_.onDisconnect(); }
+  kj::Promise<void> onDisconnect() override { return network_->onDisconnect(); }
   kj::StringPtr address() override { return address_; }
 
  private:
-  // Destroyed from the bottom: RPC before network before stream.
+  // Destroyed from the bottom: RPC before network.
   kj::String address_;
-  kj::Own<capnp::MessageStream> stream_;
-  VatNetwork network_;
+  kj::Own<RpcNetwork> network_;
   Rpc rpc_;
   capnp::Capability::Client root_ = nullptr;
 };
@@ -337,15 +353,6 @@ Task<kj::Own<Connection>> dialAny(Env& env, kj::Array<kj::String> addresses, uin
 }
 
 }  // namespace
-
-capnp::ReaderOptions rpcSendOptions() {
-  // What the network asks of this is only how large a message it may send: then the call that made
-  // a larger one fails. Past that point an error could only end the connection.
-  capnp::ReaderOptions options;
-  options.traversalLimitInWords =
-      (kFrameBytesMax - tableBytes(kFrameSegmentsMax)) / sizeof(capnp::word);
-  return options;
-}
 
 kj::Own<capnp::MessageStream> newFramedStream(kj::Own<kj::AsyncIoStream> stream,
                                               uint64_t bytesMax) {

@@ -8,7 +8,7 @@
 // checksum misses. A bad frame ends the connection with an exception that says what was wrong;
 // nothing of it reaches Cap'n Proto.
 //
-// Thread: the loop's.
+// Thread: the loop's. Large frames are checksummed and transferred in jobs, where the stream has BulkIo.
 
 #include "common/base/env.h"
 #include "common/net/access.h"
@@ -26,7 +26,6 @@ namespace dfs {
 kj::Own<capnp::MessageStream> newFramedStream(kj::Own<kj::AsyncIoStream> stream,
                                               uint64_t bytesMax = UINT64_MAX);
 // It ends the connection when the peer has sent more than `bytesMax` in all.
-capnp::ReaderOptions rpcSendOptions();  // for the RPC network over such a stream
 
 class Connection {
   // One RPC connection that we dialed. Dropping it ends it: outstanding calls fail with

@@ -1,5 +1,7 @@
 #include "fuse-client/fuse/channel.h"
 
+#include "common/base/limits.h"
+#include "common/base/shared_bytes.h"
 #include "fuse-client/fuse/newer_requests.h"
 
 #define FUSE_USE_VERSION 314
@@ -23,6 +25,7 @@ namespace dfs {
 namespace {
 
 constexpr uint32_t kRequestsPerTurn = 16;  // then the loop's other work has its turn
+constexpr size_t kRequestBytesMax = kWriteBytesMax + 4096;  // with its headers
 
 // Set while libfuse answers INIT: what it does not know of and is said in its name. HANDLE_KILLPRIV_V2: whoever writes to a file
 // loses set-id bits and capabilities by our work, and the kernel need not ask for security.capability before each write(2), but only
@@ -43,7 +46,7 @@ ssize_t writeAnswer(int fd, iovec* pieces, int count, void*) {
   return writev(fd, pieces, count);
 }
 ssize_t readRequest(int fd, void* into, size_t bytes, void*) {
-  return read(fd, into, bytes);
+  return read(fd, into, std::min(bytes, kRequestBytesMax));
 }
 
 std::optional<uint64_t> offeredIn(const fuse_buf& buf) {
@@ -60,14 +63,9 @@ std::optional<uint64_t> offeredIn(const fuse_buf& buf) {
 
 }  // namespace
 
-struct FuseChannel::Buffer {
-  fuse_buf buf{};
-  ~Buffer() { free(buf.mem); }
-};
-
 FuseChannel::FuseChannel(kj::UnixEventPort& port, const fuse_lowlevel_ops& ops, void* userdata,
                          const MountFlags& flags)
-    : port_(port), buffer_(kj::heap<Buffer>()) {
+    : port_(port), buffer_(sharedBytes(kRequestBytesMax)) {
   configure(ops, userdata, flags);
 }
 
@@ -149,7 +147,8 @@ void FuseChannel::watch() {
 }
 
 bool FuseChannel::receive() {
-  auto& buf = buffer_->buf;
+  fuse_buf buf{};
+  buf.mem = buffer_.begin();
   int n = fuse_session_receive_buf(session_, &buf);
   if (n == -EAGAIN || n == -EINTR) return false;
   if (n <= 0) {
@@ -175,6 +174,7 @@ bool FuseChannel::receive() {
     translateNewer(bytes);
   }
   fuse_session_process_buf(session_, &buf);
+  if (buf.size >= kSharedBytesMin && !isSoleOwner(buffer_)) buffer_ = sharedBytes(kRequestBytesMax);
   initFlags = 0;
   if (fuse_session_exited(session_)) ended_ = true;
   return true;

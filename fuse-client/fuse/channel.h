@@ -75,8 +75,7 @@ class FuseChannel {
   kj::Function<void()> onInit_ = []() {};
   RequestCounts requests_;
   kj::Own<kj::UnixEventPort::FdObserver> observer_;
-  struct Buffer;
-  kj::Own<Buffer> buffer_;
+  kj::Array<kj::byte> buffer_;  // of the current request; replaced if its handler keeps it
 };
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #include "fuse-client/fuse/ops.h"
 
+#include "common/base/shared_bytes.h"
 #include "fuse-client/fuse/inode_probe.h"
 #include "fuse-client/fuse/newer_requests.h"
 
@@ -142,8 +143,7 @@ void read(fuse_req_t req, fuse_ino_t, size_t bytes, off_t offset, fuse_file_info
 }
 void write(fuse_req_t req, fuse_ino_t, const char* data, size_t bytes, off_t offset,
            fuse_file_info* fi) {
-  // The bytes lie in the channel's buffer, which the next request overwrites: this is the one copy.
-  auto copy = kj::heapArray(reinterpret_cast<const kj::byte*>(data), bytes);
+  auto kept = shareOrCopy({reinterpret_cast<const kj::byte*>(data), bytes});
   // The flags are those of the descriptor now, and of this call (RWF_SYNC, RWF_DSYNC).
   WriteHow how;
   how.append = (fi->flags & O_APPEND) != 0 && !fi->writepage;
@@ -152,7 +152,7 @@ void write(fuse_req_t req, fuse_ino_t, const char* data, size_t bytes, off_t off
   how.dataOnly = (fi->flags & O_SYNC) == O_DSYNC;
   how.direct = (fi->flags & O_DIRECT) != 0 && !fi->writepage;
   withBytes(req, *fi, InterruptWatch::Kind::CALL, [&](FuseOps& o, Request& r) {
-    return o.write(r, fi->fh, static_cast<uint64_t>(offset), kj::mv(copy), how);
+    return o.write(r, fi->fh, static_cast<uint64_t>(offset), kj::mv(kept), how);
   });
 }
 void fallocate(fuse_req_t req, fuse_ino_t, int mode, off_t offset, off_t bytes,

@@ -57,7 +57,9 @@ set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g1")
 if(DFS_SANITIZE)
   # Without UBSan's checks of every pointer: they cost a third of the build, and what they find mostly crashes or is found by ASan.
   add_compile_options(-O1 -fsanitize=${DFS_SANITIZE} -fno-sanitize-recover=undefined -fno-sanitize=null,alignment,vptr,object-size,pointer-overflow)
-  add_compile_options(-fsanitize-address-outline-instrumentation "SHELL:-mllvm -fast-isel") # these halve the time to generate code
+  if(DFS_SANITIZE MATCHES "address")
+    add_compile_options(-fsanitize-address-outline-instrumentation "SHELL:-mllvm -fast-isel") # these halve the time to generate code
+  endif()
   add_link_options(-fsanitize=${DFS_SANITIZE})
   if(DFS_SANITIZE MATCHES "fuzzer")
     add_compile_options(-fno-sanitize=function) # clang 14 cannot assemble coroutines that have both this check and coverage counters
