@@ -1,5 +1,6 @@
 #include "fuse-client/remote/storage_client.h"
 
+#include "common/net/outgoing_message.h"
 #include "common/net/trust.h"
 
 #include <algorithm>
@@ -271,7 +272,7 @@ void StorageClient::fill(schema::Write::Builder write, const Writing& one) {
   auto update = write.initUpdate();
   update.setBlock(one.block.value);
   update.setOffset(one.offset);
-  update.setData(one.data);
+  shareData(update, one.data);
   auto list = update.initSums(static_cast<uint32_t>(one.sums.size()));
   for (uint32_t i = 0; i < one.sums.size(); ++i) list.set(i, one.sums[i]);
   toWire(RequestId{session_.id().value, one.sequence}, update.initRequest());

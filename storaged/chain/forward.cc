@@ -79,8 +79,8 @@ Task<RoomAnswer> Forward::sendUpdate(NodeId to, kj::Own<Payload> payload, Step s
 }
 
 kj::Promise<RoomAnswer> Forward::sendAlone(Update& update) {
-  auto req =
-      update.replica.applyRequest(capnp::MessageSize{update.payload->data.size() / 8 + 600, 0});
+  auto req = update.replica.applyRequest(
+      capnp::MessageSize{copiedWords(update.payload->data.size()) + 600, 0});
   fill(req, update);
   return req.send().then([](auto&& answer) {
     return RoomAnswer{answer.getErr(), answer.getRoomy(), answer.getSynced()};

@@ -7,6 +7,7 @@
 #include "common/base/ids.h"
 #include "common/base/kv.h"
 #include "common/base/limits.h"
+#include "common/net/outgoing_message.h"
 
 #include <rpc-schema/storage.capnp.h>
 
@@ -64,7 +65,7 @@ inline kj::Own<Payload> payloadOf(schema::Update::Reader r, kj::Own<Kept> kept) 
 inline void toWire(const Payload& p, schema::Update::Builder b) {
   b.setBlock(p.block.value);
   b.setOffset(p.offset);
-  b.setData(p.data);
+  shareData(b, p.data);
   auto sums = b.initSums(p.sums.size());
   for (uint32_t i = 0; i < p.sums.size(); ++i) sums.set(i, p.sums[i]);
   toWire(p.request, b.initRequest());

@@ -2,6 +2,7 @@
 
 #include "common/base/checksum.h"
 #include "common/base/limits.h"
+#include "common/net/outgoing_message.h"
 
 #include <algorithm>
 
@@ -234,18 +235,18 @@ Task<void> readOne(AccessParts* parts, ReadContext context) {
     co_return;
   }
   auto& bytes = KJ_ASSERT_NONNULL(piece);
-  auto results =
-      context.getResults(capnp::MessageSize{bytes.data.size() / 8 + bytes.sums.size() + 32, 0});
+  ++parts->counts.reads;
+  parts->counts.readBytes += bytes.data.size();
+  auto results = context.getResults(
+      capnp::MessageSize{copiedWords(bytes.data.size()) + bytes.sums.size() + 32, 0});
   if (params.getMap()) {
     results.setFilled(bytes.data);
     tellLostUnits(parts->bad.stillBad(block), results);
   } else {
-    results.setData(bytes.data);
+    moveData(results, kj::mv(bytes.data));
   }
   auto sums = results.initSums(static_cast<uint32_t>(bytes.sums.size()));
   for (uint32_t i = 0; i < bytes.sums.size(); ++i) sums.set(i, bytes.sums[i]);
-  ++parts->counts.reads;
-  parts->counts.readBytes += bytes.data.size();
 }
 
 Task<Outcome<BlockPiece>> readSmallOne(AccessParts* parts, At at,
