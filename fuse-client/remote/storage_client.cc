@@ -1,6 +1,7 @@
 #include "fuse-client/remote/storage_client.h"
 
 #include "common/cluster/versions.h"
+#include "common/net/outgoing_message.h"
 #include "common/net/trust.h"
 
 #include <algorithm>
@@ -291,7 +292,7 @@ void StorageClient::fill(schema::Write::Builder write, const Writing& one) {
   auto update = write.initUpdate();
   const auto& change = one.update->change;
   update.setBlock(one.update->block.value);
-  update.setData(change.data);
+  shareData(update, change.data);
   auto list = update.initSums(static_cast<uint32_t>(one.sums.size()));
   for (uint32_t i = 0; i < one.sums.size(); ++i) list.set(i, one.sums[i]);
   toWire(RequestId{session_.id().value, one.sequence}, update.initRequest());
@@ -313,7 +314,6 @@ void StorageClient::fill(schema::Write::Builder write, const Writing& one) {
 
 StorageClient::WriteAnswer StorageClient::answerOf(schema::Written::Reader written) {
   WriteAnswer answer{written.getErr(), {}, written.getRoomy(), written.getSynced()};
-  if (written.getAllocated() != 0) answer.allocatedUnits = written.getAllocated() - 1;
   for (auto member : written.getStamps()) {
     answer.members.push_back({NodeId(member.getNode()), member.getSince(), member.getServedFrom()});
   }

@@ -2,6 +2,7 @@
 
 #include "common/async/retry.h"
 #include "common/base/checksum.h"
+#include "common/net/outgoing_message.h"
 
 #include <algorithm>
 
@@ -93,7 +94,7 @@ kj::Promise<RoomAnswer> Forward::sendAlone(Update& update) {
         });
   }
   auto req =
-      update.replica.applyRequest(capnp::MessageSize{update.payload->data.size() / 8 + 600, 0});
+      update.replica.applyRequest(capnp::MessageSize{copiedWords(update.payload->data.size()) + 600, 0});
   fill(req, update);
   return req.send().then([](auto&& answer) {
     return RoomAnswer{answer.getErr(), answer.getRoomy(), answer.getSynced()};

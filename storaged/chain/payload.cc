@@ -1,6 +1,7 @@
 #include "storaged/chain/payload.h"
 
 #include "common/base/checksum.h"
+#include "common/net/outgoing_message.h"
 
 #include <algorithm>
 
@@ -137,7 +138,7 @@ kj::Own<Payload> payloadOf(schema::Update::Reader r, UpdateFields fields, kj::Ow
 
 void toWire(const Payload& p, schema::Update::Builder b) {
   toWire(p.shape(), b);
-  b.setData(p.data);
+  shareData(b, p.data);
   auto sums = b.initSums(p.sums.size());
   for (uint32_t i = 0; i < p.sums.size(); ++i) sums.set(i, p.sums[i]);
   toWire(p.request, b.initRequest());
