@@ -59,7 +59,6 @@ struct Written {
   stamps @2 :List(Stamp);
   roomy @3 :Bool;          # every member has so much free that a client may tell its programs of a success before it has the answer
   synced @4 :Bool;         # as by sync() at every member, in the epoch of the request
-  allocated @5 :UInt32;    # 1 + the number of the block's units that have space now; 0: not told
 }
 
 struct Apply {
@@ -82,13 +81,12 @@ struct Applied {
 
 interface StorageDaemon {
   read @0 (at :At, block :UInt64, offset :UInt32, bytes :UInt32, map :Bool, validEnd :UInt32)
-      -> (err :T.Errno, data :Data, sums :List(UInt64), filled :Data, lost :Data, allocated :Data);
+      -> (err :T.Errno, data :Data, sums :List(UInt64), filled :Data, lost :Data);
   # At most kReadBytesMax. Shorter data than asked for: the rest of the block was never written; the
   # caller's row says whether zeros are right (R1). sums as in Update, of what is sent. CORRUPT: this
   # copy is bad, ask another; NO_BLOCK (C9). map: instead of data, `filled`: one bit for each
   # unit of the block, lowest first: whether it holds more than zeros. Without it (an older daemon) all of them may.
   # What the block lacks below validEnd (0: its length) counts as filled. lost, with map: one bit for each unit that no replica can read (B5).
-  # allocated, with map: one bit for each unit that has space; older daemons leave it out.
 
   write @1 Write -> Written;
   # To the head of the chain; REFUSED elsewhere never happens: WRONG_EPOCH. Answered when every

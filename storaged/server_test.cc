@@ -242,10 +242,7 @@ struct World {
       at += span.bytes;
     }
     u.setSums(sums.asPtr());
-    auto answered = [this](auto answer) {
-      toldUnits = answer.getWritten()[0].getAllocated() - 1;
-      return answer.getWritten()[0].getErr();
-    };
+    auto answered = [](auto answer) { return answer.getWritten()[0].getErr(); };
     return req.send()
         .then(kj::mv(answered), [](kj::Exception&&) { return Errno::AGAIN; })
         .eagerlyEvaluate(nullptr);
@@ -287,7 +284,6 @@ struct World {
   const uint64_t scrubSec;
   const bool onDisks;           // the real block store
   uint64_t lastSequence = 100;  // of update()
-  uint32_t toldUnits = 0;
   FakeNames names;
   kj::Own<SimProcess> nameProcess, clientProcess;
   kj::Own<RpcServer> nameServer;
@@ -569,7 +565,6 @@ TEST(Chain, EveryMemberAppliesSpansHolesCopiesAndPreallocations) {
     UpdateShape allocation{.block = blockNo(6), .allocate = {kUnitBytes, 3 * kUnitBytes}};
     for (int repeat = 0; repeat < 2; ++repeat) {
       EXPECT_EQ(w.sim.wait(w.updating(1, 1, allocation, "")), Errno::OK);
-      EXPECT_EQ(w.toldUnits, 3U);
     }
     for (uint32_t i = 1; i <= 3; ++i) {
       EXPECT_EQ(w.stored(i, 5), "a..def..gh");

@@ -426,7 +426,7 @@ Task<Outcome<Written>> StorageClient::writeLoop(BlockUpdate update) {
         counts_.bytesWritten += update.change.data.size();
         WriteStamp stamp{block.chain(), epoch, kj::mv(answer.members)};
         noteRoom(stamp, answer.roomy);
-        co_return Written{kj::mv(stamp), answer.synced, answer.allocatedUnits};
+        co_return Written{kj::mv(stamp), answer.synced};
       }
       case Errno::WRONG_EPOCH:
       case Errno::NOT_LIVE:

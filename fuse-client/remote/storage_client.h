@@ -45,7 +45,6 @@ struct Written {
   WriteStamp stamp;
   // With all that was answered on its chain and in its epoch before it was sent.
   bool synced = false;
-  std::optional<uint32_t> allocatedUnits = {};  // of the block now; older daemons do not tell
 };
 
 using SyncStamps = std::map<ChainId, std::vector<BlockStamp>>;
@@ -136,7 +135,6 @@ class StorageClient final : private kj::TaskSet::ErrorHandler {
     std::vector<BlockStamp> members;
     bool roomy = false;
     bool synced = false;
-    std::optional<uint32_t> allocatedUnits = {};
   };
   static WriteAnswer answerOf(schema::Written::Reader written);
   void fill(schema::Write::Builder write, const Writing& one);

@@ -107,7 +107,6 @@ void answerWrite(AccessParts& parts, schema::Write::Reader write, WriteAnswer an
   results.setVersion(answer.version);
   results.setSynced(answer.synced);
   parts.counts.syncs += answer.synced;
-  results.setAllocated(1 + parts.store.allocated(block).count());
   results.setRoomy(parts.updates.space().roomyFrom(chain, write.getAt().getEpoch()));
   fillStamps(parts, *parts.keeper.view().chain(chain), results);
 }
@@ -244,7 +243,6 @@ Task<void> readOne(AccessParts* parts, ReadContext context) {
       capnp::MessageSize{copiedWords(bytes.data.size()) + bytes.sums.size() + 32, 0});
   if (params.getMap()) {
     results.setFilled(bytes.data);
-    results.setAllocated(toBitmap(parts->store.allocated(block)));
     tellLostUnits(parts->bad.stillBad(block), results);
   } else {
     moveData(results, kj::mv(bytes.data));

@@ -59,7 +59,6 @@ kj::Promise<void> RestrictedAccess::read(ReadContext context) {
         if (!isMap) return inner_.read(context);
         return inner_.read(context).then([context, validEnd]() mutable {
           clearUnitsFrom(context.getResults().getFilled(), validEnd);
-          clearUnitsFrom(context.getResults().getAllocated(), validEnd);
         });
       },
       [context](Errno err) mutable {
