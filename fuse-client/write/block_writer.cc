@@ -116,7 +116,8 @@ Task<Errno> BlockWriter::writeQueued(LeasedFile& leased, uint64_t index, QueuedW
     auto err = co_await leased.loadRows(index, index);
     if (err != Errno::OK) co_return err;
     auto group = queued.gather();
-    err = co_await updateLocked(leased, index, group.change);
+    err =
+        co_await updateLocked(leased, index, group.change, Old::KEPT, !queued.hasWaitedForSpace());
     queued.finish(group, err);
   }
   co_return *queued.result();
@@ -128,7 +129,7 @@ Task<Errno> BlockWriter::writeLocked(LeasedFile& leased, uint64_t index, uint32_
 }
 
 Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockChange change,
-                                      Old old) {
+                                      Old old, bool waitsForSpace) {
   if (change.allocate.bytes != 0 && !storage_.sharesUnits()) co_return Errno::NOT_SUP;
   if (change.end() == 0 && leased.map().endOf(index) == 0) co_return Errno::OK;
   Updating updating{leased, index, kj::mv(change), old};
@@ -146,7 +147,7 @@ Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockC
     kj::Maybe<ChainId> full;
     if (err == Errno::NO_SPACE) full = updating.plan.old.block.chain();
     err = co_await updateElsewhere(updating, full);
-    if (err != Errno::NO_SPACE) co_return err;
+    if (err != Errno::NO_SPACE || !waitsForSpace) co_return err;
     // This write is all that keeps such a file's own space from being freed.
     if (leased.file().unlinked() && !leased.file().isOpen()) co_return err;
     auto expected = co_await expectedSpace();

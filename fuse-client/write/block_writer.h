@@ -32,7 +32,7 @@ class BlockWriter {
                           kj::ArrayPtr<const kj::byte> data, Old old, bool punch = false);
   // REQUIRES: the block's lock; its row is known. punch: the data is zeros, which need no space.
   Task<Errno> updateLocked(LeasedFile& leased, uint64_t index, BlockChange change,
-                           Old old = Old::KEPT);
+                           Old old = Old::KEPT, bool waitsForSpace = true);
   // The same for any change. The row grows to change.end(), which with CLEARED must reach the row's end.
   // NOT_SUP: the row is unchanged, and plain writes must do the work.
   bool roomFor(File& file, uint64_t offset, uint64_t bytes);

@@ -121,6 +121,7 @@ void QueuedWrites::Entry::finish(const Group& group, Errno err) {
     } else {
       one->gathered_ = false;
       one->retried_ = true;
+      one->waitedForSpace_ = err == Errno::NO_SPACE;
     }
   }
 }

@@ -47,6 +47,7 @@ class QueuedWrites {
 
     // These are for the first.
     bool isDue() const;  // the queue fills an update, or has a write that is not deferred
+    bool hasWaitedForSpace() const { return waitedForSpace_; }  // in vain, as part of a group
     Group gather();
     void finish(const Group& group, Errno err);
     // Gives the group's writes their result, or leaves them queued for smaller groups.
@@ -64,6 +65,7 @@ class QueuedWrites {
     const std::list<Entry*>::iterator at_;
     bool gathered_ = false;
     bool retried_ = false;
+    bool waitedForSpace_ = false;
     std::optional<Errno> result_;
     Signal changed_;
   };
