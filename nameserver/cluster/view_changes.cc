@@ -1,6 +1,7 @@
 #include "nameserver/cluster/view_changes.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace dfs {
 namespace {

@@ -1,5 +1,7 @@
 #include "storaged/block/journal.h"
 
+#include <kj/vector.h>
+
 namespace dfs::block {
 
 void Journal::start(uint64_t sequence) {

@@ -1,5 +1,7 @@
 #include "storaged/block/new_units.h"
 
+#include <kj/vector.h>
+
 namespace dfs::block {
 namespace {
 

@@ -2,6 +2,8 @@
 
 #include "storaged/block/legacy_replay.h"
 
+#include <kj/vector.h>
+
 namespace dfs::block {
 namespace {
 

@@ -1,6 +1,7 @@
 #include "storaged/block/segments.h"
 
 #include <kj/debug.h>
+#include <kj/vector.h>
 
 #include <algorithm>
 #include <cstdio>

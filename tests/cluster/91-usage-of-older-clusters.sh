@@ -1,5 +1,5 @@
 #!/bin/bash
-# A cluster of each older format (tests/compat) computes the totals that a walk finds, and then has quotas and snapshots.
+# A cluster of each format without totals (tests/compat) computes the totals that a walk finds, and then has quotas and snapshots.
 . "$(dirname "$0")/lib.sh"
 . "$here/quota_lib.sh"
 counted() { [ "$("$DFS" status "$M" --json | jq -r .quotas.usage)" = complete ]; }
@@ -30,6 +30,7 @@ upgrade() { # ARCHIVE
 
 declare -A running # side by side: each waits for the sessions that were killed
 for archive in "$here"/../compat/*-killed.tar.zst; do
+  [[ $archive != */3d8cc01-* ]] || continue # it has totals already
   upgrade "$archive" &
   running[$archive]=$!
 done

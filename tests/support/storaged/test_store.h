@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include <kj/debug.h>
+#include <kj/vector.h>
 
 #include <cstring>
 #include <map>
