@@ -219,7 +219,7 @@ TEST(LeasedFile, ChangesNothingUnderTheNextSessionsLease) {
   EXPECT_TRUE(next.valid());
   EXPECT_FALSE(old.valid());
   EXPECT_ANY_THROW(old.updateMtime());
-  EXPECT_ANY_THROW(old.blockWritten(0, BlockId(1), 1));
+  EXPECT_ANY_THROW(old.blockWritten(0, BlockId(1), {}));
   EXPECT_ANY_THROW(old.share());
   EXPECT_FALSE(d.file()->dirty());
   EXPECT_EQ(d.world.wait(next.lock(kSharedLock, oldEra)), Errno::IO);

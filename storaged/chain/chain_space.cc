@@ -49,8 +49,10 @@ Task<Errno> ChainSpace::reserveHere(UpdateShape shape) {
   auto write = shape.toWrite();
   // Such a member will get the whole block.
   if (shape.hasBase() &&
-      (store_.find(write.base) == nullptr || store_.find(write.block) != nullptr))
+      (store_.find(write.base) == nullptr || store_.find(write.block) != nullptr)) {
     write.base = BlockId();
+    write.allocate = {0, kj::max(kj::min(shape.clearFrom, kBlockBytes), shape.allocate.end())};
+  }
   co_return co_await store_.reserve(write);
 }
 
