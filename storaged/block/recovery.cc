@@ -150,8 +150,9 @@ Task<void> Recovery::replay() {
 
 Task<bool> Recovery::hasItsData(const Intent& intent) {
   for (auto& [slot, units] : intent.record.layout.slots) {
-    // The file system may have lost the preallocation. If it is full now, the data still counts.
-    if (intent.record.preallocated) co_await parts_.segments.allocate(slot, units);
+    // Lost space passes for zeros. If the file system is full now, the data still counts.
+    auto needed = intent.record.preallocated ? units : units & intent.written;
+    co_await parts_.segments.allocate(slot, needed);
   }
   if (intent.written.none()) co_return true;
   std::vector<uint64_t> sums;
