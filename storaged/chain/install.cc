@@ -10,6 +10,7 @@ Task<Errno> Updates::beginInstall(At at, BlockId block, StoredBlock state,
   fresh->epoch = at.epoch;
   fresh->at = state.at;
   space_.release(block);  // it comes instead of the update
+  incoming_.erase(block);  // an earlier try holds space
   auto opened = co_await store_.install(block, state.length);
   if (!opened.ok()) co_return opened.err();
   // Offers are matched by checksums, which a bad unit still has.
@@ -46,14 +47,12 @@ Task<Outcome<UnitSet>> Updates::install(At at, kj::Own<InstallPiece> piece) {
   if (!fits) co_return Errno::STALE;
   incoming->next = piece->offset + static_cast<uint32_t>(piece->data.size());
   incoming->lostUnits = incoming->lostUnits || lostIn(piece->offset, piece->sums).any();
-  if (piece->data.size() > 0) {
-    auto err = co_await KJ_ASSERT_NONNULL(incoming->install)
-                   ->write(piece->offset, piece->data, piece->sums);
-    if (err != Errno::OK) co_return err;
-  }
-  if (!piece->last) co_return incoming->shared;
-  if (incoming->next != piece->state.length) co_return Errno::INVAL;
-  auto err = co_await KJ_ASSERT_NONNULL(incoming->install)->allocate(piece->layout.allocated);
+  auto& target = *KJ_ASSERT_NONNULL(incoming->install);
+  auto err = Errno::OK;
+  if (piece->data.size() > 0) err = co_await target.write(piece->offset, piece->data, piece->sums);
+  if (err == Errno::OK && !piece->last) co_return incoming->shared;
+  if (err == Errno::OK && incoming->next != piece->state.length) err = Errno::INVAL;
+  if (err == Errno::OK) err = co_await target.allocate(piece->layout.allocated);
   if (err == Errno::OK) err = co_await finishInstall(at, kj::mv(piece), kj::addRef(*incoming));
   auto mine = incoming_.find(block);
   if (mine != incoming_.end() && mine->second.get() == incoming.get()) incoming_.erase(mine);
