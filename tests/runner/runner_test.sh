@@ -29,7 +29,7 @@ stub "$work/bin/id" 'echo 0'
 stub "$work/bin/unshare" 'exec "${@:2}"'
 stub "$work/bin/cmake" '[ ! -e "$work/broken" ]'
 for path in "$work"/bin/{python3,chrt} packaging/install-deps.sh tests/{lint,on-debian,runner/{runner,rebuild,version}_test}.sh \
-  tests/cluster/{10-both,heavy,new}.sh build/{asan,release}/tests/dfs_sim_test build/asan/dfs_a_test; do
+  tests/cluster/{10-both,heavy,new}.sh build/{asan,release}/tests/dfs_sim_test build/asan/dfs_a_test build/tsan/common/dfs_common_test; do
   stub "$path"
 done
 stub build/fuzz/tests/fuzz/dfs_fuzz 'echo DONE'
