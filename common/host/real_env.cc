@@ -22,10 +22,6 @@ namespace {
 constexpr uint32_t kTakePauseUs = 50'000;
 constexpr uint32_t kTakeTries = 60;
 
-constexpr uint64_t rotl(uint64_t x, int k) {
-  return x << k | x >> (64 - k);
-}
-
 std::string memoryDirectory(const std::string& given) {
   return given.empty() ? memoryDirectoryOfThisUser() : given;
 }
@@ -71,22 +67,12 @@ Time RealClock::wallTime() {
   return {t.tv_sec, static_cast<uint32_t>(t.tv_nsec)};
 }
 
-RealRandom::RealRandom() {
-  ssize_t n;
-  KJ_SYSCALL(n = getrandom(state_, sizeof state_, 0));
-  KJ_REQUIRE(n == static_cast<ssize_t>(sizeof state_));
-}
-
 uint64_t RealRandom::next() {
-  uint64_t result = rotl(state_[1] * 5, 7) * 9;
-  uint64_t t = state_[1] << 17;
-  state_[2] ^= state_[0];
-  state_[3] ^= state_[1];
-  state_[1] ^= state_[2];
-  state_[0] ^= state_[3];
-  state_[2] ^= t;
-  state_[3] = rotl(state_[3], 45);
-  return result;
+  if (unused_ == 0) {
+    KJ_SYSCALL(getrandom(values_, sizeof values_, 0));
+    unused_ = kj::size(values_);
+  }
+  return values_[--unused_];
 }
 
 RealEnv::RealEnv(kj::AsyncIoContext& io, const RealEnvOptions& options)

@@ -36,13 +36,13 @@ class RealClock final : public Clock {
 };
 
 class RealRandom final : public Random {
-  // xoshiro256** (Blackman, Vigna 2018), seeded by getrandom(2). Not for secrets.
+  // From getrandom(2), so that published ids reveal nothing about other values, such as the intent log's salt.
  public:
-  RealRandom();
   uint64_t next() override;
 
  private:
-  uint64_t state_[4];
+  uint64_t values_[32];  // 256 bytes always come whole
+  size_t unused_ = 0;
 };
 
 kj::Own<Network> newRealNetwork(kj::AsyncIoContext& io);
