@@ -177,7 +177,12 @@ struct StoreIdentity {
   Uuid cluster;  // zero: belongs to none yet
 };
 
-kj::Promise<kj::Own<BlockStore>> openBlockStore(Env& env);
+enum class StoreUse {
+  SERVICE,
+  RESCUE,  // the index is not scanned, so a damaged entry costs only its own block
+};
+
+kj::Promise<kj::Own<BlockStore>> openBlockStore(Env& env, StoreUse use = StoreUse::SERVICE);
 // Opens what lies in the data directory and replays the intent log into the index. Throws with a
 // sentence that names file and offset if something there cannot be trusted, and then changes
 // nothing.

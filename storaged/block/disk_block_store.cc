@@ -7,10 +7,11 @@
 
 namespace dfs::block {
 
-Task<void> DiskBlockStore::start() {
+Task<void> DiskBlockStore::start(StoreUse use) {
   auto sequence = co_await recover(parts_, reader_);
   journal_.start(sequence);
   tasks_.add(checkpointer_.run());
+  if (use == StoreUse::RESCUE) co_return;
   tasks_.add(findFreeSpace(parts_));
   tasks_.add(countUsage(parts_));
 }
@@ -76,13 +77,13 @@ kj::Promise<void> DiskBlockStore::close() {
 
 namespace {
 
-Task<kj::Own<BlockStore>> openStore(Env& env) {
+Task<kj::Own<BlockStore>> openStore(Env& env, StoreUse use) {
   auto identity = co_await readIdentity(env);
   KJ_REQUIRE(identity != nullptr, "the store has no identity");
   auto index = co_await env.disk.openKv("index");
   auto cell = env.disk.sinceCell(KJ_ASSERT_NONNULL(identity).store);
   auto store = kj::heap<DiskBlockStore>(env, kj::mv(index), kj::mv(cell));
-  co_await store->start();
+  co_await store->start(use);
   co_return kj::mv(store);
 }
 
@@ -91,8 +92,8 @@ Task<kj::Own<BlockStore>> openStore(Env& env) {
 
 namespace dfs {
 
-kj::Promise<kj::Own<BlockStore>> openBlockStore(Env& env) {
-  return block::openStore(env);
+kj::Promise<kj::Own<BlockStore>> openBlockStore(Env& env, StoreUse use) {
+  return block::openStore(env, use);
 }
 
 }  // namespace dfs

@@ -13,7 +13,7 @@ class DiskBlockStore final : public BlockStore {
   DiskBlockStore(Env& env, kj::Own<Kv> index, kj::Own<SinceCell> cell)
       : parts_(env, kj::mv(index), kj::mv(cell)) {}
 
-  Task<void> start();  // as recover()
+  Task<void> start(StoreUse use);  // as recover()
   BlockIndex& index() { return parts_.index; }
 
   kj::Maybe<StoredBlock> find(BlockId block) override;

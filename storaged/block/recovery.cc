@@ -174,7 +174,7 @@ Task<void> Recovery::checkpoint() {
   if (isLegacy()) {
     meta_.format = kIntentLogFormat;
     meta_.redoLog = meta_.log;
-    meta_.salt = parts_.env.random.next() ^ parts_.env.clock.wallTime().nsec;
+    meta_.salt = parts_.env.random.next();
   }
   auto err = co_await parts_.segments.sync();
   KJ_REQUIRE(err == Errno::OK, "the store cannot be synced");

@@ -66,6 +66,22 @@ TEST(SharedUnits, InstallsInOrderOfIdsKeepAllSharing) {
   EXPECT_EQ(w.settledUnits(), units);
 }
 
+TEST(SharedUnits, ARescueReadsACopyWhoseBaseHasADamagedIndexEntry) {
+  Image w;
+  w.copy(1, 2, 3);
+  w.store->close().wait(w.sim.scope);
+  w.store = nullptr;
+  {
+    auto index = w.process->env.disk.openKv("index").wait(w.sim.scope);
+    index->put(block::kRecordTable, block::bytesOf(block::recordKey(Image::id(1))),
+               block::bytesOf("damaged"));
+    ASSERT_EQ(index->commit().wait(w.sim.scope), Errno::OK);
+  }
+  w.open(StoreUse::RESCUE);
+  w.sim.pass(10'000);
+  EXPECT_TRUE(w.all(Image::id(2)) == w.texts[2]);
+}
+
 TEST(SharedUnits, ARepairUnsharesOnlyTheBadUnit) {
   Image w;
   w.copy(1, 2, 0);

@@ -11,7 +11,7 @@ Uuid FoundBlocks::add(Env& store) {
   if (kj::runCatchingExceptions([&]() { readIdentity(store).wait(scope_); }) != nullptr) {
     writeIdentity(store, {{store.random.next(), 1}, {}}).wait(scope_);
   }
-  auto opened = openBlockStore(store).wait(scope_);
+  auto opened = openBlockStore(store, StoreUse::RESCUE).wait(scope_);
   auto identity = KJ_ASSERT_NONNULL(readIdentity(store).wait(scope_));
   stores_.emplace_back(identity.store, kj::mv(opened));
   return identity.cluster;
