@@ -114,6 +114,7 @@ Task<Errno> DiskInstall::store(NewUnits units, UnitSet wanted) {
   auto places = parts_.allocator.assign(claim_, intent_.record, wanted);
   intent_.record.layout.add(places);
   auto err = co_await units.write(parts_.segments, kj::mv(places));
+  if (err == Errno::NO_SPACE) parts_.room.noteRefusal();
   co_return parts_.health.check(err, "installing a block");
 }
 

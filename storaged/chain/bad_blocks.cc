@@ -250,4 +250,12 @@ Task<void> BadBlocks::load() {
   }
 }
 
+kj::Maybe<BlockVersion> BadBlocks::intactVersion(BlockId block, uint32_t bytes) {
+  auto stored = store_.find(block).orDefault(StoredBlock());
+  if (!stored.committed || stored.doubtful || stored.length < bytes) return nullptr;
+  auto sums = store_.sums(block, 0, unitsUpTo(bytes));
+  if (all().contains(block) || std::ranges::count(sums, kLostSum) != 0) return nullptr;
+  return stored.at;
+}
+
 }  // namespace dfs

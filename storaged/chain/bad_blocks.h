@@ -57,6 +57,8 @@ class BadBlocks final : private kj::TaskSet::ErrorHandler {
   uint64_t changes() const { return changes_; }  // grows with each
   uint64_t repairedBlocks() const { return repaired_; }
   int64_t repairedAtSec() const { return repairedAtSec_; }  // the last one, since 1970
+  kj::Maybe<BlockVersion> intactVersion(BlockId block, uint32_t bytes);
+  // Null: so many bytes of it cannot be the base of a copy here.
 
  private:
   void note(BlockId block, const Bad& now);

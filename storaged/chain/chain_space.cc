@@ -44,27 +44,39 @@ Task<Errno> ChainSpace::reserveHere(UpdateShape shape) {
   while (bytes != 0 && env_.clock.bootMs() < promisedUntilMs_ && !hasSpare(kRoomyBytes / 2 + bytes))
     co_await env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);
   release(shape.block);
-  reserved_[shape.block] = bytes;
+  reserved_[shape.block] = {bytes, env_.clock.bootMs()};
   preallocatingBytes_ += bytes;
   auto write = shape.toWrite();
-  // Such a member will get the whole block.
-  if (shape.hasBase() &&
-      (store_.find(write.base) == nullptr || store_.find(write.block) != nullptr)) {
+  if (mayGetWholeBlock(shape)) {
     write.base = BlockId();
     write.allocate = {0, kj::max(kj::min(shape.clearFrom, kBlockBytes), shape.allocate.end())};
   }
   co_return co_await store_.reserve(write);
 }
 
+bool ChainSpace::mayGetWholeBlock(const UpdateShape& shape) {
+  if (!shape.hasBase()) return false;
+  return keeper_.stateIn(shape.block.chain()) != MemberState::SERVING ||
+         store_.find(shape.block) != nullptr ||
+         bad_.intactVersion(shape.base, shape.clearFrom) == nullptr;
+}
+
 void ChainSpace::release(BlockId block) {
   store_.unreserve(block);
   auto entry = reserved_.extract(block);
-  if (!entry.empty()) preallocatingBytes_ -= entry.mapped();
+  if (!entry.empty()) preallocatingBytes_ -= entry.mapped().preallocatingBytes;
 }
 
 void ChainSpace::releaseAll(ChainId chain) {
   auto it = reserved_.lower_bound(BlockId(chain, 0));
   while (it != reserved_.end() && it->first.chain() == chain) release((it++)->first);
+}
+
+void ChainSpace::releaseOlderThan(uint64_t bootMs) {
+  for (auto it = reserved_.begin(); it != reserved_.end();) {
+    auto [block, reservation] = *it++;
+    if (reservation.madeMs < bootMs) release(block);
+  }
 }
 
 bool ChainSpace::hasSpare(uint64_t bytes) const {

@@ -9,28 +9,36 @@
 //
 // Thread: the loop's. Owner: Updates. Invariant: a reservation ends with its chain's epoch at the latest.
 
+#include "storaged/chain/bad_blocks.h"
 #include "storaged/chain/forward.h"
 
 namespace dfs {
 
 class ChainSpace {
  public:
-  ChainSpace(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& forward)
-      : env_(env), keeper_(keeper), store_(store), forward_(forward) {}
+  ChainSpace(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& forward, BadBlocks& bad)
+      : env_(env), keeper_(keeper), store_(store), forward_(forward), bad_(bad) {}
   KJ_DISALLOW_COPY(ChainSpace);
 
   Task<Errno> makeRoom(uint64_t epoch, UpdateShape shape);  // at the head. NO_SPACE, WRONG_EPOCH
   Task<RoomAnswer> reserve(At at, UpdateShape shape);       // for the predecessor
   void release(BlockId block);  // here; its update is applied or given up
   void releaseAll(ChainId chain);
+  void releaseOlderThan(uint64_t bootMs);
 
   bool roomyFrom(ChainId chain, uint64_t epoch);
   // This member and all after it in that epoch are roomy, as last heard.
   void noteRoomAfter(ChainId chain, uint64_t epoch, bool roomy);
 
  private:
+  struct Reservation {
+    uint32_t preallocatingBytes;
+    uint64_t madeMs;
+  };
+
   Task<RoomAnswer> reserveFromHere(uint64_t epoch, UpdateShape shape);
   Task<Errno> reserveHere(UpdateShape shape);
+  bool mayGetWholeBlock(const UpdateShape& shape);
   bool hasSpare(uint64_t bytes) const;
   bool promiseRoom();  // false: this member is not roomy
   std::vector<NodeId> successors(ChainId chain) const;
@@ -39,10 +47,11 @@ class ChainSpace {
   ViewKeeper& keeper_;
   BlockStore& store_;
   Forward& forward_;
+  BadBlocks& bad_;
 
   std::map<NodeId, uint64_t> roomyUntilMs_;  // of stores that come after this one in some chain
   uint64_t promisedUntilMs_ = 0;
-  std::map<BlockId, uint32_t> reserved_;  // and not applied yet, with the bytes to preallocate
+  std::map<BlockId, Reservation> reserved_;  // and not applied yet
   uint64_t preallocatingBytes_ = 0;       // their sum
 };
 

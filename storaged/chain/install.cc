@@ -8,6 +8,7 @@ Task<Errno> Updates::beginInstall(At at, BlockId block, StoredBlock state,
                                   std::vector<SharedUnits> offers) {
   auto fresh = kj::refcounted<Incoming>();
   fresh->epoch = at.epoch;
+  fresh->beganMs = env_.clock.bootMs();
   fresh->at = state.at;
   space_.release(block);  // it comes instead of the update
   incoming_.erase(block);  // an earlier try holds space

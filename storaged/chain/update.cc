@@ -8,6 +8,8 @@
 namespace dfs {
 namespace {
 
+constexpr uint64_t kAbandonedAfterMs = 6 * kForwardTryMs;
+
 bool cannotBeRefused(const UpdateShape& shape, bool isNew) {
   // Room has been made along the chain, and what meets no old bytes meets no bad ones.
   if (shape.needsFinalFormat() || shape.hole.bytes != 0) return false;
@@ -31,9 +33,10 @@ Updates::Updates(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& forwa
       forward_(forward),
       turns_(turns),
       bad_(bad),
-      space_(env, keeper, store, forward),
+      space_(env, keeper, store, forward, bad),
       tasks_(*this) {
   keeper_.onInstall([this]() { viewChanged(); });
+  tasks_.add(releaseAbandoned());
 }
 
 Updates::~Updates() noexcept(false) {}
@@ -322,7 +325,9 @@ Task<RoomAnswer> Updates::applyOne(At at, kj::Own<Payload> payload, BlockVersion
   }
   if (!there && version.version != 1) co_return RoomAnswer{Errno::NO_BLOCK, false};
   if ((payload->needsFinalFormat() && !keeper_.isFormatFinal()) ||
-      (payload->hasBase() && intactBase(*payload).orDefault(BlockVersion()) != payload->copiedAt))
+      (payload->hasBase() &&
+       bad_.intactVersion(payload->base, payload->clearFrom).orDefault(BlockVersion()) !=
+           payload->copiedAt))
     co_return RoomAnswer{Errno::STALE, false};
 
   Pending pending(*this, block, request);
@@ -340,6 +345,16 @@ Task<RoomAnswer> Updates::applyOne(At at, kj::Own<Payload> payload, BlockVersion
   err = co_await kj::mv(syncing);
   co_return RoomAnswer{Errno::OK, space_.roomyFrom(block.chain(), at.epoch),
                        err == Errno::OK && isSyncedAfter(*payload, at.epoch)};
+}
+
+Task<void> Updates::releaseAbandoned() {
+  // A predecessor does not say that it has given up. If it is only slow, it tries again.
+  for (;;) {
+    auto beforeMs = env_.clock.bootMs();
+    co_await env_.clock.timer().afterDelay(kAbandonedAfterMs * kj::MILLISECONDS);
+    space_.releaseOlderThan(beforeMs);
+    std::erase_if(incoming_, [beforeMs](auto& entry) { return entry.second->beganMs < beforeMs; });
+  }
 }
 
 // --- the view ---

@@ -77,6 +77,7 @@ class Updates final : private kj::TaskSet::ErrorHandler {
  private:
   struct Incoming : kj::Refcounted {
     uint64_t epoch = 0;  // of the chain
+    uint64_t beganMs = 0;
     BlockVersion at;
     uint32_t next = 0;
     UnitSet shared;
@@ -114,7 +115,7 @@ class Updates final : private kj::TaskSet::ErrorHandler {
   bool isSyncedAfter(const Payload& payload, uint64_t epoch) const;  // at all later members
   Task<Errno> sendOn(NodeId next, kj::Maybe<kj::Own<Payload>> payload, BlockId block,
                      Forward::Step step, UnitSet lost);
-  kj::Maybe<BlockVersion> intactBase(const UpdateShape& shape);  // null: it cannot be copied here
+  Task<void> releaseAbandoned();
   void viewChanged();
   void noteFresh(BlockId block, BlockVersion at);
   bool overtaken(BlockId block, BlockVersion at);

@@ -3,17 +3,7 @@
 #include "common/base/checksum.h"
 #include "storaged/chain/update.h"
 
-#include <algorithm>
-
 namespace dfs {
-
-kj::Maybe<BlockVersion> Updates::intactBase(const UpdateShape& shape) {
-  auto base = store_.find(shape.base).orDefault(StoredBlock());
-  if (!base.committed || base.doubtful || base.length < shape.clearFrom) return nullptr;
-  auto sums = store_.sums(shape.base, 0, unitsUpTo(shape.clearFrom));
-  if (bad_.all().contains(shape.base) || std::ranges::count(sums, kLostSum) != 0) return nullptr;
-  return base.at;
-}
 
 Errno Updates::checkExtended(const Payload& payload) {
   if (payload.needsFinalFormat() && !keeper_.isFormatFinal()) return Errno::NOT_SUP;
@@ -21,7 +11,7 @@ Errno Updates::checkExtended(const Payload& payload) {
   KJ_IF_MAYBE(stored, store_.find(payload.block)) {
     isPossible = !payload.hasBase() && stored->length >= payload.validEnd;
   } else if (payload.hasBase()) {
-    isPossible = intactBase(payload) != nullptr;
+    isPossible = bad_.intactVersion(payload.base, payload.clearFrom) != nullptr;
   } else {
     isPossible = payload.validEnd == 0 && payload.end() != 0;
   }

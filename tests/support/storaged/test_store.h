@@ -28,9 +28,9 @@ struct World {
   }
 
   SimMachine& machine() { return sim.machine("m"); }
-  void open() {
+  void open(StoreUse use = StoreUse::SERVICE) {
     if (process.get() == nullptr) process = machine().process("/store");
-    store = openBlockStore(process->env).wait(sim.scope);
+    store = openBlockStore(process->env, use).wait(sim.scope);
   }
   void kill() {
     store = nullptr;
