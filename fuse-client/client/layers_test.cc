@@ -119,11 +119,12 @@ struct DataPath : SessionAlone {
   MetadataClient metadata{session, kernel, cache, oplog};
   Ranges ranges{session, mutations, *tasks};
   FileTable files{session.clock(), kernel.inodes(), registry, *tasks};
-  Flusher flusher{session, storage, kernel, oplog, mutations, ranges, accesses, files, *tasks};
+  Flusher flusher{session, storage.syncer(), kernel, oplog, mutations,
+                  ranges,  accesses,         files,  *tasks};
   FileLeases leases{env, session, cache, directories, mutations, metadata, files, flusher, *tasks};
   LeaseRecalls recalls{env,      session,  storage, kernel,  oplog,  directories,
                        metadata, accesses, files,   flusher, leases, *tasks};
-  Reader reader{env, session, storage, cache, metadata, files.recentWrites(), *tasks};
+  Reader reader{env, session, storage.reader(), cache, metadata, files.recentWrites(), *tasks};
   BlockWriter blocks{env, session, storage, kernel, oplog, metadata, ranges, credits, files};
 };
 

@@ -5,6 +5,7 @@
 
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/meta/write_behind.h"
+#include "fuse-client/remote/storage_client.h"
 
 namespace dfs {
 

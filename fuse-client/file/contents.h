@@ -8,7 +8,7 @@
 #include "fuse-client/file/block_map.h"
 #include "fuse-client/file/write_journal.h"
 #include "fuse-client/meta/quota_credits.h"
-#include "fuse-client/remote/storage_client.h"
+#include "fuse-client/remote/write_stamps.h"
 #include "fuse-client/vfs/vfs.h"
 
 #include <map>

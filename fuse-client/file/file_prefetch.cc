@@ -92,13 +92,14 @@ void FilePrefetch::makeRoom(uint32_t bytes) {
 }
 
 Task<void> FilePrefetch::fetch(std::vector<kj::Own<Piece>> pieces) {
-  std::vector<StorageClient::SmallBlock> blocks;
+  std::vector<StoreReader::SmallBlock> blocks;
   uint64_t view = 0;
   for (auto& piece : pieces) {
     blocks.push_back({piece->file.block, piece->file.bytes});
     view = kj::max(view, piece->file.view);
   }
-  auto tried = co_await attempt(stores_.readSmall(kj::mv(blocks), view));
+  kj::Promise<kj::Array<kj::Array<kj::byte>>> reading = stores_.readSmall(kj::mv(blocks), view);
+  auto tried = co_await attempt(kj::mv(reading));
   bool any = false;
   for (size_t i = 0; i < pieces.size(); ++i) {
     KJ_IF_MAYBE(contents, tried.value) pieces[i]->data = kj::mv((*contents)[i]);

@@ -2,7 +2,7 @@
 // Contents of small files that come before a program asks for them. Who reads some small files of a tree mostly reads others that were
 // made at the same time, and so their inodes have numbers that lie near.
 //
-// Thread: the loop's. Owner: Reader; MetadataCache and StorageClient outlive it.
+// Thread: the loop's. Owner: Reader; MetadataCache and StoreReader outlive it.
 // Invariants:
 //   1. What was asked for is given only while MetadataCache still knows where the file's bytes lie, without having forgotten it in between: nobody
 //      can have changed them then (M1).
@@ -11,7 +11,7 @@
 #include "common/async/task.h"
 #include "fuse-client/meta/metadata_cache.h"
 #include "fuse-client/meta/prefetch_budget.h"
-#include "fuse-client/remote/storage_client.h"
+#include "fuse-client/remote/store_reader.h"
 
 #include <deque>
 #include <unordered_map>
@@ -20,7 +20,7 @@ namespace dfs {
 
 class FilePrefetch final : private kj::TaskSet::ErrorHandler {
  public:
-  FilePrefetch(MetadataCache& cache, StorageClient& stores)
+  FilePrefetch(MetadataCache& cache, StoreReader& stores)
       : cache_(cache), stores_(stores), tasks_(*this) {}
   KJ_DISALLOW_COPY(FilePrefetch);
 
@@ -45,7 +45,7 @@ class FilePrefetch final : private kj::TaskSet::ErrorHandler {
   void taskFailed(kj::Exception&& exception) override;
 
   MetadataCache& cache_;
-  StorageClient& stores_;
+  StoreReader& stores_;
   std::unordered_map<uint64_t, kj::Own<Piece>> pieces_;
   std::deque<uint64_t> order_;  // of their arrival here; some may have gone
   size_t bytes_ = 0;

@@ -4,7 +4,7 @@
 
 namespace dfs {
 
-Flusher::Flusher(Session& session, StorageClient& storage, KernelCache& kernel, OpLog& oplog,
+Flusher::Flusher(Session& session, StoreSyncer& storage, KernelCache& kernel, OpLog& oplog,
                  Mutations& mutations, Ranges& ranges, Accesses& accesses, FileTable& files,
                  kj::TaskSet& tasks)
     : session_(session),

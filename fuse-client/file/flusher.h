@@ -11,13 +11,13 @@
 #include "fuse-client/meta/op_log.h"
 #include "fuse-client/meta/ranges.h"
 #include "fuse-client/remote/session.h"
-#include "fuse-client/remote/storage_client.h"
+#include "fuse-client/remote/store_syncer.h"
 
 namespace dfs {
 
 class Flusher final : public QuotaCredits::Listener {
  public:
-  Flusher(Session& session, StorageClient& storage, KernelCache& kernel, OpLog& oplog,
+  Flusher(Session& session, StoreSyncer& storage, KernelCache& kernel, OpLog& oplog,
           Mutations& mutations, Ranges& ranges, Accesses& accesses, FileTable& files,
           kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Flusher);
@@ -45,7 +45,7 @@ class Flusher final : public QuotaCredits::Listener {
   // Those in places that the name server knows.
 
   Session& session_;
-  StorageClient& storage_;
+  StoreSyncer& storage_;
   KernelCache& kernel_;
   OpLog& oplog_;
   Mutations& mutations_;

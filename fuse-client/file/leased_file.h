@@ -19,6 +19,7 @@
 #include "fuse-client/file/flusher.h"
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/meta/mutations.h"
+#include "fuse-client/remote/block_update.h"
 
 namespace dfs {
 

@@ -18,7 +18,7 @@ namespace dfs {
 
 class ReadAhead {
  public:
-  ReadAhead(Clock& clock, StorageClient& storage, RecentWrites& recentWrites, uint32_t pieceBytes);
+  ReadAhead(Clock& clock, StoreReader& storage, RecentWrites& recentWrites, uint32_t pieceBytes);
   // pieceBytes: of one RPC, at most kReadBytesMax. All thresholds are proportional to it.
   KJ_DISALLOW_COPY(ReadAhead);
 
@@ -79,7 +79,7 @@ class ReadAhead {
   void dropIdle();
 
   Clock& clock_;
-  StorageClient& storage_;
+  StoreReader& storage_;
   RecentWrites& recentWrites_;
   const uint32_t pieceBytes_;
   uint64_t bytes_ = 0;

@@ -4,7 +4,7 @@
 // Thread: the loop's. Owner: one read.
 
 #include "fuse-client/file/block_map.h"
-#include "fuse-client/remote/storage_client.h"
+#include "fuse-client/remote/store_reader.h"
 
 #include <optional>
 
@@ -31,7 +31,7 @@ class ReadParts {
   std::vector<Part> parts_;
 };
 
-kj::Promise<ReadResult> readSlices(StorageClient& storage, const std::vector<ReadSlice>& slices,
+kj::Promise<ReadResult> readSlices(StoreReader& storage, const std::vector<ReadSlice>& slices,
                                    uint64_t viewMin);
 
 }  // namespace dfs

@@ -14,7 +14,7 @@ constexpr uint64_t kGroupRows = MetadataCache::kRowsPerGroup;
 
 }  // namespace
 
-Reader::Reader(Env& env, Session& session, StorageClient& storage, MetadataCache& cache,
+Reader::Reader(Env& env, Session& session, StoreReader& storage, MetadataCache& cache,
                MetadataClient& metadata, RecentWrites& recentWrites, kj::TaskSet& tasks,
                FileLeases* leases, uint32_t readAheadPieceBytes)
     : env_(env),

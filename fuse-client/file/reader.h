@@ -12,13 +12,13 @@
 #include "fuse-client/meta/metadata_cache.h"
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/remote/session.h"
-#include "fuse-client/remote/storage_client.h"
+#include "fuse-client/remote/store_reader.h"
 
 namespace dfs {
 
 class Reader {
  public:
-  Reader(Env& env, Session& session, StorageClient& storage, MetadataCache& cache,
+  Reader(Env& env, Session& session, StoreReader& storage, MetadataCache& cache,
          MetadataClient& metadata, RecentWrites& recentWrites, kj::TaskSet& tasks,
          FileLeases* leases = nullptr,  // null: this client takes none
          uint32_t readAheadPieceBytes = kReadBytesMax);
@@ -56,7 +56,7 @@ class Reader {
 
   Env& env_;
   Session& session_;
-  StorageClient& storage_;
+  StoreReader& storage_;
   MetadataCache& cache_;
   MetadataClient& metadata_;
   RecentWrites& recentWrites_;

@@ -13,7 +13,7 @@ bool filledAt(kj::ArrayPtr<const kj::byte> bits, uint32_t unit) {
 
 }  // namespace
 
-Seeker::Seeker(Session& session, StorageClient& storage, MetadataClient& metadata, Flusher& flusher)
+Seeker::Seeker(Session& session, StoreReader& storage, MetadataClient& metadata, Flusher& flusher)
     : session_(session), storage_(storage), metadata_(metadata), flusher_(flusher) {}
 
 Task<Outcome<kj::Maybe<uint64_t>>> Seeker::seek(kj::Own<File> file, uint64_t offset, bool data) {

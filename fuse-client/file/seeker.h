@@ -6,13 +6,13 @@
 #include "fuse-client/file/flusher.h"
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/remote/session.h"
-#include "fuse-client/remote/storage_client.h"
+#include "fuse-client/remote/store_reader.h"
 
 namespace dfs {
 
 class Seeker {
  public:
-  Seeker(Session& session, StorageClient& storage, MetadataClient& metadata, Flusher& flusher);
+  Seeker(Session& session, StoreReader& storage, MetadataClient& metadata, Flusher& flusher);
   KJ_DISALLOW_COPY(Seeker);
 
   Task<Outcome<kj::Maybe<uint64_t>>> seek(kj::Own<File> file, uint64_t offset,
@@ -30,7 +30,7 @@ class Seeker {
                                               bool* passesHole);
 
   Session& session_;
-  StorageClient& storage_;
+  StoreReader& storage_;
   MetadataClient& metadata_;
   Flusher& flusher_;
 };

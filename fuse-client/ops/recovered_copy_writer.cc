@@ -26,7 +26,7 @@ bool isScattered(const Contents& contents) {
 
 }  // namespace
 
-RecoveredCopyWriter::RecoveredCopyWriter(Clock& clock, StorageClient& storage,
+RecoveredCopyWriter::RecoveredCopyWriter(Clock& clock, StoreReader& storage,
                                          AttributeSetter& setter, Xattrs& xattrs,
                                          WriteCalls& writes)
     : clock_(clock), storage_(storage), setter_(setter), xattrs_(xattrs), writes_(writes) {}

@@ -7,14 +7,14 @@
 #include "fuse-client/attr/attribute_setter.h"
 #include "fuse-client/attr/xattrs.h"
 #include "fuse-client/ops/write_calls.h"
-#include "fuse-client/remote/storage_client.h"
+#include "fuse-client/remote/store_reader.h"
 #include "fuse-client/write/journal_replay.h"
 
 namespace dfs {
 
 class RecoveredCopyWriter {
  public:
-  RecoveredCopyWriter(Clock& clock, StorageClient& storage, AttributeSetter& setter, Xattrs& xattrs,
+  RecoveredCopyWriter(Clock& clock, StoreReader& storage, AttributeSetter& setter, Xattrs& xattrs,
                       WriteCalls& writes);
   KJ_DISALLOW_COPY(RecoveredCopyWriter);
 
@@ -31,7 +31,7 @@ class RecoveredCopyWriter {
   Task<Errno> write(FileHandle to, uint64_t offset, kj::Array<kj::byte> data, WriteHow how);
 
   Clock& clock_;
-  StorageClient& storage_;
+  StoreReader& storage_;
   AttributeSetter& setter_;
   Xattrs& xattrs_;
   WriteCalls& writes_;

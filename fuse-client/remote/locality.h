@@ -1,7 +1,7 @@
 #pragma once
 // How near each store is to this client (H11).
 //
-// Thread: the loop's. Owner: StorageClient.
+// Thread: the loop's. Owner: StoreReader.
 
 #include "common/cluster/view.h"
 

@@ -1,7 +1,7 @@
 #pragma once
 // How long this client's reads take at each store, so that it can prefer the faster replica (H8).
 //
-// Thread: the loop's. Owner: StorageClient. One entry for each store ever read. Times are bootMs.
+// Thread: the loop's. Owner: StoreReader. One entry for each store ever read. Times are bootMs.
 // Invariant: it only reorders replicas; a slow one is still asked if the others fail.
 
 #include "common/base/ids.h"

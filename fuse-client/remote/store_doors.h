@@ -4,7 +4,7 @@
 // A client may be cut off from one daemon that all others reach. The name server sees it well, so its chains stay as they are, and
 // every write that begins there would wait for ever. So another daemon is asked for that one's door, and passes the calls on.
 //
-// Thread: the loop's. Owner: StorageClient; Session outlives it. One entry for each daemon ever asked.
+// Thread: the loop's. Owner: StoreCalls; Session outlives it. One entry for each daemon ever asked.
 
 #include "common/async/task.h"
 #include "common/async/waiting.h"

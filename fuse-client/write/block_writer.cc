@@ -130,7 +130,7 @@ Task<Errno> BlockWriter::writeLocked(LeasedFile& leased, uint64_t index, uint32_
 
 Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockChange change,
                                       Old old, bool waitsForSpace) {
-  if (change.allocate.bytes != 0 && !storage_.sharesUnits()) co_return Errno::NOT_SUP;
+  if (change.allocate.bytes != 0 && !storage_.writer().sharesUnits()) co_return Errno::NOT_SUP;
   if (change.end() == 0 && leased.map().endOf(index) == 0) co_return Errno::OK;
   Updating updating{leased, index, kj::mv(change), old};
   for (SpaceWait spaceWait;;) {
@@ -140,7 +140,7 @@ Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockC
       err = co_await updateInPlace(updating);
       if (err == Errno::NO_BLOCK && updating.keeps) co_return Errno::IO;
       if (err != Errno::NO_BLOCK && err != Errno::NO_SPACE) co_return err;
-    } else if (updating.keeps && storage_.sharesUnits()) {
+    } else if (updating.keeps && storage_.writer().sharesUnits()) {
       err = co_await updateOnBase(updating);
       if (err != Errno::NOT_SUP && err != Errno::NO_SPACE) co_return err;
     }
@@ -212,7 +212,7 @@ Task<Errno> BlockWriter::send(Updating& updating, BlockId block, uint32_t clearF
   bool sync = file.expectsSync() && !file.contents().hasUnsyncedOutside(block.chain()) &&
               !queued_.hasWaiting({file.ino(), index});
   auto before = file.contents().storeWrites();
-  auto sent = storage_.write({block, updating.change, base, clearFrom, validEnd, sync});
+  auto sent = storage_.writer().write({block, updating.change, base, clearFrom, validEnd, sync});
   auto written = co_await kj::mv(sent);
   if (!updating.stands()) co_return Errno::IO;
   if (!written.ok()) co_return written.err();
@@ -228,8 +228,8 @@ bool BlockWriter::roomFor(File& file, uint64_t offset, uint64_t bytes) {
   for (auto index = offset / blockBytes; index <= (offset + bytes - 1) / blockBytes; ++index) {
     auto row = file.map().rows().find(index);
     bool room = row == file.map().rows().end() || row->second.shared
-                    ? storage_.roomyAnywhere()
-                    : storage_.roomy(row->second.block.chain());
+                    ? storage_.room().roomyAnywhere()
+                    : storage_.room().roomy(row->second.block.chain());
     if (!room) return false;
   }
   return true;
@@ -253,7 +253,7 @@ Task<Errno> BlockWriter::copyOld(LeasedFile& leased, FileRow old, BlockId to) {
   auto view = leased.file().lease().view();
   kj::Array<kj::byte> filled, lost;
   if (old.end > kCopiedHoleBytesMin) {
-    auto map = co_await storage_.filled(old.block, old.end, view);
+    auto map = co_await storage_.reader().filled(old.block, old.end, view);
     if (map.ok()) filled = kj::mv(*map);
   }
   for (uint32_t at = 0, lostEnd = 0; at < old.end;) {
@@ -263,10 +263,10 @@ Task<Errno> BlockWriter::copyOld(LeasedFile& leased, FileRow old, BlockId to) {
       continue;
     }
     auto piece = nextDataExtent(filled, at, limit, kCopiedHoleBytesMin);
-    auto data = co_await storage_.read(old.block, piece.offset, piece.bytes, view);
+    auto data = co_await storage_.reader().read(old.block, piece.offset, piece.bytes, view);
     if (!leased.valid()) co_return Errno::IO;
     if (data.err() == Errno::IO && lost.size() == 0) {
-      auto map = co_await storage_.lostUnits(old.block, view);
+      auto map = co_await storage_.reader().lostUnits(old.block, view);
       if (!map.ok() || map->size() == 0) co_return Errno::IO;
       lost = kj::mv(*map);
       continue;
@@ -279,7 +279,7 @@ Task<Errno> BlockWriter::copyOld(LeasedFile& leased, FileRow old, BlockId to) {
     if (data->size() == 0) break;
     BlockUpdate copy{
         to, BlockChange::write(piece.offset, *data), {}, leased.map().blockBytes(), lostEnd};
-    auto written = co_await leased.wait(storage_.write(kj::mv(copy)));
+    auto written = co_await leased.wait(storage_.writer().write(kj::mv(copy)));
     if (!written.ok()) co_return written.err();
     leased.addUnsynced(kj::mv(*written), 0);
     if (data->size() != piece.bytes) break;
@@ -289,15 +289,15 @@ Task<Errno> BlockWriter::copyOld(LeasedFile& leased, FileRow old, BlockId to) {
 }
 
 Task<Errno> BlockWriter::copyPreallocation(LeasedFile& leased, FileRow old, BlockId to) {
-  if (old.shared || !storage_.sharesUnits()) co_return Errno::OK;
+  if (old.shared || !storage_.writer().sharesUnits()) co_return Errno::OK;
   // Lost units count as filled, so they stay lost (B5).
-  auto filled =
-      co_await leased.wait(storage_.filled(old.block, old.end, leased.file().lease().view()));
+  auto filled = co_await leased.wait(
+      storage_.reader().filled(old.block, old.end, leased.file().lease().view()));
   if (!filled.ok()) co_return Errno::OK;
   auto runs = runsOf(unitsCoveredBy({0, old.end}) & ~old.holes.units() & ~fromBitmap(*filled));
   for (auto run : runs) {
     BlockUpdate update{to, {.allocate = run.span()}, {}, leased.map().blockBytes(), old.end};
-    auto written = co_await leased.wait(storage_.write(kj::mv(update)));
+    auto written = co_await leased.wait(storage_.writer().write(kj::mv(update)));
     if (!written.ok()) co_return written.err() == Errno::NO_SPACE ? Errno::NO_SPACE : Errno::OK;
     leased.addUnsynced(kj::mv(*written), 0);
   }

@@ -45,7 +45,7 @@ Task<Errno> ZeroWriter::erase(LeasedFile& leased, uint64_t index, uint32_t from,
   to = kj::min(to, leased.map().endOf(index));
   if (err != Errno::OK || from >= to) co_return err;
   bool replacesAll = space == Space::ALLOCATED && from == 0 && to == leased.map().endOf(index);
-  if (storage_.sharesUnits()) {
+  if (storage_.writer().sharesUnits()) {
     BlockChange change;
     if (!replacesAll) change.hole = {from, to - from};
     if (space == Space::ALLOCATED) change.allocate = {from, to - from};
@@ -86,8 +86,8 @@ Task<Errno> ZeroWriter::zeroPart(LeasedFile& leased, uint64_t index, uint32_t fr
   kj::Array<kj::byte> filled;
   auto rowEnd = leased.map().endOf(index);
   if (to - from > kBlindZeroBytesMax) {
-    auto map =
-        co_await storage_.filled(leased.map().blockOf(index), rowEnd, leased.file().lease().view());
+    auto map = co_await storage_.reader().filled(leased.map().blockOf(index), rowEnd,
+                                                 leased.file().lease().view());
     if (!leased.valid()) co_return Errno::IO;
     if (map.ok()) filled = kj::mv(*map);
   }

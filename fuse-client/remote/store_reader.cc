@@ -1,0 +1,204 @@
+#include "fuse-client/remote/store_reader.h"
+
+#include "common/base/checksum.h"
+#include "common/net/trust.h"
+
+#include <algorithm>
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kReadPatienceMs = 2'000;  // then another copy is tried
+
+}  // namespace
+
+kj::Promise<Outcome<kj::Array<kj::byte>>> StoreReader::read(BlockId block, uint32_t offset,
+                                                            uint32_t bytes, uint64_t viewMin) {
+  return readLoop({block, offset, bytes}, viewMin);
+}
+
+kj::Promise<Outcome<kj::Array<kj::byte>>> StoreReader::filled(BlockId block, uint32_t validEnd,
+                                                              uint64_t viewMin) {
+  return readLoop({block, 0, kUnitsPerBlock / 8, true, validEnd}, viewMin);
+}
+
+kj::Promise<Outcome<kj::Array<kj::byte>>> StoreReader::lostUnits(BlockId block, uint64_t viewMin) {
+  return readLoop({block, 0, kUnitsPerBlock / 8, true, 0, true}, viewMin);
+}
+
+std::vector<NodeId> StoreReader::readOrder(const ChainInfo& chain, Reading what) {
+  // The nearest first; among equals, blocks spread over the members.
+  auto& view = session_.view();
+  auto* trust = env_.network.trust();
+  locality_.update(view, trust == nullptr ? MachineId() : trust->self());
+  std::vector<NodeId> order;
+  for (auto& member : chain.members) {
+    if (member.state == MemberState::SERVING && view.node(member.node) != nullptr)
+      order.push_back(member.node);
+  }
+  uint64_t hash = what.block.value * 0x9E3779B97F4A7C15u >> 32;
+  if (!order.empty()) std::rotate(order.begin(), order.begin() + hash % order.size(), order.end());
+  std::ranges::stable_sort(order, {},
+                           [&](NodeId id) { return locality_.distance(*view.node(id)); });
+  KJ_IF_MAYBE(slow, latency_.demoteSlow(order, env_.clock.bootMs())) {
+    kj::Promise<Outcome<kj::Array<kj::byte>>> probe =
+        readFrom(*slow, what, chain.epoch, kReadPatienceMs);
+    tasks_.add(attempt(kj::mv(probe)).ignoreResult());
+  }
+  return order;
+}
+
+Task<Outcome<kj::Array<kj::byte>>> StoreReader::readFrom(NodeId node, Reading what, uint64_t epoch,
+                                                         uint64_t timeoutMs) {
+  bool bulk = what.bytes > kControlBytesMax;
+  auto beganMs = env_.clock.bootMs();
+  KJ_DEFER(latency_.record(node, beganMs, env_.clock.bootMs()));
+  ++calls_.counts().calls;
+  auto client = co_await withTimeout(env_, timeoutMs, calls_.doors().storage(node, bulk));
+  auto request = client.readRequest();
+  calls_.fillAt(request.initAt(), epoch);
+  request.setBlock(what.block.value);
+  request.setOffset(what.offset);
+  request.setBytes(what.bytes);
+  request.setMap(what.map);
+  request.setValidEnd(what.validEnd);
+  kj::Promise<capnp::Response<schema::StorageDaemon::ReadResults>> sent = request.send();
+  auto silence =
+      calls_.failOnSilence<capnp::Response<schema::StorageDaemon::ReadResults>>(node, bulk);
+  auto answered = sent.exclusiveJoin(kj::mv(silence));
+  auto answer = co_await withTimeout(env_, timeoutMs, kj::mv(answered));
+  auto err = answer.getErr();
+  if (err != Errno::OK) co_return err;
+  if (what.lost) co_return kj::heapArray<kj::byte>(answer.getLost());
+  if (what.map) {
+    if (answer.hasFilled()) co_return kj::heapArray<kj::byte>(answer.getFilled());
+    auto all = kj::heapArray<kj::byte>(what.bytes);
+    memset(all.begin(), 0xff, all.size());
+    co_return kj::mv(all);
+  }
+  auto data = answer.getData();
+  if (data.size() > what.bytes) co_return Errno::CORRUPT;
+  if (data.size() > 0 && !sumsMatch(what.offset, data, answer.getSums())) co_return Errno::CORRUPT;
+  calls_.counts().bytesRead += data.size();
+  // Keeping the message delays its Finish, which costs a small read more than the copy.
+  if (data.size() <= kControlBytesMax) co_return kj::heapArray<kj::byte>(data);
+  co_return kj::arrayPtr(const_cast<kj::byte*>(data.begin()), data.size()).attach(kj::mv(answer));
+}
+
+Task<Outcome<kj::Array<kj::byte>>> StoreReader::readLoop(Reading what, uint64_t viewMin) {
+  auto block = what.block;
+  Backoff backoff(env_, 20, 1000);
+  auto era = session_.era();
+  uint64_t patienceMs = kReadPatienceMs;
+  uint32_t badPasses = 0;
+  ChainWaits::Wait waiting(session_.chainWaits(), block.chain(), env_.clock.bootMs());
+  for (;;) {
+    auto viewWanted = kj::max(viewMin, session_.sessionView());
+    co_await session_.viewAtLeast(viewWanted);
+    if (era != session_.era()) co_return Errno::IO;
+    auto viewSeen = session_.view().version;
+    auto chain = session_.view().chain(block.chain());
+    std::vector<NodeId> order;
+    uint64_t epoch = 0;
+    if (chain != nullptr) {
+      order = readOrder(*chain, what);
+      epoch = chain->epoch;
+    }
+    size_t absent = 0, bad = 0;
+    Errno moved = Errno::OK;
+    for (auto node : order) {
+      auto tried = co_await attempt(
+          kj::Promise<Outcome<kj::Array<kj::byte>>>(readFrom(node, what, epoch, patienceMs)));
+      if (era != session_.era()) co_return Errno::IO;
+      KJ_IF_MAYBE(failure, tried.failure) {
+        if (!mayRetry(*failure)) kj::throwFatalException(kj::mv(*failure));
+        continue;
+      }
+      auto& outcome = KJ_ASSERT_NONNULL(tried.value);
+      if (outcome.ok()) co_return kj::mv(outcome);
+      if (outcome.err() == Errno::NO_BLOCK) {
+        ++absent;
+      } else if (outcome.err() == Errno::CORRUPT || outcome.err() == Errno::IO) {
+        KJ_LOG(WARNING, "a replica of a block cannot be read; trying another", block, node,
+               nameOf(outcome.err()));
+        ++bad;
+      } else if (outcome.err() == Errno::WRONG_EPOCH || outcome.err() == Errno::NOT_LIVE) {
+        moved = outcome.err();
+        break;
+      } else if (outcome.err() == Errno::INVAL || outcome.err() == Errno::WRONG_CLUSTER) {
+        co_return Errno::IO;
+      }
+    }
+    if (moved != Errno::OK) {
+      co_await calls_.recover(moved, viewSeen);
+      continue;
+    }
+    if (!order.empty() && absent == order.size()) co_return Errno::NO_BLOCK;
+    if (!order.empty() && absent + bad == order.size() && ++badPasses >= 3) co_return Errno::IO;
+    patienceMs = kj::min(patienceMs * 2, uint64_t(60'000));
+    co_await backoff.wait().exclusiveJoin(session_.viewAfter(viewSeen));
+  }
+}
+
+struct StoreReader::SmallRead {
+  std::vector<SmallBlock> blocks;
+  kj::Array<kj::Array<kj::byte>> contents;
+};
+
+Task<kj::Array<kj::Array<kj::byte>>> StoreReader::readSmall(std::vector<SmallBlock> blocks,
+                                                            uint64_t viewMin) {
+  SmallRead all;
+  all.blocks = kj::mv(blocks);
+  all.contents = kj::heapArray<kj::Array<kj::byte>>(all.blocks.size());
+  co_await session_.viewAtLeast(kj::max(viewMin, session_.sessionView()));
+  std::map<NodeId, std::vector<size_t>> perNode;
+  for (size_t i = 0; i < all.blocks.size(); ++i) {
+    auto block = all.blocks[i].block;
+    auto chain = session_.view().chain(block.chain());
+    if (chain == nullptr) continue;
+    auto order = readOrder(*chain, {block, 0, all.blocks[i].bytes});
+    if (!order.empty()) perNode[order[0]].push_back(i);
+  }
+  auto calls = kj::heapArrayBuilder<kj::Promise<void>>(perNode.size());
+  for (auto& [node, which] : perNode) {
+    kj::Promise<void> call = readSmallFrom(node, all, kj::mv(which));
+    calls.add(call.catch_([](kj::Exception&&) {}));  // what lacks is asked for when it is wanted
+  }
+  co_await kj::joinPromises(calls.finish());
+  co_return kj::mv(all.contents);
+}
+
+Task<void> StoreReader::readSmallFrom(NodeId node, SmallRead& all, std::vector<size_t> which) {
+  // A reference: readSmall() awaits this.
+  auto beganMs = env_.clock.bootMs();
+  KJ_DEFER(latency_.record(node, beganMs, env_.clock.bootMs()));
+  ++calls_.counts().calls;
+  auto client = co_await withTimeout(env_, kReadPatienceMs, calls_.doors().storage(node, true));
+  auto request = client.readSmallRequest();
+  calls_.fillAt(request.initAt(), 0);
+  auto wanted = request.initBlocks(static_cast<uint32_t>(which.size()));
+  for (uint32_t i = 0; i < which.size(); ++i) {
+    auto& one = all.blocks[which[i]];
+    wanted[i].setBlock(one.block.value);
+    wanted[i].setBytes(one.bytes);
+    auto chain = session_.view().chain(one.block.chain());
+    wanted[i].setEpoch(chain == nullptr ? 0 : chain->epoch);
+  }
+  kj::Promise<capnp::Response<schema::StorageDaemon::ReadSmallResults>> sent = request.send();
+  auto answer = co_await withTimeout(env_, kReadPatienceMs, kj::mv(sent));
+  auto contents = answer.getContents();
+  for (uint32_t i = 0; i < contents.size() && i < which.size(); ++i) {
+    auto data = contents[i].getData();
+    bool good = contents[i].getErr() == Errno::OK && data.size() == all.blocks[which[i]].bytes &&
+                sumsMatch(0, data, contents[i].getSums());
+    if (!good) continue;
+    calls_.counts().bytesRead += data.size();
+    all.contents[which[i]] = kj::heapArray<kj::byte>(data);
+  }
+}
+
+void StoreReader::taskFailed(kj::Exception&& exception) {
+  KJ_LOG(ERROR, "work with the storage daemons failed", exception);
+}
+
+}  // namespace dfs

@@ -1,0 +1,30 @@
+#pragma once
+// Remembers which stores have reported plenty of free space in their answers to writes.
+//
+// Thread: the loop's. Owner: StorageClient; the constructor's arguments outlive it.
+
+#include "fuse-client/remote/session.h"
+#include "fuse-client/remote/write_stamps.h"
+
+namespace dfs {
+
+class StoreRoom {
+ public:
+  StoreRoom(Clock& clock, Session& session) : clock_(clock), session_(session) {}
+  KJ_DISALLOW_COPY(StoreRoom);
+
+  void noteRoom(const WriteStamp& stamp, bool roomy);
+  void noteFull(ChainId id);
+
+  bool roomy(ChainId id);
+  bool roomyAnywhere();
+  // All members of the chain, or some daemons and none that denied it, have said in the last kRoomyForMs
+  // that they have plenty of room: a write need not be expected to fail.
+
+ private:
+  Clock& clock_;
+  Session& session_;
+  std::map<NodeId, uint64_t> roomyUntilMs_;  // 0: it has said the opposite
+};
+
+}  // namespace dfs

@@ -1,0 +1,52 @@
+#pragma once
+// Syncs chains at each of their members. Concurrent syncs share their calls to a store.
+//
+// Thread: the loop's. Owner: StorageClient; the constructor's arguments outlive it.
+// Invariant: a sync counts only what every serving member of the chain's epoch has answered.
+
+#include "fuse-client/remote/store_calls.h"
+#include "fuse-client/remote/write_stamps.h"
+
+#include <memory>
+
+namespace dfs {
+
+class StoreSyncer final : private kj::TaskSet::ErrorHandler {
+ public:
+  StoreSyncer(Env& env, Session& session, StoreCalls& calls)
+      : env_(env), session_(session), calls_(calls) {}
+  KJ_DISALLOW_COPY(StoreSyncer);
+
+  Task<Outcome<SyncStamps>> sync(std::vector<ChainId> chains);
+  // All that was answered on these chains before this call is on every serving member's disk.
+
+ private:
+  struct SyncOne {
+    Errno err = Errno::IO;
+    uint64_t since = 0;
+    std::map<ChainId, uint64_t> servedFrom;
+  };
+  using SharedSync = std::shared_ptr<const SyncOne>;  // thousands may wait for the same answer
+  struct SyncBatch {
+    // What one call to a daemon will ask; whoever comes while a call is under way joins the next.
+    std::map<ChainId, uint64_t> chains;
+    std::vector<kj::Own<kj::PromiseFulfiller<SharedSync>>> waiters;
+  };
+  struct Syncing {
+    bool underWay = false;
+    kj::Own<SyncBatch> next;
+  };
+
+  kj::Promise<SharedSync> syncNode(NodeId node, std::vector<std::pair<ChainId, uint64_t>> chains);
+  Task<void> runSyncs(NodeId node, Syncing& syncing);
+  Task<SyncOne> syncCall(NodeId node, std::map<ChainId, uint64_t> chains);
+  void taskFailed(kj::Exception&& exception) override;
+
+  Env& env_;
+  Session& session_;
+  StoreCalls& calls_;
+  std::map<NodeId, Syncing> syncing_;
+  kj::TaskSet tasks_{*this};
+};
+
+}  // namespace dfs
