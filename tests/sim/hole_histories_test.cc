@@ -189,6 +189,29 @@ TEST(HoleHistories, Q9WritesOfOlderAndOfLyingMountsAreCounted) {
   }
 }
 
+TEST(HoleHistories, Q9HolesClaimedWhileTheStoresAreSilentAreComparedLater) {
+  Restricted c;
+  auto ino = c.put(c.in, "dense", std::string(8 * kHoleUnit, 'x'));
+  c.get(c.vfs(0).quotas().set(kRootInode, {1U << 30}, {}));
+  c.restrict({.path = "/in"});
+  c.pass(25'000);  // until no scan is due
+  auto units = [&]() { return c.member(0)->queries().getattr(ino)->allocated / kHoleUnit; };
+  auto raw = c.raw(1);
+  ASSERT_EQ(raw->acquire(ino), Errno::OK);
+  RowInfo row{0, raw->firstBlock(ino), 8 * kHoleUnit, false, HoleMap(unitRange(0, 7))};
+  for (uint32_t i = 0; i < c.stores(); ++i) c.isolate(c.storeName(i));
+  raw->apply([&](What what) {
+    what.initPublish().setIno(ino.value);
+    what.getPublish().setTellsHoles(true);
+    toWire(row, what.getPublish().initRows(1)[0]);
+  });
+  c.pass(8'000);
+  ASSERT_EQ(units(), 1U);
+  for (uint32_t i = 0; i < c.stores(); ++i) c.unisolate(c.storeName(i));
+  c.pass(25'000);
+  EXPECT_EQ(units(), 8U);
+}
+
 TEST(HoleHistories, Q9FarOverAQuotaOnlyTrustedMountsWriteSparseFiles) {
   Restricted c;
   ThinFile f{c};

@@ -50,16 +50,13 @@ Task<void> HoleAudit::review(schema::Publish::Builder publish) {
   // An older mount has subtracted them from st_blocks, and shows that as long as it has the lease.
   if (cutsHoles && !publish.getTellsHoles()) leases_.startRecall(ino);
   auto file = store.inode(ino).orDefault({});
-  if ((file.allocated < file.size || !claimed.empty()) && sweeps_.size() < kHoleSuspectsMax) {
-    auto& sweep = sweeps_.try_emplace(ino, Sweep{now() + kPublishAfterMs}).first->second;
-    sweep.again = sweep.next != 0;
-  }
+  if (file.allocated < file.size || !claimed.empty()) sweepSoon(ino);
   if (claimed.empty()) co_return;
   auto stored = co_await askStores(kj::mv(claimed));
   for (auto sent : publish.getRows()) {
     auto row = fromWire(sent.asReader());
-    auto found = stored.find(row.block);
-    if (found == stored.end()) continue;
+    auto found = stored.told.find(row.block);
+    if (found == stored.told.end()) continue;
     HoleMap confirmed(row.holes.units() & found->second.units());
     if (confirmed != row.holes) sent.setHoles(confirmed.bytes());
   }
@@ -89,6 +86,12 @@ Task<void> HoleAudit::compare(StoredExtents extents) {
       if (row.block == stored.block) suspectIfOther(id, row, *stored.holes);
     }
   }
+}
+
+void HoleAudit::sweepSoon(InodeId ino) {
+  if (sweeps_.size() >= kHoleSuspectsMax) return;
+  auto& sweep = sweeps_.try_emplace(ino, Sweep{now() + kPublishAfterMs}).first->second;
+  sweep.again = sweep.next != 0;
 }
 
 void HoleAudit::sweepSome() {
@@ -133,16 +136,18 @@ Task<HoleAudit::StoredHoles> HoleAudit::askStores(std::set<BlockId> blocks) {
   std::map<ChainId, std::vector<BlockId>> byChain;
   for (auto block : blocks) byChain[block.chain()].push_back(block);
   kj::Vector<kj::Promise<Outcome<StoredExtents>>> calls;
+  StoredHoles holes;
   for (auto& [chain, some] : byChain) {
+    if (cluster_.view().chain(chain) != nullptr) holes.silent.insert(chain);
     auto replicas = servingReplicas(cluster_.view(), chain);
     if (!replicas.empty()) calls.add(askExtents(env_, cluster_, replicas[0], kj::mv(some)));
   }
   auto answers = co_await kj::joinPromises(calls.releaseAsArray());
-  StoredHoles holes;
   for (auto& extents : answers) {
     if (!extents.ok()) continue;
     for (auto& stored : *extents) {
-      if (stored.holes) holes[stored.block] = kj::mv(*stored.holes);
+      holes.silent.erase(stored.block.chain());
+      if (stored.holes) holes.told[stored.block] = kj::mv(*stored.holes);
     }
   }
   co_return kj::mv(holes);
@@ -161,8 +166,10 @@ Task<bool> HoleAudit::checkSome() {
   std::vector<Correction> corrections;
   for (auto& [id, suspect] : due) {
     auto row = rowOf(id);
-    auto found = stored.find(row.block);
-    if (found == stored.end() || queries_.store().anyInode(id.first) == nullptr) continue;
+    // Kept as suspects, the rows of one dead chain could crowd out all others.
+    if (stored.silent.contains(row.block.chain())) sweepSoon(id.first);
+    auto found = stored.told.find(row.block);
+    if (found == stored.told.end() || queries_.store().anyInode(id.first) == nullptr) continue;
     suspectIfOther(id, row, found->second);
     if (!suspect.seen) continue;
     auto holes =

@@ -39,7 +39,10 @@ class HoleAudit {
 
  private:
   using RowId = std::pair<InodeId, uint64_t>;
-  using StoredHoles = std::map<BlockId, HoleMap>;
+  struct StoredHoles {
+    std::map<BlockId, HoleMap> told;
+    std::set<ChainId> silent;  // worth asking again
+  };
   struct Suspect {
     std::optional<HoleMap> seen;  // at the stores
     uint64_t dueMs = 0;
@@ -56,9 +59,10 @@ class HoleAudit {
 
   bool isActive();
   void suspectIfOther(RowId id, const meta::RowRecord& row, const HoleMap& stored);
+  void sweepSoon(InodeId ino);
   void sweepSome();
   std::map<RowId, Suspect> takeDue();
-  Task<StoredHoles> askStores(std::set<BlockId> blocks);  // without those that nobody tells
+  Task<StoredHoles> askStores(std::set<BlockId> blocks);
   Task<void> correct(std::vector<Correction> corrections);
   uint64_t now() { return env_.clock.bootMs(); }
 
