@@ -72,6 +72,15 @@ Task<Errno> SnapshotPins::unpin(meta::PinId id) {
   auto store = queries_.store();
   bool known = leases_.erase(id) > 0 || meta::hasPin(store, id);
   if (!known || !meta::supportsHolds(store)) co_return Errno::OK;
+  co_return co_await proposeUnpin(id);
+}
+
+Task<void> SnapshotPins::settle() {
+  meta::PinId none;
+  co_await proposeUnpin(none);
+}
+
+Task<Errno> SnapshotPins::proposeUnpin(meta::PinId id) {
   auto command = stamper_.own();
   describePin(id, command->getRoot<schema::Command>().getDo().initChangeSnapshots().initUnpin());
   co_return co_await requests_.propose(kj::mv(command));

@@ -27,6 +27,7 @@ class SnapshotPins {
                   schema::Session::ChangeSnapshotsResults::Builder results);
   // Also renews. NO_ENT, ACCESS: the machine cannot see the snapshot. OVERFLOW: too many pins.
   Task<Errno> unpin(meta::PinId id);
+  Task<void> settle();  // until all unpins that are in the log have been applied
   Task<bool> expire();  // call every few seconds; always false
 
   bool isInUse(uint64_t snapshot);
@@ -41,6 +42,7 @@ class SnapshotPins {
     kj::Own<kj::Refcounted> handles = kj::refcounted<kj::Refcounted>();  // shared with each one
   };
 
+  Task<Errno> proposeUnpin(meta::PinId id);
   bool hasRoomFor(meta::SnapshotOwner user) const;
 
   Env& env_;

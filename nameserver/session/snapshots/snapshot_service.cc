@@ -49,7 +49,7 @@ std::optional<uint64_t> snapshotNamedBy(schema::SnapshotChange::Reader change) {
 }
 
 bool mayRemoveSnapshots(schema::SnapshotChange::Reader change) {
-  return change.isRemove() || change.isSchedule() ||
+  return change.isRemove() || (change.isSchedule() && change.getSchedule().getKeep() != 0) ||
          (change.isCreate() && change.getCreate().getEverySec() != 0);
 }
 
@@ -187,26 +187,36 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::ChangeSnapshotsParams
   co_return created ? Errno::OK : Errno::NO_ENT;
 }
 
+Outcome<uint64_t> SnapshotService::check(schema::Command::Reader command) {
+  auto store = queries_.store();
+  meta::Context c{store, {rightsOf(command.getCredentials()), store}, {}, {}};
+  return meta::checkSnapshotChange(c, command.getDo().getChangeSnapshots());
+}
+
 Task<Outcome<uint64_t>> SnapshotService::change(CommandMessage command, bool needsSpace) {
-  // What would be refused recalls nothing, and does not raise the format.
+  // What would be refused recalls and invalidates nothing, and does not raise the format.
   auto root = command->getRoot<schema::Command>().asReader();
   auto wanted = root.getDo().getChangeSnapshots();
-  auto store = queries_.store();
-  meta::Context c{store, {rightsOf(root.getCredentials()), store}, {}, {}};
-  auto done = meta::checkSnapshotChange(c, wanted);
-  if (done.err() == Errno::BUSY) done = uint64_t{0};  // an unpin may be ahead of it in the log
-  if (!done.ok() || *done != 0) co_return kj::mv(done);
-  kj::Own<Watches::Change> invalidation;
-  if (mayRemoveSnapshots(wanted)) {
-    invalidation = watches_.begin({{kAllSnapshots, ""}}, SessionId());
-    if (invalidation->waits()) co_await invalidation->forgotten();
+  auto done = check(root);
+  if (done.err() == Errno::BUSY) {
+    co_await pins_.settle();
+    done = check(root);
   }
-  if (pins_.blocks(wanted)) co_return wanted.isRemove() ? Errno::BUSY : Errno::AGAIN;
+  if (!done.ok() || *done != 0) co_return kj::mv(done);
+  auto pinned = wanted.isRemove() ? Errno::BUSY : Errno::AGAIN;
+  if (pins_.blocks(wanted)) co_return pinned;
+  auto store = queries_.store();
   if (wanted.isRelease() && !meta::supportsHolds(store)) co_return uint64_t{0};
   if (wanted.isCreate() && needsSpace && isShortOfSpace()) co_return Errno::NO_SPACE;
   auto format = wanted.isHold() ? kNameStoreFormatOfHolds : kNameStoreFormatOfSnapshots;
   auto err = co_await requests_.requireFormat(wanted.getAdmin(), format);
   if (err != Errno::OK) co_return err;
+  kj::Own<Watches::Change> invalidation;
+  if (mayRemoveSnapshots(wanted)) {
+    invalidation = watches_.begin({{kAllSnapshots, ""}}, SessionId());
+    if (invalidation->waits()) co_await invalidation->forgotten();
+    if (pins_.blocks(wanted)) co_return pinned;
+  }
   if (wanted.isCreate())
     co_return co_await barrier_.proposeDrained(InodeId(wanted.getDirectory()), kj::mv(command));
   err = co_await requests_.propose(kj::mv(command));
