@@ -127,8 +127,8 @@ Client::Client(Env& env, VfsOptions options)
       history_(metadata_, reader_.readAhead(), refs_, writes_, pastTree_, snaps_, router_, soft_),
       snapshots_(env_, metadata_, pastTree_, soft_, options_.readOnly),
       openRights_(session_, router_),
-      housekeeper_(env_, oplog_, files_, locks_, flusher_, recalls_, refs_, tasks_,
-                   options_.memoryBytes / 8),
+      housekeeper_(env_, oplog_, files_, locks_, flusher_, recalls_, reader_.readAhead(), refs_,
+                   tasks_, options_.memoryBytes / 8),
       events_(session_, kernel_, cache_, oplog_, directoryLeases_, writeBehind_, mutations_, locks_,
               recalls_, bulkRelease_, refs_, recovery_),
       tasks_(failureLog_) {

@@ -13,14 +13,15 @@ constexpr uint64_t kBytesPerFile = 2'000;
 }  // namespace
 
 Housekeeper::Housekeeper(Env& env, OpLog& oplog, FileTable& files, Locks& locks, Flusher& flusher,
-                         LeaseRecalls& recalls, InodeRefs& refs, kj::TaskSet& tasks,
-                         uint64_t memoryBytes)
+                         LeaseRecalls& recalls, ReadAhead& readAhead, InodeRefs& refs,
+                         kj::TaskSet& tasks, uint64_t memoryBytes)
     : env_(env),
       oplog_(oplog),
       files_(files),
       locks_(locks),
       flusher_(flusher),
       recalls_(recalls),
+      readAhead_(readAhead),
       refs_(refs),
       tasks_(tasks),
       memoryBytes_(memoryBytes) {}
@@ -35,6 +36,7 @@ Task<void> Housekeeper::run() {
 void Housekeeper::sweep() {
   auto now = env_.clock.bootMs();
   refs_.releasePins();
+  readAhead_.dropIdle();
   bool tight = files_.size() > memoryBytes_ / kBytesPerFile;
   auto unsavedSinceMs = oplog_.oldestMs();
   for (auto file : files_.all()) {

@@ -1,5 +1,5 @@
 #pragma once
-// Periodic work: publishes dirty files in time (Y4), releases idle leases, and evicts the state of unused files.
+// Periodic work: publishes dirty files in time (Y4), releases idle leases and read-ahead, and evicts the state of unused files.
 //
 // Thread: the loop's. Owner: Client.
 
@@ -8,6 +8,7 @@
 #include "fuse-client/file/flusher.h"
 #include "fuse-client/file/lease_recalls.h"
 #include "fuse-client/file/locks.h"
+#include "fuse-client/file/read_ahead.h"
 #include "fuse-client/meta/op_log.h"
 #include "fuse-client/ops/inode_refs.h"
 
@@ -16,7 +17,8 @@ namespace dfs {
 class Housekeeper {
  public:
   Housekeeper(Env& env, OpLog& oplog, FileTable& files, Locks& locks, Flusher& flusher,
-              LeaseRecalls& recalls, InodeRefs& refs, kj::TaskSet& tasks, uint64_t memoryBytes);
+              LeaseRecalls& recalls, ReadAhead& readAhead, InodeRefs& refs, kj::TaskSet& tasks,
+              uint64_t memoryBytes);
   KJ_DISALLOW_COPY(Housekeeper);
 
   Task<void> run();  // for ever
@@ -30,6 +32,7 @@ class Housekeeper {
   Locks& locks_;
   Flusher& flusher_;
   LeaseRecalls& recalls_;
+  ReadAhead& readAhead_;
   InodeRefs& refs_;
   kj::TaskSet& tasks_;
   const uint64_t memoryBytes_;

@@ -76,7 +76,9 @@ class File final : public kj::Refcounted {
   uint64_t changes() const {
     return changes_;
   }  // calls of this mount that have begun to change the contents
-  bool isChanging() const { return !ops_.idle() || io_->any(PendingIo::Which::WRITES); }
+  bool isChanging() const {
+    return recovering_ || !ops_.idle() || io_->any(PendingIo::Which::WRITES);
+  }
   uint64_t publishes() const { return publishes_; }  // commands sent
   void countPublish() { ++publishes_; }
   bool wasSynced() const {

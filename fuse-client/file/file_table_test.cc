@@ -60,6 +60,15 @@ TEST(FileTable, OnlyAHandleForReadingAndWritingMayHaveAMapping) {
   EXPECT_EQ(file->openCount(), 2u);
 }
 
+TEST(FileTable, AFileIsChangingWhileItsJournalIsReplayed) {
+  Table t;
+  auto file = t.files.get(kTableFile);
+  file->beginRecovery(1);
+  EXPECT_TRUE(file->isChanging());
+  file->endRecovery();
+  EXPECT_FALSE(file->isChanging());
+}
+
 TEST(Contents, AWriteDuringAPublishKeepsTheFileDirty) {
   Table t;
   Contents contents;

@@ -28,7 +28,6 @@ kj::Promise<ReadResult> ReadAhead::read(const Request& request, const BlockMap& 
   bool isWholeFile = request.offset == 0 && request.bytes >= map.size();
   if (!request.ino || isWholeFile || slices.empty())
     return readSlices(storage_, slices, request.viewMin);
-  dropIdle();
   auto& stream = streamOf(request);
   stream.lastUsedMs = clock_.bootMs();
   ReadParts parts;

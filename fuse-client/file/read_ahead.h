@@ -39,6 +39,7 @@ class ReadAhead {
   // As readSlices(). `map` is used only during the call, and may lack rows beyond the request.
   uint64_t windowBytesMax() const { return uint64_t{kWindowPieces} * pieceBytes_; }
   void release(InodeId ino);
+  void dropIdle();  // call it periodically
 
  private:
   static constexpr uint32_t kWindowPieces = 16;
@@ -76,7 +77,6 @@ class ReadAhead {
   Task<void> fetch(Piece& piece, uint64_t viewMin);  // the piece owns the promise
   void dropPieces(Stream& stream, uint64_t upTo = UINT64_MAX);
   void dropStreams(Streams& streams);
-  void dropIdle();
 
   Clock& clock_;
   StoreReader& storage_;

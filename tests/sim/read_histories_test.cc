@@ -155,6 +155,23 @@ TEST(ReadHistories, M10StaysWithinTheBudgetAndTakesItBackFromIdleReaders) {
   EXPECT_GE(c.pagesFetched(1), fetched + 40 + kBudgetPages / 2);
 }
 
+TEST(ReadHistories, M10FreesItsMemoryWithoutAnotherRead) {
+  // RecentWrites keeps a file only if read-ahead leaves room for it.
+  ReadHistory c(8 * ReadHistory::kPiece);
+  for (int i = 0; i < 3; ++i) ASSERT_EQ(c.scan(1, c.open(1, "f"), 0, 40), Errno::OK);
+  auto fetchesOwnWrite = [&c](const char* name) {
+    auto before = c.pagesFetched(1);
+    auto handle = c.make(1, name).opened.handle;
+    EXPECT_EQ(c.write(1, handle, std::string(6 * c.kPage, 'x')), Errno::OK);
+    c.pass(200);
+    EXPECT_TRUE(c.get(c.vfs(1).read(handle, 0, 6 * c.kPage, {.cached = true})).ok());
+    return c.pagesFetched(1) > before;
+  };
+  EXPECT_TRUE(fetchesOwnWrite("early"));
+  c.pass(10'000);
+  EXPECT_FALSE(fetchesOwnWrite("late"));
+}
+
 TEST(ReadHistories, M10DoesNotFloodASlowLink) {
   ReadHistory c;
   auto handle = c.open(1, "f");
@@ -214,6 +231,39 @@ TEST(ReadHistories, F14ARemovedSnapshotIsGoneAtOnceAndItsNameMayBeReused) {
     EXPECT_EQ(c.scan(1, c.openOld(again)->handle, 0, 40), Errno::OK);
     EXPECT_EQ(c.openOld(old).err(), Errno::STALE);
   }
+}
+
+TEST(ReadHistories, F14ChangesThatRemoveNothingLeaveTheCachesAlone) {
+  ReadHistory c;
+  auto id = c.snapshot();
+  auto& snapshots = c.vfs(0).snapshots();
+  auto old = c.walkInto("s")->ino;
+  auto isCached = [&]() {
+    auto calls = c.nameCalls(1);
+    return c.get(c.vfs(1).getattr(old)).ok() && c.nameCalls(1) == calls;
+  };
+  Caller user;
+  user.uid = user.gid = 1000;
+  EXPECT_EQ(c.get(snapshots.remove(id, user)), Errno::PERM);
+  EXPECT_TRUE(isCached());
+  EXPECT_EQ(c.get(snapshots.schedule(kRootInode, {60, 0, 0}, user)), Errno::OK);
+  EXPECT_TRUE(isCached());
+  ASSERT_EQ(c.get(snapshots.setHold(id, true, {})), Errno::OK);
+  EXPECT_EQ(c.get(snapshots.remove(id, {})), Errno::BUSY);
+  EXPECT_TRUE(isCached());
+}
+
+TEST(ReadHistories, F14ARemovalRightBehindAnUnpinSucceedsAndInvalidates) {
+  ReadHistory c;
+  auto id = c.snapshot();
+  auto old = c.walkInto("s")->ino;
+  auto pin = c.vfs(1).snapshots().newPin(old, {});
+  ASSERT_TRUE(c.get(pin->acquire()).ok());
+  c.world.network.setDelayUs(100, 100);
+  auto released = pin->release().eagerlyEvaluate(nullptr);
+  EXPECT_EQ(c.get(c.vfs(1).snapshots().remove(id, {})), Errno::OK);
+  EXPECT_EQ(c.get(kj::mv(released)), Errno::OK);
+  EXPECT_EQ(c.get(c.vfs(1).getattr(old)).err(), Errno::STALE);
 }
 
 TEST(ReadHistories, F14AScheduleInvalidatesWhatItReplaces) {
