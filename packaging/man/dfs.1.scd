@@ -747,8 +747,9 @@ deleted. The directory's owner can take one; where a quota applies to any part o
 
 *dfs snapshot ls* [_DIR_...]
 	Lists the snapshots at and below the directory, and the enclosing ones that contain it, oldest first. SIZE is that of the tree.
-	HELD is the data that neither files, history nor a newer snapshot use; shared blocks count once. Removal frees at most that much,
-	because a partly overwritten block counts whole.
+	HELD is the data that neither files, history nor a newer snapshot use; shared blocks count once. It is an upper bound on what
+	removal frees: a block of 4 MiB counts whole even if only 4 KiB of it were overwritten. So are the sizes of snapshots and
+	history in *dfs status*.
 
 *dfs snapshot rm* _DIR_ _NAME_ [*-f* | *--force*] [*-y* | *--yes*]
 	Permanently removes a snapshot of _DIR_ itself. Its creator or an administrator can do that. It refuses one that is held, and

@@ -115,7 +115,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: Snapshots hold more space than is free.
+          summary: Snapshots may hold more space than is free.
           runbook_url: docs/operations.md#alerts
       - alert: DfsGatewayNotReady
         expr: dfs_http_ready == 0

@@ -65,6 +65,10 @@ void addSnapshot(Tool& tool) {
                      listSnapshots, Effect::READS, "dfs snapshot ls /mnt/dfs");
   ls.operands("Directories to search, including everything below them");
   ls.offerJson();
+  ls.line->footer(
+      "HELD is an upper bound on the space that removing the snapshot frees: a block of 4 MiB\n"
+      "counts whole even if only 4 KiB of it were overwritten.\n\n" +
+      ls.line->get_footer());
 
   auto& rm = addVerb(tool, snapshot->add_subcommand("rm", "Permanently remove a snapshot"),
                      deleteSnapshot, Effect::CHANGES, "dfs snapshot rm /mnt/dfs/db before-upgrade");

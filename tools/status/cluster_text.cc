@@ -67,7 +67,8 @@ void printHistory(std::ostream& out, const status::History& history) {
   }
   out << "kept for " << history.days << (history.days == 1 ? " day" : " days");
   if (history.rules > 1) out << " by default";
-  out << ": " << history.entries << " entries and versions, " << sizeText(history.bytes) << "\n";
+  out << ": " << history.entries << " entries and versions, up to " << sizeText(history.bytes)
+      << "\n";
 }
 
 void printQuotasAndSnapshots(std::ostream& out, const status::Quotas& quotas,
@@ -80,7 +81,7 @@ void printQuotasAndSnapshots(std::ostream& out, const status::Quotas& quotas,
   if (quotas.full != 0) out << " (" << quotas.full << " full)";
   if (quotas.usage == status::UsageState::COUNTING) out << ", usage is still being counted";
   out << "; snapshots " << snapshots.count;
-  if (snapshots.heldBytes != 0) out << ", holding " << sizeText(snapshots.heldBytes);
+  if (snapshots.heldBytes != 0) out << ", holding up to " << sizeText(snapshots.heldBytes);
   if (snapshots.schedules != 0) out << "; schedules " << snapshots.schedules;
   out << "\n";
 }

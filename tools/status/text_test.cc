@@ -49,8 +49,8 @@ space    1.0 KiB of 2.0 KiB free for files
 chains   6: 3 full, 2 with fewer copies, 1 waiting
 data     7 inodes, 8 freed blocks to delete
 clients  0
-history  kept for 1 day by default: 3 entries and versions, 4 B
-quotas   2 (1 full), usage is still being counted; snapshots 1, holding 2 B; schedules 3
+history  kept for 1 day by default: 3 entries and versions, up to 4 B
+quotas   2 (1 full), usage is still being counted; snapshots 1, holding up to 2 B; schedules 3
 backup   of metadata at noon on a, b; automatic backups are off
 stores
   s  online  10 B of 20 B free  latency 1.0 ms, disk 2.5 ms  serves 3 chains, resyncing 1, draining, slow

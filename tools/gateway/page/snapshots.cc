@@ -21,9 +21,10 @@ Html snapshotRow(const Context& directory, const Snapshot& snapshot) {
   auto url = isDeleted ? urlOf(folder, true, snapshot.name)
                        : urlOf(folder + "/.snap/" + snapshot.name, true);
   auto label = snapshot.name + (isDeleted ? " (of the deleted folder " + folder + ")" : "");
-  auto size = snapshot.inherited ? "Of a parent folder"
-                                 : sizeText(static_cast<double>(snapshot.bytes)) + ", holds " +
-                                       sizeText(static_cast<double>(snapshot.heldBytes));
+  auto size = snapshot.inherited
+                  ? "Of a parent folder"
+                  : sizeText(static_cast<double>(snapshot.bytes)) + ", holds up to " +
+                        sizeText(static_cast<double>(snapshot.heldBytes));
   auto actions = downloadLink(url + (isDeleted ? "&archive" : "?archive"), snapshot.name);
   if (snapshot.shadowed) {
     label += ", hidden by another of this name";

@@ -74,7 +74,7 @@ Html groupTile(const status::Cluster& all) {
 
 Html snapshotsTile(const status::Snapshots& snapshots) {
   return tile("Snapshots", std::to_string(snapshots.count),
-              "holding " + sizeText(snapshots.heldBytes) + ", " +
+              "holding up to " + sizeText(snapshots.heldBytes) + ", " +
                   counted(snapshots.schedules, "schedule", "schedules"));
 }
 
