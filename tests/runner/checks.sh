@@ -50,13 +50,16 @@ side_by_side() ( # [JOBS]. stdin: NAME TAB COMMAND, one a line. So many at a tim
 )
 
 terminate_tree() { # PID: parents first, so that they start and record nothing more. Prints the processes to wait for
-  local child children=
+  local child children awaited=yes
   kill -STOP "$1" || return
-  [ "$(ps -o comm= -p "$1")" = timeout ] || children=$(pgrep -P "$1") # timeout passes the signal on, and its test cleans up
-  kill -TERM "$1"
+  children=$(pgrep -P "$1")
+  # timeout would pass the signal on twice, and the second one can kill its test's cleanup. It ends when that is done.
+  if [[ -n $children && $(ps -o comm= -p "$1") == timeout ]]; then awaited=; else kill -TERM "$1"; fi
   kill -CONT "$1"
   echo "$1"
-  for child in $children; do terminate_tree "$child"; done
+  for child in $children; do
+    if [ -n "$awaited" ]; then terminate_tree "$child"; else terminate_tree "$child" > /dev/null; fi
+  done
 } 2> /dev/null
 
 has_exited() { [[ $(ps -o stat= -p "$1") == @(|Z*) ]]; }
