@@ -5,7 +5,7 @@
 #   tests/run.sh quick           before each commit: sources, unit tests and a few seeds; needs no root and installs nothing
 #   tests/run.sh one NAME [P]    one cluster script (under profile P), coherence check, Suite.Test, test program, seed-N or fuzz-TARGET
 #   tests/run.sh release         all of the below, broken rules and Debian 13; resumes until a file changes, or with --restart starts over
-#   tests/run.sh workloads       compilers, databases, fio and archivers on real mounts, which the first form leaves out
+#   tests/run.sh workloads       what the first form leaves out: compilers, databases, fio, archivers, POSIX under faults
 #   tests/run.sh cluster [N]     real processes and mounts only, workloads included (those whose name contains N)
 #   tests/run.sh secure [N]      the same, only under the default profile: a secure group of three name servers
 #   tests/run.sh single [N]      the same on an open cluster with one name server
