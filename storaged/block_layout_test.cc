@@ -198,6 +198,13 @@ struct SharingWorld : World {
     door.adminRequest().send().getAdmin().scrubRequest().send().wait(sim.scope);
     sim.pass(3000);
   }
+  void leaveRoom(uint32_t i, uint64_t units) {
+    sim.pass(40'000);  // until dropped units are reclaimed
+    auto space = store(i).space();
+    auto used = space.totalBytes - space.freeBytes;
+    sim.machine("s" + std::to_string(i))
+        .disk.setCapacity(used + store(i).reserveBytes() + units * kUnitBytes);
+  }
   void expectAllAt(uint32_t i, uint64_t unitsMax) {
     for (auto& [block, text] : texts) EXPECT_TRUE(stored(i, block) == text) << block;
     EXPECT_EQ(store(i).allocated(blockNo(6)), unitRange(0, 20));
@@ -231,7 +238,29 @@ TEST(Chain, H5AScrubReadsSharedUnitsOnceAndRepairsAllTheirBlocks) {
   EXPECT_LE(w.unitsRead() - before, 120U);
   w.rotSharedUnit(1);
   w.scrub(1);
-  w.expectAllAt(1, 128);
+  w.expectAllAt(1, 124);
+}
+
+TEST(Chain, B6AFullStoreRepairsItsBlocks) {
+  SharingWorld w(SERVING);
+  w.leaveRoom(1, 0);
+  w.rotSharedUnit(1);
+  w.scrub(1);
+  w.expectAllAt(1, 124);
+}
+
+TEST(Chain, C8AFullStoreCatchesUpWithOverwritesButTakesNoNewBlock) {
+  SharingWorld w(SERVING);
+  EXPECT_EQ(w.sim.wait(w.write(1, 2, 8, std::string(size_t{50} * kUnitBytes, 'a'))), Errno::OK);
+  w.leaveRoom(2, 0);
+  w.setChain({SERVING, OFFLINE});
+  std::string newer(size_t{50} * kUnitBytes, 'b');
+  EXPECT_EQ(w.sim.wait(w.write(1, 3, 8, newer)), Errno::OK);
+  EXPECT_EQ(w.sim.wait(w.write(1, 4, 9, newer)), Errno::OK);
+  w.setChain({SERVING, SYNCING});
+  w.sim.pass(5000);
+  EXPECT_TRUE(w.stored(2, 8) == newer);
+  EXPECT_TRUE(w.store(2).find(blockNo(9)) == nullptr);
 }
 
 TEST(Chain, ASharedUnitThatIsBadEverywhereIsToldForEachOfItsBlocks) {
@@ -271,10 +300,7 @@ TEST(Chain, C8AMemberThatCannotCopyTheBaseReservesTheWholeBlock) {
       write.at = {w.epoch(), 2};
       ASSERT_EQ(w.sim.wait(w.store(2).apply(write)), Errno::OK);
     }
-    w.sim.pass(40'000);
-    auto space = w.store(2).space();
-    w.sim.machine("s2").disk.setCapacity(space.totalBytes - space.freeBytes +
-                                         w.store(2).reserveBytes() + uint64_t{50} * kUnitBytes);
+    w.leaveRoom(2, 50);
     EXPECT_EQ(w.update({blockNo(9), {{0, 1}}, 100 * kUnitBytes, blockNo(2)}, "!"), Errno::NO_SPACE);
     EXPECT_EQ(w.update({blockNo(9), {{0, 1}}, 100 * kUnitBytes, blockNo(4)}, "!"), Errno::OK);
   }

@@ -55,7 +55,9 @@ kj::Promise<Outcome<kj::Own<BlockInstall>>> DiskBlockStore::install(BlockId bloc
   using Result = Outcome<kj::Own<BlockInstall>>;
   if (parts_.health.failed()) return Result(Errno::IO);
   if (length > kBlockBytes) return Result(Errno::INVAL);
-  if (!parts_.room.fits(kUnitBytes)) return Result(Errno::NO_SPACE);  // each piece asks for its own
+  // A new block needs room in the index. Each piece asks for its own.
+  if (parts_.index.peek(block) == nullptr && !parts_.room.fits(kUnitBytes))
+    return Result(Errno::NO_SPACE);
   return Result(kj::heap<DiskInstall>(parts_, journal_, reader_, locks_, block, length));
 }
 

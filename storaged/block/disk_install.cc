@@ -35,22 +35,24 @@ Task<UnitSet> DiskInstall::shareAll(std::vector<SharedUnits> offers) {
   co_return intent_.record.layout.units();
 }
 
-Task<void> DiskInstall::borrow(BlockId source, Layout places, const NewUnits* equalTo) {
+Task<UnitSet> DiskInstall::borrow(BlockId source, Layout places, const NewUnits* equalTo) {
   auto units = places.units();
-  if (units.none()) co_return;
+  UnitSet bad;
+  if (units.none()) co_return bad;
   parts_.index.markShared(source);
   claim_.add(places);
   auto sums = parts_.index.sums().get(source, units);
   auto good = units;
-  if (parts_.index.peek(intent_.block) != nullptr) {  // this may be a repair
+  if (equalTo != nullptr || parts_.index.peek(intent_.block) != nullptr) {  // this may be a repair
     UnitBuffer old(units);
-    auto bad = co_await reader_.readUnits(places, units, sums, old, Segments::From::DISK);
-    if (!bad.ok()) co_return;
-    good &= ~*bad;
+    auto read = co_await reader_.readUnits(places, units, sums, old, Segments::From::DISK);
+    if (!read.ok()) co_return bad;
+    bad = *read;
+    good &= ~bad;
     for (auto unit : unitsIn(equalTo == nullptr ? UnitSet() : good))
       good[unit] = memcmp(old.at(unit).begin(), equalTo->bytesOf(unit).begin(), kUnitBytes) == 0;
   }
-  if (good.none()) co_return;
+  if (good.none()) co_return bad;
   auto sum = sums.begin();
   for (auto unit : unitsIn(units)) {
     if (good[unit]) intent_.sums[unit] = *sum;
@@ -60,6 +62,19 @@ Task<void> DiskInstall::borrow(BlockId source, Layout places, const NewUnits* eq
   intent_.record.shared = true;
   intent_.record.layout.add(places.only(good));
   intent_.sources.push_back(source);
+  co_return bad;
+}
+
+Task<void> DiskInstall::borrowRepaired(Layout oldPlaces, const NewUnits& equalTo) {
+  auto copies = parts_.repaired.copiesOf(oldPlaces);
+  for (auto& copy : copies) {
+    auto source = copy.first;
+    if (source == intent_.block || source.chain() != intent_.block.chain()) continue;
+    while (locks_.isLocked(source)) co_await locks_.nextUnlock();
+    auto other = parts_.index.find(source).orDefault(BlockRecord());
+    auto wanted = copy.second & ~intent_.record.layout.units();
+    if (!other.doubtful) co_await borrow(source, other.layout.only(wanted), &equalTo);
+  }
 }
 
 kj::Promise<Errno> DiskInstall::write(uint32_t offset, Bytes data,
@@ -92,12 +107,15 @@ kj::Promise<Errno> DiskInstall::write(uint32_t offset, Bytes data,
 Task<Errno> DiskInstall::writeUnits(NewUnits units) {
   while (locks_.isLocked(intent_.block)) co_await locks_.nextUnlock();
   auto replaced = parts_.index.peek(intent_.block).orDefault(BlockRecord());
-  co_await borrow(intent_.block, sharedPart(parts_.index, replaced).only(units.set()), &units);
+  auto shared = sharedPart(parts_.index, replaced).only(units.set());
+  auto bad = co_await borrow(intent_.block, shared, &units);
+  if (replaced.shared) co_await borrowRepaired(replaced.layout.only(units.set()), units);
   // Holes arrive as zeros. They stay holes: a sparse file must not fill the disk of its new copy.
   units.remove(intent_.record.layout.units() | units.zeros());
   auto wanted = units.set();
   for (auto unit : unitsIn(wanted)) intent_.sums[unit] = units.sumOf(unit);
   intent_.written |= wanted;
+  badShared_.add(shared.only(bad & wanted));
   co_return co_await store(kj::mv(units), wanted);
 }
 
@@ -109,8 +127,19 @@ kj::Promise<Errno> DiskInstall::allocate(UnitSet units) {
   return store(NewUnits(), units);
 }
 
+bool DiskInstall::hasRoomFor(size_t units) {
+  if (parts_.room.fits(units * kUnitBytes)) return true;
+  // Only growth counts, or a full store could neither repair a block nor catch up with overwrites.
+  auto replaced = parts_.index.find(intent_.block).orDefault(BlockRecord());
+  auto staying = sharedPart(parts_.index, replaced).units() & ~badShared_.units();
+  auto freed = (replaced.layout.units() & ~staying).count();
+  bool grows = unitsStored_ + units > freed;
+  return parts_.room.fits(units * kUnitBytes, grows ? freed * kUnitBytes : UINT64_MAX);
+}
+
 Task<Errno> DiskInstall::store(NewUnits units, UnitSet wanted) {
-  if (!parts_.room.fits(wanted.count() * kUnitBytes)) co_return Errno::NO_SPACE;
+  if (!hasRoomFor(wanted.count())) co_return Errno::NO_SPACE;
+  unitsStored_ += wanted.count();
   auto places = parts_.allocator.assign(claim_, intent_.record, wanted);
   intent_.record.layout.add(places);
   auto err = co_await units.write(parts_.segments, kj::mv(places));
@@ -131,7 +160,9 @@ Task<Errno> DiskInstall::replace() {
   while (locks_.isLocked(intent_.block)) co_await locks_.nextUnlock();
   auto lock = locks_.lock(intent_.block);
   parts_.allocator.ensureSlot(claim_, intent_.record);
-  co_return co_await journal_.append(intent_, claim_, nullptr);
+  auto err = co_await journal_.append(intent_, claim_, nullptr);
+  if (err == Errno::OK) parts_.repaired.note(intent_.block, badShared_);
+  co_return err;
 }
 
 }  // namespace dfs::block

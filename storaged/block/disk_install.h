@@ -24,10 +24,12 @@ class DiskInstall final : public BlockInstall {
 
  private:
   Task<UnitSet> shareAll(std::vector<SharedUnits> offers);
-  Task<void> borrow(BlockId source, Layout places, const NewUnits* equalTo);
-  // Shares those that are intact, and equal to these units if any are given.
+  Task<UnitSet> borrow(BlockId source, Layout places, const NewUnits* equalTo);
+  // Shares those that are intact, and equal to these units if any are given. Returns the bad ones.
+  Task<void> borrowRepaired(Layout oldPlaces, const NewUnits& equalTo);
   Task<Errno> writeUnits(NewUnits units);
   Task<Errno> store(NewUnits units, UnitSet wanted);
+  bool hasRoomFor(size_t units);
   Task<Errno> replace();
 
   StoreParts& parts_;
@@ -36,6 +38,8 @@ class DiskInstall final : public BlockInstall {
   BlockLocks& locks_;
   UnitAllocator::Claim claim_;
   Intent intent_;  // with a sum for each unit
+  Layout badShared_;  // places of the replaced block whose units are stored anew
+  size_t unitsStored_ = 0;
   uint32_t nextOffset_ = 0;
 };
 

@@ -24,8 +24,9 @@ SpaceInfo Room::space() {
   return {disk->totalBytes, disk->freeBytes + pool_.keptBytes()};
 }
 
-bool Room::fits(uint64_t bytes) {
-  if (bytes == 0 || space().freeBytes >= floorBytes_ + reservedBytes_ + bytes) return true;
+bool Room::fits(uint64_t bytes, uint64_t loanBytes) {
+  auto floorBytes = floorBytes_ - kj::min(loanBytes, floorBytes_ / 2);
+  if (bytes == 0 || space().freeBytes >= floorBytes + reservedBytes_ + bytes) return true;
   if (allocator_.hasDropped()) checkpoint_.now();
   return false;
 }

@@ -15,7 +15,7 @@ class Room {
 
   SpaceInfo space();
   uint64_t floorBytes() const { return floorBytes_; }  // kept for erasing and the index (R5)
-  bool fits(uint64_t bytes);
+  bool fits(uint64_t bytes, uint64_t loanBytes = 0);   // at most half the floor is lent
   bool isShort() { return space().freeBytes < 2 * floorBytes_; }
   bool canSpare(uint64_t bytes);  // until the next checkpoint, and nobody will miss them
 

@@ -82,7 +82,7 @@ TEST(SharedUnits, ARescueReadsACopyWhoseBaseHasADamagedIndexEntry) {
   EXPECT_TRUE(w.all(Image::id(2)) == w.texts[2]);
 }
 
-TEST(SharedUnits, ARepairUnsharesOnlyTheBadUnit) {
+TEST(SharedUnits, RepairedBlocksShareTheNewCopyOfABadUnit) {
   Image w;
   w.copy(1, 2, 0);
   ASSERT_TRUE(w.machine().disk.flipBit("/store/segments/000000", 5 * kUnitBytes, 1));
@@ -90,7 +90,7 @@ TEST(SharedUnits, ARepairUnsharesOnlyTheBadUnit) {
   EXPECT_EQ(w.store->verify(Image::id(2), unitRange(5, 6)).wait(w.sim.scope), Errno::OK);
   w.install(2, w.texts[2], w.store->sharing(Image::id(2)));
   w.install(1, w.texts[1]);
-  EXPECT_EQ(w.settledUnits(), 258U);
+  EXPECT_EQ(w.settledUnits(), 257U);
 }
 
 TEST(SharedUnits, APartialCopyHasNothingOfTheRest) {

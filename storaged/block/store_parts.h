@@ -6,6 +6,7 @@
 #include "common/storage/ballast.h"
 #include "storaged/block/checkpoint_trigger.h"
 #include "storaged/block/intent_log.h"
+#include "storaged/block/repaired_units.h"
 #include "storaged/block/room.h"
 #include "storaged/block/store_health.h"
 #include "storaged/block/unit_allocator.h"
@@ -27,6 +28,7 @@ struct StoreParts {
   BlockIndex index;
   UnitAllocator allocator{index, pool, segments};
   Room room{env, pool, allocator, checkpoint};
+  RepairedUnits repaired;
   WriteBack writeBack{segments};
   IntentLog log{env, ballast, room.space().totalBytes};
 };

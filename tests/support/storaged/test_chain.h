@@ -86,13 +86,14 @@ class FakeRegistry final : public schema::Registry::Server {
     r.setRegistration(kj::heap<FakeRegistration>(names_, id));
     return kj::READY_NOW;
   }
-  kj::Promise<void> view(ViewContext context) override { return answer(&names_, context); }
+  kj::Promise<void> view(ViewContext context) override {
+    if (names_.view.version <= context.getParams().getKnown())
+      return names_.changed.next().then([this, context]() { return view(context); });
+    toWire(names_.view, context.getResults().initView());
+    return kj::READY_NOW;
+  }
 
  private:
-  static Task<void> answer(FakeNames* names, ViewContext context) {
-    while (names->view.version <= context.getParams().getKnown()) co_await names->changed.next();
-    toWire(names->view, context.getResults().initView());
-  }
   FakeNames& names_;
 };
 

@@ -1,0 +1,40 @@
+#pragma once
+// Remembers which blocks have replaced bad shared units by good copies, so that the other blocks that refer to the bad ones can
+// share these copies (B6). Entries are hints: the caller compares the bytes. One that is forgotten costs one more copy.
+//
+// Thread: the loop's. Owner: DiskBlockStore.
+
+#include "common/base/ids.h"
+#include "storaged/block/layout.h"
+
+#include <map>
+
+namespace dfs::block {
+
+class RepairedUnits {
+ public:
+  void note(BlockId block, const Layout& badPlaces) {
+    if (bySlot_.size() >= kEntriesMax) bySlot_.clear();
+    for (auto& [slot, units] : badPlaces.slots) bySlot_.emplace(slot, Copy{block, units});
+  }
+
+  std::map<BlockId, UnitSet> copiesOf(const Layout& places) const {
+    std::map<BlockId, UnitSet> copies;
+    for (auto& [slot, units] : places.slots) {
+      for (auto [entry, end] = bySlot_.equal_range(slot); entry != end; ++entry)
+        copies[entry->second.block] |= entry->second.units & units;
+    }
+    return copies;
+  }
+
+ private:
+  static constexpr size_t kEntriesMax = 16'384;
+
+  struct Copy {
+    BlockId block;
+    UnitSet units;
+  };
+  std::multimap<uint64_t, Copy> bySlot_;  // of the bad units
+};
+
+}  // namespace dfs::block
