@@ -94,7 +94,8 @@ int runMount(Arguments& a, const std::string& program) {
     return kExitOk;
   }
   a.mount.mountpoint = mountPath(a.mount.mountpoint);
-  if (!a.log.file.empty()) a.log.file = std::filesystem::absolute(a.log.file).string();
+  if (!a.mount.log.file.empty())
+    a.mount.log.file = std::filesystem::absolute(a.mount.log.file).string();
   useKeyDirectory(keyDirectoryInUse());  // absolute, since this process leaves its directory
   refuseLiveMount(a.mount.mountpoint);
   cleanDeadMount(a.mount.mountpoint);
@@ -105,6 +106,8 @@ int runMount(Arguments& a, const std::string& program) {
   if (a.mount.nameservers.empty()) {
     cluster = join(a.embedded);
     a.mount.nameservers = {cluster.nameserver};
+    a.mount.embeddedData = cluster.data;
+    a.mount.embeddedLock = cluster.user;
     std::cout << shown(cluster.sentence) << std::endl;
   } else if (a.embedded.replicasGiven) {
     cluster.warning =
@@ -113,12 +116,12 @@ int runMount(Arguments& a, const std::string& program) {
   }
   if (!cluster.warning.empty()) std::cerr << program << ": warning: " << cluster.warning << "\n";
   if (a.foreground) {
-    Log log(a.log);
+    Log log(a.mount.log);
     int code = serveMount(a.mount, Report(program));
     leaveEmbedded(kj::mv(cluster));
     return code;
   }
-  if (a.log.file.empty()) a.log.file = defaultLogFile(a.mount.mountpoint);
+  if (a.mount.log.file.empty()) a.mount.log.file = defaultLogFile(a.mount.mountpoint);
   int ends[2];
   KJ_SYSCALL(pipe2(ends, O_CLOEXEC));
   kj::AutoCloseFd readEnd(ends[0]), writeEnd(ends[1]);
@@ -142,7 +145,7 @@ int runMount(Arguments& a, const std::string& program) {
   int code = kMountFailed;
   KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() {
                 KJ_SYSCALL(chdir("/"));
-                Log log(a.log);
+                Log log(a.mount.log);
                 code = serveMount(a.mount, kj::mv(report));
                 leaveEmbedded(kj::mv(cluster));
               })) {
@@ -215,8 +218,8 @@ kj::Maybe<int> readSettings(Arguments& a, Shape& shape, bool& onlyChecks, int ar
   settings.shortName("option", 'o');
   settings.flag(a.foreground, "foreground", "Stay in the foreground and log to stderr");
   settings.shortName("foreground", 'f');
-  settings.text(a.log.level, "log-level", "LEVEL", "info, warning or error");
-  settings.text(a.log.file, "log-file", "FILE",
+  settings.text(a.mount.log.level, "log-level", "LEVEL", "info, warning or error");
+  settings.text(a.mount.log.file, "log-file", "FILE",
                 "Default: /var/log/dfs/mount-....log (in the foreground: stderr)");
   settings.examples(
       "Examples:\n"
@@ -256,7 +259,7 @@ kj::Maybe<kj::String> complete(Arguments& a, Shape shape) {
 
 int run(Arguments& a, const std::string& program, int argc, char** argv) {
   int usage = program == "dfs-mount" ? kExitUsage : kMountUsage;
-  a.log.who = "mount";
+  a.mount.log.who = "mount";
   a.embedded.data = defaultData();
   Shape shape;
   bool onlyChecks = false;
@@ -294,7 +297,32 @@ int runHelper(const std::vector<std::string>& args) {
   return run(a, "mount.dfs", static_cast<int>(argv.size()), argv.data());
 }
 
+int takeOver(kj::Own<InheritedState> state) {
+  int code = kExitFailed;
+  auto failed = kj::runCatchingExceptions([&]() {
+    if (state->failure().empty()) requireKnownFormat(state->get());
+    auto options = fromWire(state->get().getOptions());
+    EmbeddedCluster cluster;
+    cluster.data = options.embeddedData;
+    cluster.user = copyOfDescriptor(options.embeddedLock);
+    options.embeddedLock = cluster.user;
+    // The previous program could not open a missing log again either.
+    auto logOptions = options.log;
+    if (kj::runCatchingExceptions([&]() { Log tried(logOptions); }) != nullptr)
+      logOptions.file.clear();
+    Log log(logOptions);
+    code = serveInherited(options, state);
+    leaveEmbedded(kj::mv(cluster));
+  });
+  KJ_IF_MAYBE(e, failed) {
+    if (state.get() != nullptr) state->giveBack(sentenceOf(*e));
+  }
+  return code;
+}
+
 int runProgram(int argc, char** argv) {
+  if (auto state = InheritedState::find(); state.get() != nullptr) return takeOver(kj::mv(state));
+  if (argc == 2 && strcmp(argv[1], kCheckTakeover) == 0) return answerTakeoverCheck();
   if (argc > 1 && strcmp(argv[1], "--keep-embedded") == 0) return keep(argc, argv);
   if (argc > 3 && strcmp(argv[1], kLastWord) == 0) {
     // As the guard of a mount that has died calls it.

@@ -3,6 +3,7 @@
 #include <kj/debug.h>
 #include <spawn.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -71,6 +72,24 @@ pid_t spawnWithInput(const std::vector<std::string>& argv, int input) {
   int error = posix_spawn(&pid, words[0], &actions, nullptr, words.data(), environ);
   if (error != 0) KJ_FAIL_SYSCALL("posix_spawn", error, argv[0].c_str());
   return pid;
+}
+
+kj::AutoCloseFd listenUnix(const std::string& path, mode_t mode) {
+  kj::AutoCloseFd listener(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  sockaddr_un address{AF_UNIX, {}};
+  path.copy(address.sun_path, sizeof address.sun_path - 1);
+  unlink(address.sun_path);
+  KJ_SYSCALL(bind(listener, reinterpret_cast<sockaddr*>(&address), sizeof address));
+  KJ_SYSCALL(chmod(address.sun_path, mode));
+  KJ_SYSCALL(listen(listener, SOMAXCONN));
+  return listener;
+}
+
+uid_t peerUid(int socket) {
+  ucred peer{};
+  socklen_t size = sizeof peer;
+  KJ_SYSCALL(getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size));
+  return peer.uid;
 }
 
 }  // namespace dfs

@@ -159,8 +159,13 @@ void removeMountNote(uint64_t device, int32_t pid) {
     std::error_code ec;  // best effort, as the writing
     if (note->pid != pid) return;
     if (geteuid() == 0) fs::remove(deputySocket(device), ec);
+    fs::remove(remountSocket(device, geteuid()), ec);
     fs::remove(file, ec);
   }
+}
+
+std::string remountSocket(uint64_t device, uint32_t owner) {
+  return directoryOfUser(owner) + "/" + std::to_string(device) + ".remount";
 }
 
 std::string deputySocket(uint64_t device) {

@@ -49,6 +49,11 @@ class OpenMountNote {
   kj::AutoCloseFd file_;
 };
 
+std::string remountSocket(uint64_t device, uint32_t owner);
+// Beside the note. The caller sends a program's absolute path and shuts its side down. The reply is
+// kRemounted and the new version, or a sentence on why the old program stays.
+inline constexpr std::string_view kRemounted = "remounted ";
+
 std::string deputySocket(
     uint64_t device);  // beside the note of a mount of root's, and removed with it
 bool areClosedSockets(

@@ -3,6 +3,7 @@
 #include "common/program/config.h"
 #include "common/text/sentence.h"
 
+#include <fcntl.h>
 #include <kj/debug.h>
 #include <spdlog/sinks/rotating_file_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
@@ -48,9 +49,11 @@ Log::Log(const LogOptions& options) {
   if (options.file.empty()) {
     sink = std::make_shared<spdlog::sinks::stderr_sink_mt>();
   } else {
+    spdlog::file_event_handlers events;
+    events.after_open = [](const auto&, FILE* file) { fcntl(fileno(file), F_SETFD, FD_CLOEXEC); };
     try {
       sink = std::make_shared<spdlog::sinks::rotating_file_sink_mt>(options.file, kLogBytesMax,
-                                                                    kFilesMax);
+                                                                    kFilesMax, false, events);
     } catch (const spdlog::spdlog_ex& e) {
       KJ_FAIL_REQUIRE("the log file cannot be opened", options.file, e.what());
     }

@@ -270,6 +270,7 @@ void fields(auto& io, Is<Session> auto& s) {
   io("leases", s.leases);
   io("pins", s.pins);
   io("locks", s.locks);
+  io.optional("version", s.version);
 }
 
 void fields(auto& io, Is<Counts> auto& s) {

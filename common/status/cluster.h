@@ -147,6 +147,7 @@ struct Session {
   bool attached = false;
   OpenEnum<SessionState> state;
   uint64_t leases = 0, pins = 0, locks = 0;
+  std::optional<std::string> version = {};  // of a mount that reports it
 };
 
 struct Counts {

@@ -50,10 +50,11 @@ Client::Client(Env& env, VfsOptions options)
     : env_(env),
       options_(kj::mv(options)),
       journalBudget_(options_.memoryBytes / 4),
-      session_(env,
-               {options_.nameservers, options_.host, options_.what, options_.names,
-                options_.sessionAt, options_.groupMemory, options_.isCommand, options_.zone},
-               tasks_),
+      session_(
+          env,
+          {options_.nameservers, options_.host, options_.what, options_.names, options_.sessionAt,
+           options_.groupMemory, options_.isCommand, options_.zone, options_.programVersion},
+          tasks_),
       soft_(env.clock, options_.softTimeoutMs, session_.lockout()),
       storage_(env, session_),
       kernel_(env.clock),
@@ -131,6 +132,9 @@ Client::Client(Env& env, VfsOptions options)
                    tasks_, options_.memoryBytes / 8),
       events_(session_, kernel_, cache_, oplog_, directoryLeases_, writeBehind_, mutations_, locks_,
               recalls_, bulkRelease_, refs_, recovery_),
+      transfer_({session_, storage_.writer(), kernel_, accesses_, oplog_, ranges_, files_, locks_,
+                 flusher_, refs_, creator_, directories_, pastTree_, snaps_, history_.userView(),
+                 tasks_}),
       tasks_(failureLog_) {
   credits_.setListener(flusher_);
   accesses_.setListener(accessSender_);
@@ -159,11 +163,14 @@ void Client::setCallers(Callers& callers) {
 // --- the mount ---
 
 kj::Promise<void> Client::attach() {
-  return start();
+  session_.start(events_);
+  if (!transfer_.wasRestored()) return start();
+  for (auto* file : files_.all()) file->kernel().leaseReturned();
+  tasks_.add(housekeeper_.run());
+  return kj::READY_NOW;
 }
 
 Task<void> Client::start() {
-  session_.start(events_);
   co_await session_.ready();
   KJ_REQUIRE(!options_.top || options_.top == top(),
              "this machine has joined again with another --path since that mount began; unmount "
@@ -275,7 +282,8 @@ kj::Promise<Outcome<std::string>> Client::readlink(InodeId ino) {
 }
 
 uint64_t Client::timeoutMs(Attr& attr) {
-  return isPast(attr.ino) ? pastTree_.timeoutMs(attr.ino) : attributes_.timeoutMs(attr);
+  auto ms = isPast(attr.ino) ? pastTree_.timeoutMs(attr.ino) : attributes_.timeoutMs(attr);
+  return transfer_.isLeaving() ? 0 : ms;
 }
 
 void Client::timeoutGiven(InodeId ino) {
@@ -287,7 +295,7 @@ uint64_t Client::nameTimeoutMs(InodeId directory, const std::string& name, Inode
   if (isPast(directory)) return pastTree_.nameTimeoutMs(directory);
   if (isPast(ino) || snaps_.isName(name) || snaps_.isStored(directory)) return 0;
   kernel_.inodes().named(ino, directory, name);
-  return cache_.nameTimeoutMs(directory, name, ino, mayEnd);
+  return transfer_.isLeaving() ? 0 : cache_.nameTimeoutMs(directory, name, ino, mayEnd);
 }
 
 void Client::nameTimeoutGiven(int32_t tid) {

@@ -5,6 +5,7 @@
 // Thread: the loop's. Owner: whoever called newVfs.
 // Invariant: each member uses only those declared before it, apart from tasks_ and the listeners that are set after construction.
 
+#include "fuse-client/client/client_transfer.h"
 #include "fuse-client/client/housekeeper.h"
 #include "fuse-client/client/open_rights.h"
 #include "fuse-client/client/session_events.h"
@@ -98,6 +99,7 @@ class Client final : public Vfs {
   bool isIdle() override;
   kj::Promise<void> syncAll() override;
   kj::Promise<void> detach() override;
+  StateTransfer& transfer() override { return transfer_; }
   std::string describe() override;
 
  private:
@@ -190,6 +192,7 @@ class Client final : public Vfs {
   OpenRights openRights_;
   Housekeeper housekeeper_;
   SessionEvents events_;
+  ClientTransfer transfer_;
   FailureLog failureLog_;
   kj::TaskSet tasks_;  // shared background work, so it is destroyed first
 };

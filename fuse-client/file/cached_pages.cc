@@ -132,4 +132,18 @@ Task<void> CachedPages::invalidateExcept(uint64_t from, uint64_t end, PendingIo:
   if (from < end) co_await kernel.dropPages(ino_, from, bytes);
 }
 
+void CachedPages::Summary::save(InodeId ino, schema::ClientState::Pages::Builder to) const {
+  to.setIno(ino.value);
+  toWire(version, to.initVersion());
+  to.setEnd(end);
+  to.setPresent(present);
+  to.setStale(stale);
+  to.setWereRead(wereRead);
+}
+
+CachedPages::Summary fromWire(schema::ClientState::Pages::Reader from) {
+  return {fromWire(from.getVersion()), from.getEnd(), from.getPresent(), from.getStale(),
+          from.getWereRead()};
+}
+
 }  // namespace dfs

@@ -37,6 +37,8 @@ class CachedPages final : public kj::Refcounted {
     bool present = false;
     bool stale = false;  // some are of another version, or hold bytes at the wrong offset
     bool wereRead = false;
+
+    void save(InodeId ino, schema::ClientState::Pages::Builder to) const;
   };
 
   class Watch {
@@ -61,6 +63,7 @@ class CachedPages final : public kj::Refcounted {
 
   const Summary& summary() const { return state_; }
   void restore(const Summary& summary) { state_ = summary; }
+  void assumeRecentReads() { reads_ = {{0, state_.end, 0}}; }  // of any page, by any thread
   uint64_t end() const { return state_.end; }
   bool differFrom(const DataVersion& version) const;
   bool invalidating() const { return invalidations_ > 0; }
@@ -103,5 +106,7 @@ class CachedPages final : public kj::Refcounted {
   uint32_t invalidations_ = 0;
   Signal invalidated_;
 };
+
+CachedPages::Summary fromWire(schema::ClientState::Pages::Reader from);
 
 }  // namespace dfs

@@ -9,6 +9,25 @@ bool File::idle() const {
          kernel_->idle() && publishing_.idle() && ops_.idle();
 }
 
+void File::save(schema::ClientState::File::Builder to) const {
+  kernel_->cache().save(ino_, to.initPages());
+  kernel_->view().save(to.initView());
+  to.setBlockBytes(blockBytes_);
+  to.setWasSynced(synced_);
+  to.setUnlinked(unlinked_);
+  errors_.save(to);
+  directWrites_.save(to);
+}
+
+void File::restore(schema::ClientState::File::Reader from) {
+  kernel_->restore(from);
+  blockBytes_ = from.getBlockBytes();
+  synced_ = from.getWasSynced();
+  unlinked_ = from.getUnlinked();
+  errors_.restore(from);
+  directWrites_.restore(from);
+}
+
 // --- the lease ---
 
 void File::takeLease(schema::Grant::Reader grant, schema::Attr::Reader attr, uint64_t era) {

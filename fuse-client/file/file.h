@@ -33,6 +33,8 @@ class File final : public kj::Refcounted {
   void touch() { lastUsedMs_ = side_.clock.bootMs(); }
   uint64_t lastUsedMs() const { return lastUsedMs_; }
   bool idle() const;  // clean, and nothing is in progress
+  void save(schema::ClientState::File::Builder to) const;  // REQUIRES: idle()
+  void restore(schema::ClientState::File::Reader from);
 
   // --- the lease, and what is known under it
   FileLease& lease() { return *lease_; }

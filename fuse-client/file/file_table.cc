@@ -142,4 +142,37 @@ void FileTable::dropStalePages(File& file) {
   })));
 }
 
+// --- remounts ---
+
+void FileTable::save(schema::ClientState::Builder to, uint64_t era) const {
+  fillList(to.initFiles(files_.size()), files_,
+           [](auto saved, auto& entry) { entry.second->save(saved); });
+  fillList(to.initClosedFiles(summaries_.size()), summaries_,
+           [](auto saved, auto& entry) { entry.second.save(InodeId(entry.first), saved); });
+  fillList(to.initHandles(handles_.size()), handles_, [era](auto saved, auto& entry) {
+    const Handle& handle = entry.second;
+    saved.setNumber(entry.first);
+    saved.setIno(handle.file->ino().value);
+    saved.setFlags(handle.flags);
+    saved.setDirect(handle.direct);
+    saved.setOutlivedSession(handle.era != era);
+  });
+  to.setNextHandle(nextHandle_);
+}
+
+void FileTable::restore(schema::ClientState::Reader from, uint64_t era) {
+  for (auto saved : from.getFiles()) {
+    auto* file = add(InodeId(saved.getPages().getIno()));
+    file->restore(saved);
+    if (file->errors().unreported()) written_.insert(file->ino());
+  }
+  for (auto saved : from.getClosedFiles()) summaries_[saved.getIno()] = fromWire(saved);
+  for (auto saved : from.getHandles()) {
+    nextHandle_ = saved.getNumber();
+    open({get(InodeId(saved.getIno())), saved.getFlags(), saved.getOutlivedSession() ? 0 : era,
+          saved.getDirect()});
+  }
+  nextHandle_ = from.getNextHandle();
+}
+
 }  // namespace dfs

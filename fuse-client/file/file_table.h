@@ -83,6 +83,10 @@ class FileTable {
   bool hasStalePages() const { return staleDrops_ > 0; }
   kj::Promise<void> nextStaleDrop() { return staleDropped_.next(); }
 
+  // --- remounts. `era`: the session's current one.
+  void save(schema::ClientState::Builder to, uint64_t era) const;
+  void restore(schema::ClientState::Reader from, uint64_t era);
+
  private:
   File* add(InodeId ino, const CachedPages::Summary& cache = {});
 

@@ -44,4 +44,15 @@ kj::Maybe<kj::Own<Growth>> DirectWrites::takeFailed(FileHandle handle, int32_t t
   return kj::addRef(*call->growth);
 }
 
+void DirectWrites::save(schema::ClientState::File::Builder to) const {
+  if (last_.get() == nullptr || !last_->failed) return;
+  to.setFailedDirectHandle(last_->handle);
+  to.setFailedDirectThread(last_->tid);
+}
+
+void DirectWrites::restore(schema::ClientState::File::Reader from) {
+  if (from.getFailedDirectHandle() == 0) return;
+  Part failed(*this, from.getFailedDirectHandle(), from.getFailedDirectThread());
+}
+
 }  // namespace dfs

@@ -53,6 +53,9 @@ class DirectWrites {
   kj::Maybe<kj::Own<Growth>> takeFailed(FileHandle handle, int32_t tid);
   // If the last call was that thread's, through that handle, and failed.
 
+  void save(schema::ClientState::File::Builder to) const;
+  void restore(schema::ClientState::File::Reader from);  // its growth can no longer be undone
+
  private:
   kj::Own<Call> last_;
 };

@@ -19,6 +19,12 @@ void KernelFile::restore(const KernelView::Summary& view, const CachedPages::Sum
   pages_->restore(cache);
 }
 
+void KernelFile::restore(schema::ClientState::File::Reader from) {
+  view_ = KernelView::restored(from.getView());
+  pages_->restore(fromWire(from.getPages()));
+  if (cache().wereRead) pages_->assumeRecentReads();
+}
+
 bool KernelFile::idle() const {
   return !isShared() && calls_.empty() && !pages_->invalidating();
 }

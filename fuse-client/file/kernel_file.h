@@ -33,6 +33,8 @@ class KernelFile final : public kj::Refcounted {
   const KernelView& view() const { return view_; }
   const CachedPages::Summary& cache() const { return pages_->summary(); }
   void restore(const KernelView::Summary& view, const CachedPages::Summary& cache);
+  void restore(schema::ClientState::File::Reader from);
+  bool waitsForKernel() const { return isShared() || pages_->isShared(); }  // in an action on it
   bool idle() const;       // nothing is in progress
   bool isSettled() const;  // nor is anything due, as far as this mount knows
   bool mayBeMapped() const { return cache().present && mappers_ > 0; }

@@ -46,10 +46,11 @@ struct Locks::Holder : public kj::Refcounted {
   std::list<kj::Own<Operation>> ops;  // in the order in which they have to take effect
   Signal moved;                       // ops has
 
+  FileLock lockOn(const LockRanges::Range& range) const {
+    return {key.ino, key.owner, key.space, range.kind, range.span, range.pid};
+  }
   void addHeld(std::vector<FileLock>& to) const {
-    for (auto& range : held.all()) {
-      to.push_back({key.ino, key.owner, key.space, range.kind, range.span, range.pid});
-    }
+    for (auto& range : held.all()) to.push_back(lockOn(range));
   }
 };
 
@@ -291,6 +292,57 @@ void Locks::sessionEnded() {
   }
 }
 
+// --- remounts ---
+
+std::optional<size_t> Locks::repeatableWaits() const {
+  size_t waits = 0;
+  for (auto& [key, holder] : holders_) {
+    for (auto& op : holder->ops) {
+      if (!op->wait || op->givenUp() || op->lost) return std::nullopt;
+      for (auto& range : op->lowered) {
+        if (!holder->held.covers(range.span, range.kind)) return std::nullopt;
+      }
+      ++waits;
+    }
+  }
+  return waits;
+}
+
+void Locks::save(schema::ClientState::Builder to) const {
+  fillList(to.initLockOwners(holders_.size()), holders_, [](auto saved, auto& entry) {
+    const Holder& holder = *entry.second;
+    auto saveRange = [&holder](auto lock, auto& range) { toWire(holder.lockOn(range), lock); };
+    auto held = holder.held.all(), lost = holder.lost.all();
+    fillList(saved.initHeld(held.size()), held, saveRange);
+    fillList(saved.initLost(lost.size()), lost, saveRange);
+    auto handles = saved.initHandles(holder.via.size());
+    for (uint32_t i = 0; auto handle : holder.via) handles.set(i++, handle);
+  });
+}
+
+void Locks::restore(schema::ClientState::Reader from) {
+  for (auto saved : from.getLockOwners()) {
+    kj::Own<Holder> holder;
+    auto read = [&](schema::FileLock::Reader wire) {
+      auto lock = fromWire(wire);
+      KJ_REQUIRE(lock.ok(), "a saved lock is malformed");
+      holder = holderOf({lock->ino, lock->space, lock->owner});
+      return *lock;
+    };
+    for (auto wire : saved.getHeld()) {
+      auto lock = read(wire);
+      hold(*holder, lock);
+    }
+    for (auto wire : saved.getLost()) {
+      auto lock = read(wire);
+      holder->lost.set(lock.span, lock.kind, lock.pid);
+    }
+    if (holder.get() == nullptr) continue;  // it only waits
+    if (!holder->lost.empty()) ++losers_;
+    for (auto handle : saved.getHandles()) noteVia(*holder, handle);
+  }
+}
+
 // --- under a delegation ---
 
 std::vector<const Locks::Holder*> Locks::posixHolders(InodeId ino) const {
@@ -447,16 +499,20 @@ Task<void> Locks::run(kj::Own<Holder> holder, kj::Own<Operation> op) {
   }
   if (op->told) {
     refused(*holder, *op);
-    co_await restore(kj::addRef(*holder), op->lock);
+    co_await undoGrant(kj::addRef(*holder), op->lock);
     co_return;
   }
   granted(*holder, *op);
 }
 
-void Locks::granted(Holder& holder, Operation& op) {
-  holder.held.set(op.lock.span, op.lock.kind, op.lock.pid);
-  holder.bytes = holder.sinceMs == nullptr ? op.lock.span : holder.bytes.with(op.lock.span);
+void Locks::hold(Holder& holder, const FileLock& lock) {
+  holder.held.set(lock.span, lock.kind, lock.pid);
+  holder.bytes = holder.sinceMs == nullptr ? lock.span : holder.bytes.with(lock.span);
   if (holder.sinceMs == nullptr) holder.sinceMs = env_.clock.bootMs();
+}
+
+void Locks::granted(Holder& holder, Operation& op) {
+  hold(holder, op.lock);
   forgetLost(holder, op.lock.span);
   noteVia(holder, op.via);
   op.tell(Errno::OK);
@@ -491,7 +547,7 @@ Task<Errno> Locks::send(Holder& holder, Operation& op) {
   }
 }
 
-Task<void> Locks::restore(kj::Own<Holder> holder, FileLock lock) {
+Task<void> Locks::undoGrant(kj::Own<Holder> holder, FileLock lock) {
   // Nobody was told of that lock: back to what the owner had there. If the connection goes, what is
   // claimed at the next attach is just that.
   std::vector<FileLock> parts;

@@ -56,6 +56,11 @@ class Locks {
   void sessionEnded();
   size_t size() const { return holders_.size(); }
 
+  std::optional<size_t> repeatableWaits() const;
+  // The calls that wait for a lock and have changed nothing. Null: another operation is in progress.
+  void save(schema::ClientState::Builder to) const;
+  void restore(schema::ClientState::Reader from);
+
  private:
   struct Key {
     InodeId ino;
@@ -72,6 +77,7 @@ class Locks {
   Task<void> run(kj::Own<Holder> holder, kj::Own<Operation> op);
   bool decideHere(Holder& holder, Operation& op);
   // Under a delegation. False: wait until that changes.
+  void hold(Holder& holder, const FileLock& lock);
   void granted(Holder& holder, Operation& op);
   std::vector<const Holder*> posixHolders(InodeId ino) const;
   std::vector<FileLock> posixLocks(InodeId ino) const;
@@ -79,7 +85,7 @@ class Locks {
   void askForDelegation(InodeId ino);                // if it is due
   Task<Outcome<FileLock>> findBlocker(FileLock lock);
   Task<Errno> send(Holder& holder, Operation& op);
-  Task<void> restore(kj::Own<Holder> holder, FileLock lock);
+  Task<void> undoGrant(kj::Own<Holder> holder, FileLock lock);
   kj::Promise<void> unlockAll(kj::Own<Holder> holder);
   kj::Maybe<Operation&> inTheWay(Holder& holder, const Operation& op);
   void callBack(Operation& op);

@@ -47,6 +47,20 @@ class WriteErrors {
   void released(FileHandle handle) { ofHandles_.erase(handle); }
   void discarded() { ofFile_ = Errno::OK; }  // the contents, by a truncation to 0 or a removal
 
+  void save(schema::ClientState::File::Builder to) const {
+    to.setError(ofFile_);
+    to.setErrorWasReported(reported_);
+    fillList(to.initHandleErrors(ofHandles_.size()), ofHandles_, [](auto saved, auto& entry) {
+      saved.setHandle(entry.first);
+      saved.setError(entry.second);
+    });
+  }
+  void restore(schema::ClientState::File::Reader from) {
+    ofFile_ = from.getError();
+    reported_ = from.getErrorWasReported();
+    for (auto saved : from.getHandleErrors()) ofHandles_[saved.getHandle()] = saved.getError();
+  }
+
  private:
   std::map<FileHandle, Errno> ofHandles_;
   Errno ofFile_ = Errno::OK;  // for the next fsync through any handle

@@ -30,7 +30,7 @@ constexpr size_t kRequestBytesMax = kWriteBytesMax + 4096;  // with its headers
 // Set while libfuse answers INIT: what it does not know of and is said in its name. HANDLE_KILLPRIV_V2: whoever writes to a file
 // loses set-id bits and capabilities by our work, and the kernel need not ask for security.capability before each write(2), but only
 // after it was told attributes. PARALLEL_DIROPS: libfuse 3.14 knows it and does not pass it on; without it a LOOKUP that waits makes
-// all others in that directory hang, where no signal reaches them.
+// all others in that directory hang, where no signal reaches them. Afterwards it has all flags of the reply.
 thread_local uint64_t initFlags = 0;
 constexpr uint64_t kHasExpireOnly = uint64_t(1) << 35;
 constexpr uint64_t kDirectIoAllowMmap = uint64_t(1) << 36;
@@ -43,6 +43,7 @@ ssize_t writeAnswer(int fd, iovec* pieces, int count, void*) {
     auto& init = *static_cast<fuse_init_out*>(pieces[1].iov_base);
     init.flags |= static_cast<uint32_t>(initFlags);
     init.flags2 |= static_cast<uint32_t>(initFlags >> 32);
+    initFlags = init.flags | uint64_t(init.flags2) << 32;
   }
   return writev(fd, pieces, count);
 }
@@ -50,15 +51,17 @@ ssize_t readRequest(int fd, void* into, size_t bytes, void*) {
   return read(fd, into, std::min(bytes, kRequestBytesMax));
 }
 
-std::optional<uint64_t> offeredIn(const fuse_buf& buf) {
-  // The kernel's flags, if this is INIT.
-  fuse_in_header head;
-  if (buf.size < sizeof head) return {};
-  memcpy(&head, buf.mem, sizeof head);
-  if (head.opcode != FUSE_INIT) return {};
+fuse_in_header headerOf(kj::ArrayPtr<const kj::byte> request) {
+  fuse_in_header head{};
+  if (request.size() >= sizeof head) memcpy(&head, request.begin(), sizeof head);
+  return head;
+}
+
+uint64_t offeredIn(kj::ArrayPtr<const kj::byte> request) {
+  // The kernel's flags in INIT.
+  auto body = request.slice(sizeof(fuse_in_header), request.size());
   fuse_init_in init{};
-  memcpy(&init, static_cast<char*>(buf.mem) + sizeof head,
-         std::min(sizeof init, buf.size - sizeof head));
+  memcpy(&init, body.begin(), std::min(sizeof init, body.size()));
   return init.flags | ((init.flags & FUSE_INIT_EXT) != 0 ? uint64_t(init.flags2) << 32 : 0);
 }
 
@@ -90,9 +93,9 @@ FuseChannel::~FuseChannel() noexcept(false) {
     // Closes the descriptor and detaches; but not if the connection was cut before (umount -f, an abort
     // through /sys), and then a dead mount would stay. libfuse goes by the path: once we are detached it would unmount whatever is there now.
     if (line_ == nullptr || isOurs()) fuse_session_unmount(session_);
-    if (isOurs()) detachMount(mountpoint_, true);
   }
-  fuse_session_destroy(session_);
+  fuse_session_destroy(session_);  // after a remount only this closes the descriptor
+  if (isOurs()) detachMount(mountpoint_, true);
   // Without root it may still run fusermount3; init reaps it then.
   if (unmounter_ > 0) waitpid(unmounter_, nullptr, WNOHANG);
 }
@@ -160,25 +163,36 @@ bool FuseChannel::receive() {
     if (!isOurs()) line_ = nullptr;
     return false;
   }
-  if (auto offered = offeredIn(buf)) {
-    initFlags = *offered & kInitFlagsWanted;
-    features_ = {(*offered & kHasExpireOnly) != 0, (*offered & kDirectIoAllowMmap) != 0};
+  auto request = buffer_.slice(0, buf.size);
+  KJ_IF_MAYBE(passes, passes_) {
+    if (!(*passes)(static_cast<int32_t>(headerOf(request).pid))) {
+      held_.push_back(kj::heapArray(request.asConst()));
+      return true;
+    }
+  }
+  dispatch(request);
+  if (buf.size >= kSharedBytesMin && !isSoleOwner(buffer_)) buffer_ = sharedBytes(kRequestBytesMax);
+  return true;
+}
+
+void FuseChannel::dispatch(kj::ArrayPtr<kj::byte> request) {
+  auto head = headerOf(request);
+  if (head.opcode == FUSE_INIT) {
+    auto offered = offeredIn(request);
+    init_ = kj::heapArray(request.asConst());
+    initFlags = offered & kInitFlagsWanted;
+    features_ = {(offered & kHasExpireOnly) != 0, (offered & kDirectIoAllowMmap) != 0};
     onInit_();
   }
-  if ((buf.flags & FUSE_BUF_IS_FD) == 0) {
-    auto bytes = kj::arrayPtr(static_cast<kj::byte*>(buf.mem), buf.size);
-    fuse_in_header head;
-    if (bytes.size() >= sizeof head) {
-      memcpy(&head, bytes.begin(), sizeof head);
-      requests_.came(head.opcode, head.nodeid);
-    }
-    translateNewer(bytes);
-  }
+  requests_.came(head.opcode, head.nodeid,
+                 {request.asChars().begin(), head.opcode == FUSE_SETLKW ? request.size() : 0});
+  translateNewer(request);
+  fuse_buf buf{};
+  buf.mem = request.begin();
+  buf.size = request.size();
   fuse_session_process_buf(session_, &buf);
-  if (buf.size >= kSharedBytesMin && !isSoleOwner(buffer_)) buffer_ = sharedBytes(kRequestBytesMax);
-  initFlags = 0;
+  if (head.opcode == FUSE_INIT) initReplyFlags_ = std::exchange(initFlags, 0);
   if (fuse_session_exited(session_)) ended_ = true;
-  return true;
 }
 
 kj::Promise<void> FuseChannel::run() {
@@ -224,6 +238,51 @@ void FuseChannel::drain(uint32_t waitMs) {
   }
   while (!ended_ && receive()) {
   }
+}
+
+// --- remounts ---
+
+void FuseChannel::release(kj::FunctionParam<bool(uint64_t node)> isWanted) {
+  for (auto& request : std::exchange(held_, {})) {
+    if (isWanted(headerOf(request).nodeid)) {
+      dispatch(request);
+    } else {
+      held_.push_back(kj::mv(request));
+    }
+  }
+}
+
+void FuseChannel::resume() {
+  passes_ = nullptr;
+  release([](uint64_t) { return true; });
+}
+
+void FuseChannel::save(schema::FuseState::Builder to) const {
+  KJ_REQUIRE(!ended_ && init_ != nullptr, "it is not mounted");
+  auto& line = KJ_ASSERT_NONNULL(line_);
+  to.setDeviceFd(fuse_session_fd(session_));
+  to.setDeviceMajor(line.major);
+  to.setDeviceMinor(line.minor);
+  to.setInit(init_);
+  to.setInitFlags(initReplyFlags_);
+  auto held = to.initHeld(held_.size());
+  for (uint32_t i = 0; i < held_.size(); ++i) held.set(i, held_[i]);
+}
+
+void FuseChannel::restore(schema::FuseState::Reader from, kj::AutoCloseFd device,
+                          kj::StringPtr mountpoint) {
+  attach(kj::mv(device));
+  // libfuse needs it. The kernel ignores a second reply.
+  dispatch(kj::heapArray<kj::byte>(from.getInit()));
+  KJ_REQUIRE(!ended_ && initReplyFlags_ == from.getInitFlags(),
+             "it needs other FUSE settings, which only a new mount can have");
+  for (auto requests : {from.getLockWaits(), from.getHeld()}) {
+    for (auto request : requests) held_.push_back(kj::heapArray<kj::byte>(request));
+  }
+  auto& line = line_.emplace();
+  line.major = from.getDeviceMajor();
+  line.minor = from.getDeviceMinor();
+  line.point = mountpoint_ = mountpoint.cStr();
 }
 
 }  // namespace dfs

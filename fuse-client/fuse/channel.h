@@ -8,6 +8,7 @@
 #include "common/host/mounts.h"
 #include "fuse-client/fuse/newer_requests.h"
 #include "fuse-client/fuse/request_counts.h"
+#include "fuse-client/vfs/state_transfer.h"
 
 #include <kj/async-unix.h>
 #include <kj/function.h>
@@ -57,11 +58,21 @@ class FuseChannel {
   const RequestCounts& requests() const { return requests_; }
   RequestCounts& requests() { return requests_; }
 
+  // --- remounts
+  void hold(kj::Function<bool(int32_t tid)> passes) { passes_ = kj::mv(passes); }
+  // Requests are still read, but kept back unless their thread passes.
+  void release(kj::FunctionParam<bool(uint64_t node)> isWanted);  // dispatches some of those
+  void resume();                                                  // all, and holds no more
+  void save(schema::FuseState::Builder to) const;
+  void restore(schema::FuseState::Reader from, kj::AutoCloseFd device, kj::StringPtr mountpoint);
+  // Instead of mount(). The saved requests are held. Throws if this program needs other kernel settings.
+
  private:
   bool isOurs() const;
   // What is mounted there now is this session.
   bool receive();
   // One request; false when there is none now.
+  void dispatch(kj::ArrayPtr<kj::byte> request);
   void serveOn(int fd);
   void watch();
 
@@ -73,6 +84,10 @@ class FuseChannel {
   bool ended_ = false;
   KernelFeatures features_;
   kj::Function<void()> onInit_ = []() {};
+  kj::Array<kj::byte> init_;
+  uint64_t initReplyFlags_ = 0;
+  kj::Maybe<kj::Function<bool(int32_t)>> passes_;
+  std::vector<kj::Array<kj::byte>> held_;  // oldest first
   RequestCounts requests_;
   kj::Own<kj::UnixEventPort::FdObserver> observer_;
   kj::Array<kj::byte> buffer_;  // of the current request; replaced if its handler keeps it

@@ -1,5 +1,8 @@
 #include "fuse-client/fuse/directory_places.h"
 
+#include "common/posix/touched.h"
+#include "fuse-client/vfs/wire_forms.h"
+
 namespace dfs {
 
 uint64_t DirectoryPlaces::nodeOf(InodeId directory) const {
@@ -92,6 +95,29 @@ void DirectoryPlaces::put(uint64_t node, Record& record, const Place& place) {
 void DirectoryPlaces::leave(uint64_t node, const Place& place) {
   auto there = nodes_.find(place);
   if (there != nodes_.end() && there->second == node) nodes_.erase(there);
+}
+
+void DirectoryPlaces::save(schema::FuseState::Builder to) const {
+  fillList(to.initDirectories(records_.size()), records_, [this](auto saved, auto& entry) {
+    const Record& record = entry.second;
+    auto owner = nodes_.find(record.place);
+    saved.setNode(entry.first);
+    saved.setLookups(record.lookups);
+    saved.setParent(record.place.first);
+    saved.setName(dataOf(record.place.second));
+    saved.setOwnsPlace(owner != nodes_.end() && owner->second == entry.first);
+  });
+  auto newest = to.initNewestNodes(renumbered_.size());
+  for (uint32_t i = 0; auto& entry : renumbered_) newest.set(i++, entry.second.newest);
+}
+
+void DirectoryPlaces::restore(schema::FuseState::Reader from) {
+  for (auto node : from.getNewestNodes()) tellBy(inodeOfNode(node), node);
+  for (auto saved : from.getDirectories()) {
+    auto& record = answered(saved.getNode());
+    record = {{saved.getParent(), textOf(saved.getName())}, saved.getLookups()};
+    if (saved.getOwnsPlace()) nodes_[record.place] = saved.getNode();
+  }
 }
 
 }  // namespace dfs

@@ -11,6 +11,7 @@
 // Thread: the loop's. Owner: FuseOps. At most one record for each node that the kernel knows.
 
 #include "common/cluster/moment.h"
+#include "fuse-client/vfs/state_transfer.h"
 
 #include <kj/common.h>
 
@@ -47,6 +48,9 @@ class DirectoryPlaces {
   // node too.
   void renamed(const Place& source, const Place& target, bool exchanged);
   void forgot(uint64_t node, uint64_t lookups);
+
+  void save(schema::FuseState::Builder to) const;
+  void restore(schema::FuseState::Reader from);
 
  private:
   struct Record {

@@ -201,9 +201,8 @@ Task<kj::Own<InodeHold>> InodeProbe::lockInode(InodeId ino) {
 
 // --- the requests that these calls cause ---
 
-InodeProbe::Job* InodeProbe::jobOf(fuse_req_t req) {
+InodeProbe::Job* InodeProbe::jobOf(int32_t tid) {
   std::erase_if(jobs_, [](auto& job) { return job->progress->isDone.load(); });
-  auto tid = fuse_req_ctx(req)->pid;
   for (auto& job : jobs_) {
     if (mount_ && tid != 0 && job->progress->tid == tid) return job.get();
   }
@@ -267,6 +266,17 @@ uint64_t InodeProbe::forget(fuse_ino_t node, uint64_t lookups) {
   found->second -= own;
   if (found->second == 0) aliasCount_.erase(found);
   return lookups - own;
+}
+
+void InodeProbe::save(schema::FuseState::Builder to) const {
+  fillList(to.initProbeLookups(aliasCount_.size()), aliasCount_, [](auto saved, auto& entry) {
+    saved.setNode(entry.first);
+    saved.setCount(entry.second);
+  });
+}
+
+void InodeProbe::restore(schema::FuseState::Reader from) {
+  for (auto saved : from.getProbeLookups()) aliasCount_[saved.getNode()] = saved.getCount();
 }
 
 }  // namespace dfs

@@ -15,6 +15,7 @@
 #include "common/host/mounts.h"
 #include "fuse-client/fuse/drop_threads.h"
 #include "fuse-client/fuse/request.h"
+#include "fuse-client/vfs/state_transfer.h"
 
 #include <map>
 #include <memory>
@@ -31,6 +32,10 @@ class InodeProbe {
   void mounted(const MountLine& mount) { mount_ = mount; }  // until then no file can be opened
   void end();                                               // as DropThreads::end; unlocks all
   bool ended() const { return threads_.ended(); }
+  bool idle() const { return threads_.idle(); }
+  bool isOwnThread(int32_t tid) { return jobOf(tid) != nullptr; }
+  void save(schema::FuseState::Builder to) const;
+  void restore(schema::FuseState::Reader from);
 
   // As in KernelCaches.
   Task<std::optional<uint64_t>> cachedSize(InodeId ino);
@@ -52,7 +57,8 @@ class InodeProbe {
 
   Task<kj::Own<Inode>> open(InodeId ino);  // null: that is not possible
   kj::Promise<void> start(kj::Own<Job> job, kj::Function<void(Progress&)> call);
-  Job* jobOf(fuse_req_t req);
+  Job* jobOf(fuse_req_t req) { return jobOf(fuse_req_ctx(req)->pid); }
+  Job* jobOf(int32_t tid);
   Task<void> answerAlias(kj::Own<Request> request, InodeId ino);
 
   fuse_session* const session_;

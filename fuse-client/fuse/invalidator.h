@@ -38,6 +38,10 @@ class Invalidator final : public KernelCaches {
     return threads_.ended() && rangeThreads_.ended() && timeoutThreads_.ended() &&
            nameThreads_.ended() && probe_.ended();
   }
+  bool idle() const {
+    return threads_.idle() && rangeThreads_.idle() && timeoutThreads_.idle() &&
+           nameThreads_.idle() && probe_.idle();
+  }
   void setRoot(InodeId ino) { root_ = ino; }
   // The inode that is the kernel's number 1. REQUIRES: nothing has been dropped yet.
   InodeProbe& probe() { return probe_; }

@@ -19,6 +19,7 @@ class OpenRequests {
     uint64_t node;  // the kernel's number of the inode; of a new name: of its directory
     int32_t tid;
     kj::TimePoint since;
+    std::string lockWait;  // as in RequestCounts::Last: a remount repeats it
   };
 
   class Place {
@@ -26,7 +27,8 @@ class OpenRequests {
    public:
     Place(OpenRequests& all, int32_t tid, kj::TimePoint now) : all_(all) {
       auto last = all.counts_ == nullptr ? RequestCounts::Last() : KJ_ASSERT_NONNULL(all.counts_).last();
-      at_ = all.all_.insert(all.all_.end(), One{last.opcode, last.node, tid, now});
+      at_ = all.all_.insert(all.all_.end(),
+                            One{last.opcode, last.node, tid, now, std::string(last.lockWait)});
     }
     ~Place() { all_.all_.erase(at_); }
     KJ_DISALLOW_COPY(Place);

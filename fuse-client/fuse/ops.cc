@@ -3,6 +3,7 @@
 #include "common/base/shared_bytes.h"
 #include "fuse-client/fuse/inode_probe.h"
 #include "fuse-client/fuse/newer_requests.h"
+#include "fuse-client/vfs/wire_forms.h"
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -338,6 +339,23 @@ kj::Maybe<Caller> FuseOps::unprivilegedOf(const Request& r) {
   auto caller = callerOf(r, false);
   if (caller.uid == 0) return nullptr;
   return kj::mv(caller);
+}
+
+void FuseOps::save(schema::FuseState::Builder to) const {
+  places_.save(to);
+  probe_->save(to);
+  to.setUnreportedSyncError(unreportedSyncError_);
+  auto waits = to.initLockWaits(serving_.open.all().size());
+  for (uint32_t i = 0; auto& request : serving_.open.all()) {
+    KJ_ASSERT(!request.lockWait.empty(), "a request is still in progress", request.opcode);
+    waits.set(i++, dataOf(request.lockWait));
+  }
+}
+
+void FuseOps::restore(schema::FuseState::Reader from) {
+  places_.restore(from);
+  probe_->restore(from);
+  unreportedSyncError_ = from.getUnreportedSyncError();
 }
 
 }  // namespace dfs

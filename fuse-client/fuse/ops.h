@@ -99,6 +99,9 @@ class FuseOps {
   // Drops all work under way: each request is answered with EIO, and so is each that comes later.
   // REQUIRES: not called by that work.
 
+  void save(schema::FuseState::Builder to) const;  // REQUIRES: only lock waits are in progress
+  void restore(schema::FuseState::Reader from);
+
  private:
   Task<void> syncForUmount();
   kj::Promise<Outcome<Attr>> getattrOfRoot(int32_t tid);

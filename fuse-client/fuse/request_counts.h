@@ -17,10 +17,11 @@ class RequestCounts {
   struct Last {
     uint32_t opcode = 0;
     uint64_t node = 0;  // the kernel's number of the inode
+    std::string_view lockWait = {};  // the whole request, if it is a SETLKW, while it is dispatched
   };
-  void came(uint32_t opcode, uint64_t node) {
+  void came(uint32_t opcode, uint64_t node, std::string_view lockWait = {}) {
     ++counts_[opcode < counts_.size() ? opcode : 0];
-    last_ = {opcode, node};
+    last_ = {opcode, node, lockWait};
     if (++all_ == awaited_) reached_.wake();
   }
   uint64_t all() const { return all_; }

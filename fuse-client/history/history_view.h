@@ -30,7 +30,7 @@ class HistoryView final : public Past {
   kj::Promise<Outcome<KeepRule>> keep(InodeId directory, KeepRule rule, Caller caller) override;
   kj::Promise<Outcome<Attr>> reach(PastEntry entry) override;
   kj::Promise<Outcome<Attr>> directoryAt(InodeId directory, std::string time) override;
-  UserView& userView() override { return userView_; }
+  SnapView& userView() override { return userView_; }
   bool isPlaceholder(InodeId ino) override { return tree_.isPlaceholder(snaps_.resolve(ino)); }
   InodeId origin(InodeId ino) override {
     return snaps_.resolve(ino) != ino ? ino : tree_.origin(ino);

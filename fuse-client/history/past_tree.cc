@@ -342,4 +342,36 @@ Task<Outcome<kj::Maybe<uint64_t>>> PastTree::seek(Seeker& seeker, InodeId ino, u
   }
 }
 
+void PastTree::save(schema::ClientState::Builder to) const {
+  fillList(to.initHistoryNodes(nodes_.size()), nodes_, [](auto saved, auto& entry) {
+    const Node& node = entry.second;
+    toWire(node.attr, saved.initAttr());
+    saved.setShownIno(node.attr.shownIno);
+    saved.setOrigin(node.origin.value);
+    saved.setLookups(node.lookups);
+    saved.setParent(node.place.parent.value);
+    saved.setLabel(dataOf(node.place.label));
+    saved.setDirectory(node.place.directory.value);
+    saved.setName(dataOf(node.place.name));
+    saved.setAt(node.place.at);
+    saved.setRoot(node.place.root.value);
+    saved.setSnapshot(node.place.snapshot);
+  });
+}
+
+void PastTree::restore(schema::ClientState::Reader from) {
+  for (auto saved : from.getHistoryNodes()) {
+    auto attr = fromWire(saved.getAttr());
+    attr.shownIno = saved.getShownIno();
+    Place place{.parent = InodeId(saved.getParent()),
+                .label = textOf(saved.getLabel()),
+                .directory = InodeId(saved.getDirectory()),
+                .name = textOf(saved.getName()),
+                .at = saved.getAt(),
+                .root = InodeId(saved.getRoot()),
+                .snapshot = saved.getSnapshot()};
+    nodes_[attr.ino] = {kj::mv(place), InodeId(saved.getOrigin()), attr, saved.getLookups()};
+  }
+}
+
 }  // namespace dfs

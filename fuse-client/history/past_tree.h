@@ -82,6 +82,9 @@ class PastTree {
   };
   Task<Outcome<Rows>> rows(InodeId ino, uint64_t offset, uint64_t bytes);
 
+  void save(schema::ClientState::Builder to) const;
+  void restore(schema::ClientState::Reader from);
+
  private:
   struct Place {
     InodeId parent;     // as the caller knows it

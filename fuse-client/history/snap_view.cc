@@ -152,4 +152,21 @@ Task<SnapView::Page> SnapView::listMerged(InodeId stored, InodeId parent,
   co_return kj::mv(list);
 }
 
+void SnapView::save(schema::ClientState::Builder to) const {
+  fillList(to.initSnapWalks(walkOrder_.size()), walkOrder_, [this](auto saved, auto& walker) {
+    auto [parent, uid, process] = walker;
+    saved.setParent(parent.value);
+    saved.setUid(uid);
+    saved.setProcess(process);
+    saved.setStage(walks_.at(walker));
+  });
+}
+
+void SnapView::restore(schema::ClientState::Reader from) {
+  for (auto saved : from.getSnapWalks()) {
+    walkOrder_.emplace_back(InodeId(saved.getParent()), saved.getUid(), saved.getProcess());
+    walks_[walkOrder_.back()] = saved.getStage();
+  }
+}
+
 }  // namespace dfs

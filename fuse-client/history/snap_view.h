@@ -33,10 +33,13 @@ class SnapView final : public UserView {
                                                      Caller caller) override;
   void listedSnap(InodeId parent, const Caller& caller) override;
 
+  void save(schema::ClientState::Builder to) const;
+  void restore(schema::ClientState::Reader from);
+
  private:
   using Page = Outcome<std::vector<Listing>>;
   using Walker = std::tuple<InodeId, uint32_t, uint32_t>;  // parent, uid, process
-  enum class Walk { NONE, FOUND, LISTING, LISTED };
+  using Walk = schema::ClientState::SnapWalk::Stage;
 
   Task<Outcome<Attr>> lookupSnap(InodeId parent, std::string name, bool saved, Caller caller);
   Task<Outcome<Attr>> lookupInStored(InodeId stored, std::string name, bool saved, Caller caller);

@@ -119,4 +119,25 @@ Task<Outcome<std::vector<Listing>>> StoredSnaps::readdir(InodeId directory, uint
   co_return kj::mv(list);
 }
 
+void StoredSnaps::save(schema::ClientState::Builder to) const {
+  fillList(to.initSnapAliases(aliases_.size()), aliases_, [](auto saved, auto& entry) {
+    saved.setParent(entry.first.value);
+    saved.setPlaceholder(entry.second.placeholder.value);
+    saved.setStored(entry.second.stored.value);
+  });
+  fillList(to.initStoredSnaps(parents_.size()), parents_, [](auto saved, auto& entry) {
+    saved.setStored(entry.first.value);
+    saved.setParent(entry.second.value);
+  });
+}
+
+void StoredSnaps::restore(schema::ClientState::Reader from) {
+  for (auto saved : from.getSnapAliases()) {
+    aliases_[InodeId(saved.getParent())] = {InodeId(saved.getPlaceholder()),
+                                            InodeId(saved.getStored())};
+  }
+  for (auto saved : from.getStoredSnaps())
+    parents_[InodeId(saved.getStored())] = InodeId(saved.getParent());
+}
+
 }  // namespace dfs

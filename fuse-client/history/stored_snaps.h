@@ -48,6 +48,9 @@ class StoredSnaps {
   Task<Outcome<std::vector<Listing>>> readdir(InodeId directory, uint64_t cookie,
                                               uint32_t entriesMax, bool attrs);
 
+  void save(schema::ClientState::Builder to) const;
+  void restore(schema::ClientState::Reader from);
+
  private:
   Task<Outcome<Attr>> historyAt(InodeId stored, std::string time);
   void remember(InodeId stored, InodeId parent);

@@ -44,6 +44,8 @@ class InodeAliases {
     return std::move(names.mapped());
   }
 
+  const std::map<Name, InodeId>& all() const { return inodes_; }
+
  private:
   std::map<InodeId, std::set<Name>> names_;
   std::map<Name, InodeId> inodes_;

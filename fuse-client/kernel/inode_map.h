@@ -52,6 +52,9 @@ class InodeMap {
   void sessionEnded() { pinned_.clear(); }
   size_t size() const { return inodes_.size(); }
 
+  void save(schema::ClientState::Builder to) const;
+  void restore(schema::ClientState::Reader from);
+
  private:
   struct Known {
     uint64_t lookups = 0;

@@ -112,4 +112,35 @@ void KernelView::observed(uint64_t size, uint64_t revision) {
   final_ = {std::clamp(final_.min, seen.min, seen.max), std::clamp(final_.max, seen.min, seen.max)};
 }
 
+void KernelView::save(schema::ClientState::KernelView::Builder to) const {
+  to.setSizeMin(size_.min);
+  to.setSizeMax(size_.max);
+  to.setFinalMin(final_.min);
+  to.setFinalMax(final_.max);
+  to.setEffectMin(effectSize_.min);
+  to.setEffectMax(effectSize_.max);
+  to.setEffect(effect_);
+  to.setCaller(caller_);
+  to.setEffectIsVisible(effectIsVisible_);
+  to.setMayAcceptSize(mayAcceptSize_);
+  to.setUid(uid_);
+  to.setGid(gid_);
+  to.setMode(mode_);
+}
+
+KernelView KernelView::restored(schema::ClientState::KernelView::Reader from) {
+  KernelView view;
+  view.size_ = {from.getSizeMin(), from.getSizeMax()};
+  view.final_ = {from.getFinalMin(), from.getFinalMax()};
+  view.effectSize_ = {from.getEffectMin(), from.getEffectMax()};
+  view.effect_ = from.getEffect();
+  view.caller_ = from.getCaller();
+  view.effectIsVisible_ = from.getEffectIsVisible();
+  view.mayAcceptSize_ = from.getMayAcceptSize();
+  view.uid_ = from.getUid();
+  view.gid_ = from.getGid();
+  view.mode_ = from.getMode();
+  return view;
+}
+
 }  // namespace dfs

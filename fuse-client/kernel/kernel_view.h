@@ -41,6 +41,8 @@ class KernelView {
   KernelView() = default;
   explicit KernelView(const Summary& summary);
   Summary summary() const { return {size_, uid_, gid_, mode_, hasPendingCall()}; }
+  void save(schema::ClientState::KernelView::Builder to) const;  // REQUIRES: there is no offer
+  static KernelView restored(schema::ClientState::KernelView::Reader from);
 
   const SizeBounds& size() const { return size_; }
   const SizeBounds& finalSize() const { return final_; }  // once the pending call has returned
@@ -54,11 +56,8 @@ class KernelView {
   bool mayAcceptSize() const { return mayAcceptSize_; }  // from such a reply, and a different one
 
   // --- Calls that hold the inode lock. The kernel always applies their effect, before it unlocks.
-  enum class Effect {
-    NONE,
-    RAISE,  // WRITE, FALLOCATE, COPY_FILE_RANGE: the size becomes at least that
-    SET,    // SETATTR, LINK
-  };
+  using Effect = schema::ClientState::KernelView::Effect;
+  // RAISE: WRITE, FALLOCATE, COPY_FILE_RANGE; the size becomes at least that. SET: SETATTR, LINK.
   void callAnswered(Effect effect, const SizeBounds& size, int32_t tid);
   bool hasPendingCall() const { return effect_ != Effect::NONE; }
   bool isPending(Effect effect) const { return effect_ == effect; }

@@ -187,4 +187,14 @@ Task<void> OpLog::runReplay(Replay replay, std::vector<LoggedCommand> commands) 
   complete = co_await replay(kj::mv(commands));
 }
 
+void OpLog::save(schema::ClientState::Builder to) const {
+  toWire(unsynced_, to.initUnsyncedMetadata());
+  to.setHasLostMetadata(losses_ != lossesReported_);
+}
+
+void OpLog::restore(schema::ClientState::Reader from) {
+  unsynced_ = fromWire(from.getUnsyncedMetadata());
+  losses_ = from.getHasLostMetadata() ? 1 : 0;
+}
+
 }  // namespace dfs

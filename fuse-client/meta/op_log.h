@@ -73,6 +73,9 @@ class OpLog {
     return contradicted_;
   }  // wrong predictions; there should be none
 
+  void save(schema::ClientState::Builder to) const;  // REQUIRES: empty()
+  void restore(schema::ClientState::Reader from);
+
  private:
   struct Entry;
 

@@ -2,12 +2,12 @@
 
 #include "common/host/descriptors.h"
 #include "common/host/launch.h"
+#include "fuse-client/vfs/state_transfer.h"
 
 #include <kj/debug.h>
 #include <poll.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -37,29 +37,45 @@ std::string accountOf(uid_t uid, std::istream& subordinateIds) {
   return std::to_string(uid);
 }
 
-Deputies::Deputies(const MountNote& note, uint64_t rootInode)
-    : device_(std::to_string(note.device)),
+Deputies::Deputies(uint64_t device, uint64_t rootInode)
+    : device_(std::to_string(device)), rootInode_(std::to_string(rootInode)) {
+  KJ_REQUIRE(mountNoteAt(device) != nullptr, "the mount has no note");
+  listener_ = listenUnix(deputySocket(device), 0666);
+}
+
+Deputies::Deputies(uint64_t device, uint64_t rootInode, schema::MountState::Reader saved)
+    : device_(std::to_string(device)),
       rootInode_(std::to_string(rootInode)),
-      listener_(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)) {
-  KJ_REQUIRE(mountNoteAt(note.device) != nullptr, "the mount has no note");
-  sockaddr_un address{AF_UNIX, {}};
-  deputySocket(note.device).copy(address.sun_path, sizeof address.sun_path - 1);
-  unlink(address.sun_path);  // of a mount that was killed
-  KJ_SYSCALL(bind(listener_, reinterpret_cast<sockaddr*>(&address), sizeof address));
-  KJ_SYSCALL(chmod(address.sun_path, 0666));
-  KJ_SYSCALL(listen(listener_, SOMAXCONN));
+      listener_(copyOfDescriptor(saved.getDeputyListenerFd())) {
+  for (auto deputy : saved.getDeputies()) running_[deputy.getPid()] = deputy.getAccount().cStr();
+}
+
+void Deputies::save(OutgoingState& to) const {
+  to.get().setDeputyListenerFd(to.pass(listener_));
+  fillList(to.get().initDeputies(running_.size()), running_, [](auto saved, auto& entry) {
+    saved.setPid(entry.first);
+    saved.setAccount(entry.second.c_str());
+  });
+}
+
+void Deputies::start() {
+  int event = -1;
+  KJ_SYSCALL(event = eventfd(0, EFD_CLOEXEC));
+  stopping_ = kj::AutoCloseFd(event);
   thread_ = kj::heap<kj::Thread>([this]() { serve(); });
 }
 
-Deputies::~Deputies() noexcept(false) {
-  shutdown(listener_, SHUT_RDWR);  // ends serve()
+void Deputies::stop() {
+  eventfd_write(stopping_, 1);
+  thread_ = nullptr;
+  stopping_ = nullptr;
 }
 
 void Deputies::serve() {
   for (;;) {
-    pollfd event{listener_, POLLIN, 0};
-    poll(&event, 1, running_.empty() ? -1 : kReapMs);
-    if (event.revents & POLLHUP) return;
+    pollfd events[] = {{stopping_, POLLIN, 0}, {listener_, POLLIN, 0}};
+    poll(events, 2, running_.empty() ? -1 : kReapMs);
+    if (events[0].revents != 0) return;
     std::erase_if(running_, [](auto& one) { return waitpid(one.first, nullptr, WNOHANG) != 0; });
     admitWaiting();
     usleep(kPauseMs * 1000);
@@ -77,11 +93,8 @@ void Deputies::admitWaiting() {
 }
 
 void Deputies::admit(int connection) {
-  ucred peer{};
-  socklen_t size = sizeof peer;
-  KJ_SYSCALL(getsockopt(connection, SOL_SOCKET, SO_PEERCRED, &peer, &size));
   std::ifstream subordinateIds("/etc/subuid");
-  auto account = accountOf(peer.uid, subordinateIds);
+  auto account = accountOf(peerUid(connection), subordinateIds);
   auto ofUser = std::ranges::count_if(running_, [&](auto& one) { return one.second == account; });
   auto limit = ofUser == 0 ? kDeputiesMax : kDeputiesSharedMax;
   if (running_.size() >= limit || ofUser >= kDeputiesOfUserMax) return;

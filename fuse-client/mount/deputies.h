@@ -5,9 +5,10 @@
 // Invariants:
 //   1. Nothing that a user sends is read in this process.
 //   2. Deputies are bounded in number, and most slots are reserved for users who have none.
-//   3. They end with this object, which does not wait for them.
+//   3. They end with this process, which does not wait for them.
 
 #include "common/host/mount_note.h"
+#include "fuse-client/process/succession.h"
 
 #include <kj/io.h>
 #include <kj/thread.h>
@@ -23,9 +24,15 @@ std::string accountOf(uid_t uid, std::istream& subordinateIds);
 
 class Deputies {
  public:
-  Deputies(const MountNote& note, uint64_t rootInode);
+  Deputies(uint64_t device, uint64_t rootInode);
   // Throws if it cannot listen. REQUIRES: the note is written; the socket is removed with it.
-  ~Deputies() noexcept(false);
+  Deputies(uint64_t device, uint64_t rootInode, schema::MountState::Reader saved);
+  ~Deputies() noexcept(false) { stop(); }
+
+  // New users wait until start(), and again after stop().
+  void start();
+  void stop();
+  void save(OutgoingState& to) const;  // REQUIRES: it is stopped
 
  private:
   void serve();
@@ -34,6 +41,7 @@ class Deputies {
 
   const std::string device_, rootInode_;
   kj::AutoCloseFd listener_;
+  kj::AutoCloseFd stopping_;              // an eventfd
   std::map<pid_t, std::string> running_;  // with their accounts
   kj::Own<kj::Thread> thread_;
 };

@@ -3,10 +3,13 @@
 #include "common/async/retry.h"
 #include "common/async/waiting.h"
 #include "common/base/limits.h"
+#include "common/host/descriptors.h"
 #include "common/host/group_memory.h"
 #include "common/host/mount_answers.h"
 #include "common/host/mounts.h"
 #include "common/net/trust.h"
+#include "common/program/config.h"
+#include "fuse-client/fuse/pause.h"
 #include "fuse-client/mount/deputies.h"
 #include "fuse-client/mount/mount_pages.h"
 
@@ -67,10 +70,21 @@ VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sess
                  groupMemoryFor(options.nameservers)};
   vfs.parallelDirectWrites = options.parallelDirectWrites;
   vfs.zone = options.zone;
+  vfs.programVersion = versionText();
   return vfs;
 }
 
 }  // namespace
+
+Task<void> checkCluster(Env& env, MountOptions options) {
+  auto check = vfsOptionsOf(options, nullptr);
+  check.what = "dfs remount";
+  check.isCommand = true;
+  check.subdir.clear();  // it may have been renamed since
+  auto vfs = newVfs(env, kj::mv(check));
+  co_await vfs->attach();
+  co_await vfs->detach();
+}
 
 void cleanDeadMount(const std::string& mountpoint) {
   struct stat st {};
@@ -94,10 +108,12 @@ void cleanDeadMount(const std::string& mountpoint) {
   }
 }
 
-Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options)
+Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options,
+             kj::AutoCloseFd guardPage)
     : options_(options),
+      io_(io),
       env_(env),
-      guard_(options.nameservers),
+      guard_(options.nameservers, kj::mv(guardPage)),
       vfs_(newVfs(env, vfsOptionsOf(options, guard_.session()))),
       ops_(*vfs_, env.clock.timer(), callers_),
       channel_(io.unixEventPort, FuseOps::table(), &ops_, flagsOf(options)) {
@@ -107,6 +123,7 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options)
 }
 
 Mount::~Mount() noexcept(false) {
+  remounts_ = nullptr;
   offering_ = nullptr;
   KJ_IF_MAYBE(note, note_) {
     removeMountNote(device_, getpid());
@@ -129,11 +146,26 @@ void Mount::mountInKernel() {
     flags.options.emplace_back("ro");
     channel_.configure(FuseOps::table(), &ops_, flags);
   }
+  makeInvalidator();
+  channel_.mount(options_.mountpoint.c_str());
+}
+
+void Mount::makeInvalidator() {
   invalidator_ = kj::heap<Invalidator>(channel_.session(), ops_.places(), channel_.features(),
                                        env_.clock.timer());
   invalidator_->setRoot(vfs_->root());
   ops_.setProbe(invalidator_->probe());
-  channel_.mount(options_.mountpoint.c_str());
+}
+
+void Mount::controlKernel(const MountLine& line, bool startsGuard) {
+  device_ = makedev(line.major, line.minor);
+  invalidator_->probe().mounted(line);
+  auto control = openFuseControl(line.minor);
+  KJ_IF_MAYBE(fd, control) {
+    if (startsGuard) guard_.watch(*fd);
+    ops_.serving().room.setBy(
+        [fd = kj::mv(*fd)](uint32_t bound) { tellBackgroundBound(fd, bound); });
+  }
 }
 
 Task<void> Mount::start() {
@@ -149,14 +181,7 @@ Task<void> Mount::start() {
   auto found = channel_.line();
   KJ_IF_MAYBE(m, found) {
     raiseReadAhead(*m);
-    invalidator_->probe().mounted(*m);
-    auto control = openFuseControl(m->minor);
-    KJ_IF_MAYBE(fd, control) {
-      guard_.watch(*fd);
-      ops_.serving().room.setBy(
-          [fd = kj::mv(*fd)](uint32_t bound) { tellBackgroundBound(fd, bound); });
-    }
-    device_ = makedev(m->major, m->minor);
+    controlKernel(*m, true);
     auto words = options_.words;
     if (options_.readOnly) words.push_back("ro");
     MountNote note{device_,  options_.mountpoint, options_.nameservers,
@@ -165,22 +190,93 @@ Task<void> Mount::start() {
     note.top = vfs_->top().value;
     writeMountNote(note);
     note_.emplace(device_, geteuid());
-    if (geteuid() == 0 && options_.allowOther) {
-      offering_ = kj::Promise<void>(offerDeputies(note)).eagerlyEvaluate([](kj::Exception&& e) {
-        KJ_LOG(WARNING, "only root can use dfs on this mount", e);
-      });
-    }
+    offerDeputies();
+    auto refused = kj::runCatchingExceptions([this]() {
+      KJ_REQUIRE(KJ_ASSERT_NONNULL(note_).pid() == getpid(), "the mount has no note");
+      acceptRemounts(listenUnix(remountSocket(device_, geteuid()), 0600));
+    });
+    KJ_IF_MAYBE(e, refused) KJ_LOG(WARNING, "`dfs remount` will not work on this mount", *e);
   }
 }
 
-Task<void> Mount::offerDeputies(MountNote note) {
-  // Users reach an open cluster over TCP by themselves. It may be converted while it is mounted.
-  if (!note.nameservers.front().starts_with("unix:")) {
-    unlink(deputySocket(note.device).c_str());  // of a mount that was killed
-    auto& trust = *env_.network.trust();
-    while (trust.keys() == nullptr) co_await trust.changed();
+void Mount::offerDeputies() {
+  if (geteuid() != 0 || !options_.allowOther) return;
+  offering_ = kj::Promise<void>(startDeputies()).eagerlyEvaluate([](kj::Exception&& e) {
+    KJ_LOG(WARNING, "only root can use dfs on this mount", e);
+  });
+}
+
+Task<void> Mount::startDeputies() {
+  if (deputies_.get() == nullptr) {
+    // Users reach an open cluster over TCP by themselves. It may be converted while it is mounted.
+    if (!options_.nameservers.front().starts_with("unix:")) {
+      unlink(deputySocket(device_).c_str());  // of a mount that was killed
+      auto& trust = *env_.network.trust();
+      while (trust.keys() == nullptr) co_await trust.changed();
+    }
+    deputies_ = kj::heap<Deputies>(device_, vfs_->root().value);
   }
-  deputies_ = kj::heap<Deputies>(note, vfs_->root().value);
+  deputies_->start();
+}
+
+void Mount::acceptRemounts(kj::AutoCloseFd socket) {
+  remounts_ = kj::heap<RemountListener>(
+      io_, kj::mv(socket), [this](std::string program, int requester) -> kj::Promise<void> {
+        return remount(kj::mv(program), requester);
+      });
+}
+
+Task<void> Mount::remount(std::string program, int requester) {
+  // Loading it could wait for this very mount.
+  KJ_REQUIRE(dfsMountHolding(mountPath(program)) == nullptr,
+             "the new program must not be stored on DFS", program);
+  KJ_REQUIRE(access(program.c_str(), X_OK) == 0, "the new program cannot be started", program,
+             strerror(errno));
+  OutgoingState trial;
+  toWire(options_, trial.get().initOptions());
+  co_await trial.checkWith(*io_.lowLevelProvider, program);
+  Pause pause(env_, vfs_->transfer(), ops_, channel_, *invalidator_);
+  co_await pause.run([&]() { replaceProgram(program, requester); });
+}
+
+void Mount::replaceProgram(const std::string& program, int requester) {
+  KJ_LOG(INFO, "remounting", program);
+  OutgoingState state;
+  auto saved = state.get();
+  toWire(options_, saved.initOptions());
+  state.pass(options_.embeddedLock);
+  vfs_->transfer().save(saved.initClient());
+  ops_.save(saved.initFuse());
+  channel_.save(saved.getFuse());
+  state.pass(saved.getFuse().getDeviceFd());
+  saved.setGuardPageFd(state.pass(guard_.page()));
+  saved.setListenerFd(state.pass(remounts_->socket()));
+  saved.setRequesterFd(state.pass(requester));
+  KJ_DEFER(offerDeputies());
+  if (deputies_.get() != nullptr) {
+    deputies_->stop();
+    deputies_->save(state);
+  }
+  state.execute(program);
+}
+
+void Mount::restore(schema::MountState::Reader saved) {
+  auto fuse = saved.getFuse();
+  vfs_->transfer().restore(saved.getClient());
+  makeInvalidator();
+  ops_.restore(fuse);
+  channel_.restore(fuse, copyOfDescriptor(fuse.getDeviceFd()), options_.mountpoint.c_str());
+  controlKernel(KJ_ASSERT_NONNULL(channel_.line()), false);
+  note_.emplace(device_, geteuid());
+  if (saved.getDeputyListenerFd() >= 0)
+    deputies_ = kj::heap<Deputies>(device_, vfs_->root().value, saved);
+  acceptRemounts(copyOfDescriptor(saved.getListenerFd()));
+}
+
+Task<void> Mount::resume() {
+  co_await vfs_->attach();
+  offerDeputies();
+  channel_.resume();
 }
 
 Task<void> Mount::serve() {
@@ -192,10 +288,12 @@ HttpPages Mount::pages() {
 }
 
 void Mount::unmount() {
+  remounts_ = nullptr;
   channel_.unmount();
 }
 
 Task<void> Mount::finish() {
+  remounts_ = nullptr;
   ops_.stop();
   invalidator_->end();
   // If it is still in use, those who use it must hear that it is over, while everything is saved.

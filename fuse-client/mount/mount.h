@@ -10,7 +10,10 @@
 #include "fuse-client/fuse/channel.h"
 #include "fuse-client/fuse/invalidator.h"
 #include "fuse-client/fuse/ops.h"
+#include "fuse-client/mount/mount_options.h"
+#include "fuse-client/mount/remount_listener.h"
 #include "fuse-client/process/guard.h"
+#include "fuse-client/process/succession.h"
 #include "fuse-client/vfs/vfs.h"
 
 #include <string>
@@ -18,40 +21,23 @@
 
 namespace dfs {
 
-struct MountOptions {
-  std::string mountpoint;  // absolute
-  std::vector<std::string> nameservers;
-  std::string source = "dfs";            // as the table of mounts shows it
-  std::string subdir;                    // where it begins in the cluster; empty: at its root
-  std::vector<std::string> fuseOptions;  // for libfuse and the kernel
-  std::vector<std::string> words;        // of -o, that cannot be changed while it is mounted
-  AccessTimes accessTimes = AccessTimes::RELATIME;
-  bool accessTimesOfDirectories = true;
-  schema::Names names = schema::Names::AS_THE_CLUSTER;
-  bool readOnly = false;
-  bool directIo = false;
-  bool parallelDirectWrites = false;
-  bool allowOther = false;
-  uint64_t softTimeoutMs = 0;
-  std::string http;  // status pages; none if empty
-  uint64_t memoryBytes = kMountMemory;
-  uint64_t attachMsMax = 30'000;  // how long a cluster may take to answer before mounting fails
-  std::string snapName = kSnapName;  // empty: history is not shown
-  std::string zone;
-};
-
 class Deputies;
 
 class Mount {
  public:
-  Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options);
+  Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options,
+        kj::AutoCloseFd guardPage = {});
   ~Mount() noexcept(false);
   KJ_DISALLOW_COPY(Mount);
 
   Task<void> start();
   // Attaches to the cluster and mounts. Throws with a sentence if either fails; then nothing is left behind.
+  void restore(schema::MountState::Reader saved);
+  // Instead of start(), after a remount. Nothing outside this process changes until resume().
+  // If it throws, destroying this object unmounts.
+  Task<void> resume();
   Task<void> serve();
-  // Until it is unmounted, by whomever. REQUIRES: start() has resolved.
+  // Until it is unmounted, by whomever. REQUIRES: start() or resume() has resolved.
   Task<void> finish();
   // Saves everything and ends the session; from now on requests get EIO. Throws if something could not be saved.
   HttpPages pages();
@@ -61,9 +47,16 @@ class Mount {
 
  private:
   void mountInKernel();
-  Task<void> offerDeputies(MountNote note);
+  void makeInvalidator();
+  void controlKernel(const MountLine& line, bool startsGuard);
+  void offerDeputies();
+  Task<void> startDeputies();
+  void acceptRemounts(kj::AutoCloseFd socket);
+  Task<void> remount(std::string program, int requester);
+  void replaceProgram(const std::string& program, int requester);
 
   const MountOptions options_;
+  kj::AsyncIoContext& io_;
   Env& env_;
   ProcCallerStatus callers_;
   Guard guard_;
@@ -74,10 +67,14 @@ class Mount {
   kj::Promise<void> ending_ = nullptr;  // answers what comes while finish() saves
   kj::Own<Deputies> deputies_;          // null unless users need them
   kj::Promise<void> offering_ = nullptr;
+  kj::Own<RemountListener> remounts_;  // null without a note, and once the mount is ending
   uint64_t device_ = 0;
   kj::Maybe<OpenMountNote> note_;
   bool saved_ = false;  // finish() has succeeded
 };
+
+Task<void> checkCluster(Env& env, MountOptions options);
+// Throws unless this program can open a session there.
 
 void cleanDeadMount(const std::string& mountpoint);
 // Detaches what a crashed dfs-mount has left there ("Transport endpoint is not connected"). Throws with a sentence if something

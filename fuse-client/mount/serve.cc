@@ -11,6 +11,7 @@
 #include "fuse-client/fuse/busy_poll.h"
 
 #include <kj/debug.h>
+#include <unistd.h>
 
 namespace dfs {
 namespace {
@@ -18,6 +19,7 @@ namespace {
 constexpr uint64_t kUsersMs = 10'000;  // how long programs may use a mount that was asked to end
 constexpr uint64_t kLateMs = 2'000;    // more than a name server's time, to say which one is silent
 constexpr uint64_t kRefusedMs = 3'000;  // longer than it takes to notice a new key
+constexpr uint64_t kCheckMs = 10'000;   // longer than a failover
 
 Task<bool> serveUntilEnd(kj::AsyncIoContext& io, kj::Timer& timer, Mount& mount) {
   // Until somebody unmounts it (false), or asks this process to end (true). Then programs that still use it get some time.
@@ -71,6 +73,26 @@ std::string whySilent(Env& env, kj::WaitScope& scope, const MountOptions& option
          options.nameservers.front() + "` asks it";
 }
 
+kj::Own<HttpServer> servePages(kj::AsyncIoContext& io, Env& env, const MountOptions& options,
+                               Mount& mount) {
+  if (options.http.empty()) return {};
+  return serveHttp(io.unixEventPort, io.provider->getTimer(), options.http.c_str(), mount.pages(),
+                   env.network.trust());
+}
+
+void serveAndSave(kj::AsyncIoContext& io, kj::Timer& timer, Mount& mount) {
+  bool asked = false;
+  kj::Promise<bool> served = serveUntilEnd(io, timer, mount);
+  waitWithBusyPoll(served.then([&asked](bool was) { asked = was; }), mount.requests(),
+                   io.waitScope);
+  KJ_LOG(INFO, "unmounted: flushing remaining data");
+  auto given =
+      kj::Promise<void>(givenUp(io.unixEventPort, timer, asked)).then([]() { return false; });
+  auto saved = kj::Promise<void>(mount.finish()).then([]() { return true; });
+  KJ_REQUIRE(saved.exclusiveJoin(kj::mv(given)).wait(io.waitScope),
+             "told to stop again while flushing writes: what was not synced is lost");
+}
+
 }  // namespace
 
 int serveMount(const MountOptions& wanted, Report report) {
@@ -81,11 +103,7 @@ int serveMount(const MountOptions& wanted, Report report) {
     auto options = wanted;
     options.attachMsMax += kLateMs;
     Mount mount(io, real.env, options);
-    kj::Own<HttpServer> http;
-    if (!options.http.empty()) {
-      http = serveHttp(io.unixEventPort, io.provider->getTimer(), options.http.c_str(),
-                       mount.pages(), real.env.network.trust());
-    }
+    auto http = servePages(io, real.env, options, mount);
     auto cancelled = endSignal(io.unixEventPort).then([](int) { return false; });
     // The mount's own limit comes later: its sentence names no address.
     auto silent =
@@ -101,18 +119,7 @@ int serveMount(const MountOptions& wanted, Report report) {
     if (!done) return;
     mounted = true;
     report.send("");
-    bool asked = false;
-    kj::Promise<bool> served = serveUntilEnd(io, real.env.clock.timer(), mount);
-    waitWithBusyPoll(served.then([&asked](bool was) { asked = was; }), mount.requests(),
-                     io.waitScope);
-    KJ_LOG(INFO, "unmounted: flushing remaining data");
-    auto given =
-        kj::Promise<void>(givenUp(io.unixEventPort, real.env.clock.timer(), asked)).then([]() {
-          return false;
-        });
-    auto saved = kj::Promise<void>(mount.finish()).then([]() { return true; });
-    KJ_REQUIRE(saved.exclusiveJoin(kj::mv(given)).wait(io.waitScope),
-               "told to stop again while flushing writes: what was not synced is lost");
+    serveAndSave(io, real.env.clock.timer(), mount);
   });
   KJ_IF_MAYBE(e, failed) {
     KJ_LOG(ERROR, "the mount has ended", *e);
@@ -126,6 +133,52 @@ int serveMount(const MountOptions& wanted, Report report) {
     return kMountFailed;
   }
   return kExitOk;
+}
+
+int serveInherited(const MountOptions& options, kj::Own<InheritedState>& state) {
+  auto io = kj::setupAsyncIo();
+  RealEnv real(io, {"", "", 1});
+  auto saved = state->get();
+  Mount mount(io, real.env, options, copyOfDescriptor(saved.getGuardPageFd()));
+  KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { mount.restore(saved); })) {
+    KJ_LOG(ERROR, "the mount's state cannot be restored", *e);
+    state->giveBack(sentenceOf(*e));
+    return kExitFailed;
+  }
+  kj::Own<HttpServer> http;
+  KJ_IF_MAYBE(e, kj::runCatchingExceptions(
+                     [&]() { http = servePages(io, real.env, options, mount); })) {
+    KJ_LOG(WARNING, "the mount goes on without its status pages", *e);
+  }
+  auto outcome =
+      state->failure().empty() ? std::string(kRemounted) + versionText() : state->failure();
+  KJ_LOG(INFO, "the mount is served again", outcome);
+  RemountListener::reply(saved.getRequesterFd(), outcome);
+  state = nullptr;
+  auto failed = kj::runCatchingExceptions([&]() {
+    kj::Promise<void>(mount.resume()).wait(io.waitScope);
+    serveAndSave(io, real.env.clock.timer(), mount);
+  });
+  KJ_IF_MAYBE(e, failed) KJ_LOG(ERROR, "the mount has ended", *e);
+  return failed == nullptr ? kExitOk : kExitFailed;
+}
+
+int answerTakeoverCheck() {
+  auto failed = kj::runCatchingExceptions([]() {
+    capnp::StreamFdMessageReader message(STDIN_FILENO);
+    auto state = message.getRoot<schema::MountState>();
+    requireKnownFormat(state);
+    auto io = kj::setupAsyncIo();
+    RealEnv real(io, {"", "", 1});
+    auto late = real.env.clock.timer().afterDelay(kCheckMs * kj::MILLISECONDS).then([]() {
+      KJ_FAIL_REQUIRE("the name server does not answer; see `dfs status`");
+    });
+    late.exclusiveJoin(checkCluster(real.env, fromWire(state.getOptions()))).wait(io.waitScope);
+  });
+  std::string verdict = kCanTakeOver;
+  KJ_IF_MAYBE(e, failed) verdict = sentenceOf(*e);
+  RemountListener::reply(STDIN_FILENO, verdict);
+  return failed == nullptr ? kExitOk : kExitFailed;
 }
 
 }  // namespace dfs

@@ -14,4 +14,10 @@ inline constexpr int kMountFailed = 32;
 int serveMount(const MountOptions& wanted, Report report);
 // The exit code. Says through `report` that the mount answers, or why there is none.
 
+int serveInherited(const MountOptions& options, kj::Own<InheritedState>& state);
+// The same after a remount. Drops the state once it has taken over; if it throws before, the mount
+// is untouched.
+
+int answerTakeoverCheck();  // the whole run with kCheckTakeover
+
 }  // namespace dfs

@@ -130,4 +130,13 @@ Task<Outcome<std::vector<Listing>>> Directories::readPage(InodeId ino, uint64_t 
   co_return kj::mv(list);
 }
 
+void Directories::save(schema::ClientState::Builder to) const {
+  auto saved = to.initDirectoryHandles(handles_.size());
+  for (uint32_t i = 0; auto handle : handles_) saved.set(i++, handle);
+}
+
+void Directories::restore(schema::ClientState::Reader from) {
+  for (auto handle : from.getDirectoryHandles()) handles_.insert(handle);
+}
+
 }  // namespace dfs

@@ -27,6 +27,9 @@ class Directories {
   kj::Promise<Outcome<std::vector<Listing>>> read(InodeId ino, uint64_t cookie, uint32_t entriesMax,
                                                   bool attrs);  // as Vfs::readdir
 
+  void save(schema::ClientState::Builder to) const;
+  void restore(schema::ClientState::Reader from);
+
  private:
   using Which = PendingIo::Which;
 

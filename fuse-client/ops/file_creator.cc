@@ -1,5 +1,6 @@
 #include "fuse-client/ops/file_creator.h"
 
+#include "common/posix/touched.h"
 #include "fuse-client/vfs/permits.h"
 #include "fuse-client/vfs/wire_forms.h"
 
@@ -116,6 +117,19 @@ Task<Outcome<Vfs::Created>> FileCreator::openExisting(InodeId parent, std::strin
   auto file = files_.get(found->ino);
   file->kernel().created(*found);
   co_return Created{*found, openFiles_.newHandle(kj::mv(file), flags)};
+}
+
+void FileCreator::save(schema::ClientState::Builder to) const {
+  fillList(to.initLostCreates(lostCreates_.size()), lostCreates_, [](auto saved, auto& entry) {
+    saved.setThread(entry.first);
+    saved.setDirectory(entry.second.first.value);
+    saved.setName(dataOf(entry.second.second));
+  });
+}
+
+void FileCreator::restore(schema::ClientState::Reader from) {
+  for (auto saved : from.getLostCreates())
+    lostCreates_[saved.getThread()] = {InodeId(saved.getDirectory()), textOf(saved.getName())};
 }
 
 }  // namespace dfs

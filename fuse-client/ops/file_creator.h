@@ -28,6 +28,9 @@ class FileCreator {
   kj::Promise<Outcome<Created>> create(InodeId parent, std::string name, uint32_t mode, int flags,
                                        Caller caller);  // as Vfs::create
 
+  void save(schema::ClientState::Builder to) const;
+  void restore(schema::ClientState::Reader from);
+
  private:
   Task<Outcome<Created>> createOrOpen(InodeId parent, std::string name, uint32_t mode, int flags,
                                       Caller caller);

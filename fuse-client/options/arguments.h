@@ -3,7 +3,6 @@
 //
 // Thread: main's, before the loop. Owner: main().
 
-#include "common/program/log.h"
 #include "fuse-client/embedded/embedded.h"
 #include "fuse-client/mount/mount.h"
 
@@ -15,7 +14,6 @@ namespace dfs {
 struct Arguments {
   MountOptions mount;
   EmbeddedOptions embedded;
-  LogOptions log;
   std::vector<std::string> options;  // -o
   bool foreground = false;
   bool remount = false;    // change what is mounted there

@@ -147,8 +147,8 @@ const std::map<std::string, Valued>& valuedWords() {
                value.c_str(), "\"");
        }},
       {"data", [](Reading& r, const std::string& value) { r.a.embedded.data = value; }},
-      {"log_file", [](Reading& r, const std::string& value) { r.a.log.file = value; }},
-      {"log_level", [](Reading& r, const std::string& value) { r.a.log.level = value; }},
+      {"log_file", [](Reading& r, const std::string& value) { r.a.mount.log.file = value; }},
+      {"log_level", [](Reading& r, const std::string& value) { r.a.mount.log.level = value; }},
   };
   return words;
 }

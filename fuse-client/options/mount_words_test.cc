@@ -56,8 +56,8 @@ TEST(MountWords, ValuesReachTheirSettings) {
   EXPECT_EQ(a.mount.memoryBytes, 64u << 20);
   EXPECT_EQ(a.mount.http, "h:2");
   EXPECT_EQ(a.embedded.data, "/d");
-  EXPECT_EQ(a.log.file, "/l");
-  EXPECT_EQ(a.log.level, "error");
+  EXPECT_EQ(a.mount.log.file, "/l");
+  EXPECT_EQ(a.mount.log.level, "error");
   EXPECT_TRUE(a.mount.allowOther);
   EXPECT_EQ(a.mount.fuseOptions, (Words{"nodev", "max_read=4096"}));
   EXPECT_EQ(a.mount.words, (Words{"soft=5000", "mem=67108864", "http=h:2", "max_read=4096"}));

@@ -84,10 +84,14 @@ struct LastWord {
 
 }  // namespace
 
-Guard::Guard(const std::vector<std::string>& nameservers) : nameservers_(nameservers) {
-  void* page = mmap(nullptr, sizeof *session_, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-  KJ_REQUIRE(page != MAP_FAILED, "no memory for the guard of the mount", strerror(errno));
-  session_ = new (page) std::atomic<uint64_t>(0);
+Guard::Guard(const std::vector<std::string>& nameservers, kj::AutoCloseFd page)
+    : nameservers_(nameservers), page_(kj::mv(page)) {
+  if (page_ == nullptr) page_ = kj::AutoCloseFd(memfd_create("dfs-guard", MFD_CLOEXEC));
+  void* shared = MAP_FAILED;
+  if (ftruncate(page_, sizeof *session_) == 0)
+    shared = mmap(nullptr, sizeof *session_, PROT_READ | PROT_WRITE, MAP_SHARED, page_, 0);
+  KJ_REQUIRE(shared != MAP_FAILED, "no memory for the guard of the mount", strerror(errno));
+  session_ = static_cast<std::atomic<uint64_t>*>(shared);
 }
 
 Guard::~Guard() {

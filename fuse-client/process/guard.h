@@ -8,7 +8,7 @@
 //
 // Thread: the loop's, whose end counts as the end of the process. Owner: Mount.
 
-#include <kj/common.h>
+#include <kj/io.h>
 
 #include <atomic>
 #include <string>
@@ -18,17 +18,20 @@ namespace dfs {
 
 class Guard {
  public:
-  explicit Guard(const std::vector<std::string>& nameservers);
+  Guard(const std::vector<std::string>& nameservers, kj::AutoCloseFd page);
+  // page: none, or page() of the program before a remount, whose guard keeps watching.
   ~Guard();
   KJ_DISALLOW_COPY(Guard);
 
   std::atomic<uint64_t>* session() { return session_; }
   // Memory that both processes see: VfsOptions::sessionAt.
+  int page() const { return page_; }
   void watch(int control);
   // From now on. `control`: of openFuseControl(). Without a guard all works but for that death; the log says so then.
 
  private:
   const std::vector<std::string> nameservers_;
+  kj::AutoCloseFd page_;
   std::atomic<uint64_t>* session_;
 };
 

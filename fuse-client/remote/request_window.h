@@ -32,9 +32,10 @@ class RequestWindow {
   }
   uint64_t oldest() const { return *unanswered_.begin(); }  // REQUIRES: underWay() > 0
   size_t underWay() const { return unanswered_.size(); }
-  void beginAnew() {
+  uint64_t next() const { return next_; }
+  void beginAnew(uint64_t first = 1) {
     // Of another session.
-    next_ = 1;
+    next_ = first;
     unanswered_.clear();
     moved_.wake();
   }

@@ -23,12 +23,12 @@ Session::Session(Env& env, SessionOptions options, kj::TaskSet& tasks)
       options_(kj::mv(options)),
       tasks_(tasks),
       leader_(env, options_.nameservers, options_.groupMemory),
-      clock_(env.clock) {
-  setSession(randomId(env));
-}
+      clock_(env.clock),
+      id_(randomId(env)) {}
 
 void Session::start(SessionListener& listener) {
   listener_ = &listener;
+  setSession(id_.value);
   tasks_.add(live());
   tasks_.add(watchRefusals());
 }
@@ -177,6 +177,7 @@ Task<bool> Session::attachOnce() {
   request.setIsCommand(options_.isCommand);
   request.setReservesQuota(true);
   request.setChargesHoles(true);
+  if (!options_.programVersion.empty()) request.setProgramVersion(options_.programVersion.c_str());
   // For people; of a long path its end says more.
   auto& what = options_.what;
   bool fits = what.size() <= kWhatBytesMax;
@@ -344,6 +345,32 @@ kj::Promise<void> Session::end() {
     self.broken_.wake();
   };
   return run(*this);
+}
+
+void Session::save(schema::ClientState::SessionState::Builder to) {
+  to.setId(id_.value);
+  toWire(cluster_, to.initCluster());
+  toWire(heard_, to.initHeard());
+  to.setAttachTries(attachTries_);
+  to.setNextRequest(window_.next());
+  to.setDelaysNames(delaysNames_);
+  if (lockout_.isArmed()) toWire(restrictions_, to.initRestrictions());
+  toWire(clock_.wallTime(), to.initClock());
+}
+
+void Session::restore(schema::ClientState::SessionState::Reader from) {
+  // As if its first connection had just been lost.
+  setSession(from.getId());
+  fresh_ = false;
+  attachCount_ = 1;
+  cluster_ = fromWire(from.getCluster());
+  heard_ = fromWire(from.getHeard());
+  attachTries_ = from.getAttachTries();
+  window_.beginAnew(from.getNextRequest());
+  delaysNames_ = from.getDelaysNames();
+  restrictions_ = fromWire(from.getRestrictions());
+  if (from.hasRestrictions()) lockout_.arm();
+  clock_.told(fromWire(from.getClock()));
 }
 
 // --- request ids ---

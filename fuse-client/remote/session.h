@@ -21,6 +21,7 @@
 #include "fuse-client/remote/request_window.h"
 #include "fuse-client/remote/session_listener.h"
 #include "fuse-client/vfs/lockout.h"
+#include "fuse-client/vfs/state_transfer.h"
 
 #include <rpc-schema/cluster.capnp.h>
 
@@ -40,6 +41,7 @@ struct SessionOptions {
   GroupMemory groupMemory = {};
   bool isCommand = false;  // as in NameServer.attach
   std::string zone = {};
+  std::string programVersion = {};
 };
 
 class Session {
@@ -52,6 +54,8 @@ class Session {
   // The first session exists. Throws with a message for the user if the cluster refuses.
   kj::Promise<void> end();
   // A clean unmount. No call may follow.
+  void save(schema::ClientState::SessionState::Builder to);      // REQUIRES: it is attached
+  void restore(schema::ClientState::SessionState::Reader from);  // before start()
 
   SessionId id() const { return id_; }
   uint64_t era() const { return era_; }

@@ -24,6 +24,13 @@ class StoreWriter {
   // because of lost bytes (B5, H6). NOT_SUP: it is not plain, and plain ones must do its work.
   bool sharesUnits() const;  // the cluster's format allows `base` and `allocate` (B9)
 
+  bool idle() const { return numberingEra_ != session_.era() || window_.underWay() == 0; }
+  uint64_t nextRequest() const { return numberingEra_ == session_.era() ? window_.next() : 1; }
+  void continueAt(uint64_t nextRequest) {
+    numberingEra_ = session_.era();
+    window_.beginAnew(nextRequest);
+  }
+
  private:
   struct Writing {
     // One try. What it points to lives as long as somebody waits for the answer.

@@ -20,6 +20,7 @@ class Lockout {
     began_.wake();
   }
   void end() { reason_.clear(); }
+  bool isArmed() const { return isArmed_; }
   bool isActive() const { return !reason_.empty(); }
   const std::string& reason() const { return reason_; }
 

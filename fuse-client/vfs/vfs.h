@@ -19,6 +19,7 @@
 #include "common/cluster/view.h"
 #include "common/posix/capabilities.h"
 #include "common/posix/file_lock.h"
+#include "fuse-client/vfs/state_transfer.h"
 
 #include <kj/async.h>
 #include <kj/debug.h>
@@ -38,6 +39,10 @@ struct DataVersion {
 };
 inline DataVersion fromWire(schema::DataVersion::Reader r) {
   return {r.getTerm(), r.getCount()};
+}
+inline void toWire(const DataVersion& version, schema::DataVersion::Builder to) {
+  to.setTerm(version.term);
+  to.setCount(version.count);
 }
 
 struct Attr {
@@ -189,7 +194,7 @@ class Callers {
   // None if the thread is gone. REQUIRES: its request is not answered yet.
 };
 
-enum class AccessTimes { RELATIME, NEVER, STRICT };
+using AccessTimes = schema::MountState::Options::AccessTimes;
 // When reading moves a file's access time: if it is not past the last change or a day old, never, or
 // each time.
 
@@ -228,6 +233,7 @@ struct VfsOptions {
   KernelWaits kernelWaits = {};
   std::string zone = {};  // whose replicas it prefers to read (H11)
   uint32_t readAheadPieceBytes = kReadBytesMax;  // scales all of M10
+  std::string programVersion = {};               // as in NameServer.attach
 };
 
 using FileHandle = uint64_t;  // an open file; never 0
@@ -402,6 +408,7 @@ class Vfs {
   virtual kj::Promise<void> detach() = 0;
   // A clean unmount: all is synced and published, the session is ended. Throws if data could not be
   // saved.
+  virtual StateTransfer& transfer() { KJ_FAIL_REQUIRE("this file system cannot be remounted"); }
   virtual std::string describe() = 0;
   // JSON: what it waits for and has asked others so far, for `dfs stats`.
 };

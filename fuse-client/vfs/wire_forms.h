@@ -46,4 +46,25 @@ inline Attr fromWire(schema::Attr::Reader r) {
   return a;
 }
 
+inline void toWire(const Attr& a, schema::Attr::Builder to) {
+  to.setIno(a.ino.value);
+  to.setKind(a.kind);
+  to.setMode(a.mode);
+  to.setUid(a.uid);
+  to.setGid(a.gid);
+  to.setNlink(a.nlink);
+  to.setRdev(a.rdev);
+  to.setSize(a.size);
+  to.setAllocated(a.allocated);
+  to.setBlockBytes(a.blockBytes);
+  to.setXattrs(a.xattrs);
+  to.setMtimeSet(a.mtimeSet);
+  toWire(a.atime, to.initAtime());
+  toWire(a.mtime, to.initMtime());
+  toWire(a.ctime, to.initCtime());
+  toWire(a.btime, to.initBtime());
+  toWire(a.dataVersion, to.initDataVersion());
+  to.getDataVersion().setRewrite(a.lastRewrite);
+}
+
 }  // namespace dfs

@@ -137,6 +137,7 @@ std::vector<status::Session> describeSessions(Sessions& sessions) {
                    .leases = s.leases,
                    .pins = s.pins,
                    .locks = s.locks});
+    if (!s.programVersion.empty()) all.back().version = s.programVersion;
   }
   return all;
 }

@@ -21,6 +21,7 @@ struct SessionStatus {
   size_t locks;
   MachineId machine;
   std::string address;
+  std::string programVersion = {};
 };
 
 struct LockReport {

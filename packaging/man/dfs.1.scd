@@ -20,7 +20,7 @@ The cluster is selected by *--root*, *--nameserver*, a path inside a mount, DFS_
 	Print the version and exit.
 
 All commands take the next two options, except *init*, *join*, *leave*, *load*, *rescue*, *stats*, *bench*, *why*, *sync*, *umount*,
-*dev*, *config* and *version*:
+*remount*, *dev*, *config* and *version*:
 
 *--root* _DIR_
 	The cluster created by *dfs dev up --root* _DIR_.
@@ -332,7 +332,8 @@ that needs a newer one, such as a quota, snapshot or hold, and for some old data
 lists the formats and rollback limits of each version.
 
 *dfs upgrade status* [*--json*]
-	Show the version of each name server, store and gateway, the metadata format, and the remaining steps.
+	Show the version of each name server, store and gateway, the metadata format, and the remaining steps. Also list the mounts
+	of older versions, among the first 1,000 sessions (JSON: *olderMounts*).
 
 *dfs upgrade finalize*
 	Raise the format to the highest that all name servers support. This cannot be undone. Refused (exit code 8) while one is
@@ -777,6 +778,21 @@ deleted. The directory's owner can take one; where a quota applies to any part o
 # DFS SYNC PATH
 
 Flushes all writes of the mount that contains _PATH_ to stable storage. *sync*(1) does not reach a FUSE file system.
+
+# DFS REMOUNT MOUNTPOINT
+
+Replaces a running mount's program by the installed *dfs-mount*. Open and deleted files, mappings, locks, lock waits, working
+directories and unsynced writes survive. The mount keeps its process id and options; its counters start at zero. Root and the user who
+mounted it can do this. To change options, see *mount.dfs*(8).
+
+The old program keeps serving, and the exit code is 1, if the new one cannot reach the cluster or read the mount's state, or if calls
+in progress do not end within 5 seconds. New calls wait meanwhile.
+
+*--all*
+	Instead of _MOUNTPOINT_: every mount of this machine that you may remount. The exit code is 3 if only some were replaced.
+
+*--program* _FILE_
+	Run this program instead of the *dfs-mount* beside *dfs*. It must not be stored on DFS.
 
 # DFS UMOUNT MOUNTPOINT
 

@@ -68,6 +68,12 @@ as cmp "$ROOT/bin/dfs" "$home/m/d/dfs"
 findmnt -n -o OPTIONS "$home/m" | grep -q "nosuid,nodev" || fail "$(findmnt "$home/m")"
 [ "$(code as chown 0 "$home/m/f")" = 1 ] || fail "gave a file away"
 
+say "a remount keeps open files and the embedded cluster"
+as bash -ec 'exec 3> "$0/log"; echo one >&3; dfs remount --all; echo two >&3' "$home/m"
+"$ROOT/bin/dfs" remount "$home/m"
+[ "$(as cat "$home/m/log" | xargs)" = "one two" ]
+! flock -n "$home/.local/share/dfs/users.lock" true || fail "the cluster has no user any more"
+
 say "for others, once root allows it"
 echo user_allow_other >> /etc/fuse.conf
 as dfs-mount "$home/n" -o allow_other > /dev/null

@@ -236,7 +236,7 @@ void SimCluster::stopStore(uint32_t i) {
   killStore(i);
 }
 
-void SimCluster::startClient(uint32_t i) {
+void SimCluster::startClient(uint32_t i, kj::Maybe<schema::ClientState::Reader> saved) {
   auto& c = clients_[i];
   if (c.vfs.get() != nullptr) return;
   c.process = newProcess(c.machine, "/client");
@@ -253,6 +253,7 @@ void SimCluster::startClient(uint32_t i) {
   o.kernelWaits = shape_.kernelWaits;
   o.readAheadPieceBytes = shape_.readAheadPieceBytes;
   c.vfs = newVfs(c.process->env, o);
+  KJ_IF_MAYBE(state, saved) c.vfs->transfer().restore(*state);
   c.vfs->setKernel(*c.kernel);
   c.attached = false;
   ++c.starts;

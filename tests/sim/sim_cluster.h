@@ -78,7 +78,7 @@ class SimCluster {
   void startStore(uint32_t i);
   void killStore(uint32_t i);
   void stopStore(uint32_t i);  // as by SIGTERM: a clean end
-  void startClient(uint32_t i);
+  void startClient(uint32_t i, kj::Maybe<schema::ClientState::Reader> saved = nullptr);
   void killClient(uint32_t i);
   void startAll();
   void powerCutNames();  // kills and takes what was not synced; starts nothing

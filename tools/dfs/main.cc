@@ -48,7 +48,7 @@ void groupVerbs(CLI::App& app) {
   group("File commands", {"put", "get", "ls", "cat", "info", "cp", "mv", "rm", "mkdir"});
   group("Trash and version commands", {"trash", "log", "restore", "keep"});
   group("Quota and snapshot commands", {"du", "quota", "snapshot"});
-  group("Mount commands", {"sync", "umount"});
+  group("Mount commands", {"sync", "remount", "umount"});
   group("Backup and recovery commands", {"dump", "load", "rescue"});
   group("HTTP commands", {"serve", "token"});
   group("Development commands", {"dev"});
@@ -115,6 +115,7 @@ int run(int argc, char** argv) {
   addBench(tool);
   addWhy(tool);
   addLocks(tool);
+  addRemount(tool);
   addUmount(tool);
   addGiveUpDisk(tool);
   addNode(tool);

@@ -8,10 +8,42 @@
 
 #include <nlohmann/json.hpp>
 
+#include <cstring>
 #include <iostream>
 
 namespace dfs {
 namespace {
+
+std::vector<status::Session> olderMounts(const status::Cluster& status, const std::string& newest) {
+  std::vector<status::Session> older;
+  for (auto& session : status.sessions) {
+    // A mount describes itself by its path, or the end of a long one.
+    bool isMount = session.what.starts_with("/") || session.what.starts_with("...");
+    if (isMount && session.attached &&
+        strverscmp(session.version.value_or("").c_str(), newest.c_str()) < 0)
+      older.push_back(session);
+  }
+  return older;
+}
+
+nlohmann::json mountsAsJson(const std::vector<status::Session>& mounts) {
+  auto all = nlohmann::json::array();
+  for (auto& mount : mounts) {
+    all.push_back({{"host", mount.host}, {"path", mount.what}, {"version", nullptr}});
+    if (mount.version) all.back()["version"] = *mount.version;
+  }
+  return all;
+}
+
+void printOlderMounts(const std::vector<status::Session>& mounts) {
+  if (mounts.empty()) return;
+  std::vector<Cells> rows{{"OLDER MOUNT", "HOST", "VERSION"}};
+  for (auto& mount : mounts)
+    rows.push_back({mount.what, mount.host, mount.version.value_or("unknown")});
+  std::cout << "\n"
+            << tableText(kj::mv(rows))
+            << "install the new version on these hosts, and run `dfs remount --all` there\n";
+}
 
 int showUpgrade(const Where& where, bool json) {
   ClusterClient cluster(where, kGlanceMs);
@@ -19,6 +51,7 @@ int showUpgrade(const Where& where, bool json) {
   requireLeader(status);
   auto daemons = daemonVersions(cluster, status);
   auto newest = newestVersion(daemons);
+  auto mounts = olderMounts(status, newest);
   uint32_t format = status.group->format, formatMax = status.group->formatMax;
   auto listed = nlohmann::json::array();
   std::vector<Cells> rows{{"DAEMON", "VERSION", "READS FORMAT"}};
@@ -35,11 +68,9 @@ int showUpgrade(const Where& where, bool json) {
     older += !d.version.empty() && d.version != newest ? 1 : 0;
   }
   if (json) {
-    nlohmann::json all{{"schema", 1},
-                       {"format", format},
-                       {"formatMax", formatMax},
-                       {"newest", newest},
-                       {"daemons", listed}};
+    nlohmann::json all{
+        {"schema", 1},      {"format", format},  {"formatMax", formatMax},
+        {"newest", newest}, {"daemons", listed}, {"olderMounts", mountsAsJson(mounts)}};
     std::cout << dumped(all) << "\n";
     return kExitOk;
   }
@@ -55,6 +86,7 @@ int showUpgrade(const Where& where, bool json) {
   } else if (older + silent == 0) {
     std::cout << "the cluster is up to date\n";
   }
+  printOlderMounts(mounts);
   return kExitOk;
 }
 
@@ -86,8 +118,8 @@ void addUpgrade(Tool& tool) {
       tool.action = [&tool, given, run]() { return run(tool.where, *given); };
     });
   };
-  add("status", "Show each daemon's version and the metadata format", "--json", "Print JSON",
-      showUpgrade);
+  add("status", "Show each daemon's version, older mounts and the metadata format", "--json",
+      "Print JSON", showUpgrade);
   add("finalize", "Raise the metadata format; this cannot be undone", "-y,--yes",
       "Proceed; without this only the plan is shown", finalizeUpgrade);
 }

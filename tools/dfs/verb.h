@@ -47,6 +47,7 @@ void addStats(Tool& tool);
 void addBench(Tool& tool);
 void addWhy(Tool& tool);
 void addLocks(Tool& tool);
+void addRemount(Tool& tool);
 void addUmount(Tool& tool);
 void addGiveUpDisk(Tool& tool);
 void addNode(Tool& tool);

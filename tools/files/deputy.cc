@@ -94,11 +94,11 @@ Errand readErrand() {
   return decodeErrand(bytes);
 }
 
-void endWithPeer() {
+void endWithPeerOrMount(int mountProcess) {
   heedEndSignals();  // or the thread would take them
-  std::thread([]() {
-    pollfd hangUp{kConnection, 0, 0};
-    while (poll(&hangUp, 1, -1) < 1) continue;
+  std::thread([mountProcess]() {
+    pollfd ends[] = {{kConnection, 0, 0}, {mountProcess, POLLIN, 0}};
+    while (poll(ends, 2, -1) < 1) continue;
     alarm(kCleanSec);
     kill(getpid(), SIGINT);
   }).detach();
@@ -124,7 +124,11 @@ int runErrand(uint64_t device, uint64_t rootInode) {
   Delegation delegation{connector ? &*connector : nullptr, KeyDirectory().load()};
   becomePeer();
   reachMount(note);
-  KJ_SYSCALL(prctl(PR_SET_PDEATHSIG, SIGINT));  // a change of ids would clear it
+  // The signal is the second choice: it also comes at a remount. A change of ids would clear it.
+  auto mountProcess = static_cast<int>(syscall(SYS_pidfd_open, note.pid, 0));
+  if (mountProcess < 0) {
+    KJ_SYSCALL(prctl(PR_SET_PDEATHSIG, SIGINT));
+  }
   KJ_REQUIRE(getppid() == note.pid, "the mount has ended");
 
   auto errand = readErrand();
@@ -135,7 +139,7 @@ int runErrand(uint64_t device, uint64_t rootInode) {
   umask(errand.umask);
   if (!errand.zone.empty()) setenv("TZ", errand.zone.c_str(), 1);
   tzset();
-  endWithPeer();
+  endWithPeerOrMount(mountProcess);
   Remote remote(note.nameservers, {note.subdir, note.top},
                 kj::str("dfs for user ", geteuid()).cStr(), &delegation);
   if (errand.changes()) remote.tree().prepareForChanges();

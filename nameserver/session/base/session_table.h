@@ -40,6 +40,7 @@ struct LiveSession {
   bool isCommand = false;
   bool reservesQuota = false;
   bool chargesHoles = false;
+  std::string programVersion;
   bool delaysNames = false;
   bool ownsDirectories = false;
 

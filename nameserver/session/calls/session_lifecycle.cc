@@ -93,6 +93,8 @@ void SessionLifecycle::negotiate(LiveSession& session, AttachParams params) {
   session.isCommand = params.getIsCommand();
   session.reservesQuota = params.getReservesQuota();
   session.chargesHoles = params.getChargesHoles();
+  session.programVersion =
+      std::string_view(params.getProgramVersion().cStr()).substr(0, kTextBytesMax);
   holders_.noteAttached(session);
   caches_.watches().attached(session.id, params.getRemembers());
 }

@@ -1,0 +1,55 @@
+#pragma once
+// StateTransfer: decides when the client is at rest, and has each part save and restore itself.
+//
+// Thread: the loop's. Owner: Client; the parts outlive it.
+
+#include "fuse-client/history/snap_view.h"
+#include "fuse-client/ops/file_creator.h"
+#include "fuse-client/remote/store_writer.h"
+#include "fuse-client/vfs/state_transfer.h"
+
+namespace dfs {
+
+class ClientTransfer final : public StateTransfer {
+ public:
+  struct Parts {
+    Session& session;
+    StoreWriter& storeWriter;
+    KernelCache& kernel;
+    Accesses& accesses;
+    OpLog& oplog;
+    Ranges& ranges;
+    FileTable& files;
+    Locks& locks;
+    Flusher& flusher;
+    InodeRefs& refs;
+    FileCreator& creator;
+    Directories& directories;
+    PastTree& pastTree;
+    StoredSnaps& snaps;
+    SnapView& snapView;
+    kj::TaskSet& tasks;
+  };
+  explicit ClientTransfer(const Parts& parts) : parts_(parts) {}
+  KJ_DISALLOW_COPY(ClientTransfer);
+
+  bool isLeaving() const { return isLeaving_; }  // from prepare() until cancel()
+  bool wasRestored() const { return wasRestored_; }
+
+  kj::Promise<void> prepare() override;
+  void cancel() override { isLeaving_ = false; }
+  std::string settle(size_t callsInProgress) override;
+  bool waitsForKernel(InodeId ino) override;
+  bool expectsAppend(InodeId ino) override;
+  void save(schema::ClientState::Builder to) override;
+  void restore(schema::ClientState::Reader from) override;
+
+ private:
+  kj::Promise<void> commitDirtyFiles();  // they go on if it is dropped
+
+  const Parts parts_;
+  bool isLeaving_ = false;
+  bool wasRestored_ = false;
+};
+
+}  // namespace dfs

@@ -1,0 +1,46 @@
+#include "fuse-client/fuse/pause.h"
+
+namespace dfs {
+namespace {
+
+constexpr auto kPrepareLimit = 20 * kj::SECONDS;
+constexpr uint64_t kPauseMsMax = 5'000;
+constexpr uint64_t kSplitAppendsMs = 1'000;  // as for a recall
+constexpr uint64_t kBlockedThreadMs = 30;
+
+}  // namespace
+
+Pause::~Pause() noexcept(false) {
+  client_.cancel();
+  channel_.resume();
+}
+
+Task<void> Pause::run(kj::Function<void()> atRest) {
+  auto& clock = env_.clock;
+  auto late = clock.timer().afterDelay(kPrepareLimit).then([]() {
+    KJ_FAIL_REQUIRE("its writes do not reach the servers; see `dfs status`");
+  });
+  co_await client_.prepare().exclusiveJoin(kj::mv(late));
+  channel_.hold([this](int32_t tid) { return invalidator_.probe().isOwnThread(tid); });
+  for (auto beganMs = clock.bootMs(), movedMs = beganMs;;) {
+    auto waitsFor = client_.settle(ops_.serving().open.all().size());
+    bool threadsAreIdle = invalidator_.idle();
+    if (waitsFor.empty() && threadsAreIdle) break;
+    if (waitsFor.empty()) waitsFor = "the kernel's caches";
+    auto nowMs = clock.bootMs();
+    KJ_REQUIRE(nowMs < beganMs + kPauseMsMax, "it does not come to rest; `dfs why` says more",
+               waitsFor);
+    // A call can hold the lock of another inode than the one that its request names.
+    bool releasesAll = !threadsAreIdle && nowMs >= movedMs + kBlockedThreadMs;
+    if (threadsAreIdle || releasesAll) movedMs = nowMs;
+    channel_.release([&](uint64_t node) {
+      auto ino = ops_.inode(node);
+      return releasesAll || (!threadsAreIdle && client_.waitsForKernel(ino)) ||
+             (nowMs < beganMs + kSplitAppendsMs && client_.expectsAppend(ino));
+    });
+    co_await clock.timer().afterDelay(2 * kj::MILLISECONDS);
+  }
+  atRest();
+}
+
+}  // namespace dfs

@@ -1,0 +1,32 @@
+#pragma once
+// Brings a busy mount to rest for a remount (U2). New requests are held, except those that work in
+// progress may be waiting for. Its destruction serves the held ones and returns to normal service.
+//
+// Thread: the loop's. Owner: Mount; the arguments outlive it.
+
+#include "fuse-client/fuse/channel.h"
+#include "fuse-client/fuse/invalidator.h"
+#include "fuse-client/fuse/ops.h"
+
+namespace dfs {
+
+class Pause {
+ public:
+  Pause(Env& env, StateTransfer& client, FuseOps& ops, FuseChannel& channel,
+        Invalidator& invalidator)
+      : env_(env), client_(client), ops_(ops), channel_(channel), invalidator_(invalidator) {}
+  ~Pause() noexcept(false);
+  KJ_DISALLOW_COPY(Pause);
+
+  Task<void> run(kj::Function<void()> atRest);
+  // Calls it with nothing in progress but waits for locks. Throws with a sentence if that takes too long.
+
+ private:
+  Env& env_;
+  StateTransfer& client_;
+  FuseOps& ops_;
+  FuseChannel& channel_;
+  Invalidator& invalidator_;
+};
+
+}  // namespace dfs

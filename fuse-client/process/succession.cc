@@ -1,0 +1,139 @@
+#include "fuse-client/process/succession.h"
+
+#include "common/async/waiting.h"
+#include "common/cluster/versions.h"
+#include "common/host/descriptors.h"
+
+#include <fcntl.h>
+#include <kj/debug.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <csignal>
+#include <cstring>
+#include <fstream>
+
+namespace dfs {
+namespace {
+
+constexpr const char* kStateVariable = "DFS_REMOUNT_STATE";
+constexpr const char* kFailureVariable = "DFS_REMOUNT_FAILURE";
+constexpr auto kCheckLimit = 15 * kj::SECONDS;
+constexpr uint64_t kVerdictBytesMax = 4096;
+
+std::vector<char*> pointersTo(std::vector<std::string>& words) {
+  std::vector<char*> pointers(words.size() + 1);
+  for (size_t i = 0; i < words.size(); ++i) pointers[i] = words[i].data();
+  return pointers;
+}
+
+int executeWith(const std::string& program, int stateFile, capnp::List<int32_t>::Reader descriptors,
+                const std::string& failure) {
+  // The arguments stay, for those who find the mount by them. Returns the errno.
+  std::vector<std::string> arguments;
+  std::ifstream commandLine("/proc/self/cmdline");
+  for (std::string word; std::getline(commandLine, word, '\0');) arguments.push_back(word);
+  commandLine.close();  // it would be inherited
+  std::vector<std::string> variables{kStateVariable + ("=" + std::to_string(stateFile)),
+                                     kFailureVariable + ("=" + failure)};
+  for (char** variable = environ; *variable != nullptr; ++variable)
+    variables.emplace_back(*variable);
+  auto setFlags = [&](int flags) {
+    fcntl(stateFile, F_SETFD, flags);
+    for (int fd : descriptors) fcntl(fd, F_SETFD, flags);
+  };
+  lseek(stateFile, 0, SEEK_SET);
+  setFlags(0);
+  execve(program.c_str(), pointersTo(arguments).data(), pointersTo(variables).data());
+  int reason = errno;
+  setFlags(FD_CLOEXEC);
+  return reason;
+}
+
+std::string takeVariable(const char* name) {
+  const char* found = getenv(name);
+  std::string value = found == nullptr ? "" : found;
+  unsetenv(name);
+  return value;
+}
+
+}  // namespace
+
+OutgoingState::OutgoingState() {
+  get().setFormat(kMountStateFormat);
+}
+
+int OutgoingState::pass(int fd) {
+  if (fd >= 0) descriptors_.push_back(fd);
+  return fd;
+}
+
+Task<void> OutgoingState::checkWith(kj::LowLevelAsyncIoProvider& io, std::string program) {
+  int ends[2];
+  KJ_SYSCALL(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends));
+  kj::AutoCloseFd ours(ends[0]), theirs(ends[1]);
+  capnp::writeMessageToFd(ours, message_);  // far smaller than the socket's buffer
+  pid_t pid = spawnWithInput({program, kCheckTakeover}, theirs);
+  KJ_DEFER(kill(pid, SIGKILL); waitpid(pid, nullptr, 0));
+  theirs = nullptr;
+  auto stream = io.wrapSocketFd(kj::mv(ours));
+  auto verdict = kj::evalNow([&]() { return stream->readAllText(kVerdictBytesMax); });
+  auto answer = co_await attempt(io.getTimer().timeoutAfter(kCheckLimit, kj::mv(verdict)));
+  std::string reason;
+  KJ_IF_MAYBE(text, answer.value) reason = text->cStr();
+  KJ_REQUIRE(!reason.empty(), "the new program is no dfs-mount that can take over a running mount",
+             program);
+  KJ_REQUIRE(reason == kCanTakeOver, "the new program cannot take over", reason);
+}
+
+void OutgoingState::execute(const std::string& program) {
+  kj::AutoCloseFd self(open("/proc/self/exe", O_PATH | O_CLOEXEC));
+  kj::AutoCloseFd file(memfd_create("dfs-mount-state", MFD_CLOEXEC));
+  KJ_REQUIRE(self != nullptr && file != nullptr, "the state cannot be saved", strerror(errno));
+  get().setPreviousProgramFd(pass(self));
+  get().setDescriptors(kj::arrayPtr(descriptors_.data(), descriptors_.size()));
+  capnp::writeMessageToFd(file, message_);
+  auto* reason = strerror(executeWith(program, file, get().getDescriptors(), ""));
+  KJ_FAIL_REQUIRE("the new program cannot be started", program, reason);
+}
+
+kj::Own<InheritedState> InheritedState::find() {
+  auto file = takeVariable(kStateVariable);
+  if (file.empty()) return {};
+  prctl(PR_SET_NAME, program_invocation_short_name);  // not that of the file, which may be a number
+  return kj::heap<InheritedState>(kj::AutoCloseFd(std::stoi(file)), takeVariable(kFailureVariable));
+}
+
+InheritedState::InheritedState(kj::AutoCloseFd file, std::string failure)
+    : file_(kj::mv(file)),
+      failure_(kj::mv(failure)),
+      message_(file_.get(), {.traversalLimitInWords = UINT64_MAX / 8}) {
+  for (int fd : get().getDescriptors()) descriptors_.emplace_back(fd);
+}
+
+void InheritedState::giveBack(const std::string& why) {
+  if (!failure_.empty()) return;
+  executeWith("/proc/self/fd/" + std::to_string(get().getPreviousProgramFd()), file_,
+              get().getDescriptors(), "the new program gave up: " + why);
+}
+
+void requireKnownFormat(schema::MountState::Reader state) {
+  if (state.getFormat() > kMountStateFormat) {
+    refuseTooNew("the state of the running mount", state.getFormat(), kMountStateFormat,
+                 "unmount it to go back to an older version");
+  }
+}
+
+kj::AutoCloseFd copyOfDescriptor(int fd) {
+  int copy = -1;
+  if (fd >= 0) {
+    KJ_SYSCALL(copy = fcntl(fd, F_DUPFD_CLOEXEC, 3));
+  }
+  return kj::AutoCloseFd(copy);
+}
+
+}  // namespace dfs

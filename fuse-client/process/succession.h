@@ -1,0 +1,64 @@
+#pragma once
+// Replaces this process's program, and passes a MountState and its descriptors to the new one (U4).
+//
+// Thread: main's.
+
+#include "common/async/task.h"
+
+#include <capnp/message.h>
+#include <capnp/serialize.h>
+#include <kj/async-io.h>
+#include <rpc-schema/mount_state.capnp.h>
+
+#include <string>
+#include <vector>
+
+namespace dfs {
+
+inline constexpr const char* kCheckTakeover = "--check-takeover";
+// dfs-mount then reads a MountState with options alone from its standard input, a socket, and writes
+// kCanTakeOver or a sentence back.
+inline constexpr const char* kCanTakeOver = "ok";
+
+class OutgoingState {
+ public:
+  OutgoingState();
+  KJ_DISALLOW_COPY(OutgoingState);
+
+  schema::MountState::Builder get() { return message_.getRoot<schema::MountState>(); }
+  int pass(int fd);  // returns it; -1 stands for none
+
+  Task<void> checkWith(kj::LowLevelAsyncIoProvider& io, std::string program);
+  // Throws with a sentence unless that program says that it can take over.
+  [[noreturn]] void execute(const std::string& program);
+  // Throws if it cannot be started. REQUIRES: no other thread waits for the mount.
+
+ private:
+  capnp::MallocMessageBuilder message_;
+  std::vector<int32_t> descriptors_;
+};
+
+class InheritedState {
+  // Its destruction closes the inherited descriptors, and with them the way back.
+ public:
+  static kj::Own<InheritedState> find();
+  // Null: this process is no remount. REQUIRES: there is no other thread yet.
+  InheritedState(kj::AutoCloseFd file, std::string failure);
+  KJ_DISALLOW_COPY(InheritedState);
+
+  schema::MountState::Reader get() { return message_.getRoot<schema::MountState>(); }
+  const std::string& failure() const { return failure_; }
+  // Not empty: this is the previous program again, and that is why the new one gave up.
+  void giveBack(const std::string& why);  // returns only if there is no way back
+
+ private:
+  kj::AutoCloseFd file_;
+  const std::string failure_;
+  capnp::StreamFdMessageReader message_;
+  std::vector<kj::AutoCloseFd> descriptors_;
+};
+
+void requireKnownFormat(schema::MountState::Reader state);
+kj::AutoCloseFd copyOfDescriptor(int fd);  // -1 stays -1
+
+}  // namespace dfs
