@@ -2,6 +2,7 @@
 
 #include "common/net/address.h"
 #include "common/program/config.h"
+#include "common/text/mount_values.h"
 
 #include <functional>
 #include <iostream>
@@ -12,7 +13,6 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kSoftMs = 30'000;  // of soft without timeo
-constexpr uint64_t kMemoryMin = 16 << 20;
 
 using Words = std::set<std::string>;
 
@@ -57,25 +57,6 @@ bool startsLikeOneForTheKernel(const std::string& word) {
   return false;
 }
 
-kj::Maybe<uint64_t> secondsOf(const std::string& text) {
-  // "30" or "30s".
-  auto digits = text.ends_with("s") ? text.substr(0, text.size() - 1) : text;
-  if (digits.empty() || digits.size() > 9) return nullptr;
-  if (digits.find_first_not_of("0123456789") != std::string::npos) return nullptr;
-  auto value = std::stoull(digits);
-  if (value == 0) return nullptr;
-  return value;
-}
-
-kj::Maybe<uint64_t> bytesOf(const std::string& text) {
-  // "256M": K, M and G are powers of 1024.
-  static const std::map<char, uint64_t> units = {{'K', 1 << 10}, {'M', 1 << 20}, {'G', 1 << 30}};
-  auto unit = text.empty() ? units.end() : units.find(static_cast<char>(toupper(text.back())));
-  auto digits = unit == units.end() ? text : text.substr(0, text.size() - 1);
-  if (digits.empty() || digits.size() > 12 || digits.find_first_not_of("0123456789") != std::string::npos) return nullptr;
-  return std::stoull(digits) * (unit == units.end() ? 1 : unit->second);
-}
-
 struct Reading {
   Arguments& a;
   bool soft;
@@ -118,15 +99,7 @@ const std::map<std::string, Plain>& plainWords() {
 const std::map<std::string, Valued>& valuedWords() {
   static const std::map<std::string, Valued> words = {
       {"timeo",
-       [](Reading& r, const std::string& value) {
-         auto given = secondsOf(value);
-         KJ_IF_MAYBE(seconds, given) {
-           r.timeoMs = *seconds * 1000;
-         } else {
-           r.wrong = kj::str("timeo is a number of seconds, one or more, like timeo=30s, not \"",
-                             value.c_str(), "\"");
-         }
-       }},
+       [](Reading& r, const std::string& value) { r.timeoMs = mountSecondsOf(value) * 1000; }},
       {"nameserver",
        [](Reading& r, const std::string& value) {
          auto why = wrongAddress(value.c_str());
@@ -138,14 +111,7 @@ const std::map<std::string, Valued>& valuedWords() {
       {"snapdir", [](Reading& r, const std::string& value) { r.a.mount.snapName = value; }},
       {"http", [](Reading& r, const std::string& value) { r.a.mount.http = value; }},
       {"mem",
-       [](Reading& r, const std::string& value) {
-         auto bytes = bytesOf(value).orDefault(0);
-         r.a.mount.memoryBytes = bytes;
-         if (bytes < kMemoryMin)
-           r.wrong = kj::str(
-               "mem is how much memory the mount may take, 16M or more, like mem=256M, not \"",
-               value.c_str(), "\"");
-       }},
+       [](Reading& r, const std::string& value) { r.a.mount.memoryBytes = mountBytesOf(value); }},
       {"data", [](Reading& r, const std::string& value) { r.a.embedded.data = value; }},
       {"log_file", [](Reading& r, const std::string& value) { r.a.mount.log.file = value; }},
       {"log_level", [](Reading& r, const std::string& value) { r.a.mount.log.level = value; }},
@@ -173,7 +139,9 @@ void take(Reading& r, const std::string& word) {
   if (plain != plainWords().end()) {
     plain->second(r);
   } else if (equals != std::string::npos && valued != valuedWords().end()) {
-    valued->second(r, word.substr(equals + 1));
+    auto value = word.substr(equals + 1);
+    if (auto why = whyWrongMountValue(valued->first, value); !why.empty()) r.wrong = kj::str(why);
+    valued->second(r, value);
   } else if (forOthers().count(word) != 0 || startsLikeOneForOthers(word)) {
     return;
   } else if (isFlagOfTheMount(word) || forTheKernel().count(word) != 0 ||
@@ -226,11 +194,7 @@ kj::Maybe<kj::String> takeWords(Arguments& a) {
   }
   auto& snap = m.snapName;
   if (snap == "none") snap.clear();
-  if (snap == "." || snap == ".." || snap.size() > kNameBytesMax ||
-      snap.find('/') != std::string::npos) {
-    return kj::str("snapdir is a file name, like snapdir=.history, or none; not \"", snap.c_str(),
-                   "\"");
-  }
+  if (auto why = whyWrongMountValue("snapdir", snap); !why.empty()) return kj::str(why);
   m.words = lasting(m);
   return nullptr;
 }

@@ -5,7 +5,7 @@
 say() { echo "${0##*/}: $*" >&2; }
 die() { say "$*"; exit 1; }
 on_node() { PATH=$PATH:/sbin:/bin nsenter --target 1 --mount -- "$@"; }
-property() { on_node systemctl show --value --property "$1" $unit; }
+property() { on_node systemctl show --value --property "$1" "$unit"; }
 is_mounted() { findmnt --task 1 --nocanonicalize --types fuse.dfs --mountpoint "$mountpoint" > /dev/null; }
 
 check_node() {
@@ -47,8 +47,9 @@ numeric_address() { # NAME:PORT. A node does not know the names of the cluster's
 
 start_mount() { # DESCRIPTION RESTART OPTION...
   # At a shutdown it stops after the kubelet and before the network.
-  on_node systemd-run --unit $unit --collect --description "$1" --setenv LD_LIBRARY_PATH="$copy" --setenv DFS_KEYS="$programs/keys" \
-    -p After=network-online.target -p After=network.target -p Before=kubelet.service -p RequiresMountsFor="$programs" \
+  on_node systemd-run --unit "$unit" --collect --description "$1" --setenv LD_LIBRARY_PATH="$copy" --setenv DFS_KEYS="$programs/keys" \
+    -p After=network-online.target -p After=network.target -p RequiresMountsFor="$programs" \
+    --property=Before={kubelet,k3s,k3s-agent,rke2-server,rke2-agent}.service \
     -p Restart="$2" -p RestartSec=3 -p OOMScoreAdjust=-999 -p SyslogIdentifier="${unit%.service}" \
     "$copy/dfs-mount" "$mountpoint" --foreground --config /dev/null ${DFS_ZONE:+"--zone=$DFS_ZONE"} "${@:3}"
 }

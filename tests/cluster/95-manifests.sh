@@ -33,3 +33,15 @@ DFS_ZONE='' ends_with 0 '/dev/null$' node_mount
 for zone in east ''; do
   DFS_ZONE=$zone ends_with 0 "zone = \"$zone\"" "$DFS_BUILD/storaged/dfs-storaged" --data "$ROOT" --nameserver "unix:$ROOT/name" --settings show
 done
+
+say "a volume is mounted again while the unit of its previous mount still runs"
+double() { printf '#!/bin/bash\n%s\n' "$2" | install -D /dev/stdin "$ROOT/node/$1"; }
+double nsenter "echo \"\${*:5}\" >> $ROOT/node/calls; [ \$5 != systemd-run ] || touch $ROOT/node/mounted; echo loaded"
+double findmnt "test -e $ROOT/node/mounted"
+double dfs-mount true
+for _ in 1 2; do
+  PATH=$ROOT/node:$PATH NODE_PROGRAMS=$ROOT/node NODE_COPY=$ROOT/node \
+    timeout 60 "$here/../../packaging/containers/dfs-csi-node" mount "$ROOT" --subdir=/volumes/a > /dev/null
+  rm "$ROOT/node/mounted"
+done
+[ "$(cut -d ' ' -f 1-3 "$ROOT/node/calls" | sort -u | cut -d ' ' -f 1 | xargs)" = "systemd-run systemd-run" ] || fail "$(cat "$ROOT/node/calls")"

@@ -212,6 +212,8 @@ class Requests(CsiTest):
     def test_invalid_requests_create_nothing(self):
         for capability in BLOCK, {'mount': {}}, SHARED | {'mount': {'fs_type': 'ext4'}}, with_flags('ro,subdir=/'):
             self.expect('INVALID_ARGUMENT', create, 'a', volume_capabilities=[SHARED, capability])
+        for option in 'mem=1Mi', 'mem=256MB', 'mem=17179869185G', 'mem', 'timeo=0', 'snapdir=a/b', 'ro=1':
+            self.expect('INVALID_ARGUMENT', create, 'a', volume_capabilities=[with_flags(option)])
         for parameters in {'mode': '8'}, {'uid': '-1'}, {'gid': '4294967296'}, {'inodes': ''}, {'other': '1'}:
             self.expect('INVALID_ARGUMENT', create, 'a', parameters=parameters)
         self.expect('INVALID_ARGUMENT', create, 'a', -1)
@@ -312,6 +314,7 @@ class Volumes(CsiTest):
         controller.DeleteSnapshot(snapshot_id='s')
         self.assertEqual(create('b', snapshot.size_bytes, snapshot='s'), restored)
         self.assertEqual(contents('b'), before)
+        (VOLUMES / 'b/more').write_bytes(bytes(MIB))
 
     def test_a_clone_is_atomic(self):
         # A writer stores the number of its round in each file in turn: at any moment they differ in one place at most.
@@ -356,11 +359,29 @@ class Mounts(CsiTest):
             (two / 'second').write_bytes(data)
             until(lambda: statistics('a', one).usage[0].total == 64 * MIB)
 
+    def test_a_volume_larger_than_the_cluster_is_not_reported_as_used(self):
+        create('a', 1 << 55)
+        with mounted('a', 'pod') as path:
+            usage = statistics('a', path).usage[0]
+            self.assertTrue(usage.used < MIB and 0 < usage.available < usage.total, usage)
+
+    def test_a_static_volume_is_any_directory_and_is_never_deleted(self):
+        directory = VOLUMES.parent / 'data, old'
+        directory.mkdir()
+        with mounted('path:/data, old', 'pod') as path, mounted('path:/', 'all', 'staging2') as top:
+            (path / 'file').write_text('kept')
+            controller.DeleteVolume(volume_id='path:/data, old')
+            self.assertEqual((top / 'data, old/file').read_text(), 'kept')
+        for bad in 'path:', 'path:volumes', 'path:/missing', 'path:/volumes/..', 'path:/\0':
+            self.expect('NOT_FOUND', stage, bad)
+        (directory / 'file').unlink()
+        directory.rmdir()
+
     def test_options_and_the_read_only_flag_apply(self):
         create('a')
         self.expect('FAILED_PRECONDITION', stage, 'a', capability=with_flags('subdir=/'))
         self.expect('INVALID_ARGUMENT', stage, 'a', capability=with_flags('mem=much'))
-        stage('a', capability=with_flags('noexec', 'mem=64M'))
+        stage('a', capability=with_flags('noexec', 'mem=64Mi'))
         with mounted('a', 'writer') as writer:
             reader = publish('a', 'reader', readonly=True)
             flags = os.ST_RDONLY | os.ST_NOSUID | os.ST_NODEV | os.ST_NOEXEC

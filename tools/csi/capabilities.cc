@@ -1,5 +1,6 @@
 #include "tools/csi/capabilities.h"
 
+#include "common/text/mount_values.h"
 #include "common/text/split.h"
 
 #include <algorithm>
@@ -10,7 +11,7 @@ namespace {
 using AccessMode = v1::VolumeCapability::AccessMode;
 
 constexpr const char* kAllowedOptions =
-    "ro rw hard soft timeo mem snapdir atime noatime relatime strictatime diratime nodiratime "
+    "ro rw hard soft timeo= mem= snapdir= atime noatime relatime strictatime diratime nodiratime "
     "parallel_direct_writes "
     "suid nosuid dev nodev exec noexec symfollow nosymfollow sync dirsync async";
 
@@ -27,9 +28,12 @@ std::string whyUnsupported(const v1::VolumeCapability& capability) {
   auto allowed = split(kAllowedOptions, ' ');
   for (auto& option : split(mountOptionsOf(capability), ',')) {
     auto name = option.substr(0, option.find('='));
-    if (std::find(allowed.begin(), allowed.end(), name) == allowed.end()) {
+    auto prefix = option.substr(0, name.size() + 1);
+    if (std::find(allowed.begin(), allowed.end(), prefix) == allowed.end()) {
       return "a mount option is not supported; these are: " + std::string(kAllowedOptions);
     }
+    auto why = whyWrongMountValue(name, option.substr(prefix.size()));
+    requireArgument(why.empty(), why);
   }
   return "";
 }

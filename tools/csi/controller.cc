@@ -27,7 +27,7 @@ void describeSnapshot(const std::string& id, const std::string& volume, const Sn
                       v1::Snapshot& to) {
   to.set_snapshot_id(id);
   to.set_source_volume_id(volume);
-  to.set_size_bytes(info.size.bytes);
+  // No size_bytes: tools would give a restored volume exactly that size, and it would be full.
   to.mutable_creation_time()->set_seconds(info.created.sec);
   to.mutable_creation_time()->set_nanos(info.created.nsec);
   to.set_ready_to_use(true);

@@ -20,12 +20,12 @@ std::string checkedOptions(const v1::VolumeCapability& capability) {
   return mountOptionsOf(capability);
 }
 
-void setUsage(v1::VolumeUsage& usage, v1::VolumeUsage::Unit unit, uint64_t total,
+void setUsage(v1::VolumeUsage& usage, v1::VolumeUsage::Unit unit, uint64_t total, uint64_t unused,
               uint64_t available) {
   usage.set_unit(unit);
   usage.set_total(total);
   usage.set_available(available);
-  usage.set_used(total - available);
+  usage.set_used(total - unused);
 }
 
 }  // namespace
@@ -117,8 +117,9 @@ kj::Promise<void> Node::getStats(const v1::NodeGetVolumeStatsRequest& request,
     // The kubelet ignores the condition in a response without usage.
     if (!space) space.emplace();
     setUsage(*response.add_usage(), v1::VolumeUsage::BYTES, space->f_blocks * space->f_frsize,
-             space->f_bavail * space->f_frsize);
-    setUsage(*response.add_usage(), v1::VolumeUsage::INODES, space->f_files, space->f_ffree);
+             space->f_bfree * space->f_frsize, space->f_bavail * space->f_frsize);
+    setUsage(*response.add_usage(), v1::VolumeUsage::INODES, space->f_files, space->f_ffree,
+             space->f_ffree);
   });
 }
 

@@ -23,6 +23,7 @@ namespace {
 
 // dfs-mount has one exit code for all failures to mount.
 constexpr const char* kNoSubdirText = "no such directory in the cluster";
+constexpr std::string_view kStaticPrefix = "path:";  // no isId(), so the controller leaves it alone
 
 bool hasDied(const std::string& path) {
   // Unlike the stat() of deadBy(), this is answered without the servers.
@@ -49,12 +50,20 @@ void bindMount(const std::string& from, const std::string& to, bool readOnly) {
 
 }  // namespace
 
+std::string VolumeMounts::directoryOf(const std::string& id) const {
+  if (isId(id)) return settings_.directory + "/" + id;
+  if (!id.starts_with(kStaticPrefix)) return "";
+  auto path = id.substr(kStaticPrefix.size());
+  bool isPlain = path.starts_with('/') && path.find('\0') == std::string::npos &&
+                 (path + "/").find("/../") == std::string::npos;
+  return isPlain ? path : "";
+}
+
 bool VolumeMounts::isMounted(const std::string& id, const std::string& path) const {
   auto line = mountedAt(path).orDefault(MountLine());
-  if (!isId(id) || !line.isDfs()) return false;
+  if (directoryOf(id).empty() || !line.isDfs()) return false;
   auto note = mountNoteAt(makedev(line.major, line.minor));
-  KJ_IF_MAYBE(found, note)
-    return split(found->subdir, '/') == split(settings_.directory + "/" + id, '/');
+  KJ_IF_MAYBE(found, note) return split(found->subdir, '/') == split(directoryOf(id), '/');
   return true;  // a mount that was stopped has removed its note, and left its bind mounts
 }
 
@@ -83,11 +92,10 @@ bool VolumeMounts::prepareMountPoint(const std::string& id, const std::string& p
 
 void VolumeMounts::stage(const std::string& id, const std::string& path,
                          const std::string& options) const {
-  if (!isId(id)) fail(grpc::NOT_FOUND, "there is no volume " + id);
+  if (directoryOf(id).empty()) fail(grpc::NOT_FOUND, "there is no volume " + id);
   if (!prepareMountPoint(id, path)) return;
   auto command = settings_.command;
-  command.insert(command.end(),
-                 {path, "--subdir=" + settings_.directory + "/" + id, "--option=" + options});
+  command.insert(command.end(), {path, "--subdir=" + directoryOf(id), "--option=" + options});
   for (auto& address : settings_.nameservers) command.push_back("--nameserver=" + address);
   auto result = runSubprocess(command, settings_.timeoutMs);
   if (result.exitCode == kExitOk) {

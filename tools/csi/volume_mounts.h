@@ -43,6 +43,7 @@ class VolumeMounts {
   // None: its process has died. Waits for as long as the servers are down. NOT_FOUND.
 
  private:
+  std::string directoryOf(const std::string& id) const;  // in the cluster; empty: a malformed id
   bool isMounted(const std::string& id, const std::string& path) const;
   bool prepareMountPoint(const std::string& id, const std::string& path) const;
   // False: the volume is mounted there and works.

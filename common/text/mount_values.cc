@@ -1,0 +1,44 @@
+#include "common/text/mount_values.h"
+
+#include "common/base/limits.h"
+
+#include <cctype>
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kMountMemoryMin = 16 << 20;
+
+uint64_t decimalOrZero(const std::string& text, size_t digitsMax) {
+  bool isNumber = !text.empty() && text.find_first_not_of("0123456789") == std::string::npos;
+  return isNumber && text.size() <= digitsMax ? std::stoull(text) : 0;
+}
+
+}  // namespace
+
+uint64_t mountSecondsOf(const std::string& text) {
+  return decimalOrZero(text.substr(0, text.size() - (text.ends_with('s') ? 1 : 0)), 9);
+}
+
+uint64_t mountBytesOf(const std::string& text) {
+  auto unitAt = text.find_first_of("KMGkmg");
+  auto number = decimalOrZero(text.substr(0, unitAt), 12);
+  if (unitAt == std::string::npos) return number;
+  auto rest = text.substr(unitAt + 1);
+  auto shift = 10 * std::string_view(" KMG").find(static_cast<char>(toupper(text[unitAt])));
+  return (rest.empty() || rest == "i") && number <= UINT64_MAX >> shift ? number << shift : 0;
+}
+
+std::string whyWrongMountValue(const std::string& option, const std::string& value) {
+  auto instead = " not \"" + value + "\"";
+  if (option == "timeo" && mountSecondsOf(value) == 0)
+    return "timeo is a number of seconds, one or more, like timeo=30s," + instead;
+  if (option == "mem" && mountBytesOf(value) < kMountMemoryMin)
+    return "mem is how much memory the mount may take, 16M or more, like mem=256M," + instead;
+  if (option == "snapdir" && (value == "." || value == ".." || value.size() > kNameBytesMax ||
+                              value.find('/') != std::string::npos))
+    return "snapdir is a file name, like snapdir=.history, or none;" + instead;
+  return "";
+}
+
+}  // namespace dfs

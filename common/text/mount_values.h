@@ -1,0 +1,18 @@
+#pragma once
+// The values of the mount options that the CSI driver must check before there is a mount.
+//
+// Thread: any.
+
+#include <cstdint>
+#include <string>
+
+namespace dfs {
+
+// 0: it is malformed.
+uint64_t mountSecondsOf(const std::string& text);  // "30" or "30s"
+uint64_t mountBytesOf(const std::string& text);    // "256M" or "256Mi": powers of 1024
+
+std::string whyWrongMountValue(const std::string& option, const std::string& value);
+// A sentence, or nothing. It knows mem, timeo and snapdir.
+
+}  // namespace dfs
