@@ -14,7 +14,7 @@ namespace dfs::block {
 class RepairedUnits {
  public:
   void note(BlockId block, const Layout& badPlaces) {
-    if (bySlot_.size() >= kEntriesMax) bySlot_.clear();
+    while (bySlot_.size() >= kEntriesMax) bySlot_.erase(bySlot_.begin());
     for (auto& [slot, units] : badPlaces.slots) bySlot_.emplace(slot, Copy{block, units});
   }
 
