@@ -39,7 +39,8 @@ std::string ClientTransfer::settle(size_t callsInProgress) {
     return "metadata changes";
   auto waits = parts_.locks.repeatableWaits();
   if (!waits) return "a change of file locks";
-  return *waits == callsInProgress ? "" : "calls in progress";
+  if (*waits != callsInProgress) return "calls in progress";
+  return parts_.credits.returnCredit() ? "" : "quota reservations";
 }
 
 bool ClientTransfer::waitsForKernel(InodeId ino) {

@@ -16,6 +16,7 @@ class ClientTransfer final : public StateTransfer {
     Session& session;
     StoreWriter& storeWriter;
     KernelCache& kernel;
+    QuotaCredits& credits;
     Accesses& accesses;
     OpLog& oplog;
     Ranges& ranges;

@@ -15,12 +15,24 @@ Pause::~Pause() noexcept(false) {
   channel_.resume();
 }
 
-Task<void> Pause::run(kj::Function<void()> atRest) {
-  auto& clock = env_.clock;
-  auto late = clock.timer().afterDelay(kPrepareLimit).then([]() {
+kj::Promise<void> Pause::prepare() {
+  return client_.prepare().exclusiveJoin(env_.clock.timer().afterDelay(kPrepareLimit).then([]() {
     KJ_FAIL_REQUIRE("its writes do not reach the servers; see `dfs status`");
+  }));
+}
+
+void Pause::watchTrial(pid_t trial) {
+  channel_.hold([this, trial](int32_t tid) {
+    trialUsedMount_ = trialUsedMount_ || tid == trial;
+    return true;
   });
-  co_await client_.prepare().exclusiveJoin(kj::mv(late));
+}
+
+Task<void> Pause::run(kj::Function<void()> atRest) {
+  KJ_REQUIRE(!trialUsedMount_,
+             "the new program would wait for this very mount: LD_LIBRARY_PATH, its log or its keys "
+             "lead into it");
+  auto& clock = env_.clock;
   channel_.hold([this](int32_t tid) { return invalidator_.probe().isOwnThread(tid); });
   for (auto beganMs = clock.bootMs(), movedMs = beganMs;;) {
     auto waitsFor = client_.settle(ops_.serving().open.all().size());

@@ -18,8 +18,11 @@ class Pause {
   ~Pause() noexcept(false);
   KJ_DISALLOW_COPY(Pause);
 
+  // In this order. Both promises fail with a sentence if they take too long.
+  kj::Promise<void> prepare();   // from then on, each path into the mount causes a request
+  void watchTrial(pid_t trial);  // if that process makes one, run() refuses
   Task<void> run(kj::Function<void()> atRest);
-  // Calls it with nothing in progress but waits for locks. Throws with a sentence if that takes too long.
+  // Calls it with nothing in progress but waits for locks.
 
  private:
   Env& env_;
@@ -27,6 +30,7 @@ class Pause {
   FuseOps& ops_;
   FuseChannel& channel_;
   Invalidator& invalidator_;
+  bool trialUsedMount_ = false;
 };
 
 }  // namespace dfs

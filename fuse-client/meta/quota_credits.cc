@@ -154,6 +154,14 @@ uint64_t QuotaCredits::uncommittedBytes(InodeId quota) const {
   return found == accounts_.end() ? 0 : found->second->charged.bytes;
 }
 
+bool QuotaCredits::returnCredit() {
+  for (auto& [quota, account] : accounts_) {
+    account->bytesUsedMs = account->inodesUsedMs = 0;
+    account->low.wake();
+  }
+  return accounts_.empty();
+}
+
 void QuotaCredits::dropCredit() {
   for (auto& [quota, account] : accounts_) {
     account->credit = {};

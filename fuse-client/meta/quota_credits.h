@@ -64,6 +64,7 @@ class QuotaCredits {
   // For what is acknowledged already (Q5). QUOTA: the allowance for that is used up too, until the
   // name server grants credit there again.
   uint64_t uncommittedBytes(InodeId quota) const;
+  bool returnCredit();  // begins to. True: nothing is reserved any more
   void dropCredit();  // the name server may not know of it any more
 
  private:

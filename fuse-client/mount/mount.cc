@@ -234,8 +234,10 @@ Task<void> Mount::remount(std::string program, int requester) {
              strerror(errno));
   OutgoingState trial;
   toWire(options_, trial.get().initOptions());
-  co_await trial.checkWith(*io_.lowLevelProvider, program);
   Pause pause(env_, vfs_->transfer(), ops_, channel_, *invalidator_);
+  co_await pause.prepare();
+  co_await trial.checkWith(*io_.lowLevelProvider, program,
+                           [&](pid_t pid) { pause.watchTrial(pid); });
   co_await pause.run([&]() { replaceProgram(program, requester); });
 }
 

@@ -168,12 +168,14 @@ int answerTakeoverCheck() {
     capnp::StreamFdMessageReader message(STDIN_FILENO);
     auto state = message.getRoot<schema::MountState>();
     requireKnownFormat(state);
+    auto options = fromWire(state.getOptions());
+    (void)access(options.log.file.c_str(), F_OK);  // the mount sees whether that leads into it
     auto io = kj::setupAsyncIo();
     RealEnv real(io, {"", "", 1});
     auto late = real.env.clock.timer().afterDelay(kCheckMs * kj::MILLISECONDS).then([]() {
       KJ_FAIL_REQUIRE("the name server does not answer; see `dfs status`");
     });
-    late.exclusiveJoin(checkCluster(real.env, fromWire(state.getOptions()))).wait(io.waitScope);
+    late.exclusiveJoin(checkCluster(real.env, options)).wait(io.waitScope);
   });
   std::string verdict = kCanTakeOver;
   KJ_IF_MAYBE(e, failed) verdict = sentenceOf(*e);

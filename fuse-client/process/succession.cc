@@ -72,17 +72,21 @@ int OutgoingState::pass(int fd) {
   return fd;
 }
 
-Task<void> OutgoingState::checkWith(kj::LowLevelAsyncIoProvider& io, std::string program) {
+Task<void> OutgoingState::checkWith(kj::LowLevelAsyncIoProvider& io, std::string program,
+                                    kj::Function<void(pid_t)> started) {
   int ends[2];
   KJ_SYSCALL(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends));
   kj::AutoCloseFd ours(ends[0]), theirs(ends[1]);
   capnp::writeMessageToFd(ours, message_);  // far smaller than the socket's buffer
   pid_t pid = spawnWithInput({program, kCheckTakeover}, theirs);
-  KJ_DEFER(kill(pid, SIGKILL); waitpid(pid, nullptr, 0));
+  started(pid);
   theirs = nullptr;
   auto stream = io.wrapSocketFd(kj::mv(ours));
   auto verdict = kj::evalNow([&]() { return stream->readAllText(kVerdictBytesMax); });
   auto answer = co_await attempt(io.getTimer().timeoutAfter(kCheckLimit, kj::mv(verdict)));
+  kill(pid, SIGKILL);
+  // Without blocking: it may be waiting for this mount.
+  while (waitpid(pid, nullptr, WNOHANG) == 0) co_await io.getTimer().afterDelay(kj::MILLISECONDS);
   std::string reason;
   KJ_IF_MAYBE(text, answer.value) reason = text->cStr();
   KJ_REQUIRE(!reason.empty(), "the new program is no dfs-mount that can take over a running mount",

@@ -28,8 +28,10 @@ class OutgoingState {
   schema::MountState::Builder get() { return message_.getRoot<schema::MountState>(); }
   int pass(int fd);  // returns it; -1 stands for none
 
-  Task<void> checkWith(kj::LowLevelAsyncIoProvider& io, std::string program);
-  // Throws with a sentence unless that program says that it can take over.
+  Task<void> checkWith(kj::LowLevelAsyncIoProvider& io, std::string program,
+                       kj::Function<void(pid_t)> started);
+  // Throws with a sentence unless that program says that it can take over. If this is cancelled,
+  // the trial ends by itself.
   [[noreturn]] void execute(const std::string& program);
   // Throws if it cannot be started. REQUIRES: no other thread waits for the mount.
 

@@ -2,6 +2,8 @@
 
 #include "tests/sim/history.h"
 
+#include "fuse-client/vfs/quotas.h"
+
 namespace dfs {
 namespace {
 
@@ -30,6 +32,15 @@ struct RemountHistory : History {
 
   capnp::MallocMessageBuilder state;
 };
+
+TEST(RemountHistories, U2NoQuotaReservationIsLeftBehind) {
+  RemountHistory c;
+  c.get(c.vfs(0).quotas().set(kRootInode, {1U << 20}, {}));
+  auto theirs = c.make(1, "theirs");
+  c.save(0, "mine");
+  c.remount();
+  EXPECT_TRUE(c.get(c.writing(1, theirs.opened.handle, std::string(1'000'000, 'x')), 2'000).ok());
+}
 
 TEST(RemountHistories, U3NoRequestIsTakenForARepeatOfAnEarlierOne) {
   RemountHistory c;
