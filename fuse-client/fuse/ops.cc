@@ -38,7 +38,7 @@ void with(fuse_req_t req, Work&& work, bool asksAnew = true,
       ops.serving(), req, [&](Request& r) { return work(ops, r); }, kind);
 }
 
-void init(void*, fuse_conn_info* connection) {
+void init(void* ops, fuse_conn_info* connection) {
   // Writing behind is our own work: with the kernel's, it trusts its own size and times for ever. Pages go when times change
   // (AUTO_INVAL), for a stopped client cannot say that its lease has ended.
   connection->want &= ~(FUSE_CAP_WRITEBACK_CACHE | FUSE_CAP_EXPLICIT_INVAL_DATA |
@@ -53,6 +53,7 @@ void init(void*, fuse_conn_info* connection) {
                     FUSE_CAP_HANDLE_KILLPRIV | FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS |
                     FUSE_CAP_POSIX_ACL | FUSE_CAP_DONT_MASK;
   connection->want |= wanted & connection->capable;
+  connection->max_read = static_cast<FuseOps*>(ops)->maxRead();
   connection->max_write = kWriteBytesMax;
   connection->max_readahead = kReadAheadBytes;
   connection->max_background = kBackgroundMax;

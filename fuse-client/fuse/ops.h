@@ -91,6 +91,8 @@ class FuseOps {
   // Outlives this object's work.
   void setProbe(InodeProbe& probe) { probe_ = &probe; }  // likewise
   InodeProbe* probe() { return probe_; }
+  void setMaxRead(uint32_t bytes) { maxRead_ = bytes; }  // the mount option, which INIT must repeat
+  uint32_t maxRead() const { return maxRead_; }
   status::Mount statistics();
   // For kStatisticsName.
   Serving& serving() { return serving_; }
@@ -130,6 +132,7 @@ class FuseOps {
   Vfs& vfs_;
   CallerStatus& callers_;
   InodeProbe* probe_ = nullptr;
+  uint32_t maxRead_ = 0;
   SeenAttributes seen_;
   DirectoryPlaces places_;
   NameListings nameListings_;

@@ -120,6 +120,11 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options,
   channel_.onInit([this]() { vfs_->setKernel(*invalidator_); });
   vfs_->setCallers(callers_);
   ops_.countedBy(channel_.requests());
+  constexpr std::string_view kMaxRead = "max_read=";
+  for (auto& option : options.fuseOptions) {
+    if (option.starts_with(kMaxRead))
+      ops_.setMaxRead(strtoul(&option[kMaxRead.size()], nullptr, 10));
+  }
 }
 
 Mount::~Mount() noexcept(false) {
