@@ -133,7 +133,7 @@ Client::Client(Env& env, VfsOptions options)
       events_(session_, kernel_, cache_, oplog_, directoryLeases_, writeBehind_, mutations_, locks_,
               recalls_, bulkRelease_, refs_, recovery_),
       transfer_({session_, storage_.writer(), kernel_, credits_, accesses_, oplog_, ranges_, files_,
-                 locks_, flusher_, refs_, creator_, directories_, pastTree_, snaps_,
+                 locks_, flusher_, splitAppends_, refs_, creator_, directories_, pastTree_, snaps_,
                  history_.userView(), tasks_}),
       tasks_(failureLog_) {
   credits_.setListener(flusher_);

@@ -7,6 +7,7 @@
 #include "fuse-client/ops/file_creator.h"
 #include "fuse-client/remote/store_writer.h"
 #include "fuse-client/vfs/state_transfer.h"
+#include "fuse-client/write/split_appends.h"
 
 namespace dfs {
 
@@ -23,6 +24,7 @@ class ClientTransfer final : public StateTransfer {
     FileTable& files;
     Locks& locks;
     Flusher& flusher;
+    SplitAppends& splitAppends;
     InodeRefs& refs;
     FileCreator& creator;
     Directories& directories;
@@ -38,7 +40,7 @@ class ClientTransfer final : public StateTransfer {
   bool wasRestored() const { return wasRestored_; }
 
   kj::Promise<void> prepare() override;
-  void cancel() override { isLeaving_ = false; }
+  void cancel() override;
   std::string settle(size_t callsInProgress) override;
   bool waitsForKernel(InodeId ino) override;
   bool expectsAppend(InodeId ino) override;

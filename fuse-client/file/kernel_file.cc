@@ -85,6 +85,11 @@ Task<void> KernelFile::zeroTail(uint64_t size, uint64_t newSize) {
   co_await raiseSize(end, kj::mv(zeros));
 }
 
+Task<void> KernelFile::betweenCalls() {
+  auto lock = side_.caches == nullptr ? kj::refcounted<InodeLock>() : lockInode();
+  while (!lock->isHeld()) co_await changed_.next();
+}
+
 // --- replies with attributes ---
 
 class KernelFile::Exclusion {

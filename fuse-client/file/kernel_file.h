@@ -57,6 +57,9 @@ class KernelFile final : public kj::Refcounted {
   kj::Promise<void> pagesInvalidated() { return pages_->invalidated(); }
   Task<void> zeroTail(uint64_t size, uint64_t newSize);
   // Before the file grows: what was stored through a mapping beyond its end is not file data (V2).
+  Task<void> betweenCalls();
+  // Resolves once the mount has had the inode lock, so all calls that were answered have returned;
+  // never, if it cannot get it.
 
   // --- replies with attributes
   struct Target {

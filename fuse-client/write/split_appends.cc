@@ -30,17 +30,24 @@ Task<void> SplitAppends::awaitRest(LeasedFile leased, uint64_t request, int32_t 
   auto& file = leased.file();
   auto seen = file.appends().count();
   auto expected = file.appends().expectRest();
-  auto next = [&file]() { return file.lease().next().exclusiveJoin(file.io().next()); };
-  while (!file.io().isAnswered(request) && leased.valid()) co_await next();
+  // If all pieces have the full size, only the inode lock tells a call's last one from the others.
+  bool hasReturned = false;
+  kj::Promise<void> boundary = kj::NEVER_DONE;
+  if (hurries_ || file.lease().recalled()) boundary = file.kernel().betweenCalls();
+  auto returned = boundary.then([&hasReturned]() { hasReturned = true; }).fork();
+  auto mayGoOn = [&]() { return !hasReturned && leased.valid(); };
+  auto next = [&]() { return file.lease().next().exclusiveJoin(returned.addBranch()); };
+  while (!file.io().isAnswered(request) && mayGoOn())
+    co_await next().exclusiveJoin(file.io().next());
   uint64_t ranNs = 0;
   KJ_IF_MAYBE(callers, kernel_.callers()) {
     KJ_IF_MAYBE(state, callers->thread(tid)) ranNs = state->ranNs;
   }
   auto from = clock_.bootMs();
   auto until = from + kRestMs;
-  while (clock_.bootMs() < until && file.appends().count() == seen && leased.valid()) {
+  while (clock_.bootMs() < until && file.appends().count() == seen && mayGoOn()) {
     auto late = clock_.timer().afterDelay((until - clock_.bootMs()) * kj::MILLISECONDS);
-    co_await late.exclusiveJoin(file.lease().next()).exclusiveJoin(file.appends().next());
+    co_await late.exclusiveJoin(next()).exclusiveJoin(file.appends().next());
     // On a busy machine it may not have had a processor yet.
     if (clock_.bootMs() >= until && clock_.bootMs() < from + Appends::kRestsMsMax &&
         mayBeInCall(tid, ranNs)) {

@@ -18,6 +18,7 @@ class SplitAppends {
   static bool mayBeSplit(uint64_t offset, uint64_t bytes, bool direct);  // as the kernel sent it
   void expectRest(LeasedFile& leased, uint64_t request, int32_t tid);
   // Before that PendingIo::Request is answered.
+  void hurry(bool on) { hurries_ = on; }  // as if all leases were recalled
 
  private:
   Task<void> awaitRest(LeasedFile leased, uint64_t request, int32_t tid);
@@ -27,6 +28,7 @@ class SplitAppends {
   Clock& clock_;
   KernelCache& kernel_;
   kj::TaskSet& tasks_;
+  bool hurries_ = false;
 };
 
 }  // namespace dfs
