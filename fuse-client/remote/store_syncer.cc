@@ -39,16 +39,16 @@ Task<Outcome<SyncStamps>> StoreSyncer::sync(std::vector<ChainId> chains) {
     auto answers = kj::heap<Answers>();
     auto promises = kj::heapArrayBuilder<kj::Promise<void>>(perNode.size());
     for (auto& [node, list] : perNode) {
-      promises.add(
-          syncNode(node, list).then([&to = *answers, of = node, held = list](SharedSync one) {
-            if (one->err != Errno::OK) return;
-            for (auto& [chain, epoch] : held) {
-              auto from = one->servedFrom.find(chain);
-              if (from != one->servedFrom.end()) {
-                to.stamps[chain].push_back({of, one->since, from->second});
-              }
-            }
-          }));
+      promises.add(syncNode(node, list)
+                       .then([&to = *answers, of = node, held = list](const SharedSync& one) {
+                         if (one->err != Errno::OK) return;
+                         for (auto& [chain, epoch] : held) {
+                           auto from = one->servedFrom.find(chain);
+                           if (from != one->servedFrom.end()) {
+                             to.stamps[chain].push_back({of, one->since, from->second});
+                           }
+                         }
+                       }));
     }
     auto all = kj::joinPromises(promises.finish());
     for (auto& [chain, at] : wanted) {
@@ -73,7 +73,7 @@ Task<Outcome<SyncStamps>> StoreSyncer::sync(std::vector<ChainId> chains) {
 }
 
 kj::Promise<StoreSyncer::SharedSync> StoreSyncer::syncNode(
-    NodeId node, std::vector<std::pair<ChainId, uint64_t>> chains) {
+    NodeId node, const std::vector<std::pair<ChainId, uint64_t>>& chains) {
   auto& to = syncing_[node];
   if (to.next.get() == nullptr) to.next = kj::heap<SyncBatch>();
   for (auto& [chain, epoch] : chains) {

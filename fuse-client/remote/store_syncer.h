@@ -37,7 +37,8 @@ class StoreSyncer final : private kj::TaskSet::ErrorHandler {
     kj::Own<SyncBatch> next;
   };
 
-  kj::Promise<SharedSync> syncNode(NodeId node, std::vector<std::pair<ChainId, uint64_t>> chains);
+  kj::Promise<SharedSync> syncNode(NodeId node,
+                                   const std::vector<std::pair<ChainId, uint64_t>>& chains);
   Task<void> runSyncs(NodeId node, Syncing& syncing);
   Task<SyncOne> syncCall(NodeId node, std::map<ChainId, uint64_t> chains);
   void taskFailed(kj::Exception&& exception) override;

@@ -14,7 +14,7 @@ struct BlockStamp {
   NodeId node;
   uint64_t since = 0;
   uint64_t servedFrom = 0;
-  auto operator<=>(const BlockStamp&) const = default;
+  auto operator<=>(const BlockStamp&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
 struct WriteStamp {
@@ -22,7 +22,7 @@ struct WriteStamp {
   ChainId chain;
   uint64_t epoch = 0;
   std::vector<BlockStamp> members;
-  auto operator<=>(const WriteStamp&) const = default;
+  auto operator<=>(const WriteStamp&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
 struct Written {

@@ -5,6 +5,7 @@
 #include "common/net/trust.h"
 #include "tests/sim/history.h"
 
+#include <rpc-schema/storage.capnp.h>
 #include <nlohmann/json.hpp>
 
 namespace dfs {
