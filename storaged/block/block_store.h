@@ -149,6 +149,8 @@ class BlockStore {
   virtual kj::Promise<Errno> erase(BlockId block) = 0;
   // OK too if there is none. Its space is free again after the next checkpoint of the index, which
   // this causes when space is short.
+  virtual kj::Promise<void> awaitNeededSpace() { return kj::READY_NOW; }
+  // Resolves when what was erased so far is free; at once if there is plenty of room without it.
   virtual std::vector<BlockId> list(BlockId above, uint32_t blocksMax) = 0;
   // In order; all chains.
   virtual std::vector<BlockId> uncertain() = 0;

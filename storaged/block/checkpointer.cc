@@ -16,6 +16,7 @@ Task<void> Checkpointer::run() {
     bool hasWork = parts_.index.isDirty() || parts_.allocator.hasDropped();
     if (parts_.checkpoint.isDue() || (hasWork && clock.bootMs() >= lastMs + kCheckpointEveryMs)) {
       auto err = co_await checkpoint();
+      progressed_.wake();
       lastMs = clock.bootMs();
       if (err == Errno::NO_SPACE) co_await waitForRoom();
     } else {
@@ -23,6 +24,17 @@ Task<void> Checkpointer::run() {
       co_await later.exclusiveJoin(parts_.checkpoint.nextUrgent());
     }
   }
+  progressed_.wake();
+}
+
+Task<void> Checkpointer::awaitNeededSpace() {
+  if (parts_.room.canSpare(0)) co_return;
+  auto wanted = begun_;
+  if (parts_.allocator.hasDropped()) {
+    ++wanted;
+    parts_.checkpoint.now();
+  }
+  while (completed_ < wanted && !closing_ && !parts_.health.failed()) co_await progressed_.next();
 }
 
 Task<void> Checkpointer::waitForRoom() {
@@ -56,6 +68,7 @@ Task<Errno> Checkpointer::checkpoint() {
   parts_.checkpoint.reset();
   parts_.writeBack.beginCheckpoint();
   parts_.allocator.beginCheckpoint();
+  ++begun_;
   auto committed = parts_.index.commit(
       {log.number(), journal_.sequence(), kIntentLogFormat, oldLog, log.salt()});
   journal_.resume();
@@ -63,6 +76,7 @@ Task<Errno> Checkpointer::checkpoint() {
   unfinished_ = Errno::IO;  // if it throws
   err = co_await complete(kj::mv(committed), oldLog);
   unfinished_ = parts_.health.check(err, "completing a checkpoint");
+  ++completed_;
   co_return unfinished_;
 }
 

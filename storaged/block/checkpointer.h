@@ -19,6 +19,7 @@ class Checkpointer {
   KJ_DISALLOW_COPY(Checkpointer);
 
   Task<void> run();
+  Task<void> awaitNeededSpace();  // as in BlockStore
   Task<Errno> close();
   // The last checkpoint; it leaves the previous format where that is possible (B9). NO_SPACE: the next start completes it.
 
@@ -31,6 +32,8 @@ class Checkpointer {
   StoreParts& parts_;
   Journal& journal_;
   FifoLock turn_;
+  uint64_t begun_ = 0, completed_ = 0;  // checkpoints past step 1; past step 4
+  Signal progressed_;
   bool closing_ = false;
   Errno unfinished_ = Errno::OK;  // why one has stopped after step 1: there can be no other
 };

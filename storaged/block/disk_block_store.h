@@ -34,6 +34,7 @@ class DiskBlockStore final : public BlockStore {
   bool unsynced(BlockId block) override { return journal_.isUnsynced(block); }
   kj::Promise<Outcome<kj::Own<BlockInstall>>> install(BlockId block, uint32_t length) override;
   kj::Promise<Errno> erase(BlockId block) override { return updater_.erase(block); }
+  kj::Promise<void> awaitNeededSpace() override { return checkpointer_.awaitNeededSpace(); }
   std::vector<BlockId> list(BlockId above, uint32_t blocksMax) override {
     return index().list(above, blocksMax);
   }

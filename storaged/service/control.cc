@@ -27,6 +27,8 @@ Task<void> removeFreed(AccessParts* parts, FreeContext context) {
   // Once told that a block is gone the name server forgets it: after a power cut it must not be here again.
   auto synced = co_await parts->store.sync();
   if (synced != Errno::OK) gone.clear();
+  // Writers wait for this space only as long as the name server expects it (R4).
+  co_await parts->store.awaitNeededSpace();
   auto removed = context.getResults().initRemoved(static_cast<uint32_t>(gone.size()));
   for (uint32_t i = 0; i < gone.size(); ++i) removed.set(i, gone[i].value);
 }

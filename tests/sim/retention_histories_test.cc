@@ -176,6 +176,18 @@ TEST(RetentionHistories, P4EndlessChurnOnANearlyFullClusterLeavesOthersTheirHist
   EXPECT_EQ(c.trash(quiet), 1U);
 }
 
+TEST(RetentionHistories, P4AWriterWaitsUntilSlowDisksHaveFreedTheTrash) {
+  Retention c;
+  c.keep(7, 0);
+  auto home = c.home("home");
+  ASSERT_FALSE(c.put(home, "old", 1000));
+  c.pass(5'000);
+  for (uint32_t i = 0; i < c.stores(); ++i)
+    c.machineOf(c.storeName(i)).disk.setDelayUs(5, 60, 1'500'000, 1'500'001);
+  c.remove(home, "old");
+  EXPECT_TRUE(c.put(home, "new", 5));
+}
+
 TEST(RetentionHistories, Q7DeletedFilesHoldBoundedMetadata) {
   Retention c;
   c.keep(7, 0);
