@@ -477,8 +477,14 @@ void Faults::fullDisk() {
   auto ms = random_.between(500, 6000);
   later(ms, [this, &disk]() { disk.setCapacity(cluster_.shape().storeDiskBytes); });
   ++fullDisks_;
-  later(ms + kSpaceHeardMs, [this]() {
+  awaitSpaceReport(i, ms, true);
+}
+
+void Faults::awaitSpaceReport(uint32_t i, uint64_t afterMs, bool wasRunning) {
+  later(afterMs + kSpaceHeardMs, [this, i, wasRunning]() {
     if (fullDisks_ == 0) return;  // heal() has taken over
+    // A store that is down counts with its last report, and fallocate needs room at every member (R9).
+    if (!wasRunning || !cluster_.storeRuns(i)) return awaitSpaceReport(i, 0, cluster_.storeRuns(i));
     --fullDisks_;
     workload_.fullDiskEnds();
   });

@@ -40,6 +40,7 @@ class Faults {
   void loseClient(bool killed);
   void slowDisk();
   void fullDisk();
+  void awaitSpaceReport(uint32_t i, uint64_t afterMs, bool wasRunning);
   void rollBack();
   void loseDisk();
   void addStore();

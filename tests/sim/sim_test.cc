@@ -95,6 +95,11 @@ TEST(Simulator, SeedsOfCancelledSyncsAndSmallCopies) {
   }
 }
 
+TEST(Simulator, AStoreThatGoesDownFullCountsAsFullUntilItReturns) {
+  quietLog();
+  for (auto& failure : runSeed(445).failures) ADD_FAILURE() << failure;
+}
+
 TEST(Simulator, SameSeedSameTrace) {
   quietLog();
   for (uint64_t seed = 1; seed <= 4; ++seed) {
