@@ -8,6 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <cstring>
 #include <iostream>
 
@@ -43,6 +44,8 @@ void printOlderMounts(const std::vector<status::Session>& mounts) {
   std::cout << "\n"
             << tableText(kj::mv(rows))
             << "install the new version on these hosts, and run `dfs remount --all` there\n";
+  if (std::ranges::any_of(mounts, [](auto& mount) { return !mount.version; }))
+    std::cout << "those of unknown version are too old for that: unmount and mount them again\n";
 }
 
 int showUpgrade(const Where& where, bool json) {
