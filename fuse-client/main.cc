@@ -88,6 +88,13 @@ EmbeddedCluster join(const EmbeddedOptions& options) {
   return cluster;
 }
 
+kj::AutoCloseFd superviseIfWanted(Arguments& a) {
+  if (a.crashesPerMinute == 0) return {};
+  auto socket = forkWorker({a.crashesPerMinute, a.mount.nameservers, a.mount.log, !a.foreground});
+  a.mount.supervisor = socket;
+  return socket;
+}
+
 int runMount(Arguments& a, const std::string& program) {
   if (a.remount) {
     if (!a.checkOnly) remount(a);
@@ -116,6 +123,7 @@ int runMount(Arguments& a, const std::string& program) {
   }
   if (!cluster.warning.empty()) std::cerr << program << ": warning: " << cluster.warning << "\n";
   if (a.foreground) {
+    auto supervisor = superviseIfWanted(a);
     Log log(a.mount.log);
     int code = serveMount(a.mount, Report(program));
     leaveEmbedded(kj::mv(cluster));
@@ -145,6 +153,7 @@ int runMount(Arguments& a, const std::string& program) {
   int code = kMountFailed;
   KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() {
                 KJ_SYSCALL(chdir("/"));
+                auto supervisor = superviseIfWanted(a);
                 Log log(a.mount.log);
                 code = serveMount(a.mount, kj::mv(report));
                 leaveEmbedded(kj::mv(cluster));
@@ -213,7 +222,8 @@ kj::Maybe<int> readSettings(Arguments& a, Shape& shape, bool& onlyChecks, int ar
   settings.list(
       a.options, "option", "OPTION[,...]",
       "ro, noatime, strictatime, nodev, nosuid, noexec, allow_other (default for root), soft, "
-      "timeo=SECONDS, subdir=PATH, nameserver=ADDR, http=ADDR, data=DIR, log_file=FILE ...; fstab "
+      "recover, timeo=SECONDS, subdir=PATH, nameserver=ADDR, http=ADDR, data=DIR, log_file=FILE "
+      "...; fstab "
       "options for mount(8) and systemd are accepted. See mount.dfs(8)");
   settings.shortName("option", 'o');
   settings.flag(a.foreground, "foreground", "Stay in the foreground and log to stderr");
@@ -297,7 +307,7 @@ int runHelper(const std::vector<std::string>& args) {
   return run(a, "mount.dfs", static_cast<int>(argv.size()), argv.data());
 }
 
-int takeOver(kj::Own<InheritedState> state) {
+int takeOver(kj::Own<InheritedState> state, const CrashLosses& losses = {}) {
   int code = kExitFailed;
   auto failed = kj::runCatchingExceptions([&]() {
     if (state->failure().empty()) requireKnownFormat(state->get());
@@ -306,11 +316,13 @@ int takeOver(kj::Own<InheritedState> state) {
     cluster.data = options.embeddedData;
     cluster.user = copyOfDescriptor(options.embeddedLock);
     options.embeddedLock = cluster.user;
+    options.supervisor = state->get().getSupervisorFd();
     // The previous program could not open a missing log again either.
     auto logOptions = options.log;
     if (kj::runCatchingExceptions([&]() { Log tried(logOptions); }) != nullptr)
       logOptions.file.clear();
     Log log(logOptions);
+    logLosses(losses, options.mountpoint);
     code = serveInherited(options, state);
     leaveEmbedded(kj::mv(cluster));
   });
@@ -320,7 +332,17 @@ int takeOver(kj::Own<InheritedState> state) {
   return code;
 }
 
+int recoverFromCrash(WorkerRestart restart) {
+  std::optional<CrashedMount> crashed;
+  KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { crashed.emplace(kj::mv(restart)); })) {
+    std::cerr << "dfs-mount: " << sentenceOf(*e) << "\n";
+    return kExitFailed;
+  }
+  return takeOver(kj::mv(crashed->state), crashed->losses);
+}
+
 int runProgram(int argc, char** argv) {
+  if (auto restart = WorkerRestart::find()) return recoverFromCrash(kj::mv(*restart));
   if (auto state = InheritedState::find(); state.get() != nullptr) return takeOver(kj::mv(state));
   if (argc == 2 && strcmp(argv[1], kCheckTakeover) == 0) return answerTakeoverCheck();
   if (argc > 1 && strcmp(argv[1], "--keep-embedded") == 0) return keep(argc, argv);

@@ -6,6 +6,7 @@
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("dfs::schema");
 using T = import "types.capnp";
+using C = import "command.capnp";
 using N = import "namespace.capnp";
 
 struct MountState {
@@ -20,6 +21,7 @@ struct MountState {
   requesterFd @8 :Int32;        # of `dfs remount`, which waits for the outcome
   deputyListenerFd @9 :Int32 = -1;
   deputies @10 :List(Deputy);
+  supervisorFd @11 :Int32 = -1; # with `-o recover`
 
   struct Deputy { pid @0 :Int32; account @1 :Text; }
 
@@ -63,6 +65,7 @@ struct FuseState {
   newestNodes @8 :List(UInt64);  # of directories that have several (V9)
   probeLookups @9 :List(Lookups);
   unreportedSyncError @10 :T.Errno;
+  interrupted @11 :List(Data);   # after a crash: requests that cannot be repeated, cut short
 
   struct Directory {
     node @0 :UInt64;
@@ -94,6 +97,27 @@ struct ClientState {
   snapAliases @16 :List(StoredSnap);
   storedSnaps @17 :List(StoredSnap);
   snapWalks @18 :List(SnapWalk);
+  lostChanges @19 :List(UInt64);  # inodes whose next fsync reports a lost metadata change
+  crash @20 :Crash;               # absent: the previous program saved this state itself
+
+  struct Crash {
+    commands @0 :List(QueuedCommand);
+    lockedFiles @1 :List(UInt64);  # while those were queued
+  }
+  struct QueuedCommand {
+    command @0 :C.Command;
+    subject @1 :UInt64;
+    mode @2 :UInt32;
+    replaced @3 :UInt64;
+  }
+  struct UnsavedFile {
+    # Only in the RecoveryTable.
+    hasWrites @0 :Bool;  # for its open handles to lose
+    failsSync @1 :Bool;
+    directory @2 :UInt64;
+    name @3 :Data;
+    failsReads @4 :Bool;
+  }
 
   struct SessionState {
     id @0 :UInt64;
@@ -104,6 +128,8 @@ struct ClientState {
     delaysNames @5 :Bool;
     restrictions @6 :T.Restrictions;  # absent: it has no key
     clock @7 :T.Time;
+    recoveries @8 :UInt32;
+    crashed @9 :List(UInt64);  # sessions to be ended, oldest first; then `id` is not continued
   }
 
   struct Inode {
@@ -115,6 +141,8 @@ struct ClientState {
     name @5 :Data;
     ownsName @6 :Bool;
     view @7 :KernelView;
+    mayBeOvercounted @8 :Bool;
+    hadCall @9 :Bool;          # a SETATTR or LINK, which sets the kernel's size
   }
   struct Alias { ino @0 :UInt64; directory @1 :UInt64; name @2 :Data; }
 
@@ -156,6 +184,8 @@ struct ClientState {
     handleErrors @7 :List(HandleError);
     failedDirectHandle @8 :UInt64;  # V10; 0: none
     failedDirectThread @9 :Int32;
+    errorIsOfCrash @10 :Bool;
+    errorFailsReads @11 :Bool;  # U10
   }
   struct HandleError { handle @0 :UInt64; error @1 :T.Errno; }
 
@@ -165,6 +195,7 @@ struct ClientState {
     flags @2 :Int32;
     direct @3 :Bool;
     outlivedSession @4 :Bool;
+    failed @5 :Bool;           # U7
   }
 
   struct LockOwner {

@@ -26,7 +26,8 @@ inline constexpr uint32_t kNameStoreFormatWithoutPast = 2;  // until a person sa
 inline constexpr uint32_t kIntentLogFormat = 4;
 // Of a storage daemon, with its index; 1 had slots of 4 MiB alone, 2 no bytes in the log, 3 one slot for each block.
 inline constexpr uint32_t kDumpFormat = 1;      // rpc-schema/dump.capnp
-inline constexpr uint32_t kMountStateFormat = 1;  // rpc-schema/mount_state.capnp
+inline constexpr uint32_t kMountStateFormat = 2;  // rpc-schema/mount_state.capnp
+inline constexpr uint32_t kMountStateFormatWithoutRecovery = 1;
 inline constexpr uint32_t kSessionVersion = 1;  // NameServer.attach, and all calls of a session
 inline constexpr uint32_t kRegistryVersion = 1;
 // Registry.register, and all that daemons and the name server say to each other.

@@ -271,6 +271,7 @@ void fields(auto& io, Is<Session> auto& s) {
   io("pins", s.pins);
   io("locks", s.locks);
   io.optional("version", s.version);
+  io.optional("recoveries", s.recoveries);
 }
 
 void fields(auto& io, Is<Counts> auto& s) {

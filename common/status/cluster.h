@@ -148,6 +148,7 @@ struct Session {
   OpenEnum<SessionState> state;
   uint64_t leases = 0, pins = 0, locks = 0;
   std::optional<std::string> version = {};  // of a mount that reports it
+  std::optional<uint32_t> recoveries = {};  // from crashes, if there were any
 };
 
 struct Counts {

@@ -30,6 +30,7 @@ void fields(auto& io, Is<Client> auto& s) {
   io("files", s.files);
   io("dirtyFiles", s.dirtyFiles);
   io("handles", s.handles);
+  io("recoveries", s.recoveries);
   io("recalled", s.recalled);
 }
 

@@ -29,12 +29,18 @@ uint64_t mountBytesOf(const std::string& text) {
   return (rest.empty() || rest == "i") && number <= UINT64_MAX >> shift ? number << shift : 0;
 }
 
+uint32_t mountCountOf(const std::string& text) {
+  return static_cast<uint32_t>(decimalOrZero(text, 4));
+}
+
 std::string whyWrongMountValue(const std::string& option, const std::string& value) {
   auto instead = " not \"" + value + "\"";
   if (option == "timeo" && mountSecondsOf(value) == 0)
     return "timeo is a number of seconds, one or more, like timeo=30s," + instead;
   if (option == "mem" && mountBytesOf(value) < kMountMemoryMin)
     return "mem is how much memory the mount may take, 16M or more, like mem=256M," + instead;
+  if (option == "recover" && mountCountOf(value) == 0)
+    return "recover is a number of crashes per minute, from 1 to 9999, like recover=3," + instead;
   if (option == "snapdir" && (value == "." || value == ".." || value.size() > kNameBytesMax ||
                               value.find('/') != std::string::npos))
     return "snapdir is a file name, like snapdir=.history, or none;" + instead;

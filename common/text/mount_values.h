@@ -11,8 +11,9 @@ namespace dfs {
 // 0: it is malformed.
 uint64_t mountSecondsOf(const std::string& text);  // "30" or "30s"
 uint64_t mountBytesOf(const std::string& text);    // "256M" or "256Mi": powers of 1024
+uint32_t mountCountOf(const std::string& text);
 
 std::string whyWrongMountValue(const std::string& option, const std::string& value);
-// A sentence, or nothing. It knows mem, timeo and snapdir.
+// A sentence, or nothing. It knows mem, timeo, recover and snapdir.
 
 }  // namespace dfs

@@ -25,7 +25,8 @@ kj::Promise<Outcome<Attr>> AttributeSetter::setattr(InodeId ino, SetAttr set,
   if (set.size && set.to.size > kFileBytesMax) return Outcome<Attr>(Errno::TOO_LARGE);
   bool openForWrite = false;
   KJ_IF_MAYBE(number, handle) {
-    if (set.size && locks_.lost(*number)) return Outcome<Attr>(Errno::IO);
+    if (set.size && (locks_.lost(*number) || files_.hasFailed(*number)))
+      return Outcome<Attr>(Errno::IO);
     if (set.size) set.onlyEra = locks_.eraOf(*number);
     KJ_IF_MAYBE(h, files_.findHandle(*number)) {
       openForWrite = (h->flags & O_ACCMODE) != O_RDONLY;

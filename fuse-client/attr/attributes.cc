@@ -261,6 +261,7 @@ uint64_t Attributes::timeoutMs(Attr& attr) {
     KJ_IF_MAYBE(file, files_.find(attr.ino)) {
       own = file->held() && !file->lease().recalled();
       asks |= file->isOpen() && accesses_.due(attr.ino);
+      asks |= files_.failsSomeReads(*file);  // cached pages would serve them
     }
     if (asks || (!own && !cache_.isAttributes(attr.ino, attr.ctime))) return 0;
     return kernel_.fileTimeouts().give(attr.ino, attr.mode, attr.uid, attr.gid,

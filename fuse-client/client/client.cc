@@ -132,9 +132,26 @@ Client::Client(Env& env, VfsOptions options)
                    tasks_, options_.memoryBytes / 8),
       events_(session_, kernel_, cache_, oplog_, directoryLeases_, writeBehind_, mutations_, locks_,
               recalls_, bulkRelease_, refs_, recovery_),
-      transfer_({session_, storage_.writer(), kernel_, credits_, accesses_, oplog_, ranges_, files_,
-                 locks_, flusher_, splitAppends_, refs_, creator_, directories_, pastTree_, snaps_,
-                 history_.userView(), tasks_}),
+      transfer_({session_,
+                 storage_.writer(),
+                 kernel_,
+                 credits_,
+                 accesses_,
+                 oplog_,
+                 mutations_,
+                 ranges_,
+                 files_,
+                 locks_,
+                 sqlite_,
+                 flusher_,
+                 splitAppends_,
+                 refs_,
+                 creator_,
+                 directories_,
+                 pastTree_,
+                 snaps_,
+                 history_.userView(),
+                 tasks_}),
       tasks_(failureLog_) {
   credits_.setListener(flusher_);
   accesses_.setListener(accessSender_);
@@ -165,7 +182,7 @@ void Client::setCallers(Callers& callers) {
 kj::Promise<void> Client::attach() {
   session_.start(events_);
   if (!transfer_.wasRestored()) return start();
-  for (auto* file : files_.all()) file->kernel().leaseReturned();
+  transfer_.resume();
   tasks_.add(housekeeper_.run());
   return kj::READY_NOW;
 }

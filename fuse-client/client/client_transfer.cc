@@ -1,6 +1,7 @@
 #include "fuse-client/client/client_transfer.h"
 
 #include "common/async/detached.h"
+#include "fuse-client/meta/metadata_replay.h"
 
 namespace dfs {
 
@@ -88,7 +89,40 @@ void ClientTransfer::restore(schema::ClientState::Reader from) {
   parts_.snaps.restore(from);
   parts_.snapView.restore(from);
   if (parts_.session.restrictions().readOnly) parts_.accesses.disable();
+  if (from.hasCrash()) restoreAfterCrash(from);
   wasRestored_ = true;
+}
+
+void ClientTransfer::restoreAfterCrash(schema::ClientState::Reader from) {
+  parts_.kernel.assumeUnknownTimeouts();
+  for (auto handle : from.getHandles()) {
+    if (parts_.sqlite.refuses(0, InodeId(handle.getIno()))) parts_.files.fail(handle.getNumber());
+  }
+  predecessor_.crashed = true;
+  for (auto id : from.getSession().getCrashed()) predecessor_.sessions.emplace_back(id);
+  for (auto ino : from.getCrash().getLockedFiles()) predecessor_.locked.emplace_back(ino);
+}
+
+void ClientTransfer::resume() {
+  for (auto* file : parts_.files.all()) {
+    if (!predecessor_.crashed) {
+      file->kernel().leaseReturned();
+    } else if (parts_.files.failsSomeReads(*file)) {
+      (void)file->kernel().invalidatePages();
+    }
+  }
+  parts_.oplog.replayRestored(metadataReplayOf(parts_.session, parts_.mutations, predecessor_));
+}
+
+void ClientTransfer::recordIn(Recorder recorder) {
+  parts_.session.recordIn(recorder);
+  parts_.oplog.recordIn(recorder);
+  parts_.kernel.inodes().recordIn(recorder);
+  parts_.files.recordIn(recorder);
+  parts_.locks.recordIn(recorder);
+  parts_.directories.recordIn(recorder);
+  parts_.pastTree.recordIn(recorder);
+  parts_.snaps.recordIn(recorder);
 }
 
 }  // namespace dfs

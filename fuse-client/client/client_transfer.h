@@ -5,6 +5,7 @@
 
 #include "fuse-client/history/snap_view.h"
 #include "fuse-client/ops/file_creator.h"
+#include "fuse-client/remote/last_use.h"
 #include "fuse-client/remote/store_writer.h"
 #include "fuse-client/vfs/state_transfer.h"
 #include "fuse-client/write/split_appends.h"
@@ -20,9 +21,11 @@ class ClientTransfer final : public StateTransfer {
     QuotaCredits& credits;
     Accesses& accesses;
     OpLog& oplog;
+    Mutations& mutations;
     Ranges& ranges;
     FileTable& files;
     Locks& locks;
+    SqliteFence& sqlite;
     Flusher& flusher;
     SplitAppends& splitAppends;
     InodeRefs& refs;
@@ -38,6 +41,7 @@ class ClientTransfer final : public StateTransfer {
 
   bool isLeaving() const { return isLeaving_; }  // from prepare() until cancel()
   bool wasRestored() const { return wasRestored_; }
+  void resume();  // then, once there is a kernel
 
   kj::Promise<void> prepare() override;
   void cancel() override;
@@ -46,13 +50,16 @@ class ClientTransfer final : public StateTransfer {
   bool expectsAppend(InodeId ino) override;
   void save(schema::ClientState::Builder to) override;
   void restore(schema::ClientState::Reader from) override;
+  void recordIn(Recorder recorder) override;
 
  private:
   kj::Promise<void> commitDirtyFiles();  // they go on if it is dropped
+  void restoreAfterCrash(schema::ClientState::Reader from);
 
   const Parts parts_;
   bool isLeaving_ = false;
   bool wasRestored_ = false;
+  WorkOrigin predecessor_;
 };
 
 }  // namespace dfs

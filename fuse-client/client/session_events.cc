@@ -61,12 +61,7 @@ void SessionEvents::ended(SessionId session) {
 
 kj::Maybe<OpLog::Replay> SessionEvents::replayFor(SessionId ended) {
   KJ_IF_MAYBE(origin, recovery_.originOfWork(ended, oplog_.oldestMs())) {
-    return OpLog::Replay(
-        [this, work = kj::mv(*origin)](std::vector<LoggedCommand> commands) -> kj::Promise<bool> {
-          auto replay = kj::heap<MetadataReplay>(session_, mutations_, kj::mv(commands), work);
-          kj::Promise<bool> complete = replay->run();
-          return complete.attach(kj::mv(replay));
-        });
+    return metadataReplayOf(session_, mutations_, kj::mv(*origin));
   }
   return nullptr;
 }

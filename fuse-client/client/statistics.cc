@@ -30,6 +30,7 @@ std::string statisticsJson(Session& session, const StorageClient& storage,
   client.waitsFor = storage.waitsFor();
   client.files = files.size();
   client.handles = files.handleCount();
+  client.recoveries = session.recoveries();
   return toJson(client);
 }
 

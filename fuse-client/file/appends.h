@@ -10,8 +10,6 @@ namespace dfs {
 
 class Appends {
  public:
-  static constexpr uint64_t kRestsMsMax = 1'000;  // that a recall waits for second halves
-
   void arrived() {
     ++count_;
     arrived_.wake();

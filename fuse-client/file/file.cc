@@ -107,6 +107,13 @@ void File::fenceHandles() {
   errors_.fence(handles_);
 }
 
+File::CrashRisk File::crashRisk() const {
+  // Not dirty(): after an fdatasync only the mtime is left to commit.
+  bool losesWrites = recovering_ || !contents_.journal().empty() || !contents_.onlyOverwritten() ||
+                     io_->any(PendingIo::Which::EARLY) || errors_.anyOfHandles();
+  return {losesWrites, !unlinked_ && (losesWrites || errors_.any())};
+}
+
 // --- recovery ---
 
 void File::beginRecovery(uint64_t era) {

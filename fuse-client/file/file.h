@@ -103,6 +103,7 @@ class File final : public kj::Refcounted {
   // --- open handles
   void opened(FileHandle handle, int flags);
   void closed(FileHandle handle, int flags);
+  const std::set<FileHandle>& handles() const { return handles_; }
   size_t openCount() const { return handles_.size(); }
   bool isOpen() const { return !handles_.empty(); }
   bool isOpenForWrite() const { return kernel_->isOpenForWrite(); }
@@ -113,6 +114,12 @@ class File final : public kj::Refcounted {
   uint32_t losses() const { return losses_; }
   void loseData(kj::StringPtr why, Errno err = Errno::IO);
   void fenceHandles();  // nothing is lost, but the open ones must not write any more
+  struct CrashRisk {
+    bool losesWrites = false, failsSync = false;
+    bool operator==(const CrashRisk&) const = default;
+  };
+  CrashRisk crashRisk() const;  // what the death of this process would mean now (U7)
+  CrashRisk& recordedRisk() { return recordedRisk_; }
 
   // --- recovery of an ended session's writes (S8). Calls on the file wait meanwhile.
   bool recovering() const { return recovering_; }
@@ -173,6 +180,7 @@ class File final : public kj::Refcounted {
   std::set<FileHandle> handles_;
   WriteErrors errors_;
   uint32_t losses_ = 0;
+  CrashRisk recordedRisk_;
 
   bool recovering_ = false;
   uint64_t recoveryEra_ = 0;

@@ -41,7 +41,7 @@ Task<Outcome<kj::Own<LeaseUse>>> FileLeases::useLease(kj::Own<File> file, bool a
   for (;;) {
     file->touch();
     bool rest = append && file->appends().expectsRest() &&
-                env_.clock.bootMs() < file->lease().recalledAtMs() + Appends::kRestsMsMax;
+                env_.clock.bootMs() < file->lease().recalledAtMs() + kSplitAppendMsMax;
     if (file->held() && (!file->lease().leaving() || rest)) {
       if (session_.leaseValid()) co_return file->lease().use();
       co_await session_.whenValid();

@@ -18,7 +18,7 @@ FileSyncer::FileSyncer(Session& session, KernelCache& kernel, OpLog& oplog,
 
 Task<Errno> FileSyncer::fsync(InodeId ino, bool dataOnly) {
   if (kernel_.inodes().kind(ino) == schema::Kind::DIRECTORY) {
-    co_return co_await oplog_.durable();
+    co_return co_await fsyncDirectory(ino);
   }
   for (;;) {
     auto era = session_.era();
@@ -26,7 +26,7 @@ Task<Errno> FileSyncer::fsync(InodeId ino, bool dataOnly) {
     auto err = co_await fsyncOnce(ino, dataOnly);
     bool recovers = false;
     KJ_IF_MAYBE(file, files_.find(ino)) recovers = file->recoveryEra() > era;
-    if (!recovers) co_return err;
+    if (!recovers) co_return oplog_.takeLostChange(ino) ? Errno::IO : err;
   }
 }
 
@@ -52,9 +52,14 @@ Task<Errno> FileSyncer::fsyncOnce(InodeId ino, bool dataOnly) {
   co_return co_await flusher_.makeDurable(kj::mv(file), dataOnly);
 }
 
-Task<Errno> FileSyncer::fsyncAll() {
+Task<Errno> FileSyncer::fsyncDirectory(InodeId ino) {
+  auto err = co_await oplog_.durable();
+  co_return oplog_.takeLostChange(ino) ? Errno::IO : err;
+}
+
+Task<Errno> FileSyncer::fsyncAll(InodeId root) {
   auto files = co_await syncFiles(true);
-  auto names = co_await oplog_.durable();
+  auto names = co_await fsyncDirectory(root);
   co_return files == Errno::OK ? names : files;
 }
 
@@ -79,8 +84,7 @@ Task<Errno> FileSyncer::syncFiles(bool isFsync) {
   for (size_t i = 0; i < count; ++i) lanes.add(lane(*this, inos, next, result));
   co_await kj::joinPromises(lanes.finish());
   for (auto file : files_.all()) {
-    if (isFsync ? file->errors().any() : file->errors().unreported())
-      result = file->errors().takeForSync(0);
+    if (auto err = file->errors().takeForMount(isFsync); err != Errno::OK) result = err;
   }
   co_return result;
 }

@@ -21,12 +21,13 @@ class FileSyncer {
   Task<Errno> fsync(InodeId ino, bool dataOnly);  // leaves the file's write errors to the caller
 
   // These report and clear them.
-  Task<Errno> fsyncAll();               // files and metadata (Y5)
+  Task<Errno> fsyncAll(InodeId root);   // files and metadata (Y5)
   Task<Errno> syncFiles(bool isFsync);  // else errors that were reported before do not count
 
  private:
   using Which = PendingIo::Which;
 
+  Task<Errno> fsyncDirectory(InodeId ino);
   Task<Errno> fsyncOnce(InodeId ino, bool dataOnly);
 
   Session& session_;

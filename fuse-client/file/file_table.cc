@@ -40,7 +40,7 @@ std::vector<File*> FileTable::all(InodeId from, InodeId to) {
 }
 
 void FileTable::evictIfUnused(File& file) {
-  if (file.held() || file.isOpen() || file.isShared() || file.errors().unreported()) return;
+  if (file.held() || file.isOpen() || file.isShared() || file.errors().isDue()) return;
   auto ino = file.ino();
   auto& kernel = file.kernel();
   if (auto* view = inodes_.view(ino)) {
@@ -49,6 +49,7 @@ void FileTable::evictIfUnused(File& file) {
     if (kernel.cache().present) summaries_[ino.value] = kernel.cache();
   }
   lastEvictedDrop_ = kj::max(lastEvictedDrop_, file.lease().dropNumber());
+  record(file, {});
   written_.erase(ino);
   leases_.remove(ino);
   files_.erase(ino);
@@ -73,10 +74,16 @@ void FileTable::attributesSent(const Attr& attr) {
 
 // --- handles ---
 
+uint64_t FileTable::newHandleNumber() {
+  if (nextHandle_ > recordedHandles_) recordNextHandle();
+  return nextHandle_++;
+}
+
 FileHandle FileTable::open(Handle handle) {
   auto number = newHandleNumber();
   handle.file->opened(number, handle.flags);
   handles_.emplace(number, kj::mv(handle));
+  record(number);
   return number;
 }
 
@@ -90,12 +97,32 @@ bool FileTable::close(FileHandle handle) {
   if (found == handles_.end()) return false;
   found->second.file->closed(handle, found->second.flags);
   handles_.erase(found);
+  failed_.erase(handle);
+  recorder_.erase(RecordKind::HANDLE, handle);
   return true;
+}
+
+void FileTable::closeAll(InodeId ino) {
+  auto* file = findActive(ino);
+  while (file != nullptr && file->isOpen()) close(*file->handles().begin());
+}
+
+void FileTable::fail(FileHandle handle) {
+  failed_.insert(handle);
+  record(handle);
+}
+
+bool FileTable::failsSomeReads(File& file) const {
+  if (file.errors().failsReads()) return true;
+  return !failed_.empty() && std::ranges::any_of(file.handles(), [this](FileHandle handle) {
+    return hasFailed(handle);
+  });
 }
 
 // --- writes ---
 
 void FileTable::noteWriting(File& file) {
+  record(file, {true, !file.unlinked()});
   written_.insert(file.ino());
   file.touch();
 }
@@ -111,7 +138,7 @@ bool FileTable::anyUnsaved() {
     auto file = findActive(ino);
     if (file == nullptr) return true;
     return !file->dirty() && !file->io().any(PendingIo::Which::WRITES) && !file->recovering() &&
-           !file->errors().unreported();
+           !file->errors().isDue();
   });
   return !written_.empty();
 }
@@ -142,20 +169,53 @@ void FileTable::dropStalePages(File& file) {
   })));
 }
 
-// --- remounts ---
+// --- remounts and crashes ---
+
+void FileTable::record(File& file, File::CrashRisk risk) {
+  if (std::exchange(file.recordedRisk(), risk) == risk) return;
+  auto ino = file.ino();
+  if (risk == File::CrashRisk()) return recorder_.erase(RecordKind::UNSAVED_FILE, ino.value);
+  recorder_.put<schema::ClientState::UnsavedFile>(RecordKind::UNSAVED_FILE, ino.value,
+                                                  [&](auto to) {
+                                                    to.setHasWrites(risk.losesWrites);
+                                                    to.setFailsSync(risk.failsSync);
+                                                    to.setFailsReads(file.errors().failsReads());
+                                                    KJ_IF_MAYBE(name, inodes_.nameOf(ino)) {
+                                                      to.setDirectory(name->directory.value);
+                                                      to.setName(dataOf(name->name));
+                                                    }
+                                                  });
+}
+
+void FileTable::record(FileHandle handle) {
+  recorder_.put<schema::ClientState::Handle>(RecordKind::HANDLE, handle,
+                                             [&](auto to) { save(handle, to); });
+}
+
+void FileTable::recordNextHandle() {
+  constexpr uint64_t kHandlesAhead = 1024;
+  recordedHandles_ = nextHandle_ + kHandlesAhead;
+  recorder_.put<schema::ClientState>(RecordKind::NEXT_HANDLE, 0,
+                                     [this](auto to) { to.setNextHandle(recordedHandles_); });
+}
+
+void FileTable::save(FileHandle number, schema::ClientState::Handle::Builder to) const {
+  auto& handle = handles_.at(number);
+  to.setNumber(number);
+  to.setIno(handle.file->ino().value);
+  to.setFlags(handle.flags);
+  to.setDirect(handle.direct);
+  to.setFailed(hasFailed(number));
+}
 
 void FileTable::save(schema::ClientState::Builder to, uint64_t era) const {
   fillList(to.initFiles(files_.size()), files_,
            [](auto saved, auto& entry) { entry.second->save(saved); });
   fillList(to.initClosedFiles(summaries_.size()), summaries_,
            [](auto saved, auto& entry) { entry.second.save(InodeId(entry.first), saved); });
-  fillList(to.initHandles(handles_.size()), handles_, [era](auto saved, auto& entry) {
-    const Handle& handle = entry.second;
-    saved.setNumber(entry.first);
-    saved.setIno(handle.file->ino().value);
-    saved.setFlags(handle.flags);
-    saved.setDirect(handle.direct);
-    saved.setOutlivedSession(handle.era != era);
+  fillList(to.initHandles(handles_.size()), handles_, [this, era](auto saved, auto& entry) {
+    save(entry.first, saved);
+    saved.setOutlivedSession(entry.second.era != era);
   });
   to.setNextHandle(nextHandle_);
 }
@@ -164,15 +224,18 @@ void FileTable::restore(schema::ClientState::Reader from, uint64_t era) {
   for (auto saved : from.getFiles()) {
     auto* file = add(InodeId(saved.getPages().getIno()));
     file->restore(saved);
-    if (file->errors().unreported()) written_.insert(file->ino());
+    recordRisk(*file);
+    if (file->errors().isDue()) written_.insert(file->ino());
   }
   for (auto saved : from.getClosedFiles()) summaries_[saved.getIno()] = fromWire(saved);
   for (auto saved : from.getHandles()) {
     nextHandle_ = saved.getNumber();
     open({get(InodeId(saved.getIno())), saved.getFlags(), saved.getOutlivedSession() ? 0 : era,
           saved.getDirect()});
+    if (saved.getFailed()) fail(saved.getNumber());
   }
   nextHandle_ = from.getNextHandle();
+  recordNextHandle();
 }
 
 }  // namespace dfs

@@ -59,14 +59,22 @@ class FileTable {
     uint64_t era;  // in which it was opened
     bool direct;   // Vfs::Opened::direct
   };
-  uint64_t newHandleNumber() { return nextHandle_++; }  // for directories too
+  uint64_t newHandleNumber();  // for directories too
   FileHandle open(Handle handle);
   Handle* findHandle(FileHandle handle);
   bool close(FileHandle handle);  // false: there is none
+  void closeAll(InodeId ino);
+  void fail(FileHandle handle);  // until it is closed (U7)
+  bool hasFailed(FileHandle handle) const { return failed_.contains(handle); }
+  bool failsSomeReads(File& file) const;  // through such a handle, or by U10
   size_t handleCount() const { return handles_.size(); }
 
   // --- writes
   void noteWriting(File& file);  // a write has begun
+  void recordRisk(File& file) {
+    if (recorder_.isOn()) record(file, file.crashRisk());
+  }
+  // After it may have fallen. Until then a crash would fail the file needlessly.
   Time nextMtime(File& file);
   bool anyUnsaved();  // or has an error that was not reported
 
@@ -86,9 +94,14 @@ class FileTable {
   // --- remounts. `era`: the session's current one.
   void save(schema::ClientState::Builder to, uint64_t era) const;
   void restore(schema::ClientState::Reader from, uint64_t era);
+  void recordIn(Recorder recorder) { recorder_ = recorder; }
 
  private:
   File* add(InodeId ino, const CachedPages::Summary& cache = {});
+  void record(File& file, File::CrashRisk risk);
+  void record(FileHandle handle);
+  void recordNextHandle();
+  void save(FileHandle number, schema::ClientState::Handle::Builder to) const;
 
   ClusterClock& clock_;
   InodeMap& inodes_;
@@ -99,7 +112,10 @@ class FileTable {
   std::map<InodeId, kj::Own<File>> files_;
   std::unordered_map<uint64_t, CachedPages::Summary> summaries_;  // by inode; none is in files_
   std::map<FileHandle, Handle> handles_;
+  std::set<FileHandle> failed_;
   uint64_t nextHandle_ = 1;
+  uint64_t recordedHandles_ = 0;  // no successor uses numbers up to this
+  Recorder recorder_;
   std::set<InodeId> written_;  // since they were last seen clean
   bool closing_ = false;
   uint64_t lastEvictedDrop_ = 0;  // the latest ticket, among the Files that are gone

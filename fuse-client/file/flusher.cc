@@ -40,7 +40,7 @@ Task<Errno> Flusher::publishForName(kj::Own<File> file) {
     co_await file->recovered();
     err = co_await publish(kj::addRef(*file));
   }
-  auto lost = file->errors().report();
+  auto lost = file->errors().isOfCrash() ? Errno::IO : file->errors().report();
   if (err == Errno::OK) err = lost;
   co_return err == Errno::OK&& losses != file->losses() ? Errno::IO : err;
 }
@@ -162,6 +162,7 @@ Task<Errno> Flusher::publishRows(kj::Own<File> file) {
     from = end;
   } while (from < rows.size());
   bool corrected = contents.endPublish(pending, published);
+  files_.recordRisk(*file);
   ranges_.discard(kj::mv(pending.replaced));
   if (corrected) tasks_.add(kernel_.invalidateFile(file->ino()));
   co_return Errno::OK;
@@ -189,6 +190,7 @@ Task<Errno> Flusher::saveBytes(kj::Own<File> file) {
   auto journaled = contents.journal().mark();
   auto err = co_await syncStamps(kj::addRef(*file));
   if (err == Errno::OK && inPlace && use.good()) contents.journal().trim(journaled);
+  files_.recordRisk(*file);
   co_return err;
 }
 

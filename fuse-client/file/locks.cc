@@ -42,6 +42,7 @@ struct Locks::Holder : public kj::Refcounted {
   LockRanges lost;
   kj::Maybe<uint64_t> sinceMs;  // of its first lock in this session
   LockSpan bytes;               // covers all of its locks since
+  uint32_t pid = 0;             // of its last lock
   std::set<FileHandle> via;
   std::list<kj::Own<Operation>> ops;  // in the order in which they have to take effect
   Signal moved;                       // ops has
@@ -108,6 +109,7 @@ void Locks::forgetVia(Holder& holder) {
 }
 
 void Locks::forget(Holder& holder) {
+  record(holder);
   if (!holder.held.empty() || !holder.lost.empty() || !holder.ops.empty()) return;
   KJ_IF_MAYBE(since, holder.sinceMs) {
     auto& period =
@@ -275,11 +277,15 @@ std::map<InodeId, LockSpan> Locks::heldBetween(uint64_t fromMs, uint64_t toMs) c
 }
 
 void Locks::forgetReleasedBefore(uint64_t ms) {
-  std::erase_if(released_, [ms](auto& one) { return one.second.toMs < ms; });
+  std::erase_if(released_, [this, ms](auto& one) {
+    if (one.second.toMs >= ms) return false;
+    recorder_.erase(RecordKind::UNLOCKED_FILE, one.first.value);
+    return true;
+  });
 }
 
 void Locks::sessionEnded() {
-  released_.clear();
+  forgetReleasedBefore(UINT64_MAX);
   for (auto& [key, holder] : holders_) {
     holder->sinceMs = nullptr;
     if (holder->held.empty()) continue;
@@ -292,7 +298,23 @@ void Locks::sessionEnded() {
   }
 }
 
-// --- remounts ---
+// --- remounts and crashes ---
+
+void Locks::record(const Holder& holder) {
+  auto key = reinterpret_cast<uintptr_t>(&holder);
+  if (holder.held.empty() && holder.lost.empty()) {
+    if (holder.sinceMs != nullptr && !oplog_.empty())
+      recorder_.putKey(RecordKind::UNLOCKED_FILE, holder.key.ino.value);
+    recorder_.erase(RecordKind::LOCK_OWNER, key);
+    return;
+  }
+  // As a crash would leave it. The whole file stands for its ranges, of which there may be many.
+  recorder_.put<schema::ClientState::LockOwner>(RecordKind::LOCK_OWNER, key, [&holder](auto to) {
+    toWire(holder.lockOn({.span = {}, .kind = LockKind::WRITE, .pid = holder.pid}),
+           to.initLost(1)[0]);
+    fillNumbers(to.initHandles(holder.via.size()), holder.via);
+  });
+}
 
 std::optional<size_t> Locks::repeatableWaits() const {
   size_t waits = 0;
@@ -315,8 +337,7 @@ void Locks::save(schema::ClientState::Builder to) const {
     auto held = holder.held.all(), lost = holder.lost.all();
     fillList(saved.initHeld(held.size()), held, saveRange);
     fillList(saved.initLost(lost.size()), lost, saveRange);
-    auto handles = saved.initHandles(holder.via.size());
-    for (uint32_t i = 0; auto handle : holder.via) handles.set(i++, handle);
+    fillNumbers(saved.initHandles(holder.via.size()), holder.via);
   });
 }
 
@@ -336,10 +357,12 @@ void Locks::restore(schema::ClientState::Reader from) {
     for (auto wire : saved.getLost()) {
       auto lock = read(wire);
       holder->lost.set(lock.span, lock.kind, lock.pid);
+      holder->pid = lock.pid;
     }
     if (holder.get() == nullptr) continue;  // it only waits
     if (!holder->lost.empty()) ++losers_;
     for (auto handle : saved.getHandles()) noteVia(*holder, handle);
+    record(*holder);
   }
 }
 
@@ -507,6 +530,7 @@ Task<void> Locks::run(kj::Own<Holder> holder, kj::Own<Operation> op) {
 
 void Locks::hold(Holder& holder, const FileLock& lock) {
   holder.held.set(lock.span, lock.kind, lock.pid);
+  holder.pid = lock.pid;
   holder.bytes = holder.sinceMs == nullptr ? lock.span : holder.bytes.with(lock.span);
   if (holder.sinceMs == nullptr) holder.sinceMs = env_.clock.bootMs();
 }

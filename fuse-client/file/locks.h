@@ -60,6 +60,7 @@ class Locks {
   // The calls that wait for a lock and have changed nothing. Null: another operation is in progress.
   void save(schema::ClientState::Builder to) const;
   void restore(schema::ClientState::Reader from);
+  void recordIn(Recorder recorder) { recorder_ = recorder; }
 
  private:
   struct Key {
@@ -96,7 +97,8 @@ class Locks {
   void forgetVia(Holder& holder);
   void lose(Holder& holder, const LockRanges::Range& range);
   void forgetLost(Holder& holder, LockSpan span);
-  void forget(Holder& holder);
+  void forget(Holder& holder);  // if it is unused. Each of its operations ends with this.
+  void record(const Holder& holder);
 
   Env& env_;
   Session& session_;
@@ -104,6 +106,7 @@ class Locks {
   LockClient server_;
   LockDelegations delegations_;
   kj::TaskSet& tasks_;
+  Recorder recorder_;
   std::map<Key, kj::Own<Holder>> holders_;
   std::map<FileHandle, std::set<Key>> byHandle_;  // what was locked through it
   struct Period {

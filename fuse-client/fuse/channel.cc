@@ -37,6 +37,8 @@ constexpr uint64_t kDirectIoAllowMmap = uint64_t(1) << 36;
 constexpr uint64_t kInitFlagsWanted =
     FUSE_HANDLE_KILLPRIV_V2 | FUSE_PARALLEL_DIROPS | FUSE_INIT_EXT | kDirectIoAllowMmap;
 
+thread_local RequestLog* requestLog = nullptr;  // libfuse gives these hooks no context of their own
+
 ssize_t writeAnswer(int fd, iovec* pieces, int count, void*) {
   ParallelWritesFlag::addTo(pieces[count - 1]);
   if (initFlags != 0 && count == 2 && pieces[1].iov_len >= sizeof(fuse_init_out)) {
@@ -45,10 +47,18 @@ ssize_t writeAnswer(int fd, iovec* pieces, int count, void*) {
     init.flags2 |= static_cast<uint32_t>(initFlags >> 32);
     initFlags = init.flags | uint64_t(init.flags2) << 32;
   }
-  return writev(fd, pieces, count);
+  auto written = writev(fd, pieces, count);
+  if (requestLog != nullptr) {
+    int reason = errno;
+    requestLog->answered(static_cast<fuse_out_header*>(pieces[0].iov_base)->unique);
+    errno = reason;
+  }
+  return written;
 }
 ssize_t readRequest(int fd, void* into, size_t bytes, void*) {
-  return read(fd, into, std::min(bytes, kRequestBytesMax));
+  bytes = std::min(bytes, kRequestBytesMax);
+  if (requestLog != nullptr) return requestLog->read(fd, {static_cast<kj::byte*>(into), bytes});
+  return read(fd, into, bytes);
 }
 
 fuse_in_header headerOf(kj::ArrayPtr<const kj::byte> request) {
@@ -87,6 +97,7 @@ void FuseChannel::configure(const fuse_lowlevel_ops& ops, void* userdata, const 
 }
 
 FuseChannel::~FuseChannel() noexcept(false) {
+  requestLog = nullptr;
   // The observer must go before libfuse closes the descriptor.
   observer_ = nullptr;
   if (!mountpoint_.empty()) {
@@ -163,16 +174,24 @@ bool FuseChannel::receive() {
     if (!isOurs()) line_ = nullptr;
     return false;
   }
-  auto request = buffer_.slice(0, buf.size);
-  KJ_IF_MAYBE(passes, passes_) {
-    if (!(*passes)(static_cast<int32_t>(headerOf(request).pid))) {
-      held_.push_back(kj::heapArray(request.asConst()));
-      return true;
-    }
-  }
-  dispatch(request);
+  admit(buffer_.slice(0, buf.size));
   if (buf.size >= kSharedBytesMin && !isSoleOwner(buffer_)) buffer_ = sharedBytes(kRequestBytesMax);
   return true;
+}
+
+void FuseChannel::admit(kj::ArrayPtr<kj::byte> request) {
+  KJ_IF_MAYBE(filter, filter_) {
+    auto head = headerOf(request);
+    auto verdict = (*filter)(head.opcode, static_cast<int32_t>(head.pid));
+    if (verdict == Verdict::HOLD) return held_.push_back(kj::heapArray(request.asConst()));
+    if (verdict == Verdict::REFUSE) return refuse(head.unique);
+  }
+  dispatch(request);
+}
+
+void FuseChannel::refuse(uint64_t unique) {
+  replyWithError(fuse_session_fd(session_), unique, EIO);
+  if (requestLog != nullptr) requestLog->answered(unique);
 }
 
 void FuseChannel::dispatch(kj::ArrayPtr<kj::byte> request) {
@@ -182,7 +201,6 @@ void FuseChannel::dispatch(kj::ArrayPtr<kj::byte> request) {
     init_ = kj::heapArray(request.asConst());
     initFlags = offered & kInitFlagsWanted;
     features_ = {(offered & kHasExpireOnly) != 0, (offered & kDirectIoAllowMmap) != 0};
-    onInit_();
   }
   requests_.came(head.opcode, head.nodeid,
                  {request.asChars().begin(), head.opcode == FUSE_SETLKW ? request.size() : 0});
@@ -191,7 +209,10 @@ void FuseChannel::dispatch(kj::ArrayPtr<kj::byte> request) {
   buf.mem = request.begin();
   buf.size = request.size();
   fuse_session_process_buf(session_, &buf);
-  if (head.opcode == FUSE_INIT) initReplyFlags_ = std::exchange(initFlags, 0);
+  if (head.opcode == FUSE_INIT) {
+    initReplyFlags_ = std::exchange(initFlags, 0);
+    onInit_();
+  }
   if (fuse_session_exited(session_)) ended_ = true;
 }
 
@@ -240,7 +261,7 @@ void FuseChannel::drain(uint32_t waitMs) {
   }
 }
 
-// --- remounts ---
+// --- remounts and crashes ---
 
 void FuseChannel::release(kj::FunctionParam<bool(uint64_t node)> isWanted) {
   for (auto& request : std::exchange(held_, {})) {
@@ -252,9 +273,14 @@ void FuseChannel::release(kj::FunctionParam<bool(uint64_t node)> isWanted) {
   }
 }
 
-void FuseChannel::resume() {
-  passes_ = nullptr;
-  release([](uint64_t) { return true; });
+void FuseChannel::setFilter(kj::Maybe<Filter> filter) {
+  filter_ = kj::mv(filter);
+  for (auto unique : std::exchange(interrupted_, {})) refuse(unique);
+  for (auto& request : std::exchange(held_, {})) admit(request);
+}
+
+void FuseChannel::logIn(RequestLog& log) {
+  requestLog = &log;
 }
 
 void FuseChannel::save(schema::FuseState::Builder to) const {
@@ -265,6 +291,9 @@ void FuseChannel::save(schema::FuseState::Builder to) const {
   to.setDeviceMinor(line.minor);
   to.setInit(init_);
   to.setInitFlags(initReplyFlags_);
+}
+
+void FuseChannel::saveHeld(schema::FuseState::Builder to) const {
   auto held = to.initHeld(held_.size());
   for (uint32_t i = 0; i < held_.size(); ++i) held.set(i, held_[i]);
 }
@@ -278,6 +307,11 @@ void FuseChannel::restore(schema::FuseState::Reader from, kj::AutoCloseFd device
              "it needs other FUSE settings, which only a new mount can have");
   for (auto requests : {from.getLockWaits(), from.getHeld()}) {
     for (auto request : requests) held_.push_back(kj::heapArray<kj::byte>(request));
+  }
+  for (auto request : from.getInterrupted()) interrupted_.push_back(headerOf(request).unique);
+  if (requestLog != nullptr) {
+    for (auto& request : held_) requestLog->add(request);
+    for (auto request : from.getInterrupted()) requestLog->add(request);
   }
   auto& line = line_.emplace();
   line.major = from.getDeviceMajor();

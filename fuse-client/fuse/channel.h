@@ -8,6 +8,7 @@
 #include "common/host/mounts.h"
 #include "fuse-client/fuse/newer_requests.h"
 #include "fuse-client/fuse/request_counts.h"
+#include "fuse-client/fuse/request_log.h"
 #include "fuse-client/vfs/state_transfer.h"
 
 #include <kj/async-unix.h>
@@ -53,25 +54,30 @@ class FuseChannel {
   // Null if it is not mounted, or mounted where this process cannot see it.
   const KernelFeatures& features() const { return features_; }
   void onInit(kj::Function<void()> call) { onInit_ = kj::mv(call); }
-  // Called when the features are known, before any other request.
+  // Called when INIT is answered, before any other request.
   fuse_session* session() { return session_; }
   const RequestCounts& requests() const { return requests_; }
   RequestCounts& requests() { return requests_; }
 
-  // --- remounts
-  void hold(kj::Function<bool(int32_t tid)> passes) { passes_ = kj::mv(passes); }
-  // Requests are still read, but kept back unless their thread passes.
-  void release(kj::FunctionParam<bool(uint64_t node)> isWanted);  // dispatches some of those
-  void resume();                                                  // all, and holds no more
-  void save(schema::FuseState::Builder to) const;
+  // --- remounts and crashes
+  enum class Verdict { SERVE, HOLD, REFUSE };  // the last with EIO
+  using Filter = kj::Function<Verdict(uint32_t opcode, int32_t tid)>;
+  void setFilter(kj::Maybe<Filter> filter);
+  // For the requests that are held, and all later ones. Without one, all are served.
+  void release(kj::FunctionParam<bool(uint64_t node)> isWanted);  // serves some of the held ones
+  void logIn(RequestLog& log);  // REQUIRES: before any request, and for one channel of this thread
+  void save(schema::FuseState::Builder to) const;  // the connection
+  void saveHeld(schema::FuseState::Builder to) const;
   void restore(schema::FuseState::Reader from, kj::AutoCloseFd device, kj::StringPtr mountpoint);
-  // Instead of mount(). The saved requests are held. Throws if this program needs other kernel settings.
+  // Instead of mount(). The saved requests wait for setFilter(). Throws if this program needs other kernel settings.
 
  private:
   bool isOurs() const;
   // What is mounted there now is this session.
   bool receive();
   // One request; false when there is none now.
+  void admit(kj::ArrayPtr<kj::byte> request);
+  void refuse(uint64_t unique);
   void dispatch(kj::ArrayPtr<kj::byte> request);
   void serveOn(int fd);
   void watch();
@@ -86,7 +92,8 @@ class FuseChannel {
   kj::Function<void()> onInit_ = []() {};
   kj::Array<kj::byte> init_;
   uint64_t initReplyFlags_ = 0;
-  kj::Maybe<kj::Function<bool(int32_t)>> passes_;
+  kj::Maybe<Filter> filter_;
+  std::vector<uint64_t> interrupted_;      // by a crash
   std::vector<kj::Array<kj::byte>> held_;  // oldest first
   RequestCounts requests_;
   kj::Own<kj::UnixEventPort::FdObserver> observer_;

@@ -35,6 +35,7 @@ void DirectoryPlaces::reached(uint64_t node) {
   auto directory = inodeOfNode(node);
   if (node != nodeOf(directory)) tellBy(directory, node);
   answered(node);
+  changed(node);
 }
 
 void DirectoryPlaces::renamed(const Place& source, const Place& target, bool exchanged) {
@@ -52,11 +53,14 @@ void DirectoryPlaces::forgot(uint64_t node, uint64_t lookups) {
   if (known == records_.end()) return;
   auto& record = known->second;
   record.lookups -= kj::min(lookups, record.lookups);
-  if (record.lookups > 0) return;
+  if (record.lookups > 0) return changed(node);
   leave(node, record.place);
   records_.erase(known);
+  recorder_.erase(RecordKind::DIRECTORY, node);
   auto numbers = renumbered_.find(inodeOfNode(node).value);
-  if (numbers != renumbered_.end() && --numbers->second.known == 0) renumbered_.erase(numbers);
+  if (numbers == renumbered_.end() || --numbers->second.known > 0) return;
+  recorder_.erase(RecordKind::NEWEST_NODE, numbers->first);
+  renumbered_.erase(numbers);
 }
 
 void DirectoryPlaces::renumber(InodeId directory) {
@@ -70,6 +74,8 @@ void DirectoryPlaces::tellBy(InodeId directory, uint64_t node) {
   // Without an entry there is no other node than the first.
   auto known = static_cast<uint32_t>(records_.count(directory.value));
   renumbered_.try_emplace(directory.value, Numbers{node, known}).first->second.newest = node;
+  recorder_.put<schema::FuseState::Lookups>(RecordKind::NEWEST_NODE, directory.value,
+                                            [node](auto to) { to.setNode(node); });
 }
 
 DirectoryPlaces::Record& DirectoryPlaces::answered(uint64_t node) {
@@ -88,8 +94,10 @@ void DirectoryPlaces::told(uint64_t node, const Place& place) {
 
 void DirectoryPlaces::put(uint64_t node, Record& record, const Place& place) {
   if (record.place != place) leave(node, record.place);
-  nodes_[place] = node;
+  auto previous = std::exchange(nodes_[place], node);
   record.place = place;
+  if (previous != node && records_.contains(previous)) changed(previous);
+  changed(node);
 }
 
 void DirectoryPlaces::leave(uint64_t node, const Place& place) {
@@ -97,16 +105,24 @@ void DirectoryPlaces::leave(uint64_t node, const Place& place) {
   if (there != nodes_.end() && there->second == node) nodes_.erase(there);
 }
 
+void DirectoryPlaces::changed(uint64_t node) {
+  recorder_.put<schema::FuseState::Directory>(RecordKind::DIRECTORY, node,
+                                              [&](auto to) { save(node, to); });
+}
+
+void DirectoryPlaces::save(uint64_t node, schema::FuseState::Directory::Builder to) const {
+  auto& record = records_.at(node);
+  auto owner = nodes_.find(record.place);
+  to.setNode(node);
+  to.setLookups(record.lookups);
+  to.setParent(record.place.first);
+  to.setName(dataOf(record.place.second));
+  to.setOwnsPlace(owner != nodes_.end() && owner->second == node);
+}
+
 void DirectoryPlaces::save(schema::FuseState::Builder to) const {
-  fillList(to.initDirectories(records_.size()), records_, [this](auto saved, auto& entry) {
-    const Record& record = entry.second;
-    auto owner = nodes_.find(record.place);
-    saved.setNode(entry.first);
-    saved.setLookups(record.lookups);
-    saved.setParent(record.place.first);
-    saved.setName(dataOf(record.place.second));
-    saved.setOwnsPlace(owner != nodes_.end() && owner->second == entry.first);
-  });
+  fillList(to.initDirectories(records_.size()), records_,
+           [this](auto saved, auto& entry) { save(entry.first, saved); });
   auto newest = to.initNewestNodes(renumbered_.size());
   for (uint32_t i = 0; auto& entry : renumbered_) newest.set(i++, entry.second.newest);
 }
@@ -117,6 +133,7 @@ void DirectoryPlaces::restore(schema::FuseState::Reader from) {
     auto& record = answered(saved.getNode());
     record = {{saved.getParent(), textOf(saved.getName())}, saved.getLookups()};
     if (saved.getOwnsPlace()) nodes_[record.place] = saved.getNode();
+    changed(saved.getNode());
   }
 }
 

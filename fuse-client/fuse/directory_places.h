@@ -51,6 +51,7 @@ class DirectoryPlaces {
 
   void save(schema::FuseState::Builder to) const;
   void restore(schema::FuseState::Reader from);
+  void recordIn(Recorder recorder) { recorder_ = recorder; }
 
  private:
   struct Record {
@@ -63,7 +64,10 @@ class DirectoryPlaces {
   void put(uint64_t node, Record& record, const Place& place);
   void leave(uint64_t node, const Place& place);
   void renumber(InodeId directory);
+  void save(uint64_t node, schema::FuseState::Directory::Builder to) const;
+  void changed(uint64_t node);
 
+  Recorder recorder_;
   std::unordered_map<uint64_t, Record> records_;  // by node
   std::map<Place, uint64_t> nodes_;               // the one that was last put there
   struct Numbers {

@@ -228,7 +228,7 @@ Task<void> InodeProbe::answerAlias(kj::Own<Request> request, InodeId ino) {
   if (!isKnown) {
     request->error(Errno::NO_ENT);
   } else if (request->entry(toEntry({.ino = ino, .kind = schema::Kind::FILE}))) {
-    ++aliasCount_[ino.value];
+    setAliasCount(ino.value, aliasCount_[ino.value] + 1);
   }
 }
 
@@ -263,9 +263,21 @@ uint64_t InodeProbe::forget(fuse_ino_t node, uint64_t lookups) {
   auto found = aliasCount_.find(node);
   if (found == aliasCount_.end()) return lookups;
   auto own = std::min(found->second, lookups);
-  found->second -= own;
-  if (found->second == 0) aliasCount_.erase(found);
+  setAliasCount(node, found->second - own);
   return lookups - own;
+}
+
+void InodeProbe::setAliasCount(fuse_ino_t node, uint64_t count) {
+  if (count == 0) {
+    aliasCount_.erase(node);
+    recorder_.erase(RecordKind::PROBE_LOOKUPS, node);
+    return;
+  }
+  aliasCount_[node] = count;
+  recorder_.put<schema::FuseState::Lookups>(RecordKind::PROBE_LOOKUPS, node, [&](auto to) {
+    to.setNode(node);
+    to.setCount(count);
+  });
 }
 
 void InodeProbe::save(schema::FuseState::Builder to) const {
@@ -276,7 +288,7 @@ void InodeProbe::save(schema::FuseState::Builder to) const {
 }
 
 void InodeProbe::restore(schema::FuseState::Reader from) {
-  for (auto saved : from.getProbeLookups()) aliasCount_[saved.getNode()] = saved.getCount();
+  for (auto saved : from.getProbeLookups()) setAliasCount(saved.getNode(), saved.getCount());
 }
 
 }  // namespace dfs

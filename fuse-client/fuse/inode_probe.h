@@ -36,6 +36,7 @@ class InodeProbe {
   bool isOwnThread(int32_t tid) { return jobOf(tid) != nullptr; }
   void save(schema::FuseState::Builder to) const;
   void restore(schema::FuseState::Reader from);
+  void recordIn(Recorder recorder) { recorder_ = recorder; }
 
   // As in KernelCaches.
   Task<std::optional<uint64_t>> cachedSize(InodeId ino);
@@ -60,10 +61,12 @@ class InodeProbe {
   Job* jobOf(fuse_req_t req) { return jobOf(fuse_req_ctx(req)->pid); }
   Job* jobOf(int32_t tid);
   Task<void> answerAlias(kj::Own<Request> request, InodeId ino);
+  void setAliasCount(fuse_ino_t node, uint64_t count);
 
   fuse_session* const session_;
   KernelCaches& kernel_;
   kj::Timer& timer_;
+  Recorder recorder_;
   std::optional<MountLine> mount_;
   std::map<InodeId, Inode*> inodes_;           // open, or being opened
   std::map<fuse_ino_t, uint64_t> aliasCount_;  // lookups that the kernel has counted for aliases

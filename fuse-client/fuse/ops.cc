@@ -353,6 +353,11 @@ void FuseOps::save(schema::FuseState::Builder to) const {
   }
 }
 
+void FuseOps::recordIn(Recorder recorder) {
+  places_.recordIn(recorder);
+  probe_->recordIn(recorder);
+}
+
 void FuseOps::restore(schema::FuseState::Reader from) {
   places_.restore(from);
   probe_->restore(from);

@@ -103,6 +103,7 @@ class FuseOps {
 
   void save(schema::FuseState::Builder to) const;  // REQUIRES: only lock waits are in progress
   void restore(schema::FuseState::Reader from);
+  void recordIn(Recorder recorder);  // REQUIRES: there is a probe
 
  private:
   Task<void> syncForUmount();

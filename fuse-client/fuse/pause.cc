@@ -5,14 +5,13 @@ namespace {
 
 constexpr auto kPrepareLimit = 20 * kj::SECONDS;
 constexpr uint64_t kPauseMsMax = 5'000;
-constexpr uint64_t kSplitAppendsMs = 1'000;  // as for a recall
 constexpr uint64_t kBlockedThreadMs = 30;
 
 }  // namespace
 
 Pause::~Pause() noexcept(false) {
   client_.cancel();
-  channel_.resume();
+  channel_.setFilter(nullptr);
 }
 
 kj::Promise<void> Pause::prepare() {
@@ -22,10 +21,10 @@ kj::Promise<void> Pause::prepare() {
 }
 
 void Pause::watchTrial(pid_t trial) {
-  channel_.hold([this, trial](int32_t tid) {
+  channel_.setFilter(FuseChannel::Filter([this, trial](uint32_t, int32_t tid) {
     trialUsedMount_ = trialUsedMount_ || tid == trial;
-    return true;
-  });
+    return FuseChannel::Verdict::SERVE;
+  }));
 }
 
 Task<void> Pause::run(kj::Function<void()> atRest) {
@@ -33,7 +32,10 @@ Task<void> Pause::run(kj::Function<void()> atRest) {
              "the new program would wait for this very mount: LD_LIBRARY_PATH, its log or its keys "
              "lead into it");
   auto& clock = env_.clock;
-  channel_.hold([this](int32_t tid) { return invalidator_.probe().isOwnThread(tid); });
+  channel_.setFilter(FuseChannel::Filter([this](uint32_t, int32_t tid) {
+    return invalidator_.probe().isOwnThread(tid) ? FuseChannel::Verdict::SERVE
+                                                 : FuseChannel::Verdict::HOLD;
+  }));
   for (auto beganMs = clock.bootMs(), movedMs = beganMs;;) {
     auto waitsFor = client_.settle(ops_.serving().open.all().size());
     bool threadsAreIdle = invalidator_.idle();
@@ -48,7 +50,7 @@ Task<void> Pause::run(kj::Function<void()> atRest) {
     channel_.release([&](uint64_t node) {
       auto ino = ops_.inode(node);
       return releasesAll || (!threadsAreIdle && client_.waitsForKernel(ino)) ||
-             (nowMs < beganMs + kSplitAppendsMs && client_.expectsAppend(ino));
+             (nowMs < beganMs + kSplitAppendMsMax && client_.expectsAppend(ino));
     });
     co_await clock.timer().afterDelay(2 * kj::MILLISECONDS);
   }

@@ -84,6 +84,7 @@ Attr PastTree::count(const Place& place, schema::Attr::Reader told) {
   auto ino = numberOf(place);
   auto& node = nodes_[ino];
   node = {place, InodeId(told.getIno()), shownAs(ino, told, place.snapshot), node.lookups + 1};
+  record(node);
   return node.attr;
 }
 
@@ -91,7 +92,9 @@ void PastTree::forget(InodeId ino, uint64_t lookups) {
   auto found = nodes_.find(ino);
   if (found == nodes_.end()) return;
   found->second.lookups -= std::min(lookups, found->second.lookups);
-  if (found->second.lookups == 0) nodes_.erase(found);
+  if (found->second.lookups > 0) return record(found->second);
+  nodes_.erase(found);
+  recorder_.erase(RecordKind::HISTORY_NODE, ino.value);
 }
 
 std::optional<Attr> PastTree::cachedAttr(InodeId ino) const {
@@ -342,21 +345,28 @@ Task<Outcome<kj::Maybe<uint64_t>>> PastTree::seek(Seeker& seeker, InodeId ino, u
   }
 }
 
+void PastTree::save(const Node& node, schema::ClientState::HistoryNode::Builder to) {
+  toWire(node.attr, to.initAttr());
+  to.setShownIno(node.attr.shownIno);
+  to.setOrigin(node.origin.value);
+  to.setLookups(node.lookups);
+  to.setParent(node.place.parent.value);
+  to.setLabel(dataOf(node.place.label));
+  to.setDirectory(node.place.directory.value);
+  to.setName(dataOf(node.place.name));
+  to.setAt(node.place.at);
+  to.setRoot(node.place.root.value);
+  to.setSnapshot(node.place.snapshot);
+}
+
+void PastTree::record(const Node& node) {
+  recorder_.put<schema::ClientState::HistoryNode>(RecordKind::HISTORY_NODE, node.attr.ino.value,
+                                                  [&](auto to) { save(node, to); });
+}
+
 void PastTree::save(schema::ClientState::Builder to) const {
-  fillList(to.initHistoryNodes(nodes_.size()), nodes_, [](auto saved, auto& entry) {
-    const Node& node = entry.second;
-    toWire(node.attr, saved.initAttr());
-    saved.setShownIno(node.attr.shownIno);
-    saved.setOrigin(node.origin.value);
-    saved.setLookups(node.lookups);
-    saved.setParent(node.place.parent.value);
-    saved.setLabel(dataOf(node.place.label));
-    saved.setDirectory(node.place.directory.value);
-    saved.setName(dataOf(node.place.name));
-    saved.setAt(node.place.at);
-    saved.setRoot(node.place.root.value);
-    saved.setSnapshot(node.place.snapshot);
-  });
+  fillList(to.initHistoryNodes(nodes_.size()), nodes_,
+           [](auto saved, auto& entry) { save(entry.second, saved); });
 }
 
 void PastTree::restore(schema::ClientState::Reader from) {
@@ -371,6 +381,7 @@ void PastTree::restore(schema::ClientState::Reader from) {
                 .root = InodeId(saved.getRoot()),
                 .snapshot = saved.getSnapshot()};
     nodes_[attr.ino] = {kj::mv(place), InodeId(saved.getOrigin()), attr, saved.getLookups()};
+    record(nodes_[attr.ino]);
   }
 }
 

@@ -45,7 +45,10 @@ class PastTree {
   enum class Access { ENTER, LIST };
   Task<Errno> mayAccess(InodeId directory, Access access,
                         Caller caller);  // OK if it is not guarded
-  void countAgain(InodeId ino) { nodes_.at(ino).lookups += 1; }
+  void countAgain(InodeId ino) {
+    nodes_.at(ino).lookups += 1;
+    record(nodes_.at(ino));
+  }
   void forget(InodeId ino, uint64_t lookups);
   bool isPlaceholder(InodeId ino) const;  // it came from snapOf(), and is not forgotten
   InodeId origin(InodeId ino) const;
@@ -84,6 +87,7 @@ class PastTree {
 
   void save(schema::ClientState::Builder to) const;
   void restore(schema::ClientState::Reader from);
+  void recordIn(Recorder recorder) { recorder_ = recorder; }
 
  private:
   struct Place {
@@ -124,10 +128,13 @@ class PastTree {
   InodeId numberOf(const Place& place) const;
   Attr count(const Place& place, schema::Attr::Reader told);
   std::optional<Node> nodeOf(InodeId ino) const;
+  static void save(const Node& node, schema::ClientState::HistoryNode::Builder to);
+  void record(const Node& node);
 
   MetadataClient& metadata_;
   KnownSnapshots known_;
   std::map<InodeId, Node> nodes_;
+  Recorder recorder_;
 };
 
 }  // namespace dfs

@@ -16,10 +16,24 @@ void StoredSnaps::remember(InodeId stored, InodeId parent) {
   parents_[stored] = parent;
 }
 
+void StoredSnaps::Alias::save(InodeId parent, schema::ClientState::StoredSnap::Builder to) const {
+  to.setParent(parent.value);
+  to.setPlaceholder(placeholder.value);
+  to.setStored(stored.value);
+}
+
+bool StoredSnaps::addAlias(InodeId parent, Alias alias) {
+  if (!aliases_.emplace(parent, alias).second) return false;
+  recorder_.put<schema::ClientState::StoredSnap>(RecordKind::SNAP_ALIAS, parent.value,
+                                                 [&](auto to) { alias.save(parent, to); });
+  return true;
+}
+
 void StoredSnaps::release(InodeId placeholder) {
   auto alias = std::find_if(aliases_.begin(), aliases_.end(),
                             [&](auto& one) { return one.second.placeholder == placeholder; });
   if (alias == aliases_.end()) return;
+  recorder_.erase(RecordKind::SNAP_ALIAS, alias->first.value);
   refs_.forget(alias->second.stored, 1);
   aliases_.erase(alias);
 }
@@ -77,8 +91,7 @@ Task<Errno> StoredSnaps::store(InodeId placeholder, Caller caller, Cause cause) 
   if (made.err() == Errno::EXIST) made = co_await lookups_.lookup(parent, name_, false);
   if (!made.ok()) co_return made.err();
   bool usable = made->kind == schema::Kind::DIRECTORY && tree_.isPlaceholder(placeholder);
-  if (!usable || !aliases_.emplace(parent, Alias{placeholder, made->ino}).second)
-    refs_.forget(made->ino, 1);
+  if (!usable || !addAlias(parent, {placeholder, made->ino})) refs_.forget(made->ino, 1);
   if (!usable) co_return Errno::STALE;
   remember(made->ino, parent);
   if (!isNew || caller.uid != 0) co_return Errno::OK;
@@ -120,11 +133,8 @@ Task<Outcome<std::vector<Listing>>> StoredSnaps::readdir(InodeId directory, uint
 }
 
 void StoredSnaps::save(schema::ClientState::Builder to) const {
-  fillList(to.initSnapAliases(aliases_.size()), aliases_, [](auto saved, auto& entry) {
-    saved.setParent(entry.first.value);
-    saved.setPlaceholder(entry.second.placeholder.value);
-    saved.setStored(entry.second.stored.value);
-  });
+  fillList(to.initSnapAliases(aliases_.size()), aliases_,
+           [](auto saved, auto& entry) { entry.second.save(entry.first, saved); });
   fillList(to.initStoredSnaps(parents_.size()), parents_, [](auto saved, auto& entry) {
     saved.setStored(entry.first.value);
     saved.setParent(entry.second.value);
@@ -133,8 +143,8 @@ void StoredSnaps::save(schema::ClientState::Builder to) const {
 
 void StoredSnaps::restore(schema::ClientState::Reader from) {
   for (auto saved : from.getSnapAliases()) {
-    aliases_[InodeId(saved.getParent())] = {InodeId(saved.getPlaceholder()),
-                                            InodeId(saved.getStored())};
+    addAlias(InodeId(saved.getParent()),
+             {InodeId(saved.getPlaceholder()), InodeId(saved.getStored())});
   }
   for (auto saved : from.getStoredSnaps())
     parents_[InodeId(saved.getStored())] = InodeId(saved.getParent());

@@ -50,6 +50,7 @@ class StoredSnaps {
 
   void save(schema::ClientState::Builder to) const;
   void restore(schema::ClientState::Reader from);
+  void recordIn(Recorder recorder) { recorder_ = recorder; }
 
  private:
   Task<Outcome<Attr>> historyAt(InodeId stored, std::string time);
@@ -57,7 +58,10 @@ class StoredSnaps {
 
   struct Alias {
     InodeId placeholder, stored;
+    void save(InodeId parent, schema::ClientState::StoredSnap::Builder to) const;
   };
+  bool addAlias(InodeId parent, Alias alias);  // false: it has one
+
   Attributes& attributes_;
   AttributeSetter& setter_;
   InodeRefs& refs_;
@@ -66,6 +70,7 @@ class StoredSnaps {
   Directories& directories_;
   PastTree& tree_;
   const std::string name_;
+  Recorder recorder_;
   std::map<InodeId, Alias> aliases_;    // by parent
   std::map<InodeId, InodeId> parents_;  // a bounded cache; each walk of a path renews it
 };

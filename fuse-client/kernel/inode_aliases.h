@@ -4,7 +4,8 @@
 //
 // Thread: the loop's. Owner: InodeMap. Invariant: a name belongs to one inode, and an inode has at most kPerInodeMax.
 
-#include "common/base/ids.h"
+#include "common/base/checksum.h"
+#include "fuse-client/vfs/wire_forms.h"
 
 #include <map>
 #include <set>
@@ -27,11 +28,13 @@ class InodeAliases {
     if (names.size() == kPerInodeMax) return;
     names.insert(name);
     inodes_[name] = ino;
+    recorder_.put<Saved>(RecordKind::ALIAS, keyOf(name), [&](auto to) { save(name, ino, to); });
   }
 
   void remove(const Name& name) {
     auto owner = inodes_.extract(name);
     if (!owner) return;
+    recorder_.erase(RecordKind::ALIAS, keyOf(name));
     auto names = names_.find(owner.mapped());
     names->second.erase(name);
     if (names->second.empty()) names_.erase(names);
@@ -40,13 +43,31 @@ class InodeAliases {
   std::set<Name> take(InodeId ino) {
     auto names = names_.extract(ino);
     if (!names) return {};
-    for (const auto& name : names.mapped()) inodes_.erase(name);
+    for (const auto& name : names.mapped()) {
+      inodes_.erase(name);
+      recorder_.erase(RecordKind::ALIAS, keyOf(name));
+    }
     return std::move(names.mapped());
   }
 
-  const std::map<Name, InodeId>& all() const { return inodes_; }
+  void save(schema::ClientState::Builder to) const {
+    fillList(to.initAliases(inodes_.size()), inodes_,
+             [](auto saved, auto& alias) { save(alias.first, alias.second, saved); });
+  }
+  void recordIn(Recorder recorder) { recorder_ = recorder; }
 
  private:
+  using Saved = schema::ClientState::Alias;
+  static uint64_t keyOf(const Name& name) {
+    return checksum(dataOf(name.name), name.directory.value);
+  }
+  static void save(const Name& name, InodeId ino, Saved::Builder to) {
+    to.setIno(ino.value);
+    to.setDirectory(name.directory.value);
+    to.setName(dataOf(name.name));
+  }
+
+  Recorder recorder_;
   std::map<InodeId, std::set<Name>> names_;
   std::map<Name, InodeId> inodes_;
 };

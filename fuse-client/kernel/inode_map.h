@@ -54,6 +54,9 @@ class InodeMap {
 
   void save(schema::ClientState::Builder to) const;
   void restore(schema::ClientState::Reader from);
+  void recordIn(Recorder recorder);
+  void callBegins(InodeId ino);              // one that sets the kernel's size without a handle
+  bool mayBeOvercounted(InodeId ino) const;  // by a reply or a FORGET that a crash has cut off
 
  private:
   struct Known {
@@ -62,17 +65,19 @@ class InodeMap {
     uint32_t blockBytes = 0;
     Name name;
     KernelView::Summary view;
+    bool ownsName = false;  // it is in lastNames_
+    bool hadCall = false;
+    bool mayBeOvercounted = false;
   };
   struct ByValue {
     bool operator()(const Name* a, const Name* b) const { return *a < *b; }
   };
-  bool ownsLastName(const Known& known) const {
-    auto found = lastNames_.find(&known.name);
-    return found != lastNames_.end() && *found == &known.name;
-  }
+  static void save(InodeId ino, const Known& known, schema::ClientState::Inode::Builder to);
+  void record(InodeId ino, const Known& known);
 
+  Recorder recorder_;
   std::map<InodeId, Known> inodes_;
-  std::set<const Name*, ByValue> lastNames_;  // into inodes_; of equal names, the latest
+  std::map<const Name*, InodeId, ByValue> lastNames_;  // into inodes_; of equal names, the latest
   InodeAliases aliases_;
   std::set<InodeId> pinned_;
 };
@@ -82,27 +87,13 @@ inline void InodeMap::count(InodeId ino, schema::Kind kind, uint32_t blockBytes)
   ++known.lookups;
   known.kind = kind;
   known.blockBytes = blockBytes;
-}
-
-inline void InodeMap::named(InodeId ino, InodeId directory, const std::string& name) {
-  Name next{directory, name};
-  aliases_.remove(next);
-  lastNames_.erase(&next);
-  auto found = inodes_.find(ino);
-  if (found == inodes_.end()) return;
-  auto& known = found->second;
-  if (ownsLastName(known)) {
-    lastNames_.erase(&known.name);
-    if (known.kind == schema::Kind::FILE) aliases_.add(ino, known.name);
-  }
-  known.name = std::move(next);
-  if (!known.name.name.empty()) lastNames_.insert(&known.name);
+  record(ino, known);
 }
 
 inline std::set<InodeMap::Name> InodeMap::takeNames(InodeId ino) {
   auto names = aliases_.take(ino);
   auto found = inodes_.find(ino);
-  if (found != inodes_.end() && ownsLastName(found->second)) names.insert(found->second.name);
+  if (found != inodes_.end() && found->second.ownsName) names.insert(found->second.name);
   return names;
 }
 
@@ -117,11 +108,13 @@ inline bool InodeMap::forget(InodeId ino, uint64_t lookups) {
   if (found == inodes_.end()) return false;
   if (found->second.lookups > lookups) {
     found->second.lookups -= lookups;
+    record(ino, found->second);
     return false;
   }
-  if (ownsLastName(found->second)) lastNames_.erase(&found->second.name);
+  if (found->second.ownsName) lastNames_.erase(&found->second.name);
   inodes_.erase(found);
   aliases_.take(ino);
+  recorder_.erase(RecordKind::INODE, ino.value);
   return true;
 }
 

@@ -3,7 +3,8 @@
 namespace dfs {
 
 KernelCache::KernelCache(Clock& clock)
-    : directoryTimeouts_(clock, KernelTimeouts::kDirectoryMs),
+    : clock_(clock),
+      directoryTimeouts_(clock, KernelTimeouts::kDirectoryMs),
       fileTimeouts_(clock, KernelTimeouts::kFileMs),
       names_(clock) {}
 
@@ -46,7 +47,16 @@ void KernelCache::invalidateAll() {
   names_.dropAll();
 }
 
+void KernelCache::assumeUnknownTimeouts() {
+  unknownUntilMs_ = clock_.bootMs() + std::max(KernelTimeouts::kFileMs, KernelNames::kLongMs) +
+                    KernelNames::kOverMs;
+}
+
 kj::Promise<void> KernelCache::invalidated() {
+  if (auto nowMs = clock_.bootMs(); nowMs < unknownUntilMs_) {
+    auto expired = clock_.timer().afterDelay((unknownUntilMs_ - nowMs) * kj::MILLISECONDS);
+    return expired.then([this]() { return invalidated(); });
+  }
   return directoryTimeouts_.ended().then([this]() { return fileTimeouts_.ended(); }).then([this]() {
     return names_.over();
   });

@@ -31,10 +31,13 @@ class KernelCache {
 
   kj::Promise<void> invalidateFile(InodeId ino);  // its attributes
   void invalidateAll();
+  void assumeUnknownTimeouts();  // given by a crashed process; invalidated() waits them out
   kj::Promise<void> invalidated();
   // All invalidations that have begun by now have taken effect.
 
  private:
+  Clock& clock_;
+  uint64_t unknownUntilMs_ = 0;
   kj::Maybe<KernelCaches&> caches_;
   kj::Maybe<Callers&> callers_;
   InodeMap inodes_;

@@ -6,6 +6,9 @@
 namespace dfs {
 namespace {
 
+constexpr uint64_t kAfterCrashNs =
+    250'000'000;  // half of the time for which others are kept out (U8)
+
 schema::Command::Builder commandOf(MetadataReplay::Step& step) {
   return step.command->getRoot<schema::Command>();
 }
@@ -27,6 +30,14 @@ capnp::Data::Reader nameBytes(const std::string& name) {
 }
 
 }  // namespace
+
+OpLog::Replay metadataReplayOf(Session& session, Mutations& mutations, WorkOrigin origin) {
+  return [&session, &mutations, work = kj::mv(origin)](std::vector<LoggedCommand> commands) {
+    auto replay = kj::heap<MetadataReplay>(session, mutations, kj::mv(commands), work);
+    kj::Promise<bool> complete = replay->run();
+    return complete.attach(kj::mv(replay));
+  };
+}
 
 Task<bool> MetadataReplay::run() {
   co_await findChanged();
@@ -57,7 +68,10 @@ Task<void> MetadataReplay::findChanged() {
   inos.erase(InodeId());
   for (auto ino : inos) {
     auto now = co_await current(ino);
-    if (now.ok() && farAhead(now->ctime, ours)) changed_.insert(ino);
+    if (!now.ok()) continue;
+    if (origin_.crashed ? nanosOf(now->ctime) > nanosOf(ours) + kAfterCrashNs
+                        : farAhead(now->ctime, ours))
+      changed_.insert(ino);
   }
 }
 

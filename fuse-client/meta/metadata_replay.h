@@ -51,4 +51,6 @@ class MetadataReplay {
   std::map<InodeId, std::string> diverted_;  // created under this name, because theirs was taken
 };
 
+OpLog::Replay metadataReplayOf(Session& session, Mutations& mutations, WorkOrigin origin);
+
 }  // namespace dfs

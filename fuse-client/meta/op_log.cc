@@ -1,5 +1,7 @@
 #include "fuse-client/meta/op_log.h"
 
+#include "common/posix/touched.h"
+
 namespace dfs {
 namespace {
 
@@ -41,6 +43,12 @@ void OpLog::append(LoggedCommand logged, schema::Session::ApplyResults::Reader p
   cache_.insertPredicted(command.asReader(), predicted, source);
   one->bytes = command.totalSize().wordCount * sizeof(capnp::word);
   bytes_ += one->bytes;
+  recorder_.put<schema::ClientState::QueuedCommand>(RecordKind::COMMAND, added_, [&](auto to) {
+    to.setCommand(command.asReader());
+    to.setSubject(one->logged.subject.value);
+    to.setMode(one->logged.mode);
+    to.setReplaced(one->logged.replaced.value);
+  });
   ++added_;
   queue_.push_back(kj::mv(one));
   if (bytes_ >= kHurryBytes || queue_.size() >= kHurryCommands) hurry();
@@ -119,6 +127,7 @@ void OpLog::refused(size_t count, kj::StringPtr why) {
 }
 
 void OpLog::answered(size_t count) {
+  forgetRecords(count);
   for (size_t i = 0; i < count; ++i) {
     auto& one = *queue_.front();
     if (one.logged.made && --made_[one.logged.made] == 0) made_.erase(one.logged.made);
@@ -135,6 +144,7 @@ void OpLog::noteUnsynced(uint64_t index) {
   unsynced_ = session_.term();
   unsynced_.index = index;
   unsyncedConnection_ = session_.connection();
+  record();
 }
 
 Task<Errno> OpLog::durable() {
@@ -149,6 +159,7 @@ Task<Errno> OpLog::durable() {
   if (answer.getErr() == Errno::IO) {
     KJ_LOG(ERROR, "unsynced metadata changes of this mount are lost: the name server lost power");
   }
+  KJ_DEFER(record());
   if (unsynced_ == made) unsynced_ = Moment();
   if (std::exchange(lossesReported_, losses_) != losses_) co_return Errno::IO;
   co_return answer.getErr();
@@ -173,6 +184,7 @@ void OpLog::sessionEnded(kj::Maybe<Replay> replay) {
     KJ_LOG(ERROR, "the last metadata changes are lost with their session", queue_.size());
     ++losses_;
   }
+  forgetRecords(queue_.size());
   queue_.clear();
   bytes_ = 0;
   done_ = added_;
@@ -183,18 +195,68 @@ void OpLog::sessionEnded(kj::Maybe<Replay> replay) {
 Task<void> OpLog::runReplay(Replay replay, std::vector<LoggedCommand> commands) {
   replaying_ = true;
   bool complete = false;
-  KJ_DEFER(losses_ += !complete; replaying_ = false; moved_.wake());
+  KJ_DEFER(losses_ += !complete; replaying_ = false; record(); moved_.wake());
   complete = co_await replay(kj::mv(commands));
+  for (auto ino : std::exchange(restoredChanges_, {})) {
+    if (!complete) lostChanges_.insert(ino);
+    if (!lostChanges_.contains(ino)) recorder_.erase(RecordKind::LOST_CHANGE, ino.value);
+  }
+}
+
+// --- remounts and crashes ---
+
+void OpLog::record() {
+  recorder_.put<schema::ClientState>(RecordKind::OP_LOG, 0, [this](auto to) {
+    toWire(unsynced_, to.initUnsyncedMetadata());
+    // A replay is not repeated.
+    to.setHasLostMetadata(losses_ != lossesReported_ || replaying_ || !restored_.empty());
+  });
+}
+
+void OpLog::forgetRecords(size_t count) {
+  record();  // what has become of them
+  for (size_t i = 0; i < count; ++i) recorder_.erase(RecordKind::COMMAND, done_ + i);
+}
+
+void OpLog::replayRestored(Replay replay) {
+  if (!restored_.empty()) tasks_.add(runReplay(kj::mv(replay), std::exchange(restored_, {})));
+}
+
+bool OpLog::takeLostChange(InodeId ino) {
+  if (lostChanges_.erase(ino) == 0) return false;
+  if (!restoredChanges_.contains(ino)) recorder_.erase(RecordKind::LOST_CHANGE, ino.value);
+  return true;
 }
 
 void OpLog::save(schema::ClientState::Builder to) const {
   toWire(unsynced_, to.initUnsyncedMetadata());
   to.setHasLostMetadata(losses_ != lossesReported_);
+  auto lost = to.initLostChanges(lostChanges_.size());
+  for (uint32_t i = 0; auto ino : lostChanges_) lost.set(i++, ino.value);
 }
 
 void OpLog::restore(schema::ClientState::Reader from) {
   unsynced_ = fromWire(from.getUnsyncedMetadata());
   losses_ = from.getHasLostMetadata() ? 1 : 0;
+  auto add = [this](std::set<InodeId>& to, InodeId ino) {
+    to.insert(ino);
+    recorder_.putKey(RecordKind::LOST_CHANGE, ino.value);
+  };
+  for (auto ino : from.getLostChanges()) add(lostChanges_, InodeId(ino));
+  for (auto saved : from.getCrash().getCommands()) {
+    auto& logged = restored_.emplace_back();
+    logged.command = kj::heap<capnp::MallocMessageBuilder>();
+    logged.command->setRoot(saved.getCommand());
+    logged.subject = InodeId(saved.getSubject());
+    logged.mode = saved.getMode();
+    logged.replaced = InodeId(saved.getReplaced());
+    add(restoredChanges_, logged.subject);
+    add(restoredChanges_, InodeId(from.getRoot()));
+    auto unknown = [](InodeId, capnp::Data::Reader) { return InodeId(); };
+    for (auto& touched : touchedBy(saved.getCommand().getDo(), unknown))
+      add(restoredChanges_, touched.ino);
+  }
+  record();
 }
 
 }  // namespace dfs

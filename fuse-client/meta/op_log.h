@@ -16,6 +16,7 @@
 
 #include <deque>
 #include <map>
+#include <set>
 #include <vector>
 
 namespace dfs {
@@ -75,6 +76,10 @@ class OpLog {
 
   void save(schema::ClientState::Builder to) const;  // REQUIRES: empty()
   void restore(schema::ClientState::Reader from);
+  void recordIn(Recorder recorder) { recorder_ = recorder; }
+  void replayRestored(Replay replay);  // the commands that a crashed process had queued
+  bool takeLostChange(InodeId ino);
+  // A crash may have cost a change of that inode or in that directory; for the root, any change.
 
  private:
   struct Entry;
@@ -84,6 +89,8 @@ class OpLog {
   void refused(size_t count, kj::StringPtr why);
   void answered(size_t count);  // the oldest ones
   Task<void> runReplay(Replay replay, std::vector<LoggedCommand> commands);
+  void forgetRecords(size_t count);  // of the oldest commands
+  void record();
 
   Session& session_;
   MetadataCache& cache_;
@@ -102,6 +109,10 @@ class OpLog {
   uint64_t contradicted_ = 0;
   Moment unsynced_;                  // the last one
   uint64_t unsyncedConnection_ = 0;  // on which its reply came
+  Recorder recorder_;
+  std::vector<LoggedCommand> restored_;  // until replayRestored()
+  std::set<InodeId> lostChanges_;
+  std::set<InodeId> restoredChanges_;  // what those change, until they are replayed
 };
 
 }  // namespace dfs

@@ -117,18 +117,17 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options,
       vfs_(newVfs(env, vfsOptionsOf(options, guard_.session()))),
       ops_(*vfs_, env.clock.timer(), callers_),
       channel_(io.unixEventPort, FuseOps::table(), &ops_, flagsOf(options)) {
-  channel_.onInit([this]() { vfs_->setKernel(*invalidator_); });
   vfs_->setCallers(callers_);
   ops_.countedBy(channel_.requests());
-  constexpr std::string_view kMaxRead = "max_read=";
-  for (auto& option : options.fuseOptions) {
-    if (option.starts_with(kMaxRead))
-      ops_.setMaxRead(strtoul(&option[kMaxRead.size()], nullptr, 10));
-  }
+  ops_.setMaxRead(options.maxRead());
+  if (options.supervisor < 0) return;
+  recovery_ = kj::heap<CrashRecovery>(io.unixEventPort, copyOfDescriptor(options.supervisor));
+  vfs_->transfer().recordIn(recovery_->recorder());
+  channel_.logIn(recovery_->requests());
 }
 
 Mount::~Mount() noexcept(false) {
-  remounts_ = nullptr;
+  endSuccession();
   offering_ = nullptr;
   KJ_IF_MAYBE(note, note_) {
     removeMountNote(device_, getpid());
@@ -152,6 +151,11 @@ void Mount::mountInKernel() {
     channel_.configure(FuseOps::table(), &ops_, flags);
   }
   makeInvalidator();
+  channel_.onInit([this]() {
+    vfs_->setKernel(*invalidator_);
+    armRecovery();
+    watchSupervisor();
+  });
   channel_.mount(options_.mountpoint.c_str());
 }
 
@@ -160,14 +164,14 @@ void Mount::makeInvalidator() {
                                        env_.clock.timer());
   invalidator_->setRoot(vfs_->root());
   ops_.setProbe(invalidator_->probe());
+  if (recovers()) ops_.recordIn(recovery_->recorder());
 }
 
-void Mount::controlKernel(const MountLine& line, bool startsGuard) {
+void Mount::controlKernel(const MountLine& line) {
   device_ = makedev(line.major, line.minor);
   invalidator_->probe().mounted(line);
   auto control = openFuseControl(line.minor);
   KJ_IF_MAYBE(fd, control) {
-    if (startsGuard) guard_.watch(*fd);
     ops_.serving().room.setBy(
         [fd = kj::mv(*fd)](uint32_t bound) { tellBackgroundBound(fd, bound); });
   }
@@ -186,22 +190,56 @@ Task<void> Mount::start() {
   auto found = channel_.line();
   KJ_IF_MAYBE(m, found) {
     raiseReadAhead(*m);
-    controlKernel(*m, true);
-    auto words = options_.words;
-    if (options_.readOnly) words.push_back("ro");
-    MountNote note{device_,  options_.mountpoint, options_.nameservers,
-                   getpid(), options_.subdir,     kj::mv(words)};
-    note.keys = keyDirectoryInUse();
-    note.top = vfs_->top().value;
-    writeMountNote(note);
-    note_.emplace(device_, geteuid());
+    controlKernel(*m);
+    if (!recovers()) startGuard();
+    publishNote();
     offerDeputies();
-    auto refused = kj::runCatchingExceptions([this]() {
-      KJ_REQUIRE(KJ_ASSERT_NONNULL(note_).pid() == getpid(), "the mount has no note");
-      acceptRemounts(listenUnix(remountSocket(device_, geteuid()), 0600));
-    });
-    KJ_IF_MAYBE(e, refused) KJ_LOG(WARNING, "`dfs remount` will not work on this mount", *e);
   }
+}
+
+void Mount::startGuard() {
+  KJ_IF_MAYBE(control, openFuseControl(minor(device_))) guard_.watch(*control);
+}
+
+void Mount::publishNote() {
+  auto words = options_.words;
+  if (options_.readOnly) words.push_back("ro");
+  MountNote note{device_,  options_.mountpoint, options_.nameservers,
+                 getpid(), options_.subdir,     kj::mv(words)};
+  note.keys = keyDirectoryInUse();
+  note.top = vfs_->top().value;
+  writeMountNote(note);
+  note_.emplace(device_, geteuid());
+  auto refused = kj::runCatchingExceptions([this]() {
+    KJ_REQUIRE(KJ_ASSERT_NONNULL(note_).pid() == getpid(), "the mount has no note");
+    acceptRemounts(listenUnix(remountSocket(device_, geteuid()), 0600));
+  });
+  KJ_IF_MAYBE(e, refused) KJ_LOG(WARNING, "`dfs remount` will not work on this mount", *e);
+}
+
+void Mount::armRecovery() {
+  if (recovers()) recovery_->arm(options_, channel_, vfs_->root(), guard_.page());
+}
+
+void Mount::watchSupervisor() {
+  if (!recovers()) return;
+  hasSupervisor_ = true;
+  auto ended = predecessorEnded().then(
+      [this]() -> kj::Promise<void> { return recovery_->supervisorEnded(); });
+  watchingSupervisor_ =
+      ended
+          .then([this]() {
+            KJ_LOG(WARNING, "the mount's supervisor has ended: it no longer recovers from crashes");
+            hasSupervisor_ = false;
+            startGuard();
+          })
+          .eagerlyEvaluate(nullptr);
+}
+
+void Mount::endSuccession() {
+  remounts_ = nullptr;
+  watchingSupervisor_ = nullptr;
+  if (recovers()) recovery_->disarm();
 }
 
 void Mount::offerDeputies() {
@@ -237,7 +275,8 @@ Task<void> Mount::remount(std::string program, int requester) {
              "the new program must not be stored on DFS", program);
   KJ_REQUIRE(access(program.c_str(), X_OK) == 0, "the new program cannot be started", program,
              strerror(errno));
-  OutgoingState trial;
+  co_await predecessorEnded();
+  OutgoingState trial(recovers());
   toWire(options_, trial.get().initOptions());
   Pause pause(env_, vfs_->transfer(), ops_, channel_, *invalidator_);
   co_await pause.prepare();
@@ -248,17 +287,19 @@ Task<void> Mount::remount(std::string program, int requester) {
 
 void Mount::replaceProgram(const std::string& program, int requester) {
   KJ_LOG(INFO, "remounting", program);
-  OutgoingState state;
+  OutgoingState state(recovers());
   auto saved = state.get();
   toWire(options_, saved.initOptions());
   state.pass(options_.embeddedLock);
   vfs_->transfer().save(saved.initClient());
   ops_.save(saved.initFuse());
   channel_.save(saved.getFuse());
+  channel_.saveHeld(saved.getFuse());
   state.pass(saved.getFuse().getDeviceFd());
   saved.setGuardPageFd(state.pass(guard_.page()));
   saved.setListenerFd(state.pass(remounts_->socket()));
   saved.setRequesterFd(state.pass(requester));
+  if (hasSupervisor_) saved.setSupervisorFd(state.pass(recovery_->supervisor()));
   KJ_DEFER(offerDeputies());
   if (deputies_.get() != nullptr) {
     deputies_->stop();
@@ -273,7 +314,11 @@ void Mount::restore(schema::MountState::Reader saved) {
   makeInvalidator();
   ops_.restore(fuse);
   channel_.restore(fuse, copyOfDescriptor(fuse.getDeviceFd()), options_.mountpoint.c_str());
-  controlKernel(KJ_ASSERT_NONNULL(channel_.line()), false);
+  vfs_->setKernel(*invalidator_);
+  controlKernel(KJ_ASSERT_NONNULL(channel_.line()));
+  armRecovery();
+  followsCrash_ = saved.getClient().hasCrash();
+  if (followsCrash_) return;
   note_.emplace(device_, geteuid());
   if (saved.getDeputyListenerFd() >= 0)
     deputies_ = kj::heap<Deputies>(device_, vfs_->root().value, saved);
@@ -282,8 +327,14 @@ void Mount::restore(schema::MountState::Reader saved) {
 
 Task<void> Mount::resume() {
   co_await vfs_->attach();
+  if (followsCrash_) {
+    publishNote();
+    predecessorEnded_ = kj::Promise<void>(recovery_->serveBesideCrashed(channel_, callers_)).fork();
+  } else {
+    channel_.setFilter(nullptr);
+  }
   offerDeputies();
-  channel_.resume();
+  watchSupervisor();
 }
 
 Task<void> Mount::serve() {
@@ -295,12 +346,12 @@ HttpPages Mount::pages() {
 }
 
 void Mount::unmount() {
-  remounts_ = nullptr;
+  endSuccession();
   channel_.unmount();
 }
 
 Task<void> Mount::finish() {
-  remounts_ = nullptr;
+  endSuccession();
   ops_.stop();
   invalidator_->end();
   // If it is still in use, those who use it must hear that it is over, while everything is saved.

@@ -10,6 +10,7 @@
 #include "fuse-client/fuse/channel.h"
 #include "fuse-client/fuse/invalidator.h"
 #include "fuse-client/fuse/ops.h"
+#include "fuse-client/mount/crash_recovery.h"
 #include "fuse-client/mount/mount_options.h"
 #include "fuse-client/mount/remount_listener.h"
 #include "fuse-client/process/guard.h"
@@ -33,9 +34,11 @@ class Mount {
   Task<void> start();
   // Attaches to the cluster and mounts. Throws with a sentence if either fails; then nothing is left behind.
   void restore(schema::MountState::Reader saved);
-  // Instead of start(), after a remount. Nothing outside this process changes until resume().
+  // Instead of start(), after a remount or a crash. Nothing outside this process changes until resume().
   // If it throws, destroying this object unmounts.
   Task<void> resume();
+  kj::Promise<void> predecessorEnded() { return predecessorEnded_.addBranch(); }
+  // Until then a crashed one may hold its ports. REQUIRES: resume() has resolved.
   Task<void> serve();
   // Until it is unmounted, by whomever. REQUIRES: start() or resume() has resolved.
   Task<void> finish();
@@ -48,7 +51,13 @@ class Mount {
  private:
   void mountInKernel();
   void makeInvalidator();
-  void controlKernel(const MountLine& line, bool startsGuard);
+  void controlKernel(const MountLine& line);
+  void startGuard();
+  void publishNote();
+  bool recovers() const { return recovery_.get() != nullptr; }
+  void armRecovery();
+  void watchSupervisor();
+  void endSuccession();  // no other program takes over from now on
   void offerDeputies();
   Task<void> startDeputies();
   void acceptRemounts(kj::AutoCloseFd socket);
@@ -60,6 +69,7 @@ class Mount {
   Env& env_;
   ProcCallerStatus callers_;
   Guard guard_;
+  kj::Own<CrashRecovery> recovery_;  // null without a supervisor
   kj::Own<Vfs> vfs_;
   FuseOps ops_;
   FuseChannel channel_;
@@ -68,6 +78,10 @@ class Mount {
   kj::Own<Deputies> deputies_;          // null unless users need them
   kj::Promise<void> offering_ = nullptr;
   kj::Own<RemountListener> remounts_;  // null without a note, and once the mount is ending
+  bool followsCrash_ = false;
+  kj::ForkedPromise<void> predecessorEnded_ = kj::Promise<void>(kj::READY_NOW).fork();
+  kj::Promise<void> watchingSupervisor_ = nullptr;
+  bool hasSupervisor_ = false;
   uint64_t device_ = 0;
   kj::Maybe<OpenMountNote> note_;
   bool saved_ = false;  // finish() has succeeded

@@ -9,6 +9,15 @@ void saveTexts(const std::vector<std::string>& texts, capnp::List<capnp::Text>::
 
 }  // namespace
 
+uint32_t MountOptions::maxRead() const {
+  constexpr std::string_view kWord = "max_read=";
+  uint32_t bytes = 0;
+  for (auto& option : fuseOptions) {
+    if (option.starts_with(kWord)) bytes = strtoul(&option[kWord.size()], nullptr, 10);
+  }
+  return bytes;
+}
+
 void toWire(const MountOptions& options, schema::MountState::Options::Builder to) {
   to.setMountpoint(options.mountpoint.c_str());
   saveTexts(options.nameservers, to.initNameservers(options.nameservers.size()));

@@ -36,6 +36,9 @@ struct MountOptions {
   LogOptions log;
   std::string embeddedData;
   int embeddedLock = -1;  // EmbeddedCluster::user
+  int supervisor = -1;    // the socket of forkWorker()
+
+  uint32_t maxRead() const;  // of fuseOptions; 0: none
 };
 
 void toWire(const MountOptions& options, schema::MountState::Options::Builder to);

@@ -27,6 +27,8 @@ std::string metricsOf(const status::Mount& all) {
               MetricsWriter::label("to", "stores"));
   out.counter("dfs_mount_read_bytes_total", "Bytes read from stores", stores.bytesRead);
   out.counter("dfs_mount_written_bytes_total", "Bytes written to stores", stores.bytesWritten);
+  out.counter("dfs_mount_recoveries_total", "Crashes that the mount has survived",
+              all.client.recoveries);
   out.gauge("dfs_mount_waiting", "Requests in progress", static_cast<double>(waiting.size()));
   double longest = waiting.empty() ? 0 : waiting.front().ms;
   out.gauge("dfs_mount_waiting_seconds", "Age of the oldest request in progress", longest / 1000);

@@ -146,17 +146,28 @@ int serveInherited(const MountOptions& options, kj::Own<InheritedState>& state) 
     return kExitFailed;
   }
   kj::Own<HttpServer> http;
-  KJ_IF_MAYBE(e, kj::runCatchingExceptions(
-                     [&]() { http = servePages(io, real.env, options, mount); })) {
-    KJ_LOG(WARNING, "the mount goes on without its status pages", *e);
+  auto startPages = [&]() {
+    auto refused =
+        kj::runCatchingExceptions([&]() { http = servePages(io, real.env, options, mount); });
+    KJ_IF_MAYBE(e, refused) KJ_LOG(WARNING, "the mount goes on without its status pages", *e);
+  };
+  bool followsCrash = saved.getClient().hasCrash();
+  if (followsCrash) {
+    auto recoveries = saved.getClient().getSession().getRecoveries();
+    KJ_LOG(WARNING, "the mount has recovered from a crash", recoveries);
+  } else {
+    startPages();
+    auto outcome =
+        state->failure().empty() ? std::string(kRemounted) + versionText() : state->failure();
+    KJ_LOG(INFO, "the mount is served again", outcome);
+    RemountListener::reply(saved.getRequesterFd(), outcome);
   }
-  auto outcome =
-      state->failure().empty() ? std::string(kRemounted) + versionText() : state->failure();
-  KJ_LOG(INFO, "the mount is served again", outcome);
-  RemountListener::reply(saved.getRequesterFd(), outcome);
   state = nullptr;
   auto failed = kj::runCatchingExceptions([&]() {
     kj::Promise<void>(mount.resume()).wait(io.waitScope);
+    kj::Promise<void> pages = nullptr;
+    if (followsCrash)
+      pages = mount.predecessorEnded().then(kj::cp(startPages)).eagerlyEvaluate(nullptr);
     serveAndSave(io, real.env.clock.timer(), mount);
   });
   KJ_IF_MAYBE(e, failed) KJ_LOG(ERROR, "the mount has ended", *e);

@@ -15,7 +15,7 @@ int serveMount(const MountOptions& wanted, Report report);
 // The exit code. Says through `report` that the mount answers, or why there is none.
 
 int serveInherited(const MountOptions& options, kj::Own<InheritedState>& state);
-// The same after a remount. Drops the state once it has taken over; if it throws before, the mount
+// The same after a remount or a crash. Drops the state once it has taken over; if it throws before, the mount
 // is untouched.
 
 int answerTakeoverCheck();  // the whole run with kCheckTakeover

@@ -22,9 +22,18 @@ Directories::Directories(KernelCache& kernel, MetadataCache& cache,
       refs_(refs) {}
 
 DirHandle Directories::open() {
-  auto handle = files_.newHandleNumber();
+  return add(files_.newHandleNumber());
+}
+
+DirHandle Directories::add(DirHandle handle) {
   handles_.insert(handle);
+  recorder_.putKey(RecordKind::DIRECTORY_HANDLE, handle);
   return handle;
+}
+
+void Directories::close(DirHandle handle) {
+  handles_.erase(handle);
+  recorder_.erase(RecordKind::DIRECTORY_HANDLE, handle);
 }
 
 kj::Promise<Outcome<std::vector<Listing>>> Directories::read(InodeId ino, uint64_t cookie,
@@ -131,12 +140,11 @@ Task<Outcome<std::vector<Listing>>> Directories::readPage(InodeId ino, uint64_t 
 }
 
 void Directories::save(schema::ClientState::Builder to) const {
-  auto saved = to.initDirectoryHandles(handles_.size());
-  for (uint32_t i = 0; auto handle : handles_) saved.set(i++, handle);
+  fillNumbers(to.initDirectoryHandles(handles_.size()), handles_);
 }
 
 void Directories::restore(schema::ClientState::Reader from) {
-  for (auto handle : from.getDirectoryHandles()) handles_.insert(handle);
+  for (auto handle : from.getDirectoryHandles()) add(handle);
 }
 
 }  // namespace dfs

@@ -23,16 +23,18 @@ class Directories {
 
   DirHandle open();
   bool isOpen(DirHandle handle) const { return handles_.contains(handle); }
-  void close(DirHandle handle) { handles_.erase(handle); }
+  void close(DirHandle handle);
   kj::Promise<Outcome<std::vector<Listing>>> read(InodeId ino, uint64_t cookie, uint32_t entriesMax,
                                                   bool attrs);  // as Vfs::readdir
 
   void save(schema::ClientState::Builder to) const;
   void restore(schema::ClientState::Reader from);
+  void recordIn(Recorder recorder) { recorder_ = recorder; }
 
  private:
   using Which = PendingIo::Which;
 
+  DirHandle add(DirHandle handle);
   kj::Maybe<std::vector<Listing>> cached(InodeId ino, uint64_t cookie, uint32_t entriesMax,
                                          bool attrs);
   Task<Outcome<std::vector<Listing>>> readPage(InodeId ino, uint64_t cookie, uint32_t entriesMax,
@@ -48,6 +50,7 @@ class Directories {
   InodeRefs& refs_;
 
   std::set<DirHandle> handles_;
+  Recorder recorder_;
 };
 
 }  // namespace dfs

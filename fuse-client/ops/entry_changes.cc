@@ -14,8 +14,10 @@ void advancePast(ClusterClock& clock, const Applied& applied) {
 
 void noteLinks(FileTable& files, const Applied& applied) {
   KJ_IF_MAYBE(response, applied.response) {
-    KJ_IF_MAYBE(file, files.find(InodeId(response->getAttr().getIno())))
+    KJ_IF_MAYBE(file, files.find(InodeId(response->getAttr().getIno()))) {
       file->setLinks(response->getAttr().getNlink());
+      files.recordRisk(*file);
+    }
   }
 }
 

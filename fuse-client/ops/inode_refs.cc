@@ -27,7 +27,9 @@ void InodeRefs::forget(InodeId ino, uint64_t lookups) {
       if (file->dirty()) file->setLastName(*name);
     }
   }
+  bool mayLeakHandles = kernel_.inodes().mayBeOvercounted(ino);
   if (kernel_.inodes().forget(ino, lookups)) {
+    if (mayLeakHandles) files_.closeAll(ino);  // the kernel never heard of them (U6)
     accesses_.forget(ino);
     files_.forgotten(ino);
   }
@@ -47,6 +49,7 @@ std::vector<InodeId> InodeRefs::stillUsed(const std::vector<InodeId>& inos) {
       bool working = file->isOpen() || file->lease().busy() || file->recovering() ||
                      !file->publishing().idle() || !file->io().idle();
       mine = mine || working;
+      if (!mine && file->errors().isOfCrash()) file->setLinks(0);
       // Removed, closed and forgotten: the lease alone would keep its space. Nobody can ask for what was not published; the
       // name server takes the lease with this answer.
       if (!mine && file->held()) {
@@ -73,7 +76,21 @@ std::vector<InodeId> InodeRefs::stillUsed(const std::vector<InodeId>& inos) {
 }
 
 void InodeRefs::releasePins() {
-  for (auto ino : std::set(kernel_.inodes().pinned())) forget(ino, 0);
+  for (auto ino : std::set(kernel_.inodes().pinned())) {
+    if (kernel_.inodes().mayBeOvercounted(ino)) forgetIfEvicted(ino);
+    forget(ino, 0);
+  }
+}
+
+void InodeRefs::forgetIfEvicted(InodeId ino) {
+  // A lookup whose reply died with its process would keep a removed file for ever.
+  KJ_IF_MAYBE(kernel, kernel_.caches()) {
+    KJ_IF_MAYBE(isKnown, kernel->endTimeout(ino)) {
+      tasks_.add(isKnown->then([this, ino](bool known) {
+        if (!known) forget(ino, UINT64_MAX);
+      }));
+    }
+  }
 }
 
 void InodeRefs::sessionEnded() {

@@ -47,6 +47,7 @@ class InodeRefs {
 
  private:
   Task<void> sendUnpins();
+  void forgetIfEvicted(InodeId ino);
 
   Env& env_;
   Session& session_;

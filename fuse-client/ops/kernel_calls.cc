@@ -35,6 +35,7 @@ Task<Outcome<uint64_t>> KernelCalls::extend(FileHandle handle, uint64_t offset,
 
 Task<Outcome<Attr>> KernelCalls::setAttributes(InodeId ino, int32_t tid, Work<Attr> work) {
   if (!files_.hasKernel() || inodes_.kind(ino) != schema::Kind::FILE) co_return co_await work();
+  inodes_.callBegins(ino);
   auto file = files_.get(ino);
   KernelFile::Call call(file->kernel(), file->answeredSize(), tid);
   auto attr = co_await work();

@@ -11,7 +11,7 @@ namespace dfs {
 
 class KernelCalls {
  public:
-  KernelCalls(const InodeMap& inodes, FileTable& files, Reader& reader)
+  KernelCalls(InodeMap& inodes, FileTable& files, Reader& reader)
       : inodes_(inodes), files_(files), reader_(reader) {}
   KJ_DISALLOW_COPY(KernelCalls);
 
@@ -24,7 +24,7 @@ class KernelCalls {
   Task<Outcome<Attr>> setAttributes(InodeId ino, int32_t tid, Work<Attr> work);
 
  private:
-  const InodeMap& inodes_;
+  InodeMap& inodes_;
   FileTable& files_;
   Reader& reader_;
 };

@@ -7,13 +7,15 @@ LockCalls::LockCalls(Clock& clock, FileTable& files, Locks& locks, OpenFiles& op
 
 kj::Promise<Errno> LockCalls::lock(FileHandle handle, FileLock lock, bool wait,
                                    kj::Promise<void> interrupted) {
-  auto open = openFiles_.resolve(handle);
-  if (!open.ok()) return open.err();
-  lock.ino = open->file.ino();
+  auto* open = files_.findHandle(handle);
+  if (open == nullptr) return Errno::INVAL;
+  // Unlocking still works: SQLite would never close a descriptor that it cannot unlock.
+  if (files_.hasFailed(handle) && lock.kind != LockKind::NONE) return Errno::IO;
+  lock.ino = open->file->ino();
   bool isUndisturbed = lock.space == LockSpace::POSIX && locks_.isUndisturbed(lock.ino);
   auto set = locks_.set(handle, lock, wait, kj::mv(interrupted));
   if (lock.kind == LockKind::NONE) return set;
-  return lockedPages(kj::addRef(open->file), kj::mv(set), isUndisturbed);
+  return lockedPages(kj::addRef(*open->file), kj::mv(set), isUndisturbed);
 }
 
 kj::Promise<Outcome<FileLock>> LockCalls::testLock(FileHandle handle, FileLock lock) {

@@ -75,7 +75,7 @@ kj::Promise<Errno> OpenFiles::release(FileHandle handle) {
 }
 
 Task<Errno> OpenFiles::flush(FileHandle handle, uint64_t lockOwner) {
-  bool lost = locks_.lost(handle);
+  bool lost = locks_.lost(handle) || files_.hasFailed(handle);
   kj::Promise<void> unlocked = kj::READY_NOW;
   KJ_IF_MAYBE(open, files_.findHandle(handle)) {
     // Before anything is waited for: the caller may be dying, and then nobody stays to do it later.
@@ -86,7 +86,8 @@ Task<Errno> OpenFiles::flush(FileHandle handle, uint64_t lockOwner) {
   }
   co_await kj::mv(unlocked);
   KJ_IF_MAYBE(h, files_.findHandle(handle)) {
-    auto err = h->file->errors().report(handle);
+    bool isFailedWriter = files_.hasFailed(handle) && (h->flags & O_ACCMODE) != O_RDONLY;
+    auto err = h->file->errors().report(isFailedWriter ? 0 : handle);
     if (lost && err == Errno::OK) err = Errno::IO;
     co_return err;
   }
@@ -96,6 +97,7 @@ Task<Errno> OpenFiles::flush(FileHandle handle, uint64_t lockOwner) {
 Outcome<ResolvedHandle> OpenFiles::resolve(FileHandle handle) {
   auto* open = files_.findHandle(handle);
   if (open == nullptr) return Errno::INVAL;
+  if (files_.hasFailed(handle)) return Errno::IO;
   return ResolvedHandle{.number = handle,
                         .file = *open->file,
                         .flags = open->flags,

@@ -38,7 +38,7 @@ class OpenFiles {
   kj::Promise<Errno> release(FileHandle handle);
   Task<Errno> flush(FileHandle handle, uint64_t lockOwner);
 
-  Outcome<ResolvedHandle> resolve(FileHandle handle);  // INVAL: it is not open
+  Outcome<ResolvedHandle> resolve(FileHandle handle);  // INVAL: it is not open; IO: U7
   void noteRead(const ResolvedHandle& open);  // for the access time, unless it has O_NOATIME
 
  private:

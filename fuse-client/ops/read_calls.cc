@@ -14,6 +14,9 @@ ReadCalls::ReadCalls(Session& session, FileTable& files, Reader& reader, Seeker&
       openFiles_(openFiles) {}
 
 kj::Promise<Outcome<Attr>> ReadCalls::getattrToRead(InodeId ino, FileHandle handle, int32_t tid) {
+  auto* file = files_.findActive(ino);
+  if (files_.hasFailed(handle) || (file != nullptr && file->errors().failsReads()))
+    return Outcome<Attr>(Errno::IO);
   kj::Promise<Outcome<Attr>> asked = attributes_.get(ino, AttrPurpose::READ, tid);
   return asked.then([this, handle](Outcome<Attr>&& attr) {
     auto open = openFiles_.resolve(handle);
@@ -27,7 +30,7 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> ReadCalls::read(FileHandle handle, uin
   using Result = Outcome<kj::Array<kj::byte>>;
   auto open = openFiles_.resolve(handle);
   if (!open.ok()) return Result(open.err());
-  if (open->lostLocks) return Result(Errno::IO);
+  if (open->lostLocks || open->file.errors().failsReads()) return Result(Errno::IO);
   openFiles_.noteRead(*open);
   if ((open->flags & O_DIRECT) != 0) files_.recentWrites().forget(open->file.ino());
   bytes = kj::min(bytes, kReadBytesMax);

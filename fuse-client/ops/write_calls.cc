@@ -127,12 +127,16 @@ kj::Promise<Outcome<uint64_t>> WriteCalls::cloneKept(InodeId from, uint64_t snap
 }
 
 kj::Promise<Errno> WriteCalls::fsync(InodeId ino, bool dataOnly, FileHandle handle) {
-  kj::Promise<Errno> work = ino == refs_.root() ? syncer_.fsyncAll() : syncer_.fsync(ino, dataOnly);
+  kj::Promise<Errno> work =
+      ino == refs_.root() ? syncer_.fsyncAll(ino) : syncer_.fsync(ino, dataOnly);
   return detached(tasks_, kj::mv(work)).then([this, ino, handle](Errno err) {
     // Here, so that an fsync whose caller has gone clears nothing.
     KJ_IF_MAYBE(file, files_.find(ino)) {
-      if (auto lost = file->errors().takeForSync(handle); lost != Errno::OK) return lost;
+      auto lost = file->errors().takeForSync(handle);
+      files_.recordRisk(*file);
+      if (lost != Errno::OK) return lost;
     }
+    if (files_.hasFailed(handle)) return Errno::IO;
     auto open = openFiles_.resolve(handle);
     return err == Errno::OK && open.ok() && open->lostLocks ? Errno::IO : err;
   });

@@ -20,6 +20,7 @@ struct Arguments {
   bool sloppy = false;     // unknown options are passed over
   bool checkOnly = false;  // do not mount
   bool verbose = false;
+  uint32_t crashesPerMinute = 0;  // that it recovers from
 };
 
 }  // namespace dfs

@@ -13,6 +13,7 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kSoftMs = 30'000;  // of soft without timeo
+constexpr uint32_t kCrashesPerMinute = 3;  // of recover without a number
 
 using Words = std::set<std::string>;
 
@@ -87,6 +88,8 @@ const std::map<std::string, Plain>& plainWords() {
       {"strictatime", [](Reading& r) { r.a.mount.accessTimes = AccessTimes::STRICT; }},
       {"diratime", [](Reading& r) { r.a.mount.accessTimesOfDirectories = true; }},
       {"nodiratime", [](Reading& r) { r.a.mount.accessTimesOfDirectories = false; }},
+      {"recover", [](Reading& r) { r.a.crashesPerMinute = kCrashesPerMinute; }},
+      {"norecover", [](Reading& r) { r.a.crashesPerMinute = 0; }},
       {"remount", [](Reading& r) { r.a.remount = true; }},
       // These the kernel takes besides.
       {"sync", [](Reading& r) { takeNames(r, "sync", schema::Names::DURABLE); }},
@@ -112,6 +115,8 @@ const std::map<std::string, Valued>& valuedWords() {
       {"http", [](Reading& r, const std::string& value) { r.a.mount.http = value; }},
       {"mem",
        [](Reading& r, const std::string& value) { r.a.mount.memoryBytes = mountBytesOf(value); }},
+      {"recover",
+       [](Reading& r, const std::string& value) { r.a.crashesPerMinute = mountCountOf(value); }},
       {"data", [](Reading& r, const std::string& value) { r.a.embedded.data = value; }},
       {"log_file", [](Reading& r, const std::string& value) { r.a.mount.log.file = value; }},
       {"log_level", [](Reading& r, const std::string& value) { r.a.mount.log.level = value; }},
@@ -196,6 +201,7 @@ kj::Maybe<kj::String> takeWords(Arguments& a) {
   if (snap == "none") snap.clear();
   if (auto why = whyWrongMountValue("snapdir", snap); !why.empty()) return kj::str(why);
   m.words = lasting(m);
+  if (a.crashesPerMinute != 0) m.words.push_back("recover=" + std::to_string(a.crashesPerMinute));
   return nullptr;
 }
 

@@ -21,18 +21,6 @@ namespace {
 constexpr char kName[] = "fuse-guard";
 constexpr time_t kLookSec = 3;  // how often, whether the mount crashes
 
-void takeOwnName() {
-  // Who kills the mount by a name or its arguments (pkill, killall) must not hit its guard too, not even with "dfs". The arguments stand
-  // in one piece, and the kernel tells their length by showing them.
-  prctl(PR_SET_NAME, kName);
-  char shown[4096];
-  int file = open("/proc/self/cmdline", O_RDONLY | O_CLOEXEC);
-  size_t bytes = 0;
-  for (ssize_t n; file >= 0 && (n = read(file, shown, sizeof shown)) > 0;) bytes += static_cast<size_t>(n);
-  memset(program_invocation_name, 0, bytes);
-  memcpy(program_invocation_name, kName, std::min(bytes, sizeof kName));
-}
-
 bool crashes(pid_t mount) {
   // Its memory is being saved: that begins when all its threads have stopped, and those that wait for pages do not.
   char path[32], status[4096];
@@ -62,7 +50,7 @@ struct LastWord {
   // those that end its group.
   int died = SIGRTMAX;
   prctl(PR_SET_PDEATHSIG, died);
-  takeOwnName();
+  takeGuardName();
   dup2(abort, 3);
   close_range(4, ~0u, 0);
   for (int fd : {0, 1, 2}) quiet(fd);
@@ -83,6 +71,25 @@ struct LastWord {
 }
 
 }  // namespace
+
+void takeGuardName() {
+  // Who kills the mount by a name or its arguments (pkill, killall) must not hit its guard too, not even with "dfs". The arguments stand
+  // in one piece, and the kernel tells their length by showing them.
+  prctl(PR_SET_NAME, kName);
+  char shown[4096];
+  int file = open("/proc/self/cmdline", O_RDONLY | O_CLOEXEC);
+  size_t bytes = 0;
+  for (ssize_t n; file >= 0 && (n = read(file, shown, sizeof shown)) > 0;)
+    bytes += static_cast<size_t>(n);
+  close(file);
+  memset(program_invocation_name, 0, bytes);
+  memcpy(program_invocation_name, kName, std::min(bytes, sizeof kName));
+}
+
+uint64_t sessionInPage(int page) {
+  uint64_t session = 0;
+  return pread(page, &session, sizeof session, 0) == sizeof session ? session : 0;
+}
 
 Guard::Guard(const std::vector<std::string>& nameservers, kj::AutoCloseFd page)
     : nameservers_(nameservers), page_(kj::mv(page)) {

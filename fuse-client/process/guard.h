@@ -35,4 +35,8 @@ class Guard {
   std::atomic<uint64_t>* session_;
 };
 
+void takeGuardName();
+// Renames this process and overwrites its arguments. It allocates nothing.
+uint64_t sessionInPage(int page);  // of Guard::page(); 0: it has ended
+
 }  // namespace dfs

@@ -34,23 +34,32 @@ std::vector<char*> pointersTo(std::vector<std::string>& words) {
 int executeWith(const std::string& program, int stateFile, capnp::List<int32_t>::Reader descriptors,
                 const std::string& failure) {
   // The arguments stay, for those who find the mount by them. Returns the errno.
+  std::vector<int> inherited{stateFile};
+  for (int fd : descriptors) inherited.push_back(fd);
+  lseek(stateFile, 0, SEEK_SET);
+  return executeProgram(
+      program, ownArguments(),
+      {kStateVariable + ("=" + std::to_string(stateFile)), kFailureVariable + ("=" + failure)},
+      inherited);
+}
+
+}  // namespace
+
+std::vector<std::string> ownArguments() {
   std::vector<std::string> arguments;
   std::ifstream commandLine("/proc/self/cmdline");
   for (std::string word; std::getline(commandLine, word, '\0');) arguments.push_back(word);
-  commandLine.close();  // it would be inherited
-  std::vector<std::string> variables{kStateVariable + ("=" + std::to_string(stateFile)),
-                                     kFailureVariable + ("=" + failure)};
+  return arguments;
+}
+
+int executeProgram(const std::string& program, std::vector<std::string> arguments,
+                   std::vector<std::string> variables, const std::vector<int>& descriptors) {
   for (char** variable = environ; *variable != nullptr; ++variable)
     variables.emplace_back(*variable);
-  auto setFlags = [&](int flags) {
-    fcntl(stateFile, F_SETFD, flags);
-    for (int fd : descriptors) fcntl(fd, F_SETFD, flags);
-  };
-  lseek(stateFile, 0, SEEK_SET);
-  setFlags(0);
+  for (int fd : descriptors) fcntl(fd, F_SETFD, 0);
   execve(program.c_str(), pointersTo(arguments).data(), pointersTo(variables).data());
   int reason = errno;
-  setFlags(FD_CLOEXEC);
+  for (int fd : descriptors) fcntl(fd, F_SETFD, FD_CLOEXEC);
   return reason;
 }
 
@@ -61,10 +70,8 @@ std::string takeVariable(const char* name) {
   return value;
 }
 
-}  // namespace
-
-OutgoingState::OutgoingState() {
-  get().setFormat(kMountStateFormat);
+OutgoingState::OutgoingState(bool recovers) {
+  get().setFormat(recovers ? kMountStateFormat : kMountStateFormatWithoutRecovery);
 }
 
 int OutgoingState::pass(int fd) {
@@ -94,13 +101,25 @@ Task<void> OutgoingState::checkWith(kj::LowLevelAsyncIoProvider& io, std::string
   KJ_REQUIRE(reason == kCanTakeOver, "the new program cannot take over", reason);
 }
 
-void OutgoingState::execute(const std::string& program) {
-  kj::AutoCloseFd self(open("/proc/self/exe", O_PATH | O_CLOEXEC));
+kj::AutoCloseFd OutgoingState::write() {
   kj::AutoCloseFd file(memfd_create("dfs-mount-state", MFD_CLOEXEC));
-  KJ_REQUIRE(self != nullptr && file != nullptr, "the state cannot be saved", strerror(errno));
-  get().setPreviousProgramFd(pass(self));
+  KJ_REQUIRE(file != nullptr, "the state cannot be saved", strerror(errno));
   get().setDescriptors(kj::arrayPtr(descriptors_.data(), descriptors_.size()));
   capnp::writeMessageToFd(file, message_);
+  lseek(file, 0, SEEK_SET);
+  return file;
+}
+
+kj::Own<InheritedState> OutgoingState::inheritHere() {
+  get().setPreviousProgramFd(-1);
+  return kj::heap<InheritedState>(write(), "");
+}
+
+void OutgoingState::execute(const std::string& program) {
+  kj::AutoCloseFd self(open("/proc/self/exe", O_PATH | O_CLOEXEC));
+  KJ_REQUIRE(self != nullptr, "the state cannot be saved", strerror(errno));
+  get().setPreviousProgramFd(pass(self));
+  auto file = write();
   auto* reason = strerror(executeWith(program, file, get().getDescriptors(), ""));
   KJ_FAIL_REQUIRE("the new program cannot be started", program, reason);
 }
@@ -108,7 +127,6 @@ void OutgoingState::execute(const std::string& program) {
 kj::Own<InheritedState> InheritedState::find() {
   auto file = takeVariable(kStateVariable);
   if (file.empty()) return {};
-  prctl(PR_SET_NAME, program_invocation_short_name);  // not that of the file, which may be a number
   return kj::heap<InheritedState>(kj::AutoCloseFd(std::stoi(file)), takeVariable(kFailureVariable));
 }
 
@@ -116,11 +134,12 @@ InheritedState::InheritedState(kj::AutoCloseFd file, std::string failure)
     : file_(kj::mv(file)),
       failure_(kj::mv(failure)),
       message_(file_.get(), {.traversalLimitInWords = UINT64_MAX / 8}) {
+  prctl(PR_SET_NAME, program_invocation_short_name);  // not that of the file, which may be a number
   for (int fd : get().getDescriptors()) descriptors_.emplace_back(fd);
 }
 
 void InheritedState::giveBack(const std::string& why) {
-  if (!failure_.empty()) return;
+  if (!failure_.empty() || get().getPreviousProgramFd() < 0) return;
   executeWith("/proc/self/fd/" + std::to_string(get().getPreviousProgramFd()), file_,
               get().getDescriptors(), "the new program gave up: " + why);
 }

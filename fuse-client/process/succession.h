@@ -20,9 +20,11 @@ inline constexpr const char* kCheckTakeover = "--check-takeover";
 // kCanTakeOver or a sentence back.
 inline constexpr const char* kCanTakeOver = "ok";
 
+class InheritedState;
+
 class OutgoingState {
  public:
-  OutgoingState();
+  explicit OutgoingState(bool recovers);  // the mount option
   KJ_DISALLOW_COPY(OutgoingState);
 
   schema::MountState::Builder get() { return message_.getRoot<schema::MountState>(); }
@@ -34,8 +36,11 @@ class OutgoingState {
   // the trial ends by itself.
   [[noreturn]] void execute(const std::string& program);
   // Throws if it cannot be started. REQUIRES: no other thread waits for the mount.
+  kj::Own<InheritedState> inheritHere();  // which takes over the descriptors, and has no way back
 
  private:
+  kj::AutoCloseFd write();
+
   capnp::MallocMessageBuilder message_;
   std::vector<int32_t> descriptors_;
 };
@@ -62,5 +67,11 @@ class InheritedState {
 
 void requireKnownFormat(schema::MountState::Reader state);
 kj::AutoCloseFd copyOfDescriptor(int fd);  // -1 stays -1
+
+std::vector<std::string> ownArguments();
+int executeProgram(const std::string& program, std::vector<std::string> arguments,
+                   std::vector<std::string> variables, const std::vector<int>& descriptors);
+// With these variables added, and these descriptors inherited. Returns the errno.
+std::string takeVariable(const char* name);  // and unsets it. REQUIRES: there is no other thread.
 
 }  // namespace dfs

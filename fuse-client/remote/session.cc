@@ -133,7 +133,14 @@ Task<void> Session::watchRefusals() {
 
 void Session::setSession(uint64_t id) {
   id_ = SessionId(id);
-  if (options_.sessionAt != nullptr) *options_.sessionAt = id;
+  record();
+}
+
+void Session::record() {
+  if (options_.sessionAt != nullptr)
+    *options_.sessionAt = crashed_.empty() ? id_.value : crashed_.front();
+  recorder_.put<schema::ClientState::SessionState>(RecordKind::SESSION, 0,
+                                                   [this](auto to) { save(to); });
 }
 
 void Session::disconnect(uint64_t connection) {
@@ -177,6 +184,7 @@ Task<bool> Session::attachOnce() {
   request.setIsCommand(options_.isCommand);
   request.setReservesQuota(true);
   request.setChargesHoles(true);
+  request.setRecoveries(recoveries_);
   if (!options_.programVersion.empty()) request.setProgramVersion(options_.programVersion.c_str());
   // For people; of a long path its end says more.
   auto& what = options_.what;
@@ -246,6 +254,11 @@ Task<bool> Session::attachOnce() {
     auto claimed = co_await claimAll(client);
     if (!claimed) co_return false;
   }
+  if (!crashed_.empty()) {
+    auto ended = co_await endCrashedSessions(nameServer);
+    if (!ended) co_return false;
+  }
+  record();
   ++attachCount_;
   attachNumber_ = answer.getAttach();
   sessionView_ = kj::max(sessionView_, answer.getView());
@@ -257,6 +270,17 @@ Task<bool> Session::attachOnce() {
   if (delaysNames_)
     renewalWanted_ = renewalsSent_ + 1;  // it says whether there is room for what is answered ahead
   changed_.wake();
+  co_return true;
+}
+
+Task<bool> Session::endCrashedSessions(schema::NameServer::Client server) {
+  for (; !crashed_.empty(); crashed_.pop_back()) {
+    auto request = server.diedRequest();
+    request.setSession(crashed_.back());
+    kj::Promise<capnp::Response<schema::NameServer::DiedResults>> sent = request.send();
+    auto answer = co_await withTimeout(env_, kSilenceMs, kj::mv(sent));
+    if (answer.getErr() != Errno::OK && answer.getErr() != Errno::STALE) co_return false;
+  }
   co_return true;
 }
 
@@ -321,6 +345,7 @@ Task<void> Session::renewFor(uint64_t number, schema::Session::Client client) {
     if (answer.hasNow()) clock_.told(fromWire(answer.getNow()));
     heard_.index = kj::max(heard_.index, answer.getIndex());
     if (answer.getActiveMs() != 0) heard_.activeMs = answer.getActiveMs();
+    if (!ending_) record();
     renewalsAnswered_ = mine;
     changed_.wake();
   }
@@ -356,21 +381,25 @@ void Session::save(schema::ClientState::SessionState::Builder to) {
   to.setDelaysNames(delaysNames_);
   if (lockout_.isArmed()) toWire(restrictions_, to.initRestrictions());
   toWire(clock_.wallTime(), to.initClock());
+  to.setRecoveries(recoveries_);
+  fillNumbers(to.initCrashed(crashed_.size()), crashed_);
 }
 
 void Session::restore(schema::ClientState::SessionState::Reader from) {
   // As if its first connection had just been lost.
-  setSession(from.getId());
-  fresh_ = false;
+  for (auto id : from.getCrashed()) crashed_.push_back(id);
+  fresh_ = !crashed_.empty();
+  recoveries_ = from.getRecoveries();
   attachCount_ = 1;
   cluster_ = fromWire(from.getCluster());
   heard_ = fromWire(from.getHeard());
   attachTries_ = from.getAttachTries();
-  window_.beginAnew(from.getNextRequest());
+  if (!fresh_) window_.beginAnew(from.getNextRequest());
   delaysNames_ = from.getDelaysNames();
   restrictions_ = fromWire(from.getRestrictions());
   if (from.hasRestrictions()) lockout_.arm();
   clock_.told(fromWire(from.getClock()));
+  setSession(fresh_ ? id_.value : from.getId());
 }
 
 // --- request ids ---

@@ -56,6 +56,8 @@ class Session {
   // A clean unmount. No call may follow.
   void save(schema::ClientState::SessionState::Builder to);      // REQUIRES: it is attached
   void restore(schema::ClientState::SessionState::Reader from);  // before start()
+  void recordIn(Recorder recorder) { recorder_ = recorder; }
+  uint32_t recoveries() const { return recoveries_; }
 
   SessionId id() const { return id_; }
   uint64_t era() const { return era_; }
@@ -138,10 +140,12 @@ class Session {
   Task<void> watchRefusals();
   Task<bool> attachOnce();
   // False: try again after a pause.
+  Task<bool> endCrashedSessions(schema::NameServer::Client server);
   Task<bool> claimAll(schema::Session::Client client);
   Task<void> renewFor(uint64_t number, schema::Session::Client client);
   Task<void> followView(uint64_t number, schema::Session::Client client);
   void setSession(uint64_t id);
+  void record();  // for whoever outlives this process
   void sessionHasEnded(kj::StringPtr how);
   void extendLease(uint64_t sentMs, uint32_t leaseMs);
   void takeView(schema::View::Reader view);
@@ -156,6 +160,9 @@ class Session {
 
   SessionId id_;
   bool fresh_ = true;  // this session's id was never answered
+  std::vector<uint64_t> crashed_;  // this mount's earlier sessions that may still be live (U8)
+  uint32_t recoveries_ = 0;
+  Recorder recorder_;
   uint64_t era_ = 1;
   uint64_t attachTries_ = 0;
   uint64_t attachCount_ = 0;

@@ -5,6 +5,7 @@
 // Thread: the loop's. Owner: the Vfs.
 
 #include "common/base/ids.h"
+#include "fuse-client/vfs/recovery_table.h"
 
 #include <kj/async.h>
 #include <rpc-schema/mount_state.capnp.h>
@@ -12,6 +13,9 @@
 #include <string>
 
 namespace dfs {
+
+inline constexpr uint64_t kSplitAppendMsMax = 1'000;
+// How long a recall or a remount waits for the rest of an append that the kernel has split.
 
 class StateTransfer {
  public:
@@ -30,6 +34,8 @@ class StateTransfer {
   virtual void restore(schema::ClientState::Reader from) = 0;
   // Sends nothing. Vfs::attach() then resolves at once, and continues the saved session.
   // REQUIRES: the Vfs is new.
+  virtual void recordIn(Recorder recorder) = 0;
+  // What stateAfterCrash() needs. REQUIRES: before restore() and Vfs::attach().
 };
 
 template <typename ListBuilder, typename Items, typename Fill>
@@ -37,6 +43,11 @@ void fillList(ListBuilder list, Items& items, Fill fill) {
   // fill(element builder, item). REQUIRES: both have the same size.
   uint32_t index = 0;
   for (auto& item : items) fill(list[index++], item);
+}
+
+template <typename Numbers>
+void fillNumbers(capnp::List<uint64_t>::Builder list, const Numbers& numbers) {
+  for (uint32_t i = 0; uint64_t number : numbers) list.set(i++, number);
 }
 
 }  // namespace dfs

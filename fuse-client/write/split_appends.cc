@@ -49,7 +49,7 @@ Task<void> SplitAppends::awaitRest(LeasedFile leased, uint64_t request, int32_t 
     auto late = clock_.timer().afterDelay((until - clock_.bootMs()) * kj::MILLISECONDS);
     co_await late.exclusiveJoin(next()).exclusiveJoin(file.appends().next());
     // On a busy machine it may not have had a processor yet.
-    if (clock_.bootMs() >= until && clock_.bootMs() < from + Appends::kRestsMsMax &&
+    if (clock_.bootMs() >= until && clock_.bootMs() < from + kSplitAppendMsMax &&
         mayBeInCall(tid, ranNs)) {
       until = clock_.bootMs() + kRestTickMs;
     }

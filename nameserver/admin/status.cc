@@ -138,6 +138,7 @@ std::vector<status::Session> describeSessions(Sessions& sessions) {
                    .pins = s.pins,
                    .locks = s.locks});
     if (!s.programVersion.empty()) all.back().version = s.programVersion;
+    if (s.recoveries != 0) all.back().recoveries = s.recoveries;
   }
   return all;
 }
@@ -298,7 +299,12 @@ std::string Admin::metrics() {
   gauge("dfs_nameserver_lost_blocks", "Blocks with no replica that matches its checksums", lost);
   gauge("dfs_nameserver_space_bytes", "Capacity for file data", space.bytes);
   gauge("dfs_nameserver_space_free_bytes", "Free space for file data", space.bytesFree);
-  gauge("dfs_nameserver_sessions", "Live sessions", sessions_.reports().status().size());
+  auto sessions = sessions_.reports().status();
+  uint64_t recoveries = 0;
+  for (auto& session : sessions) recoveries += session.recoveries;
+  gauge("dfs_nameserver_sessions", "Live sessions", sessions.size());
+  gauge("dfs_nameserver_mount_recoveries", "Crashes that the current mounts have survived",
+        recoveries);
   gauge("dfs_nameserver_leases", "Inodes that are leased, in use or waited for", c.leases);
   gauge("dfs_nameserver_recalls", "Lease recalls that block a request",
         sessions_.reports().recalls().size());

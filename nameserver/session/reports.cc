@@ -14,7 +14,8 @@ std::vector<SessionStatus> SessionReports::status() {
   for (auto& [id, live] : sessions_.all()) {
     all.push_back({id, live.host, live.what, now() - live.heardMs, live.callback != nullptr,
                    live.reclaimed->isOpen(), live.ending, leases_.heldCount(id), pins_.countOf(id),
-                   locks_.table().locksOf(id), live.machine, live.address, live.programVersion});
+                   locks_.table().locksOf(id), live.machine, live.address, live.programVersion,
+                   live.recoveries});
   }
   return all;
 }

@@ -22,6 +22,7 @@ struct SessionStatus {
   MachineId machine;
   std::string address;
   std::string programVersion = {};
+  uint32_t recoveries = 0;
 };
 
 struct LockReport {

@@ -67,6 +67,12 @@ lets a machine's first mount succeed while one is down.
 	The last quarter holds unsynced writes; the mount syncs early to stay
 	within it. Each inode that the kernel caches takes about 250 bytes beside that.
 
+*recover*, *recover=*_N_, *norecover*
+	After a crash or kill of *dfs-mount*, start a new process that takes over the mount, up to _N_ times a minute (3). Working directories
+	and clean open files keep working. Unsynced writes and locks are lost: the log names their files, and their descriptors fail with EIO
+	until they are closed. A program that has closed its file and never syncs is not told, so the default is *norecover*. Each inode that
+	the kernel caches takes about 150 bytes more.
+
 *allow_other*
 	Let all users access the mount, subject to file permissions. The default for root.
 

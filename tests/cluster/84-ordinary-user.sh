@@ -86,7 +86,10 @@ say "it ends as it began"
 as umount "$home/m"
 quiet_now() { ! pgrep -u "$user" > /dev/null; }
 until_true 30 quiet_now || fail "$(pgrep -au "$user")"
-as dfs-mount "$home/m" > /dev/null
+
+say "it recovers from a crash, and keeps its embedded cluster"
+as dfs-mount "$home/m" -o recover > /dev/null
+as bash -ec 'cd "$0"; exec 3< f; cat f; pkill -9 -f "^dfs-mount $0"; dfs stats --json -n 1 . | grep -q recoveries.:1; grep -qx mine <&3' "$home/m"
 [ "$(as cat "$home/m/f")" = mine ]
 as dfs fsck "$home/m" | tail -1 | grep -q "0 errors" || fail "fsck"
 as dfs umount "$home/m"

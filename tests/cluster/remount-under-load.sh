@@ -3,29 +3,13 @@
 # sees an error or stale data, and the process does not grow. DURATION: seconds (60).
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh"
-postgres_bin=$(find /usr/lib/postgresql -maxdepth 2 -name bin | sort -V | tail -n 1) || true
-hash sqlite3 fio git && [ -n "$postgres_bin" ] || skip "it needs sqlite3, fio, git and PostgreSQL"
-up --stores 2 --mounts 2 --replicas 2
-chmod 755 "$ROOT" "$ROOT/c"
-cd "$ROOT"
+# shellcheck source=tests/cluster/live_lib.sh
+. "$here/live_lib.sh"
 
-postgres() { PGHOST=$ROOT/pg PGDATABASE=postgres setpriv --reuid postgres --regid postgres --init-groups "$postgres_bin/$1" "${@:2}"; }
-extra_cleanup() { touch "$ROOT/stop"; }
-install -d -o postgres -m 700 pg "$M1/pg"
-postgres initdb -D "$M1/pg" --data-checksums --auth=trust --no-sync > /dev/null
-postgres pg_ctl start -s -D "$M1/pg" -l pg/log -o "-k $ROOT/pg -c listen_addresses= -c shared_buffers=4MB"
-postgres pgbench -q -i 2> /dev/null
-sqlite3 "$M1/shared.db" 'CREATE TABLE t(n)'
-sqlite3 "$M1/wal.db" 'PRAGMA journal_mode=WAL; CREATE TABLE t(n)' > /dev/null
-git init -q "$M1/git"
-echo 0 > "$M1/counter"
-
-insert() { sqlite3 -cmd '.timeout 120000' "$1" 'BEGIN IMMEDIATE; INSERT INTO t SELECT count(*) FROM t; COMMIT'; }
 count() { { flock 3 && read -r n < "$1/counter" && echo $((n + 1)) > "$1/counter"; } 3> "$1/lock" && echo "$n" >> "$1/counted"; }
 commit() {
   date +%N > "$M1/git/$((RANDOM % 50))" && git -C "$M1/git" add . && git -C "$M1/git" -c user.name=t -c user.email=t@t commit -qm change
 }
-fail_over() { sleep 15 && restart_leader; }
 workers=()
 repeat() { # NAME COMMAND...: until the end. NAME.done gets a line for each round
   while [ ! -e stop ]; do
@@ -34,7 +18,6 @@ repeat() { # NAME COMMAND...: until the end. NAME.done gets a line for each roun
   done &
   workers+=($!)
 }
-rounds() { cat "$1"*.done | wc -l; }
 repeat pgbench postgres pgbench -n -c 2 -t 50
 repeat fio fio --name=verify --filename="$M1/fio" --size=8M --rw=randwrite --bsrange=4k-256k --verify=crc32c --randrepeat=0
 repeat git commit
@@ -45,9 +28,6 @@ for mount in "$M1" "$M2"; do
   repeat "count-${mount##*/}" count "$mount"
 done
 
-pid=$(jq .pid "/run/dfs/mounts/$(stat -c %d "$M1").json")
-descriptors() { find "/proc/$pid/fd" | wc -l; }
-memory() { awk '/^RssAnon/ { print $2 }' "/proc/$pid/status"; }
 descriptors_before=$(descriptors) memory_before=$(memory) replaced=0 refused=0
 for ((end = SECONDS + ${DURATION:-60}; SECONDS < end; )); do
   sleep 1 &

@@ -52,7 +52,7 @@ int remountOne(const MountLine& mount, const std::string& program) {
     return fail(kExitTimeout, "its process does not answer; is it stopped?");
   std::string text(4096, 0);
   text.resize(std::max<ssize_t>(0, read(socket, text.data(), text.size())));
-  if (text.empty()) return fail(kExitFailed, "the mount has ended meanwhile; see its log");
+  if (text.empty()) return fail(kExitFailed, "its process has ended meanwhile; see its log");
   if (!text.starts_with(kRemounted))
     return fail(kExitFailed, "it keeps running as before: " + text);
   std::cout << shown(mount.point) << " runs version " << shown(text.substr(kRemounted.size()))

@@ -134,6 +134,11 @@ void printContents(std::ostream& out, const status::Cluster& cluster) {
       << "data     " << counts.inodes << " inodes, " << counts.reclaimBlocks
       << " freed blocks to delete\n"
       << "clients  " << cluster.sessions.size() << "\n";
+  for (auto& session : cluster.sessions) {
+    if (session.recoveries)
+      out << "  " << shown(session.host + ":" + session.what)
+          << "  crash recoveries: " << *session.recoveries << "\n";
+  }
   if (cluster.history) printHistory(out, *cluster.history);
   if (cluster.quotas)
     printQuotasAndSnapshots(out, *cluster.quotas, cluster.snapshots.value_or(status::Snapshots()));

@@ -41,6 +41,7 @@ struct LiveSession {
   bool reservesQuota = false;
   bool chargesHoles = false;
   std::string programVersion;
+  uint32_t recoveries = 0;
   bool delaysNames = false;
   bool ownsDirectories = false;
 

@@ -95,6 +95,7 @@ void SessionLifecycle::negotiate(LiveSession& session, AttachParams params) {
   session.chargesHoles = params.getChargesHoles();
   session.programVersion =
       std::string_view(params.getProgramVersion().cStr()).substr(0, kTextBytesMax);
+  session.recoveries = params.getRecoveries();
   holders_.noteAttached(session);
   caches_.watches().attached(session.id, params.getRemembers());
 }

@@ -104,7 +104,9 @@ bool OrphanReaper::isWrittenBack(InodeId ino, const Space& space) {
 
 Task<bool> OrphanReaper::askAll(const Inodes& inos, std::set<InodeId>& used) {
   std::map<SessionId, Inodes> others, holders;
+  std::set<SessionId> asked;
   for (auto& [id, session] : sessions_.all()) {
+    asked.insert(id);
     auto confinement = leases_.confinementOf(id);
     for (auto ino : inos) {
       if (confinement && !confinement->concerns(ino)) continue;
@@ -117,7 +119,12 @@ Task<bool> OrphanReaper::askAll(const Inodes& inos, std::set<InodeId>& used) {
   for (auto& [id, some] : holders)
     std::erase_if(some, [&used](InodeId ino) { return used.contains(ino); });
   std::erase_if(holders, [](auto& one) { return one.second.empty(); });
-  co_return co_await askEach(holders, used);
+  answered = co_await askEach(holders, used);
+  // A mount that has recovered meanwhile has the open files of a session that could not answer (U8).
+  for (auto& [id, session] : sessions_.all()) {
+    if (session.recoveries != 0 && !asked.contains(id)) co_return false;
+  }
+  co_return answered;
 }
 
 Task<bool> OrphanReaper::askEach(const std::map<SessionId, Inodes>& questions,

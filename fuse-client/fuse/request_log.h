@@ -1,0 +1,41 @@
+#pragma once
+// The beginning of each unanswered request, in shared memory, so that a successor can answer it after
+// a crash (U6). The kernel writes it there itself: no request is ever known to this process alone.
+//
+// Thread: the loop's. Owner: CrashRecovery; it outlives the channel.
+
+#include "common/host/shared_memory.h"
+#include "fuse-client/vfs/state_transfer.h"
+
+#include <set>
+#include <unordered_map>
+#include <vector>
+
+namespace dfs {
+
+class RequestLog {
+ public:
+  RequestLog() = default;
+  KJ_DISALLOW_COPY(RequestLog);
+
+  int fd() const { return memory_.fd(); }
+  ssize_t read(int device, kj::ArrayPtr<kj::byte> buffer) noexcept;  // as read(2), of one request
+  void add(kj::ArrayPtr<const kj::byte> request);                    // that a predecessor has read
+  void answered(uint64_t unique);
+
+ private:
+  kj::byte* nextSlot();
+  void keepNextSlot();  // unless its request gets no reply
+
+  SharedMemory memory_{"dfs-requests"};
+  std::unordered_map<uint64_t, size_t> offsets_;  // by the kernel's number of the request
+  std::vector<size_t> free_;                      // offsets; the last is the next
+};
+
+std::set<uint64_t> recoverRequests(kj::AutoCloseFd log, int device, schema::FuseState::Builder to);
+// Sorts those that the kernel still waits for into `held` and `interrupted`, and has it send their
+// interrupts again. Returns the nodes whose contents they were changing.
+
+int replyWithError(int device, uint64_t unique, int error);  // 0 or an errno
+
+}  // namespace dfs

@@ -1,0 +1,56 @@
+#pragma once
+// The worker's side of `-o recover`: it leaves with the supervisor what a successor needs, and in
+// that successor turns it into a MountState (U5, U6).
+//
+// Thread: the loop's. Owner: Mount; it outlives the Vfs and the channel.
+
+#include "fuse-client/fuse/caller.h"
+#include "fuse-client/fuse/channel.h"
+#include "fuse-client/mount/mount_options.h"
+#include "fuse-client/process/succession.h"
+#include "fuse-client/process/supervisor.h"
+#include "fuse-client/vfs/crash_state.h"
+
+namespace dfs {
+
+class CrashRecovery {
+ public:
+  CrashRecovery(kj::UnixEventPort& port, kj::AutoCloseFd supervisor);
+  KJ_DISALLOW_COPY(CrashRecovery);
+
+  int supervisor() const { return supervisor_; }
+  Recorder recorder() { return Recorder(table_); }
+  RequestLog& requests() { return requests_; }
+
+  void arm(const MountOptions& options, const FuseChannel& channel, InodeId root, int guardPage);
+  // From now on a crash is recovered from this process's records, and no longer from its
+  // predecessor's. REQUIRES: no request but INIT is answered, and no saved session is continued yet.
+  void disarm();  // the mount ends
+
+  // One at a time, in this order.
+  Task<void> serveBesideCrashed(FuseChannel& channel, CallerStatus& callers);
+  // Until the last thread of the crashed process has ended (U9). The arguments outlive it.
+  Task<void> supervisorEnded();
+
+ private:
+  bool hasNotice(int withinMs) const;
+  Task<bool> nextNotice();  // false: the supervisor has closed the socket
+
+  kj::AutoCloseFd supervisor_;
+  kj::UnixEventPort::FdObserver observer_;
+  RecoveryTable table_;
+  RequestLog requests_;
+  kj::AutoCloseFd threadStat_, abort_, guardPage_;  // while it is armed
+};
+
+struct CrashedMount {
+  explicit CrashedMount(WorkerRestart restart);
+  // Throws if it was unmounted meanwhile, or its records are damaged.
+
+  kj::Own<InheritedState> state;
+  CrashLosses losses;
+};
+
+void logLosses(const CrashLosses& losses, const std::string& mountpoint);
+
+}  // namespace dfs

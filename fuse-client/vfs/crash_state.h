@@ -1,0 +1,22 @@
+#pragma once
+// Derives a client's state from the records of its crashed process: what is lost, which handles fail
+// for that (U7), and what may still be assumed of the kernel.
+//
+// Thread: any; no I/O.
+
+#include "fuse-client/vfs/state_transfer.h"
+
+#include <set>
+
+namespace dfs {
+
+struct CrashLosses {
+  std::vector<std::string> writes, locks;  // paths below the mount's root, as it last knew them
+};
+
+CrashLosses stateAfterCrash(const RecoveryRecords& records,
+                            const std::set<uint64_t>& interruptedWrites,
+                            schema::ClientState::Builder to);
+// interruptedWrites: inodes with an unanswered change of their contents. REQUIRES: `to` has the root.
+
+}  // namespace dfs

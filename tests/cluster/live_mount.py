@@ -1,0 +1,73 @@
+"""What remount.py and recover.py share. Each test has a mount of a directory of its own, which another mount sees too."""
+import json
+import os
+import pathlib
+import subprocess
+import time
+import unittest
+
+ROOT = pathlib.Path(os.environ['ROOT'])
+DFS, PROGRAM, MOUNT = ROOT / 'bin/dfs', ROOT / 'bin/dfs-mount', ROOT / 'mount'
+LOG = ROOT / 'c/log/live.log'
+USER = {'user': 1234, 'group': 1234, 'extra_groups': []}
+
+
+def until(condition):
+    end = time.monotonic() + 60
+    while not condition():
+        assert time.monotonic() < end, 'timed out'
+        time.sleep(0.02)
+
+
+def dfs(*args, code=0, **how):
+    done = subprocess.run([DFS, *args], capture_output=True, text=True, **how)
+    assert done.returncode == code, done
+    return done.stdout + done.stderr
+
+
+def remount(*args, **how):
+    return dfs('remount', MOUNT, *args, **how)
+
+
+def program_that(in_trial=':', at_takeover=':'):
+    path = ROOT / 'wrapper'
+    path.write_text(f'#!/bin/bash\nif [ "$1" = --check-takeover ]; then {in_trial}; else {at_takeover}; fi\nexec {PROGRAM} "$@"\n')
+    path.chmod(0o755)
+    return f'--program={path}'
+
+
+def statistics():
+    return json.loads(os.getxattr(MOUNT, 'system.dfs.stats'))
+
+
+def waiting(request):
+    return [one['request'] for one in statistics()['waiting']].count(request)
+
+
+def lock_waits():
+    return waiting('lock')
+
+
+class LiveMount(unittest.TestCase):
+    options = 'max_read=65536'
+
+    def setUp(self):
+        self.other = ROOT / 'c/mount1' / self.id()
+        self.other.mkdir()
+        MOUNT.mkdir(exist_ok=True)
+        subprocess.run([PROGRAM, MOUNT, '--nameserver', os.environ['NAMESERVER'], '--subdir', f'/{self.id()}', '--snapdir', '.old',
+                        '-o', self.options, '--log-file', LOG], check=True)
+        self.note = pathlib.Path(f'/run/dfs/mounts/{MOUNT.stat().st_dev}.json')
+        self.pid = self.worker()
+        self.addCleanup(lambda: self.note.exists() and dfs('umount', '--lazy', MOUNT))
+
+    def worker(self):
+        return json.loads(self.note.read_text())['pid']
+
+    def open(self, path, mode='w+b'):
+        return self.enterContext(open(path, mode, 0))
+
+    def directory(self, path):
+        descriptor = os.open(path, os.O_RDONLY)
+        self.addCleanup(os.close, descriptor)
+        return pathlib.Path(f'/proc/self/fd/{descriptor}')

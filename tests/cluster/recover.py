@@ -1,0 +1,238 @@
+"""The claims of recover.sh."""
+import concurrent.futures
+import contextlib
+import errno
+import fcntl
+import http.client
+import json
+import mmap
+import os
+import pathlib
+import shutil
+import signal
+import socket
+import sqlite3
+import subprocess
+import unittest
+
+from live_mount import LOG, MOUNT, PROGRAM, ROOT, USER, LiveMount, dfs, lock_waits, program_that, remount, statistics, until, waiting
+
+
+def cluster(*args):
+    return dfs(*args, '--root', ROOT / 'c')
+
+
+def status():
+    return json.loads(cluster('status', '--json'))
+
+
+def stat_of(pid):
+    try:
+        return pathlib.Path(f'/proc/{pid}/stat').read_text().rpartition(')')[2].split()
+    except (FileNotFoundError, ProcessLookupError):
+        return ['Z']
+
+
+@contextlib.contextmanager
+def stopped_stores():
+    for store in 'store1', 'store2':
+        cluster('dev', 'stop', store)
+    try:
+        yield
+    finally:
+        for store in 'store1', 'store2':
+            cluster('dev', 'cont', store)
+
+
+class Recover(LiveMount):
+    def setUp(self):
+        with socket.create_server(('127.0.0.1', 0)) as unused:
+            self.address = '%s:%d' % unused.getsockname()
+        self.options = f'recover,http={self.address}'
+        super().setUp()
+        self.supervisor = int(stat_of(self.pid)[1])
+
+    def crash(self, how=signal.SIGKILL):
+        pid = self.worker()
+        os.kill(pid, how)
+        until(lambda: self.worker() != pid)
+
+    def fails(self, call, *args, code=errno.EIO):
+        with self.assertRaises(OSError) as raised:
+            call(*args)
+        self.assertEqual(raised.exception.errno, code)
+
+    def synced(self, name, mode='w+b'):
+        file = self.open(MOUNT / name, mode)
+        file.write(b'synced')
+        os.fsync(file)
+        return file
+
+    def expect_the_end(self):
+        until(lambda: stat_of(self.supervisor)[0] == 'Z')
+        self.fails(os.listdir, MOUNT, code=errno.ENOTCONN)
+        until(lambda: str(MOUNT) not in [session['what'] for session in status()['sessions']])
+
+    def test_clean_files_directories_and_snapshots_work_again(self):
+        MOUNT.chmod(0o755)
+        files = [self.synced(name) for name in ('mapped', 'deleted', 'overwritten')] + [self.synced('log', 'a+b')]
+        (MOUNT / 'deleted').unlink()
+        dfs('snapshot', 'create', self.other, 's')
+        old, old_file = self.directory(MOUNT / '.old/s'), self.open(MOUNT / '.old/s/log', 'rb')
+        for _ in range(2):
+            os.pwrite(files[2].fileno(), b'S', 0)
+            os.fdatasync(files[2])
+        mapping = self.enterContext(mmap.mmap(files[0].fileno(), 6))
+        mapping[:3] = b'SYN'
+        listing = self.enterContext(os.scandir(MOUNT))
+        (MOUNT / 'a/b/c').mkdir(parents=True)
+        new = self.directory(MOUNT / 'a/b/c')
+        self.crash()
+        (new / 'file').touch()
+        self.crash(signal.SIGABRT)
+        mapping.flush()
+        for file in files:
+            file.write(b' on')
+            os.fsync(file)
+            self.assertEqual(os.pread(file.fileno(), 99, 0).lower(), b'synced on')
+        self.assertEqual((self.other / 'mapped').read_text(), 'SYNced on')
+        self.assertEqual((len(list(listing)), len(os.listdir(old)), old_file.read()), (4, 3, b'synced'))
+        self.assertIn('file', dfs('ls', MOUNT / 'a/b/c', **USER))
+        self.assertEqual(statistics()['client']['recoveries'], 2)
+        self.assertIn(f'{MOUNT}  crash recoveries: 2', cluster('status'))
+        with contextlib.closing(http.client.HTTPConnection(self.address)) as pages:
+            pages.request('GET', '/metrics', headers={'Authorization': f'Bearer {os.environ["TOKEN"]}'})
+            self.assertIn(b'dfs_mount_recoveries_total 2', pages.getresponse().read())
+
+    def test_what_the_kernel_has_cached_does_not_go_stale(self):
+        texts = 'equals', 'cut', 'longer than before'
+        files = [self.synced(text) for text in texts]
+        for text in texts:
+            self.synced(f'closed {text}').close()
+            self.assertEqual(((MOUNT / text).read_text(), (MOUNT / f'closed {text}').read_text()), ('synced', 'synced'))
+        self.assertFalse((MOUNT / 'new').exists())
+        self.crash()
+        (self.other / 'new').touch()
+        self.assertTrue((MOUNT / 'new').exists())
+        for text, file in zip(texts, files):
+            for name in text, f'closed {text}':
+                (self.other / name).write_text(text)
+            self.assertEqual((os.pread(file.fileno(), 99, 0), (MOUNT / f'closed {text}').read_text()), (text.encode(), text))
+
+    def test_lost_writes_fail_their_descriptors_and_the_next_fsync(self):
+        (MOUNT / 'base/5').mkdir(parents=True)
+        file, closed, table = (self.synced(name) for name in ('open\nfile', 'closed', 'base/5/1259'))
+        self.synced('good').close()
+        with stopped_stores():
+            for one in file, closed, table:
+                os.pwrite(one.fileno(), b'lost', 8 << 20)
+            closed.close()
+            table.close()
+            self.crash()
+        self.assertRegex(LOG.read_text(), f'writes were lost.*{MOUNT}/open.+file.*\n.*writes were lost.*{MOUNT}/closed')
+        for step in lambda: None, remount, self.crash:
+            step()
+            self.assertEqual(((MOUNT / 'open\nfile').read_text(), (MOUNT / 'closed').read_text()), ('synced', 'synced'))
+            self.fails(os.pread, file.fileno(), 3, 0)
+            self.fails(file.write, b'more')
+            self.fails(file.truncate, 0)
+            self.fails(os.fsync, file)
+            self.fails((MOUNT / 'base/5/1259').read_text)
+        self.fails(file.close)
+        root = os.open(MOUNT, os.O_RDONLY)
+        self.addCleanup(os.close, root)
+        self.fails(os.fsync, root)
+        os.fsync(root)
+        self.fails(os.rename, MOUNT / 'closed', MOUNT / 'good')
+        for name in 'closed', 'base/5/1259':
+            again = self.open(MOUNT / name, 'r+b')
+            self.fails(os.fsync, again)
+            os.fsync(again)
+            self.assertEqual(again.read(), b'synced')
+
+    def test_lost_locks_fail_their_descriptors_and_pass_on(self):
+        unlocked, *files = (self.synced(name) for name in ('unlocked', 'lockf', 'flock'))
+        for how in fcntl.LOCK_EX, fcntl.LOCK_UN:
+            fcntl.lockf(unlocked, how)
+        fcntl.lockf(files[0], fcntl.LOCK_EX)
+        fcntl.flock(files[1], fcntl.LOCK_EX)
+        database = sqlite3.connect(MOUNT / 'db', isolation_level=None)
+        database.executescript('CREATE TABLE t(n); BEGIN IMMEDIATE; INSERT INTO t VALUES (1)')
+        self.crash()
+        self.assertRegex(LOG.read_text(), f'locks were lost.*{MOUNT}/flock')
+        unlocked.write(b'works')
+        for lock, file in zip((fcntl.lockf, fcntl.flock), files):
+            with open(self.other / lock.__name__, 'r+b') as theirs:
+                lock(theirs, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            self.fails(lock, file, fcntl.LOCK_EX)
+            lock(file, fcntl.LOCK_UN)
+            self.fails(file.write, b'x')
+            self.fails(file.close)
+            lock(self.open(MOUNT / lock.__name__), fcntl.LOCK_EX)
+        self.assertRaises(sqlite3.OperationalError, database.execute, 'COMMIT')
+        database.close()
+        subprocess.run(['sync', MOUNT / 'db-journal'], stderr=subprocess.DEVNULL)
+        with contextlib.closing(sqlite3.connect(MOUNT / 'db', isolation_level=None)) as database:
+            database.execute('INSERT INTO t VALUES (2)')
+            self.assertEqual(database.execute('SELECT n FROM t').fetchall(), [(2,)])
+
+    def test_reads_and_lock_waits_are_repeated_and_appends_are_not(self):
+        (self.other / 'file').write_text('late')
+        holder = self.open(self.other / 'lock')
+        fcntl.flock(holder, fcntl.LOCK_EX)
+        waiter, killed = (subprocess.Popen(['flock', MOUNT / 'lock', 'true']) for _ in range(2))
+        file, log = self.open(MOUNT / 'file', 'rb'), self.synced('log', 'ab')
+        with concurrent.futures.ThreadPoolExecutor() as pool, stopped_stores():
+            reading, appending = pool.submit(file.read), pool.submit(os.pwritev, log.fileno(), [b'once'], 0, os.RWF_SYNC)
+            until(lambda: (lock_waits(), waiting('read'), waiting('write')) == (2, 1, 1))
+            self.crash()
+            self.crash()
+            self.fails(appending.result)
+            killed.kill()
+            killed.wait(60)
+        holder.close()
+        self.assertEqual((reading.result(), waiter.wait(60), (self.other / 'log').read_text()), (b'late', 0, 'synced'))
+        self.fails(log.close)
+
+    def test_a_crash_during_a_remount_returns_to_the_previous_program(self):
+        newer = shutil.copy(PROGRAM, ROOT / 'bin/newer')
+        remount('--program', newer)
+        os.unlink(newer)
+        file = self.open(MOUNT / 'file')
+        for step in {'in_trial': 'kill -9 $PPID'}, {'at_takeover': 'kill -9 $$'}, {'at_takeover': 'exit 1'}:
+            file.write(b'x')
+            self.assertIn('has ended', remount(program_that(**step), code=1))
+            self.assertEqual(os.listdir(MOUNT), ['file'])
+            self.assertEqual(os.readlink(f'/proc/{self.worker()}/exe'), f'{newer} (deleted)')
+        file.write(b'y')
+        file.close()
+        os.kill(self.supervisor, signal.SIGTERM)
+        until(lambda: stat_of(self.supervisor)[0] == 'Z')
+        self.assertEqual((os.listdir(MOUNT), (self.other / 'file').read_text()), ([], 'xxxy'))
+
+    def test_the_fourth_crash_in_a_minute_ends_the_mount(self):
+        for _ in range(3):
+            self.crash()
+        os.kill(self.worker(), signal.SIGKILL)
+        self.expect_the_end()
+        self.assertIn('after 4 crashes', LOG.read_text())
+
+    def test_damaged_records_end_the_mount(self):
+        os.kill(self.pid, signal.SIGSTOP)
+        table, = (fd for fd in pathlib.Path(f'/proc/{self.pid}/fd').iterdir() if 'dfs-recovery' in os.readlink(fd))
+        self.open(table, 'r+b').write(b'damage' * 99)
+        os.kill(self.pid, signal.SIGKILL)
+        self.expect_the_end()
+
+    def test_without_its_supervisor_it_is_an_ordinary_mount(self):
+        os.kill(self.supervisor, signal.SIGKILL)
+        until(lambda: 'no longer recovers' in LOG.read_text())
+        remount()
+        self.synced('file').close()
+        os.kill(self.pid, signal.SIGKILL)
+        until(lambda: str(MOUNT) not in [session['what'] for session in status()['sessions']])
+        self.expect_the_end()
+
+
+if __name__ == '__main__':
+    unittest.main()
