@@ -100,9 +100,9 @@ def unstage(volume, staging='staging'):
     node.NodeUnstageVolume(volume_id=volume, staging_target_path=str(ROOT / staging))
 
 
-def publish(volume, target, staging='staging', readonly=False):
+def publish(volume, target, staging='staging', readonly=False, group=''):
     node.NodePublishVolume(volume_id=volume, staging_target_path=str(ROOT / staging), target_path=str(ROOT / target),
-                           volume_capability=SHARED, readonly=readonly)
+                           volume_capability=SHARED | {'mount': {'volume_mount_group': group}}, readonly=readonly)
     return ROOT / target
 
 
@@ -172,7 +172,7 @@ class Requests(CsiTest):
         self.assertEqual(node.NodeGetInfo().node_id, 'node1')
         self.assertEqual(node.GetPluginCapabilities().SerializeToString().hex(), '0a040a0208010a0412020801')
         self.assertEqual([c.rpc.type for c in controller.ControllerGetCapabilities().capabilities], [1, 3, 4, 5, 6, 7, 9])
-        self.assertEqual([c.rpc.type for c in node.NodeGetCapabilities().capabilities], [1, 2, 4])
+        self.assertEqual([c.rpc.type for c in node.NodeGetCapabilities().capabilities], [1, 2, 4, 6])
         self.assertGreater(controller.GetCapacity().available_capacity, MIB)
         self.assertEqual(controller.GetCapacity(volume_capabilities=[BLOCK]).available_capacity, 0)
         self.expect('UNIMPLEMENTED', node.ListVolumes)
@@ -344,6 +344,29 @@ class Volumes(CsiTest):
 
 
 class Mounts(CsiTest):
+    def test_fsgroup_is_applied_only_if_the_root_lacks_it(self):
+        def after_start(volume, group, **fields):
+            publish(volume, 'member', group=group, **fields)
+            unpublish(volume, 'member')
+            return [(s.st_gid, s.st_mode & 0o7777) for s in (os.stat(path / name) for name in ('.', 'd', 'd/file', 'link'))]
+
+        create('a', parameters={'mode': '0700'})
+        (ROOT / 'not-shared').mkdir(0o700)
+        untouched = [(0, 0o700), (0, 0o700), (0, 0o400), (0, 0o700)]
+        with mounted('path:/volumes/a', 'pod') as path:
+            (path / 'd').mkdir(0o700)
+            (path / 'd/file').touch(0o400)
+            (path / 'link').symlink_to(ROOT / 'not-shared')
+            self.assertEqual(after_start('path:/volumes/a', '7'), untouched)
+        with mounted('a', 'pod') as path:
+            self.assertEqual(after_start('a', '7', readonly=True), untouched)
+            self.assertEqual(after_start('a', '7'), [(7, 0o2770), (7, 0o2770), (7, 0o660), (0, 0o700)])
+            (path / 'd/file').chmod(0o600)
+            self.assertEqual(after_start('a', '7')[2], (7, 0o600))
+            self.assertEqual(after_start('a', '8')[2], (8, 0o660))
+            for bad in 'staff', '-1', '7x', '4294967295', '4294967296':
+                self.expect('INVALID_ARGUMENT', publish, 'a', 'member', group=bad)
+
     def test_two_mounts_share_a_volume_and_its_size(self):
         create('a')
         with mounted('a', 'pod1') as one, mounted('a', 'pod2', 'staging2') as two:

@@ -4,6 +4,7 @@
 #include "common/text/split.h"
 
 #include <algorithm>
+#include <charconv>
 
 namespace dfs::csi {
 namespace {
@@ -49,6 +50,16 @@ std::string mountOptionsOf(const v1::VolumeCapability& capability) {
   std::string options = "nosuid,nodev";
   for (auto& flag : capability.mount().mount_flags()) options += "," + flag;
   return options;
+}
+
+std::optional<uint32_t> mountGroupOf(const v1::VolumeCapability& capability) {
+  auto& text = capability.mount().volume_mount_group();
+  if (text.empty()) return {};
+  uint32_t group = UINT32_MAX;
+  auto* end = text.data() + text.size();
+  bool isNumber = std::from_chars(text.data(), end, group).ptr == end;
+  requireArgument(isNumber && group != UINT32_MAX, "volume_mount_group must be a group's number");
+  return group;
 }
 
 bool isReadOnly(const v1::VolumeCapability& capability) {

@@ -6,6 +6,8 @@
 
 #include "tools/csi/methods.h"
 
+#include <optional>
+
 namespace dfs::csi {
 
 // Both are empty if it is supported.
@@ -13,6 +15,7 @@ std::string whyUnsupported(const v1::VolumeCapability& capability);
 std::string whyUnsupported(const google::protobuf::RepeatedPtrField<v1::VolumeCapability>& all);
 
 std::string mountOptionsOf(const v1::VolumeCapability& capability);  // for dfs-mount --option
+std::optional<uint32_t> mountGroupOf(const v1::VolumeCapability& capability);  // the pod's fsGroup
 bool isReadOnly(const v1::VolumeCapability& capability);
 
 }  // namespace dfs::csi

@@ -49,7 +49,8 @@ Task<void> Node::runLocked(WorkerPool& pool, std::string key, std::function<void
 
 void Node::getCapabilities(const v1::Empty&, v1::NodeGetCapabilitiesResponse& response) {
   using Rpc = v1::NodeServiceCapability::RPC;
-  for (auto type : {Rpc::STAGE_UNSTAGE_VOLUME, Rpc::GET_VOLUME_STATS, Rpc::VOLUME_CONDITION}) {
+  for (auto type : {Rpc::STAGE_UNSTAGE_VOLUME, Rpc::GET_VOLUME_STATS, Rpc::VOLUME_CONDITION,
+                    Rpc::VOLUME_MOUNT_GROUP}) {
     response.add_capabilities()->mutable_rpc()->set_type(type);
   }
 }
@@ -84,16 +85,20 @@ Task<void> Node::publish(const v1::NodePublishVolumeRequest& request, v1::Empty&
   }
   auto staging = checkedPath(request.staging_target_path(), "staging_target_path");
   bool readOnly = request.readonly() || isReadOnly(request.volume_capability());
+  auto group = mountGroupOf(request.volume_capability());
+  if (readOnly) group.reset();
   // The kubelet does not stage a volume again when its mount has died. Checking first lets the pods
   // of one volume start at the same time.
   auto staged = binding_.run([this, id, staging]() { return mounts_.isServing(id, staging); });
   bool isStaged = co_await kj::mv(staged);
   auto restage = [this, id, staging, options]() { mounts_.stage(id, staging, options); };
   if (!isStaged) co_await runLocked(staging_, staging, restage);
-  auto bind = [this, id, staging, path, readOnly]() {
+  auto bind = [this, id, staging, path, readOnly, group]() {
+    if (group) mounts_.share(id, staging, *group);
     mounts_.publish(id, staging, path, readOnly);
   };
-  co_await runLocked(binding_, path, bind);
+  auto& pool = group ? sharing_ : binding_;
+  co_await runLocked(pool, path, bind);
 }
 
 kj::Promise<void> Node::unpublish(const v1::NodeUnpublishVolumeRequest& request, v1::Empty&) {

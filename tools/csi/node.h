@@ -33,6 +33,7 @@ class Node {
   // Separate, so that calls that wait for servers cannot delay those that need none.
   WorkerPool staging_{8, "staging"};
   WorkerPool binding_{4, "binding"};
+  WorkerPool sharing_{8, "sharing"};  // binding with an fsGroup
   WorkerPool statistics_{2, "statistics"};
 };
 

@@ -8,6 +8,7 @@
 #include "tools/csi/ids.h"
 #include "tools/csi/status.h"
 #include "tools/csi/subprocess.h"
+#include "tools/csi/volume_group.h"
 
 #include <fcntl.h>
 #include <sys/mount.h>
@@ -121,6 +122,10 @@ void VolumeMounts::unstage(const std::string& id, const std::string& path) const
   if (flush.exitCode != kExitOk) {
     fail(grpc::DATA_LOSS, "volume " + id + " is unmounted, but was not flushed: " + flush.lastLine);
   }
+}
+
+void VolumeMounts::share(const std::string& id, const std::string& staging, uint32_t group) const {
+  if (isId(id) && !isMountedReadOnly(staging)) shareWithGroup(staging, group);
 }
 
 void VolumeMounts::publish(const std::string& id, const std::string& staging,

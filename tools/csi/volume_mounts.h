@@ -31,6 +31,8 @@ class VolumeMounts {
   void unstage(const std::string& id, const std::string& path) const;
   // UNAVAILABLE: its writes are not flushed yet, so it stays mounted. DATA_LOSS: it is unmounted,
   // but some could not be saved.
+  void share(const std::string& id, const std::string& staging, uint32_t group) const;
+  // As shareWithGroup(). Leaves read-only mounts and static volumes as they are. UNAVAILABLE.
 
   // These three need no server.
   bool isServing(const std::string& id, const std::string& path) const;  // mounted there, and alive

@@ -4,7 +4,7 @@ metadata:
   name: csi.dfs
 spec:
   attachRequired: false
-  fsGroupPolicy: File
+  fsGroupPolicy: File # immutable before Kubernetes 1.29. The kubelet leaves fsGroup to the driver all the same
   volumeLifecycleModes: [Persistent]
 ---
 # Never make this the default class: the servers' own claims must not be on DFS.

@@ -32,7 +32,6 @@ spec:
         runAsUser: 1000
         runAsGroup: 1000
         fsGroup: 1000
-        fsGroupChangePolicy: OnRootMismatch # or each start of a pod changes every file
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: writer
