@@ -73,7 +73,7 @@ install -m 644 -t "$files/usr/bin" "$here/containers/dfs-node-lib.sh"
 if [ -n "$build" ]; then take_build; else take_package; fi
 if [ -n "$csi" ]; then
   take_program "$csi"
-  install -t "$files/usr/bin" "$here/containers/dfs-csi-node"
+  install -t "$files/usr/bin" "$here"/containers/dfs-csi-{node,holder}
 fi
 for library in "${!libraries[@]}"; do needs+=", $(dpkg-query --search "$library" | sed -n '1s/:.*//p')"; done
 

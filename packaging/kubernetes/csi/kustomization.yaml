@@ -7,6 +7,7 @@ resources:
   - rbac.yaml
   - controller.yaml
   - node.yaml
+  - holder.yaml
 images:
   - name: dfs
     newName: localhost/dfs # where you have pushed the image of packaging/image.sh --csi

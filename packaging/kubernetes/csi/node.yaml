@@ -1,4 +1,4 @@
-# Has the node's systemd mount the volumes of its pods. The mounts stay when this pod is updated, evicted or killed.
+# Has the node's systemd, or else the pod of holder.yaml, mount the volumes. The mounts stay when this pod is updated, evicted or killed.
 # If the kubelet's directory is not /var/lib/kubelet, replace that everywhere below: paths must be the same in the pod and on the node.
 apiVersion: apps/v1
 kind: DaemonSet
@@ -30,7 +30,8 @@ spec:
             - {name: DFS_NAMESERVER, value: "dfs-nameserver-0:7400,dfs-nameserver-1:7400,dfs-nameserver-2:7400"}
             - {name: DFS_KEYS, value: /keys}
             - {name: DFS_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}} # as --zone
-            - {name: NODE_PROGRAMS, value: /opt/dfs-csi}
+            - {name: NODE_PROGRAMS, value: /opt/dfs-csi} # empty: never use systemd
+            - {name: NODE_HOLDER, value: /var/lib/kubelet/plugins/csi.dfs}
             - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
           readinessProbe: # an update stops at the first node where the driver does not start
             exec:
@@ -40,7 +41,7 @@ spec:
             requests: {cpu: 10m, memory: 64Mi}
           volumeMounts:
             - {name: kubelet, mountPath: /var/lib/kubelet, mountPropagation: Bidirectional}
-            - {name: programs, mountPath: /opt/dfs-csi}
+            - {name: programs, mountPath: /opt}
             - {name: mount-notes, mountPath: /run/dfs/mounts, readOnly: true}
             - {name: client-key, mountPath: /keys/0-secret, readOnly: true}
           securityContext:
@@ -49,7 +50,7 @@ spec:
         - name: kubelet
           hostPath: {path: /var/lib/kubelet, type: Directory}
         - name: programs
-          hostPath: {path: /opt/dfs-csi, type: DirectoryOrCreate}
+          hostPath: {path: /opt, type: DirectoryOrCreate} # with a subdirectory, the pod would not start where /opt is read-only
         - name: mount-notes # they say which volume a mount shows
           hostPath: {path: /run/dfs/mounts, type: DirectoryOrCreate}
         - name: client-key
