@@ -117,11 +117,14 @@ name_command() { # OPTION...: sets $mount_command
 }
 
 start_mount() { # DESCRIPTION RESTART OPTION...
+  local policy=()
+  # By default, systemd 243 and later stop a service of which one process was killed for memory. Older ones refuse the setting.
+  [ -z "$(on_node systemctl show --value --property DefaultOOMPolicy)" ] || policy=(-p OOMPolicy=continue)
   name_command "${@:3}"
   # At a shutdown it stops after the kubelet and before the network.
   on_node systemd-run --unit "$unit" --collect --description "$1" --setenv DFS_KEYS="$programs/keys" \
     -p After=network-online.target -p After=network.target -p RequiresMountsFor="$programs" \
     --property=Before={kubelet,k3s,k3s-agent,rke2-server,rke2-agent}.service \
-    -p Restart="$2" -p RestartSec=3 -p OOMScoreAdjust=-999 -p SyslogIdentifier="${unit%.service}" \
+    -p Restart="$2" -p RestartSec=3 -p OOMScoreAdjust=-999 "${policy[@]}" -p SyslogIdentifier="${unit%.service}" \
     "${mount_command[@]}"
 }

@@ -16,7 +16,7 @@ volume's size. Any number of nodes can write to it.
 The controller creates, expands, clones and deletes volumes and their snapshots. It needs neither root nor a mount; in a secure
 cluster it needs an unrestricted client key. Run one for each *--directory*. The node plug-in runs as root on Linux 5.12 or later. It
 starts a *dfs-mount*(8) for each volume in use, and bind-mounts that for each pod. These mounts prefer to read in the zone that
-the environment variable *DFS_ZONE* names.
+the environment variable *DFS_ZONE* names. They have the option *recover* unless the volume has *norecover*.
 
 Neither keeps state of its own, and either may be killed at any time. SIGTERM gives calls in progress 5 seconds to finish.
 

@@ -40,7 +40,7 @@ LD_LIBRARY_PATH=$first "$scripts/dfs-csi-holder" "$NODE_HOLDER" &> "$ROOT/c/log/
 holder=$!
 until_true 60 test -e "/proc/$holder/fd/3" -a -p "$NODE_HOLDER/requests"
 ends_with 1 'no such directory in the cluster' stage "$ROOT/other" --subdir=/missing
-stage "$volume" --subdir=/a
+stage "$volume" --subdir=/a --option=recover
 ends_with 0 '^0$' cat "$oom_group"
 [ -z "$(ls "$NODE_HOLDER/jobs")" ] || fail "jobs are left"
 note=/run/dfs/mounts/$(stat -c %d "$volume")
@@ -68,6 +68,14 @@ exec 7>&-
 say "only unused copies are removed"
 programs=$NODE_HOLDER copy=none bash -euc '. "$0"; remove_unused_copies' "$scripts/dfs-node-lib.sh"
 [[ -d $first && -d $copy && ! -e $unused ]] || fail "these are left: $(ls "$NODE_HOLDER")"
+
+say "a killed mount recovers with the new copy"
+killed=$(worker)
+kill -9 "$killed"
+is_replaced() { [ "$(worker)" != "$killed" ]; }
+until_true 60 is_replaced
+until_true 60 grep -q two "$volume/log"
+[ "/proc/$(worker)/exe" -ef "$copy/dfs-mount" ] || fail "it runs another program"
 
 say "the holder ends after its mounts have saved their writes"
 echo three >> "$volume/log"

@@ -44,4 +44,6 @@ for _ in 1 2; do
     timeout 60 "$here/../../packaging/containers/dfs-csi-node" mount "$ROOT" --subdir=/volumes/a > /dev/null
   rm "$ROOT/node/mounted"
 done
-[ "$(cut -d ' ' -f 1-3 "$ROOT/node/calls" | sort -u | cut -d ' ' -f 1 | xargs)" = "systemd-run systemd-run" ] || fail "$(cat "$ROOT/node/calls")"
+[ "$(grep -v DefaultOOMPolicy "$ROOT/node/calls" | cut -d ' ' -f 1-3 | sort -u | cut -d ' ' -f 1 | xargs)" = "systemd-run systemd-run" ] ||
+  fail "$(cat "$ROOT/node/calls")"
+grep -q OOMPolicy=continue "$ROOT/node/calls" || fail "a mount that is killed for memory could not recover"

@@ -132,6 +132,11 @@ def mount_points():
     return [line.split()[4] for line in pathlib.Path('/proc/self/mountinfo').read_text().splitlines()]
 
 
+def kill_mount(path):
+    note = json.loads(pathlib.Path(f'/run/dfs/mounts/{path.stat().st_dev}.json').read_text())
+    os.kill(note['pid'], signal.SIGKILL)
+
+
 def populate(volume, files):
     for n in range(files):
         (VOLUMES / volume / str(n)).write_text(str(n))
@@ -436,11 +441,20 @@ class Faults(CsiTest):
                 self.assertFalse(statistics('a', path).volume_condition.abnormal)
         self.assertEqual((VOLUMES / 'a/log').read_text(), 'line\n' * 2)
 
+    def test_a_crashed_mount_recovers(self):
+        create('a')
+        (VOLUMES / 'a/file').write_text('kept')
+        with mounted('a', 'pod') as path:
+            kill_mount(path)
+            until(lambda: os.path.exists(path / 'file'))
+            self.assertEqual((path / 'file').read_text(), 'kept')
+            self.assertFalse(statistics('a', path).volume_condition.abnormal)
+
     def test_a_new_pod_replaces_a_crashed_mount(self):
         create('a')
+        stage('a', capability=with_flags('norecover'))
         with mounted('a', 'old') as path:
-            note = json.loads(pathlib.Path(f'/run/dfs/mounts/{path.stat().st_dev}.json').read_text())
-            os.kill(note['pid'], signal.SIGKILL)
+            kill_mount(path)
             until(lambda: status_of(statistics, 'a', path) == 'OK' and statistics('a', path).volume_condition.abnormal)
             (publish('a', 'new') / 'file').touch()
             unpublish('a', 'new')

@@ -13,7 +13,7 @@ using AccessMode = v1::VolumeCapability::AccessMode;
 
 constexpr const char* kAllowedOptions =
     "ro rw hard soft timeo= mem= snapdir= atime noatime relatime strictatime diratime nodiratime "
-    "parallel_direct_writes "
+    "parallel_direct_writes recover norecover "
     "suid nosuid dev nodev exec noexec symfollow nosymfollow sync dirsync async";
 
 }  // namespace
@@ -47,7 +47,7 @@ std::string whyUnsupported(const google::protobuf::RepeatedPtrField<v1::VolumeCa
 }
 
 std::string mountOptionsOf(const v1::VolumeCapability& capability) {
-  std::string options = "nosuid,nodev";
+  std::string options = "nosuid,nodev,recover";
   for (auto& flag : capability.mount().mount_flags()) options += "," + flag;
   return options;
 }

@@ -16,7 +16,7 @@ spec:
           image: dfs
           imagePullPolicy: IfNotPresent
           command: [sh, -c, "trap exit TERM; while uname -n >> /shared/log; do sleep 1; done"]
-          livenessProbe: # if the node's mount has crashed, only a new container sees the next one
+          livenessProbe: # if the node's mount has ended for good, only a new container sees the next one
             exec:
               command: [stat, -f, /shared]
             timeoutSeconds: 10
