@@ -236,7 +236,8 @@ void SimCluster::stopStore(uint32_t i) {
   killStore(i);
 }
 
-void SimCluster::startClient(uint32_t i, kj::Maybe<schema::ClientState::Reader> saved) {
+void SimCluster::startClient(uint32_t i, kj::Maybe<schema::ClientState::Reader> saved,
+                             Recorder recorder) {
   auto& c = clients_[i];
   if (c.vfs.get() != nullptr) return;
   c.process = newProcess(c.machine, "/client");
@@ -253,6 +254,7 @@ void SimCluster::startClient(uint32_t i, kj::Maybe<schema::ClientState::Reader> 
   o.kernelWaits = shape_.kernelWaits;
   o.readAheadPieceBytes = shape_.readAheadPieceBytes;
   c.vfs = newVfs(c.process->env, o);
+  c.vfs->transfer().recordIn(recorder);
   KJ_IF_MAYBE(state, saved) c.vfs->transfer().restore(*state);
   c.vfs->setKernel(*c.kernel);
   c.attached = false;

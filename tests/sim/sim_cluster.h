@@ -78,7 +78,8 @@ class SimCluster {
   void startStore(uint32_t i);
   void killStore(uint32_t i);
   void stopStore(uint32_t i);  // as by SIGTERM: a clean end
-  void startClient(uint32_t i, kj::Maybe<schema::ClientState::Reader> saved = nullptr);
+  void startClient(uint32_t i, kj::Maybe<schema::ClientState::Reader> saved = nullptr,
+                   Recorder recorder = {});
   void killClient(uint32_t i);
   void startAll();
   void powerCutNames();  // kills and takes what was not synced; starts nothing

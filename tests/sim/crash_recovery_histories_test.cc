@@ -1,0 +1,137 @@
+// A client takes over from one that has crashed (U6 to U8), at moments that real mounts rarely hit.
+
+#include "tests/sim/history.h"
+
+#include "fuse-client/vfs/crash_state.h"
+
+#include <unistd.h>
+
+namespace dfs {
+namespace {
+
+struct RecoveringHistory : History {
+  explicit RecoveringHistory(uint64_t seed = 7)
+      : History({.stores = 2, .clients = 2, .replicas = 2, .delaysNames = true}, true, seed) {
+    done(10'000, vfs(0).detach());
+    killClient(0);
+    startClient(0, nullptr, Recorder(*table));
+    pass(2'000);
+  }
+  ~RecoveringHistory() noexcept(false) { killClient(0); }
+
+  void crash() {
+    capnp::MallocMessageBuilder message;
+    auto state = message.initRoot<schema::ClientState>();
+    state.setRoot(kRootInode.value);
+    stateAfterCrash(RecoveryRecords(kj::AutoCloseFd(dup(table->fd()))), {}, state);
+    state.getSession().setRecoveries(1);
+    killClient(0);
+    table = kj::heap<RecoveryTable>();
+    startClient(0, state.asReader(), Recorder(*table));
+  }
+  InodeId directory(InodeId parent, const std::string& name) {
+    return get(vfs(0).mkdir(parent, name, 0755, {}))->ino;
+  }
+  InodeId leasedDirectory(const char* name) {
+    auto top = directory(kRootInode, name);
+    directory(top, "first");  // fetches inode numbers
+    pass(200);
+    return top;
+  }
+
+  kj::Own<RecoveryTable> table = kj::heap<RecoveryTable>();
+};
+
+TEST(CrashRecoveryHistories, U6AHandleWhoseReplyWasCutOffEndsWithItsInode) {
+  RecoveringHistory c;
+  auto file = c.make(0, "f");
+  c.crash();
+  EXPECT_EQ(c.statistics(0)["handles"], 1);
+  c.vfs(0).forget(file.attr.ino, 1);
+  EXPECT_EQ(c.statistics(0)["handles"], 0);
+}
+
+TEST(CrashRecoveryHistories, U6ARemovedFileThatTheKernelNeverHeardOfIsFreed) {
+  RecoveringHistory c;
+  ASSERT_TRUE(c.get(c.vfs(0).create(kRootInode, "", 0644, O_RDWR | O_CREAT, {})).ok());
+  c.crash();
+  EXPECT_TRUE(c.passUntil([&]() { return c.statistics(0)["files"] == 0; }, 10'000));
+}
+
+TEST(CrashRecoveryHistories, U7QueuedChangesAreReplayedWhetherOrNotTheyHadArrived) {
+  RecoveringHistory c;
+  for (uint64_t ms : {0, 49, 50, 51, 52, 53, 55, 60}) {
+    auto top = c.leasedDirectory(std::to_string(ms).c_str());
+    auto made = c.directory(top, "new");
+    ASSERT_EQ(c.get(c.vfs(0).rmdir(top, "first", {})), Errno::OK);
+    ASSERT_GT(c.statistics(0)["name"]["mutationsInFlight"], 0);
+    c.pass(ms);
+    c.crash();
+    EXPECT_EQ(c.get(c.vfs(0).fsync(top, false)), Errno::OK) << ms;
+    EXPECT_EQ(c.get(c.vfs(1).lookup(top, "new"))->ino, made);
+    EXPECT_EQ(c.get(c.vfs(1).lookup(top, "first")).err(), Errno::NO_ENT);
+  }
+}
+
+TEST(CrashRecoveryHistories, U7EachDirectoryReportsItsLostChanges) {
+  RecoveringHistory c;
+  std::vector tops{c.leasedDirectory("a"), c.leasedDirectory("b")};
+  for (auto top : tops) c.directory(top, "new");
+  for (int i = 0; i < 3; ++i) c.crash();
+  tops.insert(tops.begin() + 1, kRootInode);
+  for (auto top : tops) {
+    EXPECT_EQ(c.get(c.vfs(0).fsync(top, false)), Errno::IO);
+    EXPECT_EQ(c.get(c.vfs(0).fsync(top, false)), Errno::OK);
+  }
+}
+
+TEST(CrashRecoveryHistories, U7NoFsyncSucceedsOverALoss) {
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    RecoveringHistory c(seed);
+    auto below = [&c](uint64_t bound) { return c.world.random.next() % bound; };
+    auto file = c.make(0, "f");
+    auto handle = file.opened.handle, theirs = c.open(1, "f");
+    for (size_t round = 10; round < 40; ++round) {
+      SCOPED_TRACE(testing::Message() << "seed " << seed << ", round " << round);
+      auto text = std::to_string(round) + std::string(round / 3, 'x');
+      ASSERT_EQ(c.write(0, handle, text), Errno::OK);
+      bool isSynced =
+          below(2) == 0 &&
+          c.done(below(60), c.vfs(0).fsync(file.attr.ino, below(2) == 0, handle).ignoreResult());
+      if (below(3) == 0) c.pass(below(6'000));
+      for (auto crashes = 1 + below(2); crashes > 0; --crashes) {
+        c.crash();
+        if (below(8) == 0) c.killNames();
+        c.pass(below(700));
+        c.startNames();
+      }
+      if (c.get(c.vfs(0).fsync(file.attr.ino, false, handle)) == Errno::OK) {
+        EXPECT_EQ(c.read(1, theirs), text);
+        continue;
+      }
+      EXPECT_FALSE(isSynced);
+      EXPECT_EQ(c.write(0, handle, "never"), Errno::IO);
+      c.get(c.vfs(0).release(handle));
+      handle = c.open(0, "f");
+    }
+  }
+}
+
+TEST(CrashRecoveryHistories, U8ARemovedFileSurvivesASlowRoundOfQuestions) {
+  // The round begins before the new session, and comes to the lease holder after its end.
+  RecoveringHistory c;
+  auto made = *c.get(c.vfs(0).create(kRootInode, "", 0644, O_RDWR | O_CREAT, {}));
+  ASSERT_EQ(c.write(0, made.opened.handle, "kept"), Errno::OK);
+  c.isolate(c.clientName(1));
+  ASSERT_EQ(c.get(c.vfs(0).fsync(made.attr.ino, false)), Errno::OK);
+  c.pass(600);
+  c.crash();
+  c.client(0).kernel->inode(made.attr.ino);
+  c.pass(1'500);
+  c.unisolate(c.clientName(1));
+  c.pass(30'000);
+  EXPECT_EQ(c.read(0, made.opened.handle), "kept");
+}
+
+}  // namespace
+}  // namespace dfs
