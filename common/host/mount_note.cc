@@ -1,6 +1,7 @@
 #include "common/host/mount_note.h"
 
 #include "common/host/key_directory.h"
+#include "common/host/launch.h"
 #include "common/host/mounts.h"
 #include "common/host/whole_file.h"
 #include "common/text/name_text.h"
@@ -72,6 +73,9 @@ kj::Maybe<MountNote> noteIn(int file) {
   if (subdir != json.end() && subdir->is_string()) note.subdir = subdir->get<std::string>();
   auto top = json.find("top");
   if (top != json.end() && top->is_number_unsigned()) note.top = top->get<uint64_t>();
+  auto supervisor = json.find("supervisor");
+  if (supervisor != json.end() && supervisor->is_number_integer())
+    note.supervisor = supervisor->get<int32_t>();
   auto keys = json.find("keys");
   if (keys != json.end() && keys->is_string()) note.keys = keys->get<std::string>();
   auto words = json.find("words");
@@ -105,6 +109,7 @@ void writeMountNote(const MountNote& note) {
                          {"subdir", note.subdir},           {"words", note.words}};
   json["keys"] = note.keys;
   json["top"] = note.top;
+  if (note.supervisor != 0) json["supervisor"] = note.supervisor;
   json[kUnconfirmed] = true;
   auto written = kj::runCatchingExceptions(
       [&]() { replaceFile(fileOf(directory, note.device), dumped(json) + "\n"); });
@@ -143,6 +148,11 @@ OpenMountNote::OpenMountNote(uint64_t device, uint32_t owner) {
 int32_t OpenMountNote::pid() const {
   KJ_IF_MAYBE(note, noteIn(file_)) return note->pid;
   return 0;
+}
+
+bool OpenMountNote::awaitsRecovery() const {
+  KJ_IF_MAYBE(note, noteIn(file_)) return bornAt(note->pid) == 0 && bornAt(note->supervisor) != 0;
+  return false;
 }
 
 void OpenMountNote::confirmSaved() {

@@ -21,6 +21,7 @@ struct MountNote {
   std::vector<std::string> words;  // of -o, that cannot be changed while it is mounted
   std::string keys = {};           // its keyDirectoryInUse()
   uint64_t top = 0;                // its Vfs::top(), from which `subdir` counts; 0: not known
+  int32_t supervisor = 0;          // with `-o recover`, the process that replaces a dead `pid`
 };
 
 std::string keyDirectoryInUse();
@@ -42,6 +43,7 @@ class OpenMountNote {
  public:
   OpenMountNote(uint64_t device, uint32_t owner);
   int32_t pid() const;  // 0 without a note
+  bool awaitsRecovery() const;  // its process is dead, and a successor will replace the note
   void confirmSaved();
   bool awaitsConfirmation() const;  // false for an older mount, which never confirms
 

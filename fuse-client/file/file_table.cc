@@ -1,5 +1,7 @@
 #include "fuse-client/file/file_table.h"
 
+#include <fcntl.h>
+
 namespace dfs {
 
 File* FileTable::findActive(InodeId ino) {
@@ -110,6 +112,26 @@ void FileTable::closeAll(InodeId ino) {
 void FileTable::fail(FileHandle handle) {
   failed_.insert(handle);
   record(handle);
+}
+
+void FileTable::loseWriteback(FileHandle failed) {
+  auto& file = *handles_.at(failed).file;
+  if (!file.errors().isOfCrash())
+    KJ_LOG(ERROR, "writes to a mapping are lost after a crash", file.ino());
+  file.errors().recordCrash();
+  file.kernel().markStale();
+  written_.insert(file.ino());
+  recordRisk(file);
+  for (auto number : file.handles()) {
+    auto& other = handles_.at(number);
+    if ((other.flags & O_ACCMODE) == O_RDWR && other.era == handles_.at(failed).era) fail(number);
+  }
+}
+
+bool FileTable::mayTakeError(File& file, FileHandle handle) {
+  auto* open = findHandle(handle);
+  return !file.errors().isOfCrash() || open == nullptr || open->isOwners ||
+         (open->flags & O_ACCMODE) != O_RDONLY;
 }
 
 bool FileTable::failsSomeReads(File& file) const {

@@ -58,6 +58,7 @@ class FileTable {
     int flags;
     uint64_t era;  // in which it was opened
     bool direct;   // Vfs::Opened::direct
+    bool isOwners = false;  // or root's; known only if the file had the error of a crash
   };
   uint64_t newHandleNumber();  // for directories too
   FileHandle open(Handle handle);
@@ -65,6 +66,8 @@ class FileTable {
   bool close(FileHandle handle);  // false: there is none
   void closeAll(InodeId ino);
   void fail(FileHandle handle);  // until it is closed (U7)
+  void loseWriteback(FileHandle failed);             // the pages may be those of any older mapping
+  bool mayTakeError(File& file, FileHandle handle);  // by an fsync
   bool hasFailed(FileHandle handle) const { return failed_.contains(handle); }
   bool failsSomeReads(File& file) const;  // through such a handle, or by U10
   size_t handleCount() const { return handles_.size(); }

@@ -19,6 +19,10 @@ class WriteErrors {
     ofFile_ = err;
     reported_ = isOfCrash_ = false;
   }
+  void recordCrash() {
+    record(Errno::IO, {});
+    isOfCrash_ = true;
+  }
   void fence(const std::set<FileHandle>& open) {
     // Nothing is lost, but these must not go on writing.
     for (auto handle : open) ofHandles_[handle] = Errno::IO;

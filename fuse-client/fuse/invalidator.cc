@@ -34,14 +34,6 @@ int notifyStore(int fd, uint64_t node, uint64_t offset, void* data, uint32_t byt
   return writev(fd, pieces, 3) < 0 && errno != EFAULT ? -errno : 0;
 }
 
-std::shared_ptr<void> copyToOwnPages(kj::ArrayPtr<const kj::byte> data) {
-  void* pages =
-      mmap(nullptr, data.size(), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-  if (pages == MAP_FAILED) KJ_FAIL_SYSCALL("mmap", errno);
-  memcpy(pages, data.begin(), data.size());
-  return {pages, [bytes = data.size()](void* start) { munmap(start, bytes); }};
-}
-
 int32_t threadIdInProc() {
   // Not gettid(): /proc may belong to another PID namespace.
   char link[64] = "";
@@ -136,7 +128,7 @@ kj::Promise<void> Invalidator::dropName(InodeId directory, std::string name) {
 kj::Promise<void> Invalidator::storePages(InodeId ino, uint64_t offset, kj::Array<kj::byte> data) {
   auto node = nodeOf(ino);
   auto bytes = static_cast<uint32_t>(data.size());
-  auto source = copyToOwnPages(data);
+  auto source = sources_.copyToOwnPage(data);
   kj::Promise<void> stored =
       runUntilBlocked([fd = fuse_session_fd(session_), node, offset, source, bytes](bool wanted) {
         if (wanted) check(node, notifyStore(fd, node, offset, source.get(), bytes));

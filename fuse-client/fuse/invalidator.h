@@ -13,6 +13,7 @@
 #include "fuse-client/fuse/drop_threads.h"
 #include "fuse-client/fuse/inode_probe.h"
 #include "fuse-client/fuse/newer_requests.h"
+#include "fuse-client/fuse/store_sources.h"
 #include "fuse-client/vfs/vfs.h"
 
 namespace dfs {
@@ -45,6 +46,7 @@ class Invalidator final : public KernelCaches {
   void setRoot(InodeId ino) { root_ = ino; }
   // The inode that is the kernel's number 1. REQUIRES: nothing has been dropped yet.
   InodeProbe& probe() { return probe_; }
+  const StoreSources& sources() const { return sources_; }
 
   kj::Promise<void> dropPages(InodeId ino, uint64_t offset, uint64_t bytes) override;
   kj::Promise<void> dropUnlockedPages(InodeId ino, uint64_t offset, uint64_t bytes) override;
@@ -75,6 +77,7 @@ class Invalidator final : public KernelCaches {
   kj::Timer& timer_;
   InodeId root_ = kRootInode;
   bool serves_ = true;
+  StoreSources sources_;
   DropThreads threads_;  // for whole files, of which there may be many at once
   DropThreads rangeThreads_{UINT32_MAX};
   // For requests in progress, which bound their number. They must not queue behind calls that wait for those requests.

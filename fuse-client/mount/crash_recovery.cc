@@ -1,7 +1,6 @@
 #include "fuse-client/mount/crash_recovery.h"
 
 #include "common/host/descriptors.h"
-#include "common/text/name_text.h"
 #include "fuse-client/fuse/background_room.h"
 
 #include <fcntl.h>
@@ -16,7 +15,13 @@ namespace dfs {
 namespace {
 
 struct RecoveryFd {
-  enum : size_t { TABLE = SupervisedFd::FIRST_PRIVATE, REQUESTS, DEVICE, EMBEDDED_LOCK };
+  enum : size_t {
+    TABLE = SupervisedFd::FIRST_PRIVATE,
+    REQUESTS,
+    STORE_SOURCES,
+    DEVICE,
+    EMBEDDED_LOCK
+  };
 };
 constexpr int kDisarmMs = 2'000;  // a stopped supervisor only keeps an embedded cluster running
 
@@ -43,7 +48,7 @@ CrashRecovery::CrashRecovery(kj::UnixEventPort& port, kj::AutoCloseFd supervisor
       observer_(port, supervisor_, kj::UnixEventPort::FdObserver::OBSERVE_READ) {}
 
 void CrashRecovery::arm(const MountOptions& options, const FuseChannel& channel, InodeId root,
-                        int guardPage) {
+                        int guardPage, int storeSources) {
   capnp::MallocMessageBuilder message;
   auto state = message.initRoot<schema::MountState>();
   toWire(options, state.initOptions());
@@ -59,13 +64,8 @@ void CrashRecovery::arm(const MountOptions& options, const FuseChannel& channel,
   }
   if (abort_ == nullptr) abort_ = openForSupervisor("/dev/null", O_WRONLY);
   guardPage_ = copyOfDescriptor(guardPage);
-  std::vector<int> set{threadStat_,
-                       abort_,
-                       guardPage_,
-                       program,
-                       table_.fd(),
-                       requests_.fd(),
-                       state.getFuse().getDeviceFd()};
+  std::vector<int> set{threadStat_, abort_,         guardPage_,   program,
+                       table_.fd(), requests_.fd(), storeSources, state.getFuse().getDeviceFd()};
   if (options.embeddedLock >= 0) set.push_back(options.embeddedLock);
   // A supervisor that lives must not be left with an outdated set.
   bool isSent = sendDescriptors(supervisor_, set) || errno == EPIPE || errno == ECONNRESET;
@@ -93,7 +93,6 @@ Task<bool> CrashRecovery::nextNotice() {
 
 Task<void> CrashRecovery::serveBesideCrashed(FuseChannel& channel, CallerStatus& callers) {
   channel.setFilter(FuseChannel::Filter([&callers](uint32_t opcode, int32_t tid) {
-    if (opcode == FUSE_OPEN) return FuseChannel::Verdict::HOLD;
     bool mayBeProbe = (opcode == FUSE_SETATTR || opcode == FUSE_REMOVEXATTR) && callers.killed(tid);
     return mayBeProbe ? FuseChannel::Verdict::REFUSE : FuseChannel::Verdict::SERVE;
   }));
@@ -108,8 +107,7 @@ Task<void> CrashRecovery::supervisorEnded() {
 CrashedMount::CrashedMount(WorkerRestart restart) {
   auto& fds = restart.descriptors;
   fds.resize(RecoveryFd::EMBEDDED_LOCK + 1);
-  pollfd connection{fds[RecoveryFd::DEVICE], 0, 0};
-  KJ_REQUIRE(poll(&connection, 1, 0) == 0, "it is no longer mounted");
+  KJ_SYSCALL(ftruncate(fds[RecoveryFd::STORE_SOURCES], 0));
   RecoveryRecords records(kj::mv(fds[RecoveryFd::TABLE]));
   KJ_REQUIRE(records.has(RecordKind::MOUNT, 0), "the crashed process has left no state");
 
@@ -120,7 +118,8 @@ CrashedMount::CrashedMount(WorkerRestart restart) {
   to.setFuse(constant.getFuse());
   to.setClient(constant.getClient());
   fuseStateAfterCrash(records, to.getFuse());
-  auto written = recoverRequests(kj::mv(fds[RecoveryFd::REQUESTS]), connection.fd, to.getFuse());
+  auto written =
+      recoverRequests(kj::mv(fds[RecoveryFd::REQUESTS]), fds[RecoveryFd::DEVICE], to.getFuse());
   losses = stateAfterCrash(records, written, to.getClient());
   to.getClient().getSession().setRecoveries(restart.crashes);
 
@@ -133,13 +132,18 @@ CrashedMount::CrashedMount(WorkerRestart restart) {
   state = outgoing.inheritHere();
 }
 
+void requireConnected(int device) {
+  pollfd connection{device, 0, 0};
+  KJ_REQUIRE(poll(&connection, 1, 0) == 0, "it is no longer mounted");
+}
+
 void logLosses(const CrashLosses& losses, const std::string& mountpoint) {
   for (auto& below : losses.writes) {
-    auto file = shown(mountpoint + below);
+    auto file = mountpoint + below;
     KJ_LOG(ERROR, "unsynced writes were lost in a crash", file);
   }
   for (auto& below : losses.locks) {
-    auto file = shown(mountpoint + below);
+    auto file = mountpoint + below;
     KJ_LOG(ERROR, "locks were lost in a crash", file);
   }
 }

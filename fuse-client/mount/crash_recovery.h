@@ -22,7 +22,8 @@ class CrashRecovery {
   Recorder recorder() { return Recorder(table_); }
   RequestLog& requests() { return requests_; }
 
-  void arm(const MountOptions& options, const FuseChannel& channel, InodeId root, int guardPage);
+  void arm(const MountOptions& options, const FuseChannel& channel, InodeId root, int guardPage,
+           int storeSources);
   // From now on a crash is recovered from this process's records, and no longer from its
   // predecessor's. REQUIRES: no request but INIT is answered, and no saved session is continued yet.
   void disarm();  // the mount ends
@@ -45,12 +46,13 @@ class CrashRecovery {
 
 struct CrashedMount {
   explicit CrashedMount(WorkerRestart restart);
-  // Throws if it was unmounted meanwhile, or its records are damaged.
+  // Throws if its records are damaged.
 
   kj::Own<InheritedState> state;
   CrashLosses losses;
 };
 
+void requireConnected(int device);  // throws if it was unmounted
 void logLosses(const CrashLosses& losses, const std::string& mountpoint);
 
 }  // namespace dfs

@@ -208,6 +208,7 @@ void Mount::publishNote() {
                  getpid(), options_.subdir,     kj::mv(words)};
   note.keys = keyDirectoryInUse();
   note.top = vfs_->top().value;
+  if (recovers()) note.supervisor = getppid();
   writeMountNote(note);
   note_.emplace(device_, geteuid());
   auto refused = kj::runCatchingExceptions([this]() {
@@ -218,7 +219,8 @@ void Mount::publishNote() {
 }
 
 void Mount::armRecovery() {
-  if (recovers()) recovery_->arm(options_, channel_, vfs_->root(), guard_.page());
+  if (recovers())
+    recovery_->arm(options_, channel_, vfs_->root(), guard_.page(), invalidator_->sources().fd());
 }
 
 void Mount::watchSupervisor() {
@@ -310,6 +312,8 @@ void Mount::replaceProgram(const std::string& program, int requester) {
 
 void Mount::restore(schema::MountState::Reader saved) {
   auto fuse = saved.getFuse();
+  followsCrash_ = saved.getClient().hasCrash();
+  if (followsCrash_) requireConnected(fuse.getDeviceFd());  // its number may be another mount's
   vfs_->transfer().restore(saved.getClient());
   makeInvalidator();
   ops_.restore(fuse);
@@ -317,7 +321,6 @@ void Mount::restore(schema::MountState::Reader saved) {
   vfs_->setKernel(*invalidator_);
   controlKernel(KJ_ASSERT_NONNULL(channel_.line()));
   armRecovery();
-  followsCrash_ = saved.getClient().hasCrash();
   if (followsCrash_) return;
   note_.emplace(device_, geteuid());
   if (saved.getDeputyListenerFd() >= 0)

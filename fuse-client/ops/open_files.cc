@@ -39,7 +39,7 @@ kj::Promise<Outcome<Vfs::Opened>> OpenFiles::open(InodeId ino, int flags, Caller
   bool truncates =
       (flags & O_TRUNC) != 0;  // whatever it is open for: the kernel has seen the right
   if (sqlite_.refuses(caller.process, ino)) return Outcome<Opened>(Errno::IO);
-  if (!truncates) return openInKernel(ino, flags);
+  if (!truncates) return openInKernel(ino, flags, caller.uid);
   SetAttr set;
   set.size = true;
   return setter_.setattr(ino, set, nullptr, kj::mv(caller))
@@ -49,7 +49,7 @@ kj::Promise<Outcome<Vfs::Opened>> OpenFiles::open(InodeId ino, int flags, Caller
       });
 }
 
-Task<Outcome<Vfs::Opened>> OpenFiles::openInKernel(InodeId ino, int flags) {
+Task<Outcome<Vfs::Opened>> OpenFiles::openInKernel(InodeId ino, int flags, uint32_t uid) {
   auto file = files_.get(ino);
   auto opened = newHandle(kj::addRef(*file), flags);
   bool isReturned = false;
@@ -62,6 +62,11 @@ Task<Outcome<Vfs::Opened>> OpenFiles::openInKernel(InodeId ino, int flags) {
     auto attr = co_await attributes_.get(ino);
     if (!attr.ok()) co_return attr.err();
     opened.keepCache = !kernel.cache().stale;
+  }
+  if (file->errors().isOfCrash()) {
+    auto attr = co_await attributes_.get(ino, AttrPurpose::OWN);
+    if (auto* handle = files_.findHandle(opened.handle))
+      handle->isOwners = uid == 0 || (attr.ok() && attr->uid == uid);
   }
   // That somebody reads the kernel's pages is seen by its question alone.
   if (accesses_.due(ino)) co_await kernel_.invalidateFile(ino);

@@ -44,7 +44,7 @@ class OpenFiles {
  private:
   using Which = PendingIo::Which;
 
-  Task<Outcome<Opened>> openInKernel(InodeId ino, int flags);
+  Task<Outcome<Opened>> openInKernel(InodeId ino, int flags, uint32_t uid);
 
   Session& session_;
   KernelCache& kernel_;

@@ -34,6 +34,7 @@ kj::Promise<Outcome<uint32_t>> WriteCalls::write(FileHandle handle, uint64_t off
                                                  kj::Array<kj::byte> data, WriteHow how,
                                                  kj::Maybe<Caller> unprivileged) {
   using Result = Outcome<uint32_t>;
+  if (how.fromWriteback && files_.hasFailed(handle)) files_.loseWriteback(handle);
   auto open = openFiles_.resolve(handle);
   if (!open.ok()) return Result(open.err());
   auto bytes = data.size();
@@ -132,6 +133,7 @@ kj::Promise<Errno> WriteCalls::fsync(InodeId ino, bool dataOnly, FileHandle hand
   return detached(tasks_, kj::mv(work)).then([this, ino, handle](Errno err) {
     // Here, so that an fsync whose caller has gone clears nothing.
     KJ_IF_MAYBE(file, files_.find(ino)) {
+      if (!files_.mayTakeError(*file, handle)) return Errno::IO;
       auto lost = file->errors().takeForSync(handle);
       files_.recordRisk(*file);
       if (lost != Errno::OK) return lost;

@@ -12,6 +12,7 @@
 
 #include <kj/debug.h>
 #include <poll.h>
+#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -42,6 +43,15 @@ bool threadHasEnded(int stat) {
   uint64_t flags = 0;
   fields >> flags;
   return (flags & kExitingOrSignaled) != 0;
+}
+
+void allowLargeSharedMemory() {
+  // The kernel counts it as a file.
+  rlimit size{};
+  KJ_SYSCALL(getrlimit(RLIMIT_FSIZE, &size));
+  size.rlim_cur = size.rlim_max;
+  KJ_REQUIRE(size.rlim_max >= rlim_t(1) << 30, "`-o recover` needs a `ulimit -f` of 1 GiB or more");
+  KJ_SYSCALL(setrlimit(RLIMIT_FSIZE, &size));
 }
 
 class Supervisor {
@@ -208,6 +218,7 @@ class Supervisor {
 }  // namespace
 
 kj::AutoCloseFd forkWorker(const SupervisorOptions& options) {
+  allowLargeSharedMemory();
   signal(SIGCHLD, SIG_DFL);  // if it were ignored, no child could be waited for
   Supervisor supervisor(options);
   auto socket = supervisor.fork();

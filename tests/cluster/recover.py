@@ -13,6 +13,7 @@ import signal
 import socket
 import sqlite3
 import subprocess
+import threading
 import unittest
 
 from live_mount import LOG, MOUNT, PROGRAM, ROOT, USER, LiveMount, dfs, lock_waits, program_that, remount, statistics, until, waiting
@@ -123,13 +124,13 @@ class Recover(LiveMount):
         (MOUNT / 'base/5').mkdir(parents=True)
         file, closed, table = (self.synced(name) for name in ('open\nfile', 'closed', 'base/5/1259'))
         self.synced('good').close()
-        with stopped_stores():
-            for one in file, closed, table:
-                os.pwrite(one.fileno(), b'lost', 8 << 20)
-            closed.close()
-            table.close()
-            self.crash()
-        self.assertRegex(LOG.read_text(), f'writes were lost.*{MOUNT}/open.+file.*\n.*writes were lost.*{MOUNT}/closed')
+        for one in file, closed, table:
+            os.pwrite(one.fileno(), b'lost', 8 << 20)
+        closed.close()
+        table.close()
+        self.crash()
+        for name in 'open.+file', 'closed':
+            self.assertRegex(LOG.read_text(), f'writes were lost.*{MOUNT}/{name}')
         for step in lambda: None, remount, self.crash:
             step()
             self.assertEqual(((MOUNT / 'open\nfile').read_text(), (MOUNT / 'closed').read_text()), ('synced', 'synced'))
@@ -143,6 +144,7 @@ class Recover(LiveMount):
         self.addCleanup(os.close, root)
         self.fails(os.fsync, root)
         os.fsync(root)
+        self.assertEqual(subprocess.run(['sync', MOUNT / 'closed'], stderr=subprocess.DEVNULL, **USER).returncode, 1)
         self.fails(os.rename, MOUNT / 'closed', MOUNT / 'good')
         for name in 'closed', 'base/5/1259':
             again = self.open(MOUNT / name, 'r+b')
@@ -193,6 +195,42 @@ class Recover(LiveMount):
         holder.close()
         self.assertEqual((reading.result(), waiter.wait(60), (self.other / 'log').read_text()), (b'late', 0, 'synced'))
         self.fails(log.close)
+
+    def test_dirty_pages_under_a_lost_lock_are_lost_writes(self):
+        self.synced('good').close()
+        file = self.synced('mapped')
+        fcntl.flock(file, fcntl.LOCK_EX)
+        with mmap.mmap(file.fileno(), 6) as mapping:
+            mapping[:4] = b'lost'
+            self.crash()
+        self.fails(file.close)
+        self.fails(os.rename, MOUNT / 'mapped', MOUNT / 'good')
+        self.assertEqual((self.other / 'mapped').read_text(), 'synced')
+
+    def test_a_thread_that_outlives_the_crash_holds_up_nobody(self):
+        (self.other / 'empty').touch()
+        (self.other / 'file').write_text('late')
+        file, locked = (self.open(MOUNT / 'file', 'rb') for _ in range(2))
+        fcntl.flock(locked, fcntl.LOCK_SH)  # so that a successor invalidates the page that is being read
+        with concurrent.futures.ThreadPoolExecutor() as pool, stopped_stores():
+            reading = pool.submit(file.read)
+            until(lambda: waiting('read'))
+            self.crash()
+            stuck = self.worker()
+            until(lambda: any(stat_of(thread)[0] == 'D' for thread in os.listdir(f'/proc/{stuck}/task')))
+            self.crash()
+            self.assertEqual(pool.submit((MOUNT / 'empty').read_text).result(60), '')
+        self.assertEqual(reading.result(), b'late')
+        until(lambda: not os.path.exists(f'/proc/{stuck}'))
+        self.fails(locked.close)
+
+    def test_an_unmount_before_the_recovery_reports_the_loss(self):
+        os.kill(self.supervisor, signal.SIGSTOP)
+        (MOUNT / 'file').write_text('lost')
+        os.kill(self.pid, signal.SIGKILL)
+        threading.Timer(0.3, os.kill, (self.supervisor, signal.SIGCONT)).start()
+        until(lambda: stat_of(self.pid)[0] == 'Z')
+        self.assertIn('not everything was saved', dfs('umount', MOUNT, code=1))
 
     def test_a_crash_during_a_remount_returns_to_the_previous_program(self):
         newer = shutil.copy(PROGRAM, ROOT / 'bin/newer')

@@ -8,5 +8,8 @@ install -D -t "$ROOT/bin" "$DFS" "$DFS_MOUNT"
 NAMESERVER=$(name_servers address | paste -sd ,)
 TOKEN=$(status_token)
 export ROOT NAMESERVER TOKEN
+mkdir "$ROOT/mount"
+ends_with 2 'crashes per minute' "$DFS_MOUNT" "$ROOT/mount" -o recover=0
+ends_with 32 'ulimit -f' prlimit --fsize=1000000 "$DFS_MOUNT" "$ROOT/mount" -o recover --nameserver "$NAMESERVER"
 python3 -B "$here/recover.py" --failfast "$@"
 ask fsck > "$ROOT/fsck" || fail "$(cat "$ROOT/fsck")"

@@ -22,6 +22,7 @@ constexpr uint32_t kEndMs = 60'000;  // for what is not yet synced
 constexpr uint32_t kSayMs = 3'000;   // then a person wants to know what this waits for
 constexpr uint32_t kLookEveryMs = 20;
 constexpr uint32_t kLeftMs = 500;
+constexpr uint32_t kRecoveryMs = 10'000;
 
 void refuse(const std::string& path, int reason) {
   std::string text = path + " cannot be unmounted: ";
@@ -73,10 +74,14 @@ int unmount(const std::string& given, bool lazy) {
   auto there = mountedAt(path);
   KJ_IF_MAYBE(mount, there) {
     if (mount->isDfs()) {
-      OpenMountNote note(makedev(mount->major, mount->minor), mount->owner);
+      auto device = makedev(mount->major, mount->minor);
+      // Only the successor of a crashed process knows whether writes were lost.
+      pollUntil(kRecoveryMs,
+                [&]() { return !OpenMountNote(device, mount->owner).awaitsRecovery(); });
+      OpenMountNote note(device, mount->owner);
       auto pid = note.pid();
       ProcessId process{pid, bornAt(pid)};
-      bool served = isAlive(process);
+      bool served = isAlive(process) || note.awaitsRecovery();
       int reason = detachMount(path, lazy);
       if (reason != 0) refuse(path, reason);
       // Who else has it mounted, as a bind mount or in a container, keeps its process.
