@@ -31,7 +31,9 @@ TEST(RecoveryTable, AKillAtAnyMomentLeavesTheLatestRecordsWhole) {
     for (uint64_t step = 0; step < kRecordedKeys; ++step) recordStep(table, step);
     pid_t writer = fork();
     ASSERT_GE(writer, 0);
-    for (uint64_t step = kRecordedKeys; writer == 0; ++step) recordStep(table, step);
+    if (writer == 0) {
+      for (uint64_t step = kRecordedKeys;; ++step) recordStep(table, step);
+    }
     usleep(round * 100);
     kill(writer, SIGKILL);
     waitpid(writer, nullptr, 0);

@@ -4,7 +4,7 @@ postgres_bin=$(find /usr/lib/postgresql -maxdepth 2 -name bin | sort -V | tail -
 hash sqlite3 fio git && [ -n "$postgres_bin" ] || skip "it needs sqlite3, fio, git and PostgreSQL"
 up --stores 2 --mounts 2 --replicas 2
 chmod 755 "$ROOT" "$ROOT/c"
-cd "$ROOT"
+cd "$ROOT" || exit
 
 postgres() { PGHOST=$ROOT/pg PGDATABASE=postgres setpriv --reuid postgres --regid postgres --init-groups "$postgres_bin/$1" "${@:2}"; }
 extra_cleanup() { touch "$ROOT/stop"; }
