@@ -13,7 +13,7 @@ using AccessMode = v1::VolumeCapability::AccessMode;
 
 constexpr const char* kAllowedOptions =
     "ro rw hard soft timeo= mem= snapdir= atime noatime relatime strictatime diratime nodiratime "
-    "parallel_direct_writes recover norecover "
+    "parallel_direct_writes recover recover= norecover "
     "suid nosuid dev nodev exec noexec symfollow nosymfollow sync dirsync async";
 
 }  // namespace
@@ -33,6 +33,7 @@ std::string whyUnsupported(const v1::VolumeCapability& capability) {
     if (std::find(allowed.begin(), allowed.end(), prefix) == allowed.end()) {
       return "a mount option is not supported; these are: " + std::string(kAllowedOptions);
     }
+    if (option == name) continue;
     auto why = whyWrongMountValue(name, option.substr(prefix.size()));
     requireArgument(why.empty(), why);
   }
