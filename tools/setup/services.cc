@@ -10,6 +10,7 @@
 #include <kj/debug.h>
 
 #include <filesystem>
+#include <map>
 #include <sstream>
 
 namespace dfs {
@@ -125,6 +126,7 @@ class Background final : public Services {
     auto local = localOf(daemon);
     std::filesystem::remove(local.output());
     local.start({daemon.program});
+    started_[daemon.unit] = local.process;
     rewriteFile(pidFileOf(daemon), std::to_string(local.process.pid) + "\n");
   }
 
@@ -151,7 +153,7 @@ class Background final : public Services {
   }
 
  private:
-  static LocalDaemon localOf(const Daemon& daemon) {
+  LocalDaemon localOf(const Daemon& daemon) const {
     LocalDaemon local{daemon.unit, kDaemonLogs, processOf(daemon)};
     local.log = daemon.config.get("log_file", local.log);
     local.config = daemon.config.path();
@@ -161,7 +163,9 @@ class Background final : public Services {
     return kSetupRunDirectory + ("/" + daemon.unit + ".pid");
   }
 
-  static ProcessId processOf(const Daemon& daemon) {
+  ProcessId processOf(const Daemon& daemon) const {
+    // One that has just been started may not show its arguments yet.
+    if (started_.contains(daemon.unit)) return started_.at(daemon.unit);
     // A stale file may name another process by now.
     pid_t pid = 0;
     std::istringstream(contentsOf(pidFileOf(daemon))) >> pid;
@@ -170,6 +174,8 @@ class Background final : public Services {
         argv.size() > 2 && argv[0].ends_with(daemon.program) && argv[2] == daemon.config.path();
     return ours ? ProcessId{pid, bornAt(pid)} : ProcessId();
   }
+
+  std::map<std::string, ProcessId> started_;  // by unit
 };
 
 }  // namespace
