@@ -59,7 +59,7 @@ class LiveMount(unittest.TestCase):
                         '-o', self.options, '--log-file', LOG], check=True)
         self.note = pathlib.Path(f'/run/dfs/mounts/{MOUNT.stat().st_dev}.json')
         self.pid = self.worker()
-        self.addCleanup(lambda: self.note.exists() and dfs('umount', '--lazy', MOUNT))
+        self.addCleanup(lambda: f' {MOUNT} ' in pathlib.Path('/proc/mounts').read_text() and dfs('umount', '--lazy', MOUNT))
 
     def worker(self):
         return json.loads(self.note.read_text())['pid']
