@@ -223,8 +223,7 @@ kj::Maybe<int> readSettings(Arguments& a, Shape& shape, bool& onlyChecks, int ar
       a.options, "option", "OPTION[,...]",
       "ro, noatime, strictatime, nodev, nosuid, noexec, allow_other (default for root), soft, "
       "recover, timeo=SECONDS, subdir=PATH, nameserver=ADDR, http=ADDR, data=DIR, log_file=FILE "
-      "...; fstab "
-      "options for mount(8) and systemd are accepted. See mount.dfs(8)");
+      "...; fstab options for mount(8) and systemd are accepted. See mount.dfs(8)");
   settings.shortName("option", 'o');
   settings.flag(a.foreground, "foreground", "Stay in the foreground and log to stderr");
   settings.shortName("foreground", 'f');

@@ -114,18 +114,28 @@ void FileTable::fail(FileHandle handle) {
   record(handle);
 }
 
-void FileTable::loseWriteback(FileHandle failed) {
-  auto& file = *handles_.at(failed).file;
+void FileTable::checkWriteback(FileHandle handle) {
+  if (failed_.empty() || !handles_.contains(handle)) return;
+  auto& file = *handles_.at(handle).file;
+  // All mappings share the pages, and the kernel picks any of their handles.
+  auto mappers = file.handles();
+  std::erase_if(mappers,
+                [this](FileHandle one) { return (handles_.at(one).flags & O_ACCMODE) != O_RDWR; });
+  KJ_IF_MAYBE(name, inodes_.nameOf(file.ino())) {
+    // SQLite's shared memory holds no data of another mount (V11), and idle connections keep it open.
+    auto isOtherEra = [&](FileHandle one) {
+      return handles_.at(one).era != handles_.at(handle).era;
+    };
+    if (name->name.ends_with("-shm")) std::erase_if(mappers, isOtherEra);
+  }
+  if (std::ranges::none_of(mappers, [this](FileHandle one) { return hasFailed(one); })) return;
   if (!file.errors().isOfCrash())
     KJ_LOG(ERROR, "writes to a mapping are lost after a crash", file.ino());
   file.errors().recordCrash();
   file.kernel().markStale();
   written_.insert(file.ino());
   recordRisk(file);
-  for (auto number : file.handles()) {
-    auto& other = handles_.at(number);
-    if ((other.flags & O_ACCMODE) == O_RDWR && other.era == handles_.at(failed).era) fail(number);
-  }
+  for (auto one : mappers) fail(one);
 }
 
 bool FileTable::mayTakeError(File& file, FileHandle handle) {

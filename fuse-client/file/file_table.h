@@ -66,7 +66,8 @@ class FileTable {
   bool close(FileHandle handle);  // false: there is none
   void closeAll(InodeId ino);
   void fail(FileHandle handle);  // until it is closed (U7)
-  void loseWriteback(FileHandle failed);             // the pages may be those of any older mapping
+  void checkWriteback(FileHandle handle);
+  // Fails it, and records a loss, if the pages may hold stores of a mapping whose handle has failed.
   bool mayTakeError(File& file, FileHandle handle);  // by an fsync
   bool hasFailed(FileHandle handle) const { return failed_.contains(handle); }
   bool failsSomeReads(File& file) const;  // through such a handle, or by U10

@@ -34,7 +34,7 @@ kj::Promise<Outcome<uint32_t>> WriteCalls::write(FileHandle handle, uint64_t off
                                                  kj::Array<kj::byte> data, WriteHow how,
                                                  kj::Maybe<Caller> unprivileged) {
   using Result = Outcome<uint32_t>;
-  if (how.fromWriteback && files_.hasFailed(handle)) files_.loseWriteback(handle);
+  if (how.fromWriteback) files_.checkWriteback(handle);
   auto open = openFiles_.resolve(handle);
   if (!open.ok()) return Result(open.err());
   auto bytes = data.size();

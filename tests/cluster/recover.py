@@ -1,6 +1,7 @@
 """The claims of recover.sh."""
 import concurrent.futures
 import contextlib
+import ctypes
 import errno
 import fcntl
 import http.client
@@ -206,6 +207,18 @@ class Recover(LiveMount):
         self.fails(file.close)
         self.fails(os.rename, MOUNT / 'mapped', MOUNT / 'good')
         self.assertEqual((self.other / 'mapped').read_text(), 'synced')
+
+    def test_a_mapping_that_lost_its_lock_cannot_store_through_a_newer_one(self):
+        old = self.synced('mapped')
+        fcntl.flock(old, fcntl.LOCK_EX)
+        with contextlib.suppress(OSError), old, mmap.mmap(old.fileno(), 6) as old_mapping:
+            self.crash()
+            (self.other / 'mapped').write_text('theirs')
+            with open(MOUNT / 'mapped', 'r+b') as new, mmap.mmap(new.fileno(), 6) as new_mapping:
+                seen = new_mapping[:]
+                with open('/proc/self/mem', 'r+b', 0) as memory:  # an error, where a plain store could get SIGBUS
+                    os.pwrite(memory.fileno(), b'stale', ctypes.addressof(ctypes.c_char.from_buffer(old_mapping)))
+        self.assertEqual((seen, (self.other / 'mapped').read_text()), (b'theirs', 'theirs'))
 
     def test_a_thread_that_outlives_the_crash_holds_up_nobody(self):
         (self.other / 'empty').touch()
