@@ -25,9 +25,9 @@ kj::Promise<Outcome<Attr>> AttributeSetter::setattr(InodeId ino, SetAttr set,
   if (set.size && set.to.size > kFileBytesMax) return Outcome<Attr>(Errno::TOO_LARGE);
   bool openForWrite = false;
   KJ_IF_MAYBE(number, handle) {
-    if (set.size && (locks_.lost(*number) || files_.hasFailed(*number)))
+    if (set.size && (locks_.holders().lost(*number) || files_.hasFailed(*number)))
       return Outcome<Attr>(Errno::IO);
-    if (set.size) set.onlyEra = locks_.eraOf(*number);
+    if (set.size) set.onlyEra = locks_.holders().eraOf(*number);
     KJ_IF_MAYBE(h, files_.findHandle(*number)) {
       openForWrite = (h->flags & O_ACCMODE) != O_RDONLY;
       auto failed = set.size ? h->file->directWrites().takeFailed(*number, caller.tid) : nullptr;

@@ -44,7 +44,7 @@ std::string ClientTransfer::settle(size_t callsInProgress) {
   if (!parts_.oplog.empty() || parts_.session.requestsInFlight() > 0 ||
       parts_.ranges.blocksDiscarding() > 0 || parts_.accesses.pending(nullptr))
     return "metadata changes";
-  auto waits = parts_.locks.repeatableWaits();
+  auto waits = parts_.locks.holders().repeatableWaits();
   if (!waits) return "a change of file locks";
   if (*waits != callsInProgress) return "calls in progress";
   return parts_.credits.returnCredit() ? "" : "quota reservations";
@@ -67,7 +67,7 @@ void ClientTransfer::save(schema::ClientState::Builder to) {
   to.setRoot(parts_.refs.root().value);
   parts_.kernel.inodes().save(to);
   parts_.files.save(to, parts_.session.era());
-  parts_.locks.save(to);
+  parts_.locks.holders().save(to);
   parts_.creator.save(to);
   parts_.directories.save(to);
   parts_.pastTree.save(to);
@@ -82,7 +82,7 @@ void ClientTransfer::restore(schema::ClientState::Reader from) {
   parts_.refs.setRoot(InodeId(from.getRoot()));
   parts_.kernel.inodes().restore(from);
   parts_.files.restore(from, parts_.session.era());
-  parts_.locks.restore(from);
+  parts_.locks.holders().restore(from);
   parts_.creator.restore(from);
   parts_.directories.restore(from);
   parts_.pastTree.restore(from);
@@ -119,7 +119,7 @@ void ClientTransfer::recordIn(Recorder recorder) {
   parts_.oplog.recordIn(recorder);
   parts_.kernel.inodes().recordIn(recorder);
   parts_.files.recordIn(recorder);
-  parts_.locks.recordIn(recorder);
+  parts_.locks.holders().recordIn(recorder);
   parts_.directories.recordIn(recorder);
   parts_.pastTree.recordIn(recorder);
   parts_.snaps.recordIn(recorder);

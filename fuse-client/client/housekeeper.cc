@@ -52,7 +52,7 @@ void Housekeeper::sweep() {
     if (unused && file->held()) recalls_.releaseIdle(*file);
     files_.evictIfUnused(*file);
   }
-  locks_.forgetReleasedBefore(unsavedSinceMs);
+  locks_.holders().forgetReleasedBefore(unsavedSinceMs);
 }
 
 }  // namespace dfs

@@ -36,7 +36,7 @@ Claims SessionEvents::claims() {
   recalls_.addClaims(all);
   directoryLeases_.addClaims(all);
   oplog_.addClaims(all);
-  all.locks = locks_.claims();
+  all.locks = locks_.holders().claims();
   return all;
 }
 

@@ -5,7 +5,7 @@ namespace dfs {
 bool SqliteFence::refuses(uint32_t process, InodeId directory, const std::string& name) const {
   if (!name.ends_with("-journal") && !name.ends_with("-wal")) return false;
   auto database = name.substr(0, name.rfind('-'));
-  for (auto ino : locks_.lostBy(process)) {
+  for (auto ino : locks_.holders().lostBy(process)) {
     KJ_IF_MAYBE(locked, inodes_.nameOf(ino)) {
       if (locked->directory == directory && locked->name == database) return true;
     }
@@ -23,7 +23,7 @@ std::vector<InodeId> SqliteFence::locksProtecting(const std::string& name, uint6
   // The bytes that SQLite locks, in a database and in its -shm file.
   constexpr LockSpan kInDatabase{0x40000000, 0x400001ff}, kInIndex{120, 128};
   std::vector<InodeId> inos;
-  for (auto& [ino, span] : locks_.heldBetween(fromMs, toMs)) {
+  for (auto& [ino, span] : locks_.holders().heldBetween(fromMs, toMs)) {
     KJ_IF_MAYBE(locked, inodes_.nameOf(ino)) {
       bool isIndex = locked->name.ends_with("-shm");
       auto bytes = isIndex ? kInIndex : kInDatabase;

@@ -19,7 +19,7 @@ class SqliteFence {
 
   std::vector<InodeId> locksProtecting(const std::string& name, uint64_t fromMs,
                                        uint64_t toMs) const;
-  // Locks::heldBetween(), without the databases that a file of that name is no part of.
+  // LockHolders::heldBetween(), without the databases that a file of that name is no part of.
 
  private:
   const Locks& locks_;

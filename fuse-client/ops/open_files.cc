@@ -80,7 +80,7 @@ kj::Promise<Errno> OpenFiles::release(FileHandle handle) {
 }
 
 Task<Errno> OpenFiles::flush(FileHandle handle, uint64_t lockOwner) {
-  bool lost = locks_.lost(handle) || files_.hasFailed(handle);
+  bool lost = locks_.holders().lost(handle) || files_.hasFailed(handle);
   kj::Promise<void> unlocked = kj::READY_NOW;
   KJ_IF_MAYBE(open, files_.findHandle(handle)) {
     // Before anything is waited for: the caller may be dying, and then nobody stays to do it later.
@@ -108,8 +108,8 @@ Outcome<ResolvedHandle> OpenFiles::resolve(FileHandle handle) {
                         .flags = open->flags,
                         .direct = open->direct,
                         .outlivedSession = open->era != session_.era(),
-                        .lostLocks = locks_.lost(handle),
-                        .lockEra = locks_.eraOf(handle)};
+                        .lostLocks = locks_.holders().lost(handle),
+                        .lockEra = locks_.holders().eraOf(handle)};
 }
 
 void OpenFiles::noteRead(const ResolvedHandle& open) {

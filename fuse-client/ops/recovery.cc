@@ -31,7 +31,7 @@ void Recovery::sessionEnded(SessionId session) {
     leases_.wakeWaiters(*file);
   }
   files_.outdateSummaries();
-  locks_.sessionEnded();
+  locks_.holders().sessionEnded();
   for (auto file : files_.all()) {
     if (!file->isOpen() || !sqlite_.refuses(0, file->ino())) continue;
     file->fenceHandles();
