@@ -114,8 +114,7 @@ void FileTable::fail(FileHandle handle) {
   record(handle);
 }
 
-void FileTable::checkWriteback(FileHandle handle) {
-  if (failed_.empty() || !handles_.contains(handle)) return;
+std::set<FileHandle> FileTable::mappersWith(FileHandle handle) {
   auto& file = *handles_.at(handle).file;
   // All mappings share the pages, and the kernel picks any of their handles.
   auto mappers = file.handles();
@@ -128,6 +127,13 @@ void FileTable::checkWriteback(FileHandle handle) {
     };
     if (name->name.ends_with("-shm")) std::erase_if(mappers, isOtherEra);
   }
+  return mappers;
+}
+
+void FileTable::checkWriteback(FileHandle handle) {
+  if (failed_.empty() || !handles_.contains(handle)) return;
+  auto& file = *handles_.at(handle).file;
+  auto mappers = mappersWith(handle);
   if (std::ranges::none_of(mappers, [this](FileHandle one) { return hasFailed(one); })) return;
   if (!file.errors().isOfCrash())
     KJ_LOG(ERROR, "writes to a mapping are lost after a crash", file.ino());

@@ -66,6 +66,7 @@ class FileTable {
   bool close(FileHandle handle);  // false: there is none
   void closeAll(InodeId ino);
   void fail(FileHandle handle);  // until it is closed (U7)
+  std::set<FileHandle> mappersWith(FileHandle handle);  // whose stores its write-back may carry
   void checkWriteback(FileHandle handle);
   // Fails it, and records a loss, if the pages may hold stores of a mapping whose handle has failed.
   bool mayTakeError(File& file, FileHandle handle);  // by an fsync

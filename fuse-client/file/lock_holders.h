@@ -16,6 +16,7 @@ class LockHolders {
       : clock_(clock), session_(session), oplog_(oplog) {}
   KJ_DISALLOW_COPY(LockHolders);
 
+  bool anyLost() const { return losers_ != 0; }
   bool lost(FileHandle via) const;
   // Locks that were taken through it have been lost.
   std::vector<InodeId> lostBy(uint32_t pid) const;  // files; pid 0: by anybody

@@ -112,6 +112,13 @@ Outcome<ResolvedHandle> OpenFiles::resolve(FileHandle handle) {
                         .lockEra = locks_.holders().eraOf(handle)};
 }
 
+bool OpenFiles::mapperLostLocks(FileHandle handle) {
+  auto& holders = locks_.holders();
+  return holders.anyLost() && std::ranges::any_of(files_.mappersWith(handle), [&](FileHandle one) {
+           return holders.lost(one);
+         });
+}
+
 void OpenFiles::noteRead(const ResolvedHandle& open) {
   bool reads = (open.flags & O_ACCMODE) != O_WRONLY && (open.flags & O_NOATIME) == 0;
   if (reads) accesses_.accessed(open.file.ino());

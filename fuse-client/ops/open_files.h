@@ -39,6 +39,7 @@ class OpenFiles {
   Task<Errno> flush(FileHandle handle, uint64_t lockOwner);
 
   Outcome<ResolvedHandle> resolve(FileHandle handle);  // INVAL: it is not open; IO: U7
+  bool mapperLostLocks(FileHandle handle);             // one of FileTable::mappersWith() (S3)
   void noteRead(const ResolvedHandle& open);  // for the access time, unless it has O_NOATIME
 
  private:

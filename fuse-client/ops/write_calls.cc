@@ -45,6 +45,11 @@ kj::Promise<Outcome<uint32_t>> WriteCalls::write(FileHandle handle, uint64_t off
     part = kj::heap<DirectWrites::Part>(open->file.directWrites(), handle, how.tid);
   if (open->lostLocks) return Result(Errno::IO);
   // For write-back the kernel picks any handle of the file.
+  if (how.fromWriteback && openFiles_.mapperLostLocks(handle)) {
+    open->file.kernel().markStale();
+    open->file.loseData("its pages are shared with a program that has lost its locks");
+    return Result(Errno::IO);
+  }
   if (auto err = writeRefusal(*open); err != Errno::OK && !how.fromWriteback) return Result(err);
   how.dataOnly = (how.dataOnly || !how.durable) && (open->flags & O_SYNC) != O_SYNC;
   how.durable = how.durable || isSynchronous(*open);

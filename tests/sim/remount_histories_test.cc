@@ -82,6 +82,27 @@ TEST(RemountHistories, U3LocksThatAreLostMeanwhileStayLost) {
   c.save(0, "other");
 }
 
+TEST(RemountHistories, S3AMappingThatLostItsLockIsNotWrittenBackThroughANewerHandle) {
+  RemountHistory c;
+  auto old = c.make(0, "f").opened.handle, theirs = c.open(1, "f");
+  ASSERT_EQ(c.lock(0, old), Errno::OK);
+  c.saveAndStop();
+  ASSERT_EQ(c.lock(1, theirs, true), Errno::OK);
+  ASSERT_EQ(c.write(1, theirs, "theirs"), Errno::OK);
+  c.resume();
+  auto newer = c.open(0, "f");
+  auto writeBack = [&]() {
+    return c
+        .get(c.vfs(0).write(newer, 0, kj::heapArray<kj::byte>({'x'}), {.fromWriteback = true},
+                            nullptr))
+        .err();
+  };
+  EXPECT_EQ(writeBack(), Errno::IO);
+  EXPECT_EQ(c.read(1, theirs), "theirs");
+  c.get(c.vfs(0).release(old));
+  EXPECT_EQ(writeBack(), Errno::OK);
+}
+
 TEST(RemountHistories, U3AnUnreportedLossStillFailsTheNextFsync) {
   RemountHistory c;
   auto file = c.makeWritten("f", "mine");
