@@ -44,7 +44,7 @@ class LockHolders {
     InodeId ino;
     LockSpace space;
     uint64_t owner;
-    auto operator<=>(const Key&) const = default;
+    auto operator<=>(const Key&) const = default;  // NOLINT(modernize-use-nullptr)
   };
 
   struct Operation : public kj::Refcounted {
