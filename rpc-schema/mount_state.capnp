@@ -186,6 +186,7 @@ struct ClientState {
     failedDirectThread @9 :Int32;
     errorIsOfCrash @10 :Bool;
     errorFailsReads @11 :Bool;  # U10
+    errorHasFailedMountSync @12 :Bool;
   }
   struct HandleError { handle @0 :UInt64; error @1 :T.Errno; }
 

@@ -150,11 +150,14 @@ bool FileTable::mayTakeError(File& file, FileHandle handle) {
          (open->flags & O_ACCMODE) != O_RDONLY;
 }
 
-bool FileTable::failsSomeReads(File& file) const {
-  if (file.errors().failsReads()) return true;
+bool FileTable::hasFailedHandle(const File& file) const {
   return !failed_.empty() && std::ranges::any_of(file.handles(), [this](FileHandle handle) {
     return hasFailed(handle);
   });
+}
+
+bool FileTable::failsSomeReads(File& file) const {
+  return file.errors().failsReads() || hasFailedHandle(file);
 }
 
 // --- writes ---

@@ -71,6 +71,7 @@ class FileTable {
   // Fails it, and records a loss, if the pages may hold stores of a mapping whose handle has failed.
   bool mayTakeError(File& file, FileHandle handle);  // by an fsync
   bool hasFailed(FileHandle handle) const { return failed_.contains(handle); }
+  bool hasFailedHandle(const File& file) const;
   bool failsSomeReads(File& file) const;  // through such a handle, or by U10
   size_t handleCount() const { return handles_.size(); }
 

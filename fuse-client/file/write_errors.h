@@ -17,7 +17,7 @@ class WriteErrors {
   void record(Errno err, const std::set<FileHandle>& open) {
     for (auto handle : open) ofHandles_[handle] = err;
     ofFile_ = err;
-    reported_ = isOfCrash_ = false;
+    reported_ = isOfCrash_ = hasFailedMountSync_ = false;
   }
   void recordCrash() {
     record(Errno::IO, {});
@@ -56,7 +56,10 @@ class WriteErrors {
   }
   Errno takeForMount(bool isFsync) {
     // For an fsync of the root, or an unmount.
-    if (isOfCrash()) return report();
+    if (isOfCrash()) {
+      auto err = report();  // perhaps to a close already, which programs often ignore
+      return isFsync && !std::exchange(hasFailedMountSync_, true) ? ofFile_ : err;
+    }
     return (isFsync ? any() : unreported()) ? takeForSync(0) : Errno::OK;
   }
   void released(FileHandle handle) { ofHandles_.erase(handle); }
@@ -71,6 +74,7 @@ class WriteErrors {
     to.setErrorWasReported(reported_);
     to.setErrorIsOfCrash(isOfCrash_);
     to.setErrorFailsReads(failsReads_);
+    to.setErrorHasFailedMountSync(hasFailedMountSync_);
     fillList(to.initHandleErrors(ofHandles_.size()), ofHandles_, [](auto saved, auto& entry) {
       saved.setHandle(entry.first);
       saved.setError(entry.second);
@@ -81,6 +85,7 @@ class WriteErrors {
     reported_ = from.getErrorWasReported();
     isOfCrash_ = from.getErrorIsOfCrash();
     failsReads_ = from.getErrorFailsReads();
+    hasFailedMountSync_ = from.getErrorHasFailedMountSync();
     for (auto saved : from.getHandleErrors()) ofHandles_[saved.getHandle()] = saved.getError();
   }
 
@@ -90,6 +95,7 @@ class WriteErrors {
   bool reported_ = false;
   bool isOfCrash_ = false;
   bool failsReads_ = false;
+  bool hasFailedMountSync_ = false;  // an error of a crash does so once
 };
 
 }  // namespace dfs

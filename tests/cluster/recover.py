@@ -153,6 +153,29 @@ class Recover(LiveMount):
             os.fsync(again)
             self.assertEqual(again.read(), b'synced')
 
+    def test_a_close_does_not_keep_a_loss_from_the_next_sync_of_the_mount(self):
+        file = self.synced('file')
+        file.write(b'lost')
+        self.crash()
+        self.fails(file.close)  # which shells ignore
+        remount()
+        dfs('sync', MOUNT, code=1)
+        remount()
+        dfs('sync', MOUNT)
+
+    def test_a_temporary_file_that_lost_writes_gets_no_name(self):
+        lost, intact = (self.open(os.open(MOUNT, os.O_TMPFILE | os.O_RDWR)) for _ in range(2))
+        for file in lost, intact:
+            file.write(b'data')
+        os.fsync(intact)
+        descriptors = int(self.directory('/proc/self/fd').name)
+        for _ in range(2):
+            self.crash()
+            self.fails(lambda: os.link(str(lost.fileno()), MOUNT / 'lost', src_dir_fd=descriptors))
+        self.fails(lost.close)
+        os.link(str(intact.fileno()), MOUNT / 'intact', src_dir_fd=descriptors)
+        self.assertEqual((self.other / 'intact').read_text(), 'data')
+
     def test_lost_locks_fail_their_descriptors_and_pass_on(self):
         unlocked, *files = (self.synced(name) for name in ('unlocked', 'lockf', 'flock'))
         for how in fcntl.LOCK_EX, fcntl.LOCK_UN:
