@@ -1,7 +1,10 @@
 """What remount.py and recover.py share. Each test has a mount of a directory of its own, which another mount sees too."""
+import concurrent.futures
+import contextlib
 import json
 import os
 import pathlib
+import signal
 import subprocess
 import time
 import unittest
@@ -23,6 +26,21 @@ def dfs(*args, code=0, **how):
     done = subprocess.run([DFS, *args], capture_output=True, text=True, **how)
     assert done.returncode == code, done
     return done.stdout + done.stderr
+
+
+def cluster(*args):
+    return dfs(*args, '--root', ROOT / 'c')
+
+
+@contextlib.contextmanager
+def stopped_stores():
+    for store in 'store1', 'store2':
+        cluster('dev', 'stop', store)
+    try:
+        yield
+    finally:
+        for store in 'store1', 'store2':
+            cluster('dev', 'cont', store)
 
 
 def remount(*args, **how):
@@ -71,3 +89,19 @@ class LiveMount(unittest.TestCase):
         descriptor = os.open(path, os.O_RDONLY)
         self.addCleanup(os.close, descriptor)
         return pathlib.Path(f'/proc/self/fd/{descriptor}')
+
+    def kill_while_a_remount_holds_requests(self):
+        """Returns the futures of a read of b'late', which kept the mount from coming to rest, and of a call that was held."""
+        (self.other / 'file').write_text('late')
+        file, pool = open(MOUNT / 'file', 'rb', 0), self.enterContext(concurrent.futures.ThreadPoolExecutor())
+        self.addCleanup(lambda: pool.submit(file.close).exception())  # it fails if the mount has ended
+        with stopped_stores():
+            reading = pool.submit(file.read)
+            until(lambda: waiting('read'))
+            remounting = pool.submit(remount, code=1)
+            while concurrent.futures.wait([held := pool.submit(statistics)], 2).done:
+                self.assertFalse(remounting.done())
+                time.sleep(0.02)
+            os.kill(self.worker(), signal.SIGKILL)
+        self.assertIn('has ended', remounting.result(60))
+        return reading, held

@@ -17,11 +17,8 @@ import subprocess
 import threading
 import unittest
 
-from live_mount import LOG, MOUNT, PROGRAM, ROOT, USER, LiveMount, dfs, lock_waits, program_that, remount, statistics, until, waiting
-
-
-def cluster(*args):
-    return dfs(*args, '--root', ROOT / 'c')
+from live_mount import (LOG, MOUNT, PROGRAM, ROOT, USER, LiveMount, cluster, dfs, lock_waits, program_that, remount, statistics,
+                        stopped_stores, until, waiting)
 
 
 def status():
@@ -33,17 +30,6 @@ def stat_of(pid):
         return pathlib.Path(f'/proc/{pid}/stat').read_text().rpartition(')')[2].split()
     except (FileNotFoundError, ProcessLookupError):
         return ['Z']
-
-
-@contextlib.contextmanager
-def stopped_stores():
-    for store in 'store1', 'store2':
-        cluster('dev', 'stop', store)
-    try:
-        yield
-    finally:
-        for store in 'store1', 'store2':
-            cluster('dev', 'cont', store)
 
 
 class Recover(LiveMount):
@@ -283,6 +269,10 @@ class Recover(LiveMount):
         os.kill(self.supervisor, signal.SIGTERM)
         until(lambda: stat_of(self.supervisor)[0] == 'Z')
         self.assertEqual((os.listdir(MOUNT), (self.other / 'file').read_text()), ([], 'xxxy'))
+
+    def test_requests_that_a_remount_holds_are_answered_after_a_crash(self):
+        reading, held = self.kill_while_a_remount_holds_requests()
+        self.assertEqual((reading.result(60), held.result(60)['client']['recoveries']), (b'late', 1))
 
     def test_the_fourth_crash_in_a_minute_ends_the_mount(self):
         for _ in range(3):
