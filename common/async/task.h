@@ -118,6 +118,9 @@ class TaskFrameBase : public TaskNode {
   bool running_ = true;
 };
 
+template <typename T> inline constexpr bool kIsOwn = false;
+template <typename T> inline constexpr bool kIsOwn<kj::Own<T>> = true;
+
 template <typename U> class TaskAwaiter {
   // One co_await: lives in the frame until the body goes on.
  public:
@@ -128,7 +131,13 @@ template <typename U> class TaskAwaiter {
 
   bool await_ready() noexcept { return false; }
   void await_suspend(std::coroutine_handle<>) noexcept { frame_.suspend(wait_); }
-  [[gnu::noinline]] U await_resume() { return kj::_::convertToReturn(kj::mv(answer_)); }
+  [[gnu::noinline]] U await_resume() {
+    if constexpr (kIsOwn<U>) {
+      // KJ stores a null Own as no result at all.
+      if (answer_.value == nullptr && answer_.exception == nullptr) return U();
+    }
+    return kj::_::convertToReturn(kj::mv(answer_));
+  }
 
  private:
   TaskFrameBase& frame_;

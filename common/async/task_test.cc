@@ -201,6 +201,18 @@ TEST(Task, AMillionWaitsInOneLoopTakeNoStack) {
   EXPECT_EQ(million().wait(w.scope), 499'999'500'000u);
 }
 
+Task<kj::Own<int>> nullOwn() {
+  co_return kj::Own<int>();
+}
+Task<bool> awaitsNullOwn() {
+  auto own = co_await nullOwn();
+  co_return own.get() == nullptr;
+}
+TEST(Task, ANullOwnIsAResult) {
+  TaskWorld w;
+  EXPECT_TRUE(awaitsNullOwn().wait(w.scope));
+}
+
 Task<void> dropsItself(kj::Maybe<kj::Promise<void>>& self) {
   co_await kj::evalLater([]() {});
   self = nullptr;
