@@ -22,12 +22,12 @@ else()
   message(STATUS "There is no scdoc: man pages are not made (packaging/install-deps.sh installs it)")
 endif()
 
-install(FILES examples/fstab examples/client.toml examples/http.toml examples/name.toml examples/store.toml
+install(FILES examples/backup.conf examples/fstab examples/client.toml examples/http.toml examples/name.toml examples/store.toml
         DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 install(FILES systemd/dfs.sysusers DESTINATION lib/sysusers.d RENAME dfs.conf)
 install(FILES systemd/dfs.tmpfiles DESTINATION lib/tmpfiles.d RENAME dfs.conf)
 install(FILES prometheus/alerts.yml DESTINATION ${CMAKE_INSTALL_DATADIR}/dfs/prometheus)
-install(PROGRAMS completion/complete DESTINATION ${CMAKE_INSTALL_DATADIR}/dfs)
+install(PROGRAMS completion/complete restic-backup DESTINATION ${CMAKE_INSTALL_DATADIR}/dfs)
 
 configure_file(system.cmake.in system.cmake @ONLY)
 install(SCRIPT ${CMAKE_CURRENT_BINARY_DIR}/system.cmake)

@@ -26,7 +26,7 @@ case ${1:-} in
   --package) packages=("${to_build[@]}" build-essential debhelper) ;;
   --tests | --long)
     packages+=(ed fio vim postgresql nfs-ganesha nfs-ganesha-vfs libnfs-utils strace btrfs-progs zstd clang-tidy flake8 mypy shellcheck)
-    packages+=(litmus davfs2 rclone haproxy openssl bash-completion zsh fish patchelf)
+    packages+=(litmus davfs2 rclone haproxy openssl bash-completion zsh fish patchelf restic openssh-server openssh-client)
     if [ "$1" = --long ] || ! command -v busybox > /dev/null; then packages+=(busybox-static); fi # it replaces the package busybox
     packages+=(python3-kubernetes python3-yaml "${for_csi[@]}" python3-grpcio python3-protobuf)
     command -v kubectl > /dev/null || packages+=(kubectl)
@@ -111,4 +111,8 @@ for p in haproxy prometheus; do # likewise
   mkdir -p /etc/systemd/system
   [ -e "/etc/systemd/system/$p.service" ] || ln -sfn /dev/null "/etc/systemd/system/$p.service"
 done
+if [[ " ${missing[*]} " == *" openssh-server "* ]]; then # likewise, by the package's own switch
+  mkdir -p /etc/ssh
+  echo "The tests of DFS have installed sshd. Remove this file to run it as a service." > /etc/ssh/sshd_not_to_be_run
+fi
 "${apt[@]}" install -y -q --no-install-recommends "${missing[@]}"

@@ -63,6 +63,50 @@ struct Command {
     collectSnapshots @37 :Void;  # frees some records of removed snapshots (F5)
     # from format 9 on
     correctHoles @38 :List(HoleCorrection);  # at most kSparseRowsPerCommandMax (Q9)
+    # from format 10 on
+    changeOffsite @39 :OffsiteChange;
+  }
+}
+
+struct Mirror {
+  # The fields are those of MirrorInfo in common/base/offsite.h.
+  directory @0 :UInt64;
+  id @1 :UInt64;
+  source @2 :Data;
+  everySec @3 :UInt32;
+  keep @4 :UInt32;
+  bytesPerSec @5 :UInt64;
+  since @6 :T.Time;
+  demoted @7 :Bool;
+  updating @8 :Bool;
+  snapshot @9 :UInt64;
+  dataTime @10 :T.Time;
+  triedAt @11 :T.Time;
+  error @12 :Data;
+  checkpoint @13 :Data;
+  receiver @14 :UInt64;
+}
+
+struct BackupJob {
+  # Likewise, of BackupJob.
+  directory @0 :UInt64;
+  name @1 :Data;
+  overdueSec @2 :UInt32;
+  since @3 :T.Time;
+  succeededAt @4 :T.Time;
+  exitCode @5 :UInt32;
+}
+
+struct OffsiteChange {
+  # Each may be repeated. INVAL: a field is out of bounds. OVERFLOW: kMirrorsMax, kBackupJobsMax.
+  session @0 :UInt64;          # stamped: the sender's
+  union {
+    addMirror @1 :Mirror;      # seals the directory, for the sender. EXIST: it is in a mirror, or has one below. PERM: it is the root
+    claimMirror @2 :UInt64;    # by directory: the sender becomes its receiver. BUSY: another session is. NO_ENT: it is no mirror
+    putMirror @3 :Mirror;      # by its receiver, else BUSY
+    removeMirror @4 :UInt64;   # likewise; unseals the directory
+    putBackupJob @5 :BackupJob;
+    removeBackupJob @6 :BackupJob;  # by directory and name
   }
 }
 
@@ -94,6 +138,7 @@ struct SnapshotChange {
     unpin @11 :Pin;
   }
   force @12 :Bool;             # remove: also if it is pinned. Otherwise that is BUSY, as is a held one
+  session @13 :UInt64;         # stamped: the sender's. Only a mirror's receiver takes snapshots in it during an update; others get BUSY
   struct Pin { snapshot @0 :UInt64; token @1 :UInt64; }  # token: random
 }
 

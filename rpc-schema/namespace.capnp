@@ -239,6 +239,64 @@ interface Session {
   # settingsOf: a directory that may have been removed; then `settings` is the answer, and is absent if they are unknown (F8).
   changeSnapshots @38 (credentials :T.Credentials, change :C.SnapshotChange) -> (err :T.Errno, created :Snapshot, pin :PinHandle);
   # A pin is renewed by repeating it. `created` then has only the snapshot's time.
+
+  # Differences, mirrors and backups (E). Older name servers know none of these calls.
+
+  diff @39 (query :DiffQuery) -> (err :T.Errno, page :DiffPage);
+  # NO_ENT: a snapshot is gone, or lacks the directory. ACCESS: the user could not list the directory in it.
+  offsite @40 (credentials :T.Credentials)
+      -> (err :T.Errno, mirrors :List(C.Mirror), backupJobs :List(C.BackupJob), now :T.Time);
+  changeOffsite @41 (credentials :T.Credentials, change :C.OffsiteChange, force :Bool) -> (err :T.Errno);
+  # force: a claim ends the session of the receiver even if that still responds.
+  settings @42 (directory :UInt64, credentials :T.Credentials, after :UInt64)
+      -> (err :T.Errno, directories :List(PathSettings), next :UInt64);
+  # Of those at and below the directory that have any; in pieces, as quotas(). These three are for administrators, else PERM.
+  struct PathSettings {
+    path @0 :Data;       # from that directory, "a/b" or empty; cut at kTargetBytesMax
+    settings @1 :DirectorySettings;
+    keepRule @2 :C.SetKeeping;  # absent: it has none of its own. The directory itself has the one that applies to it
+  }
+}
+
+struct DiffQuery {
+  # fuse-client/vfs/diff.h describes the parts, and the fields of the answer.
+  directory @0 :UInt64;
+  from @1 :UInt64;       # snapshots; 0: an empty tree
+  to @2 :UInt64;
+  credentials @3 :T.Credentials;
+  part @4 :Part;
+  ino @5 :UInt64;
+  cursor @6 :Cursor;     # all zeros: from the start
+  enum Part { changes @0; entriesFrom @1; entriesTo @2; names @3; blocks @4; pathFrom @5; pathTo @6; }
+  struct Cursor { major @0 :UInt64; minor @1 :UInt64; }
+}
+
+struct DiffPage {
+  entries @0 :List(Entry);
+  blocks @1 :List(UInt64);
+  path @2 :Path;
+  next @3 :DiffQuery.Cursor;  # absent: this is the last page
+
+  struct Path { tail @0 :Data; above @1 :UInt64; }
+  struct Name {
+    directory @0 :UInt64;
+    path @1 :Path;
+    name @2 :Data;
+    attr @3 :T.Attr;
+    target @4 :Data;
+  }
+  struct Entry {
+    kind @0 :Kind;
+    from @1 :Name;
+    to @2 :Name;
+    renamed @3 :Bool;
+    first @4 :Bool;
+    contents @5 :Bool;
+    attributes @6 :Bool;
+    walkFrom @7 :Bool;
+    walkTo @8 :Bool;
+    enum Kind { removed @0; added @1; changed @2; }
+  }
 }
 
 interface PinHandle {}  # The client keeps it, which shows the leader that its connection is still open (F7).
@@ -273,6 +331,7 @@ struct Snapshot {
   heldBytes @9 :UInt64;
   onHold @10 :Bool;
   inUse @11 :Bool;
+  identity @12 :UInt64;
 }
 
 struct SnapshotSchedule { everySec @0 :UInt32; keep @1 :UInt32; uid @2 :UInt32; }

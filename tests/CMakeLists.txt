@@ -1,6 +1,6 @@
 # The simulator links all daemons and the client without FUSE; tests/fuse links the FUSE edge with a fake kernel.
 dfs_library(dfs_world sim/world dfs_common)
-dfs_library(dfs_sim sim dfs_world dfs_nameserver dfs_storaged dfs_paths)
+dfs_library(dfs_sim sim dfs_world dfs_nameserver dfs_storaged dfs_mirror)
 target_compile_options(dfs_sim_test PRIVATE "SHELL:-mllvm -inline-threshold=0" "SHELL:-mllvm -inlinehint-threshold=0") # its time goes into the libraries
 dfs_library(dfs_fuse_tests fuse dfs_mount)
 

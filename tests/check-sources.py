@@ -64,12 +64,14 @@ ALLOWED = {
     'tools/gateway': ['tools/gateway/routes', 'tools/gateway/state', 'tools/gateway/http', 'tools/gateway/page', *CLIENT_LIBRARY],
     'tools/csi': [*CLIENT_LIBRARY],
     'tools/transfer': [*CLIENT_LIBRARY],
+    'tools/backup': ['tools/files', 'tools/transfer', *CLIENT_LIBRARY],
+    'tools/mirror': [*CLIENT_LIBRARY],
     'tools/files': ['tools/transfer', *CLIENT_LIBRARY],
     # With nothing running, disks are read by what the daemons themselves use.
     'tools/rescue': ['tools/security', 'nameserver/backup', 'nameserver/raft', 'nameserver/meta', 'storaged/block'],
     'tools/setup': ['tools/security', 'storaged/block'],
     'tools/dfs': ['tools/security', 'tools/rescue', 'tools/setup', 'tools/gateway/state', 'tools/files', 'tools/transfer', 'tools/dev',
-                  'tools/bench', 'tools/status', 'tools/fsck', *CLIENT_LIBRARY],
+                  'tools/bench', 'tools/status', 'tools/fsck', 'tools/mirror', 'tools/backup', *CLIENT_LIBRARY],
 }
 
 # Headers that only a few files may see.

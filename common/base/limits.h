@@ -120,6 +120,11 @@ inline constexpr uint32_t kSnapshotPinsPerUserMax = 256;
 inline constexpr uint64_t kSnapshotPinRenewMs = 3'000;
 inline constexpr uint32_t kRemovedSettingsMax = 16384;  // directories (F8)
 
+// Mirrors and backup jobs. All of them fit into one answer.
+inline constexpr uint32_t kMirrorsMax = 256;
+inline constexpr uint32_t kBackupJobsMax = 256;
+inline constexpr size_t kMirrorTextBytesMax = 1024;  // its source, error and checkpoint, each
+
 // Chains.
 inline constexpr uint32_t kChainsPerNode = 100;  // for each replica count (N5)
 inline constexpr uint32_t kReplicasMax = 7;

@@ -49,7 +49,8 @@ class MethodTable {
                           "listxattr", "lock",     "testLock", "cancelLock", "sync",    "lookupAt",
                           "readdirAt", "versions", "deleted",  "purge",      "keeping", "lastUse"});
     add<schema::Session>(
-        members, {"usage", "quotas", "setQuota", "reserve", "snapshots", "changeSnapshots"});
+        members, {"usage", "quotas", "setQuota", "reserve", "snapshots", "changeSnapshots", "diff",
+                  "offsite", "changeOffsite", "settings"});
     add<schema::Session>(clients, {"applyInOrder", "delegateLocks", "returnLocks"});
     add<schema::Admin>(clients, {"status", "view", "resolve", "rows", "paths", "locks"});
     add<schema::Admin>(servers, {"check", "namedBlocks", "blockUses", "blockPaths", "settle"});

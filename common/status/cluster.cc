@@ -303,6 +303,23 @@ void fields(auto& io, Is<Snapshots> auto& s) {
   io("schedules", s.schedules);
 }
 
+void fields(auto& io, Is<Mirror> auto& s) {
+  io("path", s.path);
+  io("everySec", s.everySec);
+  io("lagSec", s.lagSec);
+  io("complete", s.complete);
+  io("behind", s.behind);
+}
+
+void fields(auto& io, Is<BackupJob> auto& s) {
+  io("path", s.path);
+  io("name", s.name);
+  io("overdueSec", s.overdueSec);
+  io("ageSec", s.ageSec);
+  io("succeeded", s.succeeded);
+  io("overdue", s.overdue);
+}
+
 void fields(auto& io, Is<SecuritySummary> auto& s) {
   io("mode", s.mode);
   io("exposed", s.exposed);
@@ -345,6 +362,8 @@ void fields(auto& io, Is<Cluster> auto& s) {
   io.optional("past", s.history);
   io.optional("quotas", s.quotas);
   io.optional("snapshots", s.snapshots);
+  io.when(!s.mirrors.empty(), "mirrors", s.mirrors);
+  io.when(!s.backupJobs.empty(), "backupJobs", s.backupJobs);
   io.optional("security", s.security);
   io.optional("backup", s.backup);
   io.when(s.fromLeader(), "recalls", s.recalls);

@@ -171,6 +171,22 @@ struct Snapshots {
   uint64_t count = 0, heldBytes = 0, schedules = 0;
 };
 
+struct Mirror {
+  std::string path;
+  uint64_t everySec = 0;
+  uint64_t lagSec = 0;    // the age of its data, or of the mirror while it has none
+  bool complete = false;  // it has a copy
+  bool behind = false;
+};
+
+struct BackupJob {
+  std::string path, name;
+  uint64_t overdueSec = 0;
+  uint64_t ageSec = 0;     // of the last success, or of the first run
+  bool succeeded = false;  // ever
+  bool overdue = false;
+};
+
 struct SecuritySummary {
   OpenEnum<SecurityMode> mode = SecurityMode::OPEN;
   bool exposed = false;  // other machines can reach it without authentication
@@ -213,6 +229,8 @@ struct Cluster {
   std::optional<History> history;
   std::optional<Quotas> quotas;
   std::optional<Snapshots> snapshots;
+  std::vector<Mirror> mirrors;
+  std::vector<BackupJob> backupJobs;
   std::optional<SecuritySummary> security;
   std::optional<Backup> backup;
   std::vector<Recall> recalls;

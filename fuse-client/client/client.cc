@@ -50,11 +50,11 @@ Client::Client(Env& env, VfsOptions options)
     : env_(env),
       options_(kj::mv(options)),
       journalBudget_(options_.memoryBytes / 4),
-      session_(
-          env,
-          {options_.nameservers, options_.host, options_.what, options_.names, options_.sessionAt,
-           options_.groupMemory, options_.isCommand, options_.zone, options_.programVersion},
-          tasks_),
+      session_(env,
+               {options_.nameservers, options_.host, options_.what, options_.names,
+                options_.sessionAt, options_.groupMemory, options_.isCommand, options_.zone,
+                options_.programVersion, options_.singleSession},
+               tasks_),
       soft_(env.clock, options_.softTimeoutMs, session_.lockout()),
       storage_(env, session_),
       kernel_(env.clock),
@@ -127,6 +127,7 @@ Client::Client(Env& env, VfsOptions options)
       router_(attributes_, xattrs_, refs_, lookups_, pastTree_, snaps_, soft_),
       history_(metadata_, reader_.readAhead(), refs_, writes_, pastTree_, snaps_, router_, soft_),
       snapshots_(env_, metadata_, pastTree_, soft_, options_.readOnly),
+      offsite_(metadata_, soft_),
       openRights_(session_, router_),
       housekeeper_(env_, oplog_, files_, locks_, flusher_, recalls_, reader_.readAhead(), refs_,
                    tasks_, options_.memoryBytes / 8),
@@ -200,6 +201,7 @@ Task<void> Client::start() {
   }
   if (session_.top() != kRootInode) co_await enterSubtree();
   co_await findRoot();
+  pastTree_.setRoot(root());
   auto attr = co_await getattr(root(), 0);
   KJ_REQUIRE(attr.ok(), "the root of the file system does not answer", nameOf(attr.err()));
   tasks_.add(housekeeper_.run());

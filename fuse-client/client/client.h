@@ -10,6 +10,7 @@
 #include "fuse-client/client/open_rights.h"
 #include "fuse-client/client/session_events.h"
 #include "fuse-client/history/history_view.h"
+#include "fuse-client/history/offsite_client.h"
 #include "fuse-client/history/snapshot_client.h"
 #include "fuse-client/meta/access_sender.h"
 #include "fuse-client/ops/kernel_calls.h"
@@ -90,6 +91,7 @@ class Client final : public Vfs {
   bool isSnapName(const std::string& name) override { return snaps_.isName(name); }
   Quotas& quotas() override { return quotas_; }
   Snapshots& snapshots() override { return snapshots_; }
+  Offsite& offsite() override { return offsite_; }
   void setKernel(KernelCaches& kernel) override;
   void setCallers(Callers& callers) override;
   kj::Promise<void> attach() override;
@@ -188,6 +190,7 @@ class Client final : public Vfs {
   InodeRouter router_;
   HistoryView history_;
   SnapshotClient snapshots_;
+  OffsiteClient offsite_;
   // client/
   OpenRights openRights_;
   Housekeeper housekeeper_;

@@ -21,15 +21,27 @@ uint64_t stableNumber(schema::Kind kind, uint64_t origin, uint64_t snapshot) {
   return origin | (snapshot == 0 ? 1 : 2 + snapshot % kSnapshotNumbers) << kInodeBits;
 }
 
-Attr shownAs(InodeId ino, schema::Attr::Reader told, uint64_t snapshot) {
+}  // namespace
+
+uint64_t PastTree::shownNumber(schema::Kind kind, uint64_t origin, uint64_t snapshot) const {
+  return showsOrigins_ ? origin : stableNumber(kind, origin, snapshot);
+}
+
+Attr PastTree::shownAs(InodeId ino, schema::Attr::Reader told, uint64_t snapshot) const {
   auto attr = fromWire(told);
   attr.ino = ino;
   if (snapshot == 0) attr.nlink = 1;  // of a directory: not known
-  attr.shownIno = stableNumber(attr.kind, told.getIno(), snapshot);
+  attr.shownIno = shownNumber(attr.kind, told.getIno(), snapshot);
   return attr;
 }
 
-}  // namespace
+void PastTree::setRoot(InodeId root) {
+  if (!isInSnapshot(root)) return;
+  showsOrigins_ = true;
+  auto& node = nodes_.at(root);
+  node.attr.shownIno = node.origin.value;
+  record(node);
+}
 
 std::optional<PastTree::Node> PastTree::nodeOf(InodeId ino) const {
   auto found = nodes_.find(ino);
@@ -186,6 +198,10 @@ Task<Outcome<Attr>> PastTree::topOf(const SnapshotInfo& snapshot) {
   return enter({top, snapshot.name, top, "", 0, top, snapshot.id});
 }
 
+Task<Outcome<Attr>> PastTree::lookupIn(uint64_t snapshot, InodeId directory, std::string name) {
+  return enter({directory, name, directory, kj::mv(name), 0, directory, snapshot});
+}
+
 Task<Errno> PastTree::mayOpen(InodeId ino, Caller caller) {
   Wanted wanted{0, 0, false, &caller};
   auto answer = co_await askOf(ino, wanted);
@@ -258,8 +274,9 @@ Task<Outcome<std::vector<Listing>>> PastTree::readdir(InodeId ino, uint64_t cook
   if (!node) co_return Errno::STALE;
   std::vector<Listing> list;
   for (; cookie < MetadataCache::kFirstCookie && list.size() < entriesMax; ++cookie) {
-    list.push_back({cookie == 0 ? "." : "..", cookie == 0 ? ino : node->place.parent,
-                    schema::Kind::DIRECTORY, cookie + 1, nullptr});
+    auto named = cookie == 0 ? ino : node->place.parent;
+    list.push_back({cookie == 0 ? "." : "..", named, schema::Kind::DIRECTORY, cookie + 1, nullptr,
+                    nodeOf(named).value_or(Node()).attr.shownIno});
   }
   if (node->place.at == kNoTime) {
     auto err = co_await listSnapshots(ino, *node, cookie, entriesMax, list);
@@ -284,7 +301,7 @@ Task<Outcome<std::vector<Listing>>> PastTree::readdir(InodeId ino, uint64_t cook
     for (auto entry : answer->getEntries()) {
       auto place = placeIn(ino, *node, textOf(entry.getName()));
       list.push_back({place.name, numberOf(place), entry.getKind(), entry.getCookie(), nullptr,
-                      stableNumber(entry.getKind(), entry.getIno(), place.snapshot)});
+                      shownNumber(entry.getKind(), entry.getIno(), place.snapshot)});
       if (attrs && entry.hasAttr()) list.back().attr = count(place, entry.getAttr());
     }
     cookie = answer->getNext();
@@ -373,6 +390,7 @@ void PastTree::restore(schema::ClientState::Reader from) {
   for (auto saved : from.getHistoryNodes()) {
     auto attr = fromWire(saved.getAttr());
     attr.shownIno = saved.getShownIno();
+    showsOrigins_ |= attr.shownIno != 0 && attr.shownIno == saved.getOrigin();
     Place place{.parent = InodeId(saved.getParent()),
                 .label = textOf(saved.getLabel()),
                 .directory = InodeId(saved.getDirectory()),

@@ -12,6 +12,7 @@
 //   2. There is one node for each inode that is looked up, and no other.
 //   3. Programs see another number of a file, which is the same at all times that show the same contents. Not so of a directory:
 //      diff(1) would take two times of it for equal. In each snapshot a file has a number of its own.
+//   4. But a mount whose root lies in a snapshot shows the numbers that the inodes had, since it shows nothing else (E10).
 
 #include "fuse-client/file/block_map.h"
 #include "fuse-client/file/seeker.h"
@@ -31,6 +32,8 @@ class PastTree {
 
   static constexpr bool has(InodeId ino) { return leapOf(ino.value, kInodeBits) > kLeapsMax; }
 
+  void setRoot(InodeId root);  // of the mount, before anything below it is looked up
+
   Task<Outcome<Attr>> snapOf(InodeId directory);  // counts. NO_ENT: nothing is kept there
   Task<Outcome<Attr>> substituteSnapOf(InodeId directory);
   // Likewise, but read-only: it is shown in place of a stored `.snap`.
@@ -40,6 +43,7 @@ class PastTree {
   Task<Outcome<Attr>> directoryAt(InodeId directory, std::string time, InodeId shownIn);
   // time: or the name of a snapshot.
   Task<Outcome<Attr>> topOf(const SnapshotInfo& snapshot);
+  Task<Outcome<Attr>> lookupIn(uint64_t snapshot, InodeId directory, std::string name);
   Task<Errno> mayOpen(InodeId ino, Caller caller);  // beyond what its mode says (P5)
   bool isGuarded(InodeId ino) const;  // a directory whose mode does not say who could access it
   enum class Access { ENTER, LIST };
@@ -126,6 +130,8 @@ class PastTree {
                             std::vector<Listing>& list);
   Place placeIn(InodeId parent, const Node& node, const std::string& name) const;
   InodeId numberOf(const Place& place) const;
+  uint64_t shownNumber(schema::Kind kind, uint64_t origin, uint64_t snapshot) const;
+  Attr shownAs(InodeId ino, schema::Attr::Reader told, uint64_t snapshot) const;
   Attr count(const Place& place, schema::Attr::Reader told);
   std::optional<Node> nodeOf(InodeId ino) const;
   static void save(const Node& node, schema::ClientState::HistoryNode::Builder to);
@@ -134,6 +140,7 @@ class PastTree {
   MetadataClient& metadata_;
   KnownSnapshots known_;
   std::map<InodeId, Node> nodes_;
+  bool showsOrigins_ = false;
   Recorder recorder_;
 };
 

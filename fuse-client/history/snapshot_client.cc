@@ -13,7 +13,8 @@ SnapshotInfo snapshotOf(schema::Snapshot::Reader r) {
   return {r.getId(),           textOf(r.getName()),     InodeId(r.getDirectory()),
           textOf(r.getPath()), r.getDirectoryRemoved(), fromWire(r.getCreated()),
           r.getUid(),          r.getEverySec(),         fromWire(r.getSize()),
-          r.getHeldBytes(),    r.getOnHold(),           r.getInUse()};
+          r.getHeldBytes(),    r.getOnHold(),           r.getInUse(),
+          r.getIdentity()};
 }
 
 std::vector<SnapshotSchedule> schedulesOf(capnp::List<schema::SnapshotSchedule>::Reader list) {
@@ -44,6 +45,10 @@ kj::Promise<Errno> errorOfChange(kj::Promise<Outcome<SnapshotInfo>> changed) {
 }
 
 }  // namespace
+
+DirectorySettings fromWire(schema::DirectorySettings::Reader from) {
+  return {fromWire(from.getLimit()), schedulesOf(from.getSchedules())};
+}
 
 Task<Outcome<std::vector<SnapshotInfo>>> askSnapshots(MetadataClient& metadata, InodeId directory,
                                                       std::optional<Caller> below) {
@@ -78,9 +83,10 @@ Task<Outcome<SnapshotInfo>> SnapshotClient::change(InodeId directory, Caller cal
 }
 
 kj::Promise<Outcome<SnapshotInfo>> SnapshotClient::create(InodeId directory, std::string name,
-                                                          Caller caller) {
+                                                          Caller caller, uint64_t identity) {
   if (name.size() > kNameBytesMax) return Outcome<SnapshotInfo>(Errno::INVAL);
-  auto fill = [name = kj::mv(name), token = env_.random.next()](auto to) {
+  auto fill = [name = kj::mv(name),
+               token = identity != 0 ? identity : env_.random.next()](auto to) {
     to.initCreate().setName(dataOf(name));
     to.getCreate().setToken(token);
   };
@@ -145,7 +151,7 @@ kj::Promise<Outcome<DirectorySettings>> SnapshotClient::settingsOf(InodeId direc
         auto unknownUpTo = fromWire(told.getUnknownUpTo());
         if (!page->hasSettings() || (unknownUpTo != Time() && created <= unknownUpTo))
           return Errno::NO_DATA;
-        return DirectorySettings{fromWire(told.getLimit()), schedulesOf(told.getSchedules())};
+        return fromWire(told);
       });
 }
 

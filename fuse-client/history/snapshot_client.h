@@ -3,6 +3,7 @@
 //
 // Thread: the loop's. Owner: Client.
 
+#include "fuse-client/history/diff_client.h"
 #include "fuse-client/history/past_tree.h"
 #include "fuse-client/vfs/soft_timeout.h"
 
@@ -12,6 +13,8 @@ Task<Outcome<std::vector<SnapshotInfo>>> askSnapshots(MetadataClient& metadata, 
                                                       std::optional<Caller> below);
 // As Snapshots::below(), or without a caller as Snapshots::visibleIn().
 
+DirectorySettings fromWire(schema::DirectorySettings::Reader from);
+
 class SnapshotClient final : public Snapshots {
  public:
   SnapshotClient(Env& env, MetadataClient& metadata, PastTree& tree, SoftTimeout soft,
@@ -19,8 +22,8 @@ class SnapshotClient final : public Snapshots {
       : env_(env), metadata_(metadata), tree_(tree), soft_(soft), readOnly_(readOnly) {}
   KJ_DISALLOW_COPY(SnapshotClient);
 
-  kj::Promise<Outcome<SnapshotInfo>> create(InodeId directory, std::string name,
-                                            Caller caller) override;
+  kj::Promise<Outcome<SnapshotInfo>> create(InodeId directory, std::string name, Caller caller,
+                                            uint64_t identity) override;
   kj::Promise<Errno> remove(uint64_t id, Caller caller, bool force) override;
   kj::Promise<Errno> setHold(uint64_t id, bool onHold, Caller caller) override;
   kj::Own<SnapshotPin> newPin(InodeId inSnapshot, Caller caller) override;
@@ -32,6 +35,13 @@ class SnapshotClient final : public Snapshots {
   kj::Promise<Outcome<std::vector<SnapshotInfo>>> visibleIn(InodeId directory) override;
   kj::Promise<Outcome<std::vector<SnapshotInfo>>> below(InodeId directory, Caller caller) override;
   kj::Promise<Outcome<Attr>> enter(SnapshotInfo snapshot) override;
+  kj::Promise<Outcome<Attr>> lookupIn(uint64_t id, InodeId directory, std::string name) override {
+    return soft_(tree_.lookupIn(id, directory, kj::mv(name)));
+  }
+  kj::Promise<Outcome<DiffPage>> diff(DiffScope scope, DiffPart part, InodeId ino,
+                                      DiffCursor cursor) override {
+    return soft_(askDiff(metadata_, kj::mv(scope), part, ino, cursor));
+  }
   kj::Promise<Outcome<std::vector<SnapshotSchedule>>> schedules(InodeId directory) override;
   kj::Promise<Errno> schedule(InodeId directory, SnapshotSchedule schedule, Caller caller) override;
 

@@ -28,6 +28,7 @@ Session::Session(Env& env, SessionOptions options, kj::TaskSet& tasks)
 
 void Session::start(SessionListener& listener) {
   listener_ = &listener;
+  if (options_.isSingle) lockout_.arm();
   setSession(id_.value);
   tasks_.add(live());
   tasks_.add(watchRefusals());
@@ -153,7 +154,12 @@ void Session::disconnect(uint64_t connection) {
 }
 
 void Session::sessionHasEnded(kj::StringPtr how) {
-  KJ_LOG(WARNING, "the session has ended; starting a new one", how, id_);
+  if (options_.isSingle) {
+    ending_ = true;
+    lockout_.begin("the session has ended");
+  } else {
+    KJ_LOG(WARNING, "the session has ended; starting a new one", how, id_);
+  }
   auto ended = id_;
   ++era_;
   setSession(randomId(env_));

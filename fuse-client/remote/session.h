@@ -42,6 +42,7 @@ struct SessionOptions {
   bool isCommand = false;  // as in NameServer.attach
   std::string zone = {};
   std::string programVersion = {};
+  bool isSingle = false;  // no other session follows it: a lockout does
 };
 
 class Session {

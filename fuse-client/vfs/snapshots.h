@@ -8,7 +8,7 @@
 // quotas.h says who is an administrator.
 
 #include "common/base/usage.h"
-#include "fuse-client/vfs/vfs.h"
+#include "fuse-client/vfs/diff.h"
 
 namespace dfs {
 
@@ -24,7 +24,8 @@ struct SnapshotInfo {
   Usage size;              // of the tree in it
   uint64_t heldBytes = 0;  // of blocks that files and history have let go, and no newer one has
   bool onHold = false;
-  bool inUse = false;  // pinned
+  bool inUse = false;     // pinned, or the last copy of a mirror
+  uint64_t identity = 0;  // random, and shared by its copies in mirrors; 0: a schedule took it
 };
 
 struct SnapshotSchedule {
@@ -54,13 +55,14 @@ class Snapshots {
   virtual ~Snapshots() noexcept(false) = default;
 
   virtual kj::Promise<Outcome<SnapshotInfo>> create(InodeId directory, std::string name,
-                                                    Caller caller) = 0;
+                                                    Caller caller, uint64_t identity = 0) = 0;
   // Has all that any client had acknowledged before the call, and is durable. For an administrator
   // an older format is raised if all name servers can read the new one.
   // PERM: it takes the directory's owner, and an administrator where a quota applies to any of it.
   // INVAL: no valid file name, or one that reads as a time. EXIST. OVERFLOW: kSnapshotsMax,
   // kSnapshotsPerDirectoryMax. NO_SPACE: less than a tenth of the cluster is free. BUSY: clients
-  // did not return their leases within 20 seconds.
+  // did not return their leases within 20 seconds, or it is in a mirror that is being updated.
+  // identity: that of the snapshot whose copy it is; 0: a new one.
   virtual kj::Promise<Errno> remove(uint64_t id, Caller caller, bool force = false) = 0;
   // OK if it is gone already. PERM: it takes who created it, or an administrator.
   // BUSY: it is on hold, or pinned. force overrides pins; an administrator's only for another.
@@ -83,6 +85,12 @@ class Snapshots {
   // Its top directory, as a lookup below `.snap`: counts. NO_ENT: it was removed.
   // Below it Past::origin() is the inode that a file had, whose contents may differ by now, and
   // Vfs::copyRange() copies by reference.
+  virtual kj::Promise<Outcome<Attr>> lookupIn(uint64_t id, InodeId directory, std::string name) = 0;
+  // Likewise, any entry by the name server's number of its directory. It checks no rights.
+
+  virtual kj::Promise<Outcome<DiffPage>> diff(DiffScope scope, DiffPart part, InodeId ino,
+                                              DiffCursor cursor) = 0;
+  // NO_ENT: a snapshot was removed, or lacks the directory. ACCESS: the user could not list it.
 
   virtual kj::Promise<Outcome<std::vector<SnapshotSchedule>>> schedules(InodeId directory) = 0;
   virtual kj::Promise<Errno> schedule(InodeId directory, SnapshotSchedule schedule,

@@ -234,11 +234,13 @@ struct VfsOptions {
   std::string zone = {};  // whose replicas it prefers to read (H11)
   uint32_t readAheadPieceBytes = kReadBytesMax;  // scales all of M10
   std::string programVersion = {};               // as in NameServer.attach
+  bool singleSession = false;  // once that has ended, every call fails with ACCESS
 };
 
 using FileHandle = uint64_t;  // an open file; never 0
 using DirHandle = uint64_t;
 
+class Offsite;
 class Past;
 class Quotas;
 class Snapshots;
@@ -389,6 +391,7 @@ class Vfs {
   // Calls above that would exceed one answer QUOTA. Hard links cannot cross its border: X_DEV from
   // link(), and from a rename() of anything that has some.
   virtual Snapshots& snapshots() { KJ_UNIMPLEMENTED("this file system has no snapshots"); }
+  virtual Offsite& offsite() { KJ_UNIMPLEMENTED("this file system has no mirrors"); }
 
   // --- the mount
   virtual void setKernel(KernelCaches& kernel) = 0;  // once its features are known

@@ -98,8 +98,9 @@ Task<Outcome<uint64_t>> RangeCopier::cloneBlocks(kj::Own<File> from, uint64_t fr
   co_await from->io().done(Which::WRITES);
   co_await to->io().done(Which::WRITES);
   auto got = co_await exclusiveBoth(kj::addRef(*from), kj::addRef(*to));
-  // A restricted session gets no lease on a source that it may only read.
-  bool isRefused = got.err() == Errno::ACCESS || got.err() == Errno::PERM;
+  // A restricted session gets no lease on a source that it may only read, and nobody in a mirror.
+  bool isRefused =
+      got.err() == Errno::ACCESS || got.err() == Errno::PERM || got.err() == Errno::RO_FS;
   if (got.err() == Errno::AGAIN || isRefused) co_return uint64_t(0);
   if (!got.ok()) co_return got.err();
   uint64_t blockBytes = to->map().blockBytes();

@@ -2,6 +2,7 @@
 
 #include "common/program/config.h"
 #include "common/program/metrics.h"
+#include "common/text/name_text.h"
 #include "nameserver/admin/admin.h"
 #include "nameserver/admin/store_list.h"
 #include "nameserver/cluster/chain_maker.h"
@@ -107,6 +108,46 @@ status::Quotas describeQuotas(const QuotaSummary& quotas) {
 
 status::Snapshots describeSnapshots(const SnapshotSummary& summary) {
   return {.count = summary.count, .heldBytes = summary.heldBytes, .schedules = summary.schedules};
+}
+
+std::vector<status::Mirror> describeMirrors(const OffsiteSummary& offsite) {
+  std::vector<status::Mirror> all;
+  all.reserve(offsite.mirrors.size());
+  for (auto& [path, mirror] : offsite.mirrors) {
+    all.push_back({path, mirror.everySec, mirror.lagSec(offsite.now),
+                   mirror.snapshot != 0 || mirror.demoted, mirror.isBehind(offsite.now)});
+  }
+  return all;
+}
+
+std::vector<status::BackupJob> describeBackupJobs(const OffsiteSummary& offsite) {
+  std::vector<status::BackupJob> all;
+  all.reserve(offsite.backupJobs.size());
+  for (auto& [path, job] : offsite.backupJobs) {
+    all.push_back({path, job.name, job.overdueSec, job.ageSec(offsite.now),
+                   job.succeededAt != Time(), job.isOverdue(offsite.now)});
+  }
+  return all;
+}
+
+void offsiteMetrics(MetricsWriter& out, const OffsiteSummary& offsite) {
+  auto each = [&out](auto& all, const char* name, const char* help, auto labelsOf, auto member) {
+    for (auto& one : all) out.gauge(name, help, static_cast<double>(one.*member), labelsOf(one));
+  };
+  auto ofMirror = [](auto& one) { return MetricsWriter::label("path", shown(one.path)); };
+  auto ofJob = [&](auto& one) {
+    return ofMirror(one) + "," + MetricsWriter::label("name", shown(one.name));
+  };
+  auto mirrors = describeMirrors(offsite);
+  auto jobs = describeBackupJobs(offsite);
+  each(mirrors, "dfs_nameserver_mirror_lag_seconds", "Age of the mirror's data", ofMirror,
+       &status::Mirror::lagSec);
+  each(mirrors, "dfs_nameserver_mirror_behind", "1 while the mirror has missed several updates",
+       ofMirror, &status::Mirror::behind);
+  each(jobs, "dfs_nameserver_backup_job_age_seconds", "Age of the directory's last backup", ofJob,
+       &status::BackupJob::ageSec);
+  each(jobs, "dfs_nameserver_backup_job_overdue", "1 while that is too old", ofJob,
+       &status::BackupJob::overdue);
 }
 
 std::pair<size_t, size_t> badBlocks(Cluster& cluster) {
@@ -239,6 +280,7 @@ status::Cluster Admin::statusWith(const std::vector<HealthSentence>& sentences,
   auto counts = queries_.counts();
   auto [bad, lost] = badBlocks(cluster_);
   auto space = cluster_.space();
+  auto offsite = sessions_.offsiteSummary();
   return {.version = versionText(),
           .settings = describeSettings(view, queries_),
           .ready = cluster_.ready() && sessions_.serving(),
@@ -259,6 +301,8 @@ status::Cluster Admin::statusWith(const std::vector<HealthSentence>& sentences,
           .history = describeHistory(queries_.past()),
           .quotas = describeQuotas(sessions_.quotaSummary()),
           .snapshots = describeSnapshots(sessions_.snapshotSummary()),
+          .mirrors = describeMirrors(offsite),
+          .backupJobs = describeBackupJobs(offsite),
           .security = describeSecurity(view, group),
           .backup = describeBackup(backups_),
           .recalls = describeRecalls(env_, sessions_)};
@@ -339,6 +383,7 @@ std::string Admin::metrics() {
   gauge("dfs_nameserver_backup_bytes", "Size of the last backup that this server wrote",
         backup.bytes);
   latencyMetrics(out, cluster_);
+  offsiteMetrics(out, sessions_.offsiteSummary());
   out.counter("dfs_nameserver_calls_total", "Calls from clients", c.calls);
   out.counter("dfs_nameserver_commands_total", "Commands from clients", c.commands);
   out.counter("dfs_nameserver_grants_total", "Exclusive leases granted", c.grants);

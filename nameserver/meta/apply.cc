@@ -33,6 +33,7 @@ Errno raiseFormatAt(Context& c, uint32_t format) {
 
 Errno dispatch(Context& c, schema::Command::Reader command, Answer& out) {
   auto what = command.getDo();
+  if (auto refusal = checkSeals(c, what); refusal != Errno::OK) return refusal;
   using Do = schema::Command::Do;
   switch (what.which()) {
     case Do::NOTHING:
@@ -112,6 +113,8 @@ Errno dispatch(Context& c, schema::Command::Reader command, Answer& out) {
       return Errno::OK;
     case Do::CORRECT_HOLES:
       return applyCorrectHoles(c, what.getCorrectHoles());
+    case Do::CHANGE_OFFSITE:
+      return applyOffsiteChange(c, what.getChangeOffsite());
   }
   KJ_FAIL_REQUIRE("the log holds a command that this version does not know",
                   (unsigned)what.which());

@@ -59,6 +59,22 @@ std::optional<DirectorySettings> settingsOf(Store& store, InodeId directory) {
   return DirectorySettings{{}, {}, settingsSummary(store).unknownUpTo};
 }
 
+std::vector<InodeId> directoriesWithSettings(Store& store, InodeId after, size_t max) {
+  auto nextIn = [&store, &after](Table table, auto section) {
+    auto at = store.from(table, key(section, after.value + 1));
+    return hasPrefix(*at, key(section)) ? keyNumber(at->key(), 1) : UINT64_MAX;
+  };
+  std::vector<InodeId> found;
+  while (found.size() < max && after.value != UINT64_MAX) {
+    auto rules = store.keysAbove(Table::KEEP, after.value, 1);
+    after = InodeId(std::min({nextIn(Table::USAGE, UsageKey::QUOTA),
+                              nextIn(Table::SNAPSHOT, SnapshotKey::SCHEDULE),
+                              rules.empty() ? UINT64_MAX : rules[0]}));
+    if (after.value != UINT64_MAX) found.push_back(after);
+  }
+  return found;
+}
+
 void saveSettings(Store& store, const Inode& directory) {
   if (!supportsHolds(store)) return;
   auto settings = currentSettings(store, directory.ino);

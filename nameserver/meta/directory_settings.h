@@ -18,6 +18,9 @@ struct DirectorySettings {
 std::optional<DirectorySettings> settingsOf(Store& store, InodeId directory);
 // Its current ones, or its last. None: it was removed, and the format keeps nothing.
 
+std::vector<InodeId> directoriesWithSettings(Store& store, InodeId after, size_t max);
+// Those with a quota, a schedule or a retention rule, in order. Some may have been removed.
+
 void saveSettings(Store& store, const Inode& directory);  // before its removal ends them
 void markSettingsUnknown(Store& store, Time createdUpTo);
 

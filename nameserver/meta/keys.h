@@ -96,6 +96,8 @@ enum class SnapshotKey : uint64_t {
   HOLD = 11,         // snapshot: who holds it
   PIN = 12,          // snapshot, token: who uses it
   SETTINGS = 13,     // removed directory: its quota and schedules; 0: a summary of these records
+  MIRROR = 14,       // directory
+  BACKUP_JOB = 15,   // directory, hash of its name
   // SavedPermissions, which history uses too:
   FORMER_PERMISSIONS = 16,  // directory: its earlier ones, and those of its earlier ancestors
   LAST_PERMISSIONS = 17,    // removed inode: its own, and those of its location and later versions

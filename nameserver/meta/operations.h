@@ -67,6 +67,10 @@ Errno applySetKeeping(Context& c, schema::SetKeeping::Reader r);
 // past_expire.cc
 Errno applyExpire(Context& c, schema::Expire::Reader r, Answer& out);
 Errno applyPurge(Context& c, capnp::List<schema::PastId>::Reader ids, Answer& out);
+// offsite_commands.cc
+Errno applyOffsiteChange(Context& c, schema::OffsiteChange::Reader r);
+Errno checkSeals(Context& c, schema::Command::Do::Reader what);
+// Before any command. RO_FS: it would change a mirror (E3). BUSY: it would rename or remove one.
 // snapshot_commands.cc
 Outcome<uint64_t> checkSnapshotChange(Context& c, schema::SnapshotChange::Reader r);
 // Writes nothing. Not 0: it is a retry, and that snapshot was created or removed before.

@@ -5,8 +5,10 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/context.h"
+#include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/past_queries.h"
 #include "nameserver/meta/preimages.h"
+#include "nameserver/meta/snapshot_diff.h"
 #include "nameserver/meta/snapshot_queries.h"
 
 #include <algorithm>
@@ -291,6 +293,21 @@ PastQueries Queries::past(const Restrictions& restrictions) {
 
 SnapshotQueries Queries::snapshots(const std::optional<Restrictions>& restrictions) {
   return SnapshotQueries(kv_, restrictions);
+}
+
+Errno Queries::diff(const std::optional<Restrictions>& restrictions,
+                    schema::DiffQuery::Reader query, schema::DiffPage::Builder page) {
+  return meta::diffSnapshots(kv_, restrictions, query, page);
+}
+
+bool Queries::isSealedFor(InodeId ino, SessionId session) {
+  Store store(kv_);
+  return meta::isSealedFor(store, ino, session);
+}
+
+bool Queries::isClosedTo(InodeId ino, SessionId session) {
+  Store store(kv_);
+  return meta::isClosedTo(store, ino, session);
 }
 
 Store Queries::store() {

@@ -163,6 +163,10 @@ class Queries {
   PastQueries past(const Restrictions& restrictions);  // as a restricted machine sees it
   Subtree subtree(const Restrictions& restrictions);
   SnapshotQueries snapshots(const std::optional<Restrictions>& restrictions);
+  Errno diff(const std::optional<Restrictions>& restrictions, schema::DiffQuery::Reader query,
+             schema::DiffPage::Builder page);        // as in snapshot_diff.h
+  bool isSealedFor(InodeId ino, SessionId session);  // as in offsite_table.h
+  bool isClosedTo(InodeId ino, SessionId session);
   meta::Store store();  // for the functions of usage.h, quota.h and snapshot_table.h that only read
 
   struct NamedBlock {

@@ -2,6 +2,7 @@
 
 #include "common/base/limits.h"
 #include "common/cluster/versions.h"
+#include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/record_bytes.h"
 
 namespace dfs::meta {
@@ -75,7 +76,9 @@ std::vector<Quota> quotasOver(Store& store, InodeId ino) {
   if (!hasQuotas(store)) return quotas;
   InodeId at;
   KJ_IF_MAYBE(inode, store.inode(ino)) at = chargedDirectory(store, *inode);
+  bool mayBeInMirror = hasMirrors(store);
   while (at) {
+    if (mayBeInMirror && !quotas.empty() && mirrorOn(store, at)) quotas.clear();  // E3
     if (auto quota = quotaOn(store, at)) quotas.push_back(*quota);
     if (at == kRootInode) break;
     at = store.anyInode(at).orDefault(Inode()).parent;

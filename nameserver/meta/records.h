@@ -43,6 +43,9 @@ struct Inode : InodeState {
   uint32_t formerUid = 0;  // the owner before the last chown (P5); root does not count
 
   bool directory() const { return kind == Kind::DIRECTORY; }
+  uint64_t blockCount() const {
+    return kind == Kind::FILE ? (size + blockBytes - 1) / blockBytes : 0;
+  }
   RecordBytes encode() const;
   static Inode decode(InodeId ino, Bytes value);
 };

@@ -4,6 +4,7 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/access.h"
+#include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/operations.h"
 
 namespace dfs::meta {
@@ -69,6 +70,7 @@ Errno applyEndSession(Context& c, schema::EndSession::Reader r) {
   eraseAnswers(c.store, SessionId(r.getId()), session);
   KJ_ASSERT(c.store.erase(Table::SESSION, k), "a session went away", r.getId());
   c.store.put(Table::ENDED, k, EndedRecord{c.nowMs(), r.getClean()}.encode());
+  forgetReceiver(c.store, SessionId(r.getId()));
   countSessions(c.store, -1);
   c.store.moveView();
   return Errno::OK;

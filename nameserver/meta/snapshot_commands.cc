@@ -1,6 +1,7 @@
 // Creating, removing, holding and scheduling snapshots. None of them touches a file.
 
 #include "common/base/limits.h"
+#include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/permission_saving.h"
 #include "nameserver/meta/quota.h"
@@ -55,6 +56,7 @@ Outcome<uint64_t> checkCreation(Context& c, SnapshotChange::Reader r) {
     if (other.token != create.getToken()) return Errno::EXIST;
     return other.id;
   }
+  if (isClosedTo(c.store, directory, SessionId(r.getSession()))) return Errno::BUSY;
   if (replacesOne) return uint64_t{0};
   if (others.size() >= limitFor(r, kSnapshotsPerDirectoryMax) ||
       snapshotSums(c.store).count >= limitFor(r, kSnapshotsMax))
@@ -80,7 +82,7 @@ Errno checkRemoval(Context& c, SnapshotChange::Reader r, const SnapshotRecord& s
   for (auto& [pin, user] : pinsOn(c.store, snapshot.id)) {
     if (!r.getForce() || (user.admin && !caller.admin)) return Errno::BUSY;
   }
-  return holdOn(c.store, snapshot.id) ? Errno::BUSY : Errno::OK;
+  return holdOn(c.store, snapshot.id) || isLastCopy(c.store, snapshot.id) ? Errno::BUSY : Errno::OK;
 }
 
 Errno checkHoldChange(Context& c, SnapshotChange::Reader r) {

@@ -37,17 +37,20 @@ std::optional<Dirent> SnapshotTree::lookup(InodeId directory, Bytes name) {
 std::vector<IndexedRow> SnapshotTree::rows(const Inode& file, uint64_t first, uint64_t count,
                                            size_t max) {
   std::vector<IndexedRow> found;
-  if (file.kind != Kind::FILE) return found;
-  auto blocks = (file.size + file.blockBytes - 1) / file.blockBytes;
+  auto blocks = file.blockCount();
   if (first >= blocks) return found;
-  auto cuts = recordIn(store_, id_, {file.ino, Table::TRIM});
-  auto trim = cuts ? TrimRecord::decode(bytesOf(*cuts)) : TrimRecord();
+  auto cuts = trim(file.ino);
   auto end = first + kj::min(count, blocks - first);
   each({file.ino, Table::ROW, first}, end, [&](uint64_t index, Bytes value) {
-    if (auto row = RowRecord::decode(value); !trim.dead(index, row)) found.push_back({index, row});
+    if (auto row = RowRecord::decode(value); !cuts.dead(index, row)) found.push_back({index, row});
     return found.size() < max;
   });
   return found;
+}
+
+TrimRecord SnapshotTree::trim(InodeId file) {
+  auto value = recordIn(store_, id_, {file, Table::TRIM});
+  return value ? TrimRecord::decode(bytesOf(*value)) : TrimRecord();
 }
 
 bool SnapshotTree::hasXattrs(InodeId ino) {

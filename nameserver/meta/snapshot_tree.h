@@ -20,6 +20,7 @@ class SnapshotTree {
   std::optional<Dirent> lookup(InodeId directory, Bytes name);
   std::vector<IndexedRow> rows(const Inode& file, uint64_t first, uint64_t count, size_t max);
   // Without dead ones.
+  TrimRecord trim(InodeId file);  // without cuts if it has no dead rows
   bool hasXattrs(InodeId ino);
   std::vector<XattrRecord> xattrs(InodeId ino);
   Acl accessAcl(InodeId ino);

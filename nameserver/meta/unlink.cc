@@ -2,6 +2,7 @@
 // when nobody holds it (G4).
 
 #include "nameserver/meta/directory_settings.h"
+#include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/permission_saving.h"
 #include "nameserver/meta/quota.h"
@@ -21,7 +22,10 @@ void dropName(Context& c, InodeId directory, Bytes name, Inode& victim, Answer& 
     noteHome(c.store, victim.ino, directory);
     noteOrphanQuota(c.store, victim, directory);
   }
-  if (victim.directory()) adoptSnapshots(c.store, victim.ino, directory, name);
+  if (victim.directory()) {
+    adoptSnapshots(c.store, victim.ino, directory, name);
+    for (auto& job : backupJobsOn(c.store, victim.ino)) eraseBackupJob(c.store, job);
+  }
   out.ino = victim.ino;
   out.links = victim.nlink;
 }

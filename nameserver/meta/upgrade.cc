@@ -14,6 +14,7 @@
 //   8: may have snapshot holds, counts metadata against quotas (Q7), ages history by running time (P8) and drops it by consumer (P4).
 //      A program that does not know of these would apply the log differently.
 //   9: is announced in the view, so that stores may share units between blocks (B7, B9). Its rows may have holes (Q8).
+//  10: may have mirrors and backup jobs (offsite_table.h). A program that does not know of them would let anybody change a mirror.
 //
 // A crash leaves the old form, or the new one: nothing is committed in between, and each step may be done again.
 

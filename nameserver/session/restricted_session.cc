@@ -356,9 +356,10 @@ class RestrictedSession final : public schema::Session::Server {
   kj::Promise<void> quotas(QuotasContext context) override {
     return listBelow(context, inner_.quotasRequest());
   }
-  kj::Promise<void> setQuota(SetQuotaContext context) override {
-    return refuse(context, [](Confinement&) { return Errno::PERM; });
-  }
+  kj::Promise<void> setQuota(SetQuotaContext context) override { return forbid(context); }
+  kj::Promise<void> offsite(OffsiteContext context) override { return forbid(context); }
+  kj::Promise<void> changeOffsite(ChangeOffsiteContext context) override { return forbid(context); }
+  kj::Promise<void> settings(SettingsContext context) override { return forbid(context); }
   kj::Promise<void> reserve(ReserveContext context) override {
     auto params = context.getParams();
     auto request = inner_.reserveRequest();
@@ -384,6 +385,14 @@ class RestrictedSession final : public schema::Session::Server {
     if (request.getChange().isPin() || request.getChange().isUnpin())
       return pass(context, kj::mv(request));  // a read-only machine copies from snapshots too
     return change(context, kj::mv(request), unlessReadOnly);
+  }
+  kj::Promise<void> diff(DiffContext context) override {
+    auto request = inner_.diffRequest();
+    request.setQuery(context.getParams().getQuery());
+    confinement_().rewrite(request.getQuery().getCredentials());
+    InodeId directory(request.getQuery().getDirectory());
+    return query(context, kj::mv(request),
+                 [directory](Confinement& c) { return c.search(directory); });
   }
 
  private:
@@ -442,6 +451,9 @@ class RestrictedSession final : public schema::Session::Server {
     });
   }
 
+  template <typename Context> kj::Promise<void> forbid(Context context) {
+    return refuse(context, [](Confinement&) { return Errno::PERM; });
+  }
   kj::Promise<Errno> confirmedRefusal(ConfinedCheck check) {
     // A question about no inode waits and counts like any call, and confirms the leadership (S4).
     // OVERLOADED makes the client ask again.

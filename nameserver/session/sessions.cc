@@ -53,6 +53,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       quotas_(env, queries, stamper_, barrier_, ledger_, quotaAdmission_, treeRequests_),
       snapshots_(env, queries, cluster, stamper_, barrier_, treeRequests_, caches_.watches(),
                  tasks_),
+      offsite_(queries, stamper_, table_, barrier_, treeRequests_),
       snapshotFence_(env, queries, cluster),
       restoredBlocks_(env, queries, cluster),
       holes_(env, queries, replicator, cluster, stamper_, table_, leases_, caches_.watches(),
@@ -112,6 +113,7 @@ Sessions::Counters Sessions::counters() {
 std::vector<HealthSentence> Sessions::health() {
   auto all = freeSpace_.health();
   snapshots_.addHealth(all);
+  offsite_.addHealth(all);
   reports_.addHealth(all);
   return all;
 }
@@ -230,6 +232,10 @@ class Sessions::SessionRouter final : public schema::Session::Server {
   DFS_ROUTE_CONFIRMED(reserve, Reserve, quotas_)
   DFS_ROUTE_CONFIRMED(snapshots, Snapshots, snapshots_)
   DFS_ROUTE_CONFIRMED(changeSnapshots, ChangeSnapshots, snapshots_)
+  DFS_ROUTE_CONFIRMED(diff, Diff, snapshots_)
+  DFS_ROUTE_CONFIRMED(offsite, Offsite, offsite_)
+  DFS_ROUTE_CONFIRMED(changeOffsite, ChangeOffsite, offsite_)
+  DFS_ROUTE_CONFIRMED(settings, Settings, offsite_)
 #undef DFS_ROUTE
 #undef DFS_ROUTE_CONFIRMED
 

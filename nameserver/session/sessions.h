@@ -14,6 +14,7 @@
 #include "nameserver/session/commands/command_pipeline.h"
 #include "nameserver/session/commands/ordered_commands.h"
 #include "nameserver/session/reports.h"
+#include "nameserver/session/snapshots/offsite_service.h"
 #include "nameserver/session/snapshots/snapshot_service.h"
 #include "nameserver/session/space/free_space.h"
 
@@ -59,6 +60,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   std::vector<HealthSentence> health();
   QuotaSummary quotaSummary() { return quotas_.summary(); }
   SnapshotSummary snapshotSummary() { return snapshots_.summary(); }
+  OffsiteSummary offsiteSummary() { return offsite_.summary(); }
 
  private:
   struct WeakRef;
@@ -90,6 +92,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   QuotaAdmission quotaAdmission_;
   QuotaService quotas_;
   SnapshotService snapshots_;
+  OffsiteService offsite_;
   SnapshotFence snapshotFence_;
   RestoredBlocks restoredBlocks_;
   HoleAudit holes_;

@@ -69,9 +69,9 @@ a directory that a user cannot list, that user sees only the snapshots, except i
 the parent, as *rm -r*, *du* and backups do, sees only what is stored there.
 
 Back up from a snapshot (*.snap/*_NAME_), because a _TIME_ also shows later writes in place. An unchanged file has the same times
-everywhere, and the same inode number at every _TIME_, but a different one in each snapshot. Tell the backup program to ignore inode
-numbers, or it reads every file again. restic also finds its previous backup by path, so specify that:
-*cd .snap/*_NAME_ *&& restic backup --ignore-inode --parent* _ID_ *tree*. Directories have a different inode number at each _TIME_ too.
+everywhere, and the same inode number at every _TIME_, but a different one in each snapshot. So run a backup program with
+*dfs snapshot run*, which shows a snapshot at the usual path and with the usual inode numbers.
+Directories have a different inode number at each _TIME_ too.
 
 # PERMISSIONS
 

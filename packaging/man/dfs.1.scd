@@ -638,7 +638,7 @@ the destination. Restored entries have their mode, ACL and attributes; files als
 belong to you, or to their old owner if root restores them.
 
 Other users cannot read root's key for a secure cluster, nor access the sockets of an embedded or dev cluster that root has started. Given paths inside one mount, the mount
-runs *trash*, *log*, *restore*, *keep*, *ls*, *cat*, *info*, *du*, *quota* and *snapshot* on their behalf,
+runs *trash*, *log*, *restore*, *keep*, *ls*, *cat*, *info*, *du*, *quota* and *snapshot* (except *run*) on their behalf,
 with their permissions and without showing progress,
 up to 8 at a time per user. Once 32 are running, only users with none running can start one, up to 128. A *subuid*(5) range counts
 as one user. Other commands that contact such a cluster need root.
@@ -772,8 +772,62 @@ deleted. The directory's owner can take one; where a quota applies to any part o
 	Shows the schedules, or sets the one for an interval like 15m, 1h or 7d, which keeps its newest _N_ snapshots. *--off* ends that
 	schedule, or all without *--every*; their snapshots stay.
 
+*dfs snapshot diff* _DIR_ _A_ _B_ [*-0* | *--null*]
+	Lists what differs in _DIR_ from snapshot _A_ to snapshot _B_, as far as you could list it in them. A line has a mark and a path,
+	separated by a tab: *+* created, *-* removed, *M* changed, or *R* renamed, with the old and the new path. *-0* ends each field with a NUL
+	byte, and prints names as they are. In JSON the keys are _change_, _path_, _type_, _from_, _contents_ and _attributes_.
+
+*dfs snapshot run* _DIR_ [*--overdue* _DURATION_] [*--name* _NAME_] *--* _COMMAND_...
+	Takes a snapshot of _DIR_, which must be in a mount, and runs _COMMAND_, which sees it read-only in place of _DIR_, with the usual inode
+	numbers. Then removes the snapshot, and returns the command's exit code. With *--overdue*, *dfs status* warns whenever no run of that
+	_NAME_ (backup) has succeeded for so long; *--forget*, in place of a command, ends that. See docs/backups.md.
+
 *--json*
 	Print JSON.
+
+# DFS SETTINGS DIR
+
+Prints the quotas, snapshot schedules and retention rules at and below _DIR_ as a script: *sh* _FILE_ _COPY_ sets them on a restored copy.
+For administrators.
+
+# DFS MIRROR
+
+Keeps _DIR_ a read-only copy of a directory in another cluster, which it pulls over *ssh*(1). _SOURCE_ is
+*ssh://*[_USER_*@*]_HOST_[*:*_PORT_]*/*_PATH_. DFS_SSH replaces the command *ssh*. For administrators; docs/mirrors.md is the guide.
+
+*dfs mirror add* _SOURCE_ _DIR_ [*--every* _DURATION_] [*--keep* _N_] [*--bwlimit* _SIZE_] [*--no-timer*]
+	Makes the new or empty _DIR_ a mirror, or changes a mirror's settings, and updates it. It is due every 15 minutes and keeps 96 copies,
+	unless told otherwise. _SIZE_ is in bytes per second. Root's command enables dfs-mirror@.timer for a _DIR_ in a mount, unless *--no-timer*.
+
+*dfs mirror status* [_DIR_]
+	Shows a mirror's source, state, lag and last error, or lists all. The state is idle, updating, interrupted, failed or demoted.
+
+*dfs mirror sync* _DIR_ [*--due*] [*--restart*] [*--full*] [*--bwlimit* _SIZE_] [*-y* | *--yes*]
+	Updates it. *--due* does nothing before its interval is over, or 5 minutes after a failure, or while another update runs. *--restart*
+	discards an interrupted update, and *--full* copies everything again. A malformed stream is refused with exit code 8.
+
+*dfs mirror verify* _DIR_
+	Reads the last copy and the source's snapshot whole. Lists differences, and exits with 1 if there are any.
+
+*dfs mirror promote* _DIR_ [*--offline* | *--planned*]
+	Makes it an ordinary, writable directory with the contents of its last complete copy. If the source was demoted, a last update comes first.
+	With *--planned* it fails unless that is so.
+
+*dfs mirror demote* _DIR_ [_SOURCE_] [*-y* | *--yes*]
+	Makes _DIR_ read-only, and a mirror of _SOURCE_ as soon as that is writable; it takes the settings of *add*. If _DIR_ has changes that
+	_SOURCE_ lacks, it lists them and exits with 8; *--yes*, here or for *sync*, keeps them in the held snapshot diverged-_TIME_.
+
+*dfs mirror rm* _DIR_ [*--offline*]
+	Ends the mirror, and removes its snapshots at the source. _DIR_ keeps its last copy and its own snapshots.
+
+*dfs mirror serve* _DIR_
+	The source's side, on standard input and output. As the forced command of an SSH key, it confines that key to _DIR_.
+
+*--offline*
+	Do not contact the source.
+
+*--json*, *-q*, *--quiet*
+	Print JSON; print only errors, and no progress.
 
 # DFS SYNC PATH
 

@@ -110,6 +110,20 @@ groups:
         annotations:
           summary: A scheduled snapshot cannot be taken.
           runbook_url: docs/operations.md#alerts
+      - alert: DfsMirrorBehind
+        expr: max without (instance) (dfs_nameserver_mirror_behind) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A mirror has missed several updates.
+          runbook_url: docs/operations.md#alerts
+      - alert: DfsBackupJobOverdue
+        expr: max without (instance) (dfs_nameserver_backup_job_overdue) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The backup of a directory is overdue.
+          runbook_url: docs/operations.md#alerts
       - alert: DfsSnapshotsHoldSpace
         expr: max without (instance) (dfs_nameserver_snapshot_held_bytes / dfs_nameserver_space_free_bytes) > 1
         for: 30m

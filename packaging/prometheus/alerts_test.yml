@@ -98,6 +98,18 @@ tests:
       - {expr: 'count(ALERTS{alertname="DfsSnapshotScheduleFailing", alertstate="firing"})', eval_time: 80m, exp_samples: [{value: 1}]}
   - interval: 1m
     input_series:
+      - {series: 'dfs_nameserver_mirror_behind{job="dfs", instance="a", path="/home"}', values: 0+0x40 1+0x40}
+    alert_rule_test: [{alertname: DfsMirrorBehind, eval_time: 41m}]
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="DfsMirrorBehind", alertstate="firing"})', eval_time: 80m, exp_samples: [{value: 1}]}
+  - interval: 1m
+    input_series:
+      - {series: 'dfs_nameserver_backup_job_overdue{job="dfs", instance="a", path="/home"}', values: 0+0x40 1+0x40}
+    alert_rule_test: [{alertname: DfsBackupJobOverdue, eval_time: 41m}]
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="DfsBackupJobOverdue", alertstate="firing"})', eval_time: 80m, exp_samples: [{value: 1}]}
+  - interval: 1m
+    input_series:
       - {series: 'dfs_nameserver_snapshot_held_bytes{job="dfs", instance="a"}', values: 9+0x40 11+0x40}
       - {series: 'dfs_nameserver_space_free_bytes{job="dfs", instance="a"}', values: 10+0x40 10+0x40}
     alert_rule_test: [{alertname: DfsSnapshotsHoldSpace, eval_time: 41m}]

@@ -17,10 +17,14 @@ done
 sed -n 's/.*runbook_url: //p' $rules | while IFS='#' read -r file anchor; do
   grep -qiE "^#+ ${anchor//-/.}" "$file" || fail "no runbook at $file#$anchor"
 done
+mkdir "$M1/mirror"
+"$DFS" mirror demote "$M1/mirror" --no-timer
+"$DFS" snapshot run "$M1/home" --overdue 1d -- true
 exports() { grep -q "^$1" <<< "$(status_page -f "http://$(of_leader http)/metrics" "$URL/.dfs/metrics")"; }
 grep -oE '\bdfs_[a-z_]+' $rules | sort -u | while read -r metric; do
   exports "${metric}[ {]" || fail "nothing exports $metric"
 done
+expect 200 /.dfs/ && body_has 'Mirror lag' && body_has 'Data backup'
 
 say "traffic"
 traffic() { # PYTHON: a condition on the lists `read` and `write`

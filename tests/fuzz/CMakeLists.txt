@@ -1,6 +1,6 @@
-# One program has all targets. errand.cc is compiled by itself, for its library would bring the whole client along.
+# One program has all targets. Two parsers are compiled by themselves, for their libraries would bring the whole client along.
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
-add_executable(dfs_fuzz ${sources} ${CMAKE_SOURCE_DIR}/tools/files/errand.cc)
+add_executable(dfs_fuzz ${sources} ${CMAKE_SOURCE_DIR}/tools/files/errand.cc ${CMAKE_SOURCE_DIR}/tools/mirror/messages.cc)
 target_link_libraries(dfs_fuzz PRIVATE dfs_backup dfs_http)
 target_link_options(dfs_fuzz PRIVATE -fsanitize=fuzzer)
 dfs_reuse_headers(dfs_fuzz)

@@ -13,7 +13,8 @@
 namespace dfs::fuzz {
 namespace {
 
-constexpr const FuzzTarget* kTargets[] = {&kBackups, &kErrands, &kFrames, &kHttp, &kInvitations};
+constexpr const FuzzTarget* kTargets[] = {&kBackups, &kErrands,     &kFrames,
+                                          &kHttp,    &kInvitations, &kMirror};
 
 const FuzzTarget* chosen = nullptr;
 

@@ -183,6 +183,9 @@ inline std::map<std::string, Errno> everyCallAbout(RawSession& s, InodeId ino, I
   auto listing = server.readdirAtRequest();
   listing.setDirectory(ino.value);
   all["readdirAt"] = s.ask(listing).getErr();
+  auto diff = server.diffRequest();
+  diff.initQuery().setDirectory(ino.value);
+  all["diff"] = s.ask(diff).getErr();
   all["versions"] = inScope(s, server.versionsRequest(), ino, "secret").getErr();
   all["deleted"] = inScope(s, server.deletedRequest(), ino).getErr();
   all["purge"] = inScope(s, server.purgeRequest(), ino).getErr();

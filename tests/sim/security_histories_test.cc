@@ -200,7 +200,8 @@ TEST(Security, NoRoleCanSendTheNameServersOwnCommands) {
                                              "setQuota",
                                              "changeSnapshots",
                                              "collectSnapshots",
-                                             "correctHoles"};
+                                             "correctHoles",
+                                             "changeOffsite"};
   for (auto field : capnp::Schema::from<schema::Command::Do>().getUnionFields()) {
     std::string name = field.getProto().getName();
     ASSERT_EQ(ofClients.count(name) + ofTheLeader.count(name), 1) << name << " has no row";

@@ -253,10 +253,11 @@ void SimCluster::startClient(uint32_t i, kj::Maybe<schema::ClientState::Reader> 
   o.directIo = shape_.directIo;
   o.kernelWaits = shape_.kernelWaits;
   o.readAheadPieceBytes = shape_.readAheadPieceBytes;
+  if (configureClient) configureClient(i, o);
   c.vfs = newVfs(c.process->env, o);
   c.vfs->transfer().recordIn(recorder);
   KJ_IF_MAYBE(state, saved) c.vfs->transfer().restore(*state);
-  c.vfs->setKernel(*c.kernel);
+  if (!o.isCommand) c.vfs->setKernel(*c.kernel);
   c.attached = false;
   ++c.starts;
   c.attaching = c.call(c.vfs->attach())

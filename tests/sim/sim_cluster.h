@@ -99,6 +99,7 @@ class SimCluster {
   std::string nameAddress(uint32_t i) const { return nameMachine(i) + ":7400"; }
   std::function<void(uint32_t i, NameServerOptions&)> configureName;  // at each start
   std::function<void(StorageOptions&)> configureStore;
+  std::function<void(uint32_t i, VfsOptions&)> configureClient;
   bool storeRuns(uint32_t i) const { return stores_[i].server.get() != nullptr; }
   StorageServer& store(uint32_t i) { return *stores_[i].server; }
   SimClient& client(uint32_t i) { return clients_[i]; }

@@ -49,7 +49,7 @@ void groupVerbs(CLI::App& app) {
   group("Trash and version commands", {"trash", "log", "restore", "keep"});
   group("Quota and snapshot commands", {"du", "quota", "snapshot"});
   group("Mount commands", {"sync", "remount", "umount"});
-  group("Backup and recovery commands", {"dump", "load", "rescue"});
+  group("Backup and recovery commands", {"mirror", "settings", "dump", "load", "rescue"});
   group("HTTP commands", {"serve", "token"});
   group("Development commands", {"dev"});
 }
@@ -110,6 +110,7 @@ int run(int argc, char** argv) {
   addPast(tool);
   addQuota(tool);
   addSnapshot(tool);
+  addMirror(tool);
   addSync(tool);
   addStats(tool);
   addBench(tool);

@@ -12,6 +12,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <ctime>
@@ -98,6 +99,15 @@ Time timeCalled(const std::string& word) {
 
 std::string stateCalled(const std::string& word) {
   return isSnapshotName(word) ? word : exactTime(timeCalled(word));
+}
+
+uint32_t intervalCalled(const std::string& word) {
+  auto seconds = parseDuration(word).value_or(0);
+  auto isLetter = [](unsigned char c) { return isalpha(c) != 0; };
+  // A bare number would mean seconds, which is rarely the intention.
+  if (seconds == 0 || std::ranges::none_of(word, isLetter))
+    failCommand(kExitUsage, word + " is not a valid interval; use one like 15m, 1h or 7d");
+  return static_cast<uint32_t>(seconds);
 }
 
 bool isSnapshotName(const std::string& word) {

@@ -25,6 +25,7 @@ Place placeIn(const Where& where, const std::string& given, bool change);
 // Throws (usage, denied) if it is none of kPlaceForms, or is to be changed in a read-only mount.
 std::string defaultPlace(const Where& where);  // "." inside a mount, else the cluster's root
 Time timeCalled(const std::string& word);      // throws (usage) unless it is one of kTimeForms
+uint32_t intervalCalled(const std::string& word);  // seconds; throws (usage) without a unit
 bool isSnapshotName(const std::string& word);  // a file name that is none of these
 std::string stateCalled(const std::string& word);
 // The name in `.snap` for a time, an age or a snapshot. Throws (usage) if it can be none of these.

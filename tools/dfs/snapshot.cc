@@ -1,11 +1,9 @@
 // The command line of dfs snapshot.
 
 #include "common/program/command_failure.h"
-#include "common/text/time_text.h"
 #include "tools/dfs/confirmation.h"
 #include "tools/dfs/file_verb.h"
 
-#include <algorithm>
 #include <memory>
 
 namespace dfs {
@@ -19,12 +17,21 @@ void offerSnapshot(FileVerb& verb) {
 
 void readInterval(const std::string& every, FileOptions& options) {
   if (every.empty()) return;
-  options.everySec = parseDuration(every);
-  auto isLetter = [](unsigned char c) { return isalpha(c) != 0; };
-  // A bare number would mean seconds, which is rarely the intention.
-  if (options.everySec.value_or(0) == 0 || std::ranges::none_of(every, isLetter))
-    failCommand(kExitUsage, every + " is not a valid interval; use one like 15m, 1h or 7d");
+  options.everySec = intervalCalled(every);
   if (!options.keep) failCommand(kExitUsage, "--every requires --keep or --off");
+}
+
+void offerDiff(FileVerb& verb) {
+  verb.oneDirectory();
+  verb.option("from", verb.snapshot, "A", "A snapshot that contains the directory")->required();
+  verb.option("to", verb.otherSnapshot, "B", "Another one, usually newer")->required();
+  verb.offerJson();
+  verb.line->add_flag("-0,--null", verb.nulTerminated, "End each field with NUL; escape nothing")
+      ->excludes("--json");
+  verb.line->footer(
+      "Each line is + (created), - (removed), M (changed) or R (renamed), a tab, and a path from\n"
+      "DIR; after R, the old path, a tab and the new one.\n\n" +
+      verb.line->get_footer());
 }
 
 void offerSchedule(FileVerb& verb) {
@@ -87,6 +94,10 @@ void addSnapshot(Tool& tool) {
                         releaseSnapshot, Effect::CHANGES,
                         "dfs snapshot release /mnt/dfs/db before-upgrade"));
 
+  offerDiff(
+      addVerb(tool, snapshot->add_subcommand("diff", "List what differs between two snapshots"),
+              diffSnapshots, Effect::READS, "dfs snapshot diff /mnt/dfs/home monday tuesday"));
+
   auto& back = addVerb(
       tool,
       snapshot->add_subcommand("restore", "Roll a directory back; newer files go to the trash"),
@@ -102,6 +113,13 @@ void addSnapshot(Tool& tool) {
                         snapshot->add_subcommand("schedule", "Show or set automatic snapshots"),
                         scheduleSnapshots, Effect::READS,
                         "dfs snapshot schedule /mnt/dfs/home --every 1h --keep 24"));
+  addSnapshotRun(tool, *snapshot);
+
+  addVerb(tool,
+          tool.app.add_subcommand("settings",
+                                  "Print quotas, schedules and retention rules as a script"),
+          exportSettings, Effect::READS, "dfs settings /mnt/dfs/home > settings.sh")
+      .oneDirectory();
 }
 
 }  // namespace dfs

@@ -42,6 +42,8 @@ void addFiles(Tool& tool);
 void addPast(Tool& tool);
 void addQuota(Tool& tool);
 void addSnapshot(Tool& tool);
+void addSnapshotRun(Tool& tool, CLI::App& snapshot);
+void addMirror(Tool& tool);
 void addSync(Tool& tool);
 void addStats(Tool& tool);
 void addBench(Tool& tool);

@@ -10,11 +10,11 @@ namespace dfs {
 namespace {
 
 constexpr const char* kForm = "errand 1";  // changes with the number or the fields of a step
-constexpr FileStep kSteps[] = {listFiles,         describeFile, printFile,      listVersions,
-                               listTrash,         restoreFile,  purgeTrash,     keepPast,
-                               showUsage,         setQuota,     showQuota,      listQuotas,
-                               listSnapshots,     takeSnapshot, deleteSnapshot, revertToSnapshot,
-                               scheduleSnapshots, holdSnapshot, releaseSnapshot};
+constexpr FileStep kSteps[] = {listFiles,         describeFile, printFile,       listVersions,
+                               listTrash,         restoreFile,  purgeTrash,      keepPast,
+                               showUsage,         setQuota,     showQuota,       listQuotas,
+                               listSnapshots,     takeSnapshot, deleteSnapshot,  revertToSnapshot,
+                               scheduleSnapshots, holdSnapshot, releaseSnapshot, diffSnapshots};
 
 ptrdiff_t numberOf(FileStep step) {
   return std::ranges::find(kSteps, step) - kSteps;
@@ -73,6 +73,7 @@ void eachField(auto& coder, Errand& errand) {
                o.before.nsec, o.inherit, o.days, o.minAgeSec);
   if (numberOf(errand.step) < numberOf(showUsage)) return;
   coder.fields(o.bytesMax, o.inodesMax, o.exactBytes, o.depth, o.snapshot, o.everySec, o.keep);
+  if (errand.step == diffSnapshots) coder.fields(o.otherSnapshot, o.nulTerminated);
 }
 
 void eachOptionalField(auto& coder, Errand& errand) {

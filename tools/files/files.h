@@ -30,6 +30,8 @@ struct FileOptions {
   bool exactBytes = false;                      // du
   uint32_t depth = 0;
   std::string snapshot;                    // its name
+  std::string otherSnapshot;               // snapshot diff: the second one
+  bool nulTerminated = false;
   bool dryRun = false;                     // snapshot restore
   std::optional<uint32_t> everySec, keep;  // schedule; keep 0 ends it, or without everySec all
 
@@ -63,7 +65,9 @@ Task<void> listSnapshots(Job& job, const FileOptions& options, Operand operand);
 Task<void> deleteSnapshot(Job& job, const FileOptions& options, Operand operand);
 Task<void> holdSnapshot(Job& job, const FileOptions& options, Operand operand);
 Task<void> releaseSnapshot(Job& job, const FileOptions& options, Operand operand);
+Task<void> diffSnapshots(Job& job, const FileOptions& options, Operand operand);
 Task<void> revertToSnapshot(Job& job, const FileOptions& options, Operand operand);
 Task<void> scheduleSnapshots(Job& job, const FileOptions& options, Operand operand);
+Task<void> exportSettings(Job& job, const FileOptions& options, Operand operand);
 
 }  // namespace dfs

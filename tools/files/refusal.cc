@@ -19,9 +19,19 @@ void explainRefusal(const Operand& operand, Errno err, Reasons reasons) {
     failCommand(
         kExitTimeout,
         operand.given +
-            ": a client did not save its writes there in time; see `dfs status`, and try again");
+            ": a client did not save its writes there in time, or it is in a mirror that is being "
+            "updated; see `dfs status`, and try again");
   }
   failErrno(operand.given, err);
+}
+
+void explainNoSnapshot(const Operand& operand, Errno err) {
+  explainRefusal(
+      operand, err,
+      {{Errno::PERM, kWhoTakesSnapshots},
+       {Errno::EXIST, "a snapshot of that name already exists"},
+       {Errno::OVERFLOW, "it or the cluster has too many snapshots; remove some"},
+       {Errno::NO_SPACE, "no snapshot is taken while less than a tenth of the cluster is free"}});
 }
 
 Task<NearbySnapshots> snapshotsNear(Job& job, Operand operand) {

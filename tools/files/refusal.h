@@ -15,6 +15,11 @@ using Reasons = std::initializer_list<std::pair<Errno, const char*>>;
 void explainRefusal(const Operand& operand, Errno err, Reasons reasons = {});
 // Throws unless `err` is OK. reasons: for errors that have a special meaning in that call.
 
+inline constexpr const char* kWhoTakesSnapshots =
+    "only its owner can take snapshots of it, and only an administrator where a quota applies";
+
+void explainNoSnapshot(const Operand& operand, Errno err);  // of Snapshots::create()
+
 Task<NearbySnapshots> snapshotsNear(Job& job, Operand operand);  // as findSnapshots()
 [[noreturn]] void failNoSnapshot(const Operand& operand, const std::string& name);
 

@@ -14,9 +14,6 @@
 namespace dfs {
 namespace {
 
-constexpr const char* kWhoTakesSnapshots =
-    "only its owner can take snapshots of it, and only an administrator where a quota applies";
-
 JsonRecord snapshotRecord(const SnapshotInfo& one, const Operand& place) {
   auto record = JsonRecord().text("path", place.given).text("name", one.name).number("id", one.id);
   record.moment("created", one.created).number("uid", one.uid).number("everySec", one.everySec);
@@ -74,12 +71,7 @@ Task<void> takeSnapshot(Job& job, const FileOptions& options, Operand operand) {
   auto directory = co_await job.findDirectory(operand);
   auto made = co_await job.remote().answered(
       job.tree().vfs().snapshots().create(directory->ino, options.snapshot, job.tree().caller()));
-  explainRefusal(
-      operand, made.err(),
-      {{Errno::PERM, kWhoTakesSnapshots},
-       {Errno::EXIST, "a snapshot of that name already exists"},
-       {Errno::OVERFLOW, "it or the cluster has too many snapshots; remove some"},
-       {Errno::NO_SPACE, "no snapshot is taken while less than a tenth of the cluster is free"}});
+  explainNoSnapshot(operand, made.err());
   auto line = "created " + operand.below(std::string("/") + kSnapName + "/" + made->name).given;
   co_await job.report(options.json, snapshotRecord(*made, operand), line);
 }
@@ -128,6 +120,8 @@ Task<void> deleteSnapshot(Job& job, const FileOptions& options, Operand operand)
       "--force";
   if (options.force)
     busy = "the snapshot is held while it is in use by an administrator; try later";
+  if (snapshot.inUse && snapshot.name.starts_with("mirror-"))
+    busy = "the snapshot is in use; a mirror needs its last copy until the next update";
   if (snapshot.onHold) busy = "the snapshot is held; `dfs snapshot release` ends the hold";
   explainRefusal(operand, err,
                  {{Errno::PERM, "only its creator or an administrator can remove a snapshot"},

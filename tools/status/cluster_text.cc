@@ -86,6 +86,19 @@ void printQuotasAndSnapshots(std::ostream& out, const status::Quotas& quotas,
   out << "\n";
 }
 
+void printOffsite(std::ostream& out, const status::Cluster& cluster) {
+  for (auto& mirror : cluster.mirrors) {
+    out << "mirror   " << shown(mirror.path) << ": "
+        << (mirror.complete ? "lag " + durationText(mirror.lagSec) : "no complete copy yet")
+        << "\n";
+  }
+  for (auto& job : cluster.backupJobs) {
+    out << "off-site " << shown(job.path) << " (" << shown(job.name) << "): "
+        << (job.succeeded ? "backed up " + durationText(job.ageSec) + " ago" : "no backup yet")
+        << "\n";
+  }
+}
+
 void printSecurity(std::ostream& out, const status::SecuritySummary& security) {
   auto& mode = security.mode;
   out << "security " << (mode == SecurityMode::CLOSED ? "enabled" : shown(mode.name()));
@@ -143,6 +156,7 @@ void printContents(std::ostream& out, const status::Cluster& cluster) {
   if (cluster.quotas)
     printQuotasAndSnapshots(out, *cluster.quotas, cluster.snapshots.value_or(status::Snapshots()));
   if (cluster.backup) printBackup(out, *cluster.backup);
+  printOffsite(out, cluster);
   printStores(out, cluster.stores);
 }
 

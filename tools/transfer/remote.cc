@@ -120,7 +120,7 @@ bool endsTransfer(const kj::Exception& failure) {
 }
 
 Remote::Remote(const std::vector<std::string>& nameservers, const Root& root, const char* what,
-               const Delegation* delegation)
+               const Delegation* delegation, void (*adapt)(VfsOptions&))
     : io_(makeLoop()),
       real_(io_,
             {"", "", 1, delegation != nullptr ? delegation->keys : std::vector<MachineKeys>()}),
@@ -144,6 +144,7 @@ Remote::Remote(const std::vector<std::string>& nameservers, const Root& root, co
   options.isCommand = true;
   // A deputy has root's environment and a user's rights.
   if (delegation == nullptr) options.groupMemory = groupMemoryFor(nameservers);
+  if (adapt != nullptr) adapt(options);
   auto failed = kj::runCatchingExceptions([&]() {
     // A session would wait for ever. This fails as soon as no address is left to try.
     LeaderLink probe(env(), nameservers, {options.groupMemory.remembered});

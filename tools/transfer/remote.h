@@ -48,9 +48,9 @@ class Remote {
     uint64_t top;
   };
   Remote(const std::vector<std::string>& nameservers, const Root& root, const char* what,
-         const Delegation* delegation = nullptr);
+         const Delegation* delegation = nullptr, void (*adapt)(VfsOptions&) = nullptr);
   // Attached. Throws (unreachable) with a sentence if nobody answers in time. `what`: for `dfs status`.
-  // delegation: of a deputy; its connector outlives this.
+  // delegation: of a deputy; its connector outlives this. adapt: has the last word on the options.
   ~Remote() noexcept(false);
   KJ_DISALLOW_COPY(Remote);
 
@@ -59,6 +59,7 @@ class Remote {
   // they do by default, after what is temporary has been removed.
 
   Env& env() { return env_; }
+  kj::AsyncIoContext& io() { return io_; }
   Vfs& vfs() { return *vfs_; }
   Tree& tree() { return *tree_; }
   WorkerPool& files() { return pool_; }  // for calls on this machine's files

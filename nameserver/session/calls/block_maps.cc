@@ -20,6 +20,7 @@ Task<Errno> BlockMaps::rows(CallOrigin caller, Rpc::RowsParams::Reader params,
   co_await replicator_.confirm();
   auto attr = regularFile(caller, ino);
   if (!attr.ok()) co_return attr.err();
+  if (queries_.isClosedTo(ino, caller.session)) co_return Errno::BUSY;
   auto map = queries_.rows(ino, params.getFirst(), params.getCount(), kRowsPerAnswerMax);
   if (!map.ok()) co_return map.err();
   results.setSize(attr->size);
@@ -39,6 +40,7 @@ Task<Errno> BlockMaps::acquire(CallOrigin caller, Rpc::AcquireParams::Reader par
   co_await replicator_.confirm();
   auto attr = regularFile(caller, ino);
   if (!attr.ok()) co_return attr.err();
+  if (queries_.isSealedFor(ino, caller.session)) co_return Errno::RO_FS;
   if (attr->allocated != 0 && snapshotFence_.covers(ino)) {
     co_await snapshotFence_.wait(ino);
     co_await replicator_.confirm();
@@ -68,6 +70,7 @@ Errno BlockMaps::replyWithLease(CallOrigin caller, InodeId ino,
                                 Rpc::AcquireResults::Builder results) {
   auto attr = queries_.getattr(ino);
   if (grants_.lacksReservations(caller.session, ino)) attr = Errno::QUOTA;
+  if (queries_.isSealedFor(ino, caller.session)) attr = Errno::RO_FS;
   if (pins_.isStaleFor(caller, ino)) attr = Errno::STALE;
   if (auto confinement = leases_.confinementOf(caller.session)) {
     if (auto refusal = confinement->lease(ino); refusal != Errno::OK) return refusal;

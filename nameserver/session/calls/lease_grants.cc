@@ -31,6 +31,7 @@ bool LeaseGrants::mayGrantUnasked(SessionId id, const InodeAttr& attr) {
   bool isFile = attr.kind == schema::Kind::FILE;
   if ((!isFile && attr.kind != schema::Kind::DIRECTORY) || attr.nlink == 0) return false;
   if (caches_.watches().watchedByOther(id, attr.ino) || barrier_.blocks(attr.ino)) return false;
+  if (queries_.isSealedFor(attr.ino, id)) return false;
   auto session = sessions_.find(id);
   if (session != nullptr && session->reservesQuota) return !lacksReservations(id, attr.ino);
   return isFile ? !quotas_.needsReservations(attr.ino, session != nullptr && session->restrictions)

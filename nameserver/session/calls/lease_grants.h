@@ -4,7 +4,7 @@
 //
 // Thread: the loop's. Owner: Sessions, for one term.
 // Invariant: no lease is granted unasked while another client may cache the inode (M1), in a tree
-// that is being drained (F3), or to a client that lacks the quota reservations for it (Q5).
+// that is being drained (F3) or sealed (E3), or to a client that lacks the quota reservations for it (Q5).
 
 #include "nameserver/session/leases/client_caches.h"
 #include "nameserver/session/leases/lease_service.h"

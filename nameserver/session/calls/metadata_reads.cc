@@ -1,6 +1,6 @@
 #include "nameserver/session/calls/metadata_reads.h"
 
-#include "nameserver/meta/store.h"
+#include "nameserver/meta/offsite_table.h"
 #include "nameserver/session/calls/rows_to_wire.h"
 
 namespace dfs {
@@ -16,6 +16,14 @@ void MetadataReads::addBlockMapIfSmall(const InodeAttr& attr, Reply reply) {
   }
 }
 
+Errno MetadataReads::mayRead(CallOrigin caller, InodeId ino, Aspect aspect) {
+  if (pins_.isStaleFor(caller, ino)) return Errno::STALE;
+  if (!queries_.isClosedTo(ino, caller.session)) return Errno::OK;
+  // A mirror's own directory stays reachable, and its snapshots through it (E5).
+  auto store = queries_.store();
+  return aspect == Aspect::ATTRIBUTES && meta::mirrorOn(store, ino) ? Errno::OK : Errno::BUSY;
+}
+
 Task<Errno> MetadataReads::lookup(CallOrigin caller, Rpc::LookupParams::Reader params,
                                   Rpc::LookupResults::Builder results) {
   constexpr uint32_t kLookupTriesMax = 64;  // the name may change during each recall
@@ -25,7 +33,9 @@ Task<Errno> MetadataReads::lookup(CallOrigin caller, Rpc::LookupParams::Reader p
   for (uint32_t tries = 0; tries < kLookupTriesMax; ++tries) {
     auto parentHold = co_await leases_.use(parent, caller.session);
     co_await replicator_.confirm();
-    if (pins_.isStaleFor(caller, parent)) co_return Errno::STALE;
+    auto name = meta::textOf(params.getName());
+    auto aspect = name == ".snap" || name == "." ? Aspect::ATTRIBUTES : Aspect::CONTENTS;
+    if (auto err = mayRead(caller, parent, aspect); err != Errno::OK) co_return err;
     auto found = queries_.lookup(parent, params.getName());
     if (found.err() == Errno::NO_ENT)
       caches_.allowNames(caller.session, parent, results.initKeep());
@@ -66,7 +76,8 @@ Task<bool> MetadataReads::replyWithReport(CallOrigin caller, InodeId ino,
   if (!report) co_return false;
   co_await replicator_.confirm();
   attr = queries_.getattr(ino);
-  if (!attr.ok() || pins_.isStaleFor(caller, ino) || !reports_.apply(*report, *attr))
+  if (!attr.ok() || mayRead(caller, ino, Aspect::ATTRIBUTES) != Errno::OK ||
+      !reports_.apply(*report, *attr))
     co_return false;
   grants_.describe(*attr, results.initAttr());
   results.getAttr().setQuota(0);  // only for the holder
@@ -83,7 +94,7 @@ Task<Errno> MetadataReads::getattr(CallOrigin caller, Rpc::GetattrParams::Reader
   }
   auto hold = co_await leases_.use(ino, caller.session);
   co_await replicator_.confirm();
-  if (pins_.isStaleFor(caller, ino)) co_return Errno::STALE;
+  if (auto err = mayRead(caller, ino, Aspect::ATTRIBUTES); err != Errno::OK) co_return err;
   auto attr = queries_.getattr(ino);
   if (!attr.ok()) co_return attr.err();
   grants_.describe(*attr, results.initAttr());
@@ -99,7 +110,7 @@ Task<Errno> MetadataReads::readdir(CallOrigin caller, Rpc::ReaddirParams::Reader
   co_await grace_.admit(caller);
   auto hold = co_await leases_.use(ino, caller.session);
   co_await replicator_.confirm();
-  if (pins_.isStaleFor(caller, ino)) co_return Errno::STALE;
+  if (auto err = mayRead(caller, ino, Aspect::CONTENTS); err != Errno::OK) co_return err;
   auto max = std::min(params.getEntriesMax(), kDirEntriesPerAnswerMax);
   if (max == 0) max = kDirEntriesPerAnswerMax;
   auto directory = queries_.getattr(ino);
@@ -133,7 +144,7 @@ Task<Errno> MetadataReads::readlink(CallOrigin caller, Rpc::ReadlinkParams::Read
   InodeId ino(params.getIno());
   co_await grace_.admit(caller);
   co_await replicator_.confirm();
-  if (pins_.isStaleFor(caller, ino)) co_return Errno::STALE;
+  if (auto err = mayRead(caller, ino, Aspect::CONTENTS); err != Errno::OK) co_return err;
   auto target = queries_.readlink(ino);
   if (target.ok()) results.setTarget(meta::bytesOf(*target));
   co_return target.err();
@@ -145,7 +156,7 @@ Task<Errno> MetadataReads::getxattr(CallOrigin caller, Rpc::GetxattrParams::Read
   InodeId ino(params.getIno());
   co_await grace_.admit(caller);
   co_await replicator_.confirm();
-  if (pins_.isStaleFor(caller, ino)) co_return Errno::STALE;
+  if (auto err = mayRead(caller, ino, Aspect::ATTRIBUTES); err != Errno::OK) co_return err;
   auto name = params.getName().asChars();
   auto value = queries_.getxattr(ino, std::string_view(name.begin(), name.size()));
   if (value.ok()) results.setValue(meta::bytesOf(*value));
@@ -157,7 +168,7 @@ Task<Errno> MetadataReads::listxattr(CallOrigin caller, Rpc::ListxattrParams::Re
   InodeId ino(params.getIno());
   co_await grace_.admit(caller);
   co_await replicator_.confirm();
-  if (pins_.isStaleFor(caller, ino)) co_return Errno::STALE;
+  if (auto err = mayRead(caller, ino, Aspect::ATTRIBUTES); err != Errno::OK) co_return err;
   auto names = queries_.listxattr(ino);
   if (!names.ok()) co_return names.err();
   auto list = results.initNames(names->size());

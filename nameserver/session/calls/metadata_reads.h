@@ -41,6 +41,9 @@ class MetadataReads {
                         Rpc::ListxattrResults::Builder results);
 
  private:
+  enum class Aspect { ATTRIBUTES, CONTENTS };
+  Errno mayRead(CallOrigin caller, InodeId ino, Aspect aspect);
+  // STALE (G4). BUSY: it is in a mirror that is being updated.
   Task<bool> replyWithReport(CallOrigin caller, InodeId ino, Rpc::GetattrResults::Builder results);
   // False: the lease has to be recalled (G15).
   Errno replyFound(SessionId id, InodeId ino, Rpc::LookupParams::Reader params,

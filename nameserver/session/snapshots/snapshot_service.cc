@@ -2,8 +2,9 @@
 
 #include "common/async/detached.h"
 #include "common/text/time_text.h"
-#include "nameserver/meta/directory_settings.h"
+#include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/snapshot_queries.h"
+#include "nameserver/session/snapshots/settings_to_wire.h"
 
 namespace dfs {
 namespace {
@@ -23,22 +24,7 @@ void describeSnapshot(const meta::SnapshotRecord& snapshot, schema::Snapshot::Bu
   to.setEverySec(snapshot.everySec);
   toWire(snapshot.size, to.initSize());
   to.setHeldBytes(snapshot.heldBytes);
-}
-
-void describeSchedules(const std::vector<meta::ScheduleRecord>& schedules,
-                       capnp::List<schema::SnapshotSchedule>::Builder to) {
-  for (unsigned i = 0; i < to.size(); ++i) {
-    to[i].setEverySec(schedules[i].everySec);
-    to[i].setKeep(schedules[i].keep);
-    to[i].setUid(schedules[i].owner.uid);
-  }
-}
-
-void describeSettings(const meta::DirectorySettings& settings,
-                      schema::DirectorySettings::Builder to) {
-  toWire(settings.limit, to.initLimit());
-  describeSchedules(settings.schedules, to.initSchedules(settings.schedules.size()));
-  toWire(settings.unknownUpTo, to.initUnknownUpTo());
+  to.setIdentity(snapshot.token);
 }
 
 std::optional<uint64_t> snapshotNamedBy(schema::SnapshotChange::Reader change) {
@@ -64,7 +50,7 @@ std::string whyNoSnapshot(Errno err) {
     case Errno::NO_SPACE:
       return "the cluster is short of space";
     case Errno::BUSY:
-      return "clients did not return their leases";
+      return "clients did not return their leases, or it is a mirror that is being updated";
     case Errno::AGAIN:
       return "the one it replaces is in use, and the metadata format is older than 8";
     case Errno::OVERFLOW:
@@ -139,11 +125,13 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::SnapshotsParams::Read
     }
     if (path) found.emplace_back(snapshot).path = *path;
   }
+  std::set<uint64_t> lastCopies;
+  for (auto& mirror : meta::allMirrors(store)) lastCopies.insert(mirror.snapshot);
   auto list = results.initSnapshots(found.size());
   for (unsigned i = 0; i < list.size(); ++i) {
     describeSnapshot(found[i], list[i]);
     list[i].setOnHold(meta::holdOn(store, found[i].id).has_value());
-    list[i].setInUse(pins_.isInUse(found[i].id));
+    list[i].setInUse(pins_.isInUse(found[i].id) || lastCopies.contains(found[i].id));
   }
   auto own = meta::schedulesOn(store, directory);
   describeSchedules(own, results.initSchedules(own.size()));
@@ -179,12 +167,26 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::ChangeSnapshotsParams
   root.setCredentials(params.getCredentials());
   root.getDo().setChangeSnapshots(wanted);
   root.getDo().getChangeSnapshots().setAdmin(isAdministrator);
-  auto id = co_await detached<Outcome<uint64_t>>(tasks_, change(kj::mv(command)));
+  root.getDo().getChangeSnapshots().setSession(client.session.value);
+  // A mirror needs its snapshots to finish an update, to undo it, or to hand over (E6).
+  auto mirror = mirrorOn(directory);
+  bool needsSpace = mirror.receiver != client.session && !(mirror.demoted && isAdministrator);
+  auto id = co_await detached<Outcome<uint64_t>>(tasks_, change(kj::mv(command), needsSpace));
   if (!id.ok() || !wanted.isCreate()) co_return id.err();
   auto store = queries_.store();
   auto created = meta::findSnapshot(store, *id);
   if (created) describeSnapshot(*created, results.initCreated());
   co_return created ? Errno::OK : Errno::NO_ENT;
+}
+
+Task<Errno> SnapshotService::serve(TreeClient client, Rpc::DiffParams::Reader params,
+                                   Rpc::DiffResults::Builder results) {
+  co_return queries_.diff(client.restrictions, params.getQuery(), results.initPage());
+}
+
+MirrorInfo SnapshotService::mirrorOn(InodeId directory) {
+  auto store = queries_.store();
+  return meta::mirrorOn(store, directory).value_or(MirrorInfo());
 }
 
 Outcome<uint64_t> SnapshotService::check(schema::Command::Reader command) {

@@ -1,11 +1,12 @@
 #pragma once
-// The calls of a session that list and change snapshots, as in namespace.capnp; schedules; and
+// The calls of a session that list, compare and change snapshots, as in namespace.capnp; schedules; and
 // freeing what removed snapshots held (F5).
 //
 // Thread: the loop's. Owner: Sessions, for one term.
 // REQUIRES for calls: the session is admitted, and leadership was confirmed (S4).
 
 #include "common/base/clock_watch.h"
+#include "common/base/offsite.h"
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/meta/snapshot_table.h"
 #include "nameserver/session/base/tree_requests.h"
@@ -41,6 +42,8 @@ class SnapshotService {
                     Rpc::SnapshotsResults::Builder results);
   Task<Errno> serve(TreeClient client, Rpc::ChangeSnapshotsParams::Reader params,
                     Rpc::ChangeSnapshotsResults::Builder results);
+  Task<Errno> serve(TreeClient client, Rpc::DiffParams::Reader params,
+                    Rpc::DiffResults::Builder results);
 
   // True: there is more to do.
   kj::Promise<bool> measureSome() { return held_.scanSome(); }
@@ -60,6 +63,7 @@ class SnapshotService {
 
   std::optional<std::string> pathOf(const meta::SnapshotRecord& snapshot, const TreeClient& client,
                                     Rpc::SnapshotsParams::Reader params);
+  MirrorInfo mirrorOn(InodeId directory);                    // empty if it is none
   Outcome<uint64_t> check(schema::Command::Reader command);  // as meta::checkSnapshotChange()
   Task<Outcome<uint64_t>> change(CommandMessage command, bool needsSpace = true);
   // The id of what it creates. Must run to its end, or clients could cache what it is removing (F14).

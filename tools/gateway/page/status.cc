@@ -78,6 +78,22 @@ Html snapshotsTile(const status::Snapshots& snapshots) {
                   counted(snapshots.schedules, "schedule", "schedules"));
 }
 
+Html mirrorsTile(const std::vector<status::Mirror>& mirrors) {
+  if (mirrors.empty()) return {};
+  auto lagSec = std::ranges::max(mirrors, {}, &status::Mirror::lagSec).lagSec;
+  bool complete = std::ranges::all_of(mirrors, &status::Mirror::complete);
+  return tile("Mirror lag", complete ? durationText(lagSec) : "No copy yet",
+              mirrors.size() == 1 ? "of 1 mirror" : "worst of " + std::to_string(mirrors.size()));
+}
+
+Html backupJobsTile(const std::vector<status::BackupJob>& jobs) {
+  if (jobs.empty()) return {};
+  auto ageSec = std::ranges::max(jobs, {}, &status::BackupJob::ageSec).ageSec;
+  bool succeeded = std::ranges::all_of(jobs, &status::BackupJob::succeeded);
+  return tile("Data backup", succeeded ? durationText(ageSec) + " ago" : "None yet",
+              jobs.size() == 1 ? "of 1 job" : "oldest of " + std::to_string(jobs.size()));
+}
+
 Html quotasTile(const status::Quotas& quotas) {
   auto& usage = quotas.usage;
   if (usage == status::UsageState::OFF) return {};
@@ -102,6 +118,8 @@ Html tiles(const status::Cluster& all) {
               "including trash and versions");
   if (all.quotas) out += quotasTile(*all.quotas);
   if (all.snapshots) out += snapshotsTile(*all.snapshots);
+  out += mirrorsTile(all.mirrors);
+  out += backupJobsTile(all.backupJobs);
   auto saved = all.backup ? all.backup->time : std::nullopt;
   out += tile("Metadata backup", saved ? "Made" : "None yet", moment(saved.value_or("")));
   return html(R"(<div class="tiles">{}</div>)", out);

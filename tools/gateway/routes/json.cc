@@ -49,6 +49,8 @@ void hidePaths(Json& sentence) {
   if (code == "SESSION_SILENT") what = "a client is unreachable";
   if (code == "SESSION_ENDING") what = "the session of a client is being ended";
   if (code == "SNAPSHOT_MISSED") what = "a scheduled snapshot failed";
+  if (code == "MIRROR_BEHIND") what = "a mirror has missed several updates";
+  if (code == "BACKUP_OVERDUE") what = "the backup of a directory is overdue";
   sentence["what"] = what;
   for (auto& part : sentence) {
     if (!part.is_string()) continue;
@@ -129,9 +131,10 @@ std::string jsonError(unsigned status, const std::string& sentence) {
 }
 
 std::string publicStatus(const std::string& adminStatus, bool withClients) {
-  auto status = only(parsed(adminStatus), {"schema", "version", "cluster", "ready", "health",
-                                           "nameservers", "group", "stores", "chains", "space",
-                                           "sessions", "counts", "backup", "snapshots", "quotas"});
+  auto status =
+      only(parsed(adminStatus), {"schema", "version", "cluster", "ready", "health", "nameservers",
+                                 "group", "stores", "chains", "space", "sessions", "counts",
+                                 "backup", "snapshots", "quotas", "mirrors", "backupJobs"});
   for (auto& sentence : status["health"]["issues"]) hidePaths(sentence);
   for (auto& sentence : status["health"]["notices"]) hidePaths(sentence);
   for (auto& server : status["nameservers"]) {
@@ -151,6 +154,13 @@ std::string publicStatus(const std::string& adminStatus, bool withClients) {
   status["snapshots"] = only(status["snapshots"], {"count", "heldBytes", "schedules"});
   status["quotas"] = only(status["quotas"], {"count", "full", "usage"});
   status["backup"] = only(status["backup"], {"everySec", "time"});
+  for (auto list : {"mirrors", "backupJobs"}) {
+    if (!status.contains(list)) continue;
+    for (auto& one : status[list]) {
+      one = only(one, {"everySec", "lagSec", "complete", "behind", "overdueSec", "ageSec",
+                       "succeeded", "overdue"});
+    }
+  }
   return dumped(kj::mv(status), 2) + "\n";
 }
 

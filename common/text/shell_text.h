@@ -1,0 +1,16 @@
+#pragma once
+// Words for a POSIX shell.
+//
+// Thread: any.
+
+#include <string>
+
+namespace dfs {
+
+inline std::string shellQuoted(const std::string& word) {  // any bytes but NUL
+  std::string quoted = "'";
+  for (char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return quoted + "'";
+}
+
+}  // namespace dfs

@@ -1,0 +1,28 @@
+#pragma once
+// Quotas and schedules of a directory, as the calls of a session answer them.
+//
+// Thread: any.
+
+#include "nameserver/meta/directory_settings.h"
+
+#include <rpc-schema/namespace.capnp.h>
+
+namespace dfs {
+
+inline void describeSchedules(const std::vector<meta::ScheduleRecord>& schedules,
+                              capnp::List<schema::SnapshotSchedule>::Builder to) {
+  for (unsigned i = 0; i < to.size(); ++i) {
+    to[i].setEverySec(schedules[i].everySec);
+    to[i].setKeep(schedules[i].keep);
+    to[i].setUid(schedules[i].owner.uid);
+  }
+}
+
+inline void describeSettings(const meta::DirectorySettings& settings,
+                             schema::DirectorySettings::Builder to) {
+  toWire(settings.limit, to.initLimit());
+  describeSchedules(settings.schedules, to.initSchedules(settings.schedules.size()));
+  toWire(settings.unknownUpTo, to.initUnknownUpTo());
+}
+
+}  // namespace dfs

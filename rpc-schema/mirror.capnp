@@ -1,0 +1,124 @@
+@0xc4a7e19b52d8f036;
+# What `dfs mirror` and `dfs mirror serve` say to each other. tools/mirror/README.md has the framing and the order of
+# messages. The receiver trusts none of it.
+
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("dfs::schema");
+using T = import "types.capnp";
+
+struct MirrorMessage {
+  union {
+    heartbeat @0 :Void;
+    failure @1 :Failure;      # the last message
+
+    # From the receiver.
+    hello @2 :Hello;
+    start @3 :Start;
+    committed @4 :Void;       # the sender may remove the base
+    verify @5 :Void;          # asks for the entries of the base
+    forget @6 :Void;          # the mirror ends: the sender removes all of its snapshots
+
+    # From the sender.
+    welcome @7 :Welcome;
+    begin @8 :Begin;
+    step @9 :MirrorStep;
+    checkpoint @10 :MirrorPosition;  # of the steps so far
+    entry @11 :Entry;
+    end @12 :Void;            # of the steps or the entries; also the answer to `committed` and `forget`
+  }
+
+  struct Failure { exitCode @0 :UInt8; text @1 :Data; }
+
+  struct Hello {
+    mirror @0 :UInt64;        # its id
+    path @1 :Data;            # the source directory, which must be the one that the sender serves
+    bases @2 :List(UInt64);   # identities of the receiver's snapshots, best first
+    pending @3 :UInt64;       # identity of the snapshot whose transfer was interrupted
+    bytesPerSec @4 :UInt64;   # 0: no limit
+  }
+  struct Welcome {
+    base @0 :UInt64;          # the first of `bases` that the sender has; 0: none
+    hasPending @1 :Bool;
+    isMirror @2 :Bool;        # the source directory is sealed itself
+    isDemoted @3 :Bool;       # and does not follow another yet
+  }
+  struct Start { resume @0 :MirrorPosition; }  # absent: the sender takes a new snapshot
+  struct Begin {
+    identity @0 :UInt64;      # of the snapshot that the steps lead to
+    ageMs @1 :UInt64;
+    bytes @2 :UInt64;         # an estimate, for progress; 0: unknown
+  }
+
+  struct Entry {
+    # The tree in preorder.
+    depth @0 :UInt32;         # 0: the top, which has no name
+    name @1 :Data;
+    node @2 :MirrorNode;
+    attributes @3 :MirrorAttributes;
+    digest @4 :UInt64;        # of a file's contents
+  }
+}
+
+struct MirrorPosition {
+  changes @0 :UInt64;         # of the diff, counted over all passes, that are complete
+  block @1 :UInt64;           # of the next one, those below this index are complete
+  digest @2 :UInt64;          # of these changes: shows that a sender counts the same ones
+}
+
+struct MirrorCheckpoint {
+  # PERSISTED, as Mirror.checkpoint.
+  base @0 :UInt64;            # identities
+  identity @1 :UInt64;
+  dataTime @2 :T.Time;
+  position @3 :MirrorPosition;
+}
+
+struct MirrorNode {
+  # What never changes of an inode.
+  kind @0 :T.Kind;
+  rdev @1 :UInt64;
+  target @2 :Data;
+  linkKey @3 :UInt64;         # the same for all names of one inode; 0: it has only one
+}
+
+struct MirrorAttributes {
+  mode @0 :UInt32;
+  uid @1 :UInt32;
+  gid @2 :UInt32;
+  size @3 :UInt64;            # of a file
+  atime @4 :T.Time;
+  mtime @5 :T.Time;
+  xattrs @6 :List(Xattr);     # all, sorted by name
+  struct Xattr { name @0 :Data; value @1 :Data; }
+}
+
+struct MirrorStep {
+  # The receiver has a located inode, which is one of the base, and a stack of open inodes. Steps since a checkpoint may be repeated.
+  union {
+    locate :group {
+      fromTop @0 :Bool;       # otherwise the path continues the last one
+      path @1 :Data;          # "a/b" in the base, or empty
+    }
+
+    # An entry of the located directory:
+    park @2 :Data;            # loses its name, but its inode is kept until the end
+    remove @3 :Data;          # is removed with all that is still below it
+
+    open @4 :Void;            # pushes the located inode
+
+    # In the open directory:
+    attach @5 :Data;          # a name for the located inode
+    create :group {           # a new inode, or another name of one; it is pushed
+      name @6 :Data;
+      node @7 :MirrorNode;
+    }
+
+    # Of the open file:
+    write :group { offset @8 :UInt64; data @9 :Data; }
+    punch :group { offset @10 :UInt64; bytes @11 :UInt64; }
+    clone :group { directory @12 :UInt64; name @13 :Data; }
+    # All contents, from a snapshot of the receiver's own. Only for a rollback: it is refused from a sender.
+
+    close @14 :MirrorAttributes;  # pops. Absent: they are set under another of its names
+  }
+}

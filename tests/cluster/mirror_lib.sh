@@ -1,0 +1,46 @@
+# shellcheck shell=bash
+# A second secure cluster, the standby, and an sshd on loopback through which the two reach each other. Source it after lib.sh.
+
+command -v /usr/sbin/sshd > /dev/null || skip "openssh-server is not installed"
+# shellcheck disable=SC2034
+S=$ROOT/standby/mount1
+on_standby() { DFS_KEYS=$ROOT/standby.keys "$@"; }
+standby() { on_standby "$DFS" "$@"; }
+standby_dev() { standby dev "$1" --root "$ROOT/standby" "${@:2}" > /dev/null; }
+stop_standby() { [ ! -e "$ROOT/standby/cluster.json" ] || on_standby timeout 60 "$DFS" dev down --root "$ROOT/standby" &> /dev/null; }
+extra_cleanup() { stop_standby; }
+free_port() { python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])'; }
+
+start_sshd() {
+  SSH_PORT=$(free_port)
+  mkdir -p "$ROOT/ssh" /run/sshd
+  ssh-keygen -q -t ed25519 -N '' -f "$ROOT/ssh/host"
+  echo "* $(cat "$ROOT/ssh/host.pub")" > "$ROOT/ssh/known"
+  cat > "$ROOT/ssh/sshd.conf" <<EOF
+ListenAddress 127.0.0.1:$SSH_PORT
+HostKey $ROOT/ssh/host
+PidFile none
+AuthorizedKeysFile $ROOT/ssh/authorized
+StrictModes no
+PasswordAuthentication no
+KbdInteractiveAuthentication no
+KexAlgorithms curve25519-sha256
+# Without PAM, a locked password refuses keys too.
+UsePAM $(grep -q '^root:!' /etc/shadow && echo yes || echo no)
+EOF
+  /usr/sbin/sshd -f "$ROOT/ssh/sshd.conf" -E "$ROOT/ssh/log"
+  until_true 10 grep -q listening "$ROOT/ssh/log" || fail "no sshd: $(cat "$ROOT/ssh/log")"
+}
+authorize() { # KEY DIRECTORY [DFS_KEYS]: that key can only pull that directory
+  ssh-keygen -q -t ed25519 -N '' -f "$ROOT/ssh/$1"
+  echo "restrict,command=\"DFS_KEYS=${3:-$DFS_KEYS} DFS_STATE_DIR=$DFS_STATE_DIR exec $DFS mirror serve $2\" $(cat "$ROOT/ssh/$1.pub")" \
+    >> "$ROOT/ssh/authorized"
+}
+ssh_with() { echo "ssh -F /dev/null -o IdentitiesOnly=yes -o UserKnownHostsFile=$ROOT/ssh/known -i $ROOT/ssh/$1"; } # KEY
+url() { echo "ssh://root@127.0.0.1:$SSH_PORT$1"; }
+
+same_trees() { # A B
+  diff <(manifest "$1") <(manifest "$2") || fail "$2 differs from $1"
+}
+mirror_field() { standby mirror status "$1" --json | jq -r ".entries[0].$2"; } # DIRECTORY KEY
+snapshots_of() { find "$1/.snap" -mindepth 1 -maxdepth 1 -name "$2" -printf '%f\n' | sort; } # DIRECTORY PATTERN

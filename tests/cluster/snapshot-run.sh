@@ -1,0 +1,64 @@
+#!/bin/bash
+# `dfs snapshot run`: the command sees a snapshot at the usual path, a second night reads no unchanged data, nothing is left behind, and
+# status warns of an overdue backup.
+. "$(dirname "$0")/lib.sh"
+. "$here/quota_lib.sh"
+up --stores 2 --mounts 2
+admit_users
+D=$M1/home
+run() { "$DFS" snapshot run "$D" "$@"; }
+leftovers() { fields '.name' snapshot ls "$D"; }
+mkdir -p "$D/sub"
+for n in $(seq 40); do echo "$n" > "$D/sub/f$n"; done
+ln "$D/sub/f1" "$D/link"
+
+say "what the command sees"
+equal "$(run -- sh -c "echo changed > $M2/home/sub/f2; cat $D/sub/f2")" 2
+equal "$(run -- stat -c %i "$D" "$D/link")" "$(stat -c %i "$D" "$D/link")"
+ends_with 1 'Read-only' run -- touch "$D/new"
+(cd "$D/sub" && ends_with 1 'Read-only' run -- touch new)
+equal "$(echo in | run -- cat)" in
+ends_with 42 out run -- sh -c 'echo out; exit 42'
+ends_with 127 no-such-program run -- no-such-program
+ends_with 2 'not in a mount' "$DFS" snapshot run "$ROOT" -- true
+equal "$(leftovers)" ""
+
+say "the second night"
+sleep 1 # tar takes files of its own second for changed
+for night in 1 2; do run -- tar -g "$ROOT/tar.state" -cf "$ROOT/$night.tar" -C "$D" .; done
+equal "$(tar -tf "$ROOT/1.tar" | grep -vc '/$') $(tar -tf "$ROOT/2.tar" | grep -vc '/$')" "41 0"
+if command -v restic > /dev/null; then
+  export RESTIC_PASSWORD=x RESTIC_REPOSITORY=$ROOT/repository RESTIC_CACHE_DIR=$ROOT/cache
+  restic -q init
+  run -- restic -q backup "$D"
+  echo more >> "$D/sub/f3"
+  ends_with 0 '0 new, *1 changed, *40 unmodified' run -- restic backup "$D"
+else
+  skip_part "restic is not installed"
+fi
+
+say "signals, and a killed run"
+start() {
+  rm -f "$ROOT/began"
+  "$DFS" snapshot run "$D" -- sh -c "touch $ROOT/began; exec sleep 600" &
+  until_true 30 test -e "$ROOT/began" || fail "the command does not start"
+}
+start
+kill $!
+code=0
+wait $! || code=$?
+equal "$code:$(leftovers)" 143:
+start
+kill -9 $!
+cleans_up() { run -- true && [ -z "$(leftovers)" ]; }
+until_true 60 cleans_up || fail "the snapshot of a killed run stays"
+
+say "an overdue backup"
+run --name usb --overdue 1d -- true
+status_has 'off-site /home (usb): backed up' || fail "status does not show the backup"
+ends_with 3 '' run --name usb --overdue 1s -- sh -c 'echo; exit 3'
+until_true 20 status_has 'BACKUP_OVERDUE' || fail "no warning"
+restart_leader
+until_true 20 status_has 'BACKUP_OVERDUE' || fail "no warning after a failover"
+run --name usb --forget
+! status_has 'BACKUP_OVERDUE\|off-site' || fail "a forgotten backup is still shown"

@@ -1,0 +1,200 @@
+#include "tools/backup/run.h"
+
+#include "common/async/waiting.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/program/process.h"
+#include "fuse-client/paths/snapshot_use.h"
+#include "fuse-client/vfs/offsite.h"
+#include "tools/backup/snapshot_mount.h"
+#include "tools/files/refusal.h"
+
+#include <unistd.h>
+
+#include <iostream>
+
+namespace dfs {
+namespace {
+
+constexpr const char* kRunPrefix = "dfs-run-";
+constexpr const char* kWhoRecordsJobs = "only an administrator can have backups monitored";
+constexpr const char* kJobsNeedUpgrade =
+    "backups cannot be monitored yet; upgrade the name servers, then run `dfs upgrade finalize`";
+
+bool reachesCommandItself(int signal) {
+  // A terminal sends these to its whole foreground group.
+  return (signal == SIGINT || signal == SIGQUIT) && tcgetpgrp(STDERR_FILENO) == getpgrp();
+}
+
+class SnapshotRun {
+ public:
+  SnapshotRun(Remote& remote, HeldInode directory, const SnapshotRunOptions& options)
+      : remote_(remote),
+        directory_(kj::mv(directory)),
+        options_(options),
+        operand_{options.localPath, ""},
+        mount_(remote.env()) {}
+
+  Task<int> runAndCleanUp() {
+    co_await warnOfFailure(recordStart());
+    auto tried = co_await attempt(kj::Promise<int>(run()));
+    int code = tried.value.orDefault(kExitFailed);
+    KJ_IF_MAYBE(failure, tried.failure) {
+      code = exitCodeOf(*failure);
+      warn(*failure);
+    }
+    co_await mount_.stop();
+    co_await warnOfFailure(recordEnd(code));
+    if (use_) co_await warnOfFailure(removeSnapshot());
+    co_return code;
+  }
+
+  Task<void> forwardSignals() {
+    for (;;) {
+      auto signal = co_await endSignal(remote_.io().unixEventPort);
+      if (!command_) {
+        interruption_ = signal;
+      } else if (!reachesCommandItself(signal)) {
+        command_->signal(signal);
+      }
+    }
+  }
+
+ private:
+  static void warn(const kj::Exception& failure) {
+    std::cerr << "dfs: " << sentenceOfFailure(failure) << std::endl;
+  }
+
+  static Task<void> warnOfFailure(kj::Promise<void> work) {
+    // The exit code stays that of the backup.
+    auto failure = co_await attempt(kj::mv(work));
+    KJ_IF_MAYBE(e, failure) warn(*e);
+  }
+
+  Task<int> run() {
+    co_await removeUnused();
+    co_await takeSnapshot();
+    SnapshotPlace place{options_.nameservers, options_.clusterPath, directory_->ino,
+                        snapshot_.name};
+    co_await mount_.start(place);
+    if (interruption_ != 0) failCommand(128 + interruption_, "interrupted");
+    ChildSpec spec{options_.command, false, mount_.path(), options_.localPath};
+    command_.emplace(remote_.env().clock, spec);
+    auto code = co_await command_->ended();
+    if (code != kExitOk) co_return code;
+    // A program may take a directory that it could not read for an empty one.
+    auto still = co_await remote_.answered(snapshots().enter(snapshot_));
+    if (still.ok()) remote_.vfs().forget(still->ino, 1);
+    if (!mount_.isRunning() || still.err() == Errno::NO_ENT)
+      failCommand(kExitFailed, "the snapshot or its mount has ended before the command");
+    co_return code;
+  }
+
+  // --- the snapshot
+
+  Snapshots& snapshots() { return remote_.vfs().snapshots(); }
+
+  Task<void> takeSnapshot() {
+    // Until it is pinned, another run may take it for a leftover.
+    constexpr uint32_t kTries = 3;
+    auto err = Errno::STALE;
+    for (uint32_t i = 0; i < kTries && (err == Errno::STALE || err == Errno::NO_ENT); ++i) {
+      std::string name = kj::str(kRunPrefix, kj::hex(remote_.env().random.next())).cStr();
+      auto made =
+          co_await remote_.answered(snapshots().create(directory_->ino, name, remote_.caller()));
+      explainNoSnapshot(operand_, made.err());
+      snapshot_ = *made;
+      use_.emplace(remote_.tree());
+      auto top = co_await hold(remote_.tree().host(), snapshots().enter(snapshot_));
+      err = top.err();
+      if (top.ok()) err = co_await use_->begin(*top);
+    }
+    explainRefusal(operand_, err, {{Errno::BUSY, "too many snapshots are in use"}});
+  }
+
+  Task<void> removeSnapshot() {
+    co_await use_->end();
+    co_await removeUnused();
+  }
+
+  Task<void> removeUnused() {
+    auto all = co_await remote_.answered(snapshots().visibleIn(directory_->ino));
+    explainRefusal(operand_, all.err());
+    for (auto& one : *all) {
+      if (one.directory != directory_->ino || !one.name.starts_with(kRunPrefix) || one.onHold)
+        continue;
+      auto err = co_await remote_.answered(snapshots().remove(one.id, remote_.caller()));
+      if (err != Errno::BUSY && err != Errno::PERM) explainRefusal(operand_, err);
+    }
+  }
+
+  // --- the job's record
+
+  Task<void> recordStart() {
+    if (options_.overdueSec == 0) co_return;
+    auto records = co_await remote_.answered(remote_.vfs().offsite().records(remote_.caller()));
+    explainRefusal(operand_, records.err(),
+                   {{Errno::PERM, kWhoRecordsJobs}, {Errno::NOT_SUP, kJobsNeedUpgrade}});
+    BackupJob job{.directory = directory_->ino, .name = options_.jobName, .since = records->now};
+    for (auto& one : records->backupJobs) {
+      if (one.directory == job.directory && one.name == job.name) job = one;
+    }
+    job.overdueSec = options_.overdueSec;
+    co_await put(job);
+    job_ = job;
+  }
+
+  Task<void> recordEnd(int exitCode) {
+    if (!job_) co_return;
+    job_->exitCode = exitCode;
+    if (exitCode == kExitOk) job_->succeededAt = snapshot_.created;
+    co_await put(*job_);
+  }
+
+  Task<void> put(BackupJob job) {
+    auto err =
+        co_await remote_.answered(remote_.vfs().offsite().putBackupJob(job, remote_.caller()));
+    explainRefusal(operand_, err,
+                   {{Errno::NOT_SUP, kJobsNeedUpgrade},
+                    {Errno::OVERFLOW, "the cluster monitors too many backups"}});
+  }
+
+  Remote& remote_;
+  const HeldInode directory_;
+  const SnapshotRunOptions& options_;
+  const Operand operand_;
+  std::optional<BackupJob> job_;
+  SnapshotInfo snapshot_;
+  std::optional<SnapshotUse> use_;
+  SnapshotMount mount_;
+  std::optional<ChildProcess> command_;
+  int interruption_ = 0;  // a signal from before the command
+};
+
+}  // namespace
+
+int runOnSnapshot(Remote& remote, const HeldInode& directory, const SnapshotRunOptions& options) {
+  SnapshotRun run(remote, directory, options);
+  kj::Promise<void> forwarding = run.forwardSignals();
+  int code = run.runAndCleanUp().wait(remote.io().waitScope);
+  forwarding = nullptr;
+  // The session ends by itself if this fails.
+  kj::runCatchingExceptions([&remote]() { remote.run(kj::READY_NOW); });
+  return code;
+}
+
+Task<void> forgetBackupJob(Remote& remote, HeldInode directory, SnapshotRunOptions options) {
+  Operand operand{options.localPath, ""};
+  auto& offsite = remote.vfs().offsite();
+  auto records = co_await remote.answered(offsite.records(remote.caller()));
+  explainRefusal(operand, records.err(),
+                 {{Errno::PERM, kWhoRecordsJobs}, {Errno::NOT_SUP, kJobsNeedUpgrade}});
+  for (auto& job : records->backupJobs) {
+    if (job.directory != directory->ino || job.name != options.jobName) continue;
+    co_return co_await remote.must(offsite.removeBackupJob(job, remote.caller()), operand.given);
+  }
+  failCommand(kExitNotFound, operand.given + " has no backup named " + options.jobName +
+                                 "; `dfs status` lists them, and --name selects one");
+}
+
+}  // namespace dfs

@@ -1,0 +1,36 @@
+#pragma once
+// A read-only mount of one snapshot, in a private temporary directory. It shows the inode numbers
+// that the files had, so a backup program recognises them in every snapshot (E10).
+//
+// Thread: main's, which runs the loop. Owner: the run; it outlives its promises.
+// Errors: thrown as failCommand() does.
+
+#include "common/base/ids.h"
+#include "tools/backup/child.h"
+
+namespace dfs {
+
+struct SnapshotPlace {
+  std::vector<std::string> nameservers;
+  std::string directory;  // from the cluster's root, without symbolic links
+  InodeId ino;            // of that directory
+  std::string snapshot;
+};
+
+class SnapshotMount {
+ public:
+  explicit SnapshotMount(Env& env) : env_(env) {}
+  KJ_DISALLOW_COPY(SnapshotMount);
+
+  Task<void> start(SnapshotPlace place);
+  const std::string& path() const { return path_; }
+  bool isRunning() { return process_ && !process_->exitCode(); }
+  Task<void> stop();  // also after a failed start
+
+ private:
+  Env& env_;
+  std::string parent_, path_;
+  std::optional<ChildProcess> process_;
+};
+
+}  // namespace dfs

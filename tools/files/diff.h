@@ -1,0 +1,12 @@
+#pragma once
+// The text of one difference between two snapshots, as dfs(1) describes it.
+//
+// Thread: any.
+
+#include "fuse-client/paths/snapshot_diff.h"
+
+namespace dfs {
+
+std::string changeLine(const PathChange& change, bool nulTerminated = false);  // with its end
+
+}  // namespace dfs

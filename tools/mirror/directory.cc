@@ -1,0 +1,170 @@
+#include "tools/mirror/directory.h"
+
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/text/time_text.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstring>
+
+namespace dfs {
+namespace {
+
+constexpr std::string_view kCopyPrefix = "mirror-", kBasePrefix = "mirror-to-";
+constexpr uint64_t kMirrorMemoryBytes = 64U << 20;
+
+std::string compactTime(Time time) {
+  auto text = isoTime(time.sec);
+  std::erase_if(text, [](char c) { return c == '-' || c == ':'; });
+  return text;
+}
+
+const char* whyNoMirrorSnapshot(Errno err) {
+  switch (err) {
+    case Errno::NO_SPACE:
+      return "no snapshot can be taken: less than a tenth of the cluster is free, or the disk of "
+             "its name server is full";
+    case Errno::OVERFLOW:
+      return "it or the cluster has too many snapshots; remove some";
+    case Errno::BUSY:
+      return "no snapshot can be taken now: a client did not save its writes in time, or it is "
+             "a mirror that is being updated";
+    default:
+      return nullptr;
+  }
+}
+
+}  // namespace
+
+void adaptForMirror(VfsOptions& options) {
+  options.singleSession = true;
+  options.snapName.clear();  // a stored `.snap` is copied like any other entry
+  options.accessTimes = AccessTimes::NEVER;
+  options.memoryBytes = kMirrorMemoryBytes;
+}
+
+void failInMirror(const std::string& path, Errno err) {
+  switch (err) {
+    case Errno::ACCESS:
+      failCommand(kExitFailed, path +
+                                   ": this command has lost its session: it was cut off from "
+                                   "its cluster, or another one has taken the mirror over");
+    case Errno::PERM:
+      failCommand(kExitDenied, path + ": only an administrator can use mirrors");
+    case Errno::NOT_SUP:
+      failCommand(kExitFailed, path +
+                                   ": this cluster has no mirrors yet; upgrade its name "
+                                   "servers, then run `dfs upgrade finalize`");
+    case Errno::IO:
+      failCommand(kExitFailed, path +
+                                   ": input/output error; `dfs status` shows whether servers "
+                                   "are down or files are damaged");
+    default:
+      failCommand(exitCodeOf(toHost(err)), path + ": " + strerror(toHost(err)));
+  }
+}
+
+std::string copyName(Time dataTime) {
+  return std::string(kCopyPrefix) + compactTime(dataTime);
+}
+
+std::string baseSnapshotPrefix(uint64_t mirror) {
+  return std::string(kBasePrefix) + kj::str(kj::hex(mirror)).cStr() + "-";
+}
+
+std::string baseSnapshotName(uint64_t mirror, Time now) {
+  return baseSnapshotPrefix(mirror) + compactTime(now);
+}
+
+std::string divergedName(Time now) {
+  return "diverged-" + compactTime(now);
+}
+
+bool isCopyName(const std::string& name) {
+  // Exactly as copyName() makes it, so that an administrator's own snapshots do not age out.
+  auto pattern = copyName(Time());
+  if (name.size() < pattern.size()) return false;
+  auto matches = [](unsigned char wanted, unsigned char c) {
+    return isdigit(wanted) != 0 ? isdigit(c) != 0 : wanted == c;
+  };
+  return std::equal(pattern.begin(), pattern.end(), name.begin(), matches);
+}
+
+std::optional<uint64_t> mirrorOfBaseName(const std::string& name) {
+  if (!name.starts_with(kBasePrefix)) return std::nullopt;
+  uint64_t mirror = 0;
+  auto [end, error] =
+      std::from_chars(name.data() + kBasePrefix.size(), name.data() + name.size(), mirror, 16);
+  return error == std::errc() && *end == '-' ? std::optional(mirror) : std::nullopt;
+}
+
+std::optional<SnapshotInfo> withIdentity(const std::vector<SnapshotInfo>& snapshots,
+                                         uint64_t identity) {
+  auto found = std::ranges::find_if(snapshots, [identity](auto& one) {
+    return one.identity == identity && (isCopyName(one.name) || mirrorOfBaseName(one.name));
+  });
+  return identity == 0 || found == snapshots.end() ? std::nullopt : std::optional(*found);
+}
+
+Task<MirrorDirectory::Records> MirrorDirectory::records() {
+  auto all = co_await vfs().offsite().records(user_);
+  if (!all.ok()) failInMirror(label_, all.err());
+  Records own{std::nullopt, all->now};
+  for (auto& mirror : all->mirrors) {
+    if (mirror.directory == inode_->ino) own.mirror = mirror;
+  }
+  co_return own;
+}
+
+Task<std::vector<SnapshotInfo>> MirrorDirectory::snapshots() {
+  auto all = co_await vfs().snapshots().visibleIn(inode_->ino);
+  if (!all.ok()) failInMirror(label_, all.err());
+  std::erase_if(*all, [this](auto& one) { return one.directory != inode_->ino || one.uid != 0; });
+  std::reverse(all->begin(), all->end());
+  co_return kj::mv(*all);
+}
+
+Task<SnapshotInfo> MirrorDirectory::take(std::string name, uint64_t identity) {
+  // The name server takes the same name and identity for a retry, so those are passed over here.
+  auto others = co_await snapshots();
+  for (uint32_t number = 1;; ++number) {
+    auto candidate = number == 1 ? name : name + "-" + std::to_string(number);
+    if (std::ranges::count(others, candidate, &SnapshotInfo::name) != 0) continue;
+    auto made = co_await vfs().snapshots().create(inode_->ino, candidate, Caller(), identity);
+    if (made.ok()) co_return kj::mv(*made);
+    if (auto* reason = whyNoMirrorSnapshot(made.err()))
+      failCommand(kExitFailed, label_ + ": " + reason);
+    if (made.err() != Errno::EXIST) failInMirror(label_, made.err());
+  }
+}
+
+Task<SnapshotInfo> MirrorDirectory::takeHeld(std::string name, uint64_t identity) {
+  auto made = co_await take(kj::mv(name), identity);
+  auto err = co_await vfs().snapshots().setHold(made.id, true, Caller());
+  if (err != Errno::OK) failInMirror(label_, err);
+  co_return made;
+}
+
+Task<HeldInode> MirrorDirectory::enter(SnapshotInfo snapshot) {
+  auto top = co_await hold(root_.host(), vfs().snapshots().enter(snapshot));
+  if (!top.ok()) failInMirror(label_ + "/" + kSnapName + "/" + snapshot.name, top.err());
+  co_return kj::mv(*top);
+}
+
+Task<void> MirrorDirectory::remove(SnapshotInfo snapshot) {
+  auto err = co_await vfs().snapshots().remove(snapshot.id, Caller());
+  if (err != Errno::OK && err != Errno::BUSY) failInMirror(label_, err);
+}
+
+Task<void> MirrorDirectory::removeBases(std::vector<SnapshotInfo> among, uint64_t mirror,
+                                        std::vector<uint64_t> except) {
+  for (auto& one : among) {
+    if (mirrorOfBaseName(one.name) != mirror || std::ranges::count(except, one.id) != 0) continue;
+    auto err = co_await vfs().snapshots().setHold(one.id, false, Caller());
+    if (err != Errno::OK && err != Errno::NO_ENT) failInMirror(label_, err);
+    co_await remove(one);
+  }
+}
+
+}  // namespace dfs

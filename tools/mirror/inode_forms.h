@@ -1,0 +1,31 @@
+#pragma once
+// What a mirror preserves of an inode, to and from its messages.
+//
+// Thread: the loop's. The Vfs outlives the promise.
+
+#include "common/async/task.h"
+#include "fuse-client/vfs/vfs.h"
+
+#include <rpc-schema/mirror.capnp.h>
+
+#include <map>
+
+namespace dfs {
+
+using XattrMap = std::map<std::string, std::string>;
+
+struct MirroredAttributes {
+  Attr attr;  // mode, owner, group, times and a file's size
+  XattrMap xattrs;
+};
+
+Task<Outcome<XattrMap>> readXattrs(Vfs& vfs, Attr of);  // all, as root
+
+void toWire(const MirroredAttributes& attributes, schema::MirrorAttributes::Builder to);
+MirroredAttributes fromWire(schema::MirrorAttributes::Reader from);
+void describeNode(const Attr& attr, InodeId origin, const std::string& target,
+                  schema::MirrorNode::Builder to);
+
+bool isAllZeros(Bytes bytes);
+
+}  // namespace dfs

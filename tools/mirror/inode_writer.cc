@@ -1,0 +1,109 @@
+#include "tools/mirror/inode_writer.h"
+
+#include "fuse-client/vfs/wire_forms.h"
+
+#include <fcntl.h>
+
+namespace dfs {
+
+InodeWriter::InodeWriter(MirrorDirectory& directory, OpenFile file, std::string path)
+    : InodeWriter(directory, file.inode(), kj::mv(path)) {
+  file_.emplace(kj::mv(file));
+}
+
+Task<Errno> InodeWriter::open() {
+  if (!inode_.isFile()) co_return Errno::INVAL;
+  auto turn = co_await opening_.alone();
+  if (file_) co_return Errno::OK;
+  auto opened = co_await directory_.tree().open(inode_, O_WRONLY);
+  if (opened.ok()) file_.emplace(kj::mv(*opened));
+  co_return opened.err();
+}
+
+Task<Errno> InodeWriter::write(uint64_t offset, kj::Array<kj::byte> data) {
+  auto self = kj::addRef(*this);
+  auto turn = co_await order_.shared();
+  auto err = co_await open();
+  if (err != Errno::OK) co_return err;
+  size_ = std::max(size_, offset + data.size());
+  co_return co_await file_->write(offset, kj::mv(data));
+}
+
+Task<Errno> InodeWriter::punch(uint64_t offset, uint64_t bytes) {
+  auto self = kj::addRef(*this);
+  auto turn = co_await order_.alone();
+  auto err = co_await open();
+  if (err != Errno::OK) co_return err;
+  co_return co_await directory_.vfs().fallocate(file_->handle(), SpaceChange::PUNCH, offset, bytes,
+                                                true, nullptr);
+}
+
+Task<Errno> InodeWriter::cloneFrom(HeldInode inSnapshot) {
+  auto self = kj::addRef(*this);
+  auto turn = co_await order_.alone();
+  auto source = co_await directory_.tree().open(inSnapshot, O_RDONLY);
+  auto err = source.err();
+  if (err == Errno::OK) err = co_await open();
+  if (err == Errno::OK) err = co_await setSize(0);
+  while (err == Errno::OK && size_ < inSnapshot->size) {
+    auto copied = co_await directory_.vfs().copyRange(source->handle(), size_, file_->handle(),
+                                                      size_, inSnapshot->size - size_, nullptr);
+    if (!copied.ok() || *copied == 0) co_return copied.ok() ? Errno::IO : copied.err();
+    size_ += *copied;
+  }
+  co_return err;
+}
+
+Task<Errno> InodeWriter::set(SetAttr set) {
+  auto done = co_await directory_.vfs().setattr(inode_->ino, set, nullptr, Caller());
+  co_return done.err();
+}
+
+Task<Errno> InodeWriter::setSize(uint64_t size) {
+  if (!inode_.isFile() || size == size_) co_return Errno::OK;
+  SetAttr resize;
+  resize.size = true;
+  resize.to.size = size_ = size;
+  co_return co_await set(resize);
+}
+
+Task<Errno> InodeWriter::setXattrs(XattrMap wanted) {
+  // Removals first, so that it never has more than an inode may.
+  auto& vfs = directory_.vfs();
+  auto present = co_await readXattrs(vfs, *inode_);
+  if (!present.ok()) co_return present.err();
+  for (auto& one : *present) {
+    auto found = wanted.find(one.first);
+    if (found != wanted.end() && found->second == one.second) {
+      wanted.erase(found);
+      continue;
+    }
+    auto err = co_await vfs.removexattr(inode_->ino, one.first, Caller());
+    if (err != Errno::OK) co_return err;
+  }
+  for (auto& one : wanted) {
+    auto err = co_await vfs.setxattr(inode_->ino, one.first, kj::heapArray(dataOf(one.second)),
+                                     Vfs::Replace::EITHER, Caller());
+    if (err != Errno::OK) co_return err;
+  }
+  co_return Errno::OK;
+}
+
+Task<Errno> InodeWriter::finish(MirroredAttributes wanted) {
+  // A new size or owner clears set-id bits and capabilities, and an ACL changes the mode.
+  auto self = kj::addRef(*this);
+  auto turn = co_await order_.alone();
+  SetAttr owner, rest;
+  owner.to = rest.to = wanted.attr;
+  owner.uid = wanted.attr.uid != inode_->uid;
+  owner.gid = wanted.attr.gid != inode_->gid;
+  rest.atime = rest.mtime = true;
+  rest.mode = !inode_.isSymlink();
+  auto err = co_await setSize(wanted.attr.size);
+  if (err == Errno::OK && (owner.uid || owner.gid)) err = co_await set(owner);
+  if (err == Errno::OK) err = co_await setXattrs(kj::mv(wanted.xattrs));
+  if (err == Errno::OK) err = co_await set(rest);
+  co_return err;
+}
+
+}  // namespace dfs

@@ -1,0 +1,43 @@
+#pragma once
+// Gives one inode of a mirror its contents and attributes. Calls need not wait for each other: they
+// take effect in order, except that writes overlap.
+//
+// Thread: the loop's. Owner: shared by its calls. The directory outlives it.
+
+#include "common/async/waiting.h"
+#include "tools/mirror/directory.h"
+#include "tools/mirror/inode_forms.h"
+
+namespace dfs {
+
+class InodeWriter final : public kj::Refcounted {
+ public:
+  InodeWriter(MirrorDirectory& directory, HeldInode inode, std::string path)
+      : directory_(directory), inode_(kj::mv(inode)), path_(kj::mv(path)), size_(inode_->size) {}
+  InodeWriter(MirrorDirectory& directory, OpenFile file, std::string path);
+
+  const HeldInode& inode() const { return inode_; }
+  const std::string& path() const { return path_; }  // for messages
+
+  // These three: INVAL unless it is a regular file.
+  Task<Errno> write(uint64_t offset, kj::Array<kj::byte> data);
+  Task<Errno> punch(uint64_t offset, uint64_t bytes);
+  Task<Errno> cloneFrom(HeldInode inSnapshot);
+
+  Task<Errno> finish(MirroredAttributes wanted);
+
+ private:
+  Task<Errno> open();
+  Task<Errno> setSize(uint64_t size);
+  Task<Errno> setXattrs(XattrMap wanted);
+  Task<Errno> set(SetAttr set);
+
+  MirrorDirectory& directory_;
+  const HeldInode inode_;
+  const std::string path_;
+  std::optional<OpenFile> file_;
+  uint64_t size_;
+  FifoLock order_, opening_;
+};
+
+}  // namespace dfs

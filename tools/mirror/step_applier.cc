@@ -1,0 +1,296 @@
+#include "tools/mirror/step_applier.h"
+
+#include "common/posix/touched.h"
+#include "tools/mirror/messages.h"
+#include "tools/mirror/removal.h"
+
+#include <cstring>
+
+namespace dfs {
+namespace {
+
+constexpr size_t kBackgroundCallsMax = 128;
+constexpr size_t kBackgroundBytesMax = 16U << 20;
+constexpr uint32_t kRenameNoReplace = 1;
+
+std::string parkedName(InodeId ino) {
+  return std::to_string(ino.value);
+}
+
+}  // namespace
+
+StepApplier::StepApplier(MirrorDirectory& directory, std::optional<HeldInode> base, uint64_t update,
+                         uint64_t cloneSource)
+    : directory_(directory),
+      vfs_(directory.vfs()),
+      parkingName_(kj::str(".dfs-mirror-", kj::hex(update)).cStr()),
+      cloneSource_(cloneSource),
+      located_(directory, kj::mv(base)) {}
+
+Task<void> StepApplier::clear() {
+  auto err = co_await emptyDirectory(directory_.tree(), directory_.inode());
+  check(directory_.label(), err);
+}
+
+Task<void> StepApplier::apply(schema::MirrorStep::Reader step) {
+  switch (step.which()) {
+    case schema::MirrorStep::LOCATE: {
+      auto path = textOf(step.getLocate().getPath());
+      auto err = co_await located_.locate(step.getLocate().getFromTop(), path);
+      if (err != Errno::OK) check(directory_.label() + "/" + path, err);
+      co_return;
+    }
+    case schema::MirrorStep::PARK:
+      co_return co_await detach(textOf(step.getPark()), true);
+    case schema::MirrorStep::REMOVE:
+      co_return co_await detach(textOf(step.getRemove()), false);
+    case schema::MirrorStep::OPEN:
+      co_return co_await open();
+    case schema::MirrorStep::ATTACH:
+      co_return co_await attach(textOf(step.getAttach()));
+    case schema::MirrorStep::CREATE:
+      co_return co_await create(textOf(step.getCreate().getName()), step.getCreate().getNode());
+    case schema::MirrorStep::WRITE: {
+      auto data = step.getWrite().getData();
+      auto writing = current().write(step.getWrite().getOffset(), kj::heapArray<kj::byte>(data));
+      co_return co_await inBackground(kj::mv(writing), data.size());
+    }
+    case schema::MirrorStep::PUNCH: {
+      auto range = step.getPunch();
+      co_return co_await inBackground(current().punch(range.getOffset(), range.getBytes()));
+    }
+    case schema::MirrorStep::CLONE:
+      co_return co_await clone(step.getClone());
+    case schema::MirrorStep::CLOSE:
+      co_return co_await close(step);
+  }
+}
+
+void StepApplier::check(const std::string& path, Errno err) {
+  switch (err) {
+    case Errno::OK:
+      return;
+    case Errno::NO_ENT:
+    case Errno::STALE:
+    case Errno::EXIST:
+    case Errno::NOT_DIR:
+    case Errno::IS_DIR:
+    case Errno::INVAL:
+    case Errno::PERM:
+    case Errno::NOT_SUP:
+    case Errno::MANY_LINKS:
+      failMalformed("a step does not fit " + path + " (" + strerror(toHost(err)) + ")");
+    default:
+      hasTimedOut_ |= err == Errno::IO;
+      failInMirror(path, err);
+  }
+}
+
+// --- names that end ---
+
+Task<Outcome<HeldInode>> StepApplier::parking() {
+  if (parking_) co_return *parking_;
+  auto making = vfs_.mkdir(directory_.inode()->ino, parkingName_, 0700, Caller());
+  auto made = co_await hold(directory_.tree().host(), kj::mv(making));
+  if (made.err() == Errno::EXIST) made = co_await lookUp(directory_.inode(), parkingName_);
+  if (made.ok()) parking_ = *made;
+  co_return kj::mv(made);
+}
+
+kj::Promise<Outcome<HeldInode>> StepApplier::lookUp(const HeldInode& parent,
+                                                    const std::string& name) {
+  return hold(directory_.tree().host(), vfs_.lookup(parent->ino, name));
+}
+
+Task<void> StepApplier::detach(std::string name, bool parks) {
+  // If the name stands for another inode by now, or its directory is gone, this step was done before.
+  auto path = located_.path() + "/" + name;
+  auto ino = co_await located_.entry(name);
+  check(path, ino.err());
+  auto parent = co_await located_.live();
+  if (parent.err() == Errno::STALE) co_return;
+  check(path, parent.err());
+  auto found = co_await lookUp(*parent, name);
+  if (found.err() == Errno::NO_ENT) co_return;
+  check(path, found.err());
+  if ((*found)->ino != *ino) co_return;
+  Spot spot{*parent, name, *found};
+  auto detaching = parks ? park(spot) : removeWhole(directory_.tree(), spot);
+  auto err = co_await kj::mv(detaching);
+  check(path, err);
+}
+
+Task<Errno> StepApplier::park(Spot spot) {
+  auto place = co_await parking();
+  if (!place.ok()) co_return place.err();
+  auto err = co_await vfs_.rename(spot.directory->ino, spot.name, (*place)->ino,
+                                  parkedName((*spot.inode)->ino), kRenameNoReplace, Caller());
+  if (err != Errno::EXIST) co_return err;
+  co_return co_await vfs_.unlink(spot.directory->ino, spot.name, Caller());  // a further link
+}
+
+// --- names that begin ---
+
+InodeWriter& StepApplier::current() {
+  if (open_.empty()) failMalformed("a step needs an open file");
+  return *open_.back();
+}
+
+std::string StepApplier::newEntryPath(const std::string& name) {
+  if (!current().inode().isDirectory() || name == parkingName_)
+    failMalformed("a name cannot be created there");
+  auto& parent = current().path();
+  return parent.size() > kTargetBytesMax ? parent : parent + "/" + name;
+}
+
+Task<void> StepApplier::open() {
+  if (!open_.empty()) failMalformed("a file is still open");
+  auto inode = co_await located_.live();
+  check(located_.path(), inode.err());
+  open_.push_back(kj::refcounted<InodeWriter>(directory_, *inode, located_.path()));
+}
+
+Task<void> StepApplier::attach(std::string name) {
+  // All names that end are gone by now, so one that exists is from an interrupted run.
+  auto path = newEntryPath(name);
+  auto parent = current().inode();
+  auto existing = co_await lookUp(parent, name);
+  if (existing.ok())
+    co_return check(path, (*existing)->ino == located_.ino() ? Errno::OK : Errno::EXIST);
+  if (existing.err() != Errno::NO_ENT) check(path, existing.err());
+  auto place = co_await parking();
+  check(path, place.err());
+  auto err = co_await vfs_.rename((*place)->ino, parkedName(located_.ino()), parent->ino, name,
+                                  kRenameNoReplace, Caller());
+  if (err == Errno::NO_ENT) {
+    auto linking = vfs_.link(located_.ino(), parent->ino, name, Caller());
+    auto linked = co_await hold(directory_.tree().host(), kj::mv(linking));
+    err = linked.err();
+  }
+  check(path, err);
+}
+
+Task<void> StepApplier::create(std::string name, schema::MirrorNode::Reader node) {
+  auto path = newEntryPath(name);
+  auto parent = current().inode();
+  hasCreatedInodes_ = true;
+  auto making = node.getLinkKey() == 0 ? make(parent, name, node, path)
+                                       : makeLinked(parent, name, node, path);
+  auto made = co_await kj::mv(making);
+  check(path, made.err());
+  if ((*made)->inode()->kind != node.getKind()) check(path, Errno::EXIST);
+  open_.push_back(kj::mv(*made));
+}
+
+Task<Outcome<kj::Own<InodeWriter>>> StepApplier::make(HeldInode parent, std::string name,
+                                                      schema::MirrorNode::Reader node,
+                                                      std::string path) {
+  // It is root's alone until it is complete.
+  auto& tree = directory_.tree();
+  Outcome<HeldInode> inode = Errno::EXIST;
+  if (node.getKind() == schema::Kind::FILE) {
+    auto file = co_await tree.create(parent, name, 0600);
+    if (file.ok()) co_return kj::refcounted<InodeWriter>(directory_, kj::mv(*file), path);
+    inode = file.err();
+  } else if (node.getKind() == schema::Kind::SYMLINK) {
+    auto making = vfs_.symlink(parent->ino, name, textOf(node.getTarget()), Caller());
+    inode = co_await hold(tree.host(), kj::mv(making));
+  } else {
+    auto making = vfs_.mknod(parent->ino, name, node.getKind(), 0700, node.getRdev(), Caller());
+    inode = co_await hold(tree.host(), kj::mv(making));
+  }
+  if (inode.err() == Errno::EXIST) inode = co_await lookUp(parent, name);
+  if (!inode.ok()) co_return inode.err();
+  co_return kj::refcounted<InodeWriter>(directory_, *inode, path);
+}
+
+Task<Outcome<kj::Own<InodeWriter>>> StepApplier::makeLinked(HeldInode parent, std::string name,
+                                                            schema::MirrorNode::Reader node,
+                                                            std::string path) {
+  auto existing = co_await lookUp(parent, name);
+  if (existing.ok()) co_return kj::refcounted<InodeWriter>(directory_, *existing, path);
+  if (existing.err() != Errno::NO_ENT) co_return existing.err();
+  auto place = co_await parking();
+  if (!place.ok()) co_return place.err();
+  auto key = "new-" + std::to_string(node.getLinkKey());
+  auto made = co_await make(*place, key, node, path);
+  if (!made.ok()) co_return made.err();
+  auto linking = vfs_.link((*made)->inode()->ino, parent->ino, name, Caller());
+  auto linked = co_await hold(directory_.tree().host(), kj::mv(linking));
+  auto err = linked.err();
+  if (err == Errno::MANY_LINKS)  // so this is its last name
+    err = co_await vfs_.rename((*place)->ino, key, parent->ino, name, kRenameNoReplace, Caller());
+  if (err != Errno::OK) co_return err;
+  co_return kj::mv(made);
+}
+
+// --- contents and attributes ---
+
+Task<void> StepApplier::clone(schema::MirrorStep::Clone::Reader from) {
+  auto finding =
+      vfs_.snapshots().lookupIn(cloneSource_, InodeId(from.getDirectory()), textOf(from.getName()));
+  auto source = co_await hold(directory_.tree().host(), kj::mv(finding));
+  check(current().path(), source.err());
+  co_await inBackground(current().cloneFrom(*source));
+}
+
+Task<void> StepApplier::close(schema::MirrorStep::Reader step) {
+  if (step.hasClose()) co_await inBackground(current().finish(fromWire(step.getClose())));
+  current();
+  open_.pop_back();
+}
+
+Task<void> StepApplier::inBackground(kj::Promise<Errno> work, size_t bytes) {
+  background_.push_back({kj::mv(work), current().path(), bytes});
+  backgroundBytes_ += bytes;
+  while (background_.size() > kBackgroundCallsMax || backgroundBytes_ > kBackgroundBytesMax)
+    co_await awaitOldest();
+}
+
+Task<void> StepApplier::awaitOldest() {
+  auto oldest = kj::mv(background_.front());
+  background_.pop_front();
+  backgroundBytes_ -= oldest.bytes;
+  auto err = co_await kj::mv(oldest.work);
+  check(oldest.path, err);
+}
+
+// --- the end ---
+
+Task<void> StepApplier::sync() {
+  while (!background_.empty()) co_await awaitOldest();
+  auto err = co_await vfs_.fsync(vfs_.root(), false);
+  check(directory_.label(), err);
+}
+
+Task<void> StepApplier::finish() {
+  if (!open_.empty()) failMalformed("a file is still open");
+  co_await sync();
+  auto& top = directory_.inode();
+  auto place = co_await lookUp(top, parkingName_);
+  if (place.err() == Errno::NO_ENT) co_return;
+  check(directory_.label(), place.err());
+  auto before = co_await vfs_.getattr(top->ino);
+  check(directory_.label(), before.err());
+  Spot spot{top, parkingName_, *place};
+  auto err = co_await removeWhole(directory_.tree(), spot);
+  check(directory_.label(), err);
+  SetAttr mtime;
+  mtime.mtime = true;
+  mtime.to = *before;
+  auto restored = co_await vfs_.setattr(top->ino, mtime, nullptr, Caller());
+  check(directory_.label(), restored.err());
+  co_await sync();
+}
+
+Task<bool> StepApplier::settle() {
+  for (; !background_.empty(); background_.pop_front()) {
+    auto err = co_await kj::mv(background_.front().work);
+    hasTimedOut_ |= err == Errno::IO;
+  }
+  if (hasTimedOut_) co_return false;
+  auto err = co_await vfs_.fsync(vfs_.root(), false);  // this also clears the errors of lost writes
+  co_return err != Errno::IO;
+}
+
+}  // namespace dfs

@@ -1,0 +1,75 @@
+#pragma once
+// Applies steps to a mirror's tree (E8). Names change in order; contents and attributes follow in
+// the background.
+//
+// Thread: the loop's. Owner: the round; it outlives its promises, one at a time.
+// Errors: thrown as failCommand() does; kExitUnsafe if a step does not fit the tree.
+// Invariants:
+//   1. Whatever the steps are, it changes only inodes of the base and those that it has created.
+//   2. The steps since the last sync() can be applied again after a crash, with the same result.
+
+#include "tools/mirror/base_locator.h"
+#include "tools/mirror/inode_writer.h"
+
+#include <deque>
+
+namespace dfs {
+
+class StepApplier {
+ public:
+  StepApplier(MirrorDirectory& directory, std::optional<HeldInode> base, uint64_t update,
+              uint64_t cloneSource = 0);
+  // base: the top of a snapshot that has the very inodes of the tree; none: an empty tree.
+  // update: the same in each run of one update, and in no other. cloneSource: a snapshot.
+  KJ_DISALLOW_COPY(StepApplier);
+
+  Task<void> clear();  // removes all entries, before an update from an empty tree
+  Task<void> apply(schema::MirrorStep::Reader step);  // which lives until then
+  Task<void> sync();
+  Task<void> finish();  // removes what is still parked, and syncs
+  Task<bool> settle();
+  // After a failure: waits for the rest. False: a call has timed out, and may yet take effect.
+
+  bool hasCreatedInodes() const { return hasCreatedInodes_; }
+  std::string currentPath() const { return open_.empty() ? "" : open_.back()->path(); }
+
+ private:
+  struct Background {
+    kj::Promise<Errno> work;
+    std::string path;
+    size_t bytes;
+  };
+
+  Task<void> detach(std::string name, bool parks);
+  Task<Errno> park(Spot spot);
+  Task<void> open();
+  Task<void> attach(std::string name);
+  Task<void> create(std::string name, schema::MirrorNode::Reader node);
+  Task<Outcome<kj::Own<InodeWriter>>> make(HeldInode parent, std::string name,
+                                           schema::MirrorNode::Reader node, std::string path);
+  Task<Outcome<kj::Own<InodeWriter>>> makeLinked(HeldInode parent, std::string name,
+                                                 schema::MirrorNode::Reader node, std::string path);
+  Task<void> clone(schema::MirrorStep::Clone::Reader from);
+  Task<void> close(schema::MirrorStep::Reader step);
+
+  InodeWriter& current();
+  std::string newEntryPath(const std::string& name);  // in current()
+  Task<Outcome<HeldInode>> parking();
+  kj::Promise<Outcome<HeldInode>> lookUp(const HeldInode& parent, const std::string& name);
+  Task<void> inBackground(kj::Promise<Errno> work, size_t bytes = 0);
+  Task<void> awaitOldest();
+  void check(const std::string& path, Errno err);
+
+  MirrorDirectory& directory_;
+  Vfs& vfs_;
+  const std::string parkingName_;
+  const uint64_t cloneSource_;
+  BaseLocator located_;
+  std::optional<HeldInode> parking_;  // has renamed inodes, and a name of each new one with links
+  std::vector<kj::Own<InodeWriter>> open_;
+  std::deque<Background> background_;
+  size_t backgroundBytes_ = 0;
+  bool hasCreatedInodes_ = false, hasTimedOut_ = false;
+};
+
+}  // namespace dfs

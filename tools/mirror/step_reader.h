@@ -1,0 +1,20 @@
+#pragma once
+// Reads from snapshots what a step carries: attributes, and the 4 KiB units of a block that differ.
+//
+// Thread: the loop's. The directory outlives the promises; several may run at once.
+// Errors: thrown as failCommand() does, with the file's path.
+
+#include "tools/mirror/directory.h"
+#include "tools/mirror/messages.h"
+
+namespace dfs {
+
+using MirrorBatch = std::vector<OutgoingMirrorMessage>;
+
+Task<MirrorBatch> readClosing(MirrorDirectory& directory, uint64_t snapshot, DiffName name);
+
+Task<MirrorBatch> readBlockChanges(MirrorDirectory& directory, DiffScope scope,
+                                   std::optional<DiffName> from, DiffName to, uint64_t index);
+// A unit of zeros is a hole, as for SEEK_HOLE. from: none if the file is new.
+
+}  // namespace dfs
