@@ -84,6 +84,7 @@ Task<void> Session::live() {
   Backoff backoff(env_, kFirstBackoffMs, kLastBackoffMs);
   for (;;) {
     auto tried = co_await attempt(kj::Promise<bool>(attachOnce()));
+    if (std::exchange(isAttaching_, false)) attachEnded_.wake();
     KJ_IF_MAYBE(failure, tried.failure) {
       trouble_ = failure->getDescription().cStr();
       leader_.disconnect();
@@ -179,6 +180,8 @@ Task<bool> Session::attachOnce() {
   auto nameServer = bootstrap.castAs<schema::NameDoor>().nameServerRequest().send().getNameServer();
   ++attachTries_;
   co_await listener_->attaching();
+  if (ending_) co_return false;
+  isAttaching_ = true;
   auto request = nameServer.attachRequest();
   request.setRemembers(attachTries_);
   request.setSession(id_.value);
@@ -359,6 +362,11 @@ Task<void> Session::renewFor(uint64_t number, schema::Session::Client client) {
 
 kj::Promise<void> Session::end() {
   auto run = [](Session& self) -> Task<void> {
+    if (self.isAttaching_) {
+      // The name server may have opened the session already, and would keep it for an hour.
+      auto late = self.env_.clock.timer().afterDelay(kSilenceMs * kj::MILLISECONDS);
+      co_await self.attachEnded_.next().exclusiveJoin(kj::mv(late));
+    }
     while (self.attached()) {
       auto client = co_await self.whenAttached();
       auto number = self.attachCount_;

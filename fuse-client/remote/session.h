@@ -177,6 +177,7 @@ class Session {
   Lockout lockout_;
   kj::Maybe<schema::Session::Client> capability_;
   uint64_t validUntilMs_ = 0;
+  bool isAttaching_ = false;  // the request is sent
   bool ending_ = false;
   std::string trouble_;  // why there is no session now
   kj::Maybe<kj::Exception> refused_;
@@ -193,6 +194,7 @@ class Session {
   Signal changed_;      // attached, lost, ended, renewed
   Signal renewWanted_;  // somebody needs one now
   Signal viewChanged_;
+  Signal attachEnded_;
   Signal broken_;
 };
 

@@ -133,5 +133,18 @@ TEST(CrashRecoveryHistories, U8ARemovedFileSurvivesASlowRoundOfQuestions) {
   EXPECT_EQ(c.read(0, made.opened.handle), "kept");
 }
 
+TEST(CrashRecoveryHistories, U8AnUnmountWhileTheSuccessorAttachesLeavesNoSession) {
+  for (uint64_t ms = 0; ms < 60; ms += 3) {
+    RecoveringHistory c;
+    auto before = KJ_ASSERT_NONNULL(c.view()).sessions;
+    c.crash();
+    c.pass(ms);
+    ASSERT_TRUE(c.done(60'000, c.vfs(0).detach()));
+    c.pass(1'000);
+    auto after = KJ_ASSERT_NONNULL(c.view()).sessions;
+    for (auto session : after) ASSERT_EQ(std::ranges::count(before, session), 1) << ms;
+  }
+}
+
 }  // namespace
 }  // namespace dfs
