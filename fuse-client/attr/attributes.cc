@@ -159,7 +159,7 @@ Task<std::optional<Attr>> Attributes::besideWrites(kj::Own<File> file, Attr attr
     if (!confirmed) co_return std::nullopt;
   } else {
     auto target = update();
-    if (!target) co_return std::nullopt;
+    if (!target || !kernel.view().hasPermissionsOf(target->attr)) co_return std::nullopt;
     if (!kernel.isCurrent(*target)) co_await kernel.invalidateAttributes();
   }
   co_return kj::mv(attr);
@@ -171,7 +171,9 @@ Task<Errno> Attributes::synchronize(kj::Own<File> file, KernelFile::TargetSource
   auto& kernel = file->kernel();
   if (purpose == AttrPurpose::READ)
     co_return co_await kernel.synchronize(kj::mv(source), asked, true, tid);
-  if (purpose == AttrPurpose::STAT) {
+  // After a LOOKUP the kernel checks chmod, chown and link without asking again.
+  auto target = source();
+  if (purpose == AttrPurpose::STAT || (target && !kernel.view().hasPermissionsOf(target->attr))) {
     // A READ that waits for unreachable stores keeps its pages locked, and must not block a stat.
     kj::Promise<Errno> work = kernel.synchronize(kj::mv(source), asked, false, tid);
     auto late = session_.clock().timer().afterDelay(files_.waits().statMs * kj::MILLISECONDS);

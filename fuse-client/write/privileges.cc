@@ -55,7 +55,10 @@ Task<Errno> Privileges::dropSetId(LeasedFile& leased, const Requester& requester
   if (applied.err != Errno::OK) co_return applied.err;
   if (!leased.valid()) co_return Errno::IO;
   KJ_IF_MAYBE(response, applied.response) leased.file().setMode(response->getAttr().getMode());
-  co_return Errno::OK;
+  // A direct write leaves the kernel its old mode, by which link(2) goes until the next LOOKUP.
+  kernel_.names().drop(ino);
+  co_await kernel_.names().over();
+  co_return leased.valid() ? Errno::OK : Errno::IO;
 }
 
 }  // namespace dfs

@@ -186,6 +186,15 @@ TEST(Write, ByAMemberOfTheGroupLeavesSetgidThatNobodyExecutes) {
   EXPECT_EQ(statOf(p.here("f")).st_mode & 07777, 0666u);
 }
 
+TEST(Chown, LetsTheNewOwnerChmodWhereTheFileIsOpen) {
+  REQUIRE_ROOT();
+  Place p;
+  makeFile(p.here("f"), "x");
+  Fd fd(open(p.here("f").c_str(), O_RDONLY));
+  ASSERT_OK(chown(p.there("f").c_str(), kUser, kUser));
+  p.asUser([&] { EXPECT_OK(chmod(p.here("f").c_str(), 0600)); });
+}
+
 TEST(Chown, TakesSetIdBitsFromFilesOnly) {
   Place p;
   auto own = statOf(p.here());

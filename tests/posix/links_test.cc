@@ -88,6 +88,18 @@ TEST(Link, NeedsTheRightToWriteTheDirectory) {
   });
 }
 
+TEST(Link, ToAnotherUsersFileWorksOnceAnAppendHasClearedItsSetIdBits) {
+  // fs.protected_hardlinks refuses it before.
+  REQUIRE_ROOT();
+  Place p;
+  makeFile(p.here("f"), "", 04666);
+  p.asUser([&] {
+    Fd fd(open(p.here("f").c_str(), O_WRONLY | O_APPEND));
+    EXPECT_EQ(write(fd, "x", 1), 1);
+    EXPECT_OK(link(p.here("f").c_str(), p.here("g").c_str()));
+  });
+}
+
 TEST(Link, CountsManyNames) {
   // The bound (65,000, then EMLINK) is the name server's, and reached in its unit tests.
   Place p;
