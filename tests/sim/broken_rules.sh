@@ -46,7 +46,8 @@ mkdir -p "$copy"
 noticed=0 missed=()
 while IFS=$'\t' read -r rule file change; do
   [ $# -eq 0 ] || [[ " $* " == *" ${rule%%-*} "* ]] || continue
-  git ls-files -z | rsync -a --from0 --files-from=- ./ "$copy/"
+  # Without the times: ninja would keep the last rule broken if its file came back with an older one.
+  git ls-files -z | rsync -lp --checksum --from0 --files-from=- ./ "$copy/"
   python3 - "$copy/$file" "$change" <<'P' || exit 1
 import sys
 path, change = sys.argv[1:]
