@@ -62,7 +62,7 @@ change() { # far more stream than sync_with passes before its fault, and than ss
   mkdir "$A/new"
   for n in 1 2 3 4; do fill "$A/new/$n" 3; done
 }
-sync_with() { DFS_SSH="python3 $here/stream_fault.py $((RANDOM * 127)) ${1@Q} $DFS_SSH" standby mirror sync "$B" -q || echo "exit $?"; }
+sync_with() { sync_with_fault "$B" $((RANDOM * 127)) "$1" || echo "exit $?"; }
 promote_and_return() {
   standby mirror promote "$B" --offline -q
   is_a_snapshot
@@ -70,7 +70,6 @@ promote_and_return() {
   standby mirror demote "$B" "$(url "$A")" --no-timer --yes -q > /dev/null
 }
 standby_name=$(jq -r '.nameservers[0].id' standby/cluster.json)
-restart() { echo "$DFS dev kill --root $1 $2; $DFS dev start --root $1 $2"; }
 
 # shellcheck disable=SC2016
 for fault in end flip 'kill -9 $PARENT' "pkill -9 -f '^$DFS mirror serve $A'"; do

@@ -65,7 +65,7 @@ say "a damaged stream is refused, and the copy stays"
 before=$(manifest "$B")
 rm "$A/blocks"
 fill "$A/fresh" 2
-DFS_SSH="python3 $here/stream_fault.py 1500000 flip $DFS_SSH" ends_with 8 'malformed' standby mirror sync "$B"
+ends_with 8 'malformed' sync_with_fault "$B" 1500000 flip
 equal "$(mirror_field "$B" state)" failed
 equal "$(manifest "$B")" "$before"
 restart_leader
@@ -77,7 +77,7 @@ mkdir "$A/thin"
 truncate -s 1M "$A"/thin/{1..100} # these count as 100 MiB towards a checkpoint
 fill "$A/thin/zz" 1
 for n in 1 2 3 4 5 6; do fill "$A/tail$n" 1; done
-DFS_SSH="python3 $here/stream_fault.py 7000000 end $DFS_SSH" ends_with 6 'ended' standby mirror sync "$B"
+ends_with 6 'ended' sync_with_fault "$B" 7000000 end
 equal "$(mirror_field "$B" state)" interrupted
 echo last > "$A/last"
 ends_with 8 'still writable' standby mirror promote "$B" --planned

@@ -11,6 +11,15 @@ stop_standby() { [ ! -e "$ROOT/standby/cluster.json" ] || on_standby timeout 60 
 extra_cleanup() { stop_standby; }
 free_port() { python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])'; }
 
+own_disk() { # NAME DIRECTORY: that directory of a cluster that is not up yet will be on a small disk, mounted at $ROOT/NAME
+  truncate -s 600M "$ROOT/$1.image"
+  mkfs.ext4 -q -m 0 "$ROOT/$1.image"
+  mount --mkdir -o loop "$ROOT/$1.image" "$ROOT/$1"
+  mkdir -p "$ROOT/$1/data" "$(dirname "$2")"
+  ln -s "$ROOT/$1/data" "$2"
+}
+filling() { echo "fallocate -l 600M $ROOT/$1/filler 2> /dev/null || true"; } # NAME: an action; ext4 keeps what it could allocate
+
 start_sshd() {
   SSH_PORT=$(free_port)
   mkdir -p "$ROOT/ssh" /run/sshd
@@ -43,4 +52,8 @@ same_trees() { # A B
   diff <(manifest "$1") <(manifest "$2") || fail "$2 differs from $1"
 }
 mirror_field() { standby mirror status "$1" --json | jq -r ".entries[0].$2"; } # DIRECTORY KEY
+sync_with_fault() { # DIRECTORY PLACE ACTION: as stream_fault.py takes them
+  DFS_SSH="python3 ${here:?}/stream_fault.py $2 ${3@Q} $DFS_SSH" standby mirror sync "$1" -q
+}
+restart() { echo "$DFS dev kill --root $1 $2; $DFS dev start --root $1 $2"; } # CLUSTER ID: an action
 snapshots_of() { find "$1/.snap" -mindepth 1 -maxdepth 1 -name "$2" -printf '%f\n' | sort; } # DIRECTORY PATTERN

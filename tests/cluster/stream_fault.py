@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""stream_fault.py OFFSET ACTION COMMAND...: runs COMMAND and passes its output on, with a fault after OFFSET bytes.
+"""stream_fault.py PLACE ACTION COMMAND...: runs COMMAND and passes its output on, with a fault at PLACE.
 
+PLACE is a number of bytes, or `frame:N`: after N frames of a mirror's stream, and a moment for the receiver to apply them.
 ACTION is `end`, `stall`, `flip` (damages one byte), or a shell command, which finds the pid of our parent in $PARENT.
 """
 import os
@@ -8,22 +9,40 @@ import select
 import signal
 import subprocess
 import sys
+import time
+
+
+def forward(data):
+    while data:  # ssh makes the socket non-blocking, which is its input and our output
+        select.select([], [1], [])
+        data = data[os.write(1, data):]
+
+
+def pass_bytes(stream, count):
+    passed = b''
+    while len(passed) < count:
+        data = stream.read(min(count - len(passed), 1 << 16))
+        if not data:
+            sys.exit()
+        forward(data)
+        passed += data
+    return passed
+
+
+def pass_frames(stream, count):
+    pass_bytes(stream, len('DFS mirror 1\n'))
+    for _ in range(count):
+        pass_bytes(stream, int.from_bytes(pass_bytes(stream, 16)[:8], 'little'))
+    time.sleep(0.1)
 
 
 def main():
-    left, action = int(sys.argv[1]), sys.argv[2]
+    place, action = sys.argv[1:3]
     child = subprocess.Popen(sys.argv[3:], stdout=subprocess.PIPE, bufsize=0)
-
-    def forward(data):
-        while data:  # ssh makes the socket non-blocking, which is its input and our output
-            select.select([], [1], [])
-            data = data[os.write(1, data):]
-
-    while left > 0 and (data := child.stdout.read(min(left, 1 << 16))):
-        forward(data)
-        left -= len(data)
-    if left > 0:
-        return
+    if place.startswith('frame:'):
+        pass_frames(child.stdout, int(place.removeprefix('frame:')))
+    else:
+        pass_bytes(child.stdout, int(place))
     if action == 'end':
         child.kill()
         return

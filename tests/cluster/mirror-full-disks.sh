@@ -1,0 +1,43 @@
+#!/bin/bash
+# A mirror whose disk fills up says so, and can be promoted as it is. A source that is too full for snapshots says so, and can still hand
+# everything over in a planned switch.
+. "$(dirname "$0")/lib.sh"
+. "$here/quota_lib.sh"
+. "$here/mirror_lib.sh"
+own_disk source-disk "$ROOT/c/store1"
+own_disk target-disk "$ROOT/standby/store1"
+up --stores 1 --mounts 1
+standby_dev up --closed --stores 1
+start_sshd
+A=$M1/home B=$S/home
+authorize pull "$A"
+DFS_SSH=$(ssh_with pull)
+export DFS_SSH
+mkdir "$A"
+fill "$A/changed" 8
+fill "$A/removed" 1
+standby mirror add "$(url "$A")" "$B" --no-timer -q
+
+say "the target's disk fills up during an update"
+before=$(manifest "$A")
+rm "$A/removed"
+overwrite "$A/changed"
+fill "$A/new" 100
+ends_with 1 'space' sync_with_fault "$B" 9000000 "$(filling target-disk)"
+standby mirror promote "$B" --offline -q
+equal "$(manifest "$B")" "$before"
+rm "$ROOT/target-disk/filler"
+follows() { standby mirror demote "$B" "$(url "$A")" --no-timer -q; }
+until_true 60 follows || fail "no update although there is space again"
+same_trees "$A" "$B"
+
+say "the source's disk is full"
+echo last > "$A/last"
+"$DFS" sync "$A"
+eval "$(filling source-disk)"
+refuses_snapshots() { ! snapshot create "$M1" "probe$RANDOM$RANDOM" 2> /dev/null; }
+until_true 60 refuses_snapshots || fail "a full cluster takes snapshots"
+ends_with 1 'less than a tenth' standby mirror sync "$B"
+"$DFS" mirror demote "$A" --no-timer -q
+ends_with 0 'has all that the source had' standby mirror promote "$B" --planned
+same_trees "$A" "$B"
