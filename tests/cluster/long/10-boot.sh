@@ -3,43 +3,13 @@
 # /home is mounted; README's line of fstab mounts at the first use; and what programs wrote right before a shutdown is there after the next
 # boot, through fstab's mounts (with and without automount) and through one that was made by hand in a login session. What `dfs init` sets up
 # comes back after a reboot.
-. "$(dirname "$0")/../lib.sh"
-cmake=$(realpath "$DFS_BUILD")
-d=$ROOT/machine
-mkdir -p "$d"/etc/dfs "$d/installed"
-DESTDIR=$d/installed cmake --install "$cmake" --prefix /usr/local > "$ROOT/install.log" || fail "$(tail "$ROOT/install.log")"
-mv "$d/installed/usr" "$d/usr"
-cp -a "$d/installed/etc" "$d/"
-truncate -s 3G "$d/disk"
-mkfs.ext4 -q "$d/disk"
-printf '127.0.0.1\tlocalhost\n127.0.1.1\thost1\n' > "$d/etc/hosts"
-echo host1 > "$d/etc/hostname"
+. "$(dirname "$0")/boot_lib.sh"
 grep -E '^host1:7400:/home .*x-systemd.automount' "$here/../../README.md" > "$d/etc/fstab" || fail "README has no line of fstab"
 printf 'data = "/data/name"\nlisten = "host1:7400"\nlog_file = "/data/name.log"\n' > "$d/etc/dfs/name.toml"
 printf 'data = "/data/store"\nname = "host1"\nnameserver = "host1:7400"\nlisten = "192.0.2.1:7410"\nlog_file = "/data/store.log"\n' \
   > "$d/etc/dfs/store.toml"
 printf 'data = "/data/store-b"\nname = "host1-b"\nnameserver = "host1:7400"\nlisten = "127.0.0.1:7411"\n' > "$d/etc/dfs/store-b.toml"
 echo 'nameserver = "host1:7400"' > "$d/etc/dfs/http.toml"
-
-cat > "$d/etc/common" <<'T'
-export PATH=/usr/local/bin:/usr/local/sbin:/usr/bin:/usr/sbin DFS_NAMESERVER=host1:7400
-check() { # CLAIM COMMAND...
-  local claim=$1 start=$SECONDS
-  shift
-  if "$@"; then echo "passed: $claim ($((SECONDS - start)) s)"; else echo "FAILED: $claim ($((SECONDS - start)) s)"; fi
-}
-runs_as() { # USER UNIT...
-  local unit
-  for unit in "${@:2}"; do [ "$(ps -o user= -p "$(systemctl show --value -p MainPID "$unit")")" = "$1" ] || return 1; done
-}
-healthy() { for _ in $(seq 90); do [ "$(timeout 10 dfs health 2>&1)" = ok ] && return; sleep 1; done; timeout 10 dfs status; return 1; }
-T
-boot() { # CLAIM...: of /etc/boot-test
-  local claim
-  "$here/long/machine.sh" "$d" 900 > "$ROOT/boot.log" 2>&1 || { tail -n 60 "$ROOT/boot.log"; fail "the machine did not go off by itself"; }
-  grep -aE '^(passed:|FAILED:|dfs-.*service)' "$ROOT/boot.log" || true
-  for claim; do grep -aqF "passed: $claim" "$ROOT/boot.log" || { tail -n 60 "$ROOT/boot.log"; fail "$claim"; }; done
-}
 
 say "the first boot"
 cat > "$d/etc/boot-test" <<'T'
@@ -110,15 +80,7 @@ boot "what was written through that mount was saved"
 
 say "dfs init on a new machine"
 rm -r "$d"/etc/{dfs,fstab,systemd/system/multi-user.target.wants}
-cat > "$d/etc/systemd/system/address.service" <<'T'
-[Unit]
-Before=network-online.target
-[Service]
-Type=oneshot
-ExecStart=ip address add 192.0.2.1/32 dev lo
-T
-mkdir "$d/etc/systemd/system/multi-user.target.wants"
-ln -s ../address.service "$d/etc/systemd/system/multi-user.target.wants/"
+give_address
 cat > "$d/etc/boot-test" <<'T'
 . /etc/common
 systemd-sysusers dfs.conf
@@ -139,8 +101,7 @@ T
 boot "a unit that fails is named" "nothing is left" "dfs init succeeds, twice" "its daemons are units" "its key can be rotated"
 
 say "its reboot"
-e2fsck -fy "$d/disk" > /dev/null 2>&1 || true # the disk was not unmounted
-debugfs -R 'cat etc.tar' "$d/disk" 2> /dev/null | tar -x --numeric-owner -C "$d/etc" --exclude boot-test.service
+keep_etc
 cat > "$d/etc/boot-test" <<'T'
 . /etc/common
 check "the cluster comes up by itself" healthy
