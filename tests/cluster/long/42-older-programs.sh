@@ -1,22 +1,13 @@
 #!/bin/bash
 # Mounts, stores and `dfs` of release 61c3086, which knows no groups, go on while that release's name server is upgraded, grows to
 # three, and then loses its leader again and again for $DFS_SECONDS (120). Each is configured with all three addresses.
-# $DFS_OLD_BUILD names a build of that release; otherwise it is built once, in build/61c3086.
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../lib.sh"
 . "$here/group_lib.sh"
 . "$here/http_lib.sh"
 . "$here/long/workloads.sh"
-release=61c3086
-old=${DFS_OLD_BUILD:-$here/../../build/$release/build/release}
-if [ ! -x "$old/tools/dfs" ]; then
-  say "building $release"
-  tree=$here/../../build/$release
-  mkdir -p "$tree"
-  git -C "$here/../.." archive $release | tar -x -C "$tree"
-  (cd "$tree" && cmake --preset release && ninja -C build/release dfs dfs-mount dfs-storaged dfs-nameserver) > "$ROOT/build.log" 2>&1 ||
-    fail "$(tail -n 30 "$ROOT/build.log")"
-fi
+. "$here/long/old_release.sh"
+old=$(old_release 61c3086)
 
 declare -A address pid
 for id in name1 name2 name3; do address[$id]=127.0.0.1:$(free_port); done
