@@ -9,6 +9,8 @@ source=$(realpath "$here/../..")
 . "$source/tests/chroot.sh"
 lower=0.1.9
 get='apt-get -y -q --no-install-recommends'
+# Without these, ccache stores nothing that uses a precompiled header.
+CLEAN_ENV+=('CCACHE_SLOPPINESS=pch_defines,time_macros' 'DEB_CXXFLAGS_APPEND=-Xclang -fno-pch-timestamp')
 
 logged() { "$@" > "$ROOT/out" 2>&1 || fail "$*: $(tail -n 40 "$ROOT/out")"; }
 on() { # NUMBER COMMAND: as typed on that machine
