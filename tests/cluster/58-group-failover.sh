@@ -55,6 +55,15 @@ assert [n["id"] for n in status["nameservers"]] == ["name1", "name2", "name3"], 
 assert [n["id"] for n in status["nameservers"] if n["leading"]] == [status["group"]["leader"]], status'
 ends_with 0 "failures_tolerated 1" status_page -f "http://$(of "$(leader)" http)/metrics"
 
+say "fsck goes on under the next leader"
+dev stop store1 # it waits for this one
+ask fsck > "$ROOT/fsck" 2>&1 & checker=$!
+sleep 1
+restart_leader
+dev cont store1
+wait $checker || fail "$(cat "$ROOT/fsck")"
+await_complete 3
+
 say "no quorum"
 mapfile -t gone < <(followers)
 dev kill "${gone[0]}"

@@ -22,7 +22,7 @@ constexpr uint64_t kMarginMs = 1'000;
 constexpr uint64_t kElectionWaitMs = 5'000;  // before a command goes on without a leader
 constexpr uint64_t kGlanceElectionWaitMs = 1'500;
 constexpr uint64_t kRefusalMs = 500;
-constexpr int kStatusTries = 3;
+constexpr int kFailoverTries = 3;
 
 [[noreturn]] void failUnreachable(const std::string& who, const kj::Exception& reason) {
   // Whatever the reason: for a command they all mean that the cluster is not there for it.
@@ -122,13 +122,17 @@ schema::Group::Client ClusterClient::group() {
 }
 
 std::string ClusterClient::statusJson() {
+  std::string text;
+  acrossFailovers([&]() { text = ask(admin().statusRequest().send()).getJson(); });
+  return text;
+}
+
+void ClusterClient::acrossFailovers(kj::FunctionParam<void()> questions) {
   for (int tries = 1;; ++tries) {
-    std::string text;
-    auto failed =
-        kj::runCatchingExceptions([&]() { text = ask(admin().statusRequest().send()).getJson(); });
-    if (failed == nullptr) return text;
+    auto failed = kj::runCatchingExceptions([&]() { questions(); });
+    if (failed == nullptr) return;
     auto& reason = KJ_ASSERT_NONNULL(failed);
-    if (impl_->timedOut || !mayRetry(reason) || tries == kStatusTries)
+    if (impl_->timedOut || !mayRetry(reason) || tries == kFailoverTries)
       kj::throwFatalException(kj::mv(reason));
     reconnect();
   }

@@ -160,9 +160,7 @@ void keepRepeated(Problems& before, const Problems& now) {
   }
 }
 
-}  // namespace
-
-Checked check(ClusterClient& cluster) {
+Checked checkUnderOneLeader(ClusterClient& cluster) {
   auto settled = cluster.ask(cluster.admin().settleRequest().send());
   KJ_REQUIRE(settled.getErr() == Errno::OK,
              "clients could not publish what they have written; `dfs status` says why");
@@ -185,6 +183,14 @@ Checked check(ClusterClient& cluster) {
           .afterDelay(kRoundPauseMs * kj::MILLISECONDS)
           .wait(cluster.scope());
   }
+  return checked;
+}
+
+}  // namespace
+
+Checked check(ClusterClient& cluster) {
+  Checked checked;
+  cluster.acrossFailovers([&]() { checked = checkUnderOneLeader(cluster); });
   return checked;
 }
 

@@ -16,6 +16,7 @@
 
 #include <kj/async-io.h>
 #include <kj/debug.h>
+#include <kj/function.h>
 #include <rpc-schema/cluster.capnp.h>
 #include <rpc-schema/storage.capnp.h>
 
@@ -89,6 +90,8 @@ class ClusterClient {
   KJ_DISALLOW_COPY(ClusterClient);
 
   void reconnect();  // after the leader has changed; throws as the constructor does
+  void acrossFailovers(kj::FunctionParam<void()> questions);
+  // Starts them again, a few times, if the leader changes meanwhile. So they must change nothing.
   schema::Admin::Client& admin();
   schema::Group::Client group();
   std::string statusJson();  // Admin.status; asked again if the leader changes meanwhile
