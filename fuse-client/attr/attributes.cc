@@ -19,6 +19,12 @@ KernelFile::Target withLocalChanges(File& file, Attr attr, const DataVersion& ve
   return {attr, file.kernel().cache().version, file.io().answeredEnd(attr.size)};
 }
 
+bool offersPermissions(File& file, AttrPurpose purpose,
+                       const std::optional<KernelFile::Target>& target) {
+  return purpose == AttrPurpose::LOOKUP && target &&
+         !file.kernel().view().hasPermissionsOf(target->attr);
+}
+
 }  // namespace
 
 Attributes::Attributes(Session& session, KernelCache& kernel, MetadataCache& cache,
@@ -137,7 +143,8 @@ Task<Outcome<Attr>> Attributes::deliver(Attr attr, DataVersion version, uint64_t
 }
 
 bool Attributes::isForStat(AttrPurpose purpose) const {
-  return files_.hasKernel() && (purpose == AttrPurpose::STAT || purpose == AttrPurpose::ENTRY);
+  return files_.hasKernel() && (purpose == AttrPurpose::STAT || purpose == AttrPurpose::ENTRY ||
+                                purpose == AttrPurpose::LOOKUP);
 }
 
 bool Attributes::passesWrites(File& file, AttrPurpose purpose) const {
@@ -158,11 +165,21 @@ Task<std::optional<Attr>> Attributes::besideWrites(kj::Own<File> file, Attr attr
     bool confirmed = co_await kernel.confirm(update);
     if (!confirmed) co_return std::nullopt;
   } else {
+    if (offersPermissions(*file, purpose, update())) {
+      kj::Promise<void> ended = file->io().done(Which::EARLY);
+      auto err = co_await withinStatTime(ended.then([]() { return Errno::OK; }));
+      if (err == Errno::OK) co_return std::nullopt;
+    }
     auto target = update();
-    if (!target || !kernel.view().hasPermissionsOf(target->attr)) co_return std::nullopt;
+    if (!target) co_return std::nullopt;
     if (!kernel.isCurrent(*target)) co_await kernel.invalidateAttributes();
   }
   co_return kj::mv(attr);
+}
+
+kj::Promise<Errno> Attributes::withinStatTime(kj::Promise<Errno> work) {
+  auto late = session_.clock().timer().afterDelay(files_.waits().statMs * kj::MILLISECONDS);
+  return work.exclusiveJoin(late.then([]() { return Errno::TIMED_OUT; }));
 }
 
 Task<Errno> Attributes::synchronize(kj::Own<File> file, KernelFile::TargetSource source,
@@ -171,14 +188,10 @@ Task<Errno> Attributes::synchronize(kj::Own<File> file, KernelFile::TargetSource
   auto& kernel = file->kernel();
   if (purpose == AttrPurpose::READ)
     co_return co_await kernel.synchronize(kj::mv(source), asked, true, tid);
-  // After a LOOKUP the kernel checks chmod, chown and link without asking again.
-  auto target = source();
-  if (purpose == AttrPurpose::STAT || (target && !kernel.view().hasPermissionsOf(target->attr))) {
+  if (purpose == AttrPurpose::STAT || offersPermissions(*file, purpose, source())) {
     // A READ that waits for unreachable stores keeps its pages locked, and must not block a stat.
     kj::Promise<Errno> work = kernel.synchronize(kj::mv(source), asked, false, tid);
-    auto late = session_.clock().timer().afterDelay(files_.waits().statMs * kj::MILLISECONDS);
-    auto first = work.exclusiveJoin(late.then([]() { return Errno::TIMED_OUT; }));
-    auto err = co_await kj::mv(first);
+    auto err = co_await withinStatTime(kj::mv(work));
     if (err != Errno::TIMED_OUT) co_return err;
     co_await kernel.pagesInvalidated();
   }

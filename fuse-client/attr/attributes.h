@@ -19,7 +19,8 @@ enum class AttrPurpose {
   READ,     // the GETATTR before a read(2)
   STAT,     // any other GETATTR
   ENTRY,    // a reply with a name. The kernel has a directory locked, and asks again if need be
-  LISTING,  // the same, among many
+  LOOKUP,   // the same, but it may check chmod, chown or link next, without asking again
+  LISTING,  // as ENTRY, among many
   OWN,      // not for the kernel, or for the reply to a KernelFile::Call
 };
 
@@ -55,6 +56,7 @@ class Attributes {
   Task<Errno> synchronize(kj::Own<File> file, KernelFile::TargetSource source, uint64_t asked,
                           AttrPurpose purpose, int32_t tid);
   // Of an open file that is not current in the kernel.
+  kj::Promise<Errno> withinStatTime(kj::Promise<Errno> work);  // or TIMED_OUT
   bool mustAwaitAccess(InodeId ino);
   // This mount has read it, and others could ask before that is sent.
   void noteAttributes(const Attr& told);

@@ -73,13 +73,13 @@ Task<Outcome<Attr>> Lookups::lookupEntry(InodeId parent, std::string name, bool 
     InodeRefs::Counted counted(refs_, attr);
     Outcome<Attr> told = Errno::STALE;
     if (!found.isHeld) {
-      told = co_await attributes_.deliver(attr, found.version, asked, AttrPurpose::ENTRY);
+      told = co_await attributes_.deliver(attr, found.version, asked, AttrPurpose::LOOKUP);
     } else if (isNew) {
       told = attr;
       files_.attributesSent(attr);
     }
     if (told.err() == Errno::STALE) {
-      told = co_await attributes_.get(attr.ino, AttrPurpose::ENTRY);
+      told = co_await attributes_.get(attr.ino, AttrPurpose::LOOKUP);
       if (told.err() == Errno::STALE) continue;  // the name may be another file's by now
     }
     if (told.ok()) {
@@ -105,7 +105,7 @@ Task<Outcome<Attr>> Lookups::lookupSelf(InodeId ino) {
   bool inside = !below || ino == below || answer.getIsBelow();
   if (attr.nlink == 0 || !inside) co_return Errno::STALE;
   InodeRefs::Counted counted(refs_, attr);
-  auto told = co_await attributes_.get(ino, AttrPurpose::ENTRY);
+  auto told = co_await attributes_.get(ino, AttrPurpose::LOOKUP);
   if (told.ok()) counted.keep();
   co_return kj::mv(told);
 }

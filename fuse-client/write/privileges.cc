@@ -54,7 +54,9 @@ Task<Errno> Privileges::dropSetId(LeasedFile& leased, const Requester& requester
   });
   if (applied.err != Errno::OK) co_return applied.err;
   if (!leased.valid()) co_return Errno::IO;
+  auto before = leased.file().ownership().mode;
   KJ_IF_MAYBE(response, applied.response) leased.file().setMode(response->getAttr().getMode());
+  if (leased.file().ownership().mode == before) co_return Errno::OK;
   // A direct write leaves the kernel its old mode, by which link(2) goes until the next LOOKUP.
   kernel_.names().drop(ino);
   co_await kernel_.names().over();
