@@ -89,6 +89,10 @@ ends_with 5 "not permitted" user cp -f "$C/t/.dot" "$C/tmp/f"
 ends_with 5 "not permitted" user rm "$C/tmp/f"
 
 say "mv and rm"
+mkdir "$M1/lists" && touch "$M1/lists/"{a,b,'[a,b]','{}'}
+(cd "$M1/lists" && "$DFS" rm '[a,b]' && "$DFS" rm '{}')
+same "$(cd "$M1/lists" && echo *)" "a b"
+rm -r "$M1/lists"
 ./dfs mv "$C/u/$odd" "$C/u/big" "$C/open"
 ./dfs mv -n "$C/open/$odd" "$C/open/f"
 same "$(cat "$M1/open/f")" one

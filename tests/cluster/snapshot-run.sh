@@ -18,6 +18,7 @@ equal "$(run -- stat -c %i "$D" "$D/link")" "$(stat -c %i "$D" "$D/link")"
 ends_with 1 'Read-only' run -- touch "$D/new"
 (cd "$D/sub" && ends_with 1 'Read-only' run -- touch new)
 equal "$(echo in | run -- cat)" in
+equal "$(run -- printf '<%s>' '[Cc]ache,*.[oa]' '' '{}' %% ++ -- --name run)" '<[Cc]ache,*.[oa]><><{}><%%><++><--><--name><run>'
 ends_with 42 out run -- sh -c 'echo out; exit 42'
 ends_with 127 no-such-program run -- no-such-program
 ends_with 2 'not in a mount' "$DFS" snapshot run "$ROOT" -- true

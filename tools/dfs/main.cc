@@ -4,6 +4,7 @@
 #include "common/program/log.h"
 #include "common/program/process.h"
 #include "common/text/name_text.h"
+#include "tools/dfs/literal_words.h"
 #include "tools/dfs/verb.h"
 #include "tools/files/deputy.h"
 
@@ -132,7 +133,7 @@ int run(int argc, char** argv) {
   addVersion(tool);
   groupVerbs(app);
   try {
-    app.parse(argc, argv);
+    parseLiterally(app, argc, argv);
   } catch (const CLI::ParseError& e) {
     if (e.get_exit_code() == 0) return app.exit(e);
     auto unknown = unknownVerb(app, argc, argv);
