@@ -59,3 +59,13 @@ for name in "${names[@]}"; do
   diff <(echo "$files") <(manifest "$D")
   equal "$("$DFS" settings "$D")" "$settings"
 done
+
+say "a rule on a path that is too long keeps no file out of the backup"
+half=$(printf /%0250d {1..9})
+mkdir -p "$D/deep$half" "$D/deeper$half"
+"$DFS" keep "$D/deeper$half" --days 1 > /dev/null
+mv "$D/deeper" "$D/deep$half/"
+echo saved > "$D/late"
+backup usb &> "$ROOT/said" || grep -q 'name too long' "$ROOT/said" || fail "$(cut -c -200 "$ROOT/said")"
+grep -q 'left out' "$ROOT/said" || fail "no word of the rule"
+equal "$(backup usb dump latest --tag usb --path "$D" "$D/late")" saved
