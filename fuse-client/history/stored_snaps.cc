@@ -40,6 +40,7 @@ void StoredSnaps::release(InodeId placeholder) {
 
 Task<Outcome<Attr>> StoredSnaps::lookup(InodeId parent, bool saved) {
   auto found = co_await lookups_.lookup(parent, name_, saved);
+  if (found.err() == Errno::BUSY) co_return co_await tree_.snapOf(parent);  // a mirror's (E5)
   if (!found.ok() && found.err() != Errno::NO_ENT) co_return found.err();
   if (found.ok() && found->kind == schema::Kind::DIRECTORY) remember(found->ino, parent);
   if (auto alias = aliases_.find(parent); alias != aliases_.end()) {
@@ -59,7 +60,8 @@ Task<Outcome<Attr>> StoredSnaps::lookup(InodeId parent, bool saved) {
 Task<Outcome<Attr>> StoredSnaps::lookupIn(InodeId stored, std::string name, bool saved) {
   auto parent = parents_.at(stored);
   auto found = co_await lookups_.lookup(stored, name, saved);
-  if (!found.ok() && found.err() != Errno::NO_ENT) co_return kj::mv(found);
+  if (!found.ok() && found.err() != Errno::NO_ENT && found.err() != Errno::BUSY)
+    co_return kj::mv(found);
   if (found.ok()) {
     auto directory = co_await attributes_.stat(parent, 0);
     if (found->uid == 0 || !directory.ok() || found->uid == directory->uid) co_return kj::mv(found);

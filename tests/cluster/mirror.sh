@@ -79,6 +79,13 @@ fill "$A/thin/zz" 1
 for n in 1 2 3 4 5 6; do fill "$A/tail$n" 1; done
 ends_with 6 'ended' sync_with_fault "$B" 7000000 end
 equal "$(mirror_field "$B" state)" interrupted
+mkdir "$ROOT/renamed"
+on_standby "$DFS_MOUNT" "$ROOT/renamed" -o snapdir=.past --log-file "$ROOT/c/log/renamed.log" \
+  --nameserver "$(jq -r '.nameservers[0].address' "$ROOT/standby/cluster.json")"
+ends_with 2 busy ls "$B"
+for copies in "$B/.snap" "$ROOT/renamed/home/.past"; do ends_with 0 fresh ls "$copies/$(mirror_field "$B" snapshot)"; done
+umount "$ROOT/renamed"
+standby snapshot run "$B" -- test -e "$B/tail6" & backup=$!
 echo last > "$A/last"
 ends_with 8 'still writable' standby mirror promote "$B" --planned
 primary demote "$A" "$(url "$B")" --no-timer
@@ -86,6 +93,7 @@ ends_with 1 'Read-only' touch "$A/late"
 DFS_SSH=false ends_with 6 'nothing was promoted' standby mirror promote "$B" --planned
 ends_with 0 'has all that the source had' standby mirror promote "$B" --planned
 same_trees "$A" "$B"
+wait $backup || fail "a backup does not wait for the end of an update"
 echo standby >> "$B/last"
 mv "$B/shifted" "$B/again"
 [ "$(primary sync "$A" --json | jq -r '.entries[0].receivedBytes')" -lt 65536 ] || fail "the way back starts from scratch"

@@ -17,6 +17,7 @@ namespace dfs {
 namespace {
 
 constexpr const char* kRunPrefix = "dfs-run-";
+constexpr uint64_t kBusyWaitMs = 600'000;
 constexpr const char* kWhoRecordsJobs = "only an administrator can have backups monitored";
 constexpr const char* kJobsNeedUpgrade =
     "backups cannot be monitored yet; upgrade the name servers, then run `dfs upgrade finalize`";
@@ -94,14 +95,25 @@ class SnapshotRun {
 
   Snapshots& snapshots() { return remote_.vfs().snapshots(); }
 
+  Task<Outcome<SnapshotInfo>> createWhenIdle() {
+    // BUSY: a mirror is being updated, or a client is slow to save its writes.
+    auto& clock = remote_.env().clock;
+    std::string name = kj::str(kRunPrefix, kj::hex(remote_.env().random.next())).cStr();
+    for (auto untilMs = clock.bootMs() + kBusyWaitMs;;) {
+      auto made =
+          co_await remote_.answered(snapshots().create(directory_->ino, name, remote_.caller()));
+      if (made.err() != Errno::BUSY || clock.bootMs() >= untilMs) co_return kj::mv(made);
+      if (interruption_ != 0) failCommand(128 + interruption_, "interrupted");
+      co_await clock.timer().afterDelay(1 * kj::SECONDS);
+    }
+  }
+
   Task<void> takeSnapshot() {
     // Until it is pinned, another run may take it for a leftover.
     constexpr uint32_t kTries = 3;
     auto err = Errno::STALE;
     for (uint32_t i = 0; i < kTries && (err == Errno::STALE || err == Errno::NO_ENT); ++i) {
-      std::string name = kj::str(kRunPrefix, kj::hex(remote_.env().random.next())).cStr();
-      auto made =
-          co_await remote_.answered(snapshots().create(directory_->ino, name, remote_.caller()));
+      auto made = co_await createWhenIdle();
       explainNoSnapshot(operand_, made.err());
       snapshot_ = *made;
       use_.emplace(remote_.tree());
