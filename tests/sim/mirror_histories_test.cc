@@ -371,6 +371,27 @@ TEST(MirrorHistories, E7ASenderCannotReplaceAnOlderCopyByRepeatingItsIdentity) {
   EXPECT_EQ(c.user->snapshotsOf("copy").front().id, copies.front().id);
 }
 
+TEST(MirrorHistories, E7RetriesAgeOutNoCopyBeforeItsTime) {
+  MirrorHistory c;  // every minute, and three are kept
+  auto syncAfter = [&c](uint64_t ms) {
+    c.pass(ms);
+    EXPECT_EQ(c.sync({.isScheduled = true}), "");
+    std::vector<uint64_t> ids;
+    for (auto& one : c.user->snapshotsOf("copy")) ids.push_back(one.id);
+    std::ranges::sort(ids);
+    return ids;
+  };
+  syncAfter(0);
+  auto regular = syncAfter(60'000);
+  for (int retry = 0; retry < 5; ++retry) {
+    auto ids = syncAfter(1'000);
+    ASSERT_EQ(ids.size(), 3U);
+    ids.pop_back();
+    EXPECT_EQ(ids, regular);
+  }
+  EXPECT_EQ(syncAfter(60'000).front(), regular[1]);
+}
+
 TEST(MirrorHistories, E8AHostileSenderChangesNothingOutsideAndNoOlderCopy) {
   MirrorHistory c;
   c.user->mkdir("outside");

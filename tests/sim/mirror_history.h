@@ -105,11 +105,13 @@ struct MirrorHistory : History {
     RoundOptions options = {};
     StepOptions steps = {};
     uint64_t killAfterMs = 600'000;
+    bool isScheduled = false;
   };
   std::string sync(Sync how) {
     // "" if it has updated the copy, "killed", "waits", or its error.
     MirrorCommand command(*this, 2, how.copy);
     command.claim();
+    if (how.isScheduled) command.copy.markScheduled();
     MirrorLink link(*this, how.source, command.directory.env().clock, how.steps);
     how.options.sourcePath = how.source;
     MirrorRound round(command.copy, link.channel, how.options, told);

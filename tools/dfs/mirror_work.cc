@@ -224,6 +224,7 @@ Task<void> MirrorWork::sync() {
     if (!isDue(*records.mirror, records.now)) co_return;
     bool isClaimed = co_await copy_->claim(false);
     if (!isClaimed) co_return;
+    copy_->markScheduled();
   }
   co_await update();
 }

@@ -5,6 +5,7 @@
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "fuse-client/paths/directory_reader.h"
+#include "tools/mirror/retention.h"
 #include "tools/mirror/step_applier.h"
 #include "tools/mirror/step_sender.h"
 
@@ -95,16 +96,25 @@ Task<void> MirrorCopy::applyRetention() {
   auto all = co_await directory_.snapshots();
   auto last = std::ranges::find(all, record_.snapshot, &SnapshotInfo::id);
   bool hasCopy = last != all.end() && isCopyName(last->name);
-  uint32_t kept = hasCopy ? 1 : 0;
+  std::vector<SnapshotInfo> copies;
+  if (hasCopy) copies.push_back(*last);
   for (auto& one : all) {
     if (one.id == record_.snapshot) continue;
     bool isSuperseded = hasCopy && one.identity == last->identity;
     // It was the source of that mirror, until the direction changed.
     if (auto mirror = mirrorOfBaseName(one.name); mirror && isSuperseded)
       co_await directory_.removeBases(all, *mirror);
-    bool isOver = isCopyName(one.name) && (isSuperseded || ++kept > record_.keep);
-    if ((isOver || one.name.starts_with(kProbeName)) && !one.onHold)
+    bool isCopy = isCopyName(one.name);
+    if (isCopy && !isSuperseded) {
+      copies.push_back(one);
+    } else if ((isCopy || one.name.starts_with(kProbeName)) && !one.onHold) {
       co_await directory_.remove(one);
+    }
+  }
+  auto reachSec = isScheduled_ ? int64_t(record_.everySec) * (record_.keep - 1) : 0;
+  auto surplus = surplusCopies(kj::mv(copies), record_.keep, reachSec);
+  for (auto& one : surplus) {
+    if (!one.onHold) co_await directory_.remove(one);
   }
 }
 

@@ -45,6 +45,8 @@ class MirrorCopy {
   Task<void> recover();
   // Cleans up after a receiver that died: undoes its update, unless that can be continued.
   Task<void> applyRetention();  // also removes its temporary snapshots
+  void markScheduled() { isScheduled_ = true; }
+  // A source can provoke retries, so the copies of this run age out no others before their time.
   std::optional<MirrorUpdate> interruptedUpdate() const;
   Task<std::optional<SnapshotInfo>> lastCopy();
   Task<std::vector<uint64_t>> bases();  // the identities that it could be updated from, best first
@@ -73,6 +75,7 @@ class MirrorCopy {
   MirrorInfo record_;
   Time loadedAt_;
   uint64_t loadedMs_ = 0;
+  bool isScheduled_ = false;
 };
 
 }  // namespace dfs
