@@ -107,7 +107,8 @@ Task<void> FuseOps::syncForUmount() {
         serving_.timer.afterDelay(kUmountPatience).then([]() { return Errno::OK; }));
   }
   auto err = co_await kj::mv(synced);
-  if (err != Errno::OK) unreportedSyncError_ = err;
+  bool isOnlyLockedOut = isIdle && err == Errno::ACCESS;  // nothing is lost
+  if (err != Errno::OK && !isOnlyLockedOut) unreportedSyncError_ = err;
 }
 
 kj::Promise<Outcome<Attr>> FuseOps::getattrOfRoot(int32_t tid) {

@@ -78,7 +78,7 @@ say "read-only"
 mount_as reader --path /projects/x --read-only
 cmp "$ROOT/big" "$ROOT/reader/big"
 ends_with 0 '^ro,' findmnt -no OPTIONS "$ROOT/reader"
-mount -i -o remount,rw "$ROOT/reader" # the kernel is not what enforces it
+remount_in_kernel "$ROOT/reader" rw # the kernel is not what enforces it
 ends_with 1 "Read-only" touch "$ROOT/reader/new"
 ends_with 1 "Read-only" append "$ROOT/reader/big"
 
@@ -129,4 +129,5 @@ ends_with 32 "was revoked" as web timeout 20 "$DFS_MOUNT" "$ROOT/sub" --nameserv
 timeout 20 umount "$W"
 gone() { ! pgrep -f -- "$W" > /dev/null; }
 until_true 20 gone || fail "the revoked mount does not end"
+! grep 'could not be saved' "$ROOT"/c/log/{widened,web}.log || fail "a revoked mount reports a loss, but had nothing to save"
 fsck_clean

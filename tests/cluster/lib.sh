@@ -91,6 +91,9 @@ look_on() { # Another mount reads names, attributes and beginnings of files all 
   "$DFS_MOUNT" "$ROOT/looker" --nameserver "$ns" --log-file "$ROOT/looker.log" -o noatime # tests look at access times
   while sleep 0.1; do timeout 30 find "$ROOT/looker" -xdev -type f -size -100k -exec head -q -c 100 {} +; done > /dev/null 2>&1 < /dev/null &
 }
+remount_in_kernel() { # DIRECTORY [OPTION]: without mount.dfs, and by mount(2): FUSE refuses a remount through the newer calls
+  LIBMOUNT_FORCE_MOUNT2=always mount -i -o "remount${2:+,$2}" "$1"
+}
 load_backup() { "$DFS" load "$@" ${CLOSED:+--phrase-file "$ROOT/phrase"}; }
 dev() { "$DFS" dev "$1" --root "$ROOT/c" "${@:2}"; }
 M1=$ROOT/c/mount1
