@@ -1,5 +1,6 @@
 // Spans, holes, copies and preallocation in chains of whole daemons.
 
+#include "common/net/typeless_request.h"
 #include "tests/support/storaged/test_chain.h"
 
 namespace dfs::chain_test {
@@ -110,7 +111,7 @@ class OlderReplica final : public schema::BlockReplica::Server {
     constexpr uint16_t kApplyUpdates = 8;
     if (method == kApplyUpdates)
       return schema::BlockReplica::Server::dispatchCall(interface, method, context);
-    auto request = inner_.typelessRequest(interface, method, nullptr);
+    auto request = typelessRequest(inner_, interface, method);
     request.set(context.getParams());
     return {context.tailCall(kj::mv(request)), false};
   }

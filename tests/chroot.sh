@@ -30,15 +30,22 @@ copy_chroot() { # FROM TO: unless TO is there
   find /etc/apt/apt.conf.d -type f -exec grep -qP '^Acquire::(?!IndexTargets)' {} \; -exec cp -t "$2/etc/apt/apt.conf.d" {} +
 }
 
-# For `sh -ec "$ENTER" sh CHROOT COMMAND...` in new mount and process namespaces.
+# For `sh -ec "$ENTER" sh CHROOT COMMAND...` in new mount and process namespaces. It makes CHROOT the root of the namespace:
+# after chroot(2), `nsenter --mount` would lead to the host's files, and user namespaces would be refused.
 # shellcheck disable=SC2016 # that shell expands these
 ENTER='
   mount --bind "$1" "$1"
   mount -t proc proc "$1/proc"
   mount -t tmpfs -o mode=755 tmpfs "$1/run"
+  mkdir -m 1777 "$1/run/lock"
   mount --rbind /dev "$1/dev"
   mount --rbind /sys "$1/sys"
-  exec chroot "$@"'
+  cd "$1"
+  pivot_root . .
+  umount -l .
+  cd /
+  shift
+  exec "$@"'
 
 inside() { # CHROOT COMMAND: a line for bash, which stays to reap orphans. The processes and mounts that it leaves end with it
   unshare --mount --pid --fork --kill-child sh -ec "$ENTER" sh "$1" "${CLEAN_ENV[@]}" bash -eo pipefail -c "$2; exit"

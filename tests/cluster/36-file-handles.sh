@@ -27,7 +27,7 @@ else:
         print(os.read(fd, 100).decode())
 P
 take() { python3 "$ROOT/handle.py" take "$1" "$ROOT/$2"; }
-forget() { mount -i -o remount "$1"; } # then the kernel keeps nothing that nobody uses, as when memory is short
+forget() { remount_in_kernel "$1"; } # then the kernel keeps nothing that nobody uses, as when memory is short
 leads() { # MOUNT HANDLE TO
   local to
   to=$(python3 "$ROOT/handle.py" open "$1" "$ROOT/$2")
@@ -97,7 +97,8 @@ mkdir "$M1/top/many" "$ROOT/nfs"
 for i in {1..300}; do echo "$i" > "$M1/top/many/$i"; done
 port=$((20000 + RANDOM % 10000))
 cat > "$ROOT/nfs/conf" << C
-NFS_CORE_PARAM { Bind_addr = 127.0.0.1; NFS_Port = $port; Protocols = 4; Enable_NLM = false; Enable_RQUOTA = false; }
+NFS_CORE_PARAM { Bind_addr = 127.0.0.1; NFS_Port = $port; Protocols = 4; Enable_NLM = false; Enable_RQUOTA = false;
+                 Allow_Set_Io_Flusher_Fail = true; } # for machines whose root lacks CAP_SYS_RESOURCE
 NFSV4 { Graceless = true; RecoveryRoot = "$ROOT/nfs"; }
 EXPORT { Export_Id = 1; Path = "$M1/top"; Pseudo = "/x"; Access_Type = RW; Squash = None; SecType = sys; Protocols = 4; Transports = TCP; FSAL { Name = VFS; } }
 C

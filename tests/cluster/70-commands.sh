@@ -38,7 +38,7 @@ grep -q "no DFS is mounted at $ROOT/other" "$ROOT/err"
 mountpoint -q "$ROOT/other" || fail "unmounted what is none of ours"
 umount "$ROOT/other"
 [ "$(code "$DFS" dev up --root "$ROOT/x" --nameservers 8)" = 2 ]
-grep -q -e "--nameservers.* 1 to 7" "$ROOT/err"
+grep -q -e "--nameservers.* \[\?1 \(to\|-\) 7" "$ROOT/err"
 [ "$(code "$DFS" dev up --root "$ROOT/x" --replicas 0)" = 2 ]
 grep -q -e "--replicas must be from 1 to" "$ROOT/err" || fail "$(cat "$ROOT/err")"
 [ "$(code "$DFS" dev up --root /proc/x)" = 4 ] || fail "/proc/x: $(cat "$ROOT/err")"

@@ -38,7 +38,7 @@ assert code == 6 and time.time() - start < 7, (code, time.time() - start)
 P
 until_true 30 test -e "$ROOT/go.there" || fail "the waiter does not start"
 each_name_server stop
-within 10 0 umount "$ROOT/early" # while the kernel still has its attributes
+within 10 0 umount -i "$ROOT/early" # while the kernel still has its attributes; an installed helper would wait for the process
 within 7 6 "$DFS" status "$M1"
 grep -q "no answer within 5 seconds$handshake" "$ROOT/err" || fail "status says: $(cat "$ROOT/err")"
 within 7 6 "$DFS" status "$M1/f/../not-there"

@@ -96,7 +96,9 @@ TEST(Handles, OpenWhatTheKernelHasForgotten) {
   ASSERT_OK(unlink(p.there("gone").c_str()));
   Fd root(open(p.here().c_str(), O_RDONLY | O_DIRECTORY));
   // At a remount the kernel forgets what nobody uses, as it does when memory is short.
-  auto remount = "mount -i -o remount \"$(findmnt -n -o TARGET -T '" + p.here() + "')\"";
+  // FUSE takes a remount only by mount(2).
+  auto remount = "LIBMOUNT_FORCE_MOUNT2=always mount -i -o remount \"$(findmnt -n -o TARGET -T '" +
+                 p.here() + "')\"";
   ASSERT_EQ(system(remount.c_str()), 0);
   Fd f(open_by_handle_at(root, file.get(), O_RDONLY));
   EXPECT_EQ(readAt(f, 0, 9), "text");
