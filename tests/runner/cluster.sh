@@ -16,7 +16,7 @@ check_table() {
 
 cluster_job() { # SCRIPT PROFILE [ARGUMENT]: a line for side_by_side
   local name="$1 ($2)" seconds=900
-  [[ $1 != long/* ]] || seconds=3600
+  [[ $1 != long/* ]] || seconds=7200 # the first run of the package test builds for nearly an hour
   # Each with mounts of its own: else a namespace that one test makes would keep another's file system mounted.
   printf '%s\tDFS_PROFILE=%s timeout -k 30 %s unshare --mount tests/cluster/%q.sh %s\n' "${name% (default)}" "$2" $seconds "$1" "${3:-}"
 }
