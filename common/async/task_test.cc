@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 #include <kj/async-io.h>
 
+#include <array>
 #include <string>
 #include <vector>
 
@@ -131,7 +132,8 @@ TEST(Task, ADestructorThatThrowsBreaksThePromiseAndIsOnlyLoggedDuringCancellatio
   EXPECT_EQ(w.trace, "xo");
   // And one in what is awaited.
   kj::Promise<void> ready = kj::evalLater([]() {});
-  auto task = note(w.trace, ready.attach(Mark(w.trace, 'p', true)));
+  std::array<char, 2048> tooLargeForArena{};  // which KJ 1 would leak
+  auto task = note(w.trace, ready.attach(Mark(w.trace, 'p', true), kj::cp(tooLargeForArena)));
   EXPECT_THROW(kj::mv(task).wait(w.scope), kj::Exception);
 }
 

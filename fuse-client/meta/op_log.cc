@@ -178,6 +178,7 @@ void OpLog::addClaims(Claims& claims) const {
 void OpLog::sessionEnded(kj::Maybe<Replay> replay) {
   if (!queue_.empty() && replay != nullptr) {
     std::vector<LoggedCommand> commands;
+    commands.reserve(queue_.size());
     for (auto& one : queue_) commands.push_back(kj::mv(one->logged));
     tasks_.add(runReplay(kj::mv(KJ_ASSERT_NONNULL(replay)), kj::mv(commands)));
   } else if (!queue_.empty()) {

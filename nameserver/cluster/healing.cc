@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <optional>
 #include <tuple>
 #include <unordered_map>
 
@@ -324,6 +325,7 @@ class Healer {
     if (all_.size() > kWindowStores) {
       std::vector<Store*> some;
       window_ += 1;
+      some.reserve(kWindowStores);
       for (size_t i = 0; i < kWindowStores; ++i)
         some.push_back(all_[(window_ + i * all_.size() / kWindowStores) % all_.size()]);
       auto choice = emptiest(some, chain, kBlockBytes, fits);

@@ -1,5 +1,7 @@
 #include "nameserver/group/supersession.h"
 
+#include <cstdlib>
+
 namespace dfs {
 namespace {
 
@@ -33,7 +35,7 @@ Task<void> Supersession::save() {
 
 Task<uint32_t> Supersession::exceeds(uint32_t own) {
   while (leap_ <= own) co_await changed_.next();
-  co_return uint32_t(leap_);
+  co_return leap_;
 }
 
 }  // namespace dfs

@@ -119,6 +119,7 @@ TEST(Formats, AStoreOfTheFirstOneIsConvertedAtTheStart) {
   auto file = w.create(1, "f").ino;
   auto first = w.allot(100, 0, 7, kBlocks).firsts[0];
   std::vector<RowInfo> rows;
+  rows.reserve(kBlocks);
   for (uint32_t i = 0; i < kBlocks; ++i) rows.push_back({i, BlockId(first + i), 4096, false});
   w.publish(file, 4096 * kBlocks, rows);
   auto digest = w.kv.digest();

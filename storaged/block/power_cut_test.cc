@@ -5,6 +5,8 @@
 #include "tests/support/storaged/index_audit.h"
 #include "tests/support/storaged/test_store.h"
 
+#include <algorithm>
+
 namespace dfs::store_test {
 namespace {
 

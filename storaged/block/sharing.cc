@@ -21,7 +21,7 @@ std::vector<SharedUnits> describeSharing(BlockIndex& index, BlockId block) {
   std::vector<SharedUnits> chosen;
   std::set<BlockId> named;
   auto all = shared.units();
-  auto cover = [&](auto other, auto end) {
+  auto cover = [&](auto other, const auto& end) {
     for (auto left = all; other != end && left.any(); ++other) {
       auto record = index.peek(*other).orDefault(BlockRecord());
       auto common = all & ~shared.without(record.layout).units();

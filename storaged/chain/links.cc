@@ -149,7 +149,8 @@ Task<void> Links::check(NodeId node, bool padded) {
   link.fault = fault;
   if (fault == LinkFault::NONE) {
     link.failedRounds = 0;
-    if (link.probation > 0 && --link.probation == 0) link.flaps = false;
+    if (link.probation == 1) link.flaps = false;
+    if (link.probation > 0) --link.probation;
     co_return;
   }
   if (link.failedRounds == 0 && link.probation > 0) link.flaps = true;

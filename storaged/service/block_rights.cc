@@ -58,7 +58,8 @@ Task<void> BlockRights::serve(Asker asker) {
       }
       waiter.done->fulfill(kj::mv(err));
     }
-    if ((waiting_[asker.machine] -= batch.size()) == 0) waiting_.erase(asker.machine);
+    waiting_[asker.machine] -= batch.size();
+    if (waiting_[asker.machine] == 0) waiting_.erase(asker.machine);
   }
   queues_.erase(asker);
 }

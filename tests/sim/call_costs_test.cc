@@ -157,9 +157,9 @@ TEST(CallCosts, PrefetchingStopsWhereItIsNotUsedAndResumesWhereItIs) {
              .replicas = 1,
              .delaysNames = true,
              .mountMemoryBytes = 2U << 20});
-  std::vector<InodeId> directories;
+  std::vector<InodeId> directories(kDirectories);
   for (uint64_t i = 0; i < kDirectories; ++i)
-    directories.push_back(c.get(c.vfs(0).mkdir(kRootInode, std::to_string(i), 0777, {}))->ino);
+    directories[i] = c.get(c.vfs(0).mkdir(kRootInode, std::to_string(i), 0777, {}))->ino;
   auto eachFile = [](History& of, const std::vector<InodeId>& in, uint32_t client,
                      uint64_t stride) -> Task<uint64_t> {
     auto before = of.nameCalls(client);
@@ -184,7 +184,7 @@ TEST(CallCosts, AWriteCarriesItsSync) {
   CallCosts c;
   auto made = c.createIn(c.home, "f");
   auto writeAndSync = [&](const char* text, bool dataOnly) {
-    return c.get(c.writing(0, made.opened.handle, text).then([&](auto) {
+    return c.get(c.writing(0, made.opened.handle, text).then([&](auto&&) {
       return c.vfs(0).fsync(made.attr.ino, dataOnly);
     }));
   };

@@ -17,7 +17,7 @@ bool lacksOnlyLostUnits(SimCluster& cluster, BlockStore& store, BlockId block, u
   auto sums = store.sums(block, 0, (length + kUnitBytes - 1) / kUnitBytes);
   for (uint32_t unit = 0; unit < sums.size(); ++unit) {
     if (sums[unit] == kLostSum) continue;
-    auto read = store.read(block, unit * kUnitBytes, 1).then([](auto got) { return got.err(); });
+    auto read = store.read(block, unit * kUnitBytes, 1).then([](auto&& got) { return got.err(); });
     if (cluster.within<Errno>(10'000, kj::mv(read)).orDefault(Errno::IO) != Errno::OK) return false;
   }
   return std::find(sums.begin(), sums.end(), kLostSum) != sums.end();

@@ -2,6 +2,8 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
@@ -371,7 +373,7 @@ Task<Outcome<uint32_t>> InodeModel::writeBuffered(Descriptor fd, uint64_t offset
     if (done == 0) co_return kj::mv(written);
     break;
   }
-  co_return uint32_t(done);
+  co_return done;
 }
 
 Task<Errno> InodeModel::fallocate(Descriptor fd, SpaceChange change, uint64_t offset,

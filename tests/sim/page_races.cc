@@ -86,6 +86,7 @@ class PageRaces {
       traits.splitsWrites = true;
     }
     std::vector<kj::Promise<void>> threads;
+    threads.reserve(5);
     for (uint32_t i = 0; i < 5; ++i) threads.push_back(reader(i % 2));
     if (scenario_ == Scenario::REWRITES) threads.push_back(rewriter());
     if (scenario_ == Scenario::ROTATION) threads.push_back(rotator(random_.below(2)));

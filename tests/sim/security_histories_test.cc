@@ -282,6 +282,7 @@ TEST(Security, RevocationHoldsWithinFiveSecondsEvenAtAStoreThatIsCutOff) {
   c.save(1, "f");
   auto view = KJ_ASSERT_NONNULL(c.view());
   std::vector<Secured::Caller> stores;
+  stores.reserve(3);
   for (uint32_t i = 0; i < 3; ++i) stores.push_back(c.connect("client2", c.storeAddress(i)));
   auto serves = [&](Secured::Caller& store) {
     // A sync is refused like a read, and needs no block.

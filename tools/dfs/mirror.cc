@@ -105,7 +105,7 @@ int runMirrorVerb(const Where& where, MirrorVerb& verb) {
   return job.exitCode();
 }
 
-Task<void> serveOnStandardStreams(Remote& remote, Operand operand, bool& succeeded) {
+Task<void> serveOnStandardStreams(Remote& remote, const Operand& operand, bool& succeeded) {
   auto inode = co_await remote.must(remote.tree().find(operand.path + "/"), operand.given);
   MirrorDirectory directory(remote.tree().host(), remote.caller(), inode, operand.given);
   auto input = remote.io().lowLevelProvider->wrapInputFd(STDIN_FILENO);
