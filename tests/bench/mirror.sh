@@ -23,8 +23,17 @@ memory = resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss >> 10
 print(f'{sys.argv[2]:52} {time.monotonic() - start:8.2f} s {memory:5} MiB', end='')
 END
 }
-sender_peak() { # until it is killed: the peak memory of `dfs mirror serve` in KiB, to a file
-  while sleep 0.5; do pgrep -f "^$DFS mirror serve" | while read -r pid; do grep -s VmHWM "/proc/$pid/status"; done || true; done > "$ROOT/peak"
+sample_memory() { # VERB: of that `dfs mirror`, in KiB, to a file; until it is killed
+  while sleep 0.25; do
+    pgrep -f "^$DFS mirror $1" | while read -r pid; do grep -s VmRSS "/proc/$pid/status"; done || true
+  done > "$ROOT/$1.memory"
+}
+memory_by_fifth() { # VERB LABEL
+  awk -v label="$2" '{ kib[NR] = $2 } END {
+    for (i = 1; i <= NR; ++i) if (kib[i] > peak[fifth = int((i - 1) * 5 / NR)]) peak[fifth] = kib[i]
+    printf "  %s, the most in each fifth of the time:", label
+    for (i = 0; i < 5; ++i) printf " %d", peak[i] / 1024
+    print " MiB" }' "$ROOT/$1.memory"
 }
 begin() { # NAME
   A=$M1/$1 B=$S/$1
@@ -52,10 +61,12 @@ change_files() { # ROUND: 100 files, spread over all directories
 for files in ${FILES:-100000 1000000}; do
   begin "tree$files"
   "$DFS_BUILD/tests/loader" "$(member nameservers address)" "tree$files" "$files" 1000 > /dev/null
-  sender_peak &
+  sample_memory serve & sender=$!
+  sample_memory add &
   by_mirror "$files files: first copy" add --no-timer "$(url "$A")"
-  kill $!
-  awk '$2 > peak { peak = $2 } END { print "  the sender:", int(peak / 1024), "MiB" }' "$ROOT/peak"
+  kill $sender $!
+  memory_by_fifth serve "the sender"
+  memory_by_fifth add "the receiver"
   for round in 1 2 3; do
     snapshot create "$A" "before$round"
     change_files "$round"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # The steps of docs/backups.md bring a destroyed cluster's directory back with its settings: from a restic repository in a directory,
-# and from one in an S3 bucket if rclone can serve that (1.65 or later).
+# and from one in an S3 bucket if rclone can serve that (1.65 or later; DFS_RCLONE names another one).
 . "$(dirname "$0")/lib.sh"
 . "$here/quota_lib.sh"
 command -v restic > /dev/null || skip "restic is not installed"
