@@ -48,6 +48,17 @@ authorize() { # KEY DIRECTORY [DFS_KEYS]: that key can only pull that directory
 ssh_with() { echo "ssh -F /dev/null -o IdentitiesOnly=yes -o UserKnownHostsFile=$ROOT/ssh/known -i $ROOT/ssh/$1"; } # KEY
 url() { echo "ssh://root@127.0.0.1:$SSH_PORT$1"; }
 
+up_on_small_disks() { # DIRECTORY: both clusters, with one store each; the standby may pull that directory
+  own_disk source-disk "$ROOT/c/store1"
+  own_disk target-disk "$ROOT/standby/store1"
+  up --stores 1 --mounts 1
+  standby_dev up --closed --stores 1
+  start_sshd
+  authorize pull "$1"
+  DFS_SSH=$(ssh_with pull)
+  export DFS_SSH
+}
+
 same_trees() { # A B
   diff <(manifest "$1") <(manifest "$2") || fail "$2 differs from $1"
 }

@@ -4,15 +4,8 @@
 . "$(dirname "$0")/../lib.sh"
 . "$here/quota_lib.sh"
 . "$here/mirror_lib.sh"
-own_disk source-disk "$ROOT/c/store1"
-own_disk target-disk "$ROOT/standby/store1"
-up --stores 1 --mounts 1
-standby_dev up --closed --stores 1
-start_sshd
 A=$M1/home B=$S/home
-authorize pull "$A"
-DFS_SSH=$(ssh_with pull)
-export DFS_SSH
+up_on_small_disks "$A"
 mkdir -p "$A"/{left,right}
 echo 0 | tee "$A"/{left,right}/file > /dev/null
 fill "$A/image" 1
