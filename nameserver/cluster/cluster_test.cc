@@ -69,6 +69,20 @@ TEST(Cluster, AfterAStartNobodySaysThatAllIsWellBeforeEachStoreHasSpoken) {
   EXPECT_TRUE(t.cluster->health().empty());
 }
 
+TEST(Cluster, HealthWarnsAsSoonAsAStoreDisconnects) {
+  TestCluster t(2);
+  t.enroll(1);
+  t.enroll(2);
+  t.run(1000);
+  t.daemons[1].running = false;
+  t.daemons[1].registration = nullptr;
+  t.run(10);
+  EXPECT_TRUE(t.says("STORE_UNHEARD"));
+  t.enroll(1);
+  t.run(2000);
+  EXPECT_TRUE(t.cluster->health().empty());
+}
+
 TEST(Cluster, ABrokenStoreLeavesAtOnce) {
   TestCluster t(2);
   t.enroll(1);

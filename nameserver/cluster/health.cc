@@ -157,7 +157,14 @@ void unheard(std::vector<HealthSentence>& all, const Effect& effect, const NodeB
              const NodeInfo& node) {
   // A short silence is nothing yet; but after a start of this server nobody can say that all is well before the store has spoken.
   auto heard = book.find(node.id);
-  if (heard != nullptr && heard->lastBeatMs != 0) return;
+  if (heard != nullptr && heard->lastBeatMs != 0) {
+    // Whoever restarts one store after the other waits for "ok" in between.
+    if (heard->connected || effect.chains == 0) return;
+    all.push_back({false, "STORE_UNHEARD", node.name + " has disconnected", effectText(effect),
+                   "it counts as down in a few seconds unless it reconnects", "wait",
+                   heard->lastBeatMs});
+    return;
+  }
   all.push_back({false, "STORE_UNHEARD",
                  node.name + " has not reported since this name server started", effectText(effect),
                  "it counts as down " + std::to_string(kNodesSettleMs / 1000) +
