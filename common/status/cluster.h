@@ -236,6 +236,8 @@ struct Cluster {
   std::vector<Recall> recalls;
 
   bool fromLeader() const { return chains || !group; }
+  // A follower's "ok" is about itself: it knows nothing of the stores.
+  bool isHealthKnown() const { return fromLeader() || health.state != HealthState::OK; }
   Uuid uuid() const { return settings.uuid.value_or(Uuid()); }
 };
 

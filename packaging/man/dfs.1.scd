@@ -228,6 +228,7 @@ write, measured every 5 seconds. *STORE_SLOW* names a store where either is repe
 # DFS HEALTH [PATH]
 
 Prints one word for scripts, and exits with *0* ok, *1* warning, *2* critical or *3* unknown. Issues are printed on stderr.
+Only the leader can say ok: if just a follower answers, the health is unknown.
 
 # DFS WHERE PATH
 

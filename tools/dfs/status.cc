@@ -34,8 +34,11 @@ int showStatus(const Where& where, bool asJson) {
 int showHealth(const Where& where) {
   using status::HealthState;
   status::Health health;
-  auto failure = kj::runCatchingExceptions(
-      [&]() { health = ClusterClient(where, kGlanceMs).status().health; });
+  auto failure = kj::runCatchingExceptions([&]() {
+    auto report = ClusterClient(where, kGlanceMs).status();
+    if (!report.isHealthKnown()) failCommand(kExitUnreachable, kOnlyAFollowerAnswers);
+    health = kj::mv(report.health);
+  });
   KJ_IF_MAYBE(e, failure) std::cerr << "dfs: " << sentenceOfFailure(*e) << "\n";
   for (auto& issue : health.issues)
     std::cerr << shown(issue.what + "; " + issue.effect + "; you can: " + issue.advice) << "\n";

@@ -166,13 +166,15 @@ std::string clusterText(const status::Cluster& cluster) {
   std::ostringstream out;
   auto& health = cluster.health;
   out << "cluster  " << (cluster.settings.uuid ? toString(cluster.uuid()).cStr() : "?")
-      << "   version " << cluster.version << "   HEALTH " << upper(health.state.name());
+      << "   version " << cluster.version << "   HEALTH "
+      << (cluster.isHealthKnown() ? upper(health.state.name()) : "UNKNOWN");
   if (auto count = health.issues.size())
     out << "  " << count << (count == 1 ? " issue" : " issues");
   out << "\n";
   if (cluster.security) printSecurity(out, *cluster.security);
   printNameServers(out, cluster);
   if (cluster.fromLeader()) printContents(out, cluster);
+  if (!cluster.isHealthKnown()) out << "\n" << kOnlyAFollowerAnswers << "\n";
   for (auto& issue : health.issues) printIssue(out, issue, "WARN");
   for (auto& notice : health.notices) printIssue(out, notice, "NOTE");
   return out.str();

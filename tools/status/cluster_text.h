@@ -7,6 +7,10 @@
 
 namespace dfs {
 
+constexpr const char* kOnlyAFollowerAnswers =
+    "only a follower answers, and it does not know the state of the stores; try again, or check "
+    "the network to the leader";
+
 std::string clusterText(const status::Cluster& cluster);
 
 }  // namespace dfs

@@ -79,6 +79,12 @@ CRITICAL  A  x
 )");
 }
 
+TEST(ClusterText, AHealthyFollowerDoesNotSpeakForTheCluster) {
+  auto text = clusterText({.health = {HealthState::OK}, .group = Group{.leader = "a"}});
+  EXPECT_NE(text.find("HEALTH UNKNOWN"), std::string::npos) << text;
+  EXPECT_NE(text.find("only a follower answers"), std::string::npos) << text;
+}
+
 TEST(ClusterText, SkipsMissingSectionsAndPrintsUnknownStates) {
   auto text =
       clusterText(parse<Cluster>(R"({"health": {"state": "odd"}, "nameservers": [{"id": "n"}],
