@@ -55,11 +55,13 @@ assert [n["id"] for n in status["nameservers"]] == ["name1", "name2", "name3"], 
 assert [n["id"] for n in status["nameservers"] if n["leading"]] == [status["group"]["leader"]], status'
 ends_with 0 "failures_tolerated 1" status_page -f "http://$(of "$(leader)" http)/metrics"
 
-say "fsck goes on under the next leader"
+say "fsck goes on under the next leader, also after a store has timed out"
 dev stop store1 # it waits for this one
 ask fsck > "$ROOT/fsck" 2>&1 & checker=$!
+sleep 9 & timed_out=$!
 sleep 1
 restart_leader
+wait $timed_out
 dev cont store1
 wait $checker || fail "$(cat "$ROOT/fsck")"
 await_complete 3

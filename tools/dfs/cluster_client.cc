@@ -41,7 +41,7 @@ struct ClusterClient::Impl {
   kj::Maybe<schema::Admin::Client> admin;
   std::map<NodeId, kj::Own<Connection>> stores;
   std::string names;  // the name servers' addresses, for a person
-  bool timedOut = false;
+  bool timedOut = false;  // the last question did
   const uint64_t wholeMs_;
   const kj::TimePoint began = real.env.clock.timer().now();
 
@@ -55,6 +55,7 @@ struct ClusterClient::Impl {
 
   kj::Promise<void> silence(uint64_t limitMs) {
     // Throws when the time is over.
+    timedOut = false;
     auto seconds = ((wholeMs_ == 0 ? limitMs : wholeMs_) + 999) / 1000;
     auto sentence = kj::str("no answer within ", seconds, " seconds from the name server at ",
                             names.c_str(), "; it is stopped or unreachable");
