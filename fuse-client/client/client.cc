@@ -244,7 +244,7 @@ bool Client::isIdle() {
     if (file->dirty() || !file->io().idle() || file->recovering() || file->errors().any())
       return false;
   }
-  return oplog_.empty();
+  return oplog_.empty() && !oplog_.hasUnreportedLoss();
 }
 
 kj::Promise<void> Client::syncAll() {

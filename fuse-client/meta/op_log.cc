@@ -210,7 +210,7 @@ void OpLog::record() {
   recorder_.put<schema::ClientState>(RecordKind::OP_LOG, 0, [this](auto to) {
     toWire(unsynced_, to.initUnsyncedMetadata());
     // A replay is not repeated.
-    to.setHasLostMetadata(losses_ != lossesReported_ || replaying_ || !restored_.empty());
+    to.setHasLostMetadata(hasUnreportedLoss() || replaying_ || !restored_.empty());
   });
 }
 

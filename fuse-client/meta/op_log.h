@@ -51,6 +51,7 @@ class OpLog {
     return session_.ask<Results>(kj::mv(make), caughtUp());
   }
   uint64_t losses() const { return losses_; }  // moves when queued commands are dropped
+  bool hasUnreportedLoss() const { return losses_ != lossesReported_; }  // by durable()
   bool isNew(InodeId ino) const { return made_.count(ino) != 0; }
   // The name server may not know it yet.
   uint64_t oldestMs() const;  // bootMs of the first queued command; now if there is none

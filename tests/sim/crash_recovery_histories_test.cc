@@ -79,10 +79,12 @@ TEST(CrashRecoveryHistories, U7EachDirectoryReportsItsLostChanges) {
   for (auto top : tops) c.directory(top, "new");
   for (int i = 0; i < 3; ++i) c.crash();
   tops.insert(tops.begin() + 1, kRootInode);
+  EXPECT_FALSE(c.vfs(0).isIdle());  // or an unmount might not report the loss
   for (auto top : tops) {
     EXPECT_EQ(c.get(c.vfs(0).fsync(top, false)), Errno::IO);
     EXPECT_EQ(c.get(c.vfs(0).fsync(top, false)), Errno::OK);
   }
+  EXPECT_TRUE(c.vfs(0).isIdle());
 }
 
 TEST(CrashRecoveryHistories, U7NoFsyncSucceedsOverALoss) {
