@@ -3,6 +3,7 @@
 # stays until that has closed it.
 . "$(dirname "$0")/lib.sh"
 DFS_KEEP_GRACE=1s up --stores 2 --mounts 2 --replicas 2
+"$DFS" keep "$M1" --min-age 1h > /dev/null # or a slow run's files would stay in the trash
 used() { du -sm "$ROOT/c/store1/segments" | cut -f 1; }
 inodes() { "$DFS" status --root "$ROOT/c" | awk '$1 == "data" { print $2 }'; }
 before=$(inodes)
