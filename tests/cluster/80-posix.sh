@@ -13,6 +13,14 @@ chmod 755 "$program"
 user=12345
 bad=()
 pids=() titles=()
+if [ "$PROFILE" = container ] && [ -z "${POSIX_FILTER:-}" ]; then
+  skip_part "a mount in a container cannot see its callers' groups, capabilities and process ids"
+  POSIX_FILTER=-$(printf %s: Acl.TakesTheSetGroupBitFromWhoIsNotInTheGroup Chmod.IsTheOwnersAndLosesTheSetgidBitOfAForeignGroup \
+    Chown.OfAUserGoesToHisOwnGroupsAlone SetGroupBit.ThatNobodyExecutesStaysWhenAMemberOfTheGroupWrites \
+    Write.ByAMemberOfTheGroupLeavesSetgidThatNobodyExecutes Rights.OfSupplementaryGroupsCountBeyondThe32nd \
+    Capabilities.{EachAllowsWhatItIsFor,WhoHasFsetidKeepsSetIdBitsWhenHeWrites,TheRootOfAUserNamespaceIsRootOverItsIds} \
+    Locks.{GetlkTellsWhoIsInTheWay,AWriterIsNotStarvedByReaders})
+fi
 
 posix() { # TITLE WHO DIRECTORY [OTHER]: WHO owns the directory; what it says stands in ROOT/TITLE.log
   local title=$1 who=$2 as=() code=0
@@ -55,7 +63,8 @@ begin "two mounts, a user" $user "$M1/two-user" "$M2/two-user"
 ended
 for title in "${bad[@]}"; do
   echo "failed: $title"
-  grep -vE 'Skipped|needs root|does not promise' "$ROOT/$title.log" | head -100
+  grep -m 100 -vE 'Skipped|needs root|does not promise' "$ROOT/$title.log"
+  grep '^\[  FAILED' "$ROOT/$title.log" | tail -n 30 || true
 done
 [ ${#bad[@]} -eq 0 ] || fail "${#bad[@]} runs of the tests of POSIX"
 fsck_clean

@@ -98,7 +98,7 @@ TEST(Handles, OpenWhatTheKernelHasForgotten) {
   // At a remount the kernel forgets what nobody uses, as it does when memory is short.
   // FUSE takes a remount only by mount(2).
   auto remount = "LIBMOUNT_FORCE_MOUNT2=always mount -i -o remount \"$(findmnt -n -o TARGET -T '" +
-                 p.here() + "')\"";
+                 p.here() + "' | tail -n 1)\"";
   ASSERT_EQ(system(remount.c_str()), 0);
   Fd f(open_by_handle_at(root, file.get(), O_RDONLY));
   EXPECT_EQ(readAt(f, 0, 9), "text");

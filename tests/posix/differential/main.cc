@@ -1,7 +1,7 @@
 // The same long random sequence of operations on a local disk and on the file system under test: equal results, equal errnos,
 // equal trees in the end.
 //
-//   dfs_posix_differential [--seed N] [--operations N] [--seconds N] REFERENCE TESTED [OTHER]
+//   dfs_posix_differential [--seed N] [--operations N] [--seconds N] [--no-groups] REFERENCE TESTED [OTHER]
 //
 // OTHER is TESTED through another mount; operations then go through either. Runs seeds from N on until the seconds are over (or
 // one seed without --seconds). Exit code 1 with the seed, the operation and what led to it if anything differs.
@@ -170,13 +170,16 @@ int main(int argc, char** argv) {
       options.operations = number();
     } else if (strcmp(argv[i], "--seconds") == 0) {
       options.seconds = number();
+    } else if (strcmp(argv[i], "--no-groups") == 0) {
+      dfs::posix::scope.groups = false;
     } else {
       options.roots.push_back(argv[i]);
     }
   }
   if (options.roots.size() < 2 || options.roots.size() > 3) {
     fprintf(stderr,
-            "usage: %s [--seed N] [--operations N] [--seconds N] REFERENCE TESTED [OTHER]\n",
+            "usage: %s [--seed N] [--operations N] [--seconds N] [--no-groups] REFERENCE TESTED "
+            "[OTHER]\n",
             argv[0]);
     return 2;
   }

@@ -84,7 +84,7 @@ void become(const User& user) {
   if (users().size() == 1) return;
   must(setresuid(0, 0, 0), "setresuid");
   must(setresgid(0, 0, 0), "setresgid");
-  must(setgroups(user.groups.size(), user.groups.data()), "setgroups");
+  must(setgroups(scope.groups ? user.groups.size() : 0, user.groups.data()), "setgroups");
   must(setresgid(user.gid, user.gid, 0), "setresgid");
   must(setresuid(user.uid, user.uid, 0), "setresuid");
 }
