@@ -434,6 +434,9 @@ kj::Promise<void> StorageServer::refused() {
 kj::Promise<void> StorageServer::stop() {
   return impl_->stop();
 }
+bool StorageServer::hasStore() const {
+  return impl_->store.get() != nullptr;
+}
 BlockStore& StorageServer::store() {
   return *impl_->store;
 }

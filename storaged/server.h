@@ -60,8 +60,9 @@ class StorageServer {
   kj::Promise<void> stop();
   // A clean end: no new work, what is there is on the disk.
 
+  bool hasStore() const;  // false early in start()
   BlockStore& store();
-  // REQUIRES: start() has resolved. For tests and the simulator's checks.
+  // REQUIRES: hasStore(). For tests and the simulator's checks.
 
  private:
   struct Impl;

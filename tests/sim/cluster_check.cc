@@ -89,6 +89,10 @@ std::vector<std::string> checkCluster(SimCluster& cluster, bool lostWritesExpect
   std::vector<std::string> problems;
   if (!cluster.done(60'000, askCheck(cluster, problems)))
     problems.push_back("the check does not end");
+  for (uint32_t i = 0; i < cluster.stores(); ++i) {
+    if (cluster.storeRuns(i) && !cluster.store(i).hasStore())
+      return {cluster.storeName(i) + " is still starting"};
+  }
   // R7: the stored bytes converge to the referenced ones.
   for (uint64_t ms = 0; ms < kTailsGoneMs && !unreferencedTails(cluster).empty(); ms += 1000)
     cluster.pass(1000);
