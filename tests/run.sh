@@ -171,7 +171,9 @@ run_release() { # [--restart]
   run_threads
   cluster_tests long every
   fuzz_targets 600
-  for rule in $(tests/sim/broken_rules.sh --list); do check "broken rule $rule" tests/sim/broken_rules.sh "$rule"; done
+  for rule in $(tests/sim/broken_rules.sh --list); do
+    printf 'broken rule %s\ttests/sim/broken_rules.sh %s\n' "$rule" "$rule"
+  done | side_by_side
   check "Debian 13" tests/on-debian.sh trixie
   prerequisite "no file has changed during the run" test "$(fingerprint)" = "$sources" || rm "$passed_before"
 }

@@ -1,40 +1,81 @@
 #!/bin/bash
-# Breaks a rule of the protocol in a copy of the sources, and looks whether the simulator notices: tests/sim/broken_rules.sh [RULE...]
+# Breaks rules of the protocol, one at a time, and checks that the simulator notices: tests/sim/broken_rules.sh [RULE...]
 #
-# Each gets the histories of healing and of groups, then SEEDS=N seeds of both kinds (300).
-# Ends with 1 if a broken rule was not noticed. The first run builds all of the simulator. --list prints the rules.
+# Each gets the histories that are named after it, those of healing and of groups, then SEEDS=N seeds of each kind (300).
+# Ends with 1 if a broken rule was not noticed. --list prints the rules.
+# A copy of the sources is built once, with all the faults in it; DFS_BROKEN_RULE selects the one that is active.
 set -uo pipefail
 export LC_ALL=C.UTF-8
 cd "$(dirname "$0")/../.." || exit 1
 copy=$PWD/build/broken-rules
 export CCACHE_BASEDIR=$copy CCACHE_NOHASHDIR=1
 
-# Rule, file, and what stands there | what stands there instead.
+# Name, file, text to replace, replacement. BROKEN is true while this fault is active.
 rules() {
   cat <<'R'
-M1-told-before-it-changes	nameserver/session/leases/watches.cc	change->forgotten_ = kj::joinPromises(drops.finish());|tasks_.add(kj::joinPromises(drops.finish()));
-M2-three-seconds	fuse-client/meta/metadata_cache.h	return clock_.bootMs() < untilMs_;|return untilMs_ != 0;
-M10-read-ahead-of-one-version	fuse-client/file/read_ahead.cc	if (streams.version != request.version) dropStreams(streams);|
-M4-late-answers	fuse-client/meta/metadata_cache.cc	return keep.getCount() >= heard_ && |return 
-Y1-synced-before-it-is-seen	fuse-client/file/flusher.cc	auto err = co_await syncStamps(kj::addRef(*file));|auto err = Errno::OK;
-C4-the-right-to-serve	storaged/chain/view_keeper.cc	return env_.clock.bootMs() < rightUntilMs_;|return true;
-C9-behind-an-update	storaged/service/block_access.cc	  auto turn = co_await parts->turns.shared(block);|
-V7-no-padding-below-the-size	fuse-client/file/kernel_file.cc	if (end_ <= fileSize) return true;|return true;
-R1-ends	fuse-client/file/block_map.cc	if (to > plan.old.end) plan.clearFrom = plan.old.end;|
-B2-overwrites-go-into-the-log	storaged/block/block_updater.cc	update.source, own, occupiesDisk) : own;|update.source, own, occupiesDisk) : UnitSet();
-Y6-whole-before-it-serves	nameserver/cluster/healing.cc	{node, MemberState::WAITING, 0}|{node, lacks(chain) ? MemberState::WAITING : MemberState::SERVING, 0}
-H2-forgotten-last	nameserver/cluster/healing.cc	if (without(sound, node).size() < chain.replicas) continue;|
-H2-only-strays-go	storaged/chain/strays.cc	chain->stateOf(keeper_.self()) == nullptr|keeper_.stateIn(id) != MemberState::SERVING
-H4-stores-that-are-apart	nameserver/cluster/chain_rules.cc	if (before != nullptr && apart(before->node, m.node)) {|if (false) {
-C13-read-only-chains	storaged/chain/update.cc	keeper_.view().chain(id)->isReadOnly()|false
-H5-scrub	storaged/chain/scrub.cc	bad_.found(block);|
-H6-a-restore-finds-what-has-moved	nameserver/cluster/membership.cc	next = withForgottenCopy(next, node);|{}
-S4-rights-need-a-leader	nameserver/raft/pings.cc	if (quorum_ == 1) return kj::READY_NOW;|return kj::READY_NOW;
-S9-the-log-says-who-may-hold-what	nameserver/session/leases/lease_service.cc	table_.presume(holder.ino, holder.session);|
-S10-waits-count-from-the-last-word	nameserver/session/sessions.cc	(predecessorMs + kMemoryPeriodMs)|(predecessorMs)
-Y9-groups-sync-every-entry	nameserver/raft/proposals.cc	configuration_.members.size() == 1 &&|
-N2-who-lost-entries-does-not-vote	nameserver/raft/pings.cc	lastIndex < found->second;|false;
+M1-told-before-it-changes	nameserver/session/leases/watches.cc	change->forgotten_ = kj::joinPromises(drops.finish());	if (BROKEN) tasks_.add(kj::joinPromises(drops.finish())); else change->forgotten_ = kj::joinPromises(drops.finish());
+M2-three-seconds	fuse-client/meta/metadata_cache.h	return clock_.bootMs() < untilMs_;	return BROKEN ? untilMs_ != 0 : clock_.bootMs() < untilMs_;
+M10-read-ahead-of-one-version	fuse-client/file/read_ahead.cc	if (streams.version != request.version)	if (!BROKEN && streams.version != request.version)
+M4-late-answers	fuse-client/meta/metadata_cache.cc	return keep.getCount() >= heard_ &&	return (BROKEN || keep.getCount() >= heard_) &&
+Y1-synced-before-it-is-seen	fuse-client/file/flusher.cc	auto err = co_await syncStamps(kj::addRef(*file));	auto err = Errno::OK; if (!BROKEN) err = co_await syncStamps(kj::addRef(*file));
+C4-the-right-to-serve	storaged/chain/view_keeper.cc	return env_.clock.bootMs() < rightUntilMs_;	return BROKEN || env_.clock.bootMs() < rightUntilMs_;
+C9-behind-an-update	storaged/service/block_access.cc	auto turn = co_await parts->turns.shared(block);	auto turn = co_await parts->turns.shared(BROKEN ? BlockId() : block);
+V7-no-padding-below-the-size	fuse-client/file/kernel_file.cc	if (end_ <= fileSize) return true;	if (BROKEN || end_ <= fileSize) return true;
+R1-ends	fuse-client/file/block_map.cc	if (to > plan.old.end) plan.clearFrom	if (!BROKEN && to > plan.old.end) plan.clearFrom
+B2-overwrites-go-into-the-log	storaged/block/block_updater.cc	update.source, own, occupiesDisk) : own;	update.source, own, occupiesDisk) : BROKEN ? UnitSet() : own;
+Y6-whole-before-it-serves	nameserver/cluster/healing.cc	{node, MemberState::WAITING, 0}	{node, BROKEN && !lacks(chain) ? MemberState::SERVING : MemberState::WAITING, 0}
+H2-forgotten-last	nameserver/cluster/healing.cc	if (without(sound, node).size() < chain.replicas)	if (!BROKEN && without(sound, node).size() < chain.replicas)
+H2-only-strays-go	storaged/chain/strays.cc	chain->stateOf(keeper_.self()) == nullptr	(BROKEN ? keeper_.stateIn(id) != MemberState::SERVING : chain->stateOf(keeper_.self()) == nullptr)
+H4-stores-that-are-apart	nameserver/cluster/chain_rules.cc	if (before != nullptr && apart(	if (!BROKEN && before != nullptr && apart(
+C13-read-only-chains	storaged/chain/update.cc	keeper_.view().chain(id)->isReadOnly()	!BROKEN && keeper_.view().chain(id)->isReadOnly()
+H5-scrub	storaged/chain/scrub.cc	bad_.found(block);	if (!BROKEN) bad_.found(block);
+H6-a-restore-finds-what-has-moved	nameserver/cluster/membership.cc	next = withForgottenCopy(next, node);	if (!BROKEN) next = withForgottenCopy(next, node);
+S4-rights-need-a-leader	nameserver/raft/pings.cc	if (quorum_ == 1) return kj::READY_NOW;	if (BROKEN || quorum_ == 1) return kj::READY_NOW;
+S9-the-log-says-who-may-hold-what	nameserver/session/leases/lease_service.cc	table_.presume(holder.ino, holder.session);	if (!BROKEN) table_.presume(holder.ino, holder.session);
+S10-waits-count-from-the-last-word	nameserver/session/sessions.cc	(predecessorMs + kMemoryPeriodMs)	(predecessorMs + (BROKEN ? 0 : kMemoryPeriodMs))
+Y9-groups-sync-every-entry	nameserver/raft/proposals.cc	configuration_.members.size() == 1 &&	(BROKEN || configuration_.members.size() == 1) &&
+N2-who-lost-entries-does-not-vote	nameserver/raft/pings.cc	lastIndex < found->second;	!BROKEN && lastIndex < found->second;
 R
+}
+
+insert_faults() { # Writes only the files that change, so that a second run builds nothing
+  python3 - "$copy" "$(rules)" <<'P'
+import pathlib, sys
+texts = {}
+for line in sys.argv[2].splitlines():
+    rule, file, old, new = line.split('\t')
+    text = texts.get(file) or pathlib.Path(file).read_text()
+    if old not in text:
+        sys.exit(f'{file} no longer contains: {old}')
+    is_active = f'([] {{ static bool on = std::string(getenv("DFS_BROKEN_RULE")) == "{rule}"; return on; }}())'
+    texts[file] = text.replace(old, new.replace('BROKEN', is_active), 1)
+for file, text in texts.items():
+    target = pathlib.Path(sys.argv[1], file)
+    if not target.exists() or target.read_text() != text:
+        target.write_text(text)
+P
+}
+
+build() {
+  git ls-files | grep -vxFf <(rules | cut -f 2) | rsync -lp --checksum --files-from=- ./ "$copy/" && insert_faults &&
+    cmake -S "$copy" -B "$copy/build" -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo && ninja -C "$copy/build" dfs_sim_test
+}
+
+first_failure() { # RULE FILTER: prints the seed or the test that fails, if any
+  local log=$copy/$1.log
+  DFS_BROKEN_RULE=$1 "$copy/build/tests/dfs_sim_test" --gtest_filter="$2" --gtest_fail_fast > "$log" 2>&1
+  grep -a -o -m1 'DFS_SIM_SEED=[0-9]*' "$log" || sed -n 's/^\[  FAILED  \] \([^ ]*\) (.*/\1/p' "$log"
+}
+
+noticed_by() { # RULE
+  local first
+  first_failure "$1" "*.${1%%-*}*" | grep . && return
+  first_failure "$1" 'HealingHistories.*:GroupHistories.*:ShutdownHistories.*' | grep . && return
+  DFS_SIM_SEEDS=${SEEDS:-300} first_failure "$1" 'Simulator.Pages*' | grep . && return # these are fast
+  for ((first = 1; first <= ${SEEDS:-300}; first += 20)); do
+    DFS_SIM_FIRST=$first DFS_SIM_SEEDS=20 first_failure "$1" 'Simulator.*UnderFaults:-*.Pages*' | grep . && return
+  done
+  false
 }
 
 if [ "${1:-}" = --list ]; then
@@ -43,38 +84,17 @@ if [ "${1:-}" = --list ]; then
 fi
 
 mkdir -p "$copy"
+{ flock 9 && build > "$copy/build.log" 2>&1 9>&-; } 9> "$copy/lock" || { tail -20 "$copy/build.log"; exit 1; }
 noticed=0 missed=()
-while IFS=$'\t' read -r rule file change; do
+for rule in $(rules | cut -f 1); do
   [ $# -eq 0 ] || [[ " $* " == *" ${rule%%-*} "* ]] || continue
-  # Without the times: ninja would keep the last rule broken if its file came back with an older one.
-  git ls-files -z | rsync -lp --checksum --from0 --files-from=- ./ "$copy/"
-  python3 - "$copy/$file" "$change" <<'P' || exit 1
-import sys
-path, change = sys.argv[1:]
-there, instead = change.split('|', 1) if ' || ' not in change else change.rsplit('|', 1)
-text = open(path).read()
-if there not in text:
-    sys.exit(f'{path} has no longer: {there}')
-open(path, 'w').write(text.replace(there, instead, 1))
-P
-  log=$copy/$rule.log
-  if ! { cmake -S "$copy" -B "$copy/build" -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo && ninja -C "$copy/build" dfs_sim_test; } > "$log" 2>&1; then
-    tail -20 "$log"
-    exit 1
-  fi
-  "$copy/build/tests/dfs_sim_test" --gtest_filter='HealingHistories.*:GroupHistories.*:ShutdownHistories.*' --gtest_fail_fast > "$log" 2>&1
-  by=$(grep -a -m1 '^\[  FAILED' "$log" | grep -o '[A-Za-z]*Histories[.A-Za-z0-9]*')
-  for ((first = 1; first <= ${SEEDS:-300} && !${#by}; first += 20)); do
-    DFS_SIM_FIRST=$first DFS_SIM_SEEDS=20 "$copy/build/tests/dfs_sim_test" --gtest_filter='Simulator.*UnderFaults' > "$log" 2>&1
-    by=$(grep -a -o -m1 'DFS_SIM_SEED=[0-9]*' "$log")
-  done
-  if [ -n "$by" ]; then
+  if by=$(noticed_by "$rule"); then
     noticed=$((noticed + 1))
     echo "$rule: noticed by $by"
   else
     missed+=("$rule")
     echo "$rule: NOT NOTICED"
   fi
-done < <(rules)
+done
 echo "$noticed noticed, ${#missed[@]} not: ${missed[*]}"
 [ ${#missed[@]} -eq 0 ]
