@@ -80,7 +80,7 @@ CRITICAL  A  x
 }
 
 TEST(ClusterText, AHealthyFollowerDoesNotSpeakForTheCluster) {
-  auto text = clusterText({.health = {HealthState::OK}, .group = Group{.leader = "a"}});
+  auto text = clusterText({.health = {HealthState::OK, {}, {}}, .group = Group{.leader = "a"}});
   EXPECT_NE(text.find("HEALTH UNKNOWN"), std::string::npos) << text;
   EXPECT_NE(text.find("only a follower answers"), std::string::npos) << text;
 }
