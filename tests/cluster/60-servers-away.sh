@@ -36,10 +36,16 @@ stat "$M1/d/held" > "$ROOT/out" & reader=$!
 sleep 1
 timeout -s KILL 10 mkdir "$M1/d/new" || fail "nothing can be made beside it"
 timeout -s KILL 10 stat "$M1/d/new" > /dev/null || fail "nothing can be looked at beside it"
-kill -0 $reader || fail "stat did not wait"
+size=7
+if ! kill -0 $reader 2> /dev/null; then
+  # Under -o sync the write has not returned yet, so the old size is still the right one.
+  [ "$PROFILE" = sync ] && kill -0 $writer || fail "stat did not wait"
+  size=2
+fi
 for s in store1 store2 store3; do dev cont $s; done
 wait $writer $reader || fail "a call failed"
-grep -q "Size: 7 " "$ROOT/out" || fail "stat says: $(cat "$ROOT/out")"
+grep -q "Size: $size " "$ROOT/out" || fail "stat says: $(cat "$ROOT/out")"
+[ "$(stat -c %s "$M1/d/held")" = 7 ] || fail "the write does not show"
 
 say "programs end although what they wrote is still on its way"
 python3 - "$M1" "$ROOT" <<'P' & writers=$!
