@@ -255,27 +255,46 @@ kj::Promise<void> Client::syncAll() {
 
 kj::Promise<void> Client::unlessLockedOut(kj::Promise<void> saving) {
   return session_.lockout().guard(kj::mv(saving), [this]() {
-    bool isSaved = oplog_.empty();
-    for (auto file : files_.all()) isSaved = isSaved && !file->dirty() && !file->recovering();
+    bool isSaved = oplog_.empty() && !oplog_.hasUnreportedLoss();
+    for (auto file : files_.all())
+      isSaved = isSaved && !file->dirty() && !file->recovering() && !file->errors().unreported();
     auto reason = session_.lockout().reason().c_str();
     KJ_REQUIRE(isSaved, "some files could not be saved", reason);
   });
 }
 
 kj::Promise<void> Client::detach() {
-  return unlessLockedOut(stop());
+  return stop();
 }
 
 Task<void> Client::stop() {
+  auto failure = co_await attempt(unlessLockedOut(saveBeforeEnd()));
+  co_await unlessLockedOut(endSession());
+  KJ_IF_MAYBE(e, failure) kj::throwFatalException(kj::mv(*e));
+}
+
+Task<void> Client::saveBeforeEnd() {
+  auto after = [this](uint64_t ms) { return env_.clock.timer().afterDelay(ms * kj::MILLISECONDS); };
   // Access times are given up if the name server is unreachable: nobody was promised them.
-  auto late = env_.clock.timer().afterDelay(kAccessesLastMs * kj::MILLISECONDS);
-  co_await accesses_.allKnown().exclusiveJoin(kj::mv(late));
-  auto failure = co_await attempt(syncAll());
+  co_await accesses_.allKnown().exclusiveJoin(after(kAccessesLastMs));
+  co_await syncAll();
+  co_await oplog_.caughtUp();
+  bool isLost = oplog_.hasUnreportedLoss();
+  if (!isLost && oplog_.inDoubt() && session_.attached()) {
+    // Y9. Like the end of the session, this does not wait for a name server that has gone away.
+    kj::Promise<Errno> synced = oplog_.durable();
+    auto givenUp = after(kSessionLeaseMs).then([]() { return Errno::OK; });
+    auto err = co_await synced.exclusiveJoin(kj::mv(givenUp));
+    isLost = err == Errno::IO;
+  }
+  KJ_REQUIRE(!isLost, "some files could not be saved: metadata changes were lost");
+}
+
+Task<void> Client::endSession() {
   co_await oplog_.caughtUp();
   cache_.invalidateAll();
   co_await kernel_.invalidated();
   co_await session_.end();
-  KJ_IF_MAYBE(e, failure) kj::throwFatalException(kj::mv(*e));
 }
 
 std::string Client::describe() {

@@ -121,6 +121,8 @@ class Client final : public Vfs {
   Task<void> enterSubtree();
   Task<void> findRoot();
   Task<void> stop();
+  Task<void> saveBeforeEnd();
+  Task<void> endSession();
 
   Env& env_;
   const VfsOptions options_;

@@ -314,6 +314,24 @@ TEST(AheadHistories, APowerCutOfTheNameServerIsToldByTheNextSync) {
   EXPECT_GT(lost, 0) << "the test shows nothing";
 }
 
+TEST(AheadHistories, APowerCutOfTheNameServerIsToldByTheUnmount) {
+  int lost = 0;
+  for (uint64_t ms = 48; ms < 56; ++ms) {
+    Ahead c;
+    c.makeSome("first", 5);
+    c.pass(55);
+    auto names = c.makeSome("n", 5);
+    c.pass(ms);
+    c.powerCutNames();
+    c.startNames();
+    bool isLost = c.thereOf(names) < names.size();
+    lost += isLost;
+    c.pass(5'000);
+    EXPECT_EQ(c.get(attempt(c.vfs(0).detach())) != nullptr, isLost) << ms;
+  }
+  EXPECT_GT(lost, 0) << "the test shows nothing";
+}
+
 struct OldTree : Ahead {
   // What the mounts find there they have made in an earlier life.
   std::vector<std::string> files;

@@ -87,6 +87,14 @@ TEST(CrashRecoveryHistories, U7EachDirectoryReportsItsLostChanges) {
   EXPECT_TRUE(c.vfs(0).isIdle());
 }
 
+TEST(CrashRecoveryHistories, U7AnUnmountReportsLostChanges) {
+  RecoveringHistory c;
+  c.directory(c.leasedDirectory("a"), "new");
+  for (int i = 0; i < 3; ++i) c.crash();
+  c.pass(30'000);
+  EXPECT_TRUE(c.get(attempt(c.vfs(0).detach())) != nullptr);
+}
+
 TEST(CrashRecoveryHistories, U7NoFsyncSucceedsOverALoss) {
   for (uint64_t seed = 1; seed <= 4; ++seed) {
     RecoveringHistory c(seed);
