@@ -223,7 +223,7 @@ For each store, *latency* is the mean delay of its heartbeats over 5 seconds (ne
 write, measured every 5 seconds. *STORE_SLOW* names a store where either is repeatedly above 100 ms and five times that of the others.
 
 *--json*
-	Print JSON.
+	Print JSON, as the name server that answers has it. A follower's has no *chains*, and its health covers only itself.
 
 # DFS HEALTH [PATH]
 

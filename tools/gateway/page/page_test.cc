@@ -89,6 +89,12 @@ TEST(Page, AStatusOfAnotherShapeIsNotCalledHealthy) {
   }
 }
 
+TEST(Page, AHealthyFollowerDoesNotSpeakForTheCluster) {
+  auto text = status({}, R"({"health": {"state": "ok"}, "group": {"leader": "a"}})", {});
+  EXPECT_FALSE(has(text, "healthy"));
+  EXPECT_TRUE(has(text, "only a follower answers"));
+}
+
 TEST(Page, TheStatusShowsEachNameServerAndTheMargin) {
   auto text = status({}, R"({"health": {"state": "warn"}, "group": {"leader": "a", "tolerates": 0},
     "nameservers": [{"id": "a", "leading": true, "role": "voter", "state": "online"},

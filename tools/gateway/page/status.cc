@@ -5,6 +5,7 @@
 #include "common/text/time_text.h"
 #include "tools/gateway/page/html.h"
 #include "tools/gateway/page/traffic.h"
+#include "tools/status/cluster_text.h"
 #include "tools/status/group_text.h"
 
 #include <algorithm>
@@ -224,6 +225,10 @@ std::string status(const Context& context, const std::string& json,
   auto all = status::tryParse<status::Cluster>(json).value_or(status::Cluster());
   if (!all.health.state.isReported()) {
     return error(context, 502, "The name server's status cannot be read. Try `dfs status`.");
+  }
+  if (!all.isHealthKnown()) {
+    return error(context, 502,
+                 std::string("The health is unknown: ") + kOnlyAFollowerAnswers + ".");
   }
   return html(R"({}<div id="view" data-live>{}{}{}{}{}{}{}<p class="quiet">DFS {}</p></div>{})",
               pageBegin(context, "Status", Section::STATUS), healthPart(all.health), tiles(all),
