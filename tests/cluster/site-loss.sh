@@ -60,6 +60,27 @@ for name in "${names[@]}"; do
   equal "$("$DFS" settings "$D")" "$settings"
 done
 
+configure slow "RESTIC_REPOSITORY=$ROOT/usb" 'BACKUP_OPTIONS=(--limit-upload 1000)'
+is_locked() { [ -n "$(ls "$ROOT/usb/locks")" ]; }
+is_uploading() { [ -n "$(find "$ROOT/usb/data" -type f -newer "$D/new" -name '*-tmp-*' -size +64k)" ]; }
+start_slow_backup() {
+  head -c 30M /dev/urandom > "$D/new"
+  backup slow &> "$ROOT/said" &
+  until_true 120 is_uploading || fail "the backup does not start: $(cat "$ROOT/said")"
+}
+say "a backup that is told to stop leaves no lock"
+start_slow_backup
+pkill -TERM -f "dfs snapshot run $D --name slow"
+if wait $!; then fail "an interrupted backup has succeeded"; fi
+if is_locked; then fail "the repository stays locked"; fi
+
+say "the lock of a killed backup does not fail the next one"
+start_slow_backup
+pkill -KILL -f "^restic backup .*--limit-upload 1000 -- $D"
+if wait $!; then fail "a killed backup has succeeded"; fi
+is_locked || fail "the test shows nothing"
+backup usb
+
 say "a rule on a path that is too long keeps no file out of the backup"
 half=$(printf /%0250d {1..9})
 mkdir -p "$D/deep$half" "$D/deeper$half"
