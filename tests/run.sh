@@ -124,22 +124,38 @@ run_threads() {
 
 run_clusters() { built release "${cluster_parts[@]}" && cluster_tests "$@"; }
 
-run_ci() {
-  built release "${cluster_parts[@]}" || return
-  check "man pages" python3 tests/check-man.py build/release
-  # Real clusters mostly wait: what only computes takes the time that they leave.
+clusters_beside() { # FUNCTION TIERS PROFILES. Real clusters mostly wait: FUNCTION only computes, in the time that they leave
   (
     chrt --idle --pid 0 "$BASHPID"
-    check "build simulator" build release dfs_sim_test &
-    built asan dfs_tests
-    wait
-    check "linters on new files" tests/lint.sh build/release &
-    simulator release "${SEEDS:-40}"
+    "$1"
     wait
   ) &
   local computing=$!
-  cluster_tests ci usual
+  cluster_tests "${@:2}"
   wait $computing || check "the simulator and the linters came to their end" false
+}
+
+compute_for_ci() {
+  check "build simulator" build release dfs_sim_test &
+  built asan dfs_tests
+  wait
+  check "linters on new files" tests/lint.sh build/release &
+  simulator release "${SEEDS:-40}"
+}
+
+compute_for_release() {
+  local rule
+  check "linters on new files" tests/lint.sh build/release
+  run_simulator
+  for rule in $(tests/sim/broken_rules.sh --list); do
+    printf 'broken rule %s\ttests/sim/broken_rules.sh %s\n' "$rule" "$rule"
+  done | side_by_side
+}
+
+run_ci() {
+  built release "${cluster_parts[@]}" || return
+  check "man pages" python3 tests/check-man.py build/release
+  clusters_beside compute_for_ci ci usual
   static_checks runner rebuild version &
   unit_tests asan # some use real timers, so not at idle priority
   wait
@@ -155,7 +171,7 @@ fingerprint() { # of what decides the results: the files' contents and modes, an
 }
 
 run_release() { # [--restart]
-  local sources rule
+  local sources
   sources=$(fingerprint)
   passed_before=build/passed/$sources
   mkdir -p build/passed
@@ -164,17 +180,13 @@ run_release() { # [--restart]
   built release "${cluster_parts[@]}" && built asan dfs_tests || return
   static_checks runner rebuild version
   check "man pages" python3 tests/check-man.py build/release
-  check "linters on new files" tests/lint.sh build/release
-  unit_tests asan
-  ROUNDS=1000 cluster_tests ci,workloads every
-  run_simulator
-  run_threads
-  cluster_tests long every
-  fuzz_targets 600
-  for rule in $(tests/sim/broken_rules.sh --list); do
-    printf 'broken rule %s\ttests/sim/broken_rules.sh %s\n' "$rule" "$rule"
-  done | side_by_side
+  # What CI never runs is the likeliest to fail, and a fix starts the run over: it comes first.
   check "Debian 13" tests/on-debian.sh trixie
+  cluster_tests long every
+  COHERENCE_ROUNDS=1000 clusters_beside compute_for_release ci,workloads every
+  unit_tests asan
+  run_threads
+  fuzz_targets 600
   prerequisite "no file has changed during the run" test "$(fingerprint)" = "$sources" || rm "$passed_before"
 }
 

@@ -81,11 +81,14 @@ while [ -e "$work/hang" ] && kill -0 $!; do sleep 0.1; done
 kill $!
 ! wait $! || fail "an interrupted run has passed"
 [ -e "$work/cleaned" ] || fail "a test outlives the run"
-called '10-both.sh sync' heavy
+called on-debian
+run 1 release
+called slow '10-both.sh sync' heavy dfs_a_test dfs_sim_test 'dfs_fuzz --target' 'broken_rules.sh Y1'
+not_called on-debian
 rm "$work/fail"
 run 0 release
-called flaky absent partly slow 'dfs_fuzz --target' 'broken_rules.sh Y1' on-debian cmake
-not_called 10-both dfs_a_test dfs_sim_test
+called flaky absent partly cmake
+not_called slow 10-both dfs_a_test dfs_sim_test
 run 0 release --restart
 called 10-both
 echo >> a_test.cc
