@@ -36,10 +36,16 @@ for m in "$M1" "$M2"; do
   cmp "$ROOT/large" "$m/d/large"
 done
 [ "$(stat -c %y "$b/large")" = "$(stat -c %y "$ROOT/large")" ] || fail "the mtime that cp -p set is lost"
-ends_with 1 "Input/output error" sync "$a/both"
-[ "$(xargs < "$b/both")" = "old theirs" ] || fail "the later write was overwritten"
-copy=$(echo "$b"/both.recovered-*)
-[ "$(xargs < "$copy")" = "old mine" ] || fail "there is no copy"
-[ "$(stat -c '%u:%g %a' "$copy")$(getfacl -sp "$copy")" = "1000:1000 640" ] || fail "the copy has other permissions: $(getfacl -p "$copy")"
-grep -q "/d/both is kept as /d/${copy##*/}" "$ROOT"/c/log/mount1.* || fail "the log does not name the copy"
+if [ -n "${DFS_WATCHED:-}" ] && [ "$(xargs < "$b/both")" = "old mine theirs" ]; then
+  say "the watching mount looked at the file before the suspension, which committed the write: there is no conflict"
+  sync "$a/both"
+  [ -z "$(find "$b" -name 'both.recovered-*')" ] || fail "there is a copy without a conflict"
+else
+  ends_with 1 "Input/output error" sync "$a/both"
+  [ "$(xargs < "$b/both")" = "old theirs" ] || fail "the later write was overwritten"
+  copy=$(echo "$b"/both.recovered-*)
+  [ "$(xargs < "$copy")" = "old mine" ] || fail "there is no copy"
+  [ "$(stat -c '%u:%g %a' "$copy")$(getfacl -sp "$copy")" = "1000:1000 640" ] || fail "the copy has other permissions: $(getfacl -p "$copy")"
+  grep -q "/d/both is kept as /d/${copy##*/}" "$ROOT"/c/log/mount1.* || fail "the log does not name the copy"
+fi
 until_true 60 eval '(fsck_clean) > /dev/null 2>&1' || fsck_clean
