@@ -294,19 +294,24 @@ TEST(AheadHistories, AFileThatIsGoneWithTheSessionHasNothingToSaveAnyMore) {
   EXPECT_EQ(c.get(c.vfs(0).fsync(kRootInode, false)), Errno::OK);
 }
 
+// Creates files, cuts the name server's power `ms` later, and restarts it. True if some of them are gone.
+bool losesNamesInPowerCut(Ahead& c, uint64_t ms) {
+  c.makeSome("first", 5);
+  c.pass(55);
+  auto names = c.makeSome("n", 5);
+  c.pass(ms);
+  c.powerCutNames();
+  c.startNames();
+  return c.thereOf(names) < names.size();
+}
+
 TEST(AheadHistories, APowerCutOfTheNameServerIsToldByTheNextSync) {
   int lost = 0;
   for (uint64_t ms = 48; ms < 56; ++ms) {
     Ahead c;
-    c.makeSome("first", 5);
-    c.pass(55);
-    auto names = c.makeSome("n", 5);
-    c.pass(ms);
-    c.powerCutNames();
-    c.startNames();
-    auto there = c.thereOf(names);
-    lost += there < names.size();
-    EXPECT_EQ(c.get(c.vfs(0).fsync(c.own, false)), there < names.size() ? Errno::IO : Errno::OK) << ms;
+    bool isLost = losesNamesInPowerCut(c, ms);
+    lost += isLost;
+    EXPECT_EQ(c.get(c.vfs(0).fsync(c.own, false)), isLost ? Errno::IO : Errno::OK) << ms;
     EXPECT_TRUE(c.get(c.vfs(0).mkdir(c.own, "more", 0755, {})).ok());
     EXPECT_EQ(c.get(c.vfs(0).fsync(c.own, false)), Errno::OK) << ms;
     c.expectNoContradiction();
@@ -318,13 +323,7 @@ TEST(AheadHistories, APowerCutOfTheNameServerIsToldByTheUnmount) {
   int lost = 0;
   for (uint64_t ms = 48; ms < 56; ++ms) {
     Ahead c;
-    c.makeSome("first", 5);
-    c.pass(55);
-    auto names = c.makeSome("n", 5);
-    c.pass(ms);
-    c.powerCutNames();
-    c.startNames();
-    bool isLost = c.thereOf(names) < names.size();
+    bool isLost = losesNamesInPowerCut(c, ms);
     lost += isLost;
     c.pass(5'000);
     EXPECT_EQ(c.get(attempt(c.vfs(0).detach())) != nullptr, isLost) << ms;
