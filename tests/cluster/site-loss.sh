@@ -81,6 +81,14 @@ if wait $!; then fail "a killed backup has succeeded"; fi
 is_locked || fail "the test shows nothing"
 backup usb
 
+say "nor does the exclusive lock of a killed prune"
+backup usb check --read-data --limit-download 100 &> "$ROOT/said" & # takes the same lock, and holds it long enough
+until_true 60 grep -q 'load indexes' "$ROOT/said" || fail "the check does not start: $(cat "$ROOT/said")"
+pkill -KILL -f '^restic check --read-data --limit-download 100$'
+if wait $!; then fail "a killed check has succeeded"; fi
+is_locked || fail "the test shows nothing"
+backup usb > /dev/null
+
 say "a rule on a path that is too long keeps no file out of the backup"
 half=$(printf /%0250d {1..9})
 mkdir -p "$D/deep$half" "$D/deeper$half"
