@@ -781,7 +781,8 @@ deleted. The directory's owner can take one; where a quota applies to any part o
 *dfs snapshot run* _DIR_ [*--overdue* _DURATION_] [*--name* _NAME_] *--* _COMMAND_...
 	Takes a snapshot of _DIR_, which must be in a mount, and runs _COMMAND_, which sees it read-only in place of _DIR_, with the usual inode
 	numbers. Then removes the snapshot, and returns the command's exit code. With *--overdue*, *dfs status* warns whenever no run of that
-	_NAME_ (backup) has succeeded for so long; *--forget*, in place of a command, ends that. See docs/backups.md.
+	_NAME_ (backup) has succeeded for so long; *--forget*, in place of a command, ends that. If _DIR_ or a directory above it is renamed or
+	removed meanwhile, the command gets SIGTERM and the exit code is 1. See docs/backups.md.
 
 *--json*
 	Print JSON.

@@ -68,6 +68,19 @@ as cmp "$ROOT/bin/dfs" "$home/m/d/dfs"
 findmnt -n -o OPTIONS "$home/m" | grep -q "nosuid,nodev" || fail "$(findmnt "$home/m")"
 [ "$(code as chown 0 "$home/m/f")" = 1 ] || fail "gave a file away"
 
+say "a backup of his own"
+if as unshare --user --mount true; then
+  [ "$(as dfs snapshot run "$home/m/d" -- ls "$home/m/d")" = dfs ]
+  [ "$(code as dfs snapshot run "$home/m/d" -- touch "$home/m/d/new")" = 1 ]
+  says Read-only
+  as mkdir -p "$home/m/e/sub"
+  [ "$(code as dfs snapshot run "$home/m/e/sub" -- mv "$home/m/e" "$home/m/moved")" = 1 ]
+  says "no longer showed the snapshot"
+  [ "$(as dfs snapshot ls "$home/m" --json | jq '.entries | length')" = 0 ] || fail "a snapshot stays"
+else
+  skip_part "users cannot create namespaces here"
+fi
+
 say "a remount keeps open files and the embedded cluster"
 as bash -ec 'exec 3> "$0/log"; echo one >&3; dfs remount --all; echo two >&3' "$home/m"
 "$ROOT/bin/dfs" remount "$home/m"

@@ -77,8 +77,13 @@ mkdir "$A/thin"
 truncate -s 1M "$A"/thin/{1..100} # these count as 100 MiB towards a checkpoint
 fill "$A/thin/zz" 1
 for n in 1 2 3 4 5 6; do fill "$A/tail$n" 1; done
+touch "$ROOT/hold"
+standby snapshot run "$B" -- sh -c "touch $ROOT/began; while [ -e $ROOT/hold ]; do sleep 0.1; done; ls $B" > /dev/null & backup=$!
+until_true 30 test -e "$ROOT/began" || fail "the backup does not start"
 ends_with 6 'ended' sync_with_fault "$B" 7000000 end
 equal "$(mirror_field "$B" state)" interrupted
+rm "$ROOT/hold"
+wait $backup || fail "an update disturbs a backup of the mirror"
 mkdir "$ROOT/renamed"
 on_standby "$DFS_MOUNT" "$ROOT/renamed" -o snapdir=.past --log-file "$ROOT/c/log/renamed.log" \
   --nameserver "$(jq -r '.nameservers[0].address' "$ROOT/standby/cluster.json")"

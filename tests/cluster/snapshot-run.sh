@@ -38,10 +38,32 @@ else
   skip_part "restic is not installed"
 fi
 
+say "a command that is cut off from its snapshot is stopped, and its run fails"
+lost='no longer showed the snapshot'
+run_below() { mkdir -p "$M1/above/dir"; timeout 60 "$DFS" snapshot run "$M1/above/dir" -- sh -ec "$1"; } # SCRIPT
+for m in "$M1" "$M2"; do
+  ends_with 1 "$lost" run_below "mv $m/above $m/aside; ls $M1/above || true; mv $m/aside $m/above"
+  mkdir -p "$M1/above"
+  ends_with 1 "$lost" run_below "mv $m/above $m/aside; mkdir -p $m/above/dir; ls $M1/above/dir; exec sleep 600"
+  rm -r "$M1/aside"
+done
+ends_with 1 "$lost" run_below "rmdir $M2/above/dir; ls $M1/above/dir || true"
+equal "$(fields .name snapshot ls "$M1")" ""
+
+say "other changes above the directory do not disturb it"
+mkdir -m 700 "$M1/private"
+mkdir "$M1/private/dir"
+"$DFS" snapshot run "$M1/private/dir" -- sh -ec "
+  for m in $M1 $M2; do mkdir \$m/private/a; mv \$m/private/a \$m/private/b; rmdir \$m/private/b; chmod 710 \$m/private; done
+  sleep 1
+  if setpriv --reuid 1000 --regid 1000 --clear-groups ls $M1/private/dir 2> /dev/null; then exit 9; fi
+  mount -t tmpfs none $M1/above
+  ls $M1/private/dir"
+
 say "signals, and a killed run"
-start() {
+start() { # [DIRECTORY]
   rm -f "$ROOT/began"
-  "$DFS" snapshot run "$D" -- sh -c "touch $ROOT/began; exec sleep 600" &
+  "$DFS" snapshot run "${1:-$D}" -- sh -c "touch $ROOT/began; exec sleep 600" &
   until_true 30 test -e "$ROOT/began" || fail "the command does not start"
 }
 start
@@ -51,7 +73,10 @@ wait $! || code=$?
 equal "$code:$(leftovers)" 143:
 start
 kill -9 $!
-cleans_up() { run -- true && [ -z "$(leftovers)" ]; }
+start "$M1/private/dir"
+kill -9 $!
+rmdir "$M1/private/dir"
+cleans_up() { run -- true && [ -z "$(fields .name snapshot ls "$M1")" ]; }
 until_true 60 cleans_up || fail "the snapshot of a killed run stays"
 
 say "an overdue backup"

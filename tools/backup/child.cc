@@ -1,5 +1,6 @@
 #include "tools/backup/child.h"
 
+#include "common/host/descriptors.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 
@@ -8,6 +9,7 @@
 #include <signal.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -42,7 +44,7 @@ class ChildStarter {
       directory_ = current;
   }
 
-  StartFailure exec() const {  // in the child
+  StartFailure exec(int tableSocket) {  // in the child
     if (spec_.isService) {
       setsid();
       dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
@@ -52,6 +54,8 @@ class ChildStarter {
       if (mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr) != 0 ||
           mount(spec_.cover.c_str(), spec_.covered.c_str(), nullptr, MS_BIND, nullptr) != 0)
         return {StartStep::MOUNT, errno};
+      table_[0] = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
+      if (!sendDescriptors(tableSocket, table_)) return {StartStep::MOUNT, errno};
       if (!directory_.empty() && chdir(directory_.c_str()) != 0)
         return {StartStep::DIRECTORY, errno};
     }
@@ -101,6 +105,7 @@ class ChildStarter {
   const pid_t parent_ = getpid();
   const std::string uidMap_, gidMap_;
   std::vector<char*> argv_;
+  std::vector<int> table_{-1};
   std::string directory_;  // the working directory, if it gets covered
 };
 
@@ -111,13 +116,17 @@ ChildProcess::ChildProcess(Clock& clock, const ChildSpec& spec) : clock_(clock) 
   int ends[2];
   KJ_SYSCALL(pipe2(ends, O_CLOEXEC));
   kj::AutoCloseFd readEnd(ends[0]), writeEnd(ends[1]);
+  KJ_SYSCALL(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends));
+  kj::AutoCloseFd tableIn(ends[0]), tableOut(ends[1]);
   KJ_SYSCALL(pid_ = fork());
   StartFailure failure{};
   if (pid_ == 0) {
-    failure = starter.exec();
+    failure = starter.exec(tableOut);
     _exit(write(writeEnd, &failure, sizeof failure) < 0 ? kExitFailed : kExitCannotExecute);
   }
   writeEnd = nullptr;
+  tableOut = nullptr;
+  for (auto& table : receiveDescriptors(tableIn)) mountTable_ = kj::mv(table);
   ssize_t bytes = 0;
   KJ_SYSCALL(bytes = read(readEnd, &failure, sizeof failure));
   if (bytes == 0) return;

@@ -6,6 +6,7 @@
 #include "common/async/task.h"
 #include "common/base/env.h"
 
+#include <kj/io.h>
 #include <sys/types.h>
 
 #include <optional>
@@ -33,11 +34,14 @@ class ChildProcess {
   void signal(int number);
   std::optional<int> exitCode();  // 128 + N after signal N; none while it runs
   Task<int> ended();
+  kj::AutoCloseFd takeMountTable() { return kj::mv(mountTable_); }
+  // The open mountinfo file of its namespace, if it has a cover.
 
  private:
   Clock& clock_;
   pid_t pid_ = 0;
   std::optional<int> exitCode_;
+  kj::AutoCloseFd mountTable_;
 };
 
 }  // namespace dfs

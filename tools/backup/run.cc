@@ -6,6 +6,7 @@
 #include "common/program/process.h"
 #include "fuse-client/paths/snapshot_use.h"
 #include "fuse-client/vfs/offsite.h"
+#include "tools/backup/cover_watch.h"
 #include "tools/backup/snapshot_mount.h"
 #include "tools/files/refusal.h"
 
@@ -79,9 +80,7 @@ class SnapshotRun {
                         snapshot_.name};
     co_await mount_.start(place);
     if (interruption_ != 0) failCommand(128 + interruption_, "interrupted");
-    ChildSpec spec{options_.command, false, mount_.path(), options_.localPath};
-    command_.emplace(remote_.env().clock, spec);
-    auto code = co_await command_->ended();
+    auto code = co_await runCommand();
     if (code != kExitOk) co_return code;
     // A program may take a directory that it could not read for an empty one.
     auto still = co_await remote_.answered(snapshots().enter(snapshot_));
@@ -89,6 +88,24 @@ class SnapshotRun {
     if (!mount_.isRunning() || still.err() == Errno::NO_ENT)
       failCommand(kExitFailed, "the snapshot or its mount has ended before the command");
     co_return code;
+  }
+
+  Task<int> runCommand() {
+    auto& clock = remote_.env().clock;
+    CoverWatch watch(mount_.line(), options_.localPath);
+    command_.emplace(clock,
+                     ChildSpec{options_.command, false, mount_.line().point, options_.localPath});
+    watch.begin(command_->takeMountTable());
+    kj::Promise<void> ended = kj::Promise<int>(command_->ended()).ignoreResult();
+    co_await ended.exclusiveJoin(watch.broken(clock));
+    bool isIntact = watch.isIntact();
+    if (!isIntact) command_->signal(SIGTERM);
+    auto code = co_await command_->ended();
+    if (isIntact) co_return code;
+    failCommand(kExitFailed, options_.localPath +
+                                 " no longer showed the snapshot: it or a directory above it was "
+                                 "renamed, removed or unavailable. The command may have read live "
+                                 "data; discard its result, and run it again");
   }
 
   // --- the snapshot
@@ -126,18 +143,24 @@ class SnapshotRun {
 
   Task<void> removeSnapshot() {
     co_await use_->end();
+    co_await remove(snapshot_.id);  // wherever its directory is by now
     co_await removeUnused();
   }
 
   Task<void> removeUnused() {
-    auto all = co_await remote_.answered(snapshots().visibleIn(directory_->ino));
+    // No later run can name a directory that was removed, so any run cleans up there.
+    auto all = co_await remote_.answered(snapshots().below(remote_.vfs().root(), remote_.caller()));
     explainRefusal(operand_, all.err());
     for (auto& one : *all) {
-      if (one.directory != directory_->ino || !one.name.starts_with(kRunPrefix) || one.onHold)
-        continue;
-      auto err = co_await remote_.answered(snapshots().remove(one.id, remote_.caller()));
-      if (err != Errno::BUSY && err != Errno::PERM) explainRefusal(operand_, err);
+      bool isOurs = one.directory == directory_->ino || one.directoryRemoved;
+      if (!isOurs || !one.name.starts_with(kRunPrefix) || one.onHold) continue;
+      co_await remove(one.id);
     }
+  }
+
+  Task<void> remove(uint64_t id) {
+    auto err = co_await remote_.answered(snapshots().remove(id, remote_.caller()));
+    if (err != Errno::BUSY && err != Errno::PERM) explainRefusal(operand_, err);
   }
 
   // --- the job's record

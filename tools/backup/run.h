@@ -3,7 +3,7 @@
 //
 // Thread: main's, which runs the loop. Errors: thrown as failCommand() does.
 // Invariant: the snapshot is pinned while the command runs. It is removed at the end or, if this
-// process is killed, by a later run on that directory.
+// process is killed, by a later run on that directory (on any, if that was removed).
 
 #include "tools/transfer/remote.h"
 

@@ -31,9 +31,10 @@ Task<void> SnapshotMount::start(SnapshotPlace place) {
   for (auto& address : place.nameservers)
     spec.argv.insert(spec.argv.end(), {"--nameserver", address});
   process_.emplace(env_.clock, spec);
-  while (mountedAt(path_) == nullptr) {
+  while (!line_.isDfs()) {
     if (!isRunning()) failCommand(kExitFailed, "the snapshot cannot be mounted");
     co_await env_.clock.timer().afterDelay(kMountPollMs * kj::MILLISECONDS);
+    line_ = mountedAt(path_).orDefault(MountLine());
   }
   struct stat top = {};
   if (stat(path_.c_str(), &top) != 0 || top.st_ino != place.ino.value) {

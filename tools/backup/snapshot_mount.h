@@ -6,6 +6,7 @@
 // Errors: thrown as failCommand() does.
 
 #include "common/base/ids.h"
+#include "common/host/mounts.h"
 #include "tools/backup/child.h"
 
 namespace dfs {
@@ -23,13 +24,14 @@ class SnapshotMount {
   KJ_DISALLOW_COPY(SnapshotMount);
 
   Task<void> start(SnapshotPlace place);
-  const std::string& path() const { return path_; }
+  const MountLine& line() const { return line_; }  // once it has started
   bool isRunning() { return process_ && !process_->exitCode(); }
   Task<void> stop();  // also after a failed start
 
  private:
   Env& env_;
   std::string parent_, path_;
+  MountLine line_;
   std::optional<ChildProcess> process_;
 };
 
