@@ -74,6 +74,19 @@ pkill -TERM -f "dfs snapshot run $D --name slow"
 if wait $!; then fail "an interrupted backup has succeeded"; fi
 if is_locked; then fail "the repository stays locked"; fi
 
+say "one that is told while restic starts saves nothing"
+mkdir "$ROOT/late"
+cat > "$ROOT/late/restic" << END
+#!/bin/bash
+case "\$*" in *--limit-upload*"-- $D") kill -TERM \$PPID; sleep 0.5 ;; esac
+exec $(command -v restic) "\$@"
+END
+chmod +x "$ROOT/late/restic"
+saved() { backup usb snapshots --path "$D" --json | jq -r '.[].id'; }
+before=$(saved)
+if PATH=$ROOT/late:$PATH backup slow &> "$ROOT/said"; then fail "an interrupted backup has succeeded"; fi
+equal "$(saved)" "$before"
+
 say "the lock of a killed backup does not fail the next one"
 start_slow_backup
 pkill -KILL -f "^restic backup .*--limit-upload 1000 -- $D"
