@@ -44,7 +44,7 @@ class ChildStarter {
       directory_ = current;
   }
 
-  StartFailure exec(int tableSocket) {  // in the child
+  StartFailure exec(int toParent) {  // in the child
     if (spec_.isService) {
       setsid();
       dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
@@ -54,8 +54,9 @@ class ChildStarter {
       if (mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr) != 0 ||
           mount(spec_.cover.c_str(), spec_.covered.c_str(), nullptr, MS_BIND, nullptr) != 0)
         return {StartStep::MOUNT, errno};
-      table_[0] = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
-      if (!sendDescriptors(tableSocket, table_)) return {StartStep::MOUNT, errno};
+      namespaceFds_[0] = open("/", O_PATH | O_CLOEXEC);
+      namespaceFds_[1] = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
+      if (!sendDescriptors(toParent, namespaceFds_)) return {StartStep::MOUNT, errno};
       if (!directory_.empty() && chdir(directory_.c_str()) != 0)
         return {StartStep::DIRECTORY, errno};
     }
@@ -105,7 +106,7 @@ class ChildStarter {
   const pid_t parent_ = getpid();
   const std::string uidMap_, gidMap_;
   std::vector<char*> argv_;
-  std::vector<int> table_{-1};
+  std::vector<int> namespaceFds_{-1, -1};
   std::string directory_;  // the working directory, if it gets covered
 };
 
@@ -117,16 +118,17 @@ ChildProcess::ChildProcess(Clock& clock, const ChildSpec& spec) : clock_(clock) 
   KJ_SYSCALL(pipe2(ends, O_CLOEXEC));
   kj::AutoCloseFd readEnd(ends[0]), writeEnd(ends[1]);
   KJ_SYSCALL(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends));
-  kj::AutoCloseFd tableIn(ends[0]), tableOut(ends[1]);
+  kj::AutoCloseFd fromChild(ends[0]), toParent(ends[1]);
   KJ_SYSCALL(pid_ = fork());
   StartFailure failure{};
   if (pid_ == 0) {
-    failure = starter.exec(tableOut);
+    failure = starter.exec(toParent);
     _exit(write(writeEnd, &failure, sizeof failure) < 0 ? kExitFailed : kExitCannotExecute);
   }
   writeEnd = nullptr;
-  tableOut = nullptr;
-  for (auto& table : receiveDescriptors(tableIn)) mountTable_ = kj::mv(table);
+  toParent = nullptr;
+  if (auto fds = receiveDescriptors(fromChild); fds.size() == 2)
+    namespace_ = {kj::mv(fds[0]), kj::mv(fds[1])};
   ssize_t bytes = 0;
   KJ_SYSCALL(bytes = read(readEnd, &failure, sizeof failure));
   if (bytes == 0) return;

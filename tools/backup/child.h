@@ -24,6 +24,12 @@ struct ChildSpec {
   std::string cover = {}, covered = {};
 };
 
+struct ChildNamespace {
+  // As long as these are open it keeps its mounts, also once the child has ended.
+  kj::AutoCloseFd root;        // O_PATH
+  kj::AutoCloseFd mountTable;  // its mountinfo
+};
+
 class ChildProcess {
  public:
   ChildProcess(Clock& clock, const ChildSpec& spec);
@@ -34,14 +40,13 @@ class ChildProcess {
   void signal(int number);
   std::optional<int> exitCode();  // 128 + N after signal N; none while it runs
   Task<int> ended();
-  kj::AutoCloseFd takeMountTable() { return kj::mv(mountTable_); }
-  // The open mountinfo file of its namespace, if it has a cover.
+  ChildNamespace takeNamespace() { return kj::mv(namespace_); }  // if it has a cover
 
  private:
   Clock& clock_;
   pid_t pid_ = 0;
   std::optional<int> exitCode_;
-  kj::AutoCloseFd mountTable_;
+  ChildNamespace namespace_;
 };
 
 }  // namespace dfs

@@ -4,6 +4,8 @@
 
 #include <poll.h>
 #include <sys/inotify.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -27,14 +29,10 @@ CoverWatch::CoverWatch(const MountLine& cover, std::string covered)
     inotify_add_watch(renames_, at.c_str(), IN_MOVE_SELF);
 }
 
-void CoverWatch::begin(kj::AutoCloseFd mountTable) {
-  mountTable_ = kj::mv(mountTable);
-}
-
 bool CoverWatch::isIntact() const {
   if (isPending(renames_, POLLIN)) return false;
-  KJ_SYSCALL(lseek(mountTable_, 0, SEEK_SET));
-  auto entries = parseMountInfo(kj::FdInputStream(mountTable_.get()).readAllText().cStr());
+  KJ_SYSCALL(lseek(child_.mountTable, 0, SEEK_SET));
+  auto entries = parseMountInfo(kj::FdInputStream(child_.mountTable.get()).readAllText().cStr());
   return std::ranges::any_of(entries, [this](const MountInfoEntry& entry) {
     auto& mount = entry.mount;
     return mount.point == covered_ && mount.major == cover_.major && mount.minor == cover_.minor;
@@ -44,9 +42,15 @@ bool CoverWatch::isIntact() const {
 Task<void> CoverWatch::broken(Clock& clock) const {
   constexpr uint64_t kCoverPollMs = 20;
   while (isIntact()) {
-    while (!isPending(renames_, POLLIN) && !isPending(mountTable_, POLLPRI))
+    while (!isPending(renames_, POLLIN) && !isPending(child_.mountTable, POLLPRI))
       co_await clock.timer().afterDelay(kCoverPollMs * kj::MILLISECONDS);
   }
+}
+
+bool CoverWatch::isReachable() const {
+  struct stat found = {};
+  return fstatat(child_.root, ("." + covered_).c_str(), &found, 0) == 0 &&
+         found.st_dev == makedev(cover_.major, cover_.minor);
 }
 
 }  // namespace dfs

@@ -7,11 +7,8 @@
 //
 // Thread: main's, which runs the loop. Owner: the run; it outlives its promises.
 
-#include "common/async/task.h"
-#include "common/base/env.h"
 #include "common/host/mounts.h"
-
-#include <kj/io.h>
+#include "tools/backup/child.h"
 
 namespace dfs {
 
@@ -20,17 +17,20 @@ class CoverWatch {
   CoverWatch(const MountLine& cover, std::string covered);  // before the child is started
   KJ_DISALLOW_COPY(CoverWatch);
 
-  void begin(kj::AutoCloseFd mountTable);
-  // The child's. It keeps the namespace and its mounts alive, also once the child has ended.
+  void begin(ChildNamespace child) { child_ = kj::mv(child); }
 
   bool isIntact() const;
   // A local rename that was undone is missed only where inotify refuses to watch the directory.
   Task<void> broken(Clock& clock) const;  // resolves soon after isIntact() has become false
 
+  bool isReachable() const;
+  // False also if the live mount is dead, or hidden by another. It blocks for lookups in that mount.
+
  private:
   const MountLine cover_;
   const std::string covered_;
-  kj::AutoCloseFd renames_, mountTable_;
+  kj::AutoCloseFd renames_;
+  ChildNamespace child_;
 };
 
 }  // namespace dfs

@@ -95,13 +95,13 @@ class SnapshotRun {
     CoverWatch watch(mount_.line(), options_.localPath);
     command_.emplace(clock,
                      ChildSpec{options_.command, false, mount_.line().point, options_.localPath});
-    watch.begin(command_->takeMountTable());
+    watch.begin(command_->takeNamespace());
     kj::Promise<void> ended = kj::Promise<int>(command_->ended()).ignoreResult();
     co_await ended.exclusiveJoin(watch.broken(clock));
     bool isIntact = watch.isIntact();
     if (!isIntact) command_->signal(SIGTERM);
     auto code = co_await command_->ended();
-    if (isIntact) co_return code;
+    if (isIntact && (code != kExitOk || watch.isReachable())) co_return code;
     failCommand(kExitFailed, options_.localPath +
                                  " no longer showed the snapshot: it or a directory above it was "
                                  "renamed, removed or unavailable. The command may have read live "
