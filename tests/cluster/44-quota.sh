@@ -9,6 +9,10 @@ process() { # KIND ID
   python3 -c 'import json, sys; print([m["pid"] for m in json.load(open(sys.argv[1]))[sys.argv[2]] if m["id"] == sys.argv[3]][0])' \
     "$ROOT/c/cluster.json" "$@"
 }
+has_stopped() { # /proc does not tell a stop by a signal from one at a system call
+  local thread
+  for thread in "/proc/$pid"/task/*; do grep -q "^${thread##*/} .*stopped by SIGSTOP" "$ROOT/trace" || return 1; done
+}
 for who in "stores store2" "nameservers name1"; do
   read -r kind id <<< "$who"
   say "$id"
@@ -19,9 +23,12 @@ for who in "stores store2" "nameservers name1"; do
   timeout 4 sh -c "head -c 6000000 /dev/zero > '$M1/refused'; touch '$M1/more'" 2> /dev/null || true
   until_true 20 grep -q INJECTED "$ROOT/trace" || fail "nothing was refused"
   sleep 1 # retries fail too
+  # If strace detached in the middle of an injection, that call would return ENOSYS, which means a broken disk.
+  kill -STOP "$pid" || fail "$id has ended"
+  until_true 20 has_stopped || fail "$id does not stop"
   kill -INT $tracer
   wait $tracer || true
-  [ -d "/proc/$pid" ] || fail "$id has ended"
+  kill -CONT "$pid"
   writes() { timeout 10 sh -c "echo after > '$M1/$id' && sync '$M1/$id'" 2> /dev/null; }
   until_true 20 writes || fail "nothing can be written after the quota of $id"
 done
