@@ -2,7 +2,7 @@
 # A mount that is suspended right after saving, and loses its session, commits its writes when it returns. Where another mount has
 # modified the file, it keeps a copy and logs the path.
 . "$(dirname "$0")/lib.sh"
-unset DFS_OPTION # it is about writes that are not saved yet
+unset DFS_OPTION DFS_WATCHED # it is about writes that are not saved yet, and a reader would save them
 up --stores 2 --mounts 2 --replicas 2
 pid=$(pgrep -f -- "dfs-mount $M1 ")
 extra_cleanup() { kill -CONT "$pid"; }
@@ -36,16 +36,10 @@ for m in "$M1" "$M2"; do
   cmp "$ROOT/large" "$m/d/large"
 done
 [ "$(stat -c %y "$b/large")" = "$(stat -c %y "$ROOT/large")" ] || fail "the mtime that cp -p set is lost"
-if [ -n "${DFS_WATCHED:-}" ] && [ "$(xargs < "$b/both")" = "old mine theirs" ]; then
-  say "the watching mount looked at the file before the suspension, which committed the write: there is no conflict"
-  sync "$a/both"
-  [ -z "$(find "$b" -name 'both.recovered-*')" ] || fail "there is a copy without a conflict"
-else
-  ends_with 1 "Input/output error" sync "$a/both"
-  [ "$(xargs < "$b/both")" = "old theirs" ] || fail "the later write was overwritten"
-  copy=$(echo "$b"/both.recovered-*)
-  [ "$(xargs < "$copy")" = "old mine" ] || fail "there is no copy"
-  [ "$(stat -c '%u:%g %a' "$copy")$(getfacl -sp "$copy")" = "1000:1000 640" ] || fail "the copy has other permissions: $(getfacl -p "$copy")"
-  grep -q "/d/both is kept as /d/${copy##*/}" "$ROOT"/c/log/mount1.* || fail "the log does not name the copy"
-fi
+ends_with 1 "Input/output error" sync "$a/both"
+[ "$(xargs < "$b/both")" = "old theirs" ] || fail "the later write was overwritten"
+copy=$(echo "$b"/both.recovered-*)
+[ "$(xargs < "$copy")" = "old mine" ] || fail "there is no copy"
+[ "$(stat -c '%u:%g %a' "$copy")$(getfacl -sp "$copy")" = "1000:1000 640" ] || fail "the copy has other permissions: $(getfacl -p "$copy")"
+grep -q "/d/both is kept as /d/${copy##*/}" "$ROOT"/c/log/mount1.* || fail "the log does not name the copy"
 until_true 60 eval '(fsck_clean) > /dev/null 2>&1' || fsck_clean

@@ -33,10 +33,14 @@ fi
 finish() {
   local code=$?
   set +e
+  if ! stop_watcher && [ $code -eq 0 ]; then
+    echo "FAILED: the watcher has died" >&2
+    code=1
+  fi
   if [ $code -ne 0 ] && [ $code -ne 77 ]; then
     echo "--- failed with $code; the ends of the logs:"
     "$DFS" status --root "$ROOT/c" 2>&1 | head -40
-    for f in "$ROOT"/c/log/*.log "$ROOT"/c/log/*.out "$ROOT"/data/log/*.log; do
+    for f in "$ROOT"/c/log/*.log "$ROOT"/c/log/*.out "$ROOT"/data/log/*.log "$ROOT/looker.log"; do
       [ -s "$f" ] && { echo "== $f"; tail -n 15 "$f"; }
     done
     [ -n "${DFS_KEEP_LOGS:-}" ] && mkdir -p "$DFS_KEEP_LOGS" && cp -r "$ROOT"/c/log "$DFS_KEEP_LOGS/$(basename "$0" .sh)"
@@ -89,7 +93,15 @@ look_on() { # Another mount reads names, attributes and beginnings of files all 
   ns=$(python3 -c "import json, sys; print(json.load(open(sys.argv[1]))['nameservers'][0]['address'])" "$ROOT/c/cluster.json")
   mkdir "$ROOT/looker"
   "$DFS_MOUNT" "$ROOT/looker" --nameserver "$ns" --log-file "$ROOT/looker.log" -o noatime # tests look at access times
-  while sleep 0.1; do timeout 30 find "$ROOT/looker" -xdev -type f -size -100k -exec head -q -c 100 {} +; done > /dev/null 2>&1 < /dev/null &
+  while kill -0 $$ && sleep 0.1; do # files vanish and servers fail meanwhile
+    timeout 30 find "$ROOT/looker" -xdev -type f -size -100k -exec head -q -c 100 {} + || true
+  done > /dev/null 2>&1 < /dev/null &
+  echo $! > "$ROOT/looker.pid"
+  disown $!
+}
+stop_watcher() { # fails if the loop of look_on or its mount has ended already
+  [ -e "$ROOT/looker.pid" ] || return 0
+  kill -9 "$(< "$ROOT/looker.pid")" && pgrep -f -- "dfs-mount $ROOT/looker " > /dev/null
 }
 remount_in_kernel() { # DIRECTORY [OPTION]: without mount.dfs, and by mount(2): FUSE refuses a remount through the newer calls
   LIBMOUNT_FORCE_MOUNT2=always mount -i -o "remount${2:+,$2}" "$1"
