@@ -1,64 +1,20 @@
 #include "common/posix/touched.h"
 
+#include "common/posix/command_traits.h"
+
 namespace dfs {
 
 std::vector<Touched> touchedBy(schema::Command::Do::Reader what,
                                kj::FunctionParam<InodeId(InodeId, capnp::Data::Reader)> find) {
+  auto traits = traitsOf(what);
   std::vector<Touched> all;
-  auto inode = [&all](uint64_t ino) { all.push_back({InodeId(ino), "", false}); };
-  auto name = [&all](uint64_t parent, capnp::Data::Reader called) {
-    all.push_back({InodeId(parent), textOf(called), false});
-  };
-  auto nameAndTarget = [&](uint64_t parent, capnp::Data::Reader called) {
-    name(parent, called);
-    auto target = find(InodeId(parent), called);
+  for (auto ino : traits.accessed) all.push_back({ino, "", false});
+  if (traits.source) all.push_back({traits.source->ino, "", false});
+  if (traits.inode) all.push_back({*traits.inode, "", false});
+  for (auto& entry : traits.entries) {
+    all.push_back({entry.directory, textOf(entry.name), false});
+    auto target = entry.mayExist ? find(entry.directory, entry.name) : InodeId();
     if (target) all.push_back({target, "", true});
-  };
-  using Do = schema::Command::Do;
-  switch (what.which()) {
-    case Do::CREATE: {
-      auto r = what.getCreate();
-      if (!r.getUnnamed()) name(r.getParent(), r.getName());
-      break;
-    }
-    case Do::LINK: {
-      auto r = what.getLink();
-      inode(r.getIno());
-      name(r.getParent(), r.getName());
-      break;
-    }
-    case Do::UNLINK: {
-      auto r = what.getUnlink();
-      nameAndTarget(r.getParent(), r.getName());
-      break;
-    }
-    case Do::RENAME: {
-      auto r = what.getRename();
-      nameAndTarget(r.getFromParent(), r.getFromName());
-      nameAndTarget(r.getToParent(), r.getToName());
-      break;
-    }
-    case Do::SETATTR:
-      inode(what.getSetattr().getIno());
-      break;
-    case Do::SETXATTR:
-      inode(what.getSetxattr().getIno());
-      break;
-    case Do::PUBLISH:
-      inode(what.getPublish().getIno());
-      break;
-    case Do::ACCESSED:
-      for (auto one : what.getAccessed()) inode(one.getIno());
-      break;
-    case Do::PUNCH:
-      inode(what.getPunch().getIno());
-      break;
-    case Do::CLONE:
-      inode(what.getClone().getFrom());
-      inode(what.getClone().getTo());
-      break;
-    default:
-      break;  // the name server's own: see Queries::InodeAttr::settled
   }
   return all;
 }

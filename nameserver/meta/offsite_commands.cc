@@ -2,6 +2,7 @@
 
 #include "common/base/limits.h"
 #include "common/cluster/versions.h"
+#include "common/posix/command_traits.h"
 #include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/snapshot_table.h"
@@ -75,36 +76,8 @@ Errno recordBackupJob(Context& c, const BackupJob& job) {
   return Errno::OK;
 }
 
-std::vector<uint64_t> inodesChangedBy(schema::Command::Do::Reader what) {
-  // Without those that only lose a name. Access times are no change.
-  using Do = schema::Command::Do;
-  switch (what.which()) {
-    case Do::CREATE:
-      return {what.getCreate().getParent()};
-    case Do::LINK:
-      return {what.getLink().getParent(), what.getLink().getIno()};
-    case Do::UNLINK:
-      return {what.getUnlink().getParent()};
-    case Do::RENAME:
-      return {what.getRename().getFromParent(), what.getRename().getToParent()};
-    case Do::SETATTR:
-      if (what.getSetattr().getAccess()) return {};
-      return {what.getSetattr().getIno()};
-    case Do::SETXATTR:
-      return {what.getSetxattr().getIno()};
-    case Do::PUBLISH:
-      return {what.getPublish().getIno()};
-    case Do::PUNCH:
-      return {what.getPunch().getIno()};
-    case Do::CLONE:
-      return {what.getClone().getTo()};
-    default:
-      return {};
-  }
-}
-
-bool namesMirror(Store& store, uint64_t parent, Bytes name) {
-  KJ_IF_MAYBE(found, store.findName(InodeId(parent), name)) {
+bool namesMirror(Store& store, InodeId parent, Bytes name) {
+  KJ_IF_MAYBE(found, store.findName(parent, name)) {
     return mirrorOn(store, found->entry.ino).has_value();
   }
   return false;
@@ -136,18 +109,14 @@ Errno applyOffsiteChange(Context& c, schema::OffsiteChange::Reader r) {
 
 Errno checkSeals(Context& c, schema::Command::Do::Reader what) {
   if (!hasMirrors(c.store)) return Errno::OK;
-  for (auto ino : inodesChangedBy(what)) {
-    if (isSealedFor(c.store, InodeId(ino), c.client)) return Errno::RO_FS;
+  auto traits = traitsOf(what);
+  for (auto ino : traits.changed()) {
+    if (isSealedFor(c.store, ino, c.client)) return Errno::RO_FS;
   }
-  bool movesMirror = false;
-  if (what.isUnlink()) {
-    movesMirror = namesMirror(c.store, what.getUnlink().getParent(), what.getUnlink().getName());
-  } else if (what.isRename()) {
-    auto r = what.getRename();
-    movesMirror = namesMirror(c.store, r.getFromParent(), r.getFromName()) ||
-                  namesMirror(c.store, r.getToParent(), r.getToName());
+  for (auto& entry : traits.entries) {
+    if (entry.mayExist && namesMirror(c.store, entry.directory, entry.name)) return Errno::BUSY;
   }
-  return movesMirror ? Errno::BUSY : Errno::OK;
+  return Errno::OK;
 }
 
 }  // namespace dfs::meta

@@ -1,6 +1,6 @@
 #include "nameserver/raft/proposal_queue.h"
 
-#include "nameserver/raft/commands_that_free.h"
+#include "common/posix/command_traits.h"
 
 #include <capnp/serialize.h>
 #include <kj/debug.h>
@@ -33,7 +33,8 @@ ProposalQueue::Proposal ProposalQueue::prepare(CommandMessage command, Durable w
   auto reader = command->getRoot<schema::Command>().asReader();
   size_t bytes = (reader.totalSize().wordCount + 4) * sizeof(capnp::word);
   KJ_REQUIRE(bytes + kEntryOverhead <= entryBytesMax_, "a command that fits no entry", bytes);
-  return {kj::mv(command), when, bytes, when != Durable::ANSWERED && needsRoom(reader)};
+  bool needsRoom = when != Durable::ANSWERED && traitsOf(reader.getDo()).needsRoom;
+  return {kj::mv(command), when, bytes, needsRoom};
 }
 
 kj::Promise<OutcomeMessage> ProposalQueue::push(Proposal proposal) {

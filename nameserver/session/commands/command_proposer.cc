@@ -1,34 +1,17 @@
 #include "nameserver/session/commands/command_proposer.h"
 
+#include "common/posix/command_traits.h"
 #include "common/posix/inode_rules.h"
-#include "common/posix/xattr.h"
 
 namespace dfs {
 namespace {
 
 bool maySyncLater(Queries& queries, schema::Command::Reader command) {
-  // Nothing that survives a power failure depends on it: no data, no block map, and no privilege
-  // of a program whose contents are about to change.
-  using Do = schema::Command::Do;
-  auto what = command.getDo();
-  switch (what.which()) {
-    case Do::CREATE:
-    case Do::LINK:
-    case Do::UNLINK:
-    case Do::RENAME:
-    case Do::ACCESSED:
-      return true;
-    case Do::SETXATTR:
-      return std::string_view(reinterpret_cast<const char*>(what.getSetxattr().getName().begin()),
-                              what.getSetxattr().getName().size()) != kCapabilityName;
-    case Do::SETATTR: {
-      auto r = what.getSetattr();
-      auto attr = queries.getattr(InodeId(r.getIno()));
-      return !r.getSet().getSize() && attr.ok() && (attr->mode & kSetIdBits) == 0;
-    }
-    default:
-      return false;
-  }
+  auto traits = traitsOf(command.getDo());
+  if (!traits.maySyncLater || !command.getDo().isSetattr()) return traits.maySyncLater;
+  // It may take the privilege from a program whose contents are about to change.
+  auto attr = queries.getattr(InodeId(command.getDo().getSetattr().getIno()));
+  return attr.ok() && (attr->mode & kSetIdBits) == 0;
 }
 
 bool movesDirectory(Queries& queries, schema::Command::Reader command) {

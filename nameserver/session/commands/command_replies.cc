@@ -1,5 +1,6 @@
 #include "nameserver/session/commands/command_replies.h"
 
+#include "common/posix/command_traits.h"
 #include "nameserver/meta/usage.h"
 
 namespace dfs {
@@ -11,30 +12,11 @@ struct ReplySubject {
 };
 
 ReplySubject subjectOf(schema::Command::Reader command, InodeId outcome) {
-  using Do = schema::Command::Do;
   auto what = command.getDo();
-  switch (what.which()) {
-    case Do::CREATE:
-      return {outcome, InodeId(what.getCreate().getParent()), !what.getCreate().getReplayed()};
-    case Do::LINK:
-      return {InodeId(what.getLink().getIno()), InodeId(what.getLink().getParent())};
-    case Do::UNLINK:
-      return {outcome, InodeId(what.getUnlink().getParent())};
-    case Do::RENAME:
-      return {outcome, InodeId(what.getRename().getToParent())};
-    case Do::SETATTR:
-      return {InodeId(what.getSetattr().getIno()), InodeId()};
-    case Do::SETXATTR:
-      return {InodeId(what.getSetxattr().getIno()), InodeId()};
-    case Do::PUBLISH:
-      return {InodeId(what.getPublish().getIno()), InodeId()};
-    case Do::PUNCH:
-      return {InodeId(what.getPunch().getIno()), InodeId()};
-    case Do::CLONE:
-      return {InodeId(what.getClone().getTo()), InodeId()};
-    default:
-      return {};
-  }
+  auto traits = traitsOf(what);
+  if (!traits.inode && !traits.directory) return {};
+  return {traits.inode.value_or(outcome), traits.directory.value_or(InodeId()),
+          what.isCreate() && !what.getCreate().getReplayed()};
 }
 
 bool isEntryUnchanged(Queries& queries, schema::Command::Reader command, InodeId ino) {

@@ -1,25 +1,15 @@
 #include "nameserver/session/commands/needs.h"
 
 #include "common/base/limits.h"
+#include "common/posix/command_traits.h"
 #include "common/posix/xattr.h"
 #include "nameserver/meta/past_queries.h"
 
 namespace dfs {
 namespace {
 
-using Do = schema::Command::Do;
-
-NameKey nameKey(uint64_t parent, capnp::Data::Reader name) {
-  return {InodeId(parent), std::string(reinterpret_cast<const char*>(name.begin()), name.size())};
-}
-
-void addVictim(Queries& queries, Needs& needs, uint64_t parent, capnp::Data::Reader name) {
-  needs.names.insert(nameKey(parent, name));
-  needs.free.insert(InodeId(parent));
-  auto found = queries.lookup(InodeId(parent), name);
-  // A name that is not there, or a parent that is none, is refused at apply.
-  bool mayBeHeld = found.ok() && (found->kind == schema::Kind::FILE || found->kind == schema::Kind::DIRECTORY);
-  if (mayBeHeld) needs.free.insert(found->ino);
+bool mayBeLeased(const DirEntry& entry) {
+  return entry.kind == schema::Kind::FILE || entry.kind == schema::Kind::DIRECTORY;
 }
 
 bool isSearchableByAll(const InodeAttr& directory) {
@@ -35,29 +25,10 @@ bool isReachableByAll(Queries& queries, InodeId directory) {
   return false;
 }
 
-bool namespaceCommand(Do::Which which) {
-  switch (which) {
-    case Do::CREATE:
-    case Do::LINK:
-    case Do::UNLINK:
-    case Do::RENAME:
-    case Do::SETATTR:
-    case Do::PUBLISH:
-    case Do::PUNCH:
-    case Do::CLONE:
-    case Do::SETXATTR:
-    case Do::ACCESSED:
-    case Do::DELETE_ORPHANS:
-      return true;
-    default:
-      return false;
-  }
-}
-
 }  // namespace
 
 Errno checkClientCommand(schema::Command::Reader command, SessionId session) {
-  if (!namespaceCommand(command.getDo().which())) return Errno::INVAL;
+  if (!traitsOf(command.getDo()).fromClients) return Errno::INVAL;
   auto request = fromWire(command.getRequest());
   if (request.client != session.value || request.sequence == 0) return Errno::INVAL;
   if (command.getCredentials().getGroups().size() > kGroupsMax) return Errno::INVAL;
@@ -74,70 +45,24 @@ Errno checkClientCommand(schema::Command::Reader command, SessionId session) {
 }
 
 Needs needsOf(Queries& queries, schema::Command::Reader command) {
+  auto traits = traitsOf(command.getDo());
   Needs needs;
-  auto what = command.getDo();
-  switch (what.which()) {
-    case Do::CREATE: {
-      auto r = what.getCreate();
-      needs.free.insert(InodeId(r.getParent()));
-      if (r.getUnnamed()) break;
-      needs.names.insert(nameKey(r.getParent(), r.getName()));
-      break;
-    }
-    case Do::LINK: {
-      auto r = what.getLink();
-      needs.free = {InodeId(r.getIno()), InodeId(r.getParent())};
-      needs.names.insert(nameKey(r.getParent(), r.getName()));
-      break;
-    }
-    case Do::UNLINK: {
-      auto r = what.getUnlink();
-      addVictim(queries, needs, r.getParent(), r.getName());
-      break;
-    }
-    case Do::RENAME: {
-      auto r = what.getRename();
-      addVictim(queries, needs, r.getFromParent(), r.getFromName());
-      addVictim(queries, needs, r.getToParent(), r.getToName());
-      break;
-    }
-    case Do::SETATTR: {
-      auto r = what.getSetattr();
-      if (r.getAccess()) break;
-      needs.free.insert(InodeId(r.getIno()));
-      if (r.getSet().getSize()) needs.contents = InodeId(r.getIno());
-      break;
-    }
-    case Do::SETXATTR:
-      needs.free.insert(InodeId(what.getSetxattr().getIno()));
-      break;
-    case Do::PUBLISH: {
-      InodeId ino(what.getPublish().getIno());
-      needs.free.insert(ino);
-      needs.held = {ino};
-      needs.contents = ino;
-      needs.appendsOnly = what.getPublish().getAppendsOnly();
-      break;
-    }
-    case Do::PUNCH: {
-      InodeId ino(what.getPunch().getIno());
-      needs.free.insert(ino);
-      needs.held = {ino};
-      needs.contents = ino;
-      break;
-    }
-    case Do::CLONE: {
-      // Both held, so that it never waits for anybody: two that copy crosswise would for ever (G9).
-      InodeId from(what.getClone().getFrom());
-      needs.contents = InodeId(what.getClone().getTo());
-      needs.held = {needs.contents};
-      bool mayChange = what.getClone().getSnapshot() == 0 && !queries.past().isKept(from);
-      if (mayChange) needs.held.insert(from);
-      needs.free = needs.held;
-      break;
-    }
-    default:
-      break;
+  for (auto ino : traits.changed()) needs.free.insert(ino);
+  for (auto& entry : traits.entries) {
+    needs.names.emplace(entry.directory, textOf(entry.name));
+    if (!entry.mayExist) continue;
+    // A name that is not there, or a parent that is none, is refused at apply.
+    auto found = queries.lookup(entry.directory, entry.name);
+    if (found.ok() && mayBeLeased(*found)) needs.free.insert(found->ino);
+  }
+  if (traits.changesContents) needs.contents = *traits.inode;
+  needs.appendsOnly = traits.appendsOnly;
+  if (traits.needsOwnLease) needs.held.insert(*traits.inode);
+  // The source is held too, so that a clone never waits: two that copy crosswise would for ever (G9).
+  auto& source = traits.source;
+  if (source && !source->inSnapshot && !queries.past().isKept(source->ino)) {
+    needs.held.insert(source->ino);
+    needs.free.insert(source->ino);
   }
   return needs;
 }
@@ -165,7 +90,7 @@ std::vector<InodeId> directoriesOpenedBy(Queries& queries, schema::Command::Read
     if (widens || set.getUid() || set.getGid()) add(kj::mv(attr));
   } else if (what.isSetxattr()) {
     auto r = what.getSetxattr();
-    if (nameKey(0, r.getName()).second == kAccessAclName) add(queries.getattr(InodeId(r.getIno())));
+    if (textOf(r.getName()) == kAccessAclName) add(queries.getattr(InodeId(r.getIno())));
   } else if (what.isRename()) {
     auto r = what.getRename();
     if (r.getFromParent() == r.getToParent()) return {};

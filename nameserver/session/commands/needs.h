@@ -1,5 +1,5 @@
 #pragma once
-// What a command needs of leases before it is applied (G6). The one place for it:
+// What a command needs of leases before it is applied (G6). It follows from traitsOf():
 //
 //   command    inodes that no other session may hold exclusively     names it touches
 //   create     the directory                                         the new one, if it has one
