@@ -28,11 +28,13 @@ kj::Promise<void> ClientTransfer::prepare() {
 void ClientTransfer::cancel() {
   isLeaving_ = false;
   parts_.splitAppends.hurry(false);
+  parts_.locks.resumeDowngrades();
 }
 
 std::string ClientTransfer::settle(size_t callsInProgress) {
   if (!parts_.session.leaseValid()) return "the name server";
   parts_.splitAppends.hurry(true);
+  parts_.locks.suspendDowngrades();
   parts_.oplog.hurry();
   parts_.files.window().hurry();
   (void)commitDirtyFiles();

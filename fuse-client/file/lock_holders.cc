@@ -185,14 +185,22 @@ void LockHolders::record(const Holder& holder) {
   });
 }
 
+std::vector<LockHolders::Operation*> LockHolders::downgrades() {
+  std::vector<Operation*> all;
+  for (auto& [key, holder] : holders_) {
+    for (auto& op : holder->ops) {
+      if (holder->mayDowngrade(*op) && !op->suspended) all.push_back(op.get());
+    }
+  }
+  return all;
+}
+
 std::optional<size_t> LockHolders::repeatableWaits() const {
   size_t waits = 0;
   for (auto& [key, holder] : holders_) {
     for (auto& op : holder->ops) {
       if (!op->wait || op->givenUp() || op->lost) return std::nullopt;
-      for (auto& range : op->lowered) {
-        if (!holder->held.covers(range.span, range.kind)) return std::nullopt;
-      }
+      if (holder->mayDowngrade(*op) && !op->suspended) return std::nullopt;
       ++waits;
     }
   }

@@ -56,9 +56,10 @@ class LockHolders {
     bool told = false;     // the caller has an answer, or has gone
     bool interrupted = false;
     bool calledBack = false;
-    bool lost = false;                       // what its owner held went with the session
-    bool unknown = false;                    // what became of an earlier try
-    std::vector<LockRanges::Range> lowered;  // what its owner held there before (POSIX)
+    bool suspended = false;  // for a remount: the name server does not have it
+    bool lost = false;       // what its owner held went with the session
+    bool unknown = false;    // what became of an earlier try
+    LockRanges lowered;      // POSIX write locks that its owner gets back if it is refused
     uint64_t ticket = 0;                     // not 0: it may wait at the name server
     Signal changed;                          // any of these
     kj::Maybe<kj::PromiseFulfiller<Errno>&> asker;
@@ -87,6 +88,10 @@ class LockHolders {
     FileLock lockOn(const LockRanges::Range& range) const {
       return {key.ino, key.owner, key.space, range.kind, range.span, range.pid};
     }
+    bool mayDowngrade(const Operation& op) const {
+      return op.wait && key.space == LockSpace::POSIX && op.lock.kind == LockKind::READ &&
+             !held.in(op.lock.span).empty();
+    }
     void addHeld(std::vector<FileLock>& to) const {
       for (auto& range : held.all()) to.push_back(lockOn(range));
     }
@@ -102,6 +107,7 @@ class LockHolders {
   void noteVia(Holder& holder, FileHandle via);
   void forgetVia(Holder& holder);
   void forget(Holder& holder);  // if it is unused. Each of its operations ends with this.
+  std::vector<Operation*> downgrades();  // that are not suspended
   std::vector<const Holder*> posixHolders(InodeId ino) const;
   std::vector<FileLock> posixLocks(InodeId ino) const;
   FileLock blockerHere(const FileLock& lock) const;  // of kind NONE if there is none

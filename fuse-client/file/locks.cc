@@ -125,6 +125,16 @@ kj::Promise<void> Locks::release(FileHandle via) {
   return kj::joinPromises(all.finish());
 }
 
+void Locks::suspendDowngrades() {
+  suspendsDowngrades_ = true;
+  for (auto* op : holders_.downgrades()) callBack(*op);
+}
+
+void Locks::resumeDowngrades() {
+  suspendsDowngrades_ = false;
+  resumed_.wake();
+}
+
 // --- under a delegation ---
 
 void Locks::askForDelegation(InodeId ino) {
@@ -196,13 +206,17 @@ void Locks::lowerFor(Holder& holder, Operation& op) {
   // A flock that becomes stronger is given up first, as flock(2) says.
   bool stronger =
       flock && lock.kind == LockKind::WRITE && !holder.held.covers(lock.span, LockKind::WRITE);
-  if (!flock && op.takes() && !op.unknown) op.lowered = holder.held.in(lock.span);
+  if (!flock && lock.kind == LockKind::READ) {
+    for (auto& range : holder.held.in(lock.span)) {
+      if (range.kind == LockKind::WRITE) op.lowered.set(range.span, range.kind, range.pid);
+    }
+  }
   holder.held.lower(lock.span, stronger ? LockKind::NONE : lock.kind);
 }
 
-void Locks::refused(Holder& holder, const Operation& op) {
+void Locks::refused(Holder& holder, Operation& op) {
   // The owner has what it had. But if the name server started anew meanwhile, it has what was claimed.
-  for (auto& range : op.lowered) {
+  for (auto& range : std::exchange(op.lowered, {}).all()) {
     if (holder.held.covers(range.span, range.kind)) continue;
     if (op.unknown) {
       holders_.lose(holder, range);
@@ -262,6 +276,7 @@ Task<void> Locks::run(kj::Own<Holder> holder, kj::Own<Operation> op) {
 
 void Locks::granted(Holder& holder, Operation& op) {
   holders_.hold(holder, op.lock);
+  for (auto& other : holder.ops) other->lowered.set(op.lock.span, LockKind::NONE);
   holders_.forgetLost(holder, op.lock.span);
   holders_.noteVia(holder, op.via);
   op.tell(Errno::OK);
@@ -282,6 +297,13 @@ Task<Errno> Locks::send(Holder& holder, Operation& op) {
     }
     if (!oplog_.empty()) {
       co_await oplog_.caughtUp();
+      continue;
+    }
+    if (suspendsDowngrades_ && holder.mayDowngrade(op)) {
+      op.suspended = true;
+      auto resumed = resumed_.next().exclusiveJoin(op.changed.next());
+      co_await kj::mv(resumed);
+      op.suspended = false;
       continue;
     }
     lowerFor(holder, op);

@@ -43,6 +43,11 @@ class Locks {
 
   void recall(InodeId ino) { delegations_.giveBack(ino); }
 
+  void suspendDowngrades();
+  // While a wait for a read lock is at the name server, its owner's write locks in that range may
+  // become read locks at any moment, so they cannot be claimed. This takes such waits back, until:
+  void resumeDowngrades();
+
  private:
   using Operation = LockHolders::Operation;
   using Holder = LockHolders::Holder;
@@ -62,7 +67,7 @@ class Locks {
   void callBack(Operation& op);
   void interrupt(Operation& op);
   void lowerFor(Holder& holder, Operation& op);
-  void refused(Holder& holder, const Operation& op);
+  void refused(Holder& holder, Operation& op);
 
   Env& env_;
   Session& session_;
@@ -71,6 +76,8 @@ class Locks {
   LockClient server_;
   LockDelegations delegations_;
   kj::TaskSet& tasks_;
+  bool suspendsDowngrades_ = false;
+  Signal resumed_;
 };
 
 }  // namespace dfs
