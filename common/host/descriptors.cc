@@ -14,7 +14,7 @@ namespace dfs {
 namespace {
 
 struct DescriptorMessage {
-  static constexpr size_t kFdsMax = 16;
+  static constexpr size_t kFdsMax = 128;
   char byte = 0;
   iovec data{&byte, 1};
   alignas(cmsghdr) char control[CMSG_SPACE(kFdsMax * sizeof(int))] = {};

@@ -18,7 +18,7 @@ kj::AutoCloseFd listenUnix(const std::string& path, mode_t mode);
 uid_t peerUid(int socket);
 
 bool sendDescriptors(int socket, const std::vector<int>& fds);
-// One byte with up to 16 of them. False: the peer is gone.
+// One byte with up to 128 of them. False: the peer is gone.
 std::vector<kj::AutoCloseFd> receiveDescriptors(int socket);  // none also if the peer is gone
 
 pid_t spawnWithInput(const std::vector<std::string>& argv, int input);

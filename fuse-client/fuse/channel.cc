@@ -36,6 +36,8 @@ constexpr uint64_t kHasExpireOnly = uint64_t(1) << 35;
 constexpr uint64_t kDirectIoAllowMmap = uint64_t(1) << 36;
 constexpr uint64_t kInitFlagsWanted =
     FUSE_HANDLE_KILLPRIV_V2 | FUSE_PARALLEL_DIROPS | FUSE_INIT_EXT | kDirectIoAllowMmap;
+// libfuse 3.17 passes HANDLE_KILLPRIV on and 3.14 does not. Its V2 supersedes it.
+constexpr uint64_t kInitFlagsOptional = FUSE_HANDLE_KILLPRIV;
 
 thread_local RequestLog* requestLog = nullptr;  // libfuse gives these hooks no context of their own
 
@@ -298,13 +300,27 @@ void FuseChannel::saveHeld(schema::FuseState::Builder to) const {
   for (uint32_t i = 0; i < held_.size(); ++i) held.set(i, held_[i]);
 }
 
+void FuseChannel::replayInit(schema::FuseState::Reader from) {
+  // libfuse needs it. The kernel ignores a second reply.
+  dispatch(kj::heapArray<kj::byte>(from.getInit()));
+  uint64_t differing = (initReplyFlags_ ^ from.getInitFlags()) & ~kInitFlagsOptional;
+  auto flags = kj::str("INIT flags 0x", kj::hex(differing));
+  KJ_REQUIRE(!ended_ && differing == 0,
+             "it needs other FUSE settings, which only a new mount can have", flags);
+  initReplyFlags_ = from.getInitFlags();
+}
+
+void FuseChannel::checkRestore(schema::FuseState::Reader from) {
+  int nowhere = -1;
+  KJ_SYSCALL(nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC));
+  serveOn(nowhere);
+  replayInit(from);
+}
+
 void FuseChannel::restore(schema::FuseState::Reader from, kj::AutoCloseFd device,
                           kj::StringPtr mountpoint) {
   attach(kj::mv(device));
-  // libfuse needs it. The kernel ignores a second reply.
-  dispatch(kj::heapArray<kj::byte>(from.getInit()));
-  KJ_REQUIRE(!ended_ && initReplyFlags_ == from.getInitFlags(),
-             "it needs other FUSE settings, which only a new mount can have");
+  replayInit(from);
   for (auto requests : {from.getLockWaits(), from.getHeld()}) {
     for (auto request : requests) held_.push_back(kj::heapArray<kj::byte>(request));
   }

@@ -70,6 +70,8 @@ class FuseChannel {
   void saveHeld(schema::FuseState::Builder to) const;
   void restore(schema::FuseState::Reader from, kj::AutoCloseFd device, kj::StringPtr mountpoint);
   // Instead of mount(). The saved requests wait for setFilter(). Throws if this program needs other kernel settings.
+  void checkRestore(schema::FuseState::Reader from);
+  // Instead of mount(), without a device. Throws if restore() would.
 
  private:
   bool isOurs() const;
@@ -79,6 +81,7 @@ class FuseChannel {
   void admit(kj::ArrayPtr<kj::byte> request);
   void refuse(uint64_t unique);
   void dispatch(kj::ArrayPtr<kj::byte> request);
+  void replayInit(schema::FuseState::Reader from);
   void serveOn(int fd);
   void watch();
 
@@ -91,7 +94,7 @@ class FuseChannel {
   KernelFeatures features_;
   kj::Function<void()> onInit_ = []() {};
   kj::Array<kj::byte> init_;
-  uint64_t initReplyFlags_ = 0;
+  uint64_t initReplyFlags_ = 0;  // of the first reply, which the kernel goes by
   kj::Maybe<Filter> filter_;
   std::vector<uint64_t> interrupted_;      // by a crash
   std::vector<kj::Array<kj::byte>> held_;  // oldest first

@@ -39,12 +39,10 @@ void with(fuse_req_t req, Work&& work, bool asksAnew = true,
 }
 
 void init(void* ops, fuse_conn_info* connection) {
-  // Writing behind is our own work: with the kernel's, it trusts its own size and times for ever. Pages go when times change
+  // None of libfuse's defaults counts: they change between its versions, and a remount must arrive at the same flags (U4).
+  // No WRITEBACK_CACHE: with it the kernel trusts its own size and times for ever. No EXPLICIT_INVAL_DATA: pages go when times change
   // (AUTO_INVAL), for a stopped client cannot say that its lease has ended.
-  connection->want &= ~(FUSE_CAP_WRITEBACK_CACHE | FUSE_CAP_EXPLICIT_INVAL_DATA |
-                        FUSE_CAP_SPLICE_READ | FUSE_CAP_SPLICE_WRITE | FUSE_CAP_SPLICE_MOVE);
   // With ATOMIC_O_TRUNC the kernel would set the size outside the inode lock, where nothing confirms it (V7).
-  connection->want &= ~FUSE_CAP_ATOMIC_O_TRUNC;
   // POSIX_ACL: the kernel asks for lists of access rights and goes by them. DONT_MASK: where a directory has a
   // default list the umask counts for nothing, and the name server knows that. HANDLE_KILLPRIV: without it the kernel takes set-id bits away by a chmod in the writer's name, who may
   // not do that. EXPORT_SUPPORT: by a file handle the kernel finds what it has forgotten too, for which it looks up `.` there.
@@ -52,7 +50,7 @@ void init(void* ops, fuse_conn_info* connection) {
                     FUSE_CAP_READDIRPLUS | FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_ASYNC_DIO |
                     FUSE_CAP_HANDLE_KILLPRIV | FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS |
                     FUSE_CAP_POSIX_ACL | FUSE_CAP_DONT_MASK;
-  connection->want |= wanted & connection->capable;
+  connection->want = wanted & connection->capable;
   connection->max_read = static_cast<FuseOps*>(ops)->maxRead();
   connection->max_write = kWriteBytesMax;
   connection->max_readahead = kReadAheadBytes;

@@ -48,7 +48,7 @@ CrashRecovery::CrashRecovery(kj::UnixEventPort& port, kj::AutoCloseFd supervisor
       observer_(port, supervisor_, kj::UnixEventPort::FdObserver::OBSERVE_READ) {}
 
 void CrashRecovery::arm(const MountOptions& options, const FuseChannel& channel, InodeId root,
-                        int guardPage, int storeSources) {
+                        int guardPage, int storeSources, const Libraries& libraries) {
   capnp::MallocMessageBuilder message;
   auto state = message.initRoot<schema::MountState>();
   toWire(options, state.initOptions());
@@ -67,6 +67,7 @@ void CrashRecovery::arm(const MountOptions& options, const FuseChannel& channel,
   std::vector<int> set{threadStat_, abort_,         guardPage_,   program,
                        table_.fd(), requests_.fd(), storeSources, state.getFuse().getDeviceFd()};
   if (options.embeddedLock >= 0) set.push_back(options.embeddedLock);
+  set.insert(set.end(), libraries.begin(), libraries.end());
   // A supervisor that lives must not be left with an outdated set.
   bool isSent = sendDescriptors(supervisor_, set) || errno == EPIPE || errno == ECONNRESET;
   KJ_REQUIRE(isSent, "the mount's supervisor cannot be reached", strerror(errno));
@@ -127,6 +128,7 @@ CrashedMount::CrashedMount(WorkerRestart restart) {
   to.getOptions().setEmbeddedLockFd(outgoing.pass(fds[RecoveryFd::EMBEDDED_LOCK].release()));
   to.setGuardPageFd(outgoing.pass(fds[SupervisedFd::GUARD_PAGE].release()));
   to.setSupervisorFd(outgoing.pass(restart.socket.release()));
+  for (auto& library : restart.libraries) outgoing.pass(library.release());
   to.setListenerFd(-1);
   to.setRequesterFd(-1);
   state = outgoing.inheritHere();

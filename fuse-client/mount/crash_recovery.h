@@ -23,7 +23,7 @@ class CrashRecovery {
   RequestLog& requests() { return requests_; }
 
   void arm(const MountOptions& options, const FuseChannel& channel, InodeId root, int guardPage,
-           int storeSources);
+           int storeSources, const Libraries& libraries);
   // From now on a crash is recovered from this process's records, and no longer from its
   // predecessor's. REQUIRES: no request but INIT is answered, and no saved session is continued yet.
   void disarm();  // the mount ends

@@ -220,7 +220,8 @@ void Mount::publishNote() {
 
 void Mount::armRecovery() {
   if (recovers())
-    recovery_->arm(options_, channel_, vfs_->root(), guard_.page(), invalidator_->sources().fd());
+    recovery_->arm(options_, channel_, vfs_->root(), guard_.page(), invalidator_->sources().fd(),
+                   libraries_);
 }
 
 void Mount::watchSupervisor() {
@@ -280,6 +281,7 @@ Task<void> Mount::remount(std::string program, int requester) {
   co_await predecessorEnded();
   OutgoingState trial(recovers());
   toWire(options_, trial.get().initOptions());
+  channel_.save(trial.get().initFuse());
   Pause pause(env_, vfs_->transfer(), ops_, channel_, *invalidator_);
   co_await pause.prepare();
   co_await trial.checkWith(*io_.lowLevelProvider, program,
@@ -307,7 +309,11 @@ void Mount::replaceProgram(const std::string& program, int requester) {
     deputies_->stop();
     deputies_->save(state);
   }
-  state.execute(program);
+  state.execute(program, libraries_);
+}
+
+void Mount::checkTakeover(schema::MountState::Reader trial) {
+  if (trial.hasFuse()) channel_.checkRestore(trial.getFuse());
 }
 
 void Mount::restore(schema::MountState::Reader saved) {

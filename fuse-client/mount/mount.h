@@ -33,6 +33,8 @@ class Mount {
 
   Task<void> start();
   // Attaches to the cluster and mounts. Throws with a sentence if either fails; then nothing is left behind.
+  void checkTakeover(schema::MountState::Reader trial);
+  // Instead of start(), in the trial of a remount (U1). Throws if restore() would refuse that mount's FUSE connection.
   void restore(schema::MountState::Reader saved);
   // Instead of start(), after a remount or a crash. Nothing outside this process changes until resume().
   // If it throws, destroying this object unmounts.
@@ -65,6 +67,7 @@ class Mount {
   void replaceProgram(const std::string& program, int requester);
 
   const MountOptions options_;
+  const Libraries libraries_ = openOwnLibraries();
   kj::AsyncIoContext& io_;
   Env& env_;
   ProcCallerStatus callers_;

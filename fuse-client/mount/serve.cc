@@ -183,6 +183,7 @@ int answerTakeoverCheck() {
     (void)access(options.log.file.c_str(), F_OK);  // the mount sees whether that leads into it
     auto io = kj::setupAsyncIo();
     RealEnv real(io, {"", "", 1});
+    Mount(io, real.env, options).checkTakeover(state);
     auto late = real.env.clock.timer().afterDelay(kCheckMs * kj::MILLISECONDS).then([]() {
       KJ_FAIL_REQUIRE("the name server does not answer; see `dfs status`");
     });

@@ -16,6 +16,7 @@
 #include <csignal>
 #include <cstring>
 #include <fstream>
+#include <set>
 
 namespace dfs {
 namespace {
@@ -31,16 +32,29 @@ std::vector<char*> pointersTo(std::vector<std::string>& words) {
   return pointers;
 }
 
-int executeWith(const std::string& program, int stateFile, capnp::List<int32_t>::Reader descriptors,
-                const std::string& failure) {
-  // The arguments stay, for those who find the mount by them. Returns the errno.
-  std::vector<int> inherited{stateFile};
-  for (int fd : descriptors) inherited.push_back(fd);
-  lseek(stateFile, 0, SEEK_SET);
-  return executeProgram(
-      program, ownArguments(),
-      {kStateVariable + ("=" + std::to_string(stateFile)), kFailureVariable + ("=" + failure)},
-      inherited);
+int executeProgram(const std::string& program, std::vector<std::string> arguments,
+                   std::vector<std::string> variables, const std::vector<int>& descriptors) {
+  std::set<std::string> replaced;
+  auto nameOfVariable = [](const std::string& one) { return one.substr(0, one.find('=')); };
+  for (auto& variable : variables) replaced.insert(nameOfVariable(variable));
+  for (char** variable = environ; *variable != nullptr; ++variable) {
+    if (!replaced.contains(nameOfVariable(*variable))) variables.emplace_back(*variable);
+  }
+  for (int fd : descriptors) fcntl(fd, F_SETFD, 0);
+  execve(program.c_str(), pointersTo(arguments).data(), pointersTo(variables).data());
+  int reason = errno;
+  for (int fd : descriptors) fcntl(fd, F_SETFD, FD_CLOEXEC);
+  return reason;
+}
+
+std::vector<std::string> stateVariables(int stateFile, const std::string& failure) {
+  return {kStateVariable + ("=" + std::to_string(stateFile)), kFailureVariable + ("=" + failure)};
+}
+
+std::vector<int> stateDescriptors(int stateFile, schema::MountState::Reader state) {
+  std::vector<int> all{stateFile};
+  for (int fd : state.getDescriptors()) all.push_back(fd);
+  return all;
 }
 
 }  // namespace
@@ -52,15 +66,13 @@ std::vector<std::string> ownArguments() {
   return arguments;
 }
 
-int executeProgram(const std::string& program, std::vector<std::string> arguments,
-                   std::vector<std::string> variables, const std::vector<int>& descriptors) {
-  for (char** variable = environ; *variable != nullptr; ++variable)
-    variables.emplace_back(*variable);
-  for (int fd : descriptors) fcntl(fd, F_SETFD, 0);
-  execve(program.c_str(), pointersTo(arguments).data(), pointersTo(variables).data());
-  int reason = errno;
-  for (int fd : descriptors) fcntl(fd, F_SETFD, FD_CLOEXEC);
-  return reason;
+int executeAgain(int program, std::vector<std::string> arguments,
+                 std::vector<std::string> variables, const std::vector<int>& descriptors) {
+  auto libraries = descriptors;
+  std::erase_if(libraries, [program](int fd) { return fd == program || !isPathDescriptor(fd); });
+  if (!libraries.empty()) variables.push_back(preloadVariable(libraries));
+  return executeProgram("/proc/self/fd/" + std::to_string(program), kj::mv(arguments),
+                        kj::mv(variables), descriptors);
 }
 
 std::string takeVariable(const char* name) {
@@ -115,12 +127,15 @@ kj::Own<InheritedState> OutgoingState::inheritHere() {
   return kj::heap<InheritedState>(write(), "");
 }
 
-void OutgoingState::execute(const std::string& program) {
+void OutgoingState::execute(const std::string& program, const Libraries& ownLibraries) {
   kj::AutoCloseFd self(open("/proc/self/exe", O_PATH | O_CLOEXEC));
   KJ_REQUIRE(self != nullptr, "the state cannot be saved", strerror(errno));
   get().setPreviousProgramFd(pass(self));
+  for (auto& library : ownLibraries) pass(library);
   auto file = write();
-  auto* reason = strerror(executeWith(program, file, get().getDescriptors(), ""));
+  // The arguments stay, for those who find the mount by them.
+  auto* reason = strerror(executeProgram(program, ownArguments(), stateVariables(file, ""),
+                                         stateDescriptors(file, get())));
   KJ_FAIL_REQUIRE("the new program cannot be started", program, reason);
 }
 
@@ -135,13 +150,16 @@ InheritedState::InheritedState(kj::AutoCloseFd file, std::string failure)
       failure_(kj::mv(failure)),
       message_(file_.get(), {.traversalLimitInWords = UINT64_MAX / 8}) {
   prctl(PR_SET_NAME, program_invocation_short_name);  // not that of the file, which may be a number
+  resetPreloadVariable();
   for (int fd : get().getDescriptors()) descriptors_.emplace_back(fd);
 }
 
 void InheritedState::giveBack(const std::string& why) {
   if (!failure_.empty() || get().getPreviousProgramFd() < 0) return;
-  executeWith("/proc/self/fd/" + std::to_string(get().getPreviousProgramFd()), file_,
-              get().getDescriptors(), "the new program gave up: " + why);
+  lseek(file_, 0, SEEK_SET);
+  executeAgain(get().getPreviousProgramFd(), ownArguments(),
+               stateVariables(file_, "the new program gave up: " + why),
+               stateDescriptors(file_, get()));
 }
 
 void requireKnownFormat(schema::MountState::Reader state) {

@@ -4,6 +4,7 @@
 // Thread: main's.
 
 #include "common/async/task.h"
+#include "fuse-client/process/libraries.h"
 
 #include <capnp/message.h>
 #include <capnp/serialize.h>
@@ -16,8 +17,8 @@
 namespace dfs {
 
 inline constexpr const char* kCheckTakeover = "--check-takeover";
-// dfs-mount then reads a MountState with options alone from its standard input, a socket, and writes
-// kCanTakeOver or a sentence back.
+// dfs-mount then reads a MountState from its standard input, a socket, and writes kCanTakeOver or a
+// sentence back. It has only the options and, except from older releases, the FUSE connection's INIT.
 inline constexpr const char* kCanTakeOver = "ok";
 
 class InheritedState;
@@ -34,7 +35,7 @@ class OutgoingState {
                        kj::Function<void(pid_t)> started);
   // Throws with a sentence unless that program says that it can take over. If this is cancelled,
   // the trial ends by itself.
-  [[noreturn]] void execute(const std::string& program);
+  [[noreturn]] void execute(const std::string& program, const Libraries& ownLibraries);
   // Throws if it cannot be started. REQUIRES: no other thread waits for the mount.
   kj::Own<InheritedState> inheritHere();  // which takes over the descriptors, and has no way back
 
@@ -69,9 +70,10 @@ void requireKnownFormat(schema::MountState::Reader state);
 kj::AutoCloseFd copyOfDescriptor(int fd);  // -1 stays -1
 
 std::vector<std::string> ownArguments();
-int executeProgram(const std::string& program, std::vector<std::string> arguments,
-                   std::vector<std::string> variables, const std::vector<int>& descriptors);
-// With these variables added, and these descriptors inherited. Returns the errno.
+int executeAgain(int program, std::vector<std::string> arguments,
+                 std::vector<std::string> variables, const std::vector<int>& descriptors);
+// A program that ran before, with these variables set and these descriptors inherited. The other
+// O_PATH descriptors among them are its libraries. Returns the errno.
 std::string takeVariable(const char* name);  // and unsets it. REQUIRES: there is no other thread.
 
 }  // namespace dfs

@@ -176,8 +176,7 @@ class Supervisor {
     inherited.insert(inherited.end(), set_.begin(), set_.end());
     auto variable = kRestartVariable + ("=" + std::to_string(crashes_));
     for (int fd : inherited) variable += " " + std::to_string(fd);
-    executeProgram("/proc/self/fd/" + std::to_string(set_[SupervisedFd::PROGRAM].get()), arguments_,
-                   {variable}, inherited);
+    executeAgain(set_[SupervisedFd::PROGRAM], arguments_, {variable}, inherited);
     _exit(kExitFailed);
   }
 
@@ -233,7 +232,10 @@ std::optional<WorkerRestart> WorkerRestart::find() {
   int fd = -1;
   if (!(numbers >> restart.crashes >> fd)) return std::nullopt;
   restart.socket = kj::AutoCloseFd(fd);
-  while (numbers >> fd) restart.descriptors.emplace_back(fd);
+  while (numbers >> fd) {
+    bool isLibrary = restart.descriptors.size() > SupervisedFd::PROGRAM && isPathDescriptor(fd);
+    (isLibrary ? restart.libraries : restart.descriptors).emplace_back(fd);
+  }
   return restart;
 }
 

@@ -6,10 +6,12 @@
 // They share a stream socket. The worker sends a set of descriptors (sendDescriptors), which
 // replaces its last one. The supervisor sends one byte when no earlier worker has a thread left.
 // It closes the socket once it has let go of the mount, after a set that ends before PROGRAM.
+// A set ends with the program's Libraries, which older supervisors cut short and do not preload.
 //
 // Thread: main's, before there is any other.
 
 #include "common/program/log.h"
+#include "fuse-client/process/libraries.h"
 
 #include <kj/io.h>
 
@@ -46,7 +48,8 @@ struct WorkerRestart {
 
   uint32_t crashes = 0;  // so far
   kj::AutoCloseFd socket;
-  std::vector<kj::AutoCloseFd> descriptors;  // the last set
+  std::vector<kj::AutoCloseFd> descriptors;  // the last set, without these:
+  Libraries libraries;
 };
 
 }  // namespace dfs

@@ -841,8 +841,8 @@ Replaces a running mount's program by the installed *dfs-mount*. Open and delete
 directories and unsynced writes survive. The mount keeps its process id and options; its counters start at zero. Root and the user who
 mounted it can do this. To change options, see *mount.dfs*(8).
 
-The old program keeps serving, and the exit code is 1, if the new one cannot reach the cluster or read the mount's state, or if calls
-in progress do not end within 5 seconds. New calls wait meanwhile.
+The old program keeps serving, and the exit code is 1, if the new one cannot reach the cluster, cannot read the mount's state or needs
+other FUSE settings, or if calls in progress do not end within 5 seconds. New calls wait meanwhile.
 
 *--all*
 	Instead of _MOUNTPOINT_: every mount of this machine that you may remount. The exit code is 3 if only some were replaced.

@@ -4,8 +4,10 @@ import contextlib
 import json
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
+import tempfile
 import time
 import unittest
 
@@ -47,11 +49,22 @@ def remount(*args, **how):
     return dfs('remount', MOUNT, *args, **how)
 
 
-def program_that(in_trial=':', at_takeover=':'):
+def program_that(in_trial=':', at_takeover=':', program=PROGRAM):
     path = ROOT / 'wrapper'
-    path.write_text(f'#!/bin/bash\nif [ "$1" = --check-takeover ]; then {in_trial}; else {at_takeover}; fi\nexec {PROGRAM} "$@"\n')
+    path.write_text(f'#!/bin/bash\nif [ "$1" = --check-takeover ]; then {in_trial}; else {at_takeover}; fi\nexec {program} "$@"\n')
     path.chmod(0o755)
     return f'--program={path}'
+
+
+def program_with_other_libfuse(*defines):
+    """Returns a dfs-mount that needs a library of its own, made of other_libfuse.c, and that library."""
+    directory = pathlib.Path(tempfile.mkdtemp(dir=ROOT))
+    program, library = shutil.copy(PROGRAM, directory), directory / 'libother.so'
+    source = pathlib.Path(__file__).with_name('other_libfuse.c')
+    subprocess.run(['clang', '-shared', '-fPIC', f'-Wl,-soname,{library.name}', *defines, source, '-o', library], check=True)
+    for change in ['--add-needed', library.name], ['--add-rpath', directory]:
+        subprocess.run(['patchelf', *change, program], check=True)
+    return program, library
 
 
 def statistics():
@@ -81,6 +94,9 @@ class LiveMount(unittest.TestCase):
 
     def worker(self):
         return json.loads(self.note.read_text())['pid']
+
+    def libraries(self):
+        return pathlib.Path(f'/proc/{self.worker()}/maps').read_text()
 
     def open(self, path, mode='w+b'):
         return self.enterContext(open(path, mode, 0))

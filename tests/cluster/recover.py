@@ -17,8 +17,8 @@ import subprocess
 import threading
 import unittest
 
-from live_mount import (LOG, MOUNT, PROGRAM, ROOT, USER, LiveMount, cluster, dfs, lock_waits, program_that, remount, statistics,
-                        stopped_stores, until, waiting)
+from live_mount import (LOG, MOUNT, PROGRAM, ROOT, USER, LiveMount, cluster, dfs, lock_waits, program_that, program_with_other_libfuse,
+                        remount, statistics, stopped_stores, until, waiting)
 
 
 def status():
@@ -269,6 +269,18 @@ class Recover(LiveMount):
         os.kill(self.supervisor, signal.SIGTERM)
         until(lambda: stat_of(self.supervisor)[0] == 'Z')
         self.assertEqual((os.listdir(MOUNT), (self.other / 'file').read_text()), ([], 'xxxy'))
+
+    def test_it_recovers_after_an_upgrade_has_removed_its_libraries(self):
+        file = self.synced('file')
+        old, library = program_with_other_libfuse()
+        remount('--program', old)
+        shutil.rmtree(library.parent)
+        for _ in range(2):
+            self.crash()
+            self.assertEqual(os.pread(file.fileno(), 99, 0), (self.other / 'file').read_bytes())
+        remount()
+        self.crash()
+        self.assertNotIn(str(library), self.libraries())
 
     def test_requests_that_a_remount_holds_are_answered_after_a_crash(self):
         reading, held = self.kill_while_a_remount_holds_requests()

@@ -4,7 +4,7 @@
 . "$(dirname "$0")/lib.sh"
 up --stores 2 --mounts 1 --replicas 2
 chmod 755 "$ROOT"
-install -D -t "$ROOT/bin" "$DFS" "$DFS_MOUNT"
+install -D -t "$ROOT/bin" "$DFS" "$DFS_MOUNT" "$DFS_BUILD/nameserver/dfs-nameserver"
 NAMESERVER=$(name_servers address | paste -sd ,)
 export ROOT NAMESERVER
 python3 -B "$here/remount.py" --failfast "$@"
