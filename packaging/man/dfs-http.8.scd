@@ -91,6 +91,20 @@ gateways can therefore run behind a load balancer, without sticky sessions. SIGT
 *--log-level* _LEVEL_, *--log-file* _FILE_
 	The level is debug, info, warning or error. The file replaces stderr.
 
+# ACCOUNTS
+
+On a gateway that has the site's accounts, a token that was created for a user name follows that account within a minute. It has the
+account's current groups, and gets 401 once the name is gone or has another uid. An upload, archive or listing in progress fails if
+the account goes or loses a group. While the user database does not answer, such tokens get 503. A name given to *--anonymous* is
+followed too.
+
+A gateway has the site's accounts once a token for an ordinary user (uid 1000 or above, except nobody and dfs) was created on its machine,
+or names an account that the machine has with the same uid. That is remembered in the cluster, for the machine's id and host name. The
+token of a system account that such a machine lacks keeps its ids, unless it was created there.
+
+On any other gateway, as in a container, a token keeps the ids that it was created with. So does a token for _UID_:_GID_, everywhere.
+Use *dfs token revoke --user* when somebody leaves.
+
 # REQUESTS
 
 GET or HEAD /file

@@ -883,17 +883,21 @@ A token gives access to every gateway of the cluster (*dfs-http*(8)) as one user
 of the cluster's root directory manages the tokens for that same user.
 
 *dfs token create* _USER_ [_PATH_] [*--path* _DIR_] [*--read-only*] [*--no-history*] [*--for* _TIME_]
-	Create a token and print it. It is shown only once: the cluster stores only its hash. _USER_ is a user of this machine, with that
-	user's current groups, or _UID_:_GID_[,_GID_...]. The token sees one directory as /: _DIR_, relative to the cluster's root;
+	Create a token and print it. It is shown only once: the cluster stores only its hash. _USER_ is a user of this machine, whose
+	account the token follows (see *dfs-http*(8)), or fixed ids as _UID_:_GID_[,_GID_...]. The token sees one directory as /: _DIR_, relative to the cluster's root;
 	otherwise _PATH_, in a mount; otherwise the whole cluster. With *--for* it expires after a time like 12h or 90d. With *--no-history*
 	it can neither see nor restore old versions and deleted files; gateways older than this option refuse such a token.
 
 *dfs token ls* [_PATH_] [*--json*]
-	List each token's id, user, permissions, dates and directory.
+	List each token's id, user, permissions, dates and directory. The groups in the JSON are those that it was created with.
 
 *dfs token revoke* _ID_ [_PATH_]
-	Once this returns, no gateway accepts the token, and uploads in progress fail. Downloads in progress run to completion. The token
-	itself may be given as _ID_.
+	Once this returns, no gateway accepts the token, and uploads, archives and listings in progress fail. The download of a single file
+	runs to completion. The token itself may be given as _ID_.
+
+*dfs token revoke* *--user* _USER_ [_PATH_]
+	Revoke all tokens that were created for the name _USER_, even if the account is gone, and those created for ids with its uid. A number
+	selects all tokens with that uid. The exit code is 4 if there is none.
 
 # DFS DEV
 

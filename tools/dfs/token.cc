@@ -6,6 +6,7 @@
 #include "common/text/time_text.h"
 #include "tools/dfs/verb.h"
 #include "tools/files/report.h"
+#include "tools/gateway/state/accounts.h"
 #include "tools/gateway/state/tokens.h"
 #include "tools/transfer/remote.h"
 
@@ -18,6 +19,7 @@ namespace {
 
 struct TokenArguments {
   std::string word;  // the user, or the token
+  std::string user;  // whose tokens are all revoked
   std::string subtree;
   std::string life;
   bool readOnly = false;
@@ -85,16 +87,37 @@ Task<void> listAll(State& state, const Caller& self, const TokenArguments& a) {
   }
 }
 
-Task<void> revokeOne(State& state, const Caller& self, const TokenArguments& a) {
+bool isTokenOf(const Identity& identity, const std::string& user, const Account& account) {
+  if (identity.user == user || std::to_string(identity.caller.uid) == user) return true;
+  return !identity.isNamed() && account.caller && account.caller->uid == identity.caller.uid;
+}
+
+Task<void> revokeSome(State& state, const Caller& self, const TokenArguments& a) {
+  auto account = a.user.empty() ? Account() : lookUpAccount(a.user);
   auto tokens = co_await listTokens(state);
+  bool found = false;
   for (auto& token : tokens) {
-    bool meant = tokenId(token.hash) == a.word || token.hash == tokenHash(a.word);
+    bool meant = a.user.empty() ? tokenId(token.hash) == a.word || token.hash == tokenHash(a.word)
+                                : isTokenOf(token.identity, a.user, account);
     if (!meant || !isOwnedBy(token.identity, self)) continue;
     co_await revokeToken(state, token.hash);
     std::cout << "revoked " << tokenId(token.hash) << " of " << shown(token.identity.user) << "\n";
-    co_return;
+    found = true;
   }
-  failCommand(kExitNotFound, "there is no such token; `dfs token ls` lists their ids");
+  if (found) co_return;
+  failCommand(kExitNotFound, a.user.empty()
+                                 ? "there is no such token; `dfs token ls` lists their ids"
+                                 : a.user + " has no token; `dfs token ls` lists their users");
+}
+
+void sortRevokeWords(TokenArguments& a, Where& where) {
+  // After --user, the only word is the PATH.
+  bool isId =
+      a.word.starts_with("dfs_") || (a.word.size() == tokenId(tokenHash("")).size() &&
+                                     a.word.find_first_not_of("0123456789abcdef") == a.word.npos);
+  if (a.user.empty() ? a.word.empty() : isId || !where.path.empty())
+    failCommand(kExitUsage, "give either an id from `dfs token ls`, or --user USER");
+  if (!a.user.empty()) where.path = std::exchange(a.word, "");
 }
 
 Task<void> asKeeper(Remote& remote, TokenWork work, TokenArguments a) {
@@ -112,7 +135,8 @@ Task<void> asKeeper(Remote& remote, TokenWork work, TokenArguments a) {
   co_await work(state, self, a);
 }
 
-int perform(const Where& where, TokenWork work, TokenArguments a) {
+int perform(Where where, TokenWork work, TokenArguments a) {
+  if (work == revokeSome) sortRevokeWords(a, where);
   if (a.subtree.empty()) a.subtree = pathInCluster(where);
   Remote remote(findNameservers(where), {}, "dfs token");
   remote.run(kj::Promise<void>(asKeeper(remote, work, kj::mv(a))).catch_([](kj::Exception&& e) {
@@ -162,6 +186,8 @@ void dfs::addToken(Tool& tool) {
   does(list, gateway::listAll);
 
   auto revoke = token->add_subcommand("revoke", "Revoke a token on all gateways at once");
-  revoke->add_option("id", a->word, "Id from `dfs token ls`, or the token itself")->required();
-  does(revoke, gateway::revokeOne);
+  revoke->add_option("id", a->word, "Id from `dfs token ls`, or the token itself");
+  revoke->add_option("--user", a->user, "Instead of an id: all tokens of this user name or uid")
+      ->type_name("USER");
+  does(revoke, gateway::revokeSome);
 }

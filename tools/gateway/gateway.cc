@@ -9,7 +9,7 @@
 #include "common/text/time_text.h"
 #include "tools/gateway/door.h"
 #include "tools/gateway/router.h"
-#include "tools/gateway/state/tokens.h"
+#include "tools/gateway/state/logins.h"
 #include "tools/gateway/state/uploads.h"
 
 #include <algorithm>
@@ -19,6 +19,7 @@ namespace {
 
 constexpr uint64_t kVfsMemoryBytes = 128u << 20;
 constexpr uint64_t kTidySecMax = 600;
+constexpr uint64_t kSurveySec = 10;
 
 VfsOptions vfsOptionsOf(const GatewayOptions& options) {
   VfsOptions vfs;
@@ -79,7 +80,8 @@ class RunningGateway final : public Gateway {
   kj::Promise<void> run() override {
     return kj::Promise<void>(cluster_.run())
         .exclusiveJoin(cluster_.sampleTraffic())
-        .exclusiveJoin(keepTidy());
+        .exclusiveJoin(keepTidy())
+        .exclusiveJoin(keepSurveying());
   }
   kj::Promise<void> drain() override { return server_->drain(); }
   kj::Promise<void> stop() override {
@@ -144,20 +146,18 @@ class RunningGateway final : public Gateway {
   Task<kj::Own<Call>> logIn(Request& request, Target target) {
     auto secret = secretOf(request, door_);
     co_await cluster_.whenReady();
-    auto identity = options_.anonymous;
-    if (!secret.empty()) identity = co_await findToken(state_, secret);
-    if (!identity) refuse(401, "this token is unknown, revoked or expired; ask for a new one");
+    auto identity = co_await logins_.identify(secret);
     request.slot = secret.empty() ? visitorSlot(request.peer)
-                                  : users_.take(std::to_string(identity->caller.uid));
-    identity->caller.umask = options_.umask;
-    auto tree = co_await treeOf(host_, *identity);
+                                  : users_.take(std::to_string(identity.caller.uid));
+    identity.caller.umask = options_.umask;
+    auto tree = co_await treeOf(host_, identity);
     auto at = snapNameAskedFor(target, env_.clock.wallTime());
-    if (namesSnapshot(at) && identity->history) {
+    if (namesSnapshot(at) && identity.history) {
       auto found = co_await tree.findAt(pathOf(target.names), at);
       if (found.err() == Errno::INVAL)
         refuse(400, "there is no snapshot named " + at + " here; write a time as " + kTimeForms);
     }
-    co_return kj::heap(Call{services_, request, kj::mv(target), kj::mv(*identity), kj::mv(secret),
+    co_return kj::heap(Call{services_, request, kj::mv(target), kj::mv(identity), kj::mv(secret),
                             kj::mv(tree), kj::mv(at)});
   }
 
@@ -208,6 +208,22 @@ class RunningGateway final : public Gateway {
     }
   }
 
+  Task<void> survey() {
+    co_await cluster_.whenReady();
+    co_await logins_.survey();
+  }
+
+  Task<void> keepSurveying() {
+    for (bool hasFailed = false;;) {
+      auto failure = co_await attempt(kj::Promise<void>(survey()));
+      KJ_IF_MAYBE(e, failure) {
+        if (!hasFailed) KJ_LOG(WARNING, "cannot check the tokens' accounts", e->getDescription());
+      }
+      hasFailed = failure != nullptr;
+      co_await env_.clock.timer().afterDelay(kSurveySec * kj::SECONDS);
+    }
+  }
+
   Env& env_;
   const Trust& trust_ = *env_.network.trust();
   const GatewayOptions options_;
@@ -221,9 +237,11 @@ class RunningGateway final : public Gateway {
   ClusterWatch cluster_{env_, *vfs_, options_.nameservers, options_.patienceMs,
                         groupMemoryFor(options_.nameservers)};
   State state_{host_};
+  Logins logins_{state_, options_.anonymous, options_.patienceMs};
   DavLocks locks_{state_};
   ClockWatch clockWatch_{env_.clock};
-  Services services_{state_, locks_, buffers_, types_, options_.patienceMs, options_.uploadLifeSec};
+  Services services_{
+      state_, logins_, locks_, buffers_, types_, options_.patienceMs, options_.uploadLifeSec};
   std::map<unsigned, uint64_t> answers_;  // by status
   Histogram waits_;
   kj::Own<Server> server_;

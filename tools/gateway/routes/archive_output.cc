@@ -58,15 +58,19 @@ Task<void> ArchiveOutput::continueFile() {
   }
 }
 
+Task<void> ArchiveOutput::refill(Level& level) {
+  auto entries = std::exchange(level.entries, {});
+  if (entries.empty() && !level.reader) co_return;
+  auto directory = co_await must(call_.tree.refreshed(level.directory));
+  co_await must(call_.tree.may(*directory, kToSearch));
+  if (entries.empty()) entries = co_await must(level.reader->next(kEntriesPerLevel));
+  level.entries = kj::mv(entries);
+}
+
 Task<void> ArchiveOutput::continueDirectory() {
+  co_await call_.confirmLogin();
   auto& level = levels_.back();
-  if (level.entries.empty() && level.reader) {
-    auto listed =
-        must(level.reader->next(kEntriesPerLevel)).then([&level](std::vector<TreeEntry> more) {
-          level.entries = kj::mv(more);
-        });
-    co_await omitOnRefusal(level.path + "/", kj::mv(listed));
-  }
+  co_await omitOnRefusal(level.path + "/", refill(level));
   if (level.entries.empty()) {
     levels_.pop_back();
     co_return;

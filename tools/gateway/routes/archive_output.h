@@ -4,7 +4,7 @@
 // Thread: the loop's. Owner: the response; the call outlives it.
 // Invariant: nothing is left out silently. A last member, DFS-ERRORS.txt, names what could not be
 // opened. Any failure after a file's header, and an unreachable cluster, cut the connection.
-// Symbolic links are stored, never followed.
+// So does the end of the login, before the next member. Symbolic links are stored, never followed.
 
 #include "tools/gateway/routes/archive_writer.h"
 #include "tools/gateway/routes/file_output.h"
@@ -29,6 +29,7 @@ class ArchiveOutput final : public Output {
 
   Task<kj::Array<kj::byte>> produce();
   Task<void> continueFile();
+  Task<void> refill(Level& level);  // leaves no entries if the user may no longer enter it
   Task<void> continueDirectory();
   Task<void> addMember(std::string path, HeldInode inode);
   Task<void> beginFile(std::string path, HeldInode inode);

@@ -3,7 +3,6 @@
 #include "fuse-client/paths/new_file.h"
 #include "tools/gateway/routes/guard.h"
 #include "tools/gateway/routes/usage.h"
-#include "tools/gateway/state/tokens.h"
 
 namespace dfs::gateway {
 namespace {
@@ -27,12 +26,6 @@ Task<void> checkWrite(Call& call, Names names, Spot spot) {
   co_await checkDavLocks(call, names, spot.inode ? Change::CONTENTS : Change::NAME);
 }
 
-Task<void> checkToken(Call& call) {
-  if (call.secret.empty()) co_return;
-  auto identity = co_await findToken(call.services.state, call.secret);
-  if (!identity) refuse(401, "the token was revoked or has expired during the upload");
-}
-
 }  // namespace
 
 Task<OpenFile> admit(Call& call, Names names, uint64_t bytes) {
@@ -49,7 +42,7 @@ Task<OpenFile> admit(Call& call, Names names, uint64_t bytes) {
 }
 
 Task<Arrived> commit(Call& call, Names names, OpenFile& file) {
-  co_await checkToken(call);
+  co_await call.confirmLogin();
   for (unsigned tries = 0; tries < kCommitTries; ++tries) {
     auto spot = co_await call.place(names, LastLink::FOLLOW);
     std::optional<Turn> turn;

@@ -53,7 +53,17 @@ Task<std::string> Call::readBody(size_t bytesMax) {
       refuse(413, "this body may have " + std::to_string(bytesMax >> 10) + " KiB at most");
     bytes = co_await request.body->read(buffer.slice(size, buffer.size()));
   }
+  co_await confirmLogin();
   co_return std::string(buffer.asChars().begin(), size);
+}
+
+Task<void> Call::confirmLogin() {
+  auto now = co_await services.logins.identify(secret);
+  auto& groups = now.caller.groups;
+  for (auto gid : identity.caller.groups) {
+    if (std::find(groups.begin(), groups.end(), gid) == groups.end())
+      refuse(403, "your account has left a group during this request; send it again");
+  }
 }
 
 kj::Promise<HeldInode> Call::find() {

@@ -9,7 +9,7 @@
 #include "tools/gateway/page/page.h"
 #include "tools/gateway/routes/buffers.h"
 #include "tools/gateway/state/dav_locks.h"
-#include "tools/gateway/state/identity.h"
+#include "tools/gateway/state/logins.h"
 #include "tools/gateway/state/turn.h"
 
 namespace dfs::gateway {
@@ -17,6 +17,7 @@ namespace dfs::gateway {
 struct Services {
   // What all requests share.
   State& state;
+  Logins& logins;
   DavLocks& locks;
   Buffers& buffers;
   const MediaTypes& types;
@@ -51,7 +52,10 @@ struct Call {
     checkLoad();
     return {services.buffers, tree.host().env().clock};
   }
-  Task<std::string> readBody(size_t bytesMax);  // 413
+  Task<std::string> readBody(size_t bytesMax);  // 413; ends with confirmLogin()
+  Task<void> confirmLogin();
+  // For after a wait whose length the client chooses. 401: the token or its account is gone. 403:
+  // the account has lost a group.
 
   kj::Promise<HeldInode> find();                        // the target, to be read
   Task<HeldInode> readableDirectory();           // the same, if the user may list it

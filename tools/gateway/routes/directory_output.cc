@@ -18,6 +18,7 @@ kj::Promise<kj::Array<kj::byte>> DirectoryOutput::next() {
 }
 
 Task<void> DirectoryOutput::fill() {
+  if (!ended_) co_await call_.confirmLogin();
   while (!ended_ && text_.size() < kSmallPieceBytes) {
     if (unwritten_.empty()) unwritten_ = co_await must(reader_.next());
     if (unwritten_.empty()) {

@@ -110,6 +110,7 @@ Task<void> recover(Call& call, Upload& upload) {
 }
 
 Task<void> checkpoint(Call& call, Upload& upload, OpenFile& file, FileWriter& writer) {
+  co_await call.confirmLogin();
   co_await writer.flush();
   co_await must(file.sync());
   upload.offset = kj::min(writer.offset(), upload.length - 1);

@@ -4,9 +4,7 @@
 #include "tools/gateway/http/errors.h"
 #include "tools/gateway/http/fields.h"
 #include "tools/gateway/http/refusal.h"
-
-#include <grp.h>
-#include <pwd.h>
+#include "tools/gateway/state/accounts.h"
 
 namespace dfs::gateway {
 namespace {
@@ -25,20 +23,10 @@ std::optional<Caller> parseIds(std::string_view text) {
   return caller;
 }
 
-std::optional<Caller> lookUpUser(const std::string& name) {
-  const passwd* entry = getpwnam(name.c_str());
-  if (entry == nullptr) return {};
-  Caller caller{entry->pw_uid, entry->pw_gid, std::vector<uint32_t>(kGroupsMax)};
-  int count = kGroupsMax;
-  if (getgrouplist(name.c_str(), caller.gid, caller.groups.data(), &count) < 0) return {};
-  caller.groups.resize(count);
-  return caller;
-}
-
 }  // namespace
 
 Identity identityOf(const std::string& user) {
-  auto caller = user.find(':') == user.npos ? lookUpUser(user) : parseIds(user);
+  auto caller = user.find(':') == user.npos ? lookUpAccount(user).caller : parseIds(user);
   if (!caller)
     refuse(400, "this machine has no user \"" + user + "\"; name one, or give UID:GID[,GID...]");
   if (caller->uid == 0)

@@ -11,11 +11,13 @@
 namespace dfs::gateway {
 
 struct Identity {
-  std::string user;    // for people
+  std::string user;    // a name, or UID:GID[,GID...]
   Caller caller;       // never uid 0
   Names subtree = {};  // what it sees as "/"
   bool readOnly = false;
   bool history = true;  // it may see and restore old versions and deleted files
+
+  bool isNamed() const { return user.find(':') == user.npos; }
 };
 
 Identity identityOf(const std::string& user);

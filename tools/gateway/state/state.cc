@@ -4,6 +4,14 @@
 #include "fuse-client/vfs/past.h"
 
 namespace dfs::gateway {
+namespace {
+
+const char* shelfName(Shelf which) {
+  static constexpr const char* kNames[] = {"tokens", "locks", "uploads", "turns", "accounts"};
+  return kNames[static_cast<int>(which)];
+}
+
+}  // namespace
 
 Task<HeldInode> State::own(HeldInode parent, std::string name, schema::Kind kind) {
   auto& vfs = tree_.vfs();
@@ -28,11 +36,17 @@ Task<HeldInode> State::top() {
   co_return co_await own(HeldInode(tree_.vfs(), root, 0), kStateName, schema::Kind::DIRECTORY);
 }
 
+Task<bool> State::has(Shelf which) {
+  auto path = std::string(kStateName) + "/" + shelfName(which);
+  auto found = co_await tree_.find(path, LastLink::KEEP);
+  if (found.err() != Errno::NO_ENT) must(found.err());
+  co_return found.ok();
+}
+
 Task<HeldInode> State::shelf(Shelf which) {
-  static constexpr const char* kNames[] = {"tokens", "locks", "uploads", "turns"};
   auto kind = which == Shelf::TURNS ? schema::Kind::FILE : schema::Kind::DIRECTORY;
   auto parent = co_await top();
-  co_return co_await own(parent, kNames[static_cast<int>(which)], kind);
+  co_return co_await own(parent, shelfName(which), kind);
 }
 
 Task<Spot> State::spot(Shelf which, std::string name) {
@@ -41,7 +55,7 @@ Task<Spot> State::spot(Shelf which, std::string name) {
 }
 
 Task<void> State::prepare() {
-  for (auto which : {Shelf::TOKENS, Shelf::LOCKS, Shelf::UPLOADS, Shelf::TURNS})
+  for (auto which : {Shelf::TOKENS, Shelf::LOCKS, Shelf::UPLOADS, Shelf::TURNS, Shelf::ACCOUNTS})
     co_await shelf(which);
   auto directory = co_await top();
   auto& past = tree_.vfs().past();
@@ -50,6 +64,10 @@ Task<void> State::prepare() {
 }
 
 Task<std::optional<Query>> State::read(Shelf which, std::string name) {
+  if (which == Shelf::ACCOUNTS) {  // an upgraded cluster lacks it, and may be too full to make it
+    bool exists = co_await has(which);
+    if (!exists) co_return std::nullopt;
+  }
   for (;;) {
     auto found = co_await spot(which, name);
     if (!found.inode || !found.inode->isSymlink() || (*found.inode)->uid != 0)

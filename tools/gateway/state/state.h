@@ -13,7 +13,7 @@ namespace dfs::gateway {
 
 inline constexpr const char* kStateName = ".dfs";
 
-enum class Shelf { TOKENS, LOCKS, UPLOADS, TURNS };  // three directories and a file
+enum class Shelf { TOKENS, LOCKS, UPLOADS, TURNS, ACCOUNTS };  // TURNS is a file, not a directory
 
 struct Record {
   // Stored as the target of a symbolic link: it appears whole, needs no storage daemon, and is
@@ -41,6 +41,7 @@ class State {
  private:
   Task<HeldInode> own(HeldInode parent, std::string name, schema::Kind kind);
   Task<HeldInode> top();
+  Task<bool> has(Shelf which);
 
   Tree tree_;
 };

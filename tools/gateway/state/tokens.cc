@@ -2,6 +2,7 @@
 
 #include "common/crypto/secrets.h"
 #include "tools/gateway/http/fields.h"
+#include "tools/gateway/state/accounts.h"
 
 #include <kj/encoding.h>
 
@@ -15,9 +16,10 @@ constexpr size_t kTokenBytes = 20;
 std::optional<Token> tokenIn(Record record) {
   auto created = parseNumber(record.values["created"]);
   auto expires = parseNumber(record.values["expires"]);
-  auto identity = identityIn(kj::mv(record.values));
+  auto identity = identityIn(record.values);
   if (!identity || !created || !expires) return {};
-  return Token{kj::mv(record.name), kj::mv(*identity), int64_t(*created), int64_t(*expires)};
+  return Token{kj::mv(record.name), kj::mv(*identity),         int64_t(*created),
+               int64_t(*expires),   record.values["database"], record.values["passwd"] == "yes"};
 }
 
 }  // namespace
@@ -32,6 +34,11 @@ Task<std::string> createToken(State& state, Identity identity, uint64_t lifeSec)
   Record record{tokenHash(secret), valuesOf(identity)};
   record.values["created"] = std::to_string(state.nowSec());
   record.values["expires"] = std::to_string(lifeSec == 0 ? 0 : state.nowSec() + lifeSec);
+  if (identity.isNamed()) {
+    record.values["database"] = userDatabaseId();
+    if (isInPasswdFile(identity.user, identity.caller.uid).value_or(false))
+      record.values["passwd"] = "yes";
+  }
 
   co_await state.prepare();
   co_await state.write(Shelf::TOKENS, kj::mv(record));
@@ -39,13 +46,13 @@ Task<std::string> createToken(State& state, Identity identity, uint64_t lifeSec)
   co_return secret;
 }
 
-Task<std::optional<Identity>> findToken(State& state, std::string secret) {
+Task<std::optional<Token>> findToken(State& state, std::string secret) {
   auto hash = tokenHash(secret);
   auto values = co_await state.read(Shelf::TOKENS, hash);
   if (!values) co_return std::nullopt;
   auto token = tokenIn({kj::mv(hash), kj::mv(*values)});
   if (!token || (token->expires != 0 && token->expires <= state.nowSec())) co_return std::nullopt;
-  co_return kj::mv(token->identity);
+  co_return token;
 }
 
 Task<std::vector<Token>> listTokens(State& state) {
@@ -61,8 +68,10 @@ Task<std::vector<Token>> listTokens(State& state) {
 }
 
 Task<void> revokeToken(State& state, std::string hash) {
-  co_await state.erase(Shelf::TOKENS, kj::mv(hash));
+  co_await state.erase(Shelf::TOKENS, hash);
   co_await state.sync();
+  auto deleted = co_await state.read(Shelf::ACCOUNTS, hash);
+  if (deleted) co_await state.erase(Shelf::ACCOUNTS, kj::mv(hash));
 }
 
 }  // namespace dfs::gateway

@@ -14,6 +14,9 @@ struct Token {
   Identity identity;
   int64_t created = 0;  // seconds since 1970
   int64_t expires = 0;  // 0: never
+  // For a user name: userDatabaseId() of the machine that made it, and where that had the account.
+  std::string database;  // empty: unknown
+  bool inPasswdFile = false;
 };
 
 std::string tokenHash(std::string_view secret);        // its stored name: SHA-256 in lower-case hex
@@ -22,9 +25,9 @@ inline std::string tokenId(const std::string& hash) {  // by which people name o
 }
 
 Task<std::string> createToken(State& state, Identity identity, uint64_t lifeSec);
-// Returns the secret: "dfs_" and 160 random bits. lifeSec 0: for ever.
-Task<std::optional<Identity>> findToken(State& state, std::string secret);  // unless it has expired
-Task<std::vector<Token>> listTokens(State& state);                          // oldest first
+// Returns the secret: "dfs_" and 160 random bits. lifeSec 0: for ever. It reads /etc, blocking.
+Task<std::optional<Token>> findToken(State& state, std::string secret);  // unless it has expired
+Task<std::vector<Token>> listTokens(State& state);                       // oldest first
 Task<void> revokeToken(State& state, std::string hash);
 
 }  // namespace dfs::gateway

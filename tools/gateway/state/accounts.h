@@ -1,0 +1,26 @@
+#pragma once
+// This machine's user database.
+//
+// Thread: any. Every call may block, for as long as a directory server takes to answer.
+
+#include "fuse-client/vfs/vfs.h"
+
+#include <optional>
+#include <string>
+
+namespace dfs::gateway {
+
+struct Account {
+  std::optional<Caller> caller;  // with all its groups; none: there is no such user, or `failed`
+  bool failed = false;           // the database gave no answer
+};
+Account lookUpAccount(const std::string& name);
+
+std::optional<bool> isInPasswdFile(const std::string& name, uint32_t uid);
+// None: /etc/passwd is unreadable, or lacks even root. Unlike a directory's, its "no" is certain:
+// an unreachable LDAP server can look like one without the user.
+
+std::string userDatabaseId();
+// Stays the same across reboots, and differs between machines, their clones and their containers.
+
+}  // namespace dfs::gateway
