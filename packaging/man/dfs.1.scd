@@ -778,11 +778,12 @@ deleted. The directory's owner can take one; where a quota applies to any part o
 	separated by a tab: *+* created, *-* removed, *M* changed, or *R* renamed, with the old and the new path. *-0* ends each field with a NUL
 	byte, and prints names as they are. In JSON the keys are _change_, _path_, _type_, _from_, _contents_ and _attributes_.
 
-*dfs snapshot run* _DIR_ [*--overdue* _DURATION_] [*--name* _NAME_] *--* _COMMAND_...
+*dfs snapshot run* _DIR_ [*--overdue* _DURATION_] [*--name* _NAME_] [*--on-success* _SCRIPT_] *--* _COMMAND_...
 	Takes a snapshot of _DIR_, which must be in a mount, and runs _COMMAND_, which sees it read-only in place of _DIR_, with the usual inode
 	numbers. Then removes the snapshot, and returns the command's exit code. With *--overdue*, *dfs status* warns whenever no run of that
 	_NAME_ (backup) has succeeded for so long; *--forget*, in place of a command, ends that. If _DIR_ or a directory above it is renamed or
-	removed meanwhile, the command gets SIGTERM and the exit code is 1. See docs/backups.md.
+	removed meanwhile, the command gets SIGTERM and the exit code is 1. *sh*(1) runs _SCRIPT_ last, on the live files, and only if all
+	has gone well; its exit code is then that of the run. See docs/backups.md.
 
 *--json*
 	Print JSON.

@@ -8,7 +8,7 @@ PATH=$(dirname "$DFS"):$PATH
 export DFS_BACKUP_CONFIG_DIR=$ROOT RESTIC_CACHE_DIR=$ROOT/cache
 backup() { "$here/../../packaging/restic-backup" "$@"; }
 configure() { # NAME LINE...
-  { cat "$here/../../packaging/examples/backup.conf"; printf '%s\n' "DIRECTORY=$D" "${@:2}"; } > "$ROOT/backup-$1.conf"
+  { cat "$here/../../packaging/examples/backup.conf"; printf '%s\n' "DIRECTORY=$D" "RESTIC_PASSWORD='a long phrase'" "${@:2}"; } > "$ROOT/backup-$1.conf"
 }
 D=$M1/home
 names=(usb)
@@ -40,6 +40,26 @@ snapshot schedule "$D" --every 1d --keep 5
 files=$(manifest "$D") settings=$("$DFS" settings "$D")
 equal "$(grep -c '^dfs ' <<< "$settings")" 4 # with the rule that the top inherits
 
+say "the configuration as it may be saved"
+configure example "RESTIC_REPOSITORY=$ROOT/example" "RESTIC_PASSWORD='CHANGE THIS'"
+ends_with 2 'password of the example' backup example init
+RESTIC_PASSWORD='CHANGE THIS' restic init --quiet --repo "$ROOT/example"
+ends_with 0 'warning: the password' backup example
+ends_with 0 '' backup example check
+sed -i $'s/$/\r/; 1s/^/\xef\xbb\xbf/' "$ROOT/backup-example.conf"
+backup example > /dev/null
+configure stray "RESTIC_REPOSITORY=$ROOT/stray" $'RESTIC_PASSWORD=pasted\r'
+RESTIC_PASSWORD=$'pasted\r' restic init --quiet --repo "$ROOT/stray"
+ends_with 0 CRLF backup stray snapshots
+ends_with 4 'no complete backup' backup stray restore-all "$M1/nothing"
+configure dry "RESTIC_REPOSITORY=$ROOT/example" "RESTIC_PASSWORD='CHANGE THIS'" 'BACKUP_OPTIONS=(--dry-run)'
+ends_with 1 'lacks the snapshots' backup dry
+status_has '(dry): no backup yet' || fail "a run that has saved no file counts"
+
+say "a restore from a damaged repository fails"
+find "$ROOT/example/data" -type f -size +1M -delete
+ends_with 1 'not restored' backup example restore-all "$M1/damaged"
+
 say "a missing repository is a failure"
 if backup usb; then fail "it succeeds without a repository"; fi
 status_has 'off-site /home (usb): no backup yet' || fail "status does not show that"
@@ -54,6 +74,14 @@ for name in "${names[@]}"; do
   dev down > /dev/null
   rm -rf "$ROOT"/{c,keys,state,cache,phrase}
   up --stores 2 --mounts 1
+  ends_with 0 "restored the files and settings of .* to $D" backup "$name" restore-all
+  diff <(echo "$files") <(manifest "$D")
+  equal "$("$DFS" settings "$D")" "$settings"
+  ends_with 8 'not empty' backup "$name" restore-all
+  ends_with 2 'not in a mount' backup "$name" restore-all "$ROOT/local"
+
+  say "and with restic's own commands"
+  mv "$D" "$D.first"
   backup "$name" restore latest --tag "$name" --path "$D" --target /
   backup "$name" dump latest --tag "$name" --path /dfs-settings.sh /dfs-settings.sh | sh -s "$D"
   diff <(echo "$files") <(manifest "$D")
@@ -102,12 +130,33 @@ if wait $!; then fail "a killed check has succeeded"; fi
 is_locked || fail "the test shows nothing"
 backup usb > /dev/null
 
-say "a rule on a path that is too long keeps no file out of the backup"
+say "a backup waits until another user of the repository has finished"
+mkfifo "$ROOT/input"
+backup usb backup --quiet --stdin < "$ROOT/input" &
+exec 3> "$ROOT/input"
+until_true 60 is_locked || fail "the other backup does not start"
+backup usb &> "$ROOT/said" 3>&- &
+until_true 120 grep -q 'repository is in use' "$ROOT/said" || fail "it does not wait: $(cat "$ROOT/said")"
+echo other >&3
+exec 3>&-
+wait $! || fail "$(cat "$ROOT/said")"
+
+say "a path that is too long keeps no other file out of the backup, which does not count"
 half=$(printf /%0250d {1..9})
 mkdir -p "$D/deep$half" "$D/deeper$half"
 "$DFS" keep "$D/deeper$half" --days 1 > /dev/null
 mv "$D/deeper" "$D/deep$half/"
 echo saved > "$D/late"
-backup usb &> "$ROOT/said" || grep -q 'name too long' "$ROOT/said" || fail "$(cut -c -200 "$ROOT/said")"
+ends_with 3 'name too long' backup usb
 grep -q 'left out' "$ROOT/said" || fail "no word of the rule"
+equal "$(backup usb dump latest --tag incomplete/usb --path "$D" "$D/late")" saved
+ends_with 0 'skipping the incomplete backup' backup usb restore-all "$M1/complete"
+[ ! -e "$M1/complete/late" ] || fail "the incomplete backup was restored"
+ends_with 3 'files may be missing' backup usb restore-all --from "$(sed -n 's/.*--from \([0-9a-f]*\).*/\1/p' "$ROOT/said")" "$M1/partial"
+equal "$(cat "$M1/partial/late")" saved
+
+say "it counts again once that path is excluded"
+configure usb "RESTIC_REPOSITORY=$ROOT/usb" "BACKUP_OPTIONS=(--exclude $D/deep --exclude incomplete/torrents)"
+backup usb &> "$ROOT/said" || fail "$(cut -c -200 "$ROOT/said")"
 equal "$(backup usb dump latest --tag usb --path "$D" "$D/late")" saved
+equal "$(backup usb snapshots --tag incomplete/usb --json | jq length)" 0

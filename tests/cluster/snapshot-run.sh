@@ -24,6 +24,17 @@ ends_with 127 no-such-program run -- no-such-program
 ends_with 2 'not in a mount' "$DFS" snapshot run "$ROOT" -- true
 equal "$(leftovers)" ""
 
+say "the command that marks a backup runs only after a good one, and counts"
+equal "$(run --on-success "cat $D/sub/f2" -- sh -c "echo live > $M2/home/sub/f2")" live
+ends_with 3 '' run --on-success "touch $ROOT/marked" -- sh -c 'echo; exit 3'
+ends_with 1 'no longer showed' run --on-success "touch $ROOT/marked" -- sh -c "mv $M2/home $M2/aside; ls $D; mv $M2/aside $M2/home"
+[ ! -e "$ROOT/marked" ] || fail "a failed backup was marked"
+ends_with 7 '' run --name marked --overdue 1d --on-success 'echo; exit 7' -- true
+status_has '(marked): no backup yet' || fail "a backup counts without its mark"
+run --name marked --forget
+ln -s "$D" "$ROOT/link"
+ends_with 0 'is a symbolic link' "$DFS" snapshot run "$ROOT/link" -- ls "$ROOT/link"
+
 say "the second night"
 sleep 1 # tar takes files of its own second for changed
 for night in 1 2; do run -- tar -g "$ROOT/tar.state" -cf "$ROOT/$night.tar" -C "$D" .; done

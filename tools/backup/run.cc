@@ -7,6 +7,7 @@
 #include "fuse-client/paths/snapshot_use.h"
 #include "fuse-client/vfs/offsite.h"
 #include "tools/backup/cover_watch.h"
+#include "tools/backup/device_number.h"
 #include "tools/backup/snapshot_mount.h"
 #include "tools/files/refusal.h"
 
@@ -39,15 +40,11 @@ class SnapshotRun {
 
   Task<int> runAndCleanUp() {
     co_await warnOfFailure(recordStart());
-    auto tried = co_await attempt(kj::Promise<int>(run()));
-    int code = tried.value.orDefault(kExitFailed);
-    KJ_IF_MAYBE(failure, tried.failure) {
-      code = exitCodeOf(*failure);
-      warn(*failure);
-    }
+    int code = co_await exitCodeAfter(run());
     co_await mount_.stop();
-    co_await warnOfFailure(recordEnd(code));
     if (use_) co_await warnOfFailure(removeSnapshot());
+    if (code == kExitOk && !options_.onSuccess.empty()) code = co_await exitCodeAfter(confirm());
+    co_await warnOfFailure(recordEnd(code));
     co_return code;
   }
 
@@ -73,12 +70,26 @@ class SnapshotRun {
     KJ_IF_MAYBE(e, failure) warn(*e);
   }
 
+  static Task<int> exitCodeAfter(kj::Promise<int> work) {
+    auto tried = co_await attempt(kj::mv(work));
+    KJ_IF_MAYBE(failure, tried.failure) {
+      warn(*failure);
+      co_return exitCodeOf(*failure);
+    }
+    co_return tried.value.orDefault(kExitFailed);
+  }
+
+  Task<int> confirm() {
+    command_.emplace(remote_.env().clock, ChildSpec{{"/bin/sh", "-c", options_.onSuccess}});
+    co_return co_await command_->ended();
+  }
+
   Task<int> run() {
     co_await removeUnused();
     co_await takeSnapshot();
     SnapshotPlace place{options_.nameservers, options_.clusterPath, directory_->ino,
                         snapshot_.name};
-    co_await mount_.start(place);
+    co_await mount_.start(place, deviceMinorFor(directory_->ino, options_.jobName));
     if (interruption_ != 0) failCommand(128 + interruption_, "interrupted");
     auto code = co_await runCommand();
     if (code != kExitOk) co_return code;

@@ -14,6 +14,7 @@ struct SnapshotRunOptions {
   std::string localPath;    // of the directory, without symbolic links
   std::string clusterPath;  // the same from the cluster's root
   std::vector<std::string> command;
+  std::string onSuccess;  // a shell command, without which the run has not succeeded; may be empty
   std::string jobName;
   uint32_t overdueSec = 0;  // 0: the run is not recorded
 };

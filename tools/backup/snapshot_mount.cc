@@ -4,6 +4,7 @@
 #include "common/host/mounts.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
+#include "tools/backup/device_number.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -12,7 +13,7 @@
 
 namespace dfs {
 
-Task<void> SnapshotMount::start(SnapshotPlace place) {
+Task<void> SnapshotMount::start(SnapshotPlace place, uint32_t deviceMinor) {
   constexpr uint64_t kMountPollMs = 10;
   // Only this user may enter the parent: the mount bypasses the directories above the snapshot.
   auto pattern = (std::filesystem::temp_directory_path() / "dfs-run.XXXXXX").string();
@@ -30,12 +31,14 @@ Task<void> SnapshotMount::start(SnapshotPlace place) {
                  true};
   for (auto& address : place.nameservers)
     spec.argv.insert(spec.argv.end(), {"--nameserver", address});
+  auto occupants = occupyDevicesBelow(deviceMinor);
   process_.emplace(env_.clock, spec);
   while (!line_.isDfs()) {
     if (!isRunning()) failCommand(kExitFailed, "the snapshot cannot be mounted");
     co_await env_.clock.timer().afterDelay(kMountPollMs * kj::MILLISECONDS);
     line_ = mountedAt(path_).orDefault(MountLine());
   }
+  occupants.clear();
   struct stat top = {};
   if (stat(path_.c_str(), &top) != 0 || top.st_ino != place.ino.value) {
     failCommand(kExitFailed,

@@ -23,7 +23,7 @@ class SnapshotMount {
   explicit SnapshotMount(Env& env) : env_(env) {}
   KJ_DISALLOW_COPY(SnapshotMount);
 
-  Task<void> start(SnapshotPlace place);
+  Task<void> start(SnapshotPlace place, uint32_t deviceMinor);  // that number if possible
   const MountLine& line() const { return line_; }  // once it has started
   bool isRunning() { return process_ && !process_->exitCode(); }
   Task<void> stop();  // also after a failed start

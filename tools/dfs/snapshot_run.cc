@@ -2,11 +2,14 @@
 
 #include "common/host/mounts.h"
 #include "common/program/command_failure.h"
+#include "common/text/name_text.h"
 #include "tools/backup/run.h"
 #include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
 
+#include <algorithm>
 #include <filesystem>
+#include <iostream>
 #include <memory>
 
 namespace dfs {
@@ -18,10 +21,19 @@ struct RunArguments : SnapshotRunOptions {
 };
 
 void setBackupEnvironment() {
-  // Each run has a new mount, whose device number GNU tar would take for a different tree.
+  // A run may get another device number than the last, which GNU tar would take for a new tree.
   const char* others = getenv("TAR_OPTIONS");
   auto options = std::string("--no-check-device ") + (others == nullptr ? "" : others);
   setenv("TAR_OPTIONS", options.c_str(), 1);
+}
+
+void warnOfLink(const RunArguments& run) {
+  if (!std::filesystem::is_symlink(run.directory)) return;
+  if (std::find(run.command.begin(), run.command.end(), run.directory) == run.command.end()) return;
+  std::cerr
+      << "dfs: " << shown(run.directory)
+      << " is a symbolic link, and most backup programs would save only that; give the command "
+      << shown(run.localPath) << "\n";
 }
 
 int runSnapshotRun(RunArguments& run) {
@@ -39,6 +51,7 @@ int runSnapshotRun(RunArguments& run) {
   run.clusterPath = place.subdir + "/" + place.path;
   refuseClosedSockets(place.nameservers);
   setBackupEnvironment();
+  warnOfLink(run);
 
   Remote remote(given.nameservers, {given.subdir, given.top}, "dfs snapshot run");
   remote.tree().followOnlyTrustedLinks();
@@ -64,6 +77,9 @@ void addSnapshotRun(Tool& tool, CLI::App& snapshot) {
       ->type_name("DURATION");
   line->add_option("--name", run->jobName, "For that warning, if DIR has several backups (backup)")
       ->type_name("NAME");
+  line->add_option("--on-success", run->onSuccess,
+                   "Shell command that marks the backup as complete")
+      ->type_name("COMMAND");
   line->add_flag("--forget", run->forget, "Run nothing, and end that warning");
   line->footer(
       "It returns the command's exit code.\nExample:\n"

@@ -4,7 +4,7 @@
 . "$(dirname "$0")/boot_lib.sh"
 give_address
 sed -n '/^install -m 600/,/^systemctl enable/p' "$here/../../docs/backups.md" |
-  sed 's,/usr/share,/usr/local/share,; s,^editor,sed -i "s|=/media/usb|=/data|",' > "$d/etc/backup-guide"
+  sed 's,/usr/share,/usr/local/share,; s,^editor,sed -i "s|=/media/usb|=/data|; s|CHANGE THIS|a long phrase|",' > "$d/etc/backup-guide"
 mkdir -p "$d/etc/ssh"
 echo 'root:*:::::::' > "$d/etc/shadow" # or sshd takes the account for locked
 ssh-keygen -q -t ed25519 -N '' -f "$d/etc/ssh/key"
