@@ -66,7 +66,20 @@ struct Command {
     # from format 10 on
     changeOffsite @39 :OffsiteChange;
   }
+  precondition @40 :Precondition;  # ignored below format 11
 }
+
+struct Precondition {
+  # What the sender has seen (X2). Where it does not hold, the command changes nothing and is CHANGED.
+  subject @0 :Expected;      # what the command removes, renames or changes
+  replaced @1 :Expected;     # what a rename replaces
+  struct Expected {
+    ino @0 :UInt64;          # 0: anything
+    version @1 :UInt64;      # as in common/posix/inode_version.h
+  }
+}
+
+struct VersionChange { ino @0 :UInt64; before @1 :UInt64; after @2 :UInt64; }  # 0: it does not exist
 
 struct Mirror {
   # The fields are those of MirrorInfo in common/base/offsite.h.
@@ -364,4 +377,5 @@ struct Outcome {
   count @5 :UInt64;
   # trim, forgetSession: not 0 if there is more to do: send it again. reclaimed, deleteOrphans: blocks
   # that it concerned. create of an unnamed file: 1.
+  versions @6 :List(VersionChange);  # if it had a precondition, even an empty one: of the inodes that it touched
 }

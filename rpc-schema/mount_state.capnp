@@ -109,6 +109,9 @@ struct ClientState {
     subject @1 :UInt64;
     mode @2 :UInt32;
     replaced @3 :UInt64;
+    grant @4 :UInt64;
+    modeBefore @5 :UInt32;
+    versions @6 :List(C.VersionChange);
   }
   struct UnsavedFile {
     # Only in the RecoveryTable.
@@ -130,6 +133,7 @@ struct ClientState {
     clock @7 :T.Time;
     recoveries @8 :UInt32;
     crashed @9 :List(UInt64);  # sessions to be ended, oldest first; then `id` is not continued
+    predecessors @10 :List(UInt64);  # after a crash: those that may have its locks and commands
   }
 
   struct Inode {
@@ -197,6 +201,7 @@ struct ClientState {
     direct @3 :Bool;
     outlivedSession @4 :Bool;
     failed @5 :Bool;           # U7
+    request @6 :UInt64;        # only in the RecoveryTable: the kernel's, which opened it
   }
 
   struct LockOwner {

@@ -256,6 +256,14 @@ interface Session {
     settings @1 :DirectorySettings;
     keepRule @2 :C.SetKeeping;  # absent: it has none of its own. The directory itself has the one that applies to it
   }
+
+  # After a crash or the end of a session. Older name servers know neither call.
+
+  takeOver @43 (sessions :List(UInt64), commands :List(Ordered)) -> (err :T.Errno, outcomes :List(T.Errno), index :UInt64);
+  # From sessions of this machine whose process has died (U8). commands: the unanswered ones of one of them, applied in its name as by
+  # applyInOrder(). claim() must follow, and may name their locks. The call may be repeated. STALE: one of them has ended.
+  appliedRequests @44 (session :UInt64) -> (err :T.Errno, sequences :List(UInt64));
+  # Those requests of an ended session that took effect, and whose answers it had not acknowledged (D5). NO_ENT: that is not known.
 }
 
 struct DiffQuery {

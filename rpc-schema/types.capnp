@@ -59,6 +59,7 @@ enum Errno {
   wrongCluster @36;  # the uuid is another cluster's
   notLeader @37;
   refused @38;       # a sentence in the log of the refuser says why
+  changed @39;       # the precondition of a command does not hold
 }
 
 enum Kind { none @0; file @1; directory @2; symlink @3; fifo @4; socket @5; charDevice @6; blockDevice @7; }

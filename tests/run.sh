@@ -64,7 +64,7 @@ simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 of each ki
       printf '%s simulator, histories %s\tGTEST_TOTAL_SHARDS=%s GTEST_SHARD_INDEX=%s %s --gtest_filter=-%s\n' \
         "$1" $((piece + 1)) "$pieces" "$piece" "$program" "$left_out"
     done
-    for kind in Promises Group Pages; do
+    for kind in Promises Group Pages Replays; do
       for ((first = 1; first <= $2; first += each)); do
         printf '%s simulator, %s seeds from %s\tDFS_SIM_FIRST=%s DFS_SIM_SEEDS=%s %s --gtest_filter=Simulator.%s*\n' \
           "$1" "${kind,}" "$first" "$first" $((first + each > $2 ? $2 - first + 1 : each)) "$program" "$kind"

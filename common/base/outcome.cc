@@ -53,6 +53,7 @@ constexpr Pair kTable[] = {
     {Errno::WRONG_CLUSTER, EIO},
     {Errno::NOT_LEADER, EIO},
     {Errno::REFUSED, EIO},
+    {Errno::CHANGED, EBUSY},
 };
 
 }  // namespace

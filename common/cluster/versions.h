@@ -14,7 +14,8 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kNameStoreFormat = 10;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormat = 11;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormatOfPreconditions = 11;
 inline constexpr uint32_t kNameStoreFormatOfMirrors = 10;     // and of backup jobs
 inline constexpr uint32_t kNameStoreFormatOfSharedUnits = 9;  // and of holes within blocks
 inline constexpr uint32_t kNameStoreFormatOfHolds = 8;

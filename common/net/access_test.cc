@@ -35,7 +35,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "Group", "watch"},
     {Access::RESTRICTED, "NameServer", "attach died"},
     {Access::RESTRICTED, "Session", "usage quotas setQuota reserve snapshots changeSnapshots"},
-    {Access::RESTRICTED, "Session", "diff offsite changeOffsite settings"},
+    {Access::RESTRICTED, "Session", "diff offsite changeOffsite settings takeOver"},
     {Access::RESTRICTED, "Session",
      "claim renew lookup getattr readdir readlink rows apply acquire granted release releasing "
      "unpin "
@@ -46,7 +46,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "StorageDaemon", "read write sync readSmall writeSmall update"},
     {Access::CLIENT, "NameDoor", "admin"},
     {Access::CLIENT, "Admin", "status view resolve rows paths locks"},
-    {Access::CLIENT, "Session", "applyInOrder delegateLocks returnLocks"},
+    {Access::CLIENT, "Session", "applyInOrder appliedRequests delegateLocks returnLocks"},
     {Access::CLIENT, "StoreDoor", "via"},
     {Access::SERVER, "NameDoor", "registry raft relayed"},
     {Access::SERVER, "Security", "invite revoke status prepare close rotate phrase token rename"},

@@ -99,7 +99,7 @@ Client::Client(Env& env, VfsOptions options)
       allocator_(metadata_, leases_, attributes_, truncator_, privileges_, journals_, blocks_,
                  zeros_, tasks_),
       copier_(session_, leases_, reader_, privileges_, writer_, tasks_),
-      replay_(session_, metadata_, leases_, privileges_, blocks_, zeros_),
+      replay_(session_, oplog_, metadata_, leases_, privileges_, blocks_, zeros_),
       kernelCalls_(kernel_.inodes(), files_, reader_),
       refs_(env_, session_, kernel_, directoryLeases_, ranges_, accesses_, files_, tasks_),
       openFiles_(session_, kernel_, accesses_, files_, locks_, sqlite_, attributes_, setter_,
@@ -417,29 +417,32 @@ kj::Promise<Outcome<Vfs::Created>> Client::create(InodeId parent, std::string na
   });
 }
 
-kj::Promise<Errno> Client::unlink(InodeId parent, std::string name, Caller caller) {
-  return remove(parent, kj::mv(name), false, kj::mv(caller));
+kj::Promise<Errno> Client::unlink(InodeId parent, std::string name, Caller caller,
+                                  Precondition precondition) {
+  return remove(parent, kj::mv(name), false, kj::mv(caller), precondition);
 }
 
 kj::Promise<Errno> Client::rmdir(InodeId parent, std::string name, Caller caller) {
-  return remove(parent, kj::mv(name), true, kj::mv(caller));
+  return remove(parent, kj::mv(name), true, kj::mv(caller), {});
 }
 
-kj::Promise<Errno> Client::remove(InodeId parent, std::string name, bool directory, Caller caller) {
+kj::Promise<Errno> Client::remove(InodeId parent, std::string name, bool directory, Caller caller,
+                                  Precondition precondition) {
   parent = snaps_.resolve(parent);
   if (isReadOnly() || isPast(parent)) return Errno::RO_FS;
-  return soft_(namespace_.remove(parent, kj::mv(name), directory, kj::mv(caller)));
+  return soft_(namespace_.remove(parent, kj::mv(name), directory, kj::mv(caller), precondition));
 }
 
 kj::Promise<Errno> Client::rename(InodeId fromParent, std::string fromName, InodeId toParent,
-                                  std::string toName, uint32_t flags, Caller caller) {
+                                  std::string toName, uint32_t flags, Caller caller,
+                                  Precondition precondition) {
   fromParent = snaps_.resolve(fromParent);
   if (isReadOnly() || isPast(fromParent)) return Errno::RO_FS;
   if (!isPast(toParent))
     return soft_(renamer_.rename(fromParent, kj::mv(fromName), toParent, kj::mv(toName), flags,
-                                 kj::mv(caller)));
+                                 kj::mv(caller), precondition));
   return changeSnap<Errno>(toParent, caller, [=, this](InodeId stored) {
-    return rename(fromParent, fromName, stored, toName, flags, caller);
+    return rename(fromParent, fromName, stored, toName, flags, caller, precondition);
   });
 }
 

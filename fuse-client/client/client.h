@@ -37,10 +37,12 @@ class Client final : public Vfs {
                                      Caller caller) override;
   kj::Promise<Outcome<Attr>> link(InodeId ino, InodeId parent, std::string name,
                                   Caller caller) override;
-  kj::Promise<Errno> unlink(InodeId parent, std::string name, Caller caller) override;
+  kj::Promise<Errno> unlink(InodeId parent, std::string name, Caller caller,
+                            Precondition precondition) override;
   kj::Promise<Errno> rmdir(InodeId parent, std::string name, Caller caller) override;
   kj::Promise<Errno> rename(InodeId fromParent, std::string fromName, InodeId toParent,
-                            std::string toName, uint32_t flags, Caller caller) override;
+                            std::string toName, uint32_t flags, Caller caller,
+                            Precondition precondition) override;
   kj::Promise<Outcome<std::string>> readlink(InodeId ino) override;
   kj::Promise<Outcome<Attr>> getattr(InodeId ino, int32_t tid) override;
   kj::Promise<Outcome<Attr>> getattrToRead(InodeId ino, FileHandle handle, int32_t tid) override;
@@ -113,7 +115,8 @@ class Client final : public Vfs {
   Task<T> changeSnap(InodeId ino, Caller caller, kj::Function<kj::Promise<T>(InodeId)> change,
                      StoredSnaps::Cause cause = StoredSnaps::Cause::NEW_ENTRY);
   // Makes a `.snap` placeholder a real directory, and calls `change` with that. RO_FS for anything else in history.
-  kj::Promise<Errno> remove(InodeId parent, std::string name, bool directory, Caller caller);
+  kj::Promise<Errno> remove(InodeId parent, std::string name, bool directory, Caller caller,
+                            Precondition precondition);
   kj::Promise<Outcome<Opened>> openPermitted(InodeId ino, int flags, Caller caller);
   kj::Promise<void> unlessLockedOut(kj::Promise<void> saving);
   // Throws if a lockout leaves something unsaved.

@@ -100,20 +100,19 @@ void ClientTransfer::restoreAfterCrash(schema::ClientState::Reader from) {
   for (auto handle : from.getHandles()) {
     if (parts_.sqlite.refuses(0, InodeId(handle.getIno()))) parts_.files.fail(handle.getNumber());
   }
-  predecessor_.crashed = true;
   for (auto id : from.getSession().getCrashed()) predecessor_.sessions.emplace_back(id);
   for (auto ino : from.getCrash().getLockedFiles()) predecessor_.locked.emplace_back(ino);
 }
 
 void ClientTransfer::resume() {
   for (auto* file : parts_.files.all()) {
-    if (!predecessor_.crashed) {
+    if (predecessor_.sessions.empty()) {
       file->kernel().leaseReturned();
     } else if (parts_.files.failsSomeReads(*file)) {
       (void)file->kernel().invalidatePages();
     }
   }
-  parts_.oplog.replayRestored(metadataReplayOf(parts_.session, parts_.mutations, predecessor_));
+  parts_.oplog.awaitInherited(metadataReplayOf(parts_.session, parts_.mutations, predecessor_));
 }
 
 void ClientTransfer::recordIn(Recorder recorder) {

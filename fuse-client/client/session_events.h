@@ -29,6 +29,12 @@ class SessionEvents final : public SessionListener {
   kj::Promise<void> attaching() override;
   void attached(bool allowsWriteBehind) override;
   Claims claims() override;
+  void addInheritedCommands(schema::Session::TakeOverParams::Builder to) override {
+    oplog_.addInherited(to);
+  }
+  void inheritedCommandsApplied(schema::Session::TakeOverResults::Reader answer) override {
+    oplog_.inheritedApplied(answer);
+  }
   void renewed(uint64_t sentMs, uint64_t lastInvalidation, bool hasRoom) override;
   void disconnected() override;
   void ended(SessionId session) override;

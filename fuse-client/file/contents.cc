@@ -14,7 +14,8 @@ void Contents::take(schema::Attr::Reader attr) {
 
 void Contents::takeTimes(schema::Attr::Reader attr) {
   mtime_ = publishedMtime_ = fromWire(attr.getMtime());
-  mtimeSet_ = mtime_ > fromWire(attr.getCtime());
+  knownCtime_ = fromWire(attr.getCtime());
+  mtimeSet_ = mtime_ > knownCtime_;
   mtimeDirty_ = false;
 }
 
@@ -107,6 +108,7 @@ void Contents::failPublish(Publish& publish) {
 
 bool Contents::endPublish(const Publish& publish, const Time& mtime) {
   publishedMtime_ = mtime;
+  hasPublishedWrite_ = hasPublishedWrite_ || publish.setMtime;
   journal_.trim(publish.journalMark);
   for (auto block : publish.replaced) std::erase(replaced_, block);
   if (!(mtime_ == publish.mtime)) return false;

@@ -87,6 +87,8 @@ class Contents {
   bool metadataDurable() const { return metadataDurable_; }
   // An fsync has put name, block list and size on the name server's disk, and only publishing has changed them since.
   void setMetadataDurable(bool durable) { metadataDurable_ = durable; }
+  bool hasPublishedWrite() const { return hasPublishedWrite_; }  // its mtime, under this lease
+  const Time& knownCtime() const { return knownCtime_; }         // as of the last takeTimes()
   bool wasPublishedAs(const Contents& now) const;
   // Size and mtime of `now` are those that this mount published or sent last.
 
@@ -95,7 +97,8 @@ class Contents {
   WriteJournal journal_;
   uint64_t allocatedBase_ = 0;  // before what map_.allocatedDelta() says
   uint64_t publishedSize_ = 0;
-  Time publishedMtime_;
+  Time publishedMtime_, knownCtime_;
+  bool hasPublishedWrite_ = false;
   uint64_t sentSize_ = 0;  // with sentMtime_: of the last publish, whose reply may not have come
   Time sentMtime_;
   Time mtime_;

@@ -229,8 +229,10 @@ void FileTable::record(File& file, File::CrashRisk risk) {
 }
 
 void FileTable::record(FileHandle handle) {
-  recorder_.put<schema::ClientState::Handle>(RecordKind::HANDLE, handle,
-                                             [&](auto to) { save(handle, to); });
+  recorder_.put<schema::ClientState::Handle>(RecordKind::HANDLE, handle, [&](auto to) {
+    save(handle, to);
+    to.setRequest(handles_.at(handle).request);
+  });
 }
 
 void FileTable::recordNextHandle() {

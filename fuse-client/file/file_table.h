@@ -58,6 +58,7 @@ class FileTable {
     int flags;
     uint64_t era;  // in which it was opened
     bool direct;   // Vfs::Opened::direct
+    uint64_t request = 0;   // Caller::request
     bool isOwners = false;  // or root's; known only if the file had the error of a crash
   };
   uint64_t newHandleNumber();  // for directories too

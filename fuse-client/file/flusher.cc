@@ -169,8 +169,10 @@ Task<Errno> Flusher::publishRows(kj::Own<File> file) {
 }
 
 bool Flusher::mayLeaveMetadata(File& file) {
-  return file.contents().metadataDurable() && file.contents().onlyOverwritten() &&
-         !oplog_.inDoubt();
+  // The first write under a lease moves the version, so that no replay takes the file for unchanged (X2).
+  auto& contents = file.contents();
+  return contents.metadataDurable() && contents.onlyOverwritten() && !oplog_.inDoubt() &&
+         (contents.hasPublishedWrite() || !contents.mtimeDirty());
 }
 
 Task<Errno> Flusher::saveInPlace(kj::Own<File> file) {

@@ -1,5 +1,7 @@
 #include "fuse-client/file/lock_holders.h"
 
+#include <algorithm>
+
 namespace dfs {
 
 LockHolders::Holder* LockHolders::find(const Key& key) {
@@ -53,6 +55,15 @@ void LockHolders::hold(Holder& holder, const FileLock& lock) {
   holder.pid = lock.pid;
   holder.bytes = holder.sinceMs == nullptr ? lock.span : holder.bytes.with(lock.span);
   if (holder.sinceMs == nullptr) holder.sinceMs = clock_.bootMs();
+}
+
+void LockHolders::lower(Holder& holder, LockSpan span, LockKind most) {
+  holder.held.lower(span, most);
+  record(holder);
+}
+
+bool LockHolders::Operation::mayCost(const LockRanges& held) const {
+  return !lowered.empty() && !held.covers(lock.span, lock.kind);
 }
 
 void LockHolders::lose(Holder& holder, const LockRanges::Range& range) {
@@ -135,6 +146,7 @@ void LockHolders::sessionEnded() {
     if (holder->held.empty()) continue;
     for (auto& range : holder->held.all()) lose(*holder, range);
     holder->held = LockRanges();
+    record(*holder);
     for (auto& op : holder->ops) {
       op->lost = true;
       op->changed.wake();
@@ -177,10 +189,18 @@ void LockHolders::record(const Holder& holder) {
     recorder_.erase(RecordKind::LOCK_OWNER, key);
     return;
   }
-  // As a crash would leave it. The whole file stands for its ranges, of which there may be many.
-  recorder_.put<schema::ClientState::LockOwner>(RecordKind::LOCK_OWNER, key, [&holder](auto to) {
-    toWire(holder.lockOn({.span = {}, .kind = LockKind::WRITE, .pid = holder.pid}),
-           to.initLost(1)[0]);
+  // A lost lock on the whole file stands for all that a successor cannot reclaim.
+  constexpr size_t kRecordedRangesMax = 64;  // each change rewrites them all
+  std::vector<LockRanges::Range> held;
+  if (holder.held.size() <= kRecordedRangesMax) held = holder.held.all();
+  bool loses = held.size() != holder.held.size() || !holder.lost.empty() ||
+               std::ranges::any_of(holder.ops, [&](auto& op) { return op->mayCost(holder.held); });
+  recorder_.put<schema::ClientState::LockOwner>(RecordKind::LOCK_OWNER, key, [&](auto to) {
+    fillList(to.initHeld(held.size()), held,
+             [&holder](auto lock, auto& range) { toWire(holder.lockOn(range), lock); });
+    if (loses)
+      toWire(holder.lockOn({.span = {}, .kind = LockKind::WRITE, .pid = holder.pid}),
+             to.initLost(1)[0]);
     fillNumbers(to.initHandles(holder.via.size()), holder.via);
   });
 }

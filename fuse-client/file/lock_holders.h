@@ -67,6 +67,7 @@ class LockHolders {
 
     bool takes() const { return lock.kind != LockKind::NONE; }
     bool givenUp() const { return takes() && (told || interrupted); }
+    bool mayCost(const LockRanges& held) const;  // it has lowered a lock, and may yet be refused
     void tell(Errno err) {
       if (std::exchange(told, true)) return;
       KJ_IF_MAYBE(a, asker) a->fulfill(kj::mv(err));
@@ -102,6 +103,7 @@ class LockHolders {
       FileHandle via);  // those that locked through it; it is forgotten
   kj::Own<Holder> holderOf(const Key& key);
   void hold(Holder& holder, const FileLock& lock);
+  void lower(Holder& holder, LockSpan span, LockKind most);  // before the name server hears of it
   void lose(Holder& holder, const LockRanges::Range& range);
   void forgetLost(Holder& holder, LockSpan span);
   void noteVia(Holder& holder, FileHandle via);

@@ -211,7 +211,7 @@ void Locks::lowerFor(Holder& holder, Operation& op) {
       if (range.kind == LockKind::WRITE) op.lowered.set(range.span, range.kind, range.pid);
     }
   }
-  holder.held.lower(lock.span, stronger ? LockKind::NONE : lock.kind);
+  holders_.lower(holder, lock.span, stronger ? LockKind::NONE : lock.kind);
 }
 
 void Locks::refused(Holder& holder, Operation& op) {

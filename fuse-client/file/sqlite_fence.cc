@@ -1,5 +1,7 @@
 #include "fuse-client/file/sqlite_fence.h"
 
+#include "fuse-client/vfs/sqlite_files.h"
+
 namespace dfs {
 
 bool SqliteFence::refuses(uint32_t process, InodeId directory, const std::string& name) const {
@@ -20,16 +22,11 @@ bool SqliteFence::refuses(uint32_t process, InodeId ino) const {
 
 std::vector<InodeId> SqliteFence::locksProtecting(const std::string& name, uint64_t fromMs,
                                                   uint64_t toMs) const {
-  // The bytes that SQLite locks, in a database and in its -shm file.
-  constexpr LockSpan kInDatabase{0x40000000, 0x400001ff}, kInIndex{120, 128};
   std::vector<InodeId> inos;
   for (auto& [ino, span] : locks_.holders().heldBetween(fromMs, toMs)) {
     KJ_IF_MAYBE(locked, inodes_.nameOf(ino)) {
-      bool isIndex = locked->name.ends_with("-shm");
-      auto bytes = isIndex ? kInIndex : kInDatabase;
-      auto database = locked->name.substr(0, isIndex ? locked->name.rfind('-') : std::string::npos);
-      bool mayBePart = name.empty() || name == database || name.starts_with(database + "-");
-      if (bytes.with(span) == bytes && !mayBePart) continue;
+      auto database = sqliteDatabaseOf(locked->name, span);
+      if (database && !mayBePartOf(name, *database)) continue;
     }
     inos.push_back(ino);
   }

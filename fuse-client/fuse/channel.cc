@@ -205,7 +205,8 @@ void FuseChannel::dispatch(kj::ArrayPtr<kj::byte> request) {
     features_ = {(offered & kHasExpireOnly) != 0, (offered & kDirectIoAllowMmap) != 0};
   }
   requests_.came(head.opcode, head.nodeid,
-                 {request.asChars().begin(), head.opcode == FUSE_SETLKW ? request.size() : 0});
+                 {request.asChars().begin(), head.opcode == FUSE_SETLKW ? request.size() : 0},
+                 head.unique);
   translateNewer(request);
   fuse_buf buf{};
   buf.mem = request.begin();

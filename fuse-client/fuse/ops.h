@@ -116,6 +116,7 @@ class FuseOps {
   };
 
   Caller callerOf(const Request& r, bool withRights = true);
+  Caller openerOf(const Request& r);  // REQUIRES: it is being dispatched
   kj::Maybe<Caller> unprivilegedOf(const Request& r);
   // Of whom a change of contents takes the set-id bits away.
   void replyEntry(Request& r, Outcome<Attr> made, fuse_ino_t parent, const std::string& name,

@@ -17,10 +17,16 @@ void fill(fuse_file_info& fi, const Vfs::Opened& opened) {
 
 }  // namespace
 
+Caller FuseOps::openerOf(const Request& r) {
+  auto caller = callerOf(r);
+  KJ_IF_MAYBE(counts, serving_.open.counts()) caller.request = counts->last().unique;
+  return caller;
+}
+
 Task<void> FuseOps::create(Request& r, fuse_ino_t parent, std::string name, mode_t mode,
                            fuse_file_info fi) {
   if (name == kUnnamed) name.clear();
-  auto made = co_await vfs_.create(inode(parent), name, mode & 07777, fi.flags, callerOf(r));
+  auto made = co_await vfs_.create(inode(parent), name, mode & 07777, fi.flags, openerOf(r));
   if (!made.ok()) {
     r.error(made.err());
     co_return;
@@ -40,7 +46,7 @@ Task<void> FuseOps::create(Request& r, fuse_ino_t parent, std::string name, mode
 }
 
 Task<void> FuseOps::open(Request& r, InodeId ino, fuse_file_info fi) {
-  auto opened = co_await vfs_.open(ino, fi.flags, callerOf(r));
+  auto opened = co_await vfs_.open(ino, fi.flags, openerOf(r));
   if (!opened.ok()) {
     r.error(opened.err());
     co_return;

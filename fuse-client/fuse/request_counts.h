@@ -18,10 +18,11 @@ class RequestCounts {
     uint32_t opcode = 0;
     uint64_t node = 0;  // the kernel's number of the inode
     std::string_view lockWait = {};  // the whole request, if it is a SETLKW, while it is dispatched
+    uint64_t unique = 0;             // the kernel's number of the request
   };
-  void came(uint32_t opcode, uint64_t node, std::string_view lockWait = {}) {
+  void came(uint32_t opcode, uint64_t node, std::string_view lockWait = {}, uint64_t unique = 0) {
     ++counts_[opcode < counts_.size() ? opcode : 0];
-    last_ = {opcode, node, lockWait};
+    last_ = {opcode, node, lockWait, unique};
     if (++all_ == awaited_) reached_.wake();
   }
   uint64_t all() const { return all_; }

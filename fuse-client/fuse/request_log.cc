@@ -80,15 +80,17 @@ void RequestLog::answered(uint64_t unique) {
   free_.push_back(known.mapped());
 }
 
-std::set<uint64_t> recoverRequests(kj::AutoCloseFd log, int device, schema::FuseState::Builder to) {
+Unanswered recoverRequests(kj::AutoCloseFd log, int device, schema::FuseState::Builder to) {
   SharedMemory memory(kj::mv(log));
   std::map<uint64_t, kj::Array<kj::byte>> held, interrupted;  // in the order of arrival
-  std::set<uint64_t> written;
+  Unanswered unanswered;
+  auto& written = unanswered.written;
   for (size_t at = 0; at + kLoggedRequestBytes <= memory.size(); at += kLoggedRequestBytes) {
     auto slot = kj::heapArray<kj::byte>(memory.data() + at, kLoggedRequestBytes);
     translateNewer(slot);
     auto& head = loggedHeader(slot.begin());
     if (head.len == 0 || !getsReply(head.opcode) || !kernelWaitsFor(device, head.unique)) continue;
+    unanswered.requests.insert(head.unique);
     if (head.opcode == FUSE_WRITE || head.opcode == FUSE_FALLOCATE) written.insert(head.nodeid);
     if (head.opcode == FUSE_COPY_FILE_RANGE)
       written.insert(reinterpret_cast<fuse_copy_file_range_in*>(&head + 1)->nodeid_out);
@@ -103,7 +105,7 @@ std::set<uint64_t> recoverRequests(kj::AutoCloseFd log, int device, schema::Fuse
   };
   fill(to.initHeld(held.size()), held);
   fill(to.initInterrupted(interrupted.size()), interrupted);
-  return written;
+  return unanswered;
 }
 
 int replyWithError(int device, uint64_t unique, int error) {

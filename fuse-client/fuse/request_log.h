@@ -5,9 +5,8 @@
 // Thread: the loop's. Owner: CrashRecovery; it outlives the channel.
 
 #include "common/host/shared_memory.h"
-#include "fuse-client/vfs/state_transfer.h"
+#include "fuse-client/vfs/crash_state.h"
 
-#include <set>
 #include <unordered_map>
 #include <vector>
 
@@ -32,9 +31,9 @@ class RequestLog {
   std::vector<size_t> free_;                      // offsets; the last is the next
 };
 
-std::set<uint64_t> recoverRequests(kj::AutoCloseFd log, int device, schema::FuseState::Builder to);
+Unanswered recoverRequests(kj::AutoCloseFd log, int device, schema::FuseState::Builder to);
 // Sorts those that the kernel still waits for into `held` and `interrupted`, and has it send their
-// interrupts again. Returns the nodes whose contents they were changing.
+// interrupts again.
 
 int replyWithError(int device, uint64_t unique, int error);  // 0 or an errno
 

@@ -122,6 +122,12 @@ kj::Maybe<schema::Attr::Reader> MetadataCache::attributes(InodeId ino) {
   return *known->attributes;
 }
 
+kj::Maybe<schema::Attr::Reader> MetadataCache::peekAttributes(InodeId ino) const {
+  auto found = inodes_.find(ino.value);
+  if (found == inodes_.end() || found->second.attributes.get() == nullptr) return nullptr;
+  return *found->second.attributes;
+}
+
 const CachedXattrs* MetadataCache::xattrs(InodeId ino) {
   auto* known = useInode(ino);
   return known == nullptr ? nullptr : known->xattrs.get();

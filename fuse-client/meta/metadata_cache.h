@@ -55,6 +55,7 @@ class MetadataCache {
   kj::Maybe<InodeId> lookup(InodeId parent, const std::string& name);
   // 0: there is no such name. Null: not known.
   kj::Maybe<schema::Attr::Reader> attributes(InodeId ino);
+  kj::Maybe<schema::Attr::Reader> peekAttributes(InodeId ino) const;  // valid or not; counts no hit
   const CachedXattrs* xattrs(InodeId ino);  // null: none are cached
   // These and rows(): until the next call of this object.
   static constexpr uint32_t kRowsPerGroup = 256;

@@ -1,28 +1,25 @@
 #include "fuse-client/meta/metadata_replay.h"
 
-#include "common/posix/file_time.h"
+#include "common/posix/command_traits.h"
 #include "common/posix/touched.h"
 
 namespace dfs {
 namespace {
 
-constexpr uint64_t kAfterCrashNs =
-    250'000'000;  // half of the time for which others are kept out (U8)
-
-schema::Command::Builder commandOf(MetadataReplay::Step& step) {
-  return step.command->getRoot<schema::Command>();
-}
-
 std::pair<InodeId, std::string> entryOf(MetadataReplay::Step& step) {
   // The directory and name that it starts from; none for a change of attributes.
-  auto what = commandOf(step).asReader().getDo();
-  if (what.isCreate())
-    return {InodeId(what.getCreate().getParent()), textOf(what.getCreate().getName())};
-  if (what.isUnlink())
-    return {InodeId(what.getUnlink().getParent()), textOf(what.getUnlink().getName())};
-  if (what.isRename())
-    return {InodeId(what.getRename().getFromParent()), textOf(what.getRename().getFromName())};
-  return {};
+  auto entries = traitsOf(step.root().asReader().getDo()).entries;
+  if (entries.empty()) return {};
+  return {entries[0].directory, textOf(entries[0].name)};
+}
+
+bool setsMode(schema::Command::Do::Reader what) {
+  return what.isSetxattr() || (what.isSetattr() && what.getSetattr().getSet().getMode());
+}
+
+bool setsOwner(schema::Command::Do::Reader what) {
+  if (!what.isSetattr()) return false;
+  return what.getSetattr().getSet().getUid() || what.getSetattr().getSet().getGid();
 }
 
 capnp::Data::Reader nameBytes(const std::string& name) {
@@ -34,45 +31,64 @@ capnp::Data::Reader nameBytes(const std::string& name) {
 OpLog::Replay metadataReplayOf(Session& session, Mutations& mutations, WorkOrigin origin) {
   return [&session, &mutations, work = kj::mv(origin)](std::vector<LoggedCommand> commands) {
     auto replay = kj::heap<MetadataReplay>(session, mutations, kj::mv(commands), work);
-    kj::Promise<bool> complete = replay->run();
-    return complete.attach(kj::mv(replay));
+    kj::Promise<ReplayResult> result = replay->run();
+    return result.attach(kj::mv(replay));
   };
 }
 
-Task<bool> MetadataReplay::run() {
-  co_await findChanged();
-  bool complete = true;
+Task<ReplayResult> MetadataReplay::run() {
+  // This waits until the old session's leases have passed on, and with them its locks.
+  co_await server_.stateOf(steps_.front().versions.front().ino);
+  co_await dropApplied();
+  ReplayResult result{.isComplete = true};
   for (auto& step : steps_) {
+    for (auto& one : step.versions) versions_.try_emplace(one.ino, one.before);
+    modes_.try_emplace(step.subject, step.modeBefore);
     auto err = Errno::IO;
     for (uint64_t era = 0; err == Errno::IO && era != session_.era();) {
       era = session_.era();
       err = co_await repeat(step);
     }
     if (err == Errno::OK) continue;
-    complete = false;
+    result.isComplete = false;
+    auto what = step.root().asReader().getDo();
+    if (setsMode(what) || setsOwner(what)) result.unprotected.insert(step.subject);
     auto last = co_await askLastUse(session_, step.subject, WorkOrigin());
     auto entry = entryOf(step);
     if (entry.first) last.path = co_await pathForLog(session_, entry.first, entry.second);
     KJ_LOG(ERROR, "a metadata change of the ended session conflicts with later work and is dropped",
            last.path.c_str(), nameOf(err));
   }
-  co_return complete&& diverted_.empty();
+  result.isComplete = result.isComplete && diverted_.empty();
+  co_return kj::mv(result);
 }
 
-Task<void> MetadataReplay::findChanged() {
-  // Before our own steps move any ctime. Others had to wait for the session's end, so their changes are seconds later than ours.
-  // Asking about the directories also waits until the old session's leases and locks have passed on.
-  auto ours = fromWire(commandOf(steps_.back()).asReader().getTime());
-  std::set<InodeId> inos;
-  for (auto& step : steps_) inos.insert({step.subject, step.replaced, entryOf(step).first});
-  inos.erase(InodeId());
-  for (auto ino : inos) {
-    auto now = co_await current(ino);
-    if (!now.ok()) continue;
-    if (origin_.crashed ? nanosOf(now->ctime) > nanosOf(ours) + kAfterCrashNs
-                        : farAhead(now->ctime, ours))
-      changed_.insert(ino);
+Task<void> MetadataReplay::dropApplied() {
+  SessionId sender(steps_.front().root().getRequest().getClient());
+  auto applied = co_await server_.appliedRequests(sender);
+  if (applied) {
+    std::erase_if(steps_, [&applied](Step& step) {
+      return applied->contains(step.root().getRequest().getSequence());
+    });
+    co_return;
   }
+  auto count = co_await guessApplied();
+  steps_.erase(steps_.begin(), steps_.begin() + static_cast<ptrdiff_t>(count));
+}
+
+Task<size_t> MetadataReplay::guessApplied() {
+  // They were applied in order. One that others have overwritten since looks like a conflict.
+  std::map<InodeId, uint64_t> current;
+  for (auto count = steps_.size(); count > 0; --count) {
+    for (auto& one : steps_[count - 1].versions) {
+      if (!current.contains(one.ino)) {
+        auto state = co_await server_.stateOf(one.ino);
+        current[one.ino] = state.version;
+      }
+      if (one.after != 0 && one.after == current[one.ino]) co_return count;
+    }
+  }
+  co_return 0;
 }
 
 Task<Errno> MetadataReplay::repeat(Step& step) {
@@ -80,20 +96,24 @@ Task<Errno> MetadataReplay::repeat(Step& step) {
     auto last = co_await askLastUse(session_, step.subject, origin_);
     if (last.lockPassed) co_return Errno::BUSY;
   }
-  auto what = commandOf(step).getDo();
+  auto what = step.root().asReader().getDo();
   if (what.isCreate()) co_return co_await create(step);
   if (what.isUnlink() || what.isRename()) co_return co_await renameOrRemove(step);
-  if (changed_.contains(step.subject) || diverted_.contains(step.subject))
-    co_return co_await narrowMode(step);
-  co_return co_await send(commandOf(step));
+  Precondition unchanged{expected(step.subject)};
+  auto err = Errno::CHANGED;
+  if (!diverted_.contains(step.subject)) err = co_await send(step.root(), unchanged);
+  if (err == Errno::OK) modes_[step.subject] = step.mode;
+  if (err == Errno::CHANGED && setsMode(what)) err = co_await narrowMode(step);
+  co_return err;
 }
 
 Task<Errno> MetadataReplay::create(Step& step) {
-  auto existing = co_await current(step.subject);
-  if (existing.ok()) co_return Errno::OK;
-  auto what = commandOf(step).getDo().getCreate();
+  auto existing = co_await server_.stateOf(step.subject);
+  if (existing.version != 0) co_return Errno::OK;
+  auto what = step.root().getDo().getCreate();
   what.setReplayed(true);
-  auto err = co_await send(commandOf(step));
+  modes_[step.subject] = step.mode;
+  auto err = co_await send(step.root(), Precondition());
   if (err != Errno::EXIST) co_return err;
 
   auto entry = entryOf(step);
@@ -101,7 +121,7 @@ Task<Errno> MetadataReplay::create(Step& step) {
   what.setName(nameBytes(name));
   what.setMode(what.getMode() & 0700);
   diverted_[step.subject] = name;
-  err = co_await send(commandOf(step));
+  err = co_await send(step.root(), Precondition());
   if (err != Errno::OK) co_return err;
   auto path = co_await pathForLog(session_, entry.first, name);
   KJ_LOG(ERROR, "a name was taken while this mount was unreachable; its own version is kept as",
@@ -110,75 +130,56 @@ Task<Errno> MetadataReplay::create(Step& step) {
 }
 
 Task<Errno> MetadataReplay::renameOrRemove(Step& step) {
-  auto entry = entryOf(step);
-  if (diverted_.contains(step.subject)) entry.second = diverted_.at(step.subject);
-  auto found = co_await named(entry.first, entry.second);
-  if (changed_.contains(step.subject)) co_return Errno::BUSY;
-  if (found != step.subject) co_return Errno::OK;  // it has left that name already
-  auto what = commandOf(step).getDo();
+  auto name = diverted_.contains(step.subject) ? diverted_.at(step.subject) : entryOf(step).second;
+  auto what = step.root().getDo();
   if (what.isUnlink()) {
-    what.getUnlink().setName(nameBytes(entry.second));
+    what.getUnlink().setName(nameBytes(name));
   } else {
-    auto rename = what.getRename();
-    bool replaces = false;
-    if (step.replaced && !changed_.contains(step.replaced)) {
-      auto there =
-          co_await named(InodeId(rename.getToParent()), textOf(rename.asReader().getToName()));
-      replaces = there == step.replaced;
-    }
-    rename.setFromName(nameBytes(entry.second));
-    rename.setNoReplace(!replaces);
+    what.getRename().setFromName(nameBytes(name));
+    what.getRename().setNoReplace(!step.replaced);
   }
-  auto err = co_await send(commandOf(step));
+  Precondition unchanged{expected(step.subject), expected(step.replaced)};
+  auto err = co_await send(step.root(), unchanged);
+  if (err == Errno::CHANGED && what.isUnlink()) {
+    auto state = co_await server_.stateOf(step.subject);
+    if (state.links == 0) err = Errno::OK;  // others have removed it too
+  }
   if (err == Errno::OK) diverted_.erase(step.subject);
   co_return err;
 }
 
 Task<Errno> MetadataReplay::narrowMode(Step& step) {
-  // Of a conflicting change only the permissions that it takes away are applied: they may protect data that is recovered next.
-  auto original = commandOf(step).asReader();
-  bool setsMode = original.getDo().isSetxattr() || original.getDo().getSetattr().getSet().getMode();
-  auto now = co_await current(step.subject);
-  if (!now.ok()) co_return now.err();
-  if (setsMode && (now->mode & ~step.mode) != 0) {
+  // The permissions that it takes away may protect data, so it still does that, unless others have
+  // chosen another mode.
+  constexpr int kTries = 8;
+  for (int tries = 0; tries < kTries; ++tries) {
+    auto now = co_await server_.stateOf(step.subject);
+    if (now.mode != modes_[step.subject] || (now.mode & ~step.mode) == 0) break;
     capnp::MallocMessageBuilder message;
     auto command = message.initRoot<schema::Command>();
-    command.setCredentials(original.getCredentials());
+    command.setCredentials(step.root().getCredentials());
     auto chmod = command.getDo().initSetattr();
     chmod.setIno(step.subject.value);
     chmod.getSet().setMode(true);
-    chmod.setMode(now->mode & step.mode);
-    auto err = co_await send(command);
+    chmod.setMode(now.mode & step.mode);
+    Precondition unchanged{{step.subject, now.version}};
+    auto err = co_await send(command, unchanged);
+    if (err == Errno::CHANGED) continue;
     if (err != Errno::OK) co_return err;
+    modes_[step.subject] = chmod.getMode();
+    break;
   }
-  co_return Errno::BUSY;
+  co_return Errno::CHANGED;
 }
 
-Task<Errno> MetadataReplay::send(schema::Command::Reader command) {
-  auto applied = co_await mutations_.applyReplayed(command);
-  co_return applied.err;
-}
-
-Task<InodeId> MetadataReplay::named(InodeId directory, std::string name) {
-  auto lookup = [directory, &name](schema::Session::Client& session) {
-    auto request = session.lookupRequest();
-    request.setParent(directory.value);
-    request.setName(nameBytes(name));
-    return request;
-  };
-  auto found = co_await session_.ask<schema::Session::LookupResults>(lookup);
-  co_return InodeId(found.getAttr().getIno());
-}
-
-Task<Outcome<MetadataReplay::Current>> MetadataReplay::current(InodeId ino) {
-  auto getattr = [ino](schema::Session::Client& session) {
-    auto request = session.getattrRequest();
-    request.setIno(ino.value);
-    return request;
-  };
-  auto answer = co_await session_.ask<schema::Session::GetattrResults>(getattr);
-  if (answer.getErr() != Errno::OK) co_return answer.getErr();
-  co_return Current{answer.getAttr().getMode(), fromWire(answer.getAttr().getCtime())};
+Task<Errno> MetadataReplay::send(schema::Command::Reader command, Precondition precondition) {
+  auto changes = co_await server_.apply(command, precondition);
+  if (!changes.ok()) co_return changes.err();
+  for (auto& one : *changes) {
+    // What others have changed keeps a version that it will never have again.
+    if (versions_[one.ino] == one.before) versions_[one.ino] = one.after;
+  }
+  co_return Errno::OK;
 }
 
 }  // namespace dfs

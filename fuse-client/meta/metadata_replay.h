@@ -3,14 +3,13 @@
 //
 // Thread: the loop's. Owner: the promise of its one run.
 // Invariants:
-//   1. Each step first checks that it still applies, so one that the name server already has does no harm.
-//   2. Nothing that others have created or changed since is replaced, renamed, removed or made more accessible.
+//   1. Each step carries the versions that it expects, and the state machine checks them (X2). So
+//      nothing that others have changed since is replaced, renamed, removed or made more accessible.
+//   2. A step that the name server has applied is not sent again.
 //   3. Nothing is repeated once a lock that was held at the time has passed on.
 
-#include "fuse-client/meta/mutations.h"
+#include "fuse-client/meta/conditional_commands.h"
 #include "fuse-client/remote/last_use.h"
-
-#include <capnp/message.h>
 
 #include <map>
 #include <set>
@@ -22,32 +21,32 @@ class MetadataReplay {
   using Step = LoggedCommand;
 
   MetadataReplay(Session& session, Mutations& mutations, std::vector<Step> steps, WorkOrigin origin)
-      : session_(session), mutations_(mutations), steps_(kj::mv(steps)), origin_(kj::mv(origin)) {}
+      : session_(session),
+        server_(session, mutations),
+        steps_(kj::mv(steps)),
+        origin_(kj::mv(origin)) {}
   // REQUIRES: at least one step.
 
-  Task<bool> run();
-  // False: some steps were left out or went to another name; the log has their paths.
+  Task<ReplayResult> run();
 
  private:
-  struct Current {
-    uint32_t mode;
-    Time ctime;
-  };
   // The steps that these take are members.
-  Task<void> findChanged();
+  Task<void> dropApplied();
+  Task<size_t> guessApplied();  // how many steps, for a name server that does not know
   Task<Errno> repeat(Step& step);
   Task<Errno> create(Step& step);
   Task<Errno> renameOrRemove(Step& step);
   Task<Errno> narrowMode(Step& step);
-  Task<Errno> send(schema::Command::Reader command);
-  Task<InodeId> named(InodeId directory, std::string name);  // 0: nothing
-  Task<Outcome<Current>> current(InodeId ino);
+  Task<Errno> send(schema::Command::Reader command, Precondition precondition);
+  Precondition::Expected expected(InodeId ino) { return {ino, ino ? versions_[ino] : 0}; }
 
   Session& session_;
-  Mutations& mutations_;
+  ConditionalCommands server_;
   std::vector<Step> steps_;
   const WorkOrigin origin_;
-  std::set<InodeId> changed_;                // by others
+  // As this mount's own work has left them. A replayed step gets a later time than was predicted.
+  std::map<InodeId, uint64_t> versions_;
+  std::map<InodeId, uint32_t> modes_;
   std::map<InodeId, std::string> diverted_;  // created under this name, because theirs was taken
 };
 

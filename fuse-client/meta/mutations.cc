@@ -54,10 +54,12 @@ kj::Promise<Applied> Mutations::sendAfterAccesses(kj::Own<capnp::MallocMessageBu
   return send(kj::mv(message), onlyEra);
 }
 
-kj::Promise<Applied> Mutations::applyReplayed(schema::Command::Reader command) {
+kj::Promise<Applied> Mutations::applyReplayed(schema::Command::Reader command,
+                                              const Precondition& precondition) {
   auto message = kj::heap<capnp::MallocMessageBuilder>(kCommandWords);
   message->setRoot(command);
   message->getRoot<schema::Command>().getCredentials().setAcknowledged(true);
+  toWire(precondition, message->getRoot<schema::Command>().initPrecondition());
   return send(kj::mv(message), session_.era(), Order::ANY);
 }
 
@@ -190,6 +192,7 @@ Task<void> Mutations::mutate(kj::Own<capnp::MallocMessageBuilder> message,
   Applied unknown;
   unknown.era = era;
   unknown.skipped = !mayHaveHappened;
+  unknown.request = mine->id();
   fulfiller->fulfill(kj::mv(unknown));
 }
 

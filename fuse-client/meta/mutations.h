@@ -25,7 +25,8 @@ class Mutations {
   kj::Promise<Applied> apply(Fill fill, kj::Maybe<uint64_t> onlyEra = nullptr);
   // Dropping the promise does not stop what has been sent. onlyEra: what depends on a lease must not be sent by a later session (IO).
   // Some are answered before they are sent (D).
-  kj::Promise<Applied> applyReplayed(schema::Command::Reader command);
+  kj::Promise<Applied> applyReplayed(schema::Command::Reader command,
+                                     const Precondition& precondition);
   // The same for a step of a replay, which all other mutations wait for. IO if the session ends first.
 
   void acknowledge(InodeId ino, uint64_t sequence, bool canWait);

@@ -1,6 +1,8 @@
 #include "fuse-client/meta/op_log.h"
 
-#include "common/posix/touched.h"
+#include "common/posix/command_traits.h"
+
+#include <algorithm>
 
 namespace dfs {
 namespace {
@@ -17,8 +19,6 @@ struct OpLog::Entry {
   kj::Own<MetadataCache::Change> change;
   size_t bytes = 0;
   uint64_t atMs = 0;
-
-  schema::Command::Builder root() { return logged.command->getRoot<schema::Command>(); }
 };
 
 OpLog::OpLog(Session& session, MetadataCache& cache, kj::TaskSet& tasks)
@@ -27,32 +27,46 @@ OpLog::OpLog(Session& session, MetadataCache& cache, kj::TaskSet& tasks)
 OpLog::~OpLog() noexcept(false) = default;
 
 bool OpLog::hasRoom() const {
-  return !replaying_ && queue_.size() < kOrderedMax && session_.mayRequest();
+  return !replaying_ && inherited_.empty() && queue_.size() < kOrderedMax && session_.mayRequest();
 }
 
 void OpLog::append(LoggedCommand logged, schema::Session::ApplyResults::Reader predicted,
                    const schema::Attr::Reader* source) {
   auto one = kj::heap<Entry>();
   one->logged = kj::mv(logged);
-  auto command = one->root();
+  auto command = one->logged.root();
   if (one->logged.made) ++made_[one->logged.made];
   one->atMs = session_.clock().bootMs();
   one->request = kj::heap<Session::Request>(session_);
   toWire(one->request->id(), command.initRequest());
+  predictVersions(one->logged, &VersionChange::before);
   one->change = cache_.begin(command.asReader(), true);
   cache_.insertPredicted(command.asReader(), predicted, source);
+  predictVersions(one->logged, &VersionChange::after);
   one->bytes = command.totalSize().wordCount * sizeof(capnp::word);
   bytes_ += one->bytes;
-  recorder_.put<schema::ClientState::QueuedCommand>(RecordKind::COMMAND, added_, [&](auto to) {
-    to.setCommand(command.asReader());
-    to.setSubject(one->logged.subject.value);
-    to.setMode(one->logged.mode);
-    to.setReplaced(one->logged.replaced.value);
-  });
-  ++added_;
+  record(one->logged);
   queue_.push_back(kj::mv(one));
   if (bytes_ >= kHurryBytes || queue_.size() >= kHurryCommands) hurry();
   if (!std::exchange(sending_, true)) tasks_.add(sendAll());
+}
+
+void OpLog::predictVersions(LoggedCommand& logged, uint64_t VersionChange::*when) {
+  if (logged.versions.empty()) {
+    auto inos = traitsOf(logged.root().asReader().getDo()).changed();
+    for (auto ino : {logged.subject, logged.replaced}) {
+      if (ino && std::ranges::count(inos, ino) == 0) inos.push_back(ino);
+    }
+    logged.versions.reserve(inos.size());
+    for (auto ino : inos) logged.versions.push_back({ino});
+  }
+  for (auto& one : logged.versions) {
+    KJ_IF_MAYBE(attr, cache_.peekAttributes(one.ino)) {
+      one.*when = versionOf(*attr);
+      if (when == &VersionChange::before && one.ino == logged.subject)
+        logged.modeBefore = attr->getMode();
+    }
+  }
 }
 
 uint64_t OpLog::oldestMs() const {
@@ -97,10 +111,8 @@ Task<void> OpLog::sendSome() {
             if (era != session_.era()) return request;  // with nothing: they are lost
             auto list = request.initCommands(static_cast<uint32_t>(count));
             for (uint32_t i = 0; i < count; ++i) {
-              auto& one = *queue_[i];
-              one.root().setAckedUpTo(session_.answeredUpTo());
-              list[i].setCommand(one.root().asReader());
-              list[i].setGrant(one.logged.grant);
+              queue_[i]->logged.root().setAckedUpTo(session_.answeredUpTo());
+              queue_[i]->logged.toWire(list[i]);
             }
             return request;
           });
@@ -176,6 +188,7 @@ void OpLog::addClaims(Claims& claims) const {
 }
 
 void OpLog::sessionEnded(kj::Maybe<Replay> replay) {
+  if (!inherited_.empty()) return;  // finishInherited() replays them
   if (!queue_.empty() && replay != nullptr) {
     std::vector<LoggedCommand> commands;
     commands.reserve(queue_.size());
@@ -195,22 +208,29 @@ void OpLog::sessionEnded(kj::Maybe<Replay> replay) {
 
 Task<void> OpLog::runReplay(Replay replay, std::vector<LoggedCommand> commands) {
   replaying_ = true;
-  bool complete = false;
-  KJ_DEFER(losses_ += !complete; replaying_ = false; record(); moved_.wake());
-  complete = co_await replay(kj::mv(commands));
-  for (auto ino : std::exchange(restoredChanges_, {})) {
-    if (!complete) lostChanges_.insert(ino);
+  ReplayResult result;
+  KJ_DEFER(losses_ += !result.isComplete; replaying_ = false; record(); moved_.wake());
+  result = co_await replay(kj::mv(commands));
+  unprotected_ = kj::mv(result.unprotected);
+  for (auto ino : std::exchange(atRisk_, {})) {
+    if (!result.isComplete) lostChanges_.insert(ino);
     if (!lostChanges_.contains(ino)) recorder_.erase(RecordKind::LOST_CHANGE, ino.value);
   }
 }
 
 // --- remounts and crashes ---
 
+void OpLog::record(LoggedCommand& logged) {
+  recorder_.put<schema::ClientState::QueuedCommand>(RecordKind::COMMAND, added_++,
+                                                    [&logged](auto to) { logged.save(to); });
+}
+
 void OpLog::record() {
   recorder_.put<schema::ClientState>(RecordKind::OP_LOG, 0, [this](auto to) {
     toWire(unsynced_, to.initUnsyncedMetadata());
-    // A replay is not repeated.
-    to.setHasLostMetadata(hasUnreportedLoss() || replaying_ || !restored_.empty());
+    to.setHasLostMetadata(hasUnreportedLoss() || replaying_);  // a replay is not repeated
+    if (!inherited_.empty())
+      fillNumbers(to.initCrash().initLockedFiles(inheritedLocks_.size()), inheritedLocks_);
   });
 }
 
@@ -219,13 +239,55 @@ void OpLog::forgetRecords(size_t count) {
   for (size_t i = 0; i < count; ++i) recorder_.erase(RecordKind::COMMAND, done_ + i);
 }
 
-void OpLog::replayRestored(Replay replay) {
-  if (!restored_.empty()) tasks_.add(runReplay(kj::mv(replay), std::exchange(restored_, {})));
+void OpLog::addInherited(schema::Session::TakeOverParams::Builder to) {
+  auto list = to.initCommands(inherited_.size());
+  for (uint32_t i = 0; i < list.size(); ++i) {
+    inherited_[i].root().setAckedUpTo(inherited_[0].root().getRequest().getSequence() - 1);
+    inherited_[i].toWire(list[i]);
+  }
+}
+
+void OpLog::inheritedApplied(schema::Session::TakeOverResults::Reader answer) {
+  if (inherited_.empty()) return;
+  noteUnsynced(answer.getIndex());
+  for (auto err : answer.getOutcomes()) {
+    if (err == Errno::OK) continue;
+    refused(inherited_.size(), nameOf(err));
+    recordRiskOfInherited();
+    lostChanges_.merge(std::exchange(atRisk_, {}));
+    break;
+  }
+  forgetRecords(inherited_.size());
+  inherited_.clear();
+  done_ = added_;
+  moved_.wake();
+}
+
+void OpLog::awaitInherited(Replay replay) {
+  if (!inherited_.empty()) tasks_.add(finishInherited(kj::mv(replay)));
+}
+
+Task<void> OpLog::finishInherited(Replay replay) {
+  co_await session_.whenAttached();
+  if (inherited_.empty()) co_return;
+  recordRiskOfInherited();
+  auto count = inherited_.size();
+  tasks_.add(runReplay(kj::mv(replay), std::exchange(inherited_, {})));
+  forgetRecords(count);
+  done_ = added_;
+}
+
+void OpLog::recordRiskOfInherited() {
+  atRisk_.insert(root_);
+  for (auto& logged : inherited_) {
+    for (auto& one : logged.versions) atRisk_.insert(one.ino);
+  }
+  for (auto ino : atRisk_) recorder_.putKey(RecordKind::LOST_CHANGE, ino.value);
 }
 
 bool OpLog::takeLostChange(InodeId ino) {
   if (lostChanges_.erase(ino) == 0) return false;
-  if (!restoredChanges_.contains(ino)) recorder_.erase(RecordKind::LOST_CHANGE, ino.value);
+  if (!atRisk_.contains(ino)) recorder_.erase(RecordKind::LOST_CHANGE, ino.value);
   return true;
 }
 
@@ -239,24 +301,14 @@ void OpLog::save(schema::ClientState::Builder to) const {
 void OpLog::restore(schema::ClientState::Reader from) {
   unsynced_ = fromWire(from.getUnsyncedMetadata());
   losses_ = from.getHasLostMetadata() ? 1 : 0;
-  auto add = [this](std::set<InodeId>& to, InodeId ino) {
-    to.insert(ino);
-    recorder_.putKey(RecordKind::LOST_CHANGE, ino.value);
-  };
-  for (auto ino : from.getLostChanges()) add(lostChanges_, InodeId(ino));
-  for (auto saved : from.getCrash().getCommands()) {
-    auto& logged = restored_.emplace_back();
-    logged.command = kj::heap<capnp::MallocMessageBuilder>();
-    logged.command->setRoot(saved.getCommand());
-    logged.subject = InodeId(saved.getSubject());
-    logged.mode = saved.getMode();
-    logged.replaced = InodeId(saved.getReplaced());
-    add(restoredChanges_, logged.subject);
-    add(restoredChanges_, InodeId(from.getRoot()));
-    auto unknown = [](InodeId, capnp::Data::Reader) { return InodeId(); };
-    for (auto& touched : touchedBy(saved.getCommand().getDo(), unknown))
-      add(restoredChanges_, touched.ino);
+  root_ = InodeId(from.getRoot());
+  for (auto ino : from.getLostChanges()) {
+    lostChanges_.emplace(ino);
+    recorder_.putKey(RecordKind::LOST_CHANGE, ino);
   }
+  for (auto saved : from.getCrash().getCommands())
+    record(inherited_.emplace_back(LoggedCommand::restore(saved)));
+  for (auto ino : from.getCrash().getLockedFiles()) inheritedLocks_.push_back(ino);
   record();
 }
 

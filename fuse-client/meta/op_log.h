@@ -6,13 +6,12 @@
 // Invariants:
 //   1. What depends on queued commands comes after them: every other query and command of this mount, and the release of a lease.
 //   2. A command waits at most kAheadMs before it is sent, if the name server answers.
-//   3. What a session leaves unanswered is replayed by the next. If some of it conflicts, durable() reports that, once.
+//   3. What a crashed process had queued goes first, in the name of its session (U8).
+//   4. What a session leaves unanswered is replayed by the next. If some of it conflicts, durable() reports that, once.
 
+#include "fuse-client/meta/logged_command.h"
 #include "fuse-client/meta/metadata_cache.h"
-#include "fuse-client/meta/quota_credits.h"
 #include "fuse-client/remote/session.h"
-
-#include <capnp/message.h>
 
 #include <deque>
 #include <map>
@@ -20,16 +19,6 @@
 #include <vector>
 
 namespace dfs {
-
-struct LoggedCommand {
-  kj::Own<capnp::MallocMessageBuilder> command;
-  InodeId subject;     // what it creates, renames, removes or changes
-  uint32_t mode = 0;   // of the subject afterwards
-  InodeId made;        // by a create
-  uint64_t grant = 0;  // the sequence of the lease on that; 0: none
-  InodeId replaced = {};  // by a rename
-  QuotaCharge charge = {};  // of a create
-};
 
 class OpLog {
  public:
@@ -41,7 +30,7 @@ class OpLog {
   void append(LoggedCommand logged, schema::Session::ApplyResults::Reader predicted,
               const schema::Attr::Reader* source = nullptr);
   // Passes the predicted outcome to MetadataCache::insertPredicted(). REQUIRES: hasRoom().
-  bool empty() const { return queue_.empty() && !replaying_; }
+  bool empty() const { return queue_.empty() && inherited_.empty() && !replaying_; }
   void hurry();  // sends what is queued at once
   kj::Promise<void> caughtUp();
   // The name server has applied all that is queued now, or it is lost.
@@ -67,9 +56,9 @@ class OpLog {
   // The name server may have lost unsynced changes in a power cut.
 
   void addClaims(Claims& claims) const;  // last: it replaces the claims on new inodes
-  using Replay = kj::Function<kj::Promise<bool>(
-      std::vector<LoggedCommand>)>;             // false: some of them conflicted
+  using Replay = kj::Function<kj::Promise<ReplayResult>(std::vector<LoggedCommand>)>;
   void sessionEnded(kj::Maybe<Replay> replay);  // null: what is queued is lost
+  bool leftUnprotected(InodeId ino) const { return unprotected_.contains(ino); }  // the last replay
 
   uint64_t contradicted() const {
     return contradicted_;
@@ -78,7 +67,9 @@ class OpLog {
   void save(schema::ClientState::Builder to) const;  // REQUIRES: empty()
   void restore(schema::ClientState::Reader from);
   void recordIn(Recorder recorder) { recorder_ = recorder; }
-  void replayRestored(Replay replay);  // the commands that a crashed process had queued
+  void addInherited(schema::Session::TakeOverParams::Builder to);  // from a crashed process
+  void inheritedApplied(schema::Session::TakeOverResults::Reader answer);
+  void awaitInherited(Replay replay);  // which repeats them if they cannot be taken over
   bool takeLostChange(InodeId ino);
   // A crash may have cost a change of that inode or in that directory; for the root, any change.
 
@@ -90,6 +81,10 @@ class OpLog {
   void refused(size_t count, kj::StringPtr why);
   void answered(size_t count);  // the oldest ones
   Task<void> runReplay(Replay replay, std::vector<LoggedCommand> commands);
+  Task<void> finishInherited(Replay replay);
+  void recordRiskOfInherited();
+  void predictVersions(LoggedCommand& logged, uint64_t VersionChange::*when);
+  void record(LoggedCommand& logged);
   void forgetRecords(size_t count);  // of the oldest commands
   void record();
 
@@ -111,9 +106,11 @@ class OpLog {
   Moment unsynced_;                  // the last one
   uint64_t unsyncedConnection_ = 0;  // on which its reply came
   Recorder recorder_;
-  std::vector<LoggedCommand> restored_;  // until replayRestored()
-  std::set<InodeId> lostChanges_;
-  std::set<InodeId> restoredChanges_;  // what those change, until they are replayed
+  std::vector<LoggedCommand> inherited_;  // they count in `added_`; the queue is empty meanwhile
+  std::vector<uint64_t> inheritedLocks_;  // files that were locked while these were queued
+  InodeId root_;
+  std::set<InodeId> atRisk_;  // what they change, while they are replayed: a crash loses that
+  std::set<InodeId> lostChanges_, unprotected_;
 };
 
 }  // namespace dfs

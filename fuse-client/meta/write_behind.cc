@@ -43,6 +43,7 @@ void WriteBehind::sessionEnded() {
 kj::Maybe<Applied> WriteBehind::answer(kj::Own<capnp::MallocMessageBuilder>& message) {
   if (!allowed_ || !room_ || !oplog_.hasRoom() || !session_.leaseValid()) return nullptr;
   auto command = message->getRoot<schema::Command>();
+  if (command.hasPrecondition()) return nullptr;
   auto what = command.getDo();
   auto known = predictor_.answer(command, session_.clock().wallTime(),
                                  numbersLeft_ > 0 ? next_ : NewInode());

@@ -15,6 +15,7 @@ struct Applied {
   uint64_t era = 0;
   bool predicted = false;  // the command is in the OpLog
   bool skipped = false;    // with IO: the session that it was bound to ended before it took effect
+  RequestId request = {};  // with IO, if it was sent
 };
 
 class WriteBehind {

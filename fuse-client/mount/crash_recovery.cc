@@ -119,9 +119,9 @@ CrashedMount::CrashedMount(WorkerRestart restart) {
   to.setFuse(constant.getFuse());
   to.setClient(constant.getClient());
   fuseStateAfterCrash(records, to.getFuse());
-  auto written =
+  auto unanswered =
       recoverRequests(kj::mv(fds[RecoveryFd::REQUESTS]), fds[RecoveryFd::DEVICE], to.getFuse());
-  losses = stateAfterCrash(records, written, to.getClient());
+  losses = stateAfterCrash(records, unanswered, to.getClient());
   to.getClient().getSession().setRecoveries(restart.crashes);
 
   to.getFuse().setDeviceFd(outgoing.pass(fds[RecoveryFd::DEVICE].release()));

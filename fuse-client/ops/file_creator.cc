@@ -72,7 +72,7 @@ Task<Outcome<Vfs::Created>> FileCreator::createOrOpen(InodeId parent, std::strin
       if (sqlite_.refuses(caller.process, parent, name)) co_return Errno::IO;  // lost meanwhile
       counted.keep();
       file->kernel().created(attr);
-      co_return Created{attr, openFiles_.newHandle(kj::mv(file), flags)};
+      co_return Created{attr, openFiles_.newHandle(kj::mv(file), flags, caller)};
     }
     if (applied.err != Errno::EXIST) co_return applied.err;
     if ((flags & O_EXCL) != 0) co_return Errno::EXIST;
@@ -116,7 +116,7 @@ Task<Outcome<Vfs::Created>> FileCreator::openExisting(InodeId parent, std::strin
   counted.keep();
   auto file = files_.get(found->ino);
   file->kernel().created(*found);
-  co_return Created{*found, openFiles_.newHandle(kj::mv(file), flags)};
+  co_return Created{*found, openFiles_.newHandle(kj::mv(file), flags, caller)};
 }
 
 void FileCreator::save(schema::ClientState::Builder to) const {

@@ -63,11 +63,12 @@ kj::Promise<Outcome<Attr>> Namespace::link(InodeId ino, InodeId parent, std::str
 }
 
 kj::Promise<Errno> Namespace::remove(InodeId parent, std::string name, bool directory,
-                                     Caller caller) {
+                                     Caller caller, Precondition precondition) {
   if (sqlite_.refuses(caller.process, parent, name)) return Errno::IO;
-  return removeEntry([parent, name = kj::mv(name), directory,
+  return removeEntry([parent, name = kj::mv(name), directory, precondition,
                       caller = kj::mv(caller)](schema::Command::Builder command) {
     toWire(caller, command.initCredentials());
+    if (!precondition.isEmpty()) toWire(precondition, command.initPrecondition());
     auto unlink = command.getDo().initUnlink();
     unlink.setParent(parent.value);
     unlink.setName(dataOf(name));

@@ -29,8 +29,8 @@ class Namespace {
   kj::Promise<Outcome<Attr>> symlink(InodeId parent, std::string name, std::string target,
                                      Caller caller);
   kj::Promise<Outcome<Attr>> link(InodeId ino, InodeId parent, std::string name, Caller caller);
-  kj::Promise<Errno> remove(InodeId parent, std::string name, bool directory,
-                            Caller caller);  // unlink, rmdir
+  kj::Promise<Errno> remove(InodeId parent, std::string name, bool directory, Caller caller,
+                            Precondition precondition);  // unlink, rmdir
 
  private:
   Task<Outcome<Attr>> addEntry(Caller caller, Mutations::Fill fill);

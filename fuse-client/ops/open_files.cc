@@ -18,7 +18,7 @@ OpenFiles::OpenFiles(Session& session, KernelCache& kernel, Accesses& accesses, 
       directIo_(options.directIo),
       parallelDirectWrites_(options.parallelDirectWrites) {}
 
-Vfs::Opened OpenFiles::newHandle(kj::Own<File> file, int flags) {
+Vfs::Opened OpenFiles::newHandle(kj::Own<File> file, int flags, const Caller& caller) {
   bool direct = false, parallel = false;
   KJ_IF_MAYBE(kernel, kernel_.caches()) {
     // There is no mapping without the right to read. O_DIRECT bypasses the pages already, and
@@ -32,26 +32,27 @@ Vfs::Opened OpenFiles::newHandle(kj::Own<File> file, int flags) {
     direct = direct || parallel;
   }
   bool keepCache = !file->kernel().cache().stale;
-  return {files_.open({kj::mv(file), flags, session_.era(), direct}), keepCache, direct, parallel};
+  return {files_.open({kj::mv(file), flags, session_.era(), direct, caller.request}), keepCache,
+          direct, parallel};
 }
 
 kj::Promise<Outcome<Vfs::Opened>> OpenFiles::open(InodeId ino, int flags, Caller caller) {
   bool truncates =
       (flags & O_TRUNC) != 0;  // whatever it is open for: the kernel has seen the right
   if (sqlite_.refuses(caller.process, ino)) return Outcome<Opened>(Errno::IO);
-  if (!truncates) return openInKernel(ino, flags, caller.uid);
+  if (!truncates) return openInKernel(ino, flags, kj::mv(caller));
   SetAttr set;
   set.size = true;
-  return setter_.setattr(ino, set, nullptr, kj::mv(caller))
-      .then([this, ino, flags](Outcome<Attr>&& done) -> Outcome<Opened> {
+  return setter_.setattr(ino, set, nullptr, caller)
+      .then([this, ino, flags, caller](Outcome<Attr>&& done) -> Outcome<Opened> {
         if (!done.ok()) return done.err();
-        return newHandle(files_.get(ino), flags);
+        return newHandle(files_.get(ino), flags, caller);
       });
 }
 
-Task<Outcome<Vfs::Opened>> OpenFiles::openInKernel(InodeId ino, int flags, uint32_t uid) {
+Task<Outcome<Vfs::Opened>> OpenFiles::openInKernel(InodeId ino, int flags, Caller caller) {
   auto file = files_.get(ino);
-  auto opened = newHandle(kj::addRef(*file), flags);
+  auto opened = newHandle(kj::addRef(*file), flags, caller);
   bool isReturned = false;
   KJ_DEFER(if (!isReturned) files_.close(opened.handle));
   auto& kernel = file->kernel();
@@ -66,7 +67,7 @@ Task<Outcome<Vfs::Opened>> OpenFiles::openInKernel(InodeId ino, int flags, uint3
   if (file->errors().isOfCrash()) {
     auto attr = co_await attributes_.get(ino, AttrPurpose::OWN);
     if (auto* handle = files_.findHandle(opened.handle))
-      handle->isOwners = uid == 0 || (attr.ok() && attr->uid == uid);
+      handle->isOwners = caller.uid == 0 || (attr.ok() && attr->uid == caller.uid);
   }
   // That somebody reads the kernel's pages is seen by its question alone.
   if (accesses_.due(ino)) co_await kernel_.invalidateFile(ino);

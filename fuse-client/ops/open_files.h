@@ -33,7 +33,7 @@ class OpenFiles {
   KJ_DISALLOW_COPY(OpenFiles);
 
   using Opened = Vfs::Opened;
-  Opened newHandle(kj::Own<File> file, int flags);
+  Opened newHandle(kj::Own<File> file, int flags, const Caller& caller);
   kj::Promise<Outcome<Opened>> open(InodeId ino, int flags, Caller caller);
   kj::Promise<Errno> release(FileHandle handle);
   Task<Errno> flush(FileHandle handle, uint64_t lockOwner);
@@ -45,7 +45,7 @@ class OpenFiles {
  private:
   using Which = PendingIo::Which;
 
-  Task<Outcome<Opened>> openInKernel(InodeId ino, int flags, uint32_t uid);
+  Task<Outcome<Opened>> openInKernel(InodeId ino, int flags, Caller caller);
 
   Session& session_;
   KernelCache& kernel_;

@@ -24,47 +24,51 @@ Renamer::Renamer(Session& session, KernelCache& kernel, MetadataCache& cache, Op
       flusher_(flusher) {}
 
 kj::Promise<Errno> Renamer::rename(InodeId fromParent, std::string fromName, InodeId toParent,
-                                   std::string toName, uint32_t flags, Caller caller) {
+                                   std::string toName, uint32_t flags, Caller caller,
+                                   Precondition precondition) {
   if (toName.size() > kNameBytesMax) return Errno::NAME_TOO_LONG;
   bool known = (flags & ~(kNoReplace | kExchange | kWhiteout)) == 0;
   if (!known || ((flags & kExchange) != 0 && flags != kExchange)) return Errno::INVAL;
   return flushAndRename(fromParent, kj::mv(fromName), toParent, kj::mv(toName), flags,
-                        kj::mv(caller));
+                        kj::mv(caller), precondition);
 }
 
 Task<Errno> Renamer::flushAndRename(InodeId fromParent, std::string fromName, InodeId toParent,
-                                    std::string toName, uint32_t flags, Caller caller) {
+                                    std::string toName, uint32_t flags, Caller caller,
+                                    Precondition precondition) {
   bool exchanges = (flags & kExchange) != 0;
   bool toAbsent = cache_.lookup(toParent, toName).orDefault(kRootInode) == InodeId();
   if (toAbsent && !exchanges) {
     // It replaces nothing, so nothing has to be saved first; unless somebody has given something that name meanwhile.
-    auto err =
-        co_await sendRename(fromParent, fromName, toParent, toName, flags | kNoReplace, caller);
+    auto err = co_await sendRename(fromParent, fromName, toParent, toName, flags | kNoReplace,
+                                   caller, precondition);
     if (err != Errno::EXIST || (flags & kNoReplace) != 0) co_return err;
   }
   auto err = co_await publishNamed(fromParent, fromName);
   if (err == Errno::OK && exchanges) err = co_await publishNamed(toParent, toName);
   if (err != Errno::OK) co_return err;
-  err = co_await sendRename(fromParent, fromName, toParent, toName, flags, caller);
+  err = co_await sendRename(fromParent, fromName, toParent, toName, flags, caller, precondition);
   co_return err;
 }
 
 Task<Errno> Renamer::sendRename(InodeId fromParent, std::string fromName, InodeId toParent,
-                                std::string toName, uint32_t flags, Caller caller) {
+                                std::string toName, uint32_t flags, Caller caller,
+                                Precondition precondition) {
   auto moved = cache_.lookup(fromParent, fromName);
   auto losses = oplog_.losses();
-  auto applied = co_await mutations_.apply(
-      [fromParent, fromName, toParent, toName, flags, caller](schema::Command::Builder command) {
-        toWire(caller, command.initCredentials());
-        auto rename = command.getDo().initRename();
-        rename.setFromParent(fromParent.value);
-        rename.setFromName(dataOf(fromName));
-        rename.setToParent(toParent.value);
-        rename.setToName(dataOf(toName));
-        rename.setNoReplace((flags & kNoReplace) != 0);
-        rename.setExchange((flags & kExchange) != 0);
-        rename.setWhiteout((flags & kWhiteout) != 0);
-      });
+  auto applied = co_await mutations_.apply([fromParent, fromName, toParent, toName, flags, caller,
+                                            precondition](schema::Command::Builder command) {
+    if (!precondition.isEmpty()) toWire(precondition, command.initPrecondition());
+    toWire(caller, command.initCredentials());
+    auto rename = command.getDo().initRename();
+    rename.setFromParent(fromParent.value);
+    rename.setFromName(dataOf(fromName));
+    rename.setToParent(toParent.value);
+    rename.setToName(dataOf(toName));
+    rename.setNoReplace((flags & kNoReplace) != 0);
+    rename.setExchange((flags & kExchange) != 0);
+    rename.setWhiteout((flags & kWhiteout) != 0);
+  });
   advancePast(session_.clock(), applied);
   noteLinks(files_, applied);
   if (applied.err == Errno::OK)

@@ -22,13 +22,16 @@ class Renamer {
   KJ_DISALLOW_COPY(Renamer);
 
   kj::Promise<Errno> rename(InodeId fromParent, std::string fromName, InodeId toParent,
-                            std::string toName, uint32_t flags, Caller caller);
+                            std::string toName, uint32_t flags, Caller caller,
+                            Precondition precondition);
 
  private:
   Task<Errno> flushAndRename(InodeId fromParent, std::string fromName, InodeId toParent,
-                             std::string toName, uint32_t flags, Caller caller);
+                             std::string toName, uint32_t flags, Caller caller,
+                             Precondition precondition);
   Task<Errno> sendRename(InodeId fromParent, std::string fromName, InodeId toParent,
-                         std::string toName, uint32_t flags, Caller caller);
+                         std::string toName, uint32_t flags, Caller caller,
+                         Precondition precondition);
   Task<Errno> publishNamed(InodeId parent, std::string name);
 
   Session& session_;

@@ -18,7 +18,6 @@ class Session;
 struct WorkOrigin {
   std::vector<SessionId> sessions;  // of this client, that did the work
   std::vector<InodeId> locked;      // files on which the mount held a lock meanwhile
-  bool crashed = false;             // so the session has ended without the usual seconds of silence
 };
 
 struct LastUse {

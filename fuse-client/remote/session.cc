@@ -140,7 +140,7 @@ void Session::setSession(uint64_t id) {
 
 void Session::record() {
   if (options_.sessionAt != nullptr)
-    *options_.sessionAt = crashed_.empty() ? id_.value : crashed_.front();
+    *options_.sessionAt = (predecessors_.any() ? predecessors_.oldest() : id_).value;
   recorder_.put<schema::ClientState::SessionState>(RecordKind::SESSION, 0,
                                                    [this](auto to) { save(to); });
 }
@@ -162,6 +162,7 @@ void Session::sessionHasEnded(kj::StringPtr how) {
     KJ_LOG(WARNING, "the session has ended; starting a new one", how, id_);
   }
   auto ended = id_;
+  predecessors_.takeoverFailed(ended);
   ++era_;
   setSession(randomId(env_));
   fresh_ = true;
@@ -259,14 +260,8 @@ Task<bool> Session::attachOnce() {
   listener_->attached(delaysNames_ && answer.getTakesOrdered());
   fresh_ = false;
   auto client = answer.getSession();
-  if (answer.getClaimsWanted()) {
-    auto claimed = co_await claimAll(client);
-    if (!claimed) co_return false;
-  }
-  if (!crashed_.empty()) {
-    auto ended = co_await endCrashedSessions(nameServer);
-    if (!ended) co_return false;
-  }
+  auto reclaimed = co_await reclaim(nameServer, client, answer.getClaimsWanted());
+  if (!reclaimed) co_return false;
   record();
   ++attachCount_;
   attachNumber_ = answer.getAttach();
@@ -282,15 +277,23 @@ Task<bool> Session::attachOnce() {
   co_return true;
 }
 
-Task<bool> Session::endCrashedSessions(schema::NameServer::Client server) {
-  for (; !crashed_.empty(); crashed_.pop_back()) {
-    auto request = server.diedRequest();
-    request.setSession(crashed_.back());
-    kj::Promise<capnp::Response<schema::NameServer::DiedResults>> sent = request.send();
-    auto answer = co_await withTimeout(env_, kSilenceMs, kj::mv(sent));
-    if (answer.getErr() != Errno::OK && answer.getErr() != Errno::STALE) co_return false;
+Task<bool> Session::reclaim(schema::NameServer::Client server, schema::Session::Client client,
+                            bool claimsWanted) {
+  if (predecessors_.awaitTakeover()) {
+    predecessors_.addHolder(id_);
+    record();
+    auto err = co_await predecessors_.takeOver(client, id_, *listener_);
+    if (err == Errno::STALE) sessionHasEnded("that of the crashed process cannot be taken over");
+    if (err != Errno::OK) co_return false;
+    claimsWanted = true;
   }
-  co_return true;
+  if (claimsWanted) {
+    auto claimed = co_await claimAll(client);
+    if (!claimed) co_return false;
+  }
+  predecessors_.takeoverDone();
+  record();
+  co_return co_await predecessors_.endAll(server);
 }
 
 Task<bool> Session::claimAll(schema::Session::Client client) {
@@ -396,13 +399,13 @@ void Session::save(schema::ClientState::SessionState::Builder to) {
   if (lockout_.isArmed()) toWire(restrictions_, to.initRestrictions());
   toWire(clock_.wallTime(), to.initClock());
   to.setRecoveries(recoveries_);
-  fillNumbers(to.initCrashed(crashed_.size()), crashed_);
+  predecessors_.save(id_, to);
 }
 
 void Session::restore(schema::ClientState::SessionState::Reader from) {
   // As if its first connection had just been lost.
-  for (auto id : from.getCrashed()) crashed_.push_back(id);
-  fresh_ = !crashed_.empty();
+  predecessors_.restore(from);
+  fresh_ = predecessors_.any();
   recoveries_ = from.getRecoveries();
   attachCount_ = 1;
   cluster_ = fromWire(from.getCluster());

@@ -18,6 +18,7 @@
 #include "common/cluster/view.h"
 #include "fuse-client/remote/chain_waits.h"
 #include "fuse-client/remote/cluster_clock.h"
+#include "fuse-client/remote/predecessors.h"
 #include "fuse-client/remote/request_window.h"
 #include "fuse-client/remote/session_listener.h"
 #include "fuse-client/vfs/lockout.h"
@@ -141,7 +142,8 @@ class Session {
   Task<void> watchRefusals();
   Task<bool> attachOnce();
   // False: try again after a pause.
-  Task<bool> endCrashedSessions(schema::NameServer::Client server);
+  Task<bool> reclaim(schema::NameServer::Client server, schema::Session::Client client,
+                     bool claimsWanted);
   Task<bool> claimAll(schema::Session::Client client);
   Task<void> renewFor(uint64_t number, schema::Session::Client client);
   Task<void> followView(uint64_t number, schema::Session::Client client);
@@ -161,7 +163,7 @@ class Session {
 
   SessionId id_;
   bool fresh_ = true;  // this session's id was never answered
-  std::vector<uint64_t> crashed_;  // this mount's earlier sessions that may still be live (U8)
+  Predecessors predecessors_{env_};
   uint32_t recoveries_ = 0;
   Recorder recorder_;
   uint64_t era_ = 1;

@@ -30,6 +30,9 @@ class SessionListener {
   // Before each attach. Resolves when all caches are empty (M5).
   virtual void attached(bool allowsWriteBehind) = 0;
   virtual Claims claims() = 0;
+  virtual void addInheritedCommands(schema::Session::TakeOverParams::Builder to) = 0;
+  virtual void inheritedCommandsApplied(schema::Session::TakeOverResults::Reader answer) = 0;
+  // Those that a crashed process had queued (U8).
   virtual void renewed(uint64_t sentMs, uint64_t lastInvalidation, bool hasRoom) = 0;
   // As Session.renew answers. sentMs: bootMs.
   virtual void disconnected() = 0;

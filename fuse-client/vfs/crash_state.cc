@@ -2,9 +2,12 @@
 
 #include "common/base/limits.h"
 #include "common/posix/touched.h"
+#include "fuse-client/vfs/sqlite_files.h"
 
 #include <fcntl.h>
 #include <fnmatch.h>
+
+#include <algorithm>
 
 namespace dfs {
 namespace {
@@ -20,9 +23,16 @@ bool isPostgresData(const std::string& path) {
 class CrashState {
  public:
   using State = schema::ClientState;
-  CrashState(const RecoveryRecords& records, const std::set<uint64_t>& interruptedWrites,
-             State::Builder to)
-      : records_(records), to_(to), lostWrites_(interruptedWrites), failsSync_(interruptedWrites) {
+  CrashState(const RecoveryRecords& records, const Unanswered& unanswered, State::Builder to)
+      : records_(records),
+        to_(to),
+        lostWrites_(unanswered.written),
+        failsSync_(unanswered.written) {
+    for (auto number : records.keys(RecordKind::HANDLE)) {
+      // The kernel has never heard of one whose request is unanswered, and would not release it.
+      auto handle = records.get<State::Handle>(RecordKind::HANDLE, number);
+      if (!unanswered.requests.contains(handle.getRequest())) handles_[number] = handle;
+    }
     for (auto ino : records.keys(RecordKind::UNSAVED_FILE)) {
       auto file = records.get<State::UnsavedFile>(RecordKind::UNSAVED_FILE, ino);
       if (file.getHasWrites()) lostWrites_.insert(ino);
@@ -31,9 +41,9 @@ class CrashState {
   }
 
   CrashLosses fill() {
-    fillSession();
     fillLocks();
     fillMetadata();
+    fillSession();
     fillHandles();
     fillInodes();
     records_.copy(RecordKind::HISTORY_NODE,
@@ -53,6 +63,8 @@ class CrashState {
     crashed.push_back(session.getId());
     to_.setSession(session);
     fillNumbers(to_.getSession().initCrashed(crashed.size()), crashed);
+    if (!holdsLocks_ && records_.count(RecordKind::COMMAND) == 0)
+      to_.getSession().initPredecessors(0);  // there is nothing to take over
     to_.setNextBlockRequest(1);
   }
 
@@ -60,19 +72,39 @@ class CrashState {
     std::vector<State::LockOwner::Reader> owners;
     for (auto key : records_.keys(RecordKind::LOCK_OWNER)) {
       auto owner = records_.get<State::LockOwner>(RecordKind::LOCK_OWNER, key);
-      auto ino = owner.getLost()[0].getIno();
-      lockedFiles_.insert(ino);
-      bool isOpen = false;
-      for (auto handle : owner.getHandles()) {
-        lostLocks_.insert(handle);
-        isOpen = isOpen || records_.has(RecordKind::HANDLE, handle);
-      }
-      if (!isOpen) continue;  // it was being released
-      owners.push_back(owner);
-      losses_.locks.push_back(pathOf(ino));
+      lockedFiles_.insert(fileOf(owner));
+      bool isOpen = false;  // else it was being released
+      for (auto handle : owner.getHandles()) isOpen = isOpen || handles_.contains(handle);
+      if (isOpen) owners.push_back(owner);
     }
-    auto list = to_.initLockOwners(owners.size());
-    for (uint32_t i = 0; i < owners.size(); ++i) list.setWithCaveats(i, owners[i]);
+    fillList(to_.initLockOwners(owners.size()), owners, [this](auto to, auto owner) {
+      bool isDropped = guardsDamagedDatabase(owner);
+      to.setHandles(owner.getHandles());
+      to.setLost(isDropped && !owner.hasLost() ? owner.getHeld() : owner.getLost());
+      if (!isDropped) to.setHeld(owner.getHeld());
+      holdsLocks_ = holdsLocks_ || to.getHeld().size() != 0;
+      if (to.getLost().size() == 0) return;
+      for (auto handle : owner.getHandles()) lostLocks_.insert(handle);
+      losses_.locks.push_back(pathOf(fileOf(owner)));
+    });
+  }
+
+  static uint64_t fileOf(State::LockOwner::Reader owner) {
+    return (owner.hasLost() ? owner.getLost() : owner.getHeld())[0].getIno();
+  }
+
+  bool guardsDamagedDatabase(State::LockOwner::Reader owner) const {
+    // SQLite repairs a database only once nobody else has a lock on it. Until then a new connection
+    // would trust an index of frames that are lost, and commit behind them.
+    if (owner.getHeld().size() == 0) return false;
+    auto first = owner.getHeld()[0];
+    auto locked = entryOf(first.getIno());
+    auto database = sqliteDatabaseOf(locked.second, {first.getStart(), first.getEnd()});
+    return database && std::ranges::any_of(lostWrites_, [&](uint64_t ino) {
+             auto [directory, name] = entryOf(ino);
+             bool mayBeBeside = directory == locked.first || name.empty() || database->empty();
+             return mayBeBeside && mayBePartOf(name, *database);
+           });
   }
 
   void fillMetadata() {
@@ -84,12 +116,14 @@ class CrashState {
     auto crash = to_.initCrash();
     records_.copy(RecordKind::COMMAND, crash.initCommands(records_.count(RecordKind::COMMAND)));
     for (auto ino : records_.keys(RecordKind::UNLOCKED_FILE)) lockedFiles_.insert(ino);
+    for (auto ino : oplog.getCrash().getLockedFiles()) lockedFiles_.insert(ino);
     fillNumbers(crash.initLockedFiles(lockedFiles_.size()), lockedFiles_);
   }
 
   void fillHandles() {
-    records_.copy(RecordKind::HANDLE, to_.initHandles(records_.count(RecordKind::HANDLE)));
-    for (auto handle : to_.getHandles()) {
+    auto list = to_.initHandles(handles_.size());
+    for (uint32_t i = 0; auto& one : handles_) list.setWithCaveats(i++, one.second);
+    for (auto handle : list) {
       handle.setOutlivedSession(true);
       if (lostWrites_.contains(handle.getIno()) || lostLocks_.contains(handle.getNumber()))
         handle.setFailed(true);
@@ -140,20 +174,23 @@ class CrashState {
     pages.setWereRead(true);
   }
 
+  std::pair<uint64_t, std::string> entryOf(uint64_t ino) const {
+    // Its directory and name. The name is empty if none is known.
+    auto inode = records_.get<State::Inode>(RecordKind::INODE, ino);
+    if (inode.getName().size() != 0) return {inode.getDirectory(), textOf(inode.getName())};
+    auto file = records_.get<State::UnsavedFile>(RecordKind::UNSAVED_FILE, ino);
+    return {file.getDirectory(), textOf(file.getName())};
+  }
+
   std::string pathOf(uint64_t ino) const {
     constexpr size_t kLoggedBytesMax = 4096;  // names that others have changed may form a cycle
     std::string path;
-    auto ascend = [&](auto entry) {
-      if (entry.getName().size() == 0) return false;
-      path.insert(0, "/" + textOf(entry.getName()));
-      ino = entry.getDirectory();
-      return true;
-    };
     while (ino != to_.asReader().getRoot()) {
-      bool isNamed = ascend(records_.get<State::Inode>(RecordKind::INODE, ino)) ||
-                     ascend(records_.get<State::UnsavedFile>(RecordKind::UNSAVED_FILE, ino));
-      if (!isNamed || path.size() > kLoggedBytesMax)
+      auto [directory, name] = entryOf(ino);
+      if (name.empty() || path.size() > kLoggedBytesMax)
         return "/(inode " + std::to_string(ino) + ")" + path;
+      path.insert(0, "/" + name);
+      ino = directory;
     }
     return path;
   }
@@ -162,15 +199,16 @@ class CrashState {
   State::Builder to_;
   std::set<uint64_t> lostWrites_, failsSync_, openForWrite_, lockedFiles_;  // inodes
   std::set<uint64_t> lostLocks_;                                            // handles
+  std::map<uint64_t, State::Handle::Reader> handles_;  // that the kernel has, by number
+  bool holdsLocks_ = false;
   CrashLosses losses_;
 };
 
 }  // namespace
 
-CrashLosses stateAfterCrash(const RecoveryRecords& records,
-                            const std::set<uint64_t>& interruptedWrites,
+CrashLosses stateAfterCrash(const RecoveryRecords& records, const Unanswered& unanswered,
                             schema::ClientState::Builder to) {
-  return CrashState(records, interruptedWrites, to).fill();
+  return CrashState(records, unanswered, to).fill();
 }
 
 }  // namespace dfs

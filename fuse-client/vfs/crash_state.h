@@ -14,9 +14,13 @@ struct CrashLosses {
   std::vector<std::string> writes, locks;  // paths below the mount's root, as it last knew them
 };
 
-CrashLosses stateAfterCrash(const RecoveryRecords& records,
-                            const std::set<uint64_t>& interruptedWrites,
+struct Unanswered {
+  std::set<uint64_t> requests = {};  // the kernel's numbers
+  std::set<uint64_t> written = {};   // inodes whose contents they were changing
+};
+
+CrashLosses stateAfterCrash(const RecoveryRecords& records, const Unanswered& unanswered,
                             schema::ClientState::Builder to);
-// interruptedWrites: inodes with an unanswered change of their contents. REQUIRES: `to` has the root.
+// REQUIRES: `to` has the root.
 
 }  // namespace dfs

@@ -19,6 +19,7 @@
 #include "common/cluster/view.h"
 #include "common/posix/capabilities.h"
 #include "common/posix/file_lock.h"
+#include "common/posix/inode_version.h"
 #include "fuse-client/vfs/state_transfer.h"
 
 #include <kj/async.h>
@@ -66,6 +67,11 @@ struct Attr {
   uint64_t shownIno = 0;  // st_ino, where that is not `ino`
 };
 
+inline Precondition::Expected asSeen(const Attr& attr) {
+  InodeState state{attr.mode, attr.uid, attr.gid, attr.atime, attr.mtime, attr.ctime};
+  return {attr.ino, versionOf(state)};
+}
+
 struct Caller {
   uint32_t uid = 0;
   uint32_t gid = 0;
@@ -75,6 +81,7 @@ struct Caller {
   uint32_t umask = 0;
   uint32_t process = 0;  // the same for all threads of a program; 0: unknown
   bool acknowledged = false;  // the Vfs's own: as in schema::Credentials
+  uint64_t request = 0;       // of an open or create: the kernel's number for it (U6)
 
   bool has(Capability wanted) const { return holds(uid, capabilities, wanted); }
 };
@@ -266,11 +273,14 @@ class Vfs {
                                              Caller caller) = 0;
   virtual kj::Promise<Outcome<Attr>> link(InodeId ino, InodeId parent, std::string name,
                                           Caller caller) = 0;
-  virtual kj::Promise<Errno> unlink(InodeId parent, std::string name, Caller caller) = 0;
+  virtual kj::Promise<Errno> unlink(InodeId parent, std::string name, Caller caller,
+                                    Precondition precondition = {}) = 0;
   virtual kj::Promise<Errno> rmdir(InodeId parent, std::string name, Caller caller) = 0;
   virtual kj::Promise<Errno> rename(InodeId fromParent, std::string fromName, InodeId toParent,
-                                    std::string toName, uint32_t flags, Caller caller) = 0;
+                                    std::string toName, uint32_t flags, Caller caller,
+                                    Precondition precondition = {}) = 0;
   // flags: RENAME_NOREPLACE 1, RENAME_EXCHANGE 2, RENAME_WHITEOUT 4; others INVAL.
+  // CHANGED: the precondition does not hold (X2). A cluster below format 11 ignores it.
   virtual kj::Promise<Outcome<std::string>> readlink(InodeId ino) = 0;
 
   // --- attributes

@@ -4,14 +4,18 @@
 
 namespace dfs {
 
-bool UnsavedFile::isUnmodified(const Contents& now, schema::Session::Writer writer) const {
-  if (writer == schema::Session::Writer::UNKNOWN) return contents.wasPublishedAs(now);
-  return writer == schema::Session::Writer::CALLER;
+bool UnsavedFile::isUnmodified(const Contents& now, const Attr& attr,
+                               schema::Session::Writer writer) const {
+  if (writer != schema::Session::Writer::UNKNOWN) return writer == schema::Session::Writer::CALLER;
+  bool mayBeSetBack = attr.mtimeSet && attr.size != 0 && attr.ctime != contents.knownCtime();
+  return contents.wasPublishedAs(now) && !mayBeSetBack;
 }
 
-JournalReplay::JournalReplay(Session& session, MetadataClient& metadata, FileLeases& leases,
-                             Privileges& privileges, BlockWriter& blocks, ZeroWriter& zeros)
+JournalReplay::JournalReplay(Session& session, const OpLog& oplog, MetadataClient& metadata,
+                             FileLeases& leases, Privileges& privileges, BlockWriter& blocks,
+                             ZeroWriter& zeros)
     : session_(session),
+      oplog_(oplog),
       metadata_(metadata),
       leases_(leases),
       privileges_(privileges),
@@ -29,7 +33,12 @@ Task<Errno> JournalReplay::commit(kj::Own<File> file, UnsavedFile& unsaved) {
   bool removed = now->first.nlink == 0 && !file->unlinked();
   // As a write would have cleared them, set-id bits that came since must not cover these bytes.
   bool trusted = (file->ownership().mode & ~unsaved.owner.mode & (kSetUid | kSetGid)) != 0;
-  if (removed || trusted || last.lockPassed || !unsaved.isUnmodified(file->contents(), last.writer))
+  auto& attr = now->first;
+  bool exposed = oplog_.leftUnprotected(file->ino()) &&
+                 ((attr.mode & ~unsaved.owner.mode & 077) != 0 || attr.uid != unsaved.owner.uid ||
+                  attr.gid != unsaved.owner.gid || (attr.xattrs && !unsaved.mayHaveAcl));
+  if (removed || trusted || exposed || last.lockPassed ||
+      !unsaved.isUnmodified(file->contents(), attr, last.writer))
     co_return Errno::BUSY;
 
   unsaved.origin.sessions.push_back(session_.id());

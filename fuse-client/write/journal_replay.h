@@ -22,24 +22,26 @@ struct UnsavedFile {
   File::Ownership owner;
   bool mayHaveAcl;
 
-  bool isUnmodified(const Contents& now, schema::Session::Writer writer) const;
-  // By others. Size and mtime decide where the name server does not remember who wrote last.
+  bool isUnmodified(const Contents& now, const Attr& attr, schema::Session::Writer writer) const;
+  // By others. Size and times decide where the name server does not remember who wrote last.
 };
 
 class JournalReplay {
  public:
-  JournalReplay(Session& session, MetadataClient& metadata, FileLeases& leases,
+  JournalReplay(Session& session, const OpLog& oplog, MetadataClient& metadata, FileLeases& leases,
                 Privileges& privileges, BlockWriter& blocks, ZeroWriter& zeros);
   KJ_DISALLOW_COPY(JournalReplay);
 
   Task<Errno> commit(kj::Own<File> file, UnsavedFile& unsaved);
-  // BUSY: others have modified or removed the file, or a lock has passed on.
+  // BUSY: others have modified or removed the file, a lock has passed on, or the file is open to
+  // more users than the writer had arranged.
   // REQUIRES: the file is recovering(), which keeps other changes out; `unsaved` outlives the task.
 
  private:
   Task<Errno> repeatChange(LeasedFile& leased, FileChange change);
 
   Session& session_;
+  const OpLog& oplog_;
   MetadataClient& metadata_;
   FileLeases& leases_;
   Privileges& privileges_;

@@ -11,6 +11,7 @@
 #include "nameserver/meta/directory_settings.h"
 #include "nameserver/meta/holders.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/preconditions.h"
 #include "nameserver/meta/preimages.h"
 #include "nameserver/meta/quota.h"
 #include "nameserver/meta/state_machine.h"
@@ -120,6 +121,15 @@ Errno dispatch(Context& c, schema::Command::Reader command, Answer& out) {
                   (unsigned)what.which());
 }
 
+Errno dispatchIfUnchanged(Context& c, schema::Command::Reader command, Answer& out) {
+  if (!command.hasPrecondition() || !c.store.hasFormat(kNameStoreFormatOfPreconditions))
+    return dispatch(c, command, out);
+  auto touched = checkPrecondition(c.store, command);
+  auto err = touched.ok() ? dispatch(c, command, out) : touched.err();
+  if (err == Errno::OK) noteVersions(c.store, kj::mv(*touched), out);
+  return err;
+}
+
 Answer execute(Store& store, schema::Command::Reader command) {
   bool creates = command.getDo().isCreateCluster();
   auto credentials = command.getCredentials();
@@ -136,7 +146,7 @@ Answer execute(Store& store, schema::Command::Reader command) {
               SessionId(command.getRequest().getClient()),
               credentials.getProcess(),
               credentials.getAcknowledged()};
-    auto err = dispatch(c, command, out);
+    auto err = dispatchIfUnchanged(c, command, out);
     if (err != Errno::OK) out = Answer();
     out.err = err;
   }
@@ -235,6 +245,8 @@ void toWire(const Answer& answer, schema::Outcome::Builder b) {
   b.setFirstInode(answer.firstInode.value);
   b.setLinks(answer.links);
   b.setCount(answer.count);
+  if (!answer.versions.empty())
+    dfs::toWire(answer.versions, b.initVersions(answer.versions.size()));
   if (answer.ranges.empty()) return;
   auto ranges = b.initRanges(static_cast<uint32_t>(answer.ranges.size()));
   for (uint32_t i = 0; i < ranges.size(); ++i) {

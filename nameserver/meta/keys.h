@@ -72,7 +72,8 @@ enum class MetaKey : uint64_t {
   ACCESS = 12,
   SECRETS = 13,
   AGE_CLOCK = 14,
-  COMPLETE_SINCE = 15,  // followed by a directory
+  COMPLETE_SINCE = 15,    // followed by a directory
+  APPLIED_REQUESTS = 21,  // followed by an evicted session
 };
 enum class UsageKey : uint64_t {
   SCAN = 1,         // -> the first inode that is not counted yet

@@ -221,15 +221,16 @@ EndedRecord EndedRecord::decode(Bytes value) {
 }
 
 RecordBytes Answer::encode() const {
-  Writer w;
+  Writer w(versions.empty() ? 1 : 2);
   w.u16(static_cast<uint16_t>(err)).u64(ino.value).u64(firstInode.value).u32(links).u64(count);
   w.u32(static_cast<uint32_t>(ranges.size()));
   for (auto& range : ranges) w.u32(range.chain).u64(range.first).u64(range.count);
+  for (auto& one : versions) w.u64(one.ino.value).u64(one.before).u64(one.after);
   return w.done();
 }
 
 Answer Answer::decode(Bytes value) {
-  Reader r(value);
+  Reader r(value, 2);
   Answer a;
   a.err = static_cast<Errno>(r.u16());
   a.ino = InodeId(r.u64());
@@ -244,6 +245,7 @@ Answer Answer::decode(Bytes value) {
     range.count = r.u64();
     a.ranges.push_back(range);
   }
+  while (value[0] == 2 && !r.atEnd()) a.versions.push_back({InodeId(r.u64()), r.u64(), r.u64()});
   r.end();
   return a;
 }

@@ -10,7 +10,7 @@
 #include "common/base/kv.h"
 #include "common/base/outcome.h"
 #include "common/cluster/view.h"
-#include "common/posix/inode_rules.h"
+#include "common/posix/inode_version.h"
 
 #include <rpc-schema/types.capnp.h>
 
@@ -153,6 +153,7 @@ struct Answer {
   uint32_t links = 0;
   uint64_t count = 0;
   std::vector<Range> ranges;
+  VersionChanges versions = {};  // version 2, if there are any
 
   RecordBytes encode() const;
   static Answer decode(Bytes value);

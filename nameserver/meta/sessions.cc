@@ -3,7 +3,9 @@
 // longer, so that it never begins again.
 
 #include "common/base/limits.h"
+#include "common/cluster/versions.h"
 #include "nameserver/meta/access.h"
+#include "nameserver/meta/applied_requests.h"
 #include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/operations.h"
 
@@ -67,6 +69,8 @@ Errno applyEndSession(Context& c, schema::EndSession::Reader r) {
   if (value == nullptr) return Errno::STALE;
   auto session = SessionRecord::decode(KJ_ASSERT_NONNULL(value));
 
+  if (!r.getClean() && c.store.hasFormat(kNameStoreFormatOfPreconditions))
+    keepAppliedRequests(c.store, SessionId(r.getId()));
   eraseAnswers(c.store, SessionId(r.getId()), session);
   KJ_ASSERT(c.store.erase(Table::SESSION, k), "a session went away", r.getId());
   c.store.put(Table::ENDED, k, EndedRecord{c.nowMs(), r.getClean()}.encode());

@@ -15,6 +15,8 @@
 //      A program that does not know of these would apply the log differently.
 //   9: is announced in the view, so that stores may share units between blocks (B7, B9). Its rows may have holes (Q8).
 //  10: may have mirrors and backup jobs (offsite_table.h). A program that does not know of them would let anybody change a mirror.
+//  11: checks the preconditions of commands (X2), and keeps which requests an evicted session had applied. A program that does not know
+//      of them would apply the log differently.
 //
 // A crash leaves the old form, or the new one: nothing is committed in between, and each step may be done again.
 

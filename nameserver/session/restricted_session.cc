@@ -48,6 +48,12 @@ class RestrictedSession final : public schema::Session::Server {
     request.setLocks(context.getParams().getLocks());
     return pass(context, kj::mv(request));
   }
+  kj::Promise<void> takeOver(TakeOverContext context) override {
+    auto request = inner_.takeOverRequest();
+    request.setSessions(context.getParams().getSessions());
+    request.setCommands(context.getParams().getCommands());
+    return pass(context, kj::mv(request));
+  }
   kj::Promise<void> renew(RenewContext context) override {
     auto request = inner_.renewRequest();
     request.setStalledChain(context.getParams().getStalledChain());

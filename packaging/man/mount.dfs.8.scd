@@ -68,9 +68,9 @@ lets a machine's first mount succeed while one is down.
 	within it. Each inode that the kernel caches takes about 250 bytes beside that.
 
 *recover*, *recover=*_N_, *norecover*
-	After a crash or kill of *dfs-mount*, start a new process that takes over the mount, up to _N_ times a minute (3). Working directories
-	and clean open files keep working. Unsynced writes and locks are lost: the log names their files, and their descriptors fail with EIO
-	until they are closed. Mappings of those, such as SQLite has in WAL mode, get SIGBUS.
+	After a crash or kill of *dfs-mount*, start a new process that takes over the mount, up to _N_ times a minute (3). Working directories,
+	clean open files and locks keep working. Unsynced writes are lost: the log names their files, and their descriptors fail with EIO
+	until they are closed. Mappings of those get SIGBUS. An SQLite database that has lost writes loses its locks too.
 	A program that has closed its file and never syncs is not told, so the default is *norecover*. Each inode that
 	the kernel caches takes about 150 bytes more.
 

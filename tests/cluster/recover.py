@@ -162,31 +162,79 @@ class Recover(LiveMount):
         os.link(str(intact.fileno()), MOUNT / 'intact', src_dir_fd=descriptors)
         self.assertEqual((self.other / 'intact').read_text(), 'data')
 
-    def test_lost_locks_fail_their_descriptors_and_pass_on(self):
+    def lock_more_than_a_successor_reclaims(self, file):
+        for byte in range(65):
+            fcntl.lockf(file, fcntl.LOCK_EX, 1, 2 * byte)
+
+    def test_locks_stay_with_their_holders(self):
         unlocked, *files = (self.synced(name) for name in ('unlocked', 'lockf', 'flock'))
         for how in fcntl.LOCK_EX, fcntl.LOCK_UN:
             fcntl.lockf(unlocked, how)
         fcntl.lockf(files[0], fcntl.LOCK_EX)
         fcntl.flock(files[1], fcntl.LOCK_EX)
+        pid_file = self.open(MOUNT / 'pid')
+        fcntl.flock(pid_file, fcntl.LOCK_EX)
+        waiter = subprocess.Popen(['flock', self.other / 'pid', 'true'])
+        self.crash()
+        pid_file.write(b'lost')
+        self.crash()
+        fcntl.lockf(self.open(self.other / 'unlocked'), fcntl.LOCK_EX | fcntl.LOCK_NB)
+        for lock, file in zip((fcntl.lockf, fcntl.flock), files):
+            theirs = self.open(self.other / lock.__name__, 'r+b')
+            file.write(b' on')
+            self.fails(lock, theirs, fcntl.LOCK_SH | fcntl.LOCK_NB, code=errno.EAGAIN)
+            lock(file, fcntl.LOCK_UN)
+            lock(theirs, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            self.assertEqual(theirs.read(), b'synced on')
+        self.assertIsNone(waiter.poll())
+        self.fails(pid_file.close)
+        self.assertEqual(waiter.wait(60), 0)
+
+    def test_an_idle_database_in_wal_mode_goes_on(self):
+        database = self.enterContext(contextlib.closing(sqlite3.connect(MOUNT / 'db', isolation_level=None)))
+        database.executescript('PRAGMA journal_mode=WAL; CREATE TABLE t(n); INSERT INTO t VALUES (1)')
+        dfs('sync', MOUNT)
+        self.crash()
+        database.execute('INSERT INTO t VALUES (2)')
+        self.assertEqual(database.execute('SELECT n FROM t').fetchall(), [(1,), (2,)])
+
+    def test_lost_locks_fail_their_descriptors_and_pass_on(self):
+        file = self.synced('records')
+        self.lock_more_than_a_successor_reclaims(file)
         database = sqlite3.connect(MOUNT / 'db', isolation_level=None)
         database.executescript('CREATE TABLE t(n); BEGIN IMMEDIATE; INSERT INTO t VALUES (1)')
         self.crash()
-        self.assertRegex(LOG.read_text(), f'locks were lost.*{MOUNT}/flock')
-        unlocked.write(b'works')
-        for lock, file in zip((fcntl.lockf, fcntl.flock), files):
-            with open(self.other / lock.__name__, 'r+b') as theirs:
-                lock(theirs, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            self.fails(lock, file, fcntl.LOCK_EX)
-            lock(file, fcntl.LOCK_UN)
-            self.fails(file.write, b'x')
-            self.fails(file.close)
-            lock(self.open(MOUNT / lock.__name__), fcntl.LOCK_EX)
+        self.assertRegex(LOG.read_text(), f'locks were lost.*{MOUNT}/records')
+        with open(self.other / 'records', 'r+b') as theirs:
+            fcntl.lockf(theirs, fcntl.LOCK_EX)
+        self.fails(fcntl.lockf, file, fcntl.LOCK_EX)
+        fcntl.lockf(file, fcntl.LOCK_UN)
+        self.fails(file.write, b'x')
+        self.fails(file.close)
+        fcntl.lockf(self.open(MOUNT / 'records'), fcntl.LOCK_EX)
         self.assertRaises(sqlite3.OperationalError, database.execute, 'COMMIT')
         database.close()
         subprocess.run(['sync', MOUNT / 'db-journal'], stderr=subprocess.DEVNULL)
         with contextlib.closing(sqlite3.connect(MOUNT / 'db', isolation_level=None)) as database:
             database.execute('INSERT INTO t VALUES (2)')
             self.assertEqual(database.execute('SELECT n FROM t').fetchall(), [(2,)])
+
+    def test_changes_that_have_returned_are_in_force_at_once(self):
+        (MOUNT / 'tree').mkdir()
+        names = [f'tree/{number}' for number in range(60)]
+        for name in names:
+            (MOUNT / name).touch(0o644)
+        dfs('sync', MOUNT)
+        for name in names[:30]:
+            (MOUNT / name).unlink()
+        for name in names[30:]:
+            (MOUNT / name).chmod(0o600)
+        os.kill(self.pid, signal.SIGKILL)
+        self.assertEqual({(self.other / name).stat().st_mode & 0o777 for name in names[30:]}, {0o600})
+        for name in reversed(names[:30]):
+            self.open(self.other / name, 'xb')
+        dfs('sync', MOUNT)
+        self.assertEqual(len(os.listdir(MOUNT / 'tree')), 60)
 
     def test_reads_and_lock_waits_are_repeated_and_appends_are_not(self):
         (self.other / 'file').write_text('late')
@@ -209,7 +257,7 @@ class Recover(LiveMount):
     def test_dirty_pages_under_a_lost_lock_are_lost_writes(self):
         self.synced('good').close()
         file = self.synced('mapped')
-        fcntl.flock(file, fcntl.LOCK_EX)
+        self.lock_more_than_a_successor_reclaims(file)
         with mmap.mmap(file.fileno(), 6) as mapping:
             mapping[:4] = b'lost'
             self.crash()
@@ -219,7 +267,7 @@ class Recover(LiveMount):
 
     def test_a_mapping_that_lost_its_lock_cannot_store_through_a_newer_one(self):
         old = self.synced('mapped')
-        fcntl.flock(old, fcntl.LOCK_EX)
+        self.lock_more_than_a_successor_reclaims(old)
         with contextlib.suppress(OSError), old, mmap.mmap(old.fileno(), 6) as old_mapping:
             self.crash()
             (self.other / 'mapped').write_text('theirs')
@@ -232,8 +280,8 @@ class Recover(LiveMount):
     def test_a_thread_that_outlives_the_crash_holds_up_nobody(self):
         (self.other / 'empty').touch()
         (self.other / 'file').write_text('late')
-        file, locked = (self.open(MOUNT / 'file', 'rb') for _ in range(2))
-        fcntl.flock(locked, fcntl.LOCK_SH)  # so that a successor invalidates the page that is being read
+        file, locked = (self.open(MOUNT / 'file', mode) for mode in ('rb', 'r+b'))
+        self.lock_more_than_a_successor_reclaims(locked)  # so that a successor invalidates the page that is being read
         with concurrent.futures.ThreadPoolExecutor() as pool, stopped_stores():
             reading = pool.submit(file.read)
             until(lambda: waiting('read'))

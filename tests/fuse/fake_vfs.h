@@ -107,7 +107,7 @@ class FakeVfs final : public Vfs {
     caller = who;
     return attr("link", ino, parent, name);
   }
-  kj::Promise<Errno> unlink(InodeId parent, std::string name, Caller who) override {
+  kj::Promise<Errno> unlink(InodeId parent, std::string name, Caller who, Precondition) override {
     caller = who;
     return err("unlink", parent, name);
   }
@@ -116,7 +116,7 @@ class FakeVfs final : public Vfs {
     return err("rmdir", parent, name);
   }
   kj::Promise<Errno> rename(InodeId from, std::string fromName, InodeId to, std::string toName,
-                            uint32_t flags, Caller who) override {
+                            uint32_t flags, Caller who, Precondition) override {
     caller = who;
     return err("rename", from, fromName, to, toName, flags);
   }

@@ -34,6 +34,7 @@ S4-rights-need-a-leader	nameserver/raft/pings.cc	if (quorum_ == 1) return kj::RE
 S9-the-log-says-who-may-hold-what	nameserver/session/leases/lease_service.cc	table_.presume(holder.ino, holder.session);	if (!BROKEN) table_.presume(holder.ino, holder.session);
 S10-waits-count-from-the-last-word	nameserver/session/sessions.cc	(predecessorMs + kMemoryPeriodMs)	(predecessorMs + (BROKEN ? 0 : kMemoryPeriodMs))
 Y9-groups-sync-every-entry	nameserver/raft/proposals.cc	configuration_.members.size() == 1 &&	(BROKEN || configuration_.members.size() == 1) &&
+X2-preconditions	nameserver/meta/preconditions.cc	if (!holds(precondition.subject, subject) || !holds(precondition.replaced, replaced))	if (!BROKEN && (!holds(precondition.subject, subject) || !holds(precondition.replaced, replaced)))
 N2-who-lost-entries-does-not-vote	nameserver/raft/pings.cc	lastIndex < found->second;	!BROKEN && lastIndex < found->second;
 R
 }

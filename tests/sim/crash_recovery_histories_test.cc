@@ -1,33 +1,36 @@
 // A client takes over from one that has crashed (U6 to U8), at moments that real mounts rarely hit.
 
+#include "tests/sim/crash_records.h"
 #include "tests/sim/history.h"
-
-#include "fuse-client/vfs/crash_state.h"
-
-#include <unistd.h>
 
 namespace dfs {
 namespace {
 
-struct RecoveringHistory : History {
-  explicit RecoveringHistory(uint64_t seed = 7)
-      : History({.stores = 2, .clients = 2, .replicas = 2, .delaysNames = true}, true, seed) {
-    done(10'000, vfs(0).detach());
-    killClient(0);
-    startClient(0, nullptr, Recorder(*table));
-    pass(2'000);
+struct RecoveringHistory : CrashRecords, History {
+  explicit RecoveringHistory(uint64_t seed = 7, uint32_t nameservers = 1)
+      : History({.stores = 2,
+                 .clients = 2,
+                 .replicas = 2,
+                 .delaysNames = true,
+                 .nameservers = nameservers},
+                true, seed) {
+    beginRecording(*this);
   }
-  ~RecoveringHistory() noexcept(false) { killClient(0); }
 
   void crash() {
-    capnp::MallocMessageBuilder message;
-    auto state = message.initRoot<schema::ClientState>();
-    state.setRoot(kRootInode.value);
-    stateAfterCrash(RecoveryRecords(kj::AutoCloseFd(dup(table->fd()))), {}, state);
-    state.getSession().setRecoveries(1);
-    killClient(0);
-    table = kj::heap<RecoveryTable>();
-    startClient(0, state.asReader(), Recorder(*table));
+    CrashRecords::crash(*this, []() {});
+  }
+  void crashAndLoseSession(InodeId leased) {
+    CrashRecords::crash(*this, [&]() { KJ_REQUIRE(get(vfs(1).getattr(leased)).ok()); });
+  }
+  void interruptReplay(InodeId leased) {
+    crashAndLoseSession(leased);
+    while (nameCalls(0) == 0) pass(1);
+    crash();
+  }
+  Errno lock(uint32_t i, FileHandle handle, LockKind kind, LockSpan span = {}) {
+    return get(
+        vfs(i).lock(handle, {InodeId(), 1, LockSpace::POSIX, kind, span}, false, kj::NEVER_DONE));
   }
   InodeId directory(InodeId parent, const std::string& name) {
     return get(vfs(0).mkdir(parent, name, 0755, {}))->ino;
@@ -38,8 +41,6 @@ struct RecoveringHistory : History {
     pass(200);
     return top;
   }
-
-  kj::Own<RecoveryTable> table = kj::heap<RecoveryTable>();
 };
 
 TEST(CrashRecoveryHistories, U6AHandleWhoseReplyWasCutOffEndsWithItsInode) {
@@ -49,6 +50,15 @@ TEST(CrashRecoveryHistories, U6AHandleWhoseReplyWasCutOffEndsWithItsInode) {
   EXPECT_EQ(c.statistics(0)["handles"], 1);
   c.vfs(0).forget(file.attr.ino, 1);
   EXPECT_EQ(c.statistics(0)["handles"], 0);
+}
+
+TEST(CrashRecoveryHistories, U6TheHandleOfAnUnansweredOpenIsDropped) {
+  RecoveringHistory c;
+  auto file = c.make(0, "f");
+  for (uint64_t request : {10, 12})
+    ASSERT_TRUE(c.get(c.vfs(0).open(file.attr.ino, O_RDWR, {.request = request})).ok());
+  c.CrashRecords::crash(c, []() {}, {.requests = {12}});
+  EXPECT_EQ(c.statistics(0)["handles"], 2);
 }
 
 TEST(CrashRecoveryHistories, U6ARemovedFileThatTheKernelNeverHeardOfIsFreed) {
@@ -77,7 +87,7 @@ TEST(CrashRecoveryHistories, U7EachDirectoryReportsItsLostChanges) {
   RecoveringHistory c;
   std::vector tops{c.leasedDirectory("a"), c.leasedDirectory("b")};
   for (auto top : tops) c.directory(top, "new");
-  for (int i = 0; i < 3; ++i) c.crash();
+  c.interruptReplay(tops[0]);
   tops.insert(tops.begin() + 1, kRootInode);
   EXPECT_FALSE(c.vfs(0).isIdle());  // or an unmount might not report the loss
   for (auto top : tops) {
@@ -89,8 +99,9 @@ TEST(CrashRecoveryHistories, U7EachDirectoryReportsItsLostChanges) {
 
 TEST(CrashRecoveryHistories, U7AnUnmountReportsLostChanges) {
   RecoveringHistory c;
-  c.directory(c.leasedDirectory("a"), "new");
-  for (int i = 0; i < 3; ++i) c.crash();
+  auto top = c.leasedDirectory("a");
+  c.directory(top, "new");
+  c.interruptReplay(top);
   c.pass(30'000);
   EXPECT_TRUE(c.get(attempt(c.vfs(0).detach())) != nullptr);
 }
@@ -125,6 +136,75 @@ TEST(CrashRecoveryHistories, U7NoFsyncSucceedsOverALoss) {
       handle = c.open(0, "f");
     }
   }
+}
+
+TEST(CrashRecoveryHistories, U8LocksAndQueuedChangesOutlastCrashesAtEveryStepOfATakeover) {
+  for (uint32_t nameservers : {1, 3}) {
+    RecoveringHistory c(7, nameservers);
+    c.world.network.setDelayUs(900, 1'000);
+    auto mine = c.make(0, "lock").opened.handle, theirs = c.open(1, "lock");
+    ASSERT_EQ(c.lock(0, mine, LockKind::WRITE, {0, 9}), Errno::OK);
+    for (uint64_t step = 0; step < 12; ++step) {
+      SCOPED_TRACE(testing::Message() << nameservers << " name servers, step " << step);
+      auto top = c.leasedDirectory(std::to_string(step).c_str());
+      auto made = c.directory(top, "new");
+      auto before = KJ_ASSERT_NONNULL(c.view()).sessions.size();
+      c.crash();
+      c.pass(kKernelMs + 3 * step);
+      c.crash();
+      if (step % 3 == 0) {
+        c.pass(kKernelMs + 3 * step);
+        auto leader = c.leader().value();
+        c.killName(leader);
+        c.startName(leader);
+      }
+      EXPECT_EQ(c.get(c.vfs(1).lookup(top, "new"))->ino, made);
+      EXPECT_EQ(c.lock(1, theirs, LockKind::READ, {9, 9}), Errno::AGAIN);
+      EXPECT_EQ(c.get(c.vfs(0).fsync(top, false)), Errno::OK);
+      EXPECT_EQ(KJ_ASSERT_NONNULL(c.view()).sessions.size(), before);
+    }
+    EXPECT_EQ(c.lock(1, theirs, LockKind::WRITE, {10, 19}), Errno::OK);
+    EXPECT_EQ(c.write(0, mine, "still mine"), Errno::OK);
+  }
+}
+
+TEST(CrashRecoveryHistories, U8LocksUnderADelegationAreKept) {
+  RecoveringHistory c;
+  auto mine = c.make(0, "f").opened.handle, theirs = c.open(1, "f");
+  for (uint64_t at = 0; at < 20; ++at) {
+    ASSERT_EQ(c.lock(0, mine, LockKind::NONE), Errno::OK);
+    ASSERT_EQ(c.lock(0, mine, LockKind::WRITE, {at, at}), Errno::OK);
+  }
+  c.crash();
+  EXPECT_EQ(c.lock(1, theirs, LockKind::WRITE, {19, 19}), Errno::AGAIN);
+  EXPECT_EQ(c.lock(1, theirs, LockKind::WRITE, {0, 18}), Errno::OK);
+}
+
+TEST(CrashRecoveryHistories, U8AnUnlockInProgressCostsNoOtherLock) {
+  RecoveringHistory c;
+  auto mine = c.make(0, "f").opened.handle, theirs = c.open(1, "f");
+  ASSERT_EQ(c.lock(0, mine, LockKind::WRITE), Errno::OK);
+  c.world.network.cut("names", c.clientName(0));
+  FileLock part{InodeId(), 1, LockSpace::POSIX, LockKind::NONE, {0, 9}};
+  auto unlocking = c.client(0).call(c.vfs(0).lock(mine, part, false, kj::NEVER_DONE));
+  c.pass(10);
+  ASSERT_EQ(c.lock(1, theirs, LockKind::WRITE, {0, 9}), Errno::OK);
+  c.crash();
+  c.unisolate(c.clientName(0));
+  EXPECT_EQ(c.write(0, mine, "text"), Errno::OK);
+  EXPECT_EQ(c.lock(1, theirs, LockKind::WRITE, {10, 10}), Errno::AGAIN);
+}
+
+TEST(CrashRecoveryHistories, U7ALateSuccessorFailsTheDescriptorsOfItsLocks) {
+  RecoveringHistory c;
+  auto mine = c.make(0, "f").opened.handle, theirs = c.open(1, "f");
+  ASSERT_EQ(c.lock(0, mine, LockKind::WRITE), Errno::OK);
+  c.crashAndLoseSession(c.leasedDirectory("a"));
+  for (auto kind : {LockKind::WRITE, LockKind::NONE}) ASSERT_EQ(c.lock(1, theirs, kind), Errno::OK);
+  EXPECT_EQ(c.write(0, mine, "late"), Errno::IO);
+  c.crash();
+  EXPECT_EQ(c.write(0, mine, "late"), Errno::IO);
+  EXPECT_EQ(c.read(1, theirs), "");
 }
 
 TEST(CrashRecoveryHistories, U8ARemovedFileSurvivesASlowRoundOfQuestions) {

@@ -9,7 +9,10 @@ namespace {
 struct Returning : History {
   InodeId home;  // owned by client 0
 
-  Returning() : History({.stores = 2, .clients = 2, .replicas = 2, .delaysNames = true}) {
+  explicit Returning(bool newestFormat = true)
+      : History({.stores = 2, .clients = 2, .replicas = 2, .delaysNames = true}, false) {
+    configureName = [=](uint32_t, NameServerOptions& to) { to.newestFormat = newestFormat; };
+    create();
     home = get(vfs(0).mkdir(kRootInode, "home", 0755, {}))->ino;
     pass(3000);
     saved("first", "fetches inode numbers, and hears that the stores have room");
@@ -185,34 +188,91 @@ TEST(RecoveryHistories, AConflictLeavesACopyAndAnErrorThatOnlyFsyncClears) {
 }
 
 TEST(RecoveryHistories, AChangeThatKeepsSizeAndTimeIsAConflictToo) {
-  Returning c;
-  auto file = c.saved("f", "aaaa");
-  EXPECT_EQ(c.write(0, file.opened.handle, "bbbb"), Errno::OK);
-  c.leave();
-  SetAttr times;
-  times.mtime = true;
-  times.to = *c.look("f");
-  EXPECT_EQ(c.write(1, c.other(file.attr.ino), "cccc"), Errno::OK);
-  EXPECT_TRUE(c.get(c.vfs(1).setattr(file.attr.ino, times, nullptr, {})).ok());
-  c.comeBack();
-  EXPECT_EQ(c.text("f") + c.text(c.copyOf("f")), "ccccbbbb");
+  for (bool restarts : {false, true}) {
+    Returning c;
+    auto file = c.saved("f", "aaaa");
+    EXPECT_EQ(c.write(0, file.opened.handle, "bbbb"), Errno::OK);
+    c.leave();
+    SetAttr times;
+    times.mtime = true;
+    times.to = *c.look("f");
+    EXPECT_EQ(c.write(1, c.other(file.attr.ino), "cccc"), Errno::OK);
+    EXPECT_TRUE(c.get(c.vfs(1).setattr(file.attr.ino, times, nullptr, {})).ok());
+    if (restarts) {
+      c.killNames();  // it forgets who wrote last
+      c.startNames();
+    }
+    c.comeBack();
+    EXPECT_EQ(c.text("f") + c.text(c.copyOf("f")), "ccccbbbb") << restarts;
+  }
 }
 
 TEST(RecoveryHistories, UnsentNamesGiveWayToLaterWork) {
+  for (bool newestFormat : {true, false}) {
+    Returning c(newestFormat);
+    auto kept = c.saved("kept", "old");
+    EXPECT_TRUE(c.get(c.vfs(0).lookup(c.home, "kept")).ok());
+    c.isolate(c.clientName(0));
+    c.written("taken", "mine");
+    EXPECT_EQ(c.get(c.vfs(0).unlink(c.home, "kept", {})), Errno::OK);
+    c.leave();
+    c.written("taken", "theirs", 1);
+    EXPECT_EQ(c.write(1, c.other(kept.attr.ino), "new"), Errno::OK);
+    c.comeBack();
+    EXPECT_EQ(c.text("kept") + c.text("taken") + c.text(c.copyOf("taken")), "newtheirsmine");
+    EXPECT_EQ(c.copyOf("taken")->mode, 0600u);
+    EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::IO);
+    EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::OK);
+  }
+}
+
+TEST(RecoveryHistories, D5AnUnansweredCreationDoesNotUndoARemoval) {
   Returning c;
-  auto kept = c.saved("kept", "old");
-  EXPECT_TRUE(c.get(c.vfs(0).lookup(c.home, "kept")).ok());
-  c.isolate(c.clientName(0));
-  c.written("taken", "mine");
-  EXPECT_EQ(c.get(c.vfs(0).unlink(c.home, "kept", {})), Errno::OK);
+  c.world.network.cut("names", c.clientName(0));
+  c.written("job", "");
+  c.pass(100);
   c.leave();
-  c.written("taken", "theirs", 1);
-  EXPECT_EQ(c.write(1, c.other(kept.attr.ino), "new"), Errno::OK);
+  ASSERT_EQ(c.get(c.vfs(1).unlink(c.home, "job", {})), Errno::OK);
+  c.pass(10'000);  // until the inode is freed
   c.comeBack();
-  EXPECT_EQ(c.text("kept") + c.text("taken") + c.text(c.copyOf("taken")), "newtheirsmine");
-  EXPECT_EQ(c.copyOf("taken")->mode, 0600u);
-  EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::IO);
-  EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::OK);
+  EXPECT_EQ(c.text("job"), "absent");
+}
+
+TEST(RecoveryHistories, X2AnUnsentRemovalSparesAnOverwriteThatOnlyFdatasyncHasSaved) {
+  Returning c;
+  auto table = c.saved("table", "old");
+  c.isolate(c.clientName(0));
+  EXPECT_EQ(c.get(c.vfs(0).unlink(c.home, "table", {})), Errno::OK);
+  c.leave();
+  auto theirs = c.other(table.attr.ino);
+  ASSERT_EQ(c.get(c.vfs(1).fallocate(theirs, SpaceChange::ALLOCATE, 0, 3, true, nullptr)),
+            Errno::OK);
+  ASSERT_EQ(c.get(c.vfs(1).fsync(table.attr.ino, false, theirs)), Errno::OK);
+  ASSERT_EQ(c.write(1, theirs, "new"), Errno::OK);
+  ASSERT_EQ(c.get(c.vfs(1).fsync(table.attr.ino, true, theirs)), Errno::OK);
+  c.killClient(1);
+  c.startClient(1);
+  c.comeBack();
+  EXPECT_EQ(c.text("table"), "new");
+}
+
+TEST(RecoveryHistories, D5ADroppedChmodStillProtectsTheDataBehindIt) {
+  for (bool othersChmod : {false, true}) {
+    Returning c;
+    auto file = c.saved("f", "public");
+    c.isolate(c.clientName(0));
+    c.chmod(0, file.attr.ino, 0600);
+    EXPECT_EQ(c.append(file, " secret"), Errno::OK);
+    c.leave();
+    if (othersChmod) c.chmod(1, file.attr.ino, 0664);
+    ASSERT_TRUE(c.get(c.vfs(1).link(file.attr.ino, c.home, "link", {})).ok());
+    c.comeBack();
+    EXPECT_EQ(c.look("f")->mode, othersChmod ? 0664u : 0600u);
+    EXPECT_EQ(c.text("f"), othersChmod ? "public" : "public secret");
+    if (!othersChmod) continue;
+    EXPECT_EQ(c.text(c.copyOf("f")), "public secret");
+    EXPECT_EQ(c.copyOf("f")->mode, 0600u);
+  }
 }
 
 TEST(RecoveryHistories, AnUnsentRenameReplacesOnlyWhatNobodyHasChanged) {

@@ -104,6 +104,9 @@ TEST(RestrictedHistories, StoresServeNoBlockOutsideUnderAnySession) {
   auto died = s->nameServer.diedRequest();
   died.setSession(full->id);
   EXPECT_NE(s->ask(died).getErr(), Errno::OK);
+  auto takeOver = s->server.takeOverRequest();
+  takeOver.initSessions(1).set(0, full->id);
+  EXPECT_EQ(s->ask(takeOver).getErr(), Errno::STALE);
 
   EXPECT_EQ(s->read(inside, 3, s->id), "own");
   EXPECT_EQ(s->write(inside, s->id), Errno::ACCESS);

@@ -26,4 +26,8 @@ RunResult runGroupSeed(uint64_t seed, uint32_t nameservers = 0);
 RunResult runPageRaces(uint64_t seed, uint32_t nameservers = 0);
 // One name server, and no faults but late threads in the clients' kernels (V7).
 
+RunResult runReplayRaces(uint64_t seed, uint32_t nameservers = 0);
+// A mount crashes or loses its session with queued changes, and others work on the same names (D5).
+// 0: three for every third seed, else one.
+
 }  // namespace dfs

@@ -57,6 +57,10 @@ TEST(Simulator, PagesHoldUnderFaults) {
   runSeeds(runPageRaces);
 }
 
+TEST(Simulator, ReplaysHoldUnderFaults) {
+  runSeeds(runReplayRaces);
+}
+
 TEST(Simulator, AnAppendAtAStaleEndExposesNoPadding) {
   quietLog();
   for (auto& failure : runPageRaces(38, 0).failures) ADD_FAILURE() << failure;

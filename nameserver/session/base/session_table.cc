@@ -95,6 +95,14 @@ CallOrigin SessionTable::attach(LiveSession& session, uint64_t connection,
   session.attach = ++lastAttach_;
   session.connection = connection;
   session.callback = kj::mv(callback);
+  session.predecessors.clear();
+  return {session.id, session.attach};
+}
+
+CallOrigin SessionTable::seize(LiveSession& session) {
+  detach(session, "a successor takes over the session");
+  session.attach = ++lastAttach_;
+  session.heardMs = now();
   return {session.id, session.attach};
 }
 

@@ -51,6 +51,7 @@ struct LiveSession {
   std::string address;
   kj::Maybe<schema::Callback::Client> callback;  // null: disconnected
   kj::Own<Gate> reclaimed = kj::heap<Gate>();
+  std::vector<SessionId> predecessors;  // whose locks it may claim (U8)
   kj::Canceler canceler;              // of its calls
   uint32_t calls = 0, lockCalls = 0;  // in flight; lock() has its own limit because it may block
 
@@ -95,6 +96,8 @@ class SessionTable {
   Task<Errno> start(SessionId id, std::string host, std::string what, MachineId machine);
   // Logs a new session, or binds an existing one to its machine.
   CallOrigin attach(LiveSession& session, uint64_t connection, schema::Callback::Client callback);
+  CallOrigin seize(LiveSession& session);
+  // Of a process that has died: its calls fail from now on, and the result acts in its name.
   void connectionGone(uint64_t connection);
   void disconnectAll();  // cancels every call; no callback is sent afterwards
   schema::Callback::Client* callbackOf(SessionId id);  // null: disconnected or gone

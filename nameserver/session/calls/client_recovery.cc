@@ -1,5 +1,9 @@
 #include "nameserver/session/calls/client_recovery.h"
 
+#include "nameserver/meta/applied_requests.h"
+
+#include <algorithm>
+
 namespace dfs {
 
 ClientRecovery::ClientRecovery(Clock& clock, Queries& queries, Replicator& replicator,
@@ -51,7 +55,12 @@ Errno ClientRecovery::collect(CallOrigin caller, Rpc::ClaimParams::Reader params
 
 Errno ClientRecovery::finish(LiveSession& session) {
   auto claims = kj::mv(unfinished_.extract(session.id).mapped());
-  if (!locks_.reclaim(session.id, claims.locks)) {
+  auto predecessors = std::exchange(session.predecessors, {});
+  bool areLive = std::ranges::all_of(predecessors, [this](SessionId id) {
+    auto* predecessor = sessions_.find(id);
+    return predecessor != nullptr && !predecessor->ending;
+  });
+  if (!areLive || !locks_.reclaim(session.id, claims.locks, predecessors)) {
     sessions_.evict(session.id, "it reclaims a lock that another client holds");
     return Errno::STALE;
   }
@@ -82,6 +91,20 @@ Task<Errno> ClientRecovery::lastUse(CallOrigin caller, Rpc::LastUseParams::Reade
     results.setLockPassed(true);
     break;
   }
+  co_return Errno::OK;
+}
+
+Task<Errno> ClientRecovery::appliedRequests(CallOrigin caller,
+                                            Rpc::AppliedRequestsParams::Reader params,
+                                            Rpc::AppliedRequestsResults::Builder results) {
+  SessionId id(params.getSession());
+  co_await grace_.admit(caller);
+  if (auto* session = sessions_.find(id); session != nullptr && session->ending)
+    co_await session->ended.wait();
+  auto store = queries_.store();
+  auto sequences = meta::appliedRequestsOf(store, id);
+  if (!sequences) co_return Errno::NO_ENT;
+  results.setSequences(kj::arrayPtr<const uint64_t>(sequences->data(), sequences->size()));
   co_return Errno::OK;
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 // The RPCs of a returning client. After a reconnect it reclaims its leases, locks and pins (S5).
-// After an eviction it asks whether it may still commit its unsaved writes (S8).
+// After an eviction it asks whether it may still commit its unsaved writes (S8), and which of its
+// queued commands were applied (D5).
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
 // Invariant: a reclaim may take several calls. What they omit is released only at the last one.
@@ -22,6 +23,8 @@ class ClientRecovery final : private SessionObserver {
                     Rpc::ClaimResults::Builder results);
   Task<Errno> lastUse(CallOrigin caller, Rpc::LastUseParams::Reader params,
                       Rpc::LastUseResults::Builder results);
+  Task<Errno> appliedRequests(CallOrigin caller, Rpc::AppliedRequestsParams::Reader params,
+                              Rpc::AppliedRequestsResults::Builder results);
 
  private:
   struct Claims {

@@ -6,57 +6,106 @@
 
 namespace dfs {
 
+namespace {
+
+Errno checkOrdered(capnp::List<schema::Session::Ordered>::Reader commands, SessionId sender) {
+  if (commands.size() > kOrderedMax) return Errno::INVAL;
+  for (auto one : commands) {
+    auto refusal = checkClientCommand(one.getCommand(), sender);
+    if (refusal != Errno::OK) return refusal;
+  }
+  return Errno::OK;
+}
+
+bool maySucceed(const LiveSession& successor, const LiveSession* predecessor) {
+  if (predecessor == nullptr || predecessor->ending || predecessor == &successor) return false;
+  return predecessor->machine ? predecessor->machine == successor.machine : !successor.restrictions;
+}
+
+}  // namespace
+
 struct OrderedCommands::Batch {
   std::vector<CommandMessage> commands;  // up to the first that lacks a lease
   std::vector<Errno> outcomes;           // of all
   std::vector<kj::Own<Watches::Change>> invalidations;
   std::set<InodeId> touched, created;
+
+  template <typename Results> void tellRefusals(Results results) const {
+    if (std::ranges::all_of(outcomes, [](Errno err) { return err == Errno::OK; })) return;
+    results.setOutcomes(kj::arrayPtr(outcomes.data(), outcomes.size()));
+  }
 };
 
 Task<Errno> OrderedCommands::applyInOrder(CallOrigin caller, Rpc::ApplyInOrderParams::Reader params,
                                           Rpc::ApplyInOrderResults::Builder results) {
   auto id = caller.session;
   auto commands = params.getCommands();
-  if (commands.size() > kOrderedMax) co_return Errno::INVAL;
-  for (auto one : commands) {
-    auto refusal = checkClientCommand(one.getCommand(), id);
-    if (refusal != Errno::OK) co_return refusal;
-  }
+  if (auto refusal = checkOrdered(commands, id); refusal != Errno::OK) co_return refusal;
   co_await grace_.admit(caller);
-  sessions_.current(caller);
+  auto done = co_await apply(caller, commands);
+  done->tellRefusals(results);
+  results.setCount(caches_.watches().count(id));
+  results.setIndex(queries_.moment().index);
+  results.setKeep(!results.hasOutcomes() && allowCaching(id, *done));
+  co_return Errno::OK;
+}
 
+Task<Errno> OrderedCommands::takeOver(CallOrigin caller, Rpc::TakeOverParams::Reader params,
+                                      Rpc::TakeOverResults::Builder results) {
+  // It cannot wait for the grace period, which may be waiting for the predecessors' end.
+  auto commands = params.getCommands();
+  SessionId sender(commands.size() == 0 ? 0 : commands[0].getCommand().getRequest().getClient());
+  if (auto refusal = checkOrdered(commands, sender); refusal != Errno::OK) co_return refusal;
+  co_await replicator_.confirm();
+  auto& successor = sessions_.current(caller);
+  std::set<SessionId> predecessors;
+  for (auto id : params.getSessions()) {
+    if (!maySucceed(successor, sessions_.find(SessionId(id)))) co_return Errno::STALE;
+    predecessors.emplace(id);
+  }
+  if (sender && (!predecessors.contains(sender) || successor.restrictions)) co_return Errno::INVAL;
+
+  CallOrigin origin;
+  for (auto id : predecessors) {
+    auto seized = sessions_.seize(*sessions_.find(id));
+    if (id == sender) origin = seized;
+  }
+  successor.predecessors.assign(predecessors.begin(), predecessors.end());
+  if (successor.reclaimed->isOpen()) successor.reclaimed = kj::heap<Gate>();
+  if (!sender) co_return Errno::OK;
+  auto done = co_await apply(origin, commands);
+  // The state machine refuses the commands of a session that has ended meanwhile.
+  if (!maySucceed(sessions_.current(caller), sessions_.find(sender))) co_return Errno::STALE;
+  done->tellRefusals(results);
+  results.setIndex(queries_.moment().index);
+  co_return Errno::OK;
+}
+
+Task<kj::Own<OrderedCommands::Batch>> OrderedCommands::apply(CallOrigin sender, Commands commands) {
+  sessions_.current(sender);
   auto batch = kj::heap<Batch>();
   batch->outcomes.resize(commands.size(), Errno::STALE);
   for (auto one : commands) {
-    if (!add(id, one, *batch)) break;  // the later ones depend on it
+    if (!add(sender.session, one, *batch)) break;  // the later ones depend on it
   }
   for (auto& invalidation : batch->invalidations) {
     if (invalidation->waits()) co_await invalidation->forgotten();
   }
-  sessions_.current(caller);
-  auto applied = propose(id, commands, *batch);
+  sessions_.current(sender);
+  auto applied = propose(sender.session, commands, *batch);
   auto pair = kj::newPromiseAndFulfiller<kj::Own<Batch>>();
   tasks_.add(keepUntilApplied(kj::mv(applied), kj::mv(batch), kj::mv(pair.fulfiller)));
   auto done = co_await kj::mv(pair.promise);
-
-  bool allOk = std::all_of(done->outcomes.begin(), done->outcomes.end(),
-                           [](Errno err) { return err == Errno::OK; });
-  if (!allOk) {
-    auto outcomes = results.initOutcomes(commands.size());
-    for (uint32_t i = 0; i < outcomes.size(); ++i) outcomes.set(i, done->outcomes[i]);
-  }
   done->invalidations.clear();
-  results.setCount(caches_.watches().count(id));
-  results.setIndex(queries_.moment().index);
-  results.setKeep(allOk && allowCaching(id, *done));
-  co_return Errno::OK;
+  co_return kj::mv(done);
 }
 
-bool OrderedCommands::add(SessionId id, Rpc::Ordered::Reader one, Batch& batch) {
+bool OrderedCommands::holdsLeases(SessionId id, Rpc::Ordered::Reader one) {
+  // What a session held under an earlier leader passes to nobody until it reclaims or ends (S5, S9).
+  if (grace_.awaits(id)) return true;
   auto command = one.getCommand();
   auto what = command.getDo();
   auto& table = leases_.table();
-  if (!mayBeOrdered(command)) return false;
   for (auto ino : needsOf(queries_, command).free) {
     if (table.holder(ino) != id) return false;
   }
@@ -66,6 +115,13 @@ bool OrderedCommands::add(SessionId id, Rpc::Ordered::Reader one, Batch& batch) 
     if (queries_.getattr(leased).ok() || !table.take(leased, id, one.getGrant())) return false;
     leases_.versions().created(leased, id);
   }
+  return true;
+}
+
+bool OrderedCommands::add(SessionId id, Rpc::Ordered::Reader one, Batch& batch) {
+  auto command = one.getCommand();
+  auto what = command.getDo();
+  if (!mayBeOrdered(command) || !holdsLeases(id, one)) return false;
   auto touched = touchedNow(queries_, command);
   for (auto& inode : touched) {
     inode.named = false;  // the sender knows the entries of its leased directories
@@ -77,8 +133,7 @@ bool OrderedCommands::add(SessionId id, Rpc::Ordered::Reader one, Batch& batch) 
   return true;
 }
 
-kj::Promise<void> OrderedCommands::propose(SessionId id, capnp::List<Rpc::Ordered>::Reader commands,
-                                           Batch& batch) {
+kj::Promise<void> OrderedCommands::propose(SessionId id, Commands commands, Batch& batch) {
   auto applied = kj::heapArrayBuilder<kj::Promise<void>>(batch.commands.size());
   for (uint32_t i = 0; i < batch.commands.size(); ++i) {
     auto what = commands[i].getCommand().getDo();

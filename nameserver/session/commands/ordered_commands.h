@@ -1,6 +1,7 @@
 #pragma once
 // Session.applyInOrder: a batch of write-back commands. The client has acknowledged them to its
-// applications already, because it holds the leases of all that they touch (D).
+// applications already, because it holds the leases of all that they touch (D). After a crash its
+// successor brings the batch, with Session.takeOver (U8).
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises and `tasks`.
 // Invariants:
@@ -32,13 +33,19 @@ class OrderedCommands {
 
   Task<Errno> applyInOrder(CallOrigin caller, Rpc::ApplyInOrderParams::Reader params,
                            Rpc::ApplyInOrderResults::Builder results);
+  Task<Errno> takeOver(CallOrigin caller, Rpc::TakeOverParams::Reader params,
+                       Rpc::TakeOverResults::Builder results);
   uint64_t commandCount() const { return commandCount_; }
 
  private:
   struct Batch;
 
+  using Commands = capnp::List<Rpc::Ordered>::Reader;
+
+  Task<kj::Own<Batch>> apply(CallOrigin sender, Commands commands);
   bool add(SessionId id, Rpc::Ordered::Reader one, Batch& batch);  // false: a lease is missing
-  kj::Promise<void> propose(SessionId id, capnp::List<Rpc::Ordered>::Reader commands, Batch& batch);
+  bool holdsLeases(SessionId id, Rpc::Ordered::Reader one);        // takes that of a new inode
+  kj::Promise<void> propose(SessionId id, Commands commands, Batch& batch);
   static Task<void> keepUntilApplied(kj::Promise<void> applied, kj::Own<Batch> batch,
                                      kj::Own<kj::PromiseFulfiller<kj::Own<Batch>>> done);
   bool allowCaching(SessionId id, const Batch& batch);

@@ -271,16 +271,26 @@ Task<void> LockService::awaitReclaims(InodeId ino) {
   }
 }
 
-bool LockService::reclaim(SessionId id, const std::vector<FileLock>& locks) {
-  for (auto ino : delegates_.files(id)) {
-    table_.replace(id, ino, locks, now());
-    delegates_.remove(ino);
-  }
-  bool first = grace_.awaits(id);
+bool LockService::reclaim(SessionId id, const std::vector<FileLock>& locks,
+                          const std::vector<SessionId>& predecessors) {
+  bool first = false;
+  auto takeFrom = [&](SessionId holder) {
+    for (auto ino : delegates_.files(holder)) {
+      table_.replace(id, ino, locks, now());
+      delegates_.remove(ino);
+    }
+    first |= grace_.awaits(holder);
+  };
+  for (auto predecessor : predecessors) table_.transfer(predecessor, id);
+  for (auto predecessor : predecessors) takeFrom(predecessor);
+  takeFrom(id);
   bool held = table_.claim(id, locks, first, now());
-  if (held && first) {
+  if (held && (first || !predecessors.empty())) {
     presumed_.erase(id);
-    for (auto& one : locks) lockers_.note(one.ino, id, sharesWholeFile(one));
+    for (auto& one : locks) {
+      lockers_.note(one.ino, id, sharesWholeFile(one));
+      if (!predecessors.empty()) holders_.note({one.ino, id, true});
+    }
   }
   wakeWaiters();
   return held;

@@ -35,8 +35,10 @@ class LockService final : private SessionObserver, private Holders::Source {
   Errno returnLocks(CallOrigin caller, Rpc::ReturnLocksParams::Reader params,
                     Rpc::ReturnLocksResults::Builder results);
 
-  bool reclaim(SessionId id, const std::vector<FileLock>& locks);
-  // The session then holds exactly these, and no delegation. False: one belongs to another session.
+  bool reclaim(SessionId id, const std::vector<FileLock>& locks,
+               const std::vector<SessionId>& predecessors);
+  // The session then holds exactly these, and no delegation; its predecessors hold nothing.
+  // False: one belongs to another session. REQUIRES: the predecessors are live and disconnected.
   Task<void> recallDelegations();  // waits a second at most
   void tick();
 

@@ -332,6 +332,18 @@ void LockTable::replace(SessionId session, InodeId ino, const std::vector<FileLo
   forget(key);
 }
 
+void LockTable::transfer(SessionId from, SessionId to) {
+  std::map<std::pair<Key, Owner>, LockRanges> taken;
+  takeAll(from, taken);
+  for (auto& [where, ranges] : taken) {
+    auto& held = places_.at(where.first).held[{to, where.second.number}];
+    auto& session = sessions_[to];
+    session.locks += ranges.size() - held.size();
+    session.places.insert(where.first);
+    held = kj::mv(ranges);
+  }
+}
+
 void LockTable::endSession(SessionId session) {
   std::map<std::pair<Key, Owner>, LockRanges> taken;
   takeAll(session, taken);

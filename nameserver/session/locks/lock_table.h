@@ -58,6 +58,8 @@ class LockTable {
   // No other session holds a POSIX lock of the file, and nobody waits for one.
   void replace(SessionId session, InodeId ino, const std::vector<FileLock>& held, uint64_t nowMs);
   // Its POSIX locks of the file by those in `held`, as far as they do not conflict. REQUIRES: isSoleUser().
+  void transfer(SessionId from, SessionId to);
+  // All that it holds, in place of what the same owners of `to` hold. REQUIRES: nothing of it waits.
   void endSession(SessionId session);
   // What it holds goes to others. REQUIRES: nothing of it waits any more.
   void tick(uint64_t nowMs);

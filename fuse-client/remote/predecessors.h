@@ -1,0 +1,41 @@
+#pragma once
+// The sessions of this mount's crashed processes: a new session takes over their locks and queued
+// commands, and then ends them (U8).
+//
+// Thread: the loop's. Owner: Session.
+// Invariant: while all of `holders_` are live, no other mount can have had these locks and leases.
+
+#include "common/async/task.h"
+#include "common/base/env.h"
+#include "fuse-client/remote/session_listener.h"
+
+#include <rpc-schema/mount_state.capnp.h>
+
+namespace dfs {
+
+class Predecessors {
+ public:
+  explicit Predecessors(Env& env) : env_(env) {}
+  KJ_DISALLOW_COPY(Predecessors);
+
+  bool any() const { return !unended_.empty(); }
+  SessionId oldest() const { return SessionId(unended_.front()); }  // REQUIRES: any()
+
+  bool awaitTakeover() const { return !holders_.empty(); }
+  void addHolder(SessionId own);  // record that before takeOver()
+  Task<Errno> takeOver(schema::Session::Client own, SessionId id, SessionListener& listener);
+  // OK: the claims must follow. STALE: it is too late, or the name server is too old. Others: retry.
+  void takeoverDone() { holders_.clear(); }
+  void takeoverFailed(SessionId own);                    // which is given up too
+  Task<bool> endAll(schema::NameServer::Client server);  // false: retry
+
+  void save(SessionId own, schema::ClientState::SessionState::Builder to) const;
+  void restore(schema::ClientState::SessionState::Reader from);
+
+ private:
+  Env& env_;
+  std::vector<uint64_t> unended_;  // oldest first; some may never have begun
+  std::vector<uint64_t> holders_;  // the locks are with one of these
+};
+
+}  // namespace dfs
