@@ -133,11 +133,12 @@ Task<Outcome<Attr>> finishFile(Tree& tree, OpenFile& file, Spot spot, Finishing 
     if (!dated.ok()) co_return dated.err();
   }
   for (uint32_t tries = 0; tries < kNamingTries; ++tries) {
-    auto now = co_await tree.spotIn(spot.directory, spot.name);
+    Outcome<Spot> now = spot;
+    if (!spot.onlyIfUnchanged) now = co_await tree.spotIn(spot.directory, spot.name);
     if (!now.ok()) co_return now.err();
     if (now->inode && tree.vfs().past().isPlaceholder((*now->inode)->ino)) now->inode.reset();
     err = co_await giveName(tree, file.inode(), *now, how);
-    if (err != Errno::EXIST || how.ifTaken == IfTaken::REFUSE) break;
+    if (err != Errno::EXIST || how.ifTaken == IfTaken::REFUSE || spot.onlyIfUnchanged) break;
   }
   // An fsync of the file saves names too, and not everybody's files as one of the root would (Y5).
   if (err == Errno::OK && how.durable) err = co_await file.sync();

@@ -51,18 +51,25 @@ Task<Outcome<HeldInode>> Tree::makeDirectories(std::string path) {
   co_return co_await find(way);
 }
 
+static Precondition::Expected expectedAt(const Spot& spot) {
+  if (!spot.onlyIfUnchanged || !spot.inode || spot.inode->isDirectory()) return {};
+  return asSeen(**spot.inode);
+}
+
 kj::Promise<Errno> Tree::remove(Spot spot) {
   if (spot.name.empty()) return Errno::BUSY;
   if (!spot.inode) return Errno::NO_ENT;
-  auto removed = spot.inode->isDirectory() ? vfs().rmdir(spot.directory->ino, spot.name, caller_)
-                                           : vfs().unlink(spot.directory->ino, spot.name, caller_);
+  auto removed = spot.inode->isDirectory()
+                     ? vfs().rmdir(spot.directory->ino, spot.name, caller_)
+                     : vfs().unlink(spot.directory->ino, spot.name, caller_, {expectedAt(spot)});
   return removed.attach(kj::mv(spot.directory));
 }
 
 kj::Promise<Errno> Tree::move(Spot from, Spot to, bool replace) {
   if (from.name.empty() || to.name.empty()) return Errno::BUSY;
-  auto moved = vfs().rename(from.directory->ino, from.name, to.directory->ino, to.name,
-                            replace ? 0 : RENAME_NOREPLACE, caller_);
+  auto moved =
+      vfs().rename(from.directory->ino, from.name, to.directory->ino, to.name,
+                   replace ? 0 : RENAME_NOREPLACE, caller_, {expectedAt(from), expectedAt(to)});
   return moved.attach(kj::mv(from), kj::mv(to));
 }
 

@@ -35,6 +35,8 @@ struct Spot {
   HeldInode directory;
   std::string name;                // empty: the path ended in the root, "." or ".."
   std::optional<HeldInode> inode;  // none: the name is free
+  bool onlyIfUnchanged = false;
+  // Removing, moving or replacing a file there is CHANGED unless it is still as `inode` shows it.
 };
 
 class Tree {

@@ -126,6 +126,29 @@ def races(*urls):
         assert sorted(statuses) == [201] + [204] * 5, statuses
 
 
+def appends(url, directory):
+    """A program appends to a file while a client keeps saving it with If-Match. No line that reached the named file may go."""
+    def append():
+        kept = []
+        for number in range(150):
+            with open(directory + '/shared', 'ab', 0) as file:
+                file.write(b'%d\n' % number)
+                os.fsync(file)
+                if os.fstat(file.fileno()).st_nlink:
+                    kept.append(b'%d' % number)
+            time.sleep(number % 10 * 0.003)
+        return kept
+
+    assert ask(url, 'PUT', '/shared', b'').status == 201
+    with ThreadPoolExecutor(1) as pool:
+        appending = pool.submit(append)
+        while not appending.done():
+            got = ask(url, 'GET', '/shared')
+            assert ask(url, 'PUT', '/shared', got.body, {'If-Match': got.getheader('ETag', '"none"')}).status in (204, 412)
+    lost = set(appending.result()) - set(ask(url, 'GET', '/shared').body.split())
+    assert not lost, lost
+
+
 def slow(url, pid):
     resource.setrlimit(resource.RLIMIT_NOFILE, (2048, 2048))
     readers = [begin(url, 'GET /big') for _ in range(500)]
@@ -163,4 +186,4 @@ def crowd(url, other_token):
 
 
 if __name__ == '__main__':
-    {check.__name__: check for check in (names, listing, broken, malformed, races, slow, crowd)}[sys.argv[1]](*sys.argv[2:])
+    {check.__name__: check for check in (names, listing, broken, malformed, races, appends, slow, crowd)}[sys.argv[1]](*sys.argv[2:])

@@ -27,6 +27,8 @@ Refusal refusalOf(Errno err) {
       return {405, "this is a directory; name a file in it"};
     case Errno::AGAIN:
       return {409, "the file changed while it was read; try again"};
+    case Errno::CHANGED:
+      return {412, "the file has just changed; fetch it again"};
     case Errno::NAME_TOO_LONG:
       return {414, "a name or a path is too long"};
     case Errno::TOO_LARGE:

@@ -7,6 +7,7 @@
 //      gets its name.
 //   2. Of requests that race under one If-Match, or If-None-Match: *, one wins, whichever gateways
 //      they use: a free name is taken by link(), and a taken one is replaced under its turn.
+//      The version that was checked goes with the rename, so no mount's change is overwritten (X2).
 
 #include "tools/gateway/routes/call.h"
 

@@ -57,6 +57,13 @@ Task<void> checkConditions(Call& call, Names names, Spot spot) {
   if (!lists.empty()) refuse(412, "the If header does not hold; its lock may have expired");
 }
 
+bool dependsOnVersion(const Call& call) {
+  auto& fields = call.request.fields;
+  bool namesVersion = fields.has("if-match") && call.field("if-match") != "*";
+  return namesVersion || fields.has("if-unmodified-since") ||
+         call.field("if").find('[') != std::string_view::npos;
+}
+
 Task<void> checkDavLocks(Call& call, Names names, Change change) {
   auto path = call.inCluster(names);
   auto locks = co_await call.services.locks.around(path);

@@ -13,6 +13,7 @@ enum class Change {
 };
 
 Task<void> checkConditions(Call& call, Names names, Spot spot);  // HTTP's, and WebDAV's If
+bool dependsOnVersion(const Call& call);  // then the change must be Spot::onlyIfUnchanged
 Task<void> checkDavLocks(Call& call, Names names, Change change);
 Task<void> checkProgramLocks(Call& call, Spot spot);  // flock and fcntl, on any mount
 

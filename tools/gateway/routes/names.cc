@@ -159,6 +159,7 @@ Task<Response> removeName(Call& call) {
   auto turn = co_await call.turn({subjectOf(spot)});
   spot = co_await call.again(spot);
   co_await checkRemoval(call, spot);
+  spot.onlyIfUnchanged = dependsOnVersion(call);
   auto partial = co_await removeAll(call, call.target.names, spot);
   if (partial) co_return kj::mv(*partial);
   co_await call.services.state.sync();
@@ -175,6 +176,11 @@ Task<Response> moveName(Call& call) {
   co_await checkRemoval(call, from);
   co_await checkDestination(call, from, names, to);
   if (mayOverwrite(call)) co_await keepRightsOnSave(call, from, to);
+  if (dependsOnVersion(call)) {
+    from = co_await call.again(from);  // it may have got other rights just now
+    co_await checkConditions(call, call.target.names, from);
+    from.onlyIfUnchanged = true;
+  }
   // The first try finds missing rights before anything is removed.
   auto err = co_await call.tree.move(from, to, mayOverwrite(call));
   bool inTheWay = err == Errno::NOT_EMPTY || err == Errno::IS_DIR || err == Errno::NOT_DIR;
