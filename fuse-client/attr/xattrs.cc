@@ -88,6 +88,32 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> Xattrs::get(InodeId ino, std::string n
   using Result = Outcome<kj::Array<kj::byte>>;
   auto space = xattrSpace(name);
   if (!space.ok()) return Result(space.err());
+  bool isAcl = name == kAccessAclName || name == kDefaultAclName;
+  if (isAcl && files_.hasKernel()) return getAclForKernel(ino, kj::mv(name));
+  return cachedOrFetched(ino, kj::mv(name));
+}
+
+bool Xattrs::isWatched(InodeId ino) {
+  if (cache_.attributesSince(ino) != 0 || cache_.xattrs(ino) != nullptr) return true;
+  auto* file = files_.find(ino);
+  return file != nullptr && file->held() && !file->lease().recalled() && session_.leaseValid();
+}
+
+Task<Outcome<kj::Array<kj::byte>>> Xattrs::getAclForKernel(InodeId ino, std::string name) {
+  // The kernel keeps the answer until it is invalidated (V8), and the name server reports changes only of attributes that are cached.
+  bool hasNone = false;
+  if (!isWatched(ino) && !cache_.isBusy(ino)) {
+    auto found = co_await metadata_.getattr(ino, true);
+    hasNone = found.ok() && !found->first.xattrs;
+  }
+  bool watched = isWatched(ino);
+  kernel_.mayHaveAcl(ino, watched);
+  if (hasNone && !watched) co_return Errno::NO_DATA;
+  co_return co_await cachedOrFetched(ino, kj::mv(name));
+}
+
+kj::Promise<Outcome<kj::Array<kj::byte>>> Xattrs::cachedOrFetched(InodeId ino, std::string name) {
+  using Result = Outcome<kj::Array<kj::byte>>;
   KJ_IF_MAYBE(file, files_.find(ino)) {
     bool lacks = name == kCapabilityName ? file->lacksCapability() : file->lacksXattrs();
     if (lacks && session_.leaseValid()) return Result(Errno::NO_DATA);

@@ -1,5 +1,5 @@
 #pragma once
-// Extended attributes, ACLs among them. They are cached with the inode's attributes (M9); under the lease it is known if a file has none (V8).
+// Extended attributes, ACLs among them. They are cached with the inode's attributes (M9); under the lease it is known if a file has none.
 //
 // Thread: the loop's. Owner: Client.
 
@@ -30,6 +30,9 @@ class Xattrs {
   Task<Outcome<Acl>> accessAclOf(Attr attr);                                // empty: it has none
 
  private:
+  kj::Promise<Outcome<kj::Array<kj::byte>>> cachedOrFetched(InodeId ino, std::string name);
+  Task<Outcome<kj::Array<kj::byte>>> getAclForKernel(InodeId ino, std::string name);
+  bool isWatched(InodeId ino);  // another mount cannot change it without telling this one
   Task<Errno> change(InodeId ino, Mutations::Fill fill);
   Task<Outcome<std::vector<std::string>>> fetchList(InodeId ino, bool trusted);
 

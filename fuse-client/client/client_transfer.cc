@@ -83,6 +83,8 @@ void ClientTransfer::restore(schema::ClientState::Reader from) {
   parts_.oplog.restore(from);
   parts_.refs.setRoot(InodeId(from.getRoot()));
   parts_.kernel.inodes().restore(from);
+  parts_.kernel.mayHaveAcl(kRootInode, false);
+  for (auto inode : from.getInodes()) parts_.kernel.mayHaveAcl(InodeId(inode.getIno()), false);
   parts_.files.restore(from, parts_.session.era());
   parts_.locks.holders().restore(from);
   parts_.creator.restore(from);

@@ -107,8 +107,8 @@ Task<void> LeaseRecalls::giveBack(kj::Own<File> file) {
   // What was answered ahead rests on the lease until it is applied: should the name server be killed first, it is claimed again.
   co_await oplog_.caughtUp();
   co_await accesses_.known(file->ino());
+  kernel_.invalidateForOthers(file->ino());
   co_await kernel_.invalidated();
-  co_await kernel_.invalidateFile(file->ino());
   for (uint32_t tries = 1;; ++tries) {
     while (file->lease().used() && file->lease().era() == era) co_await file->lease().next();
     if (file->lease().era() != era || !file->dirty()) break;

@@ -112,12 +112,15 @@ CallerRights ProcCallerStatus::rights(int32_t tid) {
 uint32_t ProcCallerStatus::process(int32_t tid) {
   constexpr size_t kCachedMax = 1024;
   if (processes_.size() >= kCachedMax) processes_.clear();
-  auto [cached, isNew] = processes_.try_emplace(tid, 0);
+  if (tid == 0) return 0;
+  // Thread ids are reused. Signal 0 tells whether the thread belongs to that process, and costs much less than reading /proc.
+  auto& process = processes_.try_emplace(tid, tid).first->second;
+  if (process != 0 && (tgkill(static_cast<pid_t>(process), tid, 0) == 0 || errno == EPERM))
+    return process;
   std::string text;
-  if (isNew && tid != 0 && readStatus(tid, text)) {
-    if (auto id = field(text, "Tgid")) cached->second = strtoul(id, nullptr, 10);
-  }
-  return cached->second;
+  auto id = readStatus(tid, text) ? field(text, "Tgid") : nullptr;
+  process = id == nullptr ? 0 : strtoul(id, nullptr, 10);
+  return process;
 }
 
 kj::Maybe<ThreadState> ProcCallerStatus::thread(int32_t tid) {

@@ -24,7 +24,7 @@ class CallerStatus : public Callers {
   virtual bool isUmount(int32_t tid) { return false; }
   // The program is umount(8).
   virtual uint32_t process(int32_t tid) { return static_cast<uint32_t>(tid); }
-  // The thread's process id. A hint: it may be that of an earlier thread with this number.
+  // The thread's process id; 0 if it cannot be seen.
 };
 
 class ProcCallerStatus final : public CallerStatus {
@@ -42,7 +42,7 @@ class ProcCallerStatus final : public CallerStatus {
   uint32_t process(int32_t tid) override;
 
  private:
-  std::unordered_map<int32_t, uint32_t> processes_;  // a cache, by thread
+  std::unordered_map<int32_t, uint32_t> processes_;  // by thread; verified at each use
 };
 
 }  // namespace dfs

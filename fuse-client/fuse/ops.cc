@@ -23,17 +23,14 @@ template <typename Work>
 void withBytes(fuse_req_t req, const fuse_file_info& fi, InterruptWatch::Kind kind, Work&& work) {
   // READ and WRITE.
   auto& ops = opsOf(req);
-  ops.seen().asks(fuse_req_ctx(req)->pid);
   if ((fi.flags & O_DIRECT) != 0) kind = InterruptWatch::Kind::DIRECT;
   serve(
       ops.serving(), req, [&](Request& r) { return work(ops, r); }, kind);
 }
 
 template <typename Work>
-void with(fuse_req_t req, Work&& work, bool asksAnew = true,
-          InterruptWatch::Kind kind = InterruptWatch::Kind::CALL) {
+void with(fuse_req_t req, Work&& work, InterruptWatch::Kind kind = InterruptWatch::Kind::CALL) {
   auto& ops = opsOf(req);
-  if (asksAnew) ops.seen().asks(fuse_req_ctx(req)->pid);
   serve(
       ops.serving(), req, [&](Request& r) { return work(ops, r); }, kind);
 }
@@ -176,7 +173,7 @@ void copyFileRange(fuse_req_t req, fuse_ino_t, off_t fromOffset, fuse_file_info*
 }
 void flush(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
   with(
-      req, [&](FuseOps& o, Request& r) { return o.flush(r, fi->fh, fi->lock_owner); }, true,
+      req, [&](FuseOps& o, Request& r) { return o.flush(r, fi->fh, fi->lock_owner); },
       InterruptWatch::Kind::CLOSE);
 }
 void release(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
@@ -242,8 +239,7 @@ void setxattr(fuse_req_t req, fuse_ino_t ino, const char* name, const char* valu
 }
 void getxattr(fuse_req_t req, fuse_ino_t ino, const char* name, size_t room) {
   if (auto* probe = opsOf(req).probe(); probe != nullptr && probe->getxattr(req, ino)) return;
-  with(
-      req, [&](FuseOps& o, Request& r) { return o.getxattr(r, o.inode(ino), name, room); }, false);
+  with(req, [&](FuseOps& o, Request& r) { return o.getxattr(r, o.inode(ino), name, room); });
 }
 void listxattr(fuse_req_t req, fuse_ino_t ino, size_t room) {
   with(req, [&](FuseOps& o, Request& r) { return o.listxattr(r, o.inode(ino), room); });

@@ -11,7 +11,6 @@
 #include "fuse-client/fuse/name_listings.h"
 #include "fuse-client/fuse/request.h"
 #include "fuse-client/fuse/request_counts.h"
-#include "fuse-client/fuse/seen_attributes.h"
 #include "fuse-client/vfs/vfs.h"
 
 namespace dfs {
@@ -96,7 +95,6 @@ class FuseOps {
   status::Mount statistics();
   // For kStatisticsName.
   Serving& serving() { return serving_; }
-  SeenAttributes& seen() { return seen_; }
   void stop();
   // Drops all work under way: each request is answered with EIO, and so is each that comes later.
   // REQUIRES: not called by that work.
@@ -127,15 +125,11 @@ class FuseOps {
   // As Vfs::nameTimeoutMs.
   double timeoutSec(fuse_ino_t node, Attr& attr);
   // Of the attributes of an answer to GETATTR, or to a LOOKUP: the kernel takes others whatever has ended meanwhile. They may become newer.
-  void saw(const Request& r, const Attr& attr) {
-    seen_.told(r.context().pid, attr.ino, attr.xattrs);
-  }
 
   Vfs& vfs_;
   CallerStatus& callers_;
   InodeProbe* probe_ = nullptr;
   uint32_t maxRead_ = 0;
-  SeenAttributes seen_;
   DirectoryPlaces places_;
   NameListings nameListings_;
   Errors errors_;

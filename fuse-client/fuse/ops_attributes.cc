@@ -146,7 +146,6 @@ Task<void> FuseOps::getattr(Request& r, fuse_ino_t node, kj::Maybe<FileHandle> t
     co_return;
   }
   auto timeout = timeoutSec(node, *attr);
-  saw(r, *attr);
   r.attr(toStat(*attr), timeout);
   if (timeout > 0) vfs_.timeoutGiven(ino);
 }
@@ -167,7 +166,6 @@ Task<void> FuseOps::setattr(Request& r, InodeId ino, SetAttr set, kj::Maybe<File
     r.error(attr.err());
     co_return;
   }
-  saw(r, *attr);
   r.attr(toStat(*attr));
 }
 

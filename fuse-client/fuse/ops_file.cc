@@ -32,7 +32,6 @@ Task<void> FuseOps::create(Request& r, fuse_ino_t parent, std::string name, mode
     co_return;
   }
   fill(fi, made->opened);
-  saw(r, made->attr);
   auto entry = toEntry(made->attr);
   entry.entry_timeout = nameTimeoutSec(parent, name, made->attr.ino);
   entry.attr_timeout = timeoutSec(entry.ino, made->attr);

@@ -37,7 +37,6 @@ void FuseOps::replyEntry(Request& r, Outcome<Attr> made, fuse_ino_t parent,
     entry.attr_timeout = timeoutSec(entry.ino, *made);
     entry.attr = toStat(*made);
   }
-  saw(r, *made);
   auto tid = r.context().pid;
   if (!r.entry(entry)) forget(entry.ino, 1);
   noteTimeouts(tid, entry, made->ino);

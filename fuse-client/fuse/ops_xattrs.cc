@@ -27,7 +27,6 @@ Task<void> FuseOps::setxattr(Request& r, InodeId ino, std::string name, kj::Arra
     co_return;
   }
   auto err = co_await vfs_.setxattr(ino, kj::mv(name), kj::mv(value), replace, callerOf(r));
-  seen_.changed();
   r.error(err);
 }
 
@@ -61,11 +60,6 @@ Task<void> FuseOps::getxattr(Request& r, InodeId ino, std::string name, size_t r
     co_return;
   }
   auto space = xattrSpace(name);
-  bool checked = space.ok() && *space != XattrSpace::TRUSTED && *space != XattrSpace::SECURITY;
-  if (checked && seen_.lacksXattrs(r.context().pid, ino)) {
-    r.error(Errno::NO_DATA);
-    co_return;
-  }
   auto value = co_await vfs_.getxattr(ino, kj::mv(name));
   if (value.ok() && space.ok() && *space == XattrSpace::USER && isOldInode(ino)) {
     auto err = co_await mayReadOldXattrs(vfs_, ino, callerOf(r));
@@ -101,7 +95,6 @@ Task<void> FuseOps::listxattr(Request& r, InodeId ino, size_t room) {
 
 Task<void> FuseOps::removexattr(Request& r, InodeId ino, std::string name) {
   auto err = co_await vfs_.removexattr(ino, kj::mv(name), callerOf(r));
-  seen_.changed();
   r.error(err);
 }
 

@@ -41,6 +41,28 @@ kj::Promise<void> KernelCache::invalidateFile(InodeId ino) {
   return fileTimeouts_.ended();
 }
 
+void KernelCache::invalidateForOthers(InodeId ino) {
+  directoryTimeouts_.endWithAcl(ino);
+  fileTimeouts_.endWithAcl(ino);
+}
+
+void KernelCache::renewed(uint64_t rightEndsMs) {
+  directoryTimeouts_.renewed(rightEndsMs);
+  fileTimeouts_.renewed(rightEndsMs);
+}
+
+void KernelCache::mayHaveAcl(InodeId ino, bool isWatched) {
+  auto kind = inodes_.kind(ino);
+  if (kind != schema::Kind::NONE) timeouts(kind).mayHaveAcl(ino, isWatched);
+}
+
+bool KernelCache::forget(InodeId ino, uint64_t lookups) {
+  auto kind = inodes_.kind(ino);
+  if (!inodes_.forget(ino, lookups)) return false;
+  if (ino != kRootInode) timeouts(kind).forget(ino);
+  return true;
+}
+
 void KernelCache::invalidateAll() {
   directoryTimeouts_.endAll();
   fileTimeouts_.endAll();

@@ -30,7 +30,12 @@ class KernelCache {
   }
 
   kj::Promise<void> invalidateFile(InodeId ino);  // its attributes
+  void invalidateForOthers(
+      InodeId ino);  // its attributes and ACLs, before another mount may change them
   void invalidateAll();
+  void renewed(uint64_t rightEndsMs);            // to answer from memory (M2)
+  void mayHaveAcl(InodeId ino, bool isWatched);  // as in KernelTimeouts
+  bool forget(InodeId ino, uint64_t lookups);    // as in InodeMap
   void assumeUnknownTimeouts();  // given by a crashed process; invalidated() waits them out
   kj::Promise<void> invalidated();
   // All invalidations that have begun by now have taken effect.

@@ -44,19 +44,29 @@ uint64_t KernelTimeouts::give(InodeId ino, uint32_t mode, uint32_t uid, uint32_t
   auto& told = record(ino.value);
   if (told.sinceMs == 0 || !told.areRights(mode, uid, gid)) told = {mode, uid, gid, now, told.untilMs};
   if (now < told.sinceMs + kStillMs || until > rightEndsMs) return 0;
+  renewed(rightEndsMs);
+  if (auto acl = acls_.find(ino.value); acl != acls_.end() && !acl->second.isWatched) {
+    endAcl(ino, acl->second);
+    return 0;
+  }
   told.untilMs = until;
   return timeoutMs_;
 }
 
 void KernelTimeouts::written(InodeId ino) {
   auto told = told_.find(ino.value);
-  if (told != told_.end() && clock_.bootMs() + timeoutMs_ > told->second.untilMs) end(ino);
+  if (told != told_.end() && clock_.bootMs() + timeoutMs_ > told->second.untilMs)
+    expire(ino, told->second);
 }
 
 void KernelTimeouts::end(InodeId ino) {
   auto told = told_.find(ino.value);
-  if (told == told_.end()) return;
-  auto until = std::exchange(told->second.untilMs, 0);
+  if (told != told_.end() && (hasRight() || clock_.bootMs() < told->second.untilMs))
+    expire(ino, told->second);
+}
+
+void KernelTimeouts::expire(InodeId ino, Told& told) {
+  auto until = std::exchange(told.untilMs, 0);
   if (until == 0) return;
   // Even if it should be over: the thread that was answered may not have run yet.
   until = kj::max(until, clock_.bootMs() + timeoutMs_);
@@ -73,13 +83,58 @@ void KernelTimeouts::endAll() {
     if (clock_.bootMs() < one.second.untilMs) all.insert(one.first);
   }
   for (auto ino : all) end(InodeId(ino));
+  for (auto& one : acls_) one.second.isWatched = false;
+}
+
+void KernelTimeouts::mayHaveAcl(InodeId ino, bool isWatched) {
+  auto& acl = acls_[ino.value];
+  acl = {++aclRequests_, acl.isWatched && isWatched};
+}
+
+void KernelTimeouts::endWithAcl(InodeId ino) {
+  end(ino);
+  if (auto acl = acls_.find(ino.value); acl != acls_.end()) endAcl(ino, acl->second);
+}
+
+uint64_t KernelTimeouts::msUntilStill(InodeId ino) {
+  auto told = told_.find(ino.value);
+  if (told == told_.end()) return 0;
+  if (told->second.sinceMs == 0) return kStillMs;
+  auto now = clock_.bootMs();
+  return kj::max(told->second.sinceMs + kStillMs, now) - now;
+}
+
+void KernelTimeouts::endAcl(InodeId ino, KeptAcl& acl) {
+  acl.isWatched = false;
+  if (drop_ == nullptr) return;
+  ending_.insert(++ends_);
+  tasks_.add(dropAcl(ino, acl.request, ends_));
+}
+
+Task<void> KernelTimeouts::dropAcl(InodeId ino, uint64_t request, uint64_t number) {
+  KJ_DEFER(finished(number));
+  if (auto ms = msUntilStill(ino)) co_await clock_.timer().afterDelay(ms * kj::MILLISECONDS);
+  if (!hasRight()) co_return;
+  auto dropping = KJ_ASSERT_NONNULL(drop_)(ino);
+  KJ_IF_MAYBE(dropped, dropping) {
+    // It may hang where the file system is being unmounted. The ACL stays unwatched then.
+    auto late =
+        clock_.timer().afterDelay(timeoutMs_ * kj::MILLISECONDS).then([]() { return false; });
+    auto done = dropped->then([](bool) { return true; }).exclusiveJoin(kj::mv(late));
+    bool isDropped = co_await kj::mv(done);
+    if (!isDropped) co_return;
+  }
+  auto acl = acls_.find(ino.value);
+  if (acl != acls_.end() && acl->second.request == request) acls_.erase(acl);
+}
+
+void KernelTimeouts::finished(uint64_t number) {
+  ending_.erase(number);
+  if (!gone_) over_.wake();  // who is woken would find nothing here any more
 }
 
 Task<void> KernelTimeouts::endLater(InodeId ino, uint64_t untilMs, uint64_t number, kj::Promise<bool> dropped) {
-  KJ_DEFER({
-    ending_.erase(number);
-    if (!gone_) over_.wake();  // who is woken would find nothing here any more
-  });
+  KJ_DEFER(finished(number));
   for (auto now = clock_.bootMs(); now < untilMs; now = clock_.bootMs()) {
     // It may hang where the file system is being unmounted; but a timeout ends by itself.
     auto over = clock_.timer().afterDelay((untilMs - now) * kj::MILLISECONDS).then([]() { return true; });

@@ -6,11 +6,17 @@
 // ones that it ever had.
 // Times and sizes may have changed since: stat(2) takes them from its own answer.
 //
+// The kernel's copy of an ACL has no timeout of its own, and a LOOKUP of a new name would renew it together with the attributes (V8).
+// The same notification drops both, so ACLs are tracked here too.
+//
 // Thread: the loop's. Owner: KernelCache.
 // Invariants:
 //   1. No timeout outlives the right to answer from memory (M2), nor ended() after end().
 //   2. A timeout counts from when a program's thread takes the answer. One that takes it more than kLateMs after it was written, for want
 //      of a processor, may go by it for as long as the timeout though that right is over.
+//   3. An inode gets no timeout while the kernel may have an outdated ACL of it.
+//   4. Once that right is over, expired timeouts and ACLs are left alone. The change may have returned already, and the notification would
+//      discard the very answer that brings the new rights.
 
 #include "common/async/task.h"
 #include "common/async/waiting.h"
@@ -50,7 +56,14 @@ class KernelTimeouts : private kj::TaskSet::ErrorHandler {
   void written(InodeId ino);
   // That answer: if the process stood still meanwhile the timeout may last too long, and ends at once.
   void end(InodeId ino);
-  void endAll();
+  void endAll();  // every ACL counts as unwatched from now on
+  void renewed(uint64_t rightEndsMs) { rightEndsMs_ = kj::max(rightEndsMs_, rightEndsMs); }
+
+  void mayHaveAcl(InodeId ino, bool isWatched);
+  // Before the answer is determined. isWatched: endWithAcl() or endAll() will come before it changes.
+  void endWithAcl(InodeId ino);                         // before another mount's change
+  void forget(InodeId ino) { acls_.erase(ino.value); }  // the kernel has evicted it
+
   bool ending() const { return !ending_.empty(); }
   kj::Promise<void> ended();
   // All that were to end before this call have.
@@ -69,7 +82,17 @@ class KernelTimeouts : private kj::TaskSet::ErrorHandler {
       return mode == itsMode && uid == itsUid && gid == itsGid;
     }
   };
+  struct KeptAcl {
+    uint64_t request = 0;  // the number of the last one
+    bool isWatched = true;
+  };
   Told& record(uint64_t ino);
+  bool hasRight() { return clock_.bootMs() < rightEndsMs_; }
+  void expire(InodeId ino, Told& told);
+  uint64_t msUntilStill(InodeId ino);
+  void endAcl(InodeId ino, KeptAcl& acl);
+  Task<void> dropAcl(InodeId ino, uint64_t request, uint64_t number);
+  void finished(uint64_t number);
   void taskFailed(kj::Exception&& e) override;
   Task<void> endLater(InodeId ino, uint64_t untilMs, uint64_t number, kj::Promise<bool> dropped);
   kj::Promise<void> endedUpTo(uint64_t number);
@@ -80,6 +103,10 @@ class KernelTimeouts : private kj::TaskSet::ErrorHandler {
   kj::Maybe<Drop> drop_;
   std::unordered_map<uint64_t, Told> told_;  // by inode
   size_t sweepAt_ = 1024;                    // of told_: then those that were told long ago go
+  std::unordered_map<uint64_t, KeptAcl>
+      acls_;  // by inode: the kernel may have one, or know that there is none
+  uint64_t aclRequests_ = 0;
+  uint64_t rightEndsMs_ = 0;
   std::set<uint64_t> ending_;                // by number
   uint64_t ends_ = 0;
   Signal over_;

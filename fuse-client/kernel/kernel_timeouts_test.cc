@@ -26,6 +26,14 @@ struct Telling {
   }
   void pass(uint64_t ms) { process->env.clock.timer().afterDelay(ms * kj::MILLISECONDS).wait(world.scope); }
   uint64_t give(uint64_t right = kValidUntil) { return timeouts.give(attr.asReader(), right); }
+  void countDrops() {
+    timeouts.endBy([this](InodeId) -> kj::Maybe<kj::Promise<bool>> {
+      ++drops;
+      return nullptr;
+    });
+    timeouts.hasOnly(kParent, 0755, 0, 0);
+  }
+  uint64_t after(uint64_t ms) { return process->env.clock.bootMs() + ms; }
   void giveAfterAMoment() {
     give();
     pass(KernelTimeouts::kStillMs + 5);  // clocks drift
@@ -63,6 +71,57 @@ TEST(KernelTimeouts, AreGivenAtOnceWhereTheKernelNeverHadOtherRights) {
   EXPECT_EQ(t.give(), KernelTimeouts::kDirectoryMs);
   t.timeouts.hasOnly(kParent, 0700, 0, 0);
   EXPECT_EQ(t.give(), 0u) << "another answer tells of others";
+}
+
+TEST(KernelTimeouts, AnAclEndsBeforeAChangeThoughNoTimeoutWasGiven) {
+  Telling t;
+  t.countDrops();
+  t.timeouts.renewed(kValidUntil);
+  t.timeouts.mayHaveAcl(kParent, true);
+  t.timeouts.end(kParent);
+  EXPECT_EQ(t.drops, 0) << "this mount's own changes of names leave it";
+  t.timeouts.endWithAcl(kParent);
+  t.timeouts.endWithAcl(kParent);
+  EXPECT_EQ(t.drops, 1);
+
+  t.attr.setMode(0700);
+  EXPECT_EQ(t.give(), 0U);
+  t.timeouts.mayHaveAcl(kParent, true);
+  t.timeouts.endWithAcl(kParent);
+  EXPECT_EQ(t.drops, 1) << "it would discard the answer with the new mode";
+  t.timeouts.ended().wait(t.world.scope);
+  EXPECT_EQ(t.drops, 2);
+}
+
+TEST(KernelTimeouts, AreNotGivenUntilAnUnwatchedAclIsDropped) {
+  Telling t;
+  t.countDrops();
+  t.timeouts.mayHaveAcl(kParent, true);
+  EXPECT_EQ(t.give(), KernelTimeouts::kDirectoryMs);
+  t.timeouts.mayHaveAcl(kParent, false);
+  t.timeouts.mayHaveAcl(kParent, true);  // perhaps the default ACL
+  EXPECT_EQ(t.give(), 0U);
+  EXPECT_EQ(t.drops, 1);
+  EXPECT_EQ(t.give(), KernelTimeouts::kDirectoryMs);
+
+  t.timeouts.mayHaveAcl(kParent, true);
+  t.pass(5'000);
+  t.timeouts.endAll();
+  EXPECT_EQ(t.drops, 1);
+  EXPECT_EQ(t.give(), 0U);
+  EXPECT_EQ(t.drops, 2);
+}
+
+TEST(KernelTimeouts, AnInvalidationThatComesLateDiscardsNoAnswer) {
+  Telling t;
+  t.countDrops();
+  EXPECT_EQ(t.give(t.after(3'000)), KernelTimeouts::kDirectoryMs);
+  t.timeouts.mayHaveAcl(kParent, true);
+  t.pass(4'000);
+  t.timeouts.endWithAcl(kParent);
+  EXPECT_EQ(t.drops, 0);
+  EXPECT_EQ(t.give(t.after(3'000)), 0U) << "the ACL is outdated";
+  EXPECT_EQ(t.drops, 1);
 }
 
 TEST(KernelTimeouts, EndOnlyWhenTheKernelKnowsTheDirectory) {

@@ -1,9 +1,10 @@
 #pragma once
 // What the name server has said about one inode's extended attributes: values, absences, and the list of names.
 //
-// Thread: the loop's; a value. Owner: MetadataCache, with the inode's attributes.
+// Thread: the loop's; a value. Owner: MetadataCache.
 // Invariant: bytes() <= kBytesMax. What does not fit is not kept.
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -20,7 +21,9 @@ class CachedXattrs {
   const Value* value(const std::string& name) const {
     // Null: not known.
     auto found = values_.find(name);
-    return found == values_.end() ? nullptr : &found->second;
+    if (found != values_.end()) return &found->second;
+    static const Value absent;
+    return names_ && std::ranges::find(*names_, name) == names_->end() ? &absent : nullptr;
   }
   const std::optional<Names>& names() const { return names_; }
   size_t bytes() const { return bytes_; }  // of memory, roughly

@@ -79,7 +79,7 @@ void DirectoryLeases::adopt(InodeId directory, uint64_t sequence, InodeId quota)
 }
 
 void DirectoryLeases::adoptIdleFile(InodeId file, uint64_t sequence) {
-  kernel_.fileTimeouts().end(file);  // they may rest on the lease alone (V5)
+  kernel_.invalidateForOthers(file);  // what it has may rest on the lease alone (V5, V8)
   put(file, sequence, InodeId());
   all_[file].isIdleFile = true;
 }

@@ -13,12 +13,22 @@ constexpr size_t kInodesPerRowGroup = 5;  // that take as much memory
 constexpr size_t kXattrBytesPerInode = 512;  // likewise
 constexpr size_t kEvictedShare = 8;
 constexpr size_t kListedMax = 20'000;  // of one directory; a longer one is asked for each time
+
+bool mayChangeXattrs(schema::Command::Do::Reader what) {
+  return !what.isAccessed() && !what.isPublish() && !what.isCreate() && !what.isLink() &&
+         !what.isUnlink() && !what.isRename();
+}
 }
 
-MetadataCache::Change::Change(MetadataCache& cache, std::vector<Touched> what, bool predicted)
+MetadataCache::Change::Change(MetadataCache& cache, std::vector<Touched> what, bool predicted,
+                              bool keepsXattrs)
     : cache_(cache), what_(kj::mv(what)), predicted_(predicted) {
   for (auto& one : what_) {
-    cache_.forget(one);
+    if (keepsXattrs) {
+      cache_.forgetAllButXattrs(one);
+    } else {
+      cache_.forget(one);
+    }
     cache_.changing_[one.ino.value] += 1;
     if (!predicted_) cache_.busy_[one.ino.value] += 1;
   }
@@ -55,13 +65,13 @@ std::vector<Touched> MetadataCache::touched(schema::Command::Reader command) {
 
 kj::Own<MetadataCache::Change> MetadataCache::begin(schema::Command::Reader command,
                                                     bool predicted) {
-  return kj::heap<Change>(*this, touched(command), predicted);
+  return kj::heap<Change>(*this, touched(command), predicted, !mayChangeXattrs(command.getDo()));
 }
 
 kj::Own<MetadataCache::Change> MetadataCache::begin(InodeId ino) {
   std::vector<Touched> what;
   what.push_back({ino, "", false});
-  return kj::heap<Change>(*this, kj::mv(what));
+  return kj::heap<Change>(*this, kj::mv(what), false, true);
 }
 
 // --- answering ---
@@ -424,6 +434,25 @@ void MetadataCache::forget(const Touched& what) {
   names_ += directory.names.size();
 }
 
+void MetadataCache::forgetAllButXattrs(const Touched& what) {
+  // The name server goes on tracking the inode for this client, so another's change still invalidates them (M9).
+  kj::Own<CachedXattrs> kept;
+  if (auto found = inodes_.find(what.ino.value); found != inodes_.end()) {
+    auto& known = found->second;
+    if (known.xattrs.get() != nullptr) {
+      kept = kj::mv(known.xattrs);
+    } else if (!what.name.empty() && known.attributes.get() != nullptr &&
+               !known.attributes->getXattrs()) {
+      // Others on this mount search the directory meanwhile.
+      kept = kj::heap<CachedXattrs>();
+      kept->putNames({});
+      xattrBytes_ += kept->bytes();
+    }
+  }
+  forget(what);
+  if (kept.get() != nullptr) addInode(what.ino.value).xattrs = kj::mv(kept);
+}
+
 void MetadataCache::forgetRows(Inode& inode) {
   if (!inode.rows.empty()) rowGroups_ -= inode.rows.size() - 1;
   inode.rows.clear();
@@ -469,7 +498,7 @@ void MetadataCache::invalidate(schema::Callback::DropParams::Reader what) {
     if (ino == kAllSnapshots.value) ++snapshotGeneration_;
     forgetInode(ino);
     forgetNames(ino);
-    kernel_.fileTimeouts().end(InodeId(ino));
+    kernel_.invalidateForOthers(InodeId(ino));
     kernel_.names().drop(InodeId(ino));
   }
   if (what.getInos().size() == 0) invalidateAll();
@@ -484,6 +513,7 @@ void MetadataCache::renewed(uint64_t sentMs, uint64_t drop) {
   if (drop != dropped_) return;  // one is on its way
   auto off = kMemoryMs * kDriftPerMille / 1000 + kLeaseMarginMs;
   untilMs_ = kj::max(untilMs_, sentMs + kMemoryMs - off);
+  kernel_.renewed(untilMs_);
 }
 
 }  // namespace dfs

@@ -30,7 +30,7 @@ class MetadataCache {
   class Change {
     // One of this mount, on its way.
    public:
-    Change(MetadataCache& cache, std::vector<Touched> what, bool predicted = false);
+    Change(MetadataCache& cache, std::vector<Touched> what, bool predicted, bool keepsXattrs);
     ~Change() noexcept(false) { over(); }
     KJ_DISALLOW_COPY(Change);
     std::vector<InodeId> forgot() const;  // what its names were taken to stand for
@@ -175,6 +175,7 @@ class MetadataCache {
   void evictInode(uint64_t ino);
   void makeRoom();
   void forget(const Touched& what);
+  void forgetAllButXattrs(const Touched& what);
   void forgetInode(uint64_t ino);
   void forgetRows(Inode& inode);
   void forgetNames(uint64_t directory);

@@ -76,6 +76,28 @@ TEST(MetadataCache, KeepsNoExtendedAttributeThatAChangeHasOvertaken) {
   EXPECT_EQ(r.cache.xattrs(kFile), nullptr);
 }
 
+TEST(MetadataCache, ExtendedAttributesOutliveOwnCommandsThatCannotChangeThem) {
+  Remembering r;
+  auto keep = [&r]() {
+    r.told("f", kFile, 1);
+    r.cache.insertXattrs(kFile, r.cache.attributesSince(kFile),
+                         [](CachedXattrs& to) { to.putValue("user.a", "old"); });
+  };
+  keep();
+  auto change = r.unlink("f");
+  EXPECT_TRUE(r.cache.attributes(kFile) == nullptr);
+  EXPECT_NE(r.cache.xattrs(kFile), nullptr);
+  r.drop(1, kFile);
+  EXPECT_EQ(r.cache.xattrs(kFile), nullptr);
+
+  change = nullptr;
+  keep();
+  auto command = r.message.initRoot<schema::Command>();
+  command.getDo().initSetattr().setIno(kFile.value);
+  change = r.cache.begin(command.asReader());
+  EXPECT_EQ(r.cache.xattrs(kFile), nullptr) << "chmod changes an ACL";
+}
+
 TEST(MetadataCache, ExtendedAttributesCountAgainstItsLimit) {
   Remembering r;
   r.cache.limit(200);

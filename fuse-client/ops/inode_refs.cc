@@ -28,7 +28,7 @@ void InodeRefs::forget(InodeId ino, uint64_t lookups) {
     }
   }
   bool mayLeakHandles = kernel_.inodes().mayBeOvercounted(ino);
-  if (kernel_.inodes().forget(ino, lookups)) {
+  if (kernel_.forget(ino, lookups)) {
     if (mayLeakHandles) files_.closeAll(ino);  // the kernel never heard of them (U6)
     accesses_.forget(ino);
     files_.forgotten(ino);

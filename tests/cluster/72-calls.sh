@@ -105,6 +105,15 @@ costs "$M2" <<< "0 0 ls -l $M2/team"
 setfacl -m g:51:r "$M1/team/7"
 getfacl -pn "$M2/team/7" | grep -q group:51:r || fail "a cached ACL is stale"
 
+# A member of the team needs each ACL. They stay cached when his reads update the access times, and when he adds names.
+chmod 755 "$ROOT" "$ROOT/c"
+as_member() { setpriv --reuid 1234 --regid 50 --clear-groups "$@"; }
+as_member cat "$M1"/team/{1..20}
+stat "$M1"/team/{1..20} > /dev/null
+walks 5 as_member cat "$M1"/team/{1..20}
+setfacl -m g:50:rwx "$M1/team"
+walks 30 as_member mkfifo "$M1"/team/p{1..20}
+
 # How often the kernel asks for each of 200 files in a tree: more than twice as often if it went by nothing that it has been told (V4, V5).
 cat > "$ROOT/asks.py" <<'P'
 import json, os, subprocess, sys

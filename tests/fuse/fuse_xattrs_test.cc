@@ -36,47 +36,12 @@ TEST(FuseInit, AnOlderKernelIsToldOnlyOfWhatItOffers) {
   EXPECT_EQ(out.flags & kNewer, 0u);
 }
 
-TEST(FuseXattrs, WhatTheKernelAsksAfterAttributesThatSaidNoneAsksNobodyElse) {
+TEST(FuseXattrs, AreAskedOfTheClientEvenAfterAttributesThatSaidNone) {
   World w;
-  auto asked = [&](const char* name) {
-    w.vfs.calls.clear();
-    auto error = w.ask(FUSE_GETXATTR, 40, getBody(name, 4096)).error;
-    EXPECT_EQ(error, w.vfs.calls.empty() ? ENODATA : 0);
-    return !w.vfs.calls.empty();
-  };
-  constexpr char kAccess[] = "system.posix_acl_access";
-  auto getattr = [&]() { w.ask(FUSE_GETATTR, 40, in(fuse_getattr_in{})); };
-  EXPECT_TRUE(asked(kAccess));
-  getattr();
-  EXPECT_FALSE(asked(kAccess));
-  EXPECT_FALSE(asked("user.a"));  // of the same call
-  EXPECT_TRUE(asked("security.capability"));
-  EXPECT_TRUE(asked("trusted.a"));
-
-  w.kernel.who.pid = 78;  // another thread may have asked later than somebody's change
-  EXPECT_TRUE(asked(kAccess));
-  w.kernel.who.pid = 77;
-  EXPECT_FALSE(asked(kAccess));
-  w.ask(FUSE_GETATTR, 41, in(fuse_getattr_in{}));  // answered with inode 40's attributes here
-  w.ask(FUSE_STATFS, 1, "");
-  EXPECT_TRUE(asked(kAccess));
-
-  getattr();
-  w.kernel.who.pid = 78;
-  w.ask(FUSE_SETXATTR, 40, setBody("user.b", ""));
-  w.kernel.who.pid = 77;
-  EXPECT_TRUE(asked(kAccess));
-  getattr();
-  EXPECT_FALSE(asked(kAccess));
-
-  auto some = fileAttr(40);
-  some.xattrs = true;
-  w.vfs.attrs.add(some);
-  getattr();
-  EXPECT_TRUE(asked(kAccess));
-  w.kernel.who.pid = 0;
-  getattr();
-  EXPECT_TRUE(asked(kAccess));
+  for (const char* name : {"system.posix_acl_access", "user.a"}) {
+    w.ask(FUSE_GETATTR, 40, in(fuse_getattr_in{}));
+    EXPECT_EQ(w.ask(FUSE_GETXATTR, 40, getBody(name, 4096)).body, "value");
+  }
 }
 
 TEST(FuseXattrs, AreSetWithTheirFlags) {
