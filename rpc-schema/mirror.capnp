@@ -25,6 +25,10 @@ struct MirrorMessage {
     checkpoint @10 :MirrorPosition;  # of the steps so far
     entry @11 :Entry;
     end @12 :Void;            # of the steps or the entries; also the answer to `committed` and `forget`
+
+    # Among the steps, if `start` allows it. Each question gets one answer, in order.
+    question @13 :Question;
+    answer @14 :Answer;
   }
 
   struct Failure { exitCode @0 :UInt8; text @1 :Data; }
@@ -35,14 +39,35 @@ struct MirrorMessage {
     bases @2 :List(UInt64);   # identities of the receiver's snapshots, best first
     pending @3 :UInt64;       # identity of the snapshot whose transfer was interrupted
     bytesPerSec @4 :UInt64;   # 0: no limit
+    snapshots @5 :List(UInt64);  # like `bases`, but also those that it does not want to be updated from
+    isDemoted @6 :Bool;       # the receiver; only then a demoted sender works out `sameAs`
   }
   struct Welcome {
     base @0 :UInt64;          # the first of `bases` that the sender has; 0: none
     hasPending @1 :Bool;
     isMirror @2 :Bool;        # the source directory is sealed itself
     isDemoted @3 :Bool;       # and does not follow another yet
+    common @4 :UInt64;        # the first of `snapshots` that the sender has; 0: none
+    contents @5 :Contents;
+    enum Contents {
+      unknown @0;             # the sender is older than the fields from `common` on
+      some @1;
+      none @2;                # it is a mirror without a complete copy
+    }
+    sameAs @6 :UInt64;        # it is sealed, and has just what the snapshot of this identity has; 0: not known
   }
-  struct Start { resume @0 :MirrorPosition; }  # absent: the sender takes a new snapshot
+  struct Start {
+    resume @0 :MirrorPosition;  # absent: the sender takes a new snapshot
+    compares @1 :Bool;        # there is no base, but the receiver has files that the sender may ask about
+    needsDemoted @2 :Bool;    # `committed` is answered by a failure unless the source has been demoted since the welcome
+  }
+  struct Question {
+    # Whether a range of a file is the same in the receiver's last snapshot. Beyond a file's end lie zeros.
+    range @0 :MirrorRange;
+    pieceBytes @1 :UInt32;    # a multiple of 4 KiB; the last piece may be shorter
+    digests @2 :List(UInt64); # one for each piece
+  }
+  struct Answer { same @0 :List(Bool); }  # for each piece; empty: it has nothing readable there
   struct Begin {
     identity @0 :UInt64;      # of the snapshot that the steps lead to
     ageMs @1 :UInt64;
@@ -71,6 +96,13 @@ struct MirrorCheckpoint {
   identity @1 :UInt64;
   dataTime @2 :T.Time;
   position @3 :MirrorPosition;
+  generation @4 :UInt32;      # of the receiver's cluster (N6)
+}
+
+struct MirrorRange {
+  path @0 :Data;              # "a/b" in the receiver's last snapshot
+  offset @1 :UInt64;
+  bytes @2 :UInt32;           # at most a block
 }
 
 struct MirrorNode {
@@ -111,6 +143,7 @@ struct MirrorStep {
     create :group {           # a new inode, or another name of one; it is pushed
       name @6 :Data;
       node @7 :MirrorNode;
+      permissions @16 :MirrorAttributes;  # if present, its owner, mode and ACL apply at once
     }
 
     # Of the open file:
@@ -118,6 +151,7 @@ struct MirrorStep {
     punch :group { offset @10 :UInt64; bytes @11 :UInt64; }
     clone :group { directory @12 :UInt64; name @13 :Data; }
     # All contents, from a snapshot of the receiver's own. Only for a rollback: it is refused from a sender.
+    reuse @15 :MirrorRange;   # these bytes, at the same offset
 
     close @14 :MirrorAttributes;  # pops. Absent: they are set under another of its names
   }

@@ -1,14 +1,28 @@
 #include "common/base/offsite.h"
 
+#include <charconv>
+
 namespace dfs {
 namespace {
 
 constexpr uint64_t kIntervalsUntilBehind = 3;
 constexpr uint64_t kTimerPeriodSec = 60;  // a round begins up to this much after it is due
+constexpr uint64_t kClockSkewSecMax = 60;  // between name servers
+constexpr std::string_view kBasePrefix = "mirror-to-";
 
 uint64_t secondsBetween(Time earlier, Time later) {
   return later > earlier ? static_cast<uint64_t>(later.sec) - static_cast<uint64_t>(earlier.sec)
                          : 0;
+}
+
+bool liesAhead(Time time, Time now) {
+  return secondsBetween(now, time) > kClockSkewSecMax;
+}
+
+uint64_t secondsSince(Time success, Time start, Time now) {
+  // What a wrong clock has dated ahead must not pass for fresh.
+  auto time = success == Time() || liesAhead(success, now) ? start : success;
+  return liesAhead(time, now) ? secondsBetween(now, time) : secondsBetween(time, now);
 }
 
 std::string stringFrom(capnp::Data::Reader data) {
@@ -21,8 +35,12 @@ capnp::Data::Reader dataFrom(const std::string& text) {
 
 }  // namespace
 
+bool MirrorInfo::knowsDataTime(Time now) const {
+  return dataTime != Time() && !liesAhead(dataTime, now);
+}
+
 uint64_t MirrorInfo::lagSec(Time now) const {
-  return secondsBetween(dataTime == Time() ? since : dataTime, now);
+  return secondsSince(dataTime, since, now);
 }
 
 bool MirrorInfo::isBehind(Time now) const {
@@ -30,7 +48,19 @@ bool MirrorInfo::isBehind(Time now) const {
 }
 
 uint64_t BackupJob::ageSec(Time now) const {
-  return secondsBetween(succeededAt == Time() ? since : succeededAt, now);
+  return secondsSince(succeededAt, since, now);
+}
+
+std::string baseSnapshotPrefix(uint64_t mirror) {
+  return std::string(kBasePrefix) + kj::str(kj::hex(mirror)).cStr() + "-";
+}
+
+std::optional<uint64_t> mirrorOfBaseName(const std::string& name) {
+  if (!name.starts_with(kBasePrefix)) return std::nullopt;
+  uint64_t mirror = 0;
+  auto [end, error] =
+      std::from_chars(name.data() + kBasePrefix.size(), name.data() + name.size(), mirror, 16);
+  return error == std::errc() && *end == '-' ? std::optional(mirror) : std::nullopt;
 }
 
 MirrorInfo fromWire(schema::Mirror::Reader from) {

@@ -7,6 +7,7 @@
 
 #include <rpc-schema/command.capnp.h>
 
+#include <optional>
 #include <string>
 
 namespace dfs {
@@ -29,9 +30,14 @@ struct MirrorInfo {
   std::string checkpoint;  // of an interrupted update; opaque to the name server
   SessionId receiver;      // the only session that may change the tree; set by a claim
 
-  uint64_t lagSec(Time now) const;  // the age of its data, or of the mirror while it has none
+  bool knowsDataTime(Time now) const;  // false: it has none, or one that a wrong clock has dated
+  uint64_t lagSec(Time now) const;     // the age of its data, or else that of the mirror
   bool isBehind(Time now) const;
 };
+
+// A source holds a snapshot for each of its mirrors, whose name begins with the mirror's id.
+std::string baseSnapshotPrefix(uint64_t mirror);
+std::optional<uint64_t> mirrorOfBaseName(const std::string& name);
 
 struct BackupJob {
   InodeId directory;

@@ -311,6 +311,12 @@ void fields(auto& io, Is<Mirror> auto& s) {
   io("behind", s.behind);
 }
 
+void fields(auto& io, Is<MirroredDirectory> auto& s) {
+  io("path", s.path);
+  io("mirror", s.mirror);
+  io("ageSec", s.ageSec);
+}
+
 void fields(auto& io, Is<BackupJob> auto& s) {
   io("path", s.path);
   io("name", s.name);
@@ -363,6 +369,7 @@ void fields(auto& io, Is<Cluster> auto& s) {
   io.optional("quotas", s.quotas);
   io.optional("snapshots", s.snapshots);
   io.when(!s.mirrors.empty(), "mirrors", s.mirrors);
+  io.when(!s.mirrored.empty(), "mirrored", s.mirrored);
   io.when(!s.backupJobs.empty(), "backupJobs", s.backupJobs);
   io.optional("security", s.security);
   io.optional("backup", s.backup);

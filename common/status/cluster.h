@@ -179,6 +179,12 @@ struct Mirror {
   bool behind = false;
 };
 
+struct MirroredDirectory {
+  std::string path;
+  std::string mirror;   // its id
+  uint64_t ageSec = 0;  // of the oldest snapshot that is held for it
+};
+
 struct BackupJob {
   std::string path, name;
   uint64_t overdueSec = 0;
@@ -230,6 +236,7 @@ struct Cluster {
   std::optional<Quotas> quotas;
   std::optional<Snapshots> snapshots;
   std::vector<Mirror> mirrors;
+  std::vector<MirroredDirectory> mirrored;
   std::vector<BackupJob> backupJobs;
   std::optional<SecuritySummary> security;
   std::optional<Backup> backup;

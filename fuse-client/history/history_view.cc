@@ -115,8 +115,12 @@ Task<Outcome<uint64_t>> HistoryView::copyRange(InodeId from, uint64_t fromOffset
   co_return uint64_t(*written);
 }
 
+uint32_t HistoryView::generation() {
+  return leapOf(metadata_.view().version, kVersionBits);
+}
+
 kj::Promise<Outcome<bool>> HistoryView::isDamaged(InodeId fileInSnapshot) {
-  if (leapOf(metadata_.view().version, kVersionBits) == 0) return Outcome<bool>(false);
+  if (generation() == 0) return Outcome<bool>(false);
   return soft_(hasLostBlocks(fileInSnapshot));
 }
 

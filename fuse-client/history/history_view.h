@@ -26,6 +26,7 @@ class HistoryView final : public Past {
   kj::Promise<Outcome<Page>> deleted(PastScope scope, bool recursive, std::string cursor) override;
   kj::Promise<Outcome<Purged>> purge(PastScope scope) override { return purgeAll(kj::mv(scope)); }
   kj::Promise<Outcome<bool>> isDamaged(InodeId fileInSnapshot) override;
+  uint32_t generation() override;
   kj::Promise<Outcome<KeepRule>> keeping(InodeId directory) override;
   kj::Promise<Outcome<KeepRule>> keep(InodeId directory, KeepRule rule, Caller caller) override;
   kj::Promise<Outcome<Attr>> reach(PastEntry entry) override;

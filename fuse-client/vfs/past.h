@@ -83,6 +83,7 @@ class Past {
 
   virtual kj::Promise<Outcome<bool>> isDamaged(InodeId fileInSnapshot) = 0;
   // A restore of the metadata has brought it back without all of its data (F13). Reads no data.
+  virtual uint32_t generation() = 0;  // grows with each such restore (N6)
 
   virtual kj::Promise<Outcome<KeepRule>> keeping(InodeId directory) = 0;
   virtual kj::Promise<Outcome<KeepRule>> keep(InodeId directory, KeepRule rule, Caller caller) = 0;

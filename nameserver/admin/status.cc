@@ -120,6 +120,17 @@ std::vector<status::Mirror> describeMirrors(const OffsiteSummary& offsite) {
   return all;
 }
 
+std::vector<status::MirroredDirectory> describeMirrored(
+    const std::vector<MirroredDirectory>& sources, Time now) {
+  std::vector<status::MirroredDirectory> all;
+  all.reserve(sources.size());
+  for (auto& one : sources) {
+    all.push_back({one.path, kj::str(kj::hex(one.mirror)).cStr(),
+                   static_cast<uint64_t>(std::abs(now.sec - one.since.sec))});
+  }
+  return all;
+}
+
 std::vector<status::BackupJob> describeBackupJobs(const OffsiteSummary& offsite) {
   std::vector<status::BackupJob> all;
   all.reserve(offsite.backupJobs.size());
@@ -302,6 +313,7 @@ status::Cluster Admin::statusWith(const std::vector<HealthSentence>& sentences,
           .quotas = describeQuotas(sessions_.quotaSummary()),
           .snapshots = describeSnapshots(sessions_.snapshotSummary()),
           .mirrors = describeMirrors(offsite),
+          .mirrored = describeMirrored(sessions_.mirrored(), offsite.now),
           .backupJobs = describeBackupJobs(offsite),
           .security = describeSecurity(view, group),
           .backup = describeBackup(backups_),

@@ -34,6 +34,14 @@ std::optional<SnapshotOwner> holdOn(Store& store, uint64_t snapshot) {
   return std::nullopt;
 }
 
+std::vector<uint64_t> heldSnapshots(Store& store) {
+  std::vector<uint64_t> ids;
+  auto prefix = key(SnapshotKey::HOLD);
+  for (auto at = store.from(Table::SNAPSHOT, prefix); hasPrefix(*at, prefix); at->next())
+    ids.push_back(keyNumber(at->key(), 1));
+  return ids;
+}
+
 Pins pinsOn(Store& store, uint64_t snapshot) {
   Pins pins;
   for (auto at = store.from(Table::SNAPSHOT, key(SnapshotKey::PIN, snapshot));

@@ -17,6 +17,7 @@ using Pins = std::map<PinId, SnapshotOwner>;
 bool supportsHolds(Store& store);
 
 std::optional<SnapshotOwner> holdOn(Store& store, uint64_t snapshot);
+std::vector<uint64_t> heldSnapshots(Store& store);  // oldest first
 Pins pinsOn(Store& store, uint64_t snapshot);  // 0: on any
 bool hasPin(Store& store, PinId pin);
 bool isHeldOrPinned(Store& store, uint64_t snapshot);

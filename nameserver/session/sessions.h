@@ -61,6 +61,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   QuotaSummary quotaSummary() { return quotas_.summary(); }
   SnapshotSummary snapshotSummary() { return snapshots_.summary(); }
   OffsiteSummary offsiteSummary() { return offsite_.summary(); }
+  std::vector<MirroredDirectory> mirrored() { return offsite_.mirrored(); }
 
  private:
   struct WeakRef;

@@ -801,23 +801,28 @@ Keeps _DIR_ a read-only copy of a directory in another cluster, which it pulls o
 *dfs mirror add* _SOURCE_ _DIR_ [*--every* _DURATION_] [*--keep* _N_] [*--bwlimit* _SIZE_] [*--no-timer*]
 	Makes the new or empty _DIR_ a mirror, or changes a mirror's settings, and updates it. It is due every 15 minutes and keeps 96 copies,
 	unless told otherwise. _SIZE_ is in bytes per second. Root's command enables dfs-mirror@.timer for a _DIR_ in a mount, unless *--no-timer*.
+	If a new _SOURCE_ refuses or cannot be reached, nothing is changed.
 
 *dfs mirror status* [_DIR_]
 	Shows a mirror's source, state, lag and last error, or lists all. The state is idle, updating, interrupted, failed or demoted.
+	The list also has the directories of this cluster that are mirrored; for one of these as _DIR_ it says so, and exits with 4.
 
 *dfs mirror sync* _DIR_ [*--due*] [*--restart*] [*--full*] [*--bwlimit* _SIZE_] [*-y* | *--yes*]
 	Updates it. *--due* does nothing before its interval is over, or 5 minutes after a failure, or while another update runs. *--restart*
-	discards an interrupted update, and *--full* copies everything again. A malformed stream is refused with exit code 8.
+	discards an interrupted update, and *--full* compares all files with the source's and repairs them. So does an update without a common
+	snapshot, or after *dfs load*; only what differs is sent. A malformed stream is refused with exit code 8.
 
 *dfs mirror verify* _DIR_
 	Reads the last copy and the source's snapshot whole. Lists differences, and exits with 1 if there are any.
 
 *dfs mirror promote* _DIR_ [*--offline* | *--planned*]
 	Makes it an ordinary, writable directory with the contents of its last complete copy. If the source was demoted, a last update comes first.
-	With *--planned* it fails unless that is so.
+	With *--planned* it fails unless the source is read-only and _DIR_ has all of its changes. If undoing half an update needs data that is
+	lost, this and *rm* leave those files out, list them, and exit with 3.
 
 *dfs mirror demote* _DIR_ [_SOURCE_] [*-y* | *--yes*]
-	Makes _DIR_ read-only, and a mirror of _SOURCE_ as soon as that is writable; it takes the settings of *add*. If _DIR_ has changes that
+	Makes _DIR_ read-only, and a mirror of _SOURCE_ as soon as that is writable or follows a third directory. It takes the settings of
+	*add*; by default a former mirror gets its own back. If _DIR_ has changes that
 	_SOURCE_ lacks, it lists them and exits with 8; *--yes*, here or for *sync*, keeps them in the held snapshot diverged-_TIME_.
 
 *dfs mirror rm* _DIR_ [*--offline*]

@@ -24,7 +24,7 @@ for host in host1 host2 host3; do
 done
 authorize() { # PULLING-HOST SERVING-HOST ITS-NAME
   local line
-  on "$1" "$(guide ^ssh-keygen) && $(guide ^printf | sed "s/host1/$3/")" > /dev/null
+  on "$1" "$(guide ^ssh-keygen) && $(guide ^printf | sed "s/host1/$3/g")" > /dev/null
   line=$(guide ^restrict)
   echo "${line% ssh-ed25519 *} $(on "$1" "cat /root/.ssh/dfs-mirror.pub")" | on "$2" "cat >> /root/.ssh/authorized_keys"
 }
@@ -35,6 +35,7 @@ on host2 "$(guide '^dfs init')" > /dev/null
 authorize host2 host1 host1
 says host2 "$(guide '^dfs mirror add ssh://root@host1')" 'have cron run'
 says host2 "$(guide '^dfs mirror status')" idle
+on host2 "! ssh -G host1 | grep dfs-mirror" || fail "root's own ssh uses the mirror's key"
 files=$(contents host1)
 on host3 "mkdir /mnt/dfs && dfs-mount /mnt/dfs"
 authorize host3 host1 host1

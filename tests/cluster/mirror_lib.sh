@@ -25,6 +25,8 @@ start_sshd() {
   mkdir -p "$ROOT/ssh" /run/sshd
   ssh-keygen -q -t ed25519 -N '' -f "$ROOT/ssh/host"
   echo "* $(cat "$ROOT/ssh/host.pub")" > "$ROOT/ssh/known"
+  # All keys are used at one address, so a mirror that shared a connection would get the command of another key.
+  printf '%s\n' 'ControlMaster auto' "ControlPath $ROOT/ssh/%C" 'ControlPersist 30' > "$ROOT/ssh/config"
   cat > "$ROOT/ssh/sshd.conf" <<EOF
 ListenAddress 127.0.0.1:$SSH_PORT
 HostKey $ROOT/ssh/host
@@ -45,7 +47,12 @@ authorize() { # KEY DIRECTORY [DFS_KEYS]: that key can only pull that directory
   echo "restrict,command=\"DFS_KEYS=${3:-$DFS_KEYS} DFS_STATE_DIR=$DFS_STATE_DIR exec $DFS mirror serve $2\" $(cat "$ROOT/ssh/$1.pub")" \
     >> "$ROOT/ssh/authorized"
 }
-ssh_with() { echo "ssh -F /dev/null -o IdentitiesOnly=yes -o UserKnownHostsFile=$ROOT/ssh/known -i $ROOT/ssh/$1"; } # KEY
+without_ssh() { # in its place the source's command runs on this machine
+  printf '#!/bin/bash\nPATH=%q:$PATH exec sh -c "exec ${@: -1}"\n' "$(dirname "$DFS")" > "$ROOT/no-ssh"
+  chmod +x "$ROOT/no-ssh"
+  export DFS_SSH=$ROOT/no-ssh SSH_PORT=22
+}
+ssh_with() { echo "ssh -F $ROOT/ssh/config -o IdentitiesOnly=yes -o UserKnownHostsFile=$ROOT/ssh/known -i $ROOT/ssh/$1"; } # KEY
 url() { echo "ssh://root@127.0.0.1:$SSH_PORT$1"; }
 
 up_on_small_disks() { # DIRECTORY: both clusters, with one store each; the standby may pull that directory

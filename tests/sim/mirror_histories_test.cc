@@ -99,7 +99,12 @@ TEST(MirrorHistories, E6UpdatesGoOnAfterARollback) {
     for (int update = 0; update < 4; ++update) {
       changes.make(80);
       c.sync({.killAfterMs = random.below(400)});
+      auto interrupted = c.state("source");
       changes.make(20);
+      if (!c.record()->checkpoint.empty()) {  // it was killed in its commit, which is continued
+        ASSERT_EQ(c.sync(), "");
+        ASSERT_EQ(c.state("copy"), interrupted);
+      }
       ASSERT_EQ(c.sync(), "");
       ASSERT_EQ(c.state("copy"), c.state("source"));
     }
@@ -224,7 +229,8 @@ TEST(MirrorHistories, E7APlannedSwitchAndTheWayBackLoseNothing) {
     EXPECT_EQ(c.get(file->write(0, kj::heapArray(dataOf("late")))), Errno::RO_FS);
     auto wanted = c.state(active);
     EXPECT_EQ(c.sync({.source = standby, .copy = active}), "waits");
-    ASSERT_EQ(c.sync({.source = active, .copy = standby, .options = {.onlyIfDemoted = true}}), "");
+    RoundOptions planned{.request = MirrorRequest::PROMOTE_PLANNED};
+    ASSERT_EQ(c.sync({.source = active, .copy = standby, .options = planned}), "");
     ASSERT_TRUE(c.promote(standby));
     ASSERT_EQ(c.state(standby), wanted);
     std::swap(active, standby);
@@ -276,6 +282,95 @@ TEST(MirrorHistories, E7ASourceWithoutACommonSnapshotIsNotFollowedUnasked) {
   ASSERT_EQ(c.sync({.options = {.keepsDiverged = true}}), "");
   EXPECT_EQ(c.state("copy"), c.state("source"));
   EXPECT_EQ(comparable(c.user->scan("copy", c.told.kept.value())), before);
+}
+
+void removeSnapshotsOf(MirrorHistory& c, const std::string& path) {
+  for (auto& one : c.user->snapshotsOf(path)) {
+    ASSERT_EQ(c.get(c.vfs(0).snapshots().setHold(one.id, false, {})), Errno::OK);
+    ASSERT_EQ(c.get(c.vfs(0).snapshots().remove(one.id, {})), Errno::OK);
+  }
+}
+
+TEST(MirrorHistories, E12AnUpdateWithoutABaseIsExactWhereverItIsKilled) {
+  forEachMirrorSeed(6, [](uint64_t seed) {
+    MirrorHistory c(seed);
+    auto changes = changesOfSource(c, seed);
+    SimRandom random(seed);
+    changes.make(150);
+    ASSERT_EQ(c.sync(), "");
+    auto before = c.state("copy");
+    removeSnapshotsOf(c, "source");
+    changes.make(80);
+    MirrorHistory::Sync how{.options = {.keepsDiverged = true}};
+    if (seed % 3 != 0) how.steps = c.kEveryStep;
+    std::string result = "killed";
+    for (uint32_t kills = 0; result == "killed"; ++kills) {
+      how.killAfterMs = random.below(200 + 100 * kills);
+      result = c.sync(how);
+    }
+    ASSERT_EQ(result, "");
+    ASSERT_EQ(c.state("copy"), c.state("source"));
+    EXPECT_EQ(comparable(c.user->scan("copy", c.told.kept.value())), before);
+    changes.make(40);
+    ASSERT_EQ(c.sync(), "");
+    EXPECT_EQ(c.verify(), 0U);
+    EXPECT_EQ(c.fsck(), std::vector<std::string>());
+  });
+}
+
+TEST(MirrorHistories, E12AnUpdateWithoutABaseSendsOnlyWhatDiffersAndKeepsHoles) {
+  MirrorHistory c;
+  ASSERT_EQ(c.user->write("source/f", 0, std::string(500'000, 'x')), Errno::OK);
+  ASSERT_EQ(c.user->write("source/sparse", 3 * kUnitBytes, std::string(1000, 'x')), Errno::OK);
+  ASSERT_EQ(c.sync(), "");
+  ASSERT_EQ(c.user->write("source/f", 5 * kUnitBytes, "y"), Errno::OK);
+  ASSERT_EQ(c.user->write("source/f", 500'000, "more"), Errno::OK);
+  ASSERT_EQ(c.sync({.options = {.full = true}}), "");
+  EXPECT_LT(c.receivedBytes, 20'000U);
+  EXPECT_LE(c.user->find("copy/sparse")->allocated, kUnitBytes);
+  EXPECT_FALSE(c.told.kept.has_value());
+  EXPECT_EQ(c.verify(), 0U);
+}
+
+TEST(MirrorHistories, E7ACopyThatWasNeverRecordedIsNoCommonSnapshot) {
+  // Or the source would lose its last write by following a mirror that was promoted without it.
+  MirrorHistory c;
+  ASSERT_EQ(c.sync(), "");
+  ASSERT_EQ(c.user->write("source/late", 0, "work"), Errno::OK);
+  for (uint64_t ms = 0;; ms += 2) {
+    c.sync({.killAfterMs = ms});
+    c.pass(1'000);
+    ASSERT_TRUE(c.promote());
+    if (c.state("copy") == c.state("source")) break;
+    for (auto& one : c.user->snapshotsOf("copy"))
+      ASSERT_EQ(c.user->scan("copy", one).size(), 1U) << one.name << " after " << ms << " ms";
+    c.seal("copy", true);
+    MirrorCommand command(c, 2, "copy");
+    command.claim();
+    auto common = command.user.end(command.copy.offer()).bases.at(0);
+    ASSERT_TRUE(command.user.end(command.copy.follow(common, true)));
+    command.exit();
+  }
+}
+
+TEST(MirrorHistories, E7APlannedSwitchFailsIfTheSourceIsPromotedMeanwhile) {
+  MirrorHistory c;
+  ASSERT_EQ(c.sync(), "");
+  RandomChanges(*c.user, 1, {c.user->find("source")}).make(200);
+  c.seal("source", true);
+  MirrorCommand command(c, 2, "copy");
+  command.claim();
+  MirrorLink link(c, "source", command.directory.env().clock);
+  MirrorRound round(command.copy, link.channel,
+                    {.sourcePath = "source", .request = MirrorRequest::PROMOTE_PLANNED}, c.told);
+  auto running = attempt(kj::Promise<RoundResult>(round.run()));
+  ASSERT_TRUE(c.passUntil([&]() { return command.copy.record().updating; }, 60'000));
+  MirrorDirectory directory(c.user->host, {}, c.user->find("source"), "source");
+  MirrorCopy demoted(directory);
+  ASSERT_TRUE(c.user->end(demoted.claim(true)));
+  ASSERT_TRUE(c.done(60'000, demoted.unseal()));
+  auto tried = c.get(kj::mv(running), 300'000);
+  EXPECT_TRUE(hasWords(sentenceOfFailure(KJ_ASSERT_NONNULL(tried.failure)), "not stayed demoted"));
 }
 
 TEST(MirrorHistories, E7ADirectoryWithAHardLinkToTheOutsideIsNotUpdated) {

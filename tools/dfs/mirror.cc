@@ -74,7 +74,8 @@ kj::Own<Remote> attachForMirror(const Place& place, const std::string& what) {
 }
 
 int listMirrors(const Where& where, bool json) {
-  auto mirrors = ClusterClient(where).status().mirrors;
+  auto status = ClusterClient(where).status();
+  auto& mirrors = status.mirrors;
   JsonList records;
   std::vector<Cells> rows{{"DIRECTORY", "EVERY", "LAG", "STATE"}};
   for (auto& one : mirrors) {
@@ -86,6 +87,11 @@ int listMirrors(const Where& where, bool json) {
                     one.complete ? state : "no copy yet"});
   }
   std::cout << (json ? records.end() : mirrors.empty() ? "no mirrors\n" : tableText(kj::mv(rows)));
+  if (json || status.mirrored.empty()) return kExitOk;
+  std::vector<Cells> sources{{"MIRRORED", "BY MIRROR", "LAST PULLED"}};
+  for (auto& one : status.mirrored)
+    sources.push_back({one.path, one.mirror, durationText(one.ageSec) + " ago"});
+  std::cout << "\n" << tableText(kj::mv(sources));
   return kExitOk;
 }
 
@@ -179,7 +185,7 @@ void addMirror(Tool& tool) {
   sync.line->add_flag("--due", sync.due,
                       "Only if its interval is over, and nobody else updates it");
   sync.line->add_flag("--restart", sync.restart, "Do not continue an interrupted update");
-  sync.line->add_flag("--full", sync.full, "Copy everything again");
+  sync.line->add_flag("--full", sync.full, "Compare all files with the source, and repair them");
   sync.offerYes();
   sync.offerBandwidth();
   sync.offerOutput();

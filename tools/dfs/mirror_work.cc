@@ -26,7 +26,7 @@ bool isDue(const MirrorInfo& mirror, Time now) {
   return std::abs(now.sec - mirror.triedAt.sec) >= pauseSec;
 }
 
-const char* stateOf(const MirrorInfo& mirror) {
+const char* activityOf(const MirrorInfo& mirror) {
   if (mirror.demoted) return "demoted";
   if (mirror.updating) return mirror.receiver ? "updating" : "interrupted";
   return mirror.error.empty() ? "idle" : "failed";
@@ -42,6 +42,11 @@ std::string settingsText(const MirrorInfo& mirror) {
 }  // namespace
 
 // --- what a round tells ---
+
+void MirrorWork::accepted() {
+  isAccepted_ = true;
+  if (std::exchange(startsTimer_, false)) switchTimer(true);
+}
 
 void MirrorWork::progressed(const std::string& path, uint64_t bytes) {
   if (!path.empty()) job_.progress().name(path);
@@ -75,9 +80,24 @@ Task<MirrorDirectory::Records> MirrorWork::open() {
 
 Task<MirrorDirectory::Records> MirrorWork::openMirror() {
   auto records = co_await open();
-  if (!records.mirror)
-    failCommand(kExitNotFound, operand_.given + " is not a mirror; `dfs mirror status` lists them");
-  co_return records;
+  if (records.mirror) co_return records;
+  auto all = co_await directory_->snapshots();
+  auto isPulled = [&all](auto& one) {  // and not held by a promotion
+    return one.onHold && mirrorOfBaseName(one.name) &&
+           std::ranges::count(all, one.identity, &SnapshotInfo::identity) == 1;
+  };
+  if (auto base = std::ranges::find_if(all, isPulled); base != all.end()) {
+    failCommand(kExitNotFound, operand_.given +
+                                   " is not a mirror, but is mirrored: a snapshot was " +
+                                   "last pulled at " + localTime(base->created));
+  }
+  transition(records.mirror, MirrorRequest::SYNC);
+  KJ_UNREACHABLE;
+}
+
+MirrorTransition MirrorWork::transition(const std::optional<MirrorInfo>& record,
+                                        MirrorRequest request, SourceKind source) const {
+  return unlessRefused(transitionOf(stateOf(record), request, source), operand_.given);
 }
 
 Task<void> MirrorWork::claim() {
@@ -89,67 +109,85 @@ Task<void> MirrorWork::claim() {
   }
 }
 
-Task<void> MirrorWork::sealOrClaim(bool isMirror, bool demoted) {
-  if (isMirror) co_await claim();
-  auto record = copy_->record();
-  if (!options_.source.empty()) record.source = options_.source;
-  record.everySec = options_.everySec.value_or(isMirror ? record.everySec : kMirrorEverySec);
-  if (!isMirror) {
-    // A former mirror loses none of its copies to a default.
-    auto snapshots = co_await directory_->snapshots();
-    auto copies = std::ranges::count_if(snapshots, isCopyName, &SnapshotInfo::name);
-    record.keep = std::clamp<uint32_t>(copies, kMirrorKeep, kScheduleKeepMax);
-  }
-  record.keep = options_.keep.value_or(record.keep);
-  record.bytesPerSec = options_.bytesPerSec.value_or(record.bytesPerSec);
-  if (isMirror) {
-    copy_->record() = record;
-    co_return co_await copy_->save();
-  }
-  record.demoted = demoted;
+Task<MirrorTransition> MirrorWork::takeOver(MirrorRequest request) {
+  // What would be refused ends no other command; but only the claim keeps the state as it is.
+  auto records = co_await open();
+  transition(records.mirror, request);
+  co_await copy_->claim(true);
+  co_return transition(copy_->record(), request);
+}
+
+MirrorSettings MirrorWork::withOptions(MirrorSettings settings) const {
+  return {options_.everySec.value_or(settings.everySec), options_.keep.value_or(settings.keep),
+          options_.bytesPerSec.value_or(settings.bytesPerSec)};
+}
+
+Task<void> MirrorWork::seal(MirrorState state) {
+  // A former mirror gets its settings back, and loses none of its copies to a default.
+  auto snapshots = co_await directory_->snapshots();
+  auto copies = std::ranges::count_if(snapshots, isCopyName, &SnapshotInfo::name);
+  MirrorSettings usual{kMirrorEverySec,
+                       std::clamp<uint32_t>(copies, kMirrorKeep, kScheduleKeepMax)};
+  MirrorInfo record;
+  record.source = options_.source;
+  record.demoted = state == MirrorState::DEMOTED;
+  if (record.demoted) usual = formerSettings(snapshots).value_or(usual);
+  applySettings(withOptions(usual), record);
   co_await copy_->add(record);
 }
 
-SourceAddress MirrorWork::addressOf(const std::string& source) const {
-  if (!source.empty()) return parseSource(source);
-  failCommand(kExitUsage,
-              operand_.given + " has no source yet; name it with `dfs mirror demote DIR SOURCE`");
+Task<void> MirrorWork::changeSettings() {
+  auto& record = copy_->record();
+  if (!options_.source.empty()) record.source = options_.source;
+  applySettings(withOptions(settingsOf(record)), record);
+  return copy_->save();
 }
 
 MirrorChannel& MirrorWork::connect(const std::string& source) {
   auto& remote = job_.remote();
   earlierBytes_ = bytesReceived();
-  connection_.emplace(remote.env().clock, *remote.io().lowLevelProvider, addressOf(source),
+  connection_.emplace(remote.env().clock, *remote.io().lowLevelProvider, parseSource(source),
                       isOnTerminal());
   return connection_->channel();
 }
 
-RoundOptions MirrorWork::roundOptions(const MirrorInfo& record) const {
-  return {.sourcePath = addressOf(record.source).path,
+RoundOptions MirrorWork::roundOptions(const MirrorInfo& record, MirrorRequest request) const {
+  auto& source = options_.source.empty() ? record.source : options_.source;
+  if (source.empty()) transition(record, MirrorRequest::SYNC, SourceKind::UNREACHED);
+  return {.sourcePath = parseSource(source).path,
           .bytesPerSec = options_.bytesPerSec.value_or(record.bytesPerSec),
           .keepsDiverged = options_.yes,
           .restarts = options_.restart,
-          .full = options_.full};
+          .full = options_.full,
+          .request = request};
 }
 
 uint64_t MirrorWork::bytesReceived() {
   return earlierBytes_ + (connection_ ? connection_->channel().bytesReceived() : 0);
 }
 
-Task<RoundResult> MirrorWork::runRounds(RoundOptions options) {
+Task<void> MirrorWork::runRounds(RoundOptions options) {
   for (;;) {
-    MirrorRound round(*copy_, connect(copy_->record().source), options, *this);
-    KJ_DEFER(sourceWasDemoted_ |= round.sourceIsDemoted());
+    auto source = options.newSource ? options.newSource->address : copy_->record().source;
+    MirrorRound round(*copy_, connect(source), options, *this);
+    KJ_DEFER({
+      if (round.transition().action != MirrorAction::ASK_SOURCE) answered_ = round.transition();
+      hasAskedToStart_ |= round.hasAskedToStart();
+    });
     auto result = co_await round.run();
-    if (!round.hasResumed()) co_return result;
+    if (result != RoundResult::BLOCKED && !round.hasResumed()) co_return;
+    options.newSource.reset();
+    options.full |= result == RoundResult::BLOCKED;
   }
 }
 
-Task<void> MirrorWork::update() {
-  auto result = co_await runRounds(roundOptions(copy_->record()));
-  if (result == RoundResult::SOURCE_IS_MIRROR) {
-    co_return co_await report("is read-only, and waits for `dfs mirror promote` at " +
-                              copy_->record().source);
+Task<void> MirrorWork::update(RoundOptions options) {
+  co_await runRounds(kj::mv(options));
+  if (answered_.action == MirrorAction::WAIT) {
+    co_await report("is read-only, and waits for `dfs mirror promote` at " +
+                    copy_->record().source);
+    if (answered_.remark != nullptr && !options_.due) job_.progress().say(answered_.remark);
+    co_return;
   }
   auto last = co_await copy_->lastCopy();
   co_await report("is up to date as " + last.value().name + "; received " +
@@ -180,19 +218,34 @@ void MirrorWork::switchTimer(bool on) {
                                        operand_.given + "` every minute");
 }
 
+Task<void> MirrorWork::warnIfRestored() {
+  auto all = co_await directory_->snapshots();
+  auto last = std::ranges::find(all, copy_->record().snapshot, &SnapshotInfo::id);
+  if (last == all.end() || directory_->isSound(all, last->identity)) co_return;
+  job_.progress().say(
+      "its last copy is older than a restore of the metadata; `dfs fsck` lists files that have "
+      "lost data");
+}
+
+void MirrorWork::failIfLeftOut() {
+  auto& paths = copy_->leftOut();
+  if (paths.empty()) return;
+  for (auto& path : paths) differs(operand_.below(path).given, "its data is lost");
+  failCommand(kExitPartial,
+              operand_.given + " lacks " + entriesText(paths.size()) + " of its last copy");
+}
+
 // --- verbs ---
 
-Task<void> MirrorWork::createEmpty() {
+Task<std::optional<Spot>> MirrorWork::prepareDirectory() {
   auto& tree = job_.tree();
   auto spot =
       co_await job_.remote().must(tree.locate(operand_.path, LastLink::FOLLOW), operand_.given);
   auto records = co_await tree.vfs().offsite().records(tree.caller());
   if (!records.ok()) failInMirror(operand_.given, records.err());
-  auto known = std::ranges::find(records->mirrors, spot.inode ? (*spot.inode)->ino : InodeId(),
-                                 &MirrorInfo::directory);
-  if (known != records->mirrors.end()) {
-    if (known->source == options_.source) co_return;
-  } else if (spot.inode) {
+  if (spot.inode) {
+    if (std::ranges::count(records->mirrors, (*spot.inode)->ino, &MirrorInfo::directory) != 0)
+      co_return std::nullopt;
     DirectoryReader reader(tree, *spot.inode);
     auto entries = co_await job_.remote().must(reader.next(), operand_.given);
     if (!entries.empty()) {
@@ -201,32 +254,70 @@ Task<void> MirrorWork::createEmpty() {
                                    "mirror demote` to make this one follow the source");
     }
   }
-  // A mistyped source changes nothing.
+  // Sealing may finalize an upgrade, so a source that can be seen to be wrong is refused first.
   MirrorInfo planned;
-  planned.source = options_.source;
-  co_await greetSource(connect(planned.source), 0, roundOptions(planned));
-  if (!spot.inode) co_await job_.remote().must(tree.makeDirectory(spot, 0700), operand_.given);
+  auto options = roundOptions(planned, MirrorRequest::ADD);
+  auto answer = co_await greetSource(connect(options_.source), options, MirrorGreeting());
+  transition(planned, MirrorRequest::ADD, plainKindOf(answer->root().getWelcome()));
+  if (spot.inode) co_return std::nullopt;
+  spot.inode = co_await job_.remote().must(tree.makeDirectory(spot, 0700), operand_.given);
+  co_return spot;
+}
+
+Task<void> MirrorWork::addNew() {
+  auto options = roundOptions(copy_->record(), MirrorRequest::ADD);
+  auto failure = co_await attempt(kj::Promise<void>(update(options)));
+  KJ_IF_MAYBE(e, failure) {
+    // The source may hold a snapshot for it although its answer has not arrived.
+    auto code = exitCodeOf(*e);
+    if (hasAskedToStart_ && (code == kExitUnreachable || code == kExitTimeout)) accepted();
+    if (!isAccepted_) co_await copy_->unseal();
+    kj::throwFatalException(kj::mv(*e));
+  }
+}
+
+Task<void> MirrorWork::addAgain() {
+  co_await claim();
+  auto options = roundOptions(copy_->record(), MirrorRequest::ADD);
+  if (copy_->record().source == options_.source) {
+    co_await changeSettings();
+    accepted();
+  } else {
+    options.newSource = {options_.source, withOptions(settingsOf(copy_->record()))};
+  }
+  co_await update(options);
+}
+
+Task<void> MirrorWork::sealAndUpdate() {
+  auto records = co_await open();
+  auto step = transition(records.mirror, MirrorRequest::ADD);
+  if (step.action != MirrorAction::SEAL) co_return co_await addAgain();
+  co_await seal(*step.next);
+  co_await addNew();
 }
 
 Task<void> MirrorWork::add() {
-  co_await createEmpty();
-  auto records = co_await open();
-  co_await sealOrClaim(records.mirror.has_value(), false);
-  switchTimer(true);
-  co_await update();
+  auto made = co_await prepareDirectory();
+  startsTimer_ = true;
+  auto failure = co_await attempt(kj::Promise<void>(sealAndUpdate()));
+  KJ_IF_MAYBE(e, failure) {
+    if (made && !isAccepted_) co_await job_.tree().remove(*made);  // unless it is in use by now
+    kj::throwFatalException(kj::mv(*e));
+  }
 }
 
 Task<void> MirrorWork::sync() {
-  auto records = co_await openMirror();
+  auto records = co_await open();
+  transition(records.mirror, MirrorRequest::SYNC);
   if (!options_.due) {
     co_await claim();
   } else {
     if (!isDue(*records.mirror, records.now)) co_return;
     bool isClaimed = co_await copy_->claim(false);
-    if (!isClaimed) co_return;
+    if (!isClaimed || !isDue(copy_->record(), copy_->now())) co_return;
     copy_->markScheduled();
   }
-  co_await update();
+  co_await update(roundOptions(copy_->record(), MirrorRequest::SYNC));
 }
 
 Task<void> MirrorWork::status() {
@@ -236,7 +327,7 @@ Task<void> MirrorWork::status() {
   auto lagSec = mirror.lagSec(records.now);
   if (options_.json) {
     auto record = JsonRecord().text("path", operand_.given).text("source", mirror.source);
-    record.text("state", stateOf(mirror)).text("snapshot", last ? last->name : "");
+    record.text("state", activityOf(mirror)).text("snapshot", last ? last->name : "");
     record.moment("dataTime", mirror.dataTime).number("lagSec", lagSec);
     record.flag("behind", mirror.isBehind(records.now)).number("everySec", mirror.everySec);
     record.number("keep", mirror.keep).number("bytesPerSec", mirror.bytesPerSec);
@@ -245,7 +336,7 @@ Task<void> MirrorWork::status() {
   }
   std::vector<Cells> rows{
       {"source", mirror.source.empty() ? "none yet" : mirror.source},
-      {"state", stateOf(mirror)},
+      {"state", activityOf(mirror)},
       {"last copy", last ? operand_.below("/.snap/" + last->name).given : "none"},
       {"lag", durationText(lagSec) + (mirror.isBehind(records.now) ? " (behind)" : "")},
       {"updates", settingsText(mirror)}};
@@ -256,8 +347,9 @@ Task<void> MirrorWork::status() {
 
 Task<void> MirrorWork::verify() {
   auto records = co_await openMirror();
+  auto options = roundOptions(*records.mirror, MirrorRequest::SYNC);
   auto& channel = connect(records.mirror->source);
-  auto result = co_await verifyMirror(*directory_, channel, roundOptions(*records.mirror), *this);
+  auto result = co_await verifyMirror(*directory_, channel, options, *this);
   auto record = JsonRecord().text("path", operand_.given).text("snapshot", result.snapshot);
   record.number("entries", result.entries).number("differences", result.differences);
   auto copy = operand_.below("/.snap/" + result.snapshot).given;
@@ -268,59 +360,86 @@ Task<void> MirrorWork::verify() {
   if (result.differences != 0) {
     failCommand(kExitFailed, copy + " differs from the source's snapshot in " +
                                  entriesText(result.differences) +
-                                 "; `dfs mirror sync --full` copies everything again");
+                                 "; `dfs mirror sync --full` repairs it");
   }
 }
 
-Task<bool> MirrorWork::updateIfSourceIsDemoted() {
-  auto options = roundOptions(copy_->record());
-  options.onlyIfDemoted = true;
-  auto tried = co_await attempt(kj::Promise<RoundResult>(runRounds(options)));
-  KJ_IF_MAYBE(failure, tried.failure) {
-    if (sourceWasDemoted_ || options_.planned) {
-      failCommand(exitCodeOf(*failure),
-                  "the last update has failed, so nothing was promoted; try again, or do without "
-                  "it by --offline: " +
-                      sentenceOfFailure(*failure));
+Task<MirrorTransition> MirrorWork::askBeforePromotion(MirrorRequest request) {
+  auto& record = copy_->record();
+  if (options_.offline || record.source.empty())
+    co_return transition(record, request, SourceKind::UNREACHED);
+  auto failure = co_await attempt(kj::Promise<void>(runRounds(roundOptions(record, request))));
+  if (failure == nullptr) co_return unlessRefused(answered_, operand_.given);
+  auto& why = KJ_ASSERT_NONNULL(failure);
+  bool wasUpdating = answered_.action == MirrorAction::UPDATE_AND_UNSEAL;
+  if (wasUpdating && record.demoted && exitCodeOf(why) == kExitUnsafe) {
+    if (options_.planned) {
+      failCommand(kExitUnsafe,
+                  "nothing was promoted; promote one side without --planned, and "
+                  "then follow it from the other: " +
+                      sentenceOfFailure(why));
     }
-    job_.progress().say("the source is not reached: " + sentenceOfFailure(*failure));
-    co_return false;
+    job_.progress().say("it cannot follow the demoted source, whose changes are not here");
+  } else if (wasUpdating || options_.planned) {
+    failCommand(exitCodeOf(why),
+                "the last update has failed, so nothing was promoted; try again, or do without "
+                "it by --offline: " +
+                    sentenceOfFailure(why));
+  } else {
+    job_.progress().say("the source is not reached: " + sentenceOfFailure(why));
   }
-  if (KJ_ASSERT_NONNULL(tried.value) == RoundResult::UPDATED) co_return true;
-  if (options_.planned)
-    failCommand(kExitUnsafe, "the source is still writable; run `dfs mirror demote` there first");
-  job_.progress().say("the source is not demoted: its changes since the last copy are not here");
-  co_return false;
+  co_return transition(record, request, SourceKind::UNREACHED);
+}
+
+Task<std::string> MirrorWork::describePromoted(MirrorAction action) {
+  auto& record = copy_->record();
+  if (action == MirrorAction::UPDATE_AND_UNSEAL)
+    co_return "is writable, and has all that the source had";
+  if (std::exchange(record.demoted, false)) co_return "is writable again";
+  if (record.knowsDataTime(copy_->now())) {
+    co_return "is writable, with the source's data of " + localTime(record.dataTime) + " (" +
+        durationText(record.lagSec(copy_->now())) + " ago)";
+  }
+  auto last = co_await copy_->lastCopy();
+  co_return "is writable, with the contents of its snapshot " + last.value_or(SnapshotInfo()).name;
 }
 
 Task<void> MirrorWork::promote() {
-  auto records = co_await openMirror();
-  if (!records.mirror->demoted && records.mirror->snapshot == 0)
-    failCommand(kExitUnsafe, operand_.given + " has no complete copy yet; `dfs mirror rm` ends it");
-  co_await copy_->claim(true);
-  auto& record = copy_->record();
-  bool wasDemoted = std::exchange(record.demoted, false), isWhole = false;
-  if (!wasDemoted && !options_.offline) isWhole = co_await updateIfSourceIsDemoted();
+  auto request = options_.planned ? MirrorRequest::PROMOTE_PLANNED : MirrorRequest::PROMOTE;
+  auto step = co_await takeOver(request);
+  if (step.action == MirrorAction::ASK_SOURCE) step = co_await askBeforePromotion(request);
+  if (step.remark != nullptr) job_.progress().say(step.remark);
   auto wayBack = co_await copy_->promote();
   switchTimer(false);
-  if (wasDemoted) co_return co_await report("is writable again");
-  co_await report(isWhole ? "is writable, and has all that the source had"
-                          : "is writable, with the source's data of " + localTime(record.dataTime) +
-                                " (" + durationText(record.lagSec(copy_->now())) + " ago)");
+  auto line = co_await describePromoted(step.action);
+  co_await report(line);
+  co_await warnIfRestored();
   if (wayBack && !options_.quiet) {
     job_.progress().say("the snapshot " + wayBack->name +
                         " is held for the way back; release it if the source is gone for good");
   }
+  failIfLeftOut();
 }
 
 Task<void> MirrorWork::demote() {
   auto records = co_await open();
-  bool wasMirror = records.mirror.has_value();
-  co_await sealOrClaim(wasMirror, true);
-  if (copy_->record().source.empty())
-    co_return co_await report(
-        "is read-only; `dfs mirror demote DIR SOURCE` makes it follow another");
-  auto failure = co_await attempt(kj::Promise<void>(update()));
+  auto step = transition(records.mirror, MirrorRequest::DEMOTE);
+  bool wasMirror = step.action != MirrorAction::SEAL;
+  if (wasMirror) {
+    co_await claim();
+    co_await changeSettings();
+  } else {
+    co_await seal(*step.next);
+  }
+  auto tellSettings = [this]() {
+    if (!options_.quiet) job_.progress().say("its updates: " + settingsText(copy_->record()));
+  };
+  if (copy_->record().source.empty()) {
+    co_await report("is read-only; `dfs mirror demote DIR SOURCE` makes it follow another");
+    co_return tellSettings();
+  }
+  auto options = roundOptions(copy_->record(), MirrorRequest::DEMOTE);
+  auto failure = co_await attempt(kj::Promise<void>(update(options)));
   KJ_IF_MAYBE(e, failure) {
     if (!wasMirror && copy_->record().demoted && exitCodeOf(*e) == kExitUnsafe) {
       co_await copy_->unseal();
@@ -328,23 +447,27 @@ Task<void> MirrorWork::demote() {
     }
     job_.progress().say(operand_.given + " is read-only now, but does not follow its source yet");
   }
+  tellSettings();
   switchTimer(true);
   KJ_IF_MAYBE(e, failure) kj::throwFatalException(kj::mv(*e));
 }
 
 Task<void> MirrorWork::remove() {
-  co_await openMirror();
-  co_await copy_->claim(true);
-  co_await copy_->rollBack();
-  co_await copy_->recover();
-  co_await copy_->unseal();
+  co_await takeOver(MirrorRequest::REMOVE);
+  co_await copy_->dissolve();
   switchTimer(false);
-  auto& record = copy_->record();
   co_await report("is an ordinary directory now; its contents and snapshots stay");
+  co_await warnIfRestored();
+  co_await releaseAtSource();
+  failIfLeftOut();
+}
+
+Task<void> MirrorWork::releaseAtSource() {
+  auto& record = copy_->record();
   if (record.source.empty()) co_return;
   if (!options_.offline) {
-    kj::Promise<void> forgetting =
-        forgetAtSource(connect(record.source), record.id, roundOptions(record));
+    auto options = roundOptions(record, MirrorRequest::REMOVE);
+    kj::Promise<void> forgetting = forgetAtSource(connect(record.source), record.id, options);
     auto failure = co_await attempt(kj::mv(forgetting));
     if (failure == nullptr) co_return;
     job_.progress().say("the source is not reached: " +

@@ -33,6 +33,7 @@ class MirrorWork final : private MirrorObserver {
   Task<void> remove();
 
  private:
+  void accepted() override;
   void expects(uint64_t bytes) override { job_.progress().expect(bytes); }
   void progressed(const std::string& path, uint64_t bytes) override;
   kj::Promise<void> diverged(const PathChange& change) override;
@@ -41,17 +42,30 @@ class MirrorWork final : private MirrorObserver {
 
   Task<MirrorDirectory::Records> open();
   Task<MirrorDirectory::Records> openMirror();  // throws unless it is one
-  Task<void> createEmpty();
+  MirrorTransition transition(const std::optional<MirrorInfo>& record, MirrorRequest request,
+                              SourceKind source = SourceKind::UNASKED) const;  // throws a refusal
   Task<void> claim();
-  Task<void> sealOrClaim(bool isMirror, bool demoted);
-  SourceAddress addressOf(const std::string& source) const;
+  Task<MirrorTransition> takeOver(MirrorRequest request);  // claims it from any other command
+  MirrorSettings withOptions(MirrorSettings settings) const;
+  Task<void> seal(MirrorState state);
+  Task<void> changeSettings();
+  Task<std::optional<Spot>> prepareDirectory();  // returns it if it is new
+  Task<void> sealAndUpdate();
+  Task<void> addNew();
+  Task<void> addAgain();
+
   MirrorChannel& connect(const std::string& source);
-  RoundOptions roundOptions(const MirrorInfo& record) const;
-  Task<RoundResult> runRounds(RoundOptions options);  // until the copy is of a fresh snapshot
+  RoundOptions roundOptions(const MirrorInfo& record, MirrorRequest request) const;
+  Task<void> runRounds(RoundOptions options);  // until the copy is of a fresh snapshot
   uint64_t bytesReceived();
-  Task<void> update();
-  Task<bool> updateIfSourceIsDemoted();
+  Task<void> update(RoundOptions options);
+  Task<MirrorTransition> askBeforePromotion(MirrorRequest request);  // with its update, if any
+  Task<void> releaseAtSource();
+
   Task<void> report(std::string line);
+  Task<std::string> describePromoted(MirrorAction action);
+  Task<void> warnIfRestored();
+  void failIfLeftOut();
   void switchTimer(bool on);
 
   Job& job_;
@@ -61,7 +75,9 @@ class MirrorWork final : private MirrorObserver {
   std::optional<MirrorCopy> copy_;
   std::optional<SshConnection> connection_;
   uint64_t earlierBytes_ = 0;  // received on the connections before it
-  bool sourceWasDemoted_ = false;
+  MirrorTransition answered_;  // by the last round
+  bool hasAskedToStart_ = false, isAccepted_ = false;
+  bool startsTimer_ = false;  // once it is accepted
 };
 
 }  // namespace dfs

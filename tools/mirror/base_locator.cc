@@ -47,6 +47,20 @@ Task<Outcome<HeldInode>> BaseLocator::live() {
   co_return kj::mv(found);
 }
 
+std::vector<HeldInode> BaseLocator::trail() const {
+  std::vector<HeldInode> inodes;
+  inodes.reserve(steps_.size());
+  for (auto& step : steps_) inodes.push_back(step.inode);
+  return inodes;
+}
+
+Task<Outcome<HeldInode>> BaseLocator::file(std::string path) {
+  auto err = co_await locate(true, kj::mv(path));
+  if (err != Errno::OK) co_return err;
+  if (steps_.empty() || !steps_.back().inode.isFile()) co_return Errno::INVAL;
+  co_return steps_.back().inode;
+}
+
 Task<Outcome<InodeId>> BaseLocator::entry(std::string name) {
   auto found = co_await lookUp(kj::mv(name));
   if (!found.ok()) co_return found.err();

@@ -20,6 +20,8 @@ class BaseLocator {
   std::string path() const;                            // for messages
   Task<Outcome<HeldInode>> live();                     // STALE: it has been removed
   Task<Outcome<InodeId>> entry(std::string name);      // of the located directory
+  std::vector<HeldInode> trail() const;  // in the snapshot, from below the top to what was located
+  Task<Outcome<HeldInode>> file(std::string path);  // locates it. INVAL: it is no regular file
 
  private:
   struct Step {

@@ -5,6 +5,7 @@
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "fuse-client/paths/directory_reader.h"
+#include "tools/mirror/removal.h"
 #include "tools/mirror/retention.h"
 #include "tools/mirror/step_applier.h"
 #include "tools/mirror/step_sender.h"
@@ -25,6 +26,8 @@ Task<void> MirrorCopy::load() {
   record_ = *records.mirror;
   loadedAt_ = records.now;
   loadedMs_ = directory_.env().clock.bootMs();
+  // Or it would pass for fresh once the clock gets there.
+  if (!record_.knowsDataTime(records.now)) record_.dataTime = Time();
 }
 
 Time MirrorCopy::now() {
@@ -81,15 +84,17 @@ Task<std::optional<SnapshotInfo>> MirrorCopy::lastCopy() {
   co_return found == all.end() ? std::nullopt : std::optional(*found);
 }
 
-Task<std::vector<uint64_t>> MirrorCopy::bases() {
+Task<MirrorCopy::Offer> MirrorCopy::offer() {
   auto all = co_await directory_.snapshots();
   auto isLast = [this](auto& one) { return one.id == record_.snapshot; };
   std::stable_partition(all.begin(), all.end(), isLast);
-  std::vector<uint64_t> identities;
+  Offer offer;
   for (auto& one : all) {
-    if (isCopyName(one.name) || mirrorOfBaseName(one.name)) identities.push_back(one.identity);
+    if (!isSharedName(one.name)) continue;
+    offer.snapshots.push_back(one.identity);
+    if (directory_.isSound(all, one.identity)) offer.bases.push_back(one.identity);
   }
-  co_return identities;
+  co_return kj::mv(offer);
 }
 
 Task<void> MirrorCopy::applyRetention() {
@@ -111,6 +116,7 @@ Task<void> MirrorCopy::applyRetention() {
       co_await directory_.remove(one);
     }
   }
+  if (!hasCopy) co_return;  // those of an earlier mirror go only for a new one
   auto reachSec = isScheduled_ ? int64_t(record_.everySec) * (record_.keep - 1) : 0;
   auto surplus = surplusCopies(kj::mv(copies), record_.keep, reachSec);
   for (auto& one : surplus) {
@@ -120,15 +126,34 @@ Task<void> MirrorCopy::applyRetention() {
 
 // --- updates ---
 
-std::optional<MirrorUpdate> MirrorCopy::interruptedUpdate() const {
+std::optional<std::pair<MirrorUpdate, uint32_t>> MirrorCopy::checkpoint() const {
   if (record_.checkpoint.empty()) return std::nullopt;
   auto words = kj::heapArray<capnp::word>(record_.checkpoint.size() / sizeof(capnp::word));
   memcpy(words.asBytes().begin(), record_.checkpoint.data(), words.asBytes().size());
   kj::ArrayPtr<const capnp::word> segment = words;
   capnp::SegmentArrayMessageReader reader(kj::arrayPtr(&segment, 1));
   auto saved = reader.getRoot<schema::MirrorCheckpoint>();
-  return MirrorUpdate{saved.getBase(), saved.getIdentity(), fromWire(saved.getDataTime()),
+  MirrorUpdate update{saved.getBase(), saved.getIdentity(), fromWire(saved.getDataTime()),
                       fromWire(saved.getPosition())};
+  return std::pair(update, saved.getGeneration());
+}
+
+std::optional<MirrorUpdate> MirrorCopy::interruptedUpdate() {
+  // After a restore of the metadata, the data of its steps may be gone.
+  auto saved = checkpoint();
+  if (!saved || saved->second != directory_.vfs().past().generation()) return std::nullopt;
+  return saved->first;
+}
+
+Task<void> MirrorCopy::dropCheckpoint() {
+  auto saved = checkpoint();
+  if (!saved) co_return;
+  // A copy that was taken but never recorded would pass for what this tree descends from.
+  auto all = co_await directory_.snapshots();
+  auto unrecorded = withIdentity(all, saved->first.identity);
+  if (unrecorded) co_await directory_.remove(*unrecorded);
+  record_.checkpoint.clear();
+  co_await save();
 }
 
 Task<void> MirrorCopy::saveCheckpoint(MirrorUpdate update) {
@@ -138,6 +163,7 @@ Task<void> MirrorCopy::saveCheckpoint(MirrorUpdate update) {
   saved.setIdentity(update.identity);
   toWire(update.dataTime, saved.initDataTime());
   toWire(update.position, saved.initPosition());
+  saved.setGeneration(directory_.vfs().past().generation());
   auto words = capnp::canonicalize(saved.asReader());
   record_.checkpoint = textOf(words.asBytes());
   return save();
@@ -148,8 +174,9 @@ Task<void> MirrorCopy::beginUpdate() {
 }
 
 Task<void> MirrorCopy::commit(MirrorUpdate update) {
-  // If this dies before the record is saved, the next round starts from the copy before, which the
-  // source still has.
+  // If this dies before the record is saved, the next round repeats the update, or finds the
+  // snapshot through the checkpoint.
+  if (record_.updating && record_.checkpoint.empty()) co_await saveCheckpoint(update);
   auto copy = co_await directory_.take(copyName(update.dataTime), update.identity);
   record_.dataTime = update.dataTime;
   record_.error.clear();
@@ -164,29 +191,34 @@ Task<void> MirrorCopy::completeAs(SnapshotInfo copy) {
   co_await applyRetention();
 }
 
-Task<void> MirrorCopy::recover() {
+Task<bool> MirrorCopy::recover() {
   co_await applyRetention();
-  if (record_.checkpoint.empty()) co_await rollBack();
+  if (interruptedUpdate()) co_return true;
+  co_return co_await rollBack();
 }
 
-Task<void> MirrorCopy::rollBack() {
-  if (!record_.updating) co_return;
-  if (!std::exchange(record_.checkpoint, {}).empty()) co_await save();
+Task<bool> MirrorCopy::rollBack() {
+  if (!record_.updating) co_return true;
+  co_await dropCheckpoint();
   auto last = co_await lastCopy();
   if (!last) {
     StepApplier applier(directory_, std::nullopt, 0);
     co_await applier.clear();
     co_await applier.sync();
-    co_return co_await completeAs(SnapshotInfo());
+    co_await completeAs(SnapshotInfo());
+    co_return true;
   }
   bool hasNewInodes = co_await revertTo(*last);
+  if (!lostFiles_.empty()) co_return false;
   bool isOfFormerSource = mirrorOfBaseName(last->name).has_value();
-  if (!hasNewInodes && !isOfFormerSource) co_return co_await completeAs(*last);
   // The next update finds inodes through the last copy, so that must have the new ones.
-  bool isCopy = isOfFormerSource || isCopyName(last->name);
-  std::string name = isCopy ? copyName(record_.dataTime) : kProbeName;
-  auto again = co_await directory_.take(name, last->identity);
-  co_await completeAs(again);
+  std::vector alone{*last};
+  if ((hasNewInodes || isOfFormerSource) && directory_.isSound(alone, last->identity)) {
+    std::string name = isSharedName(last->name) ? copyName(record_.dataTime) : kProbeName;
+    last = co_await directory_.take(name, last->identity);
+  }
+  co_await completeAs(*last);
+  co_return true;
 }
 
 Task<bool> MirrorCopy::revertTo(SnapshotInfo copy) {
@@ -201,30 +233,52 @@ Task<bool> MirrorCopy::revertTo(SnapshotInfo copy) {
   StepSender sender(directory_, directory_.scope(probe.id, copy.id), {.clones = true}, apply);
   co_await sender.run();
   co_await applier.finish();
+  lostFiles_ = applier.lostFiles();
   co_return applier.hasCreatedInodes();
 }
 
 // --- changing direction ---
 
-Task<bool> MirrorCopy::hasDiverged(std::optional<SnapshotInfo> common, MirrorObserver& observer) {
-  if (!common) {
-    DirectoryReader reader(directory_.tree(), directory_.inode());
-    auto entries = co_await reader.next();
-    check(entries.err());
-    co_return !entries->empty();
+Task<bool> MirrorCopy::isEmpty(HeldInode top) {
+  DirectoryReader reader(directory_.tree(), kj::mv(top));
+  auto entries = co_await reader.next();
+  check(entries.err());
+  co_return entries->empty();
+}
+
+Task<bool> MirrorCopy::hasDiverged(uint64_t identity, bool isBase, MirrorObserver& observer) {
+  auto all = co_await directory_.snapshots();
+  auto common = withIdentity(all, identity);
+  if (identity != 0 && !common) failMalformed("it names a snapshot that was not offered");
+  auto tell = [&observer](const PathChange& change) { return observer.diverged(change); };
+  auto last = std::ranges::find(all, record_.snapshot, &SnapshotInfo::id);
+  if (last != all.end()) {
+    auto keepsLast = [last](auto& one) {
+      return one.identity == last->identity && one.onHold && isDivergedName(one.name);
+    };
+    if (last->identity == identity || std::ranges::any_of(all, keepsLast)) co_return false;
+    if (common) co_return co_await directory_.differ(*common, *last, tell);
+    auto top = co_await directory_.enter(*last);
+    bool hasNothing = co_await isEmpty(top);
+    co_return !hasNothing;
+  }
+  if (record_.updating) co_return false;  // a part of its first copy
+  if (!record_.demoted || !common) {
+    bool hasNothing = co_await isEmpty(directory_.inode());
+    co_return !hasNothing;
   }
   auto probe = co_await directory_.take(kProbeName);
-  if (record_.demoted) co_await refuseOutsideLinks(probe.id);
-  bool differs = false;
-  auto tell = [&differs, &observer](const PathChange& change) {
-    differs = true;
-    return observer.diverged(change);
-  };
-  auto err =
-      co_await listPathChanges(directory_.vfs(), directory_.scope(common->id, probe.id), tell);
-  check(err);
+  if (isBase) co_await refuseOutsideLinks(probe.id);
+  bool differs = co_await directory_.differ(*common, probe, tell);
   co_await directory_.remove(probe);
   co_return differs;
+}
+
+Task<bool> MirrorCopy::hasSetAsideSince(uint64_t identity) {
+  auto all = co_await directory_.snapshots();
+  auto id = withIdentity(all, identity).value_or(SnapshotInfo()).id;
+  auto isLater = [id](auto& one) { return one.id > id && isDivergedName(one.name); };
+  co_return std::ranges::any_of(all, isLater);
 }
 
 Task<void> MirrorCopy::refuseOutsideLinks(uint64_t snapshot) {
@@ -253,42 +307,79 @@ Task<void> MirrorCopy::refuseOutsideLinks(uint64_t snapshot) {
                                std::to_string(files.size()));
 }
 
-Task<void> MirrorCopy::follow(uint64_t base, bool keepsDiverged, MirrorObserver& observer) {
-  auto all = co_await directory_.snapshots();
-  auto common = withIdentity(all, base);
-  if (base != 0 && !common) failMalformed("it names a snapshot that was not offered");
-  bool diverged = co_await hasDiverged(common, observer);
-  if (diverged && !keepsDiverged) {
-    failCommand(kExitUnsafe,
-                directory_.label() +
-                    (common ? " has changes that the source lacks"
-                            : " has no snapshot in common with the source") +
-                    "; with --yes its contents are kept in a snapshot, and it follows the source");
+Task<void> MirrorCopy::keepDiverged(MirrorObserver& observer) {
+  bool isComplete = co_await rollBack();
+  auto kept = co_await lastCopy();
+  if (isComplete) {
+    kept = co_await directory_.takeHeld(divergedName(now()));
+  } else {
+    co_await directory_.putOnHold(kept.value());
   }
-  if (diverged) {
-    auto kept = co_await directory_.takeHeld(divergedName(now()));
-    observer.keptDiverged(kept);
-    if (!common) record_.snapshot = kept.id;  // until there is a copy, a promotion returns to this
-  }
-  record_.demoted = false;
-  if (!common) co_return co_await save();
+  observer.keptDiverged(*kept);
+  record_.snapshot = kept->id;  // until there is a copy, a promotion returns to this
+}
 
-  record_.snapshot = common->id;
-  record_.dataTime = common->created;
-  record_.updating = true;
-  co_await save();
-  co_await rollBack();
+Task<bool> MirrorCopy::follow(uint64_t identity, bool isBase) {
+  co_await dropCheckpoint();
+  auto all = co_await directory_.snapshots();
+  auto common = withIdentity(all, identity);
+  if (isBase && !common) failCommand(kExitFailed, directory_.label() + ": its base was removed");
+  auto last = std::ranges::find(all, record_.snapshot, &SnapshotInfo::id);
+  bool wasDemoted = std::exchange(record_.demoted, false);
+  bool isThere = last != all.end() && last->identity == identity;
+  if (common && !isThere && (isBase || (wasDemoted && last == all.end()))) {
+    record_.snapshot = common->id;
+    record_.dataTime = common->created;
+    record_.updating = isBase;
+  }
+  if (!isThere) co_await save();
+  if (!isBase) co_return true;
+  co_return co_await rollBack();
+}
+
+Task<void> MirrorCopy::releaseFormerBase(uint64_t common) {
+  auto all = co_await directory_.snapshots();
+  for (auto& one : all) {
+    auto mirror = mirrorOfBaseName(one.name);
+    if (mirror && one.identity == common) co_await directory_.removeBases(all, *mirror);
+  }
+}
+
+// --- the end of a mirror ---
+
+Task<bool> MirrorCopy::salvage() {
+  bool isComplete = co_await rollBack();
+  co_await applyRetention();
+  if (isComplete) co_return true;
+  // What is left of them would be read as their contents.
+  auto visit = [this](const Spot& spot, const std::string& path) -> kj::Promise<Errno> {
+    if (!lostFiles_.contains((*spot.inode)->ino)) return Errno::OK;
+    leftOut_.push_back(path);
+    return directory_.vfs().unlink(spot.directory->ino, spot.name, Caller());
+  };
+  auto err = co_await visitAllBelow(directory_.tree(), directory_.inode(), visit);
+  if (err == Errno::OK) err = co_await directory_.vfs().fsync(directory_.vfs().root(), false);
+  check(err);
+  co_return false;
 }
 
 Task<std::optional<SnapshotInfo>> MirrorCopy::promote() {
-  co_await rollBack();
-  co_await applyRetention();
-  auto last = co_await lastCopy();
+  bool isComplete = co_await salvage();
+  auto all = co_await directory_.snapshots();
+  auto last = std::ranges::find(all, record_.snapshot, &SnapshotInfo::id);
   std::optional<SnapshotInfo> wayBack;
-  if (last && isCopyName(last->name))
-    wayBack = co_await directory_.takeHeld(baseSnapshotName(record_.id, now()), last->identity);
+  if (isComplete && last != all.end() && isCopyName(last->name) &&
+      directory_.isSound(all, last->identity)) {
+    auto name = baseSnapshotName(record_.id, now(), settingsOf(record_));
+    wayBack = co_await directory_.takeHeld(name, last->identity);
+  }
   co_await unseal();
   co_return wayBack;
+}
+
+Task<void> MirrorCopy::dissolve() {
+  co_await salvage();
+  co_await unseal();
 }
 
 }  // namespace dfs

@@ -4,12 +4,13 @@
 //
 // Thread: the loop's. Owner: the command; it outlives its promises, one at a time.
 // Errors: thrown as failCommand() does. All but add() and claim() REQUIRE one of these.
-// Invariant: unless the record says `updating` or `demoted`, the tree has the very inodes of its
-// last copy, unchanged.
+// Invariant: unless the record says `updating` or `demoted`, the tree equals its last copy. If that
+// is sound (directory.h), they have the very same inodes.
 
-#include "fuse-client/paths/snapshot_diff.h"
 #include "tools/mirror/directory.h"
 #include "tools/mirror/messages.h"
+
+#include <set>
 
 namespace dfs {
 
@@ -23,6 +24,7 @@ class MirrorObserver {
   // As it is, it listens to nothing.
  public:
   virtual ~MirrorObserver() noexcept(false) = default;
+  virtual void accepted() {}  // the source has agreed to an update
   virtual void expects(uint64_t /*bytes*/) {}
   virtual void progressed(const std::string& /*path*/, uint64_t /*bytes*/) {}
   virtual kj::Promise<void> diverged(const PathChange&) { return kj::READY_NOW; }
@@ -42,32 +44,50 @@ class MirrorCopy {
   Task<void> save();
   Time now();  // the cluster's clock
 
-  Task<void> recover();
+  Task<bool> recover();
   // Cleans up after a receiver that died: undoes its update, unless that can be continued.
+  // False: as rollBack().
   Task<void> applyRetention();  // also removes its temporary snapshots
   void markScheduled() { isScheduled_ = true; }
   // A source can provoke retries, so the copies of this run age out no others before their time.
-  std::optional<MirrorUpdate> interruptedUpdate() const;
+  std::optional<MirrorUpdate> interruptedUpdate();  // that can be continued
   Task<std::optional<SnapshotInfo>> lastCopy();
-  Task<std::vector<uint64_t>> bases();  // the identities that it could be updated from, best first
 
-  Task<void> follow(uint64_t base, bool keepsDiverged, MirrorObserver& observer);
-  // Makes the snapshot of that identity the last copy; 0: the tree is to be replaced whole.
-  // What differs from it is told to the observer. It then throws (unsafe), unless keepsDiverged.
+  struct Offer {
+    std::vector<uint64_t> snapshots;  // the identities that a source may have too, best first
+    std::vector<uint64_t> bases;      // those that it could be updated from
+  };
+  Task<Offer> offer();
+
+  Task<bool> hasDiverged(uint64_t common, bool isBase, MirrorObserver& observer);
+  // From the snapshot of that identity; 0: none. What differs is told to the observer. It changes
+  // nothing. Throws (unsafe) if an update from that base would change a file outside.
+  Task<bool> hasSetAsideSince(uint64_t identity);     // so it may lack what that snapshot has
+  Task<void> keepDiverged(MirrorObserver& observer);  // in a held snapshot, which becomes its last
+  Task<bool> follow(uint64_t common, bool isBase);
+  // Ends a demotion, and if isBase makes that snapshot the last copy. False: as rollBack().
+  Task<void> releaseFormerBase(uint64_t common);  // which it held while it was the source
 
   Task<void> beginUpdate();
   Task<void> saveCheckpoint(MirrorUpdate update);
   Task<void> commit(MirrorUpdate update);
-  Task<void> rollBack();  // to the last copy, or an empty tree; nothing unless it is updating
+  Task<bool> rollBack();
+  // To the last copy, or an empty tree; nothing unless it is updating. False: that copy has lost
+  // data, and the mirror is still updating. An update without a base ends that, as do these two:
 
   Task<std::optional<SnapshotInfo>> promote();  // returns the held snapshot for the way back
-  Task<void> unseal();
+  Task<void> dissolve();                        // the same without that snapshot
+  const std::vector<std::string>& leftOut() const { return leftOut_; }  // by them, as lost: "/a/b"
+  Task<void> unseal();                                                  // as it is
 
  private:
   Task<void> load();
+  std::optional<std::pair<MirrorUpdate, uint32_t>> checkpoint() const;  // and its generation
+  Task<void> dropCheckpoint();
   Task<void> completeAs(SnapshotInfo copy);
   Task<bool> revertTo(SnapshotInfo copy);  // true: some inodes are new
-  Task<bool> hasDiverged(std::optional<SnapshotInfo> common, MirrorObserver& observer);
+  Task<bool> salvage();                    // rolls back what it can; false: it has left files out
+  Task<bool> isEmpty(HeldInode top);
   Task<void> refuseOutsideLinks(uint64_t snapshot);
   void check(Errno err);
 
@@ -76,6 +96,8 @@ class MirrorCopy {
   Time loadedAt_;
   uint64_t loadedMs_ = 0;
   bool isScheduled_ = false;
+  std::set<InodeId> lostFiles_;  // of the last rollback
+  std::vector<std::string> leftOut_;
 };
 
 }  // namespace dfs

@@ -1,17 +1,18 @@
 #include "tools/mirror/directory.h"
 
+#include "common/cluster/moment.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/time_text.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstring>
+#include <regex>
 
 namespace dfs {
 namespace {
 
-constexpr std::string_view kCopyPrefix = "mirror-", kBasePrefix = "mirror-to-";
+constexpr std::string_view kCopyPrefix = "mirror-", kDivergedPrefix = "diverged-";
 constexpr uint64_t kMirrorMemoryBytes = 64U << 20;
 
 std::string compactTime(Time time) {
@@ -65,20 +66,45 @@ void failInMirror(const std::string& path, Errno err) {
   }
 }
 
+MirrorSettings settingsOf(const MirrorInfo& record) {
+  return {record.everySec, record.keep, record.bytesPerSec};
+}
+
+void applySettings(const MirrorSettings& settings, MirrorInfo& record) {
+  record.everySec = settings.everySec;
+  record.keep = settings.keep;
+  record.bytesPerSec = settings.bytesPerSec;
+}
+
 std::string copyName(Time dataTime) {
   return std::string(kCopyPrefix) + compactTime(dataTime);
 }
 
-std::string baseSnapshotPrefix(uint64_t mirror) {
-  return std::string(kBasePrefix) + kj::str(kj::hex(mirror)).cStr() + "-";
+std::string baseSnapshotName(uint64_t mirror, Time now, std::optional<MirrorSettings> former) {
+  auto name = baseSnapshotPrefix(mirror) + compactTime(now);
+  if (!former) return name;
+  return name +
+         kj::str("-was-", former->everySec, "-", former->keep, "-", former->bytesPerSec).cStr();
 }
 
-std::string baseSnapshotName(uint64_t mirror, Time now) {
-  return baseSnapshotPrefix(mirror) + compactTime(now);
+std::optional<MirrorSettings> formerSettings(const std::vector<SnapshotInfo>& snapshots) {
+  const std::regex form(R"(-was-([1-9]\d{0,8})-([1-9]\d{0,8})-(\d{1,19}))");
+  for (auto& one : snapshots) {
+    std::smatch parts;
+    if (!mirrorOfBaseName(one.name) || !std::regex_search(one.name, parts, form)) continue;
+    return MirrorSettings{static_cast<uint32_t>(std::stoul(parts[1])),
+                          std::min<uint32_t>(std::stoul(parts[2]), kScheduleKeepMax),
+                          std::stoull(parts[3])};
+  }
+  return std::nullopt;
 }
 
 std::string divergedName(Time now) {
-  return "diverged-" + compactTime(now);
+  return std::string(kDivergedPrefix) + compactTime(now);
+}
+
+bool isDivergedName(const std::string& name) {
+  return name.starts_with(kDivergedPrefix);
 }
 
 bool isCopyName(const std::string& name) {
@@ -91,18 +117,14 @@ bool isCopyName(const std::string& name) {
   return std::equal(pattern.begin(), pattern.end(), name.begin(), matches);
 }
 
-std::optional<uint64_t> mirrorOfBaseName(const std::string& name) {
-  if (!name.starts_with(kBasePrefix)) return std::nullopt;
-  uint64_t mirror = 0;
-  auto [end, error] =
-      std::from_chars(name.data() + kBasePrefix.size(), name.data() + name.size(), mirror, 16);
-  return error == std::errc() && *end == '-' ? std::optional(mirror) : std::nullopt;
+bool isSharedName(const std::string& name) {
+  return isCopyName(name) || mirrorOfBaseName(name);
 }
 
 std::optional<SnapshotInfo> withIdentity(const std::vector<SnapshotInfo>& snapshots,
                                          uint64_t identity) {
   auto found = std::ranges::find_if(snapshots, [identity](auto& one) {
-    return one.identity == identity && (isCopyName(one.name) || mirrorOfBaseName(one.name));
+    return one.identity == identity && isSharedName(one.name);
   });
   return identity == 0 || found == snapshots.end() ? std::nullopt : std::optional(*found);
 }
@@ -141,9 +163,30 @@ Task<SnapshotInfo> MirrorDirectory::take(std::string name, uint64_t identity) {
 
 Task<SnapshotInfo> MirrorDirectory::takeHeld(std::string name, uint64_t identity) {
   auto made = co_await take(kj::mv(name), identity);
-  auto err = co_await vfs().snapshots().setHold(made.id, true, Caller());
-  if (err != Errno::OK) failInMirror(label_, err);
+  co_await putOnHold(made);
   co_return made;
+}
+
+Task<void> MirrorDirectory::putOnHold(SnapshotInfo snapshot) {
+  auto err = co_await vfs().snapshots().setHold(snapshot.id, true, Caller());
+  if (err != Errno::OK) failInMirror(label_, err);
+}
+
+bool MirrorDirectory::isSound(const std::vector<SnapshotInfo>& among, uint64_t identity) {
+  return std::ranges::none_of(among, [identity, now = vfs().past().generation()](auto& one) {
+    return one.identity == identity && leapOf(one.id, kVersionBits) < now;
+  });
+}
+
+Task<bool> MirrorDirectory::differ(SnapshotInfo from, SnapshotInfo to, PathChangeVisitor tell) {
+  bool differs = false;
+  auto note = [&differs, &tell](PathChange change) {
+    differs = true;
+    return tell(kj::mv(change));
+  };
+  auto err = co_await listPathChanges(vfs(), scope(from.id, to.id), note);
+  if (err != Errno::OK) failInMirror(label_, err);
+  co_return differs;
 }
 
 Task<HeldInode> MirrorDirectory::enter(SnapshotInfo snapshot) {

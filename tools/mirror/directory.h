@@ -5,6 +5,7 @@
 // Errors: thrown as failCommand() does. It acts as root, once records() has shown that the user is
 // an administrator.
 
+#include "fuse-client/paths/snapshot_diff.h"
 #include "fuse-client/paths/tree.h"
 #include "fuse-client/vfs/offsite.h"
 #include "fuse-client/vfs/snapshots.h"
@@ -15,13 +16,23 @@ void adaptForMirror(VfsOptions& options);  // REQUIRED of the Vfs on both sides
 
 [[noreturn]] void failInMirror(const std::string& path, Errno err);
 
-std::string copyName(Time dataTime);                      // on the target; they age out
-std::string baseSnapshotName(uint64_t mirror, Time now);  // on the source; they are held
-std::string divergedName(Time now);                       // held until a person removes it
-inline constexpr const char* kProbeName = "mirror-tmp";   // the live tree, for a comparison
-std::string baseSnapshotPrefix(uint64_t mirror);
+struct MirrorSettings {
+  uint32_t everySec = 0, keep = 0;
+  uint64_t bytesPerSec = 0;
+};
+MirrorSettings settingsOf(const MirrorInfo& record);
+void applySettings(const MirrorSettings& settings, MirrorInfo& record);
+
+std::string copyName(Time dataTime);  // on the target; they age out
+std::string baseSnapshotName(uint64_t mirror, Time now, std::optional<MirrorSettings> former);
+// On the source; they are held. former: those that the source had as a mirror, for its demotion.
+std::string divergedName(Time now);                      // held until a person removes it
+inline constexpr const char* kProbeName = "mirror-tmp";  // the live tree, for a comparison
 bool isCopyName(const std::string& name);
-std::optional<uint64_t> mirrorOfBaseName(const std::string& name);
+bool isSharedName(const std::string& name);  // of a copy or a base: another cluster may have it too
+bool isDivergedName(const std::string& name);
+std::optional<MirrorSettings> formerSettings(const std::vector<SnapshotInfo>& snapshots);
+// The first that a name has.
 
 class MirrorDirectory {
  public:
@@ -45,6 +56,10 @@ class MirrorDirectory {
   Task<std::vector<SnapshotInfo>> snapshots();  // root's of this very directory, newest first
   Task<SnapshotInfo> take(std::string name, uint64_t identity = 0);  // a taken name gets a suffix
   Task<SnapshotInfo> takeHeld(std::string name, uint64_t identity = 0);
+  Task<void> putOnHold(SnapshotInfo snapshot);
+  bool isSound(const std::vector<SnapshotInfo>& among, uint64_t identity);
+  // False: it predates a restore of the metadata, so it and the tree may have lost data (F13).
+  Task<bool> differ(SnapshotInfo from, SnapshotInfo to, PathChangeVisitor tell);
   Task<HeldInode> enter(SnapshotInfo snapshot);
   Task<void> remove(SnapshotInfo snapshot);  // unless it is held or in use
   Task<void> removeBases(std::vector<SnapshotInfo> among, uint64_t mirror,

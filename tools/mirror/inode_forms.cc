@@ -1,6 +1,7 @@
 #include "tools/mirror/inode_forms.h"
 
 #include "common/posix/touched.h"
+#include "common/posix/xattr.h"
 #include "fuse-client/vfs/wire_forms.h"
 
 #include <cstring>
@@ -18,6 +19,11 @@ Task<Outcome<XattrMap>> readXattrs(Vfs& vfs, Attr of) {
     values[name].assign(value->begin(), value->end());
   }
   co_return values;
+}
+
+XattrMap onlyAccessAcl(XattrMap xattrs) {
+  std::erase_if(xattrs, [](auto& one) { return one.first != kAccessAclName; });
+  return xattrs;
 }
 
 void toWire(const MirroredAttributes& attributes, schema::MirrorAttributes::Builder to) {

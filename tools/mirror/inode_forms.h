@@ -20,6 +20,7 @@ struct MirroredAttributes {
 };
 
 Task<Outcome<XattrMap>> readXattrs(Vfs& vfs, Attr of);  // all, as root
+XattrMap onlyAccessAcl(XattrMap xattrs);
 
 void toWire(const MirroredAttributes& attributes, schema::MirrorAttributes::Builder to);
 MirroredAttributes fromWire(schema::MirrorAttributes::Reader from);

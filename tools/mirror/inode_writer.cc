@@ -38,19 +38,34 @@ Task<Errno> InodeWriter::punch(uint64_t offset, uint64_t bytes) {
                                                 true, nullptr);
 }
 
+Task<Errno> InodeWriter::copyFrom(HeldInode inSnapshot, uint64_t offset, uint64_t end) {
+  auto source = co_await directory_.tree().open(inSnapshot, O_RDONLY);
+  if (!source.ok()) co_return source.err();
+  while (offset < end) {
+    auto copied = co_await directory_.vfs().copyRange(source->handle(), offset, file_->handle(),
+                                                      offset, end - offset, nullptr);
+    if (!copied.ok() || *copied == 0) co_return copied.ok() ? Errno::IO : copied.err();
+    offset += *copied;
+    size_ = std::max(size_, offset);
+  }
+  co_return Errno::OK;
+}
+
 Task<Errno> InodeWriter::cloneFrom(HeldInode inSnapshot) {
   auto self = kj::addRef(*this);
   auto turn = co_await order_.alone();
-  auto source = co_await directory_.tree().open(inSnapshot, O_RDONLY);
-  auto err = source.err();
-  if (err == Errno::OK) err = co_await open();
+  auto err = co_await open();
   if (err == Errno::OK) err = co_await setSize(0);
-  while (err == Errno::OK && size_ < inSnapshot->size) {
-    auto copied = co_await directory_.vfs().copyRange(source->handle(), size_, file_->handle(),
-                                                      size_, inSnapshot->size - size_, nullptr);
-    if (!copied.ok() || *copied == 0) co_return copied.ok() ? Errno::IO : copied.err();
-    size_ += *copied;
-  }
+  if (err == Errno::OK) err = co_await copyFrom(inSnapshot, 0, inSnapshot->size);
+  co_return err;
+}
+
+Task<Errno> InodeWriter::reuse(HeldInode inSnapshot, uint64_t offset, uint64_t bytes) {
+  auto self = kj::addRef(*this);
+  auto turn = co_await order_.alone();
+  auto end = std::min(offset + bytes, inSnapshot->size);
+  auto err = co_await open();
+  if (err == Errno::OK) err = co_await copyFrom(inSnapshot, offset, end);
   co_return err;
 }
 
@@ -89,18 +104,37 @@ Task<Errno> InodeWriter::setXattrs(XattrMap wanted) {
   co_return Errno::OK;
 }
 
+Task<Errno> InodeWriter::setOwner(Attr wanted) {
+  SetAttr owner;
+  owner.to = wanted;
+  owner.uid = std::exchange(uid_, wanted.uid) != wanted.uid;
+  owner.gid = std::exchange(gid_, wanted.gid) != wanted.gid;
+  if (!owner.uid && !owner.gid) co_return Errno::OK;
+  co_return co_await set(owner);
+}
+
+Task<Errno> InodeWriter::permit(MirroredAttributes wanted) {
+  auto self = kj::addRef(*this);
+  auto turn = co_await order_.alone();
+  SetAttr access;
+  access.mode = true;
+  access.to.mode = wanted.attr.mode & 0777;
+  auto err = co_await setOwner(wanted.attr);
+  if (err == Errno::OK) err = co_await setXattrs(onlyAccessAcl(kj::mv(wanted.xattrs)));
+  if (err == Errno::OK && !inode_.isSymlink()) err = co_await set(access);
+  co_return err;
+}
+
 Task<Errno> InodeWriter::finish(MirroredAttributes wanted) {
   // A new size or owner clears set-id bits and capabilities, and an ACL changes the mode.
   auto self = kj::addRef(*this);
   auto turn = co_await order_.alone();
-  SetAttr owner, rest;
-  owner.to = rest.to = wanted.attr;
-  owner.uid = wanted.attr.uid != inode_->uid;
-  owner.gid = wanted.attr.gid != inode_->gid;
+  SetAttr rest;
+  rest.to = wanted.attr;
   rest.atime = rest.mtime = true;
   rest.mode = !inode_.isSymlink();
   auto err = co_await setSize(wanted.attr.size);
-  if (err == Errno::OK && (owner.uid || owner.gid)) err = co_await set(owner);
+  if (err == Errno::OK) err = co_await setOwner(wanted.attr);
   if (err == Errno::OK) err = co_await setXattrs(kj::mv(wanted.xattrs));
   if (err == Errno::OK) err = co_await set(rest);
   co_return err;

@@ -19,17 +19,21 @@ class InodeWriter final : public kj::Refcounted {
   const HeldInode& inode() const { return inode_; }
   const std::string& path() const { return path_; }  // for messages
 
-  // These three: INVAL unless it is a regular file.
+  // These four: INVAL unless it is a regular file.
   Task<Errno> write(uint64_t offset, kj::Array<kj::byte> data);
   Task<Errno> punch(uint64_t offset, uint64_t bytes);
-  Task<Errno> cloneFrom(HeldInode inSnapshot);
+  Task<Errno> cloneFrom(HeldInode inSnapshot);  // IO: it has lost blocks
+  Task<Errno> reuse(HeldInode inSnapshot, uint64_t offset, uint64_t bytes);  // as far as it reaches
 
+  Task<Errno> permit(MirroredAttributes wanted);  // only its owner, group, access bits and ACL
   Task<Errno> finish(MirroredAttributes wanted);
+  Task<Errno> setXattrs(XattrMap wanted);  // it does not wait for earlier calls
 
  private:
   Task<Errno> open();
   Task<Errno> setSize(uint64_t size);
-  Task<Errno> setXattrs(XattrMap wanted);
+  Task<Errno> copyFrom(HeldInode inSnapshot, uint64_t offset, uint64_t end);
+  Task<Errno> setOwner(Attr wanted);
   Task<Errno> set(SetAttr set);
 
   MirrorDirectory& directory_;
@@ -37,6 +41,7 @@ class InodeWriter final : public kj::Refcounted {
   const std::string path_;
   std::optional<OpenFile> file_;
   uint64_t size_;
+  uint32_t uid_ = inode_->uid, gid_ = inode_->gid;
   FifoLock order_, opening_;
 };
 

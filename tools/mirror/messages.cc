@@ -45,6 +45,20 @@ void checkByteRange(uint64_t offset, uint64_t bytes) {
               "a range of a file is not valid");
 }
 
+void checkRange(schema::MirrorRange::Reader range) {
+  checkLocatePath(textOf(range.getPath()));
+  expectField(range.getBytes() <= kBlockBytes, "a range of a file is too long");
+  checkByteRange(range.getOffset(), range.getBytes());
+}
+
+void checkQuestion(schema::MirrorMessage::Question::Reader question) {
+  checkRange(question.getRange());
+  uint64_t pieceBytes = question.getPieceBytes(), bytes = question.getRange().getBytes();
+  expectField(pieceBytes != 0 && pieceBytes % kUnitBytes == 0 &&
+                  question.getDigests().size() == (bytes + pieceBytes - 1) / pieceBytes,
+              "a question is not valid");
+}
+
 void checkNode(schema::MirrorNode::Reader node) {
   auto kind = node.getKind();
   auto target = textOf(node.getTarget());
@@ -91,7 +105,10 @@ void checkStep(schema::MirrorStep::Reader step) {
       return checkEntryName(step.getAttach());
     case schema::MirrorStep::CREATE:
       checkEntryName(step.getCreate().getName());
+      checkAttributes(step.getCreate().getPermissions());
       return checkNode(step.getCreate().getNode());
+    case schema::MirrorStep::REUSE:
+      return checkRange(step.getReuse());
     case schema::MirrorStep::WRITE: {
       auto bytes = step.getWrite().getData().size();
       expectField(bytes <= kWriteBytesMax, "a write is too long");
@@ -111,7 +128,10 @@ void checkMessage(schema::MirrorMessage::Reader message) {
   // This follows every pointer, so no getter fails later on its target. Shared targets count each time.
   expectField(message.totalSize().wordCount <= kFrameBytesMax / sizeof(capnp::word),
               "a message is too long");
-  expectField(message.which() <= schema::MirrorMessage::END, "a message is unknown");
+  expectField(message.which() <= schema::MirrorMessage::ANSWER, "a message is unknown");
+  if (message.isQuestion()) checkQuestion(message.getQuestion());
+  if (message.isAnswer())
+    expectField(message.getAnswer().getSame().size() <= kUnitsPerBlock, "an answer is too long");
   if (message.isStep()) checkStep(message.getStep());
   if (message.isEntry()) {
     auto entry = message.getEntry();
@@ -122,6 +142,13 @@ void checkMessage(schema::MirrorMessage::Reader message) {
 }
 
 }  // namespace
+
+void describeRange(const std::string& path, uint64_t offset, size_t bytes,
+                   schema::MirrorRange::Builder to) {
+  to.setPath(kj::arrayPtr(path.data(), path.size()).asBytes());
+  to.setOffset(offset);
+  to.setBytes(bytes);
+}
 
 void failMalformed(const std::string& what) {
   failCommand(kExitUnsafe, "the other side has sent a malformed stream: " + what);

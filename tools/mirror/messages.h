@@ -31,6 +31,9 @@ inline void toWire(const StepPosition& position, schema::MirrorPosition::Builder
   to.setDigest(position.digest);
 }
 
+void describeRange(const std::string& path, uint64_t offset, size_t bytes,
+                   schema::MirrorRange::Builder to);
+
 [[noreturn]] void failMalformed(const std::string& what);
 
 class OutgoingMirrorMessage {

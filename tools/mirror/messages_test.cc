@@ -78,6 +78,25 @@ TEST(MirrorStream, ASenderCannotCloneOrExceedLimits) {
   }));
 }
 
+TEST(MirrorStream, ComparisonsStayWithinTheSnapshotAndABlock) {
+  auto isRefusedRange = [](const char* path, size_t bytes) {
+    return isRefusedStep([&](auto step) { describeRange(path, 0, bytes, step.initReuse()); });
+  };
+  EXPECT_FALSE(isRefusedRange("a/b", kBlockBytes));
+  EXPECT_TRUE(isRefusedRange("a/b", kBlockBytes + 1));
+  EXPECT_TRUE(isRefusedRange("../b", 1));
+  for (uint32_t digests : {1, 2, 3}) {
+    OutgoingMirrorMessage message;
+    auto question = message.root().initQuestion();
+    describeRange("a", 0, kUnitBytes + 1, question.initRange());
+    question.setPieceBytes(kUnitBytes);
+    question.initDigests(digests);
+    std::string stream(kMirrorGreeting);
+    MirrorEncoder().append(message.root(), stream);
+    EXPECT_EQ(exitCodeOfWork([&]() { decodeAll(stream); }), digests == 2 ? kExitOk : kExitUnsafe);
+  }
+}
+
 TEST(MirrorSourceAddress, BecomesArgumentsThatNoShellExpands) {
   auto words = sshArguments(parseSource("ssh://ann@[2001:db8::1]:2222/mnt/it's $HOME"), true);
   words.erase(words.begin(), words.end() - 6);

@@ -1,5 +1,5 @@
 #pragma once
-// Removes trees of any depth as root, which removeTree() does not.
+// Walks and removes trees of any depth as root, which removeTree() does not.
 //
 // Thread: the loop's. The tree outlives the promise. It stops at the first error.
 
@@ -9,5 +9,10 @@ namespace dfs {
 
 Task<Errno> emptyDirectory(Tree& tree, HeldInode directory);
 Task<Errno> removeWhole(Tree& tree, Spot spot);
+
+using EntryVisitor = kj::Function<kj::Promise<Errno>(const Spot& spot, const std::string& path)>;
+Task<Errno> visitAllBelow(Tree& tree, HeldInode top, EntryVisitor visit);
+// A page of entries at once, and directories before their contents. path: "/a/b", cut at
+// kTargetBytesMax. The visitor may remove any entry but a directory.
 
 }  // namespace dfs

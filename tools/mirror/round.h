@@ -6,6 +6,7 @@
 
 #include "tools/mirror/channel.h"
 #include "tools/mirror/copy.h"
+#include "tools/mirror/states.h"
 #include "tools/mirror/step_applier.h"
 
 namespace dfs {
@@ -13,21 +14,28 @@ namespace dfs {
 struct RoundOptions {
   std::string sourcePath;      // as the source's machine names it
   uint64_t bytesPerSec = 0;    // 0: no limit
-  bool keepsDiverged = false;  // as MirrorCopy::follow()
+  bool keepsDiverged = false;  // in a held snapshot; otherwise diverged contents are refused
   bool restarts = false;       // an interrupted update is not continued
-  bool full = false;           // everything is sent again
-  bool onlyIfDemoted = false;  // the source, as before a planned switch
+  bool full = false;           // it uses no base, and compares everything
+  MirrorRequest request = MirrorRequest::SYNC;
+
+  struct NewSource {
+    std::string address;
+    MirrorSettings settings;
+  };
+  std::optional<NewSource> newSource = {};  // for the record, once that source has agreed
 };
 
 enum class RoundResult {
   UPDATED,
-  SOURCE_IS_MIRROR,  // this side is demoted, and the other not promoted yet: nothing was done
-  SOURCE_IS_ACTIVE,  // with onlyIfDemoted: likewise
+  SKIPPED,  // transition() has no update in it
+  BLOCKED,  // its base has lost data; the next round does without one
 };
 
 class MirrorRound {
-  // One update of a claimed mirror. After a failure the record has the error, and the tree is the
-  // last copy again, unless a checkpoint lets the next round continue.
+  // One update of a claimed mirror, if the table of states has one. It changes the tree only after
+  // the source has agreed. After a failure the record has the error, and the tree is the last copy
+  // again, unless a checkpoint lets the next round continue.
  public:
   MirrorRound(MirrorCopy& copy, MirrorChannel& channel, RoundOptions options,
               MirrorObserver& observer)
@@ -35,27 +43,43 @@ class MirrorRound {
   KJ_DISALLOW_COPY(MirrorRound);
 
   Task<RoundResult> run();
-  bool sourceIsDemoted() const { return sourceIsDemoted_; }  // false until it has answered
+  MirrorTransition transition() const { return transition_; }  // ASK_SOURCE until it has answered
+  bool hasAskedToStart() const { return hasAskedToStart_; }    // the source may hold a snapshot
   bool hasResumed() const { return hasResumed_; }  // then the copy is as old as that update
 
  private:
-  Task<RoundResult> update();
+  using Welcome = schema::MirrorMessage::Welcome::Reader;
+
+  Task<RoundResult> converse();
+  Task<SourceKind> kindOfSource(Welcome welcome, std::vector<uint64_t> offered);
+  Task<RoundResult> update(Welcome welcome, std::optional<MirrorUpdate> interrupted);
+  Task<bool> checkDivergence(Welcome welcome);  // true: it has diverged, and may follow
   Task<MirrorUpdate> start(uint64_t base, std::optional<MirrorUpdate> interrupted);
+  Task<void> accept();
   Task<void> receiveSteps(MirrorUpdate update);
+  Task<void> confirm();
   Task<void> cleanUp(kj::Exception failure);
 
   MirrorCopy& copy_;
   MirrorChannel& channel_;
-  const RoundOptions options_;
+  RoundOptions options_;
   MirrorObserver& observer_;
+  MirrorTransition transition_;
   std::optional<StepApplier> applier_;
-  bool sourceIsDemoted_ = false, hasResumed_ = false;
+  bool hasAskedToStart_ = false, hasResumed_ = false;
 };
 
-Task<kj::Own<IncomingMirrorMessage>> greetSource(MirrorChannel& channel, uint64_t mirror,
-                                                 RoundOptions options,
-                                                 std::vector<uint64_t> bases = {},
-                                                 uint64_t pending = 0);  // returns its welcome
+struct MirrorGreeting {
+  uint64_t mirror = 0;
+  MirrorCopy::Offer offer = {};
+  uint64_t pending = 0;  // the identity of an interrupted update
+  bool isDemoted = false;
+};
+Task<kj::Own<IncomingMirrorMessage>> greetSource(MirrorChannel& channel, RoundOptions options,
+                                                 MirrorGreeting greeting);  // returns its welcome
+
+SourceKind plainKindOf(
+    schema::MirrorMessage::Welcome::Reader welcome);  // for any but a demoted one
 
 Task<void> forgetAtSource(MirrorChannel& channel, uint64_t mirror, RoundOptions options);
 

@@ -5,12 +5,15 @@
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/split.h"
+#include "tools/mirror/states.h"
 #include "tools/mirror/verification.h"
 
 namespace dfs {
 namespace {
 
 class MirrorSource {
+  using Contents = schema::MirrorMessage::Welcome::Contents;
+
  public:
   MirrorSource(MirrorDirectory& directory, MirrorChannel& channel, StepOptions options)
       : directory_(directory), channel_(channel), options_(options) {}
@@ -41,42 +44,78 @@ class MirrorSource {
     channel_.limit(hello.getBytesPerSec());
     mirror_ = hello.getMirror();
     auto records = co_await directory_.records();
+    own_ = records.mirror;
     existing_ = co_await directory_.snapshots();
-    for (auto identity : hello.getBases()) {
-      if (!base_) base_ = withIdentity(existing_, identity);
-    }
+    chooseBase(hello);
     pending_ = withIdentity(existing_, hello.getPending());
+    auto sameAs = co_await identityOfContents(hello.getIsDemoted());
 
     OutgoingMirrorMessage message;
     auto answer = message.root().initWelcome();
     answer.setBase(base_ ? base_->identity : 0);
+    answer.setCommon(common_ ? common_->identity : 0);
+    answer.setContents(hasNoCopy() ? Contents::NONE : Contents::SOME);
+    answer.setSameAs(sameAs);
     answer.setHasPending(pending_.has_value());
-    answer.setIsMirror(records.mirror.has_value());
-    answer.setIsDemoted(records.mirror && records.mirror->demoted);
+    answer.setIsMirror(own_.has_value());
+    answer.setIsDemoted(stateOf(own_) == MirrorState::DEMOTED);
     co_await channel_.send(message.root());
+  }
+
+  void chooseBase(schema::MirrorMessage::Hello::Reader hello) {
+    for (auto identity : hello.hasSnapshots() ? hello.getSnapshots() : hello.getBases()) {
+      if (!common_) common_ = withIdentity(existing_, identity);
+    }
+    if (!common_ || (hello.hasSnapshots() && !directory_.isSound(existing_, common_->identity)))
+      return;
+    for (auto identity : hello.getBases()) {
+      if (identity == common_->identity) base_ = common_;
+    }
+  }
+
+  std::optional<SnapshotInfo> lastCopy() const {
+    // An update may have replaced the recorded one before the snapshots were listed.
+    auto last = std::ranges::find(existing_, own_->snapshot, &SnapshotInfo::id);
+    if (last == existing_.end())
+      last = std::ranges::find_if(existing_, isCopyName, &SnapshotInfo::name);
+    return own_->snapshot == 0 || last == existing_.end() ? std::nullopt : std::optional(*last);
+  }
+
+  bool hasNoCopy() const {
+    // Its empty or diverged tree would pass for the contents of its own source.
+    return own_ && !own_->demoted && !isSharedName(lastCopy().value_or(SnapshotInfo()).name);
+  }
+
+  Task<uint64_t> identityOfContents(bool comparesDemoted) {
+    if (own_ && !own_->demoted) co_return lastCopy().value_or(SnapshotInfo()).identity;
+    if (!own_ || !common_ || !comparesDemoted) co_return 0;
+    auto probe = co_await directory_.take(kProbeName);
+    auto ignore = [](const PathChange&) -> kj::Promise<void> { return kj::READY_NOW; };
+    bool differs = co_await directory_.differ(*common_, probe, ignore);
+    co_await directory_.remove(probe);
+    co_return differs ? 0 : common_->identity;
   }
 
   Task<SnapshotInfo> begin(bool resumes) {
     if (resumes && !pending_) failMalformed("it continues an unknown update");
-    std::vector<uint64_t> needed{base_ ? base_->id : 0, resumes ? pending_->id : 0};
-    co_await directory_.removeBases(existing_, mirror_, needed);
+    std::vector<uint64_t> needed{common_ ? common_->id : 0, resumes ? pending_->id : 0};
     auto records = co_await directory_.records();
+    if (!resumes && (hasNoCopy() || stateOf(records.mirror) == MirrorState::EMPTY))
+      failCommand(kExitFailed, directory_.label() + " is a mirror that has no complete copy yet");
+    co_await directory_.removeBases(existing_, mirror_, needed);
     if (!resumes) {
-      // Its empty tree would pass for the contents of its own source.
-      auto& own = records.mirror;
-      if (own && !own->demoted && own->snapshot == 0)
-        failCommand(kExitFailed, directory_.label() + " is a mirror that has no complete copy yet");
-      pending_ = co_await directory_.takeHeld(baseSnapshotName(mirror_, records.now));
+      auto name = baseSnapshotName(mirror_, records.now, formerSettings(existing_));
+      pending_ = co_await directory_.takeHeld(name);
     }
+    auto taken = std::min(pending_->created, records.now);
+    uint64_t ageMs = (nanosOf(records.now) - nanosOf(taken)) / 1'000'000;
     // A mirror's data is older than its snapshot.
-    auto taken = pending_->created;
-    if (records.mirror && !records.mirror->demoted)
-      taken = std::min(taken, records.mirror->dataTime);
+    if (records.mirror) ageMs = std::max(ageMs, records.mirror->lagSec(records.now) * 1000);
 
     OutgoingMirrorMessage message;
     auto told = message.root().initBegin();
     told.setIdentity(pending_->identity);
-    told.setAgeMs((nanosOf(records.now) - nanosOf(std::min(taken, records.now))) / 1'000'000);
+    told.setAgeMs(ageMs);
     if (!base_ && !resumes) told.setBytes(pending_->size.bytes);
     co_await channel_.send(message.root());
     co_return *pending_;
@@ -87,20 +126,39 @@ class MirrorSource {
     auto send = [this](schema::MirrorMessage::Reader message) -> kj::Promise<void> {
       return channel_.send(message);
     };
-    StepSender sender(directory_, directory_.scope(base_ ? base_->id : 0, target.id), options_,
+    MirrorAsker asker(channel_, target.identity);
+    auto options = options_;
+    if (start.getCompares() && !base_) options.asker = &asker;
+    StepSender sender(directory_, directory_.scope(base_ ? base_->id : 0, target.id), options,
                       send);
     kj::Promise<void> sending = sender.run(fromWire(start.getResume()));
     auto sent = sending.then([this]() -> kj::Promise<void> { return sendEnd(); });
     auto failed = sent.then([]() -> kj::Promise<void> { return kj::NEVER_DONE; });
-    // Listening all the while shows when the receiver is gone.
-    kj::Promise<kj::Own<IncomingMirrorMessage>> committed =
-        channel_.expect(schema::MirrorMessage::COMMITTED);
-    co_await committed.ignoreResult().exclusiveJoin(kj::mv(failed));
+    kj::Promise<void> committed = awaitCommit(asker);
+    co_await committed.exclusiveJoin(kj::mv(failed));
     std::vector needed{target.id};
     co_await directory_.removeBases(existing_, mirror_, needed);
-    // After a change of direction the base is one of the former mirror.
-    auto former = base_ ? mirrorOfBaseName(base_->name) : std::nullopt;
+    // After a change of direction the common snapshot is one of the former mirror.
+    auto former = common_ ? mirrorOfBaseName(common_->name) : std::nullopt;
     if (former && former != mirror_) co_await directory_.removeBases(existing_, *former);
+    if (start.getNeedsDemoted()) co_await confirmDemotion();
+  }
+
+  Task<void> awaitCommit(MirrorAsker& asker) {
+    // Listening all the while shows when the receiver is gone.
+    for (;;) {
+      auto received = co_await channel_.receive();
+      if (received->root().isCommitted()) co_return;
+      if (!received->root().isAnswer()) failMalformed("a message is out of order");
+      asker.answered(received->root().getAnswer());
+    }
+  }
+
+  Task<void> confirmDemotion() {
+    // Each demotion makes a new record, with a new id.
+    auto records = co_await directory_.records();
+    if (stateOf(records.mirror) != MirrorState::DEMOTED || !own_ || records.mirror->id != own_->id)
+      failCommand(kExitFailed, directory_.label() + " has not stayed demoted during the update");
   }
 
   kj::Promise<void> watchReceiver() {
@@ -122,7 +180,8 @@ class MirrorSource {
   std::vector<SnapshotInfo> existing_;
   // As of the welcome, and only these are ever removed: a sender that was delayed must not remove
   // what a later round has taken.
-  std::optional<SnapshotInfo> base_, pending_;
+  std::optional<SnapshotInfo> common_, base_, pending_;  // the base is the common one, or none
+  std::optional<MirrorInfo> own_;                        // as of the welcome
 };
 
 }  // namespace

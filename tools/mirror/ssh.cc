@@ -19,7 +19,7 @@ namespace dfs {
 namespace {
 
 constexpr size_t kErrorBytesKept = 600;
-constexpr uint64_t kErrorWaitMs = 2'000;  // a master connection of ssh may keep the descriptor
+constexpr uint64_t kErrorWaitMs = 2'000;  // a child of ssh may keep the descriptor
 
 std::array<kj::AutoCloseFd, 2> socketPair() {
   int ends[2];
@@ -77,6 +77,8 @@ SourceAddress parseSource(const std::string& url) {
 std::vector<std::string> sshArguments(const SourceAddress& source, bool mayPrompt) {
   std::vector<std::string> words{
       "-T", "-a", "-x", "-o", "ConnectTimeout=20", "-o", "ServerAliveInterval=20"};
+  // A shared connection would bring the forced command of another key.
+  words.insert(words.end(), {"-o", "ControlPath=none"});
   if (!mayPrompt) words.insert(words.end(), {"-o", "BatchMode=yes"});
   if (!source.port.empty()) words.insert(words.end(), {"-p", source.port});
   if (!source.user.empty()) words.insert(words.end(), {"-l", source.user});

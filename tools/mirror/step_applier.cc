@@ -23,12 +23,20 @@ StepApplier::StepApplier(MirrorDirectory& directory, std::optional<HeldInode> ba
                          uint64_t cloneSource)
     : directory_(directory),
       vfs_(directory.vfs()),
-      parkingName_(kj::str(".dfs-mirror-", kj::hex(update)).cStr()),
+      update_(update),
       cloneSource_(cloneSource),
-      located_(directory, kj::mv(base)) {}
+      located_(directory, kj::mv(base)),
+      parking_(directory, update) {}
+
+void StepApplier::replace(HeldInode snapshot) {
+  replaced_.emplace(directory_, kj::mv(snapshot));
+  stale_.emplace(directory_, update_);
+}
 
 Task<void> StepApplier::clear() {
-  auto err = co_await emptyDirectory(directory_.tree(), directory_.inode());
+  auto clearing =
+      stale_ ? stale_->markAll() : emptyDirectory(directory_.tree(), directory_.inode());
+  auto err = co_await kj::mv(clearing);
   check(directory_.label(), err);
 }
 
@@ -49,7 +57,7 @@ Task<void> StepApplier::apply(schema::MirrorStep::Reader step) {
     case schema::MirrorStep::ATTACH:
       co_return co_await attach(textOf(step.getAttach()));
     case schema::MirrorStep::CREATE:
-      co_return co_await create(textOf(step.getCreate().getName()), step.getCreate().getNode());
+      co_return co_await create(step.getCreate());
     case schema::MirrorStep::WRITE: {
       auto data = step.getWrite().getData();
       auto writing = current().write(step.getWrite().getOffset(), kj::heapArray<kj::byte>(data));
@@ -61,6 +69,8 @@ Task<void> StepApplier::apply(schema::MirrorStep::Reader step) {
     }
     case schema::MirrorStep::CLONE:
       co_return co_await clone(step.getClone());
+    case schema::MirrorStep::REUSE:
+      co_return co_await reuse(step.getReuse());
     case schema::MirrorStep::CLOSE:
       co_return co_await close(step);
   }
@@ -88,15 +98,6 @@ void StepApplier::check(const std::string& path, Errno err) {
 
 // --- names that end ---
 
-Task<Outcome<HeldInode>> StepApplier::parking() {
-  if (parking_) co_return *parking_;
-  auto making = vfs_.mkdir(directory_.inode()->ino, parkingName_, 0700, Caller());
-  auto made = co_await hold(directory_.tree().host(), kj::mv(making));
-  if (made.err() == Errno::EXIST) made = co_await lookUp(directory_.inode(), parkingName_);
-  if (made.ok()) parking_ = *made;
-  co_return kj::mv(made);
-}
-
 kj::Promise<Outcome<HeldInode>> StepApplier::lookUp(const HeldInode& parent,
                                                     const std::string& name) {
   return hold(directory_.tree().host(), vfs_.lookup(parent->ino, name));
@@ -121,7 +122,7 @@ Task<void> StepApplier::detach(std::string name, bool parks) {
 }
 
 Task<Errno> StepApplier::park(Spot spot) {
-  auto place = co_await parking();
+  auto place = co_await parking_.behind(located_.trail());
   if (!place.ok()) co_return place.err();
   auto err = co_await vfs_.rename(spot.directory->ino, spot.name, (*place)->ino,
                                   parkedName((*spot.inode)->ino), kRenameNoReplace, Caller());
@@ -137,7 +138,7 @@ InodeWriter& StepApplier::current() {
 }
 
 std::string StepApplier::newEntryPath(const std::string& name) {
-  if (!current().inode().isDirectory() || name == parkingName_)
+  if (!current().inode().isDirectory() || parking_.hasName(name))
     failMalformed("a name cannot be created there");
   auto& parent = current().path();
   return parent.size() > kTargetBytesMax ? parent : parent + "/" + name;
@@ -158,7 +159,9 @@ Task<void> StepApplier::attach(std::string name) {
   if (existing.ok())
     co_return check(path, (*existing)->ino == located_.ino() ? Errno::OK : Errno::EXIST);
   if (existing.err() != Errno::NO_ENT) check(path, existing.err());
-  auto place = co_await parking();
+  auto ancestors = located_.trail();
+  if (!ancestors.empty()) ancestors.pop_back();
+  auto place = co_await parking_.behind(kj::mv(ancestors));
   check(path, place.err());
   auto err = co_await vfs_.rename((*place)->ino, parkedName(located_.ino()), parent->ino, name,
                                   kRenameNoReplace, Caller());
@@ -170,9 +173,15 @@ Task<void> StepApplier::attach(std::string name) {
   check(path, err);
 }
 
-Task<void> StepApplier::create(std::string name, schema::MirrorNode::Reader node) {
+Task<void> StepApplier::create(schema::MirrorStep::Create::Reader step) {
+  auto name = textOf(step.getName());
+  auto node = step.getNode();
   auto path = newEntryPath(name);
   auto parent = current().inode();
+  if (stale_) {
+    auto err = co_await stale_->makeRoom(parent, name, node.getKind() == schema::Kind::DIRECTORY);
+    check(path, err);
+  }
   hasCreatedInodes_ = true;
   auto making = node.getLinkKey() == 0 ? make(parent, name, node, path)
                                        : makeLinked(parent, name, node, path);
@@ -180,12 +189,14 @@ Task<void> StepApplier::create(std::string name, schema::MirrorNode::Reader node
   check(path, made.err());
   if ((*made)->inode()->kind != node.getKind()) check(path, Errno::EXIST);
   open_.push_back(kj::mv(*made));
+  if (step.hasPermissions())
+    co_await inBackground(current().permit(fromWire(step.getPermissions())));
 }
 
 Task<Outcome<kj::Own<InodeWriter>>> StepApplier::make(HeldInode parent, std::string name,
                                                       schema::MirrorNode::Reader node,
                                                       std::string path) {
-  // It is root's alone until it is complete.
+  // It is root's alone until it gets its permissions.
   auto& tree = directory_.tree();
   Outcome<HeldInode> inode = Errno::EXIST;
   if (node.getKind() == schema::Kind::FILE) {
@@ -210,7 +221,7 @@ Task<Outcome<kj::Own<InodeWriter>>> StepApplier::makeLinked(HeldInode parent, st
   auto existing = co_await lookUp(parent, name);
   if (existing.ok()) co_return kj::refcounted<InodeWriter>(directory_, *existing, path);
   if (existing.err() != Errno::NO_ENT) co_return existing.err();
-  auto place = co_await parking();
+  auto place = co_await parking_.forLinks();
   if (!place.ok()) co_return place.err();
   auto key = "new-" + std::to_string(node.getLinkKey());
   auto made = co_await make(*place, key, node, path);
@@ -231,10 +242,27 @@ Task<void> StepApplier::clone(schema::MirrorStep::Clone::Reader from) {
       vfs_.snapshots().lookupIn(cloneSource_, InodeId(from.getDirectory()), textOf(from.getName()));
   auto source = co_await hold(directory_.tree().host(), kj::mv(finding));
   check(current().path(), source.err());
-  co_await inBackground(current().cloneFrom(*source));
+  kj::Promise<Errno> cloning = current().cloneFrom(*source);
+  auto tolerant = cloning.then([this, ino = current().inode()->ino](Errno err) {
+    if (err != Errno::IO) return err;
+    lostFiles_.insert(ino);
+    return Errno::OK;
+  });
+  co_await inBackground(kj::mv(tolerant));
+}
+
+Task<void> StepApplier::reuse(schema::MirrorRange::Reader range) {
+  if (!replaced_) failMalformed("a step is not allowed");
+  auto source = co_await replaced_->file(textOf(range.getPath()));
+  check(current().path(), source.err());
+  co_await inBackground(current().reuse(*source, range.getOffset(), range.getBytes()));
 }
 
 Task<void> StepApplier::close(schema::MirrorStep::Reader step) {
+  if (stale_ && current().inode().isDirectory()) {
+    auto err = co_await stale_->removeIn(current().inode());
+    check(current().path(), err);
+  }
   if (step.hasClose()) co_await inBackground(current().finish(fromWire(step.getClose())));
   current();
   open_.pop_back();
@@ -267,14 +295,11 @@ Task<void> StepApplier::finish() {
   if (!open_.empty()) failMalformed("a file is still open");
   co_await sync();
   auto& top = directory_.inode();
-  auto place = co_await lookUp(top, parkingName_);
-  if (place.err() == Errno::NO_ENT) co_return;
-  check(directory_.label(), place.err());
   auto before = co_await vfs_.getattr(top->ino);
   check(directory_.label(), before.err());
-  Spot spot{top, parkingName_, *place};
-  auto err = co_await removeWhole(directory_.tree(), spot);
-  check(directory_.label(), err);
+  auto hasRemoved = co_await parking_.remove();
+  check(directory_.label(), hasRemoved.err());
+  if (!*hasRemoved) co_return;
   SetAttr mtime;
   mtime.mtime = true;
   mtime.to = *before;

@@ -5,13 +5,16 @@
 // Thread: the loop's. Owner: the round; it outlives its promises, one at a time.
 // Errors: thrown as failCommand() does; kExitUnsafe if a step does not fit the tree.
 // Invariants:
-//   1. Whatever the steps are, it changes only inodes of the base and those that it has created.
+//   1. Whatever the steps are, it changes only inodes of the tree and those that it has created.
 //   2. The steps since the last sync() can be applied again after a crash, with the same result.
 
 #include "tools/mirror/base_locator.h"
 #include "tools/mirror/inode_writer.h"
+#include "tools/mirror/parking.h"
+#include "tools/mirror/stale_directories.h"
 
 #include <deque>
+#include <set>
 
 namespace dfs {
 
@@ -23,7 +26,9 @@ class StepApplier {
   // update: the same in each run of one update, and in no other. cloneSource: a snapshot.
   KJ_DISALLOW_COPY(StepApplier);
 
-  Task<void> clear();  // removes all entries, before an update from an empty tree
+  void replace(HeldInode snapshot);
+  // For an update without a base: it may reuse the data of that snapshot, and keeps directories.
+  Task<void> clear();  // before an update without a base, but not if it is continued
   Task<void> apply(schema::MirrorStep::Reader step);  // which lives until then
   Task<void> sync();
   Task<void> finish();  // removes what is still parked, and syncs
@@ -31,6 +36,7 @@ class StepApplier {
   // After a failure: waits for the rest. False: a call has timed out, and may yet take effect.
 
   bool hasCreatedInodes() const { return hasCreatedInodes_; }
+  const std::set<InodeId>& lostFiles() const { return lostFiles_; }  // they could not be cloned
   std::string currentPath() const { return open_.empty() ? "" : open_.back()->path(); }
 
  private:
@@ -44,17 +50,17 @@ class StepApplier {
   Task<Errno> park(Spot spot);
   Task<void> open();
   Task<void> attach(std::string name);
-  Task<void> create(std::string name, schema::MirrorNode::Reader node);
+  Task<void> create(schema::MirrorStep::Create::Reader step);
   Task<Outcome<kj::Own<InodeWriter>>> make(HeldInode parent, std::string name,
                                            schema::MirrorNode::Reader node, std::string path);
   Task<Outcome<kj::Own<InodeWriter>>> makeLinked(HeldInode parent, std::string name,
                                                  schema::MirrorNode::Reader node, std::string path);
   Task<void> clone(schema::MirrorStep::Clone::Reader from);
+  Task<void> reuse(schema::MirrorRange::Reader range);
   Task<void> close(schema::MirrorStep::Reader step);
 
   InodeWriter& current();
   std::string newEntryPath(const std::string& name);  // in current()
-  Task<Outcome<HeldInode>> parking();
   kj::Promise<Outcome<HeldInode>> lookUp(const HeldInode& parent, const std::string& name);
   Task<void> inBackground(kj::Promise<Errno> work, size_t bytes = 0);
   Task<void> awaitOldest();
@@ -62,10 +68,12 @@ class StepApplier {
 
   MirrorDirectory& directory_;
   Vfs& vfs_;
-  const std::string parkingName_;
-  const uint64_t cloneSource_;
+  const uint64_t update_, cloneSource_;
   BaseLocator located_;
-  std::optional<HeldInode> parking_;  // has renamed inodes, and a name of each new one with links
+  Parking parking_;
+  std::optional<BaseLocator> replaced_;  // these two after replace()
+  std::optional<StaleDirectories> stale_;
+  std::set<InodeId> lostFiles_;
   std::vector<kj::Own<InodeWriter>> open_;
   std::deque<Background> background_;
   size_t backgroundBytes_ = 0;

@@ -49,7 +49,8 @@ UnitChange compareUnit(Bytes unit, size_t at, const std::optional<Bytes>& old) {
   return isAllZeros(unit) ? UnitChange::PUNCH : UnitChange::WRITE;
 }
 
-void addUnitChanges(uint64_t offset, Bytes data, const std::optional<Bytes>& old,
+void addUnitChanges(uint64_t offset, Bytes data,
+                    kj::FunctionParam<UnitChange(Bytes unit, size_t at)> changeOf,
                     MirrorBatch& batch) {
   size_t runStart = 0;
   auto run = UnitChange::NONE;
@@ -66,16 +67,15 @@ void addUnitChanges(uint64_t offset, Bytes data, const std::optional<Bytes>& old
     runStart = end;
   };
   for (size_t at = 0; at < data.size(); at += kUnitBytes) {
-    auto change = compareUnit(data.slice(at, std::min(at + kUnitBytes, data.size())), at, old);
-    if (change != run) endRun(at);
+    auto change = changeOf(data.slice(at, std::min(at + kUnitBytes, data.size())), at);
+    if (change != run || at - runStart == kWriteBytesMax) endRun(at);
     run = change;
   }
   endRun(data.size());
 }
 
-}  // namespace
-
-Task<MirrorBatch> readClosing(MirrorDirectory& directory, uint64_t snapshot, DiffName name) {
+Task<MirroredAttributes> readAttributes(MirrorDirectory& directory, uint64_t snapshot,
+                                        DiffName name) {
   MirroredAttributes attributes{name.attr, {}};
   if (name.attr.xattrs) {
     auto inode = co_await findInSnapshot(directory, snapshot, name);
@@ -84,6 +84,29 @@ Task<MirrorBatch> readClosing(MirrorDirectory& directory, uint64_t snapshot, Dif
     if (!xattrs.ok()) failUnreadable(directory, name, xattrs.err());
     attributes.xattrs = kj::mv(*xattrs);
   }
+  co_return kj::mv(attributes);
+}
+
+}  // namespace
+
+Task<MirrorBatch> readCreation(MirrorDirectory& directory, uint64_t snapshot, DiffName name,
+                               bool withPermissions) {
+  MirrorBatch batch(1);
+  auto create = batch[0].initStep().initCreate();
+  create.setName(dataOf(name.name));
+  describeNode(name.attr, name.attr.ino, name.target, create.initNode());
+  if (!withPermissions) co_return kj::mv(batch);
+  auto attributes = co_await readAttributes(directory, snapshot, name);
+  MirroredAttributes permissions{{}, onlyAccessAcl(kj::mv(attributes.xattrs))};
+  permissions.attr.mode = name.attr.mode;
+  permissions.attr.uid = name.attr.uid;
+  permissions.attr.gid = name.attr.gid;
+  toWire(permissions, create.initPermissions());
+  co_return kj::mv(batch);
+}
+
+Task<MirrorBatch> readClosing(MirrorDirectory& directory, uint64_t snapshot, DiffName name) {
+  auto attributes = co_await readAttributes(directory, snapshot, kj::mv(name));
   MirrorBatch batch(1);
   toWire(attributes, batch[0].initStep().initClose());
   co_return kj::mv(batch);
@@ -110,8 +133,39 @@ Task<MirrorBatch> readBlockChanges(MirrorDirectory& directory, DiffScope scope,
     Outcome<kj::Array<kj::byte>> old = kj::Array<kj::byte>();
     if (oldFile) old = co_await oldFile->read(offset, bytes);
     // An old version that is damaged only costs bandwidth.
-    addUnitChanges(offset, *data, old.ok() ? std::optional<Bytes>(*old) : std::nullopt, batch);
+    auto known = old.ok() ? std::optional<Bytes>(*old) : std::nullopt;
+    auto changeOf = [&known](Bytes unit, size_t at) { return compareUnit(unit, at, known); };
+    addUnitChanges(offset, *data, changeOf, batch);
   }
+  co_return kj::mv(batch);
+}
+
+Task<MirrorBatch> compareBlock(MirrorDirectory& directory, uint64_t snapshot, DiffName name,
+                               uint64_t index, MirrorAsker& asker, std::string path) {
+  auto start = index * name.attr.blockBytes;
+  auto size = std::min<uint64_t>(name.attr.blockBytes, name.attr.size - start);
+  auto file = co_await openInSnapshot(directory, snapshot, name);
+  if (!file.ok()) failUnreadable(directory, name, file.err());
+  std::string block;
+  while (block.size() < size) {
+    auto bytes = static_cast<uint32_t>(std::min<uint64_t>(kReadBytesMax, size - block.size()));
+    auto piece = co_await file->read(start + block.size(), bytes);
+    if (!piece.ok() || piece->size() != bytes)
+      failUnreadable(directory, name, piece.ok() ? Errno::IO : piece.err());
+    block.append(piece->asChars().begin(), bytes);
+  }
+  Bytes data = dataOf(block);
+  std::vector<bool> same;
+  if (!isAllZeros(data)) same = co_await asker.sameUnits(path, start, data);
+  MirrorBatch batch;
+  if (std::find(same.begin(), same.end(), true) != same.end())
+    describeRange(path, start, size, batch.emplace_back().initStep().initReuse());
+  // Zeros are punched even without that step: an interrupted run may have had it.
+  auto changeOf = [&same](Bytes unit, size_t at) {
+    if (isAllZeros(unit)) return UnitChange::PUNCH;
+    return same[at / kUnitBytes] ? UnitChange::NONE : UnitChange::WRITE;
+  };
+  addUnitChanges(start, data, changeOf, batch);
   co_return kj::mv(batch);
 }
 

@@ -4,17 +4,22 @@
 // Thread: the loop's. The directory outlives the promises; several may run at once.
 // Errors: thrown as failCommand() does, with the file's path.
 
-#include "tools/mirror/directory.h"
-#include "tools/mirror/messages.h"
+#include "tools/mirror/comparison.h"
 
 namespace dfs {
 
 using MirrorBatch = std::vector<OutgoingMirrorMessage>;
 
+Task<MirrorBatch> readCreation(MirrorDirectory& directory, uint64_t snapshot, DiffName name,
+                               bool withPermissions);
 Task<MirrorBatch> readClosing(MirrorDirectory& directory, uint64_t snapshot, DiffName name);
 
 Task<MirrorBatch> readBlockChanges(MirrorDirectory& directory, DiffScope scope,
                                    std::optional<DiffName> from, DiffName to, uint64_t index);
 // A unit of zeros is a hole, as for SEEK_HOLE. from: none if the file is new.
+
+Task<MirrorBatch> compareBlock(MirrorDirectory& directory, uint64_t snapshot, DiffName name,
+                               uint64_t index, MirrorAsker& asker, std::string path);
+// The same for a new file, of which the receiver may have a version at that path.
 
 }  // namespace dfs

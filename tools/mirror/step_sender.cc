@@ -12,6 +12,7 @@ namespace {
 // Reads run ahead of what is sent: four whole blocks, or some 80 small files.
 constexpr uint64_t kQueuedWeightMax = 16U << 20;
 constexpr uint64_t kLeastWeight = 64U << 10;
+constexpr uint64_t kComparedBytesMin = 256;  // less is cheaper to send than to ask about
 
 [[noreturn]] void failToResume() {
   failCommand(kExitFailed,
@@ -161,16 +162,17 @@ Task<void> StepSender::closeLevels(InodeId downTo, bool skips) {
 }
 
 Task<void> StepSender::open(DiffEntry entry) {
-  OutgoingMirrorMessage message;
   if (entry.kind == DiffEntry::Kind::CHANGED) {
     co_await locate(entry.from.value_or(DiffName()));
+    OutgoingMirrorMessage message;
     message.initStep().setOpen();
-  } else {
-    auto create = message.initStep().initCreate();
-    create.setName(dataOf(entry.to->name));
-    describeNode(entry.to->attr, entry.to->attr.ino, entry.to->target, create.initNode());
+    co_return co_await enqueue(kj::mv(message));
   }
-  co_await enqueue(kj::mv(message));
+  // Who may read older copies depends on the permissions of what has the names now (P5).
+  auto kind = entry.to->attr.kind;
+  bool hasOlderCopies = scope_.from != 0 || options_.asker != nullptr;
+  bool matters = kind == schema::Kind::DIRECTORY || (kind == schema::Kind::FILE && entry.first);
+  co_await enqueue(readCreation(directory_, scope_.to, *entry.to, hasOlderCopies && matters));
 }
 
 Task<void> StepSender::closeTop() {
@@ -213,7 +215,15 @@ Task<void> StepSender::sendContents(DiffEntry entry) {
 Task<void> StepSender::sendBlock(DiffEntry entry, uint64_t index) {
   auto& attr = entry.to->attr;
   auto bytes = std::min<uint64_t>(attr.blockBytes, attr.size - index * attr.blockBytes);
-  return enqueue(readBlockChanges(directory_, scope_, entry.from, *entry.to, index), bytes);
+  if (options_.asker != nullptr && bytes >= kComparedBytesMin && bytes <= kBlockBytes) {
+    auto path = co_await reader_->pathOf(DiffSide::TO, *entry.to);
+    if (!path.ok()) failInMirror(directory_.label(), path.err());
+    if (path->size() <= kLocatePathBytesMax) {
+      auto batch = compareBlock(directory_, scope_.to, *entry.to, index, *options_.asker, *path);
+      co_return co_await enqueue(kj::mv(batch), bytes);
+    }
+  }
+  co_await enqueue(readBlockChanges(directory_, scope_, entry.from, *entry.to, index), bytes);
 }
 
 // --- the queue ---

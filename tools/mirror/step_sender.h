@@ -19,6 +19,7 @@ struct StepOptions {
   bool clones = false;  // the receiver has the snapshots, so contents go by reference
   uint64_t checkpointBytes = 64U << 20;
   uint64_t checkpointMs = 10'000;
+  MirrorAsker* asker = nullptr;  // without a base: the receiver may have the data. It outlives this
 };
 
 class StepSender {

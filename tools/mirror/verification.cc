@@ -215,8 +215,8 @@ Task<Verification> verifyMirror(MirrorDirectory& directory, MirrorChannel& chann
     failCommand(kExitNotFound, directory.label() + " has no complete copy yet");
   SnapshotUse use(directory.tree());
   auto top = co_await enterPinned(directory, *last, use);
-  std::vector bases{last->identity};
-  auto answer = co_await greetSource(channel, record.id, kj::mv(options), bases);
+  MirrorGreeting greeting{record.id, {.snapshots = {}, .bases = {last->identity}}};
+  auto answer = co_await greetSource(channel, kj::mv(options), greeting);
   if (answer->root().getWelcome().getBase() != last->identity) {
     failCommand(kExitNotFound, "the source no longer has the snapshot of which " + last->name +
                                    " is a copy; run `dfs mirror sync`, and try again");

@@ -92,6 +92,10 @@ void printOffsite(std::ostream& out, const status::Cluster& cluster) {
         << (mirror.complete ? "lag " + durationText(mirror.lagSec) : "no complete copy yet")
         << "\n";
   }
+  for (auto& source : cluster.mirrored) {
+    out << "mirrored " << shown(source.path) << ": mirror " << shown(source.mirror)
+        << " pulled a snapshot " << durationText(source.ageSec) << " ago\n";
+  }
   for (auto& job : cluster.backupJobs) {
     out << "off-site " << shown(job.path) << " (" << shown(job.name) << "): "
         << (job.succeeded ? "backed up " + durationText(job.ageSec) + " ago" : "no backup yet")

@@ -4,6 +4,7 @@
 #include "common/text/time_text.h"
 #include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/past.h"
+#include "nameserver/meta/snapshot_holds.h"
 #include "nameserver/session/snapshots/settings_to_wire.h"
 
 namespace dfs {
@@ -37,6 +38,13 @@ HealthSentence backupOverdue(const std::string& path, const BackupJob& job, Time
           "check the job that calls `dfs snapshot run`; `dfs snapshot run DIR --forget` ends this "
           "warning",
           0};
+}
+
+bool awaitsFormerSource(meta::Store& store, const meta::SnapshotRecord& base) {
+  // A promotion has held it beside the last copy, and nothing has been pulled from it yet.
+  return std::ranges::any_of(meta::snapshotsOn(store, base.directory), [&base](auto& other) {
+    return other.id != base.id && other.token == base.token;
+  });
 }
 
 }  // namespace
@@ -133,6 +141,20 @@ OffsiteSummary OffsiteService::summary() {
     all.mirrors.emplace_back(pathOf(mirror.directory), mirror);
   for (auto& job : meta::backupJobsOn(store, InodeId()))
     all.backupJobs.emplace_back(pathOf(job.directory), job);
+  return all;
+}
+
+std::vector<MirroredDirectory> OffsiteService::mirrored() {
+  auto store = queries_.store();
+  std::set<std::pair<InodeId, uint64_t>> seen;
+  std::vector<MirroredDirectory> all;
+  for (auto id : meta::heldSnapshots(store)) {
+    auto base = meta::findSnapshot(store, id).value();
+    auto mirror = mirrorOfBaseName(base.name);
+    if (!mirror || base.owner.uid != 0 || base.home != base.directory) continue;
+    if (!awaitsFormerSource(store, base) && seen.emplace(base.directory, *mirror).second)
+      all.push_back({pathOf(base.directory), *mirror, base.created});
+  }
   return all;
 }
 

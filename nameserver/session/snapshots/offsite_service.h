@@ -18,6 +18,12 @@ struct OffsiteSummary {
   Time now;
 };
 
+struct MirroredDirectory {
+  std::string path;
+  uint64_t mirror = 0;
+  Time since;  // of the oldest snapshot that is held for it
+};
+
 class OffsiteService {
  public:
   OffsiteService(Queries& queries, Stamper& stamper, SessionTable& sessions, LeaseBarrier& barrier,
@@ -38,6 +44,7 @@ class OffsiteService {
                     Rpc::SettingsResults::Builder results);
 
   OffsiteSummary summary();
+  std::vector<MirroredDirectory> mirrored();  // the sources of mirrors elsewhere, once for each
   void addHealth(std::vector<HealthSentence>& sentences);
 
  private:

@@ -170,7 +170,8 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::ChangeSnapshotsParams
   root.getDo().getChangeSnapshots().setSession(client.session.value);
   // A mirror needs its snapshots to finish an update, to undo it, or to hand over (E6).
   auto mirror = mirrorOn(directory);
-  bool needsSpace = mirror.receiver != client.session && !(mirror.demoted && isAdministrator);
+  bool isExempt = isAdministrator && (mirror.demoted || replacesCostlyBase(wanted));
+  bool needsSpace = mirror.receiver != client.session && !isExempt;
   auto id = co_await detached<Outcome<uint64_t>>(tasks_, change(kj::mv(command), needsSpace));
   if (!id.ok() || !wanted.isCreate()) co_return id.err();
   auto store = queries_.store();
@@ -187,6 +188,17 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::DiffParams::Reader pa
 MirrorInfo SnapshotService::mirrorOn(InodeId directory) {
   auto store = queries_.store();
   return meta::mirrorOn(store, directory).value_or(MirrorInfo());
+}
+
+bool SnapshotService::replacesCostlyBase(schema::SnapshotChange::Reader change) {
+  // What a source holds for a mirror is freed only by the next update, as in F12.
+  if (!change.isCreate() || !mirrorOfBaseName(meta::textOf(change.getCreate().getName())) ||
+      !isShortOfSpace())
+    return false;
+  auto store = queries_.store();
+  return std::ranges::any_of(
+      meta::snapshotsOn(store, InodeId(change.getDirectory())),
+      [this](auto& one) { return mirrorOfBaseName(one.name) && held_.bytesOf(one) != 0; });
 }
 
 Outcome<uint64_t> SnapshotService::check(schema::Command::Reader command) {

@@ -64,6 +64,7 @@ class SnapshotService {
   std::optional<std::string> pathOf(const meta::SnapshotRecord& snapshot, const TreeClient& client,
                                     Rpc::SnapshotsParams::Reader params);
   MirrorInfo mirrorOn(InodeId directory);                    // empty if it is none
+  bool replacesCostlyBase(schema::SnapshotChange::Reader change);
   Outcome<uint64_t> check(schema::Command::Reader command);  // as meta::checkSnapshotChange()
   Task<Outcome<uint64_t>> change(CommandMessage command, bool needsSpace = true);
   // The id of what it creates. Must run to its end, or clients could cache what it is removing (F14).
