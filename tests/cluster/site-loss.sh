@@ -60,6 +60,32 @@ say "a restore from a damaged repository fails"
 find "$ROOT/example/data" -type f -size +1M -delete
 ends_with 1 'not restored' backup example restore-all "$M1/damaged"
 
+configure damaged "RESTIC_REPOSITORY=$ROOT/example" "RESTIC_PASSWORD='CHANGE THIS'" "DIRECTORY=$M1/damaged"
+ends_with 1 'a restore into .* has failed' backup damaged
+
+say "a restore takes the backup of its own directory, or asks"
+other() { configure other "RESTIC_REPOSITORY=$ROOT/other" "DIRECTORY=$(printf %q "$1")"; } # DIRECTORY
+other "$M1"
+backup other init > /dev/null
+for name in first second $'b\xfcro'; do
+  mkdir "$M1/$name"
+  touch "$M1/$name/file-of-$name"
+  other "$M1/$name"
+  backup other > /dev/null
+done
+ends_with 2 'choose one with --from' backup other restore-all "$M1/any"
+ends_with 1 'not restored' backup other restore-all --from "$(backup other snapshots --json | jq -r '.[-1].id')" "$M1/misplaced"
+other "$M1/first"
+backup other restore-all "$M1/again" > /dev/null
+equal "$(ls -A "$M1/again")" file-of-first
+
+say "the tokens are in no backup"
+ask token create 1234:1234 &> /dev/null
+other "$M1"
+rm -r "$M1"/{damaged,misplaced}
+backup other > /dev/null
+equal "$(backup other ls latest --path "$M1" | grep -ac -e /.dfs -e /file-of-second)" 1
+
 say "a missing repository is a failure"
 if backup usb; then fail "it succeeds without a repository"; fi
 status_has 'off-site /home (usb): no backup yet' || fail "status does not show that"

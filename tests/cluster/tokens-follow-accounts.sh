@@ -125,7 +125,8 @@ write_accounts first '' bob:2002
 ends_with 2 either "$DFS" token revoke --user bob "${token[alice]}"
 ends_with 2 either ask token revoke
 same "$(on first "$DFS" token revoke --user bob "$M1" | cut -d ' ' -f 4 | sort | xargs)" '2002:2002,3000 bob'
-same "$(ask token revoke --user carol | wc -l) $(ask token revoke --user 2004 | wc -l)" '3 1'
+ask token create 2003:2003 &> /dev/null # the uid that carol had
+same "$(ask token revoke --user carol | wc -l) $(ask token revoke --user 2004 | wc -l)" '4 1'
 ends_with 4 'no token' ask token revoke --user carol
 for user in bob ids carol dave; do as $user container expect 401 /public/; done
 as alice container expect 200 /project/results

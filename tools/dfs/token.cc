@@ -12,7 +12,10 @@
 
 #include <nlohmann/json.hpp>
 
+#include <pwd.h>
+
 #include <iostream>
+#include <set>
 
 namespace dfs::gateway {
 namespace {
@@ -87,18 +90,31 @@ Task<void> listAll(State& state, const Caller& self, const TokenArguments& a) {
   }
 }
 
-bool isTokenOf(const Identity& identity, const std::string& user, const Account& account) {
+std::set<uint32_t> uidsOf(const std::string& user, const std::vector<Token>& tokens) {
+  // Of an account that is gone: those in its tokens, unless they are another's by now.
+  auto account = lookUpAccount(user);
+  if (account.caller) return {account.caller->uid};
+  std::set<uint32_t> uids;
+  for (auto& token : tokens) {
+    auto uid = token.identity.caller.uid;
+    if (token.identity.isNamed() && token.identity.user == user && getpwuid(uid) == nullptr)
+      uids.insert(uid);
+  }
+  return uids;
+}
+
+bool isTokenOf(const Identity& identity, const std::string& user, const std::set<uint32_t>& uids) {
   if (identity.user == user || std::to_string(identity.caller.uid) == user) return true;
-  return !identity.isNamed() && account.caller && account.caller->uid == identity.caller.uid;
+  return !identity.isNamed() && uids.contains(identity.caller.uid);
 }
 
 Task<void> revokeSome(State& state, const Caller& self, const TokenArguments& a) {
-  auto account = a.user.empty() ? Account() : lookUpAccount(a.user);
   auto tokens = co_await listTokens(state);
+  auto uids = a.user.empty() ? std::set<uint32_t>() : uidsOf(a.user, tokens);
   bool found = false;
   for (auto& token : tokens) {
     bool meant = a.user.empty() ? tokenId(token.hash) == a.word || token.hash == tokenHash(a.word)
-                                : isTokenOf(token.identity, a.user, account);
+                                : isTokenOf(token.identity, a.user, uids);
     if (!meant || !isOwnedBy(token.identity, self)) continue;
     co_await revokeToken(state, token.hash);
     std::cout << "revoked " << tokenId(token.hash) << " of " << shown(token.identity.user) << "\n";

@@ -52,6 +52,7 @@ Task<void> exportSettings(Job& job, const FileOptions&, Operand operand) {
     if (one.path.size() < kTargetBytesMax) {
       text += commandsFor(one);
     } else {
+      text += "echo 'the settings of a directory with too long a path are missing' >&2; status=1\n";
       job.failed(kExitPartial, operand.given + ": a directory's path is too long; it is left out");
     }
   }
