@@ -97,6 +97,7 @@ struct MirrorCheckpoint {
   dataTime @2 :T.Time;
   position @3 :MirrorPosition;
   generation @4 :UInt32;      # of the receiver's cluster (N6)
+  layout @5 :UInt8;           # of the parked inodes; an update of another one is rolled back
 }
 
 struct MirrorRange {

@@ -805,7 +805,7 @@ Keeps _DIR_ a read-only copy of a directory in another cluster, which it pulls o
 
 *dfs mirror status* [_DIR_]
 	Shows a mirror's source, state, lag and last error, or lists all. The state is idle, updating, interrupted, failed or demoted.
-	The list also has the directories of this cluster that are mirrored; for one of these as _DIR_ it says so, and exits with 4.
+	The list also has the directories of this cluster that are mirrored (with *--json*, *dfs status* has them); for one of these as _DIR_ it says so, and exits with 4.
 
 *dfs mirror sync* _DIR_ [*--due*] [*--restart*] [*--full*] [*--bwlimit* _SIZE_] [*-y* | *--yes*]
 	Updates it. *--due* does nothing before its interval is over, or 5 minutes after a failure, or while another update runs. *--restart*

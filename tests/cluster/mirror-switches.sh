@@ -88,4 +88,11 @@ team=$(stat -c %i "$B/team")
 [ "$(fields .receivedBytes mirror sync "$B" --yes)" -lt 65536 ] || fail "it sends too much"
 same_trees "$A" "$B"
 equal "$(stat -c %i "$B/team")" "$team"
+
+say "a promoted directory that follows again without a common snapshot holds nothing for the way back"
+mirror promote "$B" --offline
+for name in $(snapshots_of "$A" 'mirror-*'); do snapshot release "$A" "$name" && snapshot rm "$A" "$name" --yes; done
+mirror demote "$B" "$(url "$A")" --no-timer --yes
+same_trees "$A" "$B"
+equal "$(snapshots_of "$B" 'mirror-to-*')" ""
 fsck_clean

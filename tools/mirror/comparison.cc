@@ -53,11 +53,14 @@ void MirrorAsker::answered(schema::MirrorMessage::Answer::Reader answer) {
 }
 
 Task<std::optional<std::string>> MirrorAnswerer::read(schema::MirrorRange::Reader range) {
+  // Only whole units are compared, or a source could read a file by guessing a byte at a time.
+  if (range.getOffset() % kUnitBytes != 0) co_return std::nullopt;
+  uint64_t whole = (uint64_t(range.getBytes()) + kUnitBytes - 1) / kUnitBytes * kUnitBytes;
   auto found = co_await located_.file(textOf(range.getPath()));
   if (!found.ok() || (*found)->size <= range.getOffset()) co_return std::nullopt;
   auto file = co_await directory_.tree().open(*found, O_RDONLY);
   if (!file.ok()) co_return std::nullopt;
-  auto stored = std::min<uint64_t>(range.getBytes(), (*found)->size - range.getOffset());
+  auto stored = std::min<uint64_t>(whole, (*found)->size - range.getOffset());
   std::string data;
   while (data.size() < stored) {
     auto bytes = static_cast<uint32_t>(std::min<uint64_t>(kReadBytesMax, stored - data.size()));
@@ -65,7 +68,7 @@ Task<std::optional<std::string>> MirrorAnswerer::read(schema::MirrorRange::Reade
     if (!piece.ok() || piece->size() != bytes) co_return std::nullopt;
     data.append(piece->asChars().begin(), bytes);
   }
-  data.resize(range.getBytes());
+  data.resize(std::max<uint64_t>(stored, range.getBytes()));
   co_return kj::mv(data);
 }
 

@@ -106,8 +106,12 @@ Task<void> MirrorCopy::applyRetention() {
   for (auto& one : all) {
     if (one.id == record_.snapshot) continue;
     bool isSuperseded = hasCopy && one.identity == last->identity;
-    // It was the source of that mirror, until the direction changed.
-    if (auto mirror = mirrorOfBaseName(one.name); mirror && isSuperseded)
+    // A base with a copy beside it was held for a change of direction, which is over.
+    auto isItsCopy = [&one](auto& other) {
+      return other.identity == one.identity && isCopyName(other.name);
+    };
+    auto mirror = mirrorOfBaseName(one.name);
+    if (mirror && hasCopy && std::ranges::any_of(all, isItsCopy))
       co_await directory_.removeBases(all, *mirror);
     bool isCopy = isCopyName(one.name);
     if (isCopy && !isSuperseded) {
@@ -126,7 +130,7 @@ Task<void> MirrorCopy::applyRetention() {
 
 // --- updates ---
 
-std::optional<std::pair<MirrorUpdate, uint32_t>> MirrorCopy::checkpoint() const {
+std::optional<std::pair<MirrorUpdate, bool>> MirrorCopy::checkpoint() {
   if (record_.checkpoint.empty()) return std::nullopt;
   auto words = kj::heapArray<capnp::word>(record_.checkpoint.size() / sizeof(capnp::word));
   memcpy(words.asBytes().begin(), record_.checkpoint.data(), words.asBytes().size());
@@ -135,13 +139,15 @@ std::optional<std::pair<MirrorUpdate, uint32_t>> MirrorCopy::checkpoint() const 
   auto saved = reader.getRoot<schema::MirrorCheckpoint>();
   MirrorUpdate update{saved.getBase(), saved.getIdentity(), fromWire(saved.getDataTime()),
                       fromWire(saved.getPosition())};
-  return std::pair(update, saved.getGeneration());
+  // After a restore of the metadata, the data of its steps may be gone.
+  bool canResume = saved.getGeneration() == directory_.vfs().past().generation() &&
+                   saved.getLayout() == kParkingLayout;
+  return std::pair(update, canResume);
 }
 
 std::optional<MirrorUpdate> MirrorCopy::interruptedUpdate() {
-  // After a restore of the metadata, the data of its steps may be gone.
   auto saved = checkpoint();
-  if (!saved || saved->second != directory_.vfs().past().generation()) return std::nullopt;
+  if (!saved || !saved->second) return std::nullopt;
   return saved->first;
 }
 
@@ -164,6 +170,7 @@ Task<void> MirrorCopy::saveCheckpoint(MirrorUpdate update) {
   toWire(update.dataTime, saved.initDataTime());
   toWire(update.position, saved.initPosition());
   saved.setGeneration(directory_.vfs().past().generation());
+  saved.setLayout(kParkingLayout);
   auto words = capnp::canonicalize(saved.asReader());
   record_.checkpoint = textOf(words.asBytes());
   return save();

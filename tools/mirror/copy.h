@@ -82,7 +82,7 @@ class MirrorCopy {
 
  private:
   Task<void> load();
-  std::optional<std::pair<MirrorUpdate, uint32_t>> checkpoint() const;  // and its generation
+  std::optional<std::pair<MirrorUpdate, bool>> checkpoint();  // and whether it can be resumed
   Task<void> dropCheckpoint();
   Task<void> completeAs(SnapshotInfo copy);
   Task<bool> revertTo(SnapshotInfo copy);  // true: some inodes are new

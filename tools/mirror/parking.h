@@ -9,6 +9,8 @@
 
 namespace dfs {
 
+inline constexpr uint8_t kParkingLayout = 1;  // grows when the names of parked inodes change
+
 class Parking {
  public:
   Parking(MirrorDirectory& directory, uint64_t update);  // update: as for StepApplier

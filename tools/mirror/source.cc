@@ -110,7 +110,8 @@ class MirrorSource {
     auto taken = std::min(pending_->created, records.now);
     uint64_t ageMs = (nanosOf(records.now) - nanosOf(taken)) / 1'000'000;
     // A mirror's data is older than its snapshot.
-    if (records.mirror) ageMs = std::max(ageMs, records.mirror->lagSec(records.now) * 1000);
+    if (records.mirror && !records.mirror->demoted)
+      ageMs = std::max(ageMs, records.mirror->lagSec(records.now) * 1000);
 
     OutgoingMirrorMessage message;
     auto told = message.root().initBegin();

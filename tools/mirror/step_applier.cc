@@ -243,10 +243,15 @@ Task<void> StepApplier::clone(schema::MirrorStep::Clone::Reader from) {
   auto source = co_await hold(directory_.tree().host(), kj::mv(finding));
   check(current().path(), source.err());
   kj::Promise<Errno> cloning = current().cloneFrom(*source);
-  auto tolerant = cloning.then([this, ino = current().inode()->ino](Errno err) {
+  auto tolerant = cloning.then([this, source = *source,
+                                ino = current().inode()->ino](Errno err) -> kj::Promise<Errno> {
     if (err != Errno::IO) return err;
-    lostFiles_.insert(ino);
-    return Errno::OK;
+    // A timeout has the same code, and is no reason to give a file up.
+    return vfs_.past().isDamaged(source->ino).then([this, source, ino](Outcome<bool> isDamaged) {
+      if (!isDamaged.ok() || !*isDamaged) return Errno::IO;
+      lostFiles_.insert(ino);
+      return Errno::OK;
+    });
   });
   co_await inBackground(kj::mv(tolerant));
 }
