@@ -75,7 +75,7 @@ struct Precondition {
   replaced @1 :Expected;     # what a rename replaces
   struct Expected {
     ino @0 :UInt64;          # 0: anything
-    version @1 :UInt64;      # as in common/posix/inode_version.h
+    version @1 :UInt64;      # as in common/posix/inode_version.h; 0: any
   }
 }
 

@@ -11,13 +11,16 @@ namespace dfs {
 
 uint64_t versionOf(const InodeState& inode);
 uint64_t versionOf(schema::Attr::Reader attr);
-// A hash of ctime, mtime, mode and owner; never 0. Every change but an access moves one of the two
+// A hash of ctime, mtime, mode and owner; always odd. Every change but an access moves one of the two
 // times (O4), whatever the clock says. Versions are only compared for equality.
+
+inline constexpr uint64_t kImpossibleVersion = 2;
 
 struct Precondition {
   struct Expected {
     InodeId ino = {};  // 0: anything
-    uint64_t version = 0;
+    uint64_t version = 0;  // 0: any
+    bool operator==(const Expected&) const = default;
   };
   Expected subject = {};   // what the command removes, renames or changes
   Expected replaced = {};  // by a rename

@@ -3,6 +3,8 @@
 #include "common/posix/command_traits.h"
 #include "common/posix/touched.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
@@ -150,18 +152,21 @@ Task<Errno> MetadataReplay::renameOrRemove(Step& step) {
 
 Task<Errno> MetadataReplay::narrowMode(Step& step) {
   // The permissions that it takes away may protect data, so it still does that, unless others have
-  // chosen another mode.
+  // chosen another mode. What a later step gives back is left alone.
   constexpr int kTries = 8;
+  auto last = std::find_if(steps_.rbegin(), steps_.rend(),
+                           [&step](Step& other) { return other.subject == step.subject; });
+  auto wanted = last->mode;
   for (int tries = 0; tries < kTries; ++tries) {
     auto now = co_await server_.stateOf(step.subject);
-    if (now.mode != modes_[step.subject] || (now.mode & ~step.mode) == 0) break;
+    if (now.mode != modes_[step.subject] || (now.mode & ~wanted) == 0) break;
     capnp::MallocMessageBuilder message;
     auto command = message.initRoot<schema::Command>();
     command.setCredentials(step.root().getCredentials());
     auto chmod = command.getDo().initSetattr();
     chmod.setIno(step.subject.value);
     chmod.getSet().setMode(true);
-    chmod.setMode(now.mode & step.mode);
+    chmod.setMode(now.mode & wanted);
     Precondition unchanged{{step.subject, now.version}};
     auto err = co_await send(command, unchanged);
     if (err == Errno::CHANGED) continue;
@@ -170,6 +175,11 @@ Task<Errno> MetadataReplay::narrowMode(Step& step) {
     break;
   }
   co_return Errno::CHANGED;
+}
+
+Precondition::Expected MetadataReplay::expected(InodeId ino) const {
+  if (!ino) return {};
+  return {ino, versions_.at(ino) != 0 ? versions_.at(ino) : kImpossibleVersion};
 }
 
 Task<Errno> MetadataReplay::send(schema::Command::Reader command, Precondition precondition) {

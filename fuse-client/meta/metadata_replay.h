@@ -6,7 +6,7 @@
 //   1. Each step carries the versions that it expects, and the state machine checks them (X2). So
 //      nothing that others have changed since is replaced, renamed, removed or made more accessible.
 //   2. A step that the name server has applied is not sent again.
-//   3. Nothing is repeated once a lock that was held at the time has passed on.
+//   3. No step begins once a lock that was held at the time has passed on.
 
 #include "fuse-client/meta/conditional_commands.h"
 #include "fuse-client/remote/last_use.h"
@@ -38,7 +38,7 @@ class MetadataReplay {
   Task<Errno> renameOrRemove(Step& step);
   Task<Errno> narrowMode(Step& step);
   Task<Errno> send(schema::Command::Reader command, Precondition precondition);
-  Precondition::Expected expected(InodeId ino) { return {ino, ino ? versions_[ino] : 0}; }
+  Precondition::Expected expected(InodeId ino) const;
 
   Session& session_;
   ConditionalCommands server_;

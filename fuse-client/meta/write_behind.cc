@@ -15,6 +15,16 @@ class MadeHere final : public capnp::ResponseHook {
   kj::Own<capnp::MallocMessageBuilder> message_;
 };
 
+bool surelyHolds(schema::Precondition::Reader wire, Prediction& prediction) {
+  // Versions are left to the name server.
+  auto holds = [](const Precondition::Expected& expected, InodeId ino) {
+    return !expected.ino || (expected.ino == ino && expected.version == 0);
+  };
+  auto precondition = fromWire(wire);
+  InodeId subject(prediction.message->getRoot<schema::Session::ApplyResults>().getAttr().getIno());
+  return holds(precondition.subject, subject) && holds(precondition.replaced, prediction.replaced);
+}
+
 }  // namespace
 
 WriteBehind::WriteBehind(Session& session, MetadataCache& cache, OpLog& oplog,
@@ -43,7 +53,6 @@ void WriteBehind::sessionEnded() {
 kj::Maybe<Applied> WriteBehind::answer(kj::Own<capnp::MallocMessageBuilder>& message) {
   if (!allowed_ || !room_ || !oplog_.hasRoom() || !session_.leaseValid()) return nullptr;
   auto command = message->getRoot<schema::Command>();
-  if (command.hasPrecondition()) return nullptr;
   auto what = command.getDo();
   auto known = predictor_.answer(command, session_.clock().wallTime(),
                                  numbersLeft_ > 0 ? next_ : NewInode());
@@ -55,6 +64,8 @@ kj::Maybe<Applied> WriteBehind::answer(kj::Own<capnp::MallocMessageBuilder>& mes
   }
   auto prediction = kj::mv(KJ_ASSERT_NONNULL(known));
   if (oplog_.isNew(prediction.replaced)) return nullptr;  // a replay would create it again
+  if (command.hasPrecondition() && !surelyHolds(command.getPrecondition(), prediction))
+    return nullptr;
   auto charged = charge(what.asReader());
   if (charged == nullptr) return nullptr;
   ++answers_;

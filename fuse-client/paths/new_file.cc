@@ -133,12 +133,15 @@ Task<Outcome<Attr>> finishFile(Tree& tree, OpenFile& file, Spot spot, Finishing 
     if (!dated.ok()) co_return dated.err();
   }
   for (uint32_t tries = 0; tries < kNamingTries; ++tries) {
-    Outcome<Spot> now = spot;
-    if (!spot.onlyIfUnchanged) now = co_await tree.spotIn(spot.directory, spot.name);
+    auto now = co_await tree.spotIn(spot.directory, spot.name);
     if (!now.ok()) co_return now.err();
     if (now->inode && tree.vfs().past().isPlaceholder((*now->inode)->ino)) now->inode.reset();
+    now->expecting = spot.expecting;
+    // A name that has become free may be taken, unless a version was expected.
+    bool mustMatch = now->inode || spot.expecting == Expecting::SAME_VERSION;
+    if (mustMatch && now->expected() != spot.expected()) co_return Errno::CHANGED;
     err = co_await giveName(tree, file.inode(), *now, how);
-    if (err != Errno::EXIST || how.ifTaken == IfTaken::REFUSE || spot.onlyIfUnchanged) break;
+    if (err != Errno::EXIST || how.ifTaken == IfTaken::REFUSE) break;
   }
   // An fsync of the file saves names too, and not everybody's files as one of the root would (Y5).
   if (err == Errno::OK && how.durable) err = co_await file.sync();

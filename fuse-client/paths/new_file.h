@@ -47,8 +47,8 @@ Task<Outcome<OpenFile>> beginFile(Tree& tree, Spot spot, uint32_t mode = 0666,
 // Refuses early what would be refused in the end: EXIST, ACCESS, PERM, IS_DIR, RO_FS.
 
 Task<Outcome<Attr>> finishFile(Tree& tree, OpenFile& file, Spot spot, Finishing how);
-// Syncs it and gives it the spot's name, which is looked up anew unless onlyIfUnchanged. Its
-// attributes after that.
+// Syncs it and gives it the spot's name, which is looked up anew. Its attributes after that.
+// CHANGED: the spot expects something else; the file cannot get a name any more.
 // REQUIRES: its writes have been answered.
 
 using MakeName = kj::FunctionParam<kj::Promise<Outcome<Attr>>(const std::string& name)>;

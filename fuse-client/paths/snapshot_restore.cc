@@ -129,6 +129,7 @@ Task<Outcome<Spot>> SnapshotRestorer::asPlanned(HeldInode parent, std::string na
                                                 InodeId expected) {
   // The name may have become free, but what the plan has not seen is not touched.
   auto spot = co_await tree_.spotIn(parent, name);
+  if (spot.ok()) spot->expecting = Expecting::SAME_INODE;
   if (!spot.ok() || !spot->inode || (*spot->inode)->ino == expected) co_return kj::mv(spot);
   if (!vfs_.past().isPlaceholder((*spot->inode)->ino)) co_return kFileChanged;
   spot->inode.reset();

@@ -14,7 +14,7 @@ Task<Errno> restoreSnapshot(Tree& tree, HeldInode from, Spot to, TreeObserver& o
 // extended attributes. Directories and matching files keep their inodes, so a second run changes
 // nothing. The cluster's /.dfs is neither copied nor changed. The snapshot is pinned meanwhile, and
 // all is durable at the end. rollback_plan.h says what is kept (ACCESS), and has the other errors.
-// kFileChanged: an entry was replaced while this ran, and was left alone.
+// kFileChanged, CHANGED: an entry was replaced while this ran, and was left alone.
 
 struct PlannedChange {
   enum class Kind { CREATE, REPLACE, UPDATE, REMOVE };  // UPDATE: the attributes of a directory

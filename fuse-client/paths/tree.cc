@@ -51,9 +51,10 @@ Task<Outcome<HeldInode>> Tree::makeDirectories(std::string path) {
   co_return co_await find(way);
 }
 
-static Precondition::Expected expectedAt(const Spot& spot) {
-  if (!spot.onlyIfUnchanged || !spot.inode || spot.inode->isDirectory()) return {};
-  return asSeen(**spot.inode);
+Precondition::Expected Spot::expected() const {
+  if (expecting == Expecting::ANYTHING || !inode) return {};
+  if (expecting == Expecting::SAME_INODE || inode->isDirectory()) return {(*inode)->ino};
+  return asSeen(**inode);
 }
 
 kj::Promise<Errno> Tree::remove(Spot spot) {
@@ -61,7 +62,7 @@ kj::Promise<Errno> Tree::remove(Spot spot) {
   if (!spot.inode) return Errno::NO_ENT;
   auto removed = spot.inode->isDirectory()
                      ? vfs().rmdir(spot.directory->ino, spot.name, caller_)
-                     : vfs().unlink(spot.directory->ino, spot.name, caller_, {expectedAt(spot)});
+                     : vfs().unlink(spot.directory->ino, spot.name, caller_, {spot.expected()});
   return removed.attach(kj::mv(spot.directory));
 }
 
@@ -69,7 +70,7 @@ kj::Promise<Errno> Tree::move(Spot from, Spot to, bool replace) {
   if (from.name.empty() || to.name.empty()) return Errno::BUSY;
   auto moved =
       vfs().rename(from.directory->ino, from.name, to.directory->ino, to.name,
-                   replace ? 0 : RENAME_NOREPLACE, caller_, {expectedAt(from), expectedAt(to)});
+                   replace ? 0 : RENAME_NOREPLACE, caller_, {from.expected(), to.expected()});
   return moved.attach(kj::mv(from), kj::mv(to));
 }
 

@@ -30,13 +30,18 @@ inline bool leadsNowhere(Errno err) {  // of a walk: only the past may have some
   return err == Errno::NO_ENT || err == Errno::NOT_DIR || err == kRedirected;
 }
 
+enum class Expecting { ANYTHING, SAME_INODE, SAME_VERSION };
+
 struct Spot {
   // A name in a directory that the user may search, and what it stood for when it was looked up.
   HeldInode directory;
   std::string name;                // empty: the path ended in the root, "." or ".."
   std::optional<HeldInode> inode;  // none: the name is free
-  bool onlyIfUnchanged = false;
-  // Removing, moving or replacing a file there is CHANGED unless it is still as `inode` shows it.
+  Expecting expecting = Expecting::ANYTHING;
+  // Otherwise removing, moving or replacing what is there is CHANGED (X2). A directory is expected
+  // to be the same inode at most, and an empty one is removed in any case.
+
+  Precondition::Expected expected() const;
 };
 
 class Tree {

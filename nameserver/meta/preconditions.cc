@@ -32,7 +32,9 @@ Outcome<VersionChanges> checkPrecondition(Store& store, schema::Command::Reader 
   auto replaced = entries.size() > 1 ? inodeAt(store, entries[1]) : InodeId();
 
   auto holds = [&store](const Precondition::Expected& expected, InodeId ino) {
-    return !expected.ino || (expected.ino == ino && expected.version == storedVersion(store, ino));
+    if (!expected.ino) return true;
+    return expected.ino == ino &&
+           (expected.version == 0 || expected.version == storedVersion(store, ino));
   };
   auto precondition = fromWire(command.getPrecondition());
   if (!holds(precondition.subject, subject) || !holds(precondition.replaced, replaced))

@@ -2,6 +2,7 @@
 """What curl cannot ask of a gateway: http_clients.py CHECK URL ARGUMENT, with TOKEN in the environment."""
 import html
 import http.client
+import itertools
 import json
 import os
 import re
@@ -127,7 +128,7 @@ def races(*urls):
 
 
 def appends(url, directory):
-    """A program appends to a file while a client keeps saving it with If-Match. No line that reached the named file may go."""
+    """A program appends to a file while a client keeps saving it conditionally. No line that reached the named file may go."""
     def append():
         kept = []
         for number in range(150):
@@ -140,11 +141,23 @@ def appends(url, directory):
         return kept
 
     assert ask(url, 'PUT', '/shared', b'').status == 201
+    os.chmod(directory + '/shared', 0o600)
+    assert ask(url, 'PUT', '/shared.new', b'', {'X-OC-Mtime': '1000'}).status == 201
+    condition = {'If-Match': ask(url, 'GET', '/shared.new').getheader('ETag')}
+    assert ask(url, 'MOVE', '/shared.new', None, {'Destination': '/shared', **condition}).status == 204
+    methods = itertools.cycle(('PUT', 'MOVE', 'COPY'))
     with ThreadPoolExecutor(1) as pool:
         appending = pool.submit(append)
         while not appending.done():
             got = ask(url, 'GET', '/shared')
-            assert ask(url, 'PUT', '/shared', got.body, {'If-Match': got.getheader('ETag', '"none"')}).status in (204, 412)
+            etag = got.getheader('ETag', '"none"')
+            method = next(methods)
+            if method == 'PUT':
+                saved = ask(url, method, '/shared', got.body, {'If-Match': etag})
+            else:
+                ask(url, 'PUT', '/shared.new', got.body)
+                saved = ask(url, method, '/shared.new', None, {'Destination': '/shared', 'If': f'</shared> ([{etag}])'})
+            assert saved.status in (204, 412), (method, saved.status)
     lost = set(appending.result()) - set(ask(url, 'GET', '/shared').body.split())
     assert not lost, lost
 

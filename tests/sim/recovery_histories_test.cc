@@ -275,6 +275,27 @@ TEST(RecoveryHistories, D5ADroppedChmodStillProtectsTheDataBehindIt) {
   }
 }
 
+TEST(RecoveryHistories, D5ADroppedChmodLeavesNoModeThatWasOnlyPassing) {
+  Returning c;
+  c.isolate(c.clientName(0));
+  for (uint32_t mode : {0700, 0750}) c.chmod(0, c.home, mode);
+  c.leave();
+  c.written("new", "theirs", 1);
+  c.comeBack();
+  EXPECT_EQ(c.get(c.vfs(1).getattr(c.home))->mode, 0750u);
+}
+
+TEST(RecoveryHistories, X2AFileThatWasReplacedIsSparedWithAndWithoutALease) {
+  Returning c;
+  for (uint32_t client : {0, 1}) {
+    auto seen = c.written("f", "").attr;
+    ASSERT_EQ(c.get(c.vfs(0).unlink(c.home, "f", {})), Errno::OK);
+    auto newer = c.written("f", "").attr;
+    EXPECT_EQ(c.get(c.vfs(client).unlink(c.home, "f", {}, {{seen.ino}})), Errno::CHANGED);
+    EXPECT_EQ(c.get(c.vfs(client).unlink(c.home, "f", {}, {{newer.ino}})), Errno::OK);
+  }
+}
+
 TEST(RecoveryHistories, AnUnsentRenameReplacesOnlyWhatNobodyHasChanged) {
   for (bool changed : {false, true}) {
     Returning c;

@@ -201,14 +201,34 @@ TEST(RestrictedHistories, HistoryEndsAtTheSubtree) {
   EXPECT_EQ(c.fsck(), std::vector<std::string>());
 }
 
-TEST(RestrictedHistories, ClaimsAfterARestartTakeNothingOutside) {
+TEST(RestrictedHistories, AReconnectKeepsTheLockOfAFileThatHasLeftTheSubtree) {
   Restricted c;
   auto own = c.put(c.in, "own", "own");
   c.restrict({.path = "/in"});
   auto s = c.raw(1);
+  ASSERT_EQ(rawLock(*s, own), Errno::OK);
+  ASSERT_EQ(c.get(c.vfs(0).rename(c.in, "own", c.out, "own", 0, {})), Errno::OK);
+  ASSERT_EQ(s->attach(s->id, false), Errno::OK);
+  auto claim = s->server.claimRequest();
+  fillLock(claim.initLocks(1)[0], own);
+  claim.setLast(true);
+  ASSERT_EQ(s->ask(claim).getErr(), Errno::OK);
+  EXPECT_EQ(rawLock(*c.raw(0), own), Errno::AGAIN);
+}
+
+TEST(RestrictedHistories, ClaimsAfterARestartTakeNothingOutside) {
+  Restricted c;
+  auto own = c.put(c.in, "own", "own");
+  c.restrict({.path = "/in"});
+  auto s = c.raw(1), locker = c.raw(1);
   auto block = c.raw(0)->firstBlock(c.secret);
   c.killNames();
   c.startNames();
+  ASSERT_EQ(locker->attach(locker->id, false), Errno::OK);
+  auto lockClaim = locker->server.claimRequest();
+  fillLock(lockClaim.initLocks(1)[0], c.secret);
+  lockClaim.setLast(true);
+  EXPECT_EQ(locker->ask(lockClaim).getErr(), Errno::STALE);  // it must not believe that it has it
   ASSERT_EQ(s->attach(s->id, false), Errno::OK);
   auto claim = s->server.claimRequest();
   auto leases = claim.initLeases(4);
@@ -218,7 +238,6 @@ TEST(RestrictedHistories, ClaimsAfterARestartTakeNothingOutside) {
     leases[i].setLease(schema::Lease::EXCLUSIVE);
     leases[i++].setSequence(ino == own ? UINT64_MAX - 1 : 1);
   }
-  fillLock(claim.initLocks(1)[0], c.secret);
   claim.setLast(true);
   ASSERT_EQ(s->ask(claim).getErr(), Errno::OK);
   ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();

@@ -40,7 +40,11 @@ Errno ClientRecovery::collect(CallOrigin caller, Rpc::ClaimParams::Reader params
   for (auto one : locks) {
     auto lock = fromWire(one);
     if (!lock.ok()) return Errno::INVAL;
-    if (!confinement || confinement->lock(*lock) == Errno::OK) claims.locks.push_back(*lock);
+    // It keeps what it has, also of a file that it could not lock any more.
+    bool isAllowed = !confinement || confinement->lock(*lock) == Errno::OK ||
+                     holdsLockOn(sessions_.current(caller), lock->ino);
+    claims.hasForbiddenLock = claims.hasForbiddenLock || !isAllowed;
+    claims.locks.push_back(*lock);
   }
   for (auto one : params.getLeases()) {
     InodeId ino(one.getIno());
@@ -53,6 +57,11 @@ Errno ClientRecovery::collect(CallOrigin caller, Rpc::ClaimParams::Reader params
   return Errno::OK;
 }
 
+bool ClientRecovery::holdsLockOn(const LiveSession& session, InodeId ino) {
+  auto holds = [this, ino](SessionId id) { return locks_.table().holds(id, ino); };
+  return holds(session.id) || std::ranges::any_of(session.predecessors, holds);
+}
+
 Errno ClientRecovery::finish(LiveSession& session) {
   auto claims = kj::mv(unfinished_.extract(session.id).mapped());
   auto predecessors = std::exchange(session.predecessors, {});
@@ -60,8 +69,9 @@ Errno ClientRecovery::finish(LiveSession& session) {
     auto* predecessor = sessions_.find(id);
     return predecessor != nullptr && !predecessor->ending;
   });
-  if (!areLive || !locks_.reclaim(session.id, claims.locks, predecessors)) {
-    sessions_.evict(session.id, "it reclaims a lock that another client holds");
+  if (!areLive || claims.hasForbiddenLock ||
+      !locks_.reclaim(session.id, claims.locks, predecessors)) {
+    sessions_.evict(session.id, "it reclaims a lock that is no longer its own");
     return Errno::STALE;
   }
   leases_.finishReclaim(session.id, claims.leases);

@@ -31,10 +31,12 @@ class ClientRecovery final : private SessionObserver {
     uint64_t attach = 0;
     std::set<InodeId> leases, pins;
     std::vector<FileLock> locks;
+    bool hasForbiddenLock = false;
   };
 
   void sessionFenced(SessionId id, bool) override { unfinished_.erase(id); }
   Errno collect(CallOrigin caller, Rpc::ClaimParams::Reader params);
+  bool holdsLockOn(const LiveSession& session, InodeId ino);
   Errno finish(LiveSession& session);
   bool hasLockPassed(SessionId id, InodeId ino, const std::set<SessionId>& predecessors);
 

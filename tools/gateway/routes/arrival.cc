@@ -56,13 +56,12 @@ Task<Arrived> commit(Call& call, Names names, OpenFile& file) {
       co_await checkProgramLocks(call, spot);
     }
     co_await checkWrite(call, names, spot);
-    spot.onlyIfUnchanged = dependsOnVersion(call);
+    spot.expecting = expectedOfTarget(call);
     Finishing how{spot.inode ? IfTaken::OVERWRITE : IfTaken::REFUSE, mtimeOf(call)};
     auto named = co_await finishFile(call.tree, file, spot, how);
-    if (named.err() == Errno::EXIST || named.err() == Errno::CHANGED) continue;
-    co_return Arrived{must(kj::mv(named)), spot.inode.has_value()};
+    if (named.err() != Errno::EXIST) co_return Arrived{must(kj::mv(named)), spot.inode.has_value()};
   }
-  refuse(409, "others keep changing what has this name; try again");
+  refuse(409, "others keep making and removing this name; try again");
 }
 
 }  // namespace dfs::gateway

@@ -57,11 +57,17 @@ Task<void> checkConditions(Call& call, Names names, Spot spot) {
   if (!lists.empty()) refuse(412, "the If header does not hold; its lock may have expired");
 }
 
-bool dependsOnVersion(const Call& call) {
+Expecting expectedOfTarget(const Call& call) {
   auto& fields = call.request.fields;
   bool namesVersion = fields.has("if-match") && call.field("if-match") != "*";
-  return namesVersion || fields.has("if-unmodified-since") ||
-         call.field("if").find('[') != std::string_view::npos;
+  if (namesVersion || fields.has("if-unmodified-since")) return Expecting::SAME_VERSION;
+  return expectedOfDestination(call);
+}
+
+Expecting expectedOfDestination(const Call& call) {
+  // An entity tag in If may be that of any resource.
+  bool hasTag = call.field("if").find('[') != std::string_view::npos;
+  return hasTag ? Expecting::SAME_VERSION : Expecting::ANYTHING;
 }
 
 Task<void> checkDavLocks(Call& call, Names names, Change change) {

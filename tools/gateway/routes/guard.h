@@ -13,7 +13,8 @@ enum class Change {
 };
 
 Task<void> checkConditions(Call& call, Names names, Spot spot);  // HTTP's, and WebDAV's If
-bool dependsOnVersion(const Call& call);  // then the change must be Spot::onlyIfUnchanged
+Expecting expectedOfTarget(const Call& call);  // so that these conditions hold until the change
+Expecting expectedOfDestination(const Call& call);
 Task<void> checkDavLocks(Call& call, Names names, Change change);
 Task<void> checkProgramLocks(Call& call, Spot spot);  // flock and fcntl, on any mount
 

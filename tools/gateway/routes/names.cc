@@ -86,19 +86,23 @@ bool isRecentUpload(const Call& call, const Attr& file) {
          call.tree.host().env().clock.wallTime().sec - file.btime.sec < kSaveSec;
 }
 
-Task<void> keepRightsOnSave(Call& call, Spot from, Spot to) {
+Task<Spot> keepRightsOnSave(Call& call, Spot from, Spot to) {
   // Programs save by a PUT under a temporary name and a MOVE, and WebDAV gives them no way to set the old rights first.
-  if (!to.inode || !to.inode->isFile() || from.directory->ino != to.directory->ino) co_return;
+  if (!to.inode || !to.inode->isFile() || from.directory->ino != to.directory->ino) co_return from;
   auto fresh = **from.inode, old = **to.inode;
-  if (!isRecentUpload(call, fresh)) co_return;
+  if (!isRecentUpload(call, fresh)) co_return from;
   auto acl = co_await must(call.tree.accessList(old));
   if (acl.empty() && old.uid == fresh.uid && old.gid == fresh.gid && old.mode == fresh.mode)
-    co_return;
+    co_return from;
   co_await must(call.tree.may(*to.directory, kToWrite));
   auto err = co_await mayTake(call.tree, to, IfTaken::UPDATE);
-  if (err == Errno::ACCESS) co_return;  // no save, since the user cannot write it
+  if (err == Errno::ACCESS) co_return from;  // no save, since the user cannot write it
   must(err);
   co_await must(succeed(call.tree, old, fresh.ino, std::nullopt));
+  // The source with its new rights. If its contents have changed too, it keeps the outdated version.
+  auto now = co_await must(call.tree.refreshed(*from.inode));
+  if (now->size == fresh.size && now->mtime == fresh.mtime) from.inode = now;
+  co_return from;
 }
 
 Task<void> refuseInside(Call& call, HeldInode directory, HeldInode outer) {
@@ -159,7 +163,7 @@ Task<Response> removeName(Call& call) {
   auto turn = co_await call.turn({subjectOf(spot)});
   spot = co_await call.again(spot);
   co_await checkRemoval(call, spot);
-  spot.onlyIfUnchanged = dependsOnVersion(call);
+  spot.expecting = expectedOfTarget(call);
   auto partial = co_await removeAll(call, call.target.names, spot);
   if (partial) co_return kj::mv(*partial);
   co_await call.services.state.sync();
@@ -175,12 +179,9 @@ Task<Response> moveName(Call& call) {
   to = co_await call.again(to);
   co_await checkRemoval(call, from);
   co_await checkDestination(call, from, names, to);
-  if (mayOverwrite(call)) co_await keepRightsOnSave(call, from, to);
-  if (dependsOnVersion(call)) {
-    from = co_await call.again(from);  // it may have got other rights just now
-    co_await checkConditions(call, call.target.names, from);
-    from.onlyIfUnchanged = true;
-  }
+  if (mayOverwrite(call)) from = co_await keepRightsOnSave(call, from, to);
+  from.expecting = expectedOfTarget(call);
+  to.expecting = expectedOfDestination(call);
   // The first try finds missing rights before anything is removed.
   auto err = co_await call.tree.move(from, to, mayOverwrite(call));
   bool inTheWay = err == Errno::NOT_EMPTY || err == Errno::IS_DIR || err == Errno::NOT_DIR;
@@ -190,6 +191,7 @@ Task<Response> moveName(Call& call) {
     if (crosses) refuse(409, "the destination exists under another quota; delete it first");
     auto partial = co_await removeAll(call, names, to);
     if (partial) co_return kj::mv(*partial);
+    from.expecting = to.expecting = Expecting::ANYTHING;  // it is too late to refuse
     err = co_await call.tree.move(from, to, true);
   }
   if (err == Errno::EXIST) refuseTaken();
@@ -218,6 +220,7 @@ Task<Response> copyName(Call& call) {
   co_await checkDestination(call, from, names, to);
   if (options.contents || from.inode->isFile()) co_await checkRoomForCopy(call, *from.inode, to);
   Response response(to.inode ? 204 : 201);
+  to.expecting = expectedOfDestination(call);
   if (mustBeCleared(from, to)) {
     auto partial = co_await removeAll(call, names, to);
     if (partial) co_return kj::mv(*partial);
