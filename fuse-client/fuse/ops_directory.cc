@@ -50,40 +50,35 @@ Task<void> FuseOps::readdir(Request& r, fuse_ino_t node, DirHandle handle, uint6
   std::vector<std::pair<InodeId, fuse_entry_param>> given;  // a lookup of each
   for (auto& entry : *listed) {
     fuse_entry_param e{};
+    auto add = [&](char* at, size_t room) {
+      auto next = static_cast<off_t>(entry.cookie);
+      return plus ? fuse_add_direntry_plus(r.raw(), at, room, entry.name.c_str(), &e, next)
+                  : fuse_add_direntry(r.raw(), at, room, entry.name.c_str(), &e.attr, next);
+    };
+    bool counted = entry.attr != nullptr && entry.name != "." && entry.name != "..";
+    // The size comes first: asking for a timeout records that the kernel has been told (V5).
+    full = full || add(nullptr, 0) > bytes - used;
+    if (full) {
+      if (counted) vfs_.forget(entry.ino, 1);
+      continue;
+    }
     // Without an inode number the kernel takes the entry as a name only.
     e.attr.st_ino = entry.shownIno != 0 ? entry.shownIno : entry.ino.value;
     e.attr.st_mode = typeBits(entry.kind);
-    bool counted = false;
-    KJ_IF_MAYBE(attr, entry.attr) {
-      counted = entry.name != "." && entry.name != "..";
-      if (counted) {
-        bool directory = entry.kind == schema::Kind::DIRECTORY;
-        auto child = directory ? places_.nodeAt(entry.ino, {node, entry.name}) : entry.ino.value;
-        auto timeout = timeoutSec(child, *attr);
-        e = toEntry(*attr);
-        e.ino = child;
-        e.attr_timeout = timeout;
-        e.entry_timeout = nameTimeoutSec(node, entry.name, entry.ino);
-      }
+    bool directory = counted && entry.kind == schema::Kind::DIRECTORY;
+    if (counted) {
+      auto& attr = KJ_ASSERT_NONNULL(entry.attr);
+      auto child = directory ? places_.nodeAt(entry.ino, {node, entry.name}) : entry.ino.value;
+      auto timeout = timeoutSec(child, attr);
+      e = toEntry(attr);
+      e.ino = child;
+      e.attr_timeout = timeout;
+      e.entry_timeout = nameTimeoutSec(node, entry.name, entry.ino);
+      given.push_back({entry.ino, e});
     }
-    size_t room = bytes - used;
-    size_t size = 0;
-    if (!full) {
-      auto at = buffer.begin() + used;
-      auto next = static_cast<off_t>(entry.cookie);
-      size = plus ? fuse_add_direntry_plus(r.raw(), at, room, entry.name.c_str(), &e, next)
-                  : fuse_add_direntry(r.raw(), at, room, entry.name.c_str(), &e.attr, next);
-    }
-    full = full || size > room;
-    if (full) {
-      if (counted) vfs_.forget(entry.ino, 1);
-    } else {
-      used += size;
-      if (vfs_.isSnapName(entry.name)) vfs_.past().userView().listedSnap(inode(node), callerOf(r));
-      if (counted) given.push_back({entry.ino, e});
-      bool directory = counted && entry.kind == schema::Kind::DIRECTORY;
-      if (directory) places_.told(e.ino, {node, entry.name});
-    }
+    used += add(buffer.begin() + used, bytes - used);
+    if (vfs_.isSnapName(entry.name)) vfs_.past().userView().listedSnap(inode(node), callerOf(r));
+    if (directory) places_.told(e.ino, {node, entry.name});
   }
   auto tid = r.context().pid;
   bool taken = r.listed(buffer.slice(0, used));

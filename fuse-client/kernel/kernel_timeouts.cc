@@ -34,7 +34,9 @@ KernelTimeouts::Told& KernelTimeouts::record(uint64_t ino) {
 void KernelTimeouts::seen(schema::Attr::Reader attr) {
   auto told = told_.find(attr.getIno());
   if (told == told_.end()) return;
-  if (!told->second.areRights(attr.getMode(), attr.getUid(), attr.getGid())) told->second.sinceMs = 0;
+  auto& old = told->second;
+  if (!old.areRights(attr.getMode(), attr.getUid(), attr.getGid()))
+    old = {attr.getMode(), attr.getUid(), attr.getGid(), 0, old.untilMs, clock_.bootMs()};
 }
 
 uint64_t KernelTimeouts::give(InodeId ino, uint32_t mode, uint32_t uid, uint32_t gid, uint64_t rightEndsMs) {
@@ -61,8 +63,9 @@ void KernelTimeouts::written(InodeId ino) {
 
 void KernelTimeouts::end(InodeId ino) {
   auto told = told_.find(ino.value);
-  if (told != told_.end() && (hasRight() || clock_.bootMs() < told->second.untilMs))
-    expire(ino, told->second);
+  if (told == told_.end()) return;
+  if (!hasRight() && clock_.bootMs() >= told->second.untilMs) told->second.untilMs = 0;
+  expire(ino, told->second);
 }
 
 void KernelTimeouts::expire(InodeId ino, Told& told) {
@@ -80,7 +83,11 @@ void KernelTimeouts::expire(InodeId ino, Told& told) {
 void KernelTimeouts::endAll() {
   std::set<uint64_t> all;  // in an order that a seed repeats
   for (auto& one : told_) {
-    if (clock_.bootMs() < one.second.untilMs) all.insert(one.first);
+    if (clock_.bootMs() < one.second.untilMs) {
+      all.insert(one.first);
+    } else {
+      one.second.untilMs = 0;
+    }
   }
   for (auto ino : all) end(InodeId(ino));
   for (auto& one : acls_) one.second.isWatched = false;
@@ -99,9 +106,8 @@ void KernelTimeouts::endWithAcl(InodeId ino) {
 uint64_t KernelTimeouts::msUntilStill(InodeId ino) {
   auto told = told_.find(ino.value);
   if (told == told_.end()) return 0;
-  if (told->second.sinceMs == 0) return kStillMs;
   auto now = clock_.bootMs();
-  return kj::max(told->second.sinceMs + kStillMs, now) - now;
+  return kj::max(kj::max(told->second.sinceMs, told->second.seenMs) + kStillMs, now) - now;
 }
 
 void KernelTimeouts::endAcl(InodeId ino, KeptAcl& acl) {

@@ -78,6 +78,7 @@ class KernelTimeouts : private kj::TaskSet::ErrorHandler {
     uint32_t mode = 0, uid = 0, gid = 0;
     uint64_t sinceMs = 0;  // the kernel has had these; 0: perhaps it has others, 1: it never had any
     uint64_t untilMs = 0;  // when it asks again at the latest
+    uint64_t seenMs = 0;   // when these first went into an answer, if sinceMs is 0
     bool areRights(uint32_t itsMode, uint32_t itsUid, uint32_t itsGid) const {
       return mode == itsMode && uid == itsUid && gid == itsGid;
     }

@@ -124,6 +124,30 @@ TEST(KernelTimeouts, AnInvalidationThatComesLateDiscardsNoAnswer) {
   EXPECT_EQ(t.drops, 1);
 }
 
+TEST(KernelTimeouts, OneThatRanOutWithoutTheRightIsNotEndedLater) {
+  Telling t;
+  t.countDrops();
+  EXPECT_NE(t.give(t.after(2'000)), 0U);
+  t.pass(3'000);
+  t.timeouts.end(kParent);
+  t.timeouts.renewed(kValidUntil);
+  t.timeouts.end(kParent);
+  EXPECT_EQ(t.drops, 0);
+}
+
+TEST(KernelTimeouts, OnlyARecentChangeOfRightsDelaysTheEndOfAnAcl) {
+  Telling t;
+  t.countDrops();
+  t.timeouts.renewed(kValidUntil);
+  t.attr.setMode(0700);
+  t.timeouts.seen(t.attr.asReader());
+  t.pass(KernelTimeouts::kStillMs + 5);
+  t.timeouts.seen(t.attr.asReader());
+  t.timeouts.mayHaveAcl(kParent, true);
+  t.timeouts.endWithAcl(kParent);
+  EXPECT_EQ(t.drops, 1);
+}
+
 TEST(KernelTimeouts, EndOnlyWhenTheKernelKnowsTheDirectory) {
   Telling t;
   t.timeouts.endBy([&t](InodeId) { return kj::Promise<bool>(++t.drops == 3); });

@@ -31,6 +31,31 @@ dev cont mount2
 wait $reader || fail "a user has read in a directory that was closed while his mount was suspended"
 grep -q denied "$ROOT/refusal"
 
+say "an entry that does not fit a page of a listing has told the kernel nothing"
+mkdir "$M1/listed"
+for number in {10..49}; do install -D /dev/null "$M1/listed/$(printf '%0100d' "$number")/f"; done
+python3 -B - "$M1/listed" "$M2/listed" "$DFS" remount "$M2" << 'END'
+import ctypes, os, subprocess, sys, time
+one, two, *remount = sys.argv[1:]
+def admitted():
+    os.seteuid(1502)
+    found = [name for name, fd in inside.items() if os.access('f', os.R_OK, dir_fd=fd, effective_ids=True)]
+    os.seteuid(0)
+    return found
+inside = {name: os.open(f'{two}/{name}', os.O_PATH) for name in os.listdir(one)}
+assert len(admitted()) == 40
+time.sleep(1.6)  # as below
+subprocess.run(remount, check=True, stdout=subprocess.DEVNULL)
+for name in inside:
+    os.chmod(f'{one}/{name}', 0o700)
+listing, page = os.open(two, os.O_RDONLY), ctypes.create_string_buffer(4096)
+while ctypes.CDLL(None).getdents64(listing, page, len(page)) > 0:
+    pass
+time.sleep(0.1)
+found = admitted()
+assert not found, found
+END
+
 say "after a remount the ACLs that the kernel had do not outlive a change"
 install -m 600 /dev/null "$M1/draft"
 setfacl -m u:1502:r,u:1503:r "$M1/draft"
