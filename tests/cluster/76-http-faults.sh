@@ -15,7 +15,7 @@ head -c $size /dev/urandom > big
 
 say "races"
 clients races "$first" "$second"
-clients appends "$first" "$M1"
+clients appends "$first" "$D"
 
 say "slow clients"
 expect 201 / -T big
