@@ -25,6 +25,8 @@ struct SessionAlone : SessionListener, kj::TaskSet::ErrorHandler {
   kj::Promise<void> report(InodeId, uint64_t, schema::Callback::ReportResults::Builder) override {
     return kj::READY_NOW;
   }
+  void addInheritedCommands(schema::Session::TakeOverParams::Builder) override {}
+  void inheritedCommandsApplied(schema::Session::TakeOverResults::Reader) override {}
   void recallLocks(InodeId) override {}
   kj::Promise<void> prepareHandover() override { return note("handover"); }
   void taskFailed(kj::Exception&& e) override { ADD_FAILURE() << e.getDescription().cStr(); }
