@@ -12,7 +12,7 @@ TEST(Outcome, EveryEnumerantOfTheSchemaHasARow) {
   // Method: an enumerant without a row falls back to EIO, so those that mean EIO are listed here.
   for (auto e : capnp::Schema::from<Errno>().getEnumerants()) {
     auto err = static_cast<Errno>(e.getOrdinal());
-    bool ours = err >= Errno::CORRUPT || err == Errno::IO;
+    bool ours = (err >= Errno::CORRUPT && err != Errno::CHANGED) || err == Errno::IO;
     EXPECT_EQ(toHost(err) == EIO, ours) << e.getProto().getName().cStr();
   }
 }
