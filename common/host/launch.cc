@@ -60,21 +60,42 @@ kj::AutoCloseFd connectTo(const std::string& address, uint32_t timeoutMs) {
   return fd;
 }
 
+struct ProcessState {
+  bool isZombie = false;  // its first thread has ended
+  uint64_t threads = 0;
+  uint64_t born = 0;
+};
+
+ProcessState stateOf(pid_t pid) {
+  std::ifstream file("/proc/" + std::to_string(pid) + "/stat");
+  std::string line;
+  if (!std::getline(file, line)) return {};
+  // The second field is the program's name in parentheses and may hold anything.
+  auto close = line.rfind(')');
+  if (close == std::string::npos) return {};
+  std::istringstream rest(line.substr(close + 2));
+  ProcessState state;
+  std::string word;
+  rest >> word;
+  state.isZombie = word == "Z" || word == "X";
+  for (int field = 4; field < 20; ++field) rest >> word;
+  rest >> state.threads >> word >> state.born;
+  return state;
+}
+
 }  // namespace
 
 uint64_t bornAt(pid_t pid) {
-  std::ifstream file("/proc/" + std::to_string(pid) + "/stat");
-  std::string line;
-  if (!std::getline(file, line)) return 0;
-  // The second field is the program's name in parentheses and may hold anything.
-  auto close = line.rfind(')');
-  if (close == std::string::npos) return 0;
-  std::istringstream rest(line.substr(close + 2));
-  std::string word;
-  rest >> word;
-  if (word == "Z" || word == "X") return 0;
-  for (int field = 4; field <= 22; ++field) rest >> word;
-  return strtoull(word.c_str(), nullptr, 10);
+  auto state = stateOf(pid);
+  return state.isZombie ? 0 : state.born;
+}
+
+void awaitLastThread(const ProcessId& process) {
+  auto ended = [&]() {
+    auto state = stateOf(process.pid);
+    return state.born != process.born || state.threads <= 1;
+  };
+  pollUntil(kKillMs, ended, 1);
 }
 
 bool isAlive(const ProcessId& process) {
@@ -129,6 +150,7 @@ bool stopProcess(const ProcessId& process, uint32_t graceMs, int signal) {
   if (process.pid <= 0) return true;  // to waitpid() and kill() such a number means many
   auto gone = [&]() {
     if (isAlive(process)) return false;
+    awaitLastThread(process);
     waitpid(process.pid, nullptr, WNOHANG);  // not our child: nothing to reap
     return true;
   };

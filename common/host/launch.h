@@ -21,6 +21,8 @@ struct ProcessId {
 
 uint64_t bornAt(pid_t pid);              // 0: there is no such process
 bool isAlive(const ProcessId& process);  // a zombie is not
+void awaitLastThread(const ProcessId& process);
+// A process is a zombie once its first thread has ended, but keeps its files and locks until the last one has. Waits a few seconds at most.
 
 struct Launch {
   std::vector<std::string> argv;  // argv[0] is a path

@@ -7,6 +7,8 @@
 #include <kj/debug.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -83,6 +85,21 @@ TEST(Launch, StoppingAsksFirstAndKillsWhoDoesNotGo) {
   EXPECT_FALSE(isAlive(deaf));
   EXPECT_TRUE(stopProcess(deaf, 50));
   EXPECT_EQ(waitpid(-1, nullptr, WNOHANG), -1);  // reaped
+}
+
+TEST(Launch, AStoppedProcessHasClosedItsFiles) {
+  LaunchWorld w;
+  kj::AutoCloseFd file(memfd_create("lock", 0));
+  auto child = w.shell(
+      "exec python3 -c \"import ctypes, fcntl, threading, time\n"
+      "fcntl.flock(file := open('/proc/" +
+      std::to_string(getpid()) + "/fd/" + std::to_string(file.get()) +
+      "'), fcntl.LOCK_EX)\n"
+      "threading.Thread(target=lambda: (time.sleep(0.3), ctypes.CDLL(None)._exit(0))).start()\n"
+      "ctypes.CDLL(None).pthread_exit(0)\"");
+  while (isAlive(child)) usleep(1000);
+  EXPECT_TRUE(stopProcess(child, 5000));
+  EXPECT_EQ(flock(file, LOCK_EX | LOCK_NB), 0);
 }
 
 TEST(Launch, StoppingWhatIsNotThatProcessTouchesNobody) {

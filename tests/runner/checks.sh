@@ -80,6 +80,7 @@ run_and_report() { # COMMAND...: which runs checks. Fails if any did
   wait $! || check "the run came to its end" false
   sed -n 's/^FAILED //p' "$results/all" | while read -r name; do # again, for those who see only the end of the output
     printf '\n=== failed: %s\n' "$name"
+    grep -m 1 -B 15 '^--- failed with' "$results/${name//\//_}.log" # a cluster test's own words, before its daemons' logs
     tail -n 60 "$results/${name//\//_}.log"
   done
   echo

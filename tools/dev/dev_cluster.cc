@@ -451,6 +451,7 @@ void DevCluster::signal(const std::string& id, int number, const char* what) {
 void DevCluster::kill(const std::string& id) {
   signal(id, SIGKILL, "SIGKILL");
   while (runs(member(id))) usleep(1000);
+  awaitLastThread(processOf(member(id)));
   member(id)["pid"] = 0;
   save();
 }
