@@ -15,24 +15,73 @@
 namespace dfs {
 
 inline constexpr uint32_t kNameStoreFormat = 11;  // nameserver/meta/upgrade.cc has what each is
-inline constexpr uint32_t kNameStoreFormatOfPreconditions = 11;
-inline constexpr uint32_t kNameStoreFormatOfMirrors = 10;     // and of backup jobs
-inline constexpr uint32_t kNameStoreFormatOfSharedUnits = 9;  // and of holes within blocks
-inline constexpr uint32_t kNameStoreFormatOfHolds = 8;
-inline constexpr uint32_t kNameStoreFormatOfSnapshots = 7;  // and of quotas
-inline constexpr uint32_t kNameStoreFormatOfSecurity = 6;
-inline constexpr uint32_t kNameStoreFormatOfGroups = 5;  // from the first join, or `dfs upgrade finalize`
 inline constexpr uint32_t kNameStoreFormatWithGrace = 4;
 inline constexpr uint32_t kNameStoreFormatWithoutGrace = 3;
 inline constexpr uint32_t kNameStoreFormatWithoutPast = 2;  // until a person says `dfs keep`
-inline constexpr uint32_t kIntentLogFormat = 4;
-// Of a storage daemon, with its index; 1 had slots of 4 MiB alone, 2 no bytes in the log, 3 one slot for each block.
+inline constexpr uint32_t kStoreFormat = 5;
+// Of a storage daemon's disk; 1 had slots of 4 MiB alone, 2 no bytes in the log, 3 one slot for each block, 4 its index in LMDB.
+inline constexpr uint32_t kIntentLogFormat = 4;  // the last that changed the log
 inline constexpr uint32_t kDumpFormat = 1;      // rpc-schema/dump.capnp
 inline constexpr uint32_t kMountStateFormat = 2;  // rpc-schema/mount_state.capnp
 inline constexpr uint32_t kMountStateFormatWithoutRecovery = 1;
 inline constexpr uint32_t kSessionVersion = 1;  // NameServer.attach, and all calls of a session
 inline constexpr uint32_t kRegistryVersion = 1;
 // Registry.register, and all that daemons and the name server say to each other.
+
+enum class Feature : uint8_t {
+  // What a cluster may use once its metadata has reached a format.
+  GROUPS,  // from the first join, or `dfs upgrade finalize`
+  SECURITY,
+  SNAPSHOTS,
+  QUOTAS,
+  SNAPSHOT_HOLDS,
+  SAVED_PERMISSIONS,
+  METADATA_QUOTAS,
+  HISTORY_AGE_CLOCK,
+  HISTORY_BY_CONSUMER,
+  OVERWRITE_EPOCHS,
+  READ_ONLY_CHAINS,
+  MACHINE_RENAMING,
+  FORMAT_IN_VIEW,
+  SHARED_UNITS,  // and holes within blocks
+  MIRRORS,       // and backup jobs
+  PRECONDITIONS,
+  STORE_TREE_INDEX,
+};
+
+constexpr uint32_t firstFormatWith(Feature feature) {
+  switch (feature) {
+    case Feature::GROUPS:
+      return 5;
+    case Feature::SECURITY:
+      return 6;
+    case Feature::SNAPSHOTS:
+    case Feature::QUOTAS:
+      return 7;
+    case Feature::SNAPSHOT_HOLDS:
+    case Feature::SAVED_PERMISSIONS:
+    case Feature::METADATA_QUOTAS:
+    case Feature::HISTORY_AGE_CLOCK:
+    case Feature::HISTORY_BY_CONSUMER:
+    case Feature::OVERWRITE_EPOCHS:
+    case Feature::READ_ONLY_CHAINS:
+    case Feature::MACHINE_RENAMING:
+      return 8;
+    case Feature::FORMAT_IN_VIEW:
+    case Feature::SHARED_UNITS:
+      return 9;
+    case Feature::MIRRORS:
+      return 10;
+    case Feature::PRECONDITIONS:
+    case Feature::STORE_TREE_INDEX:
+      return 11;
+  }
+  return UINT32_MAX;
+}
+
+constexpr bool supports(uint32_t format, Feature feature) {
+  return format >= firstFormatWith(feature);
+}
 
 constexpr uint32_t versionOr1(uint32_t told) {
   return told == 0 ? 1 : told;

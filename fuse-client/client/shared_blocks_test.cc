@@ -14,7 +14,7 @@ struct SharedBlocksWorld : World {
   // The mount `b` has a copy by reference, and overwrites one byte in each of its blocks.
   static constexpr uint32_t kBlocks = 40;
 
-  explicit SharedBlocksWorld(uint32_t format = kNameStoreFormatOfSharedUnits) {
+  explicit SharedBlocksWorld(uint32_t format = firstFormatWith(Feature::SHARED_UNITS)) {
     cluster.view.format = format;
     b = kj::heap<Mount>(world, "b");
     original = b->create("original").opened.handle;

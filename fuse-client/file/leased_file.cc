@@ -83,7 +83,7 @@ void LeasedFile::unlock() {
 
 void LeasedFile::beginChange(Growth* growth) {
   ++file_->changes_;
-  file_->contents_.map().setTracksHoles(metadata_.view().format >= kNameStoreFormatOfSharedUnits);
+  file_->contents_.map().setTracksHoles(supports(metadata_.view().format, Feature::SHARED_UNITS));
   if (growth != nullptr) growth->goesOn(*file_);
 }
 

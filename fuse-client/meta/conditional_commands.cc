@@ -10,7 +10,7 @@ Task<Outcome<VersionChanges>> ConditionalCommands::apply(schema::Command::Reader
   co_await session_.whenAttached();
   co_await session_.viewAtLeast(session_.sessionView());
   Outcome<VersionChanges> touched = VersionChanges();
-  if (session_.view().format < kNameStoreFormatOfPreconditions)
+  if (!supports(session_.view().format, Feature::PRECONDITIONS))
     touched = co_await check(command, precondition);
   if (!touched.ok()) co_return touched.err();
 

@@ -42,7 +42,7 @@ StoreWriter::StoreWriter(Env& env, Session& session, StoreCalls& calls, StoreRoo
           }) {}
 
 bool StoreWriter::sharesUnits() const {
-  return session_.view().format >= kNameStoreFormatOfSharedUnits;
+  return supports(session_.view().format, Feature::SHARED_UNITS);
 }
 
 void StoreWriter::fill(schema::Write::Builder write, const Writing& one) {

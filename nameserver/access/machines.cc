@@ -447,7 +447,7 @@ Task<SecurityReply> Machines::prepare(RpcCaller caller) {
   auto group = group_.facts();
   auto unreachable = [&](auto& member) { return !group.of(member).reachable; };
   if (std::ranges::any_of(group.configuration.members, unreachable) ||
-      commonFormat(group) < kNameStoreFormatOfSecurity) {
+      !supports(commonFormat(group), Feature::SECURITY)) {
     co_return SecurityReply{Errno::BUSY,
                             "a name server is unreachable or too old; `dfs upgrade status` shows "
                             "which. Start or upgrade it first"};

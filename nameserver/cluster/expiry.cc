@@ -87,7 +87,7 @@ Task<void> Expiry::limitMetadata() {
 }
 
 bool Expiry::choosesConsumers() {
-  return queries_.store().hasFormat(kNameStoreFormatOfHolds);
+  return queries_.store().supports(Feature::HISTORY_BY_CONSUMER);
 }
 
 bool Expiry::isFreeing() {

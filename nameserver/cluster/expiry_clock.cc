@@ -34,7 +34,7 @@ ExpiryClock::Reading ExpiryClock::read() {
     if (now.wallNs > expectedNs(now) + kClockDriftNs)
       now.uncountedNs = now.wallNs - expectedNs(now);
   } else if (!meta::expiryIsPlausible(store, now.wallNs, steadyNs)) {
-    paused_ = !store.hasFormat(kNameStoreFormatOfHolds);
+    paused_ = !store.supports(Feature::HISTORY_AGE_CLOCK);
     now.uncountedNs = now.wallNs;
   }
   return now;
@@ -42,7 +42,7 @@ ExpiryClock::Reading ExpiryClock::read() {
 
 bool ExpiryClock::isDue(const Reading& now) {
   auto store = queries_.store();
-  if (store.past().entries != 0 && store.hasFormat(kNameStoreFormatOfHolds)) {
+  if (store.past().entries != 0 && store.supports(Feature::HISTORY_AGE_CLOCK)) {
     auto everyMs = std::clamp(last_.bootMs - beganMs_, kReadingEveryMsMin, kReadingEveryMsMax);
     bool jumped = now.uncountedNs != 0 || now.wallNs + kClockDriftNs < expectedNs(now);
     if (jumped || last_.wallNs == 0 || now.bootMs >= last_.bootMs + everyMs) return true;

@@ -317,7 +317,8 @@ ChainReports Membership::reportsFor(const ChainInfo& chain, const StoreLooks& st
                                     const Admitted& arriving) {
   using Activity = schema::Registration::Activity;
   // An older leader would never end a read-only state.
-  bool mayBeReadOnly = KJ_ASSERT_NONNULL(state_.cluster()).format >= kNameStoreFormatOfHolds;
+  bool mayBeReadOnly =
+      supports(KJ_ASSERT_NONNULL(state_.cluster()).format, Feature::READ_ONLY_CHAINS);
   ChainReports reports;
   uint64_t most = 0;
   for (auto& m : chain.members) {

@@ -107,7 +107,8 @@ Task<GroupAnswer> GroupManager::admitNow(Applicant applicant) {
   auto facts = facts_();
   auto answer = mayJoin(facts, applicant);
   if (answer.err != Errno::OK) co_return answer;
-  if (facts.format < kNameStoreFormatOfGroups) co_await raiseFormat(kNameStoreFormatOfGroups);
+  if (!supports(facts.format, Feature::GROUPS))
+    co_await raiseFormat(firstFormatWith(Feature::GROUPS));
   if (facts.configuration.group == 0) {
     facts.configuration.group = env_.random.next() | 1;
     co_await change(facts.configuration);

@@ -79,7 +79,7 @@ GroupAnswer mayJoin(const GroupFacts& facts, const Applicant& applicant) {
   if (!isWellFormed(member)) {
     return {Errno::INVAL, "a member needs a name and an address without control characters"};
   }
-  if (applicant.format < std::max(facts.format, kNameStoreFormatOfGroups)) {
+  if (applicant.format < std::max(facts.format, firstFormatWith(Feature::GROUPS))) {
     return {Errno::REFUSED, "the cluster's metadata has format " + std::to_string(facts.format) +
                                 ", which " + member.name +
                                 " cannot read; install a newer DFS there"};
@@ -162,8 +162,8 @@ uint32_t commonFormat(const GroupFacts& facts) {
 
 uint32_t upgradeFormat(const GroupFacts& facts) {
   auto common = std::min(commonFormat(facts), kNameStoreFormat);
-  if (common >= kNameStoreFormatOfSnapshots) return common;
-  return std::max(std::min(common, kNameStoreFormatOfGroups), facts.format);
+  if (supports(common, Feature::SNAPSHOTS)) return common;
+  return std::max(std::min(common, firstFormatWith(Feature::GROUPS)), facts.format);
 }
 
 }  // namespace dfs

@@ -12,14 +12,14 @@ MemberInfo memberCalled(MemberId id, const std::string& name) {
 }
 
 GroupFacts groupOf(const std::string& roles) {
-  GroupFacts facts{{9}, 1, 1, kNameStoreFormatOfGroups, {}};
+  GroupFacts facts{{9}, 1, 1, firstFormatWith(Feature::GROUPS), {}};
   for (MemberId id = 1; id <= roles.size(); ++id) {
     auto role = roles[id - 1];
     facts.configuration.members.push_back(memberCalled(id, "n" + std::to_string(id)));
     facts.configuration.members.back().voter = tolower(role) == 'v';
     facts.progress[id].reachable = islower(role);
     facts.progress[id].silentMs = islower(role) ? 0 : 600'000;
-    facts.progress[id].pong.format = kNameStoreFormatOfGroups;
+    facts.progress[id].pong.format = firstFormatWith(Feature::GROUPS);
   }
   return facts;
 }
@@ -61,7 +61,7 @@ TEST(Roles, ANewMemberReplacesAnUnreachableNamesakeOnceItHasCaughtUp) {
 TEST(Roles, WhoCouldNotWorkAsAMemberIsRefused) {
   auto answer = [](const std::string& roles, const MemberInfo& member,
                    Origin origin = Origin::ELSEWHERE) {
-    return mayJoin(groupOf(roles), {member, kNameStoreFormatOfGroups, origin}).err;
+    return mayJoin(groupOf(roles), {member, firstFormatWith(Feature::GROUPS), origin}).err;
   };
   EXPECT_EQ(answer("vvv", memberCalled(20, "new")), Errno::OK);
   EXPECT_EQ(answer("vvv", memberCalled(20, "n2")), Errno::EXIST);

@@ -55,7 +55,7 @@ template <typename Change> void changeRecord(Store& store, Change change) {
 }
 
 void setAuthority(Store& store, const Authority& authority) {
-  KJ_ASSERT(applyRaiseFormat(store, kNameStoreFormatOfSecurity) == Errno::OK);
+  KJ_ASSERT(applyRaiseFormat(store, firstFormatWith(Feature::SECURITY)) == Errno::OK);
   auto secrets = AccessTables(store).secrets();
   secrets.authority = authority.secret;
   store.putMeta(MetaKey::SECRETS, secrets);
@@ -103,7 +103,7 @@ Errno enrollMachine(Context& c, schema::AccessChange::Enroll::Reader r) {
   if (refusal != Errno::OK) return refusal;
   if (auto listed = tables.machine(id)) {
     listed->name = r.getName();
-    if (c.store.hasFormat(kNameStoreFormatOfHolds)) putMachine(c.store, id, *listed);
+    if (c.store.supports(Feature::MACHINE_RENAMING)) putMachine(c.store, id, *listed);
     return Errno::OK;
   }
   MachineRecord machine{Role::SERVER, r.getName(), {}, invitationId, c.now.sec};

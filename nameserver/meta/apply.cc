@@ -27,7 +27,7 @@ Errno raiseFormatAt(Context& c, uint32_t format) {
   auto before = KJ_ASSERT_NONNULL(c.store.cluster()).raisedFormat;
   auto err = applyRaiseFormat(c.store, format);
   // That format has quotas and schedules, and forgets those of a removed directory.
-  if (err == Errno::OK && before == kNameStoreFormatOfSnapshots && format > before)
+  if (err == Errno::OK && before == firstFormatWith(Feature::SNAPSHOTS) && format > before)
     markSettingsUnknown(c.store, c.now);
   return err;
 }
@@ -122,7 +122,7 @@ Errno dispatch(Context& c, schema::Command::Reader command, Answer& out) {
 }
 
 Errno dispatchIfUnchanged(Context& c, schema::Command::Reader command, Answer& out) {
-  if (!command.hasPrecondition() || !c.store.hasFormat(kNameStoreFormatOfPreconditions))
+  if (!command.hasPrecondition() || !c.store.supports(Feature::PRECONDITIONS))
     return dispatch(c, command, out);
   auto touched = checkPrecondition(c.store, command);
   auto err = touched.ok() ? dispatch(c, command, out) : touched.err();

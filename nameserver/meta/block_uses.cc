@@ -53,7 +53,7 @@ void setBackupEpochs(Kv& kv, const ChainEpochs& epochs) {
   auto view = Queries(kv).view();
   meta::Store store(kv);
   // An older release may have overwritten a snapshot's blocks without a new epoch (F13).
-  bool wasFenced = KJ_ASSERT_NONNULL(store.cluster()).raisedFormat >= kNameStoreFormatOfHolds;
+  bool wasFenced = store.supports(Feature::OVERWRITE_EPOCHS);
   for (auto& [id, chain] : view.chains) {
     auto found = epochs.find(id);
     auto epoch = found == epochs.end() ? chain.epoch + 1 : found->second;

@@ -47,7 +47,7 @@ std::optional<DirectorySettings> settingsOf(Store& store, InodeId directory) {
   KJ_IF_MAYBE(inode, store.inode(directory)) {
     if (inode->nlink > 0) return currentSettings(store, directory);
   }
-  if (KJ_ASSERT_NONNULL(store.cluster()).raisedFormat == kNameStoreFormatOfSnapshots)
+  if (KJ_ASSERT_NONNULL(store.cluster()).raisedFormat == firstFormatWith(Feature::SNAPSHOTS))
     return std::nullopt;
   KJ_IF_MAYBE(value, store.get(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, directory.value))) {
     Reader r(*value);

@@ -43,7 +43,7 @@ void leapChains(Store& store, uint32_t leap) {
   // Who has served last in the lost part of the history is not known here: each member may have the newest of some block.
   for (auto id : store.keysAbove(Table::CHAIN, 0, UINT32_MAX)) {
     auto chain = decodeChain(ChainId(id), KJ_ASSERT_NONNULL(store.get(Table::CHAIN, key(id))));
-    if (KJ_ASSERT_NONNULL(store.cluster()).raisedFormat >= kNameStoreFormatOfHolds)
+    if (store.supports(Feature::OVERWRITE_EPOCHS))
       setOverwriteEpoch(store, chain.id, chain.epoch + 1);
     chain.epoch = std::max(chain.epoch + 1, firstAfter(leap, kVersionBits));
     auto before = chain;

@@ -86,7 +86,7 @@ bool namesMirror(Store& store, InodeId parent, Bytes name) {
 }  // namespace
 
 Errno applyOffsiteChange(Context& c, schema::OffsiteChange::Reader r) {
-  if (!c.store.hasFormat(kNameStoreFormatOfMirrors)) return Errno::NOT_SUP;
+  if (!c.store.supports(Feature::MIRRORS)) return Errno::NOT_SUP;
   SessionId sender(r.getSession());
   if (!c.store.has(Table::SESSION, key(sender.value))) return Errno::STALE;
   switch (r.which()) {

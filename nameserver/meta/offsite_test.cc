@@ -93,7 +93,7 @@ TEST(Offsite, RecordsKeepTheirBytes) {
 }
 
 TEST(Offsite, NeedsItsFormat) {
-  OffsiteWorld w(kNameStoreFormatOfMirrors - 1);
+  OffsiteWorld w(firstFormatWith(Feature::MIRRORS) - 1);
   EXPECT_EQ(w.seal(w.top), Errno::NOT_SUP);
 }
 

@@ -180,7 +180,7 @@ Errno applyExpire(Context& c, schema::Expire::Reader r, Answer& out) {
   if (r.getChosen().size() > kPastPerCommandMax) return Errno::INVAL;
   if (clockWasWrong(c.store, now))
     c.store.changePast([now](PastSums& sums) { sums.last = sums.corrected = now; });
-  if (c.store.hasFormat(kNameStoreFormatOfHolds)) {
+  if (c.store.supports(Feature::HISTORY_AGE_CLOCK)) {
     AgeClock clock(c.store);
     clock.advance(now, r.getUncountedNs());
     c.store.putMeta(MetaKey::AGE_CLOCK, clock);

@@ -24,7 +24,8 @@ uint64_t timeOf(Context& c) {
 bool hasStood(Context& c, const Rule& rule, uint64_t since) {
   auto now = timeOf(c);
   // The clock was set back since, so the age is unknown.
-  if (farAhead(timeOfNanos(since), timeOfNanos(now)) && c.store.hasFormat(kNameStoreFormatOfHolds))
+  if (farAhead(timeOfNanos(since), timeOfNanos(now)) &&
+      c.store.supports(Feature::HISTORY_AGE_CLOCK))
     return rule.days != 0;
   return rule.isLongLived(trusted(c.store.past(), since), now);
 }

@@ -14,7 +14,8 @@ constexpr uint32_t kAlice = 5, kBob = 6;
 
 struct PrivacyWorld : PastWorld {
   // Alice makes all changes.
-  explicit PrivacyWorld(uint32_t format = kNameStoreFormatOfHolds, uint32_t days = 7)
+  explicit PrivacyWorld(uint32_t format = firstFormatWith(Feature::SAVED_PERMISSIONS),
+                        uint32_t days = 7)
       : PastWorld(days) {
     watch = false;
     beginGrace();
@@ -66,7 +67,8 @@ struct PrivacyWorld : PastWorld {
 };
 
 TEST(OldData, MovingADirectoryOutOfAClosedOneOpensNothing) {
-  for (auto format : {kNameStoreFormatOfSnapshots, kNameStoreFormatOfHolds}) {
+  for (auto format :
+       {firstFormatWith(Feature::SNAPSHOTS), firstFormatWith(Feature::SAVED_PERMISSIONS)}) {
     PrivacyWorld w(format);
     auto home = w.mkdir(kTop, "home", 0700).ino, paper = w.mkdir(home, "paper").ino;
     w.file(paper, "f", 1);
@@ -82,7 +84,7 @@ TEST(OldData, MovingADirectoryOutOfAClosedOneOpensNothing) {
       }
     };
     expectPrivate();
-    w.raise(kNameStoreFormatOfHolds);
+    w.raise(firstFormatWith(Feature::SAVED_PERMISSIONS));
     w.chmod(home, 0755);
     w.rename(kTop, "paper", home, "paper");
     expectPrivate();
@@ -115,7 +117,8 @@ TEST(OldData, OpeningADirectoryDoesNotOpenWhatWasDeletedWhileItWasClosed) {
 }
 
 TEST(OldData, AFreedFileKeepsItsLastPermissionsOrBelowFormat8IsItsOwners) {
-  for (auto format : {kNameStoreFormatOfSnapshots, kNameStoreFormatOfHolds}) {
+  for (auto format :
+       {firstFormatWith(Feature::SNAPSHOTS), firstFormatWith(Feature::SAVED_PERMISSIONS)}) {
     PrivacyWorld w(format);
     auto hidden = w.mkdir(kTop, "hidden", 0700).ino;
     for (auto name : {"closed", "moved", "edited", "public"}) w.file(kTop, name, 1);
@@ -132,7 +135,7 @@ TEST(OldData, AFreedFileKeepsItsLastPermissionsOrBelowFormat8IsItsOwners) {
       EXPECT_FALSE(w.reads(kBob, view, kTop, name)) << name;
       EXPECT_TRUE(w.reads(kAlice, view, kTop, name)) << name;
     }
-    bool saves = format == kNameStoreFormatOfHolds;
+    bool saves = format == firstFormatWith(Feature::SAVED_PERMISSIONS);
     EXPECT_EQ(w.reads(kBob, view, kTop, "public"), saves);
     EXPECT_EQ(w.saved(meta::SnapshotKey::LAST_PERMISSIONS) != 0, saves);
   }
@@ -140,7 +143,7 @@ TEST(OldData, AFreedFileKeepsItsLastPermissionsOrBelowFormat8IsItsOwners) {
 
 struct RandomPrivacyWorld : PrivacyWorld {
   explicit RandomPrivacyWorld(uint64_t seed)
-      : PrivacyWorld(kNameStoreFormatOfHolds, seed % 5 == 0 ? 0 : 7),
+      : PrivacyWorld(firstFormatWith(Feature::SAVED_PERMISSIONS), seed % 5 == 0 ? 0 : 7),
         random(seed),
         descends(seed % 3 * 35) {}
 

@@ -12,7 +12,7 @@ namespace dfs::meta {
 namespace {
 
 bool savesPermissions(Store& store) {
-  return KJ_ASSERT_NONNULL(store.cluster()).format() >= kNameStoreFormatOfHolds;
+  return store.supports(Feature::SAVED_PERMISSIONS);
 }
 
 bool admitSameUsers(const Permissions& a, const Permissions& b) {

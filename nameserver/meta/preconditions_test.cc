@@ -68,7 +68,7 @@ TEST(Preconditions, EveryChangeCountsWhateverTheClockSays) {
 }
 
 TEST(Preconditions, OlderFormatsApplyTheLogAsOlderReleasesDo) {
-  ConditionalWorld w(kNameStoreFormatOfMirrors);
+  ConditionalWorld w(firstFormatWith(Feature::MIRRORS));
   auto ino = w.create(w.kRoot, "from").ino;
   EXPECT_EQ(w.renameIf("from", "to", {{InodeId(ino), 2}}), Errno::OK);
   w.endSession(100);

@@ -98,7 +98,7 @@ HoleMap publishedHoles(Store& store, const Inode& file, schema::Publish::Reader 
     auto old = store.row(file.ino, row.getIndex()).orDefault({});
     return deadRow(store, file, row.getIndex(), old) ? HoleMap() : old.holes.below(row.getEnd());
   }
-  if (!row.hasHoles() || !store.hasFormat(kNameStoreFormatOfSharedUnits)) return {};
+  if (!row.hasHoles() || !store.supports(Feature::SHARED_UNITS)) return {};
   return HoleMap::decode(row.getHoles()).below(row.getEnd());
 }
 
@@ -137,7 +137,7 @@ Errno applyPublish(Context& c, schema::Publish::Reader r, Answer& out) {
 }
 
 Errno applyCorrectHoles(Context& c, capnp::List<schema::HoleCorrection>::Reader all) {
-  if (all.size() > kSparseRowsPerCommandMax || !c.store.hasFormat(kNameStoreFormatOfSharedUnits))
+  if (all.size() > kSparseRowsPerCommandMax || !c.store.supports(Feature::SHARED_UNITS))
     return Errno::INVAL;
   for (auto one : all) {
     auto wanted = one.getRow();

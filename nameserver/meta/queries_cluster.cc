@@ -53,7 +53,7 @@ View Queries::viewWith(const std::set<ChainId>& chains) {
   auto record = store.cluster();
   KJ_IF_MAYBE(c, record) {
     view.cluster = c->uuid;
-    if (c->format() >= kNameStoreFormatOfSharedUnits) view.format = c->format();
+    if (supports(c->format(), Feature::FORMAT_IN_VIEW)) view.format = c->format();
   }
   for (auto cursor = store.from(Table::NODE, key(0)); cursor->valid(); cursor->next()) {
     NodeId id(keyNumber(cursor->key(), 0));

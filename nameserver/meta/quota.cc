@@ -57,7 +57,7 @@ std::optional<Quota> quotaOn(Store& store, InodeId directory) {
     r.end();
     auto totals = totalsOf(store, directory);
     Quota quota{directory, limit, totals.usage};
-    if (store.hasFormat(kNameStoreFormatOfHolds)) limitMetadata(quota, totals.metadataBytes());
+    if (store.supports(Feature::METADATA_QUOTAS)) limitMetadata(quota, totals.metadataBytes());
     return quota;
   }
   return std::nullopt;

@@ -294,7 +294,7 @@ ClusterRecord ClusterRecord::decode(Bytes value) {
   if (!r.atEnd()) c.delaysNames = r.u8() != 0;  // made without it
   c.hasPast = formatOf(value) > kNameStoreFormatWithoutPast;
   c.hasGrace = formatOf(value) > kNameStoreFormatWithoutGrace;
-  if (formatOf(value) >= kNameStoreFormatOfGroups) {
+  if (supports(formatOf(value), Feature::GROUPS)) {
     c.raisedFormat = formatOf(value);
     c.hasPast = r.u8() != 0;
     c.hasGrace = r.u8() != 0;

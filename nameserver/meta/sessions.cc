@@ -69,7 +69,7 @@ Errno applyEndSession(Context& c, schema::EndSession::Reader r) {
   if (value == nullptr) return Errno::STALE;
   auto session = SessionRecord::decode(KJ_ASSERT_NONNULL(value));
 
-  if (!r.getClean() && c.store.hasFormat(kNameStoreFormatOfPreconditions))
+  if (!r.getClean() && c.store.supports(Feature::PRECONDITIONS))
     keepAppliedRequests(c.store, SessionId(r.getId()));
   eraseAnswers(c.store, SessionId(r.getId()), session);
   KJ_ASSERT(c.store.erase(Table::SESSION, k), "a session went away", r.getId());

@@ -24,7 +24,7 @@ Key<3> pinKey(PinId pin) {
 }  // namespace
 
 bool supportsHolds(Store& store) {
-  return KJ_ASSERT_NONNULL(store.cluster()).raisedFormat >= kNameStoreFormatOfHolds;
+  return store.supports(Feature::SNAPSHOT_HOLDS);
 }
 
 std::optional<SnapshotOwner> holdOn(Store& store, uint64_t snapshot) {

@@ -353,7 +353,7 @@ TEST(Quotas, Q7BlocksOfOneByteUseUpTheRoomForWrites) {
 TEST(Quotas, Q7AttributesCountFromFormat8On) {
   TreeWorld w(false);
   w.watch = false;
-  w.raise(kNameStoreFormatOfSnapshots);
+  w.raise(firstFormatWith(Feature::SNAPSHOTS));
   w.limit(TreeWorld::kRoot, {1U << 20});
   for (int i = 0; i < 2100; ++i) w.create(TreeWorld::kRoot, "idle" + std::to_string(i));
   for (int i = 0; i < 20; ++i) {

@@ -73,8 +73,8 @@ kj::Maybe<ClusterRecord> Store::cluster() {
   return nullptr;
 }
 
-bool Store::hasFormat(uint32_t format) {
-  return cluster().orDefault(ClusterRecord()).format() >= format;
+bool Store::supports(Feature feature) {
+  return dfs::supports(cluster().orDefault(ClusterRecord()).format(), feature);
 }
 
 AppliedRecord Store::applied() {

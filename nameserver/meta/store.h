@@ -12,6 +12,7 @@
 //   5. Every write keeps directory totals (usage.h) and snapshots (preimages.h) right.
 
 #include "common/base/kv.h"
+#include "common/cluster/versions.h"
 #include "common/posix/acl.h"
 #include "common/posix/xattr.h"
 #include "nameserver/meta/keys.h"
@@ -51,7 +52,7 @@ class Store {
 
   // --- the few single records ---
   kj::Maybe<ClusterRecord> cluster();
-  bool hasFormat(uint32_t format);  // or a later one
+  bool supports(Feature feature);
   AppliedRecord applied();  // zeros in an empty store
   CountsRecord counts();
   NextRecord next();

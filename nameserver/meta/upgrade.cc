@@ -59,16 +59,16 @@ void upgrade(Store& store) {
 }
 
 Errno applyRaiseFormat(Store& store, uint32_t format) {
-  if (format < kNameStoreFormatOfGroups) return Errno::INVAL;
+  if (!supports(format, Feature::GROUPS)) return Errno::INVAL;
   if (format > kNameStoreFormat) {
     refuseTooNew("the metadata of this cluster", format, kNameStoreFormat,
                  "install the dfs-nameserver that the other members run");
   }
   auto cluster = KJ_ASSERT_NONNULL(store.cluster());
-  if (format >= kNameStoreFormatOfSharedUnits && format > cluster.raisedFormat) store.moveView();
+  if (supports(format, Feature::FORMAT_IN_VIEW) && format > cluster.raisedFormat) store.moveView();
   cluster.raisedFormat = kj::max(cluster.raisedFormat, format);
   store.putMeta(MetaKey::CLUSTER, cluster);
-  if (format >= kNameStoreFormatOfSnapshots) countUsage(store);
+  if (supports(format, Feature::QUOTAS)) countUsage(store);
   return Errno::OK;
 }
 

@@ -69,7 +69,7 @@ void addUpwards(Store& store, InodeId directory, const Totals& change) {
 
 void putExtras(Store& store, InodeId ino, const Extras& extras) {
   auto change = extras.bytes() - extraBytesOf(store, ino);
-  if (change == 0 || !store.hasFormat(kNameStoreFormatOfHolds)) return;
+  if (change == 0 || !store.supports(Feature::METADATA_QUOTAS)) return;
   auto k = key(UsageKey::EXTRAS, ino.value);
   if (extras.bytes() == 0) {
     store.erase(Table::USAGE, k);
@@ -116,7 +116,7 @@ bool isCounting(Store& store) {
 }
 
 void countUsage(Store& store) {
-  if (store.hasFormat(kNameStoreFormatOfHolds)) scanExtras(store);
+  if (store.supports(Feature::METADATA_QUOTAS)) scanExtras(store);
   auto first = kj::max(scanPosition(store), kRootInode.value);
   auto inos = store.keysAbove(Table::INODE, first - 1, kInodesPerCount);
   auto next = inos.size() < kInodesPerCount ? kScanComplete : inos.back() + 1;

@@ -51,7 +51,7 @@ class ViewKeeper {
 
   const View& view() const { return view_; }
   NodeId self() const { return self_; }
-  bool isFormatFinal() const { return view_.format >= kNameStoreFormatOfSharedUnits; }
+  bool isFormatFinal() const { return supports(view_.format, Feature::SHARED_UNITS); }
   // Units may be shared and preallocated: no older release will open this store again.
   bool mayServe() const;
   kj::Promise<void> changed() { return changed_.next(); }

@@ -19,14 +19,14 @@ TEST(GroupHistories, OneGrowsToThreeWhileItsMountsKeepWhatTheyHold) {
   auto made = c.make(0, "f");
   auto other = c.open(1, "f");
   ASSERT_EQ(c.get(c.locking(0, made.opened.handle, false)), Errno::OK);
-  EXPECT_LT(c.statusOf(0)["group"]["format"], kNameStoreFormatOfGroups);
+  EXPECT_LT(c.statusOf(0)["group"]["format"], firstFormatWith(Feature::GROUPS));
   c.addName();
   c.expectWhole();
   EXPECT_EQ(c.statusOf(0)["group"]["voters"], 1);
   EXPECT_TRUE(c.says(0, "NO_FAILOVER"));
   c.addName();
   c.expectWhole();
-  EXPECT_EQ(c.statusOf(0)["group"]["format"], kNameStoreFormatOfGroups);
+  EXPECT_EQ(c.statusOf(0)["group"]["format"], firstFormatWith(Feature::GROUPS));
   c.isolate(c.clientName(0));
   c.vanish(0);
   EXPECT_TRUE(c.servesWithin(3500));
@@ -248,7 +248,7 @@ TEST(GroupHistories, AnOlderNameServerCannotJoinAndFinalizeRaisesTheFormat) {
   EXPECT_NE(std::exchange(c.unexpectedEnds, {})[0].find("install a newer DFS"), std::string::npos);
   c.killName(1);
   EXPECT_EQ(c.ask(c.manager().finalize(true)).err, Errno::OK);
-  EXPECT_LT(c.statusOf(0)["group"]["format"], kNameStoreFormatOfGroups);
+  EXPECT_LT(c.statusOf(0)["group"]["format"], firstFormatWith(Feature::GROUPS));
   EXPECT_EQ(c.ask(c.manager().finalize(false)).err, Errno::OK);
   EXPECT_EQ(c.statusOf(0)["group"]["format"], kNameStoreFormat);
 }

@@ -221,7 +221,7 @@ TEST(QuotaHistories, Q4AClientHasOneReservationInAQuotaWhicheverInodesItNames) {
 
 TEST(QuotaHistories, N7TheFirstQuotaWaitsForTheLastMembersUpgrade) {
   GroupHistory c(3, false);
-  c.createWithOlderFormat(kNameStoreFormatOfSecurity);
+  c.createWithOlderFormat(firstFormatWith(Feature::SECURITY));
   c.save(0, "four");
   EXPECT_EQ(c.get(c.vfs(0).quotas().set(kRootInode, {100}, {})), Errno::NOT_SUP);
   c.configureName = nullptr;

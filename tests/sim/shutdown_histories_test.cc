@@ -78,7 +78,7 @@ TEST(ShutdownHistories, AnOlderCopyOfADiskThatWasGivenUpIsNotUpToDate) {
 
 TEST(ShutdownHistories, NoChainIsReadOnlyWhileAnOlderNameServerMayLead) {
   GroupHistory c(3, false);
-  c.createWithOlderFormat(kNameStoreFormatOfSnapshots);
+  c.createWithOlderFormat(firstFormatWith(Feature::SNAPSHOTS));
   c.stopStore(0);
   c.pass(5'000);
   auto now = c.member(c.leading())->queries().view();

@@ -12,13 +12,13 @@ bool TreeRequests::isAdministrator(const TreeClient& client, schema::Credentials
          (user.getUid() == 0 || user.getUid() == queries_.getattr(kRootInode)->uid);
 }
 
-bool TreeRequests::hasFormat(uint32_t format) {
-  return KJ_ASSERT_NONNULL(queries_.cluster()).format >= format;
+bool TreeRequests::supports(Feature feature) {
+  return queries_.store().supports(feature);
 }
 
-Task<Errno> TreeRequests::requireFormat(bool mayRaise, uint32_t format) {
-  if (!hasFormat(format) && mayRaise && upgrade_) co_await upgrade_();
-  co_return hasFormat(format) ? Errno::OK : Errno::NOT_SUP;
+Task<Errno> TreeRequests::require(Feature feature, bool mayRaise) {
+  if (!supports(feature) && mayRaise && upgrade_) co_await upgrade_();
+  co_return supports(feature) ? Errno::OK : Errno::NOT_SUP;
 }
 
 Errno TreeRequests::checkDirectory(InodeId ino) {

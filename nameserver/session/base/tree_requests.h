@@ -29,8 +29,8 @@ class TreeRequests {
   static constexpr size_t kListedPerCall = 256;  // with their paths they fit in a frame
 
   bool isAdministrator(const TreeClient& client, schema::Credentials::Reader user);
-  bool hasFormat(uint32_t format = kNameStoreFormatOfSnapshots);
-  Task<Errno> requireFormat(bool mayRaise, uint32_t format = kNameStoreFormatOfSnapshots);
+  bool supports(Feature feature);
+  Task<Errno> require(Feature feature, bool mayRaise);
   // NOT_SUP.
   Errno checkDirectory(InodeId ino);  // STALE, NOT_DIR; NO_ENT: it was removed
   std::optional<std::string> pathTo(InodeId directory, InodeId from, const TreeClient& client,

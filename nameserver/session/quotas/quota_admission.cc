@@ -76,7 +76,7 @@ bool QuotaAdmission::forbidsFilling(InodeId file) {
   auto store = queries_.store();
   auto inode = store.inode(file).orDefault({});
   if (inode.kind != schema::Kind::FILE || inode.allocated >= inode.size ||
-      !store.hasFormat(kNameStoreFormatOfSharedUnits))
+      !store.supports(Feature::SHARED_UNITS))
     return false;
   auto quotas = ledger_.withOpenFiles(quotasOf(InodeId(), file));
   return std::any_of(quotas.begin(), quotas.end(), [](auto& quota) {

@@ -23,7 +23,7 @@ void QuotaService::describe(InodeId directory, schema::DirectoryUsage::Builder t
 Task<Errno> QuotaService::serve(TreeClient, Rpc::UsageParams::Reader params,
                                 Rpc::UsageResults::Builder results) {
   InodeId directory(params.getDirectory());
-  if (!requests_.hasFormat()) co_return Errno::NOT_SUP;
+  if (!requests_.supports(Feature::QUOTAS)) co_return Errno::NOT_SUP;
   if (params.getSettle()) {
     // The second round finds the files whose creation was queued.
     auto recalled = barrier_.recallAll(directory).then(
@@ -60,7 +60,7 @@ Task<Errno> QuotaService::serve(TreeClient client, Rpc::SetQuotaParams::Reader p
   auto limit = fromWire(params.getSet().getLimit());
   if (!requests_.isAdministrator(client, params.getCredentials())) co_return Errno::PERM;
   auto err = requests_.checkDirectory(directory);
-  if (err == Errno::OK) err = co_await requests_.requireFormat(!limit.isZero());
+  if (err == Errno::OK) err = co_await requests_.require(Feature::QUOTAS, !limit.isZero());
   if (err != Errno::OK) co_return err;
   auto command = stamper_.own();
   auto set = command->getRoot<schema::Command>().getDo().initSetQuota();

@@ -222,8 +222,8 @@ Task<Outcome<uint64_t>> SnapshotService::change(CommandMessage command, bool nee
   auto store = queries_.store();
   if (wanted.isRelease() && !meta::supportsHolds(store)) co_return uint64_t{0};
   if (wanted.isCreate() && needsSpace && isShortOfSpace()) co_return Errno::NO_SPACE;
-  auto format = wanted.isHold() ? kNameStoreFormatOfHolds : kNameStoreFormatOfSnapshots;
-  auto err = co_await requests_.requireFormat(wanted.getAdmin(), format);
+  auto feature = wanted.isHold() ? Feature::SNAPSHOT_HOLDS : Feature::SNAPSHOTS;
+  auto err = co_await requests_.require(feature, wanted.getAdmin());
   if (err != Errno::OK) co_return err;
   kj::Own<Watches::Change> invalidation;
   if (mayRemoveSnapshots(wanted)) {

@@ -19,7 +19,7 @@ HoleMap majorityOf(const UnitSet& a, const UnitSet& b, const UnitSet& c) {
 }  // namespace
 
 bool HoleAudit::isActive() {
-  return queries_.store().hasFormat(kNameStoreFormatOfSharedUnits);
+  return queries_.store().supports(Feature::SHARED_UNITS);
 }
 
 // --- commits ---
