@@ -94,6 +94,13 @@ interface Registration {
     slow @13 :List(UInt32);       # other nodes, to which its link is very slow
     diskStalls @14 :Bool;         # a recent disk probe has taken several seconds, or still does
     congested @15 :Bool;          # its network interface has carried much data while probes failed
+    format @16 :UInt32;           # of its disk; 0: an older daemon
+    blocksToConvert @17 :UInt64;  # to that format
+    metadataRepairs @18 :UInt64;  # damaged index pages, logs and other files of its own that it has met since it started
+    lastMetadataRepair @19 :Text; # a sentence about the last of them
+    lastMetadataRepairAt @20 :Int64;
+    outOfInodes @21 :Bool;
+    outOfDescriptors @22 :Bool;   # within the last minute
   }
   struct Traffic {
     # Client requests since the daemon started. A write counts only at the head of its chain.

@@ -151,9 +151,10 @@ interface BlockReplica {
   # left out like holes. allocated, with the last piece: a bitmap of the units that have space.
   # sharing, with later pieces: one entry whose `units` repeat that answer. STALE if another try has begun meanwhile and has taken fewer.
 
-  inventory @2 (at :At, chain :UInt32, above :UInt64, blocksMax :UInt32)
+  inventory @2 (at :At, chain :UInt32, above :UInt64, blocksMax :UInt32, upTo :UInt64)
       -> (err :T.Errno, blocks :List(BlockState), atEnd :Bool);
-  # Blocks of a chain with ids above `above`, in order.
+  # Blocks of a chain with ids above `above` and up to `upTo` (0: no limit; older daemons ignore it), in order. Only `atEnd` says
+  # that there are no more: a slow disk gives a short page.
 
   remove @3 (at :At, blocks :List(UInt64)) -> (err :T.Errno);
   # The predecessor has found that these are not in the chain.
@@ -181,6 +182,11 @@ interface BlockReplica {
 
   applyUpdates @8 (updates :List(Apply)) -> (applied :List(Applied));
   # As applySmall, with all fields of Update. An older daemon gets the whole block instead.
+
+  summary @9 (at :At, first :UInt64, bits :UInt8) -> (err :T.Errno, parts :List(RangeDigest));
+  # Of the 2^bits ids from `first`: the digests of its 64 equal parts, without those that have no blocks (C15). NOT_SUP: this store
+  # has not been converted to format 5. Older daemons do not know this call.
+  struct RangeDigest { first @0 :UInt64; digest @1 :UInt64; }
 }
 
 interface StoreDoor {

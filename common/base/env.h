@@ -56,6 +56,7 @@ class Network {
 struct SpaceInfo {
   uint64_t totalBytes;
   uint64_t freeBytes;  // for us: without what the file system keeps for root
+  bool isOutOfInodes = false;
 };
 
 class DiskFile {
@@ -66,7 +67,9 @@ class DiskFile {
  public:
   virtual ~DiskFile() noexcept(false) {}
   virtual kj::Promise<Outcome<size_t>> read(uint64_t offset, kj::ArrayPtr<kj::byte> into) = 0;
-  // Less than asked for only at the end of the file. Err: IO.
+  // Less than asked for only at the end of the file. Err: IO, whatever the host calls an unreadable sector.
+  virtual Outcome<size_t> readNow(uint64_t offset, kj::ArrayPtr<kj::byte> into) = 0;
+  // The same, but the loop waits for the disk: for the rare page that nobody has read ahead.
   virtual kj::Promise<Errno> write(uint64_t offset, Bytes data) = 0;
   // All or NO_SPACE (some may have been written) or IO.
   virtual kj::Promise<Errno> sync() = 0;
@@ -106,6 +109,12 @@ class SinceCell {
   virtual uint64_t sequence() = 0;         // of the last applied intent, as it was set last
   virtual void reset(uint64_t since) = 0;  // a new number, sequence 0
   virtual void setSequence(uint64_t sequence) = 0;  // often: it is quick
+  struct Synced {
+    uint64_t log = 0;
+    uint64_t sequence = 0;
+  };
+  virtual Synced synced() = 0;  // the last intent that a sync has covered; zeros after reset()
+  virtual void setSynced(Synced synced) = 0;
   virtual void forget() = 0;                        // removed: the next start makes a new number
 };
 
@@ -116,7 +125,12 @@ class Disk {
   // '/' between levels. Errors that are not listed throw.
  public:
   virtual kj::Promise<Outcome<kj::Own<DiskFile>>> open(kj::StringPtr name, OpenMode mode) = 0;
-  // NO_ENT, EXIST, NO_SPACE. A new file is durable after syncDirectory().
+  // NO_ENT, EXIST, NO_SPACE; OVERLOADED: out of descriptors. A new file is durable after syncDirectory().
+  virtual size_t openFilesMax() {
+    return SIZE_MAX;
+  }  // that leave enough descriptors to the network
+  virtual bool freesWholeExtentsOnly() { return false; }
+  // As btrfs: what was written at once keeps all its space until the last byte of it is punched.
   virtual kj::Promise<Errno> makeDirectory(kj::StringPtr name) = 0;  // OK if it is there
   virtual kj::Promise<Outcome<kj::Array<kj::String>>> list(kj::StringPtr directory) = 0;
   // Names in it, sorted, without '.' and '..'. "" is the root. NO_ENT.

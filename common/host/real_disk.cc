@@ -12,6 +12,7 @@
 #include <linux/fs.h>
 #include <linux/magic.h>
 #include <sys/ioctl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
@@ -123,7 +124,8 @@ Outcome<size_t> readBytes(int fd, uint64_t offset, kj::ArrayPtr<kj::byte> into) 
         pread(fd, into.begin() + done, into.size() - done, static_cast<off_t>(offset + done));
     if (n < 0) {
       if (errno == EINTR) continue;
-      return fromHost(errno);
+      // Direct reads pass on what the drive or the file system has said: ENODATA, EILSEQ, EBADMSG and others.
+      return errno == EINVAL ? Errno::INVAL : Errno::IO;
     }
     if (n == 0) break;
     done += static_cast<size_t>(n);
@@ -148,6 +150,10 @@ class RealFile final : public DiskFile {
       if (n == static_cast<ssize_t>(into.size())) return Outcome<size_t>(static_cast<size_t>(n));
     }
     return pool_.run([file = file_, offset, into]() { return readBytes(file->fd, offset, into); });
+  }
+
+  Outcome<size_t> readNow(uint64_t offset, kj::ArrayPtr<kj::byte> into) override {
+    return readBytes(file_->fd, offset, into);
   }
 
   kj::Promise<Errno> write(uint64_t offset, Bytes data) override {
@@ -260,8 +266,8 @@ class RealFile final : public DiskFile {
 };
 
 class RealSinceCell final : public SinceCell {
-  // 32 bytes: magic, since, checksum of magic, boot and since, and the sequence, which is written
-  // alone and often. By system calls: a mapped file that was cut, or whose file system is full, would
+  // 48 bytes: magic, since, checksum of magic, boot and since; the sequence and what was synced, which are written
+  // alone and often. Older releases know the first 32. By system calls: a mapped file that was cut, or whose file system is full, would
   // end the process. What cannot be written is as if it were not there, and an older sequence is
   // trusted for less.
  public:
@@ -271,14 +277,14 @@ class RealSinceCell final : public SinceCell {
     file_ = kj::AutoCloseFd(open(path_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
     KJ_REQUIRE(file_ != nullptr, "the file that tells a restart from a power cut cannot be made",
                path_.c_str(), strerror(errno));
-    bool whole = pread(file_, &cell_, sizeof cell_, 0) == sizeof cell_;
+    bool whole = pread(file_, &cell_, sizeof cell_, 0) >= ssize_t{offsetof(Cell, synced)};
     if (!whole || cell_.magic != kMagic || cell_.sum != sumOf(cell_.since)) cell_ = Cell();
   }
 
   uint64_t since() override { return cell_.since; }
   uint64_t sequence() override { return cell_.sequence; }
   void reset(uint64_t since) override {
-    cell_ = {kMagic, since, sumOf(since), 0};
+    cell_ = {kMagic, since, sumOf(since), 0, {}};
     if (pwrite(file_, &cell_, sizeof cell_, 0) == sizeof cell_) return;
     KJ_LOG(WARNING, "the next start of this store will look like one after a power cut",
            path_.c_str(), strerror(errno));
@@ -287,6 +293,11 @@ class RealSinceCell final : public SinceCell {
   void setSequence(uint64_t sequence) override {
     cell_.sequence = sequence;
     (void)pwrite(file_, &sequence, sizeof sequence, offsetof(Cell, sequence));
+  }
+  Synced synced() override { return cell_.synced; }
+  void setSynced(Synced synced) override {
+    cell_.synced = synced;
+    (void)pwrite(file_, &synced, sizeof synced, offsetof(Cell, synced));
   }
   void forget() override {
     cell_ = Cell();
@@ -301,6 +312,7 @@ class RealSinceCell final : public SinceCell {
     uint64_t since = 0;
     uint64_t sum = 0;
     uint64_t sequence = 0;
+    Synced synced = {};
   };
   static constexpr uint64_t kMagic = 0x65636e6973736664;  // "dfssince"
 
@@ -323,13 +335,16 @@ class RealSinceCell final : public SinceCell {
   Cell cell_;
 };
 
+bool isOnBtrfs(int file) {
+  struct statfs system {};
+  return fstatfs(file, &system) == 0 && system.f_type == BTRFS_SUPER_MAGIC;
+}
+
 void writeInPlace(int directory) {
   // Btrfs writes beside what lies there, even into allocated space, and so needs room for what frees some (R5): not for files that
   // are made in this directory from now on. They have our sums instead of its own.
-  struct statfs system {};
   int flags = 0;
-  bool asked = fstatfs(directory, &system) == 0 && system.f_type == BTRFS_SUPER_MAGIC &&
-               ioctl(directory, FS_IOC_GETFLAGS, &flags) == 0;
+  bool asked = isOnBtrfs(directory) && ioctl(directory, FS_IOC_GETFLAGS, &flags) == 0;
   if (!asked || (flags & FS_NOCOW_FL) != 0) return;
   flags |= FS_NOCOW_FL;
   // Refused, writes may have to wait for room (Ballast).
@@ -361,10 +376,19 @@ class RealDisk final : public Disk {
       return {fd, 0, static_cast<uint64_t>(st.st_size)};
     });
     return opened.then([this](Opened o) -> Outcome<kj::Own<DiskFile>> {
+      if (o.error == EMFILE || o.error == ENFILE) return Errno::OVERLOADED;
       if (o.fd < 0) return fromHost(o.error);
       return kj::Own<DiskFile>(kj::heap<RealFile>(pool_, quick_, buffers_, o.fd, o.size));
     });
   }
+
+  size_t openFilesMax() override {
+    // Half of the limit, and a file may take a second descriptor for direct I/O.
+    rlimit limit{};
+    return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur / 4 : SIZE_MAX;
+  }
+
+  bool freesWholeExtentsOnly() override { return isOnBtrfs(root_); }
 
   kj::Promise<Errno> makeDirectory(kj::StringPtr name) override {
     return pool_.run([root = root_, path = pathOf(name)]() {
@@ -422,7 +446,8 @@ class RealDisk final : public Disk {
     if (fstatvfs(root_, &st) != 0) return fromHost(errno);
     // As df's percentage: blocks that are reserved for root are neither used nor free.
     auto reserved = st.f_bfree - kj::min(st.f_bfree, st.f_bavail);
-    return SpaceInfo{(st.f_blocks - reserved) * st.f_frsize, st.f_bavail * st.f_frsize};
+    return SpaceInfo{(st.f_blocks - reserved) * st.f_frsize, st.f_bavail * st.f_frsize,
+                     st.f_files != 0 && st.f_favail == 0};
   }
 
   kj::Promise<kj::Own<Kv>> openKv(kj::StringPtr directory) override {

@@ -70,8 +70,9 @@ class MethodTable {
     add<schema::StoreDoor>(servers, {"replica"});
     add<schema::StorageDaemon>(members,
                                {"read", "write", "sync", "readSmall", "writeSmall", "update"});
-    add<schema::BlockReplica>(servers, {"apply", "install", "inventory", "remove", "fetch",
-                                        "synced", "reserve", "applySmall", "applyUpdates"});
+    add<schema::BlockReplica>(
+        servers, {"apply", "install", "inventory", "remove", "fetch", "synced", "reserve",
+                  "applySmall", "applyUpdates", "summary"});
     add<schema::StoreAdmin>(members, {"status"});
     add<schema::StoreAdmin>(servers, {"blocks", "verify"});
     add<schema::StoreAdmin>(commands, {"scrub", "mend"});

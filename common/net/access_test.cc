@@ -61,7 +61,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::SERVER, "StoreDoor", "replica"},
     {Access::SERVER, "StoreAdmin", "blocks verify scrub mend"},
     {Access::SERVER, "BlockReplica",
-     "apply install inventory remove fetch synced reserve applySmall applyUpdates"},
+     "apply install inventory remove fetch synced reserve applySmall applyUpdates summary"},
     {Access::SERVER, "Callback",
      "recall stillUsed viewChanged drop prepareHandover recallLocks report"},
     {Access::SERVER, "NodeControl", "remove inventory backups keepBackup intact extents trim"},

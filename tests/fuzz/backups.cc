@@ -28,8 +28,10 @@ class MemoryFile final : public DiskFile {
   explicit MemoryFile(std::string_view bytes) : bytes_(bytes) {}
 
   kj::Promise<Outcome<size_t>> read(uint64_t offset, kj::ArrayPtr<kj::byte> into) override {
-    return Outcome<size_t>(
-        bytes_.copy(into.asChars().begin(), into.size(), kj::min(offset, bytes_.size())));
+    return readNow(offset, into);
+  }
+  Outcome<size_t> readNow(uint64_t offset, kj::ArrayPtr<kj::byte> into) override {
+    return bytes_.copy(into.asChars().begin(), into.size(), kj::min(offset, bytes_.size()));
   }
   uint64_t size() override { return bytes_.size(); }
   kj::Promise<Errno> write(uint64_t, Bytes) override { abort(); }

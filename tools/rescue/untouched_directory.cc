@@ -40,6 +40,10 @@ class UntouchedFile final : public DiskFile {
   explicit UntouchedFile(std::shared_ptr<Contents> contents) : c_(kj::mv(contents)) {}
 
   kj::Promise<Outcome<size_t>> read(uint64_t offset, kj::ArrayPtr<kj::byte> into) override {
+    return readNow(offset, into);
+  }
+
+  Outcome<size_t> readNow(uint64_t offset, kj::ArrayPtr<kj::byte> into) override {
     size_t bytes = std::min<uint64_t>(into.size(), c_->size - std::min(c_->size, offset));
     if (!readBelow(offset, into.slice(0, bytes))) return Outcome<size_t>(Errno::IO);
     for (auto page = c_->pages.lower_bound(offset - offset % kPageBytes);
@@ -105,6 +109,8 @@ class NoMemory final : public SinceCell {
   uint64_t sequence() override { return 0; }
   void reset(uint64_t) override {}
   void setSequence(uint64_t) override {}
+  Synced synced() override { return {}; }
+  void setSynced(Synced) override {}
   void forget() override {}
 };
 

@@ -81,6 +81,36 @@ bool SimDisk::flipBit(const std::string& path, uint64_t offset, uint8_t bit) {
   return found != names_.end() && found->second->flip(offset, bit);
 }
 
+bool SimDisk::damage(const std::string& path, uint64_t offset, Damage kind) {
+  auto found = names_.find(path);
+  if (found == names_.end() || offset >= found->second->size) return false;
+  auto& file = *found->second;
+  switch (kind) {
+    case Damage::FLIPPED_BIT:
+      return file.flip(offset, random_.below(8));
+    case Damage::ZEROED:
+    case Damage::STALE:
+      file.revert(offset, kind == Damage::ZEROED);
+      break;
+    case Damage::UNREADABLE:
+      file.makeUnreadable(offset);
+      break;
+    case Damage::TRUNCATED:
+      file.truncate(offset);
+      file.endSync(file.beginSync());
+      break;
+    case Damage::DELETED:
+      durableNames_.erase(path);
+      rename([path](Names& names) { names.erase(path); });
+      break;
+  }
+  return true;
+}
+
+std::vector<uint64_t> SimDisk::writtenSectors(const std::string& path) {
+  return names_.at(path)->writtenPages();
+}
+
 std::vector<std::string> SimDisk::files() {
   std::vector<std::string> all;
   for (auto& [name, file] : names_) {
@@ -134,8 +164,14 @@ class SimDiskFile final : public DiskFile {
 
   kj::Promise<Outcome<size_t>> read(uint64_t offset, kj::ArrayPtr<kj::byte> into) override {
     disk_.bytesRead_ += into.size();
+    ++disk_.reads_;
     return disk_.delay().then(
-        [file = file_, offset, into]() -> Outcome<size_t> { return file->read(offset, into); });
+        [file = file_, offset, into]() { return readOf(*file, offset, into); });
+  }
+
+  Outcome<size_t> readNow(uint64_t offset, kj::ArrayPtr<kj::byte> into) override {
+    ++disk_.blockingReads_;
+    return readOf(*file_, offset, into);
   }
 
   kj::Promise<Errno> write(uint64_t offset, Bytes data) override {
@@ -143,6 +179,7 @@ class SimDiskFile final : public DiskFile {
     if (disk_.usedBytes() + needs > disk_.capacity_) {
       return disk_.delay().then([]() { return Errno::NO_SPACE; });
     }
+    if (!file_->isWritable(offset, data.size())) return Errno::IO;
     file_->reserve(offset, data.size());
     auto op = kj::refcounted<SimDisk::Op>(disk_.random_, file_, offset, kj::heapArray(data));
     auto& o = *op;
@@ -176,6 +213,7 @@ class SimDiskFile final : public DiskFile {
 
   kj::Promise<Errno> punch(uint64_t offset, uint64_t bytes) override {
     if (!disk_.punches_) return Errno::NOT_SUP;
+    ++disk_.punchCount_;
     return disk_.delay().then([file = file_, offset, bytes]() {
       file->zero(offset, bytes);
       file->release(offset, bytes);
@@ -193,8 +231,14 @@ class SimDiskFile final : public DiskFile {
   uint64_t size() override { return file_->size; }
 
  private:
+  static Outcome<size_t> readOf(const SimFile& file, uint64_t offset, kj::ArrayPtr<kj::byte> into) {
+    if (!file.isReadable(offset, into.size())) return Errno::IO;
+    return file.read(offset, into);
+  }
+
   SimDisk& disk_;
   std::shared_ptr<SimFile> file_;
+  std::shared_ptr<char> open_ = disk_.openFiles_;
 };
 
 class SimSinceCell final : public SinceCell {
@@ -208,6 +252,10 @@ class SimSinceCell final : public SinceCell {
   }
   void reset(uint64_t since) override { disk_.memory_[store_] = {since, 0}; }
   void setSequence(uint64_t sequence) override { disk_.memory_[store_].sequence = sequence; }
+  Synced synced() override {
+    return disk_.memory_.count(store_) ? disk_.memory_[store_].synced : Synced();
+  }
+  void setSynced(Synced synced) override { disk_.memory_[store_].synced = synced; }
   void forget() override { disk_.memory_.erase(store_); }
 
  private:
@@ -221,6 +269,8 @@ class SimDirectory final : public Disk {
   SimDirectory(SimDisk& disk, std::string root) : disk_(disk), root_(kj::mv(root) + "/") {}
 
   kj::Promise<Outcome<kj::Own<DiskFile>>> open(kj::StringPtr name, OpenMode mode) override {
+    if (size_t(disk_.openFiles_.use_count()) > disk_.openFilesMax_.second)
+      return Outcome<kj::Own<DiskFile>>(Errno::OVERLOADED);
     auto path = pathOf(name);
     auto found = disk_.names_.find(path);
     bool there = found != disk_.names_.end();
@@ -240,6 +290,8 @@ class SimDirectory final : public Disk {
       return kj::Own<DiskFile>(kj::heap<SimDiskFile>(disk_, file));
     });
   }
+
+  size_t openFilesMax() override { return disk_.openFilesMax_.first; }
 
   kj::Promise<Errno> makeDirectory(kj::StringPtr name) override {
     auto path = pathOf(name) + "/";

@@ -61,6 +61,18 @@ class SimDisk {
   void setDelayUs(uint64_t low, uint64_t high, uint64_t syncLow, uint64_t syncHigh);
   bool flipBit(const std::string& path, uint64_t offset,
                uint8_t bit);         // on the platter; false: no such byte
+  enum class Damage { FLIPPED_BIT, ZEROED, UNREADABLE, STALE, TRUNCATED, DELETED };
+  static constexpr Damage kDamages[] = {Damage::FLIPPED_BIT, Damage::ZEROED,    Damage::UNREADABLE,
+                                        Damage::STALE,       Damage::TRUNCATED, Damage::DELETED};
+  bool damage(const std::string& path, uint64_t offset, Damage kind);
+  // To that byte, to its sector of 4 KiB, or to the file. An unreadable sector heals when it is written whole or punched, and a write
+  // to a part of it fails. A stale one is as before its last write. False: no such byte.
+  std::vector<uint64_t> writtenSectors(
+      const std::string& path);  // the offsets of those that hold more than zeros
+  void setOpenFilesMax(size_t told, size_t allowed) { openFilesMax_ = {told, allowed}; }
+  uint64_t blockingReads() const { return blockingReads_; }
+  uint64_t readCount() const { return reads_; }
+  uint64_t punchCount() const { return punchCount_; }
   std::vector<std::string> files();  // all paths
   kj::Array<kj::byte> contents(const std::string& path);
   uint64_t syncCount() const { return syncs_; }
@@ -77,6 +89,7 @@ class SimDisk {
   struct Since {
     uint64_t since;
     uint64_t sequence;
+    SinceCell::Synced synced = {};
   };
   using Names = std::map<std::string, std::shared_ptr<SimFile>>;
 
@@ -95,7 +108,9 @@ class SimDisk {
   uint64_t syncDelayUs_[2] = {100, 3000};
   uint64_t syncs_ = 0;
   std::function<void()> onStep_;
-  uint64_t bytesRead_ = 0;
+  uint64_t bytesRead_ = 0, reads_ = 0, blockingReads_ = 0, punchCount_ = 0;
+  std::pair<size_t, size_t> openFilesMax_{SIZE_MAX, SIZE_MAX};
+  std::shared_ptr<char> openFiles_ = std::make_shared<char>();  // each open file has a reference
   Names names_;
   Names durableNames_;
   std::vector<std::function<void(Names&)>> unsyncedSteps_;

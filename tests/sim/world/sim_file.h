@@ -8,6 +8,8 @@
 #include <array>
 #include <map>
 #include <memory>
+#include <set>
+#include <vector>
 
 namespace dfs {
 
@@ -22,6 +24,7 @@ class SimFile {
 
   void write(uint64_t offset, Bytes data) {
     ++generation_;
+    heal(offset, data.size());
     size_t done = 0;
     while (done < data.size()) {
       uint64_t number = (offset + done) / kPage;
@@ -64,6 +67,7 @@ class SimFile {
 
   void zero(uint64_t offset, uint64_t bytes) {
     ++generation_;
+    heal(offset, bytes);
     uint64_t end = offset + bytes;
     for (auto it = pages_.lower_bound(offset / kPage);
          it != pages_.end() && it->first * kPage < end; ++it) {
@@ -92,6 +96,7 @@ class SimFile {
     for (auto& [number, page] : sync.dirty) {
       auto found = platter_.find(number);
       if (found == platter_.end()) continue;
+      stale_[number] = found->second;
       if (changed_[number] <= sync.generation) {
         platter_.erase(found);
         changed_.erase(number);
@@ -138,6 +143,35 @@ class SimFile {
     auto old = platter_.find(offset / kPage);
     if (old != platter_.end()) ownOf(old->second)[offset % kPage] ^= kj::byte(1u << bit);
     return true;
+  }
+
+  void revert(uint64_t offset, bool toZeros) {
+    // The platter has lost the last write to this page, or all of it.
+    auto number = offset / kPage;
+    auto unsynced = platter_.find(number);
+    pages_[number] = toZeros                      ? nullptr
+                     : unsynced != platter_.end() ? unsynced->second
+                                                  : stale_[number];
+    if (unsynced != platter_.end()) unsynced->second = pages_[number];
+  }
+  void makeUnreadable(uint64_t offset) { unreadable_.insert(offset / kPage); }
+  bool isReadable(uint64_t offset, uint64_t bytes) const {
+    auto bad = unreadable_.lower_bound(offset / kPage);
+    return bad == unreadable_.end() || *bad * kPage >= offset + bytes;
+  }
+  bool isWritable(uint64_t offset, uint64_t bytes) const {
+    // The kernel reads a page of which a part is to stay.
+    auto end = offset + bytes;
+    return (offset % kPage == 0 || isReadable(offset, 1)) &&
+           (end % kPage == 0 || end >= size || isReadable(end, 1));
+  }
+  std::vector<uint64_t> writtenPages() const {
+    std::vector<uint64_t> offsets;
+    for (auto& [number, page] : pages_) {
+      if (page && number * kPage < size && !allZero(kj::arrayPtr(page->data(), kPage)))
+        offsets.push_back(number * kPage);
+    }
+    return offsets;
   }
 
   // Space, in bytes that are taken: intervals [start, end).
@@ -195,6 +229,12 @@ class SimFile {
     return *page;
   }
 
+  void heal(uint64_t offset, uint64_t bytes) {
+    std::erase_if(unreadable_, [&](uint64_t page) {
+      return page * kPage >= offset && std::min((page + 1) * kPage, size) <= offset + bytes;
+    });
+  }
+
   Data& touch(uint64_t number) {
     auto& page = pages_[number];
     platter_.try_emplace(number, page);
@@ -205,6 +245,8 @@ class SimFile {
   std::map<uint64_t, Page> pages_;        // as read
   std::map<uint64_t, Page> platter_;      // pages that were not synced: what lies below
   std::map<uint64_t, uint64_t> changed_;  // their last write's generation
+  std::map<uint64_t, Page> stale_;        // what the platter had before the last sync of a page
+  std::set<uint64_t> unreadable_;
   uint64_t platterSize_ = 0;
   uint64_t generation_ = 0;
   std::map<uint64_t, uint64_t> intervals_;
