@@ -393,10 +393,11 @@ TEST(RealDisk, AStoreWhoseFileWasDamagedThrowsOrGivesWhatWasWritten) {
     auto bad = good;
     bad[key + 12] ^= 1;  // in a value or its seal, which LMDB does not know
     std::ofstream(file, std::ios::binary | std::ios::trunc) << bad;
-    auto kv = w.disk->openKv("kv").wait(w.io.waitScope);
+    kj::Own<Kv> kv;
     bool threw = false;
     for (auto& entry : model) {
       auto error = kj::runCatchingExceptions([&]() {
+        if (kv.get() == nullptr) kv = w.disk->openKv("kv").wait(w.io.waitScope);
         KJ_IF_MAYBE(v, kv->get(KvTable(1), KvModel::bytes(entry.first.second))) {
           EXPECT_EQ(KvModel::text(*v), entry.second);
         }

@@ -2,8 +2,9 @@
 
 #include "common/async/worker_pool.h"
 #include "common/storage/disk_shares.h"
+#include "common/storage/fault_guard.h"
 #include "common/storage/forwarding_kv.h"
-#include "common/storage/overlay_kv.h"
+#include "common/storage/lmdb_commits.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,19 +17,12 @@
 
 #include <cstring>
 #include <filesystem>
-#include <memory>
 
 namespace dfs {
 namespace {
 
-constexpr size_t kMapBytes = size_t(1)
-                             << 40;  // address space, not disk: far more than a disk holds
-constexpr size_t kMapBytesLeast = size_t(1) << 32;
 constexpr uint64_t kRoomShare = 16;  // at most so much of what is free is held
 constexpr uint64_t kNoRoomBytes = 1u << 20;
-constexpr uint64_t kUnwrittenPagesMax = 16;
-// At the end of a file: those that a commit has taken and given back are never written. Since commits lengthen the file to its
-// last page there are none.
 
 bool noRoom(int error) {
   return error == ENOSPC || error == EDQUOT;
@@ -40,14 +34,8 @@ void check(int rc, const char* what, kj::StringPtr directory) {
   KJ_FAIL_REQUIRE("a store on disk has failed", what, mdb_strerror(rc), directory);
 }
 
-MDB_val valueOf(Bytes bytes) {
-  return {bytes.size(), const_cast<kj::byte*>(bytes.begin())};
-}
 MDB_val valueOf(const std::string& text) {
   return {text.size(), const_cast<char*>(text.data())};
-}
-Bytes bytesOf(const MDB_val& value) {
-  return Bytes(static_cast<const kj::byte*>(value.mv_data), value.mv_size);
 }
 
 kj::String nameOf(kj::StringPtr path) {
@@ -66,11 +54,11 @@ struct Environment {
   KJ_DISALLOW_COPY(Environment);
 };
 
-struct EndSnapshot {
-  std::shared_ptr<Environment> of;
-  void operator()(MDB_txn* txn) const { mdb_txn_abort(txn); }
-};
-using Snapshot = std::unique_ptr<MDB_txn, EndSnapshot>;
+kj::String madeDirectory(kj::StringPtr path) {
+  KJ_REQUIRE(mkdir(path.cStr(), 0700) == 0 || errno == EEXIST, "a store's directory cannot be made",
+             nameOf(path), strerror(errno));
+  return kj::str(path);
+}
 
 void syncNames(kj::StringPtr directory) {
   int fd;
@@ -80,135 +68,88 @@ void syncNames(kj::StringPtr directory) {
 }
 
 class LmdbBacking final : public KvBacking {
-  // LMDB's lock file would be one more mapping, and written to: on a full disk that ends the process. Without it a transaction uses
-  // the pages again that were free two commits before, whoever reads. So the snapshot that is read is the last one or that before
-  // it when a commit begins: OverlayKv renews it in between (checked in commit()). Each snapshot is made by the writer, who alone
-  // changes what it is made of, and keeps its environment. There is a second one for a while when the first could not write its
-  // meta page for want of room: LMDB does not use it again.
+  // LMDB only writes. Its lock file would be one more mapping, and written to: on a full disk that ends the process. Without it a
+  // transaction uses the pages again that were free two commits before, whoever reads. So the snapshot that is read is the last one or
+  // that before it when a commit begins: OverlayKv renews it in between (checked in commit()).
  public:
   LmdbBacking(kj::StringPtr path, bool readOnly)
-      : path_(kj::str(path)),
+      : path_(readOnly ? kj::str(path) : madeDirectory(path)),
         directory_(nameOf(path)),
-        access_(readOnly ? MDB_RDONLY : 0),
+        pages_(path, directory_, readOnly),
         writer_(1, "dfs-store") {
-    KJ_REQUIRE(readOnly || mkdir(path.cStr(), 0700) == 0 || errno == EEXIST,
-               "a store's directory cannot be made", directory_, strerror(errno));
-    openEnvironment();
-    reader_ = snapshot();
-    committed_ = mdb_txn_id(reader_.get());
-    if (readOnly) return;
-    // LMDB syncs its file, but not the names that lead to it.
-    syncNames(path);
-    syncNames(kj::str(path, "/.."));
-    holdRoom();
+    if (!readOnly) prepareWriting();
+    reader_ = lmdb::openNewest(pages_);
+    committed_ = reader_->meta();
   }
   KJ_DISALLOW_COPY(LmdbBacking);
 
   kj::Maybe<Bytes> get(uint8_t table, Bytes key) override {
-    auto k = valueOf(key);
-    MDB_val value;
-    int rc = mdb_get(reader_.get(), tableOf(reader_, table), &k, &value);
-    if (rc == MDB_NOTFOUND) return nullptr;
-    checkRead(rc);
-    return bytesOf(value);
+    lmdb::Cursor cursor(*reader_, table);
+    if (!cursor.find(key)) return nullptr;
+    return cursor.value();
   }
 
   kj::Own<KvCursor> from(uint8_t table, Bytes key) override {
-    return kj::heap<Cursor>(*this, table, key);
+    auto cursor = kj::heap<lmdb::Cursor>(*reader_, table);
+    cursor->seek(key);
+    return kj::mv(cursor);
   }
 
   kj::Promise<Errno> commit(const KvDelta& delta) override {
-    KJ_ASSERT(mdb_txn_id(reader_.get()) + 1 >= committed_, "an old snapshot is still being read");
+    KJ_ASSERT(reader_->meta().txn() + 1 >= committed_.txn(), "an old snapshot is still being read");
     // The writer is the only thread that begins and ends write transactions. No snapshot: NO_SPACE.
+    using Made = std::optional<kj::Own<lmdb::Snapshot>>;
     return writer_
-        .run([this, &delta]() {
-          if (!write(delta)) return Snapshot();
+        .run([this, &delta, meta = committed_]() {
+          lmdb::Snapshot newest(pages_, meta);
+          lmdb::verifyBeforeCommit(newest, delta);
+          if (!write(delta)) return Made();
           holdRoom();
-          return snapshot();
+          return Made(lmdb::openNewest(pages_));
         })
-        .then([this](Snapshot made) {
-          if (made == nullptr) return Errno::NO_SPACE;
-          next_ = kj::mv(made);
-          committed_ = mdb_txn_id(next_.get());
+        .then([this](Made made) {
+          if (!made) return Errno::NO_SPACE;
+          next_ = kj::mv(*made);
+          committed_ = next_->meta();
           return Errno::OK;
         });
   }
 
   void renew() override {
-    if (next_ != nullptr) reader_ = kj::mv(next_);
+    if (next_.get() != nullptr) reader_ = kj::mv(next_);
   }
 
  private:
-  class Cursor final : public KvCursor {
-   public:
-    Cursor(LmdbBacking& store, uint8_t table, Bytes key) : store_(store) {
-      check(mdb_cursor_open(store.reader_.get(), tableOf(store.reader_, table), &cursor_),
-            "reading", store.directory_);
-      key_ = valueOf(key);
-      take(mdb_cursor_get(cursor_, &key_, &value_, key.size() == 0 ? MDB_FIRST : MDB_SET_RANGE));
-    }
-    ~Cursor() noexcept(false) { mdb_cursor_close(cursor_); }
-    bool valid() override { return valid_; }
-    Bytes key() override { return bytesOf(key_); }
-    Bytes value() override { return bytesOf(value_); }
-    void next() override { take(mdb_cursor_get(cursor_, &key_, &value_, MDB_NEXT)); }
-
-   private:
-    void take(int rc) {
-      valid_ = rc == 0;
-      if (rc != MDB_NOTFOUND) store_.checkRead(rc);
-    }
-    LmdbBacking& store_;
-    MDB_cursor* cursor_;
-    MDB_val key_{};
-    MDB_val value_{};
-    bool valid_ = false;
-  };
-
-  static MDB_dbi tableOf(const Snapshot& snapshot, uint8_t table) {
-    return snapshot.get_deleter().of->tables[table];
-  }
   MDB_env* env() { return environment_->env; }
 
-  void checkRead(int rc) {
-    if (rc != 0 && access_ == MDB_RDONLY) {
-      // After one bad page LMDB refuses all others of that transaction. Nobody writes here, so the next one has the same pages.
-      mdb_txn_reset(reader_.get());
-      check(mdb_txn_renew(reader_.get()), "reading", directory_);
+  void prepareWriting() {
+    if (pages_.fileBytes() == 0) {
+      pages_.sums().forget();
+    } else {
+      auto found = lmdb::openNewest(pages_);
+      if (found->tables() < kKvTablesMax) lmdb::verifyBeforeCommit(*found, {});
     }
-    check(rc, "reading", directory_);
+    openEnvironment();
+    // LMDB syncs its file, but not the names that lead to it.
+    syncNames(path_);
+    syncNames(kj::str(path_, "/.."));
+    holdRoom();
   }
 
   void openEnvironment() {
-    // Less address space is left under some limits and sanitizers.
-    for (size_t bytes = kMapBytes;; bytes /= 4) {
-      environment_ = std::make_shared<Environment>();
-      check(mdb_env_create(&environment_->env), "opening", directory_);
-      check(mdb_env_set_maxdbs(env(), kKvTablesMax), "opening", directory_);
-      check(mdb_env_set_mapsize(env(), bytes), "opening", directory_);
-      int rc =
-          mdb_env_open(env(), path_.cStr(), MDB_NOTLS | MDB_NORDAHEAD | MDB_NOLOCK | access_, 0600);
-      if (rc == 0) break;
-      if (rc != ENOMEM || bytes / 4 < kMapBytesLeast) check(rc, "opening", directory_);
-    }
-    // Before any page of it is touched: one that is not there would end the process.
-    uint64_t has = fileBytes(), needs = usedBytes();
-    KJ_REQUIRE(has + kUnwrittenPagesMax * pageBytes() >= needs,
-               "a store's file is shorter than it was: it was cut, or copied in part, or its file "
-               "system is damaged. Nothing was changed",
-               kj::str(directory_, "/data.mdb"), has, needs);
+    environment_ = kj::heap<Environment>();
+    check(mdb_env_create(&environment_->env), "opening", directory_);
+    check(mdb_env_set_maxdbs(env(), kKvTablesMax), "opening", directory_);
+    check(mdb_env_set_mapsize(env(), pages_.mapBytes()), "opening", directory_);
+    mdb_env_set_assert(env(), [](MDB_env*, const char*) { abandonGuarded(); });
+    check(mdb_env_open(env(), path_.cStr(), MDB_NOTLS | MDB_NORDAHEAD | MDB_NOLOCK, 0600),
+          "opening", directory_);
     makeTables();
-  }
-
-  Snapshot snapshot() {
-    MDB_txn* txn;
-    check(mdb_txn_begin(env(), nullptr, MDB_RDONLY, &txn), "reading", directory_);
-    return Snapshot(txn, EndSnapshot{environment_});
   }
 
   void makeTables() {
     MDB_txn* txn;
-    check(mdb_txn_begin(env(), nullptr, access_, &txn), "opening", directory_);
+    check(mdb_txn_begin(env(), nullptr, 0, &txn), "opening", directory_);
     int rc = 0;
     for (uint8_t t = 0; t < kKvTablesMax && rc == 0; ++t) {
       char name[8];
@@ -217,21 +158,13 @@ class LmdbBacking final : public KvBacking {
     }
     if (rc != 0) {
       mdb_txn_abort(txn);
-      if (rc == EACCES) rc = MDB_CORRUPTED;  // a table is missing where none may be made
       check(rc, "opening", directory_);
     }
     check(mdb_txn_commit(txn), "opening", directory_);
   }
 
-  bool write(const KvDelta& delta) {
-    // False: there is no room.
-    MDB_txn* txn;
-    int rc = mdb_txn_begin(env(), nullptr, 0, &txn);
-    if (rc == MDB_PANIC && refused_) {
-      openEnvironment();
-      rc = mdb_txn_begin(env(), nullptr, 0, &txn);
-    }
-    check(rc, "committing", directory_);
+  int apply(MDB_txn* txn, const KvDelta& delta) {
+    int rc = 0;
     errno = 0;
     for (uint8_t t = 0; t < kKvTablesMax && rc == 0; ++t) {
       for (auto& [key, value] : delta.tables[t]) {
@@ -246,10 +179,25 @@ class LmdbBacking final : public KvBacking {
         if (rc != 0) break;
       }
     }
-    if (rc == 0) {
-      rc = mdb_txn_commit(txn);
-    } else {
-      mdb_txn_abort(txn);
+    if (rc == 0) return mdb_txn_commit(txn);
+    mdb_txn_abort(txn);
+    return rc;
+  }
+
+  bool write(const KvDelta& delta) {
+    // False: there is no room.
+    MDB_txn* txn;
+    int rc = mdb_txn_begin(env(), nullptr, 0, &txn);
+    if (rc == MDB_PANIC && refused_) {
+      // It could not write its meta page for want of room, and LMDB does not use it again.
+      openEnvironment();
+      rc = mdb_txn_begin(env(), nullptr, 0, &txn);
+    }
+    check(rc, "committing", directory_);
+    // Evening out pages may lead LMDB to one that was not verified.
+    if (!runGuarded([&]() { rc = apply(txn, delta); }) || rc == MDB_CORRUPTED ||
+        rc == MDB_PAGE_NOTFOUND) {
+      pages_.damaged("a commit has met a page that is malformed or cannot be read");
     }
     // Nothing that the last commit refers to was touched, and the next try writes all pages again. LMDB makes EIO of a write that
     // ended early, as most do that meet a full disk. That leaves errno alone; the disk may have room again by now.
@@ -263,7 +211,7 @@ class LmdbBacking final : public KvBacking {
     // beside those they replace, which are free two commits later.
     uint64_t used = usedBytes();
     // What that leaves undone is the length of a file whose last pages nobody reads.
-    if (fileBytes() < used) (void)ftruncate(file(), static_cast<off_t>(used));
+    if (pages_.fileBytes() < used) (void)ftruncate(file(), static_cast<off_t>(used));
     auto disk = space();
     uint64_t wanted = heldOf(disk.f_blocks * disk.f_frsize);
     if (used + wanted / 2 <= heldTo_) return;
@@ -284,22 +232,9 @@ class LmdbBacking final : public KvBacking {
     return !hold(kj::max(heldTo_, usedBytes()), kNoRoomBytes) && noRoom(errno);
   }
 
-  uint64_t pageBytes() {
-    MDB_stat stat;
-    check(mdb_env_stat(env(), &stat), "reading", directory_);
-    return stat.ms_psize;
-  }
-
   uint64_t usedBytes() {
-    MDB_envinfo info;
-    check(mdb_env_info(env(), &info), "reading", directory_);
-    return (uint64_t(info.me_last_pgno) + 1) * pageBytes();
-  }
-
-  uint64_t fileBytes() {
-    struct stat status;
-    KJ_SYSCALL(fstat(file(), &status), directory_);
-    return static_cast<uint64_t>(status.st_size);
+    auto meta = pages_.readMetas().newest;
+    return (meta.lastPage() + 1) * meta.pageBytes();
   }
 
   int file() {
@@ -316,13 +251,13 @@ class LmdbBacking final : public KvBacking {
 
   const kj::String path_;
   const kj::String directory_;  // as people know it
-  const unsigned access_;
+  lmdb::File pages_;
   uint64_t heldTo_ = 0;   // the end of what is allocated of the file; the writer's once it runs
   bool refused_ = false;  // the last commit, for want of room; the writer's
-  std::shared_ptr<Environment> environment_;  // the writer's once it runs
-  Snapshot reader_;
-  Snapshot next_;           // for renew()
-  uint64_t committed_ = 0;  // the number of the last transaction
+  kj::Own<Environment> environment_;  // the writer's once it runs; null if read-only
+  kj::Own<lmdb::Snapshot> reader_;
+  kj::Own<lmdb::Snapshot> next_;  // for renew()
+  lmdb::Meta committed_{};        // of the last transaction
   WorkerPool writer_;       // goes first: it may be at work in the environment
 };
 

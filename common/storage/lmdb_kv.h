@@ -2,8 +2,8 @@
 // A Kv on disk: OverlayKv over LMDB.
 //
 // Commits are fully synced (no NOSYNC, no WRITEMAP: those lose or corrupt after a power cut).
-// A write transaction must begin and end on one thread, so each store has one thread of its own; the loop reads by a read-only
-// transaction of the last commit.
+// A write transaction must begin and end on one thread, so each store has one thread of its own; the loop reads the last commit
+// through verified pages (lmdb_snapshot.h). Damage of any kind is an exception for which isDamage() holds, never a wrong answer.
 
 #include "common/base/kv.h"
 

@@ -1,6 +1,7 @@
 #include "common/storage/overlay_kv.h"
 
 #include "common/base/checksum.h"
+#include "common/storage/damaged_file.h"
 
 #include <kj/debug.h>
 
@@ -40,13 +41,10 @@ kj::Maybe<Bytes> unsealed(const std::optional<std::string>& stored) {
 }
 
 Bytes verified(uint8_t table, Bytes key, Bytes stored) {
-  KJ_REQUIRE(stored.size() >= kSealBytes, "a stored value is too short to have a checksum", table,
-             key, stored.size());
-  auto value = stored.slice(0, stored.size() - kSealBytes);
-  uint64_t seal = 0;
-  for (size_t i = 0; i < kSealBytes; ++i) seal |= uint64_t(stored[value.size() + i]) << (8 * i);
-  KJ_REQUIRE(seal == sealOf(table, key, value), "a stored value has a wrong checksum", table, key);
-  return value;
+  if (!isSealed(table, key, stored))
+    throwDamaged("a database",
+                 kj::str("a stored value has a wrong checksum, in table ", unsigned(table)));
+  return stored.slice(0, stored.size() - kSealBytes);
 }
 
 class OverlayKv final : public Kv {
@@ -317,6 +315,14 @@ class OverlayKv final : public Kv {
 };
 
 }  // namespace
+
+bool isSealed(uint8_t table, Bytes key, Bytes stored) {
+  if (stored.size() < kSealBytes) return false;
+  auto value = stored.slice(0, stored.size() - kSealBytes);
+  uint64_t seal = 0;
+  for (size_t i = 0; i < kSealBytes; ++i) seal |= uint64_t(stored[value.size() + i]) << (8 * i);
+  return seal == sealOf(table, key, value);
+}
 
 bool KvDelta::empty() const {
   for (auto& table : tables) {

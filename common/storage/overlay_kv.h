@@ -58,6 +58,9 @@ class KvBacking {
   // Reads see from now on what has been committed by now.
 };
 
+bool isSealed(uint8_t table, Bytes key,
+              Bytes stored);  // whether a stored value has the right checksum
+
 kj::Own<Kv> newOverlayKv(kj::Own<KvBacking> backing);
 
 }  // namespace dfs

@@ -1,0 +1,76 @@
+#pragma once
+// Reads one transaction of an LMDB file through verified pages alone. LMDB's own reader trusts every page, so it would take a damaged
+// key for a missing one, or crash.
+//
+// Thread: one at a time. Owner: the LMDB backing; the file outlives it, and it outlives its cursors. All functions throw as File's.
+// REQUIRES: at most one later transaction has begun, for the one after that reuses its pages.
+
+#include "common/storage/lmdb_file.h"
+
+#include <array>
+#include <memory>
+#include <vector>
+
+namespace dfs::lmdb {
+
+class Snapshot {
+ public:
+  Snapshot(File& file, const Meta& meta);
+  KJ_DISALLOW_COPY(Snapshot);
+
+  const Meta& meta() const { return meta_; }
+  const Tree& tree(uint8_t id) const { return trees_[id]; }
+  uint8_t tables() const { return tables_; }  // older files have fewer; the others are empty
+  File& file() { return file_; }
+
+ private:
+  friend class Cursor;
+  using Copy = std::shared_ptr<kj::byte[]>;
+  Copy branch(const Tree& tree, uint64_t number, unsigned height);
+
+  File& file_;
+  const Meta meta_;
+  uint8_t tables_ = 0;
+  std::array<Tree, kTrees> trees_;
+  std::array<Copy, 512>
+      branches_;  // verified copies, by page number: most are read again and again
+};
+
+class Cursor final : public KvCursor {
+ public:
+  Cursor(Snapshot& snapshot, uint8_t tree);
+
+  void seek(Bytes key);  // to the first key that is not less
+  bool find(Bytes key);  // false: it is not there, and the position is undefined
+  void verifyForWrite(Bytes key, bool erases);
+  // Reads the pages that LMDB will read for that change.
+
+  bool valid() override { return !path_.empty(); }
+  Bytes key() override { return node().key(); }
+  Bytes value() override { return file_.value(tree_, node()); }
+  void next() override;
+
+ private:
+  struct Level {
+    Page page;
+    unsigned at = 0;
+    Snapshot::Copy copy = {};              // of a branch
+    std::string_view low = {}, high = {};  // its keys are in [low, high); empty: no bound
+    bool covers(std::string_view key) const { return key >= low && (high.empty() || key < high); }
+  };
+
+  Node node() const { return path_.back().page.node(path_.back().at); }
+  void push();
+  void descendTo(Bytes key);
+  void descendToEdge(bool last);
+  bool stepLeaf(bool back);
+  void verifySiblings();
+
+  Snapshot& snapshot_;
+  File& file_;
+  const Tree& tree_;
+  std::vector<Level> path_;  // from the root
+  uint64_t siblingsVerifiedOf_ = kNoPage;
+};
+
+}  // namespace dfs::lmdb
