@@ -14,9 +14,9 @@ constexpr uint64_t kRelayAgainMs = 50;
 Member& memberOf(Doors& doors) {
   auto member = doors.member();
   if (member == nullptr) {
-    kj::throwFatalException(KJ_EXCEPTION(
-        DISCONNECTED,
-        "this name server is loading a snapshot or recovering; ask again in a moment"));
+    kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED,
+                                         "this name server is loading a snapshot, recovering or "
+                                         "replacing damaged data; ask again in a moment"));
   }
   return *member;
 }

@@ -142,11 +142,13 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
 
 void becomeOwner(const Flags& f) {
   makeWayTo(f.data);
+  auto has = [&f](const char* name) { return access((f.data + "/" + name).c_str(), F_OK) == 0; };
+  auto mark = !has("vote") && has(kPeersFile) ? kPeersFile : "vote";
   // An empty directory may be the mount point of a disk that is missing.
-  if (!f.server.create && f.server.join.empty() && access((f.data + "/vote").c_str(), F_OK) != 0) return;
+  if (!f.server.create && f.server.join.empty() && !has(mark)) return;
   auto addresses = f.server.listen;
   addresses.push_back(f.http);
-  becomeOwnerOfData({f.user, f.data, "vote", f.log.file, addresses});
+  becomeOwnerOfData({f.user, f.data, mark, f.log.file, addresses});
 }
 
 Founding found(const Flags& f) {

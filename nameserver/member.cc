@@ -3,6 +3,7 @@
 #include "common/base/checksum.h"
 #include "common/program/replica_setting.h"
 #include "common/storage/clone_mark.h"
+#include "common/text/sentence.h"
 
 namespace dfs {
 namespace {
@@ -31,11 +32,11 @@ Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& repli
       })) {}
 
 Task<kj::Own<Member>> Member::open(Env& env, const NameServerOptions& options, bool create) {
-  co_await refuseIfMarked(env.disk);
   auto store = co_await env.disk.openKv("store");
   auto member = kj::heap<Member>(env, options, kj::mv(store), create);
   auto& m = *member;
   co_await m.supersession_.load();
+  m.digests_.lastRepair = co_await loadLastRepair(env.disk);
   m.replicator_ = co_await RaftReplicator::open(env, m.kv_, m.applier_, options.log, &m.transport_);
   m.self_.id = m.replicator_->self();
   m.run_ = m.terms_.wrap<void>(m.run()).fork();
@@ -47,12 +48,16 @@ Member::Member(Env& env, const NameServerOptions& options, kj::Own<Kv> store, bo
       options_(options),
       create_(create),
       self_{.name = options.id},
-      kv_(kj::mv(store)),
+      alarm_([this]() { return replicator_.get() != nullptr && !isAlone(); }),
+      kv_(alarm_.watch(kj::mv(store))),
       machine_(kv_),
-      applier_(machine_),
+      digests_(env, kv_, alarm_),
+      applier_(machine_, [this](uint64_t index) { digests_.applied(index); }),
       queries_(kv_),
       rosterSync_(env, queries_),
-      transport_(env, queries_, supersession_) {}
+      transport_(env, queries_, supersession_, digests_) {
+  digests_.applied(machine_.appliedIndex());
+}
 
 Member::~Member() noexcept(false) {
   auto gone = KJ_EXCEPTION(DISCONNECTED, "the name server stops");
@@ -71,6 +76,26 @@ void Member::start(MemberInfo self) {
   follower_ =
       kj::heap<Follower>(env_, *replicator_, transport_, self_, options_.join, options_.log.format);
   snapshots_ = kj::heap<SnapshotSources>(env_, kv_, *replicator_);
+  comparison_ = kj::heap<StateComparison>(env_, *replicator_, transport_, digests_);
+  rememberingPeers_ = rememberPeers();
+}
+
+Task<void> Member::rememberPeers() {
+  constexpr uint64_t kAgainMs = 10'000;
+  auto saved = co_await loadPeers(env_.disk);
+  for (;;) {
+    KnownPeers peers{self_.id, replicator_->configuration()};
+    if (peers.configuration.group == 0 || peers == saved) {
+      co_await replicator_->changed();
+      continue;
+    }
+    auto failure = co_await attempt(kj::Promise<void>(savePeers(env_.disk, peers)));
+    if (failure == nullptr) saved = kj::mv(peers);
+    KJ_IF_MAYBE(e, failure) {
+      KJ_LOG(WARNING, "cannot record the other name servers", sentenceOf(*e));
+      co_await env_.clock.timer().afterDelay(kAgainMs * kj::MILLISECONDS);
+    }
+  }
 }
 
 Task<void> Member::followAddresses() {
@@ -98,7 +123,8 @@ kj::Promise<void> Member::failed() {
   });
   auto cloned = transport_.foundClone().then(
       [this]() -> kj::Promise<void> { return markAsClone(env_.disk); });
-  return run_.addBranch()
+  return alarm_.mustClose()
+      .exclusiveJoin(run_.addBranch())
       .exclusiveJoin(kj::mv(cloned))
       .exclusiveJoin(replicator_->failed())
       .exclusiveJoin(kj::mv(outdated));
@@ -304,6 +330,8 @@ GroupFacts Member::facts() {
     }
   }
   facts.progress[self_.id] = replicator_->progress(self_.id);
+  if (comparison_.get() != nullptr) comparison_->describe(facts);
+  facts.damage = alarm_.damage();
   return facts;
 }
 

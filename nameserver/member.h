@@ -13,6 +13,7 @@
 #include "nameserver/group/follower.h"
 #include "nameserver/group/manager.h"
 #include "nameserver/group/rpc_transport.h"
+#include "nameserver/group/state_comparison.h"
 #include "nameserver/options.h"
 
 namespace dfs {
@@ -41,7 +42,7 @@ class Member {
   KJ_DISALLOW_COPY(Member);
 
   void start(MemberInfo self);  // when it listens: it talks to its peers from now on
-  kj::Promise<void> failed();   // throws when the process must end
+  kj::Promise<void> failed();   // throws when it must be closed: for damage, or for good
   Task<void> stop();            // a clean end; hands leadership over first
 
   bool isAlone() const;                       // the only member
@@ -77,6 +78,7 @@ class Member {
   Task<void> lead();
   kj::Promise<Moment> superseded();
   Task<void> followAddresses();
+  Task<void> rememberPeers();
   Task<Errno> proposeOwn(kj::Function<void(schema::Command::Do::Builder)> fill);
   Task<void> makeCluster();
   Task<void> beginTerm();
@@ -87,8 +89,10 @@ class Member {
   const NameServerOptions& options_;
   bool create_;
   MemberInfo self_;
+  DamageAlarm alarm_;
   ScannedKv kv_;
   StateMachine machine_;
+  StateDigests digests_;
   StateMachineApplier applier_;
   Queries queries_;
   RosterSync rosterSync_;
@@ -98,10 +102,12 @@ class Member {
   kj::Own<GroupManager> manager_;
   kj::Own<Follower> follower_;
   kj::Own<SnapshotSources> snapshots_;
+  kj::Own<StateComparison> comparison_;
   kj::Own<Leader> leader_;
   bool mustRecover_ = false;
   bool hasRival_ = false;  // as in MemberCondition
   kj::Promise<void> followingAddresses_ = nullptr;
+  kj::Promise<void> rememberingPeers_ = nullptr;
   Signal leapAllowed_;
   Signal changed_;
   kj::Canceler terms_;

@@ -1,7 +1,9 @@
 #include "nameserver/server.h"
 
 #include "common/status/cluster.h"
-#include "nameserver/raft/log_names.h"
+#include "common/storage/clone_mark.h"
+#include "common/storage/damaged_file.h"
+#include "nameserver/admin/damage_status.h"
 #include "nameserver/raft/offline_log.h"
 
 namespace dfs {
@@ -30,15 +32,26 @@ Task<void> NameServer::open() {
   KJ_REQUIRE(space.ok(), "cannot ask for the size of the data directory's disk",
              nameOf(space.err()));
   options_.log = fitted(options_.log, space->totalBytes);
+  co_await refuseIfMarked(env_.disk);
+  auto marked = co_await loadDamageMark(env_.disk);
+  if (marked) {
+    co_await prepareRefill(*marked);
+  } else {
+    auto failure = co_await attempt(kj::Promise<void>(openDirectory()));
+    KJ_IF_MAYBE(e, failure) co_await closeForRefill(kj::mv(*e));
+  }
+  run_ = kj::Promise<void>(run()).eagerlyEvaluate(
+      [this](kj::Exception&& e) { failure_.fulfiller->reject(kj::mv(e)); });
+}
+
+Task<void> NameServer::openDirectory() {
   auto votes = co_await VoteFile::open(env_.disk);
   bool isThere = votes != nullptr;
   votes = nullptr;
+  if (!isThere && !options_.create) co_await refuseLogWithoutVote(env_.disk);
   if (options_.create) {
     co_await createLog(env_, options_.log);  // refuses where there is one
   } else if (!isThere && !options_.join.empty()) {
-    auto log = co_await env_.disk.list(kLogDirectory);
-    KJ_REQUIRE(!log.ok() || log->size() == 0,
-               "this data directory has a log but no file of term and vote; empty it in order to join");
     co_await listen();
     co_await joinGroup(env_, options_.join, describeSelf(), options_.log.format);
   } else {
@@ -48,8 +61,6 @@ Task<void> NameServer::open() {
                "load` restores a backup)");
   }
   co_await openMember(options_.create);
-  run_ = kj::Promise<void>(run()).eagerlyEvaluate(
-      [this](kj::Exception&& e) { failure_.fulfiller->reject(kj::mv(e)); });
 }
 
 Task<void> NameServer::openMember(bool create) {
@@ -79,6 +90,37 @@ MemberInfo NameServer::describeSelf() {
 }
 
 Task<void> NameServer::run() {
+  // The pause is for a disk that damages whatever is written to it.
+  for (Backoff backoff(env_, 100, 10'000);;) {
+    auto failure = co_await attempt(kj::Promise<void>(serve()));
+    co_await closeForRefill(kj::mv(KJ_ASSERT_NONNULL(failure)));
+    co_await backoff.wait();
+  }
+}
+
+Task<void> NameServer::closeForRefill(kj::Exception failure) {
+  // Throws if that is no remedy.
+  if (!isDamage(failure)) kj::throwFatalException(kj::mv(failure));
+  member_ = nullptr;
+  co_await prepareRefill(damageOf(failure));
+}
+
+Task<void> NameServer::prepareRefill(Damage damage) {
+  auto peers = co_await findPeers(env_, options_.log, damage);
+  if (!peers) KJ_FAIL_REQUIRE(kj::str(damage.text, ". ", kLoneDamageAdvice));
+  KJ_LOG(ERROR, "this name server stops serving and replaces its data from the others",
+         damage.text);
+  co_await attempt(kj::Promise<void>(markDamage(env_.disk, damage)));  // the refill insists on it
+  refill_ = kj::heap<Refill>(env_, options_.log, kj::mv(*peers), options_.join, kj::mv(damage));
+  co_await listen();
+}
+
+Task<void> NameServer::serve() {
+  if (refill_.get() != nullptr) {
+    co_await refill_->run(describeSelf());
+    co_await openMember(false);
+    refill_ = nullptr;
+  }
   using Snapshot = std::optional<LogPosition>;  // none: a recovery is wanted
   for (;;) {
     auto downloaded = kj::Promise<LogPosition>(member_->follower().downloadWhenNeeded())
@@ -126,6 +168,7 @@ Task<void> NameServer::becomeGroupOfOne() {
   // Until the leases are over that the old group may have given.
   co_await env_.clock.timer().afterDelay(kSessionPeriodMs * kj::MILLISECONDS);
   toWire(env_.clock.wallTime(), command.initTime());
+  co_await forgetPeers(env_.disk);
   co_await forceGroupOfOne(env_, applied, options_.log, command);
 }
 
@@ -141,6 +184,7 @@ bool NameServer::ready() {
 
 std::string NameServer::statusJson() {
   if (member() != nullptr) return member_->statusJson();
+  if (refill_.get() != nullptr) return toJson(refillStatus(env_.clock, options_.id, *refill_));
   return status::startingJson(options_.id);
 }
 

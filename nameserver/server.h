@@ -1,5 +1,6 @@
 #pragma once
-// The name server as a process: makes, joins or opens its data directory, listens, and replaces that data by a snapshot or for a recovery.
+// The name server as a process: makes, joins or opens its data directory, listens, and replaces that data by a snapshot, for a recovery, or
+// because it is damaged.
 //
 // Thread: the loop's. Owner: main(), or a simulated world. Dropping it is a kill.
 // Invariants:
@@ -7,6 +8,7 @@
 //   2. The data on disk is replaced only while no Member has it open.
 
 #include "nameserver/door.h"
+#include "nameserver/group/refill.h"
 
 namespace dfs {
 
@@ -17,8 +19,8 @@ class NameServer {
   KJ_DISALLOW_COPY(NameServer);
 
   kj::Promise<void> start();
-  // Resolves when it listens: a group of one when it serves, a new member when it has the metadata. Throws with a sentence if it cannot
-  // start.
+  // Resolves when it listens: a group of one when it serves, a new member when it has the metadata, a damaged one at once. Throws
+  // with a sentence if it cannot start.
   kj::Promise<void> failed();
   // Throws, or resolves, when the process must end. REQUIRES: start() has resolved.
   kj::Promise<void> stop();
@@ -33,9 +35,13 @@ class NameServer {
 
  private:
   Task<void> open();
+  Task<void> openDirectory();
   Task<void> openMember(bool create);
   Task<void> listen();
   Task<void> run();
+  Task<void> serve();
+  Task<void> closeForRefill(kj::Exception failure);
+  Task<void> prepareRefill(Damage damage);
   Task<GroupAnswer> recover();
   Task<void> becomeGroupOfOne();
   MemberInfo describeSelf();
@@ -44,6 +50,7 @@ class NameServer {
   NameServerOptions options_;
   kj::Own<Member> member_;
   bool started_ = false;  // member_
+  kj::Own<Refill> refill_;  // in place of it, while its data is damaged
   Signal recoveryWanted_;
   Signal memberOpened_;
   kj::Own<Doors> doors_;

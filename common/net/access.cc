@@ -6,6 +6,7 @@
 #include <capnp/dynamic.h>
 #include <capnp/membrane.h>
 #include <rpc-schema/cluster.capnp.h>
+#include <rpc-schema/group_check.capnp.h>
 #include <rpc-schema/storage.capnp.h>
 
 namespace dfs {
@@ -62,6 +63,7 @@ class MethodTable {
     add<schema::Group>(commands, {"remove", "lead", "finalize", "recover", "snapshot"});
     add<schema::Group::Snapshot>(servers, {"next"});
     add<schema::RaftPeer>(servers, {"hello", "send", "ping"});
+    add<schema::CheckedPeer>(servers, {"prefetch", "digest", "outvoted", "lastRepair"});
     add<schema::Registry>(servers, {"register", "view", "newStore", "blockRights"});
     add<schema::Registration>(servers, {"beat"});
 

@@ -10,6 +10,7 @@
 #include <capnp/schema.h>
 #include <gtest/gtest.h>
 #include <rpc-schema/cluster.capnp.h>
+#include <rpc-schema/group_check.capnp.h>
 #include <rpc-schema/storage.capnp.h>
 
 // From Clang 15 on, ASan moves locals to the heap, and KJ refuses an ExceptionCallback there.
@@ -56,6 +57,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::SERVER, "Group", "join remove lead finalize recover snapshot introduce reserve"},
     {Access::SERVER, "Snapshot", "next"},
     {Access::SERVER, "RaftPeer", "hello send ping"},
+    {Access::SERVER, "CheckedPeer", "prefetch digest outvoted lastRepair"},
     {Access::SERVER, "Registry", "register view newStore blockRights"},
     {Access::SERVER, "Registration", "beat"},
     {Access::SERVER, "StoreDoor", "replica"},
@@ -116,6 +118,7 @@ TEST(Access, EveryMethodHasARowAndOnlyItsRolesMayCallIt) {
   std::map<uint64_t, capnp::InterfaceSchema> interfaces;
   collectInterfaces(capnp::Schema::from<schema::NameDoor>(), interfaces);
   collectInterfaces(capnp::Schema::from<schema::StoreDoor>(), interfaces);
+  collectInterfaces(capnp::Schema::from<schema::CheckedPeer>(), interfaces);
   AccessWorld w;
   for (auto& [id, interface] : interfaces) {
     for (auto method : interface.getMethods()) {

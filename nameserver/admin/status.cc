@@ -4,6 +4,7 @@
 #include "common/program/metrics.h"
 #include "common/text/name_text.h"
 #include "nameserver/admin/admin.h"
+#include "nameserver/admin/damage_status.h"
 #include "nameserver/admin/store_list.h"
 #include "nameserver/cluster/chain_maker.h"
 #include "nameserver/meta/past_queries.h"
@@ -235,6 +236,7 @@ std::vector<HealthSentence> Admin::health(std::vector<HealthSentence> sentences)
   putBack(env_, queries_, sentences);
   backups_.addHealth(sentences);
   addGroupHealth(options_.group(), env_.clock.bootMs(), sentences);
+  addDamageHealth(options_.group(), env_.clock.wallTime().sec, sentences);
   addFailoverHealth(options_.group(), cluster_.view(), sentences);
   damage_.amendHealth(sentences);
   auto log = replicator_.status();

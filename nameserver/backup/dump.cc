@@ -3,6 +3,7 @@
 #include "common/base/checksum.h"
 #include "common/cluster/versions.h"
 #include "common/storage/backup_format.h"
+#include "common/storage/damaged_file.h"
 #include "nameserver/meta/access.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/store.h"
@@ -196,9 +197,9 @@ Task<LogPosition> readSnapshot(DiskFile& file, Kv* into) {
     return commitIfDue(into, readPiece(body, info, into, &position));
   });
   bool intact = co_await kj::mv(read);
-  KJ_REQUIRE(intact && position.index != 0,
-             "the snapshot of the metadata on this disk is damaged; check the disk, empty the data "
-             "directory and start with --join");
+  if (!intact || position.index == 0)
+    throwDamaged("the snapshot of the metadata on this disk",
+                 "it is incomplete or has a wrong checksum");
   co_return kj::mv(position);
 }
 

@@ -26,9 +26,13 @@ bool isTemporary(Errno err) {
 
 }  // namespace
 
+MemberId newMemberId(Env& env) {
+  return 2 + env.random.below(uint64_t(1) << kMemberIdBits);
+}
+
 Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo self,
                      uint32_t format) {
-  self.id = 2 + env.random.below(uint64_t(1) << kMemberIdBits);
+  self.id = newMemberId(env);
   LeaderLink leader(env, kj::mv(addresses));
   std::optional<uint64_t> nameTakenMs;  // since then
   for (Backoff backoff(env, 100, 2'000);;) {
@@ -59,9 +63,7 @@ Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo se
     }
     co_await backoff.wait();
   }
-  co_await acceptSnapshot(env);
-  VoteFile::Vote vote{self.id, 1, 0};
-  co_await VoteFile::create(env.disk, vote);
+  co_await acceptAsNewMember(env, self.id);
 }
 
 Follower::Follower(Env& env, RaftReplicator& replicator, RpcTransport& transport,

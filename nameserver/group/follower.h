@@ -8,6 +8,8 @@
 
 namespace dfs {
 
+MemberId newMemberId(Env& env);
+
 Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo self,
                      uint32_t format);
 // Makes an empty data directory a new member's: picks an id, and leaves an accepted snapshot and a file of term and vote. Waits for a

@@ -55,8 +55,8 @@ Task<GroupAnswer> GroupManager::join(Applicant applicant, bool isNew) {
 Task<GroupAnswer> GroupManager::admit(Applicant applicant) {
   // A member waits for nothing: the quorum may need it before anything can be committed or confirmed.
   bool isMember = replicator_.configuration().find(applicant.member.id) != nullptr;
-  if (isMember && replicator_.configuration().group != 0)
-    co_return replicator_.leading() ? GroupAnswer() : notLeader();
+  // Nor need this one lead: what it has applied is committed.
+  if (isMember && replicator_.configuration().group != 0) co_return GroupAnswer();
   auto admitted = inTurn([this, applicant = kj::mv(applicant)]() { return admitNow(applicant); });
   co_return co_await kj::mv(admitted);
 }

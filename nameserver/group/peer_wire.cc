@@ -97,4 +97,14 @@ Pong fromWire(schema::RaftPong::Reader r) {
           r.getFormat(),  r.getVersion(), r.getDiskFull(),    r.getDiverged()};
 }
 
+void toWire(const StatePlace& place, schema::StatePlace::Builder b) {
+  b.setTable(place.table);
+  b.setKey(kj::arrayPtr(place.key.data(), place.key.size()).asBytes());
+}
+
+StatePlace fromWire(schema::StatePlace::Reader r) {
+  KJ_REQUIRE(r.getTable() < kKvTablesMax && r.getKey().size() <= kKvKeyBytesMax, "a malformed key");
+  return {r.getTable(), {r.getKey().begin(), r.getKey().end()}};
+}
+
 }  // namespace dfs

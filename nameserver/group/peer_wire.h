@@ -3,9 +3,12 @@
 //
 // Thread: any.
 
+#include "nameserver/group/state_digests.h"
 #include "nameserver/raft/peer_transport.h"
 
 #include <rpc-schema/group.capnp.h>
+
+#include <rpc-schema/group_check.capnp.h>
 
 namespace dfs {
 
@@ -16,5 +19,7 @@ void toWire(const Ping& ping, schema::RaftPing::Builder b);
 Ping fromWire(schema::RaftPing::Reader r);
 void toWire(const Pong& pong, schema::RaftPong::Builder b);
 Pong fromWire(schema::RaftPong::Reader r);
+void toWire(const StatePlace& place, schema::StatePlace::Builder b);
+StatePlace fromWire(schema::StatePlace::Reader r);
 
 }  // namespace dfs

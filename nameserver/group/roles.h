@@ -2,6 +2,7 @@
 // Who may join or leave the group, and who votes (N8). Pure functions of what the leader sees.
 
 #include "common/net/address.h"
+#include "nameserver/group/repair_files.h"
 #include "nameserver/raft/raft_replicator.h"
 
 #include <optional>
@@ -22,6 +23,9 @@ struct GroupFacts {
   std::map<MemberId, MemberProgress> progress;  // of every member; a follower knows `reachable`
   bool committed = true;                        // the configuration
   bool linksAreImpaired = false;                // from this member to all others
+  std::map<MemberId, Repair> repairs = {};      // the last of each member
+  bool statesDiffer = false;                    // and no majority says whose is right (N13)
+  std::string damage = {};                      // that this member, being alone, serves with
 
   const MemberProgress& of(const MemberInfo& member) const { return progress.at(member.id); }
 };

@@ -39,6 +39,7 @@ class RpcTransport::Channel final : private kj::TaskSet::ErrorHandler {
     bool isLate = pingedMs_ && nowMs >= *pingedMs_ + kSlowPingMs;
     return cannotDial_ || (slowPings_ + isLate > 1 && nowMs >= slowSinceMs_ + kSlowForMs);
   }
+  schema::CheckedPeer::Client checkedPeer() { return peer_.castAs<schema::CheckedPeer>(); }
   void close() { broken_.wake(); }
 
   void send(const PeerMessage& message) {
@@ -91,7 +92,7 @@ class RpcTransport::Channel final : private kj::TaskSet::ErrorHandler {
   kj::TaskSet calls_;
 };
 
-class RpcTransport::Server final : public schema::RaftPeer::Server {
+class RpcTransport::Server final : public schema::CheckedPeer::Server {
  public:
   Server(kj::Own<Handle> handle, MachineId machine) : handle_(kj::mv(handle)), machine_(machine) {}
 
@@ -134,8 +135,34 @@ class RpcTransport::Server final : public schema::RaftPeer::Server {
     context.getResults().setPadding(context.getParams().getPadding());
     return kj::READY_NOW;
   }
+  kj::Promise<void> prefetch(PrefetchContext context) override {
+    return digests()
+        .prefetch(fromWire(context.getParams().getFrom()))
+        .then([context](uint64_t ms) mutable { context.getResults().setWorkMs(ms); });
+  }
+  kj::Promise<void> digest(DigestContext context) override {
+    auto params = context.getParams();
+    return digests()
+        .digest(fromWire(params.getFrom()), params.getIndex())
+        .then([context](const RangeDigest& range) mutable {
+          context.getResults().setDigest(range.digest);
+        });
+  }
+  kj::Promise<void> outvoted(OutvotedContext context) override {
+    digests().outvoted(context.getParams().getIndex());
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> lastRepair(LastRepairContext context) override {
+    context.getResults().setTime(digests().lastRepair.timeSec);
+    context.getResults().setDamage(digests().lastRepair.damage);
+    return kj::READY_NOW;
+  }
 
  private:
+  StateDigests& digests() {
+    receiver();  // throws unless a member calls
+    return transport().digests_;
+  }
   void accept(HelloContext context) {
     auto& self = transport();
     auto from = fromWire(context.getParams().getFrom());
@@ -169,8 +196,9 @@ class RpcTransport::Server final : public schema::RaftPeer::Server {
 
 RpcTransport::Link::Link(Env& env) : backoff(env, 20, 500) {}
 
-RpcTransport::RpcTransport(Env& env, Queries& queries, Supersession& supersession)
-    : env_(env), queries_(queries), supersession_(supersession) {}
+RpcTransport::RpcTransport(Env& env, Queries& queries, Supersession& supersession,
+                           StateDigests& digests)
+    : env_(env), queries_(queries), supersession_(supersession), digests_(digests) {}
 
 RpcTransport::~RpcTransport() noexcept(false) {
   handle_->transport = nullptr;
@@ -209,7 +237,12 @@ Task<void> RpcTransport::introduce(std::string address) {
 }
 
 schema::RaftPeer::Client RpcTransport::newServer(MachineId caller) {
-  return kj::heap<Server>(kj::addRef(*handle_), caller);
+  return schema::CheckedPeer::Client(kj::heap<Server>(kj::addRef(*handle_), caller));
+}
+
+kj::Maybe<schema::CheckedPeer::Client> RpcTransport::checkedPeer(MemberId member) {
+  if (auto channel = channelTo(member)) return channel->checkedPeer();
+  return nullptr;
 }
 
 MachineId RpcTransport::machineOf(MemberId member) const {

@@ -10,17 +10,19 @@
 
 #include "common/async/retry.h"
 #include "common/net/wire.h"
+#include "nameserver/group/state_digests.h"
 #include "nameserver/group/supersession.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/raft_replicator.h"
 
 #include <kj/refcount.h>
+#include <rpc-schema/group_check.capnp.h>
 
 namespace dfs {
 
 class RpcTransport final : public PeerTransport {
  public:
-  RpcTransport(Env& env, Queries& queries, Supersession& supersession);
+  RpcTransport(Env& env, Queries& queries, Supersession& supersession, StateDigests& digests);
   ~RpcTransport() noexcept(false) override;
   KJ_DISALLOW_COPY(RpcTransport);
 
@@ -29,6 +31,7 @@ class RpcTransport final : public PeerTransport {
   void moveTo(std::vector<std::string> ownAddresses);
   Task<void> introduce(std::string address);  // whichever member answers there is dialed there
   schema::RaftPeer::Client newServer(MachineId caller);  // for one connection
+  kj::Maybe<schema::CheckedPeer::Client> checkedPeer(MemberId member);  // null: not connected
   MachineId machineOf(MemberId member) const;  // whose key it connected with last; zero: none
   bool allLinksAreImpaired() const;
   // Pings are slow, or the others cannot open new connections to this member. False with fewer than two links.
@@ -76,6 +79,7 @@ class RpcTransport final : public PeerTransport {
   Env& env_;
   Queries& queries_;
   Supersession& supersession_;
+  StateDigests& digests_;
   const uint64_t instance_ = env_.random.next() | 1;
   kj::PromiseFulfillerPair<void> foundOutdated_ = kj::newPromiseAndFulfiller<void>();
   kj::ForkedPromise<void> outdated_ = foundOutdated_.promise.fork();

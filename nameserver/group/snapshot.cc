@@ -1,6 +1,7 @@
 #include "nameserver/group/snapshot.h"
 
 #include "common/async/retry.h"
+#include "nameserver/raft/synced_mark.h"
 
 #include <rpc-schema/cluster.capnp.h>
 
@@ -9,6 +10,7 @@ namespace {
 
 constexpr kj::StringPtr kDownloadName = "snapshot.part"_kj;
 constexpr kj::StringPtr kAcceptedName = "snapshot"_kj;
+constexpr kj::StringPtr kAcceptedDatabaseName = "snapshot.database"_kj;
 constexpr uint64_t kSnapshotPieceMs = 30'000;
 
 void requireDone(Errno err, kj::StringPtr what) {
@@ -21,7 +23,8 @@ void requireDone(Errno err, kj::StringPtr what) {
 
 class SnapshotSources::Source final : public schema::Group::Snapshot::Server {
  public:
-  Source(SnapshotSources& owner, MemberId member) : owner_(&owner), member_(member) {
+  Source(SnapshotSources& owner, MemberId member)
+      : owner_(&owner), member_(member), ofLeader_(owner.replicator_.leading()) {
     auto position = [&replicator = owner.replicator_]() { return replicator.appliedPosition(); };
     writer_ = kj::heap<DumpWriter>(owner.kv_, owner.env_.clock, ChainEpochs(), position);
   }
@@ -35,12 +38,12 @@ class SnapshotSources::Source final : public schema::Group::Snapshot::Server {
 
  protected:
   kj::Promise<void> next(NextContext context) override {
-    if (owner_ == nullptr || !owner_->replicator_.leading()) {
+    if (owner_ == nullptr || (ofLeader_ && !owner_->replicator_.leading())) {
       return KJ_EXCEPTION(DISCONNECTED, "this name server no longer leads");
     }
     auto piece = writer_->next();
     if (piece.size() > 0) {
-      owner_->replicator_.snapshotTaken(member_);
+      if (ofLeader_) owner_->replicator_.snapshotTaken(member_);
       context.getResults().setData(piece);
       return kj::READY_NOW;
     }
@@ -51,6 +54,7 @@ class SnapshotSources::Source final : public schema::Group::Snapshot::Server {
  private:
   SnapshotSources* owner_;
   const MemberId member_;
+  const bool ofLeader_;
   kj::Own<DumpWriter> writer_;
 };
 
@@ -106,14 +110,31 @@ Task<void> discardSnapshot(Env& env) {
   if (err != Errno::NO_ENT) requireDone(err, "remove");
 }
 
-Task<void> acceptSnapshot(Env& env) {
-  auto err = co_await env.disk.rename(kDownloadName, kAcceptedName);
+Task<void> acceptSnapshot(Env& env, Replace what) {
+  auto name = what == Replace::DATABASE ? kAcceptedDatabaseName : kAcceptedName;
+  auto err = co_await env.disk.rename(kDownloadName, name);
   if (err == Errno::OK) err = co_await env.disk.syncDirectory("");
   requireDone(err, "accept");
 }
 
+Task<void> acceptAsNewMember(Env& env, MemberId id) {
+  co_await acceptSnapshot(env);
+  VoteFile::Vote vote{id, 1, 0};
+  co_await VoteFile::create(env.disk, vote);
+}
+
+Task<void> discardAcceptedSnapshot(Env& env) {
+  for (auto name : {kAcceptedName, kAcceptedDatabaseName}) {
+    auto err = co_await env.disk.remove(name);
+    if (err == Errno::OK) err = co_await env.disk.syncDirectory("");
+    if (err != Errno::NO_ENT) requireDone(err, "remove");
+  }
+}
+
 Task<void> installSnapshot(Env& env, ReplicatorOptions options) {
   auto opened = co_await env.disk.open(kAcceptedName, OpenMode::MUST_EXIST);
+  bool keepsLog = opened.err() == Errno::NO_ENT;
+  if (keepsLog) opened = co_await env.disk.open(kAcceptedDatabaseName, OpenMode::MUST_EXIST);
   if (opened.err() == Errno::NO_ENT) co_return;
   requireDone(opened.err(), "open");
   auto err = co_await env.disk.removeKv("store");
@@ -122,14 +143,15 @@ Task<void> installSnapshot(Env& env, ReplicatorOptions options) {
   auto position = co_await readSnapshot(**opened, kv.get());
   KJ_LOG(INFO, "a snapshot of the metadata is loaded", position.index);
 
-  auto found = co_await VoteFile::open(env.disk);
-  auto& votes = *KJ_ASSERT_NONNULL(found);
-  co_await votes.settle();
-  if (votes.vote().term < position.term) co_await votes.write(position.term, 0);
-  co_await RaftLog::createAfter(env, options.log, kj::mv(position));
-  err = co_await env.disk.remove(kAcceptedName);
-  if (err == Errno::OK) err = co_await env.disk.syncDirectory("");
-  requireDone(err, "remove");
+  if (!keepsLog) {
+    auto found = co_await VoteFile::open(env.disk);
+    auto& votes = *KJ_ASSERT_NONNULL(found);
+    co_await votes.settle();
+    if (votes.vote().term < position.term) co_await votes.write(position.term, 0);
+    co_await removeSyncedMark(env.disk);
+    co_await RaftLog::createAfter(env, options.log, kj::mv(position));
+  }
+  co_await discardAcceptedSnapshot(env);
 }
 
 }  // namespace dfs

@@ -12,7 +12,7 @@
 namespace dfs {
 
 class SnapshotSources {
-  // The leader's side. Owner: Member; the capabilities that it gives out may outlive it.
+  // The sender's side. Owner: Member; the capabilities that it gives out may outlive it.
  public:
   SnapshotSources(Env& env, ScannedKv& kv, RaftReplicator& replicator);
   ~SnapshotSources() noexcept(false);
@@ -39,9 +39,12 @@ Task<Download> downloadSnapshot(Env& env, capnp::Capability::Client door, Member
 
 Task<void> discardSnapshot(Env& env);  // that was downloaded
 
-Task<void> acceptSnapshot(Env& env);
-// From here on every start installs the download. REQUIRES: the replicator is closed, and its log lacks the snapshot's last entry. Then
-// a quorum without this member has all that this one has ever acknowledged.
+enum class Replace : uint8_t { DATABASE_AND_LOG, DATABASE };
+Task<void> acceptSnapshot(Env& env, Replace what = Replace::DATABASE_AND_LOG);
+// From here on every start installs the download. REQUIRES: the replicator is closed, and its log is kept exactly if it has the
+// snapshot's last entry. If it lacks that, a quorum without this member has all that this one has ever acknowledged.
+Task<void> acceptAsNewMember(Env& env, MemberId id);  // also makes the file of term and vote anew
+Task<void> discardAcceptedSnapshot(Env& env);
 
 Task<void> installSnapshot(Env& env, ReplicatorOptions options);
 // The accepted one, if there is any. REQUIRES: there is a file of term and vote, and neither store nor log is open.

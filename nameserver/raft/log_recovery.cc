@@ -8,6 +8,7 @@
 // may have waited for one sync, and a disk keeps what it likes of that.)
 
 #include "common/host/file_write.h"
+#include "common/storage/damaged_file.h"
 #include "nameserver/raft/log_names.h"
 #include "nameserver/raft/raft_log.h"
 
@@ -32,10 +33,9 @@ struct RaftLog::Scan {
   [[noreturn]] void damaged(uint64_t offset, kj::StringPtr problem, uint64_t knownIndex) {
     uint64_t from = log.lastIndex() + 1;
     uint64_t to = kj::max(from, knownIndex);
-    kj::throwFatalException(
-        KJ_EXCEPTION(FAILED, kj::str("the log is damaged: ", segmentName(number), " at offset ",
-                                     offset, ": ", problem, "; the entries from index ", from,
-                                     " to ", to, " or later cannot be read. Nothing was changed")));
+    throwDamaged("the log", kj::str(segmentName(number), " at offset ", offset, ": ", problem,
+                                    "; the entries from index ", from, " to ", to,
+                                    " or later cannot be read. Nothing was changed"));
   }
 
   void take(DecodedRecord& record, uint64_t offset) {
@@ -135,6 +135,8 @@ struct RaftLog::Scan {
 Task<kj::Maybe<kj::Own<RaftLog>>> RaftLog::open(Env& env, RaftLogOptions options,
                                                 uint64_t appliedIndex) {
   auto& disk = env.disk;
+  bool hasStore = appliedIndex != kAnyAppliedIndex;
+  if (!hasStore) appliedIndex = 0;
   auto listed = co_await disk.list(kLogDirectory);
   kj::Vector<uint64_t> numbers;
   if (listed.ok()) {
@@ -155,6 +157,7 @@ Task<kj::Maybe<kj::Own<RaftLog>>> RaftLog::open(Env& env, RaftLogOptions options
       scan.damaged(0, "the file is missing", appliedIndex);
     }
     auto opened = co_await disk.open(segmentName(numbers[i]), OpenMode::MUST_EXIST);
+    if (opened.err() == Errno::IO) scan.damaged(0, "the file cannot be opened", appliedIndex);
     KJ_REQUIRE(opened.ok(), "cannot open the log", numbers[i], nameOf(opened.err()));
     Segment segment{};
     segment.number = numbers[i];
@@ -174,8 +177,10 @@ Task<kj::Maybe<kj::Own<RaftLog>>> RaftLog::open(Env& env, RaftLogOptions options
   if (log->lastIndex() < appliedIndex) {
     scan.damaged(scan.tail, "entries that the store has applied are missing", appliedIndex);
   }
-  if (log->firstIndex() > appliedIndex + 1) {
-    scan.damaged(0, "the store lacks entries that were already cut off the log", appliedIndex);
+  if (hasStore && log->firstIndex() > appliedIndex + 1) {
+    throwDamaged("the metadata database or the start of its log",
+                 kj::str("the store lacks entries that were already cut off the log, from index ",
+                         appliedIndex + 1, " to ", log->firstIndex() - 1, ". Nothing was changed"));
   }
 
   // From here on the log is believed, and what was torn is taken away.

@@ -1,5 +1,7 @@
 #include "nameserver/raft/offline_log.h"
 
+#include "nameserver/raft/synced_mark.h"
+
 #include <capnp/serialize.h>
 
 namespace dfs {
@@ -21,6 +23,7 @@ Task<void> createLog(Env& env, ReplicatorOptions options) {
              "empty directory only");
   Configuration alone{0, {{.id = kFirstMember, .voter = true}}};
   LogEntry first{1, RecordType::CHANGE, encode(alone)};
+  co_await removeSyncedMark(env.disk);
   // The log first: without the file of term and vote it is no cluster, and nobody used it.
   co_await RaftLog::create(env, options.log, kj::mv(first));
   VoteFile::Vote vote{kFirstMember, 1, 0};

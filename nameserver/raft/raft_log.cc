@@ -1,5 +1,6 @@
 #include "nameserver/raft/raft_log.h"
 
+#include "common/storage/damaged_file.h"
 #include "nameserver/raft/log_names.h"
 
 #include <kj/debug.h>
@@ -283,6 +284,7 @@ void RaftLog::noteSynced(uint64_t sequence, uint64_t index) {
   synced_ = sequence;
   syncedIndex_ = index;
   unsyncedBytes_ = 0;
+  syncEnded_.wake();
 }
 
 Task<void> RaftLog::syncLast() {
@@ -479,12 +481,13 @@ Task<LogEntry> RaftLog::read(uint64_t index) {
   // decodeRecord() wants places as they are in the segment, so the bytes go to their place.
   auto bytes = kj::heapArray<kj::byte>(entry.offset + entry.bytes);
   auto got = co_await file->read(entry.offset, bytes.slice(entry.offset, bytes.size()));
-  KJ_REQUIRE(got.ok() && *got == entry.bytes, "cannot read the log", segmentName(entry.segment),
-             entry.offset, nameOf(got.err()));
+  auto place = kj::str(segmentName(entry.segment), " at offset ", entry.offset);
+  if (!got.ok() || *got != entry.bytes) throwDamaged("the log", kj::str(place, " cannot be read"));
   auto record = decodeRecord(bytes, entry.segment, entry.offset);
-  KJ_REQUIRE(record.state == RecordState::GOOD && record.header.index == index &&
-                 record.header.term == entry.term,
-             "the log is damaged", segmentName(entry.segment), entry.offset, index, record.problem);
+  if (record.state != RecordState::GOOD || record.header.index != index ||
+      record.header.term != entry.term) {
+    throwDamaged("the log", kj::str(place, " does not hold the entry ", index));
+  }
   co_return LogEntry{entry.term, entry.type, kj::mv(record.body)};
 }
 

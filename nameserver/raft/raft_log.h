@@ -13,6 +13,7 @@
 //      segment's name, were synced.
 
 #include "common/async/task.h"
+#include "common/async/waiting.h"
 #include "common/base/env.h"
 #include "common/storage/ballast.h"
 #include "nameserver/raft/log_record.h"
@@ -50,6 +51,7 @@ class RaftLog {
   static Task<void> createAfter(Env& env, RaftLogOptions options, LogPosition cut);
   // An empty log that goes on after that entry, in place of the one that is there.
 
+  static constexpr uint64_t kAnyAppliedIndex = UINT64_MAX;  // the store is lost
   static Task<kj::Maybe<kj::Own<RaftLog>>> open(Env& env, RaftLogOptions options,
                                                 uint64_t appliedIndex);
   // nullptr: there is no log. `appliedIndex`: of the store, which cannot be ahead of the log. Throws
@@ -89,6 +91,8 @@ class RaftLog {
   kj::Promise<void> settled();
   // All that append() has taken so far is on the disk.
   uint64_t syncedIndex() const { return syncedIndex_; }
+  uint64_t syncedSequence() const { return synced_; }  // of records; it never goes back
+  kj::Promise<void> nextSync() { return syncEnded_.next(); }
   uint64_t unsyncedBytes() const { return unsyncedBytes_; }
   Errno truncate(uint64_t from);
   // Drops the entries from there on; durable with the next append. NO_SPACE changes nothing.
@@ -187,6 +191,7 @@ class RaftLog {
   uint64_t writtenIndex_ = 0;
   uint64_t unsyncedBytes_ = 0;
   uint64_t syncs_ = 0;
+  Signal syncEnded_;
   std::deque<Prepared> prepared_;
   std::deque<kj::String> spares_;  // files that held something, to be prepared first
   uint64_t preparedNames_ = 0;

@@ -1,6 +1,8 @@
 #include "nameserver/raft/raft_replicator.h"
 
+#include "common/storage/damaged_file.h"
 #include "common/storage/disk_shares.h"
+#include "nameserver/raft/synced_mark.h"
 
 #include <capnp/serialize.h>
 
@@ -48,37 +50,35 @@ ReplicatorOptions fitted(ReplicatorOptions options, uint64_t diskBytes) {
   return options;
 }
 
+Task<RaftReplicator::Files> RaftReplicator::openFiles(Env& env, RaftLogOptions options,
+                                                      uint64_t appliedIndex) {
+  Files files;
+  auto opened = co_await VoteFile::open(env.disk);
+  KJ_IF_MAYBE(votes, opened) files.votes = kj::mv(*votes);
+  if (files.votes.get() == nullptr) {
+    co_await refuseLogWithoutVote(env.disk);
+    KJ_FAIL_REQUIRE("no cluster here; dfs-nameserver --create makes one");
+  }
+  auto found = co_await RaftLog::open(env, options, appliedIndex);
+  KJ_IF_MAYBE(log, found) files.log = kj::mv(*log);
+  if (files.log.get() == nullptr)
+    throwDamaged("the log",
+                 "the file of term and vote is here, but the log is gone. Nothing was changed");
+  co_await checkSyncedMark(env.disk, *files.log);
+  if (auto term = files.votes->vote().term; term < files.log->lastTerm()) {
+    throwDamaged("the file of term and vote",
+                 kj::str("it is older than the log (term ", term, ", not ", files.log->lastTerm(),
+                         "). Nothing was changed"));
+  }
+  co_return kj::mv(files);
+}
+
 Task<kj::Own<RaftReplicator>> RaftReplicator::open(Env& env, Kv& kv, Applier& applier,
                                                    ReplicatorOptions options,
                                                    PeerTransport* transport) {
-  auto opened = co_await VoteFile::open(env.disk);
-  kj::Own<VoteFile> votes;
-  KJ_IF_MAYBE(v, opened) {
-    votes = kj::mv(*v);
-  }
-  if (votes.get() == nullptr) {
-    auto listed = co_await env.disk.list("log");
-    KJ_REQUIRE(!listed.ok() || listed->size() == 0,
-               "the log has no file of term and vote beside it: it was lost, or --create did not "
-               "finish. Nothing was changed");
-    KJ_FAIL_REQUIRE("no cluster here; dfs-nameserver --create makes one");
-  }
-  auto found = co_await RaftLog::open(env, options.log, applier.appliedIndex());
-  kj::Own<RaftLog> log;
-  KJ_IF_MAYBE(l, found) {
-    log = kj::mv(*l);
-  }
-  KJ_REQUIRE(log.get() != nullptr,
-             "the file of term and vote is here, but the log is gone. Nothing was changed");
-  auto& vote = votes->vote();
-  uint64_t lastTerm = log->lastTerm();
-  KJ_REQUIRE(vote.term >= lastTerm,
-             "the file of term and vote is older than the log: it was damaged or put back. Nothing "
-             "was changed",
-             vote.term, lastTerm);
-
-  auto replicator =
-      kj::heap<RaftReplicator>(env, kv, applier, options, transport, kj::mv(votes), kj::mv(log));
+  auto files = co_await openFiles(env, options.log, applier.appliedIndex());
+  auto replicator = kj::heap<RaftReplicator>(env, kv, applier, options, transport,
+                                             kj::mv(files.votes), kj::mv(files.log));
   // Bodies are needed of configurations only.
   auto& r = *replicator;
   auto& l = *r.log_;
@@ -172,6 +172,7 @@ RaftReplicator::~RaftReplicator() noexcept(false) {
 void RaftReplicator::start() {
   runs_ = kj::Promise<void>(run()).eagerlyEvaluate([this](kj::Exception&& e) { fail(kj::mv(e)); });
   tasks_->add(commitRegularly());
+  tasks_->add(keepSyncedMark(env_, *log_));
 }
 
 Task<void> RaftReplicator::commitRegularly() {

@@ -43,17 +43,24 @@ class Applier {
 
 class StateMachineApplier final : public Applier {
  public:
-  explicit StateMachineApplier(StateMachine& machine) : machine_(machine) {}
+  explicit StateMachineApplier(StateMachine& machine,
+                               std::function<void(uint64_t index)> applied = {})
+      : machine_(machine), applied_(kj::mv(applied)) {}
   uint64_t appliedIndex() override { return machine_.appliedIndex(); }
   void apply(uint64_t index, uint64_t term, schema::Entry::Reader entry,
              StateMachine::Answer answer) override {
     machine_.apply(index, term, entry, kj::mv(answer));
+    if (applied_) applied_(index);
   }
-  void skip(uint64_t index, uint64_t term) override { machine_.skip(index, term); }
+  void skip(uint64_t index, uint64_t term) override {
+    machine_.skip(index, term);
+    if (applied_) applied_(index);
+  }
   Time lastTime() override { return machine_.lastTime(); }
 
  private:
   StateMachine& machine_;
+  const std::function<void(uint64_t index)> applied_;
 };
 
 class EntryReader {
@@ -97,6 +104,13 @@ class RaftReplicator final : public Replicator {
   // Throws a sentence if there is no log, or it is damaged; then nothing was changed. What the log
   // has and the store lacks is applied by the time confirm() resolves. `transport` may be null in a
   // group of one.
+
+  struct Files {
+    kj::Own<VoteFile> votes;
+    kj::Own<RaftLog> log;
+  };
+  static Task<Files> openFiles(Env& env, RaftLogOptions options, uint64_t appliedIndex);
+  // The first step of open(), which throws as that does.
 
   RaftReplicator(Env& env, Kv& kv, Applier& applier, ReplicatorOptions options,
                  PeerTransport* transport, kj::Own<VoteFile> votes, kj::Own<RaftLog> log);

@@ -2,6 +2,8 @@
 
 #include "common/base/checksum.h"
 #include "common/storage/ballast.h"
+#include "common/storage/damaged_file.h"
+#include "nameserver/raft/log_names.h"
 
 #include <kj/debug.h>
 
@@ -48,7 +50,8 @@ Task<kj::Maybe<kj::Own<VoteFile>>> VoteFile::open(Disk& disk) {
   auto bytes = kj::heapArray<kj::byte>(2 * kSlot);
   memset(bytes.begin(), 0, bytes.size());
   auto got = co_await file->file_->read(0, bytes);
-  KJ_REQUIRE(got.ok(), "cannot read the file of term and vote", nameOf(got.err()));
+  if (!got.ok())
+    throwDamaged("the file of term and vote", "it cannot be read. Nothing was changed");
   for (size_t slot = 0; slot < 2; ++slot) {
     bool good = false;
     for (size_t copy = 0; copy < 2; ++copy) {
@@ -62,10 +65,10 @@ Task<kj::Maybe<kj::Own<VoteFile>>> VoteFile::open(Disk& disk) {
         file->vote_ = {words[2], words[3], words[4]};
       }
     }
-    KJ_REQUIRE(good,
-               "the file of term and vote is damaged: neither copy of a slot is whole, and what it "
-               "said is not known. Nothing was changed",
-               kName, "offset", slot * kSlot);
+    if (good) continue;
+    throwDamaged("the file of term and vote",
+                 kj::str("neither copy of a slot is whole, at offset ", slot * kSlot,
+                         ", and what it said is not known. Nothing was changed"));
   }
   co_return kj::Maybe<kj::Own<VoteFile>>(kj::mv(file));
 }
@@ -74,6 +77,8 @@ Task<void> VoteFile::write(uint64_t term, uint64_t votedFor, Ballast* ballast) {
   KJ_ASSERT(term >= vote_.term, "a term never goes back", term, vote_.term);
   vote_.term = term;
   vote_.votedFor = votedFor;
+  // Into both slots, so that one whose write the disk has lost hides no vote.
+  co_await writeSlot(sequence_ + 1, ballast);
   co_await writeSlot(sequence_ + 1, ballast);
 }
 
@@ -95,6 +100,14 @@ Task<void> VoteFile::writeSlot(uint64_t sequence, Ballast* ballast) {
   auto synced = co_await file_->sync();
   KJ_REQUIRE(synced == Errno::OK, "cannot sync term and vote", nameOf(synced));
   sequence_ = sequence;
+}
+
+Task<void> refuseLogWithoutVote(Disk& disk) {
+  auto listed = co_await disk.list(kLogDirectory);
+  if (!listed.ok() || listed->size() == 0) co_return;
+  throwDamaged("the log",
+               "it has no file of term and vote beside it: that was lost, or --create did "
+               "not finish. Nothing was changed");
 }
 
 }  // namespace dfs

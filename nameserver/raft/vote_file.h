@@ -1,5 +1,5 @@
 #pragma once
-// Term and vote (L6): two slots that are written by turns, each twice, in sectors of their own.
+// Term and vote (L6): two slots that are written one after the other, each twice, in sectors of their own.
 //
 // PERSISTED, format 1. Thread: the loop's. Owner: RaftReplicator.
 // Invariants:
@@ -45,5 +45,8 @@ class VoteFile {
   Vote vote_{0, 0, 0};
   uint64_t sequence_ = 0;
 };
+
+Task<void> refuseLogWithoutVote(Disk& disk);
+// For a directory that has no such file: throws as throwDamaged() if it has a log.
 
 }  // namespace dfs

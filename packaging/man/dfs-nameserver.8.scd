@@ -118,6 +118,9 @@ leader keeps the number of voters odd. Two members are therefore a voter and a s
 member list is part of the metadata: *dfs group* shows and changes it. The first join raises the metadata format to 5, which older
 name servers refuse.
 
+A member whose data directory is damaged stops serving and replaces its data from the others; health then notes NAMESERVER_REPAIRED.
+A name server that is alone gives EIO for the damaged part, or exits and says what to do.
+
 ```
 dfs config init name listen=0.0.0.0:7400 join=host1:7400
 systemctl enable --now dfs-nameserver

@@ -1,5 +1,7 @@
 #include "tests/sim/world/memory_kv.h"
 
+#include "common/storage/damaged_file.h"
+
 #include <kj/debug.h>
 
 namespace dfs {
@@ -26,6 +28,7 @@ class MemoryKv final : public Kv {
   kj::Maybe<Bytes> get(KvTable table, Bytes key) override {
     auto found = table_.find({static_cast<uint8_t>(table), text(key)});
     if (found == table_.end()) return nullptr;
+    touch(found->first);
     return bytesOf(found->second);
   }
 
@@ -63,6 +66,8 @@ class MemoryKv final : public Kv {
 
   kj::Promise<Errno> retryCommit() override {
     if (state_->full) return Errno::NO_SPACE;
+    if (state_->unreadable && refused_.contains(*state_->unreadable))
+      return kj::evalNow([]() -> Errno { fail(); });
     state_->underWay.push_back(kj::mv(refused_));
     refused_.clear();
     bytes_ -= refusedBytes_;
@@ -81,10 +86,17 @@ class MemoryKv final : public Kv {
   size_t uncommittedBytes() override { return bytes_; }
 
  private:
+  [[noreturn]] static void fail() { throwDamaged("data.mdb", "a page cannot be read"); }
+  void touch(const MemoryKvState::Key& key) {
+    if (key == state_->unreadable) fail();
+  }
+
   class Cursor final : public KvCursor {
    public:
     Cursor(MemoryKv& kv, uint8_t table, MemoryKvState::Table::iterator at)
-        : kv_(kv), table_(table), at_(at), generation_(kv.generation_) {}
+        : kv_(kv), table_(table), at_(at), generation_(kv.generation_) {
+      arrive();
+    }
     bool valid() override {
       KJ_ASSERT(generation_ == kv_.generation_, "a cursor was used after a write or a commit");
       return at_ != kv_.table_.end() && at_->first.first == table_;
@@ -100,9 +112,14 @@ class MemoryKv final : public Kv {
     void next() override {
       KJ_REQUIRE(valid());
       ++at_;
+      arrive();
     }
 
    private:
+    void arrive() {
+      if (valid()) kv_.touch(at_->first);
+    }
+
     MemoryKv& kv_;
     const uint8_t table_;
     MemoryKvState::Table::iterator at_;

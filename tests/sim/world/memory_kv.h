@@ -27,6 +27,7 @@ struct MemoryKvState {
   std::deque<Delta> underWay;  // commits that were called and have not resolved, oldest first
   bool full = false;           // the disk says NO_SPACE to commits
   bool open = false;
+  std::optional<Key> unreadable;  // as a damaged page: whatever reads or changes this record throws
 
   void powerCut(SimRandom& random) { crash(random); }
   void crash(SimRandom& random) {

@@ -69,6 +69,7 @@ class SimDisk {
   // to a part of it fails. A stale one is as before its last write. False: no such byte.
   std::vector<uint64_t> writtenSectors(
       const std::string& path);  // the offsets of those that hold more than zeros
+  MemoryKvState& kvState(const std::string& path) { return *kvs_.at(path); }
   void setOpenFilesMax(size_t told, size_t allowed) { openFilesMax_ = {told, allowed}; }
   uint64_t blockingReads() const { return blockingReads_; }
   uint64_t readCount() const { return reads_; }
