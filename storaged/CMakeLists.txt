@@ -1,5 +1,5 @@
-# server -> service -> chain -> block -> common.
-dfs_library(dfs_block block dfs_common)
+# server -> service -> chain -> block -> tree -> common.
+dfs_library(dfs_block "tree;block" dfs_common)
 dfs_library(dfs_chain chain dfs_block)
 dfs_library(dfs_store_service service dfs_chain)
 dfs_library(dfs_storaged . dfs_store_service)

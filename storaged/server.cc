@@ -88,6 +88,7 @@ struct StorageServer::Impl final : private kj::TaskSet::ErrorHandler {
   void fail(kj::Exception e);
   void taskFailed(kj::Exception&& e) override { fail(kj::mv(e)); }
   void report(schema::Registration::Report::Builder b);
+  void reportCondition(schema::Registration::Report::Builder b);
   status::DaemonScrub describeScrub();
   std::string statusJson();
   std::string metrics();
@@ -105,7 +106,7 @@ struct StorageServer::Impl final : private kj::TaskSet::ErrorHandler {
   // Destroyed from the last to the first: first who calls us, then who works, then the store.
   kj::Own<BlockStore> store;
   ViewKeeper keeper;
-  BlockTurns turns;
+  kj::Own<BlockTurns> turns;
   Admission admission{kAdmissionBytesMax, kAdmissionWaitersMax};
   AccessCounts counts;
   RepairPace pace{env.clock, options.repairPercent,
@@ -158,19 +159,24 @@ Task<void> StorageServer::Impl::start() {
   started = start;
   auto opened = co_await seam.open(env);
   store = kj::mv(opened);
+  auto condition = store->condition();
+  if (condition.hasLostUpdates || (condition.isNew && start.saw != std::vector<uint64_t>{1}))
+    started = co_await forgetEarlierStarts(&env, start);
+  turns = kj::heap<BlockTurns>(*store);
   keeper.onInstall([this]() {
     if (keeper.isFormatFinal()) store->finalizeFormat();
+    if (supports(keeper.view().format, Feature::STORE_TREE_INDEX)) store->convertFormat();
   });
   peers = kj::heap<Peers>(env, keeper);
   forward = kj::heap<Forward>(env, keeper, *peers, *store);
-  bad = kj::heap<BadBlocks>(env, keeper, *store, *forward, turns);
+  bad = kj::heap<BadBlocks>(env, keeper, *store, *forward, *turns);
   co_await bad->load();
-  updates = kj::heap<Updates>(env, keeper, *store, *forward, turns, *bad);
-  resync = kj::heap<Resync>(env, keeper, *store, *forward, *peers, turns, *bad, pace);
-  scrub = kj::heap<Scrub>(env, *store, turns, *bad, pace, backups, options.scrubSec);
-  strays = kj::heap<Strays>(env, keeper, *store, turns);
+  updates = kj::heap<Updates>(env, keeper, *store, *forward, *turns, *bad);
+  resync = kj::heap<Resync>(env, keeper, *store, *forward, *peers, *turns, *bad, pace);
+  scrub = kj::heap<Scrub>(env, *store, *turns, *bad, pace, backups, options.scrubSec);
+  strays = kj::heap<Strays>(env, keeper, *store, *turns);
   links = kj::heap<Links>(env, keeper, *peers, options.interfaceBytes);
-  parts = kj::heap<AccessParts>(AccessParts{env, keeper, *store, *updates, *resync, turns,
+  parts = kj::heap<AccessParts>(AccessParts{env, keeper, *store, *updates, *resync, *turns,
                                             admission, counts, *bad, *scrub, *strays, backups});
   schema::StoreAdmin::Client admin = kj::heap<AdminAccess>(
       *parts, kj::addRef(*calls), kj::Function<std::string()>([this]() { return statusJson(); }));
@@ -308,6 +314,7 @@ void StorageServer::Impl::report(schema::Registration::Report::Builder b) {
   b.setScrubHurried(scrub->hurried());
   b.setMended(bad->repairedBlocks());
   b.setMendedAt(bad->repairedAtSec());
+  reportCondition(b);
   b.setDiskProbesUs(kj::arrayPtr(probes.data(), probes.size()));
   auto fill = [](auto counters, uint64_t bytes, const RequestTimes& times) {
     counters.setBytes(bytes);
@@ -318,6 +325,21 @@ void StorageServer::Impl::report(schema::Registration::Report::Builder b) {
   traffic.setClockMs(env.clock.bootMs());
   fill(traffic.initRead(), counts.readBytes, counts.readTimes);
   fill(traffic.initWrite(), counts.writeBytes, counts.writeTimes);
+}
+
+void StorageServer::Impl::reportCondition(schema::Registration::Report::Builder b) {
+  auto condition = store->condition();
+  if (started.wasDamaged && condition.damages++ == 0) {
+    condition.lastDamage = "the file `incarnation` or its copy was damaged, and was restored";
+    condition.lastDamageAtSec = static_cast<int64_t>(started.incarnation / 1000);
+  }
+  b.setFormat(condition.format);
+  b.setBlocksToConvert(condition.blocksToConvert);
+  b.setMetadataRepairs(condition.damages);
+  b.setLastMetadataRepair(condition.lastDamage);
+  b.setLastMetadataRepairAt(condition.lastDamageAtSec);
+  b.setOutOfInodes(store->space().isOutOfInodes);
+  b.setOutOfDescriptors(condition.isOutOfDescriptors);
 }
 
 status::DaemonScrub StorageServer::Impl::describeScrub() {

@@ -26,7 +26,7 @@ def offences():
     rows = [release(*row) for row in matches(r'^\| (\d+\.\d+\.\d+)[^|]*\| (\d+) \| (\d+) \|', TABLE)]
     current = release(*matches(r'^project\(dfs VERSION (\S+)', 'CMakeLists.txt'),
                       *matches(r'\bkNameStoreFormat = (\d+)', 'common/cluster/versions.h'),
-                      *matches(r'\bkIntentLogFormat = (\d+)', 'common/cluster/versions.h'))
+                      *matches(r'\bkStoreFormat = (\d+)', 'common/cluster/versions.h'))
     if rows[-1] != current:
         yield f'{TABLE}: the last row is {rows[-1]}, but the sources are {current}: add a row with a new version'
     for before, row in zip(rows[AMBIGUOUS_ROWS - 1:], rows[AMBIGUOUS_ROWS:]):

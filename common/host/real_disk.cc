@@ -335,6 +335,10 @@ class RealSinceCell final : public SinceCell {
   Cell cell_;
 };
 
+Errno openError(int hostErrno) {
+  return hostErrno == EMFILE || hostErrno == ENFILE ? Errno::OVERLOADED : fromHost(hostErrno);
+}
+
 bool isOnBtrfs(int file) {
   struct statfs system {};
   return fstatfs(file, &system) == 0 && system.f_type == BTRFS_SUPER_MAGIC;
@@ -376,8 +380,7 @@ class RealDisk final : public Disk {
       return {fd, 0, static_cast<uint64_t>(st.st_size)};
     });
     return opened.then([this](Opened o) -> Outcome<kj::Own<DiskFile>> {
-      if (o.error == EMFILE || o.error == ENFILE) return Errno::OVERLOADED;
-      if (o.fd < 0) return fromHost(o.error);
+      if (o.fd < 0) return openError(o.error);
       return kj::Own<DiskFile>(kj::heap<RealFile>(pool_, quick_, buffers_, o.fd, o.size));
     });
   }
@@ -434,7 +437,7 @@ class RealDisk final : public Disk {
   kj::Promise<Errno> syncDirectory(kj::StringPtr directory) override {
     return pool_.run([root = root_, path = pathOf(directory)]() {
       int fd = openDirectory(root, path);
-      if (fd < 0) return fromHost(errno);
+      if (fd < 0) return openError(errno);
       int rc = fsync(fd);
       close(fd);
       return rc == 0 ? Errno::OK : Errno::IO;

@@ -246,6 +246,8 @@ void fields(auto& io, Is<Store> auto& s) {
   io("traffic", s.traffic);
   io("moving", s.moving);
   io("scrub", s.scrub);
+  io("format", s.format);
+  io("blocksToConvert", s.blocksToConvert);
 }
 
 void fields(auto& io, Is<Chains> auto& s) {

@@ -130,6 +130,8 @@ struct Store {
   std::optional<Traffic> traffic;
   std::optional<Migration> moving;
   Scrub scrub;
+  uint32_t format = 0;  // of its disk; 0: not reported
+  uint64_t blocksToConvert = 0;
 };
 
 struct Chains {

@@ -19,16 +19,23 @@ Ballast::Ballast(Env& env) : env_(env) {
 
 Task<void> Ballast::hold() {
   auto space = env_.disk.space();
-  if (held_ || busy_ || waiting_ > 0 || !space.ok()) co_return;
+  if (busy_ || waiting_ > 0 || !space.ok()) co_return;
   busy_ = true;
   KJ_DEFER(busy_ = false);
+  if (held_) {
+    auto size = file_->size();
+    auto lent = std::min(bytes_ - std::min(size, bytes_), space->freeBytes);
+    if (lent > 0) (void)co_await file_->allocate(size, lent);  // or next time
+    co_return;
+  }
   if (file_.get() == nullptr) {
     auto opened = co_await env_.disk.open("ballast", OpenMode::CREATE);
     if (!opened.ok()) co_return;  // no room for a name: next time
     file_ = kj::mv(*opened);
   }
   if (file_->size() < bytes_) {
-    if (space->freeBytes < kPlenty * bytes_) co_return;
+    held_ = file_->size() > 0;  // the rest was lent
+    if (held_ || space->freeBytes < kPlenty * bytes_) co_return;
     auto err = co_await file_->allocate(0, bytes_);
     if (err != Errno::OK) {
       // Part of it may be there. What this says does not matter: it is tried again.
@@ -37,6 +44,13 @@ Task<void> Ballast::hold() {
     }
   }
   held_ = true;
+}
+
+Task<void> Ballast::lend(uint64_t bytes) {
+  if (!held_ || busy_) co_return;
+  busy_ = true;
+  KJ_DEFER(busy_ = false);
+  (void)co_await file_->truncate(file_->size() - std::min(file_->size(), bytes));
 }
 
 Task<void> Ballast::drop() {

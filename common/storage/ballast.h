@@ -22,6 +22,8 @@ class Ballast {
   // Takes its space if it has none and there is plenty. To be called now and then.
   Task<void> drop();
   // Gives it to whoever needs it now.
+  Task<void> lend(uint64_t bytes);
+  // Gives up so much, which hold() takes back as soon as there is room for it.
   kj::Promise<Errno> insist(kj::Function<kj::Promise<Errno>()> write);
   // What `write` says in the end, which is not NO_SPACE: until there is room it waits.
   bool insisting() const { return waiting_ > 0; }

@@ -96,7 +96,9 @@ status::Store describeStore(const NodeInfo& node, const NodeStatus& heard,
           .latency = describeLatency(heard.latency),
           .traffic = describeTraffic(node, heard.traffic),
           .moving = describeMigration(node, heard.moving),
-          .scrub = describeScrub(heard.scrub)};
+          .scrub = describeScrub(heard.scrub),
+          .format = heard.disk.format,
+          .blocksToConvert = heard.disk.blocksToConvert};
 }
 
 }  // namespace

@@ -62,6 +62,7 @@ std::vector<NodeStatus> ClusterParts::nodes() {
       status.bad = heard->bad;
       status.full = heard->space.full();
       status.scrub = heard->scrub;
+      status.disk = heard->diskState;
       status.traffic = heard->traffic;
       for (auto& [chain, bytes] : heard->held) status.heldBytes += bytes;
     }

@@ -73,6 +73,15 @@ struct ScrubReport {
   int64_t mendedAtSec = 0;
 };
 
+struct StoreDiskState {
+  // Likewise.
+  uint32_t format = 0;
+  uint64_t blocksToConvert = 0, damages = 0;
+  std::string lastDamage;
+  int64_t lastDamageAtSec = 0;
+  bool isOutOfInodes = false, isOutOfDescriptors = false;
+};
+
 struct StoreTraffic {
   // As in Registration.Traffic.
   struct Counters {
@@ -105,6 +114,7 @@ struct NodeStatus {
   std::optional<MoveProgress> moving;  // Healing::ofStore
   StoreLatency latency;
   std::optional<StoreTraffic> traffic;
+  StoreDiskState disk = {};
 };
 
 class Cluster {

@@ -51,7 +51,42 @@ void duty(Sentences& all, const HealthFacts& f, const NodeInfo& node) {
   }
 }
 
+void diskState(Sentences& all, const HealthFacts& f, const NodeInfo& node,
+               const StoreDiskState& report) {
+  if (report.blocksToConvert != 0) {
+    all.push_back(notice("STORE_CONVERTING", node.name + " is converting its index to a new format",
+                         "extra disk load",
+                         std::to_string(report.blocksToConvert) + " blocks are left",
+                         "wait; it may be restarted meanwhile", 0));
+  }
+  if (report.damages != 0 && f.nowSec - report.lastDamageAtSec < kMendedToldSec) {
+    all.push_back(notice(
+        "STORE_RECORDS_DAMAGED", "on " + node.name + ", " + report.lastDamage,
+        "damaged index pages, checksums or logs since its start: " + std::to_string(report.damages),
+        "it restores them from its second copy or from other replicas",
+        "check its disk on " + node.host + "; if more appear: dfs node drain " + node.name,
+        report.lastDamageAtSec));
+  }
+  if (report.isOutOfInodes) {
+    all.push_back(notice(
+        "STORE_OUT_OF_INODES", "the file system of " + node.name + " is out of inodes",
+        "writes that need a new segment file are refused as on a full disk",
+        "it serves everything else",
+        "delete other files from its disk on " + node.host + ", or enlarge the file system", 0));
+    all.back().notice = false;
+  }
+  if (report.isOutOfDescriptors) {
+    all.push_back(notice("STORE_OUT_OF_DESCRIPTORS", node.name + " has run out of file descriptors",
+                         "it is slower, and may refuse connections", "it keeps fewer files open",
+                         "raise the limit of dfs-storaged on " + node.host +
+                             " (LimitNOFILE, or ulimit -n), and restart it",
+                         0));
+    all.back().notice = false;
+  }
+}
+
 void disk(Sentences& all, const HealthFacts& f, const NodeInfo& node, const Heard& heard) {
+  diskState(all, f, node, heard.diskState);
   auto& scrub = heard.scrub;
   auto read = std::to_string(scrub.read) + " of " +
               std::to_string(std::max(scrub.read, scrub.blocks)) + " blocks are read";

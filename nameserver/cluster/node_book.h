@@ -67,6 +67,7 @@ struct Heard {
   uint64_t diskStallsMs = 0;  // since when; 0: it does not
   uint32_t lastDiskProbeUs = 0;
   ScrubReport scrub;
+  StoreDiskState diskState;
   std::optional<StoreTraffic> traffic;
   LatencySamples latency;  // outlives a registration: a slow store often loses it
   uint64_t beats = 0;

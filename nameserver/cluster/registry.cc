@@ -35,6 +35,13 @@ bool noteReport(Heard& heard, schema::Registration::Report::Reader told) {
   heard.scrub = {told.getBlocks(),    told.getScrubPeriod(), told.getScrubBegan(),
                  told.getScrubRead(), told.getScrubEnded(),  told.getScrubHurried(),
                  told.getMended(),    told.getMendedAt()};
+  heard.diskState = {told.getFormat(),
+                     told.getBlocksToConvert(),
+                     told.getMetadataRepairs(),
+                     told.getLastMetadataRepair().cStr(),
+                     told.getLastMetadataRepairAt(),
+                     told.getOutOfInodes(),
+                     told.getOutOfDescriptors()};
   std::vector<uint32_t> probes;
   for (auto us : told.getDiskProbesUs()) probes.push_back(us);
   heard.lastDiskProbeUs = probes.empty() ? 0 : probes.back();

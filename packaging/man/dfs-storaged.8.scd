@@ -96,6 +96,8 @@ systemctl enable --now dfs-storaged@b
 
 The daemons of one machine share its *--host*, so replicas still go to different machines.
 
+The folder _index_ of a stopped store may be moved to an SSD and replaced by a symbolic link. The store is then lost with either disk.
+
 # STATUS PAGES
 
 Over HTTP, at the *--http* address: /status (JSON), /healthz, /readyz and /metrics (Prometheus). /readyz returns 503 while a chain

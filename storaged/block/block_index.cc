@@ -1,31 +1,41 @@
 #include "storaged/block/block_index.h"
 
+#include "common/base/checksum.h"
+
 namespace dfs::block {
 namespace {
 
 constexpr const char* kMetaKey = "meta";
 constexpr const char* kSurveyKey = "survey";
 constexpr const char* kUsageKey = "usage";
-constexpr uint32_t kBlocksCountedAtOnce = 256;
+constexpr const char* kSpaceKey = "space";
+constexpr const char* kUnconvertedKey = "unconverted";
+constexpr size_t kReportedSumsMax = 4096;
+constexpr uint32_t kBlocksCountedAtOnce = 4;
 
 }  // namespace
 
 kj::Maybe<Meta> BlockIndex::load() {
-  auto stored = kv_->get(kMetaTable, bytesOf(kMetaKey));
+  auto stored = kv_.get(kMetaTable, bytesOf(kMetaKey));
   if (stored == nullptr) return nullptr;
   auto meta = decodeMeta(KJ_ASSERT_NONNULL(stored));
   finalized_ = meta.finalized;
-  auto usage = kv_->get(kMetaTable, bytesOf(kUsageKey)).map(decodeUsage).orDefault(Usage());
+  auto usage = kv_.get(kMetaTable, bytesOf(kUsageKey)).map(decodeUsage).orDefault(Usage());
   if (usage.log == meta.log) {
     held_ = kj::mv(usage.held);
     countedBelow_ = meta.countedBelow;
+  }
+  if (hasTree()) {
+    space = decodeSpaceState(KJ_ASSERT_NONNULL(kv_.get(kMetaTable, bytesOf(kSpaceKey))));
+    unconverted_ =
+        Decoder(KJ_ASSERT_NONNULL(kv_.get(kMetaTable, bytesOf(kUnconvertedKey)))).get<uint64_t>();
   }
   survey();
   return kj::mv(meta);
 }
 
 void BlockIndex::survey() {
-  auto stored = kv_->get(kMetaTable, bytesOf(kSurveyKey));
+  auto stored = kv_.get(kMetaTable, bytesOf(kSurveyKey));
   KJ_IF_MAYBE(bytes, stored) {
     auto known = decodeSurvey(*bytes);
     blockCount_ = known.blocks;
@@ -33,7 +43,7 @@ void BlockIndex::survey() {
     uncertain_.insert(known.uncertain.begin(), known.uncertain.end());
     return;
   }
-  for (auto c = kv_->from(kRecordTable, bytesOf(recordKey(BlockId()))); c->valid(); c->next()) {
+  for (auto c = kv_.from(kRecordTable, bytesOf(recordKey(BlockId()))); c->valid(); c->next()) {
     auto record = decodeRecord(c->value());
     pool_.wereUsed(record.layout);
     ++blockCount_;
@@ -41,21 +51,61 @@ void BlockIndex::survey() {
   }
 }
 
+void BlockIndex::commitTreeRecords() {
+  for (auto block : sumSlots_.changed()) {
+    auto record = KJ_ASSERT_NONNULL(peek(block));
+    sumSlots_.place(block, pool_.take(kSumsKind), *record.sums);
+    put(block, kj::mv(record));
+  }
+  digests_.storeNow();
+  kv_.put(kMetaTable, bytesOf(kSpaceKey), bytesOf(encode(space)));
+  kv_.put(kMetaTable, bytesOf(kUnconvertedKey), bytesOf(Encoder().put(unconverted_).finish()));
+  space.unsettled.clear();
+}
+
 kj::Promise<Errno> BlockIndex::commit(Meta meta) {
+  if (hasTree()) {
+    meta.format = kStoreFormat;
+    commitTreeRecords();
+  }
+  auto ends = pool_.ends();
+  if (!hasTree()) ends.resize(kSumsKind);
   meta.countedBelow = countedBelow_;
   meta.finalized = finalized_;
   bool keepsUsage = meta.format > kSingleSlotFormat || countedBelow_ == kAllCounted;
-  kv_->put(kMetaTable, bytesOf(kMetaKey), bytesOf(encode(meta)));
-  kv_->put(kMetaTable, bytesOf(kSurveyKey),
-           bytesOf(encode(Survey{blockCount_, pool_.ends(), uncertain()})));
-  kv_->put(kMetaTable, bytesOf(kUsageKey),
-           bytesOf(encode(keepsUsage ? Usage{meta.log, held_} : Usage())));
+  kv_.put(kMetaTable, bytesOf(kMetaKey), bytesOf(encode(meta)));
+  kv_.put(kMetaTable, bytesOf(kSurveyKey), bytesOf(encode(Survey{blockCount_, ends, uncertain()})));
+  kv_.put(kMetaTable, bytesOf(kUsageKey),
+          bytesOf(encode(keepsUsage ? Usage{meta.log, held_} : Usage())));
   dirty_ = false;
-  return kv_->commit();
+  return kv_.commit();
+}
+
+kj::Promise<void> BlockIndex::prefetch(BlockId first, uint32_t blocks) {
+  return kv_.prefetch(kRecordTable, recordKey(first), recordKey(BlockId(UINT64_MAX)), blocks);
+}
+
+Task<void> BlockIndex::prefetchForUpdate(BlockId block) {
+  co_await prefetch(block);
+  auto record = peek(block).orDefault(BlockRecord());
+  if (!record.shared) co_return;
+  for (const auto& entry : record.layout.slots) {
+    co_await kv_.prefetch(kCountTable, slotKey(entry.first));
+    co_await kv_.prefetch(kUserTable, slotKey(entry.first) + recordKey(block));
+  }
+}
+
+Task<void> BlockIndex::prefetchSlot(uint64_t slot, BlockId owner) {
+  co_await prefetch(owner);
+  co_await kv_.prefetch(kCountTable, slotKey(slot));
+}
+
+kj::Promise<void> BlockIndex::prefetchUsers(uint64_t slot) {
+  return kv_.prefetch(kUserTable, slotKey(slot), slotKey(slot + 1), SIZE_MAX);
 }
 
 kj::Maybe<BlockRecord> BlockIndex::peek(BlockId block) {
-  return kv_->get(kRecordTable, bytesOf(recordKey(block))).map(decodeRecord);
+  return kv_.get(kRecordTable, bytesOf(recordKey(block))).map(decodeRecord);
 }
 
 kj::Maybe<BlockRecord> BlockIndex::find(BlockId block) {
@@ -63,38 +113,133 @@ kj::Maybe<BlockRecord> BlockIndex::find(BlockId block) {
   KJ_IF_MAYBE(record, found) {
     if (std::exchange(record->exact, true)) return found;
     auto& units = record->layout.slots.begin()->second;
-    units = sums_.where(block, units, occupiesDisk);
+    BlockSums sums;
+    sums.set(units, groups_.get(block, units));
+    units = sums.where(occupiesDisk);
   }
   return found;
 }
 
 std::vector<BlockId> BlockIndex::list(BlockId above, uint32_t blocksMax) {
   std::vector<BlockId> all;
-  auto c = kv_->from(kRecordTable, bytesOf(recordKey(BlockId(above.value + 1))));
+  auto c = kv_.from(kRecordTable, bytesOf(recordKey(BlockId(above.value + 1))));
   for (; c->valid() && all.size() < blocksMax; c->next()) all.push_back(blockOfKey(c->key()));
   return all;
 }
 
-Layout BlockIndex::apply(const Intent& intent) {
+Task<IndexedBlock> BlockIndex::fetch(BlockId block, UnitSet units) {
+  // A checkpoint may give the slot of its sums to others while they are read.
+  for (std::optional<SumsEntry> tried;;) {
+    co_await prefetch(block);
+    auto found = peek(block);
+    if (found == nullptr) co_return IndexedBlock();
+    auto& record = KJ_ASSERT_NONNULL(found);
+    if (!record.sums) co_return IndexedBlock{found, groups_.load(block, record, units)};
+    auto sums = sumSlots_.inMemory(block, *record.sums);
+    bool isDamaged = !sums && tried && tried->slot == record.sums->slot &&
+                     tried->checksum == record.sums->checksum;
+    if (isDamaged) {
+      if (reportedSums_.size() < kReportedSumsMax && reportedSums_.insert(tried->checksum).second)
+        listener_.survived("the checksums of block " + std::to_string(block.value) +
+                           " are damaged: it counts as a bad replica");
+      sums.emplace(*tried, std::vector(tried->data.count(), kUnknownSum));
+    }
+    if (!sums) sums = co_await sumSlots_.read(*record.sums);
+    if (sums) co_return IndexedBlock{kj::mv(found), kj::mv(*sums)};
+    tried = kj::mv(record.sums);
+  }
+}
+
+Task<IndexedBlock> BlockIndex::fetchForUpdate(BlockId block, UnitSet units) {
+  co_await prefetchForUpdate(block);
+  co_return co_await fetch(block, units);
+}
+
+SumsEntry BlockIndex::describeSums(BlockId block, const BlockRecord& record) {
+  return record.sums ? *record.sums : groups_.load(block, record, ~UnitSet()).entry(record.length);
+}
+
+Task<Outcome<RangeDigests>> BlockIndex::rangeDigests(BlockId first, uint8_t bits, uint64_t salt) {
+  size_t level = std::find(kRangeBits.begin(), kRangeBits.end(), bits) - kRangeBits.begin();
+  if (level + 1 >= kRangeBits.size() || rangeOf(first, bits) != first) co_return Errno::INVAL;
+  if (kv_.stage() != IndexKv::Stage::TREE) co_return Errno::NOT_SUP;
+  // Before and after the wait: the digests are of a moment in between.
+  std::set<BlockId> unsure;
+  auto collect = [&]() {
+    for (auto at = uncertain_.lower_bound(first);
+         at != uncertain_.end() && rangeOf(*at, bits) == first; ++at)
+      unsure.insert(rangeOf(*at, kRangeBits[level + 1]));
+  };
+  collect();
+  auto parts = co_await digests_.partsOf(first, level);
+  collect();
+  for (auto part : unsure) parts[part] = checksum(bytesOf(recordKey(part)), salt);
+  co_return kj::mv(parts);
+}
+
+Layout BlockIndex::apply(const Intent& intent, BlockSums before) {
   auto block = intent.block;
   if (intent.kind == Intent::Kind::COMMIT) markCommitted(block, intent.record.at);
   if (intent.kind != Intent::Kind::PUT && intent.kind != Intent::Kind::ERASE) return {};
   for (auto source : intent.sources) markShared(source);
   auto found = find(block);
-  blockCount_ -= found != nullptr;
-  auto before = kj::mv(found).orDefault(BlockRecord());
-  auto beyondEnd = unitRange(unitsUpTo(intent.record.length), unitsUpTo(before.length));
-  sums_.change(block, intent.cleared | beyondEnd, intent.changed, intent.sums);
-  account(block, before, intent.record);
+  bool existed = found != nullptr;
+  auto old = kj::mv(found).orDefault(BlockRecord());
+  auto record = intent.record;
+  auto cleared = intent.cleared | unitRange(unitsUpTo(record.length), unitsUpTo(old.length));
+  if (hasTree()) {
+    // The sums of a copy are all among the changed ones, and `before` is its base's.
+    if (!old.sums) before = groups_.load(block, old, ~cleared & ~intent.changed);
+    before.fill(cleared, 0);
+    before.set(intent.changed, intent.sums);
+    unconverted_ -= existed && !old.sums;
+    replaceSums(block, old, record, kj::mv(before));
+  } else {
+    groups_.change(block, cleared, intent.changed, intent.sums);
+  }
+  account(block, old, record);
+  auto dropped = old.layout.without(record.layout);
+  if (old.sums && old.sums->slot != 0) dropped.slots[old.sums->slot] = {};
+  blockCount_ -= existed;
   if (intent.kind == Intent::Kind::PUT) {
     ++blockCount_;
-    put(block, intent.record);
+    digests_.toggle(block, record);
+    put(block, kj::mv(record));
   } else {
-    kv_->erase(kRecordTable, bytesOf(recordKey(block)));
+    kv_.erase(kRecordTable, bytesOf(recordKey(block)));
     uncertain_.erase(block);
     dirty_ = true;
   }
-  return before.layout.without(intent.record.layout);
+  return dropped;
+}
+
+void BlockIndex::replaceSums(BlockId block, const BlockRecord& before, BlockRecord& after,
+                             BlockSums sums) {
+  digests_.toggle(block, before);
+  after.sums = sums.entry(after.length);
+  if (after.sums->isInline()) {
+    sumSlots_.forget(block);
+  } else {
+    sumSlots_.change(block, kj::mv(sums));
+  }
+}
+
+void BlockIndex::convert(BlockId block) {
+  auto found = find(block);
+  KJ_IF_MAYBE(record, found) {
+    if (record->sums) return;
+    replaceSums(block, {}, *record,
+                groups_.load(block, KJ_ASSERT_NONNULL(peek(block)), ~UnitSet()));
+    digests_.toggle(block, *record);
+    put(block, kj::mv(*record));
+    --unconverted_;
+  }
+}
+
+void BlockIndex::beginConversion() {
+  kv_.beginConversion();
+  unconverted_ = blockCount_;
+  dirty_ = true;
 }
 
 bool BlockIndex::markCommitted(BlockId block, BlockVersion at) {
@@ -119,7 +264,7 @@ void BlockIndex::markShared(BlockId block) {
 void BlockIndex::put(BlockId block, BlockRecord record) {
   finalized_ = finalized_ || !record.fitsOneSlot();
   if (!finalized_ && !record.isDense()) record.exact = false;
-  kv_->put(kRecordTable, bytesOf(recordKey(block)), bytesOf(encode(record)));
+  kv_.put(kRecordTable, bytesOf(recordKey(block)), bytesOf(encode(record)));
   dirty_ = true;
   if (record.committed && !record.doubtful) {
     uncertain_.erase(block);

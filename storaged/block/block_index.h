@@ -1,39 +1,65 @@
 #pragma once
-// The index of a store: each block's state and layout, and totals over them. Intents change it, the same way in service and in
+// The index of a store: each block's state, layout and sums, and totals over them. Intents change it, the same way in service and in
 // recovery. Changes stay in memory until a checkpoint commits them.
 //
 // Thread: the loop's. Owner: DiskBlockStore.
 // Invariant: a slot belongs to one block, or all blocks with units in it are marked `shared`; these are of one chain.
 
+#include "storaged/block/digest_table.h"
 #include "storaged/block/intent.h"
 #include "storaged/block/shared_slots.h"
 #include "storaged/block/slot_pool.h"
-#include "storaged/block/unit_sums.h"
+#include "storaged/block/sum_groups.h"
+#include "storaged/block/sum_slots.h"
 
 namespace dfs::block {
 
+struct IndexedBlock {
+  kj::Maybe<BlockRecord> record;  // as by peek()
+  BlockSums sums;                 // kUnknownSum where they are damaged
+};
+
 class BlockIndex {
  public:
-  BlockIndex(kj::Own<Kv> kv, SlotPool& pool) : kv_(kj::mv(kv)), pool_(pool) {}
+  BlockIndex(IndexKv& kv, SlotPool& pool, SumSlots& sumSlots, DamageListener& listener)
+      : kv_(kv), pool_(pool), sumSlots_(sumSlots), listener_(listener) {}
   KJ_DISALLOW_COPY(BlockIndex);
 
   kj::Maybe<Meta> load();                // null: the index is new. Throws if its format is unknown
-  kj::Promise<Errno> commit(Meta meta);  // as Kv::commit
-  kj::Promise<Errno> retryCommit() { return kv_->retryCommit(); }
+  Task<void> prepareCommit() { return digests_.store(); }  // or commit() may wait for the disk
+  kj::Promise<Errno> commit(Meta meta);                    // as Kv::commit
   bool isDirty() const { return dirty_; }
+  SpaceState space;  // committed with the rest, from format 5 on
+
+  // These keep the calls below them from waiting for the disk.
+  kj::Promise<void> prefetch(BlockId first, uint32_t blocks = 0);
+  Task<void> prefetchForUpdate(BlockId block);            // with the references to its slots
+  Task<void> prefetchSlot(uint64_t slot, BlockId owner);  // the references to it
+  kj::Promise<void> prefetchUsers(uint64_t slot);
 
   kj::Maybe<BlockRecord> find(BlockId block);
   kj::Maybe<BlockRecord> peek(BlockId block);  // cheaper, but the layout may not be exact
   std::vector<BlockId> list(BlockId above, uint32_t blocksMax);
-  const UnitSums& sums() const { return sums_; }
   const SharedSlots& shared() const { return shared_; }
+  const SumGroups& groups() const { return groups_; }
 
-  Layout apply(const Intent& intent);                  // returns what the block no longer refers to
+  Task<IndexedBlock> fetch(BlockId block, UnitSet units);  // with the sums of at least these units
+  Task<IndexedBlock> fetchForUpdate(BlockId block, UnitSet units);
+  SumsEntry describeSums(BlockId block, const BlockRecord& record);
+  Task<Outcome<RangeDigests>> rangeDigests(BlockId first, uint8_t bits, uint64_t salt);
+  // As in BlockStore. The salt must be this store's own.
+
+  Layout apply(const Intent& intent, BlockSums before);
+  // Returns what the block no longer refers to. `before`: fetched since its last intent, unless this one replaces or erases it.
   bool markCommitted(BlockId block, BlockVersion at);  // false: nothing has changed
   void markShared(BlockId block);
+  void convert(BlockId block);  // to a record of format 5
 
   void finalizeFormat() { finalized_ = true; }
   bool isFinalized() const { return finalized_; }  // also by a record that needs format 4 (B9)
+  bool hasTree() const { return kv_.stage() != IndexKv::Stage::LMDB; }
+  void beginConversion();  // as in IndexKv
+  uint64_t blocksToConvert() const { return hasTree() ? unconverted_ : blockCount_; }
 
   uint64_t blockCount() const { return blockCount_; }
   std::vector<BlockId> uncertain() const { return {uncertain_.begin(), uncertain_.end()}; }
@@ -43,15 +69,22 @@ class BlockIndex {
  private:
   void survey();
   void put(BlockId block, BlockRecord record);
+  void replaceSums(BlockId block, const BlockRecord& before, BlockRecord& after, BlockSums sums);
   void account(BlockId block, const BlockRecord& before, const BlockRecord& after);
+  void commitTreeRecords();
 
-  kj::Own<Kv> kv_;
+  IndexKv& kv_;
   SlotPool& pool_;
-  UnitSums sums_{*kv_};
-  SharedSlots shared_{*kv_};
+  SumSlots& sumSlots_;
+  DamageListener& listener_;
+  SumGroups groups_{kv_};
+  SharedSlots shared_{kv_};
+  DigestTable digests_{kv_};
   bool dirty_ = false;
   bool finalized_ = false;
   uint64_t blockCount_ = 0;
+  uint64_t unconverted_ = 0;
+  std::set<uint64_t> reportedSums_;  // the checksums of damaged ones
   std::set<BlockId> uncertain_;
   ChainBytes held_;
   BlockId countedBelow_{1};  // as in Meta

@@ -41,6 +41,7 @@ Task<Outcome<BlockPiece>> BlockReader::read(BlockId block, uint32_t offset, uint
 }
 
 Task<Errno> BlockReader::verify(BlockId block, UnitSet skipped) {
+  co_await parts_.index.prefetch(block);
   auto length = parts_.index.peek(block).orDefault(BlockRecord()).length;
   BlockSpan span{0, kReadBytesMax};
   do {
@@ -57,9 +58,9 @@ Task<Outcome<BlockPiece>> BlockReader::readStable(BlockId block, BlockSpan span,
   if (span.offset >= kBlockBytes) co_return Errno::INVAL;
   for (kj::Maybe<BlockRecord> tried;;) {
     if (parts_.health.failed()) co_return Errno::IO;
-    auto found = parts_.index.peek(block);
-    if (found == nullptr) co_return Errno::NO_BLOCK;
-    auto& record = KJ_ASSERT_NONNULL(found);
+    auto found = co_await parts_.index.fetch(block, unitsTouchedBy(span));
+    if (found.record == nullptr) co_return Errno::NO_BLOCK;
+    auto& record = KJ_ASSERT_NONNULL(found.record);
     KJ_IF_MAYBE(before, tried) {
       if (before->at == record.at && before->layout == record.layout &&
           before->doubtful == record.doubtful)
@@ -69,13 +70,13 @@ Task<Outcome<BlockPiece>> BlockReader::readStable(BlockId block, BlockSpan span,
                    kj::min(span.bytes, record.length - kj::min(record.length, span.offset))};
     auto units = unitsTouchedBy(part) & ~skipped;
     if (units.none()) co_return BlockPiece();
-    auto sums = parts_.index.sums().get(block, units);
+    auto sums = found.sums.get(units);
     UnitBuffer buffer(units);
     auto bad = co_await readUnits(record.layout, units, sums, buffer, source);
     if (!bad.ok()) co_return bad.err();
     if (bad->none() && skipped.any()) co_return BlockPiece();
     if (bad->none()) co_return cutPiece(kj::mv(buffer), part, sums);
-    tried = kj::mv(found);
+    tried = kj::mv(found.record);
   }
 }
 
@@ -109,7 +110,7 @@ Task<Outcome<UnitSet>> BlockReader::readUnits(Layout layout, UnitSet units,
     auto unit = into.at(numbers[i]);
     if (sums[i] == 0) {
       memset(unit.begin(), 0, unit.size());
-    } else if (sums[i] == kLostSum || checksum(unit) != sums[i]) {
+    } else if (sums[i] == kLostSum || sums[i] == kUnknownSum || checksum(unit) != sums[i]) {
       bad.set(numbers[i]);
     }
   }

@@ -19,6 +19,7 @@
 //   5. After the first failed write or sync broken() resolves and nothing is taken or served any
 //   more.
 //   6. One update of a block at a time is the caller's work; different blocks may overlap freely.
+//   7. Calls that return no promise read the index. After prefetch() of their blocks they do not wait for the disk.
 
 #include "common/base/env.h"
 #include "common/base/limits.h"
@@ -27,7 +28,9 @@
 #include <kj/array.h>
 #include <kj/async.h>
 
+#include <array>
 #include <map>
+#include <string>
 #include <vector>
 
 namespace dfs {
@@ -89,6 +92,25 @@ struct BlockPiece {
 
 using ChainBytes = std::map<ChainId, uint64_t>;
 
+inline constexpr std::array<uint8_t, 6> kRangeBits{40, 32, 26, 20, 14, 8};
+// Persisted, and between stores: a chain's ids are cut into ranges of these sizes, each of which has a digest (C15).
+using RangeDigests = std::map<BlockId, uint64_t>;  // by the first id of a range
+
+struct StoreCondition {
+  uint32_t format = 0;
+  uint64_t blocksToConvert = 0;
+  bool isNew = false;  // it had no index at this start
+  bool hasLostUpdates =
+      false;             // synced ones, by damage to its log; nobody knows of which blocks (B12)
+  uint64_t damages = 0;  // to its own records, since the start
+  std::string lastDamage = {};
+  int64_t lastDamageAtSec = 0;
+  bool isOutOfDescriptors = false;  // within the last minute
+};
+
+inline constexpr const char* kLostUpdatesFile =
+    "lost-updates";  // while it exists, hasLostUpdates holds at each start
+
 class BlockInstall {
   // A whole block that arrives in pieces and replaces what is here when it is finished; dropped
   // before: it never was.
@@ -111,6 +133,9 @@ class BlockStore {
  public:
   virtual ~BlockStore() noexcept(false) {}
 
+  virtual kj::Promise<void> prefetch(BlockId first, uint32_t blocks = 0) = 0;
+  // Brings the record of this block into memory, and those of so many from it on. It also lets the loop poll if its turn has been long,
+  // so a walk that calls it at each step keeps nobody waiting.
   virtual kj::Maybe<StoredBlock> find(BlockId block) = 0;
   virtual kj::Promise<Errno> reserve(const BlockWrite& write) = 0;
   // Makes room for this update, so that apply() of it cannot meet NO_SPACE (C8). NO_SPACE: nothing
@@ -133,13 +158,16 @@ class BlockStore {
   // One bit for each unit of a block, lowest first: whether it holds more than zeros. NO_BLOCK, IO.
   virtual UnitSet allocated(BlockId block) = 0;
   // The units that have space: written or preallocated, shared or not. Cheap.
-  virtual std::vector<SharedUnits> sharing(BlockId block) = 0;
+  virtual UnitSet lost(BlockId block) = 0;  // the units with kLostSum
+  virtual kj::Promise<std::vector<SharedUnits>> sharing(BlockId block) = 0;
   // A selection of the blocks with which it shares units. Each unit that it shares with a lower id is
   // named with one such block, and likewise for higher ids. So copies made in order of ids keep all sharing.
   virtual uint64_t position(BlockId block) = 0;
   // Reading blocks in this order takes the fewest seeks.
   virtual void finalizeFormat() = 0;
   // No older release will open this store again (B9). To be repeated after each start.
+  virtual void convertFormat() = 0;
+  // The same for the releases before format 5, to which it converts in the background (B11).
   virtual kj::Promise<Errno> sync() = 0;
   virtual bool unsynced(BlockId block) = 0;
   // There is an update of it that no sync() has covered (C9: another session's unit is synced
@@ -155,12 +183,22 @@ class BlockStore {
   // In order; all chains.
   virtual std::vector<BlockId> uncertain() = 0;
   // Those that are uncommitted or doubtful: after a start, what chain/ has to look at.
-  virtual std::vector<uint64_t> sums(BlockId block, uint32_t firstUnit, uint32_t count) = 0;
-  // As stored: of whole units, padded with zeros. 0: a hole.
+  virtual kj::Promise<std::vector<uint64_t>> sums(BlockId block, uint32_t firstUnit,
+                                                  uint32_t count) = 0;
+  // As stored: of whole units, padded with zeros. 0: a hole. Where they cannot be read, one that nothing matches.
   virtual uint64_t digest(BlockId block) = 0;
   // Of its sums and length: equal for equal bytes.
+  virtual kj::Promise<Outcome<RangeDigests>> rangeDigests(BlockId first, uint8_t bits) = 0;
+  // Of the parts of the next smaller size in kRangeBits that have blocks. Equal at two stores if these are committed and equal there.
+  // NOT_SUP: not before the conversion has ended. INVAL: that is no range with parts.
   virtual kj::Promise<Errno> verify(BlockId block, UnitSet skipped = {}) = 0;
   // Reads all other units from the disk, past the page cache.
+  virtual kj::Promise<void> tidy(BlockId block) = 0;
+  // Once in each scrub: rewrites it if it is scattered (B13), and returns space that a crash has left in its slots (R8).
+  virtual kj::Promise<bool> scrubIndex() = 0;
+  // A step of verifying and repairing the index, with which each scrub begins. False: that was the last.
+  virtual StoreCondition condition() = 0;
+  virtual kj::Promise<void> nextDamage() = 0;
   virtual uint64_t since() = 0;  // Y8
   virtual SpaceInfo space() = 0;
   virtual uint64_t reserveBytes() = 0;  // below this much free, reserve() and apply() of what needs
@@ -191,7 +229,7 @@ kj::Promise<kj::Own<BlockStore>> openBlockStore(Env& env, StoreUse use = StoreUs
 
 kj::Promise<kj::Maybe<StoreIdentity>> readIdentity(Env& env);
 kj::Promise<void> writeIdentity(Env& env, StoreIdentity identity);
-// The file `identity` in the data directory: checksummed, replaced by rename. Null: an empty
+// The file `identity` in the data directory, and its copy: checksummed, replaced by rename. Null: an empty
 // directory. Throws if the directory has a store but no identity.
 
 }  // namespace dfs

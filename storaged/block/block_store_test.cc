@@ -7,6 +7,9 @@ namespace {
 
 using namespace store_test;
 
+class BlockStoreFormats : public testing::TestWithParam<Format> {};
+INSTANTIATE_TEST_SUITE_P(Both, BlockStoreFormats, testing::Values(Format::LMDB, Format::TREE));
+
 TEST(BlockStore, ReadsBackWhatWasWrittenAtEveryAlignment) {
   World w(1);
   std::string model;
@@ -99,8 +102,8 @@ TEST(BlockStore, AFullDiskRefusesWritesServesReadsAndComesBackAfterErase) {
   EXPECT_EQ(w.all(BlockId(ChainId(1), n)), mib);
 }
 
-TEST(BlockStore, WhereOthersHaveTakenTheLastByteErasingGivesSpaceBack) {
-  World w(11, 400 << 20);
+TEST_P(BlockStoreFormats, WhereOthersHaveTakenTheLastByteErasingGivesSpaceBack) {
+  World w(11, 400 << 20, GetParam());
   auto& disk = w.machine().disk;
   std::string mib(1 << 20, 'm');
   for (uint64_t n = 1; n <= 100; ++n)
@@ -121,8 +124,8 @@ TEST(BlockStore, WhereOthersHaveTakenTheLastByteErasingGivesSpaceBack) {
   EXPECT_EQ(w.all(BlockId(ChainId(1), 60)), mib);
 }
 
-TEST(BlockStore, SlotsAreUsedAgainWhereAFileCannotBePunched) {
-  World w(12, 300 << 20);
+TEST_P(BlockStoreFormats, SlotsAreUsedAgainWhereAFileCannotBePunched) {
+  World w(12, 300 << 20, GetParam());
   w.machine().disk.setPunches(false);
   std::string mib(1 << 20, 'm');
   uint64_t next = 1, most = 0;
@@ -299,8 +302,12 @@ TEST(StoreIdentity, AnEmptyDirectoryHasNoneAndADamagedOneIsRefused) {
   EXPECT_EQ(read.store, (Uuid{1, 2}));
   EXPECT_EQ(read.cluster, (Uuid{3, 4}));
   sim.machine("m").disk.flipBit("/s/identity", 20, 1);
+  EXPECT_EQ(KJ_ASSERT_NONNULL(readIdentity(env).wait(sim.scope)).store, (Uuid{1, 2}))
+      << "from its copy";
+  sim.machine("m").disk.flipBit("/s/identity.copy", 20, 1);
   EXPECT_NE(kj::runCatchingExceptions([&]() { readIdentity(env).wait(sim.scope); }), nullptr);
   env.disk.remove("identity").wait(sim.scope);
+  env.disk.remove("identity.copy").wait(sim.scope);
   env.disk.makeDirectory("segments").wait(sim.scope);
   EXPECT_NE(kj::runCatchingExceptions([&]() { readIdentity(env).wait(sim.scope); }), nullptr)
       << "a store that has lost its identity is no empty directory";

@@ -4,6 +4,19 @@
 
 namespace dfs::block {
 
+namespace {
+
+UnitSet sumsNeededBy(const BlockWrite& write) {
+  if (write.base.value != 0) return ~UnitSet();
+  auto units = unitsTouchedBy({write.offset, static_cast<uint32_t>(write.data.size())}) |
+               unitsTouchedBy(write.hole) | unitsTouchedBy(write.allocate);
+  for (auto span : write.spans) units |= unitsTouchedBy(span);
+  if (write.clearFrom < kBlockBytes) units.set(write.clearFrom / kUnitBytes);
+  return units;
+}
+
+}  // namespace
+
 struct BlockUpdater::Update {
   Update(StoreParts& parts, const BlockWrite& asked)
       : write(asked),
@@ -26,6 +39,7 @@ struct BlockUpdater::Update {
   const BlockWrite& write;
   const BlockId source;  // of the old contents
   BlockRecord record;    // with the old layout and the new length
+  BlockSums sums;        // the old ones, once apply() has read them
   BlockEdit edit;
   UnitAllocator::Claim claim;
   UnitSet outgrown;  // in a slot that has become too small: they move
@@ -43,25 +57,30 @@ uint64_t BlockUpdater::bytesWanted(const Update& update) {
   return (units.count() + update.isCopy()) * kUnitBytes;  // a copy needs room in the index
 }
 
-Errno BlockUpdater::reserve(const BlockWrite& write) {
-  if (parts_.health.failed()) return Errno::IO;
+Task<Errno> BlockUpdater::reserve(BlockWrite write) {
+  co_await parts_.index.prefetchForUpdate(write.base.value != 0 ? write.base : write.block);
+  if (parts_.health.failed()) co_return Errno::IO;
   auto bytes = bytesWanted(Update(parts_, write));
-  return parts_.room.reserve(write.block, bytes) ? Errno::OK : Errno::NO_SPACE;
+  co_return parts_.room.reserve(write.block, bytes) ? Errno::OK : Errno::NO_SPACE;
 }
 
 Task<Errno> BlockUpdater::apply(BlockWrite write) {
   while (locks_.isLocked(write.block) || locks_.isLocked(write.base)) co_await locks_.nextUnlock();
-  if (parts_.health.failed()) co_return Errno::IO;
   auto lock = locks_.lock(write.block);
+  std::optional<decltype(lock)> baseLock;
+  if (write.base.value != 0) baseLock.emplace(locks_.lock(write.base));
+  auto source = co_await parts_.index.fetchForUpdate(baseLock ? write.base : write.block,
+                                                     sumsNeededBy(write));
+  if (parts_.health.failed()) co_return Errno::IO;
   Update update(parts_, write);
+  update.sums = kj::mv(source.sums);
   if (!parts_.room.unreserve(write.block) && !parts_.room.fits(bytesWanted(update)))
     co_return Errno::NO_SPACE;
-  std::optional<decltype(lock)> baseLock;
   if (update.isCopy()) {
     KJ_REQUIRE(write.base.chain() == write.block.chain() &&
                parts_.index.peek(write.block) == nullptr);
     if (update.record.at.version == 0 || update.record.doubtful) co_return Errno::NO_BLOCK;
-    baseLock.emplace(locks_.lock(write.base));
+    if ((update.sums.where(isUnknown) & update.kept()).any()) co_return Errno::CORRUPT;
     if (update.record.shared) parts_.index.markShared(write.base);
   }
 
@@ -74,14 +93,15 @@ Task<Errno> BlockUpdater::apply(BlockWrite write) {
   kj::Maybe<LoggedUnits> copies;
   if (update.preallocated.none() && update.direct.units().count() <= Journal::kCopiedUnitsMax)
     copies = update.units.logged(update.direct);
-  co_return co_await journal_.append(intentOf(update), update.claim, kj::mv(copies));
+  auto intent = intentOf(update);
+  co_return co_await journal_.append(kj::mv(intent), kj::mv(update.sums), update.claim,
+                                     kj::mv(copies));
 }
 
 Task<Errno> BlockUpdater::buildUnits(Update& update) {
   auto& edit = update.edit;
-  auto& index = parts_.index.sums();
   auto partial = unitsIn(edit.partial());
-  auto sums = index.get(update.source, edit.partial());
+  auto sums = update.sums.get(edit.partial());
   for (size_t i = 0; i < partial.size(); ++i) {
     auto unit = partial[i];
     if (sums[i] == 0 && !edit.touched()[unit]) continue;
@@ -99,8 +119,7 @@ Task<Errno> BlockUpdater::buildUnits(Update& update) {
   update.units = edit.finish();
   if (update.write.allocate.bytes == 0) co_return Errno::OK;
   auto holes = unitsTouchedBy(update.write.allocate) & ~update.kept() & ~update.units.set();
-  auto lost = index.where(update.source, holes & ~edit.cleared(),
-                          [](uint64_t sum) { return sum == kLostSum; });
+  auto lost = update.sums.where(isLost) & ~edit.cleared();
   update.preallocated = holes & ~lost & ~edit.lost();
   co_return Errno::OK;
 }
@@ -109,7 +128,8 @@ Task<Errno> BlockUpdater::carryOver(Update& update) {
   // Bad units stay where they are until the block is repaired.
   auto moving = update.outgrown & update.kept() & ~update.units.set();
   if (moving.none()) co_return Errno::OK;
-  auto sums = parts_.index.sums().get(update.source, moving);
+  auto source = co_await parts_.index.fetch(update.source, moving);
+  auto sums = source.sums.get(moving);
   UnitBuffer buffer(moving);
   auto bad = co_await reader_.readUnits(update.record.layout, moving, sums, buffer);
   if (!bad.ok()) co_return bad.err();
@@ -142,8 +162,7 @@ Task<Errno> BlockUpdater::store(Update& update, bool mayRelocate) {
   while (allocator.isPunching(record.layout)) co_await allocator.punched();
   const auto& units = update.units.set();
   auto own = update.isCopy() ? UnitSet() : units & allocator.exclusive(record) & ~update.outgrown;
-  auto filled =
-      record.preallocated ? parts_.index.sums().where(update.source, own, occupiesDisk) : own;
+  auto filled = record.preallocated ? own & update.sums.where(occupiesDisk) : own;
   auto reused = allocator.reusable(record).only(units);
   update.claim.add(reused);
   update.logged = record.layout.only(filled);
@@ -181,7 +200,7 @@ Intent BlockUpdater::intentOf(Update& update) {
   if (update.isCopy()) {
     if (record.shared) intent.sources = {update.source};
     intent.changed |= unitRange(0, unitsUpTo(record.length)) & ~intent.cleared;
-    intent.sums = parts_.index.sums().get(update.source, intent.changed);
+    intent.sums = update.sums.get(intent.changed);
   }
   intent.sums.resize(intent.changed.count());
   auto sum = intent.sums.begin();
@@ -197,27 +216,29 @@ Intent BlockUpdater::intentOf(Update& update) {
 
 Task<Errno> BlockUpdater::erase(BlockId block) {
   while (locks_.isLocked(block)) co_await locks_.nextUnlock();
+  auto lock = locks_.lock(block);
+  co_await parts_.index.prefetchForUpdate(block);
   if (parts_.health.failed()) co_return Errno::IO;
   parts_.room.unreserve(block);
   if (parts_.index.peek(block) == nullptr) co_return Errno::OK;
-  auto lock = locks_.lock(block);
   UnitAllocator::Claim none(parts_.allocator, block);
   Intent intent;
   intent.kind = Intent::Kind::ERASE;
   intent.block = block;
-  co_return co_await journal_.append(kj::mv(intent), none, LoggedUnits());
+  co_return co_await journal_.append(kj::mv(intent), {}, none, LoggedUnits());
 }
 
 Task<void> BlockUpdater::accept(BlockId block) {
   while (locks_.isLocked(block)) co_await locks_.nextUnlock();
   auto lock = locks_.lock(block);
+  auto found = co_await parts_.index.fetchForUpdate(block, ~UnitSet());
   Intent intent;
   intent.block = block;
   intent.record = parts_.index.find(block).orDefault(BlockRecord());
   if (!std::exchange(intent.record.doubtful, false)) co_return;
   // What was whole keeps its sum: bytes that have gone bad since do not become right.
-  intent.changed = parts_.index.sums().where(block, intent.record.layout.units(),
-                                             [](uint64_t sum) { return sum == kTornSum; });
+  intent.changed =
+      intent.record.layout.units() & found.sums.where([](uint64_t sum) { return sum == kTornSum; });
   auto torn = unitsIn(intent.changed);
   auto bytes = kj::heapArray<kj::byte>(kUnitBytes);
   for (auto unit : torn) {
@@ -226,7 +247,7 @@ Task<void> BlockUpdater::accept(BlockId block) {
     intent.sums.push_back(err == Errno::OK ? checksum(bytes) : kTornSum);
   }
   UnitAllocator::Claim none(parts_.allocator, block);
-  co_await journal_.append(kj::mv(intent), none, LoggedUnits());
+  co_await journal_.append(kj::mv(intent), kj::mv(found.sums), none, LoggedUnits());
 }
 
 }  // namespace dfs::block

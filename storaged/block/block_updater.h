@@ -21,7 +21,7 @@ class BlockUpdater {
   KJ_DISALLOW_COPY(BlockUpdater);
 
   // As in BlockStore.
-  Errno reserve(const BlockWrite& write);
+  Task<Errno> reserve(BlockWrite write);
   Task<Errno> apply(BlockWrite write);
   Task<Errno> erase(BlockId block);
   Task<void> accept(BlockId block);

@@ -38,7 +38,11 @@ Task<void> Checkpointer::awaitNeededSpace() {
 }
 
 Task<void> Checkpointer::waitForRoom() {
-  KJ_LOG(WARNING, "no room for the block index or its log: free some space on this disk");
+  if (parts_.room.space().isOutOfInodes) {
+    KJ_LOG(WARNING, "the file system is out of inodes: delete some other files on this disk");
+  } else {
+    KJ_LOG(WARNING, "no room for the block index or its log: free some space on this disk");
+  }
   co_await parts_.ballast.drop();
   co_await parts_.env.clock.timer().afterDelay(1 * kj::SECONDS);
 }
@@ -49,10 +53,26 @@ Task<Errno> Checkpointer::prepareLog() {
     co_await parts_.ballast.drop();
     err = co_await parts_.log.prepare(parts_.log.number() + 1);
   }
-  // Most of what the pause has to sync.
+  // Most of what the pause has to do.
+  co_await parts_.index.prepareCommit();
   if (err == Errno::OK) err = co_await parts_.segments.sync();
   if (err == Errno::OK) err = co_await journal_.sync();
   co_return parts_.health.check(err, "preparing a checkpoint");
+}
+
+Meta Checkpointer::metaAfter(uint64_t oldLog) const {
+  return {parts_.log.number(), journal_.sequence(), kIntentLogFormat, oldLog, parts_.log.salt()};
+}
+
+Task<void> Checkpointer::awaitNext() {
+  auto wanted = begun_ + 1;
+  parts_.checkpoint.now();
+  while (completed_ < wanted && !closing_ && !parts_.health.failed()) co_await progressed_.next();
+}
+
+Task<void> Checkpointer::beginConversion() {
+  beginsConversion_ = true;
+  return awaitNext();
 }
 
 Task<Errno> Checkpointer::checkpoint() {
@@ -61,6 +81,7 @@ Task<Errno> Checkpointer::checkpoint() {
   if (err == Errno::OK) err = co_await prepareLog();
   if (err == Errno::OK) err = co_await journal_.pause();
   if (err != Errno::OK) co_return err;
+  co_await parts_.index.prepareCommit();
 
   auto& log = parts_.log;
   auto oldLog = log.number();
@@ -69,8 +90,9 @@ Task<Errno> Checkpointer::checkpoint() {
   parts_.writeBack.beginCheckpoint();
   parts_.allocator.beginCheckpoint();
   ++begun_;
-  auto committed = parts_.index.commit(
-      {log.number(), journal_.sequence(), kIntentLogFormat, oldLog, log.salt()});
+  if (parts_.index.hasTree()) parts_.index.space.unsettled = parts_.allocator.unsettled();
+  auto committed = parts_.index.commit(metaAfter(oldLog));
+  if (std::exchange(beginsConversion_, false)) parts_.index.beginConversion();
   journal_.resume();
 
   unfinished_ = Errno::IO;  // if it throws
@@ -85,7 +107,7 @@ Task<Errno> Checkpointer::complete(kj::Promise<Errno> committed, uint64_t oldLog
   while (err == Errno::NO_SPACE && !closing_) {
     co_await waitForRoom();
     // Without what came since: it may name bytes that are not on the disk yet.
-    err = co_await parts_.index.retryCommit();
+    err = co_await parts_.kv.retryCommit();
   }
   if (err != Errno::OK) co_return err;
   while (parts_.writeBack.hasDue()) {
@@ -104,7 +126,14 @@ Task<Errno> Checkpointer::complete(kj::Promise<Errno> committed, uint64_t oldLog
 Task<Errno> Checkpointer::close() {
   closing_ = true;
   journal_.stop();
+  beginsConversion_ = false;
   auto err = co_await checkpoint();
+  if (err == Errno::OK && parts_.index.hasTree()) {
+    // With the slots that this checkpoint has freed, so that the next start has nothing to do.
+    parts_.index.space.isClosed = true;
+    parts_.index.space.unsettled = parts_.allocator.unsettled();
+    co_return co_await parts_.index.commit(metaAfter(parts_.log.number()));
+  }
   if (err != Errno::OK || parts_.index.isFinalized()) co_return err;
   err = co_await parts_.log.wipe();
   if (err != Errno::OK) co_return err;

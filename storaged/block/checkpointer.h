@@ -5,7 +5,7 @@
 //   1. the next log is made; intents pause; all is synced   replays the old log
 //   2. the index is committed; intents go to the next log   replays both logs, or as in 3
 //   3. units are written back                               takes only the units from the old log, and replays the next one
-//   4. the old log is retired; dropped places are freed     replays the next log; the sweep frees the rest
+//   4. the old log is retired; dropped places are freed     replays the next log; the next checkpoint frees the rest
 //
 // Thread: the loop's. Owner: DiskBlockStore.
 
@@ -20,12 +20,17 @@ class Checkpointer {
 
   Task<void> run();
   Task<void> awaitNeededSpace();  // as in BlockStore
+  Task<void> awaitNext();         // causes one. It also resolves when the store ends
+  Task<void>
+  beginConversion();  // the same; that one is the last of format 4. REQUIRES: as IndexKv::beginConversion()
+  bool isClosing() const { return closing_; }
   Task<Errno> close();
   // The last checkpoint; it leaves the previous format where that is possible (B9). NO_SPACE: the next start completes it.
 
  private:
   Task<Errno> checkpoint();
   Task<Errno> prepareLog();
+  Meta metaAfter(uint64_t oldLog) const;
   Task<Errno> complete(kj::Promise<Errno> committed, uint64_t oldLog);
   Task<void> waitForRoom();
 
@@ -35,6 +40,7 @@ class Checkpointer {
   uint64_t begun_ = 0, completed_ = 0;  // checkpoints past step 1; past step 4
   Signal progressed_;
   bool closing_ = false;
+  bool beginsConversion_ = false;
   Errno unfinished_ = Errno::OK;  // why one has stopped after step 1: there can be no other
 };
 

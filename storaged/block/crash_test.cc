@@ -1,5 +1,6 @@
 // What a killed process, a power cut and a damaged file leave.
 
+#include "storaged/tree/codec.h"
 #include "tests/support/storaged/test_store.h"
 
 namespace dfs {
@@ -257,22 +258,27 @@ TEST(StoreCrash, UnitsThatWereClearedAndWrittenAnewAreSoundAfterAPowerCut) {
   }
 }
 
-TEST(StoreCrash, DamageInTheSyncedLogIsRefusedWithASentence) {
-  World w(6);
-  for (uint64_t v = 1; v <= 5; ++v) {
-    ASSERT_EQ(w.apply(kBlock, v, 0, "text"), Errno::OK);
-    ASSERT_EQ(w.sync(), Errno::OK);
+TEST(StoreCrash, B12DamageInTheSyncedLogIsKnownAsLostUpdatesAtEveryStart) {
+  // The last record has no later one that knew of its sync: only the machine's memory does.
+  for (bool reboots : {true, false}) {
+    World w(6);
+    for (uint64_t v = 1; v <= 5; ++v) {
+      ASSERT_EQ(w.apply(kBlock, v, 0, "text"), Errno::OK);
+      ASSERT_EQ(w.sync(), Errno::OK);
+    }
+    reboots ? w.powerCut() : w.kill();
+    std::string log;
+    for (auto& name : w.machine().disk.files()) {
+      if (name.find("/intents/") != std::string::npos) log = name;
+    }
+    auto text = block::stringOf(w.machine().disk.contents(log));
+    ASSERT_TRUE(w.machine().disk.flipBit(log, reboots ? 300 : text.rfind("text"), 2));
+    for (int starts = 0; starts < 2; ++starts) {
+      w.open();
+      EXPECT_TRUE(w.store->condition().hasLostUpdates);
+      w.kill();
+    }
   }
-  w.kill();
-  std::string log;
-  for (auto& name : w.machine().disk.files()) {
-    if (name.find("/intents/") != std::string::npos) log = name;
-  }
-  ASSERT_TRUE(w.machine().disk.flipBit(log, 300, 2));
-  auto failed = kj::runCatchingExceptions([&]() { w.open(); });
-  auto reason = KJ_ASSERT_NONNULL(failed).getDescription();
-  EXPECT_NE(std::string(reason.cStr()).find("intent log is damaged"), std::string::npos)
-      << reason.cStr();
 }
 
 TEST(StoreCrash, AnIndexThatWasLostIsNotTakenForANewOne) {

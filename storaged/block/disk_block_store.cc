@@ -1,19 +1,41 @@
 #include "storaged/block/disk_block_store.h"
 
 #include "storaged/block/disk_install.h"
-#include "storaged/block/recovery.h"
 #include "storaged/block/sharing.h"
 #include "storaged/block/startup_scan.h"
 
 namespace dfs::block {
 
 Task<void> DiskBlockStore::start(StoreUse use) {
-  auto sequence = co_await recover(parts_, reader_);
-  journal_.start(sequence);
+  auto recovered = co_await recover(parts_, reader_);
+  journal_.start(recovered.sequence);
   tasks_.add(checkpointer_.run());
-  if (use == StoreUse::RESCUE) co_return;
-  tasks_.add(findFreeSpace(parts_));
-  tasks_.add(countUsage(parts_));
+  if (use == StoreUse::SERVICE) tasks_.add(catchUp(kj::mv(recovered)));
+}
+
+Task<void> DiskBlockStore::catchUp(Recovered recovered) {
+  if (!index().hasTree()) {
+    kj::Promise<void> counted = countUsage(parts_);
+    co_await findFreeSlots(parts_);
+    tasks_.add(tidier_.sweepAll());
+    co_await kj::mv(counted);
+  } else if (!recovered.wasClosed) {
+    tasks_.add(tidier_.sweepAfterCrash(kj::mv(recovered.lastWritten)));
+  }
+  co_await converter_.run();
+}
+
+SumsEntry DiskBlockStore::sumsEntryOf(BlockId block) {
+  return index().describeSums(block, index().peek(block).orDefault(BlockRecord()));
+}
+
+StoreCondition DiskBlockStore::condition() {
+  auto condition = parts_.health.condition();
+  condition.format = parts_.kv.stage() == IndexKv::Stage::TREE ? kStoreFormat : kIntentLogFormat;
+  condition.blocksToConvert =
+      converter_.isAllowed() || index().hasTree() ? index().blocksToConvert() : 0;
+  condition.isOutOfDescriptors = parts_.disk.wasShortRecently();
+  return condition;
 }
 
 kj::Maybe<StoredBlock> DiskBlockStore::find(BlockId block) {
@@ -31,17 +53,16 @@ kj::Promise<void> DiskBlockStore::accept(BlockId block) {
 
 Outcome<kj::Array<kj::byte>> DiskBlockStore::filled(BlockId block) {
   if (parts_.health.failed()) return Errno::IO;
-  KJ_IF_MAYBE(state, find(block)) {
-    return toBitmap(index().sums().where(block, unitsTouchedBy({0, state->length}), holdsData));
-  }
-  return Errno::NO_BLOCK;
+  if (find(block) == nullptr) return Errno::NO_BLOCK;
+  auto sums = sumsEntryOf(block);
+  return toBitmap(sums.data | sums.lost);
 }
 
 UnitSet DiskBlockStore::allocated(BlockId block) {
   return index().find(block).orDefault(BlockRecord()).layout.units();
 }
 
-std::vector<SharedUnits> DiskBlockStore::sharing(BlockId block) {
+kj::Promise<std::vector<SharedUnits>> DiskBlockStore::sharing(BlockId block) {
   return describeSharing(index(), block);
 }
 
@@ -61,13 +82,11 @@ kj::Promise<Outcome<kj::Own<BlockInstall>>> DiskBlockStore::install(BlockId bloc
   return Result(kj::heap<DiskInstall>(parts_, journal_, reader_, locks_, block, length));
 }
 
-std::vector<uint64_t> DiskBlockStore::sums(BlockId block, uint32_t firstUnit, uint32_t count) {
-  return index().sums().get(block, unitRange(firstUnit, firstUnit + count));
-}
-
-uint64_t DiskBlockStore::digest(BlockId block) {
-  auto length = find(block).orDefault(StoredBlock()).length;
-  return index().sums().digest(block, unitsTouchedBy({0, length}), length);
+kj::Promise<std::vector<uint64_t>> DiskBlockStore::sums(BlockId block, uint32_t firstUnit,
+                                                        uint32_t count) {
+  auto units = unitRange(firstUnit, firstUnit + count);
+  kj::Promise<IndexedBlock> found = index().fetch(block, units);
+  return found.then([units](const IndexedBlock& indexed) { return indexed.sums.get(units); });
 }
 
 kj::Promise<void> DiskBlockStore::close() {
@@ -82,9 +101,8 @@ namespace {
 Task<kj::Own<BlockStore>> openStore(Env& env, StoreUse use) {
   auto identity = co_await readIdentity(env);
   KJ_REQUIRE(identity != nullptr, "the store has no identity");
-  auto index = co_await env.disk.openKv("index");
   auto cell = env.disk.sinceCell(KJ_ASSERT_NONNULL(identity).store);
-  auto store = kj::heap<DiskBlockStore>(env, kj::mv(index), kj::mv(cell));
+  auto store = kj::heap<DiskBlockStore>(env, kj::mv(cell), use);
   co_await store->start(use);
   co_return kj::mv(store);
 }

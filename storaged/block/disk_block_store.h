@@ -4,18 +4,24 @@
 // Thread: the loop's. Owner: StorageServer, through BlockStore.
 
 #include "storaged/block/block_updater.h"
-#include "storaged/block/checkpointer.h"
+#include "storaged/block/converter.h"
+#include "storaged/block/recovery.h"
+#include "storaged/block/tidier.h"
 
 namespace dfs::block {
 
 class DiskBlockStore final : public BlockStore {
  public:
-  DiskBlockStore(Env& env, kj::Own<Kv> index, kj::Own<SinceCell> cell)
-      : parts_(env, kj::mv(index), kj::mv(cell)) {}
+  DiskBlockStore(Env& env, kj::Own<SinceCell> cell, StoreUse use)
+      : parts_(env, kj::mv(cell), use) {}
 
   Task<void> start(StoreUse use);  // as recover()
+  StoreParts& parts() { return parts_; }
   BlockIndex& index() { return parts_.index; }
 
+  kj::Promise<void> prefetch(BlockId first, uint32_t blocks) override {
+    return index().prefetch(first, blocks);
+  }
   kj::Maybe<StoredBlock> find(BlockId block) override;
   kj::Promise<Errno> reserve(const BlockWrite& write) override { return updater_.reserve(write); }
   void unreserve(BlockId block) override { parts_.room.unreserve(block); }
@@ -27,9 +33,11 @@ class DiskBlockStore final : public BlockStore {
   }
   Outcome<kj::Array<kj::byte>> filled(BlockId block) override;
   UnitSet allocated(BlockId block) override;
-  std::vector<SharedUnits> sharing(BlockId block) override;
+  UnitSet lost(BlockId block) override { return sumsEntryOf(block).lost; }
+  kj::Promise<std::vector<SharedUnits>> sharing(BlockId block) override;
   uint64_t position(BlockId block) override;
   void finalizeFormat() override { index().finalizeFormat(); }
+  void convertFormat() override { converter_.allow(); }
   kj::Promise<Errno> sync() override { return journal_.sync(); }
   bool unsynced(BlockId block) override { return journal_.isUnsynced(block); }
   kj::Promise<Outcome<kj::Own<BlockInstall>>> install(BlockId block, uint32_t length) override;
@@ -39,11 +47,19 @@ class DiskBlockStore final : public BlockStore {
     return index().list(above, blocksMax);
   }
   std::vector<BlockId> uncertain() override { return index().uncertain(); }
-  std::vector<uint64_t> sums(BlockId block, uint32_t firstUnit, uint32_t count) override;
-  uint64_t digest(BlockId block) override;
+  kj::Promise<std::vector<uint64_t>> sums(BlockId block, uint32_t firstUnit,
+                                          uint32_t count) override;
+  uint64_t digest(BlockId block) override { return sumsEntryOf(block).digest; }
+  kj::Promise<Outcome<RangeDigests>> rangeDigests(BlockId first, uint8_t bits) override {
+    return index().rangeDigests(first, bits, since());
+  }
   kj::Promise<Errno> verify(BlockId block, UnitSet skipped) override {
     return reader_.verify(block, skipped);
   }
+  kj::Promise<void> tidy(BlockId block) override { return tidier_.tidy(block); }
+  kj::Promise<bool> scrubIndex() override { return tidier_.scrubIndex(); }
+  StoreCondition condition() override;
+  kj::Promise<void> nextDamage() override { return parts_.health.nextDamage(); }
   uint64_t since() override { return parts_.cell->since(); }
   SpaceInfo space() override { return parts_.room.space(); }
   uint64_t reserveBytes() override { return parts_.room.floorBytes(); }
@@ -53,12 +69,17 @@ class DiskBlockStore final : public BlockStore {
   kj::Promise<void> close() override;
 
  private:
+  SumsEntry sumsEntryOf(BlockId block);
+  Task<void> catchUp(Recovered recovered);
+
   StoreParts parts_;
   BlockLocks locks_;
   Journal journal_{parts_};
   BlockReader reader_{parts_};
   BlockUpdater updater_{parts_, journal_, reader_, locks_};
   Checkpointer checkpointer_{parts_, journal_};
+  Tidier tidier_{parts_, journal_, reader_, locks_};
+  Converter converter_{parts_, checkpointer_, locks_};
   kj::TaskSet tasks_{parts_.health};
 };
 

@@ -27,9 +27,12 @@ Task<UnitSet> DiskInstall::shareAll(std::vector<SharedUnits> offers) {
     auto wanted = offer.units & intent_.changed & ~intent_.record.layout.units();
     if (wanted.none() || offer.other.chain() != intent_.block.chain()) continue;
     while (locks_.isLocked(offer.other)) co_await locks_.nextUnlock();
+    auto lock = locks_.lock(offer.other);
+    auto found = co_await parts_.index.fetchForUpdate(offer.other, offer.units);
     auto other = parts_.index.find(offer.other).orDefault(BlockRecord());
     bool matches = other.at == offer.at && !other.doubtful &&
-                   parts_.index.sums().digest(offer.other, offer.units) == offer.digest;
+                   found.sums.digest(offer.units) == offer.digest &&
+                   (found.sums.where(isUnknown) & offer.units).none();
     if (matches) co_await borrow(offer.other, other.layout.only(wanted), nullptr);
   }
   co_return intent_.record.layout.units();
@@ -41,7 +44,8 @@ Task<UnitSet> DiskInstall::borrow(BlockId source, Layout places, const NewUnits*
   if (units.none()) co_return bad;
   parts_.index.markShared(source);
   claim_.add(places);
-  auto sums = parts_.index.sums().get(source, units);
+  auto found = co_await parts_.index.fetch(source, units);
+  auto sums = found.sums.get(units);
   auto good = units;
   if (equalTo != nullptr || parts_.index.peek(intent_.block) != nullptr) {  // this may be a repair
     UnitBuffer old(units);
@@ -71,6 +75,8 @@ Task<void> DiskInstall::borrowRepaired(Layout oldPlaces, const NewUnits& equalTo
     auto source = copy.first;
     if (source == intent_.block || source.chain() != intent_.block.chain()) continue;
     while (locks_.isLocked(source)) co_await locks_.nextUnlock();
+    auto lock = locks_.lock(source);
+    co_await parts_.index.prefetchForUpdate(source);
     auto other = parts_.index.find(source).orDefault(BlockRecord());
     auto wanted = copy.second & ~intent_.record.layout.units();
     if (!other.doubtful) co_await borrow(source, other.layout.only(wanted), &equalTo);
@@ -106,9 +112,12 @@ kj::Promise<Errno> DiskInstall::write(uint32_t offset, Bytes data,
 
 Task<Errno> DiskInstall::writeUnits(NewUnits units) {
   while (locks_.isLocked(intent_.block)) co_await locks_.nextUnlock();
+  std::optional lock = locks_.lock(intent_.block);
+  co_await parts_.index.prefetchForUpdate(intent_.block);
   auto replaced = parts_.index.peek(intent_.block).orDefault(BlockRecord());
   auto shared = sharedPart(parts_.index, replaced).only(units.set());
   auto bad = co_await borrow(intent_.block, shared, &units);
+  lock.reset();
   if (replaced.shared) co_await borrowRepaired(replaced.layout.only(units.set()), units);
   // Holes arrive as zeros. They stay holes: a sparse file must not fill the disk of its new copy.
   units.remove(intent_.record.layout.units() | units.zeros());
@@ -159,8 +168,9 @@ kj::Promise<Errno> DiskInstall::finish(BlockVersion at, bool committed, uint32_t
 Task<Errno> DiskInstall::replace() {
   while (locks_.isLocked(intent_.block)) co_await locks_.nextUnlock();
   auto lock = locks_.lock(intent_.block);
+  co_await parts_.index.prefetchForUpdate(intent_.block);
   parts_.allocator.ensureSlot(claim_, intent_.record);
-  auto err = co_await journal_.append(intent_, claim_, nullptr);
+  auto err = co_await journal_.append(intent_, {}, claim_, nullptr);
   if (err == Errno::OK) parts_.repaired.note(intent_.block, badShared_);
   co_return err;
 }

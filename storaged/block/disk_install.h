@@ -25,7 +25,7 @@ class DiskInstall final : public BlockInstall {
  private:
   Task<UnitSet> shareAll(std::vector<SharedUnits> offers);
   Task<UnitSet> borrow(BlockId source, Layout places, const NewUnits* equalTo);
-  // Shares those that are intact, and equal to these units if any are given. Returns the bad ones.
+  // Shares those that are intact, and equal to these units if any are given. Returns the bad ones. REQUIRES: `source` is locked.
   Task<void> borrowRepaired(Layout oldPlaces, const NewUnits& equalTo);
   Task<Errno> writeUnits(NewUnits units);
   Task<Errno> store(NewUnits units, UnitSet wanted);

@@ -30,7 +30,7 @@ TEST(DiskUsage, HolesDoNotCount) {
 }
 
 TEST(DiskUsage, TotalsThatAnOlderReleaseLeftBehindAreRecounted) {
-  World w(1);
+  World w(1, 512 << 20, Format::LMDB);
   for (uint64_t i = 1; i <= 600; ++i) {
     ASSERT_EQ(w.apply(BlockId(ChainId(1), i), 1, 3 * kUnitBytes, "x"), Errno::OK);
   }

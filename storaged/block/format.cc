@@ -4,6 +4,9 @@
 
 #include <kj/debug.h>
 
+#include <algorithm>
+#include <bit>
+
 namespace dfs::block {
 namespace {
 
@@ -73,12 +76,27 @@ BlockRecord getRecord(Decoder& from) {
 std::string encode(const BlockRecord& record) {
   Encoder w;
   putRecord(w, record);
+  if (const auto& sums = record.sums) {
+    w.put(sums->digest).putUnits(sums->data).putUnits(sums->zeros).putUnits(sums->lost);
+    w.putBytes(bytesOf(
+        encodeSums(sums->isInline() ? sums->inlined : std::vector{sums->slot, sums->checksum})));
+  }
   return w.finish();
 }
 
 BlockRecord decodeRecord(Bytes bytes) {
   Decoder r(bytes);
   auto record = getRecord(r);
+  if (!r.atEnd()) {
+    auto& sums =
+        record.sums.emplace(SumsEntry{r.get<uint64_t>(), r.getUnits(), r.getUnits(), r.getUnits()});
+    if (sums.isInline()) {
+      sums.inlined = decodeSums(r.getBytes(sums.data.count() * sizeof(uint64_t)));
+    } else {
+      sums.slot = r.get<uint64_t>();
+      sums.checksum = r.get<uint64_t>();
+    }
+  }
   KJ_REQUIRE(r.atEnd() && record.length <= kBlockBytes, "a record of the block index is malformed");
   return record;
 }
@@ -125,8 +143,8 @@ Meta decodeMeta(Bytes bytes) {
   meta.log = r.get<uint64_t>();
   meta.sequence = r.get<uint64_t>();
   meta.format = r.get<uint64_t>();
-  if (meta.format > kIntentLogFormat) {
-    refuseTooNew("this block store", static_cast<uint32_t>(meta.format), kIntentLogFormat,
+  if (meta.format > kStoreFormat) {
+    refuseTooNew("this block store", static_cast<uint32_t>(meta.format), kStoreFormat,
                  "start the dfs-storaged that used it last, or a newer one; nothing was changed");
   }
   if (meta.format <= kSingleSlotFormat) return meta;
@@ -151,8 +169,8 @@ Survey decodeSurvey(Bytes bytes) {
   Survey survey;
   survey.blocks = r.get<uint64_t>();
   auto kinds = r.get<uint64_t>();
-  KJ_REQUIRE(kinds <= survey.ends.size(), "the survey of the block index is malformed", kinds);
-  for (uint64_t kind = 0; kind < kinds; ++kind) survey.ends[kind] = r.get<uint64_t>();
+  KJ_REQUIRE(kinds <= kSlotBytes.size(), "the survey of the block index is malformed", kinds);
+  for (uint64_t kind = 0; kind < kinds; ++kind) survey.ends.push_back(r.get<uint64_t>());
   while (!r.atEnd()) survey.uncertain.push_back(BlockId(r.get<uint64_t>()));
   return survey;
 }
@@ -172,6 +190,35 @@ Usage decodeUsage(Bytes bytes) {
     usage.held[chain] = r.get<uint64_t>();
   }
   return usage;
+}
+
+std::string encode(const SpaceState& state) {
+  Encoder w;
+  w.put(state.isClosed).put(state.sweepsDue);
+  for (auto [slot, owner] : state.unsettled) w.put(slot).put(owner.value);
+  return w.finish();
+}
+
+SpaceState decodeSpaceState(Bytes bytes) {
+  Decoder r(bytes);
+  SpaceState state{r.get<bool>(), r.get<uint8_t>()};
+  while (!r.atEnd()) {
+    auto slot = r.get<uint64_t>();
+    state.unsettled[slot] = BlockId(r.get<uint64_t>());
+  }
+  return state;
+}
+
+std::string encodeSums(const std::vector<uint64_t>& sums) {
+  static_assert(std::endian::native == std::endian::little);
+  return stringOf(kj::arrayPtr(sums.data(), sums.size()).asBytes());
+}
+
+std::vector<uint64_t> decodeSums(Bytes bytes) {
+  std::vector<uint64_t> sums(bytes.size() / sizeof(uint64_t));
+  std::copy_n(bytes.begin(), sums.size() * sizeof(uint64_t),
+              reinterpret_cast<kj::byte*>(sums.data()));
+  return sums;
 }
 
 std::string recordKey(BlockId block) {

@@ -9,10 +9,11 @@
 #include "common/base/limits.h"
 #include "common/cluster/versions.h"
 #include "storaged/block/block_store.h"
-#include "storaged/block/codec.h"
 #include "storaged/block/layout.h"
+#include "storaged/tree/codec.h"
 
 #include <array>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -20,10 +21,17 @@
 namespace dfs::block {
 
 inline constexpr KvTable kRecordTable{0};  // block -> BlockRecord
-inline constexpr KvTable kSumTable{1};     // block, group of kUnitsPerGroup units -> their sums
-inline constexpr KvTable kMetaTable{2};    // "meta" -> Meta, "survey" -> Survey, "usage" -> Usage
+inline constexpr KvTable kSumTable{
+    1};  // block, group of kUnitsPerGroup units -> their sums; up to format 4
+inline constexpr KvTable kMetaTable{
+    2};  // "meta" -> Meta, "survey" -> Survey, "usage" -> Usage, "space" -> SpaceState
 inline constexpr KvTable kCountTable{3};   // slot of sharing blocks -> UnitCounts
 inline constexpr KvTable kUserTable{4};    // such a slot, block with units in it -> nothing
+inline constexpr KvTable kFreeTable{
+    5};  // first of kUnitsPerBlock slots -> the set of the free ones; from format 5 on
+inline constexpr KvTable kDigestTable{6};  // bits, first id of a range -> its digest; likewise
+inline constexpr KvTable kErasedTable{
+    7};  // table, key -> nothing: erased from the LMDB that is being converted
 
 inline constexpr uint64_t kSingleSlotFormat = 3;  // the last with one slot for each block
 inline constexpr BlockId kAllCounted{UINT64_MAX};
@@ -37,15 +45,33 @@ inline constexpr uint64_t kTornSum = 1;
 // In place of a unit's sum: a crash under an older format left bytes of no known state there. Until the block is replaced or
 // accepted the unit cannot be read.
 
+inline constexpr uint64_t kUnknownSum =
+    3;  // in place of a unit's sum that could not be read: the unit cannot be either
+
 constexpr bool occupiesDisk(uint64_t unitSum) {
   return unitSum != 0 && unitSum != kLostSum;
 }
+
+inline constexpr size_t kInlineSumsMax = 64;
+
+struct SumsEntry {
+  // What a record of format 5 says of its block's sums. Units in none of the sets have the sum 0.
+  uint64_t digest = 0;  // as BlockStore::digest()
+  UnitSet data, zeros, lost;
+  std::vector<uint64_t> inlined =
+      {};  // the sums of `data`, if they are few; else they lie in a slot, in the same form
+  uint64_t slot = 0;  // 0: they have changed since the last checkpoint
+  uint64_t checksum = 0;
+
+  bool isInline() const { return data.count() <= kInlineSumsMax; }
+};
 
 struct BlockRecord : StoredBlock {
   Layout layout;
   bool exact = true;          // false: of the layout's units, only those with a sum are there
   bool shared = false;        // its slots have UnitCounts; otherwise they are its own
   bool preallocated = false;  // the layout may have units without a sum
+  std::optional<SumsEntry> sums;  // only in the index. Without it they are in kSumTable
 
   bool fitsOneSlot() const;  // kSingleSlotFormat can describe it
   bool isDense() const { return layout.units() == unitRange(0, unitsUpTo(length)); }
@@ -72,13 +98,22 @@ struct Meta {
 
 struct Survey {  // of the whole index, so that a start need not read it
   uint64_t blocks = 0;
-  std::array<uint64_t, kSlotBytes.size()> ends{};  // Segments::ends()
+  std::vector<uint64_t> ends;  // SlotPool::ends(), of the kinds that the format has
   std::vector<BlockId> uncertain;                  // uncommitted, or doubtful
 };
 
 struct Usage {
   uint64_t log = 0;  // valid only if equal to Meta::log: older releases do not update this record
   ChainBytes held;
+};
+
+using SlotOwners = std::map<uint64_t, BlockId>;  // of a shared slot any block, or none
+
+struct SpaceState {
+  bool isClosed = false;  // nothing was written after this commit
+  uint8_t sweepsDue =
+      0;  // scrubs that have yet to begin before no crash can have left space behind
+  SlotOwners unsettled = {};  // slots that are not free, but of which a part or all may be unused
 };
 
 void putRecord(Encoder& to, const BlockRecord& record);
@@ -95,6 +130,10 @@ std::string encode(const Survey& survey);
 Survey decodeSurvey(Bytes bytes);
 std::string encode(const Usage& usage);
 Usage decodeUsage(Bytes bytes);
+std::string encode(const SpaceState& state);
+SpaceState decodeSpaceState(Bytes bytes);
+std::string encodeSums(const std::vector<uint64_t>& sums);
+std::vector<uint64_t> decodeSums(Bytes bytes);
 
 std::string recordKey(BlockId block);
 BlockId blockOfKey(Bytes key);

@@ -55,11 +55,11 @@ TEST(Format, TheIndexNamesItsVersionAndANewerOneIsRefused) {
             "0200000000000000"
             "0300000000000000");
   EXPECT_EQ(decodeMeta(bytesOf(bytes)).sequence, 2u);
-  bytes[16] = 5;
+  bytes[16] = 6;
   KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { decodeMeta(bytesOf(bytes)); })) {
     std::string why = e->getDescription().cStr();
-    EXPECT_NE(why.find("version 5"), std::string::npos) << why;
-    EXPECT_NE(why.find("up to 4"), std::string::npos) << why;
+    EXPECT_NE(why.find("version 6"), std::string::npos) << why;
+    EXPECT_NE(why.find("up to 5"), std::string::npos) << why;
   } else {
     ADD_FAILURE() << "it was read";
   }
@@ -106,6 +106,34 @@ TEST(Format, ARecordWithALayoutHasTheseBytes) {
   for (uint32_t unit = 4; unit < kUnitsPerBlock; unit += 2) r.layout.slots[9].set(unit);
   EXPECT_EQ(hex(encode(r).substr(73)), "ff52" + std::string(254, '5'));
   EXPECT_EQ(decodeRecord(bytesOf(encode(r))).layout, r.layout);
+}
+
+TEST(Format, ARecordOfFormat5EndsWithItsSums) {
+  BlockRecord record;
+  record.length = 3 * kUnitBytes;
+  record.layout.slots[1] = unitRange(0, 3);
+  auto head = encode(record).size();
+  record.sums = SumsEntry{7, unitRange(0, 1), unitRange(1, 3), {}, {9}};
+  EXPECT_EQ(hex(encode(record).substr(head)),
+            "0700000000000000"
+            "0100000100"
+            "0101000300"
+            "00"
+            "0900000000000000");
+  EXPECT_EQ(decodeRecord(bytesOf(encode(record))).sums->inlined, record.sums->inlined);
+  record.sums = SumsEntry{7, unitRange(0, 65), {}, {}, {}, 5, 6};
+  EXPECT_EQ(hex(encode(record).substr(head)),
+            "0700000000000000"
+            "0100004100"
+            "00"
+            "00"
+            "0500000000000000"
+            "0600000000000000");
+  EXPECT_EQ(decodeRecord(bytesOf(encode(record))).sums->checksum, 6U);
+  EXPECT_EQ(hex(encode(SpaceState{true, 2, {{3, BlockId(4)}}})),
+            "0102"
+            "0300000000000000"
+            "0400000000000000");
 }
 
 TEST(Format, CountsAndTheMetaRecordHaveTheseBytes) {

@@ -1,78 +1,112 @@
 // The file `identity`: which store this is, and of which cluster. 56 bytes: magic "DFSSTORE", version, store, cluster (16 each),
-// checksum; little-endian. Replaced by rename, so a crash leaves the old one or the new one.
+// checksum; little-endian. Replaced by rename, so a crash leaves the old one or the new one. `identity.copy` is written after it, and
+// counts if it is damaged. Version 2: the index is the tree.
 
-#include "common/async/task.h"
+#include "storaged/block/identity.h"
+
 #include "common/base/checksum.h"
-#include "storaged/block/block_store.h"
+#include "storaged/tree/codec.h"
+#include "storaged/tree/mirrored_pages.h"
 
 #include <kj/debug.h>
-
-#include <cstring>
 
 namespace dfs {
 namespace {
 
-constexpr const char* kName = "identity";
+constexpr std::array<const char*, 2> kIdentityFiles{"identity", "identity.copy"};
 constexpr const char* kNewName = "identity.new";
 constexpr uint64_t kMagic = 0x45524f5453534644;
-constexpr uint64_t kVersion = 1;
-constexpr size_t kNumbers = 7;
+constexpr uint64_t kVersionWithLmdb = 1, kVersionWithTree = 2;
+constexpr size_t kIdentityBytes = 56;
 
-using Encoded = std::array<kj::byte, kNumbers * 8>;
+struct IdentityFile {
+  enum class State { MISSING, DAMAGED, INTACT };
+  State state = State::MISSING;
+  uint64_t version = kVersionWithLmdb;
+  StoreIdentity identity = {};
 
-Encoded encode(const uint64_t (&numbers)[kNumbers]) {
-  Encoded bytes;
-  for (size_t i = 0; i < bytes.size(); ++i)
-    bytes[i] = static_cast<kj::byte>(numbers[i / 8] >> (8 * (i % 8)));
-  return bytes;
+  bool isIntact() const { return state == State::INTACT; }
+  std::string bytes() const {
+    block::Encoder to;
+    to.put(kMagic).put(version).put(identity.store.high).put(identity.store.low);
+    auto text = to.put(identity.cluster.high).put(identity.cluster.low).finish();
+    return text + block::Encoder().put(checksum(block::bytesOf(text))).finish();
+  }
+};
+
+Task<IdentityFile> readOneIdentity(Env& env, const char* name) {
+  auto opened = co_await env.disk.open(name, OpenMode::MUST_EXIST);
+  if (opened.err() == Errno::NO_ENT) co_return IdentityFile();
+  KJ_REQUIRE(opened.ok() || opened.err() == Errno::IO, "the store's identity cannot be read",
+             nameOf(opened.err()));
+  auto bytes = kj::heapArray<kj::byte>(kIdentityBytes);
+  IdentityFile file{IdentityFile::State::DAMAGED};
+  if (!opened.ok()) co_return file;
+  auto n = co_await (*opened)->read(0, bytes);
+  if (!n.ok() || *n != bytes.size()) co_return file;
+  block::Decoder from(bytes.slice(sizeof kMagic, bytes.size()));
+  auto next = [&]() { return from.get<uint64_t>(); };
+  file.version = next();
+  file.identity = {{next(), next()}, {next(), next()}};
+  if (file.bytes() != block::stringOf(bytes)) co_return file;
+  KJ_REQUIRE(file.version <= kVersionWithTree,
+             "the store is of a version that this program does not know: start the dfs-storaged "
+             "that used it last",
+             file.version);
+  file.state = IdentityFile::State::INTACT;
+  co_return file;
+}
+
+Task<IdentityFile> readEitherIdentity(Env& env) {
+  auto first = co_await readOneIdentity(env, kIdentityFiles[0]);
+  if (first.isIntact()) co_return first;
+  auto copy = co_await readOneIdentity(env, kIdentityFiles[1]);
+  co_return copy.isIntact() ? copy : first;
+}
+
+Task<Errno> writeOneIdentity(Env& env, const char* name, IdentityFile file) {
+  auto bytes = file.bytes();
+  auto opened = co_await env.disk.open(kNewName, OpenMode::CREATE);
+  if (!opened.ok()) co_return opened.err();
+  auto err = co_await (*opened)->truncate(0);
+  if (err == Errno::OK) err = co_await (*opened)->writeAndSync(0, block::bytesOf(bytes));
+  if (err == Errno::OK) err = co_await env.disk.rename(kNewName, name);
+  if (err == Errno::OK) err = co_await env.disk.syncDirectory("");
+  co_return err;
+}
+
+Task<Errno> writeBothIdentities(Env& env, IdentityFile file) {
+  auto err = co_await writeOneIdentity(env, kIdentityFiles[0], file);
+  if (err != Errno::OK) co_return err;
+  co_return co_await writeOneIdentity(env, kIdentityFiles[1], file);
 }
 
 Task<kj::Maybe<StoreIdentity>> readNow(Env& env) {
-  auto opened = co_await env.disk.open(kName, OpenMode::MUST_EXIST);
-  if (!opened.ok()) {
-    KJ_REQUIRE(opened.err() == Errno::NO_ENT, "the store's identity cannot be read",
-               nameOf(opened.err()));
-    auto names = co_await env.disk.list("");
-    KJ_REQUIRE(names.ok(), "the data directory cannot be listed", nameOf(names.err()));
-    for (auto& name : *names) {
-      KJ_REQUIRE(name != "segments" && name != "index",
-                 "the data directory holds a store that has lost its file `identity`: it is left "
-                 "as it is");
-    }
-    co_return nullptr;
+  auto file = co_await readEitherIdentity(env);
+  if (file.isIntact()) co_return file.identity;
+  KJ_REQUIRE(file.state == IdentityFile::State::MISSING,
+             "the store's file `identity` is damaged, and has no intact copy");
+  auto names = co_await env.disk.list("");
+  KJ_REQUIRE(names.ok(), "the data directory cannot be listed", nameOf(names.err()));
+  for (auto& name : *names) {
+    KJ_REQUIRE(name != "segments" && name != "index",
+               "the data directory holds a store that has lost its file `identity`: it is left "
+               "as it is");
   }
-  Encoded bytes;
-  auto n = co_await (*opened)->read(0, kj::arrayPtr(bytes.data(), bytes.size()));
-  KJ_REQUIRE(n.ok() && *n == bytes.size(),
-             "the store's file `identity` is damaged: it is too short");
-  uint64_t numbers[kNumbers] = {};
-  for (size_t i = 0; i < bytes.size(); ++i) numbers[i / 8] |= uint64_t(bytes[i]) << (8 * (i % 8));
-  KJ_REQUIRE(numbers[0] == kMagic && numbers[6] == checksum(kj::arrayPtr(bytes.data(), 48)),
-             "the store's file `identity` is damaged: its checksum is wrong");
-  KJ_REQUIRE(numbers[1] == kVersion, "the store is of a version that this program does not know",
-             numbers[1]);
-  co_return StoreIdentity{{numbers[2], numbers[3]}, {numbers[4], numbers[5]}};
+  co_return nullptr;
 }
 
 Task<void> writeNow(Env& env, StoreIdentity identity) {
-  uint64_t numbers[kNumbers] = {kMagic,
-                                kVersion,
-                                identity.store.high,
-                                identity.store.low,
-                                identity.cluster.high,
-                                identity.cluster.low,
-                                0};
-  auto bytes = encode(numbers);
-  numbers[6] = checksum(kj::arrayPtr(bytes.data(), 48));
-  bytes = encode(numbers);
-  auto opened = co_await env.disk.open(kNewName, OpenMode::CREATE);
-  KJ_REQUIRE(opened.ok(), "the store's identity cannot be written", nameOf(opened.err()));
-  auto err = co_await (*opened)->truncate(0);
-  if (err == Errno::OK)
-    err = co_await (*opened)->write(0, kj::arrayPtr(bytes.data(), bytes.size()));
-  if (err == Errno::OK) err = co_await (*opened)->sync();
-  if (err == Errno::OK) err = co_await env.disk.rename(kNewName, kName);
-  if (err == Errno::OK) err = co_await env.disk.syncDirectory("");
+  auto file = co_await readEitherIdentity(env);
+  if (!file.isIntact()) {  // a new store, or one that is being rescued
+    file.version = kVersionWithLmdb;
+    for (const auto* name : block::kTreeFiles) {
+      auto tree = co_await env.disk.open(name, OpenMode::MUST_EXIST);
+      if (tree.ok()) file.version = kVersionWithTree;
+    }
+  }
+  file.identity = identity;
+  auto err = co_await writeBothIdentities(env, file);
   KJ_REQUIRE(err == Errno::OK, "the store's identity cannot be written", nameOf(err));
 }
 
@@ -83,6 +117,32 @@ kj::Promise<kj::Maybe<StoreIdentity>> readIdentity(Env& env) {
 }
 kj::Promise<void> writeIdentity(Env& env, StoreIdentity identity) {
   return writeNow(env, identity);
+}
+
+Task<bool> block::identityNamesTree(Env& env) {
+  auto file = co_await readEitherIdentity(env);
+  co_return file.version == kVersionWithTree;
+}
+
+Task<Errno> block::nameIndexInIdentity(Env& env, bool isTree) {
+  auto file = co_await readEitherIdentity(env);
+  if (!file.isIntact()) co_return Errno::IO;
+  file.version = isTree ? kVersionWithTree : kVersionWithLmdb;
+  co_return co_await writeBothIdentities(env, file);
+}
+
+Task<bool> block::repairIdentity(Env& env) {
+  auto good = co_await readEitherIdentity(env);
+  bool wasDamaged = false;
+  for (const auto* name : kIdentityFiles) {
+    auto file = co_await readOneIdentity(env, name);
+    if (!good.isIntact() || (file.isIntact() && file.bytes() == good.bytes())) continue;
+    // Older releases make no copy, and a crash may have come between the two.
+    wasDamaged =
+        wasDamaged || file.state == IdentityFile::State::DAMAGED || name == kIdentityFiles[0];
+    (void)co_await writeOneIdentity(env, name, good);  // on a full disk: next time
+  }
+  co_return wasDamaged;
 }
 
 }  // namespace dfs

@@ -113,6 +113,7 @@ Task<void> IntentLog::pump() {
     auto at = end_ - batch.size();
     if (failed_ == Errno::OK && !batch.empty()) {
       zeroAhead(batch);
+      fillLastPage(batch);
       auto work = ballast_.insist([&]() { return file_->write(at, bytesOf(batch)); });
       auto err = co_await kj::mv(work);
       if (err != Errno::OK) failed_ = err;
@@ -127,6 +128,13 @@ void IntentLog::zeroAhead(std::string& batch) {
   bool paysOff = smallSyncs_ >= kSmallSyncsBeforeZeroing && end_ - syncedTo_ < kZeroedBytes / 4;
   if (!paysOff || end_ <= zeroedTo_ || end_ + kZeroedBytes > capacity_) return;
   zeroedTo_ = (end_ + kZeroedBytes) / kUnitBytes * kUnitBytes;
+  batch.append(zeroedTo_ - end_, 0);
+}
+
+void IntentLog::fillLastPage(std::string& batch) {
+  // To write a part of a page the kernel reads it first, which costs a seek, and fails on a bad sector.
+  if (end_ <= zeroedTo_) return;
+  zeroedTo_ = (end_ + kUnitBytes - 1) / kUnitBytes * kUnitBytes;
   batch.append(zeroedTo_ - end_, 0);
 }
 

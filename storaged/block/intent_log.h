@@ -49,6 +49,7 @@ class IntentLog {
   kj::Promise<Errno> written();
   Task<void> pump();
   void zeroAhead(std::string& batch);
+  void fillLastPage(std::string& batch);
 
   Env& env_;
   Ballast& ballast_;

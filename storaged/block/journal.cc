@@ -11,10 +11,12 @@ void Journal::start(uint64_t sequence) {
 
 bool Journal::admits(uint64_t unitBytes) {
   if (unitBytes > 0 && !hasRoom(unitBytes)) parts_.checkpoint.now();
-  return !paused_ && (unitBytes == 0 || hasRoom(unitBytes + parts_.writeBack.dueBytes()));
+  if (parts_.backlog() >= 1) parts_.checkpoint.now();
+  return !paused_ && parts_.backlog() < 2 &&
+         (unitBytes == 0 || hasRoom(unitBytes + parts_.writeBack.dueBytes()));
 }
 
-Task<Errno> Journal::append(Intent intent, UnitAllocator::Claim& claim,
+Task<Errno> Journal::append(Intent intent, BlockSums before, UnitAllocator::Claim& claim,
                             kj::Maybe<LoggedUnits> copies) {
   auto unitBytes = loggedBytes(intent.units);
   kj::Own<FifoLock::Hold> turn;
@@ -24,7 +26,7 @@ Task<Errno> Journal::append(Intent intent, UnitAllocator::Claim& claim,
   if (stopped_) co_return Errno::IO;
 
   auto written = log(intent);
-  apply(intent);
+  apply(intent, kj::mv(before));
   claim.end(intent.record.layout);
   addCopies(kj::mv(copies));
   turn = nullptr;
@@ -44,8 +46,8 @@ kj::Promise<Errno> Journal::log(Intent& intent) {
       [this](Errno err) { return parts_.health.check(err, "writing the intent log"); });
 }
 
-void Journal::apply(Intent& intent) {
-  auto dropped = parts_.index.apply(intent);
+void Journal::apply(Intent& intent, BlockSums before) {
+  auto dropped = parts_.index.apply(intent, kj::mv(before));
   parts_.writeBack.add(kj::mv(intent.units));
   unsynced_[intent.block] = intent.sequence;
   if (dropped.slots.empty()) return;
@@ -97,6 +99,7 @@ Task<Errno> Journal::syncOnce() {
     if (err != Errno::OK) co_return parts_.health.fail(err, "syncing");
   }
   synced_ = through;
+  parts_.cell->setSynced({parts_.log.number(), through});
   std::erase_if(unsynced_, [through](const auto& block) { return block.second <= through; });
   co_return Errno::OK;
 }

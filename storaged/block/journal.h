@@ -6,6 +6,7 @@
 //   1. An intent is numbered, queued for the log and applied to the index in one step, so recovery repeats the same changes.
 //   2. What an intent has written in place is in the page cache before that step.
 //   3. Units in the log and units that are due for write-back together fit into one log. Overwrites wait for that, in order.
+//   4. What the next checkpoint has to store takes a bounded amount of memory. All intents wait for that.
 
 #include "storaged/block/store_parts.h"
 
@@ -21,8 +22,9 @@ class Journal {
   void start(uint64_t sequence);  // of the last intent, which is durable
   uint64_t sequence() const { return sequence_; }
 
-  Task<Errno> append(Intent intent, UnitAllocator::Claim& claim, kj::Maybe<LoggedUnits> copies);
-  // Resolves when a killed process would keep it, and ends the claim. IO. `copies`: all that was done to the segments for this
+  Task<Errno> append(Intent intent, BlockSums before, UnitAllocator::Claim& claim,
+                     kj::Maybe<LoggedUnits> copies);
+  // Resolves when a killed process would keep it, and ends the claim. IO. `before`: as in BlockIndex::apply(). `copies`: all that was done to the segments for this
   // intent; with them a sync may need the log alone.
   void commit(BlockId block, BlockVersion at);
   kj::Promise<Errno> sync();
@@ -38,7 +40,7 @@ class Journal {
   }
   bool admits(uint64_t unitBytes);
   kj::Promise<Errno> log(Intent& intent);
-  void apply(Intent& intent);
+  void apply(Intent& intent, BlockSums before);
   void addCopies(kj::Maybe<LoggedUnits> copies);
   Task<Errno> syncOnce();
 

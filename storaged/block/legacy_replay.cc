@@ -166,7 +166,7 @@ Task<void> settleBlock(StoreParts& parts, BlockId block, Replay& replay, uint64_
       auto err = co_await parts.segments.read(replay.slot(), number * kUnitBytes, bytes);
       KJ_REQUIRE(err == Errno::OK, "a block cannot be read", block.value, nameOf(err));
       auto inIndex =
-          replay.wiped ? 0 : parts.index.sums().get(block, unitRange(number, number + 1))[0];
+          replay.wiped ? 0 : parts.index.groups().get(block, unitRange(number, number + 1))[0];
       doubtful = !settleUnit(u, checksum(bytes), inIndex) || doubtful;
     }
     if (!doubtful) co_return;
@@ -195,7 +195,7 @@ Intent outcomeOf(BlockIndex& index, BlockId block, const Replay& replay) {
   intent.record = replay.record;
   intent.record.exact = true;
   intent.changed = unitRange(0, unitsUpTo(replay.record.length));
-  if (!replay.wiped) intent.sums = index.sums().get(block, intent.changed);
+  if (!replay.wiped) intent.sums = index.groups().get(block, intent.changed);
   intent.sums.resize(intent.changed.count());
   for (uint32_t unit = 0; unit < intent.sums.size(); ++unit) {
     if (replay.units.contains(unit)) intent.sums[unit] = replay.units.at(unit).sums.back();
@@ -223,8 +223,12 @@ Task<void> restoreUnits(StoreParts& parts, const Replay& replay) {
 Task<uint64_t> replayLegacyLogs(StoreParts& parts, kj::ArrayPtr<const LogFile> logs,
                                 uint64_t sequence) {
   std::vector<LegacyIntent> intents;
-  for (auto body : recordsAfter(sequence, logs, orderOfLegacyIntent))
-    intents.push_back(decodeLegacyIntent(body));
+  auto records = recordsAfter(sequence, logs, orderOfLegacyIntent);
+  KJ_REQUIRE(!records.isDamaged,
+             "the intent log is damaged where it was synced: this store cannot be trusted and "
+             "is left as it is. Its data is on the other members of its chains: move the data "
+             "directory away and start the daemon on an empty one");
+  for (auto body : records.bodies) intents.push_back(decodeLegacyIntent(body));
   uint64_t trusted = sequence, settled = 0;
   std::map<BlockId, Replay> replays;
   for (auto& intent : intents) {
@@ -243,7 +247,7 @@ Task<uint64_t> replayLegacyLogs(StoreParts& parts, kj::ArrayPtr<const LogFile> l
       parts.segments.markDirty(replay.slot());
       co_await restoreUnits(parts, replay);
     }
-    parts.index.apply(outcomeOf(parts.index, block, replay));
+    parts.index.apply(outcomeOf(parts.index, block, replay), {});
   }
   co_return sequence;
 }

@@ -10,7 +10,7 @@ namespace {
 struct OlderStore : World {
   static constexpr uint32_t kWrite = 1, kBytes = 6;
 
-  OlderStore() : World(1) {
+  OlderStore() : World(1, 512 << 20, Format::LMDB) {
     EXPECT_EQ(apply(kBlock, 1, 0, std::string(64 << 10, 'a')), Errno::OK);
     stop();
   }

@@ -1,9 +1,11 @@
 #include "storaged/block/log_reader.h"
 
-#include "storaged/block/intent_log.h"
+#include <algorithm>
 
 namespace dfs::block {
 namespace {
+
+constexpr size_t kLogPieceBytes = 1U << 20;
 
 uint64_t knownSynced(const LogFile& file, size_t from, RecordOrder (*orderOf)(Bytes)) {
   uint64_t synced = 0;
@@ -17,6 +19,23 @@ uint64_t knownSynced(const LogFile& file, size_t from, RecordOrder (*orderOf)(By
 
 }  // namespace
 
+Task<bool> readLog(DiskFile& file, kj::ArrayPtr<kj::byte> into) {
+  bool isWhole = true;
+  for (size_t at = 0, bySectorsTo = 0; at < into.size();) {
+    auto piece = into.slice(
+        at, std::min(into.size(), at + (at < bySectorsTo ? kUnitBytes : kLogPieceBytes)));
+    auto got = co_await file.read(at, piece);
+    if (!got.ok() && at >= bySectorsTo) {
+      bySectorsTo = at + piece.size();
+      continue;
+    }
+    std::fill(piece.begin() + (got.ok() ? *got : 0), piece.end(), 0);
+    isWhole = isWhole && got.ok();
+    at += piece.size();
+  }
+  co_return isWhole;
+}
+
 std::vector<Bytes> leadingRecords(const LogFile& file) {
   std::vector<Bytes> bodies;
   for (size_t at = 0;; at += framedBytes(bodies.back().size())) {
@@ -26,8 +45,8 @@ std::vector<Bytes> leadingRecords(const LogFile& file) {
   }
 }
 
-std::vector<Bytes> recordsAfter(uint64_t sequence, kj::ArrayPtr<const LogFile> files,
-                                RecordOrder (*orderOf)(Bytes)) {
+LogRecords recordsAfter(uint64_t sequence, kj::ArrayPtr<const LogFile> files,
+                        RecordOrder (*orderOf)(Bytes)) {
   std::vector<Bytes> bodies;
   for (const auto& file : files) {
     size_t at = 0;
@@ -38,14 +57,9 @@ std::vector<Bytes> recordsAfter(uint64_t sequence, kj::ArrayPtr<const LogFile> f
       bodies.push_back(body);
       at += framedBytes(body.size());
     }
-    bool isTornTail = knownSynced(file, at, orderOf) <= sequence;
-    KJ_REQUIRE(isTornTail,
-               "the intent log is damaged where it was synced: this store cannot be trusted and "
-               "is left as it is. Its data is on the other members of its chains: move the data "
-               "directory away and start the daemon on an empty one",
-               IntentLog::nameOf(file.number), at);
+    if (knownSynced(file, at, orderOf) > sequence) return {kj::mv(bodies), true};
   }
-  return bodies;
+  return {kj::mv(bodies), false};
 }
 
 }  // namespace dfs::block

@@ -3,6 +3,7 @@
 //
 // Thread: any.
 
+#include "common/async/task.h"
 #include "storaged/block/intent.h"
 
 namespace dfs::block {
@@ -19,10 +20,17 @@ struct RecordOrder {
   uint64_t synced;  // the log was known to be durable up to this one
 };
 
+struct LogRecords {
+  std::vector<Bytes> bodies;
+  bool isDamaged = false;  // a record beyond the gap at which they end knew that it had been synced
+};
+
+Task<bool> readLog(DiskFile& file, kj::ArrayPtr<kj::byte> into);
+// False: some sectors cannot be read, and are zeros there. Both outlive the call.
 std::vector<Bytes> leadingRecords(const LogFile& file);  // the bodies before the first gap
-std::vector<Bytes> recordsAfter(uint64_t sequence, kj::ArrayPtr<const LogFile> files,
-                                RecordOrder (*orderOf)(Bytes body));
-// Those that follow `sequence` without a gap. Throws if a record beyond the gap knew that it had been synced.
+LogRecords recordsAfter(uint64_t sequence, kj::ArrayPtr<const LogFile> files,
+                        RecordOrder (*orderOf)(Bytes body));
+// Those that follow `sequence` without a gap.
 
 inline bool isRemembered(SinceCell& cell, uint64_t lastInLog) {
   // The machine has kept its memory, and the log has every intent that was acknowledged (Y8).

@@ -1,4 +1,4 @@
-// Method: seeded updates of every kind overlap with each other, with syncs and with checkpoints. At each step of the disk a copy is
+// Method: seeded updates of every kind overlap with each other, with syncs, checkpoints and the conversion to format 5. At each step of the disk a copy is
 // taken as a power cut would leave it, torn sectors included. Each copy is then opened, and cut again during that recovery. Every
 // block must be exactly as after one of its updates, and no older than at the last sync. DFS_SIM_SEEDS runs more seeds.
 
@@ -13,7 +13,10 @@ namespace {
 class PowerCuts {
  public:
   explicit PowerCuts(uint64_t seed)
-      : w_(seed, 128 << 20), final_(seed % 4 != 0), reach_(seed % 3 == 0 ? 400'000 : 40'000) {
+      : w_(seed, 128 << 20, seed % 4 == 1 ? Format::TREE : Format::LMDB),
+        final_(seed % 4 != 0),
+        convertsAfter_(seed % 4 == 3 ? 10 + seed % 11 : UINT32_MAX),
+        reach_(seed % 3 == 0 || seed % 8 == 1 ? 400'000 : 40'000) {
     if (final_) w_.store->finalizeFormat();
     for (auto& states : states_) states.emplace_back();
   }
@@ -22,7 +25,10 @@ class PowerCuts {
     auto& disk = w_.machine().disk;
     std::vector<Cut> cuts;
     disk.onStep([&]() { cuts.push_back({disk.copy(), synced_}); });
-    for (uint32_t i = 0; i < rounds; ++i) round();
+    for (uint32_t i = 0; i < rounds; ++i) {
+      if (i >= convertsAfter_) w_.store->convertFormat();
+      round();
+    }
     install_ = nullptr;
     check(latest());
     EXPECT_EQ(kj::downcast<block::DiskBlockStore>(*w_.store).index().isFinalized(), final_);
@@ -70,6 +76,7 @@ class PowerCuts {
     for (auto err : kj::joinPromises(work.releaseAsArray()).wait(w_.sim.scope))
       ASSERT_EQ(err, Errno::OK);
     if (below(2) == 0) w_.store->commit(idOf(first), {1, latest()[first]});
+    if (below(4) == 0) w_.store->tidy(idOf(first)).wait(w_.sim.scope);
     if (below(4) == 0) advanceInstall();
     if (below(8) == 0) {  // up to the beginning of a checkpoint, if one comes
       auto syncs = w_.machine().disk.syncCount();
@@ -133,7 +140,7 @@ class PowerCuts {
     installedText_ = states_[source].back();
     if (installedText_.empty()) return;
     install_ = kj::mv(*w_.store->install(idOf(installed_), installedText_.size()).wait(scope));
-    if (below(3) != 0) install_->share(w_.store->sharing(idOf(source))).wait(scope);
+    if (below(3) != 0) install_->share(w_.store->sharing(idOf(source)).wait(scope)).wait(scope);
     auto data = block::bytesOf(installedText_);
     EXPECT_EQ(install_->write(0, data, unitSums(0, data)).wait(scope), Errno::OK);
     EXPECT_EQ(install_->allocate(w_.store->allocated(idOf(source))).wait(scope), Errno::OK);
@@ -153,11 +160,14 @@ class PowerCuts {
           << i << " at " << found.at.version;
     }
     ASSERT_EQ(auditIndex(*w_.store), "");
+    ASSERT_FALSE(w_.store->condition().hasLostUpdates);
+    ASSERT_EQ(w_.store->condition().lastDamage, "");
   }
 
   void checkSpace() {
     w_.sim.pass(70'000);
     EXPECT_EQ(w_.unitsOnDisk() * kUnitBytes, w_.store->held().orDefault({})[ChainId(1)]);
+    EXPECT_EQ(auditSlots(*w_.store), "");
   }
 
   void recoverFrom(const Cut& cut) {
@@ -183,6 +193,7 @@ class PowerCuts {
 
   World w_;
   const bool final_;  // otherwise the store must stay within the previous format
+  const uint32_t convertsAfter_;  // rounds
   const uint32_t reach_;
   std::array<std::vector<std::string>, kBlocks> states_;  // by version; empty: there is no block
   Versions synced_{};

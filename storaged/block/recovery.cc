@@ -1,11 +1,14 @@
 #include "storaged/block/recovery.h"
 
+#include "storaged/block/identity.h"
 #include "storaged/block/legacy_replay.h"
 
 #include <kj/vector.h>
 
 namespace dfs::block {
 namespace {
+
+constexpr size_t kLastWrittenMax = 32;
 
 RecordOrder orderOfIntent(Bytes body) {
   Decoder from(body);
@@ -18,7 +21,7 @@ class Recovery {
   Recovery(StoreParts& parts, BlockReader& reader)
       : parts_(parts), reader_(reader), disk_(parts.env.disk) {}
 
-  Task<uint64_t> run() {
+  Task<Recovered> run() {
     co_await loadIndex();
     co_await loadLogs();
     if (isLegacy()) {
@@ -30,13 +33,20 @@ class Recovery {
     logs_.clear();
     dueLogs_.clear();
     auto& cell = *parts_.cell;
-    if (!isRemembered(cell, meta_.sequence) || !rolledBack_.empty())
+    if (!isRemembered(cell, meta_.sequence) || !rolledBack_.empty() || hasLostUpdates_)
       cell.reset(parts_.env.random.next() | 1);
+    auto& space = parts_.index.space;
+    bool wasClosed = std::exchange(space.isClosed, false);
+    if (!wasClosed && (parts_.index.hasTree() || parts_.index.blockCount() > 0))
+      space.sweepsDue = 2;  // the scrub that is under way, and a whole one
+    auto unsettled = space.unsettled;
     co_await checkpoint();
+    parts_.allocator.settleLater(unsettled);
     cell.setSequence(meta_.sequence);
     // What was written there without an intent.
     for (auto unused : parts_.pool.ends()) co_await parts_.segments.punchFrom(unused);
-    co_return meta_.sequence;
+    lastWritten_.insert(rolledBack_.begin(), rolledBack_.end());
+    co_return Recovered{meta_.sequence, wasClosed, kj::mv(lastWritten_)};
   }
 
  private:
@@ -45,6 +55,10 @@ class Recovery {
   Task<void> loadLogs();
   void loadDueUnits();
   Task<void> replay();
+  bool hasLostSyncedTail(uint64_t lastInLog);
+  Task<void> noteLostUpdates();
+  Task<void> retakeSlots(const Intent& intent, bool counts);
+  Task<void> redo(Intent& intent);
   Task<bool> hasItsData(const Intent& intent);
   void addUnits(Intent& intent);
   Task<void> checkpoint();
@@ -55,23 +69,33 @@ class Recovery {
   Meta meta_;
   std::set<uint64_t> numbers_;          // of all logs
   kj::Vector<LogFile> dueLogs_, logs_;  // before and from Meta::log
-  std::set<BlockId> rolledBack_;
+  std::set<uint64_t> unreadable_;       // logs with bad sectors
+  std::set<BlockId> rolledBack_, lastWritten_;
+  bool hasLostUpdates_ = false;
 };
 
 Task<void> Recovery::loadIndex() {
-  for (const auto* name : {"segments", "intents"}) {
+  for (const auto* name : {"segments", "sums", "intents", "index"}) {
     auto made = co_await disk_.makeDirectory(name);
     KJ_REQUIRE(made == Errno::OK, "the store's directories cannot be made", name, nameOf(made));
   }
   auto synced = co_await disk_.syncDirectory("");
   KJ_REQUIRE(synced == Errno::OK, "the data directory cannot be synced", nameOf(synced));
+  bool wasDamaged = co_await repairIdentity(parts_.env);
+  if (wasDamaged)
+    parts_.health.survived("the file `identity` or its copy was damaged, and was restored");
+  auto mark = co_await disk_.open(kLostUpdatesFile, OpenMode::MUST_EXIST);
+  if (mark.err() != Errno::NO_ENT) parts_.health.noteLostUpdates();
+  auto segments = co_await disk_.list("segments");
+  bool isEmpty = segments.ok() && segments->size() == 0;
+  co_await parts_.kv.open(isEmpty);
   auto stored = parts_.index.load();
   KJ_IF_MAYBE(meta, stored) {
     meta_ = kj::mv(*meta);
     co_return;
   }
-  auto segments = co_await disk_.list("segments");
-  KJ_REQUIRE(segments.ok() && segments->size() == 0,
+  parts_.health.noteNew();
+  KJ_REQUIRE(isEmpty,
              "the block index is empty, but there are blocks: the file index/data.mdb was lost or "
              "cut. This store is left as it is. Its data is on the other members of its chains: "
              "move the data directory away and start the daemon on an empty one");
@@ -87,8 +111,11 @@ Task<void> Recovery::loadLogs() {
     auto file = co_await disk_.open(name, OpenMode::MUST_EXIST);
     KJ_REQUIRE(file.ok(), "an intent log cannot be opened", name, nameOf(file.err()));
     auto bytes = kj::heapArray<kj::byte>((*file)->size());
-    auto n = co_await (*file)->read(0, bytes);
-    KJ_REQUIRE(n.ok() && *n == bytes.size(), "an intent log cannot be read", name, nameOf(n.err()));
+    bool isWhole = co_await readLog(**file, bytes);
+    if (!isWhole) {
+      unreadable_.insert(number);
+      parts_.health.survived(std::string(name.cStr()) + " has unreadable sectors, and is replaced");
+    }
     auto synced = co_await (*file)->sync();  // a killed process has left it in the page cache
     KJ_REQUIRE(synced == Errno::OK, "the store cannot be synced", name);
     auto key = isLegacy() ? legacyLogKey(number) : logKey(meta_.salt, number);
@@ -116,8 +143,53 @@ void Recovery::loadDueUnits() {
   }
 }
 
+bool Recovery::hasLostSyncedTail(uint64_t lastInLog) {
+  // What the machine remembers of another log is of a later start: this disk is a restored copy, which C11 deals with.
+  auto synced = parts_.cell->synced();
+  return synced.sequence > lastInLog && (synced.log == meta_.log || numbers_.contains(synced.log));
+}
+
+Task<void> Recovery::noteLostUpdates() {
+  auto mark = co_await disk_.open(kLostUpdatesFile, OpenMode::CREATE);
+  auto err = mark.err();
+  if (mark.ok()) err = co_await disk_.syncDirectory("");
+  KJ_REQUIRE(err == Errno::OK, "the intent log is damaged, and that cannot be recorded",
+             nameOf(err));
+  hasLostUpdates_ = true;
+  parts_.health.noteLostUpdates();
+  parts_.health.survived(
+      "the intent log was damaged where it had been synced: the store has lost its last updates");
+}
+
+Task<void> Recovery::retakeSlots(const Intent& intent, bool counts) {
+  // An unsettled slot may have been freed, and taken by another block.
+  auto& unsettled = parts_.index.space.unsettled;
+  for (const auto& entry : intent.record.layout.slots) {
+    auto taken = co_await parts_.pool.retake(entry.first);
+    for (auto slot : taken) {
+      if (!counts || slot != entry.first) unsettled[slot] = BlockId();
+    }
+    if (counts && unsettled.contains(entry.first)) unsettled[entry.first] = intent.block;
+  }
+}
+
+Task<void> Recovery::redo(Intent& intent) {
+  IndexedBlock before;
+  auto kept = unitsTouchedBy({0, intent.record.length}) & ~intent.changed & ~intent.cleared;
+  if (kept.any() && parts_.index.hasTree()) before = co_await parts_.index.fetch(intent.block, {});
+  auto dropped = parts_.index.apply(intent, kj::mv(before.sums));
+  for (const auto& entry : dropped.slots) {
+    if (parts_.index.hasTree()) parts_.index.space.unsettled[entry.first] = intent.block;
+  }
+  addUnits(intent);
+  for (auto& [slot, units] : intent.record.layout.slots) parts_.segments.markDirty(slot);
+}
+
 Task<void> Recovery::replay() {
-  auto bodies = recordsAfter(meta_.sequence, logs_, orderOfIntent);
+  auto records = recordsAfter(meta_.sequence, logs_, orderOfIntent);
+  auto& bodies = records.bodies;
+  if (records.isDamaged || hasLostSyncedTail(meta_.sequence + bodies.size()))
+    co_await noteLostUpdates();
   if (bodies.empty()) co_return;
   auto last = orderOfIntent(bodies.back());
   meta_.sequence = last.sequence;
@@ -131,18 +203,18 @@ Task<void> Recovery::replay() {
   for (auto body : bodies) {
     auto intent = decodeIntent(body);
     if (intent.kind == Intent::Kind::COPY) continue;
-    parts_.pool.wereUsed(intent.record.layout);
     bool counts = !rolledBack_.contains(intent.block);
     for (auto source : intent.sources) counts = counts && !rolledBack_.contains(source);
     if (counts && intent.sequence > trusted) counts = co_await hasItsData(intent);
-    if (!counts) {
+    if (parts_.index.hasTree()) co_await retakeSlots(intent, counts);
+    parts_.pool.wereUsed(intent.record.layout);
+    if (intent.sequence + kLastWrittenMax > last.sequence) lastWritten_.insert(intent.block);
+    if (counts) {
+      co_await redo(intent);
+    } else {
       rolledBack_.insert(intent.block);
       meta_.rejected.insert(intent.sequence);
-      continue;
     }
-    parts_.index.apply(intent);
-    addUnits(intent);
-    for (auto& [slot, units] : intent.record.layout.slots) parts_.segments.markDirty(slot);
   }
   if (!rolledBack_.empty())
     KJ_LOG(WARNING, "unsynced writes to blocks were incomplete and are undone", rolledBack_.size());
@@ -178,7 +250,12 @@ Task<void> Recovery::checkpoint() {
   }
   auto err = co_await parts_.segments.sync();
   KJ_REQUIRE(err == Errno::OK, "the store cannot be synced");
+  if (parts_.index.hasTree()) co_await parts_.ballast.hold();  // it may have to lend
   err = co_await parts_.index.commit(meta_);
+  if (err == Errno::NO_SPACE && parts_.index.hasTree()) {
+    co_await parts_.ballast.drop();
+    err = co_await parts_.kv.retryCommit();
+  }
   KJ_REQUIRE(err == Errno::OK, "there is no room for the block index: free some space on this disk",
              nameOf(err));
   parts_.writeBack.beginCheckpoint();
@@ -189,6 +266,8 @@ Task<void> Recovery::checkpoint() {
   }
   auto prepared = co_await log.prepare(meta_.log);
   for (auto number : numbers_) {  // oldest first, so that none is redone without the later ones
+    if (err == Errno::OK && unreadable_.contains(number))
+      err = co_await disk_.remove(IntentLog::nameOf(number));
     if (err == Errno::OK) err = co_await log.retire(number);
   }
   KJ_REQUIRE(err == Errno::OK, "what the intent log holds cannot be written to its place",
@@ -203,7 +282,7 @@ Task<void> Recovery::checkpoint() {
 
 }  // namespace
 
-Task<uint64_t> recover(StoreParts& parts, BlockReader& reader) {
+Task<Recovered> recover(StoreParts& parts, BlockReader& reader) {
   Recovery recovery(parts, reader);
   co_return co_await recovery.run();
 }

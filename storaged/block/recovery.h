@@ -8,7 +8,13 @@
 
 namespace dfs::block {
 
-Task<uint64_t> recover(StoreParts& parts, BlockReader& reader);
-// Returns the sequence of the last intent. Throws with a sentence if the store cannot be used. Both arguments outlive the call.
+struct Recovered {
+  uint64_t sequence = 0;          // of the last intent
+  bool wasClosed = false;         // in format 5
+  std::set<BlockId> lastWritten;  // where a crash is likeliest to have left data without an intent
+};
+
+Task<Recovered> recover(StoreParts& parts, BlockReader& reader);
+// Throws with a sentence if the store cannot be used. Both arguments outlive the call.
 
 }  // namespace dfs::block

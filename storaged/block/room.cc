@@ -20,8 +20,8 @@ Room::Room(Env& env, SlotPool& pool, UnitAllocator& allocator, CheckpointTrigger
 SpaceInfo Room::space() {
   auto disk = env_.disk.space();
   if (!disk.ok()) return {0, 0};
-  if (env_.clock.bootMs() < refusedUntilMs_) return {disk->totalBytes, 0};
-  return {disk->totalBytes, disk->freeBytes + pool_.keptBytes()};
+  if (env_.clock.bootMs() < refusedUntilMs_) return {disk->totalBytes, 0, disk->isOutOfInodes};
+  return {disk->totalBytes, disk->freeBytes + pool_.keptBytes(), disk->isOutOfInodes};
 }
 
 bool Room::fits(uint64_t bytes, uint64_t loanBytes) {

@@ -19,6 +19,8 @@ kj::String segmentName(uint64_t segment) {
   auto number = static_cast<unsigned long long>(segment - firstSlot(kind));
   if (kind == 0) {
     std::snprintf(name, sizeof name, "segments/%06llu", number);
+  } else if (kind == kSumsKind) {
+    std::snprintf(name, sizeof name, "sums/%06llu", number);
   } else {
     std::snprintf(name, sizeof name, "segments/%uk-%06llu", kSlotBytes[kind] >> 10, number);
   }
@@ -31,11 +33,20 @@ uint64_t fileOffset(uint64_t slot, uint32_t offset) {
 
 }  // namespace
 
-Task<Outcome<kj::Own<Segments::File>>> Segments::open(uint64_t segment) {
+Segments::Segments(Env& env, size_t openFilesMax)
+    : env_(env),
+      openMax_(std::min(openFilesMax, env.disk.openFilesMax())),
+      separatesExtents_(env.disk.freesWholeExtentsOnly()) {}
+
+Task<Outcome<kj::Own<Segments::File>>> Segments::open(uint64_t segment, WhenFull whenFull) {
+  while (!files_.contains(segment) && files_.size() >= openMax_ && !closeOne()) {
+    if (whenFull == WhenFull::EXCEED || dirty_.empty()) break;
+    auto err = co_await sync();
+    if (err != Errno::OK) co_return err;
+  }
   auto& entry = files_[segment];
   if (entry.get() == nullptr) entry = kj::refcounted<File>();
   auto file = kj::addRef(*entry);
-  if (files_.size() > openMax_) closeOne();
   if (file->disk.get() != nullptr) co_return kj::mv(file);
   auto turn = co_await file->opening.alone();
   if (file->disk.get() != nullptr) co_return kj::mv(file);
@@ -43,7 +54,7 @@ Task<Outcome<kj::Own<Segments::File>>> Segments::open(uint64_t segment) {
   auto opened = co_await env_.disk.open(name, OpenMode::CREATE);
   if (!opened.ok()) co_return opened.err();
   if ((*opened)->size() < kSegmentBytes) {
-    namesDirty_ = true;
+    dirtyDirectories_.insert(kindOf(segment) == kSumsKind ? "sums" : "segments");
     // Its full size at once: writes that extend a file go one at a time.
     auto err = co_await (*opened)->truncate(kSegmentBytes);
     if (err != Errno::OK) co_return err;
@@ -52,12 +63,23 @@ Task<Outcome<kj::Own<Segments::File>>> Segments::open(uint64_t segment) {
   co_return kj::mv(file);
 }
 
-void Segments::closeOne() {
+bool Segments::closeOne() {
   // In rotation. A dirty file stays open, or its sync could miss a failed write-back.
   auto next = files_.lower_bound(closeNext_);
-  if (next == files_.end()) next = files_.begin();
-  closeNext_ = next->first + 1;
-  if (!next->second->isShared() && !dirty_.contains(next->first)) files_.erase(next);
+  for (auto left = files_.size(); left > 0; --left, ++next) {
+    if (next == files_.end()) next = files_.begin();
+    if (next->second->isShared() || dirty_.contains(next->first)) continue;
+    closeNext_ = next->first + 1;
+    files_.erase(next);
+    return true;
+  }
+  return false;
+}
+
+void Segments::makeDoWithFewerFiles() {
+  openMax_ = std::max<size_t>(std::min(openMax_, files_.size()) / 2, 1);
+  while (files_.size() >= openMax_ && closeOne()) continue;
+  if (!dirty_.empty()) (void)sync();  // for the next try; its error stays
 }
 
 Task<Errno> Segments::write(uint64_t slot, uint32_t offset, Bytes data) {
@@ -65,6 +87,11 @@ Task<Errno> Segments::write(uint64_t slot, uint32_t offset, Bytes data) {
   if (!file.ok()) co_return file.err();
   auto at = fileOffset(slot, offset);
   bool large = data.size() >= kLargeBytes;
+  if (separatesExtents_ && !large && offset == 0) {
+    // Or the page cache would write neighbours as one extent, whose space returns only with the last of them.
+    auto err = co_await (*file)->disk->allocate(at, data.size());
+    if (err != Errno::OK && err != Errno::NO_SPACE) co_return err;
+  }
   if (!large) readOnce_.again(pieceOf(slot, offset));  // it lies in the page cache now
   auto work = large ? (*file)->disk->writeLarge(at, data) : (*file)->disk->write(at, data);
   auto err = co_await kj::mv(work);
@@ -123,21 +150,30 @@ Task<Errno> Segments::empty(uint64_t segment) {
   co_return err;
 }
 
+Task<Errno> Segments::syncFile(uint64_t segment) {
+  auto file = co_await open(segment, WhenFull::EXCEED);
+  if (!file.ok()) co_return file.err();
+  co_return co_await (*file)->disk->sync();
+}
+
 Task<Errno> Segments::syncOnce() {
   kj::Vector<kj::Promise<Errno>> results;
-  while (!dirty_.empty()) {
-    kj::Promise<Outcome<kj::Own<File>>> opened = open(*dirty_.begin());
-    dirty_.erase(dirty_.begin());
-    results.add(opened.then([](Outcome<kj::Own<File>> file) -> kj::Promise<Errno> {
-      if (!file.ok()) return file.err();
-      auto synced = (*file)->disk->sync();
-      return synced.attach(kj::mv(*file));
-    }));
+  std::vector<uint64_t> closed;  // only at a start; they may be more than can be open at once
+  for (auto segment : std::exchange(dirty_, {})) {
+    if (files_.contains(segment)) {
+      results.add(syncFile(segment));
+    } else {
+      closed.push_back(segment);
+    }
   }
-  if (std::exchange(namesDirty_, false)) results.add(env_.disk.syncDirectory("segments"));
+  for (const auto& name : std::exchange(dirtyDirectories_, {}))
+    results.add(env_.disk.syncDirectory(name.c_str()));
   auto errors = co_await kj::joinPromises(results.releaseAsArray());
   for (auto err : errors) {
     if (err != Errno::OK) syncError_ = err;
+  }
+  for (auto segment : closed) {
+    if (syncError_ == Errno::OK) syncError_ = co_await syncFile(segment);
   }
   co_return syncError_;
 }

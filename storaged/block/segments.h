@@ -1,6 +1,6 @@
 #pragma once
 // Segment files, each sparse and full of slots of one size: a slot takes only the units that were written. `segments/NNNNNN` has slots
-// of kBlockBytes, `segments/4k-NNNNNN` and its like the smaller ones. They are made when first used.
+// of kBlockBytes, `segments/4k-NNNNNN` and its like the smaller ones, `sums/NNNNNN` those for sums. They are made when first used.
 //
 // Thread: the loop's. Owner: DiskBlockStore.
 
@@ -22,7 +22,7 @@ inline constexpr uint32_t kLargeBytes = 256u << 10;  // worth a seek, and no pla
 
 class Segments {
  public:
-  explicit Segments(Env& env, size_t openFilesMax = 16'384) : env_(env), openMax_(openFilesMax) {}
+  explicit Segments(Env& env, size_t openFilesMax = 16'384);  // or what the disk allows
   KJ_DISALLOW_COPY(Segments);
 
   Task<Errno> write(uint64_t slot, uint32_t offset, Bytes data);
@@ -37,6 +37,7 @@ class Segments {
       uint64_t slot);  // to the end of the last file of its kind, as far as that works
   bool punches() const { return punches_; }  // until the file system has refused to
   Task<Errno> empty(uint64_t segment);
+  void makeDoWithFewerFiles();  // the process has run out of descriptors
 
   void markDirty(uint64_t slot) { dirty_.insert(segmentOf(slot)); }
   // At a start: a killed process has written there, and nobody knows whether it was synced.
@@ -50,17 +51,21 @@ class Segments {
     kj::Own<DiskFile> disk;
     FifoLock opening;
   };
-  Task<Outcome<kj::Own<File>>> open(uint64_t segment);
-  void closeOne();
+  enum class WhenFull { SYNC_AND_CLOSE, EXCEED };
+  Task<Outcome<kj::Own<File>>> open(uint64_t segment, WhenFull whenFull = WhenFull::SYNC_AND_CLOSE);
+  bool closeOne();
+  Task<Errno> syncFile(uint64_t segment);
   Task<Errno> syncOnce();
 
   Env& env_;
-  const size_t openMax_;  // more stay open while they are in use or dirty
+  size_t openMax_;  // more stay open while they are in use
+  const bool separatesExtents_;
   ReadOnce readOnce_{kPiecesRemembered};
   std::map<uint64_t, kj::Own<File>> files_;
   uint64_t closeNext_ = 0;
   std::set<uint64_t> dirty_;  // segments written since their last sync began
-  bool namesDirty_ = true;    // a file may have been made since the last sync of the directory
+  std::set<std::string> dirtyDirectories_{
+      "segments", "sums"};  // a file may have been made there since their last sync
   bool punches_ = true;
   Errno syncError_ = Errno::OK;  // stays: a second sync would lie
   SharedSync syncs_{[this]() -> kj::Promise<Errno> { return syncOnce(); }};

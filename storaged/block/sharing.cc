@@ -10,32 +10,38 @@ Layout sharedPart(BlockIndex& index, const BlockRecord& record) {
   return record.layout.only(shared);
 }
 
-std::vector<SharedUnits> describeSharing(BlockIndex& index, BlockId block) {
-  auto shared = sharedPart(index, index.peek(block).orDefault(BlockRecord()));
-  std::set<BlockId> lower, higher;
-  for (auto& [slot, units] : shared.slots) {
-    for (auto user : index.shared().users(slot)) {
-      if (user != block) (user < block ? lower : higher).insert(user);
-    }
-  }
+Task<std::vector<SharedUnits>> describeSharing(BlockIndex& index, BlockId block) {
   std::vector<SharedUnits> chosen;
-  std::set<BlockId> named;
+  co_await index.prefetchForUpdate(block);
+  auto sharedUnits = sharedPart(index, index.peek(block).orDefault(BlockRecord())).units();
+  if (sharedUnits.none()) co_return chosen;
+  auto own = co_await index.fetch(block, sharedUnits);
+  auto shared = sharedPart(index, own.record.orDefault(BlockRecord())).only(sharedUnits);
+  std::set<BlockId> users, named;
+  for (const auto& entry : shared.slots) {
+    co_await index.prefetchUsers(entry.first);
+    for (auto user : index.shared().users(entry.first)) users.insert(user);
+  }
+  // Neighbours have the most in common. The newest block may be there ahead of its turn, because it is being written (C7).
+  auto lowerEnd = std::make_reverse_iterator(users.lower_bound(block));
+  auto higherEnd = std::make_reverse_iterator(users.upper_bound(block));
+  const std::vector<BlockId> orders[] = {{lowerEnd, users.rend()},
+                                         {users.upper_bound(block), users.end()},
+                                         {users.rbegin(), higherEnd}};
   auto all = shared.units();
-  auto cover = [&](auto other, const auto& end) {
-    for (auto left = all; other != end && left.any(); ++other) {
+  for (const auto& order : orders) {
+    auto left = all;
+    for (auto other = order.begin(); other != order.end() && left.any(); ++other) {
+      co_await index.prefetch(*other);
       auto record = index.peek(*other).orDefault(BlockRecord());
       auto common = all & ~shared.without(record.layout).units();
       if ((common & left).none()) continue;
       left &= ~common;
       if (named.insert(*other).second)
-        chosen.push_back({*other, record.at, common, index.sums().digest(block, common)});
+        chosen.push_back({*other, record.at, common, own.sums.digest(common)});
     }
-  };
-  // Neighbours have the most in common. The newest block may be there ahead of its turn, because it is being written (C7).
-  cover(lower.rbegin(), lower.rend());
-  cover(higher.begin(), higher.end());
-  cover(higher.rbegin(), higher.rend());
-  return chosen;
+  }
+  co_return chosen;
 }
 
 }  // namespace dfs::block

@@ -9,6 +9,7 @@ namespace dfs::block {
 
 Layout sharedPart(BlockIndex& index,
                   const BlockRecord& record);  // what other blocks refer to as well
-std::vector<SharedUnits> describeSharing(BlockIndex& index, BlockId block);  // BlockStore::sharing
+Task<std::vector<SharedUnits>> describeSharing(BlockIndex& index,
+                                               BlockId block);  // BlockStore::sharing
 
 }  // namespace dfs::block

@@ -8,7 +8,8 @@ namespace {
 
 struct Image : World {
   // A block of 256 units, and copies of it.
-  explicit Image(uint64_t capacity = 512 << 20) : World(1, capacity) {
+  explicit Image(uint64_t capacity = 512 << 20, Format format = Format::TREE)
+      : World(1, capacity, format) {
     store->finalizeFormat();
     EXPECT_EQ(apply(id(1), 1, 0, texts[1] = std::string(1 << 20, 'a')), Errno::OK);
     EXPECT_EQ(sync(), Errno::OK);
@@ -51,6 +52,28 @@ TEST(SharedUnits, CopiesCostWhatTheyChangeAndGiveItBack) {
   EXPECT_EQ(w.settledUnits(), 0U);
 }
 
+TEST(SharedUnits, B13AScrubRewritesABlockThatItsCopiesHaveLeftScattered) {
+  Image w;
+  auto slotsOf = [&](uint64_t n) {
+    auto record = kj::downcast<block::DiskBlockStore>(*w.store).index().find(Image::id(n));
+    return KJ_ASSERT_NONNULL(record).layout.slots.size();
+  };
+  for (uint32_t n = 2; n <= 5; ++n) {
+    w.copy(n - 1, n, n);
+    w.store->commit(Image::id(n), {1, 1});
+  }
+  w.scrub();
+  EXPECT_EQ(w.settledUnits(), 256U + 4) << "what is shared stays so";
+  for (uint32_t n = 1; n <= 4; ++n) w.erase(n);
+  ASSERT_GT(slotsOf(5), 1U);
+  auto digest = w.store->digest(Image::id(5));
+  w.scrub();
+  EXPECT_EQ(slotsOf(5), 1U);
+  EXPECT_EQ(w.store->digest(Image::id(5)), digest);
+  EXPECT_EQ(w.settledUnits(), 256U);
+  EXPECT_TRUE(w.store->uncertain().empty());
+}
+
 TEST(SharedUnits, InstallsInOrderOfIdsKeepAllSharing) {
   Image w;
   for (auto [from, to] : {std::pair{1, 9}, {9, 3}, {9, 7}, {1, 5}, {3, 8}, {5, 2}, {7, 4}})
@@ -60,14 +83,14 @@ TEST(SharedUnits, InstallsInOrderOfIdsKeepAllSharing) {
   auto units = w.settledUnits();
   auto texts = w.texts;
   std::map<uint64_t, std::vector<SharedUnits>> offers;
-  for (auto& [n, text] : texts) offers[n] = w.store->sharing(Image::id(n));
+  for (auto& [n, text] : texts) offers[n] = w.sim.wait(w.store->sharing(Image::id(n)));
   for (auto& [n, text] : texts) w.erase(n);
   for (auto& [n, text] : texts) w.install(n, text, offers[n]);
   EXPECT_EQ(w.settledUnits(), units);
 }
 
 TEST(SharedUnits, ARescueReadsACopyWhoseBaseHasADamagedIndexEntry) {
-  Image w;
+  Image w(512 << 20, Format::LMDB);
   w.copy(1, 2, 3);
   w.store->close().wait(w.sim.scope);
   w.store = nullptr;
@@ -88,7 +111,7 @@ TEST(SharedUnits, RepairedBlocksShareTheNewCopyOfABadUnit) {
   ASSERT_TRUE(w.machine().disk.flipBit("/store/segments/000000", 5 * kUnitBytes, 1));
   EXPECT_EQ(w.store->verify(Image::id(2)).wait(w.sim.scope), Errno::CORRUPT);
   EXPECT_EQ(w.store->verify(Image::id(2), unitRange(5, 6)).wait(w.sim.scope), Errno::OK);
-  w.install(2, w.texts[2], w.store->sharing(Image::id(2)));
+  w.install(2, w.texts[2], w.sim.wait(w.store->sharing(Image::id(2))));
   w.install(1, w.texts[1]);
   EXPECT_EQ(w.settledUnits(), 257U);
 }

@@ -4,12 +4,18 @@
 
 namespace dfs::block {
 
-SlotPool::SlotPool(Segments& segments) : segments_(segments) {
-  for (size_t kind = 0; kind < ends_.size(); ++kind) ends_[kind] = firstSlot(kind);
+namespace {
+
+constexpr size_t kKeptSlotsMax = 1U << 19;  // the space of more is not counted as free
+
+}  // namespace
+
+SlotPool::SlotPool(Segments& segments, IndexKv& kv) : segments_(segments), free_(kv) {
+  for (size_t kind = 0; kind < kSlotBytes.size(); ++kind) ends_.push_back(firstSlot(kind));
 }
 
 void SlotPool::wereUsed(const Ends& ends) {
-  for (size_t kind = 0; kind < ends_.size(); ++kind) ends_[kind] = kj::max(ends_[kind], ends[kind]);
+  for (size_t kind = 0; kind < ends.size(); ++kind) ends_[kind] = kj::max(ends_[kind], ends[kind]);
 }
 
 void SlotPool::wereUsed(const Layout& layout) {
@@ -19,6 +25,14 @@ void SlotPool::wereUsed(const Layout& layout) {
                "a block of the index is in a slot that cannot be: the index is damaged", slot);
     ends_[kindOf(slot)] = kj::max(ends_[kindOf(slot)], slot + 1);
   }
+}
+
+Task<std::vector<uint64_t>> SlotPool::retake(uint64_t slot) {
+  co_await free_.prefetch(slot);
+  std::vector<uint64_t> taken;
+  if (free_.remove(slot)) taken.push_back(slot);
+  for (auto& end = ends_.at(kindOf(slot)); end <= slot; ++end) taken.push_back(end);
+  co_return taken;
 }
 
 void SlotPool::startMarking() {
@@ -43,106 +57,110 @@ void SlotPool::markUsed(uint64_t slot, bool shared) {
   marked[number] = true;
 }
 
-void SlotPool::allMarked() {
+Task<void> SlotPool::allMarked() {
   for (size_t kind = 0; kind < marked_.size(); ++kind) {
-    for (size_t i = 0; i < marked_[kind].size(); ++i) {
-      auto slot = firstSlot(kind) + i;
-      if (!marked_[kind][i] && !dropped_.contains(slot)) free_.insert(slot);
+    auto& marked = marked_[kind];
+    for (size_t first = 0; first < marked.size(); first += kUnitsPerBlock) {
+      auto start = firstSlot(kind) + first;
+      co_await free_.prefetch(start);
+      UnitSet unused;
+      for (size_t i = 0; i < kUnitsPerBlock && first + i < marked.size(); ++i)
+        unused[i] = !marked[first + i] && !dropped_.contains(start + i);
+      for (auto run : runsOf(unused)) free_.add(start + run.first, start + run.end);
     }
-    marked_[kind] = {};
+    marked = std::vector<bool>();
   }
   dropped_.clear();
   marking_ = false;
 }
 
-uint64_t SlotPool::take(uint32_t bytes) {
-  auto kind = kindFor(bytes);
+uint64_t SlotPool::take(size_t kind) {
   if (marking_) return ends_[kind]++;
   auto kept = kept_.lower_bound(firstSlot(kind));
-  if (kept != kept_.end() && kindOf(kept->first) == kind) {
-    auto slot = kept->first;
-    keptBytes_ -= kept->second;
-    kept_.erase(kept);
-    return slot;
-  }
-  auto free = free_.lower_bound(firstSlot(kind));
-  if (free == free_.end() || kindOf(*free) != kind) return ends_[kind]++;
-  auto slot = *free;
-  free_.erase(free);
-  return slot;
+  bool hasKept = kept != kept_.end() && kindOf(kept->first) == kind;
+  auto slot = hasKept ? kept->first : free_.lowest(firstSlot(kind));
+  while (slot && busy_.contains(segmentOf(*slot)))
+    slot = free_.lowest(firstSlotIn(segmentOf(*slot) + 1));
+  if (!slot) return ends_[kind]++;
+  if (auto entry = kept_.extract(*slot)) keptBytes_ -= entry.mapped();
+  KJ_ASSERT(free_.remove(*slot));
+  return *slot;
 }
 
-std::vector<SlotPool::Freed> SlotPool::takeFree(uint64_t from, size_t max) {
-  std::vector<Freed> slots;
-  for (auto at = free_.lower_bound(from); at != free_.end() && slots.size() < max;
-       at = free_.erase(at))
-    slots.push_back({*at, 0});
-  return slots;
+Task<Errno> SlotPool::punchRun(uint64_t first, uint64_t end) {
+  BlockSpan all{0, static_cast<uint32_t>((end - first) * bytesIn(first))};
+  auto err = co_await segments_.punch(first, all);
+  co_return err == Errno::NO_SPACE ? Errno::NOT_SUP
+                                   : err;  // some need room to cut a file into more pieces
 }
 
 Task<Errno> SlotPool::release(std::vector<Freed> slots) {
+  std::set<uint64_t> unpunched;  // segments
   // Neighbours go together.
   for (size_t first = 0, end = 0; first < slots.size(); first = end) {
-    auto segment = segmentOf(slots[first].slot);
-    while (end < slots.size() && slots[end].slot == slots[first].slot + (end - first) &&
-           segmentOf(slots[end].slot) == segment) {
+    auto slot = slots[first].slot;
+    while (end < slots.size() && slots[end].slot == slot + (end - first) &&
+           segmentOf(slots[end].slot) == segmentOf(slot)) {
       ++end;
     }
-    auto err = co_await releaseRun(slots, first, end - first);
-    if (err != Errno::OK) co_return err;
+    auto err = co_await punchRun(slot, slot + (end - first));
+    if (err != Errno::OK && err != Errno::NOT_SUP) co_return err;
+    co_await free_.prefetch(slot);
+    free_.add(slot, slot + (end - first));
+    if (err == Errno::OK) continue;
+    unpunched.insert(segmentOf(slot));
+    for (auto i = first; i < end && kept_.size() < kKeptSlotsMax; ++i)
+      keptBytes_ += kept_[slots[i].slot] = slots[i].bytes;
   }
-  if (kept_.empty()) co_return Errno::OK;
-  std::set<uint64_t> segments;
-  for (auto& freed : slots) segments.insert(segmentOf(freed.slot));
-  for (auto segment : segments) {
+  for (auto segment : unpunched) {
     auto err = co_await emptyIfUnused(segment);
     if (err != Errno::OK) co_return err;
   }
   co_return Errno::OK;
 }
 
-Task<Errno> SlotPool::releaseRun(const std::vector<Freed>& slots, size_t first, size_t count) {
-  // A reference: release() awaits this.
-  auto slot = slots[first].slot;
-  BlockSpan all{0, static_cast<uint32_t>(count * bytesIn(slot))};
-  auto err = co_await segments_.punch(slot, all);
-  // Some need room to cut a file into more pieces.
-  bool kept = err == Errno::NOT_SUP || err == Errno::NO_SPACE;
-  if (err != Errno::OK && !kept) co_return err;
-  for (size_t i = first; i < first + count; ++i) {
-    if (!kept) {
-      free_.insert(slots[i].slot);
-    } else {
-      kept_[slots[i].slot] = slots[i].bytes;
-      keptBytes_ += slots[i].bytes;
-    }
-  }
-  co_return Errno::OK;
+Task<Outcome<uint64_t>> SlotPool::punchFree(uint64_t from) {
+  co_await free_.prefetch(from);
+  auto first = free_.lowest(from);
+  if (!first) co_return Errno::NO_ENT;
+  auto segment = segmentOf(*first);
+  auto end = free_.runEnd(*first, usedEndOf(segment));
+  auto busy = busy_.insert(segment);
+  KJ_DEFER(busy_.erase(busy));
+  auto err = co_await punchRun(*first, end);
+  if (err == Errno::NOT_SUP) err = co_await emptyIfUnused(segment);
+  if (err != Errno::OK) co_return err;
+  co_return end;
+}
+
+uint64_t SlotPool::usedEndOf(uint64_t segment) const {
+  return std::min(firstSlotIn(segment + 1), ends_[kindOf(segment)]);
+}
+
+bool SlotPool::hasFree() {
+  return std::any_of(ends_.begin(), ends_.end(), [this](uint64_t end) {
+    return free_.lowest(firstSlot(kindOf(end))).has_value();
+  });
+}
+
+bool SlotPool::isInThinSegment(uint64_t slot) {
+  auto first = firstSlotIn(segmentOf(slot)), end = usedEndOf(segmentOf(slot));
+  return 2 * free_.count(first, end) > end - first;
 }
 
 Task<Errno> SlotPool::emptyIfUnused(uint64_t segment) {
   // Where its slots keep their space: only an empty file gives that back.
-  auto& end = ends_[kindOf(segment)];
-  auto first = firstSlotIn(segment), behind = firstSlotIn(segment + 1);
-  bool anyKept = false;
-  for (auto slot = first; slot < behind && slot < end; ++slot) {
-    bool kept = kept_.count(slot) != 0;
-    if (!kept && free_.count(slot) == 0) co_return Errno::OK;
-    anyKept = anyKept || kept;
-  }
-  if (!anyKept) co_return Errno::OK;
-  // Nobody takes one of them meanwhile.
-  for (auto slot = first; slot < behind && slot < end; ++slot) {
-    free_.erase(slot);
-    auto kept = kept_.find(slot);
-    if (kept == kept_.end()) continue;
+  auto first = firstSlotIn(segment), end = usedEndOf(segment), behind = firstSlotIn(segment + 1);
+  if (free_.runEnd(first, end) != end) co_return Errno::OK;
+  for (auto kept = kept_.lower_bound(first); kept != kept_.end() && kept->first < end;
+       kept = kept_.erase(kept))
     keptBytes_ -= kept->second;
-    kept_.erase(kept);
-  }
-  end = kj::max(end, behind);
+  free_.add(first, behind);
+  ends_[kindOf(segment)] = kj::max(ends_[kindOf(segment)], behind);
+  auto busy = busy_.insert(segment);
+  KJ_DEFER(busy_.erase(busy));
   auto err = co_await segments_.empty(segment);
-  for (auto slot = first; slot < behind; ++slot) free_.insert(slot);
-  co_return err;
+  co_return err == Errno::NO_SPACE ? Errno::OK : err;
 }
 
 }  // namespace dfs::block

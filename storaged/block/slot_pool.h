@@ -1,10 +1,12 @@
 #pragma once
-// Which slots are free. After a start that is unknown until the whole index has been read, which takes long where blocks are many;
-// meanwhile take() returns slots that were never used.
+// Which slots are free. Format 5 has that in its index. After a start in an older one it is unknown until the whole index has been read,
+// which takes long where blocks are many; meanwhile take() returns slots that were never used.
 //
 // Thread: the loop's. Owner: DiskBlockStore.
-// Invariant: a free slot has been punched. Where the file system cannot do that, it keeps its space until its whole segment is free.
+// Invariant: a free slot has been punched, though a crash may leave it with space (R8). Where the file system cannot punch, it keeps its
+// space until its whole segment is free.
 
+#include "storaged/block/free_slots.h"
 #include "storaged/block/layout.h"
 #include "storaged/block/segments.h"
 
@@ -12,39 +14,44 @@ namespace dfs::block {
 
 class SlotPool {
  public:
-  explicit SlotPool(Segments& segments);
+  SlotPool(Segments& segments, IndexKv& kv);
   KJ_DISALLOW_COPY(SlotPool);
 
-  using Ends = std::array<uint64_t, kSlotBytes.size()>;
+  using Ends = std::vector<uint64_t>;
   const Ends& ends() const { return ends_; }  // of each kind, the first slot that was never used
   void wereUsed(const Ends& ends);
   void wereUsed(const Layout& layout);
+  Task<std::vector<uint64_t>> retake(uint64_t slot);
+  // In a replay of format 5: an intent names it. Returns the slots that this takes: it may have been free, or others were taken before it.
 
   void startMarking();
   void markUsed(uint64_t slot,
                 bool shared);       // for each block of the index; throws if that is damaged
   void markDropped(uint64_t slot);  // a block has left it: only release() may make it free
-  void allMarked();
+  Task<void> allMarked();
 
-  uint64_t take(uint32_t bytes);  // for a block of that length: one that has space, or the lowest
+  uint64_t take(size_t kind);  // one that has space, or the lowest
   struct Freed {
     uint64_t slot;
     uint32_t bytes;  // that it holds
   };
   Task<Errno> release(std::vector<Freed> slots);  // REQUIRES: ascending
-  std::vector<Freed> takeFree(uint64_t from, size_t max);
-  // Free slots from that one on, to be released once more: a crash may have kept their space.
-  bool hasFree() const { return !free_.empty(); }
+  Task<Outcome<uint64_t>> punchFree(uint64_t from);
+  // Punches the next run of free slots of that kind once more, and returns its end. NO_ENT: there is none.
+  bool hasFree();
+  bool isInThinSegment(uint64_t slot);               // most slots there are free
   uint64_t keptBytes() const { return keptBytes_; }  // of free slots that still have their space
 
  private:
-  Task<Errno> releaseRun(const std::vector<Freed>& slots, size_t first, size_t count);
+  Task<Errno> punchRun(uint64_t first, uint64_t end);  // within a segment
   Task<Errno> emptyIfUnused(uint64_t segment);
+  uint64_t usedEndOf(uint64_t segment) const;
 
   Segments& segments_;
+  FreeSlots free_;
   Ends ends_;
-  std::set<uint64_t> free_;
-  std::map<uint64_t, uint32_t> kept_;  // free too, with their bytes
+  std::multiset<uint64_t> busy_;       // segments of which no free slot may be taken now
+  std::map<uint64_t, uint32_t> kept_;  // some of the free ones, with their bytes
   uint64_t keptBytes_ = 0;
   bool marking_ = false;
   std::array<std::vector<bool>, kSlotBytes.size()> marked_;  // the slots from before the start

@@ -13,9 +13,11 @@
 
 namespace dfs::block {
 
-inline constexpr std::array<uint32_t, 5> kSlotBytes{kBlockBytes, 4u << 10, 16u << 10, 64u << 10,
-                                                    256u << 10};
+inline constexpr std::array<uint32_t, 6> kSlotBytes{kBlockBytes, 4u << 10,   16u << 10,
+                                                    64u << 10,   256u << 10, 8u << 10};
 // By kind. Persisted: a new one goes to the end.
+inline constexpr size_t kSumsKind =
+    5;  // holds the sums of a large block, from format 5 on; those before it hold blocks
 inline constexpr uint32_t kSegmentBytes = 64u << 20;
 
 constexpr uint64_t firstSlot(size_t kind) {
@@ -30,7 +32,7 @@ constexpr uint32_t bytesIn(uint64_t slot) {
 
 constexpr size_t kindFor(uint32_t blockBytes) {
   // The smallest that holds them.
-  for (size_t kind = 1; kind < kSlotBytes.size(); ++kind) {
+  for (size_t kind = 1; kind < kSumsKind; ++kind) {
     if (blockBytes <= kSlotBytes[kind]) return kind;
   }
   return 0;

@@ -1,18 +1,25 @@
 #include "storaged/block/startup_scan.h"
 
+#include "common/async/work_budget.h"
+
 namespace dfs::block {
 namespace {
 
-constexpr uint32_t kMarkedAtOnce = 4096;
-constexpr uint64_t kSweepDelayMs = 5'000;
-constexpr uint64_t kSweepRestPerWork = 9;
-constexpr uint32_t kSweptAtOnce = 64;
+constexpr uint32_t kMarkedAtOnce = 16;
+constexpr size_t kScannedPerSlice = 4096;
 
-kj::Promise<void> restMs(StoreParts& parts, uint64_t ms) {
-  return parts.env.clock.timer().afterDelay(ms * kj::MILLISECONDS);
+}  // namespace
+
+Task<void> countUsage(StoreParts& parts) {
+  WorkBudget budget(parts.env.clock.timer(), kScannedPerSlice);
+  while (parts.index.countMore()) {
+    co_await parts.index.prefetch(BlockId());
+    co_await budget.spend(kUnitsPerBlock / kUnitsPerGroup);
+  }
 }
 
-Task<void> markSlots(StoreParts& parts) {
+Task<void> findFreeSlots(StoreParts& parts) {
+  WorkBudget budget(parts.env.clock.timer(), kScannedPerSlice);
   parts.pool.startMarking();
   for (BlockId above;;) {
     auto blocks = parts.index.list(above, kMarkedAtOnce);
@@ -22,40 +29,10 @@ Task<void> markSlots(StoreParts& parts) {
       auto record = parts.index.peek(block).orDefault(BlockRecord());
       for (auto& [slot, units] : record.layout.slots) parts.pool.markUsed(slot, record.shared);
     }
-    co_await restMs(parts, 1);
+    co_await parts.index.prefetch(above);
+    co_await budget.spend(blocks.size());
   }
-  parts.pool.allMarked();
-}
-
-Task<void> sweepAll(StoreParts& parts) {
-  uint64_t nextSlot = 0;
-  for (BlockId above; !parts.health.failed();) {
-    auto beganMs = parts.env.clock.bootMs();
-    auto slots = parts.pool.takeFree(nextSlot, kSweptAtOnce);
-    auto blocks = parts.index.list(above, kSweptAtOnce);
-    if (slots.empty() && blocks.empty()) break;
-    if (!slots.empty()) nextSlot = slots.back().slot + 1;
-    auto err = co_await parts.pool.release(kj::mv(slots));
-    for (auto block : blocks) {
-      if (err == Errno::OK) err = co_await parts.allocator.sweep(block);
-      above = block;
-    }
-    parts.health.check(err, "punching unused space");
-    co_await restMs(parts, 1 + kSweepRestPerWork * (parts.env.clock.bootMs() - beganMs));
-  }
-}
-
-}  // namespace
-
-Task<void> countUsage(StoreParts& parts) {
-  while (parts.index.countMore()) co_await restMs(parts, 1);
-}
-
-Task<void> findFreeSpace(StoreParts& parts) {
-  co_await markSlots(parts);
-  if (parts.index.blockCount() == 0 && !parts.pool.hasFree()) co_return;
-  co_await restMs(parts, kSweepDelayMs);
-  co_await sweepAll(parts);
+  co_await parts.pool.allMarked();
 }
 
 }  // namespace dfs::block

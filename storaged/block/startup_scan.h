@@ -1,14 +1,13 @@
 #pragma once
-// What a store does in the background after each start, piece by piece.
+// What a store of format 4 or older has to find out after each start, while it serves: both read the whole index.
 //
-// Thread: the loop's. The parts outlive these tasks.
+// Thread: the loop's. The parts outlive the calls.
 
 #include "storaged/block/store_parts.h"
 
 namespace dfs::block {
 
-Task<void> countUsage(StoreParts& parts);  // if an older release has written the index
-Task<void> findFreeSpace(StoreParts& parts);
-// Finds the free slots. Then it punches what a crash or an older release has left in them and between the units of blocks (R8).
+Task<void> findFreeSlots(StoreParts& parts);
+Task<void> countUsage(StoreParts& parts);  // if an older release has run
 
 }  // namespace dfs::block

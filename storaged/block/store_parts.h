@@ -6,6 +6,7 @@
 #include "common/storage/ballast.h"
 #include "storaged/block/checkpoint_trigger.h"
 #include "storaged/block/intent_log.h"
+#include "storaged/block/patient_disk.h"
 #include "storaged/block/repaired_units.h"
 #include "storaged/block/room.h"
 #include "storaged/block/store_health.h"
@@ -15,17 +16,32 @@
 namespace dfs::block {
 
 struct StoreParts {
-  StoreParts(Env& host, kj::Own<Kv> kv, kj::Own<SinceCell> since)
-      : env(host), cell(kj::mv(since)), index(kj::mv(kv), pool) {}
+  StoreParts(Env& host, kj::Own<SinceCell> since, StoreUse use)
+      : disk(host, [this]() { segments.makeDoWithFewerFiles(); }),
+        env{host.clock, host.random, host.network, disk},
+        cell(kj::mv(since)),
+        health(env.clock, *cell, use) {}
 
-  Env& env;
+  double backlog() {
+    // What the next checkpoint has to store, as a share of what should cause one.
+    constexpr double kIndexBytes = 4 << 20, kDroppedSlots = 32'768;
+    auto sumBytes = static_cast<double>(sumSlots.changedCount() * kSlotBytes[kSumsKind]);
+    return std::max({static_cast<double>(kv.bytesSinceCommit()) / kIndexBytes,
+                     static_cast<double>(allocator.droppedSlots()) / kDroppedSlots,
+                     sumBytes / (static_cast<double>(log.capacity()) / 2)});
+  }
+
+  PatientDisk disk;
+  Env env;
   kj::Own<SinceCell> cell;
-  StoreHealth health{*cell};
+  StoreHealth health;
   CheckpointTrigger checkpoint{env.clock};
   Ballast ballast{env};
   Segments segments{env};
-  SlotPool pool{segments};
-  BlockIndex index;
+  SumSlots sumSlots{env.clock, segments, ballast};
+  IndexKv kv{env, health, [this]() -> kj::Promise<Errno> { return sumSlots.writePlaced(); }};
+  SlotPool pool{segments, kv};
+  BlockIndex index{kv, pool, sumSlots, health};
   UnitAllocator allocator{index, pool, segments};
   Room room{env, pool, allocator, checkpoint};
   RepairedUnits repaired;

@@ -15,7 +15,7 @@ UnitSet placesIn(uint64_t slot) {
 
 void UnitAllocator::Claim::add(const Layout& places) {
   for (auto& [slot, units] : places.slots) {
-    if (!places_.slots.contains(slot)) allocator_.claims_.emplace(slot, &places_);
+    if (!places_.slots.contains(slot)) allocator_.claims_.emplace(slot, this);
   }
   places_.add(places);
 }
@@ -25,7 +25,7 @@ void UnitAllocator::Claim::end(const Layout& used) {
     allocator_.noteUnused(block_, slot, units);
   for (auto& [slot, units] : places_.slots) {
     auto entry = allocator_.claims_.lower_bound(slot);
-    while (entry->second != &places_) ++entry;
+    while (entry->second != this) ++entry;
     allocator_.claims_.erase(entry);
   }
   places_ = {};
@@ -43,7 +43,7 @@ UnitSet UnitAllocator::recentlyDropped(uint64_t slot) const {
 UnitSet UnitAllocator::held(uint64_t slot) const {
   auto units = recentlyDropped(slot);
   for (auto [claim, end] = claims_.equal_range(slot); claim != end; ++claim)
-    units |= claim->second->unitsOf(slot);
+    units |= claim->second->places_.unitsOf(slot);
   if (punching_ && punching_->first == slot) units |= punching_->second;
   return units;
 }
@@ -63,14 +63,14 @@ Layout UnitAllocator::assign(Claim& claim, const BlockRecord& record, const Unit
       left &= ~wanted;
     }
   }
-  if (left.any()) places.slots[pool_.take(record.length)] = left;
+  if (left.any()) places.slots[pool_.take(kindFor(record.length))] = left;
   claim.add(places);
   return places;
 }
 
 void UnitAllocator::ensureSlot(Claim& claim, BlockRecord& record) {
   if (!record.layout.slots.empty() || index_.isFinalized()) return;
-  record.layout.slots[pool_.take(record.length)] = {};
+  record.layout.slots[pool_.take(kindFor(record.length))] = {};
   claim.add(record.layout);
 }
 
@@ -108,6 +108,19 @@ void UnitAllocator::drop(BlockId block, const Layout& places) {
   for (auto& [slot, units] : places.slots) noteUnused(block, slot, units).referenced |= units;
 }
 
+SlotOwners UnitAllocator::unsettled() const {
+  SlotOwners owners;
+  for (const auto* generation : {&reclaiming_, &dropped_}) {
+    for (const auto& [slot, dropped] : *generation) owners[slot] = dropped.block;
+  }
+  for (auto [slot, claim] : claims_) owners[slot] = claim->block_;
+  return owners;
+}
+
+void UnitAllocator::settleLater(const SlotOwners& slots) {
+  for (auto [slot, owner] : slots) noteUnused(owner, slot, placesIn(slot));
+}
+
 void UnitAllocator::beginCheckpoint() {
   KJ_ASSERT(reclaiming_.empty());
   reclaiming_.swap(dropped_);
@@ -129,6 +142,7 @@ Task<Errno> UnitAllocator::reclaim() {
   std::vector<SlotPool::Freed> unused;
   while (!reclaiming_.empty() && err == Errno::OK) {
     auto slot = reclaiming_.begin()->first;
+    co_await index_.prefetchSlot(slot, reclaiming_.begin()->second.block);
     auto dropped = reclaiming_.extract(slot).mapped();
     auto used = inUse(slot, dropped.block);
     KJ_IF_MAYBE(units, used) {
@@ -144,6 +158,7 @@ Task<Errno> UnitAllocator::reclaim() {
 
 Task<Errno> UnitAllocator::sweep(BlockId block) {
   auto turn = co_await punchTurn_.alone();  // also keeps its slots from being released
+  co_await index_.prefetchForUpdate(block);
   auto record = index_.peek(block).orDefault(BlockRecord());
   for (auto& entry : record.layout.slots) {
     auto slot = entry.first;

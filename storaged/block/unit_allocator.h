@@ -30,6 +30,7 @@ class UnitAllocator {
     void end(const Layout& used);  // the index refers to these now
 
    private:
+    friend class UnitAllocator;
     UnitAllocator& allocator_;
     const BlockId block_;
     Layout places_;
@@ -50,6 +51,11 @@ class UnitAllocator {
   void drop(BlockId block, const Layout& places);
   bool hasDropped() const { return !dropped_.empty(); }
   uint64_t droppedBytes() const { return droppedBytes_; }
+  size_t droppedSlots() const { return dropped_.size(); }
+  SlotOwners unsettled() const;  // the slots with dropped or claimed places
+  void settleLater(
+      const SlotOwners&
+          slots);  // those of before a crash: the next checkpoint punches what is free in them
   void beginCheckpoint();
   Task<Errno> reclaim();  // what was dropped before that. REQUIRES: no crash can bring it back
   Task<Errno> sweep(BlockId block);  // punches all free places in its slots
@@ -69,7 +75,7 @@ class UnitAllocator {
   BlockIndex& index_;
   SlotPool& pool_;
   Segments& segments_;
-  std::multimap<uint64_t, const Layout*> claims_;  // by slot
+  std::multimap<uint64_t, const Claim*> claims_;  // by slot
   std::map<uint64_t, Dropped> dropped_;
   std::map<uint64_t, Dropped> reclaiming_;  // dropped before the checkpoint under way
   uint64_t droppedBytes_ = 0;

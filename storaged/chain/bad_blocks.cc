@@ -104,8 +104,7 @@ void BadBlocks::found(BlockId block) {
 
 void BadBlocks::holdsLostUnits(BlockId block) {
   KJ_IF_MAYBE(stored, store_.find(block)) {
-    auto sums = store_.sums(block, 0, unitsTouched(0, stored->length));
-    note(block, {stored->at, true, lostIn(0, kj::arrayPtr(sums.data(), sums.size()))});
+    note(block, {stored->at, true, store_.lost(block)});
     tasks_.add(save());  // at once: the block no longer looks missing to fsck
   }
 }
@@ -128,7 +127,7 @@ Task<void> BadBlocks::checkSharers(std::vector<SharedUnits> sharing) {
 }
 
 Task<Repaired> BadBlocks::repairInTurn(BlockId block) {
-  auto sharing = store_.sharing(block);  // the repair ends that of the bad units
+  auto sharing = co_await store_.sharing(block);  // the repair ends that of the bad units
   auto result = co_await units_.repair(block);
   auto before = stillBad(block);
   if (before == nullptr || !before->triedMs || result.whole())
@@ -245,6 +244,7 @@ Task<void> BadBlocks::load() {
     uint64_t id = 0;
     std::string lost;
     words >> id >> lost;
+    co_await store_.prefetch(BlockId(id));
     KJ_IF_MAYBE(stored, store_.find(BlockId(id)))
       note(BlockId(id), {stored->at, lost == kLost, ~UnitSet()});
   }
@@ -253,8 +253,8 @@ Task<void> BadBlocks::load() {
 kj::Maybe<BlockVersion> BadBlocks::intactVersion(BlockId block, uint32_t bytes) {
   auto stored = store_.find(block).orDefault(StoredBlock());
   if (!stored.committed || stored.doubtful || stored.length < bytes) return nullptr;
-  auto sums = store_.sums(block, 0, unitsUpTo(bytes));
-  if (all().contains(block) || std::ranges::count(sums, kLostSum) != 0) return nullptr;
+  if (all().contains(block) || (store_.lost(block) & unitsTouchedBy({0, bytes})).any())
+    return nullptr;
   return stored.at;
 }
 

@@ -10,8 +10,10 @@ constexpr uint32_t kLargeBlockBytesMin = 256U << 10;
 
 }  // namespace
 
-BlockLayout layoutOf(BlockStore& store, BlockId block) {
-  return {store.sharing(block), store.allocated(block)};
+kj::Promise<BlockLayout> layoutOf(BlockStore& store, BlockId block) {
+  return store.sharing(block).then([&store, block](std::vector<SharedUnits> sharing) {
+    return BlockLayout{kj::mv(sharing), store.allocated(block)};
+  });
 }
 
 BlockLayout layoutFromWire(BlockId block, uint32_t length,

@@ -16,7 +16,7 @@ struct BlockLayout {
   UnitSet allocated;
 };
 
-BlockLayout layoutOf(BlockStore& store, BlockId block);
+kj::Promise<BlockLayout> layoutOf(BlockStore& store, BlockId block);
 BlockLayout layoutFromWire(BlockId block, uint32_t length,
                            capnp::List<schema::SharedUnits>::Reader sharing, Bytes allocated);
 // Leaves out what cannot be true of such a block.

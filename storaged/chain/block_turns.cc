@@ -5,6 +5,12 @@
 namespace dfs {
 
 kj::Promise<kj::Own<BlockTurns::Turn>> BlockTurns::enter(BlockId block, bool exclusive) {
+  return queue(block, exclusive).then([this, block](kj::Own<Turn> turn) {
+    return store_.prefetch(block).then([turn = kj::mv(turn)]() mutable { return kj::mv(turn); });
+  });
+}
+
+kj::Promise<kj::Own<BlockTurns::Turn>> BlockTurns::queue(BlockId block, bool exclusive) {
   auto& q = queues_[block];
   bool free = q.waiters.empty() && !q.writer && (!exclusive || q.readers == 0);
   if (free) {

@@ -2,14 +2,15 @@
 // Who may touch a block: one update alone, or any number of reads, in order of arrival.
 //
 // An update keeps its turn until it is committed. So a read never meets an uncommitted or half
-// written unit (C9), and the updates of one block reach the successor one after the other.
+// written unit (C9), and the updates of one block reach the successor one after the other. A turn begins with the block's record
+// in memory, so its holder does not make the loop wait for the disk.
 //
 // Thread: the loop's. Owner: Server; outlives every Turn. Invariants:
 //   1. An exclusive turn of a block is the only one of it.
 //   2. Nobody overtakes: a stream of reads does not starve an update.
 //   3. Whoever holds two turns has taken them in order of id, so nobody waits in a ring.
 
-#include "common/base/ids.h"
+#include "storaged/block/block_store.h"
 
 #include <kj/async.h>
 
@@ -33,7 +34,7 @@ class BlockTurns {
     const bool exclusive_;
   };
 
-  BlockTurns() = default;
+  explicit BlockTurns(BlockStore& store) : store_(store) {}
   KJ_DISALLOW_COPY(BlockTurns);
 
   kj::Promise<kj::Own<Turn>> exclusive(BlockId block) { return enter(block, true); }
@@ -60,8 +61,10 @@ class BlockTurns {
   };
 
   kj::Promise<kj::Own<Turn>> enter(BlockId block, bool exclusive);
+  kj::Promise<kj::Own<Turn>> queue(BlockId block, bool exclusive);
   void end(BlockId block, bool exclusive);
 
+  BlockStore& store_;
   std::map<BlockId, Queue> queues_;  // only blocks that somebody touches
 };
 

@@ -43,6 +43,10 @@ Task<Errno> ChainSpace::reserveHere(UpdateShape shape) {
   auto bytes = shape.allocate.bytes;
   while (bytes != 0 && env_.clock.bootMs() < promisedUntilMs_ && !hasSpare(kRoomyBytes / 2 + bytes))
     co_await env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);
+  if (shape.hasBase()) {
+    co_await store_.prefetch(shape.block);
+    co_await store_.prefetch(shape.base);
+  }
   release(shape.block);
   reserved_[shape.block] = {bytes, env_.clock.bootMs()};
   preallocatingBytes_ += bytes;

@@ -137,7 +137,7 @@ Task<Errno> Forward::sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet
   auto bitmap = store_.filled(block);
   if (!bitmap.ok()) co_return bitmap.err();
   UnitSet filled = fromBitmap(*bitmap), shared;
-  auto layout = layoutOf(store_, block);
+  auto layout = co_await layoutOf(store_, block);
   for (uint32_t offset = 0;;) {
     auto extent = nextPieceToCopy(filled, shared, offset, stored.length);
     bool offers = offset == 0 && !layout.sharing.empty();
@@ -260,6 +260,32 @@ Task<HeldBlocks> Forward::askHeld(NodeId by, BlockId above) {
   for (auto b : answer.getBlocks()) held.blocks[BlockId(b.getBlock())] = fromWire(b);
   held.atEnd = answer.getAtEnd();
   co_return kj::mv(held);
+}
+
+Task<Outcome<std::vector<IdRange>>> Forward::differences(NodeId other, ChainId chain,
+                                                         uint64_t epoch) {
+  return differingRanges(store_, chain, [this, other, epoch](BlockId first, uint8_t bits) {
+    kj::Promise<Outcome<RangeDigests>> asked = askRangeDigests(other, epoch, first, bits);
+    auto orUnknown = asked.catch_([](kj::Exception&& e) -> Outcome<RangeDigests> {
+      if (mayRetry(e)) kj::throwFatalException(kj::mv(e));
+      return Errno::NOT_SUP;  // an older daemon does not know the call, or denies it
+    });
+    return bounded(other, kFetchTryMs, kj::mv(orUnknown), Outcome<RangeDigests>(Errno::AGAIN));
+  });
+}
+
+Task<Outcome<RangeDigests>> Forward::askRangeDigests(NodeId other, uint64_t epoch, BlockId first,
+                                                     uint8_t bits) {
+  auto replica = co_await peers_.replica(other);
+  auto req = replica.summaryRequest();
+  fillAt(req.initAt(), epoch);
+  req.setFirst(first.value);
+  req.setBits(bits);
+  auto answer = co_await req.send();
+  if (answer.getErr() != Errno::OK) co_return answer.getErr();
+  RangeDigests parts;
+  for (auto part : answer.getParts()) parts[BlockId(part.getFirst())] = part.getDigest();
+  co_return kj::mv(parts);
 }
 
 Task<Errno> Forward::repair(BlockId block, kj::Own<std::vector<NodeId>> from, BlockVersion atLeast,

@@ -11,6 +11,7 @@
 #include "storaged/chain/block_layout.h"
 #include "storaged/chain/payload.h"
 #include "storaged/chain/peers.h"
+#include "storaged/chain/range_comparison.h"
 #include "storaged/chain/salvage.h"
 
 namespace dfs {
@@ -65,6 +66,8 @@ class Forward {
   Task<FetchedPiece> fetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
                            Fetch how = Fetch::VERIFIED);
   // Its sums have been compared. AGAIN after kFetchTryMs.
+  Task<Outcome<std::vector<IdRange>>> differences(NodeId other, ChainId chain, uint64_t epoch);
+  // As differingRanges(). AGAIN: it does not answer. With epoch 0 it is asked in whatever state it is.
   Task<HeldBlocks> held(NodeId by, BlockId above);
   // The next blocks that lie there, of all chains, in order. AGAIN after kFetchTryMs.
   Task<Errno> installFrom(NodeId from, BlockId block, BlockVersion atLeast, bool committed,
@@ -92,6 +95,8 @@ class Forward {
   Task<RoomAnswer> sendReserve(NodeId to, uint64_t epoch, UpdateShape shape);
   Task<FetchedPiece> sendFetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
                                Fetch how);
+  Task<Outcome<RangeDigests>> askRangeDigests(NodeId other, uint64_t epoch, BlockId first,
+                                              uint8_t bits);
   Task<HeldBlocks> askHeld(NodeId by, BlockId above);
   template <typename T>
   kj::Promise<T> bounded(NodeId peer, uint64_t ms, kj::Promise<T> promise, T silent);

@@ -12,6 +12,12 @@ constexpr uint32_t kTriesPerWarning = 600;
 constexpr size_t kReadAheadBlocks = 64;
 static_assert(kReadAheadBlocks % kResyncBlocksAtOnce == 0);
 
+bool areEqualReplicas(const ListedBlock& ours, const ListedBlock& theirs) {
+  const auto &here = ours.state, &there = theirs.state;
+  return here.committed && there.committed && !here.doubtful && here.at == there.at &&
+         here.length == there.length && ours.digest == theirs.digest;
+}
+
 }  // namespace
 
 Resync::Resync(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& forward, Peers& peers,
@@ -115,55 +121,59 @@ Task<Errno> Resync::walkInTurn(ChainId chain, Goal goal) {
 }
 
 Task<Errno> Resync::walk(ChainId chain, Goal goal) {
-  BlockId above(chain, 0);
+  auto ranges = co_await forward_.differences(goal.successor, chain, goal.epoch);
+  if (!ranges.ok()) co_return ranges.err();
   bool bad = false;
-  for (;;) {
-    auto theirs = co_await inventory(chain, goal, above);
-    if (theirs.err != Errno::OK) co_return theirs.err;
+  for (auto range : *ranges) {
+    auto err = co_await walkRange(chain, goal, range);
+    bad = bad || err == Errno::CORRUPT;
+    if (err != Errno::OK && err != Errno::CORRUPT) co_return err;
+  }
+  if (bad) co_return Errno::CORRUPT;
+  co_return co_await sayDone(chain, goal);
+}
+
+Task<Errno> Resync::walkRange(ChainId chain, Goal goal, IdRange range) {
+  auto result = Errno::OK;
+  while (range.above < range.upTo) {
+    auto theirs = co_await inventory(chain, goal, range);
+    if (!theirs.ok()) co_return theirs.err();
+    if (!theirs->atEnd && theirs->blocks.empty()) co_return Errno::IO;
     // Their page ends somewhere; ours may end earlier. Both are compared up to the nearer end.
-    BlockId end(~uint64_t(0));
-    if (!theirs.atEnd) {
-      if (theirs.blocks.empty()) co_return Errno::IO;
-      end = theirs.blocks.rbegin()->first;
+    auto end = theirs->atEnd ? range.upTo : std::min(range.upTo, theirs->blocks.rbegin()->first);
+    IdRange compared{range.above, end};
+    auto digests = theirs->blocks.empty() ? Digests::WITHOUT : Digests::WITH;
+    auto ours = co_await readBlockPage(env_.clock, store_, compared, kInventoryBlocksMax, digests);
+    if (!ours.atEnd) end = ours.blocks.rbegin()->first;
+    std::vector<BlockId> extras, differ;
+    for (const auto& [block, listed] : ours.blocks) {
+      auto other = theirs->blocks.find(block);
+      if (other == theirs->blocks.end() || !areEqualReplicas(listed, other->second))
+        differ.push_back(block);
     }
-    auto ours = store_.list(above, kInventoryBlocksMax);
-    if (ours.size() == kInventoryBlocksMax && ours.back() < end) end = ours.back();
-    std::vector<BlockId> extras;
-    std::set<BlockId> have;
-    std::vector<BlockId> differ;
-    for (auto b : ours) {
-      if (b.chain() != chain || b > end) break;
-      have.insert(b);
-      if (same(b, theirs)) {
-        ++skipped_;
-      } else {
-        differ.push_back(b);
-      }
-    }
-    for (auto& t : theirs.blocks) {
-      if (t.first <= end && have.count(t.first) == 0) extras.push_back(t.first);
+    skipped_ += ours.blocks.size() - differ.size();
+    for (const auto& entry : theirs->blocks) {
+      if (entry.first <= end && !ours.blocks.contains(entry.first)) extras.push_back(entry.first);
     }
     if (!extras.empty()) {
-      auto list = kj::heapArray<BlockId>(extras.data(), extras.size());
-      auto err = co_await removeThere(chain, goal, kj::mv(list));
+      auto err =
+          co_await removeThere(chain, goal, kj::heapArray<BlockId>(extras.data(), extras.size()));
       if (err != Errno::OK) co_return err;
     }
     auto err = co_await sendPage(kj::mv(differ), goal);
-    bad = bad || err == Errno::CORRUPT;
     if (err != Errno::OK && err != Errno::CORRUPT) co_return err;
-    if (end.chain() != chain) break;  // nothing of either side lies further up
-    above = end;
+    if (err == Errno::CORRUPT) result = err;
+    range.above = end;
   }
-  if (bad) co_return Errno::CORRUPT;
-  auto err = co_await sayDone(chain, goal);
-  co_return err;
+  co_return result;
 }
 
 Task<Errno> Resync::sendPage(std::vector<BlockId> blocks, Goal goal) {
   std::vector<BlockId> sharers, others;
   std::multimap<uint64_t, BlockId> byPosition;
   for (auto block : blocks) {
-    if (store_.sharing(block).empty()) {
+    auto sharing = co_await store_.sharing(block);
+    if (sharing.empty()) {
       byPosition.emplace(store_.position(block), block);
     } else {
       sharers.push_back(block);
@@ -209,31 +219,19 @@ Task<void> Resync::readAhead(std::vector<BlockId> blocks) {
   }
 }
 
-bool Resync::same(BlockId block, const Page& theirs) {
-  auto it = theirs.blocks.find(block);
-  if (it == theirs.blocks.end()) return false;
-  auto& t = it->second.first;
-  KJ_IF_MAYBE(s, store_.find(block)) {
-    return s->committed && t.committed && !s->doubtful && s->at == t.at && s->length == t.length &&
-           store_.digest(block) == it->second.second;
-  }
-  return false;
-}
-
-Task<Resync::Page> Resync::inventory(ChainId chain, Goal goal, BlockId above) {
-  Page page;
+Task<Outcome<BlockPage>> Resync::inventory(ChainId chain, Goal goal, IdRange range) {
   auto replica = co_await peers_.replica(goal.successor);
   auto req = replica.inventoryRequest();
   forward_.fillAt(req.initAt(), goal.epoch);
   req.setChain(static_cast<uint32_t>(chain.value));
-  req.setAbove(above.value);
+  req.setAbove(range.above.value);
+  req.setUpTo(range.upTo.value);
   req.setBlocksMax(kInventoryBlocksMax);
   auto answer = co_await req.send();
-  page.err = answer.getErr();
-  page.atEnd = answer.getAtEnd();
-  for (auto b : answer.getBlocks()) {
+  if (answer.getErr() != Errno::OK) co_return answer.getErr();
+  BlockPage page{{}, answer.getAtEnd()};
+  for (auto b : answer.getBlocks())
     page.blocks[BlockId(b.getBlock())] = {fromWire(b), b.getDigest()};
-  }
   co_return kj::mv(page);
 }
 
@@ -359,14 +357,28 @@ Task<Errno> Resync::takeNewerFrom(ChainId chain, NodeId other, bool asItLies,
   // One that is not let in lists its blocks too, perhaps those of an older disk: it would be waited for, and it for this chain (C11).
   auto letIn = co_await forward_.fetch(other, BlockId(chain, 0), 0, 1);
   if (letIn.err == Errno::AGAIN) co_return letIn.err;
+  auto ranges = co_await forward_.differences(other, chain, 0);
+  if (!ranges.ok()) co_return ranges.err();
+  auto result = Errno::OK;
+  for (auto range : *ranges) {
+    auto err = co_await takeNewerIn(range, other, asItLies, ahead);
+    if (err != Errno::OK && err != Errno::CORRUPT) co_return err;
+    if (err == Errno::CORRUPT) result = err;
+  }
+  co_return result;
+}
+
+Task<Errno> Resync::takeNewerIn(IdRange range, NodeId other, bool asItLies,
+                                std::set<NodeId>* ahead) {
   uint64_t taken = 0;
   bool left = false;
-  for (BlockId above(chain, 0); above.chain() == chain;) {
-    auto held = co_await forward_.held(other, above);
+  while (range.above < range.upTo) {
+    auto held = co_await forward_.held(other, range.above);
     if (held.err != Errno::OK) co_return held.err;
     for (auto& [block, theirs] : held.blocks) {
-      above = block;
-      if (block.chain() != chain) break;
+      range.above = block;
+      if (block > range.upTo) break;
+      co_await store_.prefetch(block);
       if (!newerThan(block, theirs.at)) continue;
       ahead->insert(other);
       auto err = co_await takeBlock(block, theirs.at, other, asItLies);
@@ -376,7 +388,7 @@ Task<Errno> Resync::takeNewerFrom(ChainId chain, NodeId other, bool asItLies,
     }
     if (held.atEnd || held.blocks.empty()) break;
   }
-  if (taken != 0) KJ_LOG(INFO, "another member had newer blocks", chain, other, taken);
+  if (taken != 0) KJ_LOG(INFO, "another member had newer blocks", range.upTo.chain(), other, taken);
   co_return left ? Errno::CORRUPT : Errno::OK;
 }
 

@@ -2,7 +2,7 @@
 // Bringing copies in line: the syncing successor of a chain by its predecessor, and this member's own
 // uncertain blocks when it has to serve without having been brought up.
 //
-// Resync (C1, C7): page by page in order of id, the successor's inventory beside our own list. A
+// Resync (C1, C7): in the ranges of ids whose digests differ (C15), page by page, the successor's inventory beside our own list. A
 // block is skipped only if both sides are committed and epoch, version, length and digest are equal.
 // Each other one is sent whole under its exclusive turn, so that it is in order with live writes;
 // what we do not have is removed there. Then `synced`: the successor syncs its disk and asks to
@@ -46,18 +46,14 @@ class Resync final : private kj::TaskSet::ErrorHandler {
     NodeId successor;
     bool operator==(const Goal&) const = default;
   };
-  struct Page {
-    Errno err = Errno::OK;
-    std::map<BlockId, std::pair<StoredBlock, uint64_t>> blocks;  // with digests
-    bool atEnd = false;
-  };
 
   void viewChanged();
   kj::Maybe<Goal> goalOf(ChainId chain);
   Task<void> run(ChainId chain, Goal goal);
   Task<Errno> walkInTurn(ChainId chain, Goal goal);
   Task<Errno> walk(ChainId chain, Goal goal);
-  Task<Page> inventory(ChainId chain, Goal goal, BlockId above);
+  Task<Errno> walkRange(ChainId chain, Goal goal, IdRange range);  // CORRUPT as below
+  Task<Outcome<BlockPage>> inventory(ChainId chain, Goal goal, IdRange range);
   Task<Errno> sendPage(std::vector<BlockId> blocks, Goal goal);
   Task<Errno> sendInOrder(std::vector<BlockId> blocks, size_t atOnce, Goal goal);
   // CORRUPT: one is bad here; all others were sent.
@@ -66,11 +62,11 @@ class Resync final : private kj::TaskSet::ErrorHandler {
   Task<Errno> sendInTurn(BlockId block, Goal goal, UnitSet lost);
   Task<Errno> removeThere(ChainId chain, Goal goal, kj::Array<BlockId> extras);
   Task<Errno> sayDone(ChainId chain, Goal goal);
-  bool same(BlockId block, const Page& theirs);
   Task<void> recover(ChainId chain);
   Task<Errno> takeNewer(ChainId chain, std::set<NodeId>* ahead);
   Task<Errno> takeNewerFrom(ChainId chain, NodeId other, bool asItLies, std::set<NodeId>* ahead);
-  // CORRUPT: some of it is in doubt there and was left.
+  Task<Errno> takeNewerIn(IdRange range, NodeId other, bool asItLies, std::set<NodeId>* ahead);
+  // Both: CORRUPT: some of it is in doubt there and was left.
   Task<Errno> takeBlock(BlockId block, BlockVersion at, NodeId from, bool asItLies);
   bool newerThan(BlockId block, BlockVersion at);  // than what is here
   Task<Errno> recoverBlocks(ChainId chain);

@@ -8,6 +8,7 @@ namespace dfs {
 namespace {
 
 constexpr const char* kScrubFile = "scrub";
+constexpr size_t kScrubFileBytes = 200;
 constexpr uint64_t kSaveMs = 60'000;
 constexpr uint64_t kBurstBlocksMax = 64;
 constexpr uint64_t kBurstsPerRoundMin = 256;
@@ -46,6 +47,7 @@ Task<void> Scrub::run() {
   if (periodSec_ != 0) tasks_.add(followFinds());
   for (;;) {
     co_await pause();
+    if (progress_.read == 0) co_await checkIndex();
     // Small neighbours are read in bursts: after a pause, each would cost a seek.
     auto burst = std::clamp<uint64_t>(store_.blockCount() / kBurstsPerRoundMin, 1, kBurstBlocksMax);
     co_await order_.prepare();
@@ -72,8 +74,17 @@ Task<void> Scrub::run() {
 
 Task<void> Scrub::followFinds() {
   for (;;) {
-    co_await bad_.nextFound();
+    auto damages = store_.condition().damages;
+    if (damages == damagesSeen_) co_await bad_.nextFound().exclusiveJoin(store_.nextDamage());
+    damagesSeen_ = store_.condition().damages;
     if (!hurried_) hurry();
+  }
+}
+
+Task<void> Scrub::checkIndex() {
+  for (bool hasMore = true; hasMore;) {
+    co_await pace_.turn();
+    hasMore = co_await store_.scrubIndex();
   }
 }
 
@@ -81,20 +92,23 @@ Task<void> Scrub::check(BlockId block) {
   ++progress_.read;
   ++read_;
   auto turn = co_await turns_.shared(block);
-  auto err = co_await store_.verify(block, checkedWithOthers(block));
+  auto skipped = co_await checkedWithOthers(block);
+  auto err = co_await store_.verify(block, skipped);
+  if (err == Errno::OK) co_await store_.tidy(block);
   if (err != Errno::CORRUPT) co_return;
   KJ_LOG(ERROR, "a block no longer matches its checksums", block);
   bad_.found(block);
 }
 
-UnitSet Scrub::checkedWithOthers(BlockId block) {
+Task<UnitSet> Scrub::checkedWithOthers(BlockId block) {
   // Only a large block comes after all lower ids. A full list may lack bad ones.
   UnitSet units;
-  if (isSmallBlock(store_, block) || bad_.all().size() >= kBadBlocksMax) return units;
-  for (auto& shared : store_.sharing(block)) {
+  if (isSmallBlock(store_, block) || bad_.all().size() >= kBadBlocksMax) co_return units;
+  auto sharing = co_await store_.sharing(block);
+  for (auto& shared : sharing) {
     if (shared.other < block && !bad_.all().contains(shared.other)) units |= shared.units;
   }
-  return units;
+  co_return units;
 }
 
 uint64_t Scrub::aheadMs() {
@@ -121,7 +135,7 @@ Task<void> Scrub::pause() {
 
 Task<void> Scrub::load() {
   progress_.beganSec = env_.clock.wallTime().sec;
-  char text[160] = {};
+  char text[kScrubFileBytes] = {};
   auto opened = co_await env_.disk.open(kScrubFile, OpenMode::MUST_EXIST);
   if (!opened.ok()) co_return;
   auto got =
@@ -129,24 +143,29 @@ Task<void> Scrub::load() {
   Progress was;
   ScrubOrder::Cursor at;
   int fields =
-      sscanf(text, "%" SCNd64 " %" SCNu64 " %" SCNu64 " %" SCNd64 " end, %" SCNu64 " %" SCNu64,
+      sscanf(text,
+             "%" SCNd64 " %" SCNu64 " %" SCNu64 " %" SCNd64 " end, %" SCNu64 " %" SCNu64 " %" SCNu64
+             " %" SCNu64,
              &was.beganSec, &at.lastLarge.value, &was.read, &was.endedSec, &at.lastSmall.first,
-             &at.lastSmall.second.value);
-  // Older releases write four.
-  if (!got.ok() || (fields != 4 && fields != 6) || was.beganSec > progress_.beganSec) co_return;
+             &at.lastSmall.second.value, &at.window.above.value, &at.window.upTo.value);
+  if (!got.ok())
+    (void)co_await env_.disk.remove(kScrubFile);  // a bad sector cannot be overwritten in part
+  // Older releases write four or six.
+  if (!got.ok() || fields < 4 || fields % 2 != 0 || was.beganSec > progress_.beganSec) co_return;
   order_.seek(at);
   progress_ = was;
 }
 
 Task<void> Scrub::save() {
   savedMs_ = env_.clock.bootMs();
-  char text[160];
+  char text[kScrubFileBytes];
   auto at = order_.cursor();
   snprintf(text, sizeof text,
            "%20" PRId64 " %20" PRIu64 " %20" PRIu64 " %20" PRId64 " end, %20" PRIu64 " %20" PRIu64
-           "\n",
+           " %20" PRIu64 " %20" PRIu64 "\n",
            progress_.beganSec, at.lastLarge.value, progress_.read, progress_.endedSec,
-           at.lastSmall.first, at.lastSmall.second.value);
+           at.lastSmall.first, at.lastSmall.second.value, at.window.above.value,
+           at.window.upTo.value);
   auto opened = co_await env_.disk.open(kScrubFile, OpenMode::CREATE);
   if (opened.ok()) (void)co_await (*opened)->write(0, kj::StringPtr(text).asBytes());
 }

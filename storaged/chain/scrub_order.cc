@@ -25,14 +25,21 @@ void ScrubOrder::seek(Cursor to) {
 
 Task<void> ScrubOrder::prepare() {
   while (small_.empty() && !large_ && !isAtEnd_) {
-    if (shortBatches_ == kShortBatchesMax) cursor_.lastSmall.first = kPastSmallBlocks;
+    if (shortBatches_ == kShortBatchesMax) endWindow();
     if (cursor_.lastSmall.first != kPastSmallBlocks) {
       co_await listSmall();
       continue;
     }
-    findLarge();
+    co_await findLarge();
     if (!large_ && !isAtEnd_) co_await clock_.timer().afterDelay(kj::MILLISECONDS);
   }
+}
+
+void ScrubOrder::endWindow() {
+  shortBatches_ = 0;
+  bool wasLast = cursor_.window.upTo == IdRange().upTo;
+  cursor_.lastSmall = {wasLast ? kPastSmallBlocks : 0, BlockId()};
+  if (!wasLast) cursor_.window = {cursor_.window.upTo};
 }
 
 std::optional<BlockId> ScrubOrder::take() {
@@ -47,11 +54,16 @@ std::optional<BlockId> ScrubOrder::take() {
 
 Task<void> ScrubOrder::listSmall() {
   auto seeks = seeks_;
-  auto wanted = std::max<size_t>(batchMin_, store_.blockCount() / kBatchesPerRound);
+  auto wanted = std::max<size_t>(
+      batchMin_, std::min<size_t>(store_.blockCount(), windowBlocks_) / kBatchesPerRound);
   std::vector<Place> nearest;  // a heap, the farthest on top
-  for (BlockId above;;) {
-    auto page = store_.list(above, kScannedAtOnce);
-    for (auto block : page) {
+  bool mayEndWindow = cursor_.lastSmall == Place() && cursor_.window.upTo == IdRange().upTo;
+  size_t scanned = 0;
+  for (auto left = cursor_.window;;) {
+    auto page = co_await readBlockPage(clock_, store_, left, kScannedAtOnce, Digests::WITHOUT);
+    if (seeks != seeks_) co_return;
+    for (const auto& entry : page.blocks) {
+      auto block = left.above = entry.first;
       if (!isSmallBlock(store_, block)) continue;
       Place place(std::min(store_.position(block), kPastSmallBlocks - 1), block);
       if (place <= cursor_.lastSmall) continue;
@@ -61,10 +73,13 @@ Task<void> ScrubOrder::listSmall() {
       std::pop_heap(nearest.begin(), nearest.end());
       nearest.pop_back();
     }
-    if (page.size() < kScannedAtOnce) break;
-    above = page.back();
+    if (page.atEnd) break;
+    scanned += page.blocks.size();
+    if (mayEndWindow && scanned >= windowBlocks_) {
+      cursor_.window.upTo = left.above;
+      break;
+    }
     co_await clock_.timer().afterDelay(kj::MILLISECONDS);
-    if (seeks != seeks_) co_return;
   }
   if (nearest.size() < wanted)
     shortBatches_ = nearest.empty() ? kShortBatchesMax : shortBatches_ + 1;
@@ -72,11 +87,14 @@ Task<void> ScrubOrder::listSmall() {
   std::make_heap(small_.begin(), small_.end(), std::greater<>());
 }
 
-void ScrubOrder::findLarge() {
+Task<void> ScrubOrder::findLarge() {
   for (uint32_t i = 0; i < kScannedAtOnce && !large_; ++i) {
+    auto seeks = seeks_;
+    co_await store_.prefetch(cursor_.lastLarge, 2);
+    if (seeks != seeks_) co_return;
     auto next = store_.list(cursor_.lastLarge, 1);
     isAtEnd_ = next.empty();
-    if (isAtEnd_) return;
+    if (isAtEnd_) co_return;
     if (isSmallBlock(store_, next[0])) {
       cursor_.lastLarge = next[0];
     } else {

@@ -2,14 +2,13 @@
 // The order in which a scrub visits the blocks: first the small ones as they lie on the disk, then
 // the others by id.
 //
-// The index is ordered by id, so it is scanned for each batch of small blocks. A batch is a fixed
-// fraction of all blocks: a round takes about ten scans and two bytes of memory per block. A block
-// that is created, moved or cut short behind the cursor waits for the next round.
+// The index is ordered by id, so it is scanned for each batch of small blocks. A batch is a fixed fraction of a window of ids, and a window
+// has a bounded number of blocks: a round takes about ten scans, and 8 MiB of memory at most. A block that is created, moved or cut short
+// behind the cursor waits for the next round.
 //
 // Thread: the loop's. Owner: Scrub.
 
-#include "common/async/task.h"
-#include "storaged/block/block_store.h"
+#include "storaged/chain/block_page.h"
 
 #include <optional>
 
@@ -21,10 +20,12 @@ class ScrubOrder {
   struct Cursor {
     Place lastSmall;
     BlockId lastLarge;
+    IdRange window;  // of `lastSmall`; the first scan of a window finds its end
   };
 
-  ScrubOrder(Clock& clock, BlockStore& store, size_t batchMin = 65'536)
-      : clock_(clock), store_(store), batchMin_(batchMin) {}
+  ScrubOrder(Clock& clock, BlockStore& store, size_t batchMin = 65'536,
+             size_t windowBlocks = 4U << 20)
+      : clock_(clock), store_(store), batchMin_(batchMin), windowBlocks_(windowBlocks) {}
   KJ_DISALLOW_COPY(ScrubOrder);
 
   Task<void> prepare();           // finds the next block, or the end. One call at a time
@@ -36,11 +37,12 @@ class ScrubOrder {
 
  private:
   Task<void> listSmall();
-  void findLarge();  // within one page of the index
+  Task<void> findLarge();  // within one page of the index
+  void endWindow();
 
   Clock& clock_;
   BlockStore& store_;
-  const size_t batchMin_;
+  const size_t batchMin_, windowBlocks_;
   Cursor cursor_;
   std::vector<Place> small_;  // a heap, the nearest on top
   std::optional<BlockId> large_;

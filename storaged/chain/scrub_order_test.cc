@@ -26,5 +26,22 @@ TEST(ScrubOrder, SmallBlocksComeAsTheyWereWrittenThenLargeOnesByIdAlsoAcrossRest
   EXPECT_EQ(visited, expected);
 }
 
+TEST(ScrubOrder, EveryBlockComesOnceWhereTheyAreMoreThanAWindow) {
+  store_test::World w(1);
+  std::multiset<BlockId> expected, visited;
+  for (uint32_t i = 0; i < 1300; ++i)
+    ASSERT_EQ(
+        w.apply(*expected.emplace(ChainId(1 + i % 7), 1 + i), 1, i % 400 == 0 ? 1U << 20 : 0, "x"),
+        Errno::OK);
+  ScrubOrder order(w.process->env.clock, *w.store, 100, 500);
+  while (!order.isAtEnd()) {
+    w.sim.wait(kj::Promise<void>(order.prepare()));
+    if (auto next = order.take()) visited.insert(*next);
+    if (visited.size() % 333 == 0) order.seek(order.cursor());
+  }
+  EXPECT_EQ(visited, expected);
+  EXPECT_NE(order.cursor().window.above, BlockId());
+}
+
 }  // namespace
 }  // namespace dfs

@@ -10,15 +10,16 @@ constexpr uint32_t kBlocksAtOnce = 64;  // then clients have their turn
 
 }  // namespace
 
-std::vector<ChainId> chainsOn(BlockStore& store) {
+Task<std::vector<ChainId>> chainsOn(BlockStore& store) {
   std::vector<ChainId> chains;
   for (BlockId above; above.value != UINT64_MAX;) {
+    co_await store.prefetch(above, 2);
     auto next = store.list(above, 1);
     if (next.empty()) break;
     chains.push_back(next[0].chain());
     above = BlockId(BlockId(ChainId(chains.back().value + 1), 0).value - 1);
   }
-  return chains;
+  co_return chains;
 }
 
 Strays::Strays(Env& env, ViewKeeper& keeper, BlockStore& store, BlockTurns& turns)
@@ -39,7 +40,7 @@ bool Strays::isStray(ChainId id) const {
 
 Task<void> Strays::run() {
   for (;;) {
-    auto chains = chainsOn(store_);
+    auto chains = co_await chainsOn(store_);
     std::erase_if(chains, [this](ChainId chain) { return !isStray(chain); });
     co_await env_.clock.timer().afterDelay(kRoundMs * kj::MILLISECONDS);
     for (auto chain : chains) co_await erase(chain);
@@ -49,6 +50,7 @@ Task<void> Strays::run() {
 
 Task<void> Strays::erase(ChainId chain) {
   for (BlockId above(chain, 0);;) {
+    co_await store_.prefetch(above, kBlocksAtOnce + 1);
     auto blocks = store_.list(above, kBlocksAtOnce);
     if (blocks.empty()) co_return;
     for (auto block : blocks) {

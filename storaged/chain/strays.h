@@ -12,7 +12,7 @@
 
 namespace dfs {
 
-std::vector<ChainId> chainsOn(BlockStore& store);  // of which it has blocks
+Task<std::vector<ChainId>> chainsOn(BlockStore& store);  // of which it has blocks
 
 class Strays {
  public:

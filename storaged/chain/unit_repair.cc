@@ -33,7 +33,8 @@ Task<FetchedPiece> UnitRepair::pieceOf(NodeId node, BlockId block, uint32_t offs
   piece.err = read.err();
   if (!read.ok()) co_return kj::mv(piece);
   piece.state = store_.find(block).orDefault(StoredBlock());
-  piece.expected = store_.sums(block, offset / kUnitBytes, read->sums.size());
+  piece.expected = co_await store_.sums(block, offset / kUnitBytes, read->sums.size());
+  if (store_.find(block).orDefault(StoredBlock()).at != piece.state.at) piece.err = Errno::AGAIN;
   if (keeper_.isFormatFinal()) piece.layout.allocated = store_.allocated(block);
   piece.data = kj::mv(read->data);
   piece.sums = kj::mv(read->sums);

@@ -126,20 +126,38 @@ Task<void> inventoryOne(AccessParts* parts, InventoryContext context) {
     context.getResults().setErr(err);
     co_return;
   }
-  BlockId above = kj::max(BlockId(params.getAbove()), BlockId(chain, 0));
-  auto all = parts->store.list(above, max);
-  bool atEnd = all.size() < max;
-  while (!all.empty() && all.back().chain() != chain) {
-    all.pop_back();
-    atEnd = true;
-  }
+  auto range = idsOf(chain);
+  range.above = kj::max(BlockId(params.getAbove()), range.above);
+  if (params.getUpTo() != 0) range.upTo = kj::min(BlockId(params.getUpTo()), range.upTo);
+  auto page = co_await readBlockPage(parts->env.clock, parts->store, range, max, Digests::WITH);
   auto results = context.getResults();
-  results.setAtEnd(atEnd);
-  auto blocks = results.initBlocks(static_cast<uint32_t>(all.size()));
-  for (uint32_t i = 0; i < all.size(); ++i) {
-    KJ_IF_MAYBE(stored, parts->store.find(all[i])) {
-      describe(parts->store, all[i], *stored, blocks[i]);
-    }
+  results.setAtEnd(page.atEnd);
+  auto blocks = results.initBlocks(static_cast<uint32_t>(page.blocks.size()));
+  uint32_t i = 0;
+  for (const auto& [block, listed] : page.blocks) describe(block, listed, blocks[i++]);
+}
+
+Task<void> summarize(AccessParts* parts,
+                     capnp::CallContext<S::SummaryParams, S::SummaryResults> context) {
+  auto params = context.getParams();
+  auto at = fromWire(params.getAt());
+  BlockId first(params.getFirst());
+  auto cluster = parts->keeper.view().cluster;
+  auto err = at.cluster == cluster.low ? Errno::OK : cluster ? Errno::WRONG_CLUSTER : Errno::AGAIN;
+  if (at.epoch != 0) {  // as for the inventory
+    err = co_await parts->keeper.caughtUp(at);
+    co_await parts->strays.quiet();
+    if (err == Errno::OK) err = parts->keeper.admitsReplica(at, first.chain());
+  }
+  Outcome<RangeDigests> digests = RangeDigests();
+  if (err == Errno::OK) digests = co_await parts->store.rangeDigests(first, params.getBits());
+  context.getResults().setErr(digests.ok() ? err : digests.err());
+  if (!digests.ok()) co_return;
+  auto list = context.getResults().initParts(static_cast<uint32_t>(digests->size()));
+  uint32_t i = 0;
+  for (auto [part, digest] : *digests) {
+    list[i].setFirst(part.value);
+    list[i++].setDigest(digest);
   }
 }
 
@@ -164,8 +182,8 @@ Task<void> acceptDoubtful(AccessParts* parts, BlockId block) {
   if (doubtful) co_await parts->store.accept(block);
 }
 
-void tellLayout(BlockStore& store, BlockId block, S::FetchResults::Builder results) {
-  auto layout = layoutOf(store, block);
+Task<void> tellLayout(BlockStore& store, BlockId block, S::FetchResults::Builder results) {
+  auto layout = co_await layoutOf(store, block);
   toWire(layout.sharing, results.initSharing(layout.sharing.size()));
   results.setAllocated(toBitmap(layout.allocated));
 }
@@ -174,17 +192,21 @@ Task<void> salvageOne(AccessParts* parts, FetchContext context) {
   // Without the block's turn: this member may hold it while it waits for the one that asks.
   auto params = context.getParams();
   BlockId block(params.getBlock());
+  co_await parts->store.prefetch(block);
   auto stored = parts->store.find(block).orDefault(StoredBlock());
   auto piece = co_await salvage(parts->store, block, params.getOffset(), params.getBytes());
-  bool changed = parts->store.find(block).orDefault(StoredBlock()).at != stored.at;
   auto results = context.getResults();
+  std::vector<uint64_t> expected;
+  if (piece.ok())
+    expected =
+        co_await parts->store.sums(block, params.getOffset() / kUnitBytes, piece->sums.size());
+  if (piece.ok() && params.getOffset() == 0) co_await tellLayout(parts->store, block, results);
+  bool changed = parts->store.find(block).orDefault(StoredBlock()).at != stored.at;
   results.setErr(changed ? Errno::AGAIN : piece.err());
   if (changed || !piece.ok()) co_return;
-  describe(parts->store, block, stored, results.initState());
-  if (params.getOffset() == 0) tellLayout(parts->store, block, results);
+  describe(block, {stored, parts->store.digest(block)}, results.initState());
   results.setData(piece->data);
   results.setSums(piece->sums.asPtr());
-  auto expected = parts->store.sums(block, params.getOffset() / kUnitBytes, piece->sums.size());
   results.setExpected(kj::arrayPtr(expected.data(), expected.size()));
   // Only once, or two members would keep each other repairing.
   bool news = parts->bad.all().count(block) == 0 && parts->bad.all().size() < kBadBlocksMax;
@@ -235,8 +257,8 @@ Task<void> fetchOne(AccessParts* parts, FetchContext context) {
   auto results = context.getResults();
   results.setErr(err);
   KJ_IF_MAYBE(p, piece) {
-    describe(parts->store, block, stored, results.initState());
-    if (params.getOffset() == 0) tellLayout(parts->store, block, results);
+    describe(block, {stored, parts->store.digest(block)}, results.initState());
+    if (params.getOffset() == 0) co_await tellLayout(parts->store, block, results);
     results.setData(p->data);
     auto sums = results.initSums(static_cast<uint32_t>(p->sums.size()));
     for (uint32_t i = 0; i < p->sums.size(); ++i) sums.set(i, p->sums[i]);
@@ -267,14 +289,14 @@ Task<void> reserveOne(AccessParts* parts, ReserveContext context) {
 
 }  // namespace
 
-void describe(BlockStore& store, BlockId block, const StoredBlock& stored,
-              schema::BlockState::Builder into) {
+void describe(BlockId block, const ListedBlock& listed, schema::BlockState::Builder into) {
+  const auto& stored = listed.state;
   into.setBlock(block.value);
   into.setEpoch(stored.at.epoch);
   into.setVersion(stored.at.version);
   into.setCommitted(stored.committed && !stored.doubtful);
   into.setLength(stored.length);
-  into.setDigest(store.digest(block));
+  into.setDigest(listed.digest);
 }
 
 kj::Promise<void> BlockReplica::apply(ApplyContext context) {
@@ -309,6 +331,10 @@ kj::Promise<void> BlockReplica::fetch(FetchContext context) {
 kj::Promise<void> BlockReplica::synced(SyncedContext context) {
   return calls_->run(
       [this, context]() -> kj::Promise<void> { return syncedOne(&parts_, context); });
+}
+kj::Promise<void> BlockReplica::summary(SummaryContext context) {
+  return calls_->run(
+      [this, context]() -> kj::Promise<void> { return summarize(&parts_, context); });
 }
 kj::Promise<void> BlockReplica::reserve(ReserveContext context) {
   return calls_->run(

@@ -21,13 +21,13 @@ class BlockReplica final : public schema::BlockReplica::Server {
   kj::Promise<void> fetch(FetchContext context) override;
   kj::Promise<void> synced(SyncedContext context) override;
   kj::Promise<void> reserve(ReserveContext context) override;
+  kj::Promise<void> summary(SummaryContext context) override;
 
  private:
   AccessParts& parts_;
   kj::Own<Calls> calls_;
 };
 
-void describe(BlockStore& store, BlockId block, const StoredBlock& stored,
-              schema::BlockState::Builder into);
+void describe(BlockId block, const ListedBlock& listed, schema::BlockState::Builder into);
 
 }  // namespace dfs

@@ -57,16 +57,17 @@ At inEpoch(const ViewKeeper& keeper, uint64_t epoch) {
   return at;
 }
 
-struct Page {
-  std::vector<BlockId> blocks;
-  bool atEnd;
-};
+kj::Promise<BlockPage> pageOf(AccessParts& parts, uint64_t above, uint32_t blocksWanted,
+                              Digests digests) {
+  auto blocksMax = std::clamp(blocksWanted, 1U, kInventoryBlocksMax);
+  return readBlockPage(parts.env.clock, parts.store, {BlockId(above)}, blocksMax, digests);
+}
 
-Page pageOf(BlockStore& store, uint64_t above, uint32_t blocksWanted) {
-  uint32_t max = kj::min(kj::max(blocksWanted, 1u), kInventoryBlocksMax);
-  Page page{store.list(BlockId(above), max), false};
-  page.atEnd = page.blocks.size() < max;
-  return page;
+Task<void> prefetchAll(BlockStore& store, capnp::List<uint64_t>::Reader blocks) {
+  for (uint32_t i = 0; i < std::min(blocks.size(), kInventoryBlocksMax); ++i) {
+    co_await store.prefetch(BlockId(blocks[i]));
+    store.allocated(BlockId(blocks[i]));  // an index of format 4 is read only so
+  }
 }
 
 }  // namespace
@@ -79,18 +80,27 @@ kj::Promise<void> Control::remove(RemoveContext context) {
 kj::Promise<void> Control::inventory(InventoryContext context) {
   return calls_->run([this, context]() mutable -> kj::Promise<void> {
     auto params = context.getParams();
-    auto page = pageOf(parts_.store, params.getAbove(), params.getBlocksMax());
-    auto& all = page.blocks;
-    auto results = context.getResults();
-    results.setAtEnd(page.atEnd);
-    auto blocks = results.initBlocks(static_cast<uint32_t>(all.size()));
-    for (uint32_t i = 0; i < all.size(); ++i) blocks.set(i, all[i].value);
-    return kj::READY_NOW;
+    auto read = pageOf(parts_, params.getAbove(), params.getBlocksMax(), Digests::WITHOUT);
+    return read.then([context](const BlockPage& page) mutable {
+      auto results = context.getResults();
+      results.setAtEnd(page.atEnd);
+      auto blocks = results.initBlocks(static_cast<uint32_t>(page.blocks.size()));
+      uint32_t i = 0;
+      for (const auto& entry : page.blocks) blocks.set(i++, entry.first.value);
+    });
+  });
+}
+
+template <typename Context, typename Answer>
+kj::Promise<void> Control::afterPrefetch(Context context, Answer reply) {
+  return calls_->run([&]() {
+    kj::Promise<void> fetched = prefetchAll(parts_.store, context.getParams().getBlocks());
+    return fetched.then(kj::mv(reply));
   });
 }
 
 kj::Promise<void> Control::intact(IntactContext context) {
-  return calls_->run([this, context]() mutable -> kj::Promise<void> {
+  return afterPrefetch(context, [this, context]() mutable -> kj::Promise<void> {
     auto blocks = context.getParams().getBlocks();
     if (blocks.size() > kInventoryBlocksMax) return answer(context, Errno::INVAL);
     auto bytes = context.getResults().initBytes(blocks.size());
@@ -107,7 +117,7 @@ kj::Promise<void> Control::intact(IntactContext context) {
 }
 
 kj::Promise<void> Control::extents(ExtentsContext context) {
-  return calls_->run([this, context]() mutable -> kj::Promise<void> {
+  return afterPrefetch(context, [this, context]() mutable -> kj::Promise<void> {
     auto at = inEpoch(parts_.keeper, context.getParams().getChainEpoch());
     auto blocks = context.getParams().getBlocks();
     if (blocks.size() > kInventoryBlocksMax) return answer(context, Errno::INVAL);
@@ -186,21 +196,21 @@ kj::Promise<void> AdminAccess::status(StatusContext context) {
 kj::Promise<void> AdminAccess::blocks(BlocksContext context) {
   return calls_->run([this, context]() mutable -> kj::Promise<void> {
     auto params = context.getParams();
-    auto page = pageOf(parts_.store, params.getAbove(), params.getBlocksMax());
-    auto& all = page.blocks;
-    auto results = context.getResults();
-    results.setAtEnd(page.atEnd);
-    auto blocks = results.initBlocks(static_cast<uint32_t>(all.size()));
-    for (uint32_t i = 0; i < all.size(); ++i) {
-      KJ_IF_MAYBE(stored, parts_.store.find(all[i])) {
-        describe(parts_.store, all[i], *stored, blocks[i]);
-        auto bad = parts_.bad.all().find(all[i]);
-        if (bad == parts_.bad.all().end()) continue;
-        blocks[i].setBad(true);
-        blocks[i].setIntact(bad->second.intactBytes());
+    auto read = pageOf(parts_, params.getAbove(), params.getBlocksMax(), Digests::WITH);
+    return read.then([&bad = parts_.bad, context](const BlockPage& page) mutable {
+      auto results = context.getResults();
+      results.setAtEnd(page.atEnd);
+      auto blocks = results.initBlocks(static_cast<uint32_t>(page.blocks.size()));
+      uint32_t i = 0;
+      for (const auto& [block, listed] : page.blocks) {
+        auto described = blocks[i++];
+        describe(block, listed, described);
+        auto known = bad.all().find(block);
+        if (known == bad.all().end()) continue;
+        described.setBad(true);
+        described.setIntact(known->second.intactBytes());
       }
-    }
-    return kj::READY_NOW;
+    });
   });
 }
 

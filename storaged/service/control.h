@@ -22,6 +22,9 @@ class Control final : public schema::NodeControl::Server {
   kj::Promise<void> keepBackup(KeepBackupContext context) override;
 
  private:
+  template <typename Context, typename Answer>
+  kj::Promise<void> afterPrefetch(Context context, Answer reply);
+
   AccessParts& parts_;
   kj::Own<Calls> calls_;
 };

@@ -160,6 +160,7 @@ void Heartbeat::fill(schema::Registration::Report::Builder b) {
 
 Task<bool> Heartbeat::registerAnew() {
   auto door = co_await leader_->connected();
+  auto chains = co_await chainsOn(store_);
   auto registry = door.castAs<schema::NameDoor>().registryRequest().send().getRegistry();
   auto req = registry.registerRequest();
   auto node = req.initNode();
@@ -188,7 +189,6 @@ Task<bool> Heartbeat::registerAnew() {
   req.setVersion(kRegistryVersion);
   toWire(heard_, req.initHeard());
   req.getHeard().setInGroup(leader_->knowsGroup());
-  auto chains = chainsOn(store_);
   auto holds = req.initHolds(static_cast<uint32_t>(chains.size()));
   for (uint32_t i = 0; i < chains.size(); ++i) holds.set(i, static_cast<uint32_t>(chains[i].value));
   if (auto trust = env_.network.trust()) {

@@ -16,6 +16,9 @@ Task<std::vector<std::string>> readKnownMembers(Env* env) {
   auto opened = co_await env->disk.open(kKnownMembersFile, OpenMode::MUST_EXIST);
   if (!opened.ok()) co_return std::vector<std::string>();
   auto got = co_await (*opened)->read(0, kj::arrayPtr(text.data(), text.size()).asBytes());
+  if (!got.ok())
+    (void)co_await env->disk.remove(
+        kKnownMembersFile);  // a bad sector cannot be overwritten in part
   text.resize(got.ok() ? *got : 0);
   auto addresses = split(text, '\n');
   std::erase_if(addresses, [](auto& address) { return wrongAddress(address.c_str()) != nullptr; });

@@ -30,6 +30,8 @@ Task<Moment> readMoment(Env* env) {
   if (!opened.ok()) co_return Moment();
   Encoded e{};
   auto n = co_await (*opened)->read(0, e.all());
+  if (!n.ok())
+    (void)co_await env->disk.remove(kMomentFile);  // a bad sector cannot be overwritten in part
   bool whole = n.ok() && e.get(0) == kMagic && e.get(5) == e.sum(5);
   if (!whole) co_return Moment();
   co_return Moment{static_cast<uint32_t>(e.get(1)),    e.get(2), e.get(3), e.get(4), false,

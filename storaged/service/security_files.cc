@@ -15,7 +15,10 @@ Task<void> SecurityFiles::load() {
   if (!opened.ok()) co_return;
   std::string bytes(kj::min((*opened)->size(), kRevokedFileBytesMax), '\0');
   auto got = co_await (*opened)->read(0, kj::arrayPtr(bytes.data(), bytes.size()).asBytes());
-  if (!got.ok()) co_return;
+  if (!got.ok()) {
+    (void)co_await env_.disk.remove(kRevokedFile);  // it is written anew from the view
+    co_return;
+  }
   revokedBytes_ = *got - *got % sizeof(MachineId);
   revoked_ = parseRevokedFile(std::string_view(bytes).substr(0, revokedBytes_));
   trust->addRevoked(revoked_);

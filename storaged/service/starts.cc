@@ -2,6 +2,7 @@
 
 #include "common/base/checksum.h"
 #include "common/storage/ballast.h"
+#include "storaged/block/block_store.h"
 
 #include <kj/debug.h>
 
@@ -10,7 +11,7 @@
 namespace dfs {
 namespace {
 
-constexpr const char* kStartsName = "incarnation";
+constexpr std::array<const char*, 2> kStartsNames{"incarnation", "incarnation.copy"};
 
 struct Record {
   uint64_t last = 0;
@@ -21,8 +22,37 @@ struct Record {
 
   kj::ArrayPtr<kj::byte> bytes() { return {reinterpret_cast<kj::byte*>(this), sizeof(*this)}; }
   uint64_t rightSum() { return checksum(bytes().slice(0, offsetof(Record, sum))); }
+  bool isIntact() { return sum == rightSum(); }
 };
 static_assert(sizeof(Record) == (kSawMax + 4) * 8 && sizeof(Record) <= 512);
+
+Task<Errno> putOne(Env* env, const char* name, Record record) {
+  auto opened = co_await env->disk.open(name, OpenMode::CREATE);
+  if (!opened.ok()) co_return opened.err();
+  co_return co_await (*opened)->writeAndSync(0, record.bytes());
+}
+
+Task<Record> getOne(Env* env, const char* name) {
+  // Zeros if it is missing or unreadable.
+  Record record;
+  auto opened = co_await env->disk.open(name, OpenMode::MUST_EXIST);
+  if (opened.err() == Errno::NO_ENT) co_return record;
+  KJ_REQUIRE(opened.ok(), "cannot open the file", name, opened.err());
+  auto got = co_await (*opened)->read(0, record.bytes());
+  if (got.ok()) co_return record;
+  (void)co_await env->disk.remove(name);  // a bad sector cannot be overwritten in part
+  co_return Record();
+}
+
+Task<Record> getNewest(Env* env, bool* wasDamaged) {
+  auto first = co_await getOne(env, kStartsNames[0]);
+  auto copy = co_await getOne(env, kStartsNames[1]);
+  // The first counts even if it is older: it may have been restored, with the disk, by a release that makes no copy.
+  bool isGood =
+      first.isIntact() || (first.sum == 0 && first.last != 0 && first.last == first.lastAgain);
+  *wasDamaged = isGood ? !copy.isIntact() && copy.last != 0 : copy.isIntact();
+  co_return !isGood && copy.isIntact() ? copy : first;
+}
 
 Task<Errno> put(Env* env, uint64_t incarnation, std::vector<uint64_t> saw, bool clean) {
   Record record;
@@ -30,11 +60,11 @@ Task<Errno> put(Env* env, uint64_t incarnation, std::vector<uint64_t> saw, bool 
   record.endedCleanly = clean ? incarnation : 0;
   std::copy(saw.begin(), saw.end(), record.saw);
   record.sum = record.rightSum();
-  auto opened = co_await env->disk.open(kStartsName, OpenMode::CREATE);
-  if (!opened.ok()) co_return opened.err();
-  auto err = co_await (*opened)->write(0, record.bytes());
-  if (err == Errno::OK) err = co_await (*opened)->sync();
-  co_return err;
+  auto err = co_await putOne(env, kStartsNames[0], record);
+  if (err != Errno::OK) co_return err;
+  // Without room for the copy a store still starts; one that is left behind loses against the first.
+  (void)co_await putOne(env, kStartsNames[1], record);
+  co_return Errno::OK;
 }
 
 std::vector<uint64_t> withThis(const StoreStart& start) {
@@ -46,16 +76,12 @@ std::vector<uint64_t> withThis(const StoreStart& start) {
 }  // namespace
 
 Task<StoreStart> beginStart(Env* env) {
-  Record record;
-  auto opened = co_await env->disk.open(kStartsName, OpenMode::CREATE);
-  KJ_REQUIRE(opened.ok(), "cannot open the file `incarnation`", opened.err());
-  auto got = co_await (*opened)->read(0, record.bytes());
-  KJ_REQUIRE(got.ok(), "cannot read the file `incarnation`", got.err());
+  StoreStart start;
+  auto record = co_await getNewest(env, &start.wasDamaged);
   uint64_t last =
       kj::max(record.last, record.lastAgain);  // they differ if a crash has cut a write short
 
-  StoreStart start;
-  if (record.sum == record.rightSum()) {
+  if (record.isIntact()) {
     start.wasClean = record.endedCleanly == last;
     std::copy_if(record.saw, record.saw + kSawMax, std::back_inserter(start.saw),
                  [](uint64_t incarnation) { return incarnation != 0; });
@@ -78,8 +104,19 @@ Task<StoreStart> beginStart(Env* env) {
   co_return start;
 }
 
+Task<StoreStart> forgetEarlierStarts(Env* env, StoreStart start) {
+  start.saw = {1};
+  start.wasClean = false;
+  auto err = co_await put(env, start.incarnation, withThis(start), false);
+  KJ_REQUIRE(err == Errno::OK, "cannot write the file `incarnation`", err);
+  co_return start;
+}
+
 Task<Errno> noteRegistered(Env* env, uint64_t incarnation) {
   auto err = co_await put(env, incarnation, {incarnation}, false);
+  if (err != Errno::OK) co_return err;
+  auto removed = co_await env->disk.remove(kLostUpdatesFile);
+  if (removed == Errno::OK) err = co_await env->disk.syncDirectory("");
   co_return err;
 }
 

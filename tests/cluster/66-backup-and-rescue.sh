@@ -46,8 +46,8 @@ disks | diff "$ROOT/disks" - || fail "a rescue has changed the disks"
 say "rescue from damaged disks"
 mkdir "$ROOT/bad"
 cp -a --sparse=always "$C"/name1 "$C"/store? "$ROOT/bad"
-truncate -s 12288 "$ROOT/bad/store1/index/data.mdb"
-rm "$ROOT/bad/store2/identity"
+truncate -s 12288 "$ROOT"/bad/store1/index/tree-?
+rm "$ROOT"/bad/store2/{identity*,index/tree-a}
 dd if=/dev/urandom of="$ROOT/bad/name1/store/data.mdb" bs=4096 seek=2 count=400 conv=notrunc status=none
 ends_with 3 'looking for a backup' "$DFS" rescue --data "$ROOT"/bad/* --to "$ROOT/still"
 same_tree "$ROOT/still"

@@ -14,13 +14,13 @@ constexpr uint64_t kTailsGoneMs = 700'000;  // beyond the period of the search f
 
 bool lacksOnlyLostUnits(SimCluster& cluster, BlockStore& store, BlockId block, uint32_t length) {
   // Unsynced writes that a power cut took stay marked as lost (B5). Every other unit must read.
-  auto sums = store.sums(block, 0, (length + kUnitBytes - 1) / kUnitBytes);
-  for (uint32_t unit = 0; unit < sums.size(); ++unit) {
-    if (sums[unit] == kLostSum) continue;
+  auto lost = store.lost(block);
+  for (uint32_t unit = 0; unit < unitsUpTo(length); ++unit) {
+    if (lost[unit]) continue;
     auto read = store.read(block, unit * kUnitBytes, 1).then([](auto&& got) { return got.err(); });
     if (cluster.within<Errno>(10'000, kj::mv(read)).orDefault(Errno::IO) != Errno::OK) return false;
   }
-  return std::find(sums.begin(), sums.end(), kLostSum) != sums.end();
+  return lost.any();
 }
 
 Task<void> askCheck(SimCluster& cluster, std::vector<std::string>& problems) {
@@ -73,7 +73,7 @@ std::vector<std::string> unreferencedTails(SimCluster& cluster) {
       if (needed == 0 || stored.length <= needed) continue;
       if (mayHoldForgottenWrites(stored.at.epoch, backupEpoch(names, block.chain()),
                                  queries.viewVersion()) ||
-          store.sums(block, needed / kUnitBytes - 1, 1)[0] == kLostSum)
+          (store.lost(block) & unitRange(needed / kUnitBytes - 1, needed / kUnitBytes)).any())
         continue;
       tails.emplace_back(kj::str(cluster.storeName(i), " keeps ", stored.length, " bytes of block ",
                                  block.value, ", of which ", needed, " are referenced")

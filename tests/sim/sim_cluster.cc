@@ -498,10 +498,7 @@ kj::Maybe<View> SimCluster::view() {
 
 static size_t blocksWithLostUnits(BlockStore& store) {
   size_t count = 0;
-  for (auto block : store.list(BlockId(), UINT32_MAX)) {
-    auto sums = store.sums(block, 0, KJ_ASSERT_NONNULL(store.find(block)).length / kUnitBytes);
-    count += std::find(sums.begin(), sums.end(), kLostSum) != sums.end();
-  }
+  for (auto block : store.list(BlockId(), UINT32_MAX)) count += store.lost(block).any();
   return count;
 }
 

@@ -48,6 +48,16 @@ void printOlderMounts(const std::vector<status::Session>& mounts) {
     std::cout << "those of unknown version are too old for that: unmount and mount them again\n";
 }
 
+void printStoreFormats(const std::vector<status::Store>& stores) {
+  std::vector<Cells> rows{{"STORE", "DISK FORMAT", "BLOCKS TO CONVERT"}};
+  for (const auto& store : stores) {
+    if (store.format != 0)
+      rows.push_back(
+          {store.name, std::to_string(store.format), std::to_string(store.blocksToConvert)});
+  }
+  if (rows.size() > 1) std::cout << "\n" << tableText(kj::mv(rows));
+}
+
 int showUpgrade(const Where& where, bool json) {
   ClusterClient cluster(where, kGlanceMs);
   auto status = groupStatus(cluster);
@@ -89,6 +99,7 @@ int showUpgrade(const Where& where, bool json) {
   } else if (older + silent == 0) {
     std::cout << "the cluster is up to date\n";
   }
+  printStoreFormats(status.stores);
   printOlderMounts(mounts);
   return kExitOk;
 }

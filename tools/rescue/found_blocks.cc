@@ -38,7 +38,9 @@ std::vector<FoundBlocks::Copy> FoundBlocks::copiesOf(BlockId block) {
     // A damaged record of an index throws: that store has no copy then.
     (void)kj::runCatchingExceptions([&]() {
       KJ_IF_MAYBE(state, entry.second->find(block))
-        copies.push_back({entry.second.get(), *state, served(entry.first, block.chain())});
+        copies.push_back(
+            {entry.second.get(), *state,
+             served(entry.first, block.chain()) && !entry.second->condition().hasLostUpdates});
     });
   }
   auto rank = [](const Copy& c) {

@@ -12,13 +12,19 @@ inline std::string auditIndex(BlockStore& store) {
     std::vector<BlockId> users;
     bool shared = true;
   };
-  auto& index = kj::downcast<block::DiskBlockStore>(store).index();
+  auto& parts = kj::downcast<block::DiskBlockStore>(store).parts();
+  auto& index = parts.index;
+  block::FreeSlots free(parts.kv);
   std::map<uint64_t, Slot> slots;
   auto blocks = store.list(BlockId(), UINT32_MAX);
   for (auto id : blocks) {
     auto record = index.find(id).orDefault(block::BlockRecord());
     auto placeless = ~record.layout.units();
-    if (index.sums().where(id, placeless, block::occupiesDisk).any()) return "a unit has no place";
+    auto sums = index.describeSums(id, record);
+    if (((sums.data | sums.zeros) & placeless).any()) return "a unit has no place";
+    if (sums.slot != 0 && (slots.contains(sums.slot) || free.count(sums.slot, sums.slot + 1) != 0))
+      return "the slot of a block's sums is not its own";
+    if (sums.slot != 0) slots[sums.slot].shared = false;
     for (auto& [number, units] : record.layout.slots) {
       auto& slot = slots[number];
       slot.twice |= slot.once & units;
@@ -29,6 +35,7 @@ inline std::string auditIndex(BlockStore& store) {
   }
   ChainBytes held;
   for (auto& [number, slot] : slots) {
+    if (free.count(number, number + 1) != 0) return "a free slot is in use";
     if (slot.once.any()) held[slot.users[0].chain()] += slot.once.count() * kUnitBytes;
     if (!slot.shared && slot.users.size() > 1) return "an unshared slot has several blocks";
     if (!slot.shared) slot = {};
@@ -41,6 +48,25 @@ inline std::string auditIndex(BlockStore& store) {
   return KJ_ASSERT_NONNULL(totals) == held && store.blockCount() == blocks.size()
              ? ""
              : "the totals are miscounted";
+}
+
+inline std::string auditSlots(BlockStore& store) {
+  // Of an idle store: each slot that was ever taken is in use or free.
+  auto& parts = kj::downcast<block::DiskBlockStore>(store).parts();
+  std::set<uint64_t> used;
+  for (auto id : store.list(BlockId(), UINT32_MAX)) {
+    auto record = parts.index.find(id).orDefault(block::BlockRecord());
+    for (const auto& entry : record.layout.slots) used.insert(entry.first);
+    if (record.sums && record.sums->slot != 0) used.insert(record.sums->slot);
+  }
+  auto accounted = used.size();
+  uint64_t taken = 0;
+  for (auto end : parts.pool.ends()) {
+    auto first = block::firstSlot(block::kindOf(end));
+    taken += end - first;
+    accounted += block::FreeSlots(parts.kv).count(first, end);
+  }
+  return accounted == taken ? "" : "slots are neither used nor free";
 }
 
 }  // namespace dfs

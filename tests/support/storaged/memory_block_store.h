@@ -117,7 +117,19 @@ class MemoryBlockStore final : public BlockStore {
     auto it = disk_->blocks.find(block);
     return it == disk_->blocks.end() ? UnitSet() : it->second.allocated;
   }
-  std::vector<SharedUnits> sharing(BlockId block) override { return {}; }
+  UnitSet lost(BlockId block) override { return {}; }
+  kj::Promise<std::vector<SharedUnits>> sharing(BlockId block) override {
+    return std::vector<SharedUnits>();
+  }
+  kj::Promise<void> prefetch(BlockId first, uint32_t blocks) override { return kj::READY_NOW; }
+  kj::Promise<Outcome<RangeDigests>> rangeDigests(BlockId first, uint8_t bits) override {
+    return Outcome<RangeDigests>(Errno::NOT_SUP);
+  }
+  kj::Promise<void> tidy(BlockId block) override { return kj::READY_NOW; }
+  kj::Promise<bool> scrubIndex() override { return false; }
+  StoreCondition condition() override { return {}; }
+  kj::Promise<void> nextDamage() override { return kj::NEVER_DONE; }
+  void convertFormat() override {}
   uint64_t position(BlockId block) override { return block.value; }
   void finalizeFormat() override { disk_->isFormatFinal = true; }
   kj::Promise<Errno> sync() override {
@@ -164,11 +176,12 @@ class MemoryBlockStore final : public BlockStore {
     }
     return all;
   }
-  std::vector<uint64_t> sums(BlockId block, uint32_t firstUnit, uint32_t count) override {
+  kj::Promise<std::vector<uint64_t>> sums(BlockId block, uint32_t firstUnit,
+                                          uint32_t count) override {
     auto bytes = disk_->blocks.at(block).bytes;
     bytes.resize(size_t(firstUnit + count) * kUnitBytes);
     auto all = unitSums(0, Bytes(reinterpret_cast<const kj::byte*>(bytes.data()), bytes.size()));
-    return {all.begin() + firstUnit, all.end()};
+    return std::vector(all.begin() + firstUnit, all.end());
   }
   uint64_t digest(BlockId block) override {
     auto& b = disk_->blocks.at(block);

@@ -2,6 +2,7 @@
 // A store on a simulated machine, for tests.
 
 #include "common/base/checksum.h"
+#include "common/cluster/versions.h"
 #include "storaged/block/block_store.h"
 #include "tests/sim/world/world.h"
 
@@ -17,14 +18,29 @@
 
 namespace dfs::store_test {
 
+enum class Format { BY_SEED, LMDB, TREE };  // odd seeds have the tree
+
 struct World {
   // One store on one simulated machine, opened and ended in every way.
-  explicit World(uint64_t seed, uint64_t capacity = uint64_t(1) << 29) : sim(seed) {
+  explicit World(uint64_t seed, uint64_t capacity = uint64_t(1) << 29,
+                 Format format = Format::BY_SEED)
+      : sim(seed) {
     machine().disk.setCapacity(capacity);
     process = machine().process("/store");
     writeIdentity(process->env, {{1, 2}, {3, 4}}).wait(sim.scope);
     process->env.disk.syncDirectory("").wait(sim.scope);
     open();
+    if (format == Format::TREE || (format == Format::BY_SEED && seed % 2 == 1)) convert();
+  }
+
+  void convert() {
+    store->convertFormat();
+    while (store->condition().format != kStoreFormat) sim.pass(100);
+    sim.pass(100);
+  }
+  void scrub() {
+    while (store->scrubIndex().wait(sim.scope)) continue;
+    for (auto block : store->list(BlockId(), UINT32_MAX)) store->tidy(block).wait(sim.scope);
   }
 
   SimMachine& machine() { return sim.machine("m"); }

@@ -1,0 +1,35 @@
+#pragma once
+// Converts a store to format 5 while it serves, one record after the other, in at most half of the time (B11). A restart goes on where the
+// last checkpoint was.
+//
+// Thread: the loop's. Owner: DiskBlockStore.
+
+#include "storaged/block/block_locks.h"
+#include "storaged/block/checkpointer.h"
+
+namespace dfs::block {
+
+class Converter {
+ public:
+  Converter(StoreParts& parts, Checkpointer& checkpointer, BlockLocks& locks)
+      : parts_(parts), checkpointer_(checkpointer), locks_(locks) {}
+  KJ_DISALLOW_COPY(Converter);
+
+  Task<void> run();  // REQUIRES: the free slots and the totals are known
+  void allow();
+  bool isAllowed() const { return isAllowed_; }
+
+ private:
+  bool goesOn() const { return !checkpointer_.isClosing() && !parts_.health.failed(); }
+  Task<void> awaitRoom();
+  Task<void> begin();
+  Task<bool> convertNext();  // false: there is none
+
+  StoreParts& parts_;
+  Checkpointer& checkpointer_;
+  BlockLocks& locks_;
+  bool isAllowed_ = false;
+  Signal allowed_;
+};
+
+}  // namespace dfs::block

@@ -1,0 +1,60 @@
+#include "storaged/block/sum_slots.h"
+
+#include "common/async/work_budget.h"
+#include "common/base/checksum.h"
+
+namespace dfs::block {
+namespace {
+
+constexpr size_t kSumSlotsPerSlice = 256;
+
+}  // namespace
+
+std::optional<BlockSums> SumSlots::inMemory(BlockId block, const SumsEntry& entry) const {
+  if (entry.isInline()) return BlockSums(entry, entry.inlined);
+  if (entry.slot == 0) return changed_.at(block);
+  auto placed = placed_.find(entry.slot);
+  if (placed == placed_.end()) return std::nullopt;
+  return BlockSums(entry, decodeSums(bytesOf(placed->second)));
+}
+
+Task<std::optional<BlockSums>> SumSlots::read(SumsEntry entry) {
+  auto bytes = kj::heapArray<kj::byte>(entry.data.count() * sizeof(uint64_t));
+  auto err = co_await segments_.read(entry.slot, 0, bytes);
+  if (err != Errno::OK || checksum(bytes, entry.slot) != entry.checksum) co_return std::nullopt;
+  co_return BlockSums(entry, decodeSums(bytes));
+}
+
+std::vector<BlockId> SumSlots::changed() const {
+  std::vector<BlockId> blocks;
+  blocks.reserve(changed_.size());
+  for (const auto& entry : changed_) blocks.push_back(entry.first);
+  return blocks;
+}
+
+void SumSlots::place(BlockId block, uint64_t slot, SumsEntry& entry) {
+  auto& bytes = placed_[slot] = encodeSums(changed_.extract(block).mapped().get(entry.data));
+  entry.slot = slot;
+  entry.checksum = checksum(bytesOf(bytes), slot);
+}
+
+Task<Errno> SumSlots::writePlaced() {
+  if (placed_.empty()) co_return Errno::OK;
+  WorkBudget budget(clock_.timer(), kSumSlotsPerSlice);
+  for (const auto& entry : placed_) {
+    auto units = entry.second;
+    units.resize(size_t{unitsUpTo(units.size())} * kUnitBytes);
+    auto err = co_await segments_.write(entry.first, 0, bytesOf(units));
+    if (err == Errno::NO_SPACE) {  // the end of the checkpoint frees the slots that these replace
+      co_await ballast_.lend(placed_.size() * kSlotBytes[kSumsKind]);
+      err = co_await segments_.write(entry.first, 0, bytesOf(units));
+    }
+    if (err != Errno::OK) co_return err;
+    co_await budget.spend(1);
+  }
+  auto err = co_await segments_.sync();
+  if (err == Errno::OK) placed_.clear();
+  co_return err;
+}
+
+}  // namespace dfs::block

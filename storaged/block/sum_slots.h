@@ -1,0 +1,40 @@
+#pragma once
+// The checksums of large blocks, each block's in a slot of its own outside the index (B10). Changed ones stay in memory, since the log
+// has the changes, and a checkpoint writes them to a new slot before it commits the index that names it.
+//
+// Thread: the loop's. Owner: BlockIndex.
+
+#include "common/storage/ballast.h"
+#include "storaged/block/block_sums.h"
+#include "storaged/block/segments.h"
+
+namespace dfs::block {
+
+class SumSlots {
+ public:
+  SumSlots(Clock& clock, Segments& segments, Ballast& ballast)
+      : clock_(clock), segments_(segments), ballast_(ballast) {}
+  KJ_DISALLOW_COPY(SumSlots);
+
+  std::optional<BlockSums> inMemory(BlockId block, const SumsEntry& entry) const;
+  Task<std::optional<BlockSums>> read(
+      SumsEntry entry);  // null: damaged, or the slot has been used again
+
+  void change(BlockId block, BlockSums sums) { changed_.insert_or_assign(block, kj::mv(sums)); }
+  void forget(BlockId block) { changed_.erase(block); }
+  std::vector<BlockId> changed() const;
+  size_t changedCount() const { return changed_.size(); }
+
+  void place(BlockId block, uint64_t slot,
+             SumsEntry& entry);  // changed ones, which the entry names from now on
+  Task<Errno> writePlaced();     // durably. NO_SPACE: call again. IO
+
+ private:
+  Clock& clock_;
+  Segments& segments_;
+  Ballast& ballast_;
+  std::map<BlockId, BlockSums> changed_;
+  std::map<uint64_t, std::string> placed_;  // by slot
+};
+
+}  // namespace dfs::block

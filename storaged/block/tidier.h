@@ -1,0 +1,40 @@
+#pragma once
+// Keeps a store's disk in order in the background: returns space that a crash has left without a reference (R8), rewrites scattered
+// blocks (B13), and has the index verified.
+//
+// Thread: the loop's. Owner: DiskBlockStore.
+
+#include "storaged/block/block_locks.h"
+#include "storaged/block/block_reader.h"
+#include "storaged/block/journal.h"
+
+namespace dfs::block {
+
+class Tidier {
+ public:
+  Tidier(StoreParts& parts, Journal& journal, BlockReader& reader, BlockLocks& locks)
+      : parts_(parts), journal_(journal), reader_(reader), locks_(locks) {}
+  KJ_DISALLOW_COPY(Tidier);
+
+  Task<void>
+  sweepAll();  // after each start in format 4, which does not know whether it has crashed
+  Task<void> sweepAfterCrash(
+      std::set<BlockId> lastWritten);  // the likeliest places; scrubs do the rest
+  Task<void> tidy(BlockId block);
+  Task<bool> scrubIndex();  // both as in BlockStore
+
+ private:
+  Task<bool> punchNextFree(uint64_t& from,
+                           size_t kindsEnd);  // false: no more. `from` outlives the call
+  Task<void> sweep(BlockId block);
+  bool isWorthRewriting(const BlockRecord& record);
+  Task<Errno> rewrite(BlockId block);
+
+  StoreParts& parts_;
+  Journal& journal_;
+  BlockReader& reader_;
+  BlockLocks& locks_;
+  std::optional<uint64_t> scrubbedFreeTo_;  // once the index has been verified
+};
+
+}  // namespace dfs::block

@@ -1,0 +1,37 @@
+#pragma once
+// A page of a store's blocks, read without holding up the loop.
+//
+// Thread: the loop's. Clock and store outlive the call. Each block is as it was at some moment during the call.
+
+#include "common/async/task.h"
+#include "storaged/block/block_store.h"
+
+namespace dfs {
+
+struct IdRange {
+  BlockId above;
+  BlockId upTo{UINT64_MAX};
+  bool operator==(const IdRange&) const = default;
+};
+
+inline IdRange idsOf(ChainId chain) {
+  return {BlockId(chain, 0),
+          BlockId(BlockId(chain, 0).value | ((uint64_t{1} << kRangeBits[0]) - 1))};
+}
+
+struct ListedBlock {
+  StoredBlock state;
+  uint64_t digest = 0;
+};
+
+struct BlockPage {
+  std::map<BlockId, ListedBlock> blocks;
+  bool atEnd = false;  // otherwise there is at least one block; on a slow disk perhaps no more
+};
+
+enum class Digests { WITHOUT, WITH };
+
+Task<BlockPage> readBlockPage(Clock& clock, BlockStore& store, IdRange range, uint32_t blocksMax,
+                              Digests digests);
+
+}  // namespace dfs

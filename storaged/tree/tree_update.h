@@ -1,0 +1,54 @@
+#pragma once
+// Applies sorted changes to a tree by writing new nodes to free pages. The old tree stays whole.
+//
+// Neighbours are packed together, so keys that ascend in many places at once, as block ids do in each chain, leave full pages behind.
+//
+// Thread: the loop's. Owner: one commit.
+
+#include "common/async/work_budget.h"
+#include "storaged/tree/node_cache.h"
+#include "storaged/tree/used_pages.h"
+
+#include <deque>
+#include <span>
+
+namespace dfs::block {
+
+struct TreeChange {
+  std::string key;
+  const std::optional<std::string>* value;  // without one the key is erased
+};
+
+class TreeUpdate {
+ public:
+  TreeUpdate(kj::Timer& timer, MirroredPages& pages, NodeCache& cache, UsedPages& used);
+  KJ_DISALLOW_COPY(TreeUpdate);
+
+  Task<Outcome<PageRef>> apply(PageRef root, std::span<const TreeChange> changes);
+  // The new root; some of its pages may still be staged. NO_SPACE, IO; CORRUPT: a node is bad in both files.
+
+  std::vector<uint32_t> taken;     // from `used`, also if it fails
+  std::vector<uint32_t> replaced;  // pages that only the old tree has
+
+ private:
+  using Entries = std::vector<TreeEntry>;
+  struct Run {  // entries of neighbours that are being rewritten
+    std::deque<TreeEntry> entries;
+    size_t bytes = 0;
+    void append(Entries more);
+  };
+
+  Task<Entries> takeApart(PageRef ref,
+                          std::span<const TreeChange> changes);  // its entries with these changes
+  Task<Entries> rewriteChildren(NodePtr branch, std::span<const TreeChange> changes);
+  void pack(Run& run, uint8_t level, size_t bytesLeftMax, Entries& parent);
+  TreeEntry write(uint8_t level, const Entries& entries);
+
+  MirroredPages& pages_;
+  NodeCache& cache_;
+  UsedPages& used_;
+  WorkBudget budget_;
+  Errno err_ = Errno::OK;
+};
+
+}  // namespace dfs::block

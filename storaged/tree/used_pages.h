@@ -1,0 +1,44 @@
+#pragma once
+// Which pages of a tree's files are in use: one bit each, stored with every commit.
+//
+// Thread: any. Owner: BTree.
+
+#include "storaged/tree/mirrored_pages.h"
+
+#include <bit>
+
+namespace dfs::block {
+
+class UsedPages {
+ public:
+  explicit UsedPages(std::string stored = std::string(1, (1 << kSuperblockPages) - 1))
+      : bits_(kj::mv(stored)) {}
+
+  uint32_t take() {
+    // The lowest, so that the files can shrink.
+    while (searchFrom_ < bits_.size() && bits_[searchFrom_] == '\xff') ++searchFrom_;
+    if (searchFrom_ == bits_.size()) bits_.push_back(0);
+    auto bit = std::countr_one(static_cast<uint8_t>(bits_[searchFrom_]));
+    bits_[searchFrom_] = static_cast<char>(bits_[searchFrom_] | 1 << bit);
+    return static_cast<uint32_t>(searchFrom_ * 8 + bit);
+  }
+  void release(const std::vector<uint32_t>& pages) {
+    for (auto page : pages) {
+      bits_[page / 8] = static_cast<char>(bits_[page / 8] & ~(1 << page % 8));
+      searchFrom_ = std::min<size_t>(searchFrom_, page / 8);
+    }
+    while (bits_.back() == 0) bits_.pop_back();
+  }
+
+  uint32_t end() const {  // beyond the last one
+    return static_cast<uint32_t>(bits_.size() * 8 -
+                                 std::countl_zero(static_cast<uint8_t>(bits_.back())));
+  }
+  const std::string& stored() const { return bits_; }
+
+ private:
+  std::string bits_;  // the last byte is not 0
+  size_t searchFrom_ = 0;
+};
+
+}  // namespace dfs::block

@@ -1,0 +1,300 @@
+// A synthetic store on a modelled hard disk: tests/store_bench DIRECTORY BLOCKS large|small
+//
+// The index and the checksums are real, the blocks have no data. The model has one head: every read that does not continue the one before it
+// takes 8 ms, at 180 MB/s, and only the store's own cache remembers anything. RESULTS.md has the figures.
+
+#include "common/host/real_env.h"
+#include "common/host/stopwatch.h"
+#include "common/program/process.h"
+#include "storaged/block/disk_block_store.h"
+#include "storaged/chain/range_comparison.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
+#include <iostream>
+
+namespace dfs {
+namespace {
+
+struct Head {
+  static constexpr uint64_t kSeekUs = 8000, kBytesPerUs = 180;
+
+  uint64_t waitUs(const void* file, uint64_t offset, uint64_t bytes) {
+    if (!isModelled) return 0;
+    bool seeksNow = std::exchange(at, {file, offset + bytes}) != std::pair(file, offset);
+    seeks += seeksNow ? 1 : 0;
+    auto nowUs = static_cast<uint64_t>(
+        (kj::systemPreciseMonotonicClock().now() - kj::origin<kj::TimePoint>()) / kj::MICROSECONDS);
+    busyUntilUs = std::max(busyUntilUs, nowUs) + (seeksNow ? kSeekUs : 0) + bytes / kBytesPerUs;
+    return busyUntilUs - nowUs;
+  }
+
+  kj::Timer& timer;
+  bool isModelled = false;
+  std::pair<const void*, uint64_t> at = {};
+  uint64_t busyUntilUs = 0, seeks = 0;
+};
+
+class ModelFile final : public DiskFile {
+ public:
+  ModelFile(Head& head, kj::Own<DiskFile> file) : head_(head), file_(kj::mv(file)) {}
+
+  kj::Promise<Outcome<size_t>> read(uint64_t offset, kj::ArrayPtr<kj::byte> into) override {
+    auto us = head_.waitUs(this, offset, into.size());
+    if (us == 0) return file_->read(offset, into);
+    return head_.timer.afterDelay(static_cast<int64_t>(us) * kj::MICROSECONDS)
+        .then([this, offset, into]() { return file_->read(offset, into); });
+  }
+  Outcome<size_t> readNow(uint64_t offset, kj::ArrayPtr<kj::byte> into) override {
+    usleep(head_.waitUs(this, offset, into.size()));
+    return file_->readNow(offset, into);
+  }
+  kj::Promise<Errno> write(uint64_t offset, Bytes data) override {
+    return file_->write(offset, data);
+  }
+  kj::Promise<Errno> sync() override { return file_->sync(); }
+  kj::Promise<Errno> allocate(uint64_t offset, uint64_t bytes) override {
+    return file_->allocate(offset, bytes);
+  }
+  kj::Promise<Errno> punch(uint64_t offset, uint64_t bytes) override {
+    return file_->punch(offset, bytes);
+  }
+  kj::Promise<Errno> truncate(uint64_t bytes) override { return file_->truncate(bytes); }
+  uint64_t size() override { return file_->size(); }
+
+ private:
+  Head& head_;
+  kj::Own<DiskFile> file_;
+};
+
+class ModelDisk final : public Disk {
+ public:
+  ModelDisk(Head& head, Disk& disk) : head_(head), disk_(disk) {}
+
+  kj::Promise<Outcome<kj::Own<DiskFile>>> open(kj::StringPtr name, OpenMode mode) override {
+    return disk_.open(name, mode)
+        .then([this](Outcome<kj::Own<DiskFile>> file) -> Outcome<kj::Own<DiskFile>> {
+          if (!file.ok()) return file.err();
+          return kj::Own<DiskFile>(kj::heap<ModelFile>(head_, kj::mv(*file)));
+        });
+  }
+  size_t openFilesMax() override { return disk_.openFilesMax(); }
+  kj::Promise<Errno> makeDirectory(kj::StringPtr name) override {
+    return disk_.makeDirectory(name);
+  }
+  kj::Promise<Outcome<kj::Array<kj::String>>> list(kj::StringPtr directory) override {
+    return disk_.list(directory);
+  }
+  kj::Promise<Errno> remove(kj::StringPtr name) override { return disk_.remove(name); }
+  kj::Promise<Errno> rename(kj::StringPtr from, kj::StringPtr to) override {
+    return disk_.rename(from, to);
+  }
+  kj::Promise<Errno> syncDirectory(kj::StringPtr directory) override {
+    return disk_.syncDirectory(directory);
+  }
+  Outcome<SpaceInfo> space() override { return disk_.space(); }
+  kj::Promise<kj::Own<Kv>> openKv(kj::StringPtr directory) override {
+    return disk_.openKv(directory);
+  }
+  kj::Promise<Errno> removeKv(kj::StringPtr directory) override {
+    return disk_.removeKv(directory);
+  }
+  kj::Own<SinceCell> sinceCell(const Uuid& store) override { return disk_.sinceCell(store); }
+
+ private:
+  Head& head_;
+  Disk& disk_;
+};
+
+uint64_t peakMemoryMiB() {
+  std::ifstream status("/proc/self/status");
+  std::string word;
+  while (status >> word && word != "VmHWM:") continue;
+  uint64_t kiB = 0;
+  status >> kiB;
+  return kiB >> 10;
+}
+
+class StoreBench {
+ public:
+  StoreBench(std::string directory, uint64_t blocks, uint32_t blockBytes)
+      : directory_(kj::mv(directory)), blocks_(blocks), blockBytes_(blockBytes) {}
+
+  void run() {
+    writeIdentity(env_, {{env_.random.next(), 1}, {}}).wait(io_.waitScope);
+    open();
+    store_->convertFormat();
+    while (store_->condition().format != kStoreFormat) pass(50).wait(io_.waitScope);
+    auto watching = kj::Promise<void>(watchLoop()).eagerlyEvaluate(nullptr);
+    measure("fill", fill());
+    restart();
+    std::cout << "index: " << bytesIn("index") / blocks_
+              << " bytes per block; sums: " << bytesIn("sums") / blocks_ << "\n";
+    measure("first cold read", readSome(1));
+    measure("100 random reads", readSome(100));
+    restart();
+    measure("10 s of listing and scrubbing the index, with a reader", listAndScrub());
+    restart();
+    measure("finding 10 changed blocks", compare());
+    head_.isModelled = false;
+    measure("erase all", eraseAll());
+    restart();
+    std::cout << "index: " << bytesIn("index") << " bytes in all; sums: " << bytesIn("sums")
+              << "\n";
+  }
+
+ private:
+  static constexpr uint64_t kChains = 100, kIdsPerRange = 64;
+
+  static BlockId idOf(uint64_t n) { return {ChainId(1 + n / kIdsPerRange % kChains), n + 1}; }
+  kj::Promise<void> pass(int64_t ms) { return head_.timer.afterDelay(ms * kj::MILLISECONDS); }
+  block::StoreParts& parts() { return kj::downcast<block::DiskBlockStore>(*store_).parts(); }
+  void open() { store_ = openBlockStore(env_).wait(io_.waitScope); }
+
+  uint64_t bytesIn(const char* folder) const {
+    uint64_t bytes = 0;
+    for (const auto& entry : std::filesystem::directory_iterator(directory_ + "/" + folder)) {
+      struct stat status {};
+      if (stat(entry.path().c_str(), &status) == 0) bytes += status.st_blocks * 512;
+    }
+    return bytes;
+  }
+
+  void restart() {
+    store_->close().wait(io_.waitScope);
+    store_ = nullptr;
+    head_.isModelled = true;
+    Stopwatch watch;
+    auto seeks = head_.seeks;
+    open();
+    std::cout << "start: " << watch.ms() << " ms, " << head_.seeks - seeks << " seeks\n";
+  }
+
+  Task<void> watchLoop() {
+    for (;;) {
+      Stopwatch watch;
+      co_await pass(1);
+      longestStepMs_ = std::max<uint64_t>(longestStepMs_, watch.ms());
+    }
+  }
+
+  void measure(const char* what, Task<void> work) {
+    Stopwatch watch;
+    kj::mv(work).wait(io_.waitScope);
+    std::cout << what << ": " << watch.ms() << " ms, " << head_.seeks - seeksBefore_
+              << " seeks, longest step " << longestStepMs_ << " ms, peak memory " << peakMemoryMiB()
+              << " MiB" << std::endl;
+  }
+  kj::Promise<void> begin() {
+    return pass(5).then([this]() {
+      longestStepMs_ = 0;
+      seeksBefore_ = head_.seeks;
+    });
+  }
+
+  Task<void> fill() {
+    co_await begin();
+    auto units = unitRange(0, unitsUpTo(blockBytes_));
+    block::Intent intent{.record = {{.at = {1, 1}, .committed = true, .length = blockBytes_}},
+                         .changed = units};
+    for (size_t i = 0; i < units.count(); ++i) intent.sums.push_back(env_.random.next());
+    for (uint64_t n = 0; n < blocks_; ++n) {
+      intent.block = idOf(n);
+      co_await store_->prefetch(intent.block);
+      intent.record.layout.slots = {{parts().pool.take(block::kindFor(blockBytes_)), units}};
+      parts().index.apply(intent, {});
+      if (parts().backlog() >= 1) parts().checkpoint.now();
+      while (parts().backlog() >= 2) co_await pass(1);
+    }
+  }
+
+  Task<void> readOne() {
+    // Its data is missing, which costs the same seek.
+    auto began = env_.clock.bootMs();
+    auto read = co_await store_->read(idOf(env_.random.below(blocks_)), 0, kUnitBytes);
+    KJ_REQUIRE(read.err() == Errno::CORRUPT);
+    longestReadMs_ = std::max(longestReadMs_, env_.clock.bootMs() - began);
+  }
+  Task<void> readSome(uint32_t count) {
+    co_await begin();
+    for (; count > 0; --count) co_await readOne();
+  }
+
+  Task<void> listAll() {
+    for (IdRange left;;) {
+      auto page =
+          co_await readBlockPage(env_.clock, *store_, left, kInventoryBlocksMax, Digests::WITH);
+      left.above = page.atEnd ? BlockId() : page.blocks.rbegin()->first;
+      listed_ += page.blocks.size();
+    }
+  }
+  Task<void> scrubIndex() {
+    for (;;) (void)co_await store_->scrubIndex();
+  }
+  Task<void> listAndScrub() {
+    co_await begin();
+    kj::Promise<void> listing = listAll(), scrubbing = scrubIndex();
+    longestReadMs_ = 0;
+    for (Stopwatch watch; watch.ms() < 10'000;) co_await readOne();
+    std::cout << listed_ << " blocks listed; the longest read took " << longestReadMs_ << " ms\n";
+  }
+
+  Task<void> compare() {
+    // With itself, as if the other member lacked the last update of these blocks.
+    co_await begin();
+    std::set<BlockId> changed;
+    while (changed.size() < 10) changed.insert(idOf(env_.random.below(blocks_)));
+    auto askOther = [&](BlockId first, uint8_t bits) {
+      return store_->rangeDigests(first, bits)
+          .then([&changed, first, bits](Outcome<RangeDigests> parts) {
+            for (auto block : changed) {
+              if (block::rangeOf(block, bits) == first)
+                ++std::prev(parts->upper_bound(block))->second;
+            }
+            return parts;
+          });
+    };
+    for (uint64_t chain = 1; chain <= kChains; ++chain) {
+      auto ranges = co_await differingRanges(*store_, ChainId(chain), askOther);
+      for (auto range : *ranges)
+        (void)co_await readBlockPage(env_.clock, *store_, range, kInventoryBlocksMax,
+                                     Digests::WITH);
+    }
+  }
+
+  Task<void> eraseAll() {
+    co_await begin();
+    for (uint64_t n = 0; n < blocks_; ++n) {
+      auto err = co_await store_->erase(idOf(n));
+      KJ_REQUIRE(err == Errno::OK);
+    }
+  }
+
+  const std::string directory_;
+  const uint64_t blocks_;
+  const uint32_t blockBytes_;
+  kj::AsyncIoContext io_ = kj::setupAsyncIo();
+  RealEnv real_{io_, {.directory = directory_}};
+  Head head_{real_.env.clock.timer()};
+  ModelDisk disk_{head_, real_.env.disk};
+  Env env_{real_.env.clock, real_.env.random, real_.env.network, disk_};
+  kj::Own<BlockStore> store_;
+  uint64_t longestStepMs_ = 0, longestReadMs_ = 0, seeksBefore_ = 0, listed_ = 0;
+};
+
+}  // namespace
+}  // namespace dfs
+
+int main(int argc, char** argv) {
+  dfs::prepareProcess();
+  if (argc != 4 || std::filesystem::exists(argv[1])) {
+    std::cerr << "usage: store_bench NEW-DIRECTORY BLOCKS large|small\n";
+    return 2;
+  }
+  dfs::StoreBench(argv[1], std::stoul(argv[2]),
+                  argv[3] == std::string("large") ? dfs::kBlockBytes : 6000)
+      .run();
+}
