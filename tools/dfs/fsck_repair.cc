@@ -31,6 +31,7 @@ Task<void> readAll(Env& env, StoreAdmin::Client store, uint64_t& bad) {
       bad += verified.getErr() == Errno::CORRUPT;
     }
     if (listed.getAtEnd()) co_return;
+    KJ_REQUIRE(listed.getBlocks().size() != 0, "a store's list of blocks breaks off");
   }
 }
 

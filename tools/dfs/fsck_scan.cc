@@ -22,7 +22,8 @@ std::map<BlockId, Copy> listStore(ClusterClient& cluster, const NodeInfo& node) 
       blocks[BlockId(above)] = {b.getEpoch(), b.getVersion(), b.getCommitted(), b.getDigest(),
                                 b.getBad(),   b.getLength(),  b.getIntact()};
     }
-    atEnd = answer.getAtEnd() || answer.getBlocks().size() == 0;
+    atEnd = answer.getAtEnd();
+    KJ_REQUIRE(atEnd || answer.getBlocks().size() != 0, "a store's list of blocks breaks off");
   }
   return blocks;
 }

@@ -84,7 +84,8 @@ class ChangedFiles {
         above = one.getBlock();
         see(BlockId(above), one.getEpoch());
       }
-      if (page.getAtEnd() || page.getBlocks().size() == 0) break;
+      if (page.getAtEnd()) break;
+      if (page.getBlocks().size() == 0) co_return;  // it breaks off, so the store is not checked
     }
     checked_.insert(node.id);
   }
