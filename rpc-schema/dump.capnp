@@ -13,6 +13,7 @@ struct DumpPiece {
     head @0 :Head;
     records @1 :List(Record);  # of the store (nameserver/meta/README.md); a later one replaces an earlier one of its key
     end @2 :End;
+    run @3 :Data;              # from format 2, in place of `records`: the same, as in nameserver/backup/record_run.h
   }
   struct Head {
     format @0 :UInt32;

@@ -21,7 +21,8 @@ inline constexpr uint32_t kNameStoreFormatWithoutPast = 2;  // until a person sa
 inline constexpr uint32_t kStoreFormat = 5;
 // Of a storage daemon's disk; 1 had slots of 4 MiB alone, 2 no bytes in the log, 3 one slot for each block, 4 its index in LMDB.
 inline constexpr uint32_t kIntentLogFormat = 4;  // the last that changed the log
-inline constexpr uint32_t kDumpFormat = 1;      // rpc-schema/dump.capnp
+inline constexpr uint32_t kDumpFormat = 2;       // rpc-schema/dump.capnp
+inline constexpr uint32_t kDumpFormatWithoutRuns = 1;
 inline constexpr uint32_t kMountStateFormat = 2;  // rpc-schema/mount_state.capnp
 inline constexpr uint32_t kMountStateFormatWithoutRecovery = 1;
 inline constexpr uint32_t kSessionVersion = 1;  // NameServer.attach, and all calls of a session
@@ -45,6 +46,7 @@ enum class Feature : uint8_t {
   FORMAT_IN_VIEW,
   SHARED_UNITS,  // and holes within blocks
   MIRRORS,       // and backup jobs
+  COMPACT_BACKUPS,
   PRECONDITIONS,
   STORE_TREE_INDEX,
 };
@@ -72,6 +74,7 @@ constexpr uint32_t firstFormatWith(Feature feature) {
       return 9;
     case Feature::MIRRORS:
       return 10;
+    case Feature::COMPACT_BACKUPS:
     case Feature::PRECONDITIONS:
     case Feature::STORE_TREE_INDEX:
       return 11;

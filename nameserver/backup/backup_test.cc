@@ -11,13 +11,37 @@
 
 #include <capnp/serialize-packed.h>
 #include <gtest/gtest.h>
+#include <kj/encoding.h>
 
 namespace dfs {
 namespace {
 
+constexpr uint32_t kFormatWithoutRuns = firstFormatWith(Feature::COMPACT_BACKUPS) - 1;
+
 struct World {
-  explicit World(uint64_t seed = 1) : sim(seed) {
-    meta::Store(kv).putMeta(meta::MetaKey::CLUSTER, meta::ClusterRecord{{1, 2}, 2, 4096});
+  explicit World(uint64_t seed = 1, uint32_t format = kNameStoreFormat) : sim(seed) {
+    meta::ClusterRecord cluster{{1, 2}, 2, 4096};
+    cluster.raisedFormat = format;
+    meta::Store(kv).putMeta(meta::MetaKey::CLUSTER, cluster);
+  }
+
+  std::string dump(Clock& clock, size_t* pieces = nullptr) {
+    DumpWriter writer(kv, clock);
+    std::string all;
+    for (auto piece = writer.next(); piece.size() != 0; piece = writer.next()) {
+      all += meta::textOf(piece);
+      if (pieces != nullptr) ++*pieces;
+    }
+    return all;
+  }
+  void addFiles(uint64_t count) {
+    for (uint64_t ino = 1000; ino < 1000 + count; ++ino) {
+      meta::Inode file;
+      file.ino = InodeId(ino);
+      file.size = 6000;
+      file.atime = file.mtime = file.ctime = {1'700'000'000, uint32_t(ino * 100'003)};
+      meta::Store(kv).put(meta::Table::INODE, meta::key(ino), file.encode());
+    }
   }
 
   void change(int times) {
@@ -46,7 +70,7 @@ struct World {
 
 TEST(Backup, IsTheStoreOfOneMomentWhateverIsWrittenMeanwhile) {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
-    World w(seed);
+    World w(seed, seed % 2 == 0 ? kFormatWithoutRuns : kNameStoreFormat);
     w.change(2000);
     DumpWriter writer(w.kv, w.process->env.clock);
     std::string dump;
@@ -73,6 +97,92 @@ TEST(Backup, ThatNobodyReadsTakesBoundedMemory) {
     w.kv.put(KvTable(1), meta::key(0), meta::bytesOf(value));
   EXPECT_FALSE(writer.behind());
   EXPECT_ANY_THROW(writer.next());
+}
+
+TEST(Backup, IsCompactOnlyOnceNoOlderReleaseCanRunTheMetadata) {
+  std::vector<size_t> sizes;
+  for (auto format : {kFormatWithoutRuns, kNameStoreFormat}) {
+    World w(1, format);
+    w.addFiles(1000);
+    auto dump = w.dump(w.process->env.clock);
+    sizes.push_back(dump.size());
+    auto headAt =
+        backup_format::kMagic.size() + backup_format::kLengthBytes + backup_format::kSumBytes;
+    kj::ArrayInputStream in(meta::bytesOf(dump).slice(headAt, dump.size()));
+    EXPECT_EQ(capnp::PackedMessageReader(in).getRoot<schema::DumpPiece>().getHead().getFormat(),
+              sizes.size());
+  }
+  EXPECT_LT(3 * sizes[1], sizes[0]);
+}
+
+TEST(Backup, APieceEndsEarlyWhenReadingIsSlow) {
+  struct Hurrying final : Clock {
+    explicit Hurrying(Clock& of) : real(of) {}
+    kj::Timer& timer() override { return real.timer(); }
+    uint64_t bootMs() override { return ms += 8; }
+    Time wallTime() override { return real.wallTime(); }
+    Clock& real;
+    uint64_t ms = 0;
+  };
+  World w;
+  w.addFiles(1000);
+  Hurrying clock(w.process->env.clock);
+  size_t pieces = 0;
+  TestKv copy;
+  EXPECT_EQ(w.refusalOf(w.dump(clock, &pieces), &copy), "");
+  EXPECT_EQ(copy.digest(), w.inner.digest());
+  EXPECT_GT(pieces, 50u);
+}
+
+TEST(RecordRun, HasTheseBytes) {
+  RecordRunWriter run;
+  run.add(KvTable(1), meta::key(0x0102), meta::bytesOf("abc"));
+  run.add(KvTable(1), meta::key(0x0103), meta::bytesOf("abd"));
+  run.add(KvTable(1), meta::key(0x0103), nullptr);
+  EXPECT_STREQ(kj::encodeHex(run.bytes()).cStr(),
+               "07"
+               "15010803"
+               "c00102"
+               "07616263"
+               "06"
+               "8003"
+               "0464"
+               "01"
+               "120100");
+}
+
+TEST(RecordRun, GivesBackAnyRecordsAndSurvivesAnyDamage) {
+  SimRandom random(1);
+  auto text = [&random](size_t least, size_t most) {
+    std::string made(random.between(least, most), 0);
+    for (auto& c : made) c = static_cast<char>(random.chance(60) ? 0 : random.next());
+    return made;
+  };
+  using Records = std::vector<std::tuple<uint8_t, std::string, std::optional<std::string>>>;
+  auto read = [](Bytes bytes) {
+    Records all;
+    readRecordRun(bytes, [&all](KvTable table, Bytes key, kj::Maybe<Bytes> value) {
+      auto record = KvRecord::of(table, key, value);
+      all.emplace_back(record.table, record.key, record.value);
+    });
+    return all;
+  };
+  for (int round = 0; round < 100; ++round) {
+    Records records;
+    RecordRunWriter run;
+    for (int i = 0; i < 20; ++i) {
+      auto& [table, key, value] =
+          records.emplace_back(random.below(kKvTablesMax), text(1, 40), text(0, 150));
+      if (random.chance(20)) value.reset();
+      run.add(KvTable(table), meta::bytesOf(key),
+              value ? kj::Maybe<Bytes>(meta::bytesOf(*value)) : nullptr);
+    }
+    ASSERT_EQ(read(run.bytes()), records);
+    auto damaged = kj::heapArray(run.bytes().slice(0, random.between(1, run.bytes().size())));
+    damaged[random.below(damaged.size())] ^= 1 << random.below(8);
+    KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { read(damaged); }))
+      EXPECT_NE(std::string(e->getDescription().cStr()).find("malformed"), std::string::npos);
+  }
 }
 
 TEST(Backup, IsRefusedWhereverItIsCutOrDamaged) {

@@ -18,6 +18,7 @@ using Piece = schema::DumpPiece;
 using namespace backup_format;
 
 constexpr size_t kPieceBytes = size_t(512) << 10;
+constexpr uint64_t kPieceMs = 5;  // metadata that is not cached is read by page faults
 constexpr size_t kCommitBytes = size_t(16) << 20;
 
 void addNumber(kj::Vector<kj::byte>& out, uint64_t number, size_t bytes) {
@@ -62,6 +63,16 @@ class Frames {
   uint64_t offset_ = 0, sum_ = 0;
 };
 
+void loadRecord(KvTable table, Bytes key, kj::Maybe<Bytes> value, DumpInfo& info, Kv* into) {
+  KJ_IF_MAYBE(bytes, value) {
+    if (table == meta::kvTable(meta::Table::META) && key == Bytes(meta::key(meta::MetaKey::ACCESS)))
+      info.authorities = meta::AccessRecord::decode(*bytes).authorities;
+    if (into != nullptr) into->put(table, key, *bytes);
+  } else if (into != nullptr) {
+    into->erase(table, key);
+  }
+}
+
 bool readPiece(Bytes body, DumpInfo& info, Kv* into, LogPosition* position = nullptr) {
   // False: it was the last.
   kj::ArrayInputStream bytes(body);
@@ -69,6 +80,9 @@ bool readPiece(Bytes body, DumpInfo& info, Kv* into, LogPosition* position = nul
   auto piece = message.getRoot<Piece>();
   KJ_REQUIRE(piece.isHead() || info.cluster,
              "this backup is damaged at its start; use another one");
+  auto take = [&](KvTable table, Bytes key, kj::Maybe<Bytes> value) {
+    loadRecord(table, key, value, info, into);
+  };
   if (piece.isHead()) {
     auto format = piece.getHead().getFormat();
     if (format > kDumpFormat) {
@@ -86,20 +100,13 @@ bool readPiece(Bytes body, DumpInfo& info, Kv* into, LogPosition* position = nul
                    kj::heapArray(at.getConfiguration())};
     }
   } else if (piece.isRecords()) {
-    auto accessKey = meta::key(static_cast<uint64_t>(meta::MetaKey::ACCESS));
     for (auto record : piece.getRecords()) {
-      auto table = static_cast<KvTable>(record.getTable());
-      if (table == meta::kvTable(meta::Table::META) && Bytes(record.getKey()) == Bytes(accessKey) &&
-          !record.getErased()) {
-        info.authorities = meta::AccessRecord::decode(record.getValue()).authorities;
-      }
-      if (into == nullptr) continue;
-      if (record.getErased()) {
-        into->erase(table, record.getKey());
-      } else {
-        into->put(table, record.getKey(), record.getValue());
-      }
+      kj::Maybe<Bytes> value;
+      if (!record.getErased()) value = Bytes(record.getValue());
+      take(static_cast<KvTable>(record.getTable()), record.getKey(), value);
     }
+  } else if (piece.isRun()) {
+    readRecordRun(piece.getRun(), take);
   }
   return !piece.isEnd();
 }
@@ -117,8 +124,20 @@ Task<void> commitIfDue(Kv* kv, bool moreFollows) {
 
 }  // namespace
 
+DumpWriter::DumpWriter(ScannedKv& kv, Clock& clock, ChainEpochs epochs,
+                       std::function<LogPosition()> position)
+    : kv_(kv),
+      clock_(clock),
+      epochs_(kj::mv(epochs)),
+      position_(kj::mv(position)),
+      format_(meta::Store(kv).supports(Feature::COMPACT_BACKUPS) ? kDumpFormat
+                                                                 : kDumpFormatWithoutRuns),
+      scan_(kv) {}
+
 template <typename Fill> void DumpWriter::frame(kj::Vector<kj::byte>& out, Fill fill) {
-  capnp::MallocMessageBuilder message(kPieceBytes / sizeof(capnp::word));
+  capnp::MallocMessageBuilder message(format_ == kDumpFormatWithoutRuns
+                                          ? kPieceBytes / sizeof(capnp::word)
+                                          : capnp::SUGGESTED_FIRST_SEGMENT_WORDS);
   fill(message.initRoot<Piece>());
   kj::VectorOutputStream packed;
   capnp::writePackedMessage(packed, message);
@@ -126,6 +145,29 @@ template <typename Fill> void DumpWriter::frame(kj::Vector<kj::byte>& out, Fill 
   addNumber(out, packed.getArray().size(), kLengthBytes);
   addNumber(out, sum_, kSumBytes);
   out.addAll(packed.getArray());
+}
+
+void DumpWriter::addRecords(kj::Vector<kj::byte>& out) {
+  RecordRunWriter run;
+  std::vector<KvRecord> records;
+  auto take = [&](KvTable table, Bytes key, kj::Maybe<Bytes> value) {
+    if (!position_ && meta::isSecret(table, key)) return;  // only other name servers get them (A2)
+    if (format_ != kDumpFormatWithoutRuns) return run.add(table, key, value);
+    records.push_back(KvRecord::of(table, key, value));
+  };
+  auto endMs = clock_.bootMs() + kPieceMs;
+  scan_.visit(kPieceBytes, take, [&]() { return clock_.bootMs() >= endMs; });
+  frame(out, [&](Piece::Builder piece) {
+    if (format_ != kDumpFormatWithoutRuns) return piece.setRun(run.bytes());
+    auto list = piece.initRecords(static_cast<uint32_t>(records.size()));
+    for (uint32_t i = 0; i < records.size(); ++i) {
+      auto to = list[i];
+      to.setTable(records[i].table);
+      to.setKey(meta::bytesOf(records[i].key));
+      to.setErased(!records[i].value);
+      if (records[i].value) to.setValue(meta::bytesOf(*records[i].value));
+    }
+  });
 }
 
 kj::Array<kj::byte> DumpWriter::next() {
@@ -136,7 +178,7 @@ kj::Array<kj::byte> DumpWriter::next() {
     out.addAll(meta::bytesOf(kMagic));
     frame(out, [&](Piece::Builder piece) {
       auto head = piece.initHead();
-      head.setFormat(kDumpFormat);
+      head.setFormat(format_);
       toWire(KJ_ASSERT_NONNULL(queries.cluster()).uuid, head.initCluster());
       if (epochs_.empty()) return;
       auto list = head.initEpochs(static_cast<uint32_t>(epochs_.size()));
@@ -147,22 +189,7 @@ kj::Array<kj::byte> DumpWriter::next() {
       }
     });
   }
-  auto records = scan_.next(kPieceBytes);
-  if (!position_) {  // only other name servers get the secrets (A2)
-    std::erase_if(records, [](auto& one) {
-      return meta::isSecret(KvTable(one.table), meta::bytesOf(one.key));
-    });
-  }
-  frame(out, [&](Piece::Builder piece) {
-    auto list = piece.initRecords(static_cast<uint32_t>(records.size()));
-    for (uint32_t i = 0; i < records.size(); ++i) {
-      auto to = list[i];
-      to.setTable(records[i].table);
-      to.setKey(meta::bytesOf(records[i].key));
-      to.setErased(!records[i].value);
-      if (records[i].value) to.setValue(meta::bytesOf(*records[i].value));
-    }
-  });
+  addRecords(out);
   if (scan_.ended()) {
     frame(out, [&](Piece::Builder piece) {
       auto end = piece.initEnd();

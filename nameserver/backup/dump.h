@@ -27,21 +27,22 @@ struct DumpInfo {
 class DumpWriter {
  public:
   DumpWriter(ScannedKv& kv, Clock& clock, ChainEpochs epochs = {},
-             std::function<LogPosition()> position = {})
-      : kv_(kv), clock_(clock), epochs_(kj::mv(epochs)), position_(kj::mv(position)), scan_(kv) {}
+             std::function<LogPosition()> position = {});
   // position: of the last applied entry, in a snapshot for a member of the group.
 
   kj::Array<kj::byte> next();
-  // The work of about a millisecond, less than kWriteBytesMax. Empty: that was all. Throws as KvScan::next().
+  // The work of a few milliseconds at most, less than kWriteBytesMax. Empty: that was all. Throws as KvScan::next().
   bool behind() const { return scan_.behind(); }  // changes wait: the next piece should not
 
  private:
   template <typename Fill> void frame(kj::Vector<kj::byte>& out, Fill fill);
+  void addRecords(kj::Vector<kj::byte>& out);
 
   ScannedKv& kv_;
   Clock& clock_;
   const ChainEpochs epochs_;
   const std::function<LogPosition()> position_;
+  const uint32_t format_;  // one that every release reads which runs this metadata
   KvScan scan_;
   bool begun_ = false;
   uint64_t sum_ = 0;

@@ -5,11 +5,19 @@
 namespace dfs {
 namespace {
 
+constexpr size_t kRecordsPerClockReading = 16;
+
 size_t weightOf(const KvRecord& record) {
   return sizeof record + record.key.size() + (record.value ? record.value->size() : 0);
 }
 
 }  // namespace
+
+KvRecord KvRecord::of(KvTable table, Bytes key, kj::Maybe<Bytes> value) {
+  KvRecord record{static_cast<uint8_t>(table), meta::textOf(key), {}};
+  KJ_IF_MAYBE(bytes, value) record.value = meta::textOf(*bytes);
+  return record;
+}
 
 void ScannedKv::put(KvTable table, Bytes key, Bytes value) {
   for (auto scan : scans_) scan->changed(table, key, value);
@@ -47,24 +55,32 @@ void KvScan::changed(KvTable table, Bytes key, kj::Maybe<Bytes> value) {
   if (changeBytes_ > kChangeBytesMax) changes_.clear();
 }
 
-std::vector<KvRecord> KvScan::next(size_t bytes) {
+void KvScan::visit(size_t bytes, RecordSink take, kj::FunctionParam<bool()> isLate) {
   KJ_REQUIRE(changeBytes_ <= kChangeBytesMax,
              "the metadata changes faster than its backup is written: use a faster disk");
-  std::vector<KvRecord> records;
   size_t taken = 0;
-  for (; !changes_.empty() && taken < bytes; changes_.pop_front())
-    taken += weightOf(records.emplace_back(kj::mv(changes_.front())));
-  changeBytes_ -= taken;
-  while (taken < bytes && !ended()) {
-    auto cursor = kv_.from(static_cast<KvTable>(table_), meta::bytesOf(key_));
-    for (; cursor->valid() && taken < bytes; cursor->next()) {
-      records.push_back({table_, meta::textOf(cursor->key()), meta::textOf(cursor->value())});
-      taken += weightOf(records.back());
-    }
-    key_ = cursor->valid() ? meta::textOf(cursor->key()) : "";
-    if (!cursor->valid()) ++table_;
+  for (; !changes_.empty() && taken < bytes; changes_.pop_front()) {
+    auto& change = changes_.front();
+    kj::Maybe<Bytes> value;
+    if (change.value) value = meta::bytesOf(*change.value);
+    take(KvTable(change.table), meta::bytesOf(change.key), value);
+    taken += weightOf(change);
   }
-  return records;
+  changeBytes_ -= taken;
+  for (size_t count = 0; taken < bytes && !ended(); ++table_) {
+    auto table = static_cast<KvTable>(table_);
+    for (auto cursor = kv_.from(table, meta::bytesOf(key_)); cursor->valid(); cursor->next()) {
+      auto key = cursor->key();
+      if (taken >= bytes || (++count % kRecordsPerClockReading == 0 && isLate())) {
+        key_ = meta::textOf(key);
+        return;
+      }
+      auto value = cursor->value();
+      take(table, key, value);
+      taken += sizeof(KvRecord) + key.size() + value.size();
+    }
+    key_.clear();
+  }
 }
 
 }  // namespace dfs

@@ -7,6 +7,7 @@
 // Thread: the loop's. Owner: Server; it outlives its scans.
 
 #include "common/storage/forwarding_kv.h"
+#include "nameserver/backup/record_run.h"
 
 #include <deque>
 #include <functional>
@@ -20,6 +21,8 @@ struct KvRecord {
   uint8_t table;
   std::string key;
   std::optional<std::string> value;  // none: erased
+
+  static KvRecord of(KvTable table, Bytes key, kj::Maybe<Bytes> value);
 };
 
 class KvScan;
@@ -48,9 +51,9 @@ class KvScan {
   ~KvScan();
   KJ_DISALLOW_COPY(KvScan);
 
-  std::vector<KvRecord> next(size_t bytes);
-  // About so many, until ended(). Throws if more than kChangeBytesMax of changes have waited for it.
-  // REQUIRES: the store is between two of its owner's steps.
+  void visit(size_t bytes, RecordSink take, kj::FunctionParam<bool()> isLate);
+  // The next records, until ended(): about so many bytes, or fewer once `isLate`, which is asked every few records. Throws if more than
+  // kChangeBytesMax of changes have waited for it. REQUIRES: the store is between two of its owner's steps.
   bool ended() const { return table_ == kKvTablesMax; }
   bool behind() const { return !changes_.empty(); }
 

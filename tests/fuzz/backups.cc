@@ -128,13 +128,19 @@ Seeds backupSeeds(kj::WaitScope& scope) {
     list[0].setValue(asBytes("value"));
     list[1].setErased(true);
   });
+  auto run = segmentOf([](schema::DumpPiece::Builder piece) {
+    RecordRunWriter writer;
+    writer.add(KvTable(1), asBytes("key"), asBytes("value"));
+    writer.add(KvTable(1), asBytes("key"), nullptr);
+    piece.setRun(writer.bytes());
+  });
   auto end = segmentOf([](schema::DumpPiece::Builder piece) {
     auto position = piece.initEnd().initPosition();
     position.setIndex(7);
     position.setConfiguration(asBytes("members"));
   });
   std::string segments, bodies;
-  for (auto& segment : {head, records, end}) {
+  for (auto& segment : {head, records, run, end}) {
     segments += counted(segment);
     bodies += counted(packed(segment));
   }
