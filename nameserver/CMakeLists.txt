@@ -1,10 +1,11 @@
-# server -> session -> raft -> meta -> common; session, backup and server -> cluster; admin -> group -> backup.
+# server -> session -> raft -> meta -> common; session -> blocks; blocks, backup and server -> cluster; admin -> group -> backup.
 dfs_library(dfs_meta meta dfs_common)
 dfs_library(dfs_raft raft dfs_meta PkgConfig::RAFT)
 dfs_library(dfs_cluster cluster dfs_raft)
+dfs_library(dfs_block_scan blocks dfs_cluster)
 set(session_layers base leases locks quotas snapshots space calls commands)
 list(TRANSFORM session_layers PREPEND session/)
-dfs_library(dfs_session "${session_layers};session" dfs_cluster)
+dfs_library(dfs_session "${session_layers};session" dfs_block_scan)
 dfs_library(dfs_backup backup dfs_cluster)
 dfs_library(dfs_group group dfs_backup)
 dfs_library(dfs_nameserver_admin admin dfs_session dfs_group)

@@ -22,8 +22,10 @@ Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& repli
           newCluster(env, queries, replicator, clusterOptionsOf(options, replicator.takeover()))),
       sessions(env, queries, replicator, *cluster, replicator.takeover().lastRightMs,
                kj::mv(upgrade)),
+      blocks(env, kv, *cluster, sessions.tails(), sessions.holes()),
       backups(env, kv, *cluster, options.backups),
-      admin(env, kv, queries, replicator, *cluster, sessions, backups, {options.id, group.facts}),
+      admin(env, kv, queries, replicator, *cluster, sessions, blocks, backups,
+            {options.id, group.facts}),
       machines(env, queries, replicator, *cluster, sessions, rosterSync, group),
       observation(kv.observe([this](KvTable table, Bytes key, const kj::Maybe<Bytes>& next) {
         if (static_cast<meta::Table>(table) == meta::Table::CHAIN)

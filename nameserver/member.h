@@ -27,6 +27,7 @@ struct Leader {
   Env env;  // with the cluster's clock
   kj::Own<Cluster> cluster;
   Sessions sessions;
+  BlockScan blocks;
   Backups backups;
   Admin admin;
   Machines machines;

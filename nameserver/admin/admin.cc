@@ -62,16 +62,16 @@ class Admin::Server final : public schema::Admin::Server {
 };
 
 Admin::Admin(Env& env, ScannedKv& kv, Queries& queries, Replicator& replicator, Cluster& cluster,
-             Sessions& sessions, Backups& backups, AdminOptions options)
+             Sessions& sessions, BlockScan& blocks, Backups& backups, AdminOptions options)
     : env_(env),
       kv_(kv),
       queries_(queries),
       replicator_(replicator),
       cluster_(cluster),
       sessions_(sessions),
+      blocks_(blocks),
       backups_(backups),
       options_(kj::mv(options)),
-      damage_(env, kv, cluster),
       link_(kj::refcounted<Link>(*this)) {}
 
 Admin::~Admin() noexcept(false) {

@@ -5,9 +5,9 @@
 
 #include "common/async/task.h"
 #include "common/base/env.h"
-#include "nameserver/admin/damage_audit.h"
 #include "nameserver/admin/group_status.h"
 #include "nameserver/backup/backups.h"
+#include "nameserver/blocks/block_scan.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/replicator.h"
 #include "nameserver/session/sessions.h"
@@ -30,7 +30,7 @@ struct AdminOptions {
 class Admin {
  public:
   Admin(Env& env, ScannedKv& kv, Queries& queries, Replicator& replicator, Cluster& cluster,
-        Sessions& sessions, Backups& backups, AdminOptions options);
+        Sessions& sessions, BlockScan& blocks, Backups& backups, AdminOptions options);
   ~Admin() noexcept(false);
   KJ_DISALLOW_COPY(Admin);
 
@@ -80,9 +80,9 @@ class Admin {
   Replicator& replicator_;
   Cluster& cluster_;
   Sessions& sessions_;
+  BlockScan& blocks_;
   Backups& backups_;
   const AdminOptions options_;
-  DamageAudit damage_;
   FifoLock statusTurn_;
   std::map<std::string, uint64_t> firstSaidMs_;  // of the sentences that name no time of their own
   std::map<const Dump*, kj::Own<DumpWriter>> dumps_;

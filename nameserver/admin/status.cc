@@ -162,6 +162,19 @@ void offsiteMetrics(MetricsWriter& out, const OffsiteSummary& offsite) {
        &status::BackupJob::overdue);
 }
 
+void upkeepMetrics(MetricsWriter& out, const BackupStatus& backup, BlockScanner::Counters scan) {
+  out.gauge("dfs_nameserver_backup_work_seconds", "Time that this server worked on its last backup",
+            backup.workMs / 1e3);
+  out.gauge("dfs_nameserver_backup_write_seconds",
+            "Time that the slowest location took to write it", backup.writeMs / 1e3);
+  out.counter("dfs_nameserver_scan_passes_total", "Passes of the block scan over a chain",
+              scan.passes);
+  out.counter("dfs_nameserver_scan_entries_total", "Block map entries compared with the stores",
+              scan.uses);
+  out.counter("dfs_nameserver_scan_milliseconds_total",
+              "Time that the block scan has worked or waited for stores", scan.workMs);
+}
+
 std::pair<size_t, size_t> badBlocks(Cluster& cluster) {
   // Those with a copy that does not match its sums, and of these the ones without a good one.
   std::set<BlockId> bad, lost;
@@ -238,7 +251,7 @@ std::vector<HealthSentence> Admin::health(std::vector<HealthSentence> sentences)
   addGroupHealth(options_.group(), env_.clock.bootMs(), sentences);
   addDamageHealth(options_.group(), env_.clock.wallTime().sec, sentences);
   addFailoverHealth(options_.group(), cluster_.view(), sentences);
-  damage_.amendHealth(sentences);
+  blocks_.damage.amendHealth(sentences);
   auto log = replicator_.status();
   if (log.full && log.members > 1) {
     sentences.push_back({true, "NAMES_FULL", "too few name servers have free disk space",
@@ -267,7 +280,7 @@ std::string Admin::statusJson() {
 }
 
 Task<void> Admin::status(Ctx<schema::Admin::StatusParams, schema::Admin::StatusResults> context) {
-  co_await damage_.catchUp();
+  co_await blocks_.scanner.catchUp();
   if (cluster_.view().nodes.size() < kLargeClusterStores) {
     context.getResults().setJson(statusJson().c_str());
     co_return;
@@ -308,7 +321,7 @@ status::Cluster Admin::statusWith(const std::vector<HealthSentence>& sentences,
           .counts = status::Counts{.inodes = counts.inodes,
                                    .orphans = counts.orphans,
                                    .reclaimBlocks = counts.reclaimBlocks,
-                                   .damagedFiles = damage_.damagedFiles(),
+                                   .damagedFiles = blocks_.damage.damagedFiles(),
                                    .badBlocks = bad,
                                    .lostBlocks = lost},
           .history = describeHistory(queries_.past()),
@@ -352,7 +365,7 @@ std::string Admin::metrics() {
   gauge("dfs_nameserver_chains_waiting", "Chains with no serving member", chains.waiting);
   auto [bad, lost] = badBlocks(cluster_);
   gauge("dfs_nameserver_damaged_files", "Files with data that has no readable replica",
-        damage_.damagedFiles());
+        blocks_.damage.damagedFiles());
   gauge("dfs_nameserver_bad_blocks", "Blocks with a replica that fails its checksums", bad);
   gauge("dfs_nameserver_lost_blocks", "Blocks with no replica that matches its checksums", lost);
   gauge("dfs_nameserver_space_bytes", "Capacity for file data", space.bytes);
@@ -396,6 +409,7 @@ std::string Admin::metrics() {
         backup.places.size());
   gauge("dfs_nameserver_backup_bytes", "Size of the last backup that this server wrote",
         backup.bytes);
+  upkeepMetrics(out, backup, blocks_.scanner.counters());
   latencyMetrics(out, cluster_);
   offsiteMetrics(out, sessions_.offsiteSummary());
   out.counter("dfs_nameserver_calls_total", "Calls from clients", c.calls);

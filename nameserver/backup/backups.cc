@@ -5,6 +5,7 @@
 #include "common/text/sentence.h"
 #include "common/text/time_text.h"
 #include "nameserver/cluster/spread.h"
+#include "nameserver/meta/store.h"
 
 #include <algorithm>
 #include <cstring>
@@ -23,6 +24,7 @@ class Backups::Place {
   virtual Task<Errno> put(BackupName backup, uint64_t offset, Bytes data,
                           uint32_t kept) = 0;  // as BackupShelf
   const std::string name;
+  uint64_t busyMs = 0;  // with put()
 };
 
 namespace {
@@ -32,8 +34,10 @@ constexpr uint64_t kLookSec = 60;
 constexpr uint64_t kAnswerMs = 20'000;
 constexpr uint64_t kMarkMs =
     2'000;  // for each of two steps: a cluster in trouble needs its backup most
-constexpr uint64_t kRestPerWork = 2;
-// The loop belongs to clients for so many times as long as a piece took.
+constexpr uint64_t kTimePerWork = 4;
+// From the start of one piece to that of the next. The loop belongs to clients for the rest.
+constexpr size_t kPutBytes = size_t(256) << 10;  // shorter pieces are sent together
+constexpr uint64_t kCostlyPercent = 5;
 
 class OnStore final : public Backups::Place {
  public:
@@ -234,7 +238,10 @@ Backups::Places Backups::placesOn(const std::vector<NodeId>& stores) {
 
 Task<ChainEpochs> Backups::markBeginning() {
   ChainEpochs epochs;
-  auto failure = co_await attempt(withTimeout(env_, kMarkMs, cluster_.advanceEpochs()));
+  // In older formats a restore also takes these epochs to say what has left a snapshot (F13).
+  auto scope = queries_.store().supports(Feature::OVERWRITE_EPOCHS) ? EpochScope::EXCEPT_RESYNCING
+                                                                    : EpochScope::ALL_CHAINS;
+  auto failure = co_await attempt(withTimeout(env_, kMarkMs, cluster_.advanceEpochs(scope)));
   if (failure != nullptr) co_return kj::mv(epochs);
   for (auto& [id, chain] : cluster_.view().chains) epochs[id] = chain.epoch;
   // A store takes writes in the old epoch until it has the new view or its lease ends.
@@ -265,6 +272,7 @@ Task<bool> Backups::backUp() {
   }
   for (auto& place : places) {
     made.places.push_back(place->name);
+    made.writeMs = kj::max(made.writeMs, place->busyMs);
     damaged_.erase(place->name);
   }
   KJ_LOG(INFO, "the metadata is backed up", name.text(), made.bytes, made.tookMs);
@@ -275,30 +283,74 @@ Task<bool> Backups::backUp() {
 Task<void> Backups::write(BackupName name, Places& places, BackupStatus& made) {
   auto epochs = co_await markBeginning();
   DumpWriter writer(kv_, env_.clock, kj::mv(epochs));
-  while (!places.empty()) {
+  kj::Vector<kj::byte> unsent;
+  for (bool ended = false; !ended && !places.empty();) {
     auto beganMs = env_.clock.bootMs();
     auto piece = writer.next();
-    auto restMs = writer.behind() ? 0 : kRestPerWork * (env_.clock.bootMs() - beganMs);
-    auto puts = kj::heapArrayBuilder<kj::Promise<std::string>>(places.size());
-    for (auto& place : places)
-      puts.add(troubleOf(place->put(name, made.bytes, piece, options_.kept)));
-    auto troubles = co_await kj::joinPromises(puts.finish());
-    auto asked = std::exchange(places, {});
-    for (size_t i = 0; i < asked.size(); ++i) {
-      if (troubles[i].empty()) {
-        places.push_back(kj::mv(asked[i]));
-      } else {
-        made.trouble += (made.trouble.empty() ? "" : "; ") + asked[i]->name + ": " + troubles[i];
-      }
+    ended = piece.size() == 0;
+    auto workMs = env_.clock.bootMs() - beganMs;
+    made.workMs += workMs;
+    // The timer counts from the start of this step of the loop.
+    auto rest = env_.clock.timer().afterDelay((writer.behind() ? 0 : kTimePerWork * workMs) *
+                                              kj::MILLISECONDS);
+    bool isFull = unsent.size() + piece.size() > kPutBytes;
+    if (!unsent.empty() && (ended || isFull)) {
+      co_await send(name, unsent.asPtr(), places, made);
+      unsent.clear();
     }
-    if (piece.size() == 0) break;
-    made.bytes += piece.size();
-    co_await env_.clock.timer().afterDelay(restMs * kj::MILLISECONDS);
+    unsent.addAll(piece);
+    co_await kj::mv(rest);
   }
+  co_await send(name, Bytes(), places, made);
+}
+
+Task<void> Backups::send(BackupName name, Bytes piece, Places& places, BackupStatus& made) {
+  auto beganMs = env_.clock.bootMs();
+  auto puts = kj::heapArrayBuilder<kj::Promise<std::string>>(places.size());
+  for (auto& place : places) {
+    auto put = troubleOf(place->put(name, made.bytes, piece, options_.kept));
+    puts.add(put.then([this, beganMs, at = place.get()](std::string trouble) {
+                  at->busyMs += env_.clock.bootMs() - beganMs;
+                  return trouble;
+                })
+                 .eagerlyEvaluate(nullptr));
+  }
+  made.workMs += env_.clock.bootMs() - beganMs;
+  auto troubles = co_await kj::joinPromises(puts.finish());
+  auto asked = std::exchange(places, {});
+  for (size_t i = 0; i < asked.size(); ++i) {
+    if (troubles[i].empty()) {
+      places.push_back(kj::mv(asked[i]));
+    } else {
+      made.trouble += (made.trouble.empty() ? "" : "; ") + asked[i]->name + ": " + troubles[i];
+    }
+  }
+  made.bytes += piece.size();
+}
+
+void Backups::addCostHealth(std::vector<HealthSentence>& all) const {
+  auto everyMs = options_.everySec * 1000;
+  auto costMs = kj::max(status_.workMs, status_.writeMs);
+  if (everyMs == 0 || costMs * 100 <= everyMs * kCostlyPercent) return;
+  auto share = [everyMs](uint64_t ms) {
+    return std::to_string(kj::min((ms * 100 + everyMs - 1) / everyMs, uint64_t(100))) + " %";
+  };
+  auto fittingMinutes = costMs * 100 / kCostlyPercent / 60'000 + 1;
+  all.push_back({false, "BACKUP_COSTLY",
+                 "metadata backups take " + share(status_.workMs) +
+                     " of a core of the name server and " + share(status_.writeMs) +
+                     " of a disk that keeps them",
+                 "clients may be slower while one is written",
+                 "they are still made every " + durationText(options_.everySec),
+                 "to stay below " + std::to_string(kCostlyPercent) +
+                     " %, start the name servers with --backup-every " +
+                     std::to_string(fittingMinutes) + "m or longer",
+                 0, true});
 }
 
 void Backups::addHealth(std::vector<HealthSentence>& all) const {
   auto& newest = status_.newest;
+  addCostHealth(all);
   if (!damaged_.empty()) {
     std::vector<std::string> where(damaged_.begin(), damaged_.end());
     all.push_back(

@@ -27,6 +27,7 @@ struct BackupStatus {
   std::vector<std::string> places;  // that have it
   std::string trouble;              // of the last try
   uint64_t bytes = 0, tookMs = 0;   // of the last one that this server wrote
+  uint64_t workMs = 0, writeMs = 0;  // of that: in this server's loop; at the slowest place
 };
 
 class Backups {
@@ -37,9 +38,10 @@ class Backups {
   Task<bool> backUp();  // false: it lies nowhere
   Task<ChainEpochs> markBeginning();
   // Of a backup: later writes carry these epochs or higher ones (H7). Empty if that takes too long.
+  // A chain that resyncs keeps its epoch, so some earlier writes carry it too.
   const BackupOptions& options() const { return options_; }
   const BackupStatus& status() const { return status_; }
-  void addHealth(std::vector<HealthSentence>& all) const;  // BACKUP_FAILED, BACKUP_DAMAGED
+  void addHealth(std::vector<HealthSentence>& all) const;  // BACKUP_FAILED, _DAMAGED, _COSTLY
 
   class Place;
 
@@ -52,6 +54,8 @@ class Backups {
   Places placesOn(const std::vector<NodeId>& stores);  // and the directory
   std::vector<NodeId> storesInService();
   std::vector<NodeId> chooseStores();
+  void addCostHealth(std::vector<HealthSentence>& all) const;
+  Task<void> send(BackupName name, Bytes piece, Places& places, BackupStatus& made);
   Task<void> write(BackupName name, Places& places,
                    BackupStatus& made);  // leaves the places that have it
 

@@ -117,6 +117,14 @@ struct NodeStatus {
   StoreDiskState disk = {};
 };
 
+enum class EpochScope : uint8_t {
+  ALL_CHAINS,
+  EXCEPT_RESYNCING,  // a new epoch would restart the resync
+};
+inline constexpr uint64_t kEpochStride = 100;
+// Of advanceEpochs(); any other change of a chain adds 1. A restored name server may move a chain a
+// few times before it learns of the restore (F13).
+
 class Cluster {
  public:
   virtual ~Cluster() noexcept(false) {}
@@ -161,12 +169,14 @@ class Cluster {
   virtual kj::Maybe<schema::NodeControl::Client> control(NodeId node) = 0;
   // Null: it is not in service.
   virtual kj::Promise<OrderAnswer> order(NodeOrder order) = 0;
-  virtual kj::Promise<void> advanceEpochs() = 0;
-  // Resolves when no chain of view() is in an epoch in which it took writes before the call (H7).
+  virtual kj::Promise<void> advanceEpochs(EpochScope scope) = 0;
+  // Resolves when no chain of that scope is in an epoch in which it took writes before the call (H7).
   virtual kj::Promise<void> discard(std::vector<BlockId> blocks,
                                     bool kept) = 0;  // as Admin.discard
   virtual void pauseReclaim(
       bool pause) = 0;  // S5: while the grace period lasts nothing is reclaimed or collected
+  virtual bool isReclaimPaused() = 0;
+  virtual bool mayBeOrphan(BlockId block) = 0;  // as in ClusterState
 };
 
 kj::Own<Cluster> newCluster(Env& env, Queries& queries, Replicator& replicator,

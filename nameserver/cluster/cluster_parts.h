@@ -53,11 +53,15 @@ class ClusterParts final : public Cluster {
   std::vector<NodeStatus> nodes() override;
   kj::Maybe<schema::NodeControl::Client> control(NodeId node) override;
   kj::Promise<OrderAnswer> order(NodeOrder order) override { return membership_.order(order); }
-  kj::Promise<void> advanceEpochs() override { return membership_.advanceEpochs(); }
+  kj::Promise<void> advanceEpochs(EpochScope scope) override {
+    return membership_.advanceEpochs(scope);
+  }
   kj::Promise<void> discard(std::vector<BlockId> blocks, bool kept) override {
     return reclaim_.discard(kj::mv(blocks), kept);
   }
   void pauseReclaim(bool pause) override { reclaim_.pause(pause); }
+  bool isReclaimPaused() override { return reclaim_.isPaused(); }
+  bool mayBeOrphan(BlockId block) override { return state_->mayBeOrphan(block); }
 
  private:
   Env& env_;

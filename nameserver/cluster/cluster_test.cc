@@ -252,5 +252,24 @@ TEST(Cluster, AFullStoreTakesNoNewBlocks) {
   EXPECT_TRUE(t.says("STORE_FULL"));
 }
 
+TEST(Epochs, ABackupLeavesTheEpochOfAChainThatResyncs) {
+  TestCluster t(2);
+  t.enroll(1);
+  t.enroll(2);
+  t.run(1000);
+  auto &resyncing = t.state.now.chains.at(ChainId(1)), &other = t.state.now.chains.at(ChainId(2));
+  resyncing.members.back().state = MemberState::SYNCING;
+  t.state.now.version += 1;
+  auto before = std::pair(resyncing.epoch, other.epoch);
+  t.cluster->advanceEpochs(EpochScope::EXCEPT_RESYNCING).wait(t.world.scope);
+  EXPECT_EQ(resyncing.epoch, before.first);
+  EXPECT_GT(other.epoch, before.second);
+  // The removal of a snapshot needs all chains, also if it comes together with a backup.
+  auto all = t.cluster->advanceEpochs(EpochScope::ALL_CHAINS);
+  t.cluster->advanceEpochs(EpochScope::EXCEPT_RESYNCING).wait(t.world.scope);
+  all.wait(t.world.scope);
+  EXPECT_GT(resyncing.epoch, before.first);
+}
+
 }  // namespace
 }  // namespace dfs

@@ -70,7 +70,7 @@ class Membership final : private kj::TaskSet::ErrorHandler {
   kj::Promise<Enrolled> enroll(NodeInfo node, Uuid cluster, StoreSpace space, DiskReport disk,
                                schema::NodeControl::Client control);
   kj::Promise<OrderAnswer> order(NodeOrder order);
-  kj::Promise<void> advanceEpochs();
+  kj::Promise<void> advanceEpochs(EpochScope scope);
   void beaten(NodeId node, bool news);
   // A beat was noted in the book; news: something in it may move a chain.
   void kick();  // a step now instead of at the next tick
@@ -149,6 +149,7 @@ class Membership final : private kj::TaskSet::ErrorHandler {
   Waiters readyWaiters_;
   Waiters epochWaiters_;
   uint64_t epochRequests_ = 0;
+  uint64_t requestForAllEpochs_ = 0;  // the number of the last one
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> kick_;
   kj::TaskSet tasks_;
 };

@@ -112,21 +112,25 @@ Task<Errno> Membership::carryOut(Verdict verdict) {
   co_return err;
 }
 
-kj::Promise<void> Membership::advanceEpochs() {
+kj::Promise<void> Membership::advanceEpochs(EpochScope scope) {
   kick();
-  return epochWaiters_.wait(++epochRequests_);
+  ++epochRequests_;
+  if (scope == EpochScope::ALL_CHAINS) requestForAllEpochs_ = epochRequests_;
+  return epochWaiters_.wait(epochRequests_);
 }
 
 Task<void> Membership::writeEpochs() {
-  // A restored name server may move a chain a few times before it learns of the restore (F13).
-  constexpr uint64_t kEpochStride = 100;
   epochWaiters_.forgetCancelled();
   if (epochWaiters_.empty()) co_return;
   auto requests = epochRequests_;
+  bool all = epochWaiters_.least() <= requestForAllEpochs_;
   viewMayHaveChanged();
   std::vector<ChainInfo> chains;
   for (auto& [id, chain] : view_.chains) {
-    if (chain.servingCount() != 0) chains.emplace_back(chain).epoch += kEpochStride;
+    bool resyncs =
+        std::ranges::count(chain.members, MemberState::SYNCING, &ChainMember::state) != 0;
+    if (chain.servingCount() != 0 && (all || !resyncs))
+      chains.emplace_back(chain).epoch += kEpochStride;
   }
   auto err = co_await putChains(kj::mv(chains));
   viewMayHaveChanged();

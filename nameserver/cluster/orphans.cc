@@ -1,49 +1,9 @@
-// The other half of Reclaim: the comparison of what lies on the daemons with what anybody names.
+// The other half of Reclaim: blocks that lie on the daemons and that nobody names.
 
-#include "common/async/retry.h"
 #include "nameserver/cluster/reclaim.h"
+#include "nameserver/cluster/store_blocks.h"
 
 namespace dfs {
-namespace {
-
-constexpr uint64_t kOrphanRoundMs = 600'000;
-constexpr size_t kSuspectsMax = 65536;  // of one daemon in one round
-
-}  // namespace
-
-Task<void> Reclaim::runOrphans() {
-  uint64_t delayMs = kNodesSettleMs;
-  for (;;) {
-    co_await env_.clock.timer().afterDelay(delayMs * kj::MILLISECONDS);
-    if (!proposer_.leading()) co_return;
-    delayMs = paused_ ? kNodesSettleMs : kOrphanRoundMs;
-    if (paused_) continue;
-    auto work = guarded(orphanRound(), "the search for orphans");
-    co_await kj::mv(work);
-  }
-}
-
-Task<void> Reclaim::orphanRound() {
-  std::vector<NodeId> nodes;
-  for (auto& [id, node] : members_.view().nodes) {
-    if (book_.usable(node)) nodes.push_back(id);
-  }
-  for (auto node : nodes) {
-    if (paused_) co_return;
-    auto work = guarded(orphansOf(node), "the search for orphans on one daemon");
-    co_await kj::mv(work);
-  }
-}
-
-kj::Promise<Reclaim::Inventory> Reclaim::inventory(NodeId node, uint64_t above) {
-  KJ_IF_MAYBE(control, book_.heard(node).control) {
-    auto request = control->inventoryRequest();
-    request.setAbove(above);
-    request.setBlocksMax(kInventoryBlocksMax);
-    return withTimeout(env_, kSessionLeaseMs, kj::Promise<Inventory>(request.send()));
-  }
-  return KJ_EXCEPTION(DISCONNECTED, "a storage daemon has gone", node);
-}
 
 Task<void> Reclaim::clearUnnamed(SessionId session) {
   // What a fenced session wrote and never named.
@@ -69,42 +29,16 @@ Task<void> Reclaim::unnamedAt(NodeId node, std::vector<std::pair<BlockId, BlockI
   bool more = true;
   for (size_t i = 0; i < ranges.size() && more && !paused_;) {
     above = std::max(above, ranges[i].first.value - 1);
-    auto answer = co_await inventory(node, above);
-    for (auto number : answer.getBlocks()) {
-      KJ_REQUIRE(number > above, "a daemon's inventory is out of order", node, number);
-      above = number;
-      while (i < ranges.size() && ranges[i].second.value < number) ++i;
+    auto inventory =
+        co_await askInventory(env_, book_.heard(node).control, BlockId(above), kInventoryBlocksMax);
+    for (auto block : inventory.blocks) {
+      above = block.value;
+      while (i < ranges.size() && ranges[i].second < block) ++i;
       if (i == ranges.size()) break;
-      if (ranges[i].first.value <= number && state_.isUnnamed(BlockId(number))) {
-        unnamed->insert(BlockId(number));
-      }
+      if (ranges[i].first <= block && state_.isUnnamed(block)) unnamed->insert(block);
     }
-    more = !answer.getAtEnd() && answer.getBlocks().size() != 0;
+    more = !inventory.atEnd;
   }
-}
-
-Task<void> Reclaim::orphansOf(NodeId node) {
-  std::set<BlockId> before;
-  before.swap(suspects_[node]);  // a round that breaks off is no round in a row
-  std::set<BlockId> suspects;
-  uint64_t above = 0;
-  bool more = true;
-  while (more && !paused_) {
-    auto answer = co_await inventory(node, above);
-
-    Blocks again;
-    for (auto number : answer.getBlocks()) {
-      KJ_REQUIRE(number > above, "a daemon's inventory is out of order", node, number);
-      above = number;
-      BlockId block(number);
-      if (!state_.mayBeOrphan(block)) continue;
-      if (before.count(block) != 0) again.push_back(block);
-      if (suspects.size() < kSuspectsMax) suspects.insert(block);
-    }
-    more = !answer.getAtEnd() && answer.getBlocks().size() != 0;
-    if (!again.empty()) co_await proposeOrphans(kj::mv(again));
-  }
-  suspects_[node] = kj::mv(suspects);
 }
 
 Task<void> Reclaim::discard(Blocks blocks, bool kept) {

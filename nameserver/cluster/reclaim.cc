@@ -1,6 +1,7 @@
 #include "nameserver/cluster/reclaim.h"
 
 #include "common/async/retry.h"
+#include "nameserver/cluster/store_blocks.h"
 
 #include <algorithm>
 
@@ -9,7 +10,9 @@ namespace {
 
 constexpr uint64_t kRoundMs = 1'000;
 constexpr uint64_t kReportedWithinMs = 4 * kBeatMs;
-constexpr size_t kFreedRememberedMax = 65536;
+constexpr size_t kFreedPagesPerRound = 64;  // then trims and ended sessions have their turn
+constexpr size_t kRereadBlocksMax = 65536;  // in each round
+constexpr size_t kSkippedChainsPerPage = 1024;
 constexpr uint32_t kTrimsPerRound = 64;
 
 }  // namespace
@@ -18,7 +21,6 @@ Reclaim::Reclaim(Env& env, ClusterState& state, Proposer& proposer, NodeBook& bo
                  Membership& members)
     : env_(env), state_(state), proposer_(proposer), book_(book), members_(members), tasks_(*this) {
   tasks_.add(runFreed());
-  tasks_.add(runOrphans());
 }
 
 kj::Promise<void> Reclaim::guarded(kj::Promise<void> work, kj::StringPtr what) {
@@ -31,7 +33,8 @@ kj::Promise<void> Reclaim::guarded(kj::Promise<void> work, kj::StringPtr what) {
 
 Task<void> Reclaim::runFreed() {
   for (;;) {
-    co_await env_.clock.timer().afterDelay(kRoundMs * kj::MILLISECONDS);
+    auto pauseMs = std::exchange(hasMoreFreed_, false) ? 1 : kRoundMs;
+    co_await env_.clock.timer().afterDelay(pauseMs * kj::MILLISECONDS);
     if (!proposer_.leading()) co_return;
     if (paused_) continue;
     auto work = guarded(freedRound(), "reclaim");
@@ -43,6 +46,7 @@ Task<void> Reclaim::freedRound() {
   co_await trimRound();
   co_await deleteFreed();
   co_await endedRound();
+  hasMoreFreed_ = above_ != BlockId();
 }
 
 Task<void> Reclaim::trimRound() {
@@ -125,41 +129,65 @@ bool Reclaim::isOut(const ChainMember& member) {
   return member.state == MemberState::OFFLINE && node != nullptr && book_.presence(*node) == Presence::GONE;
 }
 
-bool Reclaim::due(BlockId block) {
-  auto now = book_.nowMs();
-  auto seen = seenFreedMs_.find(block);
-  if (seen == seenFreedMs_.end()) {
-    if (seenFreedMs_.size() < kFreedRememberedMax) seenFreedMs_[block] = now;
-  } else if (now - seen->second >= kReclaimGraceMs) {
-    return true;
+bool Reclaim::isShortOfSpace(NodeId node) {
+  auto heard = book_.find(node);
+  return heard != nullptr && heard->space.free < 2 * heard->space.reserve;
+}
+
+bool Reclaim::waitsForGrace() {
+  // A large backlog is not read again before it is due.
+  return inGrace_ > kRereadBlocksMax && book_.nowMs() < walkEndedMs_ + kReclaimGraceMs &&
+         std::ranges::none_of(members_.view().nodes,
+                              [this](auto& node) { return isShortOfSpace(node.first); });
+}
+
+Reclaim::Blocks Reclaim::nextDue() {
+  auto& view = members_.view();
+  auto isAway = [&](ChainId id) { return view.chain(id) != nullptr && !allHere(*view.chain(id)); };
+  for (size_t skipped = 0;; ++skipped) {
+    if (skipped == kSkippedChainsPerPage) return {};
+    auto first = state_.reclaims(above_, 1);
+    if (first.empty() || !isAway(first[0].block.chain())) break;
+    above_ = lastBlockOf(first[0].block.chain());  // invariant 2
   }
-  auto chain = members_.view().chain(block.chain());
-  if (chain == nullptr) return false;
-  for (auto& m : chain->members) {
-    auto heard = book_.find(m.node);
-    if (heard != nullptr && heard->space.free < 2 * heard->space.reserve) return true;
+  auto freed = state_.reclaims(above_, kBlocksPerReclaimMax);
+  Blocks due;
+  ChainId id;
+  bool away = false, urgent = false;
+  for (auto [block, stamp] : freed) {
+    if (std::exchange(id, block.chain()) != block.chain()) {
+      away = isAway(id);
+      urgent = view.chain(id) != nullptr &&
+               std::ranges::any_of(view.chain(id)->members,
+                                   [this](auto& member) { return isShortOfSpace(member.node); });
+    }
+    if (away) continue;
+    if (grace_.isOver(stamp) || urgent) {
+      due.push_back(block);
+    } else {
+      ++inGrace_;
+    }
   }
-  return false;
+  above_ = freed.size() < kBlocksPerReclaimMax ? BlockId() : freed.back().block;
+  return due;
 }
 
 Task<void> Reclaim::deleteFreed() {
-  for (;;) {
-    if (paused_) co_return;
-    auto freed = state_.reclaims(above_, kBlocksPerReclaimMax);
-    Blocks blocks;
-    for (auto& f : freed) {
-      auto chain = members_.view().chain(f.block.chain());
-      if (chain != nullptr && !allHere(*chain)) continue;  // invariant 2; nothing remembered
-      if (due(f.block)) blocks.push_back(f.block);
-    }
-    bool end = freed.size() < kBlocksPerReclaimMax;
-    above_ = end ? BlockId() : freed.back().block;
+  if (above_ == BlockId()) {
+    if (waitsForGrace()) co_return;
+    inGrace_ = 0;
+    grace_.beginWalk(book_.nowMs());
+  }
+  for (size_t page = 0; page < kFreedPagesPerRound && !paused_; ++page) {
+    auto blocks = nextDue();
+    if (above_ == BlockId()) grace_.endWalk(walkEndedMs_ = book_.nowMs());
     if (!blocks.empty()) {
       co_await proposer_.settled();  // a removal that a power cut takes back would need them
       if (paused_) co_return;
       co_await removeEverywhere(kj::mv(blocks));
     }
-    if (end) co_return;
+    if (above_ == BlockId()) co_return;
+    co_await env_.clock.timer().afterDelay(kj::MILLISECONDS);
   }
 }
 
@@ -200,7 +228,6 @@ Task<void> Reclaim::removeEverywhere(Blocks blocks) {
   deletedBytes_ = bytesJustDeleted() + gone.size() * kBlockBytes;
   deletedReportedMs_ = book_.nowMs() + kReportedWithinMs;
   co_await proposer_.propose(kj::mv(message));
-  for (auto block : gone) seenFreedMs_.erase(block);
 }
 
 uint64_t Reclaim::bytesJustDeleted() {

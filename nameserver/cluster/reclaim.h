@@ -1,19 +1,19 @@
 #pragma once
 // What is left behind: rows of removed inodes, freed blocks, what ended sessions were given and never
-// named, and blocks that a daemon has and nobody names (R3, R4).
+// named, and blocks that were found to be nobody's (R3, R4).
 //
 // Thread: the loop's. Owner: the cluster. Invariants:
-//   1. A freed block is deleted on the daemons kReclaimGraceMs after this server first saw it freed,
-//      by its own clock; at once while a daemon of its chain has less than twice its reserve.
+//   1. A freed block is deleted on the daemons when its ReclaimGrace is over; at once while a daemon
+//      of its chain has less than twice its reserve.
 //   2. It leaves `reclaim` when every member of its chain has deleted it that may serve without being brought up first. Who is away
 //      loses it when it is brought up.
-//   3. An orphan is deleted by a command that decides for itself; here candidates are collected,
-//      and only those that a daemon had in two rounds in a row.
-//      Of an ended session that is fenced (C3) one is enough: nobody writes there any more.
+//   3. An orphan is deleted by a command that decides for itself; here candidates are passed on.
 //   4. Paused (S5): nothing is proposed and nothing deleted.
+//   5. The loop gets its turn after each page of freed blocks.
 
 #include "nameserver/cluster/cluster_state.h"
 #include "nameserver/cluster/membership.h"
+#include "nameserver/cluster/reclaim_grace.h"
 
 namespace dfs {
 
@@ -23,6 +23,7 @@ class Reclaim final : private kj::TaskSet::ErrorHandler {
   KJ_DISALLOW_COPY(Reclaim);
 
   void pause(bool pause) { paused_ = pause; }
+  bool isPaused() const { return paused_; }
   Task<void> discard(std::vector<BlockId> blocks, bool kept);  // as Admin.discard
   uint64_t bytesJustDeleted();
   // An upper bound of the space that the stores have freed, but may not have reported.
@@ -31,7 +32,6 @@ class Reclaim final : private kj::TaskSet::ErrorHandler {
   using Blocks = std::vector<BlockId>;
 
   Task<void> runFreed();
-  Task<void> runOrphans();
   kj::Promise<void> guarded(kj::Promise<void> work, kj::StringPtr what);
 
   Task<void> freedRound();
@@ -41,17 +41,15 @@ class Reclaim final : private kj::TaskSet::ErrorHandler {
   Task<void> clearUnnamed(SessionId session);
   Task<void> forget(SessionId session);
   Task<void> deleteFreed();
-  bool due(BlockId block);
+  bool waitsForGrace();
+  Blocks nextDue();  // of one page; moves the cursor
+  bool isShortOfSpace(NodeId node);
   bool allHere(const ChainInfo& chain);
   bool isOut(const ChainMember&
                  member);  // it has to be brought up before it serves again, and is not there
   Task<void> removeEverywhere(Blocks blocks);
   Task<void> removeAt(NodeId node, Blocks blocks, std::map<BlockId, uint32_t>* missing);
 
-  Task<void> orphanRound();
-  Task<void> orphansOf(NodeId node);
-  using Inventory = capnp::Response<schema::NodeControl::InventoryResults>;
-  kj::Promise<Inventory> inventory(NodeId node, uint64_t above);
   Task<void> unnamedAt(NodeId node, std::vector<std::pair<BlockId, BlockId>> ranges,
                        std::set<BlockId>* unnamed);
   Task<void> proposeOrphans(Blocks blocks);
@@ -63,15 +61,17 @@ class Reclaim final : private kj::TaskSet::ErrorHandler {
   NodeBook& book_;
   Membership& members_;
   bool paused_ = false;
-  BlockId above_;                            // where the walk over freed blocks stands
-  std::map<BlockId, uint64_t> seenFreedMs_;  // bounded; bootMs
+  BlockId above_;              // where the walk over freed blocks stands; zero: none is under way
+  bool hasMoreFreed_ = false;  // the next round follows at once
+  ReclaimGrace grace_;
+  size_t inGrace_ = 0;  // blocks that the current or the last walk has left for later
+  uint64_t walkEndedMs_ = 0;
   uint64_t deletedBytes_ = 0, deletedReportedMs_ = 0;  // bootMs: heartbeats have shown them by then
   struct Ended {
     uint64_t seenMs;  // bootMs
     uint64_t view;    // in which it is dead
   };
-  std::map<SessionId, Ended> ended_;              // bounded
-  std::map<NodeId, std::set<BlockId>> suspects_;  // of the last round; bounded
+  std::map<SessionId, Ended> ended_;  // bounded
   kj::TaskSet tasks_;
 };
 

@@ -46,6 +46,25 @@ Task<Outcome<StoredExtents>> askExtents(Env& env, Cluster& cluster, ChainReplica
   co_return kj::mv(extents);
 }
 
+Task<Inventory> askInventory(Env& env, kj::Maybe<schema::NodeControl::Client> store, BlockId above,
+                             uint32_t blocksMax) {
+  using Answer = capnp::Response<schema::NodeControl::InventoryResults>;
+  if (store == nullptr) kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "a store has gone"));
+  auto request = KJ_ASSERT_NONNULL(store).inventoryRequest();
+  request.setAbove(above.value);
+  request.setBlocksMax(blocksMax);
+  auto answer = co_await withTimeout<Answer>(env, kSessionLeaseMs, request.send());
+  Inventory inventory{.atEnd = answer.getAtEnd()};
+  auto listed = answer.getBlocks();
+  KJ_REQUIRE(inventory.atEnd || listed.size() != 0, "a store's inventory breaks off", above);
+  inventory.blocks.reserve(listed.size());
+  for (auto number : listed) {
+    KJ_REQUIRE(number > above.value, "a store's inventory is out of order", number);
+    above = inventory.blocks.emplace_back(number);
+  }
+  co_return kj::mv(inventory);
+}
+
 Task<Errno> trimBlock(Env& env, Cluster& cluster, ChainReplica head, StoredExtent to) {
   using Answer = capnp::Response<schema::NodeControl::TrimResults>;
   auto control = cluster.control(head.node);

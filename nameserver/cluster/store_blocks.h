@@ -13,6 +13,10 @@
 
 namespace dfs {
 
+constexpr BlockId lastBlockOf(ChainId chain) {
+  return BlockId(chain, BlockId(UINT64_MAX).sequence());
+}
+
 struct ChainReplica {
   NodeId node;
   uint64_t epoch = 0;  // of the chain
@@ -30,6 +34,14 @@ using StoredExtents = std::vector<StoredExtent>;
 Task<Outcome<StoredExtents>> askExtents(Env& env, Cluster& cluster, ChainReplica replica,
                                         std::vector<BlockId> blocks);
 // In the order of `blocks`: at most kInventoryBlocksMax, all of one chain.
+
+struct Inventory {
+  std::vector<BlockId> blocks = {};  // in order; perhaps fewer than were asked for
+  bool atEnd = false;                // otherwise there is at least one
+};
+Task<Inventory> askInventory(Env& env, kj::Maybe<schema::NodeControl::Client> store, BlockId above,
+                             uint32_t blocksMax);
+// Throws if the store is null or gives no such answer.
 
 Task<Errno> trimBlock(Env& env, Cluster& cluster, ChainReplica head, StoredExtent to);
 // As NodeControl.trim.

@@ -58,7 +58,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       restoredBlocks_(env, queries, cluster),
       holes_(env, queries, replicator, cluster, stamper_, table_, leases_, caches_.watches(),
              quotaAdmission_),
-      tails_(env, queries, replicator, cluster, table_, leases_.table(), holes_),
+      tails_(env, queries, replicator, cluster, table_, leases_.table()),
       reaper_(env, queries, replicator, cluster, stamper_, table_, grace_, pins_, leases_),
       freeSpace_(env, queries, replicator, cluster, grace_, quotas_, tails_, reaper_),
       lifecycle_(clock_, queries, replicator, cluster, stamper_, table_, holders_, caches_),
@@ -127,7 +127,6 @@ void Sessions::startBackgroundWork(uint64_t predecessorMs) {
   tasks_.add(tickForever());
   tasks_.add(storage_.announceViews());
   tasks_.add(repeat([this]() { return snapshotFence_.advance(); }));
-  tasks_.add(repeat([this]() { return tails_.scanSome(); }));
   tasks_.add(repeat([this]() { return tails_.trimSome(); }));
   tasks_.add(repeat([this]() { return holes_.checkSome(); }));
   tasks_.add(reaper_.run());

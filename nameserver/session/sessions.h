@@ -49,6 +49,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   kj::Promise<void> recallAllLeases();
   Task<void> recallLockDelegations() { return locks_.recallDelegations(); }
   TailTrimmer& tails() { return tails_; }
+  HoleAudit& holes() { return holes_; }
 
   // --- for status and metrics
   struct Counters {

@@ -80,7 +80,8 @@ its ports on a trusted network.
 
 *--backup-every* _TIME_
 	Interval between metadata backups (1h), like _90s_, _15m_ or _1d_; 0: never. Each backup is written to _backups/_ on three stores,
-	in different failure domains where possible. The first is made a minute after startup.
+	in different failure domains where possible. The first is made a minute after startup. If backups take more than 5 % of a core or of a
+	disk, *dfs status* notes BACKUP_COSTLY; the interval is kept.
 
 *--backup-dir* _DIR_
 	Also write backups to this directory. It should be on another disk, and cannot be on DFS.
@@ -162,7 +163,8 @@ warns until then. *dfs load* without *--yes* checks one.
 # STATUS PAGES
 
 Over HTTP: /status (JSON), /healthz, /readyz and /metrics (Prometheus). Per store, the metrics have dfs_nameserver_store_latency_seconds,
-dfs_nameserver_store_disk_latency_seconds and dfs_nameserver_store_slow; see *dfs status* in *dfs*(1).
+dfs_nameserver_store_disk_latency_seconds and dfs_nameserver_store_slow; see *dfs status* in *dfs*(1). The cost of background work is in
+dfs_nameserver_backup_work_seconds, dfs_nameserver_backup_write_seconds and dfs_nameserver_scan_milliseconds_total.
 
 In a secure cluster /status and /metrics need the header _Authorization: Bearer TOKEN_, with the token from *dfs security token*.
 

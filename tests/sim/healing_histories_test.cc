@@ -297,6 +297,54 @@ TEST(HealingHistories, R3ARestoredClusterUsesNoIdTwice) {
   }
 }
 
+TEST(HealingHistories, H7ABackupRestartsNoResyncAndStillMarksLaterWrites) {
+  Healed c({.stores = 2, .clients = 2, .replicas = 2});
+  c.killStore(1);
+  c.saveAll("second");
+  c.diskOf(1).setDelayUs(200'000, 200'000, 200'000, 200'000);
+  c.startStore(1);
+  auto resyncing = [&c]() {
+    ChainEpochs epochs;
+    auto view = c.member(0)->queries().view();
+    for (auto& [id, chain] : view.chains) {
+      if (chain.members.back().state == MemberState::SYNCING) epochs[id] = chain.epoch;
+    }
+    return epochs;
+  };
+  ASSERT_TRUE(c.passUntil([&]() { return !resyncing().empty(); }, 60'000));
+  auto before = resyncing();
+  auto recorded = c.get<ChainEpochs>(c.member(0)->leader()->backups.markBeginning());
+  ASSERT_FALSE(recorded.empty());
+  size_t spared = 0;
+  for (auto [id, epoch] : before) {
+    EXPECT_LT(recorded.at(id), epoch + kEpochStride);
+    spared += recorded.at(id) == epoch;
+  }
+  EXPECT_GT(spared, 0u);
+
+  c.diskOf(1).setDelayUs(5, 60, 5, 60);
+  c.saveAll("third");
+  auto& store = c.store(0).store();
+  size_t rewritten = 0;
+  for (auto block : store.list(BlockId(), UINT32_MAX))
+    rewritten += KJ_ASSERT_NONNULL(store.find(block)).at.epoch >= recorded.at(block.chain());
+  EXPECT_GE(rewritten, size_t(c.kFiles));
+}
+
+TEST(HealingHistories, H7StatusSaysWhenBackupsAreCostly) {
+  Healed c;
+  c.configureName = [](uint32_t, NameServerOptions& options) { options.backups.everySec = 10; };
+  c.killNames();
+  c.startNames();
+  c.pass(30'000);
+  ASSERT_NE(c.backupOn(0).size(), 0u);
+  EXPECT_FALSE(c.says("BACKUP_COSTLY"));
+  c.diskOf(0).setDelayUs(5, 60, 400'000, 400'000);
+  EXPECT_TRUE(c.saysSoon("BACKUP_COSTLY"));
+  c.diskOf(0).setDelayUs(5, 60, 5, 60);
+  EXPECT_TRUE(c.soon([&c]() { return !c.says("BACKUP_COSTLY"); }));
+}
+
 TEST(HealingHistories, H6ARestoreFindsWhatHasMovedSinceItsBackup) {
   // The stores that the backup knows are empty by now; those that have it all are not in it, and may come late.
   for (bool late : {false, true}) {

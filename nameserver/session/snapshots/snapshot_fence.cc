@@ -63,7 +63,7 @@ Task<bool> SnapshotFence::advance() {
     while (waiting_.empty()) co_await removed_.next();
     std::swap(advancing_, waiting_);
   }
-  co_await cluster_.advanceEpochs();
+  co_await cluster_.advanceEpochs(EpochScope::ALL_CHAINS);
   auto view = cluster_.view().version;
   while (!storesHave(view)) co_await env_.clock.timer().afterDelay(kFencePollMs * kj::MILLISECONDS);
   advancing_ = {};

@@ -10,9 +10,7 @@ struct SpaceAlone : GrantLayer {
 
   TreeRequests requests{queries, replicator, {}};
   QuotaService quotaService{env, queries, stamper, barrier, ledger, quotas, requests};
-  HoleAudit holes{env,   queries, replicator,       cluster, stamper,
-                  table, leases,  caches.watches(), quotas};
-  TailTrimmer tails{env, queries, replicator, cluster, table, leases.table(), holes};
+  TailTrimmer tails{env, queries, replicator, cluster, table, leases.table()};
   OrphanReaper reaper{env, queries, replicator, cluster, stamper, table, grace, pins, leases};
   FreeSpace space{env, queries, replicator, cluster, grace, quotaService, tails, reaper};
 };

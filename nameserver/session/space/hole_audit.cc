@@ -69,23 +69,24 @@ void HoleAudit::suspectIfOther(RowId id, const meta::RowRecord& row, const HoleM
     suspects_.try_emplace(id, Suspect{stored, row.shared ? 0 : now() + kSecondLookMs});
 }
 
-Task<void> HoleAudit::compare(StoredExtents extents) {
-  if (!isActive()) co_return;
-  size_t seen = 0;
-  for (auto& stored : extents) {
-    if (!stored.holes || stored.length <= kUnitBytes) continue;
-    for (RowId id;; ++id.second) {
-      if (++seen % kAuditedRowsPerStep == 0)
-        co_await env_.clock.timer().afterDelay(kj::MILLISECONDS);
-      auto store = queries_.store();
-      auto use =
-          store.from(meta::Table::BLOCK, meta::key(stored.block.value, id.first.value, id.second));
-      if (!meta::hasPrefix(*use, meta::key(stored.block.value))) break;
-      id = {InodeId(meta::keyNumber(use->key(), 1)), meta::keyNumber(use->key(), 2)};
-      auto row = store.row(id.first, id.second).orDefault({});
-      if (row.block == stored.block) suspectIfOther(id, row, *stored.holes);
+void HoleAudit::request(ScanRequests& requests) {
+  bool active = isActive();
+  requests.all |= std::exchange(wasActive_, active).value_or(active) != active;
+}
+
+kj::Promise<void> HoleAudit::visit(const ScanPage& page) {
+  if (!isActive()) return kj::READY_NOW;
+  auto store = queries_.store();
+  for (auto& block : page.blocks) {
+    if (!block.head || !block.head->holes || block.head->length <= kUnitBytes) continue;
+    auto& stored = *block.head->holes;
+    for (auto& use : block.uses) {
+      if (stored.empty() && !use.hasHoles) continue;
+      auto row = store.row(use.ino, use.index).orDefault({});
+      if (row.block == block.id) suspectIfOther({use.ino, use.index}, row, stored);
     }
   }
+  return kj::READY_NOW;
 }
 
 void HoleAudit::sweepSoon(InodeId ino) {

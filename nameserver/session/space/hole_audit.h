@@ -7,7 +7,7 @@
 // block is shared, they lie further apart than a writer takes to commit (Y4). A corrected row is
 // compared again, so a correction that has raced with a commit does not last.
 
-#include "nameserver/cluster/store_blocks.h"
+#include "nameserver/blocks/block_visitor.h"
 #include "nameserver/session/base/stamper.h"
 #include "nameserver/session/leases/lease_service.h"
 #include "nameserver/session/leases/watches.h"
@@ -15,7 +15,7 @@
 
 namespace dfs {
 
-class HoleAudit {
+class HoleAudit final : public BlockVisitor {
  public:
   HoleAudit(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster, Stamper& stamper,
             SessionTable& sessions, LeaseService& leases, Watches& watches, QuotaAdmission& quotas)
@@ -34,8 +34,9 @@ class HoleAudit {
   Task<void> review(schema::Publish::Builder publish);
   // Of such a commit, which outlives the call: drops the new holes that the stores do not have, and
   // has the file's other holes compared soon.
-  Task<void> compare(StoredExtents extents);  // with all rows of these blocks
-  Task<bool> checkSome();                     // one bounded step; false: rest before the next
+  void request(ScanRequests& requests) override;
+  kj::Promise<void> visit(const ScanPage& page) override;
+  Task<bool> checkSome();  // one bounded step; false: rest before the next
 
  private:
   using RowId = std::pair<InodeId, uint64_t>;
@@ -81,6 +82,7 @@ class HoleAudit {
   std::map<InodeId, Sweep> sweeps_;
   RowId suspectCursor_;
   InodeId sweepCursor_;
+  std::optional<bool> wasActive_;  // at the last request()
 };
 
 }  // namespace dfs

@@ -9,9 +9,6 @@ constexpr size_t kTailsMax = 65536;
 constexpr size_t kTailsPerStep = 1024;
 constexpr size_t kTrimsAtOnce = 32;
 constexpr size_t kTailRecallsMax = 256;
-constexpr uint64_t kTailScanPeriodMs = 600'000;
-constexpr uint64_t kTailScanGapMs = 20'000;  // at least, between two of one chain
-constexpr uint64_t kTailScanRestPerWork = 4;
 constexpr uint64_t kTrimRetryMs = 2'000;
 constexpr uint64_t kTrimReportedMs = 2'000;
 constexpr uint64_t kHolderSilentMs = 3'000;
@@ -54,51 +51,25 @@ void TailTrimmer::add(BlockId block, uint32_t formerLength, bool truncated) {
   tail.truncated |= truncated;
 }
 
-Task<bool> TailTrimmer::scanSome() {
-  if (std::exchange(scannedFormat_, cluster_.view().format) != cluster_.view().format) rescan();
-  std::vector<ChainId> chains;
-  auto next = scans_.begin();
-  for (auto& [id, chain] : cluster_.view().chains) {
-    next = scans_.try_emplace(next, id);
-    auto& scan = next++->second;
-    bool isOutdated = scan.epoch != chain.epoch || scan.rescans != rescans_;
-    auto dueMs = scan.beganMs + (isOutdated ? kTailScanGapMs : kTailScanPeriodMs);
-    if (scan.above == BlockId() && (scan.epoch == 0 || now() >= dueMs))
-      scan = {BlockId(id, 0), chain.epoch, rescans_, now()};
-    if (scan.above != BlockId() && chain.servingCount() != 0) chains.push_back(id);
-  }
-  bool progressed = false;
-  for (auto chain : chains) {
-    if (tails_.size() + kTailsPerStep > kTailsMax) co_return false;
-    auto beganMs = now();
-    bool answered = co_await scanPage(chain);
-    progressed |= answered;
-    if (answered) co_await pause(kTailScanRestPerWork * (now() - beganMs));
-  }
-  co_return progressed;
+void TailTrimmer::request(ScanRequests& requests) {
+  requests.all |= std::exchange(wantsScan_, false);
 }
 
-Task<bool> TailTrimmer::scanPage(ChainId chain) {
-  auto replicas = servingReplicas(cluster_.view(), chain);
-  if (replicas.empty()) co_return false;
+kj::Promise<void> TailTrimmer::visit(const ScanPage& page) {
   auto store = queries_.store();
-  auto blocks = meta::referencedBlocks(store, scans_[chain].above, kTailsPerStep);
-  auto next = blocks.size() < kTailsPerStep ? BlockId() : blocks.back();
-  Outcome<StoredExtents> extents = StoredExtents();
-  if (!blocks.empty()) extents = co_await askExtents(env_, cluster_, replicas[0], kj::mv(blocks));
-  if (extents.err() == Errno::AGAIN) co_return false;
-  // The upgrade of an older store changes the epoch, which starts another scan.
-  scans_[chain].above = extents.ok() ? next : BlockId();
-  if (!extents.ok()) co_return true;
-  auto current = queries_.store();
-  for (auto& stored : *extents) {
-    auto needed = meta::referencesTo(current, stored.block, stored.length).length;
-    if (needed < stored.length &&
-        !mayHoldForgottenWrites(stored.epoch, backupEpoch(current, chain), cluster_.view().version))
-      add(stored.block, stored.length, false);
+  for (auto& block : page.blocks) {
+    if (!block.head) continue;  // the upgrade of that store starts another scan
+    auto& stored = *block.head;
+    auto usesAll = [&](auto& use) {
+      return unitsTouched(0, use.end) * kUnitBytes >= stored.length;
+    };
+    if (std::ranges::any_of(block.uses, usesAll)) continue;
+    if (meta::referencesTo(store, block.id, stored.length).length < stored.length &&
+        !mayHoldForgottenWrites(stored.epoch, backupEpoch(store, page.chain),
+                                cluster_.view().version))
+      add(block.id, stored.length, false);
   }
-  co_await holes_.compare(kj::mv(*extents));
-  co_return true;
+  return kj::READY_NOW;
 }
 
 // --- trimming ---
@@ -172,28 +143,20 @@ Task<void> TailTrimmer::trimOrPostpone(BlockId block) {
 }
 
 Task<Errno> TailTrimmer::trim(BlockId block) {
-  auto replicas = servingReplicas(cluster_.view(), block.chain());
-  if (replicas.empty()) co_return Errno::AGAIN;
-  std::vector<BlockId> blocks{block};
-  auto extents = co_await askExtents(env_, cluster_, replicas[0], kj::mv(blocks));
-  if (!extents.ok()) co_return extents.err();
-  auto target = extents->front();
-
-  auto store = queries_.store();
-  auto references = meta::referencesTo(store, block);
-  if (leases_.holder(references.writable)) co_return Errno::AGAIN;
-  if (references.length != 0 && references.length < target.length) {
-    auto freed = std::exchange(target.length, references.length) - references.length;
-    co_await replicator_.settled();  // no power failure takes the truncation back (Y9)
-    co_await replicator_.confirm();  // no other leader has granted the lease
-    auto err = co_await trimBlock(env_, cluster_, replicas[0], target);
+  auto guarded = co_await guard_.guard(block);
+  if (!guarded.ok()) co_return guarded.err();
+  auto target = guarded->stored;
+  auto referenced = guarded->referenced;
+  if (referenced != 0 && referenced < target.length) {
+    auto freed = std::exchange(target.length, referenced) - referenced;
+    auto err = co_await trimBlock(env_, cluster_, guarded->head, target);
     if (err != Errno::OK) co_return err;
     trimmedBytes_ = (now() < reportedMs_ ? trimmedBytes_ : 0) + freed;
     reportedMs_ = now() + kTrimReportedMs;
   }
   // The next step drops the entry, unless the file was truncated further meanwhile.
   if (auto tail = tails_.find(block); tail != tails_.end())
-    tail->second = {references.length, tail->second.truncated, now()};
+    tail->second = {referenced, tail->second.truncated, now()};
   co_return Errno::OK;
 }
 

@@ -1,32 +1,30 @@
 #pragma once
 // Frees the tails of blocks: the stored bytes past the end of every reference (R7).
 //
-// It learns of them from the writes to the metadata, and by comparing each chain with its head.
-// Nothing is persisted, so a new leader starts with that comparison. HoleAudit sees its answers too.
+// It learns of them from the writes to the metadata, and from the block scan. Nothing is persisted.
 //
 // Thread: the loop's. Owner: Sessions, for one term; what it is given outlives it.
-// Invariant: a trim names a version of the block that was read before a moment at which nobody held
-// the file's lease and no reference was longer. The head refuses it after any later write.
+// Invariant: only a version of a block that BlockGuard has returned is trimmed.
 
-#include "nameserver/cluster/store_blocks.h"
+#include "nameserver/blocks/block_guard.h"
+#include "nameserver/blocks/block_visitor.h"
 #include "nameserver/meta/keys.h"
 #include "nameserver/session/base/session_table.h"
 #include "nameserver/session/leases/lease_table.h"
-#include "nameserver/session/space/hole_audit.h"
 
 namespace dfs {
 
-class TailTrimmer final : private SessionObserver {
+class TailTrimmer final : public BlockVisitor, private SessionObserver {
  public:
   TailTrimmer(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
-              SessionTable& sessions, LeaseTable& leases, HoleAudit& holes)
+              SessionTable& sessions, LeaseTable& leases)
       : env_(env),
         queries_(queries),
-        replicator_(replicator),
         cluster_(cluster),
         sessions_(sessions),
         leases_(leases),
-        holes_(holes) {
+        guard_(env, queries, replicator, cluster,
+               [&leases](InodeId file) { return bool(leases.holder(file)); }) {
     sessions.observe(*this);
   }
   KJ_DISALLOW_COPY(TailTrimmer);
@@ -36,9 +34,10 @@ class TailTrimmer final : private SessionObserver {
   // Its tail goes even if it dates from before a restore of the metadata (N6).
   uint64_t bytesExpected();      // an upper bound of what truncations are about to free
 
-  // Each does one bounded step; true: there is more. REQUIRES: the holders of leases are known (S5).
-  Task<bool> scanSome();
+  void request(ScanRequests& requests) override;
+  kj::Promise<void> visit(const ScanPage& page) override;
   Task<bool> trimSome();
+  // One bounded step; true: there is more. REQUIRES: the holders of leases are known (S5).
 
  private:
   struct Tail {
@@ -48,16 +47,11 @@ class TailTrimmer final : private SessionObserver {
     uint64_t retryMs = 0;
     uint32_t bytes = 0;  // as last computed
   };
-  struct Scan {
-    BlockId above;  // zero: none is under way
-    uint64_t epoch = 0, rescans = 0, beganMs = 0;
-  };
 
   void sessionFenced(SessionId id, bool clean) override;
-  void rescan() { ++rescans_; }  // tails may exist that no write to the metadata has shown
+  void rescan() { wantsScan_ = true; }  // tails may exist that no write to the metadata has shown
   void add(BlockId block, uint32_t formerLength, bool truncated);
   bool isShortOfSpace();
-  Task<bool> scanPage(ChainId chain);  // false: its head did not answer
   bool mayRecall(InodeId ino);
   Task<void> untilSilent(InodeId ino);
   Task<void> recallAndTrim(BlockId block, InodeId ino);
@@ -68,18 +62,15 @@ class TailTrimmer final : private SessionObserver {
 
   Env& env_;
   Queries& queries_;
-  Replicator& replicator_;
   Cluster& cluster_;
   SessionTable& sessions_;
   LeaseTable& leases_;
-  HoleAudit& holes_;
+  BlockGuard guard_;
 
   std::map<BlockId, Tail> tails_;  // bounded; the scan finds what does not fit
   BlockId trimCursor_;
   uint64_t trimmedBytes_ = 0, reportedMs_ = 0;  // heartbeats have shown them by then
-  std::map<ChainId, Scan> scans_;
-  uint64_t rescans_ = 0;
-  uint32_t scannedFormat_ = 0;
+  bool wantsScan_ = false;
   std::set<BlockId> recalling_;
   std::map<BlockId, kj::Promise<void>> recalls_;  // also finished ones, until the next step
 };

@@ -6,6 +6,8 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
+
 namespace dfs::cluster_test {
 
 struct FakeState final : public ClusterState, public Replicator {
@@ -18,6 +20,9 @@ struct FakeState final : public ClusterState, public Replicator {
   std::vector<SessionId> unfenced;
   std::set<BlockId> unnamed;
   std::set<BlockId> freed;
+  std::map<BlockId, uint64_t> freedMs;  // 0 where it is absent
+  size_t freedRead = 0;                 // entries of `freed`
+  std::function<void()> onFreedRead;
   std::set<BlockId> lost;  // what may be an orphan
   std::set<BlockId> old;   // from before a leap
   std::vector<uint64_t> orphansDeleted;
@@ -48,8 +53,10 @@ struct FakeState final : public ClusterState, public Replicator {
   std::vector<Queries::ReclaimBlock> reclaims(BlockId above, uint32_t blocksMax) override {
     std::vector<Queries::ReclaimBlock> some;
     for (auto b = freed.upper_bound(above); b != freed.end() && some.size() < blocksMax; ++b) {
-      some.push_back({*b, 0});
+      some.push_back({*b, freedMs.contains(*b) ? freedMs[*b] : 0});
     }
+    freedRead += some.size();
+    if (onFreedRead) onFreedRead();
     return some;
   }
   bool mayBeOrphan(BlockId block) override { return lost.count(block) != 0; }
@@ -125,28 +132,6 @@ struct BorrowedState final : public ClusterState {
   FakeState& s;
 };
 
-struct Control final : public schema::NodeControl::Server {
-  explicit Control(std::set<uint64_t>& stored) : blocks(stored) {}
-  kj::Promise<void> remove(RemoveContext context) override {
-    auto asked = context.getParams().getBlocks();
-    auto removed = context.getResults().initRemoved(asked.size());
-    for (uint32_t i = 0; i < asked.size(); ++i) {
-      blocks.erase(asked[i]);
-      removed.set(i, asked[i]);
-    }
-    return kj::READY_NOW;
-  }
-  kj::Promise<void> inventory(InventoryContext context) override {
-    auto results = context.getResults();
-    std::vector<uint64_t> above(blocks.upper_bound(context.getParams().getAbove()), blocks.end());
-    auto list = results.initBlocks(static_cast<uint32_t>(above.size()));
-    for (uint32_t i = 0; i < above.size(); ++i) list.set(i, above[i]);
-    results.setAtEnd(true);
-    return kj::READY_NOW;
-  }
-  std::set<uint64_t>& blocks;
-};
-
 struct Daemon {
   uint64_t uuid;
   uint64_t incarnation = 1;
@@ -167,6 +152,58 @@ struct Daemon {
   uint32_t id = 0;
   kj::Maybe<schema::Registration::Client> registration;
   Errno lastBeat = Errno::OK;
+
+  // Of its answers to questions about blocks, each of which has one unit:
+  uint32_t inventoryBlocksMax = UINT32_MAX;
+  bool tellsExtents = true;
+  uint64_t usPerBlock = 0;
+  uint64_t questions = 0, busyUs = 0;
+};
+
+struct Control final : public schema::NodeControl::Server {
+  Control(Daemon& of, kj::Timer& clock) : daemon(of), blocks(of.blocks), timer(clock) {}
+  kj::Promise<void> remove(RemoveContext context) override {
+    auto asked = context.getParams().getBlocks();
+    auto removed = context.getResults().initRemoved(asked.size());
+    for (uint32_t i = 0; i < asked.size(); ++i) {
+      blocks.erase(asked[i]);
+      removed.set(i, asked[i]);
+    }
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> inventory(InventoryContext context) override {
+    auto max = std::min(context.getParams().getBlocksMax(), daemon.inventoryBlocksMax);
+    std::vector<uint64_t> page;
+    auto at = blocks.upper_bound(context.getParams().getAbove());
+    while (at != blocks.end() && page.size() < max) page.push_back(*at++);
+    context.getResults().setBlocks(kj::arrayPtr(page.data(), page.size()));
+    context.getResults().setAtEnd(at == blocks.end());
+    return answerAbout(page.size());
+  }
+  kj::Promise<void> extents(ExtentsContext context) override {
+    if (!daemon.tellsExtents) return Server::extents(context);
+    auto asked = context.getParams().getBlocks();
+    auto list = context.getResults().initExtents(asked.size());
+    for (uint32_t i = 0; i < asked.size(); ++i) list[i].setLength(lengthOf(asked[i]));
+    return answerAbout(asked.size());
+  }
+  kj::Promise<void> intact(IntactContext context) override {
+    auto asked = context.getParams().getBlocks();
+    auto list = context.getResults().initBytes(asked.size());
+    for (uint32_t i = 0; i < asked.size(); ++i) list.set(i, lengthOf(asked[i]));
+    return answerAbout(asked.size());
+  }
+  uint32_t lengthOf(uint64_t block) { return blocks.contains(block) ? kUnitBytes : 0; }
+  kj::Promise<void> answerAbout(size_t count) {
+    daemon.questions += 1;
+    daemon.busyUs += count * daemon.usPerBlock;
+    if (daemon.usPerBlock == 0) return kj::READY_NOW;
+    return timer.afterDelay(count * daemon.usPerBlock * kj::MICROSECONDS);
+  }
+
+  Daemon& daemon;
+  std::set<uint64_t>& blocks;
+  kj::Timer& timer;
 };
 
 struct TestCluster {
@@ -199,7 +236,7 @@ struct TestCluster {
     auto saw = request.initDiskSaw(static_cast<uint32_t>(d.diskSaw.size()));
     for (uint32_t i = 0; i < saw.size(); ++i) saw.set(i, d.diskSaw[i]);
     fill(request.initSpace(), d);
-    request.setControl(kj::heap<Control>(d.blocks));
+    request.setControl(kj::heap<Control>(d, world.time.timer));
     request.setVersion(d.version);
     request.initHeard().setIndex(d.heard);
     auto answer = request.send().wait(world.scope);

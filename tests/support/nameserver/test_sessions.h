@@ -104,9 +104,11 @@ class FakeCluster final : public dfs::Cluster {
   std::vector<NodeStatus> nodes() override { return {}; }
   kj::Maybe<schema::NodeControl::Client> control(NodeId) override { return nullptr; }
   kj::Promise<OrderAnswer> order(NodeOrder) override { return kj::NEVER_DONE; }
-  kj::Promise<void> advanceEpochs() override { return kj::NEVER_DONE; }
+  kj::Promise<void> advanceEpochs(EpochScope) override { return kj::NEVER_DONE; }
   kj::Promise<void> discard(std::vector<BlockId>, bool) override { return kj::NEVER_DONE; }
   void pauseReclaim(bool pause) override { paused = pause; }
+  bool isReclaimPaused() override { return paused; }
+  bool mayBeOrphan(BlockId) override { return false; }
 
   kj::Own<Gate> fence = kj::heap<Gate>();
   kj::Own<Gate> witnesses = kj::heap<Gate>();

@@ -1,0 +1,23 @@
+#pragma once
+// The scanner and its visitors, put together.
+//
+// Thread: the loop's. Owner: Leader, for one term; what it is given outlives it.
+
+#include "nameserver/blocks/block_scanner.h"
+#include "nameserver/blocks/damage_audit.h"
+#include "nameserver/blocks/orphan_finder.h"
+
+namespace dfs {
+
+struct BlockScan {
+  BlockScan(Env& env, Kv& kv, Cluster& cluster, BlockVisitor& tails, BlockVisitor& holes)
+      : damage(env, kv, cluster),
+        orphans(env.clock, cluster),
+        scanner(env, kv, cluster, {&damage, &orphans, &tails, &holes}) {}
+
+  DamageAudit damage;
+  OrphanFinder orphans;
+  BlockScanner scanner;
+};
+
+}  // namespace dfs

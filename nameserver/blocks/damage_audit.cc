@@ -1,0 +1,141 @@
+#include "nameserver/blocks/damage_audit.h"
+
+#include "common/async/retry.h"
+#include "nameserver/blocks/block_scanner.h"
+
+#include <algorithm>
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kAuditAnswerMs = 5'000;
+constexpr size_t kDamagedPerChainMax = 4096;
+
+}  // namespace
+
+std::set<ChainId> DamageAudit::readReports() {
+  reported_.clear();
+  for (auto& node : cluster_.nodes()) {
+    for (auto& [block, lost] : node.bad) {
+      if (lost) reported_[block.chain()].insert(block);
+    }
+  }
+  std::set<ChainId> changed;
+  for (auto& [id, lost] : reported_) {
+    if (!results_.contains(id) || results_.at(id).reported != lost) changed.insert(id);
+  }
+  for (auto& [id, result] : results_) {
+    if (!result.reported.empty() && !reported_.contains(id)) changed.insert(id);
+  }
+  return changed;
+}
+
+void DamageAudit::request(ScanRequests& requests) {
+  requests.changed.merge(readReports());
+  for (auto& [id, result] : results_) requests.watched.insert(id);
+}
+
+Task<void> DamageAudit::check(const ScanPage& page) {
+  auto [partial, isFirst] = partial_.try_emplace(page.chain);
+  auto& result = partial->second;
+  if (isFirst && reported_.contains(page.chain)) result.reported = reported_.at(page.chain);
+  std::vector<Suspect> suspects;
+  for (auto& block : page.blocks) {
+    uint32_t intact = block.head && !result.reported.contains(block.id) ? block.head->length : 0;
+    for (auto& use : block.uses) {
+      if (use.end > intact) suspects.push_back({use});
+    }
+  }
+  if (suspects.empty()) co_return;
+  auto replicas = servingReplicas(cluster_.view(), page.chain);
+  if (replicas.empty()) kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "a chain has stopped"));
+  for (auto replica : replicas) {
+    if (!suspects.empty()) co_await ask(replica.node, result.reported, suspects);
+  }
+  for (auto& suspect : suspects) {
+    // The row is read again: the file may have been cut or removed meanwhile.
+    auto user = userOf(kv_, suspect.use, suspect.intact);
+    auto& into = user == BlockUser::FILE ? result.files : result.history;
+    if (user != BlockUser::NOBODY && into.size() < kDamagedPerChainMax)
+      into.insert(suspect.use.ino);
+  }
+}
+
+void DamageAudit::finish(ChainId chain) {
+  auto result = kj::mv(partial_.extract(chain).mapped());
+  checked_.insert(chain);
+  results_.erase(chain);
+  if (!result.reported.empty() || !result.files.empty() || !result.history.empty())
+    results_.emplace(chain, kj::mv(result));
+}
+
+Task<void> DamageAudit::ask(NodeId node, const Blocks& reported, std::vector<Suspect>& suspects) {
+  using Answer = capnp::Response<schema::NodeControl::IntactResults>;
+  auto control = cluster_.control(node);
+  if (control == nullptr)
+    kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "a store is unreachable"));
+  auto request = KJ_ASSERT_NONNULL(control).intactRequest();
+  auto blocks = request.initBlocks(static_cast<uint32_t>(suspects.size()));
+  for (uint32_t i = 0; i < blocks.size(); ++i) blocks.set(i, suspects[i].use.block.value);
+  auto tried = co_await attempt(withTimeout<Answer>(env_, kAuditAnswerMs, request.send()));
+  KJ_IF_MAYBE(e, tried.failure) {
+    if (errnoOf(*e) != Errno::NOT_SUP) kj::throwFatalException(kj::mv(*e));
+    // Of an older store only what it reports by itself is known.
+    std::erase_if(suspects, [&](auto& s) { return reported.count(s.use.block) == 0; });
+    co_return;
+  }
+  auto& answer = KJ_ASSERT_NONNULL(tried.value);
+  auto bytes = answer.getBytes();
+  if (answer.getErr() != Errno::OK || bytes.size() != suspects.size())
+    kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "a store does not serve the chain yet"));
+  for (uint32_t i = 0; i < bytes.size(); ++i)
+    suspects[i].intact = std::max(suspects[i].intact, bytes[i]);
+  std::erase_if(suspects, [](auto& s) { return s.intact >= s.use.end; });
+}
+
+size_t DamageAudit::count(std::set<InodeId> Result::*which) const {
+  std::vector<InodeId> all;
+  for (auto& [id, result] : results_)
+    all.insert(all.end(), (result.*which).begin(), (result.*which).end());
+  std::sort(all.begin(), all.end());
+  return static_cast<size_t>(std::unique(all.begin(), all.end()) - all.begin());
+}
+
+void DamageAudit::amendHealth(std::vector<HealthSentence>& all) {
+  size_t unchecked = 0;
+  bool newlyLost = false, capped = false;
+  auto changed = readReports();
+  for (auto& [id, chain] : cluster_.view().chains) {
+    bool isNew = !checked_.contains(id), isChanged = changed.contains(id);
+    if ((!isNew && !isChanged) || !isScannable(cluster_, chain)) continue;
+    unchecked += isNew;
+    newlyLost |= isChanged;
+  }
+  for (auto& [id, result] : results_) capped = capped || result.files.size() == kDamagedPerChainMax;
+  if (auto files = damagedFiles()) {
+    all.insert(all.begin(), {true, "FILES_DAMAGED",
+                             (capped ? "at least " : "") + std::to_string(files) +
+                                 (files == 1 ? " file is" : " files are") +
+                                 " damaged: some data has no readable replica",
+                             "reading the lost parts fails (Input/output error)",
+                             "the errors persist until these parts are overwritten or truncated",
+                             "list the files with `dfs fsck --verbose`, then restore or remove "
+                             "them, and remove snapshots that contain them",
+                             0});
+  } else if (!newlyLost) {
+    std::erase_if(all, [](auto& s) { return s.code == "BLOCKS_LOST"; });
+  }
+  if (auto old = count(&Result::history)) {
+    all.push_back({false, "HISTORY_DAMAGED",
+                   "deleted files and old versions with unreadable parts: " + std::to_string(old),
+                   "they cannot be restored in full", "they expire as usual",
+                   "`dfs fsck --verbose` lists them, `dfs trash purge` drops them", 0, true});
+  }
+  if (unchecked != 0) {
+    all.push_back({false, "FILES_UNCHECKED", "files are being compared with the stored blocks",
+                   "missing data may not be reported yet",
+                   std::to_string(unchecked) + " chains remain", "wait", 0, true});
+  }
+}
+
+}  // namespace dfs

@@ -1,0 +1,55 @@
+#pragma once
+// Counts the files that have lost bytes (B5). Where the scan finds a block shorter at the head than
+// its row, or a store reports it lost, the audit asks what each serving member can read of it.
+//
+// Nothing is stored. It has a chain scanned when its lost blocks change, and repeatedly while it has
+// damage. A chain that cannot be scanned keeps its last result.
+//
+// Thread: the loop's. Owner: BlockScan; what it is given outlives it.
+
+#include "nameserver/blocks/block_visitor.h"
+
+namespace dfs {
+
+class DamageAudit final : public BlockVisitor {
+ public:
+  DamageAudit(Env& env, Kv& kv, Cluster& cluster) : env_(env), kv_(kv), cluster_(cluster) {}
+  KJ_DISALLOW_COPY(DamageAudit);
+
+  bool visitsInGracePeriod() const override { return true; }
+  void request(ScanRequests& requests) override;
+  kj::Promise<void> visit(const ScanPage& page) override { return check(page); }
+  void finish(ChainId chain) override;
+
+  size_t damagedFiles() const { return count(&Result::files); }
+  void amendHealth(std::vector<HealthSentence>& all);
+  // Adds FILES_DAMAGED and the notices HISTORY_DAMAGED and FILES_UNCHECKED. Removes BLOCKS_LOST if
+  // no file needs the lost bytes.
+
+ private:
+  using Blocks = std::set<BlockId>;
+  struct Result {
+    Blocks reported;                   // as lost, by the stores, when the pass began
+    std::set<InodeId> files, history;  // at most kDamagedPerChainMax each
+  };
+  struct Suspect {
+    BlockUse use;
+    uint32_t intact = 0;  // bytes, in the best replica so far
+  };
+
+  std::set<ChainId> readReports();  // returns the chains whose results they outdate
+  Task<void> check(const ScanPage& page);
+  Task<void> ask(NodeId node, const Blocks& reported, std::vector<Suspect>& suspects);
+  // Removes those that are intact there; throws without an answer. check() owns the references.
+  size_t count(std::set<InodeId> Result::*which) const;
+
+  Env& env_;
+  Kv& kv_;
+  Cluster& cluster_;
+  std::map<ChainId, Blocks> reported_;  // as lost, at the last readReports()
+  std::map<ChainId, Result> partial_;   // of passes that are under way
+  std::map<ChainId, Result> results_;   // only those that are not empty
+  std::set<ChainId> checked_;
+};
+
+}  // namespace dfs

@@ -1,0 +1,44 @@
+#pragma once
+// Tells which freed blocks have waited kReclaimGraceMs (R4), with no memory for each block.
+//
+// A freed block has the time stamp of the command that freed it. Stamps are only compared with each
+// other: kReclaimGraceMs after a walk over the freed blocks, by the boot clock, all are due that are
+// stamped no later than the newest of that walk. So a wrong clock can shorten the grace, which
+// costs a reader a second try, but keeps no block from being deleted.
+//
+// Thread: the loop's. Owner: Reclaim.
+
+#include "common/base/limits.h"
+
+#include <algorithm>
+#include <deque>
+#include <optional>
+#include <utility>
+
+namespace dfs {
+
+class ReclaimGrace {
+ public:
+  void beginWalk(uint64_t nowMs) {
+    for (; !walks_.empty() && nowMs >= walks_.front().endedMs + kReclaimGraceMs; walks_.pop_front())
+      dueUpTo_ = walks_.front().newest;
+  }
+  bool isOver(uint64_t stamp) {
+    // For each block of the walk.
+    newest_ = std::max(newest_.value_or(0), stamp);
+    return dueUpTo_ && stamp <= *dueUpTo_;
+  }
+  void endWalk(uint64_t nowMs) { walks_.push_back({nowMs, std::exchange(newest_, std::nullopt)}); }
+
+ private:
+  using Stamp = std::optional<uint64_t>;  // none: there was no block
+  struct Walk {
+    uint64_t endedMs;
+    Stamp newest;
+  };
+
+  std::deque<Walk> walks_;  // of the last kReclaimGraceMs
+  Stamp newest_, dueUpTo_;
+};
+
+}  // namespace dfs
