@@ -190,7 +190,7 @@ TEST(NameDamage, N12ALoneNameServerKeepsItsBackupsAndSaysWhatToDo) {
   auto backUp = [&c]() { return c.get<bool>(c.member(0)->leader()->backups.backUp()); };
   EXPECT_TRUE(backUp());
   c.database(0).unreadable = c.entryOf("file1");
-  EXPECT_ANY_THROW(c.get(c.vfs(2).lookup(kRootInode, "file1")));  // EIO at the FUSE edge
+  EXPECT_ANY_THROW(c.get(c.vfs(2).lookup(kRootInode, "file1")).ok());  // EIO at the FUSE edge
   c.expectSaved(2, "file2");
   EXPECT_TRUE(c.says(0, "NAMESERVER_DAMAGED"));
   EXPECT_FALSE(backUp());
