@@ -5,6 +5,8 @@
 counted() { [ "$("$DFS" status "$M" --json | jq -r .quotas.usage)" = complete ]; }
 is_clean() { "$DFS" fsck "$M" > "$ROOT/fsck" && grep -q ' 0 errors, 0 warnings' "$ROOT/fsck"; }
 
+stores_have_format() { [ "$("$DFS" status "$M" --json | jq -c '[.stores[].format] | unique')" = "[$1]" ]; }
+
 upgrade() { # ARCHIVE
   local cluster=$1 ROOT=$ROOT/${1##*/} walked
   local data=$ROOT/data M=$ROOT/m
@@ -14,7 +16,9 @@ upgrade() { # ARCHIVE
   walked=$(usage "$M/t" 2> "$ROOT/why")
   grep -q 'walking the tree' "$ROOT/why" || fail "it has totals before the upgrade is finalized"
   equal "${walked#* }" "$(find "$M/t" -mindepth 1 -printf '%i\n' | sort -u | wc -l)"
+  until_true 10 stores_have_format 4 || fail "stores convert before the upgrade is finalized"
   "$DFS" upgrade finalize "$M" --yes > /dev/null
+  until_true 30 stores_have_format 5 || fail "the stores do not convert"
   until_true 30 counted || fail "the count does not end"
   equal "$(usage "$M/t" 2>&1)" "$walked"
   snapshot create "$M/t" upgraded

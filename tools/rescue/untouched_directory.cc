@@ -8,8 +8,6 @@
 #include <kj/io.h>
 #include <kj/vector.h>
 #include <sys/file.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -114,25 +112,6 @@ class NoMemory final : public SinceCell {
   void forget() override {}
 };
 
-bool killsItsReader(const fs::path& lmdb) {
-  // LMDB trusts its pages, so a process of its own reads them first.
-  pid_t child = fork();
-  if (child == 0) {
-    prctl(PR_SET_DUMPABLE, 0);
-    close(STDERR_FILENO);
-    kj::Own<Kv> kv;
-    for (uint8_t table = 0; table < kKvTablesMax; ++table) {
-      (void)kj::runCatchingExceptions([&]() {
-        if (kv.get() == nullptr) kv = readLmdbKv(lmdb.c_str());
-        for (auto at = kv->from(KvTable{table}, {}); at->valid(); at->next()) at->value();
-      });
-    }
-    _exit(0);
-  }
-  int status = 0;
-  return child > 0 && waitpid(child, &status, 0) == child && status != 0;
-}
-
 class UntouchedDisk final : public Disk {
  public:
   explicit UntouchedDisk(const std::string& path)
@@ -177,10 +156,7 @@ class UntouchedDisk final : public Disk {
   kj::Promise<Errno> syncDirectory(kj::StringPtr) override { return Errno::OK; }
   Outcome<SpaceInfo> space() override { return SpaceInfo{kPretendedBytes, kPretendedBytes}; }
   kj::Promise<kj::Own<Kv>> openKv(kj::StringPtr directory) override {
-    auto path = root_ / directory.cStr();
-    if (killsItsReader(path))
-      failCommand(kExitFailed, path.string() + "/data.mdb is truncated or damaged");
-    return readLmdbKv(path.c_str());
+    return kj::evalNow([&]() { return readLmdbKv((root_ / directory.cStr()).c_str()); });
   }
   kj::Own<SinceCell> sinceCell(const Uuid&) override { return kj::heap<NoMemory>(); }
 

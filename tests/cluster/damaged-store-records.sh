@@ -1,0 +1,37 @@
+#!/bin/bash
+# Both stores lose pages of their index, checksums and their identity, and one the end of its log. Programs notice nothing, status says what
+# happened, each store can serve alone afterwards, and a rescue gets everything from the damaged disks.
+. "$(dirname "$0")/lib.sh"
+up --stores 2 --mounts 2 --replicas 2
+converted() { [ "$(ask status --json | jq -c '[.stores[].format]')" = '[5,5]' ]; }
+until_true 20 converted || fail "new stores are not of format 5"
+zero() { dd if=/dev/zero of="$ROOT/c/$1" bs=4096 seek="$2" count="$3" conv=notrunc status=none; } # FILE PAGE COUNT
+intact() { for name in a b; do dd if="$1/$name" iflag=direct bs=1M status=none | cmp - "$ROOT/$name"; done; }
+for name in a b; do head -c 8388608 /dev/urandom | tee "$ROOT/$name" > "$M1/$name"; done
+dev down
+zero store1/index/tree-a 0 64
+rm "$ROOT/c/store2/index/tree-b"
+zero store1/identity 0 1
+zero store1/sums/000000 0 1
+zero store2/sums/000000 6 1
+ends_with 0 '' "$DFS" rescue --data "$ROOT"/c/name1 "$ROOT"/c/store? --to "$ROOT/rescued"
+for name in a b; do cmp "$ROOT/$name" "$ROOT/rescued/$name"; done
+
+up
+intact "$M2"
+for store in store1 store2; do
+  until_true 30 status_has "BLOCKS_MENDED  $store" || fail "$store has not repaired its block: $(ask status)"
+  status_has "STORE_RECORDS_DAMAGED  on $store" || fail "status does not tell of the damage to $store"
+done
+
+say "a log that ends too early"
+head -c 4096 /dev/urandom > "$ROOT/page"
+for file in "$ROOT/a" "$M1/a"; do dd if="$ROOT/page" of="$file" bs=4k seek=5 conv=notrunc,fsync status=none; done
+dev kill store1
+truncate -s 0 "$(find "$ROOT/c/store1/intents" -type f | sort | tail -n 1)"
+dev start store1
+until_true 30 status_has 'on store1, the intent log was damaged' || fail "status does not tell of the log: $(ask status)"
+until_true 30 healthy || fail "store1 is not resynced"
+fsck_clean
+dev kill store2
+intact "$M2"
