@@ -459,7 +459,8 @@ class RealDisk final : public Disk {
   }
 
   kj::Promise<Errno> removeKv(kj::StringPtr directory) override {
-    return remove(kj::str(directory, "/data.mdb"))
+    return remove(kj::str(directory, "/data.sums"))  // without it the database is as good
+        .then([this, name = kj::str(directory, "/data.mdb")](Errno) { return remove(name); })
         .then([this, name = kj::str(directory)](Errno err) -> kj::Promise<Errno> {
           if (err == Errno::OK) return syncDirectory(name);
           return err == Errno::NO_ENT ? Errno::OK : err;

@@ -10,7 +10,7 @@ constexpr const char* kSurveyKey = "survey";
 constexpr const char* kUsageKey = "usage";
 constexpr const char* kSpaceKey = "space";
 constexpr const char* kUnconvertedKey = "unconverted";
-constexpr size_t kReportedSumsMax = 4096;
+constexpr size_t kUnrestorableSumsMax = 4096;
 constexpr uint32_t kBlocksCountedAtOnce = 4;
 
 }  // namespace
@@ -128,26 +128,45 @@ std::vector<BlockId> BlockIndex::list(BlockId above, uint32_t blocksMax) {
 }
 
 Task<IndexedBlock> BlockIndex::fetch(BlockId block, UnitSet units) {
-  // A checkpoint may give the slot of its sums to others while they are read.
-  for (std::optional<SumsEntry> tried;;) {
+  for (;;) {
     co_await prefetch(block);
     auto found = peek(block);
     if (found == nullptr) co_return IndexedBlock();
     auto& record = KJ_ASSERT_NONNULL(found);
     if (!record.sums) co_return IndexedBlock{found, groups_.load(block, record, units)};
     auto sums = sumSlots_.inMemory(block, *record.sums);
-    bool isDamaged = !sums && tried && tried->slot == record.sums->slot &&
-                     tried->checksum == record.sums->checksum;
-    if (isDamaged) {
-      if (reportedSums_.size() < kReportedSumsMax && reportedSums_.insert(tried->checksum).second)
-        listener_.survived("the checksums of block " + std::to_string(block.value) +
-                           " are damaged: it counts as a bad replica");
-      sums.emplace(*tried, std::vector(tried->data.count(), kUnknownSum));
-    }
     if (!sums) sums = co_await sumSlots_.read(*record.sums);
+    if (!sums) sums = co_await restoreSums(block, record);
     if (sums) co_return IndexedBlock{kj::mv(found), kj::mv(*sums)};
-    tried = kj::mv(record.sums);
   }
+}
+
+Task<std::optional<BlockSums>> BlockIndex::restoreSums(BlockId block, BlockRecord record) {
+  // Null: the block has changed meanwhile, and a checkpoint may have given the slot to others.
+  const auto& entry = *record.sums;
+  auto current = [&]() {
+    auto now = peek(block).orDefault(BlockRecord());
+    return now.sums && now.sums->slot == entry.slot && now.sums->checksum == entry.checksum
+               ? std::optional(now)
+               : std::nullopt;
+  };
+  std::optional<BlockSums> sums;
+  if (current() && !unrestorableSums_.contains(entry.checksum))
+    sums = co_await sumSlots_.recompute(entry, record.layout);
+  auto now = current();
+  if (!now) co_return std::nullopt;
+  auto what = "the checksums of block " + std::to_string(block.value) + " were damaged";
+  if (sums) {
+    listener_.survived(what + ", and were restored from its data");
+    abandonedSlots_.push_back(std::exchange(now->sums->slot, 0));
+    sumSlots_.change(block, *sums);
+    put(block, kj::mv(*now));
+    co_return sums;
+  }
+  if (unrestorableSums_.size() < kUnrestorableSumsMax &&
+      unrestorableSums_.insert(entry.checksum).second)
+    listener_.survived(what + ", and so was its data: it counts as a bad replica");
+  co_return BlockSums(entry, std::vector(entry.data.count(), kUnknownSum));
 }
 
 Task<IndexedBlock> BlockIndex::fetchForUpdate(BlockId block, UnitSet units) {

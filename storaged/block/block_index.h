@@ -16,7 +16,7 @@ namespace dfs::block {
 
 struct IndexedBlock {
   kj::Maybe<BlockRecord> record;  // as by peek()
-  BlockSums sums;                 // kUnknownSum where they are damaged
+  BlockSums sums;                 // kUnknownSum where they are damaged beyond repair
 };
 
 class BlockIndex {
@@ -45,6 +45,8 @@ class BlockIndex {
 
   Task<IndexedBlock> fetch(BlockId block, UnitSet units);  // with the sums of at least these units
   Task<IndexedBlock> fetchForUpdate(BlockId block, UnitSet units);
+  std::vector<uint64_t> takeAbandonedSlots() { return std::exchange(abandonedSlots_, {}); }
+  // Of damaged sums that a fetch has restored. To be dropped right before the next commit.
   SumsEntry describeSums(BlockId block, const BlockRecord& record);
   Task<Outcome<RangeDigests>> rangeDigests(BlockId first, uint8_t bits, uint64_t salt);
   // As in BlockStore. The salt must be this store's own.
@@ -71,6 +73,7 @@ class BlockIndex {
   void put(BlockId block, BlockRecord record);
   void replaceSums(BlockId block, const BlockRecord& before, BlockRecord& after, BlockSums sums);
   void account(BlockId block, const BlockRecord& before, const BlockRecord& after);
+  Task<std::optional<BlockSums>> restoreSums(BlockId block, BlockRecord record);
   void commitTreeRecords();
 
   IndexKv& kv_;
@@ -84,7 +87,8 @@ class BlockIndex {
   bool finalized_ = false;
   uint64_t blockCount_ = 0;
   uint64_t unconverted_ = 0;
-  std::set<uint64_t> reportedSums_;  // the checksums of damaged ones
+  std::set<uint64_t> unrestorableSums_;  // by their checksums
+  std::vector<uint64_t> abandonedSlots_;
   std::set<BlockId> uncertain_;
   ChainBytes held_;
   BlockId countedBelow_{1};  // as in Meta

@@ -195,8 +195,9 @@ class BlockStore {
   // Reads all other units from the disk, past the page cache.
   virtual kj::Promise<void> tidy(BlockId block) = 0;
   // Once in each scrub: rewrites it if it is scattered (B13), and returns space that a crash has left in its slots (R8).
-  virtual kj::Promise<bool> scrubIndex() = 0;
-  // A step of verifying and repairing the index, with which each scrub begins. False: that was the last.
+  virtual kj::Promise<bool> scrubIndex(bool fromStart) = 0;
+  // A step of verifying and repairing the index. False: that was the last.
+  virtual void endScrub() = 0;
   virtual StoreCondition condition() = 0;
   virtual kj::Promise<void> nextDamage() = 0;
   virtual uint64_t since() = 0;  // Y8

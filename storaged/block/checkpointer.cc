@@ -53,11 +53,22 @@ Task<Errno> Checkpointer::prepareLog() {
     co_await parts_.ballast.drop();
     err = co_await parts_.log.prepare(parts_.log.number() + 1);
   }
+  // While there are inodes. A checkpoint takes fewer slots for sums than half a file has.
+  auto sumsAhead = parts_.pool.ends()[kSumsKind] + kSegmentBytes / kSlotBytes[kSumsKind] / 2;
+  if (parts_.index.hasTree() || beginsConversion_)
+    (void)co_await parts_.segments.allocate(sumsAhead, {});
   // Most of what the pause has to do.
   co_await parts_.index.prepareCommit();
   if (err == Errno::OK) err = co_await parts_.segments.sync();
   if (err == Errno::OK) err = co_await journal_.sync();
   co_return parts_.health.check(err, "preparing a checkpoint");
+}
+
+void Checkpointer::recordSpace() {
+  for (auto slot : parts_.index.takeAbandonedSlots())
+    parts_.allocator.drop(BlockId(), Layout{{{slot, {}}}});
+  parts_.index.space.unsettled = parts_.allocator.unsettled();
+  if (parts_.segments.takeFailedPunch()) parts_.index.space.sweepsDue = SpaceState::kSweeps;
 }
 
 Meta Checkpointer::metaAfter(uint64_t oldLog) const {
@@ -87,10 +98,10 @@ Task<Errno> Checkpointer::checkpoint() {
   auto oldLog = log.number();
   log.use(log.salt());
   parts_.checkpoint.reset();
+  if (parts_.index.hasTree()) recordSpace();
   parts_.writeBack.beginCheckpoint();
   parts_.allocator.beginCheckpoint();
   ++begun_;
-  if (parts_.index.hasTree()) parts_.index.space.unsettled = parts_.allocator.unsettled();
   auto committed = parts_.index.commit(metaAfter(oldLog));
   if (std::exchange(beginsConversion_, false)) parts_.index.beginConversion();
   journal_.resume();
@@ -131,7 +142,7 @@ Task<Errno> Checkpointer::close() {
   if (err == Errno::OK && parts_.index.hasTree()) {
     // With the slots that this checkpoint has freed, so that the next start has nothing to do.
     parts_.index.space.isClosed = true;
-    parts_.index.space.unsettled = parts_.allocator.unsettled();
+    recordSpace();
     co_return co_await parts_.index.commit(metaAfter(parts_.log.number()));
   }
   if (err != Errno::OK || parts_.index.isFinalized()) co_return err;

@@ -30,6 +30,7 @@ class Checkpointer {
  private:
   Task<Errno> checkpoint();
   Task<Errno> prepareLog();
+  void recordSpace();
   Meta metaAfter(uint64_t oldLog) const;
   Task<Errno> complete(kj::Promise<Errno> committed, uint64_t oldLog);
   Task<void> waitForRoom();

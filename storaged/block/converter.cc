@@ -27,8 +27,6 @@ Task<void> Converter::begin() {
   while (goesOn() && !parts_.index.hasTree()) {
     co_await awaitRoom();
     auto err = co_await parts_.kv.createTree();
-    // Its first file now: a checkpoint would have to wait for an inode.
-    if (err == Errno::OK) err = co_await parts_.segments.allocate(firstSlot(kSumsKind), {});
     if (parts_.health.check(err, "making the new index") == Errno::OK) {
       co_await checkpointer_.beginConversion();
     } else {

@@ -57,7 +57,8 @@ class DiskBlockStore final : public BlockStore {
     return reader_.verify(block, skipped);
   }
   kj::Promise<void> tidy(BlockId block) override { return tidier_.tidy(block); }
-  kj::Promise<bool> scrubIndex() override { return tidier_.scrubIndex(); }
+  kj::Promise<bool> scrubIndex(bool fromStart) override { return tidier_.scrubIndex(fromStart); }
+  void endScrub() override { tidier_.endScrub(); }
   StoreCondition condition() override;
   kj::Promise<void> nextDamage() override { return parts_.health.nextDamage(); }
   uint64_t since() override { return parts_.cell->since(); }

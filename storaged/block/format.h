@@ -30,8 +30,8 @@ inline constexpr KvTable kUserTable{4};    // such a slot, block with units in i
 inline constexpr KvTable kFreeTable{
     5};  // first of kUnitsPerBlock slots -> the set of the free ones; from format 5 on
 inline constexpr KvTable kDigestTable{6};  // bits, first id of a range -> its digest; likewise
-inline constexpr KvTable kErasedTable{
-    7};  // table, key -> nothing: erased from the LMDB that is being converted
+inline constexpr KvTable kErasedTable{7};
+// During the conversion, for each run of keys that were erased from LMDB: table and the key after it -> table and its first key.
 
 inline constexpr uint64_t kSingleSlotFormat = 3;  // the last with one slot for each block
 inline constexpr BlockId kAllCounted{UINT64_MAX};
@@ -110,9 +110,10 @@ struct Usage {
 using SlotOwners = std::map<uint64_t, BlockId>;  // of a shared slot any block, or none
 
 struct SpaceState {
+  static constexpr uint8_t kSweeps = 2;  // the scrub that is under way, and a whole one
+
   bool isClosed = false;  // nothing was written after this commit
-  uint8_t sweepsDue =
-      0;  // scrubs that have yet to begin before no crash can have left space behind
+  uint8_t sweepsDue = 0;  // scrubs that have yet to end before all unused space has been punched
   SlotOwners unsettled = {};  // slots that are not free, but of which a part or all may be unused
 };
 

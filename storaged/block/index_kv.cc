@@ -19,6 +19,11 @@ std::string withTable(KvTable table, Bytes key) {
   return static_cast<char>(table) + stringOf(key);
 }
 
+std::string endOfTable(KvTable table) {
+  constexpr size_t kBeyondAnyKey = 17;
+  return static_cast<char>(table) + std::string(kBeyondAnyKey, '\xff');
+}
+
 }  // namespace
 
 class IndexKv::Backing final : public KvBacking {
@@ -57,7 +62,10 @@ class IndexKv::MergedCursor final : public KvCursor {
  private:
   KvCursor& current() { return isOld_ ? *old_ : *fresh_; }
   void settle() {
-    while (old_->valid() && !index_.mayBeInLmdb(table_, old_->key())) old_->next();
+    if (old_->valid() && Key{table_, stringOf(old_->key())} == index_.converted_) old_->next();
+    if (auto end =
+            old_->valid() ? index_.endOfErasedRun(withTable(table_, old_->key())) : std::nullopt)
+      old_ = index_.lmdb_->from(table_, bytesOf(end->substr(1)));
     isOld_ = old_->valid() && (!fresh_->valid() || stringOf(old_->key()) < stringOf(fresh_->key()));
   }
 
@@ -115,10 +123,29 @@ Kv& IndexKv::writable(KvTable table) {
   return isLmdb ? *lmdb_ : *treeKv_;
 }
 
+std::optional<std::string> IndexKv::endOfErasedRun(const std::string& key) {
+  auto run = treeKv_->from(kErasedTable, bytesOf(key + '\0'));
+  if (!run->valid() || stringOf(run->value()) > key) return std::nullopt;
+  return stringOf(run->key());
+}
+
 bool IndexKv::mayBeInLmdb(KvTable table, Bytes key) {
   return stage_ == Stage::CONVERTING && isConverted(table) &&
-         Key{table, stringOf(key)} > converted_ &&
-         treeKv_->get(kErasedTable, bytesOf(withTable(table, key))) == nullptr;
+         Key{table, stringOf(key)} > converted_ && !endOfErasedRun(withTable(table, key));
+}
+
+bool IndexKv::eraseFromLmdb(KvTable table, Bytes key) {
+  // It joins the runs on both sides, so that a cursor passes any number of erased keys in one step.
+  auto at = lmdb_->from(table, key);
+  if (!at->valid() || at->key() != key) return false;
+  at->next();
+  auto next = at->valid() ? withTable(table, at->key()) : endOfTable(table);
+  auto own = withTable(table, key);
+  auto first = treeKv_->get(kErasedTable, bytesOf(own)).map(stringOf).orDefault(own);
+  auto end = endOfErasedRun(next).value_or(next);
+  treeKv_->erase(kErasedTable, bytesOf(own));
+  treeKv_->put(kErasedTable, bytesOf(end), bytesOf(first));
+  return true;
 }
 
 kj::Maybe<Bytes> IndexKv::get(KvTable table, Bytes key) {
@@ -133,8 +160,7 @@ kj::Own<KvCursor> IndexKv::from(KvTable table, Bytes key) {
 }
 
 bool IndexKv::erase(KvTable table, Bytes key) {
-  bool isInLmdb = mayBeInLmdb(table, key) && lmdb_->get(table, key) != nullptr;
-  if (isInLmdb) treeKv_->put(kErasedTable, bytesOf(withTable(table, key)), {});
+  bool isInLmdb = mayBeInLmdb(table, key) && eraseFromLmdb(table, key);
   return writable(table).erase(table, key) || isInLmdb;
 }
 
@@ -174,7 +200,12 @@ bool IndexKv::isTurnOver() {
 kj::Promise<void> IndexKv::prefetch(KvTable table, const std::string& first,
                                     const std::string& last, size_t entriesMax) {
   if (isTurnOver()) return prefetchLater(table, first, last, entriesMax);
-  return tree_->prefetch(static_cast<uint8_t>(table), bytesOf(first), bytesOf(last), entriesMax);
+  auto fetched =
+      tree_->prefetch(static_cast<uint8_t>(table), bytesOf(first), bytesOf(last), entriesMax);
+  if (stage_ != Stage::CONVERTING || !isConverted(table)) return fetched;
+  return fetched.then([this, table, key = withTable(table, bytesOf(first))]() {
+    return prefetch(kErasedTable, key, endOfTable(table), 2);
+  });
 }
 
 Task<void> IndexKv::prefetchLater(KvTable table, std::string first, std::string last,
@@ -214,6 +245,7 @@ void IndexKv::savePosition() {
 
 void IndexKv::endConversion() {
   stage_ = Stage::TREE;
+  for (auto table : kConvertedTables) treeKv_->erase(kErasedTable, bytesOf(endOfTable(table)));
   treeKv_->erase(kMetaTable, bytesOf(kConversionKey));
 }
 

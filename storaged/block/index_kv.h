@@ -48,7 +48,7 @@ class IndexKv final : public Kv {
   kj::Promise<void> prefetch(KvTable table, const std::string& first, const std::string& last,
                              size_t entriesMax);
   // As BTree::prefetch(). First it lets the loop poll, if its turn has been long: that is all that can be done for LMDB.
-  Task<bool> verifyMore() { return tree_->verifyMore(); }
+  Task<bool> verifyMore(bool fromStart) { return tree_->verifyMore(fromStart); }
 
   Task<Errno> createTree() { return tree_->create(); }
   void beginConversion();  // REQUIRES: createTree() was OK, and nothing was written since commit()
@@ -60,6 +60,8 @@ class IndexKv final : public Kv {
   class Backing;
   class MergedCursor;
   Kv& writable(KvTable table);
+  std::optional<std::string> endOfErasedRun(const std::string& key);  // both with their table
+  bool eraseFromLmdb(KvTable table, Bytes key);
   bool mayBeInLmdb(KvTable table, Bytes key);
   bool isTurnOver();
   Task<void> prefetchLater(KvTable table, std::string first, std::string last, size_t entriesMax);

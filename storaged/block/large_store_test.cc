@@ -117,13 +117,68 @@ TEST(LargeStore, B11AConversionUnderLoadSurvivesPowerCutsAndEndsWithTheDigestsOf
   EXPECT_NE(fresh.digests(), converted[40]);
 }
 
-TEST(LargeStore, DamagedSumsCostOneBlockAndNeverReadAsZeros) {
+TEST(LargeStore, DuringTheConversionTheIndexIsAMapWhateverIsErased) {
+  World w(2);
+  auto& kv = kj::downcast<block::DiskBlockStore>(*w.store).parts().kv;
+  auto& random = w.sim.random;
+  auto table = [&]() { return random.chance(50) ? block::kCountTable : block::kUserTable; };
+  std::map<std::pair<KvTable, std::string>, std::string> model;
+  auto put = [&]() {
+    std::pair key(table(), block::slotKey(random.below(300)));
+    kv.put(key.first, block::bytesOf(key.second),
+           block::bytesOf(model[key] = std::to_string(random.next())));
+  };
+  for (int i = 0; i < 600; ++i) put();
+  ASSERT_EQ(kv.createTree().wait(w.sim.scope), Errno::OK);
+  kv.beginConversion();
+  for (auto next = kv.nextToConvert(); next; next = kv.nextToConvert()) {
+    kv.convert(*next);
+    if (random.chance(50)) put();
+    for (int erases = 0; erases < 3; ++erases) {
+      std::pair key(table(), block::slotKey(random.below(300)));
+      ASSERT_EQ(kv.erase(key.first, block::bytesOf(key.second)), model.erase(key) != 0);
+    }
+    std::pair from(table(), block::slotKey(random.below(300)));
+    auto at = kv.from(from.first, block::bytesOf(from.second));
+    for (auto entry = model.lower_bound(from);
+         entry != model.end() && entry->first.first == from.first; ++entry, at->next())
+      ASSERT_TRUE(at->valid() && at->key() == block::bytesOf(entry->first.second) &&
+                  at->value() == block::bytesOf(entry->second));
+    ASSERT_FALSE(at->valid());
+  }
+  kv.endConversion();
+  EXPECT_FALSE(kv.from(block::kErasedTable, {})->valid());
+}
+
+TEST(LargeStore, DamagedSumsAreRestoredFromTheData) {
+  for (bool isInReplay : {false, true}) {
+    ManyBlocks w(0);
+    w.put(300);
+    w.restart();
+    if (isInReplay) {
+      ASSERT_EQ(w.apply(w.id(300), 2, 0, "y"), Errno::OK);
+      w.texts[300][0] = 'y';
+    }
+    w.kill();
+    ASSERT_TRUE(w.machine().disk.damage("/store/sums/000000", 9, SimDisk::Damage::UNREADABLE));
+    w.open();
+    w.check();
+    EXPECT_EQ(w.store->condition().damages, 1U);
+    w.restart();
+    w.check();
+    EXPECT_EQ(w.store->condition().damages, 0U);
+    EXPECT_EQ(auditSlots(*w.store), "");
+  }
+}
+
+TEST(LargeStore, DamagedSumsOfDamagedDataCostOneBlockAndNeverReadAsZeros) {
   for (auto damage :
        {SimDisk::Damage::FLIPPED_BIT, SimDisk::Damage::ZEROED, SimDisk::Damage::UNREADABLE}) {
     ManyBlocks w(0);
     for (uint64_t n : {300, 600}) w.put(n);
     w.restart();
-    ASSERT_TRUE(w.machine().disk.damage("/store/sums/000000", 9, damage));
+    for (const auto* path : {"/store/sums/000000", "/store/segments/000000"})
+      ASSERT_TRUE(w.machine().disk.damage(path, 9, damage));
     EXPECT_EQ(w.all(w.id(300)), "error corrupt");
     EXPECT_EQ(w.all(w.id(600)), w.texts[600]);
     EXPECT_EQ(w.store->condition().damages, 1U);
@@ -187,6 +242,13 @@ TEST(LargeStore, FewDescriptorsAreEnough) {
     w.open();
     for (uint64_t n = 1; n <= 320; ++n)
       ASSERT_EQ(*w.read(BlockId(ChainId(1), n), 1U << 20, 4), "thin");
+    if (told != SIZE_MAX) continue;
+    w.machine().disk.setOpenFilesMax(SIZE_MAX, SIZE_MAX);
+    w.sim.pass(100'000);
+    auto syncs = w.machine().disk.syncCount();
+    for (uint64_t n = 1; n <= 320; n += 16)
+      ASSERT_EQ(w.apply(BlockId(ChainId(1), n), 2, 0, "more"), Errno::OK);
+    EXPECT_EQ(w.machine().disk.syncCount(), syncs) << "the shortage is over";
   }
 }
 

@@ -38,7 +38,8 @@ class Recovery {
     auto& space = parts_.index.space;
     bool wasClosed = std::exchange(space.isClosed, false);
     if (!wasClosed && (parts_.index.hasTree() || parts_.index.blockCount() > 0))
-      space.sweepsDue = 2;  // the scrub that is under way, and a whole one
+      space.sweepsDue = SpaceState::kSweeps;
+    for (auto slot : parts_.index.takeAbandonedSlots()) space.unsettled[slot] = BlockId();
     auto unsettled = space.unsettled;
     co_await checkpoint();
     parts_.allocator.settleLater(unsettled);

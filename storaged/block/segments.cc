@@ -9,6 +9,8 @@
 namespace dfs::block {
 namespace {
 
+constexpr uint64_t kFewerFilesMs = 60'000;
+
 uint64_t pieceOf(uint64_t slot, uint32_t offset) {
   return slot * (kBlockBytes / kReadBytesMax) + offset / kReadBytesMax;
 }
@@ -39,7 +41,7 @@ Segments::Segments(Env& env, size_t openFilesMax)
       separatesExtents_(env.disk.freesWholeExtentsOnly()) {}
 
 Task<Outcome<kj::Own<Segments::File>>> Segments::open(uint64_t segment, WhenFull whenFull) {
-  while (!files_.contains(segment) && files_.size() >= openMax_ && !closeOne()) {
+  while (!files_.contains(segment) && files_.size() >= openLimit() && !closeOne()) {
     if (whenFull == WhenFull::EXCEED || dirty_.empty()) break;
     auto err = co_await sync();
     if (err != Errno::OK) co_return err;
@@ -76,9 +78,14 @@ bool Segments::closeOne() {
   return false;
 }
 
+size_t Segments::openLimit() {
+  return env_.clock.bootMs() < fewerUntilMs_ ? fewerFiles_ : openMax_;
+}
+
 void Segments::makeDoWithFewerFiles() {
-  openMax_ = std::max<size_t>(std::min(openMax_, files_.size()) / 2, 1);
-  while (files_.size() >= openMax_ && closeOne()) continue;
+  fewerFiles_ = std::max<size_t>(std::min(openLimit(), files_.size()) / 2, 1);
+  fewerUntilMs_ = env_.clock.bootMs() + kFewerFilesMs;
+  while (files_.size() >= fewerFiles_ && closeOne()) continue;
   if (!dirty_.empty()) (void)sync();  // for the next try; its error stays
 }
 
@@ -130,6 +137,7 @@ Task<Errno> Segments::punch(uint64_t slot, BlockSpan span) {
   if (!file.ok()) co_return file.err();
   auto err = co_await (*file)->disk->punch(fileOffset(slot, span.offset), span.bytes);
   punches_ = err != Errno::NOT_SUP;
+  hasFailedPunch_ = hasFailedPunch_ || err == Errno::NO_SPACE;
   co_return err;
 }
 

@@ -36,8 +36,9 @@ class Segments {
   Task<void> punchFrom(
       uint64_t slot);  // to the end of the last file of its kind, as far as that works
   bool punches() const { return punches_; }  // until the file system has refused to
+  bool takeFailedPunch() { return std::exchange(hasFailedPunch_, false); }  // for want of room
   Task<Errno> empty(uint64_t segment);
-  void makeDoWithFewerFiles();  // the process has run out of descriptors
+  void makeDoWithFewerFiles();  // for a minute: the process has run out of descriptors
 
   void markDirty(uint64_t slot) { dirty_.insert(segmentOf(slot)); }
   // At a start: a killed process has written there, and nobody knows whether it was synced.
@@ -53,12 +54,15 @@ class Segments {
   };
   enum class WhenFull { SYNC_AND_CLOSE, EXCEED };
   Task<Outcome<kj::Own<File>>> open(uint64_t segment, WhenFull whenFull = WhenFull::SYNC_AND_CLOSE);
+  size_t openLimit();
   bool closeOne();
   Task<Errno> syncFile(uint64_t segment);
   Task<Errno> syncOnce();
 
   Env& env_;
-  size_t openMax_;  // more stay open while they are in use
+  const size_t openMax_;  // more stay open while they are in use
+  size_t fewerFiles_ = 0;
+  uint64_t fewerUntilMs_ = 0;
   const bool separatesExtents_;
   ReadOnce readOnce_{kPiecesRemembered};
   std::map<uint64_t, kj::Own<File>> files_;
@@ -67,6 +71,7 @@ class Segments {
   std::set<std::string> dirtyDirectories_{
       "segments", "sums"};  // a file may have been made there since their last sync
   bool punches_ = true;
+  bool hasFailedPunch_ = false;
   Errno syncError_ = Errno::OK;  // stays: a second sync would lie
   SharedSync syncs_{[this]() -> kj::Promise<Errno> { return syncOnce(); }};
 };

@@ -9,6 +9,8 @@
 
 #include <kj/debug.h>
 
+#include <bit>
+
 namespace dfs::block {
 
 class StoreHealth final : public kj::TaskSet::ErrorHandler, public DamageListener {
@@ -31,8 +33,9 @@ class StoreHealth final : public kj::TaskSet::ErrorHandler, public DamageListene
   }
 
   void survived(std::string what) override {
-    KJ_LOG(WARNING, "damage on this store's disk", what.c_str());
-    ++condition_.damages;
+    constexpr uint64_t kAllLoggedUpTo = 100;  // a lost file has millions of pages
+    if (++condition_.damages <= kAllLoggedUpTo || std::has_single_bit(condition_.damages))
+      KJ_LOG(WARNING, "damage on this store's disk", what.c_str(), condition_.damages);
     condition_.lastDamage = kj::mv(what);
     condition_.lastDamageAtSec = clock_.wallTime().sec;
     damaged_.wake();

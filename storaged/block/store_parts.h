@@ -38,14 +38,14 @@ struct StoreParts {
   CheckpointTrigger checkpoint{env.clock};
   Ballast ballast{env};
   Segments segments{env};
-  SumSlots sumSlots{env.clock, segments, ballast};
+  WriteBack writeBack{segments};
+  SumSlots sumSlots{env.clock, segments, writeBack, ballast};
   IndexKv kv{env, health, [this]() -> kj::Promise<Errno> { return sumSlots.writePlaced(); }};
   SlotPool pool{segments, kv};
   BlockIndex index{kv, pool, sumSlots, health};
   UnitAllocator allocator{index, pool, segments};
   Room room{env, pool, allocator, checkpoint};
   RepairedUnits repaired;
-  WriteBack writeBack{segments};
   IntentLog log{env, ballast, room.space().totalBytes};
 };
 

@@ -1,6 +1,7 @@
 #include "storaged/block/sum_slots.h"
 
 #include "common/async/work_budget.h"
+#include "common/base/aligned_bytes.h"
 #include "common/base/checksum.h"
 
 namespace dfs::block {
@@ -23,6 +24,28 @@ Task<std::optional<BlockSums>> SumSlots::read(SumsEntry entry) {
   auto err = co_await segments_.read(entry.slot, 0, bytes);
   if (err != Errno::OK || checksum(bytes, entry.slot) != entry.checksum) co_return std::nullopt;
   co_return BlockSums(entry, decodeSums(bytes));
+}
+
+Task<std::optional<BlockSums>> SumSlots::recompute(SumsEntry entry, Layout layout) {
+  BlockSums sums(entry, std::vector(entry.data.count(), kUnknownSum));
+  layout = layout.only(entry.data);
+  auto logged = writeBack_.find(layout);  // now: they may be written back during the reads
+  for (const auto& place : layout.slots) {
+    auto runs = runsOf(place.second);
+    for (auto run : runs) {
+      auto bytes = alignedBytes(run.span().bytes);
+      auto err = co_await segments_.read(place.first, run.span().offset, bytes);
+      if (err != Errno::OK) co_return std::nullopt;
+      for (auto unit = logged.lower_bound({place.first, run.first});
+           unit != logged.lower_bound({place.first, run.end}); ++unit)
+        expandUnit(unit->second, &bytes[size_t{unit->first.second - run.first} * kUnitBytes]);
+      auto found = unitSums(0, bytes);
+      sums.set(unitRange(run.first, run.end), {found.begin(), found.end()});
+    }
+  }
+  if (checksum(bytesOf(encodeSums(sums.get(entry.data))), entry.slot) != entry.checksum)
+    co_return std::nullopt;
+  co_return kj::mv(sums);
 }
 
 std::vector<BlockId> SumSlots::changed() const {

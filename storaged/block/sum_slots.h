@@ -6,19 +6,21 @@
 
 #include "common/storage/ballast.h"
 #include "storaged/block/block_sums.h"
-#include "storaged/block/segments.h"
+#include "storaged/block/write_back.h"
 
 namespace dfs::block {
 
 class SumSlots {
  public:
-  SumSlots(Clock& clock, Segments& segments, Ballast& ballast)
-      : clock_(clock), segments_(segments), ballast_(ballast) {}
+  SumSlots(Clock& clock, Segments& segments, WriteBack& writeBack, Ballast& ballast)
+      : clock_(clock), segments_(segments), writeBack_(writeBack), ballast_(ballast) {}
   KJ_DISALLOW_COPY(SumSlots);
 
   std::optional<BlockSums> inMemory(BlockId block, const SumsEntry& entry) const;
   Task<std::optional<BlockSums>> read(
       SumsEntry entry);  // null: damaged, or the slot has been used again
+  Task<std::optional<BlockSums>> recompute(SumsEntry entry, Layout layout);
+  // From the block's data. Null unless they have the entry's checksum: the data is damaged too, or has changed.
 
   void change(BlockId block, BlockSums sums) { changed_.insert_or_assign(block, kj::mv(sums)); }
   void forget(BlockId block) { changed_.erase(block); }
@@ -32,6 +34,7 @@ class SumSlots {
  private:
   Clock& clock_;
   Segments& segments_;
+  WriteBack& writeBack_;
   Ballast& ballast_;
   std::map<BlockId, BlockSums> changed_;
   std::map<uint64_t, std::string> placed_;  // by slot

@@ -1,6 +1,5 @@
 #include "storaged/block/tidier.h"
 
-#include "storaged/block/identity.h"
 #include "storaged/block/new_units.h"
 #include "storaged/block/sharing.h"
 
@@ -66,23 +65,20 @@ Task<void> Tidier::sweepAfterCrash(std::set<BlockId> lastWritten) {
   }
 }
 
-Task<bool> Tidier::scrubIndex() {
+Task<bool> Tidier::scrubIndex(bool fromStart) {
   if (parts_.health.failed()) co_return false;
-  auto& sweepsDue = parts_.index.space.sweepsDue;
+  if (fromStart) scrubbedFreeTo_.reset();
   if (!scrubbedFreeTo_) {
-    bool hasMore = co_await parts_.kv.verifyMore();
+    bool hasMore = co_await parts_.kv.verifyMore(fromStart);
     if (hasMore) co_return true;
-    bool wasDamaged = co_await repairIdentity(parts_.env);
-    if (wasDamaged)
-      parts_.health.survived("the file `identity` or its copy was damaged, and was restored");
-    if (sweepsDue > 0) --sweepsDue;
     scrubbedFreeTo_ = 0;
   }
-  bool hasMore = false;
-  if (sweepsDue > 0 && parts_.index.hasTree())
-    hasMore = co_await punchNextFree(*scrubbedFreeTo_, kSlotBytes.size());
-  if (!hasMore) scrubbedFreeTo_.reset();
-  co_return hasMore;
+  if (!isSweepDue()) co_return false;
+  co_return co_await punchNextFree(*scrubbedFreeTo_, kSlotBytes.size());
+}
+
+void Tidier::endScrub() {
+  if (isSweepDue()) --parts_.index.space.sweepsDue;
 }
 
 bool Tidier::isWorthRewriting(const BlockRecord& record) {
@@ -100,7 +96,7 @@ bool Tidier::isWorthRewriting(const BlockRecord& record) {
 Task<void> Tidier::tidy(BlockId block) {
   co_await parts_.index.prefetchForUpdate(block);
   if (parts_.health.failed()) co_return;
-  if (parts_.index.space.sweepsDue > 0 && parts_.index.hasTree()) co_await sweep(block);
+  if (isSweepDue()) co_await sweep(block);
   if (!isWorthRewriting(parts_.index.peek(block).orDefault(BlockRecord()))) co_return;
   auto err = co_await rewrite(block);
   if (err == Errno::NO_SPACE) parts_.room.noteRefusal();

@@ -20,12 +20,16 @@ class Tidier {
   sweepAll();  // after each start in format 4, which does not know whether it has crashed
   Task<void> sweepAfterCrash(
       std::set<BlockId> lastWritten);  // the likeliest places; scrubs do the rest
+
+  // As in BlockStore.
   Task<void> tidy(BlockId block);
-  Task<bool> scrubIndex();  // both as in BlockStore
+  Task<bool> scrubIndex(bool fromStart);
+  void endScrub();
 
  private:
   Task<bool> punchNextFree(uint64_t& from,
                            size_t kindsEnd);  // false: no more. `from` outlives the call
+  bool isSweepDue() const { return parts_.index.space.sweepsDue > 0 && parts_.index.hasTree(); }
   Task<void> sweep(BlockId block);
   bool isWorthRewriting(const BlockRecord& record);
   Task<Errno> rewrite(BlockId block);

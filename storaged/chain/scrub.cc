@@ -11,6 +11,7 @@ constexpr const char* kScrubFile = "scrub";
 constexpr size_t kScrubFileBytes = 200;
 constexpr uint64_t kSaveMs = 60'000;
 constexpr uint64_t kBurstBlocksMax = 64;
+constexpr uint64_t kIndexStepsPerBurst = 4;  // most leaves have more than 16 records
 constexpr uint64_t kBurstsPerRoundMin = 256;
 
 }  // namespace
@@ -37,6 +38,7 @@ void Scrub::start() {
 void Scrub::hurry() {
   progress_ = {env_.clock.wallTime().sec, 0, progress_.endedSec};
   order_.seek({});
+  index_ = IndexPass::DUE;
   hurried_ = true;
   asked_.wake();
 }
@@ -47,7 +49,7 @@ Task<void> Scrub::run() {
   if (periodSec_ != 0) tasks_.add(followFinds());
   for (;;) {
     co_await pause();
-    if (progress_.read == 0) co_await checkIndex();
+    co_await checkIndex(kIndexStepsPerBurst);
     // Small neighbours are read in bursts: after a pause, each would cost a seek.
     auto burst = std::clamp<uint64_t>(store_.blockCount() / kBurstsPerRoundMin, 1, kBurstBlocksMax);
     co_await order_.prepare();
@@ -57,6 +59,7 @@ Task<void> Scrub::run() {
       if (--burst == 0 || !isSmallBlock(store_, *next)) break;
     }
     if (order_.isAtEnd()) {
+      co_await checkIndex(UINT64_MAX);
       auto failure = co_await attempt(kj::Promise<void>(backups_.verify()));
       KJ_IF_MAYBE(e, failure) KJ_LOG(WARNING, "the metadata backups cannot be verified", *e);
     }
@@ -66,6 +69,8 @@ Task<void> Scrub::run() {
       if (progress_.read != 0) KJ_LOG(INFO, "the scrub is complete", progress_.read);
       progress_ = {now, 0, now};
       order_.seek({});
+      index_ = IndexPass::DUE;
+      store_.endScrub();
       hurried_ = false;
     }
     if (ends || env_.clock.bootMs() >= savedMs_ + kSaveMs) co_await save();
@@ -81,10 +86,12 @@ Task<void> Scrub::followFinds() {
   }
 }
 
-Task<void> Scrub::checkIndex() {
-  for (bool hasMore = true; hasMore;) {
+Task<void> Scrub::checkIndex(uint64_t stepsMax) {
+  for (; stepsMax > 0 && index_ != IndexPass::DONE; --stepsMax) {
     co_await pace_.turn();
-    hasMore = co_await store_.scrubIndex();
+    bool hasMore =
+        co_await store_.scrubIndex(std::exchange(index_, IndexPass::BEGUN) == IndexPass::DUE);
+    if (!hasMore && index_ == IndexPass::BEGUN) index_ = IndexPass::DONE;
   }
 }
 
@@ -94,7 +101,10 @@ Task<void> Scrub::check(BlockId block) {
   auto turn = co_await turns_.shared(block);
   auto skipped = co_await checkedWithOthers(block);
   auto err = co_await store_.verify(block, skipped);
-  if (err == Errno::OK) co_await store_.tidy(block);
+  if (err == Errno::OK) {
+    turn = nullptr;  // this may take long
+    co_await store_.tidy(block);
+  }
   if (err != Errno::CORRUPT) co_return;
   KJ_LOG(ERROR, "a block no longer matches its checksums", block);
   bad_.found(block);

@@ -37,8 +37,9 @@ Task<Record> getOne(Env* env, const char* name) {
   Record record;
   auto opened = co_await env->disk.open(name, OpenMode::MUST_EXIST);
   if (opened.err() == Errno::NO_ENT) co_return record;
-  KJ_REQUIRE(opened.ok(), "cannot open the file", name, opened.err());
-  auto got = co_await (*opened)->read(0, record.bytes());
+  KJ_REQUIRE(opened.ok() || opened.err() == Errno::IO, "cannot open the file", name, opened.err());
+  Outcome<size_t> got = Errno::IO;
+  if (opened.ok()) got = co_await (*opened)->read(0, record.bytes());
   if (got.ok()) co_return record;
   (void)co_await env->disk.remove(name);  // a bad sector cannot be overwritten in part
   co_return Record();

@@ -189,10 +189,11 @@ Task<void> BTree::repairSuspects(PageRef first) {
   isRepairing_ = false;
 }
 
-Task<bool> BTree::verifyMore() {
+Task<bool> BTree::verifyMore(bool fromStart) {
   auto turn = co_await writing_.alone();
   if (durable_.generation == 0) co_return false;
   auto from = std::exchange(verifyFrom_, {});
+  if (fromStart) from.clear();
   if (from.empty()) {
     verified_.clear();
     co_await pages_.repairSuperblock(durable_);

@@ -33,7 +33,7 @@ class BTree final : public KvBacking, private kj::TaskSet::ErrorHandler {
 
   kj::Promise<void> prefetch(uint8_t table, Bytes first, Bytes last, size_t entriesMax);
   // For a get() of `first` if entriesMax is 0, else for a cursor over so many entries up to `last`.
-  Task<bool> verifyMore();
+  Task<bool> verifyMore(bool fromStart = false);
   // Reads both copies of one more leaf and the nodes above it, and repairs them. False: that was the last; the next call starts over.
 
  private:

@@ -154,7 +154,8 @@ Task<void> MirroredPages::repairSuperblock(Superblock current) {
 }
 
 Task<void> MirroredPages::replaceCopy(size_t copy, uint32_t page, Bytes good) {
-  auto err = co_await files_[copy]->writeAndSync(offsetOfPage(page), good);
+  auto err = co_await files_[copy]->write(offsetOfPage(page),
+                                          good);  // synced with the next commit, at the latest
   auto what = "page " + std::to_string(page) + " of " + kTreeFiles[copy] + " was damaged";
   if (err == Errno::OK) {
     listener_.survived(what + ", and was restored from the other copy");

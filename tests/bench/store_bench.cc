@@ -232,7 +232,7 @@ class StoreBench {
     }
   }
   Task<void> scrubIndex() {
-    for (;;) (void)co_await store_->scrubIndex();
+    for (;;) (void)co_await store_->scrubIndex(false);
   }
   Task<void> listAndScrub() {
     co_await begin();

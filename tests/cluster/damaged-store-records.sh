@@ -20,17 +20,19 @@ for name in a b; do cmp "$ROOT/$name" "$ROOT/rescued/$name"; done
 up
 intact "$M2"
 for store in store1 store2; do
-  until_true 30 status_has "BLOCKS_MENDED  $store" || fail "$store has not repaired its block: $(ask status)"
-  status_has "STORE_RECORDS_DAMAGED  on $store" || fail "status does not tell of the damage to $store"
+  until_true 30 status_has "STORE_RECORDS_DAMAGED  on $store" || fail "status does not tell of the damage to $store: $(ask status)"
 done
+scrubbed() { [ "$(ask status --json | jq '[.stores[].scrub | select(.lastEnded and (.hurried | not))] | length')" = 2 ]; }
+until_true 30 scrubbed || fail "the damage has caused no scrub"
 
 say "a log that ends too early"
 head -c 4096 /dev/urandom > "$ROOT/page"
 for file in "$ROOT/a" "$M1/a"; do dd if="$ROOT/page" of="$file" bs=4k seek=5 conv=notrunc,fsync status=none; done
 dev kill store1
+rm "$ROOT/c/store1/index/tree-b" # the other one is whole again
 truncate -s 0 "$(find "$ROOT/c/store1/intents" -type f | sort | tail -n 1)"
 dev start store1
-until_true 30 status_has 'on store1, the intent log was damaged' || fail "status does not tell of the log: $(ask status)"
+until_true 30 grep -q 'the intent log was damaged' "$ROOT/c/log/store1.log" || fail "the store has not noticed"
 until_true 30 healthy || fail "store1 is not resynced"
 fsck_clean
 dev kill store2

@@ -24,21 +24,24 @@ class DamageSweep : public History {
 
   bool damageOnce() {
     // False: a lone store has lost something, so this cluster is of no more use.
+    auto victim = below(stores());
+    // Then the newest data is the victim's alone, and only what it can restore by itself is damaged.
+    bool isOtherBehind = stores() > 1 && below(5) == 0;
+    if (isOtherBehind) stopStore(1 - victim);
     for (auto changes = below(4); changes > 0; --changes) change(below(kFiles));
     if (below(2) == 0) pass(31'000);  // a checkpoint
     for (auto changes = below(4); changes > 0; --changes) change(below(kFiles));
-    auto victim = below(stores());
     auto end = below(4);
     if (end == 0) stopStore(victim);
     if (end == 1) killStore(victim);
     // After a reboot, the lost tail of a lone store's log looks like a power cut.
     if (end == 2) stores() > 1 ? powerCutStore(victim) : killStore(victim);
-    SCOPED_TRACE(damage(victim) + " after end " + std::to_string(end));
+    SCOPED_TRACE(damage(victim, isOtherBehind) + " after end " + std::to_string(end));
     if (end == 3 && below(2) == 0) {
       change(below(kFiles));
       killStore(victim);
     }
-    startStore(victim);
+    for (uint32_t i = 0; i < stores(); ++i) startStore(i);
     return stores() > 1 ? expectRepair(victim) : expectRightOrError();
   }
 
@@ -77,12 +80,13 @@ class DamageSweep : public History {
     get(vfs(0).release(handle));
   }
 
-  std::string damage(uint32_t victim) {
+  std::string damage(uint32_t victim, bool sparesData) {
     auto& disk = machineOf(storeName(victim)).disk;
     std::map<std::string, std::vector<std::string>> kinds;
     for (const auto& path : disk.files()) {
       auto name = path.substr(path.find('/', 1) + 1);
       auto kind = name.starts_with("index/") ? name : name.substr(0, name.find('/'));
+      if (sparesData && (kind == "segments" || kind == "intents")) continue;
       if (!disk.writtenSectors(path).empty()) kinds[kind].push_back(path);
     }
     // Those with many records come more often.

@@ -63,7 +63,10 @@ StoredBlock FoundBlocks::newest(BlockId block) {
 kj::Maybe<BlockId> FoundBlocks::after(BlockId block) {
   kj::Maybe<BlockId> least;
   for (auto& [uuid, store] : stores_) {
-    for (auto next : store->list(block, 1)) least = std::min(next, least.orDefault(next));
+    // Likewise: a damaged page hides only that store's blocks.
+    (void)kj::runCatchingExceptions([&, &blocks = *store]() {
+      for (auto next : blocks.list(block, 1)) least = std::min(next, least.orDefault(next));
+    });
   }
   return least;
 }

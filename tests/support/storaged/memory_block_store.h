@@ -126,7 +126,8 @@ class MemoryBlockStore final : public BlockStore {
     return Outcome<RangeDigests>(Errno::NOT_SUP);
   }
   kj::Promise<void> tidy(BlockId block) override { return kj::READY_NOW; }
-  kj::Promise<bool> scrubIndex() override { return false; }
+  kj::Promise<bool> scrubIndex(bool fromStart) override { return false; }
+  void endScrub() override {}
   StoreCondition condition() override { return {}; }
   kj::Promise<void> nextDamage() override { return kj::NEVER_DONE; }
   void convertFormat() override {}

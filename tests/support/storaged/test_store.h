@@ -39,7 +39,7 @@ struct World {
     sim.pass(100);
   }
   void scrub() {
-    while (store->scrubIndex().wait(sim.scope)) continue;
+    for (bool first = true; store->scrubIndex(first).wait(sim.scope);) first = false;
     for (auto block : store->list(BlockId(), UINT32_MAX)) store->tidy(block).wait(sim.scope);
   }
 
