@@ -185,6 +185,16 @@ TEST(RecordRun, GivesBackAnyRecordsAndSurvivesAnyDamage) {
   }
 }
 
+TEST(RecordRun, IsRefusedIfItExpandsBeyondAFrame) {
+  RecordRunWriter run;
+  std::string zeros(kFrameBytesMax / 2, 0);
+  auto read = [&run]() { readRecordRun(run.bytes(), [](KvTable, Bytes, kj::Maybe<Bytes>) {}); };
+  run.add(KvTable(1), meta::key(1), meta::bytesOf(zeros));
+  EXPECT_NO_THROW(read());
+  run.add(KvTable(1), meta::key(2), meta::bytesOf(zeros));
+  EXPECT_THROW(read(), kj::Exception);
+}
+
 TEST(Backup, IsRefusedWhereverItIsCutOrDamaged) {
   World w;
   auto dump = meta::textOf(DumpWriter(w.kv, w.process->env.clock).next());

@@ -62,7 +62,7 @@ void readRecordRun(Bytes run, RecordSink take) {
     return *in++;
   };
   std::vector<kj::byte> record(kWordBytes);
-  while (in != run.end()) {
+  for (size_t decoded = 0; in != run.end();) {
     size_t keyBytes = 0, valueBytes = 0;
     unsigned wordMask = 0;
     for (size_t word = 0; word * kWordBytes < record.size(); ++word, wordMask >>= 1) {
@@ -74,8 +74,9 @@ void readRecordRun(Bytes run, RecordSink take) {
       if (word != 0) continue;
       keyBytes = backup_format::numberOf({&record[2], 2});
       valueBytes = backup_format::numberOf({&record[4], 4});
+      decoded += keyBytes + valueBytes;  // one byte of a run can stand for 64
       if (record[0] >= kKvTablesMax || record[1] > 1 || keyBytes == 0 ||
-          keyBytes > kKvKeyBytesMax || valueBytes > kFrameBytesMax)
+          keyBytes > kKvKeyBytesMax || decoded > kFrameBytesMax)
         KJ_FAIL_REQUIRE(kj::str(kMalformedRun));
       record.resize(wordsOf(keyBytes, valueBytes) * kWordBytes);
     }

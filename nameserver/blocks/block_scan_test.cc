@@ -138,6 +138,35 @@ TEST(BlockScan, AnOrphanIsNamedOnlyWhenTwoRoundsSawIt) {
   EXPECT_EQ(t.state.orphansDeleted, std::vector<uint64_t>{block.value});
 }
 
+TEST(BlockScan, EachRoundDeletesAsManyOrphansAsOneCanRemember) {
+  Scanned t;
+  for (uint64_t i = 1; i <= 66'000; ++i) {
+    t.state.lost.emplace_hint(t.state.lost.end(), ChainId(1), i);
+    t.daemons[1].blocks.insert(t.daemons[1].blocks.end(), BlockId(ChainId(1), i).value);
+  }
+  t.startScan();
+  t.run(2 * kRoundMs + 5000);
+  EXPECT_EQ(t.state.orphansDeleted.size(), t.state.lost.size());
+}
+
+TEST(BlockScan, ASlowStoreThatDiesDoesNotHoldUpTheScan) {
+  Scanned t;
+  ChainId chain(1);
+  t.addFiles(chain, 200);
+  t.member(chain, 1).blocks = {};
+  auto& head = t.member(chain, 0);
+  head.blocks.erase(BlockId(chain, 9).value);  // so the chain is scanned every second
+  head.usPerBlock = 1000;
+  t.startScan();
+  t.run(3000);
+  EXPECT_EQ(t.scan->damage.damagedFiles(), 1u);
+  head.usPerBlock = 1'000'000;
+  t.run(1000);
+  head.running = false;
+  t.run(20'000);
+  EXPECT_EQ(t.scan->damage.damagedFiles(), 200u);
+}
+
 TEST(BlockScan, SlowStoresAreBusyUnderFivePercentAndNoChainStarves) {
   // A page of full length would never be answered in time, and one chain is always asked for.
   Scanned t;

@@ -138,11 +138,13 @@ Task<bool> BlockScanner::step(ChainId id) {
   for (auto replica : replicas) pageSizes_[replica.node] = nextPageSize(size, tookMs);
   KJ_IF_MAYBE(e, failure) {
     if (!mayRetry(*e)) KJ_LOG(WARNING, "a chain cannot be scanned", id, *e);
-    // A store that was quick until now is down rather than at work.
-    if (size == kPageUsesMax) tookMs = std::min(tookMs, kPageSlowMs);
+    // Waiting for a store that is down is no work. One that was quick until now is probably down.
+    bool isDown = std::ranges::any_of(
+        replicas, [this](auto replica) { return cluster_.control(replica.node) == nullptr; });
+    if (isDown || size == kPageUsesMax) tookMs = std::min(tookMs, kPageSlowMs);
   }
   budget_.charge(tookMs);
-  co_return failure == nullptr&& chain.cursor.has_value();
+  co_return (failure == nullptr) && chain.cursor.has_value();
 }
 
 Task<void> BlockScanner::scanPage(ChainId id, std::vector<ChainReplica> replicas,

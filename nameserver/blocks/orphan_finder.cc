@@ -22,7 +22,10 @@ Task<void> OrphanFinder::examine(const ScanPage& page) {
       sliceEndMs = clock_.bootMs() + kOrphanSliceMs;
     }
     if (!cluster_.mayBeOrphan(block)) continue;
-    if (std::binary_search(previous.begin(), previous.end(), block)) orphans.push_back(block);
+    if (std::binary_search(previous.begin(), previous.end(), block)) {
+      orphans.push_back(block);
+      continue;
+    }
     bool fits = current.size() < kOrphansPerChainMax && count_ < kOrphanSuspectsMax;
     if (!fits || (!current.empty() && block <= current.back())) continue;
     current.push_back(block);

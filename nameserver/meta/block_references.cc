@@ -26,16 +26,6 @@ BlockReferences referencesTo(Store& store, BlockId block, uint32_t enough) {
   return references;
 }
 
-std::vector<BlockId> referencedBlocks(Store& store, BlockId above, size_t max) {
-  std::vector<BlockId> blocks;
-  while (blocks.size() < max) {
-    auto next = store.keysAbove(Table::BLOCK, above.value, 1);
-    if (next.empty() || BlockId(next[0]).chain() != above.chain()) break;
-    above = blocks.emplace_back(next[0]);
-  }
-  return blocks;
-}
-
 std::optional<BlockUse> referenceDroppedBy(Store& store, Table table, Bytes k,
                                            const kj::Maybe<Bytes>& next) {
   bool erasesPreimage = table == Table::BLOCK && isPreimageUse(k) && next == nullptr;

@@ -19,8 +19,6 @@ struct BlockReferences {
 BlockReferences referencesTo(Store& store, BlockId block, uint32_t enough = kBlockBytes);
 // Incomplete if its length is `enough` or more.
 
-std::vector<BlockId> referencedBlocks(Store& store, BlockId above, size_t max);  // of that chain
-
 std::optional<BlockUse> referenceDroppedBy(Store& store, Table table, Bytes k,
                                            const kj::Maybe<Bytes>& next);
 // The block and end of the reference that this write is about to shorten or remove.

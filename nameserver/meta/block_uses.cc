@@ -15,7 +15,7 @@ meta::Key<2> backupEpochKey(ChainId chain) {
 
 }  // namespace
 
-std::vector<BlockUse> blockUses(Kv& kv, const BlockUse& after, uint32_t usesMax, ChainId only) {
+std::vector<BlockUse> blockUses(Kv& kv, const BlockUse& after, uint32_t usesMax) {
   meta::Store store(kv);
   std::vector<BlockUse> uses;
   auto cursor = store.from(meta::Table::BLOCK,
@@ -24,7 +24,6 @@ std::vector<BlockUse> blockUses(Kv& kv, const BlockUse& after, uint32_t usesMax,
     auto k = cursor->key();
     BlockUse use{BlockId(meta::keyNumber(k, 0)), InodeId(meta::keyNumber(k, 1)),
                  meta::keyNumber(k, 2)};
-    if (only && use.block.chain() != only) break;
     auto& last = uses.empty() ? after : uses.back();
     if (last.block == use.block && last.ino == use.ino && last.index == use.index) continue;
     use.end = store.usedEnd(use.block, use.ino, use.index);

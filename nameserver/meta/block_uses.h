@@ -17,9 +17,8 @@ struct BlockUse {
 };
 using BlockUser = schema::Admin::User;
 
-std::vector<BlockUse> blockUses(Kv& kv, const BlockUse& after, uint32_t usesMax,
-                                ChainId only = ChainId());
-// The next ones in order of block, inode and index. With `only`, they stop at the end of that chain.
+std::vector<BlockUse> blockUses(Kv& kv, const BlockUse& after, uint32_t usesMax);
+// The next ones in order of block, inode and index.
 
 BlockUser userOf(Kv& kv, const BlockUse& use, uint32_t fromByte = 0);
 // Who needs the block's bytes from that offset on through this row, as it is now.
