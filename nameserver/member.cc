@@ -50,7 +50,8 @@ Member::Member(Env& env, const NameServerOptions& options, kj::Own<Kv> store, bo
       options_(options),
       create_(create),
       self_{.name = options.id},
-      alarm_([this]() { return replicator_.get() != nullptr && !isAlone(); }),
+      // The database is read before replicator_ is constructed; the id is set once that is open.
+      alarm_([this]() { return self_.id != 0 && !isAlone(); }),
       kv_(alarm_.watch(kj::mv(store))),
       machine_(kv_),
       digests_(env, kv_, alarm_),

@@ -129,7 +129,8 @@ Task<void> NameServer::serve() {
     auto snapshot = co_await downloaded.exclusiveJoin(kj::mv(other));
     if (!snapshot) {
       co_await becomeGroupOfOne();
-    } else if (member_->replicator().has(snapshot->index, snapshot->term)) {
+    } else if (member_->replicator().has(snapshot->index, snapshot->term) ||
+               snapshot->index <= member_->replicator().status().appliedIndex) {
       co_await discardSnapshot(env_);  // another leader had a longer log
       continue;
     } else {

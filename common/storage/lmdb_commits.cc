@@ -58,7 +58,9 @@ kj::Own<Snapshot> openNewest(File& file) {
   if (!recorded || newest.txn() > recorded->txn + 1) {
     file.sums().forget();  // an older version has written meanwhile
   } else if (newest.txn() < recorded->txn) {
-    file.damaged("it is older than data.sums says: a write was lost, or it was put back alone");
+    file.damaged(
+        "it is older than data.sums says, so a write was lost. If it was put back on purpose, "
+        "remove data.sums");
   } else if (newest.txn() == recorded->txn) {
     if (newest.sum() != recorded->metaSum) file.damaged("its header has a wrong checksum");
     return kj::heap<Snapshot>(file, newest);

@@ -233,8 +233,15 @@ class LmdbBacking final : public KvBacking {
   }
 
   uint64_t usedBytes() {
-    auto meta = pages_.readMetas().newest;
-    return (meta.lastPage() + 1) * meta.pageBytes();
+    // Not by readMetas(), which refuses a file that a commit has left short and holdRoom() is about to lengthen.
+    MDB_envinfo info{};
+    MDB_stat stat{};
+    bool readable = runGuarded([&]() {
+      mdb_env_info(env(), &info);
+      mdb_env_stat(env(), &stat);
+    });
+    if (!readable) pages_.damaged("its header cannot be read");
+    return (info.me_last_pgno + 1) * stat.ms_psize;
   }
 
   int file() {

@@ -85,7 +85,8 @@ Task<Refill::Source> Refill::connect(std::vector<std::string> addresses) {
   }
   if (!listsThis || !listsPeer) {
     KJ_FAIL_REQUIRE(kj::str("the name server at ", connection->address(),
-                            " does not count this one as a member"));
+                            " does not count this one as a member. If it was removed, empty its "
+                            "data directory and run `dfs join`"));
   }
   Source source{kj::mv(connection), state.getLeader() == state.getSelf()};
   co_return kj::mv(source);

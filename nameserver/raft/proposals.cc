@@ -100,7 +100,8 @@ kj::Promise<void> RaftReplicator::stop() {
     quiet_ = kj::mv(paf.fulfiller);
     drained = kj::mv(paf.promise);
   }
-  return drained.then([this]() { return committer_.idle(); }).then([this]() -> kj::Promise<void> {
+  auto idle = drained.then([this]() { return committer_.idle().exclusiveJoin(failed()); });
+  return idle.then([this]() -> kj::Promise<void> {
     KJ_IF_MAYBE(e, failure_) return kj::cp(*e);
     return committer_.flush();
   });

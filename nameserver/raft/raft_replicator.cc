@@ -377,6 +377,7 @@ Task<void> RaftReplicator::applyCommitted() {
 }
 
 void RaftReplicator::applyEntry(uint64_t index, Tail& tail) {
+  KJ_ON_SCOPE_FAILURE(committer_.abandon());
   auto waiters = proposals_.takeWaiters(index);
   if (tail.type == RecordType::COMMAND) {
     EntryReader reader(tail.body);

@@ -86,6 +86,8 @@ Task<void> StoreCommitter::commit() {
   // If the store were ahead of the log after a power cut, the log would look damaged.
   awaitsLogSync_ = true;
   co_await log_.settled();
+  // No error of its own, which might be reported in place of the cause.
+  if (abandoned_) co_await kj::Promise<void>(kj::NEVER_DONE);
   uint64_t index = applied_;
   KJ_ASSERT(index <= log_.syncedIndex(), "an entry was applied that a power cut could take", index);
   auto committed = kv_.commit();

@@ -29,6 +29,7 @@ class StoreCommitter {
   KJ_DISALLOW_COPY(StoreCommitter);
 
   void applied(uint64_t index);  // call after each entry; may start a commit
+  void abandon() { abandoned_ = true; }  // an entry was applied in part: no commit ends any more
   Task<void> tick();             // waits one interval, then commits; call in a loop
   kj::Promise<void> idle() { return commit_.addBranch(); }  // the running commit has ended
   kj::Promise<void> flush();
@@ -59,6 +60,7 @@ class StoreCommitter {
   uint64_t applied_;
   uint64_t durable_;
   bool committing_ = false;
+  bool abandoned_ = false;
   bool awaitsLogSync_ = false;
   bool diskFull_ = false;  // at the last commit: the next one starts by time, not by size
   bool belowReserve_ = false;

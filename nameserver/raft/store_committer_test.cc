@@ -76,6 +76,16 @@ TEST_F(StoreCommitterTest, SyncsTheLogBeforeTheStore) {
   EXPECT_EQ(log->syncedIndex(), log->lastIndex());
 }
 
+TEST_F(StoreCommitterTest, ACommitThatWaitsForTheLogTakesNoPartOfAnEntry) {
+  apply();
+  auto flushed = committer.flush();
+  kv->put(KvTable(0), asBytes(std::string("part")), filler(1));
+  committer.abandon();
+  world.pass(kOptions.commitMs);
+  EXPECT_GT(kv->uncommittedBytes(), 0u);
+  EXPECT_EQ(committer.durableIndex(), 1u);
+}
+
 TEST_F(StoreCommitterTest, CompactsTheLogOnlyAfterASuccessfulCommit) {
   auto compacted = committer.nextCompaction();
   disk.refuseCommits(true);

@@ -121,6 +121,16 @@ TEST(NameDamage, N12ALeaderThatMeetsDamageGivesNoErrorAndKeepsItsId) {
   EXPECT_EQ(c.idOf(damaged), id);
 }
 
+TEST(NameDamage, N12DamageToTheFirstRecordThatIsReadIsRepaired) {
+  NameDamageHistory c;
+  auto i = c.follower();
+  c.killName(i);
+  c.database(i).unreadable = {static_cast<uint8_t>(meta::Table::META),
+                              meta::textOf(meta::key(meta::MetaKey::CLUSTER))};
+  c.startName(i);
+  c.expectRepaired(i);
+}
+
 TEST(NameDamage, N12ADatabaseIsRefilledWithoutALeader) {
   // The voter of two, and one of the two that are left of three.
   for (uint32_t members : {2, 3}) {
