@@ -1,8 +1,9 @@
 // A synthetic store on a modelled hard disk: tests/store_bench DIRECTORY BLOCKS large|small
 //
-// The index and the checksums are real, the blocks have no data. The model has one head: every read that does not continue the one before it
+// The index and the checksums are real, the data is made up when it is read. The model has one head: every read that does not continue the one before it
 // takes 8 ms, at 180 MB/s, and only the store's own cache remembers anything. RESULTS.md has the figures.
 
+#include "common/base/checksum.h"
 #include "common/host/real_env.h"
 #include "common/host/stopwatch.h"
 #include "common/program/process.h"
@@ -38,15 +39,22 @@ struct Head {
   uint64_t busyUntilUs = 0, seeks = 0;
 };
 
+constexpr char kDataByte = 'd';  // of every block
+
 class ModelFile final : public DiskFile {
  public:
-  ModelFile(Head& head, kj::Own<DiskFile> file) : head_(head), file_(kj::mv(file)) {}
+  ModelFile(Head& head, kj::Own<DiskFile> file, bool isSegment)
+      : head_(head), file_(kj::mv(file)), isSegment_(isSegment) {}
 
   kj::Promise<Outcome<size_t>> read(uint64_t offset, kj::ArrayPtr<kj::byte> into) override {
     auto us = head_.waitUs(this, offset, into.size());
     if (us == 0) return file_->read(offset, into);
-    return head_.timer.afterDelay(static_cast<int64_t>(us) * kj::MICROSECONDS)
-        .then([this, offset, into]() { return file_->read(offset, into); });
+    auto arrived = head_.timer.afterDelay(static_cast<int64_t>(us) * kj::MICROSECONDS);
+    return arrived.then([this, offset, into]() mutable -> kj::Promise<Outcome<size_t>> {
+      if (!isSegment_) return file_->read(offset, into);
+      std::fill(into.begin(), into.end(), kDataByte);
+      return Outcome<size_t>(into.size());
+    });
   }
   Outcome<size_t> readNow(uint64_t offset, kj::ArrayPtr<kj::byte> into) override {
     usleep(head_.waitUs(this, offset, into.size()));
@@ -68,6 +76,7 @@ class ModelFile final : public DiskFile {
  private:
   Head& head_;
   kj::Own<DiskFile> file_;
+  const bool isSegment_;
 };
 
 class ModelDisk final : public Disk {
@@ -76,9 +85,10 @@ class ModelDisk final : public Disk {
 
   kj::Promise<Outcome<kj::Own<DiskFile>>> open(kj::StringPtr name, OpenMode mode) override {
     return disk_.open(name, mode)
-        .then([this](Outcome<kj::Own<DiskFile>> file) -> Outcome<kj::Own<DiskFile>> {
+        .then([this, isSegment = name.startsWith("segments/")](
+                  Outcome<kj::Own<DiskFile>> file) -> Outcome<kj::Own<DiskFile>> {
           if (!file.ok()) return file.err();
-          return kj::Own<DiskFile>(kj::heap<ModelFile>(head_, kj::mv(*file)));
+          return kj::Own<DiskFile>(kj::heap<ModelFile>(head_, kj::mv(*file), isSegment));
         });
   }
   size_t openFilesMax() override { return disk_.openFilesMax(); }
@@ -198,9 +208,12 @@ class StoreBench {
   Task<void> fill() {
     co_await begin();
     auto units = unitRange(0, unitsUpTo(blockBytes_));
-    block::Intent intent{.record = {{.at = {1, 1}, .committed = true, .length = blockBytes_}},
-                         .changed = units};
-    for (size_t i = 0; i < units.count(); ++i) intent.sums.push_back(env_.random.next());
+    block::Intent intent;
+    intent.record.at = {1, 1};
+    intent.record.committed = true;
+    intent.record.length = blockBytes_;
+    intent.changed = units;
+    intent.sums.assign(units.count(), checksum(block::bytesOf(std::string(kUnitBytes, kDataByte))));
     for (uint64_t n = 0; n < blocks_; ++n) {
       intent.block = idOf(n);
       co_await store_->prefetch(intent.block);
@@ -212,10 +225,9 @@ class StoreBench {
   }
 
   Task<void> readOne() {
-    // Its data is missing, which costs the same seek.
     auto began = env_.clock.bootMs();
     auto read = co_await store_->read(idOf(env_.random.below(blocks_)), 0, kUnitBytes);
-    KJ_REQUIRE(read.err() == Errno::CORRUPT);
+    KJ_REQUIRE(read.ok());
     longestReadMs_ = std::max(longestReadMs_, env_.clock.bootMs() - began);
   }
   Task<void> readSome(uint32_t count) {

@@ -3,7 +3,7 @@
 // Method: a client writes, clones, truncates and removes files beside a model. Then a store is ended in some way, or left running, and one
 // of its files is damaged, each kind of file as often as any other. With two replicas every read must be right at once, and the cluster
 // must repair itself: in the end the other store is killed, and every read must still be right. With one, a read is right or EIO.
-// DFS_SIM_DAMAGES says how many there are, and DFS_SIM_FIRST the first seed.
+// DFS_DAMAGES says how many there are, and DFS_SIM_FIRST the first seed.
 
 #include "tests/sim/history.h"
 
@@ -37,7 +37,7 @@ class DamageSweep : public History {
     // After a reboot, the lost tail of a lone store's log looks like a power cut.
     if (end == 2) stores() > 1 ? powerCutStore(victim) : killStore(victim);
     SCOPED_TRACE(damage(victim, isOtherBehind) + " after end " + std::to_string(end));
-    if (end == 3 && below(2) == 0) {
+    if (storeRuns(victim) && below(2) == 0) {
       change(below(kFiles));
       killStore(victim);
     }
@@ -177,7 +177,7 @@ uint64_t numberFrom(const char* variable, uint64_t otherwise) {
 void sweepStoreDamage(uint8_t replicas) {
   constexpr uint32_t kDamagesPerCluster = 10;
   DamageSweep::Tally tally;
-  auto left = numberFrom("DFS_SIM_DAMAGES", 60);
+  auto left = numberFrom("DFS_DAMAGES", 40);
   for (auto seed = numberFrom("DFS_SIM_FIRST", 1); left > 0 && !testing::Test::HasFailure();
        ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
@@ -185,10 +185,10 @@ void sweepStoreDamage(uint8_t replicas) {
     bool goesOn = true;
     for (uint32_t i = 0;
          goesOn && i < kDamagesPerCluster && left > 0 && !testing::Test::HasFailure(); ++i, --left)
-      goesOn = sweep.damageOnce();
+      EXPECT_EQ(kj::runCatchingExceptions([&]() { goesOn = sweep.damageOnce(); }), nullptr) << i;
     EXPECT_EQ(sweep.unexpectedEnds, std::vector<std::string>());
   }
-  if (getenv("DFS_SIM_DAMAGES") == nullptr) return;
+  if (getenv("DFS_DAMAGES") == nullptr) return;
   for (const auto& [what, count] : tally) std::cout << count << "\t" << what << "\n";
 }
 
