@@ -281,6 +281,23 @@ TEST(StoreCrash, B12DamageInTheSyncedLogIsKnownAsLostUpdatesAtEveryStart) {
   }
 }
 
+TEST(StoreCrash, ABadSectorAtTheEndOfTheLogIsWrittenAnew) {
+  World w(7);
+  std::string text;
+  for (uint64_t v = 1; v <= 40; ++v) {
+    auto files = w.machine().disk.files();
+    auto log = *std::find_if(files.rbegin(), files.rend(),
+                             [](auto& name) { return name.starts_with("/store/intents/"); });
+    auto sectors = w.machine().disk.writtenSectors(log);
+    if (v % 3 == 0) w.machine().disk.damage(log, sectors.back(), SimDisk::Damage::UNREADABLE);
+    ASSERT_EQ(w.apply(kBlock, v, 0, text = std::string(v * 50, 'a')), Errno::OK);
+    ASSERT_EQ(w.sync(), Errno::OK);
+  }
+  w.powerCut();
+  w.open();
+  EXPECT_EQ(w.all(kBlock), text);
+}
+
 TEST(StoreCrash, AnIndexThatWasLostIsNotTakenForANewOne) {
   World w(14);
   ASSERT_EQ(w.apply(kBlock, 1, 0, "text"), Errno::OK);

@@ -15,6 +15,8 @@ namespace {
 
 constexpr std::array<const char*, 2> kIdentityFiles{"identity", "identity.copy"};
 constexpr const char* kNewName = "identity.new";
+constexpr const char* kRepairName =
+    "identity.repair";  // a store may be joining its cluster meanwhile
 constexpr uint64_t kMagic = 0x45524f5453534644;
 constexpr uint64_t kVersionWithLmdb = 1, kVersionWithTree = 2;
 constexpr size_t kIdentityBytes = 56;
@@ -64,13 +66,14 @@ Task<IdentityFile> readEitherIdentity(Env& env) {
   co_return copy.isIntact() ? copy : first;
 }
 
-Task<Errno> writeOneIdentity(Env& env, const char* name, IdentityFile file) {
+Task<Errno> writeOneIdentity(Env& env, const char* name, IdentityFile file,
+                             const char* draft = kNewName) {
   auto bytes = file.bytes();
-  auto opened = co_await env.disk.open(kNewName, OpenMode::CREATE);
+  auto opened = co_await env.disk.open(draft, OpenMode::CREATE);
   if (!opened.ok()) co_return opened.err();
   auto err = co_await (*opened)->truncate(0);
   if (err == Errno::OK) err = co_await (*opened)->writeAndSync(0, block::bytesOf(bytes));
-  if (err == Errno::OK) err = co_await env.disk.rename(kNewName, name);
+  if (err == Errno::OK) err = co_await env.disk.rename(draft, name);
   if (err == Errno::OK) err = co_await env.disk.syncDirectory("");
   co_return err;
 }
@@ -133,14 +136,15 @@ Task<Errno> block::nameIndexInIdentity(Env& env, bool isTree) {
 
 Task<bool> block::repairIdentity(Env& env) {
   auto good = co_await readEitherIdentity(env);
+  if (!good.isIntact() || !good.identity.cluster) co_return false;
   bool wasDamaged = false;
   for (const auto* name : kIdentityFiles) {
     auto file = co_await readOneIdentity(env, name);
-    if (!good.isIntact() || (file.isIntact() && file.bytes() == good.bytes())) continue;
+    if (file.isIntact() && file.bytes() == good.bytes()) continue;
     // Older releases make no copy, and a crash may have come between the two.
     wasDamaged =
         wasDamaged || file.state == IdentityFile::State::DAMAGED || name == kIdentityFiles[0];
-    (void)co_await writeOneIdentity(env, name, good);  // on a full disk: next time
+    (void)co_await writeOneIdentity(env, name, good, kRepairName);  // on a full disk: next time
   }
   co_return wasDamaged;
 }

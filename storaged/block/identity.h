@@ -1,7 +1,7 @@
 #pragma once
 // What the block store itself keeps in the file `identity`: whether its index is the tree. Older releases refuse such a store.
 //
-// Thread: the loop's. One of these or writeIdentity() at a time.
+// Thread: the loop's. One of these at a time.
 
 #include "common/async/task.h"
 #include "storaged/block/block_store.h"

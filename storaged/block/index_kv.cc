@@ -78,11 +78,13 @@ class IndexKv::MergedCursor final : public KvCursor {
 IndexKv::IndexKv(Env& env, DamageListener& listener,
                  kj::Function<kj::Promise<Errno>()> beforeTreeCommit)
     : env_(env),
+      listener_(listener),
       beforeTreeCommit_(kj::mv(beforeTreeCommit)),
       tree_(kj::heap<BTree>(env, listener)),
       treeKv_(newOverlayKv(kj::heap<Backing>(*this))) {}
 
 Task<void> IndexKv::open(bool mayBeNew) {
+  co_await verifyIdentity();
   identityNamesTree_ = co_await identityNamesTree(env_);
   bool found = false;
   if (identityNamesTree_) found = co_await tree_->open();
@@ -115,6 +117,13 @@ Task<void> IndexKv::open(bool mayBeNew) {
       "the file index/data.mdb was lost during its conversion. This store is left as it is. Its "
       "data is on the other "
       "members of its chains: move the data directory away and start the daemon on an empty one");
+}
+
+Task<void> IndexKv::verifyIdentity() {
+  auto turn = co_await identity_.alone();
+  bool wasDamaged = co_await repairIdentity(env_);
+  if (wasDamaged)
+    listener_.survived("the file `identity` or its copy was damaged, and was restored");
 }
 
 Kv& IndexKv::writable(KvTable table) {
@@ -182,7 +191,10 @@ Task<Errno> IndexKv::commitTree(const KvDelta& delta) {
   // If a later step fails, the same changes are applied once more.
   auto err = co_await beforeTreeCommit_();
   if (err == Errno::OK) err = co_await tree_->commit(delta);
-  if (err == Errno::OK && !identityNamesTree_) err = co_await nameIndexInIdentity(env_, true);
+  if (err == Errno::OK && !identityNamesTree_) {
+    auto turn = co_await identity_.alone();
+    err = co_await nameIndexInIdentity(env_, true);
+  }
   if (err != Errno::OK) co_return err;
   identityNamesTree_ = true;
   if (!commitEndsLmdb_) co_return Errno::OK;

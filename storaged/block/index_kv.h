@@ -50,6 +50,8 @@ class IndexKv final : public Kv {
   // As BTree::prefetch(). First it lets the loop poll, if its turn has been long: that is all that can be done for LMDB.
   Task<bool> verifyMore(bool fromStart) { return tree_->verifyMore(fromStart); }
 
+  Task<void> verifyIdentity();  // and repairs it
+
   Task<Errno> createTree() { return tree_->create(); }
   void beginConversion();  // REQUIRES: createTree() was OK, and nothing was written since commit()
   std::optional<Key> nextToConvert();
@@ -70,6 +72,7 @@ class IndexKv final : public Kv {
   void savePosition();
 
   Env& env_;
+  DamageListener& listener_;
   kj::Function<kj::Promise<Errno>()> beforeTreeCommit_;
   Stage stage_ = Stage::LMDB;
   kj::Own<Kv> lmdb_;
@@ -78,6 +81,7 @@ class IndexKv final : public Kv {
   Kv* committing_ = nullptr;
   size_t committingBytes_ = 0;
   Key converted_{kRecordTable, {}};  // the conversion's position
+  FifoLock identity_;
   bool identityNamesTree_ = false;
   bool commitEndsLmdb_ = false;
   kj::TimePoint turn_ =

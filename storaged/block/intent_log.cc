@@ -84,6 +84,7 @@ void IntentLog::use(uint64_t salt) {
   number_ = preparedNumber_;
   salt_ = salt;
   key_ = logKey(salt, number_);
+  lastPage_.clear();
   end_ = zeroedTo_ = syncedTo_ = smallSyncs_ = 0;
 }
 
@@ -112,15 +113,28 @@ Task<void> IntentLog::pump() {
     auto waiters = std::exchange(waiters_, {});
     auto at = end_ - batch.size();
     if (failed_ == Errno::OK && !batch.empty()) {
+      auto recordBytes = batch.size();
       zeroAhead(batch);
       fillLastPage(batch);
       auto work = ballast_.insist([&]() { return file_->write(at, bytesOf(batch)); });
       auto err = co_await kj::mv(work);
+      if (err == Errno::IO) err = co_await writeWholePages(at, batch);
       if (err != Errno::OK) failed_ = err;
+      auto inLastPage = (at + recordBytes) % kUnitBytes;
+      if (inLastPage <= recordBytes) lastPage_.clear();
+      lastPage_.append(batch, recordBytes - std::min(inLastPage, recordBytes),
+                       std::min(inLastPage, recordBytes));
     }
     for (auto& waiter : waiters) waiter->fulfill(kj::cp(failed_));
   }
   writing_ = false;
+}
+
+Task<Errno> IntentLog::writeWholePages(uint64_t at, std::string batch) {
+  // The page in which the log ends may have left the page cache and gone bad. Written whole, it need not be read.
+  auto pages = lastPage_ + batch;
+  pages.resize(size_t{unitsUpTo(pages.size())} * kUnitBytes);
+  co_return co_await file_->write(at - lastPage_.size(), bytesOf(pages));
 }
 
 void IntentLog::zeroAhead(std::string& batch) {

@@ -48,6 +48,7 @@ class IntentLog {
  private:
   kj::Promise<Errno> written();
   Task<void> pump();
+  Task<Errno> writeWholePages(uint64_t at, std::string batch);
   void zeroAhead(std::string& batch);
   void fillLastPage(std::string& batch);
 
@@ -64,6 +65,7 @@ class IntentLog {
   uint64_t syncedTo_ = 0;
   uint64_t preparedNumber_ = 0;
   kj::Own<DiskFile> prepared_;
+  std::string lastPage_;  // the records' bytes in the page in which the file's records end
   std::string queue_;
   std::vector<kj::Own<kj::PromiseFulfiller<Errno>>> waiters_;
   bool writing_ = false;

@@ -1,6 +1,5 @@
 #include "storaged/block/recovery.h"
 
-#include "storaged/block/identity.h"
 #include "storaged/block/legacy_replay.h"
 
 #include <kj/vector.h>
@@ -82,9 +81,6 @@ Task<void> Recovery::loadIndex() {
   }
   auto synced = co_await disk_.syncDirectory("");
   KJ_REQUIRE(synced == Errno::OK, "the data directory cannot be synced", nameOf(synced));
-  bool wasDamaged = co_await repairIdentity(parts_.env);
-  if (wasDamaged)
-    parts_.health.survived("the file `identity` or its copy was damaged, and was restored");
   auto mark = co_await disk_.open(kLostUpdatesFile, OpenMode::MUST_EXIST);
   if (mark.err() != Errno::NO_ENT) parts_.health.noteLostUpdates();
   auto segments = co_await disk_.list("segments");

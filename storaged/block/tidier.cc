@@ -71,6 +71,7 @@ Task<bool> Tidier::scrubIndex(bool fromStart) {
   if (!scrubbedFreeTo_) {
     bool hasMore = co_await parts_.kv.verifyMore(fromStart);
     if (hasMore) co_return true;
+    co_await parts_.kv.verifyIdentity();
     scrubbedFreeTo_ = 0;
   }
   if (!isSweepDue()) co_return false;

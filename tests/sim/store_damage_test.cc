@@ -41,8 +41,11 @@ class DamageSweep : public History {
       change(below(kFiles));
       killStore(victim);
     }
+    bool restarts = !storeRuns(victim);
     for (uint32_t i = 0; i < stores(); ++i) startStore(i);
-    return stores() > 1 ? expectRepair(victim) : expectRightOrError();
+    bool goesOn = stores() > 1 ? expectRepair(victim) : expectRightOrError();
+    if (restarts) sinceStart_.clear();
+    return goesOn;
   }
 
  private:
@@ -105,7 +108,7 @@ class DamageSweep : public History {
     for (auto within = below(kUnitBytes);
          !disk.damage(path, offset + within, SimDisk::kDamages[how]);)
       within /= 2;
-    ++tally_[kind];
+    ++tally_[*sinceStart_.insert(kind).first];
     return path + " at " + std::to_string(offset) + ", damage " + std::to_string(how);
   }
 
@@ -149,6 +152,9 @@ class DamageSweep : public History {
   bool expectRightOrError() {
     pass(3'000);
     if (says("STORE_DISK_OLDER")) {
+      // Or both copies of its starts have gone bad since it last wrote them.
+      EXPECT_TRUE(sinceStart_.contains("intents") || (sinceStart_.contains("incarnation") &&
+                                                      sinceStart_.contains("incarnation.copy")));
       ++tally_["(a lone store waits for a person)"];
       return false;
     }
@@ -165,6 +171,7 @@ class DamageSweep : public History {
   void startScrub(uint32_t i) { EXPECT_TRUE(done(60'000, scrub(i))); }
 
   std::array<std::string, kFiles> model_;
+  std::set<std::string> sinceStart_;  // the kinds of files that were damaged
   bool hasRefusedWrite_ = false;
   Tally& tally_;
 };
