@@ -51,12 +51,23 @@ void BlockIndex::survey() {
   }
 }
 
-void BlockIndex::commitTreeRecords() {
-  for (auto block : sumSlots_.changed()) {
-    auto record = KJ_ASSERT_NONNULL(peek(block));
-    sumSlots_.place(block, pool_.take(kSumsKind), *record.sums);
-    put(block, kj::mv(record));
+void BlockIndex::placeSums(BlockId block) {
+  auto record = KJ_ASSERT_NONNULL(peek(block));
+  sumSlots_.place(block, pool_.take(kSumsKind), *record.sums);
+  put(block, kj::mv(record));
+}
+
+Task<void> BlockIndex::prepareCommitInPause() {
+  co_await prepareCommit();
+  auto blocks = sumSlots_.changed();
+  for (auto block : blocks) {
+    co_await prefetch(block);
+    placeSums(block);
   }
+}
+
+void BlockIndex::commitTreeRecords() {
+  for (auto block : sumSlots_.changed()) placeSums(block);
   digests_.storeNow();
   kv_.put(kMetaTable, bytesOf(kSpaceKey), bytesOf(encode(space)));
   kv_.put(kMetaTable, bytesOf(kUnconvertedKey), bytesOf(Encoder().put(unconverted_).finish()));

@@ -26,7 +26,9 @@ class BlockIndex {
   KJ_DISALLOW_COPY(BlockIndex);
 
   kj::Maybe<Meta> load();                // null: the index is new. Throws if its format is unknown
-  Task<void> prepareCommit() { return digests_.store(); }  // or commit() may wait for the disk
+  // These two do most of the work of commit(), without holding up the loop.
+  Task<void> prepareCommit() { return digests_.store(); }
+  Task<void> prepareCommitInPause();  // REQUIRES: no intent is applied from now until commit()
   kj::Promise<Errno> commit(Meta meta);                    // as Kv::commit
   bool isDirty() const { return dirty_; }
   SpaceState space;  // committed with the rest, from format 5 on
@@ -74,6 +76,7 @@ class BlockIndex {
   void replaceSums(BlockId block, const BlockRecord& before, BlockRecord& after, BlockSums sums);
   void account(BlockId block, const BlockRecord& before, const BlockRecord& after);
   Task<std::optional<BlockSums>> restoreSums(BlockId block, BlockRecord record);
+  void placeSums(BlockId block);
   void commitTreeRecords();
 
   IndexKv& kv_;

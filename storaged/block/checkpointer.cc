@@ -92,7 +92,7 @@ Task<Errno> Checkpointer::checkpoint() {
   if (err == Errno::OK) err = co_await prepareLog();
   if (err == Errno::OK) err = co_await journal_.pause();
   if (err != Errno::OK) co_return err;
-  co_await parts_.index.prepareCommit();
+  co_await parts_.index.prepareCommitInPause();
 
   auto& log = parts_.log;
   auto oldLog = log.number();

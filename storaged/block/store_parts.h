@@ -24,7 +24,7 @@ struct StoreParts {
 
   double backlog() {
     // What the next checkpoint has to store, as a share of what should cause one.
-    constexpr double kIndexBytes = 4 << 20, kDroppedSlots = 32'768;
+    constexpr double kIndexBytes = 2 << 20, kDroppedSlots = 16'384;
     auto sumBytes = static_cast<double>(sumSlots.changedCount() * kSlotBytes[kSumsKind]);
     return std::max({static_cast<double>(kv.bytesSinceCommit()) / kIndexBytes,
                      static_cast<double>(allocator.droppedSlots()) / kDroppedSlots,

@@ -134,7 +134,7 @@ grep "^flock  forged" "$ROOT"/c/log/name?.log && fail "a name makes a line of a 
 say "a daemon that does not start says why, there and in its log"
 dev kill store3
 mv "$ROOT/c/store3/identity" "$ROOT/identity"
-head -c 64 /dev/zero > "$ROOT/c/store3/identity"
+head -c 64 /dev/zero | tee "$ROOT/c/store3/identity.copy" > "$ROOT/c/store3/identity"
 [ "$(code "$DFS" dev start --root "$ROOT/c" store3)" = 1 ] || fail "dev start: $(cat "$ROOT/err")"
 why=$(sed -n 's/^dfs: store3 exited during startup: //p' "$ROOT/err")
 [ -n "$why" ] || fail "dev start says: $(cat "$ROOT/err")"

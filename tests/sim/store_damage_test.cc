@@ -3,7 +3,7 @@
 // Method: a client writes, clones, truncates and removes files beside a model. Then a store is ended in some way, or left running, and one
 // of its files is damaged, each kind of file as often as any other. With two replicas every read must be right at once, and the cluster
 // must repair itself: in the end the other store is killed, and every read must still be right. With one, a read is right or EIO.
-// DFS_DAMAGES says how many there are, and DFS_SIM_FIRST the first seed.
+// DFS_DAMAGES says how many there are, and DFS_DAMAGE_SEED the first seed.
 
 #include "tests/sim/history.h"
 
@@ -185,7 +185,7 @@ void sweepStoreDamage(uint8_t replicas) {
   constexpr uint32_t kDamagesPerCluster = 10;
   DamageSweep::Tally tally;
   auto left = numberFrom("DFS_DAMAGES", 40);
-  for (auto seed = numberFrom("DFS_SIM_FIRST", 1); left > 0 && !testing::Test::HasFailure();
+  for (auto seed = numberFrom("DFS_DAMAGE_SEED", 1); left > 0 && !testing::Test::HasFailure();
        ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     DamageSweep sweep(seed, replicas, tally);
