@@ -14,7 +14,7 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kNameStoreFormat = 11;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormat = 12;  // nameserver/meta/upgrade.cc has what each is
 inline constexpr uint32_t kNameStoreFormatWithGrace = 4;
 inline constexpr uint32_t kNameStoreFormatWithoutGrace = 3;
 inline constexpr uint32_t kNameStoreFormatWithoutPast = 2;  // until a person says `dfs keep`
@@ -46,8 +46,8 @@ enum class Feature : uint8_t {
   FORMAT_IN_VIEW,
   SHARED_UNITS,  // and holes within blocks
   MIRRORS,       // and backup jobs
-  COMPACT_BACKUPS,
   PRECONDITIONS,
+  COMPACT_BACKUPS,
   STORE_TREE_INDEX,
 };
 
@@ -74,10 +74,11 @@ constexpr uint32_t firstFormatWith(Feature feature) {
       return 9;
     case Feature::MIRRORS:
       return 10;
-    case Feature::COMPACT_BACKUPS:
     case Feature::PRECONDITIONS:
-    case Feature::STORE_TREE_INDEX:
       return 11;
+    case Feature::COMPACT_BACKUPS:
+    case Feature::STORE_TREE_INDEX:
+      return 12;
   }
   return UINT32_MAX;
 }

@@ -188,7 +188,7 @@ TEST(RecordRun, GivesBackAnyRecordsAndSurvivesAnyDamage) {
 TEST(RecordRun, IsRefusedIfItExpandsBeyondAFrame) {
   RecordRunWriter run;
   std::string zeros(kFrameBytesMax / 2, 0);
-  auto read = [&run]() { readRecordRun(run.bytes(), [](KvTable, Bytes, kj::Maybe<Bytes>) {}); };
+  auto read = [&run]() { readRecordRun(run.bytes(), [](auto&&...) {}); };
   run.add(KvTable(1), meta::key(1), meta::bytesOf(zeros));
   EXPECT_NO_THROW(read());
   run.add(KvTable(1), meta::key(2), meta::bytesOf(zeros));

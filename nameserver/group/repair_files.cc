@@ -67,7 +67,7 @@ Task<std::optional<KnownPeers>> loadPeers(Disk& disk) {
   co_return peers;
 }
 
-Task<void> savePeers(Disk& disk, KnownPeers peers) {
+Task<void> savePeers(Disk& disk, const KnownPeers& peers) {
   return writeNote(disk, kPeersFile, peers.self, meta::textOf(encode(peers.configuration)));
 }
 

@@ -20,7 +20,7 @@ struct KnownPeers {
   bool operator==(const KnownPeers&) const = default;
 };
 Task<std::optional<KnownPeers>> loadPeers(Disk& disk);
-Task<void> savePeers(Disk& disk, KnownPeers peers);
+Task<void> savePeers(Disk& disk, const KnownPeers& peers);
 Task<void> forgetPeers(Disk& disk);
 
 struct Damage {

@@ -17,6 +17,7 @@
 //  10: may have mirrors and backup jobs (offsite_table.h). A program that does not know of them would let anybody change a mirror.
 //  11: checks the preconditions of commands (X2), and keeps which requests an evicted session had applied. A program that does not know
 //      of them would apply the log differently.
+//  12: lets stores convert their index (B11), and is backed up in compact form. A program that does not know of these could read neither.
 //
 // A crash leaves the old form, or the new one: nothing is committed in between, and each step may be done again.
 

@@ -217,7 +217,7 @@ TEST(StoreCrash, WhatTheLogAloneHasIsThereOnADiskThatWasPutBack) {
 
 TEST(StoreCrash, ABlockThatMovedUnsyncedIsWholeInOneOfItsPlaces) {
   int old = 0, moved = 0;
-  for (uint64_t seed = 0; seed < 80; ++seed) {
+  for (uint64_t seed = 0; seed < 80 || (moved == 0 && seed < 800); ++seed) {
     World w(seed);
     std::string text(3 * kUnitBytes, 'a');
     ASSERT_EQ(w.apply(kBlock, 1, 0, text), Errno::OK);

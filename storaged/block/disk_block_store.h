@@ -17,6 +17,7 @@ class DiskBlockStore final : public BlockStore {
 
   Task<void> start(StoreUse use);  // as recover()
   StoreParts& parts() { return parts_; }
+  Journal& journal() { return journal_; }
   BlockIndex& index() { return parts_.index; }
 
   kj::Promise<void> prefetch(BlockId first, uint32_t blocks) override {

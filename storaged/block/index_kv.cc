@@ -140,7 +140,7 @@ std::optional<std::string> IndexKv::endOfErasedRun(const std::string& key) {
 
 bool IndexKv::mayBeInLmdb(KvTable table, Bytes key) {
   return stage_ == Stage::CONVERTING && isConverted(table) &&
-         Key{table, stringOf(key)} > converted_ && !endOfErasedRun(withTable(table, key));
+         converted_ < Key{table, stringOf(key)} && !endOfErasedRun(withTable(table, key));
 }
 
 bool IndexKv::eraseFromLmdb(KvTable table, Bytes key) {

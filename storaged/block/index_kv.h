@@ -20,7 +20,10 @@ class IndexKv final : public Kv {
   struct Key {
     KvTable table;
     std::string bytes;
-    auto operator<=>(const Key&) const = default;
+    bool operator==(const Key&) const = default;
+    bool operator<(const Key& other) const {
+      return std::tie(table, bytes) < std::tie(other.table, other.bytes);
+    }
   };
 
   IndexKv(Env& env, DamageListener& listener, kj::Function<kj::Promise<Errno>()> beforeTreeCommit);

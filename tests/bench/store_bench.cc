@@ -161,7 +161,8 @@ class StoreBench {
 
   static BlockId idOf(uint64_t n) { return {ChainId(1 + n / kIdsPerRange % kChains), n + 1}; }
   kj::Promise<void> pass(int64_t ms) { return head_.timer.afterDelay(ms * kj::MILLISECONDS); }
-  block::StoreParts& parts() { return kj::downcast<block::DiskBlockStore>(*store_).parts(); }
+  block::DiskBlockStore& store() { return kj::downcast<block::DiskBlockStore>(*store_); }
+  block::StoreParts& parts() { return store().parts(); }
   void open() { store_ = openBlockStore(env_).wait(io_.waitScope); }
 
   uint64_t bytesIn(const char* folder) const {
@@ -218,9 +219,9 @@ class StoreBench {
       intent.block = idOf(n);
       co_await store_->prefetch(intent.block);
       intent.record.layout.slots = {{parts().pool.take(block::kindFor(blockBytes_)), units}};
-      parts().index.apply(intent, {});
-      if (parts().backlog() >= 1) parts().checkpoint.now();
-      while (parts().backlog() >= 2) co_await pass(1);
+      block::UnitAllocator::Claim none(parts().allocator, intent.block);
+      auto err = co_await store().journal().append(intent, {}, none, block::LoggedUnits());
+      KJ_REQUIRE(err == Errno::OK);
     }
   }
 

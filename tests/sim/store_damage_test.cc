@@ -58,7 +58,7 @@ class DamageSweep : public History {
     auto& text = model_[i];
     bool isNew = text.empty() || below(6) == 0;
     if (isNew && !text.empty()) {
-      ASSERT_EQ(get(vfs(0).unlink(kRootInode, nameOfFile(i).c_str(), {})), Errno::OK);
+      ASSERT_EQ(get(vfs(0).unlink(kRootInode, nameOfFile(i), {})), Errno::OK);
       text.clear();
     }
     auto handle =
