@@ -101,6 +101,7 @@ interface Registration {
     lastMetadataRepairAt @20 :Int64;
     outOfInodes @21 :Bool;
     outOfDescriptors @22 :Bool;   # within the last minute
+    indexDiskFull @23 :Bool;      # its index is on another file system, which is full
   }
   struct Traffic {
     # Client requests since the daemon started. A write counts only at the head of its chain.

@@ -338,6 +338,7 @@ void StorageServer::Impl::reportCondition(schema::Registration::Report::Builder 
   b.setMetadataRepairs(condition.damages);
   b.setLastMetadataRepair(condition.lastDamage);
   b.setLastMetadataRepairAt(condition.lastDamageAtSec);
+  b.setIndexDiskFull(condition.isIndexDiskFull);
   b.setOutOfInodes(store->space().isOutOfInodes);
   b.setOutOfDescriptors(condition.isOutOfDescriptors);
 }

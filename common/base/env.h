@@ -138,6 +138,8 @@ class Disk {
   virtual kj::Promise<Errno> rename(kj::StringPtr from, kj::StringPtr to) = 0;
   virtual kj::Promise<Errno> syncDirectory(kj::StringPtr directory) = 0;
   virtual Outcome<SpaceInfo> space() = 0;
+  virtual Outcome<SpaceInfo> spaceElsewhere(kj::StringPtr directory) { return Errno::NO_ENT; }
+  // Of the file system to which that directory is linked or mounted. NO_ENT: it is no other one.
   virtual kj::Promise<kj::Own<Kv>> openKv(kj::StringPtr directory) = 0;
   // Opens or makes the store in that directory. Throws with a sentence if it cannot be.
   virtual kj::Promise<Errno> removeKv(kj::StringPtr directory) { return Errno::RO_FS; }

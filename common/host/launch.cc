@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 
@@ -159,6 +160,11 @@ bool stopProcess(const ProcessId& process, uint32_t graceMs, int signal) {
   if (pollUntil(graceMs, gone, kExitPollMs)) return true;
   kill(process.pid, SIGKILL);
   return pollUntil(kKillMs, gone, kExitPollMs);
+}
+
+bool holdsStore(const std::string& dataDirectory) {
+  return std::filesystem::exists(dataDirectory + "/identity") ||
+         std::filesystem::exists(dataDirectory + "/identity.copy");
 }
 
 std::string programBeside(const std::string& name) {

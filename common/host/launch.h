@@ -43,6 +43,9 @@ inline constexpr const char* kNewStoreWord = "new-store";
 // A file that a person makes in the empty data directory of a store: the one that the cluster knows by this name is lost, and a
 // new one may begin here. It goes with the beginning.
 
+bool holdsStore(
+    const std::string& dataDirectory);  // it has a store's identity, or the copy of that
+
 uint64_t sizeOf(const std::string& file);  // 0 if there is none
 
 std::string lastWords(const std::string& output, uint64_t from);

@@ -444,13 +444,15 @@ class RealDisk final : public Disk {
     });
   }
 
-  Outcome<SpaceInfo> space() override {
-    struct statvfs st {};
-    if (fstatvfs(root_, &st) != 0) return fromHost(errno);
-    // As df's percentage: blocks that are reserved for root are neither used nor free.
-    auto reserved = st.f_bfree - kj::min(st.f_bfree, st.f_bavail);
-    return SpaceInfo{(st.f_blocks - reserved) * st.f_frsize, st.f_bavail * st.f_frsize,
-                     st.f_files != 0 && st.f_favail == 0};
+  Outcome<SpaceInfo> space() override { return spaceOf(root_); }
+
+  Outcome<SpaceInfo> spaceElsewhere(kj::StringPtr directory) override {
+    kj::AutoCloseFd other(openat(root_, directory.cStr(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+    struct stat here {};
+    struct stat there {};
+    if (other.get() < 0 || fstat(root_, &here) != 0 || fstat(other, &there) != 0)
+      return fromHost(errno);
+    return here.st_dev == there.st_dev ? Errno::NO_ENT : spaceOf(other);
   }
 
   kj::Promise<kj::Own<Kv>> openKv(kj::StringPtr directory) override {
@@ -472,6 +474,15 @@ class RealDisk final : public Disk {
   }
 
  private:
+  static Outcome<SpaceInfo> spaceOf(int fd) {
+    struct statvfs st {};
+    if (fstatvfs(fd, &st) != 0) return fromHost(errno);
+    // As df's percentage: blocks that are reserved for root are neither used nor free.
+    auto reserved = st.f_bfree - kj::min(st.f_bfree, st.f_bavail);
+    return SpaceInfo{(st.f_blocks - reserved) * st.f_frsize, st.f_bavail * st.f_frsize,
+                     st.f_files != 0 && st.f_favail == 0};
+  }
+
   static std::string pathOf(kj::StringPtr name) { return name.size() == 0 ? "." : name.cStr(); }
   static int openDirectory(int root, const std::string& path) {
     return openat(root, path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);

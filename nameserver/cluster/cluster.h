@@ -79,7 +79,7 @@ struct StoreDiskState {
   uint64_t blocksToConvert = 0, damages = 0;
   std::string lastDamage;
   int64_t lastDamageAtSec = 0;
-  bool isOutOfInodes = false, isOutOfDescriptors = false;
+  bool isOutOfInodes = false, isOutOfDescriptors = false, isIndexDiskFull = false;
 };
 
 struct StoreTraffic {

@@ -125,8 +125,8 @@ void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const 
     since = heard->silentSinceMs != 0 ? heard->silentSinceMs : since;
   } else if (heard != nullptr && book.hasOlderDisk(*heard)) {
     s.code = "STORE_DISK_OLDER";
-    s.what =
-        "the disk of " + node.name + " is older than the one it last used, or its log was damaged";
+    s.what = "the disk of " + node.name +
+             " is older than the one it last used, or its log or index was damaged";
     s.doing = "nothing on it is used or changed until its chains have another complete replica";
     s.advice = "start " + node.name +
                " with its newer disk, or the other stores of its chains; if that disk is lost for "

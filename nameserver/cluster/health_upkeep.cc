@@ -54,10 +54,10 @@ void duty(Sentences& all, const HealthFacts& f, const NodeInfo& node) {
 void diskState(Sentences& all, const HealthFacts& f, const NodeInfo& node,
                const StoreDiskState& report) {
   if (report.blocksToConvert != 0) {
-    all.push_back(notice("STORE_CONVERTING", node.name + " is converting its index to a new format",
-                         "extra disk load",
-                         std::to_string(report.blocksToConvert) + " blocks are left",
-                         "wait; it may be restarted meanwhile", 0));
+    all.push_back(
+        notice("STORE_CONVERTING", node.name + " is converting its index to a new format",
+               "extra disk load", std::to_string(report.blocksToConvert) + " blocks are left",
+               "wait, and free some space if it is full; it may be restarted meanwhile", 0));
   }
   if (report.damages != 0 && f.nowSec - report.lastDamageAtSec < kMendedToldSec) {
     all.push_back(notice(
@@ -73,6 +73,13 @@ void diskState(Sentences& all, const HealthFacts& f, const NodeInfo& node,
         "writes that need a new segment file are refused as on a full disk",
         "it serves everything else",
         "delete other files from its disk on " + node.host + ", or enlarge the file system", 0));
+    all.back().notice = false;
+  }
+  if (report.isIndexDiskFull) {
+    all.push_back(
+        notice("STORE_INDEX_DISK_FULL", "the disk with the index of " + node.name + " is full",
+               "the store takes no new data, and overwrites may wait", "it serves everything else",
+               "free some space where its directory `index` leads, on " + node.host, 0));
     all.back().notice = false;
   }
   if (report.isOutOfDescriptors) {

@@ -41,7 +41,8 @@ bool noteReport(Heard& heard, schema::Registration::Report::Reader told) {
                      told.getLastMetadataRepair().cStr(),
                      told.getLastMetadataRepairAt(),
                      told.getOutOfInodes(),
-                     told.getOutOfDescriptors()};
+                     told.getOutOfDescriptors(),
+                     told.getIndexDiskFull()};
   std::vector<uint32_t> probes;
   for (auto us : told.getDiskProbesUs()) probes.push_back(us);
   heard.lastDiskProbeUs = probes.empty() ? 0 : probes.back();

@@ -180,9 +180,13 @@ Task<GroupAnswer> GroupManager::finalizeNow(bool planOnly) {
     co_return GroupAnswer{Errno::OK,
                           "the metadata has format " + number + "; there is nothing to raise"};
   }
+  auto text = std::string("the metadata ") + (planOnly ? "gets" : "now has") + " format " + number +
+              ", which older name servers refuse";
+  if (supports(format, Feature::STORE_TREE_INDEX) &&
+      !supports(facts.format, Feature::STORE_TREE_INDEX))
+    text += "; the stores convert their index, after which not even a dump allows a rollback";
   if (!planOnly) co_await raiseFormat(format);
-  co_return GroupAnswer{Errno::OK, std::string("the metadata ") + (planOnly ? "gets" : "now has") +
-                                       " format " + number + ", which older name servers refuse"};
+  co_return GroupAnswer{Errno::OK, text};
 }
 
 Task<void> GroupManager::handOver() {

@@ -100,12 +100,12 @@ struct StoreCondition {
   uint32_t format = 0;
   uint64_t blocksToConvert = 0;
   bool isNew = false;  // it had no index at this start
-  bool hasLostUpdates =
-      false;             // synced ones, by damage to its log; nobody knows of which blocks (B12)
+  bool hasLostUpdates = false;  // synced ones; nobody knows of which blocks (B12)
   uint64_t damages = 0;  // to its own records, since the start
   std::string lastDamage = {};
   int64_t lastDamageAtSec = 0;
   bool isOutOfDescriptors = false;  // within the last minute
+  bool isIndexDiskFull = false;     // another file system than that of the blocks
 };
 
 inline constexpr const char* kLostUpdatesFile =

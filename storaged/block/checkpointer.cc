@@ -40,6 +40,8 @@ Task<void> Checkpointer::awaitNeededSpace() {
 Task<void> Checkpointer::waitForRoom() {
   if (parts_.room.space().isOutOfInodes) {
     KJ_LOG(WARNING, "the file system is out of inodes: delete some other files on this disk");
+  } else if (parts_.room.isIndexDiskFull()) {
+    KJ_LOG(WARNING, "no room for the block index: free some space on the disk that has `index`");
   } else {
     KJ_LOG(WARNING, "no room for the block index or its log: free some space on this disk");
   }

@@ -34,6 +34,7 @@ StoreCondition DiskBlockStore::condition() {
   condition.format = parts_.kv.stage() == IndexKv::Stage::TREE ? kStoreFormat : kIntentLogFormat;
   condition.blocksToConvert =
       converter_.isAllowed() || index().hasTree() ? index().blocksToConvert() : 0;
+  condition.isIndexDiskFull = parts_.room.isIndexDiskFull();
   condition.isOutOfDescriptors = parts_.disk.wasShortRecently();
   return condition;
 }

@@ -49,6 +49,9 @@ class PatientDisk final : public Disk {
     return disk_.rename(from, to);
   }
   Outcome<SpaceInfo> space() override { return disk_.space(); }
+  Outcome<SpaceInfo> spaceElsewhere(kj::StringPtr directory) override {
+    return disk_.spaceElsewhere(directory);
+  }
   kj::Promise<kj::Own<Kv>> openKv(kj::StringPtr directory) override {
     return disk_.openKv(directory);
   }

@@ -35,7 +35,7 @@ class Recovery {
     if (!isRemembered(cell, meta_.sequence) || !rolledBack_.empty() || hasLostUpdates_)
       cell.reset(parts_.env.random.next() | 1);
     auto& space = parts_.index.space;
-    bool wasClosed = std::exchange(space.isClosed, false);
+    bool wasClosed = std::exchange(space.isClosed, false) && !hasLostUpdates_;
     if (!wasClosed && (parts_.index.hasTree() || parts_.index.blockCount() > 0))
       space.sweepsDue = SpaceState::kSweeps;
     for (auto slot : parts_.index.takeAbandonedSlots()) space.unsettled[slot] = BlockId();
@@ -56,7 +56,8 @@ class Recovery {
   void loadDueUnits();
   Task<void> replay();
   bool hasLostSyncedTail(uint64_t lastInLog);
-  Task<void> noteLostUpdates();
+  bool isIndexOutdated() const;
+  Task<void> noteLostUpdates(const char* cause);
   Task<void> retakeSlots(const Intent& intent, bool counts);
   Task<void> redo(Intent& intent);
   Task<bool> hasItsData(const Intent& intent);
@@ -79,6 +80,9 @@ Task<void> Recovery::loadIndex() {
     auto made = co_await disk_.makeDirectory(name);
     KJ_REQUIRE(made == Errno::OK, "the store's directories cannot be made", name, nameOf(made));
   }
+  auto index = co_await disk_.list("index");
+  KJ_REQUIRE(index.err() != Errno::NO_ENT,
+             "the store's directory `index` is a link that leads nowhere: mount that disk");
   auto synced = co_await disk_.syncDirectory("");
   KJ_REQUIRE(synced == Errno::OK, "the data directory cannot be synced", nameOf(synced));
   auto mark = co_await disk_.open(kLostUpdatesFile, OpenMode::MUST_EXIST);
@@ -146,16 +150,20 @@ bool Recovery::hasLostSyncedTail(uint64_t lastInLog) {
   return synced.sequence > lastInLog && (synced.log == meta_.log || numbers_.contains(synced.log));
 }
 
-Task<void> Recovery::noteLostUpdates() {
+bool Recovery::isIndexOutdated() const {
+  // A log is retired only after an index that names a later one is durable. A crash of a start can leave the highest one missing.
+  return !numbers_.contains(meta_.log) && numbers_.upper_bound(meta_.log) != numbers_.end();
+}
+
+Task<void> Recovery::noteLostUpdates(const char* cause) {
   auto mark = co_await disk_.open(kLostUpdatesFile, OpenMode::CREATE);
   auto err = mark.err();
   if (mark.ok()) err = co_await disk_.syncDirectory("");
-  KJ_REQUIRE(err == Errno::OK, "the intent log is damaged, and that cannot be recorded",
+  KJ_REQUIRE(err == Errno::OK, "the store has lost updates, and cannot record that", cause,
              nameOf(err));
   hasLostUpdates_ = true;
   parts_.health.noteLostUpdates();
-  parts_.health.survived(
-      "the intent log was damaged where it had been synced: the store has lost its last updates");
+  parts_.health.survived(std::string(cause) + ": the store has lost its last updates");
 }
 
 Task<void> Recovery::retakeSlots(const Intent& intent, bool counts) {
@@ -185,8 +193,12 @@ Task<void> Recovery::redo(Intent& intent) {
 Task<void> Recovery::replay() {
   auto records = recordsAfter(meta_.sequence, logs_, orderOfIntent);
   auto& bodies = records.bodies;
+  if (isIndexOutdated()) {
+    co_await noteLostUpdates("the block index is older than the intent log");
+    co_return;
+  }
   if (records.isDamaged || hasLostSyncedTail(meta_.sequence + bodies.size()))
-    co_await noteLostUpdates();
+    co_await noteLostUpdates("the intent log was damaged where it had been synced");
   if (bodies.empty()) co_return;
   auto last = orderOfIntent(bodies.back());
   meta_.sequence = last.sequence;
@@ -253,7 +265,9 @@ Task<void> Recovery::checkpoint() {
     co_await parts_.ballast.drop();
     err = co_await parts_.kv.retryCommit();
   }
-  KJ_REQUIRE(err == Errno::OK, "there is no room for the block index: free some space on this disk",
+  KJ_REQUIRE(err == Errno::OK,
+             "there is no room for the block index: free some space on the disk that has the "
+             "store's directory `index`",
              nameOf(err));
   parts_.writeBack.beginCheckpoint();
   while (err == Errno::OK && parts_.writeBack.hasDue()) {

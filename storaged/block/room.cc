@@ -7,6 +7,7 @@ namespace {
 
 constexpr uint64_t kRefusedMs = 1'000;  // so long a disk counts as full that has refused a write
 constexpr uint64_t kSparedShare = 16;
+constexpr uint64_t kIndexDiskKnownMs = 1'000, kIndexDiskFloorBytesMax = 256U << 20;
 
 }  // namespace
 
@@ -20,8 +21,19 @@ Room::Room(Env& env, SlotPool& pool, UnitAllocator& allocator, CheckpointTrigger
 SpaceInfo Room::space() {
   auto disk = env_.disk.space();
   if (!disk.ok()) return {0, 0};
-  if (env_.clock.bootMs() < refusedUntilMs_) return {disk->totalBytes, 0, disk->isOutOfInodes};
+  if (env_.clock.bootMs() < refusedUntilMs_ || isIndexDiskFull())
+    return {disk->totalBytes, 0, disk->isOutOfInodes};
   return {disk->totalBytes, disk->freeBytes + pool_.keptBytes(), disk->isOutOfInodes};
+}
+
+bool Room::isIndexDiskFull() {
+  auto nowMs = env_.clock.bootMs();
+  if (nowMs < indexDiskKnownUntilMs_) return isIndexDiskFull_;
+  indexDiskKnownUntilMs_ = nowMs + kIndexDiskKnownMs;
+  auto disk = env_.disk.spaceElsewhere("index");
+  isIndexDiskFull_ = disk.ok() && disk->freeBytes < std::min(storeFloorOf(disk->totalBytes),
+                                                             kIndexDiskFloorBytesMax);
+  return isIndexDiskFull_;
 }
 
 bool Room::fits(uint64_t bytes, uint64_t loanBytes) {

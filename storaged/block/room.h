@@ -13,7 +13,8 @@ class Room {
   Room(Env& env, SlotPool& pool, UnitAllocator& allocator, CheckpointTrigger& checkpoint);
   KJ_DISALLOW_COPY(Room);
 
-  SpaceInfo space();
+  SpaceInfo space();       // nothing is free while isIndexDiskFull()
+  bool isIndexDiskFull();  // only if the index is on another file system; up to a second ago
   uint64_t floorBytes() const { return floorBytes_; }  // kept for erasing and the index (R5)
   bool fits(uint64_t bytes, uint64_t loanBytes = 0);   // at most half the floor is lent
   bool isShort() { return space().freeBytes < 2 * floorBytes_; }
@@ -29,6 +30,8 @@ class Room {
   UnitAllocator& allocator_;
   CheckpointTrigger& checkpoint_;
   uint64_t refusedUntilMs_ = 0;
+  uint64_t indexDiskKnownUntilMs_ = 0;
+  bool isIndexDiskFull_ = false;
   uint64_t floorBytes_;
   std::map<BlockId, uint64_t> reserved_;
   uint64_t reservedBytes_ = 0;

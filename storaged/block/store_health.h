@@ -42,8 +42,8 @@ class StoreHealth final : public kj::TaskSet::ErrorHandler, public DamageListene
   }
   void cannotGoOn(std::string what) override {
     if (use_ == StoreUse::RESCUE) return;  // it reads what else there is
-    leaveService(
-        KJ_EXCEPTION(FAILED, "the disk is damaged: this store is out of service", what.c_str()));
+    leaveService({kj::Exception::Type::FAILED, __FILE__, __LINE__,
+                  kj::str("the disk is damaged: this store is out of service; ", what.c_str())});
   }
   void noteNew() { condition_.isNew = true; }
   void noteLostUpdates() { condition_.hasLostUpdates = true; }

@@ -34,6 +34,31 @@ truncate -s 0 "$(find "$ROOT/c/store1/intents" -type f | sort | tail -n 1)"
 dev start store1
 until_true 30 grep -q 'the intent log was damaged' "$ROOT/c/log/store1.log" || fail "the store has not noticed"
 until_true 30 healthy || fail "store1 is not resynced"
+
+say "an older copy of the index"
+dev down
+cp -a "$ROOT/c/store1/index" "$ROOT/older"
+up
+for file in "$ROOT/b" "$M1/b"; do dd if="$ROOT/page" of="$file" bs=4k seek=2100 conv=notrunc,fsync status=none; done
+dev down
+rm -r "$ROOT/c/store1/index"
+ln -s "$ROOT/ssd/index" "$ROOT/c/store1/index"
+ends_with 1 'mount that disk' "$DFS" dev up --root "$ROOT/c"
+mkdir "$ROOT/ssd"
+mount -t tmpfs -o size=16m ssd "$ROOT/ssd"
+extra_cleanup() { umount -l "$ROOT/ssd"; }
+mv "$ROOT/older" "$ROOT/ssd/index"
+up
+intact "$M2"
+grep -q 'the block index is older' "$ROOT/c/log/store1.log" || fail "the store has not noticed"
+until_true 30 healthy || fail "store1 is not resynced"
+
+say "the disk with the index is full"
+cat /dev/zero > "$ROOT/ssd/filler" 2> /dev/null || true
+until_true 30 status_has STORE_INDEX_DISK_FULL || fail "status does not tell of it: $(ask status)"
+[ "$(ask status --json | jq '.stores[] | select(.name == "store1").freeBytes')" = 0 ] || fail "store1 takes new data"
+rm "$ROOT/ssd/filler"
+until_true 30 healthy || fail "store1 stays full"
 fsck_clean
 dev kill store2
 intact "$M2"

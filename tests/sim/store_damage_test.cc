@@ -1,7 +1,8 @@
 // Damage to any one file of a store gives no wrong byte and never spreads (B10 to B12).
 //
 // Method: a client writes, clones, truncates and removes files beside a model. Then a store is ended in some way, or left running, and one
-// of its files is damaged, each kind of file as often as any other. With two replicas every read must be right at once, and the cluster
+// of its files is damaged, each kind of file about as often as any other, or its index is replaced by an older copy.
+// With two replicas every read must be right at once, and the cluster
 // must repair itself: in the end the other store is killed, and every read must still be right. With one, a read is right or EIO.
 // DFS_DAMAGES says how many there are, and DFS_DAMAGE_SEED the first seed.
 
@@ -28,6 +29,7 @@ class DamageSweep : public History {
     // Then the newest data is the victim's alone, and only what it can restore by itself is damaged.
     bool isOtherBehind = stores() > 1 && below(5) == 0;
     if (isOtherBehind) stopStore(1 - victim);
+    auto earlier = machineOf(storeName(victim)).disk.copy();
     for (auto changes = below(4); changes > 0; --changes) change(below(kFiles));
     if (below(2) == 0) pass(31'000);  // a checkpoint
     for (auto changes = below(4); changes > 0; --changes) change(below(kFiles));
@@ -36,7 +38,9 @@ class DamageSweep : public History {
     if (end == 1) killStore(victim);
     // After a reboot, the lost tail of a lone store's log looks like a power cut.
     if (end == 2) stores() > 1 ? powerCutStore(victim) : killStore(victim);
-    SCOPED_TRACE(damage(victim, isOtherBehind) + " after end " + std::to_string(end));
+    bool isIndexRestored = !isOtherBehind && below(12) == 0;
+    SCOPED_TRACE((isIndexRestored ? restoreIndex(victim, earlier) : damage(victim, isOtherBehind)) +
+                 " after end " + std::to_string(end));
     if (storeRuns(victim) && below(2) == 0) {
       change(below(kFiles));
       killStore(victim);
@@ -81,6 +85,16 @@ class DamageSweep : public History {
     text.resize(std::max(text.size(), offset + bytes));
     text.replace(offset, bytes, part);
     get(vfs(0).release(handle));
+  }
+
+  std::string restoreIndex(uint32_t victim, const SimDisk::Copy& earlier) {
+    stopStore(victim);
+    auto& disk = machineOf(storeName(victim)).disk;
+    for (const auto& [path, file] : earlier.files) {
+      if (path.find("/index/tree-") != std::string::npos) disk.putBack(path, *file);
+    }
+    ++tally_[*sinceStart_.insert("index").first];
+    return "an older copy of the index";
   }
 
   std::string damage(uint32_t victim, bool sparesData) {
@@ -153,8 +167,9 @@ class DamageSweep : public History {
     pass(3'000);
     if (says("STORE_DISK_OLDER")) {
       // Or both copies of its starts have gone bad since it last wrote them.
-      EXPECT_TRUE(sinceStart_.contains("intents") || (sinceStart_.contains("incarnation") &&
-                                                      sinceStart_.contains("incarnation.copy")));
+      EXPECT_TRUE(
+          sinceStart_.contains("intents") || sinceStart_.contains("index") ||
+          (sinceStart_.contains("incarnation") && sinceStart_.contains("incarnation.copy")));
       ++tally_["(a lone store waits for a person)"];
       return false;
     }

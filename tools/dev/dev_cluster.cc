@@ -89,7 +89,7 @@ bool hasAdmitted(const status::Cluster& status, const std::string& id) {
 
 void requireStore(const std::string& data, const std::string& id) {
   // The daemon would wait for the store's disk.
-  if (fs::exists(data + "/identity") || fs::exists(data + "/" + kNewStoreWord)) return;
+  if (holdsStore(data) || fs::exists(data + "/" + kNewStoreWord)) return;
   failCommand(kExitUnsafe, "there is no store in " + data +
                                ": mount its disk or, if the disk is lost, create a new store with "
                                "`dfs dev start --new " +
@@ -100,7 +100,7 @@ void allowNewStore(const nlohmann::json& member, const std::string& id) {
   if (!id.starts_with("store"))
     failCommand(kExitUsage, "--new applies only to a store, not to " + id);
   std::string data = member["data"];
-  if (fs::exists(data + "/identity")) {
+  if (holdsStore(data)) {
     failCommand(kExitUnsafe, "there is a store in " + data + ": omit --new");
   }
   fs::create_directories(data);

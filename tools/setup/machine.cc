@@ -1,6 +1,7 @@
 #include "tools/setup/machine.h"
 
 #include "common/cluster/cluster_source.h"
+#include "common/host/launch.h"
 #include "common/host/mounts.h"
 #include "common/host/own_address.h"
 #include "common/net/address.h"
@@ -121,7 +122,7 @@ std::string Daemon::name() const {
 }
 
 bool Daemon::hasData() const {
-  return std::filesystem::exists(data() + (isNameServer() ? "/vote" : "/identity"));
+  return isNameServer() ? std::filesystem::exists(data() + "/vote") : holdsStore(data());
 }
 
 bool Daemon::dataInUse() const {

@@ -76,6 +76,10 @@ void SimDisk::putBack(const Copy& copy) {
   for (auto& [name, kv] : copy.kvs) kvs_[name] = std::make_shared<MemoryKvState>(*kv);
 }
 
+void SimDisk::putBack(const std::string& path, const SimFile& file) {
+  durableNames_[path] = names_[path] = std::make_shared<SimFile>(file);
+}
+
 bool SimDisk::flipBit(const std::string& path, uint64_t offset, uint8_t bit) {
   auto found = names_.find(path);
   return found != names_.end() && found->second->flip(offset, bit);

@@ -46,6 +46,7 @@ class SimDisk {
   // What a power cut would leave now: a snapshot. Processes may run.
   void putBack(const Copy& copy);
   // The disk is as it was then; what the machine has in its memory stays (Y8). REQUIRES: as powerCut().
+  void putBack(const std::string& path, const SimFile& file);  // only that file of a copy
 
   void onStep(std::function<void()> hook) { onStep_ = kj::mv(hook); }
   // Called when any read, write, sync or change of a name begins.
