@@ -32,7 +32,7 @@ StorageClass.
 	Print the version and exit.
 
 *--config* _FILE_
-	Read settings from this file; see *dfs.toml*(5).
+	Read settings from this TOML file; by default none is read. See DFS-CSI in *dfs.toml*(5).
 
 *--settings* check|show|sample
 	Validate the settings, print them with their origins, or print a commented configuration file, and exit.
@@ -74,4 +74,4 @@ StorageClass.
 
 # SEE ALSO
 
-*dfs*(1), *dfs-mount*(8), *mount.dfs*(8)
+*dfs*(1), *dfs-mount*(8), *mount.dfs*(8), *dfs.toml*(5)

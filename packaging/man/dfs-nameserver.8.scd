@@ -116,8 +116,7 @@ its ports on a trusted network.
 
 A change is committed when a majority of the voters has it on disk. A new member copies the metadata and starts as a standby; the
 leader keeps the number of voters odd. Two members are therefore a voter and a standby, and three survive the loss of any one. The
-member list is part of the metadata: *dfs group* shows and changes it. The first join raises the metadata format to 5, which older
-name servers refuse.
+member list is part of the metadata: *dfs group* shows and changes it.
 
 A member whose data directory is damaged stops serving and replaces its data from the others; health then notes NAMESERVER_REPAIRED.
 A name server that is alone gives EIO for the damaged part, or exits and says what to do.
@@ -131,7 +130,7 @@ A name server with an emptied directory joins as a new member, and replaces an u
 member whose addresses have changed informs the leader, provided it can reach a quorum. Give all members the same settings for
 backups and stores: the leader's settings apply.
 
-Mounts, stores and commands discover all members from any one. A follower relays those of older versions to the leader.
+Mounts, stores and commands discover all members from any one.
 
 # RESTORING METADATA
 
@@ -146,16 +145,28 @@ It is then a group of one, which the others join as new members. For a single na
 also works: it learns from clients and stores that the copy is old.
 
 The name server waits about 10 seconds, ends all sessions and continues with identifiers that have never been used. Mounts
-reconnect automatically, and their unsynced writes are lost (EIO). Files created after the backup are not in the namespace; the
-stores keep their blocks until *dfs fsck --repair --discard-kept*. *dfs status* reports this for a week, and *dfs fsck* counts the
-blocks. Files removed after the backup reappear without their data, and *dfs fsck* lists them.
+reconnect automatically, and their unsynced writes are lost (EIO). Health reports NAMES_PUT_BACK for a week. What has changed since the
+backup is affected as follows:
 
-Start all stores, including those added after the backup: files whose blocks have moved there return EIO until then. The cluster
-waits again for stores that were removed after the backup, until *dfs node remove --force*.
+Files that were created
+	They are not in the namespace. *dfs fsck* counts their blocks, which the stores keep until *dfs fsck --repair --discard-kept*.
 
-Files that were modified in place after the backup may mix old and new contents; *dfs load* and *dfs fsck* list them. A block that
-is missing after a load accepts no partial write, because it may be on a store that has yet to return: replace or truncate its file.
-In a snapshot that was removed after the backup, blocks that were overwritten or deleted since return EIO.
+Files that were removed
+	They reappear without their data, and *dfs fsck* lists them.
+
+Files that were modified in place
+	They may mix old and new contents; *dfs load* and *dfs fsck* list them.
+
+Snapshots that were removed
+	They reappear, and their blocks that were overwritten or deleted since return EIO. A rollback reports these files, and
+	*dfs fsck --verbose* lists them.
+
+Stores that were added
+	Start them too: files whose blocks have moved there return EIO until then. A block that is missing accepts no partial write, because
+	it may be on a store that has yet to return: replace or truncate its file.
+
+Stores that were removed
+	The cluster waits for them again, until *dfs node remove* _NAME_ *--force --yes*.
 
 Each scrub verifies the backups. A damaged one is renamed to _NAME.damaged_ and a new one is made, unless *--backup-every* is 0; health
 warns until then. *dfs load* without *--yes* checks one.

@@ -37,6 +37,12 @@ an older directory, are kept as long as those. *dfs keep* _DIR_ *--min-age 0s* k
 
 Truncating a file that holds more than 1 TiB creates no version; removing it does.
 
+# RESTORING
+
+Restoring copies files out of history. It needs read permission on the old version and write permission on the destination's directory,
+even for a file of your own in place. Restored entries have their mode, ACL and attributes; files also have their times, and lose set-id
+bits. They belong to you, or to their old owner if root restores them, and count against quotas.
+
 # THE TRASH
 
 *dfs trash restore* restores a tree as it was when the program that removed it started deleting. Files that other programs had
@@ -75,8 +81,9 @@ Directories have a different inode number at each _TIME_ too.
 
 # PERMISSIONS
 
-An old file, in history or in a snapshot, is shown only to users who could reach it then through all its ancestors. Reading it also
-takes its current permissions, or its last ones: deleting or purging a file never widens access.
+An old file, in history or in a snapshot, is shown only to users who could reach it then through all its ancestors. Reading it, or the
+values of its user attributes, takes the permissions of that time and also its current ones, or its last ones. So closing a file or its
+directory, or moving it into a closed one, also closes its old contents, and deleting, purging or expiry never widens access.
 
 An old version has the owner and mode that it last had. Its group and others lose any permission that they lack today: on that file,
 on its later versions, or in the directory that these were moved to. So *chmod 600* or an ACL also restricts old versions, and
@@ -92,8 +99,8 @@ _DIR_*/.snap*. The same applies to the directory of a token or of a *subdir=* mo
 attribute counts as writing. It still appears in the history of a directory above both locations. Data written after the last link
 is removed is visible only from the cluster's root, to its owner.
 
-A directory's history moves with it. Opening a directory, or moving it to a public place, does not show others what was deleted while it was
-closed to them, unless that happened before metadata format 8. Nothing is restored into a directory that is more permissive than the deleted directory of that path.
+A directory's history moves with it. Opening a directory, or moving it to a public place, shows others nothing that was closed to them at
+the time. Nothing is restored into a directory that is more permissive than the deleted directory of that path.
 
 A file's owner can purge it. A directory's owner sets its retention rule, on up to 256 directories, or up to 16 once the cluster has
 4096 rules. Lowering the days of a rule drops older entries at once. A new rule with fewer days leaves earlier deletions under the
@@ -104,21 +111,10 @@ rule of the parent.
 History counts as used space in *df*, but against no quota; *dfs status* shows its size.
 When less than a tenth of the space is free, history is dropped until an eighth is free, beginning with the quota or user that has
 the most. Its grace period is shortened first. If that is not enough, its oldest entries are dropped, and *dfs status* reports it. A write to
-full disks waits for this, and fails only when the history is empty. *dfs trash purge* frees space within 20 seconds.
+full disks waits for this, and fails only when the history is empty. *dfs trash purge* frees space within 20 seconds. Dropping a version frees at
+most its size, because copies and snapshots may share its data.
 
 Retention counts only the time during which the cluster runs, so neither downtime nor a clock jump expires anything.
-
-Before *dfs upgrade finalize* has raised the format to 8, the oldest entries of all users go first, and a jump or downtime of more than
-a quarter of the retention may pause expiry.
-
-# OLDER CLUSTERS
-
-A cluster created by a version of DFS without history keeps none, so that version can still be started. The owner of the cluster's
-root enables history with *dfs keep* _MOUNTPOINT_ *--days 7*. From then on older name servers refuse the cluster. Older mounts keep
-working, without *.snap*.
-
-A cluster that has history gets the grace period when this version of the name server first starts on it; from then on, name servers
-without grace periods refuse it.
 
 # SEE ALSO
 

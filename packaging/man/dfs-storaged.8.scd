@@ -106,7 +106,8 @@ in parallel. In a secure cluster /status and /metrics need the Bearer token from
 
 # SIGNALS
 
-SIGTERM, SIGHUP, SIGINT, SIGQUIT and SIGPWR stop it. It may be killed at any time: other stores hold the same blocks.
+SIGTERM, SIGHUP, SIGINT, SIGQUIT and SIGPWR stop it. It may be killed at any time, and recovers from its log at the next start.
+Meanwhile other replicas serve its blocks; calls that need a block without another replica wait.
 
 # EXIT STATUS
 

@@ -189,7 +189,7 @@ gives access to all data. Keep it secret, and outside the cluster.
 
 *dfs security prepare*
 	Begin the conversion, while the cluster stays online and open. This machine gets its key, and the commands for the other servers and
-	clients are printed. Running programs notice their key within seconds. Older versions of DFS then refuse the metadata.
+	clients are printed. Running programs notice their key within seconds.
 
 *dfs security on* [*--force*]
 	End the conversion, and print the recovery phrase. Refused (exit code 8) while a name server, store or client has not used a key;
@@ -315,8 +315,9 @@ _NAME_ is a name or an id; a path inside a mount may follow. *dfs join* and *dfs
 	Changes that only the lost members had are gone, even synced ones, so first try to start one of them. Refused (8) while a quorum is
 	reachable.
 
-	All other members must be stopped and stay off: two groups for one cluster would damage its files. Afterwards run *dfs fsck*, and
-	let each of them join again with an emptied data directory.
+	First stop any other member that still runs: two groups for one cluster would damage its files. Keep the recovered one running when
+	missing machines return; their old group halts for good once it reaches it. Run *dfs join* on each machine that is to be a member
+	again, which sets its old data aside, and then *dfs fsck*.
 
 	It also resolves *GROUP_MUST_RECOVER*: a client or store has seen a later state than the group has, as after all members were
 	restored from an old copy. The group then keeps its members, and the changes in between are lost.
@@ -328,9 +329,8 @@ _NAME_ is a name or an id; a path inside a mount may follow. *dfs join* and *dfs
 
 To upgrade without an outage, install the new version and restart one daemon at a time, name servers first, each when *dfs health* says ok.
 
-You can roll back only to a version that reads the stored formats, and these can rise before *finalize*: with the first use of a feature
-that needs a newer one, such as a quota, snapshot or hold, and for some old data when a daemon starts. docs/releases.md
-lists the formats and rollback limits of each version.
+You can roll back only to a version that reads the stored formats, and these can rise before *finalize*. docs/releases.md says when, and
+what differs until an upgrade is complete.
 
 *dfs upgrade status* [*--json*]
 	Show the version of each name server, store and gateway, the metadata format, and the remaining steps. Also list the mounts
@@ -379,11 +379,11 @@ namespace, attributes and block lists. File data stays on the stores.
 # DFS LOAD BACKUP...
 
 Restores a name server's data directory from the newest intact backup among these files, store directories or backup directories.
-*dfs-nameserver*(8) describes what happens when it is started there.
+RESTORING METADATA in *dfs-nameserver*(8) describes what happens to later changes.
 
-Files that were modified in place since the backup began may mix old and new contents. With *--yes* they are listed, using the
+With *--yes* it lists the files that were modified in place since the backup began, using the
 directories of stopped stores among _BACKUP_, and running stores, which are contacted at their addresses in the backup. *dfs fsck*
-lists all of them once the cluster runs. Backups made by older releases lack the information for this.
+lists all of them once the cluster runs.
 
 A secure cluster's backup needs the latest recovery phrase, which is read from standard input. If this machine has no server key that
 works with it, one is made. The status token is replaced, and unused invitations become void. Later revocations are taken from the
@@ -626,17 +626,12 @@ Creates directories.
 
 # HISTORY
 
-Files that are deleted, replaced by a rename, or truncated and rewritten are kept for 7 days, unless *dfs keep* sets another period.
-Changes in place (appends, databases, disk images) create no version, and versions that existed for less than a minute are pruned
-after an hour. When space runs low, the oldest history is dropped early.
+The commands from *trash* to *keep* work on deleted files and old versions. *dfs-past*(7) says what is kept, for how long, and who may
+read and restore it.
 
 _TIME_ is 2026-01-31, 2026-01-31T12:00 or "2026-01-31 12:00:30.25" in local time, the same with Z or +01:00, @SECONDS since 1970, or an
 age like 90s, 2h or 3d by this machine's clock. In a mount, _DIR_/.snap/_TIME_ is the directory as it was, read-only; ages do not work
 there. *--at* also accepts the name of a snapshot of an existing directory on the path; of several with that name, the nearest counts.
-
-Restoring copies files out of history, and does not need root: you need read permission on the old version and write permission at
-the destination. Restored entries have their mode, ACL and attributes; files also have their times, and lose set-id bits. They
-belong to you, or to their old owner if root restores them.
 
 Other users cannot read root's key for a secure cluster, nor access the sockets of an embedded or dev cluster that root has started. Given paths inside one mount, the mount
 runs *trash*, *log*, *restore*, *keep*, *ls*, *cat*, *info*, *du*, *quota* and *snapshot* (except *run*) on their behalf,
@@ -650,13 +645,12 @@ as one user. Other commands that contact such a cluster need root.
 	List what was deleted at and below a path, newest first. A deleted tree is one line, except with *-R* or *--json*.
 
 *dfs trash restore* _PLACE_... [*--to* _PLACE_] [*--all*]
-	Restore a deleted file or tree, and the deleted directories above it; for an existing directory, restore what was deleted in it. A
-	tree is restored as it was when deleted; otherwise the command restores the last run of deletions that has no pause of over a minute
-	(*dfs-past*(7)). *--all* restores everything that is kept. Nothing is overwritten.
+	Restore a deleted file or tree, and the deleted directories above it; for an existing directory, restore what was deleted in it.
+	This undoes the last removal (THE TRASH in *dfs-past*(7)); *--all* restores everything that is kept. Nothing is overwritten.
 
 *dfs trash purge* _PLACE_... [*--before* _TIME_] [*-y* | *--yes*]
 	Permanently remove your deleted files *and old versions* at and below a path; as root, those of all users. Without *--yes* it only
-	shows its plan. Purging a file also covers its earlier names, and the deleted backup and swap files of editors.
+	shows its plan. *dfs-past*(7) says which related files go with one.
 
 *-q*, *--quiet*; *-v*, *--verbose*; *--json*
 	As with *dfs restore*.
@@ -705,7 +699,7 @@ Shows the retention rule for a directory and everything below it. With options, 
 
 Shows the allocated bytes and the number of inodes below each directory, or of a file. One replica is counted, and a file with hard
 links once; history and snapshots are not. The name server keeps these totals, so the time does not depend on the size of the tree.
-Where it has none (below .snap, or before an upgrade is finalized and counted), the command says so on stderr and walks the tree.
+Where it has none (below .snap, or while it is still counting), the command says so on stderr and walks the tree.
 
 *-b*, *--bytes*
 	Show sizes in bytes.
@@ -892,7 +886,7 @@ of the cluster's root directory manages the tokens for that same user.
 	Create a token and print it. It is shown only once: the cluster stores only its hash. _USER_ is a user of this machine, whose
 	account the token follows (see *dfs-http*(8)), or fixed ids as _UID_:_GID_[,_GID_...]. The token sees one directory as /: _DIR_, relative to the cluster's root;
 	otherwise _PATH_, in a mount; otherwise the whole cluster. With *--for* it expires after a time like 12h or 90d. With *--no-history*
-	it can neither see nor restore old versions and deleted files; gateways older than this option refuse such a token.
+	it can neither see nor restore old versions and deleted files.
 
 *dfs token ls* [_PATH_] [*--json*]
 	List each token's id, user, permissions, dates and directory. The groups in the JSON are those that it was created with.
@@ -983,4 +977,4 @@ that signal. No command waits indefinitely while servers are down.
 
 # SEE ALSO
 
-*dfs-mount*(8), *mount.dfs*(8), *dfs-nameserver*(8), *dfs-storaged*(8), *dfs.toml*(5)
+*dfs-mount*(8), *mount.dfs*(8), *dfs-nameserver*(8), *dfs-storaged*(8), *dfs-past*(7), *dfs.toml*(5)

@@ -90,6 +90,22 @@ That user needs write permission in *backup_dir*, and in the directory of *log_f
 *anonymous_read_only*, *anonymous_history*, *access_log*
 	True or false.
 
+# DFS-CSI
+
+*dfs-csi*(8) reads a file only if *--config* names one.
+
+*socket*, *node*, *registration_socket*, *directory*, *driver_name*, *log_level*
+	Strings.
+
+*nameserver*, *mount_command*
+	Lists.
+
+*timeout*
+	A number.
+
+*controller*
+	True or false.
+
 # EXAMPLES
 
 ```
