@@ -113,7 +113,7 @@ TEST_P(BlockStoreFormats, WhereOthersHaveTakenTheLastByteErasingGivesSpaceBack) 
     disk.setCapacity(full);
     // The checksums of the last blocks are only in the log yet, and take their slots at the next checkpoint.
     if (round == 0 && w.store->condition().format == kStoreFormat)
-      full += 50 * block::kSlotBytes[block::kSumsKind];
+      full += 50 * sizeof(uint64_t) * kUnitsPerBlock;
     EXPECT_EQ(w.apply(BlockId(ChainId(1), 101), 1, 0, mib), Errno::NO_SPACE);
     for (uint64_t n = 1; n <= 10; ++n) {
       ASSERT_EQ(w.store->erase(BlockId(ChainId(1), round * 10 + n)).wait(w.sim.scope), Errno::OK);

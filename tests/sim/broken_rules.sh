@@ -22,7 +22,7 @@ C4-the-right-to-serve	storaged/chain/view_keeper.cc	return env_.clock.bootMs() <
 C9-behind-an-update	storaged/service/block_access.cc	auto turn = co_await parts->turns.shared(block);	auto turn = co_await parts->turns.shared(BROKEN ? BlockId() : block);
 V7-no-padding-below-the-size	fuse-client/file/kernel_file.cc	if (end_ <= fileSize) return true;	if (BROKEN || end_ <= fileSize) return true;
 R1-ends	fuse-client/file/block_map.cc	if (to > plan.old.end) plan.clearFrom	if (!BROKEN && to > plan.old.end) plan.clearFrom
-B2-overwrites-go-into-the-log	storaged/block/block_updater.cc	update.source, own, occupiesDisk) : own;	update.source, own, occupiesDisk) : BROKEN ? UnitSet() : own;
+B2-overwrites-go-into-the-log	storaged/block/block_updater.cc	update.sums.where(occupiesDisk) : own;	update.sums.where(occupiesDisk) : BROKEN ? UnitSet() : own;
 Y6-whole-before-it-serves	nameserver/cluster/healing.cc	{node, MemberState::WAITING, 0}	{node, BROKEN && !lacks(chain) ? MemberState::SERVING : MemberState::WAITING, 0}
 H2-forgotten-last	nameserver/cluster/healing.cc	if (without(sound, node).size() < chain.replicas)	if (!BROKEN && without(sound, node).size() < chain.replicas)
 H2-only-strays-go	storaged/chain/strays.cc	chain->stateOf(keeper_.self()) == nullptr	(BROKEN ? keeper_.stateIn(id) != MemberState::SERVING : chain->stateOf(keeper_.self()) == nullptr)

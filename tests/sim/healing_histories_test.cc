@@ -125,6 +125,7 @@ TEST(HealingHistories, H2ASlowMoveCostsNoCopyOnEitherSide) {
   for (uint32_t i : {1, 2}) c.diskOf(i).setDelayUs(5, 60, 100, 3000);
   ASSERT_TRUE(c.saysSoon("STORE_DRAINED"));
   // The last slow syncs end one after the other, and the later one may take its store out for a while (H4).
+  c.pass(5'000);
   ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
   c.expectClean();
 }
