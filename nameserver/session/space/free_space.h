@@ -4,8 +4,8 @@
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
 
-#include "nameserver/cluster/expiry.h"
 #include "nameserver/session/quotas/quota_service.h"
+#include "nameserver/session/space/expiry.h"
 #include "nameserver/session/space/orphan_reaper.h"
 #include "nameserver/session/space/tail_trimmer.h"
 

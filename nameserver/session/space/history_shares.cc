@@ -1,4 +1,4 @@
-#include "nameserver/cluster/history_shares.h"
+#include "nameserver/session/space/history_shares.h"
 
 #include "common/base/limits.h"
 #include "nameserver/meta/quota.h"

@@ -1,4 +1,4 @@
-#include "nameserver/cluster/expiry.h"
+#include "nameserver/session/space/expiry.h"
 
 #include "common/async/retry.h"
 #include "common/async/waiting.h"

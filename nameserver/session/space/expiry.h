@@ -1,13 +1,13 @@
 #pragma once
-// Ends what the past keeps: when its days are over, and sooner where room is short (P4).
+// Expires history: when its retention is over, and sooner if space is short (P4).
 //
 // Thread: the loop's. Owner: FreeSpace, which runs it after the grace period.
 // Invariant: in a cluster without a past it proposes nothing: an older program could not read that in the log.
 
 #include "nameserver/cluster/cluster.h"
-#include "nameserver/cluster/expiry_clock.h"
-#include "nameserver/cluster/history_shares.h"
 #include "nameserver/cluster/proposer.h"
+#include "nameserver/session/space/expiry_clock.h"
+#include "nameserver/session/space/history_shares.h"
 
 #include <functional>
 

@@ -1,4 +1,4 @@
-#include "nameserver/cluster/expiry_clock.h"
+#include "nameserver/session/space/expiry_clock.h"
 
 #include "common/cluster/versions.h"
 #include "common/posix/file_time.h"
