@@ -1,7 +1,7 @@
 #include "nameserver/door.h"
 
 #include "common/async/retry.h"
-#include "nameserver/cluster/registry.h"
+#include "nameserver/cluster/registry_service.h"
 #include "nameserver/security_servers.h"
 
 namespace dfs {

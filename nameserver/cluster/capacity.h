@@ -7,7 +7,7 @@
 // Thread: the loop's; pure.
 
 #include "nameserver/cluster/chain_maker.h"
-#include "nameserver/cluster/node_book.h"
+#include "nameserver/cluster/store_registry.h"
 
 namespace dfs {
 

@@ -2,7 +2,7 @@
 
 #include "nameserver/cluster/capacity.h"
 
-#include "nameserver/cluster/orders.h"
+#include "nameserver/cluster/admin_plan.h"
 #include "nameserver/cluster/placement.h"
 #include "tests/sim/world/world.h"
 

@@ -6,7 +6,7 @@
 #include "nameserver/cluster/health.h"
 #include "nameserver/cluster/placement.h"
 #include "nameserver/cluster/reclaim.h"
-#include "nameserver/cluster/registry.h"
+#include "nameserver/cluster/registry_service.h"
 #include "nameserver/cluster/witnesses.h"
 
 namespace dfs {

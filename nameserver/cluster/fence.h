@@ -7,7 +7,7 @@
 // forwards is refused by epoch. A chain that waits for it alone holds nothing up: nobody can use it,
 // and it installs the current view before it serves again.
 
-#include "nameserver/cluster/node_book.h"
+#include "nameserver/cluster/store_registry.h"
 
 namespace dfs {
 

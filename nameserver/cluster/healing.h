@@ -15,7 +15,7 @@
 
 #include "common/async/task.h"
 #include "common/async/work_budget.h"
-#include "nameserver/cluster/store_look.h"
+#include "nameserver/cluster/store_summary.h"
 
 namespace dfs {
 

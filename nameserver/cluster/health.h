@@ -2,7 +2,7 @@
 // What is not as it should be, and what the cluster is at, in sentences. Pure.
 
 #include "nameserver/cluster/chain_maker.h"
-#include "nameserver/cluster/node_book.h"
+#include "nameserver/cluster/store_registry.h"
 
 namespace dfs {
 

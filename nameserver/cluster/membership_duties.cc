@@ -1,6 +1,6 @@
 // The half of Membership that decides where copies lie: people's orders, the duties of stores, and the chains that follow from them.
 
-#include "nameserver/cluster/membership.h"
+#include "nameserver/cluster/chain_controller.h"
 
 #include "common/cluster/moment.h"
 #include "nameserver/cluster/partial_failures.h"

@@ -4,7 +4,7 @@
 // Invariant: slowness counts only if it is confined to one host whose link carries little.
 // Where everything is slow, or a link is merely full, taking stores out would not help.
 
-#include "nameserver/cluster/node_book.h"
+#include "nameserver/cluster/store_registry.h"
 
 namespace dfs {
 

@@ -5,7 +5,7 @@
 
 #include "nameserver/cluster/chain_maker.h"
 #include "nameserver/cluster/cluster.h"
-#include "nameserver/cluster/node_book.h"
+#include "nameserver/cluster/store_registry.h"
 
 namespace dfs {
 

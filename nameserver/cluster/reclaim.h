@@ -12,7 +12,7 @@
 //   5. The loop gets its turn after each page of freed blocks.
 
 #include "nameserver/cluster/cluster_state.h"
-#include "nameserver/cluster/membership.h"
+#include "nameserver/cluster/chain_controller.h"
 #include "nameserver/cluster/reclaim_grace.h"
 
 namespace dfs {

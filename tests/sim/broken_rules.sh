@@ -29,7 +29,7 @@ H2-only-strays-go	storaged/chain/strays.cc	chain->stateOf(keeper_.self()) == nul
 H4-stores-that-are-apart	nameserver/cluster/chain_rules.cc	if (before != nullptr && apart(	if (!BROKEN && before != nullptr && apart(
 C13-read-only-chains	storaged/chain/update.cc	keeper_.view().chain(id)->isReadOnly()	!BROKEN && keeper_.view().chain(id)->isReadOnly()
 H5-scrub	storaged/chain/scrub.cc	bad_.found(block);	if (!BROKEN) bad_.found(block);
-H6-a-restore-finds-what-has-moved	nameserver/cluster/membership.cc	next = withForgottenCopy(next, node);	if (!BROKEN) next = withForgottenCopy(next, node);
+H6-a-restore-finds-what-has-moved	nameserver/cluster/chain_controller.cc	next = withForgottenCopy(next, node);	if (!BROKEN) next = withForgottenCopy(next, node);
 S4-rights-need-a-leader	nameserver/raft/pings.cc	if (quorum_ == 1) return kj::READY_NOW;	if (BROKEN || quorum_ == 1) return kj::READY_NOW;
 S9-the-log-says-who-may-hold-what	nameserver/session/leases/lease_service.cc	table_.presume(holder.ino, holder.session);	if (!BROKEN) table_.presume(holder.ino, holder.session);
 S10-waits-count-from-the-last-word	nameserver/session/sessions.cc	(predecessorMs + kMemoryPeriodMs)	(predecessorMs + (BROKEN ? 0 : kMemoryPeriodMs))

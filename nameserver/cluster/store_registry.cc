@@ -1,4 +1,4 @@
-#include "nameserver/cluster/node_book.h"
+#include "nameserver/cluster/store_registry.h"
 
 namespace dfs {
 namespace {

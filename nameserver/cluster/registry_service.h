@@ -5,7 +5,7 @@
 // leash that is cut when the term ends. From then on it answers NOT_LEADER.
 
 #include "common/async/waiting.h"
-#include "nameserver/cluster/membership.h"
+#include "nameserver/cluster/chain_controller.h"
 #include "nameserver/cluster/witnesses.h"
 
 #include <kj/refcount.h>

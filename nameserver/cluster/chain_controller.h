@@ -13,8 +13,8 @@
 #include "nameserver/cluster/chain_maker.h"
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/cluster/cluster_state.h"
-#include "nameserver/cluster/node_book.h"
-#include "nameserver/cluster/orders.h"
+#include "nameserver/cluster/store_registry.h"
+#include "nameserver/cluster/admin_plan.h"
 #include "nameserver/cluster/proposer.h"
 #include "nameserver/cluster/waiters.h"
 

@@ -1,4 +1,4 @@
-#include "nameserver/cluster/orders.h"
+#include "nameserver/cluster/admin_plan.h"
 
 #include "common/text/size_text.h"
 #include "common/text/time_text.h"

@@ -2,8 +2,8 @@
 // What follows from a person's word about a store: drain, remove, maintain, give up its disk (H3, C11); and about the replica count.
 // Pure functions.
 
-#include "nameserver/cluster/node_book.h"
-#include "nameserver/cluster/store_look.h"
+#include "nameserver/cluster/store_registry.h"
+#include "nameserver/cluster/store_summary.h"
 
 #include <optional>
 

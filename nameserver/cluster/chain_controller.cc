@@ -1,4 +1,4 @@
-#include "nameserver/cluster/membership.h"
+#include "nameserver/cluster/chain_controller.h"
 
 #include "common/cluster/versions.h"
 #include "nameserver/cluster/fence.h"

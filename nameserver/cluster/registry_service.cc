@@ -1,4 +1,4 @@
-#include "nameserver/cluster/registry.h"
+#include "nameserver/cluster/registry_service.h"
 
 #include "common/cluster/versions.h"
 
