@@ -41,7 +41,7 @@ Task<void> Admin::giveUpDisk(
   auto err = Errno::NO_ENT;
   for (auto node : meant) {
     // Two may have one name: what is in service is not touched.
-    auto answer = co_await cluster_.order({node, schema::Admin::Order::GIVE_UP_DISK});
+    auto answer = co_await cluster_.execute({node, schema::Admin::Order::GIVE_UP_DISK});
     err = answer.err;
     if (err == Errno::OK) break;
   }
@@ -50,9 +50,9 @@ Task<void> Admin::giveUpDisk(
 
 Task<void> Admin::order(Ctx<schema::Admin::OrderParams, schema::Admin::OrderResults> context) {
   auto params = context.getParams();
-  NodeOrder order{NodeId(params.getNode()), params.getOrder(),    params.getSeconds(),
-                  params.getForce(),        params.getPlanOnly(), params.getReplicas()};
-  auto answer = co_await cluster_.order(order);
+  AdminCommand command{NodeId(params.getNode()), params.getOrder(),    params.getSeconds(),
+                       params.getForce(),        params.getPlanOnly(), params.getReplicas()};
+  auto answer = co_await cluster_.execute(command);
   context.getResults().setErr(answer.err);
   context.getResults().setText(answer.text);
 }

@@ -35,14 +35,14 @@ std::string ofVoters(const View& view, const std::vector<std::string>& hosts) {
 
 std::string ofFirstTwoStores(View view, uint64_t bytes = 1) {
   cluster_test::TestCluster cluster;
-  NodeBook book(cluster.process->env.clock);
+  StoreRegistry registry(cluster.process->env.clock);
   ChainId chain(1);
   view.chains[chain] = {
       chain, 1, 2, {{NodeId(1), MemberState::SERVING, 1}, {NodeId(2), MemberState::SERVING, 1}}};
-  StoreLooks looks;
-  for (auto& [id, node] : view.nodes) looks[id].held[chain] = bytes;
+  StoreSummaries summaries;
+  for (auto& [id, node] : view.nodes) summaries[id].held[chain] = bytes;
   std::vector<HealthSentence> all;
-  upkeep(all, {view, book, {}, looks, Moves(), ClusterOptions(), 0});
+  upkeep(all, {view, registry, Pools(view, {1}), summaries, Moves(), ClusterOptions(), 0});
   return warning(all, "REPLICAS_TOGETHER");
 }
 

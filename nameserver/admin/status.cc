@@ -6,7 +6,7 @@
 #include "nameserver/admin/admin.h"
 #include "nameserver/admin/damage_status.h"
 #include "nameserver/admin/store_list.h"
-#include "nameserver/cluster/chain_maker.h"
+#include "nameserver/cluster/pool.h"
 #include "nameserver/meta/past_queries.h"
 
 #include <algorithm>
@@ -59,7 +59,7 @@ status::Settings describeSettings(const View& view, Queries& queries) {
   KJ_IF_MAYBE(info, queries.cluster()) {
     return {.uuid = info->uuid,
             .replicas = info->replicas,
-            .effectiveReplicas = planFor(view, info->replicas).replicas,
+            .effectiveReplicas = Pool(view, info->replicas).replicas(),
             .blockBytes = info->blockBytes,
             .names = info->delaysNames ? NameDurability::DELAYED : NameDurability::DURABLE};
   }
@@ -305,7 +305,7 @@ status::Cluster Admin::statusWith(const std::vector<HealthSentence>& sentences,
   auto group = options_.group();
   auto counts = queries_.counts();
   auto [bad, lost] = badBlocks(cluster_);
-  auto space = cluster_.space();
+  auto space = cluster_.space(kDefaultPool);
   auto offsite = sessions_.offsiteSummary();
   return {.version = versionText(),
           .settings = describeSettings(view, queries_),
@@ -340,7 +340,7 @@ std::string Admin::metrics() {
   addGroupMetrics(options_.group(), out);
   auto counts = queries_.counts();
   auto chains = countChains(cluster_.view(), queries_);
-  auto space = cluster_.space();
+  auto space = cluster_.space(kDefaultPool);
   auto c = sessions_.counters();
   auto gauge = [&out](const char* name, const char* help, uint64_t value) {
     out.gauge(name, help, static_cast<double>(value));

@@ -3,6 +3,7 @@
 #include "common/text/size_text.h"
 #include "common/text/time_text.h"
 #include "nameserver/cluster/capacity.h"
+#include "nameserver/cluster/chain_maker.h"
 #include "nameserver/cluster/chain_rules.h"
 #include "nameserver/cluster/progress.h"
 
@@ -15,26 +16,27 @@ using Order = schema::Admin::Order;
 
 constexpr uint64_t kMaintenanceSecMax = uint64_t(30) * 86'400;
 
-struct Judge {
-  const NodeOrder& order;
+struct AdminPlanner {
+  const AdminCommand& command;
   const View& view;
-  const StoreLooks& stores;
+  const Pools& pools;
+  const StoreSummaries& stores;
   int64_t nowSec;
   NodeInfo node;
 
-  Verdict granted(std::string text, std::vector<ChainInfo> chains = {}) const {
+  AdminPlan granted(std::string text, std::vector<ChainInfo> chains = {}) const {
     return {{Errno::OK, kj::mv(text)}, kj::mv(chains), node};
   }
-  Verdict unchanged(const std::string& text) const { return {{Errno::OK, node.name + text}}; }
+  AdminPlan unchanged(const std::string& text) const { return {{Errno::OK, node.name + text}}; }
 
   size_t lastCopies() const {
     // Chains of which it may have what no store in service has.
     size_t count = 0;
     for (auto& [id, chain] : view.chains) {
       auto other = [&, of = id](const ChainMember& m) {
-        auto& look = stores.at(m.node);
-        return m.node != node.id && m.state == MemberState::SERVING && look.alive &&
-               look.bad.count(of) == 0;
+        auto& summary = stores.at(m.node);
+        return m.node != node.id && m.state == MemberState::SERVING && summary.alive &&
+               summary.bad.count(of) == 0;
       };
       count += chain.stateOf(node.id) != nullptr &&
                std::none_of(chain.members.begin(), chain.members.end(), other);
@@ -42,13 +44,13 @@ struct Judge {
     return count;
   }
 
-  Verdict drain() {
+  AdminPlan drain() {
     if (node.role.duty == Duty::DRAINING) return unchanged(" is being drained already");
     node.role.duty = Duty::DRAINING;
     node.role.sinceSec = nowSec;
     auto then = view;
     then.nodes[node.id] = node;
-    auto work = heal(then, stores, 0).ofStore[node.id];
+    auto work = heal(then, stores, pools).ofStore[node.id];
     node.role.bytes = work.bytes;
     auto text = sizeText(static_cast<double>(work.bytes)) + " in " + std::to_string(work.chains) +
                 " chains move from " + node.name +
@@ -59,37 +61,37 @@ struct Judge {
     return granted(text);
   }
 
-  Verdict cancelDrain() {
+  AdminPlan cancelDrain() {
     if (node.role.duty != Duty::DRAINING) return unchanged(" is not being drained");
     node.role = {Duty::FILLING, nowSec, 0, node.role.maintainedUntilSec};
     return granted(node.name + " stays, and receives its share of the data again");
   }
 
-  Verdict maintain() {
-    if (order.seconds == 0 || order.seconds > kMaintenanceSecMax) {
+  AdminPlan maintain() {
+    if (command.seconds == 0 || command.seconds > kMaintenanceSecMax) {
       return {{Errno::INVAL,
                "maintenance lasts from a second to 30 days; drain a store that will be down for "
                "longer"}};
     }
     auto last = stores.at(node.id).alive ? lastCopies() : 0;
-    if (last != 0 && !order.force) {
+    if (last != 0 && !command.force) {
       return {{Errno::BUSY, node.name + " alone serves " + std::to_string(last) +
                                 " chains: their files would be unavailable while it is down"}};
     }
-    node.role.maintainedUntilSec = nowSec + static_cast<int64_t>(order.seconds);
+    node.role.maintainedUntilSec = nowSec + static_cast<int64_t>(command.seconds);
     return granted(node.name + " may be down until " + isoTime(node.role.maintainedUntilSec) +
                    " without being replaced");
   }
 
-  Verdict endMaintenance() {
+  AdminPlan endMaintenance() {
     if (node.role.maintainedUntilSec == 0) return unchanged(" is not in maintenance");
     node.role.maintainedUntilSec = 0;
     return granted("the maintenance of " + node.name + " is over");
   }
 
-  Verdict remove() {
+  AdminPlan remove() {
     auto last = lastCopies();
-    if (last != 0 && !order.force) {
+    if (last != 0 && !command.force) {
       return {
           {Errno::BUSY, node.name + " holds the last replica of " + std::to_string(last) +
                             " chains: drain it first, or start the other stores of these chains"}};
@@ -118,7 +120,7 @@ struct Judge {
     return granted(text, kj::mv(chains));
   }
 
-  Verdict giveUpDisk() {
+  AdminPlan giveUpDisk() {
     auto chains = chainsWaitingFor(view, node.id);
     if (!stores.at(node.id).gone || chains.empty())
       return {{Errno::INVAL, "no data waits for the disk of " + node.name}};
@@ -128,25 +130,61 @@ struct Judge {
   }
 };
 
-std::string shortageFor(uint8_t replicas, uint64_t dataBytes, const View& view,
-                        const StoreLooks& stores, const NodeBook& book) {
+std::string shortageFor(uint8_t replicas, uint64_t dataBytes, const View& view, const Pool& pool,
+                        const StoreSummaries& stores, const StoreRegistry& registry) {
   std::map<NodeId, StoreSpace> emptied;
-  for (auto& [id, look] : stores) {
-    auto heard = book.find(id);
-    if (look.gone || heard == nullptr || view.nodes.at(id).role.duty == Duty::DRAINING) continue;
+  for (auto& [id, summary] : stores) {
+    auto heard = registry.find(id);
+    if (summary.gone || heard == nullptr || view.nodes.at(id).role.duty == Duty::DRAINING) continue;
     auto& space = emptied[id] = heard->space;
-    space.free += look.heldBytes();
+    space.free += summary.heldBytes();
   }
   auto count = std::to_string(replicas);
   if (emptied.size() < replicas) {
     return count + " replicas need " + count + " stores in service, and the cluster has " +
            std::to_string(emptied.size()) + ": add or start a store";
   }
-  auto fits = usableSpace(view, emptied, replicas).bytesFree;
+  auto fits = usableSpace(view, pool, emptied, replicas).bytesFree;
   if (dataBytes <= fits) return "";
   return "with " + count + " replicas the stores hold " + sizeText(static_cast<double>(fits)) +
          ", and there is " + sizeText(static_cast<double>(dataBytes)) +
          " of data: add a store, or remove files and purge the trash";
+}
+
+AdminPlan planReplicaCount(const AdminCommand& command, const View& view, const Pool& pool,
+                           const StoreSummaries& stores, const StoreRegistry& registry) {
+  auto current = pool.replicas();
+  auto wanted = command.replicas;
+  if (wanted == 0 || wanted > kReplicasMax)
+    return {{Errno::INVAL, "the replica count is from 1 to " + std::to_string(kReplicasMax)}};
+  auto granted = [wanted](std::string text) {
+    return AdminPlan{.reply = {Errno::OK, kj::mv(text)}, .replicas = wanted};
+  };
+  // Written all the same, since it ends "auto".
+  if (wanted == current) return granted("the replica count stays " + std::to_string(wanted));
+  uint64_t dataBytes = 0;
+  for (auto& [id, chain] : view.chains) {
+    if (!pool.owns(id)) continue;
+    uint64_t most = 0;
+    for (auto& m : chain.members) most = std::max(most, stores.at(m.node).heldOf(id));
+    dataBytes += most;
+  }
+  auto text = "the replica count goes from " + std::to_string(current) + " to " +
+              std::to_string(wanted) + "; " +
+              sizeText(static_cast<double>(dataBytes) * std::abs(wanted - current));
+  if (wanted < current) {
+    text += " of surplus replicas will be deleted";
+    if (wanted == 1) text += ". With one replica, any failed disk or damaged block loses data";
+    return granted(text);
+  }
+  if (view.chains.size() > chainsMax(wanted) * 3 / 2) {
+    return {{Errno::INVAL, "a cluster of this size cannot change to " + std::to_string(wanted) +
+                               " replicas: its view would exceed the largest message"}};
+  }
+  auto shortage = shortageFor(wanted, dataBytes, view, pool, stores, registry);
+  if (!shortage.empty() && !command.force) return {{Errno::BUSY, shortage}};
+  return granted(text + " will be copied in the background; " +
+                 (shortage.empty() ? "`dfs status` shows the progress" : shortage));
 }
 
 }  // namespace
@@ -160,41 +198,15 @@ std::vector<ChainInfo> chainsWaitingFor(const View& view, NodeId node) {
   return chains;
 }
 
-OrderAnswer judgeReplicas(const NodeOrder& order, const View& view, const StoreLooks& stores,
-                          const NodeBook& book, uint8_t current) {
-  auto wanted = order.replicas;
-  if (wanted == 0 || wanted > kReplicasMax)
-    return {Errno::INVAL, "the replica count is from 1 to " + std::to_string(kReplicasMax)};
-  if (wanted == current) return {Errno::OK, "the replica count stays " + std::to_string(wanted)};
-  uint64_t dataBytes = 0;
-  for (auto& [id, chain] : view.chains) {
-    uint64_t most = 0;
-    for (auto& m : chain.members) most = std::max(most, stores.at(m.node).heldOf(id));
-    dataBytes += most;
-  }
-  auto text = "the replica count goes from " + std::to_string(current) + " to " +
-              std::to_string(wanted) + "; " +
-              sizeText(static_cast<double>(dataBytes) * std::abs(wanted - current));
-  if (wanted < current) {
-    text += " of surplus replicas will be deleted";
-    if (wanted == 1) text += ". With one replica, any failed disk or damaged block loses data";
-    return {Errno::OK, text};
-  }
-  if (view.chains.size() > chainsMax(wanted) * 3 / 2) {
-    return {Errno::INVAL, "a cluster of this size cannot change to " + std::to_string(wanted) +
-                              " replicas: its view would exceed the largest message"};
-  }
-  auto shortage = shortageFor(wanted, dataBytes, view, stores, book);
-  if (!shortage.empty() && !order.force) return {Errno::BUSY, shortage};
-  return {Errno::OK, text + " will be copied in the background; " +
-                         (shortage.empty() ? "`dfs status` shows the progress" : shortage)};
-}
-
-Verdict judge(const NodeOrder& order, const View& view, const StoreLooks& stores, int64_t nowSec) {
-  auto node = view.node(order.node);
+AdminPlan planAdminCommand(const AdminCommand& command, const View& view, const Pools& pools,
+                           const StoreRegistry& registry, int64_t nowSec) {
+  auto stores = registry.summaries(view);
+  if (command.what == Order::SET_REPLICAS)
+    return planReplicaCount(command, view, pools[kDefaultPool], stores, registry);
+  auto node = view.node(command.node);
   if (node == nullptr) return {{Errno::NO_ENT, "there is no such store"}};
-  Judge of{order, view, stores, nowSec, *node};
-  switch (order.what) {
+  AdminPlanner of{command, view, pools, stores, nowSec, *node};
+  switch (command.what) {
     case Order::DRAIN:
       return of.drain();
     case Order::CANCEL_DRAIN:

@@ -25,11 +25,12 @@ uint64_t bytesThatFit(const BytesByDomain& domains, size_t distinct) {
 }
 
 template <typename DomainOf>
-size_t fewestDomains(const View& view, size_t replicas, DomainOf domainOf) {
+size_t fewestDomains(const View& view, const Pool& pool, size_t replicas, DomainOf domainOf) {
   // A chain that could not spread out still takes blocks. Members that are yet to come are assumed to lie apart.
   auto fewest = replicas;
   std::vector<uint64_t> domains;
   for (auto& [id, chain] : view.chains) {
+    if (!pool.owns(id)) continue;
     domains.clear();
     for (auto& m : chain.members) {
       auto domain = domainOf(m.node);
@@ -42,7 +43,8 @@ size_t fewestDomains(const View& view, size_t replicas, DomainOf domainOf) {
 
 }  // namespace
 
-Space usableSpace(const View& view, const std::map<NodeId, StoreSpace>& stores, size_t replicas) {
+Space usableSpace(const View& view, const Pool& pool, const std::map<NodeId, StoreSpace>& stores,
+                  size_t replicas) {
   std::map<uint64_t, uint64_t> onDisk;
   for (auto& [id, store] : stores) onDisk[store.disk] += 1;
   Space space{UINT64_MAX, UINT64_MAX, true};
@@ -54,7 +56,7 @@ Space usableSpace(const View& view, const std::map<NodeId, StoreSpace>& stores, 
       total[domainOf(id)] += store.total * store.sharers / sharers;
       free[domainOf(id)] += store.full() ? 0 : store.usable() * store.sharers / sharers;
     }
-    auto distinct = fewestDomains(view, replicas, domainOf);
+    auto distinct = fewestDomains(view, pool, replicas, domainOf);
     space.bytes = std::min(space.bytes, bytesThatFit(total, distinct));
     space.bytesFree = std::min(space.bytesFree, bytesThatFit(free, distinct));
   };
@@ -65,9 +67,10 @@ Space usableSpace(const View& view, const std::map<NodeId, StoreSpace>& stores, 
   return space;
 }
 
-Space totalSpace(const View& view, const NodeBook& book, const ChainPlan& plan) {
+Space totalSpace(const View& view, const StoreRegistry& registry, const Pool& pool) {
   std::unordered_set<uint64_t> members;
   for (auto& [id, chain] : view.chains) {
+    if (!pool.owns(id)) continue;
     for (auto& m : chain.members) members.insert(m.node.value);
     if (members.size() == view.nodes.size()) break;
   }
@@ -75,12 +78,12 @@ Space totalSpace(const View& view, const NodeBook& book, const ChainPlan& plan) 
   std::map<NodeId, StoreSpace> stores;
   for (auto& [id, node] : view.nodes) {
     if (!members.empty() && members.count(id.value) == 0) continue;  // replaced or drained
-    auto heard = book.find(id);
+    auto heard = registry.find(id);
     if (heard != nullptr && heard->space.total != 0) stores[id] = heard->space;
-    if (heard == nullptr && node.online && book.nowMs() - book.startMs() < kSpaceSettleMs)
+    if (heard == nullptr && node.online && registry.nowMs() - registry.startMs() < kSpaceSettleMs)
       settled = false;
   }
-  auto space = usableSpace(view, stores, plan.members);
+  auto space = usableSpace(view, pool, stores, pool.width());
   space.settled = settled;
   return space;
 }

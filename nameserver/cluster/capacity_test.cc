@@ -5,6 +5,7 @@
 #include "nameserver/cluster/admin_plan.h"
 #include "nameserver/cluster/placement.h"
 #include "tests/sim/world/world.h"
+#include "tests/support/nameserver/missing_chains.h"
 
 #include <gtest/gtest.h>
 
@@ -12,32 +13,33 @@ namespace dfs {
 namespace {
 
 struct SizedStores {
-  SizedStores(uint8_t replicas, const std::vector<uint64_t>& blocks, const std::string& hosts,
+  SizedStores(uint8_t count, const std::vector<uint64_t>& blocks, const std::string& hosts,
               const std::string& zones = "")  // a letter for each store
-      : plan{replicas, replicas} {
+      : replicas(count) {
     std::vector<NodeId> ids;
     for (size_t i = 0; i < blocks.size(); ++i) {
       ids.push_back(add(blocks[i], hosts.substr(i, 1)));
       if (!zones.empty()) view.nodes[ids.back()].zone = zones.substr(i, 1);
     }
-    for (auto& chain : missingChains(view, ids, plan, 1)) view.chains[chain.id] = chain;
+    for (auto& chain : missingChains(view, ids, pool(), 1)) view.chains[chain.id] = chain;
   }
   NodeId add(uint64_t blocks, const std::string& host) {
     NodeId id(view.nodes.size() + 1);
     view.nodes[id].id = id;
     view.nodes[id].host = host;
-    book.admit(id, {blocks * kBlockBytes, blocks * kBlockBytes}, nullptr);
+    registry.admit(id, {blocks * kBlockBytes, blocks * kBlockBytes}, nullptr);
     return id;
   }
-  uint64_t promised() { return totalSpace(view, book, plan).bytesFree / kBlockBytes; }
+  Pool pool() const { return {view, replicas}; }
+  uint64_t promised() { return totalSpace(view, registry, pool()).bytesFree / kBlockBytes; }
   void expectFits(uint64_t blocks) {
     EXPECT_EQ(promised(), blocks);
     uint64_t placed = 0;
     for (;; ++placed) {
-      auto places = placeBlocks(view, book, plan, process->env.random, 1);
+      auto places = placeBlocks(view, registry, pool(), process->env.random, 1);
       if (!places.ok()) break;
       for (auto& m : view.chains[places->front().first].members)
-        book.heard(m.node).space.free -= kBlockBytes;
+        registry.liveness(m.node).space.free -= kBlockBytes;
     }
     EXPECT_LE(placed, blocks);
     EXPECT_GE(placed, blocks * 9 / 10);  // the choice is random, and these disks are tiny
@@ -46,9 +48,9 @@ struct SizedStores {
 
   SimWorld sim{1};
   kj::Own<SimProcess> process = sim.machine("names").process("/name");
-  NodeBook book{process->env.clock};
+  StoreRegistry registry{process->env.clock};
   View view;
-  ChainPlan plan;
+  uint8_t replicas;
 };
 
 TEST(Capacity, WhatIsPromisedFitsOnUnequalDisks) {
@@ -73,8 +75,8 @@ TEST(Capacity, ASmallSecondHostDoesNotHideChainsThatStayOnTheFirst) {
 
 TEST(Capacity, ASharedDiskCountsOnce) {
   SizedStores stores(2, {60, 60, 120}, "aaa");  // the first two have noticed each other
-  for (uint64_t id : {1, 2}) stores.book.heard(NodeId(id)).space.sharers = 2;
-  for (uint64_t id : {1, 2, 3}) stores.book.heard(NodeId(id)).space.disk = 7;
+  for (uint64_t id : {1, 2}) stores.registry.liveness(NodeId(id)).space.sharers = 2;
+  for (uint64_t id : {1, 2, 3}) stores.registry.liveness(NodeId(id)).space.disk = 7;
   EXPECT_EQ(stores.promised(), 60u);
 }
 
@@ -83,9 +85,11 @@ TEST(Capacity, MoreReplicasAreRefusedIfTheyDoNotFit) {
   auto& chain = stores.view.chains.begin()->second;
   chain.members[0].node = NodeId(1);
   auto raise = [&](uint64_t blocks, bool force) {
-    StoreLooks looks{{NodeId(1), {.held = {{chain.id, blocks * kBlockBytes}}}}, {NodeId(2), {}}};
-    NodeOrder order{{}, schema::Admin::Order::SET_REPLICAS, 0, force, false, 2};
-    return judgeReplicas(order, stores.view, looks, stores.book, 1).err;
+    auto& first = stores.registry.liveness(NodeId(1));
+    first.held = {{chain.id, blocks * kBlockBytes}};
+    AdminCommand command{{}, schema::Admin::Order::SET_REPLICAS, 0, force, false, 2};
+    Pools pools(stores.view, {1});
+    return planAdminCommand(command, stores.view, pools, stores.registry, 0).reply.err;
   };
   EXPECT_EQ(raise(9, false), Errno::OK);
   EXPECT_EQ(raise(11, false), Errno::BUSY);

@@ -20,21 +20,22 @@ uint64_t mixed(uint64_t x) {
   return x ^ (x >> 31);
 }
 
-bool chainsAreMissing(const View& view, const std::vector<NodeId>& usable, const ChainPlan& plan) {
-  if (usable.empty() || usable.size() < plan.members) return false;
-  if (view.chains.size() >= chainsMax(plan.replicas)) return false;
+bool chainsAreMissing(const View& view, const std::vector<NodeId>& usable, const Pool& pool) {
+  if (usable.empty() || usable.size() < pool.width()) return false;
+  if (view.chains.size() >= chainsMax(pool.replicas())) return false;
   struct Count {
-    uint64_t planned = 0, all = 0;  // all: also those that healing has yet to fit to the plan
+    uint64_t preferred = 0, all = 0;  // all: also those that healing has yet to fit to the pool
   };
   std::unordered_map<uint64_t, Count> counts;
   for (auto& [id, chain] : view.chains) {
+    if (!pool.owns(id)) continue;
     for (auto& m : chain.members) {
       auto& count = counts[m.node.value];
-      count = {count.planned + inPlan(chain, plan), count.all + 1};
+      count = {count.preferred + pool.prefers(chain), count.all + 1};
     }
   }
   uint64_t places = 0;
-  for (auto node : usable) places += counts[node.value].planned;
+  for (auto node : usable) places += counts[node.value].preferred;
   return places < usable.size() * kChainsPerNode && std::ranges::any_of(usable, [&](NodeId n) {
            return counts[n.value].all < kChainsPerNode / 2;
          });
@@ -42,18 +43,18 @@ bool chainsAreMissing(const View& view, const std::vector<NodeId>& usable, const
 
 }  // namespace
 
-ChainMaker::ChainMaker(const View& view, const std::vector<NodeId>& usable, const ChainPlan& plan,
+ChainMaker::ChainMaker(const View& view, const std::vector<NodeId>& usable, const Pool& pool,
                        uint64_t seed)
     : spread_(view),
-      plan_(plan),
+      pool_(pool),
       seed_(seed),
       lastId_(firstAfter(leapOf(view.version, kVersionBits), kChainBits)) {
-  if (!chainsAreMissing(view, usable, plan)) return;
-  chainsLeft_ = chainsMax(plan.replicas) - view.chains.size();
+  if (!chainsAreMissing(view, usable, pool)) return;
+  chainsLeft_ = chainsMax(pool.replicas()) - view.chains.size();
   for (auto node : usable) uses_[node.value] = {};
   for (auto& [id, chain] : view.chains) {
     lastId_ = std::max(lastId_, id.value);
-    if (inPlan(chain, plan)) count(chain);
+    if (pool.prefers(chain)) count(chain);
   }
   for (auto node : usable) byPlaces_.insert(rankOf(node));
 }
@@ -98,14 +99,16 @@ NodeId ChainMaker::nextMember(std::vector<NodeId> chosen) const {
 }
 
 std::optional<ChainInfo> ChainMaker::next() {
-  if (chainsLeft_ == 0 || lastId_ >= kChainIdMax) return std::nullopt;
+  auto id = pool_.chainIdAfter(ChainId(lastId_));
+  if (chainsLeft_ == 0 || id.value > kChainIdMax) return std::nullopt;
   if (std::get<0>(*byPlaces_.begin()) >= kChainsPerNode) return std::nullopt;
   --chainsLeft_;
   std::vector<NodeId> chosen;
-  while (chosen.size() < plan_.members) chosen.push_back(nextMember(chosen));
+  while (chosen.size() < pool_.width()) chosen.push_back(nextMember(chosen));
   std::ranges::sort(chosen, {},
                     [this](NodeId n) { return std::pair(uses_.at(n.value).heads, tie(n)); });
-  ChainInfo chain{ChainId(++lastId_), 1, plan_.replicas, {}};
+  lastId_ = id.value;
+  ChainInfo chain{id, 1, pool_.replicas(), {}};
   for (auto node : chosen) {
     chain.members.push_back({node, MemberState::SERVING, 1});
     byPlaces_.erase(rankOf(node));
@@ -115,34 +118,9 @@ std::optional<ChainInfo> ChainMaker::next() {
   return chain;
 }
 
-ChainPlan planFor(const View& view, uint8_t wantedReplicas) {
-  uint32_t wanted = wantedReplicas != 0 ? wantedReplicas : view.nodes.size() >= 2 ? 2 : 1;
-  wanted = std::min(wanted, kReplicasMax);
-  auto members = std::min<size_t>(wanted, std::max<size_t>(1, view.nodes.size()));
-  for (auto& [id, chain] : view.chains) {
-    if (members == wanted) break;
-    // While one takes the place of another there is one more.
-    if (chain.replicas == wanted)
-      members = std::max(members, std::min<size_t>(chain.members.size(), wanted));
-  }
-  return {static_cast<uint8_t>(wanted), static_cast<uint32_t>(members)};
-}
-
 size_t chainsMax(uint32_t replicas) {
   constexpr size_t kChainBytes = 32, kMemberBytes = 16;  // on the wire
   return kFrameBytesMax / 2 / (kChainBytes + replicas * kMemberBytes);
-}
-
-bool inPlan(const ChainInfo& chain, const ChainPlan& plan) {
-  return chain.replicas == plan.replicas && chain.members.size() >= plan.members;
-}
-
-std::vector<ChainInfo> missingChains(const View& view, const std::vector<NodeId>& usable,
-                                     const ChainPlan& plan, uint64_t seed) {
-  ChainMaker maker(view, usable, plan, seed);
-  std::vector<ChainInfo> chains;
-  while (auto chain = maker.next()) chains.push_back(kj::mv(*chain));
-  return chains;
 }
 
 }  // namespace dfs

@@ -1,34 +1,23 @@
 #pragma once
-// Which chains there should be (N5): a pure function of who is there.
+// Which chains a pool lacks (N5): a pure function of who is there.
 //
 // Invariant: deterministic; ties are broken by a hash of the seed.
 
+#include "nameserver/cluster/pool.h"
 #include "nameserver/cluster/spread.h"
 
 #include <optional>
 
 namespace dfs {
 
-struct ChainPlan {
-  uint8_t replicas = 1;  // wanted copies, kept in each chain
-  uint32_t members = 1;  // how many a new chain gets: fewer while there are fewer daemons
-};
-
-ChainPlan planFor(const View& view, uint8_t wantedReplicas);
-// wantedReplicas 0 is auto: 2 once two daemons are registered.
-
-size_t chainsMax(uint32_t replicas);  // that are created: they take a MiB of the view
-bool inPlan(const ChainInfo& chain, const ChainPlan& plan);
-// Whether new blocks go there: its wanted count is the plan's, and it has as many members as the
-// largest chain with that count.
+size_t chainsMax(uint32_t replicas);  // that are created, in all pools: they take a MiB of the view
 
 class ChainMaker {
-  // Chains are missing when one of the `usable` daemons is in fewer than half of kChainsPerNode chains, and all of them on
-  // average in fewer than kChainsPerNode of the plan (else it gets places in those that are there: healing.h): so many that each of them is in kChainsPerNode.
+  // Chains are missing when one of the `usable` daemons is in fewer than half of kChainsPerNode chains of the pool, and all of them on
+  // average in fewer than kChainsPerNode that it prefers (else it gets places in those that are there: healing.h): so many that each of them is in kChainsPerNode.
   // Members as far apart as they can be (spread.h); pairs and heads spread evenly.
  public:
-  ChainMaker(const View& view, const std::vector<NodeId>& usable, const ChainPlan& plan,
-             uint64_t seed);
+  ChainMaker(const View& view, const std::vector<NodeId>& usable, const Pool& pool, uint64_t seed);
   std::optional<ChainInfo> next();  // none: nothing more is missing, or too few daemons
 
  private:
@@ -44,16 +33,12 @@ class ChainMaker {
   NodeId nextMember(std::vector<NodeId> chosen) const;
 
   const Spread spread_;
-  const ChainPlan plan_;
+  const Pool pool_;
   const uint64_t seed_;
   uint64_t lastId_;
   size_t chainsLeft_ = 0;
   std::unordered_map<uint64_t, Use> uses_;
   std::set<Rank> byPlaces_;  // the usable daemons
 };
-
-std::vector<ChainInfo> missingChains(const View& view, const std::vector<NodeId>& usable,
-                                     const ChainPlan& plan, uint64_t seed);
-// All that a ChainMaker makes.
 
 }  // namespace dfs

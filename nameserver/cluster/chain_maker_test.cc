@@ -1,6 +1,7 @@
 #include "nameserver/cluster/chain_maker.h"
 
 #include "common/base/limits.h"
+#include "tests/support/nameserver/missing_chains.h"
 
 #include <gtest/gtest.h>
 
@@ -32,9 +33,9 @@ std::map<NodeId, uint32_t> uses(const std::vector<ChainInfo>& chains) {
 
 TEST(ChainMaker, SpreadsChainsHeadsAndPairsEvenlyOverDistinctHosts) {
   auto view = viewOf({"a", "a", "b", "b", "c", "c"});
-  auto plan = planFor(view, 2);
-  auto chains = missingChains(view, all(view), plan, 7);
-  EXPECT_EQ(chains, missingChains(view, all(view), plan, 7));
+  auto pool = Pool(view, 2);
+  auto chains = missingChains(view, all(view), pool, 7);
+  EXPECT_EQ(chains, missingChains(view, all(view), pool, 7));
   std::map<NodeId, uint32_t> heads;
   std::map<std::pair<NodeId, NodeId>, uint32_t> pairs;
   for (auto& c : chains) {
@@ -55,37 +56,37 @@ TEST(ChainMaker, SpreadsChainsHeadsAndPairsEvenlyOverDistinctHosts) {
 
 TEST(ChainMaker, FewerDaemonsThanCopiesGetShortChainsAndFullOnesWhenMoreCome) {
   auto view = viewOf({"a"});
-  auto chains = missingChains(view, all(view), planFor(view, 2), 7);
+  auto chains = missingChains(view, all(view), Pool(view, 2), 7);
   ASSERT_EQ(chains.size(), kChainsPerNode);
   EXPECT_EQ(chains[0].members.size(), 1u);
   EXPECT_EQ(chains[0].replicas, 2);
   for (auto& c : chains) view.chains[c.id] = c;
-  EXPECT_TRUE(missingChains(view, all(view), planFor(view, 2), 7).empty());
+  EXPECT_TRUE(missingChains(view, all(view), Pool(view, 2), 7).empty());
 
   view.nodes[NodeId(2)] = viewOf({"a", "b"}).nodes[NodeId(2)];
-  auto plan = planFor(view, 2);
-  auto full = missingChains(view, all(view), plan, 7);
+  auto pool = Pool(view, 2);
+  auto full = missingChains(view, all(view), pool, 7);
   ASSERT_EQ(full.size(), kChainsPerNode);
   EXPECT_EQ(full[0].members.size(), 2u);
   EXPECT_EQ(full[0].id, ChainId(kChainsPerNode + 1));
-  EXPECT_FALSE(inPlan(chains[0], plan));
-  EXPECT_TRUE(inPlan(full[0], plan));
+  EXPECT_FALSE(pool.prefers(chains[0]));
+  EXPECT_TRUE(pool.prefers(full[0]));
 }
 
 TEST(ChainMaker, ANewDaemonGetsItsShareAndTheOthersAreNotFilledAgain) {
   auto view = viewOf({"a", "b", "c"});
-  for (auto& c : missingChains(view, all(view), planFor(view, 0), 7)) view.chains[c.id] = c;
+  for (auto& c : missingChains(view, all(view), Pool(view, 0), 7)) view.chains[c.id] = c;
   view.nodes[NodeId(4)] = viewOf({"a", "b", "c", "d"}).nodes[NodeId(4)];
-  auto added = missingChains(view, all(view), planFor(view, 0), 7);
+  auto added = missingChains(view, all(view), Pool(view, 0), 7);
   EXPECT_EQ(added.size(), kChainsPerNode);
   for (auto& c : added) EXPECT_NE(c.stateOf(NodeId(4)), nullptr);
 }
 
 TEST(ChainMaker, AutoMeansOneCopyForOneDaemonAndTwoFromTwoOn) {
-  EXPECT_EQ(planFor(viewOf({"a"}), 0).replicas, 1);
-  EXPECT_EQ(planFor(viewOf({"a", "b"}), 0).replicas, 2);
-  EXPECT_EQ(planFor(viewOf({"a", "b", "c"}), 0).replicas, 2);
-  EXPECT_EQ(planFor(viewOf({"a", "b", "c"}), 3).members, 3u);
+  EXPECT_EQ(Pool(viewOf({"a"}), 0).replicas(), 1);
+  EXPECT_EQ(Pool(viewOf({"a", "b"}), 0).replicas(), 2);
+  EXPECT_EQ(Pool(viewOf({"a", "b", "c"}), 0).replicas(), 2);
+  EXPECT_EQ(Pool(viewOf({"a", "b", "c"}), 3).width(), 3u);
 }
 
 }  // namespace

@@ -11,48 +11,56 @@ ClusterParts::ClusterParts(Env& env, kj::Own<ClusterState> state, Replicator& re
       options_(options),
       state_(kj::mv(state)),
       witnesses_(*state_, env.clock),
-      book_(env.clock, options.predecessorMs),
+      registry_(env.clock, options),
       proposer_(env, replicator),
-      membership_(env, *state_, proposer_, book_, options),
-      reclaim_(env, *state_, proposer_, book_, membership_),
-      leash_(kj::refcounted<Leash>(
-          Leash::Ends{membership_, book_, replicator, *state_, witnesses_, viewBudget_})) {}
+      publisher_(*state_, registry_, trigger_),
+      controller_(env.clock, *state_, proposer_, registry_, publisher_, trigger_,
+                  options.nodesExpected),
+      reclaim_(env, *state_, proposer_, registry_, publisher_),
+      leash_(kj::refcounted<Leash>(Leash::Ends{controller_.admission(), publisher_, trigger_,
+                                               registry_, replicator, *state_, witnesses_,
+                                               viewBudget_})) {}
 
 ClusterParts::~ClusterParts() noexcept(false) {
   leash_->cut();
 }
 
-Outcome<Places> ClusterParts::place(uint32_t blocks) {
-  return placeBlocks(view(), book_, membership_.plan(), env_.random, blocks);
+Pool ClusterParts::pool(PoolId id) {
+  publisher_.refresh();
+  return publisher_.pools()[id];
 }
 
-Space ClusterParts::space() {
-  auto space = totalSpace(view(), book_, membership_.plan());
+Outcome<Places> ClusterParts::place(PoolId id, uint32_t blocks) {
+  return placeBlocks(view(), registry_, pool(id), env_.random, blocks);
+}
+
+Space ClusterParts::space(PoolId id) {
+  auto space = totalSpace(view(), registry_, pool(id));
   space.bytesJustDeleted = reclaim_.bytesJustDeleted();
   return space;
 }
 
 std::vector<HealthSentence> ClusterParts::health() {
-  return clusterHealth({view(), book_, membership_.plan(), membership_.looks(), membership_.moves(),
-                        options_, env_.clock.wallTime().sec});
+  return clusterHealth({view(), registry_, publisher_.pools(), registry_.summaries(view()),
+                        controller_.moves(), options_, env_.clock.wallTime().sec});
 }
 
 kj::Maybe<schema::NodeControl::Client> ClusterParts::control(NodeId node) {
-  auto info = membership_.view().node(node);
-  if (info == nullptr || !book_.usable(*info)) return nullptr;
-  return book_.heard(node).control;
+  auto info = publisher_.view().node(node);
+  if (info == nullptr || !registry_.usable(*info)) return nullptr;
+  return registry_.liveness(node).control;
 }
 
 std::vector<NodeStatus> ClusterParts::nodes() {
   std::vector<NodeStatus> all;
-  auto latencies = book_.latencies(view());
+  auto latencies = registry_.latencies(view());
   for (auto& [id, node] : view().nodes) {
     NodeStatus status{};
     status.id = id;
-    status.beating = book_.usable(node);
-    status.silentMs = book_.silentMs(id);
+    status.beating = registry_.usable(node);
+    status.silentMs = registry_.silentMs(id);
     status.latency = latencies[id];
-    auto heard = book_.find(id);
+    auto heard = registry_.find(id);
     if (heard != nullptr) {
       status.totalBytes = heard->space.total;
       status.freeBytes = heard->space.free;
@@ -66,7 +74,7 @@ std::vector<NodeStatus> ClusterParts::nodes() {
       status.traffic = heard->traffic;
       for (auto& [chain, bytes] : heard->held) status.heldBytes += bytes;
     }
-    auto& moves = membership_.moves().ofStore;
+    auto& moves = controller_.moves().ofStore;
     if (moves.count(id) != 0) status.moving = moves.at(id);
     all.push_back(kj::mv(status));
   }

@@ -15,6 +15,7 @@
 #include "common/cluster/view.h"
 #include "common/net/address.h"
 #include "nameserver/cluster/latency.h"
+#include "nameserver/cluster/pool.h"
 #include "nameserver/cluster/progress.h"
 #include "nameserver/cluster/view_changes.h"
 #include "nameserver/meta/queries.h"
@@ -47,7 +48,7 @@ struct HealthSentence {
   // Of the clock on the wall, in place of sinceMs: for what may have begun before this machine started.
 };
 
-struct NodeOrder {
+struct AdminCommand {
   // As in Admin.order.
   NodeId node;
   schema::Admin::Order what;
@@ -57,7 +58,7 @@ struct NodeOrder {
   uint8_t replicas = 0;
 };
 
-struct OrderAnswer {
+struct AdminReply {
   Errno err;
   std::string text;
 };
@@ -159,16 +160,18 @@ class Cluster {
   virtual bool
   ready() = 0;  // the expected daemons are in, and there are chains: blocks can be handed out
   virtual kj::Promise<void> whenReady() = 0;
-  virtual Outcome<std::vector<std::pair<ChainId, uint32_t>>> place(uint32_t blocks) = 0;
+  virtual Pool pool(PoolId id) = 0;
+  virtual Outcome<std::vector<std::pair<ChainId, uint32_t>>> place(PoolId pool,
+                                                                   uint32_t blocks) = 0;
   // Chains for new blocks and how many on each: only chains that serve, with room on every serving
   // member; many chains rather than many blocks on one; at most kRowsPerAnswerMax. NO_SPACE: those
   // that serve are full. AGAIN: none serves at the moment; wait and ask again.
-  virtual Space space() = 0;
+  virtual Space space(PoolId pool) = 0;
   virtual std::vector<HealthSentence> health() = 0;
   virtual std::vector<NodeStatus> nodes() = 0;
   virtual kj::Maybe<schema::NodeControl::Client> control(NodeId node) = 0;
   // Null: it is not in service.
-  virtual kj::Promise<OrderAnswer> order(NodeOrder order) = 0;
+  virtual kj::Promise<AdminReply> execute(AdminCommand command) = 0;
   virtual kj::Promise<void> advanceEpochs(EpochScope scope) = 0;
   // Resolves when no chain of that scope is in an epoch in which it took writes before the call (H7).
   virtual kj::Promise<void> discard(std::vector<BlockId> blocks,

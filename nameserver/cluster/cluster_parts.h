@@ -3,6 +3,7 @@
 //
 // Thread: the loop's. Owner: Server, through newCluster(); tests, with a state of their own.
 
+#include "nameserver/cluster/chain_controller.h"
 #include "nameserver/cluster/health.h"
 #include "nameserver/cluster/placement.h"
 #include "nameserver/cluster/reclaim.h"
@@ -22,14 +23,14 @@ class ClusterParts final : public Cluster {
     return newRegistry(kj::addRef(*leash_), caller);
   }
   const View& view() override {
-    membership_.viewMayHaveChanged();
-    return membership_.view();
+    publisher_.refresh();
+    return publisher_.view();
   }
-  kj::Promise<void> viewAfter(uint64_t version) override { return membership_.viewAfter(version); }
-  void viewMayHaveChanged() override { membership_.viewMayHaveChanged(); }
+  kj::Promise<void> viewAfter(uint64_t version) override { return publisher_.viewAfter(version); }
+  void viewMayHaveChanged() override { publisher_.refresh(); }
   void chainWritten(ChainId id) override { state_->chainWritten(id); }
   void writeView(uint64_t base, Audience audience, schema::View::Builder b) override {
-    membership_.writeView(base, audience, b);
+    publisher_.write(base, audience, b);
   }
   void noteClientChange() override { witnesses_.noteClientChange(); }
   uint64_t activeMs() override { return witnesses_.activeMs(); }
@@ -38,23 +39,26 @@ class ClusterParts final : public Cluster {
   kj::Promise<Moment> outrun() override { return witnesses_.outrun(); }
   kj::Promise<void> witnessed() override {
     // After a failover it is enough that they have registered: one may be crawling (H4).
-    return membership_.settled(options_.predecessorMs == 0 ? state_->viewVersion() : 0)
+    return publisher_.settled(options_.predecessorMs == 0 ? state_->viewVersion() : 0)
         .exclusiveJoin(env_.clock.timer().afterDelay(kNodesSettleMs * kj::MILLISECONDS));
   }
-  kj::Promise<void> settled(uint64_t version) override { return membership_.settled(version); }
+  kj::Promise<void> settled(uint64_t version) override { return publisher_.settled(version); }
   std::string unsettledBecause(uint64_t version) override {
-    return membership_.unsettledBecause(version);
+    return publisher_.unsettledBecause(version);
   }
-  bool ready() override { return membership_.ready(); }
-  kj::Promise<void> whenReady() override { return membership_.whenReady(); }
-  Outcome<Places> place(uint32_t blocks) override;
-  Space space() override;
+  bool ready() override { return publisher_.ready(); }
+  kj::Promise<void> whenReady() override { return publisher_.whenReady(); }
+  Pool pool(PoolId id) override;
+  Outcome<Places> place(PoolId id, uint32_t blocks) override;
+  Space space(PoolId id) override;
   std::vector<HealthSentence> health() override;
   std::vector<NodeStatus> nodes() override;
   kj::Maybe<schema::NodeControl::Client> control(NodeId node) override;
-  kj::Promise<OrderAnswer> order(NodeOrder order) override { return membership_.order(order); }
+  kj::Promise<AdminReply> execute(AdminCommand command) override {
+    return controller_.commands().submit(command);
+  }
   kj::Promise<void> advanceEpochs(EpochScope scope) override {
-    return membership_.advanceEpochs(scope);
+    return controller_.advanceEpochs(scope);
   }
   kj::Promise<void> discard(std::vector<BlockId> blocks, bool kept) override {
     return reclaim_.discard(kj::mv(blocks), kept);
@@ -68,9 +72,11 @@ class ClusterParts final : public Cluster {
   const ClusterOptions options_;
   kj::Own<ClusterState> state_;
   Witnesses witnesses_;
-  NodeBook book_;
+  StoreRegistry registry_;
   Proposer proposer_;
-  Membership membership_;
+  StepTrigger trigger_;
+  ViewPublisher publisher_;
+  ChainController controller_;
   Reclaim reclaim_;
   WorkBudget viewBudget_{env_.clock.timer(), kRecordsPerSlice / 2};
   kj::Own<Leash> leash_;

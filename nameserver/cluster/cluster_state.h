@@ -14,6 +14,7 @@ class ClusterState {
  public:
   virtual ~ClusterState() noexcept(false) {}
   virtual kj::Maybe<ClusterInfo> cluster() = 0;
+  virtual std::vector<uint8_t> poolReplicas() = 0;  // the replica count of each pool; 0: auto
   virtual bool knows(const Moment& heard) = 0;  // N6
   virtual Moment moment() = 0;                  // the last that may be told: it is on the disk
   virtual Queries::Leap lastLeap() { return {}; }
@@ -39,6 +40,10 @@ class QueriesState final : public ClusterState {
       : queries_(queries), replicator_(replicator) {}
 
   kj::Maybe<ClusterInfo> cluster() override { return queries_.cluster(); }
+  std::vector<uint8_t> poolReplicas() override {
+    KJ_IF_MAYBE(info, cluster()) return {info->replicas};
+    return {uint8_t(0)};
+  }
   bool knows(const Moment& heard) override { return queries_.knows(heard); }
   Moment moment() override {
     auto now = queries_.moment();

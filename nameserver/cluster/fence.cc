@@ -11,14 +11,14 @@ std::string chainText(const ChainInfo& chain) {
   return "chain " + std::to_string(chain.id.value);
 }
 
-std::string goneUnsettled(const View& view, const NodeBook& book, const ChainInfo& chain,
+std::string goneUnsettled(const View& view, const StoreRegistry& registry, const ChainInfo& chain,
                           const ChainMember& gone) {
   auto& name = view.nodes.at(gone.node).name;
   if (inUse(gone.state)) return name + " is unreachable and still a member of " + chainText(chain);
   for (auto& m : chain.members) {
     if (!inUse(m.state)) continue;
-    auto other = book.find(m.node);
-    if (other != nullptr && other->viewInstalled >= book.find(gone.node)->outAt) continue;
+    auto other = registry.find(m.node);
+    if (other != nullptr && other->viewInstalled >= registry.find(gone.node)->outAt) continue;
     auto info = view.node(m.node);
     return (info == nullptr ? "a daemon" : info->name) + " has not yet installed that " + name +
            " left " + chainText(chain);
@@ -28,11 +28,11 @@ std::string goneUnsettled(const View& view, const NodeBook& book, const ChainInf
 
 }  // namespace
 
-std::string unsettled(const View& view, const NodeBook& book, uint64_t version) {
+std::string unsettled(const View& view, const StoreRegistry& registry, uint64_t version) {
   std::set<NodeId> gone;
   for (auto& [id, node] : view.nodes) {
-    auto heard = book.find(id);
-    if (book.presence(node) == Presence::GONE) {
+    auto heard = registry.find(id);
+    if (registry.presence(node) == Presence::GONE) {
       if (heard == nullptr || heard->outAt == 0)
         return node.name + " is unreachable and its chains have not been reconfigured yet";
       gone.insert(id);
@@ -48,7 +48,7 @@ std::string unsettled(const View& view, const NodeBook& book, uint64_t version) 
   if (gone.empty()) return {};
   for (auto& [id, chain] : view.chains) {
     for (auto& m : chain.members) {
-      auto why = gone.contains(m.node) ? goneUnsettled(view, book, chain, m) : "";
+      auto why = gone.contains(m.node) ? goneUnsettled(view, registry, chain, m) : "";
       if (!why.empty()) return why;
     }
   }

@@ -11,7 +11,7 @@
 
 namespace dfs {
 
-std::string unsettled(const View& view, const NodeBook& book, uint64_t version);
+std::string unsettled(const View& view, const StoreRegistry& registry, uint64_t version);
 // What lacks, in a sentence; empty: all have acknowledged that version.
 
 }  // namespace dfs

@@ -51,7 +51,7 @@ Nodes without(Nodes nodes, NodeId node) {
 struct Store {
   // As it will be when all that is under way is done.
   NodeId id;
-  const StoreLook& look;
+  const StoreSummary& summary;
   Duty duty;
   double capacity;  // bytes: what it holds and what it can still take
   uint64_t load = 0;
@@ -64,8 +64,8 @@ struct Store {
     load += bytes;
     places += 1;
   }
-  bool takes() const { return look.alive && duty != Duty::DRAINING; }
-  bool full() const { return look.alive && look.room < kBlockBytes; }
+  bool takes() const { return summary.alive && duty != Duty::DRAINING; }
+  bool full() const { return summary.alive && summary.room < kBlockBytes; }
   double fill(double moreBytes = 0) const {
     return (static_cast<double>(load) + moreBytes) / capacity;
   }
@@ -73,17 +73,13 @@ struct Store {
 
 class Healer {
  public:
-  Healer(const View& view, const StoreLooks& looks, uint8_t replicasMin, uint8_t replicasMax)
-      : view_(view),
-        spread_(view),
-        replicasMin_(replicasMin),
-        replicasMax_(replicasMax),
-        window_(view.version) {
-    for (auto& [id, look] : looks) {
-      stores_.emplace(id, Store{id, look, view.nodes.at(id).role.duty,
-                                static_cast<double>(look.heldBytes() + look.room + 1)});
+  Healer(const View& view, const StoreSummaries& summaries, const Pools& pools)
+      : view_(view), spread_(view), pools_(pools), window_(view.version) {
+    for (auto& [id, summary] : summaries) {
+      stores_.emplace(id, Store{id, summary, view.nodes.at(id).role.duty,
+                                static_cast<double>(summary.heldBytes() + summary.room + 1)});
       all_.push_back(byNumber_[id.value] = &stores_.at(id));
-      counted_ = counted_ && (look.counted || !look.alive);
+      counted_ = counted_ && (summary.counted || !summary.alive);
     }
   }
 
@@ -134,14 +130,14 @@ class Healer {
   }
 
   void survey(const ChainInfo& chain) {
-    if (chain.replicas >= replicasMin_ && chain.replicas <= replicasMax_ && atRest(chain)) {
+    auto replicas = pools_.of(chain.id).replicasFor(chain);
+    if (chain.replicas == replicas && atRest(chain)) {
       auto bytes = resting_.emplace_back(&chain, bytesOf(chain)).second;
       for (auto& m : chain.members) store(m.node).count(bytes);
       return;
     }
     auto& next = chains_.emplace_back(chain);
-    if (chain.servingCount() != 0)
-      next.replicas = std::clamp(next.replicas, replicasMin_, replicasMax_);
+    if (chain.servingCount() != 0) next.replicas = replicas;
     for (auto& m : chain.members) enter(next, m);
   }
 
@@ -160,32 +156,32 @@ class Healer {
     uint64_t most = 0;
     for (auto& m : chain.members) {
       if (serves(m) || m.state == MemberState::LAST_SERVING)
-        most = std::max(most, store(m.node).look.heldOf(chain.id));
+        most = std::max(most, store(m.node).summary.heldOf(chain.id));
     }
     return most;
   }
 
   uint64_t missingAt(const ChainInfo& chain, NodeId node) {
     auto bytes = bytesOf(chain);
-    return bytes - std::min(bytes, store(node).look.heldOf(chain.id));
+    return bytes - std::min(bytes, store(node).summary.heldOf(chain.id));
   }
 
   bool hopeless(const ChainInfo& chain, const ChainMember& m) {
     // It does not serve, and waiting will not bring it up.
     if (serves(m)) return false;
     auto& s = store(m.node);
-    auto apart = s.look.apart.find(chain.tail().orDefault(NodeId()));
-    return s.look.lost || s.full() || (apart != s.look.apart.end() && apart->second);
+    auto apart = s.summary.apart.find(chain.tail().orDefault(NodeId()));
+    return s.summary.lost || s.full() || (apart != s.summary.apart.end() && apart->second);
   }
 
   bool stays(const ChainInfo& chain, const ChainMember& m) {
     return !hopeless(chain, m) && store(m.node).duty != Duty::DRAINING;
   }
   bool comes(const ChainInfo& chain, const ChainMember& m) {
-    return !serves(m) && store(m.node).look.alive && stays(chain, m);
+    return !serves(m) && store(m.node).summary.alive && stays(chain, m);
   }
   bool badAt(const ChainInfo& chain, NodeId node) {
-    return store(node).look.bad.count(chain.id) != 0;
+    return store(node).summary.bad.count(chain.id) != 0;
   }
 
   Obstacle atSource(const ChainInfo& chain) {
@@ -206,7 +202,7 @@ class Healer {
     s.count(bytesOf(chain));
     if (!comes(chain, m) || atSource(chain) != Obstacle::NONE) return;
     s.comingBytes += missingAt(chain, m.node);
-    s.coming[lacks(chain)] += s.look.apart.count(KJ_ASSERT_NONNULL(chain.tail())) == 0;
+    s.coming[lacks(chain)] += s.summary.apart.count(KJ_ASSERT_NONNULL(chain.tail())) == 0;
   }
 
   void leave(const ChainInfo& chain, NodeId node) {
@@ -244,7 +240,7 @@ class Healer {
   bool anyApart(const Nodes& nodes) {
     for (auto one : nodes) {
       for (auto other : nodes) {
-        if (store(one).look.apart.count(other) != 0) return true;
+        if (store(one).summary.apart.count(other) != 0) return true;
       }
     }
     return false;
@@ -267,7 +263,7 @@ class Healer {
   void letGo(ChainInfo& chain) {
     if (chain.members.size() <= chain.replicas || lacks(chain)) return;
     auto sound = membersOf(chain, [&](auto& m) {
-      return serves(m) && store(m.node).look.alive && !badAt(chain, m.node);
+      return serves(m) && store(m.node).summary.alive && !badAt(chain, m.node);
     });
     auto going = membersOf(chain, [&](auto& m) { return !serves(m) && !comes(chain, m); });
     going.push_back(leaver(chain, membersOf(chain, serves)));
@@ -308,9 +304,12 @@ class Healer {
       auto id = s.id;
       if (!s.takes() || (bestScore && score(s) >= *bestScore) || chain.stateOf(id) != nullptr)
         continue;
-      auto apart = [&look = s.look](auto& m) { return serves(m) && look.apart.count(m.node) != 0; };
+      auto apart = [&summary = s.summary](auto& m) {
+        return serves(m) && summary.apart.count(m.node) != 0;
+      };
       auto why = Obstacle::NONE;
-      if (s.look.room < s.comingBytes + missingAt(chain, id) + spareBytes) why = Obstacle::NO_ROOM;
+      if (s.summary.room < s.comingBytes + missingAt(chain, id) + spareBytes)
+        why = Obstacle::NO_ROOM;
       if (std::any_of(chain.members.begin(), chain.members.end(), apart)) why = Obstacle::APART;
       if (!fits(id)) why = Obstacle::SPREAD;
       best.why = std::max(best.why, why);
@@ -359,7 +358,8 @@ class Healer {
     auto syncing = std::find_if(chain.members.begin(), chain.members.end(),
                                 [](auto& m) { return m.state == MemberState::SYNCING; });
     auto next = std::find_if(chain.members.begin(), chain.members.end(), [&](auto& m) {
-      return m.state == MemberState::WAITING && comes(chain, m) && store(m.node).look.apart.empty();
+      return m.state == MemberState::WAITING && comes(chain, m) &&
+             store(m.node).summary.apart.empty();
     });
     if (syncing != chain.members.end() && next != chain.members.end() && hopeless(chain, *syncing))
       *next = {std::exchange(syncing->node, next->node), MemberState::WAITING, 0};
@@ -459,7 +459,8 @@ class Healer {
     };
     for (auto& m : chain.members) {
       auto& s = store(m.node);
-      if (s.look.lost || s.duty == Duty::DRAINING || (s.duty == Duty::FILLING && comes(chain, m)))
+      if (s.summary.lost || s.duty == Duty::DRAINING ||
+          (s.duty == Duty::FILLING && comes(chain, m)))
         count(result_.ofStore[m.node]);
     }
     if (chain.members.size() < chain.replicas) count(result_.lacking);
@@ -471,7 +472,7 @@ class Healer {
   void tallyFilling() {
     // A store has its share when nothing more comes to it, though all chains could give.
     for (auto& [id, s] : stores_) {
-      if (s.duty != Duty::FILLING || !s.look.alive || (counted_ && !underWay_ && !othersAway_))
+      if (s.duty != Duty::FILLING || !s.summary.alive || (counted_ && !underWay_ && !othersAway_))
         continue;
       auto& work = result_.ofStore[id];
       work.bytes += static_cast<uint64_t>(std::max(0.0, (mean_ - s.fill()) * s.capacity));
@@ -481,7 +482,7 @@ class Healer {
 
   const View& view_;
   const Spread spread_;
-  const uint8_t replicasMin_, replicasMax_;
+  const Pools& pools_;
   size_t window_, fullSearches_ = 0;
   std::map<NodeId, Store> stores_;
   std::unordered_map<uint64_t, Store*> byNumber_;
@@ -499,16 +500,16 @@ class Healer {
 
 }  // namespace
 
-Healing heal(const View& view, const StoreLooks& stores, uint8_t replicasMin, uint8_t replicasMax) {
-  Healer healer(view, stores, replicasMin, replicasMax);
+Healing heal(const View& view, const StoreSummaries& stores, const Pools& pools) {
+  Healer healer(view, stores, pools);
   while (healer.advance() != 0) continue;
   return healer.result();
 }
 
-Task<Healing> healInSlices(const View& view, const StoreLooks& stores, uint8_t replicasMin,
-                           uint8_t replicasMax, WorkBudget& budget) {
+Task<Healing> healInSlices(const View& view, const StoreSummaries& stores, const Pools& pools,
+                           WorkBudget& budget) {
   co_await budget.spend(view.chains.size());
-  Healer healer(view, stores, replicasMin, replicasMax);
+  Healer healer(view, stores, pools);
   for (auto work = view.chains.size() + 1; work != 0; work = healer.advance()) {
     if (budget.exhausts(work)) co_await budget.pause();
   }

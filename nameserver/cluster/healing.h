@@ -15,6 +15,7 @@
 
 #include "common/async/task.h"
 #include "common/async/work_budget.h"
+#include "nameserver/cluster/pool.h"
 #include "nameserver/cluster/store_summary.h"
 
 namespace dfs {
@@ -48,11 +49,11 @@ struct Healing {
   Work evening;                    // all else that is under way
 };
 
-Healing heal(const View& view, const StoreLooks& stores, uint8_t replicasMin,
-             uint8_t replicasMax = UINT8_MAX);
-// The replica count of each serving chain is first brought within these bounds.
-Task<Healing> healInSlices(const View& view, const StoreLooks& stores, uint8_t replicasMin,
-                           uint8_t replicasMax, WorkBudget& budget);
+Healing heal(const View& view, const StoreSummaries& stores, const Pools& pools);
+// Each serving chain first gets the replica count of its pool. All pools are planned together, since
+// they compete for the stores' space and for the places of invariant 5.
+Task<Healing> healInSlices(const View& view, const StoreSummaries& stores, const Pools& pools,
+                           WorkBudget& budget);
 // REQUIRES: the arguments outlive it, and the view's chains do not change meanwhile.
 
 }  // namespace dfs

@@ -2,10 +2,10 @@
 
 #include "nameserver/cluster/healing.h"
 
-#include "nameserver/cluster/chain_maker.h"
 #include "nameserver/cluster/progress.h"
 #include "nameserver/cluster/spread.h"
 #include "tests/sim/world/sim_random.h"
+#include "tests/support/nameserver/missing_chains.h"
 
 #include <gtest/gtest.h>
 
@@ -20,7 +20,7 @@ constexpr uint64_t kGib = uint64_t(1) << 30;
 
 struct HealingWorld {
   View view;
-  StoreLooks stores;
+  StoreSummaries stores;
 
   explicit HealingWorld(const std::string& hosts,
                  const std::string& zones = "") {  // a letter for each store
@@ -32,7 +32,7 @@ struct HealingWorld {
     }
   }
   NodeInfo& node(uint64_t id) { return view.nodes[NodeId(id)]; }
-  StoreLook& store(uint64_t id) { return stores[NodeId(id)]; }
+  StoreSummary& store(uint64_t id) { return stores[NodeId(id)]; }
   void lose(uint64_t id) { store(id) = {.gone = true, .lost = true}; }
   void chain(uint64_t id, const std::vector<std::pair<uint64_t, MemberState>>& members,
              uint64_t bytes = 0) {
@@ -43,29 +43,31 @@ struct HealingWorld {
   }
   void put(const ChainInfo& chain, uint64_t bytes) {
     view.chains[chain.id] = chain;
-    for (auto& [id, look] : stores) {
-      look.room += look.heldOf(chain.id);
-      look.held[chain.id] = chain.stateOf(id).orDefault(OFFLINE) == SERVING ? bytes : 0;
-      ASSERT_GE(look.room, look.held[chain.id]);
-      look.room -= look.held[chain.id];
+    for (auto& [id, summary] : stores) {
+      summary.room += summary.heldOf(chain.id);
+      summary.held[chain.id] = chain.stateOf(id).orDefault(OFFLINE) == SERVING ? bytes : 0;
+      ASSERT_GE(summary.room, summary.held[chain.id]);
+      summary.room -= summary.held[chain.id];
     }
   }
+  Healing plan(uint8_t replicas = 0) { return heal(view, stores, Pools(view, {replicas})); }
+  // 0 is auto: at least two replicas.
   std::string next() {
     // As "1se 3wa ": the members of all chains that change, and their states.
     std::string text;
-    for (auto& chain : heal(view, stores, 2).changed) {
+    for (auto& chain : plan().changed) {
       EXPECT_EQ(chain.epoch, 8u);
       for (auto& m : chain.members)
         text += std::to_string(m.node.value) + std::string(kj::str(m.state).cStr(), 2) + " ";
     }
     return text;
   }
-  Obstacle why(uint64_t id) { return heal(view, stores, 2).ofStore[NodeId(id)].why; }
+  Obstacle why(uint64_t id) { return plan().ofStore[NodeId(id)].why; }
   size_t settle() {
     // How many chains were copied.
     size_t copied = 0;
     for (int steps = 0; steps < 500; ++steps) {
-      auto changed = heal(view, stores, 2).changed;
+      auto changed = plan().changed;
       if (changed.empty()) return copied;
       for (auto& chain : changed) {
         EXPECT_GE(chain.servingCount(), 2u);
@@ -87,7 +89,7 @@ TEST(Healing, InALargeClusterAnEmptyDiskGetsNoMoreOfARebuildThanOthers) {
     w.chain(100 + id, {{id, SERVING}, {63 - id, SERVING}}, 9 * kGib);
   w.lose(1);
   std::map<NodeId, int> received;
-  for (auto& chain : heal(w.view, w.stores, 2).changed) ++received[chain.members.back().node];
+  for (auto& chain : w.plan().changed) ++received[chain.members.back().node];
   EXPECT_EQ(received.size(), 58U);
 }
 
@@ -98,7 +100,7 @@ TEST(Healing, StoresThatJoinOneByOneGetAboutAsManyChainsEach) {
     all.emplace_back(id);
     w.node(id) = {.id = NodeId(id), .host = std::to_string(id), .role = {Duty::FILLING}};
     w.store(id) = w.store(1);
-    for (auto& chain : missingChains(w.view, all, planFor(w.view, 2), 1)) w.put(chain, 0);
+    for (auto& chain : missingChains(w.view, all, Pool(w.view, 2), 1)) w.put(chain, 0);
     w.settle();
     w.node(id).role = {};
   }
@@ -113,7 +115,7 @@ TEST(Healing, InALargeClusterTheOnlyStoreThatFitsIsFound) {
   HealingWorld w("bb" + std::string(200, 'a'));
   for (uint64_t id = 3; id < 3 + kChainsComingMax; ++id) w.chain(id, {{id, SERVING}, {1, OFFLINE}});
   w.lose(1);
-  auto changed = heal(w.view, w.stores, 2).changed;
+  auto changed = w.plan().changed;
   EXPECT_EQ(changed.size(), kChainsComingMax);
   for (auto& chain : changed) EXPECT_EQ(chain.members.back().node, NodeId(2));
 }
@@ -174,10 +176,10 @@ TEST(Healing, ALowerReplicaCountKeepsTheOnlyGoodCopy) {
     for (bool dead : {false, true}) {
       HealingWorld w("ab");
       w.chain(1, {{1, SERVING}, {2, SERVING}}, kGib);
-      EXPECT_EQ(heal(w.view, w.stores, 1, 1).changed.at(0).members.size(), 1u);
+      EXPECT_EQ(w.plan(1).changed.at(0).members.size(), 1u);
       w.store(other).alive = !dead;
       if (!dead) w.store(other).bad = {ChainId(1)};
-      EXPECT_TRUE(heal(w.view, w.stores, 1, 1).changed.at(0).stateOf(NodeId(3 - other)) != nullptr);
+      EXPECT_TRUE(w.plan(1).changed.at(0).stateOf(NodeId(3 - other)) != nullptr);
     }
   }
 }
@@ -187,7 +189,7 @@ TEST(Healing, AFewChainsAtATimeSpreadOverTheOthers) {
   for (uint64_t id = 1; id <= 20; ++id) w.chain(id, {{1, SERVING}, {2, OFFLINE}}, kGib);
   w.lose(2);
   std::map<NodeId, size_t> added;
-  auto healing = heal(w.view, w.stores, 2);
+  auto healing = w.plan();
   for (auto& chain : healing.changed) ++added[chain.members.back().node];
   EXPECT_EQ(added[NodeId(3)], kChainsComingMax);
   EXPECT_EQ(added[NodeId(4)], kChainsComingMax);
@@ -203,7 +205,7 @@ TEST(Healing, ANewStoreGetsItsShareAndNothingElseMoves) {
   auto copied = w.settle();
   EXPECT_EQ(copied * kGib, w.store(4).heldBytes());
   for (uint64_t id = 1; id <= 4; ++id) EXPECT_NEAR(double(w.store(id).heldBytes()) / kGib, 75, 2);
-  EXPECT_TRUE(heal(w.view, w.stores, 2).ofStore.empty());
+  EXPECT_TRUE(w.plan().ofStore.empty());
 }
 
 TEST(Healing, AnyClusterComesToRestWithItsCopiesApart) {

@@ -24,23 +24,25 @@ using Effects = std::unordered_map<uint64_t, Effect>;  // by node
 
 void forecastReplacements(Effects& effects, const HealthFacts& f) {
   std::set<NodeId> awaited;
-  for (auto& [id, look] : f.looks) {
-    if (look.gone && !look.lost) awaited.insert(id);
+  for (auto& [id, summary] : f.summaries) {
+    if (summary.gone && !summary.lost) awaited.insert(id);
   }
   if (awaited.empty()) return;
   View sample{.nodes = f.view.nodes};
-  StoreLooks then;
-  for (auto& [id, look] : f.looks) {
-    then[id] = {look.alive, look.gone, look.gone, false, look.room, {}, look.bad, look.apart};
+  StoreSummaries then;
+  for (auto& [id, summary] : f.summaries) {
+    then[id] = {summary.alive, summary.gone, summary.gone, false,
+                summary.room,  {},           summary.bad,  summary.apart};
   }
   for (auto& [id, chain] : f.view.chains) {
     if (sample.chains.size() == kForecastChainsMax) break;
     if (std::ranges::none_of(chain.members, [&](auto& m) { return awaited.contains(m.node); }))
       continue;
     sample.chains[id] = chain;
-    for (auto& m : chain.members) then[m.node].held[id] = f.looks.at(m.node).heldOf(id);
+    for (auto& m : chain.members) then[m.node].held[id] = f.summaries.at(m.node).heldOf(id);
   }
-  for (auto& [id, work] : heal(sample, then, 0).ofStore) effects[id.value].replacement = work;
+  for (auto& [id, work] : heal(sample, then, f.pools).ofStore)
+    effects[id.value].replacement = work;
 }
 
 Effects effectsOf(const HealthFacts& f) {
@@ -55,8 +57,8 @@ Effects effectsOf(const HealthFacts& f) {
       effect.toResync += m.state == MemberState::SYNCING || m.state == MemberState::WAITING;
     }
   }
-  for (auto& [id, symptom] : symptoms(f.view, f.book)) effects[id.value].symptom = symptom;
-  auto failures = partialFailures(f.view, f.book);
+  for (auto& [id, symptom] : symptoms(f.view, f.registry)) effects[id.value].symptom = symptom;
+  auto failures = partialFailures(f.view, f.registry);
   for (auto& [id, failure] : failures) {
     if (isToBlame(failures, id)) effects[id.value].toResync = 0;  // not before it is repaired
   }
@@ -96,7 +98,7 @@ void addReplacement(HealthSentence& s, const HealthFacts& f, const NodeInfo& nod
         "; it is in maintenance, and not replaced before " + isoTime(node.role.maintainedUntilSec);
   } else if (f.options.replaceAfterMs != 0) {
     auto waits =
-        f.options.replaceAfterMs - std::min(f.options.replaceAfterMs, f.book.goneMs(node.id));
+        f.options.replaceAfterMs - std::min(f.options.replaceAfterMs, f.registry.goneMs(node.id));
     if (work.stuck != 0 && work.stuck == work.chains) {
       s.doing += std::string("; it cannot be replaced: ") + wordsOf(work.why).reason;
       return;
@@ -110,10 +112,10 @@ void addReplacement(HealthSentence& s, const HealthFacts& f, const NodeInfo& nod
 void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const NodeInfo& node,
                   const Effect& effect) {
   auto& view = f.view;
-  auto& book = f.book;
-  auto heard = book.find(node.id);
+  auto& registry = f.registry;
+  auto heard = registry.find(node.id);
   if (effect.chains == 0 && node.role.duty == Duty::DRAINING) return;
-  uint64_t since = book.nowMs() - book.silentMs(node.id);
+  uint64_t since = registry.nowMs() - registry.silentMs(node.id);
   HealthSentence s;
   s.critical = effect.waiting != 0;
   s.effect = effectText(effect);
@@ -123,7 +125,7 @@ void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const 
     s.doing = "the other members of its chains continue without it";
     s.advice = "check the disk of " + node.name + " on " + node.host;
     since = heard->silentSinceMs != 0 ? heard->silentSinceMs : since;
-  } else if (heard != nullptr && book.hasOlderDisk(*heard)) {
+  } else if (heard != nullptr && registry.hasOlderDisk(*heard)) {
     s.code = "STORE_DISK_OLDER";
     s.what = "the disk of " + node.name +
              " is older than the one it last used, or its log or index was damaged";
@@ -154,10 +156,10 @@ void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const 
   all.push_back(kj::mv(s));
 }
 
-void unheard(std::vector<HealthSentence>& all, const Effect& effect, const NodeBook& book,
+void unheard(std::vector<HealthSentence>& all, const Effect& effect, const StoreRegistry& registry,
              const NodeInfo& node) {
   // A short silence is nothing yet; but after a start of this server nobody can say that all is well before the store has spoken.
-  auto heard = book.find(node.id);
+  auto heard = registry.find(node.id);
   if (heard != nullptr && heard->lastBeatMs != 0) {
     // Whoever restarts one store after the other waits for "ok" in between.
     if (heard->connected || effect.chains == 0) return;
@@ -170,32 +172,32 @@ void unheard(std::vector<HealthSentence>& all, const Effect& effect, const NodeB
                  node.name + " has not reported since this name server started", effectText(effect),
                  "it counts as down " + std::to_string(kNodesSettleMs / 1000) +
                      " s after the start unless it reports",
-                 "wait", book.startMs()});
+                 "wait", registry.startMs()});
 }
 
-bool waitsForItsDisk(std::vector<HealthSentence>& all, const Effect& effect, const NodeBook& book,
-                     const NodeInfo& node) {
-  KJ_IF_MAYBE(word, book.emptyWord(node.id)) {
+bool waitsForItsDisk(std::vector<HealthSentence>& all, const Effect& effect,
+                     const StoreRegistry& registry, const NodeInfo& node) {
+  KJ_IF_MAYBE(word, registry.emptyWord(node.id)) {
     all.push_back({effect.waiting != 0, "STORE_EMPTY",
                    "dfs-storaged finds an empty directory where " + node.name + " should be",
                    effectText(effect), "it waits, and continues as soon as the disk is mounted",
                    "mount the disk of " + node.name + " on " + node.host +
                        "; if the store is lost, create a new one: " + *word,
-                   book.nowMs() - book.silentMs(node.id)});
+                   registry.nowMs() - registry.silentMs(node.id)});
     return true;
   }
   return false;
 }
 
-void inService(std::vector<HealthSentence>& all, const Effect& effect, const NodeBook& book,
-               const NodeInfo& node) {
+void inService(std::vector<HealthSentence>& all, const Effect& effect,
+               const StoreRegistry& registry, const NodeInfo& node) {
   if (effect.toResync != 0) {
     all.push_back(
         {false, "STORE_SYNCING",
          node.name + " is resyncing: " + std::to_string(effect.toResync) + " chains remaining",
          effectText(effect), "it catches up automatically", "wait", 0});
   }
-  auto heard = book.find(node.id);
+  auto heard = registry.find(node.id);
   if (heard != nullptr && heard->registration != 0 && heard->space.full()) {
     all.push_back({true, "STORE_FULL",
                    node.name + " is full: " + std::to_string(heard->space.free >> 20) +
@@ -207,7 +209,8 @@ void inService(std::vector<HealthSentence>& all, const Effect& effect, const Nod
   }
 }
 
-void waitingChains(std::vector<HealthSentence>& all, const View& view, const NodeBook& book) {
+void waitingChains(std::vector<HealthSentence>& all, const View& view,
+                   const StoreRegistry& registry) {
   size_t waiting = 0;
   std::set<NodeId> awaited;
   for (auto& [id, chain] : view.chains) {
@@ -220,12 +223,12 @@ void waitingChains(std::vector<HealthSentence>& all, const View& view, const Nod
   }
   if (waiting == 0) return;
   std::string names;
-  uint64_t since = book.nowMs();
+  uint64_t since = registry.nowMs();
   for (auto node : awaited) {
     auto info = view.node(node);
     if (info == nullptr) continue;
     names += (names.empty() ? "" : ", ") + info->name;
-    since = std::min(since, book.nowMs() - book.silentMs(node));
+    since = std::min(since, registry.nowMs() - registry.silentMs(node));
   }
   all.push_back(
       {true, "CHAINS_WAITING",
@@ -242,7 +245,7 @@ std::string blocksText(size_t count, const char* one, const char* many) {
   return std::to_string(count) + (count == 1 ? " block " : " blocks ") + (count == 1 ? one : many);
 }
 
-void badBlocks(std::vector<HealthSentence>& all, const View& view, const NodeBook& book) {
+void badBlocks(std::vector<HealthSentence>& all, const View& view, const StoreRegistry& registry) {
   // Two stores may tell of the same one.
   struct Told {
     std::set<BlockId> blocks;
@@ -250,7 +253,7 @@ void badBlocks(std::vector<HealthSentence>& all, const View& view, const NodeBoo
     uint64_t sinceMs = UINT64_MAX;
   } lost, bad;
   for (auto& [id, node] : view.nodes) {
-    auto heard = book.find(id);
+    auto heard = registry.find(id);
     if (heard == nullptr) continue;
     for (auto told : {&lost, &bad}) {
       bool any = false;
@@ -299,16 +302,16 @@ void badBlocks(std::vector<HealthSentence>& all, const View& view, const NodeBoo
 
 std::vector<HealthSentence> clusterHealth(const HealthFacts& facts) {
   auto& view = facts.view;
-  auto& book = facts.book;
-  auto& plan = facts.plan;
+  auto& registry = facts.registry;
+  auto& pool = facts.pools[kDefaultPool];
   std::vector<HealthSentence> all;
-  waitingChains(all, view, book);
-  badBlocks(all, view, book);
+  waitingChains(all, view, registry);
+  badBlocks(all, view, registry);
   auto effects = effectsOf(facts);
   for (auto& [id, node] : view.nodes) {
     auto& effect = effects[id.value];
-    auto presence = book.presence(node);
-    if (presence != Presence::ALIVE && waitsForItsDisk(all, effect, book, node)) continue;
+    auto presence = registry.presence(node);
+    if (presence != Presence::ALIVE && waitsForItsDisk(all, effect, registry, node)) continue;
     // A person has said that it is lost: who waits for "ok" after changing a disk must not hear it before the copies are made.
     if (presence == Presence::UNKNOWN && node.role.duty == Duty::SUPERSEDED)
       presence = Presence::GONE;
@@ -317,23 +320,23 @@ std::vector<HealthSentence> clusterHealth(const HealthFacts& facts) {
         outOfService(all, facts, node, effect);
         break;
       case Presence::UNKNOWN:
-        unheard(all, effect, book, node);
+        unheard(all, effect, registry, node);
         break;
       default:
-        inService(all, effect, book, node);
+        inService(all, effect, registry, node);
         break;
     }
   }
   upkeep(all, facts);
   bool none = view.chains.empty();
-  if (plan.members < plan.replicas || none) {
-    auto wanted = std::max<size_t>(plan.replicas, none ? facts.options.nodesExpected : 0);
+  if (pool.width() < pool.replicas() || none) {
+    auto wanted = std::max<size_t>(pool.replicas(), none ? facts.options.nodesExpected : 0);
     all.push_back({none, "FEW_STORES",
                    std::to_string(view.nodes.size()) + " storage daemons have registered, " +
                        std::to_string(wanted) + " are wanted",
                    none ? "no file can be written yet" : "new blocks have too few replicas",
                    "chains are created when more daemons register", "start more storage daemons",
-                   book.startMs()});
+                   registry.startMs()});
   }
   return all;
 }

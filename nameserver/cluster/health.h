@@ -1,16 +1,16 @@
 #pragma once
 // What is not as it should be, and what the cluster is at, in sentences. Pure.
 
-#include "nameserver/cluster/chain_maker.h"
+#include "nameserver/cluster/pool.h"
 #include "nameserver/cluster/store_registry.h"
 
 namespace dfs {
 
 struct HealthFacts {
   const View& view;
-  const NodeBook& book;
-  ChainPlan plan;
-  StoreLooks looks;
+  const StoreRegistry& registry;
+  Pools pools;
+  StoreSummaries summaries;
   const Moves& moves;
   const ClusterOptions& options;
   int64_t nowSec;  // of the clock on the wall

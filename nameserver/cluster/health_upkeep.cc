@@ -39,7 +39,7 @@ void duty(Sentences& all, const HealthFacts& f, const NodeInfo& node) {
         notice("STORE_DRAINING", node.name + " is being drained", kAllCopies, progress.text(),
                advice + "; to cancel: dfs node drain " + node.name + " --cancel", role.sinceSec));
     all.back().notice = !progress.stands();
-  } else if (role.duty == Duty::FILLING && f.looks.at(node.id).alive) {
+  } else if (role.duty == Duty::FILLING && f.summaries.at(node.id).alive) {
     all.push_back(notice("STORE_FILLING", node.name + " is receiving its share of the data",
                          kAllCopies, progress.text(), advice, role.sinceSec));
   }
@@ -92,7 +92,7 @@ void diskState(Sentences& all, const HealthFacts& f, const NodeInfo& node,
   }
 }
 
-void disk(Sentences& all, const HealthFacts& f, const NodeInfo& node, const Heard& heard) {
+void disk(Sentences& all, const HealthFacts& f, const NodeInfo& node, const StoreLiveness& heard) {
   diskState(all, f, node, heard.diskState);
   auto& scrub = heard.scrub;
   auto read = std::to_string(scrub.read) + " of " +
@@ -135,8 +135,8 @@ void apart(Sentences& all, const HealthFacts& f) {
     doing += "; after " + durationText(f.options.replaceAfterMs / 1000) +
              " another store takes its place, where there is one";
   }
-  auto failures = partialFailures(f.view, f.book);
-  auto texts = symptoms(f.view, f.book);
+  auto failures = partialFailures(f.view, f.registry);
+  auto texts = symptoms(f.view, f.registry);
   for (auto& [id, failure] : failures) {
     if (!isToBlame(failures, id)) continue;
     auto& node = f.view.nodes.at(id);
@@ -173,7 +173,7 @@ void replicasTogether(Sentences& all, const HealthFacts& f) {
     for (auto& member : chain.members) {
       if (member.state == MemberState::SERVING) serving.push_back(member.node);
     }
-    auto hasData = [&f, of = id](auto& m) { return f.looks.at(m.node).heldOf(of) != 0; };
+    auto hasData = [&f, of = id](auto& m) { return f.summaries.at(m.node).heldOf(of) != 0; };
     if (spread.lack(serving, chain.replicas) == 0 || std::ranges::none_of(chain.members, hasData))
       continue;
     std::set<std::string> seen, shared;
@@ -196,7 +196,7 @@ void replicasTogether(Sentences& all, const HealthFacts& f) {
 
 void slowStores(Sentences& all, const HealthFacts& f) {
   auto msText = [](double ms) { return std::to_string(static_cast<uint64_t>(ms) + 1) + " ms"; };
-  for (auto& [id, latency] : f.book.latencies(f.view)) {
+  for (auto& [id, latency] : f.registry.latencies(f.view)) {
     if (!latency.slow()) continue;
     auto& node = f.view.nodes.at(id);
     bool isDisk = !latency.response.outlier;
@@ -219,10 +219,11 @@ void upkeep(Sentences& all, const HealthFacts& f) {
   slowStores(all, f);
   for (auto& [id, node] : f.view.nodes) {
     duty(all, f, node);
-    if (f.looks.at(id).alive) disk(all, f, node, *f.book.find(id));
+    if (f.summaries.at(id).alive) disk(all, f, node, *f.registry.find(id));
   }
   auto &lacking = f.moves.lacking, &evening = f.moves.evening;
-  if (lacking.work().chains != 0 && f.plan.members == f.plan.replicas) {
+  auto& pool = f.pools[kDefaultPool];
+  if (lacking.work().chains != 0 && pool.width() == pool.replicas()) {
     all.push_back({false, "CHAINS_SHORT",
                    std::to_string(lacking.work().chains) + " chains have too few members",
                    "their blocks have too few replicas", lacking.text(),

@@ -6,7 +6,7 @@
 // A store is an outlier if it repeatedly takes over kSlowMs and over kSlowFactor times the median of the others. So neither a single
 // stall nor a load that slows all stores names anybody.
 //
-// Thread: the loop's. Values; the NodeBook owns the samples.
+// Thread: the loop's. Values; the StoreRegistry owns the samples.
 
 #include "common/base/ids.h"
 

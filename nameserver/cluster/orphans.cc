@@ -10,14 +10,14 @@ Task<void> Reclaim::clearUnnamed(SessionId session) {
   auto ranges = state_.blockRanges(session);
   std::set<NodeId> nodes;
   for (auto& range : ranges) {
-    auto chain = members_.view().chain(range.first.chain());
+    auto chain = publisher_.view().chain(range.first.chain());
     if (chain == nullptr) continue;
     for (auto& m : chain->members) nodes.insert(m.node);
   }
   std::set<BlockId> unnamed;
   for (auto node : nodes) {
-    auto info = members_.view().node(node);
-    if (info != nullptr && book_.usable(*info)) co_await unnamedAt(node, ranges, &unnamed);
+    auto info = publisher_.view().node(node);
+    if (info != nullptr && registry_.usable(*info)) co_await unnamedAt(node, ranges, &unnamed);
   }
   if (!unnamed.empty()) co_await proposeOrphans({unnamed.begin(), unnamed.end()});
 }
@@ -29,8 +29,8 @@ Task<void> Reclaim::unnamedAt(NodeId node, std::vector<std::pair<BlockId, BlockI
   bool more = true;
   for (size_t i = 0; i < ranges.size() && more && !paused_;) {
     above = std::max(above, ranges[i].first.value - 1);
-    auto inventory =
-        co_await askInventory(env_, book_.heard(node).control, BlockId(above), kInventoryBlocksMax);
+    auto inventory = co_await askInventory(env_, registry_.liveness(node).control, BlockId(above),
+                                           kInventoryBlocksMax);
     for (auto block : inventory.blocks) {
       above = block.value;
       while (i < ranges.size() && ranges[i].second < block) ++i;
@@ -53,7 +53,7 @@ Task<void> Reclaim::discard(Blocks blocks, bool kept) {
   // On every store: their chains may be forgotten too.
   std::map<BlockId, uint32_t> uncounted;
   kj::Vector<kj::Promise<void>> calls;
-  for (auto& [id, node] : members_.view().nodes)
+  for (auto& [id, node] : publisher_.view().nodes)
     calls.add(guarded(removeAt(id, old, &uncounted), "removal of kept blocks"));
   co_await kj::joinPromises(calls.releaseAsArray());
 }

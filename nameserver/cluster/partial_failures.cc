@@ -9,7 +9,7 @@ namespace {
 constexpr uint64_t kAllHaveProbedMs = 2'500;
 constexpr uint32_t kHealthyDiskUs = 500'000;
 
-using LiveStores = std::map<NodeId, const Heard*>;
+using LiveStores = std::map<NodeId, const StoreLiveness*>;
 
 void addLinkFaults(PartialFailures& all, const View& view, const LiveStores& live, uint64_t nowMs) {
   std::map<NodeId, std::set<std::string>> hosts, accusers;
@@ -95,13 +95,13 @@ struct ReportedFaults {
 
 }  // namespace
 
-PartialFailures partialFailures(const View& view, const NodeBook& book) {
+PartialFailures partialFailures(const View& view, const StoreRegistry& registry) {
   LiveStores live;
   for (auto& [id, node] : view.nodes) {
-    if (book.isHeard(node)) live[id] = book.find(id);
+    if (registry.isHeard(node)) live[id] = registry.find(id);
   }
   PartialFailures all;
-  addLinkFaults(all, view, live, book.nowMs());
+  addLinkFaults(all, view, live, registry.nowMs());
   addStalledDisks(all, view, live);
   return all;
 }
@@ -112,18 +112,18 @@ bool isToBlame(const PartialFailures& all, NodeId node) {
       one.apart, [&](auto& other) { return all.at(other.first).suspicion < one.suspicion; });
 }
 
-std::map<NodeId, std::string> symptoms(const View& view, const NodeBook& book) {
+std::map<NodeId, std::string> symptoms(const View& view, const StoreRegistry& registry) {
   std::map<NodeId, ReportedFaults> reported;
   for (auto& [id, node] : view.nodes) {
-    if (!book.isHeard(node)) continue;
-    reported[id].diskStalls = book.find(id)->diskStallsMs != 0;
-    for (auto& [other, link] : book.find(id)->faultyLinks) {
+    if (!registry.isHeard(node)) continue;
+    reported[id].diskStalls = registry.find(id)->diskStallsMs != 0;
+    for (auto& [other, link] : registry.find(id)->faultyLinks) {
       for (auto end : {id, other}) reported[end].links.insert(link.fault);
       reported[id].outbound = reported[other].inbound = true;
     }
   }
   std::map<NodeId, std::string> all;
-  for (auto& [id, node] : view.nodes) all[id] = reported[id].text(book.isHeard(node));
+  for (auto& [id, node] : view.nodes) all[id] = reported[id].text(registry.isHeard(node));
   return all;
 }
 

@@ -14,9 +14,9 @@ struct PartialFailure {
 };
 using PartialFailures = std::map<NodeId, PartialFailure>;
 
-PartialFailures partialFailures(const View& view, const NodeBook& book);
+PartialFailures partialFailures(const View& view, const StoreRegistry& registry);
 bool isToBlame(const PartialFailures& all, NodeId node);  // more than all that it is apart from
-std::map<NodeId, std::string> symptoms(const View& view, const NodeBook& book);
+std::map<NodeId, std::string> symptoms(const View& view, const StoreRegistry& registry);
 // As each store and the others report them, for people; empty if nothing is reported.
 
 }  // namespace dfs

@@ -19,19 +19,20 @@ bool takesWrites(const ChainMember& m) {
   return m.state == MemberState::SERVING || m.state == MemberState::SYNCING;
 }
 
-bool roomOf(const NodeBook& book, const ChainInfo& chain, uint64_t& room) {
+bool roomOf(const StoreRegistry& registry, const ChainInfo& chain, uint64_t& room) {
   // The least of those that have to take the bytes. False: one of them has not told yet.
   room = UINT64_MAX;
   for (auto& m : chain.members) {
     if (!takesWrites(m)) continue;
-    auto heard = book.find(m.node);
+    auto heard = registry.find(m.node);
     if (heard == nullptr || heard->registration == 0) return false;
     room = std::min(room, heard->space.usable());
   }
   return true;
 }
 
-void balanceWeights(const View& view, const NodeBook& book, std::vector<Candidate>& candidates) {
+void balanceWeights(const View& view, const StoreRegistry& registry,
+                    std::vector<Candidate>& candidates) {
   // Iterative scaling toward weights that load each store in proportion to its room. Otherwise small stores would use each other up
   // and leave a large one without partners.
   struct Load {
@@ -43,7 +44,7 @@ void balanceWeights(const View& view, const NodeBook& book, std::vector<Candidat
     for (auto& m : view.chains.at(candidates[i].chain).members) {
       if (!takesWrites(m)) continue;
       members[i].push_back(&loads[m.node]);
-      members[i].back()->room = static_cast<double>(book.find(m.node)->space.usable());
+      members[i].back()->room = static_cast<double>(registry.find(m.node)->space.usable());
     }
   }
   for (int round = 0; round < kBalancingRounds; ++round) {
@@ -80,19 +81,20 @@ Places share(std::vector<Candidate>& chosen, uint32_t blocks) {
 
 }  // namespace
 
-Outcome<Places> placeBlocks(const View& view, const NodeBook& book, const ChainPlan& plan,
+Outcome<Places> placeBlocks(const View& view, const StoreRegistry& registry, const Pool& pool,
                             Random& random, uint32_t blocks) {
   if (blocks == 0) return Places();
-  bool planned = std::any_of(view.chains.begin(), view.chains.end(),
-                             [&](auto& c) { return inPlan(c.second, plan); });
+  bool anyPreferred = std::any_of(view.chains.begin(), view.chains.end(),
+                                  [&](auto& c) { return pool.prefers(c.second); });
   bool serving = false;
   std::vector<Candidate> whole;
   std::vector<Candidate> partial;
   for (auto& [id, chain] : view.chains) {
-    // Until the chains of the plan are made, others are better than none.
-    if ((planned && !inPlan(chain, plan)) || chain.servingCount() == 0) continue;
+    // Until the pool has chains that it prefers, its others are better than none.
+    if (!(anyPreferred ? pool.prefers(chain) : pool.owns(id)) || chain.servingCount() == 0)
+      continue;
     uint64_t room = 0;
-    if (!roomOf(book, chain, room)) continue;
+    if (!roomOf(registry, chain, room)) continue;
     serving = true;
     if (room < kBlockBytes) continue;
     Candidate candidate{id, static_cast<double>(room)};
@@ -105,7 +107,7 @@ Outcome<Places> placeBlocks(const View& view, const NodeBook& book, const ChainP
     from[random.next() % from.size()] = from.back();
     from.pop_back();
   }
-  balanceWeights(view, book, from);
+  balanceWeights(view, registry, from);
   for (auto& candidate : from) {
     // Efraimidis and Spirakis (2006): the smallest of -log(u) / weight are a weighted sample.
     double u = (static_cast<double>(random.next() >> 11) + 1) / 9007199254740993.0;

@@ -17,9 +17,14 @@ constexpr uint32_t kTrimsPerRound = 64;
 
 }  // namespace
 
-Reclaim::Reclaim(Env& env, ClusterState& state, Proposer& proposer, NodeBook& book,
-                 Membership& members)
-    : env_(env), state_(state), proposer_(proposer), book_(book), members_(members), tasks_(*this) {
+Reclaim::Reclaim(Env& env, ClusterState& state, Proposer& proposer, StoreRegistry& registry,
+                 ViewPublisher& publisher)
+    : env_(env),
+      state_(state),
+      proposer_(proposer),
+      registry_(registry),
+      publisher_(publisher),
+      tasks_(*this) {
   tasks_.add(runFreed());
 }
 
@@ -69,14 +74,14 @@ Task<void> Reclaim::trimRound() {
 }
 
 Task<void> Reclaim::endedRound() {
-  auto now = book_.nowMs();
-  members_.viewMayHaveChanged();
+  auto now = registry_.nowMs();
+  publisher_.refresh();
   auto unfenced = state_.unfencedSessions();
   std::map<SessionId, Ended> ended;
   std::vector<SessionId> over;
   for (auto session : state_.endedSessions()) {
     auto known = ended_.find(session);
-    auto first = known == ended_.end() ? Ended{now, members_.view().version} : known->second;
+    auto first = known == ended_.end() ? Ended{now, publisher_.view().version} : known->second;
     if (ended.size() < kSessionsMax) ended[session] = first;
     bool old = now - first.seenMs >= kRangesKeptMs;
     bool fenced = std::find(unfenced.begin(), unfenced.end(), session) == unfenced.end();
@@ -91,11 +96,11 @@ Task<void> Reclaim::endedRound() {
 }
 
 bool Reclaim::mayFence(SessionId session, uint64_t view, bool old) {
-  if (!members_.unsettledBecause(view).empty()) return false;
+  if (!publisher_.unsettledBecause(view).empty()) return false;
   if (old) return true;
   // Who is away would keep what nobody names, until the search for orphans comes by.
   for (auto& range : state_.blockRanges(session)) {
-    auto chain = members_.view().chain(range.first.chain());
+    auto chain = publisher_.view().chain(range.first.chain());
     if (chain != nullptr && !allHere(*chain)) return false;
   }
   return true;
@@ -117,32 +122,33 @@ Task<void> Reclaim::forget(SessionId session) {
 bool Reclaim::allHere(const ChainInfo& chain) {
   if (chain.servingCount() == 0) return false;  // its members may be comparing what they have
   for (auto& m : chain.members) {
-    auto node = members_.view().node(m.node);
-    bool here = node != nullptr && book_.presence(*node) == Presence::ALIVE;
+    auto node = publisher_.view().node(m.node);
+    bool here = node != nullptr && registry_.presence(*node) == Presence::ALIVE;
     if (!here && !isOut(m)) return false;
   }
   return true;
 }
 
 bool Reclaim::isOut(const ChainMember& member) {
-  auto node = members_.view().node(member.node);
-  return member.state == MemberState::OFFLINE && node != nullptr && book_.presence(*node) == Presence::GONE;
+  auto node = publisher_.view().node(member.node);
+  return member.state == MemberState::OFFLINE && node != nullptr &&
+         registry_.presence(*node) == Presence::GONE;
 }
 
 bool Reclaim::isShortOfSpace(NodeId node) {
-  auto heard = book_.find(node);
+  auto heard = registry_.find(node);
   return heard != nullptr && heard->space.free < 2 * heard->space.reserve;
 }
 
 bool Reclaim::waitsForGrace() {
   // A large backlog is not read again before it is due.
-  return inGrace_ > kRereadBlocksMax && book_.nowMs() < walkEndedMs_ + kReclaimGraceMs &&
-         std::ranges::none_of(members_.view().nodes,
+  return inGrace_ > kRereadBlocksMax && registry_.nowMs() < walkEndedMs_ + kReclaimGraceMs &&
+         std::ranges::none_of(publisher_.view().nodes,
                               [this](auto& node) { return isShortOfSpace(node.first); });
 }
 
 Reclaim::Blocks Reclaim::nextDue() {
-  auto& view = members_.view();
+  auto& view = publisher_.view();
   auto isAway = [&](ChainId id) { return view.chain(id) != nullptr && !allHere(*view.chain(id)); };
   for (size_t skipped = 0;; ++skipped) {
     if (skipped == kSkippedChainsPerPage) return {};
@@ -176,11 +182,11 @@ Task<void> Reclaim::deleteFreed() {
   if (above_ == BlockId()) {
     if (waitsForGrace()) co_return;
     inGrace_ = 0;
-    grace_.beginWalk(book_.nowMs());
+    grace_.beginWalk(registry_.nowMs());
   }
   for (size_t page = 0; page < kFreedPagesPerRound && !paused_; ++page) {
     auto blocks = nextDue();
-    if (above_ == BlockId()) grace_.endWalk(walkEndedMs_ = book_.nowMs());
+    if (above_ == BlockId()) grace_.endWalk(walkEndedMs_ = registry_.nowMs());
     if (!blocks.empty()) {
       co_await proposer_.settled();  // a removal that a power cut takes back would need them
       if (paused_) co_return;
@@ -197,7 +203,7 @@ Task<void> Reclaim::removeEverywhere(Blocks blocks) {
   std::map<ChainId, uint64_t> epochs;   // in which they were asked
   for (auto block : blocks) {
     missing[block] = 0;
-    auto chain = members_.view().chain(block.chain());
+    auto chain = publisher_.view().chain(block.chain());
     if (chain == nullptr) continue;
     epochs[chain->id] = chain->epoch;
     for (auto& m : chain->members) {
@@ -217,7 +223,7 @@ Task<void> Reclaim::removeEverywhere(Blocks blocks) {
   Blocks gone;
   for (auto& [block, count] : missing) {
     // Who has come back meanwhile may have got it again.
-    auto chain = members_.view().chain(block.chain());
+    auto chain = publisher_.view().chain(block.chain());
     if (count == 0 && (chain == nullptr || chain->epoch == epochs[chain->id])) gone.push_back(block);
   }
   if (gone.empty()) co_return;
@@ -226,19 +232,19 @@ Task<void> Reclaim::removeEverywhere(Blocks blocks) {
       static_cast<uint32_t>(gone.size()));
   for (uint32_t i = 0; i < gone.size(); ++i) list.set(i, gone[i].value);
   deletedBytes_ = bytesJustDeleted() + gone.size() * kBlockBytes;
-  deletedReportedMs_ = book_.nowMs() + kReportedWithinMs;
+  deletedReportedMs_ = registry_.nowMs() + kReportedWithinMs;
   co_await proposer_.propose(kj::mv(message));
 }
 
 uint64_t Reclaim::bytesJustDeleted() {
-  return book_.nowMs() < deletedReportedMs_ ? deletedBytes_ : 0;
+  return registry_.nowMs() < deletedReportedMs_ ? deletedBytes_ : 0;
 }
 
 Task<void> Reclaim::removeAt(NodeId node, Blocks blocks, std::map<BlockId, uint32_t>* missing) {
   // `missing` lives in removeEverywhere, which waits for all calls or drops them first.
-  auto heard = book_.find(node);
+  auto heard = registry_.find(node);
   if (heard == nullptr || heard->control == nullptr) co_return;
-  auto control = KJ_ASSERT_NONNULL(book_.heard(node).control);
+  auto control = KJ_ASSERT_NONNULL(registry_.liveness(node).control);
   auto request = control.removeRequest();
   auto list = request.initBlocks(static_cast<uint32_t>(blocks.size()));
   for (uint32_t i = 0; i < blocks.size(); ++i) list.set(i, blocks[i].value);

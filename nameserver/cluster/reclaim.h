@@ -12,14 +12,16 @@
 //   5. The loop gets its turn after each page of freed blocks.
 
 #include "nameserver/cluster/cluster_state.h"
-#include "nameserver/cluster/chain_controller.h"
+#include "nameserver/cluster/proposer.h"
 #include "nameserver/cluster/reclaim_grace.h"
+#include "nameserver/cluster/view_publisher.h"
 
 namespace dfs {
 
 class Reclaim final : private kj::TaskSet::ErrorHandler {
  public:
-  Reclaim(Env& env, ClusterState& state, Proposer& proposer, NodeBook& book, Membership& members);
+  Reclaim(Env& env, ClusterState& state, Proposer& proposer, StoreRegistry& registry,
+          ViewPublisher& publisher);
   KJ_DISALLOW_COPY(Reclaim);
 
   void pause(bool pause) { paused_ = pause; }
@@ -58,8 +60,8 @@ class Reclaim final : private kj::TaskSet::ErrorHandler {
   Env& env_;
   ClusterState& state_;
   Proposer& proposer_;
-  NodeBook& book_;
-  Membership& members_;
+  StoreRegistry& registry_;
+  ViewPublisher& publisher_;
   bool paused_ = false;
   BlockId above_;              // where the walk over freed blocks stands; zero: none is under way
   bool hasMoreFreed_ = false;  // the next round follows at once

@@ -13,13 +13,13 @@ constexpr size_t kRecordsPerAnswer = 64;  // that take as long as sending any an
 constexpr uint32_t kDiskSawMax = 1024;
 constexpr size_t kBadBlocksMax = 1024;  // that a store tells of
 
-void noteBad(Heard& heard, capnp::List<schema::Registration::BadBlock>::Reader told,
+void noteBad(StoreLiveness& store, capnp::List<schema::Registration::BadBlock>::Reader told,
              uint64_t nowMs) {
-  if (heard.bad.empty()) heard.badSinceMs = nowMs;
-  heard.bad.clear();
+  if (store.bad.empty()) store.badSinceMs = nowMs;
+  store.bad.clear();
   for (auto b : told) {
-    if (heard.bad.size() == kBadBlocksMax) break;
-    heard.bad[BlockId(b.getBlock())] = b.getLost();
+    if (store.bad.size() == kBadBlocksMax) break;
+    store.bad[BlockId(b.getBlock())] = b.getLost();
   }
 }
 
@@ -30,12 +30,12 @@ StoreTraffic trafficOf(schema::Registration::Traffic::Reader told) {
   return {told.getClockMs(), counters(told.getRead()), counters(told.getWrite())};
 }
 
-bool noteReport(Heard& heard, schema::Registration::Report::Reader told) {
+bool noteReport(StoreLiveness& store, schema::Registration::Report::Reader told) {
   // True: it is apart from some store, or was until now.
-  heard.scrub = {told.getBlocks(),    told.getScrubPeriod(), told.getScrubBegan(),
+  store.scrub = {told.getBlocks(),    told.getScrubPeriod(), told.getScrubBegan(),
                  told.getScrubRead(), told.getScrubEnded(),  told.getScrubHurried(),
                  told.getMended(),    told.getMendedAt()};
-  heard.diskState = {told.getFormat(),
+  store.diskState = {told.getFormat(),
                      told.getBlocksToConvert(),
                      told.getMetadataRepairs(),
                      told.getLastMetadataRepair().cStr(),
@@ -45,29 +45,29 @@ bool noteReport(Heard& heard, schema::Registration::Report::Reader told) {
                      told.getIndexDiskFull()};
   std::vector<uint32_t> probes;
   for (auto us : told.getDiskProbesUs()) probes.push_back(us);
-  heard.lastDiskProbeUs = probes.empty() ? 0 : probes.back();
-  heard.latency.noteDiskProbes(kj::mv(probes));
-  if (told.hasTraffic()) heard.traffic = trafficOf(told.getTraffic());
+  store.lastDiskProbeUs = probes.empty() ? 0 : probes.back();
+  store.latency.noteDiskProbes(kj::mv(probes));
+  if (told.hasTraffic()) store.traffic = trafficOf(told.getTraffic());
   if (told.hasHeld()) {
-    heard.counting = false;
-    heard.held.clear();
-    for (auto held : told.getHeld()) heard.held[ChainId(held.getChain())] = held.getBytes();
+    store.counting = false;
+    store.held.clear();
+    for (auto held : told.getHeld()) store.held[ChainId(held.getChain())] = held.getBytes();
   }
-  auto before = std::exchange(heard.faultyLinks, {});
+  auto before = std::exchange(store.faultyLinks, {});
   auto note = [&](auto numbers, LinkFault fault) {
     for (auto number : numbers) {
       auto known = before.find(NodeId(number));
-      heard.faultyLinks[NodeId(number)] = {
-          fault, known == before.end() ? heard.lastBeatMs : known->second.sinceMs};
+      store.faultyLinks[NodeId(number)] = {
+          fault, known == before.end() ? store.lastBeatMs : known->second.sinceMs};
     }
   };
   note(told.getSlow(), LinkFault::SLOW);
   note(told.getUnreached(), LinkFault::NO_ANSWER);
   note(told.getDropsLarge(), LinkFault::DROPS_LARGE);
-  heard.congested = told.getCongested();
-  bool diskChanged = told.getDiskStalls() != (heard.diskStallsMs != 0);
-  if (diskChanged) heard.diskStallsMs = told.getDiskStalls() ? heard.lastBeatMs : 0;
-  return !heard.faultyLinks.empty() || !before.empty() || diskChanged;
+  store.congested = told.getCongested();
+  bool diskChanged = told.getDiskStalls() != (store.diskStallsMs != 0);
+  if (diskChanged) store.diskStallsMs = told.getDiskStalls() ? store.lastBeatMs : 0;
+  return !store.faultyLinks.empty() || !before.empty() || diskChanged;
 }
 
 class RegistrationServer final : public schema::Registration::Server {
@@ -79,8 +79,8 @@ class RegistrationServer final : public schema::Registration::Server {
 
   ~RegistrationServer() noexcept(false) {
     KJ_IF_MAYBE(ends, leash_->ends()) {
-      ends->book.dropped(node_, registration_);
-      ends->membership.kick();
+      ends->registry.dropped(node_, registration_);
+      ends->trigger.fire();
     }
   }
 
@@ -89,37 +89,38 @@ class RegistrationServer final : public schema::Registration::Server {
  private:
   Errno note(schema::Registration::BeatParams::Reader params) {
     KJ_IF_MAYBE(ends, leash_->ends()) {
-      auto heard = ends->book.registered(node_, registration_);
-      if (heard == nullptr) return Errno::STALE;
-      auto node = ends->membership.view().node(node_);
-      bool wasGone = node == nullptr || ends->book.presence(*node) == Presence::GONE;
-      if (node == nullptr || (wasGone && heard->broken.empty())) {
-        ends->membership.kick();
+      auto store = ends->registry.registered(node_, registration_);
+      if (store == nullptr) return Errno::STALE;
+      auto node = ends->publisher.view().node(node_);
+      bool wasGone = node == nullptr || ends->registry.presence(*node) == Presence::GONE;
+      if (node == nullptr || (wasGone && store->broken.empty())) {
+        ends->trigger.fire();
         return Errno::STALE;
       }
       std::map<ChainId, uint64_t> asks;
       if (params.getSynced().size() > kAsksMax) return Errno::INVAL;
       for (auto ask : params.getSynced()) asks[ChainId(ask.getChain())] = ask.getEpoch();
       std::string broken(params.getBroken().begin(), params.getBroken().size());
-      heard->activity = params.getActivity();
-      bool news = asks != heard->asks || broken != heard->broken ||
-                  heard->activity == schema::Registration::Activity::BLOCKED;
-      if (broken.empty() && !heard->broken.empty()) {
-        heard->silentSinceMs = 0;
-        heard->outAt = 0;
+      store->activity = params.getActivity();
+      bool news = asks != store->asks || broken != store->broken ||
+                  store->activity == schema::Registration::Activity::BLOCKED;
+      if (broken.empty() && !store->broken.empty()) {
+        store->silentSinceMs = 0;
+        store->outAt = 0;
       }
-      heard->beats += 1;
-      heard->lastBeatMs = ends->book.nowMs();
-      heard->latency.noteHeartbeat(heard->lastBeatMs, node->incarnation);
-      heard->viewInstalled = params.getViewInstalled();
-      heard->viewSettled = params.getViewSettled();
-      if (!heard->space.full()) heard->fullSinceMs = heard->lastBeatMs;
-      heard->space = fromWire(params.getSpace());
-      heard->broken = kj::mv(broken);
-      if (params.hasBad()) noteBad(*heard, params.getBad(), heard->lastBeatMs);
-      if (params.hasReport()) news = noteReport(*heard, params.getReport()) || news;
-      heard->asks = kj::mv(asks);
-      ends->membership.beaten(node_, news);
+      store->beats += 1;
+      store->lastBeatMs = ends->registry.nowMs();
+      store->latency.noteHeartbeat(store->lastBeatMs, node->incarnation);
+      store->viewInstalled = params.getViewInstalled();
+      store->viewSettled = params.getViewSettled();
+      if (!store->space.full()) store->fullSinceMs = store->lastBeatMs;
+      store->space = fromWire(params.getSpace());
+      store->broken = kj::mv(broken);
+      if (params.hasBad()) noteBad(*store, params.getBad(), store->lastBeatMs);
+      if (params.hasReport()) news = noteReport(*store, params.getReport()) || news;
+      store->asks = kj::mv(asks);
+      if (news) ends->trigger.fire();
+      ends->publisher.checkFences();
       return Errno::OK;
     }
     return Errno::NOT_LEADER;
@@ -137,11 +138,11 @@ class RegistrationServer final : public schema::Registration::Server {
     auto results = context.getResults();
     KJ_IF_MAYBE(ends, leash_->ends()) {
       // Asked after the wait: it may have been found silent meanwhile.
-      bool stands = ends->book.registered(node_, registration_) != nullptr;
+      bool stands = ends->registry.registered(node_, registration_) != nullptr;
       results.setErr(stands ? Errno::OK : Errno::STALE);
       results.setLeaseMs(stands ? kNodeLeaseMs : 0);
-      ends->membership.viewMayHaveChanged();
-      results.setView(ends->membership.view().version);
+      ends->publisher.refresh();
+      results.setView(ends->publisher.view().version);
       results.setIndex(ends->state.moment().index);
       results.setActiveMs(ends->witnesses.activeMs());
     } else {
@@ -174,8 +175,8 @@ class RegistryServer final : public schema::Registry::Server {
   }
 
  private:
-  Enrolled refusal(Leash::Ends& ends, schema::Registry::RegisterParams::Reader params) {
-    Enrolled refused;
+  RegistrationResult refusal(Leash::Ends& ends, schema::Registry::RegisterParams::Reader params) {
+    RegistrationResult refused;
     auto version = versionOr1(params.getVersion());
     auto node = fromWire(params.getNode());
     auto of = fromWire(params.getCluster());
@@ -202,7 +203,7 @@ class RegistryServer final : public schema::Registry::Server {
     return refused;
   }
 
-  kj::Promise<Enrolled> ask(RegisterContext context) {
+  kj::Promise<RegistrationResult> ask(RegisterContext context) {
     auto params = context.getParams();
     KJ_IF_MAYBE(ends, leash_->ends()) {
       auto refused = refusal(*ends, params);
@@ -227,21 +228,18 @@ class RegistryServer final : public schema::Registry::Server {
       if (beforeLeap) {
         for (auto chain : params.getHolds()) disk.forgotten.insert(ChainId(chain));
       }
-      return ends->membership.enroll(kj::mv(node), fromWire(params.getCluster()),
-                                     fromWire(params.getSpace()), kj::mv(disk),
-                                     params.getControl());
+      return ends->admission.submit(kj::mv(node), fromWire(params.getCluster()),
+                                    fromWire(params.getSpace()), kj::mv(disk), params.getControl());
     }
-    Enrolled none;
-    none.err = Errno::NOT_LEADER;
-    return none;
+    return RegistrationResult{Errno::NOT_LEADER};
   }
 
   Errno mayBegin(kj::StringPtr name, kj::StringPtr host, kj::StringPtr word) {
     if (word.size() > kWordBytesMax) return Errno::INVAL;
     KJ_IF_MAYBE(ends, leash_->ends()) {
-      auto away = ends->membership.awayNamesakes(name, host);
+      auto away = ends->registry.absentNamesakes(ends->publisher.view(), name, host);
       if (away.empty()) return Errno::OK;
-      ends->book.foundEmpty(away.back(), word.cStr());
+      ends->registry.foundEmpty(away.back(), word.cStr());
       return Errno::EXIST;
     }
     return Errno::NOT_LEADER;
@@ -269,7 +267,7 @@ class RegistryServer final : public schema::Registry::Server {
 
   kj::Promise<void> newer(uint64_t known) {
     KJ_IF_MAYBE(ends, leash_->ends()) {
-      if (known != 0) return ends->membership.viewAfter(known);
+      if (known != 0) return ends->publisher.viewAfter(known);
     }
     return kj::READY_NOW;
   }
@@ -284,7 +282,7 @@ class RegistryServer final : public schema::Registry::Server {
     auto results = context.getResults();
     KJ_IF_MAYBE(ends, leash_->ends()) {
       auto view = results.initView();
-      ends->membership.writeView(base, Audience::STORE, view);
+      ends->publisher.write(base, Audience::STORE, view);
       co_await ends->viewBudget.spend(kRecordsPerAnswer + view.getChains().size() +
                                       view.getNodes().size());
     } else {

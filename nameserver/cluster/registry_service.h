@@ -5,7 +5,7 @@
 // leash that is cut when the term ends. From then on it answers NOT_LEADER.
 
 #include "common/async/waiting.h"
-#include "nameserver/cluster/chain_controller.h"
+#include "nameserver/cluster/store_admission.h"
 #include "nameserver/cluster/witnesses.h"
 
 #include <kj/refcount.h>
@@ -15,8 +15,10 @@ namespace dfs {
 class Leash final : public kj::Refcounted {
  public:
   struct Ends {
-    Membership& membership;
-    NodeBook& book;
+    StoreAdmission& admission;
+    ViewPublisher& publisher;
+    StepTrigger& trigger;
+    StoreRegistry& registry;
     Replicator& replicator;
     ClusterState& state;
     Witnesses& witnesses;

@@ -21,12 +21,12 @@ TEST(Registry, ServesOnlyWhenTheExpectedDaemonsAreIn) {
   EXPECT_EQ(t.enroll(1), Errno::OK);
   t.run(1000);
   EXPECT_FALSE(t.cluster->ready());
-  EXPECT_EQ(t.cluster->place(4).err(), Errno::AGAIN);
+  EXPECT_EQ(t.cluster->place(kDefaultPool, 4).err(), Errno::AGAIN);
   EXPECT_TRUE(t.says("FEW_STORES"));
   EXPECT_EQ(t.enroll(2), Errno::OK);
   t.cluster->whenReady().wait(t.world.scope);
   EXPECT_EQ(t.state.now.chains.size(), kChainsPerNode);
-  auto places = t.cluster->place(1000);
+  auto places = t.cluster->place(kDefaultPool, 1000);
   uint32_t sum = 0;
   for (auto& [chain, blocks] : *places) sum += blocks;
   EXPECT_EQ(sum, 1000u);
@@ -46,6 +46,18 @@ TEST(Registry, RefusesStrangersAndASecondDaemonOnTheSameStore) {
   EXPECT_EQ(t.enroll(2), Errno::REFUSED);
   t.daemons[2].incarnation = 5;
   EXPECT_EQ(t.enroll(2), Errno::REFUSED);
+}
+
+TEST(Registry, OfSimultaneousRegistrationsOfOneStartTheLastWins) {
+  // In several rounds, so that the allocator reuses its memory in another order.
+  TestCluster t;
+  for (int round = 0; round < 4; ++round) {
+    std::vector<capnp::RemotePromise<schema::Registry::RegisterResults>> calls;
+    while (calls.size() < 3) calls.push_back(t.registerRequest(1).send());
+    EXPECT_EQ(calls[0].wait(t.world.scope).getErr(), Errno::STALE);
+    EXPECT_EQ(calls[1].wait(t.world.scope).getErr(), Errno::STALE);
+    EXPECT_EQ(calls[2].wait(t.world.scope).getErr(), Errno::OK);
+  }
 }
 
 TEST(Registry, AStoreBeginsOnlyWhereNoneIsMissing) {

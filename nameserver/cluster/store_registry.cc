@@ -1,5 +1,7 @@
 #include "nameserver/cluster/store_registry.h"
 
+#include "nameserver/cluster/partial_failures.h"
+
 namespace dfs {
 namespace {
 
@@ -12,59 +14,60 @@ constexpr uint64_t kFindsLeaderMs = 1'500;
 
 }  // namespace
 
-NodeBook::NodeBook(Clock& clock, uint64_t predecessorMs)
+StoreRegistry::StoreRegistry(Clock& clock, const ClusterOptions& options)
     : clock_(clock),
+      replaceAfterMs_(options.replaceAfterMs),
       startMs_(clock.bootMs()),
-      unheardGoneMs_(predecessorMs == 0
-                         ? startMs_ + kNodesSettleMs
-                         : kj::max(predecessorMs + kLeaseOverMs, startMs_ + kFindsLeaderMs)) {}
+      unheardGoneMs_(options.predecessorMs == 0 ? startMs_ + kNodesSettleMs
+                                                : kj::max(options.predecessorMs + kLeaseOverMs,
+                                                          startMs_ + kFindsLeaderMs)) {}
 
-const Heard* NodeBook::find(NodeId node) const {
-  auto found = heard_.find(node);
-  return found == heard_.end() ? nullptr : &found->second;
+const StoreLiveness* StoreRegistry::find(NodeId node) const {
+  auto found = stores_.find(node);
+  return found == stores_.end() ? nullptr : &found->second;
 }
 
-Presence NodeBook::presence(const NodeInfo& node) const {
-  auto heard = find(node.id);
-  if (heard == nullptr || heard->lastBeatMs == 0) {
+Presence StoreRegistry::presence(const NodeInfo& node) const {
+  auto store = find(node.id);
+  if (store == nullptr || store->lastBeatMs == 0) {
     if (!node.online) return Presence::GONE;
     bool settled = clock_.bootMs() >= kj::max(unheardGoneMs_, deafUntilMs_);
     return settled ? Presence::GONE : Presence::UNKNOWN;
   }
-  if (heard->registration == 0 || !heard->broken.empty()) return Presence::GONE;
-  auto silent = clock_.bootMs() - heard->lastBeatMs;
-  if (silent >= (heard->connected ? kNodeSilentMs : kLeaseOverMs)) {
+  if (store->registration == 0 || !store->broken.empty()) return Presence::GONE;
+  auto silent = clock_.bootMs() - store->lastBeatMs;
+  if (silent >= (store->connected ? kNodeSilentMs : kLeaseOverMs)) {
     return clock_.bootMs() < deafUntilMs_ ? Presence::UNKNOWN : Presence::GONE;
   }
-  return heard->connected && silent < kInDoubtMs ? Presence::ALIVE : Presence::UNKNOWN;
+  return store->connected && silent < kInDoubtMs ? Presence::ALIVE : Presence::UNKNOWN;
 }
 
-bool NodeBook::usable(const NodeInfo& node) const {
+bool StoreRegistry::usable(const NodeInfo& node) const {
   return presence(node) == Presence::ALIVE;
 }
 
-bool NodeBook::isHeard(const NodeInfo& node) const {
+bool StoreRegistry::isHeard(const NodeInfo& node) const {
   auto now = presence(node);
   if (now != Presence::UNKNOWN) return now == Presence::ALIVE;
   return nowMs() >= deafUntilMs_ && find(node.id) != nullptr && find(node.id)->registration != 0;
 }
 
-uint64_t NodeBook::silentMs(NodeId node) const {
-  auto heard = find(node);
-  bool never = heard == nullptr || heard->lastBeatMs == 0;
-  return clock_.bootMs() - (never ? startMs_ : heard->lastBeatMs);
+uint64_t StoreRegistry::silentMs(NodeId node) const {
+  auto store = find(node);
+  bool never = store == nullptr || store->lastBeatMs == 0;
+  return clock_.bootMs() - (never ? startMs_ : store->lastBeatMs);
 }
 
-uint64_t NodeBook::goneMs(NodeId node) const {
-  auto heard = find(node);
-  return heard == nullptr || heard->silentSinceMs == 0 ? 0 : clock_.bootMs() - heard->silentSinceMs;
+uint64_t StoreRegistry::goneMs(NodeId node) const {
+  auto store = find(node);
+  return store == nullptr || store->silentSinceMs == 0 ? 0 : clock_.bootMs() - store->silentSinceMs;
 }
 
-void NodeBook::checkOverload() {
+void StoreRegistry::checkOverload() {
   size_t registered = 0, late = 0;
-  for (auto& [id, heard] : heard_) {
-    if (heard.registration == 0) continue;
-    auto silent = nowMs() - heard.lastBeatMs;
+  for (auto& [id, store] : stores_) {
+    if (store.registration == 0) continue;
+    auto silent = nowMs() - store.lastBeatMs;
     ++registered;
     late +=
         silent >= kInDoubtMs && silent < kHearAgainMs;  // so a real outage is noticed in the end
@@ -73,7 +76,7 @@ void NodeBook::checkOverload() {
     deafUntilMs_ = kj::max(deafUntilMs_, nowMs() + kNodeSilentMs);
 }
 
-std::map<NodeId, StoreLatency> NodeBook::latencies(const View& view) const {
+std::map<NodeId, StoreLatency> StoreRegistry::latencies(const View& view) const {
   std::map<NodeId, LatencySamples> samples;
   for (auto& [id, node] : view.nodes) {
     if (find(id) != nullptr && presence(node) != Presence::GONE) samples[id] = find(id)->latency;
@@ -81,77 +84,134 @@ std::map<NodeId, StoreLatency> NodeBook::latencies(const View& view) const {
   return compareLatencies(samples);
 }
 
-kj::Maybe<const std::string&> NodeBook::emptyWord(NodeId node) const {
+StoreSummaries StoreRegistry::summaries(const View& view) const {
+  StoreSummaries all;
+  auto tooLong = [this](uint64_t ms) { return replaceAfterMs_ != 0 && ms >= replaceAfterMs_; };
+  for (auto& [id, node] : view.nodes) {
+    auto& summary = all[id];
+    summary.alive = usable(node);
+    summary.gone = presence(node) == Presence::GONE;
+    bool maintained = node.role.maintainedUntilSec != 0;
+    summary.lost = summary.gone &&
+                   (node.role.duty == Duty::SUPERSEDED || (tooLong(goneMs(id)) && !maintained));
+    auto store = find(id);
+    if (store == nullptr) continue;
+    summary.counted = !store->counting;
+    summary.room = store->space.usable();
+    summary.held = store->held;
+    for (auto& [block, lost] : store->bad) {
+      if (!lost) summary.bad.insert(block.chain());  // no member needs to stay for a lost one
+    }
+  }
+  for (auto& [id, failure] : partialFailures(view, *this)) {
+    all[id].suspicion = failure.suspicion;
+    for (auto& [other, sinceMs] : failure.apart) all[id].apart[other] = tooLong(nowMs() - sinceMs);
+  }
+  return all;
+}
+
+std::vector<NodeId> StoreRegistry::absentNamesakes(const View& view, const std::string& name,
+                                                   const std::string& host) const {
+  std::vector<NodeId> absent;
+  for (auto& [id, node] : view.nodes) {
+    bool missed = !usable(node) && node.role.duty != Duty::SUPERSEDED;
+    if (missed && node.name == name && node.host == host) absent.push_back(id);
+  }
+  return absent;
+}
+
+bool StoreRegistry::takeSample(const View& view) {
+  auto before = std::exchange(sample_, {});
+  for (auto& [id, node] : view.nodes) sample_[id] = presence(node);
+  return sample_ != before;
+}
+
+void StoreRegistry::deregisterGone(const View& view) {
+  for (auto& [id, sampled] : sample_) {
+    if (sampled != Presence::GONE) continue;
+    auto& store = stores_[id];
+    if (store.silentSinceMs == 0) {
+      auto& name = view.nodes.at(id).name;
+      auto& broken = store.broken;
+      auto silentMs = this->silentMs(id);
+      KJ_LOG(WARNING, "a storage daemon is out of service", name, silentMs, broken);
+    }
+    deregister(id);
+  }
+}
+
+kj::Maybe<const std::string&> StoreRegistry::emptyWord(NodeId node) const {
   auto found = empty_.find(node);
   if (found == empty_.end() || clock_.bootMs() - found->second.toldMs > kToldMs) return nullptr;
   return found->second.word;
 }
 
-uint64_t NodeBook::admit(NodeId node, const StoreSpace& space,
-                         schema::NodeControl::Client control) {
-  auto& heard = heard_[node];
-  heard.latency = std::exchange(heard, Heard()).latency;
-  heard.registration = ++lastRegistration_;
-  heard.connected = true;
-  heard.lastBeatMs = heard.fullSinceMs = clock_.bootMs();
-  heard.space = space;
-  heard.control = kj::mv(control);
-  return heard.registration;
+uint64_t StoreRegistry::admit(NodeId node, const StoreSpace& space,
+                              schema::NodeControl::Client control) {
+  auto& store = stores_[node];
+  store.latency = std::exchange(store, StoreLiveness()).latency;
+  store.registration = ++lastRegistration_;
+  store.connected = true;
+  store.lastBeatMs = store.fullSinceMs = clock_.bootMs();
+  store.space = space;
+  store.control = kj::mv(control);
+  return store.registration;
 }
 
-Heard* NodeBook::registered(NodeId node, uint64_t registration) {
-  auto found = heard_.find(node);
-  if (found == heard_.end() || found->second.registration != registration) return nullptr;
+StoreLiveness* StoreRegistry::registered(NodeId node, uint64_t registration) {
+  auto found = stores_.find(node);
+  if (found == stores_.end() || found->second.registration != registration) return nullptr;
   return &found->second;
 }
 
-void NodeBook::dropped(NodeId node, uint64_t registration) {
-  auto heard = registered(node, registration);
-  if (heard != nullptr) heard->connected = false;
+void StoreRegistry::dropped(NodeId node, uint64_t registration) {
+  auto store = registered(node, registration);
+  if (store != nullptr) store->connected = false;
 }
 
-void NodeBook::lose(NodeId node) {
-  auto& heard = heard_[node];
-  if (heard.silentSinceMs == 0) {
-    heard.silentSinceMs = heard.lastBeatMs == 0 ? startMs_ : heard.lastBeatMs;
+void StoreRegistry::deregister(NodeId node) {
+  auto& store = stores_[node];
+  if (store.silentSinceMs == 0) {
+    store.silentSinceMs = store.lastBeatMs == 0 ? startMs_ : store.lastBeatMs;
   }
   // A broken store may go on beating: it must learn that it is out, and may be whole again.
-  if (!heard.broken.empty() && heard.connected &&
-      clock_.bootMs() - heard.lastBeatMs < kNodeSilentMs) {
+  if (!store.broken.empty() && store.connected &&
+      clock_.bootMs() - store.lastBeatMs < kNodeSilentMs) {
     return;
   }
-  heard.registration = 0;
-  heard.asks.clear();
-  heard.control = nullptr;
+  store.registration = 0;
+  store.asks.clear();
+  store.control = nullptr;
 }
 
-void NodeBook::foundOlderDisk(NodeId node) {
-  auto& heard = heard_[node];
-  heard.olderDiskMs = nowMs();
-  if (heard.lastBeatMs == 0) heard.lastBeatMs = nowMs();
-  heard.connected = false;
-  lose(node);
+void StoreRegistry::foundOlderDisk(NodeId node) {
+  auto& store = stores_[node];
+  store.olderDiskMs = nowMs();
+  if (store.lastBeatMs == 0) store.lastBeatMs = nowMs();
+  store.connected = false;
+  deregister(node);
 }
 
-bool NodeBook::isClone(NodeId node, const std::string& address) {
-  auto& heard = heard_[node];
-  std::erase_if(heard.rivals,
+bool StoreRegistry::isClone(NodeId node, const std::string& address) {
+  auto& store = stores_[node];
+  std::erase_if(store.rivals,
                 [this](auto& one) { return nowMs() > one.second.lastTriedMs + kToldMs; });
-  auto& rival = heard.rivals.try_emplace(address, Heard::Rival{heard.beats}).first->second;
+  auto& rival = store.rivals.try_emplace(address, StoreLiveness::Rival{store.beats}).first->second;
   rival.lastTriedMs = nowMs();
   // The last beat of a store that has moved may arrive late, but a second one cannot follow.
-  return heard.beats > rival.firstBeats + 1;
+  return store.beats > rival.firstBeats + 1;
 }
 
-bool NodeBook::hasOlderDisk(const Heard& heard) const {
-  return heard.olderDiskMs != 0 && nowMs() - heard.olderDiskMs < kToldMs;
+bool StoreRegistry::hasOlderDisk(const StoreLiveness& store) const {
+  return store.olderDiskMs != 0 && nowMs() - store.olderDiskMs < kToldMs;
 }
 
-void NodeBook::awaited(NodeId node) {
-  auto& heard = heard_[node];
-  heard = Heard();
-  heard.registration = ++lastRegistration_;
-  heard.lastBeatMs = nowMs();
+void StoreRegistry::awaited(NodeId node) {
+  auto& store = stores_[node];
+  store = StoreLiveness();
+  store.registration = ++lastRegistration_;
+  store.lastBeatMs = nowMs();
+  sample_[node] = Presence::UNKNOWN;
 }
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #pragma once
-// What this server knows of each daemon by its own ears: registrations, beats, silence (C5).
+// The leader's soft state about storage daemons, and its failure detector: registrations,
+// heartbeats and what they report (C5).
 //
 // Thread: the loop's. Owner: the cluster. Invariants:
 //   1. A daemon is GONE only kNodeSilentMs after its last beat, or (its connection broken) when the
@@ -15,6 +16,7 @@
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/cluster/latency.h"
 #include "nameserver/cluster/standstill.h"
+#include "nameserver/cluster/store_summary.h"
 
 #include <rpc-schema/cluster.capnp.h>
 
@@ -43,7 +45,7 @@ struct FaultyLink {
   uint64_t sinceMs;
 };
 
-struct Heard {
+struct StoreLiveness {
   uint64_t registration = 0;  // 0: none; grows with each
   bool connected = false;
   uint64_t lastBeatMs = 0;  // bootMs; of the registration before the first
@@ -57,11 +59,11 @@ struct Heard {
   std::map<BlockId, bool>
       bad;  // copies there that do not match their sums; whether no other is good
   uint64_t badSinceMs = 0;
-  std::map<ChainId, uint64_t> asks;      // chains for which it asks to serve, in that epoch
-  bool canCompare = false;               // MemberReport
-  std::set<ChainId> untouched;           // chains in which it stands as it was stopped cleanly
-  std::map<ChainId, uint64_t> held;      // bytes
-  bool counting = false;                 // `held` is yet to come
+  std::map<ChainId, uint64_t> asks;  // chains for which it asks to serve, in that epoch
+  bool canCompare = false;           // MemberReport
+  std::set<ChainId> untouched;       // chains in which it stands as it was stopped cleanly
+  std::map<ChainId, uint64_t> held;  // bytes
+  bool counting = false;             // `held` is yet to come
   std::map<NodeId, FaultyLink> faultyLinks;
   bool congested = false;
   uint64_t diskStallsMs = 0;  // since when; 0: it does not
@@ -80,17 +82,26 @@ struct Heard {
   kj::Maybe<schema::NodeControl::Client> control;
 };
 
-class NodeBook {
+class StoreRegistry {
  public:
-  explicit NodeBook(Clock& clock, uint64_t predecessorMs = 0);  // as in ClusterOptions
-  KJ_DISALLOW_COPY(NodeBook);
+  explicit StoreRegistry(Clock& clock, const ClusterOptions& options = {});
+  KJ_DISALLOW_COPY(StoreRegistry);
 
   Presence presence(const NodeInfo& node) const;
-  bool usable(const NodeInfo& node) const;  // alive, with a store in order
+  bool usable(const NodeInfo& node) const;   // alive, with a store in order
   bool isHeard(const NodeInfo& node) const;  // or only late, for reasons of its own
-  uint64_t silentMs(NodeId node) const;     // since its last beat, or since this server's start
-  uint64_t goneMs(NodeId node) const;       // since it was heard in order; 0: it was not found GONE
+  uint64_t silentMs(NodeId node) const;      // since its last beat, or since this server's start
+  uint64_t goneMs(NodeId node) const;  // since it was heard in order; 0: it was not found GONE
   std::map<NodeId, StoreLatency> latencies(const View& view) const;  // of those not GONE
+  StoreSummaries summaries(const View& view) const;
+  std::vector<NodeId> absentNamesakes(const View& view, const std::string& name,
+                                      const std::string& host) const;  // not yet superseded
+
+  bool takeSample(const View& view);  // true: it differs from the one before
+  const std::map<NodeId, Presence>& sample() const { return sample_; }
+  // The presence of every store at one instant, so that all phases of a step agree on it.
+  void deregisterGone(const View& view);  // those of the sample: invariant 2
+
   void stoodStill() { deafUntilMs_ = nowMs() + kHearAgainMs; }
   // This process (SIGSTOP, a suspended machine): nobody was heard, so nobody is gone for that yet.
   void checkOverload();
@@ -100,28 +111,31 @@ class NodeBook {
 
   uint64_t admit(NodeId node, const StoreSpace& space, schema::NodeControl::Client control);
   // A registration; the number names it.
-  Heard* registered(NodeId node, uint64_t registration);  // null: it is no longer that one
-  void dropped(NodeId node, uint64_t registration);       // its connection broke
-  void lose(NodeId node);                                 // found GONE: invariant 2
-  void foundOlderDisk(NodeId node);                       // invariant 3
+  StoreLiveness* registered(NodeId node, uint64_t registration);  // null: it is no longer that one
+  void dropped(NodeId node, uint64_t registration);               // its connection broke
+  void foundOlderDisk(NodeId node);                               // invariant 3
   bool isClone(NodeId node, const std::string& address);
   // A registration from there was refused. True: the store has gone on beating since the first one.
-  bool hasOlderDisk(const Heard& heard) const;            // and comes again each second
+  bool hasOlderDisk(const StoreLiveness& store) const;  // and comes again each second
   void awaited(NodeId node);  // it will be let in at its next try: UNKNOWN for a moment
-  Heard& heard(NodeId node) { return heard_[node]; }
-  const Heard* find(NodeId node) const;
+  StoreLiveness& liveness(NodeId node) { return stores_[node]; }
+  const StoreLiveness* find(NodeId node) const;
 
   void foundEmpty(NodeId node, std::string word) { empty_[node] = {nowMs(), kj::mv(word)}; }
   kj::Maybe<const std::string&> emptyWord(NodeId node) const;
   // A daemon waits before an empty directory where this store should be: the command by which a person says that it is lost.
 
  private:
+  void deregister(NodeId node);
+
   Clock& clock_;
+  const uint64_t replaceAfterMs_;
   const uint64_t startMs_;
   const uint64_t unheardGoneMs_;  // bootMs
   uint64_t deafUntilMs_ = 0;
   uint64_t lastRegistration_ = 0;
-  std::map<NodeId, Heard> heard_;  // at most kNodesMax
+  std::map<NodeId, StoreLiveness> stores_;  // at most kNodesMax
+  std::map<NodeId, Presence> sample_;
   struct Empty {
     uint64_t toldMs;
     std::string word;

@@ -1,12 +1,13 @@
 #pragma once
-// What decisions about chains go by of a store, beside the view: values, taken from the NodeBook at one moment.
+// What decisions about chains need to know of a store beside the view: a value, taken from the
+// StoreRegistry at one instant.
 
 #include "common/cluster/view.h"
 #include "nameserver/cluster/suspicion.h"
 
 namespace dfs {
 
-struct StoreLook {
+struct StoreSummary {
   bool alive = false;
   bool gone = false;                      // neither: in doubt
   bool lost = false;                      // away for so long that its copies are made anew
@@ -28,6 +29,6 @@ struct StoreLook {
     return sum;
   }
 };
-using StoreLooks = std::map<NodeId, StoreLook>;  // of every node of the view
+using StoreSummaries = std::map<NodeId, StoreSummary>;  // of every node of the view
 
 }  // namespace dfs

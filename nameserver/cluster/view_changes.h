@@ -1,7 +1,7 @@
 #pragma once
 // What the last versions of the view have changed, so that its followers get only that (C12).
 //
-// Thread: the loop's. Owner: Membership. It keeps ids, of a bounded number of versions.
+// Thread: the loop's. Owner: ViewPublisher. It keeps ids, of a bounded number of versions.
 
 #include "common/cluster/view.h"
 

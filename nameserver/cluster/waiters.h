@@ -1,7 +1,7 @@
 #pragma once
 // Those who wait for a number to be reached: a version of the view, a fence.
 //
-// Thread: the loop's. Owner: Membership.
+// Thread: the loop's. Owner: ViewPublisher, ChainController.
 
 #include <kj/async.h>
 

@@ -211,8 +211,8 @@ class PlacementBench {
       (void)request();
       printf("  %-22s %5.1f ms\n", name, cpuMs() - beganMs);
     };
-    timed("placing 256 blocks", [this]() { return leader().place(256); });
-    timed("statfs", [this]() { return leader().space(); });
+    timed("placing 256 blocks", [this]() { return leader().place(kDefaultPool, 256); });
+    timed("statfs", [this]() { return leader().space(kDefaultPool); });
     timed("HTTP /status", [this]() { return cluster_.name(0).statusJson(); });
     kj::Promise<std::string> status = cluster_.status();
     phase("  dfs status", 1);

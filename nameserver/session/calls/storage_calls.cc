@@ -9,14 +9,16 @@ constexpr uint32_t kIdsPerAllotMax = 4096;
 constexpr uint64_t kViewAnnouncementGapMs = 50;
 
 Outcome<std::vector<std::pair<ChainId, uint32_t>>> spreadOver(capnp::List<uint32_t>::Reader chains,
-                                                              uint32_t blocks, const View& view) {
+                                                              uint32_t blocks, const View& view,
+                                                              const Pool& pool) {
   // Whether they have room is for their stores to say: a copy that shares its units needs little.
   if (chains.size() > std::min<uint32_t>(blocks, kRowsPerAnswerMax)) return Errno::INVAL;
   std::vector<std::pair<ChainId, uint32_t>> wanted;
   std::set<uint32_t> seen;
   for (auto chain : chains) {
-    if (view.chain(ChainId(chain)) != nullptr && seen.insert(chain).second)
-      wanted.emplace_back(ChainId(chain), blocks / chains.size());
+    ChainId id(chain);
+    if (view.chain(id) != nullptr && pool.owns(id) && seen.insert(chain).second)
+      wanted.emplace_back(id, blocks / chains.size());
   }
   if (wanted.empty()) return Errno::INVAL;
   return wanted;
@@ -26,15 +28,16 @@ Outcome<std::vector<std::pair<ChainId, uint32_t>>> spreadOver(capnp::List<uint32
 
 Task<Errno> StorageCalls::allot(CallOrigin caller, Rpc::AllotParams::Reader params,
                                 Rpc::AllotResults::Builder results) {
-  // forFile is ignored: all files have the cluster's placement policy.
+  // forFile is ignored: all files are in the default pool.
   if (params.getInodes() > kIdsPerAllotMax || params.getBlocks() > kIdsPerAllotMax)
     co_return Errno::INVAL;
   co_await grace_.admit(caller);
   std::vector<std::pair<ChainId, uint32_t>> wanted;
   if (params.getBlocks() != 0) {
     auto chains = params.getOnChains();
-    auto placed = chains.size() == 0 ? cluster_.place(params.getBlocks())
-                                     : spreadOver(chains, params.getBlocks(), cluster_.view());
+    auto placed = chains.size() == 0 ? cluster_.place(kDefaultPool, params.getBlocks())
+                                     : spreadOver(chains, params.getBlocks(), cluster_.view(),
+                                                  cluster_.pool(kDefaultPool));
     if (!placed.ok()) co_return placed.err();
     wanted = kj::mv(*placed);
   }

@@ -239,7 +239,7 @@ Task<Outcome<uint64_t>> SnapshotService::change(CommandMessage command, bool nee
 }
 
 bool SnapshotService::isShortOfSpace() {
-  auto space = cluster_.space();
+  auto space = cluster_.space(kDefaultPool);
   auto available = space.bytesFree + queries_.past().sums().bytes;
   return space.settled && available < space.bytes / kFreeShareForSnapshots;
 }

@@ -95,13 +95,13 @@ bool Expiry::isFreeing() {
 }
 
 bool Expiry::isFull() {
-  return cluster_.place(1).err() == Errno::NO_SPACE;
+  return cluster_.place(kDefaultPool, 1).err() == Errno::NO_SPACE;
 }
 
 uint64_t Expiry::bytesLacking(uint64_t bytesExpected) {
   auto held = queries_.past().sums().bytes;
   if (held == 0) return 0;
-  auto space = cluster_.space();
+  auto space = cluster_.space(kDefaultPool);
   if (!space.settled) return 0;
   space.bytesFree += bytesExpected;
   bool isShort =
@@ -115,7 +115,8 @@ Task<bool> Expiry::removedDataSuffices() {
   // Otherwise one user's truncations would push out the history of others. The estimate may be far
   // too high, so blocked writers do not wait for it long.
   if (bytesLacking() == 0) co_return true;
-  if (bytesLacking(bytesOfRemoved_() + cluster_.space().bytesJustDeleted) != 0) co_return false;
+  if (bytesLacking(bytesOfRemoved_() + cluster_.space(kDefaultPool).bytesJustDeleted) != 0)
+    co_return false;
   auto untilMs = env_.clock.bootMs() + kFreedWithinMs;
   while (isFull() && env_.clock.bootMs() < untilMs)
     co_await env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);

@@ -24,7 +24,7 @@ Task<void> FreeSpace::expireHistory() {
 uint64_t FreeSpace::bytesOfRemoved() {
   auto store = queries_.store();
   if (!queries_.trims(InodeId(), 1).empty() || meta::uncollectedSnapshot(store) != 0)
-    return cluster_.space().bytes;
+    return cluster_.space(kDefaultPool).bytes;
   return queries_.counts().reclaimBlocks * kBlockBytes + tails_.bytesExpected() +
          reaper_.bytesExpected();
 }
@@ -34,7 +34,7 @@ Task<Errno> FreeSpace::statfs(CallOrigin caller, Rpc::StatfsParams::Reader param
   constexpr uint64_t kInodesMax = uint64_t(1) << 40;
   co_await grace_.admit(caller);
   co_await replicator_.confirm();
-  auto space = cluster_.space();
+  auto space = cluster_.space(kDefaultPool);
   if (!space.settled) co_return Errno::AGAIN;
   auto counts = queries_.counts();
   auto stat = results.initStat();

@@ -68,7 +68,7 @@ Task<bool> OrphanReaper::reapSome() {
 }
 
 OrphanReaper::Inodes OrphanReaper::candidatesAmong(Inodes orphans) {
-  auto space = cluster_.space();
+  auto space = cluster_.space(kDefaultPool);
   std::erase_if(orphans,
                 [&](InodeId ino) { return pins_.isPinned(ino) || !isWrittenBack(ino, space); });
   // The creator of an O_TMPFILE would disclaim it if the reply has not reached it yet.

@@ -21,7 +21,7 @@ kj::Promise<void> TailTrimmer::pause(uint64_t ms) {
 }
 
 bool TailTrimmer::isShortOfSpace() {
-  auto space = cluster_.space();
+  auto space = cluster_.space(kDefaultPool);
   return space.settled && space.bytesFree < space.bytes / kTailsUrgentShare;
 }
 

@@ -13,9 +13,11 @@ namespace dfs::cluster_test {
 struct FakeState final : public ClusterState, public Replicator {
   // Applies at once what the module proposes.
   View now;
-  uint8_t replicas = 0;
+  std::vector<uint8_t> replicas{0};  // of each pool
   bool leads = true;
   bool confirmsHang = false;
+  bool proposalsFail = false;
+  uint32_t leap = 0;
   std::vector<SessionId> ended;
   std::vector<SessionId> unfenced;
   std::set<BlockId> unnamed;
@@ -34,9 +36,12 @@ struct FakeState final : public ClusterState, public Replicator {
     now.version = 1;
     now.cluster = {1, 2};
   }
-  kj::Maybe<ClusterInfo> cluster() override { return ClusterInfo{now.cluster, replicas, 4 << 20}; }
+  kj::Maybe<ClusterInfo> cluster() override {
+    return ClusterInfo{now.cluster, replicas[0], 4 << 20};
+  }
+  std::vector<uint8_t> poolReplicas() override { return replicas; }
   bool knows(const Moment& heard) override { return heard.index <= 100; }
-  Moment moment() override { return {0, 1, 11, 100}; }
+  Moment moment() override { return {leap, 1, 11, 100}; }
   uint64_t viewVersion() override { return now.version; }
   View view() override { return now; }
   std::vector<SessionId> endedSessions() override { return ended; }
@@ -63,6 +68,7 @@ struct FakeState final : public ClusterState, public Replicator {
   bool isKept(BlockId block) override { return old.count(block) != 0; }
 
   kj::Promise<OutcomeMessage> propose(CommandMessage message, Durable = Durable::NOW) override {
+    if (proposalsFail) return KJ_EXCEPTION(DISCONNECTED, "no quorum");
     auto out = kj::heap<capnp::MallocMessageBuilder>();
     apply(message->getRoot<schema::Command>().asReader().getDo(), out->initRoot<schema::Outcome>());
     OutcomeMessage result = kj::mv(out);
@@ -73,6 +79,7 @@ struct FakeState final : public ClusterState, public Replicator {
       auto node = fromWire(c.getPutNode());
       if (!node.id) node.id = NodeId(now.nodes.size() + 1);
       now.nodes[node.id] = node;
+      if (node.role.duty == Duty::REMOVED) now.nodes.erase(node.id);
       now.version += 1;
     } else if (c.isPutChains()) {
       for (auto r : c.getPutChains().getChains()) {
@@ -80,6 +87,7 @@ struct FakeState final : public ClusterState, public Replicator {
         KJ_REQUIRE(chain.epoch > now.chains[chain.id].epoch);
         now.chains[chain.id] = chain;
       }
+      if (auto count = c.getPutChains().getReplicas()) replicas[0] = count;
       now.version += 1;
       putChains += 1;
     } else if (c.isReclaimed()) {
@@ -108,28 +116,6 @@ struct FakeState final : public ClusterState, public Replicator {
   LogStatus status() override { return {}; }
   kj::Promise<void> failed() override { return kj::NEVER_DONE; }
   kj::Promise<void> stop() override { return kj::READY_NOW; }
-};
-
-struct BorrowedState final : public ClusterState {
-  explicit BorrowedState(FakeState& state) : s(state) {}
-  kj::Maybe<ClusterInfo> cluster() override { return s.cluster(); }
-  bool knows(const Moment& heard) override { return s.knows(heard); }
-  Moment moment() override { return s.moment(); }
-  uint64_t viewVersion() override { return s.viewVersion(); }
-  View view() override { return s.view(); }
-  std::vector<SessionId> endedSessions() override { return s.endedSessions(); }
-  std::vector<SessionId> unfencedSessions() override { return s.unfencedSessions(); }
-  std::vector<std::pair<BlockId, BlockId>> blockRanges(SessionId id) override {
-    return s.blockRanges(id);
-  }
-  bool isUnnamed(BlockId b) override { return s.isUnnamed(b); }
-  std::vector<InodeId> trims(InodeId a, uint32_t n) override { return s.trims(a, n); }
-  std::vector<Queries::ReclaimBlock> reclaims(BlockId a, uint32_t n) override {
-    return s.reclaims(a, n);
-  }
-  bool mayBeOrphan(BlockId b) override { return s.mayBeOrphan(b); }
-  bool isKept(BlockId b) override { return s.isKept(b); }
-  FakeState& s;
 };
 
 struct Daemon {
@@ -217,11 +203,12 @@ struct TestCluster {
   void start(uint32_t expected = 1) {
     cluster = nullptr;
     for (auto& [n, d] : daemons) d.registration = nullptr;
-    cluster = kj::heap<ClusterParts>(process->env, kj::heap<BorrowedState>(state), state,
-                                     ClusterOptions{expected});
+    cluster = kj::heap<ClusterParts>(process->env,
+                                     kj::Own<ClusterState>(&state, kj::NullDisposer::instance),
+                                     state, ClusterOptions{expected});
   }
 
-  Errno enroll(uint64_t n) {
+  auto registerRequest(uint64_t n) {
     auto& d = daemons[n];
     if (d.uuid == 0) d.uuid = n;
     if (d.address.empty()) d.address = "host" + std::to_string(n) + ":1";
@@ -239,7 +226,11 @@ struct TestCluster {
     request.setControl(kj::heap<Control>(d, world.time.timer));
     request.setVersion(d.version);
     request.initHeard().setIndex(d.heard);
-    auto answer = request.send().wait(world.scope);
+    return request;
+  }
+  Errno enroll(uint64_t n) {
+    auto answer = registerRequest(n).send().wait(world.scope);
+    auto& d = daemons[n];
     if (answer.getErr() == Errno::OK) {
       d.id = answer.getId();
       d.registration = answer.getRegistration();
@@ -315,6 +306,11 @@ struct TestCluster {
       if (chain.servingCount() != chain.members.size()) return false;
     }
     return !state.now.chains.empty();
+  }
+  AdminReply execute(AdminCommand command) {
+    auto reply = cluster->execute(command);
+    while (!reply.poll(world.scope)) run(kBeatMs);
+    return reply.wait(world.scope);
   }
   bool says(const std::string& code) {
     for (auto& s : cluster->health()) {

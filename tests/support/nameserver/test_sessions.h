@@ -93,17 +93,18 @@ class FakeCluster final : public dfs::Cluster {
   std::string unsettledBecause(uint64_t) override { return "store1"; }
   bool ready() override { return true; }
   kj::Promise<void> whenReady() override { return kj::READY_NOW; }
-  Outcome<std::vector<std::pair<ChainId, uint32_t>>> place(uint32_t) override {
+  Pool pool(PoolId) override { return {view_, 0}; }
+  Outcome<std::vector<std::pair<ChainId, uint32_t>>> place(PoolId, uint32_t) override {
     return Errno::NO_SPACE;
   }
-  Space space() override {
+  Space space(PoolId) override {
     ++spaceQueries;
     return {1000, 900, true};
   }
   std::vector<HealthSentence> health() override { return {}; }
   std::vector<NodeStatus> nodes() override { return {}; }
   kj::Maybe<schema::NodeControl::Client> control(NodeId) override { return nullptr; }
-  kj::Promise<OrderAnswer> order(NodeOrder) override { return kj::NEVER_DONE; }
+  kj::Promise<AdminReply> execute(AdminCommand) override { return kj::NEVER_DONE; }
   kj::Promise<void> advanceEpochs(EpochScope) override { return kj::NEVER_DONE; }
   kj::Promise<void> discard(std::vector<BlockId>, bool) override { return kj::NEVER_DONE; }
   void pauseReclaim(bool pause) override { paused = pause; }

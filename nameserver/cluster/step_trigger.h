@@ -1,0 +1,30 @@
+#pragma once
+// Tells the ChainController that a full step is due. It starts out due.
+//
+// Thread: the loop's. Owner: the cluster.
+
+#include <kj/async.h>
+
+namespace dfs {
+
+class StepTrigger {
+ public:
+  bool isDue() const { return isDue_; }
+  void clear() { isDue_ = false; }
+  void schedule() { isDue_ = true; }  // after the running step, or at the next tick
+  void fire() {                       // without waiting for a tick
+    schedule();
+    if (waiter_.get() != nullptr) waiter_->fulfill();
+  }
+  kj::Promise<void> whenFired() {  // for one waiter at a time
+    auto paf = kj::newPromiseAndFulfiller<void>();
+    waiter_ = kj::mv(paf.fulfiller);
+    return kj::mv(paf.promise);
+  }
+
+ private:
+  bool isDue_ = true;
+  kj::Own<kj::PromiseFulfiller<void>> waiter_;
+};
+
+}  // namespace dfs

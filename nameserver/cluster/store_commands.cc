@@ -1,0 +1,65 @@
+#include "nameserver/cluster/store_commands.h"
+
+namespace dfs {
+
+kj::Promise<AdminReply> StoreCommands::submit(AdminCommand command) {
+  auto paf = kj::newPromiseAndFulfiller<AdminReply>();
+  // A replica counts only after a later heartbeat: its store may have died a moment ago.
+  bool countsReplicas = command.what == schema::Admin::Order::REMOVE ||
+                        command.what == schema::Admin::Order::MAINTAIN;
+  auto delay =
+      c_.clock.timer().afterDelay((countsReplicas ? kInDoubtMs + kBeatMs : 0) * kj::MILLISECONDS);
+  delayed_.add(delay.then([this, command, done = kj::mv(paf.fulfiller)]() mutable {
+    queue_.push_back({command, kj::mv(done)});
+    c_.trigger.fire();
+  }));
+  return kj::mv(paf.promise);
+}
+
+Task<void> StoreCommands::executeQueued() {
+  for (; !queue_.empty(); queue_.pop_front()) {
+    auto command = queue_.front().command;
+    auto plan = planAdminCommand(command, c_.view, c_.publisher.pools(), c_.registry,
+                                 c_.clock.wallTime().sec);
+    auto reply = plan.reply;
+    if ((plan.node || plan.replicas != 0) && !command.planOnly) {
+      KJ_LOG(WARNING, "by an administrator's command", reply.text);
+      auto err = co_await write(kj::mv(plan));
+      KJ_REQUIRE(err == Errno::OK, "an administrator's command could not be written", nameOf(err));
+      if (command.what == schema::Admin::Order::GIVE_UP_DISK)
+        admission_.acceptOlderDisk(command.node);
+      auto stores = c_.registry.summaries(c_.view);
+      co_await healing_.plan(stores);
+    }
+    queue_.front().done->fulfill(kj::mv(reply));
+  }
+}
+
+Task<Errno> StoreCommands::write(AdminPlan plan) {
+  auto err = Errno::OK;
+  if (plan.node) {
+    // No chain may name a store that has left the view. Otherwise the store's record goes first: it
+    // alone lets no chain resume.
+    bool leaves = plan.node->role.duty == Duty::REMOVED;
+    if (!leaves) err = co_await c_.writer.putNode(*plan.node);
+    if (err == Errno::OK) err = co_await c_.writer.putChains(kj::mv(plan.chains));
+    if (err == Errno::OK && leaves) err = co_await c_.writer.putNode(*plan.node);
+  } else {
+    // Only the count is recorded. Healing fits the chains to it, also after a restart.
+    err = co_await c_.writer.putReplicas(plan.replicas);
+  }
+  c_.publisher.refresh();
+  co_return err;
+}
+
+void StoreCommands::abort() {
+  for (auto& queued : queue_)
+    queued.done->reject(KJ_EXCEPTION(DISCONNECTED, "the change could not be written; try again"));
+  queue_.clear();
+}
+
+void StoreCommands::taskFailed(kj::Exception&& exception) {
+  KJ_LOG(ERROR, "an administrator's command was dropped", exception);
+}
+
+}  // namespace dfs

@@ -1,0 +1,42 @@
+#pragma once
+// Administrators' commands about stores and the replica count. They queue here, and a step writes
+// what admin_plan.h makes of each.
+//
+// Thread: the loop's. Owner: ChainController.
+// Invariant: when a command is answered, health and progress already show what follows from it.
+
+#include "nameserver/cluster/admin_plan.h"
+#include "nameserver/cluster/healing_driver.h"
+#include "nameserver/cluster/store_admission.h"
+
+#include <list>
+
+namespace dfs {
+
+class StoreCommands final : private kj::TaskSet::ErrorHandler {
+ public:
+  StoreCommands(StepContext& context, StoreAdmission& admission, HealingDriver& healing)
+      : c_(context), admission_(admission), healing_(healing) {}
+  KJ_DISALLOW_COPY(StoreCommands);
+
+  kj::Promise<AdminReply> submit(AdminCommand command);
+  Task<void> executeQueued();
+  void abort();  // the queued ones fail, and may be repeated
+
+ private:
+  struct Queued {
+    AdminCommand command;
+    kj::Own<kj::PromiseFulfiller<AdminReply>> done;
+  };
+
+  Task<Errno> write(AdminPlan plan);
+  void taskFailed(kj::Exception&& exception) override;
+
+  StepContext& c_;
+  StoreAdmission& admission_;
+  HealingDriver& healing_;
+  std::list<Queued> queue_;
+  kj::TaskSet delayed_{*this};
+};
+
+}  // namespace dfs

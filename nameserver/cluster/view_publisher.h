@@ -1,0 +1,45 @@
+#pragma once
+// The leader's copy of the cluster view: it serves deltas (C12), and wakes those who wait for a
+// newer view, for a fence (C3) or for the first chains.
+//
+// Thread: the loop's. Owner: the cluster.
+// Invariant: view() is always the same object, and was committed. References into it end with the
+// next refresh(), which any other task may call.
+
+#include "nameserver/cluster/cluster_state.h"
+#include "nameserver/cluster/step_trigger.h"
+#include "nameserver/cluster/store_registry.h"
+#include "nameserver/cluster/waiters.h"
+
+namespace dfs {
+
+class ViewPublisher {
+ public:
+  ViewPublisher(ClusterState& state, const StoreRegistry& registry, StepTrigger& trigger)
+      : state_(state), registry_(registry), trigger_(trigger), view_(state.view()) {}
+  KJ_DISALLOW_COPY(ViewPublisher);
+
+  const View& view() const { return view_; }
+  Pools pools() const { return {view_, state_.poolReplicas()}; }
+  void refresh();  // from the replicated state; schedules a step if stores or chains have changed
+
+  // These refresh first, and are as in Cluster.
+  void write(uint64_t base, Audience audience, schema::View::Builder b);
+  kj::Promise<void> viewAfter(uint64_t version);
+  kj::Promise<void> settled(uint64_t version);
+  std::string unsettledBecause(uint64_t version);
+
+  void checkFences();  // after anything that may have settled a version
+  bool ready() const { return !view_.chains.empty(); }  // no chain is ever removed
+  kj::Promise<void> whenReady() { return ready() ? kj::READY_NOW : readyWaiters_.wait(0); }
+
+ private:
+  ClusterState& state_;
+  const StoreRegistry& registry_;
+  StepTrigger& trigger_;
+  View view_;
+  ViewChanges changes_;
+  Waiters viewWaiters_, fenceWaiters_, readyWaiters_;
+};
+
+}  // namespace dfs
