@@ -25,20 +25,26 @@ Task<void> Descent::lane(std::vector<TreeEntry>& left, std::string path, Visit& 
   }
 }
 
+Task<std::vector<TreeEntry>> Descent::visitFiles(std::vector<TreeEntry> page, std::string path,
+                                                 Visit& visit) {
+  std::vector<TreeEntry> directories, others;
+  for (auto& entry : page) {
+    auto& list = entry.inode.isDirectory() ? directories : others;
+    list.push_back(kj::mv(entry));
+  }
+  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(lanes_);
+  for (uint32_t i = 0; i < lanes_; ++i) lanes.add(lane(others, path, visit));
+  co_await kj::joinPromises(lanes.finish());
+  co_return kj::mv(directories);
+}
+
 Task<Errno> Descent::through(HeldInode directory, std::string path, Visit visit) {
   if (std::count(path.begin(), path.end(), '/') >= kTreeDepthMax) co_return Errno::NAME_TOO_LONG;
   DirectoryReader reader(tree_, directory);
   while (!ended_) {
     auto page = co_await reader.next();
     if (!page.ok() || page->empty()) co_return page.err();
-    std::vector<TreeEntry> directories, others;
-    for (auto& entry : *page) {
-      auto& list = entry.inode.isDirectory() ? directories : others;
-      list.push_back(kj::mv(entry));
-    }
-    auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(lanes_);
-    for (uint32_t i = 0; i < lanes_; ++i) lanes.add(lane(others, path, visit));
-    co_await kj::joinPromises(lanes.finish());
+    auto directories = co_await visitFiles(kj::mv(*page), path, visit);
     co_await lane(directories, path, visit);
   }
   co_return first_;

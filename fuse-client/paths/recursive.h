@@ -11,6 +11,7 @@
 namespace dfs {
 
 inline constexpr uint32_t kTreeDepthMax = 512;  // what lies deeper is NAME_TOO_LONG
+inline constexpr uint32_t kAnyDepth = UINT32_MAX;
 
 struct Successor {
   // A directory into which another one is restored.
@@ -37,8 +38,15 @@ class TreeObserver {
 Tree asNewProcess(const Tree& tree);
 // The same user's, from the root of the Vfs. The trash tells its removals from earlier ones.
 
-Task<Errno> removeTree(Tree& tree, Spot spot, TreeObserver& observer);
-// A file, or a directory with all that is in it.
+Task<Errno> removeTree(Tree& tree, Spot spot, TreeObserver& observer,
+                       uint32_t depthMax = kTreeDepthMax);
+// A file, or a directory with all that is in it. Paths that are deeper than kTreeDepthMax reach the
+// observer without their beginning.
+
+Task<Errno> purgeTree(Tree& tree, Spot spot);
+// The same for a tree that only the caller changes, and all of which it may list: at any depth, as
+// the tree's own process, and only until the first error. A directory without a name is emptied.
+Task<Errno> emptyDirectory(Tree& tree, const HeldInode& directory);  // as purgeTree()
 
 struct CopyOptions {
   bool contents = true;     // of directories; false: the copy of one is empty

@@ -66,6 +66,45 @@ TEST(TreeHistories, ACopyThatIsDroppedAtAnyMomentLeavesNothingBehind) {
   EXPECT_NE(status.find("\"orphans\": 0"), std::string::npos) << status << h.vfs(0).describe();
 }
 
+TEST(TreeHistories, ARemovalKeepsToItsDepthLimitAndRemovesTheRest) {
+  struct Notes final : TreeObserver {
+    void done(const std::string& path) override { all += "done " + path + ", "; }
+    void failed(const std::string& path, Errno) override { all += "failed " + path + ", "; }
+    std::string all;
+  } notes;
+  TreeHistory h;
+  ASSERT_TRUE(h.end(h.tree.makeDirectories("top/a/b/c")).ok());
+  ASSERT_EQ(h.end(h.upload("top/a/f", "x")), Errno::OK);
+  EXPECT_EQ(h.end(removeTree(h.tree, h.spot("top"), notes, 2)), Errno::NAME_TOO_LONG);
+  EXPECT_EQ(std::exchange(notes.all, ""), "done /a/f, failed /a/b, ");
+  EXPECT_EQ(h.end(removeTree(h.tree, h.spot("top"), notes, 3)), Errno::OK);
+  EXPECT_EQ(notes.all, "done /a/b/c, done /a/b, done /a, done , ");
+  EXPECT_EQ(h.end(removeTree(h.tree, h.spot("top"), notes)), Errno::NO_ENT);
+}
+
+TEST(TreeHistories, ATreeBeyondTheUsualDepthCanBeRemoved) {
+  TreeHistory h;
+  auto deepest = *h.end(h.tree.makeDirectories("top"));
+  for (uint32_t depth = 0; depth < kTreeDepthMax + 2; ++depth)
+    deepest = *h.get(h.tree.makeDirectory({deepest, "d", {}}));
+  EXPECT_EQ(h.end(removeTree(h.tree, h.spot("top"), h.nobody, kAnyDepth)), Errno::OK);
+  EXPECT_FALSE(h.spot("top").inode);
+}
+
+TEST(TreeHistories, APurgeRemovesOrEmptiesADirectory) {
+  TreeHistory h;
+  for (auto path : {"top/a/b", "top/c/d"}) ASSERT_TRUE(h.end(h.tree.makeDirectories(path)).ok());
+  for (auto path : {"top/f", "top/g", "top/a/b/f"}) ASSERT_EQ(h.end(h.upload(path, "x")), Errno::OK);
+  for (auto path : {"top/c", "top/g"}) {
+    auto spot = h.spot(path);
+    EXPECT_EQ(h.end(purgeTree(h.tree, spot)), Errno::OK);
+    EXPECT_FALSE(h.spot(path).inode);
+    EXPECT_NE(h.end(purgeTree(h.tree, spot)), Errno::OK);
+  }
+  EXPECT_EQ(h.end(emptyDirectory(h.tree, *h.spot("top").inode)), Errno::OK);
+  EXPECT_EQ(h.get(h.tree.remove(h.spot("top"))), Errno::OK);
+}
+
 TEST(TreeHistories, OfTwoFilesForOneFreeNameOneIsRefusedOrOverwritten) {
   TreeHistory h;
   for (auto [path, ifTaken] : {std::pair{"f", IfTaken::REFUSE}, {"g", IfTaken::OVERWRITE}}) {

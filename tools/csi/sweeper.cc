@@ -1,9 +1,7 @@
 #include "tools/csi/sweeper.h"
 
 #include "common/async/retry.h"
-#include "common/crypto/secrets.h"
 #include "common/program/command_failure.h"
-#include "common/text/split.h"
 #include "fuse-client/paths/recursive.h"
 #include "tools/csi/status.h"
 
@@ -12,13 +10,6 @@ namespace {
 
 constexpr uint64_t kSweepRetryMs = 1'000;
 constexpr uint64_t kSweepEveryMs = 600'000;  // a request that timed out may take effect later
-
-struct TooDeepObserver final : TreeObserver {
-  void failed(const std::string& where, Errno err) override {
-    if (err == Errno::NAME_TOO_LONG) path = where;
-  }
-  std::string path;
-};
 
 }  // namespace
 
@@ -60,36 +51,15 @@ Task<void> Sweeper::sweep() {
     if (err != Errno::BUSY) check(err, "remove a temporary snapshot");
   }
   auto deleted = co_await directory_.names(kDeletedArea);
+  TreeObserver nobody;
   auto lastError = Errno::OK;
   for (auto& name : deleted) {
     auto spot = co_await directory_.locate(kDeletedArea, name);
-    auto err = co_await removeVolume(spot);
+    auto err = co_await removeTree(tree, spot, nobody, kAnyDepth);
     if (err != Errno::OK) lastError = err;
   }
   check(lastError, "remove a deleted volume");
   co_await directory_.sync(kDeletedArea);
-}
-
-Task<Errno> Sweeper::removeVolume(Spot volume) {
-  // Pods can nest directories deeper than removeTree() descends.
-  for (;;) {
-    TooDeepObserver tooDeep;
-    auto err = co_await removeTree(directory_.tree(), volume, tooDeep);
-    if (tooDeep.path.empty()) co_return err;
-    err = co_await moveToTop(*volume.inode, tooDeep.path);
-    if (err != Errno::OK) co_return err;
-  }
-}
-
-Task<Errno> Sweeper::moveToTop(HeldInode volume, std::string path) {
-  auto& tree = directory_.tree();
-  Spot from{volume, "", volume}, to{volume, newToken(), {}};
-  for (auto& name : split(path, '/')) {
-    auto next = co_await tree.spotIn(*from.inode, name);
-    if (!next.ok() || !next->inode) co_return next.err();
-    from = *next;
-  }
-  co_return co_await tree.move(from, to, /*replace=*/false);
 }
 
 }  // namespace dfs::csi

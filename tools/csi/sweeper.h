@@ -28,8 +28,6 @@ class Sweeper {
 
  private:
   Task<void> sweep();
-  Task<Errno> removeVolume(Spot volume);
-  Task<Errno> moveToTop(HeldInode volume, std::string path);
 
   VolumeDirectory& directory_;
   std::set<std::string> protected_;

@@ -5,10 +5,10 @@
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "fuse-client/paths/directory_reader.h"
-#include "tools/mirror/removal.h"
 #include "tools/mirror/retention.h"
 #include "tools/mirror/step_applier.h"
 #include "tools/mirror/step_sender.h"
+#include "tools/mirror/tree_walk.h"
 
 #include <cstring>
 

@@ -1,7 +1,7 @@
 #include "tools/mirror/parking.h"
 
+#include "fuse-client/paths/recursive.h"
 #include "tools/mirror/inode_writer.h"
-#include "tools/mirror/removal.h"
 
 namespace dfs {
 
@@ -68,7 +68,7 @@ Task<Outcome<bool>> Parking::remove() {
     if (!place.ok()) co_return place.err();
     existed = true;
     Spot spot{top, *name, *place};
-    auto err = co_await removeWhole(directory_.tree(), spot);
+    auto err = co_await purgeTree(directory_.tree(), spot);
     if (err != Errno::OK) co_return err;
   }
   co_return existed;

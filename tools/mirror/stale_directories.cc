@@ -1,8 +1,9 @@
 #include "tools/mirror/stale_directories.h"
 
 #include "fuse-client/paths/directory_reader.h"
+#include "fuse-client/paths/recursive.h"
 #include "tools/mirror/inode_writer.h"
-#include "tools/mirror/removal.h"
+#include "tools/mirror/tree_walk.h"
 
 namespace dfs {
 
@@ -33,7 +34,7 @@ Task<Errno> StaleDirectories::makeRoom(HeldInode parent, std::string name, bool 
   if (!old.ok()) co_return old.err() == Errno::NO_ENT ? Errno::OK : old.err();
   if (!old->isDirectory()) co_return Errno::OK;
   Spot spot{parent, name, *old};
-  if (!forDirectory) co_return co_await removeWhole(directory_.tree(), spot);
+  if (!forDirectory) co_return co_await purgeTree(directory_.tree(), spot);
   auto err = co_await vfs.removexattr((*old)->ino, mark_, Caller());
   co_return err == Errno::NO_DATA ? Errno::OK : err;
 }
@@ -48,7 +49,7 @@ Task<Errno> StaleDirectories::removeIn(HeldInode parent) {
       auto value = co_await directory_.vfs().getxattr(entry.inode->ino, mark_);
       auto err = value.err();
       Spot spot{parent, entry.name, entry.inode};
-      if (value.ok()) err = co_await removeWhole(directory_.tree(), spot);
+      if (value.ok()) err = co_await purgeTree(directory_.tree(), spot);
       if (err != Errno::OK && err != Errno::NO_DATA) co_return err;
     }
   }

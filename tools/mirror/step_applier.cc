@@ -1,8 +1,8 @@
 #include "tools/mirror/step_applier.h"
 
 #include "common/posix/touched.h"
+#include "fuse-client/paths/recursive.h"
 #include "tools/mirror/messages.h"
-#include "tools/mirror/removal.h"
 
 #include <cstring>
 
@@ -116,7 +116,7 @@ Task<void> StepApplier::detach(std::string name, bool parks) {
   check(path, found.err());
   if ((*found)->ino != *ino) co_return;
   Spot spot{*parent, name, *found};
-  auto detaching = parks ? park(spot) : removeWhole(directory_.tree(), spot);
+  auto detaching = parks ? park(spot) : purgeTree(directory_.tree(), spot);
   auto err = co_await kj::mv(detaching);
   check(path, err);
 }

@@ -1,14 +1,11 @@
 #pragma once
-// Walks and removes trees of any depth as root, which removeTree() does not.
+// Walks a tree of any depth.
 //
 // Thread: the loop's. The tree outlives the promise. It stops at the first error.
 
 #include "fuse-client/paths/tree.h"
 
 namespace dfs {
-
-Task<Errno> emptyDirectory(Tree& tree, HeldInode directory);
-Task<Errno> removeWhole(Tree& tree, Spot spot);
 
 using EntryVisitor = kj::Function<kj::Promise<Errno>(const Spot& spot, const std::string& path)>;
 Task<Errno> visitAllBelow(Tree& tree, HeldInode top, EntryVisitor visit);
