@@ -145,7 +145,7 @@ class Client final : public Vfs {
   WriteBehind writeBehind_;
   Mutations mutations_;
   MetadataClient metadata_;
-  Ranges ranges_;
+  BlockIdCache blockIds_;
   AccessSender accessSender_;
   // file/
   FileTable files_;

@@ -44,7 +44,7 @@ std::string ClientTransfer::settle(size_t callsInProgress) {
   }
   if (!parts_.storeWriter.idle()) return "the stores";
   if (!parts_.oplog.empty() || parts_.session.requestsInFlight() > 0 ||
-      parts_.ranges.blocksDiscarding() > 0 || parts_.accesses.pending(nullptr))
+      parts_.blockIds.blocksDiscarding() > 0 || parts_.accesses.pending(nullptr))
     return "metadata changes";
   auto waits = parts_.locks.holders().repeatableWaits();
   if (!waits) return "a change of file locks";

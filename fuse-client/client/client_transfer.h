@@ -22,7 +22,7 @@ class ClientTransfer final : public StateTransfer {
     Accesses& accesses;
     OpLog& oplog;
     Mutations& mutations;
-    Ranges& ranges;
+    BlockIdCache& blockIds;
     FileTable& files;
     Locks& locks;
     SqliteFence& sqlite;

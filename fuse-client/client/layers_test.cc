@@ -119,15 +119,15 @@ struct DataPath : SessionAlone {
   WriteBehind writeBehind{session, cache, oplog, directories, credits, *tasks};
   Mutations mutations{session, kernel, cache, oplog, directories, writeBehind, *tasks};
   MetadataClient metadata{session, kernel, cache, oplog};
-  Ranges ranges{session, mutations, *tasks};
+  BlockIdCache blockIds{session, mutations, *tasks};
   FileTable files{session.clock(), kernel.inodes(), registry, *tasks};
   Flusher flusher{session, storage.syncer(), kernel, oplog, mutations,
-                  ranges,  accesses,         files,  *tasks};
+                  blockIds,  accesses,         files,  *tasks};
   FileLeases leases{env, session, cache, directories, mutations, metadata, files, flusher, *tasks};
   LeaseRecalls recalls{env,      session,  storage, kernel,  oplog,  directories,
                        metadata, accesses, files,   flusher, leases, *tasks};
   Reader reader{env, session, storage.reader(), cache, metadata, files.recentWrites(), *tasks};
-  BlockWriter blocks{env, session, storage, kernel, oplog, metadata, ranges, credits, files};
+  BlockWriter blocks{env, session, storage, kernel, oplog, metadata, blockIds, credits, files};
 };
 
 TEST(Flusher, PublishesNothingThatTheStoresHaveLost) {

@@ -56,7 +56,6 @@ class BlockMap {
   uint64_t storedBytes() const;  // the ends of the rows that are known
   void setTracksHoles(bool tracks) { tracksHoles_ = tracks; }
   // Otherwise new holes within blocks count as allocated, as they do before format 9.
-  bool tracksHoles() const { return tracksHoles_; }
   uint32_t growth(uint64_t index, const UnitSet& units, uint32_t to) const;
   // Of the allocated bytes, by writes to these units that end at `to`.
   int64_t allocatedDelta() const { return delta_; }  // against what was fetched

@@ -5,14 +5,14 @@
 namespace dfs {
 
 Flusher::Flusher(Session& session, StoreSyncer& storage, KernelCache& kernel, OpLog& oplog,
-                 Mutations& mutations, Ranges& ranges, Accesses& accesses, FileTable& files,
+                 Mutations& mutations, BlockIdCache& blockIds, Accesses& accesses, FileTable& files,
                  kj::TaskSet& tasks)
     : session_(session),
       storage_(storage),
       kernel_(kernel),
       oplog_(oplog),
       mutations_(mutations),
-      ranges_(ranges),
+      blockIds_(blockIds),
       accesses_(accesses),
       files_(files),
       tasks_(tasks) {}
@@ -163,7 +163,7 @@ Task<Errno> Flusher::publishRows(kj::Own<File> file) {
   } while (from < rows.size());
   bool corrected = contents.endPublish(pending, published);
   files_.recordRisk(*file);
-  ranges_.discard(kj::mv(pending.replaced));
+  blockIds_.discard(kj::mv(pending.replaced));
   if (corrected) tasks_.add(kernel_.invalidateFile(file->ino()));
   co_return Errno::OK;
 }

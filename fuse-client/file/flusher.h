@@ -7,9 +7,9 @@
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/kernel/kernel_cache.h"
 #include "fuse-client/meta/accesses.h"
+#include "fuse-client/meta/block_id_cache.h"
 #include "fuse-client/meta/mutations.h"
 #include "fuse-client/meta/op_log.h"
-#include "fuse-client/meta/ranges.h"
 #include "fuse-client/remote/session.h"
 #include "fuse-client/remote/store_syncer.h"
 
@@ -18,7 +18,7 @@ namespace dfs {
 class Flusher final : public QuotaCredits::Listener {
  public:
   Flusher(Session& session, StoreSyncer& storage, KernelCache& kernel, OpLog& oplog,
-          Mutations& mutations, Ranges& ranges, Accesses& accesses, FileTable& files,
+          Mutations& mutations, BlockIdCache& blockIds, Accesses& accesses, FileTable& files,
           kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Flusher);
 
@@ -49,7 +49,7 @@ class Flusher final : public QuotaCredits::Listener {
   KernelCache& kernel_;
   OpLog& oplog_;
   Mutations& mutations_;
-  Ranges& ranges_;
+  BlockIdCache& blockIds_;
   Accesses& accesses_;
   FileTable& files_;
   kj::TaskSet& tasks_;

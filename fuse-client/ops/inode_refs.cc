@@ -3,13 +3,13 @@
 namespace dfs {
 
 InodeRefs::InodeRefs(Env& env, Session& session, KernelCache& kernel,
-                     DirectoryLeases& directoryLeases, Ranges& ranges, Accesses& accesses,
+                     DirectoryLeases& directoryLeases, BlockIdCache& blockIds, Accesses& accesses,
                      FileTable& files, kj::TaskSet& tasks)
     : env_(env),
       session_(session),
       kernel_(kernel),
       directoryLeases_(directoryLeases),
-      ranges_(ranges),
+      blockIds_(blockIds),
       accesses_(accesses),
       files_(files),
       tasks_(tasks) {}
@@ -71,7 +71,7 @@ std::vector<InodeId> InodeRefs::stillUsed(const std::vector<InodeId>& inos) {
         tasks_.add(kernel->dropName(directory, name));
     }
   }
-  ranges_.discard(kj::mv(unpublished));
+  blockIds_.discard(kj::mv(unpublished));
   return used;
 }
 

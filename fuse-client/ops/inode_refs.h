@@ -8,8 +8,8 @@
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/kernel/kernel_cache.h"
 #include "fuse-client/meta/accesses.h"
+#include "fuse-client/meta/block_id_cache.h"
 #include "fuse-client/meta/directory_leases.h"
-#include "fuse-client/meta/ranges.h"
 #include "fuse-client/remote/session.h"
 
 namespace dfs {
@@ -17,7 +17,7 @@ namespace dfs {
 class InodeRefs {
  public:
   InodeRefs(Env& env, Session& session, KernelCache& kernel, DirectoryLeases& directoryLeases,
-            Ranges& ranges, Accesses& accesses, FileTable& files, kj::TaskSet& tasks);
+            BlockIdCache& blockIds, Accesses& accesses, FileTable& files, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(InodeRefs);
 
   class Counted {
@@ -53,7 +53,7 @@ class InodeRefs {
   Session& session_;
   KernelCache& kernel_;
   DirectoryLeases& directoryLeases_;
-  Ranges& ranges_;
+  BlockIdCache& blockIds_;
   Accesses& accesses_;
   FileTable& files_;
   kj::TaskSet& tasks_;

@@ -70,7 +70,7 @@ struct BlockWriter::Updating {
 };
 
 BlockWriter::BlockWriter(Env& env, Session& session, StorageClient& storage, KernelCache& kernel,
-                         OpLog& oplog, MetadataClient& metadata, Ranges& ranges,
+                         OpLog& oplog, MetadataClient& metadata, BlockIdCache& blockIds,
                          QuotaCredits& credits, FileTable& files)
     : env_(env),
       session_(session),
@@ -78,7 +78,7 @@ BlockWriter::BlockWriter(Env& env, Session& session, StorageClient& storage, Ker
       kernel_(kernel),
       oplog_(oplog),
       metadata_(metadata),
-      ranges_(ranges),
+      blockIds_(blockIds),
       credits_(credits),
       files_(files) {}
 
@@ -165,11 +165,11 @@ Task<Errno> BlockWriter::updateInPlace(Updating& updating) {
 Task<Errno> BlockWriter::updateOnBase(Updating& updating) {
   auto old = updating.plan.old;
   auto upcoming = [&]() { return chainsOfSharedRows(updating.leased.map(), updating.index); };
-  auto block = co_await ranges_.nextOn(old.block.chain(), upcoming);
+  auto block = co_await blockIds_.nextOn(old.block.chain(), upcoming);
   if (!block.ok()) co_return Errno::NOT_SUP;
   auto err = co_await send(updating, *block, old.end, old.block);
   if (err != Errno::NOT_SUP && err != Errno::NO_BLOCK) co_return err;
-  ranges_.discard({*block});  // an earlier try may have made it
+  blockIds_.discard({*block});  // an earlier try may have made it
   co_return Errno::NOT_SUP;
 }
 
@@ -178,11 +178,9 @@ Task<Errno> BlockWriter::updateElsewhere(Updating& updating, kj::Maybe<ChainId> 
   auto old = updating.plan.old;
   bool extends = updating.keeps && updating.change.end() > old.end;
   for (uint32_t refusals = notOn == nullptr ? 0 : 1; refusals < kRefusalsMax; ++refusals) {
-    auto ino = leased.file().ino();
     bool isSmall =
         updating.index == 0 && std::max(old.end, updating.change.end()) <= kSmallWriteBytes;
-    auto next =
-        isSmall && notOn == nullptr ? ranges_.nextForSmallFile(ino) : ranges_.next(ino, notOn);
+    kj::Promise<Outcome<BlockIdCache::Fresh>> next = isSmall && notOn == nullptr ? blockIds_.nextForSmallFile() : blockIds_.next(notOn);
     auto place = co_await kj::mv(next);
     if (!updating.stands()) co_return Errno::IO;
     if (!place.ok()) co_return place.err();
@@ -193,10 +191,10 @@ Task<Errno> BlockWriter::updateElsewhere(Updating& updating, kj::Maybe<ChainId> 
     auto clearFrom = extends ? old.end : leased.map().blockBytes();
     if (err == Errno::OK) err = co_await send(updating, place->block, clearFrom);
     bool refused = err == Errno::NO_BLOCK || err == Errno::NOT_SUP;
-    if (refused || (err == Errno::NO_SPACE && updating.keeps)) ranges_.discard({place->block});
+    if (refused || (err == Errno::NO_SPACE && updating.keeps)) blockIds_.discard({place->block});
     if (err != Errno::NO_SPACE) co_return err == Errno::NO_BLOCK ? Errno::IO : err;
     // That chain is full; others may not be.
-    ranges_.refused(place->batch);
+    blockIds_.refused(place->batch);
     notOn = place->block.chain();
   }
   co_return Errno::NO_SPACE;
@@ -309,7 +307,7 @@ Task<uint64_t> BlockWriter::expectedSpace() {
   co_await oplog_.caughtUp().exclusiveJoin(
       env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS));
   // Blocks pass from this mount to the name server, so counting in that order misses none.
-  uint64_t bytes = ranges_.blocksDiscarding() * kBlockBytes;
+  uint64_t bytes = blockIds_.blocksDiscarding() * kBlockBytes;
   for (auto file : files_.all()) {
     // Removed before the name server has heard of its blocks.
     if (file->held() && !file->lease().busy() && !file->isOpen() &&

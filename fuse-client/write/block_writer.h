@@ -8,9 +8,9 @@
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/file/leased_file.h"
 #include "fuse-client/kernel/kernel_cache.h"
+#include "fuse-client/meta/block_id_cache.h"
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/meta/op_log.h"
-#include "fuse-client/meta/ranges.h"
 #include "fuse-client/remote/session.h"
 #include "fuse-client/remote/storage_client.h"
 #include "fuse-client/write/queued_writes.h"
@@ -20,7 +20,7 @@ namespace dfs {
 class BlockWriter {
  public:
   BlockWriter(Env& env, Session& session, StorageClient& storage, KernelCache& kernel, OpLog& oplog,
-              MetadataClient& metadata, Ranges& ranges, QuotaCredits& credits, FileTable& files);
+              MetadataClient& metadata, BlockIdCache& blockIds, QuotaCredits& credits, FileTable& files);
   KJ_DISALLOW_COPY(BlockWriter);
 
   Task<Outcome<uint32_t>> write(LeasedFile& leased, uint64_t offset,
@@ -62,7 +62,7 @@ class BlockWriter {
   KernelCache& kernel_;
   OpLog& oplog_;
   MetadataClient& metadata_;
-  Ranges& ranges_;
+  BlockIdCache& blockIds_;
   QuotaCredits& credits_;
   FileTable& files_;
   QueuedWrites queued_;

@@ -14,22 +14,22 @@
 
 namespace dfs {
 
-class Ranges {
+class BlockIdCache {
  public:
-  Ranges(Session& session, Mutations& mutations, kj::TaskSet& tasks)
+  BlockIdCache(Session& session, Mutations& mutations, kj::TaskSet& tasks)
       : session_(session), mutations_(mutations), tasks_(tasks) {}
-  KJ_DISALLOW_COPY(Ranges);
+  KJ_DISALLOW_COPY(BlockIdCache);
 
   struct Fresh {
     BlockId block;
     uint64_t batch;  // in which its id came
   };
-  kj::Promise<Outcome<Fresh>> next(InodeId file, kj::Maybe<ChainId> notOn);
+  Task<Outcome<Fresh>> next(kj::Maybe<ChainId> notOn);
   // NO_SPACE: no chain has room (or only `notOn`). Waits while the name server is away.
   Task<Outcome<BlockId>> nextOn(ChainId chain, kj::Function<std::vector<ChainId>()> upcoming);
   // For the copy of a block of that chain (B7). If the name server must be asked, it is also asked for the chains that will
   // probably be wanted next. Fewer than 2 * kIdsPerChain are kept for a chain.
-  kj::Promise<Outcome<Fresh>> nextForSmallFile(InodeId file);
+  kj::Promise<Outcome<Fresh>> nextForSmallFile();
   // As next(). Once this mount has written many, a run of them goes to one chain, so that a resync finds them side by side (H12).
   void refused(uint64_t batch);
   // A chain of that batch is full, and others may be whose ids came then or before: these are dropped, and the
@@ -52,8 +52,7 @@ class Ranges {
   static constexpr uint32_t kBatchMax = 256;
   static constexpr uint32_t kIdsPerChain = 16;
 
-  Task<Outcome<Fresh>> take(InodeId file, kj::Maybe<ChainId> notOn);
-  Task<Errno> fetch(InodeId file);
+  Task<Errno> fetch();
   Task<Errno> fetchOn(ChainId chain, std::vector<ChainId> upcoming);
   kj::Maybe<Fresh> pop(kj::Maybe<ChainId> notOn);
   Task<void> fetchRuns();

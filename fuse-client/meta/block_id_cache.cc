@@ -1,4 +1,4 @@
-#include "fuse-client/meta/ranges.h"
+#include "fuse-client/meta/block_id_cache.h"
 
 namespace dfs {
 namespace {
@@ -17,7 +17,7 @@ Task<void> sendDiscard(Mutations* mutations, uint64_t era, std::vector<BlockId> 
 
 }  // namespace
 
-void Ranges::discard(std::vector<BlockId> blocks) {
+void BlockIdCache::discard(std::vector<BlockId> blocks) {
   auto count = blocks.size();
   if (count == 0) return;
   blocksDiscarding_ += count;
@@ -25,11 +25,7 @@ void Ranges::discard(std::vector<BlockId> blocks) {
   tasks_.add(sent.attach(kj::defer([this, count]() { blocksDiscarding_ -= count; })));
 }
 
-kj::Promise<Outcome<Ranges::Fresh>> Ranges::next(InodeId file, kj::Maybe<ChainId> notOn) {
-  return take(file, notOn);
-}
-
-kj::Promise<Outcome<Ranges::Fresh>> Ranges::nextForSmallFile(InodeId file) {
+kj::Promise<Outcome<BlockIdCache::Fresh>> BlockIdCache::nextForSmallFile() {
   forgetOldSession();
   if (--filesUntilRunsFetch_ == 0) {
     // Early enough that the next batch is here before this one is used up.
@@ -38,14 +34,14 @@ kj::Promise<Outcome<Ranges::Fresh>> Ranges::nextForSmallFile(InodeId file) {
       KJ_LOG(WARNING, "block ids could not be prefetched", e);
     }));
   }
-  if (runs_.empty()) return take(file, nullptr);
+  if (runs_.empty()) return next(nullptr);
   auto& run = runs_.front();
   Fresh fresh{BlockId(run.chain, run.first++), run.batch};
   if (--run.count == 0) runs_.pop_front();
   return Outcome<Fresh>(fresh);
 }
 
-Task<void> Ranges::fetchRuns() {
+Task<void> BlockIdCache::fetchRuns() {
   // The name server chooses the chains with a first, small allotment. An older one spreads the second over all chains.
   auto era = session_.era();
   std::vector<uint32_t> chains;
@@ -67,7 +63,7 @@ Task<void> Ranges::fetchRuns() {
   }
 }
 
-void Ranges::forgetOldSession() {
+void BlockIdCache::forgetOldSession() {
   if (era_ == session_.era()) return;
   era_ = session_.era();
   runs_.clear();
@@ -76,7 +72,7 @@ void Ranges::forgetOldSession() {
   left_ = 0;
 }
 
-void Ranges::refused(uint64_t batch) {
+void BlockIdCache::refused(uint64_t batch) {
   std::erase_if(runs_, [&](const Range& run) { return run.batch <= batch; });
   std::erase_if(ranges_, [&](const Range& range) {
     if (range.batch > batch) return false;
@@ -85,7 +81,7 @@ void Ranges::refused(uint64_t batch) {
   });
 }
 
-kj::Maybe<Ranges::Fresh> Ranges::pop(kj::Maybe<ChainId> notOn) {
+kj::Maybe<BlockIdCache::Fresh> BlockIdCache::pop(kj::Maybe<ChainId> notOn) {
   forgetOldSession();
   for (size_t i = 0; i < ranges_.size(); ++i) {
     auto range = ranges_.front();
@@ -105,12 +101,12 @@ kj::Maybe<Ranges::Fresh> Ranges::pop(kj::Maybe<ChainId> notOn) {
   return nullptr;
 }
 
-Task<Outcome<Ranges::Fresh>> Ranges::take(InodeId file, kj::Maybe<ChainId> notOn) {
+Task<Outcome<BlockIdCache::Fresh>> BlockIdCache::next(kj::Maybe<ChainId> notOn) {
   for (uint32_t unwanted = 0;;) {
     KJ_IF_MAYBE(fresh, pop(notOn)) {
       if (left_ < batch_ / 2 && !aheadRuns_) {
         aheadRuns_ = true;
-        kj::Promise<Errno> ahead = fetch(file);
+        kj::Promise<Errno> ahead = fetch();
         tasks_.add(ahead.then(
             [this](Errno) { aheadRuns_ = false; },  // whoever needs the ids is told the error
             [this](kj::Exception&& e) {
@@ -122,12 +118,12 @@ Task<Outcome<Ranges::Fresh>> Ranges::take(InodeId file, kj::Maybe<ChainId> notOn
     }
     // What is left lies on the chain that is not wanted. Nothing is left where many asked at once: others were quicker.
     if (left_ > 0 && ++unwanted > kUnwantedMax) co_return Errno::NO_SPACE;
-    auto err = co_await fetch(file);
+    auto err = co_await fetch();
     if (err != Errno::OK) co_return err;
   }
 }
 
-Task<Errno> Ranges::fetch(InodeId file) {
+Task<Errno> BlockIdCache::fetch() {
   auto before = left_;
   auto alone = co_await fetching_.alone();
   forgetOldSession();
@@ -135,10 +131,9 @@ Task<Errno> Ranges::fetch(InodeId file) {
   auto era = session_.era();
   uint32_t count = batch_;
   auto answer = co_await session_.ask<schema::Session::AllotResults>(
-      [file, count](schema::Session::Client& session) {
+      [count](schema::Session::Client& session) {
         auto request = session.allotRequest();
         request.setBlocks(count);
-        request.setForFile(file.value);
         return request;
       });
   if (answer.getErr() != Errno::OK) co_return answer.getErr();
@@ -154,7 +149,7 @@ Task<Errno> Ranges::fetch(InodeId file) {
   co_return Errno::OK;
 }
 
-Task<Outcome<BlockId>> Ranges::nextOn(ChainId chain,
+Task<Outcome<BlockId>> BlockIdCache::nextOn(ChainId chain,
                                       kj::Function<std::vector<ChainId>()> upcoming) {
   kj::Own<FifoLock::Hold> alone;
   for (forgetOldSession(); forCopies_[chain].empty(); forgetOldSession()) {
@@ -172,7 +167,7 @@ Task<Outcome<BlockId>> Ranges::nextOn(ChainId chain,
   co_return block;
 }
 
-Task<Errno> Ranges::fetchOn(ChainId chain, std::vector<ChainId> upcoming) {
+Task<Errno> BlockIdCache::fetchOn(ChainId chain, std::vector<ChainId> upcoming) {
   upcoming.insert(upcoming.begin(), awaitedChains_.begin(), awaitedChains_.end());
   awaitedChains_.clear();
   std::set<ChainId> chains{chain};
