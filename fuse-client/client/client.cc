@@ -1,33 +1,13 @@
 #include "fuse-client/client/client.h"
 
-#include "common/async/detached.h"
 #include "fuse-client/client/statistics.h"
 
 #include <fcntl.h>
-
-#include <sstream>
 
 namespace dfs {
 namespace {
 
 constexpr uint64_t kBytesPerName = 1300;  // in the cache, with what belongs to it
-constexpr uint64_t kAccessesLastMs = 1'000;
-
-std::vector<std::string> pathParts(const std::string& path) {
-  std::vector<std::string> parts;
-  std::istringstream stream(path);
-  std::string part;
-  while (std::getline(stream, part, '/')) {
-    if (!part.empty() && part != ".") parts.push_back(part);
-  }
-  return parts;
-}
-
-std::string pathOf(const std::vector<std::string>& parts, size_t count) {
-  std::string path;
-  for (size_t i = 0; i < count; ++i) path += "/" + parts[i];
-  return path;
-}
 
 // The handle of something in history is its inode's number, which other handles never reach.
 bool isPast(InodeId ino) {
@@ -47,8 +27,7 @@ kj::Own<Vfs> newVfs(Env& env, VfsOptions options) {
 // --- wiring ---
 
 Client::Client(Env& env, VfsOptions options)
-    : env_(env),
-      options_(kj::mv(options)),
+    : options_(kj::mv(options)),
       journalBudget_(options_.memoryBytes / 4),
       session_(env,
                {options_.nameservers, options_.host, options_.what, options_.names,
@@ -76,12 +55,12 @@ Client::Client(Env& env, VfsOptions options)
       flusher_(session_, storage_.syncer(), kernel_, oplog_, mutations_, blockIds_, accesses_, files_,
                tasks_),
       syncer_(session_, kernel_, oplog_, metadata_, files_, flusher_),
-      leases_(env_, session_, cache_, directoryLeases_, mutations_, metadata_, files_, flusher_,
+      leases_(env, session_, cache_, directoryLeases_, mutations_, metadata_, files_, flusher_,
               tasks_),
-      recalls_(env_, session_, storage_, kernel_, oplog_, directoryLeases_, metadata_, accesses_,
+      recalls_(env, session_, storage_, kernel_, oplog_, directoryLeases_, metadata_, accesses_,
                files_, flusher_, leases_, tasks_),
-      bulkRelease_(env_.clock, directoryLeases_, files_, flusher_, recalls_, tasks_),
-      reader_(env_, session_, storage_.reader(), cache_, metadata_, files_.recentWrites(), tasks_,
+      bulkRelease_(env.clock, directoryLeases_, files_, flusher_, recalls_, tasks_),
+      reader_(env, session_, storage_.reader(), cache_, metadata_, files_.recentWrites(), tasks_,
               options_.readOnly ? nullptr : &leases_, options_.readAheadPieceBytes),
       seeker_(session_, storage_.reader(), metadata_, flusher_),
       attributes_(session_, kernel_, cache_, directoryLeases_, metadata_, accesses_, files_,
@@ -92,7 +71,7 @@ Client::Client(Env& env, VfsOptions options)
       xattrs_(session_, kernel_, cache_, mutations_, metadata_, files_, tasks_),
       privileges_(kernel_, mutations_, xattrs_),
       journals_(files_, flusher_, tasks_, journalBudget_, options_.recoversWork),
-      blocks_(env_, session_, storage_, kernel_, oplog_, metadata_, blockIds_, credits_, files_),
+      blocks_(env, session_, storage_, kernel_, oplog_, metadata_, blockIds_, credits_, files_),
       zeros_(storage_, journals_, blocks_),
       splitAppends_(session_.clock(), kernel_, tasks_),
       writer_(session_, files_, leases_, privileges_, journals_, blocks_, splitAppends_, tasks_),
@@ -101,7 +80,7 @@ Client::Client(Env& env, VfsOptions options)
       copier_(session_, leases_, reader_, privileges_, writer_, tasks_),
       replay_(session_, oplog_, metadata_, leases_, privileges_, blocks_, zeros_),
       kernelCalls_(kernel_.inodes(), files_, reader_),
-      refs_(env_, session_, kernel_, directoryLeases_, blockIds_, accesses_, files_, tasks_),
+      refs_(env, session_, kernel_, directoryLeases_, blockIds_, accesses_, files_, tasks_),
       openFiles_(session_, kernel_, accesses_, files_, locks_, sqlite_, attributes_, setter_,
                  options_),
       reads_(session_, files_, reader_, seeker_, attributes_, openFiles_),
@@ -126,10 +105,10 @@ Client::Client(Env& env, VfsOptions options)
              options_.snapName),
       router_(attributes_, xattrs_, refs_, lookups_, pastTree_, snaps_, soft_),
       history_(metadata_, reader_.readAhead(), refs_, writes_, pastTree_, snaps_, router_, soft_),
-      snapshots_(env_, metadata_, pastTree_, soft_, options_.readOnly),
+      snapshots_(env, metadata_, pastTree_, soft_, options_.readOnly),
       offsite_(metadata_, soft_),
       openRights_(session_, router_),
-      housekeeper_(env_, oplog_, files_, locks_, flusher_, recalls_, reader_.readAhead(), refs_,
+      housekeeper_(env, oplog_, files_, locks_, flusher_, recalls_, reader_.readAhead(), refs_,
                    tasks_, options_.memoryBytes / 8),
       events_(session_, kernel_, cache_, oplog_, directoryLeases_, writeBehind_, mutations_, locks_,
               recalls_, bulkRelease_, refs_, recovery_),
@@ -153,6 +132,7 @@ Client::Client(Env& env, VfsOptions options)
                  snaps_,
                  history_.userView(),
                  tasks_}),
+      lifecycle_({env.clock, options_, session_, kernel_, cache_, accesses_, oplog_, files_, syncer_, attributes_, refs_, pastTree_, router_, housekeeper_, events_, transfer_, tasks_}),
       tasks_(failureLog_) {
   credits_.setListener(flusher_);
   accesses_.setListener(accessSender_);
@@ -179,123 +159,6 @@ void Client::setCallers(Callers& callers) {
 }
 
 // --- the mount ---
-
-kj::Promise<void> Client::attach() {
-  session_.start(events_);
-  if (!transfer_.wasRestored()) return start();
-  transfer_.resume();
-  tasks_.add(housekeeper_.run());
-  return kj::READY_NOW;
-}
-
-Task<void> Client::start() {
-  co_await session_.ready();
-  KJ_REQUIRE(!options_.top || options_.top == top(),
-             "this machine has joined again with another --path since that mount began; unmount "
-             "it and mount it again");
-  if (session_.restrictions().readOnly) accesses_.disable();
-  // Without the soft timeout: a name server accepts sessions while it still recovers.
-  if (options_.softTimeoutMs != 0) {
-    kj::Promise<Outcome<Attr>> serving = attributes_.stat(session_.top(), 0);
-    co_await session_.lockout().guard(kj::mv(serving)).ignoreResult();
-  }
-  if (session_.top() != kRootInode) co_await enterSubtree();
-  co_await findRoot();
-  pastTree_.setRoot(root());
-  auto attr = co_await getattr(root(), 0);
-  KJ_REQUIRE(attr.ok(), "the root of the file system does not answer", nameOf(attr.err()));
-  tasks_.add(housekeeper_.run());
-}
-
-Task<void> Client::enterSubtree() {
-  refs_.setRoot(session_.top());
-  auto found = co_await lookup(root(), ".", false);
-  auto path = session_.restrictions().path.c_str();
-  KJ_REQUIRE(found.err() != Errno::STALE,
-             "the directory that this machine is restricted to was removed; join again with a new "
-             "invitation",
-             path);
-  KJ_REQUIRE(found.ok(), "the directory that this machine is restricted to cannot be looked up",
-             path, nameOf(found.err()));
-}
-
-Task<void> Client::findRoot() {
-  // Each step's lookup is given back but the last one, which keeps the root in use (G4).
-  auto parts = pathParts(options_.subdir);
-  for (size_t i = 0; i < parts.size(); ++i) {
-    auto found = co_await lookup(root(), parts[i], false);
-    if (root() != kRootInode) forget(root(), 1);
-    auto upTo = pathOf(parts, i + 1);
-    KJ_REQUIRE(found.err() != Errno::NO_ENT, "there is no such directory in the cluster",
-               upTo.c_str());
-    KJ_REQUIRE(found.ok(), "the directory of the cluster cannot be looked up", upTo.c_str(),
-               nameOf(found.err()));
-    refs_.setRoot(found->ino);
-    KJ_REQUIRE(found->kind != schema::Kind::SYMLINK,
-               "this is a symbolic link in the cluster; name the directory that it leads to",
-               upTo.c_str());
-    KJ_REQUIRE(found->kind == schema::Kind::DIRECTORY, "this is no directory in the cluster",
-               upTo.c_str());
-  }
-}
-
-bool Client::isIdle() {
-  for (auto file : files_.all()) {
-    if (file->dirty() || !file->io().idle() || file->recovering() || file->errors().any())
-      return false;
-  }
-  return oplog_.empty() && !oplog_.hasUnreportedLoss();
-}
-
-kj::Promise<void> Client::syncAll() {
-  return unlessLockedOut(detached<Errno>(tasks_, syncer_.syncFiles(false)).then([](Errno err) {
-    KJ_REQUIRE(err == Errno::OK, "some files could not be saved", nameOf(err));
-  }));
-}
-
-kj::Promise<void> Client::unlessLockedOut(kj::Promise<void> saving) {
-  return session_.lockout().guard(kj::mv(saving), [this]() {
-    bool isSaved = oplog_.empty() && !oplog_.hasUnreportedLoss();
-    for (auto file : files_.all())
-      isSaved = isSaved && !file->dirty() && !file->recovering() && !file->errors().unreported();
-    auto reason = session_.lockout().reason().c_str();
-    KJ_REQUIRE(isSaved, "some files could not be saved", reason);
-  });
-}
-
-kj::Promise<void> Client::detach() {
-  return stop();
-}
-
-Task<void> Client::stop() {
-  auto failure = co_await attempt(unlessLockedOut(saveBeforeEnd()));
-  co_await unlessLockedOut(endSession());
-  KJ_IF_MAYBE(e, failure) kj::throwFatalException(kj::mv(*e));
-}
-
-Task<void> Client::saveBeforeEnd() {
-  auto after = [this](uint64_t ms) { return env_.clock.timer().afterDelay(ms * kj::MILLISECONDS); };
-  // Access times are given up if the name server is unreachable: nobody was promised them.
-  co_await accesses_.allKnown().exclusiveJoin(after(kAccessesLastMs));
-  co_await syncAll();
-  co_await oplog_.caughtUp();
-  bool isLost = oplog_.hasUnreportedLoss();
-  if (!isLost && oplog_.inDoubt() && session_.attached()) {
-    // Y9. Like the end of the session, this does not wait for a name server that has gone away.
-    kj::Promise<Errno> synced = oplog_.durable();
-    auto givenUp = after(kSessionLeaseMs).then([]() { return Errno::OK; });
-    auto err = co_await synced.exclusiveJoin(kj::mv(givenUp));
-    isLost = err == Errno::IO;
-  }
-  KJ_REQUIRE(!isLost, "some files could not be saved: metadata changes were lost");
-}
-
-Task<void> Client::endSession() {
-  co_await oplog_.caughtUp();
-  cache_.invalidateAll();
-  co_await kernel_.invalidated();
-  co_await session_.end();
-}
 
 std::string Client::describe() {
   return statisticsJson(session_, storage_, cache_, oplog_, writeBehind_, files_);

@@ -5,6 +5,7 @@
 // Thread: the loop's. Owner: whoever called newVfs.
 // Invariant: each member uses only those declared before it, apart from tasks_ and the listeners that are set after construction.
 
+#include "fuse-client/client/client_lifecycle.h"
 #include "fuse-client/client/client_transfer.h"
 #include "fuse-client/client/housekeeper.h"
 #include "fuse-client/client/open_rights.h"
@@ -96,13 +97,13 @@ class Client final : public Vfs {
   Offsite& offsite() override { return offsite_; }
   void setKernel(KernelCaches& kernel) override;
   void setCallers(Callers& callers) override;
-  kj::Promise<void> attach() override;
+  kj::Promise<void> attach() override { return lifecycle_.start(); }
   InodeId root() const override { return refs_.root(); }
   InodeId top() const override { return session_.top(); }
   bool isReadOnly() const override { return options_.readOnly || session_.restrictions().readOnly; }
-  bool isIdle() override;
-  kj::Promise<void> syncAll() override;
-  kj::Promise<void> detach() override;
+  bool isIdle() override { return lifecycle_.isIdle(); }
+  kj::Promise<void> syncAll() override { return lifecycle_.syncAll(); }
+  kj::Promise<void> detach() override { return lifecycle_.stop(); }
   StateTransfer& transfer() override { return transfer_; }
   std::string describe() override;
 
@@ -118,16 +119,7 @@ class Client final : public Vfs {
   kj::Promise<Errno> remove(InodeId parent, std::string name, bool directory, Caller caller,
                             Precondition precondition);
   kj::Promise<Outcome<Opened>> openPermitted(InodeId ino, int flags, Caller caller);
-  kj::Promise<void> unlessLockedOut(kj::Promise<void> saving);
-  // Throws if a lockout leaves something unsaved.
-  Task<void> start();
-  Task<void> enterSubtree();
-  Task<void> findRoot();
-  Task<void> stop();
-  Task<void> saveBeforeEnd();
-  Task<void> endSession();
 
-  Env& env_;
   const VfsOptions options_;
   JournalBudget journalBudget_;
   // remote/, kernel/
@@ -201,6 +193,7 @@ class Client final : public Vfs {
   Housekeeper housekeeper_;
   SessionEvents events_;
   ClientTransfer transfer_;
+  ClientLifecycle lifecycle_;
   FailureLog failureLog_;
   kj::TaskSet tasks_;  // shared background work, so it is destroyed first
 };

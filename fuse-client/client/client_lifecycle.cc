@@ -1,0 +1,143 @@
+#include "fuse-client/client/client_lifecycle.h"
+
+#include "common/async/detached.h"
+
+#include <sstream>
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kAccessesLastMs = 1'000;
+
+std::vector<std::string> pathParts(const std::string& path) {
+  std::vector<std::string> parts;
+  std::istringstream stream(path);
+  std::string part;
+  while (std::getline(stream, part, '/')) {
+    if (!part.empty() && part != ".") parts.push_back(part);
+  }
+  return parts;
+}
+
+std::string pathOf(const std::vector<std::string>& parts, size_t count) {
+  std::string path;
+  for (size_t i = 0; i < count; ++i) path += "/" + parts[i];
+  return path;
+}
+
+}  // namespace
+
+kj::Promise<void> ClientLifecycle::start() {
+  parts_.session.start(parts_.events);
+  if (!parts_.transfer.wasRestored()) return startFresh();
+  parts_.transfer.resume();
+  parts_.tasks.add(parts_.housekeeper.run());
+  return kj::READY_NOW;
+}
+
+Task<void> ClientLifecycle::startFresh() {
+  co_await parts_.session.ready();
+  KJ_REQUIRE(!parts_.options.top || parts_.options.top == parts_.session.top(),
+             "this machine has joined again with another --path since that mount began; unmount "
+             "it and mount it again");
+  if (parts_.session.restrictions().readOnly) parts_.accesses.disable();
+  // Without the soft timeout: a name server accepts sessions while it still recovers.
+  if (parts_.options.softTimeoutMs != 0) {
+    kj::Promise<Outcome<Attr>> serving = parts_.attributes.stat(parts_.session.top(), 0);
+    co_await parts_.session.lockout().guard(kj::mv(serving)).ignoreResult();
+  }
+  if (parts_.session.top() != kRootInode) co_await enterSubtree();
+  co_await findRoot();
+  parts_.pastTree.setRoot(parts_.refs.root());
+  auto attr = co_await parts_.router.getattr(parts_.refs.root(), 0);
+  KJ_REQUIRE(attr.ok(), "the root of the file system does not answer", nameOf(attr.err()));
+  parts_.tasks.add(parts_.housekeeper.run());
+}
+
+Task<void> ClientLifecycle::enterSubtree() {
+  parts_.refs.setRoot(parts_.session.top());
+  auto found = co_await parts_.router.lookup(parts_.refs.root(), ".", false);
+  auto path = parts_.session.restrictions().path.c_str();
+  KJ_REQUIRE(found.err() != Errno::STALE,
+             "the directory that this machine is restricted to was removed; join again with a new "
+             "invitation",
+             path);
+  KJ_REQUIRE(found.ok(), "the directory that this machine is restricted to cannot be looked up",
+             path, nameOf(found.err()));
+}
+
+Task<void> ClientLifecycle::findRoot() {
+  // Each step's lookup is given back but the last one, which keeps the root in use (G4).
+  auto names = pathParts(parts_.options.subdir);
+  for (size_t i = 0; i < names.size(); ++i) {
+    auto found = co_await parts_.router.lookup(parts_.refs.root(), names[i], false);
+    if (parts_.refs.root() != kRootInode) parts_.router.forget(parts_.refs.root(), 1);
+    auto upTo = pathOf(names, i + 1);
+    KJ_REQUIRE(found.err() != Errno::NO_ENT, "there is no such directory in the cluster",
+               upTo.c_str());
+    KJ_REQUIRE(found.ok(), "the directory of the cluster cannot be looked up", upTo.c_str(),
+               nameOf(found.err()));
+    parts_.refs.setRoot(found->ino);
+    KJ_REQUIRE(found->kind != schema::Kind::SYMLINK,
+               "this is a symbolic link in the cluster; name the directory that it leads to",
+               upTo.c_str());
+    KJ_REQUIRE(found->kind == schema::Kind::DIRECTORY, "this is no directory in the cluster",
+               upTo.c_str());
+  }
+}
+
+bool ClientLifecycle::isIdle() {
+  for (auto file : parts_.files.all()) {
+    if (file->dirty() || !file->io().idle() || file->recovering() || file->errors().any())
+      return false;
+  }
+  return parts_.oplog.empty() && !parts_.oplog.hasUnreportedLoss();
+}
+
+kj::Promise<void> ClientLifecycle::syncAll() {
+  return unlessLockedOut(detached<Errno>(parts_.tasks, parts_.syncer.syncFiles(false)).then([](Errno err) {
+    KJ_REQUIRE(err == Errno::OK, "some files could not be saved", nameOf(err));
+  }));
+}
+
+kj::Promise<void> ClientLifecycle::unlessLockedOut(kj::Promise<void> saving) {
+  return parts_.session.lockout().guard(kj::mv(saving), [this]() {
+    bool isSaved = parts_.oplog.empty() && !parts_.oplog.hasUnreportedLoss();
+    for (auto file : parts_.files.all())
+      isSaved = isSaved && !file->dirty() && !file->recovering() && !file->errors().unreported();
+    auto reason = parts_.session.lockout().reason().c_str();
+    KJ_REQUIRE(isSaved, "some files could not be saved", reason);
+  });
+}
+
+Task<void> ClientLifecycle::stop() {
+  auto failure = co_await attempt(unlessLockedOut(saveBeforeEnd()));
+  co_await unlessLockedOut(endSession());
+  KJ_IF_MAYBE(e, failure) kj::throwFatalException(kj::mv(*e));
+}
+
+Task<void> ClientLifecycle::saveBeforeEnd() {
+  auto after = [this](uint64_t ms) { return parts_.clock.timer().afterDelay(ms * kj::MILLISECONDS); };
+  // Access times are given up if the name server is unreachable: nobody was promised them.
+  co_await parts_.accesses.allKnown().exclusiveJoin(after(kAccessesLastMs));
+  co_await syncAll();
+  co_await parts_.oplog.caughtUp();
+  bool isLost = parts_.oplog.hasUnreportedLoss();
+  if (!isLost && parts_.oplog.inDoubt() && parts_.session.attached()) {
+    // Y9. Like the end of the session, this does not wait for a name server that has gone away.
+    kj::Promise<Errno> synced = parts_.oplog.durable();
+    auto givenUp = after(kSessionLeaseMs).then([]() { return Errno::OK; });
+    auto err = co_await synced.exclusiveJoin(kj::mv(givenUp));
+    isLost = err == Errno::IO;
+  }
+  KJ_REQUIRE(!isLost, "some files could not be saved: metadata changes were lost");
+}
+
+Task<void> ClientLifecycle::endSession() {
+  co_await parts_.oplog.caughtUp();
+  parts_.cache.invalidateAll();
+  co_await parts_.kernel.invalidated();
+  co_await parts_.session.end();
+}
+
+}  // namespace dfs

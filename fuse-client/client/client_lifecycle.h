@@ -1,0 +1,56 @@
+#pragma once
+// Start-up and shutdown of the client: opens the session and finds the mount's root; saves everything and closes the session.
+//
+// Thread: the loop's. Owner: Client; the parts outlive it.
+// Invariant: a shutdown ends the session even if something could not be saved, and throws afterwards.
+
+#include "fuse-client/client/client_transfer.h"
+#include "fuse-client/client/housekeeper.h"
+#include "fuse-client/client/session_events.h"
+#include "fuse-client/file/file_syncer.h"
+#include "fuse-client/history/inode_router.h"
+
+namespace dfs {
+
+class ClientLifecycle {
+ public:
+  struct Parts {
+    Clock& clock;
+    const VfsOptions& options;
+    Session& session;
+    KernelCache& kernel;
+    MetadataCache& cache;
+    Accesses& accesses;
+    OpLog& oplog;
+    FileTable& files;
+    FileSyncer& syncer;
+    Attributes& attributes;
+    InodeRefs& refs;
+    PastTree& pastTree;
+    InodeRouter& router;
+    Housekeeper& housekeeper;
+    SessionEvents& events;
+    ClientTransfer& transfer;
+    kj::TaskSet& tasks;
+  };
+  explicit ClientLifecycle(const Parts& parts) : parts_(parts) {}
+  KJ_DISALLOW_COPY(ClientLifecycle);
+
+  kj::Promise<void> start();  // as Vfs::attach; a restored client only resumes
+  bool isIdle();
+  kj::Promise<void> syncAll();
+  Task<void> stop();  // as Vfs::detach
+
+ private:
+  Task<void> startFresh();
+  Task<void> enterSubtree();
+  Task<void> findRoot();
+  kj::Promise<void> unlessLockedOut(kj::Promise<void> saving);
+  // Throws if a lockout leaves something unsaved.
+  Task<void> saveBeforeEnd();
+  Task<void> endSession();
+
+  const Parts parts_;
+};
+
+}  // namespace dfs
