@@ -144,7 +144,7 @@ void LeasedFile::replaceBlock(uint64_t index, BlockId unshared) {
   contents().map().replaced(index);
 }
 
-void LeasedFile::blockWritten(uint64_t index, BlockId block, const BlockChange& change) {
+void LeasedFile::blockWritten(uint64_t index, BlockId block, const BlockUpdate& change) {
   auto filled = unitsTouchedBy(change.allocate), punched = unitsCoveredBy(change.hole);
   for (auto span : change.spans) {
     if (change.punch) {

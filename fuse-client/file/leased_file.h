@@ -71,7 +71,7 @@ class LeasedFile {
   void addUnsynced(Written written, uint64_t storeWritesBefore);  // as Contents::addWritten
   void replaceBlock(uint64_t index, BlockId unshared);
   // Before blockWritten() with a new block. unshared: the old one, unless there is none or it is shared.
-  void blockWritten(uint64_t index, BlockId block, const BlockChange& change);
+  void blockWritten(uint64_t index, BlockId block, const BlockUpdate& change);
   void shortenBlock(uint64_t index, uint32_t end);
   kj::Own<WriteJournal::Entry> addToJournal(JournalBudget& budget, FileChange change);
   void completeInJournal(WriteJournal::Entry& entry);

@@ -1,7 +1,7 @@
 #pragma once
 // What a client asks the stores to do to one block, atomically. schema::Update explains the fields.
 //
-// Thread: any; values. They do not own their data.
+// Thread: any; a value. It does not own its data.
 
 #include "common/base/ids.h"
 #include "common/base/unit_set.h"
@@ -11,14 +11,22 @@
 
 namespace dfs {
 
-struct BlockChange {
+struct BlockUpdate {
+  // What changes.
   std::vector<BlockSpan> spans = {};       // ascending, disjoint, none empty
   kj::ArrayPtr<const kj::byte> data = {};  // of all spans; at most kWriteBytesMax
   bool punch = false;
   BlockSpan hole = {};
   BlockSpan allocate = {};
 
-  static BlockChange write(uint32_t offset, kj::ArrayPtr<const kj::byte> data, bool punch = false) {
+  // Where and how: set by whoever chooses the block.
+  BlockId block = {};
+  BlockId base = {};
+  uint32_t clearFrom = kBlockBytes;
+  uint32_t validEnd = 0;
+  bool sync = false;
+
+  static BlockUpdate write(uint32_t offset, kj::ArrayPtr<const kj::byte> data, bool punch = false) {
     return {{{offset, static_cast<uint32_t>(data.size())}}, data, punch};
   }
   uint32_t end() const { return std::max(spans.empty() ? 0 : spans.back().end(), allocate.end()); }
@@ -26,20 +34,9 @@ struct BlockChange {
   bool overwrites(uint32_t length) const {
     return !spans.empty() && spans[0].offset == 0 && spans[0].bytes >= length;
   }
-};
-
-struct BlockUpdate {
-  BlockId block;
-  BlockChange change;
-  BlockId base = {};
-  uint32_t clearFrom = kBlockBytes;
-  uint32_t validEnd = 0;
-  bool sync = false;
-
   bool isPlain() const {
     // Daemons of every release understand it.
-    return change.spans.size() == 1 && base.value == 0 && change.hole.bytes == 0 &&
-           change.allocate.bytes == 0;
+    return spans.size() == 1 && base.value == 0 && hole.bytes == 0 && allocate.bytes == 0;
   }
 };
 

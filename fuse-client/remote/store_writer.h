@@ -1,15 +1,15 @@
 #pragma once
-// Sends updates of blocks to the head of their chain, small ones in batches.
+// Numbers the updates of blocks, and retries each until the head of its chain gives a final answer.
 //
 // Thread: the loop's. Owner: StorageClient; the constructor's arguments outlive it.
 // Invariant: a write has one request id through all its tries, and the ids of requests in flight
 // stay within kBlockWindow (C6).
 
-#include "common/async/gathered.h"
 #include "fuse-client/remote/block_update.h"
 #include "fuse-client/remote/request_window.h"
 #include "fuse-client/remote/store_calls.h"
 #include "fuse-client/remote/store_room.h"
+#include "fuse-client/remote/update_sender.h"
 
 namespace dfs {
 
@@ -32,34 +32,13 @@ class StoreWriter {
   }
 
  private:
-  struct Writing {
-    // One try. What it points to lives as long as somebody waits for the answer.
-    schema::StorageDaemon::Client head;
-    uint64_t epoch;
-    const BlockUpdate* update;
-    kj::ArrayPtr<const uint64_t> sums;
-    uint64_t sequence;
-  };
-  struct WriteAnswer {
-    Errno err = Errno::OK;
-    std::vector<BlockStamp> members;
-    bool roomy = false;
-    bool synced = false;
-  };
-  static WriteAnswer answerOf(schema::Written::Reader written);
-  void fill(schema::Write::Builder write, const Writing& one);
-  kj::Promise<WriteAnswer> sendWrite(Writing& one);
-  kj::Promise<std::vector<WriteAnswer>> sendSmall(std::vector<Writing*> all);
-  kj::Promise<WriteAnswer> tryWrite(const ChainInfo& chain, Writing one, bool isFirstTry);
-
   Env& env_;
   Session& session_;
   StoreCalls& calls_;
   StoreRoom& room_;
   uint64_t numberingEra_ = 0;
   RequestWindow window_{kBlockWindow};
-  Gathered<std::vector<NodeId>, Writing, WriteAnswer> small_;  // by path, the head first
-  std::map<ChainId, uint64_t> plainOnly_;  // the epoch in which its head was of an older release
+  UpdateSender sender_;
 };
 
 }  // namespace dfs

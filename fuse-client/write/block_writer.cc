@@ -60,7 +60,7 @@ std::vector<ChainId> chainsOfSharedRows(const BlockMap& map, uint64_t index) {
 struct BlockWriter::Updating {
   LeasedFile& leased;
   const uint64_t index;
-  const BlockChange change;
+  const BlockUpdate change;
   const Old old;
   const WritePlan plan = leased.map().plan(index, change.end());
   const bool keeps = plan.old.end > 0 && old == Old::KEPT && !change.overwrites(plan.old.end);
@@ -125,10 +125,10 @@ Task<Errno> BlockWriter::writeQueued(LeasedFile& leased, uint64_t index, QueuedW
 
 Task<Errno> BlockWriter::writeLocked(LeasedFile& leased, uint64_t index, uint32_t from,
                                      kj::ArrayPtr<const kj::byte> data, Old old, bool punch) {
-  return updateLocked(leased, index, BlockChange::write(from, data, punch), old);
+  return updateLocked(leased, index, BlockUpdate::write(from, data, punch), old);
 }
 
-Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockChange change,
+Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockUpdate change,
                                       Old old, bool waitsForSpace) {
   if (change.allocate.bytes != 0 && !storage_.writer().sharesUnits()) co_return Errno::NOT_SUP;
   if (change.end() == 0 && leased.map().endOf(index) == 0) co_return Errno::OK;
@@ -205,13 +205,16 @@ Task<Errno> BlockWriter::send(Updating& updating, BlockId block, uint32_t clearF
   auto& file = leased.file();
   auto index = updating.index;
   if (!updating.stands()) co_return Errno::IO;
-  uint32_t validEnd = updating.keeps ? updating.plan.old.end : 0;
+  auto update = updating.change;
+  update.block = block;
+  update.base = base;
+  update.clearFrom = clearFrom;
+  update.validEnd = updating.keeps ? updating.plan.old.end : 0;
   // Only where it can save the sync's round trip.
-  bool sync = file.expectsSync() && !file.contents().hasUnsyncedOutside(block.chain()) &&
-              !queued_.hasWaiting({file.ino(), index});
+  update.sync = file.expectsSync() && !file.contents().hasUnsyncedOutside(block.chain()) &&
+                !queued_.hasWaiting({file.ino(), index});
   auto before = file.contents().storeWrites();
-  auto sent = storage_.writer().write({block, updating.change, base, clearFrom, validEnd, sync});
-  auto written = co_await kj::mv(sent);
+  auto written = co_await storage_.writer().write(kj::mv(update));
   if (!updating.stands()) co_return Errno::IO;
   if (!written.ok()) co_return written.err();
   if (block != updating.plan.block) leased.replaceBlock(index, updating.plan.block);
@@ -275,8 +278,10 @@ Task<Errno> BlockWriter::copyOld(LeasedFile& leased, FileRow old, BlockId to) {
     if (data.err() == Errno::NO_BLOCK && !mayReturn) break;
     if (!data.ok()) co_return data.err();
     if (data->size() == 0) break;
-    BlockUpdate copy{
-        to, BlockChange::write(piece.offset, *data), {}, leased.map().blockBytes(), lostEnd};
+    auto copy = BlockUpdate::write(piece.offset, *data);
+    copy.block = to;
+    copy.clearFrom = leased.map().blockBytes();
+    copy.validEnd = lostEnd;
     auto written = co_await leased.wait(storage_.writer().write(kj::mv(copy)));
     if (!written.ok()) co_return written.err();
     leased.addUnsynced(kj::mv(*written), 0);
@@ -294,7 +299,7 @@ Task<Errno> BlockWriter::copyPreallocation(LeasedFile& leased, FileRow old, Bloc
   if (!filled.ok()) co_return Errno::OK;
   auto runs = runsOf(unitsCoveredBy({0, old.end}) & ~old.holes.units() & ~fromBitmap(*filled));
   for (auto run : runs) {
-    BlockUpdate update{to, {.allocate = run.span()}, {}, leased.map().blockBytes(), old.end};
+    BlockUpdate update{.allocate = run.span(), .block = to, .clearFrom = leased.map().blockBytes(), .validEnd = old.end};
     auto written = co_await leased.wait(storage_.writer().write(kj::mv(update)));
     if (!written.ok()) co_return written.err() == Errno::NO_SPACE ? Errno::NO_SPACE : Errno::OK;
     leased.addUnsynced(kj::mv(*written), 0);

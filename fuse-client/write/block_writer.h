@@ -31,7 +31,7 @@ class BlockWriter {
   Task<Errno> writeLocked(LeasedFile& leased, uint64_t index, uint32_t from,
                           kj::ArrayPtr<const kj::byte> data, Old old, bool punch = false);
   // REQUIRES: the block's lock; its row is known. punch: the data is zeros, which need no space.
-  Task<Errno> updateLocked(LeasedFile& leased, uint64_t index, BlockChange change,
+  Task<Errno> updateLocked(LeasedFile& leased, uint64_t index, BlockUpdate change,
                            Old old = Old::KEPT, bool waitsForSpace = true);
   // The same for any change. The row grows to change.end(), which with CLEARED must reach the row's end.
   // NOT_SUP: the row is unchanged, and plain writes must do the work.

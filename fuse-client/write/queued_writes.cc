@@ -90,7 +90,7 @@ bool QueuedWrites::Entry::continues(const Entry& previous) const {
 }
 
 QueuedWrites::Group QueuedWrites::Entry::gather() {
-  Group group{BlockChange::write(write_.offset, write_.data)};
+  Group group{BlockUpdate::write(write_.offset, write_.data)};
   DisjointWrites writes;
   writes.add(write_);
   gathered_ = true;

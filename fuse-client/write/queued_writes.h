@@ -29,7 +29,7 @@ class QueuedWrites {
   };
 
   struct Group {
-    BlockChange change;
+    BlockUpdate change;
     kj::Array<kj::byte> buffer = {};  // holds the data of several writes
     bool failsTogether = true;
   };

@@ -26,7 +26,7 @@ Task<Errno> ZeroWriter::allocateBlock(LeasedFile& leased, uint64_t index, uint32
   if (!lock.ok()) co_return lock.err();
   auto err = co_await leased.loadRows(index, index);
   if (err != Errno::OK) co_return err;
-  BlockChange change{.allocate = {from, to - from}};
+  BlockUpdate change{.allocate = {from, to - from}};
   auto row = leased.map().plan(index, to).old;
   // A new block would share all of these units too.
   if (row.shared && to <= row.end && (row.holes.units() & unitsTouchedBy(change.allocate)).none())
@@ -46,7 +46,7 @@ Task<Errno> ZeroWriter::erase(LeasedFile& leased, uint64_t index, uint32_t from,
   if (err != Errno::OK || from >= to) co_return err;
   bool replacesAll = space == Space::ALLOCATED && from == 0 && to == leased.map().endOf(index);
   if (storage_.writer().sharesUnits()) {
-    BlockChange change;
+    BlockUpdate change;
     if (!replacesAll) change.hole = {from, to - from};
     if (space == Space::ALLOCATED) change.allocate = {from, to - from};
     auto old = replacesAll ? BlockWriter::Old::CLEARED : BlockWriter::Old::KEPT;

@@ -1,0 +1,121 @@
+#include "fuse-client/remote/update_sender.h"
+
+#include "common/net/outgoing_message.h"
+
+#include <algorithm>
+
+namespace dfs {
+namespace {
+
+void fillSpan(schema::Span::Builder to, BlockSpan span) {
+  to.setOffset(span.offset);
+  to.setBytes(span.bytes);
+}
+
+}  // namespace
+
+UpdateSender::UpdateSender(Session& session, StoreCalls& calls, const RequestWindow& window)
+    : session_(session),
+      calls_(calls),
+      window_(window),
+      batches_(
+          kWriteBytesMax,
+          [this](const std::vector<NodeId>&, Attempt& one) { return sendOne(one); },
+          [this](const std::vector<NodeId>&, std::vector<Attempt*> all) {
+            return sendBatch(kj::mv(all));
+          }) {}
+
+void UpdateSender::fill(schema::Write::Builder write, const Attempt& one) {
+  calls_.fillAt(write.initAt(), one.epoch);
+  auto update = write.initUpdate();
+  const auto& change = *one.update;
+  update.setBlock(change.block.value);
+  shareData(update, change.data);
+  auto list = update.initSums(static_cast<uint32_t>(one.sums.size()));
+  for (uint32_t i = 0; i < one.sums.size(); ++i) list.set(i, one.sums[i]);
+  toWire(RequestId{session_.id().value, one.sequence}, update.initRequest());
+  update.setWindowFrom(window_.oldest());
+  update.setClearFrom(change.clearFrom);
+  update.setValidEnd(change.validEnd);
+  update.setSync(change.sync);
+  update.setPunch(change.punch);
+  update.setBase(change.base.value);
+  if (change.hole.bytes != 0) fillSpan(update.initHole(), change.hole);
+  if (change.allocate.bytes != 0) fillSpan(update.initAllocate(), change.allocate);
+  if (change.spans.size() == 1) {
+    update.setOffset(change.spans[0].offset);
+  } else if (!change.spans.empty()) {
+    auto spans = update.initSpans(static_cast<uint32_t>(change.spans.size()));
+    for (uint32_t i = 0; i < spans.size(); ++i) fillSpan(spans[i], change.spans[i]);
+  }
+}
+
+UpdateSender::Reply UpdateSender::replyOf(schema::Written::Reader written) {
+  Reply answer{written.getErr(), {}, written.getRoomy(), written.getSynced()};
+  for (auto member : written.getStamps()) {
+    answer.members.push_back({NodeId(member.getNode()), member.getSince(), member.getServedFrom()});
+  }
+  std::sort(answer.members.begin(), answer.members.end());
+  return answer;
+}
+
+kj::Promise<UpdateSender::Reply> UpdateSender::sendOne(Attempt& one) {
+  if (!one.update->isPlain()) {
+    return sendBatch({&one}).then(
+        [](std::vector<Reply>&& each) {
+          return each.empty() ? Reply{Errno::IO, {}} : kj::mv(each[0]);
+        },
+        [this, chain = one.update->block.chain(), epoch = one.epoch](kj::Exception&& e) {
+          if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) kj::throwFatalException(kj::mv(e));
+          plainOnly_[chain] = epoch;
+          return Reply{Errno::NOT_SUP, {}};
+        });
+  }
+  ++calls_.counts().calls;
+  auto request = one.head.writeRequest();
+  fill(request, one);
+  return request.send().then([](auto&& written) { return replyOf(written); });
+}
+
+kj::Promise<std::vector<UpdateSender::Reply>> UpdateSender::sendBatch(
+    std::vector<Attempt*> all) {
+  ++calls_.counts().calls;
+  auto call = [&](auto request) -> kj::Promise<std::vector<Reply>> {
+    auto writes = request.initWrites(static_cast<uint32_t>(all.size()));
+    for (uint32_t i = 0; i < all.size(); ++i) fill(writes[i], *all[i]);
+    return request.send().then([](auto&& answers) {
+      std::vector<Reply> each;
+      for (auto written : answers.getWritten()) each.push_back(replyOf(written));
+      return each;
+    });
+  };
+  bool plain = std::ranges::all_of(all, [](Attempt* one) { return one->update->isPlain(); });
+  return plain ? call(all[0]->head.writeSmallRequest()) : call(all[0]->head.updateRequest());
+}
+
+kj::Promise<UpdateSender::Reply> UpdateSender::send(const ChainInfo& chain, const BlockUpdate& update, kj::ArrayPtr<const uint64_t> sums, uint64_t sequence, bool isFirstTry) {
+  Attempt one{nullptr, chain.epoch, &update, sums, sequence};
+  auto id = update.block.chain();
+  auto older = plainOnly_.find(id);
+  if (older != plainOnly_.end() && older->second == chain.epoch && !update.isPlain())
+    return Reply{Errno::NOT_SUP, {}};
+  auto node = KJ_ASSERT_NONNULL(chain.head());
+  bool bulk = update.data.size() > kControlBytesMax;
+  bool isBatched = isFirstTry && !bulk;  // what has failed once makes no others wait
+  auto bytes = update.data.size() + update.spans.size() * (sizeof(BlockSpan) + sizeof(uint64_t));
+  auto dispatch = [this, isBatched, bytes, path = chain.pathFrom(node),
+               pending = kj::mv(one)](schema::StorageDaemon::Client client) mutable {
+    pending.head = kj::mv(client);
+    return isBatched ? batches_.ask(path, kj::mv(pending), bytes) : sendOne(pending);
+  };
+  auto call = calls_.doors().storage(node, bulk).then(kj::mv(dispatch));
+  auto gone = [](kj::StringPtr why) {
+    return [why]() -> kj::Promise<Reply> { return KJ_EXCEPTION(DISCONNECTED, why); };
+  };
+  auto moved =
+      session_.epochAfter(id, chain.epoch, session_.era()).then(gone("the chain was reconfigured"));
+  kj::Promise<void> silence = calls_.doors().watchSilence(node, bulk);
+  return call.exclusiveJoin(kj::mv(moved)).exclusiveJoin(silence.then(gone("unreachable")));
+}
+
+}  // namespace dfs
