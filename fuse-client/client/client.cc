@@ -52,8 +52,8 @@ Client::Client(Env& env, VfsOptions options)
              options_.kernelWaits),
       locks_(env, session_, oplog_, tasks_),
       sqlite_(locks_, kernel_.inodes()),
-      flusher_(session_, storage_.syncer(), kernel_, oplog_, mutations_, blockIds_, accesses_, files_,
-               tasks_),
+      flusher_(session_, storage_.syncer(), kernel_, oplog_, mutations_, blockIds_, accesses_,
+               files_, tasks_),
       syncer_(session_, kernel_, oplog_, metadata_, files_, flusher_),
       leases_(env, session_, cache_, directoryLeases_, mutations_, metadata_, files_, flusher_,
               tasks_),
@@ -132,7 +132,9 @@ Client::Client(Env& env, VfsOptions options)
                  snaps_,
                  history_.userView(),
                  tasks_}),
-      lifecycle_({env.clock, options_, session_, kernel_, cache_, accesses_, oplog_, files_, syncer_, attributes_, refs_, pastTree_, router_, housekeeper_, events_, transfer_, tasks_}),
+      lifecycle_({env.clock, options_, session_, kernel_, cache_, accesses_, oplog_, files_,
+                  syncer_, attributes_, refs_, pastTree_, router_, housekeeper_, events_, transfer_,
+                  tasks_}),
       tasks_(failureLog_) {
   credits_.setListener(flusher_);
   accesses_.setListener(accessSender_);

@@ -1,29 +1,12 @@
 #include "fuse-client/client/client_lifecycle.h"
 
 #include "common/async/detached.h"
-
-#include <sstream>
+#include "common/text/split.h"
 
 namespace dfs {
 namespace {
 
 constexpr uint64_t kAccessesLastMs = 1'000;
-
-std::vector<std::string> pathParts(const std::string& path) {
-  std::vector<std::string> parts;
-  std::istringstream stream(path);
-  std::string part;
-  while (std::getline(stream, part, '/')) {
-    if (!part.empty() && part != ".") parts.push_back(part);
-  }
-  return parts;
-}
-
-std::string pathOf(const std::vector<std::string>& parts, size_t count) {
-  std::string path;
-  for (size_t i = 0; i < count; ++i) path += "/" + parts[i];
-  return path;
-}
 
 }  // namespace
 
@@ -68,11 +51,13 @@ Task<void> ClientLifecycle::enterSubtree() {
 
 Task<void> ClientLifecycle::findRoot() {
   // Each step's lookup is given back but the last one, which keeps the root in use (G4).
-  auto names = pathParts(parts_.options.subdir);
-  for (size_t i = 0; i < names.size(); ++i) {
-    auto found = co_await parts_.router.lookup(parts_.refs.root(), names[i], false);
+  auto names = split(parts_.options.subdir, '/');
+  std::string upTo;
+  for (auto& name : names) {
+    if (name == ".") continue;
+    auto found = co_await parts_.router.lookup(parts_.refs.root(), name, false);
     if (parts_.refs.root() != kRootInode) parts_.router.forget(parts_.refs.root(), 1);
-    auto upTo = pathOf(names, i + 1);
+    upTo += "/" + name;
     KJ_REQUIRE(found.err() != Errno::NO_ENT, "there is no such directory in the cluster",
                upTo.c_str());
     KJ_REQUIRE(found.ok(), "the directory of the cluster cannot be looked up", upTo.c_str(),
@@ -95,9 +80,10 @@ bool ClientLifecycle::isIdle() {
 }
 
 kj::Promise<void> ClientLifecycle::syncAll() {
-  return unlessLockedOut(detached<Errno>(parts_.tasks, parts_.syncer.syncFiles(false)).then([](Errno err) {
-    KJ_REQUIRE(err == Errno::OK, "some files could not be saved", nameOf(err));
-  }));
+  return unlessLockedOut(
+      detached<Errno>(parts_.tasks, parts_.syncer.syncFiles(false)).then([](Errno err) {
+        KJ_REQUIRE(err == Errno::OK, "some files could not be saved", nameOf(err));
+      }));
 }
 
 kj::Promise<void> ClientLifecycle::unlessLockedOut(kj::Promise<void> saving) {
@@ -117,7 +103,9 @@ Task<void> ClientLifecycle::stop() {
 }
 
 Task<void> ClientLifecycle::saveBeforeEnd() {
-  auto after = [this](uint64_t ms) { return parts_.clock.timer().afterDelay(ms * kj::MILLISECONDS); };
+  auto after = [this](uint64_t ms) {
+    return parts_.clock.timer().afterDelay(ms * kj::MILLISECONDS);
+  };
   // Access times are given up if the name server is unreachable: nobody was promised them.
   co_await parts_.accesses.allKnown().exclusiveJoin(after(kAccessesLastMs));
   co_await syncAll();

@@ -1,7 +1,10 @@
 // The client's lower layers against the fake cluster, without the objects above them.
 
+#include "fuse-client/file/block_map_resolver.h"
 #include "fuse-client/file/lease_recalls.h"
+#include "fuse-client/file/read_retries.h"
 #include "fuse-client/file/reader.h"
+#include "fuse-client/remote/update_sender.h"
 #include "fuse-client/write/block_writer.h"
 #include "tests/support/client/fake_cluster.h"
 
@@ -121,8 +124,8 @@ struct DataPath : SessionAlone {
   MetadataClient metadata{session, kernel, cache, oplog};
   BlockIdCache blockIds{session, mutations, *tasks};
   FileTable files{session.clock(), kernel.inodes(), registry, *tasks};
-  Flusher flusher{session, storage.syncer(), kernel, oplog, mutations,
-                  blockIds,  accesses,         files,  *tasks};
+  Flusher flusher{session,  storage.syncer(), kernel, oplog, mutations,
+                  blockIds, accesses,         files,  *tasks};
   FileLeases leases{env, session, cache, directories, mutations, metadata, files, flusher, *tasks};
   LeaseRecalls recalls{env,      session,  storage, kernel,  oplog,  directories,
                        metadata, accesses, files,   flusher, leases, *tasks};
@@ -151,6 +154,113 @@ TEST(FileLeases, ARecallPublishesBeforeItReleases) {
   EXPECT_EQ(d.cluster.inodes[2].size, 5u);
   EXPECT_EQ(d.read(), "hello");
   EXPECT_EQ(d.cluster.rowsCalls, 1u);
+}
+
+struct MapPath : DataPath {
+  Task<Outcome<ResolvedMap>> resolving() { return maps.resolve(*opened, 0, 100); }
+  ResolvedMap resolve() { return kj::mv(*resolving().wait(world.scope)); }
+
+  kj::Own<File> opened = file();
+  BlockMapResolver maps{session, cache, metadata, *tasks};
+};
+
+TEST(BlockMapResolver, ALeasedMapCostsNoRpcAndDelaysARecallUntilItExpires) {
+  MapPath d;
+  d.write("hello");
+  auto map = d.resolve();
+  EXPECT_TRUE(map.isLeased());
+  EXPECT_EQ(map.blocks().size(), 5U);
+  EXPECT_EQ(d.cluster.rowsCalls, 0U);
+  d.recalls.recall(InodeId(2), d.file()->leaseSequence());
+  d.world.pass(200);
+  EXPECT_TRUE(map.isCurrent());
+  map.expire();
+  EXPECT_FALSE(map.isCurrent());
+  d.world.pass(1000);
+  EXPECT_EQ(d.cluster.inodes[2].holder, 0U);
+}
+
+TEST(BlockMapResolver, AMapEndsWithItsLeaseOrARestartOfReads) {
+  MapPath d;
+  d.write("hello");
+  auto map = d.resolve();
+  d.file()->io().restartReads();
+  EXPECT_FALSE(map.isCurrent());
+  map.ignoreRestarts();
+  EXPECT_TRUE(map.isCurrent());
+  d.loseLease();
+  map.ignoreRestarts();
+  EXPECT_FALSE(map.isCurrent());
+}
+
+TEST(BlockMapResolver, ReadsThatArriveTogetherShareOneRpc) {
+  MapPath d;
+  d.cluster.inodes[2].size = 7;
+  EXPECT_FALSE(d.resolve().isCurrent());  // the block size comes first
+  auto first = d.resolving();
+  auto second = d.resolve();
+  EXPECT_TRUE(kj::mv(first).wait(d.world.scope)->isCurrent());
+  EXPECT_FALSE(second.isLeased());
+  EXPECT_EQ(second.blocks().size(), 7U);
+  EXPECT_EQ(d.cluster.rowsCalls, 1U);
+}
+
+TEST(ReadRetries, ABlockIsLostOnceNoNewerMapCanExplainItsAbsence) {
+  std::vector<ReadSlice> slices{{.stored = 1, .block = BlockId(1)}};
+  std::vector<ReadSlice> moved{{.stored = 1, .block = BlockId(2)}};
+  DataVersion version{1, 1}, newer{1, 2};
+  ReadRetries retries;
+  EXPECT_FALSE(retries.isExhausted({}, {}, false));
+  retries.noteMissing(slices, version);
+  EXPECT_TRUE(retries.isExhausted(slices, version, false));
+  EXPECT_FALSE(retries.isExhausted(moved, version, false));
+  EXPECT_FALSE(retries.isExhausted(slices, newer, false));
+  EXPECT_FALSE(retries.isExhausted(slices, version, true));
+  for (int i = 0; i < 15; ++i) retries.noteMissing(slices, version);
+  EXPECT_TRUE(retries.isExhausted(slices, newer, false));
+  EXPECT_TRUE(retries.isExhausted(slices, version, true));
+}
+
+struct UpdatePath : SessionAlone {
+  UpdatePath() {
+    start();
+    world.wait<void>(session.viewAtLeast(session.sessionView()));
+    chain = *session.view().chain(ChainId(1));
+    plain.block = BlockId(chain.id, 1);
+    spans.block = BlockId(chain.id, 2);
+  }
+  ~UpdatePath() noexcept(false) { tasks = nullptr; }
+  kj::Promise<Errno> send(const BlockUpdate& update) {
+    return sender.send(chain, update, {}, window.take(), true).then([](auto&& r) { return r.err; });
+  }
+
+  StoreCalls calls{env, session};
+  RequestWindow window{kBlockWindow};
+  UpdateSender sender{session, calls, window};
+  ChainInfo chain;
+  BlockUpdate plain = BlockUpdate::write(0, kj::StringPtr("ab").asBytes());
+  BlockUpdate spans{.spans = {{0, 1}, {5, 1}}, .data = plain.data};
+};
+
+TEST(UpdateSender, SmallUpdatesOfOneTurnShareOneRpc) {
+  UpdatePath d;
+  EXPECT_EQ(d.world.wait(d.send(d.plain)), Errno::OK);  // connects
+  auto first = d.send(d.plain), second = d.send(d.spans);
+  EXPECT_EQ(d.world.wait(kj::mv(first)), Errno::OK);
+  EXPECT_EQ(d.world.wait(kj::mv(second)), Errno::OK);
+  EXPECT_EQ(d.calls.counts().calls, 2U);
+  EXPECT_EQ(d.cluster.stores[0].blocks[d.spans.block.value].size(), 6U);
+}
+
+TEST(UpdateSender, AnOlderStoreGetsPlainUpdatesAndIsProbedOncePerEpoch) {
+  UpdatePath d;
+  d.cluster.knowsUpdate = false;
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(d.world.wait(d.send(d.spans)), Errno::NOT_SUP);
+  EXPECT_EQ(d.calls.counts().calls, 1U);
+  EXPECT_EQ(d.world.wait(d.send(d.plain)), Errno::OK);
+  d.cluster.knowsUpdate = true;
+  ++d.chain.epoch;
+  EXPECT_EQ(d.world.wait(d.send(d.spans)), Errno::OK);
 }
 
 constexpr auto kSharedLock = LeasedFile::Mode::SHARED;

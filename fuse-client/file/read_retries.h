@@ -5,6 +5,7 @@
 // Thread: the loop's. Owner: one read.
 
 #include "fuse-client/file/block_map.h"
+#include "fuse-client/vfs/vfs.h"
 
 #include <algorithm>
 
@@ -12,24 +13,32 @@ namespace dfs {
 
 class ReadRetries {
  public:
-  void noteMissing(std::vector<ReadSlice> slices) {
+  void noteMissing(std::vector<ReadSlice> slices, const DataVersion& version) {
     // At least one of their blocks was absent or too short.
     failures_ = isRepeat(slices) ? failures_ + 1 : 1;
     failed_ = std::move(slices);
+    version_ = version;
   }
 
-  uint32_t failuresOf(const std::vector<ReadSlice>& slices) const {
-    // How often in a row exactly these stored ranges were missing.
-    return isRepeat(slices) ? failures_ : 0;
+  bool isExhausted(const std::vector<ReadSlice>& slices, const DataVersion& version,
+                   bool isLeased) const {
+    // Exactly these stored ranges were missing so often in a row that they are lost.
+    auto triesMax = isLeased ? kLeasedTriesMax : version == version_ ? 1 : kChangingTriesMax;
+    return isRepeat(slices) && failures_ >= triesMax;
   }
 
  private:
+  static constexpr uint32_t kLeasedTriesMax = 3;  // nobody else can say more
+  // A file that keeps changing may be truncated and extended between two fetches of its block map.
+  static constexpr uint32_t kChangingTriesMax = 16;
+
   bool isRepeat(const std::vector<ReadSlice>& slices) const {
     return std::equal(slices.begin(), slices.end(), failed_.begin(), failed_.end(),
                       [](auto& a, auto& b) { return a.block == b.block && a.stored == b.stored; });
   }
 
   std::vector<ReadSlice> failed_;
+  DataVersion version_;
   uint32_t failures_ = 0;
 };
 

@@ -8,7 +8,8 @@ constexpr uint32_t kUnwantedMax = 4;  // answers with nothing else, then there i
 Task<void> sendDiscard(Mutations* mutations, uint64_t era, std::vector<BlockId> blocks) {
   for (size_t first = 0; first < blocks.size(); first += kBlocksPerReclaimMax) {
     auto fill = [&](schema::Command::Builder command) {
-      auto list = command.getDo().initDeleteOrphans(std::min<size_t>(blocks.size() - first, kBlocksPerReclaimMax));
+      auto list = command.getDo().initDeleteOrphans(
+          std::min<size_t>(blocks.size() - first, kBlocksPerReclaimMax));
       for (uint32_t i = 0; i < list.size(); ++i) list.set(i, blocks[first + i].value);
     };
     co_await mutations->apply(kj::mv(fill), era);
@@ -150,7 +151,7 @@ Task<Errno> BlockIdCache::fetch() {
 }
 
 Task<Outcome<BlockId>> BlockIdCache::nextOn(ChainId chain,
-                                      kj::Function<std::vector<ChainId>()> upcoming) {
+                                            kj::Function<std::vector<ChainId>()> upcoming) {
   kj::Own<FifoLock::Hold> alone;
   for (forgetOldSession(); forCopies_[chain].empty(); forgetOldSession()) {
     if (alone.get() == nullptr) {

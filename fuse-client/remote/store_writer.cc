@@ -8,12 +8,12 @@ namespace {
 
 constexpr uint32_t kDiskErrorsMax = 20;
 
-kj::Array<uint64_t> sumsOfSpans(const BlockUpdate& change) {
-  if (change.spans.size() == 1) return unitSums(change.spans[0].offset, change.data);
+kj::Array<uint64_t> sumsOfSpans(const BlockUpdate& update) {
+  if (update.spans.size() == 1) return unitSums(update.spans[0].offset, update.data);
   kj::Vector<uint64_t> sums;
   size_t at = 0;
-  for (auto span : change.spans) {
-    sums.addAll(unitSums(span.offset, change.data.slice(at, at + span.bytes)));
+  for (auto span : update.spans) {
+    sums.addAll(unitSums(span.offset, update.data.slice(at, at + span.bytes)));
     at += span.bytes;
   }
   return sums.releaseAsArray();
@@ -22,11 +22,7 @@ kj::Array<uint64_t> sumsOfSpans(const BlockUpdate& change) {
 }  // namespace
 
 StoreWriter::StoreWriter(Env& env, Session& session, StoreCalls& calls, StoreRoom& room)
-    : env_(env),
-      session_(session),
-      calls_(calls),
-      room_(room),
-      sender_(session, calls, window_) {}
+    : env_(env), session_(session), calls_(calls), room_(room), sender_(session, calls, window_) {}
 
 bool StoreWriter::sharesUnits() const {
   return supports(session_.view().format, Feature::SHARED_UNITS);

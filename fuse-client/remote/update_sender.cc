@@ -19,44 +19,43 @@ UpdateSender::UpdateSender(Session& session, StoreCalls& calls, const RequestWin
       calls_(calls),
       window_(window),
       batches_(
-          kWriteBytesMax,
-          [this](const std::vector<NodeId>&, Attempt& one) { return sendOne(one); },
+          kWriteBytesMax, [this](const std::vector<NodeId>&, Attempt& one) { return sendOne(one); },
           [this](const std::vector<NodeId>&, std::vector<Attempt*> all) {
             return sendBatch(kj::mv(all));
           }) {}
 
 void UpdateSender::fill(schema::Write::Builder write, const Attempt& one) {
   calls_.fillAt(write.initAt(), one.epoch);
-  auto update = write.initUpdate();
-  const auto& change = *one.update;
-  update.setBlock(change.block.value);
-  shareData(update, change.data);
-  auto list = update.initSums(static_cast<uint32_t>(one.sums.size()));
+  auto wire = write.initUpdate();
+  const auto& update = *one.update;
+  wire.setBlock(update.block.value);
+  shareData(wire, update.data);
+  auto list = wire.initSums(static_cast<uint32_t>(one.sums.size()));
   for (uint32_t i = 0; i < one.sums.size(); ++i) list.set(i, one.sums[i]);
-  toWire(RequestId{session_.id().value, one.sequence}, update.initRequest());
-  update.setWindowFrom(window_.oldest());
-  update.setClearFrom(change.clearFrom);
-  update.setValidEnd(change.validEnd);
-  update.setSync(change.sync);
-  update.setPunch(change.punch);
-  update.setBase(change.base.value);
-  if (change.hole.bytes != 0) fillSpan(update.initHole(), change.hole);
-  if (change.allocate.bytes != 0) fillSpan(update.initAllocate(), change.allocate);
-  if (change.spans.size() == 1) {
-    update.setOffset(change.spans[0].offset);
-  } else if (!change.spans.empty()) {
-    auto spans = update.initSpans(static_cast<uint32_t>(change.spans.size()));
-    for (uint32_t i = 0; i < spans.size(); ++i) fillSpan(spans[i], change.spans[i]);
+  toWire(RequestId{session_.id().value, one.sequence}, wire.initRequest());
+  wire.setWindowFrom(window_.oldest());
+  wire.setClearFrom(update.clearFrom);
+  wire.setValidEnd(update.validEnd);
+  wire.setSync(update.sync);
+  wire.setPunch(update.punch);
+  wire.setBase(update.base.value);
+  if (update.hole.bytes != 0) fillSpan(wire.initHole(), update.hole);
+  if (update.allocate.bytes != 0) fillSpan(wire.initAllocate(), update.allocate);
+  if (update.spans.size() == 1) {
+    wire.setOffset(update.spans[0].offset);
+  } else if (!update.spans.empty()) {
+    auto spans = wire.initSpans(static_cast<uint32_t>(update.spans.size()));
+    for (uint32_t i = 0; i < spans.size(); ++i) fillSpan(spans[i], update.spans[i]);
   }
 }
 
 UpdateSender::Reply UpdateSender::replyOf(schema::Written::Reader written) {
-  Reply answer{written.getErr(), {}, written.getRoomy(), written.getSynced()};
+  Reply reply{written.getErr(), {}, written.getRoomy(), written.getSynced()};
   for (auto member : written.getStamps()) {
-    answer.members.push_back({NodeId(member.getNode()), member.getSince(), member.getServedFrom()});
+    reply.members.push_back({NodeId(member.getNode()), member.getSince(), member.getServedFrom()});
   }
-  std::sort(answer.members.begin(), answer.members.end());
-  return answer;
+  std::sort(reply.members.begin(), reply.members.end());
+  return reply;
 }
 
 kj::Promise<UpdateSender::Reply> UpdateSender::sendOne(Attempt& one) {
@@ -77,8 +76,7 @@ kj::Promise<UpdateSender::Reply> UpdateSender::sendOne(Attempt& one) {
   return request.send().then([](auto&& written) { return replyOf(written); });
 }
 
-kj::Promise<std::vector<UpdateSender::Reply>> UpdateSender::sendBatch(
-    std::vector<Attempt*> all) {
+kj::Promise<std::vector<UpdateSender::Reply>> UpdateSender::sendBatch(std::vector<Attempt*> all) {
   ++calls_.counts().calls;
   auto call = [&](auto request) -> kj::Promise<std::vector<Reply>> {
     auto writes = request.initWrites(static_cast<uint32_t>(all.size()));
@@ -93,8 +91,10 @@ kj::Promise<std::vector<UpdateSender::Reply>> UpdateSender::sendBatch(
   return plain ? call(all[0]->head.writeSmallRequest()) : call(all[0]->head.updateRequest());
 }
 
-kj::Promise<UpdateSender::Reply> UpdateSender::send(const ChainInfo& chain, const BlockUpdate& update, kj::ArrayPtr<const uint64_t> sums, uint64_t sequence, bool isFirstTry) {
-  Attempt one{nullptr, chain.epoch, &update, sums, sequence};
+kj::Promise<UpdateSender::Reply> UpdateSender::send(const ChainInfo& chain,
+                                                    const BlockUpdate& update,
+                                                    kj::ArrayPtr<const uint64_t> sums,
+                                                    uint64_t sequence, bool isFirstTry) {
   auto id = update.block.chain();
   auto older = plainOnly_.find(id);
   if (older != plainOnly_.end() && older->second == chain.epoch && !update.isPlain())
@@ -104,9 +104,10 @@ kj::Promise<UpdateSender::Reply> UpdateSender::send(const ChainInfo& chain, cons
   bool isBatched = isFirstTry && !bulk;  // what has failed once makes no others wait
   auto bytes = update.data.size() + update.spans.size() * (sizeof(BlockSpan) + sizeof(uint64_t));
   auto dispatch = [this, isBatched, bytes, path = chain.pathFrom(node),
-               pending = kj::mv(one)](schema::StorageDaemon::Client client) mutable {
-    pending.head = kj::mv(client);
-    return isBatched ? batches_.ask(path, kj::mv(pending), bytes) : sendOne(pending);
+                   one = Attempt{nullptr, chain.epoch, &update, sums, sequence}](
+                      schema::StorageDaemon::Client client) mutable {
+    one.head = kj::mv(client);
+    return isBatched ? batches_.ask(path, kj::mv(one), bytes) : sendOne(one);
   };
   auto call = calls_.doors().storage(node, bulk).then(kj::mv(dispatch));
   auto gone = [](kj::StringPtr why) {

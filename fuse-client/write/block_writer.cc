@@ -180,7 +180,8 @@ Task<Errno> BlockWriter::updateElsewhere(Updating& updating, kj::Maybe<ChainId> 
   for (uint32_t refusals = notOn == nullptr ? 0 : 1; refusals < kRefusalsMax; ++refusals) {
     bool isSmall =
         updating.index == 0 && std::max(old.end, updating.change.end()) <= kSmallWriteBytes;
-    kj::Promise<Outcome<BlockIdCache::Fresh>> next = isSmall && notOn == nullptr ? blockIds_.nextForSmallFile() : blockIds_.next(notOn);
+    kj::Promise<Outcome<BlockIdCache::Fresh>> next =
+        isSmall && notOn == nullptr ? blockIds_.nextForSmallFile() : blockIds_.next(notOn);
     auto place = co_await kj::mv(next);
     if (!updating.stands()) co_return Errno::IO;
     if (!place.ok()) co_return place.err();
@@ -299,7 +300,10 @@ Task<Errno> BlockWriter::copyPreallocation(LeasedFile& leased, FileRow old, Bloc
   if (!filled.ok()) co_return Errno::OK;
   auto runs = runsOf(unitsCoveredBy({0, old.end}) & ~old.holes.units() & ~fromBitmap(*filled));
   for (auto run : runs) {
-    BlockUpdate update{.allocate = run.span(), .block = to, .clearFrom = leased.map().blockBytes(), .validEnd = old.end};
+    BlockUpdate update{.allocate = run.span(),
+                       .block = to,
+                       .clearFrom = leased.map().blockBytes(),
+                       .validEnd = old.end};
     auto written = co_await leased.wait(storage_.writer().write(kj::mv(update)));
     if (!written.ok()) co_return written.err() == Errno::NO_SPACE ? Errno::NO_SPACE : Errno::OK;
     leased.addUnsynced(kj::mv(*written), 0);

@@ -20,7 +20,8 @@ namespace dfs {
 class BlockWriter {
  public:
   BlockWriter(Env& env, Session& session, StorageClient& storage, KernelCache& kernel, OpLog& oplog,
-              MetadataClient& metadata, BlockIdCache& blockIds, QuotaCredits& credits, FileTable& files);
+              MetadataClient& metadata, BlockIdCache& blockIds, QuotaCredits& credits,
+              FileTable& files);
   KJ_DISALLOW_COPY(BlockWriter);
 
   Task<Outcome<uint32_t>> write(LeasedFile& leased, uint64_t offset,

@@ -94,7 +94,8 @@ TEST(TreeHistories, ATreeBeyondTheUsualDepthCanBeRemoved) {
 TEST(TreeHistories, APurgeRemovesOrEmptiesADirectory) {
   TreeHistory h;
   for (auto path : {"top/a/b", "top/c/d"}) ASSERT_TRUE(h.end(h.tree.makeDirectories(path)).ok());
-  for (auto path : {"top/f", "top/g", "top/a/b/f"}) ASSERT_EQ(h.end(h.upload(path, "x")), Errno::OK);
+  for (auto path : {"top/f", "top/g", "top/a/b/f"})
+    ASSERT_EQ(h.end(h.upload(path, "x")), Errno::OK);
   for (auto path : {"top/c", "top/g"}) {
     auto spot = h.spot(path);
     EXPECT_EQ(h.end(purgeTree(h.tree, spot)), Errno::OK);

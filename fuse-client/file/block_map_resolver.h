@@ -1,0 +1,92 @@
+#pragma once
+// Finds the block map by which a range of a file may be read: the file's own under this mount's lease, otherwise one that is cached (M1)
+// or was fetched after the read arrived (C9).
+//
+// Thread: the loop's. Owner: Reader; the constructor's arguments outlive it. A File outlives the calls for it and their results.
+
+#include "fuse-client/file/file.h"
+#include "fuse-client/meta/metadata_cache.h"
+#include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/remote/session.h"
+
+#include <map>
+#include <vector>
+
+namespace dfs {
+
+struct FetchedRows : public kj::Refcounted {
+  // The answer to one `rows` RPC, shared by the reads that arrived before it was sent.
+  Errno err = Errno::OK;
+  BlockMap map;
+  DataVersion version;
+  uint64_t view = 0;
+};
+
+class ResolvedMap {
+  // If it is leased, it keeps the lease from being given back, and follows this mount's writes.
+ public:
+  bool isCurrent() const;
+  // False once it has expired, its lease is lost, or the file's reads were restarted (V7).
+  void ignoreRestarts() { restarts_ = file_->io().restarts(); }  // those so far
+  void expire();
+
+  bool isLeased() const { return lease_.get() != nullptr; }
+  bool holdsLease() const { return isLeased() && lease_->good(); }
+  uint64_t era() const { return era_; }  // of the session in which it was asked for
+
+  // REQUIRES: it has not expired.
+  const BlockMap& blocks() const { return isLeased() ? file_->map() : rows_->map; }
+  uint64_t view() const { return isLeased() ? file_->lease().view() : rows_->view; }
+  DataVersion version() const {
+    return isLeased() ? file_->kernel().cache().version : rows_->version;
+  }
+
+ private:
+  friend class BlockMapResolver;
+  ResolvedMap(File& file, uint64_t era)
+      : file_(&file), era_(era), restarts_(file.io().restarts()) {}
+
+  File* file_;
+  uint64_t era_;
+  uint64_t restarts_;
+  // At most one of these; none: expired.
+  kj::Own<LeaseUse> lease_;
+  kj::Own<FetchedRows> rows_;
+};
+
+class BlockMapResolver {
+ public:
+  BlockMapResolver(Session& session, MetadataCache& cache, MetadataClient& metadata,
+                   kj::TaskSet& tasks)
+      : session_(session), cache_(cache), metadata_(metadata), tasks_(tasks) {}
+  KJ_DISALLOW_COPY(BlockMapResolver);
+
+  Task<Outcome<ResolvedMap>> resolve(File& file, uint64_t offset, uint32_t bytes,
+                                     uint64_t aheadBytes = 0);
+  // One attempt. The result is not current if the file's state changed meanwhile, or if its block size had to be fetched first.
+  // It also covers `aheadBytes` beyond the range, as far as that costs no RPC.
+  void invalidate(InodeId ino) { cache_.invalidate(ino); }  // the next map is fetched after this
+
+ private:
+  struct RowsBatch : public kj::Refcounted {
+    uint64_t first = 0;
+    uint64_t end = 0;
+    bool isGroup = false;  // of the cache; otherwise the rows of one read, which lie in two groups
+    std::vector<kj::Own<kj::PromiseFulfiller<kj::Own<FetchedRows>>>> waiters;
+  };
+
+  kj::Promise<kj::Own<FetchedRows>> rowsOf(File& file, uint64_t first, uint64_t end,
+                                           uint64_t extra);
+  Task<void> sendRows(kj::Own<File> file, kj::Own<RowsBatch> batch);
+  static kj::Own<FetchedRows> rowsIn(schema::Session::RowsResults::Reader answer,
+                                     uint32_t blockBytes, uint64_t first, uint64_t end);
+
+  Session& session_;
+  MetadataCache& cache_;
+  MetadataClient& metadata_;
+  kj::TaskSet& tasks_;
+  // By file and group; not sent yet.
+  std::map<std::pair<InodeId, uint64_t>, kj::Own<RowsBatch>> batches_;
+};
+
+}  // namespace dfs
