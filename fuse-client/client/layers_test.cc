@@ -259,7 +259,10 @@ TEST(UpdateSender, AnOlderStoreGetsPlainUpdatesAndIsProbedOncePerEpoch) {
   EXPECT_EQ(d.calls.counts().calls, 1U);
   EXPECT_EQ(d.world.wait(d.send(d.plain)), Errno::OK);
   d.cluster.knowsUpdate = true;
-  ++d.chain.epoch;
+  d.cluster.view.chains[d.chain.id].epoch = ++d.chain.epoch;
+  ++d.cluster.view.version;
+  d.cluster.changed.wake();
+  d.world.wait(d.session.viewAtLeast(d.cluster.view.version));
   EXPECT_EQ(d.world.wait(d.send(d.spans)), Errno::OK);
 }
 
