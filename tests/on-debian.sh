@@ -1,11 +1,11 @@
 #!/bin/bash
 # Proves the README's two commands in a chroot of a Debian release, from a clean clone:
 #
-#   sudo tests/on-debian.sh trixie [quickstart|tests|all]
+#   sudo tests/on-debian.sh trixie [quickstart|short|tests|all]
 #
-# By hand and before a release. The chroot is kept between runs (chroot.sh).
+# short, which runs before a release, is the quickstart with the unit tests, POSIX and coherence. The chroot is kept between runs (chroot.sh).
 set -euo pipefail
-suite=${1:?usage: sudo tests/on-debian.sh SUITE [quickstart|tests|all]}
+suite=${1:?usage: sudo tests/on-debian.sh SUITE [quickstart|short|tests|all]}
 part=${2:-all}
 source=$(cd "$(dirname "$0")/.." && pwd)
 [ "$(id -u)" -eq 0 ] || { echo "$0: run it as root" >&2; exit 2; }
@@ -29,6 +29,8 @@ if [ "$part" != tests ]; then
     dfs umount /mnt/dfs'
   echo "quickstart works on $suite"
 fi
-if [ "$part" != quickstart ]; then
+if [ "$part" = short ]; then
+  inside "$root" 'cd /src/dfs && tests/run.sh unit && tests/run.sh one 80-posix && tests/run.sh one 20-two-mounts'
+elif [ "$part" != quickstart ]; then
   inside "$root" /src/dfs/tests/run.sh
 fi

@@ -1,17 +1,18 @@
 #!/bin/bash
-# Builds DFS and runs every test: sudo ./tests/run.sh
+# Builds DFS and tests it: sudo ./tests/run.sh
 #
 #   tests/run.sh                 checks of the sources, unit tests under ASan+UBSan, the simulator, real clusters
 #   tests/run.sh quick           before each commit: sources, unit tests and a few seeds; needs no root and installs nothing
+#   tests/run.sh unit            the unit tests alone
 #   tests/run.sh one NAME [P]    one cluster script (under profile P), coherence check, Suite.Test, test program, seed-N or fuzz-TARGET
-#   tests/run.sh release         all of the below, broken rules and Debian 13; resumes until a file changes, or with --restart starts over
-#   tests/run.sh workloads       what the first form leaves out: compilers, databases, fio, archivers, POSIX under faults
+#   tests/run.sh release         all of the below, broken rules and Debian 13; resumes until a source changes, or with --restart starts over
+#   tests/run.sh workloads       what the first form leaves out: compilers, databases, fio, archivers, mirrors under faults
 #   tests/run.sh cluster [N]     real processes and mounts only, workloads included (those whose name contains N)
 #   tests/run.sh secure [N]      the same, only under the default profile: a secure group of three name servers
-#   tests/run.sh single [N]      the same on an open cluster with one name server
-#   tests/run.sh sync [N]        the same with every change at the servers before its call returns
-#   tests/run.sh watched [N]     the same while another mount looks at everything
-#   tests/run.sh container [N]   the same with mounts that are served from another PID namespace
+#   tests/run.sh single [N]      those that tiers.txt lists for an open cluster with one name server
+#   tests/run.sh sync [N]        those that it lists with every change at the servers before its call returns
+#   tests/run.sh watched [N]     those that it lists while another mount looks at everything
+#   tests/run.sh container [N]   those that it lists with mounts that are served from another PID namespace
 #   tests/run.sh simulator       the simulator under ASan+UBSan, and with 1000 seeds of each kind
 #   tests/run.sh threads         the worker pool and the network threads under ThreadSanitizer
 #   tests/run.sh long [N]        what takes too long for each run: tests/cluster/long
@@ -101,13 +102,16 @@ static_checks() { # NAME...: these need no build
     case $name in
       sources | docs | releases) check "$name" python3 "tests/check-$name.py" ;;
       table) check table check_table ;;
+      rules) check rules tests/sim/broken_rules.sh --check ;;
       *) check "$name" timeout 600 "tests/runner/${name}_test.sh" ;;
     esac
   done
 }
 
+run_unit() { built asan dfs_tests && unit_tests asan; }
+
 run_quick() {
-  built asan dfs_tests && unit_tests asan
+  run_unit
   built release dfs_sim_test && simulator release "${SEEDS:-30}"
 }
 
@@ -123,25 +127,27 @@ run_threads() {
     '--gtest_filter=*BulkTransfers.*:WorkerPool*'
 }
 
-run_clusters() { built release "${cluster_parts[@]}" && cluster_tests "$@"; }
+build_programs() { built release "${cluster_parts[@]}"; }
+run_clusters() { build_programs && cluster_tests "$@"; }
 
-clusters_beside() { # FUNCTION TIERS PROFILES. Real clusters mostly wait: FUNCTION only computes, in the time that they leave
+beside() { # FUNCTION COMMAND...: FUNCTION only computes, in the time that COMMAND leaves. Fails if FUNCTION does
   (
     chrt --idle --pid 0 "$BASHPID"
     "$1"
-    wait
   ) &
   local computing=$!
-  cluster_tests "${@:2}"
-  wait $computing || check "the simulator and the linters came to their end" false
+  "${@:2}"
+  wait $computing
+}
+
+clusters_beside() { # FUNCTION TIERS PROFILES. Real clusters mostly wait
+  beside "$1" cluster_tests "${@:2}" || check "the simulator and the linters came to their end" false
 }
 
 compute_for_ci() {
-  check "build simulator" build release dfs_sim_test &
-  built asan dfs_tests
-  wait
   check "linters on new files" tests/lint.sh build/release &
-  simulator release "${SEEDS:-40}"
+  prerequisite "build simulator" build release dfs_sim_test && simulator release "${SEEDS:-40}"
+  wait
 }
 
 compute_for_release() {
@@ -151,44 +157,51 @@ compute_for_release() {
   for rule in $(tests/sim/broken_rules.sh --list); do
     printf 'broken rule %s\ttests/sim/broken_rules.sh %s\n' "$rule" "$rule"
   done | side_by_side
+  true # failures are recorded
+}
+
+quick_checks() { # some use real timers, so they do not run at idle priority
+  static_checks runner rebuild version
+  run_unit
 }
 
 run_ci() {
-  built release "${cluster_parts[@]}" || return
+  beside build_programs quick_checks || return
   check "man pages" python3 tests/check-man.py build/release
   clusters_beside compute_for_ci ci usual
-  static_checks runner rebuild version &
-  unit_tests asan # some use real timers, so not at idle priority
-  wait
 }
 
-fingerprint() { # of what decides the results: the files' contents and modes, and the number of seeds
+fingerprint() { # FIND-TEST...: of what decides the results: those files' contents and modes, and the number of seeds
   {
     echo "${SEEDS:-}"
     find . \( -path './build*' -o -path ./out -o -name .git -o -name __pycache__ -o -name .mypy_cache \) -prune -o \
-      -type f ! -name '*.log' ! -name '*.out' ! -name '*.swp' -printf '%m %p\0' -fprint0 "$results/files" | sort -z
+      -type f "$@" ! -name '*.log' ! -name '*.out' ! -name '*.swp' -printf '%m %p\0' -fprint0 "$results/files" | sort -z
     sort -z "$results/files" | xargs -0 sha256sum
   } | sha256sum | cut -c 1-16
 }
 
 run_release() { # [--restart]
-  local sources
-  sources=$(fingerprint)
+  local sources docs
+  sources=$(fingerprint ! -name '*.md') docs="docs $(fingerprint -name '*.md')"
   passed_before=build/passed/$sources
   mkdir -p build/passed
   [ -z "$1" ] || rm -f "$passed_before"
   touch "$passed_before"
-  built release "${cluster_parts[@]}" && built asan dfs_tests || return
+  if ! grep -qxF "$docs" "$passed_before"; then
+    sed -i "/^docs /d; $(scripts_that_read_docs | sed 's,.*,\\|^&\\( (.*)\\)\\?$|d,')" "$passed_before"
+    echo "$docs" >> "$passed_before"
+  fi
+  build_programs && built asan dfs_tests || return
+  unit_tests asan
   static_checks runner rebuild version
   check "man pages" python3 tests/check-man.py build/release
   # What CI never runs is the likeliest to fail, and a fix starts the run over: it comes first.
-  check "Debian 13" tests/on-debian.sh trixie
+  check "Debian 13" tests/on-debian.sh trixie short
   cluster_tests long every
   COHERENCE_ROUNDS=1000 clusters_beside compute_for_release ci,workloads every
-  unit_tests asan
   run_threads
   fuzz_targets 600
-  prerequisite "no file has changed during the run" test "$(fingerprint)" = "$sources" || rm "$passed_before"
+  prerequisite "no file has changed during the run" test "$(fingerprint ! -name '*.md')" = "$sources" || rm "$passed_before"
 }
 
 usage() { # [MESSAGE]
@@ -198,7 +211,7 @@ usage() { # [MESSAGE]
 
 case $what in
   all) action=(run_ci) ;;
-  quick | simulator | threads) action=("run_$what") ;;
+  quick | unit | simulator | threads) action=("run_$what") ;;
   cluster) action=(run_clusters "ci,workloads" usual "${2:-}") ;;
   workloads | long) action=(run_clusters "$what" usual "${2:-}") ;;
   secure | single | sync | watched | container) action=(run_clusters "ci,workloads" "${what/secure/default}" "${2:-}") ;;
@@ -227,7 +240,7 @@ main() {
   local wanted=--tests
   [[ $what != release && ${action[1]:-} != long?(/*) ]] || wanted=--long
   if [ "$(id -u)" -eq 0 ] && [ "$what" != quick ]; then check "packages" packaging/install-deps.sh $wanted; fi
-  [ "$what" = one ] || static_checks sources docs releases table
+  [ "$what" = one ] || static_checks sources docs releases table rules
   "${action[@]}"
 }
 run_and_report main

@@ -9,8 +9,8 @@
 : "${DFS_PROFILE:=single}"
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../cluster/lib.sh"
-# shellcheck source=tests/cluster/group_lib.sh
-. "$here/group_lib.sh"
+# shellcheck source=tests/cluster/lib/group.sh
+. "$here/lib/group.sh"
 
 summary() { # WORDS FILE: of the numbers in it
   sort -n "$2" | awk -v words="$1" '{ v[NR] = $1 }
@@ -33,7 +33,7 @@ pause_of() { # FAULT LEADER
 }
 pauses() {
   local fault n
-  . "$here/partition_lib.sh"
+  . "$here/lib/partition.sh"
   machines_up
   mkdir "$ROOT/host4/mnt/probe"
   for n in 1 2 3; do # every mount holds something when its machine dies

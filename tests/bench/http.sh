@@ -12,8 +12,8 @@
 : "${DFS_PROFILE:=single}"
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../cluster/lib.sh"
-# shellcheck source=tests/cluster/http_lib.sh
-. "$here/http_lib.sh"
+# shellcheck source=tests/cluster/lib/http.sh
+. "$here/lib/http.sh"
 mib=${MIB:-1024} files=${FILES:-10000} connections=${CLIENTS:-16}
 [ $# -gt 0 ] || set -- nginx nginx-sync dfs-1 dfs-2
 [ -x /usr/sbin/nginx ] || fail "install nginx-light"

@@ -5,8 +5,8 @@
 #
 # FILES="N..." idle files (100000 1000000). LARGE=N MiB over the slow link (256). Needs root, and a machine on which nothing else runs.
 . "$(dirname "$0")/../cluster/lib.sh"
-. "$here/quota_lib.sh"
-. "$here/mirror_lib.sh"
+. "$here/lib/quota.sh"
+. "$here/lib/mirror.sh"
 up --nameservers 1 --stores 1 --mounts 1
 standby_dev up --closed --stores 1
 start_sshd

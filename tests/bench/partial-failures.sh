@@ -1,7 +1,7 @@
 #!/bin/bash
 # partial-failures.sh [FAULT...]: how long a writer pauses while one of three servers has a network fault. As root; needs nftables.
 # A fault is mtu, firewall, new-connections, outbound, lossPERCENT or a rate such as 256kbit.
-. "$(dirname "$0")/../cluster/machines.sh"
+. "$(dirname "$0")/../cluster/lib/machines.sh"
 machines 4
 for n in 1 2 3 4; do # Debian's default, whatever this machine has
   on "host$n" 'ip route | while read -r route; do ip route change $route congctl cubic; done'

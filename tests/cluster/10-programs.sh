@@ -50,7 +50,8 @@ echo 'int f(void); int main(void) { return f(); }' > build/a.c
 echo 'int f(void) { return 0; }' > build/b.c
 make -s -C build
 ./build/prog
-make -s -C build | grep -q . && fail "make does again what is done" || true
+again=$(make -s -C build)
+[ -z "$again" ] || fail "make does again what is done"
 
 say "editing as editors do: write aside, sync, rename over"
 python3 - <<'P'

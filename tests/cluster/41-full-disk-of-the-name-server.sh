@@ -10,7 +10,7 @@ mkdir "$ROOT/disk"
 truncate -s 300M "$ROOT/image"
 mkfs.ext4 -q -m 0 "$ROOT/image"
 mount -o loop "$ROOT/image" "$ROOT/disk"
-up --nameservers 1 --stores 2 --mounts 1 --replicas 2 # in a group another member takes over: 58-group-full-disk-and-refill.sh
+up --nameservers 1 --stores 2 --mounts 1 --replicas 2 # in a group another member takes over: group/full-disk-and-refill.sh
 dev down > /dev/null
 mv "$ROOT/c/name1" "$ROOT/disk/data"
 ln -s "$ROOT/disk/data" "$ROOT/c/name1"

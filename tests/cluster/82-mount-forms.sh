@@ -177,7 +177,7 @@ says 'did you mean "noatime"'
 [ "$(code mnt "$ns:/" "$ROOT/c/cluster.json")" = 32 ]
 says "not a directory"
 mounted "$B" && fail "left mounted"
-"$DFS" status --root "$ROOT/c" | grep -q SILENT && fail "a mount that failed has left a session"
+status_lacks SILENT || fail "a mount that failed has left a session"
 
 say "read-only"
 mnt "$ns:/top" "$B" -o "ro,log_file=$ROOT/b.log"

@@ -26,7 +26,7 @@ cmp big "$M1/d/big"
 "$DFS" put small --root "$ROOT/c" /d/
 cmp small "$M1/d/small"
 "$DFS" put empty "$M1/d"
-[ -f "$M1/d/empty" ] && [ ! -s "$M1/d/empty" ]
+cmp empty "$M1/d/empty"
 "$DFS" put sparse --nameserver "$ns" /d/sparse
 cmp sparse "$M1/d/sparse"
 [ "$(stat -c %b "$M1/d/sparse")" -lt 20000 ] || fail "holes are filled"

@@ -61,4 +61,4 @@ echo hello > "$ROOT/m/f"
 fsck_clean
 
 say "completion"
-python3 "$here/completion.py" "$ROOT/prefix"
+python3 "$here/lib/completion.py" "$ROOT/prefix"

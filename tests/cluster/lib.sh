@@ -141,6 +141,10 @@ status_page() { # CURL-ARGUMENT...: with that token
   curl -s --noproxy '*' ${token:+-H "Authorization: Bearer $token"} "$@"
 }
 status_has() { grep -q "$1" <<< "$(ask status)"; }
+status_lacks() { # WORDS: fails too if there is no status
+  local text
+  text=$(ask status) && ! grep -q "$1" <<< "$text"
+}
 member() { # KIND FIELD: of the first of the cluster's nameservers, stores or mounts
   jq -er ".$1[0].$2" "$ROOT/c/cluster.json"
 }

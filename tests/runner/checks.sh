@@ -3,7 +3,7 @@
 # skipped, in lines that begin with "SKIPPED: " or in GoogleTest's summary.
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
-touch "$results/all"
+touch "$results"/{all,seconds}
 passed_before= # if set, a file that lists complete passes: these checks are not repeated
 
 check() { # NAME COMMAND...: its output comes when it ends. Fails if the command does
@@ -23,6 +23,7 @@ check() { # NAME COMMAND...: its output comes when it ends. Fails if the command
     flock 9
     printf '%s\n' "$word $name" ${skips:+"$skips"} >&9
     [ -z "$passed_before" ] || [ "$word$skips" != passed ] || echo "$name" >> "$passed_before"
+    echo "$((SECONDS - start)) $1" >> "$results/seconds"
     printf '\n=== %s\n' "$1"
     cat "$log"
     printf -- '--- %s: %s (%s s)\n' "$word" "$1" $((SECONDS - start))
@@ -78,6 +79,10 @@ run_and_report() { # COMMAND...: which runs checks. Fails if any did
   { trap '' INT; "$@"; true; } & # in the background, or the shell would handle signals only afterwards
   trap 'interrupted $!' INT TERM HUP
   wait $! || check "the run came to its end" false
+  if [ "$(wc -l < "$results/seconds")" -gt 20 ]; then
+    printf '\n=== the slowest, of %s s in all\n' $SECONDS
+    sort -rn "$results/seconds" | sed -n '1,20s/ / s  /p'
+  fi
   sed -n 's/^FAILED //p' "$results/all" | while read -r name; do # again, for those who see only the end of the output
     printf '\n=== failed: %s\n' "$name"
     grep -m 1 -B 15 '^--- failed with' "$results/${name//\//_}.log" # a cluster test's own words, before its daemons' logs

@@ -2,7 +2,8 @@
 # Selects and runs the scripts of tests/cluster, as tests/cluster/tiers.txt says.
 known_profiles='default|single|sync|watched|container'
 
-cluster_scripts() { grep -n -m 1 -H '' tests/cluster/{,long/}*.sh | sed -n 's,^tests/cluster/\(.*\)\.sh:1:#!.*,\1,p'; } # no libraries
+cluster_scripts() { grep -n -m 1 -H '' tests/cluster/{,*/}*.sh | sed -n 's,^tests/cluster/\(.*\)\.sh:1:#!.*,\1,p'; } # no libraries
+scripts_that_read_docs() { cluster_scripts | sed 's,.*,tests/cluster/&.sh,' | xargs grep -l '\.md\b' | sed 's,^tests/cluster/,,; s,\.sh$,,'; }
 table_rows() { grep -v '^#\|^$' tests/cluster/tiers.txt; }
 
 check_table() {
@@ -38,7 +39,7 @@ cluster_jobs() { # TIERS usual|every|PROFILE [PART-OF-NAME]
 }
 
 cluster_tests() { # as cluster_jobs. They mostly wait, so more run than there are cores
-  local jobs=$(($(nproc) + 1))
+  local jobs=$(($(nproc) + 2))
   [ "$1" != long ] || jobs=$(nproc)
   cluster_jobs "$@" | DFS_BUILD=$PWD/build/release side_by_side "$jobs"
 }

@@ -39,20 +39,31 @@ gtest_sources() { # SUITE.TEST, with * and ?
   grep -rlE --include='*_test.cc' --exclude-dir='build*' "^TEST(_F)?\(${pattern/./, }\)" -- *
 }
 
+find_script() { # NAME: with or without its folder, which a dash may follow, and whatever its number
+  local name=${1#[0-9][0-9]-} folder='*' form script
+  [[ $name != *[*?]* ]] || return
+  [[ $name != */* ]] || folder=${name%/*}
+  for form in "$1" "[0-9][0-9]-$name" "$name/$name" "${name/-//}" "$folder/?([0-9][0-9]-)${name#*/}"; do
+    for script in $(cluster_scripts); do
+      # shellcheck disable=SC2053
+      [[ $script != $form ]] || { echo "$script"; return; }
+    done
+  done
+  return 1
+}
+
 # shellcheck disable=SC2034
 find_one() { # NAME PROFILE: sets `action`, or fails
   local name=${1#*tests/cluster/} filter script found
   name=${name%.sh}
   [[ $name =~ ^[[:alnum:]_./*?-]+$ ]] || return
   case $name in
-    sources | docs | releases | table | runner | rebuild | version) action=(static_checks "$name"); return ;;
+    sources | docs | releases | table | rules | runner | rebuild | version) action=(static_checks "$name"); return ;;
     lint | man) action=("one_$name"); return ;;
     dfs_*_test) action=(one_program "$name"); return ;;
     fuzz-*) action=(one_fuzzer "${name#fuzz-}"); return ;;
   esac
-  for script in $(cluster_scripts); do
-    [[ $script != ?(long/)?([0-9][0-9]-)"$name" ]] || { action=(one_script "$script" "$2"); return; }
-  done
+  script=$(find_script "$name") && { action=(one_script "$script" "$2"); return; }
   if [[ $name == seed-+([0-9]) ]]; then
     action=(one_seed "${name#seed-}")
   elif grep -qxF "    $name," tests/cluster/coherence.py; then

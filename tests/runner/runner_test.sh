@@ -32,13 +32,15 @@ for path in "$work"/bin/{python3,chrt} packaging/install-deps.sh tests/{lint,on-
   tests/cluster/{10-both,heavy,new}.sh build/{asan,release}/tests/dfs_sim_test build/asan/dfs_a_test build/tsan/common/dfs_common_test; do
   stub "$path"
 done
+stub tests/cluster/http/guide.sh '# runs README.md'
+stub tests/cluster/http/http.sh
 stub build/fuzz/tests/fuzz/dfs_fuzz 'echo DONE'
 stub tests/sim/broken_rules.sh 'echo Y1'
 stub tests/cluster/absent.sh 'echo "SKIPPED: no fio"; exit 77'
 stub tests/cluster/partly.sh 'echo "SKIPPED: no vim"; echo "[  SKIPPED ] 2 tests."'
 stub tests/cluster/flaky.sh '[ ! -e "$work/fail" ]'
 stub tests/cluster/long/slow.sh '[ -e "$work/hang" ] || exit 0; trap "touch $work/cleaned" EXIT; rm "$work/hang"; sleep 600'
-touch tests/cluster/{lib.sh,coherence.py}
+touch tests/cluster/{lib.sh,coherence.py} README.md
 mkdir build/asan/test-sources
 echo "$PWD/a_test.cc" > build/asan/test-sources/dfs_a_test
 echo 'TEST_F(Suite, Claim) {' > a_test.cc
@@ -48,6 +50,8 @@ echo "tiers, profiles and skips"
 run 0
 called '10-both.sh default' '10-both.sh single' 'new.sh default'
 not_called '10-both.sh sync' heavy slow
+[ "$(grep -om1 '^dfs_a_test\|^unshare' "$work/calls")" = dfs_a_test ] || fail "the unit tests do not come first"
+said '^[0-9]* s  '
 said ' 0 failed, 4 skipped$'
 said '^skipped: absent: no fio'
 run 0 sync
@@ -61,6 +65,10 @@ echo "one test"
 run 0 one both watched
 called '10-both.sh watched' 'cmake .*--target dfs_programs$'
 not_called new '10-both.sh default'
+for name in guide http/guide http-guide 76-http-guide tests/cluster/http/guide.sh; do
+  run 0 one "$name"
+  called guide.sh
+done
 for name in Suite Claim 'Suite.Cl*'; do
   run 0 one "$name"
   called 'cmake .*--target dfs_a_test$' "dfs_a_test --gtest_filter=.*$name"
@@ -81,14 +89,18 @@ while [ -e "$work/hang" ] && kill -0 $!; do sleep 0.1; done
 kill $!
 ! wait $! || fail "an interrupted run has passed"
 [ -e "$work/cleaned" ] || fail "a test outlives the run"
-called on-debian
+called dfs_a_test 'on-debian.sh trixie short'
 run 1 release
-called slow '10-both.sh sync' heavy dfs_a_test dfs_sim_test 'dfs_fuzz --target' 'broken_rules.sh Y1'
+called slow '10-both.sh sync' heavy dfs_sim_test 'dfs_fuzz --target' 'broken_rules.sh Y1'
 not_called on-debian
 rm "$work/fail"
 run 0 release
 called flaky absent partly cmake
-not_called slow 10-both dfs_a_test dfs_sim_test
+not_called slow 10-both guide dfs_a_test dfs_sim_test
+echo >> README.md
+run 0 release
+called guide
+not_called 10-both http.sh
 run 0 release --restart
 called 10-both
 echo >> a_test.cc

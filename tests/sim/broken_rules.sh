@@ -2,7 +2,7 @@
 # Breaks rules of the protocol, one at a time, and checks that the simulator notices: tests/sim/broken_rules.sh [RULE...]
 #
 # Each gets the histories that are named after it, those of healing and of groups, then SEEDS=N seeds of each kind (300).
-# Ends with 1 if a broken rule was not noticed. --list prints the rules.
+# Ends with 1 if a broken rule was not noticed. --list prints the rules, and --check only looks whether the texts to replace are there.
 # A copy of the sources is built once, with all the faults in it; DFS_BROKEN_RULE selects the one that is active.
 set -uo pipefail
 export LC_ALL=C.UTF-8
@@ -81,6 +81,13 @@ noticed_by() { # RULE
 
 if [ "${1:-}" = --list ]; then
   rules | cut -d- -f1 | sort -u
+  exit
+fi
+
+if [ "${1:-}" = --check ]; then
+  rules | while IFS=$'\t' read -r rule file old _; do
+    grep -qF -- "$old" "$file" || { echo "$0, $rule: $file no longer contains: $old"; exit 1; }
+  done
   exit
 fi
 

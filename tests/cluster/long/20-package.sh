@@ -38,7 +38,7 @@ machine() { # NUMBER CHROOT: hostN at 10.77.0.N, with namespaces of its own; wha
     printf '127.0.0.1\tlocalhost\n127.0.1.1\thost%s.example.org\thost%s\n' "$1" "$1"
     for other in 1 2 3; do [ "$other" = "$1" ] || printf '10.77.0.%s\thost%s\n' "$other" "$other"; done
   } > "$d/upper/etc/hosts"
-  cp "$ROOT"/{new,lower}.deb "$here/completion.py" "$d/upper/"
+  cp "$ROOT"/{new,lower}.deb "$here/lib/completion.py" "$d/upper/"
   install -D "$2/bin/systemctl" "$d/upper/usr/lib/systemctl"
   install -D "$here/long/systemctl" "$d/upper/usr/bin/systemctl"
   unshare --net --mount --uts --pid --fork --kill-child sh -ec "

@@ -3,7 +3,7 @@
 # no program sees an error, and nothing is lost.
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../lib.sh"
-. "$here/group_lib.sh"
+. "$here/lib/group.sh"
 . "$here/long/workloads.sh"
 up --nameservers 3 --stores 3 --mounts 2 --replicas 2
 start_workloads "$M1" "$M2"

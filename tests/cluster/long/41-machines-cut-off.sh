@@ -3,8 +3,8 @@
 # under untar, git, SQLite and fio on two of the machines: no program sees an error, and nothing is lost.
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../lib.sh"
-. "$here/group_lib.sh"
-. "$here/partition_lib.sh"
+. "$here/lib/group.sh"
+. "$here/lib/partition.sh"
 . "$here/long/workloads.sh"
 machines_up
 start_workloads "$ROOT/host1/mnt" "$ROOT/host2/mnt"

@@ -3,8 +3,8 @@
 # three, and then loses its leader again and again for $DFS_SECONDS (120). Each is configured with all three addresses.
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../lib.sh"
-. "$here/group_lib.sh"
-. "$here/http_lib.sh"
+. "$here/lib/group.sh"
+. "$here/lib/http.sh"
 . "$here/long/workloads.sh"
 . "$here/long/old_release.sh"
 old=$(old_release 61c3086)

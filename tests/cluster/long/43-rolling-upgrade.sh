@@ -3,9 +3,9 @@
 # under untar, git, SQLite and fio. No program sees an error. After each step the snapshots are unchanged and the quotas hold, through the
 # old mounts and a new one. Then it is mirrored.
 . "$(dirname "$0")/../lib.sh"
-. "$here/group_lib.sh"
-. "$here/quota_lib.sh"
-. "$here/mirror_lib.sh"
+. "$here/lib/group.sh"
+. "$here/lib/quota.sh"
+. "$here/lib/mirror.sh"
 . "$here/long/workloads.sh"
 . "$here/long/old_release.sh"
 old=$(old_release 8b234eb)

@@ -4,8 +4,8 @@
 up --stores 2 --mounts 2 --replicas 2
 mount_in_container "$ROOT/container"
 races() {
-  python3 "$here/changing_files.py" "$M1" "$M2" 20 1000000 rewritten rotated appended
-  python3 "$here/changing_files.py" "$ROOT/container" "$M2" 20 1000000 truncated
+  python3 "$here/files/changing_files.py" "$M1" "$M2" 20 1000000 rewritten rotated appended
+  python3 "$here/files/changing_files.py" "$ROOT/container" "$M2" 20 1000000 truncated
 }
 say idle
 races

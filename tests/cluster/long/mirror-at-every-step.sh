@@ -2,8 +2,8 @@
 # An update over sshd that has each kind of step meets each fault after each of its frames: the link ends, either command or a name server
 # of either side is killed, the disk of either side's store is full. The promoted copy then equals the old snapshot or the new one.
 . "$(dirname "$0")/../lib.sh"
-. "$here/quota_lib.sh"
-. "$here/mirror_lib.sh"
+. "$here/lib/quota.sh"
+. "$here/lib/mirror.sh"
 A=$M1/home B=$S/home
 up_on_small_disks "$A"
 mkdir -p "$A"/{left,right}

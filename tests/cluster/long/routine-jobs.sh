@@ -1,6 +1,6 @@
 #!/bin/bash
 # A server gets its name, a second network and another disk as documented. It is renamed, reinstalled and removed without surprises.
-. "$(dirname "$0")/../machines.sh"
+. "$(dirname "$0")/../lib/machines.sh"
 machines 3
 with_systemd host2
 procedure() { sed -n "/^## $1/,/^## /p" "$source/docs/machines.md" | awk '/^```/ { code = !code; next } code'; } # HEADING

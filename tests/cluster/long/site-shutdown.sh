@@ -1,6 +1,6 @@
 #!/bin/bash
 # The servers are shut down one after another, and the last one does not boot again: the others serve all files (C13).
-. "$(dirname "$0")/../machines.sh"
+. "$(dirname "$0")/../lib/machines.sh"
 machines 3
 servers 3
 on host1 "for n in \$(seq 40); do seq 50000 > /mnt/dfs/f\$n; done"

@@ -1,0 +1,59 @@
+#!/bin/bash
+# Clusters of released versions (tests/compat) open whole, one that was stopped and one that was killed: every name, byte, time and
+# attribute reads as it was written, also after the new version has worked on it and was started again; fsck finds nothing. Those
+# without a past begin one when they are told to.
+. "$(dirname "$0")/../lib.sh"
+old=$here/../compat
+extra_cleanup() { timeout 60 "$DFS" umount "$ROOT/m" 2> /dev/null; }
+mkdir "$ROOT/m"
+
+same() { # MANIFEST WHEN
+  python3 "$old/tree.py" manifest "$ROOT/m/t" > "$ROOT/now"
+  diff "$1" "$ROOT/now" > "$ROOT/diff" || { head -n 20 "$ROOT/diff"; fail "$(basename "$1"): other contents $2"; }
+}
+
+for cluster in "$old"/*.tar.zst; do
+  manifest=${cluster%.tar.zst}.manifest data=$ROOT/$(basename "$cluster" .tar.zst)
+  say "$(basename "$data")"
+  mkdir "$data"
+  tar --zstd -xf "$cluster" -C "$data"
+  "$DFS_MOUNT" "$ROOT/m" --data "$data"
+  same "$manifest" "at the first start"
+  [ ! -e "${cluster%.tar.zst}.snapshot-first" ] || python3 "$old/tree.py" manifest "$ROOT/m/t/.snap/first" |
+    cmp - "${cluster%.tar.zst}.snapshot-first" || fail "$(basename "$data"): its snapshot differs"
+  if [ -e "${cluster%.tar.zst}.past" ]; then
+    (cd "$ROOT/m" && sha256sum --quiet -c "${cluster%.tar.zst}.past") || fail "$(basename "$data"): its past differs"
+  elif [[ $cluster = */@(61c3086|8b234eb|3d8cc01|30f7c33|05f85fe|f44967d)-* ]]; then
+    [ -d "$ROOT/m/.snap" ] || fail "$(basename "$data"): its history is switched off"
+  else
+    ends_with 0 "not kept.*dfs keep" "$DFS" status "$ROOT/m"
+    [ ! -e "$ROOT/m/.snap" ] || fail "$(basename "$data"): it has a past unasked"
+  fi
+  mkdir "$ROOT/m/new"
+  head -c 5000000 /dev/urandom > "$ROOT/m/new/file"
+  sum=$(sha256sum < "$ROOT/m/new/file")
+  "$DFS" umount "$ROOT/m"
+  "$DFS_MOUNT" "$ROOT/m" --data "$data"
+  [ "$(sha256sum < "$ROOT/m/new/file")" = "$sum" ] || fail "$(basename "$data"): what the new version wrote is not there"
+  rm -r "$ROOT/m/new"
+  same "$manifest" "at the second start"
+  "$DFS" keep "$ROOT/m" --days 7 > /dev/null
+  sum=$(cat "$ROOT"/m/t/{blocks,rewritten} | sha256sum) at=$(date +@%s.%N)
+  sleep 0.2
+  rm "$ROOT/m/t/blocks"
+  : > "$ROOT/m/t/rewritten"
+  [ "$(cat "$ROOT/m/t/.snap/$at"/{blocks,rewritten} | sha256sum)" = "$sum" ] || fail "$(basename "$data"): no past has begun"
+  until_true 30 sh -c "'$DFS' fsck '$ROOT/m' | grep -q ' 0 errors, 0 warnings'" || { "$DFS" fsck "$ROOT/m"; fail "$(basename "$data"): fsck is not clean"; }
+  "$DFS" umount "$ROOT/m"
+done
+
+for backup in "$old"/*.dump; do
+  say "$(basename "$backup"): its files, out of the disks as they were released"
+  disks=$ROOT/$(basename "$backup")
+  mkdir "$disks"
+  tar --zstd -xf "${backup%.dump}.tar.zst" -C "$disks"
+  "$DFS_MOUNT" "$ROOT/m" --data "$disks.rescued" # a local disk does not take all its attributes
+  "$DFS" rescue --data "$disks"/store* --backup "$backup" --to "$ROOT/m"
+  same "${backup%.dump}.manifest" "after a rescue"
+  "$DFS" umount "$ROOT/m"
+done
