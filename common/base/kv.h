@@ -26,7 +26,7 @@ using Bytes = kj::ArrayPtr<const kj::byte>;
 
 enum class KvTable : uint8_t {};
 // Each store declares its own enumerants, from 0: one table each.
-inline constexpr uint8_t kKvTablesMax = 32;
+inline constexpr uint8_t kKvTablesMax = 64;
 inline constexpr size_t kKvKeyBytesMax = 500;
 
 class KvCursor {

@@ -23,6 +23,8 @@ namespace {
 
 constexpr uint64_t kRoomShare = 16;  // at most so much of what is free is held
 constexpr uint64_t kNoRoomBytes = 1u << 20;
+// Further ones are made by the first write to them or to a later one, so that an older release can read the file until then.
+constexpr uint8_t kTablesAtFirst = 32;
 
 bool noRoom(int error) {
   return error == ENOSPC || error == EDQUOT;
@@ -48,6 +50,7 @@ kj::String nameOf(kj::StringPtr path) {
 struct Environment {
   MDB_env* env = nullptr;
   MDB_dbi tables[kKvTablesMax];
+  uint8_t openTables = 0;  // the first ones
 
   Environment() = default;
   ~Environment() { mdb_env_close(env); }
@@ -127,7 +130,7 @@ class LmdbBacking final : public KvBacking {
       pages_.sums().forget();
     } else {
       auto found = lmdb::openNewest(pages_);
-      if (found->tables() < kKvTablesMax) lmdb::verifyBeforeCommit(*found, {});
+      if (found->tables() < kTablesAtFirst) lmdb::verifyBeforeCommit(*found, {});
     }
     openEnvironment();
     // LMDB syncs its file, but not the names that lead to it.
@@ -147,26 +150,31 @@ class LmdbBacking final : public KvBacking {
     makeTables();
   }
 
-  void makeTables() {
-    MDB_txn* txn;
-    check(mdb_txn_begin(env(), nullptr, 0, &txn), "opening", directory_);
+  int openTablesBelow(MDB_txn* txn, uint8_t end) {
+    // They stay open only if the transaction commits.
     int rc = 0;
-    for (uint8_t t = 0; t < kKvTablesMax && rc == 0; ++t) {
+    for (uint8_t t = environment_->openTables; t < end && rc == 0; ++t) {
       char name[8];
       std::snprintf(name, sizeof name, "t%02u", t);
       rc = mdb_dbi_open(txn, name, MDB_CREATE, &environment_->tables[t]);
     }
-    if (rc != 0) {
-      mdb_txn_abort(txn);
-      check(rc, "opening", directory_);
-    }
-    check(mdb_txn_commit(txn), "opening", directory_);
+    return rc;
+  }
+
+  void makeTables() {
+    MDB_txn* txn;
+    check(mdb_txn_begin(env(), nullptr, 0, &txn), "opening", directory_);
+    check(apply(txn, {}), "opening", directory_);
   }
 
   int apply(MDB_txn* txn, const KvDelta& delta) {
-    int rc = 0;
+    auto end = std::max(environment_->openTables, kTablesAtFirst);
+    for (auto t = end; t < kKvTablesMax; ++t) {
+      if (!delta.tables[t].empty()) end = t + 1;
+    }
     errno = 0;
-    for (uint8_t t = 0; t < kKvTablesMax && rc == 0; ++t) {
+    int rc = openTablesBelow(txn, end);
+    for (uint8_t t = 0; t < end && rc == 0; ++t) {
       for (auto& [key, value] : delta.tables[t]) {
         auto k = valueOf(key);
         if (value) {
@@ -179,8 +187,12 @@ class LmdbBacking final : public KvBacking {
         if (rc != 0) break;
       }
     }
-    if (rc == 0) return mdb_txn_commit(txn);
-    mdb_txn_abort(txn);
+    if (rc != 0) {
+      mdb_txn_abort(txn);
+      return rc;
+    }
+    rc = mdb_txn_commit(txn);
+    if (rc == 0) environment_->openTables = end;
     return rc;
   }
 

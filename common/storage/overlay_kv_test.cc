@@ -2,6 +2,7 @@
 
 #include "common/storage/overlay_kv.h"
 
+#include "common/storage/lmdb_commits.h"
 #include "common/storage/lmdb_kv.h"
 #include "tests/support/common/kv_contract.h"
 #include "tests/support/common/test_folder.h"
@@ -260,6 +261,31 @@ TEST(OverlayKv, LmdbGoesOnWhenAFullDiskHasRoomAgain) {
   }
   auto again = openLmdbKv((path + "/kv").c_str()).wait(world.io.waitScope);
   for (auto key : {"first", "key0", "last"}) EXPECT_EQ(get(*again, key), value);
+}
+
+TEST(OverlayKv, AFurtherTableIsMadeByItsFirstWrite) {
+  KvWorld world;
+  auto path = world.folder.path + "/kv";
+  auto tablesOnDisk = [&path]() {
+    lmdb::File file(path.c_str(), path.c_str(), true);
+    return lmdb::openNewest(file)->tables();
+  };
+  std::string key = "key";
+  for (uint8_t table : {31, 40, 35, 63}) {
+    auto kv = world.lmdb();
+    auto before = tablesOnDisk();
+    EXPECT_TRUE(kv->get(KvTable(table), KvModel::bytes(key)) == nullptr);
+    EXPECT_FALSE(readLmdbKv(path.c_str())->from(KvTable(table), {})->valid());
+    kv->put(KvTable(table), KvModel::bytes(key), KvModel::bytes(key));
+    ASSERT_EQ(kv->commit().wait(world.io.waitScope), Errno::OK);
+    EXPECT_EQ(tablesOnDisk(), std::max<int>(before, table + 1));
+    EXPECT_TRUE(table != 31 || before == 32) << "older releases read only so many";
+  }
+  auto kv = readLmdbKv(path.c_str());
+  for (uint8_t table = 0; table < kKvTablesMax; ++table) {
+    bool wasWritten = table == 31 || table == 35 || table == 40 || table == 63;
+    EXPECT_EQ(kv->from(KvTable(table), {})->valid(), wasWritten) << int{table};
+  }
 }
 
 TEST(OverlayKv, AShortWriteIsRetriedEvenIfTheDiskHasRoomAgainAtOnce) {

@@ -49,6 +49,7 @@ enum class Table : uint8_t {
   USAGE = 30,        // UsageKey, ...
   SNAPSHOT = 31,     // SnapshotKey, ...
 };
+// A further table is made by its first write, which needs a new format: older releases refuse the database then.
 inline constexpr uint8_t kTables = 32;
 static_assert(kTables <= kKvTablesMax);
 

@@ -1,5 +1,6 @@
 #include "nameserver/meta/offsite_table.h"
 
+#include "nameserver/meta/ancestors.h"
 #include "nameserver/meta/preimages.h"
 #include "nameserver/meta/record_bytes.h"
 
@@ -42,8 +43,8 @@ Key<3> backupJobKey(const BackupJob& job) {
 }
 
 std::optional<MirrorInfo> mirrorAbove(Store& store, InodeId directory, std::set<InodeId>& seen) {
-  for (auto at = directory; at && seen.insert(at).second;
-       at = store.inode(at).orDefault(Inode()).parent) {
+  for (auto at : Ancestors(store, directory, Ancestors::Removed::STOP)) {
+    if (!seen.insert(at).second) break;
     if (auto mirror = mirrorOn(store, at)) return mirror;
   }
   return std::nullopt;

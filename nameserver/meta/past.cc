@@ -1,5 +1,7 @@
 #include "nameserver/meta/past.h"
 
+#include "nameserver/meta/ancestors.h"
+
 namespace dfs::meta {
 namespace {
 
@@ -96,16 +98,18 @@ Inode heldInode(Store& store, InodeId ino) {
 }
 
 Rule ruleOf(Store& store, InodeId directory) {
-  if (store.past().rules <= 1) directory = kRootInode;  // as in most clusters: no walk
-  for (;;) {
-    KJ_IF_MAYBE(value, store.get(Table::KEEP, key(directory.value))) {
-      return {KeepRecord::decode(*value), directory};
+  auto ruleOn = [&store](InodeId at) -> std::optional<Rule> {
+    KJ_IF_MAYBE(value, store.get(Table::KEEP, key(at.value))) {
+      return Rule{KeepRecord::decode(*value), at};
     }
-    if (directory == kRootInode) return {{}, directory};
-    auto inode = store.anyInode(directory);
-    directory = kRootInode;
-    KJ_IF_MAYBE(one, inode) directory = one->parent;
+    return std::nullopt;
+  };
+  if (store.past().rules > 1) {  // most clusters have only the root's
+    for (auto at : Ancestors(store, directory)) {
+      if (auto rule = ruleOn(at)) return *rule;
+    }
   }
+  return ruleOn(kRootInode).value_or(Rule{{}, kRootInode});
 }
 
 Rule ruleOfContents(Store& store, InodeId file) {

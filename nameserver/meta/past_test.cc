@@ -1,6 +1,7 @@
 // The past in the state machine: what is kept, what it reads as, who sees it, and how it goes.
 
 #include "common/cluster/versions.h"
+#include "nameserver/meta/ancestors.h"
 #include "tests/support/nameserver/test_past_world.h"
 
 #include <random>
@@ -26,6 +27,31 @@ void changeAtRandom(PastWorld& w, std::mt19937& random) {
   if (what == 4) w.link(w.at(one, first), other, second);
   if (what == 5 || what == 6) w.rename(one, first, other, second, false, what == 6);
   if (what >= 7) w.unlink(one, first, what == 8);
+}
+
+TEST(Ancestors, LeadToTheRootAndThroughTheTrashOnlyIfAsked) {
+  PastWorld w(7, 0);
+  w.mkdir(kTop, "a");
+  auto a = w.at(kTop, "a");
+  w.mkdir(a, "b");
+  auto b = w.at(a, "b");
+  using Removed = meta::Ancestors::Removed;
+  using Path = std::vector<uint64_t>;
+  auto above = [&w](uint64_t directory, Removed removed) {
+    meta::Store store(w.kv);
+    Path path;
+    for (auto at : meta::Ancestors(store, InodeId(directory), removed)) path.push_back(at.value);
+    return path;
+  };
+  EXPECT_EQ(above(b, Removed::STOP), (Path{b, a, kTop}));
+  EXPECT_EQ(above(kTop, Removed::FOLLOW), Path{kTop});
+  EXPECT_EQ(above(0, Removed::FOLLOW), Path());
+  EXPECT_EQ(above(b + 1000, Removed::FOLLOW), Path{b + 1000});
+  w.pass(kDay);
+  w.rmdir(a, "b");
+  w.reap(b);
+  EXPECT_EQ(above(b, Removed::FOLLOW), (Path{b, a, kTop}));
+  EXPECT_EQ(above(b, Removed::STOP), Path{b});
 }
 
 TEST(Past, EveryTreeReadsAsItWasUntilItsDaysAreOver) {

@@ -2,6 +2,7 @@
 
 #include "common/base/limits.h"
 #include "common/cluster/versions.h"
+#include "nameserver/meta/ancestors.h"
 #include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/record_bytes.h"
 
@@ -74,14 +75,12 @@ std::vector<Quota> quotasAfter(Store& store, InodeId directory, size_t max) {
 std::vector<Quota> quotasOver(Store& store, InodeId ino) {
   std::vector<Quota> quotas;
   if (!hasQuotas(store)) return quotas;
-  InodeId at;
-  KJ_IF_MAYBE(inode, store.inode(ino)) at = chargedDirectory(store, *inode);
+  InodeId directory;
+  KJ_IF_MAYBE(inode, store.inode(ino)) directory = chargedDirectory(store, *inode);
   bool mayBeInMirror = hasMirrors(store);
-  while (at) {
+  for (auto at : Ancestors(store, directory)) {
     if (mayBeInMirror && !quotas.empty() && mirrorOn(store, at)) quotas.clear();  // E3
     if (auto quota = quotaOn(store, at)) quotas.push_back(*quota);
-    if (at == kRootInode) break;
-    at = store.anyInode(at).orDefault(Inode()).parent;
   }
   return quotas;
 }

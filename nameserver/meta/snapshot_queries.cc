@@ -1,5 +1,7 @@
 #include "nameserver/meta/snapshot_queries.h"
 
+#include "nameserver/meta/ancestors.h"
+
 #include <algorithm>
 
 namespace dfs {
@@ -18,24 +20,22 @@ std::vector<meta::SnapshotRecord> SnapshotQueries::visibleIn(InodeId directory) 
   std::vector<meta::SnapshotRecord> visible;
   if (meta::newestContaining(store_, directory) == 0) return visible;
   std::set<std::string> names;
-  for (auto at = directory; at; at = store_.inode(at).orDefault(meta::Inode()).parent) {
+  for (auto at : meta::Ancestors(store_, directory, meta::Ancestors::Removed::STOP)) {
     for (auto& snapshot : meta::snapshotsOn(store_, at)) {
       if (reach(snapshot.id, directory) == Errno::OK && names.insert(snapshot.name).second)
         visible.push_back(kj::mv(snapshot));
     }
-    if (at == kRootInode) break;
   }
   std::sort(visible.begin(), visible.end(), [](auto& a, auto& b) { return a.id > b.id; });
   return visible;
 }
 
 uint64_t SnapshotQueries::named(InodeId directory, Bytes name) {
-  for (auto at = directory; at; at = store_.inode(at).orDefault(meta::Inode()).parent) {
+  for (auto at : meta::Ancestors(store_, directory, meta::Ancestors::Removed::STOP)) {
     for (auto& snapshot : meta::snapshotsOn(store_, at)) {
       if (meta::bytesOf(snapshot.name) == name && reach(snapshot.id, directory) == Errno::OK)
         return snapshot.id;
     }
-    if (at == kRootInode) break;
   }
   return 0;
 }

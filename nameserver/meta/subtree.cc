@@ -1,6 +1,7 @@
 #include "nameserver/meta/subtree.h"
 
 #include "common/base/limits.h"
+#include "nameserver/meta/ancestors.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past_rights.h"
 #include "nameserver/meta/preimages.h"
@@ -61,13 +62,13 @@ HomeRecord HomeRecord::decode(Bytes value) {
 
 void noteHome(Store& store, InodeId orphan, InodeId directory) {
   if (!store.from(Table::SUBTREE, key(0))->valid()) return;
-  auto at = directory;
-  while (at != kRootInode && !store.has(Table::SUBTREE, key(at.value))) {
-    auto inode = heldInode(store, at);
-    if (isGatewayState(store, inode)) break;
-    at = inode.parent;
+  auto subtree = kRootInode;
+  for (auto at : Ancestors(store, directory)) {
+    subtree = at;
+    if (store.has(Table::SUBTREE, key(at.value)) || isGatewayState(store, heldInode(store, at)))
+      break;
   }
-  store.put(Table::ORPHAN_HOME, key(orphan.value), HomeRecord{directory, at}.encode());
+  store.put(Table::ORPHAN_HOME, key(orphan.value), HomeRecord{directory, subtree}.encode());
 }
 
 }  // namespace meta

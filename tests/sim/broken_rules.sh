@@ -36,6 +36,11 @@ S10-waits-count-from-the-last-word	nameserver/session/sessions.cc	(predecessorMs
 Y9-groups-sync-every-entry	nameserver/raft/proposals.cc	configuration_.members.size() == 1 &&	(BROKEN || configuration_.members.size() == 1) &&
 X2-preconditions	nameserver/meta/preconditions.cc	if (!holds(precondition.subject, subject) || !holds(precondition.replaced, replaced))	if (!BROKEN && (!holds(precondition.subject, subject) || !holds(precondition.replaced, replaced)))
 N2-who-lost-entries-does-not-vote	nameserver/raft/pings.cc	lastIndex < found->second;	!BROKEN && lastIndex < found->second;
+Q4-reservations-count	nameserver/session/quotas/quota_ledger.cc	quota.room().less(reservedUnder(quota.directory))	quota.room().less(BROKEN ? Usage() : reservedUnder(quota.directory))
+F6-todays-permissions-apply	nameserver/meta/snapshot_queries.cc	(inode.directory() || mayRead(id, ino))	(BROKEN || inode.directory() || mayRead(id, ino))
+P8-clock-jumps-age-nothing	nameserver/meta/age_clock.cc	if (from != now) gaps_	if (!BROKEN && from != now) gaps_
+E3-mirrors-are-sealed	nameserver/meta/offsite_commands.cc	if (isSealedFor(c.store, ino, c.client))	if (!BROKEN && isSealedFor(c.store, ino, c.client))
+A15-blocks-outside-the-subtree	nameserver/meta/subtree.cc	if (isHeld || (locate(file)	if (BROKEN || isHeld || (locate(file)
 R
 }
 

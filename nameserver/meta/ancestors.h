@@ -1,0 +1,41 @@
+#pragma once
+// The one walk up the tree, by which a directory inherits settings: quotas, retention rules, mirrors, snapshots and subtrees.
+//
+// Thread: the loop's. The store outlives the walk, and no directory moves during it.
+
+#include "nameserver/meta/store.h"
+
+#include <iterator>
+#include <utility>
+
+namespace dfs::meta {
+
+class Ancestors {
+  // A range of the directory itself, then its parent, and so on up to the root. It ends early after one that has no inode.
+ public:
+  enum class Removed {
+    FOLLOW,  // a directory in the trash inherits from where it was
+    STOP,    // it inherits nothing
+  };
+
+  Ancestors(Store& store, InodeId directory, Removed removed = Removed::FOLLOW)  // zero: empty
+      : store_(store), at_(directory), removed_(removed) {}
+
+  Ancestors begin() const { return *this; }
+  static std::default_sentinel_t end() { return {}; }
+  bool operator==(std::default_sentinel_t) const { return !at_; }
+  InodeId operator*() const { return at_; }
+  void operator++() {
+    auto child = std::exchange(at_, {});
+    if (child == kRootInode) return;
+    auto inode = removed_ == Removed::FOLLOW ? store_.anyInode(child) : store_.inode(child);
+    KJ_IF_MAYBE(found, inode) at_ = found->parent;
+  }
+
+ private:
+  Store& store_;
+  InodeId at_;
+  Removed removed_;
+};
+
+}  // namespace dfs::meta
