@@ -318,6 +318,25 @@ TEST(Chain, C8AReservationForAnUpdateThatTheHeadRefusesIsReleased) {
   EXPECT_TRUE(w.stores[2].disk->reserved.empty());
 }
 
+TEST(Chain, C8ATrimThatIsRefusedAfterItsReservationReleasesIt) {
+  // The head's lease expires while its successor reserves.
+  World w(2);
+  EXPECT_EQ(w.sim.wait(w.write(1, 1, 5, std::string(2 * kUnitBytes, 'a'))), Errno::OK);
+  w.sim.pass(2 * kRoomyForMs);
+  w.stores[2].disk->reserveMs = kNodeLeaseMs + 100;
+  w.names.mute.insert(NodeId(1));
+  auto request = KJ_ASSERT_NONNULL(w.names.controls[NodeId(1)]).trimRequest();
+  request.setChainEpoch(w.epoch());
+  request.setBlock(blockNo(5).value);
+  auto to = request.initTo();
+  to.setEpoch(w.epoch());
+  to.setVersion(1);
+  to.setLength(kUnitBytes);
+  EXPECT_EQ(request.send().wait(w.sim.scope).getErr(), Errno::WRONG_EPOCH);
+  EXPECT_EQ(w.stores[2].disk->reserved.size(), 1U);
+  EXPECT_TRUE(w.stores[1].disk->reserved.empty());
+}
+
 TEST(Chain, C8AnInstallThatFailsOrIsAbandonedReturnsItsSpace) {
   for (bool endsTooEarly : {true, false}) {
     World w(2, 1, 0, true);

@@ -106,18 +106,18 @@ struct StorageServer::Impl final : private kj::TaskSet::ErrorHandler {
   // Destroyed from the last to the first: first who calls us, then who works, then the store.
   kj::Own<BlockStore> store;
   ViewKeeper keeper;
-  kj::Own<BlockTurns> turns;
+  kj::Own<UpdateLocks> locks;
   Admission admission{kAdmissionBytesMax, kAdmissionWaitersMax};
   AccessCounts counts;
   RepairPace pace{env.clock, options.repairPercent,
-                  [this]() { return counts.reads + updates->writesSeen(); }};
+                  [this]() { return counts.reads + counts.updatesSeen; }};
   BackupShelf backups{env.disk, kStoreBackups};
   kj::Own<Peers> peers;
   kj::Own<Links> links;
-  kj::Own<Forward> forward;
+  kj::Own<ReplicaClient> client;
+  kj::Own<UnitRepair> units;
   kj::Own<BadBlocks> bad;
-  kj::Own<Updates> updates;
-  kj::Own<Resync> resync;
+  kj::Own<Replication> replication;
   kj::Own<Scrub> scrub;
   kj::Own<Strays> strays;
   kj::Own<AccessParts> parts;
@@ -162,22 +162,23 @@ Task<void> StorageServer::Impl::start() {
   auto condition = store->condition();
   if (condition.hasLostUpdates || (condition.isNew && start.saw != std::vector<uint64_t>{1}))
     started = co_await forgetEarlierStarts(&env, start);
-  turns = kj::heap<BlockTurns>(*store);
+  locks = kj::heap<UpdateLocks>(*store);
   keeper.onInstall([this]() {
     if (keeper.isFormatFinal()) store->finalizeFormat();
     if (supports(keeper.view().format, Feature::STORE_TREE_INDEX)) store->convertFormat();
   });
   peers = kj::heap<Peers>(env, keeper);
-  forward = kj::heap<Forward>(env, keeper, *peers, *store);
-  bad = kj::heap<BadBlocks>(env, keeper, *store, *forward, *turns);
+  client = kj::heap<ReplicaClient>(env, keeper, *peers, *store);
+  units = kj::heap<UnitRepair>(keeper, *store, *client);
+  bad = kj::heap<BadBlocks>(env, keeper, *store, *locks, *units);
   co_await bad->load();
-  updates = kj::heap<Updates>(env, keeper, *store, *forward, *turns, *bad);
-  resync = kj::heap<Resync>(env, keeper, *store, *forward, *peers, *turns, *bad, pace);
-  scrub = kj::heap<Scrub>(env, *store, *turns, *bad, pace, backups, options.scrubSec);
-  strays = kj::heap<Strays>(env, keeper, *store, *turns);
+  replication = kj::heap<Replication>(ReplicaParts{env, keeper, *store, *locks, *bad, *client},
+                                      *units, *peers, pace);
+  scrub = kj::heap<Scrub>(env, *store, *locks, *bad, pace, backups, options.scrubSec);
+  strays = kj::heap<Strays>(env, keeper, *store, *locks);
   links = kj::heap<Links>(env, keeper, *peers, options.interfaceBytes);
-  parts = kj::heap<AccessParts>(AccessParts{env, keeper, *store, *updates, *resync, *turns,
-                                            admission, counts, *bad, *scrub, *strays, backups});
+  parts = kj::heap<AccessParts>(AccessParts{env, keeper, *store, *replication, *locks, admission,
+                                            counts, *bad, *scrub, *strays, backups});
   schema::StoreAdmin::Client admin = kj::heap<AdminAccess>(
       *parts, kj::addRef(*calls), kj::Function<std::string()>([this]() { return statusJson(); }));
 
@@ -211,8 +212,8 @@ Task<void> StorageServer::Impl::start() {
     return seam.writeIdentity(env, identity);
   };
   schema::NodeControl::Client control = kj::heap<Control>(*parts, kj::addRef(*calls));
-  heartbeat = kj::heap<Heartbeat>(env, kj::mv(a), keeper, *store, *updates, *resync, *bad, security,
-                                  kj::mv(control), kj::mv(adopt));
+  heartbeat = kj::heap<Heartbeat>(env, kj::mv(a), keeper, *store, replication->pipeline, *bad,
+                                  security, kj::mv(control), kj::mv(adopt));
   scrub->start();
   tasks->add(watchStore());
   tasks->add(watchRegistry());
@@ -264,7 +265,7 @@ Task<void> StorageServer::Impl::watchDisk() {
 bool StorageServer::Impl::nothingOpen() {
   // Each chain that this store served last it has as the others have it. What was so before this start is so still if nothing
   // has happened since.
-  if (!broken.empty() || updates->pendingCount() != 0) return false;
+  if (!broken.empty() || replication->pipeline.pendingCount() != 0) return false;
   return keeper.untouched() ? started.wasClean : keeper.owesNothing();
 }
 
@@ -279,8 +280,7 @@ Task<void> StorageServer::Impl::stop() {
   links = nullptr;
   strays = nullptr;
   scrub = nullptr;
-  resync = nullptr;
-  updates = nullptr;
+  replication = nullptr;
   bad = nullptr;
   if (store.get() != nullptr) {
     co_await store->close();
@@ -365,32 +365,33 @@ std::string StorageServer::Impl::statusJson() {
                state != MemberState::SYNCING;
     head += c.second.head().orDefault(NodeId()) == keeper.self() && keeper.self();
   }
-  return toJson(status::StoreDaemon{.name = options.name,
-                                    .store = identity.store,
-                                    .cluster = identity.cluster,
-                                    .node = keeper.self().value,
-                                    .incarnation = started.incarnation,
-                                    .registered = open && heartbeat->registered(),
-                                    .mayServe = keeper.mayServe(),
-                                    .version = versionText(),
-                                    .view = keeper.view().version,
-                                    .viewSettled = open ? heartbeat->settledView() : 0,
-                                    .broken = broken,
-                                    .trouble = open ? heartbeat->lastError() : "",
-                                    .bytes = space.totalBytes,
-                                    .bytesFree = space.freeBytes,
-                                    .blocks = open ? store->blockCount() : 0,
-                                    .badBlocks = open ? bad->all().size() : 0,
-                                    .lostBlocks = open ? bad->lost() : 0,
-                                    .scrub = describeScrub(),
-                                    .chains = {.serving = serving,
-                                               .syncing = syncing,
-                                               .waiting = waiting,
-                                               .head = head,
-                                               .recovering = keeper.recovering().size(),
-                                               .bringingUp = open ? resync->running() : 0},
-                                    .uncommitted = open ? updates->pendingCount() : 0,
-                                    .bytesInMemory = admission.bytesHeld()});
+  return toJson(
+      status::StoreDaemon{.name = options.name,
+                          .store = identity.store,
+                          .cluster = identity.cluster,
+                          .node = keeper.self().value,
+                          .incarnation = started.incarnation,
+                          .registered = open && heartbeat->registered(),
+                          .mayServe = keeper.mayServe(),
+                          .version = versionText(),
+                          .view = keeper.view().version,
+                          .viewSettled = open ? heartbeat->settledView() : 0,
+                          .broken = broken,
+                          .trouble = open ? heartbeat->lastError() : "",
+                          .bytes = space.totalBytes,
+                          .bytesFree = space.freeBytes,
+                          .blocks = open ? store->blockCount() : 0,
+                          .badBlocks = open ? bad->all().size() : 0,
+                          .lostBlocks = open ? bad->lost() : 0,
+                          .scrub = describeScrub(),
+                          .chains = {.serving = serving,
+                                     .syncing = syncing,
+                                     .waiting = waiting,
+                                     .head = head,
+                                     .recovering = keeper.recovering().size(),
+                                     .bringingUp = open ? replication->resync.running() : 0},
+                          .uncommitted = open ? replication->pipeline.pendingCount() : 0,
+                          .bytesInMemory = admission.bytesHeld()});
 }
 
 std::string StorageServer::Impl::metrics() {
@@ -408,12 +409,14 @@ std::string StorageServer::Impl::metrics() {
   w.gauge("dfs_store_view_version", "Version of the installed cluster view.",
           static_cast<double>(keeper.view().version));
   if (heartbeat.get() == nullptr) return w.finish();
-  w.counter("dfs_store_committed_total", "Updates committed.", updates->committedCount());
+  w.counter("dfs_store_committed_total", "Updates committed.",
+            replication->pipeline.committedCount());
   w.counter("dfs_store_whole_blocks_total", "Live updates sent as whole blocks.",
-            updates->wholeBlockCount());
-  w.counter("dfs_store_resync_blocks_total", "Blocks sent by resync.", resync->installedBlocks());
+            replication->pipeline.wholeBlockCount());
+  w.counter("dfs_store_resync_blocks_total", "Blocks sent by resync.",
+            replication->resync.installedBlocks());
   w.counter("dfs_store_resync_skipped_total", "Blocks that resync found already identical.",
-            resync->skippedBlocks());
+            replication->resync.skippedBlocks());
   w.counter("dfs_store_repaired_total", "Bad replicas repaired.", bad->repairedBlocks());
   if (scrub.get() != nullptr) {
     w.counter("dfs_store_scrubbed_total", "Blocks verified by scrubbing.", scrub->readBlocks());
@@ -423,7 +426,7 @@ std::string StorageServer::Impl::metrics() {
   w.gauge("dfs_store_lost_blocks", "Bad replicas for which no other store has a good one.",
           static_cast<double>(bad->lost()));
   w.gauge("dfs_store_uncommitted", "Updates applied and not committed.",
-          static_cast<double>(updates->pendingCount()));
+          static_cast<double>(replication->pipeline.pendingCount()));
   auto space = store->space();
   w.gauge("dfs_store_bytes", "Size of the disk.", static_cast<double>(space.totalBytes));
   w.gauge("dfs_store_free_bytes", "Free space on the disk.", static_cast<double>(space.freeBytes));

@@ -19,14 +19,13 @@ constexpr uint64_t kTendMs =
 
 }  // namespace
 
-BadBlocks::BadBlocks(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& forward,
-                     BlockTurns& turns)
+BadBlocks::BadBlocks(Env& env, ViewKeeper& keeper, BlockStore& store, UpdateLocks& locks,
+                     BlockRepairer& repairer)
     : env_(env),
       keeper_(keeper),
       store_(store),
-      forward_(forward),
-      turns_(turns),
-      units_(keeper, store, forward),
+      locks_(locks),
+      repairer_(repairer),
       tasks_(*this) {}
 
 void BadBlocks::taskFailed(kj::Exception&& e) {
@@ -72,21 +71,6 @@ void BadBlocks::repaired(BlockId block) {
   forget(block);
 }
 
-Task<Errno> BadBlocks::takeFrom(NodeId node, BlockId block) {
-  auto turn = co_await turns_.exclusive(block);
-  bool bothServe =
-      keeper_.serves(block.chain()) && node != keeper_.self() &&
-      keeper_.view().chain(block.chain())->stateOf(node).orDefault(MemberState::OFFLINE) ==
-          MemberState::SERVING;
-  if (!bothServe) co_return Errno::WRONG_EPOCH;
-  BlockVersion here;
-  KJ_IF_MAYBE(stored, store_.find(block)) here = stored->at;
-  auto err = co_await forward_.installFrom(node, block, here, true);
-  if (err == Errno::OK) err = co_await store_.sync();
-  if (err == Errno::OK) repaired(block);
-  co_return err;
-}
-
 void BadBlocks::found(BlockId block) {
   KJ_IF_MAYBE(stored, store_.find(block)) {
     auto known = bad_.find(block);
@@ -110,11 +94,11 @@ void BadBlocks::holdsLostUnits(BlockId block) {
 }
 
 Task<void> BadBlocks::mend(BlockId block, BlockVersion at) {
-  auto turn = co_await turns_.exclusive(block);
+  auto lock = co_await locks_.exclusive(block);
   KJ_DEFER(mending_.erase(block));
   bool still = false;
   KJ_IF_MAYBE(s, store_.find(block)) still = s->at == at;
-  if (still && keeper_.serves(block.chain())) co_await repairInTurn(block);
+  if (still && keeper_.serves(block.chain())) co_await repairLocked(block);
 }
 
 Task<void> BadBlocks::checkSharers(std::vector<SharedUnits> sharing) {
@@ -126,9 +110,9 @@ Task<void> BadBlocks::checkSharers(std::vector<SharedUnits> sharing) {
   }
 }
 
-Task<Repaired> BadBlocks::repairInTurn(BlockId block) {
+Task<Repaired> BadBlocks::repairLocked(BlockId block) {
   auto sharing = co_await store_.sharing(block);  // the repair ends that of the bad units
-  auto result = co_await units_.repair(block);
+  auto result = co_await repairer_.repair(block);
   auto before = stillBad(block);
   if (before == nullptr || !before->triedMs || result.whole())
     tasks_.add(checkSharers(kj::mv(sharing)));
@@ -149,23 +133,17 @@ Task<Repaired> BadBlocks::repairInTurn(BlockId block) {
   co_return result;
 }
 
-Task<Errno> BadBlocks::takeInTurn(NodeId from, BlockId block, BlockVersion atLeast) {
-  auto result = co_await units_.take(from, block, atLeast);
-  if (result.err == Errno::OK && result.left.any()) holdsLostUnits(block);
-  co_return result.err;
-}
-
 kj::Promise<Repaired> BadBlocks::repair(BlockId block) {
   if (bad_.count(block) == 0) found_.wake();
-  auto work = kj::Promise<Repaired>(takeTurnAndRepair(block)).fork();
+  auto work = kj::Promise<Repaired>(lockAndRepair(block)).fork();
   tasks_.add(work.addBranch().ignoreResult());
   return work.addBranch();
 }
 
-Task<Repaired> BadBlocks::takeTurnAndRepair(BlockId block) {
-  auto turn = co_await turns_.exclusive(block);
+Task<Repaired> BadBlocks::lockAndRepair(BlockId block) {
+  auto lock = co_await locks_.exclusive(block);
   if (!keeper_.serves(block.chain())) co_return Repaired{Errno::WRONG_EPOCH};
-  co_return co_await repairInTurn(block);
+  co_return co_await repairLocked(block);
 }
 
 Task<void> BadBlocks::tend() {
@@ -202,7 +180,7 @@ Task<void> BadBlocks::recheck(BlockId block) {
 }
 
 Task<Errno> BadBlocks::verify(BlockId block, UnitSet skipped) {
-  auto turn = co_await turns_.shared(block);
+  auto lock = co_await locks_.shared(block);
   co_return co_await store_.verify(block, skipped);
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// Copies here that do not match their sums: repaired from the other members' units, and told until then.
+// The blocks here that do not match their sums. Each is handed to a BlockRepairer, and reported until it is good again.
 //
 // Thread: the loop's. Owner: Server; outlives who reports here. Invariants:
 //   1. Nothing is forgotten but what has become good or was deleted, up to kBadBlocksMax; what is found beyond that is found again
@@ -12,14 +12,31 @@
 // that is no longer true is looked at like any other.
 
 #include "common/async/waiting.h"
-#include "storaged/chain/block_turns.h"
-#include "storaged/chain/unit_repair.h"
+#include "storaged/chain/update_locks.h"
+#include "storaged/chain/view_keeper.h"
 
+#include <map>
 #include <optional>
+#include <set>
 
 namespace dfs {
 
 inline constexpr size_t kBadBlocksMax = 1024;
+
+struct Repaired {
+  Errno err = Errno::OK;  // AGAIN: an online member did not answer; NO_SPACE, NO_BLOCK, IO: here
+  UnitSet left = {};      // no good replica of these was found
+  bool lost = false;      // some are left, and no member that was not asked can have them
+
+  bool whole() const { return err == Errno::OK && left.none(); }
+};
+
+class BlockRepairer {
+ public:
+  virtual ~BlockRepairer() noexcept(false) {}
+  virtual kj::Promise<Repaired> repair(BlockId block) = 0;
+  // REQUIRES: the caller holds the block's exclusive lock and does not cancel the call.
+};
 
 class BadBlocks final : private kj::TaskSet::ErrorHandler {
  public:
@@ -32,24 +49,22 @@ class BadBlocks final : private kj::TaskSet::ErrorHandler {
     uint32_t intactBytes() const;  // before the first of `left`
   };
 
-  BadBlocks(Env& env, ViewKeeper& keeper, BlockStore& store, Forward& forward, BlockTurns& turns);
+  BadBlocks(Env& env, ViewKeeper& keeper, BlockStore& store, UpdateLocks& locks,
+            BlockRepairer& repairer);
   KJ_DISALLOW_COPY(BadBlocks);
 
   Task<void> load();  // what the last run knew; before the first block is served
 
   void found(BlockId block);
-  // It did not match. Whoever calls may hold its turn.
+  // It did not match. Whoever calls may hold its lock.
   kj::Promise<void> nextFound() { return found_.next(); }  // one that was not known
 
   void holdsLostUnits(BlockId block);  // as found(), where the disk is not to blame
 
-  Task<Repaired> repairInTurn(BlockId block);
-  Task<Errno> takeInTurn(NodeId from, BlockId block, BlockVersion atLeast);
-  // As UnitRepair's, with its requirements; the outcome is noted here.
-  kj::Promise<Repaired> repair(BlockId block);  // takes the turn itself, and may be cancelled
-
-  Task<Errno> takeFrom(NodeId node, BlockId block);
-  // As StoreAdmin.mend.
+  Task<Repaired> repairLocked(BlockId block);
+  // As BlockRepairer::repair, with its requirements; the outcome is noted here.
+  kj::Promise<Repaired> repair(BlockId block);  // takes the lock itself, and may be cancelled
+  void repaired(BlockId block);                 // by somebody else
 
   const Bad* stillBad(BlockId block) const;  // null also if it was written to since
   const std::map<BlockId, Bad>& all() const { return bad_; }
@@ -58,16 +73,15 @@ class BadBlocks final : private kj::TaskSet::ErrorHandler {
   uint64_t repairedBlocks() const { return repaired_; }
   int64_t repairedAtSec() const { return repairedAtSec_; }  // the last one, since 1970
   kj::Maybe<BlockVersion> intactVersion(BlockId block, uint32_t bytes);
-  // Null: so many bytes of it cannot be the base of a copy here.
+  // Null: its first `bytes` are missing, uncommitted or damaged, and cannot be shared.
 
  private:
   void note(BlockId block, const Bad& now);
   void forget(BlockId block);
-  void repaired(BlockId block);
   Task<void> mend(BlockId block, BlockVersion at);
   Task<void> checkSharers(std::vector<SharedUnits> sharing);
   Task<void> tend();
-  Task<Repaired> takeTurnAndRepair(BlockId block);
+  Task<Repaired> lockAndRepair(BlockId block);
   Task<void> recheck(BlockId block);
   Task<Errno> verify(BlockId block, UnitSet skipped = {});
   Task<void> save();  // unless the file is up to date
@@ -76,9 +90,8 @@ class BadBlocks final : private kj::TaskSet::ErrorHandler {
   Env& env_;
   ViewKeeper& keeper_;
   BlockStore& store_;
-  Forward& forward_;
-  BlockTurns& turns_;
-  UnitRepair units_;
+  UpdateLocks& locks_;
+  BlockRepairer& repairer_;
 
   std::map<BlockId, Bad> bad_;
   std::set<BlockId> mending_;

@@ -4,6 +4,7 @@ namespace dfs {
 namespace {
 
 constexpr uint32_t kListedAtOnce = 32;
+constexpr uint32_t kLargeBlockBytesMin = 256U << 10;
 constexpr uint64_t kPageMs = 400;  // well within what the callers of another process wait for
 
 }  // namespace
@@ -33,6 +34,10 @@ Task<BlockPage> readBlockPage(Clock& clock, BlockStore& store, IdRange range, ui
     if (page.atEnd) break;
   }
   co_return kj::mv(page);
+}
+
+bool isSmallBlock(BlockStore& store, BlockId block) {
+  return store.find(block).orDefault(StoredBlock()).length < kLargeBlockBytesMin;
 }
 
 }  // namespace dfs

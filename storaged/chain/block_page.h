@@ -34,4 +34,6 @@ enum class Digests { WITHOUT, WITH };
 Task<BlockPage> readBlockPage(Clock& clock, BlockStore& store, IdRange range, uint32_t blocksMax,
                               Digests digests);
 
+bool isSmallBlock(BlockStore& store, BlockId block);  // reading it takes far less time than a seek
+
 }  // namespace dfs

@@ -1,5 +1,7 @@
 #include "storaged/chain/scrub.h"
 
+#include "common/async/retry.h"
+
 #include <algorithm>
 #include <cinttypes>
 #include <cstdio>
@@ -16,11 +18,11 @@ constexpr uint64_t kBurstsPerRoundMin = 256;
 
 }  // namespace
 
-Scrub::Scrub(Env& env, BlockStore& store, BlockTurns& turns, BadBlocks& bad, RepairPace& pace,
+Scrub::Scrub(Env& env, BlockStore& store, UpdateLocks& locks, BadBlocks& bad, RepairPace& pace,
              BackupShelf& backups, uint64_t periodSec)
     : env_(env),
       store_(store),
-      turns_(turns),
+      locks_(locks),
       bad_(bad),
       pace_(pace),
       backups_(backups),
@@ -98,11 +100,11 @@ Task<void> Scrub::checkIndex(uint64_t stepsMax) {
 Task<void> Scrub::check(BlockId block) {
   ++progress_.read;
   ++read_;
-  auto turn = co_await turns_.shared(block);
+  auto lock = co_await locks_.shared(block);
   auto skipped = co_await checkedWithOthers(block);
   auto err = co_await store_.verify(block, skipped);
   if (err == Errno::OK) {
-    turn = nullptr;  // this may take long
+    lock = nullptr;  // this may take long
     co_await store_.tidy(block);
   }
   if (err != Errno::CORRUPT) co_return;

@@ -24,7 +24,7 @@ class Scrub final : private kj::TaskSet::ErrorHandler {
     int64_t endedSec = 0;  // the round before; 0: there was none
   };
 
-  Scrub(Env& env, BlockStore& store, BlockTurns& turns, BadBlocks& bad, RepairPace& pace,
+  Scrub(Env& env, BlockStore& store, UpdateLocks& locks, BadBlocks& bad, RepairPace& pace,
         BackupShelf& backups, uint64_t periodSec);
   // periodSec 0: only when a person asks.
   KJ_DISALLOW_COPY(Scrub);
@@ -49,7 +49,7 @@ class Scrub final : private kj::TaskSet::ErrorHandler {
 
   Env& env_;
   BlockStore& store_;
-  BlockTurns& turns_;
+  UpdateLocks& locks_;
   BadBlocks& bad_;
   RepairPace& pace_;
   BackupShelf& backups_;

@@ -1,7 +1,5 @@
 #include "storaged/chain/scrub_order.h"
 
-#include "storaged/chain/block_layout.h"
-
 #include <algorithm>
 
 namespace dfs {

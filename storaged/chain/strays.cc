@@ -22,11 +22,11 @@ Task<std::vector<ChainId>> chainsOn(BlockStore& store) {
   co_return chains;
 }
 
-Strays::Strays(Env& env, ViewKeeper& keeper, BlockStore& store, BlockTurns& turns)
+Strays::Strays(Env& env, ViewKeeper& keeper, BlockStore& store, UpdateLocks& locks)
     : env_(env),
       keeper_(keeper),
       store_(store),
-      turns_(turns),
+      locks_(locks),
       running_(kj::Promise<void>(run()).eagerlyEvaluate([](kj::Exception&& e) {
         KJ_LOG(ERROR, "blocks that moved to other stores are not deleted here until the next start",
                e);
@@ -57,8 +57,8 @@ Task<void> Strays::erase(ChainId chain) {
       above = block;
       auto hold = co_await erasing_.alone();
       if (block.chain() != chain || !isStray(chain)) co_return;
-      auto turn = turns_.tryExclusive(block);
-      if (turn == nullptr) continue;  // in the next round
+      auto lock = locks_.tryExclusive(block);
+      if (lock == nullptr) continue;  // in the next round
       auto err = co_await store_.erase(block);
       if (err != Errno::OK) co_return;
     }

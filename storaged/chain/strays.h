@@ -7,7 +7,7 @@
 //   2. Once this store is a member again and quiet() has resolved, no more of that chain goes.
 
 #include "storaged/block/block_store.h"
-#include "storaged/chain/block_turns.h"
+#include "storaged/chain/update_locks.h"
 #include "storaged/chain/view_keeper.h"
 
 namespace dfs {
@@ -16,7 +16,7 @@ Task<std::vector<ChainId>> chainsOn(BlockStore& store);  // of which it has bloc
 
 class Strays {
  public:
-  Strays(Env& env, ViewKeeper& keeper, BlockStore& store, BlockTurns& turns);
+  Strays(Env& env, ViewKeeper& keeper, BlockStore& store, UpdateLocks& locks);
   KJ_DISALLOW_COPY(Strays);
 
   kj::Promise<void> quiet() { return erasing_.shared().ignoreResult(); }
@@ -29,7 +29,7 @@ class Strays {
   Env& env_;
   ViewKeeper& keeper_;
   BlockStore& store_;
-  BlockTurns& turns_;
+  UpdateLocks& locks_;
   FifoLock erasing_;
   kj::Promise<void> running_;
 };

@@ -32,8 +32,10 @@ void ViewKeeper::registered(NodeId self, Uuid cluster, uint64_t incarnation) {
 void ViewKeeper::install(View view) {
   if (view.version <= view_.version) return;
   KJ_REQUIRE(view.cluster == cluster_, "a view of another cluster");
+  reconfigured_.clear();
   for (auto& entry : view.chains) {
     auto id = entry.first;
+    if (entry.second.epoch != epochOf(id)) reconfigured_.push_back(id);
     auto before = dfs::stateIn(view_, self_, id);
     auto now = dfs::stateIn(view, self_, id);
     untouched_ = untouched_ && !takesUpdates(now);
@@ -43,11 +45,14 @@ void ViewKeeper::install(View view) {
     } else if (now != MemberState::SERVING) {
       recovering_.erase(id);
     } else if (!takesUpdates(before)) {
-      // Serving without having been brought up: what lies uncommitted here is the chain's now.
+      // Serving without having been resynced: what lies uncommitted here is the chain's now.
       recovering_.insert(id);
     }
   }
   view_ = kj::mv(view);
+  std::erase_if(synced_, [this](const auto& entry) {
+    return epochOf(entry.first) != entry.second || stateIn(entry.first) != MemberState::SYNCING;
+  });
   for (auto& hook : hooks_) hook();
   changed_.wake();
 }
@@ -55,6 +60,10 @@ void ViewKeeper::install(View view) {
 void ViewKeeper::recovered(ChainId chain) {
   recovering_.erase(chain);
   changed_.wake();
+}
+
+void ViewKeeper::markSynced(ChainId chain) {
+  if (stateIn(chain) == MemberState::SYNCING) synced_[chain] = epochOf(chain);
 }
 
 void ViewKeeper::extendRight(uint64_t untilBootMs) {
@@ -119,7 +128,7 @@ static Task<bool> waitVersion(ViewKeeper* keeper, uint64_t version) {
 
 // Before its first registration a daemon knows no cluster: that is no refusal for good, for who asks
 // would give up, but a view that is not there yet.
-Task<Errno> ViewKeeper::caughtUp(At at) {
+Task<Errno> ViewKeeper::caughtUp(RequestContext at) {
   if (cluster_ && at.cluster != cluster_.low) co_return Errno::WRONG_CLUSTER;
   if (view_.version >= at.view) co_return Errno::OK;
   // The long poll for the next view is always under way: it is only to be waited for.
@@ -130,7 +139,7 @@ Task<Errno> ViewKeeper::caughtUp(At at) {
   co_return ok ? Errno::OK : Errno::WRONG_EPOCH;
 }
 
-Errno ViewKeeper::admits(const At& at, ChainId chain) const {
+Errno ViewKeeper::admits(const RequestContext& at, ChainId chain) const {
   if (cluster_ && at.cluster != cluster_.low) return Errno::WRONG_CLUSTER;
   if (!mayServe() || view_.version < at.view) return Errno::WRONG_EPOCH;
   if (at.session && !view_.live(at.session)) return Errno::NOT_LIVE;
@@ -138,14 +147,14 @@ Errno ViewKeeper::admits(const At& at, ChainId chain) const {
   return Errno::OK;
 }
 
-Errno ViewKeeper::admitsHead(const At& at, ChainId chain) const {
+Errno ViewKeeper::admitsHead(const RequestContext& at, ChainId chain) const {
   auto refusal = admits(at, chain);
   if (refusal != Errno::OK) return refusal;
   auto head = KJ_ASSERT_NONNULL(view_.chain(chain)->head());
   return head == self_ ? Errno::OK : Errno::WRONG_EPOCH;
 }
 
-Errno ViewKeeper::admitsReplica(const At& at, ChainId chain) const {
+Errno ViewKeeper::admitsReplica(const RequestContext& at, ChainId chain) const {
   if (cluster_ && at.cluster != cluster_.low) return Errno::WRONG_CLUSTER;
   if (view_.version < at.view || !knowsUs()) return Errno::WRONG_EPOCH;
   if (epochOf(chain) != at.epoch || at.epoch == 0) return Errno::WRONG_EPOCH;

@@ -24,14 +24,14 @@
 
 namespace dfs {
 
-struct At {
-  // What a sender takes the world to be: schema::At.
+struct RequestContext {
+  // The sender's view version, session, chain epoch and cluster: schema::At.
   uint64_t view = 0;
   SessionId session;
   uint64_t epoch = 0;
   uint64_t cluster = 0;
 };
-inline At fromWire(schema::At::Reader r) {
+inline RequestContext fromWire(schema::At::Reader r) {
   return {r.getView(), SessionId(r.getSession()), r.getEpoch(), r.getCluster()};
 }
 
@@ -46,6 +46,8 @@ class ViewKeeper {
   // incarnation is never taken (C4).
   void onInstall(kj::Function<void()> hook) { hooks_.push_back(kj::mv(hook)); }
   // Called in each install, before anybody who waits goes on. REQUIRES: its owner goes with us.
+  const std::vector<ChainId>& reconfigured() const { return reconfigured_; }
+  // The chains that have a new epoch in the last installed view.
   void extendRight(uint64_t untilBootMs);
   void loseRight() { rightUntilMs_ = 0; }
 
@@ -59,14 +61,14 @@ class ViewKeeper {
   kj::Promise<void> moved(ChainId chain, uint64_t epoch);
   // Resolves when the chain is no longer in that epoch.
 
-  Task<Errno> caughtUp(At at);
+  Task<Errno> caughtUp(RequestContext at);
   // Waits, at most kViewWaitMs, for a view that is not older than the sender's. WRONG_CLUSTER;
   // WRONG_EPOCH if it does not come.
-  Errno admits(const At& at, ChainId chain) const;
+  Errno admits(const RequestContext& at, ChainId chain) const;
   // May a client's request be served by this member now: cluster, right, session (0 passes), epoch,
   // state. WRONG_CLUSTER, WRONG_EPOCH, NOT_LIVE.
-  Errno admitsHead(const At& at, ChainId chain) const;  // and this member is the head
-  Errno admitsReplica(const At& at, ChainId chain) const;
+  Errno admitsHead(const RequestContext& at, ChainId chain) const;  // and this member is the head
+  Errno admitsReplica(const RequestContext& at, ChainId chain) const;
   // May a predecessor's update enter here: cluster, epoch, state serving or syncing. Ended sessions
   // pass (C3).
   bool serves(ChainId chain) const;          // by the view; not asking for the right
@@ -79,12 +81,15 @@ class ViewKeeper {
   // Nobody serves it, and this member was chosen to: first it compares what it has with the others
   // that served last (C5).
   void recovered(ChainId chain);
+  void markSynced(ChainId chain);  // it is complete and durable here; ignored unless SYNCING
+  const std::map<ChainId, uint64_t>& synced() const { return synced_; }
+  // Those that this member asks to serve, with their epochs (Y6).
 
   bool caughtUpWithChains() const;
   // It serves each of its chains, except those that have all their replicas without it.
 
   bool untouched() const { return untouched_; }
-  // Since this start no chain has been served here, nor brought up.
+  // Since this start no chain has been served here, nor resynced.
   bool owesNothing() const;
   // No chain waits for what an earlier start had, or is being settled.
 
@@ -98,6 +103,8 @@ class ViewKeeper {
   uint64_t rightUntilMs_ = 0;
   View view_;
   std::set<ChainId> recovering_;
+  std::map<ChainId, uint64_t> synced_;
+  std::vector<ChainId> reconfigured_;
   bool untouched_ = true;
   std::vector<kj::Function<void()>> hooks_;
   Signal changed_;

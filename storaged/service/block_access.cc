@@ -48,7 +48,7 @@ Errno checkRead(schema::StorageDaemon::ReadParams::Reader p) {
   return BlockId(p.getBlock()).chain() ? Errno::OK : Errno::INVAL;
 }
 
-Errno checkWrite(const At& at, Payload& p) {
+Errno checkWrite(const RequestContext& at, Payload& p) {
   // The cheap refusals, in one place.
   if (!at.session) return Errno::NOT_LIVE;
   if (p.request.client != at.session.value || p.request.sequence == 0) return Errno::INVAL;
@@ -75,12 +75,13 @@ void fillStamps(AccessParts& parts, const ChainInfo& chain, schema::Written::Bui
   }
 }
 
-Task<WriteAnswer> writeAdmitted(AccessParts* parts, At at, kj::Own<Payload> payload) {
+Task<WriteAnswer> writeAdmitted(AccessParts* parts, RequestContext at, kj::Own<Payload> payload) {
   auto block = payload->block;
   auto refusal = co_await parts->keeper.caughtUp(at);
   if (refusal == Errno::OK) refusal = parts->keeper.admitsHead(at, block.chain());
   if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
-  auto answer = co_await parts->updates.write(at, kj::mv(payload));
+  ++parts->counts.updatesSeen;
+  auto answer = co_await parts->replication.head.write(at, kj::mv(payload));
   co_return answer;
 }
 
@@ -107,7 +108,7 @@ void answerWrite(AccessParts& parts, schema::Write::Reader write, WriteAnswer an
   results.setVersion(answer.version);
   results.setSynced(answer.synced);
   parts.counts.syncs += answer.synced;
-  results.setRoomy(parts.updates.space().roomyFrom(chain, write.getAt().getEpoch()));
+  results.setRoomy(parts.replication.reservations.hasHeadroom(chain, write.getAt().getEpoch()));
   fillStamps(parts, *parts.keeper.view().chain(chain), results);
 }
 
@@ -208,7 +209,7 @@ Task<void> readOne(AccessParts* parts, ReadContext context) {
     co_return;
   }
   // Behind an update of this block, if there is one, until it is committed (C9).
-  auto turn = co_await parts->turns.shared(block);
+  auto lock = co_await parts->locks.shared(block);
   bool foreign = false;
   KJ_IF_MAYBE(stored, parts->store.find(block)) {
     foreign = stored->request.client != at.session.value && parts->store.unsynced(block);
@@ -251,15 +252,15 @@ Task<void> readOne(AccessParts* parts, ReadContext context) {
   for (uint32_t i = 0; i < bytes.sums.size(); ++i) sums.set(i, bytes.sums[i]);
 }
 
-Task<Outcome<BlockPiece>> readSmallOne(AccessParts* parts, At at,
+Task<Outcome<BlockPiece>> readSmallOne(AccessParts* parts, RequestContext at,
                                        schema::StorageDaemon::Wanted::Reader wanted) {
   // References into the call's params, which readSmallAll() keeps.
   BlockId block(wanted.getBlock());
   at.epoch = wanted.getEpoch();
   auto refusal = parts->keeper.admits(at, block.chain());
   if (refusal != Errno::OK) co_return refusal;
-  if (parts->turns.updated(block) || parts->store.unsynced(block)) co_return Errno::AGAIN;
-  auto turn = co_await parts->turns.shared(block);
+  if (parts->locks.updated(block) || parts->store.unsynced(block)) co_return Errno::AGAIN;
+  auto lock = co_await parts->locks.shared(block);
   auto piece = co_await parts->store.read(block, 0, wanted.getBytes());
   if (piece.err() == Errno::CORRUPT) foundCorrupt(*parts, block);
   refusal = parts->keeper.admits(at, block.chain());
@@ -299,7 +300,7 @@ Task<void> readSmallAll(AccessParts* parts, ReadSmallContext context) {
   }
 }
 
-Errno checkChains(AccessParts& parts, At at,
+Errno checkChains(AccessParts& parts, RequestContext at,
                   capnp::List<schema::StorageDaemon::ChainAt>::Reader chains) {
   for (auto c : chains) {
     at.epoch = c.getEpoch();

@@ -7,10 +7,9 @@
 // compared once more at each reply (C4).
 
 #include "common/storage/backup_shelf.h"
-#include "storaged/chain/resync.h"
 #include "storaged/chain/scrub.h"
 #include "storaged/chain/strays.h"
-#include "storaged/chain/update.h"
+#include "storaged/replica/replication.h"
 #include "storaged/service/admission.h"
 #include "storaged/service/calls.h"
 
@@ -26,6 +25,7 @@ struct RequestTimes {
 struct AccessCounts {
   uint64_t reads = 0, readBytes = 0, writes = 0, writeBytes = 0, syncs = 0;
   uint64_t refused = 0, corrupt = 0, outcomesUnknown = 0;
+  uint64_t updatesSeen = 0;  // clients' writes, at any place in a chain
   RequestTimes readTimes, writeTimes;
 };
 
@@ -34,9 +34,8 @@ struct AccessParts {
   Env& env;
   ViewKeeper& keeper;
   BlockStore& store;
-  Updates& updates;
-  Resync& resync;
-  BlockTurns& turns;
+  Replication& replication;
+  UpdateLocks& locks;
   Admission& admission;
   AccessCounts& counts;
   BadBlocks& bad;

@@ -31,21 +31,22 @@ Errno checkApply(schema::Apply::Reader apply, Payload& p) {
   return badCopy || apply.getVersion() == 0 ? Errno::INVAL : p.verify();
 }
 
-kj::Promise<RoomAnswer> applyOne(AccessParts& parts, schema::Apply::Reader apply,
-                                 UpdateFields fields, kj::Own<Kept> kept) {
+kj::Promise<ReplicaReply> applyOne(AccessParts& parts, schema::Apply::Reader apply,
+                                   UpdateFields fields, kj::Own<Kept> kept) {
   auto payload = payloadOf(apply.getUpdate(), fields, kj::mv(kept));
   payload->copiedAt = {apply.getCopiedEpoch(), apply.getCopiedVersion()};
   auto refusal = checkApply(apply, *payload);
-  if (refusal != Errno::OK) return RoomAnswer{refusal, false};
+  if (refusal != Errno::OK) return ReplicaReply{refusal, false};
   BlockVersion version{apply.getEpoch(), apply.getVersion()};
-  return parts.updates.apply(fromWire(apply.getAt()), kj::mv(payload), version,
-                             apply.getBaseEpoch());
+  ++parts.counts.updatesSeen;
+  return parts.replication.receiver.apply(fromWire(apply.getAt()), kj::mv(payload), version,
+                                          apply.getBaseEpoch());
 }
 
-void answerApply(AccessParts& parts, schema::Apply::Reader apply, RoomAnswer answer,
+void answerApply(AccessParts& parts, schema::Apply::Reader apply, ReplicaReply answer,
                  schema::Applied::Builder results) {
   results.setErr(answer.err);
-  results.setRoomy(answer.roomy);
+  results.setRoomy(answer.hasHeadroom);
   results.setSynced(answer.synced);
   if (answer.err == Errno::OK)
     stampSelf(parts, BlockId(apply.getUpdate().getBlock()).chain(), results);
@@ -60,10 +61,10 @@ Task<void> applyAlone(AccessParts* parts, ApplyContext context) {
 template <typename Context>
 Task<void> applyAll(AccessParts* parts, Context context, UpdateFields fields) {
   auto updates = context.getParams().getUpdates();
-  auto works = kj::heapArrayBuilder<kj::Promise<RoomAnswer>>(updates.size());
+  auto works = kj::heapArrayBuilder<kj::Promise<ReplicaReply>>(updates.size());
   for (auto update : updates) {
     auto work = applyOne(*parts, update, fields, keep(context));
-    works.add(work.catch_([](kj::Exception&&) { return RoomAnswer{Errno::AGAIN, false}; }));
+    works.add(work.catch_([](kj::Exception&&) { return ReplicaReply{Errno::AGAIN, false}; }));
   }
   auto answers = co_await kj::joinPromises(works.finish());
   auto results = context.getResults(capnp::MessageSize{uint64_t(updates.size()) * 16 + 32, 0});
@@ -105,7 +106,7 @@ Task<void> installOne(AccessParts* parts, InstallContext context) {
   }
   piece->layout =
       layoutFromWire(block, state.getLength(), params.getSharing(), params.getAllocated());
-  auto shared = co_await parts->updates.install(at, kj::mv(piece));
+  auto shared = co_await parts->replication.receiver.install(at, kj::mv(piece));
   results.setAcceptsHoles(true);
   results.setErr(shared.err());
   if (!shared.ok()) co_return;
@@ -171,12 +172,12 @@ Task<void> removeMany(AccessParts* parts, RemoveContext context) {
   auto blocks = kj::heapArray<BlockId>(list.size());
   for (uint32_t i = 0; i < list.size(); ++i) blocks[i] = BlockId(list[i]);
   auto at = fromWire(params.getAt());
-  auto err = co_await parts->updates.remove(at, kj::mv(blocks));
+  auto err = co_await parts->replication.receiver.remove(at, kj::mv(blocks));
   context.getResults().setErr(err);
 }
 
 Task<void> acceptDoubtful(AccessParts* parts, BlockId block) {
-  auto turn = co_await parts->turns.exclusive(block);
+  auto lock = co_await parts->locks.exclusive(block);
   bool doubtful = false;
   KJ_IF_MAYBE(stored, parts->store.find(block)) doubtful = stored->doubtful;
   if (doubtful) co_await parts->store.accept(block);
@@ -189,7 +190,7 @@ Task<void> tellLayout(BlockStore& store, BlockId block, S::FetchResults::Builder
 }
 
 Task<void> salvageOne(AccessParts* parts, FetchContext context) {
-  // Without the block's turn: this member may hold it while it waits for the one that asks.
+  // Without the block's lock: this member may hold it while it waits for the one that asks.
   auto params = context.getParams();
   BlockId block(params.getBlock());
   co_await parts->store.prefetch(block);
@@ -229,14 +230,14 @@ Task<void> fetchOne(AccessParts* parts, FetchContext context) {
     co_await salvageOne(parts, context);
     co_return;
   }
-  // Without its turn: this member may have that to ask the asker the same.
+  // Without its lock: this member may have that to ask the asker the same.
   if (err == Errno::OK && parts->bad.stillBad(block) != nullptr) err = Errno::CORRUPT;
   if (err != Errno::OK) {
     context.getResults().setErr(err);
     co_return;
   }
   if (params.getAsItLies()) co_await acceptDoubtful(parts, block);
-  auto turn = co_await parts->turns.shared(block);
+  auto lock = co_await parts->locks.shared(block);
   StoredBlock stored;
   KJ_IF_MAYBE(s, parts->store.find(block)) {
     stored = *s;
@@ -268,7 +269,7 @@ Task<void> fetchOne(AccessParts* parts, FetchContext context) {
 Task<void> syncedOne(AccessParts* parts, SyncedContext context) {
   auto params = context.getParams();
   auto at = fromWire(params.getAt());
-  auto err = co_await parts->resync.syncedHere(at, ChainId(params.getChain()));
+  auto err = co_await parts->replication.receiver.finishResync(at, ChainId(params.getChain()));
   context.getResults().setErr(err);
 }
 
@@ -282,9 +283,9 @@ Task<void> reserveOne(AccessParts* parts, ReserveContext context) {
     context.getResults().setErr(Errno::INVAL);
     co_return;
   }
-  auto answer = co_await parts->updates.space().reserve(at, kj::mv(shape));
+  auto answer = co_await parts->replication.reservations.reserveForPredecessor(at, kj::mv(shape));
   context.getResults().setErr(answer.err);
-  context.getResults().setRoomy(answer.roomy);
+  context.getResults().setRoomy(answer.hasHeadroom);
 }
 
 }  // namespace

@@ -18,8 +18,8 @@ Task<void> removeFreed(AccessParts* parts, FreeContext context) {
   for (auto value : list) {
     BlockId block(value);
     // Never waits for a block that somebody is at: the name server asks again.
-    auto turn = parts->turns.tryExclusive(block);
-    if (turn == nullptr) continue;
+    auto lock = parts->locks.tryExclusive(block);
+    if (lock == nullptr) continue;
     auto err = co_await parts->store.erase(block);
     if (err != Errno::OK) break;  // the store is out of service
     gone.push_back(block);
@@ -35,13 +35,13 @@ Task<void> removeFreed(AccessParts* parts, FreeContext context) {
 
 Task<void> verifyOne(AccessParts* parts, VerifyContext context) {
   BlockId block(context.getParams().getBlock());
-  auto turn = co_await parts->turns.shared(block);
+  auto lock = co_await parts->locks.shared(block);
   auto err = co_await parts->store.verify(block);
   if (err == Errno::CORRUPT) {
     parts->bad.found(block);
-    turn = nullptr;
-    turn =
-        co_await parts->turns.shared(block);  // behind the repair, whose outcome fsck asks for next
+    lock = nullptr;
+    lock =
+        co_await parts->locks.shared(block);  // behind the repair, whose outcome fsck asks for next
   }
   context.getResults().setErr(err);
 }
@@ -50,8 +50,8 @@ template <typename Context> kj::Promise<void> answer(Context context, kj::Promis
   return work.then([context](Errno err) mutable { context.getResults().setErr(err); });
 }
 
-At inEpoch(const ViewKeeper& keeper, uint64_t epoch) {
-  At at;
+RequestContext inEpoch(const ViewKeeper& keeper, uint64_t epoch) {
+  RequestContext at;
   at.epoch = epoch;
   at.cluster = keeper.view().cluster.low;
   return at;
@@ -144,7 +144,8 @@ kj::Promise<void> Control::trim(TrimContext context) {
     auto params = context.getParams();
     auto to = params.getTo();
     auto at = inEpoch(parts_.keeper, params.getChainEpoch());
-    return answer(context, parts_.updates.trim(at, BlockId(params.getBlock()),
+    return answer(context,
+                  parts_.replication.head.trim(at, BlockId(params.getBlock()),
                                                {to.getEpoch(), to.getVersion()}, to.getLength()));
   });
 }
@@ -181,8 +182,8 @@ kj::Promise<void> AdminAccess::scrub(ScrubContext) {
 kj::Promise<void> AdminAccess::mend(MendContext context) {
   return calls_->run([this, context]() mutable {
     auto params = context.getParams();
-    return answer(context,
-                  parts_.bad.takeFrom(NodeId(params.getFrom()), BlockId(params.getBlock())));
+    return answer(context, parts_.replication.repair.mend(NodeId(params.getFrom()),
+                                                          BlockId(params.getBlock())));
   });
 }
 

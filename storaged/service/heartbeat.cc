@@ -31,14 +31,13 @@ kj::Promise<bool> unlessFails(kj::Promise<T> p, kj::Function<void(kj::Exception&
 }  // namespace
 
 Heartbeat::Heartbeat(Env& env, Announcement announcement, ViewKeeper& keeper, BlockStore& store,
-                     Updates& updates, Resync& resync, BadBlocks& bad, SecurityFiles& security,
+                     WritePipeline& pipeline, BadBlocks& bad, SecurityFiles& security,
                      schema::NodeControl::Client control, Adopt adopt)
     : env_(env),
       announcement_(kj::mv(announcement)),
       keeper_(keeper),
       store_(store),
-      updates_(updates),
-      resync_(resync),
+      pipeline_(pipeline),
       bad_(bad),
       security_(security),
       control_(kj::mv(control)),
@@ -304,15 +303,15 @@ Task<bool> Heartbeat::beat() {
   req.setViewInstalled(keeper_.view().version);
   req.setViewSettled(settled_);
   fill(req.initSpace());
-  auto asks = resync_.asksToServe();
-  auto synced = req.initSynced(static_cast<uint32_t>(asks.size()));
-  for (uint32_t i = 0; i < asks.size(); ++i) {
-    synced[i].setChain(static_cast<uint32_t>(asks[i].first.value));
-    synced[i].setEpoch(asks[i].second);
+  auto synced = req.initSynced(static_cast<uint32_t>(keeper_.synced().size()));
+  uint32_t listed = 0;
+  for (auto [chain, epoch] : keeper_.synced()) {
+    synced[listed].setChain(static_cast<uint32_t>(chain.value));
+    synced[listed++].setEpoch(epoch);
   }
   req.setBroken(broken_);
-  if (updates_.isBlocked()) req.setActivity(schema::Registration::Activity::BLOCKED);
-  if (updates_.pendingCount() == 0 && keeper_.recovering().empty())
+  if (pipeline_.isBlocked()) req.setActivity(schema::Registration::Activity::BLOCKED);
+  if (pipeline_.pendingCount() == 0 && keeper_.recovering().empty())
     req.setActivity(schema::Registration::Activity::IDLE);
   if (sentMs >= reportAtMs_) fill(req.initReport());
   auto badNow = bad_.changes();
@@ -348,7 +347,7 @@ Task<void> Heartbeat::settle() {
       co_await keeper_.changed();
       continue;
     }
-    co_await updates_.noneOfTheDead();
+    co_await pipeline_.awaitFencedWrites();
     if (!keeper_.recovering().empty()) continue;
     version = kj::min(version, keeper_.view().version);
     // One sync serves all that ended; where nothing was written it is cheap.

@@ -13,8 +13,7 @@
 #include "common/async/retry.h"
 #include "common/cluster/leader_link.h"
 #include "storaged/block/block_store.h"
-#include "storaged/chain/resync.h"
-#include "storaged/chain/update.h"
+#include "storaged/replica/write_pipeline.h"
 #include "storaged/service/last_moment.h"
 #include "storaged/service/security_files.h"
 #include "storaged/service/starts.h"
@@ -49,7 +48,7 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
   // Makes a first registration's cluster durable in the store's identity.
 
   Heartbeat(Env& env, Announcement announcement, ViewKeeper& keeper, BlockStore& store,
-            Updates& updates, Resync& resync, BadBlocks& bad, SecurityFiles& security,
+            WritePipeline& pipeline, BadBlocks& bad, SecurityFiles& security,
             schema::NodeControl::Client control, Adopt adopt);
   KJ_DISALLOW_COPY(Heartbeat);
 
@@ -85,8 +84,7 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
   uint64_t sharersAtMs_ = 0;  // when they were counted
   ViewKeeper& keeper_;
   BlockStore& store_;
-  Updates& updates_;
-  Resync& resync_;
+  WritePipeline& pipeline_;
   BadBlocks& bad_;
   SecurityFiles& security_;
   schema::NodeControl::Client control_;

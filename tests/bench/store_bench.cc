@@ -8,7 +8,7 @@
 #include "common/host/stopwatch.h"
 #include "common/program/process.h"
 #include "storaged/block/disk_block_store.h"
-#include "storaged/chain/range_comparison.h"
+#include "storaged/replica/range_comparison.h"
 
 #include <sys/stat.h>
 #include <unistd.h>

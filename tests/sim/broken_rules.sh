@@ -19,7 +19,7 @@ M10-read-ahead-of-one-version	fuse-client/file/read_ahead.cc	if (streams.version
 M4-late-answers	fuse-client/meta/metadata_cache.cc	return keep.getCount() >= heard_ &&	return (BROKEN || keep.getCount() >= heard_) &&
 Y1-synced-before-it-is-seen	fuse-client/file/flusher.cc	auto err = co_await syncStamps(kj::addRef(*file));	auto err = Errno::OK; if (!BROKEN) err = co_await syncStamps(kj::addRef(*file));
 C4-the-right-to-serve	storaged/chain/view_keeper.cc	return env_.clock.bootMs() < rightUntilMs_;	return BROKEN || env_.clock.bootMs() < rightUntilMs_;
-C9-behind-an-update	storaged/service/block_access.cc	auto turn = co_await parts->turns.shared(block);	auto turn = co_await parts->turns.shared(BROKEN ? BlockId() : block);
+C9-behind-an-update	storaged/service/block_access.cc	auto lock = co_await parts->locks.shared(block);	auto lock = co_await parts->locks.shared(BROKEN ? BlockId() : block);
 V7-no-padding-below-the-size	fuse-client/file/kernel_file.cc	if (end_ <= fileSize) return true;	if (BROKEN || end_ <= fileSize) return true;
 R1-ends	fuse-client/file/block_map.cc	if (to > plan.old.end) plan.clearFrom	if (!BROKEN && to > plan.old.end) plan.clearFrom
 B2-overwrites-go-into-the-log	storaged/block/block_updater.cc	update.sums.where(occupiesDisk) : own;	update.sums.where(occupiesDisk) : BROKEN ? UnitSet() : own;
@@ -27,7 +27,7 @@ Y6-whole-before-it-serves	nameserver/cluster/healing.cc	{node, MemberState::WAIT
 H2-forgotten-last	nameserver/cluster/healing.cc	if (without(sound, node).size() < chain.replicas)	if (!BROKEN && without(sound, node).size() < chain.replicas)
 H2-only-strays-go	storaged/chain/strays.cc	chain->stateOf(keeper_.self()) == nullptr	(BROKEN ? keeper_.stateIn(id) != MemberState::SERVING : chain->stateOf(keeper_.self()) == nullptr)
 H4-stores-that-are-apart	nameserver/cluster/chain_rules.cc	if (before != nullptr && apart(	if (!BROKEN && before != nullptr && apart(
-C13-read-only-chains	storaged/chain/update.cc	keeper_.view().chain(id)->isReadOnly()	!BROKEN && keeper_.view().chain(id)->isReadOnly()
+C13-read-only-chains	storaged/replica/write_pipeline.cc	keeper.view().chain(id)->isReadOnly()	!BROKEN && keeper.view().chain(id)->isReadOnly()
 H5-scrub	storaged/chain/scrub.cc	bad_.found(block);	if (!BROKEN) bad_.found(block);
 H6-a-restore-finds-what-has-moved	nameserver/cluster/chain_controller.cc	next = withForgottenCopy(next, node);	if (!BROKEN) next = withForgottenCopy(next, node);
 S4-rights-need-a-leader	nameserver/raft/pings.cc	if (quorum_ == 1) return kj::READY_NOW;	if (BROKEN || quorum_ == 1) return kj::READY_NOW;

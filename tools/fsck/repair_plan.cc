@@ -1,21 +1,23 @@
 #include "tools/fsck/repair_plan.h"
 
+#include "common/cluster/replica_rank.h"
+
 namespace dfs::fsck {
 namespace {
 
 void planCopies(const Picture& picture, BlockId block, Repairs& repairs) {
-  // Every serving member gets the newest copy that matches its sums; of equally new ones that of the first in the chain.
+  // Every serving member gets the newest copy that matches its sums; of equally new ones that of the first in the chain (C16).
   auto chain = picture.view.chain(block.chain());
   if (chain == nullptr) return;
   std::map<NodeId, const Copy*> good;
   NodeId best;
-  auto age = [&](NodeId id) { return std::pair(good[id]->epoch, good[id]->version); };
+  auto rank = [&](NodeId id) { return ReplicaRank{good[id]->epoch, good[id]->version}; };
   for (auto& m : chain->members) {
     auto store = picture.stores.find(m.node);
     if (m.state != MemberState::SERVING || store == picture.stores.end()) continue;
     auto copy = store->second.find(block);
     good[m.node] = copy == store->second.end() || copy->second.bad ? nullptr : &copy->second;
-    if (good[m.node] != nullptr && (!best || age(m.node) > age(best))) best = m.node;
+    if (good[m.node] != nullptr && (!best || rank(m.node).outranks(rank(best)))) best = m.node;
   }
   for (auto& [id, copy] : good) {
     if (best && (copy == nullptr || !copy->sameAs(*good[best]))) repairs.copies[{block, id}] = best;

@@ -1,5 +1,6 @@
 #include "tools/rescue/found_blocks.h"
 
+#include "common/cluster/replica_rank.h"
 #include "nameserver/meta/may_be_behind.h"
 
 #include <algorithm>
@@ -44,10 +45,10 @@ std::vector<FoundBlocks::Copy> FoundBlocks::copiesOf(BlockId block) {
     });
   }
   auto rank = [](const Copy& c) {
-    return std::tuple(c.state.at.epoch, c.state.at.version, !c.state.doubtful);
+    return ReplicaRank{c.state.at.epoch, c.state.at.version, c.state.doubtful};
   };
   std::stable_sort(copies.begin(), copies.end(),
-                   [&](auto& a, auto& b) { return rank(a) > rank(b); });
+                   [&](auto& a, auto& b) { return rank(a).outranks(rank(b)); });
   return copies;
 }
 

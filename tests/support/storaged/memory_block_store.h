@@ -28,12 +28,16 @@ struct MemoryBlocks {
   uint64_t since = 1;
   uint64_t capacity = uint64_t(1) << 40;
   uint64_t applies = 0;
-  uint64_t applyMs = 0;  // that each takes longer
+  uint64_t applyMs = 0, reserveMs = 0;  // that each takes longer
   uint64_t syncs = 0;
   bool failed = false;
   bool isFormatFinal = false;
 
-  uint64_t used() const { return (blocks.size() + reserved.size()) * uint64_t(kBlockBytes); }
+  uint64_t used() const {
+    uint64_t count = blocks.size();
+    for (auto block : reserved) count += !blocks.contains(block);
+    return count * kBlockBytes;
+  }
 };
 
 class MemoryBlockStore final : public BlockStore {
@@ -50,8 +54,8 @@ class MemoryBlockStore final : public BlockStore {
   kj::Promise<Errno> reserve(const BlockWrite& write) override {
     bool need = disk_->blocks.count(write.block) == 0 && disk_->reserved.count(write.block) == 0;
     if (need && disk_->used() + kBlockBytes > disk_->capacity) return Errno::NO_SPACE;
-    if (need) disk_->reserved.insert(write.block);
-    return soon(Errno::OK);
+    disk_->reserved.insert(write.block);
+    return delay(disk_->reserveMs).then([]() { return Errno::OK; });
   }
   void unreserve(BlockId block) override { disk_->reserved.erase(block); }
   kj::Promise<Errno> apply(BlockWrite write) override {
@@ -273,8 +277,9 @@ class MemoryBlockStore final : public BlockStore {
     b.allocated |= unitsTouchedBy(write.allocate);
   }
 
-  kj::Promise<void> delay() {
-    return env_.clock.timer().afterDelay((10 + env_.random.below(200)) * kj::MICROSECONDS);
+  kj::Promise<void> delay(uint64_t extraMs = 0) {
+    auto us = 10 + env_.random.below(200) + extraMs * 1000;
+    return env_.clock.timer().afterDelay(us * kj::MICROSECONDS);
   }
   kj::Promise<Errno> soon(Errno err) {
     return delay().then([err]() { return err; });

@@ -11,7 +11,7 @@
 #include "common/cluster/view.h"
 #include "common/net/peer.h"
 #include "common/net/wire.h"
-#include "storaged/chain/payload.h"
+#include "storaged/replica/payload.h"
 #include "tests/sim/world/world.h"
 #include "tests/support/storaged/memory_block_store.h"
 
@@ -33,6 +33,7 @@ struct FakeNames {
   std::map<NodeId, uint64_t> settled;
   std::map<NodeId, uint64_t> askedEpoch;
   std::map<NodeId, std::map<uint64_t, bool>> bad;  // blocks, and whether they are lost
+  std::map<NodeId, kj::Maybe<schema::NodeControl::Client>> controls;
   std::set<NodeId> mute;                           // their beats are not answered
 
   FakeNames() {
@@ -81,6 +82,7 @@ class FakeRegistry final : public schema::Registry::Server {
     node.id = id;
     node.online = true;
     names_.view.nodes[id] = node;
+    names_.controls[id] = context.getParams().getControl();
     names_.publish();
     auto r = context.getResults();
     r.setId(static_cast<uint32_t>(id.value));

@@ -1,4 +1,4 @@
-#include "storaged/chain/block_layout.h"
+#include "storaged/replica/block_layout.h"
 
 namespace dfs {
 namespace {
@@ -6,7 +6,6 @@ namespace {
 constexpr uint32_t kSkippedHoleBytesMin = 128U << 10;  // fewer cost less than another call
 constexpr size_t kExactPiecesMax = 64;
 constexpr size_t kOffersMax = 3 * kUnitsPerBlock;
-constexpr uint32_t kLargeBlockBytesMin = 256U << 10;
 
 }  // namespace
 
@@ -38,10 +37,6 @@ void toWire(const std::vector<SharedUnits>& sharing, capnp::List<schema::SharedU
     to[i].setUnits(toBitmap(sharing[i].units));
     to[i].setDigest(sharing[i].digest);
   }
-}
-
-bool isSmallBlock(BlockStore& store, BlockId block) {
-  return store.find(block).orDefault(StoredBlock()).length < kLargeBlockBytesMin;
 }
 
 DataExtent nextPieceToCopy(const UnitSet& filled, const UnitSet& shared, uint32_t from,

@@ -22,8 +22,6 @@ BlockLayout layoutFromWire(BlockId block, uint32_t length,
 // Leaves out what cannot be true of such a block.
 void toWire(const std::vector<SharedUnits>& sharing, capnp::List<schema::SharedUnits>::Builder to);
 
-bool isSmallBlock(BlockStore& store, BlockId block);  // reading it takes far less time than a seek
-
 DataExtent nextPieceToCopy(const UnitSet& filled, const UnitSet& shared, uint32_t from,
                            uint32_t length);
 // As nextDataExtent. It leaves out the `shared` units too, unless that takes too many pieces.

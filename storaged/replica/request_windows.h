@@ -6,7 +6,7 @@
 // answer; at the other members it is made when an update is applied, so that they know it should
 // they become the head. After a restart the block's own record of its last request does the same.
 //
-// Thread: the loop's. Owner: Updates. Invariants:
+// Thread: the loop's. Owner: WritePipeline. Invariants:
 //   1. A session has at most kBlockWindow entries: a sequence further up is refused.
 //   2. An entry without a running update stands for bytes that are in this member's store. When a
 //      chain is lost to this member its entries go: resync may take the bytes back.

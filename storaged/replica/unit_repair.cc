@@ -1,4 +1,4 @@
-#include "storaged/chain/unit_repair.h"
+#include "storaged/replica/unit_repair.h"
 
 #include "common/base/checksum.h"
 
@@ -27,7 +27,7 @@ struct UnitRepair::Image {
 Task<FetchedPiece> UnitRepair::pieceOf(NodeId node, BlockId block, uint32_t offset,
                                        uint32_t bytes) {
   if (node != keeper_.self())
-    co_return co_await forward_.fetch(node, block, offset, bytes, Fetch::SALVAGE);
+    co_return co_await client_.fetch(node, block, offset, bytes, Fetch::SALVAGE);
   auto read = co_await salvage(store_, block, offset, bytes);
   FetchedPiece piece;
   piece.err = read.err();
@@ -125,7 +125,7 @@ Task<Errno> UnitRepair::install(Image& image) {
   co_return co_await store_.sync();
 }
 
-Task<Repaired> UnitRepair::repair(BlockId block) {
+Task<Repaired> UnitRepair::rebuild(BlockId block) {
   auto turn = co_await memory_.alone();
   Image image(block);
   auto err = co_await load(image, keeper_.self());

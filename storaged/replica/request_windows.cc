@@ -1,4 +1,4 @@
-#include "storaged/chain/request_windows.h"
+#include "storaged/replica/request_windows.h"
 
 namespace dfs {
 

@@ -1,31 +1,26 @@
 #pragma once
-// What a member sends to its successor: updates, whole blocks, reservations; and the pieces of
-// others' copies that it asks for.
+// Calls to the other members of a chain: updates, whole blocks and reservations for the successor;
+// listings and pieces of their replicas from any member.
 //
 // Thread: the loop's. Owner: Server.
 // A lost connection or a silent peer is AGAIN here, so that callers decide in one place; every other
 // result is the peer's own.
 
 #include "common/async/gathered.h"
+#include "common/cluster/replica_rank.h"
 #include "storaged/block/block_store.h"
-#include "storaged/chain/block_layout.h"
-#include "storaged/chain/payload.h"
 #include "storaged/chain/peers.h"
-#include "storaged/chain/range_comparison.h"
-#include "storaged/chain/salvage.h"
+#include "storaged/replica/block_layout.h"
+#include "storaged/replica/payload.h"
+#include "storaged/replica/range_comparison.h"
+#include "storaged/replica/salvage.h"
 
 namespace dfs {
 
-struct RoomAnswer {
+struct ReplicaReply {
   Errno err = Errno::OK;
-  bool roomy = false;
-  bool synced = false;  // of an update
-};
-
-struct HeldBlocks {
-  Errno err = Errno::OK;
-  std::map<BlockId, StoredBlock> blocks;
-  bool atEnd = false;
+  bool hasHeadroom = false;  // there and at all later members (C8)
+  bool synced = false;       // of an update
 };
 
 struct FetchedPiece {
@@ -37,47 +32,39 @@ struct FetchedPiece {
   BlockLayout layout;  // with the piece at offset 0, as far as this store should adopt it
 };
 
-enum class Fetch { VERIFIED, AS_IT_LIES, SALVAGE };  // see BlockReplica.fetch
+enum class Fetch { VERIFIED, ACCEPT_TORN, SALVAGE };  // see BlockReplica.fetch
 
 inline bool older(BlockVersion a, BlockVersion b) {
-  return a.epoch != b.epoch ? a.epoch < b.epoch : a.version < b.version;
+  return ReplicaRank{b.epoch, b.version}.outranks({a.epoch, a.version});
 }
 
-StoredBlock fromWire(schema::BlockState::Reader r);
+BlockPage pageFromWire(capnp::List<schema::BlockState>::Reader blocks, bool atEnd);
 
-class Forward {
+class ReplicaClient {
  public:
-  Forward(Env& env, ViewKeeper& keeper, Peers& peers, BlockStore& store);
-  KJ_DISALLOW_COPY(Forward);
+  ReplicaClient(Env& env, ViewKeeper& keeper, Peers& peers, BlockStore& store);
+  KJ_DISALLOW_COPY(ReplicaClient);
 
   struct Step {
     uint64_t epoch;  // of the chain, in which it is sent
     BlockVersion at;
     uint64_t baseEpoch;
-    bool first;  // of this update: it may go together with others
+    bool isEarly;  // sent while it is applied here; it may be batched with others
   };
-  Task<RoomAnswer> update(NodeId to, kj::Own<Payload> payload, Step step);
+  Task<ReplicaReply> update(NodeId to, kj::Own<Payload> payload, Step step);
   // NO_BLOCK, STALE: the successor needs the whole block, perhaps because it is of an older release.
   // AGAIN after kForwardTryMs.
   Task<Errno> whole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost);
-  // The block as it lies here. CORRUPT: a unit that is not among `lost` cannot be read.
-  // REQUIRES: the caller has the block's exclusive turn.
-  Task<RoomAnswer> reserve(NodeId to, uint64_t epoch, UpdateShape shape);
+  // The block as it is stored here. CORRUPT: a unit that is not among `lost` cannot be read.
+  // REQUIRES: the caller has the block's exclusive lock.
+  Task<ReplicaReply> reserve(NodeId to, uint64_t epoch, UpdateShape shape);
   Task<FetchedPiece> fetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
                            Fetch how = Fetch::VERIFIED);
   // Its sums have been compared. AGAIN after kFetchTryMs.
   Task<Outcome<std::vector<IdRange>>> differences(NodeId other, ChainId chain, uint64_t epoch);
   // As differingRanges(). AGAIN: it does not answer. With epoch 0 it is asked in whatever state it is.
-  Task<HeldBlocks> held(NodeId by, BlockId above);
-  // The next blocks that lie there, of all chains, in order. AGAIN after kFetchTryMs.
-  Task<Errno> installFrom(NodeId from, BlockId block, BlockVersion atLeast, bool committed,
-                          bool asItLies = false);
-  // Replaces the copy here by that node's. STALE: that one is older, or changes; CORRUPT: it is bad;
-  // AGAIN, NO_BLOCK, NO_SPACE. REQUIRES: the exclusive turn.
-  Task<Errno> repair(BlockId block, kj::Own<std::vector<NodeId>> from, BlockVersion atLeast,
-                     bool committed);
-  // Replaces the copy here by the first whole one of these nodes' that is not older. NO_BLOCK: none
-  // has one; AGAIN: one that may have it did not answer; NO_SPACE: here. REQUIRES: the exclusive turn.
+  Task<Outcome<BlockPage>> list(NodeId by, BlockId above);
+  // The next blocks that are stored there, of all chains, in order. AGAIN after kFetchTryMs.
 
   void fillAt(schema::At::Builder b, uint64_t epoch) const;
 
@@ -87,17 +74,17 @@ class Forward {
     const Payload* payload;  // its bytes live only as long as somebody waits for the answer
     Step step;
   };
-  Task<RoomAnswer> sendUpdate(NodeId to, kj::Own<Payload> payload, Step step);
-  kj::Promise<RoomAnswer> sendAlone(Update& update);
-  kj::Promise<std::vector<RoomAnswer>> sendSmall(const std::vector<Update*>& updates);
+  Task<ReplicaReply> sendUpdate(NodeId to, kj::Own<Payload> payload, Step step);
+  kj::Promise<ReplicaReply> sendAlone(Update& update);
+  kj::Promise<std::vector<ReplicaReply>> sendSmall(const std::vector<Update*>& updates);
   void fill(schema::Apply::Builder b, const Update& update) const;
   Task<Errno> sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost);
-  Task<RoomAnswer> sendReserve(NodeId to, uint64_t epoch, UpdateShape shape);
+  Task<ReplicaReply> sendReserve(NodeId to, uint64_t epoch, UpdateShape shape);
   Task<FetchedPiece> sendFetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
                                Fetch how);
   Task<Outcome<RangeDigests>> askRangeDigests(NodeId other, uint64_t epoch, BlockId first,
                                               uint8_t bits);
-  Task<HeldBlocks> askHeld(NodeId by, BlockId above);
+  Task<Outcome<BlockPage>> sendList(NodeId by, BlockId above);
   template <typename T>
   kj::Promise<T> bounded(NodeId peer, uint64_t ms, kj::Promise<T> promise, T silent);
 
@@ -105,7 +92,7 @@ class Forward {
   ViewKeeper& keeper_;
   Peers& peers_;
   BlockStore& store_;
-  Gathered<std::vector<NodeId>, Update, RoomAnswer>
+  Gathered<std::vector<NodeId>, Update, ReplicaReply>
       small_;  // to: the members that they pass, the next one first
 };
 

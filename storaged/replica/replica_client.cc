@@ -1,4 +1,4 @@
-#include "storaged/chain/forward.h"
+#include "storaged/replica/replica_client.h"
 
 #include "common/async/retry.h"
 #include "common/base/checksum.h"
@@ -9,17 +9,30 @@
 namespace dfs {
 namespace {
 
-constexpr uint32_t kHeldBlocksMax = 512;  // in one answer
-constexpr uint32_t kFirstFetchBytes = 64U << 10;       // before it is known which units are shared
-constexpr size_t kWireBytesPerSpan = 16;               // with its sum
+constexpr uint32_t kListedBlocksMax = 512;  // in one answer
+constexpr size_t kWireBytesPerSpan = 16;    // with its sum
 
-RoomAnswer silentAnswer() {
+ReplicaReply silentAnswer() {
   return {Errno::AGAIN, false};
+}
+
+StoredBlock stateFromWire(schema::BlockState::Reader r) {
+  StoredBlock s;
+  s.at = BlockVersion{r.getEpoch(), r.getVersion()};
+  s.committed = r.getCommitted();
+  s.length = r.getLength();
+  return s;
 }
 
 }  // namespace
 
-Forward::Forward(Env& env, ViewKeeper& keeper, Peers& peers, BlockStore& store)
+BlockPage pageFromWire(capnp::List<schema::BlockState>::Reader blocks, bool atEnd) {
+  BlockPage page{{}, atEnd};
+  for (auto b : blocks) page.blocks[BlockId(b.getBlock())] = {stateFromWire(b), b.getDigest()};
+  return page;
+}
+
+ReplicaClient::ReplicaClient(Env& env, ViewKeeper& keeper, Peers& peers, BlockStore& store)
     : env_(env),
       keeper_(keeper),
       peers_(peers),
@@ -28,16 +41,8 @@ Forward::Forward(Env& env, ViewKeeper& keeper, Peers& peers, BlockStore& store)
           kWriteBytesMax, [this](auto&, Update& update) { return sendAlone(update); },
           [this](auto&, const std::vector<Update*>& all) { return sendSmall(all); }) {}
 
-StoredBlock fromWire(schema::BlockState::Reader r) {
-  StoredBlock s;
-  s.at = BlockVersion{r.getEpoch(), r.getVersion()};
-  s.committed = r.getCommitted();
-  s.length = r.getLength();
-  return s;
-}
-
 template <typename T>
-kj::Promise<T> Forward::bounded(NodeId peer, uint64_t ms, kj::Promise<T> promise, T silent) {
+kj::Promise<T> ReplicaClient::bounded(NodeId peer, uint64_t ms, kj::Promise<T> promise, T silent) {
   auto failed = [this, peer, silent = kj::mv(silent)](kj::Exception&& e) mutable -> T {
     if (!mayRetry(e)) KJ_LOG(WARNING, "a storage daemon failed to answer", peer, e);
     peers_.silent(peer);
@@ -47,20 +52,20 @@ kj::Promise<T> Forward::bounded(NodeId peer, uint64_t ms, kj::Promise<T> promise
       .then([](T&& t) { return kj::mv(t); }, kj::mv(failed));
 }
 
-void Forward::fillAt(schema::At::Builder b, uint64_t epoch) const {
+void ReplicaClient::fillAt(schema::At::Builder b, uint64_t epoch) const {
   b.setView(keeper_.view().version);
   b.setSession(0);
   b.setEpoch(epoch);
   b.setCluster(keeper_.view().cluster.low);
 }
 
-Task<RoomAnswer> Forward::update(NodeId to, kj::Own<Payload> payload, Step step) {
-  kj::Promise<RoomAnswer> sent = sendUpdate(to, kj::mv(payload), step);
+Task<ReplicaReply> ReplicaClient::update(NodeId to, kj::Own<Payload> payload, Step step) {
+  kj::Promise<ReplicaReply> sent = sendUpdate(to, kj::mv(payload), step);
   auto answer = co_await bounded(to, kForwardTryMs, kj::mv(sent), silentAnswer());
   co_return answer;
 }
 
-void Forward::fill(schema::Apply::Builder b, const Update& update) const {
+void ReplicaClient::fill(schema::Apply::Builder b, const Update& update) const {
   auto& step = update.step;
   fillAt(b.initAt(), step.epoch);
   toWire(*update.payload, b.initUpdate());
@@ -71,10 +76,10 @@ void Forward::fill(schema::Apply::Builder b, const Update& update) const {
   b.setCopiedVersion(update.payload->copiedAt.version);
 }
 
-Task<RoomAnswer> Forward::sendUpdate(NodeId to, kj::Own<Payload> payload, Step step) {
+Task<ReplicaReply> ReplicaClient::sendUpdate(NodeId to, kj::Own<Payload> payload, Step step) {
   auto bytes =
       payload->data.size() + (payload->isPlain() ? 0 : payload->spans.size() * kWireBytesPerSpan);
-  bool gathers = step.first && bytes <= kSmallWriteBytes;
+  bool gathers = step.isEarly && bytes <= kSmallWriteBytes;
   std::vector<NodeId> path;
   if (gathers) path = keeper_.view().chain(payload->block.chain())->pathFrom(to);
   // Before it is gathered: a wait after that would outlast whoever gives up meanwhile.
@@ -84,31 +89,32 @@ Task<RoomAnswer> Forward::sendUpdate(NodeId to, kj::Own<Payload> payload, Step s
   co_return co_await kj::mv(sent);
 }
 
-kj::Promise<RoomAnswer> Forward::sendAlone(Update& update) {
+kj::Promise<ReplicaReply> ReplicaClient::sendAlone(Update& update) {
   if (!update.payload->isPlain()) {
     return sendSmall({&update}).then(
-        [](std::vector<RoomAnswer>&& all) { return all.empty() ? silentAnswer() : all[0]; },
+        [](std::vector<ReplicaReply>&& all) { return all.empty() ? silentAnswer() : all[0]; },
         [](kj::Exception&& e) {
           if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) kj::throwFatalException(kj::mv(e));
-          return RoomAnswer{Errno::STALE, false};
+          return ReplicaReply{Errno::STALE, false};
         });
   }
-  auto req =
-      update.replica.applyRequest(capnp::MessageSize{copiedWords(update.payload->data.size()) + 600, 0});
+  auto req = update.replica.applyRequest(
+      capnp::MessageSize{copiedWords(update.payload->data.size()) + 600, 0});
   fill(req, update);
   return req.send().then([](auto&& answer) {
-    return RoomAnswer{answer.getErr(), answer.getRoomy(), answer.getSynced()};
+    return ReplicaReply{answer.getErr(), answer.getRoomy(), answer.getSynced()};
   });
 }
 
-kj::Promise<std::vector<RoomAnswer>> Forward::sendSmall(const std::vector<Update*>& updates) {
+kj::Promise<std::vector<ReplicaReply>> ReplicaClient::sendSmall(
+    const std::vector<Update*>& updates) {
   uint64_t words = 100;
   for (auto update : updates) words += update->payload->data.size() / 8 + 100;
   auto send = [&](auto req) {
     auto list = req.initUpdates(static_cast<uint32_t>(updates.size()));
     for (uint32_t i = 0; i < updates.size(); ++i) fill(list[i], *updates[i]);
     return req.send().then([](auto&& answer) {
-      std::vector<RoomAnswer> all;
+      std::vector<ReplicaReply> all;
       for (auto one : answer.getApplied())
         all.push_back({one.getErr(), one.getRoomy(), one.getSynced()});
       return all;
@@ -120,13 +126,13 @@ kj::Promise<std::vector<RoomAnswer>> Forward::sendSmall(const std::vector<Update
   return send(replica.applyUpdatesRequest(capnp::MessageSize{words, 0}));
 }
 
-Task<Errno> Forward::whole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost) {
+Task<Errno> ReplicaClient::whole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost) {
   kj::Promise<Errno> sent = sendWhole(to, epoch, block, lost);
   auto answer = co_await bounded(to, 3 * kForwardTryMs, kj::mv(sent), Errno::AGAIN);
   co_return answer;
 }
 
-Task<Errno> Forward::sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost) {
+Task<Errno> ReplicaClient::sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost) {
   auto replica = co_await peers_.replica(to);
   StoredBlock stored;
   KJ_IF_MAYBE(s, store_.find(block)) {
@@ -178,13 +184,13 @@ Task<Errno> Forward::sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet
   }
 }
 
-Task<RoomAnswer> Forward::reserve(NodeId to, uint64_t epoch, UpdateShape shape) {
-  kj::Promise<RoomAnswer> sent = sendReserve(to, epoch, kj::mv(shape));
+Task<ReplicaReply> ReplicaClient::reserve(NodeId to, uint64_t epoch, UpdateShape shape) {
+  kj::Promise<ReplicaReply> sent = sendReserve(to, epoch, kj::mv(shape));
   auto answer = co_await bounded(to, kForwardTryMs, kj::mv(sent), silentAnswer());
   co_return answer;
 }
 
-Task<RoomAnswer> Forward::sendReserve(NodeId to, uint64_t epoch, UpdateShape shape) {
+Task<ReplicaReply> ReplicaClient::sendReserve(NodeId to, uint64_t epoch, UpdateShape shape) {
   auto replica = co_await peers_.replica(to);
   auto req = replica.reserveRequest();
   fillAt(req.initAt(), epoch);
@@ -195,11 +201,11 @@ Task<RoomAnswer> Forward::sendReserve(NodeId to, uint64_t epoch, UpdateShape sha
   req.setClearFrom(shape.clearFrom);
   if (!shape.isPlain()) toWire(shape, req.initUpdate());
   auto answer = co_await req.send();
-  co_return RoomAnswer{answer.getErr(), answer.getRoomy()};
+  co_return ReplicaReply{answer.getErr(), answer.getRoomy()};
 }
 
-Task<FetchedPiece> Forward::fetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
-                                  Fetch how) {
+Task<FetchedPiece> ReplicaClient::fetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
+                                        Fetch how) {
   FetchedPiece silent;
   silent.err = Errno::AGAIN;
   kj::Promise<FetchedPiece> sent = sendFetch(from, block, offset, bytes, how);
@@ -208,21 +214,21 @@ Task<FetchedPiece> Forward::fetch(NodeId from, BlockId block, uint32_t offset, u
   co_return kj::mv(answer);
 }
 
-Task<FetchedPiece> Forward::sendFetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
-                                      Fetch how) {
+Task<FetchedPiece> ReplicaClient::sendFetch(NodeId from, BlockId block, uint32_t offset,
+                                            uint32_t bytes, Fetch how) {
   auto replica = co_await peers_.replica(from);
   auto req = replica.fetchRequest();
   fillAt(req.initAt(), keeper_.epochOf(block.chain()));
   req.setBlock(block.value);
   req.setOffset(offset);
   req.setBytes(bytes);
-  req.setAsItLies(how == Fetch::AS_IT_LIES);
+  req.setAsItLies(how == Fetch::ACCEPT_TORN);
   req.setSalvage(how == Fetch::SALVAGE);
   auto answer = co_await req.send();
   FetchedPiece piece;
   piece.err = answer.getErr();
   if (piece.err != Errno::OK) co_return kj::mv(piece);
-  piece.state = fromWire(answer.getState());
+  piece.state = stateFromWire(answer.getState());
   auto data = answer.getData();
   auto sums = answer.getSums();
   piece.data = kj::heapArray<kj::byte>(data);
@@ -240,30 +246,24 @@ Task<FetchedPiece> Forward::sendFetch(NodeId from, BlockId block, uint32_t offse
   co_return kj::mv(piece);
 }
 
-Task<HeldBlocks> Forward::held(NodeId by, BlockId above) {
-  HeldBlocks silent;
-  silent.err = Errno::AGAIN;
-  kj::Promise<HeldBlocks> asked = askHeld(by, above);
-  auto bound = bounded(by, kFetchTryMs, kj::mv(asked), kj::mv(silent));
-  auto answer = co_await kj::mv(bound);
-  co_return kj::mv(answer);
+Task<Outcome<BlockPage>> ReplicaClient::list(NodeId by, BlockId above) {
+  kj::Promise<Outcome<BlockPage>> sent = sendList(by, above);
+  auto bound = bounded(by, kFetchTryMs, kj::mv(sent), Outcome<BlockPage>(Errno::AGAIN));
+  co_return co_await kj::mv(bound);
 }
 
-Task<HeldBlocks> Forward::askHeld(NodeId by, BlockId above) {
+Task<Outcome<BlockPage>> ReplicaClient::sendList(NodeId by, BlockId above) {
   // By the door that `dfs fsck` uses: it asks for no epoch, and older daemons have it.
   auto door = co_await peers_.door(by);
   auto req = door.adminRequest().send().getAdmin().blocksRequest();
   req.setAbove(above.value);
-  req.setBlocksMax(kHeldBlocksMax);
+  req.setBlocksMax(kListedBlocksMax);
   auto answer = co_await req.send();
-  HeldBlocks held;
-  for (auto b : answer.getBlocks()) held.blocks[BlockId(b.getBlock())] = fromWire(b);
-  held.atEnd = answer.getAtEnd();
-  co_return kj::mv(held);
+  co_return pageFromWire(answer.getBlocks(), answer.getAtEnd());
 }
 
-Task<Outcome<std::vector<IdRange>>> Forward::differences(NodeId other, ChainId chain,
-                                                         uint64_t epoch) {
+Task<Outcome<std::vector<IdRange>>> ReplicaClient::differences(NodeId other, ChainId chain,
+                                                               uint64_t epoch) {
   return differingRanges(store_, chain, [this, other, epoch](BlockId first, uint8_t bits) {
     kj::Promise<Outcome<RangeDigests>> asked = askRangeDigests(other, epoch, first, bits);
     auto orUnknown = asked.catch_([](kj::Exception&& e) -> Outcome<RangeDigests> {
@@ -274,8 +274,8 @@ Task<Outcome<std::vector<IdRange>>> Forward::differences(NodeId other, ChainId c
   });
 }
 
-Task<Outcome<RangeDigests>> Forward::askRangeDigests(NodeId other, uint64_t epoch, BlockId first,
-                                                     uint8_t bits) {
+Task<Outcome<RangeDigests>> ReplicaClient::askRangeDigests(NodeId other, uint64_t epoch,
+                                                           BlockId first, uint8_t bits) {
   auto replica = co_await peers_.replica(other);
   auto req = replica.summaryRequest();
   fillAt(req.initAt(), epoch);
@@ -286,50 +286,6 @@ Task<Outcome<RangeDigests>> Forward::askRangeDigests(NodeId other, uint64_t epoc
   RangeDigests parts;
   for (auto part : answer.getParts()) parts[BlockId(part.getFirst())] = part.getDigest();
   co_return kj::mv(parts);
-}
-
-Task<Errno> Forward::repair(BlockId block, kj::Own<std::vector<NodeId>> from, BlockVersion atLeast,
-                            bool committed) {
-  Errno none = Errno::NO_BLOCK;
-  for (auto node : *from) {
-    auto err = co_await installFrom(node, block, atLeast, committed);
-    if (err == Errno::AGAIN || (err == Errno::NO_SPACE && none != Errno::AGAIN)) none = err;
-    if (err == Errno::OK) {
-      KJ_LOG(INFO, "replaced a bad replica of a block from another store", block, node);
-      co_return Errno::OK;
-    }
-  }
-  co_return none;
-}
-
-Task<Errno> Forward::installFrom(NodeId from, BlockId block, BlockVersion atLeast, bool committed,
-                                 bool asItLies) {
-  auto how = asItLies ? Fetch::AS_IT_LIES : Fetch::VERIFIED;
-  DataExtent extent{0, kFirstFetchBytes};
-  auto piece = co_await fetch(from, block, 0, extent.bytes, how);
-  if (piece.err != Errno::OK) co_return piece.err;
-  auto first = piece.state;
-  auto layout = kj::mv(piece.layout);
-  if (older(first.at, atLeast)) co_return Errno::STALE;
-  auto opened = co_await store_.install(block, first.length);
-  if (!opened.ok()) co_return opened.err();
-  auto& install = **opened;
-  auto shared = co_await install.share(kj::mv(layout.sharing));
-  for (extent.bytes = kj::min(extent.bytes, first.length); extent.bytes != 0;) {
-    if (piece.data.size() != extent.bytes) co_return Errno::CORRUPT;
-    auto err = co_await install.write(extent.offset, piece.data, piece.sums);
-    if (err != Errno::OK) co_return err;
-    if (extent.offset + extent.bytes == first.length) break;
-    extent = nextPieceToCopy(~UnitSet(), shared, extent.offset + extent.bytes, first.length);
-    piece = co_await fetch(from, block, extent.offset, extent.bytes, how);
-    if (piece.err != Errno::OK) co_return piece.err;
-    if (piece.state.at != first.at || piece.state.length != first.length) co_return Errno::STALE;
-  }
-  auto err = co_await install.allocate(layout.allocated);
-  if (err != Errno::OK) co_return err;
-  auto here = store_.find(block).orDefault(StoredBlock());
-  auto request = here.at == first.at ? here.request : RequestId();
-  co_return co_await install.finish(first.at, committed || first.committed, first.length, request);
 }
 
 }  // namespace dfs

@@ -1,16 +1,16 @@
-#include "storaged/chain/block_turns.h"
+#include "storaged/chain/update_locks.h"
 
 #include <kj/debug.h>
 
 namespace dfs {
 
-kj::Promise<kj::Own<BlockTurns::Turn>> BlockTurns::enter(BlockId block, bool exclusive) {
-  return queue(block, exclusive).then([this, block](kj::Own<Turn> turn) {
-    return store_.prefetch(block).then([turn = kj::mv(turn)]() mutable { return kj::mv(turn); });
+kj::Promise<kj::Own<UpdateLocks::Lock>> UpdateLocks::enter(BlockId block, bool exclusive) {
+  return queue(block, exclusive).then([this, block](kj::Own<Lock> lock) {
+    return store_.prefetch(block).then([lock = kj::mv(lock)]() mutable { return kj::mv(lock); });
   });
 }
 
-kj::Promise<kj::Own<BlockTurns::Turn>> BlockTurns::queue(BlockId block, bool exclusive) {
+kj::Promise<kj::Own<UpdateLocks::Lock>> UpdateLocks::queue(BlockId block, bool exclusive) {
   auto& q = queues_[block];
   bool free = q.waiters.empty() && !q.writer && (!exclusive || q.readers == 0);
   if (free) {
@@ -19,30 +19,30 @@ kj::Promise<kj::Own<BlockTurns::Turn>> BlockTurns::queue(BlockId block, bool exc
     } else {
       ++q.readers;
     }
-    return kj::heap<Turn>(*this, block, exclusive);
+    return kj::heap<Lock>(*this, block, exclusive);
   }
-  auto paf = kj::newPromiseAndFulfiller<kj::Own<Turn>>();
+  auto paf = kj::newPromiseAndFulfiller<kj::Own<Lock>>();
   q.waiters.push_back({exclusive, kj::mv(paf.fulfiller)});
   return kj::mv(paf.promise);
 }
 
-kj::Promise<kj::Own<BlockTurns::Turn>> BlockTurns::forUpdate(BlockId block, BlockId base) {
+kj::Promise<kj::Own<UpdateLocks::Lock>> UpdateLocks::forUpdate(BlockId block, BlockId base) {
   if (base == BlockId()) return exclusive(block);
   BlockId low = kj::min(block, base), high = kj::max(block, base);
-  return enter(low, low == block).then([this, high, block](kj::Own<Turn> first) {
-    return enter(high, high == block).then([first = kj::mv(first)](kj::Own<Turn> second) mutable {
+  return enter(low, low == block).then([this, high, block](kj::Own<Lock> first) {
+    return enter(high, high == block).then([first = kj::mv(first)](kj::Own<Lock> second) mutable {
       return second.attach(kj::mv(first));
     });
   });
 }
 
-kj::Maybe<kj::Own<BlockTurns::Turn>> BlockTurns::tryExclusive(BlockId block) {
+kj::Maybe<kj::Own<UpdateLocks::Lock>> UpdateLocks::tryExclusive(BlockId block) {
   if (queues_.count(block) != 0) return nullptr;
   queues_[block].writer = true;
-  return kj::heap<Turn>(*this, block, true);
+  return kj::heap<Lock>(*this, block, true);
 }
 
-void BlockTurns::end(BlockId block, bool exclusive) {
+void UpdateLocks::end(BlockId block, bool exclusive) {
   auto it = queues_.find(block);
   KJ_ASSERT(it != queues_.end());
   auto& q = it->second;
@@ -65,8 +65,8 @@ void BlockTurns::end(BlockId block, bool exclusive) {
     }
     auto next = kj::mv(first);
     q.waiters.pop_front();
-    // If the waiter is gone by the time this reaches it, the Turn goes with the promise and ends.
-    next.fulfiller->fulfill(kj::heap<Turn>(*this, block, next.exclusive));
+    // If the waiter is gone by the time this reaches it, the Lock goes with the promise and ends.
+    next.fulfiller->fulfill(kj::heap<Lock>(*this, block, next.exclusive));
   }
   if (!q.writer && q.readers == 0) queues_.erase(it);
 }

@@ -1,4 +1,4 @@
-#include "storaged/chain/salvage.h"
+#include "storaged/replica/salvage.h"
 
 #include "common/base/checksum.h"
 

@@ -1,4 +1,4 @@
-#include "storaged/chain/payload.h"
+#include "storaged/replica/payload.h"
 
 #include "common/base/checksum.h"
 #include "common/net/outgoing_message.h"

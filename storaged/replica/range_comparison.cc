@@ -1,4 +1,4 @@
-#include "storaged/chain/range_comparison.h"
+#include "storaged/replica/range_comparison.h"
 
 #include <set>
 

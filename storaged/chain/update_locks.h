@@ -1,0 +1,71 @@
+#pragma once
+// A fair reader-writer lock for each block: one update, or any number of reads.
+//
+// An update holds its lock until it is committed. So a read never meets an uncommitted or half
+// written unit (C9), and the updates of one block reach the successor in order. A lock is granted
+// with the block's record in memory, so its holder does not make the loop wait for the disk.
+//
+// Thread: the loop's. Owner: Server; outlives every Lock. Invariants:
+//   1. An exclusive lock is the only one on its block.
+//   2. Locks are granted in order of arrival: a stream of reads does not starve an update.
+//   3. Two locks are taken in order of id, so there is no deadlock.
+
+#include "storaged/block/block_store.h"
+
+#include <kj/async.h>
+
+#include <deque>
+#include <map>
+
+namespace dfs {
+
+class UpdateLocks {
+ public:
+  class Lock {
+   public:
+    Lock(UpdateLocks& locks, BlockId block, bool exclusive)
+        : locks_(locks), block_(block), exclusive_(exclusive) {}
+    ~Lock() noexcept(false) { locks_.end(block_, exclusive_); }
+    KJ_DISALLOW_COPY(Lock);
+
+   private:
+    UpdateLocks& locks_;
+    const BlockId block_;
+    const bool exclusive_;
+  };
+
+  explicit UpdateLocks(BlockStore& store) : store_(store) {}
+  KJ_DISALLOW_COPY(UpdateLocks);
+
+  kj::Promise<kj::Own<Lock>> exclusive(BlockId block) { return enter(block, true); }
+  kj::Promise<kj::Own<Lock>> shared(BlockId block) { return enter(block, false); }
+  kj::Promise<kj::Own<Lock>> forUpdate(BlockId block, BlockId base);
+  // The exclusive lock of `block` together with a shared one of `base`, which is another block or zero.
+  kj::Maybe<kj::Own<Lock>> tryExclusive(BlockId block);
+  // Null if anybody has it or waits for it.
+  bool updated(BlockId block) const {
+    // Whether an update has it, or waits: then a read would wait, too.
+    auto found = queues_.find(block);
+    return found != queues_.end() && (found->second.writer || !found->second.waiters.empty());
+  }
+
+ private:
+  struct Waiter {
+    bool exclusive;
+    kj::Own<kj::PromiseFulfiller<kj::Own<Lock>>> fulfiller;
+  };
+  struct Queue {
+    uint32_t readers = 0;
+    bool writer = false;
+    std::deque<Waiter> waiters;
+  };
+
+  kj::Promise<kj::Own<Lock>> enter(BlockId block, bool exclusive);
+  kj::Promise<kj::Own<Lock>> queue(BlockId block, bool exclusive);
+  void end(BlockId block, bool exclusive);
+
+  BlockStore& store_;
+  std::map<BlockId, Queue> queues_;  // only blocks that somebody touches
+};
+
+}  // namespace dfs

@@ -1,0 +1,77 @@
+#pragma once
+// What a member takes from its predecessor: updates, whole blocks, and the steps of a resync.
+//
+// Thread: the loop's. Owner: Replication. Invariants:
+//   1. An update is applied only to the same version as at the predecessor, and copies the same
+//      version of its base. Otherwise the predecessor is told to send the whole block.
+//   2. A delayed message of a resync never undoes a live update.
+//   3. A reservation or a partial block that the predecessor has abandoned is released.
+
+#include "storaged/replica/write_pipeline.h"
+
+#include <map>
+#include <vector>
+
+namespace dfs {
+
+struct InstallPiece {
+  BlockId block;
+  StoredBlock state;  // committed, doubtful: unused
+  uint32_t offset = 0;
+  uint32_t hole = 0;  // bytes of zeros between the previous piece and this one
+  Bytes data;
+  kj::Array<uint64_t> sums;
+  bool last = false;
+  BlockLayout layout;
+  kj::Own<Kept> kept;  // the bytes
+};
+
+class BlockReceiver final : private kj::TaskSet::ErrorHandler {
+ public:
+  BlockReceiver(const ReplicaParts& parts, SpaceReservations& reservations,
+                WritePipeline& pipeline);
+  KJ_DISALLOW_COPY(BlockReceiver);
+
+  Task<ReplicaReply> apply(RequestContext sender, kj::Own<Payload> payload, BlockVersion version,
+                           uint64_t baseEpoch);
+  // NO_BLOCK, STALE: send the whole block. Throws as WritePipeline::Update::commit.
+  Task<Outcome<UnitSet>> install(RequestContext sender, kj::Own<InstallPiece> piece);
+  // Returns the units that it has taken from other blocks here. Throws likewise.
+  Task<Errno> remove(RequestContext sender, kj::Array<BlockId> blocks);
+  // Those that a resync has found here and not at the predecessor.
+  Task<Errno> finishResync(RequestContext sender, ChainId chain);
+  // Everything was sent. Durable before OK (Y6).
+
+ private:
+  struct Incoming : kj::Refcounted {
+    uint64_t epoch = 0;  // of the chain
+    uint64_t beganMs = 0;
+    BlockVersion at;
+    uint32_t next = 0;
+    UnitSet shared;
+    bool lostUnits = false;
+    kj::Maybe<kj::Own<BlockInstall>> install;
+  };
+
+  bool canApply(const Payload& payload);
+  Task<Errno> beginInstall(RequestContext sender, BlockId block, StoredBlock state,
+                           std::vector<SharedUnits> offers);
+  Task<Errno> finishInstall(RequestContext sender, kj::Own<InstallPiece> piece,
+                            kj::Own<Incoming> incoming);
+  void noteReceived(BlockId block, BlockVersion at);
+  bool isOutdated(BlockId block, BlockVersion at);
+  Task<void> releaseAbandoned();
+  void viewChanged();
+  void taskFailed(kj::Exception&& e) override;
+
+  const ReplicaParts parts_;
+  SpaceReservations& reservations_;
+  WritePipeline& pipeline_;
+
+  std::map<BlockId, kj::Own<Incoming>> incoming_;
+  std::map<ChainId, std::map<BlockId, BlockVersion>> received_;
+  // In the current epoch of the chains in which this member resyncs (invariant 2).
+  kj::TaskSet tasks_{*this};
+};
+
+}  // namespace dfs

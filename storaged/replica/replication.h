@@ -1,0 +1,32 @@
+#pragma once
+// Chain replication at one store, put together.
+//
+// Thread: the loop's. Owner: Server. Each member uses only those above it.
+
+#include "storaged/replica/block_receiver.h"
+#include "storaged/replica/head_writer.h"
+#include "storaged/replica/outage_recovery.h"
+#include "storaged/replica/resync_sender.h"
+
+namespace dfs {
+
+struct Replication {
+  Replication(const ReplicaParts& parts, UnitRepair& units, Peers& peers, RepairPace& pace)
+      : reservations(parts),
+        repair(parts, units),
+        pipeline(parts, reservations),
+        head(parts, reservations, pipeline, repair),
+        receiver(parts, reservations, pipeline),
+        recovery(parts, repair),
+        resync(parts, peers, pace) {}
+
+  SpaceReservations reservations;
+  ReplicaRepair repair;
+  WritePipeline pipeline;
+  HeadWriter head;
+  BlockReceiver receiver;
+  OutageRecovery recovery;
+  ResyncSender resync;
+};
+
+}  // namespace dfs

@@ -1,0 +1,72 @@
+#pragma once
+// Disk space for updates, reserved along a chain (C8).
+//
+// The head reserves at every member before it applies, so NO_SPACE is said before anything has
+// changed. The step is skipped while every member has lately reported headroom, in any chain: it
+// has kRoomyBytes free, more than all heads can send before that report expires. A preallocation
+// takes space without sending bytes. So it always reserves, and leaves half of kRoomyBytes alone
+// for as long as anybody may rely on such a report.
+//
+// Thread: the loop's. Owner: Replication; outlives every Guard.
+// Invariant: a reservation ends with its chain's epoch at the latest.
+
+#include "storaged/replica/replica_parts.h"
+
+#include <map>
+#include <vector>
+
+namespace dfs {
+
+class SpaceReservations {
+ public:
+  class Guard {
+    // Releases a block's reservation at this member.
+   public:
+    Guard(SpaceReservations& reservations, BlockId block)
+        : reservations_(reservations), block_(block) {}
+    ~Guard() noexcept(false) { reservations_.release(block_); }
+    KJ_DISALLOW_COPY(Guard);
+
+   private:
+    SpaceReservations& reservations_;
+    const BlockId block_;
+  };
+
+  explicit SpaceReservations(const ReplicaParts& parts);
+  KJ_DISALLOW_COPY(SpaceReservations);
+
+  Task<Outcome<kj::Own<Guard>>> reserve(uint64_t epoch, UpdateShape shape);
+  // At the head. NO_SPACE, WRONG_EPOCH.
+  Task<ReplicaReply> reserveForPredecessor(RequestContext sender, UpdateShape shape);
+  kj::Own<Guard> adopt(BlockId block) { return kj::heap<Guard>(*this, block); }
+  // Takes over what was reserved for the predecessor, if anything, once the update has arrived.
+  void release(BlockId block);
+  void releaseOlderThan(uint64_t bootMs);
+
+  bool hasHeadroom(ChainId chain, uint64_t epoch);
+  // This member and all after it in that epoch, as last reported.
+  void noteHeadroom(ChainId chain, uint64_t epoch, bool reported);  // by the successor
+
+ private:
+  struct Reservation {
+    uint32_t preallocatingBytes;
+    uint64_t madeMs;
+  };
+
+  Task<ReplicaReply> reserveFromHere(uint64_t epoch, UpdateShape shape);
+  Task<Errno> reserveHere(UpdateShape shape);
+  void releaseAll(ChainId chain);
+  bool mayGetWholeBlock(const UpdateShape& shape);
+  bool hasSpare(uint64_t bytes) const;
+  bool promiseHeadroom();  // false: this member has none
+  std::vector<NodeId> successors(ChainId chain) const;
+
+  const ReplicaParts parts_;
+
+  std::map<NodeId, uint64_t> headroomUntilMs_;  // of stores that come after this one in some chain
+  uint64_t promisedUntilMs_ = 0;
+  std::map<BlockId, Reservation> reserved_;  // and not applied yet
+  uint64_t preallocatingBytes_ = 0;          // their sum
+};
+
+}  // namespace dfs
