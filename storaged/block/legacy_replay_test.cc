@@ -62,6 +62,26 @@ TEST(OlderFormat, IsLeftByACleanStopUntilTheUpgradeIsFinal) {
   EXPECT_EQ(w.meta.format, kIntentLogFormat);
 }
 
+TEST(OlderFormat, B12AnOlderCopyOfTheIndexIsKnownAsLostUpdates) {
+  for (bool isFinal : {false, true}) {
+    OlderStore w;
+    w.open();
+    EXPECT_FALSE(w.store->condition().hasLostUpdates);
+    if (isFinal) w.store->finalizeFormat();
+    w.stop();
+    auto earlier = w.machine().disk.copy();
+    w.open();
+    ASSERT_EQ(w.apply(kBlock, 2, 1 << 20, "fills a hole"), Errno::OK);
+    w.stop();
+    w.kill();
+    auto mixed = w.machine().disk.copy();
+    mixed.kvs = earlier.kvs;
+    w.machine().disk.putBack(mixed);
+    w.open();
+    EXPECT_TRUE(w.store->condition().hasLostUpdates) << isFinal;
+  }
+}
+
 TEST(OlderFormat, ATornUnitIsRestoredFromTheLog) {
   OlderStore w;
   std::string unit(kUnitBytes, 'b');
