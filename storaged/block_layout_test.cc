@@ -310,7 +310,7 @@ TEST(Chain, C8AMemberThatCannotCopyTheBaseReservesTheWholeBlock) {
 TEST(Chain, C8AReservationForAnUpdateThatTheHeadRefusesIsReleased) {
   World w(2);
   EXPECT_EQ(w.sim.wait(w.write(1, 1, 5, "base")), Errno::OK);
-  w.sim.pass(2 * kRoomyForMs);
+  w.sim.pass(2 * kHeadroomValidMs);
   w.stores[1].disk->blocks[blockNo(5)].bad = true;
   EXPECT_EQ(w.update({blockNo(6), {{0, 1}}, 4, blockNo(5)}, "a"), Errno::NOT_SUP);
   EXPECT_EQ(w.stores[2].disk->reserved.size(), 1U);
@@ -322,7 +322,7 @@ TEST(Chain, C8ATrimThatIsRefusedAfterItsReservationReleasesIt) {
   // The head's lease expires while its successor reserves.
   World w(2);
   EXPECT_EQ(w.sim.wait(w.write(1, 1, 5, std::string(2 * kUnitBytes, 'a'))), Errno::OK);
-  w.sim.pass(2 * kRoomyForMs);
+  w.sim.pass(2 * kHeadroomValidMs);
   w.stores[2].disk->reserveMs = kNodeLeaseMs + 100;
   w.names.mute.insert(NodeId(1));
   auto request = KJ_ASSERT_NONNULL(w.names.controls[NodeId(1)]).trimRequest();

@@ -5,11 +5,6 @@
 
 namespace dfs {
 
-class WorkerPool::DetachedErrors final : public kj::TaskSet::ErrorHandler {
- public:
-  void taskFailed(kj::Exception&& e) override { KJ_LOG(WARNING, "a job that nobody awaits", e); }
-};
-
 void WorkerPool::List::add(WorkerJob& job) {
   job.next_ = nullptr;
   job.previous_ = last;
@@ -46,11 +41,7 @@ void WorkerJob::withdraw() {
   place_ = Place::OUT;
 }
 
-WorkerPool::WorkerPool(uint32_t threads, const char* name)
-    : woken_(nullptr),
-      detachedErrors_(kj::heap<DetachedErrors>()),
-      detached_(*detachedErrors_),
-      collecting_(nullptr) {
+WorkerPool::WorkerPool(uint32_t threads, const char* name) : woken_(nullptr), collecting_(nullptr) {
   auto paf = kj::newPromiseAndCrossThreadFulfiller<void>();
   woken_ = kj::mv(paf.promise);
   wake_ = kj::mv(paf.fulfiller);

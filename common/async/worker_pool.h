@@ -20,6 +20,7 @@
 #include <thread>
 #include <vector>
 
+#include "common/async/background_tasks.h"
 #include "common/async/task.h"
 
 namespace dfs {
@@ -68,7 +69,6 @@ class WorkerPool {
  private:
   friend class WorkerJob;
   template <typename T, typename Func> class Job;
-  class DetachedErrors;
 
   struct List {
     WorkerJob* first = nullptr;
@@ -92,8 +92,8 @@ class WorkerPool {
   std::vector<std::thread> threads_;
 
   kj::Promise<void> woken_;
-  kj::Own<kj::TaskSet::ErrorHandler> detachedErrors_;
-  kj::TaskSet detached_;
+  BackgroundTasks detached_{
+      [](kj::Exception&& e) { KJ_LOG(WARNING, "a job that nobody awaits", e); }};
   kj::Promise<void> collecting_;
 };
 

@@ -142,13 +142,12 @@ inline constexpr uint32_t kAdmissionWaitersMax = 4096;
 // A block takes kWriteBytesMax per round trip, so a stream needs several blocks in flight.
 inline constexpr uint64_t kEarlyBytesMax =
     24u << 20;  // a mount's writes that are answered before they are done
-inline constexpr uint64_t kRoomyForMs =
-    2'000;  // how long a client goes by a daemon's word that it has room
+inline constexpr uint64_t kHeadroomValidMs = 2'000;  // of a store's report that it has headroom
 
-inline constexpr uint64_t kRoomyBytes = uint64_t(4) << 30;
+inline constexpr uint64_t kHeadroomBytes = uint64_t(4) << 30;
 // Free above the reserve: writes need no step of their own to reserve space (C8), and clients may answer
 // them early.
-static_assert(kRoomyBytes >= 4 * kAdmissionBytesMax);
+static_assert(kHeadroomBytes >= 4 * kAdmissionBytesMax);
 inline constexpr uint32_t kResyncChainsAtOnce = 4;
 inline constexpr uint32_t kResyncBlocksAtOnce = 4;  // of one chain, each with one piece in flight
 

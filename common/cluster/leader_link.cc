@@ -1,5 +1,6 @@
 #include "common/cluster/leader_link.h"
 
+#include "common/async/background_tasks.h"
 #include "common/async/retry.h"
 #include "common/async/waiting.h"
 #include "common/net/trust.h"
@@ -25,10 +26,10 @@ kj::Exception unreachable(kj::StringPtr why) {
 
 }  // namespace
 
-class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
+class LeaderLink::Impl final {
  public:
   Impl(Env& env, std::vector<std::string> addresses, GroupMemory memory)
-      : env_(env), configured_(kj::mv(addresses)), memory_(kj::mv(memory)), tasks_(*this) {}
+      : env_(env), configured_(kj::mv(addresses)), memory_(kj::mv(memory)) {}
 
   Task<capnp::Capability::Client> connected() {
     start();
@@ -293,10 +294,6 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
     changed_.wake();
   }
 
-  void taskFailed(kj::Exception&& exception) override {
-    KJ_LOG(ERROR, "while looking for the leader", exception);
-  }
-
   Env& env_;
   const std::vector<std::string> configured_;
   GroupMemory memory_;
@@ -306,7 +303,7 @@ class LeaderLink::Impl final : private kj::TaskSet::ErrorHandler {
   bool handedOut_ = false;
   Signal changed_;
   std::list<Contact> contacts_;
-  kj::TaskSet tasks_;
+  BackgroundTasks tasks_{"while looking for the leader"};
 };
 
 LeaderLink::LeaderLink(Env& env, std::vector<std::string> addresses, GroupMemory memory)

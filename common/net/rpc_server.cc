@@ -1,5 +1,6 @@
 // The accepting end of RPC connections: authenticates them, bounds strangers (A8), and ends those that lose their rights (A7).
 
+#include "common/async/background_tasks.h"
 #include "common/async/retry.h"
 #include "common/net/rpc_network.h"
 #include "common/net/trust.h"
@@ -17,14 +18,13 @@ constexpr size_t kStrangerBytesMax = 16 << 10;
 constexpr uint64_t kCrowdedPauseMs = 1;   // between accepts, so that handshakes get their time
 constexpr uint64_t kNewKeyGraceMs = 300;  // lets the reply to a rotation leave
 
-class ListeningServer final : public RpcServer, private kj::TaskSet::ErrorHandler {
+class ListeningServer final : public RpcServer {
  public:
   ListeningServer(Env& env, kj::Own<Listener> listener, Bootstrap bootstrap)
       : env_(env),
         trust_(env.network.trust()),
         listener_(kj::mv(listener)),
-        bootstrap_(kj::mv(bootstrap)),
-        tasks_(*this) {
+        bootstrap_(kj::mv(bootstrap)) {
     if (trust_ != nullptr) tasks_.add(followTrust());
     accepting_ = kj::Promise<void>(acceptAll()).eagerlyEvaluate([](kj::Exception&& e) {
       KJ_LOG(ERROR, "no connections are accepted any more", e);
@@ -184,10 +184,6 @@ class ListeningServer final : public RpcServer, private kj::TaskSet::ErrorHandle
     }
   }
 
-  void taskFailed(kj::Exception&& e) override {
-    KJ_LOG(ERROR, "while a connection was taken down", e);
-  }
-
   Env& env_;
   Trust* const trust_;
   kj::Own<Listener> listener_;
@@ -195,7 +191,7 @@ class ListeningServer final : public RpcServer, private kj::TaskSet::ErrorHandle
   uint64_t accepted_ = 0;
   std::set<uint64_t> strangers_;  // and those who are still to authenticate
   std::map<uint64_t, Incoming> connections_;
-  kj::TaskSet tasks_;
+  BackgroundTasks tasks_{"while a connection was taken down"};
   kj::Promise<void> accepting_ = nullptr;
 };
 

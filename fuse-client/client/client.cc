@@ -134,8 +134,7 @@ Client::Client(Env& env, VfsOptions options)
                  tasks_}),
       lifecycle_({env.clock, options_, session_, kernel_, cache_, accesses_, oplog_, files_,
                   syncer_, attributes_, refs_, pastTree_, router_, housekeeper_, events_, transfer_,
-                  tasks_}),
-      tasks_(failureLog_) {
+                  tasks_}) {
   credits_.setListener(flusher_);
   accesses_.setListener(accessSender_);
   mutations_.setListener(recalls_);
@@ -144,10 +143,6 @@ Client::Client(Env& env, VfsOptions options)
 
 Client::~Client() noexcept(false) {
   files_.beginClosing();
-}
-
-void Client::FailureLog::taskFailed(kj::Exception&& exception) {
-  KJ_LOG(ERROR, "background work of the client failed", exception);
 }
 
 void Client::setKernel(KernelCaches& kernel) {

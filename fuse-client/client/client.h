@@ -5,6 +5,7 @@
 // Thread: the loop's. Owner: whoever called newVfs.
 // Invariant: each member uses only those declared before it, apart from tasks_ and the listeners that are set after construction.
 
+#include "common/async/background_tasks.h"
 #include "fuse-client/client/client_lifecycle.h"
 #include "fuse-client/client/client_transfer.h"
 #include "fuse-client/client/housekeeper.h"
@@ -108,10 +109,6 @@ class Client final : public Vfs {
   std::string describe() override;
 
  private:
-  struct FailureLog final : kj::TaskSet::ErrorHandler {
-    void taskFailed(kj::Exception&& exception) override;
-  };
-
   template <typename T>
   Task<T> changeSnap(InodeId ino, Caller caller, kj::Function<kj::Promise<T>(InodeId)> change,
                      StoredSnaps::Cause cause = StoredSnaps::Cause::NEW_ENTRY);
@@ -194,8 +191,8 @@ class Client final : public Vfs {
   SessionEvents events_;
   ClientTransfer transfer_;
   ClientLifecycle lifecycle_;
-  FailureLog failureLog_;
-  kj::TaskSet tasks_;  // shared background work, so it is destroyed first
+  BackgroundTasks tasks_{
+      "background work of the client failed"};  // shared, so it is destroyed first
 };
 
 }  // namespace dfs

@@ -110,7 +110,7 @@ TEST(EarlyWrites, WithoutPlentyOfRoomOrForSyncedWritesTheWriterWaits) {
   auto synced = w.world.wait(w.a.vfs->open(w.made.attr.ino, O_RDWR | O_DSYNC, {}));
   auto one = w.a.writing(synced->handle, 0, "x");
   EXPECT_TRUE(w.waits(one));
-  w.world.pass(kRoomyForMs);  // the daemons' word is too old
+  w.world.pass(kHeadroomValidMs);  // the daemons' word is too old
   auto two = w.a.writing(w.handle(), 4096, "y");
   EXPECT_TRUE(w.waits(two));
   w.cluster.roomy = false;

@@ -117,8 +117,4 @@ void FilePrefetch::drop(uint64_t ino) {
   pieces_.erase(found);
 }
 
-void FilePrefetch::taskFailed(kj::Exception&& exception) {
-  KJ_LOG(ERROR, "reading ahead failed", exception);
-}
-
 }  // namespace dfs

@@ -8,6 +8,7 @@
 //      can have changed them then (M1).
 //   2. What waits here to be read is kBytesMax at most. The more of it nobody reads, the less is asked for.
 
+#include "common/async/background_tasks.h"
 #include "common/async/task.h"
 #include "fuse-client/meta/metadata_cache.h"
 #include "fuse-client/meta/prefetch_budget.h"
@@ -18,10 +19,9 @@
 
 namespace dfs {
 
-class FilePrefetch final : private kj::TaskSet::ErrorHandler {
+class FilePrefetch final {
  public:
-  FilePrefetch(MetadataCache& cache, StoreReader& stores)
-      : cache_(cache), stores_(stores), tasks_(*this) {}
+  FilePrefetch(MetadataCache& cache, StoreReader& stores) : cache_(cache), stores_(stores) {}
   KJ_DISALLOW_COPY(FilePrefetch);
 
   kj::Promise<kj::Maybe<kj::Array<kj::byte>>> read(InodeId ino, uint64_t from, uint32_t bytes);
@@ -42,7 +42,6 @@ class FilePrefetch final : private kj::TaskSet::ErrorHandler {
   void makeRoom(uint32_t bytes);
   Task<void> fetch(std::vector<kj::Own<Piece>> pieces);
   void drop(uint64_t ino);
-  void taskFailed(kj::Exception&& exception) override;
 
   MetadataCache& cache_;
   StoreReader& stores_;
@@ -54,7 +53,7 @@ class FilePrefetch final : private kj::TaskSet::ErrorHandler {
   int32_t misses_ = 0;
   uint32_t files_ = 0;  // that were asked for at once
   uint64_t askedTo_ = 0;
-  kj::TaskSet tasks_;
+  BackgroundTasks tasks_{"reading ahead failed"};
 };
 
 }  // namespace dfs

@@ -293,7 +293,9 @@ fuse_lowlevel_ops makeTable() {
 }  // namespace
 
 FuseOps::FuseOps(Vfs& vfs, kj::Timer& timer, CallerStatus& callers)
-    : vfs_(vfs), callers_(callers), serving_{kj::heap<kj::TaskSet>(errors_), timer, callers} {}
+    : vfs_(vfs),
+      callers_(callers),
+      serving_{kj::heap<BackgroundTasks>("a request could not be answered"), timer, callers} {}
 
 FuseOps::~FuseOps() noexcept(false) {}
 

@@ -107,11 +107,6 @@ class FuseOps {
   Task<void> syncForUmount();
   kj::Promise<Outcome<Attr>> getattrOfRoot(int32_t tid);
   // Neither keeps umount(8) waiting for the servers of an idle mount.
-  class Errors final : public kj::TaskSet::ErrorHandler {
-    void taskFailed(kj::Exception&& e) override {
-      KJ_LOG(ERROR, "a request could not be answered", e);
-    }
-  };
 
   Caller callerOf(const Request& r, bool withRights = true);
   Caller openerOf(const Request& r);  // REQUIRES: it is being dispatched
@@ -132,7 +127,6 @@ class FuseOps {
   uint32_t maxRead_ = 0;
   DirectoryPlaces places_;
   NameListings nameListings_;
-  Errors errors_;
   Errno unreportedSyncError_ = Errno::OK;
   Serving serving_;
 };

@@ -13,6 +13,7 @@
 //      watched from the second second on. Of a READ too: it may be read-ahead, for which nobody waits when
 //      the thread that began it is gone. Whoever else wants these pages asks for them himself.
 
+#include "common/async/background_tasks.h"
 #include "common/async/task.h"
 #include "common/base/outcome.h"
 #include "fuse-client/fuse/background_room.h"
@@ -83,7 +84,7 @@ class Request {
 
 struct Serving {
   // What serve() needs beside the work.
-  kj::Own<kj::TaskSet> tasks;  // null once stopped: every request is answered with EIO then
+  kj::Own<BackgroundTasks> tasks;  // null once stopped: every request is answered with EIO then
   kj::Timer& timer;
   CallerStatus& callers;
   BackgroundRoom room = {};

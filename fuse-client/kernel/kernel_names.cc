@@ -7,10 +7,6 @@
 
 namespace dfs {
 
-void KernelNames::taskFailed(kj::Exception&& e) {
-  KJ_LOG(ERROR, "the kernel's cached directory entries could not be invalidated", e);
-}
-
 uint64_t KernelNames::give(const Name& name, InodeId ino, bool mayEnd, uint64_t rightEndsMs) {
   auto now = clock_.bootMs();
   auto pauses = [&](InodeId one) {

@@ -13,6 +13,7 @@
 //   2. It counts from when a program's thread takes the answer, and the kernel rounds it up by up to two of its ticks. So over() waits for
 //      threads that have had no processor since (LateThreads), and ends names only then.
 
+#include "common/async/background_tasks.h"
 #include "common/async/task.h"
 #include "common/async/waiting.h"
 #include "common/base/env.h"
@@ -26,7 +27,7 @@
 
 namespace dfs {
 
-class KernelNames : private kj::TaskSet::ErrorHandler {
+class KernelNames {
  public:
   struct Name {
     InodeId directory;
@@ -36,7 +37,7 @@ class KernelNames : private kj::TaskSet::ErrorHandler {
   using End = kj::Function<kj::Promise<void>(InodeId directory, std::vector<std::string> names)>;
   // From when it resolves the kernel asks for them. It may hang.
 
-  explicit KernelNames(Clock& clock) : clock_(clock), threads_(clock), tasks_(*this) {}
+  explicit KernelNames(Clock& clock) : clock_(clock), threads_(clock) {}
   ~KernelNames() noexcept(false) { gone_ = true; }
   KJ_DISALLOW_COPY(KernelNames);
 
@@ -86,7 +87,6 @@ class KernelNames : private kj::TaskSet::ErrorHandler {
   Task<void> end(Given given, uint64_t number, bool contended);
   kj::Promise<void> endNow(const Given& given);
   kj::Promise<void> overUpTo(uint64_t number);
-  void taskFailed(kj::Exception&& e) override;
 
   Clock& clock_;
   kj::Maybe<End> end_;
@@ -101,7 +101,7 @@ class KernelNames : private kj::TaskSet::ErrorHandler {
   uint64_t drops_ = 0;
   bool gone_ = false;
   Signal over_;
-  kj::TaskSet tasks_;
+  BackgroundTasks tasks_{"the kernel's cached directory entries could not be invalidated"};
 };
 
 }  // namespace dfs

@@ -9,10 +9,6 @@ constexpr size_t kKeptMax = 100'000;
 
 }  // namespace
 
-void KernelTimeouts::taskFailed(kj::Exception&& e) {
-  KJ_LOG(ERROR, "the kernel's cached attributes could not be invalidated", e);
-}
-
 void KernelTimeouts::hasOnly(InodeId ino, uint32_t mode, uint32_t uid, uint32_t gid) {
   auto& told = record(ino.value);
   told = {mode, uid, gid, 1, told.untilMs};

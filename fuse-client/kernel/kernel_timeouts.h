@@ -18,6 +18,7 @@
 //   4. Once that right is over, expired timeouts and ACLs are left alone. The change may have returned already, and the notification would
 //      discard the very answer that brings the new rights.
 
+#include "common/async/background_tasks.h"
 #include "common/async/task.h"
 #include "common/async/waiting.h"
 #include "common/base/env.h"
@@ -31,13 +32,13 @@
 
 namespace dfs {
 
-class KernelTimeouts : private kj::TaskSet::ErrorHandler {
+class KernelTimeouts {
  public:
   using Drop = kj::Function<kj::Maybe<kj::Promise<bool>>(InodeId ino)>;
   // From when it resolves the kernel asks again; null: from now on. False: it does not know the inode, and an answer that tells of it
   // is on its way.
 
-  KernelTimeouts(Clock& clock, uint64_t timeoutMs) : clock_(clock), timeoutMs_(timeoutMs), tasks_(*this) {}
+  KernelTimeouts(Clock& clock, uint64_t timeoutMs) : clock_(clock), timeoutMs_(timeoutMs) {}
   ~KernelTimeouts() noexcept(false) { gone_ = true; }
   KJ_DISALLOW_COPY(KernelTimeouts);
 
@@ -94,7 +95,6 @@ class KernelTimeouts : private kj::TaskSet::ErrorHandler {
   void endAcl(InodeId ino, KeptAcl& acl);
   Task<void> dropAcl(InodeId ino, uint64_t request, uint64_t number);
   void finished(uint64_t number);
-  void taskFailed(kj::Exception&& e) override;
   Task<void> endLater(InodeId ino, uint64_t untilMs, uint64_t number, kj::Promise<bool> dropped);
   kj::Promise<void> endedUpTo(uint64_t number);
 
@@ -111,7 +111,7 @@ class KernelTimeouts : private kj::TaskSet::ErrorHandler {
   std::set<uint64_t> ending_;                // by number
   uint64_t ends_ = 0;
   Signal over_;
-  kj::TaskSet tasks_;
+  BackgroundTasks tasks_{"the kernel's cached attributes could not be invalidated"};
 };
 
 }  // namespace dfs

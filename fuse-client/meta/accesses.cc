@@ -14,11 +14,7 @@ constexpr int64_t kOldSec = 24 * 3600;
 }  // namespace
 
 Accesses::Accesses(Clock& clock, AccessTimes rule, bool ofDirectories)
-    : clock_(clock), rule_(rule), ofDirectories_(ofDirectories), tasks_(*this) {}
-
-void Accesses::taskFailed(kj::Exception&& e) {
-  KJ_LOG(ERROR, "an access time could not be updated", e);
-}
+    : clock_(clock), rule_(rule), ofDirectories_(ofDirectories) {}
 
 void Accesses::addPending(Attr& attr) const {
   for (auto* pending : {&telling_, &untold_}) {

@@ -9,6 +9,7 @@
 //   3. No mount can see an older time than this one has shown. Under a lease a pending one is shown (addPending()), and sent before the
 //      release. Otherwise a stat waits until it has been sent (known()), as does whoever sets attributes.
 
+#include "common/async/background_tasks.h"
 #include "common/async/task.h"
 #include "common/async/waiting.h"
 #include "common/base/env.h"
@@ -24,7 +25,7 @@
 
 namespace dfs {
 
-class Accesses : private kj::TaskSet::ErrorHandler {
+class Accesses {
  public:
   struct Access {
     InodeId ino;
@@ -51,7 +52,6 @@ class Accesses : private kj::TaskSet::ErrorHandler {
   kj::Promise<void> allKnown();
 
  private:
-  void taskFailed(kj::Exception&& e) override;
   Task<void> tellAll();
   Task<void> tellSome();
   Task<void> awaitKnown(kj::Maybe<InodeId> ino);
@@ -69,7 +69,7 @@ class Accesses : private kj::TaskSet::ErrorHandler {
   uint32_t asked_ = 0;  // who waits
   Signal wanted_;
   Signal told_;
-  kj::TaskSet tasks_;
+  BackgroundTasks tasks_{"an access time could not be updated"};
 };
 
 }  // namespace dfs

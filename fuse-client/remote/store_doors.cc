@@ -40,7 +40,7 @@ struct StoreDoors::Entry {
   }
 };
 
-StoreDoors::StoreDoors(Env& env, Session& session) : env_(env), session_(session), tasks_(*this) {
+StoreDoors::StoreDoors(Env& env, Session& session) : env_(env), session_(session) {
   tasks_.add(followView());
 }
 StoreDoors::~StoreDoors() noexcept(false) {}
@@ -215,10 +215,6 @@ Task<void> StoreDoors::watchSilence(NodeId node, bool bulk) {
       kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "a storage daemon is unreachable", node, *e));
     }
   }
-}
-
-void StoreDoors::taskFailed(kj::Exception&& exception) {
-  KJ_LOG(ERROR, "looking for a route to a store failed", exception);
 }
 
 }  // namespace dfs

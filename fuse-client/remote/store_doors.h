@@ -6,6 +6,7 @@
 //
 // Thread: the loop's. Owner: StoreCalls; Session outlives it. One entry for each daemon ever asked.
 
+#include "common/async/background_tasks.h"
 #include "common/async/task.h"
 #include "common/async/waiting.h"
 #include "common/net/peer.h"
@@ -17,7 +18,7 @@
 
 namespace dfs {
 
-class StoreDoors final : private kj::TaskSet::ErrorHandler {
+class StoreDoors final {
  public:
   StoreDoors(Env& env, Session& session);
   ~StoreDoors() noexcept(false);
@@ -41,12 +42,11 @@ class StoreDoors final : private kj::TaskSet::ErrorHandler {
   Task<void> keepDetour(NodeId node);
   Task<void> findDetour(NodeId node, uint64_t round);
   kj::Promise<bool> answers(kj::Promise<Door> door, uint64_t ms);
-  void taskFailed(kj::Exception&& exception) override;
 
   Env& env_;
   Session& session_;
   std::map<NodeId, kj::Own<Entry>> entries_;
-  kj::TaskSet tasks_;
+  BackgroundTasks tasks_{"looking for a route to a store failed"};
 };
 
 }  // namespace dfs

@@ -197,8 +197,4 @@ Task<void> StoreReader::readSmallFrom(NodeId node, SmallRead& all, std::vector<s
   }
 }
 
-void StoreReader::taskFailed(kj::Exception&& exception) {
-  KJ_LOG(ERROR, "work with the storage daemons failed", exception);
-}
-
 }  // namespace dfs

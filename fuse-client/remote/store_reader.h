@@ -4,13 +4,14 @@
 // Thread: the loop's. Owner: StorageClient; the constructor's arguments outlive it.
 // Invariant: the data that a call returns has matched its sums here.
 
+#include "common/async/background_tasks.h"
 #include "fuse-client/remote/locality.h"
 #include "fuse-client/remote/read_latency.h"
 #include "fuse-client/remote/store_calls.h"
 
 namespace dfs {
 
-class StoreReader final : private kj::TaskSet::ErrorHandler {
+class StoreReader final {
  public:
   StoreReader(Env& env, Session& session, StoreCalls& calls)
       : env_(env), session_(session), calls_(calls) {}
@@ -50,14 +51,13 @@ class StoreReader final : private kj::TaskSet::ErrorHandler {
   Task<void> readSmallFrom(NodeId node, SmallRead& all, std::vector<size_t> which);
   std::vector<NodeId> readOrder(const ChainInfo& chain, Reading what);
   // Slow stores last; now and then it probes one of them with the same read.
-  void taskFailed(kj::Exception&& exception) override;
 
   Env& env_;
   Session& session_;
   StoreCalls& calls_;
   Locality locality_{session_.options().host, session_.options().zone};
   ReadLatency latency_;
-  kj::TaskSet tasks_{*this};
+  BackgroundTasks tasks_{"work with the storage daemons failed"};
 };
 
 }  // namespace dfs

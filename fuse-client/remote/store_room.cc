@@ -4,7 +4,7 @@ namespace dfs {
 
 void StoreRoom::noteRoom(const WriteStamp& stamp, bool roomy) {
   for (auto& member : stamp.members) {
-    roomyUntilMs_[member.node] = roomy ? clock_.bootMs() + kRoomyForMs : 0;
+    roomyUntilMs_[member.node] = roomy ? clock_.bootMs() + kHeadroomValidMs : 0;
   }
 }
 

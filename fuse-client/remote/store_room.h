@@ -18,7 +18,7 @@ class StoreRoom {
 
   bool roomy(ChainId id);
   bool roomyAnywhere();
-  // All members of the chain, or some daemons and none that denied it, have said in the last kRoomyForMs
+  // All members of the chain, or some daemons and none that denied it, have said in the last kHeadroomValidMs
   // that they have plenty of room: a write need not be expected to fail.
 
  private:

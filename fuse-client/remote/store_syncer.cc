@@ -139,8 +139,4 @@ Task<StoreSyncer::SyncOne> StoreSyncer::syncCall(NodeId node, std::map<ChainId, 
   co_return kj::mv(one);
 }
 
-void StoreSyncer::taskFailed(kj::Exception&& exception) {
-  KJ_LOG(ERROR, "work with the storage daemons failed", exception);
-}
-
 }  // namespace dfs

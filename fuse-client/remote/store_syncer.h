@@ -4,6 +4,7 @@
 // Thread: the loop's. Owner: StorageClient; the constructor's arguments outlive it.
 // Invariant: a sync counts only what every serving member of the chain's epoch has answered.
 
+#include "common/async/background_tasks.h"
 #include "fuse-client/remote/store_calls.h"
 #include "fuse-client/remote/write_stamps.h"
 
@@ -11,7 +12,7 @@
 
 namespace dfs {
 
-class StoreSyncer final : private kj::TaskSet::ErrorHandler {
+class StoreSyncer final {
  public:
   StoreSyncer(Env& env, Session& session, StoreCalls& calls)
       : env_(env), session_(session), calls_(calls) {}
@@ -41,13 +42,12 @@ class StoreSyncer final : private kj::TaskSet::ErrorHandler {
                                    const std::vector<std::pair<ChainId, uint64_t>>& chains);
   Task<void> runSyncs(NodeId node, Syncing& syncing);
   Task<SyncOne> syncCall(NodeId node, std::map<ChainId, uint64_t> chains);
-  void taskFailed(kj::Exception&& exception) override;
 
   Env& env_;
   Session& session_;
   StoreCalls& calls_;
   std::map<NodeId, Syncing> syncing_;
-  kj::TaskSet tasks_{*this};
+  BackgroundTasks tasks_{"work with the storage daemons failed"};
 };
 
 }  // namespace dfs

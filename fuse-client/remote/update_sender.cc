@@ -107,7 +107,7 @@ kj::Promise<UpdateSender::Reply> UpdateSender::send(const ChainInfo& chain,
                    one = Attempt{nullptr, chain.epoch, &update, sums, sequence}](
                       schema::StorageDaemon::Client client) mutable {
     one.head = kj::mv(client);
-    return isBatched ? batches_.ask(path, kj::mv(one), bytes) : sendOne(one);
+    return isBatched ? batches_.submit(path, kj::mv(one), bytes) : sendOne(one);
   };
   auto call = calls_.doors().storage(node, bulk).then(kj::mv(dispatch));
   auto gone = [](kj::StringPtr why) {

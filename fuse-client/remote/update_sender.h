@@ -7,7 +7,7 @@
 //
 // Thread: the loop's. Owner: StoreWriter; the constructor's arguments outlive it.
 
-#include "common/async/gathered.h"
+#include "common/async/batcher.h"
 #include "fuse-client/remote/block_update.h"
 #include "fuse-client/remote/request_window.h"
 #include "fuse-client/remote/store_calls.h"
@@ -48,7 +48,7 @@ class UpdateSender {
   Session& session_;
   StoreCalls& calls_;
   const RequestWindow& window_;
-  Gathered<std::vector<NodeId>, Attempt, Reply> batches_;  // by path, the head first
+  Batcher<std::vector<NodeId>, Attempt, Reply> batches_;  // by path, the head first
   std::map<ChainId, uint64_t> plainOnly_;  // the epoch in which its head was of an older release
 };
 

@@ -19,12 +19,7 @@ constexpr uint32_t kTrimsPerRound = 64;
 
 Reclaim::Reclaim(Env& env, ClusterState& state, Proposer& proposer, StoreRegistry& registry,
                  ViewPublisher& publisher)
-    : env_(env),
-      state_(state),
-      proposer_(proposer),
-      registry_(registry),
-      publisher_(publisher),
-      tasks_(*this) {
+    : env_(env), state_(state), proposer_(proposer), registry_(registry), publisher_(publisher) {
   tasks_.add(runFreed());
 }
 
@@ -256,10 +251,6 @@ Task<void> Reclaim::removeAt(NodeId node, Blocks blocks, std::map<BlockId, uint3
   for (auto removed : answer.getRemoved()) {
     if (asked.erase(BlockId(removed)) != 0) (*missing)[BlockId(removed)] -= 1;
   }
-}
-
-void Reclaim::taskFailed(kj::Exception&& exception) {
-  KJ_LOG(ERROR, "block deletion has stopped until the next election", exception);
 }
 
 }  // namespace dfs

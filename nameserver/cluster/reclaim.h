@@ -11,6 +11,7 @@
 //   4. Paused (S5): nothing is proposed and nothing deleted.
 //   5. The loop gets its turn after each page of freed blocks.
 
+#include "common/async/background_tasks.h"
 #include "nameserver/cluster/cluster_state.h"
 #include "nameserver/cluster/proposer.h"
 #include "nameserver/cluster/reclaim_grace.h"
@@ -18,7 +19,7 @@
 
 namespace dfs {
 
-class Reclaim final : private kj::TaskSet::ErrorHandler {
+class Reclaim final {
  public:
   Reclaim(Env& env, ClusterState& state, Proposer& proposer, StoreRegistry& registry,
           ViewPublisher& publisher);
@@ -55,7 +56,6 @@ class Reclaim final : private kj::TaskSet::ErrorHandler {
   Task<void> unnamedAt(NodeId node, std::vector<std::pair<BlockId, BlockId>> ranges,
                        std::set<BlockId>* unnamed);
   Task<void> proposeOrphans(Blocks blocks);
-  void taskFailed(kj::Exception&& exception) override;
 
   Env& env_;
   ClusterState& state_;
@@ -74,7 +74,7 @@ class Reclaim final : private kj::TaskSet::ErrorHandler {
     uint64_t view;    // in which it is dead
   };
   std::map<SessionId, Ended> ended_;  // bounded
-  kj::TaskSet tasks_;
+  BackgroundTasks tasks_{"block deletion has stopped until the next election"};
 };
 
 }  // namespace dfs

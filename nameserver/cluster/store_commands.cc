@@ -58,8 +58,4 @@ void StoreCommands::abort() {
   queue_.clear();
 }
 
-void StoreCommands::taskFailed(kj::Exception&& exception) {
-  KJ_LOG(ERROR, "an administrator's command was dropped", exception);
-}
-
 }  // namespace dfs

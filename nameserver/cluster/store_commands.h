@@ -5,6 +5,7 @@
 // Thread: the loop's. Owner: ChainController.
 // Invariant: when a command is answered, health and progress already show what follows from it.
 
+#include "common/async/background_tasks.h"
 #include "nameserver/cluster/admin_plan.h"
 #include "nameserver/cluster/healing_driver.h"
 #include "nameserver/cluster/store_admission.h"
@@ -13,7 +14,7 @@
 
 namespace dfs {
 
-class StoreCommands final : private kj::TaskSet::ErrorHandler {
+class StoreCommands final {
  public:
   StoreCommands(StepContext& context, StoreAdmission& admission, HealingDriver& healing)
       : c_(context), admission_(admission), healing_(healing) {}
@@ -30,13 +31,12 @@ class StoreCommands final : private kj::TaskSet::ErrorHandler {
   };
 
   Task<Errno> write(AdminPlan plan);
-  void taskFailed(kj::Exception&& exception) override;
 
   StepContext& c_;
   StoreAdmission& admission_;
   HealingDriver& healing_;
   std::list<Queued> queue_;
-  kj::TaskSet delayed_{*this};
+  BackgroundTasks delayed_{"an administrator's command was dropped"};
 };
 
 }  // namespace dfs

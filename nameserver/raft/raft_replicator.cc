@@ -13,15 +13,6 @@
 namespace dfs {
 namespace {
 
-class TaskErrors final : public kj::TaskSet::ErrorHandler {
- public:
-  explicit TaskErrors(kj::Function<void(kj::Exception&&)> handle) : handle_(kj::mv(handle)) {}
-  void taskFailed(kj::Exception&& exception) override { handle_(kj::mv(exception)); }
-
- private:
-  kj::Function<void(kj::Exception&&)> handle_;
-};
-
 capnp::ReaderOptions readerOptions() {
   capnp::ReaderOptions options;
   options.traversalLimitInWords = 64 * kEntryBytesMax / sizeof(capnp::word);
@@ -150,8 +141,7 @@ RaftReplicator::RaftReplicator(Env& env, Kv& kv, Applier& applier, ReplicatorOpt
   auto termPaf = kj::newPromiseAndFulfiller<void>();
   termFulfiller_ = kj::mv(termPaf.fulfiller);
   termChange_ = termPaf.promise.fork();
-  onTaskFailed_ = kj::heap<TaskErrors>([this](kj::Exception&& e) { fail(kj::mv(e)); });
-  tasks_ = kj::heap<kj::TaskSet>(*onTaskFailed_);
+  tasks_ = kj::heap<BackgroundTasks>([this](kj::Exception&& e) { fail(kj::mv(e)); });
   tasks_->add(reportCompactions());  // replay in open() may commit before start()
 
   auto address = kj::str(self());

@@ -12,6 +12,7 @@
 //   4. After the first failure nothing is answered and nothing more is written (L7).
 //   5. An entry is applied only when this member's own log has it, though a quorum of others may have been quicker.
 
+#include "common/async/background_tasks.h"
 #include "common/async/task.h"
 #include "common/base/env.h"
 #include "common/base/limits.h"
@@ -265,8 +266,7 @@ class RaftReplicator final : public Replicator {
   StoreCommitter committer_;
   kj::Promise<void> timer_ = kj::READY_NOW;
   kj::Promise<void> runs_ = kj::READY_NOW;
-  kj::Own<kj::TaskSet::ErrorHandler> onTaskFailed_;
-  kj::Own<kj::TaskSet> tasks_;
+  kj::Own<BackgroundTasks> tasks_;
 };
 
 }  // namespace dfs

@@ -26,12 +26,7 @@ Scrub::Scrub(Env& env, BlockStore& store, UpdateLocks& locks, BadBlocks& bad, Re
       bad_(bad),
       pace_(pace),
       backups_(backups),
-      periodSec_(periodSec),
-      tasks_(*this) {}
-
-void Scrub::taskFailed(kj::Exception&& e) {
-  KJ_LOG(ERROR, "scrubbing has stopped until the next start", e);
-}
+      periodSec_(periodSec) {}
 
 void Scrub::start() {
   tasks_.add(run());

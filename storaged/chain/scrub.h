@@ -9,6 +9,7 @@
 //
 // Thread: the loop's. Owner: Server. Invariant: one block is read at a time.
 
+#include "common/async/background_tasks.h"
 #include "common/storage/backup_shelf.h"
 #include "storaged/chain/bad_blocks.h"
 #include "storaged/chain/repair_pace.h"
@@ -16,7 +17,7 @@
 
 namespace dfs {
 
-class Scrub final : private kj::TaskSet::ErrorHandler {
+class Scrub final {
  public:
   struct Progress {
     int64_t beganSec = 0;
@@ -45,7 +46,6 @@ class Scrub final : private kj::TaskSet::ErrorHandler {
   Task<UnitSet> checkedWithOthers(BlockId block);
   Task<void> load();
   Task<void> save();
-  void taskFailed(kj::Exception&& e) override;
 
   Env& env_;
   BlockStore& store_;
@@ -63,7 +63,7 @@ class Scrub final : private kj::TaskSet::ErrorHandler {
   enum class IndexPass { DUE, BEGUN, DONE };
   IndexPass index_ = IndexPass::DUE;
   uint64_t damagesSeen_ = 0;
-  kj::TaskSet tasks_;
+  BackgroundTasks tasks_{"scrubbing has stopped until the next start"};
 };
 
 }  // namespace dfs

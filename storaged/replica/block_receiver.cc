@@ -16,10 +16,6 @@ BlockReceiver::BlockReceiver(const ReplicaParts& parts, SpaceReservations& reser
   tasks_.add(releaseAbandoned());
 }
 
-void BlockReceiver::taskFailed(kj::Exception&& e) {
-  KJ_LOG(ERROR, "abandoned reservations are no longer released", e);
-}
-
 Task<ReplicaReply> BlockReceiver::apply(RequestContext sender, kj::Own<Payload> payload,
                                         BlockVersion version, uint64_t baseEpoch) {
   auto block = payload->block;

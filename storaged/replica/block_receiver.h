@@ -7,6 +7,7 @@
 //   2. A delayed message of a resync never undoes a live update.
 //   3. A reservation or a partial block that the predecessor has abandoned is released.
 
+#include "common/async/background_tasks.h"
 #include "storaged/replica/write_pipeline.h"
 
 #include <map>
@@ -26,7 +27,7 @@ struct InstallPiece {
   kj::Own<Kept> kept;  // the bytes
 };
 
-class BlockReceiver final : private kj::TaskSet::ErrorHandler {
+class BlockReceiver final {
  public:
   BlockReceiver(const ReplicaParts& parts, SpaceReservations& reservations,
                 WritePipeline& pipeline);
@@ -62,7 +63,6 @@ class BlockReceiver final : private kj::TaskSet::ErrorHandler {
   bool isOutdated(BlockId block, BlockVersion at);
   Task<void> releaseAbandoned();
   void viewChanged();
-  void taskFailed(kj::Exception&& e) override;
 
   const ReplicaParts parts_;
   SpaceReservations& reservations_;
@@ -71,7 +71,7 @@ class BlockReceiver final : private kj::TaskSet::ErrorHandler {
   std::map<BlockId, kj::Own<Incoming>> incoming_;
   std::map<ChainId, std::map<BlockId, BlockVersion>> received_;
   // In the current epoch of the chains in which this member resyncs (invariant 2).
-  kj::TaskSet tasks_{*this};
+  BackgroundTasks tasks_{"abandoned reservations are no longer released"};
 };
 
 }  // namespace dfs

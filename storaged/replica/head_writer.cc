@@ -20,11 +20,6 @@ bool markGap(BlockWrite& write, uint32_t length, uint32_t validEnd) {
 
 }  // namespace
 
-void HeadWriter::taskFailed(kj::Exception&& e) {
-  // Each update reports to who asked for it; what ends here is a defect.
-  KJ_LOG(ERROR, "work on updates ended", e);
-}
-
 kj::Promise<WriteAnswer> HeadWriter::write(RequestContext sender, kj::Own<Payload> payload) {
   auto& requests = pipeline_.requests();
   auto request = payload->request;

@@ -5,12 +5,13 @@
 //
 // Thread: the loop's. Owner: Replication.
 
+#include "common/async/background_tasks.h"
 #include "storaged/replica/replica_repair.h"
 #include "storaged/replica/write_pipeline.h"
 
 namespace dfs {
 
-class HeadWriter final : private kj::TaskSet::ErrorHandler {
+class HeadWriter final {
  public:
   HeadWriter(const ReplicaParts& parts, SpaceReservations& reservations, WritePipeline& pipeline,
              ReplicaRepair& repair)
@@ -34,13 +35,12 @@ class HeadWriter final : private kj::TaskSet::ErrorHandler {
   Errno checkExtended(const Payload& payload);  // one that is not plain. NOT_SUP
   Task<Errno> repairAndApply(BlockWrite& write, const Payload& payload);
   // The references live in writeLocked().
-  void taskFailed(kj::Exception&& e) override;
 
   const ReplicaParts parts_;
   SpaceReservations& reservations_;
   WritePipeline& pipeline_;
   ReplicaRepair& repair_;
-  kj::TaskSet tasks_{*this};
+  BackgroundTasks tasks_{"work on updates ended"};
 };
 
 }  // namespace dfs

@@ -9,10 +9,6 @@ OutageRecovery::OutageRecovery(const ReplicaParts& parts, ReplicaRepair& repair)
   parts_.keeper.onInstall([this]() { viewChanged(); });
 }
 
-void OutageRecovery::taskFailed(kj::Exception&& e) {
-  KJ_LOG(ERROR, "recovery of a chain has stopped", e);
-}
-
 void OutageRecovery::viewChanged() {
   for (auto chain : parts_.keeper.recovering()) {
     if (running_.insert(chain).second) tasks_.add(recover(chain));

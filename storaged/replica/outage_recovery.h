@@ -8,13 +8,14 @@
 //
 // Thread: the loop's. Owner: Replication. Invariant: at most one recovery runs for each chain.
 
+#include "common/async/background_tasks.h"
 #include "storaged/replica/replica_repair.h"
 
 #include <set>
 
 namespace dfs {
 
-class OutageRecovery final : private kj::TaskSet::ErrorHandler {
+class OutageRecovery final {
  public:
   OutageRecovery(const ReplicaParts& parts, ReplicaRepair& repair);
   KJ_DISALLOW_COPY(OutageRecovery);
@@ -30,12 +31,11 @@ class OutageRecovery final : private kj::TaskSet::ErrorHandler {
   bool newerThan(BlockId block, BlockVersion at);  // than what is here
   Task<Errno> recoverBlocks(ChainId chain);
   Task<Errno> recoverBlock(BlockId block);
-  void taskFailed(kj::Exception&& e) override;
 
   const ReplicaParts parts_;
   ReplicaRepair& repair_;
   std::set<ChainId> running_;
-  kj::TaskSet tasks_{*this};
+  BackgroundTasks tasks_{"recovery of a chain has stopped"};
 };
 
 }  // namespace dfs

@@ -85,7 +85,7 @@ Task<ReplicaReply> ReplicaClient::sendUpdate(NodeId to, kj::Own<Payload> payload
   // Before it is gathered: a wait after that would outlast whoever gives up meanwhile.
   auto replica = co_await peers_.replica(to);
   Update update{kj::mv(replica), payload.get(), step};
-  auto sent = gathers ? small_.ask(path, kj::mv(update), bytes) : sendAlone(update);
+  auto sent = gathers ? small_.submit(path, kj::mv(update), bytes) : sendAlone(update);
   co_return co_await kj::mv(sent);
 }
 

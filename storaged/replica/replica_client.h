@@ -6,7 +6,7 @@
 // A lost connection or a silent peer is AGAIN here, so that callers decide in one place; every other
 // result is the peer's own.
 
-#include "common/async/gathered.h"
+#include "common/async/batcher.h"
 #include "common/cluster/replica_rank.h"
 #include "storaged/block/block_store.h"
 #include "storaged/chain/peers.h"
@@ -92,7 +92,7 @@ class ReplicaClient {
   ViewKeeper& keeper_;
   Peers& peers_;
   BlockStore& store_;
-  Gathered<std::vector<NodeId>, Update, ReplicaReply>
+  Batcher<std::vector<NodeId>, Update, ReplicaReply>
       small_;  // to: the members that they pass, the next one first
 };
 

@@ -25,10 +25,6 @@ ResyncSender::ResyncSender(const ReplicaParts& parts, Peers& peers, RepairPace& 
   parts_.keeper.onInstall([this]() { viewChanged(); });
 }
 
-void ResyncSender::taskFailed(kj::Exception&& e) {
-  KJ_LOG(ERROR, "resync has stopped", e);
-}
-
 kj::Maybe<ResyncSender::Goal> ResyncSender::goalOf(ChainId chain) {
   auto c = parts_.keeper.view().chain(chain);
   if (c == nullptr || parts_.keeper.stateIn(chain) != MemberState::SERVING) return nullptr;

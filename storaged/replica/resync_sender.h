@@ -14,6 +14,7 @@
 //   1. One resync per chain, for its present epoch and successor.
 //   2. At most kResyncChainsAtOnce * kResyncBlocksAtOnce pieces are in flight. A chain that cannot be resynced keeps no other waiting.
 
+#include "common/async/background_tasks.h"
 #include "storaged/chain/repair_pace.h"
 #include "storaged/replica/replica_parts.h"
 
@@ -22,7 +23,7 @@
 
 namespace dfs {
 
-class ResyncSender final : private kj::TaskSet::ErrorHandler {
+class ResyncSender final {
  public:
   ResyncSender(const ReplicaParts& parts, Peers& peers, RepairPace& pace);
   KJ_DISALLOW_COPY(ResyncSender);
@@ -53,7 +54,6 @@ class ResyncSender final : private kj::TaskSet::ErrorHandler {
   Task<Errno> sendLocked(BlockId block, Goal goal, UnitSet lost);
   Task<Errno> removeExtras(ChainId chain, Goal goal, kj::Array<BlockId> extras);
   Task<Errno> sendSynced(ChainId chain, Goal goal);
-  void taskFailed(kj::Exception&& e) override;
 
   const ReplicaParts parts_;
   Peers& peers_;
@@ -65,7 +65,7 @@ class ResyncSender final : private kj::TaskSet::ErrorHandler {
   FifoLock readingAhead_;
   Signal walkEnded_;
   uint64_t installed_ = 0, skipped_ = 0;
-  kj::TaskSet tasks_{*this};
+  BackgroundTasks tasks_{"resync has stopped"};
 };
 
 }  // namespace dfs

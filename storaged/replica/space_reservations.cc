@@ -54,7 +54,7 @@ Task<ReplicaReply> SpaceReservations::reserveFromHere(uint64_t epoch, UpdateShap
 Task<Errno> SpaceReservations::reserveHere(UpdateShape shape) {
   auto bytes = shape.allocate.bytes;
   while (bytes != 0 && parts_.env.clock.bootMs() < promisedUntilMs_ &&
-         !hasSpare(kRoomyBytes / 2 + bytes))
+         !hasSpare(kHeadroomBytes / 2 + bytes))
     co_await parts_.env.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);
   if (shape.hasBase()) {
     co_await parts_.store.prefetch(shape.block);
@@ -102,8 +102,9 @@ bool SpaceReservations::hasSpare(uint64_t bytes) const {
 }
 
 bool SpaceReservations::promiseHeadroom() {
-  if (!hasSpare(kRoomyBytes)) return false;
-  promisedUntilMs_ = parts_.env.clock.bootMs() + 2 * kRoomyForMs;  // a head passes it on to clients
+  if (!hasSpare(kHeadroomBytes)) return false;
+  promisedUntilMs_ =
+      parts_.env.clock.bootMs() + 2 * kHeadroomValidMs;  // a head passes it on to clients
   return true;
 }
 
@@ -126,7 +127,7 @@ void SpaceReservations::noteHeadroom(ChainId chain, uint64_t epoch, bool reporte
   if (parts_.keeper.epochOf(chain) != epoch) return;
   // Not for longer: while nothing is written, others may fill their disks.
   for (auto node : successors(chain))
-    headroomUntilMs_[node] = reported ? parts_.env.clock.bootMs() + kRoomyForMs : 0;
+    headroomUntilMs_[node] = reported ? parts_.env.clock.bootMs() + kHeadroomValidMs : 0;
 }
 
 }  // namespace dfs

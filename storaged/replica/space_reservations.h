@@ -3,8 +3,8 @@
 //
 // The head reserves at every member before it applies, so NO_SPACE is said before anything has
 // changed. The step is skipped while every member has lately reported headroom, in any chain: it
-// has kRoomyBytes free, more than all heads can send before that report expires. A preallocation
-// takes space without sending bytes. So it always reserves, and leaves half of kRoomyBytes alone
+// has kHeadroomBytes free, more than all heads can send before that report expires. A preallocation
+// takes space without sending bytes. So it always reserves, and leaves half of kHeadroomBytes alone
 // for as long as anybody may rely on such a report.
 //
 // Thread: the loop's. Owner: Replication; outlives every Guard.

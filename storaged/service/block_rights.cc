@@ -89,8 +89,4 @@ Task<Outcome<BlockRights::Rights>> BlockRights::ask(Asker asker, Rights rights) 
   co_return kj::mv(rights);
 }
 
-void BlockRights::taskFailed(kj::Exception&& exception) {
-  KJ_LOG(ERROR, "asking for the rights of a restricted client failed", exception);
-}
-
 }  // namespace dfs

@@ -7,6 +7,7 @@
 //   2. Nothing is refused from the cache: only by a question sent after the call came.
 //   3. A session has one question in flight. Calls that come meanwhile share the next.
 
+#include "common/async/background_tasks.h"
 #include "common/async/task.h"
 #include "common/base/env.h"
 #include "common/base/identity.h"
@@ -23,7 +24,7 @@ namespace dfs {
 inline constexpr uint64_t kBlockRightMs = 2'000;
 inline constexpr size_t kBlocksPerQuestionMax = 1024;
 
-class BlockRights final : private kj::TaskSet::ErrorHandler {
+class BlockRights final {
  public:
   struct Asker {
     MachineId machine;
@@ -64,14 +65,13 @@ class BlockRights final : private kj::TaskSet::ErrorHandler {
   void remember(const Asker& asker, const Rights& rights);
   Task<void> serve(Asker asker);
   Task<Outcome<Rights>> ask(Asker asker, Rights rights);
-  void taskFailed(kj::Exception&& exception) override;
 
   Env& env_;
   Registry registry_;
   std::map<std::pair<Asker, BlockId>, Right> cache_;
   std::map<Asker, std::deque<Waiter>> queues_;  // of those with a question in flight
   std::map<MachineId, size_t> waiting_;
-  kj::TaskSet tasks_{*this};
+  BackgroundTasks tasks_{"asking for the rights of a restricted client failed"};
 };
 
 }  // namespace dfs

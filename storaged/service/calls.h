@@ -8,6 +8,8 @@
 // Thread: the loop's. Owner: Server, and every object that peers call. Invariant: after close()
 // nothing runs, and run() calls nothing.
 
+#include "common/async/background_tasks.h"
+
 #include <kj/async.h>
 #include <kj/debug.h>
 #include <kj/refcount.h>
@@ -16,7 +18,7 @@
 
 namespace dfs {
 
-class Calls final : public kj::Refcounted, private kj::TaskSet::ErrorHandler {
+class Calls final : public kj::Refcounted {
  public:
   template <typename F> kj::Promise<void> run(F start) {
     if (tasks_.get() == nullptr) return KJ_EXCEPTION(DISCONNECTED, "this daemon is stopping");
@@ -41,11 +43,10 @@ class Calls final : public kj::Refcounted, private kj::TaskSet::ErrorHandler {
   struct Fulfiller : kj::Refcounted {
     kj::Own<kj::PromiseFulfiller<void>> own;
   };
-  void taskFailed(kj::Exception&& e) override { KJ_LOG(ERROR, "a call ended", e); }
 
   uint64_t begun_ = 0;
   std::set<uint64_t> open_;
-  kj::Own<kj::TaskSet> tasks_ = kj::heap<kj::TaskSet>(static_cast<kj::TaskSet::ErrorHandler&>(*this));
+  kj::Own<BackgroundTasks> tasks_ = kj::heap<BackgroundTasks>("a call ended");
 };
 
 }  // namespace dfs

@@ -50,7 +50,7 @@ Faults::Faults(SimCluster& cluster, Workload& workload, Journal& journal, Target
     on_.push_back(random_.chance(50) && (target == Target::kEverything || !hitsStores(i) || i == kLoseAnswers));
   }
   // A disk that fills was never so roomy that writes were answered early.
-  on_[kFullDisk] = cluster_.shape().storeDiskBytes < kRoomyBytes;
+  on_[kFullDisk] = cluster_.shape().storeDiskBytes < kHeadroomBytes;
   if (cluster_.nameservers() > 1) chooseGroupFaults();
 }
 

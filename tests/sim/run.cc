@@ -25,7 +25,7 @@ SimShape shapeOf(SimRandom& random, uint32_t nameservers) {
   shape.clients = static_cast<uint32_t>(random.between(1, 3));
   shape.replicas = shape.stores >= 3 && random.chance(40) ? 3 : 2;
   shape.blockBytes = random.chance(80) ? 16 * 4096 : kBlockBytes;
-  if (random.chance(50)) shape.storeDiskBytes = kRoomyBytes / 2;
+  if (random.chance(50)) shape.storeDiskBytes = kHeadroomBytes / 2;
   shape.delaysNames = random.chance(50);
   shape.readAheadPieceBytes = 2 * kUnitBytes;  // the workloads' files are small
   shape.replaceAfterMs = 5'000;

@@ -1,5 +1,6 @@
 #include "tools/csi/grpc_server.h"
 
+#include "common/async/background_tasks.h"
 #include "common/host/launch.h"
 #include "common/program/command_failure.h"
 
@@ -63,12 +64,11 @@ class UnaryService final : public grpc::CallbackGenericService {
   Starter start_;
 };
 
-class SocketServer final : public GrpcServer, private kj::TaskSet::ErrorHandler {
+class SocketServer final : public GrpcServer {
  public:
   SocketServer(const Methods& methods, const std::vector<std::string>& sockets)
       : methods_(methods),
         sockets_(sockets),
-        calls_(*this),
         service_(std::bind_front(&SocketServer::start, this)) {
     grpc::ServerBuilder builder;
     builder.SetMaxReceiveMessageSize(kRequestBytesMax);
@@ -107,15 +107,12 @@ class SocketServer final : public GrpcServer, private kj::TaskSet::ErrorHandler 
                       });
     calls_.add(answered.attach(kj::defer([this]() { --running_; })));
   }
-  void taskFailed(kj::Exception&& failure) override {
-    KJ_LOG(ERROR, "cannot answer a call", failure);
-  }
 
   const Methods& methods_;
   const std::vector<std::string> sockets_;
   bool draining_ = false;
   uint32_t running_ = 0;
-  kj::TaskSet calls_;
+  BackgroundTasks calls_{"cannot answer a call"};
   UnaryService service_;
   std::unique_ptr<grpc::Server> server_;
 };

@@ -188,8 +188,4 @@ void Watches::forgetAll(SessionId id, Watcher& watcher) {
   for (auto& [ino, use] : std::exchange(watcher.inodes, {})) remove(id, ino);
 }
 
-void Watches::taskFailed(kj::Exception&& exception) {
-  KJ_LOG(ERROR, "invalidating a client's cache failed", exception);
-}
-
 }  // namespace dfs

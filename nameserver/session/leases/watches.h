@@ -8,6 +8,7 @@
 //   1. While a Change of an inode lives nobody may keep what he is told of it.
 //   2. Who does not answer is waited for no longer than he may answer from memory: kMemoryMs after his last renewal.
 
+#include "common/async/background_tasks.h"
 #include "common/async/task.h"
 #include "common/async/waiting.h"
 #include "common/base/env.h"
@@ -28,7 +29,7 @@ inline constexpr uint64_t kMemoryPeriodMs =
     kMemoryMs * (1000 + kDriftPerMille) / 1000 + kLeaseMarginMs;
 inline constexpr uint64_t kKernelMs = 500;  // for which a mount lets its kernel go by names and attributes (V4, V5)
 
-class Watches final : private kj::TaskSet::ErrorHandler {
+class Watches final {
  public:
   using Send = kj::Function<kj::Promise<void>(SessionId, uint64_t, const std::vector<InodeId>&)>;
   // Callback.drop. Resolves when it is answered; its failure counts as silence.
@@ -52,7 +53,7 @@ class Watches final : private kj::TaskSet::ErrorHandler {
     kj::Promise<void> forgotten_ = kj::READY_NOW;
   };
 
-  Watches(Env& env, Send send) : env_(env), send_(kj::mv(send)), tasks_(*this) {}
+  Watches(Env& env, Send send) : env_(env), send_(kj::mv(send)) {}
   KJ_DISALLOW_COPY(Watches);
 
   bool overtaken(SessionId id, uint64_t remembers);
@@ -94,7 +95,6 @@ class Watches final : private kj::TaskSet::ErrorHandler {
   void beginAnew(SessionId id, Watcher& watcher);
   void forgetAll(SessionId id, Watcher& watcher);
   void remove(SessionId id, uint64_t ino);  // from told_
-  void taskFailed(kj::Exception&& exception) override;
 
   Env& env_;
   Send send_;
@@ -102,7 +102,7 @@ class Watches final : private kj::TaskSet::ErrorHandler {
   std::map<SessionId, kj::Own<Watcher>> watchers_;
   std::unordered_map<uint64_t, std::vector<SessionId>> told_;  // by inode
   std::unordered_map<uint64_t, uint32_t> changing_;            // by inode: Changes
-  kj::TaskSet tasks_;
+  BackgroundTasks tasks_{"invalidating a client's cache failed"};
 };
 
 }  // namespace dfs

@@ -88,7 +88,7 @@ bool OrphanReaper::isWrittenBack(InodeId ino, const Space& space) {
   // The writer commits soon anyway (Y4), and a recall would double the cost of an unlink. It is
   // worth that only if others are waiting for space.
   auto written =
-      space.bytesFree < kRoomyBytes
+      space.bytesFree < kHeadroomBytes
           ? kj::Promise<void>(leases_.recall(ino))
           : env_.clock.timer().afterDelay((kPublishAfterMs + kReapIntervalMs) * kj::MILLISECONDS);
   auto& writeBack = writeBacks_[ino];

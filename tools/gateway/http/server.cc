@@ -1,5 +1,6 @@
 #include "tools/gateway/http/server.h"
 
+#include "common/async/background_tasks.h"
 #include "common/async/task.h"
 #include "common/program/http_socket.h"
 #include "tools/gateway/http/certificate.h"
@@ -30,7 +31,7 @@ Response responseTo(kj::Exception&& failure) {
   return {500, kTextType, "the gateway has failed; its log says more\n"};
 }
 
-class LoopServer final : public Server, private kj::TaskSet::ErrorHandler {
+class LoopServer final : public Server {
  public:
   LoopServer(kj::UnixEventPort& port, kj::Timer& timer, ServerOptions options, Handler handler)
       : timer_(timer), options_(kj::mv(options)), handler_(kj::mv(handler)) {
@@ -42,7 +43,7 @@ class LoopServer final : public Server, private kj::TaskSet::ErrorHandler {
     start(socket.fd.release());
     auto epoll = MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
     observer_ = kj::heap<Observer>(port, epoll, Observer::OBSERVE_READ);
-    tasks_ = kj::heap<kj::TaskSet>(static_cast<ErrorHandler&>(*this));
+    tasks_ = kj::heap<BackgroundTasks>("the HTTP server has failed");
     tasks_->add(run());
     tasks_->add(keepTime());
     tasks_->add(keepRoom());
@@ -185,10 +186,6 @@ class LoopServer final : public Server, private kj::TaskSet::ErrorHandler {
     exchange->respond(kj::mv(response));
   }
 
-  void taskFailed(kj::Exception&& failure) override {
-    KJ_LOG(ERROR, "the HTTP server has failed", failure);
-  }
-
   // --- the library's callbacks
   static LoopServer& of(void* self) { return *static_cast<LoopServer*>(self); }
 
@@ -240,7 +237,7 @@ class LoopServer final : public Server, private kj::TaskSet::ErrorHandler {
   std::unordered_map<MHD_Connection*, Link> links_;
   MHD_Daemon* daemon_ = nullptr;
   kj::Own<Observer> observer_;
-  kj::Own<kj::TaskSet> tasks_;
+  kj::Own<BackgroundTasks> tasks_;
 };
 
 }  // namespace

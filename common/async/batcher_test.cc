@@ -1,6 +1,6 @@
 // Method: questions on a bare event loop to a peer that notes how they came and answers with the double.
 
-#include "common/async/gathered.h"
+#include "common/async/batcher.h"
 
 #include <gtest/gtest.h>
 
@@ -15,7 +15,7 @@ struct BatchWorld {
   std::string calls;  // as they came: the place, then what was asked
   bool older = false;
   bool gone = false;
-  Gathered<std::string, int, int> questions{
+  Batcher<std::string, int, int> questions{
       10,
       [this](const std::string& to, int& one) -> kj::Promise<int> {
         calls += to + std::to_string(one) + " ";
@@ -34,10 +34,12 @@ struct BatchWorld {
         return kj::mv(answers);
       }};
 
-  kj::Promise<int> ask(const char* to, int one, size_t bytes = 1) { return questions.ask(to, one, bytes); }
+  kj::Promise<int> ask(const char* to, int one, size_t bytes = 1) {
+    return questions.submit(to, one, bytes);
+  }
 };
 
-TEST(Gathered, WhatIsAskedInOneTurnGoesInOneCallToEachPlaceAndEachHearsItsAnswer) {
+TEST(Batcher, WhatIsAskedInOneTurnGoesInOneCallToEachPlaceAndEachHearsItsAnswer) {
   BatchWorld w;
   auto a1 = w.ask("a", 1), b = w.ask("b", 2), a2 = w.ask("a", 3);
   EXPECT_EQ(w.calls, "");
@@ -48,14 +50,14 @@ TEST(Gathered, WhatIsAskedInOneTurnGoesInOneCallToEachPlaceAndEachHearsItsAnswer
   EXPECT_EQ(w.ask("a", 4).wait(w.scope), 8);
 }
 
-TEST(Gathered, ACallTakesNoMoreThanItsBytes) {
+TEST(Batcher, ACallTakesNoMoreThanItsBytes) {
   BatchWorld w;
   auto one = w.ask("a", 1, 6), two = w.ask("a", 2, 4), three = w.ask("a", 3, 1);
   EXPECT_EQ(one.wait(w.scope) + two.wait(w.scope) + three.wait(w.scope), 12);
   EXPECT_EQ(w.calls, "a1,2, a3 ");
 }
 
-TEST(Gathered, WhoeverHasGivenUpIsNotAskedFor) {
+TEST(Batcher, WhoeverHasGivenUpIsNotAskedFor) {
   BatchWorld w;
   auto one = w.ask("a", 1), three = w.ask("a", 3);
   { auto dropped = w.ask("a", 2); }
@@ -63,7 +65,7 @@ TEST(Gathered, WhoeverHasGivenUpIsNotAskedFor) {
   EXPECT_EQ(w.calls, "a1,3, ");
 }
 
-TEST(Gathered, AnOlderPeerIsAskedOneByOneAndAFailureIsToldToAll) {
+TEST(Batcher, AnOlderPeerIsAskedOneByOneAndAFailureIsToldToAll) {
   BatchWorld w;
   w.older = true;
   auto one = w.ask("a", 1), two = w.ask("a", 2);

@@ -1,0 +1,98 @@
+#pragma once
+// Batches the small requests of one turn of the loop into one call: a call is three messages, each with a wake-up at the other end,
+// which costs more than a few KiB of bytes.
+//
+// Thread: the loop's. Owner: the sender; nothing is sent after its end. Requests with the same `To` are sent and answered together, so it
+// must name all that a reply may have to wait for.
+
+#include "common/async/background_tasks.h"
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+
+#include <kj/function.h>
+
+#include <map>
+#include <vector>
+
+namespace dfs {
+
+template <typename To, typename Request, typename Reply> class Batcher final {
+ public:
+  using SendOne = kj::Function<kj::Promise<Reply>(const To&, Request&)>;
+  using SendMany = kj::Function<kj::Promise<std::vector<Reply>>(const To&, std::vector<Request*>)>;
+  // Send one, and several in one call. They read what they send before they first wait. An older peer, which does not know the call
+  // for several, gets them one by one.
+
+  Batcher(size_t bytesMax, SendOne sendOne, SendMany sendMany)
+      : bytesMax_(bytesMax), sendOne_(kj::mv(sendOne)), sendMany_(kj::mv(sendMany)) {}
+  KJ_DISALLOW_COPY(Batcher);
+
+  kj::Promise<Reply> submit(const To& to, Request one, size_t bytes) {
+    // Dropping the promise before the batch is sent withdraws the request.
+    auto open = open_.find(to);
+    if (open != open_.end() && open->second.bytes + bytes > bytesMax_) flush(to);
+    auto& batch = open_[to];
+    auto pair = kj::newPromiseAndFulfiller<Reply>();
+    batch.bytes += bytes;
+    batch.requests.push_back({kj::mv(one), kj::mv(pair.fulfiller)});
+    if (batch.requests.size() == 1) tasks_.add(kj::evalLast([this, to]() { flush(to); }));
+    return kj::mv(pair.promise);
+  }
+
+ private:
+  struct Pending {
+    Request one;
+    kj::Own<kj::PromiseFulfiller<Reply>> answer;
+  };
+  struct Batch {
+    size_t bytes = 0;
+    std::vector<Pending> requests;
+  };
+
+  void flush(const To& to) {
+    auto batch = open_.extract(to);
+    if (!batch.empty()) tasks_.add(send(to, kj::mv(batch.mapped().requests)));
+  }
+
+  Task<void> send(To to, std::vector<Pending> requests) {
+    std::erase_if(requests, [](Pending& pending) { return !pending.answer->isWaiting(); });
+    if (requests.size() > 1) {
+      std::vector<Request*> ones;
+      ones.reserve(requests.size());
+      for (auto& pending : requests) ones.push_back(&pending.one);
+      auto tried = co_await attempt(sendMany_(to, kj::mv(ones)));
+      kj::Exception failure = kj::mv(tried.failure).orDefault([]() {
+        return KJ_EXCEPTION(DISCONNECTED, "a peer has not answered all requests");
+      });
+      if (failure.getType() != kj::Exception::Type::UNIMPLEMENTED) {
+        size_t answered = 0;
+        KJ_IF_MAYBE(answers, tried.value) {
+          for (; answered < kj::min(answers->size(), requests.size()); ++answered) {
+            requests[answered].answer->fulfill(kj::mv((*answers)[answered]));
+          }
+        }
+        for (; answered < requests.size(); ++answered)
+          requests[answered].answer->reject(kj::cp(failure));
+        co_return;
+      }
+    }
+    auto each = kj::heapArrayBuilder<kj::Promise<void>>(requests.size());
+    for (auto& pending : requests) each.add(sendUnbatched(to, pending));
+    co_await kj::joinPromises(each.finish());
+  }
+
+  kj::Promise<void> sendUnbatched(const To& to, Pending& pending) {
+    if (!pending.answer->isWaiting()) return kj::READY_NOW;
+    return sendOne_(to, pending.one)
+        .then([&pending](Reply&& answer) { pending.answer->fulfill(kj::mv(answer)); },
+              [&pending](kj::Exception&& e) { pending.answer->reject(kj::mv(e)); });
+  }
+
+  const size_t bytesMax_;
+  SendOne sendOne_;
+  SendMany sendMany_;
+  std::map<To, Batch> open_;
+  BackgroundTasks tasks_{"requests to a peer were not sent"};  // last: what runs uses the rest
+};
+
+}  // namespace dfs
