@@ -172,7 +172,7 @@ TEST(RecordRun, GivesBackAnyRecordsAndSurvivesAnyDamage) {
     RecordRunWriter run;
     for (int i = 0; i < 20; ++i) {
       auto& [table, key, value] =
-          records.emplace_back(random.below(kKvTablesMax), text(1, 40), text(0, 150));
+          records.emplace_back(random.below(meta::kTables), text(1, 40), text(0, 150));
       if (random.chance(20)) value.reset();
       run.add(KvTable(table), meta::bytesOf(key),
               value ? kj::Maybe<Bytes>(meta::bytesOf(*value)) : nullptr);

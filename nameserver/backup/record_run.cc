@@ -2,6 +2,7 @@
 
 #include "common/base/limits.h"
 #include "common/storage/backup_format.h"
+#include "nameserver/meta/keys.h"
 
 #include <kj/debug.h>
 
@@ -75,7 +76,7 @@ void readRecordRun(Bytes run, RecordSink take) {
       keyBytes = backup_format::numberOf({&record[2], 2});
       valueBytes = backup_format::numberOf({&record[4], 4});
       decoded += keyBytes + valueBytes;  // one byte of a run can stand for 64
-      if (record[0] >= kKvTablesMax || record[1] > 1 || keyBytes == 0 ||
+      if (record[0] >= meta::kTables || record[1] > 1 || keyBytes == 0 ||
           keyBytes > kKvKeyBytesMax || decoded > kFrameBytesMax)
         KJ_FAIL_REQUIRE(kj::str(kMalformedRun));
       record.resize(wordsOf(keyBytes, valueBytes) * kWordBytes);

@@ -49,7 +49,8 @@ enum class Table : uint8_t {
   USAGE = 30,        // UsageKey, ...
   SNAPSHOT = 31,     // SnapshotKey, ...
 };
-// A further table is made by its first write, which needs a new format: older releases refuse the database then.
+// A further table is made by its first write, and needs a new format. Releases with 32 tables report such a database as damaged before
+// they check its format. So a format that uses table 32 must not be reachable directly from one of those releases.
 inline constexpr uint8_t kTables = 32;
 static_assert(kTables <= kKvTablesMax);
 

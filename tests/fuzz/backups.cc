@@ -6,6 +6,7 @@
 #include "common/storage/backup_format.h"
 #include "common/storage/overlay_kv.h"
 #include "nameserver/backup/dump.h"
+#include "nameserver/meta/keys.h"
 #include "tests/fuzz/fuzzing.h"
 
 #include <capnp/serialize-packed.h>
@@ -122,7 +123,7 @@ Seeds backupSeeds(kj::WaitScope& scope) {
   auto records = segmentOf([](schema::DumpPiece::Builder piece) {
     auto list = piece.initRecords(4);
     for (auto record : list) {
-      record.setTable(kKvTablesMax - 1);
+      record.setTable(meta::kTables - 1);
       record.setKey(asBytes("key"));
     }
     list[0].setValue(asBytes("value"));
