@@ -134,9 +134,9 @@ std::string shortageFor(uint8_t replicas, uint64_t dataBytes, const View& view, 
                         const StoreSummaries& stores, const StoreRegistry& registry) {
   std::map<NodeId, StoreSpace> emptied;
   for (auto& [id, summary] : stores) {
-    auto heard = registry.find(id);
-    if (summary.gone || heard == nullptr || view.nodes.at(id).role.duty == Duty::DRAINING) continue;
-    auto& space = emptied[id] = heard->space;
+    auto store = registry.find(id);
+    if (summary.gone || store == nullptr || view.nodes.at(id).role.duty == Duty::DRAINING) continue;
+    auto& space = emptied[id] = store->space;
     space.free += summary.heldBytes();
   }
   auto count = std::to_string(replicas);

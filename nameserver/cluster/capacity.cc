@@ -78,9 +78,10 @@ Space totalSpace(const View& view, const StoreRegistry& registry, const Pool& po
   std::map<NodeId, StoreSpace> stores;
   for (auto& [id, node] : view.nodes) {
     if (!members.empty() && members.count(id.value) == 0) continue;  // replaced or drained
-    auto heard = registry.find(id);
-    if (heard != nullptr && heard->space.total != 0) stores[id] = heard->space;
-    if (heard == nullptr && node.online && registry.nowMs() - registry.startMs() < kSpaceSettleMs)
+    auto liveness = registry.find(id);
+    if (liveness != nullptr && liveness->space.total != 0) stores[id] = liveness->space;
+    if (liveness == nullptr && node.online &&
+        registry.nowMs() - registry.startMs() < kSpaceSettleMs)
       settled = false;
   }
   auto space = usableSpace(view, pool, stores, pool.width());

@@ -16,23 +16,21 @@ constexpr uint64_t kTickMs = 100;
 
 ChainController::ChainController(Clock& clock, ClusterState& state, Proposer& proposer,
                                  StoreRegistry& registry, ViewPublisher& publisher,
-                                 StepTrigger& trigger, uint32_t storesExpected)
-    : proposer_(proposer), storesExpected_(storesExpected), c_{clock,    state,
-                                                               registry, publisher,
-                                                               trigger,  {proposer, publisher}} {
+                                 uint32_t storesExpected)
+    : storesExpected_(storesExpected), c_{clock, state, registry, publisher, proposer} {
   tasks_.add(run());
 }
 
 Task<void> ChainController::run() {
   for (;;) {
     auto tick = c_.clock.timer().afterDelay(kTickMs * kj::MILLISECONDS);
-    auto next = c_.trigger.isDue() ? kj::Promise<void>(kj::READY_NOW)
-                                   : tick.exclusiveJoin(c_.trigger.whenFired());
+    auto next = c_.publisher.trigger.isDue() ? kj::Promise<void>(kj::READY_NOW)
+                                             : tick.exclusiveJoin(c_.publisher.trigger.whenFired());
     auto before = c_.clock.bootMs();
     co_await kj::mv(next);
-    if (c_.clock.bootMs() > before + kTickMs + kStandstillMs) c_.registry.stoodStill();
+    if (c_.clock.bootMs() > before + kTickMs + kStandstillMs) c_.registry.noteLocalPause();
     c_.registry.checkOverload();
-    if (!proposer_.leading()) {
+    if (!c_.proposer.leading()) {
       stepFailed(KJ_EXCEPTION(DISCONNECTED, "this name server does not lead"));
       co_return;  // the owner makes a new one when it leads again
     }
@@ -54,7 +52,7 @@ void ChainController::stepFailed(const kj::Exception& e) {
   KJ_LOG(WARNING, "a change of stores and chains failed and will be retried", e.getDescription());
   admission_.abort();
   commands_.abort();
-  c_.trigger.schedule();
+  c_.publisher.trigger.schedule();
 }
 
 void ChainController::taskFailed(kj::Exception&& exception) {
@@ -71,15 +69,15 @@ Task<void> ChainController::step() {
     co_await c_.budget.spend(c_.view.nodes.size() / kRecordsPerMove);
   }
   bool presenceChanged = c_.registry.takeSample(c_.view);
-  if (!presenceChanged && !c_.trigger.isDue()) {
+  if (!presenceChanged && !c_.publisher.trigger.isDue()) {
     if (!healing_.isDue()) co_return;
     // Who is to serve first depends on free space too.
     auto isDown = [](auto& chain) { return chain.second.servingCount() == 0; };
-    if (std::ranges::any_of(c_.view.chains, isDown)) c_.trigger.schedule();
+    if (std::ranges::any_of(c_.view.chains, isDown)) c_.publisher.trigger.schedule();
     co_await healing_.run();
     co_return;
   }
-  if (!admission_.hasMore()) c_.trigger.clear();
+  if (!admission_.hasMore()) c_.publisher.trigger.clear();
 
   c_.registry.deregisterGone(c_.view);  // before anything is proposed
   co_await commands_.executeQueued();
@@ -111,7 +109,7 @@ Task<void> ChainController::adoptChains() {
   std::vector<ChainInfo> chains;
   chains.reserve(found.size());
   for (auto& entry : found) chains.push_back(kj::mv(entry.second));
-  auto err = co_await c_.writer.putChains(kj::mv(chains));
+  auto err = co_await c_.putChains(kj::mv(chains));
   if (err != Errno::OK) KJ_LOG(WARNING, "chains that only a store knows were refused", nameOf(err));
   c_.publisher.refresh();
 }
@@ -137,9 +135,9 @@ Task<void> ChainController::reconfigureChains() {
   }
   if (!moved.empty()) {
     KJ_LOG(INFO, "chains are reconfigured", moved.size());
-    auto err = co_await c_.writer.putChains(moved);
+    auto err = co_await c_.putChains(moved);
     KJ_REQUIRE(err == Errno::OK, "chains could not be moved", nameOf(err));
-    c_.trigger.schedule();  // what moved may now move further
+    c_.publisher.trigger.schedule();  // what moved may now move further
   }
   c_.publisher.refresh();
   for (auto& chain : moved) {
@@ -195,8 +193,7 @@ ChainReports ChainController::reportsFor(const ChainInfo& chain, const StoreSumm
     if (node == nullptr) continue;
     MemberReport report;
     report.incarnation = node->incarnation;
-    auto known = c_.registry.sample().find(m.node);
-    report.presence = known == c_.registry.sample().end() ? Presence::UNKNOWN : known->second;
+    report.presence = c_.registry.sampled(m.node);
     auto& summary = stores.at(m.node);
     for (auto& [other, forLong] : summary.apart) report.apart.insert(report.apart.end(), other);
     report.suspicion = summary.suspicion;
@@ -231,26 +228,21 @@ ChainReports ChainController::reportsFor(const ChainInfo& chain, const StoreSumm
 
 Task<void> ChainController::writeOnlineFlags() {
   // What silence changed; registrations come after this.
-  std::vector<NodeInfo> offline;
+  std::vector<NodeInfo> changed;
   for (auto& [id, node] : c_.view.nodes) {
-    auto found = c_.registry.sample().find(id);
-    bool online = found == c_.registry.sample().end() || found->second != Presence::GONE;
     // A broken store that is well again needs no registration to be online.
-    bool back = found != c_.registry.sample().end() && found->second == Presence::ALIVE;
-    if (node.online ? online : !back) continue;
-    auto changed = node;
-    changed.online = !node.online;
-    offline.push_back(kj::mv(changed));
+    if (c_.registry.sampled(id) == (node.online ? Presence::GONE : Presence::ALIVE))
+      changed.emplace_back(node).online = !node.online;
   }
-  for (auto& node : offline) {
-    auto err = co_await c_.writer.putNode(node);
+  for (auto& node : changed) {
+    auto err = co_await c_.putNode(node);
     KJ_REQUIRE(err == Errno::OK, "a node could not be written", node.name, nameOf(err));
   }
   c_.publisher.refresh();
 }
 
 kj::Promise<void> ChainController::advanceEpochs(EpochScope scope) {
-  c_.trigger.fire();
+  c_.publisher.trigger.fire();
   ++epochRequests_;
   if (scope == EpochScope::ALL_CHAINS) requestForAllEpochs_ = epochRequests_;
   return epochWaiters_.wait(epochRequests_);
@@ -269,7 +261,7 @@ Task<void> ChainController::writeEpochs() {
     if (chain.servingCount() != 0 && (all || !resyncs))
       chains.emplace_back(chain).epoch += kEpochStride;
   }
-  auto err = co_await c_.writer.putChains(kj::mv(chains));
+  auto err = co_await c_.putChains(kj::mv(chains));
   c_.publisher.refresh();
   if (err == Errno::OK) epochWaiters_.reached(requests);
 }
@@ -291,7 +283,7 @@ Task<void> ChainController::createChains() {
     }
     if (chains.empty()) continue;
     KJ_LOG(INFO, "new chains", chains.size(), usable.size());
-    auto err = co_await c_.writer.putChains(kj::mv(chains));
+    auto err = co_await c_.putChains(kj::mv(chains));
     KJ_REQUIRE(err == Errno::OK, "chains could not be made", nameOf(err));
     c_.publisher.refresh();
   }

@@ -16,7 +16,7 @@ namespace dfs {
 class ChainController final : private kj::TaskSet::ErrorHandler {
  public:
   ChainController(Clock& clock, ClusterState& state, Proposer& proposer, StoreRegistry& registry,
-                  ViewPublisher& publisher, StepTrigger& trigger, uint32_t storesExpected);
+                  ViewPublisher& publisher, uint32_t storesExpected);
   // `storesExpected`: as ClusterOptions::nodesExpected.
   KJ_DISALLOW_COPY(ChainController);
 
@@ -40,7 +40,6 @@ class ChainController final : private kj::TaskSet::ErrorHandler {
   Task<void> writeEpochs();
   Task<void> createChains();
 
-  Proposer& proposer_;
   const uint32_t storesExpected_;
   StepContext c_;
   StoreAdmission admission_{c_};

@@ -13,13 +13,11 @@ ClusterParts::ClusterParts(Env& env, kj::Own<ClusterState> state, Replicator& re
       witnesses_(*state_, env.clock),
       registry_(env.clock, options),
       proposer_(env, replicator),
-      publisher_(*state_, registry_, trigger_),
-      controller_(env.clock, *state_, proposer_, registry_, publisher_, trigger_,
-                  options.nodesExpected),
+      publisher_(*state_, registry_),
+      controller_(env.clock, *state_, proposer_, registry_, publisher_, options.nodesExpected),
       reclaim_(env, *state_, proposer_, registry_, publisher_),
-      leash_(kj::refcounted<Leash>(Leash::Ends{controller_.admission(), publisher_, trigger_,
-                                               registry_, replicator, *state_, witnesses_,
-                                               viewBudget_})) {}
+      leash_(kj::refcounted<Leash>(Leash::Ends{controller_.admission(), publisher_, registry_,
+                                               replicator, *state_, witnesses_, viewBudget_})) {}
 
 ClusterParts::~ClusterParts() noexcept(false) {
   leash_->cut();
@@ -60,19 +58,19 @@ std::vector<NodeStatus> ClusterParts::nodes() {
     status.beating = registry_.usable(node);
     status.silentMs = registry_.silentMs(id);
     status.latency = latencies[id];
-    auto heard = registry_.find(id);
-    if (heard != nullptr) {
-      status.totalBytes = heard->space.total;
-      status.freeBytes = heard->space.free;
-      status.viewInstalled = heard->viewInstalled;
-      status.viewSettled = heard->viewSettled;
-      status.broken = heard->broken;
-      status.bad = heard->bad;
-      status.full = heard->space.full();
-      status.scrub = heard->scrub;
-      status.disk = heard->diskState;
-      status.traffic = heard->traffic;
-      for (auto& [chain, bytes] : heard->held) status.heldBytes += bytes;
+    auto store = registry_.find(id);
+    if (store != nullptr) {
+      status.totalBytes = store->space.total;
+      status.freeBytes = store->space.free;
+      status.viewInstalled = store->viewInstalled;
+      status.viewSettled = store->viewSettled;
+      status.broken = store->broken;
+      status.bad = store->bad;
+      status.full = store->space.full();
+      status.scrub = store->scrub;
+      status.disk = store->diskState;
+      status.traffic = store->traffic;
+      for (auto& [chain, bytes] : store->held) status.heldBytes += bytes;
     }
     auto& moves = controller_.moves().ofStore;
     if (moves.count(id) != 0) status.moving = moves.at(id);

@@ -74,7 +74,6 @@ class ClusterParts final : public Cluster {
   Witnesses witnesses_;
   StoreRegistry registry_;
   Proposer proposer_;
-  StepTrigger trigger_;
   ViewPublisher publisher_;
   ChainController controller_;
   Reclaim reclaim_;

@@ -31,17 +31,17 @@ std::string goneUnsettled(const View& view, const StoreRegistry& registry, const
 std::string unsettled(const View& view, const StoreRegistry& registry, uint64_t version) {
   std::set<NodeId> gone;
   for (auto& [id, node] : view.nodes) {
-    auto heard = registry.find(id);
+    auto store = registry.find(id);
     if (registry.presence(node) == Presence::GONE) {
-      if (heard == nullptr || heard->outAt == 0)
+      if (store == nullptr || store->outAt == 0)
         return node.name + " is unreachable and its chains have not been reconfigured yet";
       gone.insert(id);
       continue;
     }
-    if (heard == nullptr || heard->registration == 0) {
+    if (store == nullptr || store->registration == 0) {
       return node.name + " has not yet registered with this name server";
     }
-    if (heard->viewSettled < version) {
+    if (store->viewSettled < version) {
       return node.name + " has not yet settled the writes of ended sessions";
     }
   }

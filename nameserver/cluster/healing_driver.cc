@@ -14,26 +14,29 @@ bool HealingDriver::isDue() const {
 Task<void> HealingDriver::run() {
   lastRunMs_ = c_.clock.bootMs();
   auto stores = c_.registry.summaries(c_.view);
-  auto changed = co_await plan(stores);
+  auto pools = c_.publisher.pools();
+  auto healing = co_await healInSlices(c_.view, stores, pools, c_.budget);
+  moves_.see(healing, c_.clock.bootMs());
+  auto& changed = healing.changed;
   std::vector<NodeInfo> nodes;
   for (auto& [id, node] : c_.view.nodes) {
     auto role = nextRole(node, stores.at(id));
     if (role != node.role) nodes.emplace_back(node).role = role;
   }
   if (!changed.empty()) KJ_LOG(INFO, "chains get or lose a member", changed.size());
-  auto err = co_await c_.writer.putChains(kj::mv(changed));
+  auto err = co_await c_.putChains(kj::mv(changed));
   for (auto& node : nodes) {
-    if (err == Errno::OK) err = co_await c_.writer.putNode(node);
+    if (err == Errno::OK) err = co_await c_.putNode(node);
   }
   KJ_REQUIRE(err == Errno::OK, "chains could not be given other stores", nameOf(err));
   c_.publisher.refresh();
 }
 
-Task<std::vector<ChainInfo>> HealingDriver::plan(const StoreSummaries& stores) {
+Task<void> HealingDriver::updateMoves() {
+  auto stores = c_.registry.summaries(c_.view);
   auto pools = c_.publisher.pools();
   auto healing = co_await healInSlices(c_.view, stores, pools, c_.budget);
   moves_.see(healing, c_.clock.bootMs());
-  co_return kj::mv(healing.changed);
 }
 
 NodeRole HealingDriver::nextRole(const NodeInfo& node, const StoreSummary& store) const {

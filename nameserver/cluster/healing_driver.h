@@ -15,8 +15,7 @@ class HealingDriver {
 
   bool isDue() const;  // how long stores are absent, and how full, changes without an event
   Task<void> run();
-  Task<std::vector<ChainInfo>> plan(const StoreSummaries& stores);
-  // The chains to change. It updates moves(), and writes nothing. The caller keeps `stores`.
+  Task<void> updateMoves();  // plans as run() does, and writes nothing
   const Moves& moves() const { return moves_; }
 
  private:

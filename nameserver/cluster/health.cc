@@ -113,19 +113,19 @@ void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const 
                   const Effect& effect) {
   auto& view = f.view;
   auto& registry = f.registry;
-  auto heard = registry.find(node.id);
+  auto store = registry.find(node.id);
   if (effect.chains == 0 && node.role.duty == Duty::DRAINING) return;
   uint64_t since = registry.nowMs() - registry.silentMs(node.id);
   HealthSentence s;
   s.critical = effect.waiting != 0;
   s.effect = effectText(effect);
-  if (heard != nullptr && !heard->broken.empty()) {
+  if (store != nullptr && !store->broken.empty()) {
     s.code = "STORE_BROKEN";
-    s.what = "the store of " + node.name + " is out of service: " + heard->broken;
+    s.what = "the store of " + node.name + " is out of service: " + store->broken;
     s.doing = "the other members of its chains continue without it";
     s.advice = "check the disk of " + node.name + " on " + node.host;
-    since = heard->silentSinceMs != 0 ? heard->silentSinceMs : since;
-  } else if (heard != nullptr && registry.hasOlderDisk(*heard)) {
+    since = store->silentSinceMs != 0 ? store->silentSinceMs : since;
+  } else if (store != nullptr && registry.hasOlderDisk(*store)) {
     s.code = "STORE_DISK_OLDER";
     s.what = "the disk of " + node.name +
              " is older than the one it last used, or its log or index was damaged";
@@ -159,13 +159,13 @@ void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const 
 void unheard(std::vector<HealthSentence>& all, const Effect& effect, const StoreRegistry& registry,
              const NodeInfo& node) {
   // A short silence is nothing yet; but after a start of this server nobody can say that all is well before the store has spoken.
-  auto heard = registry.find(node.id);
-  if (heard != nullptr && heard->lastBeatMs != 0) {
+  auto store = registry.find(node.id);
+  if (store != nullptr && store->lastBeatMs != 0) {
     // Whoever restarts one store after the other waits for "ok" in between.
-    if (heard->connected || effect.chains == 0) return;
+    if (store->connected || effect.chains == 0) return;
     all.push_back({false, "STORE_UNHEARD", node.name + " has disconnected", effectText(effect),
                    "it counts as down in a few seconds unless it reconnects", "wait",
-                   heard->lastBeatMs});
+                   store->lastBeatMs});
     return;
   }
   all.push_back({false, "STORE_UNHEARD",
@@ -177,12 +177,12 @@ void unheard(std::vector<HealthSentence>& all, const Effect& effect, const Store
 
 bool waitsForItsDisk(std::vector<HealthSentence>& all, const Effect& effect,
                      const StoreRegistry& registry, const NodeInfo& node) {
-  KJ_IF_MAYBE(word, registry.emptyWord(node.id)) {
+  KJ_IF_MAYBE(command, registry.replacementCommand(node.id)) {
     all.push_back({effect.waiting != 0, "STORE_EMPTY",
                    "dfs-storaged finds an empty directory where " + node.name + " should be",
                    effectText(effect), "it waits, and continues as soon as the disk is mounted",
                    "mount the disk of " + node.name + " on " + node.host +
-                       "; if the store is lost, create a new one: " + *word,
+                       "; if the store is lost, create a new one: " + *command,
                    registry.nowMs() - registry.silentMs(node.id)});
     return true;
   }
@@ -197,15 +197,15 @@ void inService(std::vector<HealthSentence>& all, const Effect& effect,
          node.name + " is resyncing: " + std::to_string(effect.toResync) + " chains remaining",
          effectText(effect), "it catches up automatically", "wait", 0});
   }
-  auto heard = registry.find(node.id);
-  if (heard != nullptr && heard->registration != 0 && heard->space.full()) {
+  auto store = registry.find(node.id);
+  if (store != nullptr && store->registration != 0 && store->space.full()) {
     all.push_back({true, "STORE_FULL",
-                   node.name + " is full: " + std::to_string(heard->space.free >> 20) +
+                   node.name + " is full: " + std::to_string(store->space.free >> 20) +
                        " MiB are free, all of them reserved",
                    "writes to its chains that need space are refused",
                    "it serves reads and removals; freed blocks are deleted without delay, and its "
                    "data moves to stores with free space",
-                   "remove files, or add a storage daemon", heard->fullSinceMs});
+                   "remove files, or add a storage daemon", store->fullSinceMs});
   }
 }
 
@@ -253,18 +253,18 @@ void badBlocks(std::vector<HealthSentence>& all, const View& view, const StoreRe
     uint64_t sinceMs = UINT64_MAX;
   } lost, bad;
   for (auto& [id, node] : view.nodes) {
-    auto heard = registry.find(id);
-    if (heard == nullptr) continue;
+    auto store = registry.find(id);
+    if (store == nullptr) continue;
     for (auto told : {&lost, &bad}) {
       bool any = false;
-      for (auto& [block, isLost] : heard->bad) {
+      for (auto& [block, isLost] : store->bad) {
         if (isLost != (told == &lost)) continue;
         told->blocks.insert(block);
         any = true;
       }
       if (!any) continue;
       told->stores += (told->stores.empty() ? "" : ", ") + node.name;
-      told->sinceMs = std::min(told->sinceMs, heard->badSinceMs);
+      told->sinceMs = std::min(told->sinceMs, store->badSinceMs);
     }
   }
   for (auto block : lost.blocks) bad.blocks.erase(block);

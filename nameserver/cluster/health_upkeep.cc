@@ -92,9 +92,9 @@ void diskState(Sentences& all, const HealthFacts& f, const NodeInfo& node,
   }
 }
 
-void disk(Sentences& all, const HealthFacts& f, const NodeInfo& node, const StoreLiveness& heard) {
-  diskState(all, f, node, heard.diskState);
-  auto& scrub = heard.scrub;
+void disk(Sentences& all, const HealthFacts& f, const NodeInfo& node, const StoreLiveness& store) {
+  diskState(all, f, node, store.diskState);
+  auto& scrub = store.scrub;
   auto read = std::to_string(scrub.read) + " of " +
               std::to_string(std::max(scrub.read, scrub.blocks)) + " blocks are read";
   if (scrub.hurried) {
@@ -120,10 +120,10 @@ void disk(Sentences& all, const HealthFacts& f, const NodeInfo& node, const Stor
                "check its disk on " + node.host + "; if more appear: dfs node drain " + node.name,
                scrub.mendedAtSec));
   }
-  if (!heard.space.full() && heard.space.free < heard.space.total / kNearlyFullShare) {
+  if (!store.space.full() && store.space.free < store.space.total / kNearlyFullShare) {
     all.push_back(notice(
         "STORE_NEARLY_FULL",
-        node.name + " has room for " + sizeText(static_cast<double>(heard.space.usable())),
+        node.name + " has room for " + sizeText(static_cast<double>(store.space.usable())),
         "none yet", "it gets fewer new blocks, and its data moves to stores that are much emptier",
         "remove files, or add a store", 0));
   }

@@ -14,8 +14,8 @@ using LiveStores = std::map<NodeId, const StoreLiveness*>;
 void addLinkFaults(PartialFailures& all, const View& view, const LiveStores& live, uint64_t nowMs) {
   std::map<NodeId, std::set<std::string>> hosts, accusers;
   auto forEachFault = [&live](auto visit) {
-    for (auto [id, heard] : live) {
-      for (auto& [other, link] : heard->faultyLinks) {
+    for (auto [id, store] : live) {
+      for (auto& [other, link] : store->faultyLinks) {
         if (id != other && live.contains(other)) visit(id, other, link);
       }
     }
@@ -52,18 +52,18 @@ void addLinkFaults(PartialFailures& all, const View& view, const LiveStores& liv
 
 void addStalledDisks(PartialFailures& all, const View& view, const LiveStores& live) {
   std::set<std::string> hosts;
-  for (auto [id, heard] : live) {
-    if (heard->diskStallsMs != 0) hosts.insert(view.node(id)->host);
+  for (auto [id, store] : live) {
+    if (store->diskStallsMs != 0) hosts.insert(view.node(id)->host);
   }
   if (hosts.size() != 1) return;
   for (auto [id, stalled] : live) {
     if (stalled->diskStallsMs == 0) continue;
     std::vector<NodeId> healthy;
     size_t slow = 0;
-    for (auto [other, heard] : live) {
-      bool sharesDisk = heard->space.disk != 0 && heard->space.disk == stalled->space.disk;
-      if (heard->diskStallsMs != 0 || sharesDisk) continue;
-      if (heard->lastDiskProbeUs > kHealthyDiskUs) {
+    for (auto [other, store] : live) {
+      bool sharesDisk = store->space.disk != 0 && store->space.disk == stalled->space.disk;
+      if (store->diskStallsMs != 0 || sharesDisk) continue;
+      if (store->lastDiskProbeUs > kHealthyDiskUs) {
         ++slow;
       } else {
         healthy.push_back(other);
@@ -98,7 +98,7 @@ struct ReportedFaults {
 PartialFailures partialFailures(const View& view, const StoreRegistry& registry) {
   LiveStores live;
   for (auto& [id, node] : view.nodes) {
-    if (registry.isHeard(node)) live[id] = registry.find(id);
+    if (registry.isResponsive(node)) live[id] = registry.find(id);
   }
   PartialFailures all;
   addLinkFaults(all, view, live, registry.nowMs());
@@ -115,7 +115,7 @@ bool isToBlame(const PartialFailures& all, NodeId node) {
 std::map<NodeId, std::string> symptoms(const View& view, const StoreRegistry& registry) {
   std::map<NodeId, ReportedFaults> reported;
   for (auto& [id, node] : view.nodes) {
-    if (!registry.isHeard(node)) continue;
+    if (!registry.isResponsive(node)) continue;
     reported[id].diskStalls = registry.find(id)->diskStallsMs != 0;
     for (auto& [other, link] : registry.find(id)->faultyLinks) {
       for (auto end : {id, other}) reported[end].links.insert(link.fault);
@@ -123,7 +123,7 @@ std::map<NodeId, std::string> symptoms(const View& view, const StoreRegistry& re
     }
   }
   std::map<NodeId, std::string> all;
-  for (auto& [id, node] : view.nodes) all[id] = reported[id].text(registry.isHeard(node));
+  for (auto& [id, node] : view.nodes) all[id] = reported[id].text(registry.isResponsive(node));
   return all;
 }
 

@@ -24,9 +24,9 @@ bool roomOf(const StoreRegistry& registry, const ChainInfo& chain, uint64_t& roo
   room = UINT64_MAX;
   for (auto& m : chain.members) {
     if (!takesWrites(m)) continue;
-    auto heard = registry.find(m.node);
-    if (heard == nullptr || heard->registration == 0) return false;
-    room = std::min(room, heard->space.usable());
+    auto store = registry.find(m.node);
+    if (store == nullptr || store->registration == 0) return false;
+    room = std::min(room, store->space.usable());
   }
   return true;
 }

@@ -131,8 +131,8 @@ bool Reclaim::isOut(const ChainMember& member) {
 }
 
 bool Reclaim::isShortOfSpace(NodeId node) {
-  auto heard = registry_.find(node);
-  return heard != nullptr && heard->space.free < 2 * heard->space.reserve;
+  auto store = registry_.find(node);
+  return store != nullptr && store->space.free < 2 * store->space.reserve;
 }
 
 bool Reclaim::waitsForGrace() {
@@ -237,8 +237,8 @@ uint64_t Reclaim::bytesJustDeleted() {
 
 Task<void> Reclaim::removeAt(NodeId node, Blocks blocks, std::map<BlockId, uint32_t>* missing) {
   // `missing` lives in removeEverywhere, which waits for all calls or drops them first.
-  auto heard = registry_.find(node);
-  if (heard == nullptr || heard->control == nullptr) co_return;
+  auto store = registry_.find(node);
+  if (store == nullptr || store->control == nullptr) co_return;
   auto control = KJ_ASSERT_NONNULL(registry_.liveness(node).control);
   auto request = control.removeRequest();
   auto list = request.initBlocks(static_cast<uint32_t>(blocks.size()));

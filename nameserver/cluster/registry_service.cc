@@ -8,7 +8,7 @@ namespace dfs {
 namespace {
 
 constexpr uint32_t kAsksMax = 65536;  // chains in one beat
-constexpr size_t kWordBytesMax = 8192;
+constexpr size_t kCommandBytesMax = 8192;
 constexpr size_t kRecordsPerAnswer = 64;  // that take as long as sending any answer
 constexpr uint32_t kDiskSawMax = 1024;
 constexpr size_t kBadBlocksMax = 1024;  // that a store tells of
@@ -80,7 +80,7 @@ class RegistrationServer final : public schema::Registration::Server {
   ~RegistrationServer() noexcept(false) {
     KJ_IF_MAYBE(ends, leash_->ends()) {
       ends->registry.dropped(node_, registration_);
-      ends->trigger.fire();
+      ends->publisher.trigger.fire();
     }
   }
 
@@ -94,7 +94,7 @@ class RegistrationServer final : public schema::Registration::Server {
       auto node = ends->publisher.view().node(node_);
       bool wasGone = node == nullptr || ends->registry.presence(*node) == Presence::GONE;
       if (node == nullptr || (wasGone && store->broken.empty())) {
-        ends->trigger.fire();
+        ends->publisher.trigger.fire();
         return Errno::STALE;
       }
       std::map<ChainId, uint64_t> asks;
@@ -119,7 +119,7 @@ class RegistrationServer final : public schema::Registration::Server {
       if (params.hasBad()) noteBad(*store, params.getBad(), store->lastBeatMs);
       if (params.hasReport()) news = noteReport(*store, params.getReport()) || news;
       store->asks = kj::mv(asks);
-      if (news) ends->trigger.fire();
+      if (news) ends->publisher.trigger.fire();
       ends->publisher.checkFences();
       return Errno::OK;
     }
@@ -234,12 +234,12 @@ class RegistryServer final : public schema::Registry::Server {
     return RegistrationResult{Errno::NOT_LEADER};
   }
 
-  Errno mayBegin(kj::StringPtr name, kj::StringPtr host, kj::StringPtr word) {
-    if (word.size() > kWordBytesMax) return Errno::INVAL;
+  Errno mayBegin(kj::StringPtr name, kj::StringPtr host, kj::StringPtr command) {
+    if (command.size() > kCommandBytesMax) return Errno::INVAL;
     KJ_IF_MAYBE(ends, leash_->ends()) {
       auto away = ends->registry.absentNamesakes(ends->publisher.view(), name, host);
       if (away.empty()) return Errno::OK;
-      ends->registry.foundEmpty(away.back(), word.cStr());
+      ends->registry.noteEmptyDirectory(away.back(), command.cStr());
       return Errno::EXIST;
     }
     return Errno::NOT_LEADER;

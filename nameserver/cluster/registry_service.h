@@ -17,7 +17,6 @@ class Leash final : public kj::Refcounted {
   struct Ends {
     StoreAdmission& admission;
     ViewPublisher& publisher;
-    StepTrigger& trigger;
     StoreRegistry& registry;
     Replicator& replicator;
     ClusterState& state;

@@ -1,8 +1,12 @@
 #pragma once
-// What the phases of the ChainController's step share. All of it outlives them.
+// What the phases of the ChainController's step share, and their commands that change stores and chains.
+//
+// Thread: the loop's. Owner: ChainController, so no two writes overlap. Each write throws if
+// leadership is lost, and its outcome is then unknown.
 
 #include "common/async/work_budget.h"
-#include "nameserver/cluster/view_writer.h"
+#include "nameserver/cluster/proposer.h"
+#include "nameserver/cluster/view_publisher.h"
 
 namespace dfs {
 
@@ -14,10 +18,16 @@ struct StepContext {
   ClusterState& state;
   StoreRegistry& registry;
   ViewPublisher& publisher;
-  StepTrigger& trigger;
-  ViewWriter writer;
+  Proposer& proposer;
   WorkBudget budget{clock.timer(), kRecordsPerSlice};
   const View& view = publisher.view();
+
+  Task<Errno> putChains(std::vector<ChainInfo> chains);
+  // In as many commands as it takes, up to the first that is refused. Each one is published.
+
+  // After these the caller refreshes the view.
+  Task<Errno> putNode(const NodeInfo& node);
+  Task<Errno> putReplicas(uint8_t replicas);  // of the default pool
 };
 
 }  // namespace dfs

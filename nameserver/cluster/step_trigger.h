@@ -1,7 +1,7 @@
 #pragma once
 // Tells the ChainController that a full step is due. It starts out due.
 //
-// Thread: the loop's. Owner: the cluster.
+// Thread: the loop's. Owner: ViewPublisher.
 
 #include <kj/async.h>
 

@@ -50,7 +50,7 @@ kj::Promise<RegistrationResult> StoreAdmission::submit(NodeInfo node, Uuid clust
   auto paf = kj::newPromiseAndFulfiller<RegistrationResult>();
   queue_.push_back(
       {++lastNumber_, kj::mv(node), space, kj::mv(disk), kj::mv(control), kj::mv(paf.fulfiller)});
-  c_.trigger.fire();
+  c_.publisher.trigger.fire();
   return kj::mv(paf.promise);
 }
 
@@ -63,7 +63,6 @@ std::vector<PendingRegistration*> StoreAdmission::takeBatch() {
 }
 
 void StoreAdmission::validate(PendingRegistration& pending) {
-  if (pending.refused) return;
   auto& node = pending.node;
   if (c_.view.removed.count(node.uuid) != 0) {
     return refuse(
@@ -117,7 +116,7 @@ Task<void> StoreAdmission::addNewStores() {
   }
   for (auto& node : fresh) {
     co_await supersedeNamesake(node);
-    auto err = co_await c_.writer.putNode(node);
+    auto err = co_await c_.putNode(node);
     if (err != Errno::OK) KJ_LOG(WARNING, "a new store was refused", node.name, nameOf(err));
   }
   c_.publisher.refresh();
@@ -130,7 +129,7 @@ Task<void> StoreAdmission::supersedeNamesake(NodeInfo by) {
   if (absent.size() != 1) co_return;
   auto node = c_.view.nodes.at(absent[0]);
   node.role = {Duty::SUPERSEDED, c_.clock.wallTime().sec};
-  (void)co_await c_.writer.putNode(node);  // else it is replaced like any other
+  (void)co_await c_.putNode(node);  // else it is replaced like any other
 }
 
 Arrivals StoreAdmission::arrivals() const {
@@ -174,7 +173,7 @@ Task<void> StoreAdmission::finishBatch() {
       node.role = known->role;
       node.online = true;
       if (node != *known) {
-        answer.err = co_await c_.writer.putNode(node);
+        answer.err = co_await c_.putNode(node);
         c_.publisher.refresh();
       }
       if (answer.err == Errno::OK) {
@@ -190,7 +189,7 @@ Task<void> StoreAdmission::finishBatch() {
     auto records = pending.disk.untouched ? c_.view.chains.size() : c_.view.nodes.size();
     pending.done->fulfill(kj::mv(answer));
     queue_.pop_front();
-    c_.trigger.schedule();  // it is alive now
+    c_.publisher.trigger.schedule();  // it is alive now
     co_await c_.budget.spend(records / kRecordsPerMove);
   }
 }
@@ -207,7 +206,7 @@ void StoreAdmission::acceptOlderDisk(NodeId node) {
   for (auto& pending : queue_) {
     if (pending.node.uuid == c_.view.nodes.at(node).uuid) pending.olderDisk = false;
   }
-  if (c_.registry.hasOlderDisk(c_.registry.liveness(node))) c_.registry.awaited(node);
+  if (c_.registry.hasOlderDisk(c_.registry.liveness(node))) c_.registry.expectRegistration(node);
 }
 
 void StoreAdmission::abort() {

@@ -11,7 +11,7 @@ kj::Promise<AdminReply> StoreCommands::submit(AdminCommand command) {
       c_.clock.timer().afterDelay((countsReplicas ? kInDoubtMs + kBeatMs : 0) * kj::MILLISECONDS);
   delayed_.add(delay.then([this, command, done = kj::mv(paf.fulfiller)]() mutable {
     queue_.push_back({command, kj::mv(done)});
-    c_.trigger.fire();
+    c_.publisher.trigger.fire();
   }));
   return kj::mv(paf.promise);
 }
@@ -28,8 +28,7 @@ Task<void> StoreCommands::executeQueued() {
       KJ_REQUIRE(err == Errno::OK, "an administrator's command could not be written", nameOf(err));
       if (command.what == schema::Admin::Order::GIVE_UP_DISK)
         admission_.acceptOlderDisk(command.node);
-      auto stores = c_.registry.summaries(c_.view);
-      co_await healing_.plan(stores);
+      co_await healing_.updateMoves();
     }
     queue_.front().done->fulfill(kj::mv(reply));
   }
@@ -41,12 +40,12 @@ Task<Errno> StoreCommands::write(AdminPlan plan) {
     // No chain may name a store that has left the view. Otherwise the store's record goes first: it
     // alone lets no chain resume.
     bool leaves = plan.node->role.duty == Duty::REMOVED;
-    if (!leaves) err = co_await c_.writer.putNode(*plan.node);
-    if (err == Errno::OK) err = co_await c_.writer.putChains(kj::mv(plan.chains));
-    if (err == Errno::OK && leaves) err = co_await c_.writer.putNode(*plan.node);
+    if (!leaves) err = co_await c_.putNode(*plan.node);
+    if (err == Errno::OK) err = co_await c_.putChains(kj::mv(plan.chains));
+    if (err == Errno::OK && leaves) err = co_await c_.putNode(*plan.node);
   } else {
     // Only the count is recorded. Healing fits the chains to it, also after a restart.
-    err = co_await c_.writer.putReplicas(plan.replicas);
+    err = co_await c_.putReplicas(plan.replicas);
   }
   c_.publisher.refresh();
   co_return err;

@@ -5,12 +5,12 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kToldMs = 10'000;
-// Who waits for its disk, or is sent away with an older one, says so every few seconds.
+constexpr uint64_t kReportExpiryMs = 10'000;
+// A store that waits for its disk, or was refused, tries again every few seconds.
 constexpr size_t kLateStoresMin = 5;
 constexpr uint64_t kLeaseOverMs = kNodeLeaseMs * (1000 + kDriftPerMille) / 1000 + kLeaseMarginMs;
 static_assert(kInDoubtMs >= 4 * kBeatMs && kLeaseOverMs > kInDoubtMs);
-constexpr uint64_t kFindsLeaderMs = 1'500;
+constexpr uint64_t kLeaderDiscoveryMs = 1'500;
 
 }  // namespace
 
@@ -18,9 +18,9 @@ StoreRegistry::StoreRegistry(Clock& clock, const ClusterOptions& options)
     : clock_(clock),
       replaceAfterMs_(options.replaceAfterMs),
       startMs_(clock.bootMs()),
-      unheardGoneMs_(options.predecessorMs == 0 ? startMs_ + kNodesSettleMs
-                                                : kj::max(options.predecessorMs + kLeaseOverMs,
-                                                          startMs_ + kFindsLeaderMs)) {}
+      registerByMs_(options.predecessorMs == 0 ? startMs_ + kNodesSettleMs
+                                               : kj::max(options.predecessorMs + kLeaseOverMs,
+                                                         startMs_ + kLeaderDiscoveryMs)) {}
 
 const StoreLiveness* StoreRegistry::find(NodeId node) const {
   auto found = stores_.find(node);
@@ -31,13 +31,13 @@ Presence StoreRegistry::presence(const NodeInfo& node) const {
   auto store = find(node.id);
   if (store == nullptr || store->lastBeatMs == 0) {
     if (!node.online) return Presence::GONE;
-    bool settled = clock_.bootMs() >= kj::max(unheardGoneMs_, deafUntilMs_);
+    bool settled = clock_.bootMs() >= kj::max(registerByMs_, detectionResumesMs_);
     return settled ? Presence::GONE : Presence::UNKNOWN;
   }
   if (store->registration == 0 || !store->broken.empty()) return Presence::GONE;
   auto silent = clock_.bootMs() - store->lastBeatMs;
   if (silent >= (store->connected ? kNodeSilentMs : kLeaseOverMs)) {
-    return clock_.bootMs() < deafUntilMs_ ? Presence::UNKNOWN : Presence::GONE;
+    return clock_.bootMs() < detectionResumesMs_ ? Presence::UNKNOWN : Presence::GONE;
   }
   return store->connected && silent < kInDoubtMs ? Presence::ALIVE : Presence::UNKNOWN;
 }
@@ -46,10 +46,11 @@ bool StoreRegistry::usable(const NodeInfo& node) const {
   return presence(node) == Presence::ALIVE;
 }
 
-bool StoreRegistry::isHeard(const NodeInfo& node) const {
+bool StoreRegistry::isResponsive(const NodeInfo& node) const {
   auto now = presence(node);
   if (now != Presence::UNKNOWN) return now == Presence::ALIVE;
-  return nowMs() >= deafUntilMs_ && find(node.id) != nullptr && find(node.id)->registration != 0;
+  return nowMs() >= detectionResumesMs_ && find(node.id) != nullptr &&
+         find(node.id)->registration != 0;
 }
 
 uint64_t StoreRegistry::silentMs(NodeId node) const {
@@ -69,11 +70,11 @@ void StoreRegistry::checkOverload() {
     if (store.registration == 0) continue;
     auto silent = nowMs() - store.lastBeatMs;
     ++registered;
-    late +=
-        silent >= kInDoubtMs && silent < kHearAgainMs;  // so a real outage is noticed in the end
+    // The upper bound lets a real outage be detected in the end.
+    late += silent >= kInDoubtMs && silent < kHearAgainMs;
   }
   if (late >= kLateStoresMin && 2 * late > registered)
-    deafUntilMs_ = kj::max(deafUntilMs_, nowMs() + kNodeSilentMs);
+    detectionResumesMs_ = kj::max(detectionResumesMs_, nowMs() + kNodeSilentMs);
 }
 
 std::map<NodeId, StoreLatency> StoreRegistry::latencies(const View& view) const {
@@ -140,10 +141,10 @@ void StoreRegistry::deregisterGone(const View& view) {
   }
 }
 
-kj::Maybe<const std::string&> StoreRegistry::emptyWord(NodeId node) const {
+kj::Maybe<const std::string&> StoreRegistry::replacementCommand(NodeId node) const {
   auto found = empty_.find(node);
-  if (found == empty_.end() || clock_.bootMs() - found->second.toldMs > kToldMs) return nullptr;
-  return found->second.word;
+  if (found == empty_.end() || nowMs() - found->second.reportedMs > kReportExpiryMs) return nullptr;
+  return found->second.command;
 }
 
 uint64_t StoreRegistry::admit(NodeId node, const StoreSpace& space,
@@ -174,7 +175,7 @@ void StoreRegistry::deregister(NodeId node) {
   if (store.silentSinceMs == 0) {
     store.silentSinceMs = store.lastBeatMs == 0 ? startMs_ : store.lastBeatMs;
   }
-  // A broken store may go on beating: it must learn that it is out, and may be whole again.
+  // A broken store keeps its registration: heartbeats tell it that it is out of service, and it may recover.
   if (!store.broken.empty() && store.connected &&
       clock_.bootMs() - store.lastBeatMs < kNodeSilentMs) {
     return;
@@ -195,7 +196,7 @@ void StoreRegistry::foundOlderDisk(NodeId node) {
 bool StoreRegistry::isClone(NodeId node, const std::string& address) {
   auto& store = stores_[node];
   std::erase_if(store.rivals,
-                [this](auto& one) { return nowMs() > one.second.lastTriedMs + kToldMs; });
+                [this](auto& one) { return nowMs() > one.second.lastTriedMs + kReportExpiryMs; });
   auto& rival = store.rivals.try_emplace(address, StoreLiveness::Rival{store.beats}).first->second;
   rival.lastTriedMs = nowMs();
   // The last beat of a store that has moved may arrive late, but a second one cannot follow.
@@ -203,10 +204,10 @@ bool StoreRegistry::isClone(NodeId node, const std::string& address) {
 }
 
 bool StoreRegistry::hasOlderDisk(const StoreLiveness& store) const {
-  return store.olderDiskMs != 0 && nowMs() - store.olderDiskMs < kToldMs;
+  return store.olderDiskMs != 0 && nowMs() - store.olderDiskMs < kReportExpiryMs;
 }
 
-void StoreRegistry::awaited(NodeId node) {
+void StoreRegistry::expectRegistration(NodeId node) {
   auto& store = stores_[node];
   store = StoreLiveness();
   store.registration = ++lastRegistration_;

@@ -3,12 +3,11 @@
 // heartbeats and what they report (C5).
 //
 // Thread: the loop's. Owner: the cluster. Invariants:
-//   1. A daemon is GONE only kNodeSilentMs after its last beat, or (its connection broken) when the
-//      lease that the beat gave it must be over; one never heard of, kNodesSettleMs after this
-//      server's start, unless an earlier leader had already written that it is offline. After a failover: when its
-//      lease from the earlier leader is over, and it has had time to find this one.
-//   2. Whoever was found GONE has lost its registration: it beats in vain until it registers anew.
-//   3. A daemon whose disk is older than the one that served (C11) counts as GONE until it is let in.
+//   1. A store is GONE only kNodeSilentMs after its last heartbeat or, if its connection broke, when its lease has expired.
+//      One that has not registered is GONE at once if an earlier leader recorded it as offline. Otherwise it has kNodesSettleMs after
+//      a cold start; after a failover, until its old lease has expired and it has had time to find this leader.
+//   2. A store that was found GONE has lost its registration: its heartbeats are rejected until it registers again.
+//   3. A store whose disk is older than the one that served (C11) counts as GONE until it is admitted.
 
 #include "common/base/env.h"
 #include "common/base/limits.h"
@@ -23,7 +22,7 @@
 namespace dfs {
 
 inline constexpr uint64_t kInDoubtMs = 1'000;
-// A daemon that missed so many beats is not taken for a witness that its chain is well.
+// Without a heartbeat for this long, a store is UNKNOWN.
 
 struct StoreSpace {
   uint64_t total = 0;
@@ -48,7 +47,7 @@ struct FaultyLink {
 struct StoreLiveness {
   uint64_t registration = 0;  // 0: none; grows with each
   bool connected = false;
-  uint64_t lastBeatMs = 0;  // bootMs; of the registration before the first
+  uint64_t lastBeatMs = 0;  // bootMs; until the first heartbeat, that of the registration
   uint64_t silentSinceMs = 0;
   uint64_t viewInstalled = 0;
   uint64_t viewSettled = 0;
@@ -56,12 +55,11 @@ struct StoreLiveness {
   StoreSpace space;
   std::string broken;
   schema::Registration::Activity activity = {};
-  std::map<BlockId, bool>
-      bad;  // copies there that do not match their sums; whether no other is good
+  std::map<BlockId, bool> bad;  // corrupt replicas; true: no other replica is good
   uint64_t badSinceMs = 0;
   std::map<ChainId, uint64_t> asks;  // chains for which it asks to serve, in that epoch
   bool canCompare = false;           // MemberReport
-  std::set<ChainId> untouched;       // chains in which it stands as it was stopped cleanly
+  std::set<ChainId> untouched;       // chains whose data is unchanged since its clean shutdown
   std::map<ChainId, uint64_t> held;  // bytes
   bool counting = false;             // `held` is yet to come
   std::map<NodeId, FaultyLink> faultyLinks;
@@ -78,7 +76,7 @@ struct StoreLiveness {
   };
   std::map<std::string, Rival> rivals;  // that try to register as this store, by address
   uint64_t fullSinceMs = 0;
-  uint64_t olderDiskMs = 0;  // when it came last with an older disk and was sent away
+  uint64_t olderDiskMs = 0;  // when it was last refused for an older disk
   kj::Maybe<schema::NodeControl::Client> control;
 };
 
@@ -88,10 +86,10 @@ class StoreRegistry {
   KJ_DISALLOW_COPY(StoreRegistry);
 
   Presence presence(const NodeInfo& node) const;
-  bool usable(const NodeInfo& node) const;   // alive, with a store in order
-  bool isHeard(const NodeInfo& node) const;  // or only late, for reasons of its own
+  bool usable(const NodeInfo& node) const;        // ALIVE
+  bool isResponsive(const NodeInfo& node) const;  // or late, unless this server is the cause
   uint64_t silentMs(NodeId node) const;      // since its last beat, or since this server's start
-  uint64_t goneMs(NodeId node) const;  // since it was heard in order; 0: it was not found GONE
+  uint64_t goneMs(NodeId node) const;        // since it was last healthy; 0: it is not GONE
   std::map<NodeId, StoreLatency> latencies(const View& view) const;  // of those not GONE
   StoreSummaries summaries(const View& view) const;
   std::vector<NodeId> absentNamesakes(const View& view, const std::string& name,
@@ -99,31 +97,36 @@ class StoreRegistry {
 
   bool takeSample(const View& view);  // true: it differs from the one before
   const std::map<NodeId, Presence>& sample() const { return sample_; }
+  Presence sampled(NodeId node) const {
+    return sample_.contains(node) ? sample_.at(node) : Presence::UNKNOWN;
+  }
   // The presence of every store at one instant, so that all phases of a step agree on it.
   void deregisterGone(const View& view);  // those of the sample: invariant 2
 
-  void stoodStill() { deafUntilMs_ = nowMs() + kHearAgainMs; }
-  // This process (SIGSTOP, a suspended machine): nobody was heard, so nobody is gone for that yet.
+  void noteLocalPause() { detectionResumesMs_ = nowMs() + kHearAgainMs; }
+  // After this process was paused (SIGSTOP, a suspended machine), failure detection is suspended.
   void checkOverload();
   // Likewise while most of many connected stores are late: the cause is then unlikely to be theirs.
   uint64_t startMs() const { return startMs_; }
   uint64_t nowMs() const { return clock_.bootMs(); }
 
   uint64_t admit(NodeId node, const StoreSpace& space, schema::NodeControl::Client control);
-  // A registration; the number names it.
-  StoreLiveness* registered(NodeId node, uint64_t registration);  // null: it is no longer that one
+  // Registers the store, and returns the number of the registration.
+  StoreLiveness* registered(NodeId node, uint64_t registration);  // null: that one has ended
   void dropped(NodeId node, uint64_t registration);               // its connection broke
   void foundOlderDisk(NodeId node);                               // invariant 3
   bool isClone(NodeId node, const std::string& address);
-  // A registration from there was refused. True: the store has gone on beating since the first one.
-  bool hasOlderDisk(const StoreLiveness& store) const;  // and comes again each second
-  void awaited(NodeId node);  // it will be let in at its next try: UNKNOWN for a moment
+  // A registration from there was refused. True: the store has sent heartbeats since the first refusal.
+  bool hasOlderDisk(const StoreLiveness& store) const;  // it was recently refused for that
+  void expectRegistration(NodeId node);  // it will be admitted at its next try; UNKNOWN until then
   StoreLiveness& liveness(NodeId node) { return stores_[node]; }
   const StoreLiveness* find(NodeId node) const;
 
-  void foundEmpty(NodeId node, std::string word) { empty_[node] = {nowMs(), kj::mv(word)}; }
-  kj::Maybe<const std::string&> emptyWord(NodeId node) const;
-  // A daemon waits before an empty directory where this store should be: the command by which a person says that it is lost.
+  void noteEmptyDirectory(NodeId node, std::string command) {
+    empty_[node] = {nowMs(), kj::mv(command)};
+  }
+  kj::Maybe<const std::string&> replacementCommand(NodeId node) const;
+  // A daemon found an empty directory in place of this store: the shell command that declares the store lost.
 
  private:
   void deregister(NodeId node);
@@ -131,16 +134,16 @@ class StoreRegistry {
   Clock& clock_;
   const uint64_t replaceAfterMs_;
   const uint64_t startMs_;
-  const uint64_t unheardGoneMs_;  // bootMs
-  uint64_t deafUntilMs_ = 0;
+  const uint64_t registerByMs_;  // bootMs
+  uint64_t detectionResumesMs_ = 0;
   uint64_t lastRegistration_ = 0;
   std::map<NodeId, StoreLiveness> stores_;  // at most kNodesMax
   std::map<NodeId, Presence> sample_;
-  struct Empty {
-    uint64_t toldMs;
-    std::string word;
+  struct EmptyDirectory {
+    uint64_t reportedMs;
+    std::string command;
   };
-  std::map<NodeId, Empty> empty_;
+  std::map<NodeId, EmptyDirectory> empty_;
 };
 
 }  // namespace dfs

@@ -6,7 +6,7 @@ namespace dfs {
 
 void ViewPublisher::refresh() {
   if (state_.viewVersion() == view_.version) return;
-  if (changes_.advance(view_, state_.changedView())) trigger_.schedule();
+  if (changes_.advance(view_, state_.changedView())) trigger.schedule();
   viewWaiters_.reached(view_.version);
   if (ready()) readyWaiters_.reached(0);
 }
@@ -25,7 +25,7 @@ kj::Promise<void> ViewPublisher::viewAfter(uint64_t version) {
 kj::Promise<void> ViewPublisher::settled(uint64_t version) {
   if (unsettledBecause(version).empty()) return kj::READY_NOW;
   auto promise = fenceWaiters_.wait(version);
-  trigger_.fire();
+  trigger.fire();
   return promise;
 }
 

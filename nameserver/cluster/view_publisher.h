@@ -3,8 +3,9 @@
 // newer view, for a fence (C3) or for the first chains.
 //
 // Thread: the loop's. Owner: the cluster.
-// Invariant: view() is always the same object, and was committed. References into it end with the
-// next refresh(), which any other task may call.
+// Invariant: view() is always the same object, and was committed. References to its chains stay
+// valid across refresh(), which any other task may call, and healing relies on that. References to
+// its nodes end there.
 
 #include "nameserver/cluster/cluster_state.h"
 #include "nameserver/cluster/step_trigger.h"
@@ -15,8 +16,8 @@ namespace dfs {
 
 class ViewPublisher {
  public:
-  ViewPublisher(ClusterState& state, const StoreRegistry& registry, StepTrigger& trigger)
-      : state_(state), registry_(registry), trigger_(trigger), view_(state.view()) {}
+  ViewPublisher(ClusterState& state, const StoreRegistry& registry)
+      : state_(state), registry_(registry), view_(state.view()) {}
   KJ_DISALLOW_COPY(ViewPublisher);
 
   const View& view() const { return view_; }
@@ -33,10 +34,11 @@ class ViewPublisher {
   bool ready() const { return !view_.chains.empty(); }  // no chain is ever removed
   kj::Promise<void> whenReady() { return ready() ? kj::READY_NOW : readyWaiters_.wait(0); }
 
+  StepTrigger trigger;
+
  private:
   ClusterState& state_;
   const StoreRegistry& registry_;
-  StepTrigger& trigger_;
   View view_;
   ViewChanges changes_;
   Waiters viewWaiters_, fenceWaiters_, readyWaiters_;

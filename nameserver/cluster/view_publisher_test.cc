@@ -12,15 +12,14 @@ struct PublisherAlone {
   kj::Own<SimProcess> process = world.machine("ns").process("/data");
   cluster_test::FakeState state;
   StoreRegistry registry{process->env.clock};
-  StepTrigger trigger;
-  ViewPublisher publisher{state, registry, trigger};
+  ViewPublisher publisher{state, registry};
   const NodeId store{1};
 
   PublisherAlone() {
     world.pass(1);  // a heartbeat at time 0 would count as none
     state.now.nodes[store] = {.id = store, .online = true};
     commit();
-    trigger.clear();
+    publisher.trigger.clear();
   }
   void commit() {
     state.now.version += 1;
@@ -37,17 +36,17 @@ TEST(ViewPublisher, EveryChangeWakesFollowersButSessionsScheduleNoStep) {
   t.commit();
   EXPECT_TRUE(newer.poll(t.world.scope));
   EXPECT_FALSE(ready.poll(t.world.scope));
-  EXPECT_FALSE(t.trigger.isDue());
+  EXPECT_FALSE(t.publisher.trigger.isDue());
   t.state.now.chains[ChainId(1)] = {ChainId(1), 1, 1, {}};
   t.commit();
   EXPECT_TRUE(ready.poll(t.world.scope));
-  EXPECT_TRUE(t.trigger.isDue());
+  EXPECT_TRUE(t.publisher.trigger.isDue());
 }
 
 TEST(ViewPublisher, AFenceAsksForAStepAndEndsWithItsVersion) {
   PublisherAlone t;
   t.registry.admit(t.store, {}, nullptr);
-  auto fired = t.trigger.whenFired();
+  auto fired = t.publisher.trigger.whenFired();
   auto first = t.publisher.settled(1), second = t.publisher.settled(2);
   EXPECT_TRUE(fired.poll(t.world.scope));
   t.registry.liveness(t.store).viewSettled = 1;
