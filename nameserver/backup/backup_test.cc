@@ -185,6 +185,12 @@ TEST(RecordRun, GivesBackAnyRecordsAndSurvivesAnyDamage) {
   }
 }
 
+TEST(RecordRun, IsRefusedIfItNamesAnUnknownTable) {
+  RecordRunWriter run;
+  run.add(KvTable(meta::kTables), meta::key(1), nullptr);
+  EXPECT_THROW(readRecordRun(run.bytes(), [](auto&&...) {}), kj::Exception);
+}
+
 TEST(RecordRun, IsRefusedIfItExpandsBeyondAFrame) {
   RecordRunWriter run;
   std::string zeros(kFrameBytesMax / 2, 0);

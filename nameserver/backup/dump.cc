@@ -5,6 +5,7 @@
 #include "common/storage/backup_format.h"
 #include "common/storage/damaged_file.h"
 #include "nameserver/meta/access.h"
+#include "nameserver/meta/keys.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/store.h"
 #include "nameserver/raft/offline_log.h"
@@ -101,6 +102,7 @@ bool readPiece(Bytes body, DumpInfo& info, Kv* into, LogPosition* position = nul
     }
   } else if (piece.isRecords()) {
     for (auto record : piece.getRecords()) {
+      KJ_REQUIRE(record.getTable() < meta::kTables, "no such table", record.getTable());
       kj::Maybe<Bytes> value;
       if (!record.getErased()) value = Bytes(record.getValue());
       take(static_cast<KvTable>(record.getTable()), record.getKey(), value);
