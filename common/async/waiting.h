@@ -33,11 +33,7 @@ class Signal {
  private:
   void forgetTheGone() {
     // Waiters that gave up are noticed here, or a signal that is never given would grow for ever.
-    std::vector<kj::Own<kj::PromiseFulfiller<void>>> kept;
-    for (auto& waiter : waiters_) {
-      if (waiter->isWaiting()) kept.push_back(kj::mv(waiter));
-    }
-    waiters_ = kj::mv(kept);
+    std::erase_if(waiters_, [](auto& waiter) { return !waiter->isWaiting(); });
     cleanAt_ = kj::max(size_t(64), waiters_.size() * 2);
   }
 

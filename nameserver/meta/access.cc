@@ -13,15 +13,6 @@ Key<2> keyOfId(const Uuid& id) {
   return key(id.high, id.low);
 }
 
-Key<1> secretsKey() {
-  return key(static_cast<uint64_t>(MetaKey::SECRETS));
-}
-
-template <typename Record> std::optional<Record> recordAt(Store& store, Table table, Bytes at) {
-  KJ_IF_MAYBE(value, store.get(table, at)) return Record::decode(*value);
-  return std::nullopt;
-}
-
 template <typename Record> std::map<Uuid, Record> recordsById(Store& store, Table table) {
   std::map<Uuid, Record> all;
   for (auto cursor = store.from(table, key(0)); cursor->valid(); cursor->next()) {
@@ -107,8 +98,7 @@ Errno enrollMachine(Context& c, schema::AccessChange::Enroll::Reader r) {
     return Errno::OK;
   }
   MachineRecord machine{Role::SERVER, r.getName(), {}, invitationId, c.now.sec};
-  if (auto invitation =
-          recordAt<InvitationRecord>(c.store, Table::INVITATION, keyOfId(invitationId))) {
+  if (auto invitation = c.store.find<InvitationRecord>(Table::INVITATION, keyOfId(invitationId))) {
     invitation->remaining -= 1;
     c.store.put(Table::INVITATION, keyOfId(invitationId), invitation->encode());
     machine.role = invitation->role;
@@ -177,9 +167,7 @@ RecordBytes SecretsRecord::encode() const {
 
 SecretsRecord SecretsRecord::decode(Bytes value) {
   Reader r(value);
-  SecretsRecord record{r.text(), r.text()};
-  r.end();
-  return record;
+  return r.endWith(SecretsRecord{r.text(), r.text()});
 }
 
 RecordBytes MachineRecord::encode() const {
@@ -198,12 +186,14 @@ RecordBytes MachineRecord::encode() const {
 
 MachineRecord MachineRecord::decode(Bytes value) {
   Reader r(value);
-  MachineRecord record{static_cast<Role>(r.u8()),     r.text(),
-                       readRestrictions(r),           {r.u64(), r.u64()},
-                       static_cast<int64_t>(r.u64()), r.u8() != 0,
-                       static_cast<int64_t>(r.u64()), {r.u64(), r.u64()}};
-  r.end();
-  return record;
+  return r.endWith(MachineRecord{static_cast<Role>(r.u8()),
+                                 r.text(),
+                                 readRestrictions(r),
+                                 {r.u64(), r.u64()},
+                                 static_cast<int64_t>(r.u64()),
+                                 r.u8() != 0,
+                                 static_cast<int64_t>(r.u64()),
+                                 {r.u64(), r.u64()}});
 }
 
 RecordBytes InvitationRecord::encode() const {
@@ -215,21 +205,18 @@ RecordBytes InvitationRecord::encode() const {
 
 InvitationRecord InvitationRecord::decode(Bytes value) {
   Reader r(value);
-  InvitationRecord record{static_cast<Role>(r.u8()), readRestrictions(r), r.u32(),
-                          static_cast<int64_t>(r.u64())};
-  r.end();
-  return record;
+  return r.endWith(InvitationRecord{static_cast<Role>(r.u8()), readRestrictions(r), r.u32(),
+                                    static_cast<int64_t>(r.u64())});
 }
 
 // --- reading ---
 
 AccessRecord AccessTables::record() {
-  return recordAt<AccessRecord>(store_, Table::META, key(static_cast<uint64_t>(MetaKey::ACCESS)))
-      .value_or(AccessRecord());
+  return store_.read<AccessRecord>(Table::META, key(MetaKey::ACCESS));
 }
 
 SecretsRecord AccessTables::secrets() {
-  return recordAt<SecretsRecord>(store_, Table::META, secretsKey()).value_or(SecretsRecord());
+  return store_.read<SecretsRecord>(Table::META, key(MetaKey::SECRETS));
 }
 
 std::optional<Authority> AccessTables::authority() {
@@ -239,7 +226,7 @@ std::optional<Authority> AccessTables::authority() {
 }
 
 std::optional<MachineRecord> AccessTables::machine(const MachineId& id) {
-  return recordAt<MachineRecord>(store_, Table::MACHINE, keyOfId(id));
+  return store_.find<MachineRecord>(Table::MACHINE, keyOfId(id));
 }
 
 std::map<MachineId, MachineRecord> AccessTables::machines() {
@@ -255,7 +242,7 @@ Errno AccessTables::checkEnrollment(const Uuid& invitation, const MachineId& id,
     return listed->invitation == invitation && !listed->revoked ? Errno::OK : Errno::EXIST;
   }
   if (invitation) {
-    auto found = recordAt<InvitationRecord>(store_, Table::INVITATION, keyOfId(invitation));
+    auto found = store_.find<InvitationRecord>(Table::INVITATION, keyOfId(invitation));
     if (!found) return Errno::NO_ENT;
     if (!found->isOpen(nowSec)) return found->remaining == 0 ? Errno::BUSY : Errno::TIMED_OUT;
   }
@@ -299,7 +286,7 @@ void voidInvitations(Store& store) {
 }
 
 bool isSecret(KvTable table, Bytes at) {
-  return table == kvTable(Table::META) && at == Bytes(secretsKey());
+  return table == kvTable(Table::META) && at == Bytes(key(MetaKey::SECRETS));
 }
 
 void writeAuthority(const Authority& authority, schema::Authority::Builder b) {

@@ -38,12 +38,10 @@ void addRange(Store& store, RangeKind kind, uint64_t first, uint64_t count, Sess
   // One record with the range before it, if that is the same session's.
   auto table = kind == RangeKind::INODES ? Table::INODE_RANGE : Table::BLOCK_RANGE;
   RangeRecord range{first, session};
-  KJ_IF_MAYBE(value, store.get(table, key(first - 1))) {
-    auto before = RangeRecord::decode(*value);
-    if (before.session == session) {
-      range.first = before.first;
-      eraseRange(store, kind, first - 1, session);
-    }
+  auto before = store.find<RangeRecord>(table, key(first - 1));
+  if (before && before->session == session) {
+    range.first = before->first;
+    eraseRange(store, kind, first - 1, session);
   }
   putRange(store, kind, first + count - 1, range);
 }

@@ -18,6 +18,7 @@
 #include "nameserver/meta/upgrade.h"
 
 #include <algorithm>
+#include <optional>
 
 namespace dfs {
 namespace meta {
@@ -153,10 +154,6 @@ Answer execute(Store& store, schema::Command::Reader command) {
   return out;
 }
 
-Key<1> timeKey() {
-  return key(static_cast<uint64_t>(MetaKey::TIME));
-}
-
 Answer refusal(Errno err) {
   Answer answer;
   answer.err = err;
@@ -168,22 +165,15 @@ class Once {
  public:
   Once(Store& store, RequestId request) : store_(store), request_(request) {}
 
-  kj::Maybe<SessionRecord> session() {
-    KJ_IF_MAYBE(value, store_.get(Table::SESSION, key(request_.client))) {
-      return SessionRecord::decode(*value);
-    }
-    return nullptr;
+  std::optional<SessionRecord> session() {
+    return store_.find<SessionRecord>(Table::SESSION, key(request_.client));
   }
   void put(const SessionRecord& session) {
     store_.put(Table::SESSION, key(request_.client), session.encode());
   }
 
-  kj::Maybe<Answer> stored() {
-    auto value = store_.get(Table::ANSWER, key(request_.client, request_.sequence));
-    KJ_IF_MAYBE(v, value) {
-      return Answer::decode(*v);
-    }
-    return nullptr;
+  std::optional<Answer> stored() {
+    return store_.find<Answer>(Table::ANSWER, key(request_.client, request_.sequence));
   }
 
   void acknowledge(SessionRecord& session, uint64_t upTo) {
@@ -206,7 +196,7 @@ class Once {
 
   void store(const Answer& answer) {
     // The command may have ended its own session: then nobody asks any more.
-    KJ_IF_MAYBE(s, session()) {
+    if (auto s = session()) {
       store_.put(Table::ANSWER, key(request_.client, request_.sequence), answer.encode());
       s->last = std::max(s->last, request_.sequence);
       put(*s);
@@ -222,12 +212,10 @@ Answer applyOnce(Store& store, schema::Command::Reader command) {
   auto request = fromWire(command.getRequest());
   if (request.client == 0) return execute(store, command);
   Once once(store, request);
-  KJ_IF_MAYBE(session, once.session()) {
+  if (auto session = once.session()) {
     if (request.sequence <= session->acknowledged) return refusal(Errno::STALE);
     once.acknowledge(*session, command.getAckedUpTo());
-    KJ_IF_MAYBE(answer, once.stored()) {
-      return kj::mv(*answer);
-    }
+    if (auto stored = once.stored()) return kj::mv(*stored);
     if (request.sequence > session->acknowledged + kAnswerWindow) {
       return refusal(Errno::OVERLOADED);
     }
@@ -283,16 +271,15 @@ void StateMachine::apply(uint64_t index, uint64_t term, schema::Entry::Reader en
     answer(number++, outcome.asReader());
   }
   KJ_IF_MAYBE(cluster, store.cluster()) {
-    if (cluster->raisedFormat != 0) store.put(meta::Table::META, meta::timeKey(), meta::encodeNumber(nanosOf(last)));
+    if (cluster->raisedFormat != 0)
+      store.put(meta::Table::META, meta::key(meta::MetaKey::TIME),
+                meta::encodeNumber(nanosOf(last)));
   }
   skip(index, term);
 }
 
 Time StateMachine::lastTime() {
-  KJ_IF_MAYBE(value, meta::Store(kv_).get(meta::Table::META, meta::timeKey())) {
-    return timeOfNanos(meta::decodeNumber(*value));
-  }
-  return {};
+  return timeOfNanos(meta::Store(kv_).number(meta::Table::META, meta::key(meta::MetaKey::TIME)));
 }
 
 void StateMachine::skip(uint64_t index, uint64_t term) {

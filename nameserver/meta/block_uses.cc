@@ -10,7 +10,7 @@ namespace dfs {
 namespace {
 
 meta::Key<2> backupEpochKey(ChainId chain) {
-  return meta::key(static_cast<uint64_t>(meta::MetaKey::BACKUP_EPOCH), chain.value);
+  return meta::key(meta::MetaKey::BACKUP_EPOCH, chain.value);
 }
 
 }  // namespace
@@ -67,9 +67,7 @@ uint64_t backupEpoch(Kv& kv, ChainId chain) {
 }
 
 uint64_t backupEpoch(meta::Store& store, ChainId chain) {
-  auto found = store.get(meta::Table::META, backupEpochKey(chain));
-  KJ_IF_MAYBE(value, found) return meta::Reader(*value).u64();
-  return 0;
+  return store.number(meta::Table::META, backupEpochKey(chain));
 }
 
 }  // namespace dfs

@@ -13,6 +13,8 @@
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/usage.h"
 
+#include <array>
+#include <iterator>
 #include <utility>
 
 namespace dfs {
@@ -41,6 +43,11 @@ enum class Phase : uint8_t {
   TOTALS,
   DONE
 };
+constexpr Table kTableOfPhase[] = {
+    Table::INODE, Table::LINK,      Table::DIRENT,  Table::ROW,         Table::BLOCK, Table::ORPHAN,
+    Table::TRIM,  Table::XATTR,     Table::RECLAIM, Table::BLOCK_RANGE, Table::OWNED, Table::ANSWER,
+    Table::PAST,  Table::PAST_LINK, Table::EXPIRY,  Table::SNAPSHOT};
+static_assert(std::size(kTableOfPhase) == static_cast<size_t>(Phase::TOTALS));
 
 struct State {
   Phase phase = Phase::INODES;
@@ -54,24 +61,30 @@ struct State {
   bool mixed = false;  // commands were applied within this group
   std::string after;   // the last key that was looked at
 
-  std::string encode() const;
+  std::array<uint64_t*, 13> numbers() {  // in the order of a cursor
+    return {&applied,
+            &inodes,
+            &orphans,
+            &reclaims,
+            &group,
+            &sum,
+            &pastRecords,
+            &pastBytes,
+            &snapshotBytes,
+            &below.usage.bytes,
+            &below.usage.inodes,
+            &below.hardLinks,
+            &below.extraBytes};
+  }
+  std::string encode();
   static State decode(Bytes cursor);
 };
 
-void putBig(std::string& s, uint64_t v) {
-  kj::byte b[8];
-  putNumber(b, v);
-  s.append(reinterpret_cast<const char*>(b), 8);
-}
-
-std::string State::encode() const {
+std::string State::encode() {
   std::string s;
   s.push_back(static_cast<char>(phase));
   s.push_back(static_cast<char>((moved ? 1 : 0) | (mixed ? 2 : 0)));
-  for (auto v : {applied, inodes, orphans, reclaims, group, sum, pastRecords, pastBytes}) putBig(s, v);
-  for (auto v :
-       {snapshotBytes, below.usage.bytes, below.usage.inodes, below.hardLinks, below.extraBytes})
-    putBig(s, v);
+  for (auto* number : numbers()) s += textOf(key(*number));
   return s + after;
 }
 
@@ -83,21 +96,9 @@ State State::decode(Bytes cursor) {
   s.phase = static_cast<Phase>(cursor[0]);
   s.moved = (cursor[1] & 1) != 0;
   s.mixed = (cursor[1] & 2) != 0;
-  auto numbers = cursor.slice(2, fixed);
-  s.applied = keyNumber(numbers, 0);
-  s.inodes = keyNumber(numbers, 1);
-  s.orphans = keyNumber(numbers, 2);
-  s.reclaims = keyNumber(numbers, 3);
-  s.group = keyNumber(numbers, 4);
-  s.sum = keyNumber(numbers, 5);
-  s.pastRecords = keyNumber(numbers, 6);
-  s.pastBytes = keyNumber(numbers, 7);
-  s.snapshotBytes = keyNumber(numbers, 8);
-  s.below = {{keyNumber(numbers, 9), keyNumber(numbers, 10)},
-             keyNumber(numbers, 11),
-             keyNumber(numbers, 12)};
-  auto after = cursor.slice(fixed, cursor.size());
-  s.after.assign(reinterpret_cast<const char*>(after.begin()), after.size());
+  size_t i = 0;
+  for (auto* number : s.numbers()) *number = keyNumber(cursor.slice(2, fixed), i++);
+  s.after = textOf(cursor.slice(fixed, cursor.size()));
   return s;
 }
 
@@ -145,53 +146,11 @@ class Checker {
   void ownedRecord(Bytes k);
   void pastRecord(const PastItem& item);
   void totals();
-  Table table() const;
 
   Store store_;
   State s_;
   CheckStep step_;
 };
-
-Table Checker::table() const {
-  switch (s_.phase) {
-    case Phase::INODES:
-      return Table::INODE;
-    case Phase::LINKS:
-      return Table::LINK;
-    case Phase::DIRENTS:
-      return Table::DIRENT;
-    case Phase::ROWS:
-      return Table::ROW;
-    case Phase::BLOCKS:
-      return Table::BLOCK;
-    case Phase::ORPHANS:
-      return Table::ORPHAN;
-    case Phase::TRIMS:
-      return Table::TRIM;
-    case Phase::XATTRS:
-      return Table::XATTR;
-    case Phase::RECLAIM:
-      return Table::RECLAIM;
-    case Phase::RANGES:
-      return Table::BLOCK_RANGE;
-    case Phase::OWNED:
-      return Table::OWNED;
-    case Phase::ANSWERS:
-      return Table::ANSWER;
-    case Phase::PAST:
-      return Table::PAST;
-    case Phase::PAST_LINKS:
-      return Table::PAST_LINK;
-    case Phase::EXPIRY:
-      return Table::EXPIRY;
-    case Phase::SNAPSHOTS:
-      return Table::SNAPSHOT;
-    case Phase::TOTALS:
-    case Phase::DONE:
-      break;
-  }
-  KJ_FAIL_ASSERT("a phase without a table");
-}
 
 void Checker::finish() {
   // The sum over the records of one inode is complete.
@@ -254,8 +213,7 @@ void Checker::inodeRecord(Bytes k, Bytes value) {
     problem("inode ", ino, " has ", inode.nlink, " links and ", named ? "a" : "no", " name");
   }
   if (inode.kind == Kind::FILE) {
-    auto rows = store_.from(Table::ROW, key(ino.value, 0));
-    bool any = rows->valid() && keyNumber(rows->key(), 0) == ino.value;
+    bool any = store_.hasAny(Table::ROW, key(ino.value));
     if (!any && inode.allocated != 0) problem("file ", ino, " has allocated bytes but no blocks");
   }
   if (!inode.directory()) return;
@@ -519,10 +477,10 @@ CheckStep Checker::run() {
   while (s_.phase < Phase::TOTALS) {
     auto start = s_.after + std::string(s_.after.empty() ? 0 : 1, '\0');
     if (start.empty()) start.assign(1, '\0');
-    auto cursor = store_.from(table(), bytesOf(start));
+    auto cursor = store_.from(kTableOfPhase[static_cast<size_t>(s_.phase)], bytesOf(start));
     for (; cursor->valid() && left > 0; cursor->next(), --left) {
       record(cursor->key(), cursor->value());
-      s_.after.assign(reinterpret_cast<const char*>(cursor->key().begin()), cursor->key().size());
+      s_.after = textOf(cursor->key());
     }
     if (cursor->valid()) {
       step_.next = s_.encode();

@@ -25,13 +25,13 @@ bool wellFormed(schema::Node::Reader r) {
          r.getDuty() <= Duty::REMOVED;
 }
 
-kj::Maybe<NodeId> nodeOfStore(Store& store, const Uuid& uuid) {
+NodeId nodeOfStore(Store& store, const Uuid& uuid) {
   auto cursor = store.from(Table::NODE, key(0));  // at most kNodesMax
   for (; cursor->valid(); cursor->next()) {
     NodeId id(keyNumber(cursor->key(), 0));
     if (decodeNode(id, cursor->value()).uuid == uuid) return id;
   }
-  return nullptr;
+  return {};
 }
 
 bool wellFormed(Store& store, schema::Chain::Reader r) {
@@ -52,24 +52,15 @@ Errno applyPutNode(Context& c, schema::Node::Reader r, Answer& out) {
   if (!wellFormed(r)) return Errno::INVAL;
   auto node = fromWire(r);
   auto known = nodeOfStore(c.store, node.uuid);
-  if (node.id) {
-    // A store keeps its id, an id its store.
-    KJ_IF_MAYBE(id, known) {
-      if (*id != node.id) return Errno::INVAL;
-    } else {
-      return Errno::INVAL;
-    }
-  } else {
-    KJ_IF_MAYBE(id, known) {
-      node.id = *id;  // a repeat
-    } else {
-      if (c.store.counts().nodes >= kNodesMax) return Errno::OVERLOADED;
-      auto next = c.store.next();
-      node.id = NodeId(next.node);
-      next.node += 1;
-      c.store.putMeta(MetaKey::NEXT, next);
-      c.store.changeCounts([](CountsRecord& counts) { counts.nodes += 1; });
-    }
+  if (node.id && node.id != known) return Errno::INVAL;  // a store keeps its id, an id its store
+  node.id = known;
+  if (!known) {
+    if (c.store.counts().nodes >= kNodesMax) return Errno::OVERLOADED;
+    auto next = c.store.next();
+    node.id = NodeId(next.node);
+    next.node += 1;
+    c.store.putMeta(MetaKey::NEXT, next);
+    c.store.changeCounts([](CountsRecord& counts) { counts.nodes += 1; });
   }
   c.store.put(Table::NODE, key(node.id.value), encodeNode(node));
   c.store.moveView();

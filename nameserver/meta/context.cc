@@ -46,4 +46,11 @@ Errno checkName(Bytes name) {
   return Errno::OK;
 }
 
+Errno mayAddName(Context& c, const Inode& directory, Bytes name) {
+  if (auto refusal = checkName(name); refusal != Errno::OK) return refusal;
+  if (lastName(name) != LastName::NORMAL) return Errno::EXIST;
+  if (c.store.findName(directory.ino, name) != nullptr) return Errno::EXIST;
+  return c.caller.may(directory, kMayWrite) ? Errno::OK : Errno::ACCESS;
+}
+
 }  // namespace dfs::meta

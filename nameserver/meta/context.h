@@ -50,6 +50,7 @@ enum class LastName { NORMAL, DOT, DOT_DOT };
 LastName lastName(Bytes name);
 Errno checkName(Bytes name);
 // NO_ENT: empty; NAME_TOO_LONG; INVAL: '/' or NUL within. Dots are the operation's matter.
+Errno mayAddName(Context& c, const Inode& directory, Bytes name);  // those, then EXIST and ACCESS
 
 // A change of two inodes that may be one and the same: both names for one object.
 class InodePair {

@@ -65,9 +65,8 @@ Inode newInode(Context& c, schema::Create::Reader r, InodeId ino, const Inode& p
     inode.blockBytes = KJ_ASSERT_NONNULL(c.store.cluster()).blockBytes;
   }
   if (inode.kind == Kind::SYMLINK) {
-    auto target = r.getTarget();
-    inode.target.assign(reinterpret_cast<const char*>(target.begin()), target.size());
-    inode.size = target.size();
+    inode.target = textOf(r.getTarget());
+    inode.size = inode.target.size();
   }
   return inode;
 }
@@ -139,11 +138,8 @@ Errno applyCreate(Context& c, schema::Create::Reader r, Answer& out) {
   if (!parent.ok()) return parent.err();
   if (r.getUnnamed()) return createUnnamed(c, r, *parent, out);
   Bytes name = r.getName();
-  refusal = checkName(name);
+  refusal = mayAddName(c, *parent, name);
   if (refusal != Errno::OK) return refusal;
-  if (lastName(name) != LastName::NORMAL) return Errno::EXIST;
-  if (c.store.findName(parent->ino, name) != nullptr) return Errno::EXIST;
-  if (!c.caller.may(*parent, kMayWrite)) return Errno::ACCESS;
   // A whiteout gives access to no device.
   bool whiteout = r.getKind() == Kind::CHAR_DEVICE && r.getRdev() == 0;
   if (device(r.getKind()) && !whiteout && !c.caller.has(Capability::MKNOD)) return Errno::PERM;
@@ -159,9 +155,7 @@ Errno applyCreate(Context& c, schema::Create::Reader r, Answer& out) {
 
   useInodeNumber(c.store, *ino);
   addNew(c, r, *ino, *parent);
-  beginName(
-      c, parent->ino, *cookie,
-      {*ino, r.getKind(), std::string(reinterpret_cast<const char*>(name.begin()), name.size())});
+  beginName(c, parent->ino, *cookie, {*ino, r.getKind(), textOf(name)});
   if (directory) parent->nlink += 1;
   stampModify(*parent, c.now);
   c.store.putInode(*parent);

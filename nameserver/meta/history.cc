@@ -25,10 +25,6 @@ std::vector<uint64_t> terms(Store& store) {
   return store.keysAbove(Table::TERM, 0, kTermsKept + 1);
 }
 
-Key<1> loadedKey() {
-  return key(static_cast<uint64_t>(MetaKey::LOADED));
-}
-
 void endAllSessions(Context& c) {
   for (auto id : c.store.keysAbove(Table::SESSION, 0, kSessionsMax)) {
     capnp::MallocMessageBuilder message;
@@ -89,8 +85,8 @@ Errno applyLeapAhead(Context& c, uint32_t leap) {
   // Blocks of each chain go on by the leap alone (allot.cc), chains by the view's version (chain_maker).
   for (auto term : terms(c.store)) c.store.erase(Table::TERM, key(term));  // just read
   c.store.putMeta(MetaKey::HISTORY, HistoryRecord{0, 0, leap, c.nowMs()});
-  c.store.erase(Table::META, loadedKey());  // if it is there
-  c.store.erase(Table::META, key(static_cast<uint64_t>(MetaKey::HOLDERS_COMPLETE)));  // likewise
+  c.store.erase(Table::META, key(MetaKey::LOADED));            // if it is there
+  c.store.erase(Table::META, key(MetaKey::HOLDERS_COMPLETE));  // likewise
   return Errno::OK;
 }
 
@@ -102,11 +98,11 @@ using meta::Table;
 void markLoaded(Kv& kv) {
   meta::Store store(kv);
   store.putMeta(meta::MetaKey::APPLIED, meta::AppliedRecord());
-  store.put(Table::META, meta::loadedKey(), meta::encodeMark());
+  store.put(Table::META, key(meta::MetaKey::LOADED), meta::encodeMark());
 }
 
 bool Queries::mustLeap() {
-  return meta::Store(kv_).has(Table::META, meta::loadedKey());
+  return meta::Store(kv_).has(Table::META, key(meta::MetaKey::LOADED));
 }
 
 Moment Queries::moment() {

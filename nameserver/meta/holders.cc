@@ -6,19 +6,12 @@ namespace dfs {
 namespace meta {
 namespace {
 
-Key<1> holdersCompleteKey() {
-  return key(static_cast<uint64_t>(MetaKey::HOLDERS_COMPLETE));
-}
-
 Holder holderOf(schema::NoteHolders::Holder::Reader r) {
   return {InodeId(r.getIno()), SessionId(r.getSession()), r.getLock()};
 }
 
 SessionId leaseHolderIn(Store& store, InodeId ino) {
-  KJ_IF_MAYBE(value, store.get(Table::HOLDER, key(ino.value))) {
-    return SessionId(decodeNumber(*value));
-  }
-  return SessionId();
+  return SessionId(store.number(Table::HOLDER, key(ino.value)));
 }
 
 void removeHolder(Store& store, const Holder& holder) {
@@ -44,7 +37,7 @@ Errno applyNoteHolders(Store& store, schema::NoteHolders::Reader r) {
   if (added.size() + removed.size() > kHoldersPerCommandMax) return Errno::INVAL;
   for (auto one : removed) removeHolder(store, holderOf(one));
   for (auto one : added) addHolder(store, holderOf(one));
-  if (r.getComplete()) store.put(Table::META, holdersCompleteKey(), encodeMark());
+  if (r.getComplete()) store.put(Table::META, key(MetaKey::HOLDERS_COMPLETE), encodeMark());
   return Errno::OK;
 }
 
@@ -63,7 +56,7 @@ std::vector<Holder> Queries::holders() {
 }
 
 bool Queries::holdersComplete() {
-  return meta::Store(kv_).has(meta::Table::META, meta::holdersCompleteKey());
+  return meta::Store(kv_).has(meta::Table::META, meta::key(meta::MetaKey::HOLDERS_COMPLETE));
 }
 
 SessionId Queries::leaseHolder(InodeId ino) {

@@ -11,11 +11,8 @@ Errno applyLink(Context& c, schema::Link::Reader r, Answer& out) {
     auto parent = searchDirectory(c, InodeId(r.getParent()));
     if (!parent.ok()) return parent.err();
     Bytes name = r.getName();
-    auto refusal = checkName(name);
+    auto refusal = mayAddName(c, *parent, name);
     if (refusal != Errno::OK) return refusal;
-    if (lastName(name) != LastName::NORMAL) return Errno::EXIST;
-    if (c.store.findName(parent->ino, name) != nullptr) return Errno::EXIST;
-    if (!c.caller.may(*parent, kMayWrite)) return Errno::ACCESS;
     if (inode->directory()) return Errno::PERM;
     bool unnamed = inode->nlink == 0;
     if (unnamed && !c.store.isUnnamed(inode->ino)) return Errno::NO_ENT;

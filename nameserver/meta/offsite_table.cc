@@ -19,23 +19,21 @@ RecordBytes encodeMirror(const MirrorInfo& m) {
 
 MirrorInfo decodeMirror(InodeId directory, Bytes value) {
   Reader r(value);
-  MirrorInfo mirror{.directory = directory,
-                    .id = r.u64(),
-                    .source = r.text(),
-                    .everySec = r.u32(),
-                    .keep = r.u32(),
-                    .bytesPerSec = r.u64(),
-                    .since = r.time(),
-                    .demoted = r.u8() != 0,
-                    .updating = r.u8() != 0,
-                    .snapshot = r.u64(),
-                    .dataTime = r.time(),
-                    .triedAt = r.time(),
-                    .error = r.text(),
-                    .checkpoint = r.text(),
-                    .receiver = SessionId(r.u64())};
-  r.end();
-  return mirror;
+  return r.endWith(MirrorInfo{.directory = directory,
+                              .id = r.u64(),
+                              .source = r.text(),
+                              .everySec = r.u32(),
+                              .keep = r.u32(),
+                              .bytesPerSec = r.u64(),
+                              .since = r.time(),
+                              .demoted = r.u8() != 0,
+                              .updating = r.u8() != 0,
+                              .snapshot = r.u64(),
+                              .dataTime = r.time(),
+                              .triedAt = r.time(),
+                              .error = r.text(),
+                              .checkpoint = r.text(),
+                              .receiver = SessionId(r.u64())});
 }
 
 Key<3> backupJobKey(const BackupJob& job) {
@@ -53,7 +51,7 @@ std::optional<MirrorInfo> mirrorAbove(Store& store, InodeId directory, std::set<
 }  // namespace
 
 bool hasMirrors(Store& store) {
-  return store.count(Table::SNAPSHOT, key(SnapshotKey::MIRROR), 1) != 0;
+  return store.hasAny(Table::SNAPSHOT, key(SnapshotKey::MIRROR));
 }
 
 std::vector<MirrorInfo> allMirrors(Store& store) {

@@ -98,18 +98,12 @@ Inode heldInode(Store& store, InodeId ino) {
 }
 
 Rule ruleOf(Store& store, InodeId directory) {
-  auto ruleOn = [&store](InodeId at) -> std::optional<Rule> {
-    KJ_IF_MAYBE(value, store.get(Table::KEEP, key(at.value))) {
-      return Rule{KeepRecord::decode(*value), at};
-    }
-    return std::nullopt;
-  };
   if (store.past().rules > 1) {  // most clusters have only the root's
     for (auto at : Ancestors(store, directory)) {
-      if (auto rule = ruleOn(at)) return *rule;
+      if (auto rule = store.find<KeepRecord>(Table::KEEP, key(at.value))) return {*rule, at};
     }
   }
-  return ruleOn(kRootInode).value_or(Rule{{}, kRootInode});
+  return {store.read<KeepRecord>(Table::KEEP, key(kRootInode.value)), kRootInode};
 }
 
 Rule ruleOfContents(Store& store, InodeId file) {
@@ -129,10 +123,7 @@ void eraseRule(Store& store, InodeId directory) {
 }
 
 uint64_t graceNanos(Store& store) {
-  KJ_IF_MAYBE(value, store.get(Table::META, key(static_cast<uint64_t>(MetaKey::GRACE)))) {
-    return decodeNumber(*value) * kNanosPerSec;
-  }
-  return 0;
+  return store.number(Table::META, key(MetaKey::GRACE)) * kNanosPerSec;
 }
 
 }  // namespace dfs::meta

@@ -6,6 +6,7 @@
 #include "common/cluster/versions.h"
 #include "common/posix/file_time.h"
 #include "nameserver/meta/age_clock.h"
+#include "nameserver/meta/ancestors.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past_thin.h"
 #include "nameserver/meta/permission_saving.h"
@@ -120,11 +121,9 @@ void expireOne(Context& c, Queues& queues, const PastItem& item) {
 }
 
 void markIncomplete(Store& store, InodeId directory, uint64_t until) {
-  while (directory) {
-    auto inode = store.anyInode(directory).orDefault(Inode());
-    if (inode.directory() && completeSince(store, directory) < until)
-      store.put(Table::META, key(MetaKey::COMPLETE_SINCE, directory.value), encodeNumber(until));
-    directory = directory == kRootInode ? InodeId() : inode.parent;
+  for (auto at : Ancestors(store, directory)) {
+    if (store.anyInode(at).orDefault(Inode()).directory() && completeSince(store, at) < until)
+      store.put(Table::META, key(MetaKey::COMPLETE_SINCE, at.value), encodeNumber(until));
   }
 }
 

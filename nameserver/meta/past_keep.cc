@@ -191,7 +191,7 @@ void noteChown(Context& c, Inode& inode, uint32_t uid) {
 
 void setGrace(Store& store, uint32_t graceSec) {
   if (graceSec == 0) return;
-  store.put(Table::META, key(static_cast<uint64_t>(MetaKey::GRACE)), encodeNumber(graceSec));
+  store.put(Table::META, key(MetaKey::GRACE), encodeNumber(graceSec));
   if (store.past().rules != 0) raiseFormat(store);
 }
 

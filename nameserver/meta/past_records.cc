@@ -36,9 +36,7 @@ RecordBytes PastLinkRecord::encode() const {
 
 PastLinkRecord PastLinkRecord::decode(Bytes value) {
   Reader r(value);
-  PastLinkRecord link{InodeId(r.u64()), r.u64()};
-  r.end();
-  return link;
+  return r.endWith(PastLinkRecord{InodeId(r.u64()), r.u64()});
 }
 
 RecordBytes KeepRecord::encode() const {
@@ -47,9 +45,7 @@ RecordBytes KeepRecord::encode() const {
 
 KeepRecord KeepRecord::decode(Bytes value) {
   Reader r(value);
-  KeepRecord rule{r.u32(), r.u32(), r.u64()};
-  r.end();
-  return rule;
+  return r.endWith(KeepRecord{r.u32(), r.u32(), r.u64()});
 }
 
 RecordBytes PastSums::encode() const {
@@ -58,9 +54,7 @@ RecordBytes PastSums::encode() const {
 
 PastSums PastSums::decode(Bytes value) {
   Reader r(value);
-  PastSums sums{r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), r.u32()};
-  r.end();
-  return sums;
+  return r.endWith(PastSums{r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), r.u32()});
 }
 
 }  // namespace dfs::meta

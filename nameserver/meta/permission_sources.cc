@@ -93,7 +93,7 @@ Requirement PermissionSources::location(const Inode& inode, InodeId seenIn) {
     auto last = holderOf(store_, inode.ino);
     return last && last->of != seenIn ? Requirement{pathNow(last->of)} : Requirement();
   }
-  if (store_.count(Table::LINK, key(inode.ino.value, seenIn.value), 1) != 0) return {};
+  if (store_.hasAny(Table::LINK, key(inode.ino.value, seenIn.value))) return {};
   Requirement paths;
   for (uint64_t parent = 0; paths.size() < kNamesLookedAt;) {
     auto link = store_.from(Table::LINK, key(inode.ino.value, parent + 1));

@@ -74,8 +74,7 @@ std::vector<IndexedRow> rowsIn(Store& store, InodeId ino, uint64_t first, uint64
                                size_t max) {
   std::vector<IndexedRow> rows;
   auto cursor = store.from(Table::ROW, key(ino.value, first));
-  for (; cursor->valid() && rows.size() < max; cursor->next()) {
-    if (keyNumber(cursor->key(), 0) != ino.value) break;
+  for (; hasPrefix(*cursor, key(ino.value)) && rows.size() < max; cursor->next()) {
     auto index = keyNumber(cursor->key(), 1);
     if (index >= end) break;
     rows.push_back({index, RowRecord::decode(cursor->value())});

@@ -15,6 +15,7 @@
 
 namespace dfs {
 
+using meta::hasPrefix;
 using meta::Inode;
 using meta::key;
 using meta::keyNumber;
@@ -155,8 +156,7 @@ Outcome<std::vector<DirEntry>> Queries::readdir(InodeId ino, uint64_t cookie, ui
   if (cookie == ~uint64_t(0)) return entries;
   auto max = std::min(entriesMax, kReadDirMax);
   auto cursor = store.from(Table::DIRENT, key(ino.value, cookie + 1));
-  for (; cursor->valid() && entries.size() < max; cursor->next()) {
-    if (keyNumber(cursor->key(), 0) != ino.value) break;
+  for (; hasPrefix(*cursor, key(ino.value)) && entries.size() < max; cursor->next()) {
     auto entry = meta::Dirent::decode(cursor->value());
     entries.push_back({kj::mv(entry.name), entry.ino, entry.kind, keyNumber(cursor->key(), 1)});
   }
@@ -198,8 +198,7 @@ Outcome<std::vector<RowInfo>> Queries::rows(InodeId ino, uint64_t first, uint64_
   if (inode->trimming) trim = KJ_ASSERT_NONNULL(store.trim(ino), "a cut without its trim", ino);
   auto blocks = inode->size / inode->blockBytes + (inode->size % inode->blockBytes != 0 ? 1 : 0);
   auto cursor = store.from(Table::ROW, key(ino.value, first));
-  for (; cursor->valid() && rows.size() < rowsMax; cursor->next()) {
-    if (keyNumber(cursor->key(), 0) != ino.value) break;
+  for (; hasPrefix(*cursor, key(ino.value)) && rows.size() < rowsMax; cursor->next()) {
     auto index = keyNumber(cursor->key(), 1);
     if (index - first >= count || index >= blocks) break;
     auto row = meta::RowRecord::decode(cursor->value());
@@ -215,22 +214,15 @@ Outcome<std::vector<std::string>> Queries::paths(InodeId ino) {
   auto inode = inodeOf(store, ino);
   if (!inode.ok()) return inode.err();
   if (ino == kRootInode) return std::vector<std::string>{"/"};
-  struct Link {
-    InodeId parent;
-    uint64_t cookie;
-  };
-  std::vector<Link> links;
-  auto cursor = store.from(Table::LINK, key(ino.value, 0, 0));
-  for (; cursor->valid() && links.size() < kPathsMax; cursor->next()) {
-    if (keyNumber(cursor->key(), 0) != ino.value) break;
-    links.push_back({InodeId(keyNumber(cursor->key(), 1)), keyNumber(cursor->key(), 2)});
-  }
   std::vector<std::string> paths;
   uint32_t steps = kPathStepsMax;
-  for (auto& link : links) {
-    auto value = KJ_REQUIRE_NONNULL(store.get(Table::DIRENT, key(link.parent.value, link.cookie)),
-                                    "a link without its entry", ino);
-    auto path = pathOf(store, link.parent, meta::Dirent::decode(value).name, steps);
+  auto link = store.from(Table::LINK, key(ino.value, 0, 0));
+  for (; hasPrefix(*link, key(ino.value)) && paths.size() < kPathsMax; link->next()) {
+    InodeId parent(keyNumber(link->key(), 1));
+    auto value =
+        KJ_REQUIRE_NONNULL(store.get(Table::DIRENT, key(parent.value, keyNumber(link->key(), 2))),
+                           "a link without its entry", ino);
+    auto path = pathOf(store, parent, meta::Dirent::decode(value).name, steps);
     if (path.empty()) break;
     paths.push_back(kj::mv(path));
   }

@@ -74,7 +74,6 @@ struct SessionInfo {
   SessionId id;
   std::string host;
   std::string what;
-  uint64_t acknowledgedSequence;
   uint64_t lastSequence;  // highest with a stored answer, or acknowledged
   MachineId machine = {};
 };

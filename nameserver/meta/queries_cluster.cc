@@ -17,8 +17,7 @@ using meta::Table;
 namespace {
 
 SessionInfo infoOf(SessionId id, meta::SessionRecord record) {
-  return {id,          kj::mv(record.host), kj::mv(record.what), record.acknowledged,
-          record.last, record.machine};
+  return {id, kj::mv(record.host), kj::mv(record.what), record.last, record.machine};
 }
 
 }  // namespace
@@ -81,10 +80,9 @@ meta::AccessTables Queries::access() {
 }
 
 kj::Maybe<SessionInfo> Queries::session(SessionId id) {
-  KJ_IF_MAYBE(value, Store(kv_).get(Table::SESSION, key(id.value))) {
-    return infoOf(id, meta::SessionRecord::decode(*value));
-  }
-  return nullptr;
+  auto record = Store(kv_).find<meta::SessionRecord>(Table::SESSION, key(id.value));
+  if (!record) return nullptr;
+  return infoOf(id, kj::mv(*record));
 }
 
 std::vector<SessionInfo> Queries::sessions() {

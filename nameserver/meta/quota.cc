@@ -48,7 +48,7 @@ InodeId chargedDirectory(Store& store, const Inode& inode) {
 }  // namespace
 
 bool hasQuotas(Store& store) {
-  return store.count(Table::USAGE, key(UsageKey::QUOTA), 1) != 0;
+  return store.hasAny(Table::USAGE, key(UsageKey::QUOTA));
 }
 
 std::optional<Quota> quotaOn(Store& store, InodeId directory) {

@@ -28,11 +28,7 @@ constexpr uint32_t kRowsAtReap = 16;
 // A freed inode with no more rows, and no more extended attributes, than this needs no trim.
 
 struct Batch {
-  struct One {
-    uint64_t index;
-    RowRecord row;
-  };
-  std::vector<One> rows;
+  std::vector<IndexedRow> rows;
   bool more = false;  // there are rows past these
   uint64_t next = 0;  // the first index that was not looked at
 };
@@ -121,8 +117,7 @@ void cutRows(Context& c, Inode& file, uint64_t size) {
   cutEnd(c, file, trim, size);
 
   auto from = size / file.blockBytes + (size % file.blockBytes != 0 ? 1 : 0);
-  auto gone = [from](const TrimRecord::Cut& cut) { return cut.from >= from; };
-  trim.cuts.erase(std::remove_if(trim.cuts.begin(), trim.cuts.end(), gone), trim.cuts.end());
+  std::erase_if(trim.cuts, [from](const TrimRecord::Cut& cut) { return cut.from >= from; });
   Batch batch;
   do {
     batch = batchFrom(c.store, file.ino, from, kRowsPerTrim);

@@ -67,6 +67,11 @@ class Reader {
   }
   bool atEnd() const { return left_.size() == 0; }
   void end() { KJ_REQUIRE(left_.size() == 0, "a record is too long", left_.size()); }
+  template <typename Record> Record endWith(Record record) {
+    // Its fields may be read within the argument: braces are evaluated from left to right.
+    end();
+    return record;
+  }
 
  private:
   std::string textOf(size_t size) {

@@ -5,6 +5,8 @@
 #include "common/cluster/versions.h"
 #include "nameserver/meta/record_bytes.h"
 
+#include <algorithm>
+
 namespace dfs::meta {
 namespace {
 
@@ -111,19 +113,13 @@ RecordBytes BlockRecord::encode() const {
 
 BlockRecord BlockRecord::decode(Bytes value) {
   Reader r(value);
-  BlockRecord b;
-  b.ino = InodeId(r.u64());
-  b.index = r.u64();
-  r.end();
-  return b;
+  return r.endWith(BlockRecord{.ino = InodeId(r.u64()), .index = r.u64()});
 }
 
 bool TrimRecord::dead(uint64_t index, const RowRecord& row) const {
   if (freed) return true;
-  for (auto& cut : cuts) {
-    if (cut.from <= index && cut.number > row.cuts) return true;
-  }
-  return false;
+  return std::ranges::any_of(cuts,
+                             [&](auto& cut) { return cut.from <= index && cut.number > row.cuts; });
 }
 
 RecordBytes TrimRecord::encode() const {
@@ -139,10 +135,7 @@ TrimRecord TrimRecord::decode(Bytes value) {
   t.freed = r.u8() != 0;
   t.next = r.u64();
   auto count = r.u16();
-  for (uint16_t i = 0; i < count; ++i) {
-    auto from = r.u64();
-    t.cuts.push_back({from, r.u32()});
-  }
+  for (uint16_t i = 0; i < count; ++i) t.cuts.push_back({r.u64(), r.u32()});
   r.end();
   return t;
 }
@@ -153,11 +146,7 @@ RecordBytes XattrRecord::encode() const {
 
 XattrRecord XattrRecord::decode(Bytes value) {
   Reader r(value);
-  XattrRecord x;
-  x.name = r.text();
-  x.value = r.longText();
-  r.end();
-  return x;
+  return r.endWith(XattrRecord{.name = r.text(), .value = r.longText()});
 }
 
 void XattrSums::add(const XattrRecord& one) {
@@ -178,12 +167,7 @@ RecordBytes XattrSums::encode() const {
 
 XattrSums XattrSums::decode(Bytes value) {
   Reader r(value);
-  XattrSums s;
-  s.count = r.u32();
-  s.listBytes = r.u32();
-  s.bytes = r.u32();
-  r.end();
-  return s;
+  return r.endWith(XattrSums{.count = r.u32(), .listBytes = r.u32(), .bytes = r.u32()});
 }
 
 RecordBytes SessionRecord::encode() const {
@@ -238,13 +222,7 @@ Answer Answer::decode(Bytes value) {
   a.links = r.u32();
   a.count = r.u64();
   auto ranges = r.u32();
-  for (uint32_t i = 0; i < ranges; ++i) {
-    Range range;
-    range.chain = r.u32();
-    range.first = r.u64();
-    range.count = r.u64();
-    a.ranges.push_back(range);
-  }
+  for (uint32_t i = 0; i < ranges; ++i) a.ranges.push_back({r.u32(), r.u64(), r.u64()});
   while (value[0] == 2 && !r.atEnd()) a.versions.push_back({InodeId(r.u64()), r.u64(), r.u64()});
   r.end();
   return a;
@@ -264,11 +242,7 @@ RecordBytes RangeRecord::encode() const {
 
 RangeRecord RangeRecord::decode(Bytes value) {
   Reader r(value);
-  RangeRecord range;
-  range.first = r.u64();
-  range.session = SessionId(r.u64());
-  r.end();
-  return range;
+  return r.endWith(RangeRecord{.first = r.u64(), .session = SessionId(r.u64())});
 }
 
 RecordBytes ClusterRecord::encode() const {
@@ -309,11 +283,7 @@ RecordBytes AppliedRecord::encode() const {
 
 AppliedRecord AppliedRecord::decode(Bytes value) {
   Reader r(value);
-  AppliedRecord a;
-  a.index = r.u64();
-  a.term = r.u64();
-  r.end();
-  return a;
+  return r.endWith(AppliedRecord{.index = r.u64(), .term = r.u64()});
 }
 
 RecordBytes CountsRecord::encode() const {
@@ -322,14 +292,11 @@ RecordBytes CountsRecord::encode() const {
 
 CountsRecord CountsRecord::decode(Bytes value) {
   Reader r(value);
-  CountsRecord c;
-  c.inodes = r.u64();
-  c.orphans = r.u64();
-  c.reclaimBlocks = r.u64();
-  c.sessions = r.u64();
-  c.nodes = r.u64();
-  r.end();
-  return c;
+  return r.endWith(CountsRecord{.inodes = r.u64(),
+                                .orphans = r.u64(),
+                                .reclaimBlocks = r.u64(),
+                                .sessions = r.u64(),
+                                .nodes = r.u64()});
 }
 
 RecordBytes NextRecord::encode() const {
@@ -338,12 +305,7 @@ RecordBytes NextRecord::encode() const {
 
 NextRecord NextRecord::decode(Bytes value) {
   Reader r(value);
-  NextRecord n;
-  n.inode = r.u64();
-  n.node = r.u64();
-  n.view = r.u64();
-  r.end();
-  return n;
+  return r.endWith(NextRecord{.inode = r.u64(), .node = r.u64(), .view = r.u64()});
 }
 
 RecordBytes HistoryRecord::encode() const {
@@ -352,13 +314,8 @@ RecordBytes HistoryRecord::encode() const {
 
 HistoryRecord HistoryRecord::decode(Bytes value) {
   Reader r(value);
-  HistoryRecord h;
-  h.term = r.u64();
-  h.name = r.u64();
-  h.leap = r.u32();
-  h.leaptMs = r.u64();
-  r.end();
-  return h;
+  return r.endWith(
+      HistoryRecord{.term = r.u64(), .name = r.u64(), .leap = r.u32(), .leaptMs = r.u64()});
 }
 
 RecordBytes TermRecord::encode() const {
@@ -367,11 +324,7 @@ RecordBytes TermRecord::encode() const {
 
 TermRecord TermRecord::decode(Bytes value) {
   Reader r(value);
-  TermRecord t;
-  t.name = r.u64();
-  t.first = r.u64();
-  r.end();
-  return t;
+  return r.endWith(TermRecord{.name = r.u64(), .first = r.u64()});
 }
 
 RecordBytes encodeNumber(uint64_t number) {
@@ -380,9 +333,7 @@ RecordBytes encodeNumber(uint64_t number) {
 
 uint64_t decodeNumber(Bytes value) {
   Reader r(value);
-  auto number = r.u64();
-  r.end();
-  return number;
+  return r.endWith(r.u64());
 }
 
 RecordBytes encodeMark() {

@@ -8,10 +8,6 @@
 namespace dfs::meta {
 namespace {
 
-std::string text(Bytes name) {
-  return std::string(reinterpret_cast<const char*>(name.begin()), name.size());
-}
-
 Errno mayDelete(Context& c, const Inode& directory, const Inode& victim, bool asDirectory) {
   if (!c.caller.may(directory, kMayWrite)) return Errno::ACCESS;
   if (!c.caller.mayRemove(directory, victim)) return Errno::PERM;
@@ -92,7 +88,7 @@ void move(Context& c, Ends& e, Bytes toName, Answer& out) {
     if (target->directory()) e.to().nlink -= 1;
     dropName(c, e.to().ino, toName, *target, out);
   }
-  beginName(c, e.to().ino, e.toCookie, {e.source.ino, e.source.kind, text(toName), since});
+  beginName(c, e.to().ino, e.toCookie, {e.source.ino, e.source.kind, textOf(toName), since});
   if (e.source.directory()) {
     e.to().nlink += 1;
     savePermissionsAtMove(c, e.source, e.to().ino);
@@ -107,14 +103,14 @@ void leaveWhiteout(Context& c, Ends& e, InodeId ino, Bytes fromName) {
   useInodeNumber(c.store, ino);
   auto whiteout = whiteoutIn(c, ino, e.from());
   c.store.addInode(whiteout);
-  beginName(c, e.from().ino, e.fromCookie, {ino, whiteout.kind, text(fromName)});
+  beginName(c, e.from().ino, e.fromCookie, {ino, whiteout.kind, textOf(fromName)});
 }
 
 void exchangeNames(Context& c, Ends& e, Inode& target, Bytes fromName, Bytes toName) {
   endName(c, e.from().ino, e.fromCookie, e.source, schema::Ending::MOVED);
   endName(c, e.to().ino, e.toCookie, target, schema::Ending::MOVED);
-  beginName(c, e.to().ino, e.toCookie, {e.source.ino, e.source.kind, text(toName)});
-  beginName(c, e.from().ino, e.fromCookie, {target.ino, target.kind, text(fromName)});
+  beginName(c, e.to().ino, e.toCookie, {e.source.ino, e.source.kind, textOf(toName)});
+  beginName(c, e.from().ino, e.fromCookie, {target.ino, target.kind, textOf(fromName)});
   if (e.source.directory()) {
     e.from().nlink -= 1;
     e.to().nlink += 1;

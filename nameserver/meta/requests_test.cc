@@ -79,7 +79,8 @@ TEST(Requests, AcknowledgedOrOfNoSessionAreStaleAndDoNothing) {
   w.sequence = kAnswerWindow;
   EXPECT_EQ(w.mkdir(1, "near").err, Errno::OK);
   EXPECT_EQ(KJ_ASSERT_NONNULL(w.q.session(SessionId(100))).lastSequence, kAnswerWindow + 1);
-  EXPECT_EQ(KJ_ASSERT_NONNULL(w.q.session(SessionId(100))).acknowledgedSequence, 1u);
+  EXPECT_EQ(
+      w.q.store().read<meta::SessionRecord>(meta::Table::SESSION, meta::key(100)).acknowledged, 1u);
   w.client = 777;
   EXPECT_EQ(w.mkdir(1, "x").err, Errno::STALE);
   w.client = 0;

@@ -98,10 +98,7 @@ SavedPermissions SavedPermissions::decode(Bytes value) {
 }
 
 std::optional<SavedPermissions> loadPermissions(Store& store, SnapshotKey section, uint64_t id) {
-  KJ_IF_MAYBE(value, store.get(Table::SNAPSHOT, key(section, id))) {
-    return SavedPermissions::decode(*value);
-  }
-  return std::nullopt;
+  return store.find<SavedPermissions>(Table::SNAPSHOT, key(section, id));
 }
 
 void savePermissions(Store& store, SnapshotKey section, uint64_t id, SavedPermissions saved) {

@@ -15,10 +15,6 @@ namespace {
 constexpr size_t kHostBytesMax = 1024;
 constexpr uint32_t kRangesPerForget = 4096;
 
-std::string text(capnp::Text::Reader r) {
-  return std::string(r.begin(), r.size());
-}
-
 void countSessions(Store& store, int64_t change) {
   store.changeCounts([change](CountsRecord& c) { c.sessions += static_cast<uint64_t>(change); });
 }
@@ -44,19 +40,20 @@ Errno applyStartSession(Context& c, schema::StartSession::Reader r) {
   if (machine && AccessTables(c.store).machine(machine).value_or(MachineRecord()).revoked) {
     return Errno::ACCESS;
   }
-  KJ_IF_MAYBE(value, c.store.get(Table::SESSION, k)) {  // a repeat
-    auto session = SessionRecord::decode(*value);
-    if (machine && !session.machine) {
-      session.machine = machine;
-      c.store.put(Table::SESSION, k, session.encode());
+  if (auto session = c.store.find<SessionRecord>(Table::SESSION, k)) {  // a repeat
+    if (machine && !session->machine) {
+      session->machine = machine;
+      c.store.put(Table::SESSION, k, session->encode());
     }
     return Errno::OK;
   }
   if (c.store.has(Table::ENDED, k)) return Errno::STALE;
   if (c.store.counts().sessions >= kSessionsMax) return Errno::OVERLOADED;
 
-  c.store.put(Table::SESSION, k,
-              SessionRecord{0, 0, text(r.getHost()), text(r.getWhat()), machine}.encode());
+  c.store.put(
+      Table::SESSION, k,
+      SessionRecord{0, 0, textOf(r.getHost().asBytes()), textOf(r.getWhat().asBytes()), machine}
+          .encode());
   countSessions(c.store, 1);
   c.store.moveView();
   return Errno::OK;
@@ -65,13 +62,12 @@ Errno applyStartSession(Context& c, schema::StartSession::Reader r) {
 Errno applyEndSession(Context& c, schema::EndSession::Reader r) {
   auto k = key(r.getId());
   if (c.store.has(Table::ENDED, k)) return Errno::OK;  // a repeat
-  auto value = c.store.get(Table::SESSION, k);
-  if (value == nullptr) return Errno::STALE;
-  auto session = SessionRecord::decode(KJ_ASSERT_NONNULL(value));
+  auto session = c.store.find<SessionRecord>(Table::SESSION, k);
+  if (!session) return Errno::STALE;
 
   if (!r.getClean() && c.store.supports(Feature::PRECONDITIONS))
     keepAppliedRequests(c.store, SessionId(r.getId()));
-  eraseAnswers(c.store, SessionId(r.getId()), session);
+  eraseAnswers(c.store, SessionId(r.getId()), *session);
   KJ_ASSERT(c.store.erase(Table::SESSION, k), "a session went away", r.getId());
   c.store.put(Table::ENDED, k, EndedRecord{c.nowMs(), r.getClean()}.encode());
   forgetReceiver(c.store, SessionId(r.getId()));
@@ -82,9 +78,8 @@ Errno applyEndSession(Context& c, schema::EndSession::Reader r) {
 
 Errno applyForgetSession(Context& c, SessionId id, Answer& out) {
   if (c.store.has(Table::SESSION, key(id.value))) return Errno::REFUSED;
-  auto value = c.store.get(Table::ENDED, key(id.value));
-  if (value == nullptr) return Errno::OK;  // forgotten before
-  auto ended = EndedRecord::decode(KJ_ASSERT_NONNULL(value));
+  auto ended = c.store.find<EndedRecord>(Table::ENDED, key(id.value));
+  if (!ended) return Errno::OK;  // forgotten before
 
   struct Range {
     uint64_t kind;
@@ -104,11 +99,11 @@ Errno applyForgetSession(Context& c, SessionId id, Answer& out) {
     KJ_ASSERT(c.store.erase(table, key(range.last)), "a session's range is not there", id);
     c.store.erase(Table::OWNED, key(id.value, range.kind, range.last));  // read above
   }
-  if (!more && ended.fenced) {
+  if (!more && ended->fenced) {
     c.store.erase(Table::ENDED, key(id.value));  // it was seen above
   } else if (!more) {
-    ended.fenced = true;
-    c.store.put(Table::ENDED, key(id.value), ended.encode());
+    ended->fenced = true;
+    c.store.put(Table::ENDED, key(id.value), ended->encode());
   }
   out.count = more ? 1 : 0;
   return Errno::OK;

@@ -12,9 +12,7 @@ RecordBytes encodeHolder(SnapshotOwner owner) {
 
 SnapshotOwner decodeHolder(Bytes value) {
   Reader r(value);
-  SnapshotOwner owner{r.u32(), r.u8() != 0};
-  r.end();
-  return owner;
+  return r.endWith(SnapshotOwner{r.u32(), r.u8() != 0});
 }
 
 Key<3> pinKey(PinId pin) {

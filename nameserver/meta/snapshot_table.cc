@@ -42,19 +42,17 @@ RecordBytes SnapshotRecord::encode() const {
 
 SnapshotRecord SnapshotRecord::decode(uint64_t id, Bytes value) {
   Reader r(value);
-  SnapshotRecord snapshot{.id = id,
-                          .directory = InodeId(r.u64()),
-                          .home = InodeId(r.u64()),
-                          .path = r.text(),
-                          .name = r.text(),
-                          .created = r.time(),
-                          .owner = {r.u32(), r.u8() != 0},
-                          .token = r.u64(),
-                          .everySec = r.u32(),
-                          .size = {r.u64(), r.u64()},
-                          .heldBytes = r.u64()};
-  r.end();
-  return snapshot;
+  return r.endWith(SnapshotRecord{.id = id,
+                                  .directory = InodeId(r.u64()),
+                                  .home = InodeId(r.u64()),
+                                  .path = r.text(),
+                                  .name = r.text(),
+                                  .created = r.time(),
+                                  .owner = {r.u32(), r.u8() != 0},
+                                  .token = r.u64(),
+                                  .everySec = r.u32(),
+                                  .size = {r.u64(), r.u64()},
+                                  .heldBytes = r.u64()});
 }
 
 RecordBytes ScheduleRecord::encode() const {
@@ -63,13 +61,11 @@ RecordBytes ScheduleRecord::encode() const {
 
 ScheduleRecord ScheduleRecord::decode(Bytes k, Bytes value) {
   Reader r(value);
-  ScheduleRecord schedule{.directory = InodeId(keyNumber(k, 1)),
-                          .everySec = static_cast<uint32_t>(keyNumber(k, 2)),
-                          .keep = r.u32(),
-                          .owner = {r.u32(), r.u8() != 0},
-                          .lastSec = r.u64()};
-  r.end();
-  return schedule;
+  return r.endWith(ScheduleRecord{.directory = InodeId(keyNumber(k, 1)),
+                                  .everySec = static_cast<uint32_t>(keyNumber(k, 2)),
+                                  .keep = r.u32(),
+                                  .owner = {r.u32(), r.u8() != 0},
+                                  .lastSec = r.u64()});
 }
 
 RecordBytes SnapshotSums::encode() const {
@@ -78,18 +74,13 @@ RecordBytes SnapshotSums::encode() const {
 
 SnapshotSums SnapshotSums::decode(Bytes value) {
   Reader r(value);
-  SnapshotSums sums{r.u64(), r.u64(), r.u64()};
-  r.end();
-  return sums;
+  return r.endWith(SnapshotSums{r.u64(), r.u64(), r.u64()});
 }
 
 // --- snapshots ---
 
 SnapshotSums snapshotSums(Store& store) {
-  KJ_IF_MAYBE(value, store.get(Table::SNAPSHOT, key(SnapshotKey::SUMS))) {
-    return SnapshotSums::decode(*value);
-  }
-  return {};
+  return store.read<SnapshotSums>(Table::SNAPSHOT, key(SnapshotKey::SUMS));
 }
 
 std::optional<SnapshotRecord> findSnapshot(Store& store, uint64_t id) {

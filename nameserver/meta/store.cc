@@ -10,13 +10,6 @@
 namespace dfs::meta {
 namespace {
 
-template <typename Record> Record metaRecord(Store& store, MetaKey k) {
-  KJ_IF_MAYBE(value, store.get(Table::META, key(static_cast<uint64_t>(k)))) {
-    return Record::decode(*value);
-  }
-  return Record();
-}
-
 std::vector<std::pair<InodeId, uint64_t>> rowsNaming(Store& store, BlockId block, size_t max) {
   std::vector<std::pair<InodeId, uint64_t>> rows;
   auto prefix = key(block.value);
@@ -67,7 +60,7 @@ std::vector<uint64_t> Store::keysAbove(Table table, uint64_t above, uint32_t max
 }
 
 kj::Maybe<ClusterRecord> Store::cluster() {
-  KJ_IF_MAYBE(value, get(Table::META, key(static_cast<uint64_t>(MetaKey::CLUSTER)))) {
+  KJ_IF_MAYBE(value, get(Table::META, key(MetaKey::CLUSTER))) {
     return ClusterRecord::decode(*value);
   }
   return nullptr;
@@ -75,26 +68,6 @@ kj::Maybe<ClusterRecord> Store::cluster() {
 
 bool Store::supports(Feature feature) {
   return dfs::supports(cluster().orDefault(ClusterRecord()).format(), feature);
-}
-
-AppliedRecord Store::applied() {
-  return metaRecord<AppliedRecord>(*this, MetaKey::APPLIED);
-}
-
-CountsRecord Store::counts() {
-  return metaRecord<CountsRecord>(*this, MetaKey::COUNTS);
-}
-
-NextRecord Store::next() {
-  return metaRecord<NextRecord>(*this, MetaKey::NEXT);
-}
-
-HistoryRecord Store::history() {
-  return metaRecord<HistoryRecord>(*this, MetaKey::HISTORY);
-}
-
-PastSums Store::past() {
-  return metaRecord<PastSums>(*this, MetaKey::PAST);
 }
 
 void Store::moveView() {
@@ -182,8 +155,7 @@ kj::Maybe<TrimRecord> Store::trim(InodeId ino) {
 kj::Maybe<Store::Name> Store::findName(InodeId parent, Bytes name) {
   auto first = firstCookie(name);
   auto cursor = from(Table::DIRENT, key(parent.value, first));
-  for (; cursor->valid(); cursor->next()) {
-    if (keyNumber(cursor->key(), 0) != parent.value) break;
+  for (; hasPrefix(*cursor, key(parent.value)); cursor->next()) {
     auto cookie = keyNumber(cursor->key(), 1);
     if (cookie >= first + kTiebreaks) break;
     auto entry = Dirent::decode(cursor->value());
@@ -195,12 +167,9 @@ kj::Maybe<Store::Name> Store::findName(InodeId parent, Bytes name) {
 kj::Maybe<uint64_t> Store::freeCookieIn(Table table, InodeId ino, Bytes name) {
   auto first = firstCookie(name);
   auto wanted = first;
-  auto cursor = from(table, key(ino.value, first));
-  for (; cursor->valid(); cursor->next()) {
-    if (keyNumber(cursor->key(), 0) != ino.value) break;
-    if (keyNumber(cursor->key(), 1) != wanted) break;
+  for (auto at = from(table, key(ino.value, first)); hasPrefix(*at, key(ino.value, wanted));
+       at->next())
     wanted += 1;
-  }
   if (wanted == first + kTiebreaks) return nullptr;
   return wanted;
 }
@@ -226,11 +195,6 @@ void Store::eraseName(InodeId parent, uint64_t cookie, InodeId ino) {
   countName(*this, ino, parent, false);
 }
 
-bool Store::emptyDirectory(InodeId ino) {
-  auto cursor = from(Table::DIRENT, key(ino.value, 0));
-  return !cursor->valid() || keyNumber(cursor->key(), 0) != ino.value;
-}
-
 bool Store::within(InodeId directory, InodeId ancestor) {
   // The tree has no cycles, so the walk ends at the root.
   while (true) {
@@ -243,10 +207,7 @@ bool Store::within(InodeId directory, InodeId ancestor) {
 // --- extended attributes ---
 
 XattrSums Store::xattrSums(InodeId ino) {
-  KJ_IF_MAYBE(value, get(Table::XATTR, key(ino.value, kCookieHead))) {
-    return XattrSums::decode(*value);
-  }
-  return XattrSums();
+  return read<XattrSums>(Table::XATTR, key(ino.value, kCookieHead));
 }
 
 void Store::putXattrSums(InodeId ino, const XattrSums& sums) {
@@ -259,8 +220,7 @@ kj::Maybe<Store::FoundXattr> Store::findXattr(InodeId ino, std::string_view name
   if (!hasXattrs(ino)) return nullptr;  // as most
   auto first = firstCookie(bytesOf(name));
   auto cursor = from(Table::XATTR, key(ino.value, first));
-  for (; cursor->valid(); cursor->next()) {
-    if (keyNumber(cursor->key(), 0) != ino.value) break;
+  for (; hasPrefix(*cursor, key(ino.value)); cursor->next()) {
     auto cookie = keyNumber(cursor->key(), 1);
     if (cookie >= first + kTiebreaks) break;
     auto record = XattrRecord::decode(cursor->value());
@@ -360,11 +320,6 @@ void Store::eraseRow(InodeId ino, uint64_t index, BlockId block, uint64_t nowMs)
   if (!isNamed(block)) addReclaim(block, nowMs);
 }
 
-bool Store::isNamed(BlockId block) {
-  auto cursor = from(Table::BLOCK, key(block.value));
-  return cursor->valid() && keyNumber(cursor->key(), 0) == block.value;
-}
-
 bool Store::names(BlockId block, InodeId ino, uint64_t index) {
   return has(Table::BLOCK, key(block.value, ino.value, index));
 }
@@ -400,10 +355,8 @@ bool Store::eraseReclaim(BlockId block) {
 // --- what was handed out ---
 
 bool Store::everAllotted(BlockId block) {
-  KJ_IF_MAYBE(value, get(Table::SEQUENCE, key(block.chain().value))) {
-    return block.sequence() >= 1 && block.sequence() < decodeNumber(*value);
-  }
-  return false;
+  return block.sequence() >= 1 &&
+         block.sequence() < number(Table::SEQUENCE, key(block.chain().value));
 }
 
 bool Store::fromBeforeLeap(BlockId block) {

@@ -19,6 +19,7 @@
 #include "nameserver/meta/records.h"
 
 #include <map>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -39,6 +40,14 @@ class Store {
   kj::Maybe<Bytes> get(Table table, Bytes key) { return kv_.get(kvTable(table), key); }
   bool has(Table table, Bytes key) { return get(table, key) != nullptr; }
   kj::Own<KvCursor> from(Table table, Bytes key) { return kv_.from(kvTable(table), key); }
+  bool hasAny(Table table, Bytes prefix) { return hasPrefix(*from(table, prefix), prefix); }
+  template <typename Record> std::optional<Record> find(Table table, Bytes key) {
+    KJ_IF_MAYBE(value, get(table, key)) return Record::decode(*value);
+    return std::nullopt;
+  }
+  template <typename Record> Record read(Table table, Bytes key) {  // Record() if it is absent
+    return find<Record>(table, key).value_or(Record());
+  }
   void put(Table table, Bytes key, const RecordBytes& value);
   bool erase(Table table, Bytes key);
   void eraseIfThere(Table table, Bytes key);  // else it writes nothing
@@ -50,16 +59,16 @@ class Store {
   std::vector<uint64_t> keysAbove(Table table, uint64_t above, uint32_t max);
   // Of a table with one number as its key: up to max keys greater than `above`, in order.
 
-  // --- the few single records ---
+  // --- the few single records; zeros in an empty store ---
   kj::Maybe<ClusterRecord> cluster();
   bool supports(Feature feature);
-  AppliedRecord applied();  // zeros in an empty store
-  CountsRecord counts();
-  NextRecord next();
-  HistoryRecord history();
-  PastSums past();
+  AppliedRecord applied() { return read<AppliedRecord>(Table::META, key(MetaKey::APPLIED)); }
+  CountsRecord counts() { return read<CountsRecord>(Table::META, key(MetaKey::COUNTS)); }
+  NextRecord next() { return read<NextRecord>(Table::META, key(MetaKey::NEXT)); }
+  HistoryRecord history() { return read<HistoryRecord>(Table::META, key(MetaKey::HISTORY)); }
+  PastSums past() { return read<PastSums>(Table::META, key(MetaKey::PAST)); }
   template <typename Record> void putMeta(MetaKey k, const Record& record) {
-    put(Table::META, key(static_cast<uint64_t>(k)), record.encode());
+    put(Table::META, key(k), record.encode());
   }
   template <typename Change> void changeCounts(Change&& change) {
     auto c = counts();
@@ -98,7 +107,7 @@ class Store {
   // Where a name that is not there would stand. NO_SPACE: 128 names with this hash are there.
   void putName(InodeId parent, uint64_t cookie, const Dirent& entry);
   void eraseName(InodeId parent, uint64_t cookie, InodeId ino);
-  bool emptyDirectory(InodeId ino);
+  bool emptyDirectory(InodeId ino) { return !hasAny(Table::DIRENT, key(ino.value)); }
   bool within(InodeId directory, InodeId ancestor);
   // It is that one, or lies in its tree. REQUIRES: it has not been removed.
 
@@ -122,7 +131,7 @@ class Store {
   void putRow(InodeId ino, uint64_t index, const RowRecord& row);
   void eraseRow(InodeId ino, uint64_t index, BlockId block, uint64_t nowMs);
   // The block goes to reclaim, unless another row names it too.
-  bool isNamed(BlockId block);
+  bool isNamed(BlockId block) { return hasAny(Table::BLOCK, key(block.value)); }
   bool names(BlockId block, InodeId ino, uint64_t index);
   uint32_t usedEnd(BlockId block, InodeId ino, uint64_t index);  // by that row, or in snapshots
   bool severalNames(BlockId block);                              // not counting snapshots

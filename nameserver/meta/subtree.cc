@@ -53,11 +53,7 @@ RecordBytes HomeRecord::encode() const {
 
 HomeRecord HomeRecord::decode(Bytes value) {
   Reader r(value);
-  HomeRecord home;
-  home.directory = InodeId(r.u64());
-  home.subtree = InodeId(r.u64());
-  r.end();
-  return home;
+  return r.endWith(HomeRecord{.directory = InodeId(r.u64()), .subtree = InodeId(r.u64())});
 }
 
 void noteHome(Store& store, InodeId orphan, InodeId directory) {
@@ -149,10 +145,10 @@ Subtree::Place Subtree::placeIn(Place below, Parent parent, const meta::Inode& i
 
 Subtree::Parent Subtree::lastParent(const meta::Inode& inode) {
   if (inode.nlink != 0) return {inode.parent};
-  KJ_IF_MAYBE(value, store_.get(meta::Table::ORPHAN_HOME, meta::key(inode.ino.value))) {
-    auto home = meta::HomeRecord::decode(*value);
-    if (store_.anyInode(home.directory) == nullptr) return {home.subtree, true};
-    return {home.directory};
+  if (auto home =
+          store_.find<meta::HomeRecord>(meta::Table::ORPHAN_HOME, meta::key(inode.ino.value))) {
+    if (store_.anyInode(home->directory) == nullptr) return {home->subtree, true};
+    return {home->directory};
   }
   // It was removed before the cluster had a restricted machine.
   if (inode.directory()) return {inode.parent};

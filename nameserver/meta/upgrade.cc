@@ -47,7 +47,7 @@ void rekeyBlocks(Store& store) {
 
 void upgrade(Store& store) {
   auto format = kNameStoreFormat;  // a store without a cluster is yet to become one
-  KJ_IF_MAYBE(value, store.get(Table::META, key(static_cast<uint64_t>(MetaKey::CLUSTER)))) {
+  KJ_IF_MAYBE(value, store.get(Table::META, key(MetaKey::CLUSTER))) {
     format = ClusterRecord::formatOf(*value);
   }
   if (format > kNameStoreFormat) {

@@ -26,9 +26,7 @@ struct Extras {
 Extras extrasOf(Store& store, InodeId ino) {
   KJ_IF_MAYBE(value, store.get(Table::USAGE, key(UsageKey::EXTRAS, ino.value))) {
     Reader r(*value);
-    Extras extras{r.u64(), r.u64()};
-    r.end();
-    return extras;
+    return r.endWith(Extras{r.u64(), r.u64()});
   }
   return {};
 }
@@ -138,10 +136,7 @@ void countUsage(Store& store) {
 }
 
 Totals totalsOf(Store& store, InodeId directory) {
-  KJ_IF_MAYBE(value, store.get(Table::USAGE, key(UsageKey::TOTALS, directory.value))) {
-    return Totals::decode(*value);
-  }
-  return {};
+  return store.read<Totals>(Table::USAGE, key(UsageKey::TOTALS, directory.value));
 }
 
 Totals shareOfName(Store& store, InodeId ino, InodeId parent, uint64_t cookie) {

@@ -460,7 +460,6 @@ LogStatus RaftReplicator::status() {
   return {raftCoreTerm(core_),
           leading(),
           log_->lastIndex(),
-          raftCoreCommitIndex(core_),
           applied_,
           committer_.durableIndex(),
           log_->bytes(),

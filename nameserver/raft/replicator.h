@@ -25,7 +25,6 @@ struct LogStatus {
   uint64_t term;
   bool leading;
   uint64_t lastIndex;
-  uint64_t commitIndex;
   uint64_t appliedIndex;
   uint64_t durableAppliedIndex;
   uint64_t logBytes;

@@ -1,6 +1,7 @@
 #include "nameserver/session/space/history_shares.h"
 
 #include "common/base/limits.h"
+#include "nameserver/meta/ancestors.h"
 #include "nameserver/meta/quota.h"
 
 #include <algorithm>
@@ -13,9 +14,8 @@ constexpr uint64_t kHistoryMetadataBytesMin = 16U << 20;  // that a quota may ha
 InodeId quotaOver(meta::Store& store, InodeId directory) {
   // Unlike meta::quotasOver(), also of removed directories.
   if (!meta::hasQuotas(store)) return {};
-  for (auto at = directory; at; at = store.anyInode(at).orDefault({}).parent) {
+  for (auto at : meta::Ancestors(store, directory)) {
     if (meta::quotaOn(store, at)) return at;
-    if (at == kRootInode) break;
   }
   return {};
 }
