@@ -215,10 +215,8 @@ Task<void> Member::lead() {
 }
 
 Task<Errno> Member::proposeOwn(kj::Function<void(schema::Command::Do::Builder)> fill) {
-  auto command = kj::heap<capnp::MallocMessageBuilder>();
-  auto root = command->initRoot<schema::Command>();
-  toWire(replicator_->clock().wallTime(), root.initTime());
-  fill(root.getDo());
+  auto command = newCommand(replicator_->clock().wallTime());
+  fill(command->getRoot<schema::Command>().getDo());
   auto message = co_await replicator_->propose(kj::mv(command));
   co_return message->getRoot<schema::Outcome>().getErr();
 }

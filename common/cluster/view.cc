@@ -20,9 +20,7 @@ std::string text(capnp::Text::Reader r) {
 }  // namespace
 
 size_t ChainInfo::servingCount() const {
-  size_t count = 0;
-  for (auto& m : members) count += m.state == MemberState::SERVING;
-  return count;
+  return std::ranges::count(members, MemberState::SERVING, &ChainMember::state);
 }
 
 bool ChainInfo::isReadOnly() const {

@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <deque>
 #include <filesystem>
 #include <fstream>
@@ -86,10 +87,7 @@ kj::Maybe<MountLine> dfsHolding(const std::vector<MountLine>& all, const std::st
 }
 
 bool leadsThroughDfs(const std::vector<MountLine>& all, const std::string& path) {
-  for (auto& m : all) {
-    if (m.isDfs() && isAtOrBelow(path, m.point)) return true;
-  }
-  return false;
+  return std::ranges::any_of(all, [&](auto& m) { return m.isDfs() && isAtOrBelow(path, m.point); });
 }
 
 }  // namespace

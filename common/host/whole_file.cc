@@ -1,5 +1,7 @@
 #include "common/host/whole_file.h"
 
+#include "common/host/file_write.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <kj/debug.h>
@@ -22,13 +24,8 @@ void replaceFile(const std::string& path, const std::string& text) {
   auto fresh = path + ".new";
   auto written = [&]() {
     kj::AutoCloseFd fd(open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666));
-    if (fd.get() < 0) return false;
-    for (size_t done = 0; done < text.size();) {
-      auto n = write(fd, text.data() + done, text.size() - done);
-      if (n < 0 && errno != EINTR) return false;
-      if (n > 0) done += static_cast<size_t>(n);
-    }
-    return fsync(fd) == 0;
+    auto bytes = kj::arrayPtr(text.data(), text.size()).asBytes();
+    return fd.get() >= 0 && writeAll(fd, bytes, nullptr) == 0 && fsync(fd) == 0;
   };
   auto slash = path.rfind('/');
   int reason = written() && rename(fresh.c_str(), path.c_str()) == 0

@@ -5,6 +5,7 @@
 
 #include <kj/debug.h>
 
+#include <algorithm>
 #include <deque>
 #include <string_view>
 #include <vector>
@@ -325,10 +326,7 @@ bool isSealed(uint8_t table, Bytes key, Bytes stored) {
 }
 
 bool KvDelta::empty() const {
-  for (auto& table : tables) {
-    if (!table.empty()) return false;
-  }
-  return true;
+  return std::ranges::all_of(tables, [](auto& table) { return table.empty(); });
 }
 
 kj::Own<Kv> newOverlayKv(kj::Own<KvBacking> backing) {

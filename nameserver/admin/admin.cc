@@ -1,5 +1,6 @@
 #include "nameserver/admin/admin.h"
 
+#include "common/base/identity.h"
 #include "common/base/limits.h"
 #include "nameserver/meta/block_references.h"
 #include "nameserver/meta/past_queries.h"
@@ -13,10 +14,6 @@ namespace {
 constexpr uint32_t kPathsMax = 4096;
 constexpr uint32_t kLocksAskedMax = 512;  // of several inodes
 constexpr uint32_t kLocksOfOneMax = 2048;
-
-Bytes bytesOf(const std::string& text) {
-  return Bytes(reinterpret_cast<const kj::byte*>(text.data()), text.size());
-}
 
 }  // namespace
 
@@ -143,7 +140,7 @@ Task<void> Admin::check(Ctx<schema::Admin::CheckParams, schema::Admin::CheckResu
     problems[i].setText(step.problems[i].text.c_str());
     problems[i].setSeverity(step.problems[i].severity);
   }
-  results.setNext(bytesOf(step.next));
+  results.setNext(asBytes(step.next));
   results.setInodes(step.inodes);
   results.setRows(step.rows);
 }
@@ -228,7 +225,7 @@ Task<void> Admin::blockPaths(
   }
   context.getResults().setMore(more);
   auto list = context.getResults().initPaths(paths.size());
-  for (unsigned i = 0; i < list.size(); ++i) list.set(i, bytesOf(paths[i]));
+  for (unsigned i = 0; i < list.size(); ++i) list.set(i, asBytes(paths[i]));
 }
 
 Task<void> Admin::paths(Ctx<schema::Admin::PathsParams, schema::Admin::PathsResults> context) {
@@ -247,7 +244,7 @@ Task<void> Admin::paths(Ctx<schema::Admin::PathsParams, schema::Admin::PathsResu
   if (!paths.ok()) co_return;
   auto count = static_cast<unsigned>(std::min<size_t>(paths->size(), 256));  // a frame has a bound
   auto list = results.initPaths(count);
-  for (unsigned i = 0; i < count; ++i) list.set(i, bytesOf((*paths)[i]));
+  for (unsigned i = 0; i < count; ++i) list.set(i, asBytes((*paths)[i]));
 }
 
 Task<void> Admin::settle(Ctx<schema::Admin::SettleParams, schema::Admin::SettleResults> context) {

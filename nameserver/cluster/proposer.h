@@ -14,8 +14,10 @@ class Proposer {
   Proposer(Env& env, Replicator& replicator) : env_(env), replicator_(replicator) {}
   KJ_DISALLOW_COPY(Proposer);
 
-  CommandMessage command();  // with the time and a request id that is never repeated
-  Task<OutcomeMessage> propose(CommandMessage message);
+  CommandMessage command() { return newCommand(env_.clock.wallTime()); }
+  kj::Promise<OutcomeMessage> propose(CommandMessage message) {
+    return replicator_.propose(kj::mv(message));
+  }
   kj::Promise<void> settled() { return replicator_.settled(); }
   // What has been applied is on the disk, so that others may act on it.
   bool leading() { return replicator_.leading(); }

@@ -132,7 +132,7 @@ class RegistrationServer final : public schema::Registration::Server {
       context.getResults().setErr(refusal);
       co_return;
     }
-    auto confirmed = confirm();
+    auto confirmed = KJ_ASSERT_NONNULL(leash_->ends()).replicator.confirm();
     co_await kj::mv(confirmed);
 
     auto results = context.getResults();
@@ -148,13 +148,6 @@ class RegistrationServer final : public schema::Registration::Server {
     } else {
       results.setErr(Errno::NOT_LEADER);
     }
-  }
-
-  kj::Promise<void> confirm() {
-    KJ_IF_MAYBE(ends, leash_->ends()) {
-      return ends->replicator.confirm();
-    }
-    return kj::READY_NOW;
   }
 
   kj::Own<Leash> leash_;

@@ -87,7 +87,7 @@ class StoreRegistry {
 
   Presence presence(const NodeInfo& node) const;
   bool usable(const NodeInfo& node) const;        // ALIVE
-  bool isResponsive(const NodeInfo& node) const;  // or late, unless this server is the cause
+  bool isResponsive(const NodeInfo& node) const;  // ALIVE, or late through no fault of this server
   uint64_t silentMs(NodeId node) const;      // since its last beat, or since this server's start
   uint64_t goneMs(NodeId node) const;        // since it was last healthy; 0: it is not GONE
   std::map<NodeId, StoreLatency> latencies(const View& view) const;  // of those not GONE

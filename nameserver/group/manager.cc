@@ -93,10 +93,8 @@ Task<void> GroupManager::change(Configuration next) {
 }
 
 Task<void> GroupManager::raiseFormat(uint32_t format) {
-  auto command = kj::heap<capnp::MallocMessageBuilder>();
-  auto root = command->initRoot<schema::Command>();
-  toWire(replicator_.clock().wallTime(), root.initTime());
-  root.getDo().setRaiseFormat(format);
+  auto command = newCommand(replicator_.clock().wallTime());
+  command->getRoot<schema::Command>().getDo().setRaiseFormat(format);
   auto outcome = co_await replicator_.propose(kj::mv(command));
   auto err = outcome->getRoot<schema::Outcome>().getErr();
   KJ_REQUIRE(err == Errno::OK, "the metadata format cannot be raised", nameOf(err));

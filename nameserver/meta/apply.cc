@@ -179,16 +179,7 @@ class Once {
   void acknowledge(SessionRecord& session, uint64_t upTo) {
     upTo = std::min(upTo, request_.sequence - 1);
     if (upTo <= session.acknowledged) return;
-    std::vector<uint64_t> sequences;  // at most kAnswerWindow are stored
-    auto cursor = store_.from(Table::ANSWER, key(request_.client, session.acknowledged + 1));
-    for (; cursor->valid() && keyNumber(cursor->key(), 0) == request_.client; cursor->next()) {
-      auto sequence = keyNumber(cursor->key(), 1);
-      if (sequence > upTo) break;
-      sequences.push_back(sequence);
-    }
-    for (auto sequence : sequences) {
-      store_.erase(Table::ANSWER, key(request_.client, sequence));  // it was just read
-    }
+    eraseAnswers(store_, SessionId(request_.client), session.acknowledged + 1, upTo);
     session.acknowledged = upTo;
     session.last = std::max(session.last, upTo);
     put(session);
@@ -250,9 +241,7 @@ void toWire(const Answer& answer, schema::Outcome::Builder b) {
 StateMachine::StateMachine(Kv& kv) : kv_(kv) {
   meta::Store store(kv_);
   meta::upgrade(store);
-  auto applied = store.applied();
-  appliedIndex_ = applied.index;
-  appliedTerm_ = applied.term;
+  appliedIndex_ = store.applied().index;
 }
 
 void StateMachine::apply(uint64_t index, uint64_t term, schema::Entry::Reader entry,
@@ -286,7 +275,6 @@ void StateMachine::skip(uint64_t index, uint64_t term) {
   if (index <= appliedIndex_) return;
   meta::Store(kv_).putMeta(meta::MetaKey::APPLIED, meta::AppliedRecord{index, term});
   appliedIndex_ = index;
-  appliedTerm_ = term;
 }
 
 }  // namespace dfs

@@ -5,6 +5,8 @@
 #include "nameserver/meta/quota.h"
 #include "nameserver/meta/subtree.h"
 
+#include <algorithm>
+
 namespace dfs::meta {
 namespace {
 
@@ -20,10 +22,7 @@ Errno checkWhat(schema::Create::Reader r) {
   auto target = r.getTarget();
   if (target.size() == 0) return Errno::NO_ENT;
   if (target.size() > kTargetBytesMax) return Errno::NAME_TOO_LONG;
-  for (auto b : target) {
-    if (b == 0) return Errno::INVAL;
-  }
-  return Errno::OK;
+  return std::ranges::count(target, 0) == 0 ? Errno::OK : Errno::INVAL;
 }
 
 struct Acls {

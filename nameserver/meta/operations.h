@@ -19,6 +19,7 @@ Errno applyLink(Context& c, schema::Link::Reader r, Answer& out);
 Errno applyUnlink(Context& c, schema::Unlink::Reader r, Answer& out);
 void dropName(Context& c, InodeId directory, Bytes name, Inode& victim, Answer& out);
 // The victim has lost one name (all, if a directory): links, ctime, and perhaps an orphan.
+Errno mayDelete(Context& c, const Inode& directory, const Inode& victim, bool asDirectory);
 // rename.cc
 Errno applyRename(Context& c, schema::Rename::Reader r, Answer& out);
 // setattr.cc
@@ -82,6 +83,7 @@ Errno applyDeleteOrphans(Context& c, capnp::List<uint64_t>::Reader blocks, Answe
 Errno applyStartSession(Context& c, schema::StartSession::Reader r);
 Errno applyEndSession(Context& c, schema::EndSession::Reader r);
 Errno applyForgetSession(Context& c, SessionId id, Answer& out);
+void eraseAnswers(Store& store, SessionId id, uint64_t first, uint64_t last);
 // allot.cc
 Errno applyAllot(Context& c, schema::Allot::Reader r, Answer& out);
 Outcome<InodeId> checkInodeNumber(Context& c, InodeId wanted);

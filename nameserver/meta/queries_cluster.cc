@@ -136,8 +136,7 @@ std::vector<Queries::ReclaimBlock> Queries::reclaims(BlockId above, uint32_t blo
   std::vector<ReclaimBlock> blocks;
   auto cursor = Store(kv_).from(Table::RECLAIM, key(above.value + 1));
   for (; cursor->valid() && blocks.size() < blocksMax; cursor->next()) {
-    blocks.push_back({BlockId(keyNumber(cursor->key(), 0)),
-                      meta::ReclaimRecord::decode(cursor->value()).freedMs});
+    blocks.push_back({BlockId(keyNumber(cursor->key(), 0)), meta::decodeNumber(cursor->value())});
   }
   return blocks;
 }

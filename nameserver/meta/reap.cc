@@ -34,19 +34,11 @@ struct Batch {
 };
 
 Batch batchFrom(Store& store, InodeId ino, uint64_t index, uint32_t max) {
-  Batch batch;
-  batch.next = index;
-  auto cursor = store.from(Table::ROW, key(ino.value, index));
-  for (; cursor->valid() && keyNumber(cursor->key(), 0) == ino.value; cursor->next()) {
-    if (batch.rows.size() == max) {
-      batch.more = true;
-      break;
-    }
-    auto at = keyNumber(cursor->key(), 1);
-    batch.rows.push_back({at, RowRecord::decode(cursor->value())});
-    batch.next = at + 1;
-  }
-  return batch;
+  auto rows = rowsIn(store, ino, index, UINT64_MAX, max + 1);
+  bool more = rows.size() > max;
+  if (more) rows.pop_back();
+  auto next = rows.empty() ? index : rows.back().index + 1;
+  return {kj::mv(rows), more, next};
 }
 
 void cutEnd(Context& c, Inode& file, const TrimRecord& trim, uint64_t size) {

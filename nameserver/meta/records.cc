@@ -75,10 +75,7 @@ RecordBytes Dirent::encode() const {
 
 Dirent Dirent::decode(Bytes value) {
   Reader r(value, kWithGrace);
-  Dirent d;
-  d.ino = InodeId(r.u64());
-  d.kind = r.kind();
-  d.name = r.text();
+  Dirent d{.ino = InodeId(r.u64()), .kind = r.kind(), .name = r.text()};
   if (value[0] >= kWithPast) d.since = r.u64();
   if (value[0] >= kWithGrace) d.process = r.u32();
   r.end();
@@ -94,11 +91,7 @@ RecordBytes RowRecord::encode() const {
 
 RowRecord RowRecord::decode(Bytes value) {
   Reader r(value, 2);
-  RowRecord row;
-  row.block = BlockId(r.u64());
-  row.end = r.u32();
-  row.shared = r.u8() != 0;
-  row.cuts = r.u32();
+  RowRecord row{.block = BlockId(r.u64()), .end = r.u32(), .shared = r.u8() != 0, .cuts = r.u32()};
   if (value[0] == 2) {
     auto holes = r.text();
     row.holes = HoleMap::decode(kj::arrayPtr(holes.data(), holes.size()).asBytes());
@@ -179,11 +172,7 @@ RecordBytes SessionRecord::encode() const {
 
 SessionRecord SessionRecord::decode(Bytes value) {
   Reader r(value, kSessionWithMachine);
-  SessionRecord s;
-  s.acknowledged = r.u64();
-  s.last = r.u64();
-  s.host = r.text();
-  s.what = r.text();
+  SessionRecord s{.acknowledged = r.u64(), .last = r.u64(), .host = r.text(), .what = r.text()};
   if (value[0] == kSessionWithMachine) s.machine = {r.u64(), r.u64()};
   r.end();
   return s;
@@ -195,13 +184,9 @@ RecordBytes EndedRecord::encode() const {
 
 EndedRecord EndedRecord::decode(Bytes value) {
   Reader r(value);
-  EndedRecord e;
-  e.endedMs = r.u64();
+  auto endedMs = r.u64();
   auto flags = r.u8();
-  e.clean = (flags & 1) != 0;
-  e.fenced = (flags & 2) != 0;
-  r.end();
-  return e;
+  return r.endWith(EndedRecord{endedMs, (flags & 1) != 0, (flags & 2) != 0});
 }
 
 RecordBytes Answer::encode() const {
@@ -226,14 +211,6 @@ Answer Answer::decode(Bytes value) {
   while (value[0] == 2 && !r.atEnd()) a.versions.push_back({InodeId(r.u64()), r.u64(), r.u64()});
   r.end();
   return a;
-}
-
-RecordBytes ReclaimRecord::encode() const {
-  return encodeNumber(freedMs);
-}
-
-ReclaimRecord ReclaimRecord::decode(Bytes value) {
-  return {decodeNumber(value)};
 }
 
 RecordBytes RangeRecord::encode() const {
@@ -407,13 +384,8 @@ ChainInfo decodeChain(ChainId id, Bytes value) {
   chain.epoch = r.u64();
   chain.replicas = r.u8();
   auto members = r.u16();
-  for (uint16_t i = 0; i < members; ++i) {
-    ChainMember m;
-    m.node = NodeId(r.u32());
-    m.state = static_cast<MemberState>(r.u16());
-    m.servedFrom = r.u64();
-    chain.members.push_back(m);
-  }
+  for (uint16_t i = 0; i < members; ++i)
+    chain.members.push_back({NodeId(r.u32()), static_cast<MemberState>(r.u16()), r.u64()});
   r.end();
   return chain;
 }

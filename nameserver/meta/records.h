@@ -159,13 +159,6 @@ struct Answer {
   static Answer decode(Bytes value);
 };
 
-struct ReclaimRecord {
-  uint64_t freedMs = 0;
-
-  RecordBytes encode() const;
-  static ReclaimRecord decode(Bytes value);
-};
-
 struct RangeRecord {
   // [first, last]; last is the key.
   uint64_t first = 0;
@@ -284,7 +277,7 @@ struct PastSums {
   static PastSums decode(Bytes value);
 };
 
-RecordBytes encodeNumber(uint64_t number);  // SEQUENCE
+RecordBytes encodeNumber(uint64_t number);  // SEQUENCE; RECLAIM: when the block was freed, in ms
 uint64_t decodeNumber(Bytes value);
 RecordBytes encodeMark();         // LINK, ORPHAN, OWNED: the key says it all
 RecordBytes encodeUnnamedMark();  // ORPHAN of a file that never had a name

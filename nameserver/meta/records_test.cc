@@ -89,7 +89,7 @@ TEST(Records, HaveTheBytesOfVersionOne) {
   EXPECT_EQ(hex(versioned.encode()),
             "0200000000000000000000000000000000000000000000000000000000000000000000"
             "080000000000000009000000000000000a00000000000000");
-  EXPECT_EQ(hex(ReclaimRecord{258}.encode()), "010201000000000000");
+  EXPECT_EQ(hex(encodeNumber(258)), "010201000000000000");
   EXPECT_EQ(hex(RangeRecord{1, SessionId(2)}.encode()), "0101000000000000000200000000000000");
   EXPECT_EQ(hex(EndedRecord{1, true}.encode()), "01010000000000000001");
   EXPECT_EQ(hex(EndedRecord{1, true, true}.encode()), "01010000000000000003");

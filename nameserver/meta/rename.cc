@@ -8,14 +8,6 @@
 namespace dfs::meta {
 namespace {
 
-Errno mayDelete(Context& c, const Inode& directory, const Inode& victim, bool asDirectory) {
-  if (!c.caller.may(directory, kMayWrite)) return Errno::ACCESS;
-  if (!c.caller.mayRemove(directory, victim)) return Errno::PERM;
-  if (asDirectory && !victim.directory()) return Errno::NOT_DIR;
-  if (!asDirectory && victim.directory()) return Errno::IS_DIR;
-  return Errno::OK;
-}
-
 struct Ends {
   // Both ends of a rename, as they stand before it.
   InodePair parents;

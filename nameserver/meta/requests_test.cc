@@ -1,5 +1,6 @@
 // Requests that happen once, sessions, ranges, and the view.
 
+#include "nameserver/meta/store.h"
 #include "tests/support/nameserver/test_world.h"
 
 #include <capnp/any.h>
@@ -102,7 +103,7 @@ TEST(Requests, BelowTheAppliedIndexAreSkipped) {
   });
   StateMachine again(w.kv);
   EXPECT_EQ(again.appliedIndex(), w.index);
-  EXPECT_EQ(again.appliedTerm(), 1u);
+  EXPECT_EQ(w.q.store().applied().term, 1u);
   auto digest = w.kv.digest();
   again.apply(w.index, 1, make->getRoot<schema::Entry>().asReader(),
               [](uint32_t, schema::Outcome::Reader) { ADD_FAILURE(); });
@@ -110,7 +111,7 @@ TEST(Requests, BelowTheAppliedIndexAreSkipped) {
   again.skip(w.index + 5, 2);
   StateMachine later(w.kv);
   EXPECT_EQ(later.appliedIndex(), w.index + 5);
-  EXPECT_EQ(later.appliedTerm(), 2u);
+  EXPECT_EQ(w.q.store().applied().term, 2u);
 }
 
 TEST(Requests, OfAKindThatThisVersionDoesNotKnowStopTheServer) {

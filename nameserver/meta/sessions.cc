@@ -19,16 +19,15 @@ void countSessions(Store& store, int64_t change) {
   store.changeCounts([change](CountsRecord& c) { c.sessions += static_cast<uint64_t>(change); });
 }
 
-void eraseAnswers(Store& store, SessionId id, const SessionRecord& session) {
+}  // namespace
+
+void eraseAnswers(Store& store, SessionId id, uint64_t first, uint64_t last) {
   std::vector<uint64_t> sequences;  // at most kAnswerWindow
-  auto cursor = store.from(Table::ANSWER, key(id.value, session.acknowledged));
-  for (; cursor->valid() && keyNumber(cursor->key(), 0) == id.value; cursor->next()) {
-    sequences.push_back(keyNumber(cursor->key(), 1));
-  }
+  auto at = store.from(Table::ANSWER, key(id.value, first));
+  for (; hasPrefix(*at, key(id.value)) && keyNumber(at->key(), 1) <= last; at->next())
+    sequences.push_back(keyNumber(at->key(), 1));
   for (auto sequence : sequences) store.erase(Table::ANSWER, key(id.value, sequence));
 }
-
-}  // namespace
 
 Errno applyStartSession(Context& c, schema::StartSession::Reader r) {
   if (r.getId() == 0) return Errno::INVAL;
@@ -40,20 +39,19 @@ Errno applyStartSession(Context& c, schema::StartSession::Reader r) {
   if (machine && AccessTables(c.store).machine(machine).value_or(MachineRecord()).revoked) {
     return Errno::ACCESS;
   }
-  if (auto session = c.store.find<SessionRecord>(Table::SESSION, k)) {  // a repeat
-    if (machine && !session->machine) {
-      session->machine = machine;
-      c.store.put(Table::SESSION, k, session->encode());
+  if (auto known = c.store.find<SessionRecord>(Table::SESSION, k)) {  // a repeat
+    if (machine && !known->machine) {
+      known->machine = machine;
+      c.store.put(Table::SESSION, k, known->encode());
     }
     return Errno::OK;
   }
   if (c.store.has(Table::ENDED, k)) return Errno::STALE;
   if (c.store.counts().sessions >= kSessionsMax) return Errno::OVERLOADED;
 
-  c.store.put(
-      Table::SESSION, k,
-      SessionRecord{0, 0, textOf(r.getHost().asBytes()), textOf(r.getWhat().asBytes()), machine}
-          .encode());
+  SessionRecord session{0, 0, textOf(r.getHost().asBytes()), textOf(r.getWhat().asBytes()),
+                        machine};
+  c.store.put(Table::SESSION, k, session.encode());
   countSessions(c.store, 1);
   c.store.moveView();
   return Errno::OK;
@@ -67,7 +65,7 @@ Errno applyEndSession(Context& c, schema::EndSession::Reader r) {
 
   if (!r.getClean() && c.store.supports(Feature::PRECONDITIONS))
     keepAppliedRequests(c.store, SessionId(r.getId()));
-  eraseAnswers(c.store, SessionId(r.getId()), *session);
+  eraseAnswers(c.store, SessionId(r.getId()), session->acknowledged, UINT64_MAX);
   KJ_ASSERT(c.store.erase(Table::SESSION, k), "a session went away", r.getId());
   c.store.put(Table::ENDED, k, EndedRecord{c.nowMs(), r.getClean()}.encode());
   forgetReceiver(c.store, SessionId(r.getId()));

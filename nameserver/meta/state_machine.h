@@ -28,7 +28,6 @@ class StateMachine {
   KJ_DISALLOW_COPY(StateMachine);
 
   uint64_t appliedIndex() const { return appliedIndex_; }
-  uint64_t appliedTerm() const { return appliedTerm_; }
   Time lastTime();  // of the last command; zero before the format of groups
 
   using Answer = kj::FunctionParam<void(uint32_t command, schema::Outcome::Reader outcome)>;
@@ -42,7 +41,6 @@ class StateMachine {
  private:
   Kv& kv_;
   uint64_t appliedIndex_;
-  uint64_t appliedTerm_;
 };
 
 void markLoaded(Kv& kv);

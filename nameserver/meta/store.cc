@@ -342,7 +342,7 @@ void Store::share(BlockId block) {
 }
 
 void Store::addReclaim(BlockId block, uint64_t nowMs) {
-  put(Table::RECLAIM, key(block.value), ReclaimRecord{nowMs}.encode());
+  put(Table::RECLAIM, key(block.value), encodeNumber(nowMs));
   changeCounts([](CountsRecord& c) { c.reclaimBlocks += 1; });
 }
 

@@ -30,6 +30,14 @@ void dropName(Context& c, InodeId directory, Bytes name, Inode& victim, Answer& 
   out.links = victim.nlink;
 }
 
+Errno mayDelete(Context& c, const Inode& directory, const Inode& victim, bool asDirectory) {
+  if (!c.caller.may(directory, kMayWrite)) return Errno::ACCESS;
+  if (!c.caller.mayRemove(directory, victim)) return Errno::PERM;
+  if (asDirectory && !victim.directory()) return Errno::NOT_DIR;
+  if (!asDirectory && victim.directory()) return Errno::IS_DIR;
+  return Errno::OK;
+}
+
 Errno applyUnlink(Context& c, schema::Unlink::Reader r, Answer& out) {
   auto parent = searchDirectory(c, InodeId(r.getParent()));
   if (!parent.ok()) return parent.err();
@@ -43,10 +51,8 @@ Errno applyUnlink(Context& c, schema::Unlink::Reader r, Answer& out) {
 
   KJ_IF_MAYBE(found, c.store.findName(parent->ino, name)) {
     auto victim = KJ_ASSERT_NONNULL(c.store.inode(found->entry.ino), "an entry without an inode");
-    if (!c.caller.may(*parent, kMayWrite)) return Errno::ACCESS;
-    if (!c.caller.mayRemove(*parent, victim)) return Errno::PERM;
-    if (r.getDirectory() && !victim.directory()) return Errno::NOT_DIR;
-    if (!r.getDirectory() && victim.directory()) return Errno::IS_DIR;
+    refusal = mayDelete(c, *parent, victim, r.getDirectory());
+    if (refusal != Errno::OK) return refusal;
     if (victim.directory() && !c.store.emptyDirectory(victim.ino)) return Errno::NOT_EMPTY;
 
     endName(c, parent->ino, found->cookie, victim, schema::Ending::DELETED);

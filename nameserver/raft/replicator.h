@@ -13,7 +13,10 @@
 //      process ends (L7).
 
 #include "common/base/env.h"
+#include "common/base/ids.h"
 #include "nameserver/meta/state_machine.h"
+
+#include <rpc-schema/command.capnp.h>
 
 #include <capnp/message.h>
 
@@ -35,6 +38,13 @@ struct LogStatus {
 
 using CommandMessage = kj::Own<capnp::MallocMessageBuilder>;  // root: schema::Command
 using OutcomeMessage = kj::Own<capnp::MallocMessageBuilder>;  // root: schema::Outcome
+
+inline CommandMessage newCommand(Time now) {
+  // One of the name server's own, still without what it does.
+  auto message = kj::heap<capnp::MallocMessageBuilder>();
+  toWire(now, message->initRoot<schema::Command>().initTime());
+  return message;
+}
 
 enum class Durable : uint8_t { NOW, SOON, ANSWERED };
 // ANSWERED: soon, and refused for want of room only where nothing at all fits, for somebody has been told that it is done.

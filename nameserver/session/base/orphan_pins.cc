@@ -1,5 +1,7 @@
 #include "nameserver/session/base/orphan_pins.h"
 
+#include <algorithm>
+
 namespace dfs {
 
 Errno OrphanPins::unpin(CallOrigin caller, Rpc::UnpinParams::Reader params,
@@ -9,10 +11,7 @@ Errno OrphanPins::unpin(CallOrigin caller, Rpc::UnpinParams::Reader params,
 }
 
 bool OrphanPins::isPinned(InodeId ino) const {
-  for (auto& [id, pins] : pins_) {
-    if (pins.contains(ino)) return true;
-  }
-  return false;
+  return std::ranges::any_of(pins_, [ino](auto& one) { return one.second.contains(ino); });
 }
 
 std::set<InodeId> OrphanPins::all() const {

@@ -47,12 +47,7 @@ class Stamper {
     toWire(now(), command.getRoot<schema::Command>().getTime());
   }
 
-  CommandMessage own() {
-    // One of the name server's own, still without what it does.
-    auto message = kj::heap<capnp::MallocMessageBuilder>();
-    toWire(now(), message->initRoot<schema::Command>().initTime());
-    return message;
-  }
+  CommandMessage own() { return newCommand(now()); }
 
   Time now() {
     // The cluster's clock.

@@ -4,6 +4,8 @@
 #include "nameserver/meta/preimages.h"
 #include "nameserver/meta/usage.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
@@ -69,10 +71,8 @@ LeaseBarrier::Closure::~Closure() noexcept(false) {
 }
 
 bool LeaseBarrier::blocks(InodeId ino) {
-  for (auto top : closed_) {
-    if (TreeMembers(queries_, top).contains(ino)) return true;
-  }
-  return false;
+  return std::ranges::any_of(closed_,
+                             [&](auto top) { return TreeMembers(queries_, top).contains(ino); });
 }
 
 std::vector<InodeId> LeaseBarrier::heldIn(InodeId top) {
