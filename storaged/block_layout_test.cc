@@ -14,7 +14,7 @@ TEST(Chain, EveryMemberAppliesSpansHolesCopiesAndPreallocations) {
     EXPECT_EQ(w.update({blockNo(4), {{0, 1}}, 4, blockNo(5)}, "X", 4), Errno::OK);
     // What was not copied does not come to light when the block grows (A15).
     EXPECT_EQ(w.update({blockNo(4), {{10, 1}}}, "Y"), Errno::OK);
-    UpdateShape allocation{.block = blockNo(6), .allocate = {kUnitBytes, 3 * kUnitBytes}};
+    BlockUpdate allocation{.block = blockNo(6), .allocate = {kUnitBytes, 3 * kUnitBytes}};
     for (int repeat = 0; repeat < 2; ++repeat) {
       EXPECT_EQ(w.sim.wait(w.updating(1, 1, allocation, "")), Errno::OK);
     }
@@ -50,7 +50,7 @@ TEST(Chain, AMalformedUpdateChangesNothing) {
   EXPECT_EQ(w.update({.block = b, .allocate = {1, kBlockBytes}}, ""), Errno::TOO_LARGE);
   EXPECT_EQ(w.update({b, {{0, 1}}, 1, b}, "a"), Errno::INVAL);
   EXPECT_EQ(w.update({b, {{0, 1}}, 1, BlockId(ChainId(2), 1)}, "a"), Errno::INVAL);
-  UpdateShape many{b, {}};
+  BlockUpdate many{b, {}};
   for (uint32_t i = 0; i <= kUnitsPerWriteMax; ++i) many.spans.push_back({2 * i, 1});
   EXPECT_EQ(w.update(many, std::string(many.spans.size(), 'a')), Errno::INVAL);
   EXPECT_EQ(w.stores[1].disk->applies, 0U);
@@ -276,7 +276,7 @@ TEST(Chain, ASharedUnitThatIsBadEverywhereIsToldForEachOfItsBlocks) {
 TEST(Chain, ACopyIsMadeOnceWheneverItsHeadDies) {
   for (uint64_t us = 0; us < 2000; us += 400) {
     SharingWorld w(SERVING);
-    UpdateShape copy{blockNo(9), {{0, 1}}, 100 * kUnitBytes, blockNo(2)};
+    BlockUpdate copy{blockNo(9), {{0, 1}}, 100 * kUnitBytes, blockNo(2)};
     (w.texts[9] = w.texts[2])[0] = '!';
     auto first = w.updating(1, 2, copy, "!");
     w.sim.wait(w.clientProcess->env.clock.timer().afterDelay(us * kj::MICROSECONDS));
@@ -296,8 +296,8 @@ TEST(Chain, C8AMemberThatCannotCopyTheBaseReservesTheWholeBlock) {
     if (isMissing) {
       ASSERT_EQ(w.sim.wait(w.store(2).erase(blockNo(2))), Errno::OK);
     } else {
-      UpdateShape shorten{.block = blockNo(2), .clearFrom = kUnitBytes};
-      auto write = shorten.toWrite();
+      BlockUpdate shorten{.block = blockNo(2), .clearFrom = kUnitBytes};
+      auto write = toWrite(shorten);
       write.at = {w.epoch(), 2};
       ASSERT_EQ(w.sim.wait(w.store(2).apply(write)), Errno::OK);
     }

@@ -80,8 +80,6 @@ struct StorageServer::Impl final : private kj::TaskSet::ErrorHandler {
   ~Impl() noexcept(false) { calls->close(); }
 
   Task<void> start();
-  Task<void> watchStore();
-  Task<void> watchRegistry();
   Task<void> watchDisk();
   Task<void> stop();
   bool nothingOpen();
@@ -155,13 +153,11 @@ Task<void> StorageServer::Impl::start() {
     trust->useCluster(identity.cluster);
     co_await security.load();
   }
-  auto start = co_await beginStart(&env);
-  started = start;
-  auto opened = co_await seam.open(env);
-  store = kj::mv(opened);
+  started = co_await beginStart(&env);
+  store = co_await seam.open(env);
   auto condition = store->condition();
-  if (condition.hasLostUpdates || (condition.isNew && start.saw != std::vector<uint64_t>{1}))
-    started = co_await forgetEarlierStarts(&env, start);
+  if (condition.hasLostUpdates || (condition.isNew && started.saw != std::vector<uint64_t>{1}))
+    started = co_await forgetEarlierStarts(&env, started);
   locks = kj::heap<UpdateLocks>(*store);
   keeper.onInstall([this]() {
     if (keeper.isFormatFinal()) store->finalizeFormat();
@@ -215,17 +211,9 @@ Task<void> StorageServer::Impl::start() {
   heartbeat = kj::heap<Heartbeat>(env, kj::mv(a), keeper, *store, replication->pipeline, *bad,
                                   security, kj::mv(control), kj::mv(adopt));
   scrub->start();
-  tasks->add(watchStore());
-  tasks->add(watchRegistry());
+  tasks->add(store->broken());
+  tasks->add(heartbeat->failed());
   tasks->add(watchDisk());
-}
-
-Task<void> StorageServer::Impl::watchStore() {
-  co_await store->broken();
-}
-
-Task<void> StorageServer::Impl::watchRegistry() {
-  co_await heartbeat->failed();
 }
 
 Task<void> StorageServer::Impl::watchDisk() {

@@ -1,6 +1,6 @@
 #pragma once
-// Which of two replicas of a block is preferred (C16). Stores, `dfs fsck --repair` and `dfs rescue`
-// all rank by this; they differ only in which replicas they consider.
+// Which of two replicas of a block is preferred (C16). `dfs fsck --repair` and `dfs rescue` pick the
+// best by this. For a store it is only a lower bound: a repair never takes an older replica.
 
 #include <cstdint>
 #include <tuple>

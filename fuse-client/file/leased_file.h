@@ -15,11 +15,11 @@
 //      lower inode number comes first. They are released in reverse.
 //   3. Changing the contents without a valid lease is a bug, and throws.
 
+#include "common/cluster/block_update.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/file/flusher.h"
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/meta/mutations.h"
-#include "fuse-client/remote/block_update.h"
 
 namespace dfs {
 

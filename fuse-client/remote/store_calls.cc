@@ -2,7 +2,7 @@
 
 namespace dfs {
 
-void StoreCalls::fillAt(schema::At::Builder at, uint64_t epoch) {
+void StoreCalls::fillContext(schema::At::Builder at, uint64_t epoch) {
   at.setView(session_.view().version);
   at.setSession(session_.id().value);
   at.setEpoch(epoch);

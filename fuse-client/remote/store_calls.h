@@ -24,7 +24,7 @@ class StoreCalls {
   StoreDoors& doors() { return doors_; }
   StoreCounts& counts() { return counts_; }
   const StoreCounts& counts() const { return counts_; }
-  void fillAt(schema::At::Builder at, uint64_t epoch);
+  void fillContext(schema::At::Builder at, uint64_t epoch);
   Task<void> recover(Errno err, uint64_t viewSeen);
   // After WRONG_EPOCH or NOT_LIVE: until there is a reason to try again.
 

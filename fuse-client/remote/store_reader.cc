@@ -56,7 +56,7 @@ Task<Outcome<kj::Array<kj::byte>>> StoreReader::readFrom(NodeId node, Reading wh
   ++calls_.counts().calls;
   auto client = co_await withTimeout(env_, timeoutMs, calls_.doors().storage(node, bulk));
   auto request = client.readRequest();
-  calls_.fillAt(request.initAt(), epoch);
+  calls_.fillContext(request.initAt(), epoch);
   request.setBlock(what.block.value);
   request.setOffset(what.offset);
   request.setBytes(what.bytes);
@@ -175,7 +175,7 @@ Task<void> StoreReader::readSmallFrom(NodeId node, SmallRead& all, std::vector<s
   ++calls_.counts().calls;
   auto client = co_await withTimeout(env_, kReadPatienceMs, calls_.doors().storage(node, true));
   auto request = client.readSmallRequest();
-  calls_.fillAt(request.initAt(), 0);
+  calls_.fillContext(request.initAt(), 0);
   auto wanted = request.initBlocks(static_cast<uint32_t>(which.size()));
   for (uint32_t i = 0; i < which.size(); ++i) {
     auto& one = all.blocks[which[i]];

@@ -2,32 +2,32 @@
 
 namespace dfs {
 
-void StoreRoom::noteRoom(const WriteStamp& stamp, bool roomy) {
+void StoreRoom::noteHeadroom(const WriteStamp& stamp, bool reported) {
   for (auto& member : stamp.members) {
-    roomyUntilMs_[member.node] = roomy ? clock_.bootMs() + kHeadroomValidMs : 0;
+    headroomUntilMs_[member.node] = reported ? clock_.bootMs() + kHeadroomValidMs : 0;
   }
 }
 
 void StoreRoom::noteFull(ChainId id) {
   auto chain = session_.view().chain(id);
   if (chain == nullptr) return;
-  for (auto& member : chain->members) roomyUntilMs_[member.node] = 0;
+  for (auto& member : chain->members) headroomUntilMs_[member.node] = 0;
 }
 
-bool StoreRoom::roomy(ChainId id) {
+bool StoreRoom::hasHeadroom(ChainId id) {
   auto chain = session_.view().chain(id);
   if (chain == nullptr || chain->servingCount() == 0) return false;
   for (auto& member : chain->members) {
-    auto said = roomyUntilMs_.find(member.node);
-    bool plenty = said != roomyUntilMs_.end() && said->second > clock_.bootMs();
+    auto said = headroomUntilMs_.find(member.node);
+    bool plenty = said != headroomUntilMs_.end() && said->second > clock_.bootMs();
     if (member.state == MemberState::SERVING && !plenty) return false;
   }
   return true;
 }
 
-bool StoreRoom::roomyAnywhere() {
+bool StoreRoom::hasHeadroomAnywhere() {
   bool any = false;
-  for (auto& [node, until] : roomyUntilMs_) {
+  for (auto& [node, until] : headroomUntilMs_) {
     if (until == 0) return false;
     any = any || until > clock_.bootMs();
   }

@@ -13,18 +13,18 @@ class StoreRoom {
   StoreRoom(Clock& clock, Session& session) : clock_(clock), session_(session) {}
   KJ_DISALLOW_COPY(StoreRoom);
 
-  void noteRoom(const WriteStamp& stamp, bool roomy);
+  void noteHeadroom(const WriteStamp& stamp, bool reported);
   void noteFull(ChainId id);
 
-  bool roomy(ChainId id);
-  bool roomyAnywhere();
+  bool hasHeadroom(ChainId id);
+  bool hasHeadroomAnywhere();
   // All members of the chain, or some daemons and none that denied it, have said in the last kHeadroomValidMs
   // that they have plenty of room: a write need not be expected to fail.
 
  private:
   Clock& clock_;
   Session& session_;
-  std::map<NodeId, uint64_t> roomyUntilMs_;  // 0: it has said the opposite
+  std::map<NodeId, uint64_t> headroomUntilMs_;  // 0: it has said the opposite
 };
 
 }  // namespace dfs

@@ -33,22 +33,19 @@ Task<Outcome<SyncStamps>> StoreSyncer::sync(std::vector<ChainId> chains) {
       co_await session_.viewAfter(viewSeen);
       continue;
     }
-    struct Answers {
-      std::map<ChainId, std::vector<BlockStamp>> stamps;
-    };
-    auto answers = kj::heap<Answers>();
+    SyncStamps answers;
     auto promises = kj::heapArrayBuilder<kj::Promise<void>>(perNode.size());
     for (auto& [node, list] : perNode) {
-      promises.add(syncNode(node, list)
-                       .then([&to = *answers, of = node, held = list](const SharedSync& one) {
-                         if (one->err != Errno::OK) return;
-                         for (auto& [chain, epoch] : held) {
-                           auto from = one->servedFrom.find(chain);
-                           if (from != one->servedFrom.end()) {
-                             to.stamps[chain].push_back({of, one->since, from->second});
-                           }
-                         }
-                       }));
+      promises.add(
+          syncNode(node, list).then([&answers, of = node, held = list](const SharedSync& one) {
+            if (one->err != Errno::OK) return;
+            for (auto& [chain, epoch] : held) {
+              auto from = one->servedFrom.find(chain);
+              if (from != one->servedFrom.end()) {
+                answers[chain].push_back({of, one->since, from->second});
+              }
+            }
+          }));
     }
     auto all = kj::joinPromises(promises.finish());
     for (auto& [chain, at] : wanted) {
@@ -60,7 +57,7 @@ Task<Outcome<SyncStamps>> StoreSyncer::sync(std::vector<ChainId> chains) {
       if (!mayRetry(*e)) kj::throwFatalException(kj::mv(*e));
     }
     for (auto& [chain, at] : wanted) {
-      auto& got = answers->stamps[chain];
+      auto& got = answers[chain];
       if (got.size() != at.second) continue;
       result[chain] = kj::mv(got);
       left.erase(chain);
@@ -92,16 +89,13 @@ kj::Promise<StoreSyncer::SharedSync> StoreSyncer::syncNode(
 Task<void> StoreSyncer::runSyncs(NodeId node, Syncing& syncing) {
   while (syncing.next.get() != nullptr) {
     auto batch = kj::mv(syncing.next);
-    std::vector<kj::Own<kj::PromiseFulfiller<SharedSync>>> wanted;
-    for (auto& waiter : batch->waiters) {
-      if (waiter->isWaiting()) wanted.push_back(kj::mv(waiter));
-    }
-    if (wanted.empty()) continue;
+    std::erase_if(batch->waiters, [](auto& waiter) { return !waiter->isWaiting(); });
+    if (batch->waiters.empty()) continue;
     kj::Promise<SyncOne> call = syncCall(node, batch->chains);
     auto tried = co_await attempt(kj::mv(call));
     SharedSync answer;
     KJ_IF_MAYBE(one, tried.value) answer = std::make_shared<const SyncOne>(kj::mv(*one));
-    for (auto& waiter : wanted) {
+    for (auto& waiter : batch->waiters) {
       if (answer != nullptr) waiter->fulfill(SharedSync(answer));
       KJ_IF_MAYBE(e, tried.failure) waiter->reject(kj::cp(*e));
     }
@@ -115,7 +109,7 @@ Task<StoreSyncer::SyncOne> StoreSyncer::syncCall(NodeId node, std::map<ChainId, 
   auto client = co_await kj::mv(opened);
   ++calls_.counts().calls;
   auto request = client.syncRequest();
-  calls_.fillAt(request.initAt(), 0);
+  calls_.fillContext(request.initAt(), 0);
   auto list = request.initChains(chains.size());
   uint32_t i = 0;
   for (auto& [chain, epoch] : chains) {

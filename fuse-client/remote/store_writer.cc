@@ -72,7 +72,7 @@ Task<Outcome<Written>> StoreWriter::write(BlockUpdate update) {
       case Errno::OK: {
         calls_.counts().bytesWritten += update.data.size();
         WriteStamp stamp{block.chain(), epoch, kj::mv(answer.members)};
-        room_.noteRoom(stamp, answer.roomy);
+        room_.noteHeadroom(stamp, answer.hasHeadroom);
         co_return Written{kj::mv(stamp), answer.synced};
       }
       case Errno::WRONG_EPOCH:

@@ -5,7 +5,7 @@
 // Invariant: a write has one request id through all its tries, and the ids of requests in flight
 // stay within kBlockWindow (C6).
 
-#include "fuse-client/remote/block_update.h"
+#include "common/cluster/block_update.h"
 #include "fuse-client/remote/request_window.h"
 #include "fuse-client/remote/store_calls.h"
 #include "fuse-client/remote/store_room.h"

@@ -1,15 +1,17 @@
 #include "fuse-client/remote/update_sender.h"
 
-#include "common/net/outgoing_message.h"
-
 #include <algorithm>
 
 namespace dfs {
 namespace {
 
-void fillSpan(schema::Span::Builder to, BlockSpan span) {
-  to.setOffset(span.offset);
-  to.setBytes(span.bytes);
+UpdateSender::Reply replyOf(schema::Written::Reader written) {
+  UpdateSender::Reply reply{written.getErr(), {}, written.getRoomy(), written.getSynced()};
+  for (auto member : written.getStamps()) {
+    reply.members.push_back({NodeId(member.getNode()), member.getSince(), member.getServedFrom()});
+  }
+  std::sort(reply.members.begin(), reply.members.end());
+  return reply;
 }
 
 }  // namespace
@@ -25,37 +27,9 @@ UpdateSender::UpdateSender(Session& session, StoreCalls& calls, const RequestWin
           }) {}
 
 void UpdateSender::fill(schema::Write::Builder write, const Attempt& one) {
-  calls_.fillAt(write.initAt(), one.epoch);
-  auto wire = write.initUpdate();
-  const auto& update = *one.update;
-  wire.setBlock(update.block.value);
-  shareData(wire, update.data);
-  auto list = wire.initSums(static_cast<uint32_t>(one.sums.size()));
-  for (uint32_t i = 0; i < one.sums.size(); ++i) list.set(i, one.sums[i]);
-  toWire(RequestId{session_.id().value, one.sequence}, wire.initRequest());
-  wire.setWindowFrom(window_.oldest());
-  wire.setClearFrom(update.clearFrom);
-  wire.setValidEnd(update.validEnd);
-  wire.setSync(update.sync);
-  wire.setPunch(update.punch);
-  wire.setBase(update.base.value);
-  if (update.hole.bytes != 0) fillSpan(wire.initHole(), update.hole);
-  if (update.allocate.bytes != 0) fillSpan(wire.initAllocate(), update.allocate);
-  if (update.spans.size() == 1) {
-    wire.setOffset(update.spans[0].offset);
-  } else if (!update.spans.empty()) {
-    auto spans = wire.initSpans(static_cast<uint32_t>(update.spans.size()));
-    for (uint32_t i = 0; i < spans.size(); ++i) fillSpan(spans[i], update.spans[i]);
-  }
-}
-
-UpdateSender::Reply UpdateSender::replyOf(schema::Written::Reader written) {
-  Reply reply{written.getErr(), {}, written.getRoomy(), written.getSynced()};
-  for (auto member : written.getStamps()) {
-    reply.members.push_back({NodeId(member.getNode()), member.getSince(), member.getServedFrom()});
-  }
-  std::sort(reply.members.begin(), reply.members.end());
-  return reply;
+  calls_.fillContext(write.initAt(), one.epoch);
+  toWire(*one.update, one.sums, RequestId{session_.id().value, one.sequence}, window_.oldest(),
+         UpdateHop::TO_HEAD, write.initUpdate());
 }
 
 kj::Promise<UpdateSender::Reply> UpdateSender::sendOne(Attempt& one) {

@@ -8,7 +8,7 @@
 // Thread: the loop's. Owner: StoreWriter; the constructor's arguments outlive it.
 
 #include "common/async/batcher.h"
-#include "fuse-client/remote/block_update.h"
+#include "common/cluster/block_update.h"
 #include "fuse-client/remote/request_window.h"
 #include "fuse-client/remote/store_calls.h"
 #include "fuse-client/remote/write_stamps.h"
@@ -23,7 +23,7 @@ class UpdateSender {
   struct Reply {
     Errno err = Errno::OK;
     std::vector<BlockStamp> members;  // sorted
-    bool roomy = false;
+    bool hasHeadroom = false;
     bool synced = false;
   };
   kj::Promise<Reply> send(const ChainInfo& chain, const BlockUpdate& update,
@@ -40,7 +40,6 @@ class UpdateSender {
     kj::ArrayPtr<const uint64_t> sums;
     uint64_t sequence;
   };
-  static Reply replyOf(schema::Written::Reader written);
   void fill(schema::Write::Builder write, const Attempt& one);
   kj::Promise<Reply> sendOne(Attempt& one);
   kj::Promise<std::vector<Reply>> sendBatch(std::vector<Attempt*> all);

@@ -123,11 +123,6 @@ Task<Errno> BlockWriter::writeQueued(LeasedFile& leased, uint64_t index, QueuedW
   co_return *queued.result();
 }
 
-Task<Errno> BlockWriter::writeLocked(LeasedFile& leased, uint64_t index, uint32_t from,
-                                     kj::ArrayPtr<const kj::byte> data, Old old, bool punch) {
-  return updateLocked(leased, index, BlockUpdate::write(from, data, punch), old);
-}
-
 Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockUpdate change,
                                       Old old, bool waitsForSpace) {
   if (change.allocate.bytes != 0 && !storage_.writer().sharesUnits()) co_return Errno::NOT_SUP;
@@ -230,8 +225,8 @@ bool BlockWriter::roomFor(File& file, uint64_t offset, uint64_t bytes) {
   for (auto index = offset / blockBytes; index <= (offset + bytes - 1) / blockBytes; ++index) {
     auto row = file.map().rows().find(index);
     bool room = row == file.map().rows().end() || row->second.shared
-                    ? storage_.room().roomyAnywhere()
-                    : storage_.room().roomy(row->second.block.chain());
+                    ? storage_.room().hasHeadroomAnywhere()
+                    : storage_.room().hasHeadroom(row->second.block.chain());
     if (!room) return false;
   }
   return true;
@@ -300,9 +295,9 @@ Task<Errno> BlockWriter::copyPreallocation(LeasedFile& leased, FileRow old, Bloc
   if (!filled.ok()) co_return Errno::OK;
   auto runs = runsOf(unitsCoveredBy({0, old.end}) & ~old.holes.units() & ~fromBitmap(*filled));
   for (auto run : runs) {
-    BlockUpdate update{.allocate = run.span(),
-                       .block = to,
+    BlockUpdate update{.block = to,
                        .clearFrom = leased.map().blockBytes(),
+                       .allocate = run.span(),
                        .validEnd = old.end};
     auto written = co_await leased.wait(storage_.writer().write(kj::mv(update)));
     if (!written.ok()) co_return written.err() == Errno::NO_SPACE ? Errno::NO_SPACE : Errno::OK;

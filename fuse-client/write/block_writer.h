@@ -29,12 +29,10 @@ class BlockWriter {
                                 uint64_t hurries = WriteWindow::kHurried);
   // hurries: for WriteWindow::departure(), of a write that may be deferred.
   enum class Old { KEPT, CLEARED };  // what else the block holds
-  Task<Errno> writeLocked(LeasedFile& leased, uint64_t index, uint32_t from,
-                          kj::ArrayPtr<const kj::byte> data, Old old, bool punch = false);
-  // REQUIRES: the block's lock; its row is known. punch: the data is zeros, which need no space.
   Task<Errno> updateLocked(LeasedFile& leased, uint64_t index, BlockUpdate change,
                            Old old = Old::KEPT, bool waitsForSpace = true);
-  // The same for any change. The row grows to change.end(), which with CLEARED must reach the row's end.
+  // REQUIRES: the block's lock; its row is known.
+  // The row grows to change.end(), which with CLEARED must reach the row's end.
   // NOT_SUP: the row is unchanged, and plain writes must do the work.
   bool roomFor(File& file, uint64_t offset, uint64_t bytes);
   Task<Outcome<QuotaCharge>> charge(LeasedFile& leased, uint64_t offset, uint64_t bytes,

@@ -6,8 +6,8 @@
 //   1. Writes leave in order of arrival. Those of one group do not overlap, and their leases were valid when it was formed.
 //   2. A write fails because of another only if both are deferred and one continues the other.
 
+#include "common/cluster/block_update.h"
 #include "fuse-client/file/leased_file.h"
-#include "fuse-client/remote/block_update.h"
 
 #include <list>
 #include <map>

@@ -64,7 +64,7 @@ Task<Errno> ZeroWriter::appendZeros(LeasedFile& leased, uint64_t index, uint32_t
     if (at >= to) co_return Errno::OK;
     auto data = zeroBytes(kj::min(to - at, kWriteBytesMax - at % kWriteBytesMax));
     auto err =
-        co_await leased.wait(blocks_.writeLocked(leased, index, at, data, BlockWriter::Old::KEPT));
+        co_await leased.wait(blocks_.updateLocked(leased, index, BlockUpdate::write(at, data)));
     if (err != Errno::OK) co_return err;
     journals_.addDone(leased, FileChange::Kind::ALLOCATE, index, at, at + data.size());
   }
@@ -75,9 +75,8 @@ Task<Errno> ZeroWriter::zeroWhole(LeasedFile& leased, uint64_t index) {
   auto end = leased.map().endOf(index);
   auto data = zeroBytes(kj::min(end, kUnitBytes));
   auto at = end - static_cast<uint32_t>(data.size());
-  auto err =
-      co_await leased.wait(blocks_.writeLocked(leased, index, at, data, BlockWriter::Old::CLEARED));
-  co_return err;
+  co_return co_await leased.wait(
+      blocks_.updateLocked(leased, index, BlockUpdate::write(at, data), BlockWriter::Old::CLEARED));
 }
 
 Task<Errno> ZeroWriter::zeroPart(LeasedFile& leased, uint64_t index, uint32_t from, uint32_t to,
@@ -98,7 +97,7 @@ Task<Errno> ZeroWriter::zeroPart(LeasedFile& leased, uint64_t index, uint32_t fr
     auto end = kj::min(to, extent.offset + extent.bytes);
     auto data = zeroBytes(kj::min(end - from, kWriteBytesMax - from % kWriteBytesMax));
     auto err = co_await leased.wait(
-        blocks_.writeLocked(leased, index, from, data, BlockWriter::Old::KEPT, punch));
+        blocks_.updateLocked(leased, index, BlockUpdate::write(from, data, punch)));
     if (err != Errno::OK) co_return err;
     from += static_cast<uint32_t>(data.size());
   }

@@ -1,6 +1,6 @@
 #pragma once
 // The blocks of one storage daemon on its disk. Knows nothing of chains: it keeps bytes, sums, and
-// for each block the (epoch, version, committed) that chain/ gives it.
+// for each block the (epoch, version, committed) that replica/ gives it.
 //
 // Thread: the loop's; the disk works behind Env. Owner: Server.
 // Two implementations, one contract suite (block_store_test.cc): DiskBlockStore, and whatever a
@@ -182,7 +182,7 @@ class BlockStore {
   virtual std::vector<BlockId> list(BlockId above, uint32_t blocksMax) = 0;
   // In order; all chains.
   virtual std::vector<BlockId> uncertain() = 0;
-  // Those that are uncommitted or doubtful: after a start, what chain/ has to look at.
+  // Those that are uncommitted or doubtful: after a start, what replica/ has to look at.
   virtual kj::Promise<std::vector<uint64_t>> sums(BlockId block, uint32_t firstUnit,
                                                   uint32_t count) = 0;
   // As stored: of whole units, padded with zeros. 0: a hole. Where they cannot be read, one that nothing matches.

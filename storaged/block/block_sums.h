@@ -7,9 +7,6 @@
 
 namespace dfs::block {
 
-inline bool holdsData(uint64_t sum) {
-  return sum != 0 && sum != zeroUnitSum();
-}
 inline bool isLost(uint64_t sum) {
   return sum == kLostSum;
 }

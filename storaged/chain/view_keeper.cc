@@ -100,8 +100,8 @@ bool ViewKeeper::caughtUpWithChains() const {
   return true;
 }
 
-MemberState ViewKeeper::stateIn(ChainId chain) const {
-  return dfs::stateIn(view_, self_, chain);
+MemberState ViewKeeper::stateOf(ChainId chain, NodeId node) const {
+  return dfs::stateIn(view_, node, chain);
 }
 
 uint64_t ViewKeeper::epochOf(ChainId chain) const {
@@ -128,36 +128,36 @@ static Task<bool> waitVersion(ViewKeeper* keeper, uint64_t version) {
 
 // Before its first registration a daemon knows no cluster: that is no refusal for good, for who asks
 // would give up, but a view that is not there yet.
-Task<Errno> ViewKeeper::caughtUp(RequestContext at) {
-  if (cluster_ && at.cluster != cluster_.low) co_return Errno::WRONG_CLUSTER;
-  if (view_.version >= at.view) co_return Errno::OK;
+Task<Errno> ViewKeeper::caughtUp(RequestContext sender) {
+  if (cluster_ && sender.cluster != cluster_.low) co_return Errno::WRONG_CLUSTER;
+  if (view_.version >= sender.view) co_return Errno::OK;
   // The long poll for the next view is always under way: it is only to be waited for.
-  kj::Promise<bool> came = waitVersion(this, at.view);
+  kj::Promise<bool> came = waitVersion(this, sender.view);
   auto late =
       env_.clock.timer().afterDelay(kViewWaitMs * kj::MILLISECONDS).then([]() { return false; });
   auto ok = co_await came.exclusiveJoin(kj::mv(late));
   co_return ok ? Errno::OK : Errno::WRONG_EPOCH;
 }
 
-Errno ViewKeeper::admits(const RequestContext& at, ChainId chain) const {
-  if (cluster_ && at.cluster != cluster_.low) return Errno::WRONG_CLUSTER;
-  if (!mayServe() || view_.version < at.view) return Errno::WRONG_EPOCH;
-  if (at.session && !view_.live(at.session)) return Errno::NOT_LIVE;
-  if (epochOf(chain) != at.epoch || !serves(chain)) return Errno::WRONG_EPOCH;
+Errno ViewKeeper::admits(const RequestContext& sender, ChainId chain) const {
+  if (cluster_ && sender.cluster != cluster_.low) return Errno::WRONG_CLUSTER;
+  if (!mayServe() || view_.version < sender.view) return Errno::WRONG_EPOCH;
+  if (sender.session && !view_.live(sender.session)) return Errno::NOT_LIVE;
+  if (epochOf(chain) != sender.epoch || !serves(chain)) return Errno::WRONG_EPOCH;
   return Errno::OK;
 }
 
-Errno ViewKeeper::admitsHead(const RequestContext& at, ChainId chain) const {
-  auto refusal = admits(at, chain);
+Errno ViewKeeper::admitsHead(const RequestContext& sender, ChainId chain) const {
+  auto refusal = admits(sender, chain);
   if (refusal != Errno::OK) return refusal;
   auto head = KJ_ASSERT_NONNULL(view_.chain(chain)->head());
   return head == self_ ? Errno::OK : Errno::WRONG_EPOCH;
 }
 
-Errno ViewKeeper::admitsReplica(const RequestContext& at, ChainId chain) const {
-  if (cluster_ && at.cluster != cluster_.low) return Errno::WRONG_CLUSTER;
-  if (view_.version < at.view || !knowsUs()) return Errno::WRONG_EPOCH;
-  if (epochOf(chain) != at.epoch || at.epoch == 0) return Errno::WRONG_EPOCH;
+Errno ViewKeeper::admitsReplica(const RequestContext& sender, ChainId chain) const {
+  if (cluster_ && sender.cluster != cluster_.low) return Errno::WRONG_CLUSTER;
+  if (view_.version < sender.view || !knowsUs()) return Errno::WRONG_EPOCH;
+  if (epochOf(chain) != sender.epoch || sender.epoch == 0) return Errno::WRONG_EPOCH;
   return takesUpdates(stateIn(chain)) ? Errno::OK : Errno::WRONG_EPOCH;
 }
 

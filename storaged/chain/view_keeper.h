@@ -61,19 +61,21 @@ class ViewKeeper {
   kj::Promise<void> moved(ChainId chain, uint64_t epoch);
   // Resolves when the chain is no longer in that epoch.
 
-  Task<Errno> caughtUp(RequestContext at);
+  Task<Errno> caughtUp(RequestContext sender);
   // Waits, at most kViewWaitMs, for a view that is not older than the sender's. WRONG_CLUSTER;
   // WRONG_EPOCH if it does not come.
-  Errno admits(const RequestContext& at, ChainId chain) const;
+  Errno admits(const RequestContext& sender, ChainId chain) const;
   // May a client's request be served by this member now: cluster, right, session (0 passes), epoch,
   // state. WRONG_CLUSTER, WRONG_EPOCH, NOT_LIVE.
-  Errno admitsHead(const RequestContext& at, ChainId chain) const;  // and this member is the head
-  Errno admitsReplica(const RequestContext& at, ChainId chain) const;
+  Errno admitsHead(const RequestContext& sender, ChainId chain) const;
+  // The same, and this member is the head.
+  Errno admitsReplica(const RequestContext& sender, ChainId chain) const;
   // May a predecessor's update enter here: cluster, epoch, state serving or syncing. Ended sessions
   // pass (C3).
-  bool serves(ChainId chain) const;          // by the view; not asking for the right
-  MemberState stateIn(ChainId chain) const;  // OFFLINE if it is no member
-  uint64_t epochOf(ChainId chain) const;     // 0: no such chain
+  bool serves(ChainId chain) const;                       // by the view; not asking for the right
+  MemberState stateOf(ChainId chain, NodeId node) const;  // OFFLINE if it is no member
+  MemberState stateIn(ChainId chain) const { return stateOf(chain, self_); }
+  uint64_t epochOf(ChainId chain) const;  // 0: no such chain
 
   std::vector<ChainId> recovering() const { return {recovering_.begin(), recovering_.end()}; }
   bool recovers(ChainId chain) const { return recovering_.count(chain) != 0; }

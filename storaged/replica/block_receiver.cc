@@ -1,6 +1,7 @@
 #include "storaged/replica/block_receiver.h"
 
 #include "common/base/limits.h"
+#include "storaged/chain/block_page.h"
 
 namespace dfs {
 namespace {
@@ -54,7 +55,7 @@ Task<ReplicaReply> BlockReceiver::apply(RequestContext sender, kj::Own<Payload> 
   update.forwardEarly();
   auto err = co_await update.apply(payload->writeAt(version), reservations_.adopt(block));
   if (err == Errno::CORRUPT && payload->hasBase()) parts_.bad.found(payload->base);
-  if (err == Errno::CORRUPT) err = Errno::STALE;  // the whole block mends it
+  if (err == Errno::CORRUPT) err = Errno::STALE;  // the whole block replaces the bad replica
   if (err != Errno::OK) co_return ReplicaReply{err, false};
   pipeline_.requests().applied(request, block, version.version, payload->windowFrom);
   noteReceived(block, version);
@@ -157,7 +158,7 @@ Task<Errno> BlockReceiver::remove(RequestContext sender, kj::Array<BlockId> bloc
     refusal = parts_.keeper.admitsReplica(sender, block.chain());
     if (refusal != Errno::OK) co_return refusal;
     if (parts_.keeper.stateIn(block.chain()) != MemberState::SYNCING) co_return Errno::REFUSED;
-    if (received_[block.chain()].contains(block)) continue;  // made since by a live write
+    if (received_.contains(block)) continue;  // made since by a live write
     auto err = co_await parts_.store.erase(block);
     if (err != Errno::OK) co_return err;
   }
@@ -177,16 +178,13 @@ Task<Errno> BlockReceiver::finishResync(RequestContext sender, ChainId chain) {
 }
 
 void BlockReceiver::noteReceived(BlockId block, BlockVersion at) {
-  if (parts_.keeper.stateIn(block.chain()) != MemberState::SYNCING) return;
-  received_[block.chain()][block] = at;
+  if (parts_.keeper.stateIn(block.chain()) == MemberState::SYNCING) received_[block] = at;
 }
 
 bool BlockReceiver::isOutdated(BlockId block, BlockVersion at) {
   // A piece that was long on its way, behind something newer of this epoch.
-  auto chain = received_.find(block.chain());
-  if (chain == received_.end()) return false;
-  auto it = chain->second.find(block);
-  return it != chain->second.end() && older(at, it->second);
+  auto it = received_.find(block);
+  return it != received_.end() && older(at, it->second);
 }
 
 Task<void> BlockReceiver::releaseAbandoned() {
@@ -201,7 +199,8 @@ Task<void> BlockReceiver::releaseAbandoned() {
 
 void BlockReceiver::viewChanged() {
   for (auto chain : parts_.keeper.reconfigured()) {
-    received_.erase(chain);
+    auto ids = idsOf(chain);
+    received_.erase(received_.lower_bound(ids.above), received_.upper_bound(ids.upTo));
     std::erase_if(incoming_, [chain](auto& entry) { return entry.first.chain() == chain; });
   }
 }

@@ -24,7 +24,7 @@ struct InstallPiece {
   kj::Array<uint64_t> sums;
   bool last = false;
   BlockLayout layout;
-  kj::Own<Kept> kept;  // the bytes
+  kj::Own<void> kept;  // owns `data`
 };
 
 class BlockReceiver final {
@@ -69,7 +69,7 @@ class BlockReceiver final {
   WritePipeline& pipeline_;
 
   std::map<BlockId, kj::Own<Incoming>> incoming_;
-  std::map<ChainId, std::map<BlockId, BlockVersion>> received_;
+  std::map<BlockId, BlockVersion> received_;
   // In the current epoch of the chains in which this member resyncs (invariant 2).
   BackgroundTasks tasks_{"abandoned reservations are no longer released"};
 };

@@ -8,13 +8,14 @@ namespace dfs {
 namespace {
 
 bool markGap(BlockWrite& write, uint32_t length, uint32_t validEnd) {
-  // False: the write must be refused. What is missing behind the write needs no mark: the
-  // block stays too short for its row.
+  // Marks the units between the block's end and the write as lost, where the file has data (B5).
+  // False: the write must be refused. Data that is missing after the write needs no mark, since
+  // the block stays shorter than its row.
   uint32_t gapEnd = kj::min(write.offset, validEnd);
   if (length >= gapEnd) return true;
   write.lostFirst = length / kUnitBytes;
   write.lostEnd = unitsTouched(0, gapEnd);
-  // A mark covers a whole unit, so it must cost neither old bytes nor new ones.
+  // A mark covers a whole unit, so that unit must hold neither old bytes nor new ones.
   return length % kUnitBytes == 0 && write.lostEnd <= write.offset / kUnitBytes;
 }
 
@@ -50,7 +51,7 @@ kj::Promise<WriteAnswer> HeadWriter::write(RequestContext sender, kj::Own<Payloa
 Task<void> HeadWriter::recordOutcome(RequestId request, kj::Promise<WriteAnswer> answer) {
   auto safe = answer.then([](WriteAnswer a) { return a; },
                           [](kj::Exception&&) {
-                            // Told to whoever asked; a repeat starts anew.
+                            // The callers get the exception; a retry starts over.
                             return WriteAnswer{Errno::IO, 0};
                           });
   auto a = co_await kj::mv(safe);
@@ -64,8 +65,8 @@ Task<void> HeadWriter::recordOutcome(RequestId request, kj::Promise<WriteAnswer>
 }
 
 Task<WriteAnswer> HeadWriter::answerRetry(RequestContext sender, RequestId request, BlockId block) {
-  // Applied here before. Behind the block's lock it is committed, or this chain was lost to us and
-  // the entry with it.
+  // It was applied here before. Once the block's lock is free it is committed, unless this member
+  // has left the chain meanwhile, which drops the entry.
   auto lock = co_await parts_.locks.shared(block);
   auto refusal = parts_.keeper.admitsHead(sender, block.chain());
   if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
@@ -85,7 +86,7 @@ Task<WriteAnswer> HeadWriter::writeOnce(RequestContext sender, kj::Own<Payload> 
   KJ_IF_MAYBE(stored, parts_.store.find(block)) {
     length = stored->length;
     if (stored->request == request) {
-      // Done before the chain moved, or before this process started.
+      // A retry of an update from an earlier epoch, or from before this process started.
       if (!stored->committed) {
         WritePipeline::Update update(pipeline_, block, *stored);
         co_await update.commit();
@@ -109,19 +110,21 @@ Task<WriteAnswer> HeadWriter::writeOnce(RequestContext sender, kj::Own<Payload> 
 Task<WriteAnswer> HeadWriter::writeLocked(RequestContext sender, kj::Own<Payload> payload) {
   auto block = payload->block;
   auto before = parts_.store.find(block).orDefault(StoredBlock());
-  // No session can have been given that number anew. Its bytes may lie on a store that is still away, and would lose against these (H6).
-  bool beforeLeap =
+  // A missing block whose id predates a restore of the metadata is not new. Its data may be on a
+  // store that is still offline, and would be outranked by this write (H6).
+  bool predatesRestore =
       leapOf(block.sequence(), kSequenceBits) < leapOf(parts_.keeper.view().version, kVersionBits);
-  if (beforeLeap && parts_.store.find(block) == nullptr) co_return WriteAnswer{Errno::NO_BLOCK, 0};
+  if (predatesRestore && parts_.store.find(block) == nullptr)
+    co_return WriteAnswer{Errno::NO_BLOCK, 0};
   BlockVersion next{sender.epoch, before.at.version + 1};
   if (payload->hasBase())
     payload->copiedAt = parts_.store.find(payload->base).orDefault(StoredBlock()).at;
   auto write = payload->writeAt(next);
   if (payload->isPlain() && !markGap(write, before.length, payload->validEnd))
     co_return WriteAnswer{Errno::NO_BLOCK, 0};
-  auto reservation = co_await reservations_.reserve(sender.epoch, payload->shape());
+  auto reservation = co_await reservations_.reserve(sender.epoch, *payload);
   if (!reservation.ok()) co_return WriteAnswer{reservation.err(), 0};
-  // Asked after the waits: session and epoch may have ended meanwhile.
+  // Checked again: the session or the epoch may have ended during the waits.
   auto refusal = parts_.keeper.admitsHead(sender, block.chain());
   if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
   // An older successor would need space for the whole block, which nobody has reserved.
@@ -161,7 +164,7 @@ Task<Errno> HeadWriter::repairAndApply(BlockWrite& write, const Payload& payload
   auto validEnd = payload.validEnd;
   auto repaired = co_await parts_.bad.repairLocked(write.block);
   if (repaired.err != Errno::OK) co_return Errno::CORRUPT;
-  // The rest of the row's last unit means nothing, so it need not be readable.
+  // Bytes beyond the row's end are unused: clearing them saves reading a lost last unit.
   if (repaired.left.any() && write.offset + write.data.size() == validEnd)
     write.clearFrom = validEnd;
   // The unit in which an earlier truncation ended stays lost.
@@ -192,12 +195,12 @@ Task<Errno> HeadWriter::trim(RequestContext sender, BlockId block, BlockVersion 
   if (last.err() == Errno::CORRUPT) parts_.bad.found(block);
   if (!last.ok()) co_return last.err();
   auto payload =
-      kj::refcounted<Payload>(UpdateShape{block, {{length - kUnitBytes, kUnitBytes}}, length});
+      kj::refcounted<Payload>(BlockUpdate{block, {{length - kUnitBytes, kUnitBytes}}, length});
   payload->data = last->data;
   payload->sums = kj::mv(last->sums);
   payload->request = stored.request;
-  payload->kept = keep(kj::mv(last->data));
-  auto reservation = co_await reservations_.reserve(sender.epoch, payload->shape());
+  payload->kept = kj::heap(kj::mv(last->data));
+  auto reservation = co_await reservations_.reserve(sender.epoch, *payload);
   err = reservation.ok() ? parts_.keeper.admitsHead(sender, block.chain()) : reservation.err();
   if (err != Errno::OK) co_return err;
 

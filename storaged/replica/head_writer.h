@@ -3,7 +3,8 @@
 // retries (C6), checks what only it can refuse, gives the update its version, and reserves space.
 // Missing or unreadable bytes never become zeros (B5).
 //
-// Thread: the loop's. Owner: Replication.
+// Thread: the loop's. Owner: Replication. Running writes belong to the pipeline's RequestWindows,
+// which cancels them after this object is gone: no destructor in them may use its fields.
 
 #include "common/async/background_tasks.h"
 #include "storaged/replica/replica_repair.h"

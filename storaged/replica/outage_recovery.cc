@@ -16,7 +16,7 @@ void OutageRecovery::viewChanged() {
 }
 
 Task<void> OutageRecovery::recover(ChainId chain) {
-  // Removed from running_ at the end, also when the chain was lost meanwhile.
+  // Removed from running_ at the end, also if this member has left the chain.
   std::set<NodeId> ahead;
   while (parts_.keeper.recovers(chain)) {
     auto epoch = parts_.keeper.epochOf(chain);
@@ -34,17 +34,17 @@ Task<void> OutageRecovery::recover(ChainId chain) {
     }
   }
   running_.erase(chain);
-  viewChanged();  // the chain may have come back while this one ended
+  viewChanged();  // the chain may need another recovery by now
 }
 
 Task<Errno> OutageRecovery::takeNewer(ChainId chain, std::set<NodeId>* ahead) {
-  // `ahead`, of recover(): who is known to have more than was taken. It is waited for when it goes; who has gone and had no more
-  // is not.
+  // `ahead` lives in recover(): the members known to have newer blocks that are not copied yet.
+  // Only these are waited for if they go offline.
   std::vector<NodeId> others;
   for (auto& m : parts_.keeper.view().chain(chain)->members) {
     auto node = parts_.keeper.view().node(m.node);
-    bool there = (node != nullptr && node->online) || ahead->count(m.node) != 0;
-    if (m.state == MemberState::LAST_SERVING && there) others.push_back(m.node);
+    bool isAwaited = (node != nullptr && node->online) || ahead->count(m.node) != 0;
+    if (m.state == MemberState::LAST_SERVING && isAwaited) others.push_back(m.node);
   }
   // Intact replicas first, then torn ones: if this disk was rolled back, synced bytes are nowhere else.
   for (bool acceptTorn : {false, true}) {
@@ -68,9 +68,10 @@ Task<Errno> OutageRecovery::takeNewer(ChainId chain, std::set<NodeId>* ahead) {
 
 Task<Errno> OutageRecovery::takeNewerFrom(ChainId chain, NodeId other, bool acceptTorn,
                                           std::set<NodeId>* ahead) {
-  // One that is not let in lists its blocks too, perhaps those of an older disk: it would be waited for, and it for this chain (C11).
-  auto letIn = co_await parts_.client.fetch(other, BlockId(chain, 0), 0, 1);
-  if (letIn.err == Errno::AGAIN) co_return letIn.err;
+  // A store that is not admitted (C11) would still list its blocks, perhaps of an outdated disk.
+  // Then it would be waited for while it waits for this chain. It answers a fetch with AGAIN.
+  auto probe = co_await parts_.client.fetch(other, BlockId(chain, 0), 0, 1);
+  if (probe.err == Errno::AGAIN) co_return probe.err;
   auto ranges = co_await parts_.client.differences(other, chain, 0);
   if (!ranges.ok()) co_return ranges.err();
   auto result = Errno::OK;
@@ -133,7 +134,7 @@ Task<Errno> OutageRecovery::takeBlock(BlockId block, BlockVersion at, NodeId fro
 }
 
 Task<Errno> OutageRecovery::recoverBlocks(ChainId chain) {
-  // The first that cannot be settled yet keeps none of the others.
+  // A block that cannot be recovered yet does not hold up the others.
   auto result = Errno::OK;
   auto uncertain = parts_.store.uncertain();
   for (auto block : uncertain) {
@@ -149,17 +150,12 @@ Task<Errno> OutageRecovery::recoverBlocks(ChainId chain) {
 
 Task<Errno> OutageRecovery::recoverBlock(BlockId block) {
   auto lock = co_await parts_.locks.exclusive(block);
-  StoredBlock stored;
-  KJ_IF_MAYBE(s, parts_.store.find(block)) {
-    stored = *s;
-  } else {
-    co_return Errno::OK;
-  }
+  auto stored = parts_.store.find(block).orDefault(StoredBlock());
   if (stored.doubtful) {
-    auto mended = co_await repair_.copyFromAny(block, stored.at);
-    // As long as the name server has it online, a member that does not answer may have it whole.
-    if (mended == Errno::AGAIN) co_return mended;
-    if (mended != Errno::OK) {
+    auto err = co_await repair_.copyFromAny(block, stored.at);
+    // A member that is online but does not answer may have an intact replica.
+    if (err == Errno::AGAIN) co_return err;
+    if (err != Errno::OK) {
       KJ_LOG(WARNING, "a torn block is kept as it is: no other member has an intact replica",
              block);
       co_await parts_.store.accept(block);

@@ -11,10 +11,7 @@ namespace {
 
 constexpr uint32_t kListedBlocksMax = 512;  // in one answer
 constexpr size_t kWireBytesPerSpan = 16;    // with its sum
-
-ReplicaReply silentAnswer() {
-  return {Errno::AGAIN, false};
-}
+constexpr ReplicaReply kNoReply{Errno::AGAIN};
 
 StoredBlock stateFromWire(schema::BlockState::Reader r) {
   StoredBlock s;
@@ -24,13 +21,13 @@ StoredBlock stateFromWire(schema::BlockState::Reader r) {
   return s;
 }
 
-}  // namespace
-
 BlockPage pageFromWire(capnp::List<schema::BlockState>::Reader blocks, bool atEnd) {
   BlockPage page{{}, atEnd};
   for (auto b : blocks) page.blocks[BlockId(b.getBlock())] = {stateFromWire(b), b.getDigest()};
   return page;
 }
+
+}  // namespace
 
 ReplicaClient::ReplicaClient(Env& env, ViewKeeper& keeper, Peers& peers, BlockStore& store)
     : env_(env),
@@ -52,47 +49,47 @@ kj::Promise<T> ReplicaClient::bounded(NodeId peer, uint64_t ms, kj::Promise<T> p
       .then([](T&& t) { return kj::mv(t); }, kj::mv(failed));
 }
 
-void ReplicaClient::fillAt(schema::At::Builder b, uint64_t epoch) const {
+void ReplicaClient::fillContext(schema::At::Builder b, uint64_t epoch) const {
   b.setView(keeper_.view().version);
   b.setSession(0);
   b.setEpoch(epoch);
   b.setCluster(keeper_.view().cluster.low);
 }
 
-Task<ReplicaReply> ReplicaClient::update(NodeId to, kj::Own<Payload> payload, Step step) {
-  kj::Promise<ReplicaReply> sent = sendUpdate(to, kj::mv(payload), step);
-  auto answer = co_await bounded(to, kForwardTryMs, kj::mv(sent), silentAnswer());
-  co_return answer;
+kj::Promise<ReplicaReply> ReplicaClient::update(NodeId to, kj::Own<Payload> payload, Step step) {
+  return bounded<ReplicaReply>(to, kForwardTryMs, sendUpdate(to, kj::mv(payload), step), kNoReply);
 }
 
 void ReplicaClient::fill(schema::Apply::Builder b, const Update& update) const {
   auto& step = update.step;
-  fillAt(b.initAt(), step.epoch);
-  toWire(*update.payload, b.initUpdate());
+  auto& payload = *update.payload;
+  fillContext(b.initAt(), step.epoch);
+  toWire(payload, payload.sums, payload.request, payload.windowFrom, UpdateHop::TO_SUCCESSOR,
+         b.initUpdate());
   b.setVersion(step.at.version);
   b.setEpoch(step.at.epoch);
   b.setBaseEpoch(step.baseEpoch);
-  b.setCopiedEpoch(update.payload->copiedAt.epoch);
-  b.setCopiedVersion(update.payload->copiedAt.version);
+  b.setCopiedEpoch(payload.copiedAt.epoch);
+  b.setCopiedVersion(payload.copiedAt.version);
 }
 
 Task<ReplicaReply> ReplicaClient::sendUpdate(NodeId to, kj::Own<Payload> payload, Step step) {
   auto bytes =
       payload->data.size() + (payload->isPlain() ? 0 : payload->spans.size() * kWireBytesPerSpan);
-  bool gathers = step.isEarly && bytes <= kSmallWriteBytes;
+  bool isBatched = step.isEarly && bytes <= kSmallWriteBytes;
   std::vector<NodeId> path;
-  if (gathers) path = keeper_.view().chain(payload->block.chain())->pathFrom(to);
-  // Before it is gathered: a wait after that would outlast whoever gives up meanwhile.
+  if (isBatched) path = keeper_.view().chain(payload->block.chain())->pathFrom(to);
+  // Connects before it joins a batch: a wait in there could outlast a caller that gives up.
   auto replica = co_await peers_.replica(to);
   Update update{kj::mv(replica), payload.get(), step};
-  auto sent = gathers ? small_.submit(path, kj::mv(update), bytes) : sendAlone(update);
+  auto sent = isBatched ? small_.submit(path, kj::mv(update), bytes) : sendAlone(update);
   co_return co_await kj::mv(sent);
 }
 
 kj::Promise<ReplicaReply> ReplicaClient::sendAlone(Update& update) {
   if (!update.payload->isPlain()) {
     return sendSmall({&update}).then(
-        [](std::vector<ReplicaReply>&& all) { return all.empty() ? silentAnswer() : all[0]; },
+        [](std::vector<ReplicaReply>&& all) { return all.empty() ? kNoReply : all[0]; },
         [](kj::Exception&& e) {
           if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) kj::throwFatalException(kj::mv(e));
           return ReplicaReply{Errno::STALE, false};
@@ -126,20 +123,15 @@ kj::Promise<std::vector<ReplicaReply>> ReplicaClient::sendSmall(
   return send(replica.applyUpdatesRequest(capnp::MessageSize{words, 0}));
 }
 
-Task<Errno> ReplicaClient::whole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost) {
-  kj::Promise<Errno> sent = sendWhole(to, epoch, block, lost);
-  auto answer = co_await bounded(to, 3 * kForwardTryMs, kj::mv(sent), Errno::AGAIN);
-  co_return answer;
+kj::Promise<Errno> ReplicaClient::whole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost) {
+  return bounded<Errno>(to, 3 * kForwardTryMs, sendWhole(to, epoch, block, lost), Errno::AGAIN);
 }
 
 Task<Errno> ReplicaClient::sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost) {
   auto replica = co_await peers_.replica(to);
-  StoredBlock stored;
-  KJ_IF_MAYBE(s, store_.find(block)) {
-    stored = *s;
-  } else {
-    co_return Errno::NO_BLOCK;
-  }
+  auto found = store_.find(block);
+  if (found == nullptr) co_return Errno::NO_BLOCK;
+  auto stored = KJ_ASSERT_NONNULL(found);
   auto bitmap = store_.filled(block);
   if (!bitmap.ok()) co_return bitmap.err();
   UnitSet filled = fromBitmap(*bitmap), shared;
@@ -155,7 +147,7 @@ Task<Errno> ReplicaClient::sendWhole(NodeId to, uint64_t epoch, BlockId block, U
     if ((lostIn(offset, piece->sums) & ~lost).any()) co_return Errno::CORRUPT;
     if (piece->data.size() != bytes) co_return Errno::IO;
     auto req = replica.installRequest(capnp::MessageSize{bytes / 8 + 600, 0});
-    fillAt(req.initAt(), epoch);
+    fillContext(req.initAt(), epoch);
     auto state = req.initState();
     state.setBlock(block.value);
     state.setEpoch(stored.at.epoch);
@@ -165,8 +157,7 @@ Task<Errno> ReplicaClient::sendWhole(NodeId to, uint64_t epoch, BlockId block, U
     req.setOffset(offset);
     req.setHole(hole);
     req.setData(piece->data);
-    auto sums = req.initSums(piece->sums.size());
-    for (uint32_t i = 0; i < piece->sums.size(); ++i) sums.set(i, piece->sums[i]);
+    req.setSums(piece->sums.asPtr());
     offset += bytes;
     bool last = offset >= stored.length;
     req.setLast(last);
@@ -184,41 +175,37 @@ Task<Errno> ReplicaClient::sendWhole(NodeId to, uint64_t epoch, BlockId block, U
   }
 }
 
-Task<ReplicaReply> ReplicaClient::reserve(NodeId to, uint64_t epoch, UpdateShape shape) {
-  kj::Promise<ReplicaReply> sent = sendReserve(to, epoch, kj::mv(shape));
-  auto answer = co_await bounded(to, kForwardTryMs, kj::mv(sent), silentAnswer());
-  co_return answer;
+kj::Promise<ReplicaReply> ReplicaClient::reserve(NodeId to, uint64_t epoch, BlockUpdate shape) {
+  return bounded<ReplicaReply>(to, kForwardTryMs, sendReserve(to, epoch, kj::mv(shape)), kNoReply);
 }
 
-Task<ReplicaReply> ReplicaClient::sendReserve(NodeId to, uint64_t epoch, UpdateShape shape) {
+Task<ReplicaReply> ReplicaClient::sendReserve(NodeId to, uint64_t epoch, BlockUpdate shape) {
   auto replica = co_await peers_.replica(to);
   auto req = replica.reserveRequest();
-  fillAt(req.initAt(), epoch);
+  fillContext(req.initAt(), epoch);
   auto first = shape.spans.empty() ? BlockSpan{0, 1} : shape.spans[0];  // an older daemon needs one
   req.setBlock(shape.block.value);
   req.setOffset(first.offset);
   req.setBytes(first.bytes);
   req.setClearFrom(shape.clearFrom);
-  if (!shape.isPlain()) toWire(shape, req.initUpdate());
+  if (!shape.isPlain()) shapeToWire(shape, req.initUpdate());
   auto answer = co_await req.send();
   co_return ReplicaReply{answer.getErr(), answer.getRoomy()};
 }
 
-Task<FetchedPiece> ReplicaClient::fetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
-                                        Fetch how) {
+kj::Promise<FetchedPiece> ReplicaClient::fetch(NodeId from, BlockId block, uint32_t offset,
+                                               uint32_t bytes, Fetch how) {
   FetchedPiece silent;
   silent.err = Errno::AGAIN;
-  kj::Promise<FetchedPiece> sent = sendFetch(from, block, offset, bytes, how);
-  auto bound = bounded(from, kFetchTryMs, kj::mv(sent), kj::mv(silent));
-  auto answer = co_await kj::mv(bound);
-  co_return kj::mv(answer);
+  return bounded<FetchedPiece>(from, kFetchTryMs, sendFetch(from, block, offset, bytes, how),
+                               kj::mv(silent));
 }
 
 Task<FetchedPiece> ReplicaClient::sendFetch(NodeId from, BlockId block, uint32_t offset,
                                             uint32_t bytes, Fetch how) {
   auto replica = co_await peers_.replica(from);
   auto req = replica.fetchRequest();
-  fillAt(req.initAt(), keeper_.epochOf(block.chain()));
+  fillContext(req.initAt(), keeper_.epochOf(block.chain()));
   req.setBlock(block.value);
   req.setOffset(offset);
   req.setBytes(bytes);
@@ -230,10 +217,8 @@ Task<FetchedPiece> ReplicaClient::sendFetch(NodeId from, BlockId block, uint32_t
   if (piece.err != Errno::OK) co_return kj::mv(piece);
   piece.state = stateFromWire(answer.getState());
   auto data = answer.getData();
-  auto sums = answer.getSums();
   piece.data = kj::heapArray<kj::byte>(data);
-  piece.sums = kj::heapArray<uint64_t>(sums.size());
-  for (uint32_t i = 0; i < sums.size(); ++i) piece.sums[i] = sums[i];
+  piece.sums = kj::heapArrayFromIterable<uint64_t>(answer.getSums());
   for (auto sum : answer.getExpected()) piece.expected.push_back(sum);
   if (keeper_.isFormatFinal())
     piece.layout =
@@ -246,14 +231,12 @@ Task<FetchedPiece> ReplicaClient::sendFetch(NodeId from, BlockId block, uint32_t
   co_return kj::mv(piece);
 }
 
-Task<Outcome<BlockPage>> ReplicaClient::list(NodeId by, BlockId above) {
-  kj::Promise<Outcome<BlockPage>> sent = sendList(by, above);
-  auto bound = bounded(by, kFetchTryMs, kj::mv(sent), Outcome<BlockPage>(Errno::AGAIN));
-  co_return co_await kj::mv(bound);
+kj::Promise<Outcome<BlockPage>> ReplicaClient::list(NodeId by, BlockId above) {
+  return bounded<Outcome<BlockPage>>(by, kFetchTryMs, sendList(by, above), Errno::AGAIN);
 }
 
 Task<Outcome<BlockPage>> ReplicaClient::sendList(NodeId by, BlockId above) {
-  // By the door that `dfs fsck` uses: it asks for no epoch, and older daemons have it.
+  // Through StoreAdmin, as `dfs fsck` does: it requires no epoch, and older daemons have it.
   auto door = co_await peers_.door(by);
   auto req = door.adminRequest().send().getAdmin().blocksRequest();
   req.setAbove(above.value);
@@ -278,7 +261,7 @@ Task<Outcome<RangeDigests>> ReplicaClient::askRangeDigests(NodeId other, uint64_
                                                            BlockId first, uint8_t bits) {
   auto replica = co_await peers_.replica(other);
   auto req = replica.summaryRequest();
-  fillAt(req.initAt(), epoch);
+  fillContext(req.initAt(), epoch);
   req.setFirst(first.value);
   req.setBits(bits);
   auto answer = co_await req.send();
@@ -286,6 +269,39 @@ Task<Outcome<RangeDigests>> ReplicaClient::askRangeDigests(NodeId other, uint64_
   RangeDigests parts;
   for (auto part : answer.getParts()) parts[BlockId(part.getFirst())] = part.getDigest();
   co_return kj::mv(parts);
+}
+
+Task<Outcome<BlockPage>> ReplicaClient::inventory(NodeId of, uint64_t epoch, ChainId chain,
+                                                  IdRange range) {
+  auto replica = co_await peers_.replica(of);
+  auto req = replica.inventoryRequest();
+  fillContext(req.initAt(), epoch);
+  req.setChain(static_cast<uint32_t>(chain.value));
+  req.setAbove(range.above.value);
+  req.setUpTo(range.upTo.value);
+  req.setBlocksMax(kInventoryBlocksMax);
+  auto answer = co_await req.send();
+  if (answer.getErr() != Errno::OK) co_return answer.getErr();
+  co_return pageFromWire(answer.getBlocks(), answer.getAtEnd());
+}
+
+Task<Errno> ReplicaClient::remove(NodeId from, uint64_t epoch, std::vector<BlockId> blocks) {
+  auto replica = co_await peers_.replica(from);
+  auto req = replica.removeRequest();
+  fillContext(req.initAt(), epoch);
+  auto ids = req.initBlocks(static_cast<uint32_t>(blocks.size()));
+  for (uint32_t i = 0; i < blocks.size(); ++i) ids.set(i, blocks[i].value);
+  auto answer = co_await req.send();
+  co_return answer.getErr();
+}
+
+Task<Errno> ReplicaClient::finishResync(NodeId of, uint64_t epoch, ChainId chain) {
+  auto replica = co_await peers_.replica(of);
+  auto req = replica.syncedRequest();
+  fillContext(req.initAt(), epoch);
+  req.setChain(static_cast<uint32_t>(chain.value));
+  auto answer = co_await req.send();
+  co_return answer.getErr();
 }
 
 }  // namespace dfs

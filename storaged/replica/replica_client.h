@@ -1,10 +1,10 @@
 #pragma once
-// Calls to the other members of a chain: updates, whole blocks and reservations for the successor;
-// listings and pieces of their replicas from any member.
+// Calls to the other members of a chain: updates, whole blocks, reservations and resync steps for
+// the successor; listings and pieces of their replicas from any member.
 //
 // Thread: the loop's. Owner: Server.
-// A lost connection or a silent peer is AGAIN here, so that callers decide in one place; every other
-// result is the peer's own.
+// Except in a resync, a lost connection or a silent peer is AGAIN here, so that callers decide in
+// one place; every other result is the peer's own.
 
 #include "common/async/batcher.h"
 #include "common/cluster/replica_rank.h"
@@ -38,8 +38,6 @@ inline bool older(BlockVersion a, BlockVersion b) {
   return ReplicaRank{b.epoch, b.version}.outranks({a.epoch, a.version});
 }
 
-BlockPage pageFromWire(capnp::List<schema::BlockState>::Reader blocks, bool atEnd);
-
 class ReplicaClient {
  public:
   ReplicaClient(Env& env, ViewKeeper& keeper, Peers& peers, BlockStore& store);
@@ -51,22 +49,25 @@ class ReplicaClient {
     uint64_t baseEpoch;
     bool isEarly;  // sent while it is applied here; it may be batched with others
   };
-  Task<ReplicaReply> update(NodeId to, kj::Own<Payload> payload, Step step);
+  kj::Promise<ReplicaReply> update(NodeId to, kj::Own<Payload> payload, Step step);
   // NO_BLOCK, STALE: the successor needs the whole block, perhaps because it is of an older release.
   // AGAIN after kForwardTryMs.
-  Task<Errno> whole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost);
+  kj::Promise<Errno> whole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost);
   // The block as it is stored here. CORRUPT: a unit that is not among `lost` cannot be read.
   // REQUIRES: the caller has the block's exclusive lock.
-  Task<ReplicaReply> reserve(NodeId to, uint64_t epoch, UpdateShape shape);
-  Task<FetchedPiece> fetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
-                           Fetch how = Fetch::VERIFIED);
+  kj::Promise<ReplicaReply> reserve(NodeId to, uint64_t epoch, BlockUpdate shape);
+  kj::Promise<FetchedPiece> fetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
+                                  Fetch how = Fetch::VERIFIED);
   // Its sums have been compared. AGAIN after kFetchTryMs.
   Task<Outcome<std::vector<IdRange>>> differences(NodeId other, ChainId chain, uint64_t epoch);
   // As differingRanges(). AGAIN: it does not answer. With epoch 0 it is asked in whatever state it is.
-  Task<Outcome<BlockPage>> list(NodeId by, BlockId above);
+  kj::Promise<Outcome<BlockPage>> list(NodeId by, BlockId above);
   // The next blocks that are stored there, of all chains, in order. AGAIN after kFetchTryMs.
 
-  void fillAt(schema::At::Builder b, uint64_t epoch) const;
+  // The steps of a resync. They have no timeout, and throw if the connection is lost.
+  Task<Outcome<BlockPage>> inventory(NodeId of, uint64_t epoch, ChainId chain, IdRange range);
+  Task<Errno> remove(NodeId from, uint64_t epoch, std::vector<BlockId> blocks);
+  Task<Errno> finishResync(NodeId of, uint64_t epoch, ChainId chain);
 
  private:
   struct Update {
@@ -74,12 +75,13 @@ class ReplicaClient {
     const Payload* payload;  // its bytes live only as long as somebody waits for the answer
     Step step;
   };
+  void fillContext(schema::At::Builder b, uint64_t epoch) const;
   Task<ReplicaReply> sendUpdate(NodeId to, kj::Own<Payload> payload, Step step);
   kj::Promise<ReplicaReply> sendAlone(Update& update);
   kj::Promise<std::vector<ReplicaReply>> sendSmall(const std::vector<Update*>& updates);
   void fill(schema::Apply::Builder b, const Update& update) const;
   Task<Errno> sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost);
-  Task<ReplicaReply> sendReserve(NodeId to, uint64_t epoch, UpdateShape shape);
+  Task<ReplicaReply> sendReserve(NodeId to, uint64_t epoch, BlockUpdate shape);
   Task<FetchedPiece> sendFetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
                                Fetch how);
   Task<Outcome<RangeDigests>> askRangeDigests(NodeId other, uint64_t epoch, BlockId first,
@@ -92,8 +94,7 @@ class ReplicaClient {
   ViewKeeper& keeper_;
   Peers& peers_;
   BlockStore& store_;
-  Batcher<std::vector<NodeId>, Update, ReplicaReply>
-      small_;  // to: the members that they pass, the next one first
+  Batcher<std::vector<NodeId>, Update, ReplicaReply> small_;  // by path, the next member first
 };
 
 }  // namespace dfs

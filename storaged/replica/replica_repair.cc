@@ -80,13 +80,10 @@ Task<Errno> ReplicaRepair::salvageLongest(BlockId block) {
 
 Task<Errno> ReplicaRepair::mend(NodeId from, BlockId block) {
   auto lock = co_await parts_.locks.exclusive(block);
-  bool bothServe =
-      parts_.keeper.serves(block.chain()) && from != parts_.keeper.self() &&
-      parts_.keeper.view().chain(block.chain())->stateOf(from).orDefault(MemberState::OFFLINE) ==
-          MemberState::SERVING;
+  bool bothServe = parts_.keeper.serves(block.chain()) && from != parts_.keeper.self() &&
+                   parts_.keeper.stateOf(block.chain(), from) == MemberState::SERVING;
   if (!bothServe) co_return Errno::WRONG_EPOCH;
-  BlockVersion here;
-  KJ_IF_MAYBE(stored, parts_.store.find(block)) here = stored->at;
+  auto here = parts_.store.find(block).orDefault(StoredBlock()).at;
   auto err = co_await copyFrom(from, block, here, Fetch::VERIFIED);
   if (err == Errno::OK) err = co_await parts_.store.sync();
   if (err == Errno::OK) parts_.bad.repaired(block);

@@ -1,7 +1,8 @@
 #pragma once
 // Chain replication at one store, put together.
 //
-// Thread: the loop's. Owner: Server. Each member uses only those above it.
+// Thread: the loop's. Owner: Server. Members refer only to those above them, but the
+// pipeline owns the running writes of `head` (see head_writer.h).
 
 #include "storaged/replica/block_receiver.h"
 #include "storaged/replica/head_writer.h"

@@ -25,40 +25,28 @@ ResyncSender::ResyncSender(const ReplicaParts& parts, Peers& peers, RepairPace& 
   parts_.keeper.onInstall([this]() { viewChanged(); });
 }
 
-kj::Maybe<ResyncSender::Goal> ResyncSender::goalOf(ChainId chain) {
-  auto c = parts_.keeper.view().chain(chain);
-  if (c == nullptr || parts_.keeper.stateIn(chain) != MemberState::SERVING) return nullptr;
-  auto next = c->successorOf(parts_.keeper.self());
-  KJ_IF_MAYBE(successor, next) {
-    if (c->stateOf(*successor).orDefault(MemberState::OFFLINE) == MemberState::SYNCING) {
-      return Goal{c->epoch, *successor};
-    }
-  }
-  return nullptr;
+std::optional<ResyncSender::Goal> ResyncSender::goalOf(ChainId chain) {
+  auto& keeper = parts_.keeper;
+  if (keeper.stateIn(chain) != MemberState::SERVING) return std::nullopt;
+  auto next = keeper.view().chain(chain)->successorOf(keeper.self()).orDefault(NodeId());
+  if (keeper.stateOf(chain, next) != MemberState::SYNCING) return std::nullopt;
+  return Goal{keeper.epochOf(chain), next};
 }
 
 void ResyncSender::viewChanged() {
   for (auto& entry : parts_.keeper.view().chains) {
-    auto id = entry.first;
-    KJ_IF_MAYBE(goal, goalOf(id)) {
-      if (running_.count(id) != 0) continue;  // looks at the epoch itself
-      running_[id] = *goal;
-      tasks_.add(run(id, *goal));
-    }
+    auto goal = goalOf(entry.first);
+    // One that is running notices a new goal itself.
+    if (goal && running_.insert(entry.first).second) tasks_.add(run(entry.first, *goal));
   }
 }
 
 Task<void> ResyncSender::run(ChainId chain, Goal goal) {
   for (uint32_t tries = 0;; ++tries) {
-    Goal now;
-    KJ_IF_MAYBE(g, goalOf(chain)) {
-      now = *g;
-    } else {
-      break;
-    }
-    if (!(now == goal)) tries = 0;
-    goal = now;
-    running_[chain] = goal;
+    auto now = goalOf(chain);
+    if (!now) break;
+    if (*now != goal) tries = 0;
+    goal = *now;
     if (parts_.keeper.serves(chain)) {
       if (tries == 0)
         KJ_LOG(INFO, "resyncing a member of a chain", chain, goal.successor, goal.epoch);
@@ -110,13 +98,13 @@ Task<Errno> ResyncSender::walk(ChainId chain, Goal goal) {
     if (err != Errno::OK && err != Errno::CORRUPT) co_return err;
   }
   if (bad) co_return Errno::CORRUPT;
-  co_return co_await sendSynced(chain, goal);
+  co_return co_await parts_.client.finishResync(goal.successor, goal.epoch, chain);
 }
 
 Task<Errno> ResyncSender::walkRange(ChainId chain, Goal goal, IdRange range) {
   auto result = Errno::OK;
   while (range.above < range.upTo) {
-    auto theirs = co_await inventory(chain, goal, range);
+    auto theirs = co_await parts_.client.inventory(goal.successor, goal.epoch, chain, range);
     if (!theirs.ok()) co_return theirs.err();
     if (!theirs->atEnd && theirs->blocks.empty()) co_return Errno::IO;
     // Their page ends somewhere; ours may end earlier. Both are compared up to the nearer end.
@@ -137,8 +125,8 @@ Task<Errno> ResyncSender::walkRange(ChainId chain, Goal goal, IdRange range) {
       if (entry.first <= end && !ours.blocks.contains(entry.first)) extras.push_back(entry.first);
     }
     if (!extras.empty()) {
-      auto err =
-          co_await removeExtras(chain, goal, kj::heapArray<BlockId>(extras.data(), extras.size()));
+      std::erase_if(extras, [this](BlockId block) { return parts_.store.find(block) != nullptr; });
+      auto err = co_await parts_.client.remove(goal.successor, goal.epoch, kj::mv(extras));
       if (err != Errno::OK) co_return err;
     }
     auto err = co_await sendPage(kj::mv(differ), goal);
@@ -200,19 +188,6 @@ Task<void> ResyncSender::readAhead(std::vector<BlockId> blocks) {
   }
 }
 
-Task<Outcome<BlockPage>> ResyncSender::inventory(ChainId chain, Goal goal, IdRange range) {
-  auto replica = co_await peers_.replica(goal.successor);
-  auto req = replica.inventoryRequest();
-  parts_.client.fillAt(req.initAt(), goal.epoch);
-  req.setChain(static_cast<uint32_t>(chain.value));
-  req.setAbove(range.above.value);
-  req.setUpTo(range.upTo.value);
-  req.setBlocksMax(kInventoryBlocksMax);
-  auto answer = co_await req.send();
-  if (answer.getErr() != Errno::OK) co_return answer.getErr();
-  co_return pageFromWire(answer.getBlocks(), answer.getAtEnd());
-}
-
 Task<Errno> ResyncSender::sendBlock(BlockId block, Goal goal) {
   auto bad = parts_.bad.stillBad(block);
   if (bad != nullptr && bad->triedMs && !bad->lost)
@@ -236,29 +211,6 @@ Task<Errno> ResyncSender::sendLocked(BlockId block, Goal goal, UnitSet lost) {
   auto err = co_await parts_.client.whole(goal.successor, goal.epoch, block, lost);
   installed_ += err == Errno::OK;
   co_return err;
-}
-
-Task<Errno> ResyncSender::removeExtras(ChainId chain, Goal goal, kj::Array<BlockId> extras) {
-  std::vector<BlockId> still;
-  for (auto b : extras) {
-    if (parts_.store.find(b) == nullptr) still.push_back(b);
-  }
-  auto replica = co_await peers_.replica(goal.successor);
-  auto req = replica.removeRequest();
-  parts_.client.fillAt(req.initAt(), goal.epoch);
-  auto list = req.initBlocks(static_cast<uint32_t>(still.size()));
-  for (uint32_t i = 0; i < still.size(); ++i) list.set(i, still[i].value);
-  auto answer = co_await req.send();
-  co_return answer.getErr();
-}
-
-Task<Errno> ResyncSender::sendSynced(ChainId chain, Goal goal) {
-  auto replica = co_await peers_.replica(goal.successor);
-  auto req = replica.syncedRequest();
-  parts_.client.fillAt(req.initAt(), goal.epoch);
-  req.setChain(static_cast<uint32_t>(chain.value));
-  auto answer = co_await req.send();
-  co_return answer.getErr();
 }
 
 }  // namespace dfs

@@ -18,7 +18,8 @@
 #include "storaged/chain/repair_pace.h"
 #include "storaged/replica/replica_parts.h"
 
-#include <map>
+#include <optional>
+#include <set>
 #include <vector>
 
 namespace dfs {
@@ -40,26 +41,23 @@ class ResyncSender final {
   };
 
   void viewChanged();
-  kj::Maybe<Goal> goalOf(ChainId chain);
+  std::optional<Goal> goalOf(ChainId chain);
   Task<void> run(ChainId chain, Goal goal);
   Task<Errno> queueWalk(ChainId chain, Goal goal);
   Task<Errno> walk(ChainId chain, Goal goal);
   Task<Errno> walkRange(ChainId chain, Goal goal, IdRange range);  // CORRUPT as below
-  Task<Outcome<BlockPage>> inventory(ChainId chain, Goal goal, IdRange range);
   Task<Errno> sendPage(std::vector<BlockId> blocks, Goal goal);
   Task<Errno> sendInOrder(std::vector<BlockId> blocks, size_t atOnce, Goal goal);
   // CORRUPT: one is bad here; all others were sent.
   Task<void> readAhead(std::vector<BlockId> blocks);
   Task<Errno> sendBlock(BlockId block, Goal goal);
   Task<Errno> sendLocked(BlockId block, Goal goal, UnitSet lost);
-  Task<Errno> removeExtras(ChainId chain, Goal goal, kj::Array<BlockId> extras);
-  Task<Errno> sendSynced(ChainId chain, Goal goal);
 
   const ReplicaParts parts_;
   Peers& peers_;
   RepairPace& pace_;
 
-  std::map<ChainId, Goal> running_;
+  std::set<ChainId> running_;
   uint32_t walking_ = 0;  // of these
   FifoLock nextToWalk_;
   FifoLock readingAhead_;

@@ -9,7 +9,7 @@ SpaceReservations::SpaceReservations(const ReplicaParts& parts) : parts_(parts) 
 }
 
 Task<Outcome<kj::Own<SpaceReservations::Guard>>> SpaceReservations::reserve(uint64_t epoch,
-                                                                            UpdateShape shape) {
+                                                                            BlockUpdate shape) {
   auto block = shape.block;
   if (shape.allocate.bytes != 0 || !hasHeadroom(block.chain(), epoch)) {
     auto answer = co_await reserveFromHere(epoch, kj::mv(shape));
@@ -19,14 +19,14 @@ Task<Outcome<kj::Own<SpaceReservations::Guard>>> SpaceReservations::reserve(uint
 }
 
 Task<ReplicaReply> SpaceReservations::reserveForPredecessor(RequestContext sender,
-                                                            UpdateShape shape) {
+                                                            BlockUpdate shape) {
   auto refusal = co_await parts_.keeper.caughtUp(sender);
   if (refusal == Errno::OK) refusal = parts_.keeper.admitsReplica(sender, shape.block.chain());
   if (refusal != Errno::OK) co_return ReplicaReply{refusal, false};
   co_return co_await reserveFromHere(sender.epoch, kj::mv(shape));
 }
 
-Task<ReplicaReply> SpaceReservations::reserveFromHere(uint64_t epoch, UpdateShape shape) {
+Task<ReplicaReply> SpaceReservations::reserveFromHere(uint64_t epoch, BlockUpdate shape) {
   auto block = shape.block;
   auto chain = block.chain();
   ReplicaReply answer{Errno::OK, true};
@@ -51,7 +51,7 @@ Task<ReplicaReply> SpaceReservations::reserveFromHere(uint64_t epoch, UpdateShap
   co_return ReplicaReply{Errno::OK, answer.hasHeadroom && promiseHeadroom()};
 }
 
-Task<Errno> SpaceReservations::reserveHere(UpdateShape shape) {
+Task<Errno> SpaceReservations::reserveHere(BlockUpdate shape) {
   auto bytes = shape.allocate.bytes;
   while (bytes != 0 && parts_.env.clock.bootMs() < promisedUntilMs_ &&
          !hasSpare(kHeadroomBytes / 2 + bytes))
@@ -63,7 +63,7 @@ Task<Errno> SpaceReservations::reserveHere(UpdateShape shape) {
   release(shape.block);
   reserved_[shape.block] = {bytes, parts_.env.clock.bootMs()};
   preallocatingBytes_ += bytes;
-  auto write = shape.toWrite();
+  auto write = toWrite(shape);
   if (mayGetWholeBlock(shape)) {
     write.base = BlockId();
     write.allocate = {0, kj::max(kj::min(shape.clearFrom, kBlockBytes), shape.allocate.end())};
@@ -71,7 +71,7 @@ Task<Errno> SpaceReservations::reserveHere(UpdateShape shape) {
   co_return co_await parts_.store.reserve(write);
 }
 
-bool SpaceReservations::mayGetWholeBlock(const UpdateShape& shape) {
+bool SpaceReservations::mayGetWholeBlock(const BlockUpdate& shape) {
   if (!shape.hasBase()) return false;
   return parts_.keeper.stateIn(shape.block.chain()) != MemberState::SERVING ||
          parts_.store.find(shape.block) != nullptr ||

@@ -35,9 +35,9 @@ class SpaceReservations {
   explicit SpaceReservations(const ReplicaParts& parts);
   KJ_DISALLOW_COPY(SpaceReservations);
 
-  Task<Outcome<kj::Own<Guard>>> reserve(uint64_t epoch, UpdateShape shape);
+  Task<Outcome<kj::Own<Guard>>> reserve(uint64_t epoch, BlockUpdate shape);
   // At the head. NO_SPACE, WRONG_EPOCH.
-  Task<ReplicaReply> reserveForPredecessor(RequestContext sender, UpdateShape shape);
+  Task<ReplicaReply> reserveForPredecessor(RequestContext sender, BlockUpdate shape);
   kj::Own<Guard> adopt(BlockId block) { return kj::heap<Guard>(*this, block); }
   // Takes over what was reserved for the predecessor, if anything, once the update has arrived.
   void release(BlockId block);
@@ -53,10 +53,10 @@ class SpaceReservations {
     uint64_t madeMs;
   };
 
-  Task<ReplicaReply> reserveFromHere(uint64_t epoch, UpdateShape shape);
-  Task<Errno> reserveHere(UpdateShape shape);
+  Task<ReplicaReply> reserveFromHere(uint64_t epoch, BlockUpdate shape);
+  Task<Errno> reserveHere(BlockUpdate shape);
   void releaseAll(ChainId chain);
-  bool mayGetWholeBlock(const UpdateShape& shape);
+  bool mayGetWholeBlock(const BlockUpdate& shape);
   bool hasSpare(uint64_t bytes) const;
   bool promiseHeadroom();  // false: this member has none
   std::vector<NodeId> successors(ChainId chain) const;

@@ -7,7 +7,7 @@
 namespace dfs {
 namespace {
 
-bool cannotBeRefused(const UpdateShape& shape, bool isNew) {
+bool cannotBeRefused(const BlockUpdate& shape, bool isNew) {
   // Space is reserved along the chain, and what meets no old bytes meets no bad ones.
   if (shape.needsFinalFormat() || shape.hole.bytes != 0) return false;
   auto isWhole = [](BlockSpan s) {
@@ -50,24 +50,6 @@ kj::Maybe<NodeId> WritePipeline::successorIn(ChainId chain) const {
   return parts_.keeper.view().chain(chain)->successorOf(parts_.keeper.self());
 }
 
-Task<Errno> WritePipeline::send(NodeId next, kj::Maybe<kj::Own<Payload>> payload, BlockId block,
-                                ReplicaClient::Step step, UnitSet lost) {
-  auto chain = block.chain();
-  auto state = parts_.keeper.view().chain(chain)->stateOf(next).orDefault(MemberState::OFFLINE);
-  KJ_IF_MAYBE(p, payload) {
-    auto reply = co_await parts_.client.update(next, kj::addRef(**p), step);
-    (*p)->syncedAfter = reply.synced;
-    bool lacks = needsWholeBlock(reply.err);
-    if (reply.err == Errno::OK) reservations_.noteHeadroom(chain, step.epoch, reply.hasHeadroom);
-    if (lacks && state != MemberState::SYNCING && (*p)->isPlain()) {
-      KJ_LOG(ERROR, "a serving member lacks a block's last state and gets it whole", block, next);
-    }
-    if (!lacks || step.isEarly) co_return reply.err;
-  }
-  ++wholeBlocks_;
-  co_return co_await parts_.client.whole(next, step.epoch, block, lost);
-}
-
 WritePipeline::Update::Update(WritePipeline& pipeline, kj::Own<Payload> payload,
                               BlockVersion version, uint64_t baseEpoch)
     : pipeline_(pipeline),
@@ -93,12 +75,25 @@ WritePipeline::Update::~Update() noexcept(false) {
   pipeline_.pendingChanged_.wake();
 }
 
-kj::Promise<Errno> WritePipeline::Update::sendTo(NodeId next, uint64_t epoch, bool isEarly,
-                                                 UnitSet lost) {
-  kj::Maybe<kj::Own<Payload>> payload;
-  if (!isWholeBlock_) payload = kj::addRef(*payload_);
-  return pipeline_.send(next, kj::mv(payload), block_, {epoch, version_, baseEpoch_, isEarly},
-                        lost);
+Task<Errno> WritePipeline::Update::sendTo(NodeId next, uint64_t epoch, bool isEarly, UnitSet lost) {
+  auto& parts = pipeline_.parts_;
+  auto chain = block_.chain();
+  if (!isWholeBlock_) {
+    bool isSyncing = parts.keeper.stateOf(chain, next) == MemberState::SYNCING;
+    ReplicaClient::Step step{epoch, version_, baseEpoch_, isEarly};
+    auto reply = co_await parts.client.update(next, kj::addRef(*payload_), step);
+    isSyncedAfter_ = reply.synced;
+    bool lacks = needsWholeBlock(reply.err);
+    if (reply.err == Errno::OK)
+      pipeline_.reservations_.noteHeadroom(chain, epoch, reply.hasHeadroom);
+    if (lacks && !isSyncing && payload_->isPlain()) {
+      auto block = block_;
+      KJ_LOG(ERROR, "a serving member lacks a block's last state and gets it whole", block, next);
+    }
+    if (!lacks || isEarly) co_return reply.err;
+  }
+  ++pipeline_.wholeBlocks_;
+  co_return co_await parts.client.whole(next, epoch, block_, lost);
 }
 
 void WritePipeline::Update::forwardEarly() {
@@ -108,7 +103,7 @@ void WritePipeline::Update::forwardEarly() {
   auto next = pipeline_.successorIn(block_.chain());
   if (next == nullptr) return;
   auto epoch = pipeline_.parts_.keeper.epochOf(block_.chain());
-  auto reply = sendTo(KJ_ASSERT_NONNULL(next), epoch, true, UnitSet());
+  kj::Promise<Errno> reply = sendTo(KJ_ASSERT_NONNULL(next), epoch, true, UnitSet());
   early_ = EarlySend{epoch, reply.eagerlyEvaluate(nullptr)};
 }
 
@@ -183,7 +178,7 @@ Task<bool> WritePipeline::Update::commitAndSync(uint64_t epoch) {
   auto err = co_await kj::mv(synced);
   auto chain = block_.chain();
   if (err != Errno::OK || pipeline_.parts_.keeper.epochOf(chain) != epoch) co_return false;
-  co_return payload_->syncedAfter || pipeline_.successorIn(chain) == nullptr;
+  co_return isSyncedAfter_ || pipeline_.successorIn(chain) == nullptr;
 }
 
 }  // namespace dfs

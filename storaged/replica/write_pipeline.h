@@ -35,8 +35,6 @@ class WritePipeline {
 
  private:
   kj::Maybe<NodeId> successorIn(ChainId chain) const;
-  Task<Errno> send(NodeId next, kj::Maybe<kj::Own<Payload>> payload, BlockId block,
-                   ReplicaClient::Step step, UnitSet lost);
   void viewChanged();
 
   const ReplicaParts parts_;
@@ -81,7 +79,7 @@ class WritePipeline::Update {
   };
 
   void requireMembership(bool wasServing);
-  kj::Promise<Errno> sendTo(NodeId next, uint64_t epoch, bool isEarly, UnitSet lost);
+  Task<Errno> sendTo(NodeId next, uint64_t epoch, bool isEarly, UnitSet lost);
 
   WritePipeline& pipeline_;
   const BlockId block_;
@@ -90,7 +88,8 @@ class WritePipeline::Update {
   const uint64_t baseEpoch_ = 0;
   kj::Own<Payload> payload_;
   bool isWholeBlock_ = false;
-  kj::Maybe<EarlySend> early_;
+  bool isSyncedAfter_ = false;  // as the successor has answered
+  kj::Maybe<EarlySend> early_;  // last: its coroutine uses the other fields
 };
 
 kj::Exception updateOutcomeUnknown(BlockId block);  // DISCONNECTED

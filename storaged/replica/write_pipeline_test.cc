@@ -86,13 +86,13 @@ class WritePipelineTest : public testing::Test {
 
   Task<bool> run(uint64_t version, bool sync) {
     // Writes one byte, and so a part of a unit.
-    auto payload = kj::refcounted<Payload>(UpdateShape{kBlock, {{0, 1}}});
+    auto payload = kj::refcounted<Payload>(BlockUpdate{kBlock, {{0, 1}}});
     payload->data = kj::StringPtr("x").asBytes();
     payload->sums = unitSums(0, payload->data);
     payload->request = {100, version};
     payload->sync = sync;
     BlockVersion next{keeper.epochOf(kChain), version};
-    (void)co_await store.reserve(payload->toWrite());
+    (void)co_await store.reserve(toWrite(*payload));
     WritePipeline::Update update(pipeline, kj::addRef(*payload), next, next.epoch);
     update.forwardEarly();
     auto err = co_await update.apply(payload->writeAt(next), reservations.adopt(kBlock));

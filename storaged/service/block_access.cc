@@ -48,10 +48,10 @@ Errno checkRead(schema::StorageDaemon::ReadParams::Reader p) {
   return BlockId(p.getBlock()).chain() ? Errno::OK : Errno::INVAL;
 }
 
-Errno checkWrite(const RequestContext& at, Payload& p) {
+Errno checkWrite(const RequestContext& sender, Payload& p) {
   // The cheap refusals, in one place.
-  if (!at.session) return Errno::NOT_LIVE;
-  if (p.request.client != at.session.value || p.request.sequence == 0) return Errno::INVAL;
+  if (!sender.session) return Errno::NOT_LIVE;
+  if (p.request.client != sender.session.value || p.request.sequence == 0) return Errno::INVAL;
   return p.windowFrom > p.request.sequence ? Errno::INVAL : p.verify();
 }
 
@@ -75,14 +75,14 @@ void fillStamps(AccessParts& parts, const ChainInfo& chain, schema::Written::Bui
   }
 }
 
-Task<WriteAnswer> writeAdmitted(AccessParts* parts, RequestContext at, kj::Own<Payload> payload) {
+Task<WriteAnswer> writeAdmitted(AccessParts* parts, RequestContext sender,
+                                kj::Own<Payload> payload) {
   auto block = payload->block;
-  auto refusal = co_await parts->keeper.caughtUp(at);
-  if (refusal == Errno::OK) refusal = parts->keeper.admitsHead(at, block.chain());
+  auto refusal = co_await parts->keeper.caughtUp(sender);
+  if (refusal == Errno::OK) refusal = parts->keeper.admitsHead(sender, block.chain());
   if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
   ++parts->counts.updatesSeen;
-  auto answer = co_await parts->replication.head.write(at, kj::mv(payload));
-  co_return answer;
+  co_return co_await parts->replication.head.write(sender, kj::mv(payload));
 }
 
 bool mayTell(AccessParts& parts, schema::Write::Reader write, WriteAnswer answer) {
@@ -116,13 +116,14 @@ Task<void> writeOne(AccessParts* parts, WriteContext context) {
   // By value: `context` keeps the params, and so the bytes, alive across every wait.
   RequestTimer timer(parts->env.clock, parts->counts.writeTimes);
   auto params = context.getParams();
-  auto at = fromWire(params.getAt());
-  auto payload = payloadOf(params.getUpdate(), UpdateFields::PLAIN, keep(context));
-  WriteAnswer answer{checkWrite(at, *payload), 0};
+  auto sender = fromWire(params.getAt());
+  auto payload =
+      kj::refcounted<Payload>(params.getUpdate(), UpdateFields::PLAIN, kj::heap(context));
+  WriteAnswer answer{checkWrite(sender, *payload), 0};
   kj::Own<Admission::Room> room;
   if (answer.err == Errno::OK) {
     room = co_await parts->admission.reserve(payload->data.size());
-    answer = co_await writeAdmitted(parts, at, kj::mv(payload));
+    answer = co_await writeAdmitted(parts, sender, kj::mv(payload));
   }
   if (!mayTell(*parts, params, answer)) kj::throwFatalException(noLongerEntitled());
   answerWrite(*parts, params, answer, context.getResults(capnp::MessageSize{64, 0}));
@@ -147,14 +148,14 @@ Task<void> writeAll(AccessParts* parts, Context context, UpdateFields fields) {
   auto room = co_await parts->admission.reserve(weight);
   auto works = kj::heapArrayBuilder<kj::Promise<WriteAnswer>>(writes.size());
   for (auto write : writes) {
-    auto at = fromWire(write.getAt());
-    auto payload = payloadOf(write.getUpdate(), fields, keep(context));
-    auto refusal = checkWrite(at, *payload);
+    auto sender = fromWire(write.getAt());
+    auto payload = kj::refcounted<Payload>(write.getUpdate(), fields, kj::heap(context));
+    auto refusal = checkWrite(sender, *payload);
     if (refusal != Errno::OK) {
       works.add(WriteAnswer{refusal, 0});
       continue;
     }
-    kj::Promise<WriteAnswer> work = writeAdmitted(parts, at, kj::mv(payload));
+    kj::Promise<WriteAnswer> work = writeAdmitted(parts, sender, kj::mv(payload));
     works.add(work.catch_([](kj::Exception&&) { return WriteAnswer{Errno::AGAIN, 0}; }));
   }
   auto answers = co_await kj::joinPromises(works.finish());
@@ -181,9 +182,7 @@ kj::Promise<Outcome<BlockPiece>> readPiece(AccessParts* parts,
 
 void tellLostUnits(const BadBlocks::Bad* bad, schema::StorageDaemon::ReadResults::Builder results) {
   if (bad == nullptr || !bad->lost || !bad->triedMs) return;
-  auto bits = results.initLost(kUnitsPerBlock / 8);
-  for (uint32_t unit = 0; unit < kUnitsPerBlock; ++unit)
-    bits[unit / 8] |= int(bad->left[unit]) << unit % 8;
+  results.setLost(toBitmap(bad->left));
 }
 
 void foundCorrupt(AccessParts& parts, BlockId block) {
@@ -192,52 +191,39 @@ void foundCorrupt(AccessParts& parts, BlockId block) {
   parts.bad.found(block);
 }
 
+void refuseRead(AccessParts& parts, ReadContext context, Errno refusal) {
+  ++parts.counts.refused;
+  context.getResults(capnp::MessageSize{16, 0}).setErr(refusal);
+}
+
 Task<void> readOne(AccessParts* parts, ReadContext context) {
   RequestTimer timer(parts->env.clock, parts->counts.readTimes);
   auto params = context.getParams();
-  auto at = fromWire(params.getAt());
+  auto sender = fromWire(params.getAt());
   BlockId block(params.getBlock());
   auto refusal = checkRead(params);
-  if (refusal == Errno::OK) {
-    auto caught = co_await parts->keeper.caughtUp(at);
-    refusal = caught;
-  }
-  if (refusal == Errno::OK) refusal = parts->keeper.admits(at, block.chain());
-  if (refusal != Errno::OK) {
-    ++parts->counts.refused;
-    context.getResults(capnp::MessageSize{16, 0}).setErr(refusal);
-    co_return;
-  }
+  if (refusal == Errno::OK) refusal = co_await parts->keeper.caughtUp(sender);
+  if (refusal == Errno::OK) refusal = parts->keeper.admits(sender, block.chain());
+  if (refusal != Errno::OK) co_return refuseRead(*parts, context, refusal);
   // Behind an update of this block, if there is one, until it is committed (C9).
   auto lock = co_await parts->locks.shared(block);
   bool foreign = false;
   KJ_IF_MAYBE(stored, parts->store.find(block)) {
-    foreign = stored->request.client != at.session.value && parts->store.unsynced(block);
+    foreign = stored->request.client != sender.session.value && parts->store.unsynced(block);
   }
-  if (foreign) {
-    // What one session has seen of another's work is on disk.
-    auto err = co_await parts->store.sync();
-    if (err != Errno::OK) refusal = err;
-  }
-  kj::Maybe<BlockPiece> piece;
+  // What one session has seen of another's work is on disk.
+  if (foreign) refusal = co_await parts->store.sync();
+  Outcome<BlockPiece> piece = BlockPiece();
   if (refusal == Errno::OK) {
-    auto read = co_await readPiece(parts, params);
-    if (read.ok()) {
-      piece = kj::mv(*read);
-    } else {
-      refusal = read.err();
-    }
+    piece = co_await readPiece(parts, params);
+    refusal = piece.err();
   }
   if (refusal == Errno::CORRUPT) foundCorrupt(*parts, block);
   // Asked at the reply: this member may have been replaced meanwhile.
-  auto now = parts->keeper.admits(at, block.chain());
+  auto now = parts->keeper.admits(sender, block.chain());
   if (now != Errno::OK) refusal = now;
-  if (refusal != Errno::OK) {
-    ++parts->counts.refused;
-    context.getResults(capnp::MessageSize{16, 0}).setErr(refusal);
-    co_return;
-  }
-  auto& bytes = KJ_ASSERT_NONNULL(piece);
+  if (refusal != Errno::OK) co_return refuseRead(*parts, context, refusal);
+  auto& bytes = *piece;
   ++parts->counts.reads;
   parts->counts.readBytes += bytes.data.size();
   auto results = context.getResults(
@@ -248,22 +234,21 @@ Task<void> readOne(AccessParts* parts, ReadContext context) {
   } else {
     moveData(results, kj::mv(bytes.data));
   }
-  auto sums = results.initSums(static_cast<uint32_t>(bytes.sums.size()));
-  for (uint32_t i = 0; i < bytes.sums.size(); ++i) sums.set(i, bytes.sums[i]);
+  results.setSums(bytes.sums.asPtr());
 }
 
-Task<Outcome<BlockPiece>> readSmallOne(AccessParts* parts, RequestContext at,
+Task<Outcome<BlockPiece>> readSmallOne(AccessParts* parts, RequestContext sender,
                                        schema::StorageDaemon::Wanted::Reader wanted) {
   // References into the call's params, which readSmallAll() keeps.
   BlockId block(wanted.getBlock());
-  at.epoch = wanted.getEpoch();
-  auto refusal = parts->keeper.admits(at, block.chain());
+  sender.epoch = wanted.getEpoch();
+  auto refusal = parts->keeper.admits(sender, block.chain());
   if (refusal != Errno::OK) co_return refusal;
   if (parts->locks.updated(block) || parts->store.unsynced(block)) co_return Errno::AGAIN;
   auto lock = co_await parts->locks.shared(block);
   auto piece = co_await parts->store.read(block, 0, wanted.getBytes());
   if (piece.err() == Errno::CORRUPT) foundCorrupt(*parts, block);
-  refusal = parts->keeper.admits(at, block.chain());
+  refusal = parts->keeper.admits(sender, block.chain());
   if (refusal != Errno::OK) co_return refusal;
   co_return kj::mv(piece);
 }
@@ -271,20 +256,20 @@ Task<Outcome<BlockPiece>> readSmallOne(AccessParts* parts, RequestContext at,
 Task<void> readSmallAll(AccessParts* parts, ReadSmallContext context) {
   RequestTimer timer(parts->env.clock, parts->counts.readTimes);
   auto params = context.getParams();
-  auto at = fromWire(params.getAt());
+  auto sender = fromWire(params.getAt());
   auto blocks = params.getBlocks();
   uint64_t bytes = 0;
   for (auto wanted : blocks) {
     bool good = wanted.getBytes() > 0 && wanted.getBytes() <= kReadBytesMax && BlockId(wanted.getBlock()).chain();
     bytes += good ? wanted.getBytes() : kReadBytesMax + 1;
   }
-  auto refusal = co_await parts->keeper.caughtUp(at);
+  auto refusal = co_await parts->keeper.caughtUp(sender);
   if (bytes > kReadBytesMax || refusal != Errno::OK) {
     ++parts->counts.refused;
     co_return;
   }
   auto reads = kj::heapArrayBuilder<kj::Promise<Outcome<BlockPiece>>>(blocks.size());
-  for (auto wanted : blocks) reads.add(readSmallOne(parts, at, wanted));
+  for (auto wanted : blocks) reads.add(readSmallOne(parts, sender, wanted));
   auto pieces = co_await kj::joinPromises(reads.finish());
   auto results = context.getResults(capnp::MessageSize{bytes / 8 + blocks.size() * 32 + 32, 0});
   auto all = results.initContents(blocks.size());
@@ -293,18 +278,17 @@ Task<void> readSmallAll(AccessParts* parts, ReadSmallContext context) {
     if (!pieces[i].ok()) continue;
     auto& piece = *pieces[i];
     all[i].setData(piece.data);
-    auto sums = all[i].initSums(static_cast<uint32_t>(piece.sums.size()));
-    for (uint32_t k = 0; k < piece.sums.size(); ++k) sums.set(k, piece.sums[k]);
+    all[i].setSums(piece.sums.asPtr());
     ++parts->counts.reads;
     parts->counts.readBytes += piece.data.size();
   }
 }
 
-Errno checkChains(AccessParts& parts, RequestContext at,
+Errno checkChains(AccessParts& parts, RequestContext sender,
                   capnp::List<schema::StorageDaemon::ChainAt>::Reader chains) {
   for (auto c : chains) {
-    at.epoch = c.getEpoch();
-    auto refusal = parts.keeper.admits(at, ChainId(c.getChain()));
+    sender.epoch = c.getEpoch();
+    auto refusal = parts.keeper.admits(sender, ChainId(c.getChain()));
     if (refusal != Errno::OK) return refusal;
   }
   return Errno::OK;
@@ -313,15 +297,12 @@ Errno checkChains(AccessParts& parts, RequestContext at,
 Task<void> syncOne(AccessParts* parts, SyncContext context) {
   auto params = context.getParams();
   auto results = context.getResults();
-  auto at = fromWire(params.getAt());
+  auto sender = fromWire(params.getAt());
   auto chains = params.getChains();
-  auto err = co_await parts->keeper.caughtUp(at);
-  if (err == Errno::OK) err = checkChains(*parts, at, chains);
-  if (err == Errno::OK) {
-    auto synced = co_await parts->store.sync();
-    err = synced;
-  }
-  if (err == Errno::OK) err = checkChains(*parts, at, chains);
+  auto err = co_await parts->keeper.caughtUp(sender);
+  if (err == Errno::OK) err = checkChains(*parts, sender, chains);
+  if (err == Errno::OK) err = co_await parts->store.sync();
+  if (err == Errno::OK) err = checkChains(*parts, sender, chains);
   results.setErr(err);
   if (err != Errno::OK) {
     ++parts->counts.refused;
@@ -340,31 +321,27 @@ Task<void> syncOne(AccessParts* parts, SyncContext context) {
 }  // namespace
 
 kj::Promise<void> BlockAccess::write(WriteContext context) {
-  return calls_->run([this, context]() -> kj::Promise<void> { return writeOne(&parts_, context); });
+  return calls_->run(writeOne, &parts_, context);
 }
 
 kj::Promise<void> BlockAccess::read(ReadContext context) {
-  return calls_->run([this, context]() -> kj::Promise<void> { return readOne(&parts_, context); });
+  return calls_->run(readOne, &parts_, context);
 }
 
 kj::Promise<void> BlockAccess::writeSmall(WriteSmallContext context) {
-  return calls_->run([this, context]() -> kj::Promise<void> {
-    return writeAll(&parts_, context, UpdateFields::PLAIN);
-  });
+  return calls_->run(writeAll<WriteSmallContext>, &parts_, context, UpdateFields::PLAIN);
 }
 
 kj::Promise<void> BlockAccess::update(UpdateContext context) {
-  return calls_->run([this, context]() -> kj::Promise<void> {
-    return writeAll(&parts_, context, UpdateFields::ALL);
-  });
+  return calls_->run(writeAll<UpdateContext>, &parts_, context, UpdateFields::ALL);
 }
 
 kj::Promise<void> BlockAccess::readSmall(ReadSmallContext context) {
-  return calls_->run([this, context]() -> kj::Promise<void> { return readSmallAll(&parts_, context); });
+  return calls_->run(readSmallAll, &parts_, context);
 }
 
 kj::Promise<void> BlockAccess::sync(SyncContext context) {
-  return calls_->run([this, context]() -> kj::Promise<void> { return syncOne(&parts_, context); });
+  return calls_->run(syncOne, &parts_, context);
 }
 
 }  // namespace dfs

@@ -12,7 +12,6 @@ using InstallContext = capnp::CallContext<S::InstallParams, S::InstallResults>;
 using InventoryContext = capnp::CallContext<S::InventoryParams, S::InventoryResults>;
 using RemoveContext = capnp::CallContext<S::RemoveParams, S::RemoveResults>;
 using FetchContext = capnp::CallContext<S::FetchParams, S::FetchResults>;
-using SyncedContext = capnp::CallContext<S::SyncedParams, S::SyncedResults>;
 using ReserveContext = capnp::CallContext<S::ReserveParams, S::ReserveResults>;
 
 template <typename Results> void stampSelf(AccessParts& parts, ChainId chain, Results results) {
@@ -26,14 +25,20 @@ template <typename Results> void stampSelf(AccessParts& parts, ChainId chain, Re
   }
 }
 
+Errno checkCluster(AccessParts& parts, const RequestContext& sender) {
+  auto cluster = parts.keeper.view().cluster;
+  if (sender.cluster == cluster.low) return Errno::OK;
+  return cluster ? Errno::WRONG_CLUSTER : Errno::AGAIN;
+}
+
 Errno checkApply(schema::Apply::Reader apply, Payload& p) {
   bool badCopy = p.hasBase() && (apply.getVersion() != 1 || p.copiedAt.version == 0);
   return badCopy || apply.getVersion() == 0 ? Errno::INVAL : p.verify();
 }
 
 kj::Promise<ReplicaReply> applyOne(AccessParts& parts, schema::Apply::Reader apply,
-                                   UpdateFields fields, kj::Own<Kept> kept) {
-  auto payload = payloadOf(apply.getUpdate(), fields, kj::mv(kept));
+                                   UpdateFields fields, kj::Own<void> message) {
+  auto payload = kj::refcounted<Payload>(apply.getUpdate(), fields, kj::mv(message));
   payload->copiedAt = {apply.getCopiedEpoch(), apply.getCopiedVersion()};
   auto refusal = checkApply(apply, *payload);
   if (refusal != Errno::OK) return ReplicaReply{refusal, false};
@@ -54,7 +59,7 @@ void answerApply(AccessParts& parts, schema::Apply::Reader apply, ReplicaReply a
 
 Task<void> applyAlone(AccessParts* parts, ApplyContext context) {
   auto params = context.getParams();
-  auto answer = co_await applyOne(*parts, params, UpdateFields::PLAIN, keep(context));
+  auto answer = co_await applyOne(*parts, params, UpdateFields::PLAIN, kj::heap(context));
   answerApply(*parts, params, answer, context.getResults());
 }
 
@@ -63,7 +68,7 @@ Task<void> applyAll(AccessParts* parts, Context context, UpdateFields fields) {
   auto updates = context.getParams().getUpdates();
   auto works = kj::heapArrayBuilder<kj::Promise<ReplicaReply>>(updates.size());
   for (auto update : updates) {
-    auto work = applyOne(*parts, update, fields, keep(context));
+    auto work = applyOne(*parts, update, fields, kj::heap(context));
     works.add(work.catch_([](kj::Exception&&) { return ReplicaReply{Errno::AGAIN, false}; }));
   }
   auto answers = co_await kj::joinPromises(works.finish());
@@ -76,7 +81,7 @@ Task<void> applyAll(AccessParts* parts, Context context, UpdateFields fields) {
 Task<void> installOne(AccessParts* parts, InstallContext context) {
   auto params = context.getParams();
   auto results = context.getResults();
-  auto at = fromWire(params.getAt());
+  auto sender = fromWire(params.getAt());
   auto state = params.getState();
   auto piece = kj::heap<InstallPiece>();
   piece->block = BlockId(state.getBlock());
@@ -86,27 +91,20 @@ Task<void> installOne(AccessParts* parts, InstallContext context) {
   piece->offset = params.getOffset();
   piece->hole = params.getHole();
   piece->data = params.getData();
-  auto sums = params.getSums();
-  piece->sums = kj::heapArray<uint64_t>(sums.size());
-  for (uint32_t i = 0; i < sums.size(); ++i) piece->sums[i] = sums[i];
+  piece->sums = kj::heapArrayFromIterable<uint64_t>(params.getSums());
   piece->last = params.getLast();
-  piece->kept = keep(context);
+  piece->kept = kj::heap(context);
   auto block = piece->block;
   bool bad = !block.chain() || state.getVersion() == 0 || state.getLength() > kBlockBytes ||
              piece->data.size() > kWriteBytesMax || piece->offset > state.getLength() ||
              piece->data.size() > state.getLength() - piece->offset ||
              (piece->data.size() == 0 && !piece->last);
-  if (bad) {
-    results.setErr(Errno::INVAL);
-    co_return;
-  }
-  if (!sumsMatchOrLost(piece->offset, piece->data, piece->sums)) {
-    results.setErr(Errno::CORRUPT);
-    co_return;
-  }
+  if (bad) co_return results.setErr(Errno::INVAL);
+  if (!sumsMatchOrLost(piece->offset, piece->data, piece->sums))
+    co_return results.setErr(Errno::CORRUPT);
   piece->layout =
       layoutFromWire(block, state.getLength(), params.getSharing(), params.getAllocated());
-  auto shared = co_await parts->replication.receiver.install(at, kj::mv(piece));
+  auto shared = co_await parts->replication.receiver.install(sender, kj::mv(piece));
   results.setAcceptsHoles(true);
   results.setErr(shared.err());
   if (!shared.ok()) co_return;
@@ -116,17 +114,14 @@ Task<void> installOne(AccessParts* parts, InstallContext context) {
 
 Task<void> inventoryOne(AccessParts* parts, InventoryContext context) {
   auto params = context.getParams();
-  auto at = fromWire(params.getAt());
+  auto sender = fromWire(params.getAt());
   ChainId chain(params.getChain());
-  auto err = co_await parts->keeper.caughtUp(at);
+  auto err = co_await parts->keeper.caughtUp(sender);
   co_await parts->strays.quiet();
-  if (err == Errno::OK) err = parts->keeper.admitsReplica(at, chain);
+  if (err == Errno::OK) err = parts->keeper.admitsReplica(sender, chain);
   auto max = params.getBlocksMax();
   if (max == 0 || max > kInventoryBlocksMax) err = Errno::INVAL;
-  if (err != Errno::OK) {
-    context.getResults().setErr(err);
-    co_return;
-  }
+  if (err != Errno::OK) co_return context.getResults().setErr(err);
   auto range = idsOf(chain);
   range.above = kj::max(BlockId(params.getAbove()), range.above);
   if (params.getUpTo() != 0) range.upTo = kj::min(BlockId(params.getUpTo()), range.upTo);
@@ -141,14 +136,13 @@ Task<void> inventoryOne(AccessParts* parts, InventoryContext context) {
 Task<void> summarize(AccessParts* parts,
                      capnp::CallContext<S::SummaryParams, S::SummaryResults> context) {
   auto params = context.getParams();
-  auto at = fromWire(params.getAt());
+  auto sender = fromWire(params.getAt());
   BlockId first(params.getFirst());
-  auto cluster = parts->keeper.view().cluster;
-  auto err = at.cluster == cluster.low ? Errno::OK : cluster ? Errno::WRONG_CLUSTER : Errno::AGAIN;
-  if (at.epoch != 0) {  // as for the inventory
-    err = co_await parts->keeper.caughtUp(at);
+  auto err = checkCluster(*parts, sender);
+  if (sender.epoch != 0) {  // as for the inventory
+    err = co_await parts->keeper.caughtUp(sender);
     co_await parts->strays.quiet();
-    if (err == Errno::OK) err = parts->keeper.admitsReplica(at, first.chain());
+    if (err == Errno::OK) err = parts->keeper.admitsReplica(sender, first.chain());
   }
   Outcome<RangeDigests> digests = RangeDigests();
   if (err == Errno::OK) digests = co_await parts->store.rangeDigests(first, params.getBits());
@@ -165,22 +159,18 @@ Task<void> summarize(AccessParts* parts,
 Task<void> removeMany(AccessParts* parts, RemoveContext context) {
   auto params = context.getParams();
   auto list = params.getBlocks();
-  if (list.size() > kInventoryBlocksMax) {
-    context.getResults().setErr(Errno::INVAL);
-    co_return;
-  }
+  if (list.size() > kInventoryBlocksMax) co_return context.getResults().setErr(Errno::INVAL);
   auto blocks = kj::heapArray<BlockId>(list.size());
   for (uint32_t i = 0; i < list.size(); ++i) blocks[i] = BlockId(list[i]);
-  auto at = fromWire(params.getAt());
-  auto err = co_await parts->replication.receiver.remove(at, kj::mv(blocks));
+  auto sender = fromWire(params.getAt());
+  auto err = co_await parts->replication.receiver.remove(sender, kj::mv(blocks));
   context.getResults().setErr(err);
 }
 
 Task<void> acceptDoubtful(AccessParts* parts, BlockId block) {
   auto lock = co_await parts->locks.exclusive(block);
-  bool doubtful = false;
-  KJ_IF_MAYBE(stored, parts->store.find(block)) doubtful = stored->doubtful;
-  if (doubtful) co_await parts->store.accept(block);
+  auto stored = parts->store.find(block).orDefault(StoredBlock());
+  if (stored.doubtful) co_await parts->store.accept(block);
 }
 
 Task<void> tellLayout(BlockStore& store, BlockId block, S::FetchResults::Builder results) {
@@ -219,71 +209,39 @@ Task<void> fetchOne(AccessParts* parts, FetchContext context) {
   // For repair and recovery. Any copy is shown as it is: the asker judges by its state. So neither
   // epoch nor right is asked for, only the cluster.
   auto params = context.getParams();
-  auto at = fromWire(params.getAt());
   BlockId block(params.getBlock());
-  Errno err = Errno::OK;
-  auto cluster = parts->keeper.view().cluster;
-  if (at.cluster != cluster.low) err = cluster ? Errno::WRONG_CLUSTER : Errno::AGAIN;
+  auto err = checkCluster(*parts, fromWire(params.getAt()));
   if (params.getBytes() == 0 || params.getBytes() > kReadBytesMax) err = Errno::INVAL;
   if (params.getOffset() > kBlockBytes) err = Errno::INVAL;
-  if (err == Errno::OK && params.getSalvage()) {
-    co_await salvageOne(parts, context);
-    co_return;
-  }
+  if (err == Errno::OK && params.getSalvage()) co_return co_await salvageOne(parts, context);
   // Without its lock: this member may have that to ask the asker the same.
   if (err == Errno::OK && parts->bad.stillBad(block) != nullptr) err = Errno::CORRUPT;
-  if (err != Errno::OK) {
-    context.getResults().setErr(err);
-    co_return;
-  }
+  if (err != Errno::OK) co_return context.getResults().setErr(err);
   if (params.getAsItLies()) co_await acceptDoubtful(parts, block);
   auto lock = co_await parts->locks.shared(block);
-  StoredBlock stored;
-  KJ_IF_MAYBE(s, parts->store.find(block)) {
-    stored = *s;
-    if (s->doubtful) err = Errno::CORRUPT;
-  } else {
-    err = Errno::NO_BLOCK;
-  }
-  kj::Maybe<BlockPiece> piece;
-  if (err == Errno::OK) {
-    auto read = co_await parts->store.read(block, params.getOffset(), params.getBytes());
-    if (read.ok()) {
-      piece = kj::mv(*read);
-    } else {
-      err = read.err();
-      if (err == Errno::CORRUPT) parts->bad.found(block);
-    }
-  }
   auto results = context.getResults();
-  results.setErr(err);
-  KJ_IF_MAYBE(p, piece) {
-    describe(block, {stored, parts->store.digest(block)}, results.initState());
-    if (params.getOffset() == 0) co_await tellLayout(parts->store, block, results);
-    results.setData(p->data);
-    auto sums = results.initSums(static_cast<uint32_t>(p->sums.size()));
-    for (uint32_t i = 0; i < p->sums.size(); ++i) sums.set(i, p->sums[i]);
-  }
-}
-
-Task<void> syncedOne(AccessParts* parts, SyncedContext context) {
-  auto params = context.getParams();
-  auto at = fromWire(params.getAt());
-  auto err = co_await parts->replication.receiver.finishResync(at, ChainId(params.getChain()));
-  context.getResults().setErr(err);
+  auto found = parts->store.find(block);
+  if (found == nullptr) co_return results.setErr(Errno::NO_BLOCK);
+  auto stored = KJ_ASSERT_NONNULL(found);
+  if (stored.doubtful) co_return results.setErr(Errno::CORRUPT);
+  auto piece = co_await parts->store.read(block, params.getOffset(), params.getBytes());
+  if (piece.err() == Errno::CORRUPT) parts->bad.found(block);
+  if (!piece.ok()) co_return results.setErr(piece.err());
+  describe(block, {stored, parts->store.digest(block)}, results.initState());
+  if (params.getOffset() == 0) co_await tellLayout(parts->store, block, results);
+  results.setData(piece->data);
+  results.setSums(piece->sums.asPtr());
 }
 
 Task<void> reserveOne(AccessParts* parts, ReserveContext context) {
   auto params = context.getParams();
-  auto at = fromWire(params.getAt());
-  UpdateShape shape{
+  auto sender = fromWire(params.getAt());
+  BlockUpdate shape{
       BlockId(params.getBlock()), {{params.getOffset(), params.getBytes()}}, params.getClearFrom()};
-  if (params.hasUpdate()) shape = shapeOf(params.getUpdate(), 0, UpdateFields::ALL);
-  if (shape.check() != Errno::OK) {
-    context.getResults().setErr(Errno::INVAL);
-    co_return;
-  }
-  auto answer = co_await parts->replication.reservations.reserveForPredecessor(at, kj::mv(shape));
+  if (params.hasUpdate()) shape = shapeFromWire(params.getUpdate(), 0, UpdateFields::ALL);
+  if (shape.checkShape() != Errno::OK) co_return context.getResults().setErr(Errno::INVAL);
+  auto answer =
+      co_await parts->replication.reservations.reserveForPredecessor(sender, kj::mv(shape));
   context.getResults().setErr(answer.err);
   context.getResults().setRoomy(answer.hasHeadroom);
 }
@@ -301,45 +259,38 @@ void describe(BlockId block, const ListedBlock& listed, schema::BlockState::Buil
 }
 
 kj::Promise<void> BlockReplica::apply(ApplyContext context) {
-  return calls_->run(
-      [this, context]() -> kj::Promise<void> { return applyAlone(&parts_, context); });
+  return calls_->run(applyAlone, &parts_, context);
 }
 kj::Promise<void> BlockReplica::applySmall(ApplySmallContext context) {
-  return calls_->run([this, context]() -> kj::Promise<void> {
-    return applyAll(&parts_, context, UpdateFields::PLAIN);
-  });
+  return calls_->run(applyAll<ApplySmallContext>, &parts_, context, UpdateFields::PLAIN);
 }
 kj::Promise<void> BlockReplica::applyUpdates(ApplyUpdatesContext context) {
-  return calls_->run([this, context]() -> kj::Promise<void> {
-    return applyAll(&parts_, context, UpdateFields::ALL);
-  });
+  return calls_->run(applyAll<ApplyUpdatesContext>, &parts_, context, UpdateFields::ALL);
 }
 kj::Promise<void> BlockReplica::install(InstallContext context) {
-  return calls_->run(
-      [this, context]() -> kj::Promise<void> { return installOne(&parts_, context); });
+  return calls_->run(installOne, &parts_, context);
 }
 kj::Promise<void> BlockReplica::inventory(InventoryContext context) {
-  return calls_->run(
-      [this, context]() -> kj::Promise<void> { return inventoryOne(&parts_, context); });
+  return calls_->run(inventoryOne, &parts_, context);
 }
 kj::Promise<void> BlockReplica::remove(RemoveContext context) {
-  return calls_->run(
-      [this, context]() -> kj::Promise<void> { return removeMany(&parts_, context); });
+  return calls_->run(removeMany, &parts_, context);
 }
 kj::Promise<void> BlockReplica::fetch(FetchContext context) {
-  return calls_->run([this, context]() -> kj::Promise<void> { return fetchOne(&parts_, context); });
+  return calls_->run(fetchOne, &parts_, context);
 }
 kj::Promise<void> BlockReplica::synced(SyncedContext context) {
-  return calls_->run(
-      [this, context]() -> kj::Promise<void> { return syncedOne(&parts_, context); });
+  return calls_->run([&]() {
+    auto params = context.getParams();
+    return replyWith(context, parts_.replication.receiver.finishResync(fromWire(params.getAt()),
+                                                                       ChainId(params.getChain())));
+  });
 }
 kj::Promise<void> BlockReplica::summary(SummaryContext context) {
-  return calls_->run(
-      [this, context]() -> kj::Promise<void> { return summarize(&parts_, context); });
+  return calls_->run(summarize, &parts_, context);
 }
 kj::Promise<void> BlockReplica::reserve(ReserveContext context) {
-  return calls_->run(
-      [this, context]() -> kj::Promise<void> { return reserveOne(&parts_, context); });
+  return calls_->run(reserveOne, &parts_, context);
 }
 
 }  // namespace dfs

@@ -9,6 +9,7 @@
 // nothing runs, and run() calls nothing.
 
 #include "common/async/background_tasks.h"
+#include "common/base/outcome.h"
 
 #include <kj/async.h>
 #include <kj/debug.h>
@@ -20,9 +21,9 @@ namespace dfs {
 
 class Calls final : public kj::Refcounted {
  public:
-  template <typename F> kj::Promise<void> run(F start) {
+  template <typename F, typename... Args> kj::Promise<void> run(F start, Args... args) {
     if (tasks_.get() == nullptr) return KJ_EXCEPTION(DISCONNECTED, "this daemon is stopping");
-    kj::Promise<void> work = start();
+    kj::Promise<void> work = start(args...);
     auto place = open_.insert(open_.end(), ++begun_);
     work = work.attach(kj::defer([this, place]() { open_.erase(place); }));
     auto paf = kj::newPromiseAndFulfiller<void>();
@@ -48,5 +49,9 @@ class Calls final : public kj::Refcounted {
   std::set<uint64_t> open_;
   kj::Own<BackgroundTasks> tasks_ = kj::heap<BackgroundTasks>("a call ended");
 };
+
+template <typename Context> kj::Promise<void> replyWith(Context context, kj::Promise<Errno> work) {
+  return work.then([context](Errno err) mutable { context.getResults().setErr(err); });
+}
 
 }  // namespace dfs

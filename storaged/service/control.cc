@@ -46,15 +46,8 @@ Task<void> verifyOne(AccessParts* parts, VerifyContext context) {
   context.getResults().setErr(err);
 }
 
-template <typename Context> kj::Promise<void> answer(Context context, kj::Promise<Errno> work) {
-  return work.then([context](Errno err) mutable { context.getResults().setErr(err); });
-}
-
 RequestContext inEpoch(const ViewKeeper& keeper, uint64_t epoch) {
-  RequestContext at;
-  at.epoch = epoch;
-  at.cluster = keeper.view().cluster.low;
-  return at;
+  return {.session = {}, .epoch = epoch, .cluster = keeper.view().cluster.low};
 }
 
 kj::Promise<BlockPage> pageOf(AccessParts& parts, uint64_t above, uint32_t blocksWanted,
@@ -73,8 +66,7 @@ Task<void> prefetchAll(BlockStore& store, capnp::List<uint64_t>::Reader blocks) 
 }  // namespace
 
 kj::Promise<void> Control::remove(RemoveContext context) {
-  return calls_->run(
-      [this, context]() -> kj::Promise<void> { return removeFreed(&parts_, context); });
+  return calls_->run(removeFreed, &parts_, context);
 }
 
 kj::Promise<void> Control::inventory(InventoryContext context) {
@@ -102,11 +94,11 @@ kj::Promise<void> Control::afterPrefetch(Context context, Answer reply) {
 kj::Promise<void> Control::intact(IntactContext context) {
   return afterPrefetch(context, [this, context]() mutable -> kj::Promise<void> {
     auto blocks = context.getParams().getBlocks();
-    if (blocks.size() > kInventoryBlocksMax) return answer(context, Errno::INVAL);
+    if (blocks.size() > kInventoryBlocksMax) return replyWith(context, Errno::INVAL);
     auto bytes = context.getResults().initBytes(blocks.size());
     for (uint32_t i = 0; i < blocks.size(); ++i) {
       BlockId block(blocks[i]);
-      if (!parts_.keeper.serves(block.chain())) return answer(context, Errno::WRONG_EPOCH);
+      if (!parts_.keeper.serves(block.chain())) return replyWith(context, Errno::WRONG_EPOCH);
       auto length = parts_.store.find(block).orDefault(StoredBlock()).length;
       auto bad = parts_.bad.all().find(block);
       bool lost = bad != parts_.bad.all().end() && bad->second.lost;
@@ -118,14 +110,14 @@ kj::Promise<void> Control::intact(IntactContext context) {
 
 kj::Promise<void> Control::extents(ExtentsContext context) {
   return afterPrefetch(context, [this, context]() mutable -> kj::Promise<void> {
-    auto at = inEpoch(parts_.keeper, context.getParams().getChainEpoch());
+    auto sender = inEpoch(parts_.keeper, context.getParams().getChainEpoch());
     auto blocks = context.getParams().getBlocks();
-    if (blocks.size() > kInventoryBlocksMax) return answer(context, Errno::INVAL);
+    if (blocks.size() > kInventoryBlocksMax) return replyWith(context, Errno::INVAL);
     auto list = context.getResults().initExtents(blocks.size());
     for (uint32_t i = 0; i < blocks.size(); ++i) {
       BlockId block(blocks[i]);
-      auto refusal = parts_.keeper.admits(at, block.chain());
-      if (refusal != Errno::OK) return answer(context, refusal);
+      auto refusal = parts_.keeper.admits(sender, block.chain());
+      if (refusal != Errno::OK) return replyWith(context, refusal);
       auto stored = parts_.store.find(block).orDefault(StoredBlock());
       list[i].setEpoch(stored.at.epoch);
       list[i].setVersion(stored.at.version);
@@ -143,10 +135,10 @@ kj::Promise<void> Control::trim(TrimContext context) {
   return calls_->run([this, context]() mutable {
     auto params = context.getParams();
     auto to = params.getTo();
-    auto at = inEpoch(parts_.keeper, params.getChainEpoch());
-    return answer(context,
-                  parts_.replication.head.trim(at, BlockId(params.getBlock()),
-                                               {to.getEpoch(), to.getVersion()}, to.getLength()));
+    auto sender = inEpoch(parts_.keeper, params.getChainEpoch());
+    return replyWith(
+        context, parts_.replication.head.trim(sender, BlockId(params.getBlock()),
+                                              {to.getEpoch(), to.getVersion()}, to.getLength()));
   });
 }
 
@@ -166,8 +158,8 @@ kj::Promise<void> Control::keepBackup(KeepBackupContext context) {
   return calls_->run([this, context]() mutable {
     auto params = context.getParams();
     auto name = BackupName::parse(params.getName());
-    if (!name) return answer(context, Errno::INVAL);
-    return answer(
+    if (!name) return replyWith(context, Errno::INVAL);
+    return replyWith(
         context, parts_.backups.put(*name, params.getOffset(), params.getData(), params.getKept()));
   });
 }
@@ -182,8 +174,8 @@ kj::Promise<void> AdminAccess::scrub(ScrubContext) {
 kj::Promise<void> AdminAccess::mend(MendContext context) {
   return calls_->run([this, context]() mutable {
     auto params = context.getParams();
-    return answer(context, parts_.replication.repair.mend(NodeId(params.getFrom()),
-                                                          BlockId(params.getBlock())));
+    return replyWith(context, parts_.replication.repair.mend(NodeId(params.getFrom()),
+                                                             BlockId(params.getBlock())));
   });
 }
 
@@ -216,8 +208,7 @@ kj::Promise<void> AdminAccess::blocks(BlocksContext context) {
 }
 
 kj::Promise<void> AdminAccess::verify(VerifyContext context) {
-  return calls_->run(
-      [this, context]() -> kj::Promise<void> { return verifyOne(&parts_, context); });
+  return calls_->run(verifyOne, &parts_, context);
 }
 
 }  // namespace dfs

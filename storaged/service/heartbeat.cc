@@ -43,13 +43,15 @@ Heartbeat::Heartbeat(Env& env, Announcement announcement, ViewKeeper& keeper, Bl
       control_(kj::mv(control)),
       adopt_(kj::mv(adopt)),
       backoff_(env, 50, 1'000),
-      tasks_(*this) {
+      tasks_([this](kj::Exception&& e) {
+        KJ_LOG(ERROR, "the connection to the name server is lost", e);
+        giveUp(kj::mv(e));
+      }) {
   tasks_.add(run());
   tasks_.add(settle());
 }
 
-void Heartbeat::taskFailed(kj::Exception&& e) {
-  KJ_LOG(ERROR, "the connection to the name server is lost", e);
+void Heartbeat::giveUp(kj::Exception&& e) {
   if (failed_.fulfiller->isWaiting()) failed_.fulfiller->reject(kj::mv(e));
 }
 
@@ -81,8 +83,7 @@ Task<void> Heartbeat::linkToLeader() {
 
 Task<void> Heartbeat::run() {
   co_await refuseIfMarked(env_.disk);
-  auto heard = co_await readMoment(&env_);
-  heard_ = heard;
+  heard_ = co_await readMoment(&env_);
   tasks_.add(remember());
   co_await linkToLeader();
   for (;;) {
@@ -181,8 +182,7 @@ Task<bool> Heartbeat::registerAnew() {
   req.setSince(store_.since());
   req.setControl(control_);
   auto& saw = announcement_.start.saw;
-  auto diskSaw = req.initDiskSaw(static_cast<uint32_t>(saw.size()));
-  for (uint32_t i = 0; i < saw.size(); ++i) diskSaw.set(i, saw[i]);
+  req.setDiskSaw(kj::arrayPtr(saw.data(), saw.size()));
   req.setUntouched(announcement_.start.wasClean && keeper_.untouched() &&
                    store_.uncertain().empty());
   req.setVersion(kRegistryVersion);
@@ -200,9 +200,7 @@ Task<bool> Heartbeat::registerAnew() {
   isClone_ = err == Errno::EXIST;
   if (err == Errno::WRONG_CLUSTER) {
     auto why = kj::str("this store belongs to another cluster: ", answer.getWhy());
-    if (failed_.fulfiller->isWaiting()) {
-      failed_.fulfiller->reject(KJ_EXCEPTION(FAILED, kj::mv(why)));
-    }
+    giveUp(KJ_EXCEPTION(FAILED, kj::mv(why)));
     co_return false;
   }
   if (err == Errno::INVAL && refused_.fulfiller->isWaiting()) {
@@ -220,9 +218,7 @@ Task<bool> Heartbeat::registerAnew() {
   if (version > kRegistryVersion) {
     auto why = tooNew("what this name server says to storage daemons", version, kRegistryVersion,
                       "install the newer dfs-storaged");
-    if (failed_.fulfiller->isWaiting()) {
-      failed_.fulfiller->reject(KJ_EXCEPTION(FAILED, kj::mv(why)));
-    }
+    giveUp(KJ_EXCEPTION(FAILED, kj::mv(why)));
     co_return false;
   }
   if (answer.getMoment().getLeap() != heard_.leap) announcement_.start.wasClean = false;  // H6
@@ -231,9 +227,7 @@ Task<bool> Heartbeat::registerAnew() {
   auto id = NodeId(answer.getId());
   auto& own = announcement_.identity.cluster;
   if (own && own != cluster) {
-    if (failed_.fulfiller->isWaiting()) {
-      failed_.fulfiller->reject(KJ_EXCEPTION(FAILED, "the name server is another cluster's"));
-    }
+    giveUp(KJ_EXCEPTION(FAILED, "the name server is another cluster's"));
     co_return false;
   }
   registration_ = answer.getRegistration();
@@ -250,8 +244,7 @@ Task<bool> Heartbeat::registerAnew() {
   }
   keeper_.registered(id, cluster, announcement_.start.incarnation);
   hadRight_ = keeper_.mayServe();
-  auto got = co_await fetchView(0);
-  co_return got;
+  co_return co_await fetchView(0);
 }
 
 Task<bool> Heartbeat::fetchView(uint64_t known) {

@@ -10,6 +10,7 @@
 //   4. viewSettled is told only when no update of a session that is dead in that view is uncommitted
 //      here, what sessions wrote before is synced, and recovery is over (C3).
 
+#include "common/async/background_tasks.h"
 #include "common/async/retry.h"
 #include "common/cluster/leader_link.h"
 #include "storaged/block/block_store.h"
@@ -42,7 +43,7 @@ struct Announcement {
   std::function<void(schema::Registration::Report::Builder)> report;  // all but what is held
 };
 
-class Heartbeat final : private kj::TaskSet::ErrorHandler {
+class Heartbeat final {
  public:
   using Adopt = kj::Function<kj::Promise<void>(Uuid cluster)>;
   // Makes a first registration's cluster durable in the store's identity.
@@ -76,7 +77,7 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
   void fill(schema::Space::Builder b);
   void fill(schema::Registration::Report::Builder b);
   void trouble(kj::StringPtr what, const kj::Exception& e);
-  void taskFailed(kj::Exception&& e) override;
+  void giveUp(kj::Exception&& e);  // breaks failed()
 
   Env& env_;
   Announcement announcement_;
@@ -108,7 +109,7 @@ class Heartbeat final : private kj::TaskSet::ErrorHandler {
   std::string broken_;
   std::string lastError_;
   kj::Promise<void> savingMembers_ = nullptr;
-  kj::TaskSet tasks_;
+  BackgroundTasks tasks_;
 };
 
 }  // namespace dfs

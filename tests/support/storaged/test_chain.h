@@ -230,13 +230,13 @@ struct World {
     u.setWindowFrom(1);
     u.setClearFrom(kBlockBytes);
   }
-  kj::Promise<Errno> updating(uint32_t i, uint64_t sequence, const UpdateShape& shape,
+  kj::Promise<Errno> updating(uint32_t i, uint64_t sequence, const BlockUpdate& shape,
                               const std::string& text, uint32_t validEnd = 0) {
     auto req = daemon(i).updateRequest();
     auto write = req.initWrites(1)[0];
     fill(write, sequence, 1, "-");
     auto u = write.getUpdate();
-    toWire(shape, u);
+    shapeToWire(shape, u);
     u.setValidEnd(validEnd);
     u.setData(kj::arrayPtr(text.data(), text.size()).asBytes());
     kj::Vector<uint64_t> sums;
@@ -252,7 +252,7 @@ struct World {
         .then(kj::mv(answered), [](kj::Exception&&) { return Errno::AGAIN; })
         .eagerlyEvaluate(nullptr);
   }
-  Errno update(const UpdateShape& shape, const std::string& text, uint32_t validEnd = 0) {
+  Errno update(const BlockUpdate& shape, const std::string& text, uint32_t validEnd = 0) {
     return sim.wait(updating(1, ++lastSequence, shape, text, validEnd));
   }
   BlockStore& store(uint32_t i) { return stores[i].server->store(); }

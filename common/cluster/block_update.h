@@ -1,0 +1,62 @@
+#pragma once
+// One atomic change of a block, as clients and stores describe it, and its form on the wire.
+// schema::Update explains the fields.
+//
+// Thread: any; a value. It does not own its data.
+
+#include "common/base/ids.h"
+#include "common/base/unit_set.h"
+
+#include <rpc-schema/storage.capnp.h>
+
+#include <algorithm>
+#include <vector>
+
+namespace dfs {
+
+struct BlockUpdate {
+  // Its shape, which is enough to reserve space for it.
+  BlockId block = {};
+  std::vector<BlockSpan> spans = {};  // of the data; ascending, disjoint, none empty
+  uint32_t clearFrom = kBlockBytes;
+  BlockId base = {};
+  BlockSpan hole = {};
+  BlockSpan allocate = {};
+
+  kj::ArrayPtr<const kj::byte> data = {};  // of all spans; at most kWriteBytesMax
+  uint32_t validEnd = 0;                   // only the head uses it
+  bool sync = false;
+  bool punch = false;
+
+  static BlockUpdate write(uint32_t offset, kj::ArrayPtr<const kj::byte> data, bool punch = false) {
+    return {.spans = {{offset, static_cast<uint32_t>(data.size())}}, .data = data, .punch = punch};
+  }
+  uint32_t end() const { return std::max(spans.empty() ? 0 : spans.back().end(), allocate.end()); }
+  // The block is at least this long afterwards.
+  bool overwrites(uint32_t length) const {
+    return !spans.empty() && spans[0].offset == 0 && spans[0].bytes >= length;
+  }
+  bool isPlain() const {
+    // Daemons of every release understand it.
+    return spans.size() == 1 && !hasBase() && hole.bytes == 0 && allocate.bytes == 0;
+  }
+  bool hasBase() const { return base != BlockId(); }
+  bool needsFinalFormat() const { return hasBase() || allocate.bytes != 0; }  // B9
+  Errno checkShape() const;                                                   // INVAL, TOO_LARGE
+};
+
+enum class UpdateFields { PLAIN, ALL };  // that count in an RPC; the others are ignored
+
+BlockUpdate shapeFromWire(schema::Update::Reader r, size_t dataBytes, UpdateFields fields);
+BlockUpdate fromWire(schema::Update::Reader r, UpdateFields fields);  // the data stays in `r`
+// Neither checks anything.
+
+void shapeToWire(const BlockUpdate& update, schema::Update::Builder b);
+// Unless the update is plain, it can be read without the data.
+
+enum class UpdateHop { TO_HEAD, TO_SUCCESSOR };
+
+void toWire(const BlockUpdate& update, kj::ArrayPtr<const uint64_t> sums, RequestId request,
+            uint64_t windowFrom, UpdateHop hop, schema::Update::Builder b);
+
+}  // namespace dfs
