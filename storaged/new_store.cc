@@ -47,27 +47,23 @@ Task<Errno> askLeader(Env* env, LeaderLink* nameserver, NewStoreQuestion questio
   co_return Errno::OK;
 }
 
-Task<NewStore> ask(Env* env, NewStoreQuestion question) {
-  auto identity = co_await readIdentity(*env);
+}  // namespace
+
+Task<NewStore> mayBeginStore(Env& env, NewStoreQuestion question) {
+  auto identity = co_await readIdentity(env);
   if (identity != nullptr) co_return NewStore::MAY_BEGIN;
-  auto told = co_await env->disk.remove(kNewStoreWord);
+  auto told = co_await env.disk.remove(kNewStoreWord);
   if (told == Errno::OK) co_return NewStore::MAY_BEGIN;
 
-  LeaderLink nameserver(*env, question.nameservers);
-  kj::Promise<Errno> asked = askLeader(env, &nameserver, kj::mv(question));
-  auto answer = co_await attempt(withTimeout(*env, kAnswerMs, kj::mv(asked)));
+  LeaderLink nameserver(env, question.nameservers);
+  kj::Promise<Errno> asked = askLeader(&env, &nameserver, kj::mv(question));
+  auto answer = co_await attempt(withTimeout(env, kAnswerMs, kj::mv(asked)));
   KJ_IF_MAYBE(err, answer.value) {
     if (*err == Errno::OK) co_return NewStore::MAY_BEGIN;
     co_return *err == Errno::EXIST ? NewStore::IS_KNOWN : NewStore::NO_ANSWER;
   }
   bool older = KJ_ASSERT_NONNULL(answer.failure).getType() == kj::Exception::Type::UNIMPLEMENTED;
   co_return older ? NewStore::MAY_BEGIN : NewStore::NO_ANSWER;
-}
-
-}  // namespace
-
-kj::Promise<NewStore> mayBeginStore(Env& env, NewStoreQuestion question) {
-  return ask(&env, kj::mv(question));
 }
 
 }  // namespace dfs

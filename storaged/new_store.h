@@ -7,6 +7,7 @@
 //
 // Thread: the loop's. Owner: main().
 
+#include "common/async/task.h"
 #include "common/base/env.h"
 
 #include <string>
@@ -26,7 +27,7 @@ struct NewStoreQuestion {
   std::vector<std::string> addresses = {};
 };
 
-kj::Promise<NewStore> mayBeginStore(Env& env, NewStoreQuestion question);
+Task<NewStore> mayBeginStore(Env& env, NewStoreQuestion question);  // `env` outlives it
 // MAY_BEGIN also if there is a store. Otherwise nothing was written: ask again, of the directory opened anew. Throws with a
 // sentence if a store has lost its identity. A name server that knows no such question says yes.
 

@@ -349,8 +349,7 @@ std::string StorageServer::Impl::statusJson() {
     auto state = keeper.stateIn(c.first);
     serving += state == MemberState::SERVING;
     syncing += state == MemberState::SYNCING;
-    waiting += c.second.stateOf(keeper.self()) != nullptr && state != MemberState::SERVING &&
-               state != MemberState::SYNCING;
+    waiting += c.second.stateOf(keeper.self()) != nullptr && !takesUpdates(state);
     head += c.second.head().orDefault(NodeId()) == keeper.self() && keeper.self();
   }
   return toJson(
@@ -420,6 +419,11 @@ std::string StorageServer::Impl::metrics() {
   w.gauge("dfs_store_free_bytes", "Free space on the disk.", static_cast<double>(space.freeBytes));
   w.gauge("dfs_store_blocks", "Blocks on this store.", static_cast<double>(store->blockCount()));
   return w.finish();
+}
+
+StoreSeam diskStore() {
+  return {[](Env& env) { return openBlockStore(env); }, [](Env& env) { return readIdentity(env); },
+          [](Env& env, StoreIdentity identity) { return writeIdentity(env, identity); }};
 }
 
 StorageServer::StorageServer(Env& env, StorageOptions options, StoreSeam seam)

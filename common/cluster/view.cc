@@ -9,10 +9,6 @@
 namespace dfs {
 namespace {
 
-bool takesUpdates(MemberState state) {
-  return state == MemberState::SERVING || state == MemberState::SYNCING;
-}
-
 std::string text(capnp::Text::Reader r) {
   return std::string(r.begin(), r.size());
 }

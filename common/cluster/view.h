@@ -23,6 +23,10 @@ enum class LinkFault { NONE, SLOW, DROPS_LARGE, NO_ANSWER };  // between two sto
 
 inline constexpr uint64_t kUpToDate = UINT64_MAX - 1;  // PERSISTED, as in schema::Member
 
+inline bool takesUpdates(MemberState state) {
+  return state == MemberState::SERVING || state == MemberState::SYNCING;
+}
+
 struct ChainMember {
   NodeId node;
   MemberState state = MemberState::OFFLINE;

@@ -300,8 +300,7 @@ Task<bool> Session::claimAll(schema::Session::Client client) {
   auto all = listener_->claims();
   auto& claims = all.leases;
   auto& locks = all.locks;
-  size_t from = 0, lockFrom = 0;
-  do {
+  for (size_t from = 0, lockFrom = 0;;) {
     size_t count = kj::min(claims.size() - from, size_t(kClaimsPerCallMax));
     size_t lockCount = kj::min(locks.size() - lockFrom, size_t(kClaimsPerCallMax) - count);
     bool last = from + count == claims.size() && lockFrom + lockCount == locks.size();
@@ -328,8 +327,7 @@ Task<bool> Session::claimAll(schema::Session::Client client) {
     if (answer.getErr() != Errno::OK) co_return false;
     from += count;
     if (last) co_return true;
-  } while (from < claims.size() || lockFrom < locks.size());
-  co_return true;
+  }
 }
 
 Task<void> Session::renewFor(uint64_t number, schema::Session::Client client) {
@@ -363,30 +361,27 @@ Task<void> Session::renewFor(uint64_t number, schema::Session::Client client) {
   }
 }
 
-kj::Promise<void> Session::end() {
-  auto run = [](Session& self) -> Task<void> {
-    if (self.isAttaching_) {
-      // The name server may have opened the session already, and would keep it for an hour.
-      auto late = self.env_.clock.timer().afterDelay(kSilenceMs * kj::MILLISECONDS);
-      co_await self.attachEnded_.next().exclusiveJoin(kj::mv(late));
+Task<void> Session::end() {
+  if (isAttaching_) {
+    // The name server may have opened the session already, and would keep it for an hour.
+    auto late = env_.clock.timer().afterDelay(kSilenceMs * kj::MILLISECONDS);
+    co_await attachEnded_.next().exclusiveJoin(kj::mv(late));
+  }
+  while (attached()) {
+    auto client = co_await whenAttached();
+    auto number = attachCount_;
+    ending_ = true;
+    kj::Promise<capnp::Response<schema::Session::EndResults>> sent = client.endRequest().send();
+    auto tried = co_await attempt(withTimeout(env_, kSessionLeaseMs, kj::mv(sent)));
+    if (tried.value != nullptr) {
+      if (options_.sessionAt != nullptr) *options_.sessionAt = 0;
+      break;  // whatever it says, the session is at its end
     }
-    while (self.attached()) {
-      auto client = co_await self.whenAttached();
-      auto number = self.attachCount_;
-      self.ending_ = true;
-      kj::Promise<capnp::Response<schema::Session::EndResults>> sent = client.endRequest().send();
-      auto tried = co_await attempt(withTimeout(self.env_, kSessionLeaseMs, kj::mv(sent)));
-      if (tried.value != nullptr) {
-        if (self.options_.sessionAt != nullptr) *self.options_.sessionAt = 0;
-        break;  // whatever it says, the session is at its end
-      }
-      self.disconnect(number);
-    }
-    self.ending_ = true;
-    self.capability_ = nullptr;
-    self.broken_.wake();
-  };
-  return run(*this);
+    disconnect(number);
+  }
+  ending_ = true;
+  capability_ = nullptr;
+  broken_.wake();
 }
 
 void Session::save(schema::ClientState::SessionState::Builder to) {

@@ -54,7 +54,7 @@ class Session {
   void start(SessionListener& listener);  // which outlives the tasks
   kj::Promise<void> ready();
   // The first session exists. Throws with a message for the user if the cluster refuses.
-  kj::Promise<void> end();
+  Task<void> end();
   // A clean unmount. No call may follow.
   void save(schema::ClientState::SessionState::Builder to);      // REQUIRES: it is attached
   void restore(schema::ClientState::SessionState::Reader from);  // before start()

@@ -9,6 +9,11 @@ constexpr uint64_t kDirectMs = 1'500;      // to be reached directly, before oth
 constexpr uint64_t kPauseMs = 200;         // between rounds
 constexpr uint32_t kAskedAtOnce = 3;       // of the others, in each round
 
+kj::Promise<schema::StoreDoor::Client> doorOf(Peer& peer) {
+  return peer.connected().then(
+      [](capnp::Capability::Client c) { return c.castAs<schema::StoreDoor>(); });
+}
+
 }  // namespace
 
 struct StoreDoors::Entry {
@@ -100,8 +105,7 @@ kj::Promise<schema::StorageDaemon::Client> StoreDoors::open(NodeId node, bool bu
 kj::Promise<StoreDoors::Door> StoreDoors::reach(NodeId node, bool bulk) {
   auto& peer = entry(node).peer(bulk);
   if (!peer.isConnected()) return reachSomehow(node, bulk);
-  return peer.connected().then(
-      [](capnp::Capability::Client c) { return c.castAs<schema::StoreDoor>(); });
+  return doorOf(peer);
 }
 
 Task<StoreDoors::Door> StoreDoors::reachSomehow(NodeId node, bool bulk) {
@@ -114,10 +118,7 @@ Task<StoreDoors::Door> StoreDoors::reachSomehow(NodeId node, bool bulk) {
       to.seeking = true;
       tasks_.add(keepDetour(node));
     }
-    auto direct =
-        to.peer(bulk).connected().then([](capnp::Capability::Client c) -> kj::Maybe<Door> {
-          return c.castAs<schema::StoreDoor>();
-        });
+    auto direct = doorOf(to.peer(bulk)).then([](Door door) -> kj::Maybe<Door> { return door; });
     auto other = to.wayChanged.next().then([]() -> kj::Maybe<Door> { return nullptr; });
     auto reached = co_await direct.exclusiveJoin(kj::mv(other));
     KJ_IF_MAYBE(door, reached) co_return kj::mv(*door);
@@ -143,10 +144,7 @@ Task<void> StoreDoors::keepDetour(NodeId node) {
       co_return;  // nobody can reach it; who asks again begins anew
     auto number = to.control.connectionNumber();
     auto patience = to.control.isConnected() ? kPingAnswerMs : kDirectMs;
-    auto direct = co_await answers(to.control.connected().then([](capnp::Capability::Client c) {
-      return c.castAs<schema::StoreDoor>();
-    }),
-                                   patience);
+    auto direct = co_await answers(doorOf(to.control), patience);
     if (direct) co_return;
     if (to.control.connectionNumber() == number) to.control.disconnect();
     KJ_IF_MAYBE(detour, to.detour) {
@@ -154,8 +152,7 @@ Task<void> StoreDoors::keepDetour(NodeId node) {
       if (good) continue;
       to.setDetour(nullptr);
     }
-    auto looked = findDetour(node, round);
-    co_await kj::mv(looked);
+    co_await findDetour(node, round);
     if (to.detour == nullptr) co_await env_.clock.timer().afterDelay(kPauseMs * kj::MILLISECONDS);
   }
 }

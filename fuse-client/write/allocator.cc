@@ -38,11 +38,9 @@ Allocator::Allocator(MetadataClient& metadata, FileLeases& leases, Attributes& a
 
 Task<Errno> Allocator::fallocate(kj::Own<File> file, SpaceChange change, Range range, bool keepSize,
                                  Requester requester) {
-  if (change == SpaceChange::PUNCH) {
-    auto punched =
-        co_await detached<Errno>(tasks_, erase(kj::mv(file), change, range, kj::mv(requester)));
-    co_return punched;
-  }
+  if (change == SpaceChange::PUNCH)
+    co_return co_await detached<Errno>(tasks_,
+                                       erase(kj::mv(file), change, range, kj::mv(requester)));
   auto attr = co_await attributes_.get(file->ino(), AttrPurpose::OWN);
   if (!attr.ok()) co_return attr.err();
   auto before = attr->size;
@@ -126,8 +124,7 @@ Task<Errno> Allocator::allocatePiece(kj::Own<File> file, Range range, bool keepS
   kj::Vector<kj::Promise<Errno>> blocks;
   for (auto at = range.first; at < end; at = (at / blockBytes + 1) * blockBytes) {
     auto part = partAt(at, end, blockBytes);
-    kj::Promise<Errno> one = zeros_.allocateBlock(leased, part.index, part.from, part.to);
-    blocks.add(kj::mv(one));
+    blocks.add(zeros_.allocateBlock(leased, part.index, part.from, part.to));
   }
   auto done = co_await kj::joinPromises(blocks.releaseAsArray());
   if (leased.valid()) leased.addCharge(kj::mv(*charge));  // also for a partial success

@@ -132,7 +132,8 @@ Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockU
     // The block's own chain is tried first: a move needs the room twice.
     auto err = Errno::OK;
     if (updating.plan.block.value != 0) {
-      err = co_await updateInPlace(updating);
+      auto clearFrom = old == Old::CLEARED ? 0 : updating.plan.clearFrom;
+      err = co_await send(updating, updating.plan.block, clearFrom);
       if (err == Errno::NO_BLOCK && updating.keeps) co_return Errno::IO;
       if (err != Errno::NO_BLOCK && err != Errno::NO_SPACE) co_return err;
     } else if (updating.keeps && storage_.writer().sharesUnits()) {
@@ -150,11 +151,6 @@ Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockU
     if (pauseMs == nullptr) co_return err;
     co_await env_.clock.timer().afterDelay(KJ_ASSERT_NONNULL(pauseMs) * kj::MILLISECONDS);
   }
-}
-
-Task<Errno> BlockWriter::updateInPlace(Updating& updating) {
-  return send(updating, updating.plan.block,
-              updating.old == Old::CLEARED ? 0 : updating.plan.clearFrom);
 }
 
 Task<Errno> BlockWriter::updateOnBase(Updating& updating) {

@@ -45,7 +45,6 @@ class BlockWriter {
   Task<Errno> writeQueued(LeasedFile& leased, uint64_t index, QueuedWrites::Write write,
                           uint64_t hurries);
   // Each of these tries one place, and changes the row if it succeeds.
-  Task<Errno> updateInPlace(Updating& updating);
   Task<Errno> updateOnBase(Updating& updating);  // a new block that shares the old one's units (B7)
   Task<Errno> updateElsewhere(Updating& updating, kj::Maybe<ChainId> notOn);
   Task<Errno> send(Updating& updating, BlockId block, uint32_t clearFrom, BlockId base = {});

@@ -32,8 +32,7 @@ Task<Outcome<uint64_t>> RangeCopier::copyRange(kj::Own<Copy> copy) {
     bool alike = within != 0 && within == copy->toOffset % blockBytes;
     if (alike) bytes = kj::min(bytes, blockBytes - within);
   }
-  auto done = co_await copyBytes(*copy, kj::min(bytes, kCopyBytesMax));
-  co_return kj::mv(done);
+  co_return co_await copyBytes(*copy, kj::min(bytes, kCopyBytesMax));
 }
 
 Task<Outcome<uint64_t>> RangeCopier::copyBytes(Copy& copy, uint64_t bytes) {

@@ -34,12 +34,9 @@ Task<Errno> IntentLog::prepare(uint64_t number) {
   auto file = kj::mv(*opened);
   auto err = Errno::OK;
   if (file->size() > capacity_) err = co_await file->truncate(capacity_);
-  if (err != Errno::OK) co_return err;
-  err = co_await file->allocate(0, capacity_);
-  if (err != Errno::OK) co_return err;
-  err = co_await file->sync();
-  if (err != Errno::OK) co_return err;
-  err = co_await env_.disk.syncDirectory("intents");
+  if (err == Errno::OK) err = co_await file->allocate(0, capacity_);
+  if (err == Errno::OK) err = co_await file->sync();
+  if (err == Errno::OK) err = co_await env_.disk.syncDirectory("intents");
   if (err != Errno::OK) co_return err;
   prepared_ = kj::mv(file);
   preparedNumber_ = number;

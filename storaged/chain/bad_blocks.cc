@@ -26,12 +26,10 @@ BadBlocks::BadBlocks(Env& env, ViewKeeper& keeper, BlockStore& store, UpdateLock
       store_(store),
       locks_(locks),
       repairer_(repairer),
-      tasks_(*this) {}
-
-void BadBlocks::taskFailed(kj::Exception&& e) {
-  KJ_LOG(ERROR, "repair of bad replicas has stopped", e);
-  tending_ = false;
-}
+      tasks_([this](kj::Exception&& e) {
+        KJ_LOG(ERROR, "repair of bad replicas has stopped", e);
+        tending_ = false;
+      }) {}
 
 uint32_t BadBlocks::Bad::intactBytes() const {
   uint32_t unit = 0;

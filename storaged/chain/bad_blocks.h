@@ -11,6 +11,7 @@
 // member has a good copy, " lost". Written as bad-blocks.new, synced, renamed; what a crash loses of it costs no data, and an entry
 // that is no longer true is looked at like any other.
 
+#include "common/async/background_tasks.h"
 #include "common/async/waiting.h"
 #include "storaged/chain/update_locks.h"
 #include "storaged/chain/view_keeper.h"
@@ -38,7 +39,7 @@ class BlockRepairer {
   // REQUIRES: the caller holds the block's exclusive lock and does not cancel the call.
 };
 
-class BadBlocks final : private kj::TaskSet::ErrorHandler {
+class BadBlocks final {
  public:
   struct Bad {
     BlockVersion at;
@@ -85,7 +86,6 @@ class BadBlocks final : private kj::TaskSet::ErrorHandler {
   Task<void> recheck(BlockId block);
   Task<Errno> verify(BlockId block, UnitSet skipped = {});
   Task<void> save();  // unless the file is up to date
-  void taskFailed(kj::Exception&& e) override;
 
   Env& env_;
   ViewKeeper& keeper_;
@@ -101,7 +101,7 @@ class BadBlocks final : private kj::TaskSet::ErrorHandler {
   bool tending_ = false;
   uint64_t changes_ = 0, saved_ = 0, repaired_ = 0;
   int64_t repairedAtSec_ = 0;
-  kj::TaskSet tasks_;
+  BackgroundTasks tasks_;
 };
 
 }  // namespace dfs

@@ -13,14 +13,7 @@ kj::Promise<kj::Own<UpdateLocks::Lock>> UpdateLocks::enter(BlockId block, bool e
 kj::Promise<kj::Own<UpdateLocks::Lock>> UpdateLocks::queue(BlockId block, bool exclusive) {
   auto& q = queues_[block];
   bool free = q.waiters.empty() && !q.writer && (!exclusive || q.readers == 0);
-  if (free) {
-    if (exclusive) {
-      q.writer = true;
-    } else {
-      ++q.readers;
-    }
-    return kj::heap<Lock>(*this, block, exclusive);
-  }
+  if (free) return grant(q, block, exclusive);
   auto paf = kj::newPromiseAndFulfiller<kj::Own<Lock>>();
   q.waiters.push_back({exclusive, kj::mv(paf.fulfiller)});
   return kj::mv(paf.promise);
@@ -38,8 +31,13 @@ kj::Promise<kj::Own<UpdateLocks::Lock>> UpdateLocks::forUpdate(BlockId block, Bl
 
 kj::Maybe<kj::Own<UpdateLocks::Lock>> UpdateLocks::tryExclusive(BlockId block) {
   if (queues_.count(block) != 0) return nullptr;
-  queues_[block].writer = true;
-  return kj::heap<Lock>(*this, block, true);
+  return grant(queues_[block], block, true);
+}
+
+kj::Own<UpdateLocks::Lock> UpdateLocks::grant(Queue& q, BlockId block, bool exclusive) {
+  q.writer = exclusive;
+  q.readers += !exclusive;
+  return kj::heap<Lock>(*this, block, exclusive);
 }
 
 void UpdateLocks::end(BlockId block, bool exclusive) {
@@ -58,15 +56,10 @@ void UpdateLocks::end(BlockId block, bool exclusive) {
       continue;
     }
     if (q.writer || (first.exclusive && q.readers > 0)) return;
-    if (first.exclusive) {
-      q.writer = true;
-    } else {
-      ++q.readers;
-    }
     auto next = kj::mv(first);
     q.waiters.pop_front();
     // If the waiter is gone by the time this reaches it, the Lock goes with the promise and ends.
-    next.fulfiller->fulfill(kj::heap<Lock>(*this, block, next.exclusive));
+    next.fulfiller->fulfill(grant(q, block, next.exclusive));
   }
   if (!q.writer && q.readers == 0) queues_.erase(it);
 }

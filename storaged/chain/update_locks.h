@@ -62,6 +62,7 @@ class UpdateLocks {
 
   kj::Promise<kj::Own<Lock>> enter(BlockId block, bool exclusive);
   kj::Promise<kj::Own<Lock>> queue(BlockId block, bool exclusive);
+  kj::Own<Lock> grant(Queue& q, BlockId block, bool exclusive);  // REQUIRES: it has no writer
   void end(BlockId block, bool exclusive);
 
   BlockStore& store_;

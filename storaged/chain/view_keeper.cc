@@ -6,10 +6,6 @@
 namespace dfs {
 namespace {
 
-bool takesUpdates(MemberState state) {
-  return state == MemberState::SERVING || state == MemberState::SYNCING;
-}
-
 MemberState stateIn(const View& view, NodeId node, ChainId id) {
   auto chain = view.chain(id);
   if (chain == nullptr) return MemberState::OFFLINE;

@@ -282,8 +282,8 @@ kj::Promise<void> BlockReplica::fetch(FetchContext context) {
 kj::Promise<void> BlockReplica::synced(SyncedContext context) {
   return calls_->run([&]() {
     auto params = context.getParams();
-    return replyWith(context, parts_.replication.receiver.finishResync(fromWire(params.getAt()),
-                                                                       ChainId(params.getChain())));
+    return replyErrno(context, parts_.replication.receiver.finishResync(
+                                   fromWire(params.getAt()), ChainId(params.getChain())));
   });
 }
 kj::Promise<void> BlockReplica::summary(SummaryContext context) {

@@ -50,7 +50,7 @@ class Calls final : public kj::Refcounted {
   kj::Own<BackgroundTasks> tasks_ = kj::heap<BackgroundTasks>("a call ended");
 };
 
-template <typename Context> kj::Promise<void> replyWith(Context context, kj::Promise<Errno> work) {
+template <typename Context> kj::Promise<void> replyErrno(Context context, kj::Promise<Errno> work) {
   return work.then([context](Errno err) mutable { context.getResults().setErr(err); });
 }
 

@@ -94,11 +94,11 @@ kj::Promise<void> Control::afterPrefetch(Context context, Answer reply) {
 kj::Promise<void> Control::intact(IntactContext context) {
   return afterPrefetch(context, [this, context]() mutable -> kj::Promise<void> {
     auto blocks = context.getParams().getBlocks();
-    if (blocks.size() > kInventoryBlocksMax) return replyWith(context, Errno::INVAL);
+    if (blocks.size() > kInventoryBlocksMax) return replyErrno(context, Errno::INVAL);
     auto bytes = context.getResults().initBytes(blocks.size());
     for (uint32_t i = 0; i < blocks.size(); ++i) {
       BlockId block(blocks[i]);
-      if (!parts_.keeper.serves(block.chain())) return replyWith(context, Errno::WRONG_EPOCH);
+      if (!parts_.keeper.serves(block.chain())) return replyErrno(context, Errno::WRONG_EPOCH);
       auto length = parts_.store.find(block).orDefault(StoredBlock()).length;
       auto bad = parts_.bad.all().find(block);
       bool lost = bad != parts_.bad.all().end() && bad->second.lost;
@@ -112,12 +112,12 @@ kj::Promise<void> Control::extents(ExtentsContext context) {
   return afterPrefetch(context, [this, context]() mutable -> kj::Promise<void> {
     auto sender = inEpoch(parts_.keeper, context.getParams().getChainEpoch());
     auto blocks = context.getParams().getBlocks();
-    if (blocks.size() > kInventoryBlocksMax) return replyWith(context, Errno::INVAL);
+    if (blocks.size() > kInventoryBlocksMax) return replyErrno(context, Errno::INVAL);
     auto list = context.getResults().initExtents(blocks.size());
     for (uint32_t i = 0; i < blocks.size(); ++i) {
       BlockId block(blocks[i]);
       auto refusal = parts_.keeper.admits(sender, block.chain());
-      if (refusal != Errno::OK) return replyWith(context, refusal);
+      if (refusal != Errno::OK) return replyErrno(context, refusal);
       auto stored = parts_.store.find(block).orDefault(StoredBlock());
       list[i].setEpoch(stored.at.epoch);
       list[i].setVersion(stored.at.version);
@@ -136,7 +136,7 @@ kj::Promise<void> Control::trim(TrimContext context) {
     auto params = context.getParams();
     auto to = params.getTo();
     auto sender = inEpoch(parts_.keeper, params.getChainEpoch());
-    return replyWith(
+    return replyErrno(
         context, parts_.replication.head.trim(sender, BlockId(params.getBlock()),
                                               {to.getEpoch(), to.getVersion()}, to.getLength()));
   });
@@ -158,8 +158,8 @@ kj::Promise<void> Control::keepBackup(KeepBackupContext context) {
   return calls_->run([this, context]() mutable {
     auto params = context.getParams();
     auto name = BackupName::parse(params.getName());
-    if (!name) return replyWith(context, Errno::INVAL);
-    return replyWith(
+    if (!name) return replyErrno(context, Errno::INVAL);
+    return replyErrno(
         context, parts_.backups.put(*name, params.getOffset(), params.getData(), params.getKept()));
   });
 }
@@ -174,8 +174,8 @@ kj::Promise<void> AdminAccess::scrub(ScrubContext) {
 kj::Promise<void> AdminAccess::mend(MendContext context) {
   return calls_->run([this, context]() mutable {
     auto params = context.getParams();
-    return replyWith(context, parts_.replication.repair.mend(NodeId(params.getFrom()),
-                                                             BlockId(params.getBlock())));
+    return replyErrno(context, parts_.replication.repair.mend(NodeId(params.getFrom()),
+                                                              BlockId(params.getBlock())));
   });
 }
 

@@ -19,13 +19,11 @@ constexpr uint64_t kRememberMs = 3'000;  // what was heard is on the disk soon a
 constexpr uint64_t kRememberIdleMs = 600'000;  // if only its time has moved on
 constexpr uint64_t kRegisterMs = 5'000;  // it is put into the log before it is answered
 
-template <typename T>
-kj::Promise<bool> unlessFails(kj::Promise<T> p, kj::Function<void(kj::Exception&&)> failed) {
-  return p.then([](T ok) { return ok; },
-                [failed = kj::mv(failed)](kj::Exception&& e) mutable {
-                  failed(kj::mv(e));
-                  return false;
-                });
+kj::Promise<bool> unlessFails(kj::Promise<bool> p, kj::Function<void(kj::Exception&&)> failed) {
+  return p.catch_([failed = kj::mv(failed)](kj::Exception&& e) mutable {
+    failed(kj::mv(e));
+    return false;
+  });
 }
 
 }  // namespace
@@ -265,8 +263,8 @@ Task<bool> Heartbeat::fetchView(uint64_t known) {
 
 Task<void> Heartbeat::follow() {
   for (;;) {
-    kj::Promise<bool> fetching = fetchView(keeper_.view().version);
-    auto tried = unlessFails(kj::mv(fetching), [this](kj::Exception&& e) { trouble("view", e); });
+    auto tried = unlessFails(fetchView(keeper_.view().version),
+                             [this](kj::Exception&& e) { trouble("view", e); });
     auto ok = co_await kj::mv(tried);
     if (!ok) co_return;
   }

@@ -123,8 +123,7 @@ Task<Errno> noteRegistered(Env* env, uint64_t incarnation) {
 
 Task<Errno> endCleanly(Env* env, StoreStart start, bool registered) {
   auto saw = registered ? std::vector<uint64_t>{start.incarnation} : withThis(start);
-  auto err = co_await put(env, start.incarnation, kj::mv(saw), true);
-  co_return err;
+  co_return co_await put(env, start.incarnation, kj::mv(saw), true);
 }
 
 }  // namespace dfs
