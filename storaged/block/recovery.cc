@@ -23,10 +23,12 @@ class Recovery {
   Task<Recovered> run() {
     co_await loadIndex();
     co_await loadLogs();
-    if (isLegacy()) {
+    if (!isLegacy()) loadDueUnits();
+    if (isIndexOutdated()) {
+      co_await noteLostUpdates("the block index is older than the intent log");
+    } else if (isLegacy()) {
       meta_.sequence = co_await replayLegacyLogs(parts_, logs_, meta_.sequence);
     } else {
-      loadDueUnits();
       co_await replay();
     }
     logs_.clear();
@@ -152,6 +154,8 @@ bool Recovery::hasLostSyncedTail(uint64_t lastInLog) {
 
 bool Recovery::isIndexOutdated() const {
   // A log is retired only after an index that names a later one is durable. A crash of a start can leave the highest one missing.
+  // The first start of an older release made a log before any index.
+  if (parts_.health.condition().isNew) return false;
   return !numbers_.contains(meta_.log) && numbers_.upper_bound(meta_.log) != numbers_.end();
 }
 
@@ -193,10 +197,6 @@ Task<void> Recovery::redo(Intent& intent) {
 Task<void> Recovery::replay() {
   auto records = recordsAfter(meta_.sequence, logs_, orderOfIntent);
   auto& bodies = records.bodies;
-  if (isIndexOutdated()) {
-    co_await noteLostUpdates("the block index is older than the intent log");
-    co_return;
-  }
   if (records.isDamaged || hasLostSyncedTail(meta_.sequence + bodies.size()))
     co_await noteLostUpdates("the intent log was damaged where it had been synced");
   if (bodies.empty()) co_return;
