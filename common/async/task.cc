@@ -8,6 +8,13 @@ TaskFrameBase::~TaskFrameBase() noexcept(false) {
   if (gone_ != nullptr) *gone_ = true;
 }
 
+TaskFrameBase::Wait::~Wait() noexcept {
+  if (node.get() == nullptr) return;  // it has resolved
+  KJ_IF_MAYBE(e, kj::runCatchingExceptions([this]() { node = nullptr; })) {
+    KJ_LOG(ERROR, "thrown while a task was cancelled", *e);
+  }
+}
+
 std::suspend_always TaskFrameBase::final_suspend() noexcept {
   // Whoever waits is told here and not when the value was returned: only now have the locals
   // gone, and what their destructors threw is part of the result.

@@ -12,7 +12,8 @@
 //   3. An exception that leaves the body breaks the promise. One that a destructor throws during
 //      cancellation is logged and goes no further.
 //
-// What every co_await calls is not inlined: the compiler makes three copies of each coroutine, and optimising them dominates the build.
+// What every co_await calls is not inlined, and is noexcept where it can be: the compiler makes three copies of each coroutine with all its
+// cleanup paths, and optimising them dominates the build.
 //
 // With task.cc the only file that uses kj::_, the inside of KJ. Cap'n Proto 0.9 (Debian 12) knows no coroutines;
 // 1.x knows them, but Debian 13 builds its library without, and g++ dies on kj::Promise as the
@@ -42,7 +43,7 @@ template <typename T> class [[nodiscard]] Task {
   // A promise's own destructor may throw, and g++ 12 dies on a coroutine whose return type has such
   // a destructor. Ours does not throw: invariant 3.
 
-  operator kj::Promise<T>() && { return kj::mv(promise_); }
+  [[gnu::noinline]] operator kj::Promise<T>() && noexcept { return kj::mv(promise_); }
   T wait(kj::WaitScope& scope) && { return promise_.wait(scope); }
 
  private:
@@ -75,6 +76,7 @@ class TaskFrameBase : public TaskNode {
   // loop sees the event that resumes the body, and the node's owner frees it all with destroy().
  public:
   struct Wait {
+    ~Wait() noexcept;
     OwnNode node;
     kj::_::ExceptionOrValue& answer;
   };
@@ -85,10 +87,11 @@ class TaskFrameBase : public TaskNode {
   std::suspend_never initial_suspend() noexcept { return {}; }
   std::suspend_always final_suspend() noexcept;
 
-  template <typename U> [[gnu::noinline]] TaskAwaiter<U> await_transform(kj::Promise<U>&& promise) {
+  template <typename U>
+  [[gnu::noinline]] TaskAwaiter<U> await_transform(kj::Promise<U>&& promise) noexcept {
     return TaskAwaiter<U>(*this, kj::mv(promise));
   }
-  template <typename U> [[gnu::noinline]] TaskAwaiter<U> await_transform(Task<U>&& task) {
+  template <typename U> [[gnu::noinline]] TaskAwaiter<U> await_transform(Task<U>&& task) noexcept {
     return TaskAwaiter<U>(*this, kj::mv(task));
   }
 
@@ -126,7 +129,7 @@ template <typename U> class TaskAwaiter {
  public:
   TaskAwaiter(TaskFrameBase& frame, kj::Promise<U> promise)
       : frame_(frame), wait_{kj::_::PromiseNode::from(kj::mv(promise)), answer_} {}
-  [[gnu::noinline]] ~TaskAwaiter() noexcept(false) = default;
+  [[gnu::noinline]] ~TaskAwaiter() noexcept {}
   KJ_DISALLOW_COPY(TaskAwaiter);
 
   bool await_ready() noexcept { return false; }
@@ -147,18 +150,19 @@ template <typename U> class TaskAwaiter {
 
 template <typename T> struct TaskResult {
   kj::_::ExceptionOr<T> result;
-  [[gnu::noinline]] void return_value(T value) { result.value = kj::mv(value); }
+  [[gnu::noinline]] void return_value(T value) noexcept { result.value = kj::mv(value); }
 };
 template <> struct TaskResult<void> {
   kj::_::ExceptionOr<kj::_::Void> result;
-  void return_void() { result.value = kj::_::Void(); }
+  [[gnu::noinline]] void return_void() noexcept { result.value = kj::_::Void(); }
 };
 
 template <typename T> class TaskFrame final : public TaskFrameBase, public TaskResult<T> {
  public:
+  [[gnu::noinline]] TaskFrame() noexcept {}
   [[gnu::noinline]] ~TaskFrame() noexcept(false) = default;
 
-  [[gnu::noinline]] Task<T> get_return_object() {
+  [[gnu::noinline]] Task<T> get_return_object() noexcept {
     body_ = std::coroutine_handle<TaskFrame>::from_promise(*this);
     return Task<T>(kj::_::PromiseNode::to<kj::Promise<T>>(this->ownSelf()));
   }

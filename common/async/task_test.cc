@@ -135,6 +135,10 @@ TEST(Task, ADestructorThatThrowsBreaksThePromiseAndIsOnlyLoggedDuringCancellatio
   std::array<char, 2048> tooLargeForArena{};  // which KJ 1 would leak
   auto task = note(w.trace, ready.attach(Mark(w.trace, 'p', true), kj::cp(tooLargeForArena)));
   EXPECT_THROW(kj::mv(task).wait(w.scope), kj::Exception);
+  w.trace.clear();
+  kj::Promise<void> never = kj::NEVER_DONE;
+  (void)note(w.trace, never.attach(Mark(w.trace, 'p', true), kj::cp(tooLargeForArena)));
+  EXPECT_NE(w.trace.find('p'), std::string::npos);
 }
 
 struct Errors final : public kj::TaskSet::ErrorHandler {

@@ -18,25 +18,10 @@ namespace dfs {
 class Signal {
   // Wakes everybody who waits. Says nothing about what happened: the woken ask again.
  public:
-  kj::Promise<void> next() {
-    if (waiters_.size() >= cleanAt_) forgetTheGone();
-    auto pair = kj::newPromiseAndFulfiller<void>();
-    waiters_.push_back(kj::mv(pair.fulfiller));
-    return kj::mv(pair.promise);
-  }
-  void wake() {
-    auto woken = kj::mv(waiters_);
-    waiters_.clear();
-    for (auto& waiter : woken) waiter->fulfill();
-  }
+  kj::Promise<void> next();
+  void wake();
 
  private:
-  void forgetTheGone() {
-    // Waiters that gave up are noticed here, or a signal that is never given would grow for ever.
-    std::erase_if(waiters_, [](auto& waiter) { return !waiter->isWaiting(); });
-    cleanAt_ = kj::max(size_t(64), waiters_.size() * 2);
-  }
-
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> waiters_;
   size_t cleanAt_ = 64;
 };
@@ -88,40 +73,6 @@ struct FifoLock::State::Waiter {
   kj::Own<kj::PromiseFulfiller<kj::Own<Hold>>> fulfiller;
 };
 
-inline void FifoLock::State::pump() {
-  while (!waiters.empty()) {
-    if (!waiters.front()->fulfiller->isWaiting()) {
-      waiters.pop_front();
-      continue;
-    }
-    bool wantsAlone = waiters.front()->alone;
-    if (alone || (wantsAlone && sharers > 0)) return;
-    auto waiter = kj::mv(waiters.front());
-    waiters.pop_front();
-    if (wantsAlone) {
-      alone = true;
-    } else {
-      ++sharers;
-    }
-    waiter->fulfiller->fulfill(kj::heap<Hold>(kj::addRef(*this), wantsAlone));
-  }
-}
-
-inline kj::Promise<kj::Own<FifoLock::Hold>> FifoLock::enter(bool alone) {
-  if (state_->waiters.empty() && !state_->alone && !(alone && state_->sharers > 0)) {
-    state_->alone = alone;
-    state_->sharers += alone ? 0 : 1;
-    return kj::heap<Hold>(kj::addRef(*state_), alone);
-  }
-  auto pair = kj::newPromiseAndFulfiller<kj::Own<Hold>>();
-  auto waiter = kj::heap<State::Waiter>();
-  waiter->alone = alone;
-  waiter->fulfiller = kj::mv(pair.fulfiller);
-  state_->waiters.push_back(kj::mv(waiter));
-  state_->pump();
-  return kj::mv(pair.promise);
-}
-
 template <typename T> struct Tried {
   kj::Maybe<T> value;
   kj::Maybe<kj::Exception> failure;  // exactly one of the two is there
@@ -137,9 +88,6 @@ template <typename T> kj::Promise<Tried<T>> attempt(kj::Promise<T> promise) {
       });
 }
 
-inline kj::Promise<kj::Maybe<kj::Exception>> attempt(kj::Promise<void> promise) {
-  return promise.then([]() -> kj::Maybe<kj::Exception> { return nullptr; },
-                      [](kj::Exception&& e) -> kj::Maybe<kj::Exception> { return kj::mv(e); });
-}
+kj::Promise<kj::Maybe<kj::Exception>> attempt(kj::Promise<void> promise);
 
 }  // namespace dfs
