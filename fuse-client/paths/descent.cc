@@ -32,8 +32,9 @@ Task<std::vector<TreeEntry>> Descent::visitFiles(std::vector<TreeEntry> page, st
     auto& list = entry.inode.isDirectory() ? directories : others;
     list.push_back(kj::mv(entry));
   }
-  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(lanes_);
-  for (uint32_t i = 0; i < lanes_; ++i) lanes.add(lane(others, path, visit));
+  auto count = std::min<size_t>(lanes_, others.size());
+  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(count);
+  for (size_t i = 0; i < count; ++i) lanes.add(lane(others, path, visit));
   co_await kj::joinPromises(lanes.finish());
   co_return kj::mv(directories);
 }

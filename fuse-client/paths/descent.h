@@ -19,9 +19,11 @@ class Descent {
   Task<Errno> through(HeldInode directory, std::string path, Visit visit);
   // Visits each entry and notes how that ends: directories one by one, others several at a time.
   // The result is that of listing.
+
   Task<std::vector<TreeEntry>> visitFiles(std::vector<TreeEntry> page, std::string path,
                                           Visit& visit);
-  // The part of that which visits all of one page but its directories, and returns those.
+  // Visits the entries that are not directories, several at a time. Returns the directories.
+
   void note(const std::string& path, Errno err);  // an error of the whole cluster ends the work
   void skip(const std::string& path, Errno err);  // an error of this entry alone
 

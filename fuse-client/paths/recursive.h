@@ -40,12 +40,13 @@ Tree asNewProcess(const Tree& tree);
 
 Task<Errno> removeTree(Tree& tree, Spot spot, TreeObserver& observer,
                        uint32_t depthMax = kTreeDepthMax);
-// A file, or a directory with all that is in it. Paths that are deeper than kTreeDepthMax reach the
-// observer without their beginning.
+// A file, or a directory with all that is in it. depthMax: at most kTreeDepthMax, or
+// kAnyDepth. With that, deeper directories are first renamed into the top one, so memory stays
+// bounded; they are there if the removal ends early.
 
 Task<Errno> purgeTree(Tree& tree, Spot spot);
-// The same for a tree that only the caller changes, and all of which it may list: at any depth, as
-// the tree's own process, and only until the first error. A directory without a name is emptied.
+// The same for a tree that only the caller changes, and all of which it may list: with kAnyDepth,
+// as the tree's own process, and only until the first error.
 Task<Errno> emptyDirectory(Tree& tree, const HeldInode& directory);  // as purgeTree()
 
 struct CopyOptions {

@@ -1,4 +1,4 @@
-// Removing a tree, from the bottom. The directories in progress are on an explicit stack, so no depth overflows the thread's.
+// Removing a tree, from the bottom. The directories in progress are on an explicit stack of limited height.
 
 #include "fuse-client/paths/descent.h"
 
@@ -7,23 +7,28 @@
 namespace dfs {
 namespace {
 
+struct RemovalOptions {
+  uint32_t depthMax = kAnyDepth;
+  bool isStrict = false;  // as purgeTree()
+  bool keepsTop = false;
+};
+
 class TreeRemover {
  public:
-  enum class Mode { BEST_EFFORT, STRICT };  // as removeTree(), as purgeTree()
-
-  TreeRemover(Tree& tree, TreeObserver& observer, Mode mode, uint32_t depthMax)
+  TreeRemover(Tree& tree, TreeObserver& observer, RemovalOptions options)
       : tree_(tree),
         observer_(observer),
-        isStrict_(mode == Mode::STRICT),
-        depthMax_(depthMax),
-        descent_(tree, observer, isStrict_ ? kStrictLanes : Descent::kLanes) {}
+        options_(options),
+        descent_(tree, observer, options.isStrict ? kStrictLanes : Descent::kLanes) {}
 
   Task<Errno> run(Spot top) {
-    auto err = Errno::NO_ENT;
-    if (top.inode) err = co_await enter(kj::mv(top), "");
-    descent_.note("", err);
-    while (!levels_.empty() && !descent_.ended() && !(isStrict_ && descent_.errors() > 0))
-      co_await step(levels_.back());
+    do {
+      hasMovedUp_ = false;
+      auto err = Errno::NO_ENT;
+      if (top.inode) err = co_await enter(top, "");
+      descent_.note("", err);
+      while (!levels_.empty() && !hasGivenUp()) co_await step(levels_.back());
+    } while (hasMovedUp_ && !hasGivenUp());
     co_return descent_.firstError();
   }
 
@@ -38,19 +43,32 @@ class TreeRemover {
     std::vector<TreeEntry> subdirectories = {};  // of the current page, not entered yet
   };
 
+  bool hasGivenUp() const {
+    return descent_.ended() || (options_.isStrict && descent_.errors() > 0);
+  }
+
   Task<Errno> enter(Spot spot, std::string path) {
     // Removes the entry, or pushes it if it must be emptied first.
     auto inode = *spot.inode;
     observer_.begins(path, *inode);
-    if (!isStrict_ || !inode.isDirectory()) {
+    if (!options_.isStrict || !inode.isDirectory()) {
       // First as it is: an empty directory need not be readable, and one that may not go stays whole.
       auto err = co_await tree_.remove(spot);
       if (err != Errno::NOT_EMPTY || !inode.isDirectory()) co_return finish(path, err);
     }
-    if (levels_.size() >= depthMax_) co_return Errno::NAME_TOO_LONG;
-    if (levels_.size() >= kTreeDepthMax) path.clear();  // or memory would grow quadratically
+    if (levels_.size() >= options_.depthMax) co_return Errno::NAME_TOO_LONG;
+    if (levels_.size() >= kTreeDepthMax) co_return co_await moveUp(kj::mv(spot));
     levels_.push_back({kj::mv(spot), path, DirectoryReader(tree_, inode), descent_.errors()});
     co_return Errno::OK;
+  }
+
+  Task<Errno> moveUp(Spot directory) {
+    // Into the top directory, where the next pass finds it. Nobody can have taken a random name.
+    auto name = kj::str("removed-", kj::hex(tree_.host().env().random.next()));
+    Spot to{*levels_.front().spot.inode, name.cStr(), {}};
+    auto err = co_await tree_.move(directory, to, /*replace=*/false);
+    hasMovedUp_ = hasMovedUp_ || err == Errno::OK;
+    co_return err;
   }
 
   Task<void> step(Level& level) {
@@ -73,7 +91,8 @@ class TreeRemover {
       co_return;
     }
     auto err = page.err();
-    if (err == Errno::OK && descent_.errors() == level.errorsBefore && !level.spot.name.empty()) {
+    bool stays = levels_.size() == 1 && (options_.keepsTop || hasMovedUp_);
+    if (err == Errno::OK && descent_.errors() == level.errorsBefore && !stays) {
       auto removed = co_await tree_.remove(level.spot);
       err = finish(level.path, removed);
     }
@@ -83,16 +102,23 @@ class TreeRemover {
 
   Errno finish(const std::string& path, Errno err) {
     if (err == Errno::OK) observer_.done(path);
-    return err == Errno::NO_ENT && !isStrict_ ? Errno::OK : err;  // somebody else was faster
+    return err == Errno::NO_ENT && !options_.isStrict ? Errno::OK
+                                                      : err;  // somebody else was faster
   }
 
   Tree& tree_;
   TreeObserver& observer_;
-  const bool isStrict_;
-  const uint32_t depthMax_;
+  const RemovalOptions options_;
   Descent descent_;
   std::deque<Level> levels_;  // from the top down
+  bool hasMovedUp_ = false;   // in this pass
 };
+
+Task<Errno> removeStrictly(Tree& tree, Spot spot, bool keepsTop) {
+  TreeObserver nobody;
+  TreeRemover remover(tree, nobody, {.isStrict = true, .keepsTop = keepsTop});
+  co_return co_await remover.run(kj::mv(spot));
+}
 
 }  // namespace
 
@@ -104,18 +130,17 @@ Tree asNewProcess(const Tree& tree) {
 
 Task<Errno> removeTree(Tree& tree, Spot spot, TreeObserver& observer, uint32_t depthMax) {
   auto process = asNewProcess(tree);
-  TreeRemover remover(process, observer, TreeRemover::Mode::BEST_EFFORT, depthMax);
+  TreeRemover remover(process, observer, {.depthMax = depthMax});
   co_return co_await remover.run(kj::mv(spot));
 }
 
 Task<Errno> purgeTree(Tree& tree, Spot spot) {
-  TreeObserver nobody;
-  TreeRemover remover(tree, nobody, TreeRemover::Mode::STRICT, kAnyDepth);
-  co_return co_await remover.run(kj::mv(spot));
+  if (spot.name.empty()) co_return Errno::BUSY;
+  co_return co_await removeStrictly(tree, kj::mv(spot), /*keepsTop=*/false);
 }
 
 Task<Errno> emptyDirectory(Tree& tree, const HeldInode& directory) {
-  return purgeTree(tree, {directory, "", directory});
+  return removeStrictly(tree, {directory, "", directory}, /*keepsTop=*/true);
 }
 
 }  // namespace dfs

@@ -29,6 +29,11 @@ struct TreeHistory : History {
     return read(0, file->handle());
   }
 
+  void nest(const char* top, uint32_t levels) {
+    auto deepest = *end(tree.makeDirectories(top));
+    for (uint32_t i = 0; i < levels; ++i) deepest = *get(tree.makeDirectory({deepest, "d", {}}));
+  }
+
   bool endsWithin(uint32_t microseconds, kj::Promise<Errno> work) {
     // Else it is dropped.
     auto dropped = host.env().clock.timer().afterDelay(microseconds * kj::MICROSECONDS);
@@ -82,13 +87,24 @@ TEST(TreeHistories, ARemovalKeepsToItsDepthLimitAndRemovesTheRest) {
   EXPECT_EQ(h.end(removeTree(h.tree, h.spot("top"), notes)), Errno::NO_ENT);
 }
 
-TEST(TreeHistories, ATreeBeyondTheUsualDepthCanBeRemoved) {
+TEST(TreeHistories, ARemovalAtAnyDepthWorksOnABoundedNumberOfDirectories) {
+  struct InProgress final : TreeObserver {
+    void begins(const std::string&, const Attr&) override { most = std::max(most, ++now); }
+    void done(const std::string&) override { --now; }
+    uint32_t now = 0, most = 0;
+  } directories;
   TreeHistory h;
-  auto deepest = *h.end(h.tree.makeDirectories("top"));
-  for (uint32_t depth = 0; depth < kTreeDepthMax + 2; ++depth)
-    deepest = *h.get(h.tree.makeDirectory({deepest, "d", {}}));
-  EXPECT_EQ(h.end(removeTree(h.tree, h.spot("top"), h.nobody, kAnyDepth)), Errno::OK);
+  h.nest("top", kTreeDepthMax + 20);
+  EXPECT_EQ(h.end(removeTree(h.tree, h.spot("top"), directories, kAnyDepth)), Errno::OK);
   EXPECT_FALSE(h.spot("top").inode);
+  EXPECT_LE(directories.most, kTreeDepthMax + 1);  // with the one that is moved up
+}
+
+TEST(TreeHistories, ADirectoryIsEmptiedAtAnyDepth) {
+  TreeHistory h;
+  h.nest("top", kTreeDepthMax + 2);
+  EXPECT_EQ(h.end(emptyDirectory(h.tree, *h.spot("top").inode)), Errno::OK);
+  EXPECT_EQ(h.get(h.tree.remove(h.spot("top"))), Errno::OK);
 }
 
 TEST(TreeHistories, APurgeRemovesOrEmptiesADirectory) {
@@ -96,6 +112,7 @@ TEST(TreeHistories, APurgeRemovesOrEmptiesADirectory) {
   for (auto path : {"top/a/b", "top/c/d"}) ASSERT_TRUE(h.end(h.tree.makeDirectories(path)).ok());
   for (auto path : {"top/f", "top/g", "top/a/b/f"})
     ASSERT_EQ(h.end(h.upload(path, "x")), Errno::OK);
+  EXPECT_EQ(h.end(purgeTree(h.tree, h.spot("top/."))), Errno::BUSY);
   for (auto path : {"top/c", "top/g"}) {
     auto spot = h.spot(path);
     EXPECT_EQ(h.end(purgeTree(h.tree, spot)), Errno::OK);
