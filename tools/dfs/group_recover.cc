@@ -174,7 +174,7 @@ void explainRecovery(const Survivor& chosen, bool keepsMembers) {
          "Changes that only the unreachable members have are lost, even if they were synced.\n"
          "If one of the unreachable members can be started again, do that instead: it loses "
          "nothing.\n"
-         "These must be stopped and stay off: "
+         "These leave the group; stop any that still run: "
       << otherMembers(chosen.state()) << ". Two groups for one cluster would damage its files.\n";
 }
 
@@ -183,8 +183,8 @@ void explainNextSteps(Survivor& chosen, bool keepsMembers) {
   if (keepsMembers) return;
   std::cout << "The cluster has one name server now. Keep it running when these return: "
             << otherMembers(chosen.state())
-            << ".\nThen run `dfs join` on each. By hand: empty its data directory and start it "
-               "with --join "
+            << ".\nTheir old group halts once it reaches this one. Then run `dfs join` on each.\n"
+               "By hand: empty its data directory and start it with --join "
             << shown(chosen.connection->address().cStr()) << ".\n";
 }
 

@@ -19,7 +19,7 @@ dev kill name5
 dev start name1
 mkdir "$M2/waited" && sync "$M2/waited" & waiter=$!
 ends_with 0 "plan: name2 becomes" "$DFS" group recover --nameserver "$(of name1 address)"
-grep -q "stay off: name1, name3, name4, name5" "$ROOT/said" || fail "$(cat "$ROOT/said")"
+grep -q "still run: name1, name3, name4, name5" "$ROOT/said" || fail "$(cat "$ROOT/said")"
 group_has "no leader" || fail "the plan has changed something: $(members)"
 ends_with 0 "empty its data directory" ask group recover --yes
 wait $waiter || fail "the waiting call has failed"
