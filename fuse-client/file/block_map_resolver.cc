@@ -59,10 +59,8 @@ kj::Promise<kj::Own<FetchedRows>> BlockMapResolver::rowsOf(File& file, uint64_t 
   // Reads that arrive before the call is sent share it.
   auto& batch = isGroup ? batches_[{file.ino(), group}] : alone;
   if (batch.get() == nullptr) {
-    batch = kj::refcounted<RowsBatch>();
-    batch->first = isGroup ? group * kGroupRows : first;
-    batch->end = isGroup ? batch->first + kGroupRows : end;
-    batch->isGroup = isGroup;
+    batch = isGroup ? kj::refcounted<RowsBatch>(group * kGroupRows, (group + 1) * kGroupRows, true)
+                    : kj::refcounted<RowsBatch>(first, end, false);
     tasks_.add(sendRows(kj::addRef(file), kj::addRef(*batch)));
   }
   auto pair = kj::newPromiseAndFulfiller<kj::Own<FetchedRows>>();

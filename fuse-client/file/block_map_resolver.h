@@ -69,9 +69,9 @@ class BlockMapResolver {
 
  private:
   struct RowsBatch : public kj::Refcounted {
-    uint64_t first = 0;
-    uint64_t end = 0;
-    bool isGroup = false;  // of the cache; otherwise the rows of one read, which lie in two groups
+    RowsBatch(uint64_t from, uint64_t to, bool whole) : first(from), end(to), isGroup(whole) {}
+    const uint64_t first, end;
+    const bool isGroup;  // of the cache; otherwise the rows of one read, which lie in two groups
     std::vector<kj::Own<kj::PromiseFulfiller<kj::Own<FetchedRows>>>> waiters;
   };
 

@@ -34,9 +34,12 @@ class Reader {
   struct Operation;
 
   // The steps of read(), which keeps their arguments alive.
-  Task<void> holdOffWriters(Operation& op);  // those that have overtaken it
+  Task<void> holdOffWriters(Operation& op);  // those that have overtaken the read
+
   Task<ReadResult> readBlocks(Operation& op, ResolvedMap& map);
-  // If the kernel must learn the file's size first, or a block is missing, it prepares the next attempt and expires the map.
+  // Expires the map, so that read() restarts, if a block is missing or the kernel must first learn
+  // the file's size.
+
   kj::Promise<ReadResult> fetch(const Operation& op, const ResolvedMap& map,
                                 const DataVersion& version);
   Task<ReadResult> fetchUnleased(InodeId ino, ReadAhead::Request request, const BlockMap& map);
