@@ -1,13 +1,14 @@
 #include "tools/dfs/aside.h"
 
+#include "common/host/file_write.h"
+#include "common/host/stopwatch.h"
+
 #include <fcntl.h>
 #include <kj/debug.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#include <chrono>
 
 namespace dfs {
 
@@ -19,12 +20,7 @@ Aside::Aside(const std::function<std::string()>& work) {
   KJ_SYSCALL(pid_ = fork());
   if (pid_ != 0) return;
   auto text = work();
-  for (size_t done = 0; done < text.size();) {
-    auto n = write(ends[1], text.data() + done, text.size() - done);
-    if (n <= 0) _exit(1);
-    done += static_cast<size_t>(n);
-  }
-  _exit(0);
+  _exit(writeAll(writeEnd, kj::arrayPtr(text.data(), text.size()).asBytes(), nullptr) == 0 ? 0 : 1);
 }
 
 Aside::~Aside() {
@@ -32,13 +28,11 @@ Aside::~Aside() {
 }
 
 kj::Maybe<std::string> Aside::within(uint64_t ms) {
-  using Clock = std::chrono::steady_clock;
-  auto until = Clock::now() + std::chrono::milliseconds(ms);
-  for (;;) {
-    auto left = std::chrono::duration_cast<std::chrono::milliseconds>(until - Clock::now()).count();
+  for (Stopwatch waited;;) {
+    auto leftMs = ms - kj::min(ms, waited.ms());
     pollfd ready{result_, POLLIN, 0};
     int count = 0;
-    KJ_SYSCALL(count = poll(&ready, 1, static_cast<int>(kj::max(left, int64_t(0)))));
+    KJ_SYSCALL(count = poll(&ready, 1, static_cast<int>(leftMs)));
     if (count == 0) return nullptr;
     char piece[4096];
     ssize_t n = 0;

@@ -44,7 +44,7 @@ int dumpToStores(ClusterClient& cluster) {
   // It takes as long as there are names, so it is waited for as long as the name server answers.
   auto made = cluster.admin().backUpRequest().send();
   while (!made.poll(cluster.scope())) {
-    cluster.env().clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS).wait(cluster.scope());
+    cluster.pause(kBeatMs);
     cluster.ask(cluster.admin().resolveRequest().send());
   }
   auto answer = made.wait(cluster.scope());
@@ -114,8 +114,7 @@ void addBackup(Tool& tool) {
       "The backup holds the namespace, attributes and block lists; file data stays on the stores.\n"
       "Example:\n"
       "  dfs dump metadata.dump /mnt/dfs");
-  verb->callback(
-      [&tool, asked]() { tool.action = [&tool, asked]() { return dump(tool.where, *asked); }; });
+  tool.setAction(verb, [&tool, asked]() { return dump(tool.where, *asked); });
 
   verb = tool.app.add_subcommand("load",
                                  "Restore a name server's data directory from a metadata backup");
@@ -134,7 +133,7 @@ void addBackup(Tool& tool) {
                  "The phrase is lost: keep all data, and let the machines join again")
       ->excludes("--phrase-file");
   verb->footer("Example:\n  dfs load /srv/dfs/store --data /var/lib/dfs/name --yes");
-  verb->callback([&tool, asked]() { tool.action = [asked]() { return load(*asked); }; });
+  tool.setAction(verb, [asked]() { return load(*asked); });
 
   verb = tool.app.add_subcommand("rescue", "Extract all files from the disks of a stopped cluster");
   verb->add_option("--data", asked->sources,
@@ -151,9 +150,8 @@ void addBackup(Tool& tool) {
       "Exit code 3: some files are incomplete.\n"
       "Example:\n"
       "  dfs rescue --data /var/lib/dfs/name /disk1/store /disk2/store --to /big/rescued");
-  verb->callback([&tool, asked]() {
-    tool.action = [asked]() { return rescueFiles(asked->sources, asked->file, asked->directory); };
-  });
+  tool.setAction(verb,
+                 [asked]() { return rescueFiles(asked->sources, asked->file, asked->directory); });
 }
 
 }  // namespace dfs

@@ -60,7 +60,7 @@ void addBench(Tool& tool) {
       "Writes up to 1 GiB and 20,000 small files below DIR, and removes them (into the trash, if "
       "there is one). DIR may be on any file system, for comparison.\nExample:\n  dfs bench "
       "/mnt/dfs");
-  verb->callback([&tool, command]() { tool.action = [command]() { return runBench(*command); }; });
+  tool.setAction(verb, [command]() { return runBench(*command); });
 }
 
 }  // namespace dfs

@@ -91,7 +91,7 @@ ClusterClient::ClusterClient(const Where& where, uint64_t wholeMs) {
   auto addresses = findNameservers(where);  // first: it selects the key directory
   impl_ = kj::heap<Impl>(wholeMs);
   KJ_REQUIRE(!addresses.empty(), "no name server is named for this cluster");
-  for (auto& a : addresses) impl_->names += (impl_->names.empty() ? "" : ", ") + a;
+  impl_->names = kj::strArray(addresses, ", ").cStr();
   refuseClosedSockets(addresses);
   impl_->link = kj::heap<LeaderLink>(env(), addresses, groupMemoryFor(addresses));
   reconnect();

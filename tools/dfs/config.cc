@@ -165,9 +165,7 @@ int initConfig(const ConfigRequest& request) {
 
 void addConfig(Tool& tool) {
   auto request = std::make_shared<ConfigRequest>();
-  auto verb =
-      tool.app.add_subcommand("config", "Check, show or create the configuration in /etc/dfs");
-  verb->require_subcommand(1);
+  auto verb = tool.addFamily("config", "Check, show or create the configuration in /etc/dfs");
   verb->footer(
       "Examples:\n  dfs config init store nameserver=host1:7400 listen=0.0.0.0:7410\n  dfs config "
       "check\n  dfs config show store");
@@ -177,9 +175,7 @@ void addConfig(Tool& tool) {
         ->check(CLI::IsMember({"name", "store", "client", "http"}));
     sub->add_option("--file", request->file, "Use this file instead of /etc/dfs/ROLE.toml")
         ->type_name("FILE");
-    sub->callback([&tool, request, action]() {
-      tool.action = [request, action]() { return action(*request); };
-    });
+    tool.setAction(sub, [request, action]() { return action(*request); });
     return sub;
   };
   add("check", "Validate the configuration files", checkConfig);

@@ -32,19 +32,15 @@ DevCluster openExisting(const std::string& root) {
 
 using Action = void (*)(DevCluster& cluster, const DevArguments& arguments);
 
-CLI::App* addSignal(Tool& tool, CLI::App* dev, std::shared_ptr<DevArguments> arguments,
-                    const char* name, const char* help, Action action) {
-  auto verb = dev->add_subcommand(name, help);
+CLI::App* addClusterVerb(Tool& tool, CLI::App* verb, const std::shared_ptr<DevArguments>& arguments,
+                         Action action) {
   verb->add_option("--root", arguments->root, "The cluster's directory")
       ->required()
       ->type_name("DIR");
-  verb->add_option("id", arguments->id, "name1, store2, mount1 ...")->required();
-  verb->callback([&tool, arguments, action]() {
-    tool.action = [arguments, action]() {
-      auto cluster = openExisting(arguments->root);
-      action(cluster, *arguments);
-      return kExitOk;
-    };
+  tool.setAction(verb, [arguments, action]() {
+    auto cluster = openExisting(arguments->root);
+    action(cluster, *arguments);
+    return kExitOk;
   });
   return verb;
 }
@@ -53,8 +49,7 @@ CLI::App* addSignal(Tool& tool, CLI::App* dev, std::shared_ptr<DevArguments> arg
 
 void addDev(Tool& tool) {
   auto arguments = std::make_shared<DevArguments>();
-  auto dev = tool.app.add_subcommand("dev", "Run a local cluster for development and testing");
-  dev->require_subcommand(1);
+  auto dev = tool.addFamily("dev", "Run a local cluster for development and testing");
   dev->footer(
       "Example:\n  dfs dev up --root /tmp/c --nameservers 3 --stores 3 --mounts 2 --replicas 2\n"
       "  echo hello > /tmp/c/mount1/f; cat /tmp/c/mount2/f\n"
@@ -79,50 +74,36 @@ void addDev(Tool& tool) {
                                "Replicas of each block (default 2, or 1 with one store)");
   up->add_flag("--closed", arguments->shape.closed,
                "Create a secure cluster, with its keys in $DFS_KEYS or DIR/keys");
-  up->callback([&tool, arguments, stores, mounts, copies]() {
+  tool.setAction(up, [arguments, stores, mounts, copies]() {
     bool given = stores->count() + mounts->count() > 0;
     bool copiesGiven = copies->count() > 0;
-    tool.action = [arguments, given, copiesGiven]() {
-      if (!copiesGiven) arguments->shape.replicas = std::min(2u, arguments->shape.stores);
-      DevCluster cluster(arguments->root);
-      cluster.up(arguments->shape, given);
-      auto warning = ignoredReplicasWarning(arguments->shape.replicas, cluster.replicas());
-      if (copiesGiven && !warning.empty()) std::cerr << "dfs: warning: " << warning << "\n";
-      std::cout << cluster.table();
-      return kExitOk;
-    };
+    if (!copiesGiven) arguments->shape.replicas = std::min(2u, arguments->shape.stores);
+    DevCluster cluster(arguments->root);
+    cluster.up(arguments->shape, given);
+    auto warning = ignoredReplicasWarning(arguments->shape.replicas, cluster.replicas());
+    if (copiesGiven && !warning.empty()) std::cerr << "dfs: warning: " << warning << "\n";
+    std::cout << cluster.table();
+    return kExitOk;
   });
 
-  auto down = dev->add_subcommand("down", "Unmount and stop the cluster; its data is kept");
-  down->add_option("--root", arguments->root, "The cluster's directory")
-      ->required()
-      ->type_name("DIR");
-  down->callback([&tool, arguments]() {
-    tool.action = [arguments]() {
-      openExisting(arguments->root).down();
-      return kExitOk;
-    };
-  });
+  addClusterVerb(tool,
+                 dev->add_subcommand("down", "Unmount and stop the cluster; its data is kept"),
+                 arguments, [](DevCluster& cluster, const DevArguments&) { cluster.down(); });
+  addClusterVerb(tool, dev->add_subcommand("status", "Show which processes are running"), arguments,
+                 [](DevCluster& cluster, const DevArguments&) { std::cout << cluster.table(); });
 
-  auto status = dev->add_subcommand("status", "Show which processes are running");
-  status->add_option("--root", arguments->root, "The cluster's directory")
-      ->required()
-      ->type_name("DIR");
-  status->callback([&tool, arguments]() {
-    tool.action = [arguments]() {
-      std::cout << openExisting(arguments->root).table();
-      return kExitOk;
-    };
-  });
-
-  addSignal(tool, dev, arguments, "kill", "Kill one process (SIGKILL)",
+  auto addSignal = [&](const char* name, const char* help, Action action) {
+    auto verb = addClusterVerb(tool, dev->add_subcommand(name, help), arguments, action);
+    verb->add_option("id", arguments->id, "name1, store2, mount1 ...")->required();
+    return verb;
+  };
+  addSignal("kill", "Kill one process (SIGKILL)",
             [](DevCluster& cluster, const DevArguments& a) { cluster.kill(a.id); });
-  addSignal(tool, dev, arguments, "stop",
-            "Suspend one process (SIGSTOP), so that it stops responding",
+  addSignal("stop", "Suspend one process (SIGSTOP), so that it stops responding",
             [](DevCluster& cluster, const DevArguments& a) { cluster.stop(a.id); });
-  addSignal(tool, dev, arguments, "cont", "Resume a suspended process (SIGCONT)",
+  addSignal("cont", "Resume a suspended process (SIGCONT)",
             [](DevCluster& cluster, const DevArguments& a) { cluster.resume(a.id); });
-  addSignal(tool, dev, arguments, "start", "Restart a process that has exited",
+  addSignal("start", "Restart a process that has exited",
             [](DevCluster& cluster, const DevArguments& a) { cluster.start(a.id, a.anew); })
       ->add_flag("--new", arguments->anew, "Create a new store in place of one whose data is lost");
 }

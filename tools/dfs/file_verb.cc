@@ -122,8 +122,7 @@ FileVerb& addVerb(Tool& tool, CLI::App* line, FileStep step, Effect effect, cons
   verb->effect = effect;
   verb->quiet = true;
   line->footer(std::string(kPlaceForms) + "Example:\n  " + example);
-  line->callback(
-      [&tool, verb]() { tool.action = [&tool, verb]() { return runVerb(tool.where, *verb); }; });
+  tool.setAction(line, [&tool, verb]() { return runVerb(tool.where, *verb); });
   return *verb;
 }
 

@@ -82,8 +82,7 @@ void offerRestoring(FileVerb& verb) {
 }
 
 void addTrash(Tool& tool) {
-  auto trash = tool.app.add_subcommand("trash", "List, restore and purge deleted files");
-  trash->require_subcommand(1);
+  auto trash = tool.addFamily("trash", "List, restore and purge deleted files");
   auto& ls = addVerb(tool, trash->add_subcommand("ls", "List deleted files, newest first"),
                      listTrash, Effect::READS, "dfs trash ls /mnt/dfs/home/ann");
   ls.operands("Paths to search, including everything below them");

@@ -80,15 +80,13 @@ void addFsck(Tool& tool) {
       "itself failed.\n"
       "Example:\n"
       "  dfs fsck /mnt/dfs");
-  verb->callback([&tool, output]() {
-    tool.action = [&tool, output]() {
-      int code = kFsckFailed;
-      KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { code = run(tool.where, *output); })) {
-        std::cerr << "dfs: " << sentenceOfFailure(*e) << "\n";
-        return kFsckFailed;
-      }
-      return code;
-    };
+  tool.setAction(verb, [&tool, output]() {
+    int code = kFsckFailed;
+    KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { code = run(tool.where, *output); })) {
+      std::cerr << "dfs: " << sentenceOfFailure(*e) << "\n";
+      return kFsckFailed;
+    }
+    return code;
   });
 }
 

@@ -155,12 +155,6 @@ Problems checkNames(ClusterClient& cluster, uint64_t& inodes, uint64_t& rows) {
   return problems;
 }
 
-void keepRepeated(Problems& before, const Problems& now) {
-  for (auto it = before.begin(); it != before.end();) {
-    it = now.count(it->first) == 0 ? before.erase(it) : std::next(it);
-  }
-}
-
 Checked checkUnderOneLeader(ClusterClient& cluster) {
   auto settled = cluster.ask(cluster.admin().settleRequest().send());
   KJ_REQUIRE(settled.getErr() == Errno::OK,
@@ -175,14 +169,10 @@ Checked checkUnderOneLeader(ClusterClient& cluster) {
     if (round == 0) {
       problems = kj::mv(found);
     } else {
-      keepRepeated(problems, found);
+      std::erase_if(problems, [&found](auto& one) { return !found.contains(one.first); });
     }
     if (problems.empty()) break;
-    if (round + 1 < kRounds)
-      cluster.env()
-          .clock.timer()
-          .afterDelay(kRoundPauseMs * kj::MILLISECONDS)
-          .wait(cluster.scope());
+    if (round + 1 < kRounds) cluster.pause(kRoundPauseMs);
   }
   return checked;
 }

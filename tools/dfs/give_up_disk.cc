@@ -56,9 +56,7 @@ void addGiveUpDisk(Tool& tool) {
       "new contents.\n"
       "Example:\n"
       "  dfs give-up-disk store1 --nameserver host1:7400");
-  verb->callback([&tool, store, yes]() {
-    tool.action = [&tool, store, yes]() { return run(tool.where, *store, yes->count() > 0); };
-  });
+  tool.setAction(verb, [&tool, store, yes]() { return run(tool.where, *store, yes->count() > 0); });
 }
 
 }  // namespace dfs

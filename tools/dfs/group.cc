@@ -94,7 +94,7 @@ GroupReport askLeader(ClusterClient& cluster, const GroupCall& call) {
     }
     if (answer.err != Errno::NOT_LEADER && answer.err != Errno::AGAIN) return answer;
     if (late) failCommand(kExitTimeout, answer.text + "; try again. `dfs status` says more");
-    clock.timer().afterDelay(kGroupRetryMs * kj::MILLISECONDS).wait(cluster.scope());
+    cluster.pause(kGroupRetryMs);
     if (answer.err == Errno::AGAIN) continue;
     cluster.reconnect();
     requireLeader(cluster.status());
@@ -111,8 +111,7 @@ int reportGroupAnswer(const GroupReport& answer, bool planOnly) {
 }
 
 void addGroup(Tool& tool) {
-  auto group = tool.app.add_subcommand("group", "List, remove or recover name servers");
-  group->require_subcommand(1);
+  auto group = tool.addFamily("group", "List, remove or recover name servers");
   group->footer(
       "To add a name server, run `dfs join INVITATION --with-nameserver` on its machine;\n"
       "`dfs invite server` prints an invitation. In an open cluster, or on a server that has\n"
@@ -127,9 +126,7 @@ void addGroup(Tool& tool) {
           ->required()
           ->type_name("NAME");
     }
-    verb->callback([&tool, asked, run]() {
-      tool.action = [&tool, asked, run]() { return run(tool.where, *asked); };
-    });
+    tool.setAction(verb, [&tool, asked, run]() { return run(tool.where, *asked); });
     return addClusterOptions(tool, verb, true);
   };
   auto recover = [](const Where& where, const GroupRequest& request) {

@@ -97,8 +97,7 @@ class Survey {
     auto connection = co_await dial(cluster_.env(), addresses, kSurveyMs);
     auto door = connection->bootstrap().castAs<schema::NameDoor>();
     auto group = door.groupRequest().send().getGroup();
-    kj::Promise<capnp::Response<schema::Group::WatchResults>> watched = group.watchRequest().send();
-    auto answer = co_await kj::mv(watched);
+    auto answer = co_await group.watchRequest().send();
     Survivor one{kj::mv(connection), kj::mv(group), kj::mv(answer)};
     if (fromWire(one.state().getCluster()) != uuid_) co_return;
     for (auto member : one.state().getMembers()) {

@@ -19,10 +19,6 @@ namespace {
 
 using OrderedJson = nlohmann::ordered_json;
 
-std::string timeText(uint64_t ms) {
-  return isoTime(static_cast<int64_t>(ms / 1000));
-}
-
 struct ListedLock {
   uint64_t ino;
   std::string path, host, mount;
@@ -50,7 +46,7 @@ ListedLock listedLock(schema::Admin::Lock::Reader lock, const std::string& path)
           .start = lock.getStart(),
           .end = lock.getEnd() < kLockEnd ? std::optional(lock.getEnd()) : std::nullopt,
           .waiting = lock.getWaiting(),
-          .since = timeText(lock.getSinceMs())};
+          .since = isoTime(static_cast<int64_t>(lock.getSinceMs() / 1000))};
 }
 
 OrderedJson locksJson(const std::vector<ListedLock>& locks) {
@@ -136,17 +132,15 @@ void addLocks(Tool& tool) {
       "Example:\n"
       "  dfs locks /mnt/dfs\n"
       "  dfs locks /mnt/dfs/locks/nightly --json");
-  verb->callback([&tool, json]() {
-    tool.action = [&tool, json]() {
-      ClusterClient cluster(tool.where, kGlanceMs);
-      auto locks = allLocks(cluster, lockedInode(cluster, tool.where));
-      if (*json) {
-        std::cout << dumped(OrderedJson{{"schema", 1}, {"locks", locksJson(locks)}}) << "\n";
-      } else {
-        printLocks(locks);
-      }
-      return kExitOk;
-    };
+  tool.setAction(verb, [&tool, json]() {
+    ClusterClient cluster(tool.where, kGlanceMs);
+    auto locks = allLocks(cluster, lockedInode(cluster, tool.where));
+    if (*json) {
+      std::cout << dumped(OrderedJson{{"schema", 1}, {"locks", locksJson(locks)}}) << "\n";
+    } else {
+      printLocks(locks);
+    }
+    return kExitOk;
   });
 }
 

@@ -23,15 +23,13 @@ void addVersion(Tool& tool) {
   auto json = std::make_shared<bool>(false);
   auto verb = tool.app.add_subcommand("version", "Print the version");
   verb->add_flag("--json", *json, "Print JSON");
-  verb->callback([&tool, json]() {
-    tool.action = [json]() {
-      if (*json) {
-        std::cout << nlohmann::json{{"schema", 1}, {"version", versionText()}}.dump() << "\n";
-      } else {
-        std::cout << "dfs " << versionText() << "\n";
-      }
-      return kExitOk;
-    };
+  tool.setAction(verb, [json]() {
+    if (*json) {
+      std::cout << nlohmann::json{{"schema", 1}, {"version", versionText()}}.dump() << "\n";
+    } else {
+      std::cout << "dfs " << versionText() << "\n";
+    }
+    return kExitOk;
   });
 }
 

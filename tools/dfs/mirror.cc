@@ -139,9 +139,7 @@ MirrorVerb& addMirrorVerb(Tool& tool, CLI::App* line, Task<void> (MirrorWork::*w
   verb->line = addClusterOptions(tool, line, false);
   verb->work = work;
   line->footer(std::string(kPlaceForms) + "Example:\n  " + example);
-  line->callback([&tool, verb]() {
-    tool.action = [&tool, verb]() { return runMirrorVerb(tool.where, *verb); };
-  });
+  tool.setAction(line, [&tool, verb]() { return runMirrorVerb(tool.where, *verb); });
   return *verb;
 }
 
@@ -153,16 +151,13 @@ void addMirrorServe(Tool& tool, CLI::App& mirror) {
   line->footer(
       "Example, in authorized_keys:\n"
       "  restrict,command=\"dfs mirror serve /mnt/dfs/home\" ssh-ed25519 AAAA...");
-  line->callback([&tool, directory]() {
-    tool.action = [&tool, directory]() { return runServe(tool.where, *directory); };
-  });
+  tool.setAction(line, [&tool, directory]() { return runServe(tool.where, *directory); });
 }
 
 }  // namespace
 
 void addMirror(Tool& tool) {
-  auto mirror = tool.app.add_subcommand("mirror", "Keep a copy of another cluster's directory");
-  mirror->require_subcommand(1);
+  auto mirror = tool.addFamily("mirror", "Keep a copy of another cluster's directory");
   mirror->footer("Example:\n  dfs mirror add ssh://root@host1/mnt/dfs/home /mnt/dfs/home");
 
   auto& add = addMirrorVerb(

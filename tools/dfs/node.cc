@@ -4,7 +4,7 @@
 #include "common/text/name_text.h"
 #include "common/text/time_text.h"
 #include "tools/dfs/group_status.h"
-#include "tools/dfs/store_table.h"
+#include "tools/dfs/verb.h"
 #include "tools/status/store_text.h"
 
 #include <iostream>
@@ -63,17 +63,15 @@ void listStores(Tool& tool, CLI::App* verb, StoreRenderer render) {
   verb->add_option("store", asked->store,
                    "Show only this store; or, with a slash, a path inside a mount of the cluster");
   verb->add_flag("--json", asked->json, "Print JSON");
-  auto action = [&tool, asked, render]() {
+  tool.setAction(verb, [&tool, asked, render]() {
     if (asked->store.find('/') != std::string::npos)
       tool.where.path = std::exchange(asked->store, "");
     return showStores(tool.where, *asked, render);
-  };
-  verb->callback([&tool, action]() { tool.action = action; });
+  });
 }
 
 void addNode(Tool& tool) {
-  auto node = tool.app.add_subcommand("node", "List, drain, remove or maintain stores");
-  node->require_subcommand(1);
+  auto node = tool.addFamily("node", "List, drain, remove or maintain stores");
   node->footer(
       "To add a store, start dfs-storaged; data is rebalanced to it automatically.\n"
       "Example:\n"
@@ -88,10 +86,8 @@ void addNode(Tool& tool) {
     verb->add_flag("-y,--yes", asked->yes,
                    order == Order::MAINTAIN ? "Accepted, but not required"
                                             : "Proceed; without this only the plan is shown");
-    verb->callback([&tool, asked, order, back]() {
-      tool.action = [&tool, asked, order, back]() {
-        return give(tool.where, *asked, asked->back ? back : order);
-      };
+    tool.setAction(verb, [&tool, asked, order, back]() {
+      return give(tool.where, *asked, asked->back ? back : order);
     });
     return addClusterOptions(tool, verb, true);
   };

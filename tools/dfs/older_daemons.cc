@@ -18,9 +18,7 @@ Task<void> askStore(Env* env, status::Store store, std::string* version) {
   auto addresses = textsOf(store.addresses);
   auto connection = co_await dial(*env, addresses, kAskMs);
   auto admin = connection->bootstrap().castAs<schema::StoreDoor>().adminRequest().send().getAdmin();
-  kj::Promise<capnp::Response<schema::StoreAdmin::StatusResults>> asked =
-      admin.statusRequest().send();
-  auto answer = co_await kj::mv(asked);
+  auto answer = co_await admin.statusRequest().send();
   *version = status::parse<status::StoreDaemon>(answer.getJson()).version;
 }
 

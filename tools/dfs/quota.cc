@@ -49,8 +49,7 @@ void addDiskUsage(Tool& tool) {
 
 void addQuota(Tool& tool) {
   addDiskUsage(tool);
-  auto quota = tool.app.add_subcommand("quota", "Limit the bytes and inodes of directory trees");
-  quota->require_subcommand(1);
+  auto quota = tool.addFamily("quota", "Limit the bytes and inodes of directory trees");
   quota->footer("Example:\n  dfs quota set /mnt/dfs/home/ann 10G\n  dfs quota ls /mnt/dfs");
 
   auto& set =

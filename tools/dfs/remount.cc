@@ -95,8 +95,7 @@ void addRemount(Tool& tool) {
       "If the new program cannot take over, the old one keeps serving.\n"
       "Example:\n"
       "  dfs remount --all");
-  verb->callback(
-      [&tool, request]() { tool.action = [request]() { return runRemount(*request); }; });
+  tool.setAction(verb, [request]() { return runRemount(*request); });
 }
 
 }  // namespace dfs

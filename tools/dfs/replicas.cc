@@ -65,9 +65,7 @@ void addReplicas(Tool& tool) {
   verb->add_flag("--force", asked->force,
                  "Raise it even if there are too few stores or too little space");
   verb->footer("Example:\n  dfs replicas 3 /mnt/dfs\n  dfs replicas 2 /mnt/dfs --yes");
-  verb->callback([&tool, asked]() {
-    tool.action = [&tool, asked]() { return runReplicas(tool.where, *asked); };
-  });
+  tool.setAction(verb, [&tool, asked]() { return runReplicas(tool.where, *asked); });
 }
 
 }  // namespace dfs

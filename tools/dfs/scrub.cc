@@ -2,7 +2,7 @@
 
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
-#include "tools/dfs/store_table.h"
+#include "tools/dfs/verb.h"
 #include "tools/status/store_text.h"
 
 #include <iostream>
@@ -33,15 +33,14 @@ int start(Where where, std::string store) {
       std::cerr << "dfs: " << shown(node.name) << ": " << sentenceOfFailure(*e) << "\n";
     ++(failure == nullptr ? begun : failed);
   }
-  cluster.env().clock.timer().afterDelay(kReportedMs * kj::MILLISECONDS).wait(cluster.scope());
+  cluster.pause(kReportedMs);
   return failed == 0 ? kExitOk : begun == 0 ? kExitUnreachable : kExitPartial;
 }
 
 }  // namespace
 
 void addScrub(Tool& tool) {
-  auto scrub = tool.app.add_subcommand("scrub", "Verify stored blocks and repair bad replicas");
-  scrub->require_subcommand(1);
+  auto scrub = tool.addFamily("scrub", "Verify stored blocks and repair bad replicas");
   scrub->footer(
       "Each store also scrubs automatically, once per --scrub-days.\n"
       "Example:\n"
@@ -52,8 +51,7 @@ void addScrub(Tool& tool) {
   auto verb = scrub->add_subcommand("start", "Start a scrub now, as fast as client load allows");
   verb->add_option("store", *store, "Only this store");
   addClusterOptions(tool, verb, true);
-  verb->callback(
-      [&tool, store]() { tool.action = [&tool, store]() { return start(tool.where, *store); }; });
+  tool.setAction(verb, [&tool, store]() { return start(tool.where, *store); });
 }
 
 }  // namespace dfs

@@ -233,9 +233,7 @@ void attachAction(Tool& tool, CLI::App* verb, const std::shared_ptr<SecurityRequ
   addClusterOptions(tool, verb, false);
   verb->add_option("mount", tool.where.path, "A path inside a mount of the cluster")
       ->type_name("PATH");
-  verb->callback([&tool, asked, action]() {
-    tool.action = [&tool, asked, action]() { return action(tool.where, *asked); };
-  });
+  tool.setAction(verb, [&tool, asked, action]() { return action(tool.where, *asked); });
 }
 
 void addInvite(Tool& tool) {
@@ -267,8 +265,7 @@ void addInvite(Tool& tool) {
 
 void addMachine(Tool& tool) {
   auto asked = std::make_shared<SecurityRequest>();
-  auto machine = tool.app.add_subcommand("machine", "List, revoke or remove machines");
-  machine->require_subcommand(1);
+  auto machine = tool.addFamily("machine", "List, revoke or remove machines");
   machine->footer("Example:\n  dfs machine ls; dfs machine revoke web7 --yes");
   auto list = machine->add_subcommand("ls", "Show each machine's role and restrictions");
   list->add_flag("--json", asked->json, "Print JSON");
@@ -300,8 +297,7 @@ void addSecurity(Tool& tool) {
   addInvite(tool);
   addMachine(tool);
   auto asked = std::make_shared<SecurityRequest>();
-  auto security = tool.app.add_subcommand("security", "Convert an open cluster, and manage keys");
-  security->require_subcommand(1);
+  auto security = tool.addFamily("security", "Convert an open cluster, and manage keys");
   security->footer(
       "Every command is safe to repeat.\nExample:\n"
       "  dfs security prepare     # then run the printed commands on the other machines\n"

@@ -23,14 +23,11 @@ int become(const char* name, std::vector<std::string> arguments) {
 }  // namespace
 
 void addServe(Tool& tool) {
-  auto verb = tool.app.add_subcommand("serve", "Serve a cluster's files over another protocol");
-  verb->require_subcommand(1);
+  auto verb = tool.addFamily("serve", "Serve a cluster's files over another protocol");
   auto http =
       verb->add_subcommand("http", "Serve HTTP and WebDAV, for curl, browsers and file managers");
   http->prefix_command()->set_help_flag();
-  http->callback([&tool, http]() {
-    tool.action = [http]() { return become("dfs-http", http->remaining()); };
-  });
+  tool.setAction(http, [http]() { return become("dfs-http", http->remaining()); });
 }
 
 }  // namespace dfs

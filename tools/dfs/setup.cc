@@ -129,12 +129,11 @@ void addLeave(Tool& tool) {
   leave->footer(
       "Unmounts, moves its data to other stores, and removes its daemons and its key. Repeat it "
       "after an interruption.\nExample:\n  dfs leave --yes");
-  auto action = [yes, noSystemd]() {
+  tool.setAction(leave, [yes, noSystemd]() {
     leaveCluster(yes->count() == 0, noSystemd->count() > 0);
     if (yes->count() == 0) std::cout << kPlanOnly;
     return kExitOk;
-  };
-  leave->callback([&tool, action]() { tool.action = action; });
+  });
 }
 
 }  // namespace
@@ -157,8 +156,7 @@ void addSetup(Tool& tool) {
       "Starts a name server and a store, mounts, and prints the command for the next machines. "
       "It is safe to repeat.\nExample:\n"
       "  dfs init --store-data /disk1/dfs");
-  init->callback(
-      [&tool, command]() { tool.action = [command]() { return initCluster(*command); }; });
+  tool.setAction(init, [command]() { return initCluster(*command); });
 
   auto* join = tool.app.add_subcommand("join", "Add this machine to a cluster");
   join->add_option("invitation", command->words,
@@ -181,8 +179,7 @@ void addSetup(Tool& tool) {
   join->footer(
       "Starts a store and, on the first three machines, a name server, and mounts; a client only "
       "mounts. It is safe to repeat.\nExample:\n  dfs join dfs-invite-...\n  dfs join host1");
-  join->callback(
-      [&tool, command]() { tool.action = [command]() { return joinCluster(*command); }; });
+  tool.setAction(join, [command]() { return joinCluster(*command); });
   addLeave(tool);
 }
 

@@ -51,8 +51,7 @@ void offerSchedule(FileVerb& verb) {
 }  // namespace
 
 void addSnapshot(Tool& tool) {
-  auto snapshot = tool.app.add_subcommand("snapshot", "Create, restore and schedule snapshots");
-  snapshot->require_subcommand(1);
+  auto snapshot = tool.addFamily("snapshot", "Create, restore and schedule snapshots");
   snapshot->footer(
       "Example:\n  dfs snapshot create /mnt/dfs/db before-upgrade\n"
       "  ls /mnt/dfs/db/.snap/before-upgrade");

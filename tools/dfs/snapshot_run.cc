@@ -84,7 +84,7 @@ void addSnapshotRun(Tool& tool, CLI::App& snapshot) {
   line->footer(
       "It returns the command's exit code.\nExample:\n"
       "  dfs snapshot run /mnt/dfs/home --overdue 2d -- restic backup /mnt/dfs/home");
-  line->callback([&tool, run]() { tool.action = [run]() { return runSnapshotRun(*run); }; });
+  tool.setAction(line, [run]() { return runSnapshotRun(*run); });
 }
 
 }  // namespace dfs

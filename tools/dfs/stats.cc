@@ -33,12 +33,6 @@ struct Sums {
   }
 };
 
-std::string waitsFor(const status::Mount& all) {
-  auto& client = all.client;
-  if (!client.metadata.attached) return "the name server";
-  return shown(client.waitsFor);
-}
-
 void print(const Sums& now, const Sums& before, const std::string& waits) {
   std::cout << std::fixed << std::setprecision(0);
   for (auto count : {now.requests - before.requests, now.memory - before.memory,
@@ -71,7 +65,8 @@ int run(const std::string& path, uint64_t count, bool json) {
     sleep(1);
     auto all = status::parse<status::Mount>(statisticsOf(point));
     Sums now(all);
-    print(now, before, waitsFor(all));
+    print(now, before,
+          all.client.metadata.attached ? shown(all.client.waitsFor) : "the name server");
     before = now;
   }
   return kExitOk;
@@ -96,9 +91,7 @@ void addStats(Tool& tool) {
       "and written.\n"
       "Example:\n"
       "  dfs stats /mnt/dfs");
-  verb->callback([&tool, wanted]() {
-    tool.action = [wanted]() { return run(wanted->path, wanted->count, wanted->json); };
-  });
+  tool.setAction(verb, [wanted]() { return run(wanted->path, wanted->count, wanted->json); });
 }
 
 }  // namespace dfs

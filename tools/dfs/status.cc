@@ -61,8 +61,7 @@ void addStatus(Tool& tool) {
       true);
   verb->add_flag("--json", *json, "Print JSON, the same as the name server's /status");
   verb->footer("Example:\n  dfs status /mnt/dfs\n  dfs status --nameserver host1:7400 --json");
-  verb->callback(
-      [&tool, json]() { tool.action = [&tool, json]() { return showStatus(tool.where, *json); }; });
+  tool.setAction(verb, [&tool, json]() { return showStatus(tool.where, *json); });
 }
 
 void addHealth(Tool& tool) {
@@ -73,7 +72,7 @@ void addHealth(Tool& tool) {
           "Print the health in one word; exit code 0 ok, 1 warning, 2 critical, 3 unknown"),
       true);
   verb->footer("Example:\n  dfs health /mnt/dfs || mail -s 'dfs' root");
-  verb->callback([&tool]() { tool.action = [&tool]() { return showHealth(tool.where); }; });
+  tool.setAction(verb, [&tool]() { return showHealth(tool.where); });
 }
 
 }  // namespace dfs

@@ -56,7 +56,7 @@ void addSync(Tool& tool) {
       "sync(1) does not reach a FUSE file system. Other mounts are not flushed.\n"
       "Example:\n"
       "  dfs sync /mnt/dfs");
-  verb->callback([&tool, path]() { tool.action = [path]() { return run(*path); }; });
+  tool.setAction(verb, [path]() { return run(*path); });
 }
 
 }  // namespace dfs

@@ -176,12 +176,9 @@ void dfs::addToken(Tool& tool) {
     addClusterOptions(tool, verb, false);
     verb->add_option("mount", tool.where.path, "A path inside a mount of the cluster")
         ->type_name("PATH");
-    verb->callback([&tool, a, work]() {
-      tool.action = [&tool, a, work]() { return gateway::perform(tool.where, work, *a); };
-    });
+    tool.setAction(verb, [&tool, a, work]() { return gateway::perform(tool.where, work, *a); });
   };
-  auto token = tool.app.add_subcommand("token", "Manage access tokens for `dfs serve http`");
-  token->require_subcommand(1);
+  auto token = tool.addFamily("token", "Manage access tokens for `dfs serve http`");
 
   auto create =
       token->add_subcommand("create", "Create a token and print it; it is shown only once");

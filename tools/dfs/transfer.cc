@@ -86,7 +86,7 @@ void addTransfer(Tool& tool) {
   verb->add_option("source", a->from, "Local file or directory; - is standard input")->required();
   verb->add_option("target", a->to, "Destination in the cluster")->required();
   addOptions(tool, verb, a);
-  verb->callback([&tool, a]() { tool.action = [&tool, a]() { return put(tool.where, *a); }; });
+  tool.setAction(verb, [&tool, a]() { return put(tool.where, *a); });
 
   auto b = std::make_shared<Arguments>();
   verb = tool.app.add_subcommand("get", "Copy files out of a cluster, without a mount");
@@ -94,7 +94,7 @@ void addTransfer(Tool& tool) {
   verb->add_option("target", b->to, "Local destination; - is standard output")->required();
   addOptions(tool, verb, b);
   verb->add_option("--at", b->options.at, kAtHelp)->type_name("TIME");
-  verb->callback([&tool, b]() { tool.action = [&tool, b]() { return get(tool.where, *b); }; });
+  tool.setAction(verb, [&tool, b]() { return get(tool.where, *b); });
 }
 
 }  // namespace dfs

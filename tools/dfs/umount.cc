@@ -42,8 +42,8 @@ bool isStillMounted(const MountLine& mount) {
   auto here = dfsMounts();
   if (std::any_of(here.begin(), here.end(), same)) return true;
   // Or in a container. But the kernel takes a moment to end one that a program has just left.
-  for (Stopwatch waited; waited.ms() < kLeftMs && isMountedAnywhere(mount);) usleep(kLookEveryMs * 1000);
-  return isMountedAnywhere(mount);
+  return !pollUntil(
+      kLeftMs, [&mount]() { return !isMountedAnywhere(mount); }, kLookEveryMs);
 }
 
 int awaitEnd(const OpenMountNote& note, const ProcessId& process, bool lazy) {
@@ -71,24 +71,20 @@ int awaitEnd(const OpenMountNote& note, const ProcessId& process, bool lazy) {
 int unmount(const std::string& given, bool lazy) {
   // Nothing here asks the mount: this is for when its servers are away, too.
   auto path = given.empty() ? given : mountPath(given);
-  auto there = mountedAt(path);
-  KJ_IF_MAYBE(mount, there) {
-    if (mount->isDfs()) {
-      auto device = makedev(mount->major, mount->minor);
-      // Only the successor of a crashed process knows whether writes were lost.
-      pollUntil(kRecoveryMs,
-                [&]() { return !OpenMountNote(device, mount->owner).awaitsRecovery(); });
-      OpenMountNote note(device, mount->owner);
-      auto pid = note.pid();
-      ProcessId process{pid, bornAt(pid)};
-      bool served = isAlive(process) || note.awaitsRecovery();
-      int reason = detachMount(path, lazy);
-      if (reason != 0) refuse(path, reason);
-      // Who else has it mounted, as a bind mount or in a container, keeps its process.
-      return !served || isStillMounted(*mount) ? kExitOk : awaitEnd(note, process, lazy);
-    }
-  }
-  failCommand(kExitNotFound, "no DFS is mounted at " + (path.empty() ? "\"\"" : path));
+  auto mount = mountedAt(path).orDefault(MountLine());
+  if (!mount.isDfs())
+    failCommand(kExitNotFound, "no DFS is mounted at " + (path.empty() ? "\"\"" : path));
+  auto device = makedev(mount.major, mount.minor);
+  // Only the successor of a crashed process knows whether writes were lost.
+  pollUntil(kRecoveryMs, [&]() { return !OpenMountNote(device, mount.owner).awaitsRecovery(); });
+  OpenMountNote note(device, mount.owner);
+  auto pid = note.pid();
+  ProcessId process{pid, bornAt(pid)};
+  bool served = isAlive(process) || note.awaitsRecovery();
+  int reason = detachMount(path, lazy);
+  if (reason != 0) refuse(path, reason);
+  // Who else has it mounted, as a bind mount or in a container, keeps its process.
+  return !served || isStillMounted(mount) ? kExitOk : awaitEnd(note, process, lazy);
 }
 
 }  // namespace
@@ -103,8 +99,7 @@ void addUmount(Tool& tool) {
       "Unmounting the last mount of an embedded cluster stops the cluster; its data is kept.\n"
       "Example:\n"
       "  dfs umount /mnt/dfs");
-  verb->callback(
-      [&tool, path, lazy]() { tool.action = [path, lazy]() { return unmount(*path, *lazy); }; });
+  tool.setAction(verb, [path, lazy]() { return unmount(*path, *lazy); });
 }
 
 }  // namespace dfs

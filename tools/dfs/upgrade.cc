@@ -118,8 +118,7 @@ int finalizeUpgrade(const Where& where, bool yes) {
 }  // namespace
 
 void addUpgrade(Tool& tool) {
-  auto upgrade = tool.app.add_subcommand("upgrade", "Monitor and finalize a rolling upgrade");
-  upgrade->require_subcommand(1);
+  auto upgrade = tool.addFamily("upgrade", "Monitor and finalize a rolling upgrade");
   upgrade->footer(
       "Install the new version and restart one daemon at a time. Then:\n"
       "  dfs upgrade status; dfs upgrade finalize --yes");
@@ -128,9 +127,7 @@ void addUpgrade(Tool& tool) {
     auto given = std::make_shared<bool>(false);
     auto verb = addClusterOptions(tool, upgrade->add_subcommand(name, help), true);
     verb->add_flag(flag, *given, flagHelp);
-    verb->callback([&tool, given, run]() {
-      tool.action = [&tool, given, run]() { return run(tool.where, *given); };
-    });
+    tool.setAction(verb, [&tool, given, run]() { return run(tool.where, *given); });
   };
   add("status", "Show each daemon's version, older mounts and the metadata format", "--json",
       "Print JSON", showUpgrade);

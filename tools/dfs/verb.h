@@ -30,6 +30,14 @@ struct Tool {
   CLI::App& app;
   Where where;
   std::function<int()> action;  // of the verb that was chosen
+
+  void setAction(CLI::App* verb, std::function<int()> run) {
+    // The command line owns `run` and what it captures, such as the values of the verb's options.
+    verb->callback([this, run = kj::mv(run)]() { action = run; });
+  }
+  CLI::App* addFamily(const char* name, const char* help) {  // a word that a verb must follow
+    return app.add_subcommand(name, help)->require_subcommand(1);
+  }
 };
 
 void addSetup(Tool& tool);
@@ -72,6 +80,10 @@ const char* wordOf(MemberState state);  // of a store in a chain, as a JSON valu
 NodeInfo storeCalled(const View& view, const std::string& word);
 // By its name, uuid or number. Throws (not found, usage) unless that means exactly one.
 
+using StoreRenderer = std::string (*)(const std::vector<status::Store>& stores);
+void listStores(Tool& tool, CLI::App* verb, StoreRenderer render);
+// Makes it a verb that lists the stores of the name server's status, as a table or with --json.
+
 int reportOrder(schema::Admin::OrderResults::Reader answer, bool planOnly);
 // Prints the answer and returns the exit code. Throws (unsafe, failed) if the order was refused.
 
@@ -98,6 +110,7 @@ class ClusterClient {
   status::Cluster status() { return status::parse<status::Cluster>(statusJson()); }
   kj::WaitScope& scope();
   Env& env();
+  void pause(uint64_t ms) { env().clock.timer().afterDelay(ms * kj::MILLISECONDS).wait(scope()); }
   View view();
   schema::StoreDoor::Client store(const NodeInfo& node);
   // Throws DISCONNECTED if that daemon cannot be reached.

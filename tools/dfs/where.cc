@@ -159,8 +159,7 @@ void addWhere(Tool& tool) {
       "Data that has not been synced yet is not shown.\n"
       "Example:\n"
       "  dfs where /mnt/dfs/file");
-  verb->callback(
-      [&tool, json]() { tool.action = [&tool, json]() { return run(tool.where, *json); }; });
+  tool.setAction(verb, [&tool, json]() { return run(tool.where, *json); });
 }
 
 }  // namespace dfs

@@ -58,9 +58,7 @@ class Cluster {
  public:
   explicit Cluster(const std::string& mountpoint) {
     auto failed = kj::runCatchingExceptions([&]() {
-      Where where;
-      where.path = mountpoint;
-      client_ = kj::heap<ClusterClient>(where, kGlanceMs);
+      client_ = kj::heap<ClusterClient>(Where{"", {}, mountpoint}, kGlanceMs);
       auto answer = client_->ask(client_->admin().statusRequest().send());
       recalls_ = status::parse<status::Cluster>(answer.getJson()).recalls;
       view_ = client_->view();
@@ -161,9 +159,7 @@ std::string reasonOf(const status::PendingRequest& call, const status::Client& c
 
 std::vector<std::string> inMount(const std::vector<std::string>& paths, const MountLine& mount) {
   // Paths of the cluster as they are seen there.
-  std::string top;
-  auto found = mountNoteAt(makedev(mount.major, mount.minor));
-  KJ_IF_MAYBE(note, found) top = note->subdir;
+  auto top = mountNoteAt(makedev(mount.major, mount.minor)).orDefault(MountNote()).subdir;
   std::vector<std::string> seen;
   for (auto& path : paths) {
     if (path == top || path == "/") {
@@ -315,9 +311,7 @@ void addWhy(Tool& tool) {
       ->required();
   verb->add_flag("--json", wanted->json, "Print JSON: {\"schema\": 1, \"calls\": [...]}");
   verb->footer("Example:\n  dfs why 4711\n  dfs why /mnt/dfs/home");
-  verb->callback([&tool, wanted]() {
-    tool.action = [wanted]() { return run(wanted->what, wanted->json); };
-  });
+  tool.setAction(verb, [wanted]() { return run(wanted->what, wanted->json); });
 }
 
 }  // namespace dfs
