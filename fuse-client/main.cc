@@ -47,9 +47,7 @@ bool isUsable(const std::string& directory) {
 
 std::string defaultLogFile(const std::string& mountpoint) {
   auto name = mountpoint.substr(1);
-  for (auto& c : name) {
-    if (c == '/') c = '-';
-  }
+  std::ranges::replace(name, '/', '-');
   if (name.size() > kLogNameBytesMax) {
     // Its end, and a number, for others may end alike.
     auto number = kj::str(kj::hex(checksum(kj::StringPtr(name.c_str()).asBytes())));
@@ -73,11 +71,8 @@ std::string defaultLogFile(const std::string& mountpoint) {
 
 void refuseLiveMount(const std::string& mountpoint) {
   // Whether it answers or its servers are away: only a dead one may be cleaned up, and only that says so at once.
-  auto found = mountedAt(mountpoint);
-  KJ_IF_MAYBE(m, found) {
-    KJ_REQUIRE(!m->isDfs() || answerOf(mountpoint, kUsedMs) == Answer::NO,
-               "DFS is mounted there already; `dfs umount` ends that", mountpoint.c_str());
-  }
+  KJ_REQUIRE(!isDfsMountPoint(mountpoint) || answerOf(mountpoint, kUsedMs) == Answer::NO,
+             "DFS is mounted there already; `dfs umount` ends that", mountpoint.c_str());
 }
 
 EmbeddedCluster join(const EmbeddedOptions& options) {
@@ -256,11 +251,10 @@ kj::Maybe<kj::String> complete(Arguments& a, Shape shape) {
     if (wrong == nullptr) wrong = wrongAddress(address.c_str());
   }
   if (wrong != nullptr) return kj::mv(wrong);
-  EmbeddedOptions defaults;
   auto& e = a.embedded;
   e.stores = static_cast<uint32_t>(shape.stores);
   e.replicas = static_cast<uint32_t>(shape.replicas);
-  e.storesGiven = shape.stores != defaults.stores;
+  e.storesGiven = shape.stores != EmbeddedOptions().stores;
   e.rootUid = static_cast<uint32_t>(shape.rootUid);
   e.rootGid = static_cast<uint32_t>(shape.rootGid);
   return nullptr;
@@ -301,9 +295,7 @@ int runHelper(const std::vector<std::string>& args) {
   a.verbose = call.verbose;
   std::vector<std::string> all = {"mount.dfs"};
   all.insert(all.end(), call.args.begin(), call.args.end());
-  std::vector<char*> argv;
-  for (auto& word : all) argv.push_back(word.data());
-  return run(a, "mount.dfs", static_cast<int>(argv.size()), argv.data());
+  return run(a, "mount.dfs", static_cast<int>(all.size()), argvOf(all).data());
 }
 
 int takeOver(kj::Own<InheritedState> state, const CrashLosses& losses = {}) {

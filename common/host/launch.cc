@@ -103,13 +103,17 @@ bool isAlive(const ProcessId& process) {
   return process.pid > 0 && process.born != 0 && bornAt(process.pid) == process.born;
 }
 
+std::vector<char*> argvOf(const std::vector<std::string>& words) {
+  std::vector<char*> argv(words.size() + 1);
+  for (size_t i = 0; i < words.size(); ++i) argv[i] = const_cast<char*>(words[i].c_str());
+  return argv;
+}
+
 ProcessId launch(const Launch& what) {
   int ends[2];
   KJ_SYSCALL(pipe2(ends, O_CLOEXEC));
   kj::AutoCloseFd readEnd(ends[0]), writeEnd(ends[1]);
-  std::vector<char*> argv;
-  for (auto& a : what.argv) argv.push_back(const_cast<char*>(a.c_str()));
-  argv.push_back(nullptr);
+  auto argv = argvOf(what.argv);
   pid_t pid;
   KJ_SYSCALL(pid = fork());
   if (pid == 0) {

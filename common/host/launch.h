@@ -24,6 +24,9 @@ bool isAlive(const ProcessId& process);  // a zombie is not
 void awaitLastThread(const ProcessId& process);
 // A process is a zombie once its first thread has ended, but keeps its files and locks until the last one has. Waits a few seconds at most.
 
+std::vector<char*> argvOf(const std::vector<std::string>& words);
+// As exec() takes them, with a null at the end. They point into `words`.
+
 struct Launch {
   std::vector<std::string> argv;  // argv[0] is a path
   std::string output;             // where stdout and stderr go, appended

@@ -34,6 +34,10 @@ struct MountLine {
 kj::Maybe<MountLine> mountedAt(const std::string& path);
 // The topmost mount at that absolute path without symbolic links; null if it is no mount point.
 
+inline bool isDfsMountPoint(const std::string& path) {
+  return mountedAt(path).orDefault(MountLine()).isDfs();
+}
+
 kj::Maybe<MountLine> dfsMountHolding(const std::string& path);
 // The innermost mount of DFS in which the path lies (or which it is). REQUIRES: as mountPath() returns it.
 

@@ -7,6 +7,7 @@
 #include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <net/if.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -14,6 +15,12 @@
 #include <sstream>
 
 namespace dfs {
+
+std::string hostName() {
+  char name[256] = "?";
+  gethostname(name, sizeof name - 1);
+  return name;
+}
 
 std::string usableNumber(const sockaddr* address) {
   char text[INET6_ADDRSTRLEN] = "";

@@ -12,6 +12,8 @@
 
 namespace dfs {
 
+std::string hostName();
+
 struct LocalAddress {
   std::string number, interface;
   bool isIpv6() const { return number.starts_with('['); }

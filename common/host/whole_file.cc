@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include <cstring>
+#include <fstream>
 
 namespace dfs {
 
@@ -18,6 +19,11 @@ int syncDirectory(const std::string& path) {
   if (fd.get() < 0) return errno;
   // A file system that cannot sync a directory (EINVAL) has nothing to sync there.
   return fsync(fd) == 0 || errno == EINVAL ? 0 : errno;
+}
+
+std::string readWholeFile(const std::string& path) {
+  std::ifstream file(path);
+  return {std::istreambuf_iterator<char>(file), {}};
 }
 
 void replaceFile(const std::string& path, const std::string& text) {

@@ -1,11 +1,13 @@
 #pragma once
-// Small files that are replaced as a whole.
+// Small files that are read and replaced as a whole.
 //
-// Thread: any; both calls block on the disk.
+// Thread: any; the calls block on the disk.
 
 #include <string>
 
 namespace dfs {
+
+std::string readWholeFile(const std::string& path);  // empty if it cannot be opened
 
 void replaceFile(const std::string& path, const std::string& text);
 // After a power cut it holds this, or what it held before (or is not there): written as PATH.new and synced, renamed, the directory

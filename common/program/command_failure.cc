@@ -75,4 +75,8 @@ int exitCodeOf(int hostErrno) {
   }
 }
 
+void failOnPath(const std::string& path, int hostErrno) {
+  failCommand(exitCodeOf(hostErrno), path + ": " + strerror(hostErrno));
+}
+
 }  // namespace dfs

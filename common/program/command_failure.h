@@ -29,4 +29,6 @@ int exitCodeOf(const kj::Exception& exception);
 int exitCodeOf(int hostErrno);
 // Not found, denied, or failed.
 
+[[noreturn]] void failOnPath(const std::string& path, int hostErrno);  // "PATH: reason"
+
 }  // namespace dfs

@@ -1,13 +1,18 @@
 #pragma once
-// Numbers of bytes for people: "1.5 GiB".
+// Amounts for people: "2 files", "1.5 GiB".
 //
 // Thread: any.
 
+#include <cstdint>
 #include <iomanip>
 #include <sstream>
 #include <string>
 
 namespace dfs {
+
+inline std::string counted(uint64_t number, const char* one, const char* many) {
+  return std::to_string(number) + " " + (number == 1 ? one : many);
+}
 
 inline std::string sizeText(double bytes) {
   // Powers of 1024 up to PiB, with one decimal below 100 of a unit.

@@ -4,6 +4,7 @@
 #include "common/host/stopwatch.h"
 #include "common/host/whole_file.h"
 #include "common/program/replica_setting.h"
+#include "common/text/size_text.h"
 
 #include <fcntl.h>
 #include <kj/debug.h>
@@ -121,17 +122,9 @@ void letUnusedKeeperStop(const std::string& data) {
   }
 }
 
-std::string textOf(const std::string& path) {
-  std::ifstream file(path);
-  return std::string((std::istreambuf_iterator<char>(file)), {});
-}
-
 std::string describe(const std::string& data, const nlohmann::json& shape) {
-  auto count = [&](const char* key, const char* one, const char* many) {
-    return shape[key].dump() + " " + (shape[key] == 1 ? one : many);
-  };
-  return "embedded cluster: " + count("stores", "store", "stores") + ", " +
-         count("replicas", "replica", "replicas") + " of each block, data in " + data;
+  return "embedded cluster: " + counted(shape["stores"], "store", "stores") + ", " +
+         counted(shape["replicas"], "replica", "replicas") + " of each block, data in " + data;
 }
 
 }  // namespace
@@ -168,13 +161,13 @@ EmbeddedCluster joinEmbedded(const EmbeddedOptions& options) {
         fs::remove(ready);
         // A full disk may have no room for it, and seldom needs to.
         auto shape = readShape(chosen).dump();
-        if (textOf(run + "/shape.json") != shape) replaceFile(run + "/shape.json", shape);
+        if (readWholeFile(run + "/shape.json") != shape) replaceFile(run + "/shape.json", shape);
         keeper = startKeeper(data, kj::mv(lock));
       }
     }
     bool ended = keeper > 0 && waitpid(keeper, nullptr, WNOHANG) == keeper;
     if (fs::exists(failure)) {
-      KJ_FAIL_REQUIRE("the embedded cluster does not start", textOf(failure).c_str());
+      KJ_FAIL_REQUIRE("the embedded cluster does not start", readWholeFile(failure).c_str());
     }
     if (fs::exists(ready)) {
       auto shape = readShape(chosen);

@@ -151,10 +151,6 @@ class Keeper {
   Stopwatch clock_;
 };
 
-bool lockWithout(int fd) {
-  return flock(fd, LOCK_EX | LOCK_NB) == 0;
-}
-
 }  // namespace
 
 int keepEmbedded(const std::string& data, int) {
@@ -173,7 +169,7 @@ int keepEmbedded(const std::string& data, int) {
   int users;
   KJ_SYSCALL(users = open((data + "/users.lock").c_str(), O_RDWR | O_CLOEXEC));
   kj::AutoCloseFd own(users);
-  while (!lockWithout(users)) {
+  while (flock(users, LOCK_EX | LOCK_NB) != 0) {
     keeper.tend();
     timespec fifth{0, 200'000'000};
     sigtimedwait(&children, nullptr, &fifth);

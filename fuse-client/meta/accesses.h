@@ -20,7 +20,6 @@
 
 #include <deque>
 #include <map>
-#include <set>
 #include <vector>
 
 namespace dfs {

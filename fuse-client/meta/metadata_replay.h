@@ -12,7 +12,6 @@
 #include "fuse-client/remote/last_use.h"
 
 #include <map>
-#include <set>
 
 namespace dfs {
 

@@ -7,6 +7,7 @@
 #include "common/host/group_memory.h"
 #include "common/host/mount_answers.h"
 #include "common/host/mounts.h"
+#include "common/host/own_address.h"
 #include "common/net/trust.h"
 #include "common/program/config.h"
 #include "fuse-client/fuse/pause.h"
@@ -51,10 +52,8 @@ MountFlags flagsOf(const MountOptions& options) {
 }
 
 VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sessionAt) {
-  char host[256] = "?";
-  gethostname(host, sizeof host - 1);
   VfsOptions vfs{options.nameservers,
-                 host,
+                 hostName(),
                  options.mountpoint,
                  options.softTimeoutMs,
                  options.readOnly,
@@ -89,23 +88,18 @@ Task<void> checkCluster(Env& env, MountOptions options) {
 void cleanDeadMount(const std::string& mountpoint) {
   struct stat st {};
   if (int reason = deadBy(mountpoint)) {
-    if (reason == ENOTCONN || reason == ECONNABORTED || reason == EIO) {
-      // Lazily: that works whoever still stands in it.
-      int failure = detachMount(mountpoint, true);
-      KJ_REQUIRE(failure == 0, "a dead mount is there and cannot be detached", mountpoint.c_str(),
-                 strerror(failure));
-      KJ_LOG(WARNING, "detached a dead mount that a crash had left", mountpoint.c_str());
-    } else {
-      KJ_FAIL_REQUIRE("the mount point cannot be used", mountpoint.c_str(), strerror(reason));
-    }
+    KJ_REQUIRE(reason == ENOTCONN || reason == ECONNABORTED || reason == EIO,
+               "the mount point cannot be used", mountpoint.c_str(), strerror(reason));
+    // Lazily: that works whoever still stands in it.
+    int failure = detachMount(mountpoint, true);
+    KJ_REQUIRE(failure == 0, "a dead mount is there and cannot be detached", mountpoint.c_str(),
+               strerror(failure));
+    KJ_LOG(WARNING, "detached a dead mount that a crash had left", mountpoint.c_str());
   }
   KJ_REQUIRE(stat(mountpoint.c_str(), &st) == 0, "the mount point cannot be used", mountpoint.c_str(), strerror(errno));
   KJ_REQUIRE(S_ISDIR(st.st_mode), "the mount point is not a directory", mountpoint.c_str());
-  auto found = mountedAt(mountpoint);
-  KJ_IF_MAYBE(m, found) {
-    KJ_REQUIRE(m->type != "fuse.dfs", "DFS is mounted there already; `dfs umount` ends that",
-               mountpoint.c_str());
-  }
+  KJ_REQUIRE(!isDfsMountPoint(mountpoint), "DFS is mounted there already; `dfs umount` ends that",
+             mountpoint.c_str());
 }
 
 Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options,

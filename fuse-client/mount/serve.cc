@@ -59,8 +59,7 @@ Task<bool> failIfRefused(Env& env, std::vector<std::string> nameservers) {
 
 std::string whySilent(Env& env, kj::WaitScope& scope, const MountOptions& options) {
   // For a person who has waited in vain: which address, and what is wrong with it.
-  std::string names;
-  for (auto& n : options.nameservers) names += (names.empty() ? "" : ", ") + n;
+  std::string names = kj::strArray(options.nameservers, ", ").cStr();
   std::string why =
       "it accepts connections but does not respond: is it stopped, or not a name server?";
   LeaderLink link(env, options.nameservers, groupMemoryFor(options.nameservers));

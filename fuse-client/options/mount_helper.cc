@@ -3,7 +3,7 @@
 #include "common/cluster/cluster_source.h"
 #include "common/host/mount_note.h"
 #include "common/host/mounts.h"
-#include "fuse-client/options/mount_words.h"
+#include "common/text/split.h"
 
 #include <errno.h>
 #include <kj/debug.h>
@@ -13,7 +13,6 @@
 #include <algorithm>
 #include <cstring>
 #include <map>
-#include <sstream>
 
 namespace dfs {
 namespace {
@@ -111,46 +110,33 @@ HelperCall readHelperCall(const std::vector<std::string>& args) {
   call.wrong = source.wrong;
   call.args.push_back(places[1]);
   for (auto& address : source.nameservers) {
-    call.args.push_back("--nameserver");
-    call.args.push_back(address);
+    call.args.insert(call.args.end(), {"--nameserver", address});
   }
-  if (!source.path.empty()) {
-    call.args.push_back("--subdir");
-    call.args.push_back(source.path);
-  }
-  for (auto& option : options) {
-    call.args.push_back("-o");
-    call.args.push_back(option);
-  }
+  if (!source.path.empty()) call.args.insert(call.args.end(), {"--subdir", source.path});
+  for (auto& option : options) call.args.insert(call.args.end(), {"-o", option});
   return call;
 }
 
 void remount(const Arguments& a) {
   auto path = mountPath(a.mount.mountpoint);
-  auto found = mountedAt(path);
-  KJ_IF_MAYBE(mount, found) {
-    KJ_REQUIRE(mount->isDfs(), "no DFS is mounted there", path.c_str());
-    std::vector<std::string> now;
-    auto note = mountNoteAt(makedev(mount->major, mount->minor));
-    KJ_IF_MAYBE(n, note) now = n->words;
-    for (auto& word : a.mount.words) {
-      KJ_REQUIRE(std::find(now.begin(), now.end(), word) != now.end(),
-                 "this cannot be changed while it is mounted: unmount it and mount it again",
-                 word.c_str());
-    }
-    unsigned long flags = 0;
-    std::istringstream words(mount->options + (mount->readOnly ? ",ro" : ",rw"));
-    for (std::string word; std::getline(words, word, ',');) change(flags, word);
-    for (auto& word : a.options) change(flags, word);
-    bool asReadOnly = std::find(now.begin(), now.end(), "ro") != now.end();
-    KJ_REQUIRE(!asReadOnly || (flags & MS_RDONLY) != 0,
-               "it was mounted read-only: unmount it and mount it again", path.c_str());
-    if (::mount(nullptr, path.c_str(), nullptr, MS_REMOUNT | flags, nullptr) != 0) {
-      refuse(path, errno);
-    }
-    return;
+  auto mount = mountedAt(path).orDefault(MountLine());
+  KJ_REQUIRE(mount.isDfs(), "no DFS is mounted there", path.c_str());
+  auto now = mountNoteAt(makedev(mount.major, mount.minor)).orDefault(MountNote()).words;
+  for (auto& word : a.mount.words) {
+    KJ_REQUIRE(std::find(now.begin(), now.end(), word) != now.end(),
+               "this cannot be changed while it is mounted: unmount it and mount it again",
+               word.c_str());
   }
-  KJ_FAIL_REQUIRE("no DFS is mounted there", path.c_str());
+  unsigned long flags = 0;
+  for (auto& word : split(mount.options + (mount.readOnly ? ",ro" : ",rw"), ','))
+    change(flags, word);
+  for (auto& word : a.options) change(flags, word);
+  bool asReadOnly = std::find(now.begin(), now.end(), "ro") != now.end();
+  KJ_REQUIRE(!asReadOnly || (flags & MS_RDONLY) != 0,
+             "it was mounted read-only: unmount it and mount it again", path.c_str());
+  if (::mount(nullptr, path.c_str(), nullptr, MS_REMOUNT | flags, nullptr) != 0) {
+    refuse(path, errno);
+  }
 }
 
 }  // namespace dfs

@@ -4,7 +4,6 @@
 #include "common/program/config.h"
 #include "common/text/mount_values.h"
 
-#include <functional>
 #include <iostream>
 #include <map>
 #include <set>

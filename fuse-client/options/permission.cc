@@ -1,5 +1,7 @@
 #include "fuse-client/options/permission.h"
 
+#include "common/host/whole_file.h"
+
 #include <errno.h>
 #include <kj/debug.h>
 #include <sys/stat.h>
@@ -7,17 +9,12 @@
 
 #include <algorithm>
 #include <cstring>
-#include <fstream>
 #include <sstream>
 
 namespace dfs {
 namespace {
 
 constexpr const char* kDevice = "/dev/fuse";
-
-bool has(const std::vector<std::string>& words, const char* word) {
-  return std::find(words.begin(), words.end(), word) != words.end();
-}
 
 std::string inPath(const std::string& program) {
   const char* path = getenv("PATH");
@@ -27,11 +24,6 @@ std::string inPath(const std::string& program) {
     if (access(file.c_str(), X_OK) == 0) return file;
   }
   return "";
-}
-
-std::string textOf(const char* path) {
-  std::ifstream file(path);
-  return std::string((std::istreambuf_iterator<char>(file)), {});
 }
 
 void refuseDevice() {
@@ -75,11 +67,12 @@ void refuseIfNotAllowed(const MountOptions& options) {
   KJ_REQUIRE(!inPath("fusermount3").empty(),
              "an ordinary user needs fusermount3 to mount; it is in the package fuse3");
   refuseMountPoint(options.mountpoint);
-  KJ_REQUIRE(!options.allowOther || allowsOthers(textOf("/etc/fuse.conf")),
+  KJ_REQUIRE(!options.allowOther || allowsOthers(readWholeFile("/etc/fuse.conf")),
              "allow_other is for root, until root writes the line user_allow_other into "
              "/etc/fuse.conf");
   for (auto word : {"suid", "dev"}) {
-    KJ_REQUIRE(!has(options.fuseOptions, word), "only root may mount with this option", word);
+    KJ_REQUIRE(std::ranges::count(options.fuseOptions, word) == 0,
+               "only root may mount with this option", word);
   }
 }
 

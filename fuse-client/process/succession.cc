@@ -3,6 +3,7 @@
 #include "common/async/waiting.h"
 #include "common/cluster/versions.h"
 #include "common/host/descriptors.h"
+#include "common/host/launch.h"
 
 #include <fcntl.h>
 #include <kj/debug.h>
@@ -26,12 +27,6 @@ constexpr const char* kFailureVariable = "DFS_REMOUNT_FAILURE";
 constexpr auto kCheckLimit = 15 * kj::SECONDS;
 constexpr uint64_t kVerdictBytesMax = 4096;
 
-std::vector<char*> pointersTo(std::vector<std::string>& words) {
-  std::vector<char*> pointers(words.size() + 1);
-  for (size_t i = 0; i < words.size(); ++i) pointers[i] = words[i].data();
-  return pointers;
-}
-
 int executeProgram(const std::string& program, std::vector<std::string> arguments,
                    std::vector<std::string> variables, const std::vector<int>& descriptors) {
   std::set<std::string> replaced;
@@ -41,7 +36,7 @@ int executeProgram(const std::string& program, std::vector<std::string> argument
     if (!replaced.contains(nameOfVariable(*variable))) variables.emplace_back(*variable);
   }
   for (int fd : descriptors) fcntl(fd, F_SETFD, 0);
-  execve(program.c_str(), pointersTo(arguments).data(), pointersTo(variables).data());
+  execve(program.c_str(), argvOf(arguments).data(), argvOf(variables).data());
   int reason = errno;
   for (int fd : descriptors) fcntl(fd, F_SETFD, FD_CLOEXEC);
   return reason;

@@ -1,6 +1,7 @@
 #include "tools/backup/child.h"
 
 #include "common/host/descriptors.h"
+#include "common/host/launch.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 
@@ -36,8 +37,6 @@ class ChildStarter {
       : spec_(spec),
         uidMap_(std::to_string(geteuid()) + " " + std::to_string(geteuid()) + " 1"),
         gidMap_(std::to_string(getegid()) + " " + std::to_string(getegid()) + " 1") {
-    for (auto& word : spec.argv) argv_.push_back(const_cast<char*>(word.c_str()));
-    argv_.push_back(nullptr);
     std::error_code ignored;
     auto current = std::filesystem::current_path(ignored).string();
     if (!spec.covered.empty() && (current + "/").starts_with(spec.covered + "/"))
@@ -105,7 +104,7 @@ class ChildStarter {
   const ChildSpec& spec_;
   const pid_t parent_ = getpid();
   const std::string uidMap_, gidMap_;
-  std::vector<char*> argv_;
+  const std::vector<char*> argv_ = argvOf(spec_.argv);
   std::vector<int> namespaceFds_{-1, -1};
   std::string directory_;  // the working directory, if it gets covered
 };

@@ -14,7 +14,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstring>
 #include <filesystem>
 #include <iostream>
 #include <random>
@@ -30,7 +29,7 @@ constexpr uint64_t kFreeShare = 4;  // each kind of file takes at most a quarter
 constexpr uint64_t kBenchBytesMin = 64 * kLargeBytes;
 
 void check(bool succeeded, const std::string& path) {
-  if (!succeeded) failCommand(exitCodeOf(errno), path + ": " + strerror(errno));
+  if (!succeeded) failOnPath(path, errno);
 }
 
 class BenchFile {

@@ -5,6 +5,7 @@
 #include "common/async/retry.h"
 #include "common/host/group_memory.h"
 #include "common/host/launch.h"
+#include "common/host/own_address.h"
 #include "common/host/real_env.h"
 #include "common/net/address.h"
 #include "common/program/config.h"
@@ -75,10 +76,8 @@ std::string usageError(const Flags& f) {
 }
 
 VfsOptions clientOptionsOf(const Flags& f) {
-  char host[256] = {};
-  KJ_SYSCALL(gethostname(host, sizeof host - 1));
   return {.nameservers = f.nameservers,
-          .host = host,
+          .host = hostName(),
           .what = "dfs-csi",
           .softTimeoutMs = f.timeoutSec * 1000,
           .accessTimes = AccessTimes::NEVER,

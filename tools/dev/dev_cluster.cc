@@ -131,7 +131,7 @@ DevCluster::DevCluster(const std::string& root) {
   while (root_.size() > 1 && root_.back() == '/') root_.pop_back();
   if (!fs::exists(root_)) return;
   int fd = open((root_ + "/lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  if (fd < 0) failCommand(exitCodeOf(errno), root_ + ": " + strerror(errno));
+  if (fd < 0) failOnPath(root_, errno);
   lock_ = kj::AutoCloseFd(fd);
   KJ_SYSCALL(flock(lock_, LOCK_EX));
   run_ = socketDirectory(root_);

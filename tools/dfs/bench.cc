@@ -1,6 +1,5 @@
 // dfs bench: its command line and its report. The work is in tools/bench.
 
-#include "common/program/command_failure.h"
 #include "common/text/name_text.h"
 #include "tools/bench/workloads.h"
 #include "tools/dfs/verb.h"

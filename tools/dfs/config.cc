@@ -73,8 +73,7 @@ bool askProgram(const ConfigRole& role, const char* mode, std::vector<std::strin
                 int output = STDOUT_FILENO) {
   // False: it has said what is wrong.
   arguments.insert(arguments.begin(), {programBeside(role.program), "--settings", mode});
-  std::vector<char*> argv(arguments.size() + 1);
-  for (size_t i = 0; i < arguments.size(); ++i) argv[i] = arguments[i].data();
+  auto argv = argvOf(arguments);
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
   KJ_DEFER(posix_spawn_file_actions_destroy(&actions));

@@ -1,5 +1,6 @@
 // dfs: looks after a cluster. One file for each verb.
 
+#include "common/host/launch.h"
 #include "common/program/command_failure.h"
 #include "common/program/log.h"
 #include "common/program/process.h"
@@ -169,9 +170,7 @@ int runUmountHelper(int argc, char** argv) {
     return kExitFailed;
   }
   words.push_back(directory);
-  std::vector<char*> all;
-  for (auto& word : words) all.push_back(word.data());
-  return run(static_cast<int>(all.size()), all.data());
+  return run(static_cast<int>(words.size()), argvOf(words).data());
 }
 
 bool isUmountHelper(const std::string& program) {

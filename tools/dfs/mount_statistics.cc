@@ -9,7 +9,6 @@
 #include <sys/xattr.h>
 
 #include <cstdlib>
-#include <cstring>
 
 namespace dfs {
 
@@ -31,7 +30,7 @@ kj::Maybe<std::string> MountStatistics::within(uint64_t ms) {
       failCommand(kExitFailed, mountpoint_ +
                                    " was mounted by an older dfs-mount without statistics: unmount "
                                    "it and mount it again");
-    failCommand(exitCodeOf(reason), mountpoint_ + ": " + strerror(reason));
+    failOnPath(mountpoint_, reason);
   }
   return nullptr;
 }

@@ -14,7 +14,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 #include <ctime>
 
 namespace dfs {
@@ -23,9 +22,7 @@ namespace {
 void refuseAsTheMount(const MountLine& mount, const std::string& given, bool change) {
   // What its user could not reach through the mount he does not reach beside it.
   auto above = mount.point.substr(0, mount.point.rfind('/') + 1);
-  if (access(above.c_str(), X_OK) != 0) {
-    failCommand(exitCodeOf(errno), given + ": " + strerror(errno));
-  }
+  if (access(above.c_str(), X_OK) != 0) failOnPath(given, errno);
   auto options = "," + mount.options + ",";
   if (change && (mount.readOnly || options.find(",ro,") != std::string::npos)) {
     failCommand(kExitDenied, given +

@@ -13,10 +13,8 @@ namespace {
 
 int become(const char* name, std::vector<std::string> arguments) {
   auto program = programBeside(name);
-  std::vector<char*> argv = {program.data()};
-  for (auto& argument : arguments) argv.push_back(argument.data());
-  argv.push_back(nullptr);
-  execv(program.c_str(), argv.data());
+  arguments.insert(arguments.begin(), program);
+  execv(program.c_str(), argvOf(arguments).data());
   failCommand(kExitFailed, program + " cannot be started: " + strerror(errno));
 }
 

@@ -10,7 +10,6 @@
 #include <kj/debug.h>
 #include <unistd.h>
 
-#include <cstring>
 #include <iostream>
 #include <memory>
 
@@ -42,7 +41,7 @@ int run(const std::string& path) {
                                   point + "` shows which servers are down");
   }
   int reason = atoi(KJ_ASSERT_NONNULL(saved).c_str());
-  if (reason != 0) failCommand(exitCodeOf(reason), point + ": " + strerror(reason));
+  if (reason != 0) failOnPath(point, reason);
   return kExitOk;
 }
 

@@ -2,7 +2,7 @@
 
 #include "common/host/mounts.h"
 #include "common/program/command_failure.h"
-#include "common/text/time_text.h"
+#include "common/text/size_text.h"
 #include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
 #include "tools/transfer/get.h"
@@ -30,8 +30,7 @@ struct Arguments {
 
 int ended(uint64_t failed) {
   if (failed == 0) return kExitOk;
-  std::cerr << "dfs: " << failed << (failed == 1 ? " entry was" : " entries were")
-            << " not copied\n";
+  std::cerr << "dfs: " << counted(failed, "entry was", "entries were") << " not copied\n";
   return kExitPartial;
 }
 

@@ -32,10 +32,7 @@ uint64_t inodeInMount(const std::string& path) {
   }
   auto answer = strtoll(KJ_ASSERT_NONNULL(told).c_str(), nullptr, 10);
   if (answer == -ENOENT || answer == -ENOTDIR) return kNone;
-  if (answer < 0) {
-    int reason = static_cast<int>(-answer);
-    failCommand(exitCodeOf(reason), path + ": " + strerror(reason));
-  }
+  if (answer < 0) failOnPath(path, static_cast<int>(-answer));
   return static_cast<uint64_t>(answer);
 }
 

@@ -7,7 +7,6 @@
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/program/process.h"
-#include "fuse-client/vfs/permits.h"
 
 #include <fcntl.h>
 #include <grp.h>

@@ -85,8 +85,7 @@ std::string ruleText(const KeepRule& rule) {
   std::string whose = rule.inherited ? " (inherited)" : "";
   if (rule.days == 0)
     return "nothing is kept" + whose + "; `dfs keep DIR --days 7` enables history";
-  auto text = "what is deleted or overwritten is kept for " + std::to_string(rule.days) +
-              (rule.days == 1 ? " day" : " days");
+  auto text = "what is deleted or overwritten is kept for " + counted(rule.days, "day", "days");
   if (rule.minAgeSec > 0)
     text +=
         " if it existed for at least " + durationText(rule.minAgeSec) + ", else for a grace period";

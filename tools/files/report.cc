@@ -1,13 +1,13 @@
 #include "tools/files/report.h"
 
 #include "common/text/name_text.h"
+#include "common/text/size_text.h"
 #include "common/text/time_text.h"
 
 #include <grp.h>
 #include <pwd.h>
 #include <nlohmann/json.hpp>
 
-#include <algorithm>
 #include <ctime>
 
 namespace dfs {
@@ -61,7 +61,7 @@ std::string localTime(Time time) {
 }
 
 std::string entriesText(uint64_t count) {
-  return std::to_string(count) + (count == 1 ? " entry" : " entries");
+  return counted(count, "entry", "entries");
 }
 
 const std::string& OwnerNames::user(uint32_t uid) {

@@ -4,6 +4,7 @@
 
 #include "common/async/retry.h"
 #include "common/async/waiting.h"
+#include "common/host/own_address.h"
 #include "common/host/real_env.h"
 #include "common/host/service_manager.h"
 #include "common/net/address.h"
@@ -148,9 +149,7 @@ GatewayOptions optionsOf(Flags f) {
   options.mediaTypes = contentsOf("/etc/mime.types");
   if (!f.where.path.empty()) f.where.nameservers.clear();  // those of the configuration
   options.nameservers = findNameservers(f.where);
-  char host[256] = {};
-  KJ_SYSCALL(gethostname(host, sizeof host - 1));
-  options.host = host;
+  options.host = hostName();
   return options;
 }
 

@@ -1,5 +1,6 @@
 #include "tools/mirror/ssh.h"
 
+#include "common/host/launch.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/shell_text.h"
@@ -32,10 +33,6 @@ pid_t spawnSsh(const std::vector<std::string>& arguments, int stream, int errors
   if (command == nullptr || *command == '\0') command = "ssh";
   std::vector<std::string> words{"sh", "-c", "exec " + std::string(command) + " \"$@\"", "ssh"};
   words.insert(words.end(), arguments.begin(), arguments.end());
-  std::vector<char*> argv;
-  argv.reserve(words.size() + 1);
-  for (auto& word : words) argv.push_back(word.data());
-  argv.push_back(nullptr);
 
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
@@ -53,7 +50,7 @@ pid_t spawnSsh(const std::vector<std::string>& arguments, int stream, int errors
   posix_spawnattr_setsigdefault(&attributes, &signals);
   posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
   pid_t pid = 0;
-  int error = posix_spawn(&pid, "/bin/sh", &actions, &attributes, argv.data(), environ);
+  int error = posix_spawn(&pid, "/bin/sh", &actions, &attributes, argvOf(words).data(), environ);
   if (error != 0)
     failCommand(kExitFailed, std::string("ssh cannot be started: ") + strerror(error));
   return pid;

@@ -33,7 +33,7 @@ BackupFile checked(const std::string& path, kj::WaitScope& scope) {
 
 kj::FdInputStream BackupFile::open() const {
   int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) failCommand(exitCodeOf(errno), path + ": " + strerror(errno));
+  if (fd < 0) failOnPath(path, errno);
   return kj::FdInputStream(kj::AutoCloseFd(fd));
 }
 

@@ -116,7 +116,7 @@ class UntouchedDisk final : public Disk {
  public:
   explicit UntouchedDisk(const std::string& path)
       : root_(path), lock_(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) {
-    if (lock_.get() < 0) failCommand(exitCodeOf(errno), path + ": " + strerror(errno));
+    if (lock_.get() < 0) failOnPath(path, errno);
     if (flock(lock_, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
       failCommand(kExitFailed, "a daemon is running in " + path + ": stop it first");
     }

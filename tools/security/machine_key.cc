@@ -2,6 +2,7 @@
 
 #include "common/async/retry.h"
 #include "common/cluster/enrollment.h"
+#include "common/host/own_address.h"
 #include "common/net/secure_network.h"
 #include "common/net/trust.h"
 #include "common/program/command_failure.h"
@@ -48,9 +49,7 @@ MachineKey::Result kept(const MachineKeys& keys, const std::string& remark = "")
 }  // namespace
 
 std::string defaultMachineName() {
-  char host[256] = "?";
-  gethostname(host, sizeof host - 1);
-  std::string name = host;
+  auto name = hostName();
   if (geteuid() != 0) {
     auto* user = getpwuid(geteuid());
     name.insert(0, (user != nullptr ? user->pw_name : std::to_string(geteuid())) + ".");

@@ -8,7 +8,6 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include <cstring>
 #include <fstream>
 #include <functional>
 #include <iostream>
@@ -95,7 +94,7 @@ RecoveryPhrase askRecoveryPhrase(const std::string& file, const std::string& oth
     text = readInput("Recovery phrase: ", true, isComplete);
   } else {
     std::ifstream in(file);
-    if (!in) failCommand(exitCodeOf(errno), file + ": " + strerror(errno));
+    if (!in) failOnPath(file, errno);
     text = readUntil(in, isComplete);
   }
   if (auto phrase = parseRecoveryPhrase(text)) return *phrase;

@@ -86,10 +86,8 @@ void checkMountable(const std::string& mountPoint) {
                                  "). Run `modprobe fuse`, give the container that device, or "
                                  "pass --no-mount");
   }
-  auto mounted = mountedAt(mountPoint);
-  KJ_IF_MAYBE(mount, mounted) {
-    if (mount->isDfs() || mount->type == "autofs") return;
-  }
+  auto mount = mountedAt(mountPoint).orDefault(MountLine());
+  if (mount.isDfs() || mount.type == "autofs") return;
   bool usable = !std::filesystem::exists(mountPoint) ||
                 (std::filesystem::is_directory(mountPoint) && entriesOf(mountPoint).empty());
   if (usable) return;
@@ -99,11 +97,7 @@ void checkMountable(const std::string& mountPoint) {
 }
 
 bool isServedMount(const std::string& mountPoint) {
-  auto mounted = mountedAt(mountPoint);
-  KJ_IF_MAYBE(mount, mounted) {
-    return mount->isDfs() && answerOf(mountPoint, kMountAnswerMs) != Answer::NO;
-  }
-  return false;
+  return isDfsMountPoint(mountPoint) && answerOf(mountPoint, kMountAnswerMs) != Answer::NO;
 }
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #include "tools/setup/config_file.h"
 
+#include "common/host/whole_file.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/split.h"
@@ -78,7 +79,7 @@ void ConfigFile::write(Rollback& rollback) {
 
 void ConfigFile::change(const std::string& key, const std::string& value, Rollback& rollback) {
   if (get(key) == value) return;
-  auto text = contentsOf(path_);
+  auto text = readWholeFile(path_);
   auto table = toml::parse(text);
   std::ostringstream out;
   std::istringstream in(text);

@@ -19,7 +19,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 
 namespace dfs {
 namespace {
@@ -43,11 +42,11 @@ std::string sourceOfRouteTo(const std::string& number) {
 }
 
 std::string defaultInterface() {
-  for (auto& line : split(contentsOf("/proc/net/route"), '\n')) {
+  for (auto& line : split(readWholeFile("/proc/net/route"), '\n')) {
     auto fields = split(line, '\t');
     if (fields.size() > 1 && fields[1] == "00000000") return fields[0];
   }
-  for (auto& line : split(contentsOf("/proc/net/ipv6_route"), '\n')) {
+  for (auto& line : split(readWholeFile("/proc/net/ipv6_route"), '\n')) {
     auto fields = split(line, ' ');
     if (fields.size() > 1 && fields[1] == "00" && fields.back() != "lo") return fields.back();
   }
@@ -72,11 +71,6 @@ std::string bestInterfaceAddress() {
 }
 
 }  // namespace
-
-std::string contentsOf(const std::string& path) {
-  std::ifstream file(path);
-  return {std::istreambuf_iterator<char>(file), {}};
-}
 
 void rewriteFile(const std::string& path, const std::string& text) {
   auto target = std::filesystem::weakly_canonical(path);
@@ -110,12 +104,6 @@ void mustRun(const std::vector<std::string>& argv, const std::string& failure) {
   if (!result.ok) failCommand(kExitFailed, failure + ": " + result.lastLine);
 }
 
-std::string hostName() {
-  char name[256] = "";
-  KJ_SYSCALL(gethostname(name, sizeof name - 1));
-  return name;
-}
-
 std::string ownAddress(const std::string& peer) {
   if (!peer.empty() && !isLoopback(peer.c_str())) {
     auto host = hostOf(peer);
@@ -129,7 +117,7 @@ std::string ownAddress(const std::string& peer) {
 
 bool isCalledFromElsewhere(const std::string& port) {
   for (auto* table : {"/proc/net/tcp", "/proc/net/tcp6"}) {
-    for (auto& line : split(contentsOf(table), '\n')) {
+    for (auto& line : split(readWholeFile(table), '\n')) {
       // Slot, local and remote ADDRESS:PORT in hexadecimal, state.
       auto fields = split(line, ' ');
       if (fields.size() < 4 || fields[3] != "01" || hostOf(fields[1]) == hostOf(fields[2]))

@@ -8,7 +8,6 @@
 
 namespace dfs {
 
-std::string contentsOf(const std::string& path);  // empty if it cannot be read
 void rewriteFile(const std::string& path, const std::string& text);
 // Atomically; through a symbolic link, and with the mode that the file has.
 
@@ -23,8 +22,6 @@ ProgramResult runProgram(const std::vector<std::string>& argv);
 // Waits for its end. argv[0] is looked for beside this program, then in PATH.
 void mustRun(const std::vector<std::string>& argv, const std::string& failure);
 // Throws with `failure` and the program's last line unless it succeeds.
-
-std::string hostName();
 
 std::string ownAddress(const std::string& peer);
 // The IP address ("192.0.2.1", "[2001:db8::1]") at which other machines most likely reach this one: the source of the route to `peer`

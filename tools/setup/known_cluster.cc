@@ -1,7 +1,7 @@
 #include "tools/setup/known_cluster.h"
 
+#include "common/host/own_address.h"
 #include "common/net/address.h"
-#include "tools/setup/host.h"
 
 namespace dfs {
 

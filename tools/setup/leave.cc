@@ -4,6 +4,7 @@
 #include "common/host/fstab.h"
 #include "common/host/mount_note.h"
 #include "common/host/mounts.h"
+#include "common/host/whole_file.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "tools/security/machine_key.h"
@@ -94,7 +95,7 @@ class Departure {
       if (namesCluster(mountNoteOf(mount.point).orDefault(MountNote()).nameservers))
         points.insert(mount.point);
     }
-    for (auto& entry : fstabEntries(contentsOf(kFstab))) {
+    for (auto& entry : fstabEntries(readWholeFile(kFstab))) {
       if (entry.isDfs() && namesCluster(parseClusterSource(entry.source).nameservers))
         points.insert(entry.point);
     }
@@ -102,8 +103,7 @@ class Departure {
   }
 
   void unmount(const std::string& point) {
-    if (mountedAt(point).orDefault(MountLine()).isDfs())
-      mustRun({"dfs", "umount", point}, point + " cannot be unmounted");
+    if (isDfsMountPoint(point)) mustRun({"dfs", "umount", point}, point + " cannot be unmounted");
     services_->replaceMountSource(point, "", kept_);
     printStep(point + ": unmounted");
   }

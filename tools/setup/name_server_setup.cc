@@ -1,7 +1,7 @@
 #include "tools/setup/name_server_setup.h"
 
-#include "common/host/launch.h"
 #include "common/host/mount_note.h"
+#include "common/host/own_address.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "tools/setup/host.h"

@@ -89,10 +89,8 @@ void Preflight::checkInvited(const Uuid& cluster) {
     checkDaemon(nameServer_);
   }
   if (machine_.mountPoint.empty() || !isServedMount(machine_.mountPoint)) return;
-  auto note = mountNoteOf(machine_.mountPoint);
-  KJ_IF_MAYBE(found, note) {
-    if (isForeign(found->nameservers)) refuseMounted();
-  }
+  if (isForeign(mountNoteOf(machine_.mountPoint).orDefault(MountNote()).nameservers))
+    refuseMounted();
 }
 
 void Preflight::askGivenHost() {

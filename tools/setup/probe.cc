@@ -12,7 +12,6 @@
 #include "common/status/store_daemon.h"
 #include "common/text/sentence.h"
 #include "storaged/block/block_store.h"
-#include "tools/setup/host.h"
 
 #include <fcntl.h>
 #include <rpc-schema/cluster.capnp.h>

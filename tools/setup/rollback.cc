@@ -3,7 +3,6 @@
 #include "common/host/stopwatch.h"
 #include "common/host/whole_file.h"
 #include "common/program/command_failure.h"
-#include "common/program/config.h"
 #include "tools/setup/host.h"
 
 #include <kj/debug.h>
@@ -24,7 +23,7 @@ void Rollback::makeDirectories(const std::string& directory) {
 void Rollback::keepFile(const std::string& path) {
   makeDirectories(std::filesystem::path(path).parent_path());
   if (std::filesystem::exists(path)) {
-    add([path, text = contentsOf(path)]() { rewriteFile(path, text); });
+    add([path, text = readWholeFile(path)]() { rewriteFile(path, text); });
   } else {
     add([path]() { std::filesystem::remove(path); });
   }

@@ -22,12 +22,6 @@ Role roleOfMachine(const SetupRequest& request, const std::optional<ClusterRepor
   return keys ? keys->role : Role::SERVER;
 }
 
-bool isDfsMountPoint(const std::string& path) {
-  auto mounted = mountedAt(path);
-  KJ_IF_MAYBE(mount, mounted) return mount->isDfs();
-  return false;
-}
-
 template <typename Step> void tryToPrint(const std::string& command, Step step) {
   // The machine is set up by now, and must stay so.
   auto failure = kj::runCatchingExceptions(step);

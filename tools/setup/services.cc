@@ -1,6 +1,7 @@
 #include "tools/setup/services.h"
 
 #include "common/host/fstab.h"
+#include "common/host/whole_file.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/program/local_daemon.h"
@@ -35,7 +36,7 @@ class Systemd final : public Services {
 
   void checkMountPoint(const std::string& mountPoint) override {
     if (!std::filesystem::exists("/sbin/mount.dfs")) notInstalled("/sbin/mount.dfs");
-    auto entry = fstabEntryAt(contentsOf(kFstab), mountPoint);
+    auto entry = fstabEntryAt(readWholeFile(kFstab), mountPoint);
     if (!entry || entry->isDfs()) return;
     failCommand(kExitUnsafe, "/etc/fstab mounts another file system at " + mountPoint +
                                  "; choose another directory with --mount");
@@ -71,7 +72,7 @@ class Systemd final : public Services {
                    Rollback& rollback) override {
     // An automount, because after a power failure the quorum may come later than this machine.
     auto reload = []() { mustRun({"systemctl", "daemon-reload"}, "systemd cannot reload"); };
-    if (auto text = contentsOf(kFstab); !fstabEntryAt(text, mountPoint)) {
+    if (auto text = readWholeFile(kFstab); !fstabEntryAt(text, mountPoint)) {
       rollback.add(reload);
       rollback.keepFile(kFstab);
       rewriteFile(kFstab, withFstabEntry(text, {source, mountPoint, "dfs"},
@@ -82,7 +83,7 @@ class Systemd final : public Services {
 
   void replaceMountSource(const std::string& mountPoint, const std::string& source,
                           Rollback& rollback) override {
-    auto before = contentsOf(kFstab);
+    auto before = readWholeFile(kFstab);
     auto text = withFstabNameServers(before, mountPoint, source);
     if (text == before) return;
     if (source.empty()) {
@@ -168,8 +169,8 @@ class Background final : public Services {
     if (started_.contains(daemon.unit)) return started_.at(daemon.unit);
     // A stale file may name another process by now.
     pid_t pid = 0;
-    std::istringstream(contentsOf(pidFileOf(daemon))) >> pid;
-    auto argv = split(contentsOf("/proc/" + std::to_string(pid) + "/cmdline"), '\0');
+    std::istringstream(readWholeFile(pidFileOf(daemon))) >> pid;
+    auto argv = split(readWholeFile("/proc/" + std::to_string(pid) + "/cmdline"), '\0');
     bool ours =
         argv.size() > 2 && argv[0].ends_with(daemon.program) && argv[2] == daemon.config.path();
     return ours ? ProcessId{pid, bornAt(pid)} : ProcessId();

@@ -9,6 +9,7 @@
 #include "common/net/host_port.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
+#include "common/text/size_text.h"
 #include "common/text/split.h"
 #include "tools/setup/checks.h"
 #include "tools/setup/host.h"
@@ -32,10 +33,6 @@ namespace {
 constexpr uint32_t kLeaderWaitMs = 15'000;  // covers the start of a restored name server (N6)
 constexpr uint32_t kPromotionWaitMs = 10'000;
 constexpr uint32_t kReplicasWaitMs = 10'000;  // enough for a new cluster
-
-std::string counted(size_t count, const std::string& noun) {
-  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
-}
 
 class Setup {
  public:
@@ -264,10 +261,12 @@ class Setup {
       return cluster_.refresh() && (online() < kMembersWanted || cluster_->tolerates > 0);
     });
     printStep("");
-    printStep("The cluster has " + counted(cluster_->nameServers.size(), "name server") + " and " +
-              counted(cluster_->stores.size(), "store") + ". " +
+    printStep("The cluster has " +
+              counted(cluster_->nameServers.size(), "name server", "name servers") + " and " +
+              counted(cluster_->stores.size(), "store", "stores") + ". " +
               (cluster_->tolerates > 0
-                   ? "It tolerates the loss of " + counted(cluster_->tolerates, "name server") + "."
+                   ? "It tolerates the loss of " +
+                         counted(cluster_->tolerates, "name server", "name servers") + "."
                    : "Failover needs three running name servers."));
     if (!request_.replicas.empty() && !created_) {
       printStep("--replicas applies only to a new cluster; `dfs replicas` changes the count.");

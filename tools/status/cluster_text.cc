@@ -65,7 +65,7 @@ void printHistory(std::ostream& out, const status::History& history) {
            "refuse this cluster)\n";
     return;
   }
-  out << "kept for " << history.days << (history.days == 1 ? " day" : " days");
+  out << "kept for " << counted(history.days, "day", "days");
   if (history.rules > 1) out << " by default";
   out << ": " << history.entries << " entries and versions, up to " << sizeText(history.bytes)
       << "\n";
@@ -172,8 +172,7 @@ std::string clusterText(const status::Cluster& cluster) {
   out << "cluster  " << (cluster.settings.uuid ? toString(cluster.uuid()).cStr() : "?")
       << "   version " << cluster.version << "   HEALTH "
       << (cluster.isHealthKnown() ? upper(health.state.name()) : "UNKNOWN");
-  if (auto count = health.issues.size())
-    out << "  " << count << (count == 1 ? " issue" : " issues");
+  if (auto count = health.issues.size()) out << "  " << counted(count, "issue", "issues");
   out << "\n";
   if (cluster.security) printSecurity(out, *cluster.security);
   printNameServers(out, cluster);

@@ -1,5 +1,6 @@
 #include "tools/status/group_text.h"
 
+#include "common/text/size_text.h"
 #include "common/text/table_text.h"
 #include "common/text/time_text.h"
 
@@ -8,8 +9,7 @@
 namespace dfs {
 
 std::string groupSummary(const status::Group& group) {
-  auto text =
-      std::to_string(group.members) + (group.members == 1 ? " name server, " : " name servers, ");
+  auto text = counted(group.members, "name server", "name servers") + ", ";
   if (!group.leader) return text + "no leader";
   text += *group.leader + " leads";
   return group.tolerates ? text + "; " + toleranceText(*group.tolerates) : text;
@@ -17,8 +17,7 @@ std::string groupSummary(const status::Group& group) {
 
 std::string toleranceText(uint32_t failures) {
   if (failures == 0) return "tolerates no further failure";
-  return "tolerates " + std::to_string(failures) +
-         (failures == 1 ? " more failure" : " more failures");
+  return "tolerates " + counted(failures, "more failure", "more failures");
 }
 
 std::string memberRole(const status::NameServer& member) {
@@ -33,9 +32,8 @@ std::string memberLag(const status::NameServer& member) {
     auto seconds = member.silentMs / 1000;
     return seconds == 0 ? "no reply" : "no reply for " + durationText(seconds);
   }
-  auto lag = member.lagEntries;
-  if (lag == 0) return "up to date";
-  return std::to_string(lag) + (lag == 1 ? " entry behind" : " entries behind");
+  return member.lagEntries == 0 ? "up to date"
+                                : counted(member.lagEntries, "entry", "entries") + " behind";
 }
 
 std::string memberTable(const std::vector<status::NameServer>& members) {

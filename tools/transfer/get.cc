@@ -4,7 +4,6 @@
 #include "common/base/limits.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
-#include "common/text/sentence.h"
 #include "fuse-client/paths/new_file.h"
 #include "fuse-client/paths/rights.h"
 #include "fuse-client/paths/snapshot_use.h"
@@ -198,7 +197,7 @@ Task<void> Get::makeDirectory(Attr like, std::string path, std::string local) {
   int reason = errno;
   struct stat info {};
   if (lstat(made.c_str(), &info) == 0 && S_ISDIR(info.st_mode)) co_return;
-  failCommand(exitCodeOf(reason), local + ": " + strerror(reason));
+  failOnPath(local, reason);
 }
 
 Task<void> Get::setLike(Attr directory, std::string path, std::string local, ResolvedPath made) {
@@ -268,7 +267,7 @@ Task<void> Get::entryTo(Descent& descent, HeldInode inode, std::string inner) {
   if (made && rename(part.c_str(), parent.child(baseName(local)).c_str()) == 0) co_return;
   int reason = errno;
   unlink(part.c_str());
-  failCommand(exitCodeOf(reason), local + ": " + strerror(reason));
+  failOnPath(local, reason);
 }
 
 }  // namespace dfs

@@ -18,16 +18,11 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <cstring>
 
 namespace dfs {
 namespace {
 
 constexpr int kSliceMs = 200;      // a thread waits for a stream no longer at a time
-
-[[noreturn]] void failWith(const std::string& path, int reason) {
-  failCommand(exitCodeOf(reason), path + ": " + strerror(reason));
-}
 
 struct Got {
   uint64_t offset = 0;
@@ -119,10 +114,10 @@ LocalSource::LocalSource(WorkerPool& pool, const std::string& path) : pool_(pool
   int fd = standard ? fcntl(0, F_DUPFD_CLOEXEC, 3)
                     : open(ResolvedPath(path, LinkPolicy::SAME_OWNER).get(),
                            O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-  if (fd < 0) failWith(path, errno);
+  if (fd < 0) failOnPath(path, errno);
   file_ = kj::AutoCloseFd(fd);
-  if (fstat(file_, &st_) != 0) failWith(path, errno);
-  if (S_ISDIR(st_.st_mode)) failWith(path, EISDIR);
+  if (fstat(file_, &st_) != 0) failOnPath(path, errno);
+  if (S_ISDIR(st_.st_mode)) failOnPath(path, EISDIR);
   // A file's offset that somebody else has moved is where its stream begins.
   if (standard && isFile() && lseek(fd, 0, SEEK_CUR) > 0) st_.st_mode = (st_.st_mode & 07777) | S_IFIFO;
 }
@@ -175,7 +170,7 @@ Task<Chunk> LocalSource::next(const bool& stop) {
     auto from = at_;
     auto got = co_await pool_.run(
         [=]() { return file ? readFile(fd, into, from) : readStream(fd, into, from); });
-    if (got.reason != 0) failWith(path_, got.reason);
+    if (got.reason != 0) failOnPath(path_, got.reason);
     if (got.again && stop) break;
     if (got.again) continue;
     if (file) chunk.offset = got.offset;
@@ -228,7 +223,7 @@ LocalTarget::LocalTarget(WorkerPool& pool, const std::string& path, const std::s
 
 void LocalTarget::fail(int reason) const {
   if (reason == EPIPE) failCommand(kExitUnread, path_ + ": nobody reads it any more");
-  failWith(path_, reason);
+  failOnPath(path_, reason);
 }
 
 Task<void> LocalTarget::write(uint64_t offset, kj::Array<kj::byte> bytes) {
@@ -271,7 +266,7 @@ Task<void> LocalTarget::finish(uint64_t size, struct stat like, bool mode, bool 
 
 Task<void> saveNames(WorkerPool& pool, std::string directory) {
   auto reason = co_await pool.run([directory]() { return syncDirectory(directory); });
-  if (reason != 0) failWith(directory, reason);
+  if (reason != 0) failOnPath(directory, reason);
 }
 
 Acl accessListOf(const std::string& path) {
@@ -279,9 +274,9 @@ Acl accessListOf(const std::string& path) {
   auto n = getxattr(path.c_str(), kAccessAclName.data(), bytes, sizeof bytes);
   // A file system without such lists has none.
   if (n < 0 && (errno == ENODATA || errno == ENOTSUP)) return Acl();
-  if (n < 0) failWith(path, errno);
+  if (n < 0) failOnPath(path, errno);
   auto acl = Acl::parse(kj::arrayPtr(bytes, static_cast<size_t>(n)));
-  if (!acl.ok()) failWith(path, toHost(acl.err()));
+  if (!acl.ok()) failOnPath(path, toHost(acl.err()));
   return kj::mv(*acl);
 }
 

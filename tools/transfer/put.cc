@@ -46,10 +46,7 @@ bool isThere(const Spot& to, const struct stat& info) {
 Task<void> Put::all(std::string local, std::string path) {
   remote_.tree().prepareForChanges();
   struct stat info {};
-  if (local != "-" && stat(local.c_str(), &info) != 0) {
-    int reason = errno;
-    failCommand(exitCodeOf(reason), local + ": " + strerror(reason));
-  }
+  if (local != "-" && stat(local.c_str(), &info) != 0) failOnPath(local, errno);
   if (local == "-" || !S_ISDIR(info.st_mode)) {
     if (S_ISREG(info.st_mode)) progress_.expect(static_cast<uint64_t>(info.st_size));
     co_await fileTo(local, path);

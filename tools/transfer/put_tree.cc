@@ -2,7 +2,6 @@
 
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
-#include "common/text/sentence.h"
 #include "fuse-client/paths/new_file.h"
 #include "fuse-client/vfs/past.h"
 #include "tools/transfer/put.h"
@@ -41,7 +40,7 @@ std::vector<Put::Entry> Put::walk(const std::string& top) {
     auto resolved = parent.child(baseName(path));
     int reason = lstat(resolved.c_str(), &entry.info) == 0 ? 0 : errno;
     if (reason == ENOENT) continue;  // it went meanwhile
-    if (reason != 0) failCommand(exitCodeOf(reason), path + ": " + strerror(reason));
+    if (reason != 0) failOnPath(path, reason);
     if (S_ISLNK(entry.info.st_mode)) {
       char target[PATH_MAX];
       auto n = readlink(resolved.c_str(), target, sizeof target);
@@ -57,10 +56,7 @@ std::vector<Put::Entry> Put::walk(const std::string& top) {
 Task<void> Put::tree(std::string local, std::string path) {
   auto entries = co_await remote_.files().run([this, &local]() { return walk(local); });
   struct stat info {};
-  if (stat(local.c_str(), &info) != 0) {
-    int reason = errno;
-    failCommand(exitCodeOf(reason), local + ": " + strerror(reason));
-  }
+  if (stat(local.c_str(), &info) != 0) failOnPath(local, errno);
   auto to = co_await remote_.must(remote_.tree().locate(path, LastLink::FOLLOW), path);
   if (!to.inode) to = co_await remote_.must(remote_.tree().locate(path, LastLink::KEEP), path);
   auto top = co_await makeDirectory(to, path, rightsOf(local, info, *to.directory).permissions);

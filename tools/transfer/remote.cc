@@ -2,6 +2,7 @@
 
 #include "common/async/retry.h"
 #include "common/host/group_memory.h"
+#include "common/host/own_address.h"
 #include "common/net/wire.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
@@ -131,12 +132,9 @@ Remote::Remote(const std::vector<std::string>& nameservers, const Root& root, co
            network_.get() != nullptr ? *network_ : real_.env.network, real_.env.disk},
       pool_(kFileThreads, "files"),
       caller_(self()) {
-  for (auto& n : nameservers) names_ += (names_.empty() ? "" : ", ") + n;
-  char host[256] = "?";
-  gethostname(host, sizeof host - 1);
   VfsOptions options;
   options.nameservers = nameservers;
-  options.host = host;
+  options.host = hostName();
   options.what = what;
   options.subdir = root.subdir;
   options.top = InodeId(root.top);
@@ -160,10 +158,11 @@ Remote::Remote(const std::vector<std::string>& nameservers, const Root& root, co
   });
   KJ_IF_MAYBE(e, failed) {
     if (exitCodeOf(*e) != kExitUnreachable) kj::throwFatalException(kj::mv(*e));
-    failCommand(kExitUnreachable,
-                "the cluster's name server at " + names_ + " cannot be reached (" + sentenceOf(*e) +
-                    "), or its group has no quorum; `dfs status --nameserver " +
-                    nameservers.front() + "` says which");
+    failCommand(kExitUnreachable, "the cluster's name server at " +
+                                      std::string(kj::strArray(nameservers, ", ").cStr()) +
+                                      " cannot be reached (" + sentenceOf(*e) +
+                                      "), or its group has no quorum; `dfs status --nameserver " +
+                                      nameservers.front() + "` says which");
   }
 }
 

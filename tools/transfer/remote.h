@@ -106,7 +106,6 @@ class Remote {
   kj::Own<Network> network_;  // null without a connector
   Env env_;
   WorkerPool pool_;
-  std::string names_;  // the name servers, for a person
   Caller caller_;
   kj::Own<Vfs> vfs_;
   kj::Own<TreeHost> host_;

@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include <climits>
-#include <cstring>
 #include <filesystem>
 
 namespace dfs {
@@ -40,19 +39,15 @@ class LocalWalk {
   }
 
  private:
-  [[noreturn]] void fail(int reason) const {
-    failCommand(exitCodeOf(reason), path_ + ": " + strerror(reason));
-  }
-
   bool enter(int directory, const std::string& name, int flags) {
     // Only with O_DIRECTORY does O_PATH trigger an automount.
     flags |= O_PATH | O_CLOEXEC;
     int fd = openat(directory, name.c_str(), flags | O_DIRECTORY);
     if (fd < 0 && errno == ENOTDIR) fd = openat(directory, name.c_str(), flags);
     if (fd < 0 && errno == ENOENT) return false;
-    if (fd < 0) fail(errno);
+    if (fd < 0) failOnPath(path_, errno);
     at_ = kj::AutoCloseFd(fd);
-    if (fstat(at_, &info_) != 0) fail(errno);
+    if (fstat(at_, &info_) != 0) failOnPath(path_, errno);
     return true;
   }
 
@@ -68,10 +63,10 @@ class LocalWalk {
 
   bool followLink(int directory, const std::string& name) {
     if (isInProc(directory)) return enter(directory, name, 0);  // like /dev/stdout, not a path
-    if (++links_ > kLocalLinksMax) fail(ELOOP);
+    if (++links_ > kLocalLinksMax) failOnPath(path_, ELOOP);
     std::string target(PATH_MAX, '\0');
     auto size = readlinkat(at_, "", target.data(), target.size());
-    if (size < 0) fail(errno);
+    if (size < 0) failOnPath(path_, errno);
     target.resize(size);
     if (!trust_.mayFollow(info_.st_uid, target)) failRedirected(path_);
     return enter(directory, target.starts_with('/') ? "/" : ".", 0) && follow(target);

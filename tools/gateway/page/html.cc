@@ -79,10 +79,6 @@ std::string urlOf(const std::string& path, bool directory, const std::string& at
   return at.empty() ? url : url + "?at=" + escapeUrl(at);
 }
 
-std::string counted(uint64_t number, const char* one, const char* many) {
-  return std::to_string(number) + " " + (number == 1 ? one : many);
-}
-
 Html icon(const char* name) {
   return html(R"(<svg viewBox="0 0 24 24" aria-hidden="true"><use href="#i-{}"/></svg>)", name);
 }

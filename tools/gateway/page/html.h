@@ -40,7 +40,6 @@ template <typename... Parts> Html html(Html::Literal pattern, const Parts&... pa
 }
 
 std::string urlOf(const std::string& path, bool directory, const std::string& at = "");
-std::string counted(uint64_t number, const char* one, const char* many);  // "1 file", "2 files"
 
 Html icon(const char* name);
 Html moment(const std::string& iso);  // scripts turn it into the reader's time

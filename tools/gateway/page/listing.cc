@@ -1,5 +1,6 @@
 // The page of a directory.
 
+#include "common/text/size_text.h"
 #include "common/text/time_text.h"
 #include "tools/gateway/page/html.h"
 #include "tools/gateway/page/pager.h"

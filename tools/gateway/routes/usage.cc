@@ -52,7 +52,7 @@ Task<void> checkRoom(Call& call, FsStat quota, Usage needed, Usage pending) {
   }
   auto amount = [ofBytes = needed.bytes > room.bytes](Usage usage) {
     return ofBytes ? sizeText(static_cast<double>(usage.bytes))
-                   : std::to_string(usage.inodes) + (usage.inodes == 1 ? " file" : " files");
+                   : counted(usage.inodes, "file", "files");
   };
   refuse(507, refusalOf(Errno::QUOTA).sentence + " (needed: " + amount(needed) +
                   ", available: " + amount(room) +
