@@ -202,6 +202,7 @@ run_release() { # [--restart]
   run_threads
   fuzz_targets 600
   prerequisite "no file has changed during the run" test "$(fingerprint ! -name '*.md')" = "$sources" || rm "$passed_before"
+  prerequisite "no document has changed during the run" test "docs $(fingerprint -name '*.md')" = "$docs"
 }
 
 usage() { # [MESSAGE]

@@ -43,7 +43,7 @@ finish() {
     for f in "$ROOT"/c/log/*.log "$ROOT"/c/log/*.out "$ROOT"/data/log/*.log "$ROOT/looker.log"; do
       [ -s "$f" ] && { echo "== $f"; tail -n 15 "$f"; }
     done
-    [ -n "${DFS_KEEP_LOGS:-}" ] && mkdir -p "$DFS_KEEP_LOGS" && cp -r "$ROOT"/c/log "$DFS_KEEP_LOGS/$(basename "$0" .sh)"
+    [ -n "${DFS_KEEP_LOGS:-}" ] && mkdir -p "$DFS_KEEP_LOGS" && cp -r "$ROOT"/c/log "$DFS_KEEP_LOGS/$(basename "$(dirname "$0")")-$(basename "$0" .sh)"
   fi
   declare -F extra_cleanup > /dev/null && extra_cleanup
   [ ${#CONTAINERS[@]} -eq 0 ] || kill -9 "${CONTAINERS[@]}"
