@@ -45,8 +45,8 @@ Task<Errno> removeTree(Tree& tree, Spot spot, TreeObserver& observer,
 // bounded; they are there if the removal ends early.
 
 Task<Errno> purgeTree(Tree& tree, Spot spot);
-// The same for a tree that only the caller changes, and all of which it may list: with kAnyDepth,
-// as the tree's own process, and only until the first error.
+// The same for a tree that only the caller changes, and all of which it may list: at any depth, as
+// the tree's own process, and only until the first error. It renames nothing, so the trash has the whole tree.
 Task<Errno> emptyDirectory(Tree& tree, const HeldInode& directory);  // as purgeTree()
 
 struct CopyOptions {

@@ -1,4 +1,4 @@
-// Removing a tree, from the bottom. The directories in progress are on an explicit stack of limited height.
+// Removing a tree, from the bottom. The directories in progress are on an explicit stack, so no depth overflows the thread's.
 
 #include "fuse-client/paths/descent.h"
 
@@ -57,7 +57,10 @@ class TreeRemover {
       if (err != Errno::NOT_EMPTY || !inode.isDirectory()) co_return finish(path, err);
     }
     if (levels_.size() >= options_.depthMax) co_return Errno::NAME_TOO_LONG;
-    if (levels_.size() >= kTreeDepthMax) co_return co_await moveUp(kj::mv(spot));
+    if (levels_.size() >= kTreeDepthMax) {
+      if (!options_.isStrict) co_return co_await moveUp(kj::mv(spot));
+      path.clear();  // or memory would grow quadratically
+    }
     levels_.push_back({kj::mv(spot), path, DirectoryReader(tree_, inode), descent_.errors()});
     co_return Errno::OK;
   }
@@ -102,8 +105,8 @@ class TreeRemover {
 
   Errno finish(const std::string& path, Errno err) {
     if (err == Errno::OK) observer_.done(path);
-    return err == Errno::NO_ENT && !options_.isStrict ? Errno::OK
-                                                      : err;  // somebody else was faster
+    if (err == Errno::NO_ENT && !options_.isStrict) return Errno::OK;  // somebody else was faster
+    return err;
   }
 
   Tree& tree_;

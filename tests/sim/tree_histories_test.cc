@@ -100,10 +100,15 @@ TEST(TreeHistories, ARemovalAtAnyDepthWorksOnABoundedNumberOfDirectories) {
   EXPECT_LE(directories.most, kTreeDepthMax + 1);  // with the one that is moved up
 }
 
-TEST(TreeHistories, ADirectoryIsEmptiedAtAnyDepth) {
+TEST(TreeHistories, ADirectoryIsEmptiedAtAnyDepthAndItsTreeIsWholeInTheTrash) {
   TreeHistory h;
+  ASSERT_TRUE(h.get(h.vfs(0).past().keep(kRootInode, {7, 0}, {})).ok());
   h.nest("top", kTreeDepthMax + 2);
-  EXPECT_EQ(h.end(emptyDirectory(h.tree, *h.spot("top").inode)), Errno::OK);
+  auto top = *h.spot("top").inode;
+  EXPECT_EQ(h.end(emptyDirectory(h.tree, top)), Errno::OK);
+  auto trash = h.get(h.vfs(0).past().deleted({top->ino, "", {}}, false, ""));
+  ASSERT_EQ(trash->entries.size(), 1U);
+  EXPECT_EQ(trash->entries[0].path, "d");
   EXPECT_EQ(h.get(h.tree.remove(h.spot("top"))), Errno::OK);
 }
 
