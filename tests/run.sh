@@ -46,6 +46,7 @@ built() { prerequisite "build $1" build "$@"; }
 
 unit_tests() { # PRESET: every test program of that build but the simulator's long run
   find "build/$1" -name '*_test' -type f -perm -u+x ! -name dfs_sim_test | sort | while read -r program; do
+    [ -e "build/$1/test-sources/${program##*/}" ] || continue # left by an earlier build
     printf '%s %s\ttimeout 600 %s --gtest_brief=1\n' "$1" "$(basename "$program")" "$program"
   done > "build/$1.tests"
   side_by_side < "build/$1.tests"
