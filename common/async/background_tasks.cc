@@ -8,7 +8,7 @@ BackgroundTasks::BackgroundTasks(const char* message)
     : BackgroundTasks(
           OnFailure([message](kj::Exception&& e) { KJ_LOG(ERROR, kj::str(message), e); })) {}
 
-BackgroundTasks::BackgroundTasks(OnFailure onFailure)
-    : TaskSet(static_cast<ErrorHandler&>(*this)), onFailure_(kj::mv(onFailure)) {}
+BackgroundTasks::BackgroundTasks(OnFailure handler)
+    : TaskFailureHandler(kj::mv(handler)), TaskSet(static_cast<TaskFailureHandler&>(*this)) {}
 
 }  // namespace dfs

@@ -8,18 +8,19 @@
 
 namespace dfs {
 
-class BackgroundTasks final : private kj::TaskSet::ErrorHandler, public kj::TaskSet {
- public:
+struct TaskFailureHandler : kj::TaskSet::ErrorHandler {
   using OnFailure = kj::Function<void(kj::Exception&&)>;
 
-  explicit BackgroundTasks(const char* message);
-  // Logs the exception of a task as an error. `message` is a literal.
-  explicit BackgroundTasks(OnFailure onFailure);
+  explicit TaskFailureHandler(OnFailure function) : onFailure(kj::mv(function)) {}
+  void taskFailed(kj::Exception&& exception) override { onFailure(kj::mv(exception)); }
 
- private:
-  void taskFailed(kj::Exception&& exception) override { onFailure_(kj::mv(exception)); }
+  OnFailure onFailure;
+};
 
-  OnFailure onFailure_;
+class BackgroundTasks final : private TaskFailureHandler, public kj::TaskSet {
+ public:
+  explicit BackgroundTasks(const char* message);  // logs a failure as an error; a literal
+  explicit BackgroundTasks(OnFailure handler);
 };
 
 }  // namespace dfs

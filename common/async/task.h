@@ -10,7 +10,7 @@
 //   2. Cancelling drops the awaited promise, then the locals, newest first, then the parameters.
 //      The body sees nothing of it: destructors undo what must be undone.
 //   3. An exception that leaves the body breaks the promise. One that a destructor throws during
-//      cancellation is logged and goes no further.
+//      cancellation is logged and goes no further. Moving a result must not throw.
 //
 // What every co_await calls is not inlined, and is noexcept where it can be: the compiler makes three copies of each coroutine with all its
 // cleanup paths, and optimising them dominates the build.

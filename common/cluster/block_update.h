@@ -5,6 +5,7 @@
 // Thread: any; a value. It does not own its data.
 
 #include "common/base/ids.h"
+#include "common/base/outcome.h"
 #include "common/base/unit_set.h"
 
 #include <rpc-schema/storage.capnp.h>
