@@ -27,7 +27,7 @@ constexpr const char* kFailureVariable = "DFS_REMOUNT_FAILURE";
 constexpr auto kCheckLimit = 15 * kj::SECONDS;
 constexpr uint64_t kVerdictBytesMax = 4096;
 
-int executeProgram(const std::string& program, std::vector<std::string> arguments,
+int executeProgram(const std::string& program, const std::vector<std::string>& arguments,
                    std::vector<std::string> variables, const std::vector<int>& descriptors) {
   std::set<std::string> replaced;
   auto nameOfVariable = [](const std::string& one) { return one.substr(0, one.find('=')); };
@@ -61,12 +61,12 @@ std::vector<std::string> ownArguments() {
   return arguments;
 }
 
-int executeAgain(int program, std::vector<std::string> arguments,
+int executeAgain(int program, const std::vector<std::string>& arguments,
                  std::vector<std::string> variables, const std::vector<int>& descriptors) {
   auto libraries = descriptors;
   std::erase_if(libraries, [program](int fd) { return fd == program || !isPathDescriptor(fd); });
   if (!libraries.empty()) variables.push_back(preloadVariable(libraries));
-  return executeProgram("/proc/self/fd/" + std::to_string(program), kj::mv(arguments),
+  return executeProgram("/proc/self/fd/" + std::to_string(program), arguments,
                         kj::mv(variables), descriptors);
 }
 

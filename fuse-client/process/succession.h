@@ -70,7 +70,7 @@ void requireKnownFormat(schema::MountState::Reader state);
 kj::AutoCloseFd copyOfDescriptor(int fd);  // -1 stays -1
 
 std::vector<std::string> ownArguments();
-int executeAgain(int program, std::vector<std::string> arguments,
+int executeAgain(int program, const std::vector<std::string>& arguments,
                  std::vector<std::string> variables, const std::vector<int>& descriptors);
 // A program that ran before, with these variables set and these descriptors inherited. The other
 // O_PATH descriptors among them are its libraries. Returns the errno.
