@@ -34,6 +34,7 @@ eval "$(filling source-disk)"
 truncate -s -30M "$ROOT/source-disk/filler"
 until_true 60 refuses_snapshots || fail "a full cluster takes snapshots"
 rm "$A/new"
+until_true 60 status_has 'holding up to 100 MiB' || fail "the removal, which is sent in the background, does not arrive"
 standby mirror sync "$B" -q
 until_true 60 takes_snapshots || fail "the space does not come back"
 same_trees "$A" "$B"
