@@ -27,7 +27,9 @@ equal "$(leftovers)" ""
 say "the command that marks a backup runs only after a good one, and counts"
 equal "$(run --on-success "cat $D/sub/f2" -- sh -c "echo live > $M2/home/sub/f2")" live
 ends_with 3 '' run --on-success "touch $ROOT/marked" -- sh -c 'echo; exit 3'
-ends_with 1 'no longer showed' run --on-success "touch $ROOT/marked" -- sh -c "mv $M2/home $M2/aside; ls $D; mv $M2/aside $M2/home"
+ends_with 1 'no longer showed' run --on-success "touch $ROOT/marked" -- sh -c "
+  trap '' TERM # or it may be stopped before it has moved the directory back
+  mv $M2/home $M2/aside; ls $D; mv $M2/aside $M2/home"
 [ ! -e "$ROOT/marked" ] || fail "a failed backup was marked"
 ends_with 7 '' run --name marked --overdue 1d --on-success 'echo; exit 7' -- true
 status_has '(marked): no backup yet' || fail "a backup counts without its mark"
@@ -53,8 +55,7 @@ say "a command that is cut off from its snapshot is stopped, and its run fails"
 lost='no longer showed the snapshot'
 run_below() { mkdir -p "$M1/above/dir"; timeout 60 "$DFS" snapshot run "$M1/above/dir" -- sh -ec "$1"; } # SCRIPT
 for m in "$M1" "$M2"; do
-  ends_with 1 "$lost" run_below "mv $m/above $m/aside; ls $M1/above || true; mv $m/aside $m/above"
-  mkdir -p "$M1/above"
+  ends_with 1 "$lost" run_below "trap '' TERM; mv $m/above $m/aside; ls $M1/above || true; mv $m/aside $m/above"
   ends_with 1 "$lost" run_below "mv $m/above $m/aside; mkdir -p $m/above/dir; ls $M1/above/dir; exec sleep 600"
   rm -r "$M1/aside"
 done
