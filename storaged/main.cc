@@ -34,6 +34,7 @@ struct Options {
   std::vector<std::string> nameserver;
   std::vector<std::string> listen = {"127.0.0.1:7410"};
   std::vector<std::string> advertise;
+  bool noLocalSocket = false;
   std::string http;
   std::string name = "store1";
   std::string host;
@@ -55,6 +56,8 @@ kj::Maybe<int> readSettings(Options& o, int argc, char** argv) {
                 "Address to listen on for clients and other stores (127.0.0.1:7410)");
   settings.list(o.advertise, "advertise", "ADDR",
                 "Address that others connect to, if it differs from --listen");
+  settings.flag(o.noLocalSocket, "no-local-socket",
+                "Make programs on this machine use TCP and TLS too, not a Unix socket");
   settings.text(o.http, "http", "ADDR", "Address for the status pages and metrics; off if empty");
   settings.text(o.name, "name", "NAME", "Name of this store in status and commands");
   settings.text(o.host, "host", "HOST",
@@ -166,6 +169,7 @@ int serve(Options& o) {
   options.scrubSec = o.scrubDays * 86'400;
   options.repairPercent = static_cast<uint32_t>(o.repairShare);
   options.zone = o.zone;
+  options.localSocket = !o.noLocalSocket;
   options.diskId = dfs::diskIdOf(o.data);
   dfs::AddressFollower follower(o.data);
   options.nameserver = follower.current(o.nameserver);

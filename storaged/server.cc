@@ -2,6 +2,7 @@
 
 #include "common/async/retry.h"
 #include "common/base/checksum.h"
+#include "common/net/rpc_server.h"
 #include "common/net/trust.h"
 #include "common/net/wire.h"
 #include "common/program/config.h"
@@ -126,7 +127,7 @@ struct StorageServer::Impl final : private kj::TaskSet::ErrorHandler {
                        if (heartbeat.get() == nullptr) return nullptr;
                        return heartbeat->registry();
                      }};
-  std::vector<kj::Own<RpcServer>> servers;
+  std::vector<kj::Own<StoreRpcServer>> servers;
   kj::Own<kj::TaskSet> tasks =
       kj::heap<kj::TaskSet>(static_cast<kj::TaskSet::ErrorHandler&>(*this));
 };
@@ -186,7 +187,8 @@ Task<void> StorageServer::Impl::start() {
               kj::heap<Door>(*parts, *peers, rights, kj::addRef(*calls), admin, caller));
         });
     auto text = kj::heapString(address.data(), address.size());
-    auto server = co_await serveRpc(env, text, kj::mv(bootstrap));
+    auto local = options.localSocket ? LocalSocket::ON : LocalSocket::OFF;
+    auto server = co_await serveStoreRpc(env, text, kj::mv(bootstrap), local);
     a.addresses.push_back(server->address().cStr());
     KJ_LOG(INFO, "listening", server->address());
     servers.push_back(kj::mv(server));
@@ -395,6 +397,10 @@ std::string StorageServer::Impl::metrics() {
           static_cast<double>(admission.bytesHeld()));
   w.gauge("dfs_store_view_version", "Version of the installed cluster view.",
           static_cast<double>(keeper.view().version));
+  size_t localConnections = 0;
+  for (auto& server : servers) localConnections += server->localConnectionCount();
+  w.gauge("dfs_store_local_connections", "Authenticated connections on the local socket.",
+          static_cast<double>(localConnections));
   if (heartbeat.get() == nullptr) return w.finish();
   w.counter("dfs_store_committed_total", "Updates committed.",
             replication->pipeline.committedCount());

@@ -29,6 +29,7 @@ struct StorageOptions {
   uint64_t diskId = 0;    // diskIdOf(); 0: unknown
   std::function<std::vector<std::string>()> currentAddresses = {};  // of `advertise` (N11)
   std::function<uint64_t()> interfaceBytes = []() { return 0; };    // of this machine, so far (H4)
+  bool localSocket = true;  // beside each TCP listener (A21)
 };
 
 struct StoreSeam {

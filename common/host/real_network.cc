@@ -2,8 +2,11 @@
 
 #include "common/async/task.h"
 #include "common/async/waiting.h"
+#include "common/host/abstract_socket.h"
+#include "common/host/descriptors.h"
 #include "common/host/tcp_stream.h"
 #include "common/net/address.h"
+#include "common/net/local_socket.h"
 #include "common/net/resolver.h"
 #include "common/text/sentence.h"
 
@@ -43,8 +46,8 @@ void tune(kj::AsyncIoStream& stream) {
 }
 
 class TcpStreams {
-  // Turns KJ's TCP streams into ours. They have threads of their own, so that no transfer waits behind a disk. Unix sockets stay as they are:
-  // they buffer too little to pay for a trip to a thread.
+  // Turns KJ's TCP streams into ours. They have threads of their own, so that no transfer waits behind a disk. A store's local socket gets
+  // a large buffer and is treated alike. Other Unix sockets stay as they are: they buffer too little to pay for a trip to a thread.
  public:
   explicit TcpStreams(kj::UnixEventPort& port)
       : port_(port),
@@ -52,10 +55,18 @@ class TcpStreams {
 
   kj::Own<kj::AsyncIoStream> adopt(kj::Own<kj::AsyncIoStream> stream) {
     tune(*stream);
-    int fd = KJ_ASSERT_NONNULL(stream->getFd());
+    return newTcpStream(port_, pool_, descriptorOf(*stream));
+  }
+  kj::Own<kj::AsyncIoStream> adoptLocal(kj::AutoCloseFd socket) {
+    enlargeSendBuffer(socket);
+    return newTcpStream(port_, pool_, kj::mv(socket));
+  }
+
+  static kj::AutoCloseFd descriptorOf(kj::AsyncIoStream& stream) {
+    int fd = KJ_ASSERT_NONNULL(stream.getFd());
     int copy;
     KJ_SYSCALL(copy = fcntl(fd, F_DUPFD_CLOEXEC, 0));
-    return newTcpStream(port_, pool_, kj::AutoCloseFd(copy));
+    return kj::AutoCloseFd(copy);
   }
 
  private:
@@ -104,10 +115,67 @@ class RealListener final : public Listener {
   }
   kj::StringPtr address() override { return address_; }
 
+  std::string boundAddress() {
+    // REQUIRES: it listens on TCP.
+    sockaddr_storage storage{};
+    kj::uint length = sizeof storage;
+    receiver_->getsockname(reinterpret_cast<sockaddr*>(&storage), &length);
+    return numericAddress(reinterpret_cast<sockaddr*>(&storage));
+  }
+
  private:
   TcpStreams& tcp_;
   kj::Own<kj::ConnectionReceiver> receiver_;
   kj::String address_;
+};
+
+class LocalListener final : public Listener {
+ public:
+  LocalListener(kj::Own<kj::ConnectionReceiver> receiver, const std::string& name, TcpStreams& tcp)
+      : tcp_(tcp), receiver_(kj::mv(receiver)), address_(kj::str("@", name.c_str())) {}
+
+  kj::Promise<kj::Own<kj::AsyncIoStream>> accept() override {
+    return receiver_->accept().then([&tcp = tcp_](kj::Own<kj::AsyncIoStream> stream) {
+      return tcp.adoptLocal(TcpStreams::descriptorOf(*stream));
+    });
+  }
+  kj::StringPtr address() override { return address_; }
+
+ private:
+  TcpStreams& tcp_;
+  kj::Own<kj::ConnectionReceiver> receiver_;
+  kj::String address_;
+};
+
+class RealLocalSockets final : public LocalSockets {
+ public:
+  RealLocalSockets(kj::LowLevelAsyncIoProvider& io, TcpStreams& tcp) : io_(io), tcp_(tcp) {}
+
+  kj::Own<Listener> listenBeside(Listener& tcp) override {
+    if (isUnix(tcp.address())) return {};
+    auto name = nameBeside(kj::downcast<RealListener>(tcp).boundAddress());
+    auto receiver = io_.wrapListenSocketFd(listenAbstract(name),
+                                           kj::LowLevelAsyncIoProvider::ALREADY_CLOEXEC |
+                                               kj::LowLevelAsyncIoProvider::ALREADY_NONBLOCK);
+    return kj::heap<LocalListener>(kj::mv(receiver), name, tcp_);
+  }
+
+  kj::Own<kj::AsyncIoStream> connectBeside(const std::string& bound) override {
+    auto socket = connectAbstract(nameBeside(bound));
+    if (socket.get() < 0) return {};
+    return tcp_.adoptLocal(kj::mv(socket));
+  }
+
+  std::string ownUser() override { return globalUserName(geteuid()); }
+  std::string peerUser(kj::AsyncIoStream& socket) override {
+    return globalUserName(peerUid(KJ_ASSERT_NONNULL(socket.getFd())));
+  }
+
+ private:
+  static std::string nameBeside(const std::string& bound) { return "dfs-store/" + bound; }
+
+  kj::LowLevelAsyncIoProvider& io_;
+  TcpStreams& tcp_;
 };
 
 Task<kj::Own<kj::AsyncIoStream>> connectToAny(kj::Network& network, Resolver& resolver,
@@ -151,13 +219,14 @@ Task<kj::Own<Listener>> listenTcp(kj::Network& network, TcpStreams& tcp, kj::Str
   co_return kj::heap<RealListener>(kj::mv(receiver), kj::mv(called), tcp);
 }
 
-class RealNetwork final : public Network {
+class RealNetwork final : public NetworkWithLocalSockets {
  public:
   explicit RealNetwork(kj::AsyncIoContext& io)
       : io_(io),
         network_(io.provider->getNetwork()),
         resolver_(*io.lowLevelProvider),
-        tcp_(io.unixEventPort) {}
+        tcp_(io.unixEventPort),
+        local_(*io.lowLevelProvider, tcp_) {}
 
   kj::Promise<kj::Own<kj::AsyncIoStream>> connect(kj::StringPtr address) override {
     bool unix = isUnix(address);
@@ -193,11 +262,14 @@ class RealNetwork final : public Network {
     return listenTcp(network_, tcp_, kj::str(address));
   }
 
+  LocalSockets* localSockets() override { return &local_; }
+
  private:
   kj::AsyncIoContext& io_;
   kj::Network& network_;
   Resolver resolver_;
   TcpStreams tcp_;
+  RealLocalSockets local_;
 };
 
 }  // namespace

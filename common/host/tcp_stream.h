@@ -1,5 +1,5 @@
 #pragma once
-// A connected TCP socket as a stream with BulkIo.
+// A connected TCP socket, or a store's local socket, as a stream with BulkIo.
 //
 // Thread: the loop's. Jobs use only the descriptor.
 

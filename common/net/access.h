@@ -26,7 +26,7 @@ struct RpcCaller {
   MachineId machine = {};    // also of a revoked or unknown key; for a Unix socket, this machine
   std::string name = {};     // of that machine
   std::string address = {};  // its IP address; empty for a Unix socket
-  bool overTls = false;
+  bool overTls = false;      // or authenticated by it, on a local socket
   std::string refusal = {};  // what a stranger is told
 
   std::string text() const;  // for the audit log: "web7 (1a2b3c4d) at 10.0.0.7"

@@ -128,6 +128,22 @@ Origin originOf(kj::AsyncIoStream& stream) {
   return here ? Origin::HERE : Origin::ELSEWHERE;
 }
 
+std::string numericAddress(const sockaddr* address) {
+  return textOf(ipOf(address)) + ":" + std::to_string(portOf(address));
+}
+
+std::vector<std::string> possibleListeners(kj::AsyncIoStream& dialed) {
+  sockaddr_storage storage{};
+  auto* peer = reinterpret_cast<sockaddr*>(&storage);
+  kj::uint size = sizeof storage;
+  kj::runCatchingExceptions([&]() { dialed.getpeername(peer, &size); });
+  auto ip = ipOf(peer);
+  if (!ip.known || originOf(dialed) != Origin::HERE) return {};
+  auto port = std::to_string(portOf(peer));
+  if (!ip.old) return {numericAddress(peer), "[::]:" + port};
+  return {numericAddress(peer), "0.0.0.0:" + port, "[::]:" + port};
+}
+
 kj::String calledAt(kj::StringPtr listen, const sockaddr* bound, kj::StringPtr host) {
   std::string text = listen.cStr();
   auto name = text.substr(0, text.rfind(':'));

@@ -34,6 +34,12 @@ enum class Origin { HERE, ELSEWHERE };  // which machine it is on
 Origin originOf(kj::AsyncIoStream& stream);
 // Who has connected. HERE if the stream does not tell.
 
+std::string numericAddress(const sockaddr* address);  // "192.0.2.1:7410", "[::]:7410"
+
+std::vector<std::string> possibleListeners(kj::AsyncIoStream& dialed);
+// The numeric addresses to which the listener of a TCP connection may be bound, the most specific first. None if it is on another
+// machine.
+
 kj::String calledAt(kj::StringPtr listen, const sockaddr* bound, kj::StringPtr host);
 // The address to call one that was told to listen on `listen` and is bound to `bound`: the host as it was written, with the port
 // that was chosen. But a name that is loopback here becomes the number, by which others see that it is not for them; and "0.0.0.0"

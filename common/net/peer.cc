@@ -2,6 +2,7 @@
 
 #include "common/async/retry.h"
 #include "common/async/task.h"
+#include "common/net/secure_network.h"
 
 #include <kj/debug.h>
 #include <rpc-schema/storage.capnp.h>
@@ -36,7 +37,9 @@ kj::Promise<void> checkStore(Connection& connection, Uuid wanted) {
 
 struct Peer::Impl {
   Impl(Env& peerEnv, kj::Array<kj::String> peerAddresses)
-      : env(peerEnv), addresses(kj::mv(peerAddresses)), backoff(peerEnv, kFirstMs, kLastMs) {}
+      : env{peerEnv.clock, peerEnv.random, networkToStores(peerEnv.network), peerEnv.disk},
+        addresses(kj::mv(peerAddresses)),
+        backoff(peerEnv, kFirstMs, kLastMs) {}
 
   struct Live {
     kj::Own<Connection> connection;
@@ -126,7 +129,7 @@ struct Peer::Impl {
     }
   }
 
-  Env& env;
+  Env env;
   kj::Array<kj::String> addresses;
   Uuid store;  // zero: whoever answers
   Backoff backoff;

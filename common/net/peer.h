@@ -1,6 +1,6 @@
 #pragma once
 // One peer process that we want to stay connected to: dials, notices the end, dials again with
-// back-off.
+// back-off. A store on this machine is reached through its local socket where possible (A21).
 //
 // Thread: the loop's. Owner: whoever talks to that peer. Dropping it ends the connection and fails
 // the waiting. Retrying what was in flight is the caller's work (retry.h): only it knows whether

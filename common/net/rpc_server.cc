@@ -1,12 +1,17 @@
 // The accepting end of RPC connections: authenticates them, bounds strangers (A8), and ends those that lose their rights (A7).
 
+#include "common/net/rpc_server.h"
+
 #include "common/async/background_tasks.h"
 #include "common/async/retry.h"
+#include "common/net/local_socket.h"
 #include "common/net/rpc_network.h"
 #include "common/net/trust.h"
 #include "common/net/wire.h"
 
 #include <capnp/rpc-twoparty.h>
+
+#include <algorithm>
 
 namespace dfs {
 namespace {
@@ -18,21 +23,25 @@ constexpr size_t kStrangerBytesMax = 16 << 10;
 constexpr uint64_t kCrowdedPauseMs = 1;   // between accepts, so that handshakes get their time
 constexpr uint64_t kNewKeyGraceMs = 300;  // lets the reply to a rotation leave
 
-class ListeningServer final : public RpcServer {
+class ListeningServer final : public StoreRpcServer {
  public:
-  ListeningServer(Env& env, kj::Own<Listener> listener, Bootstrap bootstrap)
+  ListeningServer(Env& env, kj::Own<Listener> listener, Bootstrap bootstrap, LocalSocket local)
       : env_(env),
         trust_(env.network.trust()),
         listener_(kj::mv(listener)),
         bootstrap_(kj::mv(bootstrap)) {
     if (trust_ != nullptr) tasks_.add(followTrust());
-    accepting_ = kj::Promise<void>(acceptAll()).eagerlyEvaluate([](kj::Exception&& e) {
-      KJ_LOG(ERROR, "no connections are accepted any more", e);
-    });
+    if (local == LocalSocket::ON) listenLocally();
+    accepting_ = startAccepting(*listener_);
   }
 
   kj::StringPtr address() override { return listener_->address(); }
   size_t connectionCount() override { return connections_.size(); }
+  size_t localConnectionCount() override {
+    return std::ranges::count_if(connections_, [this](auto& entry) {
+      return entry.second.onLocalSocket && !strangers_.contains(entry.first);
+    });
+  }
 
  private:
   struct Served {
@@ -44,6 +53,7 @@ class ListeningServer final : public RpcServer {
   };
   struct Incoming {
     RpcCaller caller;
+    bool onLocalSocket = false;
     PeerProof proof = {};
     kj::Own<Served> served = {};  // null during the handshake
     kj::Promise<void> handshake = nullptr;
@@ -54,13 +64,30 @@ class ListeningServer final : public RpcServer {
     return env_.clock.timer().afterDelay(ms * kj::MILLISECONDS);
   }
 
-  Task<void> acceptAll() {
+  void listenLocally() {
+    auto* sockets = localSocketsOf(env_.network);
+    if (sockets == nullptr || trust_ == nullptr) return;
+    auto failed =
+        kj::runCatchingExceptions([&]() { localListener_ = sockets->listenBeside(*listener_); });
+    KJ_IF_MAYBE(e, failed) {
+      KJ_LOG(WARNING, "no local socket: programs on this machine will use TCP", *e);
+    }
+    if (localListener_.get() != nullptr) acceptingLocally_ = startAccepting(*localListener_);
+  }
+
+  kj::Promise<void> startAccepting(Listener& listener) {
+    return kj::Promise<void>(acceptAll(listener)).eagerlyEvaluate([](kj::Exception&& e) {
+      KJ_LOG(ERROR, "no connections are accepted any more", e);
+    });
+  }
+
+  Task<void> acceptAll(Listener& listener) {
     Backoff backoff(env_, 10, 1000);
     for (;;) {
       bool failed = false;
       try {
-        auto stream = co_await listener_->accept();
-        take(kj::mv(stream));
+        auto stream = co_await listener.accept();
+        take(kj::mv(stream), &listener == localListener_.get());
         backoff.reset();
       } catch (const kj::Exception& e) {
         // Too many open files, or a connection that broke while it was accepted: others may do better.
@@ -75,14 +102,14 @@ class ListeningServer final : public RpcServer {
     }
   }
 
-  void take(kj::Own<kj::AsyncIoStream> stream) {
+  void take(kj::Own<kj::AsyncIoStream> stream, bool onLocalSocket) {
     uint64_t number = ++accepted_;
     RpcCaller caller{originOf(*stream)};
-    auto& incoming = connections_.emplace(number, Incoming{caller}).first->second;
+    auto& incoming = connections_.emplace(number, Incoming{caller, onLocalSocket}).first->second;
     if (trust_ == nullptr) return serve(number, kj::mv(stream), {});
     bool local = address().startsWith("unix:");
     if (!local) incoming.caller.address = peerAddressOf(*stream);
-    if (local || (trust_->keys() == nullptr && !trust_->isClosed())) {
+    if (!onLocalSocket && (local || (trust_->keys() == nullptr && !trust_->isClosed()))) {
       return serve(
           number, kj::mv(stream),
           {.channel = local ? PeerProof::UNIX : PeerProof::PLAIN, .epoch = trust_->epoch()});
@@ -90,11 +117,17 @@ class ListeningServer final : public RpcServer {
     strangers_.insert(number);
     incoming.deadline =
         delay(kStrangerMs).then([this, number]() { dropLater(number); }).eagerlyEvaluate(nullptr);
-    incoming.handshake = authenticate(number, kj::mv(stream));
+    if (onLocalSocket) {
+      auto& sockets = *localSocketsOf(env_.network);
+      incoming.handshake =
+          authenticate(number, authenticateLocalCaller(sockets, *trust_, kj::mv(stream)));
+    } else {
+      incoming.handshake = authenticate(number, trust_->accept(kj::mv(stream)));
+    }
   }
 
-  Task<void> authenticate(uint64_t number, kj::Own<kj::AsyncIoStream> stream) {
-    auto tried = co_await attempt(kj::Promise<Trust::Accepted>(trust_->accept(kj::mv(stream))));
+  Task<void> authenticate(uint64_t number, kj::Promise<Trust::Accepted> handshake) {
+    auto tried = co_await attempt(kj::mv(handshake));
     KJ_IF_MAYBE(accepted, tried.value) {
       // A follower or a store learns of a new machine a moment after it has joined (A8).
       if (trust_->isCertifiedButUnlisted(accepted->proof)) {
@@ -187,21 +220,33 @@ class ListeningServer final : public RpcServer {
   Env& env_;
   Trust* const trust_;
   kj::Own<Listener> listener_;
+  kj::Own<Listener> localListener_;  // null: it has no local socket
   Bootstrap bootstrap_;
   uint64_t accepted_ = 0;
   std::set<uint64_t> strangers_;  // and those who are still to authenticate
   std::map<uint64_t, Incoming> connections_;
   BackgroundTasks tasks_{"while a connection was taken down"};
   kj::Promise<void> accepting_ = nullptr;
+  kj::Promise<void> acceptingLocally_ = nullptr;
 };
 
 }  // namespace
 
 kj::Promise<kj::Own<RpcServer>> serveRpc(Env& env, kj::StringPtr address, Bootstrap bootstrap) {
-  return env.network.listen(address).then([&env, bootstrap = kj::mv(bootstrap)](
-                                              kj::Own<Listener> listener) mutable {
-    return kj::Own<RpcServer>(kj::heap<ListeningServer>(env, kj::mv(listener), kj::mv(bootstrap)));
-  });
+  return env.network.listen(address).then(
+      [&env, bootstrap = kj::mv(bootstrap)](kj::Own<Listener> listener) mutable {
+        return kj::Own<RpcServer>(
+            kj::heap<ListeningServer>(env, kj::mv(listener), kj::mv(bootstrap), LocalSocket::OFF));
+      });
+}
+
+kj::Promise<kj::Own<StoreRpcServer>> serveStoreRpc(Env& env, kj::StringPtr address,
+                                                   Bootstrap bootstrap, LocalSocket local) {
+  return env.network.listen(address).then(
+      [&env, local, bootstrap = kj::mv(bootstrap)](
+          kj::Own<Listener> listener) mutable -> kj::Own<StoreRpcServer> {
+        return kj::heap<ListeningServer>(env, kj::mv(listener), kj::mv(bootstrap), local);
+      });
 }
 
 }  // namespace dfs

@@ -2,6 +2,7 @@
 
 #include "common/crypto/tls.h"
 #include "common/net/address.h"
+#include "common/net/local_socket.h"
 #include "common/net/trust.h"
 
 #include <list>
@@ -11,6 +12,7 @@ namespace {
 
 constexpr uint64_t kKeysReloadMs = 2'000;
 constexpr uint64_t kTlsProbeMs = 2'000;
+constexpr uint64_t kLocalHandshakeMs = 1'000;  // whoever has taken the name may never answer
 
 kj::Exception notConnected(const std::string& why) {
   return {kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__, kj::str(why)};
@@ -22,24 +24,38 @@ std::string resolved(const std::string& address, kj::AsyncIoStream& connection) 
   return host + address.substr(std::min(address.rfind(':'), address.size()));
 }
 
-class SecureNetwork final : public Network {
+class SecureNetwork final : public NetworkWithLocalSockets {
  public:
   SecureNetwork(Network& plain, Clock& clock, kj::Own<KeyStore> store,
                 std::vector<MachineKeys> keys)
       : plain_(plain), clock_(clock), trust_(clock, kj::mv(store), kj::mv(keys)) {}
 
   kj::Promise<kj::Own<kj::AsyncIoStream>> connect(kj::StringPtr address) override {
-    if (address.startsWith("unix:")) return plain_.connect(address);
-    startUpkeep();
-    return connectTcp(address.cStr());
+    return connectTo(address, nullptr);
   }
   kj::Promise<kj::Own<Listener>> listen(kj::StringPtr address) override {
     startUpkeep();
     return plain_.listen(address);
   }
   Trust* trust() override { return &trust_; }
+  LocalSockets* localSockets() override { return localSocketsOf(plain_); }
+  Network& toStores() { return toStores_; }
 
  private:
+  class ToStores final : public Network {
+   public:
+    explicit ToStores(SecureNetwork& network) : network_(network) {}
+    kj::Promise<kj::Own<kj::AsyncIoStream>> connect(kj::StringPtr address) override {
+      return network_.connectTo(address, network_.localSockets());
+    }
+    kj::Promise<kj::Own<Listener>> listen(kj::StringPtr address) override {
+      return network_.listen(address);
+    }
+    Trust* trust() override { return network_.trust(); }
+
+   private:
+    SecureNetwork& network_;
+  };
   struct Dialed {
     kj::AsyncIoStream* stream;
     std::string address;
@@ -54,14 +70,25 @@ class SecureNetwork final : public Network {
     MachineId server = {};
     std::string failure = {};
     bool final = false;  // the server claims to be of a closed cluster of this machine
+    std::vector<std::string> listeners = {};  // possibleListeners(), if there are local sockets
   };
 
-  Task<kj::Own<kj::AsyncIoStream>> connectTcp(std::string address) {
+  kj::Promise<kj::Own<kj::AsyncIoStream>> connectTo(kj::StringPtr address, LocalSockets* local) {
+    if (address.startsWith("unix:")) return plain_.connect(address);
+    startUpkeep();
+    return connectTcp(address.cStr(), local);
+  }
+
+  Task<kj::Own<kj::AsyncIoStream>> connectTcp(std::string address, LocalSockets* local) {
     std::string failure =
         std::string(kDenied) + "this is a secure cluster, and this program has no key for it";
     if (trust_.keysFor(address) != nullptr) {
       auto secured = co_await connectTls(address);
       if (secured.stream.get() != nullptr) {
+        if (local != nullptr) co_await moveToLocalSocket(*local, secured);
+        if (trust_.revoked().contains(secured.server)) {  // meanwhile
+          kj::throwFatalException(notConnected("the server there was revoked"));
+        }
         co_return track(kj::mv(secured.stream), address, secured.server);
       }
       failure = secured.failure;
@@ -84,6 +111,8 @@ class SecureNetwork final : public Network {
       bool closed = keys->closed;
       auto identity = trust_.identityFor(*keys);
       auto stream = co_await plain_.connect(address.c_str());
+      std::vector<std::string> listeners;
+      if (localSockets() != nullptr) listeners = possibleListeners(*stream);
       kj::Promise<TlsConnection> handshake =
           tlsHandshake(kj::mv(stream), TlsSide::CLIENT, kj::mv(identity));
       auto tried = co_await attempt(kj::mv(handshake));
@@ -100,8 +129,27 @@ class SecureNetwork final : public Network {
       auto failure = trust_.verifyServer(cluster, address, tls.peer);
       auto server = leafOf(tls.peer).value_or(Subject());
       if (!failure.empty()) co_return Secured{{}, {}, failure, closed && server.cluster == cluster};
-      co_return Secured{kj::mv(tls.stream), server.key};
+      co_return Secured{
+          .stream = kj::mv(tls.stream), .server = server.key, .listeners = kj::mv(listeners)};
     }
+  }
+
+  Task<void> moveToLocalSocket(LocalSockets& sockets, Secured& secured) {
+    // Replaces the stream, or leaves it. The store has just answered over TCP, so a timeout here is not due to a pause of its own.
+    kj::Own<kj::AsyncIoStream> socket;
+    for (auto& bound : secured.listeners) {
+      if (socket.get() == nullptr) socket = sockets.connectBeside(bound);
+    }
+    if (socket.get() == nullptr || trust_.keys() == nullptr) co_return;
+    kj::Promise<kj::Own<kj::AsyncIoStream>> handshake = authenticateLocalServer(
+        sockets, kj::mv(socket), trust_.identityFor(*trust_.keys()), secured.server);
+    auto late = clock_.timer()
+                    .afterDelay(kLocalHandshakeMs * kj::MILLISECONDS)
+                    .then([]() -> kj::Promise<kj::Own<kj::AsyncIoStream>> {
+                      return notConnected("no answer on the local socket");
+                    });
+    auto tried = co_await attempt(handshake.exclusiveJoin(kj::mv(late)));
+    KJ_IF_MAYBE(stream, tried.value) secured.stream = kj::mv(*stream);
   }
 
   kj::Own<kj::AsyncIoStream> track(kj::Own<kj::AsyncIoStream> stream, const std::string& address,
@@ -167,6 +215,7 @@ class SecureNetwork final : public Network {
   Network& plain_;
   Clock& clock_;
   Trust trust_;
+  ToStores toStores_{*this};
   kj::Own<DialedList> dialed_ = kj::refcounted<DialedList>();
   kj::Maybe<kj::Promise<void>> upkeep_;
 };
@@ -176,6 +225,11 @@ class SecureNetwork final : public Network {
 kj::Own<Network> newSecureNetwork(Network& plain, Clock& clock, kj::Own<KeyStore> store,
                                   std::vector<MachineKeys> keys) {
   return kj::heap<SecureNetwork>(plain, clock, kj::mv(store), kj::mv(keys));
+}
+
+Network& networkToStores(Network& network) {
+  auto* secure = dynamic_cast<SecureNetwork*>(&network);
+  return secure == nullptr ? network : secure->toStores();
 }
 
 }  // namespace dfs

@@ -13,4 +13,7 @@ kj::Own<Network> newSecureNetwork(Network& plain, Clock& clock, kj::Own<KeyStore
 // It has `keys` besides those of `store`, which it loads now and every two seconds; `store` may be null. connect() throws
 // DISCONNECTED with a denial (isDenial()) if the peer is no server of the cluster.
 
+Network& networkToStores(Network& network);
+// The same network, except that a secure one prefers the local socket of a store on this machine (A21). It lives as long as `network`.
+
 }  // namespace dfs

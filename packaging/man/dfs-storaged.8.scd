@@ -57,6 +57,12 @@ trusted network.
 	The address that others connect to, if it differs from the listening address. A name server on another machine refuses a store that
 	has only loopback addresses.
 
+*--no-local-socket*
+	Make programs on this machine use TCP and TLS too. By default, in a secure cluster, they authenticate with TLS on the abstract Unix
+	socket @dfs-store/_IP_:_PORT_, named after the listening address, and then transfer data without encryption. Their rights are the
+	same either way. The metric dfs_store_local_connections counts these connections. Unless the store runs as root, the sysctl
+	net.core.wmem_max limits the socket's buffer, for which it asks 2 MiB.
+
 *--http* _ADDR_
 	Address for the status pages and metrics; off if empty.
 

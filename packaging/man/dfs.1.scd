@@ -909,8 +909,9 @@ holds the whole cluster.
 	and *--replicas* _N_ set its size. An existing cluster keeps its replica count, with a warning if _N_ differs. It grows to a
 	higher *--nameservers* while it runs.
 
-	With *--closed* the new cluster is secure, and its processes use TLS over TCP. They share one key, in DFS_KEYS if that is set and
-	otherwise in _DIR_/keys. The token for the status pages is in the file _status-token_ beside the key.
+	With *--closed* the new cluster is secure, and its processes authenticate with TLS. They share one key, in DFS_KEYS if that is set and
+	otherwise in _DIR_/keys. The token for the status pages is in the file _status-token_ beside the key. Its stores are reached
+	through their local sockets, unless they are started with DFS_NO_LOCAL_SOCKET=true in the environment (*dfs-storaged*(8)).
 
 *dfs dev down*
 	Unmount and stop the cluster; its data is kept.

@@ -62,6 +62,9 @@ That user needs write permission in *backup_dir*, and in the directory of *log_f
 *scrub_days*, *repair_share*
 	Numbers.
 
+*no_local_socket*
+	True or false.
+
 # CLIENT.TOML
 
 *subdir*, *snapdir*, *zone*, *http*, *data*, *log_level*, *log_file*

@@ -251,7 +251,7 @@ std::string DevCluster::nameServerAddresses(const std::string& except) const {
 }
 
 void DevCluster::addListeners(std::vector<std::string>& argv, const Json& m) const {
-  // A Unix socket would bypass TLS.
+  // A unix: address would bypass authentication.
   if (!isClosed()) argv.insert(argv.end(), {"--listen", unixAddress(m["id"])});
   argv.insert(argv.end(), {"--listen", m["address"], "--http", m["http"]});
 }

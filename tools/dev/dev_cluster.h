@@ -5,7 +5,7 @@
 //   {"schema":1, "replicas":R,
 //    "nameservers":[{"id":"name1","pid":..,"born":..,"address":"127.0.0.1:PORT","http":"127.0.0.1:PORT","data":DIR}],
 //    "stores":[{...}], "mounts":[{"id":"mount1","pid":..,"born":..,"path":DIR}]}
-// "closed":true marks a cluster that was created secure; its processes talk over TCP only. "keys" is the key directory, if it is not
+// "closed":true marks a cluster that was created secure; its daemons get TCP addresses only. "keys" is the key directory, if it is not
 // DIR/keys.
 // A name server has "joining":true until the group has admitted it.
 // A pid of 0: it does not run. Addresses stay over restarts, unless something else has taken the port.
