@@ -109,7 +109,7 @@ class FuseOps {
   // Neither keeps umount(8) waiting for the servers of an idle mount.
 
   Caller callerOf(const Request& r, bool withRights = true);
-  Caller openerOf(const Request& r);  // REQUIRES: it is being dispatched
+  Caller openerOf(const Request& r, bool withRights = true);  // REQUIRES: it is being dispatched
   kj::Maybe<Caller> unprivilegedOf(const Request& r);
   // Of whom a change of contents takes the set-id bits away.
   void replyEntry(Request& r, Outcome<Attr> made, fuse_ino_t parent, const std::string& name,

@@ -17,8 +17,12 @@ void fill(fuse_file_info& fi, const Vfs::Opened& opened) {
 
 }  // namespace
 
-Caller FuseOps::openerOf(const Request& r) {
-  auto caller = callerOf(r);
+Caller FuseOps::openerOf(const Request& r, bool withRights) {
+  auto caller = callerOf(r, withRights);
+  if (!withRights) {
+    caller.process = callers_.process(caller.tid);
+    caller.lacksRights = caller.uid != 0;
+  }
   KJ_IF_MAYBE(counts, serving_.open.counts()) caller.request = counts->last().unique;
   return caller;
 }
@@ -45,7 +49,8 @@ Task<void> FuseOps::create(Request& r, fuse_ino_t parent, std::string name, mode
 }
 
 Task<void> FuseOps::open(Request& r, InodeId ino, fuse_file_info fi) {
-  auto opened = co_await vfs_.open(ino, fi.flags, openerOf(r));
+  auto caller = openerOf(r, vfs_.openNeedsRights(ino, fi.flags));
+  auto opened = co_await vfs_.open(ino, fi.flags, kj::mv(caller));
   if (!opened.ok()) {
     r.error(opened.err());
     co_return;

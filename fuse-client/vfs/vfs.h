@@ -82,8 +82,16 @@ struct Caller {
   uint32_t process = 0;  // the same for all threads of a program; 0: unknown
   bool acknowledged = false;  // the Vfs's own: as in schema::Credentials
   uint64_t request = 0;       // of an open or create: the kernel's number for it (U6)
+  bool lacksRights = false;   // groups and capabilities were not read: Vfs::openNeedsRights()
 
-  bool has(Capability wanted) const { return holds(uid, capabilities, wanted); }
+  void requireRights() const {
+    // A missing group can grant access too, where the mode gives that group less than others.
+    KJ_REQUIRE(!lacksRights, "the caller's groups and capabilities were not read");
+  }
+  bool has(Capability wanted) const {
+    requireRights();
+    return holds(uid, capabilities, wanted);
+  }
 };
 
 struct SetAttr {
@@ -335,6 +343,8 @@ class Vfs {
   // same thread that loses again checks the mode and answers the inode or ACCESS).
   virtual kj::Promise<Outcome<Opened>> open(InodeId ino, int flags, Caller caller) = 0;
   // O_TRUNC in flags truncates. A kernel sends a setattr instead, under the inode lock (V7).
+  virtual bool openNeedsRights(InodeId /*ino*/, int /*flags*/) { return true; }
+  // False: an open() in this turn of the loop does not use the caller's groups and capabilities.
   virtual kj::Promise<Errno> release(FileHandle handle) = 0;
   virtual kj::Promise<Errno> flush(FileHandle handle, uint64_t lockOwner = 0) = 0;
   // close(2): reports a write error, and leaves it (Y11). The POSIX locks of that owner on the file go, also if the answer is

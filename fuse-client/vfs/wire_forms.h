@@ -13,6 +13,7 @@ inline capnp::Data::Reader dataOf(const std::string& text) {
 }
 
 inline void toWire(const Caller& caller, schema::Credentials::Builder to) {
+  caller.requireRights();
   to.setUid(caller.uid);
   to.setGid(caller.gid);
   to.setCapabilities(caller.capabilities);

@@ -65,6 +65,7 @@ class FakeVfs final : public Vfs {
   std::map<uint64_t, uint64_t> forgotten;
   bool throwAtOnce = false;
   bool kernelCopies = false;
+  bool opensByRights = true;
   InodeId rootInode = kRootInode;
   bool deafToSignals = false;  // a lock's wait is not ended by them
 
@@ -177,6 +178,7 @@ class FakeVfs final : public Vfs {
     note("open", ino, flags);
     return openeds.take([]() { return Outcome<Opened>(Opened{6, true}); });
   }
+  bool openNeedsRights(InodeId, int) override { return opensByRights; }
   kj::Promise<Errno> release(FileHandle handle) override { return err("release", handle); }
   kj::Promise<Errno> flush(FileHandle handle, uint64_t lockOwner) override {
     return err("flush", handle, lockOwner);

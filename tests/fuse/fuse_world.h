@@ -18,13 +18,17 @@ namespace dfs {
 struct FakeCallers final : CallerStatus {
   std::set<int32_t> doomed, left;
   uint32_t asked = 0;
+  uint32_t rightsRead = 0;
   bool killed(int32_t tid) override { return dying(tid); }
   bool gone(int32_t tid) override { return left.count(tid) != 0; }
   bool dying(int32_t tid) override {
     ++asked;
     return doomed.count(tid) != 0;
   }
-  CallerRights rights(int32_t) override { return {{100, 27}, 1 << 3}; }
+  CallerRights rights(int32_t) override {
+    ++rightsRead;
+    return {{100, 27}, 1 << 3};
+  }
   kj::Maybe<ThreadState> thread(int32_t) override { return nullptr; }
   InCall truncating(int32_t) override { return InCall::UNSEEN; }
 };
