@@ -92,14 +92,15 @@ bool ProcCallerStatus::isUmount(int32_t tid) {
 
 CallerRights ProcCallerStatus::rights(int32_t tid) {
   CallerRights rights;
-  std::string text;
-  if (tid == 0 || !readStatus(tid, text)) return rights;
+  if (tid == 0) return rights;
+  auto text = statusFiles_.read(tid);
   auto capabilities = field(text, "CapEff");
   if (capabilities != nullptr) rights.capabilities = strtoull(capabilities, nullptr, 16);
   // What the others allow the kernel has looked at, with the namespace in which they count. Whether set-id bits stay it leaves to us.
-  bool foreign =
-      rights.capabilities != 0 && userNamespace(std::to_string(tid)) != userNamespace("self");
-  if (foreign) rights.capabilities &= ~(uint64_t(1) << static_cast<uint8_t>(Capability::FSETID));
+  constexpr uint64_t kFsetid = uint64_t(1) << static_cast<uint8_t>(Capability::FSETID);
+  bool foreign = (rights.capabilities & kFsetid) != 0 &&
+                 userNamespace(std::to_string(tid)) != userNamespace("self");
+  if (foreign) rights.capabilities &= ~kFsetid;
   auto groups = field(text, "Groups");
   if (groups == nullptr) return rights;
   std::string line(groups, strcspn(groups, "\n"));

@@ -3,6 +3,7 @@
 //
 // Thread: the loop's. Owner: Mount. Behind an interface because a fake kernel's callers have no /proc.
 
+#include "fuse-client/fuse/status_files.h"
 #include "fuse-client/vfs/vfs.h"
 
 #include <cstdint>
@@ -43,6 +44,7 @@ class ProcCallerStatus final : public CallerStatus {
 
  private:
   std::unordered_map<int32_t, uint32_t> processes_;  // by thread; verified at each use
+  StatusFiles statusFiles_;
 };
 
 }  // namespace dfs

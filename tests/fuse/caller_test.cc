@@ -8,7 +8,10 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
+#include <filesystem>
 #include <stdexcept>
+#include <string>
 
 namespace dfs {
 namespace {
@@ -104,6 +107,35 @@ TEST(CallerStatus, GroupsAreThoseOfTheProcess) {
     EXPECT_NE(std::find(seen.begin(), seen.end(), mine[i]), seen.end());
   }
   EXPECT_TRUE(status.rights(0).groups.empty());
+}
+
+TEST(StatusFiles, ShowTheThreadAsItIsAtEachRead) {
+  StatusFiles files;
+  pid_t gone;
+  {
+    Child c;
+    gone = c.pid;
+    auto before = files.read(c.pid);
+    EXPECT_NE(before.find("ShdPnd:\t0000000000000000\n"), std::string::npos) << before;
+    kill(c.pid, SIGALRM);
+    auto after = files.read(c.pid);
+    EXPECT_NE(after.find("ShdPnd:\t0000000000002000\n"), std::string::npos) << after;
+  }
+  EXPECT_EQ(files.read(gone), "");
+}
+
+TEST(StatusFiles, KeepFewDescriptors) {
+  auto descriptors = []() {
+    return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
+  };
+  StatusFiles files;
+  std::array<Child, 20> children;
+  auto before = descriptors();
+  for (auto& child : children) {
+    auto line = "\nPid:\t" + std::to_string(child.pid) + "\n";
+    EXPECT_NE(files.read(child.pid).find(line), std::string::npos);
+    EXPECT_LE(descriptors(), before + 8);
+  }
 }
 
 }  // namespace
