@@ -92,6 +92,7 @@ class FuseOps {
   InodeProbe* probe() { return probe_; }
   void setMaxRead(uint32_t bytes) { maxRead_ = bytes; }  // the mount option, which INIT must repeat
   uint32_t maxRead() const { return maxRead_; }
+  void setSelinux(bool mayBeOn) { maySelinuxBeOn_ = mayBeOn; }  // on this machine
   status::Mount statistics();
   // For kStatisticsName.
   Serving& serving() { return serving_; }
@@ -125,6 +126,7 @@ class FuseOps {
   CallerStatus& callers_;
   InodeProbe* probe_ = nullptr;
   uint32_t maxRead_ = 0;
+  bool maySelinuxBeOn_ = true;
   DirectoryPlaces places_;
   NameListings nameListings_;
   Errno unreportedSyncError_ = Errno::OK;

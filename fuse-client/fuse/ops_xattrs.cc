@@ -9,6 +9,7 @@ namespace dfs {
 namespace {
 constexpr size_t kStatisticsGrow = 256;  // until it is asked for
 constexpr size_t kWaitingMax = 200;      // calls that are told
+constexpr const char* kSelinuxLabelName = "security.selinux";
 }
 
 Task<void> FuseOps::setxattr(Request& r, InodeId ino, std::string name, kj::Array<kj::byte> value,
@@ -60,7 +61,10 @@ Task<void> FuseOps::getxattr(Request& r, InodeId ino, std::string name, size_t r
     co_return;
   }
   auto space = xattrSpace(name);
+  bool isUnusedLabel = !maySelinuxBeOn_ && name == kSelinuxLabelName;
   auto value = co_await vfs_.getxattr(ino, kj::mv(name));
+  // After this answer ls(1) asks for no more labels. SELinux would take it for a failure.
+  if (isUnusedLabel && value.err() == Errno::NO_DATA) value = Errno::NOT_SUP;
   if (value.ok() && space.ok() && *space == XattrSpace::USER && isOldInode(ino)) {
     auto err = co_await mayReadOldXattrs(vfs_, ino, callerOf(r));
     if (err != Errno::OK) value = err;

@@ -36,6 +36,15 @@ void raiseReadAhead(const MountLine& m) {
   file << (kReadAheadBytes >> 10);
 }
 
+bool maySelinuxBeOn() {
+  // Not by /sys/fs/selinux, which containers lack. The kernel registers this type if SELinux is on.
+  std::ifstream types("/proc/filesystems");
+  for (std::string word; types >> word;) {
+    if (word == "selinuxfs") return true;
+  }
+  return !types.eof();
+}
+
 MountFlags flagsOf(const MountOptions& options) {
   MountFlags flags;
   std::string name;  // commas separate options
@@ -114,6 +123,7 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options,
   vfs_->setCallers(callers_);
   ops_.countedBy(channel_.requests());
   ops_.setMaxRead(options.maxRead());
+  ops_.setSelinux(maySelinuxBeOn());
   if (options.supervisor < 0) return;
   recovery_ = kj::heap<CrashRecovery>(io.unixEventPort, copyOfDescriptor(options.supervisor));
   vfs_->transfer().recordIn(recovery_->recorder());

@@ -152,6 +152,12 @@ A mount can be re-exported over NFS. The kernel's NFS server needs an fsid for i
 
 File handles stay valid across restarts of the mount, and give no access outside the mounted directory.
 
+# SELINUX LABELS
+
+Labels are stored and copied like other extended attributes. On a machine without SELinux, reading the label of a file that has none
+fails with EOPNOTSUPP instead of ENODATA, so that *ls -l* does not ask for each file's. *ls -Z* may then show "?" for every file after
+the first without a label. *getfattr -n security.selinux* shows each one.
+
 # EXIT STATUS
 
 As for *mount*(8): *0* mounted, *1* incorrect invocation, *32* not mounted.

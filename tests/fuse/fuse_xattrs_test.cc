@@ -76,6 +76,20 @@ TEST(FuseXattrs, AreReadIntoABufferOrMeasured) {
   EXPECT_EQ(w.ask(FUSE_GETXATTR, 40, getBody("user.a", 5)).error, ENODATA);
 }
 
+TEST(FuseXattrs, OnlyAnAbsentLabelWithoutSelinuxIsUnsupported) {
+  World w;
+  auto answerTo = [&w](const char* name, Errno err) {
+    w.vfs.datas.add(err);
+    return w.ask(FUSE_GETXATTR, 40, getBody(name, 255)).error;
+  };
+  EXPECT_EQ(answerTo("security.selinux", Errno::NO_DATA), ENODATA);
+  w.ops.setSelinux(false);
+  EXPECT_EQ(answerTo("security.selinux", Errno::NO_DATA), EOPNOTSUPP);
+  EXPECT_EQ(answerTo("security.selinux", Errno::STALE), ESTALE);
+  EXPECT_EQ(answerTo("security.capability", Errno::NO_DATA), ENODATA);
+  EXPECT_EQ(w.ask(FUSE_GETXATTR, 40, getBody("security.selinux", 255)).body, "value");
+}
+
 TEST(FuseXattrs, AreListedIntoABufferOrMeasured) {
   World w;
   auto body = [](uint32_t room) { return bytesOf(fuse_getxattr_in{room, 0}); };
