@@ -14,6 +14,7 @@ TEST(FuseInit, TheKernelKeepsNoWritesBackAndDropsPagesByThemselves) {
   EXPECT_EQ(w.hello.error, 0);
   EXPECT_EQ(out.flags & FUSE_WRITEBACK_CACHE, 0u);
   EXPECT_EQ(out.flags & FUSE_EXPLICIT_INVAL_DATA, 0u);
+  EXPECT_EQ(out.flags & FUSE_CACHE_SYMLINKS, 0u);  // docs/design/pitfalls.md
   // The mount always asks for it, but Debian 12's libfuse does not pass it on.
   EXPECT_EQ((out.flags & FUSE_HANDLE_KILLPRIV) != 0, fuse_version() >= 317);
   EXPECT_NE(out.flags & FUSE_AUTO_INVAL_DATA, 0u);
