@@ -60,6 +60,11 @@ Task<void> FuseOps::getxattr(Request& r, InodeId ino, std::string name, size_t r
     }
     co_return;
   }
+  if ((name == kAccessAclName || name == kDefaultAclName) && vfs_.isKnownToLackAcls(ino)) {
+    // Asked for each file of `ls -l`, and for each path through the root (docs/design/pitfalls.md).
+    r.error(Errno::NO_DATA);
+    co_return;
+  }
   auto space = xattrSpace(name);
   bool isUnusedLabel = !maySelinuxBeOn_ && name == kSelinuxLabelName;
   auto value = co_await vfs_.getxattr(ino, kj::mv(name));

@@ -319,6 +319,9 @@ class Vfs {
   // kXattrListBytesMax. An ACL changes the mode with it.
   virtual kj::Promise<Outcome<kj::Array<kj::byte>>> getxattr(InodeId ino, std::string name) = 0;
   // NO_DATA: it is not there. Answered from the lease where the file has none.
+  virtual bool isKnownToLackAcls(InodeId /*ino*/) { return false; }
+  // True: getxattr() of either ACL would say NO_DATA without waiting. REQUIRES: the kernel is then
+  // told so at once (V8).
   virtual kj::Promise<Outcome<std::vector<std::string>>> listxattr(InodeId ino, Caller caller) = 0;
   // trusted.* for root alone.
   virtual kj::Promise<Errno> removexattr(InodeId ino, std::string name, Caller caller) = 0;

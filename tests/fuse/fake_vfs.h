@@ -66,6 +66,7 @@ class FakeVfs final : public Vfs {
   bool throwAtOnce = false;
   bool kernelCopies = false;
   bool opensByRights = true;
+  InodeId withoutAcls;
   InodeId rootInode = kRootInode;
   bool deafToSignals = false;  // a lock's wait is not ended by them
 
@@ -156,6 +157,7 @@ class FakeVfs final : public Vfs {
       return Outcome<kj::Array<kj::byte>>(kj::mv(data));
     });
   }
+  bool isKnownToLackAcls(InodeId ino) override { return ino == withoutAcls; }
   kj::Promise<Outcome<std::vector<std::string>>> listxattr(InodeId ino, Caller who) override {
     caller = who;
     note("listxattr", ino);

@@ -44,6 +44,16 @@ TEST(FuseXattrs, AreAskedOfTheClientEvenAfterAttributesThatSaidNone) {
   }
 }
 
+TEST(FuseXattrs, AnAclThatTheClientKnowsToBeAbsentIsAnsweredAtOnce) {
+  World w;
+  w.vfs.withoutAcls = kRootInode;
+  for (const char* name : {"system.posix_acl_access", "system.posix_acl_default"})
+    EXPECT_EQ(w.ask(FUSE_GETXATTR, 1, getBody(name, 4096)).error, ENODATA);
+  EXPECT_TRUE(w.vfs.calls.empty());
+  EXPECT_EQ(w.ask(FUSE_GETXATTR, 1, getBody("user.a", 4096)).body, "value");
+  EXPECT_EQ(w.ask(FUSE_GETXATTR, 40, getBody("system.posix_acl_access", 4096)).body, "value");
+}
+
 TEST(FuseXattrs, AreSetWithTheirFlags) {
   World w;
   EXPECT_EQ(w.ask(FUSE_SETXATTR, 40, setBody("user.a", std::string("1\0002", 3))).error, 0);
