@@ -3,11 +3,13 @@
 #
 #   tests/bench/peers.sh install NAME...          install what these systems and workload.sh need, without starting services
 #   tests/bench/peers.sh compare OUT [NAME...]    run the systems in turn (all but dfsopen and fusept), and print the tables
-#   tests/bench/peers.sh bench NAME [GROUP...]    one run of one system; JSON lines on stdout
+#   tests/bench/peers.sh bench NAME [WHAT...]     one run of one system, of these groups or rows of workload.sh; JSON lines on stdout
 #   tests/bench/peers.sh flushes NAME             count each daemon's disk flushes during 200 appends with fsync
+#   tests/bench/peers.sh delay NAME MS            remount a running system with that round trip between client and servers; 0 ends it
 #   tests/bench/peers.sh up|remount|pids|kill|down NAME    the single steps; `down` deletes its data
 #
 #   dfs         a secure cluster of three name servers and two stores, from DFS_BUILD or BUILD (build/release); also `dfsgroup`
+#   dfstcp      the same, but no store is local: all data crosses TLS over TCP
 #   dfsopen     one name server and two stores, without TLS
 #   cephfs      a monitor, a manager, a metadata server and two BlueStore OSDs, pools of size 2, ceph-fuse
 #   moosefs     one master and two chunkservers, goal 2
@@ -17,11 +19,12 @@
 #   fusept      libfuse's example passthrough_ll: the cost of FUSE alone
 #   LABEL=DIR   for `compare`: dfs from another build directory
 #
-# `compare` makes ROUNDS (3) runs of each system, with the groups of workload.sh in WORKLOADS (all). It keeps each as OUT/NAME-rN.jsonl and
+# `compare` makes ROUNDS (3) runs of each system, with the groups or rows in WORKLOADS (all). It keeps each as OUT/NAME-rN.jsonl and
 # skips those that exist, so a later call can add rounds or systems. A run that fails or exceeds RUN_LIMIT seconds (900) leaves its
 # finished steps in NAME-rN.part, and its system sits out the remaining rounds.
 #
-# Everything is stored under PEERS_ROOT (/var/tmp/dfs-peers). Each peer has a network namespace without a route out.
+# Everything is stored under PEERS_ROOT (/var/tmp/dfs-peers). Each distributed system has a network namespace without a route
+# out, which its administration commands must enter too: ip netns exec peer-NAME COMMAND.
 # Needs root, and a machine on which nothing else runs.
 set -u
 export LC_ALL=C
@@ -44,7 +47,9 @@ note_pid() { local b; b=$(born "$2") && echo "$2 $b" > "$home/pids/$1"; }
 # launch TAG CMD...: starts a daemon and records its pid and start time
 launch() {
   local tag=$1; shift
-  if [ -f "$home/netns" ]; then set -- nsenter --net="/run/netns/$(cat "$home/netns")" "$@"; fi
+  local netns=$home/netns
+  [[ $tag != client || ! -f $home/client-netns ]] || netns=$home/client-netns
+  if [ -f "$netns" ]; then set -- nsenter --net="/run/netns/$(cat "$netns")" "$@"; fi
   setsid "$@" >> "$home/log/$tag.out" 2>&1 < /dev/null &
   note_pid "$tag" $!
 }
@@ -75,10 +80,10 @@ descend() { # pid and all below it
   echo "$1"
   for c in $(cat /proc/"$1"/task/*/children 2>/dev/null); do descend "$c"; done
 }
-all_pids() {
+all_pids() { # [TAG]: except that one
   local f p
   for f in "$home"/pids/*; do
-    [ -f "$f" ] || continue
+    [[ -f $f && ${f##*/} != "${1:-}" ]] || continue
     p=$(live_pid "${f##*/}") && descend "$p"
   done | sort -un
 }
@@ -100,6 +105,7 @@ net_up() {
 in_net() { # CMD...: in the peer's own network namespace, if it has one
   if [ -f "$home/netns" ]; then nsenter --net="/run/netns/$(cat "$home/netns")" "$@"; else "$@"; fi
 }
+in_client_net() { nsenter --net="/run/netns/$(cat "$home/client-netns")" "$@"; }
 tidy() {
   [ -f "$home/netns" ] && ip netns del "$(cat "$home/netns")" 2>/dev/null
   rm -rf "$home"; rmdir "$ROOT" 2>/dev/null; true
@@ -113,19 +119,55 @@ need() ( # PACKAGE...
   DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-upgrade --no-install-recommends -o DPkg::Lock::Timeout=600 "$@"
 )
 
+# ---- latency -----------------------------------------------------------------
+# The client gets a network namespace of its own, whose only link to the servers delays every packet. The servers reach each other at once.
+CLIENT_ADDR=10.254.254.2
+can_delay() { [[ -f $home/netns && $name != dfsopen ]]; } # dfsopen uses Unix sockets only
+link_end() { # in_net|in_client_net DEVICE ADDRESS: routes that address through the link. Some servers listen on 127.0.0.1
+  "$1" sysctl -qw "net.ipv4.conf.$2.route_localnet=1" && "$1" ip link set "$2" mtu 65000 up && "$1" ip route add "$3" dev "$2"
+}
+link_up() { # MILLISECONDS
+  gcc -O2 -o "$home/delay_line" "$here/delay_line.c" || return 1
+  ip netns add "peer-$name-client" && echo "peer-$name-client" > "$home/client-netns" || return 1
+  launch link "$home/delay_line" to-client to-servers "$1"
+  until_ok 10 in_net ip link set to-servers netns "peer-$name-client" &&
+    in_client_net ip addr add $CLIENT_ADDR/32 dev to-servers &&
+    in_client_net sysctl -qw net.ipv4.ip_nonlocal_bind=1 && # its loopback device stays down, but mfsmount binds to it
+    link_end in_net to-client $CLIENT_ADDR && link_end in_client_net to-servers default
+}
+link_down() {
+  stop link
+  [ ! -f "$home/client-netns" ] || { ip netns del "$(cat "$home/client-netns")"; rm "$home/client-netns"; }
+}
+received() { in_net ip -json -stats link show "$1" | jq '.[0].stats64.rx.bytes'; } # DEVICE
+data_crosses() { # DEVICE TIMES: written data passes that device of the servers at least so often, and so takes no shortcut
+  local before
+  before=$(received "$1")
+  dd if=/dev/urandom of="$mnt/.probe" bs=1M count=4 conv=fsync status=none && rm "$mnt/.probe" || return 1
+  [ $(($(received "$1") - before)) -ge $(($2 * 4 << 20)) ] || fail "data bypasses the network device $1"
+}
+
 # ---- dfs ---------------------------------------------------------------------
-dev() { "$DFS_BUILD/tools/dfs" dev "$@" --root "$home/cluster"; }
+dev() { in_net "$DFS_BUILD/tools/dfs" dev "$@" --root "$home/cluster"; }
 dev_up() { # [OPTION...]: starts whatever is not running
   local tag pid
-  dev up --stores 2 --mounts 1 --replicas 2 "$@" > /dev/null || return 1
+  if [ -f "$home/client-netns" ]; then
+    in_client_net "$DFS_BUILD/tools/dfs" dev start mount1 --root "$home/cluster"
+  else
+    dev up --stores 2 --mounts 1 --replicas 2 "$@"
+  fi > /dev/null || return 1
   while read -r tag pid; do note_pid "$tag" "$pid"; done < <(dev status | awk '/ pid /{sub(/^mount1$/, "client", $1); print $1, $NF}')
 }
 dfs_install() { :; }
-dfs_up() { dfs_client; }
+dfs_up() { net_up && dfs_client; }
 dfs_client() { dev_up --nameservers 3 --closed; }
 dfs_down() { dev down > /dev/null; }
+dfstcp_install() { :; }
+dfstcp_up() { net_up && dfstcp_client && data_crosses lo 2; }
+dfstcp_client() { DFS_NO_LOCAL_SOCKET=true dfs_client; }
+dfstcp_down() { dfs_down; }
 dfsopen_install() { :; }
-dfsopen_up() { dfsopen_client; }
+dfsopen_up() { net_up && dfsopen_client; }
 dfsopen_client() { dev_up --nameservers 1; }
 dfsopen_down() { dfs_down; }
 
@@ -403,7 +445,7 @@ install)
   if [ ! -d /usr/lib/postgresql ]; then # its default server would start with the machine
     install -D -m 644 <(echo 'create_main_cluster = false') /etc/postgresql-common/createcluster.d/dfs.conf
   fi
-  need fio git gcc libc6-dev iproute2 postgresql strace util-linux || exit 1
+  need fio git gcc libc6-dev iproute2 jq postgresql procps strace util-linux || exit 1
   for name in "${@:2}"; do known; "${name}_install" || exit 1; done ;;
 up)
   [ -e "$home" ] && fail "already up ($home)"
@@ -411,8 +453,14 @@ up)
   "${name}_up" || fail "did not start; see the logs under $home, then run: peers.sh down $name" ;;
 remount)
   unmount; "${name}_client" ;;
+delay)
+  [[ ${3:-} =~ ^[0-9]+(\.[0-9]+)?$ ]] || usage
+  can_delay || fail "is not up, or uses no network"
+  unmount
+  link_down
+  if [ "$3" = 0 ]; then "${name}_client"; else link_up "$3" && "${name}_client" && data_crosses to-client 1; fi ;;
 pids)
-  all_pids ;;
+  all_pids link ;;
 kill)
   # --force aborts the FUSE connection, which releases the programs that wait for it.
   if mounted; then umount --no-canonicalize --internal-only --force --lazy "$mnt"; fi
@@ -421,18 +469,20 @@ down)
   unmount
   "${name}_down"
   stop client
+  link_down
   left=$(all_pids)
   [ -z "$left" ] || fail "still running: $left"
   mounted && fail "still mounted"
   tidy ;;
 bench)
   up_until_exit
+  if can_delay; then export BENCH_DELAY_CMD="'$self' delay $name"; fi
   TMPDIR=$home BENCH_COLD_CMD="'$self' remount $name" BENCH_PIDS_CMD="'$self' pids $name" "$here/workload.sh" "$mnt" "${@:3}" ;;
 flushes)
   up_until_exit
   count_flushes ;;
 compare)
-  [ $# -gt 2 ] || set -- "$@" dfs cephfs moosefs glusterfs seaweedfs ext4
+  [ $# -gt 2 ] || set -- "$@" dfs dfstcp cephfs moosefs glusterfs seaweedfs ext4
   systems=("${@:3}")
   compare "$2" "${systems[@]/#dfsgroup/dfs}" ;;
 *)

@@ -1,25 +1,29 @@
 #!/bin/bash
 # The workloads of RESULTS.md, in a directory of any file system. peers.sh sets up file systems and runs this on each.
 #
-#   tests/bench/workload.sh DIR [GROUP...]    of: fio md small tar git pg (all)
+#   tests/bench/workload.sh DIR [GROUP|ROW...]    groups: fio md small tar git pg user delay (all)
 #
+# A ROW is the name of one step, such as du_cold. The steps that prepare its state run too, but are not reported.
 # Works in DIR/bench.PID and prints one JSON object per step: name, value, unit, secs (wall time), and the CPU seconds of the
 # daemons, the workload and the whole machine. A step that fails or times out has the value null and a note.
 #
 #   BENCH_COLD_CMD      run before each cold step, for example to remount
 #   BENCH_DROP_CACHES   0: do not drop the kernel's caches before cold steps (1, which needs root)
 #   BENCH_PIDS_CMD      prints the pids of the file system's daemons and client
+#   BENCH_DELAY_CMD     given milliseconds, remounts with that round trip to the servers; without it the group `delay` is left out
+#   BENCH_WRAP          words to put before the command of each reported step, such as: perf record -a -g -o /tmp/perf.data
 #   BENCH_N             files in the metadata and small-file steps (2000)
 #   BENCH_MB            size of the fio file in MiB (1024)
-#   BENCH_SECS          length of the random I/O steps, at least 2 (3); synced steps take half, rounded down
+#   BENCH_SECS          length of the random I/O steps, at least 2 (3; 10 for randread_4k_j1_cold); synced steps take half, rounded down
 #   BENCH_PG_SECS       length of each pgbench run (8); the group needs root, PostgreSQL, and that its user can reach DIR
-#   BENCH_TREE          files of /usr/include that make the tree (5000)
+#   BENCH_TREE          files of /usr/include that make the tree (5000); the group `delay` takes a tenth
 #   BENCH_LIMIT         timeout of one step in seconds (120)
 set -u
 export LC_ALL=C
 
-top=${1:?usage: workload.sh DIR [GROUP...]}; shift
-groups=" ${*:-fio md small tar git pg} "
+top=${1:?usage: workload.sh DIR [GROUP|ROW...]}; shift
+all_groups='fio md small tar git pg user delay'
+chosen=" ${*:-$all_groups} "
 here=$(cd "$(dirname "$0")" && pwd)
 N=${BENCH_N:-2000} MB=${BENCH_MB:-1024} SECS=${BENCH_SECS:-3} TREE=${BENCH_TREE:-5000}
 LIMIT=${BENCH_LIMIT:-120}
@@ -27,17 +31,60 @@ HZ=$(getconf CLK_TCK)
 
 tmp=$(mktemp -d) || exit 1
 D=$(realpath "$top")/bench.$$
-SRC=$tmp/src
 cd /
 cleanup() { [ ! -e "$tmp/pg" ] || pg_stop; rm -rf "$D" "$tmp"; }
 trap cleanup EXIT
 mkdir -p "$D" || exit 1
 gcc -O2 -o "$tmp/mdbench" "$here/mdbench.c" || exit 1
+chmod a+x "$tmp" # for the steps of other users
+read -ra wrap <<< "${BENCH_WRAP:-}"
 
 say() { printf '%s %s\n' "$(date +%T)" "$*" >&2; }
 
+# ---- which steps run ---------------------------------------------------------
+prerequisite() { # ROW: prints the step that leaves the state which it starts from, or else its group
+  local p=${1##*_}
+  case $1 in
+    user_*) echo user ;;
+    untar_2ms | git_status_cold_2ms | syncwrite_4k_append_2ms) echo delay ;;
+    cat_tree_cold_2ms) echo du_cold_2ms ;;
+    *_2ms) echo untar_2ms ;;
+    seqwrite_1m | syncwrite_4k_append) echo fio ;;
+    seqread_1m_cold | rand* | syncwrite_4k_rand) echo seqwrite_1m ;;
+    create_p[14]) echo md ;;
+    stat_cold_* | readdir_cold_*) echo "create_$p" ;;
+    lsl_cold_*) echo "readdir_cold_$p" ;;
+    open_warm_*) echo "stat_cold_$p" ;;
+    rename_*) echo "lsl_cold_$p" ;;
+    unlink_*) echo "rename_$p" ;;
+    mkdir_*) echo "unlink_$p" ;;
+    rmdir_*) echo "mkdir_$p" ;;
+    smallwrite_*) echo small ;;
+    smallread_4k_cold_* | small_rmrf_*) echo "smallwrite_4k_$p" ;;
+    untar) echo tar ;;
+    du_cold | rm_rf_tree) echo untar ;;
+    cat_tree_cold) echo du_cold ;;
+    cp_r) echo cat_tree_warm ;;
+    git_clone) echo git ;;
+    git_status_warm) echo git_clone ;;
+    git_status_cold) echo git_status_warm ;;
+    pgbench_init) echo pg ;;
+    pgbench_c[18]) echo pgbench_init ;;
+    pg_checkpoint) echo pgbench_c8 ;;
+    *_warm*) echo "${1/_warm/_cold}" ;;
+  esac
+}
+needed=' ' finished=' '
+for word in $chosen; do
+  while [ -n "$word" ]; do needed+="$word "; word=$(prerequisite "$word"); done
+done
+reported() { [[ $chosen == *" $1 "* || $chosen == *" $group "* ]]; } # ROW
+runs() { reported "$1" || [[ $needed == *" $1 "* ]]; }               # ROW
+
 # ---- the source tree, made once on local disk --------------------------------
-prepare_src() {
+prepare_src() { # [FILES]: sets SRC
+  local TREE=${1:-$TREE}
+  SRC=$tmp/src$TREE
   [ -e "$SRC/ready.$TREE" ] && return
   say "making the source tree ($TREE files) in $SRC"
   mkdir -p "$SRC/tree"
@@ -85,9 +132,12 @@ emit() { # name value unit secs note
 step() {
   local name=$1 unit=$2 rc t0 t1 secs value
   shift 2
+  runs "$name" || return 0
+  reported "$name" || { prepare "$@"; return; }
+  finished+="$name "
   J0=$(daemon_jiffies); M0=$(machine_jiffies); child_secs C0
   t0=$EPOCHREALTIME
-  timeout -k 5 "$LIMIT" "$@" > "$tmp/out" 2> "$tmp/err"
+  timeout -k 5 "$LIMIT" "${wrap[@]}" "$@" > "$tmp/out" 2> "$tmp/err"
   rc=$?
   t1=$EPOCHREALTIME
   child_secs C1; M1=$(machine_jiffies); J1=$(daemon_jiffies)
@@ -101,13 +151,18 @@ step() {
   emit "$name" "${value:-null}" "$unit" "$secs"
 }
 
+prepare() { timeout -k 5 "$LIMIT" "$@" > /dev/null || { say "failed: $*"; return 1; }; } # COMMAND...: not timed
 settle() { sync; }
-cold() {
+remount() { # COMMAND. After a failure, later steps would measure the disk below the mount point
   sync
-  # After a failed remount, later steps would measure the disk below the mount point.
-  eval "${BENCH_COLD_CMD:-}" > "$tmp/cold" 2>&1 || { say "cold: $(tail -1 "$tmp/cold")"; exit 1; }
+  eval "$1" > "$tmp/remount" 2>&1 || { say "remount: $(tail -1 "$tmp/remount")"; exit 1; }
+}
+cold() { # step|f NAME ...: on a new mount, with empty caches
+  runs "$2" || return 0
+  remount "${BENCH_COLD_CMD:-}"
   sync
   [ "${BENCH_DROP_CACHES:-1}" = 0 ] || echo 3 > /proc/sys/vm/drop_caches
+  "$@"
 }
 
 # ---- fio ---------------------------------------------------------------------
@@ -129,12 +184,12 @@ f() { local name=$1 unit=$2 want=$3; shift 3; step "$name" "$unit" bash "$tmp/fi
 group_fio() {
   local big=$D/big rnd
   f seqwrite_1m MiB/s bw --filename="$big" --rw=write --bs=1M --size=${MB}M --end_fsync=1
-  cold; f seqread_1m_cold MiB/s bw --filename="$big" --rw=read --bs=1M --size=${MB}M
+  cold f seqread_1m_cold MiB/s bw --filename="$big" --rw=read --bs=1M --size=${MB}M
   f seqread_1m_warm MiB/s bw --filename="$big" --rw=read --bs=1M --size=${MB}M --invalidate=0
   # Cold reads touch each block once at most (four jobs: a quarter each), so
   # that a fast system does not end up measuring its own page cache.
-  cold; f randread_4k_j1_cold IOPS io --filename="$big" --rw=randread --bs=4k --size=${MB}M --runtime=$SECS --randrepeat=0
-  cold; f randread_4k_j4_cold IOPS io --filename="$big" --rw=randread --bs=4k --size=$((MB / 4))M \
+  cold f randread_4k_j1_cold IOPS io --filename="$big" --rw=randread --bs=4k --size=${MB}M --runtime="${BENCH_SECS:-10}" --randrepeat=0
+  cold f randread_4k_j4_cold IOPS io --filename="$big" --rw=randread --bs=4k --size=$((MB / 4))M \
     --offset_increment=$((MB / 4))M --numjobs=4 --runtime=$SECS --randrepeat=0
   rnd="--filename=$big --bs=4k --size=${MB}M --time_based --runtime=$SECS --norandommap --randrepeat=0"
   settle; f randwrite_4k_j1 IOPS io $rnd --rw=randwrite --end_fsync=1
@@ -153,12 +208,12 @@ group_md() {
     M="$tmp/mdbench -n $N -p $p -d $D/md$p"
     mkdir -p "$D/md$p"; settle
     step create_p$p ops/s $M create
-    cold; step stat_cold_p$p ops/s $M stat
+    cold step stat_cold_p$p ops/s $M stat
     step stat_warm_p$p ops/s $M -t 1 stat
     step open_warm_p$p ops/s $M -t 1 open
-    cold; step readdir_cold_p$p entries/s $M readdir
+    cold step readdir_cold_p$p entries/s $M readdir
     step readdir_warm_p$p entries/s $M -t 0.5 readdir
-    cold; step lsl_cold_p$p entries/s $M lsl
+    cold step lsl_cold_p$p entries/s $M lsl
     step lsl_warm_p$p entries/s $M -t 0.5 lsl
     settle; step rename_p$p ops/s $M rename
     step unlink_p$p ops/s $M unlink
@@ -174,9 +229,9 @@ group_small() {
     M="$tmp/mdbench -n $N -p $p -d $D/small$p"
     mkdir -p "$D/small$p"; settle
     step smallwrite_4k_p$p files/s $M write
-    cold; step smallread_4k_cold_p$p files/s $M read
+    cold step smallread_4k_cold_p$p files/s $M read
     step smallread_4k_warm_p$p files/s $M -t 1 read
-    cold; step small_rmrf_p$p s rm -rf "$D/small$p"
+    cold step small_rmrf_p$p s rm -rf "$D/small$p"
     mkdir -p "$D/smallf$p"; settle
     step smallwrite_4k_fsync_p$p files/s "$tmp/mdbench" -n $((N / 4)) -p $p -d "$D/smallf$p" wfsync
     rm -rf "$D/smallf$p"
@@ -184,17 +239,18 @@ group_small() {
 }
 
 # ---- trees -------------------------------------------------------------------
+cat_tree=(bash -c 'cd "$1" && find . -type f -print0 | xargs -0 cat > /dev/null' _)
 group_tar() {
   local t=$D/tree
   prepare_src
   mkdir -p "$t"; cat "$SRC/tree.tar" > /dev/null; settle
   step untar s tar -C "$t" -xf "$SRC/tree.tar"
-  cold; step du_cold s du -s "$t"
-  cold; step cat_tree_cold s bash -c 'cd "$1" && find . -type f -print0 | xargs -0 cat > /dev/null' _ "$t"
-  step cat_tree_warm s bash -c 'cd "$1" && find . -type f -print0 | xargs -0 cat > /dev/null' _ "$t"
+  cold step du_cold s du -s "$t"
+  cold step cat_tree_cold s "${cat_tree[@]}" "$t"
+  step cat_tree_warm s "${cat_tree[@]}" "$t"
   settle; step cp_r s cp -r "$t" "$D/copy"
   rm -rf "$D/copy"
-  cold; step rm_rf_tree s rm -rf "$t"
+  cold step rm_rf_tree s rm -rf "$t"
 }
 
 group_git() {
@@ -202,7 +258,7 @@ group_git() {
   find "$SRC/repo" -type f -exec cat {} + > /dev/null; settle
   step git_clone s git clone -q "$SRC/repo" "$D/clone"
   step git_status_warm s git -C "$D/clone" status --porcelain
-  cold; step git_status_cold s git -C "$D/clone" status --porcelain
+  cold step git_status_cold s git -C "$D/clone" status --porcelain
   rm -rf "$D/clone"
 }
 
@@ -212,7 +268,7 @@ PG_BIN=$(find /usr/lib/postgresql -maxdepth 2 -name bin 2> /dev/null | sort -V |
 as_postgres=(setpriv --reuid postgres --regid postgres --init-groups
   env -i PATH="$PG_BIN:/usr/bin:/bin" PGHOST="$tmp/pg" PGDATA="$D/pg")
 pg_start() {
-  chmod a+x "$tmp" && install -d -o postgres -g postgres -m 700 "$tmp/pg" "$D/pg" &&
+  install -d -o postgres -g postgres -m 700 "$tmp/pg" "$D/pg" &&
     timeout -k 5 "$LIMIT" "${as_postgres[@]}" initdb --no-sync --auth=peer > /dev/null &&
     "${as_postgres[@]}" pg_ctl start --silent --log "$tmp/pg/log" -o "-c listen_addresses= -k '$tmp/pg'"
 }
@@ -230,6 +286,56 @@ group_pg() {
   pg_stop
 }
 
-for g in fio md small tar git pg; do
-  case $groups in *" $g "*) group_$g ;; esac
+# ---- an ordinary user --------------------------------------------------------
+# He owns his files, but not the root of the mount, and must be able to reach DIR.
+as_user=(setpriv --reuid 4242 --regid 4242 --clear-groups)
+warm() { # NAME UNIT COMMAND...: as that user, after one run that fills the caches
+  runs "$1" || return 0
+  prepare "${as_user[@]}" "${@:3}"
+  step "$1" "$2" "${as_user[@]}" "${@:3}"
+}
+group_user() {
+  local u=$D/user M="$tmp/mdbench -n $N"
+  install -d -o 4242 -g 4242 "$u" "$u"/{empty,small,tree}
+  prepare "${as_user[@]}" $M -d "$u/empty" create
+  prepare "${as_user[@]}" $M -d "$u/small" write
+  remount "${BENCH_COLD_CMD:-}" # as for root's warm steps, the mount has only read these files
+  warm user_stat_warm ops/s $M -d "$u/empty" -t 0.5 stat
+  warm user_open_warm ops/s $M -d "$u/empty" -t 0.5 open
+  warm user_smallread_4k_warm files/s $M -d "$u/small" -t 0.5 read
+  warm user_ls_l_warm s ls -ln "$u/empty" "$u/small"
+  if runs user_untar; then
+    prepare_src
+    cat "$SRC/tree.tar" > /dev/null; settle
+    step user_untar s "${as_user[@]}" tar -C "$u/tree" -xf "$SRC/tree.tar"
+  fi
+  rm -rf "$u"
+}
+
+# ---- 2 ms between the client and the servers ---------------------------------
+group_delay() {
+  local t=$D/far
+  [ -n "${BENCH_DELAY_CMD:-}" ] || return 0
+  prepare_src $((TREE / 10))
+  mkdir "$t"
+  if runs git_status_cold_2ms; then
+    # Git reads the files again until its index is a second newer than they are.
+    prepare git clone -q "$SRC/repo" "$D/far-clone" && sleep 1 && prepare git -C "$D/far-clone" status
+  fi
+  remount "$BENCH_DELAY_CMD 2"
+  step untar_2ms s tar -C "$t" -xf "$SRC/tree.tar"
+  cold step du_cold_2ms s du -s "$t"
+  cold step cat_tree_cold_2ms s "${cat_tree[@]}" "$t"
+  cold step git_status_cold_2ms s git -C "$D/far-clone" status --porcelain
+  cold step rm_rf_tree_2ms s rm -rf "$t"
+  settle; f syncwrite_4k_append_2ms IOPS io --filename="$D/log" --rw=write --bs=4k --size=512M --fsync=1 \
+    --time_based --runtime=$((SECS / 2))
+  remount "$BENCH_DELAY_CMD 0"
+}
+
+for group in $all_groups; do
+  if [[ $needed == *" $group "* ]]; then "group_$group"; finished+="$group "; fi
+done
+for word in $chosen; do
+  [[ $finished == *" $word "* || ($word == *_2ms && -z ${BENCH_DELAY_CMD:-}) ]] || { say "there is no group or row $word"; exit 2; }
 done
