@@ -264,4 +264,8 @@ Task<TlsConnection> tlsHandshake(kj::Own<kj::AsyncIoStream> stream, TlsSide side
   co_return TlsConnection{kj::mv(tls), kj::mv(peer)};
 }
 
+bool isTlsStream(kj::AsyncIoStream& stream) {
+  return dynamic_cast<TlsStream*>(&stream) != nullptr;
+}
+
 }  // namespace dfs

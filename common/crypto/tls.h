@@ -39,4 +39,6 @@ Task<TlsConnection> tlsHandshake(kj::Own<kj::AsyncIoStream> stream, TlsSide side
                                  kj::Own<TlsIdentity> identity);
 // Reads at most 64 KiB, and waits without a limit.
 
+bool isTlsStream(kj::AsyncIoStream& stream);  // from tlsHandshake()
+
 }  // namespace dfs

@@ -6,12 +6,14 @@
 #include "common/async/waiting.h"
 #include "common/base/checksum.h"
 #include "common/base/shared_bytes.h"
+#include "common/crypto/tls.h"
 #include "common/net/rpc_network.h"
 
 #include <capnp/rpc-twoparty.h>
 #include <capnp/serialize.h>
 #include <kj/debug.h>
 #include <kj/vector.h>
+#include <sys/socket.h>
 
 #include <cstring>
 #include <vector>
@@ -21,6 +23,8 @@ namespace {
 
 constexpr uint32_t kMagic = 0x31534644;  // "DFS1"
 constexpr uint16_t kProtocol = 1;
+constexpr uint32_t kNoSumOffer = 0x4d55534e;  // "NSUM"
+constexpr uint32_t kNoSumFlag = 1;
 constexpr size_t kBulkFrameBytes = 512 << 10;  // smaller ones are not worth a trip to a thread
 constexpr size_t kGatheredEach = 8 << 10;      // messages up to here are written together
 constexpr size_t kGatheredMax = 64 << 10;      // then they wait for the peer
@@ -31,11 +35,27 @@ struct Header {
   uint32_t magic;
   uint16_t protocol;
   uint16_t segments;
-  uint32_t bytes;     // of all that follows
-  uint32_t reserved;  // 0
+  uint32_t bytes;  // of all that follows
+  uint32_t flags;
   uint64_t sum;
 };
 static_assert(sizeof(Header) == 24);
+
+enum class FrameSums {
+  REQUIRED,  // by the transport
+  OPTIONAL,  // for the peer, which has not said the same
+  OMITTED,
+};
+
+bool protectsBytes(kj::AsyncIoStream& stream) {
+  if (isTlsStream(stream)) return true;
+  if (stream.getFd() == nullptr) return false;
+  sockaddr_storage address{};
+  kj::uint size = sizeof address;
+  auto failure = kj::runCatchingExceptions(
+      [&]() { stream.getsockname(reinterpret_cast<sockaddr*>(&address), &size); });
+  return failure == nullptr && address.ss_family == AF_UNIX;
+}
 
 size_t tableBytes(size_t segments) {
   return (segments * sizeof(uint32_t) + 7) / 8 * 8;
@@ -65,19 +85,25 @@ class FrameReader final : public capnp::MessageReader {
   void verify() {
     auto segments = kj::heapArrayBuilder<kj::ArrayPtr<const capnp::word>>(header_.segments);
     size_t at = tableBytes(header_.segments);
-    uint64_t sum = checksum(body_.slice(0, at), headerSum(header_));
+    bool summed = header_.flags != kNoSumFlag;
+    uint64_t sum = summed ? checksum(body_.slice(0, at), headerSum(header_)) : 0;
     for (uint32_t i = 0; i < header_.segments; ++i) {
       uint32_t words;
       memcpy(&words, body_.begin() + i * sizeof words, sizeof words);
       size_t size = size_t(words) * sizeof(capnp::word);
       KJ_REQUIRE(size <= body_.size() - at, "a frame whose segments are longer than itself");
-      sum = checksum(body_.slice(at, at + size), sum);
+      if (summed) sum = checksum(body_.slice(at, at + size), sum);
       segments.add(reinterpret_cast<const capnp::word*>(body_.begin() + at), words);
       at += size;
     }
     KJ_REQUIRE(at == body_.size(), "a frame that is longer than its segments");
     KJ_REQUIRE(sum == header_.sum, "a frame was damaged on its way");
     segments_ = segments.finish();
+  }
+
+  bool hasNoSumOffer() const {
+    const auto* padding = body_.begin() + header_.segments * sizeof(uint32_t);
+    return header_.segments % 2 == 1 && memcmp(padding, &kNoSumOffer, sizeof kNoSumOffer) == 0;
   }
 
   kj::ArrayPtr<const capnp::word> getSegment(unsigned id) override {
@@ -93,8 +119,10 @@ class FrameReader final : public capnp::MessageReader {
 class FrameWriter {
   // The frame of a message, which is not copied: its words must outlive this, but not the list of its segments.
  public:
-  explicit FrameWriter(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments)
-      : head_(sizeof(Header) + tableBytes(segments.size())), bytes_(tableBytes(segments.size())) {
+  FrameWriter(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments, FrameSums sums)
+      : head_(sizeof(Header) + tableBytes(segments.size())),
+        bytes_(tableBytes(segments.size())),
+        summed_(sums != FrameSums::OMITTED) {
     pieces_.reserve(segments.size() + 1);
     pieces_.emplace_back(head_.data(), head_.size());
     auto* sizes = head_.data() + sizeof(Header);
@@ -104,6 +132,8 @@ class FrameWriter {
       sizes += sizeof words;
       bytes_ += pieces_.emplace_back(segment.asBytes()).size();
     }
+    if (sums != FrameSums::REQUIRED && segments.size() % 2 == 1)
+      memcpy(sizes, &kNoSumOffer, sizeof kNoSumOffer);
   }
   FrameWriter(FrameWriter&&) = default;
 
@@ -116,8 +146,12 @@ class FrameWriter {
                "a message in too many segments", segments.size());
     KJ_REQUIRE(bytes_ <= kFrameBytesMax, "a message is larger than a frame may be", bytes_);
     Header h{kMagic, kProtocol, uint16_t(segments.size()), uint32_t(bytes_), 0, 0};
-    h.sum = checksum(pieces_[0].slice(sizeof h, head_.size()), headerSum(h));
-    for (auto segment : segments) h.sum = checksum(segment, h.sum);
+    if (summed_) {
+      h.sum = checksum(pieces_[0].slice(sizeof h, head_.size()), headerSum(h));
+      for (auto segment : segments) h.sum = checksum(segment, h.sum);
+    } else {
+      h.flags = kNoSumFlag;
+    }
     memcpy(head_.data(), &h, sizeof h);
     std::erase_if(pieces_, [](Bytes piece) { return piece.size() == 0; });
     return pieces_;
@@ -126,6 +160,7 @@ class FrameWriter {
  private:
   std::vector<kj::byte> head_;  // header and table
   size_t bytes_;
+  bool summed_;
   std::vector<Bytes> pieces_;
 };
 
@@ -156,7 +191,9 @@ Task<void> writeOnThreads(BulkIo& bulk, FrameWriter& frame) {
 class FramedStream final : public capnp::MessageStream {
  public:
   FramedStream(kj::Own<kj::AsyncIoStream> stream, uint64_t bytesMax)
-      : stream_(kj::mv(stream)), bytesLeft_(bytesMax) {}
+      : stream_(kj::mv(stream)),
+        bytesLeft_(bytesMax),
+        sums_(protectsBytes(*stream_) ? FrameSums::OPTIONAL : FrameSums::REQUIRED) {}
 
   using MessageStream::tryReadMessage;
   using MessageStream::writeMessage;
@@ -171,7 +208,7 @@ class FramedStream final : public capnp::MessageStream {
       kj::ArrayPtr<const int> fds,
       kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) override {
     KJ_REQUIRE(fds.size() == 0, "descriptors do not cross connections");
-    FrameWriter frame(segments);
+    FrameWriter frame(segments, sums_);
     if (frame.bytes() <= kGatheredEach) return gather(frame);
     return send(kj::mv(frame));
   }
@@ -180,9 +217,10 @@ class FramedStream final : public capnp::MessageStream {
       kj::ArrayPtr<kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>>> messages) override {
     kj::Promise<void> written = kj::READY_NOW;
     for (auto segments : messages) {
-      written = written.then([this, frame = FrameWriter(segments)]() mutable -> kj::Promise<void> {
-        return send(kj::mv(frame));
-      });
+      written =
+          written.then([this, frame = FrameWriter(segments, sums_)]() mutable -> kj::Promise<void> {
+            return send(kj::mv(frame));
+          });
     }
     return written;
   }
@@ -271,9 +309,10 @@ class FramedStream final : public capnp::MessageStream {
     KJ_REQUIRE(h.segments >= 1 && h.segments <= kFrameSegmentsMax, "a frame of too many segments",
                h.segments);
     size_t table = tableBytes(h.segments);
-    KJ_REQUIRE(h.bytes >= table && h.bytes <= kFrameBytesMax &&
-                   h.bytes % sizeof(capnp::word) == 0 && h.reserved == 0,
+    KJ_REQUIRE(h.bytes >= table && h.bytes <= kFrameBytesMax && h.bytes % sizeof(capnp::word) == 0,
                "a frame of a wrong length", h.bytes);
+    KJ_REQUIRE(h.flags == 0 || (h.flags == kNoSumFlag && sums_ != FrameSums::REQUIRED),
+               "a frame with flags that this connection does not allow", h.flags);
     KJ_REQUIRE(sizeof h + h.bytes <= bytesLeft_, "the peer sends more than a stranger may");
     bytesLeft_ -= sizeof h + h.bytes;
     auto reader = kj::heap<FrameReader>(h);
@@ -290,11 +329,13 @@ class FramedStream final : public capnp::MessageStream {
       KJ_REQUIRE(n == left.size(), "a frame ends in its body");
       reader->verify();
     }
+    if (sums_ == FrameSums::OPTIONAL && reader->hasNoSumOffer()) sums_ = FrameSums::OMITTED;
     co_return capnp::MessageReaderAndFds{kj::mv(reader), nullptr};
   }
 
   kj::Own<kj::AsyncIoStream> stream_;
   uint64_t bytesLeft_;  // that the peer may send
+  FrameSums sums_;
   std::vector<kj::byte> gathered_, beingWritten_;
   bool writing_ = false;  // or about to
   kj::Maybe<kj::Exception> failed_;

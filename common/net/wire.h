@@ -2,11 +2,14 @@
 // Framed messages under every RPC connection, and the two ends of a connection.
 //
 // A frame: magic 4 bytes ("DFS1"), protocol version 2, segment count 2, length of all that follows
-// the header in bytes 4, checksum 8 (xxh3-64 of the rest of the header and of the body), then the
+// the header in bytes 4, flags 4, checksum 8 (xxh3-64 of the rest of the header and of the body), then the
 // segments' sizes in words (4 bytes each, padded to 8), then the segments. Little-endian. It bounds
 // what a stranger can make us allocate (kFrameBytesMax, kFrameSegmentsMax), and catches what TCP's
 // checksum misses. A bad frame ends the connection with an exception that says what was wrong;
 // nothing of it reaches Cap'n Proto.
+//
+// TLS and Unix sockets protect the bytes themselves (K1). On these an end offers to accept frames without a checksum, by "NSUM" in the
+// padding of the sizes, which older programs ignore. An end on such a transport that has received the offer sends flags 1 and checksum 0.
 //
 // Thread: the loop's. Large frames are checksummed and transferred in jobs, where the stream has BulkIo.
 
