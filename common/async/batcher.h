@@ -1,5 +1,5 @@
 #pragma once
-// Batches the small requests of one turn of the loop into one call: a call is three messages, each with a wake-up at the other end,
+// Batches the small requests of one turn of the loop into one call: a call is two writes, each with a wake-up at the other end,
 // which costs more than a few KiB of bytes.
 //
 // Thread: the loop's. Owner: the sender; nothing is sent after its end. Requests with the same `To` are sent and answered together, so it

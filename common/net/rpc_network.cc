@@ -3,6 +3,7 @@
 #include "common/async/task.h"
 #include "common/async/waiting.h"
 #include "common/base/limits.h"
+#include "common/net/finish_filter.h"
 #include "common/net/outgoing_message.h"
 
 #include <deque>
@@ -11,25 +12,31 @@ namespace dfs {
 namespace {
 
 constexpr size_t kMessageBytesMax = kFrameBytesMax - kFrameSegmentsMax * sizeof(uint32_t);
+constexpr size_t kDeferredFinishesMax = 32;
 
 class SendQueue {
-  // Writes messages one at a time, and keeps each until it is written.
+  // Writes messages one at a time, and keeps each until it is written. A deferred one waits, in its place, for the next that is not.
  public:
   explicit SendQueue(capnp::MessageStream& stream) : stream_(stream) {}
 
-  void add(kj::Own<capnp::MessageBuilder> message) {
+  void add(kj::Own<capnp::MessageBuilder> message, bool mayDefer) {
     if (failure_ != nullptr) return;
     waiting_.push_back(kj::mv(message));
-    if (waiting_.size() == 1) writer_ = writeAll();
+    if (!mayDefer || waiting_.size() > kDeferredFinishesMax) flush();
   }
 
   Task<void> end() {
-    while (!waiting_.empty()) co_await emptied_.next();
+    flush();
+    while (writing_) co_await emptied_.next();
     KJ_IF_MAYBE(e, failure_) kj::throwFatalException(kj::cp(*e));
     co_await stream_.end();
   }
 
  private:
+  void flush() {
+    if (!std::exchange(writing_, true)) writer_ = writeAll();
+  }
+
   Task<void> writeAll() {
     try {
       for (; !waiting_.empty(); waiting_.pop_front()) {
@@ -39,11 +46,13 @@ class SendQueue {
       failure_ = kj::cp(e);
       waiting_.clear();
     }
+    writing_ = false;
     emptied_.wake();
   }
 
   capnp::MessageStream& stream_;
-  std::deque<kj::Own<capnp::MessageBuilder>> waiting_;  // the first is being written
+  std::deque<kj::Own<capnp::MessageBuilder>> waiting_;
+  bool writing_ = false;  // the first of them; otherwise all are deferred
   kj::Maybe<kj::Exception> failure_;
   Signal emptied_;
   kj::Promise<void> writer_ = nullptr;  // goes before the messages, which a thread may be reading
@@ -51,19 +60,21 @@ class SendQueue {
 
 class MessageToSend final : public capnp::OutgoingRpcMessage, public kj::Refcounted {
  public:
-  MessageToSend(SendQueue& queue, unsigned firstSegmentWords)
-      : queue_(queue), message_(firstSegmentWords) {}
+  MessageToSend(SendQueue& queue, FinishFilter& finishes, unsigned firstSegmentWords)
+      : queue_(queue), finishes_(finishes), message_(firstSegmentWords) {}
 
   capnp::AnyPointer::Builder getBody() override { return message_.getRoot<capnp::AnyPointer>(); }
   size_t sizeInWords() override { return message_.sizeInWords(); }
   void send() override {
     size_t bytes = sizeInWords() * sizeof(capnp::word);
     KJ_REQUIRE(bytes < kMessageBytesMax, "a message is larger than a frame may be", bytes);
-    queue_.add(kj::attachRef(message_, kj::addRef(*this)));
+    bool mayDefer = finishes_.mayDefer(getBody().asReader().getAs<capnp::rpc::Message>());
+    queue_.add(kj::attachRef(message_, kj::addRef(*this)), mayDefer);
   }
 
  private:
   SendQueue& queue_;
+  FinishFilter& finishes_;
   OutgoingMessage message_;
 };
 
@@ -111,13 +122,16 @@ class FramedNetwork final : public RpcNetwork, private RpcNetwork::Connection {
 
   VatId::Reader getPeerVatId() override { return peer_.getRoot<VatId>(); }
   kj::Own<capnp::OutgoingRpcMessage> newOutgoingMessage(unsigned firstSegmentWords) override {
-    return kj::refcounted<MessageToSend>(queue_, firstSegmentWords);
+    return kj::refcounted<MessageToSend>(queue_, finishes_, firstSegmentWords);
   }
   kj::Promise<Received> receiveIncomingMessage() override {
     // In a later turn, so that the previous message takes effect first.
-    return kj::evalLater([this]() { return stream_->tryReadMessage(); })
-        .then([](kj::Maybe<kj::Own<capnp::MessageReader>>&& message) -> Received {
-          KJ_IF_MAYBE(reader, message) return Received(kj::heap<ReceivedMessage>(kj::mv(*reader)));
+    return kj::evalLater([this]() { return stream_->tryReadMessage(nullptr, {}, nullptr); })
+        .then([this](kj::Maybe<capnp::MessageReaderAndFds>&& message) -> Received {
+          KJ_IF_MAYBE(read, message) {
+            finishes_.received(read->reader->getRoot<capnp::rpc::Message>());
+            return Received(kj::heap<ReceivedMessage>(kj::mv(read->reader)));
+          }
           return nullptr;
         });
   }
@@ -125,6 +139,7 @@ class FramedNetwork final : public RpcNetwork, private RpcNetwork::Connection {
 
   kj::Own<capnp::MessageStream> stream_;
   SendQueue queue_;
+  FinishFilter finishes_;
   bool acceptable_;
   size_t links_ = 0;
   capnp::MallocMessageBuilder peer_{4};
