@@ -59,7 +59,9 @@ class TlsStream final : public BulkStream, private BulkIo {
       co_await send(takeOutput());
       if (result == 0) break;
       if (unread_.size() > 0) continue;
-      co_await fill(0);
+      auto room = inputRoom(0);
+      auto size = co_await inner_->tryRead(room.begin(), 1, room.size());
+      filled(room, size);
       received += unread_.size();
       if (unread_.size() == 0) checkTls(GNUTLS_E_PREMATURE_TERMINATION);
       if (received > kHandshakeBytesMax) checkTls(GNUTLS_E_HANDSHAKE_TOO_LARGE);
@@ -76,7 +78,12 @@ class TlsStream final : public BulkStream, private BulkIo {
     return readRecords({static_cast<kj::byte*>(buffer), maxBytes}, minBytes);
   }
   kj::Promise<void> write(const void* buffer, size_t size) override {
-    return writeRecords({Bytes(static_cast<const kj::byte*>(buffer), size)});
+    Bytes bytes(static_cast<const kj::byte*>(buffer), size);
+    if (lent_ || size > kRecordBytes) return writeRecords({bytes});
+    return kj::evalNow([&]() {  // most messages: without a coroutine
+      encrypt(bytes);
+      return send(takeOutput());
+    });
   }
   kj::Promise<void> write(kj::ArrayPtr<const Bytes> pieces) override {
     return writeRecords({pieces.begin(), pieces.end()});
@@ -151,9 +158,7 @@ class TlsStream final : public BulkStream, private BulkIo {
     return input_.slice(0, size);
   }
 
-  Task<void> fill(size_t wanted) {
-    auto room = inputRoom(wanted);
-    auto size = co_await inner_->tryRead(room.begin(), 1, room.size());
+  void filled(kj::ArrayPtr<kj::byte> room, size_t size) {
     inputWasFull_ = inputWasFull_ || size == room.size();
     unread_ = room.slice(0, size);
   }
@@ -188,7 +193,9 @@ class TlsStream final : public BulkStream, private BulkIo {
       while (lent_) co_await returned_.next();
       done += decrypt(into.slice(done, into.size()));
       if (done >= minBytes || closed_) co_return done;
-      co_await fill(minBytes - done);
+      auto room = inputRoom(minBytes - done);
+      auto size = co_await inner_->tryRead(room.begin(), 1, room.size());
+      filled(room, size);
       if (unread_.size() == 0) co_return done;
     }
   }

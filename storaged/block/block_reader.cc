@@ -86,10 +86,10 @@ Task<Outcome<UnitSet>> BlockReader::readUnits(Layout layout, UnitSet units,
   auto numbers = unitsIn(units);
   UnitSet stored;
   for (size_t i = 0; i < numbers.size(); ++i) stored[numbers[i]] = occupiesDisk(sums[i]);
-  layout = layout.only(stored);
+  layout.keepOnly(stored);
   auto cached = parts_.writeBack.find(layout);  // now: they may be written back during the reads
   for (auto& [place, bytes] : cached) stored.reset(place.second);
-  if (!cached.empty()) layout = layout.only(stored);
+  if (!cached.empty()) layout.keepOnly(stored);
 
   UnitSet bad;
   auto slots = layout.fullestFirst();
@@ -99,9 +99,14 @@ Task<Outcome<UnitSet>> BlockReader::readUnits(Layout layout, UnitSet units,
     std::optional<UnitBuffer> aside;
     if (slot != slots.front()) aside.emplace(here);
     auto& target = aside ? *aside : into;
-    auto unreadable = co_await readSlot(slot, here, target, source);
-    if (!unreadable.ok()) co_return unreadable.err();
-    bad |= *unreadable;
+    auto all = boundsOf(here);
+    auto err = co_await parts_.segments.read(slot, all.span().offset, target.at(all), source);
+    if (err == Errno::IO) {
+      auto unreadable = co_await findUnreadable(slot, here, target, source);
+      bad |= unreadable;
+    } else if (err != Errno::OK) {
+      co_return parts_.health.fail(err, "reading");
+    }
     if (!aside) continue;
     for (auto run : runsOf(here)) std::ranges::copy(aside->at(run), into.at(run).begin());
   }
@@ -117,18 +122,14 @@ Task<Outcome<UnitSet>> BlockReader::readUnits(Layout layout, UnitSet units,
   co_return bad;
 }
 
-Task<Outcome<UnitSet>> BlockReader::readSlot(uint64_t slot, UnitSet units, UnitBuffer& into,
-                                             From source) {
-  auto all = boundsOf(units);
-  auto err = co_await parts_.segments.read(slot, all.span().offset, into.at(all), source);
-  if (err == Errno::OK) co_return UnitSet();
-  if (err != Errno::IO) co_return parts_.health.fail(err, "reading");
+Task<UnitSet> BlockReader::findUnreadable(uint64_t slot, UnitSet units, UnitBuffer& into,
+                                          From source) {
   // An unreadable sector makes a bad replica like any other, unless it lies between this block's units.
   auto runs = runsOf(units);
   if (runs.size() == 1) co_return units;
   UnitSet unreadable;
   for (auto run : runs) {
-    err = co_await parts_.segments.read(slot, run.span().offset, into.at(run), source);
+    auto err = co_await parts_.segments.read(slot, run.span().offset, into.at(run), source);
     if (err != Errno::OK) unreadable |= unitRange(run.first, run.end);
   }
   co_return unreadable;

@@ -33,7 +33,7 @@ class BlockReader {
 
  private:
   Task<Outcome<BlockPiece>> readStable(BlockId block, BlockSpan span, UnitSet skipped, From source);
-  Task<Outcome<UnitSet>> readSlot(uint64_t slot, UnitSet units, UnitBuffer& into, From source);
+  Task<UnitSet> findUnreadable(uint64_t slot, UnitSet units, UnitBuffer& into, From source);
 
   StoreParts& parts_;
 };

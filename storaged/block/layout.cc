@@ -33,6 +33,11 @@ Layout Layout::only(const UnitSet& units) const {
   return part;
 }
 
+void Layout::keepOnly(const UnitSet& units) {
+  for (auto& [slot, here] : slots) here &= units;
+  std::erase_if(slots, [](const auto& entry) { return entry.second.none(); });
+}
+
 Layout Layout::without(const Layout& other) const {
   Layout rest;
   for (auto& [slot, here] : slots) {

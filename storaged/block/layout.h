@@ -21,6 +21,7 @@ struct Layout {
   UnitSet unitsOf(uint64_t slot) const;
   std::vector<uint64_t> fullestFirst() const;
   Layout only(const UnitSet& units) const;  // without the slots that this leaves empty
+  void keepOnly(const UnitSet& units);      // the same in place
   Layout without(const Layout& other) const;
   // Keeps a slot that the other does not name, even an empty one.
   void add(const Layout& other);

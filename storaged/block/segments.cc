@@ -65,6 +65,12 @@ Task<Outcome<kj::Own<Segments::File>>> Segments::open(uint64_t segment, WhenFull
   co_return kj::mv(file);
 }
 
+kj::Own<Segments::File> Segments::alreadyOpen(uint64_t segment) {
+  auto found = files_.find(segment);
+  if (found == files_.end() || found->second->disk.get() == nullptr) return {};
+  return kj::addRef(*found->second);
+}
+
 bool Segments::closeOne() {
   // In rotation. A dirty file stays open, or its sync could miss a failed write-back.
   auto next = files_.lower_bound(closeNext_);
@@ -108,12 +114,16 @@ Task<Errno> Segments::write(uint64_t slot, uint32_t offset, Bytes data) {
 
 Task<Errno> Segments::read(uint64_t slot, uint32_t offset, kj::ArrayPtr<kj::byte> into,
                            From source) {
-  auto file = co_await open(segmentOf(slot));
-  if (!file.ok()) co_return file.err();
+  auto file = alreadyOpen(segmentOf(slot));
+  if (file.get() == nullptr) {
+    auto opened = co_await open(segmentOf(slot));
+    if (!opened.ok()) co_return opened.err();
+    file = kj::mv(*opened);
+  }
   auto at = fileOffset(slot, offset);
   bool once = source == From::DISK ||
               (into.size() >= kLargeBytes && !readOnce_.again(pieceOf(slot, offset)));
-  auto work = once ? (*file)->disk->readLarge(at, into) : (*file)->disk->read(at, into);
+  auto work = once ? file->disk->readLarge(at, into) : file->disk->read(at, into);
   auto n = co_await kj::mv(work);
   if (n.ok()) std::fill(into.begin() + *n, into.end(), 0);
   co_return n.err();

@@ -54,6 +54,7 @@ class Segments {
   };
   enum class WhenFull { SYNC_AND_CLOSE, EXCEED };
   Task<Outcome<kj::Own<File>>> open(uint64_t segment, WhenFull whenFull = WhenFull::SYNC_AND_CLOSE);
+  kj::Own<File> alreadyOpen(uint64_t segment);  // or null
   size_t openLimit();
   bool closeOne();
   Task<Errno> syncFile(uint64_t segment);

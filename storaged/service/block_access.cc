@@ -208,8 +208,10 @@ Task<void> readOne(AccessParts* parts, ReadContext context) {
   // Behind an update of this block, if there is one, until it is committed (C9).
   auto lock = co_await parts->locks.shared(block);
   bool foreign = false;
-  KJ_IF_MAYBE(stored, parts->store.find(block)) {
-    foreign = stored->request.client != sender.session.value && parts->store.unsynced(block);
+  if (parts->store.unsynced(block)) {
+    KJ_IF_MAYBE(stored, parts->store.find(block)) {
+      foreign = stored->request.client != sender.session.value;
+    }
   }
   // What one session has seen of another's work is on disk.
   if (foreign) refusal = co_await parts->store.sync();
