@@ -3,6 +3,7 @@
 //
 // Thread: any.
 
+#include "common/base/buffer_pool.h"
 #include "common/base/limits.h"
 
 #include <kj/array.h>
@@ -21,6 +22,7 @@ inline constexpr FreeingDisposer kFreeingDisposer{};
 
 inline kj::Array<kj::byte> alignedBytes(size_t bytes) {
   // Not filled with anything. REQUIRES: a multiple of kUnitBytes, not 0.
+  if (auto pooled = BufferPool::tryTake(bytes); pooled != nullptr) return pooled;
   auto first = static_cast<kj::byte*>(std::aligned_alloc(kUnitBytes, bytes));
   KJ_REQUIRE(first != nullptr, "out of memory", bytes);
   return kj::Array<kj::byte>(first, bytes, kFreeingDisposer);

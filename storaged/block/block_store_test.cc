@@ -1,6 +1,10 @@
 // The contract in block_store.h, while nothing crashes.
 
+#include "common/base/aligned_bytes.h"
+#include "common/base/buffer_pool.h"
 #include "tests/support/storaged/test_store.h"
+
+#include <cstring>
 
 namespace dfs {
 namespace {
@@ -32,6 +36,22 @@ TEST(BlockStore, ReadsBackWhatWasWrittenAtEveryAlignment) {
   EXPECT_EQ(w.read(BlockId(ChainId(5), 10), 0, 10).err(), Errno::NO_BLOCK);
   EXPECT_EQ(w.store->verify(kBlock).wait(w.sim.scope), Errno::OK);
   EXPECT_EQ(w.store->blockCount(), 1u);
+}
+
+TEST(BlockStore, HolesAndTailsShowNothingOfAPooledBuffersEarlierUser) {
+  World w(1);
+  kj::TimerImpl timer(kj::origin<kj::TimePoint>());
+  BufferPool pool(timer);
+  std::string model(kReadBytesMax - 100, 0);
+  uint64_t version = 0;
+  for (uint32_t offset : {5'000U, 600'001U, kReadBytesMax - 104}) {
+    ASSERT_EQ(w.apply(kBlock, ++version, offset, "mine"), Errno::OK);
+    model.replace(offset, 4, "mine");
+  }
+  for (uint32_t offset : {0, 1, 300'000}) {
+    memset(alignedBytes(BufferPool::kSlotBytes).begin(), 'x', BufferPool::kSlotBytes);
+    EXPECT_TRUE(*w.read(kBlock, offset, kReadBytesMax) == model.substr(offset)) << offset;
+  }
 }
 
 TEST(BlockStore, BytesPastClearFromMeanNothing) {
