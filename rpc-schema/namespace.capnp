@@ -65,6 +65,9 @@ interface NameServer {
 }
 
 interface Session {
+  # `unconfirmed`, in a query: the name server need not confirm that it still leads, because the sender uses the reply only while it may
+  # answer from its cache (S11). It counts for nothing together with `own`. Older name servers ignore it.
+
   claim @0 (leases :List(Claim), last :Bool, locks :List(FileLock)) -> (err :T.Errno);
   # After attach, in pieces of at most kClaimsPerCallMax; nothing else but renew is accepted before
   # `last`. A lease that was given to somebody else meanwhile is answered by a recall. locks: those
@@ -79,18 +82,19 @@ interface Session {
   # index: of the moment, which has moved on. drop: the last that was sent; only who has handled it may go on answering from memory.
   # room: new names find some, also such as come later by applyInOrder().
 
-  lookup @2 (parent :UInt64, name :Data, saved :Bool, own :Bool)
+  lookup @2 (parent :UInt64, name :Data, saved :Bool, own :Bool, unconfirmed :Bool)
       -> (err :T.Errno, attr :T.Attr, isHeld :Bool, keep :Keep, grant :UInt64, rows :List(T.Row), view :UInt64);
   # saved: nobody is recalled; isHeld: another session holds it, and attr is what that published last.
   # own: the sender holds the directory, and takes `exclusive` on what is in it where nobody else has to do with that. grant: the number
   # of one that came so; 0: none. A recall may come before this answer: it is answered by a release, and then the grant counts for nothing.
   # rows, view: as of rows(), if they may be kept and the file has no more than one block.
-  getattr @3 (ino :UInt64, below :UInt64, takesReport :Bool) -> (err :T.Errno, attr :T.Attr, isBelow :Bool, keep :Keep);
+  getattr @3 (ino :UInt64, below :UInt64, takesReport :Bool, unconfirmed :Bool)
+      -> (err :T.Errno, attr :T.Attr, isBelow :Bool, keep :Keep);
   # STALE: freed, or this session said in `stillUsed` that it does not use it (G4). A file that
   # another session holds exclusively is recalled first, so size and times are the last ones.
   # isBelow: one of its names lies in the tree of the directory `below`, if that is given.
   # takesReport: the holder may keep its lease and its unsynced data, if it reports what they change (G15).
-  readdir @4 (ino :UInt64, cookie :UInt64, entriesMax :UInt32, attrs :Bool, own :Bool)
+  readdir @4 (ino :UInt64, cookie :UInt64, entriesMax :UInt32, attrs :Bool, own :Bool, unconfirmed :Bool)
       -> (err :T.Errno, entries :List(DirEntry), atEnd :Bool, parent :UInt64, keep :Keep, view :UInt64);
   # Entries with keys above `cookie` (0: from the start). `.` and `..` are the client's work. own: as in lookup(), with `attrs`.
   struct DirEntry {
@@ -103,8 +107,8 @@ interface Session {
     grant @6 :UInt64;    # as of lookup()
     rows @7 :List(T.Row);  # likewise
   }
-  readlink @5 (ino :UInt64) -> (err :T.Errno, target :Data);
-  rows @6 (ino :UInt64, first :UInt64, count :UInt32)
+  readlink @5 (ino :UInt64, unconfirmed :Bool) -> (err :T.Errno, target :Data);
+  rows @6 (ino :UInt64, first :UInt64, count :UInt32, unconfirmed :Bool)
       -> (err :T.Errno, size :UInt64, rows :List(T.Row), dataVersion :T.DataVersion, view :UInt64,
           keep :Keep);
   # One answer holds all that a read without a lease needs (C9). Rows with first <= index <
@@ -149,9 +153,9 @@ interface Session {
   end @16 () -> (err :T.Errno);
   # A clean unmount: the end of the session is committed before the answer (S5).
 
-  getxattr @17 (ino :UInt64, name :Data) -> (err :T.Errno, value :Data);
+  getxattr @17 (ino :UInt64, name :Data, unconfirmed :Bool) -> (err :T.Errno, value :Data);
   # NO_DATA if it is not there.
-  listxattr @18 (ino :UInt64) -> (err :T.Errno, names :List(Data));
+  listxattr @18 (ino :UInt64, unconfirmed :Bool) -> (err :T.Errno, names :List(Data));
   # All of them; who may see which is the kernel's matter.
 
   lock @19 (lock :FileLock, wait :Bool, ticket :UInt64) -> (err :T.Errno);
@@ -182,7 +186,7 @@ interface Session {
   # The past (P). Its times are nanoseconds since 1970 by the cluster's clock. Older name servers know none of these calls.
 
   lookupAt @24 (directory :UInt64, name :Data, at :UInt64, firstRow :UInt64, rowCount :UInt32, xattrs :Bool, root :UInt64,
-                snapshot :UInt64, snapshotName :Data, opener :T.Credentials)
+                snapshot :UInt64, snapshotName :Data, opener :T.Credentials, unconfirmed :Bool)
       -> (err :T.Errno, attr :T.Attr, isKept :Bool, target :Data, rows :List(T.Row), view :UInt64, xattrs :List(Xattr),
           snapshot :UInt64);
   # What the name stood for then. Recalls that file from anybody, the sender too. attr.ino: what has these contents now; isKept: only the
@@ -192,7 +196,8 @@ interface Session {
   # may read the file (P5), or with an empty name enter the directory, or with "." list it; "." is otherwise NO_ENT.
   # isKept in a snapshot: Callback.drop will name inode 2^64 - 1, or all, before any snapshot is removed (F14).
   struct Xattr { name @0 :Data; value @1 :Data; }
-  readdirAt @25 (directory :UInt64, at :UInt64, cookie :UInt64, entriesMax :UInt32, root :UInt64, snapshot :UInt64)
+  readdirAt @25 (directory :UInt64, at :UInt64, cookie :UInt64, entriesMax :UInt32, root :UInt64, snapshot :UInt64,
+                 unconfirmed :Bool)
       -> (err :T.Errno, entries :List(DirEntry), next :UInt64);
   # next: the cookie to go on from, also where no entry came; 0: the end.
   versions @26 (scope :PastScope) -> (err :T.Errno, entries :List(PastEntry));

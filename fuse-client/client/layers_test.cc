@@ -18,6 +18,7 @@ struct SessionAlone : SessionListener, kj::TaskSet::ErrorHandler {
   void attached(bool) override { events += "attached "; }
   Claims claims() override { return held; }
   void renewed(uint64_t, uint64_t, bool) override {}
+  bool hasCacheRight() override { return false; }
   void disconnected() override { events += "disconnected "; }
   void ended(SessionId) override { events += "ended "; }
   void recall(InodeId, uint64_t) override {}

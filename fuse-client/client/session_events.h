@@ -36,6 +36,7 @@ class SessionEvents final : public SessionListener {
     oplog_.inheritedApplied(answer);
   }
   void renewed(uint64_t sentMs, uint64_t lastInvalidation, bool hasRoom) override;
+  bool hasCacheRight() override { return cache_.valid(); }
   void disconnected() override;
   void ended(SessionId session) override;
   void recall(InodeId ino, uint64_t sequence) override;

@@ -97,6 +97,7 @@ class MetadataCache {
   // For how many ms it may go by that name; ino 0: by its absence. In an answer that is written at once. mayEnd: as KernelNames::give.
   bool isAttributes(InodeId ino, const Time& ctime);
   // Those of the last change: the kernel may go by them.
+  bool valid() { return clock_.bootMs() < untilMs_; }  // it may answer now (M2)
   uint64_t rightEndsMs() const { return untilMs_; }
   uint64_t snapshotGeneration() { return valid() ? snapshotGeneration_ : 0; }
   // Changes when kAllSnapshots is invalidated. 0: nothing may be served now.
@@ -162,7 +163,6 @@ class MetadataCache {
     uint64_t lastUse = 0;
   };
 
-  bool valid() { return clock_.bootMs() < untilMs_; }
   bool mayKeep(schema::Keep::Reader keep, InodeId ino);
   void keepName(InodeId parent, const std::string& name, InodeId ino);
   void keepAttributes(schema::Attr::Reader attr);

@@ -56,6 +56,10 @@ bool Session::leaseValid() {
   return capability_ != nullptr && env_.clock.bootMs() < validUntilMs_;
 }
 
+bool Session::hasCacheRightFrom(uint64_t connection) {
+  return attached() && connection == attachCount_ && listener_->hasCacheRight();
+}
+
 kj::Promise<void> Session::whenValid() {
   if (leaseValid()) return kj::READY_NOW;
   auto next = attached() ? renewal() : changed_.next();

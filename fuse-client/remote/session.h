@@ -7,6 +7,7 @@
 //   1. The lease counts from when the renewal was sent, less drift and margin (T1 to T4).
 //   2. era() changes exactly when a session ends. Leases, writes and mutations of an older era are void (S3).
 //   3. Request numbers in flight stay within kAnswerWindow (S6).
+//   4. ask() returns a reply for which the leader skipped its confirmation only if no other leader can have served by then (S11).
 
 #include "common/async/retry.h"
 #include "common/async/task.h"
@@ -106,7 +107,7 @@ class Session {
   template <typename Results, typename Make>
   Task<capnp::Response<Results>> ask(Make make, kj::Maybe<kj::Promise<void>> after = nullptr);
   // An idempotent call, retried until it is answered. `make` fills a request for each try. It may overtake queued mutations: most callers
-  // want MetadataClient::ask.
+  // want MetadataClient::ask. If the request has the field `unconfirmed`, that is set and checked here, and `make` leaves it alone.
   Backoff backoff() { return {env_, kFirstBackoffMs, kLastBackoffMs}; }
 
   class Request {
@@ -137,6 +138,9 @@ class Session {
   static constexpr uint64_t kFirstBackoffMs = 20;
   static constexpr uint64_t kLastBackoffMs = 1000;
   static constexpr uint64_t kSilenceMs = 5'000;
+
+  bool hasCacheRightFrom(uint64_t connection);
+  template <typename Query> bool markUnconfirmed(Query& request);  // false: it is not eligible
 
   Task<void> live();
   Task<void> watchRefusals();
@@ -200,21 +204,40 @@ class Session {
   Signal broken_;
 };
 
+template <typename Query> bool Session::markUnconfirmed(Query& request) {
+  if constexpr (requires { request.getOwn(); }) {
+    if (request.getOwn()) return false;  // the reply may carry leases
+  }
+  if constexpr (requires { request.setUnconfirmed(true); }) {
+    request.setUnconfirmed(hasCacheRightFrom(attachCount_));
+    return request.getUnconfirmed();
+  }
+  return false;
+}
+
 template <typename Results, typename Make>
 Task<capnp::Response<Results>> Session::ask(Make make, kj::Maybe<kj::Promise<void>> after) {
   KJ_IF_MAYBE(first, after) co_await kj::mv(*first);
   auto pause = backoff();
-  for (;;) {
-    auto client = co_await whenAttached();
+  for (bool needsConfirmation = false;;) {
+    co_await whenAttached();
+    if (!attached()) continue;
+    auto client = KJ_ASSERT_NONNULL(capability_);  // after the wait, so `number` is its own
     auto number = attachCount_;
     auto era = era_;
     countCall();
-    kj::Promise<capnp::Response<Results>> sent = make(client).send();
+    auto request = make(client);
+    bool isUnconfirmed = !needsConfirmation && markUnconfirmed(request);
+    kj::Promise<capnp::Response<Results>> sent = request.send();
     auto tried = co_await attempt(kj::mv(sent));
     KJ_IF_MAYBE(failure, tried.failure) {
       if (!mayRetry(*failure)) kj::throwFatalException(kj::mv(*failure));
       if (failure->getType() == kj::Exception::Type::DISCONNECTED) disconnect(number);
       co_await pause.wait();
+      continue;
+    }
+    if (isUnconfirmed && !hasCacheRightFrom(number)) {
+      needsConfirmation = true;  // an error may be outdated too
       continue;
     }
     auto answer = kj::mv(KJ_ASSERT_NONNULL(tried.value));

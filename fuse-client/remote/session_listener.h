@@ -35,6 +35,7 @@ class SessionListener {
   // Those that a crashed process had queued (U8).
   virtual void renewed(uint64_t sentMs, uint64_t lastInvalidation, bool hasRoom) = 0;
   // As Session.renew answers. sentMs: bootMs.
+  virtual bool hasCacheRight() = 0;  // now (M2)
   virtual void disconnected() = 0;
   virtual void ended(SessionId session) = 0;
   // S3. Called before any call of the next session.

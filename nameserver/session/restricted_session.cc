@@ -425,7 +425,14 @@ class RestrictedSession final : public schema::Session::Server {
   }
 
   template <typename Context, typename Request>
+  static void copyUnconfirmed(Context context, Request& request) {
+    if constexpr (requires { request.setUnconfirmed(true); })
+      request.setUnconfirmed(context.getParams().getUnconfirmed());
+  }
+
+  template <typename Context, typename Request>
   kj::Promise<void> pass(Context context, Request request) {
+    copyUnconfirmed(context, request);
     return request.send().then([context](auto&& answer) mutable { context.setResults(answer); });
   }
 
@@ -443,6 +450,7 @@ class RestrictedSession final : public schema::Session::Server {
   template <typename Context, typename Request, typename Filter>
   kj::Promise<void> query(Context context, Request request, ConfinedCheck check, Filter filter) {
     if (verdict(check) != Errno::OK) return refuse(context, kj::mv(check));
+    copyUnconfirmed(context, request);
     return request.send().then([this, context, check, filter](auto&& answer) mutable {
       auto confinement = confinement_();
       if (auto err = check(confinement); err != Errno::OK) return context.getResults().setErr(err);

@@ -122,6 +122,7 @@ std::vector<HealthSentence> Sessions::health() {
 
 void Sessions::startBackgroundWork(uint64_t predecessorMs) {
   tasks_.add(grace_.awaitCacheExpiry(predecessorMs + kMemoryPeriodMs));
+  table_.inheritRights(predecessorMs + kMemoryPeriodMs);
   tasks_.add(holders_.run());
   tasks_.add(grace_.awaitStores());
   tasks_.add(tickForever());

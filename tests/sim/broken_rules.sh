@@ -33,6 +33,9 @@ H6-a-restore-finds-what-has-moved	nameserver/cluster/chain_controller.cc	next = 
 S4-rights-need-a-leader	nameserver/raft/pings.cc	if (quorum_ == 1) return kj::READY_NOW;	if (BROKEN || quorum_ == 1) return kj::READY_NOW;
 S9-the-log-says-who-may-hold-what	nameserver/session/leases/lease_service.cc	table_.presume(holder.ino, holder.session);	if (!BROKEN) table_.presume(holder.ino, holder.session);
 S10-waits-count-from-the-last-word	nameserver/session/sessions.cc	(predecessorMs + kMemoryPeriodMs)	(predecessorMs + (BROKEN ? 0 : kMemoryPeriodMs))
+S11-late-replies-are-refused	fuse-client/remote/session.h	if (isUnconfirmed && !hasCacheRightFrom(number))	if (!BROKEN && isUnconfirmed && !hasCacheRightFrom(number))
+S11-only-under-the-right	fuse-client/remote/session.cc	listener_->hasCacheRight();	(BROKEN || listener_->hasCacheRight());
+S11-ends-wait-for-the-right	nameserver/session/base/session_table.cc	nowMs < session.inheritedRightMs)	!BROKEN && nowMs < session.inheritedRightMs)
 Y9-groups-sync-every-entry	nameserver/raft/proposals.cc	configuration_.members.size() == 1 &&	(BROKEN || configuration_.members.size() == 1) &&
 X2-preconditions	nameserver/meta/preconditions.cc	if (!holds(precondition.subject, subject) || !holds(precondition.replaced, replaced))	if (!BROKEN && (!holds(precondition.subject, subject) || !holds(precondition.replaced, replaced)))
 N2-who-lost-entries-does-not-vote	nameserver/raft/pings.cc	lastIndex < found->second;	!BROKEN && lastIndex < found->second;

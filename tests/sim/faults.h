@@ -56,6 +56,7 @@ class Faults {
   void loseMember(uint32_t i, uint8_t kind);
   void partMember(uint32_t i);
   void pauseMember(uint32_t i);
+  void strandLeader();
   void hangDisk(uint32_t i);
   void fillDisk(uint32_t i);
   void replaceDisk(uint32_t i, bool olderCopy);

@@ -17,11 +17,12 @@ enum GroupFault : uint8_t {
   kOlderDisk,
   kWrongClock,
   kAddMember,
+  kStrandLeader,
   kGroupFaults
 };
 constexpr const char* kGroupFaultNames[] = {
     "kill-member", "stop-member", "power-member", "part-member", "pause-member", "hung-disk",
-    "filled-disk", "new-disk",    "older-disk",   "wrong-clock", "add-member"};
+    "filled-disk", "new-disk",    "older-disk",   "wrong-clock", "add-member",   "strand-leader"};
 constexpr uint32_t kSimMembersMax = 5;
 constexpr uint64_t kCompareEveryNs = 1'000'000'000;
 
@@ -61,6 +62,8 @@ void Faults::oneOfTheGroup() {
       return partMember(i);
     case kPauseMember:
       return pauseMember(i);
+    case kStrandLeader:
+      return strandLeader();
     case kHungDisk:
       return hangDisk(i);
     case kFilledDisk:
@@ -116,6 +119,22 @@ void Faults::pauseMember(uint32_t i) {
     busyMembers_.erase(i);
     cluster_.pauseName(i, false);
   });
+}
+
+void Faults::strandLeader() {
+  // For longer than the client's right to its cache (S11), and not long enough to cost its session.
+  if (cluster_.clients() < 2 || !calm()) return;
+  auto leader = cluster_.leader();
+  auto reader = static_cast<uint32_t>(random_.below(cluster_.clients()));
+  auto writer = (reader + 1) % cluster_.clients();
+  if (!leader || !cluster_.client(reader).attached || !cluster_.client(writer).attached) return;
+  journal_.note(cluster_.clientName(reader) + " reaches only " + cluster_.nameMachine(*leader));
+  cluster_.strandName(*leader, reader, true);
+  auto probe = workload_.changeAndLook(writer, reader).eagerlyEvaluate(nullptr);
+  passing(random_.between(3500, 6000));
+  cluster_.strandName(*leader, reader, false);
+  if (!quiet(kj::mv(probe))) journal_.fail("a call does not end after a partition");
+  passing(1000);
 }
 
 void Faults::hangDisk(uint32_t i) {

@@ -72,6 +72,19 @@ Task<void> SharedWorkload::findInSet(uint32_t client, uint32_t id) {
   if (random_.chance(20)) c.kernel->forgetAll(*c.vfs);
 }
 
+Task<void> SharedWorkload::createAndFind(uint32_t writer, uint32_t reader) {
+  auto& w = cluster_.client(writer);
+  auto& r = cluster_.client(reader);
+  auto name = "probe" + std::to_string(now());
+  auto made = co_await w.call(w.vfs->symlink(kRootInode, name, "target", {}));
+  result(writer, w.machine + " symlink " + name, made.err(), false);
+  if (!made.ok()) co_return;
+  w.vfs->forget(made->ino, 1);
+  auto found = co_await r.call(r.vfs->lookup(kRootInode, name));
+  result(reader, r.machine + " lookup " + name, found.err(), false);
+  if (found.ok()) r.vfs->forget(found->ino, 1);
+}
+
 Task<void> SharedWorkload::listSet(uint32_t client, uint32_t id, std::string when) {
   auto& c = cluster_.client(client);
   auto what = c.machine + " readdir" + when;

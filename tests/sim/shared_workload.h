@@ -41,6 +41,9 @@ class SharedWorkload final : public Workload {
   std::string waitsFor() override;
   void finalCheck() override;
   void afterPowerCut() override;
+  kj::Promise<void> changeAndLook(uint32_t writer, uint32_t reader) override {
+    return createAndFind(writer, reader);
+  }
 
   kj::Promise<void> beforeClientLoss(uint32_t) override { return kj::READY_NOW; }
   void clientLossBegins(uint32_t client) override;
@@ -151,6 +154,7 @@ class SharedWorkload final : public Workload {
   // What stood in these stays, whatever becomes of that client.
   Task<void> changeSet(uint32_t client, uint32_t id);
   Task<void> findInSet(uint32_t client, uint32_t id);
+  Task<void> createAndFind(uint32_t writer, uint32_t reader);
   Task<void> listSet(uint32_t client, uint32_t id, std::string when);
   Task<void> moveToken(uint32_t client, uint32_t id);
 

@@ -153,6 +153,19 @@ void SimCluster::pauseName(uint32_t i, bool on) {
   on ? isolateFromAll(nameMachine(i)) : unisolateFromAll(nameMachine(i));
 }
 
+void SimCluster::strandName(uint32_t i, uint32_t client, bool on) {
+  world.machine(nameMachine(i)).clock.pausable.value().pause(on);
+  auto set = [this, on](const std::string& from, const std::string& to) {
+    on ? world.network.cut(from, to) : world.network.heal(from, to);
+  };
+  for (uint32_t other = 0; other < nameservers(); ++other) {
+    if (other == i) continue;
+    set(nameMachine(i), nameMachine(other));
+    set(nameMachine(other), nameMachine(i));
+    set(nameMachine(other), clientName(client));
+  }
+}
+
 uint32_t SimCluster::addName() {
   auto i = nameservers();
   names_.emplace_back();

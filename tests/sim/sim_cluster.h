@@ -74,6 +74,8 @@ class SimCluster {
   void powerCutName(uint32_t i);
   void loseNameDisk(uint32_t i);
   void pauseName(uint32_t i, bool on);  // as by SIGSTOP; only of a cluster that began as a group
+  void strandName(uint32_t i, uint32_t client, bool on);
+  // Likewise. It is cut off from its peers and never notices, because its timers stand still; that client hears no other member.
   uint32_t addName();
   void startStore(uint32_t i);
   void killStore(uint32_t i);

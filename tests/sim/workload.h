@@ -38,6 +38,10 @@ class Workload {
   virtual std::string waitsFor() = 0;  // of an operation that does not end
   virtual void finalCheck() = 0;       // on a healthy cluster, all operations have ended
   virtual void afterPowerCut() = 0;    // of every machine, on a healthy cluster again
+  virtual kj::Promise<void> changeAndLook(uint32_t writer, uint32_t reader) {
+    return kj::READY_NOW;
+  }
+  // For a fault that blocks the ordinary calls: one change, which the reader must see at once. No client may be lost meanwhile.
 
   // Losses. Each before it happens.
   virtual kj::Promise<void> beforeClientLoss(uint32_t client) = 0;

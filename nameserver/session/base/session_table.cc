@@ -93,6 +93,7 @@ CallOrigin SessionTable::attach(LiveSession& session, uint64_t connection,
                                 schema::Callback::Client callback) {
   detach(session, "the session has attached again");
   session.attach = ++lastAttach_;
+  session.inheritedRightMs = 0;
   session.connection = connection;
   session.callback = kj::mv(callback);
   session.predecessors.clear();
@@ -102,6 +103,7 @@ CallOrigin SessionTable::attach(LiveSession& session, uint64_t connection,
 CallOrigin SessionTable::seize(LiveSession& session) {
   detach(session, "a successor takes over the session");
   session.attach = ++lastAttach_;
+  session.inheritedRightMs = 0;
   session.heardMs = now();
   return {session.id, session.attach};
 }
@@ -155,6 +157,10 @@ bool SessionTable::isUnresponsive(const LiveSession& session) const {
   return timedOut(session.heardMs + (searchesLeader ? kSessionPeriodMs : 0));
 }
 
+void SessionTable::inheritRights(uint64_t untilMs) {
+  for (auto& [id, session] : sessions_) session.inheritedRightMs = untilMs;
+}
+
 // --- ends ---
 
 void SessionTable::evict(SessionId id, kj::StringPtr why) {
@@ -197,6 +203,9 @@ Task<void> SessionTable::finishEnd(LiveSession& session, bool clean) {
   co_await kj::evalLater([]() {});
   auto id = session.id;
   detach(session, "the session is being ended");
+  // Once the end is logged, neither this leader nor a later one waits for the session (S5).
+  if (auto nowMs = now(); nowMs < session.inheritedRightMs)
+    co_await env_.clock.timer().afterDelay((session.inheritedRightMs - nowMs) * kj::MILLISECONDS);
   co_await commitEnd(id, clean);
   cluster_.viewMayHaveChanged();
   session.endedVersion = queries_.viewVersion();

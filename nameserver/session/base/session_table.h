@@ -5,6 +5,7 @@
 // Invariants:
 //   1. A session leaves the table only after its end is committed and every store has fenced it (C3).
 //   2. Calls of an older attach, or of a session that is ending, fail with DISCONNECTED (G1, S1).
+//   3. A session's end is not logged while its client may use a right that an earlier leader gave it (S11).
 
 #include "common/async/task.h"
 #include "common/base/limits.h"
@@ -56,6 +57,7 @@ struct LiveSession {
   uint32_t calls = 0, lockCalls = 0;  // in flight; lock() has its own limit because it may block
 
   uint64_t heardMs = 0;
+  uint64_t inheritedRightMs = 0;  // until then it may rely on an earlier leader (M2)
   uint64_t recoveringMs = 0;  // when it last showed that it repeats evicted work (S8)
   ChainId stalledChain;       // as in Session.renew
 
@@ -107,6 +109,8 @@ class SessionTable {
   Task<void> nextTick();  // a fixed pause; a late wake-up shows that this process was stalled
   bool timedOut(uint64_t sinceMs) const;  // kSessionPeriodMs has passed; never just after a stall
   bool isUnresponsive(const LiveSession& session) const;
+
+  void inheritRights(uint64_t untilMs);  // of all sessions; before the first attach
 
   // --- ends; these return at once, and ignore a session that is ending or gone
   void end(SessionId id) { beginEnd(id, true); }

@@ -33,6 +33,20 @@ TEST(SessionTable, KeepsAnEvictedSessionUntilItsEndIsCommittedAndFenced) {
   EXPECT_EQ(r.table.endedCount(), 1U);
 }
 
+TEST(SessionTable, LogsNoEndWhileAClientMayRelyOnAnEarlierLeader) {
+  Rig<TableLayer> r({{kSessionA, kSessionB}, {}});
+  r.table.inheritRights(r.env.clock.bootMs() + 3'000);
+  r.connect(r.b);
+  r.table.evict(kSessionA, "test");
+  r.table.evict(kSessionB, "test");
+  r.world.pass(2'900);
+  EXPECT_TRUE(r.isEvicted(kSessionA));
+  EXPECT_FALSE(r.table.find(kSessionA)->ended.isOpen());
+  EXPECT_TRUE(r.table.find(kSessionB)->ended.isOpen());
+  r.world.pass(200);
+  EXPECT_TRUE(r.table.find(kSessionA)->ended.isOpen());
+}
+
 TEST(SessionTable, ANewAttachCancelsTheCallsOfTheOldOne) {
   Rig<TableLayer> r;
   auto old = r.connect(r.a);

@@ -1,5 +1,6 @@
 #include "nameserver/session/calls/block_maps.h"
 
+#include "nameserver/session/calls/confirm_query.h"
 #include "nameserver/session/calls/rows_to_wire.h"
 
 namespace dfs {
@@ -17,7 +18,7 @@ Task<Errno> BlockMaps::rows(CallOrigin caller, Rpc::RowsParams::Reader params,
   co_await grace_.admit(caller);
   if (leases_.table().holder(ino) == caller.session) co_await snapshotFence_.wait(ino);
   auto hold = co_await leases_.table().use(ino, caller.session);
-  co_await replicator_.confirm();
+  co_await confirmQuery(replicator_, params);
   auto attr = regularFile(caller, ino);
   if (!attr.ok()) co_return attr.err();
   if (queries_.isClosedTo(ino, caller.session)) co_return Errno::BUSY;

@@ -3,7 +3,7 @@
 // lease, for writing (G2).
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
-// Invariant: leadership is confirmed after the last wait for others (S4).
+// Invariant: leadership is confirmed after the last wait for others (S4, S11).
 
 #include "nameserver/session/base/orphan_pins.h"
 #include "nameserver/session/calls/lease_grants.h"

@@ -2,6 +2,7 @@
 
 #include "common/text/split.h"
 #include "nameserver/meta/snapshot_queries.h"
+#include "nameserver/session/calls/confirm_query.h"
 #include "nameserver/session/calls/rows_to_wire.h"
 
 namespace dfs {
@@ -90,7 +91,7 @@ Task<Errno> HistoryService::lookupAt(CallOrigin caller, Rpc::LookupAtParams::Rea
   auto look = [&]() { return lookUpInHistory(historyFor(caller), params); };
   co_await grace_.admit(caller);
   if (params.getSnapshot() != 0 || params.hasSnapshotName()) {
-    co_await replicator_.confirm();  // no lease covers a snapshot
+    co_await confirmQuery(replicator_, params);  // no lease covers a snapshot
     auto err = lookUpInSnapshot(queries_.snapshots(sessions_.current(caller).restrictions), params,
                                 results);
     // What a restricted session sees of a snapshot also depends on the live tree.
@@ -102,12 +103,12 @@ Task<Errno> HistoryService::lookupAt(CallOrigin caller, Rpc::LookupAtParams::Rea
     co_return err;
   }
   auto hold = co_await leases_.table().use(directory, caller.session);
-  co_await replicator_.confirm();
+  co_await confirmQuery(replicator_, params);
   auto found = look();
   if (found.ok() && leases_.table().holder(found->attr.ino)) {
     hold = nullptr;
     hold = co_await leases_.table().use(found->attr.ino, whoMayHold(found->attr, caller));
-    co_await replicator_.confirm();
+    co_await confirmQuery(replicator_, params);
     found = look();
   }
   if (!found.ok()) co_return found.err();
@@ -130,7 +131,7 @@ Task<Errno> HistoryService::readdirAt(CallOrigin caller, Rpc::ReaddirAtParams::R
   auto snapshot = params.getSnapshot();
   kj::Own<LeaseTable::Hold> hold;
   if (snapshot == 0) hold = co_await leases_.table().use(directory, caller.session);
-  co_await replicator_.confirm();
+  co_await confirmQuery(replicator_, params);
   auto max = std::clamp(params.getEntriesMax(), 1u, kDirEntriesPerAnswerMax);
   auto listing = snapshot != 0
                      ? queries_.snapshots(sessions_.current(caller).restrictions)

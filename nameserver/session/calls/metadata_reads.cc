@@ -1,6 +1,7 @@
 #include "nameserver/session/calls/metadata_reads.h"
 
 #include "nameserver/meta/offsite_table.h"
+#include "nameserver/session/calls/confirm_query.h"
 #include "nameserver/session/calls/rows_to_wire.h"
 
 namespace dfs {
@@ -32,7 +33,7 @@ Task<Errno> MetadataReads::lookup(CallOrigin caller, Rpc::LookupParams::Reader p
   kj::Own<LeaseTable::Hold> childHold;
   for (uint32_t tries = 0; tries < kLookupTriesMax; ++tries) {
     auto parentHold = co_await leases_.use(parent, caller.session);
-    co_await replicator_.confirm();
+    co_await confirmQuery(replicator_, params);
     auto name = meta::textOf(params.getName());
     auto aspect = name == ".snap" || name == "." ? Aspect::ATTRIBUTES : Aspect::CONTENTS;
     if (auto err = mayRead(caller, parent, aspect); err != Errno::OK) co_return err;
@@ -93,7 +94,7 @@ Task<Errno> MetadataReads::getattr(CallOrigin caller, Rpc::GetattrParams::Reader
     if (replied) co_return Errno::OK;
   }
   auto hold = co_await leases_.use(ino, caller.session);
-  co_await replicator_.confirm();
+  co_await confirmQuery(replicator_, params);
   if (auto err = mayRead(caller, ino, Aspect::ATTRIBUTES); err != Errno::OK) co_return err;
   auto attr = queries_.getattr(ino);
   if (!attr.ok()) co_return attr.err();
@@ -109,7 +110,7 @@ Task<Errno> MetadataReads::readdir(CallOrigin caller, Rpc::ReaddirParams::Reader
   InodeId ino(params.getIno());
   co_await grace_.admit(caller);
   auto hold = co_await leases_.use(ino, caller.session);
-  co_await replicator_.confirm();
+  co_await confirmQuery(replicator_, params);
   if (auto err = mayRead(caller, ino, Aspect::CONTENTS); err != Errno::OK) co_return err;
   auto max = std::min(params.getEntriesMax(), kDirEntriesPerAnswerMax);
   if (max == 0) max = kDirEntriesPerAnswerMax;
@@ -143,7 +144,7 @@ Task<Errno> MetadataReads::readlink(CallOrigin caller, Rpc::ReadlinkParams::Read
                                     Rpc::ReadlinkResults::Builder results) {
   InodeId ino(params.getIno());
   co_await grace_.admit(caller);
-  co_await replicator_.confirm();
+  co_await confirmQuery(replicator_, params);
   if (auto err = mayRead(caller, ino, Aspect::CONTENTS); err != Errno::OK) co_return err;
   auto target = queries_.readlink(ino);
   if (target.ok()) results.setTarget(meta::bytesOf(*target));
@@ -155,7 +156,7 @@ Task<Errno> MetadataReads::getxattr(CallOrigin caller, Rpc::GetxattrParams::Read
   // No recall: even a lease holder changes extended attributes by commands.
   InodeId ino(params.getIno());
   co_await grace_.admit(caller);
-  co_await replicator_.confirm();
+  co_await confirmQuery(replicator_, params);
   if (auto err = mayRead(caller, ino, Aspect::ATTRIBUTES); err != Errno::OK) co_return err;
   auto name = params.getName().asChars();
   auto value = queries_.getxattr(ino, std::string_view(name.begin(), name.size()));
@@ -167,7 +168,7 @@ Task<Errno> MetadataReads::listxattr(CallOrigin caller, Rpc::ListxattrParams::Re
                                      Rpc::ListxattrResults::Builder results) {
   InodeId ino(params.getIno());
   co_await grace_.admit(caller);
-  co_await replicator_.confirm();
+  co_await confirmQuery(replicator_, params);
   if (auto err = mayRead(caller, ino, Aspect::ATTRIBUTES); err != Errno::OK) co_return err;
   auto names = queries_.listxattr(ino);
   if (!names.ok()) co_return names.err();

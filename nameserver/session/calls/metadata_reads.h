@@ -1,6 +1,6 @@
 #pragma once
 // The RPCs that read names and attributes. Each recalls the leases that could hide a change,
-// confirms leadership (S4), and then builds its reply without another wait.
+// confirms leadership (S4, S11), and then builds its reply without another wait.
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
 

@@ -24,6 +24,24 @@ TEST(MetadataReads, ALookupResolvesTheNameAgainAfterARecall) {
   EXPECT_EQ(r.finish(kj::mv(lookup)), Errno::NO_ENT);
 }
 
+TEST(MetadataReads, S11SkipsTheConfirmationOnlyOnRequestAndWithoutAnOffer) {
+  Rig<ReadsAlone> r;
+  auto caller = r.connect(r.a);
+  auto confirmations = [&](bool unconfirmed, bool own) {
+    auto params = r.make<Rpc::LookupParams>();
+    params.setParent(kRootInode.value);
+    params.setName(meta::bytesOf("f"));
+    params.setUnconfirmed(unconfirmed);
+    params.setOwn(own);
+    auto before = r.replicator.confirmations;
+    EXPECT_EQ(r.finish(r.reads.lookup(caller, params, r.make<Rpc::LookupResults>())), Errno::OK);
+    return r.replicator.confirmations - before;
+  };
+  EXPECT_EQ(confirmations(true, false), 0U);
+  EXPECT_EQ(confirmations(false, false), 1U);
+  EXPECT_EQ(confirmations(true, true), 1U);
+}
+
 TEST(MetadataReads, AWriterThatKnowsNoReportsIsRecalled) {
   Rig<ReadsAlone> r;
   r.commit([](auto what) {

@@ -148,6 +148,7 @@ Task<Errno> SessionLifecycle::died(RpcCaller peer, SessionId id) {
   auto session = sessions_.find(id);
   if (session == nullptr || !belongsTo(*session, peer)) co_return Errno::STALE;
   caches_.watches().died(id);
+  session->inheritedRightMs = 0;
   sessions_.evict(id, "its process has died");
   co_await session->ended.wait();
   co_return Errno::OK;

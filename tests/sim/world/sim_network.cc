@@ -24,7 +24,10 @@ class SimHalf final : public kj::Refcounted {
     return from_ == from && to_ == to;
   }
 
+  uint64_t writes() const { return writes_; }
+
   kj::Promise<void> write(kj::Array<kj::byte> bytes) {
+    ++writes_;
     if (readerGone_) return KJ_EXCEPTION(DISCONNECTED, "the peer has closed the connection");
     buffered_ += bytes.size();
     uint64_t due = kj::max(lastDue_, net_.time_.nowNs() + net_.delayNs());
@@ -133,6 +136,7 @@ class SimHalf final : public kj::Refcounted {
   const uint64_t number_;
   std::deque<Chunk> chunks_;
   size_t buffered_ = 0;
+  uint64_t writes_ = 0;
   uint64_t lastDue_ = 0;
   bool closed_ = false;
   uint64_t closeDue_ = 0;
@@ -285,6 +289,12 @@ void SimNetwork::heal(const std::string& from, const std::string& to) {
   for (auto& [number, half] : halves) {
     if (halves_.count({number, half}) != 0 && half->between(from, to)) half->healed();
   }
+}
+
+uint64_t SimNetwork::writes(const std::string& from, const std::string& to) const {
+  uint64_t count = 0;
+  for (auto [number, half] : halves_) count += half->between(from, to) ? half->writes() : 0;
+  return count;
 }
 
 void SimNetwork::healAll() {

@@ -41,6 +41,7 @@ class SimNetwork {
   void setFault(const std::string& machine, std::optional<PortFault> fault);
   bool isCut(const std::string& from, const std::string& to) const;
   void setDelayUs(uint64_t low, uint64_t high);  // of each chunk; 20..300 at first
+  uint64_t writes(const std::string& from, const std::string& to) const;  // on open connections
   uint64_t traceHash() const { return trace_; }
 
   kj::Own<Network> on(std::string machine);

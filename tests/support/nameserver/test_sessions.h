@@ -37,6 +37,7 @@ class FakeReplicator final : public Replicator {
   }
   uint64_t durableIndex() override { return machine_.appliedIndex(); }
   kj::Promise<void> confirm() override {
+    ++confirmations;
     return kj::evalLater([]() {});
   }
   bool leading() override { return true; }
@@ -49,6 +50,7 @@ class FakeReplicator final : public Replicator {
   bool held = false;
   bool later = false;  // the last command may not be on the disk yet
   uint64_t termNumber = 1;
+  uint64_t confirmations = 0;
 
  private:
   struct Waiting {
