@@ -59,6 +59,7 @@ Task<Outcome<Attr>> AttributeSetter::maybeBeforeWrite(InodeId ino, SetAttr set, 
 Task<Outcome<Attr>> AttributeSetter::change(InodeId ino, SetAttr set, bool openForWrite,
                                             Caller caller) {
   co_await accesses_.known(ino);  // what was read before this has an earlier time
+  if (set.atime || set.atimeNow) accesses_.willBeSet(ino);
   KJ_IF_MAYBE(file, files_.find(ino)) {
     if (file->recovering()) co_await file->recovered();
   }

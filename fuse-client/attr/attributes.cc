@@ -40,15 +40,9 @@ Attributes::Attributes(Session& session, KernelCache& kernel, MetadataCache& cac
       leases_(leases),
       readOnly_(readOnly) {}
 
-bool Attributes::mustAwaitAccess(InodeId ino) {
-  return accesses_.pending(ino) && !directoryLeases_.isExclusive(ino);
-}
-
 Task<Outcome<Attr>> Attributes::stat(InodeId ino, int32_t tid) {
-  bool awaits = mustAwaitAccess(ino);
-  if (awaits) co_await accesses_.known(ino);
   auto attr = co_await get(ino, AttrPurpose::STAT, tid);
-  if (attr.ok() && !awaits) accesses_.addPending(*attr);
+  if (attr.ok()) accesses_.show(*attr);
   co_return kj::mv(attr);
 }
 
@@ -266,9 +260,11 @@ bool Attributes::kernelPagesAreCurrent(File& file) {
 }
 
 uint64_t Attributes::timeoutMs(Attr& attr) {
-  // What this mount has read moves the time of access soon.
-  if (mustAwaitAccess(attr.ino)) return 0;
   accesses_.addPending(attr);
+  // Without a lease the first stat must come here, so that later changes wait for the time that it shows (M11).
+  if (accesses_.pending(attr.ino) && !accesses_.isShown(attr.ino) &&
+      !directoryLeases_.isExclusive(attr.ino))
+    return 0;
   if (attr.kind != schema::Kind::DIRECTORY) {
     bool own = false,
          asks = (attr.mode & (kSetUid | kSetGid)) != 0;  // a write takes them away here

@@ -57,8 +57,6 @@ class Attributes {
                           AttrPurpose purpose, int32_t tid);
   // Of an open file that is not current in the kernel.
   kj::Promise<Errno> withinStatTime(kj::Promise<Errno> work);  // or TIMED_OUT
-  bool mustAwaitAccess(InodeId ino);
-  // This mount has read it, and others could ask before that is sent.
   void noteAttributes(const Attr& told);
 
   Session& session_;

@@ -29,6 +29,8 @@ struct Told : Accesses::Listener {
     return kj::READY_NOW;
   }
 
+  bool isExclusive(InodeId) override { return false; }
+
   Attr attr(int64_t accessSecAgo, int64_t changeSecAgo, schema::Kind kind = schema::Kind::FILE) {
     Attr a;
     a.ino = InodeId(5);
@@ -108,6 +110,37 @@ TEST(Accesses, APendingOneIsShownAndMakesTheNextReadNotDue) {
   t.times.addPending(attr);
   t.world.pass(2000);
   EXPECT_EQ(attr.atime, t.last);
+}
+
+TEST(Accesses, AShownTimeIsSentSoonAndAlsoCorrectsLateAttributes) {
+  Told t;
+  auto unread = t.attr(20, 10), shown = unread, late = unread;
+  t.times.seen(unread);
+  t.read();
+  t.times.show(shown);
+  EXPECT_TRUE(unread.atime < shown.atime);
+  t.world.pass(150);
+  ASSERT_EQ(t.told.size(), 1u);
+  EXPECT_EQ(t.last, shown.atime);
+  t.times.show(late);
+  EXPECT_EQ(late.atime, shown.atime);
+  t.times.forget(unread.ino);
+  late = unread;
+  t.times.show(late);
+  EXPECT_EQ(late.atime, unread.atime) << "its record has stayed";
+}
+
+TEST(Accesses, AChangeAfterTheReadWinsUnlessALeaseCameFirst) {
+  for (bool leaseIsFirst : {false, true}) {
+    Told t;
+    auto unread = t.attr(20, 10);
+    t.times.seen(unread);
+    t.read();
+    auto changed = t.attr(30, -1), shown = changed;
+    t.times.leaseGranted(unread.ino, leaseIsFirst ? unread.ctime : changed.ctime);
+    t.times.show(shown);
+    EXPECT_EQ(shown.atime != changed.atime, leaseIsFirst);
+  }
 }
 
 TEST(Accesses, WhoSetsAttributesWaitsForWhatWasRead) {

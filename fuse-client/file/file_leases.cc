@@ -120,6 +120,7 @@ void FileLeases::takeCreated(File& file, schema::Session::ApplyResults::Reader r
 
 void FileLeases::install(File& file, schema::Grant::Reader grant, schema::Attr::Reader attr) {
   if (grant.hasNow()) session_.clock().told(fromWire(grant.getNow()));
+  directoryLeases_.noteGrant(attr);
   file.takeLease(grant, attr, session_.era());
 }
 

@@ -7,7 +7,9 @@ AccessSender::AccessSender(DirectoryLeases& directoryLeases, Mutations& mutation
 
 Task<void> AccessSender::send(std::vector<Accesses::Access> all) {
   // The name server drops an access from before the last change. Predicted changes do not wait for it, but it may have been shown.
-  for (auto& one : all) one.at = kj::max(one.at, directoryLeases_.lastOwnChange(one.ino));
+  for (auto& one : all) {
+    if (one.isLeased) one.at = kj::max(one.at, directoryLeases_.lastOwnChange(one.ino));
+  }
   co_await mutations_.apply([all = kj::mv(all)](schema::Command::Builder command) {
     command.initCredentials();
     auto list = command.getDo().initAccessed(static_cast<uint32_t>(all.size()));

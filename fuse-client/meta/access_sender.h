@@ -17,6 +17,7 @@ class AccessSender final : public Accesses::Listener {
   kj::Promise<void> accessesDue(std::vector<Accesses::Access> all) override {
     return send(kj::mv(all));
   }
+  bool isExclusive(InodeId ino) override { return directoryLeases_.isExclusive(ino); }
 
  private:
   Task<void> send(std::vector<Accesses::Access> all);

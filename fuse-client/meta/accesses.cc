@@ -9,6 +9,7 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kBatchMs = 500;
+constexpr uint64_t kShownMs = 100;
 constexpr int64_t kOldSec = 24 * 3600;
 
 }  // namespace
@@ -16,18 +17,63 @@ constexpr int64_t kOldSec = 24 * 3600;
 Accesses::Accesses(Clock& clock, AccessTimes rule, bool ofDirectories)
     : clock_(clock), rule_(rule), ofDirectories_(ofDirectories) {}
 
-void Accesses::addPending(Attr& attr) const {
-  for (auto* pending : {&telling_, &untold_}) {
-    auto found = pending->find(attr.ino);
-    if (found == pending->end()) continue;
-    auto at = found->second;
-    attr.atime = at < attr.ctime ? at : laterThan(attr.ctime, at);
+void Accesses::addPending(Attr& attr) {
+  auto found = reads_.find(attr.ino);
+  if (found == reads_.end()) return;
+  auto& read = found->second;
+  if (pending(attr.ino)) {
+    if (attr.ctime > read.at && !read.isLeased) return;
+    read.ctime = attr.ctime;
+  }
+  if (attr.ctime != read.ctime) return;
+  if (read.at == attr.ctime) read.at = laterThan(attr.ctime, read.at);  // as the name server does
+  // Another mount may have read it later. A time in the future was set by a program.
+  if (attr.atime > read.at && attr.atime <= clock_.wallTime()) read.at = attr.atime;
+  attr.atime = read.at;
+}
+
+void Accesses::show(Attr& attr) {
+  addPending(attr);
+  if (!pending(attr.ino)) return;
+  auto& read = reads_.at(attr.ino);
+  if (read.isLeased) return;
+  read.isShown = true;
+  anyShown_ |= untold_.contains(attr.ino);
+}
+
+bool Accesses::isShown(InodeId ino) const {
+  return pending(ino) && reads_.at(ino).isShown;
+}
+
+void Accesses::leaseGranted(InodeId ino, Time ctime) {
+  if (!pending(ino)) return;
+  auto& read = reads_.at(ino);
+  read.isLeased |= ctime <= read.at;
+}
+
+void Accesses::leasesLost() {
+  for (auto& [ino, read] : reads_) read.isLeased = false;
+}
+
+void Accesses::willBeSet(InodeId ino) {
+  if (!pending(ino)) reads_.erase(ino);
+}
+
+void Accesses::forget(InodeId ino) {
+  due_.erase(ino);
+  if (pending(ino)) {
+    reads_.at(ino).isForgotten = true;
+  } else {
+    reads_.erase(ino);
   }
 }
 
 void Accesses::seen(Attr attr) {
   if (rule_ == AccessTimes::NEVER) return;
-  addPending(attr);
+  if (pending(attr.ino)) {
+    reads_.at(attr.ino).isForgotten = false;
+    addPending(attr);
+  }
   if (attr.kind == schema::Kind::DIRECTORY && !ofDirectories_) return;
   bool due = rule_ == AccessTimes::STRICT || attr.atime <= attr.mtime || attr.atime <= attr.ctime ||
              clock_.wallTime().sec - attr.atime.sec >= kOldSec;
@@ -45,35 +91,55 @@ void Accesses::accessed(InodeId ino) {
   // was read keeps its time of access.
   auto at = kj::max(clock_.wallTime(), found->second);
   if (untold_.size() >= kAccessesWaitingMax && untold_.count(ino) == 0) return;
+  if (!pending(ino)) reads_.erase(ino);
+  auto& read = reads_[ino];
+  read.at = kj::max(read.at, at);
+  read.ctime = found->second;
+  read.isLeased |= KJ_ASSERT_NONNULL(listener_).isExclusive(ino);
   if (rule_ != AccessTimes::STRICT) due_.erase(found);
-  if (untold_.count(ino) == 0) order_.push_back(ino);
-  untold_[ino] = at;
+  if (untold_.insert(ino).second) order_.push_back(ino);
   if (!std::exchange(running_, true)) tasks_.add(tellAll());
 }
 
 Task<void> Accesses::tellAll() {
   KJ_DEFER(running_ = false; untold_.clear(); order_.clear(); told_.wake());
   while (!untold_.empty()) {
-    if (asked_ == 0 && untold_.size() < kAccessesPerCommandMax) {
-      auto together = clock_.timer().afterDelay(kBatchMs * kj::MILLISECONDS);
-      co_await together.exclusiveJoin(wanted_.next());
-    }
+    co_await gather();
     co_await tellSome();
   }
 }
 
+Task<void> Accesses::gather() {
+  for (uint64_t waitedMs = 0; waitedMs < kBatchMs; waitedMs += kShownMs) {
+    if (asked_ > 0 || untold_.size() >= kAccessesPerCommandMax) break;
+    auto together = clock_.timer().afterDelay(kShownMs * kj::MILLISECONDS);
+    co_await together.exclusiveJoin(wanted_.next());
+    if (anyShown_) break;
+  }
+}
+
 Task<void> Accesses::tellSome() {
-  KJ_DEFER(telling_.clear(); ++rounds_; told_.wake());
+  KJ_DEFER(finishTelling());
   std::vector<Access> some;
   while (!order_.empty() && some.size() < kAccessesPerCommandMax) {
-    auto first = untold_.find(order_.front());
-    some.push_back({first->first, first->second});
-    telling_.insert(*first);
-    untold_.erase(first);
+    auto ino = order_.front();
+    auto& read = reads_.at(ino);
+    some.push_back({ino, read.at, read.isLeased});
+    telling_.insert(ino);
+    untold_.erase(ino);
     order_.pop_front();
   }
+  anyShown_ = anyShown_ && !untold_.empty();
   auto& listener = KJ_ASSERT_NONNULL(listener_);
   co_await listener.accessesDue(kj::mv(some));
+}
+
+void Accesses::finishTelling() {
+  for (auto ino : std::exchange(telling_, {})) {
+    if (!pending(ino) && reads_.at(ino).isForgotten) reads_.erase(ino);
+  }
+  ++rounds_;
+  told_.wake();
 }
 
 bool Accesses::pending(kj::Maybe<InodeId> ino) const {

@@ -25,6 +25,7 @@ bool DirectoryLeases::hasRoom() const {
 
 void DirectoryLeases::sessionEnded() {
   all_.clear();
+  accesses_.leasesLost();
   moved_.wake();
 }
 
@@ -56,6 +57,7 @@ void DirectoryLeases::Question::take(schema::Attr::Reader attr, uint64_t sequenc
   auto refused = leases_.refused_.find(ino);
   bool overtaken = refused != leases_.refused_.end() && refused->second >= sequence;
   if (sequence == 0 || overtaken || era_ != leases_.session_.era()) return;
+  leases_.noteGrant(attr);
   if (attr.getKind() == schema::Kind::FILE) return leases_.put(ino, sequence, directory_);
   leases_.adopt(ino, sequence, InodeId(attr.getQuota()));
 }
@@ -243,10 +245,14 @@ kj::Maybe<kj::Promise<void>> DirectoryLeases::accessesSent(schema::Command::Read
   if (!ofNames && !what.isSetxattr()) return nullptr;
   kj::Vector<kj::Promise<void>> sent;
   for (auto& one : cache_.touched(command)) {
-    if (isLeased(one.ino)) sent.add(accesses_.known(one.ino));
+    if (isLeased(one.ino) || accesses_.isShown(one.ino)) sent.add(accesses_.known(one.ino));
   }
   if (sent.empty()) return nullptr;
   return kj::joinPromises(sent.releaseAsArray());
+}
+
+void DirectoryLeases::noteGrant(schema::Attr::Reader attr) {
+  accesses_.leaseGranted(InodeId(attr.getIno()), fromWire(attr.getCtime()));
 }
 
 void DirectoryLeases::addClaims(Claims& claims) const {

@@ -72,7 +72,8 @@ class DirectoryLeases {
   bool isExclusive(InodeId ino);  // by either kind of lease, and not recalled
   Time lastOwnChange(InodeId ino);  // the cached ctime of what only this mount can change; else 0
   kj::Maybe<kj::Promise<void>> accessesSent(schema::Command::Reader command);
-  // The pending access times of the leased inodes that it changes. Null: it need not wait.
+  // The pending access times of the inodes that it changes, if these are leased or the times were shown. Null: it need not wait.
+  void noteGrant(schema::Attr::Reader attr);  // of either kind of lease, with its attributes
   kj::Maybe<kj::Promise<void>> learn(schema::Command::Reader command);
   // Fetches the listing or the default ACL of its directory. Null if neither would let the command be answered here.
 

@@ -14,36 +14,53 @@ constexpr size_t kXattrBytesPerInode = 512;  // likewise
 constexpr size_t kEvictedShare = 8;
 constexpr size_t kListedMax = 20'000;  // of one directory; a longer one is asked for each time
 
-bool mayChangeXattrs(schema::Command::Do::Reader what) {
-  return !what.isAccessed() && !what.isPublish() && !what.isCreate() && !what.isLink() &&
-         !what.isUnlink() && !what.isRename();
+MetadataCache::Change::Keeps keptBy(schema::Command::Do::Reader what) {
+  using Keeps = MetadataCache::Change::Keeps;
+  if (what.isAccessed()) return Keeps::ALL;
+  bool keepsXattrs =
+      what.isPublish() || what.isCreate() || what.isLink() || what.isUnlink() || what.isRename();
+  return keepsXattrs ? Keeps::XATTRS : Keeps::NOTHING;
 }
 }
 
 MetadataCache::Change::Change(MetadataCache& cache, std::vector<Touched> what, bool predicted,
-                              bool keepsXattrs)
-    : cache_(cache), what_(kj::mv(what)), predicted_(predicted) {
+                              Keeps keeps)
+    : cache_(cache), what_(kj::mv(what)), predicted_(predicted), keeps_(keeps) {
   for (auto& one : what_) {
-    if (keepsXattrs) {
-      cache_.forgetAllButXattrs(one);
-    } else {
-      cache_.forget(one);
-    }
-    cache_.changing_[one.ino.value] += 1;
+    if (keeps_ == Keeps::XATTRS) cache_.forgetAllButXattrs(one);
+    if (keeps_ == Keeps::NOTHING) cache_.forget(one);
+    if (keeps_ != Keeps::ALL) cache_.changing_[one.ino.value] += 1;
     if (!predicted_) cache_.busy_[one.ino.value] += 1;
   }
 }
 
-void MetadataCache::Change::over() {
+void MetadataCache::Change::over(const std::set<InodeId>& updated) {
   auto less = [](auto& counts, uint64_t ino) {
     auto found = counts.find(ino);
     if (--found->second == 0) counts.erase(found);
   };
   for (auto& one : what_) {
-    less(cache_.changing_, one.ino.value);
+    if (keeps_ != Keeps::ALL) {
+      less(cache_.changing_, one.ino.value);
+    } else if (!updated.contains(one.ino)) {
+      cache_.evictAttributes(one.ino);
+    }
     if (!predicted_) less(cache_.busy_, one.ino.value);
   }
   what_.clear();
+}
+
+void MetadataCache::Change::accessesAnswered(schema::Session::ApplyResults::Reader answer) {
+  std::set<InodeId> updated;
+  cache_.makeRoom();
+  for (auto attr : answer.getAccessed()) {
+    InodeId ino(attr.getIno());
+    if (!cache_.mayKeep(answer.getKeep(), ino)) continue;
+    cache_.keepAttributes(attr);
+    KJ_IF_MAYBE(leases, cache_.leases_) leases->invalidateAttributes(ino);
+    updated.insert(ino);
+  }
+  over(updated);
 }
 
 std::vector<InodeId> MetadataCache::Change::forgot() const {
@@ -65,13 +82,13 @@ std::vector<Touched> MetadataCache::touched(schema::Command::Reader command) {
 
 kj::Own<MetadataCache::Change> MetadataCache::begin(schema::Command::Reader command,
                                                     bool predicted) {
-  return kj::heap<Change>(*this, touched(command), predicted, !mayChangeXattrs(command.getDo()));
+  return kj::heap<Change>(*this, touched(command), predicted, keptBy(command.getDo()));
 }
 
 kj::Own<MetadataCache::Change> MetadataCache::begin(InodeId ino) {
   std::vector<Touched> what;
   what.push_back({ino, "", false});
-  return kj::heap<Change>(*this, kj::mv(what), false, true);
+  return kj::heap<Change>(*this, kj::mv(what), false, Change::Keeps::XATTRS);
 }
 
 // --- answering ---
@@ -365,6 +382,7 @@ void MetadataCache::forgetListing(Directory& directory) {
 
 void MetadataCache::Change::answered(schema::Command::Reader command,
                               schema::Session::ApplyResults::Reader answer) {
+  if (keeps_ == Keeps::ALL) return accessesAnswered(answer);
   over();
   if (answer.getOutcome().getErr() != Errno::OK) return;
   auto keep = answer.getKeep();
@@ -374,9 +392,6 @@ void MetadataCache::Change::answered(schema::Command::Reader command,
   // The command may have known it by a name alone.
   KJ_IF_MAYBE(leases, cache_.leases_) leases->invalidateAttributes(ino);
   cache_.makeRoom();
-  for (auto one : answer.getAccessed()) {
-    if (cache_.mayKeep(keep, InodeId(one.getIno()))) cache_.keepAttributes(one);
-  }
   bool known = keep.getAttr() && cache_.mayKeep(keep, ino);
   if (known) cache_.keepAttributes(attr);
   auto what = command.getDo();
@@ -465,6 +480,14 @@ void MetadataCache::evictInode(uint64_t ino) {
   forgetRows(found->second);
   if (found->second.xattrs.get() != nullptr) xattrBytes_ -= found->second.xattrs->bytes();
   inodes_.erase(found);
+}
+
+void MetadataCache::evictAttributes(InodeId ino) {
+  if (auto found = inodes_.find(ino.value); found != inodes_.end()) {
+    found->second.attributes = nullptr;
+    found->second.attributesSince = 0;
+  }
+  KJ_IF_MAYBE(leases, leases_) leases->invalidateAttributes(ino);
 }
 
 void MetadataCache::forgetInode(uint64_t ino) {

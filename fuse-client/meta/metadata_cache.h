@@ -6,7 +6,7 @@
 // Invariants:
 //   1. Nothing is served later than kMemoryMs after a renewal was sent that found all invalidations handled.
 //   2. What a command of this mount changes is invalidated before it is sent, and is not cached again until the outcome is known: another
-//      mount may see the change first.
+//      mount may see the change first. Access times are the exception: the outcome replaces the attributes, and Accesses covers the wait (M11).
 //   3. A reply from before a change is not cached after it, in whatever order they arrive.
 //   4. Invalidations are passed on to the KernelCache. The caller waits for them there (V4, V5).
 
@@ -19,6 +19,7 @@
 #include <rpc-schema/namespace.capnp.h>
 
 #include <map>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -30,7 +31,8 @@ class MetadataCache {
   class Change {
     // One of this mount, on its way.
    public:
-    Change(MetadataCache& cache, std::vector<Touched> what, bool predicted, bool keepsXattrs);
+    enum class Keeps { NOTHING, XATTRS, ALL };  // of what it touches; ALL: until it is over
+    Change(MetadataCache& cache, std::vector<Touched> what, bool predicted, Keeps keeps);
     ~Change() noexcept(false) { over(); }
     KJ_DISALLOW_COPY(Change);
     std::vector<InodeId> forgot() const;  // what its names were taken to stand for
@@ -38,11 +40,13 @@ class MetadataCache {
     // The outcome: what it tells may be kept.
 
    private:
-    void over();
+    void over(const std::set<InodeId>& updated = {});
+    void accessesAnswered(schema::Session::ApplyResults::Reader answer);
 
     MetadataCache& cache_;
     std::vector<Touched> what_;
     const bool predicted_;
+    const Keeps keeps_;
   };
 
   MetadataCache(Clock& clock, KernelCache& kernel, kj::Maybe<LeaseRegistry&> leases = nullptr)
@@ -173,6 +177,7 @@ class MetadataCache {
   Inode& addInode(uint64_t ino);  // unless it is there
   Directory& addDirectory(InodeId ino);
   void evictInode(uint64_t ino);
+  void evictAttributes(InodeId ino);  // and nothing else of it
   void makeRoom();
   void forget(const Touched& what);
   void forgetAllButXattrs(const Touched& what);
@@ -201,8 +206,8 @@ class MetadataCache {
   std::unordered_map<uint64_t, Directory> directories_;
   std::unordered_map<uint64_t, Inode> inodes_;
   std::unordered_map<uint64_t, std::string> targets_;
-  std::unordered_map<uint64_t, uint32_t> changing_;  // by inode: Changes
-  std::unordered_map<uint64_t, uint32_t> busy_;      // and those that are not predicted
+  std::unordered_map<uint64_t, uint32_t> changing_;  // by inode: Changes, except of access times
+  std::unordered_map<uint64_t, uint32_t> busy_;      // all that are not predicted
 };
 
 }  // namespace dfs

@@ -45,7 +45,7 @@ kj::Promise<Applied> Mutations::apply(Fill fill, kj::Maybe<uint64_t> onlyEra) {
 
 kj::Promise<Applied> Mutations::sendAfterAccesses(kj::Own<capnp::MallocMessageBuilder> message,
                                                   kj::Maybe<uint64_t> onlyEra) {
-  // An access time that was shown under a lease would be dropped if it came after the change.
+  // An access time that was shown would be dropped if it came after the change.
   KJ_IF_MAYBE(sent, leases_.accessesSent(message->getRoot<schema::Command>())) {
     return sent->then([this, message = kj::mv(message), onlyEra]() mutable {
       return send(kj::mv(message), onlyEra);

@@ -101,7 +101,6 @@ TEST(MemoryHistories, M6AListingIsCachedThoughTheKernelTakesOnlyPartOfEachPage) 
   };
   EXPECT_LE(callsToList(kEntries), 4u);
   c.pass(5000);  // the directory's access time is sent
-  (void)callsToList(kEntries);
   EXPECT_EQ(callsToList(kEntries), 0u);
   ASSERT_EQ(c.get(c.vfs(0).unlink(directory, "7", {})), Errno::OK);
   EXPECT_LE(callsToList(kEntries - 1), 4u);

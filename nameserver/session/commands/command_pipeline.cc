@@ -41,9 +41,12 @@ Task<Errno> CommandPipeline::apply(CallOrigin caller, Rpc::ApplyParams::Reader p
 
 kj::Own<Watches::Change> CommandPipeline::invalidate(SessionId id,
                                                      Rpc::ApplyParams::Reader params) {
+  auto touched = touchedNow(queries_, params.getCommand());
+  if (params.getCommand().getDo().isAccessed())
+    return caches_.watches().beginAccesses(kj::mv(touched), id);
   std::vector<InodeId> forgot;
   for (auto ino : params.getForgot()) forgot.emplace_back(ino);
-  return caches_.watches().begin(touchedNow(queries_, params.getCommand()), id, kj::mv(forgot));
+  return caches_.watches().begin(kj::mv(touched), id, kj::mv(forgot));
 }
 
 InodeId CommandPipeline::createdButLeasedToOther(SessionId id, schema::Command::Reader command,

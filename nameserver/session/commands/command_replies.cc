@@ -86,6 +86,7 @@ bool CommandReplies::addInode(SessionId id, const InodeAttr& attr, bool created,
 
 void CommandReplies::addAccessed(SessionId id, capnp::List<schema::Access>::Reader accesses,
                                  Rpc::ApplyResults::Builder results) {
+  results.setCount(caches_.watches().accessesApplied(id));
   caches_.allowNames(id, InodeId(), results.initKeep());
   std::vector<InodeAttr> cacheable;
   for (auto one : accesses) {

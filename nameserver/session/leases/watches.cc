@@ -19,6 +19,7 @@ Watches::Change::~Change() noexcept(false) {
   for (auto& one : what_) {
     auto found = watches_.changing_.find(one.ino.value);
     if (--found->second == 0) watches_.changing_.erase(found);
+    if (reader_) watches_.accessing_.erase(watches_.accessing_.find({one.ino, reader_}));
   }
 }
 
@@ -82,10 +83,15 @@ void Watches::tick() {
   }
 }
 
+bool Watches::isChangingFor(SessionId id, InodeId ino) const {
+  auto found = changing_.find(ino.value);
+  return found != changing_.end() && found->second > accessing_.count({ino, id});
+}
+
 bool Watches::mayKeep(SessionId id, InodeId ino) {
   auto watcher = find(id);
   if (watcher == nullptr || !watcher->remembers || watcher->full) return false;
-  if (changing_.count(ino.value) != 0 || watcher->evicting.contains(ino.value)) return false;
+  if (isChangingFor(id, ino) || watcher->evicting.contains(ino.value)) return false;
   if (!watcher->inodes.insert_or_assign(ino.value, ++uses_).second) return true;
   told_[ino.value].push_back(id);
   if (watcher->inodes.size() >= kWatchesMax) {
@@ -145,6 +151,18 @@ kj::Own<Watches::Change> Watches::begin(std::vector<Touched> what, SessionId by,
   change->forgotten_ = kj::joinPromises(drops.finish());
   change->waits_ = true;
   return change;
+}
+
+kj::Own<Watches::Change> Watches::beginAccesses(std::vector<Touched> what, SessionId by) {
+  auto change = begin(kj::mv(what), by);
+  change->reader_ = by;
+  for (auto& one : change->what_) accessing_.emplace(one.ino, by);
+  return change;
+}
+
+uint64_t Watches::accessesApplied(SessionId by) {
+  auto* watcher = find(by);
+  return watcher == nullptr ? 0 : ++watcher->count;
 }
 
 Task<void> Watches::drop(SessionId id, std::vector<InodeId> inos) {

@@ -5,7 +5,7 @@
 // Thread: the loop's. Owner: ClientCaches. Begins empty with each term: nothing changes before every client has attached again or can answer
 // nothing from memory any more (S5), and who attaches has forgotten all.
 // Invariants:
-//   1. While a Change of an inode lives nobody may keep what he is told of it.
+//   1. While a Change of an inode lives nobody may keep what he is told of it, except the sender of a change of access times (M11).
 //   2. Who does not answer is waited for no longer than he may answer from memory: kMemoryMs after his last renewal.
 
 #include "common/async/background_tasks.h"
@@ -19,6 +19,7 @@
 #include <kj/refcount.h>
 
 #include <map>
+#include <set>
 #include <unordered_map>
 #include <unordered_set>
 #include <vector>
@@ -48,6 +49,7 @@ class Watches final {
     friend class Watches;
     Watches& watches_;
     const std::vector<Touched> what_;
+    SessionId reader_;  // whose access times are all that changes; else 0
     uint64_t count_ = 0;
     bool waits_ = false;
     kj::Promise<void> forgotten_ = kj::READY_NOW;
@@ -72,6 +74,9 @@ class Watches final {
   uint64_t count(SessionId id);
   uint64_t lastDrop(SessionId id);
   kj::Own<Change> begin(std::vector<Touched> what, SessionId by, std::vector<InodeId> forgot = {});
+  kj::Own<Change> beginAccesses(std::vector<Touched> what, SessionId by);
+  uint64_t accessesApplied(SessionId by);
+  // The count for its reply: what that session was told meanwhile has older times, and must not be cached after it.
   size_t size() const { return told_.size(); }
 
  private:
@@ -90,6 +95,7 @@ class Watches final {
   };
 
   Watcher* find(SessionId id);
+  bool isChangingFor(SessionId id, InodeId ino) const;
   Task<void> drop(SessionId id, std::vector<InodeId> inos);
   Task<void> evictOldest(SessionId id);
   void beginAnew(SessionId id, Watcher& watcher);
@@ -102,6 +108,7 @@ class Watches final {
   std::map<SessionId, kj::Own<Watcher>> watchers_;
   std::unordered_map<uint64_t, std::vector<SessionId>> told_;  // by inode
   std::unordered_map<uint64_t, uint32_t> changing_;            // by inode: Changes
+  std::multiset<std::pair<InodeId, SessionId>> accessing_;     // those of beginAccesses()
   BackgroundTasks tasks_{"invalidating a client's cache failed"};
 };
 

@@ -57,6 +57,24 @@ TEST(Watches, WhoWasToldForgetsFirstAndWhoChangesItDoesSoItself) {
   EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
 }
 
+TEST(Watches, M11AccessTimesKeepOnlyOthersFromCaching) {
+  Clients c;
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kDirectory));
+  auto accesses = c.watches.beginAccesses({{kDirectory, "", false}}, kFirst);
+  c.world.wait(accesses->forgotten());
+  EXPECT_EQ(c.told.size(), 1u);
+  EXPECT_TRUE(c.watches.mayKeep(kFirst, kDirectory));
+  EXPECT_FALSE(c.watches.mayKeep(kSecond, kDirectory));
+  auto other = c.change(kDirectory, kFirst);
+  EXPECT_FALSE(c.watches.mayKeep(kFirst, kDirectory));
+  other = nullptr;
+  auto meanwhile = c.watches.count(kFirst);
+  accesses = nullptr;
+  EXPECT_GT(c.watches.accessesApplied(kFirst), meanwhile);
+  other = c.change(kDirectory, kSecond);
+  EXPECT_FALSE(c.watches.mayKeep(kFirst, kDirectory));
+}
+
 TEST(Watches, ASilentClientIsWaitedForAsLongAsItMayRemember) {
   Clients c;
   EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
